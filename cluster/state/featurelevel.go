@@ -19,50 +19,7 @@ var metaLevel = []byte("level")
 type FeatureLevel uint16
 
 // KnownLevel is the highest feature level that this kiosc knows. Level 0 is that of managers that tell of none.
-const KnownLevel FeatureLevel = 4
-
-// since are the levels of the commands that came after level 0.
-var since = map[Kind]FeatureLevel{
-	5:  1, // FeatureLevelReached; a cluster that has reached any level has reached 1
-	6:  1, // RotationStarted
-	7:  1, // RotationFollowed
-	8:  1, // RotationAdvanced
-	9:  1, // SecretsResealed
-	46: 1, // NodesLeftBehind
-	47: 1, // NodeKeysNoted
-
-	115: 3, // SettingsSet
-
-	116: OwnInstances, // InstanceWanted
-	117: OwnInstances, // InstanceAwaited
-	118: OwnInstances, // InstanceClosed
-	119: OwnInstances, // InstancesTended
-
-	120: ShareLinks, // LinkCreated
-	121: ShareLinks, // LinkRevoked
-	122: ShareLinks, // LinkOpened
-
-	123: 4, // FavouriteSet
-
-	124: MovingIn, // PasswordRehashed
-	125: MovingIn, // MovedIn
-
-	126: 4,       // ManagerSecretSet
-	128: 4,       // DataMountSet
-	129: 4,       // DataMountRemoved
-	130: 4,       // DataMountGiven
-	131: 4,       // DataMountTaken
-	132: 4,       // PictureSet
-	134: Notices, // NoticesRead
-	135: Notices, // NoticesSent
-	136: Notices, // MailsSet
-	137: Notices, // ConcernsChanged
-	138: Notices, // TestNoticeGiven
-	139: Notices, // AnnouncementSet
-	140: Notices, // AnnouncementRemoved
-	141: Notices, // AnnouncementDismissed
-	142: 4,       // LanguageSet
-}
+const KnownLevel FeatureLevel = 5
 
 // later is a command that may hold values which came after the command itself.
 type later interface {
@@ -72,8 +29,8 @@ type later interface {
 
 // LevelOf is the feature level that a cluster must have reached for the command to be proposed.
 func LevelOf(c Command) FeatureLevel {
-	kind, _ := kindOf(c)
-	level := since[kind]
+	r, _ := rowOf(c)
+	level := r.level
 	if l, ok := c.(later); ok {
 		level = max(level, l.needs())
 	}

@@ -1,0 +1,164 @@
+package state
+
+import "reflect"
+
+// Kind is a command's number in the Raft log. Numbers are never reused.
+type Kind byte
+
+// commandTable has one row per command: type, number, feature level and traits. The level restricts proposals only; a
+// command that is already in the log is applied at any level.
+var commandTable = []commandRow{
+	row[ClusterInitialized](1, 0),
+	row[JoinTokenSet](2, 0),
+	row[Synced](3, 0, harmless, skippable),
+	row[ClusterRestored](4, 0),
+	row[FeatureLevelReached](5, 1),
+	row[RotationStarted](6, 1),
+	row[RotationFollowed](7, 1),
+	row[RotationAdvanced](8, 1),
+	row[SecretsResealed](9, 1),
+	row[UserCreated](10, 0),
+	row[SessionOpened](11, 0, harmless),
+	row[SessionClosed](12, 0),
+	row[TokenCreated](13, 0),
+	row[TokenDeleted](14, 0),
+	row[UserChanged](15, 0),
+	row[SessionsClosed](16, 0),
+	row[AppCodeUsed](19, 0),
+	row[ProjectCreated](20, 0),
+	row[ProjectChanged](21, 0),
+	row[ProjectDeleted](22, 0),
+	row[RoleAssigned](23, 0),
+	row[RoleRemoved](24, 0),
+	row[OwnershipTransferred](25, 0),
+	row[GroupRolesSet](26, 0),
+	row[InviteCreated](27, 0),
+	row[InviteRevoked](28, 0),
+	row[InviteAccepted](29, 0),
+	row[ContainerCreated](30, 0),
+	row[ActionRequested](31, 0),
+	row[ContainerPlaced](32, 0, harmless),
+	row[ContainerReported](33, 0, harmless),
+	row[ContainerLost](34, 0),
+	row[ContainerMoveRequested](35, 0),
+	row[AppsAccessed](36, 0, harmless),
+	row[ContainerUpdated](37, 0),
+	row[NodeRegistered](40, 0),
+	row[NodeHealthChanged](41, 0, harmless),
+	row[NodeAvailabilitySet](42, 0),
+	row[NodeLabelled](43, 0),
+	row[NodeRemoved](44, 0),
+	row[ManagerVoteSet](45, 0),
+	row[NodesLeftBehind](46, 1),
+	row[NodeKeysNoted](47, 1),
+	row[LogAppended](50, 0, harmless),
+	row[LogLimitsSet](51, 0),
+	row[IdentityTaken](60, 0),
+	row[UserGone](61, 0),
+	row[SubjectForgotten](65, 0),
+	row[RegistrySet](70, 0),
+	row[RegistryRemoved](71, 0),
+	row[TemplateCreated](72, 0),
+	row[TemplateUpdated](73, 0),
+	row[TemplateDeleted](74, 0),
+	row[TemplateCopied](75, 0),
+	row[TaskRan](80, 0, harmless),
+	row[QuotaSet](81, 0),
+	row[ActionWanted](82, 0),
+	row[RetriesForgiven](83, 0),
+	row[ContainersBusy](84, 0, harmless),
+	row[FolderAdded](90, 0),
+	row[FolderChanged](91, 0),
+	row[FolderRemoved](92, 0),
+	row[ChunkUploaded](93, 0, harmless),
+	row[UploadsDropped](94, 0),
+	row[FileAdded](95, 0),
+	row[FileReplaced](96, 0),
+	row[FileChanged](97, 0),
+	row[FileRemoved](98, 0),
+	row[Recorded](100, 0),
+	row[EventsPruned](101, 0),
+	row[CredentialsUsed](102, 0, harmless),
+	row[VolumeGivenUp](103, 0),
+	row[AccessesFailed](104, 0, harmless),
+	row[ImageAllowListSet](105, 0),
+	row[RetriesGivenUp](108, 0),
+	row[OrphanNoted](109, 0),
+	row[UpstreamTaken](110, 0),
+	row[UpstreamSynced](111, 0),
+	row[RemoteSiteSet](112, 0),
+	row[RemoteSiteRemoved](113, 0),
+	row[RemoteProjectsGiven](114, 0),
+	row[SettingsSet](115, 3),
+	row[InstanceWanted](116, 4, harmless),
+	row[InstanceAwaited](117, 4, harmless),
+	row[InstanceClosed](118, 4, harmless),
+	row[InstancesTended](119, 4, harmless),
+	row[LinkCreated](120, 4),
+	row[LinkRevoked](121, 4),
+	row[LinkOpened](122, 4),
+	row[FavouriteSet](123, 4, harmless),
+	row[PasswordRehashed](124, 4),
+	row[MovedIn](125, 4),
+	row[ManagerSecretSet](126, 4),
+	row[DataMountSet](128, 4),
+	row[DataMountRemoved](129, 4),
+	row[DataMountGiven](130, 4),
+	row[DataMountTaken](131, 4),
+	row[PictureSet](132, 4),
+	row[NoticesRead](134, 4, harmless),
+	row[NoticesSent](135, 4, harmless),
+	row[MailsSet](136, 4),
+	row[ConcernsChanged](137, 4, harmless),
+	row[TestNoticeGiven](138, 4),
+	row[AnnouncementSet](139, 4, harmless),
+	row[AnnouncementRemoved](140, 4, harmless),
+	row[AnnouncementDismissed](141, 4, harmless),
+	// Release 71249c1 writes LanguageSet at level 4, but 0.9.0 also reports level 4 and cannot apply it.
+	row[LanguageSet](142, 5, harmless),
+}
+
+// trait is a set of optional properties of a command.
+type trait uint8
+
+const (
+	// harmless commands are frequent and revoke no permission; see Restricts.
+	harmless trait = 1 << iota
+	// skippable commands change nothing, so a manager that does not know them may skip them.
+	skippable
+)
+
+type commandRow struct {
+	typ    reflect.Type // a pointer to the command's struct
+	kind   Kind
+	level  FeatureLevel
+	traits trait
+}
+
+func row[T any, P interface {
+	*T
+	Command
+}](kind Kind, level FeatureLevel, traits ...trait) commandRow {
+	r := commandRow{typ: reflect.TypeFor[P](), kind: kind, level: level}
+	for _, t := range traits {
+		r.traits |= t
+	}
+	return r
+}
+
+func (r commandRow) is(t trait) bool { return r.traits&t != 0 }
+
+func (r commandRow) new() Command { return reflect.New(r.typ.Elem()).Interface().(Command) }
+
+var rowByKind, rowByType = func() (map[Kind]commandRow, map[reflect.Type]commandRow) {
+	byKind, byType := make(map[Kind]commandRow), make(map[reflect.Type]commandRow)
+	for _, r := range commandTable {
+		byKind[r.kind], byType[r.typ] = r, r
+	}
+	return byKind, byType
+}()
+
+func rowOf(c Command) (commandRow, bool) {
+	r, ok := rowByType[reflect.TypeOf(c)]
+	return r, ok
+}
