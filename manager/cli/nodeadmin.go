@@ -62,6 +62,12 @@ func newNodeRemove() *cobra.Command {
 		Example: "  kiosc node rm host-2\n  kiosc node rm m3",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			var node json.RawMessage // read first, because the response to the removal has no body
+			if admin.asJSON {
+				if err := admin.get(cmd.Context(), nodePath("retrieve", args[0]), &node); err != nil {
+					return err
+				}
+			}
 			path := nodePath("delete", args[0])
 			if force {
 				path += "?force=true"
@@ -69,11 +75,15 @@ func newNodeRemove() *cobra.Command {
 			if err := admin.send(cmd.Context(), http.MethodDelete, path, nil, nil); err != nil {
 				return err
 			}
+			if admin.asJSON {
+				return printJSON(cmd.OutOrStdout(), node)
+			}
 			fmt.Fprintln(cmd.OutOrStdout(), plain(args[0]))
 			return nil
 		},
 	}
 	admin.add(cmd)
+	cmd.Flags().BoolVar(&admin.asJSON, "json", false, "print the removed node as JSON")
 	cmd.Flags().BoolVar(&force, "force", false, "remove a Docker host with running containers")
 	return cmd
 }
