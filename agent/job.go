@@ -120,8 +120,8 @@ func (j *job) line(process, level, text string) {
 	if len(j.lines) >= maxLines {
 		return
 	}
-	if len(text) > maxLine {
-		text = strings.ToValidUTF8(text[:maxLine], "") + " …"
+	if text = human.Sanitize(text); len(text) > maxLine {
+		text = human.Truncate(text, maxLine) + " …"
 	}
 	j.lines = append(j.lines, wire.TaskLine{Time: time.Now(), Process: process, Level: level, Text: text})
 }
@@ -135,7 +135,7 @@ func (j *job) step(text string, percent int) {
 	j.agent.progress(&wire.Progress{
 		Container:  j.order.Container,
 		Generation: j.order.Generation,
-		Text:       text,
+		Text:       human.Truncate(text, maxLine),
 		Percent:    percent,
 	})
 }

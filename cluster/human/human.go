@@ -1,5 +1,5 @@
-// Package human writes sizes, times and ids as people read them, the same in pages, commands, logs and errors, and
-// sorts texts as they do.
+// Package human writes sizes, times and ids as people read them, the same in pages, commands, logs and errors. It sorts
+// text in natural order and sanitizes text from other systems.
 //
 // It owns no words of any domain. What programs read back, such as values of settings, is written elsewhere, and so are
 // the texts that cluster/state stores: these must be the same in all versions that apply a command.

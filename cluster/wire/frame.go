@@ -8,6 +8,8 @@ import (
 	"reflect"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"kiosc/cluster/human"
 )
 
 // Version is the protocol version that this kiosc speaks.
@@ -81,8 +83,20 @@ var typeNumbers = func() map[reflect.Type]byte {
 
 var (
 	encMode = must(cbor.EncOptions{Sort: cbor.SortCoreDeterministic, Time: cbor.TimeRFC3339NanoUTC}.EncMode())
-	decMode = must(cbor.DecOptions{MaxArrayElements: 1 << 17, MaxMapPairs: 1 << 12, MaxNestedLevels: 8}.DecMode())
+	decMode = decoder(cbor.UTF8RejectInvalid)
+	// lenientMode reads messages with invalid text, such as an error from Docker. Rejecting one would close the stream,
+	// and the sender would repeat it on the next.
+	lenientMode = decoder(cbor.UTF8DecodeInvalid)
 )
+
+func decoder(text cbor.UTF8Mode) cbor.DecMode {
+	return must(cbor.DecOptions{
+		MaxArrayElements: 1 << 17,
+		MaxMapPairs:      1 << 12,
+		MaxNestedLevels:  8,
+		UTF8:             text,
+	}.DecMode())
+}
 
 func must[T any](v T, err error) T {
 	if err != nil {
@@ -120,7 +134,7 @@ func Write(w io.Writer, msg any) error {
 }
 
 // Read receives a message, as a pointer to its type. It never reads beyond the message. The error is io.EOF when the
-// other side ended before a message began.
+// other side ended before a message began. All strings in the message are valid UTF-8.
 func Read(r io.Reader) (any, error) {
 	var head [frameHead]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -139,11 +153,20 @@ func Read(r io.Reader) (any, error) {
 		return nil, fmt.Errorf("reading a message: %w", noEOF(err))
 	}
 	msg := newMessage()
-	if err := decMode.Unmarshal(body, msg); err != nil {
+	err := decMode.Unmarshal(body, msg)
+	invalidText := errors.As(err, new(*cbor.SemanticError))
+	if invalidText {
+		msg = newMessage()
+		err = lenientMode.Unmarshal(body, msg)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("decoding %T: %w", msg, err)
 	}
 	if err := check(msg); err != nil {
 		return nil, fmt.Errorf("%T breaks a limit: %w", msg, err)
+	}
+	if invalidText {
+		human.SanitizeAll(msg) // after the check: replacements may be longer than what the sender counted
 	}
 	return msg, nil
 }

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -266,14 +267,12 @@ func raw(code byte, body []byte) []byte {
 }
 
 func TestGarbageIsRefused(t *testing.T) {
-	text := func(s string) []byte { b, _ := encMode.Marshal(map[string]string{"Reason": s}); return b }
 	for name, frame := range map[string][]byte{
 		"no type":           {0, 0, 0, 0, 1},
 		"too long":          {0xff, 0xff, 0xff, 0xff, 1},
 		"not CBOR":          raw(3, []byte{0xff, 0xff}),
 		"not a map":         raw(3, []byte{0x83, 1, 2, 3}),
 		"wrong type":        raw(7, []byte("\xa1cSeqax")),
-		"invalid UTF-8":     raw(3, text("\xff")),
 		"bytes after it":    raw(7, []byte("\xa1cSeq\x01\x01")),
 		"a huge list":       raw(4, []byte("\xa1jContainers\x9b\x00\x00\x00\x00\xff\xff\xff\xff")),
 		"nested too deeply": raw(7, append([]byte("\xa1aX"), append(bytes.Repeat([]byte{0x81}, 50), 1)...)),
@@ -283,6 +282,28 @@ func TestGarbageIsRefused(t *testing.T) {
 	}
 	_, err := Read(bytes.NewReader(raw(99, []byte{0xa0})))
 	require.ErrorIs(t, err, ErrUnknownType)
+}
+
+func TestRead_SanitizesInvalidText(t *testing.T) {
+	messages := func(text string) []any {
+		return []any{
+			&Report{Seq: 7, Lines: []TaskLine{{Process: "docker", Text: text}}},
+			&Hello{Name: "host", Labels: map[string]string{text: text, "gpu": "true"}},
+			&Progress{Text: strings.Repeat("a", maxText-4) + text},
+		}
+	}
+	for i, sent := range messages("J\xf6rg") {
+		var stream bytes.Buffer
+		require.NoError(t, Write(&stream, sent))
+		got, err := Read(&stream)
+		require.NoError(t, err)
+		require.Equal(t, messages("J\uFFFDrg")[i], got)
+	}
+}
+
+func TestWrite_LargestCommandFits(t *testing.T) {
+	request := &ForwardRequest{ID: math.MaxUint64, Origin: make([]byte, 25), Command: make([]byte, MaxCommand)}
+	require.NoError(t, Write(io.Discard, request))
 }
 
 func TestNeighbouringVersionsUnderstandEachOther(t *testing.T) {

@@ -3,7 +3,6 @@ package wire
 import (
 	"crypto/sha256"
 	"fmt"
-	"unicode/utf8"
 
 	"kiosc/cluster/datamount"
 )
@@ -21,6 +20,8 @@ const (
 	maxLogLines   = 10_000
 	maxCSR        = 16 << 10
 	maxCAs        = 8
+	// MaxCommand bounds ForwardRequest.Command, leaving space for the other fields.
+	MaxCommand = maxMessage - 128
 	// MaxDataSources bounds Inventory.DataSources.
 	MaxDataSources = 100
 	// MaxListening bounds ProxyAnswer.Listening.
@@ -110,12 +111,8 @@ func check(msg any) error {
 type checker struct{ err error }
 
 func (c *checker) text(what, text string, limit int) {
-	switch {
-	case c.err != nil:
-	case len(text) > limit:
+	if c.err == nil && len(text) > limit {
 		c.err = fmt.Errorf("%s has %d bytes, at most %d may come", what, len(text), limit)
-	case !utf8.ValidString(text):
-		c.err = fmt.Errorf("%s is not UTF-8", what)
 	}
 }
 

@@ -1,10 +1,10 @@
 package access
 
 import (
-	"strings"
 	"sync"
 	"time"
 
+	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 )
 
@@ -80,11 +80,11 @@ func cause(err error) string {
 	if err == nil {
 		return ""
 	}
-	text := err.Error()
+	text := human.Sanitize(err.Error())
 	if len(text) > state.MaxFailureCause {
-		text = text[:state.MaxFailureCause-len(cut)] + cut
+		text = human.Truncate(text, state.MaxFailureCause-len(cut)) + cut
 	}
-	return strings.ToValidUTF8(text, "")
+	return text
 }
 
 // cut ends a text that was too long.

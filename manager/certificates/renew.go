@@ -208,7 +208,7 @@ func reason(err error) string {
 		text = "it took longer than " + human.Took(Timeout)
 	}
 	text = strings.TrimRight(strings.Join(strings.Fields(text), " "), ".")
-	return strings.ToValidUTF8(text[:min(len(text), maxReason)], "")
+	return human.Truncate(text, maxReason)
 }
 
 // obtained is the event of a new certificate.

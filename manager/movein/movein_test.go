@@ -3,6 +3,7 @@ package movein_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -266,4 +267,22 @@ func TestStart(t *testing.T) {
 		require.Equal(t, "mona", c.ActionUser, "as the owner of the project")
 		require.Equal(t, uint64(1), c.Generation, "once")
 	}
+}
+
+func TestImport_SanitizesInvalidValues(t *testing.T) {
+	s := newSite(t)
+	report := run(t, s, strings.NewReplacer(
+		`"extra": {"retries": 0}`, `"extra": {"by": ["J`+"\xf6"+`rg"]}`,
+		`"start {container}"`, `"start\u0000"`,
+		`"Created", "time": "2025-03-02T08:00:00+00:00"`, `"Created", "time": "9999-12-31T23:00:00-05:00"`,
+	).Replace(sample(t)), movein.Options{})
+	require.Contains(t, fmt.Sprint(report.Notes), "outside the years 0 to 9999")
+	var events []string
+	s.View(func(tx *state.Tx) error {
+		return tx.EventsFrom(0, func(e state.Event) bool {
+			events = append(events, e.Description+e.Extra["by"])
+			return true
+		})
+	})
+	require.Contains(t, events, "start\uFFFD[\"J\uFFFDrg\"]")
 }

@@ -3,9 +3,9 @@ package notices
 import (
 	"context"
 	"maps"
-	"strings"
 	"time"
 
+	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 	"kiosc/manager/site"
 )
@@ -50,11 +50,12 @@ func (w *watch) compare(found []site.Concern, known []state.Concern, now time.Ti
 		told[one.Key] = true
 	}
 	for _, one := range found {
-		key := cut(one.Key, state.MaxConcernKey)
+		key := human.Truncate(one.Key, state.MaxConcernKey)
 		there[key] = true
 		since := first(w.since, key, now)
 		if !told[key] && now.Sub(since) >= one.Patience && len(c.Found) < state.MaxConcerns {
-			c.Found = append(c.Found, state.Concern{Key: key, Text: cut(one.Text, state.MaxConcernText), Since: now})
+			text := human.Truncate(one.Text, state.MaxConcernText)
+			c.Found = append(c.Found, state.Concern{Key: key, Text: text, Since: now})
 		}
 	}
 	for _, one := range known {
@@ -66,9 +67,6 @@ func (w *watch) compare(found []site.Concern, known []state.Concern, now time.Ti
 	maps.DeleteFunc(w.gone, func(key string, _ time.Time) bool { return there[key] || !told[key] })
 	return c
 }
-
-// cut is the beginning of a text that is too long for the state.
-func cut(text string, most int) string { return strings.ToValidUTF8(text[:min(len(text), most)], "") }
 
 // first notes when a key was first seen, and returns that.
 func first(times map[string]time.Time, key string, now time.Time) time.Time {

@@ -18,6 +18,8 @@ import (
 	"fmt"
 	"io"
 
+	"kiosc/cluster/human"
+
 	"kiosc/cluster/fault"
 )
 
@@ -165,9 +167,11 @@ func (e *Reader) decode(text []byte) any {
 		return &Unreadable{e.line, kind, "this Kiosc knows no such thing"}
 	}
 	thing := known()
-	if err := json.Unmarshal(raw, thing); err != nil {
+	// Fields that stay raw JSON would keep invalid UTF-8.
+	if err := json.Unmarshal(bytes.ToValidUTF8(raw, []byte("\uFFFD")), thing); err != nil {
 		return &Unreadable{e.line, kind, reasonOf(err)}
 	}
+	human.SanitizeAll(thing)
 	if f, ok := thing.(*File); ok {
 		e.file = &content{from: e, left: f.Pieces}
 		f.Content = e.file

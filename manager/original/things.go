@@ -39,7 +39,9 @@ func (t *Time) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &t.Time); err != nil {
 		return errors.New("it has a time that can't be read")
 	}
-	t.Time = t.UTC()
+	if t.Time = t.UTC(); t.Year() < 0 || t.Year() > 9999 {
+		return errors.New("it has a time outside the years 0 to 9999")
+	}
 	return nil
 }
 

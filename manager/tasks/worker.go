@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
-	"strings"
 	"sync"
 	"time"
 
@@ -177,7 +176,7 @@ func (w *worker) run(ctx context.Context, user string) state.TaskRun {
 
 // kept is as much of a text as the state takes.
 func kept(text string) string {
-	return strings.ToValidUTF8(text[:min(len(text), state.MaxTaskSummary)], "")
+	return human.Truncate(text, state.MaxTaskSummary)
 }
 
 // safely keeps a fault in one task from ending the manager.

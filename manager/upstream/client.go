@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 )
 
 // Source is a site that is asked.
@@ -205,6 +206,6 @@ func explain(host string, err error) error {
 	case errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, context.DeadlineExceeded):
 		what = "did not answer in time"
 	}
-	return fault.New(fault.Unavailable, "The upstream site "+cut(host, 253)+" "+what+
+	return fault.New(fault.Unavailable, "The upstream site "+human.Truncate(host, 253)+" "+what+
 		". Nothing was changed; the next sync tries again.")
 }

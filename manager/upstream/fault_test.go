@@ -59,7 +59,7 @@ func TestFaultsChangeNothing(t *testing.T) {
 		{"no users", "lacks the users or the projects", reply(`{"projects":{}}`)},
 		{"no projects", "lacks the users or the projects", reply(`{"users":{}}`)},
 		{"two answers", "behind its end", reply(string(raw) + string(raw))},
-		{"not UTF-8", "not UTF-8", reply("\xff" + string(raw))},
+		{"a stray first byte", "not the JSON", reply("\xff" + string(raw))},
 		{"a wrong type", `can't be a number`, changed(`"title":"Mice"`, `"title":7`)},
 		{"100 MiB", "more than 64 MiB", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Length", fmt.Sprint(100<<20))
@@ -301,4 +301,12 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("not a sentence for people: %v", err)
 		}
 	})
+}
+
+func TestSync_SanitizesInvalidText(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	body := strings.Replace(string(usual().json()), `"title":"Mice"`, `"title":"M`+"\xe4"+`use\u0000"`, 1)
+	s.mustSync(serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }), options)
+	require.Contains(t, fmt.Sprint(s.tree()), "M\uFFFDuse\uFFFD")
 }

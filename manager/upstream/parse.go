@@ -10,11 +10,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 )
 
@@ -42,7 +42,7 @@ type Answer struct {
 func (a *Answer) skip(kind, name, reason string) {
 	a.skipped = append(a.skipped, state.UpstreamSkip{
 		Kind:   kind,
-		Name:   cut(strings.ToValidUTF8(name, ""), 300),
+		Name:   human.Truncate(name, 300),
 		Reason: reason,
 	})
 }
@@ -80,9 +80,6 @@ func Parse(raw []byte) (*Answer, error) {
 	if len(raw) > MaxAnswer {
 		return nil, errBroken("it has more than %d MiB", MaxAnswer>>20)
 	}
-	if !utf8.Valid(raw) {
-		return nil, errBroken("it is not UTF-8")
-	}
 	var p payload
 	read := json.NewDecoder(bytes.NewReader(raw))
 	if err := read.Decode(&p); err != nil {
@@ -97,6 +94,7 @@ func Parse(raw []byte) (*Answer, error) {
 	if len(p.Users) > maxUsers || len(p.Projects) > maxProjects {
 		return nil, errBroken("it has more than %d users or %d projects", maxUsers, maxProjects)
 	}
+	human.SanitizeAll(&p)
 	a := &Answer{byName: make(map[string]*user, len(p.Users))}
 	a.readUsers(p.Users)
 	if err := a.readProjects(p.Projects); err != nil || p.AppSettings == nil {
@@ -155,9 +153,9 @@ func (a *Answer) readUsers(all map[string]userJSON) {
 			UpstreamUser: state.UpstreamUser{
 				ID:               id,
 				Name:             in.Username,
-				FullName:         cut(in.Name, 255),
-				FirstName:        cut(in.FirstName, 150),
-				LastName:         cut(in.LastName, 150),
+				FullName:         human.Truncate(in.Name, 255),
+				FirstName:        human.Truncate(in.FirstName, 150),
+				LastName:         human.Truncate(in.LastName, 150),
 				Email:            in.Email,
 				AdditionalEmails: in.AdditionalEmails,
 				Groups:           slices.Clone(in.Groups),
@@ -201,17 +199,6 @@ func authType(groups []string) state.AuthType {
 		return state.AuthOIDC
 	}
 	return state.AuthLDAP
-}
-
-// cut shortens a text to a number of bytes.
-func cut(text string, limit int) string {
-	if len(text) <= limit {
-		return text
-	}
-	for limit > 0 && !utf8.RuneStart(text[limit]) {
-		limit--
-	}
-	return text[:limit]
 }
 
 // readProjects takes the projects whose members are given, with the categories above them, and those that are revoked.
@@ -302,8 +289,8 @@ func (r *projectReader) take(id string) {
 			Parent:      r.parent(id),
 			Title:       in.Title,
 			Type:        state.Type(in.Type),
-			Description: cut(in.Description, state.MaxProjectDescription),
-			Readme:      cut(in.Readme, state.MaxReadme),
+			Description: human.Truncate(in.Description, state.MaxProjectDescription),
+			Readme:      human.Truncate(in.Readme, state.MaxReadme),
 		},
 		fault: r.misplaced(id),
 	}

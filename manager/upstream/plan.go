@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 )
 
@@ -131,7 +132,7 @@ func (p *planner) skip(kind, name string, err error) {
 	if errors.As(err, &refused) {
 		reason = refused.Sentence()
 	}
-	p.tally.Skipped = append(p.tally.Skipped, state.UpstreamSkip{Kind: kind, Name: cut(name, 300), Reason: reason})
+	p.tally.Skipped = append(p.tally.Skipped, state.UpstreamSkip{Kind: kind, Name: human.Truncate(name, 300), Reason: reason})
 }
 
 var (

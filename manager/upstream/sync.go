@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 )
 
@@ -194,7 +195,7 @@ func (s *Syncer) note(ctx context.Context, done state.UpstreamTally, failed erro
 	next := last
 	next.Error = ""
 	if failed != nil {
-		next.Error = cut(s.sentence(failed), state.MaxTaskSummary)
+		next.Error = human.Truncate(s.sentence(failed), state.MaxTaskSummary)
 	} else {
 		next.Skipped, next.Skips = len(done.Skipped), done.Skipped[:min(len(done.Skipped), state.MaxUpstreamSkips)]
 	}
