@@ -22,3 +22,9 @@ func (m *Manager) Members() int {
 	members, _ := m.node.Members()
 	return len(members)
 }
+
+// Propose proposes a command on this manager.
+func (m *Manager) Propose(ctx context.Context, c state.Command) error {
+	_, err := m.node.Propose(ctx, c)
+	return err
+}

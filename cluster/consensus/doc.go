@@ -10,6 +10,7 @@
 //   - A node that has lost anything which it had confirmed doesn't start, and never votes.
 //   - What this node has applied is part of its state again at its next start, without a leader, and nothing else is:
 //     not even a power failure brings back a right whose end was confirmed here.
+//   - The leader appends only commands that it can decode.
 //   - An answer counts for a node only if it comes from that node, wherever it is.
 //   - Propose returns a result only after this node has applied the command: its caller reads its own write.
 //   - At most one function passed to Lead runs at a time in the whole cluster, up to the time that a deposed leader

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -32,4 +33,20 @@ func (c *Config) SilentRaft() {
 // PatientRaft has Raft wait for another leader for longer than any test.
 func (c *Config) PatientRaft() {
 	c.tune = func(rc *raft.Config) { rc.HeartbeatTimeout, rc.ElectionTimeout = time.Hour, time.Hour }
+}
+
+// AppendOffline adds commands to the BoltDB or WAL log of a stopped node and returns the first one's index.
+func AppendOffline(dir string, commands ...[]byte) (first uint64, err error) {
+	log, err := openLog(dir, "", newFailure())
+	if err != nil {
+		return 0, err
+	}
+	defer log.Close()
+	var last raft.Log
+	index, err := log.LastIndex()
+	err = errors.Join(err, log.GetLog(index, &last))
+	for i, command := range commands {
+		err = errors.Join(err, log.StoreLog(&raft.Log{Index: index + 1 + uint64(i), Term: last.Term, Data: command}))
+	}
+	return index + 1, err
 }

@@ -21,6 +21,7 @@ type fsm struct {
 	failure *failure
 	mark    *mark // nil for none
 	writes  *writes
+	logger  Logger
 	room    func(bytes int64) error // see Config.Room
 }
 
@@ -47,26 +48,39 @@ func (f *fsm) apply(logs []*raft.Log) error {
 		if origins[i], marked = readOrigin(log.Extensions); marked && origins[i].term != log.Term {
 			continue // it missed its term; see origin
 		}
-		c, err := state.Decode(log.Data)
-		if err != nil {
-			return fmt.Errorf("reading entry %d of the log: %w", log.Index, err)
-		}
-		batch[i].Command = c
+		batch[i] = state.DecodeEntry(log.Index, log.Data)
 	}
 	results, err := f.store.Apply(batch)
 	if err != nil {
-		return err
+		return f.explain(err)
 	}
 	last := logs[len(logs)-1]
 	f.mark.reached(last.Index, slices.ContainsFunc(batch, func(e state.Entry) bool {
 		return state.Restricts(e.Command)
 	}))
 	for i, log := range logs {
+		if errors.Is(results[i].Err, state.ErrUnstorable) {
+			f.logger.Warn("rejected a Raft entry that cannot be stored", "index", log.Index, "error", results[i].Err)
+		}
 		f.waiting.applied(origins[i], results[i], origins[i].term == log.Term)
 	}
 	f.waiting.reached(last.Term)
 	f.commits.reached(last.Index, last.Term, slices.ContainsFunc(origins, f.waiting.foreign))
 	return nil
+}
+
+// explain adds the remedy to the error of an entry that cannot be applied.
+func (f *fsm) explain(err error) error {
+	var entry *state.EntryError
+	if !errors.As(err, &entry) || errors.Is(err, state.ErrNewer) {
+		return err
+	}
+	if entry.Stack != nil {
+		f.logger.Error("a Raft entry caused a panic", "index", entry.Index, "stack", string(entry.Stack))
+	}
+	return fmt.Errorf("%w. If other managers keep running, remove this one and join it again with an empty data "+
+		"directory. If all managers fail at this entry, use \"kiosc cluster recover --skip-entry %d\"; its --help "+
+		"lists the steps", err, entry.Index)
 }
 
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {

@@ -160,6 +160,7 @@ func (n *Node) start(cfg Config, rc *raft.Config, d *disk) error {
 		mark:    n.mark,
 		writes:  n.log.writes,
 		room:    cfg.Room,
+		logger:  cfg.Logger,
 	}
 	if n.sure, err = d.resume(fsm, n.id); err != nil {
 		return err

@@ -173,7 +173,7 @@ func (n *Node) attempt(ctx context.Context, raw []byte) (state.Result, error) {
 	defer n.waiting.forget(w)
 	if leader == n.id {
 		go func() { // ends by enqueueTimeout, and when Raft has settled the entry
-			if err := n.Take(w.origin, raw)(); errors.Is(err, ErrNotTaken) {
+			if err := n.Take(w.origin, raw)(); err != nil {
 				w.refuse(err)
 			}
 		}()
@@ -190,10 +190,15 @@ func (n *Node) attempt(ctx context.Context, raw []byte) (state.Result, error) {
 	}
 }
 
-// Take puts another node's command into the log, if this node leads. It doesn't wait: the returned function does, and
-// says with ErrNotTaken that the command is not in the log. It returns nil also where the outcome is not known here;
-// the other node learns of it by applying the log.
+// Take appends a command to the log if this node leads and can decode it. The returned function waits for the commit.
+// Its error means that the command is not in the log; after ErrNotTaken it may be proposed again. It also returns nil
+// if the outcome is unknown here: the proposer learns the outcome by applying the log.
 func (n *Node) Take(origin, command []byte) (wait func() error) {
+	// Managers of earlier releases forward commands without checking them.
+	if err := state.Check(command); err != nil {
+		n.logger.Warn("rejected a command that cannot be decoded", "error", err)
+		return func() error { return state.ErrUnstorable }
+	}
 	began := time.Now()
 	future := n.raft.ApplyLog(raft.Log{Data: command, Extensions: origin}, enqueueTimeout)
 	return func() error {

@@ -34,7 +34,19 @@ func Restricts(c Command) bool {
 	return ok && !r.is(harmless)
 }
 
-// Encode gives a command's bytes for the Raft log: format, kind, flags, then CBOR.
+// ErrUnstorable rejects a command with a value that the store cannot represent. Input validation should have rejected
+// the value earlier, with the name of its field.
+var ErrUnstorable = fault.New(fault.Invalid, "The change was not saved because it contains invalid text, a date out "+
+	"of range, or a value that is too large. Correct the input and try again.")
+
+// unstorable keeps the cause for logs.
+func unstorable(cause error) error { return fmt.Errorf("%w (%v)", ErrUnstorable, cause) }
+
+// errPoison marks a command that is intact, but was encoded with a value that the decoder rejects.
+var errPoison = errors.New("a value exceeds the decoder's limits")
+
+// Encode returns a command's bytes for the Raft log: format, kind, flags, then CBOR. It fails with ErrUnstorable if
+// Decode would reject them.
 func Encode(c Command) ([]byte, error) {
 	r, ok := rowOf(c)
 	if !ok {
@@ -42,7 +54,7 @@ func Encode(c Command) ([]byte, error) {
 	}
 	body, err := store.Marshal(c)
 	if err != nil {
-		return nil, fmt.Errorf("encoding %T: %w", c, err)
+		return nil, unstorable(fmt.Errorf("encoding %T: %w", c, err))
 	}
 	var flags byte
 	if r.is(skippable) {
@@ -66,50 +78,22 @@ func Decode(raw []byte) (Command, error) {
 	}
 	c := r.new()
 	if err := store.Unmarshal(raw[3:], c); err != nil {
+		if store.ExceedsLimits(err) {
+			err = fmt.Errorf("%w: %w", errPoison, err)
+		}
 		return nil, fmt.Errorf("decoding %T: %w", c, err)
 	}
 	return c, nil
 }
 
-// Entry is one command with its place in the Raft log.
-type Entry struct {
-	Index   uint64
-	Command Command
-}
-
-// Result is what became of one command.
-type Result struct {
-	// Value is what the command returns, such as the changed object.
-	Value any
-	// Err is an *Error where a rule forbade the command.
-	Err error
-}
-
-// Apply applies a batch in one transaction, in order, and returns one result each. Entries at or below AppliedIndex
-// are passed over. A returned error means that the state file can't be written or is damaged: the node must stop.
-func (s *Store) Apply(batch []Entry) ([]Result, error) {
-	results, changes := make([]Result, len(batch)), make([]store.Change, len(batch))
-	for i, entry := range batch {
-		changes[i] = store.Change{Index: entry.Index, Make: func(kv *store.Tx) (refused, failure error) {
-			results[i], failure = entry.apply(&Tx{kv})
-			return results[i].Err, failure
-		}}
+// Check returns an error unless an encoded command decodes, including the commands nested in it.
+func Check(raw []byte) error {
+	for {
+		c, err := Decode(raw)
+		outer, ok := c.(*Recorded)
+		if !ok || len(outer.Command) == 0 {
+			return err
+		}
+		raw = outer.Command
 	}
-	if err := s.file.Apply(changes); err != nil {
-		return nil, err
-	}
-	return results, nil
-}
-
-// apply returns an error only where the node can't go on.
-func (e *Entry) apply(tx *Tx) (Result, error) {
-	if e.Command == nil {
-		return Result{}, nil
-	}
-	value, err := e.Command.apply(tx)
-	var refused *fault.Error
-	if err != nil && !errors.As(err, &refused) {
-		return Result{}, fmt.Errorf("applying %T at index %d: %w", e.Command, e.Index, err)
-	}
-	return Result{Value: value, Err: err}, nil
 }

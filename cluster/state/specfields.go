@@ -334,7 +334,7 @@ var SpecFields = append([]SpecField{
 		Name:    "bar",
 		Label:   "Bar above the app",
 		Section: SectionAddress,
-		Since:   4,
+		Since:   5, // release 71249c1 writes it at level 4, but a snapshot by 0.9.0 would drop it
 		Live:    true,
 		Help:    "A thin bar with the app's title, the way back, a restart for those who may, and help.",
 		About:   "See [visitors.md](visitors.md#a-bar-above-the-app).",

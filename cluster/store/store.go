@@ -3,6 +3,7 @@
 //
 // What must always hold:
 //   - A change is made whole or not at all, and the index moves on with it in the same transaction.
+//   - Put writes only values that Get can read.
 //   - Reading never waits for writing, nor for a snapshot.
 //
 // The file isn't synced on each write: the log is the durable copy, and AppliedIndex tells how far the file has come.

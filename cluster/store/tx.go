@@ -7,7 +7,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/fxamacker/cbor/v2"
 	bolt "go.etcd.io/bbolt"
 )
 
@@ -40,28 +39,6 @@ func (tx *Tx) bucket(name []byte) *bolt.Bucket {
 	}
 	return b
 }
-
-var (
-	encMode = must(cbor.EncOptions{
-		Sort:    cbor.SortCoreDeterministic,
-		Time:    cbor.TimeRFC3339NanoUTC,
-		TimeTag: cbor.EncTagNone,
-	}.EncMode())
-	decMode = must(cbor.DecOptions{MaxArrayElements: 1 << 20, MaxMapPairs: 1 << 16, MaxNestedLevels: 16}.DecMode())
-)
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-// Marshal encodes a value as the store does: the same value gives the same bytes everywhere.
-func Marshal(v any) ([]byte, error) { return encMode.Marshal(v) }
-
-// Unmarshal is the reverse of Marshal, with limits on what it takes.
-func Unmarshal(raw []byte, v any) error { return decMode.Unmarshal(raw, v) }
 
 // Get decodes the value at key and tells whether there was one. An undecodable value is an error: the file is damaged.
 func Get[T any](tx *Tx, bucket, key []byte) (v T, ok bool, err error) {
@@ -126,7 +103,7 @@ func (tx *Tx) Before(bucket, prefix, end []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// Put stores a value.
+// Put stores a value, or fails with ErrUnstorable.
 func (tx *Tx) Put(bucket, key []byte, v any) error {
 	raw, err := Marshal(v)
 	if err != nil {
@@ -135,8 +112,11 @@ func (tx *Tx) Put(bucket, key []byte, v any) error {
 	return tx.PutRaw(bucket, key, raw)
 }
 
-// PutRaw stores bytes as they are, and none as well.
+// PutRaw stores bytes as they are, and none as well. It fails with ErrUnstorable if the key is empty or too long.
 func (tx *Tx) PutRaw(bucket, key, raw []byte) error {
+	if len(key) == 0 || len(key) > bolt.MaxKeySize {
+		return fmt.Errorf("%w: a key of %d bytes in %s", ErrUnstorable, len(key), bucket)
+	}
 	if raw == nil {
 		raw = []byte{} // which Raw tells from no key at all
 	}

@@ -138,8 +138,8 @@ func firstErr(results []state.Result) error {
 
 // Recover makes the manager of a data directory the only member of its cluster, with all that its log has. It is for a
 // cluster whose majority is lost for good; the other managers must never be started again with their old data. The
-// manager must not run.
-func Recover(dataDir, clusterAddress string, logger consensus.Logger) error {
+// manager must not run. skip lists the indexes of entries that cannot be applied; see consensus.Recover.
+func Recover(dataDir, clusterAddress string, logger consensus.Logger, skip ...uint64) error {
 	lock, err := datadir.Lock(dataDir)
 	if err != nil {
 		return err
@@ -159,5 +159,5 @@ func Recover(dataDir, clusterAddress string, logger consensus.Logger) error {
 	}
 	defer store.Close()
 	return consensus.Recover(filepath.Join(dataDir, datadir.RaftDir), store,
-		consensus.Member{ID: identity.NodeID, Address: clusterAddress}, logger)
+		consensus.Member{ID: identity.NodeID, Address: clusterAddress}, logger, skip...)
 }

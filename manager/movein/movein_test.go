@@ -279,7 +279,7 @@ func TestImport_SanitizesInvalidValues(t *testing.T) {
 	require.Contains(t, fmt.Sprint(report.Notes), "outside the years 0 to 9999")
 	var events []string
 	s.View(func(tx *state.Tx) error {
-		return tx.EventsFrom(0, func(e state.Event) bool {
+		return tx.EventsFrom(0, func(e *state.Event) bool {
 			events = append(events, e.Description+e.Extra["by"])
 			return true
 		})

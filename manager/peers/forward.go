@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
 
@@ -16,6 +17,10 @@ var _ consensus.Forwarder = (*Peers)(nil)
 
 // Forward hands a command to the leader, see consensus.Forwarder.
 func (p *Peers) Forward(ctx context.Context, leader string, origin, command []byte, refused func(error)) {
+	if len(command) > wire.MaxCommand { // sending it would fail and close the stream for all later commands
+		refused(state.ErrUnstorable)
+		return
+	}
 	_, f := p.peer(leader).session()
 	if f == nil {
 		refused(consensus.ErrNotTaken)
