@@ -56,7 +56,15 @@ func languageField(setting string) field {
 func (ui *UI) setLanguage(v *visit) error {
 	language := locale.Language(strings.Clone(v.FormValue("language")))
 	if err := ui.svc.People.SetLanguage(v.UserContext(), v.Actor, language); err != nil {
-		return err
+		status, fields, message, show := formError(v.Ctx, err)
+		if !show {
+			return err
+		}
+		p := ui.accountPage(v)
+		if p.Speaks.Errors = fields["language"]; p.Speaks.Errors == nil {
+			p.Speaks.Errors = []string{message}
+		}
+		return render(v.Ctx, status, p)
 	}
 	return v.Redirect("/account/")
 }

@@ -221,7 +221,7 @@ func (ui *UI) upload(v *visit) error {
 	var refused *fault.Error
 	switch {
 	case errors.As(err, &refused) && refused.Code != fault.Internal && refused.Code != fault.NotFound &&
-		refused.Code != fault.Forbidden:
+		refused.Code != fault.Forbidden && refused.Fields == nil: // only a malformed form still has Fields here
 		ui.setFlash(v.Ctx, flash{Bad: true, Text: refused.Message})
 	case err != nil:
 		return err

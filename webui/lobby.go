@@ -51,11 +51,14 @@ func (ui *UI) lobby(v *visit) error {
 	if !view.Rights[auth.ProxyContainer] {
 		return errNotAllowed
 	}
-	next := withoutValues(nextInApp(view, v.Query("next")))
-	if asked, err := ui.askForValues(v, view, next); asked || err != nil {
+	values, err := valuesFrom(v, view)
+	if err != nil {
 		return err
 	}
-	values := valuesFrom(v)
+	next := withoutValues(view, nextInApp(view, v.Query("next")))
+	if asked, err := ui.askForValues(v, view, next, values); asked || err != nil {
+		return err
+	}
 	other := len(view.Parameters) > 0 && values != nil && !maps.Equal(values, view.Values)
 	if view.State == state.Running && !view.Pending() && !view.Silent && !other {
 		return v.Redirect(next)
@@ -85,7 +88,15 @@ func (ui *UI) openApp(v *visit) error {
 	if err != nil {
 		return err
 	}
-	if _, err := ui.svc.Apps.Open(v.UserContext(), v.Actor, container, valuesFrom(v)); err != nil {
+	view, err := ui.svc.Apps.Visited(v.Actor, container)
+	if err != nil {
+		return err
+	}
+	values, err := valuesFrom(v, view)
+	if err != nil {
+		return err
+	}
+	if _, err := ui.svc.Apps.Open(v.UserContext(), v.Actor, container, values); err != nil {
 		return err
 	}
 	if wantsJSON(v.Ctx) {

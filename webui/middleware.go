@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"net/url"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/manager/apps"
 	"kiosc/manager/auth"
+	"kiosc/manager/incoming"
 	"kiosc/manager/locale"
 	"kiosc/manager/service"
 )
@@ -111,6 +113,9 @@ func (ui *UI) data(h handler) fiber.Handler {
 		ui.headers(c)
 		ui.catchUp(c)
 		c.Request().Header.Set(fiber.HeaderAccept, fiber.MIMEApplicationJSON)
+		if err := incoming.CheckHead(c); err != nil {
+			return ui.fail(c, err)
+		}
 		v, err := ui.visit(c)
 		if err == nil {
 			err = h(v)
@@ -127,7 +132,7 @@ func (ui *UI) data(h handler) fiber.Handler {
 func (ui *UI) uploading(h handler) fiber.Handler {
 	return func(c *fiber.Ctx) error {
 		ui.headers(c)
-		err := ui.refuseCrossSite(c)
+		err := cmp.Or(incoming.CheckHead(c), ui.refuseCrossSite(c))
 		if err == nil && !wantsJSON(c) {
 			err = refuseScripts(c)
 		}
@@ -205,22 +210,22 @@ var (
 	errNoPage = fault.New(fault.NotFound, "There is no such page.")
 )
 
-// refuse turns away what no page answers: a form from another site or of any length, and a script that wants a page. A
-// script may send a form if it takes JSON for an answer, which never has a token in it.
+// refuse turns away what no page answers: invalid text, a form from another site or of any length, and a script that
+// wants a page. A script may send a form if it takes JSON for an answer, which never has a token in it.
 func (ui *UI) refuse(c *fiber.Ctx) error {
 	if c.Method() != fiber.MethodPost || !wantsJSON(c) {
 		if err := refuseScripts(c); err != nil {
 			return err
 		}
 	}
-	if c.Method() != fiber.MethodPost {
-		return nil
+	if err := incoming.CheckHead(c); err != nil || c.Method() != fiber.MethodPost {
+		return err
 	}
 	length := c.Request().Header.ContentLength()
 	if length > maxForm || length < 0 && c.Request().IsBodyStream() || len(c.Request().Body()) > maxForm {
 		return errTooLong
 	}
-	return ui.refuseCrossSite(c)
+	return cmp.Or(ui.refuseCrossSite(c), incoming.CheckForm(c))
 }
 
 // refuseScripts keeps the pages, and with them the CSRF token, from the scripts of apps, which run in the same origin.

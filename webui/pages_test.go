@@ -83,7 +83,7 @@ func TestWhoSeesWhat(t *testing.T) {
 		{"GET", "/static/none.js", [4]int{404, 404, 404, 404}},
 		{"GET", "/containers/garbage", [4]int{302, 404, 404, 404}},
 		{"GET", "/containers/detail/" + strings.ToUpper(fresh), [4]int{302, 404, 404, 404}},
-		{"GET", "/containers/detail/" + fresh + "%00x", [4]int{302, 404, 404, 404}},
+		{"GET", "/containers/detail/" + fresh + "%00x", [4]int{400, 400, 400, 400}},
 		{"GET", "/containers/detail/" + uuid.NewString(), [4]int{302, 404, 404, 404}},
 	}
 	for _, r := range routes {

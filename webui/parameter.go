@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/apps"
+	"kiosc/manager/incoming"
 )
 
 // valuePrefix begins the names of what links and forms say for an app's parameters, such as p.dataset=GSE123.
@@ -30,8 +31,8 @@ var parametersTemplate = parse("parameters.html")
 func (p parametersPage) Render(w io.Writer) error { return parametersTemplate.Execute(w, p) }
 
 // valuesFrom are the values that an address has for parameters, itself or in the address where the app is to be opened;
-// nil for none.
-func valuesFrom(v *visit) (values map[string]string) {
+// nil for none. Names in the latter that the container does not declare belong to the app.
+func valuesFrom(v *visit, view apps.ContainerView) (values map[string]string, _ error) {
 	take := func(query url.Values) {
 		for name, all := range query {
 			if name, ours := strings.CutPrefix(name, valuePrefix); ours {
@@ -43,13 +44,24 @@ func valuesFrom(v *visit) (values map[string]string) {
 		}
 	}
 	if next, err := url.Parse(v.Query("next")); err == nil {
-		take(next.Query())
+		query := next.Query()
+		maps.DeleteFunc(query, func(name string, _ []string) bool { return !declares(view, name) })
+		if err := incoming.CheckValues(query); err != nil { // these were still escaped when the request was checked
+			return nil, err
+		}
+		take(query)
 	}
 	query, err := url.ParseQuery(string(v.Request().URI().QueryString()))
 	if err == nil {
 		take(query)
 	}
-	return values
+	return values, nil
+}
+
+// declares reports whether a name in a query is that of one of the container's parameters.
+func declares(view apps.ContainerView, name string) bool {
+	name, prefixed := strings.CutPrefix(name, valuePrefix)
+	return prefixed && view.Parameters[name] != ""
 }
 
 // queryOfValues is the reverse of valuesFrom.
@@ -62,11 +74,11 @@ func queryOfValues(values map[string]string) string {
 }
 
 // withoutValues takes the values out of an address in an app.
-func withoutValues(next string) string {
+func withoutValues(view apps.ContainerView, next string) string {
 	path, query, _ := strings.Cut(next, "?")
 	var kept []string
 	for _, one := range strings.Split(query, "&") {
-		if one != "" && !strings.HasPrefix(one, valuePrefix) {
+		if name, _, _ := strings.Cut(one, "="); one != "" && !declares(view, name) {
 			kept = append(kept, one)
 		}
 	}
@@ -77,8 +89,8 @@ func withoutValues(next string) string {
 }
 
 // askForValues shows the form, unless the visitor has said what is needed or goes on with the instance that there is.
-func (ui *UI) askForValues(v *visit, view apps.ContainerView, next string) (asked bool, err error) {
-	values := valuesFrom(v)
+func (ui *UI) askForValues(v *visit, view apps.ContainerView, next string,
+	values map[string]string) (asked bool, err error) {
 	if len(view.Parameters) == 0 || view.Of != "" && (values == nil || maps.Equal(values, view.Values)) {
 		return false, nil
 	}

@@ -116,6 +116,9 @@ func (ui *UI) setPicture(v *visit) error {
 	if err != nil {
 		return err
 	}
+	if err := incoming.CheckForm(v.Ctx); err != nil {
+		return err
+	}
 	form, err := v.MultipartForm()
 	if err != nil {
 		return incoming.ErrBroken

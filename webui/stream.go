@@ -14,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"kiosc/cluster/fault"
+	"kiosc/manager/incoming"
 )
 
 // stream is an answer of events. Several feeds may send to it at once.
@@ -66,6 +67,9 @@ type sharedKey struct{}
 // HTTP/1.1, so all its windows share one; see frontend/src/shared.ts.
 func (ui *UI) shareEvents(c *fiber.Ctx) error {
 	ui.headers(c)
+	if err := incoming.CheckHead(c); err != nil {
+		return ui.fail(c, err)
+	}
 	addresses := c.Context().QueryArgs().PeekMulti("of")
 	if len(addresses) > maxUserStreams {
 		return ui.fail(c, errTooManyPages)

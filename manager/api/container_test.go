@@ -122,7 +122,7 @@ func TestBadInputs(t *testing.T) {
 		{"a list", `[]`, `{"non_field_errors":["Invalid data. Expected a dictionary."]}`},
 		{"null", `null`, `{"non_field_errors":["Invalid data. Expected a dictionary."]}`},
 		{"a text", `"x"`, `{"non_field_errors":["Invalid data. Expected a dictionary."]}`},
-		{"invalid UTF-8", field("description", "\"a\xff\""), "JSON parse error - the text is not valid UTF-8."},
+		{"invalid UTF-8", field("description", "\"a\xff\""), `{"description":["This field must be valid text."]}`},
 		{"deeply nested", field("environment", strings.Repeat("[", 200000)),
 			"JSON parse error - objects and lists are nested"},
 		{"deeply nested object", field("environment", strings.Repeat(`{"a":`, 200)+"1"+strings.Repeat("}", 200)),

@@ -10,6 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/manager/incoming"
 )
 
@@ -35,6 +36,9 @@ func decodeForm(c *fiber.Ctx) (*input, error) {
 // formInput makes a form's fields the input that JSON would have been. All of them are text, and several of one name
 // are a list.
 func formInput(fields url.Values) (*input, error) {
+	if err := incoming.CheckValues(fields); err != nil {
+		return nil, err
+	}
 	in := &input{raw: make(map[string]json.RawMessage, len(fields)), faults: make(fault.Fields), form: true}
 	for name, values := range fields {
 		var v any = values
@@ -84,5 +88,6 @@ func (in *input) fromText(raw json.RawMessage, v any) bool {
 		}
 	}
 	structured := strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[") || strings.HasPrefix(text, `"`)
-	return (in.form || !structured) && text != "null" && json.Unmarshal([]byte(text), v) == nil
+	return (in.form || !structured) && text != "null" && human.ValidJSONText([]byte(text)) &&
+		json.Unmarshal([]byte(text), v) == nil
 }

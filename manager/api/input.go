@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"mime"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/manager/incoming"
 )
 
 // maxDepth is how deep JSON may be nested. Go would take ten thousand levels, at which other programs that read the
@@ -37,9 +37,6 @@ func decode(c *fiber.Ctx) (*input, error) {
 		return nil, errMediaType // before Body, which would write a multipart form anew
 	}
 	body := c.Request().Body()
-	if !utf8.Valid(body) {
-		return nil, parseError("the text is not valid UTF-8.")
-	}
 	if nesting(body) > maxDepth {
 		return nil, parseError(fmt.Sprintf("objects and lists are nested more than %d levels deep.", maxDepth))
 	}
@@ -55,7 +52,7 @@ func decode(c *fiber.Ctx) (*input, error) {
 	case err != nil:
 		return nil, parseError("the text is not JSON.")
 	}
-	return in, nil
+	return in, incoming.CheckJSON(body)
 }
 
 // read decodes a request's body and reads its fields into one value, for which it may not leave out those required.

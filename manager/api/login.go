@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/incoming"
 	"kiosc/manager/people"
 )
 
@@ -55,6 +56,9 @@ func (a *API) byPassword(c *fiber.Ctx) (auth.Actor, error) {
 			err = errNoCredentials // the operator is no user, who could have a token
 		}
 		return actor, err
+	}
+	if err := incoming.CheckText("username", name); err != nil {
+		return auth.Actor{}, err
 	}
 	address := c.Get(fiber.HeaderXForwardedFor)
 	user, err := a.service.People.CheckLogin(c.UserContext(), name, password, address)

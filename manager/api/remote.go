@@ -7,6 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/manager/incoming"
 	"kiosc/manager/upstream"
 )
 
@@ -21,6 +22,9 @@ func (a *API) remoteAnswer(c *fiber.Ctx) error {
 	wants, ok := upstream.WantsOf(c.Get(fiber.HeaderAccept), c.Get(upstream.Extension))
 	if !ok {
 		return a.fail(c, errVersion)
+	}
+	if err := incoming.CheckHead(c); err != nil {
+		return a.fail(c, err)
 	}
 	secret, err := url.PathUnescape(c.Params("secret"))
 	if err != nil {

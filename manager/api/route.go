@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/manager/auth"
+	"kiosc/manager/incoming"
 	"kiosc/manager/service"
 )
 
@@ -43,7 +44,7 @@ func (a *API) routeFor(who identify, r fiber.Router, path string, accepted media
 	return added
 }
 
-// with makes a Fiber handler: it checks the version asked for, finds out who calls, and renders errors.
+// with makes a Fiber handler: it checks the requested version and the URL, finds out who calls, and renders errors.
 func (a *API) with(who identify, accepted media, h handler) fiber.Handler {
 	return func(c *fiber.Ctx) error {
 		unasked(c)
@@ -52,6 +53,9 @@ func (a *API) with(who identify, accepted media, h handler) fiber.Handler {
 			return a.fail(c, errVersion)
 		}
 		c.Locals(versionKey{}, version)
+		if err := incoming.CheckHead(c); err != nil {
+			return a.fail(c, err)
+		}
 		actor, err := who(c)
 		if err != nil {
 			return a.fail(c, err)

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -173,6 +174,9 @@ func (c *client) open(ctx context.Context, method, path string, in any) (io.Read
 func (c *client) sendJSON(ctx context.Context, method, path string, in any) (*http.Response, error) {
 	if in == nil {
 		return c.do(ctx, method, path, "", nil)
+	}
+	if err := checkText("", reflect.ValueOf(in)); err != nil {
+		return nil, err
 	}
 	body, err := json.Marshal(in)
 	if err != nil {

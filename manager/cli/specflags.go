@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 )
 
@@ -60,6 +61,9 @@ func (f *specFlag) json() (any, error) {
 	text := f.String()
 	if f.Value.Input == state.InputCheck {
 		return text != "false", nil
+	}
+	if !human.ValidText(text) {
+		return nil, invalidText("--" + flagName(f.SpecField))
 	}
 	var spec state.Spec
 	if wrong := f.Value.SetText(&spec, text); wrong != "" {
@@ -131,6 +135,9 @@ func (f *specFlags) addVariables(in map[string]any, now map[string]json.RawMessa
 	before, given := in[environmentName]
 	if !given {
 		before = now[environmentName]
+	}
+	if err := checkText(environmentName, reflect.ValueOf(before)); err != nil {
+		return err
 	}
 	raw, err := json.Marshal(before)
 	if err != nil {

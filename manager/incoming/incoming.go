@@ -1,10 +1,11 @@
-// Package incoming reads the bodies of requests that may be larger than a manager wants to hold in memory.
+// Package incoming validates the text in requests for pages, the REST API and the admin socket, and reads bodies that
+// may be larger than a manager wants to hold in memory.
 //
 // It owns how a body becomes bytes or the parts of a form. It knows no use case: who may send what, and where a file
 // goes, is its callers' concern.
 //
 // What must always hold: no body is read whole without a limit, and a body that breaks off is an error and never looks
-// like one that has ended.
+// like one that has ended. Text that passes is UTF-8 without NUL. File contents and requests for apps are not checked.
 package incoming
 
 import (
@@ -14,7 +15,6 @@ import (
 	"mime"
 	"mime/multipart"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/valyala/fasthttp"
@@ -147,6 +147,9 @@ func Form(c *fiber.Ctx, take func(fields map[string]string, f File) error) (map[
 			ContentType: part.Header.Get(fiber.HeaderContentType),
 			Reader:      part,
 		}
+		if err := CheckText(f.Field, f.Name); err != nil {
+			return nil, err
+		}
 		if err := take(fields, f); err != nil {
 			return nil, err
 		}
@@ -174,8 +177,9 @@ func field(fields map[string]string, part *multipart.Part) error {
 		return ErrBroken
 	case len(value) > maxField || len(fields) >= maxFields:
 		return ErrTooLarge
-	case !utf8.Valid(value):
-		return ErrBroken
+	}
+	if err := CheckText(part.FormName(), string(value)); err != nil {
+		return err
 	}
 	fields[part.FormName()] = string(value)
 	return nil
@@ -183,6 +187,5 @@ func field(fields map[string]string, part *multipart.Part) error {
 
 // lastOf is a file's name without the folders that some browsers send, of either kind of system.
 func lastOf(name string) string {
-	name = strings.ToValidUTF8(name, "_")
 	return name[strings.LastIndexAny(name, `/\`)+1:]
 }
