@@ -4,7 +4,6 @@ import (
 	"io"
 	"time"
 
-	"kiosc/cluster/pki"
 	"kiosc/manager/backup"
 	"kiosc/manager/datadir"
 )
@@ -13,38 +12,25 @@ import (
 type backups struct{ *Manager }
 
 // Backup implements site.Backups.
-func (m backups) Backup(passphrase string) (func(io.Writer) error, error) {
-	write, err := m.write(passphrase)
-	if err != nil {
-		return nil, err
+func (m backups) Backup(w io.Writer, passphrase string) error {
+	err := m.write(w, passphrase)
+	if err == nil {
+		m.noteBackup()
 	}
-	return func(w io.Writer) error {
-		err := write(w)
-		if err == nil {
-			m.noteBackup()
-		}
-		return err
-	}, nil
+	return err
 }
 
-func (m backups) write(passphrase string) (write func(io.Writer) error, err error) {
-	wrapped, err := pki.WrapKeys(m.own.Keys.Keys(), passphrase)
+func (m backups) write(w io.Writer, passphrase string) error {
+	err := backup.Write(w, m.store, backup.Header{
+		ClusterID: m.own.Credentials.Peer().ClusterID,
+		CreatedAt: time.Now().UTC(),
+		Term:      m.node.Term(),
+		Kiosc:     m.cfg.Version,
+	}, m.own.Keys.Keys(), passphrase)
 	if err != nil {
-		return nil, err
+		m.cfg.Logger.Error("a backup failed", "error", err)
 	}
-	return func(w io.Writer) error {
-		err := backup.Write(w, m.store, backup.Header{
-			ClusterID:  m.own.Credentials.Peer().ClusterID,
-			CreatedAt:  time.Now().UTC(),
-			Term:       m.node.Term(),
-			Kiosc:      m.cfg.Version,
-			WrappedKey: wrapped,
-		})
-		if err != nil {
-			m.cfg.Logger.Error("a backup failed", "error", err)
-		}
-		return err
-	}, nil
+	return err
 }
 
 // noteBackup notes that there is a backup of now, for the metrics.

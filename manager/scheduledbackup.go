@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -38,10 +39,7 @@ func (m *Manager) backupTask() []tasks.Task {
 // keepBackup writes a backup, and removes the oldest ones only after that.
 func (m *Manager) keepBackup(ctx context.Context) (string, error) {
 	cfg, cluster := m.cfg.Backups, m.own.Credentials.Peer().ClusterID
-	write, err := backups{m}.write(cfg.Passphrase)
-	if err != nil {
-		return "", err
-	}
+	write := func(w io.Writer) error { return backups{m}.write(w, cfg.Passphrase) }
 	e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "backup_create", "make a backup of the whole state")
 	if err := m.service.Timeline.RecordReading(ctx, e); err != nil {
 		return "", err
@@ -68,7 +66,7 @@ func (m *Manager) backupPlace() (backup.Place, error) {
 	}
 	size, err := m.store.Size()
 	if err == nil {
-		err = m.disk.Check(2 * size) // the backup, and its state unpacked
+		err = m.disk.Check(size)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("a backup is verified here before it is sent: %w", err)

@@ -55,12 +55,3 @@ func SealedSum(sealed []byte) []byte {
 	sum := sha256.Sum256(sealed)
 	return sum[:]
 }
-
-func eachManagerSecret(tx *Tx, give func(string, []byte) bool) error {
-	for name, sealed := range tx.all(bucketManagerSecrets, nil) {
-		if !give(ManagerSecretContext(string(name)), bytes.Clone(sealed)) {
-			break
-		}
-	}
-	return nil
-}

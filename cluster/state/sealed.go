@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -48,59 +49,80 @@ func UpstreamContext(site string) string { return upstreamPlace + site }
 // EachSealed calls f with every sealed value of the state, in an order that stays the same, until f returns false. What
 // is sealed elsewhere, such as in cookies, isn't part of the state.
 func (tx *Tx) EachSealed(f func(SealedValue) bool) error {
-	more := true
-	give := func(context string, sealed []byte) bool {
-		more = more && (len(sealed) == 0 || f(SealedValue{context, sealed}))
-		return more
-	}
-	for _, kind := range []func(*Tx, func(string, []byte) bool) error{
-		eachClusterSecret, eachContainerSecret, eachRegistrySecret, eachUpstreamSecret, eachManagerSecret,
-	} {
-		if err := kind(tx, give); err != nil || !more {
-			return err
-		}
-	}
-	return nil
-}
-
-func eachClusterSecret(tx *Tx, give func(string, []byte) bool) error {
-	cluster, _, err := tx.Cluster()
-	if err != nil {
-		return err
-	}
-	r, _, err := tx.Rotation()
-	if err != nil {
-		return err
-	}
-	give(CAContext, cluster.SealedCAKey)
-	give(CAContext, r.NextCAKey)
-	for _, role := range []NodeRole{ManagerNode, AgentNode} {
-		give(JoinTokenContext(string(role)), tx.SealedJoinToken(string(role)))
-	}
-	return nil
-}
-
-func eachContainerSecret(tx *Tx, give func(string, []byte) bool) error {
-	return each(tx, bucketContainers, nil, func(_ []byte, c Container) bool {
-		for _, name := range slices.Sorted(maps.Keys(c.Secrets)) {
-			if !give(SecretContext(c.ID, name), c.Secrets[name]) {
-				return false
+	for _, source := range sealedSources {
+		for k, raw := range tx.all(source.bucket, source.key) {
+			values, err := source.values(k, raw)
+			if err != nil {
+				return err
+			}
+			for _, v := range values {
+				if !f(v) {
+					return nil
+				}
 			}
 		}
-		return true
-	})
+	}
+	return nil
 }
 
-func eachRegistrySecret(tx *Tx, give func(string, []byte) bool) error {
-	return each(tx, bucketRegistries, nil, func(_ []byte, r Registry) bool {
-		return give(RegistryContext(r.Project, r.Host), r.Sealed)
-	})
+// sealedSource is a kind of record that holds sealed values.
+type sealedSource struct {
+	bucket []byte
+	key    []byte // nil for all records of the bucket
+	read   func(key, raw []byte) ([]SealedValue, error)
 }
 
-func eachUpstreamSecret(tx *Tx, give func(string, []byte) bool) error {
-	return each(tx, bucketRemoteSites, nil, func(_ []byte, s RemoteSite) bool {
-		return give(UpstreamContext(s.ID), s.Sealed)
-	})
+// sealedSources are all of them. Key rotation and the verification of backups rely on this list.
+var sealedSources = []sealedSource{
+	{store.Meta, metaCluster, sealedIn(func(c Cluster) []SealedValue {
+		return []SealedValue{{CAContext, c.SealedCAKey}}
+	})},
+	{store.Meta, metaRotation, sealedIn(func(r Rotation) []SealedValue {
+		return []SealedValue{{CAContext, r.NextCAKey}}
+	})},
+	joinTokenSource(ManagerNode),
+	joinTokenSource(AgentNode),
+	{bucketContainers, nil, sealedIn(func(c Container) (values []SealedValue) {
+		for _, name := range slices.Sorted(maps.Keys(c.Secrets)) {
+			values = append(values, SealedValue{SecretContext(c.ID, name), c.Secrets[name]})
+		}
+		return values
+	})},
+	{bucketRegistries, nil, sealedIn(func(r Registry) []SealedValue {
+		return []SealedValue{{RegistryContext(r.Project, r.Host), r.Sealed}}
+	})},
+	{bucketRemoteSites, nil, sealedIn(func(s RemoteSite) []SealedValue {
+		return []SealedValue{{UpstreamContext(s.ID), s.Sealed}}
+	})},
+	{bucketManagerSecrets, nil, func(name, raw []byte) ([]SealedValue, error) {
+		return []SealedValue{{ManagerSecretContext(string(name)), bytes.Clone(raw)}}, nil
+	}},
+}
+
+func joinTokenSource(role NodeRole) sealedSource {
+	return sealedSource{bucketJoinTokens, key(string(role), "sealed"), func(_, raw []byte) ([]SealedValue, error) {
+		return []SealedValue{{JoinTokenContext(string(role)), bytes.Clone(raw)}}, nil
+	}}
+}
+
+func sealedIn[T any](of func(T) []SealedValue) func(key, raw []byte) ([]SealedValue, error) {
+	return func(_, raw []byte) ([]SealedValue, error) {
+		var record T
+		err := store.Unmarshal(raw, &record)
+		return of(record), err
+	}
+}
+
+// values returns the sealed values of a record in the source's bucket.
+func (s sealedSource) values(key, raw []byte) ([]SealedValue, error) {
+	if s.key != nil && !bytes.Equal(key, s.key) {
+		return nil, nil
+	}
+	values, err := s.read(key, raw)
+	if err != nil {
+		return nil, fmt.Errorf("decoding %s %q: %w", s.bucket, key, err)
+	}
+	return slices.DeleteFunc(values, func(v SealedValue) bool { return len(v.Sealed) == 0 }), nil
 }
 
 // splitContext reads a context: the place, the id or role of what has the value, and the value's name there.

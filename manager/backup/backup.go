@@ -1,18 +1,14 @@
 // Package backup writes a cluster's whole state into one file, reads it back, and makes a manager's data directory of
 // it. It also keeps such files in a directory or a bucket, and only the newest of them.
 //
-// It owns the form of the file, and the names of those that it keeps. It decides not who may have a backup, and starts
-// no manager.
+// It owns the file format, which docs/backup-format.md specifies, and the names of the files that it keeps. It does not
+// authorize backups and starts no manager.
 //
-//	offset 0    8 bytes   KIOSCBAK
-//	offset 8    2 bytes   version of the form, big-endian, 1
-//	offset 10   4 bytes   length of the header, big-endian
-//	offset 14             header in JSON, see Header
-//	then                  the state as one bbolt file, in one zstd stream
-//	last        32 bytes  SHA-256 of everything before
-//
-// What must always hold: a file whose last bytes aren't the sum of the others is never taken for a backup, and nothing
-// secret is in it in plain.
+// Invariants:
+//   - A file with a wrong checksum is never accepted. Checking it needs no passphrase.
+//   - A new backup holds live records only, and everything but its Header is encrypted.
+//   - Decrypted data reaches a disk only in the data directory of a restore.
+//   - Memory use does not grow with the size of the state.
 package backup
 
 import (
@@ -30,11 +26,12 @@ import (
 
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
+	"kiosc/cluster/store"
 )
 
 const (
 	magic     = "KIOSCBAK"
-	version   = 1
+	version   = 2
 	headBytes = len(magic) + 2 + 4
 	maxHeader = 64 << 10
 	// maxState bounds what a backup unpacks to, so that a forged one can't fill the disk: 64 GiB.
@@ -51,13 +48,23 @@ type Header struct {
 	// Kiosc is the version that has written it, StateFormat that of the state.
 	Kiosc       string `json:"kiosc"`
 	StateFormat uint64 `json:"state_format"`
-	// WrappedKey is the cluster key, wrapped by the passphrase.
-	WrappedKey []byte `json:"wrapped_key"`
+	// WrappedKey is the cluster key, wrapped by the passphrase. Only version 1 has it.
+	WrappedKey []byte `json:"wrapped_key,omitempty"`
+	// Encrypted is set when a backup is read. It is false for version 1.
+	Encrypted bool `json:"-"`
 }
 
-// Write writes the state as it stands now. The header's Index and StateFormat are filled in.
-func Write(w io.Writer, store *state.Store, h Header) error {
-	snapshot, err := store.Snapshot()
+// Passphrase opens a backup.
+type Passphrase struct {
+	Text string
+	// Undecoded is optional: the bytes of the file that Text was decoded from. A version 1 backup may need them.
+	Undecoded string
+}
+
+// Write writes the current state and the cluster keys, encrypted with the passphrase. It fills in the header's Index
+// and StateFormat.
+func Write(w io.Writer, from *state.Store, h Header, keys pki.Keys, passphrase string) error {
+	snapshot, err := from.Snapshot()
 	if err != nil {
 		return err
 	}
@@ -74,12 +81,7 @@ func Write(w io.Writer, store *state.Store, h Header) error {
 	if _, err := all.Write(append(begin, head...)); err != nil {
 		return fmt.Errorf("writing the backup: %w", err)
 	}
-	packed, err := zstd.NewWriter(all, zstd.WithEncoderConcurrency(1))
-	if err != nil {
-		return fmt.Errorf("compressing the backup: %w", err)
-	}
-	_, err = snapshot.WriteTo(packed)
-	if err := errors.Join(err, packed.Close()); err != nil {
+	if err := writePayload(all, passphrase, head, keys, snapshot.Records); err != nil {
 		return fmt.Errorf("writing the backup: %w", err)
 	}
 	if _, err := w.Write(sum.Sum(nil)); err != nil {
@@ -90,34 +92,27 @@ func Write(w io.Writer, store *state.Store, h Header) error {
 
 var errDamaged = errors.New("the backup is damaged or was cut off: its checksum is wrong. Use another one")
 
-// Backup is an open, verified backup.
-type Backup struct {
+// file is a backup whose checksum is correct.
+type file struct {
 	Header
-	file  *os.File
-	state *io.SectionReader
+	rawHeader []byte
+	body      *io.SectionReader // between the header and the checksum
 }
 
-// Open verifies a backup from its first to its last byte.
-func Open(path string) (_ *Backup, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("opening the backup: %w", err)
-	}
-	defer func() {
-		if err != nil {
-			f.Close()
-		}
-	}()
+// read verifies a backup's checksum and reads its header.
+func read(f *os.File) (*file, error) {
 	info, err := f.Stat()
 	if err != nil {
 		return nil, fmt.Errorf("opening the backup: %w", err)
 	}
 	head := make([]byte, headBytes)
-	if _, err := io.ReadFull(f, head); err != nil || !bytes.HasPrefix(head, []byte(magic)) {
+	if _, err := f.ReadAt(head, 0); err != nil || !bytes.HasPrefix(head, []byte(magic)) {
 		return nil, errors.New("the file is no backup of Kiosc's")
 	}
-	if v := binary.BigEndian.Uint16(head[len(magic):]); v != version {
-		return nil, fmt.Errorf("the backup has form %d and this kiosc knows %d only; use a newer kiosc", v, version)
+	v := binary.BigEndian.Uint16(head[len(magic):])
+	if v < 1 || v > version {
+		return nil, fmt.Errorf("the backup has format version %d and this kiosc reads 1 to %d; use a newer kiosc", v,
+			version)
 	}
 	length := int64(binary.BigEndian.Uint32(head[len(magic)+2:]))
 	body := info.Size() - sha256.Size
@@ -132,8 +127,12 @@ func Open(path string) (_ *Backup, err error) {
 	if _, err := f.ReadAt(want, body); err != nil || !bytes.Equal(want, sum.Sum(nil)) {
 		return nil, errDamaged
 	}
-	b := &Backup{file: f, state: io.NewSectionReader(f, int64(headBytes)+length, body-int64(headBytes)-length)}
 	raw := make([]byte, length)
+	b := &file{
+		Header:    Header{Encrypted: v > 1},
+		rawHeader: raw,
+		body:      io.NewSectionReader(f, int64(headBytes)+length, body-int64(headBytes)-length),
+	}
 	if _, err := f.ReadAt(raw, int64(headBytes)); err != nil {
 		return nil, fmt.Errorf("reading the backup: %w", err)
 	}
@@ -147,20 +146,53 @@ func Open(path string) (_ *Backup, err error) {
 	return b, nil
 }
 
-// Close closes the file.
-func (b *Backup) Close() error { return b.file.Close() }
-
-// Keys unwraps the cluster key; there are two in a backup that was taken while the cluster went from one to the next.
-func (b *Backup) Keys(passphrase string) (pki.Keys, error) {
-	return pki.UnwrapKeys(b.WrappedKey, passphrase)
+// contents is what a passphrase gives access to.
+type contents struct {
+	// keys has two entries if the backup was taken during a rotation of the cluster key.
+	keys pki.Keys
+	// records can be read once. They are complete and authentic only if reading ends without an error.
+	records store.Records
 }
 
-// State unpacks the state into a store.
-func (b *Backup) State(into *state.Store) error {
-	packed, err := zstd.NewReader(b.state, zstd.WithDecoderConcurrency(1))
-	if err != nil {
-		return fmt.Errorf("reading the backup: %w", err)
+// open checks the passphrase. Reading the records of a version 1 backup needs disk space in dir.
+func (b *file) open(p Passphrase, dir string) (*contents, error) {
+	if b.Encrypted {
+		return b.decrypt(p.Text)
 	}
-	defer packed.Close()
-	return into.Restore(io.LimitReader(packed, maxState))
+	return b.unwrap(p, dir)
+}
+
+// decompress decodes synchronously, so there is nothing to close.
+func decompress(r io.Reader) (io.Reader, error) {
+	unpacked, err := zstd.NewReader(strictReader{r}, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+	if err != nil {
+		return nil, fmt.Errorf("reading the backup: %w", err)
+	}
+	return &boundedReader{r: unpacked}, nil
+}
+
+// strictReader replaces io.ErrUnexpectedEOF, which zstd takes for a regular end if it comes between two frames.
+type strictReader struct{ r io.Reader }
+
+func (s strictReader) Read(p []byte) (int, error) {
+	n, err := s.r.Read(p)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = errors.New("it is truncated")
+	}
+	return n, err
+}
+
+// boundedReader fails after maxState bytes. An io.LimitReader would make the state look complete there.
+type boundedReader struct {
+	r     io.Reader
+	count int64
+}
+
+func (b *boundedReader) Read(p []byte) (int, error) {
+	if b.count > maxState {
+		return 0, fmt.Errorf("it unpacks to more than %d GiB", maxState>>30)
+	}
+	n, err := b.r.Read(p)
+	b.count += int64(n)
+	return n, err
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
-	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 )
 
@@ -21,57 +21,53 @@ func (u Unopened) Error() string {
 var errNoCA = errors.New("its key doesn't open that of the cluster's certificate authority, so that it can't be " +
 	"restored")
 
-// Check unpacks the state into a directory of its own, beside the backup where that is possible, and opens every secret
-// in it with the key that the passphrase unwraps. Without a passphrase it only tells whether the state can be read.
-func (b *Backup) Check(passphrase string) (err error) {
-	var keys pki.Keys
-	if passphrase != "" {
-		if keys, err = b.Keys(passphrase); err != nil {
-			return err
-		}
-	}
-	dir, err := os.MkdirTemp(filepath.Dir(b.file.Name()), ".kiosc-check-")
+// Verify checks a backup's checksum and, with its passphrase, that everything in it can be restored. The error is
+// Unopened if only some secrets cannot.
+func Verify(path, passphrase string) (Header, error) {
+	f, err := os.Open(path)
 	if err != nil {
-		dir, err = os.MkdirTemp("", "kiosc-check-")
+		return Header{}, fmt.Errorf("opening the backup: %w", err)
 	}
-	if err != nil {
-		return fmt.Errorf("making room to check the backup: %w", err)
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	store, err := state.Open(filepath.Join(dir, "state"))
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, store.Close()) }()
-	if err := b.State(store); err != nil {
-		return err
-	}
-	return store.View(func(tx *state.Tx) error {
-		if cluster, _, err := tx.Cluster(); err != nil || cluster.ID != b.ClusterID {
-			return errors.Join(errors.New("its state is not that of the cluster that it names"), err)
-		}
-		if passphrase == "" {
-			return nil
-		}
-		return openAll(tx, keys)
-	})
+	defer f.Close()
+	return VerifyFile(f, Passphrase{Text: passphrase})
 }
 
-func openAll(tx *state.Tx, keys pki.Keys) error {
-	var not Unopened
-	err := tx.EachSealed(func(v state.SealedValue) bool {
-		if _, err := keys.Open(v.Sealed, v.Context); err != nil {
-			not = append(not, strings.ReplaceAll(v.Context, "\x00", " "))
+// VerifyFile is Verify for an open file.
+func VerifyFile(f *os.File, p Passphrase) (Header, error) {
+	b, err := read(f)
+	if err != nil {
+		return Header{}, err
+	}
+	if b.Encrypted && p.Text == "" {
+		return b.Header, nil
+	}
+	c, err := b.open(p, filepath.Dir(f.Name()))
+	if err != nil {
+		return b.Header, err
+	}
+	return b.Header, c.check(b.ClusterID)
+}
+
+// check reads all records and, if there are keys, opens every secret.
+func (c *contents) check(clusterID string) error {
+	var unopened Unopened
+	inspection := state.Inspection{Sealed: func(v state.SealedValue) {
+		if c.keys == nil {
+			return
 		}
-		return true
-	})
-	switch {
+		if _, err := c.keys.Open(v.Sealed, v.Context); err != nil {
+			unopened = append(unopened, strings.ReplaceAll(v.Context, "\x00", " "))
+		}
+	}}
+	switch err := c.records(inspection.Visit); {
 	case err != nil:
 		return err
-	case len(not) > 0 && not[0] == state.CAContext:
+	case inspection.ClusterID != clusterID:
+		return errors.New("its state is not that of the cluster that it names")
+	case slices.Contains(unopened, state.CAContext):
 		return errNoCA
-	case len(not) > 0:
-		return not
+	case len(unopened) > 0:
+		return unopened
 	}
 	return nil
 }

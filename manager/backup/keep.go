@@ -11,47 +11,53 @@ import (
 // aside is behind the names of backups that have secrets which their key doesn't open.
 const aside = ".unverified"
 
+// Kept describes a backup that was written and verified.
+type Kept struct {
+	Header
+	Size int64 // bytes
+}
+
 // Keep has a backup written into a file, whole or not at all: into another file beside it first, which takes the name
-// only once it is verified with the passphrase and on disk. It returns the size in bytes.
-func Keep(path, passphrase string, write func(io.Writer) error) (size int64, err error) {
-	draft, size, err := draft(path, passphrase, write)
+// only once it is verified with the passphrase and on disk.
+func Keep(path, passphrase string, write func(io.Writer) error) (Kept, error) {
+	draft, kept, err := draft(path, passphrase, write)
 	if draft == "" {
-		return 0, err
+		return Kept{}, err
 	}
 	defer os.Remove(draft) // is gone where all went well
 	if err != nil {
-		return 0, errors.Join(unverified(path+aside, err), os.Rename(draft, path+aside))
+		return Kept{}, errors.Join(unverified(path+aside, err), os.Rename(draft, path+aside))
 	}
 	if err := os.Rename(draft, path); err != nil {
-		return 0, fmt.Errorf("putting the backup in place: %w", err)
+		return Kept{}, fmt.Errorf("putting the backup in place: %w", err)
 	}
 	if err := syncDir(filepath.Dir(path)); err != nil {
-		return 0, fmt.Errorf("the backup is in place, but may not outlast a power failure: %w", err)
+		return Kept{}, fmt.Errorf("the backup is in place, but may not outlast a power failure: %w", err)
 	}
-	return size, nil
+	return kept, nil
 }
 
 // draft writes a backup into a file beside path, and verifies it. The file's name is its own, so that two backups at
 // once don't write into one; it is empty where there is no backup. With an error of type Unopened there is one.
-func draft(path, passphrase string, write func(io.Writer) error) (name string, size int64, err error) {
+func draft(path, passphrase string, write func(io.Writer) error) (name string, kept Kept, err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp") // with mode 0600
 	if err != nil {
-		return "", 0, fmt.Errorf("making the file of the backup: %w", err)
+		return "", Kept{}, fmt.Errorf("making the file of the backup: %w", err)
 	}
 	defer func() {
 		if name == "" {
 			os.Remove(f.Name())
 		}
 	}()
-	size, err = Fill(f, write)
+	kept.Size, err = Fill(f, write)
 	if err := errors.Join(err, f.Close()); err != nil {
-		return "", 0, fmt.Errorf("no backup was written: %w", err)
+		return "", Kept{}, fmt.Errorf("no backup was written: %w", err)
 	}
-	_, err = Verify(f.Name(), passphrase)
+	kept.Header, err = Verify(f.Name(), passphrase)
 	if err != nil && !errors.As(err, new(Unopened)) {
-		return "", 0, fmt.Errorf("no backup was written: what the manager sent is not whole: %w", err)
+		return "", Kept{}, fmt.Errorf("no backup was written: what the manager sent is not whole: %w", err)
 	}
-	return f.Name(), size, err
+	return f.Name(), kept, err
 }
 
 // unverified is for a backup that is the best that there is of today, while a former one may still open everything.

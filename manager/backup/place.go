@@ -30,7 +30,8 @@ type Directory string
 
 // Keep implements Place.
 func (d Directory) Keep(_ context.Context, name, passphrase string, write func(io.Writer) error) (int64, error) {
-	return Keep(filepath.Join(string(d), name), passphrase, write)
+	kept, err := Keep(filepath.Join(string(d), name), passphrase, write)
+	return kept.Size, err
 }
 
 // Names implements Place.
@@ -66,7 +67,7 @@ func (r Remote) Keep(ctx context.Context, name, passphrase string, write func(io
 		return 0, fmt.Errorf("making room for the backup: %w", err)
 	}
 	defer os.RemoveAll(r.Through)
-	draft, size, err := draft(filepath.Join(r.Through, name), passphrase, write)
+	draft, kept, err := draft(filepath.Join(r.Through, name), passphrase, write)
 	if draft == "" {
 		return 0, err
 	}
@@ -79,7 +80,7 @@ func (r Remote) Keep(ctx context.Context, name, passphrase string, write func(io
 		return 0, errors.Join(err, openErr)
 	}
 	defer f.Close()
-	return size, errors.Join(err, r.Put(ctx, name, f))
+	return kept.Size, errors.Join(err, r.Put(ctx, name, f))
 }
 
 // nameForm is behind the cluster in the names of its backups: in the order of time, and without characters that some

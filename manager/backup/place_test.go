@@ -37,10 +37,8 @@ func writer(t testing.TB, more ...state.Command) func(io.Writer) error {
 		results, err := store.Apply([]state.Entry{{Index: uint64(i + 1), Command: c}})
 		require.NoError(t, errors.Join(err, results[0].Err))
 	}
-	wrapped, err := pki.WrapKeys(keys, passphrase)
-	require.NoError(t, err)
 	return func(w io.Writer) error {
-		return backup.Write(w, store, backup.Header{ClusterID: cluster, CreatedAt: time.Now(), WrappedKey: wrapped})
+		return backup.Write(w, store, backup.Header{ClusterID: cluster, CreatedAt: time.Now()}, keys, passphrase)
 	}
 }
 

@@ -13,23 +13,15 @@ import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
+	"kiosc/cluster/store"
 	"kiosc/manager/datadir"
 )
-
-// Verify tells whether a file is a whole backup and, with its passphrase, whether everything in it can be restored. The
-// error is Unopened where some secrets can't.
-func Verify(path, passphrase string) (h Header, err error) {
-	b, err := Open(path)
-	if err != nil {
-		return h, err
-	}
-	defer func() { err = errors.Join(err, b.Close()) }()
-	return b.Header, b.Check(passphrase)
-}
 
 // RestoreOptions say where a backup goes.
 type RestoreOptions struct {
 	File, DataDir, Passphrase string
+	// UndecodedPassphrase is optional, see Passphrase.Undecoded.
+	UndecodedPassphrase string
 	// Name and ClusterAddress are those of the manager that goes on with the cluster.
 	Name, ClusterAddress string
 }
@@ -38,12 +30,21 @@ type RestoreOptions struct {
 // managers are removed, their certificates no longer count; its agents come back as soon as they reach the new manager.
 // The returned header says what was restored.
 func Restore(ctx context.Context, o RestoreOptions) (Header, error) {
-	b, err := Open(o.File)
+	f, err := os.Open(o.File)
+	if err != nil {
+		return Header{}, fmt.Errorf("opening the backup: %w", err)
+	}
+	defer f.Close()
+	return RestoreFile(ctx, f, o)
+}
+
+// RestoreFile is Restore for an open file. It ignores o.File.
+func RestoreFile(ctx context.Context, f *os.File, o RestoreOptions) (Header, error) {
+	b, err := read(f)
 	if err != nil {
 		return Header{}, err
 	}
-	defer b.Close()
-	keys, err := b.Keys(o.Passphrase)
+	c, err := b.open(Passphrase{o.Passphrase, o.UndecodedPassphrase}, o.DataDir)
 	if err != nil {
 		return b.Header, err
 	}
@@ -55,7 +56,7 @@ func Restore(ctx context.Context, o RestoreOptions) (Header, error) {
 		return b.Header, err
 	}
 	defer lock.Close()
-	if err := restore(ctx, b, keys, o); err != nil {
+	if err := restore(ctx, b.Header, c, o); err != nil {
 		return b.Header, errors.Join(err, clearDir(o.DataDir))
 	}
 	return b.Header, nil
@@ -74,16 +75,16 @@ func clearDir(dir string) error {
 // since, and its agents follow only a leader of no older term.
 const termGap = 1 << 20
 
-func restore(ctx context.Context, b *Backup, keys pki.Keys, o RestoreOptions) error {
+func restore(ctx context.Context, h Header, c *contents, o RestoreOptions) error {
 	path := filepath.Join(o.DataDir, datadir.StateFile)
+	if err := store.Create(path, c.records); err != nil {
+		return err
+	}
 	store, err := state.Open(path)
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	if err := b.State(store); err != nil {
-		return err
-	}
 	var cluster state.Cluster
 	if err := store.View(func(tx *state.Tx) (err error) {
 		cluster, _, err = tx.Cluster()
@@ -91,7 +92,7 @@ func restore(ctx context.Context, b *Backup, keys pki.Keys, o RestoreOptions) er
 	}); err != nil {
 		return err
 	}
-	caKey, err := keys.Open(cluster.SealedCAKey, state.CAContext)
+	caKey, err := c.keys.Open(cluster.SealedCAKey, state.CAContext)
 	if err != nil {
 		return err
 	}
@@ -114,14 +115,14 @@ func restore(ctx context.Context, b *Backup, keys pki.Keys, o RestoreOptions) er
 		return fmt.Errorf("preparing the restored state: %w", err)
 	}
 	err = consensus.Seed(filepath.Join(o.DataDir, datadir.RaftDir), store,
-		consensus.Member{ID: identity.NodeID, Address: o.ClusterAddress}, index, b.Term+termGap)
+		consensus.Member{ID: identity.NodeID, Address: o.ClusterAddress}, index, h.Term+termGap)
 	if err != nil {
 		return err
 	}
 	if err := pki.SaveCA(o.DataDir, cluster.CACertificate, cluster.SealedCAKey); err != nil {
 		return err
 	}
-	if err := pki.SaveKeys(filepath.Join(o.DataDir, datadir.KeyFile), keys); err != nil {
+	if err := pki.SaveKeys(filepath.Join(o.DataDir, datadir.KeyFile), c.keys); err != nil {
 		return err
 	}
 	return errors.Join(identity.Save(filepath.Join(o.DataDir, datadir.NodeDir)), ctx.Err())

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -30,8 +31,8 @@ func newBackup() *cobra.Command {
 	var verify bool
 	cmd := &cobra.Command{
 		Use: "backup FILE", Short: "Back up the state of the cluster",
-		Long: "Writes a consistent copy of the cluster's state, taken while it goes on, into a file that only\n" +
-			"its owner can read. Any manager can be asked. The command succeeds once the file is verified:\n" +
+		Long: "Writes a consistent copy of the cluster's state, taken while it goes on, into a file encrypted\n" +
+			"with the passphrase. Any manager can be asked. The command succeeds once the file is verified:\n" +
 			"its checksum is right, and every secret in it opens with the key that it holds. If it fails,\n" +
 			"nothing is left and a file of that name stays as it was. Keep the passphrase elsewhere: without\n" +
 			"it the backup can't be restored. Images and what containers have written into themselves are not\n" +
@@ -39,8 +40,7 @@ func newBackup() *cobra.Command {
 			"With - for the file the backup goes to standard output, as soon as it is verified in the\n" +
 			"directory for temporary files.\n\n" +
 			"With --verify it looks at a backup that is there, and talks to no manager. Without the\n" +
-			"passphrase it tells only whether the file is whole, and not whether its secrets open. Both need\n" +
-			"room for the unpacked state beside the file.\n\n" +
+			"passphrase it verifies only the checksum.\n\n" +
 			reachHelp,
 		Example: "  kiosc backup kiosc-2026-11-24.backup --passphrase-file /root/passphrase --data-dir " +
 			"/var/lib/kiosc\n" +
@@ -54,18 +54,23 @@ func newBackup() *cobra.Command {
 			if admin.Passphrase == "" {
 				return errNoPassphrase
 			}
+			if !utf8.ValidString(admin.Passphrase) {
+				return errors.New("no backup was written: the passphrase is not valid UTF-8; save its file as UTF-8")
+			}
 			from := func() (io.ReadCloser, error) {
 				return admin.open(cmd.Context(), http.MethodPost, "/kioscadmin/api/backup",
 					map[string]string{"passphrase": admin.Passphrase})
 			}
 			if args[0] == "-" {
-				return printBackup(cmd.OutOrStdout(), admin.Passphrase, from)
+				return printBackup(cmd, admin.Passphrase, from)
 			}
-			size, err := keep(args[0], admin.Passphrase, from)
+			kept, err := keep(args[0], admin.Passphrase, from)
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "Wrote %s, %d bytes, and verified that it can be restored.\n", args[0], size)
+			fmt.Fprintf(cmd.ErrOrStderr(), "Wrote %s, %d bytes, and verified that it can be restored.\n", args[0],
+				kept.Size)
+			warnIfUnencrypted(cmd, kept.Header)
 			return nil
 		},
 	}
@@ -94,35 +99,38 @@ func newBackupVerify() *cobra.Command {
 const s3Help = "A file named s3://bucket/folder/name is taken from the S3 store that the variables AWS_…\n" +
 	"or the flags --s3-… name. It lies in the directory for temporary files meanwhile."
 
-// localBackup is the path of a backup on this machine. One in an S3 store is brought here until done is called.
-func localBackup(ctx context.Context, v *settings.Values, file string) (here string, done func(), err error) {
+// openBackup opens a backup on this machine, or downloads one from an S3 store to a temporary file.
+func openBackup(ctx context.Context, v *settings.Values, file string) (*os.File, error) {
 	if !bucket.Is(file) {
-		return file, func() {}, nil
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, fmt.Errorf("opening the backup: %w", err)
+		}
+		return f, nil
 	}
 	folder, name := path.Split(file)
 	from, err := v.Bucket(folder)
 	if err != nil {
-		return "", nil, settings.Mistakes{err.Error()}
+		return nil, settings.Mistakes{err.Error()}
 	}
-	f, err := os.CreateTemp("", "kiosc-*.backup") // with mode 0600
+	f, err := backup.TempFile("")
 	if err != nil {
-		return "", nil, fmt.Errorf("making room for the backup: %w", err)
+		return nil, err
 	}
-	done = func() { os.Remove(f.Name()) }
-	if err := errors.Join(from.Get(ctx, name, f), f.Close()); err != nil {
-		done()
-		return "", nil, err
+	if err := from.Get(ctx, name, f); err != nil {
+		f.Close()
+		return nil, err
 	}
-	return f.Name(), done, nil
+	return f, nil
 }
 
 func verifyBackup(cmd *cobra.Command, v *settings.Values, path string) error {
-	here, done, err := localBackup(cmd.Context(), v, path)
+	f, err := openBackup(cmd.Context(), v, path)
 	if err != nil {
 		return err
 	}
-	defer done()
-	h, err := backup.Verify(here, v.Passphrase)
+	defer f.Close()
+	h, err := backup.VerifyFile(f, backup.Passphrase{Text: v.Passphrase, Undecoded: v.UndecodedPassphrase})
 	if err != nil {
 		return fmt.Errorf("%s is not verified: %w", path, err)
 	}
@@ -130,16 +138,26 @@ func verifyBackup(cmd *cobra.Command, v *settings.Values, path string) error {
 	if v.Passphrase == "" {
 		fmt.Fprintf(w, "%s is whole: cluster %s as of %s. Whether its secrets open was not checked; that needs the "+
 			"passphrase.\n", path, h.ClusterID, clock(h.CreatedAt))
-		return nil
+	} else {
+		fmt.Fprintf(w, "%s can be restored: cluster %s as of %s.\n", path, h.ClusterID, clock(h.CreatedAt))
 	}
-	fmt.Fprintf(w, "%s can be restored: cluster %s as of %s.\n", path, h.ClusterID, clock(h.CreatedAt))
+	warnIfUnencrypted(cmd, h)
 	return nil
 }
 
+// warnIfUnencrypted reports a backup of an older manager. It is not converted, because a rollback needs a backup that
+// the older version can restore.
+func warnIfUnencrypted(cmd *cobra.Command, h backup.Header) {
+	if !h.Encrypted {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: this backup is not encrypted, because kiosc %s wrote it. Its data, "+
+			"including deleted files, can be read without the passphrase. Replace it after upgrading.\n", h.Kiosc)
+	}
+}
+
 // keep writes a backup into a file, whole or not at all.
-func keep(path, passphrase string, from func() (io.ReadCloser, error)) (size int64, err error) {
+func keep(path, passphrase string, from func() (io.ReadCloser, error)) (backup.Kept, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return 0, wrongUsage(path + " is no regular file; give the name of a file")
+		return backup.Kept{}, wrongUsage(path + " is no regular file; give the name of a file")
 	}
 	return backup.Keep(path, passphrase, copied(from))
 }
@@ -157,24 +175,25 @@ func copied(from func() (io.ReadCloser, error)) func(io.Writer) error {
 	}
 }
 
-// printBackup writes a backup to out, whole or not at all.
-func printBackup(out io.Writer, passphrase string, from func() (io.ReadCloser, error)) error {
-	f, err := os.CreateTemp("", "kiosc-*.backup") // with mode 0600
+// printBackup writes a backup to standard output, whole or not at all.
+func printBackup(cmd *cobra.Command, passphrase string, from func() (io.ReadCloser, error)) error {
+	f, err := backup.TempFile("")
 	if err != nil {
-		return fmt.Errorf("making room for the backup: %w", err)
+		return err
 	}
-	defer os.Remove(f.Name())
 	defer f.Close()
 	if _, err := backup.Fill(f, copied(from)); err != nil {
 		return fmt.Errorf("no backup was written: %w", err)
 	}
-	if _, err := backup.Verify(f.Name(), passphrase); err != nil {
+	h, err := backup.VerifyFile(f, backup.Passphrase{Text: passphrase})
+	if err != nil {
 		return fmt.Errorf("no backup was written: it can't be restored: %w", err)
 	}
+	warnIfUnencrypted(cmd, h)
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	if _, err := io.Copy(out, f); err != nil {
+	if _, err := io.Copy(cmd.OutOrStdout(), f); err != nil {
 		return fmt.Errorf("writing the backup: %w", err)
 	}
 	return nil
@@ -242,17 +261,17 @@ func newRestore() *cobra.Command {
 			if v.Manager.Advertise == "" {
 				return errNoAddress
 			}
-			file, done, err := localBackup(cmd.Context(), v, args[0])
+			file, err := openBackup(cmd.Context(), v, args[0])
 			if err != nil {
 				return err
 			}
-			defer done()
-			header, err := backup.Restore(cmd.Context(), backup.RestoreOptions{
-				File:           file,
-				DataDir:        v.DataDir,
-				Passphrase:     v.Passphrase,
-				Name:           v.Name,
-				ClusterAddress: v.Manager.Advertise,
+			defer file.Close()
+			header, err := backup.RestoreFile(cmd.Context(), file, backup.RestoreOptions{
+				DataDir:             v.DataDir,
+				Passphrase:          v.Passphrase,
+				UndecodedPassphrase: v.UndecodedPassphrase,
+				Name:                v.Name,
+				ClusterAddress:      v.Manager.Advertise,
 			})
 			if err != nil {
 				return err

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,11 +20,8 @@ import (
 
 const passphrase = "several words of which one is rare"
 
-// backupKeys are the cluster keys of all backups here, backupKey is what they have of them. That takes long to make.
-var (
-	backupKeys = pki.Keys{bytes.Repeat([]byte{7}, 32)}
-	backupKey  = sync.OnceValues(func() ([]byte, error) { return pki.WrapKeys(backupKeys, passphrase) })
-)
+// backupKeys are the cluster keys of all backups here.
+var backupKeys = pki.Keys{bytes.Repeat([]byte{7}, 32)}
 
 // backupOf is a real backup of a state with nothing but a cluster, and what else is given.
 func backupOf(t *testing.T, more ...state.Command) []byte {
@@ -41,14 +37,11 @@ func backupOf(t *testing.T, more ...state.Command) []byte {
 		require.NoError(t, err)
 		require.NoError(t, results[0].Err)
 	}
-	wrapped, err := backupKey()
-	require.NoError(t, err)
 	var out bytes.Buffer
 	require.NoError(t, backup.Write(&out, store, backup.Header{
-		ClusterID:  "c1",
-		CreatedAt:  time.Now(),
-		WrappedKey: wrapped,
-	}))
+		ClusterID: "c1",
+		CreatedAt: time.Now(),
+	}, backupKeys, passphrase))
 	return out.Bytes()
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"kiosc/manager/people"
+	"kiosc/manager/settings"
 )
 
 func newUser() *cobra.Command {
@@ -163,7 +164,10 @@ func firstLine(r io.Reader) (string, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", err
 	}
-	return strings.TrimRight(line, "\r\n"), nil
+	if strings.HasPrefix(line, "\xff\xfe") && len(line)%2 == 1 {
+		line = strings.TrimSuffix(line, "\n") // the first byte of a line feed in UTF-16LE
+	}
+	return strings.TrimRight(settings.DecodeText([]byte(line)), "\r\n"), nil
 }
 
 func newUserLs() *cobra.Command {

@@ -240,9 +240,7 @@ func (noCluster) NewJoinToken(context.Context, string, bool, state.Event) (strin
 
 type noBackups struct{}
 
-func (noBackups) Backup(string) (func(io.Writer) error, error) {
-	return func(io.Writer) error { return nil }, nil
-}
+func (noBackups) Backup(io.Writer, string) error { return nil }
 
 type noRotations struct{}
 

@@ -54,7 +54,8 @@ func (v *Values) commands() Section {
 			{"KIOSC_CA_FILE", "", Node, authorities(&v.CAs).like("/etc/kiosc/ca.pem"),
 				"PEM file of the CAs that may have signed the certificate at `KIOSC_ADDR`; by default those of the " +
 					"system."},
-			{"KIOSC_BACKUP_PASSPHRASE", "passphrase-file", Node, secret(&v.Passphrase).like("a-long-passphrase"),
+			{"KIOSC_BACKUP_PASSPHRASE", "passphrase-file", Node,
+				secret(&v.Passphrase).keepUndecoded(&v.UndecodedPassphrase).like("a-long-passphrase"),
 				"Passphrase of `kiosc backup` and `kiosc restore`."},
 		},
 	}

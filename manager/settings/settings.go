@@ -102,6 +102,8 @@ type Values struct {
 	Addr, Token string
 	CAs         *x509.CertPool
 	Passphrase  string // of a backup
+	// UndecodedPassphrase holds the bytes of the passphrase file, if there is one.
+	UndecodedPassphrase string
 	// Notices are sentences for whoever has set what does nothing.
 	Notices []string
 

@@ -34,7 +34,8 @@ type Value struct {
 	read      func(text string) error
 	canonical func() string // the same text for equal values
 
-	of         *Value // the secret that is in the file of this name; nil for others
+	of         *Value  // the secret that is in the file of this name; nil for others
+	undecoded  *string // see keepUndecoded
 	flag, text string
 	source     string // the flag or variable that gave the text; empty for the default
 }
@@ -156,16 +157,25 @@ func secret(to *string) *Value {
 	return v
 }
 
-// fromFile reads a file with a secret. An editor's line end isn't part of it.
+// keepUndecoded also stores the bytes of a secret's file as they are before DecodeText.
+func (v *Value) keepUndecoded(to *string) *Value {
+	v.undecoded = to
+	return v
+}
+
+// fromFile reads a file with a secret. An editor's byte order mark and final line break are not part of it.
 func fromFile(secret *Value) *Value {
 	return &Value{form: "file", once: secret.once, of: secret, read: func(file string) error {
 		raw, err := os.ReadFile(file)
 		if err != nil {
 			return fmt.Errorf("the file can't be read: %w", err)
 		}
-		text := strings.TrimRight(string(raw), "\r\n")
+		text := strings.TrimRight(DecodeText(raw), "\r\n")
 		if text == "" {
 			return errors.New("the file is empty")
+		}
+		if secret.undecoded != nil {
+			*secret.undecoded = strings.TrimRight(string(raw), "\r\n")
 		}
 		return secret.read(text)
 	}}

@@ -12,8 +12,8 @@ import (
 
 // Backups makes copies of the whole state.
 type Backups interface {
-	// Backup prepares one, whose secrets open with the passphrase alone. write writes it as the state stands then.
-	Backup(passphrase string) (write func(io.Writer) error, err error)
+	// Backup writes the current state, encrypted with the passphrase.
+	Backup(w io.Writer, passphrase string) error
 }
 
 // MinPassphrase is the shortest passphrase of a backup, in bytes.
@@ -31,9 +31,7 @@ func (s *Service) Backup(ctx context.Context, a auth.Actor,
 			"Give a passphrase of at least %d characters. The backup holds the key that opens all secrets, wrapped "+
 				"by it.", MinPassphrase))
 	}
-	if write, err = s.cfg.Backups.Backup(passphrase); err != nil {
-		return nil, err
-	}
+	write = func(w io.Writer) error { return s.cfg.Backups.Backup(w, passphrase) }
 	return write, s.cfg.Timeline.RecordReading(ctx,
 		timeline.NewEvent(a, timeline.AppAdmin, "", "backup_create", "make a backup of the whole state"))
 }
