@@ -70,8 +70,8 @@ type projectJSON struct {
 	Description  string  `json:"description"`
 	Readme       string  `json:"readme"`
 	PublicAccess *string `json:"public_access"`
-	// PublicGuest is what versions before 2.0 have instead of PublicAccess.
-	PublicGuest *bool `json:"public_guest_access,omitempty"`
+	// PublicGuest is what versions before 2.0 have instead of PublicAccess. Kiosc returns both in every version.
+	PublicGuest bool `json:"public_guest_access"`
 	// ContributorLinks is Kiosc's own, and only there where it is true.
 	ContributorLinks bool   `json:"contributor_links,omitempty"`
 	Archive          bool   `json:"archive"`
@@ -116,6 +116,7 @@ func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out proj
 		Description:      v.Description,
 		Readme:           v.Readme,
 		PublicAccess:     orNull(string(v.PublicAccess)),
+		PublicGuest:      v.PublicAccess == state.Guest,
 		Archive:          v.Archived,
 		ContributorLinks: v.ContributorLinks,
 		FullTitle:        v.FullTitle,
@@ -125,9 +126,6 @@ func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out proj
 		UUID:             v.ID,
 	}
 	old := beforeTwo(c)
-	if old {
-		out.PublicGuest = new(v.PublicAccess == state.Guest)
-	}
 	if !v.Rights[auth.ViewMembers] {
 		return out, nil
 	}

@@ -279,9 +279,21 @@ func TestProjects_InTheFormOfOlderVersions(t *testing.T) {
 		}
 		require.ElementsMatch(t, []string{"owner", "contributor", "guest"}, names)
 	}
-	require.NotContains(t, s.as("owner").send("GET", path, "").body, "public_guest_access")
 	require.Equal(t, 406, s.as("owner").and("Accept", "application/vnd.bihealth.sodar-core.projectroles+json; "+
 		"version=0.9").send("GET", path, "").status)
+}
+
+func TestProjects_PublicGuestAccessInEveryVersion(t *testing.T) {
+	s := newSite(t)
+	for _, c := range []struct{ change, want string }{
+		{`{"public_guest_access":true}`, `"public_access":"project guest","public_guest_access":true`},
+		// A client that changes public_access sends back the other field as it has read it.
+		{`{"public_access":null,"public_guest_access":true}`, `"public_access":null,"public_guest_access":false`},
+	} {
+		require.Contains(t, s.as("owner").send("PATCH", "/project/api/update/"+s.Project, c.change).body, c.want)
+		require.Contains(t, s.as("owner").send("GET", "/project/api/retrieve/"+s.Project, "").body, c.want)
+		require.Contains(t, s.as("owner").send("GET", "/project/api/list", "").body, c.want)
+	}
 }
 
 // TestFixedFields has clients name what can't be changed there. What they have read may come back.
