@@ -43,16 +43,22 @@ type counts struct {
 	streams  prometheus.Gauge
 	upgraded prometheus.Gauge
 	in, out  prometheus.Counter
+
+	// Requests to apps are also counted under the metric names of the first release.
+	appRequests *prometheus.CounterVec
+	appClasses  [5]prometheus.Counter // of appRequests: 1xx to 5xx
+	appLatency  prometheus.Histogram
 }
 
 func newCounts() *counts {
+	buckets := []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 60}
 	c := &counts{
 		answers: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_http_requests_total",
 			Help: "Requests by who answers them (an app, a page or the API) and by status; 101 are upgrades, such as " +
 				"to WebSockets."}, []string{"kind", "code"}),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "kiosc_http_answer_seconds",
 			Help:    "Time from a request, to an app from an authorised one, to the head of the answer.",
-			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 60}}, []string{"kind"}),
+			Buckets: buckets}, []string{"kind"}),
 		streams: prometheus.NewGauge(prometheus.GaugeOpts{Name: "kiosc_proxy_streams",
 			Help: "Exchanges with apps under way: requests, event streams and WebSockets."}),
 		upgraded: prometheus.NewGauge(prometheus.GaugeOpts{Name: "kiosc_proxy_upgraded_streams",
@@ -61,6 +67,13 @@ func newCounts() *counts {
 			Help: "Bytes of request bodies and upgraded connections that went to apps."}),
 		out: prometheus.NewCounter(prometheus.CounterOpts{Name: "kiosc_proxy_sent_bytes_total",
 			Help: "Bytes of answers' bodies and upgraded connections that came from apps."}),
+		appRequests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_proxy_requests_total",
+			Help: "Requests to apps by status class; 1xx are upgrades, such as to WebSockets."}, []string{"class"}),
+		appLatency: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "kiosc_proxy_answer_seconds",
+			Help: "Time from an authorized request to the app's response header.", Buckets: buckets}),
+	}
+	for i := range c.appClasses {
+		c.appClasses[i] = c.appRequests.WithLabelValues(strconv.Itoa(i+1) + "xx")
 	}
 	for by, name := range answererNames {
 		c.waits[by] = c.latency.WithLabelValues(name)
@@ -81,12 +94,19 @@ func (c *counts) status(by answerer, status int) {
 		known.Store(counter)
 	}
 	(*counter).Inc()
+	if class := status / 100; by == byApp && class <= len(c.appClasses) {
+		c.appClasses[class-1].Inc()
+	}
 }
 
 // answered counts an answer whose head is there, to a request from a time.
 func (c *counts) answered(by answerer, status int, began time.Time) {
 	c.status(by, status)
-	c.waits[by].Observe(time.Since(began).Seconds())
+	seconds := time.Since(began).Seconds()
+	c.waits[by].Observe(seconds)
+	if by == byApp {
+		c.appLatency.Observe(seconds)
+	}
 }
 
 // Collectors are the server's metrics, for a registry of Prometheus.
@@ -96,7 +116,7 @@ func (s *Server) Collectors() []prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help},
 			func() float64 { return float64(of()) })
 	}
-	return []prometheus.Collector{c.answers, c.latency, c.streams, c.upgraded, c.in, c.out,
+	return []prometheus.Collector{c.answers, c.latency, c.streams, c.upgraded, c.in, c.out, c.appRequests, c.appLatency,
 		gauge("kiosc_http_connections", "Connections of clients.", func() int { return len(s.slots) }),
 		gauge("kiosc_http_connections_limit", "How many connections of clients there may be; further ones wait.",
 			func() int { return cap(s.slots) })}
