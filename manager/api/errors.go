@@ -96,6 +96,9 @@ func (a *API) ErrorHandler(next fiber.ErrorHandler) fiber.ErrorHandler {
 				return a.fail(c, sentence(err))
 			}
 		}
+		if strings.HasPrefix(c.Path(), legacyCommandPrefix) {
+			return a.with(a.actor, anyMedia, a.rejectLegacyCommand)(c)
+		}
 		return next(c, err)
 	}
 }
