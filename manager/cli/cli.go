@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"runtime"
@@ -93,7 +94,21 @@ func newRoot() *cobra.Command {
 // uses has a command read settings before it runs: those of its program, or only those that are named.
 func uses(cmd *cobra.Command, v *settings.Values, variables ...string) {
 	v.Use(cmd.Flags(), variables...)
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return v.Read(environ(cmd)) }
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return readSettings(cmd, v, environ(cmd)) }
+}
+
+// readSettings reads v and warns of unknown variables, as log records if standard error is a JSON log.
+func readSettings(cmd *cobra.Command, v *settings.Values, environment []string) error {
+	err := v.Read(environment)
+	for _, name := range settings.Ignored(environment) {
+		warning := name + " is not a setting and is ignored; see docs/settings.md"
+		if v.LogFormat == settings.LogJSON {
+			slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil)).Warn(warning)
+		} else {
+			fmt.Fprintln(cmd.ErrOrStderr(), "WARNING: "+plain(warning))
+		}
+	}
+	return err
 }
 
 func newVersion() *cobra.Command {

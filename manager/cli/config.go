@@ -37,7 +37,7 @@ func newConfigCheck(use, whose string, of settings.Program) *cobra.Command {
 				}
 				environment = settings.ParseEnvironmentFile(string(text))
 			}
-			err := v.Read(environment)
+			err := readSettings(cmd, v, environment)
 			for _, notice := range v.Notices {
 				fmt.Fprintln(cmd.ErrOrStderr(), notice)
 			}

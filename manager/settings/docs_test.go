@@ -51,7 +51,9 @@ has all of them to copy from.
   all.
 - A time is written as ` + "`90s`, `5m` or `12h`, a size as `10MiB`" + `, and lists have commas between.
 - Secrets have no flags, because others see those. Each can be in a file: add ` + "`_FILE`" + ` to the variable's name.
-- A setting that is unknown or can't be read keeps a node from starting, with exit code 2 and all mistakes at once.
+- An unknown variable with one of Kiosc's prefixes is ignored with a warning, unless it is a misspelled setting: another
+  case, one typo (two in names of 16 characters or more), or ` + "`_FILE`" + ` after a setting that is not a secret.
+- A setting that is misspelled or can't be read keeps a node from starting, with exit code 2 and all mistakes at once.
   ` + "`kiosc config check manager` and `kiosc config check agent`" + ` look for them without starting anything, with
   ` + "`--env-file`" + ` in a file of variables as systemd reads it.
 

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"kiosc/manager"
 	"kiosc/manager/people"
@@ -129,5 +130,17 @@ func once(v *Value) *Value {
 // orNothing is for texts that may be empty although they have a default.
 func orNothing(v *Value) *Value {
 	v.empty = true
+	return v
+}
+
+// zeroIsDefault reads a duration of 0 as the default.
+func (v *Value) zeroIsDefault() *Value {
+	read := v.read
+	v.read = func(text string) error {
+		if d, err := time.ParseDuration(text); err == nil && d == 0 {
+			text = v.byDefault
+		}
+		return read(text)
+	}
 	return v
 }

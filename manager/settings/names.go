@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -35,9 +36,9 @@ var original = []struct{ names, instead string }{
 	{"UVICORN_WORKERS", "nothing takes its place"},
 }
 
-// checkNames refuses variables that are nobody's settings, and notes those that do nothing.
-func (v *Values) checkNames(given []string) (mistakes Mistakes) {
-	known, command := make(map[string]bool), make(map[string]bool)
+// variableNames returns the variables of all settings, and those that only commands read.
+func variableNames() (known, command map[string]bool) {
+	known, command = make(map[string]bool), make(map[string]bool)
 	for _, section := range new(Values).table() {
 		for _, row := range section.Settings {
 			for _, s := range row.split() {
@@ -45,6 +46,28 @@ func (v *Values) checkNames(given []string) (mistakes Mistakes) {
 			}
 		}
 	}
+	return known, command
+}
+
+// Ignored returns the variables of an environment that have one of Kiosc's prefixes but resemble no setting. They may
+// belong to a script, so Read accepts them.
+func Ignored(environment []string) (names []string) {
+	known, _ := variableNames()
+	for _, line := range environment {
+		name, _, _ := strings.Cut(line, "=")
+		if !isOurs(name) || known[name] || anyFits(others, []string{name}) {
+			continue
+		}
+		if _, replaced := replacement(name); !replaced && nearMiss(name, known) == "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// checkNames rejects misspelled settings, and notes those that do nothing.
+func (v *Values) checkNames(given []string) (mistakes Mistakes) {
+	known, command := variableNames()
 	for _, name := range given {
 		instead, replaced := replacement(name)
 		switch {
@@ -54,7 +77,9 @@ func (v *Values) checkNames(given []string) (mistakes Mistakes) {
 		case replaced:
 			v.Notices = append(v.Notices, fmt.Sprintf("%s of the original Kiosc does nothing here: %s", name, instead))
 		case isOurs(name):
-			mistakes = append(mistakes, name+" is no setting"+nearest(name, known))
+			if meant := nearMiss(name, known); meant != "" {
+				mistakes = append(mistakes, name+" is no setting; did you mean "+meant+"?")
+			}
 		}
 	}
 	return mistakes
@@ -88,36 +113,47 @@ func replacement(name string) (instead string, found bool) {
 	return "", false
 }
 
-// nearest ends a sentence with the known name that is most alike, if one is.
-func nearest(name string, known map[string]bool) string {
-	best, distance := "", len(name)/3+1
-	for other := range known {
-		if d := edits(strings.ToUpper(name), other); d < distance || d == distance && best != "" && other < best {
-			best, distance = other, d
+// longName is the length from which a name may have two typos. Among shorter names, two edits make another word, such
+// as KIOSC_HOME from KIOSC_NAME.
+const longName = 16
+
+// nearMiss returns the setting that name is a misspelling of, or "" if there is none.
+func nearMiss(name string, known map[string]bool) (meant string) {
+	name = strings.ToUpper(name)
+	limit := 1
+	if len(name) >= longName {
+		limit = 2
+	}
+	for _, other := range slices.Sorted(maps.Keys(known)) {
+		if d := edits(name, other); d <= limit {
+			meant, limit = other, d-1
 		}
 	}
-	if best == "" {
-		return "; docs/settings.md has all of them"
+	// Only secrets take this suffix. Ignoring KIOSC_TLS_CERT_FILE would start a manager without TLS.
+	if base := strings.TrimSuffix(name, inFile); meant == "" && known[base] {
+		return base
 	}
-	return "; did you mean " + best + "?"
+	return meant
 }
 
-// edits is how many letters have to be added, removed or replaced to make b of a.
+// edits counts the insertions, deletions, substitutions and swaps of adjacent letters that turn a into b.
 func edits(a, b string) int {
-	row := make([]int, len(b)+1)
+	older, previous, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
 	}
 	for i := range len(a) {
-		diagonal := row[0]
+		older, previous, row = previous, row, older
 		row[0] = i + 1
 		for j := range len(b) {
-			replace := diagonal
+			substitute := previous[j]
 			if a[i] != b[j] {
-				replace++
+				substitute++
 			}
-			diagonal = row[j+1]
-			row[j+1] = min(replace, row[j]+1, row[j+1]+1)
+			row[j+1] = min(substitute, row[j]+1, previous[j+1]+1)
+			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+				row[j+1] = min(row[j+1], older[j-1]+1)
+			}
 		}
 	}
 	return row[len(b)]

@@ -194,7 +194,6 @@ func TestNames(t *testing.T) {
 		"PROJECTROLES_DELEGATES_LIMIT": "did you mean PROJECTROLES_DELEGATE_LIMIT?",
 		"AUTH_LDAP_SERVER_URL":         "did you mean AUTH_LDAP_SERVER_URI?",
 		"SOCIAL_AUTH_OIDC_SECRTE":      "did you mean SOCIAL_AUTH_OIDC_SECRET?",
-		"KIOSC_SOMETHING_OF_MY_OWN":    "docs/settings.md has all of them",
 		"KIOSC_LISTEN_FILE":            "is no setting", // no secret
 	} {
 		_, err := read(t, settings.Dev, name+"=1")

@@ -182,9 +182,9 @@ func (v *Values) table() []Section {
 		Title: "The leader's work", Of: Manager | Dev,
 		Settings: []Setting{
 			{"KIOSC_SYNC_GRACE", "sync-grace", Site,
-				seconds(&m.SyncGrace, care.DefaultGrace, time.Second,
-					time.Hour).titled("Grace period of failed containers"),
-				"Seconds that a container may be other than it should before its last action is repeated."},
+				seconds(&m.SyncGrace, care.DefaultGrace, 0, time.Hour).zeroIsDefault().
+					titled("Grace period of failed containers"),
+				"Delay in seconds before the last action on a failed container is retried; 0 for the default."},
 			{"KIOSC_RESTART_SILENT", "restart-silent", Site,
 				not(&m.KeepSilent, true).like("0").titled("Restart apps that no longer answer"),
 				"Apps that no longer answer at their heartbeat URL are restarted, unless they serve somebody or " +
