@@ -336,7 +336,7 @@ func (c *Container) remove(tx *Tx) error {
 	if err := errors.Join(tx.dropQueue(c.ID, func(waiting) bool { return true }), tx.clear(bucketAccesses, of),
 		tx.clear(bucketFavourites, of), tx.clear(bucketFailures, of), tx.clear(bucketDefinitions, of),
 		tx.delete(bucketPictures, []byte(c.ID)), tx.removeLinks(c.ID), tx.delete(bucketBusy, []byte(c.ID)),
-		tx.delete(bucketFailed, []byte(c.ID)),
+		tx.delete(bucketFailed, []byte(c.ID)), c.removeFormerInstances(tx),
 		tx.removeLog(c.ID)); err != nil {
 		return err
 	}

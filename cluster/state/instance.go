@@ -251,7 +251,26 @@ func (c *Container) removeInstance(tx *Tx) error {
 	if err != nil || !there || !of.Pending() || of.Action != Delete {
 		return err
 	}
+	if !of.Defines() && tx.FeatureLevel() >= formerInstances {
+		return nil // the container's own Docker host has yet to remove it
+	}
 	return of.removeIfUnused(tx, c.ActionAt)
+}
+
+// formerInstances is the feature level from which deleting a container accounts for instances that were still being
+// removed when it became a shared one.
+const formerInstances FeatureLevel = 5
+
+// removeFormerInstances deletes their records after the container's own. Their hosts have been ordered to remove them.
+func (c *Container) removeFormerInstances(tx *Tx) error {
+	if tx.FeatureLevel() < formerInstances {
+		return nil
+	}
+	all, err := tx.InstancesOf(c.ID)
+	for i := range all {
+		err = errors.Join(err, all[i].remove(tx))
+	}
+	return err
 }
 
 // updateInstances brings a new definition to the instances, where they can go on with it. Else those of single visitors

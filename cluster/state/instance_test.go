@@ -327,3 +327,25 @@ func TestTheQueueForInstances(t *testing.T) {
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Delete, User: "ana", Time: t0})
 	f.refused(fault.NotFound, &state.InstanceAwaited{Container: "c1", User: "first", At: t0})
 }
+
+func TestInstance_OfAContainerThatBecameShared(t *testing.T) {
+	for _, started := range []bool{false, true} {
+		f := newFixture(t)
+		f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
+		f.visited(nil)
+		f.must(wanted("u1"))
+		f.runs("i-u1")
+		f.must(&state.ActionRequested{Container: "c1", Action: state.Stop, Time: t0})
+		f.must(&state.ContainerUpdated{Container: "c1", Spec: container("c1").Spec, Time: t0})
+		if started {
+			f.start("c1", "docker")
+		}
+		f.must(&state.ActionRequested{Container: "c1", Action: state.Delete, Time: t0})
+		if started {
+			f.gone("i-u1")
+			f.gone("c1") // the record must exist until its own host reports
+		}
+		require.Empty(t, f.instances())
+		require.Zero(t, f.usage("n1"))
+	}
+}
