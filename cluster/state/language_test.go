@@ -18,3 +18,18 @@ func TestLanguageOfAUser(t *testing.T) {
 	f.must(&state.LanguageSet{User: "u1"})
 	require.Empty(t, f.user("u1").Language)
 }
+
+func TestLevelOf_WhatVersion090Lacks(t *testing.T) {
+	require.EqualValues(t, 5, state.LevelOf(&state.LanguageSet{}))
+	require.EqualValues(t, 5, state.LevelOf(&state.ContainerUpdated{Spec: state.Spec{Bar: true}}))
+
+	t.Log("release 71249c1 has written both at level 4")
+	f := newFixture(t)
+	f.must(&state.FeatureLevelReached{Level: 4})
+	f.must(&state.LanguageSet{User: "u1", Language: "de"})
+	c := container("c1")
+	c.Bar = true
+	f.must(&state.ContainerCreated{Container: c})
+	c, _ = f.container("c1")
+	require.True(t, c.Bar)
+}

@@ -56,6 +56,11 @@ func TestPick(t *testing.T) {
 		"the first among equals": {hosts: []schedule.Host{host("b", nil), host("a", nil)}, id: "a"},
 		"the least reserved":     {hosts: []schedule.Host{host("a", busy), host("b", active(5))}, id: "b"},
 		"only connected ones":    {hosts: []schedule.Host{host("a", away), host("b", active(9))}, id: "b"},
+		"an exact fit": {
+			want:  state.Container{Spec: state.Spec{ReservedMilliCPUs: 500, ReservedMemory: 2 * gib}},
+			hosts: []schedule.Host{host("a", busy)},
+			id:    "a",
+		},
 		"a label": {
 			want:  state.Container{Spec: state.Spec{Constraints: []string{"node.labels.gpu == true"}}},
 			hosts: []schedule.Host{host("a", nil), host("b", gpu)},

@@ -1,0 +1,219 @@
+package state
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+)
+
+// relate sets the fields that a manager derives from the state or from other fields, and that no user can choose.
+func (g *generator) relate(v any) {
+	g.relateContainers(v)
+	g.relateAccounts(v)
+	g.relateContent(v)
+	g.relateCluster(v)
+}
+
+// instance prefers instances with a pending action, and sometimes returns a stale generation.
+func (g *generator) instance() Container {
+	c, ok, err := g.tx.Instance(g.anyKey(bucketPending))
+	require.NoError(g.t, err)
+	if !ok || g.oneIn(3) {
+		c = anyRecord[Container](g, bucketContainers, bucketInstances)
+	}
+	if g.oneIn(20) {
+		c.Generation--
+	}
+	return c
+}
+
+func (g *generator) instanceWith(property func(*Container) bool) Container {
+	all := append(recordsOf[Container](g.t, g.tx, bucketContainers), recordsOf[Container](g.t, g.tx, bucketInstances)...)
+	return oneOf(g, slices.DeleteFunc(all, func(c Container) bool { return !property(&c) })...)
+}
+
+func (g *generator) sealed() []byte {
+	return append(binary.BigEndian.AppendUint64([]byte{2}, g.tx.keyNumber()), g.newID()...)
+}
+
+func (g *generator) relateContainers(v any) {
+	switch c := v.(type) {
+	case *Container:
+		*c = Container{ID: c.ID, Project: c.Project, Spec: c.Spec, CreatedAt: c.CreatedAt, ModifiedAt: c.ModifiedAt}
+		c.Secrets = map[string][]byte{"KEY": g.sealed()}
+	case *ContainerUpdated:
+		old := anyRecord[Container](g, bucketContainers)
+		c.Container, c.Seen, c.Secrets = old.ID, old.ModifiedAt, old.Secrets
+		// Below level 5, changing the mode while instances are being removed can leave them without a container.
+		keepMode := g.tx.FeatureLevel() < 5 && g.tx.count(bucketMembers, key(old.ID, ""), 1) > 0
+		if old.Tag, old.Title = c.Spec.Tag, c.Spec.Title; g.oneIn(2) || keepMode {
+			c.Spec = old.Spec
+		}
+	case *ActionRequested:
+		c.Container = oneOf(g, c.Container, c.Container, g.instance().ID)
+	case *InstanceWanted:
+		if !g.awkward {
+			c.Values = nil
+		}
+	case *ContainerPlaced:
+		if one := g.instance(); !one.Defines() {
+			c.Container, c.Generation = one.ID, one.Generation
+		} else {
+			c.Container = "missing" // the leader places only instances
+		}
+	case *ContainerReported:
+		one := g.instance()
+		c.Container, c.Node, c.Generation, c.Seq = one.ID, cmp.Or(one.Node, "missing"), one.Generation, one.ReportSeq+1
+		if !one.Pending() {
+			c.Generation, c.DockerID = 0, one.DockerID
+		} else if want, ok := map[Action]State{Stop: Exited, Pause: Paused, Delete: Deleted}[one.Action]; !g.oneIn(3) {
+			if c.State = Running; ok {
+				c.State = want
+			}
+		}
+	case *ContainerLost:
+		one := g.instance()
+		c.Container, c.Generation, c.From = one.ID, one.Generation, cmp.Or(one.Node, "missing")
+	case *ContainerMoveRequested:
+		one := g.instance()
+		c.Container, c.Generation = one.ID, one.Generation
+	case *ActionWanted:
+		one := g.instanceWith(func(c *Container) bool { return !c.Pending() })
+		c.Container, c.Generation, c.Seen, c.Retry = one.ID, one.Generation, one.State, g.oneIn(2)
+	case *RetriesForgiven:
+		one := g.instanceWith(func(c *Container) bool { return c.Retries > 0 })
+		c.Container, c.Generation = one.ID, one.Generation
+	case *RetriesGivenUp:
+		one := g.instanceWith((*Container).Differs)
+		c.Container, c.Generation = one.ID, one.Generation
+	case *LogAppended:
+		one := g.instance()
+		c.Container, c.Node, c.From = one.ID, one.Node, Cursor{}
+	case *VolumeGivenUp:
+		c.Project, c.Name, _ = strings.Cut(g.anyKey(bucketVolumes), "\x00")
+		home, _, err := get[volumeHome](g.tx, bucketVolumes, key(c.Project, c.Name))
+		require.NoError(g.t, err)
+		c.Node = home.Node
+	}
+}
+
+func (g *generator) relateAccounts(v any) {
+	switch c := v.(type) {
+	case *Project:
+		c.Deleting, c.Upstream = false, false
+	case *User:
+		*c = User{ID: c.ID, Name: c.Name, FullName: c.FullName, FirstName: c.FirstName, LastName: c.LastName,
+			Email: c.Email, PasswordHash: c.PasswordHash, Superuser: c.Superuser, Active: c.Active, CreatedAt: c.CreatedAt}
+	case *PasswordRehashed:
+		u := anyRecord[User](g, bucketUsers)
+		c.User, c.Was = u.ID, u.PasswordHash
+	case *SessionClosed:
+		c.Hash = []byte(g.anyKey(bucketSessions))
+	case *CredentialUse:
+		c.Hash = []byte(g.anyKey(oneOf(g, bucketSessions, bucketTokens, bucketLinkVisits)))
+	case *TokenDeleted:
+		t := anyRecord[Token](g, bucketTokens)
+		c.ID, c.User = t.ID, t.User
+	case *RoleRemoved:
+		r := anyRecord[RoleAssignment](g, bucketRoles)
+		c.Project, c.User = r.Project, r.User
+	case *OwnershipTransferred:
+		r := anyRecord[RoleAssignment](g, bucketRoles)
+		c.Project, c.NewOwner = r.Project, r.User
+	case *InviteRevoked:
+		i := anyRecord[Invite](g, bucketInvites)
+		c.Project, c.ID = i.Project, i.ID
+	case *InviteAccepted:
+		if c.Hash = []byte(g.anyKey(bucketInviteHashes)); c.NewUser != nil {
+			c.User = c.NewUser.ID
+		}
+	case *LinkRevoked:
+		l := anyRecord[Link](g, bucketLinks)
+		c.Container, c.ID = l.Container, l.ID
+	case *LinkOpened:
+		c.Link = []byte(g.anyKey(bucketLinkHashes))
+	case *UpstreamUser:
+		c.ID = oneOf(g, c.ID, g.anyKey(bucketUsers))
+	case *UpstreamProject:
+		c.ID = oneOf(g, c.ID, g.anyKey(bucketProjects))
+	}
+}
+
+func (g *generator) relateContent(v any) {
+	uploaded := func() (project string, content UploadedContent) {
+		u := anyRecord[Upload](g, bucketUploads)
+		sum := sha256.Sum256(g.tx.raw(bucketFileChunks, chunkKey(u.ID, 0)))
+		return u.Project, UploadedContent{Upload: u.ID, Chunks: u.Chunks, Size: u.Bytes, Hash: sum[:]}
+	}
+	switch c := v.(type) {
+	case *LogChunk:
+		chunk, err := packPlain([]LogEntry{{Time: g.now, Process: ProcessDocker, Text: "a line"}})
+		require.NoError(g.t, err)
+		*c = chunk
+	case *MovedPart:
+		c.From = MovedPlace{}
+	case *ChunkUploaded:
+		c.Upload, c.Number, c.Data = g.newID(), 0, []byte(oneOf(g, "a", "bb", "ccc"))
+		c.Limits = FileLimits{File: 100, Site: 1000}
+	case *FileAdded:
+		c.File.Project, c.Content = uploaded()
+	case *FileReplaced:
+		if _, c.Content = uploaded(); g.oneIn(2) {
+			c.Content = UploadedContent{Upload: g.newID(), Hash: sha256.New().Sum(nil)}
+		}
+	case *FolderRemoved:
+		c.Seen = nil
+	case *TemplateUpdated:
+		t := anyRecord[Template](g, bucketTemplates)
+		c.ID, c.Seen = t.ID, t.ModifiedAt
+	case *Registry:
+		c.Sealed = g.sealed()
+	case *RegistryRemoved:
+		c.Project = anyRecord[Registry](g, bucketRegistries).Project
+	}
+}
+
+func (g *generator) relateCluster(v any) {
+	rotation := func() Rotation {
+		r, _, err := g.tx.Rotation()
+		require.NoError(g.t, err)
+		return r
+	}
+	switch c := v.(type) {
+	case *FeatureLevelReached:
+		c.Level = g.tx.FeatureLevel() // the tests decide when it rises
+	case *Recorded:
+		_, c.Command = g.command()
+	case *NodeRegistered:
+		if old := anyRecord[Node](g, bucketNodes); old.ID != "" && g.oneIn(2) {
+			c.Node.ID, c.Node.Role = old.ID, old.Role
+		}
+	case *LogLimits:
+		if !g.awkward {
+			*c = LogLimits{Lines: 1000 + g.IntN(1000), Bytes: 1 << 20}
+		}
+	case *ManagerSecretSet:
+		c.Sealed, c.Was = g.sealed(), nil
+	case *ResealedValue:
+		var all []SealedValue
+		require.NoError(g.t, g.tx.EachSealed(func(v SealedValue) bool {
+			all = append(all, v)
+			return true
+		}))
+		old := oneOf(g, all...)
+		c.Context, c.Sealed, c.Was = old.Context, g.sealed(), SealedSum(old.Sealed)
+	case *RotationFollowed:
+		c.ID, c.Step = rotation().ID, rotation().Step
+		for id := range g.tx.all(bucketNodes, nil) {
+			c.Nodes = append(c.Nodes, string(id))
+		}
+	case *NodesLeftBehind:
+		c.Rotation = rotation().ID
+	case *RotationAdvanced:
+		c.ID, c.From = rotation().ID, rotation().Step
+	}
+}

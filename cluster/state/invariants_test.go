@@ -1,0 +1,196 @@
+package state
+
+import (
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/store"
+)
+
+// invariants checks the properties of every state that commands can reach.
+type invariants struct {
+	testing.TB
+	tx *Tx
+}
+
+func (in invariants) check() {
+	in.accounts()
+	in.projects()
+	in.containers()
+	in.files()
+	in.noOrphans()
+}
+
+// readable checks that every record decodes without loss. It is the slowest check, and needs no intermediate states.
+func (in invariants) readable() {
+	for r := range allRecords(in.tx) {
+		sample, listed := recordTypes[r.bucket]
+		require.True(in, listed, "add %s to recordTypes", r.bucket)
+		if sample == nil || len(r.value) == 0 {
+			continue
+		}
+		v := reflect.New(reflect.TypeOf(sample)).Interface()
+		require.NoError(in, store.Unmarshal(r.value, v), r.bucket)
+		again, err := store.Marshal(v)
+		require.NoError(in, err)
+		require.Equal(in, r.value, again, "%s does not hold a %T", r.bucket, sample)
+		if chunk, ok := v.(*LogChunk); ok {
+			_, err := chunk.unpack()
+			require.NoError(in, err)
+		}
+	}
+	_, err := in.tx.VerifyEvents()
+	require.NoError(in, err)
+}
+
+func (in invariants) exists(bucket []byte, id, referrer string) {
+	require.NotNil(in, in.tx.raw(bucket, []byte(id)), "%s refers to %.60q, which is not in %s", referrer, id, bucket)
+}
+
+// indexed checks that an index has exactly one entry for each record with a key.
+func indexed[T any](in invariants, index []byte, records []T, keyOf func(T) []byte) {
+	var want, got []string
+	for _, r := range records {
+		if k := keyOf(r); k != nil {
+			want = append(want, string(k))
+		}
+	}
+	for k := range in.tx.all(index, nil) {
+		got = append(got, string(k))
+	}
+	slices.Sort(want)
+	require.Equal(in, want, got, "the index %s", index)
+}
+
+// totals checks that a bucket of running totals equals the totals computed from the records.
+func totals[T comparable](in invariants, bucket []byte, want map[string]T) {
+	got := make(map[string]T)
+	require.NoError(in, each(in.tx, bucket, nil, func(k []byte, v T) bool {
+		got[string(k)] = v
+		return true
+	}))
+	maps.DeleteFunc(want, func(_ string, v T) bool { return v == *new(T) })
+	require.Equal(in, want, got, "the totals in %s", bucket)
+}
+
+func keyIf(condition bool, parts ...string) []byte {
+	if !condition {
+		return nil
+	}
+	return key(parts...)
+}
+
+func (in invariants) accounts() {
+	indexed(in, bucketUserNames, recordsOf[User](in, in.tx, bucketUsers), func(u User) []byte { return key(u.Name) })
+	indexed(in, bucketTokensOf, recordsOf[Token](in, in.tx, bucketTokens),
+		func(t Token) []byte { return owned(t.User, t.Hash) })
+	indexed(in, bucketSessionsOf, recordsOf[Session](in, in.tx, bucketSessions),
+		func(s Session) []byte { return owned(s.User, s.Hash) })
+	indexed(in, bucketInviteHashes, recordsOf[Invite](in, in.tx, bucketInvites), func(i Invite) []byte { return i.Hash })
+	indexed(in, bucketLinkHashes, recordsOf[Link](in, in.tx, bucketLinks), func(l Link) []byte { return l.Hash })
+	indexed(in, bucketNodeNames, recordsOf[Node](in, in.tx, bucketNodes), func(n Node) []byte { return n.nameKey() })
+}
+
+func (in invariants) projects() {
+	projects, roles := recordsOf[Project](in, in.tx, bucketProjects), recordsOf[RoleAssignment](in, in.tx, bucketRoles)
+	indexed(in, bucketChildren, projects, func(p Project) []byte { return key(p.Parent, p.Title) })
+	indexed(in, bucketRoleIDs, roles, func(r RoleAssignment) []byte { return key(r.ID) })
+	indexed(in, bucketTemplateTitles, recordsOf[Template](in, in.tx, bucketTemplates),
+		func(t Template) []byte { return key(t.Project, t.Title) })
+	owners := make(map[string]int)
+	for _, r := range roles {
+		in.exists(bucketUsers, r.User, "a role")
+		if r.Role == Owner {
+			owners[r.Project]++
+		}
+	}
+	for _, p := range projects {
+		require.Equal(in, 1, owners[p.ID], "owners of %+v", p)
+		if p.Parent != "" {
+			in.exists(bucketProjects, p.Parent, "a project")
+		}
+	}
+}
+
+func (in invariants) containers() {
+	containers := recordsOf[Container](in, in.tx, bucketContainers)
+	instances := recordsOf[Container](in, in.tx, bucketInstances)
+	all := slices.Concat(containers, instances)
+	indexed(in, bucketTitles, containers, func(c Container) []byte { return key(c.Project, c.Title) })
+	indexed(in, bucketMembers, instances, func(c Container) []byte { return key(c.Of, c.ID) })
+	indexed(in, bucketPlaced, all, func(c Container) []byte { return keyIf(c.Node != "", c.Node, c.ID) })
+	indexed(in, bucketPending, all, func(c Container) []byte { return keyIf(c.Pending() && !c.Defines(), c.ID) })
+	for _, c := range instances {
+		require.Empty(in, c.Secrets, "key rotation would miss the secrets of an instance")
+	}
+	for _, s := range recordsOf[seat](in, in.tx, bucketSeats) {
+		in.exists(bucketInstances, s.Instance, "a seat")
+	}
+	usage, used := make(map[string]Usage), make(map[string]Used)
+	for _, c := range all {
+		require.LessOrEqual(in, c.DoneGeneration, c.Generation)
+		for _, scope := range []string{c.Project, quotaSite} {
+			used[scope] = used[scope].plus(1, c.used())
+		}
+		if c.Node == "" {
+			continue
+		}
+		u := usage[c.Node]
+		if u.Placed++; c.Active() {
+			u.Active++
+			u.MilliCPUs += c.ReservedMilliCPUs
+			u.MemoryBytes += c.ReservedMemory
+		}
+		usage[c.Node] = u
+	}
+	totals(in, bucketUsage, usage)
+	totals(in, bucketUsed, used)
+}
+
+func (in invariants) files() {
+	references, chunks := make(map[string]int), 0
+	for _, f := range recordsOf[File](in, in.tx, bucketFiles) {
+		references[string(f.Hash)]++
+		in.exists(bucketFileContents, string(f.Hash), "a file")
+		if f.Folder != "" {
+			in.exists(bucketFolders, f.Folder, "a file")
+		}
+	}
+	require.NoError(in, each(in.tx, bucketFileContents, nil, func(hash []byte, c storedContent) bool {
+		require.Equal(in, references[string(hash)], c.Files, "the reference count of a file's content")
+		chunks += int(c.Count)
+		return true
+	}))
+	for _, u := range recordsOf[Upload](in, in.tx, bucketUploads) {
+		chunks += int(u.Chunks)
+	}
+	require.Equal(in, chunks, in.tx.count(bucketFileChunks, nil, math.MaxInt), "chunks of contents and uploads")
+}
+
+// noOrphans checks that deleting a project or a container leaves none of its records behind.
+func (in invariants) noOrphans() {
+	for parent, children := range map[string][][]byte{
+		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames},
+		"containers": {bucketMembers, bucketDefinitions, bucketLinks, bucketSeats, bucketQueue, bucketFavourites,
+			bucketPictures, bucketAccesses},
+		"log_meta": {bucketLogs},
+	} {
+		for _, bucket := range children {
+			for k := range in.tx.all(bucket, nil) {
+				id, _, _ := strings.Cut(string(k), "\x00")
+				in.exists([]byte(parent), id, string(bucket))
+			}
+		}
+	}
+	for id := range in.tx.all(bucketLogMeta, nil) {
+		if in.tx.raw(bucketInstances, id) == nil {
+			in.exists(bucketContainers, string(id), "a log")
+		}
+	}
+}
