@@ -2,9 +2,10 @@
 // line, the totals. It fails when a test failed or was skipped, or when none ran: a skipped test would look like a
 // passed one.
 //
-// Where a few tests failed, each is run once more, alone, after all others. One that passes then is flaky: it is
-// reported with both outputs and doesn't fail the run. That keeps a long run useful on a busy machine; the test still
-// has a fault. Panics, data races and packages that ended early are never forgiven.
+// If only a few tests failed and retry.txt lists all of them, each is run once more, alone, after all others. One that
+// passes then is flaky: it is reported with both outputs and doesn't fail the run. That keeps a long run useful on a
+// busy machine; the test still has a fault. Tests of pure logic, panics, data races and packages that ended early are
+// never retried. Run it in the repository's root.
 package main
 
 import (
@@ -22,7 +23,11 @@ const (
 )
 
 func main() {
-	good, err := run(os.Args[1:], os.Stdout, goTest)
+	good := false
+	listed, err := listedTests(os.DirFS("."), retryList)
+	if err == nil {
+		good, err = run(os.Args[1:], listed, os.Stdout, goTest)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "gotest:", err)
 		os.Exit(2)
@@ -33,13 +38,13 @@ func main() {
 }
 
 // run runs the tests and returns whether all is well. Packages are the arguments that begin with "./".
-func run(args []string, to io.Writer, goTest func(*report, []string) error) (bool, error) {
+func run(args []string, listed map[test]bool, to io.Writer, goTest func(*report, []string) error) (bool, error) {
 	r := newReport(to)
 	if err := goTest(r, args); err != nil {
 		return false, err
 	}
 	flags := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return strings.HasPrefix(arg, "./") })
-	for _, t := range r.retryable() {
+	for _, t := range r.retryable(listed) {
 		fmt.Fprintln(to, "once more, alone:", t)
 		alone := newReport(to)
 		alone.verbose = true

@@ -14,6 +14,10 @@ func TestRun(t *testing.T) {
 	pass := func(name string) string { return events(t, name, "pass", "") }
 	fail := func(name string) string { return events(t, name, "fail", "    a_test.go:3: bad\n") }
 	packageFailed := events(t, "", "fail", "FAIL\nFAIL\tkiosc/proxy\t0.032s\n")
+	listed := make(map[test]bool)
+	for _, name := range []string{"TestA", "TestB", "TestC", "TestD"} {
+		listed[test{"kiosc/proxy", name}] = true
+	}
 	for name, c := range map[string]struct {
 		first string            // what "go test" says of all tests
 		alone map[string]string // and of one that runs once more
@@ -28,6 +32,11 @@ func TestRun(t *testing.T) {
 			pass("TestA/x") + pass("TestA") + fail("TestB/x") + fail("TestB") + fail("TestC") + packageFailed,
 			map[string]string{"TestB": pass("TestB/x") + pass("TestB") + pass(""), "TestC": pass("TestC") + pass("")},
 			true, "5 passed, 0 failed, 0 skipped, 2 flaky: TestB TestC",
+		},
+		"one is not listed": {
+			pass("TestA") + fail("TestLogic") + packageFailed,
+			map[string]string{"TestLogic": pass("TestLogic") + pass("")},
+			false, "1 passed, 1 failed, 0 skipped",
 		},
 		"one fails again": {
 			pass("TestA") + fail("TestB") + fail("TestC") + packageFailed,
@@ -77,7 +86,7 @@ func TestRun(t *testing.T) {
 				r.exited(!strings.Contains(text, `"fail"`))
 				return nil
 			}
-			good, err := run([]string{"-count", "1", "./..."}, &out, said)
+			good, err := run([]string{"-count", "1", "./..."}, listed, &out, said)
 			require.NoError(t, err)
 			require.Equal(t, c.good, good, out.String())
 			require.True(t, strings.HasSuffix(out.String(), c.last+"\n"), out.String())
@@ -111,7 +120,8 @@ func TestGood(t *testing.T) { t.Log("nobody reads this") }
 	t.Chdir(dir)
 	t.Setenv("GOFLAGS", "")
 	var out strings.Builder
-	good, err := run([]string{"-vet=off", "./...", "-run", "Flaky|Good"}, &out, goTest)
+	listed := map[test]bool{{"example.org/module", "TestFlaky"}: true}
+	good, err := run([]string{"-vet=off", "./...", "-run", "Flaky|Good"}, listed, &out, goTest)
 	require.NoError(t, err)
 	require.True(t, good, out.String())
 	first, second, found := strings.Cut(out.String(), "once more, alone: example.org/module TestFlaky\n")
@@ -126,7 +136,7 @@ func TestGood(t *testing.T) { t.Log("nobody reads this") }
 
 	out.Reset()
 	require.NoError(t, os.WriteFile("b_test.go", []byte("package module\n\nvar x = wrong\n"), 0o600))
-	good, err = run([]string{"-vet=off", "./..."}, &out, goTest)
+	good, err = run([]string{"-vet=off", "./..."}, listed, &out, goTest)
 	require.NoError(t, err)
 	require.False(t, good, out.String())
 	require.Contains(t, out.String(), "undefined: wrong")

@@ -160,9 +160,10 @@ func (r *report) failed() (all []test) {
 }
 
 // retryable are the failed tests, where running them once more can mend the whole run.
-func (r *report) retryable() []test {
+func (r *report) retryable(listed map[test]bool) []test {
 	all := r.failed()
-	if r.broken || len(all) > maxRetried || r.total("skip") > 0 {
+	unlisted := slices.ContainsFunc(all, func(t test) bool { return !listed[t] })
+	if r.broken || unlisted || len(all) > maxRetried || r.total("skip") > 0 {
 		return nil
 	}
 	return all
