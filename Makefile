@@ -8,6 +8,10 @@ VERSION ?= dev
 PROGRAM ?= bin/kiosc
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
+VULNDB ?= https://vuln.go.dev
+# .ci/run runs lint and e2e-needs concurrently, and apt fails if it is already running. A dockerd that is started must
+# not inherit the lock.
+NEED_LOCKED := flock --close --timeout 3600 deploy/need deploy/need
 
 .PHONY: run build image dist dist-check assets test test-fast lint bench bench-proxy e2e soak screenshots e2e-needs \
 	clean
@@ -39,9 +43,9 @@ webui/assets/dist/manifest.json: webui/frontend/node_modules/.package-lock.json 
 		$(wildcard webui/*.go webui/frontend/*.mjs webui/frontend/package.json)
 	cd webui/frontend && npm run build
 
-webui/frontend/node_modules/.package-lock.json: webui/frontend/package-lock.json
+%/node_modules/.package-lock.json: %/package-lock.json
 	@command -v npm >/dev/null || { echo 'npm is missing: install Node.js 18 or newer to build the web pages' >&2; exit 1; }
-	cd webui/frontend && npm ci --no-audit --no-fund
+	cd $* && npm ci --no-audit --no-fund
 	@touch $@
 
 # Packages as ./PATH, with tests that start neither Docker containers nor the program nor clusters.
@@ -84,21 +88,21 @@ screenshots: build e2e-needs ## each page in light and dark, wide and on a phone
 		-pictures $(CURDIR)/e2e-artifacts/pages
 
 e2e-needs: ## what make e2e has installed and made before: packages, Docker, an image
-	GOGC=400 deploy/need docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
+	GOGC=400 $(NEED_LOCKED) docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
 		/usr/share/doc/postgresql=postgresql docker-registry=docker-registry mmdebstrap=mmdebstrap \
 		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus \
 		/etc/ssl/certs/ca-certificates.crt=ca-certificates
 	deploy/testbed/need-apps
 
-lint:
-	@test -z "$$(gofmt -l .)" || { gofmt -l . >&2; echo 'gofmt these files' >&2; exit 1; }
-	go vet -tags e2e,soak ./...
-	go run $(STATICCHECK) -tags e2e,soak ./...
-	@out=$$(go run $(GOVULNCHECK) ./... 2>&1) && echo "govulncheck: nothing found" || { \
-		case $$out in *"dial tcp"*|*"no such host"*|*"Forbidden"*|*"fetching vulnerabilities"*) \
-			echo 'govulncheck: the vulnerability database is not reachable; skipped';; \
-		*) echo "$$out"; exit 1;; esac; }
+lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.package-lock.json ## static checks
+	@! gofmt -l . | grep -v /node_modules/ >&2 || { echo 'gofmt these files' >&2; exit 1; }
+	go vet -tags e2e,soak,lint ./...
+	go run $(STATICCHECK) -tags e2e,soak,lint ./...
+	go run ./deploy/lint vulns go run $(GOVULNCHECK) -format json -db $(VULNDB) ./...
+	@$(NEED_LOCKED) shellcheck=shellcheck git=git
+	go run ./deploy/lint scripts
+	$(GOTEST) -tags lint -count 1 ./deploy/lint -govulncheck $(GOVULNCHECK)
 
 bench: ## benchmarks; they measure and assert nothing. With etcd installed, its writes are measured beside ours
 	go test -run '^$$' -bench . -benchmem -timeout 30m ./...
