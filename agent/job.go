@@ -33,6 +33,8 @@ type job struct {
 	lines  []wire.TaskLine // not reported yet
 	fault  bool            // the order has failed for reasons of this host
 	kept   bool            // the order has failed, and the app runs as before
+
+	recreated []wire.VolumeRef // not reported yet
 }
 
 // actions is how each action is carried out. Each function returns what the container is afterwards.
@@ -153,8 +155,9 @@ func (j *job) report(ctx context.Context, done bool, state string, o wire.Observ
 		Lines:      j.lines,
 		HostFault:  j.fault,
 		Kept:       j.kept,
+		Recreated:  j.recreated,
 	}
-	j.lines = nil
+	j.lines, j.recreated = nil, nil
 	return j.agent.reports.add(ctx, r)
 }
 
@@ -216,7 +219,8 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	j.step("Creating the container", -1)
 	id, err := j.engine.Create(ctx, engine.Making{Container: j.order.Container, Generation: j.order.Generation,
 		Placement: j.order.Placement, Spec: j.order.Spec, ImageID: imageID,
-		ImageDigest: j.engine.Digest(ctx, j.order.Spec.Image, imageID)})
+		ImageDigest: j.engine.Digest(ctx, j.order.Spec.Image, imageID),
+		Recreated:   func(r wire.VolumeRef) { j.recreated = append(j.recreated, r) }})
 	if err != nil {
 		return o, err
 	}

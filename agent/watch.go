@@ -162,7 +162,12 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 	for i := range seen {
 		w.agent.hearts.tell(&seen[i])
 	}
+	volumes, err := w.agent.engine.Volumes(ctx)
+	if err != nil {
+		w.agent.logger.Warn("the volumes are not reported", "error", err)
+	}
 	return &wire.Inventory{
+		Volumes:     volumes,
 		Containers:  seen,
 		Engine:      w.agent.engine.ID(),
 		DataSources: w.agent.engine.DataSources(),

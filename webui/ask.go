@@ -1,11 +1,13 @@
 package webui
 
 import (
+	"fmt"
 	"io"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/state"
 	"kiosc/manager/apps"
 )
 
@@ -52,13 +54,30 @@ func deletionQuestion(view apps.ContainerView) string {
 			"visitors."
 	}
 	text := "Delete " + view.Title + " with its log? This can't be undone, and cuts off its visitors."
-	var volumes []string
-	for _, volume := range view.Volumes {
-		volumes = append(volumes, volume.Name)
+	return strings.TrimSpace(text + " " + volumeFateText(view.VolumeFate))
+}
+
+// volumeFateText says what deleting a container does to its volumes.
+func volumeFateText(fate state.VolumeFate) (text string) {
+	if len(fate.Deleted) > 0 {
+		text += " These volumes are deleted with their data: " + strings.Join(fate.Deleted, ", ") + "."
 	}
-	if len(volumes) > 0 {
-		text += " The data in its volumes is deleted, too, where no other container of the project has them: " +
-			strings.Join(volumes, ", ") + "."
+	if len(fate.Kept) > 0 {
+		text += " These volumes are kept: " + strings.Join(fate.Kept, ", ") + "."
 	}
-	return text
+	if len(fate.Personal) > 0 {
+		text += " Personal volumes are kept until an administrator removes them: " +
+			strings.Join(fate.Personal, ", ") + "."
+	}
+	return strings.TrimSpace(text)
+}
+
+// keptVolumesText says which volumes outlive a project. Personal volumes are counted, because there may be thousands.
+func keptVolumesText(fate state.VolumeFate) string {
+	text := volumeFateText(state.VolumeFate{Kept: fate.Kept})
+	if n := len(fate.Personal); n > 0 {
+		text += " " + fmt.Sprintf(plural(n, "%d personal volume is kept until an administrator removes it.",
+			"%d personal volumes are kept until an administrator removes them."), n)
+	}
+	return strings.TrimSpace(text)
 }

@@ -42,6 +42,7 @@ func bulkFor(views []apps.ContainerView) (some []control) {
 type bulkRow struct {
 	ID, Title string
 	Running   bool
+	Volumes   string // what happens to them
 }
 
 type bulkDeletePage struct {
@@ -82,6 +83,7 @@ func (ui *UI) bulk(v *visit) error {
 
 func (ui *UI) showBulkDelete(v *visit, ids []string, back string) error {
 	p := bulkDeletePage{frame: ui.frame(v, "Delete containers"), Back: back}
+	var views []apps.ContainerView
 	for _, id := range ids {
 		view, err := ui.svc.Apps.Container(v.Actor, id)
 		if fault.CodeOf(err) == fault.NotFound {
@@ -91,8 +93,20 @@ func (ui *UI) showBulkDelete(v *visit, ids []string, back string) error {
 			return err
 		}
 		if view.Rights[auth.DeleteContainer] {
-			p.Rows = append(p.Rows, bulkRow{ID: view.ID, Title: view.Title, Running: view.State == state.Running})
+			views = append(views, view)
 		}
+	}
+	fates, err := ui.svc.Apps.VolumeFates(views)
+	if err != nil {
+		return err
+	}
+	for _, view := range views {
+		p.Rows = append(p.Rows, bulkRow{
+			ID:      view.ID,
+			Title:   view.Title,
+			Running: view.State == state.Running,
+			Volumes: volumeFateText(fates[view.ID]),
+		})
 	}
 	if len(p.Rows) == 0 {
 		return errNotAllowed

@@ -22,7 +22,8 @@ const manualPath = "/manual/"
 
 // manualPages are the manual's pages, first those for users.
 var manualPages = []struct{ name, label string }{
-	{"manual", "Manual"}, {"cookbook", "Cookbook"}, {"visitors", "Visitors and instances"}, {"access", "Rights"},
+	{"manual", "Manual"}, {"cookbook", "Cookbook"}, {"visitors", "Visitors and instances"}, {"volumes", "Volumes"},
+	{"access", "Rights"},
 	{"operations", "Operations"}, {"settings", "Settings"}, {"cluster", "Clusters"}, {"web", "The web port"},
 	{"security", "Security"}, {"monitoring", "Monitoring"}, {"cli", "Commands"}, {"CHANGELOG", "Changes"},
 }

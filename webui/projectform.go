@@ -305,6 +305,10 @@ func (ui *UI) deleteProjectPage(v *visit) (p formPage, view projects.View, err e
 	for _, title := range d.Containers {
 		p.Lost = append(p.Lost, "the container "+title+" with its log")
 	}
+	for _, name := range d.Volumes.Deleted {
+		p.Lost = append(p.Lost, "the volume "+name+" with its data")
+	}
+	p.Warning = keptVolumesText(d.Volumes)
 	if d.Files > 0 {
 		p.Lost = append(p.Lost, fmt.Sprintf("small files and folders: %d, with %s", d.Files, human.Bytes(d.FileBytes)))
 	}

@@ -174,6 +174,8 @@ type Making struct {
 	Spec                  wire.Spec
 	ImageID               string
 	ImageDigest           string // see Engine.Digest
+	// Recreated, if set, is called for each volume that should have existed and had to be created.
+	Recreated func(wire.VolumeRef)
 }
 
 // Create makes a Docker container of a generation, in the project's network. It isn't started. With ErrTooLong, Docker
@@ -195,7 +197,7 @@ func (e *Engine) Create(ctx context.Context, m Making) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := e.ensureVolumes(ctx, limit, spec); err != nil {
+	if err := e.ensureVolumes(ctx, limit, m); err != nil {
 		return "", err
 	}
 	if err := e.ensureExports(ctx, limit, spec); err != nil {

@@ -46,7 +46,7 @@ func (e *Engine) ensureExports(ctx context.Context, limit time.Duration, spec wi
 		if d.Writable {
 			access = "rw"
 		}
-		made, err := e.docker.VolumeCreate(ctx, volume.CreateOptions{
+		_, err := e.ensureVolume(ctx, limit, "the volume of the data mount "+d.Name, volume.CreateOptions{
 			Name:   e.exportName(d),
 			Driver: "local",
 			DriverOpts: map[string]string{
@@ -57,10 +57,7 @@ func (e *Engine) ensureExports(ctx context.Context, limit time.Duration, spec wi
 			Labels: map[string]string{labelCluster: e.cfg.ClusterID, labelNode: e.cfg.NodeID, labelData: d.Name},
 		})
 		if err != nil {
-			return e.judge(ctx, limit, err, "making the volume of the data mount "+d.Name)
-		}
-		if made.Labels[labelCluster] != e.cfg.ClusterID {
-			return fmt.Errorf("there is a Docker volume with the name %s that isn't Kiosc's; remove it", made.Name)
+			return err
 		}
 	}
 	return nil

@@ -20,30 +20,68 @@ func (e *Engine) volumeName(project, name string) string {
 	return e.networkName(project) + "-" + name
 }
 
-// ensureVolumes makes the volumes of a container unless they are there. One of the same name that isn't this cluster's
-// is refused: it may be anybody's data.
-func (e *Engine) ensureVolumes(ctx context.Context, limit time.Duration, spec wire.Spec) error {
+// ensureVolumes creates the missing volumes of a container.
+func (e *Engine) ensureVolumes(ctx context.Context, limit time.Duration, m Making) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for _, v := range spec.Volumes {
-		made, err := e.docker.VolumeCreate(ctx, volume.CreateOptions{
-			Name: e.volumeName(spec.Project, v.Name),
+	for _, v := range m.Spec.Volumes {
+		created, err := e.ensureVolume(ctx, limit, "the volume "+v.Name, volume.CreateOptions{
+			Name: e.volumeName(m.Spec.Project, v.Name),
 			Labels: map[string]string{
 				labelCluster: e.cfg.ClusterID,
 				labelNode:    e.cfg.NodeID,
-				labelProject: spec.Project,
+				labelProject: m.Spec.Project,
 				labelVolume:  v.Name,
 			},
 		})
 		if err != nil {
-			return e.judge(ctx, limit, err, "making the volume "+v.Name)
+			return err
 		}
-		if made.Labels[labelCluster] != e.cfg.ClusterID {
-			return fmt.Errorf("there is a Docker volume with the name %s that isn't Kiosc's; remove it, or name the "+
-				"volume %s differently", made.Name, v.Name)
+		if created && v.Exists && m.Recreated != nil {
+			m.Recreated(wire.VolumeRef{Project: m.Spec.Project, Name: v.Name})
 		}
 	}
 	return nil
+}
+
+// ensureVolume creates a volume unless it exists. It refuses one that is not this cluster's, which may hold anybody's
+// data. It must inspect first: after a restart, Docker 20.10 omits the labels when asked to create an existing volume.
+func (e *Engine) ensureVolume(ctx context.Context, limit time.Duration, what string,
+	options volume.CreateOptions) (created bool, err error) {
+	v, err := e.docker.VolumeInspect(ctx, options.Name)
+	if created = errdefs.IsNotFound(err); created {
+		v, err = e.docker.VolumeCreate(ctx, options)
+	}
+	if err != nil {
+		return false, e.judge(ctx, limit, err, "making "+what)
+	}
+	if v.Labels[labelCluster] != e.cfg.ClusterID {
+		return false, fmt.Errorf("there is a Docker volume with the name %s that isn't Kiosc's, so it is not mounted; "+
+			"its data is untouched; use another name, or ask an administrator to check its labels", v.Name)
+	}
+	return created, nil
+}
+
+// Volumes lists the volumes of this cluster's projects. It ignores the node label, which is outdated on a host that has
+// joined again.
+func (e *Engine) Volumes(ctx context.Context) (*wire.VolumeList, error) {
+	ctx, cancel := context.WithTimeout(ctx, stockTimeout)
+	defer cancel()
+	all, err := e.docker.VolumeList(ctx, volume.ListOptions{})
+	if err != nil {
+		return nil, explain(err, "listing volumes")
+	}
+	list := &wire.VolumeList{}
+	for _, v := range all.Volumes {
+		r := wire.VolumeRef{Project: v.Labels[labelProject], Name: v.Labels[labelVolume]}
+		if v.Labels[labelCluster] == e.cfg.ClusterID && v.Name == e.volumeName(r.Project, r.Name) {
+			list.Volumes = append(list.Volumes, r)
+		}
+	}
+	if len(list.Volumes) > wire.MaxVolumes {
+		return nil, fmt.Errorf("the host has more than %d volumes", wire.MaxVolumes)
+	}
+	return list, nil
 }
 
 // RemoveVolume removes a volume of a project with its data. One that is gone already is a success; one that a Docker

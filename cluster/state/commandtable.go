@@ -116,6 +116,8 @@ var commandTable = []commandRow{
 	row[AnnouncementDismissed](141, 4, harmless),
 	// Release 71249c1 writes LanguageSet at level 4, but 0.9.0 also reports level 4 and cannot apply it.
 	row[LanguageSet](142, 5, harmless),
+	row[VolumesReported](143, 5, harmless),
+	row[VolumeRecordsRestored](144, 5),
 }
 
 // trait is a set of optional properties of a command.

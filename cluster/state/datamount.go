@@ -334,9 +334,12 @@ func (tx *Tx) CheckData(project string, s *Spec) error {
 	return err
 }
 
-// checkDataAtStart is CheckData for a container that was defined before.
+// checkDataAtStart checks the data mounts and volumes of a container that was defined before.
 func (tx *Tx) checkDataAtStart(c *Container) error {
 	err := tx.CheckData(c.Project, &c.Spec)
+	if err == nil && tx.FeatureLevel() >= VolumeReports {
+		err = tx.Volumes().CheckMounts(c)
+	}
 	var refused *fault.Error
 	if errors.As(err, &refused) {
 		return fault.New(fault.Conflict, refused.Sentence())

@@ -308,7 +308,7 @@ func (c *NodeLabelled) apply(tx *Tx) (any, error) {
 // NodeRemoved takes a node out of the cluster for good: its certificate is refused from here on.
 type NodeRemoved struct {
 	Node string
-	// Force removes a Docker host with running containers. They are started elsewhere.
+	// Force removes a Docker host with running containers, which are started elsewhere, or with volumes.
 	Force bool
 	At    time.Time
 }
@@ -322,8 +322,14 @@ func (c *NodeRemoved) apply(tx *Tx) (any, error) {
 		if err := c.release(tx, n); err != nil {
 			return nil, err
 		}
+		if err := c.abandonVolumes(tx, &n); err != nil {
+			return nil, err
+		}
 	}
-	return n, n.revoke(tx, c.At)
+	if err := n.revoke(tx, c.At); err != nil || tx.FeatureLevel() < VolumeReports {
+		return n, err
+	}
+	return n, tx.settlePendingVolumes()
 }
 
 // revoke takes the node out of the state, and its certificate's worth.

@@ -125,6 +125,9 @@ func (c *ContainerPlaced) apply(tx *Tx) (any, error) {
 	if _, known, err := tx.Node(c.Node); err != nil || !known {
 		return false, err
 	}
+	if allowed, err := tx.volumesAllow(&cont, c.Node); err != nil || !allowed {
+		return false, err
+	}
 	cont.unplace()
 	cont.Node = c.Node
 	cont.Placement++
@@ -169,6 +172,9 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 	case c.To != "" && cont.Active():
 		to, known, err := tx.Node(c.To)
 		if err != nil || !known {
+			return nil, err
+		}
+		if allowed, err := tx.volumesAllow(&cont, c.To); err != nil || !allowed {
 			return nil, err
 		}
 		lost += " The container is started on " + to.Name + "."

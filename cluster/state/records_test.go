@@ -108,7 +108,9 @@ var recordTypes = map[string]any{
 	"user_keys":             nil,
 	"user_names":            nil,
 	"users":                 User{},
+	"volume_deletions":      VolumeDeletion{},
 	"volumes":               volumeHome{},
+	"volumes_awaited":       nil,
 }
 
 type storedRecord struct {

@@ -57,7 +57,10 @@ const earlyExit = 10 * time.Second
 
 func (c *ContainerReported) apply(tx *Tx) (any, error) {
 	cont, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || cont.Node != c.Node {
+	if err == nil && !ok {
+		return nil, c.endVolumeDeletion(tx)
+	}
+	if err != nil || cont.Node != c.Node {
 		return nil, err
 	}
 	if c.Generation == 0 {
@@ -89,6 +92,11 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 		return nil, errors.Join(cont.save(tx), cont.tendOf(tx, c.Time))
+	}
+	if c.Done && cont.Starting() && c.State == Running && !c.Kept {
+		if err := cont.confirmVolumes(tx, c.Time); err != nil {
+			return nil, err
+		}
 	}
 	if c.Done {
 		cont.DoneGeneration = c.Generation

@@ -18,14 +18,17 @@ type Volume struct {
 // String is the volume as people write it.
 func (v Volume) String() string { return v.Name + ":" + v.Path }
 
-// names tells whether the volume is a project's of this name, or stands for one such volume of each visitor.
-func (v Volume) names(volume string) bool {
-	before, after, each := strings.Cut(v.Name, UserPlaceholder)
-	if !each {
-		return v.Name == volume
+// perVisitor reports whether the name is a pattern for one volume per visitor.
+func (v Volume) perVisitor() bool { return strings.Contains(v.Name, UserPlaceholder) }
+
+// visitorIn returns the part of a name that UserPlaceholder stands for, or "" if v is no pattern that matches it.
+func (v Volume) visitorIn(name string) string {
+	before, after, pattern := strings.Cut(v.Name, UserPlaceholder)
+	rest, starts := strings.CutPrefix(name, before)
+	if id, ends := strings.CutSuffix(rest, after); pattern && starts && ends {
+		return id
 	}
-	return len(volume) == len(before)+userIDLength+len(after) && strings.HasPrefix(volume, before) &&
-		strings.HasSuffix(volume, after)
+	return ""
 }
 
 // userIDLength is that of a UUID.

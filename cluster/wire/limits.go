@@ -52,7 +52,13 @@ func check(msg any) error {
 		for _, source := range m.DataSources {
 			c.text("data source", string(source), datamount.MaxSource)
 		}
+		if m.Volumes != nil { // the leader ignores invalid names, so that one odd volume cannot take a host offline
+			c.count("volumes", len(m.Volumes.Volumes), MaxVolumes)
+		}
 	case *Report:
+		for _, v := range m.Recreated {
+			c.text("volume", v.Project+v.Name, maxName)
+		}
 		c.text("container", m.Container, maxID)
 		c.text("state", m.State, maxID)
 		c.observed(&m.Observed)

@@ -144,6 +144,8 @@ type Inventory struct {
 	// DataSources are what the host's administrators let data mounts give to apps, with all that lies below. An agent
 	// that tells of none gets no order with data mounts: it may be one that doesn't know them.
 	DataSources []datamount.Source `cbor:",omitempty"`
+	// Volumes is nil if the agent is too old to list them, or has no complete list.
+	Volumes *VolumeList `cbor:",omitempty"`
 }
 
 // Observed is what the Docker Engine says of one Docker container.
@@ -224,6 +226,8 @@ type Report struct {
 	HostFault bool `cbor:",omitempty"`
 	// Kept says that the order has failed, and the container runs as it did before.
 	Kept bool `cbor:",omitempty"`
+	// Recreated are the volumes that the order expected on the host and had to create; see Volume.Exists.
+	Recreated []VolumeRef `cbor:",omitempty"`
 }
 
 // TaskLine is one line for the container's log about what Kiosc or Docker did.

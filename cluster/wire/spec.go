@@ -66,6 +66,8 @@ type ExactImage struct {
 // Volume is a named volume of the project and its place in a container.
 type Volume struct {
 	Name, Path string
+	// Exists means that the host should already have the volume.
+	Exists bool `cbor:",omitempty"`
 }
 
 // DataMount is data of the institute and its place in a container.

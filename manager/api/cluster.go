@@ -56,7 +56,7 @@ func (a *API) registerCluster(api fiber.Router) {
 			summary: "Remove a node from the cluster for good",
 			right:   auth.Administer,
 			status:  fiber.StatusNoContent,
-			query:   []query{{"force", "boolean", "remove a Docker host with running containers, too"}},
+			query:   []query{{"force", "boolean", "remove a Docker host with running containers or volumes, too"}},
 		})
 	post("/nodes/drain/:node", "Drain a Docker host", answer(a.drainNode), drainInput{})
 	post("/nodes/activate/:node", "Bring a Docker host back into use", answer(a.activateNode), nil)

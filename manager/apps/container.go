@@ -56,6 +56,8 @@ type ContainerView struct {
 	// Waits says that the actor waits for an own instance, behind Ahead others; see Service.Visited.
 	Waits bool
 	Ahead int
+	// VolumeFate is what deleting the container would do to its volumes.
+	VolumeFate state.VolumeFate
 }
 
 // Containers lists a project's containers, newest first.
@@ -92,6 +94,7 @@ type standing struct {
 	auth.Actor
 	project state.Project
 	rights  map[auth.Right]bool
+	volumes *state.Volumes
 }
 
 func standingOf(tx *state.Tx, a auth.Actor, project string) (standing, error) {
@@ -100,7 +103,7 @@ func standingOf(tx *state.Tx, a auth.Actor, project string) (standing, error) {
 		return standing{}, err
 	}
 	p, _, err := tx.Project(project)
-	return standing{a, p, a.Rights(p, role)}, err
+	return standing{a, p, a.Rights(p, role), tx.Volumes()}, err
 }
 
 // Container returns one container.
@@ -219,6 +222,14 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v Containe
 		v.Reason = "" // it may tell what the log does
 	}
 	v.Allowed[state.UpdateImage] = v.Allowed[state.Restart]
+	if v.VolumeFate, err = in.volumes.Fate(&c); err != nil {
+		return v, err
+	}
+	var refused *fault.Error
+	if errors.As(in.volumes.CheckMounts(&c), &refused) {
+		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
+		v.Notice = refused.Sentence()
+	}
 	why, err := unstartable(tx, &c)
 	if err != nil {
 		return v, err
@@ -331,6 +342,9 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (e
 		return err
 	}
 	if err := s.checkSite(&c.Spec, before...); err != nil {
+		return err
+	}
+	if err := s.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(c) }); err != nil {
 		return err
 	}
 	if _, ok := c.Heartbeat(); !ok && c.HeartbeatURL != "" {

@@ -101,6 +101,9 @@ func (s *Service) CheckAllowed(project string, spec *state.Spec) error {
 				return err
 			}
 		}
+		if err := tx.Volumes().CheckMounts(&state.Container{Project: project, Spec: *spec}); err != nil {
+			return err
+		}
 		return tx.CheckData(project, spec)
 	})
 }

@@ -55,13 +55,16 @@ type Swept struct {
 	// be.
 	Done   bool   `json:"done"`
 	Detail string `json:"detail"`
+	// DeletedVolumes and KeptVolumes name what a deletion does to the container's volumes.
+	DeletedVolumes []string `json:"deleted_volumes,omitempty"`
+	KeptVolumes    []string `json:"kept_volumes,omitempty"`
 }
 
 // sweepPatience is how long a sweep waits for the Docker hosts, which is less than an admin command may take.
 const sweepPatience = 20 * time.Second
 
-// RemoveStopped deletes all containers that have exited, with their logs, for administrators. Without remove it tells
-// which.
+// RemoveStopped deletes all containers that have exited, with their logs and volumes, for administrators. Without
+// remove it only lists them.
 func (s *Service) RemoveStopped(ctx context.Context, a auth.Actor, remove bool) ([]Swept, error) {
 	return s.sweep(ctx, a, state.Delete, remove, func(c *state.Container) bool {
 		return c.State == state.Exited && !c.Pending()
@@ -85,14 +88,20 @@ func (s *Service) sweep(ctx context.Context, a auth.Actor, action state.Action, 
 	if err != nil {
 		return nil, err
 	}
+	waits := func(view ContainerView) bool { return view.Pending() && view.Action == action }
+	views = slices.DeleteFunc(views, func(view ContainerView) bool { return !waits(view) && !wanted(&view.Container) })
+	var fates map[string]state.VolumeFate
+	if action == state.Delete {
+		if fates, err = s.VolumeFates(views); err != nil {
+			return nil, err
+		}
+	}
 	swept := []Swept{}
 	for _, view := range views {
-		waits := view.Pending() && view.Action == action
-		if !waits && !wanted(&view.Container) {
-			continue
-		}
 		one := Swept{ID: view.ID, Title: view.Title, Project: view.ProjectTitle, State: view.Shown()}
-		if really && !waits {
+		fate := fates[view.ID]
+		one.DeletedVolumes, one.KeptVolumes = fate.Deleted, slices.Concat(fate.Kept, fate.Personal)
+		if really && !waits(view) {
 			_, err := s.Act(ctx, a, view.ID, action)
 			var refused *fault.Error
 			switch {

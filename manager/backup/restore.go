@@ -105,8 +105,8 @@ func restore(ctx context.Context, h Header, c *contents, o RestoreOptions) error
 	if err != nil {
 		return err
 	}
-	index := store.AppliedIndex() + 1
-	results, err := store.Apply([]state.Entry{{
+	index := store.AppliedIndex() + 2
+	results, err := store.Apply([]state.Entry{{Index: index - 1, Command: &state.VolumeRecordsRestored{}}, {
 		Index: index,
 		Command: &state.ClusterRestored{At: now, Manager: state.Node{
 			ID: identity.NodeID, Name: o.Name, Role: state.ManagerNode, JoinedAt: now, Address: o.ClusterAddress}},

@@ -75,6 +75,12 @@ func showSwept(w io.Writer, all []apps.Swept, done, would, none string) error {
 		case one.Detail != "":
 			result = "NOT " + strings.ToUpper(done) + ": " + one.Detail
 		}
+		if len(one.DeletedVolumes) > 0 {
+			result += "; deletes volumes: " + strings.Join(one.DeletedVolumes, ", ")
+		}
+		if len(one.KeptVolumes) > 0 {
+			result += "; keeps volumes: " + strings.Join(one.KeptVolumes, ", ")
+		}
 		rows = append(rows, []string{one.Project, one.Title, one.ID, one.State, result})
 	}
 	return table(w, sweptHead, rows)
@@ -90,7 +96,8 @@ func newRemoveStopped() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove-stopped", Aliases: []string{"remove_stopped"}, Short: "Delete the stopped containers of all projects",
 		Long: "Lists the containers of all projects in the state exited. With --remove they are deleted, with\n" +
-			"their Docker containers and logs, which can't be undone.\n" + sweepHelp,
+			"their Docker containers and logs, and the volumes that no remaining container names. This can't\n" +
+			"be undone. Personal volumes are kept. The list names both (deleted_volumes, kept_volumes).\n" + sweepHelp,
 		Example: "  kiosc container remove-stopped\n  kiosc container remove-stopped --remove",
 	}
 	cmd.Flags().BoolVar(&remove, "remove", false, "delete them; without it they are only listed")

@@ -123,7 +123,7 @@ func newContainerRemove() *cobra.Command {
 	cmd := overREST(&cobra.Command{
 		Use: "rm CONTAINER…", Short: "Delete containers with their logs and volumes",
 		Long: "Deletes containers with their Docker containers and logs, and the volumes that no other\n" +
-			"container of the project names. This can't be undone. " + waitHelp,
+			"container of the project names. Personal volumes are kept. This can't be undone.\n" + waitHelp,
 		Example: "  kiosc container rm Mice/App --wait",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *client, args []string) error {

@@ -58,12 +58,14 @@ func newNodeRemove() *cobra.Command {
 		Long: "Removes a node: its certificate is refused from then on, and it can only come back with an empty\n" +
 			"data directory. A Docker host with running containers is refused; drain it first, or give\n" +
 			"--force to have them started elsewhere. A manager is refused if too few of the others are in\n" +
-			"contact; one that leads hands over first.\n\n" + reachHelp,
+			"contact; one that leads hands over first.\n\n" +
+			"A Docker host with volumes needs --force, too. The command lists the volumes. Their data stays\n" +
+			"on the host, their owners are notified, and their apps start with empty volumes elsewhere.\n\n" + reachHelp,
 		Example: "  kiosc node rm host-2\n  kiosc node rm m3",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var node json.RawMessage // read first, because the response to the removal has no body
-			if admin.asJSON {
+			if admin.asJSON || force {
 				if err := admin.get(cmd.Context(), nodePath("retrieve", args[0]), &node); err != nil {
 					return err
 				}
@@ -79,13 +81,42 @@ func newNodeRemove() *cobra.Command {
 				return printJSON(cmd.OutOrStdout(), node)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), plain(args[0]))
+			if force {
+				return showAbandoned(cmd.ErrOrStderr(), node)
+			}
 			return nil
 		},
 	}
 	admin.add(cmd)
 	cmd.Flags().BoolVar(&admin.asJSON, "json", false, "print the removed node as JSON")
-	cmd.Flags().BoolVar(&force, "force", false, "remove a Docker host with running containers")
+	cmd.Flags().BoolVar(&force, "force", false, "remove a Docker host with running containers or volumes")
 	return cmd
+}
+
+// showAbandoned lists the volumes of a removed node.
+func showAbandoned(w io.Writer, node json.RawMessage) error {
+	var n site.NodeStatus
+	if err := json.Unmarshal(node, &n); err != nil || len(n.Volumes) == 0 {
+		return err
+	}
+	fmt.Fprintln(w, "These volumes were abandoned. Their data is still on the host.")
+	return showVolumes(w, n.Volumes)
+}
+
+func showVolumes(w io.Writer, volumes []site.NodeVolume) error {
+	if len(volumes) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, v := range volumes {
+		note := "-"
+		if v.SecondCopy {
+			note = "second copy"
+		}
+		rows = append(rows, []string{v.Name, v.Project, orDash(v.Owner), orDash(strings.Join(v.Containers, ", ")), note})
+	}
+	fmt.Fprintln(w)
+	return table(w, "VOLUME | PROJECT | OWNER | CONTAINERS | NOTE", rows)
 }
 
 func newNodeList() *cobra.Command {
@@ -132,14 +163,14 @@ func newNodeList() *cobra.Command {
 func newNodeInspect() *cobra.Command {
 	var admin client
 	cmd := &cobra.Command{
-		Use: "inspect NODE", Short: "Show a node with the containers that are placed on it",
+		Use: "inspect NODE", Short: "Show a node with its containers and volumes",
 		Long: "Shows a node, with what keeps containers from being where they should be. NODE is a name, an id,\n" +
 			"or its first characters as \"kiosc node ls\" shows them.\n\n" + reachHelp,
 		Example: "  kiosc node inspect host-2\n  kiosc node inspect host-2 --json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return printFrom(cmd, &admin, nodePath("retrieve", args[0]), func(w io.Writer, n site.NodeStatus) error {
-				return showDetails(w, n, time.Now())
+				return errors.Join(showDetails(w, n, time.Now()), showVolumes(w, n.Volumes))
 			})
 		},
 	}

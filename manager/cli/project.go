@@ -211,7 +211,9 @@ func newProjectRemove() *cobra.Command {
 		Use: "rm PROJECT", Short: "Delete a project with its content, or an empty category",
 		Long: "Deletes a project with its members, templates and timeline, or an empty category. This can't be\n" +
 			"undone. A project that has containers or small files is deleted with --force only. It is gone\n" +
-			"once the Docker hosts have removed its containers; with --wait the command waits for that.",
+			"once the Docker hosts have removed its containers; with --wait the command waits for that.\n" +
+			"The volumes that its containers name are deleted, too. Personal and unused volumes stay on their\n" +
+			"Docker hosts until an administrator removes them.",
 		Example: "  kiosc project rm \"Lab / Old mice\" --force --wait",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *client, args []string) error {
@@ -255,6 +257,6 @@ func (c *client) isEmpty(ctx context.Context, p project) error {
 	if containers.Count+len(files) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s isn't empty (containers: %d, small files: %d); --force deletes all of it", p.FullTitle,
-		containers.Count, len(files))
+	return fmt.Errorf("%s isn't empty (containers: %d, small files: %d); --force deletes all of it, including the "+
+		"containers' volumes except personal ones", p.FullTitle, containers.Count, len(files))
 }

@@ -23,6 +23,8 @@ type Agents interface {
 	OpenVia(ctx context.Context, route, node string, kind wire.Kind, header any) (*wire.Stream, error)
 	// Visits counts the connections of visitors to a container, through all managers.
 	Visits(container string) int
+	// Stock lists everything that a host's Docker Engine has.
+	Stock(ctx context.Context, node string, sizes bool) (*wire.Stock, error)
 }
 
 // Config is what a Dispatcher works with.

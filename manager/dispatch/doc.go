@@ -13,4 +13,5 @@
 //     removed.
 //   - A container is placed elsewhere only after its host was unseen, by any route, for the grace period; a host's
 //     lease has run out by then.
+//   - A host's volumes are reconciled before it receives orders, and no order mounts another visitor's personal volume.
 package dispatch

@@ -85,11 +85,17 @@ func (s *orderStream) handleInventory(ctx context.Context, inv *wire.Inventory) 
 	if other, err := s.hasOtherEngine(ctx, inv.Engine, d.gone > 0); err != nil || other {
 		return err
 	}
+	if err := s.reconcileVolumes(ctx, inv.Volumes); err != nil {
+		return err
+	}
 	if err := s.noteOrphans(ctx, inv, &d); err != nil {
 		return err
 	}
 	corrected, err := s.correct(ctx, &d)
 	if err != nil {
+		return err
+	}
+	if err := s.stopForbiddenMounts(ctx); err != nil {
 		return err
 	}
 	defer s.checks.add(len(inv.Containers), corrected, len(d.orphans))

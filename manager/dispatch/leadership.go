@@ -71,7 +71,6 @@ func (l *leadership) reconcile(ctx context.Context) error {
 	v := view{
 		tried: l.failures.now(),
 		usage: make(map[string]state.Usage),
-		homes: make(map[string][]string),
 		data:  make(map[string][]state.DataMount),
 	}
 	if err := l.d.store.View(v.read); err != nil {
@@ -82,7 +81,8 @@ func (l *leadership) reconcile(ctx context.Context) error {
 	if err := l.updateHealth(ctx, v.agents); err != nil {
 		return err
 	}
-	l.forgetDone(v.pending)
+	l.forgetDone(v.pending, v.deletions)
+	l.sendVolumeOrders(v.deletions)
 	p := l.placer(&v)
 	for _, c := range v.pending {
 		if err := p.advance(ctx, &c); err != nil {
@@ -104,10 +104,13 @@ func (l *leadership) reconcile(ctx context.Context) error {
 }
 
 // forgetDone drops what was kept of actions that are over.
-func (l *leadership) forgetDone(under []state.Container) {
+func (l *leadership) forgetDone(under []state.Container, deletions []state.VolumeDeletion) {
 	pending := make(map[string]bool, len(under))
 	for _, c := range under {
 		pending[c.ID] = true
+	}
+	for _, d := range deletions {
+		pending[d.ID] = true
 	}
 	l.failures.forget(pending)
 	for _, s := range l.all() {
@@ -126,10 +129,10 @@ type view struct {
 	leaving []state.Container
 	// replaced are the instances that end when their visitors have left them.
 	replaced []state.Container
-	// homes are the nodes that the volumes of these containers are on, by container.
-	homes map[string][]string
 	// data are the data mounts that they name, without those that their project can't have: the order says that.
 	data map[string][]state.DataMount
+	// deletions are the volumes that hosts have yet to delete.
+	deletions []state.VolumeDeletion
 }
 
 func (v *view) read(tx *state.Tx) (err error) {
@@ -137,6 +140,9 @@ func (v *view) read(tx *state.Tx) (err error) {
 		return err
 	}
 	if v.replaced, err = tx.Leaving(); err != nil {
+		return err
+	}
+	if v.deletions, err = tx.VolumeDeletions(); err != nil {
 		return err
 	}
 	if v.agents, err = tx.Agents(); err != nil {
@@ -152,9 +158,6 @@ func (v *view) read(tx *state.Tx) (err error) {
 	}
 	for _, list := range [][]state.Container{v.pending, v.leaving} {
 		for _, c := range list {
-			if v.homes[c.ID], err = tx.HomesOf(&c); err != nil {
-				return err
-			}
 			if v.data[c.ID], err = tx.DataOf(c.Project, &c.Spec); fault.CodeOf(err) == fault.Internal {
 				return err
 			}

@@ -39,6 +39,10 @@ func (s *orderStream) sendOrder(c *state.Container, name string) error {
 		return nil
 	}
 	spec, err := s.d.spec(c)
+	if errors.Is(err, errVolumeDeletion) {
+		s.d.setProgress(c, "Waiting for an earlier volume with the same name to be deleted.", -1)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

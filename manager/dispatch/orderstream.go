@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"kiosc/cluster/datamount"
@@ -35,6 +36,8 @@ type orderStream struct {
 
 	writing sync.Mutex // one writer at a time
 	checks  checkCounter
+	// volumesSkipped is set if an inventory arrived below the feature level that stores its volumes.
+	volumesSkipped atomic.Bool
 
 	mu       sync.Mutex
 	stream   *wire.Stream         // nil while there is none

@@ -31,7 +31,7 @@ func (l *leadership) placer(v *view) *placer {
 		d:        l.d,
 		lead:     l,
 		hosts:    make(map[string]*schedule.Host, len(v.agents)),
-		homes:    v.homes,
+		homes:    make(map[string][]string),
 		data:     v.data,
 		tried:    v.tried,
 		unplaced: make(map[schedule.Obstacle]int),
@@ -109,6 +109,9 @@ func (p *placer) reserve(c *state.Container, id string) {
 
 // advance brings the action of a container one step further.
 func (p *placer) advance(ctx context.Context, c *state.Container) error {
+	if located, err := p.locateVolumes(c); !located {
+		return err
+	}
 	host := p.hosts[c.Node]
 	starts := c.Action == state.Start || c.Action == state.Restart
 	switch {
@@ -211,6 +214,9 @@ func (p *placer) failOver(ctx context.Context, c *state.Container) error {
 // evacuate moves a running container away from a host that is down, removed or drains. From a draining one it goes when
 // nobody visits it or the deadline is over, and only where another host will have it.
 func (p *placer) evacuate(ctx context.Context, c *state.Container) error {
+	if located, err := p.locateVolumes(c); !located {
+		return err
+	}
 	host := p.hosts[c.Node]
 	if host == nil || host.Node.Health == state.Down {
 		return p.failOver(ctx, c)

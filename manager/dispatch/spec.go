@@ -90,6 +90,9 @@ func (d *Dispatcher) spec(c *state.Container) (spec wire.Spec, err error) {
 		if spec.Registry, err = d.login(tx, c); err != nil {
 			return err
 		}
+		if spec.Volumes, err = mountedVolumes(tx, c); err != nil {
+			return err
+		}
 		spec.DataMounts, err = dataMounts(tx, c)
 		return err
 	})
@@ -172,7 +175,6 @@ func specOf(c *state.Container, v *visitor, key Opener, appsAtRoot bool, fileHos
 		LimitMemory:    c.LimitMemory,
 		ReservedMemory: c.ReservedMemory,
 		FileHost:       fileHost,
-		Volumes:        volumes(c.Volumes),
 		SharedMemory:   c.SharedMemory,
 		GPUs:           c.GPUs,
 		ReadOnlyRoot:   c.ReadOnlyRoot,

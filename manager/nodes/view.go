@@ -190,6 +190,10 @@ func (n *Nodes) agentStatus(node state.Node, leader heard, out *site.NodeStatus)
 	out.CPUs, out.MemoryBytes, out.Labels = node.CPUs, node.MemoryBytes, node.AllLabels()
 	var names map[string]string
 	err := n.store.View(func(tx *state.Tx) error {
+		if tx.AwaitsVolumesOf(node.ID) {
+			out.Warnings = append(out.Warnings, "It has not reported its volumes since the restore, so no new volume "+
+				"can be created. Start or upgrade its agent, or remove the node.")
+		}
 		usage, err := tx.Usage(node.ID)
 		out.Containers, out.Active = usage.Placed, usage.Active
 		out.ReservedCPUs, out.ReservedBytes = float64(usage.MilliCPUs)/1000, usage.MemoryBytes

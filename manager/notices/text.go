@@ -66,6 +66,18 @@ func words(n *state.Notice, project string) (title, text string) {
 			" is taken out of use. These apps move to another one: "+strings.Join(n.Apps, ", ")+".", more,
 			"Each is away for a moment, once nobody uses it, or on "+n.Until.UTC().Format("2006-01-02 15:04")+
 				" UTC at the latest.")
+	case state.NoticeVolumeLost:
+		return "A volume of " + n.About + " was lost", join(n.Reason,
+			"The app will start with an empty volume. If you need the data, contact an administrator before you "+
+				"start the app.")
+	case state.NoticeVolumeReplaced:
+		return "A volume of " + n.About + " was replaced", join(n.Reason,
+			"If you need the earlier data, contact an administrator.")
+	case state.NoticeVolumeCopy:
+		return "A volume of " + n.About + " has a second copy", join(n.Reason,
+			"The app does not use this copy. If files are missing, ask an administrator to recover them from it.")
+	case state.NoticeVolumeFound:
+		return "A volume of " + n.About + " was found", join(n.Reason, "Check that your files are up to date.")
 	case state.NoticeConcern, state.NoticeAnnouncement:
 		return headOf(n.Reason), n.Reason
 	case state.NoticeConcernOver:
@@ -116,10 +128,10 @@ func pageOf(tx *state.Tx, n *state.Notice) (string, error) {
 		return "/containers/detail/" + n.Container, err
 	case n.Project != "":
 		return "/containers/" + n.Project, err
-	case n.Kind == state.NoticeTest || n.Kind == state.NoticeAnnouncement:
-		return Page, err
+	case n.Kind == state.NoticeConcern || n.Kind == state.NoticeConcernOver:
+		return "/kioscadmin/overview", err
 	}
-	return "/kioscadmin/overview", err
+	return Page, err
 }
 
 // Page is the page with somebody's notices.

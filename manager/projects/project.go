@@ -309,6 +309,7 @@ func (s *Service) Update(ctx context.Context, a auth.Actor, id string, in Input)
 type Deletion struct {
 	Project    state.Project
 	Containers []string // titles
+	Volumes    state.VolumeFate
 	Files      int
 	FileBytes  int64
 	Members    int // users with a role of their own
@@ -332,6 +333,9 @@ func (s *Service) Deletion(a auth.Actor, id string) (d Deletion, err error) {
 		}
 		for _, c := range containers {
 			d.Containers = append(d.Containers, c.Title)
+		}
+		if d.Volumes, err = tx.Volumes().ProjectFate(id); err != nil {
+			return err
 		}
 		children, err := tx.Children(id)
 		if err != nil {

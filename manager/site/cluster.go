@@ -89,6 +89,8 @@ type NodeStatus struct {
 	WhyTunnel string `json:"why_tunnel,omitempty"`
 	// Placed lists the containers; only inspect gives it, and the topology.
 	Placed []PlacedContainer `json:"placed,omitempty"`
+	// Volumes are listed only if a single Docker host is inspected.
+	Volumes []NodeVolume `json:"volumes,omitempty"`
 }
 
 // PlacedContainer is a container on a node.

@@ -97,6 +97,8 @@ type DockerVolume struct {
 	Ours       bool     `json:"kiosc"`
 	Used       int      `json:"used"`
 	UsedBy     []string `json:"used_by"`
+	// Owner is the user name of a personal volume's owner; empty for other volumes.
+	Owner string `json:"owner,omitempty"`
 	Removal
 
 	project, volume string // of Kiosc's
@@ -173,6 +175,9 @@ func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, s
 		host.Error = stock.Error
 	default:
 		claims.fill(&host, stock)
+		if err := s.store.View(func(tx *state.Tx) error { return describeVolumes(tx, &host, stock.Volumes) }); err != nil {
+			s.cfg.Logger.Error("the owners of volumes could not be read", "node", n.Name, "error", err)
+		}
 	}
 	return host
 }

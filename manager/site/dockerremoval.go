@@ -194,6 +194,13 @@ func (r *removal) begin(ctx context.Context) error {
 	if _, err := r.cfg.Node.Propose(ctx, &state.Recorded{Event: e}); err != nil {
 		return err
 	}
+	var at time.Time
+	r.store.View(func(tx *state.Tx) error {
+		if tx.FeatureLevel() >= state.VolumeReports {
+			at = e.Time
+		}
+		return nil
+	})
 	for _, t := range slices.Clone(r.asked) {
 		if t.volume == nil || !t.volume.Ours {
 			continue
@@ -202,6 +209,7 @@ func (r *removal) begin(ctx context.Context) error {
 			Project: t.volume.project,
 			Name:    t.volume.volume,
 			Node:    r.host.ID,
+			At:      at,
 		})
 		var refused *fault.Error
 		switch {

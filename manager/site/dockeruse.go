@@ -12,18 +12,14 @@ import (
 // claims is what the state has a use for of what Docker hosts have.
 type claims struct {
 	cluster    string
-	projects   map[string]string // titles by id
 	containers map[string]bool
-	images     map[string]string    // a container, by the full name of its image
-	volumes    map[[2]string]string // a container, by project and name of its volume
+	images     map[string]string // a container, by the full name of its image
 }
 
 func readClaims(tx *state.Tx) (c claims, err error) {
 	c = claims{
-		projects:   make(map[string]string),
 		containers: make(map[string]bool),
 		images:     make(map[string]string),
-		volumes:    make(map[[2]string]string),
 	}
 	cluster, _, err := tx.Cluster()
 	if err != nil {
@@ -35,7 +31,6 @@ func readClaims(tx *state.Tx) (c claims, err error) {
 		return c, err
 	}
 	for _, p := range projects {
-		c.projects[p.ID] = p.Title
 		all, err := tx.RunsOf(p.ID)
 		if err != nil {
 			return c, err
@@ -44,9 +39,6 @@ func readClaims(tx *state.Tx) (c claims, err error) {
 			title := p.Title + " / " + one.Title
 			c.containers[one.ID] = true
 			c.images[fullName(one.Image())] = title
-			for _, v := range one.Volumes {
-				c.volumes[[2]string{p.ID, v.Name}] = title
-			}
 		}
 	}
 	return c, nil
@@ -145,8 +137,7 @@ func (c *claims) image(i wire.StockImage) Removal {
 // volume tells whether a volume can be removed. What may hold somebody's data is never swept away, and what may be in
 // use though no Docker container has it is not removed.
 func (c *claims) volume(v wire.StockVolume) Removal {
-	title, known := c.projects[v.Project]
-	switch namer := c.volumes[[2]string{v.Project, v.Volume}]; {
+	switch {
 	case v.Used > 0:
 		return Removal{}
 	case v.Cluster != "" && v.Cluster != c.cluster:
@@ -159,11 +150,6 @@ func (c *claims) volume(v wire.StockVolume) Removal {
 		return Removal{Can: true, Note: "Not made by Kiosc. It may hold somebody's data."}
 	case v.Project == "": // an NFS export of a data mount
 		return Removal{Can: true, Sweep: true}
-	case namer != "":
-		return Removal{Note: "Of the container " + namer + "."}
-	case known:
-		return Removal{Can: true, Note: "Of the project " + title + ", where no container names it any more. It may " +
-			"hold data of theirs."}
 	}
-	return Removal{Can: true, Note: "Of a project that is gone. It may hold data of theirs."}
+	return Removal{} // see describeVolumes
 }

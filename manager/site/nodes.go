@@ -50,7 +50,15 @@ func (s *Service) Node(a auth.Actor, name string) (NodeStatus, error) {
 	if err != nil {
 		return NodeStatus{}, err
 	}
-	return s.cfg.Cluster.Inspect(node.ID)
+	status, err := s.cfg.Cluster.Inspect(node.ID)
+	if err != nil {
+		return status, err
+	}
+	err = s.store.View(func(tx *state.Tx) (err error) {
+		status.Volumes, err = nodeVolumes(tx, node.ID)
+		return err
+	})
+	return status, err
 }
 
 // Topology tells of all Docker hosts with the containers that are placed on them, to administrators.
@@ -192,12 +200,17 @@ func (s *Service) changeVote(ctx context.Context, a auth.Actor, name, event, des
 	return s.cfg.Cluster.Inspect(node.ID)
 }
 
-// RemoveNode takes a node out of the cluster for good, for administrators. A Docker host with running containers is
-// only removed by force.
+// RemoveNode takes a node out of the cluster for good, for administrators. A Docker host with running containers or
+// volumes is only removed by force.
 func (s *Service) RemoveNode(ctx context.Context, a auth.Actor, name string, force bool) error {
 	node, err := s.findNode(a, name, (*state.Tx).Nodes)
 	if err != nil {
 		return err
+	}
+	if !force { // the command checks this only from feature level VolumeReports on
+		if err := s.store.View(func(tx *state.Tx) error { return tx.CheckNoVolumes(&node) }); err != nil {
+			return err
+		}
 	}
 	e := nodeEvent(a, node, "node_remove", "remove the node {node} from the cluster")
 	if node.Role == state.AgentNode {

@@ -1,0 +1,179 @@
+package state
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"kiosc/cluster/fault"
+)
+
+var bucketVolumeDeletions = bucket("volume_deletions") // node id, deletion id → VolumeDeletion
+
+// VolumeDeletion is a volume that its Docker host has yet to delete. It outlives the volume's last container, which may
+// be on no host, or on one that is down. The host receives it as an order to delete a container with this ID.
+type VolumeDeletion struct {
+	ID, Node string
+	Volume   VolumeRef
+}
+
+func (r VolumeRef) deletionID() string { return eventID("volume", r.Project, r.Name) }
+
+// VolumeDeletions returns the pending deletions.
+func (tx *Tx) VolumeDeletions() (list []VolumeDeletion, err error) {
+	err = each(tx, bucketVolumeDeletions, nil, func(_ []byte, d VolumeDeletion) bool {
+		list = append(list, d)
+		return true
+	})
+	return list, err
+}
+
+// DeletesVolume reports whether a node has yet to delete a volume with this name.
+func (tx *Tx) DeletesVolume(node string, r VolumeRef) bool {
+	return tx.raw(bucketVolumeDeletions, key(node, r.deletionID())) != nil
+}
+
+// endVolumeDeletion handles a report that belongs to no container. If the host could not delete the volume, its next
+// inventory brings the record back.
+func (c *ContainerReported) endVolumeDeletion(tx *Tx) error {
+	at := key(c.Node, c.Container)
+	if !c.Done || tx.raw(bucketVolumeDeletions, at) == nil {
+		return nil
+	}
+	tx.touch(TopicPending)
+	return tx.delete(bucketVolumeDeletions, at)
+}
+
+// OwnVolumes returns the volumes that the container's own Docker host deletes with it.
+func (tx *Tx) OwnVolumes(c *Container) (own []Volume, err error) {
+	fate, err := tx.Volumes().Fate(c)
+	for _, v := range c.Volumes {
+		h, err := tx.volume(VolumeRef{c.Project, v.Name})
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(fate.Deleted, v.Name) && !slices.Contains(h.Copies, c.Node) {
+			own = append(own, v)
+		}
+	}
+	return own, err
+}
+
+// forgetVolumes drops the records of the volumes that are deleted with the container, and schedules their deletion.
+func (c *Container) forgetVolumes(tx *Tx) error {
+	if tx.FeatureLevel() < VolumeReports {
+		return c.forgetVolumesAtLevel4(tx)
+	}
+	volumes := tx.Volumes()
+	fate, err := volumes.Fate(c)
+	for _, name := range fate.Deleted {
+		v, err := volumes.Describe(VolumeRef{c.Project, name})
+		if err != nil {
+			return err
+		}
+		if len(v.Containers) > 1 {
+			continue // the deletion of the others may still fail
+		}
+		if v.Home() != "" {
+			d := VolumeDeletion{ID: v.deletionID(), Node: v.Home(), Volume: v.VolumeRef}
+			err = tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d)
+		}
+		if err := errors.Join(err, tx.delete(bucketVolumes, v.key())); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// forgetVolumesOf drops the volume records of a deleted project, except those of volumes that remain on a host.
+func (tx *Tx) forgetVolumesOf(project string) error {
+	var keys [][]byte
+	err := each(tx, bucketVolumes, key(project, ""), func(k []byte, h volumeHome) bool {
+		if tx.FeatureLevel() < VolumeReports || h.home() == "" {
+			keys = append(keys, slices.Clone(k))
+		}
+		return true
+	})
+	for _, k := range keys {
+		err = errors.Join(err, tx.delete(bucketVolumes, k))
+	}
+	return err
+}
+
+// VolumeGivenUp records that an administrator is about to remove a volume from a node. It is refused unless the volume
+// is removable.
+type VolumeGivenUp struct {
+	Project, Name string
+	Node          string
+	// At is the time of the owner's notification; zero below feature level VolumeReports.
+	At time.Time `cbor:",omitzero"`
+}
+
+func (c *VolumeGivenUp) needs() FeatureLevel {
+	if !c.At.IsZero() {
+		return VolumeReports
+	}
+	return 0
+}
+
+func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
+	if tx.FeatureLevel() < VolumeReports {
+		return nil, c.applyAtLevel4(tx)
+	}
+	volumes := tx.Volumes()
+	v, err := volumes.Describe(VolumeRef{c.Project, c.Name})
+	if err != nil {
+		return nil, err
+	}
+	removable, err := volumes.Removable(&v, c.Node)
+	if err != nil {
+		return nil, err
+	}
+	if !removable {
+		return nil, errVolumeInUse(&v.Containers[0])
+	}
+	return nil, volumes.missing(v.VolumeRef, c.Node, c.At)
+}
+
+func errVolumeInUse(by *Container) error {
+	return fault.New(fault.Conflict, "It is of the container "+by.Title+".")
+}
+
+// The functions below are frozen: logs written up to feature level 4 must replay to the same records. They delete no
+// data, because the services and the dispatcher apply the ownership rule at every level.
+
+func (c *Container) forgetVolumesAtLevel4(tx *Tx) error {
+	if len(c.Volumes) == 0 {
+		return nil
+	}
+	others, err := tx.ContainersOf(c.Project)
+	for _, v := range c.Volumes {
+		named := slices.ContainsFunc(others, func(other Container) bool {
+			return other.ID != c.ID && !other.deleting() &&
+				slices.ContainsFunc(other.Volumes, func(w Volume) bool { return w.Name == v.Name })
+		})
+		if !named {
+			err = errors.Join(err, tx.delete(bucketVolumes, key(c.Project, v.Name)))
+		}
+	}
+	return err
+}
+
+func (c *VolumeGivenUp) applyAtLevel4(tx *Tx) error {
+	all, err := tx.ContainersOf(c.Project)
+	if err != nil {
+		return err
+	}
+	for i := range all {
+		for _, v := range all[i].Volumes {
+			if !v.perVisitor() && v.Name == c.Name || len(v.visitorIn(c.Name)) == userIDLength {
+				return errVolumeInUse(&all[i])
+			}
+		}
+	}
+	h, err := tx.volume(VolumeRef{c.Project, c.Name})
+	if err != nil || h.home() != c.Node {
+		return err
+	}
+	return tx.delete(bucketVolumes, key(c.Project, c.Name))
+}

@@ -1,0 +1,280 @@
+package state
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"kiosc/cluster/fault"
+)
+
+// Volumes applies the ownership rule, which all mounts, lists, confirmations and deletions use:
+//
+//   - A volume whose name contains a visitor's id is personal. Only that visitor's instances mount it, and it is never
+//     deleted with a container or a project.
+//   - Any other volume belongs to its project, and is deleted with the last container that names it.
+//   - An administrator can remove a volume only if nobody can use it any more.
+//
+// Volumes caches container definitions, so it must not be kept while they change.
+type Volumes struct {
+	tx         *Tx
+	containers map[string][]Container // by project; only those with volumes
+}
+
+// Volumes returns the ownership rule for this transaction.
+func (tx *Tx) Volumes() *Volumes { return &Volumes{tx, make(map[string][]Container)} }
+
+func (vs *Volumes) containersOf(project string) ([]Container, error) {
+	if list, ok := vs.containers[project]; ok {
+		return list, nil
+	}
+	list, err := vs.tx.ContainersOf(project)
+	if err != nil {
+		return nil, err
+	}
+	vs.containers[project] = slices.DeleteFunc(list, func(c Container) bool { return len(c.Volumes) == 0 })
+	return vs.containers[project], nil
+}
+
+const uuidPattern = `[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`
+
+// visitorID matches the id of a user or of a share link's visitor.
+var visitorID = regexp.MustCompile(linkVisitor + uuidPattern + `\.[0-9]+|` + uuidPattern)
+
+// visitorOf returns the id of the visitor who owns a volume, or "" for a project's volume.
+func (vs *Volumes) visitorOf(r VolumeRef, h *volumeHome) (string, error) {
+	if h.Visitor != "" || len(r.Name) < userIDLength {
+		return h.Visitor, nil
+	}
+	for i := range len(r.Name) - userIDLength + 1 {
+		if id := r.Name[i : i+userIDLength]; vs.tx.raw(bucketUsers, []byte(id)) != nil {
+			return id, nil
+		}
+	}
+	containers, err := vs.containersOf(r.Project)
+	matched, literal := "", false
+	for _, c := range containers {
+		for _, v := range c.Volumes {
+			literal = literal || v.Name == r.Name
+			// "w-{user}2" of a link's first visitor reads like "w-{user}" of its twelfth. The first is more likely.
+			id := v.visitorIn(r.Name)
+			if id != "" && visitorID.FindString(id) == id && (matched == "" || len(id) < len(matched)) {
+				matched = id
+			}
+		}
+	}
+	if id := visitorID.FindString(r.Name); isLinkVisitor(id) {
+		return cmp.Or(matched, id), err
+	}
+	if literal { // the UUID is no user's, such as that of a data set
+		return "", err
+	}
+	return matched, err // a user whom a restored backup does not know
+}
+
+// namesOwnVisitor reports whether c is a per-user instance whose visitor's id is part of a volume name.
+func (c *Container) namesOwnVisitor(name string) bool {
+	return c.Visitor != "" && strings.Contains(name, c.Visitor)
+}
+
+// CheckMounts refuses a container or an instance that names somebody else's personal volume.
+func (vs *Volumes) CheckMounts(c *Container) error {
+	for _, v := range c.Volumes {
+		r := VolumeRef{c.Project, v.Name}
+		h, err := vs.tx.volume(r)
+		if err != nil {
+			return err
+		}
+		if v.perVisitor() || h.Node == "" && c.namesOwnVisitor(v.Name) {
+			continue
+		}
+		visitor, err := vs.visitorOf(r, &h)
+		if err != nil {
+			return err
+		}
+		if visitor != "" && visitor != c.Visitor {
+			return fault.Field("volumes", "The volume "+v.Name+" is personal, so only its owner's instances can "+
+				"mount it. Choose another name, or use "+UserPlaceholder+" with per-user instances.")
+		}
+	}
+	return nil
+}
+
+// VolumeInfo describes the owner and the location of a volume.
+type VolumeInfo struct {
+	VolumeRef
+	// ProjectTitle is empty if the project no longer exists.
+	ProjectTitle string
+	// Owner is the zero User for a project's volume. It is not Active if the account is deactivated or unknown, or if
+	// the share link no longer exists.
+	Owner User
+	// Containers are those that would mount the volume, directly or in the owner's instance.
+	Containers []Container
+
+	record volumeHome
+}
+
+// Personal reports whether the volume belongs to a visitor.
+func (v *VolumeInfo) Personal() bool { return v.Owner.ID != "" }
+
+// Home returns the id of the node on which containers use the volume, if any.
+func (v *VolumeInfo) Home() string { return v.record.home() }
+
+// IsCopyOn reports whether a volume with this name on the node is a second copy.
+func (v *VolumeInfo) IsCopyOn(node string) bool {
+	return v.Home() != "" && v.Home() != node && slices.Contains(v.record.Copies, node)
+}
+
+func (v *VolumeInfo) label() string {
+	label := cmp.Or(v.ProjectTitle, v.Project) + " / " + v.Name
+	if v.Personal() {
+		label += " (" + v.Owner.Name + ")"
+	}
+	return label
+}
+
+// Describe returns what is known about a volume, even if it has no record.
+func (vs *Volumes) Describe(r VolumeRef) (v VolumeInfo, err error) {
+	v.VolumeRef = r
+	if v.record, err = vs.tx.volume(r); err != nil {
+		return v, err
+	}
+	visitor, err := vs.visitorOf(r, &v.record)
+	if err != nil {
+		return v, err
+	}
+	containers, err := vs.containersOf(r.Project)
+	if err != nil {
+		return v, err
+	}
+	mounts := func(named Volume) bool {
+		if visitor != "" {
+			return named.visitorIn(r.Name) == visitor
+		}
+		return named.Name == r.Name
+	}
+	for i := range containers {
+		if slices.ContainsFunc(containers[i].Volumes, mounts) {
+			v.Containers = append(v.Containers, containers[i])
+		}
+	}
+	if visitor != "" {
+		if v.Owner, err = vs.owner(visitor, containers); err != nil {
+			return v, err
+		}
+	}
+	project, _, err := vs.tx.Project(r.Project)
+	v.ProjectTitle = project.Title
+	return v, err
+}
+
+// owner looks up a user, or the visitor of a link to one of the containers. An unknown one is named by its id.
+func (vs *Volumes) owner(id string, containers []Container) (User, error) {
+	if u, known, err := vs.tx.User(id); err != nil || known {
+		return u, err
+	}
+	link, number, _ := strings.Cut(strings.TrimPrefix(id, linkVisitor), ".")
+	place, _ := strconv.Atoi(number) // only for the name
+	for i := range containers {
+		if l, ok, err := vs.tx.LinkOf(containers[i].ID, link); err != nil || ok {
+			return User{ID: id, Name: l.UserName(place), Active: true}, err
+		}
+	}
+	return User{ID: id, Name: id}, nil
+}
+
+// On returns the volumes on a node, including second copies.
+func (vs *Volumes) On(node string) (list []VolumeInfo, err error) {
+	records, err := vs.tx.volumeRecordsOn(node)
+	for _, one := range records {
+		if one.home() == "" {
+			continue
+		}
+		v, err := vs.Describe(one.VolumeRef)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, v)
+	}
+	return list, err
+}
+
+// Removable reports whether an administrator may remove the volume from a node.
+func (vs *Volumes) Removable(v *VolumeInfo, node string) (bool, error) {
+	if len(v.Containers) == 0 || v.Personal() && !v.Owner.Active {
+		return true, nil
+	}
+	if !v.IsCopyOn(node) || v.record.Reserved || vs.tx.AwaitsVolumesOf(v.Home()) {
+		return false, nil
+	}
+	home, _, err := vs.tx.Node(v.Home())
+	if err != nil {
+		return false, err
+	}
+	here, _, err := vs.tx.Node(node)
+	// If a machine has joined twice, the "copy" is the volume itself.
+	return here.EngineID == "" || here.EngineID != home.EngineID, err
+}
+
+// VolumeFate lists, by name, what deleting containers does to their volumes.
+type VolumeFate struct {
+	Deleted []string
+	// Kept are the project's volumes that stay, usually because another container names them.
+	Kept []string
+	// Personal volumes always stay. Their names may contain UserPlaceholder.
+	Personal []string
+}
+
+// Fate returns what happens to a container's volumes if it is deleted together with the containers with these ids.
+func (vs *Volumes) Fate(c *Container, with ...string) (fate VolumeFate, err error) {
+	stays := func(other Container) bool {
+		return other.ID != c.ID && !other.deleting() && !slices.Contains(with, other.ID)
+	}
+	for _, named := range c.Volumes {
+		v, err := vs.Describe(VolumeRef{c.Project, named.Name})
+		switch {
+		case err != nil:
+			return fate, err
+		case named.perVisitor() || v.Personal():
+			fate.Personal = append(fate.Personal, v.Name)
+		case c.Of != "" || slices.ContainsFunc(v.Containers, stays) || !vs.deletable(&v):
+			fate.Kept = append(fate.Kept, v.Name)
+		default:
+			fate.Deleted = append(fate.Deleted, v.Name)
+		}
+	}
+	return fate, nil
+}
+
+// deletable reports whether deleting all of a volume's containers reaches its data.
+func (vs *Volumes) deletable(v *VolumeInfo) bool {
+	if v.Home() == "" {
+		return vs.tx.count(bucketVolumesAwaited, nil, 1) == 0
+	}
+	return vs.tx.FeatureLevel() >= VolumeReports ||
+		slices.ContainsFunc(v.Containers, func(c Container) bool { return c.Node == v.Home() })
+}
+
+// ProjectFate returns what happens to a project's volumes if it is deleted. Personal lists each existing volume.
+func (vs *Volumes) ProjectFate(project string) (fate VolumeFate, err error) {
+	prefix := key(project, "")
+	for k := range vs.tx.all(bucketVolumes, prefix) {
+		v, err := vs.Describe(VolumeRef{project, string(k[len(prefix):])})
+		switch {
+		case err != nil:
+			return fate, err
+		case v.Home() == "":
+		case v.Personal():
+			fate.Personal = append(fate.Personal, v.Name)
+		case len(v.Containers) == 0 || !vs.deletable(&v):
+			fate.Kept = append(fate.Kept, v.Name)
+		default:
+			fate.Deleted = append(fate.Deleted, v.Name)
+		}
+	}
+	return fate, nil
+}
+
+func (c *Container) deleting() bool { return c.Action == Delete && c.Pending() }

@@ -1,0 +1,251 @@
+package state
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"kiosc/cluster/fault"
+)
+
+var bucketVolumesAwaited = bucket("volumes_awaited") // id of each node that has not reported since a restore → 1
+
+const (
+	// MaxHostVolumes limits the records that the reports of one Docker host can create.
+	MaxHostVolumes = 20_000
+	// maxVolumeChanges limits the volumes in one VolumesReported.
+	maxVolumeChanges = 200
+	// maxReportedName leaves room for the id of a link's visitor, which is longer than that of a user.
+	maxReportedName = MaxVolumeName + 16
+)
+
+func (r VolumeRef) valid() bool {
+	return len(r.Project) <= userIDLength && volumeName.MatchString(r.Project) &&
+		len(r.Name) <= maxReportedName && volumeName.MatchString(r.Name)
+}
+
+// VolumeRecordsRestored marks the volume records as outdated, because they come from a backup. No volume is created
+// until every Docker host has reported or is removed. A restore applies it offline, at the backup's feature level.
+type VolumeRecordsRestored struct{}
+
+func (*VolumeRecordsRestored) apply(tx *Tx) (any, error) {
+	agents, err := tx.Agents()
+	for _, n := range agents {
+		err = errors.Join(err, tx.putRaw(bucketVolumesAwaited, []byte(n.ID), []byte{1}))
+	}
+	// A volume that was to be deleted at the time of the backup may have been created again since.
+	return nil, errors.Join(err, tx.clear(bucketVolumeDeletions, nil))
+}
+
+// AwaitsVolumesOf reports whether a Docker host has yet to report its volumes after a restore.
+func (tx *Tx) AwaitsVolumesOf(node string) bool {
+	return tx.raw(bucketVolumesAwaited, []byte(node)) != nil
+}
+
+// HostsAwaitedBy returns the names of the Docker hosts that must report before the container can start, because one of
+// its volumes has no confirmed home and may be on any of them.
+func (tx *Tx) HostsAwaitedBy(c *Container) (names []string, err error) {
+	unsure := false
+	for _, v := range c.Volumes {
+		h, err := tx.volume(VolumeRef{c.Project, v.Name})
+		if err != nil {
+			return nil, err
+		}
+		unsure = unsure || h.home() == "" || h.Reserved || tx.AwaitsVolumesOf(h.Node)
+	}
+	if !unsure {
+		return nil, nil
+	}
+	for id := range tx.all(bucketVolumesAwaited, nil) {
+		n, known, err := tx.Node(string(id))
+		if err != nil {
+			return nil, err
+		}
+		if known {
+			names = append(names, n.Name)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+// VolumesReported lists differences between the records and the volumes on a Docker host. Agents are not trusted: a
+// report never takes a volume from another host, and never deletes data.
+type VolumesReported struct {
+	Node             string
+	Present, Missing []VolumeRef `cbor:",omitempty"`
+	// Recreated are volumes that a start expected on the host and had to create.
+	Recreated []VolumeRef `cbor:",omitempty"`
+	// Complete marks the last command of an inventory.
+	Complete bool `cbor:",omitempty"`
+	At       time.Time
+}
+
+// VolumeChanges returns the commands that reconcile the records with the complete list of a node's volumes. It returns
+// none if they agree.
+func (tx *Tx) VolumeChanges(node string, listed []VolumeRef, at time.Time) (changes []*VolumesReported, err error) {
+	records, err := tx.volumeRecordsOn(node)
+	if err != nil {
+		return nil, err
+	}
+	starting, err := tx.volumesStartingOn(node)
+	if err != nil {
+		return nil, err
+	}
+	unrecorded := make(map[VolumeRef]bool, len(listed))
+	for _, r := range listed {
+		unrecorded[r] = true
+	}
+	var present, missing []VolumeRef
+	volumes := tx.Volumes()
+	for _, one := range records {
+		visitor, err := volumes.visitorOf(one.VolumeRef, &one.volumeHome)
+		switch exists := unrecorded[one.VolumeRef]; {
+		case err != nil:
+			return nil, err
+		case exists && one.Node == node && (one.Reserved || one.Lost || visitor != one.Visitor):
+			present = append(present, one.VolumeRef)
+		case !exists && one.home() != "" && !(one.Reserved && starting[one.VolumeRef]):
+			missing = append(missing, one.VolumeRef)
+		}
+		delete(unrecorded, one.VolumeRef)
+	}
+	room := MaxHostVolumes - len(records)
+	for _, r := range listed {
+		if unrecorded[r] && room > 0 && r.valid() && !tx.DeletesVolume(node, r) {
+			present, unrecorded[r] = append(present, r), false
+			room--
+		}
+	}
+	for part := range slices.Chunk(present, maxVolumeChanges) {
+		changes = append(changes, &VolumesReported{Node: node, Present: part, At: at})
+	}
+	for part := range slices.Chunk(missing, maxVolumeChanges) {
+		changes = append(changes, &VolumesReported{Node: node, Missing: part, At: at})
+	}
+	if tx.AwaitsVolumesOf(node) {
+		changes = append(changes, &VolumesReported{Node: node, Complete: true, At: at})
+	}
+	return changes, nil
+}
+
+// volumesStartingOn returns the volumes that pending starts on a node may create at any moment.
+func (tx *Tx) volumesStartingOn(node string) (map[VolumeRef]bool, error) {
+	starting := make(map[VolumeRef]bool)
+	if tx.AwaitsVolumesOf(node) { // starts in a backup ended long ago
+		return starting, nil
+	}
+	pending, err := tx.Pending()
+	for _, c := range pending {
+		if c.Node == node && c.Starting() {
+			for _, v := range c.Volumes {
+				starting[VolumeRef{c.Project, v.Name}] = true
+			}
+		}
+	}
+	return starting, err
+}
+
+func (c *VolumesReported) apply(tx *Tx) (any, error) {
+	if len(c.Present)+len(c.Missing)+len(c.Recreated) > maxVolumeChanges {
+		return nil, fault.New(fault.Invalid, "The report lists too many volumes.")
+	}
+	n, known, err := tx.Node(c.Node)
+	if err != nil || !known || n.Role != AgentNode {
+		return nil, err
+	}
+	volumes := tx.Volumes()
+	for _, r := range c.Present {
+		err = errors.Join(err, volumes.present(r, c.Node, c.At))
+	}
+	for _, r := range c.Missing {
+		err = errors.Join(err, volumes.missing(r, c.Node, c.At))
+	}
+	for _, r := range c.Recreated {
+		err = errors.Join(err, volumes.recreated(r, c.Node, c.At))
+	}
+	if c.Complete {
+		err = errors.Join(err, tx.delete(bucketVolumesAwaited, []byte(c.Node)))
+	}
+	return nil, errors.Join(err, tx.settlePendingVolumes())
+}
+
+// confirmVolumes records that a successful start has created the reserved volumes. Older agents report nothing else.
+func (c *Container) confirmVolumes(tx *Tx, at time.Time) error {
+	volumes := tx.Volumes()
+	for _, v := range c.Volumes {
+		r := VolumeRef{c.Project, v.Name}
+		h, err := tx.volume(r)
+		if err == nil && h.Reserved && h.Node == c.Node {
+			err = volumes.present(r, c.Node, at)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// present records that a node has a volume.
+func (vs *Volumes) present(r VolumeRef, node string, at time.Time) error {
+	if !r.valid() || vs.tx.DeletesVolume(node, r) {
+		return nil
+	}
+	v, err := vs.Describe(r)
+	if err != nil || v.IsCopyOn(node) {
+		return err
+	}
+	h := v.record
+	h.Visitor = v.Owner.ID
+	if v.Home() != "" && v.Home() != node {
+		h.Copies = append(h.Copies, node)
+		return errors.Join(vs.announce(NoticeVolumeCopy, &v, node, at), vs.tx.put(bucketVolumes, r.key(), h))
+	}
+	switch {
+	case h.Lost && h.Reserved:
+		err = vs.announce(NoticeVolumeReplaced, &v, node, at)
+	case h.Lost:
+		err = vs.announce(NoticeVolumeFound, &v, node, at)
+	}
+	h.Node, h.Reserved, h.Lost = node, false, false
+	return errors.Join(err, vs.tx.put(bucketVolumes, r.key(), h))
+}
+
+// recreated records that a volume's home has replaced it with an empty one.
+func (vs *Volumes) recreated(r VolumeRef, node string, at time.Time) error {
+	v, err := vs.Describe(r)
+	if err != nil || v.record.Node != node {
+		return err
+	}
+	v.record.Reserved, v.record.Lost = false, false
+	return errors.Join(vs.announce(NoticeVolumeReplaced, &v, node, at), vs.tx.put(bucketVolumes, r.key(), v.record))
+}
+
+// missing records that a node does not have a volume. If that was its home, a second copy takes over.
+func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
+	v, err := vs.Describe(r)
+	if err != nil || v.Home() == "" {
+		return err
+	}
+	h := v.record
+	h.Visitor = v.Owner.ID
+	wanted := v.Personal() && v.ProjectTitle != "" ||
+		slices.ContainsFunc(v.Containers, func(c Container) bool { return !c.deleting() })
+	switch {
+	case v.Home() != node:
+		h.Copies = slices.DeleteFunc(h.Copies, func(id string) bool { return id == node })
+	case !wanted: // the hosts of any copies report them again
+		return vs.tx.delete(bucketVolumes, r.key())
+	case len(h.Copies) > 0:
+		h = volumeHome{Node: h.Copies[0], Visitor: h.Visitor, Copies: h.Copies[1:]}
+		err = vs.announce(NoticeVolumeFound, &v, h.Node, at)
+	case h.Reserved && !h.Lost: // it was never created
+		return vs.tx.delete(bucketVolumes, r.key())
+	case h.Reserved:
+		h.Reserved = false
+	default:
+		h.Lost = true
+		err = vs.announce(NoticeVolumeLost, &v, node, at)
+	}
+	return errors.Join(err, vs.tx.put(bucketVolumes, r.key(), h))
+}

@@ -1,0 +1,143 @@
+package state_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+)
+
+const volumeUser = "0e2c8a1e-6d1f-4d55-8f0e-2f1f1f1f1f1f"
+
+func newVolumeFixture(t *testing.T) *fixture {
+	f := newFixture(t)
+	f.must(&state.FeatureLevelReached{Level: state.VolumeReports})
+	f.must(&state.NodeRegistered{Node: state.Node{ID: "n2", Name: "host2", Role: state.AgentNode}})
+	f.must(&state.UserCreated{User: state.User{ID: volumeUser, Name: "bob", Active: true}})
+	return f
+}
+
+func (f *fixture) volumeChanges(node string, names ...string) (changes []*state.VolumesReported) {
+	var listed []state.VolumeRef
+	for _, name := range names {
+		listed = append(listed, state.VolumeRef{Project: "p1", Name: name})
+	}
+	require.NoError(f, f.store.View(func(tx *state.Tx) (err error) {
+		changes, err = tx.VolumeChanges(node, listed, t0)
+		return err
+	}))
+	return changes
+}
+
+func (f *fixture) reportVolumes(node string, names ...string) {
+	f.Helper()
+	for _, c := range f.volumeChanges(node, names...) {
+		f.must(c)
+	}
+	require.Empty(f, f.volumeChanges(node, names...), "the same inventory must not be written twice")
+}
+
+func TestContainerPlaced_OnlyOnTheHostOfItsVolumes(t *testing.T) {
+	f := newVolumeFixture(t)
+	for _, id := range []string{"c1", "c2"} {
+		f.must(&state.ContainerCreated{Container: withVolumes(id, "data", "/data")})
+		f.must(&state.ActionRequested{Container: id, Action: state.Start, Time: t0})
+	}
+	require.Equal(t, true, f.must(&state.ContainerPlaced{Container: "c1", Generation: 1, Node: "n1"}))
+	f.reportVolumes("n1") // the start has not created it yet
+	require.Equal(t, false, f.must(&state.ContainerPlaced{Container: "c2", Generation: 1, Node: "n2"}))
+	f.must(&state.ContainerLost{Container: "c1", Generation: 1, From: "n1", To: "n2", At: t0})
+	c, _ := f.container("c1")
+	require.Equal(t, "n1", c.Node)
+
+	f.must(&state.ActionRequested{Container: "c1", Action: state.Stop, Time: t0})
+	f.reportVolumes("n1")
+	require.Empty(t, f.homes("c2"), "a volume that was never created binds nothing")
+}
+
+func TestCheckMounts_PersonalVolumes(t *testing.T) {
+	const other = "11111111-2222-4333-8444-555555555555"
+	f := newVolumeFixture(t)
+	f.visited(func(c *state.Container) { volume("w-{user}", "/w")(&c.Spec) })
+	f.reportVolumes("n1", "w-"+volumeUser, "w-link-"+other+".11")
+	for _, one := range []struct {
+		why, name, visitor string
+		allowed            bool
+	}{
+		{"its owner", "w-" + volumeUser, volumeUser, true},
+		{"a shared container", "w-" + volumeUser, "", false},
+		{"another user's instance", "w-" + volumeUser, other, false},
+		{"before any app has the pattern", "x" + volumeUser + "0", "", false},
+		{"a user whom a backup does not know", "w-" + other, "", false},
+		{"a link's visitor", "x-link-" + other + ".1", "", false},
+		{"w-{user}1 must not reach the eleventh visitor", "w-link-" + other + ".11", "link-" + other + ".1", false},
+		{"w-{user}2 collides with nothing", "w-link-" + other + ".12", "link-" + other + ".1", true},
+		{"the UUID of a data set", "data-" + other, "", true},
+	} {
+		c := withVolumes("c2", one.name, "/data")
+		c.Visitor = one.visitor
+		err := f.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(&c) })
+		require.Equal(t, one.allowed, err == nil, "%s: %v", one.why, err)
+	}
+	f.must(&state.ContainerCreated{Container: withVolumes("c2", "w-"+volumeUser, "/data")})
+	f.refused(fault.Conflict, &state.ActionRequested{Container: "c2", Action: state.Start, Time: t0})
+}
+
+func TestVolumesReported_UntrustedAgent(t *testing.T) {
+	f := newVolumeFixture(t)
+	f.must(&state.ContainerCreated{Container: withVolumes("c1", "data", "/data")})
+	f.start("c1", "d1")
+	data := []state.VolumeRef{{Project: "p1", Name: "data"}}
+	f.must(&state.VolumesReported{Node: "n2", Missing: data, Recreated: data, At: t0})
+	f.must(&state.VolumesReported{Node: "n2", Present: data, At: t0})
+	require.Equal(t, []string{"n1"}, f.homes("c1"))
+	require.NotContains(t, strings.Join(f.log("c1"), "\n"), "replaced")
+
+	require.Empty(t, f.volumeChanges("n2", "data", "", "a\x00b", "\xff", "{user}", strings.Repeat("x", 1000)))
+	names, accepted := []string{"data"}, 1
+	for i := range state.MaxHostVolumes + 10 {
+		names = append(names, fmt.Sprint("v", i))
+	}
+	for _, c := range f.volumeChanges("n2", names...) {
+		accepted += len(c.Present)
+	}
+	require.Equal(t, state.MaxHostVolumes, accepted)
+}
+
+func TestVolumeRecordsRestored_CancelsDeletions(t *testing.T) {
+	f := newVolumeFixture(t)
+	f.must(&state.ContainerCreated{Container: withVolumes("c1", "data", "/data")})
+	f.reportVolumes("n1", "data")
+	f.must(&state.ActionRequested{Container: "c1", Action: state.Delete, Time: t0})
+	f.must(&state.ContainerCreated{Container: withVolumes("c2", "data", "/data")})
+	f.reportVolumes("n1", "data")
+	require.Empty(t, f.homes("c2"), "it is about to be deleted")
+	f.must(&state.VolumeRecordsRestored{})
+	f.reportVolumes("n1", "data")
+	require.Equal(t, []string{"n1"}, f.homes("c2"))
+}
+
+func TestNodeRemoved_PersonalVolumeFromLevel4(t *testing.T) {
+	f := newFixture(t)
+	f.must(&state.UserCreated{User: state.User{ID: volumeUser, Name: "bob", Active: true}})
+	f.visited(func(c *state.Container) { volume("w-{user}", "/w")(&c.Spec) })
+	f.must(wanted(volumeUser))
+	f.runs("i-" + volumeUser)
+	f.must(&state.ActionRequested{Container: "i-" + volumeUser, Action: state.Delete, Time: t0})
+	f.gone("i-" + volumeUser)
+	f.must(&state.FeatureLevelReached{Level: state.VolumeReports})
+	f.must(&state.MailsSet{User: volumeUser, Project: "p1", Mails: state.MailsOff})
+
+	require.ErrorContains(t, f.apply(&state.NodeRemoved{Node: "n1", At: t0}).Err, "Mice / w-"+volumeUser+" (bob)")
+	f.must(&state.NodeRemoved{Node: "n1", Force: true, At: t0})
+	require.NoError(t, f.store.View(func(tx *state.Tx) error {
+		notices, err := tx.NoticesOf(volumeUser)
+		require.Len(t, notices, 1)
+		require.Equal(t, state.NoticeVolumeLost, notices[0].Kind)
+		return err
+	}))
+}

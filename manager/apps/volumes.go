@@ -1,0 +1,25 @@
+package apps
+
+import (
+	"kiosc/cluster/state"
+)
+
+// VolumeFates returns, by container id, what happens to the volumes if all of these containers are deleted together.
+// The views are the proof that the caller may see them.
+func (s *Service) VolumeFates(views []ContainerView) (map[string]state.VolumeFate, error) {
+	ids := make([]string, len(views))
+	for i := range views {
+		ids[i] = views[i].ID
+	}
+	fates := make(map[string]state.VolumeFate, len(views))
+	err := s.store.View(func(tx *state.Tx) (err error) {
+		volumes := tx.Volumes()
+		for i, id := range ids {
+			if fates[id], err = volumes.Fate(&views[i].Container, ids...); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return fates, err
+}

@@ -1,0 +1,207 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+)
+
+// stockTimeout limits the wait for an older agent's list of volumes.
+const stockTimeout = 10 * time.Second
+
+// reconcileVolumes updates the volume records from a host's inventory. list is nil if the agent has sent none.
+func (s *orderStream) reconcileVolumes(ctx context.Context, list *wire.VolumeList) error {
+	if !s.d.hasLevel(state.VolumeReports) {
+		s.volumesSkipped.Store(true)
+		return nil
+	}
+	if list == nil {
+		if list = s.volumesFromStock(ctx); list == nil {
+			return nil
+		}
+	}
+	var changes []*state.VolumesReported
+	err := s.d.store.View(func(tx *state.Tx) (err error) {
+		changes, err = tx.VolumeChanges(s.node, volumeRefs(list.Volumes), time.Now().UTC())
+		return err
+	})
+	for _, c := range changes {
+		if _, err := s.d.node.Propose(ctx, c); err != nil {
+			return fmt.Errorf("storing the host's volumes: %w", err)
+		}
+	}
+	return err
+}
+
+func volumeRefs(list []wire.VolumeRef) (refs []state.VolumeRef) {
+	for _, r := range list {
+		refs = append(refs, state.VolumeRef(r))
+	}
+	return refs
+}
+
+// volumesFromStock lists the volumes of an older agent the way the admin page does. That is too expensive for each
+// inventory, so it is done only after a restore. The result is nil if there is no complete list.
+func (s *orderStream) volumesFromStock(ctx context.Context) *wire.VolumeList {
+	awaited := false
+	s.d.store.View(func(tx *state.Tx) error {
+		awaited = tx.AwaitsVolumesOf(s.node)
+		return nil
+	})
+	if !awaited {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, stockTimeout)
+	defer cancel()
+	stock, err := s.d.cfg.Agents.Stock(ctx, s.node, false)
+	if err != nil || stock.Error != "" || len(stock.Volumes) >= wire.MaxStock {
+		s.d.logger.Warn("a Docker host does not list its volumes; upgrade its agent", "node", s.node, "error", err)
+		return nil
+	}
+	list := &wire.VolumeList{}
+	for _, v := range stock.Volumes {
+		switch {
+		case v.Ours && v.Cluster == "": // the agent is too old to send labels
+			return nil
+		case v.Ours:
+			list.Volumes = append(list.Volumes, wire.VolumeRef{Project: v.Project, Name: v.Volume})
+		}
+	}
+	return list
+}
+
+// storeRecreated announces the volumes that a start had to create although they should have existed.
+func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error {
+	if len(r.Recreated) == 0 || len(r.Recreated) > state.MaxVolumes || !s.d.hasLevel(state.VolumeReports) {
+		return nil
+	}
+	_, err := s.d.node.Propose(ctx, &state.VolumesReported{
+		Node:      s.node,
+		Recreated: volumeRefs(r.Recreated),
+		At:        time.Now().UTC(),
+	})
+	return err
+}
+
+// stopForbiddenMounts stops containers that an earlier release has started with somebody else's personal volume.
+func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
+	var stops []*state.ActionWanted
+	err := s.d.store.View(func(tx *state.Tx) error {
+		placed, err := tx.ContainersOn(s.node)
+		volumes := tx.Volumes()
+		for _, c := range placed {
+			var refused *fault.Error
+			if !c.Pending() && c.Active() && errors.As(volumes.CheckMounts(&c), &refused) {
+				stops = append(stops, &state.ActionWanted{
+					Container:  c.ID,
+					Generation: c.Generation,
+					Seen:       c.State,
+					Action:     state.Stop,
+					Why:        refused.Sentence(),
+					At:         time.Now().UTC(),
+				})
+			}
+		}
+		return err
+	})
+	for _, stop := range stops {
+		if _, err := s.d.node.Propose(ctx, stop); err != nil { // repeated with the next inventory
+			s.d.logger.Warn("a container with a personal volume could not be stopped", "container", stop.Container,
+				"error", err)
+		}
+	}
+	return err
+}
+
+// sendVolumeOrders sends the pending volume deletions, and requests the inventories again that arrived before the
+// cluster could store their volumes. If a write fails, the next stream repeats both.
+func (l *leadership) sendVolumeOrders(deletions []state.VolumeDeletion) {
+	for _, d := range deletions {
+		if s := l.stream(d.Node); s != nil {
+			if err := s.sendVolumeDeletion(d); err != nil {
+				l.d.logger.Warn("a volume deletion could not be sent", "node", d.Node, "error", err)
+			}
+		}
+	}
+	if !l.d.hasLevel(state.VolumeReports) {
+		return
+	}
+	for _, s := range l.all() {
+		if s.volumesSkipped.Swap(false) {
+			if err := s.write(&wire.InventoryRequest{}); err != nil {
+				l.d.logger.Debug("an inventory could not be requested", "node", s.node, "error", err)
+			}
+		}
+	}
+}
+
+// sendVolumeDeletion orders the deletion of a container that has nothing but the volume, which all agents understand.
+func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
+	order := sentOrder{generation: 1, action: state.Delete}
+	s.mu.Lock()
+	due := s.host.ready && s.host.dockerAway.IsZero() && s.sent[d.ID] != order
+	s.mu.Unlock()
+	if !due {
+		return nil
+	}
+	spec := wire.Spec{Project: d.Volume.Project, Volumes: []wire.Volume{{Name: d.Volume.Name}}}
+	if err := s.write(s.order(&state.Container{ID: d.ID, Generation: 1}, state.Delete, spec)); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sent[d.ID] = order
+	return nil
+}
+
+// locateVolumes reads the homes of c's volumes, which the previous placement may just have changed. It reports false if
+// c must wait for hosts to report.
+func (p *placer) locateVolumes(c *state.Container) (located bool, err error) {
+	if len(c.Volumes) == 0 {
+		return true, nil
+	}
+	var awaited []string
+	err = p.d.store.View(func(tx *state.Tx) (err error) {
+		if p.homes[c.ID], err = tx.HomesOf(c); err == nil && (c.Starting() || !c.Pending()) {
+			awaited, err = tx.HostsAwaitedBy(c)
+		}
+		return err
+	})
+	if len(awaited) > 0 {
+		p.d.setProgress(c, "Waiting for these Docker hosts to report their volumes after the restore: "+
+			strings.Join(awaited[:min(len(awaited), shownSilent)], ", ")+".", -1)
+	}
+	return err == nil && len(awaited) == 0, err
+}
+
+// errVolumeDeletion delays a start until its host has deleted an earlier volume with the same name.
+var errVolumeDeletion = errors.New("a volume is being deleted")
+
+// mountedVolumes returns the volumes of an order to start. Every start passes through here, at any feature level.
+func mountedVolumes(tx *state.Tx, c *state.Container) ([]wire.Volume, error) {
+	err := tx.Volumes().CheckMounts(c)
+	var refused *fault.Error
+	if errors.As(err, &refused) {
+		return nil, fmt.Errorf("%w: %s", errSpec, refused.Sentence())
+	}
+	if err != nil {
+		return nil, err
+	}
+	list := volumes(c.Volumes)
+	for i := range list {
+		r := state.VolumeRef{Project: c.Project, Name: list[i].Name}
+		if tx.DeletesVolume(c.Node, r) {
+			return nil, errVolumeDeletion
+		}
+		if list[i].Exists, err = tx.VolumeExists(r); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
+}

@@ -1,0 +1,87 @@
+package site
+
+import (
+	"cmp"
+
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+)
+
+// NodeVolume is a volume on a Docker host.
+type NodeVolume struct {
+	Name    string `json:"name"`    // in the project
+	Project string `json:"project"` // title, or the UUID of a deleted project
+	// Owner is the user name of a personal volume's owner; empty for a project's volume.
+	Owner      string   `json:"owner"`
+	Containers []string `json:"containers"` // titles
+	// SecondCopy means that the containers use a volume with this name on another host.
+	SecondCopy bool `json:"second_copy"`
+}
+
+func nodeVolumes(tx *state.Tx, node string) (list []NodeVolume, err error) {
+	volumes, err := tx.Volumes().On(node)
+	for _, v := range volumes {
+		one := NodeVolume{
+			Name:       v.Name,
+			Project:    cmp.Or(v.ProjectTitle, v.Project),
+			Owner:      v.Owner.Name,
+			Containers: []string{},
+			SecondCopy: v.IsCopyOn(node),
+		}
+		for _, c := range v.Containers {
+			one.Containers = append(one.Containers, c.Title)
+		}
+		list = append(list, one)
+	}
+	return list, err
+}
+
+// describeVolumes adds the owners of Kiosc's volumes to a host's list, and whether they can be removed.
+func describeVolumes(tx *state.Tx, host *DockerHost, stock []wire.StockVolume) error {
+	volumes := tx.Volumes()
+	for i, listed := range stock {
+		if !listed.Ours || listed.Project == "" {
+			continue
+		}
+		v, err := volumes.Describe(state.VolumeRef{Project: listed.Project, Name: listed.Volume})
+		if err != nil {
+			return err
+		}
+		removable, err := volumes.Removable(&v, host.ID)
+		if err != nil {
+			return err
+		}
+		out := &host.Volumes[i]
+		out.Owner, out.Removal = v.Owner.Name, Removal{Can: removable && listed.Used == 0, Note: ownerNote(&v)}
+		if v.IsCopyOn(host.ID) {
+			home, _, err := tx.Node(v.Home())
+			if err != nil {
+				return err
+			}
+			out.Note += " This is a second copy, whose data may differ from the volume in use on " + home.Name + "."
+		}
+	}
+	return nil
+}
+
+func ownerNote(v *state.VolumeInfo) (text string) {
+	switch {
+	case v.ProjectTitle == "" && v.Personal():
+		return "Personal volume of " + v.Owner.Name + " from a deleted project."
+	case v.ProjectTitle == "":
+		return "Of a project that is gone. It may hold data of theirs."
+	case len(v.Containers) == 0 && v.Personal():
+		return "Personal volume of " + v.Owner.Name + " in the project " + v.ProjectTitle + ", not used by any container."
+	case len(v.Containers) == 0:
+		return "Of the project " + v.ProjectTitle + ", where no container names it any more. It may hold data of theirs."
+	}
+	container := v.ProjectTitle + " / " + v.Containers[0].Title
+	switch {
+	case !v.Personal():
+		return "Of the container " + container + "."
+	case v.Owner.Active:
+		return "Personal volume of " + v.Owner.Name + " for the container " + container + "."
+	}
+	return "Personal volume of " + v.Owner.Name + " for the container " + container + ". The account or share link " +
+		"is no longer active."
+}

@@ -1,0 +1,84 @@
+package webui_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+	"kiosc/manager/apps"
+)
+
+// mount changes the instance mode and the volumes of a container.
+func (s *testSite) mount(id string, mode state.Instances, names ...string) error {
+	c, _ := s.Read(id)
+	c.Instances, c.Volumes = mode, nil
+	for _, name := range names {
+		c.Volumes = append(c.Volumes, state.Volume{Name: name, Path: "/" + name})
+	}
+	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), s.admin(), id, apps.ContainerInput{Spec: c.Spec},
+		c.ModifiedAt)
+	return err
+}
+
+func TestVolumes_ConfirmationsNameWhatIsDeleted(t *testing.T) {
+	s := newSite(t)
+	notebook, viewer := s.Container("Notebook"), s.Container("Viewer")
+	require.NoError(t, s.mount(notebook, state.PerUser, "course", "both", "w-{user}"))
+	require.NoError(t, s.mount(viewer, "", "both"))
+	s.OwnInstance(notebook, "guest")
+
+	require.Contains(t, s.get("owner", "/containers/delete/"+notebook).body, "These volumes are deleted with their "+
+		"data: course. These volumes are kept: both. Personal volumes are kept until an administrator removes them: "+
+		"w-{user}.")
+	require.Contains(t, s.choose("owner", "delete", []string{notebook, viewer}).body,
+		"These volumes are deleted with their data: both, course.")
+	require.Contains(t, s.get("owner", "/containers/delete/"+notebook, "Accept-Language", "de").body,
+		"mit ihren Daten gelöscht: course. Diese Volumes bleiben erhalten: both. Persönliche Volumes")
+	page := s.get("owner", "/project/delete/"+s.Project).body
+	require.Contains(t, page, "the volume course with its data")
+	require.Contains(t, page, "1 personal volume is kept")
+}
+
+func TestVolumes_PersonalOnesCannotBeNamed(t *testing.T) {
+	s := newSite(t)
+	id, name := s.Container("App"), "w-"+s.Users["guest"]
+	c, _ := s.Read(id)
+	c.Title, c.Volumes = "Copy", []state.Volume{{Name: name, Path: "/work"}}
+	_, created := s.Service.Apps.CreateContainer(t.Context(), s.admin(), s.Project, apps.ContainerInput{Spec: c.Spec})
+	for _, err := range []error{created, s.mount(id, "", name), s.mount(id, state.PerUser, name),
+		s.Service.Apps.CheckAllowed(s.Project, &c.Spec)} {
+		var refused *fault.Error
+		require.ErrorAs(t, err, &refused)
+		require.Contains(t, refused.Sentence(), "is personal")
+	}
+}
+
+func TestVolumes_PersonalOnesOnTheAdminPage(t *testing.T) {
+	s := newDocker(t)
+	id, now := s.Container("Notebook"), time.Now().UTC()
+	require.NoError(t, s.mount(id, state.PerUser, "w-{user}"))
+	link := state.Link{ID: uuid.NewString(), Hash: []byte("hash"), Container: id, Label: "class", MaxVisitors: 2,
+		CreatedAt: now, ExpiresAt: now.Add(time.Hour)}
+	s.Do(&state.LinkCreated{Link: link})
+	for _, one := range []struct {
+		owner, volume string
+		deactivate    state.Command
+	}{
+		{"link:class", "w-link-" + link.ID + ".1", &state.LinkRevoked{Container: id, ID: link.ID, At: now}},
+		{"guest", "w-" + s.Users["guest"], &state.UserChanged{ID: s.Users["guest"], Active: new(bool)}},
+	} {
+		s.cluster.stock.Volumes = []wire.StockVolume{
+			{Name: "personal", Ours: true, Cluster: s.cluster.id, Project: s.Project, Volume: one.volume},
+		}
+		require.False(t, s.removal("volume", "personal", true).Removed, one.owner)
+		require.Contains(t, s.get("root", "/kioscadmin/overview/docker").body,
+			"Personal volume of "+one.owner+" for the container Mice / Notebook.")
+		s.Do(one.deactivate)
+		require.True(t, s.removal("volume", "personal", true).Removed, one.owner)
+	}
+}
