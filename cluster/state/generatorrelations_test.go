@@ -59,6 +59,12 @@ func (g *generator) relateContainers(v any) {
 		if !g.awkward {
 			c.Values = nil
 		}
+	case *InstanceClosed:
+		c.Instance = g.anyKey(bucketLeaving)
+	case *InstancesTended:
+		ids, err := g.tx.Untended(c.At)
+		require.NoError(g.t, err)
+		c.Container = cmp.Or(oneOf(g, ids...), c.Container)
 	case *ContainerPlaced:
 		if one := g.instance(); !one.Defines() {
 			c.Container, c.Generation = one.ID, one.Generation

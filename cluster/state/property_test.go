@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/store"
@@ -25,27 +24,31 @@ var (
 const sequenceLength = 1000
 
 func TestApply_RandomSequences_Whole(t *testing.T) {
-	const seedsForAllCommands = 24
-	effective := make(map[Kind]int)
-	seeds := 0
-	for end := time.Now().Add(*soak); seeds < testamount.Of(t, seedsForAllCommands, 1) || time.Now().Before(end); seeds++ {
+	effective, seeds := make(map[Kind]bool), 0
+	run := func() {
 		seed := *firstSeed + uint64(seeds)
+		seeds++
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { runSequence(t, seed, effective) })
 	}
+	for end := time.Now().Add(*soak); seeds < testamount.Of(t, 16, 1) || time.Now().Before(end); {
+		run()
+	}
 	t.Logf("applied %d sequences of %d commands", seeds, sequenceLength)
-	if seeds < seedsForAllCommands || t.Failed() {
+	if seeds == 1 || *trace {
 		return
 	}
+	// A command that is always rejected is not tested. Some need rare states, and therefore more seeds.
 	for _, row := range commandTable {
-		t.Logf("%5d × %s changed the state", effective[row.kind], row.typ)
-		assert.True(t, effective[row.kind] > 0 || row.is(skippable),
-			"no %s changed the state; add its fields to references, samples or relate", row.typ)
+		for !effective[row.kind] && !row.is(skippable) {
+			require.Less(t, seeds, 100, "no %s changed the state; extend references, samples or relate", row.typ)
+			run()
+		}
 	}
 }
 
-// runSequence applies one random sequence and counts the commands that changed the state. Every other sequence starts
+// runSequence applies one random sequence and marks the commands that changed the state. Every other sequence starts
 // at an earlier feature level and is upgraded halfway.
-func runSequence(t *testing.T, seed uint64, effective map[Kind]int) {
+func runSequence(t *testing.T, seed uint64, effective map[Kind]bool) {
 	g, leader := newGenerator(t, seed), newReplica(t)
 	levels := map[int]FeatureLevel{0: KnownLevel}
 	if seed%2 == 0 {
@@ -65,7 +68,7 @@ func runSequence(t *testing.T, seed uint64, effective map[Kind]int) {
 		result, after := leader.apply(raw)[0], leader.checksum()
 		if after != before {
 			require.NoError(t, result.Err, "a rejected command changed the state")
-			effective[Kind(raw[1])]++
+			effective[Kind(raw[1])] = true
 			if *trace {
 				t.Logf("%[1]T %+[1]v", DecodeEntry(0, raw).Command)
 			}
