@@ -65,7 +65,7 @@ const socketTimeout = 30 * time.Second
 func (m *Manager) serveAdmin(ctx context.Context, l net.Listener) error {
 	rest := api.New(m.service, api.Options{Operator: true, Version: m.cfg.Version, Logger: m.cfg.Logger, Site: m.URL()})
 	app := fiber.New(fiber.Config{AppName: "Kiosc", DisableStartupMessage: true, BodyLimit: maxBody, Immutable: true,
-		ErrorHandler: rest.ErrorHandler(fiber.DefaultErrorHandler)})
+		ReadBufferSize: maxHead, ErrorHandler: rest.ErrorHandler(fiber.DefaultErrorHandler)})
 	rest.Register(app)
 	server := incoming.Server(app)
 	server.IdleTimeout, server.Logger = socketTimeout, quiet{}

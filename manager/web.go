@@ -41,6 +41,9 @@ type WebConfig struct {
 	Limits proxy.Limits
 }
 
+// maxHead limits the URL and headers of a request, in bytes.
+const maxHead = 64 << 10
+
 // filesPrefix is where bodies are read as they come, because they may have files.
 const filesPrefix = "/files/"
 
@@ -166,7 +169,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		return nil, nil, err
 	}
 	app := fiber.New(fiber.Config{
-		AppName: "Kiosc", DisableStartupMessage: true, BodyLimit: maxBody, ReadBufferSize: 64 << 10, Immutable: true,
+		AppName: "Kiosc", DisableStartupMessage: true, BodyLimit: maxBody, ReadBufferSize: maxHead, Immutable: true,
 		ErrorHandler: m.api.ErrorHandler(ui.ErrorHandler),
 	})
 	app.Use(compress.Answers)

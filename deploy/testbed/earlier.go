@@ -9,6 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// The commits of releases from which clusters can be upgraded.
+const (
+	Release090    = "4cb3af3"
+	LatestRelease = "71249c1"
+)
+
 // Earlier is the file of the program as it was at a commit. It is built from the source in git once for each user of
 // this machine, without the web pages' scripts.
 func Earlier(t testing.TB, commit string) string {

@@ -19,10 +19,18 @@ import (
 const withoutLevels = "5321871"
 
 // TestUpgrade_OneByOneUnderLoad brings three managers and two agents of an earlier version to this one, as
-// docs/cluster.md says, while people work with them.
+// docs/cluster.md says, while people work with them. deploy/testbed/routes tests every write route this way.
 func TestUpgrade_OneByOneUnderLoad(t *testing.T) {
 	t.Parallel()
-	earlier := testbed.Earlier(t, withoutLevels)
+	for commit, level := range map[string]int{withoutLevels: 0, testbed.LatestRelease: 4} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			upgradeUnderLoad(t, testbed.Earlier(t, commit), level)
+		})
+	}
+}
+
+func upgradeUnderLoad(t *testing.T, earlier string, level int) {
 	c := &cluster{testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 2, Shared: true, Program: earlier}),
 		map[string]string{}}
 	ids, unharmed := c.occupy(2)
@@ -49,10 +57,10 @@ func TestUpgrade_OneByOneUnderLoad(t *testing.T) {
 	for _, m := range order {
 		status, err := m.Status()
 		require.NoError(t, err)
-		require.Zero(t, status.FeatureLevel, "nothing new is in use while an earlier version is there")
+		require.Equal(t, level, status.FeatureLevel, "nothing new is in use while an earlier version is there")
 		install(m, "")
 	}
-	c.Wait(moment, "what is new is in use", func() bool { return c.Status().FeatureLevel > 0 })
+	c.Wait(moment, "what is new is in use", func() bool { return c.Status().FeatureLevel > level })
 	for i := 1; i <= 2; i++ {
 		a := c.Agent(i)
 		a.Stop()
@@ -66,6 +74,7 @@ func TestUpgrade_OneByOneUnderLoad(t *testing.T) {
 	for _, m := range order {
 		require.NotContains(t, m.Output(), "panic:")
 	}
+	c.RequireSameState()
 	tooOld(t, c, earlier)
 }
 

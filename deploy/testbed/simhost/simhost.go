@@ -3,6 +3,7 @@
 package simhost
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -440,7 +441,7 @@ func (h *Host) do(m *wire.Order) *wire.Report {
 	}
 	if m.Action != "start" && m.Action != "restart" {
 		o = h.containers[m.Container]
-		o.State = "exited"
+		o.State = cmp.Or(map[string]string{"pause": "paused", "unpause": "running"}[m.Action], "exited")
 	}
 	if h.containers == nil {
 		h.containers = make(map[string]wire.Observed)

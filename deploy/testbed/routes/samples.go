@@ -1,0 +1,196 @@
+package routes
+
+import (
+	"cmp"
+
+	"kiosc/cluster/state"
+)
+
+// Sample completes the valid requests of some routes. If several samples match a route, the later one takes precedence.
+type Sample struct {
+	routes string // regular expression for "METHOD /path"
+	// fields are name=value pairs joined by &. The prefix : marks a path parameter, and ? a query parameter. {name} is
+	// a fixture. A path parameter defaults to the fixture of its name.
+	fields string
+	// needs are fixtures that the request does not mention.
+	needs string
+	// form is the page with the route's form, if that is not at the route's own URL.
+	form string
+	// undo is a REST request that reverts an effect on the whole site.
+	undo      string
+	as        Caller
+	unsafeGET bool
+
+	// Refusal is part of the expected response, if the test site lacks something that the route needs.
+	Refusal string
+	// Level is the feature level that the request needs, if the latest release does not have it.
+	Level state.FeatureLevel
+	// Unreleased marks routes that the latest release does not have.
+	Unreleased bool
+	// Target marks routes that need the site mode TARGET, and Cluster those that need three managers.
+	Target, Cluster bool
+}
+
+func (s *Sample) merge(later Sample) {
+	s.fields += "&" + later.fields
+	s.needs += later.needs
+	s.form, s.undo, s.as = cmp.Or(later.form, s.form), cmp.Or(later.undo, s.undo), cmp.Or(later.as, s.as)
+	s.Refusal, s.Level = cmp.Or(later.Refusal, s.Refusal), max(later.Level, s.Level)
+	s.unsafeGET, s.Unreleased = s.unsafeGET || later.unsafeGET, s.Unreleased || later.Unreleased
+	s.Target, s.Cluster = s.Target || later.Target, s.Cluster || later.Cluster
+}
+
+// required are the values of required fields by name. Other required fields get {unique}.
+var required = map[string]string{
+	"repository": "localhost/app",
+	"email":      "{unique}@example.org",
+	"role":       "project guest",
+	"user":       "{user}",
+	"project":    "{project}",
+	"url":        "{upstreamURL}",
+	"type":       "PROJECT",
+	"days":       "1",
+}
+
+const (
+	write      = `^(POST|PUT|PATCH) .*`
+	adminAPI   = "/kioscadmin/api/"
+	logFilters = "?text=&?level=&?source=&?at=&?log_lines="
+)
+
+var samples = []Sample{
+	// Accounts
+	{routes: `^POST /(account/|logout/|tokens/|api/auth/logout)`, as: User},
+	{routes: `/(tokens/api|api/auth)/login`, as: Password},
+	{routes: ` /(login|link|social|project/invites/new)/`, as: Anonymous},
+	{routes: `GET /login/`, fields: "?next=/&?account="},
+	{routes: `POST /login/$`, fields: "username={login}&password=" + password},
+	{routes: `POST /login/kept`, fields: "kept=", as: User},
+	{routes: `/social/login/`, fields: "?next=/&?there=1"},
+	{routes: `/social/complete/`, fields: "?state=a&?code=a&?iss=&?error=&?error_description=", Refusal: "login"},
+	{routes: `GET /account/.action`, fields: ":action=password"},
+	{routes: `POST /account/`, form: "/account/"},
+	{routes: `POST /account/language`, fields: "language=de", Level: 5},
+	{routes: `POST /account/password`,
+		fields: "old_password=" + password + "&new_password=another password&repeat_password=another password"},
+	{routes: `users/relink`, fields: "username={username}"},
+
+	// Projects and members
+	{routes: ` /project/create/.project`, fields: ":project={category}"},
+	{routes: `POST /project/archive/`, fields: "archive=true"},
+	{routes: `POST /project/delete/`, fields: "title={projectTitle}"},
+	{routes: `POST /project/preview`, fields: "readme=Hello"},
+	{routes: `POST /project/members/(create|update|delete)`, fields: "user={user}&role=project contributor",
+		form: "/project/members/{project}"},
+	{routes: `/project/members/(update|delete|leave|transfer)|owner-transfer`, needs: "{assignment}"},
+	{routes: `POST /project/members/leave`, as: User},
+	{routes: `POST /project/members/transfer`, fields: "new_owner={user}&old_owner_role=project guest"},
+	{routes: `owner-transfer`, fields: "new_owner={username}&old_owner_role=project guest"},
+	{routes: `roles/update`, fields: "role=project contributor"},
+	{routes: `/invites/(accept|new)/`, fields: ":secret={inviteSecret}", form: "/project/invites/accept/{inviteSecret}"},
+	{routes: `/invites/accept/`, as: User},
+	{routes: `/project/api/settings/retrieve`, fields: "?plugin_name=projectroles&?setting_name=ip_restrict"},
+	{routes: `/project/api/settings/set`, fields: "plugin_name=projectroles&setting_name=ip_allow_list&value=127.0.0.1"},
+	{routes: `GET /timeline/(site$|.project)`, fields: "?format=&?before="},
+	{routes: `search`, fields: "?q=demo"},
+
+	// Containers and templates
+	{routes: `GET /containers/api/(start|stop)/`, unsafeGET: true},
+	{routes: `/containers/(api/)?(stop|restart|pause|update-image|proxy/open|picture/take)/`,
+		fields: ":container={running}"},
+	{routes: `/unpause/`, fields: ":container={paused}"},
+	{routes: `POST /containers/(api/)?create/`, fields: "instances=per user"},
+	{routes: `POST /containers/create/`, fields: "start=&fill=&picked=&template="},
+	{routes: `GET /containers/create/.project`, fields: "?template=&?from=&?title=&?repository=&?container_port="},
+	{routes: `GET /containers/update/`, fields: "?version="},
+	{routes: `GET /containers/(detail|ajax/get-dynamic-details|ajax/events)/`, fields: logFilters + "&?as=&?place="},
+	{routes: `POST /containers/bulk`, fields: "action=start&container={container}&back=/&sure=true"},
+	{routes: `/containers/api/bulk`, fields: "action=start&containers={container}"},
+	{routes: `POST /containers/command`, fields: "command=run"},
+	{routes: `POST /containers/image/`, fields: "repository=localhost/app&tag=1"},
+	{routes: `/figures/container/`, fields: ":id={running}"},
+	{routes: `/figures/project/`, fields: ":id={project}"},
+	{routes: `/figures/node/`, fields: ":id={node}"},
+	{routes: `POST .*/registries/`, fields: "host=localhost"},
+	{routes: `POST /containers/registries/remove`, fields: "host={host}"},
+	{routes: `(GET|DELETE) .*/picture/|/picture/remove/`, needs: "{picture}"},
+	{routes: `/apps/picture/`, fields: ":version=1"},
+	{routes: `POST /containers/picture/take/`, Refusal: "browser"},
+	{routes: `/containertemplates/site/.*.template`, fields: ":template={siteTemplate}"},
+	{routes: `POST .*/project/copy/`, fields: "source={siteTemplate}"},
+	{routes: `GET /follow/`, fields: "?seen="},
+	{routes: `GET /events`, fields: "?of=/follow/"},
+	{routes: `GET /containerlist/`, fields: "?find=&?sort=&?page=1"},
+
+	// Opening apps
+	{routes: `/apps/.name`, fields: ":name=demo"},
+	{routes: `POST /apps/favourite/`, fields: "favourite=true"},
+	{routes: `/lobby/`, needs: "{parameters}", fields: "?p.t=text&?p.n=1&?next=&?anew="},
+	{routes: `POST .*/lobby/`, as: Visitor},
+	{routes: `/containers/own/`, needs: "{instance}"},
+	{routes: `/proxy/open/`, fields: "?next=/&?browser=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"},
+	{routes: ` /link/`, fields: ":secret={linkSecret}"},
+	{routes: `POST /link/`, fields: "password=&accepted=true"},
+
+	// Small files
+	{routes: `/files/.*.item`, fields: ":item={file}"},
+	{routes: `/folder/.*.item`, fields: ":item={folder}"},
+	{routes: `/files/download/`, fields: ":name=a.png"},
+	{routes: `POST /files/upload/`, form: "/files/{project}"},
+	{routes: `POST /files/upload/in/`, form: "/files/folder/{folder}"},
+
+	// Notifications
+	{routes: `POST /notices/read`, fields: "notice={notice}"},
+	{routes: `/notices/api/read`, fields: "notices={notice}"},
+	{routes: write + `/mails`, fields: "mails=daily"},
+	{routes: write + `/(announcements?/(create|update)|dismiss)`,
+		undo: "DELETE " + adminAPI + "announcements/delete/{firstAnnouncement}"},
+	{routes: `POST .*/announcement/create`, fields: "message={unique}"},
+
+	// Administration
+	{routes: `/static/`, fields: ":name=missing.js", Refusal: "404"},
+	{routes: `/manual/.page`, fields: ":page=visitors"},
+	{routes: `overview/topology`, fields: "?by=cpu"},
+	{routes: `overview/nodes`, fields: "?node={node}"},
+	{routes: write + `/quota/.*`, fields: "running=1000"},
+	{routes: `PATCH .*/quota/site`, undo: "PATCH /containers/api/quota/site " + `{"running":null,"cpus":null,"memory":null,"files":null}`},
+	{routes: write + `image-allow-list`, fields: "patterns=localhost/*",
+		undo: `PUT /containers/api/image-allow-list {"patterns":[]}`},
+	{routes: `/data-mounts/.*.name`, fields: ":name={mount}"},
+	{routes: write + `/data-mounts/(set|create)`, fields: "source=/srv/data"},
+	{routes: `POST .*/data-mounts/(give|take)`, fields: "project={project}"},
+	{routes: `POST .*/data-mounts/take`, needs: "{grant}"},
+	{routes: `/settings/.variable`, fields: ":variable=KIOSC_SITE_NAME"},
+	{routes: `POST /kioscadmin/settings/`, fields: "value={unique}"},
+	{routes: `settings/update`, fields: `settings={"KIOSC_SITE_NAME":"{unique}"}`,
+		undo: "PATCH " + adminAPI + "settings/update {defaultSettings}"},
+	{routes: `\{task`, fields: ":task=check"},
+	{routes: `remove-stopped`, fields: "remove=true", needs: "{exited}"},
+	{routes: `stop-all`, needs: "{running}"},
+	{routes: `GET /kioscadmin/docker/remove`, fields: "?volume=unused&?image=&?unused="},
+	{routes: `POST /kioscadmin/docker/remove`, fields: "volume=unused"},
+	{routes: `/docker/.node./remove`, fields: "volumes=unused"},
+	{routes: `POST /kioscadmin/data-mounts/(take|remove)`, form: "/kioscadmin/data-mounts/update/{mount}"},
+	{routes: `/api/(import|debug)`, as: Operator},
+	{routes: `/import/start`, fields: "containers={container}"},
+	{routes: `/debug/.profile`, fields: ":profile=heap"},
+	{routes: `/debug/cpu`, fields: "?seconds=1"},
+
+	// Cluster
+	{routes: `POST .*/drain/`, undo: "POST " + adminAPI + "nodes/activate/{node}"},
+	{routes: `nodes/label/`, fields: `set={"gpu":"{unique}"}`},
+	{routes: `nodes/delete/`, fields: ":node={spareNode}&?force=true"},
+	{routes: `nodes/(promote|demote)/`, fields: ":node={follower}", Cluster: true},
+	{routes: `cluster/reconnect`, fields: "addresses={followerAddress}", Cluster: true},
+	{routes: `join-token`, fields: ":role=manager&rotate=true"},
+	{routes: `cluster/rotate`, fields: "of=key"},
+
+	// Other sites
+	{routes: `/remote/get/`, fields: ":secret={siteSecret}"},
+	{routes: `POST /kioscadmin/remote/(add|upstream$)`, form: "/kioscadmin/overview/remote"},
+	{routes: `remote-sites/give`, fields: "all=true"},
+	{routes: `upstream|remote/sync`, Target: true},
+	{routes: write + `upstream$`, fields: "name=upstream&url={upstreamURL}&secret={unique}"},
+	{routes: `/sync$|upstream/remove`, needs: "{upstream}"},
+	{routes: `upstream/release`, needs: "{formerUpstream}"},
+}
