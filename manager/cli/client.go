@@ -188,6 +188,17 @@ func (c *client) sendJSON(ctx context.Context, method, path string, in any) (*ht
 // do sends a request with a body of a type, and returns an answer that is no refusal. Its body is the caller's to
 // close.
 func (c *client) do(ctx context.Context, method, path, contentType string, body io.Reader) (*http.Response, error) {
+	response, err := c.roundTrip(ctx, method, path, contentType, body)
+	if err != nil || response.StatusCode < http.StatusMultipleChoices {
+		return response, err
+	}
+	defer response.Body.Close()
+	return nil, c.explainSkew(ctx, response, refusalOf(response))
+}
+
+// roundTrip sends a request and returns the response, whatever its status.
+func (c *client) roundTrip(ctx context.Context, method, path, contentType string, body io.Reader) (*http.Response,
+	error) {
 	if c.http == nil {
 		c.connect()
 	}
@@ -208,11 +219,8 @@ func (c *client) do(ctx context.Context, method, path, contentType string, body 
 		return nil, interrupted(ctx)
 	case err != nil:
 		return nil, c.unreachable(err)
-	case response.StatusCode < http.StatusMultipleChoices:
-		return response, nil
 	}
-	defer response.Body.Close()
-	return nil, refusalOf(response)
+	return response, nil
 }
 
 // interrupted says why a request has ended with its context.
