@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"kiosc/cluster/state"
 )
@@ -15,10 +16,7 @@ import (
 // logLines are lines of a log as HTML, each an element of its own. What was searched for is marked; else the lines have
 // the colours that the app has given them. The time of a line leads to a page with those around it.
 func (ui *UI) logLines(entries []state.LogEntry, found string, at time.Time) []string {
-	var marked *regexp.Regexp
-	if found != "" {
-		marked = regexp.MustCompile("(?i)" + regexp.QuoteMeta(found))
-	}
+	marked := strings.ToLower(found)
 	lines := make([]string, len(entries))
 	for i, e := range entries {
 		here := !at.IsZero() && !e.Time.Before(at)
@@ -39,7 +37,7 @@ func jsonOfHTML(v any) ([]byte, error) {
 	return bytes.TrimSpace(out.Bytes()), err
 }
 
-func (ui *UI) logLine(e state.LogEntry, marked *regexp.Regexp, here bool) string {
+func (ui *UI) logLine(e state.LogEntry, marked string, here bool) string {
 	var out strings.Builder
 	out.WriteString("<span")
 	if here {
@@ -53,7 +51,7 @@ func (ui *UI) logLine(e state.LogEntry, marked *regexp.Regexp, here bool) string
 	shown := e.Time.In(ui.opts.Zone).Format(time.DateTime)
 	out.WriteString(`><span class="log-about">[<a tabindex="-1" href="?at=` + strconv.FormatInt(e.Time.UnixNano(), 10) +
 		`#line">` + shown + `</a>` + template.HTMLEscapeString(strings.TrimPrefix(head, "["+shown)) + `</span>`)
-	if marked != nil {
+	if marked != "" {
 		writeMarked(&out, message, marked)
 	} else {
 		writeColoured(&out, message)
@@ -62,14 +60,25 @@ func (ui *UI) logLine(e state.LogEntry, marked *regexp.Regexp, here bool) string
 	return out.String()
 }
 
-func writeMarked(out *strings.Builder, text string, marked *regexp.Regexp) {
-	done := 0
-	for _, at := range marked.FindAllStringIndex(text, -1) {
-		out.WriteString(template.HTMLEscapeString(text[done:at[0]]) + "<mark>" +
-			template.HTMLEscapeString(text[at[0]:at[1]]) + "</mark>")
-		done = at[1]
+func writeMarked(out *strings.Builder, text, marked string) {
+	// A case-insensitive regexp would take the product of both lengths. ToLower keeps the number of characters, but not
+	// of bytes.
+	take := func(lower string) string {
+		end := 0
+		for range lower {
+			_, size := utf8.DecodeRuneInString(text[end:])
+			end += size
+		}
+		piece := text[:end]
+		text = text[end:]
+		return template.HTMLEscapeString(piece)
 	}
-	out.WriteString(template.HTMLEscapeString(text[done:]))
+	for between := range strings.SplitSeq(strings.ToLower(text), marked) {
+		out.WriteString(take(between))
+		if text != "" {
+			out.WriteString("<mark>" + take(marked) + "</mark>")
+		}
+	}
 }
 
 // colourSequence sets how a terminal shows what follows; its numbers stand between.

@@ -58,8 +58,15 @@ func found[T any](views []T, find string, texts func(T) []string) []T {
 	if whole := having(find); len(whole) > 0 {
 		return whole
 	}
-	return having(strings.Fields(find)...)
+	words := strings.Fields(find)
+	if len(words) > maxFindWords {
+		return nil
+	}
+	return having(words...)
 }
+
+// maxFindWords limits how often each row is scanned. A longer filter matches only as a phrase.
+const maxFindWords = 100
 
 // pageOf finds what a query asks for in the texts of each, and cuts it to the page that it asks for; to the last one
 // where there are fewer.

@@ -71,7 +71,15 @@ const CorrectFields = "Please correct the marked fields."
 func Field(name, text string) error { return Fields{name: {text}}.Err() }
 
 // Add notes one more thing that is wrong with a field.
-func (f Fields) Add(name, text string) { f[name] = append(f[name], text) }
+func (f Fields) Add(name, text string) {
+	if len(f[name]) < maxPerField {
+		f[name] = append(f[name], text)
+	}
+}
+
+// maxPerField limits the messages per field: a list can have an error in each of 100,000 entries, and every message is
+// translated and shown.
+const maxPerField = 20
 
 // Err is nil where nothing was wrong, and else an Invalid error.
 func (f Fields) Err() error {

@@ -108,21 +108,22 @@ func (d *Definition) hide(secret []string) bool {
 		return false // there is none
 	}
 	var open []string
+	hidden := d.SecretKeySet()
 	for _, k := range secret {
-		if _, there := env[k]; there && !slices.Contains(d.SecretKeys, k) {
+		if _, there := env[k]; there && !hidden[k] {
 			open = append(open, k)
 		}
 	}
 	if len(open) == 0 {
 		return false
 	}
-	d.Environment, d.SecretKeys = masked(d.Environment, open), append(d.SecretKeys, open...)
+	d.Environment, d.SecretKeys = masked(d.Environment, setOf(open)), append(d.SecretKeys, open...)
 	return true
 }
 
 // masked is a valid JSON object with Masked as the value of some keys. All else stays as it was written, so that
 // managers of different versions make the same of it.
-func masked(object []byte, keys []string) (out []byte) {
+func masked(object []byte, keys map[string]bool) (out []byte) {
 	d := json.NewDecoder(bytes.NewReader(object))
 	_, err := d.Token()
 	done := 0
@@ -132,7 +133,7 @@ func masked(object []byte, keys []string) (out []byte) {
 		if name, err = d.Token(); err == nil {
 			err = d.Decode(&value)
 		}
-		if text, _ := name.(string); err == nil && slices.Contains(keys, text) {
+		if text, _ := name.(string); err == nil && keys[text] {
 			end := int(d.InputOffset())
 			out = append(append(out, object[done:end-len(value)]...), `"`+Masked+`"`...)
 			done = end

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,11 +71,37 @@ func indented(raw []byte) string {
 	var out bytes.Buffer
 	to := json.NewEncoder(&out)
 	to.SetEscapeHTML(false)
-	to.SetIndent("", "  ")
+	// Indentation grows quadratically with the depth. Commands compare these texts, so the choice must depend on the
+	// value only, and not on how it was written.
+	if !nestedBeyond(value, maxDepth) {
+		to.SetIndent("", "  ")
+	}
 	if err := to.Encode(value); err != nil {
 		return string(raw)
 	}
 	return strings.TrimSpace(out.String())
+}
+
+// nestedBeyond reports whether a decoded JSON value has more levels of objects and arrays than given.
+func nestedBeyond(value any, levels int) bool {
+	switch v := value.(type) {
+	case map[string]any:
+		return nestedBeyond(slices.Collect(maps.Values(v)), levels)
+	case []any:
+		return levels == 0 || slices.ContainsFunc(v, func(inner any) bool { return nestedBeyond(inner, levels-1) })
+	}
+	return false
+}
+
+// SecretKeySet returns SecretKeys as a set. There can be thousands of them.
+func (s *Spec) SecretKeySet() map[string]bool { return setOf(s.SecretKeys) }
+
+func setOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 func checkEnvironment(f checks, field string, s *Spec) {
@@ -90,7 +117,7 @@ func checkEnvironment(f checks, field string, s *Spec) {
 		f.Add(field, err.Error())
 		return
 	}
-	if depth(s.Environment) > maxDepth {
+	if depth(s.Environment, f.level) > maxDepth {
 		f.Add(field, "Ensure this field is nested at most "+itoa(maxDepth)+" levels deep.")
 	}
 	for k, value := range env {
@@ -128,9 +155,10 @@ func secretKeysField() SpecValue {
 	keys := listField(",", func(s *Spec) *[]string { return &s.SecretKeys })
 	return keys.null(keys.Text, func(s *Spec, text string) { keys.SetText(s, text) }).then(func(s *Spec) {
 		var once []string
+		seen := make(map[string]bool)
 		for _, k := range s.SecretKeys {
-			if !slices.Contains(once, k) {
-				once = append(once, k)
+			if !seen[k] {
+				once, seen[k] = append(once, k), true
 			}
 		}
 		s.SecretKeys = once
@@ -145,9 +173,13 @@ func secretKeysField() SpecValue {
 }
 
 // depth is how deep valid JSON is nested.
-func depth(text []byte) (deepest int) {
+func depth(text []byte, level FeatureLevel) (deepest int) {
 	at := 0
-	for d := json.NewDecoder(bytes.NewReader(text)); ; {
+	d := json.NewDecoder(bytes.NewReader(text))
+	if level >= boundedParsing {
+		d.UseNumber() // otherwise a number such as 1e999 ends the count
+	}
+	for {
 		token, err := d.Token()
 		if err != nil {
 			return deepest

@@ -27,7 +27,7 @@ type ImageAllowListSet struct {
 func (c *ImageAllowListSet) apply(tx *Tx) (any, error) {
 	f := fault.Fields{}
 	if len(c.Patterns) > MaxImagePatterns {
-		f.Add("patterns", "The list can have "+itoa(MaxImagePatterns)+" patterns at most.")
+		return nil, fault.Field("patterns", "The list can have "+itoa(MaxImagePatterns)+" patterns at most.")
 	}
 	for i, p := range c.Patterns {
 		switch {

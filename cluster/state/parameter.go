@@ -23,7 +23,7 @@ type ParameterKind string
 
 // The kinds.
 const (
-	TextParameter   ParameterKind = "text"   // what matches Pattern as a whole
+	TextParameter   ParameterKind = "text"   // what matches the pattern as a whole
 	ChoiceParameter ParameterKind = "choice" // one of Choices
 	NumberParameter ParameterKind = "number" // from Min to Max
 	FileParameter   ParameterKind = "file"   // the id of a small file of the project
@@ -33,9 +33,12 @@ const (
 type Parameter struct {
 	Name     string
 	Kind     ParameterKind
-	Pattern  *regexp.Regexp // nil for any text
 	Choices  []string
 	Min, Max float64
+
+	pattern string // empty for any text
+	// unusable says why the pattern is not run. No value is valid then, because the app relies on the pattern.
+	unusable string
 }
 
 var parameterName = regexp.MustCompile(`^[a-z][a-z0-9_]{0,31}$`)
@@ -57,11 +60,7 @@ func parseParameter(name, text string) (p Parameter, wrong string) {
 	case len(text) > maxParameter:
 		return p, "What is said of the parameter " + name + " is too long."
 	case p.Kind == TextParameter && rest != "":
-		pattern, err := regexp.Compile("^(?:" + rest + ")$")
-		if err != nil {
-			return p, "The pattern of the parameter " + name + " is no regular expression."
-		}
-		p.Pattern = pattern
+		p.pattern = rest
 	case p.Kind == ChoiceParameter && rest != "":
 		p.Choices = strings.Fields(rest)
 	case p.Kind == NumberParameter:
@@ -80,10 +79,14 @@ func parseParameter(name, text string) (p Parameter, wrong string) {
 	return p, ""
 }
 
-// ParametersOf reads Spec.Parameters, in the order of their names.
+// ParametersOf reads Spec.Parameters, in the order of their names. It parses patterns, so commands must not call it.
 func (s *Spec) ParametersOf() (list []Parameter) {
+	var budget patternBudget
 	for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
 		if p, wrong := parseParameter(name, s.Parameters[name]); wrong == "" {
+			if p.pattern != "" {
+				p.unusable = budget.admit(&p)
+			}
 			list = append(list, p)
 		}
 	}
@@ -94,16 +97,17 @@ func (s *Spec) ParametersOf() (list []Parameter) {
 func (p *Parameter) Check(value string) string {
 	n, err := strconv.ParseFloat(value, 64)
 	switch {
+	case p.unusable != "":
+		return p.unusable
 	case len(value) > maxParameter || strings.ContainsFunc(value, unicode.IsControl):
 		return "This text is too long, or has characters that can't be in it."
 	case p.Kind == ChoiceParameter && !slices.Contains(p.Choices, value):
 		return "Choose one of " + strings.Join(p.Choices, ", ") + "."
 	case p.Kind == NumberParameter && (err != nil || !(n >= p.Min && n <= p.Max)):
 		return "Give a number from " + number(p.Min) + " to " + number(p.Max) + "."
-	case p.Pattern != nil && !p.Pattern.MatchString(value):
-		return "This isn't in the form that the app wants: " + strings.TrimSuffix(strings.TrimPrefix(p.Pattern.String(),
-			"^(?:"), ")$")
-	case value == "" && p.Pattern == nil:
+	case p.pattern != "" && !p.matches(value):
+		return "This isn't in the form that the app wants: " + p.pattern
+	case value == "" && p.pattern == "":
 		return "This field may not be blank."
 	}
 	return ""
@@ -119,9 +123,14 @@ func parametersField() SpecValue {
 	v.check = func(f checks, field string, s *Spec) {
 		if len(s.Parameters) > MaxParameters {
 			f.Add(field, "A container can have "+itoa(MaxParameters)+" parameters at most.")
+			return
 		}
 		for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
-			if _, wrong := parseParameter(name, s.Parameters[name]); wrong != "" {
+			p, wrong := parseParameter(name, s.Parameters[name])
+			if p.pattern != "" && f.level < boundedParsing {
+				_, wrong = p.parsePattern()
+			}
+			if wrong != "" {
 				f.Add(field, wrong)
 			}
 		}

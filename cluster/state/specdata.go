@@ -86,6 +86,9 @@ func checkMountedData(f checks, field string, s *Spec) {
 		f.Add(field, "A container can have "+itoa(MaxVolumes)+" data mounts at most.")
 		return
 	}
+	if len(s.Volumes) > MaxVolumes {
+		return // checkVolumes reports it, and each volume would be compared with each data mount below
+	}
 	named := make(map[string]bool)
 	for i, d := range s.DataMounts {
 		switch {

@@ -97,7 +97,11 @@ func (a *API) showPicture(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func (a *API) setPicture(c *fiber.Ctx, actor auth.Actor) error {
-	return gone(c, a.service.Apps.SetPicture(c.UserContext(), actor, id(c, "container"), bytes.NewReader(c.Body())))
+	if c.Get(fiber.HeaderContentEncoding) != "" {
+		return errEncoding
+	}
+	picture := bytes.NewReader(c.Request().Body()) // c.Body would decompress it without a limit
+	return gone(c, a.service.Apps.SetPicture(c.UserContext(), actor, id(c, "container"), picture))
 }
 
 func (a *API) removePicture(c *fiber.Ctx, actor auth.Actor) error {

@@ -85,7 +85,7 @@ var labelQuery = query{"label", "string", "only those with this label: name=valu
 
 // labelled leaves out of a list what lacks a label that the request names.
 func labelled[T any](c *fiber.Ctx, list []T, spec func(*T) *state.Spec) []T {
-	wanted := listQuery(c)["label"]
+	wanted := slices.Compact(slices.Sorted(slices.Values(listQuery(c)["label"]))) // repeats would be tested per row
 	return slices.DeleteFunc(list, func(one T) bool {
 		return slices.ContainsFunc(wanted, func(label string) bool { return !spec(&one).Labelled(label) })
 	})

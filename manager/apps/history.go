@@ -80,6 +80,7 @@ func (h History) variables(before, after *state.Definition) (list []Difference) 
 	was, is := variablesOf(&before.Spec), variablesOf(&after.Spec)
 	both := maps.Clone(was)
 	maps.Copy(both, is)
+	wasSecret, isSecret, renewed := before.SecretKeySet(), after.SecretKeySet(), h.newSecrets(before.Number, after.Number)
 	for _, name := range slices.Sorted(maps.Keys(both)) {
 		d := Difference{
 			Field:    "environment",
@@ -87,20 +88,26 @@ func (h History) variables(before, after *state.Definition) (list []Difference) 
 			Label:    "Variable " + name,
 			Before:   was[name],
 			After:    is[name],
-			Secret:   slices.Contains(before.SecretKeys, name) || slices.Contains(after.SecretKeys, name),
+			Secret:   wasSecret[name] || isSecret[name],
 		}
-		if d.Before != d.After || d.Secret && h.newSecret(name, before.Number, after.Number) {
+		if d.Before != d.After || d.Secret && renewed[name] {
 			list = append(list, d)
 		}
 	}
 	return list
 }
 
-// newSecret tells whether a secret value was changed between two versions.
-func (h History) newSecret(name string, from, to uint64) bool {
-	return slices.ContainsFunc(h, func(v Version) bool {
-		return min(from, to) < v.Number && v.Number <= max(from, to) && slices.Contains(v.NewSecrets, name)
-	})
+// newSecrets returns the secret keys whose values changed between two versions.
+func (h History) newSecrets(from, to uint64) map[string]bool {
+	names := make(map[string]bool)
+	for _, v := range h {
+		if min(from, to) < v.Number && v.Number <= max(from, to) {
+			for _, name := range v.NewSecrets {
+				names[name] = true
+			}
+		}
+	}
+	return names
 }
 
 // variablesOf are the values of an environment: texts as they are, all others as JSON.

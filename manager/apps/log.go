@@ -70,6 +70,7 @@ type picker struct {
 }
 
 func pick(a auth.Actor, f LogFilter) *picker {
+	f.Sources = slices.Compact(slices.Sorted(slices.Values(f.Sources))) // repeats would be tested per line
 	p := &picker{filter: f, text: strings.ToLower(f.Text), least: weight(f.Least)}
 	if f.Least == "" {
 		p.least = 0

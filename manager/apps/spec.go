@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"kiosc/cluster/fault"
@@ -45,7 +46,11 @@ func (s *Service) checkSite(spec *state.Spec, before ...state.Spec) error {
 		return fault.Field("environment_secret_keys",
 			fmt.Sprintf("Secret key %q is not in environment!", spec.SecretKeys[0]))
 	}
-	return nil
+	// Stored patterns that exceed the limits do not block changes to other fields.
+	if len(before) > 0 && maps.Equal(before[0].Parameters, spec.Parameters) {
+		return nil
+	}
+	return spec.CheckPatterns()
 }
 
 // isMasked tells whether a JSON value is the text that stands for a secret one.
@@ -92,8 +97,9 @@ func (s *Service) seal(container string, spec *state.Spec, old map[string][]byte
 
 // noneMasked refuses a hidden value of a key that isn't, or is no longer, secret: only its text would be kept.
 func noneMasked(spec *state.Spec, env map[string]json.RawMessage) error {
+	secret := spec.SecretKeySet()
 	for k, value := range env {
-		if isMasked(value) && !slices.Contains(spec.SecretKeys, k) {
+		if isMasked(value) && !secret[k] {
 			return fault.Field("environment", fmt.Sprintf("The value of %q is hidden. Enter the value, or keep %q "+
 				"among the secret keys.", k, k))
 		}

@@ -35,7 +35,13 @@ func CheckText(field, value string) error {
 // CheckHead rejects invalid text in the route's path parameters and in the query. It sanitizes headers instead, because
 // users do not control what their browser or proxy sends.
 func CheckHead(c *fiber.Ctx) error {
-	sanitizeHeaders(&c.Request().Header)
+	if err := sanitizeHeaders(&c.Request().Header); err != nil {
+		return err
+	}
+	// FormValue decompresses a multipart body without a limit, and also for a GET.
+	if len(c.Request().Header.MultipartFormBoundary()) > 0 && c.Get(fiber.HeaderContentEncoding) != "" {
+		return ErrEncoded
+	}
 	for _, name := range c.Route().Params {
 		if err := CheckText(name, string(fasthttp.AppendUnquotedArg(nil, []byte(c.Params(name))))); err != nil {
 			return err
@@ -44,7 +50,10 @@ func CheckHead(c *fiber.Ctx) error {
 	return checkArgs(c.Context().QueryArgs())
 }
 
-func sanitizeHeaders(header *fasthttp.RequestHeader) {
+// maxInvalidHeaders bounds sanitizing, which searches all headers for each invalid one.
+const maxInvalidHeaders = 100
+
+func sanitizeHeaders(header *fasthttp.RequestHeader) error {
 	var invalid []string
 	header.VisitAll(func(name, value []byte) {
 		// Setting Cookie would duplicate the cookies, which are never stored as text.
@@ -52,9 +61,13 @@ func sanitizeHeaders(header *fasthttp.RequestHeader) {
 			invalid = append(invalid, string(name))
 		}
 	})
+	if len(invalid) > maxInvalidHeaders {
+		return invalidText(invalid[0])
+	}
 	for _, name := range invalid {
 		header.Set(name, human.Sanitize(string(header.Peek(name))))
 	}
+	return nil
 }
 
 func checkArgs(args *fasthttp.Args) (err error) {

@@ -56,7 +56,7 @@ func (c *catalogue) text(english string) string {
 	if known {
 		return own
 	}
-	own = c.sentences(english)
+	own = (&translation{catalogue: c, budget: maxWork}).sentences(english)
 	if len(english) <= maxLength {
 		c.mu.Lock()
 		if len(c.found) >= maxFound {
@@ -67,6 +67,19 @@ func (c *catalogue) text(english string) string {
 	}
 	return own
 }
+
+// translation is the work on one text. Values in it come from users and are translated recursively, which would take
+// exponential time without a budget. What remains when the budget is spent stays in English.
+type translation struct {
+	*catalogue
+	budget int
+}
+
+// Each search of the patterns costs the length of its text plus searchCost, out of maxWork.
+const (
+	maxWork    = 128 << 10
+	searchCost = 100
+)
 
 func load(dir string) (*catalogue, error) {
 	entries, err := files.ReadDir(dir)
@@ -108,6 +121,7 @@ var placeholder = regexp.MustCompile(`%(?:\[(\d)\])?([sqvdfw])`)
 // pattern finds a text that was made with values.
 type pattern struct {
 	begin, end string
+	longest    string // of the parts before values; a text without it needs no regexp
 	form       *regexp.Regexp
 	own        string
 	letters    int // of a text that are the pattern's own
@@ -121,6 +135,9 @@ func newPattern(english, own string) pattern {
 		words := strings.ReplaceAll(english[from:at[0]], "%%", "%")
 		if from == 0 {
 			p.begin = words
+		}
+		if len(words) > len(p.longest) {
+			p.longest = words
 		}
 		form += regexp.QuoteMeta(words)
 		switch english[at[4]:at[5]] {
@@ -160,7 +177,7 @@ func written(text string) string {
 
 // fill translates a text that the pattern fits; "" where it doesn't. Values that are in the catalogue go through words.
 func (p pattern) fill(english string, words func(string) string) string {
-	if !strings.HasPrefix(english, p.begin) || !strings.HasSuffix(english, p.end) {
+	if !strings.HasPrefix(english, p.begin) || !strings.HasSuffix(english, p.end) || !strings.Contains(english, p.longest) {
 		return ""
 	}
 	values := p.form.FindStringSubmatch(english)
@@ -195,7 +212,7 @@ func (p pattern) fill(english string, words func(string) string) string {
 // one translates a text that the catalogue has as one, and says how many of its letters are known: 0 for an unknown
 // text, which stays. What is a part of sentences in the catalogue, such as the reason of a failure, may be a sentence
 // here.
-func (c *catalogue) one(english string) (own string, letters int) {
+func (c *translation) one(english string) (own string, letters int) {
 	own, letters = c.asItIs(english)
 	part, ends := strings.CutSuffix(english, ".")
 	if !ends || letters == len(english) || !strings.Contains(part, " ") { // one word may be a name
@@ -213,9 +230,12 @@ func upper(text string) string {
 	return string(unicode.ToUpper(first)) + text[size:]
 }
 
-func (c *catalogue) asItIs(english string) (own string, letters int) {
+func (c *translation) asItIs(english string) (own string, letters int) {
 	if own := c.whole[english]; own != "" {
 		return own, len(english)
+	}
+	if c.budget -= len(english) + searchCost; c.budget < 0 {
+		return english, 0
 	}
 	if own := written(english); own != english {
 		return own, len(english)
@@ -229,13 +249,13 @@ func (c *catalogue) asItIs(english string) (own string, letters int) {
 }
 
 // words translates a value, or several with commas or semicolons between, such as names of fields.
-func (c *catalogue) words(english string) string {
+func (c *translation) words(english string) string {
 	text := strings.TrimSpace(english)
 	if own, letters := c.one(text); letters > 0 {
 		return strings.Replace(english, text, own, 1)
 	}
 	for _, between := range []string{"; ", ", "} {
-		if first, rest, several := strings.Cut(english, between); several {
+		if first, rest, several := strings.Cut(english, between); several && c.budget > 0 {
 			return c.words(first) + between + c.words(rest)
 		}
 	}
@@ -248,7 +268,7 @@ const maxSentences = 12
 var sentenceEnd = regexp.MustCompile(`[.!?:] `)
 
 // sentences translates what may be several sentences, in the way that knows the most of it.
-func (c *catalogue) sentences(english string) string {
+func (c *translation) sentences(english string) string {
 	own, letters := c.one(english)
 	ends := sentenceEnd.FindAllStringIndex(english, maxSentences)
 	if letters == len(english) || len(ends) == 0 || len(ends) == maxSentences {
@@ -276,6 +296,9 @@ func (c *catalogue) sentences(english string) string {
 			}
 		}
 		rest[i] = best
+	}
+	if c.budget < 0 {
+		return own
 	}
 	return rest[0].own
 }

@@ -10,6 +10,7 @@ package locale
 
 import (
 	"cmp"
+	"strings"
 
 	"golang.org/x/text/language"
 )
@@ -30,11 +31,17 @@ var Languages = []struct {
 
 var matcher = language.NewMatcher([]language.Tag{language.English, language.German})
 
+// maxAccept is how many bytes of Accept-Language are read. Its parser takes quadratic time.
+const maxAccept = 1024
+
 // Choose is the language that an account is set to, or where that is empty, the one that a browser asks for by its
 // Accept-Language.
 func Choose(setting, accept string) Language {
 	if l := Language(setting); l.Known() {
 		return l
+	}
+	if len(accept) > maxAccept {
+		accept = accept[:strings.LastIndexByte(accept[:maxAccept], ',')+1]
 	}
 	wishes, _, _ := language.ParseAcceptLanguage(accept) // what can't be read is no wish
 	if len(wishes) == 0 {

@@ -26,6 +26,8 @@ const (
 	// MaxUpload is how large an upload may be, in bytes, and maxSide how many pixels wide and high.
 	MaxUpload = 5 << 20
 	maxSide   = 5000
+	// maxScans limits a progressive JPEG, where a few bytes cause another pass over all pixels. Encoders write about 10.
+	maxScans = 64
 	// side is how many pixels wide or high a small picture is: three for each point that it has on a page.
 	side = 192
 	// maxSmall is how many bytes a small picture has at most.
@@ -42,6 +44,8 @@ const (
 // one is taken by who decodes a picture: a large one needs up to 100 MB of memory.
 var one = make(chan struct{}, 1)
 
+const jpegMagic = "\xff\xd8\xff"
+
 // decoders are the kinds that are taken, by how they begin.
 var decoders = []struct {
 	magic  string // ? stands for any byte
@@ -49,7 +53,7 @@ var decoders = []struct {
 	decode func(io.Reader) (image.Image, error)
 }{
 	{"\x89PNG\r\n\x1a\n", png.DecodeConfig, png.Decode},
-	{"\xff\xd8\xff", jpeg.DecodeConfig, jpeg.Decode},
+	{jpegMagic, jpeg.DecodeConfig, jpeg.Decode},
 	{"RIFF????WEBP", webp.DecodeConfig, webp.Decode},
 }
 
@@ -76,6 +80,11 @@ func Small(upload io.Reader) (data []byte, kind string, err error) {
 func refusal(text string) error { return fault.Field("picture", text) }
 
 func decode(raw []byte) (image.Image, error) {
+	// Every scan begins with this marker and the high byte of a short length. Other data rarely contains all three.
+	if begins(raw, jpegMagic) && bytes.Count(raw, []byte("\xff\xda\x00")) > maxScans {
+		return nil, refusal(fmt.Sprintf("The JPEG has more than %d scans. Save it as a baseline JPEG or as a PNG.",
+			maxScans))
+	}
 	for _, d := range decoders {
 		if !begins(raw, d.magic) {
 			continue

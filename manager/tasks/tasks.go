@@ -122,7 +122,11 @@ func ParseSchedule(text string) (cron.Schedule, error) {
 		}
 		return cron.Every(every), nil
 	}
-	when, err := cron.ParseStandard(text)
+	fields := text
+	if strings.Contains(text, "TZ=") {
+		fields += " " // the parser panics unless a space follows the time zone
+	}
+	when, err := cron.ParseStandard(fields)
 	if err != nil {
 		return nil, fmt.Errorf("%q is neither an interval such as 30s, nor %q, nor five fields such as \"11 1 * * "+
 			"*\"", text, Off)

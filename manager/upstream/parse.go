@@ -337,6 +337,7 @@ func publicAccess(in projectJSON) (*state.Role, error) {
 // readRoles leaves out what is no role. Of a user's several roles in a project, the lowest counts.
 func (r *projectReader) readRoles(in projectJSON) []role {
 	roles := make([]role, 0, len(in.Roles))
+	title := fmt.Sprintf("%.300s", in.Title) // not validated yet, and copied for each skipped role
 	for _, key := range slices.Sorted(maps.Keys(in.Roles)) {
 		given := in.Roles[key]
 		id, ok := canonical(key)
@@ -350,7 +351,7 @@ func (r *projectReader) readRoles(in projectJSON) []role {
 			reason = "It lacks its user or the role."
 		}
 		if reason != "" {
-			r.answer.skip("role", given.User+" in "+in.Title, reason)
+			r.answer.skip("role", given.User+" in "+title, reason)
 			continue
 		}
 		r.roles[id] = true
@@ -361,7 +362,7 @@ func (r *projectReader) readRoles(in projectJSON) []role {
 	})
 	return slices.CompactFunc(roles, func(x, y role) bool {
 		if x.user == y.user {
-			r.answer.skip("role", y.user+" in "+in.Title, "The user has another role there as well, which is lower.")
+			r.answer.skip("role", y.user+" in "+title, "The user has another role there as well, which is lower.")
 		}
 		return x.user == y.user
 	})
