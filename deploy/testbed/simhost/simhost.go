@@ -48,6 +48,8 @@ type Host struct {
 	// it.
 	Stock   func(sizes bool) *wire.Stock
 	Removed func(id string) (wire.StockRemoved, bool)
+	// Volumes are the host's volumes; nil for an agent that is too old to report them.
+	Volumes *Volumes
 	// Accept is called for each visitor's connection to a container, in a goroutine of its own; nil for a host that
 	// refuses them.
 	Accept func(stream *wire.Stream)
@@ -348,7 +350,7 @@ func (h *Host) inventory() *wire.Inventory {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	all := &wire.Inventory{Engine: h.Engine, DataSources: h.DataSources}
+	all := &wire.Inventory{Engine: h.Engine, DataSources: h.DataSources, Volumes: h.Volumes.list()}
 	for _, o := range h.containers {
 		all.Containers = append(all.Containers, o)
 	}
@@ -433,6 +435,7 @@ func (h *Host) do(m *wire.Order) *wire.Report {
 		IP:         "10.0.0.2",
 		StartedAt:  time.Now(),
 	}
+	recreated := h.Volumes.follow(m)
 	if m.Action == "move" || m.Action == "delete" {
 		delete(h.containers, m.Container)
 		h.seq++
@@ -455,5 +458,6 @@ func (h *Host) do(m *wire.Order) *wire.Report {
 		Done:       true,
 		State:      o.State,
 		Observed:   o,
+		Recreated:  recreated,
 	}
 }
