@@ -52,6 +52,7 @@ func targetOf(app *apps.App) proxy.Target {
 		TLS:        app.TLS,
 		H2C:        app.H2C,
 		User:       app.User,
+		UserUUID:   app.UserUUID,
 		Role:       app.Role,
 		Email:      app.Email,
 		Anonymous:  app.Anonymous,

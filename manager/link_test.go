@@ -39,7 +39,8 @@ func greeter(stream *wire.Stream) {
 		}
 		text := fmt.Sprintf("%s, role %q, cookies %q", r.Header.Get("X-Forwarded-User"),
 			r.Header.Get("X-Forwarded-Role"), r.Header.Get("Cookie"))
-		fmt.Fprintf(stream, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(text), text)
+		fmt.Fprintf(stream, "HTTP/1.1 200 OK\r\nSeen-Uuid: %s\r\nContent-Length: %d\r\n\r\n%s",
+			r.Header.Get("X-Forwarded-User-Uuid"), len(text), text)
 	}
 }
 
@@ -83,6 +84,7 @@ func TestLinks_ThroughTheFrontDoor(t *testing.T) {
 			got, body = b.send("GET", address, nil)
 			require.Equal(t, `link:Reviewer 2, role "", cookies ""`, body)
 			require.Empty(t, got.Header.Get("Server-Timing"), "that is for superusers")
+			require.Empty(t, got.Header.Get("Seen-Uuid"), "the visitor has no account")
 			r, err := http.NewRequest("GET", "http://"+n.m.Addr()+"/containers/proxy/"+app+"/", nil)
 			require.NoError(t, err)
 			r.Header = http.Header{"Authorization": {"token " + token}, "Cookie": {"kiosc_timing=1"}}
@@ -90,6 +92,7 @@ func TestLinks_ThroughTheFrontDoor(t *testing.T) {
 			require.NoError(t, err)
 			got.Body.Close()
 			require.Contains(t, got.Header.Get("Server-Timing"), "first-byte;dur=")
+			require.Len(t, got.Header.Get("Seen-Uuid"), 36)
 			require.Equal(t, "/containers/proxy/lobby/"+app, b.led(at)[len(siteURL):], "who is in takes no other place")
 
 			late := newBrowser(t, n)

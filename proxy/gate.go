@@ -29,6 +29,7 @@ type Target struct {
 	TLS       bool   // the app speaks TLS there
 	H2C       bool   // the app speaks HTTP/2 without TLS there, which the Dialer translates
 	User      string // goes to the app as X-Forwarded-User
+	UserUUID  string // X-Forwarded-User-Uuid; empty for visitors without an account
 	Role      string // of the user, X-Forwarded-Role
 	Email     string // of the user, X-Forwarded-Email; empty where the app isn't told
 	Anonymous bool   // the app isn't told the user's address, as X-Forwarded-For

@@ -135,6 +135,9 @@ func (x *exchange) appHead(b []byte) []byte {
 func (t *Target) appendVisitor(b []byte) []byte {
 	user, role := oneLine(t.User), oneLine(t.Role)
 	b = appendField(b, "X-Forwarded-User", user)
+	if t.UserUUID != "" {
+		b = appendField(b, "X-Forwarded-User-Uuid", t.UserUUID)
+	}
 	if role != "" {
 		b = appendField(b, "X-Forwarded-Role", role)
 	}

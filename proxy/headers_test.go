@@ -72,6 +72,8 @@ func TestAppsLearnWhoTheirVisitorsAre(t *testing.T) {
 	}{
 		"all apps": {proxy.Target{User: user, Role: role},
 			map[string]string{"X-Forwarded-User": user, "X-Forwarded-Role": role}},
+		"with an account": {proxy.Target{User: user, UserUUID: "u1"},
+			map[string]string{"X-Forwarded-User": user, "X-Forwarded-User-Uuid": "u1"}},
 		"by mail": {proxy.Target{User: user, Email: email},
 			map[string]string{"X-Forwarded-User": user, "X-Forwarded-Email": email}},
 		"ShinyProxy": {proxy.Target{User: user, Role: role, ShinyProxy: true},
@@ -91,11 +93,11 @@ func TestAppsLearnWhoTheirVisitorsAre(t *testing.T) {
 				dialTo(app.Listener.Addr().String()), nil)
 			client := dial(t, addr)
 			client.send(get(base+"/", "X-Forwarded-Role: project owner", "X-Forwarded-Email: root@example.org",
-				"X-SP-UserId: root", "X_SP_UserGroups: admins"))
+				"X-SP-UserId: root", "X_SP_UserGroups: admins", "X-Forwarded-User-Uuid: root"))
 			client.response("GET")
 			got := <-seen
 			for _, field := range []string{"X-Forwarded-User", "X-Forwarded-Role", "X-Forwarded-Email", "X-Sp-Userid",
-				"X-Sp-Usergroups", "X_sp_usergroups"} {
+				"X-Sp-Usergroups", "X_sp_usergroups", "X-Forwarded-User-Uuid"} {
 				require.Equal(t, c.want[field], strings.Join(got[field], "|"), field)
 			}
 		})

@@ -29,6 +29,7 @@ type App struct {
 	H2C        bool // the app speaks HTTP/2 without TLS only
 	Title      string
 	User       string // user name
+	UserUUID   string // empty for the visitor of a share link
 	Role       string // the user's in the project, or Superuser
 	Email      string // the user's; empty where the app isn't told
 	Anonymous  bool   // the app isn't told where the user comes from
@@ -125,6 +126,9 @@ func (s *Service) decide(v visit) (app App, until time.Time, err error) {
 		MayRestart: mayRestart,
 		Own:        own,
 		Language:   a.User.Language,
+	}
+	if !state.CameByLink(app.User) {
+		app.UserUUID = a.User.ID
 	}
 	if state.CameForReview(app.User) {
 		app.Title, app.Anonymous = reviewTitle, true

@@ -4,8 +4,8 @@ import "kiosc/cluster/state"
 
 // visitor is whom an instance is for, and what was chosen for it. Without a name it is for several visitors.
 type visitor struct {
-	name, email, role string
-	values            map[string]string
+	name, uuid, email, role string
+	values                  map[string]string
 }
 
 // visitorOf returns nil for a container that all its visitors share. The mail address is only there for apps that are
@@ -24,6 +24,9 @@ func visitorOf(tx *state.Tx, c *state.Container, fileHost string) (*visitor, err
 	}
 	role, err := tx.RoleOf(c.Project, user.ID)
 	v := &visitor{name: user.Name, role: string(role), values: values}
+	if !state.CameByLink(user.Name) {
+		v.uuid = user.ID
+	}
 	if user.Superuser {
 		v.role = "superuser"
 	}
@@ -61,6 +64,9 @@ func (v *visitor) variables(instance string) map[string]string {
 	}
 	if v.name != "" {
 		texts["KIOSC_USER"], texts["KIOSC_USER_EMAIL"], texts["KIOSC_USER_ROLE"] = v.name, v.email, v.role
+	}
+	if v.uuid != "" {
+		texts["KIOSC_USER_UUID"] = v.uuid
 	}
 	return texts
 }
