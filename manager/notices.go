@@ -3,6 +3,7 @@ package manager
 import (
 	"context"
 
+	"kiosc/manager/auth"
 	"kiosc/manager/notices"
 	"kiosc/manager/site"
 )
@@ -34,6 +35,10 @@ func (m *Manager) concerns(ctx context.Context) ([]site.Concern, error) {
 	if err != nil {
 		return nil, err
 	}
+	undecided, err := m.service.People.DecisionsNeeded(auth.Operator())
+	if err != nil {
+		return nil, err
+	}
 	all, err := m.tasks.Tasks(ctx)
-	return site.Concerns(status, all), err
+	return append(site.Concerns(status, all), site.AccountConcerns(undecided)...), err
 }

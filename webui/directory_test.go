@@ -37,6 +37,12 @@ func (*oneUser) Find(context.Context, string) (ldap.Person, error) {
 	return ldap.Person{}, ldap.ErrUnclear
 }
 
+func (*oneUser) Alias(string) (string, bool) { return "", false }
+
+func (d *oneUser) FindByID(ctx context.Context, id string) (ldap.Person, error) {
+	return d.Find(ctx, id)
+}
+
 func TestLoginWithADirectory(t *testing.T) {
 	directory := &oneUser{}
 	s := newSiteWith(t, service.Config{Directories: []people.DirectoryWithRules{{Directory: directory}}})

@@ -57,7 +57,11 @@ func (ui *UI) overview(v *visit) error {
 	case err != nil:
 		return err
 	}
-	for _, c := range site.Concerns(status, tasks) {
+	undecided, err := ui.svc.People.DecisionsNeeded(v.Actor)
+	if err != nil {
+		return err
+	}
+	for _, c := range append(site.Concerns(status, tasks), site.AccountConcerns(undecided)...) {
 		p.Concerns = append(p.Concerns, concern{c.Text, c.Page})
 	}
 	p.addApps(containers)

@@ -17,6 +17,7 @@ func (ui *UI) registerUsers(app *fiber.App) {
 	app.Post("/kioscadmin/users/update/:user", ui.page(ui.updateUser))
 	app.Post("/kioscadmin/users/password/:user", ui.page(ui.resetPassword))
 	app.Get("/kioscadmin/users/password/:user", ui.page(ui.buttonOn("/kioscadmin/users/update/:user")))
+	ui.registerBindings(app)
 }
 
 // userRow is a user in the list.
@@ -25,6 +26,7 @@ type userRow struct {
 	Created when
 	// Local says that Kiosc itself knows the password.
 	Local bool
+	LDAP  bool
 }
 
 type adminUsersPage struct {
@@ -32,6 +34,9 @@ type adminUsersPage struct {
 	Rows []userRow
 	// Alike are names that differ in case only.
 	Alike []string
+	// Undecided are the users who need a decision. Rebuilt means that some of them are active.
+	Undecided []people.UserView
+	Rebuilt   bool
 }
 
 // passwordPage is the only page that ever has a generated password.
@@ -58,7 +63,11 @@ func (ui *UI) adminUsers(v *visit) error {
 	}
 	p := adminUsersPage{adminFrame: ui.adminFrame(v, "users"), Alike: people.Alike(users)}
 	for _, u := range users {
-		p.Rows = append(p.Rows, userRow{u, ui.date(u.CreatedAt), u.AuthType == state.AuthLocal})
+		p.Rows = append(p.Rows, userRow{u, ui.date(u.CreatedAt), u.AuthType == state.AuthLocal,
+			u.AuthType == state.AuthLDAP})
+		if u.DecisionNeeded {
+			p.Undecided, p.Rebuilt = append(p.Undecided, u), p.Rebuilt || u.Active
+		}
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
@@ -118,12 +127,16 @@ func (ui *UI) createUser(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, passwordPage{ui.frame(v, "The new user's password"), made.Name, made.Password})
 }
 
-func (ui *UI) updateUserPage(v *visit) (p formPage, u people.UserView, err error) {
+func (ui *UI) userInPath(v *visit) (people.UserView, error) {
 	user, err := id(v.Ctx, "user")
 	if err != nil {
-		return p, u, err
+		return people.UserView{}, err
 	}
-	if u, err = ui.svc.People.User(v.Actor, user); err != nil {
+	return ui.svc.People.User(v.Actor, user)
+}
+
+func (ui *UI) updateUserPage(v *visit) (p formPage, u people.UserView, err error) {
+	if u, err = ui.userInPath(v); err != nil {
 		return p, u, err
 	}
 	p = formPage{
@@ -133,6 +146,9 @@ func (ui *UI) updateUserPage(v *visit) (p formPage, u people.UserView, err error
 		Submit: "Save",
 		Cancel: usersList,
 		Fields: userFields(),
+	}
+	if u.AuthType == state.AuthLDAP && !u.Active && u.DirectoryID == "" && u.FormerName == "" {
+		p.Warning = "If you activate this account, it goes to the person who now has its user name in the directory."
 	}
 	values := map[string]string{"name": u.FullName, "email": u.Email,
 		"is_superuser": map[bool]string{true: "true"}[u.Superuser],

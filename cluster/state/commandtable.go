@@ -118,6 +118,9 @@ var commandTable = []commandRow{
 	row[LanguageSet](142, 5, harmless),
 	row[VolumesReported](143, 5, harmless),
 	row[VolumeRecordsRestored](144, 5),
+	row[UserBound](150, 5),
+	row[UserRetired](151, 5),
+	row[DecisionNeededSet](152, 5),
 }
 
 // trait is a set of optional properties of a command.

@@ -17,6 +17,8 @@ type Outside struct {
 	FullName, FirstName, LastName, Email string
 	// Subject is who it is whatever the name, as the provider numbers people; empty where only the name counts.
 	Subject string
+	// DirectoryID is as in User. If it is set, the user is renamed to Name.
+	DirectoryID string `cbor:",omitempty"`
 	// Groups are those that mean something to Kiosc.
 	Groups []string
 	// Roles and Superuser are what the groups give.
@@ -33,10 +35,18 @@ type IdentityTaken struct {
 	At time.Time
 }
 
+func (c *IdentityTaken) needs() FeatureLevel {
+	if c.Outside.DirectoryID != "" {
+		return DirectoryBindings
+	}
+	return 0
+}
+
 // apply returns the User.
 func (c *IdentityTaken) apply(tx *Tx) (any, error) {
 	o := &c.Outside
-	if o.AuthType != AuthLDAP && o.AuthType != AuthOIDC {
+	if o.AuthType != AuthLDAP && o.AuthType != AuthOIDC ||
+		o.DirectoryID != "" && (o.AuthType != AuthLDAP || o.Subject != "") {
 		return nil, fault.New(fault.Invalid, "There is no such way to log in.")
 	}
 	u, known, err := tx.userOf(o)
@@ -48,6 +58,11 @@ func (c *IdentityTaken) apply(tx *Tx) (any, error) {
 	}
 	if err := u.admits(o); err != nil {
 		return nil, err
+	}
+	if o.DirectoryID != "" {
+		if err := tx.bindAs(&u, o.DirectoryID, o.Name); err != nil {
+			return nil, err
+		}
 	}
 	u.take(o)
 	if u.Gone {
@@ -82,6 +97,8 @@ func (u *User) admits(o *Outside) error {
 			"Ask an admin.")
 	case !u.Active && !u.Gone:
 		return fault.New(fault.Forbidden, "Your account has been deactivated. Ask an admin.")
+	case o.DirectoryID == "" && u.NamedByDirectory(), o.DirectoryID != "" && u.DirectoryID == "" && u.Gone:
+		return ErrDecisionNeeded
 	}
 	return nil
 }
@@ -103,6 +120,9 @@ func (tx *Tx) IdentityKnown(o Outside) (u User, same bool, err error) {
 	u, known, err := tx.userOf(&o)
 	if err != nil || !known || !u.Active || u.admits(&o) != nil {
 		return u, false, err
+	}
+	if o.DirectoryID != "" && (o.DirectoryID != u.DirectoryID || UserKey(o.Name) != UserKey(u.Name)) {
+		return u, false, nil
 	}
 	taken := u
 	taken.take(&o)

@@ -88,6 +88,8 @@ func keyIf(condition bool, parts ...string) []byte {
 
 func (in invariants) accounts() {
 	indexed(in, bucketUserNames, recordsOf[User](in, in.tx, bucketUsers), func(u User) []byte { return key(u.Name) })
+	indexed(in, bucketBindings, recordsOf[User](in, in.tx, bucketUsers),
+		func(u User) []byte { return keyIf(u.DirectoryID != "", u.DirectoryID) })
 	indexed(in, bucketTokensOf, recordsOf[Token](in, in.tx, bucketTokens),
 		func(t Token) []byte { return owned(t.User, t.Hash) })
 	indexed(in, bucketSessionsOf, recordsOf[Session](in, in.tx, bucketSessions),

@@ -16,7 +16,7 @@ func here(found bool, err error) error {
 }
 
 func (r *movingIn) user(in *MovedUser) error {
-	tx, u := r.tx, in.User
+	tx, u := r.tx, in.User.unbound()
 	_, known, err := tx.User(u.ID)
 	if err := here(known, err); err != nil {
 		return err

@@ -5,14 +5,14 @@ var bucketSubjects = bucket("subjects") // User.Subject → user id
 // A provider that numbers people says who somebody is whatever the name; see User.Subject. A subject belongs to one
 // user.
 
-// userOf finds the user whom somebody from outside is: by the subject, and else by the name.
+// userOf finds the user whom somebody from outside is: by the subject or directory ID, and else by the name.
 func (tx *Tx) userOf(o *Outside) (u User, known bool, err error) {
 	if o.Subject != "" {
 		if id := tx.raw(bucketSubjects, []byte(o.Subject)); id != nil {
 			return get[User](tx, bucketUsers, id)
 		}
 	}
-	return tx.UserByName(o.Name)
+	return tx.UserOfEntry(o.DirectoryID, o.Name)
 }
 
 // SubjectForgotten makes the next login with a user's name say who the user is, as after a move to another provider.

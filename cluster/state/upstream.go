@@ -30,6 +30,8 @@ type UpstreamUser struct {
 	AuthType AuthType
 	// Active is nil where the upstream site doesn't tell.
 	Active *bool
+	// UpstreamID is as in User.
+	UpstreamID string `cbor:",omitempty"`
 }
 
 // UpstreamProject is a project or category as the upstream site has it.
@@ -68,6 +70,9 @@ type UpstreamTaken struct {
 func (c *UpstreamTaken) needs() (level FeatureLevel) {
 	for _, p := range c.Projects {
 		level = max(level, accessLevel(p.Access))
+	}
+	if slices.ContainsFunc(c.Users, func(u UpstreamUser) bool { return u.UpstreamID != "" }) {
+		level = max(level, DirectoryBindings)
 	}
 	return level
 }
@@ -206,6 +211,11 @@ func (r *upstreamRun) user(in *UpstreamUser) (change, error) {
 			return unchanged, err
 		}
 	}
+	if old.Auth() == AuthLDAP && u.Auth() != AuthLDAP {
+		if err := tx.bind(&u, ""); err != nil {
+			return unchanged, err
+		}
+	}
 	err = errors.Join(tx.nameUser(&u), tx.put(bucketUsers, []byte(u.ID), u))
 	if known {
 		return changed, err
@@ -219,7 +229,13 @@ func (r *upstreamRun) user(in *UpstreamUser) (change, error) {
 // from a directory, stays so. Superusers are never deactivated, and one with a password of Kiosc's own keeps it, so
 // that nobody who happens to have the same name elsewhere comes in as a superuser.
 func (u User) withUpstream(in *UpstreamUser, level FeatureLevel) (User, error) {
-	u.Name, u.FullName, u.FirstName, u.LastName, u.Email = in.Name, in.FullName, in.FirstName, in.LastName, in.Email
+	if u.UpstreamID = in.UpstreamID; u.Retired {
+		return u, nil // a site that identifies users by name may be describing the name's next holder
+	}
+	if !u.NamedByDirectory() || in.AuthType == AuthOIDC {
+		u.Name = in.Name
+	}
+	u.FullName, u.FirstName, u.LastName, u.Email = in.FullName, in.FirstName, in.LastName, in.Email
 	u.AdditionalEmails, u.UpstreamGroups, u.Upstream = listOrNil(in.AdditionalEmails), listOrNil(in.Groups), true
 	if in.AuthType != "" && in.AuthType != u.Auth() && !(u.Superuser && u.Auth() == AuthLocal) {
 		u.AuthType, u.PasswordHash = in.AuthType, ""
@@ -229,6 +245,8 @@ func (u User) withUpstream(in *UpstreamUser, level FeatureLevel) (User, error) {
 	case !*in.Active:
 		u.UpstreamInactive = u.UpstreamInactive || u.Active
 		u.Active = false
+	case u.UpstreamInactive && u.NamedByDirectory():
+		u.Gone, u.UpstreamInactive = !u.Active, false // the next login or sync checks that the entry still exists
 	case u.UpstreamInactive:
 		u.Active, u.UpstreamInactive = true, false
 	}

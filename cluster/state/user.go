@@ -42,6 +42,14 @@ type User struct {
 	AdditionalEmails []string
 	// Language is that of pages and mails, such as de; empty for the one that the browser asks for.
 	Language string `cbor:",omitempty"`
+	// DirectoryID is the permanent ID of an LDAP user's entry, with the domain; empty until the user is bound.
+	DirectoryID string `cbor:",omitempty"`
+	// Retired means that Name is a placeholder, because the user's name went to another directory entry. FormerName is
+	// the last name before the current one that was not a placeholder.
+	Retired    bool   `cbor:",omitempty"`
+	FormerName string `cbor:",omitempty"`
+	// UpstreamID is the upstream site's UUID of a user who is NamedByDirectory, and whose name may differ there.
+	UpstreamID string `cbor:",omitempty"`
 }
 
 // hasEmail tells whether a mail address is the user's.
@@ -104,7 +112,7 @@ func (c *UserCreated) apply(tx *Tx) (any, error) {
 	if err := tx.freeUserName(&c.User); err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(tx.nameUser(&c.User), tx.put(bucketUsers, []byte(c.User.ID), c.User))
+	return nil, errors.Join(tx.nameUser(&c.User), tx.put(bucketUsers, []byte(c.User.ID), c.User.unbound()))
 }
 
 // UserChanged changes of a user what isn't nil. A new password, and deactivation, end the user's sessions.

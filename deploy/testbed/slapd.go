@@ -29,7 +29,15 @@ attributetype ( 1.2.840.113556.1.4.221 NAME 'sAMAccountName' EQUALITY caseIgnore
   SUBSTR caseIgnoreSubstringsMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15 SINGLE-VALUE )
 attributetype ( 1.2.840.113556.1.4.8 NAME 'userAccountControl' EQUALITY integerMatch
   SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 SINGLE-VALUE )
-objectclass ( 1.3.6.1.4.1.99999.1.1 NAME 'activeUser' SUP top AUXILIARY MAY ( sAMAccountName $ userAccountControl ) )
+attributetype ( 1.2.840.113556.1.4.2 NAME 'objectGUID' EQUALITY octetStringMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.40 )
+attributetype ( 1.2.840.113556.1.4.146 NAME 'objectSid' EQUALITY octetStringMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.40 )
+attributetype ( 1.2.840.113556.1.4.98 NAME 'primaryGroupID' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )
+attributetype ( 1.2.840.113556.1.4.159 NAME 'accountExpires' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )
+attributetype ( 1.2.840.113556.1.4.656 NAME 'userPrincipalName' SUP name )
+attributetype ( 1.3.6.1.4.1.99999.2.1 NAME 'krbPrincipalExpiration' SYNTAX 1.3.6.1.4.1.1466.115.121.1.24 )
+objectclass ( 1.3.6.1.4.1.99999.1.1 NAME 'activeUser' SUP top AUXILIARY MAY ( sAMAccountName $ userAccountControl $
+  objectGUID $ objectSid $ primaryGroupID $ accountExpires $ userPrincipalName $ krbPrincipalExpiration $
+  shadowExpire $ gidNumber ) )
 modulepath /usr/lib/ldap
 moduleload back_mdb
 moduleload memberof
@@ -165,6 +173,15 @@ func (s *Slapd) Set(dn, attribute string, values ...string) {
 	r := ldap.NewModifyRequest(dn, nil)
 	r.Replace(attribute, values)
 	s.do(func(c *ldap.Conn) error { return c.Modify(r) })
+}
+
+// Rename changes a person's uid and sAMAccountName, and returns the new DN.
+func (s *Slapd) Rename(dn, name string) string {
+	s.Helper()
+	rdn := "uid=" + ldap.EscapeDN(name)
+	s.Set(dn, "sAMAccountName", name)
+	s.do(func(c *ldap.Conn) error { return c.ModifyDN(ldap.NewModifyDNRequest(dn, rdn, true, "")) })
+	return rdn + "," + s.People
 }
 
 // Delete removes an entry.

@@ -31,6 +31,19 @@ func (a *API) registerAccounts(api fiber.Router) {
 			in:      people.RelinkInput{},
 			out:     people.RelinkView{},
 		})
+	a.route(api, "/users/bind", adminMedia, methods{fiber.MethodPost: answer(a.bindAccounts)}).
+		post(about{
+			summary: "Bind LDAP users to directory entries",
+			right:   auth.Administer,
+			in:      people.BindInput{},
+			out:     []people.Binding{},
+		})
+	a.route(api, "/users/retire/:user", adminMedia, methods{fiber.MethodPost: answer(a.retireAccount)}).
+		post(about{
+			summary: "Deactivate an LDAP user and free the user name",
+			right:   auth.Administer,
+			out:     people.UserView{},
+		})
 	a.route(api, "/tokens/list/:user", adminMedia, reading(answer(a.listTokens))).
 		get(about{summary: "List the API tokens of a user", right: auth.Administer, out: []people.TokenView{}})
 	a.route(api, "/tokens/create/:user", adminMedia, methods{fiber.MethodPost: a.createToken}).
@@ -76,6 +89,18 @@ func (a *API) relinkAccounts(c *fiber.Ctx, actor auth.Actor) (out people.RelinkV
 		return out, err
 	}
 	return a.service.People.RelinkUsers(c.UserContext(), actor, in)
+}
+
+func (a *API) bindAccounts(c *fiber.Ctx, actor auth.Actor) ([]people.Binding, error) {
+	in, err := body[people.BindInput](c)
+	if err != nil {
+		return nil, err
+	}
+	return a.service.People.BindUsers(c.UserContext(), actor, in)
+}
+
+func (a *API) retireAccount(c *fiber.Ctx, actor auth.Actor) (people.UserView, error) {
+	return a.service.People.RetireUser(c.UserContext(), actor, named(c, "user"))
 }
 
 func (a *API) listTokens(c *fiber.Ctx, actor auth.Actor) ([]people.TokenView, error) {

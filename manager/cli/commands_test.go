@@ -35,6 +35,7 @@ var administration = []struct{ command, event string }{
 	{"user deactivate ben", "user_update"},
 	{"user activate ben", "user_update"},
 	{"user relink ben", "user_relink"},
+	{"user bind --all", ""}, // nobody needs a decision
 	{"token create --user ben", "token_create"},
 	{"token ls --user ben", ""},
 	{"token rm {token} --user ben", "token_delete"},
@@ -88,11 +89,11 @@ var administration = []struct{ command, event string }{
 }
 
 // others are commands, or groups of them, that ask no manager or the one of this machine only, that are for the members
-// of projects, or that need an upstream site, a Docker host that answers, or a cluster that is new.
+// of projects, or that need an upstream site, a directory, a Docker host that answers, or a cluster that is new.
 var others = []string{"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "version",
 	"cluster recover",
 	"project", "member", "file", "template", "link", "registry", "container", "sync run", "sync set", "docker prune",
-	"backup verify", "import", "debug", "notice ls", "notice read", "health"}
+	"backup verify", "import", "debug", "notice ls", "notice read", "health", "user retire"}
 
 // TestAdministration_LeavesItsEvents gives each command of administrators as a superuser and as nobody special.
 func TestAdministration_LeavesItsEvents(t *testing.T) {

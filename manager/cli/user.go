@@ -31,7 +31,7 @@ func newUser() *cobra.Command {
 		newUserSet("activate NAME", "Give a deactivated user the access back", func(in *people.UserInput) {
 			in.Active = new(true)
 		}),
-		newUserRelink())
+		newUserRelink(), newUserBind(), newUserRetire())
 	return cmd
 }
 
@@ -185,6 +185,7 @@ func newUserLs() *cobra.Command {
 						rows = append(rows, []string{u.Name, u.FullName, u.Email, yes(u.Superuser), yes(u.Active),
 							u.CreatedAt.Local().Format(time.DateOnly)})
 					}
+					defer printDecisions(cmd.ErrOrStderr(), users)
 					return table(w, "NAME | FULL NAME | E-MAIL | SUPERUSER | ACTIVE | CREATED", rows)
 				})
 		},

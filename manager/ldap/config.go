@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -29,6 +30,11 @@ type Config struct {
 	UserFilter string
 	// Domain is empty for people who log in with a plain name.
 	Domain string
+	// LoginDomains are further domains for DOMAIN\user and user@domain. The default is the DNS domain of SearchBase and
+	// its first label.
+	LoginDomains []string
+	// IDAttribute identifies an entry permanently. The default is objectGUID or entryUUID.
+	IDAttribute string
 	// Printable is how the domain is shown; empty for Domain.
 	Printable string
 	StartTLS  bool
@@ -102,8 +108,26 @@ func (d *Directory) configure() error {
 	if slices.ContainsFunc(d.user.operands, func(o operand) bool { return o.attribute == "" }) {
 		bad("USER_FILTER", "must name the attribute that %%(user)s is compared with")
 	}
+	d.configureIdentity(bad)
 	d.configureServers(bad)
 	return errors.Join(mistakes...)
+}
+
+var attributeName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]*$`)
+
+func (d *Directory) configureIdentity(bad func(name, format string, args ...any)) {
+	c := &d.cfg
+	if c.IDAttribute != "" && !attributeName.MatchString(c.IDAttribute) {
+		bad("ID_ATTRIBUTE", "must be the name of one attribute, such as nsUniqueId")
+	}
+	domains := strings.Join(c.LoginDomains, " ")
+	if strings.ContainsAny(domains, `@\,`) {
+		bad("LOGIN_DOMAINS", "must be domains separated by spaces, such as EXAMPLE example.org")
+	}
+	if labels := domainComponents(c.SearchBase); domains == "" && len(labels) > 0 {
+		domains = labels[0] + " " + strings.Join(labels, ".")
+	}
+	c.LoginDomains = strings.Fields(strings.ToLower(domains))
 }
 
 func (d *Directory) configureServers(bad func(name, format string, args ...any)) {

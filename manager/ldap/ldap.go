@@ -16,11 +16,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/go-ldap/ldap/v3"
 )
@@ -29,12 +28,16 @@ import (
 type Person struct {
 	// Account is the name in Kiosc: that in the directory in lower case, with @ and the domain if there is one.
 	Account string
-	DN      string
-	// FirstName, LastName and Email are empty where the directory has none.
+	// Aliases are the entry's other accounts, if the user filter accepts several names for it.
+	Aliases []string
+	// ID identifies the entry permanently, with @ and the domain if there is one. It is empty if the entry shows none.
+	ID string
+	DN string
+	// FirstName, LastName and Email are optional, and may hold any bytes.
 	FirstName, LastName, Email string
 	// Groups are the DNs of the groups, each as NormalDN gives it, sorted.
 	Groups []string
-	// Disabled says that the directory keeps the entry and lets nobody in with it.
+	// Disabled means that the entry exists but is disabled or expired.
 	Disabled bool
 }
 
@@ -48,9 +51,6 @@ var (
 	// errNotOne says that what the filter finds isn't the one entry of the name.
 	errNotOne = fmt.Errorf("%w: the filter finds", ErrUnclear)
 )
-
-// maxName is the longest name that is looked up, in bytes.
-const maxName = 255
 
 // steps is how often Config.Timeout a whole method may take.
 const steps = 3
@@ -90,86 +90,60 @@ func (d *Directory) Domain() string { return d.cfg.Domain }
 // Printable is how the domain is shown to people.
 func (d *Directory) Printable() string { return d.cfg.Printable }
 
-// Account tells whether a login is for this directory to check, and the name that its account has in Kiosc.
-func (d *Directory) Account(login string) (account string, ok bool) {
-	user, domain := login, ""
-	if at := strings.LastIndexByte(login, '@'); at >= 0 {
-		user, domain = login[:at], strings.ToUpper(login[at+1:])
-		if domain == "" {
-			return "", false
-		}
-	}
-	if domain != d.cfg.Domain || user == "" {
-		return "", false
-	}
-	return d.account(user), true
-}
-
-func (d *Directory) account(user string) string {
-	if d.cfg.Domain == "" {
-		return strings.ToLower(user)
-	}
-	return strings.ToLower(user) + "@" + d.cfg.Domain
-}
-
-// name is the part of an account's name that the directory knows.
-func (d *Directory) name(account string) (string, bool) {
-	name, ok := account, true
-	if d.cfg.Domain != "" {
-		name, ok = strings.CutSuffix(account, "@"+d.cfg.Domain)
-	}
-	return name, ok && name != "" && len(name) <= maxName && utf8.ValidString(name)
-}
-
 // Login checks the password of an account. The error is ErrRefused where the directory says no, in about the same steps
 // whether it has the user or not; any other error means that nobody has said anything of the password.
 func (d *Directory) Login(ctx context.Context, account, password string) (Person, error) {
-	name, ok := d.name(account)
-	if !ok || password == "" {
+	_, ok := d.name(account)
+	_, alias := d.Alias(account)
+	if !ok && !(alias && validName(account)) || password == "" {
 		return Person{}, ErrRefused
 	}
 	ctx, cancel := context.WithTimeout(ctx, steps*d.cfg.Timeout)
 	defer cancel()
-	p, err := d.search(ctx, name)
+	m, err := d.searchLogin(ctx, account)
 	if errors.Is(err, errNotOne) {
 		d.logger.Warn("a login is refused", "directory", d.label(), "user", account, "reason", err)
 	} else if err != nil && !errors.Is(err, ErrNoSuchUser) {
 		return Person{}, err
 	}
-	found := err == nil
-	if !found {
-		p.DN = "cn=nobody has this name,dc=invalid"
+	found, dn := err == nil, "cn=nobody has this name,dc=invalid"
+	if found {
+		dn = m.DN
 	}
-	if err := d.bind(ctx, p.DN, password); err != nil || !found {
+	if err := d.bind(ctx, dn, password); err != nil || !found {
 		if err == nil {
 			err = ErrRefused
 		}
 		return Person{}, err
 	}
-	if p.Disabled {
+	if disabled(m.Entry) {
 		return Person{}, ErrRefused
 	}
-	return p, d.addGroups(ctx, name, &p)
+	return d.person(ctx, m)
 }
 
 // Find looks an account up. ErrNoSuchUser is only said by a directory that shows the search base.
 func (d *Directory) Find(ctx context.Context, account string) (Person, error) {
 	name, ok := d.name(account)
 	if !ok {
-		return Person{}, fmt.Errorf("%s is no name of the directory %s", account, d.label())
+		return Person{}, fmt.Errorf("%w: %s is no name of the directory %s", ErrUnclear, account, d.label())
 	}
+	return d.lookUp(ctx, func(ctx context.Context) (match, error) { return d.search(ctx, name) })
+}
+
+func (d *Directory) lookUp(ctx context.Context, search func(context.Context) (match, error)) (Person, error) {
 	ctx, cancel := context.WithTimeout(ctx, steps*d.cfg.Timeout)
 	defer cancel()
-	p, err := d.search(ctx, name)
+	m, err := search(ctx)
 	if errors.Is(err, ErrNoSuchUser) {
 		if err := d.showsBase(ctx); err != nil {
-			return p, err
+			return Person{}, err
 		}
 	}
 	if err != nil {
-		return p, err
+		return Person{}, err
 	}
-	return p, d.addGroups(ctx, name, &p)
+	return d.person(ctx, m)
 }
 
 // What the entry of a person is read for.
@@ -178,96 +152,98 @@ const (
 	attrLast     = "sn"
 	attrMail     = "mail"
 	attrMemberOf = "memberOf"
+	attrUPN      = "userPrincipalName"
 )
 
-// search finds the one entry of a name, without its groups by search.
-func (d *Directory) search(ctx context.Context, name string) (Person, error) {
-	attributes := append([]string{attrFirst, attrLast, attrMail, attrMemberOf}, disabledAttributes()...)
+// match is an entry and a name for which the user filter matches it.
+type match struct {
+	*ldap.Entry
+	name string
+}
+
+// search finds the one entry of a name.
+func (d *Directory) search(ctx context.Context, name string) (match, error) {
+	e, err := d.entry(ctx, d.user.expand(map[string]string{wordUser: name}))
+	// A directory treats more names as equal than Kiosc does, such as those with other spaces or forms of a letter.
+	if err == nil && !slices.Contains(d.names(e), strings.ToLower(name)) {
+		err = fmt.Errorf("%w the entry %q, which does not show the name %q in what the filter compares", errNotOne,
+			e.DN, name)
+	}
+	return match{e, name}, err
+}
+
+// searchBy finds the one entry of another filter. The user filter must match it too, because it may restrict access,
+// and must match no other entry for the same name, because the name selects an account that is not yet bound.
+func (d *Directory) searchBy(ctx context.Context, filter string) (match, error) {
+	e, err := d.entry(ctx, filter)
+	if err != nil {
+		return match{}, err
+	}
+	for _, name := range d.names(e) {
+		m, err := d.search(ctx, name)
+		if errors.Is(err, ErrNoSuchUser) || err == nil && m.DN != e.DN {
+			continue
+		}
+		return m, err
+	}
+	return match{}, ErrNoSuchUser
+}
+
+// entry reads the one entry below the search base that a filter matches.
+func (d *Directory) entry(ctx context.Context, filter string) (*ldap.Entry, error) {
+	attributes := slices.Concat(d.idAttributes(), slices.Collect(maps.Keys(disabling)),
+		[]string{attrFirst, attrLast, attrMail, attrMemberOf, attrUPN, attrSID, attrPrimaryGroup, attrGID})
 	for _, o := range d.user.operands {
 		attributes = append(attributes, o.attribute)
 	}
+	slices.Sort(attributes)
 	entries, err := d.find(ctx, &ldap.SearchRequest{
 		BaseDN:     d.cfg.SearchBase,
 		Scope:      ldap.ScopeWholeSubtree,
 		SizeLimit:  2,
-		Filter:     d.user.expand(map[string]string{wordUser: name}),
-		Attributes: attributes,
+		Filter:     filter,
+		Attributes: slices.Compact(attributes),
 	})
-	if ldap.IsErrorWithCode(err, ldap.LDAPResultSizeLimitExceeded) || len(entries) > 1 {
-		return Person{}, fmt.Errorf("%w more than one entry for %q", errNotOne, name)
+	switch {
+	case ldap.IsErrorWithCode(err, ldap.LDAPResultSizeLimitExceeded) || len(entries) > 1:
+		return nil, fmt.Errorf("%w more than one entry for %s", errNotOne, filter)
+	case err != nil:
+		return nil, err
+	case len(entries) == 0:
+		return nil, ErrNoSuchUser
+	case entries[0].DN == "":
+		return nil, fmt.Errorf("%w an entry without a DN for %s", errNotOne, filter)
 	}
-	if err != nil {
-		return Person{}, err
+	return entries[0], nil
+}
+
+func (d *Directory) person(ctx context.Context, m match) (p Person, err error) {
+	p = Person{
+		Account:   d.account(m.name),
+		DN:        m.DN,
+		FirstName: m.GetEqualFoldAttributeValue(attrFirst),
+		LastName:  m.GetEqualFoldAttributeValue(attrLast),
+		Email:     m.GetEqualFoldAttributeValue(attrMail),
+		Disabled:  disabled(m.Entry),
 	}
-	if len(entries) == 0 {
-		return Person{}, ErrNoSuchUser
+	for _, name := range d.names(m.Entry) {
+		if alias := d.account(name); alias != p.Account {
+			p.Aliases = append(p.Aliases, alias)
+		}
 	}
-	e := entries[0]
-	if e.DN == "" || !d.names(e, name) {
-		return Person{}, fmt.Errorf("%w the entry %q, which does not show the name %q in what the filter "+
-			"compares", errNotOne, e.DN, name)
+	// A disabled entry needs no groups, and a failure to read them must not keep its user active.
+	if p.ID, err = d.id(m.Entry); err != nil || p.Disabled {
+		return p, err
 	}
-	p := Person{
-		Account:   d.account(name),
-		DN:        e.DN,
-		FirstName: e.GetEqualFoldAttributeValue(attrFirst),
-		LastName:  e.GetEqualFoldAttributeValue(attrLast),
-		Email:     e.GetEqualFoldAttributeValue(attrMail),
-		Disabled:  disabled(e),
-	}
-	for _, a := range e.Attributes {
+	for _, a := range m.Attributes {
 		if strings.HasPrefix(strings.ToLower(a.Name), strings.ToLower(attrMemberOf)+";range=") {
-			return Person{}, fmt.Errorf("%w: %s gives only a part of the groups of %q", ErrUnclear, d.label(), e.DN)
+			return Person{}, fmt.Errorf("%w: %s gives only a part of the groups of %q", ErrUnclear, d.label(), m.DN)
 		}
 	}
-	p.Groups = e.GetEqualFoldAttributeValues(attrMemberOf)
+	if p.Groups, err = d.groupsOf(ctx, m); err != nil {
+		return Person{}, fmt.Errorf("reading the groups of %q: %w", m.DN, err)
+	}
 	return p, nil
-}
-
-// names tells whether an entry has the name in one of the attributes that the filter compares with it. A directory
-// takes more for equal than Kiosc does, such as other spaces and other forms of a letter; each would be an account of
-// its own.
-func (d *Directory) names(e *ldap.Entry, name string) bool {
-	for _, o := range d.user.operands {
-		want := strings.ToLower(o.before + name + o.after) // as in the account's name
-		if slices.ContainsFunc(e.GetEqualFoldAttributeValues(o.attribute), func(v string) bool {
-			return strings.ToLower(v) == want
-		}) {
-			return true
-		}
-	}
-	return false
-}
-
-// maxGroups is how many groups a person may have by search.
-const maxGroups = 5000
-
-// addGroups adds the groups that name the person as a member, and brings all into one form.
-func (d *Directory) addGroups(ctx context.Context, name string, p *Person) error {
-	if d.group != nil {
-		entries, err := d.find(ctx, &ldap.SearchRequest{
-			BaseDN:     d.cfg.GroupSearchBase,
-			Scope:      ldap.ScopeWholeSubtree,
-			SizeLimit:  maxGroups,
-			Filter:     d.group.expand(map[string]string{wordUser: name, wordDN: p.DN}),
-			Attributes: []string{"1.1"},
-		})
-		if err != nil {
-			return fmt.Errorf("reading the groups of %q: %w", p.DN, err)
-		}
-		for _, e := range entries {
-			p.Groups = append(p.Groups, e.DN)
-		}
-	}
-	for i, g := range p.Groups {
-		// One that is no DN stays as it is. It is no group of any setting, which are all DNs.
-		if dn, err := NormalDN(g); err == nil {
-			p.Groups[i] = dn
-		}
-	}
-	slices.Sort(p.Groups)
-	p.Groups = slices.Compact(p.Groups)
-	return nil
 }
 
 // showsBase fails where the search base can't be read. A directory that has taken this right from Kiosc's account, or
@@ -351,50 +327,4 @@ func (d *Directory) label() string {
 		return d.cfg.Domain
 	}
 	return strings.Join(d.cfg.URIs, " ")
-}
-
-// accountDisable is the bit of Active Directory's userAccountControl for an account that is switched off.
-const accountDisable = 2
-
-// disabling tells for each attribute whether its value says that the account is switched off: Active Directory, 389
-// Directory Server, eDirectory, and OpenLDAP's password policy, where this time means for good.
-var disabling = map[string]func(string) bool{
-	"userAccountControl": func(v string) bool {
-		bits, err := strconv.ParseInt(v, 10, 64)
-		return err == nil && bits&accountDisable != 0
-	},
-	"nsAccountLock":        func(v string) bool { return strings.EqualFold(v, "true") },
-	"loginDisabled":        func(v string) bool { return strings.EqualFold(v, "true") },
-	"pwdAccountLockedTime": func(v string) bool { return v == "000001010000Z" },
-}
-
-func disabledAttributes() (names []string) {
-	for name := range disabling {
-		names = append(names, name)
-	}
-	return names
-}
-
-func disabled(e *ldap.Entry) bool {
-	for name, says := range disabling {
-		if slices.ContainsFunc(e.GetEqualFoldAttributeValues(name), says) {
-			return true
-		}
-	}
-	return false
-}
-
-// NormalDN brings a DN into the one form in which DNs of groups are compared: without insignificant spaces, in lower
-// case.
-func NormalDN(dn string) (string, error) {
-	parsed, err := ldap.ParseDN(dn)
-	if err != nil || len(parsed.RDNs) == 0 {
-		return "", fmt.Errorf("%q is no DN such as cn=staff,ou=groups,dc=example,dc=org", dn)
-	}
-	for _, rdn := range parsed.RDNs {
-		for _, a := range rdn.Attributes {
-			a.Value = strings.ToLower(a.Value)
-		}
-	}
-	return parsed.String(), nil
 }

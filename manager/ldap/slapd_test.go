@@ -87,7 +87,9 @@ func TestLogin(t *testing.T) {
 			require.NoError(t, err)
 			one, _ := kioscldap.NormalDN(staff)
 			two, _ := kioscldap.NormalDN(chiefs)
+			require.Regexp(t, `^[0-9a-f-]{36}@ACME$`, p.ID)
 			require.Equal(t, kioscldap.Person{
+				ID:        p.ID,
 				Account:   "alice_k@ACME",
 				DN:        alice,
 				FirstName: "Alice",

@@ -88,8 +88,9 @@ func init() {
 			require.NoError(c.T, c.Service.Apps.SetPicture(c.ctx, auth.Operator(), id, strings.NewReader(dot)))
 			return id
 		},
-		"doomed":   func(c *cell) string { return c.doomed() },
-		"stranger": func(c *cell) string { return c.User("user"+uuid.NewString()[:8], false).ID },
+		"doomed":      func(c *cell) string { return c.doomed() },
+		"stranger":    func(c *cell) string { return c.User("user"+uuid.NewString()[:8], false).ID },
+		"former user": (*cell).formerUser,
 		"stranger name": func(c *cell) string {
 			u, err := c.Service.People.User(auth.Operator(), c.id("stranger"))
 			require.NoError(c.T, err)

@@ -264,6 +264,21 @@ var clusterOperations = []operation{
 		},
 		rest: []string{`POST /kioscadmin/api/tokens/create/{stranger} {"name":"x"}`, "DELETE " +
 			"/kioscadmin/api/tokens/delete/{stranger}/{stranger token}"}},
+	{name: "bind an LDAP user", right: auth.Administer, in: once,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.People.BindUsers(c.ctx, a, people.BindInput{Name: c.id("former user")})
+			return err
+		},
+		rest: []string{`POST /kioscadmin/api/users/bind {"username":"{former user}"}`},
+		pages: []string{"GET /kioscadmin/users/bind/{former user}", "POST /kioscadmin/users/bind/{former user}",
+			"POST /kioscadmin/users/bind-all"}},
+	{name: "retire an LDAP user", right: auth.Administer, in: once,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.People.RetireUser(c.ctx, a, c.id("former user"))
+			return err
+		},
+		rest:  []string{"POST /kioscadmin/api/users/retire/{former user}"},
+		pages: []string{"POST /kioscadmin/users/retire/{former user}"}},
 	{name: "forget who somebody is at the OpenID provider", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.People.RelinkUsers(c.ctx, a, people.RelinkInput{Name: c.id("stranger name")})

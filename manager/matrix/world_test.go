@@ -73,13 +73,14 @@ type world struct {
 func newWorld(t *testing.T) *world {
 	settings := []site.Setting{{Variable: "KIOSC_SESSION_IDLE", Title: "Idle session timeout"}}
 	site := managertest.New(t, service.Config{
-		Site:      service.Settings{LocalUsers: true, ShareLinks: true, Shown: settings},
-		Tasks:     noTasks{},
-		Figures:   noFigures{},
-		Cluster:   noCluster{},
-		Stocks:    noStocks{},
-		Backups:   noBackups{},
-		Rotations: noRotations{},
+		Site:        service.Settings{LocalUsers: true, ShareLinks: true, Shown: settings},
+		Directories: directories,
+		Tasks:       noTasks{},
+		Figures:     noFigures{},
+		Cluster:     noCluster{},
+		Stocks:      noStocks{},
+		Backups:     noBackups{},
+		Rotations:   noRotations{},
 	})
 	w := &world{Site: site, manual: readManual(t), users: make(map[string]state.User),
 		session: make(map[string]who), token: make(map[string]who), ctx: t.Context()}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 )
 
 // maxSkew is by how much the provider's clock may differ from this machine's.
@@ -176,7 +177,7 @@ func (c *Client) verify(ctx context.Context, p *provider, a Attempt, tokens *oau
 		return nil, c.wrongClock(token.IssuedAt, here)
 	case subtle.ConstantTimeCompare([]byte(token.Nonce), []byte(a.Nonce)) != 1:
 		return nil, c.untrusted("the ID token is another login's")
-	case token.Subject == "" || len(token.Subject) > maxSubject:
+	case token.Subject == "" || len(token.Subject) > maxSubject || damaged(token.Subject):
 		return nil, c.untrusted("the ID token doesn't say whose it is")
 	}
 	var party struct {
@@ -200,4 +201,4 @@ func (c *Client) verify(ctx context.Context, p *provider, a Attempt, tokens *oau
 // maxLogged bounds what a stranger can have written into one line of the log, in bytes.
 const maxLogged = 300
 
-func clip(text string) string { return text[:min(len(text), maxLogged)] }
+func clip(text string) string { return human.Sanitize(text[:min(len(text), maxLogged)]) }

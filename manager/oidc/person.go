@@ -15,6 +15,10 @@ import (
 // maxSubject is the length of a subject that the standard allows, in bytes.
 const maxSubject = 255
 
+// damaged reports whether an identifier is unusable. JSON decoding replaces invalid UTF-8 and unpaired surrogates with
+// U+FFFD, so different identifiers may have become equal.
+func damaged(identifier string) bool { return strings.ContainsAny(identifier, "\x00\uFFFD") }
+
 // Person is who has logged in at the provider.
 type Person struct {
 	// Issuer and Subject are who it is, for ever. The name may come to somebody else.
@@ -48,9 +52,10 @@ func (c *Client) person(ctx context.Context, p *provider, token *oidc.IDToken, t
 		maps.Copy(more, said)
 		said = more
 	}
-	who := Person{Issuer: p.issuer, Subject: token.Subject, Name: said.text(c.cfg.UserNameClaim),
+	name, _ := said.at(c.cfg.UserNameClaim).(string)
+	who := Person{Issuer: p.issuer, Subject: token.Subject, Name: name,
 		FullName: said.fullName(), FirstName: said.text("given_name"), LastName: said.text("family_name")}
-	if who.Name == "" {
+	if strings.TrimSpace(name) == "" {
 		c.logger.Error("a login has failed: the claim of the user's name is missing or no text", "claim",
 			c.cfg.UserNameClaim,
 			"claims", slices.Sorted(maps.Keys(said)))
@@ -142,7 +147,7 @@ func (s claims) groups(name string) (groups []string, ok bool) {
 	default:
 		return nil, false
 	}
-	groups = slices.DeleteFunc(groups, func(g string) bool { return g == "" })
+	groups = slices.DeleteFunc(groups, func(g string) bool { return g == "" || damaged(g) })
 	slices.Sort(groups)
 	return slices.Compact(groups), true
 }

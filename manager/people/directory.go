@@ -18,9 +18,11 @@ type Directory interface {
 	Printable() string
 	// Account tells whether a login is for this directory, and the name of its account in Kiosc.
 	Account(login string) (account string, ok bool)
-	// Login and Find are as those of ldap.Directory.
+	// Alias, Login, Find and FindByID are as those of ldap.Directory.
+	Alias(login string) (normalized string, ok bool)
 	Login(ctx context.Context, account, password string) (ldap.Person, error)
 	Find(ctx context.Context, account string) (ldap.Person, error)
+	FindByID(ctx context.Context, id string) (ldap.Person, error)
 }
 
 // DirectoryWithRules is a directory and what its groups give.
@@ -84,9 +86,28 @@ func (s *Service) directoryFor(name string) (d *DirectoryWithRules, account stri
 			d, account = &s.cfg.Directories[i], at
 			return nil
 		}
-		return nil
+		d, account = s.directoryByAlias(name)
+		if known, found, err = tx.UserByName(account); found && known.Auth() != state.AuthLDAP {
+			d = nil
+		}
+		return err
 	})
 	return d, account, user, err
+}
+
+// directoryByAlias finds the directory for a NetBIOS name or UPN suffix. If both claim it, neither gets the password.
+func (s *Service) directoryByAlias(name string) (d *DirectoryWithRules, login string) {
+	for i := range s.cfg.Directories {
+		at, ok := s.cfg.Directories[i].Alias(name)
+		if !ok || !state.ValidName(at, state.AuthLDAP, state.KnownLevel) {
+			continue
+		}
+		if d != nil {
+			return nil, ""
+		}
+		d, login = &s.cfg.Directories[i], at
+	}
+	return d, login
 }
 
 // refusal is the least time that a login takes which is refused, where there are directories: each takes its own time
@@ -117,7 +138,7 @@ func (s *Service) askDirectory(ctx context.Context, d *DirectoryWithRules, accou
 		s.cfg.Logger.Warn("a directory does not answer a login", "user", account, "error", err)
 		return false, user, errDirectory(d)
 	}
-	user, err = s.TakeOver(ctx, identity(p), d.Rules)
+	user, err = s.admitLogin(ctx, d, p)
 	return true, user, err
 }
 

@@ -81,6 +81,13 @@ func (d *fakeDirectory) Find(_ context.Context, account string) (ldap.Person, er
 	return p.Person, nil
 }
 
+func (d *fakeDirectory) Alias(string) (string, bool) { return "", false }
+
+// FindByID relies on add, which uses the account as the ID.
+func (d *fakeDirectory) FindByID(ctx context.Context, id string) (ldap.Person, error) {
+	return d.Find(ctx, id)
+}
+
 // set changes the directory while it is in use.
 func (d *fakeDirectory) set(f func()) {
 	d.mu.Lock()
@@ -92,6 +99,7 @@ func (d *fakeDirectory) add(account, password string, groups ...string) *fakePer
 	p := &fakePerson{
 		Person: ldap.Person{
 			Account:   account,
+			ID:        account,
 			DN:        "uid=" + account,
 			FirstName: "Ana",
 			LastName:  "Ng",
@@ -109,6 +117,7 @@ type site struct {
 	*testing.T
 	*people.Service
 	node        *managertest.Node
+	timeline    *timeline.Timeline
 	acme, plain *fakeDirectory
 	log         *strings.Builder
 }
@@ -117,7 +126,7 @@ const rootPassword = "correct horse"
 
 func newSite(t *testing.T) *site {
 	t.Parallel()
-	s := &site{T: t, node: managertest.NewNode(t), log: &strings.Builder{},
+	s := &site{T: t,
 		acme:  &fakeDirectory{domain: "ACME", printable: "Acme Institute", people: make(map[string]*fakePerson)},
 		plain: &fakeDirectory{people: make(map[string]*fakePerson)}}
 	rules := people.GroupRules{Superuser: "chiefs", Roles: []people.GroupRule{
@@ -125,16 +134,28 @@ func newSite(t *testing.T) *site {
 		{Group: "mice", Project: "No / Such", Role: state.Guest},
 		{Group: "all", Project: "lab", Role: state.Finder},
 	}}
+	s.start(people.DirectoryWithRules{Directory: s.plain}, people.DirectoryWithRules{Directory: s.acme, Rules: rules})
+	s.upgrade()
+	return s
+}
+
+func (s *site) upgrade() { s.node.Do(&state.FeatureLevelReached{Level: state.DirectoryBindings}) }
+
+// start starts the site at the last feature level without bindings.
+func (s *site) start(directories ...people.DirectoryWithRules) {
+	t := s.T
+	s.node, s.log = managertest.NewNode(t), &strings.Builder{}
+	s.timeline = timeline.New(timeline.Config{
+		Node:   s.node.Node,
+		Health: health.New(s.node.Node),
+		Logger: slog.Default(),
+	})
 	s.Service = people.New(people.Config{
-		Node: s.node.Node,
-		Timeline: timeline.New(timeline.Config{
-			Node:   s.node.Node,
-			Health: health.New(s.node.Node),
-			Logger: slog.Default(),
-		}),
+		Node:        s.node.Node,
+		Timeline:    s.timeline,
 		Sealer:      make(pki.Key, 32),
 		Attempts:    &auth.Attempts{},
-		Directories: []people.DirectoryWithRules{{Directory: s.plain}, {Directory: s.acme, Rules: rules}},
+		Directories: directories,
 		SessionLife: func() time.Duration { return 0 },
 		SessionIdle: func() time.Duration { return 0 },
 		ShareLinks:  func() bool { return false },
@@ -155,7 +176,7 @@ func newSite(t *testing.T) *site {
 		Owner:   "root",
 	})
 	require.Eventually(t, s.node.CaughtUp, 10*time.Second, time.Millisecond)
-	return s
+	s.node.Do(&state.FeatureLevelReached{Level: state.DirectoryBindings - 1})
 }
 
 func (s *site) login(name, password string) (string, error) {
@@ -217,7 +238,7 @@ func TestADirectorysUserLogsIn(t *testing.T) {
 	require.NoError(t, err)
 	u, _ = s.user("ana@ACME")
 	require.True(t, u.Superuser && u.SuperuserByGroup)
-	require.Equal(t, []string{"Ana N g", strings.Repeat("x", 254)}, []string{u.FullName, u.Email})
+	require.Equal(t, []string{"Ana N g", ""}, []string{u.FullName, u.Email})
 	require.Empty(t, s.role("mice", "ana@ACME"))
 
 	s.plain.add("ben", "secret")

@@ -24,6 +24,8 @@ type Identity struct {
 	AuthType state.AuthType
 	// Subject is who it is whatever the name, if the provider numbers people; see state.Outside.
 	Subject string
+	// DirectoryID identifies an LDAP entry; see state.Outside.
+	DirectoryID string
 	// Groups are all that the person is in, in the form of GroupRules.
 	Groups []string
 }
@@ -45,14 +47,18 @@ func (s *Service) TakeOver(ctx context.Context, id Identity, rules GroupRules) (
 
 func (s *Service) takeOver(ctx context.Context, id Identity,
 	rules GroupRules) (user state.User, changed bool, err error) {
+	claimed := id.Name
+	if id.Subject != "" {
+		id.Name = strings.TrimSpace(id.Name)
+	}
 	if !state.ValidName(id.Name, id.AuthType, state.KnownLevel) {
 		return user, false, fault.New(fault.Invalid, "A user of the name \""+oneLine(id.Name, maxOutsideName)+
 			"\" can't be in Kiosc: a name has up to 150 letters, digits and the characters . _ @ + - ' and blank. "+
 			"Ask an admin.")
 	}
-	outside := state.Outside{AuthType: id.AuthType, Name: id.Name, Subject: id.Subject,
+	outside := state.Outside{AuthType: id.AuthType, Name: id.Name, Subject: id.Subject, DirectoryID: id.DirectoryID,
 		FirstName: oneLine(id.FirstName, maxOutsideName), LastName: oneLine(id.LastName, maxOutsideName),
-		FullName: oneLine(id.FullName, maxOutsideFull), Email: oneLine(id.Email, maxOutsideEmail)}
+		FullName: oneLine(id.FullName, maxOutsideFull), Email: emailAddress(id.Email)}
 	if outside.FullName == "" {
 		outside.FullName = oneLine(outside.FirstName+" "+outside.LastName, maxOutsideFull)
 	}
@@ -73,12 +79,22 @@ func (s *Service) takeOver(ctx context.Context, id Identity,
 	if err != nil || same {
 		return user, false, err
 	}
+	if claimed != id.Name && user.ID != "" && user.Subject != id.Subject {
+		return state.User{}, false, errNameTaken // trimming must not lead to another person's account
+	}
 	name, what := "user_update", "take over what "+string(id.AuthType)+" says of {user}"
 	if user.ID == "" {
 		user = state.User{ID: uuid.NewString(), Name: id.Name}
 		name, what = "user_create", "make {user} a user, who logs in by "+string(id.AuthType)
 	}
 	e := timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", name, what, timeline.UserObject(user))
+	if id.DirectoryID != "" {
+		if state.UserKey(user.Name) != state.UserKey(id.Name) {
+			e = timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", "user_rename", "rename {user} to {name}",
+				timeline.UserObject(user), state.EventObject{Label: "name", Name: id.Name, Model: "User", ID: user.ID})
+		}
+		e.Extra = map[string]string{"directory_id": id.DirectoryID}
+	}
 	user, err = timeline.Act[state.User](ctx, s.cfg.Timeline,
 		&state.IdentityTaken{Outside: outside, ID: user.ID, At: e.Time}, e)
 	return user, true, err
@@ -108,6 +124,14 @@ func (s *Service) openSession(ctx context.Context, user state.User, method strin
 		Hash: hash, User: user.ID, CreatedAt: at, ExpiresAt: at.Add(s.SessionLife()),
 	}}, e)
 	return secret, err
+}
+
+// emailAddress drops an address that would need repair, because the result could be another person's.
+func emailAddress(text string) string {
+	if clean := oneLine(text, maxOutsideEmail); clean == strings.TrimSpace(text) {
+		return clean
+	}
+	return ""
 }
 
 // oneLine makes text from outside fit for the state: valid, without control characters and blanks around it, and cut to

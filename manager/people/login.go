@@ -32,8 +32,8 @@ var errWrongLogin = fault.New(fault.Unauthenticated, "The user name or the passw
 // user is that for a wrong password, and takes as long. Who guesses has to wait, by the account and by the address that
 // the client has.
 func (s *Service) LogIn(ctx context.Context, name, password, address string) (secret string, err error) {
-	defer func() { s.tellLogin(name, address, err) }()
 	user, err := s.prove(ctx, name, password, address)
+	defer func() { s.tellLogin(cmp.Or(user.Name, name), address, err) }()
 	if err != nil {
 		return "", err
 	}
@@ -42,7 +42,7 @@ func (s *Service) LogIn(ctx context.Context, name, password, address string) (se
 
 // CheckLogin is LogIn for a program that wants an API token instead of a session.
 func (s *Service) CheckLogin(ctx context.Context, name, password, address string) (user state.User, err error) {
-	defer func() { s.tellLogin(name, address, err) }()
+	defer func() { s.tellLogin(cmp.Or(user.Name, name), address, err) }()
 	return s.prove(ctx, name, password, address)
 }
 
@@ -66,7 +66,7 @@ func (s *Service) prove(ctx context.Context, name, password, address string) (st
 		if !user.Active {
 			user = state.User{}
 		}
-		right, err = s.rightPassword(ctx, user.PasswordHash, name, address, password)
+		right, err = s.rightPassword(ctx, user.PasswordHash, cmp.Or(account, name), address, password)
 		if right {
 			s.rehash(ctx, user, password)
 		}

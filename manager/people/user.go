@@ -40,21 +40,33 @@ type UserView struct {
 	Active    bool           `json:"is_active"`
 	AuthType  state.AuthType `json:"auth_type"`
 	CreatedAt time.Time      `json:"date_created"`
+	// DirectoryID identifies the LDAP entry that the user is bound to.
+	DirectoryID string `json:"directory_id,omitempty"`
+	// DecisionNeeded means that an administrator must bind or retire the user.
+	DecisionNeeded bool `json:"decision_needed,omitempty"`
+	// FormerName is the name that a retired user had.
+	FormerName string `json:"former_username,omitempty"`
 	// Password is a generated one, which can't be had again.
 	Password string `json:"password,omitempty"`
 }
 
-func userView(u state.User) UserView {
-	return UserView{
-		ID:        u.ID,
-		Name:      u.Name,
-		FullName:  u.FullName,
-		Email:     u.Email,
-		Superuser: u.Superuser,
-		Active:    u.Active,
-		AuthType:  u.Auth(),
-		CreatedAt: u.CreatedAt,
+func userView(tx *state.Tx, u state.User) UserView {
+	view := UserView{
+		ID:             u.ID,
+		Name:           u.Name,
+		FullName:       u.FullName,
+		Email:          u.Email,
+		Superuser:      u.Superuser,
+		Active:         u.Active,
+		AuthType:       u.Auth(),
+		CreatedAt:      u.CreatedAt,
+		DirectoryID:    u.DirectoryID,
+		DecisionNeeded: tx.DecisionNeeded(u.ID),
 	}
+	if u.Retired {
+		view.FormerName = u.FormerName
+	}
+	return view
 }
 
 // Users lists all users by name, for superusers.
@@ -65,7 +77,7 @@ func (s *Service) Users(a auth.Actor) (views []UserView, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		users, err := tx.Users()
 		for _, u := range users {
-			views = append(views, userView(u))
+			views = append(views, userView(tx, u))
 		}
 		return err
 	})
@@ -100,7 +112,7 @@ func (s *Service) User(a auth.Actor, id string) (view UserView, err error) {
 		if err == nil && !ok {
 			err = fault.New(fault.NotFound, "There is no such user.")
 		}
-		view = userView(u)
+		view = userView(tx, u)
 		return err
 	})
 	return view, err
@@ -141,9 +153,9 @@ func (s *Service) CreateUser(ctx context.Context, a auth.Actor, in UserInput) (U
 	if _, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.UserCreated{User: u}, e); err != nil {
 		return UserView{}, err
 	}
-	view := userView(u)
+	view, err := s.User(a, u.ID)
 	view.Password = generated
-	return view, nil
+	return view, err
 }
 
 // ChangeUser changes the user of the name in the input. A new password ends the user's logins, and deactivation at once
@@ -181,9 +193,9 @@ func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in UserInput) (U
 	if err != nil {
 		return UserView{}, err
 	}
-	view := userView(u)
+	view, err := s.User(a, u.ID)
 	view.Password = generated
-	return view, nil
+	return view, err
 }
 
 // changes is what the input changes, for the timeline.

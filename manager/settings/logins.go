@@ -45,6 +45,11 @@ func (v *Values) directory(i int, enable, theirs, ours string) []Setting {
 				"count."},
 		{theirs + "GROUP_FILTER", "", Site, text(&c.GroupFilter, ldap.DefaultGroupFilter),
 			"Filter that finds the groups of a person by DN or name."},
+		{theirs + "ID_ATTRIBUTE", "", Site, text(&c.IDAttribute, "").like("nsUniqueId"),
+			"Attribute that identifies an entry permanently; by default `objectGUID` or `entryUUID`."},
+		{theirs + "LOGIN_DOMAINS", "", Site, words(&c.LoginDomains).like("EXAMPLE example.org"),
+			"NetBIOS names and UPN suffixes accepted at login, separated by spaces; by default the DNS domain of the " +
+				"search base and its first label."},
 		{ours + "GROUP_ROLES", "", Site, groupRules(&d.Rules.Roles, ldap.NormalDN).like(
 			`[{"group": "CN=Mouse Lab,OU=Groups,DC=example,DC=org", "project": "Lab / Mice", "role": "contributor"}]`),
 			"Roles that groups give, as JSON; docs/access.md describes them."},

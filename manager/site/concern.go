@@ -8,7 +8,7 @@ import (
 	"kiosc/cluster/state"
 )
 
-// Concern is something about managers, Docker hosts or periodic tasks that administrators should look at.
+// Concern is something about managers, Docker hosts, periodic tasks or accounts that administrators should look at.
 type Concern struct {
 	// Key is the same for one cause, whatever figures are in the text.
 	Key string
@@ -27,6 +27,7 @@ const (
 
 	nodesPage = "/kioscadmin/overview/nodes"
 	tasksPage = "/kioscadmin/overview/tasks"
+	usersPage = "/kioscadmin/overview/users"
 )
 
 // Concerns finds what administrators should look at.
@@ -51,6 +52,15 @@ func Concerns(status ClusterStatus, tasks []TaskStatus) (list []Concern) {
 		}
 	}
 	return list
+}
+
+// AccountConcerns reports that LDAP accounts need a decision, if any do.
+func AccountConcerns(undecided int) []Concern {
+	if undecided == 0 {
+		return nil
+	}
+	return []Concern{{Key: "directory decisions", Page: usersPage, Text: "Some LDAP users cannot log in until an " +
+		"administrator decides whether an existing account is theirs."}}
 }
 
 // cause is what stays the same in a warning that is repeated with other figures: its beginning without them.

@@ -43,7 +43,7 @@ func New(cfg Config) *Timeline { return &Timeline{cfg: cfg, store: cfg.Node.Stor
 // Event is an event with what became of it.
 type Event struct {
 	state.Event
-	// UserID and FullName are those of the user who is called so now; empty for none.
+	// UserID and FullName are those of the user who had the name at the time; empty for none.
 	UserID, FullName string
 	// Later are the events that tell how this one went on, the oldest first.
 	Later []state.Event
@@ -91,6 +91,8 @@ type Filter struct {
 	Limit  int
 	// Scan is how many events are looked at, at most; 0 for maxScanned.
 	Scan int
+
+	userID string // replaces User if that names an existing user
 }
 
 // MaxEvents is the most events that one request gets, DefaultEvents what a page of the site shows, as SODAR's.
@@ -103,7 +105,7 @@ const (
 
 func (f *Filter) fits(e *Event) bool {
 	return (f.Before == 0 || e.Number < f.Before) && (f.User == "" || f.User == e.User) &&
-		(f.App == "" || f.App == e.App) &&
+		(f.userID == "" || f.userID == e.UserID) && (f.App == "" || f.App == e.App) &&
 		(f.From.IsZero() || !e.Time.Before(f.From)) && (f.Until.IsZero() || e.Time.Before(f.Until)) &&
 		(f.Name == "" || f.Name == e.Name) && (f.Status == "" || f.Status == e.Outcome()) &&
 		(f.Object == "" || e.about(f.Object)) && e.says(strings.Fields(strings.ToLower(f.Text)), f.Shown)
@@ -125,14 +127,14 @@ func (e *Event) says(words []string, shown func(*state.Event) string) bool {
 	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 }
 
-// findUser puts the name that events have in the place of a user's id, or of the name in another case.
+// findUser resolves User to an ID, so that the filter follows renames and skips other holders of the name.
 func (f *Filter) findUser(tx *state.Tx) error {
 	u, ok, err := tx.User(f.User)
 	if err == nil && !ok {
 		u, ok, err = tx.UserByName(f.User)
 	}
 	if ok {
-		f.User = u.Name
+		f.User, f.userID = "", u.ID
 	}
 	return err
 }
@@ -167,7 +169,7 @@ func (t *Timeline) List(a auth.Actor, project string, f Filter) (events []Event,
 func withOutcomes(tx *state.Tx, project string, all bool, limit, scan int,
 	keep func(*Event) bool) (events []Event, err error) {
 	later := make(map[string][]state.Event)
-	users := make(map[string]state.User)
+	names := make(map[string][]state.NameHolder)
 	_, err = tx.EventPage(project, all, 0, limit, func(e *state.Event) (kept, more bool) {
 		scan--
 		if e.Of != "" {
@@ -176,14 +178,14 @@ func withOutcomes(tx *state.Tx, project string, all bool, limit, scan int,
 		}
 		one := Event{Event: *e, Later: later[e.ID]}
 		delete(later, e.ID)
-		user, known := users[e.User]
-		if !known && e.User != "" {
-			if u, ok, err := tx.UserByName(e.User); err == nil && ok {
-				user = u
-			}
-			users[e.User] = user
+		holders, known := names[e.User]
+		if !known {
+			holders, _ = tx.NameHolders(e.User) // an event is still shown if its user is unreadable
+			names[e.User] = holders
 		}
-		one.UserID, one.FullName = user.ID, user.FullName
+		if i := slices.IndexFunc(holders, func(h state.NameHolder) bool { return e.Number <= h.Until }); i >= 0 {
+			one.UserID, one.FullName = holders[i].User.ID, holders[i].User.FullName
+		}
 		if kept = keep(&one); kept {
 			events = append(events, one)
 		}

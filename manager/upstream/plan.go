@@ -155,9 +155,13 @@ func (p *planner) readUsers() error {
 	for i := range all {
 		here.add(&all[i])
 	}
+	pins, err := p.pinUsers(all)
+	if err != nil {
+		return err
+	}
 	for i := range p.answer.users {
 		u := &p.answer.users[i]
-		old, err := p.match(u, &here)
+		old, err := p.matchPinned(u, &here, pins)
 		if err != nil {
 			p.skip("user", u.Name, err)
 			continue
@@ -169,6 +173,9 @@ func (p *planner) readUsers() error {
 			here.add(old)
 		}
 		in.ID = old.ID
+		if old.NamedByDirectory() {
+			in.UpstreamID = u.ID
+		}
 		changes, err := in.UpstreamChanges(*old, p.tx.FeatureLevel())
 		if err != nil {
 			p.skip("user", u.Name, err)
