@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/manager/backup"
 )
@@ -72,6 +73,16 @@ func TestWrite_EncryptsLiveRecordsOnly(t *testing.T) {
 	require.Equal(t, 1, bytes.Count(plain, live))
 	require.Zero(t, bytes.Count(plain, deleted))
 	require.NotContains(t, string(head), "key")
+}
+
+func TestVerify_IgnoresInvisibleDifferencesInThePassphrase(t *testing.T) {
+	store, err := state.Open(filepath.Join(t.TempDir(), "state.db"))
+	require.NoError(t, err)
+	defer store.Close()
+	_, err = backup.Keep(filepath.Join(t.TempDir(), "kiosc.backup"), "several w\u00f6rds\t", func(w io.Writer) error {
+		return backup.Write(w, store, backup.Header{}, pki.Keys{make([]byte, 32)}, "\ufeffseveral wo\u0308rds \n ")
+	})
+	require.NoError(t, err)
 }
 
 func TestVerify_NeedsNoDiskSpace(t *testing.T) {

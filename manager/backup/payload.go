@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
+	"golang.org/x/text/unicode/norm"
 
 	"kiosc/cluster/pki"
 	"kiosc/cluster/store"
@@ -24,8 +26,14 @@ const (
 	maxField      = 128 << 20
 )
 
-// bom is the byte order mark. It is never part of a version 2 passphrase, even if a script passes it on from a file.
+// bom is the byte order mark.
 const bom = "\ufeff"
+
+// normalize removes invisible differences between a passphrase in a file and the same one typed years later. It is part
+// of the version 2 format and must not change.
+func normalize(passphrase string) string {
+	return cmp.Or(norm.NFC.String(strings.Trim(passphrase, bom+" \t\r\n")), passphrase)
+}
 
 // deriving serializes scrypt, so that concurrent backups do not multiply its memory.
 var deriving sync.Mutex
@@ -34,7 +42,7 @@ var errPassphrase = errors.New("the passphrase is wrong")
 
 // writePayload writes the encrypted part of a backup. It repeats the header in order to authenticate it.
 func writePayload(w io.Writer, passphrase string, header []byte, keys pki.Keys, records store.Records) error {
-	recipient, err := age.NewScryptRecipient(strings.TrimPrefix(passphrase, bom))
+	recipient, err := age.NewScryptRecipient(normalize(passphrase))
 	if err != nil {
 		return err
 	}
@@ -63,7 +71,7 @@ func writePayload(w io.Writer, passphrase string, header []byte, keys pki.Keys, 
 
 // decrypt opens a version 2 payload.
 func (b *file) decrypt(passphrase string) (*contents, error) {
-	identity, err := age.NewScryptIdentity(strings.TrimPrefix(passphrase, bom))
+	identity, err := age.NewScryptIdentity(normalize(passphrase))
 	if err != nil {
 		return nil, err
 	}
