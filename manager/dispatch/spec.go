@@ -140,6 +140,10 @@ func (d *Dispatcher) login(tx *state.Tx, c *state.Container) (*wire.RegistryLogi
 	return &wire.RegistryLogin{Host: r.Host, User: r.User, Password: string(password)}, nil
 }
 
+// maxExpanded is Linux's default limit for a process's arguments and environment, in bytes. Placeholders can expand
+// beyond the size of a message, and an order that cannot be sent would be retried forever.
+const maxExpanded = 2 << 20
+
 func specOf(c *state.Container, v *visitor, key Opener, appsAtRoot bool, fileHost string) (wire.Spec, error) {
 	command, err := c.Arguments()
 	if err != nil {
@@ -152,6 +156,14 @@ func specOf(c *state.Container, v *visitor, key Opener, appsAtRoot bool, fileHos
 	env, err := environment(c, v, key, places)
 	if err != nil {
 		return wire.Spec{}, err
+	}
+	size := 0
+	for _, text := range slices.Concat(command, env) {
+		size += len(text)
+	}
+	if size > maxExpanded {
+		return wire.Spec{}, fmt.Errorf("the command and environment exceed %d MiB with their placeholders replaced",
+			maxExpanded>>20)
 	}
 	heartbeat, _ := c.Heartbeat()
 	var exact *wire.ExactImage
