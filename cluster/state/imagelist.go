@@ -32,8 +32,8 @@ func (c *ImageAllowListSet) apply(tx *Tx) (any, error) {
 	for i, p := range c.Patterns {
 		switch {
 		case len(p) > MaxImagePattern:
-			f.Add("patterns", "A pattern can have "+itoa(MaxImagePattern)+" characters at most, and \""+p[:32]+
-				"…\" has more.")
+			f.Add("patterns", "A pattern can have "+itoa(MaxImagePattern)+" characters at most, and \""+
+				strings.ToValidUTF8(p[:32], "")+"…\" has more.")
 		case !validImagePattern(p):
 			f.Add("patterns", "\""+p+"\" is not an image name, with * for what may differ, such as nginx, "+
 				"registry.example.org/** or group/app:1.*.")

@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,4 +29,11 @@ func TestForm_InvalidTextInEmbeddedJSON(t *testing.T) {
 		send("POST", "/containers/api/create/"+s.Project, `title=a&repository=nginx&labels={"a":"\ud800"}`)
 	require.Equal(t, 400, got.status, got.body)
 	require.Contains(t, got.body, `"labels"`)
+}
+
+func TestImageAllowList_ErrorKeepsWholeCharacters(t *testing.T) {
+	got := newSite(t).as("root").send("PUT", "/containers/api/image-allow-list",
+		`{"patterns":["`+strings.Repeat("語", 100)+`"]}`)
+	require.Equal(t, 400, got.status)
+	require.Contains(t, got.body, "語…")
 }

@@ -24,7 +24,6 @@ func TestUpgrade_OneByOneUnderLoad(t *testing.T) {
 	t.Parallel()
 	for commit, level := range map[string]int{withoutLevels: 0, testbed.LatestRelease: 4} {
 		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
 			upgradeUnderLoad(t, testbed.Earlier(t, commit), level)
 		})
 	}
@@ -74,6 +73,8 @@ func upgradeUnderLoad(t *testing.T, earlier string, level int) {
 	for _, m := range order {
 		require.NotContains(t, m.Output(), "panic:")
 	}
+	c.Agent(1).Stop() // their log lines would keep changing the state
+	c.Agent(2).Stop()
 	c.RequireSameState()
 	tooOld(t, c, earlier)
 }

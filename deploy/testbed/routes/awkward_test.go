@@ -5,6 +5,7 @@ package routes_test
 import (
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"net/http"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -42,12 +44,14 @@ func TestRoutes_AwkwardValues(t *testing.T) {
 	}
 	require.NotEmpty(t, groups)
 	total := tally{swept: make(map[string]int)}
-	for i, end := 0, time.Now().Add(*soak); i < len(groups) || time.Now().Before(end); i++ {
+	for i, end := 0, time.Now().Add(*soak); *soak == 0 && i < len(groups) || time.Now().Before(end); i++ {
 		seed, group := *seed+uint64(i/len(groups)), i%len(groups)
 		t.Run(fmt.Sprintf("seed%d-%d", seed, group), func(t *testing.T) {
-			s := sweep{t: t, tally: &total, all: all, random: rand.New(rand.NewPCG(seed, uint64(group)))}
+			s := sweep{t: t, tally: &total, all: all}
 			s.Site = routes.Start(t, 1, "", groups[group][0].Target)
 			for _, route := range groups[group] {
+				// A route gets the same values when it is selected with -routes.
+				s.random = rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE([]byte(route.String())))))
 				s.route(route)
 			}
 			s.restart()
@@ -158,21 +162,20 @@ func (s *sweep) check(what string, field routes.Field, value string, got routes.
 	if got.OK() {
 		s.accepted++
 	}
-	switch {
+	switch invalid := strings.Contains(got.Body, "valid text"); {
 	case got.Status >= http.StatusInternalServerError:
 		s.t.Errorf("%s: %s", what, got)
 	case human.ValidText(value) || field.In == routes.InHeader:
-		// This text comes from a later check, so Kiosc itself has produced the invalid text, as by truncating.
-		if got.Status == http.StatusBadRequest && !strings.ContainsAny(value, `%\`) && invalid.MatchString(got.Body) {
-			s.t.Errorf("%s was rejected as invalid text: %s", what, got)
+		// Unless the value has escapes, only Kiosc can have made it invalid, for example by truncating it.
+		damaged := invalid || !utf8.ValidString(got.Body) || strings.Contains(got.Body, `\ufffd`)
+		if got.Status == http.StatusBadRequest && damaged && !strings.ContainsAny(value, `%\`) {
+			s.t.Errorf("%s became invalid text: %s", what, got)
 		}
 	case field.In == routes.InPath && got.Status == http.StatusNotFound: // the router only matches UUIDs here
-	case got.Status != http.StatusBadRequest || !invalid.MatchString(got.Body) || !strings.Contains(got.Body, field.Name):
+	case got.Status != http.StatusBadRequest || !invalid || !strings.Contains(got.Body, field.Name):
 		s.t.Errorf("%s: expected 400 with the field's name: %s", what, got)
 	}
 }
-
-var invalid = regexp.MustCompile(`valid text`)
 
 // read requests a random page or resource that may show what was just stored.
 func (s *sweep) read(after string) {
