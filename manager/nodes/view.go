@@ -177,7 +177,7 @@ func (n *Nodes) agentStatus(node state.Node, leader heard, out *site.NodeStatus)
 		out.DrainBy = &node.DrainBy
 	}
 	out.DiskFree, out.DiskSize = host.Disk.Free, host.Disk.Total
-	out.DockerVersion, out.NetworkMode = node.DockerVersion, node.NetworkMode
+	out.DockerVersion, out.NetworkMode, out.Exposed = node.DockerVersion, node.NetworkMode, node.Exposed
 	if node.Exposed != "" {
 		out.Warnings = append(out.Warnings, node.Exposed)
 	}

@@ -53,6 +53,8 @@ type NodeStatus struct {
 	LastContact *time.Time `json:"last_contact"`
 	// Warnings are sentences about what an operator should look at.
 	Warnings []string `json:"warnings,omitempty"`
+	// Exposed is the reason why apps can reach the ports of a Docker host. Warnings has it, too.
+	Exposed string `json:"exposed,omitempty"`
 	// DiskFree of DiskSize bytes are free for the node's data; 0 of 0 where that isn't known.
 	DiskFree uint64 `json:"disk_free_bytes,omitempty"`
 	DiskSize uint64 `json:"disk_size_bytes,omitempty"`

@@ -33,6 +33,8 @@ type Host struct {
 	// are the ids of the agent's process and of its Docker Engine; empty for an agent that is too old to say them.
 	Of              *Host
 	Process, Engine string
+	// Exposed is the reason why apps can reach the host's ports; empty if they can't.
+	Exposed string
 	// Away tells whether the host's Docker Engine doesn't answer, from any goroutine; nil for never.
 	Away func() bool
 	// Disk is the room for Docker's data, and Fails why the host can't do an order; empty where it can. They are called
@@ -164,6 +166,7 @@ func (h *Host) Serve(ctx context.Context, link *wire.Session, address string, up
 		CPUs:        16,
 		MemoryBytes: 64 << 30,
 		NetworkMode: "docker-shared",
+		Exposed:     h.Exposed,
 	}
 	if err := wire.Write(control, &wire.Hello{
 		Versions: []uint16{wire.Version},
