@@ -23,9 +23,9 @@ const manualPath = "/manual/"
 // manualPages are the manual's pages, first those for users.
 var manualPages = []struct{ name, label string }{
 	{"manual", "Manual"}, {"cookbook", "Cookbook"}, {"visitors", "Visitors and instances"}, {"volumes", "Volumes"},
-	{"access", "Rights"},
-	{"operations", "Operations"}, {"settings", "Settings"}, {"cluster", "Clusters"}, {"web", "The web port"},
-	{"security", "Security"}, {"monitoring", "Monitoring"}, {"cli", "Commands"}, {"CHANGELOG", "Changes"},
+	{"access", "Rights"}, {"operations", "Operations"}, {"settings", "Settings"}, {"cluster", "Clusters"},
+	{"upgrading", "Upgrading"}, {"web", "The web port"}, {"security", "Security"}, {"monitoring", "Monitoring"},
+	{"cli", "Commands"}, {"CHANGELOG", "Changes"},
 }
 
 func (ui *UI) registerManual(app *fiber.App) {
