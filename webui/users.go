@@ -34,9 +34,9 @@ type adminUsersPage struct {
 	Rows []userRow
 	// Alike are names that differ in case only.
 	Alike []string
-	// Undecided are the users who need a decision. Rebuilt means that some of them are active.
+	// Undecided are the users who need a decision. Rebuilt counts the active ones.
 	Undecided []people.UserView
-	Rebuilt   bool
+	Rebuilt   int
 }
 
 // passwordPage is the only page that ever has a generated password.
@@ -66,7 +66,10 @@ func (ui *UI) adminUsers(v *visit) error {
 		p.Rows = append(p.Rows, userRow{u, ui.date(u.CreatedAt), u.AuthType == state.AuthLocal,
 			u.AuthType == state.AuthLDAP})
 		if u.DecisionNeeded {
-			p.Undecided, p.Rebuilt = append(p.Undecided, u), p.Rebuilt || u.Active
+			p.Undecided = append(p.Undecided, u)
+			if u.Active {
+				p.Rebuilt++
+			}
 		}
 	}
 	return render(v.Ctx, fiber.StatusOK, p)

@@ -104,14 +104,28 @@ func TestDirectoryAccount_AdministratorDecides(t *testing.T) {
 	b.shot("ldap-users")
 	for name, button := range map[string]string{"same-page": "#bind", "other-page": "#retire"} {
 		b.do(chromedp.Click(`#decisions a[href$="` + before[name] + `"]`))
-		b.until("the entry is shown", `document.querySelector("#retire") !== null`)
+		b.until("the entry is shown", `!!document.querySelector("#retire") && document.readyState === "complete"`)
 		b.shot("ldap-decision")
-		b.do(chromedp.Click(button))
+		b.do(chromedp.Click(button), chromedp.Click("dialog.ask .btn-danger"))
 		b.until("the list is shown", `location.pathname.endsWith("/users") && document.readyState === "complete"`)
 	}
 	b.until("no decision is left", `document.querySelector("#decisions") === null`)
 	for name, id := range before {
 		_, now := directoryLogin(k, name)
 		require.Equal(t, strings.HasPrefix(name, "same"), now == id, name)
+		before[name] = now
 	}
+
+	t.Log("all IDs change")
+	for name := range before {
+		d.Set("uid="+name+","+d.People, "employeeNumber", "rebuilt-"+name)
+	}
+	status, _ := (&person{Kiosc: k}).logIn("same-page", "secret")
+	require.Equal(t, http.StatusForbidden, status)
+	b.visit("/kioscadmin/overview/users")
+	b.shot("ldap-rebuilt")
+	b.do(chromedp.Click("#decisions button"), chromedp.Click("dialog.ask .btn-danger"))
+	b.until("the account is bound", `document.querySelector("#decisions") === null`)
+	_, now := directoryLogin(k, "same-page")
+	require.Equal(t, before["same-page"], now)
 }
