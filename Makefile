@@ -76,7 +76,8 @@ test-fast: ## for the loop while developing: no Docker, race detector, clusters,
 
 e2e: build e2e-needs ## the real program in a real browser
 	GOGC=400 TESTBED_PROGRAM=$(abspath $(PROGRAM)) $(GOTEST) -tags e2e -count 1 -timeout 45m -parallel 4 \
-		./deploy/testbed/e2e ./deploy/monitoring ./manager/ldap ./manager/people ./manager/certificates ./manager/backup
+		./deploy/testbed/e2e ./deploy/testbed/routes \
+		./deploy/monitoring ./manager/ldap ./manager/people ./manager/certificates ./manager/backup
 
 SOAK ?= 30m
 SEED ?= 1

@@ -39,6 +39,7 @@ var restFixtures = map[string]struct{ request, key string }{
 	"user":        {"POST " + adminAPI + `users/create {"username":"{unique}"}`, uuidKey},
 	"username":    {"GET /project/api/users/{user}", "username"},
 	"login":       {"PATCH " + adminAPI + `users/update/{user} {"password":"` + password + `"}`, "username"},
+	"formerUser":  {"PATCH " + adminAPI + `users/update/{ldapName} {"is_active":false}`, uuidKey},
 	"tokenSecret": {"POST " + adminAPI + `tokens/create/{user} {"name":"{unique}"}`, "token"},
 
 	"container":    {"POST /containers/api/create/{project}" + newSpec, uuidKey},
@@ -101,6 +102,11 @@ func (s *Site) create(fixture string) string {
 		return s.must(s.Submit(Anonymous, "/link/{linkSecret}", "")).cookies[webui.LinkCookie+s.expand("{container}")]
 	case "session":
 		return s.login(s.expand("{login}"))
+	case "ldapName":
+		name := s.expand("{unique}")
+		s.directory.AddPerson(name, password, nil)
+		s.login(name + "@ACME")
+		return name + "@ACME"
 	case "token":
 		s.expand("{login}{tokenSecret}")
 		return s.rest("GET "+adminAPI+"tokens/list/{user}", "id")

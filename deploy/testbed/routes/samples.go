@@ -74,6 +74,10 @@ var samples = []Sample{
 	{routes: `POST /account/password`,
 		fields: "old_password=" + password + "&new_password=another password&repeat_password=another password"},
 	{routes: `users/relink`, fields: "username={username}"},
+	{routes: `users/(bind|retire)`, Unreleased: true},
+	{routes: `users/(bind|retire)/`, fields: ":user={formerUser}", Level: 5},
+	{routes: `POST .*users/bind/`, fields: "to={ldapName}&directory_id="},
+	{routes: `users/bind$`, fields: "username={ldapName}", Level: 5},
 
 	// Projects and members
 	{routes: ` /project/create/.project`, fields: ":project={category}"},

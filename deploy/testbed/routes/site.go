@@ -23,7 +23,8 @@ const (
 	patience = time.Minute
 )
 
-// Site is a cluster with a simulated Docker host, upstream site and OpenID provider. It is not safe for concurrent use.
+// Site is a cluster with an LDAP directory and a simulated Docker host, upstream site and OpenID provider. It is not
+// safe for concurrent use.
 type Site struct {
 	Cluster *testbed.Cluster
 	// Requests counts all requests, including those for fixtures.
@@ -34,6 +35,7 @@ type Site struct {
 	web, socket *http.Transport
 	session     string // the administrator's
 	upstreamURL string
+	directory   *testbed.Slapd
 	host        *simhost.Host
 	disconnect  func()
 	fixtures    map[string]string
@@ -43,16 +45,20 @@ type Site struct {
 // Start starts managers on loopback. program is that of testbed.Options, and target selects the site mode TARGET.
 func Start(t *testing.T, managers int, program string, target bool) *Site {
 	t.Helper()
+	directory := testbed.StartSlapd(t, "acme")
 	env := []string{"KIOSC_URL=http://" + siteHost, "KIOSC_APP_DOMAIN=apps.localhost", "KIOSC_TRUSTED_PROXIES=127.0.0.1",
 		"KIOSC_SHARE_LINKS=true", "PROJECTROLES_ALLOW_LOCAL_USERS=true", "KIOSC_MAX_OWN_INSTANCES=0",
 		"ENABLE_OIDC=true", "SOCIAL_AUTH_OIDC_OIDC_ENDPOINT=" + openid.Start(t).Issuer,
-		"SOCIAL_AUTH_OIDC_KEY=" + openid.ClientID, "SOCIAL_AUTH_OIDC_SECRET=" + openid.Secret}
+		"SOCIAL_AUTH_OIDC_KEY=" + openid.ClientID, "SOCIAL_AUTH_OIDC_SECRET=" + openid.Secret,
+		"ENABLE_LDAP=true", "AUTH_LDAP_SERVER_URI=" + directory.TLS, "AUTH_LDAP_CA_CERT_FILE=" + directory.CA,
+		"AUTH_LDAP_BIND_DN=" + directory.BindDN, "AUTH_LDAP_BIND_PASSWORD=" + testbed.SlapdBindPassword,
+		"AUTH_LDAP_USER_SEARCH_BASE=" + directory.People, "AUTH_LDAP_USERNAME_DOMAIN=ACME"}
 	if target {
 		env = append(env, "PROJECTROLES_SITE_MODE=TARGET")
 	}
 	upstream := httptest.NewServer(http.HandlerFunc(serveUpstream))
 	t.Cleanup(upstream.Close)
-	s := &Site{t: t, upstreamURL: upstream.URL, disconnect: func() {}, fixtures: make(map[string]string)}
+	s := &Site{t: t, directory: directory, upstreamURL: upstream.URL, disconnect: func() {}, fixtures: map[string]string{}}
 	s.Cluster = testbed.StartCluster(t, testbed.Options{Managers: managers, Shared: true, Program: program,
 		ManagerEnv: env, ManagerArgs: []string{"--log-level", "warn"}})
 	s.host = &simhost.Host{
