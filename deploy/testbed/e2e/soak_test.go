@@ -33,8 +33,9 @@ const (
 	// smallHost is the Docker host whose disk is full at times. Docker itself loses lines that containers print then,
 	// so those that count theirs are on the others.
 	smallHost = "d1"
-	// released is the commit of version 0.9.0, from and to which nodes are brought.
-	released = "4cb3af3"
+	// holdout keeps the latest release for the first half of the run. Once all managers are upgraded, the feature level
+	// rises and none can be downgraded.
+	holdout = "p1"
 )
 
 // nodes are those of the cluster. No fault ends the processes of the lasting ones, so that what leaks adds up there.
@@ -56,7 +57,7 @@ type soak struct {
 // TestSoak has a cluster work while everything that may fail does, by a schedule made from a seed. Then nothing may be
 // lost, double or left over.
 func TestSoak(t *testing.T) {
-	s := &soak{t: t, counts: map[string]int{}, released: testbed.EarlierOnHardware(t, released)}
+	s := &soak{t: t, counts: map[string]int{}, released: testbed.EarlierOnHardware(t, testbed.LatestRelease)}
 	s.cluster = &cluster{testbed.StartCluster(t, testbed.Options{
 		Managers: 3,
 		Agents:   3,
@@ -66,8 +67,17 @@ func TestSoak(t *testing.T) {
 			"KIOSC_CERT_LIFE=2m"},
 		Disks:    map[string]string{"p1": "1g", "p2": "1g", "p3": "1g", smallHost: "500m"},
 		Hardware: true,
+		Program:  s.released,
 	}), map[string]string{}}
 	t.Cleanup(s.keepOutputs)
+	for _, name := range nodes {
+		if n := s.node(name); name != holdout {
+			n.Stop()
+			n.Install("")
+			n.Start()
+			s.WaitReady()
+		}
+	}
 	s.aheadOfTime()
 	tried := map[string]any{"max_retries": 100}
 	apps := s.start("app", 6, tried)

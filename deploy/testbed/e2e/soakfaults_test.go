@@ -34,6 +34,7 @@ type victim struct {
 	*testbed.Node
 	random *rand.Rand
 	old    bool   // it has the released program
+	pinned bool   // its version must not change at present
 	detail string // of the present fault
 }
 
@@ -102,7 +103,9 @@ func (v *victim) start() {
 // otherVersion is what an upgrade does, or its taking back.
 func otherVersion(v *victim) func() {
 	v.stop()
-	v.old = !v.old
+	if !v.pinned {
+		v.old = !v.old
+	}
 	program := ""
 	if v.old {
 		program = v.released
@@ -220,19 +223,35 @@ func (s *soak) aheadOfTime() {
 // fail has faults begin and end on each node until a moment, ends those that are left, and brings all nodes to this
 // source's version. What happens to a node, for how long and after which pause depends on the seed alone.
 func (s *soak) fail(until time.Time) {
-	var group sync.WaitGroup
+	var group, halfway sync.WaitGroup
+	halfway.Add(len(nodes))
 	for i, name := range nodes {
 		v := &victim{soak: s, Node: s.node(name), random: rand.New(rand.NewPCG(*soakSeed, uint64(i)))}
 		group.Go(func() {
-			v.suffer(until)
-			v.stillRuns()
-			if v.old {
-				otherVersion(v)()
+			arrive := sync.OnceFunc(halfway.Done)
+			defer arrive() // also after a failed assertion
+			v.old, v.pinned = name == holdout, name == holdout
+			v.suffer(until.Add(-*soakFor / 2))
+			if name != holdout {
+				v.upgrade()
 			}
+			arrive()
+			halfway.Wait()
+			v.upgrade()
+			v.pinned = name[0] == 'p'
+			v.suffer(until)
+			v.upgrade()
 		})
 	}
 	group.Wait()
 	s.t.Log(s.told())
+}
+
+func (v *victim) upgrade() {
+	if v.stillRuns(); v.old {
+		v.pinned = false
+		otherVersion(v)()
+	}
 }
 
 func (v *victim) suffer(until time.Time) {
