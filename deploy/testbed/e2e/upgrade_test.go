@@ -19,7 +19,7 @@ import (
 const withoutLevels = "5321871"
 
 // TestUpgrade_OneByOneUnderLoad brings three managers and two agents of an earlier version to this one, as
-// docs/cluster.md says, while people work with them. deploy/testbed/routes tests every write route this way.
+// docs/upgrading.md says, while people work with them. deploy/testbed/routes tests every write route this way.
 func TestUpgrade_OneByOneUnderLoad(t *testing.T) {
 	t.Parallel()
 	for commit, level := range map[string]int{withoutLevels: 0, testbed.LatestRelease: 4} {
