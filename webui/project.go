@@ -1,18 +1,13 @@
 package webui
 
 import (
-	"bytes"
 	"cmp"
-	"html/template"
 	"io"
 	"slices"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
 
-	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -194,7 +189,7 @@ type projectPage struct {
 	projectList // what a category has
 	Follow      followed
 	Project     projectHead
-	Readme      template.HTML
+	Readme      readmeView
 	Role        string
 	CanCreate   bool
 	CanUpdate   bool
@@ -287,30 +282,9 @@ func (ui *UI) project(v *visit) error {
 		return err
 	}
 	return render(v.Ctx, fiber.StatusOK, projectPage{frame: ui.frameAbout(v, view.Title), projectList: list,
-		Follow: follow, Project: headOf(view, "Overview"), Readme: markdown(view.Readme), Role: roleIn(view, v.Actor),
+		Follow: follow, Project: headOf(view, "Overview"), Readme: readmeOf(view.Readme), Role: roleIn(view, v.Actor),
 		CanCreate: view.Type == state.TypeCategory && view.Rights[auth.CreateProject],
 		CanUpdate: view.Rights[auth.UpdateProject], CanDelete: view.Rights[auth.DeleteProject],
 		CanNotice: view.Type == state.TypeProject && view.Rights[auth.ViewLogs],
 		CanBegin:  list.Counted && list.Counts == projects.Counts{} && view.Rights[auth.CreateContainer]})
-}
-
-// readmes reads Markdown with tables, as GitHub has them.
-var readmes = goldmark.New(goldmark.WithExtensions(extension.Table))
-
-// markdown is a readme as HTML. Raw HTML and links to anything but pages are left out of it.
-func markdown(text string) template.HTML {
-	var out bytes.Buffer
-	if err := readmes.Convert([]byte(text), &out); err != nil {
-		return template.HTML(template.HTMLEscapeString(text))
-	}
-	return noEmptyHeaders(out.String()) // goldmark escapes what it isn't told to trust
-}
-
-// previewReadme answers a script with a readme that is being written, as the project's page will have it.
-func (ui *UI) previewReadme(v *visit) error {
-	text := v.FormValue("readme")
-	if len(text) > state.MaxReadme {
-		return fault.New(fault.Invalid, "The readme is too long: it may have "+human.Bytes(state.MaxReadme)+".")
-	}
-	return v.JSON(fiber.Map{"html": markdown(text)})
 }

@@ -11,6 +11,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/markdown"
 	"kiosc/manager/timeline"
 )
 
@@ -233,6 +234,9 @@ func (s *Service) Create(ctx context.Context, a auth.Actor, in Input) (p state.P
 	if err := s.mayCreateIn(a, p.Parent); err != nil {
 		return p, err
 	}
+	if err := checkReadme(in.Readme, ""); err != nil {
+		return p, err
+	}
 	owner := cmp.Or(in.Owner, a.User.ID)
 	if owner == "" { // the operator of the machine is no user
 		return p, fault.Field("owner", "Give the user who owns the project.")
@@ -240,6 +244,19 @@ func (s *Service) Create(ctx context.Context, a auth.Actor, in Input) (p state.P
 	create := &state.ProjectCreated{Project: p, Owner: owner, Assignment: uuid.NewString()}
 	return timeline.Act[state.Project](ctx, s.cfg.Timeline, create,
 		projectEvent(a, p, "project_create", "create {project}"))
+}
+
+// checkReadme rejects a changed readme that exceeds the limits of Markdown. The command checks its length.
+func checkReadme(readme *string, stored string) error {
+	// A form returns the stored text with other line breaks.
+	normal := func(text string) string { return strings.TrimSpace(strings.ReplaceAll(text, "\r\n", "\n")) }
+	if readme == nil || len(*readme) > state.MaxReadme || normal(*readme) == normal(stored) {
+		return nil
+	}
+	if err := markdown.Check(*readme); err != nil {
+		return fault.Field("readme", err.Error())
+	}
+	return nil
 }
 
 var errCreateUp = fault.New(fault.Forbidden, "Projects are created at the upstream SODAR site, and not here.")
@@ -273,6 +290,9 @@ func (s *Service) Update(ctx context.Context, a auth.Actor, id string, in Input)
 	}
 	if in.Access != nil && !a.User.Superuser && in.Access.Blocked != (p.Access != nil && p.Access.Blocked) {
 		return p, fault.New(fault.Forbidden, "Only superusers can block the access to a project, or end that.")
+	}
+	if err := checkReadme(in.Readme, p.Readme); err != nil {
+		return p, err
 	}
 	if in.Access.Equal(p.Access) {
 		in.Access = nil
