@@ -49,6 +49,7 @@ func TestVolumes_PersonalOnesCannotBeNamed(t *testing.T) {
 	id, name := s.Container("App"), "w-"+s.Users["guest"]
 	c, _ := s.Read(id)
 	c.Title, c.Volumes = "Copy", []state.Volume{{Name: name, Path: "/work"}}
+	c.Environment, c.SecretKeys = nil, nil
 	_, created := s.Service.Apps.CreateContainer(t.Context(), s.admin(), s.Project, apps.ContainerInput{Spec: c.Spec})
 	for _, err := range []error{created, s.mount(id, "", name), s.mount(id, state.PerUser, name),
 		s.Service.Apps.CheckAllowed(s.Project, &c.Spec)} {

@@ -132,6 +132,9 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 	if !removable {
 		return nil, errVolumeInUse(&v.Containers[0])
 	}
+	if !v.Personal() && v.Home() == c.Node { // unused, so its name becomes free
+		return nil, tx.delete(bucketVolumes, v.key())
+	}
 	return nil, volumes.missing(v.VolumeRef, c.Node, c.At)
 }
 

@@ -229,8 +229,9 @@ func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
 	}
 	h := v.record
 	h.Visitor = v.Owner.ID
-	wanted := v.Personal() && v.ProjectTitle != "" ||
-		slices.ContainsFunc(v.Containers, func(c Container) bool { return !c.deleting() })
+	// The loss is expected only if the project or all of the volume's containers are being deleted.
+	wanted := v.ProjectTitle != "" && (v.Personal() || len(v.Containers) == 0 ||
+		slices.ContainsFunc(v.Containers, func(c Container) bool { return !c.deleting() }))
 	switch {
 	case v.Home() != node:
 		h.Copies = slices.DeleteFunc(h.Copies, func(id string) bool { return id == node })

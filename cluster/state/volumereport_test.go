@@ -141,3 +141,32 @@ func TestNodeRemoved_PersonalVolumeFromLevel4(t *testing.T) {
 		return err
 	}))
 }
+
+func TestVolumeGivenUp_SecondCopy(t *testing.T) {
+	f := newVolumeFixture(t)
+	f.must(&state.ContainerCreated{Container: withVolumes("c1", "data", "/data")})
+	for _, n := range []state.Node{{ID: "n1", Name: "host1"}, {ID: "n3", Name: "host1-again"}} {
+		n.EngineID = "engine"
+		f.must(&state.NodeRegistered{Node: n})
+		f.reportVolumes(n.ID, "data")
+	}
+	f.reportVolumes("n2", "data")
+	f.refused(fault.Conflict, &state.VolumeGivenUp{Project: "p1", Name: "data", Node: "n1", At: t0})
+	f.refused(fault.Conflict, &state.VolumeGivenUp{Project: "p1", Name: "data", Node: "n3", At: t0})
+	f.refused(fault.Conflict, &state.NodeRemoved{Node: "n2", At: t0})
+	f.must(&state.VolumeGivenUp{Project: "p1", Name: "data", Node: "n2", At: t0})
+	f.must(&state.NodeRemoved{Node: "n2", At: t0})
+	require.Equal(t, []string{"n1"}, f.homes("c1"))
+}
+
+func TestVolumesReported_UnusedVolumeIsLost(t *testing.T) {
+	f := newVolumeFixture(t)
+	f.reportVolumes("n2", "lost", "removed")
+	f.must(&state.VolumeGivenUp{Project: "p1", Name: "removed", Node: "n2", At: t0})
+	f.reportVolumes("n2")
+	f.must(&state.ContainerCreated{Container: withVolumes("c1", "lost", "/a", "removed", "/b")})
+	f.start("c1", "d1")
+	log := strings.Join(f.log("c1"), "\n")
+	require.Contains(t, log, "Mice / lost was lost and has been replaced")
+	require.NotContains(t, log, "Mice / removed")
+}

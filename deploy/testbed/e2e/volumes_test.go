@@ -75,7 +75,8 @@ func (n *notebooks) notifications(user *guest) string {
 // TestVolumes_SurviveMaintenance follows personal volumes of an earlier release on two real Docker Engines.
 func TestVolumes_SurviveMaintenance(t *testing.T) {
 	t.Parallel()
-	c := testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: 2, Program: testbed.Earlier(t, withoutVolumeReports)})
+	earlier := testbed.Earlier(t, withoutVolumeReports)
+	c := testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: 2, Program: earlier})
 	manager, d1, d2 := c.Manager(1), c.Agent(1), c.Agent(2)
 	n := &notebooks{&cluster{Cluster: c}, c.Create("Notebook", map[string]any{
 		"instances": "per user",
