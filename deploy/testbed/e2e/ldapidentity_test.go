@@ -60,7 +60,7 @@ func TestDirectoryAccount_PersonalVolumeFollowsTheEntry(t *testing.T) {
 	}
 	dn := d.AddPerson("meier", "secret", nil)
 	first, id := directoryLogin(k, "meier")
-	k.CLI("member", "add", "Demo", "meier", "guest")
+	k.CLI("member", "add", "Demo", "meier", "contributor")
 	volume := volumeOf("meier", id)
 
 	dn = d.Rename(dn, "schulz")
@@ -68,7 +68,9 @@ func TestDirectoryAccount_PersonalVolumeFollowsTheEntry(t *testing.T) {
 	second, secondID := directoryLogin(k, "meier")
 	_, sees := second.may()
 	require.False(t, sees, "a reused name has no role")
-	k.CLI("member", "add", "Demo", "meier", "guest")
+	_, sees = first.may()
+	require.True(t, sees, "a renamed user keeps session and role")
+	k.CLI("member", "add", "Demo", "meier", "contributor")
 	require.NotEqual(t, volume, volumeOf("meier", secondID))
 	require.Equal(t, volume, volumeOf("schulz", id))
 
