@@ -193,9 +193,6 @@ func voteless(v *victim) func() {
 // wrongClock sets the clock forward or back, by seconds as often as by days.
 func wrongClock(v *victim) func() {
 	most := 10 * 24 * time.Hour
-	if v.old { // of more it would not recover
-		most = time.Minute
-	}
 	by := time.Duration(math.Pow(most.Seconds(), v.random.Float64())) * time.Second
 	if v.random.IntN(2) == 0 {
 		by = -by
