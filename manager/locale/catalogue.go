@@ -177,7 +177,8 @@ func written(text string) string {
 
 // fill translates a text that the pattern fits; "" where it doesn't. Values that are in the catalogue go through words.
 func (p pattern) fill(english string, words func(string) string) string {
-	if !strings.HasPrefix(english, p.begin) || !strings.HasSuffix(english, p.end) || !strings.Contains(english, p.longest) {
+	if !strings.HasPrefix(english, p.begin) || !strings.HasSuffix(english, p.end) ||
+		!strings.Contains(english, p.longest) {
 		return ""
 	}
 	values := p.form.FindStringSubmatch(english)
