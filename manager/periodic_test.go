@@ -24,6 +24,21 @@ func (n *node) run(task string) (out site.TaskStatus) {
 		out = site.TaskStatus{}
 		return n.ask("POST /kioscadmin/api/tasks/run/"+task, nil, &out) == nil
 	}, soon, 50*time.Millisecond, "the task "+task+" runs")
+	if out.Last != nil {
+		return out
+	}
+	// On a busy machine a backup's key derivation can outlast the request.
+	since := *out.RunningSince
+	require.Eventually(n, func() bool {
+		var list []site.TaskStatus
+		err := n.ask("GET /kioscadmin/api/tasks/list", nil, &list)
+		for _, one := range list {
+			if one.Name == task {
+				out = one
+			}
+		}
+		return err == nil && out.RunningSince == nil && out.Last != nil && !out.Last.At.Before(since)
+	}, soon, 50*time.Millisecond, "the task "+task+" finishes")
 	return out
 }
 
