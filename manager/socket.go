@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"syscall"
@@ -66,6 +67,7 @@ func (m *Manager) serveAdmin(ctx context.Context, l net.Listener) error {
 	rest := api.New(m.service, api.Options{Operator: true, Version: m.cfg.Version, Logger: m.cfg.Logger, Site: m.URL()})
 	app := fiber.New(fiber.Config{AppName: "Kiosc", DisableStartupMessage: true, BodyLimit: maxBody, Immutable: true,
 		ReadBufferSize: maxHead, ErrorHandler: rest.ErrorHandler(fiber.DefaultErrorHandler)})
+	app.Use(drainBody)
 	rest.Register(app)
 	server := incoming.Server(app)
 	server.IdleTimeout, server.Logger = socketTimeout, quiet{}
@@ -82,6 +84,22 @@ func (m *Manager) serveAdmin(ctx context.Context, l net.Listener) error {
 	err := server.ShutdownWithContext(wait)
 	l.Close() // for a server that had yet to begin, of which Shutdown knows no listener
 	<-ended
+	return err
+}
+
+// drainBody reads the rest of a request that was rejected early. Otherwise the server would parse it as the next
+// request, and the client would see a broken pipe instead of the response.
+func drainBody(c *fiber.Ctx) error {
+	err := c.Next()
+	if !c.Request().IsBodyStream() || err == nil && c.Response().StatusCode() < fiber.StatusBadRequest {
+		return err
+	}
+	c.Context().SetConnectionClose()
+	// Reading a chunked body, which has no length, blocks if the handler has already reached its end.
+	if c.Request().Header.ContentLength() > 0 {
+		_ = c.Context().Conn().SetReadDeadline(time.Now().Add(socketTimeout))
+		_, _ = io.CopyN(io.Discard, c.Context().RequestBodyStream(), maxBody) // the connection closes in any case
+	}
 	return err
 }
 

@@ -67,7 +67,8 @@ func requireSame(t testing.TB, what string, read func() (a, b records)) {
 	for key := range b {
 		differences = append(differences, fmt.Sprintf("%q is only in the second", key))
 	}
-	require.Zero(t, len(differences), "%s differ:\n%s", what, strings.Join(differences[:min(len(differences), 5)], "\n"))
+	require.Zero(t, len(differences), "%s differ:\n%s", what,
+		strings.Join(differences[:min(len(differences), 5)], "\n"))
 }
 
 // copyData copies the state and the Raft log while the process is suspended.

@@ -133,7 +133,8 @@ func (s *sweep) values(route routes.Route, field routes.Field) []string {
 // them. The routes that create a container still get all values.
 func repeated(route routes.Route, field routes.Field) bool {
 	ofSpec := slices.ContainsFunc(state.SpecFields, func(f state.SpecField) bool { return f.Name == field.Name })
-	return field.In == routes.InHeader || field.Name == "csrf_token" || ofSpec && otherSpecRoutes.MatchString(route.Path)
+	return field.In == routes.InHeader || field.Name == "csrf_token" ||
+		ofSpec && otherSpecRoutes.MatchString(route.Path)
 }
 
 var otherSpecRoutes = regexp.MustCompile(`^/containertemplates/|^/containers/(api/)?update/`)
@@ -198,7 +199,8 @@ func (s *sweep) restart() {
 	m := s.Cluster.Manager(1)
 	m.RequireReplay()
 	lists := func() (all [3]any) {
-		for i, path := range []string{"/project/api/list", "/kioscadmin/api/users/list", "/containertemplates/api/list"} {
+		for i, path := range []string{"/project/api/list", "/kioscadmin/api/users/list",
+			"/containertemplates/api/list"} {
 			m.Get(path, &all[i])
 		}
 		return all

@@ -119,7 +119,8 @@ func (s *Site) do(as Caller, method, target string, header http.Header, body str
 	response, err := transport.RoundTrip(request)
 	require.NoError(s.t, err, "%s %s %.300s %.1000q", as, method, target, body)
 	defer response.Body.Close()
-	got := Response{Status: response.StatusCode, Location: response.Header.Get("Location"), cookies: map[string]string{}}
+	got := Response{Status: response.StatusCode, Location: response.Header.Get("Location")}
+	got.cookies = make(map[string]string)
 	for _, cookie := range response.Cookies() {
 		got.cookies[cookie.Name] = cookie.Value
 	}

@@ -47,7 +47,8 @@ var restFixtures = map[string]struct{ request, key string }{
 	"siteTemplate": {"POST /containertemplates/api/site/create" + newSpec, uuidKey},
 	"link":         {newLink, uuidKey},
 	"picture":      {"PUT /containers/api/picture/{container} " + picture, ""},
-	"host":         {`POST /containers/api/registries/{project} {"host":"localhost","user":"u","password":"p"}`, "host"},
+	"host": {"POST /containers/api/registries/{project} " +
+		`{"host":"localhost","user":"u","password":"p"}`, "host"},
 	"parameters": {"PATCH /containers/api/update/{container} " +
 		`{"instances":"per user","parameters":{"t":"text","n":"number 0 10"}}`, ""},
 
@@ -199,7 +200,8 @@ func (s *Site) rest(request, key string) string {
 // valueOf returns the value of a key in a JSON object, or in the first object of a list.
 func (s *Site) valueOf(got Response, key string) string {
 	var object map[string]any
-	require.NoError(s.t, json.NewDecoder(strings.NewReader(strings.TrimPrefix(got.Body, "["))).Decode(&object), got.Body)
+	decoder := json.NewDecoder(strings.NewReader(strings.TrimPrefix(got.Body, "[")))
+	require.NoError(s.t, decoder.Decode(&object), got.Body)
 	require.Contains(s.t, object, key)
 	return fmt.Sprint(object[key])
 }

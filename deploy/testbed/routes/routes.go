@@ -56,7 +56,8 @@ func All(t *testing.T) (all []Route) {
 	services := managertest.New(t, service.Config{OpenID: provider}).Service
 	rest := api.New(services, api.Options{Operator: true, Logger: quiet})
 	defer rest.Close()
-	ui, err := webui.New(services, webui.Options{Logger: quiet, AppHosts: new(proxy.AppHosts), OpenAPI: rest.Description})
+	ui, err := webui.New(services,
+		webui.Options{Logger: quiet, AppHosts: new(proxy.AppHosts), OpenAPI: rest.Description})
 	require.NoError(t, err)
 	defer ui.Close()
 	app := fiber.New()

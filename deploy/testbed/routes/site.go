@@ -46,7 +46,8 @@ type Site struct {
 func Start(t *testing.T, managers int, program string, target bool) *Site {
 	t.Helper()
 	directory := testbed.StartSlapd(t, "acme")
-	env := []string{"KIOSC_URL=http://" + siteHost, "KIOSC_APP_DOMAIN=apps.localhost", "KIOSC_TRUSTED_PROXIES=127.0.0.1",
+	env := []string{
+		"KIOSC_URL=http://" + siteHost, "KIOSC_APP_DOMAIN=apps.localhost", "KIOSC_TRUSTED_PROXIES=127.0.0.1",
 		"KIOSC_SHARE_LINKS=true", "PROJECTROLES_ALLOW_LOCAL_USERS=true", "KIOSC_MAX_OWN_INSTANCES=0",
 		"ENABLE_OIDC=true", "SOCIAL_AUTH_OIDC_OIDC_ENDPOINT=" + openid.Start(t).Issuer,
 		"SOCIAL_AUTH_OIDC_KEY=" + openid.ClientID, "SOCIAL_AUTH_OIDC_SECRET=" + openid.Secret,
@@ -58,7 +59,8 @@ func Start(t *testing.T, managers int, program string, target bool) *Site {
 	}
 	upstream := httptest.NewServer(http.HandlerFunc(serveUpstream))
 	t.Cleanup(upstream.Close)
-	s := &Site{t: t, directory: directory, upstreamURL: upstream.URL, disconnect: func() {}, fixtures: map[string]string{}}
+	s := &Site{t: t, directory: directory, upstreamURL: upstream.URL, disconnect: func() {}}
+	s.fixtures = make(map[string]string)
 	s.Cluster = testbed.StartCluster(t, testbed.Options{Managers: managers, Shared: true, Program: program,
 		ManagerEnv: env, ManagerArgs: []string{"--log-level", "warn"}})
 	s.host = &simhost.Host{

@@ -51,7 +51,8 @@ func TestUpgrade_EveryWriteRoute(t *testing.T) {
 
 			upgrade(s, last)
 			awaitKnownLevel(c)
-			exercise(t, s, "all new", slices.DeleteFunc(writes, func(r routes.Route) bool { return r.Level == 0 }), false)
+			postponed := slices.DeleteFunc(writes, func(r routes.Route) bool { return r.Level == 0 })
+			exercise(t, s, "all new", postponed, false)
 			last.RequireReplay()
 		})
 	}
@@ -68,7 +69,7 @@ func upgrade(s *routes.Site, m *testbed.Manager) {
 }
 
 func awaitKnownLevel(c *testbed.Cluster) {
-	c.Wait(time.Minute, "the feature level rises", func() bool { return c.Status().FeatureLevel == int(state.KnownLevel) })
+	c.Wait(time.Minute, "the level rises", func() bool { return c.Status().FeatureLevel == int(state.KnownLevel) })
 }
 
 // exercise requires that each request succeeds, or is postponed if it needs a higher feature level, and that all

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// essential are the values that the quick mode sends to each field. The huge one exceeds BoltDB's limit for keys, but fits
-// in a URL.
+// essential are the values that the quick mode sends to each field. The huge one exceeds BoltDB's limit for keys,
+// but fits in a URL.
 var essential = []string{"J\xf6rg", "a\x00b", "", strings.Repeat("x", 33_000), "-1", "NaN"}
 
 var awkward = []string{
