@@ -93,9 +93,6 @@ func (c *UserBound) apply(tx *Tx) (any, error) {
 	if taken && other.ID != u.ID {
 		// Both accounts belong to one person, so upstream roles must not stay with the retired one.
 		other.Upstream, other.UpstreamID = false, ""
-		if err := tx.bind(&other, ""); err != nil {
-			return nil, err
-		}
 		if err := tx.put(bucketUsers, []byte(other.ID), other); err != nil {
 			return nil, err
 		}
@@ -121,7 +118,8 @@ func (tx *Tx) UserOfEntry(id, name string) (u User, ok bool, err error) {
 	return u, ok, err
 }
 
-// UserRetired deactivates an LDAP user and frees the user name for another person. The user's data is kept.
+// UserRetired deactivates an LDAP user and frees the user name for another person. It also unbinds the user, because
+// that person may have been given the same entry. The user's data is kept.
 type UserRetired struct {
 	User string
 }
@@ -132,6 +130,12 @@ func (c *UserRetired) apply(tx *Tx) (any, error) {
 		err = tx.releaseName(&u)
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := tx.bind(&u, ""); err != nil {
+		return nil, err
+	}
+	if err := tx.put(bucketUsers, []byte(u.ID), u); err != nil {
 		return nil, err
 	}
 	return (&UserGone{ID: u.ID}).apply(tx)

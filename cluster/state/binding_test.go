@@ -48,7 +48,7 @@ func TestRename_PlaceholderIsValidAndUnused(t *testing.T) {
 	require.True(t, state.ValidName(first, state.AuthLDAP, state.KnownLevel))
 	require.True(t, strings.HasSuffix(first, "@ACME"))
 
-	f.must(entryLogin(longest, "e1"))
+	f.must(&state.UserBound{User: "of e1", DirectoryID: "e1", Name: longest})
 	f.must(&state.UserCreated{User: state.User{ID: "local", Name: first}})
 	f.must(&state.UserRetired{User: "of e1"})
 	require.NotContains(t, []string{first, longest}, f.user("of e1").Name)

@@ -224,6 +224,32 @@ func TestDecision_RecreatedEntryGetsItsAccountBack(t *testing.T) {
 	s.requireLockedOut(interim)
 }
 
+func TestDecision_RetiredAccountLosesItsEntry(t *testing.T) {
+	for _, by := range []string{"sync", "administrator"} {
+		t.Run("deactivated by "+by, func(t *testing.T) {
+			s := newInstitute(t)
+			m := s.hire("intern")
+			s.slapd.Set(m.dn, "shadowExpire", "1")
+			if by == "administrator" {
+				s.node.Do(&state.UserChanged{ID: m.id, Active: new(false)})
+			}
+			s.mustSync()
+			_, err := s.RetireUser(t.Context(), auth.Operator(), "intern@ACME")
+			require.NoError(t, err)
+
+			s.slapd.Set(m.dn, "shadowExpire", "-1") // the same entry goes to the next intern
+			s.mustSync()
+			s.requireLockedOut(m)
+			require.NotEqual(t, m.id, s.idOf("intern@ACME"))
+			require.Empty(t, s.role("mice", "intern@ACME"))
+			s.requireSettled()
+
+			s.bind(people.BindInput{Name: m.id})
+			require.Equal(t, "intern@ACME", s.view(m).Name, "binding undoes the retirement")
+		})
+	}
+}
+
 func TestDecision_RebuiltDirectory(t *testing.T) {
 	s := newInstitute(t)
 	all := s.hireMany(6)

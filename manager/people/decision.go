@@ -166,6 +166,7 @@ func (s *Service) RetireUser(ctx context.Context, a auth.Actor, name string) (vi
 	}
 	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_retire", "retire {user} and free the user name",
 		timeline.UserObject(u))
+	e.Extra = map[string]string{"previous_directory_id": u.DirectoryID}
 	if _, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.UserRetired{User: u.ID}, e); err != nil {
 		return view, err
 	}

@@ -102,6 +102,9 @@ func TestDirectoryAccount_AdministratorDecides(t *testing.T) {
 	b.visit("/kioscadmin/overview")
 	b.until("the overview asks for a decision", `document.body.innerText.includes("Some LDAP users cannot log in")`)
 	b.shot("ldap-overview")
+	b.visit("/kioscadmin/users/update/" + before["other-page"])
+	b.until("the form warns against activation", `document.body.innerText.includes("If you activate this account")`)
+	b.shot("ldap-update")
 	b.visit("/kioscadmin/overview/users")
 	b.shot("ldap-users")
 	for name, button := range map[string]string{"same-page": "#bind", "other-page": "#retire"} {
