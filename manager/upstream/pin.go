@@ -60,9 +60,16 @@ func (p *planner) matchPinned(u *user, here *usersHere, pins pins) (*state.User,
 		return pinned, nil
 	}
 	old, err := p.match(u, here)
-	if old != nil && old.NamedByDirectory() && (pins.pinned[old.ID] || old.Gone) {
+	if old != nil && (old.NamedByDirectory() && (pins.pinned[old.ID] || old.Gone) || reactivatesByName(u, old)) {
 		return nil, fault.New(fault.Conflict, "The account with this name belongs to another upstream user or has "+
 			"left the directory. If the name was reused, its new holder must log in here first.")
 	}
 	return old, err
+}
+
+// reactivatesByName reports whether u would reactivate an unbound LDAP user with whom it shares only the name. The
+// name's current holder would then get that account without an administrator's decision.
+func reactivatesByName(u *user, old *state.User) bool {
+	return old.Auth() == state.AuthLDAP && !old.NamedByDirectory() && old.ID != u.ID &&
+		old.UpstreamInactive && !old.Active && u.Active != nil && *u.Active
 }

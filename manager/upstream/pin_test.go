@@ -86,3 +86,37 @@ func TestSync_FormerMemberGetsNoRolesOfTheNextHolder(t *testing.T) {
 	require.NotContains(t, s.roles("Lab / Mice"), "renamed@ACME")
 	require.Equal(t, state.Contributor, s.roles("Lab / Mice")["otto@ACME"])
 }
+
+func TestSync_NameAloneReactivatesNoUnboundAccount(t *testing.T) {
+	old := id("otto@ACME")
+	for decision, c := range map[string]struct {
+		command state.Command
+		holder  string
+	}{
+		"retire":   {&state.UserRetired{User: old}, id("newcomer")},
+		"bind":     {&state.UserBound{User: old, DirectoryID: "entry", Name: "otto@ACME"}, old},
+		"activate": {&state.UserChanged{ID: old, Active: new(true)}, old},
+	} {
+		t.Run(decision, func(t *testing.T) {
+			t.Parallel()
+			a, s := usual(), newSite(t)
+			url := a.serve(t)
+			a.users[old].(m)["is_active"] = false
+			s.mustSync(url, options)
+			s.do(&state.FeatureLevelReached{Level: state.DirectoryBindings})
+			delete(a.users, old)
+			newcomer := a.user("newcomer", "acme")
+			newcomer["username"], newcomer["is_active"] = "otto@ACME", true
+			s.mustSync(url, options)
+			otto, _ := s.user("otto@ACME")
+			require.False(t, otto.Active, "the next login would bind it, with its tokens and volumes")
+
+			s.do(c.command)
+			s.mustSync(url, options)
+			s.logIn("otto@ACME", "entry")
+			otto, _ = s.user("otto@ACME")
+			require.Equal(t, c.holder, otto.ID)
+			require.Equal(t, state.Contributor, s.roles("Lab / Mice")["otto@ACME"])
+		})
+	}
+}
