@@ -17,7 +17,8 @@ type VolumeDeletion struct {
 	Volume   VolumeRef
 }
 
-func (r VolumeRef) deletionID() string { return eventID("volume", r.Project, r.Name) }
+// deletionID includes the node, because the dispatcher tracks the orders of all hosts by their ids.
+func (r VolumeRef) deletionID(node string) string { return eventID("volume", node, r.Project, r.Name) }
 
 // VolumeDeletions returns the pending deletions.
 func (tx *Tx) VolumeDeletions() (list []VolumeDeletion, err error) {
@@ -30,7 +31,7 @@ func (tx *Tx) VolumeDeletions() (list []VolumeDeletion, err error) {
 
 // DeletesVolume reports whether a node has yet to delete a volume with this name.
 func (tx *Tx) DeletesVolume(node string, r VolumeRef) bool {
-	return tx.raw(bucketVolumeDeletions, key(node, r.deletionID())) != nil
+	return tx.raw(bucketVolumeDeletions, key(node, r.deletionID(node))) != nil
 }
 
 // endVolumeDeletion handles a report that belongs to no container. If the host could not delete the volume, its next
@@ -42,6 +43,22 @@ func (c *ContainerReported) endVolumeDeletion(tx *Tx) error {
 	}
 	tx.touch(TopicPending)
 	return tx.delete(bucketVolumeDeletions, at)
+}
+
+// cancelVolumeDeletions keeps all volumes that were about to be deleted, including those of containers being deleted.
+func (tx *Tx) cancelVolumeDeletions() error {
+	var deleting []Container
+	err := each(tx, bucketContainers, nil, func(_ []byte, c Container) bool {
+		if c.deleting() && len(c.Volumes) > 0 {
+			deleting = append(deleting, c)
+		}
+		return true
+	})
+	for _, c := range deleting {
+		c.Volumes = nil
+		err = errors.Join(err, c.save(tx))
+	}
+	return errors.Join(err, tx.clear(bucketVolumeDeletions, nil))
 }
 
 // OwnVolumes returns the volumes that the container's own Docker host deletes with it.
@@ -75,7 +92,7 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 			continue // the deletion of the others may still fail
 		}
 		if v.Home() != "" {
-			d := VolumeDeletion{ID: v.deletionID(), Node: v.Home(), Volume: v.VolumeRef}
+			d := VolumeDeletion{ID: v.deletionID(v.Home()), Node: v.Home(), Volume: v.VolumeRef}
 			err = tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d)
 		}
 		if err := errors.Join(err, tx.delete(bucketVolumes, v.key())); err != nil {

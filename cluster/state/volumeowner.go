@@ -68,7 +68,8 @@ func (vs *Volumes) visitorOf(r VolumeRef, h *volumeHome) (string, error) {
 	if id := visitorID.FindString(r.Name); isLinkVisitor(id) {
 		return cmp.Or(matched, id), err
 	}
-	if literal { // the UUID is no user's, such as that of a data set
+	// The UUID is no user's, such as that of a data set. A pattern never claims a volume recorded as the project's.
+	if literal || h.Node != "" {
 		return "", err
 	}
 	return matched, err // a user whom a restored backup does not know
@@ -125,6 +126,12 @@ func (v *VolumeInfo) Home() string { return v.record.home() }
 // IsCopyOn reports whether a volume with this name on the node is a second copy.
 func (v *VolumeInfo) IsCopyOn(node string) bool {
 	return v.Home() != "" && v.Home() != node && slices.Contains(v.record.Copies, node)
+}
+
+// deleting reports whether the volume is being deleted with its containers.
+func (v *VolumeInfo) deleting() bool {
+	return !v.Personal() && len(v.Containers) > 0 &&
+		!slices.ContainsFunc(v.Containers, func(c Container) bool { return !c.deleting() })
 }
 
 func (v *VolumeInfo) label() string {
@@ -210,7 +217,7 @@ func (vs *Volumes) Removable(v *VolumeInfo, node string) (bool, error) {
 		return false, nil
 	}
 	home, _, err := vs.tx.Node(v.Home())
-	if err != nil {
+	if err != nil || home.Health == Down { // the copy may be all that is left
 		return false, err
 	}
 	here, _, err := vs.tx.Node(node)

@@ -34,7 +34,7 @@ func (*VolumeRecordsRestored) apply(tx *Tx) (any, error) {
 		err = errors.Join(err, tx.putRaw(bucketVolumesAwaited, []byte(n.ID), []byte{1}))
 	}
 	// A volume that was to be deleted at the time of the backup may have been created again since.
-	return nil, errors.Join(err, tx.clear(bucketVolumeDeletions, nil))
+	return nil, errors.Join(err, tx.cancelVolumeDeletions())
 }
 
 // AwaitsVolumesOf reports whether a Docker host has yet to report its volumes after a restore.
@@ -106,7 +106,14 @@ func (tx *Tx) VolumeChanges(node string, listed []VolumeRef, at time.Time) (chan
 		case exists && one.Node == node && (one.Reserved || one.Lost || visitor != one.Visitor):
 			present = append(present, one.VolumeRef)
 		case !exists && one.home() != "" && !(one.Reserved && starting[one.VolumeRef]):
-			missing = append(missing, one.VolumeRef)
+			v, err := volumes.Describe(one.VolumeRef)
+			if err != nil {
+				return nil, err
+			}
+			// The record stays until a deletion ends. Otherwise, a second copy would be adopted and deleted, too.
+			if !v.deleting() {
+				missing = append(missing, one.VolumeRef)
+			}
 		}
 		delete(unrecorded, one.VolumeRef)
 	}
@@ -230,8 +237,7 @@ func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
 	h := v.record
 	h.Visitor = v.Owner.ID
 	// The loss is expected only if the project or all of the volume's containers are being deleted.
-	wanted := v.ProjectTitle != "" && (v.Personal() || len(v.Containers) == 0 ||
-		slices.ContainsFunc(v.Containers, func(c Container) bool { return !c.deleting() }))
+	wanted := v.ProjectTitle != "" && !v.deleting()
 	switch {
 	case v.Home() != node:
 		h.Copies = slices.DeleteFunc(h.Copies, func(id string) bool { return id == node })

@@ -170,3 +170,73 @@ func TestVolumesReported_UnusedVolumeIsLost(t *testing.T) {
 	require.Contains(t, log, "Mice / lost was lost and has been replaced")
 	require.NotContains(t, log, "Mice / removed")
 }
+
+func TestVolumeDeletions_SpareTheSecondCopy(t *testing.T) {
+	f := newVolumeFixture(t)
+	f.must(&state.ContainerCreated{Container: withVolumes("c1", "data", "/data")})
+	f.start("c1", "d1")
+	f.reportVolumes("n2", "data")
+	f.must(&state.ActionRequested{Container: "c1", Action: state.Delete, Time: t0})
+	// After a change of leader, the inventories arrive before the report of the deletion.
+	f.reportVolumes("n1")
+	f.reportVolumes("n2", "data")
+	f.gone("c1")
+	require.NoError(t, f.store.View(func(tx *state.Tx) error {
+		require.False(t, tx.DeletesVolume("n2", state.VolumeRef{Project: "p1", Name: "data"}))
+		return nil
+	}))
+}
+
+func TestVolumesReported_LossByAFailedDeletion(t *testing.T) {
+	f := newVolumeFixture(t)
+	f.must(&state.ContainerCreated{Container: withVolumes("c1", "a", "/a", "b", "/b")})
+	f.start("c1", "d1")
+	f.must(&state.ActionRequested{Container: "c1", Action: state.Delete, Time: t0})
+	f.reportVolumes("n1", "b")
+	require.NotContains(t, strings.Join(f.log("c1"), "\n"), "no longer available")
+	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: 2, Seq: 1, Done: true,
+		State: state.Failed, Time: t0})
+	f.reportVolumes("n1", "b")
+	require.Contains(t, strings.Join(f.log("c1"), "\n"), "Mice / a on the Docker host host1 is no longer available")
+}
+
+func TestVolumeGivenUp_CopyWhileTheHomeIsDown(t *testing.T) {
+	f := newVolumeFixture(t)
+	f.must(&state.ContainerCreated{Container: withVolumes("c1", "data", "/data")})
+	f.reportVolumes("n1", "data")
+	f.reportVolumes("n2", "data")
+	f.must(&state.NodeHealthChanged{Node: "n1", Health: state.Down, At: t0})
+	f.refused(fault.Conflict, &state.VolumeGivenUp{Project: "p1", Name: "data", Node: "n2", At: t0})
+}
+
+func TestCheckMounts_ProjectVolumeStaysTheProjects(t *testing.T) {
+	const dataSet, unknownUser = "w-11111111-2222-4333-8444-555555555555", "w-21111111-2222-4333-8444-555555555555"
+	f := newVolumeFixture(t)
+	f.reportVolumes("n1", dataSet) // kept after it was removed from a definition
+	f.visited(func(c *state.Container) { volume("w-{user}", "/w")(&c.Spec) })
+	f.reportVolumes("n1", dataSet, unknownUser)
+	check := func(name string) error {
+		c := withVolumes("c2", name, "/data")
+		return f.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(&c) })
+	}
+	require.NoError(t, check(dataSet))
+	require.Error(t, check(unknownUser))
+}
+
+func TestVolumeRecordsRestored_PendingDeleteKeepsItsVolumes(t *testing.T) {
+	f := newVolumeFixture(t)
+	f.must(&state.ContainerCreated{Container: withVolumes("c1", "data", "/data")})
+	f.start("c1", "d1")
+	f.must(&state.ActionRequested{Container: "c1", Action: state.Delete, Time: t0})
+	f.must(&state.VolumeRecordsRestored{})
+	f.reportVolumes("n1", "data") // of a container that was created after the backup
+	c, _ := f.container("c1")
+	require.NoError(t, f.store.View(func(tx *state.Tx) error {
+		own, err := tx.OwnVolumes(&c)
+		require.Empty(t, own)
+		return err
+	}))
+	f.gone("c1")
+	f.must(&state.ContainerCreated{Container: withVolumes("c2", "data", "/data")})
+	require.Equal(t, []string{"n1"}, f.homes("c2"))
+}

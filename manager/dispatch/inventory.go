@@ -82,7 +82,7 @@ func (s *orderStream) handleInventory(ctx context.Context, inv *wire.Inventory) 
 	if err != nil {
 		return err
 	}
-	if other, err := s.hasOtherEngine(ctx, inv.Engine, d.gone > 0); err != nil || other {
+	if other, err := s.hasOtherEngine(ctx, inv, d.gone > 0); err != nil || other {
 		return err
 	}
 	if err := s.reconcileVolumes(ctx, inv.Volumes); err != nil {
@@ -172,9 +172,10 @@ func (s *orderStream) correct(ctx context.Context, d *difference) (news int, err
 }
 
 // hasOtherEngine tells whether an inventory doesn't count, because it comes from another Docker Engine than the node is
-// known to have, and lacks containers of the node. That may be a copy of the agent on another machine, whose first one
-// is about to come back; another engine that stays for the grace period is the node's from then on.
-func (s *orderStream) hasOtherEngine(ctx context.Context, engine string, lacks bool) (bool, error) {
+// known to have, and lacks its containers or volumes. That may be a copy of the agent on another machine, whose first
+// one is about to come back; another engine that stays for the grace period is the node's from then on.
+func (s *orderStream) hasOtherEngine(ctx context.Context, inv *wire.Inventory, lacks bool) (bool, error) {
+	engine := inv.Engine
 	var node state.Node
 	err := s.d.store.View(func(tx *state.Tx) (err error) {
 		node, _, err = tx.Node(s.node)
@@ -184,6 +185,11 @@ func (s *orderStream) hasOtherEngine(ctx context.Context, engine string, lacks b
 	if err != nil || same {
 		s.setOtherEngine(false)
 		return false, err
+	}
+	if !lacks {
+		if lacks, err = s.lacksVolumes(inv.Volumes); err != nil {
+			return false, err
+		}
 	}
 	if lacks && !s.isReady() && time.Since(s.setOtherEngine(true)) < s.d.grace() {
 		return true, nil

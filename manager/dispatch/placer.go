@@ -74,6 +74,9 @@ func (p *placer) pick(c *state.Container) (id, reason string) {
 	if len(hosts) == 0 && len(p.ids) > 0 {
 		reason = "There is no other Docker host."
 	}
+	if len(want.Homes) > 1 {
+		reason = p.splitVolumesText(want.Homes)
+	}
 	return id, reason
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,19 @@ func (s *orderStream) reconcileVolumes(ctx context.Context, list *wire.VolumeLis
 		}
 	}
 	return err
+}
+
+// lacksVolumes reports whether an inventory omits volumes that are recorded on the host.
+func (s *orderStream) lacksVolumes(list *wire.VolumeList) (lacks bool, err error) {
+	if list == nil {
+		return false, nil
+	}
+	err = s.d.store.View(func(tx *state.Tx) error {
+		changes, err := tx.VolumeChanges(s.node, volumeRefs(list.Volumes), time.Time{})
+		lacks = slices.ContainsFunc(changes, func(c *state.VolumesReported) bool { return len(c.Missing) > 0 })
+		return err
+	})
+	return lacks, err
 }
 
 func volumeRefs(list []wire.VolumeRef) (refs []state.VolumeRef) {
@@ -178,6 +192,16 @@ func (p *placer) locateVolumes(c *state.Container) (located bool, err error) {
 			strings.Join(awaited[:min(len(awaited), shownSilent)], ", ")+".", -1)
 	}
 	return err == nil && len(awaited) == 0, err
+}
+
+// splitVolumesText explains why a container with volumes on these hosts cannot start.
+func (p *placer) splitVolumesText(homes []string) (text string) {
+	var names []string
+	for _, id := range homes {
+		names = append(names, p.d.store.NodeName(id))
+	}
+	return "The container's volumes are on different Docker hosts: " + strings.Join(names, ", ") + ". Ask an " +
+		"administrator to move them to one host."
 }
 
 // errVolumeDeletion delays a start until its host has deleted an earlier volume with the same name.

@@ -231,3 +231,50 @@ func TestVolumes_PersonalOneNamedByASharedContainer(t *testing.T) {
 		require.True(t, d1.Volumes.Has(wire.VolumeRef{Project: "p1", Name: "w-" + bob}))
 	})
 }
+
+func TestVolumes_DeletionOnADeadHostBlocksNoOther(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		session := f.connect(f.volumeHost("d1"))
+		f.made("c1", mounting("data"))
+		f.actAndWait("c1", state.Start, state.Stop)
+		d2 := f.volumeHost("d2")
+		f.connect(d2)
+		session.Close()
+		memory.Pass(3 * memory.Grace)
+		f.actAndWait("c1", state.Delete)
+		for _, id := range []string{"c2", "c3", "c4"} {
+			f.made(id, mounting("data"))
+			f.actAndWait(id, state.Start)
+			f.requireOn(d2, id)
+			f.actAndWait(id, state.Delete)
+		}
+	})
+}
+
+func TestVolumes_AnotherEngineWithoutThem(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1 := f.volumeHost("d1", dataVolume)
+		f.connect(d1).Close()
+		d1.Engine = "another"
+		d1.Volumes.Remove(dataVolume)
+		f.connect(d1)
+		f.container("c1", mounting("data"))
+		memory.Pass(memory.Grace / 2)
+		require.False(t, d1.Has("c1"), "it may be a copy of the agent")
+		f.requireNotified()
+		memory.Pass(memory.Grace)
+		f.requireOn(d1, "c1")
+		f.requireNotified(state.NoticeVolumeLost, state.NoticeVolumeReplaced)
+	})
+}
+
+func TestVolumes_OnDifferentHosts(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.connect(f.volumeHost("d1", dataVolume))
+		f.connect(f.volumeHost("d2", wire.VolumeRef{Project: "p1", Name: "work"}))
+		f.container("c1", mounting("data", "work"))
+		memory.Pass(time.Second)
+		text, _ := f.m1.Progress("c1")
+		require.Contains(t, text, "volumes are on different Docker hosts: d1, d2.")
+	})
+}
