@@ -174,6 +174,9 @@ func (c *TemplateCopied) apply(tx *Tx) (any, error) {
 		if n > 1 {
 			behind = " (" + c.Word + " " + itoa(n) + ")"
 		}
+		if len(behind) > MaxTitle {
+			return nil, fault.Field("title", tooManyBytes(MaxTitle))
+		}
 		t.Title = shortened(title, MaxTitle-len(behind)) + behind
 		if t.titleTaken(tx) == nil {
 			return t, t.save(tx)

@@ -86,6 +86,7 @@ func TestTemplatesHaveTitlesOfTheirOwnPlace(t *testing.T) {
 	f.must(&state.TemplateCreated{Template: template("t5", "p1", "Shiny")}) // free again
 	f.refused(fault.NotFound, &state.TemplateDeleted{ID: "none"})
 	f.refused(fault.NotFound, &state.TemplateCopied{ID: "t6", From: "none", Word: "Copy"})
+	f.refused(fault.Invalid, &state.TemplateCopied{ID: "t6", From: "t5", Word: strings.Repeat("a", state.MaxTitle)})
 }
 
 func TestADeletedProjectLeavesNothingOfSpecs(t *testing.T) {
