@@ -83,11 +83,13 @@ SOAK ?= 30m
 SEED ?= 1
 soak: build e2e-needs ## a cluster at work while all that may fail does, for SOAK=30m by the schedule of SEED=1
 	$(GOTEST) -tags e2e,soak -count 1 -timeout 24h ./deploy/testbed/e2e -run TestSoak -soak $(SOAK) -seed $(SEED)
+	$(MAKE) fuzz
 
-fuzz: build e2e-needs ## random commands, encodings and requests, each for SOAK=30m from SEED=1
-	go test -vet=off -timeout 24h ./cluster/state -run RandomSequences -soak $(SOAK) -seed $(SEED)
-	go test -vet=off ./cluster/state -run '^$$' -fuzz FuzzCommand -fuzztime $(SOAK) -fuzzminimizetime 50x
-	go test -vet=off -tags e2e -timeout 24h ./deploy/testbed/routes -run Awkward -soak $(SOAK) -seed $(SEED)
+FUZZ ?= 5m
+fuzz: build e2e-needs ## random commands, encodings and requests, each for FUZZ=5m from SEED=1
+	go test -vet=off -timeout 24h ./cluster/state -run RandomSequences -soak $(FUZZ) -seed $(SEED)
+	go test -vet=off ./cluster/state -run '^$$' -fuzz FuzzCommand -fuzztime $(FUZZ) -fuzzminimizetime 50x
+	go test -vet=off -tags e2e -timeout 24h ./deploy/testbed/routes -run Awkward -soak $(FUZZ) -seed $(SEED)
 
 screenshots: build e2e-needs ## each page in light and dark, wide and on a phone, in e2e-artifacts/pages
 	go test -vet=off -tags e2e -count 1 ./deploy/testbed/e2e -run TestPagesFitAndCanBeRead \
