@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -89,6 +90,7 @@ func (l *leader) lead() {
 // container makes a container of the project, and asks for its start.
 func (f *fixture) container(id string, change func(*state.Spec)) {
 	f.Helper()
+	synctest.Wait() // otherwise the placement depends on which host finishes connecting first
 	f.made(id, change)
 	f.act(id, state.Start)
 }
