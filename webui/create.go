@@ -283,9 +283,9 @@ func (ui *UI) update(v *visit) error {
 		return err
 	}
 	p.Seen = strings.Clone(v.FormValue("date_modified"))
-	seen, err := time.Parse(time.RFC3339Nano, p.Seen)
+	seen, err := parseSeen(p.Seen)
 	if err != nil {
-		return errStalePage
+		return err
 	}
 	p.Fields = ui.specForm(&view.Spec, false)
 	if v.FormValue("fill") != "" {
@@ -321,4 +321,13 @@ func formError(c *fiber.Ctx, err error) (status int, fields map[string][]string,
 		return 0, nil, "", false
 	}
 	return service.Status(err), e.Fields, e.Message, true
+}
+
+// parseSeen parses the modification time that an update form is based on.
+func parseSeen(text string) (time.Time, error) {
+	seen, err := time.Parse(time.RFC3339Nano, text)
+	if year := seen.UTC().Year(); err != nil || year < 0 || year > 9999 {
+		return seen, errStalePage
+	}
+	return seen, nil
 }

@@ -304,9 +304,9 @@ func (ui *UI) templateUpdate(v *visit) error {
 		return err
 	}
 	p.Seen = strings.Clone(v.FormValue("date_modified"))
-	seen, err := time.Parse(time.RFC3339Nano, p.Seen)
+	seen, err := parseSeen(p.Seen)
 	if err != nil {
-		return errStalePage
+		return err
 	}
 	spec := t.Spec
 	if err := p.read(v, &spec); err != nil {
