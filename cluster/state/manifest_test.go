@@ -30,10 +30,6 @@ var releasedManifests = map[string]string{
 // releasedLevel is the feature level of the latest release.
 const releasedLevel FeatureLevel = 4
 
-// setByApply lists new fields of records that commands embed, but that only apply sets. They need no level in these
-// commands, because they are empty there.
-var setByApply = []string{}
-
 // storedField is a value that is encoded as part of a command or a record.
 type storedField struct {
 	path, typ string
@@ -144,9 +140,7 @@ func TestManifest_ReleasedLevelsAreFrozen(t *testing.T) {
 	var text strings.Builder
 	for _, line := range added {
 		require.Greater(t, KnownLevel, releasedLevel, "raise KnownLevel before adding: %s", line)
-		proposed := strings.HasPrefix(line, "command") &&
-			!slices.ContainsFunc(setByApply, func(field string) bool { return strings.Contains(line, field) })
-		if proposed && !strings.HasSuffix(line, fmt.Sprint("level=", KnownLevel)) {
+		if strings.HasPrefix(line, "command") && !strings.HasSuffix(line, fmt.Sprint("level=", KnownLevel)) {
 			t.Errorf("earlier managers do not know this; require level %d in commandTable or needs: %s", KnownLevel, line)
 		}
 		if released[subjectOf(line)] && !strings.Contains(line, " optional") {

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -158,4 +159,13 @@ func TestApply_ReportsAPanicWithItsIndex(t *testing.T) {
 	require.EqualValues(t, 7, failed.Index)
 	require.Contains(t, string(failed.Stack), "panicking.apply")
 	require.Equal(t, before, r.dump())
+}
+
+func TestApply_RejectsAnUnstorableKeyAndContinues(t *testing.T) {
+	r := newReplica(t)
+	create := func(id string) []byte { return mustEncode(t, &UserCreated{User: User{ID: id, Name: "ana"}}) }
+	results := r.apply(create(strings.Repeat("a", 40_000)), create(""), create("u1"))
+	require.ErrorIs(t, results[0].Err, ErrUnstorable)
+	require.ErrorIs(t, results[1].Err, ErrUnstorable)
+	require.NoError(t, results[2].Err, "the rejected commands must not keep the name")
 }

@@ -31,7 +31,7 @@ func newBackup() *cobra.Command {
 	var verify bool
 	cmd := &cobra.Command{
 		Use: "backup FILE", Short: "Back up the state of the cluster",
-		Long: "Writes a consistent copy of the cluster's state, taken while it goes on, into a file encrypted\n" +
+		Long: "Writes a consistent copy of the running cluster's state into a file encrypted\n" +
 			"with the passphrase. Any manager can be asked. The command succeeds once the file is verified:\n" +
 			"its checksum is right, and every secret in it opens with the key that it holds. If it fails,\n" +
 			"nothing is left and a file of that name stays as it was. Keep the passphrase elsewhere: without\n" +
