@@ -49,7 +49,7 @@ webui/assets/dist/manifest.json: webui/frontend/node_modules/.package-lock.json 
 	@touch $@
 
 # Packages as ./PATH, with tests that start neither Docker containers nor the program nor clusters.
-FAST = $(shell go list ./... | sed -n 's,^kiosc/,./,p' | grep -vE '^./(agent|deploy|cluster/consensus|manager$$|manager/matrix)')
+FAST = $(shell go list ./... | sed -n 's,^kiosc/,./,p' | grep -vE '^./(agent|deploy|cluster/consensus|manager$$|manager/managertest/matrix)')
 # The race detector doesn't look into libraries where Kiosc's own code would show a race as well, and which it makes
 # several times as slow. It can't be kept out of encoding/json and cbor: it would see races that aren't any.
 RACE := -race $(patsubst %,-gcflags=%=-race=false,golang.org/x/crypto/argon2 go.etcd.io/bbolt/... regexp/... \
@@ -68,7 +68,7 @@ GOTEST := go run ./deploy/testbed/gotest -vet=off
 test: ## unit and integration tests, with a real Docker Engine; never from the cache
 	@GOGC=400 deploy/need docker gcc=gcc /usr/include/stdlib.h=libc6-dev
 	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -p 4 -count 1 -timeout 20m \
-		./manager ./agent/engine ./agent ./manager/cli ./deploy/testbed ./proxy ./webui ./manager/matrix ./...
+		./manager ./agent/engine ./agent ./manager/cli ./deploy/testbed ./proxy ./webui ./manager/managertest/matrix ./...
 	GOGC=400 $(GOTEST) -count 1 -timeout 10m -run '_Whole$$' $(WHOLE)
 
 test-fast: ## for the loop while developing: no Docker, race detector, clusters, agents or matrix of rights; cached where nothing changed
@@ -77,7 +77,7 @@ test-fast: ## for the loop while developing: no Docker, race detector, clusters,
 e2e: build e2e-needs ## the real program in a real browser
 	GOGC=400 TESTBED_PROGRAM=$(abspath $(PROGRAM)) $(GOTEST) -tags e2e -count 1 -timeout 45m -parallel 4 \
 		./deploy/testbed/e2e ./deploy/testbed/routes \
-		./deploy/monitoring ./manager/ldap ./manager/people ./manager/certificates ./manager/backup
+		./deploy/monitoring ./manager/external/ldap ./manager/service/people ./manager/web/acme ./manager/node/backup
 
 SOAK ?= 30m
 SEED ?= 1
@@ -114,12 +114,12 @@ lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.pack
 
 bench: ## benchmarks; they measure and assert nothing. With etcd installed, its writes are measured beside ours
 	go test -run '^$$' -bench . -benchmem -timeout 30m ./...
-	go run ./deploy/bench/consensus writes logs failover snapshot
-	go run ./deploy/bench/consensus --log wal writes logs
+	go run ./deploy/testbed/bench/consensus writes logs failover snapshot
+	go run ./deploy/testbed/bench/consensus --log wal writes logs
 
 bench-proxy: ## the proxy beside nginx, HAProxy and Caddy; takes under four minutes
 	@deploy/need docker nginx=nginx haproxy=haproxy caddy=caddy wrk=wrk
-	go build -o bin/bench-proxy ./deploy/bench/proxy
+	go build -o bin/bench-proxy ./deploy/testbed/bench/proxy
 	bin/bench-proxy
 
 clean:

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
-	"kiosc/agent/guard"
+	"kiosc/agent/firewall"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 )
@@ -38,8 +38,8 @@ type Config struct {
 	Engine *engine.Engine
 	// Guard keeps containers from the host and the managers; nil to leave the packet filter alone. Allowed they may
 	// reach.
-	Guard   *guard.Guard
-	Allowed []guard.Place
+	Guard   *firewall.Guard
+	Allowed []firewall.Place
 	// DemoImage is the reference of the image that is made of Binary, this program's file, when it is first wanted.
 	// Empty for none.
 	DemoImage, Binary string

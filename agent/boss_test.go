@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/cluster/handover"
+	"kiosc/cluster/handoff"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed"
@@ -28,7 +28,7 @@ type boss struct {
 	id, addr string
 	dir      string
 	listener *wire.Listener
-	handover *handover.Listener
+	handover *handoff.Listener
 	stop     func()
 	sessions chan *talk // each one when it begins
 
@@ -47,7 +47,7 @@ type boss struct {
 type talk struct {
 	*boss
 	link    *wire.Session
-	sockets *handover.Invitation // nil for none
+	sockets *handoff.Invitation // nil for none
 	hello   *wire.Hello
 	control *wire.Stream
 	trusts  chan *wire.Trusting
@@ -78,7 +78,7 @@ func (b *boss) listen(addr string) {
 		b.addr = b.listener.Addr().String()
 	}
 	b.listener.Handle(wire.ALPNAgent, b.serve)
-	b.handover, err = handover.Listen(filepath.Join(b.dir, "apps.sock"))
+	b.handover, err = handoff.Listen(filepath.Join(b.dir, "apps.sock"))
 	require.NoError(b.w, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -120,7 +120,7 @@ func (b *boss) serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 		return
 	}
 	welcome := &wire.Welcome{Version: wire.Version, ClusterID: clusterID, NodeID: peer.NodeID, Managers: b.list()}
-	var invitation *handover.Invitation
+	var invitation *handoff.Invitation
 	if b.w.sockets {
 		invitation = b.handover.Invite()
 		defer invitation.Withdraw()
@@ -401,7 +401,7 @@ func (o *stream) observed(what string, ok func(wire.Observed) bool) wire.Observe
 	return o.report(what, func(r *wire.Report) bool { return r.Generation == 0 && ok(r.Observed) }).Observed
 }
 
-// visiting is a connection to an app: a *wire.Stream or a *handover.Conn.
+// visiting is a connection to an app: a *wire.Stream or a *handoff.Conn.
 type visiting interface {
 	net.Conn
 	Kill()

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
-	"kiosc/agent/guard"
+	"kiosc/agent/firewall"
 )
 
 const (
@@ -123,9 +123,9 @@ func (f *fence) apply(ctx context.Context) error {
 	f.mu.Lock()
 	managers := f.managers
 	f.mu.Unlock()
-	rules := guard.Rules{Managers: managers, Allowed: slices.Concat(f.agent.cfg.Allowed, nameservers())}
+	rules := firewall.Rules{Managers: managers, Allowed: slices.Concat(f.agent.cfg.Allowed, nameservers())}
 	for _, n := range networks {
-		rules.Networks = append(rules.Networks, guard.Network{
+		rules.Networks = append(rules.Networks, firewall.Network{
 			Bridge:  n.Bridge,
 			Gateway: netip.AddrPortFrom(n.Gateway, filePort),
 		})
@@ -135,7 +135,7 @@ func (f *fence) apply(ctx context.Context) error {
 
 // nameservers are the DNS servers that this host asks, and that Docker gives to containers: one may be the host itself,
 // or link-local.
-func nameservers() (places []guard.Place) {
+func nameservers() (places []firewall.Place) {
 	text, err := os.ReadFile(resolvConf)
 	if err != nil {
 		return nil
@@ -146,7 +146,7 @@ func nameservers() (places []guard.Place) {
 			continue
 		}
 		if addr, err := netip.ParseAddr(words[1]); err == nil && addr.Is4() && !addr.IsLoopback() {
-			places = append(places, guard.Place{Prefix: netip.PrefixFrom(addr, addr.BitLen()), Port: dnsPort})
+			places = append(places, firewall.Place{Prefix: netip.PrefixFrom(addr, addr.BitLen()), Port: dnsPort})
 		}
 	}
 	return places

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/agent/guard"
+	"kiosc/agent/firewall"
 )
 
 // aManager is an address at which no manager is, of those that are for documentation.
@@ -107,9 +107,9 @@ func TestContainersReachTheirProjectAndNotTheHost(t *testing.T) {
 	// What is allowed proves that it is the rules that keep the container from the rest.
 	bridge := docker0(t)
 	open := listen(t, bridge)
-	allowed, err := guard.ParsePlace(net.JoinHostPort(bridge, open))
+	allowed, err := firewall.ParsePlace(net.JoinHostPort(bridge, open))
 	require.NoError(t, err)
-	cfg.Guard, cfg.Allowed = guard.New(node), []guard.Place{allowed}
+	cfg.Guard, cfg.Allowed = firewall.New(node), []firewall.Place{allowed}
 	a := New(cfg)
 	require.Equal(t, lookAtRules, a.fence.every)
 	a.fence.every = time.Second
@@ -197,7 +197,7 @@ func TestTheRulesOutliveTheAgent(t *testing.T) {
 	b := w.newBoss("m")
 	cfg := w.config("", b.addr)
 	node := cfg.Credentials.Identity().NodeID
-	cfg.Guard = guard.New(node)
+	cfg.Guard = firewall.New(node)
 	stop := w.runUntil(New(cfg))
 	s := b.session()
 	o := s.lead(1)
@@ -208,8 +208,8 @@ func TestTheRulesOutliveTheAgent(t *testing.T) {
 	require.NotEmpty(t, rules(t, node))
 
 	require.NoError(t, cfg.Engine.Remove(t.Context(), one.dockerID))
-	other := guard.New("other" + randomHex(4))
-	require.NoError(t, other.Apply(t.Context(), guard.Rules{}))
+	other := firewall.New("other" + randomHex(4))
+	require.NoError(t, other.Apply(t.Context(), firewall.Rules{}))
 	require.Empty(t, rules(t, node))
 }
 
@@ -222,7 +222,7 @@ func TestAgentWithoutRoot_SaysThatItCannotProtect(t *testing.T) {
 	w := newWorld(t)
 	b := w.newBoss("m")
 	cfg := w.config("", b.addr)
-	cfg.Guard = guard.New(cfg.Credentials.Identity().NodeID)
+	cfg.Guard = firewall.New(cfg.Credentials.Identity().NodeID)
 	w.start(cfg)
 	s := b.session()
 	require.Equal(t, "Apps can reach the ports of this host: the agent may not change the packet filter; it must run "+

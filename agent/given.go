@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"kiosc/cluster/handover"
+	"kiosc/cluster/handoff"
 	"kiosc/cluster/wire"
 )
 
@@ -20,7 +20,7 @@ func (l *link) handOver(ctx context.Context) {
 	}
 	said := ""
 	for ctx.Err() == nil {
-		giver, err := handover.Connect(ctx, l.offer)
+		giver, err := handoff.Connect(ctx, l.offer)
 		if err == nil {
 			said = ""
 			l.agent.logger.Info("handing connections to apps over as sockets", "manager", l.address)
@@ -36,7 +36,7 @@ func (l *link) handOver(ctx context.Context) {
 				return
 			}
 		}
-		if errors.Is(err, handover.ErrElsewhere) {
+		if errors.Is(err, handoff.ErrElsewhere) {
 			return
 		}
 		select {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
-	"kiosc/cluster/handover"
+	"kiosc/cluster/handoff"
 	"kiosc/cluster/netio"
 	"kiosc/cluster/wire"
 )
@@ -50,7 +50,7 @@ func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.
 }
 
 // serveSocket lets a visitor's manager, which is on this machine, have the connection with a container.
-func (a *Agent) serveSocket(ctx context.Context, to wire.ProxyHeader, give handover.Give) {
+func (a *Agent) serveSocket(ctx context.Context, to wire.ProxyHeader, give handoff.Give) {
 	to.TLS = false // that is for who moves the bytes
 	ctx, cancel, conn, answer := a.reach(ctx, to)
 	defer cancel()

@@ -5,8 +5,8 @@ import (
 	"crypto/tls"
 	"time"
 
-	"kiosc/manager/certificates"
-	"kiosc/manager/tasks"
+	"kiosc/manager/control/tasks"
+	"kiosc/manager/web/acme"
 	"kiosc/proxy"
 )
 
@@ -20,7 +20,7 @@ func (m *Manager) openACME() {
 	if web.Apps != nil {
 		names = append(names, "*."+web.Apps.Domain())
 	}
-	m.acme = certificates.New(certificates.Config{
+	m.acme = acme.New(acme.Config{
 		Settings:  web.ACME,
 		Names:     names,
 		PlainHTTP: m.plain != nil,
@@ -62,7 +62,7 @@ func (m *Manager) certificatesTask() []tasks.Task {
 	if m.acme == nil {
 		return nil
 	}
-	return []tasks.Task{{Name: certificates.TaskName, Schedule: "30s", Timeout: 3 * certificates.Timeout,
+	return []tasks.Task{{Name: acme.TaskName, Schedule: "30s", Timeout: 3 * acme.Timeout,
 		About: "Gets the web port's certificates from the certificate authority, and renews them in time.",
 		Run: func(ctx context.Context) (string, error) {
 			return m.acme.Renew(ctx, tasks.Asked(ctx))

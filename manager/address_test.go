@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/deploy/testbed"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // addresses are where a manager has the cluster's managers, by their names.

@@ -4,8 +4,8 @@ import (
 	"io"
 	"time"
 
-	"kiosc/manager/backup"
-	"kiosc/manager/datadir"
+	"kiosc/manager/node/backup"
+	"kiosc/manager/node/datadir"
 )
 
 // backups makes backups of this manager's state.

@@ -27,11 +27,11 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed"
 	"kiosc/manager"
-	"kiosc/manager/dispatch"
+	"kiosc/manager/control/dispatch"
 	"kiosc/manager/managertest"
-	"kiosc/manager/people"
 	"kiosc/manager/service"
-	"kiosc/manager/site"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/site"
 )
 
 const (

@@ -6,10 +6,10 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
-	"kiosc/manager/disk"
-	"kiosc/manager/dispatch"
-	"kiosc/manager/notices"
+	"kiosc/manager/control/dispatch"
+	"kiosc/manager/node/disk"
 	"kiosc/manager/service"
+	"kiosc/manager/service/notices"
 )
 
 // Config is what an operator decides.

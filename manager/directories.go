@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/ldap"
-	"kiosc/manager/people"
-	"kiosc/manager/tasks"
+	"kiosc/manager/control/tasks"
+	"kiosc/manager/external/ldap"
+	"kiosc/manager/service/people"
 )
 
 // DirectoryConfig is an LDAP directory that people log in with, and what its groups give.

@@ -9,7 +9,7 @@ import (
 
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // simulatedDocker has two images and two volumes that nobody uses, and is lost when one named lost is to be removed.

@@ -10,7 +10,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // hostStatus is a Docker host as the manager shows it; without content where it doesn't know the host.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"kiosc/manager/agents"
+	"kiosc/manager/control/agents"
 	"kiosc/proxy"
 )
 

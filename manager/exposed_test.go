@@ -8,7 +8,7 @@ import (
 
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 func TestNodeStatus_ExposedHost(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 // proxyLines are what a container's log has of its proxy, without dates, from a level on.

@@ -15,8 +15,8 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/figures"
-	"kiosc/manager/site"
+	"kiosc/manager/control/usage"
+	"kiosc/manager/service/site"
 )
 
 // figuresComeFromTheLeader has a container's figures read at each of three managers, and with the result again once the
@@ -46,9 +46,9 @@ func figuresComeFromTheLeader(t *testing.T, all []*node, token string) (anew fun
 	var detail struct{ Project string }
 	l.api(token, http.MethodGet, "/containers/api/detail/"+c, nil, &detail)
 
-	known := func(n *node, path string) (r figures.Report) {
+	known := func(n *node, path string) (r usage.Report) {
 		require.Eventually(t, func() bool { // without a leader, none are known
-			r = figures.Report{}
+			r = usage.Report{}
 			status, body := n.send(token, http.MethodGet, "/containers/api/stats/"+path, nil)
 			return status == http.StatusOK && json.Unmarshal(body, &r) == nil && r.Now != nil && len(r.Points) > 0
 		}, soon, 100*time.Millisecond, path)

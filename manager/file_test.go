@@ -20,7 +20,7 @@ import (
 
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/files"
+	"kiosc/manager/service/files"
 )
 
 // upload sends a file, whose content pause may interrupt: it is called after the first half.

@@ -10,12 +10,12 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
-	"kiosc/manager/access"
-	"kiosc/manager/agents"
-	"kiosc/manager/apps"
-	"kiosc/manager/h2c"
-	"kiosc/manager/health"
+	"kiosc/manager/control/agents"
+	"kiosc/manager/control/visits"
+	"kiosc/manager/node/health"
 	"kiosc/manager/service"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/web/h2c"
 	"kiosc/proxy"
 )
 
@@ -167,7 +167,7 @@ func (m *Manager) noteFailure(t proxy.Target, f proxy.Failure) {
 			cause = refusal
 		}
 	}
-	m.accesses.Failed(access.Failure{
+	m.accesses.Failed(visits.Failure{
 		Container: t.Container,
 		User:      t.User,
 		Reason:    failures[f.Kind],

@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"kiosc/cluster/handover"
-	"kiosc/manager/datadir"
+	"kiosc/cluster/handoff"
+	"kiosc/manager/node/datadir"
 )
 
 // runtimeDir is shared with an agent that runs as another user or in another container, where there is such a
@@ -25,7 +25,7 @@ func (m *Manager) listenHandover() {
 		path = filepath.Join(runtimeDir, m.own.Credentials.Peer().NodeID+".sock")
 	}
 	var err error
-	if m.handover, err = handover.Listen(path); err != nil {
+	if m.handover, err = handoff.Listen(path); err != nil {
 		m.noHandover = "the manager can't listen on " + path + ": " + err.Error()
 		m.cfg.Logger.Warn("agents on this machine can't hand connections over", "error", err)
 	}

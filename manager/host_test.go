@@ -19,7 +19,7 @@ import (
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/manager"
 	"kiosc/manager/auth"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // api sends a request to the manager's REST API as the admin, which must succeed.

@@ -12,7 +12,7 @@ import (
 
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // sickHost is a Docker host whose disk the test fills.

@@ -17,7 +17,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/manager"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 // greeter is an app that names its visitor, and changes to another protocol where it is asked to.

@@ -18,29 +18,29 @@ import (
 	"time"
 
 	"kiosc/cluster/consensus"
-	"kiosc/cluster/handover"
+	"kiosc/cluster/handoff"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
-	"kiosc/manager/access"
-	"kiosc/manager/agents"
 	"kiosc/manager/api"
 	"kiosc/manager/auth"
-	"kiosc/manager/bootstrap"
-	"kiosc/manager/certificates"
-	"kiosc/manager/datadir"
-	"kiosc/manager/disk"
-	"kiosc/manager/dispatch"
-	"kiosc/manager/figures"
-	"kiosc/manager/health"
-	"kiosc/manager/keys"
-	"kiosc/manager/nodes"
-	"kiosc/manager/notices"
-	"kiosc/manager/oidc"
-	"kiosc/manager/peers"
-	"kiosc/manager/people"
+	"kiosc/manager/control/agents"
+	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/tasks"
+	"kiosc/manager/control/usage"
+	"kiosc/manager/control/visits"
+	"kiosc/manager/external/oidc"
+	"kiosc/manager/node/bootstrap"
+	"kiosc/manager/node/datadir"
+	"kiosc/manager/node/disk"
+	"kiosc/manager/node/health"
+	"kiosc/manager/node/keys"
+	"kiosc/manager/node/membership"
+	"kiosc/manager/node/peers"
 	"kiosc/manager/service"
-	"kiosc/manager/tasks"
+	"kiosc/manager/service/notices"
+	"kiosc/manager/service/people"
+	"kiosc/manager/web/acme"
 	"kiosc/proxy"
 )
 
@@ -64,7 +64,7 @@ type Manager struct {
 	certificate *proxy.Certificate // nil for plain HTTP
 	plain       net.Listener       // nil for none; leads to web
 	admin       net.Listener
-	handover    *handover.Listener // nil for none, for the reason noHandover
+	handover    *handoff.Listener // nil for none, for the reason noHandover
 	noHandover  string
 	metrics     net.Listener // nil for none
 	disk        *disk.Watch
@@ -74,14 +74,14 @@ type Manager struct {
 	peers       *peers.Peers
 	hub         *agents.Hub
 	dispatcher  *dispatch.Dispatcher
-	nodes       *nodes.Nodes
+	nodes       *membership.Nodes
 	keeper      *keys.Keeper
-	acme        *certificates.Certificates // nil where no CA issues the web port's certificate
+	acme        *acme.Certificates // nil where no CA issues the web port's certificate
 	service     *service.Services
 	notices     *notices.Sender
 	tasks       *tasks.Runner
-	accesses    *access.Book
-	figures     *figures.Book
+	accesses    *visits.Book
+	figures     *usage.Book
 	openID      *oidc.Client // nil for none
 	api         *api.API
 	directories []people.DirectoryWithRules
@@ -176,7 +176,7 @@ func (m *Manager) assemble() error {
 		Dropped: m.cluster.Recheck,
 		Logger:  cfg.Logger,
 	})
-	m.nodes = nodes.New(nodes.Config{
+	m.nodes = membership.New(membership.Config{
 		Node:        m.node,
 		Health:      m.health,
 		Peers:       m.peers,
@@ -196,7 +196,7 @@ func (m *Manager) assemble() error {
 		Figured:     func() map[string]time.Time { return m.figures.Heard() },
 	})
 	m.openACME()
-	m.figures = figures.New(figures.Config{Store: m.store, Reach: m.hub.Reach, Leader: m.node.Leader, Self: m.node.ID(),
+	m.figures = usage.New(usage.Config{Store: m.store, Reach: m.hub.Reach, Leader: m.node.Leader, Self: m.node.ID(),
 		Call: m.peers.Call, Every: cfg.FiguresEvery, Logger: cfg.Logger})
 	m.peers.Handle(peers.Handlers{Take: m.node.Take, Call: m.called, Open: m.hub.Open,
 		Told: func(from string, msg any) {
@@ -206,7 +206,7 @@ func (m *Manager) assemble() error {
 			m.tasks.Told(from, msg)
 		}, Left: m.hub.Left})
 	m.cluster.Refuse(m.nodes.Refuse)
-	m.accesses = access.NewBook(m.node, cfg.Logger)
+	m.accesses = visits.NewBook(m.node, cfg.Logger)
 	m.tasks = tasks.New(tasks.Config{Node: m.node, Peers: m.peers, Self: m.own.Credentials.Peer().NodeID,
 		Schedules: cfg.Schedules, Settle: settle, Logger: cfg.Logger})
 	m.service = m.newServices()
@@ -294,7 +294,7 @@ func (m *Manager) initialize(ctx context.Context, ca *pki.CA) error {
 func (m *Manager) checkKeys() error { return m.own.CheckState(m.store) }
 
 // managers lists where all managers are.
-func (m *Manager) managers() []wire.ManagerAddress { return nodes.Addresses(m.node) }
+func (m *Manager) managers() []wire.ManagerAddress { return membership.Addresses(m.node) }
 
 func (m *Manager) path(name string) string { return filepath.Join(m.cfg.DataDir, name) }
 

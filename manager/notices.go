@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/notices"
-	"kiosc/manager/site"
+	"kiosc/manager/service/notices"
+	"kiosc/manager/service/site"
 )
 
 // newNotices makes what sends notices while this manager leads.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager"
-	"kiosc/manager/notices"
+	"kiosc/manager/service/notices"
 )
 
 // receiver is what the webhook leads to. It takes no notices until it is open.

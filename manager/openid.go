@@ -1,8 +1,8 @@
 package manager
 
 import (
-	"kiosc/manager/oidc"
-	"kiosc/manager/people"
+	"kiosc/manager/external/oidc"
+	"kiosc/manager/service/people"
 )
 
 // OpenIDConfig is the OpenID provider at which people can log in, and what its groups give.

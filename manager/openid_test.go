@@ -17,8 +17,8 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed/openid"
 	"kiosc/manager"
-	"kiosc/manager/oidc"
-	"kiosc/manager/people"
+	"kiosc/manager/external/oidc"
+	"kiosc/manager/service/people"
 )
 
 const (

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/agents"
-	"kiosc/manager/care"
-	"kiosc/manager/certificates"
-	"kiosc/manager/figures"
-	"kiosc/manager/keys"
-	"kiosc/manager/peers"
-	"kiosc/manager/tasks"
-	"kiosc/manager/upstream"
+	"kiosc/manager/control/agents"
+	"kiosc/manager/control/lifecycle"
+	"kiosc/manager/control/tasks"
+	"kiosc/manager/control/usage"
+	"kiosc/manager/node/keys"
+	"kiosc/manager/node/peers"
+	"kiosc/manager/service/upstream"
+	"kiosc/manager/web/acme"
 )
 
 // settle is how long a new leader waits with the periodic tasks: agents come back to it within seconds.
@@ -23,15 +23,15 @@ const settle = 10 * time.Second
 
 // TaskNames are those of all periodic tasks. Some of them exist only with certain settings.
 var TaskNames = []string{"check", "drop-uploads", "prune-timeline", "sync", "stop-expired", "stop-inactive", "orphans",
-	ldapTask, upstream.SyncTask, backupTask, certificates.TaskName}
+	ldapTask, upstream.SyncTask, backupTask, acme.TaskName}
 
 // periodic are the tasks that the leader does now and then. Settings may give each another schedule.
 func (m *Manager) periodic() []tasks.Task {
-	care := care.New(care.Config{
+	care := lifecycle.New(lifecycle.Config{
 		Node:          m.node,
 		Figures:       m.figures,
 		MaxInactivity: m.service.Apps.MaxInactivity,
-		Grace:         func() time.Duration { return cmp.Or(m.now().SyncGrace, care.DefaultGrace) },
+		Grace:         func() time.Duration { return cmp.Or(m.now().SyncGrace, lifecycle.DefaultGrace) },
 		KeepSilent:    func() bool { return m.now().KeepSilent },
 		Logger:        m.cfg.Logger,
 	})
@@ -98,7 +98,7 @@ func (m *Manager) called(ctx context.Context, from, method string, body []byte) 
 		return m.peers.Look(ctx, body)
 	case method == keys.Method:
 		return m.keeper.Serve(from, body)
-	case method == figures.Method:
+	case method == usage.Method:
 		return m.figures.Serve(body)
 	}
 	return m.nodes.Call(ctx, from, method, body)

@@ -14,7 +14,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/manager"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // run has a task run, once the leader is ready for it.

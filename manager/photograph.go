@@ -18,8 +18,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/apps"
-	"kiosc/manager/screenshot"
+	"kiosc/manager/external/screenshot"
+	"kiosc/manager/service/apps"
 	"kiosc/proxy"
 	"kiosc/webui"
 )

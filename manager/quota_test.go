@@ -13,8 +13,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager"
-	"kiosc/manager/apps"
-	"kiosc/manager/bootstrap"
+	"kiosc/manager/node/bootstrap"
+	"kiosc/manager/service/apps"
 )
 
 // quotas are a project's.

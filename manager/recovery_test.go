@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager"
-	"kiosc/manager/backup"
-	"kiosc/manager/site"
+	"kiosc/manager/node/backup"
+	"kiosc/manager/service/site"
 )
 
 func TestBackupAndRestore(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed"
-	"kiosc/manager/backup"
-	"kiosc/manager/datadir"
-	"kiosc/manager/site"
+	"kiosc/manager/node/backup"
+	"kiosc/manager/node/datadir"
+	"kiosc/manager/service/site"
 )
 
 var writeRelease = flag.String("write-release", "", "create testdata/releases/COMMIT.zip with that commit's binary")

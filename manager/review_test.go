@@ -17,7 +17,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/manager"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 // echo is an app that shows the request that it has got, and answers nothing at /broken.

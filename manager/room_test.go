@@ -11,8 +11,8 @@ import (
 
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/disk"
-	"kiosc/manager/site"
+	"kiosc/manager/node/disk"
+	"kiosc/manager/service/site"
 )
 
 // log is the whole log of a container.

@@ -18,9 +18,9 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/manager"
-	"kiosc/manager/backup"
-	"kiosc/manager/peers"
-	"kiosc/manager/site"
+	"kiosc/manager/node/backup"
+	"kiosc/manager/node/peers"
+	"kiosc/manager/service/site"
 )
 
 // agent runs a real agent until the end of the test, and returns its directory.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"kiosc/cluster/wire"
-	"kiosc/manager/datadir"
-	"kiosc/manager/metrics"
+	"kiosc/manager/external/metrics"
+	"kiosc/manager/node/datadir"
 	"kiosc/proxy"
 )
 

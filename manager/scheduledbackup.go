@@ -7,21 +7,21 @@ import (
 	"io"
 	"time"
 
+	"kiosc/cluster/blob/s3"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/manager/auth"
-	"kiosc/manager/backup"
-	"kiosc/manager/bucket"
-	"kiosc/manager/datadir"
-	"kiosc/manager/tasks"
-	"kiosc/manager/timeline"
+	"kiosc/manager/control/tasks"
+	"kiosc/manager/node/backup"
+	"kiosc/manager/node/datadir"
+	"kiosc/manager/service/timeline"
 )
 
 // BackupConfig says where the leader keeps backups of its own. They need a passphrase.
 type BackupConfig struct {
 	Dir string // empty for none
 	// Bucket is the one that Dir is the address of; nil where it is a directory.
-	Bucket     *bucket.Bucket
+	Bucket     *s3.Bucket
 	Passphrase string
 	Keep       int // how many there are at most
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager"
-	"kiosc/manager/backup"
+	"kiosc/manager/node/backup"
 )
 
 func TestTheLeaderKeepsBackups(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/dispatch"
+	"kiosc/manager/control/dispatch"
 )
 
 const (

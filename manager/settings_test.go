@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // differentSettings has two of three managers agree on one setting, and none on another. What only one knows, as during

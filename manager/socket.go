@@ -13,7 +13,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/api"
-	"kiosc/manager/incoming"
+	"kiosc/manager/web/incoming"
 )
 
 // listenAdmin opens the admin socket. Only the owner of the data directory may connect.

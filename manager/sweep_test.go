@@ -10,9 +10,9 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/apps"
-	"kiosc/manager/bootstrap"
-	"kiosc/manager/site"
+	"kiosc/manager/node/bootstrap"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/site"
 )
 
 func TestCommandsOnAllContainers(t *testing.T) {

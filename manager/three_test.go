@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager"
-	"kiosc/manager/people"
-	"kiosc/manager/site"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/site"
 )
 
 // turn is a test that finds three managers that vote, and leaves them so unless it is the last of its cluster. What

@@ -3,8 +3,8 @@ package manager
 import (
 	"time"
 
-	"kiosc/manager/tasks"
-	"kiosc/manager/upstream"
+	"kiosc/manager/control/tasks"
+	"kiosc/manager/service/upstream"
 )
 
 // upstreamTimeout ends a sync with the upstream site. One of 5,000 users and 2,000 projects takes seconds.

@@ -17,9 +17,9 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
-	"kiosc/manager/site"
-	"kiosc/manager/upstream"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/upstream"
 )
 
 // target is the setting of a site that takes over from another.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func TestUsers(t *testing.T) {

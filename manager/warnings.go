@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"kiosc/manager/datadir"
+	"kiosc/manager/node/datadir"
 )
 
 // warnings are sentences for operators about this manager, of all parts that have any. They are asked for every second,

@@ -12,13 +12,13 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
-	"kiosc/manager/access"
 	"kiosc/manager/api"
-	"kiosc/manager/certificates"
-	"kiosc/manager/compress"
-	"kiosc/manager/incoming"
+	"kiosc/manager/control/visits"
+	"kiosc/manager/external/tracing"
 	"kiosc/manager/locale"
-	"kiosc/manager/tracing"
+	"kiosc/manager/web/acme"
+	"kiosc/manager/web/compress"
+	"kiosc/manager/web/incoming"
 	"kiosc/proxy"
 	"kiosc/webui"
 )
@@ -30,7 +30,7 @@ type WebConfig struct {
 	CertFile, KeyFile string
 	SelfSigned        bool
 	// ACME is a CA that issues certificates for Site and Apps. Until there is one, the manager shows its own.
-	ACME certificates.Settings
+	ACME acme.Settings
 	// TrustedProxies are where proxies in front connect from.
 	TrustedProxies []netip.Prefix
 	// Site is the address of Kiosc's own pages; nil where nobody has said. Apps gives apps hosts of their own; nil for
@@ -146,7 +146,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		Secure:     func(c *fiber.Ctx) bool { return prefix != "" || secure(c) },
 		SameOrigin: proxy.SameOrigin,
 		Strayed: func(container, user, request string) {
-			m.accesses.Failed(access.Failure{
+			m.accesses.Failed(visits.Failure{
 				Container: container,
 				User:      user,
 				Reason:    state.AppStrayed,

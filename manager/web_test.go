@@ -15,7 +15,7 @@ import (
 
 	"kiosc/deploy/testbed"
 	"kiosc/manager"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 	"kiosc/proxy"
 	"kiosc/webui"
 )

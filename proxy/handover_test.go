@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"kiosc/cluster/handover"
+	"kiosc/cluster/handoff"
 	"kiosc/cluster/wire"
 )
 
@@ -22,22 +22,22 @@ var ways = map[string]func(t *testing.T, app string) dialer{
 
 // onThisMachine is what a manager has of an agent on its own machine, for all tests of the package. The agent dials
 // whatever address it is asked for.
-var onThisMachine = sync.OnceValues(func() (*handover.Invitation, error) {
+var onThisMachine = sync.OnceValues(func() (*handoff.Invitation, error) {
 	dir, err := os.MkdirTemp("", "kiosc")
 	if err != nil {
 		return nil, err
 	}
-	l, err := handover.Listen(filepath.Join(dir, "apps.sock"))
+	l, err := handoff.Listen(filepath.Join(dir, "apps.sock"))
 	if err != nil {
 		return nil, err
 	}
 	go l.Serve(context.Background())
 	i := l.Invite()
-	agent, err := handover.Connect(context.Background(), i.Offer)
+	agent, err := handoff.Connect(context.Background(), i.Offer)
 	if err != nil {
 		return nil, err
 	}
-	go agent.Serve(context.Background(), 10_000, func(ctx context.Context, to wire.ProxyHeader, give handover.Give) {
+	go agent.Serve(context.Background(), 10_000, func(ctx context.Context, to wire.ProxyHeader, give handoff.Give) {
 		conn, err := net.Dial("tcp", to.Container)
 		if err != nil {
 			give(nil, &wire.ProxyAnswer{Error: err.Error()})
@@ -79,11 +79,11 @@ func kept(d dialer) dialer {
 		if err != nil {
 			return nil, err
 		}
-		return keptConn{conn.(*handover.Conn)}, nil
+		return keptConn{conn.(*handoff.Conn)}, nil
 	}
 }
 
-type keptConn struct{ *handover.Conn }
+type keptConn struct{ *handoff.Conn }
 
 func (keptConn) Rest()          {}
 func (c keptConn) Resume() bool { return staysQuiet(c.Quiet) }

@@ -7,7 +7,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 func (ui *UI) registerAdmin(app *fiber.App) {

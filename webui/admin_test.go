@@ -15,7 +15,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // fakeTasks are two tasks, one of which has failed.

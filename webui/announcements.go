@@ -9,7 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/notices"
+	"kiosc/manager/service/notices"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 // askField is the field in which a form brings along the question that is asked before it counts. The page's script

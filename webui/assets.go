@@ -11,7 +11,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/manager/compress"
+	"kiosc/manager/web/compress"
 )
 
 // The built assets. The folder always has a placeholder, so that Kiosc compiles before they were built.

@@ -12,9 +12,9 @@ import (
 
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/timeline"
 )
 
 func (ui *UI) registerContainers(app *fiber.App) {

@@ -11,9 +11,9 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
+	"kiosc/manager/service/apps"
 )
 
 func (ui *UI) registerCreate(app *fiber.App) {

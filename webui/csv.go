@@ -8,7 +8,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/timeline"
 )
 
 // downloadTimeline sends the newest events that a filter finds as a table for spreadsheets.

@@ -8,7 +8,7 @@ import (
 
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/ldap"
-	"kiosc/manager/people"
+	"kiosc/manager/external/ldap"
 	"kiosc/manager/service"
+	"kiosc/manager/service/people"
 )
 
 // oneUser is a directory for the domain ACME with one user, or one that is down.

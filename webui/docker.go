@@ -9,8 +9,8 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/human"
-	"kiosc/manager/apps"
-	"kiosc/manager/site"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/site"
 )
 
 func (ui *UI) registerDocker(app *fiber.App) {

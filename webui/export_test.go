@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 // Hurry shortens the intervals of event streams and sets how many there may be.

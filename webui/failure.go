@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
+	"kiosc/manager/service/apps"
 )
 
 // failure is what people see of an app that has ended without anybody's wish.

@@ -11,10 +11,10 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/human"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
-	"kiosc/manager/figures"
+	"kiosc/manager/control/usage"
 	"kiosc/manager/locale"
+	"kiosc/manager/service/apps"
 )
 
 func (ui *UI) registerFigures(app *fiber.App) {
@@ -47,14 +47,14 @@ type plot struct {
 }
 
 const (
-	plotWidth  = figures.Kept
+	plotWidth  = usage.Kept
 	plotHeight = 40
 )
 
 // noFigures is what a page shows before there are any.
 const noFigures = "No data yet."
 
-type figuresOf func(s *apps.Service, ctx context.Context, a auth.Actor, id string) (figures.Report, error)
+type figuresOf func(s *apps.Service, ctx context.Context, a auth.Actor, id string) (usage.Report, error)
 
 // figuresBy serves the figures of something.
 func (ui *UI) figuresBy(of figuresOf) handler {
@@ -77,7 +77,7 @@ func (ui *UI) figures(v *visit, kind, id string, of figuresOf) figuresPart {
 	defer cancel()
 	report, err := of(ui.svc.Apps, ctx, v.Actor, id)
 	if err != nil {
-		report = figures.Report{}
+		report = usage.Report{}
 	}
 	part := drawFigures(report)
 	part.Source = "/containers/ajax/figures/" + kind + "/" + id
@@ -93,10 +93,10 @@ func (f figuresPart) in(l locale.Language) figuresPart {
 	return f
 }
 
-func drawFigures(r figures.Report) figuresPart {
+func drawFigures(r usage.Report) figuresPart {
 	step := r.Step
 	if step == 0 {
-		step = int(figures.DefaultEvery.Seconds())
+		step = int(usage.DefaultEvery.Seconds())
 	}
 	part := figuresPart{Every: max(step, 2)}
 	if len(r.Points) == 0 {
@@ -123,7 +123,7 @@ func drawFigures(r figures.Report) figuresPart {
 		part.Plots = append(part.Plots, p)
 	}
 	if r.Restarts > 0 {
-		part.Notice = fmt.Sprintf("Restarts in the last %d minutes: %d.", step*figures.Kept/60, r.Restarts)
+		part.Notice = fmt.Sprintf("Restarts in the last %d minutes: %d.", step*usage.Kept/60, r.Restarts)
 	}
 	return part
 }
@@ -133,21 +133,21 @@ func drawFigures(r figures.Report) figuresPart {
 var quantities = []struct {
 	key, label string
 	least      float64
-	of         func(figures.Usage) float64
+	of         func(usage.Usage) float64
 	text       func(float64) string
 }{
-	{"cpu", "CPU", 0.05, func(u figures.Usage) float64 { return u.CPU }, cpusText},
-	{"memory", "Memory", 8 << 20, func(u figures.Usage) float64 { return u.Memory }, human.Bytes[float64]},
-	{"received", "Network in", 2000, func(u figures.Usage) float64 { return u.Received }, rateText},
-	{"sent", "Network out", 2000, func(u figures.Usage) float64 { return u.Sent }, rateText},
+	{"cpu", "CPU", 0.05, func(u usage.Usage) float64 { return u.CPU }, cpusText},
+	{"memory", "Memory", 8 << 20, func(u usage.Usage) float64 { return u.Memory }, human.Bytes[float64]},
+	{"received", "Network in", 2000, func(u usage.Usage) float64 { return u.Received }, rateText},
+	{"sent", "Network out", 2000, func(u usage.Usage) float64 { return u.Sent }, rateText},
 }
 
 // spanOf is how many steps a plot shows: all that are kept, or the fewer since the first point.
-func spanOf(points []figures.Point, step int) int {
+func spanOf(points []usage.Point, step int) int {
 	if len(points) == 0 {
-		return figures.Kept
+		return usage.Kept
 	}
-	return min(int(points[len(points)-1].At-points[0].At)/step+1, figures.Kept)
+	return min(int(points[len(points)-1].At-points[0].At)/step+1, usage.Kept)
 }
 
 // shortly is a time before now, in words.
@@ -193,7 +193,7 @@ func rateText(n float64) string {
 
 // draw gives the points' line, and the area below it, over as many steps as are shown. The last point is at the right;
 // where points are missing, both have a gap.
-func draw(points []figures.Point, step, shown int, most float64, of func(figures.Usage) float64) (line, area string) {
+func draw(points []usage.Point, step, shown int, most float64, of func(usage.Usage) float64) (line, area string) {
 	last, wide := points[len(points)-1].At, float64(plotWidth)/float64(shown)
 	var l, a strings.Builder
 	begin := -1.0

@@ -9,25 +9,25 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/figures"
+	"kiosc/manager/control/usage"
 )
 
 // fakeFigures stands in for figures that come from Docker hosts over minutes.
 type fakeFigures struct {
 	mu     sync.Mutex
-	of     figures.Of
-	report figures.Report
+	of     usage.Of
+	report usage.Report
 	err    error
 }
 
-func (f *fakeFigures) Report(_ context.Context, of figures.Of) (figures.Report, error) {
+func (f *fakeFigures) Report(_ context.Context, of usage.Of) (usage.Report, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.of = of
 	return f.report, f.err
 }
 
-func (f *fakeFigures) set(r figures.Report, err error) {
+func (f *fakeFigures) set(r usage.Report, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.report, f.err = r, err
@@ -37,21 +37,21 @@ func TestFiguresArePlotted(t *testing.T) {
 	s := newSite(t)
 	c := s.Container("app")
 	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "No data yet.")
-	s.figures.set(figures.Report{}, fault.New(fault.Unavailable, "No leader."))
+	s.figures.set(usage.Report{}, fault.New(fault.Unavailable, "No leader."))
 	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "No data yet.", "the page comes all the same")
 	require.Equal(t, 503, s.get("guest", "/containers/ajax/figures/container/"+c).status)
 
-	use := func(cpu float64) figures.Usage {
-		return figures.Usage{CPU: cpu, Memory: 512 << 20, Received: 12_300, Sent: 0}
+	use := func(cpu float64) usage.Usage {
+		return usage.Usage{CPU: cpu, Memory: 512 << 20, Received: 12_300, Sent: 0}
 	}
 	now := use(1.5)
-	s.figures.set(figures.Report{
+	s.figures.set(usage.Report{
 		Now:         &now,
 		MemoryLimit: 1 << 30,
 		Containers:  1,
 		Restarts:    2,
 		Step:        15,
-		Points: []figures.Point{
+		Points: []usage.Point{
 			{At: 1500, Usage: use(1)}, {At: 1515, Usage: use(2)}, {At: 1560, Usage: use(0)},
 			{At: 1575, Usage: use(1.5)}},
 	}, nil)
@@ -62,7 +62,7 @@ func TestFiguresArePlotted(t *testing.T) {
 		require.Contains(t, page, text)
 	}
 	require.Contains(t, page, `d="M0 20L40 20L80 1M160 39L200 39L240 10.5"`, "a gap, and the highest at the top")
-	require.Equal(t, figures.Of{Container: c}, s.figures.of)
+	require.Equal(t, usage.Of{Container: c}, s.figures.of)
 
 	var live struct {
 		Every int
@@ -71,16 +71,16 @@ func TestFiguresArePlotted(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(s.get("guest", "/containers/ajax/figures/project/"+s.Project).body),
 		&live))
 	require.Equal(t, 15, live.Every)
-	require.Equal(t, figures.Of{Project: s.Project}, s.figures.of)
+	require.Equal(t, usage.Of{Project: s.Project}, s.figures.of)
 	require.Equal(t, "1.50 CPUs", live.Plots[0].Value)
 	require.Contains(t, s.get("guest", "/containers/"+s.Project).body, "Usage of all containers")
 
-	idle := figures.Usage{CPU: 0.001, Received: 36.6}
-	s.figures.set(figures.Report{Now: &idle, Step: 15, Points: []figures.Point{{At: 15, Usage: idle}}}, nil)
+	idle := usage.Usage{CPU: 0.001, Received: 36.6}
+	s.figures.set(usage.Report{Now: &idle, Step: 15, Points: []usage.Point{{At: 15, Usage: idle}}}, nil)
 	page = s.get("guest", "/containers/detail/"+c).body
 	require.Contains(t, page, `d="M0 `, "the first point fills the plot")
 	require.Contains(t, page, "peak &lt; 0.01 CPUs (last 15 seconds)")
 	require.Contains(t, page, "&lt; 1 kB/s")
-	s.figures.set(figures.Report{Now: &idle, Step: 15, Points: []figures.Point{{At: 15}, {At: 3600}}}, nil)
+	s.figures.set(usage.Report{Now: &idle, Step: 15, Points: []usage.Point{{At: 15}, {At: 3600}}}, nil)
 	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "(last hour)")
 }

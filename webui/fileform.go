@@ -8,8 +8,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
-	"kiosc/manager/files"
-	"kiosc/manager/incoming"
+	"kiosc/manager/service/files"
+	"kiosc/manager/web/incoming"
 )
 
 // fileForm is the form for a file or folder.

@@ -11,9 +11,9 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
-	"kiosc/manager/files"
-	"kiosc/manager/incoming"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/files"
+	"kiosc/manager/service/projects"
+	"kiosc/manager/web/incoming"
 )
 
 func (ui *UI) registerFiles(app *fiber.App) {

@@ -13,8 +13,8 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/files"
 	"kiosc/manager/service"
+	"kiosc/manager/service/files"
 )
 
 // sendForm sends a form as a browser does: fields as name and value in turns, then files as their field, name and

@@ -3,9 +3,9 @@ package webui
 import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/projects"
-	"kiosc/manager/site"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/projects"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/timeline"
 )
 
 // firstStep is something that a new site needs. Whether it is done is looked up, and not remembered.

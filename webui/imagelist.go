@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 func (ui *UI) registerImageAllowList(app *fiber.App) {

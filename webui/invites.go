@@ -8,8 +8,8 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/projects"
 )
 
 func (ui *UI) registerInvites(app *fiber.App) {

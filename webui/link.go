@@ -9,9 +9,9 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
+	"kiosc/manager/service/apps"
 )
 
 // LinkCookie begins the names of the cookies of those who have opened a link to an app, before the container's id and

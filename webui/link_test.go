@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 	"kiosc/webui"
 )
 

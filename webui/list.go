@@ -9,8 +9,8 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/human"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 )
 
 func (ui *UI) registerList(app *fiber.App) {

@@ -10,9 +10,9 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
+	"kiosc/manager/service/apps"
 )
 
 // liveState is what changes of a container while people look at it. Its JSON is what the pages' scripts, and those

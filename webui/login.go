@@ -9,8 +9,8 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
 	"kiosc/manager/service"
+	"kiosc/manager/service/people"
 )
 
 func (ui *UI) registerLogin(app *fiber.App) {

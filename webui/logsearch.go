@@ -8,7 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 // choice is one of several.

@@ -10,9 +10,9 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed"
-	"kiosc/manager/mail"
-	"kiosc/manager/projects"
+	"kiosc/manager/external/mail"
 	"kiosc/manager/service"
+	"kiosc/manager/service/projects"
 )
 
 // outbox takes mails.

@@ -10,7 +10,7 @@ import (
 
 	"kiosc/docs"
 	"kiosc/manager/service"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // TestTheManualsLinksLeadSomewhere follows each link between the manual's pages, to the heading that it names.

@@ -10,8 +10,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/projects"
 )
 
 func (ui *UI) registerMembers(app *fiber.App) {

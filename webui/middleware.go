@@ -9,11 +9,11 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
-	"kiosc/manager/incoming"
 	"kiosc/manager/locale"
 	"kiosc/manager/service"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/web/incoming"
 )
 
 // SessionCookie is the name of the cookie that has a login's secret, behind Options.CookiePrefix.

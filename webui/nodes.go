@@ -12,8 +12,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
-	"kiosc/manager/site"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/site"
 )
 
 func (ui *UI) registerNodes(app *fiber.App) {

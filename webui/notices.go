@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/notices"
+	"kiosc/manager/service/notices"
 )
 
 const mailsPath = notices.Page + "mails"

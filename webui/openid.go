@@ -6,8 +6,8 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/manager/oidc"
-	"kiosc/manager/people"
+	"kiosc/manager/external/oidc"
+	"kiosc/manager/service/people"
 )
 
 // The addresses that people and providers know from SODAR.

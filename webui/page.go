@@ -17,8 +17,8 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
-	"kiosc/manager/notices"
-	"kiosc/manager/site"
+	"kiosc/manager/service/notices"
+	"kiosc/manager/service/site"
 )
 
 //go:embed templates

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 // perPage is how many containers a list shows at once: browsers need seconds to lay out a thousand.

@@ -9,8 +9,8 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
-	"kiosc/manager/incoming"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/web/incoming"
 )
 
 // valuePrefix begins the names of what links and forms say for an app's parameters, such as p.dataset=GSE123.

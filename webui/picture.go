@@ -10,7 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
-	"kiosc/manager/incoming"
+	"kiosc/manager/web/incoming"
 )
 
 func (ui *UI) registerPictures(app *fiber.App) {

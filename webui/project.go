@@ -11,7 +11,7 @@ import (
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/projects"
 )
 
 // projectsPath is the address of the list of projects.

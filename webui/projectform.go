@@ -10,7 +10,7 @@ import (
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/projects"
 )
 
 // publicChoices are the roles that all users can have in a project.

@@ -9,7 +9,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/projects"
 )
 
 func (ui *UI) registerQuotas(app *fiber.App) {

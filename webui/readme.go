@@ -8,7 +8,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
-	"kiosc/manager/markdown"
+	"kiosc/manager/web/markdown"
 )
 
 // readmeView is a stored readme. One from an older version, an import or an upstream site may exceed the limits of

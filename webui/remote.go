@@ -10,7 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
-	"kiosc/manager/upstream"
+	"kiosc/manager/service/upstream"
 )
 
 // remotePath is the tab of remote sites.

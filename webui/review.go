@@ -8,7 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 // errKnown is for people whom the app, and those who manage it, would know by name.

@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/search"
+	"kiosc/manager/service/search"
 )
 
 func (ui *UI) registerSearch(app *fiber.App) {

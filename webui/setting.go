@@ -11,7 +11,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/incoming"
+	"kiosc/manager/web/incoming"
 )
 
 // stream is an answer of events. Several feeds may send to it at once.

@@ -8,8 +8,8 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/projects"
 )
 
 func (ui *UI) registerTemplates(app *fiber.App) {

@@ -14,7 +14,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/timeline"
 )
 
 func (ui *UI) registerTimeline(app *fiber.App) {

@@ -13,7 +13,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func (ui *UI) registerTokens(app *fiber.App) {

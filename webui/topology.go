@@ -12,7 +12,7 @@ import (
 	"kiosc/cluster/human"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 const topologyPath = "/kioscadmin/overview/topology"

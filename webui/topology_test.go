@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // boxes are the widths in the pictures of hosts, by the containers that they lead to.

@@ -10,7 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 const dockerTab = "/kioscadmin/overview/docker"

@@ -13,8 +13,8 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
-	"kiosc/manager/site"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/timeline"
 )
 
 // dockerID is the node in whose Docker things are removed; addresses have ids of this form.

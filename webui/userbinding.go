@@ -9,7 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func (ui *UI) registerBindings(app *fiber.App) {

@@ -6,7 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func (ui *UI) registerUsers(app *fiber.App) {

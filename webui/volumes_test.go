@@ -10,7 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 // mount changes the instance mode and the volumes of a container.

@@ -27,7 +27,7 @@
 //	                     XChaCha20-Poly1305 of the plain text, with what is before the nonce and the context as associated data
 //
 // Both the CA and the cluster key can be replaced by others while the cluster goes on. A node then trusts two CAs, and
-// a manager has two keys, for as long as not everybody has the next one; manager/keys leads them through that.
+// a manager has two keys, for as long as not everybody has the next one; manager/node/keys leads them through that.
 //
 // What must always hold:
 //   - Only TLS 1.3 is spoken, each side shows a certificate of a CA that the other trusts, and a client talks to

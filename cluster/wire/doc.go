@@ -53,7 +53,7 @@
 // unknown type is an error, so a new type is sent only to a side whose version knows it.
 //
 // Where an agent and a manager are on one machine, they also have a Unix socket between them, for connections to apps
-// that go as sockets; see cluster/handover. Each packet on it is one message.
+// that go as sockets; see cluster/handoff. Each packet on it is one message.
 //
 // # What must always hold
 //

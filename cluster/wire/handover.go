@@ -6,7 +6,7 @@ import (
 )
 
 // HandoverOffer tells an agent where it can hand connections to apps over as sockets, if it is on the manager's
-// machine; see cluster/handover.
+// machine; see cluster/handoff.
 type HandoverOffer struct {
 	Boot   string // the machine's, other after each start of it
 	Path   string // of the Unix socket on which the manager listens

@@ -26,7 +26,7 @@ func uuidOf(t *testing.T, body []byte) string {
 func TestContainersFetchSmallFiles(t *testing.T) {
 	t.Parallel()
 	const image = "kiosc-test/bytes:files"
-	testbed.Image(t, image, "kiosc/deploy/testbed/bytesapp")
+	testbed.Image(t, image, "kiosc/deploy/testbed/apps/bytesapp")
 	k := testbed.Start(t)
 	project := k.Project()
 	file := k.Upload(project, "my data.csv", []byte("a,b\n1,2\n"))

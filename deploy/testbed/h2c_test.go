@@ -13,7 +13,7 @@ import (
 // TestAnAppThatSpeaksHTTP2Only is reached once its container says so.
 func TestAnAppThatSpeaksHTTP2Only(t *testing.T) {
 	t.Parallel()
-	testbed.Image(t, "kiosc-test/bytes:h2c", "kiosc/deploy/testbed/bytesapp")
+	testbed.Image(t, "kiosc-test/bytes:h2c", "kiosc/deploy/testbed/apps/bytesapp")
 	k := testbed.Start(t)
 	id := k.Create("gRPC", map[string]any{"repository": "kiosc-test/bytes", "tag": "h2c", "protocol": "h2c",
 		"environment": map[string]any{"PROTOCOL": "h2c"}})

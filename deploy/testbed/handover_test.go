@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/deploy/testbed"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // TestAnAgentDiesWhoseSocketsManagersHave: it ends the answers that are under way, which nobody takes for whole, and
 // the next agent hands sockets over again. A manager that takes none says why.
 func TestAnAgentDiesWhoseSocketsManagersHave(t *testing.T) {
 	t.Parallel()
-	testbed.Image(t, "kiosc-test/bytes:handover", "kiosc/deploy/testbed/bytesapp")
+	testbed.Image(t, "kiosc-test/bytes:handover", "kiosc/deploy/testbed/apps/bytesapp")
 	c := testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: 1, Shared: true})
 	id := c.Create("Bytes", map[string]any{"repository": "kiosc-test/bytes", "tag": "handover"})
 	c.Act("start", id)

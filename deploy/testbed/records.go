@@ -15,7 +15,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
-	"kiosc/manager/datadir"
+	"kiosc/manager/node/datadir"
 )
 
 // records are the raw values of a state by "bucket/key".

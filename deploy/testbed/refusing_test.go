@@ -14,7 +14,7 @@ import (
 // TestAnAppThatRefusesConnectionsIsNamedInItsLog has a real app that listens on another port than it was said to.
 func TestAnAppThatRefusesConnectionsIsNamedInItsLog(t *testing.T) {
 	t.Parallel()
-	testbed.Image(t, "kiosc-test/bytes:refusing", "kiosc/deploy/testbed/bytesapp")
+	testbed.Image(t, "kiosc-test/bytes:refusing", "kiosc/deploy/testbed/apps/bytesapp")
 	k := testbed.Start(t)
 	id := k.Create("Refusing", map[string]any{"repository": "kiosc-test/bytes", "tag": "refusing",
 		"container_port": 8081})

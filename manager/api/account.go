@@ -5,7 +5,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 // registerAccounts adds the addresses of users as administrators see them, and of their API tokens. A user is named by

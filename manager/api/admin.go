@@ -9,9 +9,9 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
-	"kiosc/manager/site"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/site"
 )
 
 var adminMedia = media{"application/vnd.bihealth.kiosc-server.kioscadmin+json", []string{"1.0"}}

@@ -4,7 +4,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/notices"
+	"kiosc/manager/service/notices"
 )
 
 // registerAnnouncements adds the addresses by which administrators say something to everybody.

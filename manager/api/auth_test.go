@@ -14,7 +14,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 // TestRightsOfRoles sends every request as everybody. Each request meets objects of its own, so that none depends on

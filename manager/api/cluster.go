@@ -7,7 +7,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // registerCluster adds the addresses of the cluster, its nodes and its backups. A node is named by its id, the first

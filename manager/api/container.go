@@ -10,9 +10,9 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
-	"kiosc/manager/figures"
+	"kiosc/manager/control/usage"
+	"kiosc/manager/service/apps"
 )
 
 var containerMedia = media{"application/vnd.bihealth.kiosc-server.containers+json", []string{"1.0"}}
@@ -54,18 +54,18 @@ func (a *API) registerContainers(app *fiber.App) {
 		get(about{summary: "Download a container's whole log", right: auth.ViewLogs, text: "text/plain",
 			query: append([]query{{"format", "string", "text, or jsonl for a JSON object each line"}}, logQueries...)})
 	a.route(api, "/stats/:container<guid>", containerMedia, reading(a.showFigures)).
-		get(about{summary: "Show what a container uses", right: auth.ViewContainer, out: figures.Report{}})
+		get(about{summary: "Show what a container uses", right: auth.ViewContainer, out: usage.Report{}})
 	a.route(api, "/stats/project/:project<guid>", containerMedia, reading(a.showProjectFigures)).
 		get(about{
 			summary: "Show what the containers of a project use",
 			right:   auth.ViewContainer,
-			out:     figures.Report{},
+			out:     usage.Report{},
 		})
 	a.route(api, "/stats/node/:node<guid>", containerMedia, reading(a.showNodeFigures)).
 		get(about{
 			summary: "Show what the containers of a Docker host use",
 			right:   auth.Administer,
-			out:     figures.Report{},
+			out:     usage.Report{},
 		})
 	a.route(api, "/create/:project<guid>", containerMedia, methods{fiber.MethodPost: a.createContainer}).
 		post(about{

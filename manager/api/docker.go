@@ -4,7 +4,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // registerDocker adds the addresses of what Docker hosts have. The original has none.

@@ -10,7 +10,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/timeline"
 )
 
 // exportedEvent is a line of an export of the timeline.

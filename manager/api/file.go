@@ -10,8 +10,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/files"
-	"kiosc/manager/incoming"
+	"kiosc/manager/service/files"
+	"kiosc/manager/web/incoming"
 )
 
 var filesMedia = media{"application/vnd.bihealth.sodar-core.filesfolders+json", []string{"2.0"}}

@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/files"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
+	"kiosc/manager/service/files"
 )
 
 // part is a field of a form, or a file where it has a name.

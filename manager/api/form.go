@@ -11,7 +11,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
-	"kiosc/manager/incoming"
+	"kiosc/manager/web/incoming"
 )
 
 // decodeForm reads a form, as browsers send it and as scripts do that say requests.post(url, data=…).

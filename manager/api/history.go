@@ -5,8 +5,8 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 )
 
 // versionJSON is a definition that a container has or had. Sent to the address that updates the container, it is taken

@@ -3,8 +3,8 @@ package api
 import (
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 )
 
 // registerImageAllowList adds the address of the image allow-list. The original has none.

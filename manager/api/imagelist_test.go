@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 func TestTheImageAllowListBindsEverybody(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
-	"kiosc/manager/incoming"
-	"kiosc/manager/movein"
+	"kiosc/manager/service/importer"
+	"kiosc/manager/web/incoming"
 )
 
 // registerImport adds the addresses by which an original Kiosc moves in. They are for the admin socket alone: an export
@@ -18,11 +18,11 @@ func (a *API) registerImport(api fiber.Router) {
 			right:   auth.Administer,
 			in:      importInput{},
 			file:    true,
-			out:     movein.Report{},
+			out:     importer.Report{},
 		})
 	a.route(api, "/import/start", adminMedia, methods{fiber.MethodPost: answer(a.startMoved)}).
 		post(about{summary: "Start up to ten apps that were taken over, as the owners of their projects",
-			right: auth.Administer, in: startInput{}, needs: []string{"containers"}, out: []movein.Started{}})
+			right: auth.Administer, in: startInput{}, needs: []string{"containers"}, out: []importer.Started{}})
 }
 
 // importInput says how much is taken over. Its fields come before the file.
@@ -34,13 +34,13 @@ type importInput struct {
 
 // importOriginal reads the export as it comes, and answers when all of it was taken over.
 func (a *API) importOriginal(c *fiber.Ctx, actor auth.Actor) error {
-	var report *movein.Report
+	var report *importer.Report
 	_, err := incoming.Form(c, func(fields map[string]string, f incoming.File) (err error) {
 		if report != nil {
 			return fault.Field("file", "Send one file.")
 		}
 		set := func(name string) bool { return fields[name] == "true" }
-		report, err = a.service.MoveIn.Import(c.UserContext(), actor, f, movein.Options{DryRun: set("dry_run"),
+		report, err = a.service.MoveIn.Import(c.UserContext(), actor, f, importer.Options{DryRun: set("dry_run"),
 			WithoutLogs: set("without_logs"), DropIPLimits: set("drop_ip_limits")})
 		return err
 	})
@@ -59,7 +59,7 @@ type startInput struct {
 	Containers []string `json:"containers"`
 }
 
-func (a *API) startMoved(c *fiber.Ctx, actor auth.Actor) ([]movein.Started, error) {
+func (a *API) startMoved(c *fiber.Ctx, actor auth.Actor) ([]importer.Started, error) {
 	in, err := body[startInput](c, "containers")
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/incoming"
+	"kiosc/manager/web/incoming"
 )
 
 // maxDepth is how deep JSON may be nested. Go would take ten thousand levels, at which other programs that read the

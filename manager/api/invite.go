@@ -7,7 +7,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/projects"
 )
 
 func (a *API) registerInvites(api fiber.Router) {

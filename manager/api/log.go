@@ -11,8 +11,8 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 )
 
 // logPage is a part of a container's log.

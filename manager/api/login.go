@@ -10,8 +10,8 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/incoming"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
+	"kiosc/manager/web/incoming"
 )
 
 var tokensMedia = media{"application/vnd.bihealth.sodar-core.tokens+json", []string{"1.0"}}

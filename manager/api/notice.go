@@ -5,7 +5,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/notices"
+	"kiosc/manager/service/notices"
 )
 
 var noticesMedia = media{"application/vnd.bihealth.kiosc-server.notices+json", []string{"1.0"}}

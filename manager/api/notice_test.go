@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/notices"
+	"kiosc/manager/service/notices"
 )
 
 func TestNotices(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
+	"kiosc/manager/service/apps"
 )
 
 // The proxy asks for every request. What was allowed is allowed no longer than it is true.

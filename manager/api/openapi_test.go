@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/files"
+	"kiosc/manager/service/files"
 )
 
 // describedAPI is the description as a client gets it, checked to be OpenAPI 3.1.

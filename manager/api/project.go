@@ -6,8 +6,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/projects"
 )
 
 var projectMedia = media{"application/vnd.bihealth.sodar-core.projectroles+json", []string{"1.0", "1.1", "2.0"}}

@@ -8,7 +8,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/projects"
 )
 
 // registerQuotas adds the addresses of quotas. The original has none.

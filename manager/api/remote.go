@@ -7,8 +7,8 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/incoming"
-	"kiosc/manager/upstream"
+	"kiosc/manager/service/upstream"
+	"kiosc/manager/web/incoming"
 )
 
 // registerRemote adds the one address where other sites ask, which show by a secret in it who they are.

@@ -6,7 +6,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func (a *API) registerRoles(api fiber.Router) {

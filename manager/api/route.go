@@ -11,8 +11,8 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/incoming"
 	"kiosc/manager/service"
+	"kiosc/manager/web/incoming"
 )
 
 // handler is a handler that knows who calls. Its error becomes the answer.

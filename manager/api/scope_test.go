@@ -10,7 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 // TestScopes has tokens of an owner, who may do everything, do what their scopes allow.

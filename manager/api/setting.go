@@ -9,7 +9,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/projects"
 )
 
 // settingsPlugin is the app of SODAR's that has a project's settings.

@@ -5,8 +5,8 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/site"
-	"kiosc/manager/upstream"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/upstream"
 )
 
 // registerSites adds the addresses of the upstream site, and of target sites. A target site is named by its name or its

@@ -6,8 +6,8 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 )
 
 // The original has no REST for templates; this is in the form of that for containers.

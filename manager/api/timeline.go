@@ -8,7 +8,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/timeline"
 )
 
 var timelineMedia = media{"application/vnd.bihealth.sodar-core.timeline+json", []string{"2.0"}}

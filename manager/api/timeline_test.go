@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 // told is what the tests read of the timeline.

@@ -5,7 +5,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func (a *API) registerUsers(api fiber.Router) {

@@ -1,7 +1,7 @@
 // Package auth holds who may do what, and how people and programs prove who they are.
 //
 // It owns the actor, the table of rights, password hashes and secrets. It reads the role that an actor has in a
-// project, and writes no state: manager/people finds out who the actor is.
+// project, and writes no state: manager/service/people finds out who the actor is.
 //
 // What must always hold: a right that isn't in the table is refused, and neither a password nor a secret can be had
 // back from what is stored.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/notices"
+	"kiosc/manager/service/notices"
 )
 
 const announcementsAt = "/kioscadmin/api/announcements/"

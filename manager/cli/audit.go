@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/people"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/timeline"
 )
 
 func newAudit() *cobra.Command {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/people"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/timeline"
 )
 
 func TestAuditCommands(t *testing.T) {

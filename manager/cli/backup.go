@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/backup"
-	"kiosc/manager/bucket"
+	"kiosc/cluster/blob/s3"
+	"kiosc/manager/node/backup"
 	"kiosc/manager/settings"
 )
 
@@ -101,7 +101,7 @@ const s3Help = "A file named s3://bucket/folder/name is taken from the S3 store 
 
 // openBackup opens a backup on this machine, or downloads one from an S3 store to a temporary file.
 func openBackup(ctx context.Context, v *settings.Values, file string) (*os.File, error) {
-	if !bucket.Is(file) {
+	if !s3.Is(file) {
 		f, err := os.Open(file)
 		if err != nil {
 			return nil, fmt.Errorf("opening the backup: %w", err)

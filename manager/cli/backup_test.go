@@ -14,8 +14,8 @@ import (
 
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
-	"kiosc/manager/backup"
 	"kiosc/manager/cli"
+	"kiosc/manager/node/backup"
 )
 
 const passphrase = "several words of which one is rare"

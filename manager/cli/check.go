@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // unwell are the reasons why a cluster is not as it should be.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/backup"
+	"kiosc/manager/node/backup"
+	"kiosc/manager/service/site"
 	"kiosc/manager/settings"
-	"kiosc/manager/site"
 )
 
 func newCluster() *cobra.Command {

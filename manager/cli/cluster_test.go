@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/cli"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // sample is a cluster of three managers, one of which is lost, and two Docker hosts.

@@ -19,9 +19,9 @@ import (
 	"kiosc/manager"
 	"kiosc/manager/auth"
 	"kiosc/manager/cli"
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/timeline"
 	"kiosc/manager/settings"
-	"kiosc/manager/timeline"
 )
 
 // administration are the commands of administrators, in an order in which each can be given, with the event that each

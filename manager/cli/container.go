@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 func newContainer() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 func newDocker() *cobra.Command {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 func TestDockerList(t *testing.T) {

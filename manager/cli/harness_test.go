@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/cli"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // fake is a manager's admin API that records what it is asked and answers what a test says.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 func newImageAllowList() *cobra.Command {

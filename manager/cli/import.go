@@ -15,11 +15,11 @@ import (
 
 	"kiosc/cluster/human"
 	exporting "kiosc/deploy/import"
-	"kiosc/manager/movein"
+	"kiosc/manager/service/importer"
 )
 
 func newImport() *cobra.Command {
-	var o movein.Options
+	var o importer.Options
 	var start, script bool
 	cmd := overREST(&cobra.Command{
 		Use: "import [FILE]", Short: "Take over what an original Kiosc had",
@@ -58,7 +58,7 @@ func newImport() *cobra.Command {
 		if err := show(cmd, c, raw, printReport); err != nil || !start || o.DryRun {
 			return err
 		}
-		var report movein.Report
+		var report importer.Report
 		if err := json.Unmarshal(raw, &report); err != nil {
 			return fmt.Errorf("reading the manager's answer: %w", err)
 		}
@@ -109,7 +109,7 @@ func (p *progress) Read(b []byte) (int, error) {
 }
 
 // printReport writes what became of an export for people: first what is left out, last what is to be done.
-func printReport(w io.Writer, r movein.Report) error {
+func printReport(w io.Writer, r importer.Report) error {
 	var rows [][]string
 	for _, c := range r.Counts {
 		rows = append(rows, []string{c.Kind, strconv.Itoa(c.New), strconv.Itoa(c.Here), strconv.Itoa(c.LeftOut)})
@@ -137,7 +137,7 @@ func printReport(w io.Writer, r movein.Report) error {
 	return err
 }
 
-func printMoved(w io.Writer, containers []*movein.ContainerReport) {
+func printMoved(w io.Writer, containers []*importer.ContainerReport) {
 	head := "\nContainers:\n"
 	var old []string
 	for _, c := range containers {
@@ -166,7 +166,7 @@ func printMoved(w io.Writer, containers []*movein.ContainerReport) {
 }
 
 // startMoved starts the apps that ran, some at a time.
-func (c *client) startMoved(cmd *cobra.Command, containers []*movein.ContainerReport) error {
+func (c *client) startMoved(cmd *cobra.Command, containers []*importer.ContainerReport) error {
 	names := make(map[string]string)
 	var ids []string
 	for _, one := range containers {
@@ -176,9 +176,9 @@ func (c *client) startMoved(cmd *cobra.Command, containers []*movein.ContainerRe
 	}
 	var failed []error
 	for len(ids) > 0 {
-		now := ids[:min(len(ids), movein.MaxStarts)]
+		now := ids[:min(len(ids), importer.MaxStarts)]
 		ids = ids[len(now):]
-		var started []movein.Started
+		var started []importer.Started
 		in := map[string]any{"containers": now}
 		if err := c.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/import/start", in, &started); err != nil {
 			return errors.Join(append(failed, err)...)

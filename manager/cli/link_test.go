@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/apps"
+	"kiosc/manager/service/apps"
 )
 
 func TestLinksOnTheCommandLine(t *testing.T) {

@@ -15,13 +15,13 @@ import (
 
 	"kiosc/agent"
 	"kiosc/agent/engine"
-	"kiosc/agent/guard"
+	"kiosc/agent/firewall"
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/journal"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 	"kiosc/manager"
-	"kiosc/manager/bootstrap"
+	"kiosc/manager/node/bootstrap"
 	"kiosc/manager/settings"
 )
 
@@ -95,7 +95,7 @@ func runAgent(ctx context.Context, v *settings.Values, identity pki.Identity, di
 		return fmt.Errorf("finding this program's file: %w", err)
 	}
 	cfg := v.Agent
-	cfg.Credentials, cfg.Guard = pki.NewCredentials(identity), guard.New(identity.NodeID)
+	cfg.Credentials, cfg.Guard = pki.NewCredentials(identity), firewall.New(identity.NodeID)
 	cfg.Dir, cfg.Managers, cfg.Token, cfg.Name, cfg.Build = dir, managers, v.JoinToken, v.Name, Version
 	cfg.DemoImage, cfg.Binary = bootstrap.DemoRepository+":"+bootstrap.DemoTag, binary
 	cfg.Engine, cfg.Logger = e, logger

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // nodeCommand makes a command that does one thing with one node and shows how it stands then.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/cli"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 func TestInspect(t *testing.T) {

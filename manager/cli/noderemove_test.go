@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 func TestNodeRemove_JSON(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
-	"kiosc/manager/projects"
+	"kiosc/manager/service/projects"
 )
 
 func newQuota() *cobra.Command {

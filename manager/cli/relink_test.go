@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func TestRelink(t *testing.T) {

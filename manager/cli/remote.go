@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/upstream"
+	"kiosc/manager/service/upstream"
 )
 
 func newSync() *cobra.Command {

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/site"
-	"kiosc/manager/upstream"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/upstream"
 )
 
 func TestSyncingWithTheUpstreamSite(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 const rotateHelp = "The command tells how far it is; Ctrl-C ends only the waiting. Given again while a rotation is\n" +

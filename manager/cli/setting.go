@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/manager/service/site"
 	"kiosc/manager/settings"
-	"kiosc/manager/site"
 )
 
 func newSettings() *cobra.Command {

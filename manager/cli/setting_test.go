@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/people"
-	"kiosc/manager/timeline"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/timeline"
 )
 
 // TestSettings_CountWhileManagersRun changes settings at one of two managers, which both have another one by a

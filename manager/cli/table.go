@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 // shortID is how much of an id a table shows; it is enough to name a node by.

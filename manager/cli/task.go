@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/human"
-	"kiosc/manager/site"
+	"kiosc/manager/service/site"
 )
 
 func newTask() *cobra.Command {

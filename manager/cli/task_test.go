@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/apps"
-	"kiosc/manager/site"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/site"
 )
 
 func TestTasksInATable(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 	"kiosc/manager/settings"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func TestUserCommands(t *testing.T) {

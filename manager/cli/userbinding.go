@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/people"
+	"kiosc/manager/service/people"
 )
 
 func newUserBind() *cobra.Command {

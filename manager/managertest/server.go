@@ -11,8 +11,8 @@ import (
 	"github.com/gofiber/fiber/v2"
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/compress"
-	"kiosc/manager/incoming"
+	"kiosc/manager/web/compress"
+	"kiosc/manager/web/incoming"
 )
 
 // MaxBody is how long the body of a request may be, in bytes, as a manager has it.

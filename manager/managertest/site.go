@@ -11,7 +11,7 @@ import (
 
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
-	"kiosc/manager/health"
+	"kiosc/manager/node/health"
 	"kiosc/manager/service"
 )
 

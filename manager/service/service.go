@@ -17,19 +17,19 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
 	"kiosc/manager/auth"
-	"kiosc/manager/files"
-	"kiosc/manager/health"
-	"kiosc/manager/movein"
-	"kiosc/manager/notices"
-	"kiosc/manager/oidc"
-	"kiosc/manager/people"
-	"kiosc/manager/projects"
-	"kiosc/manager/search"
-	"kiosc/manager/site"
-	"kiosc/manager/timeline"
-	"kiosc/manager/upstream"
+	"kiosc/manager/external/oidc"
+	"kiosc/manager/node/health"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/files"
+	"kiosc/manager/service/importer"
+	"kiosc/manager/service/notices"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/projects"
+	"kiosc/manager/service/search"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/timeline"
+	"kiosc/manager/service/upstream"
 )
 
 // Services are those of one manager. They are safe for use by many goroutines.
@@ -42,7 +42,7 @@ type Services struct {
 	Files    *files.Service
 	Apps     *apps.Service
 	Search   *search.Service
-	MoveIn   *movein.Service
+	MoveIn   *importer.Service
 	Notices  *notices.Service
 }
 
@@ -199,7 +199,7 @@ func New(cfg Config) *Services {
 		Attempts:          attempts,
 		Logger:            cfg.Logger,
 	})
-	s.MoveIn = movein.New(movein.Config{
+	s.MoveIn = importer.New(importer.Config{
 		Node:              cfg.Node,
 		Timeline:          s.Timeline,
 		Sealer:            cfg.Sealer,

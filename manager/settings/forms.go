@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"kiosc/manager"
-	"kiosc/manager/people"
-	"kiosc/manager/tasks"
+	"kiosc/manager/control/tasks"
+	"kiosc/manager/service/people"
 )
 
 func logLevel(text string) (level slog.Level, err error) {

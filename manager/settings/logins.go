@@ -3,8 +3,8 @@ package settings
 import (
 	"time"
 
-	"kiosc/manager/ldap"
-	"kiosc/manager/oidc"
+	"kiosc/manager/external/ldap"
+	"kiosc/manager/external/oidc"
 )
 
 // directory has the settings of one of the two LDAP directories. Those that begin with theirs are about the directory,

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/care"
+	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/settings"
 )
 
@@ -35,12 +35,12 @@ func TestSyncGrace_ZeroIsTheDefault(t *testing.T) {
 	require.NoError(t, err)
 	zero, err := read(t, settings.Dev, "KIOSC_SYNC_GRACE=0")
 	require.NoError(t, err)
-	require.Equal(t, care.DefaultGrace, zero.Manager.SyncGrace)
+	require.Equal(t, lifecycle.DefaultGrace, zero.Manager.SyncGrace)
 	require.Equal(t, unset.Hashes(), zero.Hashes(), "managers report no difference")
 
 	now, mistakes := unset.With(map[string]string{"KIOSC_SYNC_GRACE": "0"})
 	require.Empty(t, mistakes)
-	require.Equal(t, care.DefaultGrace, now.Manager.SyncGrace)
+	require.Equal(t, lifecycle.DefaultGrace, now.Manager.SyncGrace)
 
 	short, err := read(t, settings.Dev, "", "--sync-grace", "500ms")
 	require.NoError(t, err)

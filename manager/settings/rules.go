@@ -11,17 +11,17 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/blob/s3"
 	"kiosc/cluster/pki"
 	"kiosc/manager/auth"
-	"kiosc/manager/bootstrap"
-	"kiosc/manager/bucket"
-	"kiosc/manager/datadir"
-	"kiosc/manager/ldap"
-	"kiosc/manager/mail"
-	"kiosc/manager/notices"
-	"kiosc/manager/oidc"
-	"kiosc/manager/site"
-	"kiosc/manager/upstream"
+	"kiosc/manager/external/ldap"
+	"kiosc/manager/external/mail"
+	"kiosc/manager/external/oidc"
+	"kiosc/manager/node/bootstrap"
+	"kiosc/manager/node/datadir"
+	"kiosc/manager/service/notices"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/upstream"
 	"kiosc/proxy"
 )
 
@@ -183,7 +183,7 @@ func (v *Values) setBackups() (err error) {
 		return fmt.Errorf("%s needs %s, a passphrase of at least %d characters: a backup holds the key that opens all "+
 			"secrets, wrapped by it", name, v.name("KIOSC_BACKUPS_PASSPHRASE"), site.MinPassphrase)
 	}
-	if bucket.Is(b.Dir) {
+	if s3.Is(b.Dir) {
 		if b.Bucket, err = v.Bucket(b.Dir); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -195,11 +195,11 @@ func (v *Values) setBackups() (err error) {
 var ForS3 = []string{"AWS_ENDPOINT_URL", "AWS_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_CA_BUNDLE"}
 
 // Bucket is the one of an address such as s3://bucket/folder.
-func (v *Values) Bucket(address string) (*bucket.Bucket, error) {
+func (v *Values) Bucket(address string) (*s3.Bucket, error) {
 	if v.s3.AccessKey == "" || v.s3.SecretKey == "" {
 		return nil, errors.New("an S3 store needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
-	return bucket.New(address, v.s3)
+	return s3.New(address, v.s3)
 }
 
 func (v *Values) checkSessions() error {

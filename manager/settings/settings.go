@@ -26,11 +26,11 @@ import (
 
 	"kiosc/agent"
 	"kiosc/agent/engine"
+	"kiosc/cluster/blob/s3"
 	"kiosc/cluster/state"
 	"kiosc/manager"
-	"kiosc/manager/bucket"
-	"kiosc/manager/mail"
-	"kiosc/manager/site"
+	"kiosc/manager/external/mail"
+	"kiosc/manager/service/site"
 )
 
 // Program is what has settings. Sections of the table are for one or more of them.
@@ -115,7 +115,7 @@ type Values struct {
 	appDomain, siteMode    string
 	acmeKey, webhookSecret string
 
-	s3          bucket.Config
+	s3          s3.Config
 	mail        mail.Config
 	directories [2]struct {
 		on bool

@@ -14,12 +14,12 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed"
 	"kiosc/manager"
-	"kiosc/manager/bootstrap"
-	"kiosc/manager/ldap"
-	"kiosc/manager/oidc"
-	"kiosc/manager/people"
+	"kiosc/manager/external/ldap"
+	"kiosc/manager/external/oidc"
+	"kiosc/manager/node/bootstrap"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/upstream"
 	"kiosc/manager/settings"
-	"kiosc/manager/upstream"
 )
 
 // read reads the settings of a program from an environment with a variable on each line, of which the later ones win,

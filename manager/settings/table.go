@@ -5,21 +5,21 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
-	"kiosc/agent/guard"
+	"kiosc/agent/firewall"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
-	"kiosc/manager/apps"
-	"kiosc/manager/care"
-	"kiosc/manager/disk"
-	"kiosc/manager/dispatch"
-	"kiosc/manager/figures"
-	"kiosc/manager/files"
-	"kiosc/manager/people"
-	"kiosc/manager/projects"
-	"kiosc/manager/site"
-	"kiosc/manager/upstream"
+	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/lifecycle"
+	"kiosc/manager/control/usage"
+	"kiosc/manager/node/disk"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/files"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/projects"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/upstream"
 	"kiosc/proxy"
 )
 
@@ -182,7 +182,7 @@ func (v *Values) table() []Section {
 		Title: "The leader's work", Of: Manager | Dev,
 		Settings: []Setting{
 			{"KIOSC_SYNC_GRACE", "sync-grace", Site,
-				seconds(&m.SyncGrace, care.DefaultGrace, 0, time.Hour).zeroIsDefault().
+				seconds(&m.SyncGrace, lifecycle.DefaultGrace, 0, time.Hour).zeroIsDefault().
 					titled("Grace period of failed containers"),
 				"Delay in seconds before the last action on a failed container is retried; 0 for the default."},
 			{"KIOSC_RESTART_SILENT", "restart-silent", Site,
@@ -207,7 +207,7 @@ func (v *Values) table() []Section {
 				"When periodic tasks run, with semicolons between: an interval, five fields as cron has them (in " +
 					"local time), or `off`."},
 			{"KIOSC_FIGURES_EVERY", "figures-every", Site,
-				span(&m.FiguresEvery, figures.DefaultEvery, time.Second, 10*time.Minute),
+				span(&m.FiguresEvery, usage.DefaultEvery, time.Second, 10*time.Minute),
 				"How often the use of CPU, memory and network is read from containers."},
 			{"KIOSC_CONTAINER_MAX_LOG_LINES", "container-max-log-lines", Site,
 				number(&m.LogLimits.Lines, state.DefaultLogLimits.Lines, state.MinLogLines, state.MaxLogLines).
@@ -407,7 +407,7 @@ func (v *Values) table() []Section {
 				parsed(&v.Engine.SubnetPool, "prefix", engine.DefaultSubnetPool, prefix),
 				"Addresses for the networks of projects, which get a /26 each."},
 			{"KIOSC_APP_ACCESS", "app-access", Node,
-				list(&v.Agent.Allowed, "address", guard.ParsePlace).like("192.0.2.7:5432"),
+				list(&v.Agent.Allowed, "address", firewall.ParsePlace).like("192.0.2.7:5432"),
 				"IPv4 addresses or prefixes, with a port or without, that apps may reach although they are this " +
 					"host's, a manager's or link-local."},
 			{"KIOSC_DATA_SOURCES", "data-sources", Node,

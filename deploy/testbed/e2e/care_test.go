@@ -88,7 +88,7 @@ http.server.HTTPServer(('', 8080), App).serve_forever()"`})
 // TestTheLobbySaysWhyAnAppDoesNotAnswer has one that listens on another port.
 func TestTheLobbySaysWhyAnAppDoesNotAnswer(t *testing.T) {
 	t.Parallel()
-	testbed.Image(t, "kiosc-test/bytes:elsewhere", "kiosc/deploy/testbed/bytesapp")
+	testbed.Image(t, "kiosc-test/bytes:elsewhere", "kiosc/deploy/testbed/apps/bytesapp")
 	k := testbed.Start(t)
 	b := open(t, "http://"+k.Addr)
 	logIn(b)

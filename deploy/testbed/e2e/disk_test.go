@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/deploy/testbed"
-	"kiosc/manager/disk"
+	"kiosc/manager/node/disk"
 )
 
 // fill writes a file until only so many bytes are left on the disk of a directory.

@@ -41,7 +41,7 @@ func passLargeBodies(t *testing.T, settings ...string) {
 		growth = 32 << 20
 		image  = "kiosc-e2e/bytes:1"
 	)
-	testbed.Image(t, image, "kiosc/deploy/testbed/bytesapp")
+	testbed.Image(t, image, "kiosc/deploy/testbed/apps/bytesapp")
 	// The program collects garbage rarely, to be quick. Here its memory shall be what it uses.
 	k := testbed.Start(t, append(settings, "GOGC=20")...)
 	id := k.Create("Bytes", map[string]any{"repository": "kiosc-e2e/bytes", "tag": "1"})

@@ -23,7 +23,7 @@ import (
 func TestMovingIn(t *testing.T) {
 	t.Parallel()
 	const image = "kiosc-test/bytes:moved"
-	testbed.Image(t, image, "kiosc/deploy/testbed/bytesapp")
+	testbed.Image(t, image, "kiosc/deploy/testbed/apps/bytesapp")
 	db := testbed.StartPostgres(t)
 	db.Load("../../import/testdata/original.sql")
 	c := testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 1, Shared: true})
@@ -55,7 +55,7 @@ func TestMovingIn(t *testing.T) {
 	exported := regexp.MustCompile(`"exported": "[^"]*"`)
 	got, err := os.ReadFile(filepath.Join(dir, "sample.jsonl"))
 	require.NoError(t, err)
-	want, err := os.ReadFile("../../../manager/original/testdata/export.json")
+	want, err := os.ReadFile("../../../manager/service/importer/dump/testdata/export.json")
 	require.NoError(t, err)
 	require.Equal(t, exported.ReplaceAllString(string(want), ""), exported.ReplaceAllString(string(got), ""))
 

@@ -21,7 +21,7 @@ func TestLoginsForRegistries(t *testing.T) {
 	t.Parallel()
 	k := testbed.Start(t)
 	r := testbed.StartRegistry(t)
-	testbed.Image(t, "kiosc-registry-test:1", "kiosc/deploy/testbed/bytesapp")
+	testbed.Image(t, "kiosc-registry-test:1", "kiosc/deploy/testbed/apps/bytesapp")
 	image := strings.TrimSuffix(r.Push("kiosc-registry-test:1"), ":1")
 	registries := "/containers/api/registries/" + k.Project()
 	id := k.Create("Private", map[string]any{"repository": image, "tag": "1", "pull_policy": "always"})
@@ -82,7 +82,7 @@ func TestAnImageMovesOnlyWhenPeopleWantIt(t *testing.T) {
 	require.Equal(t, http.StatusOK, status, string(body))
 	const local = "kiosc-moving-test:1"
 	push := func(path string) string {
-		testbed.ImageWith(t, local, "kiosc/deploy/testbed/bytesapp", path, `ENTRYPOINT ["/`+path+`"]`)
+		testbed.ImageWith(t, local, "kiosc/deploy/testbed/apps/bytesapp", path, `ENTRYPOINT ["/`+path+`"]`)
 		return r.Push(local)
 	}
 	image := push("first")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/screenshot"
+	"kiosc/manager/external/screenshot"
 )
 
 // TestAPictureOfAHostilePage has a page ask for what only this machine can reach, while its picture is taken.

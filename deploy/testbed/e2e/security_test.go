@@ -42,7 +42,7 @@ const dockerHost = "d1"
 // newHostile starts an app that does what it is told to. It has data that it can only read.
 func newHostile(c *cluster, victim, data string) *hostile {
 	c.Helper()
-	const program, image = "kiosc/deploy/testbed/hostile", "kiosc-test/hostile"
+	const program, image = "kiosc/deploy/testbed/apps/hostile", "kiosc-test/hostile"
 	h := &hostile{cluster: c, victim: victim, program: testbed.Program(c.TB, program)}
 	c.Machines.Image(image+":1", program)
 	c.CLI("data-mount", "set", "genomes", data)

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/deploy/testbed"
+	"kiosc/manager/service/site"
 	"kiosc/manager/settings"
-	"kiosc/manager/site"
 )
 
 // units is where the units are, from this directory.

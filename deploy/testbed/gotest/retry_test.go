@@ -25,7 +25,7 @@ func TestRetryList_NamesTestsByFile(t *testing.T) {
 
 func TestRetryList_RejectsPureLogic(t *testing.T) {
 	for _, dir := range []string{"cluster/state", "cluster/store", "cluster/consensus", "cluster/wire", "cluster/mux",
-		"manager/schedule", "manager/dispatch", "manager/original", "*/*"} {
+		"manager/control/schedule", "manager/control/dispatch", "manager/service/importer/dump", "*/*"} {
 		_, err := listedTests(repository, dir+"/*_test.go")
 		require.ErrorContains(t, err, "never retried", dir)
 	}

@@ -25,7 +25,7 @@ func TestReleased_CLIFieldsAndMetrics(t *testing.T) {
 	k, agent := startCluster(t, metrics)
 	script, err := os.ReadFile("testdata/script.txt")
 	require.NoError(t, err)
-	fill := strings.NewReplacer("AGENT", agent, "EXPORT", "../../../manager/original/testdata/export.json",
+	fill := strings.NewReplacer("AGENT", agent, "EXPORT", "../../../manager/service/importer/dump/testdata/export.json",
 		"OUTPUT", t.TempDir()+"/download")
 	fields := released.List{}
 	for line := range strings.Lines(string(script)) {

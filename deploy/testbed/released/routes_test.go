@@ -14,8 +14,8 @@ import (
 
 	"kiosc/deploy/testbed/released"
 	"kiosc/manager/api"
+	"kiosc/manager/external/oidc"
 	"kiosc/manager/managertest"
-	"kiosc/manager/oidc"
 	"kiosc/manager/service"
 	"kiosc/proxy"
 	"kiosc/webui"

@@ -120,7 +120,7 @@ func (s *Site) create(fixture string) string {
 		r.set(InBody, "name", s.expand("{unique}"))
 		return s.valueOf(s.must(s.Send(r)), uuidKey)
 	case "export":
-		export, err := os.ReadFile("../../../manager/original/testdata/export.json")
+		export, err := os.ReadFile("../../../manager/service/importer/dump/testdata/export.json")
 		require.NoError(s.t, err)
 		return strings.ReplaceAll(string(export), `"admin"`, `"root"`) // or it would replace our password
 	case "spareNode":

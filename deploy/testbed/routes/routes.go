@@ -20,8 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/api"
+	"kiosc/manager/external/oidc"
 	"kiosc/manager/managertest"
-	"kiosc/manager/oidc"
 	"kiosc/manager/service"
 	"kiosc/proxy"
 	"kiosc/webui"

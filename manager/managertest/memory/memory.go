@@ -23,7 +23,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
-	"kiosc/manager/agents"
+	"kiosc/manager/control/agents"
 )
 
 // Grace is the time for which a Docker host may be unseen.

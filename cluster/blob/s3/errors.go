@@ -1,0 +1,68 @@
+package s3
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"kiosc/cluster/fault"
+)
+
+// explain says in a sentence why a store can't be used, and what to do. Errors of this machine's own stay as they are.
+func (b *Bucket) explain(err error) error {
+	var answer minio.ErrorResponse
+	var request *url.Error
+	switch {
+	case errors.As(err, &answer):
+		return b.refused(answer)
+	case err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
+		return err
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return b.fault("The S3 store at %s shows a certificate of an authority that is not known here. Name a file " +
+			"with the authority's certificate in AWS_CA_BUNDLE.")
+	case errors.As(err, &request):
+		return b.fault("The S3 store at %s can't be used: %s.", strings.TrimRight(request.Err.Error(), "."))
+	}
+	return err
+}
+
+func (b *Bucket) refused(answer minio.ErrorResponse) error {
+	switch answer.Code {
+	case "NoSuchBucket":
+		return b.fault("The S3 store at %s has no bucket %s. Make it there, or name another one.", b.name)
+	case "NoSuchKey":
+		return b.fault("The S3 store at %s has no such file in the bucket %s.", b.name)
+	case "InvalidAccessKeyId":
+		return b.fault("The S3 store at %s doesn't know the access key %s.", b.accessKey)
+	case "SignatureDoesNotMatch":
+		return b.fault("The S3 store at %s refuses the secret key that was given with the access key %s.", b.accessKey)
+	case "AccessDenied":
+		return b.fault("The S3 store at %s doesn't allow the access key %s what is needed in the bucket %s: to list, "+
+			"read, write and remove files.", b.accessKey, b.name)
+	case "RequestTimeTooSkewed":
+		return b.fault("The S3 store at %s has another time than this machine. Keep the clocks of both in step.")
+	case "QuotaExceeded", "XMinioAdminBucketQuotaExceeded", "XMinioStorageFull":
+		return b.full()
+	}
+	if answer.StatusCode == http.StatusInsufficientStorage {
+		return b.full()
+	}
+	return b.fault("The S3 store at %s has refused a request: %s (%s).", strings.TrimRight(answer.Error(), "."),
+		answer.Code)
+}
+
+func (b *Bucket) full() error {
+	return b.fault("The S3 store at %s has no room left for the bucket %s. Make room there, or raise its quota.",
+		b.name)
+}
+
+// fault makes an error that people see, of a sentence whose first value is the store.
+func (b *Bucket) fault(format string, args ...any) error {
+	return fault.New(fault.Unavailable, fmt.Sprintf(format, append([]any{b.store}, args...)...))
+}

@@ -1,0 +1,172 @@
+// Package s3 keeps files in a bucket of an S3 store, such as Amazon's, Ceph's or MinIO's.
+//
+// It owns the client of the store, and says in a sentence what is wrong where the store can't be used. It knows nothing
+// of what is in the files, and removes none by itself.
+//
+// What must always hold:
+//   - A file is there whole or not at all.
+//   - Nothing waits for a store that has fallen silent, and no file is held in memory.
+package s3
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+)
+
+const (
+	scheme = "s3://"
+	// amazon is where files go without another address.
+	amazon = "https://s3.amazonaws.com"
+	// dialTimeout bounds the way to a store, DefaultSilence how long one may neither take nor say anything.
+	dialTimeout    = 10 * time.Second
+	DefaultSilence = time.Minute
+	// tries are how often a request is sent that has not reached the store, or met a fault there.
+	tries = 5
+	// atOnce is how much is sent as one request. Stores take up to 5 GiB so, some a little less. What is larger goes in
+	// parts, of which a store may keep some that no file has, where a manager dies in between.
+	atOnce = 4 << 30
+)
+
+// Config says which store it is, and who asks.
+type Config struct {
+	// Endpoint is the store's address, such as https://s3.example.org; empty for Amazon's.
+	Endpoint string
+	// Region is for stores that don't tell it themselves.
+	Region               string
+	AccessKey, SecretKey string
+	// CAs may have signed the store's certificate; nil for those of the system.
+	CAs *x509.CertPool
+	// Silence is how long the store may neither take nor say anything; 0 for DefaultSilence.
+	Silence time.Duration
+}
+
+// Bucket has the files of one bucket whose names begin alike. It is safe for use by many goroutines.
+type Bucket struct {
+	client           *minio.Client
+	name, prefix     string
+	store, accessKey string // for errors
+}
+
+// Is tells whether an address is one of a bucket, and not a path.
+func Is(address string) bool { return strings.HasPrefix(address, scheme) }
+
+// New makes the bucket of an address such as s3://bucket/folder. It asks the store nothing yet.
+func New(address string, c Config) (*Bucket, error) {
+	name, folder, _ := strings.Cut(strings.TrimPrefix(address, scheme), "/")
+	if folder = strings.Trim(folder, "/"); folder != "" {
+		folder += "/"
+	}
+	if name == "" {
+		return nil, errors.New("the address of a bucket is one such as s3://bucket/folder")
+	}
+	endpoint, err := url.Parse(cmp.Or(c.Endpoint, amazon))
+	if err != nil || endpoint.Host == "" || endpoint.Scheme != "https" && endpoint.Scheme != "http" ||
+		strings.Trim(endpoint.Path, "/") != "" {
+		return nil, errors.New("the address of the S3 store is none such as https://s3.example.org")
+	}
+	client, err := minio.New(endpoint.Host, &minio.Options{
+		Creds:      credentials.NewStaticV4(c.AccessKey, c.SecretKey, ""),
+		Secure:     endpoint.Scheme == "https",
+		Region:     c.Region,
+		Transport:  c.transport(),
+		MaxRetries: tries,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &Bucket{
+		client:    client,
+		name:      name,
+		prefix:    folder,
+		store:     endpoint.Scheme + "://" + endpoint.Host,
+		accessKey: c.AccessKey,
+	}, nil
+}
+
+func (c Config) transport() http.RoundTripper {
+	dialer := &net.Dialer{Timeout: dialTimeout}
+	return &http.Transport{
+		Proxy: http.ProxyFromEnvironment,
+		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := dialer.DialContext(ctx, network, addr)
+			if err != nil {
+				return nil, err
+			}
+			return impatient{conn, cmp.Or(c.Silence, DefaultSilence)}, nil
+		},
+		TLSClientConfig:     &tls.Config{RootCAs: c.CAs},
+		TLSHandshakeTimeout: dialTimeout,
+		DisableCompression:  true,
+	}
+}
+
+// impatient is a connection that fails when nothing goes over it for a while, in either direction.
+type impatient struct {
+	net.Conn
+	silence time.Duration
+}
+
+func (c impatient) Read(p []byte) (int, error) {
+	if err := c.SetDeadline(time.Now().Add(c.silence)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Read(p)
+}
+
+func (c impatient) Write(p []byte) (int, error) {
+	if err := c.SetDeadline(time.Now().Add(c.silence)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(p)
+}
+
+// Put sends a file, and replaces one of that name.
+func (b *Bucket) Put(ctx context.Context, name string, f *os.File) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	_, err = b.client.PutObject(ctx, b.name, b.prefix+name, io.NewSectionReader(f, 0, info.Size()), info.Size(),
+		minio.PutObjectOptions{PartSize: atOnce})
+	return b.explain(err)
+}
+
+// Get writes what is in a file.
+func (b *Bucket) Get(ctx context.Context, name string, to io.Writer) error {
+	file, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	if err != nil {
+		return b.explain(err)
+	}
+	defer file.Close()
+	_, err = io.Copy(to, file)
+	return b.explain(err)
+}
+
+// Names are those of the files that begin so, in their order.
+func (b *Bucket) Names(ctx context.Context, start string) (names []string, err error) {
+	for file := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + start}) {
+		if file.Err != nil {
+			return nil, b.explain(file.Err)
+		}
+		names = append(names, strings.TrimPrefix(file.Key, b.prefix))
+	}
+	return names, ctx.Err()
+}
+
+// Remove removes a file. It may be gone already.
+func (b *Bucket) Remove(ctx context.Context, name string) error {
+	return b.explain(b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
+}

@@ -1,0 +1,78 @@
+package s3_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/blob/s3"
+	"kiosc/cluster/fault"
+)
+
+// put sends a small file to a store.
+func put(t *testing.T, c s3.Config) error {
+	t.Helper()
+	c.AccessKey, c.SecretKey, c.Region = "kiosc", "the-secret", "here"
+	b, err := s3.New("s3://backups/kiosc", c)
+	require.NoError(t, err)
+	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
+	require.NoError(t, err)
+	defer f.Close()
+	_, err = f.WriteString("content")
+	require.NoError(t, err)
+	return b.Put(t.Context(), "file", f)
+}
+
+// TestRefusals has what stores answer; what a real one does is in manager/node/backup.
+func TestRefusals(t *testing.T) {
+	for code, want := range map[string]string{
+		"NoSuchBucket":          "has no bucket backups. Make it there, or name another one.",
+		"InvalidAccessKeyId":    "doesn't know the access key kiosc.",
+		"SignatureDoesNotMatch": "refuses the secret key that was given with the access key kiosc.",
+		"AccessDenied":          "doesn't allow the access key kiosc what is needed",
+		"RequestTimeTooSkewed":  "has another time than this machine. Keep the clocks of both in step.",
+		"QuotaExceeded":         "has no room left for the bucket backups.",
+		"MalformedACLError":     "has refused a request: why (MalformedACLError).",
+	} {
+		store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body)
+			w.WriteHeader(http.StatusForbidden)
+			fmt.Fprintf(w, "<Error><Code>%s</Code><Message>why</Message></Error>", code)
+		}))
+		err := put(t, s3.Config{Endpoint: store.URL})
+		store.Close()
+		var shown *fault.Error
+		require.ErrorAs(t, err, &shown)
+		require.Contains(t, shown.Message, "The S3 store at "+store.URL+" "+want)
+		require.NotContains(t, shown.Message, "the-secret")
+	}
+}
+
+func TestASilentStoreIsGivenUp(t *testing.T) {
+	store, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer store.Close() // it takes connections, and nothing more
+	err = put(t, s3.Config{Endpoint: "http://" + store.Addr().String(), Silence: 50 * time.Millisecond})
+	require.ErrorContains(t, err, "can't be used: ")
+	require.ErrorContains(t, err, "i/o timeout")
+}
+
+func TestNew_RefusesAddresses(t *testing.T) {
+	for _, address := range []string{"s3://", "s3:///folder"} {
+		_, err := s3.New(address, s3.Config{})
+		require.ErrorContains(t, err, "one such as s3://bucket/folder")
+	}
+	for _, endpoint := range []string{"s3.example.org", "https://s3.example.org/path", "ftp://s3.example.org"} {
+		_, err := s3.New("s3://backups", s3.Config{Endpoint: endpoint})
+		require.Equal(t, errors.New("the address of the S3 store is none such as https://s3.example.org"), err)
+	}
+}

@@ -1,0 +1,83 @@
+package dispatch
+
+import (
+	"fmt"
+	"time"
+
+	"kiosc/cluster/human"
+	"kiosc/cluster/wire"
+	"kiosc/manager/node/disk"
+)
+
+// maxHosts bounds the hosts that the leader tells of; a message has no room for more.
+const maxHosts = 4000
+
+// shownStreams are the leader's streams, as many as it may tell of; none where this manager doesn't lead.
+func (d *Dispatcher) shownStreams() []*orderStream {
+	l := d.leadership()
+	if l == nil {
+		return nil
+	}
+	all := l.all()
+	return all[:min(len(all), maxHosts)]
+}
+
+// Hosts is how the Docker hosts stand, by node id. Only the leader knows.
+func (d *Dispatcher) Hosts() map[string]wire.HostStatus {
+	hosts := make(map[string]wire.HostStatus)
+	for _, s := range d.shownStreams() {
+		host := s.status()
+		status := wire.HostStatus{Unseen: time.Since(host.seen), Disk: host.disk}
+		if host.ready && !host.dockerAway.IsZero() {
+			status.DockerAway = time.Since(host.dockerAway)
+		}
+		hosts[s.node] = status
+	}
+	return hosts
+}
+
+// Leases are until when Docker hosts may serve visitors if they hear of no manager any more, by node id. Only the
+// leader knows.
+func (d *Dispatcher) Leases() map[string]time.Time {
+	leases := make(map[string]time.Time)
+	for _, s := range d.shownStreams() {
+		if host := s.status(); !host.lease.IsZero() {
+			leases[s.node] = host.lease
+		}
+	}
+	return leases
+}
+
+// Warnings are the leader's sentences for operators about Docker hosts, by node id.
+func (d *Dispatcher) Warnings() map[string][]string {
+	warnings := make(map[string][]string)
+	for _, s := range d.shownStreams() {
+		if about := s.warnings(); len(about) > 0 {
+			warnings[s.node] = about
+		}
+	}
+	return warnings
+}
+
+func (s *orderStream) warnings() (list []string) {
+	host := s.status()
+	if host.ready && !host.dockerAway.IsZero() {
+		list = append(list, "Its Docker Engine does not answer. What runs goes on and is served; nothing new is "+
+			"started there.")
+	}
+	if !host.otherEngine.IsZero() {
+		list = append(list, "It has come with another Docker Engine than before, without its containers. They count "+
+			"as lost if that lasts for "+
+			human.Took(s.d.grace())+".")
+	}
+	if host.disk.Level > disk.Enough {
+		list = append(list, fmt.Sprintf("The disk with Docker's data is nearly full: %s of %s are free. It gets no "+
+			"new containers until there is more room.",
+			human.Bytes(host.disk.Free), human.Bytes(host.disk.Total)))
+	}
+	if why, avoided := s.lead.failures.avoided(s.node); avoided {
+		list = append(list, "The last starts of containers have failed there, so that others are preferred for new "+
+			"ones. The reason of the last: "+why)
+	}
+	return list
+}

@@ -1,0 +1,70 @@
+package dispatch
+
+import (
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kiosc/cluster/state"
+	"kiosc/manager/control/schedule"
+)
+
+// counts are what the leader does, for operators. Other managers have counted until they led last.
+type counts struct {
+	orders, ended *prometheus.CounterVec
+
+	mu       sync.Mutex
+	unplaced map[schedule.Obstacle]int // how many containers wait for a host, by what is against those there are
+}
+
+func newCounts() *counts {
+	c := &counts{
+		orders: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_orders_total",
+			Help: "Orders that this manager has given to Docker hosts."}, []string{"action"}),
+		ended: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_actions_total",
+			Help: "Actions of containers that ended while this manager led: done, failed, or host for a start that " +
+				"failed for reasons of its Docker host, and that another one is tried for."},
+			[]string{"action", "result"}),
+	}
+	for _, action := range []state.Action{state.Start, state.Stop, state.Restart, state.Pause, state.Unpause,
+		state.Delete} {
+		c.orders.WithLabelValues(string(action)) // a rate needs the 0 before the first
+		c.ended.WithLabelValues(string(action), "done")
+		c.ended.WithLabelValues(string(action), "failed")
+	}
+	return c
+}
+
+// end counts the end of an action.
+func (c *counts) end(action state.Action, result string) {
+	c.ended.WithLabelValues(string(action), result).Inc()
+}
+
+func (c *counts) setUnplaced(now map[schedule.Obstacle]int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unplaced = now
+}
+
+var unplaced = prometheus.NewDesc("kiosc_containers_unplaced", "Containers that wait because no Docker host can take "+
+	"them, by what is against the hosts: one can count for several reasons. Only the leader has any.",
+	[]string{"reason"}, nil)
+
+// Collectors are the dispatcher's metrics, for a registry of Prometheus.
+func (d *Dispatcher) Collectors() []prometheus.Collector {
+	return []prometheus.Collector{d.counts.orders, d.counts.ended, waiting{d.counts}}
+}
+
+type waiting struct{ *counts }
+
+// Describe tells what Collect gives.
+func (waiting) Describe(to chan<- *prometheus.Desc) { to <- unplaced }
+
+// Collect has each reason, also where no container waits for it.
+func (w waiting) Collect(to chan<- prometheus.Metric) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, o := range schedule.Obstacles {
+		to <- prometheus.MustNewConstMetric(unplaced, prometheus.GaugeValue, float64(w.unplaced[o]), string(o))
+	}
+}

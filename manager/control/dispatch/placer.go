@@ -1,0 +1,272 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"kiosc/cluster/human"
+	"kiosc/cluster/state"
+	"kiosc/manager/control/schedule"
+	"kiosc/manager/node/disk"
+)
+
+// placer decides on the hosts of containers, one after the other, and counts what each decision takes.
+type placer struct {
+	d     *Dispatcher
+	lead  *leadership
+	hosts map[string]*schedule.Host
+	homes map[string][]string          // of volumes, by container
+	data  map[string][]state.DataMount // by container
+	tried triedHosts
+	ids   []string // of hosts, to go through them always alike
+
+	against  []schedule.Obstacle // what pick has found last, where it has found no host
+	unplaced map[schedule.Obstacle]int
+}
+
+func (l *leadership) placer(v *view) *placer {
+	p := &placer{
+		d:        l.d,
+		lead:     l,
+		hosts:    make(map[string]*schedule.Host, len(v.agents)),
+		homes:    make(map[string][]string),
+		data:     v.data,
+		tried:    v.tried,
+		unplaced: make(map[schedule.Obstacle]int),
+	}
+	for _, n := range v.agents {
+		host := l.stream(n.ID).status()
+		h := &schedule.Host{Node: n, Usage: v.usage[n.ID], DataSources: host.dataSources}
+		switch {
+		case n.NeverConnected():
+			h.Away = n.Name + " has never connected."
+		case !host.otherEngine.IsZero():
+			h.Away = n.Name + " has come with another Docker Engine than before."
+		case !host.ready:
+			h.Away = n.Name + " is not connected."
+		case !host.dockerAway.IsZero():
+			h.Away = n.Name + " has a Docker Engine that does not answer."
+		case host.disk.Level > disk.Enough:
+			h.Full = n.Name + " has " + human.Bytes(host.disk.Free) + " of disk left."
+		}
+		_, h.Shaky = l.failures.avoided(n.ID)
+		p.hosts[n.ID] = h
+		p.ids = append(p.ids, n.ID)
+	}
+	return p
+}
+
+// pick finds a host for c, other than the one that it is on and those that could not start it.
+func (p *placer) pick(c *state.Container) (id, reason string) {
+	failed := p.tried.of(c.ID, c.Generation)
+	var hosts []schedule.Host
+	for _, id := range p.ids {
+		if id != c.Node && !slices.Contains(failed, id) {
+			hosts = append(hosts, *p.hosts[id])
+		}
+	}
+	want := p.want(c)
+	if id, reason = schedule.Pick(want, hosts); id == "" {
+		p.against = schedule.Why(want, hosts)
+	}
+	if len(hosts) == 0 && len(p.ids) > 0 {
+		reason = "There is no other Docker host."
+	}
+	if len(want.Homes) > 1 {
+		reason = p.splitVolumesText(want.Homes)
+	}
+	return id, reason
+}
+
+// wait tells people why there is no host for c, after pick has said so.
+func (p *placer) wait(c *state.Container, reason string) {
+	for _, obstacle := range p.against {
+		p.unplaced[obstacle]++
+	}
+	p.d.setProgress(c, reason, -1)
+}
+
+func (p *placer) want(c *state.Container) schedule.Want {
+	return schedule.Want{Container: c, Homes: p.homes[c.ID], Data: p.data[c.ID]}
+}
+
+// unfit says why the host that c is on can't have it any more; empty where it can. A restart, which may bring a new
+// definition, leaves a host for that alone, and not because it is being drained.
+func (p *placer) unfit(c *state.Container, host schedule.Host) string {
+	if c.Action == state.Restart {
+		host.Node.Availability = state.Active
+	}
+	want := p.want(c)
+	return schedule.Against(want, schedule.Without(want, host))
+}
+
+// reserve counts a decision.
+func (p *placer) reserve(c *state.Container, id string) {
+	h := p.hosts[id]
+	h.Usage.Active++
+	h.Usage.MilliCPUs += c.ReservedMilliCPUs
+	h.Usage.MemoryBytes += c.ReservedMemory
+}
+
+// advance brings the action of a container one step further.
+func (p *placer) advance(ctx context.Context, c *state.Container) error {
+	if located, err := p.locateVolumes(c); !located {
+		return err
+	}
+	host := p.hosts[c.Node]
+	starts := c.Action == state.Start || c.Action == state.Restart
+	switch {
+	case c.Node == "":
+		return p.place(ctx, c, "")
+	case host == nil || host.Node.Health == state.Down:
+		return p.failOver(ctx, c)
+	case starts && slices.Contains(p.tried.of(c.ID, c.Generation), c.Node):
+		return p.retryElsewhere(ctx, c, host.Node.Name)
+	case p.hasBetterHost(c, host):
+		return p.place(ctx, c, "")
+	case starts && host.Away == "":
+		// Sticky, because the image is there, as long as the host will have it.
+		if why := p.unfit(c, *host); why != "" {
+			return p.place(ctx, c, why)
+		}
+	}
+	return p.order(ctx, c, host)
+}
+
+// hasBetterHost tells whether another host is better for a start than its own, which can't do it well at the moment:
+// there is little room, other starts have failed there, or Docker doesn't answer and has not begun with it.
+func (p *placer) hasBetterHost(c *state.Container, host *schedule.Host) bool {
+	waits := host.Away != "" && !p.lead.stream(c.Node).status().dockerAway.IsZero() && c.ReportSeq == 0
+	if c.Action != state.Start || !waits && (host.Away != "" || host.Full == "" && !host.Shaky) {
+		return false
+	}
+	id, _ := p.pick(c)
+	return id != "" && !p.hosts[id].Shaky
+}
+
+// retryElsewhere tries a start on another host, because that of c could not do it for reasons of its own. Where there
+// is no other, the start has failed.
+func (p *placer) retryElsewhere(ctx context.Context, c *state.Container, from string) error {
+	id, reason := p.pick(c)
+	if id == "" {
+		return p.fail(ctx, c, reason)
+	}
+	at := time.Now().UTC()
+	text := "The Docker host " + from + " can't start the container at the moment. It is tried on " +
+		p.hosts[id].Node.Name + "."
+	_, err := p.d.node.Propose(ctx, &state.ContainerReported{
+		Container:  c.ID,
+		Node:       c.Node,
+		Generation: c.Generation,
+		Seq:        c.ReportSeq + 1,
+		State:      state.Initial,
+		Time:       at,
+		Lines:      []state.LogEntry{{Time: at, Level: state.Warning, Process: state.ProcessTask, Text: text}},
+	})
+	if err != nil {
+		return err
+	}
+	return p.place(ctx, c, "")
+}
+
+// place gives c to another host. Where there is none, c stays as it is and people are told why.
+func (p *placer) place(ctx context.Context, c *state.Container, against string) error {
+	id, reason := p.pick(c)
+	if id == "" {
+		if against != "" {
+			reason += " " + against
+		}
+		p.wait(c, reason)
+		return nil
+	}
+	valid, err := p.d.node.Propose(ctx, &state.ContainerPlaced{Container: c.ID, Generation: c.Generation, Node: id})
+	if err != nil || valid != true { // a user or the host was faster
+		return err
+	}
+	p.reserve(c, id)
+	from := p.lead.stream(c.Node)
+	c.Node, c.Placement = id, c.Placement+1
+	if from != nil {
+		from.withdraw(c)
+	}
+	return p.order(ctx, c, p.hosts[id])
+}
+
+// failOver takes a container from a host that is down or removed to another one.
+func (p *placer) failOver(ctx context.Context, c *state.Container) error {
+	command := &state.ContainerLost{Container: c.ID, Generation: c.Generation, From: c.Node, At: time.Now().UTC()}
+	if !c.Pending() || c.Action != state.Delete && c.Action != state.Stop {
+		id, reason := p.pick(c)
+		if id == "" {
+			p.wait(c, reason)
+			return nil
+		}
+		command.To = id
+	}
+	if _, err := p.d.node.Propose(ctx, command); err != nil {
+		return err
+	}
+	if command.To != "" {
+		p.reserve(c, command.To)
+	}
+	return nil
+}
+
+// evacuate moves a running container away from a host that is down, removed or drains. From a draining one it goes when
+// nobody visits it or the deadline is over, and only where another host will have it.
+func (p *placer) evacuate(ctx context.Context, c *state.Container) error {
+	if located, err := p.locateVolumes(c); !located {
+		return err
+	}
+	host := p.hosts[c.Node]
+	if host == nil || host.Node.Health == state.Down {
+		return p.failOver(ctx, c)
+	}
+	if host.Away != "" || p.lead.hasVisitors(c, &host.Node) {
+		return nil
+	}
+	id, reason := p.pick(c)
+	if id == "" {
+		p.wait(c, reason)
+		return nil
+	}
+	p.reserve(c, id)
+	_, err := p.d.node.Propose(ctx, &state.ContainerMoveRequested{
+		Container:  c.ID,
+		Generation: c.Generation,
+		At:         time.Now().UTC(),
+	})
+	return err
+}
+
+// order sends c's order to its host, if that is connected. An order that can't be sent is tried again; one that can't
+// be made has failed.
+func (p *placer) order(ctx context.Context, c *state.Container, host *schedule.Host) error {
+	if host.Away != "" {
+		p.d.setProgress(c, "Waiting for its Docker host. "+host.Away, -1)
+		return nil
+	}
+	err := p.lead.stream(c.Node).sendOrder(c, host.Node.Name)
+	if errors.Is(err, errSpec) {
+		return p.fail(ctx, c, err.Error())
+	}
+	if err != nil {
+		p.d.logger.Warn("an order could not be given", "container", c.ID, "node", c.Node, "error", err)
+	}
+	return nil
+}
+
+// fail ends c's action with the reason in its log.
+func (p *placer) fail(ctx context.Context, c *state.Container, reason string) error {
+	p.d.counts.end(c.Action, "failed")
+	at := time.Now().UTC()
+	line := func(text string) state.LogEntry {
+		return state.LogEntry{Time: at, Level: state.Severe, Process: state.ProcessTask, Text: text}
+	}
+	_, err := p.d.node.Propose(ctx, &state.ContainerReported{Container: c.ID, Node: c.Node, Generation: c.Generation,
+		Seq: c.ReportSeq + 1, Done: true, State: state.Failed, DockerID: c.DockerID, Time: at,
+		Lines: []state.LogEntry{line(actionFailed + string(c.Action)), line(reason)}})
+	return err
+}

@@ -1,0 +1,283 @@
+// Package lifecycle keeps containers what they should be without anybody asking: it starts again what has failed, and stops
+// what nobody uses or what has run for as long as it may.
+//
+// It runs on the leader alone, as periodic tasks. It owns no state: it compares what the state has with the time, and
+// each decision is a command that counts only if the container is still as it was seen.
+//
+// What must always hold: no container is started again without end, and none that somebody uses, or that computes, is
+// stopped for being unused.
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+)
+
+const (
+	// DefaultGrace is how long a container may be other than it should before the first retry; the original's. Each
+	// further retry waits twice as long, up to longestWait.
+	DefaultGrace = 180 * time.Second
+	longestWait  = time.Hour
+	// SteadyAfter is how long a container must have run for its retries to be forgiven.
+	SteadyAfter = 30 * time.Minute
+
+	// A container counts as busy that has used so much over the time of busyOver: CPUs, and bytes a second over its
+	// networks. What an idle app does for itself, and an open tab that asks for news, is less.
+	busyOver    = 5 * time.Minute
+	busyCPUs    = 0.05
+	busyNetwork = 256 << 10
+	// busyRepeat is how much later the state hears that a container is still busy.
+	busyRepeat = 5 * time.Minute
+)
+
+// Node makes commands part of the state and has the state.
+type Node interface {
+	Propose(ctx context.Context, c state.Command) (any, error)
+	Store() *state.Store
+}
+
+// Figures knows what containers have used of late: seconds of CPU, and bytes over their networks. ok is false where
+// that isn't known for all of the time.
+type Figures interface {
+	Recent(container string, over time.Duration) (cpuSeconds float64, networkBytes uint64, ok bool)
+	// Visited tells when bytes last went between an app and a visitor; zero for never.
+	Visited(container string) (last time.Time, ok bool)
+}
+
+// Config is what a Care works with. SteadyAfter is for tests; 0 for the default.
+type Config struct {
+	Node    Node
+	Figures Figures
+	// MaxInactivity bounds the containers' own thresholds, in days.
+	MaxInactivity func() int
+	// Grace is how long a container may be other than it should before the first retry.
+	Grace func() time.Duration
+	// KeepSilent tells whether apps are left alone that don't answer at their heartbeat URL.
+	KeepSilent  func() bool
+	SteadyAfter time.Duration
+	Logger      *slog.Logger
+}
+
+// Care has the tasks. Its methods are for the leader, one at a time each.
+type Care struct {
+	cfg Config
+	now func() time.Time
+}
+
+// New makes a Care.
+func New(cfg Config) *Care {
+	if cfg.SteadyAfter == 0 {
+		cfg.SteadyAfter = SteadyAfter
+	}
+	return &Care{cfg: cfg, now: func() time.Time { return time.Now().UTC() }}
+}
+
+// each goes through containers and instances in one of the ways that the state has for that.
+type each func(tx *state.Tx, f func(state.Container) bool) error
+
+// containers reads the containers, or their instances, that f wants.
+func (c *Care) containers(all each, f func(*state.Tx, *state.Container) (bool, error)) (list []state.Container,
+	err error) {
+	err = c.cfg.Node.Store().View(func(tx *state.Tx) error {
+		var wrong error
+		err := all(tx, func(one state.Container) bool {
+			var wanted bool
+			if wanted, wrong = f(tx, &one); wanted {
+				list = append(list, one)
+			}
+			return wrong == nil
+		})
+		return errors.Join(err, wrong)
+	})
+	return list, err
+}
+
+// wish is an action of the leader's own, with what the log and the timeline tell of it.
+type wish struct {
+	action      state.Action
+	retry       bool
+	silent      bool // see state.ActionWanted
+	why         string
+	event, tale string // name and description
+}
+
+// want proposes an action of the leader's own. refused says that a rule, such as a quota, forbids it for now.
+func (c *Care) want(ctx context.Context, one *state.Container, w wish) (done, refused bool, err error) {
+	e := one.Event(uuid.NewString(), w.event, w.tale, c.now())
+	e.Status = state.EventSubmit
+	done, err = c.propose(ctx, &state.ActionWanted{Container: one.ID, Generation: one.Generation, Seen: one.State,
+		Action: w.action, Retry: w.retry, Silent: w.silent, Why: w.why, At: e.Time, Event: e.ID}, e)
+	if code := fault.CodeOf(err); code == fault.Conflict || code == fault.TooMany {
+		return false, true, nil
+	}
+	return done, false, err
+}
+
+// propose has the timeline tell of a command, if it does something.
+func (c *Care) propose(ctx context.Context, command state.Command, e state.Event) (done bool, err error) {
+	recorded, err := state.Record(e, command)
+	if err != nil {
+		return false, err
+	}
+	got, err := c.cfg.Node.Propose(ctx, recorded)
+	done, _ = got.(bool)
+	return done, err
+}
+
+// giveUp has the log and the timeline tell, once, that a container isn't tried again. One that is never to be tried
+// again by itself is no news.
+func (c *Care) giveUp(ctx context.Context, one *state.Container) error {
+	if one.MaxRetries == 0 || one.GivenUp == one.Generation {
+		return nil
+	}
+	why := fmt.Sprintf("it is %s and should be %s", one.State, one.Expected())
+	if one.Hangs() {
+		why = "it does not answer at its heartbeat URL"
+	}
+	e := one.Event(uuid.NewString(), "container_given_up",
+		fmt.Sprintf("give up container {container} after %d retries: %s", one.Retries, why), c.now())
+	e.Status = state.EventFailed
+	_, err := c.propose(ctx, &state.RetriesGivenUp{Container: one.ID, Generation: one.Generation, At: e.Time}, e)
+	return err
+}
+
+// Sync repeats the last action of each container that isn't, or didn't stay, what it should be: after a grace period,
+// with longer and longer waits, and as often as the container allows. Failed pulls and starts are repeated alike. It
+// also restarts apps that don't answer.
+func (c *Care) Sync(ctx context.Context) (summary string, err error) {
+	now := c.now()
+	if err := c.tend(ctx, now); err != nil {
+		return "", err
+	}
+	list, err := c.containers((*state.Tx).EachInstance, func(_ *state.Tx, one *state.Container) (bool, error) {
+		return one.Differs() || one.Retries > 0 && one.State == state.Running, nil
+	})
+	if err != nil {
+		return "", err
+	}
+	var differ, repeated, waiting, given int
+	for i := range list {
+		one := &list[i]
+		if !one.Differs() {
+			if !one.Pending() && !one.Silent && !one.RunningSince.IsZero() &&
+				now.Sub(one.RunningSince) >= c.cfg.SteadyAfter {
+				if _, err := c.cfg.Node.Propose(ctx, &state.RetriesForgiven{
+					Container:  one.ID,
+					Generation: one.Generation,
+				}); err != nil {
+					return "", err
+				}
+			}
+			continue
+		}
+		differ++
+		action := repeat(one)
+		switch {
+		case action == "":
+			continue
+		case one.Retries >= one.MaxRetries:
+			given++
+			if err := c.giveUp(ctx, one); err != nil {
+				return "", err
+			}
+			continue
+		case !c.due(one, one.StatusAt, now):
+			waiting++
+			continue
+		}
+		done, refused, err := c.want(ctx, one, wish{action: action, retry: true,
+			why: fmt.Sprintf("Syncing last registered container state (%s) with current Docker state (%s)",
+				one.Expected(), one.State),
+			event: "container_retry", tale: fmt.Sprintf("%s container {container}, retry %d of %d: it is %s and "+
+				"should be %s",
+				action, one.Retries+1, one.MaxRetries, one.State, one.Expected())})
+		switch {
+		case err != nil:
+			return "", err
+		case done:
+			repeated++
+		case refused:
+			waiting++
+		}
+	}
+	silent, err := c.restartSilent(ctx)
+	return sentence(fmt.Sprintf("%d containers differ from their last action", differ),
+		count{repeated, "%s, %d repeated"}, count{waiting, "%s, %d waiting"}, count{given, "%s, %d given up"},
+		count{silent, "%s, %d restarted that did not answer"}), err
+}
+
+// tend has the containers asked again for their instances that have fewer than they should.
+func (c *Care) tend(ctx context.Context, now time.Time) error {
+	var ids []string
+	err := c.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
+		ids, err = tx.Untended(now)
+		return err
+	})
+	for _, id := range ids {
+		if err == nil {
+			_, err = c.cfg.Node.Propose(ctx, &state.InstancesTended{Container: id, At: now})
+		}
+	}
+	return err
+}
+
+// skew is by how much the clocks of managers differ at most that are kept in step.
+const skew = time.Minute
+
+// due tells whether a container that has been as it is since a moment is to be tried again. Of a moment that is yet to
+// come, which a leader with a wrong clock has noted, only that it is over is known.
+func (c *Care) due(one *state.Container, since, now time.Time) bool {
+	been := now.Sub(since)
+	return been >= c.wait(one.Retries) || been < -skew
+}
+
+// wait is how long a container must have been as it is before it is tried again.
+func (c *Care) wait(retries int) time.Duration {
+	grace := c.cfg.Grace()
+	wait := grace
+	for range retries {
+		if wait *= 2; wait >= longestWait {
+			return max(longestWait, grace)
+		}
+	}
+	return wait
+}
+
+// repeat is the action that makes a container what it should be; "" where none does.
+func repeat(one *state.Container) state.Action {
+	switch want := one.Expected(); {
+	case want == state.Running && one.State == state.Paused:
+		return state.Unpause
+	case want == state.Running:
+		return state.Start
+	case want == state.Exited:
+		return state.Stop
+	case want == state.Paused && one.State == state.Running:
+		return state.Pause
+	}
+	return ""
+}
+
+// count is one of the numbers of a summary, and how it stands behind what was said before.
+type count struct {
+	n    int
+	form string
+}
+
+// sentence leaves out what there is none of.
+func sentence(summary string, counts ...count) string {
+	for _, c := range counts {
+		if c.n > 0 {
+			summary = fmt.Sprintf(c.form, summary, c.n)
+		}
+	}
+	return summary
+}

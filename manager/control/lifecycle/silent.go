@@ -1,0 +1,61 @@
+package lifecycle
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"kiosc/cluster/human"
+	"kiosc/cluster/state"
+)
+
+// quietFor is how long no bytes have gone between an app and its visitors before it may be restarted.
+const quietFor = time.Minute
+
+// restartSilent restarts apps that run and have long not answered at their heartbeat URL, with the waits and the number
+// of retries of those that have failed. One that serves a visitor, or computes, is left alone: it may have no time to
+// answer.
+func (c *Care) restartSilent(ctx context.Context) (restarted int, err error) {
+	if c.cfg.KeepSilent() {
+		return 0, nil
+	}
+	now := c.now()
+	silent, err := c.containers((*state.Tx).EachInstance, func(_ *state.Tx, one *state.Container) (bool, error) {
+		return one.Hangs() && c.due(one, one.SilentSince, now), nil
+	})
+	for i := range silent {
+		one := &silent[i]
+		if one.Retries >= one.MaxRetries {
+			if err := c.giveUp(ctx, one); err != nil {
+				return restarted, err
+			}
+			continue
+		}
+		if !c.isIdle(one.ID, now) {
+			continue
+		}
+		done, _, err := c.want(ctx, one, wish{action: state.Restart, retry: true, silent: true,
+			why: fmt.Sprintf("The app has not answered at its heartbeat URL for %s. It is restarted.",
+				human.Took(now.Sub(one.SilentSince).Round(time.Minute))),
+			event: "container_retry", tale: fmt.Sprintf("restart container {container}, retry %d of %d: it does not "+
+				"answer at its heartbeat URL",
+				one.Retries+1, one.MaxRetries)})
+		if err != nil {
+			return restarted, err
+		}
+		if done {
+			restarted++
+		}
+	}
+	return restarted, err
+}
+
+// isIdle tells whether an app is known to serve nobody and not to compute.
+func (c *Care) isIdle(container string, now time.Time) bool {
+	visited, known := c.cfg.Figures.Visited(container)
+	if !known || now.Sub(visited) < quietFor {
+		return false
+	}
+	cpu, _, known := c.cfg.Figures.Recent(container, quietFor)
+	return known && cpu < busyCPUs*quietFor.Seconds()
+}

@@ -1,0 +1,104 @@
+// Package visits records who uses which app through this manager, and who gets no answer of one.
+//
+// It never decides who may use an app, and never holds up a request: Note and Failed touch memory only.
+package visits
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"kiosc/cluster/state"
+	"kiosc/manager/control/recorder"
+)
+
+const (
+	// reportEvery is how soon the state hears of a new visit or failure.
+	reportEvery = 5 * time.Second
+	// maxVisits bounds what is remembered, about 200 bytes each.
+	maxVisits = 50_000
+)
+
+// Proposer makes a command part of the state.
+type Proposer interface {
+	Propose(ctx context.Context, c state.Command) (any, error)
+}
+
+// Book is what this manager knows of accesses. Its methods may be called by many goroutines at once.
+type Book struct {
+	visits   *recorder.Recorder[visit]
+	failures *recorder.Recorder[failure]
+	lobby    lobby
+}
+
+// visit is the use of an app by a user; instance is the replica, or empty.
+type visit struct{ container, user, instance string }
+
+// NewBook makes a Book that reports to node.
+func NewBook(node Proposer, logger *slog.Logger) *Book {
+	return &Book{
+		visits: recorder.New(recorder.Config[visit]{
+			Of:    "uses of apps",
+			Max:   maxVisits,
+			Every: reportEvery,
+			Report: func(ctx context.Context, batch []recorder.Span[visit]) error {
+				c := &state.AppsAccessed{}
+				for _, s := range batch {
+					c.Accesses = append(c.Accesses, state.Access{
+						Container: s.Key.container,
+						User:      s.Key.user,
+						First:     s.First,
+						Last:      s.Last,
+						Instance:  s.Key.instance,
+					})
+				}
+				_, err := node.Propose(ctx, c)
+				return err
+			},
+			Batch:  state.MaxAccesses,
+			Logger: logger,
+		}),
+		failures: recorder.New(recorder.Config[failure]{
+			Of:    "requests that apps did not answer",
+			Max:   maxFailures,
+			Every: reportEvery,
+			Pause: pause,
+			Report: func(ctx context.Context, batch []recorder.Span[failure]) error {
+				c := &state.AccessesFailed{}
+				for _, s := range batch {
+					c.Failures = append(c.Failures, state.FailedAccess{
+						Container: s.Key.container,
+						User:      s.Key.user,
+						Reason:    s.Key.reason,
+						Cause:     s.Detail,
+						First:     s.First,
+						Last:      s.Last,
+					})
+				}
+				_, err := node.Propose(ctx, c)
+				return err
+			},
+			Batch:  state.MaxAccesses,
+			Logger: logger,
+		}),
+		lobby: lobby{waits: make(map[failure]wait)},
+	}
+}
+
+// Note says that a user uses an app now, and which replica of it; empty where it has none. Of those who review an app
+// nothing is noted.
+func (b *Book) Note(container, user, replica string) {
+	if state.CameForReview(user) {
+		return
+	}
+	b.visits.Note(visit{container, user, replica}, "")
+}
+
+// Run reports what was noted until ctx ends, and then the rest.
+func (b *Book) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { _ = b.visits.Run(ctx) })
+	return b.failures.Run(ctx)
+}

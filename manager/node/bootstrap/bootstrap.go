@@ -1,0 +1,45 @@
+// Package bootstrap brings a manager to its cluster: one that it has been in before, one that it joins, or a new one.
+//
+// It owns how a manager gets its certificate and the cluster's key, and what a new cluster begins with. What joining
+// means for those who are there already is manager/node/membership'.
+//
+// What must always hold:
+//   - A first start or a join that was cut off is completed, or begun anew, by the next start.
+//   - A data directory that has belonged to a manager never becomes that of a new cluster.
+package bootstrap
+
+import (
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"kiosc/manager/node/keys"
+)
+
+// ErrNoCluster says that a start needs more settings.
+var ErrNoCluster = errors.New("this data directory holds no cluster yet; start the first manager with --bootstrap " +
+	"(KIOSC_BOOTSTRAP), or enter a cluster with --join and --token (KIOSC_JOIN, KIOSC_JOIN_TOKEN)")
+
+// Config says which manager begins, and where it belongs.
+type Config struct {
+	DataDir string
+	// Bootstrap makes a new cluster if the data directory has none. Join are cluster ports of managers of a cluster to
+	// enter instead, with Token.
+	Bootstrap bool
+	Join      []string
+	Token     string
+	// Name and Version describe this manager, Address is where other nodes reach it.
+	Name, Version, Address string
+	// CertLife is how long the certificates of nodes are valid; 0 for the default.
+	CertLife time.Duration
+	Logger   *slog.Logger
+}
+
+// starter is a manager that finds its cluster.
+type starter struct {
+	cfg Config
+	keys.Own
+}
+
+func (b *starter) path(name string) string { return filepath.Join(b.Dir, name) }

@@ -1,0 +1,129 @@
+package bootstrap
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/pki"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/node/datadir"
+	"kiosc/manager/node/keys"
+)
+
+// AdminName is the name of the first user, who may do everything.
+const AdminName = "admin"
+
+// initializer makes what a new cluster has.
+type initializer struct {
+	keys.Own
+	node *consensus.Node
+}
+
+// Initialize makes what a new cluster has: an admin with a password, and a first project with a container that shows
+// what Kiosc does. One that is cut off begins from nothing at the next start.
+func Initialize(ctx context.Context, node *consensus.Node, own keys.Own, ca *pki.CA, password string) error {
+	b := &initializer{own, node}
+	if err := b.initializeCluster(ctx, ca); err != nil {
+		return err
+	}
+	admin, err := b.initializeAdmin(ctx, password)
+	if err != nil {
+		return err
+	}
+	if err := b.initializeDemo(ctx, admin); err != nil {
+		return err
+	}
+	if err := b.Credentials.Identity().Save(filepath.Join(b.Dir, datadir.NodeDir)); err != nil {
+		return err
+	}
+	if err := os.Remove(filepath.Join(b.Dir, datadir.FirstStartFile)); err != nil {
+		return fmt.Errorf("completing the first start: %w", err)
+	}
+	return nil
+}
+
+func (b *initializer) initializeCluster(ctx context.Context, ca *pki.CA) error {
+	key, err := ca.MarshalKey()
+	if err != nil {
+		return err
+	}
+	sealed, err := b.Keys.Seal(key, state.CAContext)
+	if err != nil {
+		return err
+	}
+	if err := pki.SaveCA(b.Dir, ca.Certificate.Raw, sealed); err != nil {
+		return err
+	}
+	_, err = b.node.Propose(ctx, &state.ClusterInitialized{Cluster: state.Cluster{
+		ID:            b.Credentials.Peer().ClusterID,
+		CreatedAt:     time.Now().UTC(),
+		CACertificate: ca.Certificate.Raw,
+		SealedCAKey:   sealed,
+	}})
+	if err != nil {
+		return fmt.Errorf("initializing the cluster: %w", err)
+	}
+	if _, err = b.node.Propose(ctx, &state.FeatureLevelReached{Level: state.KnownLevel}); err != nil {
+		return fmt.Errorf("setting the cluster's feature level: %w", err)
+	}
+	return nil
+}
+
+// initializeAdmin makes the first user and returns its id.
+func (b *initializer) initializeAdmin(ctx context.Context, password string) (id string, err error) {
+	if err := auth.CheckPassword(AdminName, password); err != nil {
+		return "", fmt.Errorf("the admin's first password (KIOSC_ADMIN_PASSWORD) is refused: %w", err)
+	}
+	hash, err := auth.HashPassword(password)
+	if err != nil {
+		return "", err
+	}
+	id = uuid.NewString()
+	_, err = b.node.Propose(ctx, &state.UserCreated{User: state.User{
+		ID: id, Name: AdminName, FullName: "Administrator", PasswordHash: hash, Superuser: true, Active: true,
+		CreatedAt: time.Now().UTC(),
+	}})
+	return id, err
+}
+
+// The image of the demo container, which an agent makes of its own binary.
+const (
+	DemoRepository = "kiosc/demo"
+	DemoTag        = "1"
+)
+
+// demoDescription is what people read about the demo container.
+const demoDescription = "A small page with live data over WebSocket and server-sent events. Its image is made of the " +
+	"kiosc program itself."
+
+func (b *initializer) initializeDemo(ctx context.Context, owner string) error {
+	at := time.Now().UTC()
+	project := state.Project{ID: uuid.NewString(), Title: "Demo", Type: state.TypeProject, CreatedAt: at,
+		Description: "A first project to try Kiosc."}
+	if _, err := b.node.Propose(ctx, &state.ProjectCreated{Project: project, Owner: owner}); err != nil {
+		return fmt.Errorf("making the demo project: %w", err)
+	}
+	_, err := b.node.Propose(ctx, &state.ContainerCreated{User: AdminName, Container: state.Container{
+		ID: uuid.NewString(), Project: project.ID, CreatedAt: at, ModifiedAt: at, Spec: state.Spec{
+			Title:          "Demo app",
+			Description:    demoDescription,
+			Repository:     DemoRepository,
+			Tag:            DemoTag,
+			Port:           8080,
+			Timeout:        60,
+			MaxRetries:     5,
+			InactivityDays: 7,
+		},
+	}})
+	if err != nil {
+		return fmt.Errorf("making the demo container: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,86 @@
+// Package datadir knows the files of a manager's data directory, and keeps it to one process.
+//
+// It owns their names and the lock. What is in them is the concern of those who write them.
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+// The files of a manager's data directory.
+const (
+	// KeyFile has the cluster key, which seals secrets. It never leaves the directory in plain but to other managers.
+	KeyFile = "cluster.key"
+	// NodeDir has this manager's certificate.
+	NodeDir = "node"
+	// RaftDir has the Raft log and snapshots, StateFile the state, which each start rebuilds from them.
+	RaftDir   = "raft"
+	StateFile = "state.db"
+	// SocketFile is for kiosc's admin commands.
+	SocketFile = "admin.sock"
+	// HandoverFile is where agents of this machine hand connections to apps over, see cluster/handoff.
+	HandoverFile = "apps.sock"
+	// RemovedFile is there once this manager was removed from its cluster.
+	RemovedFile = "removed"
+	// FirstStartFile is there while the first start of a cluster is under way.
+	FirstStartFile = "first-start"
+	// BackupDir has a backup while it is on its way to an S3 store.
+	BackupDir = "backup"
+	// backupFile has the time of the last backup.
+	backupFile = "last-backup"
+	lockFile   = "lock"
+)
+
+// ErrInUse says that another process works in the data directory.
+var ErrInUse = errors.New("the data directory is in use by another kiosc process")
+
+// Started tells whether a manager has had its first start in a data directory, as far as this user may know.
+func Started(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, NodeDir))
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+// Lock makes dir and keeps every other process out of it until the returned file is closed. The lock is the
+// kernel's, so that it never outlives its process.
+func Lock(dir string) (*os.File, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("making the data directory: %w", err)
+	}
+	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("opening the data directory's lock: %w", err)
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		f.Close()
+		if errors.Is(err, syscall.EWOULDBLOCK) {
+			return nil, ErrInUse
+		}
+		return nil, fmt.Errorf("locking the data directory: %w", err)
+	}
+	return f, nil
+}
+
+// NoteBackup notes that a manager has given somebody a backup now.
+func NoteBackup(dir string) error {
+	if err := os.WriteFile(filepath.Join(dir, backupFile), nil, 0o600); err != nil {
+		return fmt.Errorf("noting when the last backup was taken: %w", err)
+	}
+	return nil
+}
+
+// LastBackup is when a manager has last given somebody a backup; the zero time for never.
+func LastBackup(dir string) (time.Time, error) {
+	info, err := os.Stat(filepath.Join(dir, backupFile))
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return time.Time{}, nil
+	case err != nil:
+		return time.Time{}, fmt.Errorf("finding out when the last backup was taken: %w", err)
+	}
+	return info.ModTime(), nil
+}

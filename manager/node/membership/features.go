@@ -1,0 +1,46 @@
+package membership
+
+import (
+	"context"
+	"time"
+
+	"kiosc/cluster/state"
+)
+
+// raiseFeatures makes the highest feature level that all members know that of the cluster. One that isn't in contact
+// may have been started with an older kiosc, so that everything new waits for it.
+func (n *Nodes) raiseFeatures(ctx context.Context) error {
+	n.joined.Lock() // no manager becomes a member between the look and the entry in the log
+	defer n.joined.Unlock()
+	members, err := n.node.Members()
+	if err != nil {
+		return err
+	}
+	common := state.KnownLevel
+	for _, m := range members {
+		h, ok := n.last(m.ID)
+		if !ok || time.Since(h.at) > contact {
+			return nil
+		}
+		common = min(common, state.FeatureLevel(h.status.FeatureLevel))
+	}
+	reached, err := n.features()
+	if err != nil || common <= reached {
+		return err
+	}
+	if _, err := n.node.Propose(ctx, &state.FeatureLevelReached{Level: common}); err != nil {
+		return err
+	}
+	n.logger.Info("all managers know the features of this version; they are in use from now on", "feature_level",
+		common)
+	return nil
+}
+
+// features is the feature level that the cluster has reached, as this manager knows it.
+func (n *Nodes) features() (level state.FeatureLevel, err error) {
+	err = n.store.View(func(tx *state.Tx) error {
+		level = tx.FeatureLevel()
+		return nil
+	})
+	return level, err
+}

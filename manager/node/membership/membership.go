@@ -1,0 +1,311 @@
+package membership
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/pki"
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+	"kiosc/manager/control/agents"
+	"kiosc/manager/control/dispatch"
+	"kiosc/manager/node/disk"
+	"kiosc/manager/node/health"
+	"kiosc/manager/node/peers"
+)
+
+const (
+	// tellEvery is how often this manager tells the others how it stands.
+	tellEvery = time.Second
+	// contact is how old a manager's last word may be for it to count as in contact.
+	contact = 4 * time.Second
+)
+
+// Config is what Nodes works with.
+type Config struct {
+	Node        *consensus.Node
+	Health      *health.Health
+	Peers       *peers.Peers
+	Hub         *agents.Hub
+	Dispatcher  *dispatch.Dispatcher
+	Credentials *pki.Credentials
+	// Keys are the cluster keys, which managers get that join.
+	Keys *pki.Keyring
+	// CA opens the cluster's certificate authority.
+	CA func() (*pki.CA, error)
+	// CertLife is how long node certificates are valid.
+	CertLife time.Duration
+	// Self describes this manager: name, version and address.
+	Self state.Node
+	// Disk has this manager's data; nil in tests without one.
+	Disk *disk.Watch
+	// Settings are hashes of this manager's settings that must be the same on all managers, by their names; nil while
+	// they can't be compared.
+	Settings func() map[string]uint32
+	// Fixed are its own values of settings that can also be set for the whole site.
+	Fixed map[string]string
+	// Warnings are sentences for operators about this manager; nil for none.
+	Warnings func() []string
+	// TaskRuns are what the leader tells of its periodic tasks.
+	TaskRuns func() map[string]wire.TaskRun
+	// Figured is when Docker hosts have told last what their containers use, by node id; only the leader knows.
+	Figured func() map[string]time.Time
+	Logger  *slog.Logger
+}
+
+// Nodes is safe for use by many goroutines.
+type Nodes struct {
+	cfg     Config
+	node    *consensus.Node
+	store   *state.Store
+	self    string
+	logger  *slog.Logger
+	joining chan struct{} // has a value for each node that is joining
+	joined  sync.Mutex    // held while a manager becomes a member, and while the feature level is raised
+	// voting is held while votes are given and taken, and while a manager is removed. The cluster may do without either
+	// of two votes, but not without both, and who gets one must not be just leaving.
+	voting sync.Mutex
+
+	mu     sync.Mutex
+	heard  map[string]heard // managers, by node id
+	steady map[string]int   // how often in a row a manager without a vote had caught up
+}
+
+// heard is a manager's last word.
+type heard struct {
+	status wire.PeerStatus
+	at     time.Time
+	ahead  time.Duration // by which its clock was ahead of this one's
+}
+
+// New makes a Nodes.
+func New(cfg Config) *Nodes {
+	return &Nodes{
+		cfg:     cfg,
+		node:    cfg.Node,
+		store:   cfg.Node.Store(),
+		self:    cfg.Credentials.Peer().NodeID,
+		logger:  cfg.Logger,
+		joining: make(chan struct{}, maxJoining),
+		heard:   make(map[string]heard),
+		steady:  make(map[string]int),
+	}
+}
+
+// Told takes what another manager tells of itself.
+func (n *Nodes) Told(from string, msg any) {
+	status, ok := msg.(*wire.PeerStatus)
+	if !ok {
+		return
+	}
+	if n.isMember(from) { // one that isn't may have a log of its own
+		n.cfg.Health.Heard(status)
+	}
+	now := time.Now()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.heard[from] = heard{*status, now, aheadBy(status, now)}
+}
+
+func (n *Nodes) isMember(id string) bool {
+	return slices.ContainsFunc(Addresses(n.node), func(m wire.ManagerAddress) bool { return m.ID == id })
+}
+
+// last is a manager's last word; of this one, how it stands now.
+func (n *Nodes) last(id string) (heard, bool) {
+	if id == n.self {
+		return heard{status: *n.Status(), at: time.Now()}, true
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h, ok := n.heard[id]
+	return h, ok
+}
+
+// HostSeen is what another manager has last told of a Docker host while it led.
+func (n *Nodes) HostSeen(node string) (last dispatch.Sighting) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, h := range n.heard {
+		if host, ok := h.status.Hosts[node]; ok && h.at.After(last.At) {
+			last = dispatch.Sighting{Seen: h.at.Add(-host.Unseen), At: h.at}
+		}
+	}
+	return last
+}
+
+// Status is what this manager tells the others.
+func (n *Nodes) Status() *wire.PeerStatus {
+	s := n.node.Status()
+	var warnings []string
+	if n.cfg.Warnings != nil {
+		warnings = n.cfg.Warnings()
+	}
+	return &wire.PeerStatus{
+		Term:         s.Term,
+		Leader:       s.Leader,
+		Applied:      s.Applied,
+		Last:         s.Last,
+		Build:        n.cfg.Self.Version,
+		FeatureLevel: uint16(state.KnownLevel),
+		Unready:      n.cfg.Health.Unready(),
+		Disk:         n.room(),
+		Warnings:     warnings,
+		HostWarnings: n.localHostWarnings(),
+		Hosts:        n.seen(s.Leader),
+		TaskRuns:     n.cfg.TaskRuns(),
+		Settings:     n.cfg.Settings(),
+		Fixed:        n.cfg.Fixed,
+		Time:         time.Now().UTC(),
+	}
+}
+
+// localHostWarnings are sentences for operators about Docker hosts, by node id: the leader's, and those about agents
+// that this manager has turned away.
+func (n *Nodes) localHostWarnings() map[string][]string {
+	warnings := n.cfg.Dispatcher.Warnings()
+	for node, about := range n.cfg.Hub.Warnings() {
+		warnings[node] = append(warnings[node], about)
+	}
+	return warnings
+}
+
+// seen is how the leader sees the Docker hosts and the other managers, by node id; nothing where this manager doesn't
+// lead.
+func (n *Nodes) seen(leader string) map[string]wire.HostStatus {
+	all := n.cfg.Dispatcher.Hosts()
+	if leader != n.self {
+		return all
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for id, h := range n.heard {
+		all[id] = wire.HostStatus{Unseen: time.Since(h.at)}
+	}
+	return all
+}
+
+// Addresses lists where the managers are, as Raft knows them.
+func Addresses(node *consensus.Node) []wire.ManagerAddress {
+	members, err := node.Members()
+	if err != nil {
+		return nil // Raft has stopped
+	}
+	list := make([]wire.ManagerAddress, len(members))
+	for i, m := range members {
+		list[i] = wire.ManagerAddress{ID: m.ID, Address: m.Address}
+	}
+	return list
+}
+
+// Run tells the other managers how this one stands, and keeps its description in the state up to date, until ctx ends.
+func (n *Nodes) Run(ctx context.Context) error {
+	tick := time.NewTicker(tellEvery)
+	defer tick.Stop()
+	registered := false
+	var settings settingsLog
+	for {
+		n.cfg.Peers.Tell(n.Status())
+		n.cfg.Hub.TellVisits()
+		settings.note(n.logger, n.differences(), time.Now())
+		if !registered && n.node.Leader() != "" {
+			registered = n.register(ctx)
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// register brings this manager's description up to date, and tells whether that is done.
+func (n *Nodes) register(ctx context.Context) bool {
+	var old state.Node
+	err := n.store.View(func(tx *state.Tx) (err error) {
+		old, _, err = tx.Node(n.self)
+		return err
+	})
+	self := n.cfg.Self
+	if err == nil && old.Name == self.Name && old.Version == self.Version && old.Address == self.Address {
+		return true
+	}
+	self.ID, self.Role, self.JoinedAt = n.self, state.ManagerNode, time.Now().UTC()
+	if _, err = n.node.Propose(ctx, &state.NodeRegistered{Node: self}); err != nil && ctx.Err() == nil {
+		n.logger.Warn("this manager's description could not be stored", "error", err)
+	}
+	return err == nil
+}
+
+// Removed waits until ctx ends, or fails with wire.ErrRemoved once this manager was removed from the cluster.
+func (n *Nodes) Removed(ctx context.Context) error {
+	changed, stop := n.store.Watch(state.TopicNodes)
+	defer stop()
+	for {
+		if err := n.refuseRemoved(n.self); err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// errOtherKey refuses a certificate that was not issued for the node that it names, by whoever has the CA's key.
+var errOtherKey = errors.New("the node is known by another key than this certificate's")
+
+// Refuse keeps nodes out of the cluster port that were removed, or that aren't who their certificate says. It also
+// judges connections from before the cluster has replaced its CA.
+func (n *Nodes) Refuse(peer pki.Peer, certificate *x509.Certificate) error {
+	if err := n.refuseRemoved(peer.NodeID); err != nil {
+		return err
+	}
+	key := n.nodeKey(peer.NodeID)
+	if bytes.Equal(key, pki.KeySum(certificate)) {
+		return nil
+	}
+	if key != nil || !n.cfg.Credentials.Identity().Accepts(certificate) {
+		return errOtherKey
+	}
+	return nil // one that has just joined
+}
+
+// nodeKey is the KeySum of a node's key; nil where it isn't known yet.
+func (n *Nodes) nodeKey(id string) (key []byte) {
+	n.store.View(func(tx *state.Tx) error {
+		key = tx.NodeKey(id)
+		return nil
+	})
+	return key
+}
+
+func (n *Nodes) refuseRemoved(id string) error {
+	return n.store.View(func(tx *state.Tx) error {
+		if tx.Revoked(id) {
+			return wire.ErrRemoved
+		}
+		return nil
+	})
+}
+
+// forget drops what was heard of managers that are no longer members.
+func (n *Nodes) forget(members []consensus.Member) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	there := make(map[string]bool, len(members))
+	for _, m := range members {
+		there[m.ID] = true
+	}
+	maps.DeleteFunc(n.heard, func(id string, _ heard) bool { return !there[id] })
+	maps.DeleteFunc(n.steady, func(id string, _ int) bool { return !there[id] })
+}

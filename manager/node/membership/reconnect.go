@@ -1,0 +1,43 @@
+package membership
+
+import (
+	"context"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/service/site"
+)
+
+// electionPatience is how long managers that have found each other may take to elect a leader.
+const electionPatience = 20 * time.Second
+
+// Reconnect implements site.Cluster.
+func (n *Nodes) Reconnect(ctx context.Context, addresses []string) (out site.Reconnected, err error) {
+	ids, missing := n.cfg.Peers.Reconnect(ctx, addresses)
+	if len(ids) == 0 {
+		return out, missing
+	}
+	if missing != nil {
+		out.Missing = missing.Error()
+	}
+	wait, cancel := context.WithTimeout(ctx, electionPatience)
+	defer cancel()
+	if n.node.WaitLeader(wait) != nil {
+		return out, fault.New(fault.Unavailable, "The managers have found each other, but elect no leader: a "+
+			"majority of all is needed. Give the addresses of more of them. "+out.Missing)
+	}
+	err = n.store.View(func(tx *state.Tx) error {
+		managers, err := tx.Managers()
+		names := make(map[string]string)
+		for _, one := range managers {
+			names[one.ID] = one.Name
+		}
+		for _, id := range ids {
+			out.Found = append(out.Found, names[id])
+		}
+		out.Leader = names[n.node.Leader()]
+		return err
+	})
+	return out, err
+}

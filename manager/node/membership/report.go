@@ -1,0 +1,88 @@
+package membership
+
+import (
+	"context"
+	"time"
+
+	"kiosc/cluster/consensus"
+)
+
+// patience is how long there may be no leader, or no word of another manager, before the log says so. An election takes
+// less.
+const patience = 3 * time.Second
+
+// Report logs who leads, and which of the other managers are in contact, whenever that changes, until ctx ends.
+func (n *Nodes) Report(ctx context.Context) error {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	r := report{Nodes: n, began: time.Now(), away: make(map[string]bool)}
+	for {
+		changed := n.node.LeaderChanged()
+		r.leaders()
+		r.contacts()
+		select {
+		case <-changed:
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// report is what the log has said.
+type report struct {
+	*Nodes
+	began      time.Time
+	leader     string // node id; empty before the first one
+	leaderless bool
+	away       map[string]bool
+}
+
+func (r *report) leaders() {
+	s := r.node.Status()
+	switch {
+	case s.Leader == "" && !r.leaderless && r.node.LeaderlessFor() > patience:
+		r.logger.Error("no manager leads: apps go on, and nothing can be changed until a majority of the managers is " +
+			"in contact")
+	case s.Leader == "" || s.Leader == r.leader && !r.leaderless || !r.node.CaughtUp():
+		return
+	case s.Leader == r.self:
+		r.logger.Info("this manager leads now", "term", s.Term)
+	case r.leader == r.self:
+		r.logger.Info("this manager leads no longer; another one does", "leader", r.store.NodeName(s.Leader), "term",
+			s.Term)
+	default:
+		r.logger.Info("another manager leads now", "leader", r.store.NodeName(s.Leader), "term", s.Term)
+	}
+	r.leader, r.leaderless = s.Leader, s.Leader == ""
+}
+
+func (r *report) contacts() {
+	members, err := r.node.Members()
+	if err != nil {
+		return // Raft has stopped
+	}
+	for _, m := range members {
+		if m.ID != r.self {
+			r.contact(m)
+		}
+	}
+}
+
+func (r *report) contact(m consensus.Member) {
+	h, ok := r.last(m.ID)
+	since := r.began
+	if ok {
+		since = h.at
+	}
+	away := time.Since(since) > contact
+	switch {
+	case away && !r.away[m.ID]:
+		r.logger.Warn("another manager does not answer", "manager", r.store.NodeName(m.ID), "address", m.Address)
+	case !away && ok && r.away[m.ID]:
+		r.logger.Info("another manager answers again", "manager", r.store.NodeName(m.ID), "address", m.Address)
+	case !away:
+		return
+	}
+	r.away[m.ID] = away
+}

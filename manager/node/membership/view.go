@@ -1,0 +1,337 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/pki"
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+	"kiosc/manager/service/site"
+)
+
+// yieldPatience is how long a leader may take to hand over before it is changed itself.
+const yieldPatience = 10 * time.Second
+
+// unready is the health of a manager that is in contact, and that no requests should be sent to.
+const unready = "unready"
+
+// Cluster tells how the cluster stands, as this manager sees it.
+func (n *Nodes) Cluster() (out site.ClusterStatus, err error) {
+	s := n.node.Status()
+	out = site.ClusterStatus{
+		ClusterID: n.cfg.Credentials.Peer().ClusterID,
+		Answered:  n.self,
+		Leader:    s.Leader,
+		Term:      s.Term,
+		Quorum:    s.Leader != "",
+		Unready:   n.cfg.Health.Unready(),
+		Stale:     n.cfg.Health.Stale(),
+		Index:     s.Applied,
+	}
+	var list []state.Node
+	if err = n.store.View(func(tx *state.Tx) (err error) {
+		if list, err = tx.Nodes(); err != nil {
+			return err
+		}
+		out.FeatureLevel = uint16(tx.FeatureLevel())
+		r, ok, err := tx.Rotation()
+		if ok {
+			out.Rotation = rotationStatus(&r, list)
+		}
+		return err
+	}); err != nil {
+		return out, err
+	}
+	slices.SortStableFunc(list, func(a, b state.Node) int {
+		if a.Role != b.Role {
+			if a.Role == state.ManagerNode {
+				return -1
+			}
+			return 1
+		}
+		return compareNames(a, b)
+	})
+	leader, _ := n.last(s.Leader)
+	for _, node := range list {
+		status, err := n.statusBy(node, leader)
+		if err != nil {
+			return out, err
+		}
+		out.Nodes = append(out.Nodes, status)
+	}
+	return out, nil
+}
+
+func rotationStatus(r *state.Rotation, nodes []state.Node) *site.RotationStatus {
+	out := &site.RotationStatus{ID: r.ID, Of: string(r.Of), Step: int(r.Step), Done: !r.UnderWay(), StepAt: r.StepAt,
+		StartedAt: r.StartedAt, StartedBy: r.StartedBy, LeftBehind: r.LeftBehind}
+	if r.Step == state.Switching {
+		out.Until = r.StepAt.Add(r.Overlap)
+	}
+	for _, n := range nodes {
+		if r.Awaits(&n) {
+			out.Awaited = append(out.Awaited, n.ID)
+		}
+	}
+	return out
+}
+
+func compareNames(a, b state.Node) int {
+	switch {
+	case a.Name < b.Name:
+		return -1
+	case a.Name > b.Name:
+		return 1
+	}
+	return 0
+}
+
+func (n *Nodes) status(node state.Node) (site.NodeStatus, error) {
+	leader, _ := n.last(n.node.Leader())
+	return n.statusBy(node, leader)
+}
+
+// statusBy is status with the leader's last word, which has what only the leader knows.
+func (n *Nodes) statusBy(node state.Node, leader heard) (site.NodeStatus, error) {
+	out := site.NodeStatus{ID: node.ID, Name: node.Name, Role: string(node.Role), Version: node.Version,
+		Health: string(node.Health), JoinedAt: node.JoinedAt}
+	if node.Role == state.ManagerNode {
+		return out, n.managerStatus(node, leader, &out)
+	}
+	return out, n.agentStatus(node, leader, &out)
+}
+
+func (n *Nodes) managerStatus(node state.Node, leader heard, out *site.NodeStatus) error {
+	out.Address = node.Address
+	members, err := n.node.Members()
+	if err != nil {
+		return err
+	}
+	for _, m := range members {
+		if m.ID == node.ID {
+			out.Voter = m.Voter
+		}
+	}
+	own := n.node.Status()
+	out.Leader = own.Leader == node.ID
+	ahead := own.Last
+	if l, ok := n.last(own.Leader); ok {
+		ahead = max(ahead, l.status.Last)
+	}
+	out.Health = string(state.Down)
+	if h, ok := n.last(node.ID); ok {
+		out.Index, out.LastContact, out.FeatureLevel = h.status.Applied, &h.at, h.status.FeatureLevel
+		out.Settings = h.status.Fixed
+		out.Warnings, out.DiskFree, out.DiskSize = h.status.Warnings, h.status.Disk.Free, h.status.Disk.Total
+		switch {
+		case time.Since(h.at) >= contact:
+		case h.status.Unready == "":
+			out.Health = string(state.Ready)
+		default:
+			out.Health, out.Warnings = unready, append([]string{h.status.Unready}, out.Warnings...)
+		}
+	}
+	if seen, ok := leader.status.Hosts[node.ID]; ok { // this manager may have been started since
+		at := leader.at.Add(-seen.Unseen)
+		if out.LastContact == nil || at.After(*out.LastContact) {
+			out.LastContact = &at
+		}
+	}
+	// Entries of Raft's own never reach the state, so that a lag of one or two means none.
+	if ahead > out.Index {
+		out.Lag = ahead - out.Index
+	}
+	return nil
+}
+
+// The health of Docker hosts besides that which the state has.
+const (
+	neverConnected = "new"       // it has joined and was never heard of
+	noDocker       = "no-docker" // its agent is there, its Docker Engine doesn't answer
+)
+
+// expected is how soon after it has joined an agent is heard of.
+const expected = time.Minute
+
+// agentHealth tells how a Docker host stands, as far as the leader has told.
+func agentHealth(node *state.Node, host wire.HostStatus) string {
+	switch {
+	case node.NeverConnected():
+		return neverConnected
+	case node.Health == state.Ready && host.DockerAway > 0:
+		return noDocker
+	}
+	return string(node.Health)
+}
+
+func (n *Nodes) agentStatus(node state.Node, leader heard, out *site.NodeStatus) error {
+	host, known := leader.status.Hosts[node.ID]
+	out.Health = agentHealth(&node, host)
+	out.Availability = string(node.Availability)
+	if node.Availability == state.Draining {
+		out.DrainBy = &node.DrainBy
+	}
+	out.DiskFree, out.DiskSize = host.Disk.Free, host.Disk.Total
+	out.DockerVersion, out.NetworkMode, out.Exposed = node.DockerVersion, node.NetworkMode, node.Exposed
+	if node.Exposed != "" {
+		out.Warnings = append(out.Warnings, node.Exposed)
+	}
+	out.Warnings = append(out.Warnings, n.hostWarnings(node.ID, leader)...)
+	if says, ok := n.cfg.Hub.Trusting()[node.ID]; ok &&
+		time.Until(says.Until) < cmp.Or(n.cfg.CertLife, pki.DefaultLife)/4 {
+		out.Warnings = append(out.Warnings, "Its certificate expires on "+says.Until.Format(time.DateTime)+
+			" and could not be renewed. The log of its agent says why.")
+	}
+	out.CPUs, out.MemoryBytes, out.Labels = node.CPUs, node.MemoryBytes, node.AllLabels()
+	var names map[string]string
+	err := n.store.View(func(tx *state.Tx) error {
+		if tx.AwaitsVolumesOf(node.ID) {
+			out.Warnings = append(out.Warnings, "It has not reported its volumes since the restore, so no new volume "+
+				"can be created. Start or upgrade its agent, or remove the node.")
+		}
+		usage, err := tx.Usage(node.ID)
+		out.Containers, out.Active = usage.Placed, usage.Active
+		out.ReservedCPUs, out.ReservedBytes = float64(usage.MilliCPUs)/1000, usage.MemoryBytes
+		if err != nil {
+			return err
+		}
+		names, err = managerNames(tx)
+		return err
+	})
+	others, here := n.cfg.Hub.ConnectedTo(node.ID)
+	if here {
+		others = append(others, n.self)
+	}
+	for _, id := range others {
+		out.Managers = append(out.Managers, cmp.Or(names[id], id))
+	}
+	slices.Sort(out.Managers)
+	if node.NeverConnected() {
+		if time.Since(node.JoinedAt) > expected {
+			out.Warnings = append(out.Warnings, "It has joined and never connected. Its agent's log says why. If it "+
+				"isn't to come, remove it with: kiosc node rm "+node.Name)
+		}
+		return err
+	}
+	seen := node.HealthAt
+	switch { // a host that is down was last heard before it was found to be, whoever leads since
+	case known && node.Health != state.Down:
+		seen = leader.at.Add(-host.Unseen)
+	case len(others) > 0:
+		seen = time.Now()
+	case node.Health != state.Down:
+		return err
+	}
+	out.LastContact = &seen
+	return err
+}
+
+// hostWarnings are the leader's about a Docker host. Only where it has none, others may know of an agent that can't
+// reach the leader.
+func (n *Nodes) hostWarnings(id string, leader heard) []string {
+	if list := leader.status.HostWarnings[id]; len(list) > 0 {
+		return list
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, manager := range slices.Sorted(maps.Keys(n.heard)) {
+		if h := n.heard[manager]; time.Since(h.at) < contact && len(h.status.HostWarnings[id]) > 0 {
+			return h.status.HostWarnings[id]
+		}
+	}
+	return nil
+}
+
+func managerNames(tx *state.Tx) (map[string]string, error) {
+	managers, err := tx.Managers()
+	names := make(map[string]string, len(managers))
+	for _, m := range managers {
+		names[m.ID] = m.Name
+	}
+	return names, err
+}
+
+// Inspect implements site.Cluster.
+func (n *Nodes) Inspect(id string) (out site.NodeStatus, err error) {
+	var node state.Node
+	err = n.store.View(func(tx *state.Tx) error {
+		var ok bool
+		if node, ok, err = tx.Node(id); err == nil && !ok {
+			err = fault.New(fault.NotFound, "The node was removed in the meantime.")
+		}
+		return err
+	})
+	if err != nil {
+		return out, err
+	}
+	if out, err = n.status(node); err != nil {
+		return out, err
+	}
+	if node.Role == state.AgentNode {
+		out.AppsBy, out.WhyTunnel = "sockets", n.cfg.Hub.Tunnelled(node.ID)
+		if out.WhyTunnel != "" {
+			out.AppsBy = "tunnel"
+		}
+	}
+	err = n.store.View(func(tx *state.Tx) (err error) {
+		out.Placed, err = n.placed(tx, &node)
+		return err
+	})
+	return out, err
+}
+
+// Promote implements site.Cluster.
+func (n *Nodes) Promote(ctx context.Context, manager state.Node, e state.Event) error {
+	return n.atLeader(ctx, methodVote, memberRequest{Node: manager.ID, Event: &e})
+}
+
+// Demote implements site.Cluster.
+func (n *Nodes) Demote(ctx context.Context, manager state.Node, e state.Event) error {
+	return n.changeFollower(ctx, methodDemote, memberRequest{Node: manager.ID, Event: &e})
+}
+
+// RemoveManager implements site.Cluster.
+func (n *Nodes) RemoveManager(ctx context.Context, manager state.Node, e state.Event) error {
+	return n.changeFollower(ctx, methodRm, memberRequest{Node: manager.ID, Event: &e})
+}
+
+// changeFollower has the leader change a manager. Where that one leads, another has to first.
+func (n *Nodes) changeFollower(ctx context.Context, method string, in memberRequest) error {
+	if n.node.Leader() == in.Node {
+		if err := n.yield(ctx, in.Node); err != nil {
+			return err
+		}
+	}
+	return n.atLeader(ctx, method, in)
+}
+
+// yield has the leader hand over, and waits until another leads. Whether it can be spared is asked first of this
+// manager's own view of the others, which is as good as the leader's.
+func (n *Nodes) yield(ctx context.Context, leader string) error {
+	if err := n.checkQuorumWithout(ctx, leader, "Changing"); err != nil {
+		return err
+	}
+	if err := n.atLeader(ctx, methodYield, memberRequest{}); err != nil {
+		return fault.New(fault.Conflict, "The manager leads, and no other manager can take over at the moment. "+
+			"Nothing was changed.")
+	}
+	ctx, cancel := context.WithTimeout(ctx, yieldPatience)
+	defer cancel()
+	for {
+		changed := n.node.LeaderChanged()
+		if now := n.node.Leader(); now != "" && now != leader {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return fault.New(fault.Unavailable, "The manager leads, and no other manager has taken over in time. Try "+
+				"again.")
+		}
+	}
+}

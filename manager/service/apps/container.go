@@ -1,0 +1,468 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/timeline"
+)
+
+// ContainerInput is the definition that a person or program enters for a container.
+type ContainerInput struct {
+	state.Spec
+	// Template is the id of the template that it came from; empty for none.
+	Template string
+}
+
+// ContainerView is a container as an actor sees it.
+type ContainerView struct {
+	state.Container
+	ProjectTitle string
+	// NodeName is where the container is placed; empty before the first start.
+	NodeName string
+	// Notice tells people about the Docker host: it is down, or being drained; empty for nothing.
+	Notice string
+	// Rights are what the actor may do in the project, and one map for all of its containers; Allowed are the actions
+	// that the state allows besides.
+	Rights  map[auth.Right]bool
+	Allowed map[state.Action]bool
+	// Step tells what a running action does; Percent is -1 where it can't be told.
+	Step    string
+	Percent int
+	// LeftOutLines is how many lines are not in the log because the Docker container wrote too many at once.
+	LeftOutLines uint64
+	// LastDockerLog is when the Docker container last wrote something; zero for never.
+	LastDockerLog time.Time
+	// From is the template that the definition came from; nil where there is none that the actor may see.
+	From *state.Template
+	// LastAccess is when somebody last used the app, to within a few minutes; zero for never. LastVisitor is who that
+	// was, for those who may read the log.
+	LastAccess  time.Time
+	LastVisitor string
+	// VisitorName is whose own instance it is; empty for a container, and for instances of several visitors. Visitors is
+	// how many an instance has.
+	VisitorName string
+	Visitors    int
+	// Running is how many instances a container has that run.
+	Running int
+	// Waits says that the actor waits for an own instance, behind Ahead others; see Service.Visited.
+	Waits bool
+	Ahead int
+	// VolumeFate is what deleting the container would do to its volumes.
+	VolumeFate state.VolumeFate
+}
+
+// Containers lists a project's containers, newest first.
+func (s *Service) Containers(a auth.Actor, project string) (views []ContainerView, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		if err := a.Check(tx, project, auth.ViewContainer); err != nil {
+			return err
+		}
+		views, err = s.views(tx, a, project)
+		return err
+	})
+	return views, err
+}
+
+func (s *Service) views(tx *state.Tx, a auth.Actor, project string) ([]ContainerView, error) {
+	list, err := tx.ContainersOf(project)
+	if err != nil {
+		return nil, err
+	}
+	return s.viewsOf(tx, a, project, list)
+}
+
+// viewsOf are the views of containers that are all in one project.
+func (s *Service) viewsOf(tx *state.Tx, a auth.Actor, project string, list []state.Container) ([]ContainerView, error) {
+	in, err := standingOf(tx, a, project)
+	if err != nil {
+		return nil, err
+	}
+	return viewAll(list, func(c state.Container) (ContainerView, error) { return s.view(tx, in, c) })
+}
+
+// standing is what an actor is in a project, for all of its containers.
+type standing struct {
+	auth.Actor
+	project state.Project
+	rights  map[auth.Right]bool
+	volumes *state.Volumes
+}
+
+func standingOf(tx *state.Tx, a auth.Actor, project string) (standing, error) {
+	role, err := tx.RoleOf(project, a.User.ID)
+	if err != nil {
+		return standing{}, err
+	}
+	p, _, err := tx.Project(project)
+	return standing{a, p, a.Rights(p, role), tx.Volumes()}, err
+}
+
+// Container returns one container.
+func (s *Service) Container(a auth.Actor, id string) (view ContainerView, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		c, err := containerFor(tx, a, id, auth.ViewContainer)
+		if err != nil {
+			return err
+		}
+		if view, err = s.viewOf(tx, a, c); err == nil && view.Rights[auth.ViewLogs] {
+			view.LastVisitor, err = lastVisitor(tx, &c)
+		}
+		return err
+	})
+	view.keepInstanceRights()
+	return view, err
+}
+
+// lastVisitor is who has last used the app of a container.
+func lastVisitor(tx *state.Tx, c *state.Container) (string, error) {
+	name, _, err := tx.LastAccess(c.ID)
+	if err != nil {
+		return "", err
+	}
+	return knownAs(tx, name)
+}
+
+// knownAs is the full name of a user, or the user name where there is none, or no such user any more.
+func knownAs(tx *state.Tx, name string) (string, error) {
+	u, _, err := tx.UserByName(name)
+	return cmp.Or(u.FullName, name), err
+}
+
+// visits are the names of an instance's visitors, and when anybody has last used it or the container.
+func visits(tx *state.Tx, c *state.Container) (visitors []string, last time.Time, err error) {
+	switch {
+	case c.Of == "":
+		_, last, err = tx.LastAccess(c.ID)
+		return nil, last, err
+	case c.Visitor != "":
+		user, err := tx.VisitorOf(c)
+		if err != nil {
+			return nil, last, err
+		}
+		visitors = []string{user.Name}
+	default:
+		if visitors, err = tx.VisitorsOf(c); err != nil {
+			return nil, last, err
+		}
+	}
+	for _, name := range visitors {
+		at, err := tx.LastAccessOf(c.Of, name)
+		if err != nil {
+			return nil, last, err
+		}
+		if at.After(last) {
+			last = at
+		}
+	}
+	return visitors, last, nil
+}
+
+func (s *Service) viewOf(tx *state.Tx, a auth.Actor, c state.Container) (v ContainerView, err error) {
+	in, err := standingOf(tx, a, c.Project)
+	if err != nil {
+		return v, err
+	}
+	return s.view(tx, in, c)
+}
+
+func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v ContainerView, err error) {
+	node, _, err := tx.Node(c.Node)
+	if err != nil {
+		return v, err
+	}
+	log, err := tx.LogMeta(c.ID)
+	if err != nil {
+		return v, err
+	}
+	visitors, accessed, err := visits(tx, &c)
+	if err != nil {
+		return v, err
+	}
+	v = ContainerView{
+		Container:     c,
+		LastAccess:    accessed,
+		Visitors:      len(visitors),
+		ProjectTitle:  in.project.Title,
+		NodeName:      node.Name,
+		Rights:        in.rights,
+		Allowed:       make(map[state.Action]bool),
+		Percent:       -1,
+		LastDockerLog: log.LastDocker,
+		LeftOutLines:  log.LeftOut,
+		Notice:        notice(&c, &node),
+	}
+	if c.Defines() {
+		all, err := tx.InstancesOf(c.ID)
+		if err != nil {
+			return v, err
+		}
+		for _, one := range all {
+			if one.State == state.Running {
+				v.Running++
+			}
+		}
+	}
+	if c.Visitor != "" && len(visitors) > 0 {
+		v.VisitorName = visitors[0]
+	}
+	for _, action := range []state.Action{state.Start, state.Stop, state.Pause, state.Unpause, state.Restart,
+		state.Delete} {
+		v.Allowed[action] = c.Allowed(action) && in.rights[auth.RightFor(action)]
+	}
+	if !v.Rights[auth.ViewLogs] {
+		v.Reason = "" // it may tell what the log does
+	}
+	v.Allowed[state.UpdateImage] = v.Allowed[state.Restart]
+	if v.VolumeFate, err = in.volumes.Fate(&c); err != nil {
+		return v, err
+	}
+	var refused *fault.Error
+	if errors.As(in.volumes.CheckMounts(&c), &refused) {
+		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
+		v.Notice = refused.Sentence()
+	}
+	why, err := unstartable(tx, &c)
+	if err != nil {
+		return v, err
+	}
+	if why != "" {
+		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
+		v.Notice = cmp.Or(v.Notice, why+" The app can't be started; one that runs goes on until it is stopped.")
+	}
+	from, err := templateFor(tx, in.Actor, c.Template, func(r templateRights) auth.Right { return r.view })
+	if err == nil {
+		v.From = &from
+	}
+	if c.Pending() {
+		v.Step, v.Percent = s.cfg.Progress.Progress(c.ID)
+	}
+	return v, nil
+}
+
+// unstartable says why the site doesn't let the container start any more; empty where it does.
+func unstartable(tx *state.Tx, c *state.Container) (why string, err error) {
+	allowed, err := tx.ImageAllowed(c.Image())
+	if err != nil {
+		return "", err
+	}
+	if !allowed {
+		return "The image " + c.Image() + " is not allowed on this site any more.", nil
+	}
+	err = tx.CheckData(c.Project, &c.Spec)
+	var refused *fault.Error
+	if errors.As(err, &refused) {
+		return refused.Sentence(), nil
+	}
+	return "", err
+}
+
+// notice tells what people should know of the container's host.
+func notice(c *state.Container, node *state.Node) string {
+	switch {
+	case c.State != state.Running || c.Pending():
+		return ""
+	case node.Health == state.Down && len(c.Volumes) > 0:
+		return "The Docker host " + node.Name + " is down, and the app's volumes are there. The app goes on when the " +
+			"host is back."
+	case node.Availability == state.Draining && len(c.Volumes) > 0:
+		return "The Docker host " + node.Name + " is being taken out of use, and the app's volumes are there. The " +
+			"app stays on it; save what you need elsewhere."
+	case node.Health == state.Down:
+		return "The Docker host " + node.Name + " is down. The app starts on another one as soon as one can take it."
+	case node.Availability == state.Draining && !node.DrainBy.After(time.Now()):
+		return "The Docker host " + node.Name + " is being taken out of use. The app moves to another one, and " +
+			"starts anew there."
+	case node.Availability == state.Draining:
+		return "The Docker host " + node.Name + " is being taken out of use. The app moves to another one, and " +
+			"starts anew there, once nobody uses it, or on " +
+			node.DrainBy.Local().Format("2006-01-02 15:04") + ". Save your work before."
+	}
+	return ""
+}
+
+// CreateContainer adds a container to a project. It isn't started.
+func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project string,
+	in ContainerInput) (c state.Container, err error) {
+	if err := a.CheckIn(s.store, project, auth.CreateContainer); err != nil {
+		return c, err
+	}
+	at := timeline.Now()
+	c = state.Container{ID: uuid.NewString(), Project: project, CreatedAt: at, ModifiedAt: at}
+	ownHeartbeat(&in.Spec, "")
+	if err := s.define(a, &c, in); err != nil {
+		return c, err
+	}
+	return timeline.Act[state.Container](ctx, s.cfg.Timeline,
+		&state.ContainerCreated{Container: c, User: a.User.Name, Via: a.Via()},
+		containerEvent(a, &c, "create_container", "create container {container}"))
+}
+
+// UpdateContainer gives a container a new definition. One that runs or is paused is restarted where that is
+// needed for what has changed. seen is the
+// ModifiedAt that the definition is based on; where it isn't the container's any more the error has code Conflict.
+func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, in ContainerInput,
+	seen time.Time) (c state.Container, restarted bool, err error) {
+	if c, err = s.container(a, id, auth.EditContainer); err != nil {
+		return c, false, err
+	}
+	ownHeartbeat(&in.Spec, c.ID)
+	if err := s.define(a, &c, in); err != nil {
+		return c, false, err
+	}
+	before, e := c.Generation, containerEvent(a, &c, "update_container", "update container {container}")
+	c, err = timeline.Act[state.Container](ctx, s.cfg.Timeline,
+		&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Template: c.Template,
+			Seen: seen, User: a.User.Name, Via: a.Via(), Time: timeline.Now()}, e)
+	return c, c.Generation > before, err
+}
+
+// define gives c a definition, with the values of c's secret keys that were left masked.
+func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (err error) {
+	before := []state.Spec{c.Spec}
+	c.Spec = in.Spec
+	c.Spec.Tidy()
+	if in.Template != "" && in.Template != c.Template {
+		from, err := s.Template(a, in.Template)
+		if err != nil {
+			return err
+		}
+		before = append(before, from.Spec)
+	}
+	c.Template = in.Template
+	if err := c.Validate(state.KnownLevel); err != nil {
+		return err
+	}
+	if err := s.checkSite(&c.Spec, before...); err != nil {
+		return err
+	}
+	if err := s.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(c) }); err != nil {
+		return err
+	}
+	if _, ok := c.Heartbeat(); !ok && c.HeartbeatURL != "" {
+		return fault.Field("heartbeat_url", "Give a path of the app, such as /health. Other addresses are not asked.")
+	}
+	c.Secrets, err = s.seal(c.ID, &c.Spec, c.Secrets)
+	return err
+}
+
+// Act asks for an action. It returns once the wish is stored; manager/control/dispatch carries it out.
+func (s *Service) Act(ctx context.Context, a auth.Actor, id string, action state.Action) (state.Container, error) {
+	c, err := s.container(a, id, auth.RightFor(action))
+	if err != nil {
+		return c, err
+	}
+	return s.request(ctx, a, c, action, a.Via())
+}
+
+// request stores the wish. via is how it came, for the container's log.
+func (s *Service) request(ctx context.Context, a auth.Actor, c state.Container, action state.Action,
+	via string) (state.Container, error) {
+	e := containerEvent(a, &c, "container_task", string(action)+" container {container}")
+	e.Status = state.EventSubmit
+	wish := &state.ActionRequested{Container: c.ID, Action: action, User: a.User.Name, Via: via, Time: e.Time,
+		MinDelay: s.cfg.ActionMinDelay(), Event: e.ID}
+	if action == state.UpdateImage {
+		wish.Action, wish.NewImage = state.Restart, true
+		e.Description = "update image of container {container}"
+	}
+	got, err := timeline.Act[any](ctx, s.cfg.Timeline, wish, e)
+	if err != nil {
+		return c, err
+	}
+	if cooling, ok := got.(state.CoolingDown); ok {
+		return c, fault.New(fault.TooMany, "Someone changed this container less than "+human.Took(cooling.MinDelay)+
+			" ago, so your action was not carried out. Check its current state and try again.")
+	}
+	c, _ = got.(state.Container)
+	return c, nil
+}
+
+// Open is what the lobby does for somebody who wants to see the app: it starts or unpauses the container if that is
+// needed. Whoever may open the app may do it. A container that is on its way is left alone. values are those of the
+// container's parameters, by name; nil where the visitor goes on with the instance that there is.
+func (s *Service) Open(ctx context.Context, a auth.Actor, id string,
+	values map[string]string) (state.Container, error) {
+	c, err := s.container(a, id, auth.ProxyContainer)
+	if err == nil && c.Defines() && !c.Replicated() {
+		return s.openOwn(ctx, a, c, values)
+	}
+	if err != nil || c.Pending() || c.State == state.Running {
+		return c, err
+	}
+	if state.CameForReview(a.User.Name) {
+		return c, errNotForReview
+	}
+	action := state.Start
+	if c.State == state.Paused {
+		action = state.Unpause
+	}
+	return s.request(ctx, a, c, action, "[Proxy lobby]")
+}
+
+// ErrStillDeleting says that a deletion takes longer than its caller waited.
+var ErrStillDeleting = fault.New(fault.Unavailable, "The container is still being deleted; it will be gone once its "+
+	"Docker host answers.")
+
+// Delete asks for a container's removal and waits until it is gone, but not longer than the container's timeout: then
+// the error is ErrStillDeleting. It has code Conflict where Docker failed to remove it.
+func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
+	c, err := s.Act(ctx, a, id, state.Delete)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Second)
+	defer cancel()
+	changed, stop := s.store.Watch(state.TopicContainer(id))
+	defer stop()
+	for {
+		var now state.Container
+		var there bool
+		err := s.store.View(func(tx *state.Tx) (err error) {
+			now, there, err = tx.Instance(id)
+			return err
+		})
+		switch {
+		case err != nil:
+			return err
+		case !there:
+			return nil
+		case !now.Pending():
+			return fault.New(fault.Conflict, "Failed deleting container "+c.Title)
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ErrStillDeleting
+		}
+	}
+}
+
+// Watch wakes its reader after each change of a container or its log. The reader must call stop.
+func (s *Service) Watch(id string) (changed <-chan struct{}, stop func()) {
+	return s.store.Watch(state.TopicContainer(id), state.TopicLog(id))
+}
+
+// WatchState is Watch for those who don't read the log.
+func (s *Service) WatchState(id string) (changed <-chan struct{}, stop func()) {
+	return s.store.Watch(state.TopicContainer(id))
+}
+
+// WatchLists wakes its reader after each change of a container, a project, a role or a node. The reader must call stop.
+func (s *Service) WatchLists() (changed <-chan struct{}, stop func()) {
+	return s.store.Watch(state.TopicContainers, state.TopicProjects, state.TopicNodes)
+}
+
+// containerEvent is an event of a container, which its description names {container}.
+func containerEvent(a auth.Actor, c *state.Container, name, description string) state.Event {
+	return timeline.NewEvent(a, timeline.AppContainers, c.Project, name, description,
+		state.EventObject{Label: "container", Name: c.Title, Model: "Container", ID: c.App()})
+}

@@ -1,0 +1,58 @@
+package apps
+
+import (
+	"context"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/control/usage"
+)
+
+// Figures tells what containers use; see manager/control/usage.
+type Figures interface {
+	Report(ctx context.Context, of usage.Of) (usage.Report, error)
+}
+
+// ContainerFigures tells what a container uses and has used of late.
+func (s *Service) ContainerFigures(ctx context.Context, a auth.Actor, id string) (usage.Report, error) {
+	if _, err := s.container(a, id, auth.ViewContainer); err != nil {
+		return usage.Report{}, err
+	}
+	return s.report(ctx, usage.Of{Container: id})
+}
+
+// ProjectFigures tells what the containers of a project use together.
+func (s *Service) ProjectFigures(ctx context.Context, a auth.Actor, project string) (usage.Report, error) {
+	if err := a.CheckIn(s.store, project, auth.ViewContainer); err != nil {
+		return usage.Report{}, err
+	}
+	return s.report(ctx, usage.Of{Project: project})
+}
+
+// NodeFigures tells what the containers on a Docker host use together, for admins.
+func (s *Service) NodeFigures(ctx context.Context, a auth.Actor, node string) (usage.Report, error) {
+	if !a.Can(state.Project{}, "", auth.Administer) {
+		return usage.Report{}, errNoNode
+	}
+	err := s.store.View(func(tx *state.Tx) error {
+		n, ok, err := tx.Node(node)
+		if err == nil && (!ok || n.Role != state.AgentNode) {
+			err = errNoNode
+		}
+		return err
+	})
+	if err != nil {
+		return usage.Report{}, err
+	}
+	return s.report(ctx, usage.Of{Node: node})
+}
+
+var errNoNode = fault.New(fault.NotFound, "There is no such Docker host, or you have no access to it.")
+
+func (s *Service) report(ctx context.Context, of usage.Of) (usage.Report, error) {
+	if s.cfg.Figures == nil {
+		return usage.Report{}, fault.New(fault.Unavailable, "This Kiosc has no figures of containers.")
+	}
+	return s.cfg.Figures.Report(ctx, of)
+}

@@ -1,0 +1,89 @@
+package apps_test
+
+import (
+	"context"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+	"kiosc/manager/managertest"
+	"kiosc/manager/service"
+	"kiosc/manager/service/apps"
+)
+
+// dockerHost plays one that is asked for images.
+type dockerHost struct {
+	asked  []wire.CheckImage
+	answer wire.ImageChecked
+}
+
+func (h *dockerHost) CheckImage(_ context.Context, node string, what *wire.CheckImage) (*wire.ImageChecked, error) {
+	h.asked = append(h.asked, *what)
+	answer := h.answer
+	return &answer, nil
+}
+
+func TestFindImage(t *testing.T) {
+	t.Parallel()
+	host := &dockerHost{answer: wire.ImageChecked{Missing: "there is no image x in its registry (manifest unknown)"}}
+	s := managertest.New(t, service.Config{Images: host})
+	s.Fill()
+	// An app was started with an image that has come from a registry.
+	at := time.Now().UTC()
+	id := s.Container("App")
+	c, _ := s.Read(id)
+	c.Repository = "registry.example.org/app"
+	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: at})
+	s.Do(&state.ActionRequested{Container: id, Action: state.Start, User: "owner", Time: at})
+	s.Do(&state.ContainerPlaced{Container: id, Generation: 1, Node: managertest.Host})
+	s.Do(&state.ContainerReported{Container: id, Node: managertest.Host, Generation: 1, Seq: 1, Done: true,
+		State: state.Running, DockerID: "d", ImageID: "sha256:1", ImageDigest: "sha256:2", Time: at})
+	s.Do(&state.ImageAllowListSet{Patterns: []string{"registry.example.org/**", "10.0.0.1:80/**"}})
+	owner, err := s.Service.People.BySession(s.Sessions["owner"])
+	require.NoError(t, err)
+	_, err = s.Service.Apps.SetRegistry(t.Context(), owner, s.Project,
+		apps.RegistryInput{Host: "registry.example.org", User: "robot", Password: "p"})
+	require.NoError(t, err)
+
+	find := func(repository, tag string) (apps.FoundImage, error) {
+		return s.Service.Apps.FindImage(t.Context(), owner, s.Project, state.Spec{Repository: repository, Tag: tag})
+	}
+	found, err := find("10.0.0.1:80/admin", "1")
+	require.NoError(t, err)
+	require.Equal(t, apps.FoundImage{}, found, "nobody learns what is at other addresses")
+	found, err = find("Nginx", "1")
+	require.NoError(t, err)
+	require.Contains(t, found.Problem, "Write nginx as the repository")
+	found, err = find("nginx", "1")
+	require.NoError(t, err)
+	require.Contains(t, found.Problem, "is not allowed on this site")
+	require.Empty(t, host.asked)
+
+	found, err = find(" registry.example.org/app", "2")
+	require.NoError(t, err)
+	require.Equal(t, apps.FoundImage{Problem: "There is no image x in its registry."}, found)
+	require.Equal(t, []wire.CheckImage{{Image: "registry.example.org/app:2", Registry: &wire.RegistryLogin{
+		Host: "registry.example.org", User: "robot", Password: "p"}}}, host.asked)
+	_, err = find("registry.example.org/app", "2")
+	require.NoError(t, err)
+	require.Len(t, host.asked, 1, "the answer holds for a while")
+	for tag := 3; err == nil; tag++ { // until one comes right after another
+		require.Less(t, tag, 100, "nobody is told to wait")
+		_, err = find("registry.example.org/app", strconv.Itoa(tag))
+	}
+	require.Equal(t, fault.TooMany, fault.CodeOf(err))
+
+	repositories, err := s.Service.Apps.UsedImages(owner)
+	require.NoError(t, err)
+	require.Equal(t, []string{"registry.example.org/app"}, repositories)
+	outsider, err := s.Service.People.BySession(s.Sessions["outsider"])
+	require.NoError(t, err)
+	repositories, err = s.Service.Apps.UsedImages(outsider)
+	require.NoError(t, err)
+	require.Empty(t, repositories)
+}

@@ -1,0 +1,162 @@
+package apps
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/timeline"
+)
+
+// instanceRights are those that count for an own instance of a visitor, beside the right to read the container's log.
+// Opened is an app by the id of its container alone, or one visitor could get into another's session.
+var instanceRights = map[auth.Right]bool{
+	auth.ViewContainer:   true,
+	auth.ViewLogs:        true,
+	auth.StartContainer:  true,
+	auth.StopContainer:   true,
+	auth.DeleteContainer: true,
+}
+
+// Instances lists the own instances of a container's visitors for those who may read its log; there are none where all
+// visitors share one.
+func (s *Service) Instances(a auth.Actor, container string) (views []ContainerView, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		c, err := containerFor(tx, a, container, auth.ViewLogs)
+		if err != nil {
+			return err
+		}
+		list, err := tx.InstancesOf(container)
+		if err != nil {
+			return err
+		}
+		views, err = s.viewsOf(tx, a, c.Project, list)
+		return err
+	})
+	for i := range views {
+		views[i].keepInstanceRights()
+	}
+	return views, err
+}
+
+// keepInstanceRights leaves those that others than its visitor have over an own instance.
+func (v *ContainerView) keepInstanceRights() {
+	if v.Of == "" {
+		return
+	}
+	kept := make(map[auth.Right]bool)
+	for right, has := range v.Rights {
+		kept[right] = has && instanceRights[right]
+	}
+	v.Rights = kept
+}
+
+// Visited returns a container as it is for the actor as a visitor: with the own instance, where visitors have one.
+func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err error) {
+	var turn state.Turn
+	err = s.store.View(func(tx *state.Tx) error {
+		c, err := containerFor(tx, a, id, auth.ProxyContainer)
+		if err != nil {
+			return err
+		}
+		if c.Defines() {
+			own, there, err := tx.InstanceFor(&c, a.User.ID)
+			switch {
+			case err != nil:
+				return err
+			case there:
+				c = own
+			case !c.Replicated():
+				c.State = state.Initial
+				if turn, err = tx.TurnOf(&c, a.User.ID, timeline.Now()); err != nil {
+					return err
+				}
+			}
+		}
+		view, err = s.viewOf(tx, a, c)
+		view.Waits, view.Ahead = !turn.Seen.IsZero(), turn.Ahead
+		if a.App != "" {
+			view.forLink(state.CameForReview(a.User.Name))
+		}
+		return err
+	})
+	return view, err
+}
+
+// openOwn gives a visitor a seat in an instance and has that started, unless it runs or is on its way. Where all places
+// are taken the visitor waits for one, and has to ask again every few seconds.
+func (s *Service) openOwn(ctx context.Context, a auth.Actor, c state.Container,
+	values map[string]string) (state.Container, error) {
+	var own state.Container
+	var there bool
+	var turn state.Turn
+	if state.CameForReview(a.User.Name) {
+		return own, errNotForReview
+	}
+	now := timeline.Now()
+	err := s.store.View(func(tx *state.Tx) (err error) {
+		if own, there, err = tx.InstanceOf(c.ID, a.User.ID); err == nil && !there {
+			turn, err = tx.TurnOf(&c, a.User.ID, now)
+		}
+		if err == nil && (values != nil || !there) {
+			err = checkValues(tx, &c, values)
+		}
+		return err
+	})
+	same := values == nil || maps.Equal(values, own.Values)
+	if err != nil || there && same && (own.Pending() || own.State == state.Running) {
+		return own, err
+	}
+	if !there && !turn.Free {
+		return c, s.await(ctx, a, &c, turn, now)
+	}
+	e := containerEvent(a, &c, "container_task", "start an own instance of container {container}")
+	e.Status = state.EventSubmit
+	own, err = timeline.Act[state.Container](ctx, s.cfg.Timeline, &state.InstanceWanted{
+		Container: c.ID,
+		ID:        uuid.NewString(),
+		User:      a.User.ID,
+		UserName:  a.User.Name,
+		Via:       "[Proxy lobby]",
+		Time:      e.Time,
+		Event:     e.ID,
+		Values:    values,
+		MaxOwn:    s.cfg.MaxOwnInstances(),
+	}, e)
+	if errors.Is(err, state.ErrNoPlace) { // somebody was faster
+		return c, s.await(ctx, a, &c, turn, now)
+	}
+	return own, err
+}
+
+// await keeps a visitor's place among those who wait for an own instance. What the state knows for a while yet isn't
+// repeated.
+func (s *Service) await(ctx context.Context, a auth.Actor, c *state.Container, turn state.Turn, now time.Time) error {
+	if now.Sub(turn.Seen) < state.QueuePatience/3 {
+		return nil
+	}
+	_, err := s.cfg.Node.Propose(ctx, &state.InstanceAwaited{Container: c.ID, User: a.User.ID, At: now})
+	return err
+}
+
+// ActOnOwn has a visitor's own instance restarted or ended. Whoever may open the app may do it.
+func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, action state.Action) error {
+	if action != state.Restart && action != state.Delete {
+		return fault.New(fault.Invalid, "You can restart or end your own instance, and no more.")
+	}
+	view, err := s.Visited(a, container)
+	if err != nil {
+		return err
+	}
+	if view.Of == "" {
+		return fault.New(fault.Conflict, "You have no instance of this app at the moment. Open the app to get one.")
+	}
+	_, err = s.request(ctx, a, view.Container, action, "[Visitor]")
+	return err
+}

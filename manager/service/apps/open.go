@@ -1,0 +1,276 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/people"
+	"kiosc/manager/service/timeline"
+)
+
+// Superuser is the App.Role of those who may do everything.
+const Superuser = "superuser"
+
+// App is where the proxy finds a running app, and for whom it is opened.
+type App struct {
+	Container string // as people know it
+	// Instance is what runs: the container, or the instance that serves the visitor.
+	Instance, DockerID, Node string
+	// Replica is the instance that the visitor is to stay with; empty where that is decided anew or can't change.
+	Replica    string
+	Port       int
+	TLS        bool // the app speaks TLS at the port
+	H2C        bool // the app speaks HTTP/2 without TLS only
+	Title      string
+	User       string // user name
+	UserUUID   string // empty for the visitor of a share link
+	Role       string // the user's in the project, or Superuser
+	Email      string // the user's; empty where the app isn't told
+	Anonymous  bool   // the app isn't told where the user comes from
+	ShinyProxy bool   // as state.Spec.ShinyProxyHeaders
+	MayKnow    bool   // whether the user may read the app's log, and so know why it doesn't answer
+	KeepPrefix bool   // as in state.Container
+	MayRestart bool   // whether the user may restart it
+	Own        bool   // whether it is an instance for the user alone
+	Language   string // that the user has chosen for pages; empty for none
+	// Cookie is to take the place of the app's cookie that was shown, for CookieLife; empty for none.
+	Cookie     string
+	CookieLife time.Duration
+}
+
+// OpenApp decides for one request to an app, from the local state alone. An API token that is shown goes before the
+// session, and address is the visitor's. The error has code Conflict when the container doesn't run.
+func (s *Service) OpenApp(session, token, container, address string) (App, error) {
+	if token != "" {
+		return s.openApp(visit{string(people.HashOf(token)), true, container, address})
+	}
+	return s.openApp(visit{string(people.HashOf(session)), false, container, address})
+}
+
+func (s *Service) openApp(v visit) (App, error) {
+	index := s.store.AppliedIndex() // before the state is read, which may be newer
+	if app, ok := s.opened.get(v, index); ok {
+		return app, nil
+	}
+	app, until, err := s.decide(v)
+	if err == nil {
+		s.opened.put(v, index, app, until)
+	}
+	return app, err
+}
+
+// decide also returns until when that is so if the state doesn't change, or the zero time for always.
+func (s *Service) decide(v visit) (app App, until time.Time, err error) {
+	a, until, err := s.cfg.People.VisitorByHash([]byte(v.hash), v.api)
+	if err != nil {
+		return app, until, err
+	}
+	var c state.Container
+	var role state.Role
+	var mayKnow, mayRestart, own bool
+	var replica string
+	err = s.store.View(func(tx *state.Tx) (err error) {
+		actor := a.From(v.address)
+		c, err = containerFor(tx, actor, v.container, auth.ProxyContainer)
+		if err != nil {
+			return err
+		}
+		mayKnow = actor.Check(tx, c.Project, auth.ViewLogs) == nil
+		mayRestart = actor.Check(tx, c.Project, auth.RightFor(state.Restart)) == nil
+		own = c.Instances == state.PerUser
+		if c.Defines() {
+			instance, there, err := s.serving(tx, &c, a.User.ID, v.api)
+			if err != nil {
+				return err
+			}
+			if !there {
+				return s.vacancy(tx, actor, c)
+			}
+			if c.Replicated() && v.api {
+				until = time.Now() // the next request may go elsewhere
+			} else if c.Replicated() {
+				replica = instance.ID
+			}
+			c = instance
+		}
+		role, err = tx.RoleOf(c.Project, a.User.ID)
+		return err
+	})
+	if err != nil {
+		return app, until, err
+	}
+	if !c.Serves() {
+		return app, until, errNotRunning
+	}
+	app = App{
+		Container:  c.App(),
+		Instance:   c.ID,
+		Replica:    replica,
+		DockerID:   c.DockerID,
+		Node:       c.Node,
+		Port:       c.Port,
+		TLS:        c.Protocol == state.HTTPS,
+		H2C:        c.Protocol == state.H2C,
+		Title:      c.Title,
+		User:       a.User.Name,
+		Role:       string(role),
+		ShinyProxy: c.ShinyProxyHeaders,
+		MayKnow:    mayKnow,
+		KeepPrefix: c.KeepPrefix,
+		MayRestart: mayRestart,
+		Own:        own,
+		Language:   a.User.Language,
+	}
+	if !state.CameByLink(app.User) {
+		app.UserUUID = a.User.ID
+	}
+	if state.CameForReview(app.User) {
+		app.Title, app.Anonymous = reviewTitle, true
+	}
+	if a.User.Superuser {
+		app.Role = Superuser
+	}
+	if c.ForwardEmail {
+		app.Email = a.User.Email
+	}
+	return app, until, nil
+}
+
+// serving is the instance that a request goes to. Of replicas, programs get the one with the fewest visitors each time,
+// while people stay where they are.
+func (s *Service) serving(tx *state.Tx, c *state.Container, user string, api bool) (state.Container, bool, error) {
+	if !api || !c.Replicated() || s.cfg.Visits == nil {
+		return tx.InstanceFor(c, user)
+	}
+	all, err := tx.Answering(c)
+	if err != nil || len(all) == 0 {
+		return tx.InstanceFor(c, user)
+	}
+	first := rand.IntN(len(all)) // of those that have as few
+	best, least := all[first], s.cfg.Visits(all[first].ID)
+	for i := range all {
+		if n := s.cfg.Visits(all[i].ID); n < least {
+			best, least = all[i], n
+		}
+	}
+	return best, true, nil
+}
+
+// Vacancy is the refusal of a request to an app in which the visitor has no place yet, while an instance with a free
+// one answers. After Take the visitor has it.
+type Vacancy struct {
+	Take func(ctx context.Context) error
+}
+
+// Error returns the text for people.
+func (*Vacancy) Error() string { return errNotRunning.Error() }
+
+// Unwrap returns the error that it is where nobody takes the place.
+func (*Vacancy) Unwrap() error { return errNotRunning }
+
+// vacancy is why a visitor without a place in an instance is refused.
+func (s *Service) vacancy(tx *state.Tx, a auth.Actor, c state.Container) error {
+	vacant, err := tx.Vacant(&c, a.User.ID, timeline.Now())
+	if err != nil || !vacant {
+		return orElse(err, errNotRunning)
+	}
+	return &Vacancy{Take: func(ctx context.Context) error {
+		_, err := s.openOwn(ctx, a, c, nil)
+		return err
+	}}
+}
+
+func orElse(err, other error) error {
+	if err != nil {
+		return err
+	}
+	return other
+}
+
+var errNotRunning = fault.New(fault.Conflict, "The container is not running.")
+
+// WhomToAsk says in a sentence who can help the visitors of an app that doesn't answer; it is empty where nobody is
+// known. visitor is the name of who asks.
+func (s *Service) WhomToAsk(container, visitor string) (text string) {
+	if state.CameByLink(visitor) {
+		return "If it stays like this, ask whoever gave you the link."
+	}
+	err := s.store.View(func(tx *state.Tx) error {
+		c, ok, err := tx.Container(container)
+		if err != nil || !ok {
+			return err
+		}
+		text, err = whomToAsk(tx, c.Project)
+		return err
+	})
+	if err != nil {
+		s.cfg.Logger.Error("the owner of an app could not be looked up", "container", container, "error", err)
+	}
+	return text
+}
+
+func whomToAsk(tx *state.Tx, project string) (string, error) {
+	owner, ok, err := tx.OwnerOf(project)
+	if err != nil || !ok {
+		return "", err
+	}
+	user, ok, err := tx.User(owner.User)
+	if err != nil || !ok {
+		return "", err
+	}
+	return "If it stays like this, ask " + cmp.Or(user.FullName, user.Name) + ", who owns its project.", nil
+}
+
+// visit is what is decided about.
+type visit struct {
+	hash      string // of the session, or of the API token
+	api       bool
+	container string
+	address   string // of the visitor
+}
+
+// maxOpened bounds the decisions that are kept. Others are made anew for each request.
+const maxOpened = 10_000
+
+// opened keeps what OpenApp has allowed for as long as the state doesn't change at all, so that the many requests of
+// one page are decided once. Refusals are not kept.
+type opened struct {
+	mu    sync.Mutex
+	index uint64 // of the state in which all were made
+	apps  map[visit]openedApp
+}
+
+type openedApp struct {
+	App
+	until time.Time
+}
+
+func (o *opened) get(v visit, index uint64) (App, bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.index != index {
+		return App{}, false
+	}
+	app, ok := o.apps[v]
+	return app.App, ok && (app.until.IsZero() || app.until.After(time.Now()))
+}
+
+func (o *opened) put(v visit, index uint64, app App, until time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if index < o.index {
+		return
+	}
+	if index > o.index || o.apps == nil {
+		o.index, o.apps = index, make(map[visit]openedApp)
+	}
+	if len(o.apps) < maxOpened {
+		o.apps[v] = openedApp{app, until}
+	}
+}

@@ -1,0 +1,108 @@
+package apps
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+)
+
+// Kiosc's defaults for what people leave out.
+const (
+	DefaultPort       = 80
+	DefaultTimeout    = 60 // seconds
+	DefaultMaxRetries = 5
+	// DefaultMaxInactivity is how many days an app may be unused at most where the site's settings say nothing else.
+	DefaultMaxInactivity = 7
+	// DefaultMaxOwn is how many apps a user can have an own instance of where the site's settings say nothing else.
+	DefaultMaxOwn = 10
+)
+
+// NewSpec is what a form or a request for a new container or template begins with.
+func (s *Service) NewSpec() state.Spec {
+	return state.Spec{Port: DefaultPort, Timeout: DefaultTimeout, MaxRetries: DefaultMaxRetries,
+		InactivityDays: s.MaxInactivity(), PullPolicy: state.PullMissing}
+}
+
+// MaxInactivity is the most days that the site allows an app to be unused.
+func (s *Service) MaxInactivity() int {
+	return cmp.Or(s.cfg.MaxInactivityDays(), DefaultMaxInactivity)
+}
+
+// checkSite refuses what the site's settings forbid, and secret keys without any variable, which the state lets
+// through. A threshold that one of the definitions before has already is taken: the site may have lowered its maximum
+// since, which manager/control/lifecycle keeps to.
+func (s *Service) checkSite(spec *state.Spec, before ...state.Spec) error {
+	known := func(b state.Spec) bool { return b.InactivityDays == spec.InactivityDays }
+	if most := s.MaxInactivity(); spec.InactivityDays > most && !slices.ContainsFunc(before, known) {
+		return fault.Field("inactivity_threshold", fmt.Sprintf("An app of this site may be unused for %d days at most.",
+			most))
+	}
+	if spec.Environment == nil && len(spec.SecretKeys) > 0 {
+		return fault.Field("environment_secret_keys",
+			fmt.Sprintf("Secret key %q is not in environment!", spec.SecretKeys[0]))
+	}
+	// Stored patterns that exceed the limits do not block changes to other fields.
+	if len(before) > 0 && maps.Equal(before[0].Parameters, spec.Parameters) {
+		return nil
+	}
+	return spec.CheckPatterns()
+}
+
+// isMasked tells whether a JSON value is the text that stands for a secret one.
+func isMasked(value json.RawMessage) bool {
+	var text string
+	return json.Unmarshal(value, &text) == nil && text == state.Masked
+}
+
+var maskedJSON, _ = json.Marshal(state.Masked)
+
+// seal moves the values of the secret keys out of the environment, which afterwards says Masked for them, and returns
+// them sealed for the container. A value that was left as Masked is the old one.
+func (s *Service) seal(container string, spec *state.Spec, old map[string][]byte) (map[string][]byte, error) {
+	if spec.Environment == nil {
+		return nil, nil
+	}
+	env, err := state.ParseEnvironment(spec.Environment)
+	if err != nil {
+		return nil, err
+	}
+	secrets := make(map[string][]byte)
+	for _, k := range spec.SecretKeys {
+		value := env[k]
+		env[k] = maskedJSON
+		switch {
+		case !isMasked(value):
+			if secrets[k], err = s.cfg.Sealer.Seal(value, state.SecretContext(container, k)); err != nil {
+				return nil, fmt.Errorf("sealing a secret value: %w", err)
+			}
+		case old[k] != nil:
+			secrets[k] = old[k]
+		default:
+			return nil, fault.Field("environment", fmt.Sprintf("Enter a value for the secret key %q.", k))
+		}
+	}
+	if err := noneMasked(spec, env); err != nil {
+		return nil, err
+	}
+	if spec.Environment, err = json.Marshal(env); err != nil {
+		return nil, fmt.Errorf("encoding the environment: %w", err)
+	}
+	return secrets, nil
+}
+
+// noneMasked refuses a hidden value of a key that isn't, or is no longer, secret: only its text would be kept.
+func noneMasked(spec *state.Spec, env map[string]json.RawMessage) error {
+	secret := spec.SecretKeySet()
+	for k, value := range env {
+		if isMasked(value) && !secret[k] {
+			return fault.Field("environment", fmt.Sprintf("The value of %q is hidden. Enter the value, or keep %q "+
+				"among the secret keys.", k, k))
+		}
+	}
+	return nil
+}

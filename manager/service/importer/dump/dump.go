@@ -1,0 +1,239 @@
+// Package dump reads what deploy/import/export.sql writes of the database of an original Kiosc.
+//
+// It owns the form of that export: lines of JSON, each with one thing, and after a file the pieces of its content. It
+// decides nothing about what becomes of a thing, and knows no state.
+//
+// What must always hold:
+//   - No input makes it panic, or hold more than one line in memory. A line that can't be read is told of, and reading
+//     goes on behind it.
+//   - Every id that it returns is a UUID in its usual form.
+//   - io.EOF means that all of the export was there.
+package dump
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"kiosc/cluster/human"
+
+	"kiosc/cluster/fault"
+)
+
+// maxLine bounds a line, in bytes. The longest texts that can move in have far less.
+const maxLine = 8 << 20
+
+// format is the one that this package reads.
+const format = 1
+
+// The migrations of the first Kiosc that can be exported, 0.5.
+const (
+	firstContainers   = "0013"
+	firstProjectroles = "0039"
+)
+
+// Errors of an export as a whole.
+var (
+	ErrNoExport = fault.New(fault.Invalid, "This is no export of an original Kiosc. Make one with export.sql, as the "+
+		"chapter \"Moving in\" of the manual says.")
+	ErrCutOff = fault.New(fault.Invalid, "The export broke off before its end. Look at what psql said when it was "+
+		"made, and make it again.")
+)
+
+// Header says what was exported.
+type Header struct {
+	Format int `json:"format"`
+	// Site is the same in each export of one Kiosc, and in none of another.
+	Site     string `json:"site"`
+	Exported Time   `json:"exported"`
+	// Containers and Projectroles are the last migrations of these parts.
+	Containers   string `json:"containers"`
+	Projectroles string `json:"projectroles"`
+}
+
+func (h *Header) check() error {
+	switch {
+	case h.Site == "" || h.Format < 1:
+		return ErrNoExport
+	case h.Format > format:
+		return fault.New(fault.Invalid, "This export was made with the export.sql of a newer Kiosc. Use the one that "+
+			"belongs to this Kiosc.")
+	case h.Containers < firstContainers || h.Projectroles < firstProjectroles:
+		return fault.New(fault.Invalid, fmt.Sprintf("This is the export of a Kiosc before 0.5 (containers %.4s, "+
+			"projectroles %.4s). Upgrade it to 0.5.2 first, start it once, and export it again.", h.Containers,
+			h.Projectroles))
+	}
+	return nil
+}
+
+// Unreadable is a line that can't be read.
+type Unreadable struct {
+	Line int
+	Kind string // such as container; empty where not even that is known
+	Why  string
+}
+
+// Reader reads an export. It is for one goroutine.
+type Reader struct {
+	Header Header
+	// Total counts what the database had when it was exported, by kind. It is known after io.EOF.
+	Total map[string]int
+
+	lines *bufio.Reader
+	line  int
+	file  *content // of the file that was returned last; nil for none
+	next  []byte   // a line that was read ahead; nil for none
+}
+
+// NewReader reads the beginning of an export. The error is for people.
+func NewReader(r io.Reader) (*Reader, error) {
+	e := &Reader{lines: bufio.NewReaderSize(r, 64<<10)}
+	text, err := e.read()
+	if errors.Is(err, io.EOF) || errors.Is(err, errTooLong) {
+		return nil, ErrNoExport
+	}
+	if err != nil {
+		return nil, err
+	}
+	var first struct {
+		Header *Header `json:"kiosc"`
+	}
+	if json.Unmarshal(text, &first) != nil || first.Header == nil {
+		return nil, ErrNoExport
+	}
+	e.Header = *first.Header
+	return e, e.Header.check()
+}
+
+// kinds makes what a line has, by the name that it gives it.
+var kinds = map[string]func() any{
+	"user":      func() any { return new(User) },
+	"project":   func() any { return new(Project) },
+	"role":      func() any { return new(Role) },
+	"site":      func() any { return new(Site) },
+	"invite":    func() any { return new(Invite) },
+	"setting":   func() any { return new(Setting) },
+	"template":  func() any { return new(Template) },
+	"container": func() any { return new(Container) },
+	"folder":    func() any { return new(Folder) },
+	"file":      func() any { return new(File) },
+	"hyperlink": func() any { return new(Hyperlink) },
+	"log":       func() any { return new(LogLine) },
+	"event":     func() any { return new(Event) },
+	"token":     func() any { return new(Token) },
+}
+
+// Next returns the next thing: a pointer to one of the types of this package, which may be Unreadable. A File's content
+// can be read until Next is called again. The error is io.EOF at the end, ErrCutOff where that is missing, else that of
+// the reader.
+func (e *Reader) Next() (any, error) {
+	if err := e.skipContent(); err != nil {
+		return nil, err
+	}
+	for {
+		text, err := e.read()
+		switch {
+		case errors.Is(err, errTooLong):
+			return &Unreadable{e.line, kindOf(text), fmt.Sprintf("it has more than %d bytes", maxLine)}, nil
+		case errors.Is(err, io.EOF) && e.Total == nil:
+			return nil, ErrCutOff
+		case err != nil:
+			return nil, err
+		}
+		if thing := e.decode(text); thing != nil {
+			return thing, nil
+		}
+	}
+}
+
+// decode returns what a line has; nil for the last one.
+func (e *Reader) decode(text []byte) any {
+	var line map[string]json.RawMessage
+	if err := json.Unmarshal(text, &line); err != nil || len(line) != 1 {
+		return &Unreadable{e.line, kindOf(text), "it is no JSON of an export"}
+	}
+	var kind string
+	var raw json.RawMessage
+	for kind, raw = range line {
+	}
+	if kind == "end" && json.Unmarshal(raw, &e.Total) == nil && e.Total != nil {
+		return nil
+	}
+	known, ok := kinds[kind]
+	if !ok {
+		return &Unreadable{e.line, kind, "this Kiosc knows no such thing"}
+	}
+	thing := known()
+	// Fields that stay raw JSON would keep invalid UTF-8.
+	if err := json.Unmarshal(bytes.ToValidUTF8(raw, []byte("\uFFFD")), thing); err != nil {
+		return &Unreadable{e.line, kind, reasonOf(err)}
+	}
+	human.SanitizeAll(thing)
+	if f, ok := thing.(*File); ok {
+		e.file = &content{from: e, left: f.Pieces}
+		f.Content = e.file
+	}
+	return thing
+}
+
+// reasonOf says what is wrong with a line without the names of Go's types.
+func reasonOf(err error) string {
+	var wrong *json.UnmarshalTypeError
+	if errors.As(err, &wrong) {
+		return wrong.Field + " can't be a " + wrong.Value
+	}
+	return err.Error()
+}
+
+// kindOf is how a line begins that can't be read: {"kind".
+func kindOf(text []byte) string {
+	parts := bytes.SplitN(text[:min(len(text), 40)], []byte(`"`), 3)
+	if len(parts) < 3 || kinds[string(parts[1])] == nil {
+		return ""
+	}
+	return string(parts[1])
+}
+
+var errTooLong = errors.New("a line is too long")
+
+// read returns the next line that isn't empty. With errTooLong it returns the beginning of one that was passed over.
+func (e *Reader) read() ([]byte, error) {
+	if text := e.next; text != nil {
+		e.next = nil
+		return text, nil
+	}
+	for {
+		text, err := e.readLine()
+		if err != nil || len(text) > 0 {
+			return text, err
+		}
+	}
+}
+
+func (e *Reader) readLine() (text []byte, err error) {
+	e.line++
+	tooLong := false
+	for {
+		part, err := e.lines.ReadSlice('\n')
+		if !tooLong {
+			text = append(text, part...)
+		}
+		if len(text) > maxLine {
+			text, tooLong = text[:64:64], true
+		}
+		switch {
+		case errors.Is(err, bufio.ErrBufferFull):
+			continue
+		case errors.Is(err, io.EOF) && len(text) > 0, err == nil:
+		default:
+			return nil, err
+		}
+		if tooLong {
+			return text, errTooLong
+		}
+		return bytes.TrimSpace(text), nil
+	}
+}

@@ -1,0 +1,211 @@
+// Package importer brings what an original Kiosc had into a new cluster, from the export that manager/service/importer/dump reads.
+//
+// It owns what becomes of each thing, and the report that tells people of it. It reads no database of the original, and
+// decides nothing about what the state may have.
+//
+// What must always hold:
+//   - A dry run does the very same, with a copy of the state that is thrown away.
+//   - An import that broke off is completed by the next one, which neither doubles anything nor undoes what people have
+//     changed since.
+//   - Memory holds one batch, and for each thing not more than what the report and the check at the end need.
+//   - Secrets leave this package only sealed or hashed.
+package importer
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/importer/dump"
+	"kiosc/manager/service/timeline"
+)
+
+// Config is what a Service works with. The functions tell the site's settings of now.
+type Config struct {
+	Node              *consensus.Node
+	Timeline          *timeline.Timeline
+	Sealer            auth.Sealer
+	Files             func() state.FileLimits
+	MaxInactivityDays func() int
+	DelegateLimit     func() int // 0 for any number
+	// Start starts an app.
+	Start func(ctx context.Context, a auth.Actor, container string) error
+	// Issuer is the OpenID provider of this site; empty for none.
+	Issuer string
+	// Dir is where a dry run has its copy of the state, as large as what moves in; empty for the system's own directory
+	// for such files.
+	Dir    string
+	Logger *slog.Logger
+}
+
+// Service is safe for use by many goroutines.
+type Service struct {
+	cfg  Config
+	busy sync.Mutex // held by the import under way
+}
+
+// New makes a Service.
+func New(cfg Config) *Service { return &Service{cfg: cfg} }
+
+// Options say how much moves in.
+type Options struct {
+	DryRun       bool // only the report
+	WithoutLogs  bool
+	DropIPLimits bool // let people in from anywhere
+}
+
+var (
+	errBusy = fault.New(fault.Conflict, "Another import is under way at this manager. Wait until it has ended.")
+	errOld  = fault.New(fault.Conflict, "Not all managers of this cluster have the version that is needed. Upgrade "+
+		"them first; \"kiosc node ls\" shows which.")
+)
+
+// Import takes over what an export has, for administrators. Where it is cut off, the next one goes on. The report tells
+// of everything that isn't as it was.
+func (s *Service) Import(ctx context.Context, a auth.Actor, export io.Reader, o Options) (*Report, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return nil, err
+	}
+	if !s.busy.TryLock() {
+		return nil, errBusy
+	}
+	defer s.busy.Unlock()
+	from, err := dump.NewReader(export)
+	if err != nil {
+		return nil, err
+	}
+	var into target = &cluster{s.cfg.Timeline, s.cfg.Node.Store()}
+	if o.DryRun {
+		if into, err = newTrial(s.cfg.Dir, s.cfg.Node.Store()); err != nil {
+			return nil, err
+		}
+	}
+	m := newMove(s.cfg, a, o, from, into)
+	err = m.run(ctx)
+	if closed := into.close(); err == nil {
+		err = closed
+	}
+	if err != nil {
+		s.cfg.Logger.Error("an import broke off; the next one goes on", "dry_run", o.DryRun, "error", err)
+		return nil, err
+	}
+	s.cfg.Logger.Info("an import has ended", "dry_run", o.DryRun, "things", m.report.Checked.Things)
+	return m.report, nil
+}
+
+// move is one import.
+type move struct {
+	cfg    Config
+	actor  auth.Actor
+	opts   Options
+	from   *dump.Reader
+	into   target
+	report *Report
+	batch  batch
+	now    time.Time
+	level  state.FeatureLevel
+
+	projects   map[string]*project // by id; of those that came or were here
+	containers map[string]*ContainerReport
+	came       []thing
+	hashes     map[string][sha256.Size]byte // of files that came, by id
+	log        part[state.LogEntry]
+	events     part[state.Event]
+}
+
+// project is what later things need to know of one.
+type project struct {
+	title     string // with those of its categories
+	delegates int
+}
+
+func newMove(cfg Config, a auth.Actor, o Options, from *dump.Reader, into target) *move {
+	return &move{
+		cfg:        cfg,
+		actor:      a,
+		opts:       o,
+		from:       from,
+		into:       into,
+		report:     newReport(from, o),
+		now:        timeline.Now(),
+		projects:   make(map[string]*project),
+		containers: make(map[string]*ContainerReport),
+		hashes:     make(map[string][sha256.Size]byte),
+	}
+}
+
+func (m *move) run(ctx context.Context) error {
+	err := m.into.View(func(tx *state.Tx) error {
+		if m.level = tx.FeatureLevel(); m.level < state.MovingIn {
+			return errOld
+		}
+		return tx.MayMoveIn(m.from.Header.Site)
+	})
+	for err == nil {
+		var thing any
+		if thing, err = m.from.Next(); err == nil {
+			err = m.take(ctx, thing)
+		}
+	}
+	if !errors.Is(err, io.EOF) {
+		return err
+	}
+	if err := m.flush(ctx); err != nil {
+		return err
+	}
+	m.report.compare(m.from.Total)
+	return m.check()
+}
+
+// take brings one thing on its way. What can't come is a matter for the report and no error.
+func (m *move) take(ctx context.Context, thing any) error {
+	switch t := thing.(type) {
+	case *dump.Unreadable:
+		m.report.unreadable(t)
+	case *dump.User:
+		return m.user(ctx, t)
+	case *dump.Project:
+		return m.project(ctx, t)
+	case *dump.Role:
+		return m.role(ctx, t)
+	case *dump.Site:
+		return m.site(ctx, t)
+	case *dump.Invite:
+		return m.invite(ctx, t)
+	case *dump.Setting:
+		m.report.note("setting", "", t.Name, "Settings of this name are left out: "+itoa(t.Count)+".")
+	case *dump.Template:
+		return m.template(ctx, t)
+	case *dump.Container:
+		return m.container(ctx, t)
+	case *dump.Folder:
+		return m.folder(ctx, t)
+	case *dump.File:
+		return m.file(ctx, t)
+	case *dump.Hyperlink:
+		m.report.leftOut("hyperlink", string(t.UUID), m.in(t.Project, t.Name), "Links are not taken over: "+t.URL)
+	case *dump.LogLine:
+		return m.logLine(ctx, t)
+	case *dump.Event:
+		return m.event(ctx, t)
+	case *dump.Token:
+		return m.token(ctx, t)
+	}
+	return nil
+}
+
+// in is what people call a thing of a project.
+func (m *move) in(id dump.ID, name string) string {
+	if p := m.projects[string(id)]; p != nil {
+		return p.title + state.TitleSeparator + name
+	}
+	return name
+}

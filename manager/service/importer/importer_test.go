@@ -1,0 +1,288 @@
+package importer_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/pki"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/managertest"
+	"kiosc/manager/service"
+	"kiosc/manager/service/importer"
+)
+
+// uuid is that of deploy/import/testdata.
+func uuid(n string) string { return "00000000-0000-4000-8000-000000000" + n }
+
+func sample(t *testing.T) string {
+	t.Helper()
+	raw, err := os.ReadFile("dump/testdata/export.json")
+	require.NoError(t, err)
+	return string(raw)
+}
+
+// newSite is one as a new cluster has it.
+func newSite(t *testing.T) *managertest.Site {
+	s := managertest.New(t, service.Config{Dir: t.TempDir(), Site: service.Settings{DelegateLimit: 1}})
+	s.Do(&state.FeatureLevelReached{Level: state.KnownLevel})
+	first := s.User("admin", true)
+	demo := state.Project{ID: "demo", Title: "Demo", Type: state.TypeProject}
+	s.Do(&state.ProjectCreated{Project: demo, Owner: first.ID})
+	return s
+}
+
+func run(t *testing.T, s *managertest.Site, export string, o importer.Options) *importer.Report {
+	t.Helper()
+	report, err := s.Service.MoveIn.Import(context.Background(), auth.Operator(), strings.NewReader(export), o)
+	require.NoError(t, err)
+	return report
+}
+
+// about has the notes of a report by what they are about.
+func about(r *importer.Report) map[string][]string {
+	all := make(map[string][]string)
+	for _, n := range r.Notes {
+		all[n.UUID] = append(all[n.UUID], n.Text)
+	}
+	for _, c := range r.Containers {
+		all[c.UUID] = append(all[c.UUID], c.Notes...)
+	}
+	return all
+}
+
+// edgeCases has for each odd thing of the sample what the report must say of it.
+var edgeCases = map[string][]string{
+	uuid("001"): {"They take the place of this cluster's admin, with the password of the original."},
+	uuid("004"): {"The export doesn't say that the OpenID provider"},
+	uuid("006"): {"A user name has 1 to 150 letters"},
+	uuid("007"): {"Their password has a hash that Kiosc doesn't know. Give them one with \"kiosc user passwd weak\"."},
+	uuid("008"): {"There is a user eve already."},
+
+	uuid("102"): {"\"nonsense\" in its list of addresses is none", "It can only be used from 127.0.0.0/8",
+		"It has more delegates than this site allows (1, PROJECTROLES_DELEGATE_LIMIT)"},
+	uuid("104"): {"Its title was \" Mice \".", "Its title was taken; it is \"Mice (2)\" now."},
+	uuid("105"): {"Its title was \"Mice / Rats\"."},
+	uuid("106"): {"Its title was taken; it is \"Category (2)\" now."},
+	uuid("107"): {"It has 0 owners"},
+	uuid("108"): {"It has 2 owners"},
+	uuid("214"): {"The user is not here."},
+	uuid("216"): {"Finders are for categories only."},
+	uuid("302"): {"Nobody can be invited with this role."},
+	uuid("311"): {"without TLS"},
+	uuid("313"): {"Sites beside this one are not taken over."},
+	"":          {"Settings of this name are left out: 2."},
+	uuid("403"): {"Its environment isn't an object, and left out: LEVEL=info"},
+
+	uuid("503"): {"Its environment isn't an object, and left out: [\"LEVEL\"]"},
+	uuid("504"): {"lost the values of A, B", "The secret key \"MISSING\" isn't in the environment"},
+	uuid("505"): {"Its timeout was 7200", "Its number of retries was 1000", "Its inactivity threshold was 9999"},
+	uuid("507"): {"Its heartbeat URL, https://elsewhere.example.org/health, isn't the app's own"},
+	uuid("508"): {"The tag \"1.4\" stood in the repository."},
+	uuid("509"): {"Container path was \"start?tab=1#top\", and is empty now"},
+	uuid("510"): {"Command was \"run \\\"unclosed\", and is empty now"},
+	uuid("511"): {"Its title was taken; it is \"App (2)\" now."},
+	uuid("512"): {"Its project is not here."},
+
+	uuid("601"): {"Its public link is gone"},
+	uuid("603"): {"Its content is missing"},
+	uuid("604"): {"Its content type was \"no type\", and is application/octet-stream now."},
+	uuid("605"): {"A name can't contain line breaks"},
+	uuid("606"): {"Its content in the database of the original is damaged."},
+	uuid("607"): {"There is no such folder."},
+	uuid("653"): {"A name can't contain / or \\."},
+	uuid("661"): {"Links are not taken over: https://paper.example"},
+}
+
+func TestImport(t *testing.T) {
+	s, export := newSite(t), sample(t)
+	trial := run(t, s, export, importer.Options{DryRun: true})
+	s.View(func(tx *state.Tx) error {
+		require.Empty(t, tx.MovedFrom(), "a dry run changes nothing")
+		return nil
+	})
+	report := run(t, s, export, importer.Options{})
+	require.Equal(t, report.Counts, trial.Counts)
+	notes := about(report)
+	require.Equal(t, notes, about(trial), "and foresees everything")
+	for id, want := range edgeCases {
+		require.Len(t, notes[id], len(want), id)
+		for i := range want {
+			require.Contains(t, notes[id][i], want[i], id)
+		}
+		delete(notes, id)
+	}
+	require.Len(t, notes, 2+3, "expired and unreadable tokens, and containers without a word: %v", notes)
+	var start []string
+	for _, c := range report.Containers {
+		if c.Start {
+			start = append(start, c.UUID)
+		}
+	}
+	require.Equal(t, []string{uuid("501"), uuid("505")}, start)
+	require.Equal(t, 3, report.Checked.Files)
+
+	t.Run("what has come", func(t *testing.T) { checkState(t, s) })
+	t.Run("again", func(t *testing.T) {
+		before := s.Store().AppliedIndex()
+		s.Do(&state.UserChanged{ID: uuid("002"), FullName: new("Mona Leeds")})
+		again := run(t, s, export, importer.Options{})
+		for i, c := range again.Counts {
+			if c.Kind != "log line" && c.Kind != "event" {
+				require.Equal(t, importer.Count{Kind: c.Kind, Here: report.Counts[i].New,
+					LeftOut: report.Counts[i].LeftOut}, *c)
+			}
+		}
+		require.Equal(t, report.Checked.Events, again.Checked.Events, "nothing has come, so nothing is told")
+		require.Less(t, s.Store().AppliedIndex(), before+15)
+		s.View(func(tx *state.Tx) error {
+			u, _, err := tx.User(uuid("002"))
+			require.Equal(t, "Mona Leeds", u.FullName)
+			return err
+		})
+	})
+}
+
+// checkState looks at what has come of the sample.
+func checkState(t *testing.T, s *managertest.Site) {
+	c, _ := s.Read(uuid("501"))
+	require.JSONEq(t, `{"LEVEL": "info", "PASSWORD": "<masked>"}`, string(c.Environment))
+	secret, err := make(pki.Key, 32).Open(c.Secrets["PASSWORD"], state.SecretContext(c.ID, "PASSWORD"))
+	require.NoError(t, err)
+	require.Equal(t, `"hunter2"`, string(secret))
+	require.Equal(t, state.Start, c.Action)
+	require.False(t, c.Pending() || c.Differs(), "nothing is begun")
+	text, _ := s.Read(uuid("502"))
+	require.JSONEq(t, `{"LEVEL": "info"}`, string(text.Environment))
+	heartbeat, _ := s.Read(uuid("506"))
+	require.Equal(t, "/health?x=1", heartbeat.HeartbeatURL)
+	s.View(func(tx *state.Tx) error {
+		mona, _, err1 := tx.User(uuid("002"))
+		require.Equal(t, []string{"mona@home.example"}, mona.AdditionalEmails)
+		ben, _, err2 := tx.User(uuid("003"))
+		require.Equal(t, state.AuthLDAP, ben.Auth())
+		listed, _, err3 := tx.Template(uuid("402"))
+		require.JSONEq(t, `{"LEVEL": "info"}`, string(listed.Environment))
+		invite, ok, err4 := tx.Invite(auth.HashSecret("inviteinviteinviteinviteinvite01"))
+		require.True(t, ok)
+		require.Equal(t, uuid("102"), invite.Project)
+		mice, _, err5 := tx.Project(uuid("102"))
+		require.Equal(t, []string{"127.0.0.0/8"}, mice.Access.AllowList)
+		upstream, _, err6 := tx.Project(uuid("110"))
+		require.True(t, upstream.Upstream)
+		token, ok, err7 := tx.Token(auth.HashToken(strings.Repeat("0123456789abcdef", 4)))
+		require.True(t, ok)
+		require.Equal(t, mona.ID, token.User)
+		lines, _, err8 := tx.LogTail(c.ID, 100)
+		require.Len(t, lines, 5)
+		require.Equal(t, "[2025-03-22 20:00:00 INFO anonymous] (Object) What is this", lines[4].Format(time.UTC))
+		events, err9 := tx.EventPage(uuid("102"), false, 0, 10, nil)
+		require.Len(t, events, 3)
+		require.Equal(t, state.EventFailed, events[0].Status)
+		require.Equal(t, uuid("702"), events[0].Of)
+		require.Equal(t, "[imported]", events[2].Via)
+		return errors.Join(err1, err2, err3, err4, err5, err6, err7, err8, err9)
+	})
+}
+
+// TestImport_GoesOn cuts the export off at many places; the next import completes what is there then.
+func TestImport_GoesOn(t *testing.T) {
+	export := sample(t)
+	whole := newSite(t)
+	want := run(t, whole, export, importer.Options{})
+	s := newSite(t)
+	lines := strings.SplitAfter(export, "\n")
+	for at := 1; at < len(lines); at += 7 {
+		_, err := s.Service.MoveIn.Import(context.Background(), auth.Operator(),
+			io.MultiReader(strings.NewReader(strings.Join(lines[:at], "")), failing{}), importer.Options{})
+		require.ErrorIs(t, err, failing{})
+	}
+	got := run(t, s, export, importer.Options{})
+	for i, c := range got.Counts {
+		require.Equal(t, want.Counts[i].LeftOut, c.LeftOut, c.Kind)
+		if c.Kind != "log line" && c.Kind != "event" {
+			require.Equal(t, want.Counts[i].New, c.New+c.Here, c.Kind)
+		}
+	}
+	checkState(t, s)
+}
+
+type failing struct{}
+
+func (failing) Error() string            { return "unplugged" }
+func (failing) Read([]byte) (int, error) { return 0, failing{} }
+
+func TestImport_Refuses(t *testing.T) {
+	s, export := newSite(t), sample(t)
+	try := func(s *managertest.Site, a auth.Actor, export string) error {
+		_, err := s.Service.MoveIn.Import(context.Background(), a, strings.NewReader(export), importer.Options{})
+		return err
+	}
+	require.ErrorIs(t, try(s, auth.Actor{User: s.User("mona", false)}, export), auth.ErrNotAdmin)
+	require.ErrorContains(t, try(s, auth.Operator(), export), "This cluster is in use")
+	require.ErrorContains(t, try(s, auth.Operator(), "nonsense"), "no export")
+
+	s = newSite(t)
+	cut := export[:strings.LastIndex(export, `{"end"`)]
+	require.ErrorContains(t, try(s, auth.Operator(), cut), "broke off")
+	other := strings.Replace(export, "2021-06-30", "2022-06-30", 1)
+	require.ErrorContains(t, try(s, auth.Operator(), other), "Another original Kiosc has moved in")
+
+	old := managertest.New(t, service.Config{})
+	require.ErrorContains(t, try(old, auth.Operator(), export), "Upgrade")
+}
+
+func TestImport_Options(t *testing.T) {
+	s := newSite(t)
+	run(t, s, sample(t), importer.Options{WithoutLogs: true, DropIPLimits: true})
+	s.View(func(tx *state.Tx) error {
+		lines, _, err := tx.LogTail(uuid("501"), 100)
+		require.Empty(t, lines)
+		p, _, err2 := tx.Project(uuid("102"))
+		require.Nil(t, p.Access)
+		return errors.Join(err, err2)
+	})
+}
+
+func TestStart(t *testing.T) {
+	s := newSite(t)
+	run(t, s, sample(t), importer.Options{})
+	ctx, moving := context.Background(), s.Service.MoveIn
+	_, err := moving.Start(ctx, auth.Actor{}, nil)
+	require.ErrorIs(t, err, auth.ErrNotAdmin)
+	for range 2 {
+		started, err := moving.Start(ctx, auth.Operator(), []string{uuid("501"), uuid("599")})
+		require.NoError(t, err)
+		require.Contains(t, started[1].Refused, "no such container")
+		c, _ := s.Read(uuid("501"))
+		require.True(t, c.Pending())
+		require.Equal(t, "mona", c.ActionUser, "as the owner of the project")
+		require.Equal(t, uint64(1), c.Generation, "once")
+	}
+}
+
+func TestImport_SanitizesInvalidValues(t *testing.T) {
+	s := newSite(t)
+	report := run(t, s, strings.NewReplacer(
+		`"extra": {"retries": 0}`, `"extra": {"by": ["J`+"\xf6"+`rg"]}`,
+		`"start {container}"`, `"start\u0000"`,
+		`"Created", "time": "2025-03-02T08:00:00+00:00"`, `"Created", "time": "9999-12-31T23:00:00-05:00"`,
+	).Replace(sample(t)), importer.Options{})
+	require.Contains(t, fmt.Sprint(report.Notes), "outside the years 0 to 9999")
+	var events []string
+	s.View(func(tx *state.Tx) error {
+		return tx.EventsFrom(0, func(e *state.Event) bool {
+			events = append(events, e.Description+e.Extra["by"])
+			return true
+		})
+	})
+	require.Contains(t, events, "start\uFFFD[\"J\uFFFDrg\"]")
+}

@@ -1,0 +1,162 @@
+package importer
+
+import (
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/importer/dump"
+)
+
+func (m *move) project(ctx context.Context, p *dump.Project) error {
+	id := string(p.UUID)
+	title, notes := projectTitle(p.Title)
+	name := m.in(p.Parent, title)
+	if len(p.Owners) != 1 {
+		m.report.leftOut("project", id, name, "It has "+itoa(len(p.Owners))+" owners and needs exactly one, so that "+
+			"nothing in it is taken over either. Mend that in the original, and import a new export.")
+		return nil
+	}
+	in := state.ProjectCreated{Owner: string(p.Owners[0].User), Assignment: string(p.Owners[0].UUID),
+		Project: state.Project{
+			ID: id, Title: title, Type: state.Type(p.Type), Parent: string(p.Parent), Description: p.Description,
+			Readme: p.Readme, PublicAccess: state.Role(p.PublicAccess), Archived: p.Archive, Upstream: p.Upstream,
+			CreatedAt: p.Created.Time, ModifiedAt: m.now}}
+	if in.Project.CreatedAt.IsZero() {
+		in.Project.CreatedAt = m.from.Header.Exported.Time
+	}
+	if len(p.Readme) > state.MaxReadme {
+		in.Project.Readme = ""
+		notes = append(notes, "Its readme is too long, and left out.")
+	}
+	if p.Type == string(state.TypeCategory) {
+		in.Project.PublicAccess, in.Project.Archived = "", false
+	}
+	access, more := m.access(p.Settings)
+	in.Project.Access = access
+	notes = append(notes, more...)
+	m.projects[id] = &project{title: name}
+	return m.add(ctx, item{"project", id, name, len(p.Readme) + 1000, notes}, func(c *state.MovedIn) {
+		c.Projects = append(c.Projects, in)
+	})
+}
+
+// projectTitle makes a title fit for a path of titles.
+func projectTitle(old string) (title string, notes []string) {
+	title = strings.TrimSpace(old)
+	for strings.Contains(title, state.TitleSeparator) {
+		title = strings.ReplaceAll(title, state.TitleSeparator, "/")
+	}
+	if long := []rune(title); len(long) > state.MaxProjectTitle {
+		title = strings.TrimSpace(string(long[:state.MaxProjectTitle]))
+	}
+	if title == "" {
+		title = "Untitled"
+	}
+	if title != old {
+		notes = append(notes, "Its title was \""+old+"\".")
+	}
+	return title, notes
+}
+
+// access is who is kept out of a project by its settings; nil for nobody.
+func (m *move) access(settings map[string]string) (*state.ProjectAccess, []string) {
+	var notes []string
+	set := func(name string) bool { return settings[name] == "1" || strings.EqualFold(settings[name], "true") }
+	a := state.ProjectAccess{Blocked: set("project_access_block"), Restricted: set("ip_restrict")}
+	for _, text := range strings.Split(settings["ip_allow_list"], ",") {
+		text = strings.TrimSpace(text)
+		_, err1 := netip.ParseAddr(text)
+		_, err2 := netip.ParsePrefix(text)
+		switch {
+		case text == "":
+		case err1 != nil && err2 != nil:
+			notes = append(notes, "\""+text+"\" in its list of addresses is none, and left out.")
+		case len(a.AllowList) < state.MaxAllowed:
+			a.AllowList = append(a.AllowList, text)
+		default:
+			notes = append(notes,
+				"\""+text+"\" is beyond the "+itoa(state.MaxAllowed)+" addresses that a project can have.")
+		}
+	}
+	if m.opts.DropIPLimits && a.Restricted {
+		a.Restricted, a.AllowList = false, nil
+		notes = append(notes, "It can be used from anywhere now.")
+	} else if a.Restricted {
+		notes = append(notes, "It can only be used from "+strings.Join(a.AllowList,
+			", ")+". See that proxies in front "+
+			"of this Kiosc are trusted, or everybody seems to come from there.")
+	}
+	if a.Equal(nil) {
+		return nil, notes
+	}
+	return &a, notes
+}
+
+func (m *move) role(ctx context.Context, r *dump.Role) error {
+	id, name := string(r.UUID), m.in(r.Project, r.Role)
+	in := state.RoleAssignment{ID: id, Project: string(r.Project), User: string(r.User), Role: state.Role(r.Role)}
+	p := m.projects[in.Project]
+	if in.Role == state.Delegate && p != nil {
+		p.delegates++
+		if most := m.cfg.DelegateLimit(); most > 0 && p.delegates == most+1 {
+			m.report.note("project", in.Project, p.title, "It has more delegates than this site allows ("+itoa(most)+
+				", PROJECTROLES_DELEGATE_LIMIT). All are taken over.")
+		}
+	}
+	return m.add(ctx, item{"role", id, name, 200, nil}, func(c *state.MovedIn) {
+		c.Roles = append(c.Roles, in)
+	})
+}
+
+func (m *move) site(ctx context.Context, s *dump.Site) error {
+	id := string(s.UUID)
+	var notes []string
+	in := state.MovedSite{RemoteSite: state.RemoteSite{ID: id, Name: s.Name, URL: s.URL, Description: s.Description,
+		CreatedAt: m.now}}
+	switch s.Mode {
+	case "SOURCE":
+		var err error
+		in.Upstream = true
+		if in.Sealed, err = m.cfg.Sealer.Seal([]byte(s.Secret), state.UpstreamContext(id)); err != nil {
+			return err
+		}
+		text := "Projects come from there. Look whether it answers this Kiosc, too; one with a certificate of a " +
+			"private CA needs KIOSC_UPSTREAM_CA_FILE."
+		if strings.HasPrefix(s.URL, "http://") {
+			text = "Projects come from there without TLS, which needs KIOSC_UPSTREAM_ALLOW_PLAIN: others can read " +
+				"the secret and the members on the way."
+		}
+		notes = append(notes, text)
+	case "TARGET":
+		in.Hash = auth.HashSecret(s.Secret)
+		for _, project := range slices.Sorted(maps.Keys(s.Projects)) {
+			level := s.Projects[project]
+			switch given := (state.RemoteProject{Project: project, Level: state.RemoteLevel(level)}); given.Level {
+			case state.LevelReadRoles, state.LevelRevoked, state.LevelNone:
+				in.Given = append(in.Given, given)
+			default:
+				notes = append(notes, "It was given "+level+" of the project "+project+", and gets nothing now.")
+			}
+		}
+	default:
+		m.report.leftOut("site", id, s.Name, "Sites beside this one are not taken over.")
+		return nil
+	}
+	return m.add(ctx, item{"site", id, s.Name, 1000 + 100*len(in.Given), notes}, func(c *state.MovedIn) {
+		c.Sites = append(c.Sites, in)
+	})
+}
+
+func (m *move) invite(ctx context.Context, i *dump.Invite) error {
+	id, name := string(i.UUID), m.in(i.Project, i.Email)
+	in := state.Invite{ID: id, Hash: auth.HashSecret(i.Secret), Project: string(i.Project), Role: state.Role(i.Role),
+		Email: i.Email, Message: i.Message, Issuer: i.Issuer, CreatedAt: i.Created.Time, ExpiresAt: i.Expires.Time}
+	return m.add(ctx, item{"invite", id, name, len(i.Message) + 500, nil}, func(c *state.MovedIn) {
+		c.Invites = append(c.Invites, in)
+	})
+}

@@ -1,0 +1,71 @@
+package importer
+
+import (
+	"context"
+	"errors"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+)
+
+// MaxStarts is how many apps one request starts, so that their images aren't all pulled at once.
+const MaxStarts = 10
+
+// Started is what became of one.
+type Started struct {
+	Container string `json:"container"`
+	// Refused says why it wasn't started; empty where it was.
+	Refused string `json:"refused,omitempty"`
+}
+
+// Start starts apps that have moved in, as the owners of their projects and within their quotas, for administrators.
+// Those that somebody has acted on since are left alone.
+func (s *Service) Start(ctx context.Context, a auth.Actor, containers []string) ([]Started, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return nil, err
+	}
+	if len(containers) > MaxStarts {
+		return nil, fault.New(fault.Invalid, "Start "+itoa(MaxStarts)+" apps at most at a time.")
+	}
+	started := make([]Started, 0, len(containers))
+	for _, id := range containers {
+		one := Started{Container: id}
+		var refused *fault.Error
+		if err := s.start(ctx, id); errors.As(err, &refused) {
+			one.Refused = refused.Sentence()
+		} else if err != nil {
+			return nil, err
+		}
+		started = append(started, one)
+	}
+	return started, nil
+}
+
+func (s *Service) start(ctx context.Context, id string) error {
+	var owner state.User
+	err := s.cfg.Node.Store().View(func(tx *state.Tx) error {
+		c, ok, err := tx.Container(id)
+		switch {
+		case err != nil:
+			return err
+		case !ok || !tx.HasMovedIn("container", id):
+			return fault.New(fault.NotFound, "There is no such container that has moved in.")
+		case c.Generation > 0:
+			return fault.New(fault.Conflict, "Somebody has started or stopped it here already.")
+		}
+		role, ok, err := tx.OwnerOf(c.Project)
+		if err != nil || !ok {
+			return err
+		}
+		owner, _, err = tx.User(role.User)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if !owner.Active {
+		return fault.New(fault.Conflict, "The owner of its project, "+owner.Name+", isn't active.")
+	}
+	return s.cfg.Start(ctx, auth.Actor{User: owner}.Anywhere(), id)
+}

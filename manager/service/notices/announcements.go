@@ -1,0 +1,146 @@
+package notices
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/timeline"
+)
+
+// Announcement is what administrators say to everybody, on all pages.
+type Announcement struct {
+	ID      string `json:"sodar_uuid"`
+	Message string `json:"message"`
+	// Expires is null for no end.
+	Expires *time.Time `json:"date_expire"`
+	// Public says that it is also for those who aren't logged in, or have come by a link to an app.
+	Public   bool      `json:"public"`
+	Modified time.Time `json:"date_modified"`
+	User     string    `json:"user"` // name of who has written it last
+}
+
+// MaxAnnouncementDays is how many days an announcement with an end can be shown.
+const MaxAnnouncementDays = 365
+
+// AnnouncementInput is what an administrator enters.
+type AnnouncementInput struct {
+	Message string `json:"message"`
+	Days    int    `json:"days"` // from now on; 0 for no end
+	Public  bool   `json:"public"`
+	Mail    bool   `json:"mail"` // has it come to all users by mail, too
+}
+
+func announcementOf(a state.Announcement) Announcement {
+	out := Announcement{ID: a.ID, Message: a.Text, Public: a.Public, Modified: a.At, User: a.User}
+	if !a.Until.IsZero() {
+		out.Expires = &a.Until
+	}
+	return out
+}
+
+// Announcements lists those that are not over, the newest first, for administrators.
+func (s *Service) Announcements(a auth.Actor) ([]Announcement, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return nil, err
+	}
+	return s.announcements(func(*state.Tx, *state.Announcement) bool { return true })
+}
+
+// Announced are those that the actor is shown. Who isn't logged in is the zero Actor.
+func (s *Service) Announced(a auth.Actor) ([]Announcement, error) {
+	return s.announcements(func(tx *state.Tx, one *state.Announcement) bool {
+		if a.User.ID == "" || a.App != "" {
+			return one.Public
+		}
+		return !tx.Dismissed(one.ID, a.User.ID)
+	})
+}
+
+func (s *Service) announcements(which func(tx *state.Tx, a *state.Announcement) bool) (list []Announcement, err error) {
+	now := time.Now()
+	err = s.cfg.Store.View(func(tx *state.Tx) error {
+		all, err := tx.Announcements()
+		for i := range all {
+			if !all[i].Over(now) && which(tx, &all[i]) {
+				list = append(list, announcementOf(all[i]))
+			}
+		}
+		return err
+	})
+	return list, err
+}
+
+var errNoAnnouncement = fault.New(fault.NotFound, "There is no such announcement.")
+
+// Announcement returns one by its id, for administrators.
+func (s *Service) Announcement(a auth.Actor, id string) (Announcement, error) {
+	all, err := s.Announcements(a)
+	for _, one := range all {
+		if one.ID == id {
+			return one, nil
+		}
+	}
+	return Announcement{}, cmp.Or(err, error(errNoAnnouncement))
+}
+
+// Announce adds an announcement, or changes that of an id, for administrators.
+func (s *Service) Announce(ctx context.Context, a auth.Actor, id string, in AnnouncementInput) (Announcement, error) {
+	err, event := a.CheckAdmin(), announcementEvent(a, "announcement_create", "announce something to everybody",
+		in.Message)
+	if id != "" {
+		_, err = s.Announcement(a, id)
+		event = announcementEvent(a, "announcement_update", "change an announcement", in.Message)
+	}
+	if err != nil {
+		return Announcement{}, err
+	}
+	if in.Days < 0 || in.Days > MaxAnnouncementDays {
+		return Announcement{}, fault.Field("days", "Give 1 to 365 days, or 0 for no end.")
+	}
+	now := timeline.Now()
+	c := &state.AnnouncementSet{Mail: in.Mail, Announcement: state.Announcement{
+		ID:     cmp.Or(id, uuid.NewString()),
+		Text:   strings.TrimSpace(in.Message),
+		Public: in.Public,
+		User:   a.User.Name,
+		At:     now,
+	}}
+	if in.Days > 0 {
+		c.Announcement.Until = now.AddDate(0, 0, in.Days)
+	}
+	made, err := timeline.Act[state.Announcement](ctx, s.cfg.Timeline, c, event)
+	return announcementOf(made), err
+}
+
+func announcementEvent(a auth.Actor, name, tale, message string) state.Event {
+	e := timeline.NewEvent(a, timeline.AppAdmin, "", name, tale)
+	e.Extra = map[string]string{"message": message}
+	return e
+}
+
+// RemoveAnnouncement takes an announcement from all pages, for administrators.
+func (s *Service) RemoveAnnouncement(ctx context.Context, a auth.Actor, id string) error {
+	old, err := s.Announcement(a, id)
+	if err != nil {
+		return err
+	}
+	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.AnnouncementRemoved{ID: id},
+		announcementEvent(a, "announcement_delete", "remove an announcement", old.Message))
+	return err
+}
+
+// Dismiss no longer shows an announcement to the actor.
+func (s *Service) Dismiss(ctx context.Context, a auth.Actor, id string) error {
+	if !a.Within("", auth.UpdateNotices) {
+		return auth.ErrScope
+	}
+	_, err := timeline.Propose[any](ctx, s.cfg.Timeline, &state.AnnouncementDismissed{ID: id, User: a.User.ID})
+	return err
+}

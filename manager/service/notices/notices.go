@@ -1,0 +1,165 @@
+// Package notices tells people what has happened while they were not there to see it: on pages, by mail, and programs
+// by the site's webhook.
+//
+// It owns the texts of notices, who may read them, when they are sent, and how often that is tried. What a notice tells
+// of is decided where it happens: by commands of the state, or by the leader's look at what administrators should know.
+//
+// What must always hold:
+//   - Who may no longer see a project gets nothing of it, neither on pages nor by mail.
+//   - A notice that was to be sent is sent, whoever leads. It comes twice only where a leader has ended between
+//     sending it and noting that, and then under the same id.
+package notices
+
+import (
+	"context"
+	"slices"
+
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/timeline"
+)
+
+// Config is what a Service works with.
+type Config struct {
+	Store    *state.Store
+	Timeline *timeline.Timeline
+	// Address is that at which people open Kiosc, without a slash at its end; empty where it isn't known.
+	Address string
+}
+
+// Service has the notices of single people. It is safe for use by many goroutines.
+type Service struct{ cfg Config }
+
+// New makes a Service.
+func New(cfg Config) *Service { return &Service{cfg} }
+
+// Received is a notice as the user has it who got it.
+type Received struct {
+	View
+	Read bool `json:"read"`
+}
+
+// List returns the actor's notices, the newest first.
+func (s *Service) List(a auth.Actor) (list []Received, err error) {
+	if !a.Within("", auth.ViewNotices) {
+		return nil, auth.ErrScope
+	}
+	err = s.each(a, func(tx *state.Tx, n *state.Notice) error {
+		view, err := viewOf(tx, n, s.cfg.Address)
+		list = append(list, Received{view, n.Read})
+		return err
+	})
+	slices.Reverse(list)
+	return list, err
+}
+
+// Unread counts the actor's notices that are unread.
+func (s *Service) Unread(a auth.Actor) (count int, err error) {
+	err = s.each(a, func(_ *state.Tx, n *state.Notice) error {
+		if !n.Read {
+			count++
+		}
+		return nil
+	})
+	return count, err
+}
+
+// each calls f with the notices that the actor may see, the oldest first. Operators are no users and have none.
+func (s *Service) each(a auth.Actor, f func(tx *state.Tx, n *state.Notice) error) error {
+	if a.User.ID == "" {
+		return nil
+	}
+	return s.cfg.Store.View(func(tx *state.Tx) error {
+		all, err := tx.NoticesOf(a.User.ID)
+		may := make(map[string]bool) // by project
+		for i := range all {
+			n := &all[i]
+			if _, known := may[n.Project]; !known || n.Project == "" {
+				may[n.Project] = sees(tx, a, n)
+			}
+			if err == nil && may[n.Project] {
+				err = f(tx, n)
+			}
+		}
+		return err
+	})
+}
+
+// sees tells whether somebody may know what a notice tells of.
+func sees(tx *state.Tx, a auth.Actor, n *state.Notice) bool {
+	switch {
+	case n.Project != "":
+		return a.Check(tx, n.Project, auth.ViewLogs) == nil
+	case n.Kind == state.NoticeConcern || n.Kind == state.NoticeConcernOver:
+		return a.Administers()
+	}
+	return true
+}
+
+// MarkRead notes that the actor has read notices, by their ids. Those that aren't there any more are passed over.
+func (s *Service) MarkRead(ctx context.Context, a auth.Actor, ids []string) error {
+	if !a.Within("", auth.UpdateNotices) {
+		return auth.ErrScope
+	}
+	c := &state.NoticesRead{User: a.User.ID}
+	err := s.each(a, func(_ *state.Tx, n *state.Notice) error {
+		if !n.Read && slices.Contains(ids, n.ID) {
+			c.Numbers = append(c.Numbers, n.Number)
+		}
+		return nil
+	})
+	if err != nil || len(c.Numbers) == 0 {
+		return err
+	}
+	_, err = timeline.Propose[any](ctx, s.cfg.Timeline, c)
+	return err
+}
+
+// Mails is how the actor has chosen to be sent notices of a project, or of all with ""; empty for no choice.
+func (s *Service) Mails(a auth.Actor, project string) (mails state.Mails, err error) {
+	err = s.cfg.Store.View(func(tx *state.Tx) error {
+		if err := checkChoice(tx, a, project, auth.ViewNotices); err != nil {
+			return err
+		}
+		mails, err = tx.MailsOf(a.User.ID, project)
+		return err
+	})
+	return mails, err
+}
+
+// SetMails chooses how the actor is sent notices of a project, or of all with "". Who chooses something for a project
+// gets its notices also without being its owner or delegate.
+func (s *Service) SetMails(ctx context.Context, a auth.Actor, project string, mails state.Mails) error {
+	err := s.cfg.Store.View(func(tx *state.Tx) error { return checkChoice(tx, a, project, auth.UpdateNotices) })
+	if err != nil {
+		return err
+	}
+	_, err = timeline.Propose[any](ctx, s.cfg.Timeline,
+		&state.MailsSet{User: a.User.ID, Project: project, Mails: mails})
+	return err
+}
+
+// checkChoice refuses who can't have notices of a project. API tokens for a project alone can choose for it.
+func checkChoice(tx *state.Tx, a auth.Actor, project string, right auth.Right) error {
+	may := a.Within("", right)
+	if project != "" {
+		if err := a.Check(tx, project, auth.ViewLogs); err != nil {
+			return err
+		}
+		may = auth.InScope(a.Scope, right)
+	}
+	if !may {
+		return auth.ErrScope
+	}
+	return nil
+}
+
+// Test sends a notice that tells of nothing to the actor, and to the site's webhook, for administrators.
+func (s *Service) Test(ctx context.Context, a auth.Actor) error {
+	if err := a.CheckAdmin(); err != nil {
+		return err
+	}
+	e := timeline.NewEvent(a, timeline.AppAdmin, "", "notice_test", "send a test notice")
+	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.TestNoticeGiven{User: a.User.ID, At: timeline.Now()}, e)
+	return err
+}

@@ -1,0 +1,209 @@
+package people
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/timeline"
+)
+
+// TokenInput is what a new API token shall be.
+type TokenInput struct {
+	Name    string
+	Life    time.Duration // 0 for no end
+	Scope   state.Scope   // empty for all
+	Project string        // the only one it is for; empty for all
+}
+
+// CreateToken makes an API token for the actor and returns it, which can't be had again, and what the state has of it.
+func (s *Service) CreateToken(ctx context.Context, a auth.Actor,
+	in TokenInput) (secret string, t state.Token, err error) {
+	if !a.Within("", auth.ManageTokens) {
+		return "", t, auth.ErrScope
+	}
+	return s.createToken(ctx, a, a, in)
+}
+
+// RenewTokens is CreateToken, and deletes all other API tokens of the actor's, as SODAR does when a program logs in.
+func (s *Service) RenewTokens(ctx context.Context, a auth.Actor,
+	in TokenInput) (secret string, t state.Token, deleted int, err error) {
+	if secret, t, err = s.CreateToken(ctx, a, in); err == nil {
+		deleted, err = s.DeleteTokens(ctx, a, t.ID)
+	}
+	return secret, t, deleted, err
+}
+
+// CreateTokenOf makes an API token for a user, for superusers.
+func (s *Service) CreateTokenOf(ctx context.Context, a auth.Actor, user string,
+	in TokenInput) (secret string, err error) {
+	if err := a.CheckAdmin(); err != nil {
+		return "", err
+	}
+	u, err := s.userNamed(user)
+	if err != nil {
+		return "", err
+	}
+	if !u.Active {
+		return "", fault.New(fault.Conflict, u.Name+" is deactivated and can't use any API token.")
+	}
+	secret, _, err = s.createToken(ctx, a, auth.Actor{User: u}.Anywhere(), in)
+	return secret, err
+}
+
+// createToken makes an API token for its owner on behalf of an actor.
+func (s *Service) createToken(ctx context.Context, a, owner auth.Actor,
+	in TokenInput) (secret string, token state.Token, err error) {
+	if in.Life < 0 {
+		return "", token, fault.Field("ttl", "Ensure this value is greater than or equal to 0.")
+	}
+	if in.Project != "" {
+		if err := owner.CheckIn(s.store, in.Project, auth.ViewContainer); err != nil {
+			return "", token, err
+		}
+	}
+	secret, hash := auth.NewSecret(auth.TokenPrefix)
+	token = state.Token{
+		ID:        uuid.NewString(),
+		Hash:      hash,
+		User:      owner.User.ID,
+		Name:      in.Name,
+		CreatedAt: timeline.Now(),
+		Scope:     in.Scope,
+		Project:   in.Project,
+	}
+	if token.Scope == "" {
+		token.Scope = state.ScopeAll
+	}
+	if in.Life > 0 {
+		token.ExpiresAt = token.CreatedAt.Add(in.Life)
+	}
+	e := tokenEvent(a, owner.User, token, "token_create", "create the API token {token}")
+	e.Extra = map[string]string{"scope": string(token.Scope), "project": token.Project}
+	if _, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.TokenCreated{Token: token}, e); err != nil {
+		return "", token, err
+	}
+	return secret, token, nil
+}
+
+// Tokens lists the actor's API tokens.
+func (s *Service) Tokens(a auth.Actor) (tokens []state.Token, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		tokens, err = tx.TokensOf(a.User.ID)
+		return err
+	})
+	return tokens, err
+}
+
+// DeleteToken deletes one of the actor's API tokens.
+func (s *Service) DeleteToken(ctx context.Context, a auth.Actor, id string) error {
+	if !a.Within("", auth.ManageTokens) {
+		return auth.ErrScope
+	}
+	return s.deleteToken(ctx, a, a.User, id)
+}
+
+// DeleteTokens deletes all API tokens of the actor's but the one with the id keep, and returns how many.
+func (s *Service) DeleteTokens(ctx context.Context, a auth.Actor, keep string) (deleted int, err error) {
+	tokens, err := s.Tokens(a)
+	for _, t := range tokens {
+		if t.ID == keep {
+			continue
+		}
+		if err := s.DeleteToken(ctx, a, t.ID); err != nil && fault.CodeOf(err) != fault.NotFound {
+			return deleted, err
+		}
+		deleted++
+	}
+	return deleted, err
+}
+
+// ReturnToken deletes the API token that the actor shows, whatever its scope.
+func (s *Service) ReturnToken(ctx context.Context, a auth.Actor, secret string) error {
+	var token state.Token
+	err := s.store.View(func(tx *state.Tx) (err error) {
+		token, _, err = tx.Token(auth.HashToken(secret))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return s.deleteToken(ctx, a, a.User, token.ID)
+}
+
+func (s *Service) deleteToken(ctx context.Context, a auth.Actor, owner state.User, id string) error {
+	tokens, err := s.Tokens(auth.Actor{User: owner})
+	if err != nil {
+		return err
+	}
+	at := slices.IndexFunc(tokens, func(t state.Token) bool { return t.ID == id })
+	if at < 0 {
+		return fault.New(fault.NotFound, "There is no such API token.")
+	}
+	e := tokenEvent(a, owner, tokens[at], "token_delete", "delete the API token {token}")
+	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.TokenDeleted{ID: id, User: owner.ID}, e)
+	return err
+}
+
+// TokenView is an API token as admins see it, without what it could be used with.
+type TokenView struct {
+	ID        string      `json:"id"`
+	Name      string      `json:"name"`
+	Scope     state.Scope `json:"scope"`
+	Project   string      `json:"project,omitempty"` // id
+	CreatedAt time.Time   `json:"date_created"`
+	ExpiresAt *time.Time  `json:"expires,omitempty"`
+	UsedAt    *time.Time  `json:"last_used,omitempty"` // to within a few minutes
+}
+
+// TokensOf lists a user's API tokens, for superusers.
+func (s *Service) TokensOf(a auth.Actor, user string) (views []TokenView, err error) {
+	if err := a.CheckAdmin(); err != nil {
+		return nil, err
+	}
+	u, err := s.userNamed(user)
+	if err != nil {
+		return nil, err
+	}
+	tokens, err := s.Tokens(auth.Actor{User: u})
+	for _, t := range tokens {
+		view := TokenView{ID: t.ID, Name: t.Name, Scope: t.Scope, Project: t.Project, CreatedAt: t.CreatedAt}
+		if !t.ExpiresAt.IsZero() {
+			view.ExpiresAt = &t.ExpiresAt
+		}
+		if !t.UsedAt.IsZero() {
+			view.UsedAt = &t.UsedAt
+		}
+		views = append(views, view)
+	}
+	return views, err
+}
+
+// DeleteTokenOf deletes an API token of a user, for superusers.
+func (s *Service) DeleteTokenOf(ctx context.Context, a auth.Actor, user, id string) error {
+	if err := a.CheckAdmin(); err != nil {
+		return err
+	}
+	u, err := s.userNamed(user)
+	if err != nil {
+		return err
+	}
+	return s.deleteToken(ctx, a, u, id)
+}
+
+// tokenEvent is an event of an API token, which its description names {token}. It names its owner where that is
+// somebody else.
+func tokenEvent(a auth.Actor, owner state.User, t state.Token, name, description string) state.Event {
+	e := timeline.NewEvent(a, timeline.AppTokens, "", name, description,
+		state.EventObject{Label: "token", Name: t.Name, Model: "Token", ID: t.ID})
+	if owner.ID != a.User.ID {
+		e.Description = description + " of {user}"
+		e.Objects = append(e.Objects, timeline.UserObject(owner))
+	}
+	return e
+}

@@ -1,0 +1,331 @@
+package people
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"golang.org/x/text/unicode/norm"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/locale"
+	"kiosc/manager/service/timeline"
+)
+
+// UserInput is what an admin enters for a user. For a new one nil means empty, else it leaves a field as it is.
+type UserInput struct {
+	Name             string  `json:"username"`
+	FullName         *string `json:"name,omitempty"`
+	Email            *string `json:"email,omitempty"`
+	Superuser        *bool   `json:"is_superuser,omitempty"`
+	Active           *bool   `json:"is_active,omitempty"`
+	Password         *string `json:"password,omitempty"`
+	GeneratePassword bool    `json:"generate_password,omitempty"`
+}
+
+// UserView is a user as admins see one.
+type UserView struct {
+	ID        string         `json:"sodar_uuid"`
+	Name      string         `json:"username"`
+	FullName  string         `json:"name"`
+	Email     string         `json:"email"`
+	Superuser bool           `json:"is_superuser"`
+	Active    bool           `json:"is_active"`
+	AuthType  state.AuthType `json:"auth_type"`
+	CreatedAt time.Time      `json:"date_created"`
+	// DirectoryID identifies the LDAP entry that the user is bound to.
+	DirectoryID string `json:"directory_id,omitempty"`
+	// DecisionNeeded means that an administrator must bind or retire the user.
+	DecisionNeeded bool `json:"decision_needed,omitempty"`
+	// FormerName is the name that a retired user had.
+	FormerName string `json:"former_username,omitempty"`
+	// Password is a generated one, which can't be had again.
+	Password string `json:"password,omitempty"`
+}
+
+func userView(tx *state.Tx, u state.User) UserView {
+	view := UserView{
+		ID:             u.ID,
+		Name:           u.Name,
+		FullName:       u.FullName,
+		Email:          u.Email,
+		Superuser:      u.Superuser,
+		Active:         u.Active,
+		AuthType:       u.Auth(),
+		CreatedAt:      u.CreatedAt,
+		DirectoryID:    u.DirectoryID,
+		DecisionNeeded: tx.DecisionNeeded(u.ID),
+	}
+	if u.Retired {
+		view.FormerName = u.FormerName
+	}
+	return view
+}
+
+// Users lists all users by name, for superusers.
+func (s *Service) Users(a auth.Actor) (views []UserView, err error) {
+	if err := a.CheckAdmin(); err != nil {
+		return nil, err
+	}
+	err = s.store.View(func(tx *state.Tx) error {
+		users, err := tx.Users()
+		for _, u := range users {
+			views = append(views, userView(tx, u))
+		}
+		return err
+	})
+	return views, err
+}
+
+// Alike are the names of active users that differ in case only, as they could before there was one person for each
+// name.
+func Alike(users []UserView) (names []string) {
+	byKey := make(map[string][]string)
+	for _, u := range users {
+		if u.Active {
+			key := state.UserKey(u.Name)
+			byKey[key] = append(byKey[key], u.Name)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(byKey)) {
+		if len(byKey[key]) > 1 {
+			names = append(names, byKey[key]...)
+		}
+	}
+	return names
+}
+
+// User returns a user, for superusers.
+func (s *Service) User(a auth.Actor, id string) (view UserView, err error) {
+	if err := a.CheckAdmin(); err != nil {
+		return view, err
+	}
+	err = s.store.View(func(tx *state.Tx) error {
+		u, ok, err := tx.User(id)
+		if err == nil && !ok {
+			err = fault.New(fault.NotFound, "There is no such user.")
+		}
+		view = userView(tx, u)
+		return err
+	})
+	return view, err
+}
+
+// NewUser makes of the input a user who can log in with a password, which is generated where there is none.
+func NewUser(in UserInput) (u state.User, generated string, err error) {
+	u = state.User{
+		ID:        uuid.NewString(),
+		Name:      tidyName(in.Name),
+		FullName:  *cmp.Or(in.FullName, new("")),
+		Email:     *cmp.Or(in.Email, new("")),
+		Superuser: *cmp.Or(in.Superuser, new(false)),
+		Active:    *cmp.Or(in.Active, new(true)),
+		CreatedAt: timeline.Now(),
+	}
+	in.GeneratePassword = in.Password == nil
+	hash, generated, err := newPassword(u.Name, in)
+	if err == nil {
+		u.PasswordHash = *hash
+	}
+	return u, generated, err
+}
+
+// tidyName has letters such as ü in the form in which most keyboards write them: one character and not two.
+func tidyName(name string) string { return norm.NFC.String(strings.TrimSpace(name)) }
+
+// CreateUser adds a user who can log in with a password. One that isn't given is generated. Only superusers may.
+func (s *Service) CreateUser(ctx context.Context, a auth.Actor, in UserInput) (UserView, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return UserView{}, err
+	}
+	u, generated, err := NewUser(in)
+	if err != nil {
+		return UserView{}, err
+	}
+	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_create", "create {user}", timeline.UserObject(u))
+	if _, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.UserCreated{User: u}, e); err != nil {
+		return UserView{}, err
+	}
+	view, err := s.User(a, u.ID)
+	view.Password = generated
+	return view, err
+}
+
+// ChangeUser changes the user of the name in the input. A new password ends the user's logins, and deactivation at once
+// all access, that by API tokens too. Only superusers may.
+func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in UserInput) (UserView, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return UserView{}, err
+	}
+	u, err := s.userNamed(in.Name)
+	if err != nil {
+		return UserView{}, err
+	}
+	if u.Upstream && (in.FullName != nil || in.Email != nil) {
+		return UserView{}, fault.New(fault.Conflict, u.Name+" comes from the upstream SODAR site; name and e-mail "+
+			"address are changed there.")
+	}
+	hash, generated, err := newPassword(u.Name, in)
+	if err != nil {
+		return UserView{}, err
+	}
+	if hash != nil && u.Auth() != state.AuthLocal {
+		return UserView{}, fault.New(fault.Conflict, "The password of "+u.Name+
+			" is kept elsewhere and can't be set here.")
+	}
+	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_update", "change {user}", timeline.UserObject(u))
+	e.Extra = in.changes()
+	u, err = timeline.Act[state.User](ctx, s.cfg.Timeline, &state.UserChanged{
+		ID:           u.ID,
+		FullName:     in.FullName,
+		Email:        in.Email,
+		PasswordHash: hash,
+		Superuser:    in.Superuser,
+		Active:       in.Active,
+	}, e)
+	if err != nil {
+		return UserView{}, err
+	}
+	view, err := s.User(a, u.ID)
+	view.Password = generated
+	return view, err
+}
+
+// changes is what the input changes, for the timeline.
+func (in *UserInput) changes() map[string]string {
+	changes := make(map[string]string)
+	if in.Superuser != nil {
+		changes["is_superuser"] = strconv.FormatBool(*in.Superuser)
+	}
+	if in.Active != nil {
+		changes["is_active"] = strconv.FormatBool(*in.Active)
+	}
+	if in.Password != nil || in.GeneratePassword {
+		changes["password"] = "new"
+	}
+	return changes
+}
+
+// userNamed finds a user by the user name or the id.
+func (s *Service) userNamed(name string) (u state.User, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		var ok bool
+		if u, ok, err = tx.UserByName(tidyName(name)); err == nil && !ok {
+			u, ok, err = tx.User(name)
+		}
+		if err == nil && !ok {
+			err = fault.New(fault.NotFound, "There is no user of this name.")
+		}
+		return err
+	})
+	return u, err
+}
+
+// generatedPassword is the length of one, of letters and digits: more than 100 bits.
+const generatedPassword = 20
+
+// NewPassword makes a random password.
+func NewPassword() string {
+	secret, _ := auth.NewSecret("")
+	return secret[:generatedPassword]
+}
+
+// newPassword returns the hash of the password in the input, and the password where it was generated. The hash is nil
+// where there is none.
+func newPassword(user string, in UserInput) (hash *string, generated string, err error) {
+	var password string
+	switch {
+	case in.Password != nil:
+		password = *in.Password
+	case in.GeneratePassword:
+		generated = NewPassword()
+		password = generated
+	default:
+		return nil, "", nil
+	}
+	if err := checkPassword("password", user, password); err != nil {
+		return nil, "", err
+	}
+	h, err := auth.HashPassword(password)
+	return &h, generated, err
+}
+
+// checkPassword refuses a new password, as an error of a field.
+func checkPassword(field, user, password string) error {
+	err := auth.CheckPassword(user, password)
+	if err == nil {
+		return nil
+	}
+	text := err.Error()
+	return fault.Field(field, strings.ToUpper(text[:1])+text[1:]+".")
+}
+
+// ChangePassword gives the actor a new password. It ends all other logins of the actor's, and needs the old password,
+// which can be guessed no faster here than at login.
+func (s *Service) ChangePassword(ctx context.Context, a auth.Actor, session, address, old, password string) error {
+	if elsewhere := s.PasswordElsewhere(a.User); elsewhere != "" {
+		return fault.New(fault.Conflict, elsewhere)
+	}
+	right, err := s.rightPassword(ctx, a.User.PasswordHash, a.User.Name, address, old)
+	if err != nil {
+		return err
+	}
+	if !right {
+		return fault.Field("old_password", "This is not your password.")
+	}
+	if err := checkPassword("new_password", a.User.Name, password); err != nil {
+		return err
+	}
+	hash, err := auth.HashPassword(password)
+	if err != nil {
+		return err
+	}
+	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.UserChanged{
+		ID:           a.User.ID,
+		PasswordHash: &hash,
+		Keep:         HashOf(session),
+	},
+		timeline.NewEvent(a, timeline.AppUsers, "", "password_change", "{user} changes the password",
+			timeline.UserObject(a.User)))
+	return err
+}
+
+// SetLanguage has pages and mails speak a language to the actor; empty for the one that the browser asks for.
+func (s *Service) SetLanguage(ctx context.Context, a auth.Actor, language locale.Language) error {
+	if language != "" && !language.Known() {
+		return fault.Field("language", "Choose one of the languages.")
+	}
+	_, err := timeline.Propose[any](ctx, s.cfg.Timeline,
+		&state.LanguageSet{User: a.User.ID, Language: string(language)})
+	return err
+}
+
+// LogOutElsewhere ends all logins of the actor's but the one of this session.
+func (s *Service) LogOutElsewhere(ctx context.Context, a auth.Actor, session string) error {
+	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.SessionsClosed{User: a.User.ID, Keep: HashOf(session)},
+		timeline.NewEvent(a, timeline.AppUsers, "", "logout_everywhere", "{user} logs out everywhere else",
+			timeline.UserObject(a.User)))
+	return err
+}
+
+// rightPassword checks a password of which Kiosc itself has the hash, which an account and an address can have done so
+// many times only.
+func (s *Service) rightPassword(ctx context.Context, hash, account, address, password string) (bool, error) {
+	return s.cfg.Attempts.Try(account, address, func() (bool, error) {
+		check, cancel := context.WithTimeout(ctx, loginTimeout)
+		defer cancel()
+		right, err := auth.VerifyPassword(check, hash, password)
+		if check.Err() != nil {
+			return false, fault.New(fault.TooMany, "Too many people are logging in at the moment. Try again in a few "+
+				"seconds.")
+		}
+		return right, err
+	})
+}

@@ -1,0 +1,44 @@
+// Package projects has the use cases about projects and categories: who sees and changes them, members and their roles,
+// invites, and quotas.
+//
+// It owns what goes with a project and what it may have. What is in a project, its containers, templates and files, is
+// manager/service/apps' and manager/service/files'.
+//
+// What must always hold: a project in which the actor has no role answers as if it didn't exist.
+package projects
+
+import (
+	"log/slog"
+	"time"
+
+	"kiosc/cluster/state"
+	"kiosc/manager/service/timeline"
+)
+
+// Config is what a Service works with.
+type Config struct {
+	Store    *state.Store
+	Timeline *timeline.Timeline
+	// CreatesHere says that people may create projects here at all, and not only at an upstream site.
+	CreatesHere bool
+	// FilesOff says that projects have no small files.
+	FilesOff bool
+	// DelegateLimit is how many delegates a project may have; 0 for any number.
+	DelegateLimit func() int
+	// InviteLife is how long an invite is valid; 0 for DefaultInviteLife.
+	InviteLife func() time.Duration
+	// LocalUsers says that the invited may make an account with a password of Kiosc's own.
+	LocalUsers func() bool
+	// Mail sends the links of invites; nil where the site has no mail server.
+	Mail   Mailer
+	Logger *slog.Logger
+}
+
+// Service is safe for use by many goroutines.
+type Service struct {
+	cfg   Config
+	store *state.Store
+}
+
+// New makes a Service.
+func New(cfg Config) *Service { return &Service{cfg: cfg, store: cfg.Store} }

@@ -1,0 +1,74 @@
+// Package site has the use cases of those who run the whole site: the cluster and its nodes, periodic tasks, what
+// Docker hosts have beside Kiosc's containers, and the rotation of the cluster's keys.
+//
+// It owns who may ask for these, and the form of the answers. It carries nothing out itself: nodes, tasks, Docker hosts
+// and keys are behind interfaces.
+//
+// What must always hold: everything here is for administrators only, but for how this manager itself stands.
+package site
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/state"
+	"kiosc/manager/node/health"
+	"kiosc/manager/service/timeline"
+)
+
+// Config is what a Service works with.
+type Config struct {
+	Node      *consensus.Node
+	Health    *health.Health
+	Timeline  *timeline.Timeline
+	Cluster   Cluster
+	Tasks     Tasks
+	Stocks    Stocks
+	Rotations Rotations
+	Backups   Backups
+	// Settings are all of this manager as it was started.
+	Settings []Setting
+	// Look is what the institute shows on the pages; it may change at any time.
+	Look func() Look
+	// CheckSettings tells which values of the site's settings can't be used, with what to do about each in a sentence;
+	// both by their variables.
+	CheckSettings func(values map[string]string) (mistakes map[string]string)
+	Logger        *slog.Logger
+}
+
+// Service is safe for use by many goroutines.
+type Service struct {
+	cfg   Config
+	store *state.Store
+}
+
+// New makes a Service.
+func New(cfg Config) *Service { return &Service{cfg: cfg, store: cfg.Node.Store()} }
+
+// Stale tells whether what this manager shows may be out of date. Where that is because it is in touch with no leader,
+// it can change nothing.
+func (s *Service) Stale() bool { return s.cfg.Health.Stale() }
+
+// Applied is how far this manager has applied what was changed, as Await takes it.
+func (s *Service) Applied() uint64 { return s.store.AppliedIndex() }
+
+// Await returns once this manager has applied what another one had before, or with ctx's error.
+func (s *Service) Await(ctx context.Context, applied uint64) error {
+	return s.store.WaitIndex(ctx, applied)
+}
+
+// Unready says in a sentence why no requests should be sent to this manager; empty where it can serve apps and pages,
+// also without a leader.
+func (s *Service) Unready() string { return s.cfg.Health.Unready() }
+
+// leaderWait is how long CanChange waits, so that an election isn't taken for the loss of the majority.
+const leaderWait = time.Second
+
+// CanChange tells whether this manager knows a leader, without which nothing can be changed.
+func (s *Service) CanChange(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	defer cancel()
+	return s.cfg.Node.WaitLeader(ctx) == nil
+}

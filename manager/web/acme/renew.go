@@ -1,0 +1,219 @@
+package acme
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/crypto/acme"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/timeline"
+)
+
+const (
+	// TaskName is that of the periodic task that renews the certificates.
+	TaskName = "certificates"
+	// Timeout bounds an attempt for one certificate. DNS records need minutes to be seen everywhere.
+	Timeout = 15 * time.Minute
+	// firstWait is how long the CA is left alone after a failure. It is four times as long after each further one, up
+	// to longestWait: CAs allow only a few failures an hour.
+	firstWait, longestWait = time.Minute, 12 * time.Hour
+	// maxReason is how much of a CA's explanation is kept, in bytes.
+	maxReason = 500
+)
+
+// Renew gets the certificates that are missing or old. It leaves the CA alone for some time after a failure, unless it
+// is to try at once. It is for the leader alone.
+func (c *Certificates) Renew(ctx context.Context, atOnce bool) (summary string, err error) {
+	if err := c.prepare(ctx); err != nil {
+		return "", err
+	}
+	var valid, wrong []string
+	for _, name := range c.cfg.Names {
+		end, err := c.renew(ctx, name, atOnce)
+		var known *fault.Error
+		switch {
+		case errors.As(err, &known):
+			wrong = append(wrong, known.Message)
+		case err != nil:
+			return "", err
+		default:
+			valid = append(valid, name+" is valid until "+end.Format(time.DateOnly))
+		}
+	}
+	if len(wrong) > 0 {
+		return "", fault.New(fault.Unavailable, strings.Join(wrong, " "))
+	}
+	return strings.Join(valid, ", "), nil
+}
+
+// prepare gives the record an account at the CA of now, and the names of now.
+func (c *Certificates) prepare(ctx context.Context) error {
+	v, err := c.read()
+	if err != nil {
+		return err
+	}
+	if !c.isForeign(&v.Account) && len(v.Certificates) == len(c.cfg.Names) && !slices.ContainsFunc(
+		c.cfg.Names, func(name string) bool { return v.Certificates[name] == nil }) {
+		return nil
+	}
+	key, err := newKey()
+	if err != nil {
+		return err
+	}
+	return c.change(ctx, nil, func(r *record) error {
+		if c.isForeign(&r.Account) {
+			r.Account = account{Directory: c.cfg.Directory, Sealer: c.sealer(), Key: key}
+			for _, one := range r.Certificates { // what the CA has said to another account
+				one.Order, one.Failures, one.Reason, one.Next = nil, 0, "", time.Time{}
+			}
+		}
+		maps.DeleteFunc(r.Certificates, func(name string, _ *certificate) bool {
+			return !slices.Contains(c.cfg.Names, name)
+		})
+		for _, name := range c.cfg.Names {
+			if r.Certificates[name] == nil {
+				r.Certificates[name] = new(certificate)
+			}
+		}
+		return nil
+	})
+}
+
+// sealer is the number of the cluster key that seals now. Whoever replaces it thinks that others have had the old one:
+// then what it has sealed is replaced, too.
+func (c *Certificates) sealer() uint64 { return c.cfg.Keys.Keys()[0].Number() }
+
+// isForeign tells whether an account is to be replaced by a new one. One that is tied to the operator's own can't be
+// made anew: some CAs take a key for that once only.
+func (c *Certificates) isForeign(a *account) bool {
+	return a.Directory != c.cfg.Directory || a.Sealer != c.sealer() && c.cfg.KeyID == ""
+}
+
+// renew sees to one certificate, and returns until when it is valid. Its error is a *fault.Error where the CA has not
+// given one.
+func (c *Certificates) renew(ctx context.Context, name string, atOnce bool) (end time.Time, err error) {
+	v, err := c.read()
+	if err != nil {
+		return end, err
+	}
+	one, shown := v.Certificates[name], v.shown[name]
+	switch {
+	case one == nil:
+		return end, errElsewhere
+	case shown != nil && one.Directory == c.cfg.Directory && one.Sealer == c.sealer() &&
+		time.Now().Before(renewAt(shown.Leaf)):
+		return shown.Leaf.NotAfter, nil
+	case !atOnce && time.Now().Before(one.Next):
+		return end, one.refusal()
+	}
+	trying, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	end, err = c.obtain(trying, name, one.Failures)
+	if err == nil || ctx.Err() != nil || errors.Is(err, errElsewhere) { // another leader goes on from here
+		return end, err
+	}
+	return end, c.note(ctx, name, err)
+}
+
+func (c *certificate) refusal() *fault.Error {
+	return fault.New(fault.Unavailable, fmt.Sprintf("%s It is tried again after %s.", c.Reason,
+		c.Next.UTC().Format("2006-01-02 15:04 MST")))
+}
+
+// note keeps why there is no certificate, and for how long the CA is left alone. It returns that in a sentence.
+func (c *Certificates) note(ctx context.Context, name string, failure error) error {
+	var now certificate
+	err := c.change(ctx, nil, func(r *record) error {
+		one := r.Certificates[name]
+		if one == nil {
+			return errElsewhere
+		}
+		one.Failures++
+		one.Reason = "There is no new certificate for " + name + ": " + reason(failure) + "."
+		one.Next = timeline.Now().Add(pause(one.Failures, failure))
+		if isOver(failure) {
+			one.Order = nil
+		}
+		if isUnknown(failure) {
+			r.Account.URL = ""
+		}
+		now = *one
+		return nil
+	})
+	if err != nil {
+		return errors.Join(failure, err)
+	}
+	c.cfg.Logger.Warn("a certificate of the web port could not be had", "name", name, "failures", now.Failures,
+		"again", now.Next, "error", failure)
+	return now.refusal()
+}
+
+// pause is how long the CA is left alone after so many failures in a row.
+func pause(failures int, last error) time.Duration {
+	wait := min(firstWait<<min(2*(failures-1), 10), longestWait)
+	var answer *acme.Error
+	if errors.As(last, &answer) {
+		if asked, limited := acme.RateLimit(answer); limited {
+			wait = max(wait, asked)
+		}
+	}
+	return wait
+}
+
+// isOver tells whether nothing can come of the order any more.
+func isOver(err error) bool {
+	var authorization *acme.AuthorizationError
+	var order *acme.OrderError
+	var answer *acme.Error
+	return errors.As(err, &authorization) || errors.As(err, &order) ||
+		errors.As(err, &answer) && answer.StatusCode/100 == 4 && answer.StatusCode != tooMany
+}
+
+// isUnknown tells whether the CA doesn't know the account any more.
+func isUnknown(err error) bool {
+	var answer *acme.Error
+	return errors.As(err, &answer) && strings.HasSuffix(answer.ProblemType, ":accountDoesNotExist")
+}
+
+// reason is what people are told of a failure.
+func reason(err error) string {
+	var authorization *acme.AuthorizationError
+	var order *acme.OrderError
+	var answer *acme.Error
+	text := err.Error()
+	switch {
+	case errors.As(err, &authorization):
+		var all []string
+		for _, one := range authorization.Errors {
+			all = append(all, reason(one))
+		}
+		text = strings.Join(all, "; ")
+	case errors.As(err, &order) && order.Problem != nil:
+		text = reason(order.Problem)
+	case errors.As(err, &answer):
+		text = answer.Detail
+		for _, sub := range answer.Subproblems {
+			text += "; " + sub.Detail
+		}
+	case errors.Is(err, context.DeadlineExceeded):
+		text = "it took longer than " + human.Took(Timeout)
+	}
+	text = strings.TrimRight(strings.Join(strings.Fields(text), " "), ".")
+	return human.Truncate(text, maxReason)
+}
+
+// obtained is the event of a new certificate.
+func obtained(name string, end time.Time) *state.Event {
+	e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "certificate_obtain", "get a certificate for "+name+
+		", valid until "+end.Format(time.DateOnly))
+	return &e
+}
