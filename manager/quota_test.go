@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager"
 	"kiosc/manager/node/bootstrap"
@@ -38,8 +39,8 @@ func aQuotaHolds(t *testing.T, all []*node) {
 	var running sync.WaitGroup
 	for i := range ids {
 		running.Go(func() {
-			spec := apps.ContainerInput{
-				Spec: state.Spec{
+			def := apps.ContainerInput{
+				Spec: spec.Spec{
 					Title:          fmt.Sprint("App ", i),
 					Repository:     "nginx",
 					Tag:            "1",
@@ -48,7 +49,7 @@ func aQuotaHolds(t *testing.T, all []*node) {
 					InactivityDays: 1,
 				},
 			}
-			c, err := all[i%len(all)].m.Service().Apps.CreateContainer(ctx, actor, set.Project, spec)
+			c, err := all[i%len(all)].m.Service().Apps.CreateContainer(ctx, actor, set.Project, def)
 			if err == nil {
 				ids[i] = c.ID
 			}
@@ -92,10 +93,10 @@ func ofActionsAtOnceOneWins(t *testing.T, all []*node) {
 	var project described
 	all[0].api(all[0].token(), http.MethodPost, "/project/api/create",
 		map[string]any{"title": "Of many", "type": "PROJECT"}, &project)
-	spec := apps.ContainerInput{
-		Spec: state.Spec{Title: "App", Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, InactivityDays: 1},
+	def := apps.ContainerInput{
+		Spec: spec.Spec{Title: "App", Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, InactivityDays: 1},
 	}
-	c, err := all[0].m.Service().Apps.CreateContainer(ctx, actor, project.UUID, spec)
+	c, err := all[0].m.Service().Apps.CreateContainer(ctx, actor, project.UUID, def)
 	require.NoError(t, err)
 	for _, n := range all {
 		require.Eventually(t, func() bool { _, err := n.m.Service().Apps.Container(actor, c.ID); return err == nil },

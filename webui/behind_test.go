@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -38,7 +39,7 @@ func TestAChangeIsSeenAtTheNextManager(t *testing.T) {
 	}
 	at := time.Now().UTC()
 	s.Do(&state.ContainerCreated{User: "owner", Container: state.Container{ID: made, Project: s.Project, CreatedAt: at,
-		ModifiedAt: at, Spec: state.Spec{Title: "Made elsewhere", Repository: "nginx", Tag: "latest", Port: 80,
+		ModifiedAt: at, Spec: spec.Spec{Title: "Made elsewhere", Repository: "nginx", Tag: "latest", Port: 80,
 			Timeout: 60, InactivityDays: 7}}})
 	require.Equal(t, http.StatusOK, <-answered)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -231,7 +232,7 @@ func (ui *UI) detail(v *visit) error {
 		ID:          view.ID,
 		App:         view.App(),
 		Name:        name,
-		Own:         view.Defines() && view.Instances == state.PerUser,
+		Own:         view.Defines() && view.Instances == spec.PerUser,
 		Description: view.Description,
 		Project:     view.Project,
 		Trail:       trail,

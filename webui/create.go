@@ -10,6 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
@@ -165,7 +166,7 @@ func (ui *UI) showCreate(v *visit) error {
 }
 
 // fill takes the definition over from the template that the address names, if it names one.
-func (ui *UI) fill(v *visit, p *specPage, spec *state.Spec) error {
+func (ui *UI) fill(v *visit, p *specPage, spec *spec.Spec) error {
 	from := v.Query("template")
 	if from == "" {
 		return nil
@@ -179,7 +180,7 @@ func (ui *UI) fill(v *visit, p *specPage, spec *state.Spec) error {
 }
 
 // showFilled shows the form with a definition, and says at once what of it the project can't have.
-func (ui *UI) showFilled(v *visit, p specPage, spec *state.Spec) error {
+func (ui *UI) showFilled(v *visit, p specPage, spec *spec.Spec) error {
 	p.Fields = ui.specForm(spec, false)
 	var refused *fault.Error
 	if errors.As(ui.svc.Apps.CheckAllowed(p.Project, spec), &refused) {

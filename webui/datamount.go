@@ -7,6 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
 )
@@ -102,7 +103,7 @@ func (ui *UI) newDataMountPage(v *visit) (dataMountPage, error) {
 		adminFrame: ui.adminFrame(v, "data-mounts"),
 		Heading:    words("Add data mount"),
 		Action:     dataMountPath + "create",
-		Fields: append([]field{{Name: "name", Label: "Name", Required: true, Max: state.MaxVolumeName,
+		Fields: append([]field{{Name: "name", Label: "Name", Required: true, Max: spec.MaxVolumeName,
 			Help: "By which containers name it, such as genomes. It can't be changed later."}},
 			dataMountFields(apps.DataMountInput{})...),
 	}, v.Actor.CheckAdmin()

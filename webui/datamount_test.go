@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -47,9 +48,9 @@ func TestAdministratorsGiveProjectsData(t *testing.T) {
 // TestATemplateWithDataThatTheProjectLacks says so as soon as the form is filled in.
 func TestATemplateWithDataThatTheProjectLacks(t *testing.T) {
 	s := newSite(t)
-	template := state.Template{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Spec: state.Spec{Title: "Viewer",
+	template := state.Template{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Spec: spec.Spec{Title: "Viewer",
 		Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7}}
-	template.DataMounts = []state.MountedData{{Mount: "genomes", Path: "/data"}}
+	template.DataMounts = []spec.MountedData{{Mount: "genomes", Path: "/data"}}
 	s.Do(&state.TemplateCreated{Template: template})
 	require.Contains(t, html.UnescapeString(s.get("contributor",
 		"/containers/create/"+s.Project+"?template="+template.ID).body), `This project has no data mount "genomes".`)

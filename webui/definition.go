@@ -3,7 +3,7 @@ package webui
 import (
 	"slices"
 
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 )
 
 // definitionPart is a definition as pages show it: what is set, and the rest, which most people needn't see.
@@ -16,15 +16,15 @@ type settingGroup struct {
 }
 
 // definitionOf leaves out what stands above the details.
-func (ui *UI) definitionOf(s *state.Spec) (d definitionPart) {
+func (ui *UI) definitionOf(s *spec.Spec) (d definitionPart) {
 	unchanged := ui.svc.Apps.NewSpec()
-	for _, section := range state.Sections {
+	for _, section := range spec.Sections {
 		set, rest := settingGroup{Title: string(section)}, settingGroup{Title: string(section)}
-		for _, f := range state.SpecFields {
+		for _, f := range spec.Fields {
 			text := f.Value.Text(s)
 			switch {
 			case f.Section != section || f.Heading:
-			case text != "" && (text != f.Value.Text(&unchanged) || section == state.SectionApp):
+			case text != "" && (text != f.Value.Text(&unchanged) || section == spec.SectionApp):
 				set.Rows = append(set.Rows, definitionRow(f, text))
 			default:
 				rest.Rows = append(rest.Rows, definitionRow(f, text))
@@ -41,17 +41,17 @@ func (ui *UI) definitionOf(s *state.Spec) (d definitionPart) {
 }
 
 // definitionRow shows a field with its text in words.
-func definitionRow(f state.SpecField, text string) detailRow {
-	return detailRow{Label: f.Label, Value: inWords(f, text), Block: f.Value.Input == state.InputArea}
+func definitionRow(f spec.Field, text string) detailRow {
+	return detailRow{Label: f.Label, Value: inWords(f, text), Block: f.Value.Input == spec.InputArea}
 }
 
 // inWords is the text of a field as people read it who don't edit it.
-func inWords(f state.SpecField, text string) any {
+func inWords(f spec.Field, text string) any {
 	switch f.Value.Input {
-	case state.InputCheck:
+	case spec.InputCheck:
 		return map[bool]words{true: "yes", false: "no"}[text != ""]
-	case state.InputSelect:
-		chosen := slices.IndexFunc(f.Value.Options, func(o state.Option) bool { return o.Value == text })
+	case spec.InputSelect:
+		chosen := slices.IndexFunc(f.Value.Options, func(o spec.Option) bool { return o.Value == text })
 		return words(f.Value.Options[max(chosen, 0)].Label)
 	}
 	return text

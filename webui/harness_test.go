@@ -67,7 +67,7 @@ func (s *testSite) print(container string, from int64, lines ...string) {
 	}
 	chunk, err := state.PackLog(entries)
 	require.NoError(s.T, err)
-	cursor := func(n int64) state.Cursor { return state.Cursor{Stdout: state.Place{Time: n}} }
+	cursor := func(n int64) state.Cursor { return state.Cursor{Stdout: state.LogPosition{Time: n}} }
 	s.Do(&state.LogAppended{
 		Container: container,
 		Node:      managertest.Host,

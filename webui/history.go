@@ -10,7 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 )
@@ -121,8 +121,8 @@ func differenceOf(d apps.Difference) differenceRow {
 	if d.Variable != "" {
 		return differenceRow{d.Label, d.Before, d.After}
 	}
-	at := slices.IndexFunc(state.SpecFields, func(f state.SpecField) bool { return f.Name == d.Field })
-	f := state.SpecFields[at]
+	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field })
+	f := spec.Fields[at]
 	return differenceRow{d.Label, inWords(f, d.Before), inWords(f, d.After)}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -85,13 +86,13 @@ func (ui *UI) instances(v *visit) error {
 }
 
 // aboutInstances says what instances a container has.
-func aboutInstances(s *state.Spec) string {
+func aboutInstances(s *spec.Spec) string {
 	switch {
 	case s.Replicated() && s.Replicas == 1:
 		return "An update starts a new instance before the old one ends."
 	case s.Replicated():
 		return fmt.Sprintf("The app runs in %d instances side by side. Visitors are spread over them.", s.Replicas)
-	case s.Instances == state.Seats:
+	case s.Instances == spec.Seats:
 		return fmt.Sprintf("Up to %d visitors have an instance together; the next one begins where all are full.", s.Seats)
 	}
 	return "Each visitor has an instance of this app."

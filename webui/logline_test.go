@@ -50,7 +50,7 @@ func TestALineOfALogHasALink(t *testing.T) {
 	}
 	chunk, err := state.PackLog(entries)
 	require.NoError(t, err)
-	end := state.Cursor{Stdout: state.Place{Time: 1}}
+	end := state.Cursor{Stdout: state.LogPosition{Time: 1}}
 	s.Do(&state.LogAppended{Container: c, Node: managertest.Host, DockerID: managertest.DockerID, To: end,
 		Last: begin, Chunk: chunk})
 	page := "/containers/detail/" + c

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/web/incoming"
 )
@@ -120,14 +120,14 @@ func (ui *UI) askForValues(v *visit, view apps.ContainerView, next string,
 func parameterField(p apps.Parameter, value string) field {
 	f := field{Name: valuePrefix + p.Name, Label: p.Name, Named: true, Names: true, Value: value, Required: true}
 	switch p.Kind {
-	case state.NumberParameter:
+	case spec.NumberParameter:
 		f.Kind = "number"
-	case state.ChoiceParameter:
+	case spec.ChoiceParameter:
 		f.Kind = "select"
 		for _, choice := range p.Choices {
 			f.Options = append(f.Options, option{choice, choice})
 		}
-	case state.FileParameter:
+	case spec.FileParameter:
 		f.Kind = "select"
 		for _, file := range p.Files {
 			f.Options = append(f.Options, option{file.ID, file.Name})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -15,7 +16,7 @@ func TestTheLobbyAsksForParameters(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("Notebook")
 	c, _ := s.Read(id)
-	c.Instances, c.Parameters = state.PerUser, map[string]string{"set": "text GSE[0-9]+", "how": "choice fast exact"}
+	c.Instances, c.Parameters = spec.PerUser, map[string]string{"set": "text GSE[0-9]+", "how": "choice fast exact"}
 	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: time.Now()})
 	lobby := "/containers/proxy/lobby/" + id
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
@@ -41,24 +42,24 @@ func (ui *UI) chooseProject(v *visit) error {
 
 // prefill takes values over into a new definition: those of the container that the address names as from, then those of
 // fields that it names themselves. What can't be read is left out.
-func (ui *UI) prefill(v *visit, p *specPage, spec *state.Spec) error {
+func (ui *UI) prefill(v *visit, p *specPage, def *spec.Spec) error {
 	if from := v.Query("from"); from != "" {
 		original, err := ui.svc.Apps.Container(v.Actor, strings.Clone(from))
 		if err != nil {
 			return err
 		}
-		*spec = original.Spec
+		*def = original.Spec
 		if t := original.From; t != nil { // else the copy would be refused for a template that isn't there
 			p.From = t.ID
 		}
-		spec.Title = cut(original.Title, state.MaxTitle-len(copyOf)) + copyOf
+		def.Title = cut(original.Title, spec.MaxTitle-len(copyOf)) + copyOf
 		p.Filled = "Filled in from " + original.Title + ". Nothing is saved yet."
-		if len(spec.SecretKeys) > 0 {
-			p.Filled += " Enter the secret values again: " + strings.Join(spec.SecretKeys, ", ") + "."
+		if len(def.SecretKeys) > 0 {
+			p.Filled += " Enter the secret values again: " + strings.Join(def.SecretKeys, ", ") + "."
 		}
 	}
-	for _, f := range state.SpecFields {
-		if text := strings.Clone(v.Query(f.Name)); text != "" && f.Value.SetText(spec, text) == "" {
+	for _, f := range spec.Fields {
+		if text := strings.Clone(v.Query(f.Name)); text != "" && f.Value.SetText(def, text) == "" {
 			p.Filled = cmp.Or(p.Filled, "A link has filled in this form. Check it before you create the container.")
 		}
 	}

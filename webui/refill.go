@@ -4,28 +4,28 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gofiber/fiber/v2"
+	"kiosc/cluster/spec"
 
-	"kiosc/cluster/state"
+	"github.com/gofiber/fiber/v2"
 )
 
 // refill shows the form again with the template that was chosen in it. What somebody has typed stays: a field is filled
 // in only where it still has the value of start, with which the form began, or that of the template chosen before. kept
 // are fields that are never filled in.
-func (ui *UI) refill(v *visit, p specPage, start *state.Spec, kept ...string) error {
+func (ui *UI) refill(v *visit, p specPage, start *spec.Spec, kept ...string) error {
 	chosen, err := ui.svc.Apps.Template(v.Actor, strings.Clone(v.FormValue("picked")))
 	if err != nil {
 		return p.sendBackAs(v, start, "Choose a template first.")
 	}
-	untouched := []*state.Spec{start}
+	untouched := []*spec.Spec{start}
 	if before, err := ui.svc.Apps.Template(v.Actor, p.From); err == nil {
 		untouched = append(untouched, &before.Spec)
 	}
 	var stay []string
-	for i, f := range state.SpecFields {
+	for i, f := range spec.Fields {
 		entered := strings.ReplaceAll(strings.Clone(v.FormValue(f.Name)), "\r\n", "\n")
 		filled := f.Value.Text(&chosen.Spec)
-		own := !slices.ContainsFunc(untouched, func(s *state.Spec) bool { return f.Value.Text(s) == entered })
+		own := !slices.ContainsFunc(untouched, func(s *spec.Spec) bool { return f.Value.Text(s) == entered })
 		p.Fields[i].Value = filled
 		if own || slices.Contains(kept, f.Name) {
 			p.Fields[i].Value = entered
@@ -43,7 +43,7 @@ func (ui *UI) refill(v *visit, p specPage, start *state.Spec, kept ...string) er
 }
 
 // sendBackAs shows what was entered again, with a message.
-func (p specPage) sendBackAs(v *visit, start *state.Spec, message string) error {
+func (p specPage) sendBackAs(v *visit, start *spec.Spec, message string) error {
 	spec := *start
 	_ = p.read(v, &spec) // what is wrong with it is told when it is sent
 	p.Error = message

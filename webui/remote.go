@@ -9,6 +9,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/upstream"
 )
@@ -126,7 +127,7 @@ func (ui *UI) remotePage(v *visit, entered func(name, otherwise string) string) 
 		p.Upstream = ui.upstreamPart(up)
 		secret := ""
 		if up.URL != "" {
-			secret = state.Masked
+			secret = spec.Masked
 		}
 		p.Secret = field{
 			Name:     "secret",

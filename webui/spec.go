@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 )
 
 // formSection is a part of the form for a container or template. One with a title is folded until it is open.
@@ -18,7 +18,7 @@ type formSection struct {
 // Sections are the parts of the form. Those that most apps can leave alone are folded unless something is entered
 // there.
 func (p specPage) Sections() (sections []formSection) {
-	for i, name := range state.Sections {
+	for i, name := range spec.Sections {
 		section := formSection{Title: string(name)}
 		for _, f := range p.Fields {
 			if f.Section == section.Title {
@@ -36,11 +36,11 @@ func (p specPage) Sections() (sections []formSection) {
 	return sections
 }
 
-// specForm makes the fields of a form with the values of a definition, in the order of state.SpecFields.
-func (ui *UI) specForm(s *state.Spec, template bool) []field {
+// specForm makes the fields of a form with the values of a definition, in the order of spec.Fields.
+func (ui *UI) specForm(s *spec.Spec, template bool) []field {
 	unchanged := ui.svc.Apps.NewSpec()
-	fields := make([]field, len(state.SpecFields))
-	for i, f := range state.SpecFields {
+	fields := make([]field, len(spec.Fields))
+	for i, f := range spec.Fields {
 		help := f.Help
 		if template && f.HelpInTemplate != "" {
 			help = f.HelpInTemplate
@@ -68,12 +68,12 @@ func (ui *UI) specForm(s *state.Spec, template bool) []field {
 }
 
 // read takes over into spec what was entered, and keeps it in the fields for another try.
-func (p specPage) read(v *visit, spec *state.Spec) error {
+func (p specPage) read(v *visit, def *spec.Spec) error {
 	wrong := make(fault.Fields)
-	for i, f := range state.SpecFields {
+	for i, f := range spec.Fields {
 		text := strings.Clone(v.FormValue(f.Name))
 		p.Fields[i].Value = text
-		if why := f.Value.SetText(spec, strings.ReplaceAll(text, "\r\n", "\n")); why != "" {
+		if why := f.Value.SetText(def, strings.ReplaceAll(text, "\r\n", "\n")); why != "" {
 			wrong.Add(f.Name, why)
 		}
 	}

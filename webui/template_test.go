@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/webui"
@@ -20,7 +21,7 @@ func (s *testSite) template(project, title, environment string) string {
 	t := state.Template{
 		ID:      uuid.NewString(),
 		Project: project,
-		Spec: state.Spec{Title: title, Repository: "rocker/shiny", Tag: "4", Port: 3838,
+		Spec: spec.Spec{Title: title, Repository: "rocker/shiny", Tag: "4", Port: 3838,
 			Timeout: 60, InactivityDays: 7, Environment: []byte(environment), SecretKeys: []string{"K"}},
 	}
 	s.Do(&state.TemplateCreated{Template: t})
@@ -142,7 +143,7 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	template := func(title, environment string) string {
 		t := state.Template{
 			ID: uuid.NewString(),
-			Spec: state.Spec{Title: title, Repository: "rocker/shiny", Tag: "4", Port: 3838, Timeout: 60,
+			Spec: spec.Spec{Title: title, Repository: "rocker/shiny", Tag: "4", Port: 3838, Timeout: 60,
 				InactivityDays: 7, Environment: []byte(environment)},
 		}
 		s.Do(&state.TemplateCreated{Template: t})

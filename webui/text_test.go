@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -15,7 +16,7 @@ func TestLobby_InvalidText(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("Notebook")
 	c, _ := s.Read(id)
-	c.Instances, c.Parameters = state.PerUser, map[string]string{"t": "text"}
+	c.Instances, c.Parameters = spec.PerUser, map[string]string{"t": "text"}
 	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: time.Now()})
 	lobby := "/containers/proxy/lobby/" + id + "?"
 	for _, query := range []string{"p.t=J%F6rg", "p.t=a%00",

@@ -3,7 +3,7 @@ package webui
 import (
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 )
 
 // registerTyping adds what scripts ask while somebody fills in the form for a container.
@@ -19,7 +19,7 @@ func (ui *UI) findImage(v *visit) error {
 		return err
 	}
 	found, err := ui.svc.Apps.FindImage(v.UserContext(), v.Actor, project,
-		state.Spec{Repository: v.FormValue("repository"), Tag: v.FormValue("tag")})
+		spec.Spec{Repository: v.FormValue("repository"), Tag: v.FormValue("tag")})
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (ui *UI) findImage(v *visit) error {
 
 // splitCommand gives back a command as the list of arguments that Docker gets.
 func (ui *UI) splitCommand(v *visit) error {
-	arguments, err := (&state.Spec{Command: v.FormValue("command")}).Arguments()
+	arguments, err := (&spec.Spec{Command: v.FormValue("command")}).Arguments()
 	if err != nil {
 		return v.JSON(fiber.Map{"problem": "A quote in the command isn't closed."})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
@@ -62,14 +63,14 @@ func newDocker(t *testing.T) *testSite {
 		ID:        "5a1f0a0e-53a1-4b0a-8f0e-6f6f2d0c7a11",
 		Project:   s.Project,
 		CreatedAt: time.Now().UTC(),
-		Spec: state.Spec{
+		Spec: spec.Spec{
 			Title:          "App",
 			Repository:     "docker.io/library/nginx",
 			Port:           80,
 			Timeout:        60,
 			MaxRetries:     5,
 			InactivityDays: 7,
-			Volumes:        []state.Volume{{Name: "data", Path: "/data"}},
+			Volumes:        []spec.VolumeMount{{Name: "data", Path: "/data"}},
 		},
 	}
 	s.Do(&state.ContainerCreated{Container: c, User: "owner"})

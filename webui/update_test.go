@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -61,8 +62,8 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 	require.Equal(t, 302, made.status, made.body)
 	id := made.header.Get("Location")[len("/containers/detail/"):]
 	before, _ := s.Read(id)
-	require.Equal(t, []state.Volume{{Name: "a", Path: "/a/x"}, {Name: "b", Path: "/b"}}, before.Volumes)
-	require.Equal(t, []any{state.AllGPUs, 5400, true, int64(1536 << 20), state.PullAlways, "health", 3},
+	require.Equal(t, []spec.VolumeMount{{Name: "a", Path: "/a/x"}, {Name: "b", Path: "/b"}}, before.Volumes)
+	require.Equal(t, []any{spec.AllGPUs, 5400, true, int64(1536 << 20), spec.PullAlways, "health", 3},
 		[]any{before.GPUs, before.Lifetime, before.ReadOnlyRoot, before.LimitMemory, before.PullPolicy,
 			before.HeartbeatURL, before.InactivityDays})
 

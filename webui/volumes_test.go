@@ -8,17 +8,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/service/apps"
 )
 
 // mount changes the instance mode and the volumes of a container.
-func (s *testSite) mount(id string, mode state.Instances, names ...string) error {
+func (s *testSite) mount(id string, mode spec.Mode, names ...string) error {
 	c, _ := s.Read(id)
 	c.Instances, c.Volumes = mode, nil
 	for _, name := range names {
-		c.Volumes = append(c.Volumes, state.Volume{Name: name, Path: "/" + name})
+		c.Volumes = append(c.Volumes, spec.VolumeMount{Name: name, Path: "/" + name})
 	}
 	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), s.admin(), id, apps.ContainerInput{Spec: c.Spec},
 		c.ModifiedAt)
@@ -28,7 +29,7 @@ func (s *testSite) mount(id string, mode state.Instances, names ...string) error
 func TestVolumes_ConfirmationsNameWhatIsDeleted(t *testing.T) {
 	s := newSite(t)
 	notebook, viewer := s.Container("Notebook"), s.Container("Viewer")
-	require.NoError(t, s.mount(notebook, state.PerUser, "course", "both", "w-{user}"))
+	require.NoError(t, s.mount(notebook, spec.PerUser, "course", "both", "w-{user}"))
 	require.NoError(t, s.mount(viewer, "", "both"))
 	s.OwnInstance(notebook, "guest")
 
@@ -48,10 +49,10 @@ func TestVolumes_PersonalOnesCannotBeNamed(t *testing.T) {
 	s := newSite(t)
 	id, name := s.Container("App"), "w-"+s.Users["guest"]
 	c, _ := s.Read(id)
-	c.Title, c.Volumes = "Copy", []state.Volume{{Name: name, Path: "/work"}}
+	c.Title, c.Volumes = "Copy", []spec.VolumeMount{{Name: name, Path: "/work"}}
 	c.Environment, c.SecretKeys = nil, nil
 	_, created := s.Service.Apps.CreateContainer(t.Context(), s.admin(), s.Project, apps.ContainerInput{Spec: c.Spec})
-	for _, err := range []error{created, s.mount(id, "", name), s.mount(id, state.PerUser, name),
+	for _, err := range []error{created, s.mount(id, "", name), s.mount(id, spec.PerUser, name),
 		s.Service.Apps.CheckAllowed(s.Project, &c.Spec)} {
 		var refused *fault.Error
 		require.ErrorAs(t, err, &refused)
@@ -62,7 +63,7 @@ func TestVolumes_PersonalOnesCannotBeNamed(t *testing.T) {
 func TestVolumes_PersonalOnesOnTheAdminPage(t *testing.T) {
 	s := newDocker(t)
 	id, now := s.Container("Notebook"), time.Now().UTC()
-	require.NoError(t, s.mount(id, state.PerUser, "w-{user}"))
+	require.NoError(t, s.mount(id, spec.PerUser, "w-{user}"))
 	link := state.Link{ID: uuid.NewString(), Hash: []byte("hash"), Container: id, Label: "class", MaxVisitors: 2,
 		CreatedAt: now, ExpiresAt: now.Add(time.Hour)}
 	s.Do(&state.LinkCreated{Link: link})

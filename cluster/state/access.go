@@ -2,11 +2,13 @@ package state
 
 import (
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 )
 
 var bucketAccesses = bucket("accesses") // container id, user name → when the user last used the app
@@ -35,7 +37,7 @@ type AppsAccessed struct {
 
 func (c *AppsAccessed) apply(tx *Tx) (any, error) {
 	if len(c.Accesses) > MaxAccesses {
-		return nil, fault.New(fault.Invalid, "More than "+itoa(MaxAccesses)+" accesses in one command.")
+		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxAccesses)+" accesses in one command.")
 	}
 	for _, a := range c.Accesses {
 		cont, known, err := tx.Container(a.Container)
@@ -55,7 +57,7 @@ func (c *AppsAccessed) apply(tx *Tx) (any, error) {
 func (c *AppsAccessed) needs() FeatureLevel {
 	for _, a := range c.Accesses {
 		if a.Instance != "" {
-			return OwnInstances
+			return spec.OwnInstances
 		}
 	}
 	return 0

@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -70,12 +71,12 @@ type failing struct {
 
 func (c *AccessesFailed) apply(tx *Tx) (any, error) {
 	if len(c.Failures) > MaxAccesses {
-		return nil, fault.New(fault.Invalid, "More than "+itoa(MaxAccesses)+" failed accesses in one command.")
+		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxAccesses)+" failed accesses in one command.")
 	}
 	for i := range c.Failures {
 		f := &c.Failures[i]
 		if len(f.Cause) > MaxFailureCause {
-			return nil, fault.New(fault.Invalid, "The cause of a failed access has more than "+itoa(MaxFailureCause)+
+			return nil, fault.New(fault.Invalid, "The cause of a failed access has more than "+strconv.Itoa(MaxFailureCause)+
 				" bytes.")
 		}
 		cont, known, err := tx.Container(f.Container)
@@ -136,7 +137,7 @@ func (f *FailedAccess) text(tx *Tx, cont *Container) (string, error) {
 		if f.Cause != "" {
 			return failed + ": " + f.Cause, nil
 		}
-		return failed + ": nothing listens on port " + itoa(cont.Port) + " in the container.", nil
+		return failed + ": nothing listens on port " + strconv.Itoa(cont.Port) + " in the container.", nil
 	case AppLate:
 		return failed + ": there was no answer in time.", nil
 	case AppNoAnswer:

@@ -165,7 +165,7 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 	}
 	if c.Action == Delete && cont.Node == "" && !cont.Defines() { // no Docker host has it
 		cont.Action, cont.ActionUser, cont.ActionEvent = c.Action, c.User, c.Event
-		return cont, errors.Join(cont.endAction(tx, EventOK, c.Time), cont.remove(tx), cont.tendOf(tx, c.Time))
+		return cont, errors.Join(cont.endAction(tx, EventOK, c.Time), cont.remove(tx), cont.reconcileContainer(tx, c.Time))
 	}
 	if !cont.Pending() && tx.PendingCount() >= MaxPending {
 		return nil, errTooManyPending
@@ -209,7 +209,7 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 		}
 	}
 	tx.touch(TopicPending)
-	return cont, errors.Join(cont.save(tx), cont.tendOf(tx, c.Time))
+	return cont, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.Time))
 }
 
 // tooSoon tells whether a user has just acted on the container. What Kiosc does by itself holds nobody up. Clocks

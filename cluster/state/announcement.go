@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -46,8 +48,8 @@ type AnnouncementSet struct {
 }
 
 func (c *AnnouncementSet) apply(tx *Tx) (any, error) {
-	f := newChecks(tx.FeatureLevel())
-	requireText(f, "message", c.Announcement.Text, MaxAnnouncementText)
+	f := validate.New(tx.FeatureLevel())
+	validate.Required(f, "message", c.Announcement.Text, MaxAnnouncementText)
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
@@ -68,7 +70,7 @@ func (c *AnnouncementSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if err == nil && count >= MaxAnnouncements {
-		err = fault.New(fault.Conflict, "There can be "+itoa(MaxAnnouncements)+" announcements at a time. Remove one "+
+		err = fault.New(fault.Conflict, "There can be "+strconv.Itoa(MaxAnnouncements)+" announcements at a time. Remove one "+
 			"first.")
 	}
 	if err == nil && old.Text != c.Announcement.Text {

@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
 func withPatterns(id, pattern string) state.Container {
 	c := container(id)
-	c.Instances, c.Parameters = state.PerUser, map[string]string{}
-	for i := range state.MaxParameters {
+	c.Instances, c.Parameters = spec.PerUser, map[string]string{}
+	for i := range spec.MaxParameters {
 		c.Parameters[fmt.Sprint("p", i)] = "text " + pattern
 	}
 	return c
@@ -28,7 +29,7 @@ func TestPatterns_WithinTheLimits(t *testing.T) {
 		`GSE\d+|GSM\d+`:             "GSM1",
 	} {
 		c := withPatterns("c1", pattern)
-		require.Len(t, c.ParametersOf(), state.MaxParameters)
+		require.Len(t, c.ParametersOf(), spec.MaxParameters)
 		for _, p := range c.ParametersOf() {
 			require.Empty(t, p.Check(value), pattern)
 			require.NotEmpty(t, p.Check("!"+value), pattern)
@@ -46,7 +47,7 @@ func TestPatterns_BeyondTheLimitsReplayButAcceptNoValue(t *testing.T) {
 		"(?i)[" + strings.Repeat(`B-\x{900}`, 9) + "]",
 	} {
 		c := f.must(&state.ContainerCreated{Container: withPatterns(fmt.Sprint(i), pattern)}).(state.Container)
-		require.Len(t, c.ParametersOf(), state.MaxParameters)
+		require.Len(t, c.ParametersOf(), spec.MaxParameters)
 		for _, p := range c.ParametersOf() {
 			require.Contains(t, p.Check("a"), "too complex")
 		}
@@ -69,7 +70,7 @@ func TestEnvironment_NestedBehindAHugeNumber(t *testing.T) {
 	c.Environment = []byte(`{"a":1e999,"b":` + strings.Repeat("[", 1000) + strings.Repeat("]", 1000) + "}")
 	f.must(&state.FeatureLevelReached{Level: 4})
 	f.must(&state.ContainerCreated{Container: c})
-	for _, field := range state.SpecFields {
+	for _, field := range spec.Fields {
 		require.LessOrEqual(t, len(field.Value.Text(&c.Spec)), len(c.Environment), "indentation grows quadratically")
 	}
 	f.must(&state.FeatureLevelReached{Level: 5})
@@ -92,7 +93,7 @@ func TestValidation_OfLongListsStopsEarly(t *testing.T) {
 // BenchmarkSecretKeys should take about ten times as long for ten times the keys.
 func BenchmarkSecretKeys(b *testing.B) {
 	for _, n := range []int{4000, 40_000} {
-		var s state.Spec
+		var s spec.Spec
 		for i := range n {
 			s.SecretKeys = append(s.SecretKeys, fmt.Sprint("K", i))
 		}

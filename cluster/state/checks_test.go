@@ -7,7 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/cluster/validate"
 )
 
 // TestLimitsCountCharacters tries texts of the longest length, and one character more, in scripts whose letters have
@@ -30,17 +32,17 @@ func TestLimitsCountCharacters(t *testing.T) {
 				Owner:   "u1",
 			}
 		}},
-		"title of a container": {"title", state.MaxTitle, func(text string) state.Command {
+		"title of a container": {"title", spec.MaxTitle, func(text string) state.Command {
 			c := container("c1")
 			c.Title = text
 			return &state.ContainerCreated{Container: c, User: "ana"}
 		}},
-		"title of a template": {"title", state.MaxTitle, func(text string) state.Command {
+		"title of a template": {"title", spec.MaxTitle, func(text string) state.Command {
 			spec := container("c1").Spec
 			spec.Title = text
 			return &state.TemplateCreated{Template: state.Template{ID: "t1", Project: "p1", Spec: spec}}
 		}},
-		"label of a container": {"labels", state.MaxLabel, func(text string) state.Command {
+		"label of a container": {"labels", validate.MaxLabel, func(text string) state.Command {
 			c := container("c1")
 			c.Labels = map[string]string{"team": text}
 			return &state.ContainerCreated{Container: c, User: "ana"}
@@ -76,10 +78,10 @@ func TestLimitsCountCharacters(t *testing.T) {
 
 // TestLimitsOfLongTextsSayBytes shows that a limit which is in bytes is not said to be in characters.
 func TestLimitsOfLongTextsSayBytes(t *testing.T) {
-	for field, change := range map[string]func(s *state.Spec, text string){
-		"description": func(s *state.Spec, text string) { s.Description = text },
-		"command":     func(s *state.Spec, text string) { s.Command = text },
-		"environment": func(s *state.Spec, text string) { s.Environment = []byte(`{"A":"` + text + `"}`) },
+	for field, change := range map[string]func(s *spec.Spec, text string){
+		"description": func(s *spec.Spec, text string) { s.Description = text },
+		"command":     func(s *spec.Spec, text string) { s.Command = text },
+		"environment": func(s *spec.Spec, text string) { s.Environment = []byte(`{"A":"` + text + `"}`) },
 	} {
 		spec := container("c1").Spec
 		change(&spec, strings.Repeat("ü", 100_000))

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -35,7 +36,7 @@ type ConcernsChanged struct {
 
 func (c *ConcernsChanged) apply(tx *Tx) (any, error) {
 	if len(c.Found) > MaxConcerns {
-		return nil, fault.New(fault.Invalid, "More than "+itoa(MaxConcerns)+" concerns in one command.")
+		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxConcerns)+" concerns in one command.")
 	}
 	for _, k := range c.Over {
 		old, known, err := get[Concern](tx, bucketConcerns, []byte(k))

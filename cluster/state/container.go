@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 )
 
 var (
@@ -21,7 +22,7 @@ type Container struct {
 	Project string
 	// Spec is flattened in the encoding, so that records from before it was a type of its own read the same. Its title
 	// is unique in the project.
-	Spec
+	spec.Spec
 	// Secrets has the sealed JSON values of SecretKeys.
 	Secrets map[string][]byte
 	// Template is the id of the template that the definition came from; empty for none. The template may be gone.
@@ -96,7 +97,7 @@ type ContainerCreated struct {
 	Via       string
 }
 
-func (c *ContainerCreated) needs() FeatureLevel { return c.Container.needs() }
+func (c *ContainerCreated) needs() FeatureLevel { return c.Container.Spec.Level() }
 
 func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 	cont := c.Container
@@ -149,11 +150,11 @@ func (c *Container) titleTaken(tx *Tx) error {
 }
 
 // ContainerUpdated gives a container a new definition. One that runs, is paused, or is on its way there, is restarted
-// if the definition changes more than SpecField.Live allows; before feature level 3 always. Applied, it returns the
+// if the definition changes more than spec.Field.Live allows; before feature level 3 always. Applied, it returns the
 // Container.
 type ContainerUpdated struct {
 	Container string
-	Spec      Spec
+	Spec      spec.Spec
 	// Secrets has the sealed values of Spec.SecretKeys.
 	Secrets map[string][]byte
 	// Template is the one that the definition came from; empty for none.
@@ -165,7 +166,7 @@ type ContainerUpdated struct {
 	Time time.Time
 }
 
-func (c *ContainerUpdated) needs() FeatureLevel { return c.Spec.needs() }
+func (c *ContainerUpdated) needs() FeatureLevel { return c.Spec.Level() }
 
 func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 	cont, ok, err := tx.Container(c.Container)
@@ -190,7 +191,7 @@ func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 	if cont.ModifiedAt = c.Time; !c.Time.After(c.Seen) {
 		cont.ModifiedAt = c.Seen.Add(1) // clocks differ between managers, and each definition has a time of its own
 	}
-	if before.mode() != cont.mode() {
+	if before.Mode() != cont.Mode() {
 		if before.Active() || before.Pending() {
 			field := "instances"
 			if before.Instances == cont.Instances {
@@ -233,12 +234,12 @@ func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 	if err := c.store(tx, &before, &cont); err != nil {
 		return nil, err
 	}
-	return cont, tx.tend(cont.ID, c.Time)
+	return cont, tx.reconcile(cont.ID, c.Time)
 }
 
 // needsRestart tells whether an app that runs as it was defined before can't go on with the new definition.
 func (c *ContainerUpdated) needsRestart(before *Container) bool {
-	return slices.ContainsFunc(c.Spec.Changed(&before.Spec), func(f SpecField) bool { return !f.Live }) ||
+	return slices.ContainsFunc(c.Spec.Changed(&before.Spec), func(f spec.Field) bool { return !f.Live }) ||
 		!maps.EqualFunc(c.Secrets, before.Secrets, bytes.Equal)
 }
 

@@ -3,11 +3,14 @@ package state
 import (
 	"bytes"
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -86,7 +89,7 @@ func (c *SessionClosed) needs() FeatureLevel {
 	if c.At.IsZero() {
 		return 0
 	}
-	return OwnInstances
+	return spec.OwnInstances
 }
 
 func (c *SessionClosed) apply(tx *Tx) (any, error) {
@@ -174,7 +177,7 @@ type CredentialsUsed struct {
 
 func (c *CredentialsUsed) apply(tx *Tx) (any, error) {
 	if len(c.Sessions)+len(c.Tokens) > MaxCredentialUses {
-		return nil, fault.New(fault.Invalid, "More than "+itoa(MaxCredentialUses)+" uses in one command.")
+		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxCredentialUses)+" uses in one command.")
 	}
 	for _, use := range c.Sessions {
 		s, ok, err := tx.Session(use.Hash)
@@ -240,8 +243,8 @@ type TokenCreated struct {
 }
 
 func (c *TokenCreated) apply(tx *Tx) (any, error) {
-	f := newChecks(tx.FeatureLevel())
-	checkText(f, "label", c.Token.Name, MaxTokenName)
+	f := validate.New(tx.FeatureLevel())
+	validate.Text(f, "label", c.Token.Name, MaxTokenName)
 	switch c.Token.Scope {
 	case "", ScopeRead, ScopeOperate, ScopeAll:
 	default:

@@ -3,10 +3,13 @@ package state
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -43,8 +46,8 @@ const (
 func (m *DataMount) On(n *Node) bool {
 	named, among := false, false
 	for _, text := range m.Hosts {
-		if condition, err := ParseConstraint(text); err == nil {
-			if !condition.Met(n) {
+		if condition, err := spec.ParseConstraint(text); err == nil {
+			if !n.Meets(condition) {
 				return false
 			}
 			continue
@@ -56,25 +59,25 @@ func (m *DataMount) On(n *Node) bool {
 
 // Validate checks the rules that hold for every data mount.
 func (m *DataMount) Validate(level FeatureLevel) error {
-	f := newChecks(level)
-	if len(m.Name) > MaxVolumeName || !volumeName.MatchString(m.Name) {
+	f := validate.New(level)
+	if len(m.Name) > spec.MaxVolumeName || !spec.VolumeName.MatchString(m.Name) {
 		f.Add("name", "A data mount's name has letters, digits, dots, dashes and underscores, and at most "+
-			itoa(MaxVolumeName)+" of them.")
+			strconv.Itoa(spec.MaxVolumeName)+" of them.")
 	}
-	checkText(f, "description", m.Description, MaxDataMountDescription)
+	validate.Text(f, "description", m.Description, MaxDataMountDescription)
 	source, err := datamount.Parse(string(m.Source))
 	if err != nil || source != m.Source {
 		f.Add("source", "Write a directory as /srv/data, and an NFS export as nfs.example.org:/export/data.")
 	}
-	checkText(f, "options", m.Options, MaxDataMountOptions)
+	validate.Text(f, "options", m.Options, MaxDataMountOptions)
 	if server, _ := m.Source.Export(); server == "" && m.Options != "" {
 		f.Add("options", "Only NFS exports have options.")
 	}
 	if len(m.Hosts) > MaxDataMountHosts {
-		f.Add("hosts", "Give "+itoa(MaxDataMountHosts)+" names and conditions at most.")
+		f.Add("hosts", "Give "+strconv.Itoa(MaxDataMountHosts)+" names and conditions at most.")
 	}
 	for _, text := range m.Hosts {
-		_, err := ParseConstraint(text)
+		_, err := spec.ParseConstraint(text)
 		if err != nil && (strings.ContainsAny(text, "=!\r\n") || text == "" || len(text) > MaxNodeName) {
 			f.Add("hosts", "\""+text+"\" can't be used: give the name of a Docker host, or "+
 				"a condition such as node.labels.storage == isilon.")
@@ -110,7 +113,7 @@ func (c *DataMountSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if !known && len(all) >= MaxDataMounts {
-		return nil, fault.New(fault.TooMany, "There are "+itoa(MaxDataMounts)+
+		return nil, fault.New(fault.TooMany, "There are "+strconv.Itoa(MaxDataMounts)+
 			" data mounts already. Remove one that nobody needs first.")
 	}
 	return m, tx.put(bucketDataMounts, []byte(m.Name), m)
@@ -228,7 +231,7 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 		titles = append(titles, path+TitleSeparator+c.Title)
 	}
 	if more := len(namers) - shownNamers; more > 0 {
-		titles = append(titles, "and "+itoa(more)+" more")
+		titles = append(titles, "and "+strconv.Itoa(more)+" more")
 	}
 	return fault.New(fault.Conflict, "Containers name the data mount \""+name+"\": "+strings.Join(titles, ", ")+
 		". Take it out of them first. With force they lose it all the same: what runs goes on, "+
@@ -241,7 +244,7 @@ func (tx *Tx) NamersOfData() (map[string][]Container, error) {
 	namers := make(map[string][]Container)
 	err := tx.EachContainer(func(c Container) bool {
 		for i, d := range c.DataMounts {
-			again := func(before MountedData) bool { return before.Mount == d.Mount } // with another folder
+			again := func(before spec.MountedData) bool { return before.Mount == d.Mount } // with another folder
 			if !slices.ContainsFunc(c.DataMounts[:i], again) {
 				namers[d.Mount] = append(namers[d.Mount], c)
 			}
@@ -287,7 +290,7 @@ func (tx *Tx) ProjectsWithData(name string) (projects []string) {
 
 // DataOf returns the data mounts that a definition names, in its order. The error is for people, where its project
 // can't have one of them in this way.
-func (tx *Tx) DataOf(project string, s *Spec) (data []DataMount, err error) {
+func (tx *Tx) DataOf(project string, s *spec.Spec) (data []DataMount, err error) {
 	if len(s.DataMounts) == 0 {
 		return nil, nil
 	}
@@ -299,12 +302,12 @@ func (tx *Tx) DataOf(project string, s *Spec) (data []DataMount, err error) {
 	for _, d := range s.DataMounts {
 		at := slices.IndexFunc(all, func(m DataMount) bool { return m.Name == d.Mount })
 		if at < 0 || !all[at].All && !tx.dataGiven(d.Mount, project) {
-			f.Add(fieldDataMounts, "This project has no data mount \""+d.Mount+"\". Leave it out, or ask the people "+
+			f.Add(spec.FieldDataMounts, "This project has no data mount \""+d.Mount+"\". Leave it out, or ask the people "+
 				"who run this site for it.")
 			continue
 		}
 		if why := whole(&all[at], d.Folder, all); why != "" {
-			f.Add(fieldDataMounts, "The folder \""+d.Folder+"\" of the data mount \""+d.Mount+"\" can't be had by "+
+			f.Add(spec.FieldDataMounts, "The folder \""+d.Folder+"\" of the data mount \""+d.Mount+"\" can't be had by "+
 				"itself, because "+why+". Leave out the folder.")
 		}
 		data = append(data, all[at])
@@ -329,7 +332,7 @@ func whole(m *DataMount, folder string, all []DataMount) string {
 }
 
 // CheckData refuses a definition that names data mounts which its project can't have.
-func (tx *Tx) CheckData(project string, s *Spec) error {
+func (tx *Tx) CheckData(project string, s *spec.Spec) error {
 	_, err := tx.DataOf(project, s)
 	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -201,17 +202,17 @@ func TestDataMounts_InADefinition(t *testing.T) {
 		"a:/cache\nb:/x":          "Nothing else can be at /cache/own, because the data mount a is at /cache.",
 		"a/x/:/data\na/y/z:/more": "",
 	} {
-		spec := container("c1").Spec
-		spec.Volumes = []state.Volume{{Name: "own", Path: "/cache/own"}}
-		if got := dataMounts.Value.SetText(&spec, text); got != "" {
+		def := container("c1").Spec
+		def.Volumes = []spec.VolumeMount{{Name: "own", Path: "/cache/own"}}
+		if got := dataMounts.Value.SetText(&def, text); got != "" {
 			require.Equal(t, wrong, got)
 			continue
 		}
-		spec.Tidy()
-		err := spec.Validate(state.KnownLevel)
+		def.Tidy()
+		err := def.Validate(state.KnownLevel)
 		if wrong == "" {
 			require.NoError(t, err, text)
-			require.Equal(t, "a/x:/data\na/y/z:/more", dataMounts.Value.Text(&spec))
+			require.Equal(t, "a/x:/data\na/y/z:/more", dataMounts.Value.Text(&def))
 			continue
 		}
 		var refused *fault.Error

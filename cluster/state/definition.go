@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"kiosc/cluster/spec"
 )
 
 var bucketDefinitions = bucket("definitions") // container id, number (8 bytes) → Definition
@@ -25,23 +27,13 @@ type Definition struct {
 	// Number counts the definitions of a container from 1.
 	Number uint64
 	// Spec is flattened in the encoding, as in a Container.
-	Spec
+	spec.Spec
 	// NewSecrets are the secret keys that got another value with this definition.
 	NewSecrets []string `cbor:",omitempty"`
 	// User is a user name, and Via how the change came, as in events. Both are empty for a definition from before there
 	// was a history.
 	User, Via string
 	Time      time.Time
-}
-
-// Changed are the fields in which a definition differs from the one before.
-func (s *Spec) Changed(before *Spec) (fields []SpecField) {
-	for _, f := range SpecFields {
-		if f.Value.Text(s) != f.Value.Text(before) {
-			fields = append(fields, f)
-		}
-	}
-	return fields
 }
 
 // keepDefinition adds the container's definition to its history, unless it is that of before, which is nil for a new
@@ -103,21 +95,22 @@ func (d *Definition) size() int { return len(d.Description) + len(d.Environment)
 
 // hide makes variables secret that weren't, and tells whether there are any.
 func (d *Definition) hide(secret []string) bool {
-	env, err := ParseEnvironment(d.Environment)
+	env, err := spec.ParseEnvironment(d.Environment)
 	if err != nil {
 		return false // there is none
 	}
 	var open []string
+	mask := make(map[string]bool)
 	hidden := d.SecretKeySet()
 	for _, k := range secret {
 		if _, there := env[k]; there && !hidden[k] {
-			open = append(open, k)
+			open, mask[k] = append(open, k), true
 		}
 	}
 	if len(open) == 0 {
 		return false
 	}
-	d.Environment, d.SecretKeys = masked(d.Environment, setOf(open)), append(d.SecretKeys, open...)
+	d.Environment, d.SecretKeys = masked(d.Environment, mask), append(d.SecretKeys, open...)
 	return true
 }
 
@@ -135,7 +128,7 @@ func masked(object []byte, keys map[string]bool) (out []byte) {
 		}
 		if text, _ := name.(string); err == nil && keys[text] {
 			end := int(d.InputOffset())
-			out = append(append(out, object[done:end-len(value)]...), `"`+Masked+`"`...)
+			out = append(append(out, object[done:end-len(value)]...), `"`+spec.Masked+`"`...)
 			done = end
 		}
 	}

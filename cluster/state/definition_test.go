@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -105,7 +106,7 @@ func TestDefinitions_AreBounded(t *testing.T) {
 	for i := range 6 {
 		long := f.update("c1", "1")
 		long.Spec.Environment = []byte(`{"A": "` + strings.Repeat("xy"[i%2:i%2+1], 120<<10) + `"}`)
-		long.Spec.Description = strings.Repeat("x", state.MaxDescription)
+		long.Spec.Description = strings.Repeat("x", spec.MaxDescription)
 		f.must(long)
 	}
 	require.Len(t, f.definitions("c1"), 5, "as many as have room in 1 MiB")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"kiosc/cluster/store"
+	"kiosc/cluster/validate"
 )
 
 var metaLevel = []byte("level")
@@ -16,7 +17,7 @@ var metaLevel = []byte("level")
 //
 // What the state's buckets hold changes its form only when a level is reached, at one place of the log on all managers,
 // and never when a file is opened: snapshots go to older managers, too.
-type FeatureLevel uint16
+type FeatureLevel = validate.FeatureLevel
 
 // KnownLevel is the highest feature level that this kiosc knows. Level 0 is that of managers that tell of none.
 const KnownLevel FeatureLevel = 5

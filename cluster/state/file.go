@@ -3,6 +3,7 @@ package state
 import (
 	"mime"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -278,7 +279,7 @@ func (tx *Tx) useFiles(project string, bytes int64, objects int) error {
 	}
 	u.Bytes, u.Objects = u.Bytes+bytes, u.Objects+objects
 	if objects > 0 && u.Objects > MaxFileObjects {
-		return fault.New(fault.Conflict, "A project can have "+itoa(MaxFileObjects)+
+		return fault.New(fault.Conflict, "A project can have "+strconv.Itoa(MaxFileObjects)+
 			" files and folders at most. Delete some that nobody needs.")
 	}
 	return tx.put(bucketFileUsage, []byte(project), u)
@@ -294,9 +295,9 @@ func fileError(text string) error {
 func sizeText(n int64) string {
 	switch {
 	case n >= 1<<30 && n%(1<<30) == 0:
-		return itoa(int(n>>30)) + " GiB"
+		return strconv.Itoa(int(n>>30)) + " GiB"
 	case n >= 1<<20 && n%(1<<20) == 0:
-		return itoa(int(n>>20)) + " MiB"
+		return strconv.Itoa(int(n>>20)) + " MiB"
 	}
-	return itoa(int(n)) + " bytes"
+	return strconv.Itoa(int(n)) + " bytes"
 }

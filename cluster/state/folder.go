@@ -3,10 +3,12 @@ package state
 import (
 	"crypto/sha256"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -41,8 +43,8 @@ func (d *Folder) Validate(level FeatureLevel) error {
 }
 
 func validFileMeta(name, description string, level FeatureLevel) error {
-	f := newChecks(level)
-	requireText(f, "name", name, MaxFileName)
+	f := validate.New(level)
+	validate.Required(f, "name", name, MaxFileName)
 	switch {
 	case name == "." || name == "..":
 		f.Add("name", "A name must not be . or ..")
@@ -51,7 +53,7 @@ func validFileMeta(name, description string, level FeatureLevel) error {
 	case strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }):
 		f.Add("name", "A name can't contain line breaks or other control characters.")
 	}
-	checkText(f, "description", description, MaxFileDescription)
+	validate.Text(f, "description", description, MaxFileDescription)
 	return f.Err()
 }
 
@@ -268,7 +270,7 @@ func (tx *Tx) folderFor(project, id string, height int) error {
 		return err
 	}
 	if len(path)+height > MaxFolderDepth {
-		text := "Folders can be nested " + itoa(MaxFolderDepth) + " levels deep at most."
+		text := "Folders can be nested " + strconv.Itoa(MaxFolderDepth) + " levels deep at most."
 		return &fault.Error{Code: fault.Invalid, Message: text, Fields: map[string][]string{"folder": {text}}}
 	}
 	return nil

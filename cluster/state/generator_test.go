@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/store"
 )
 
@@ -112,7 +113,7 @@ func (g *generator) fill(v reflect.Value, owner, field string) {
 	case *[]byte:
 		*p = []byte(g.newID())[4:] // as long as a SHA-256 hash
 		return
-	case *Spec:
+	case *spec.Spec:
 		*p = g.spec()
 		if i := g.IntN(v.NumField()); g.awkward {
 			g.fill(v.Field(i), "Spec", v.Type().Field(i).Name)
@@ -261,8 +262,8 @@ func (g *generator) text(typ, owner, field string, awkward bool) string {
 	return fmt.Sprint("w", g.IntN(12)) // few enough to collide
 }
 
-func (g *generator) spec() Spec {
-	s := Spec{
+func (g *generator) spec() spec.Spec {
+	s := spec.Spec{
 		Title: fmt.Sprint("App ", g.IntN(6)), Repository: "nginx", Tag: oneOf(g, "1", "2"), Port: 80, Timeout: 60,
 		MaxRetries: g.IntN(2), InactivityDays: 7, ReservedMilliCPUs: oneOf[int64](g, 0, 500),
 		ReservedMemory: oneOf[int64](g, 0, 64<<20),
@@ -271,16 +272,16 @@ func (g *generator) spec() Spec {
 	case 0:
 		s.Replicas = 2 + g.IntN(2)
 	case 1, 2:
-		s.Instances, s.MaxInstances, s.EndAtLogout = PerUser, 3, g.oneIn(2)
-		s.Volumes = oneOf(g, nil, []Volume{{Name: "home-{user}", Path: "/home"}})
+		s.Instances, s.MaxInstances, s.EndAtLogout = spec.PerUser, 3, g.oneIn(2)
+		s.Volumes = oneOf(g, nil, []spec.VolumeMount{{Name: "home-{user}", Path: "/home"}})
 	case 3:
-		s.Instances, s.Seats, s.MinInstances, s.MaxInstances = Seats, 2, g.IntN(2), 2
+		s.Instances, s.Seats, s.MinInstances, s.MaxInstances = spec.Seats, 2, g.IntN(2), 2
 	}
 	if g.oneIn(3) {
-		s.Volumes = append(s.Volumes, Volume{Name: oneOf(g, "data", "work"), Path: "/data"})
+		s.Volumes = append(s.Volumes, spec.VolumeMount{Name: oneOf(g, "data", "work"), Path: "/data"})
 	}
 	if g.oneIn(10) {
-		s.DataMounts = []MountedData{{Mount: g.anyKey(bucketDataMounts), Path: "/mnt"}}
+		s.DataMounts = []spec.MountedData{{Mount: g.anyKey(bucketDataMounts), Path: "/mnt"}}
 	}
 	return s
 }

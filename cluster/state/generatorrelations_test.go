@@ -49,7 +49,7 @@ func (g *generator) relateContainers(v any) {
 		old := anyRecord[Container](g, bucketContainers)
 		c.Container, c.Seen, c.Secrets = old.ID, old.ModifiedAt, old.Secrets
 		// Below level 5, changing the mode while instances are being removed can leave them without a container.
-		keepMode := g.tx.FeatureLevel() < 5 && g.tx.count(bucketMembers, key(old.ID, ""), 1) > 0
+		keepMode := g.tx.FeatureLevel() < 5 && g.tx.count(bucketInstancesOf, key(old.ID, ""), 1) > 0
 		if old.Tag, old.Title = c.Spec.Tag, c.Spec.Title; g.oneIn(2) || keepMode {
 			c.Spec = old.Spec
 		}
@@ -62,7 +62,7 @@ func (g *generator) relateContainers(v any) {
 	case *InstanceClosed:
 		c.Instance = g.anyKey(bucketLeaving)
 	case *InstancesTended:
-		ids, err := g.tx.Untended(c.At)
+		ids, err := g.tx.Unreconciled(c.At)
 		require.NoError(g.t, err)
 		c.Container = cmp.Or(oneOf(g, ids...), c.Container)
 	case *ContainerPlaced:

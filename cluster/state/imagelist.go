@@ -2,11 +2,13 @@ package state
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/distribution/reference"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/store"
 )
 
@@ -27,12 +29,12 @@ type ImageAllowListSet struct {
 func (c *ImageAllowListSet) apply(tx *Tx) (any, error) {
 	f := fault.Fields{}
 	if len(c.Patterns) > MaxImagePatterns {
-		return nil, fault.Field("patterns", "The list can have "+itoa(MaxImagePatterns)+" patterns at most.")
+		return nil, fault.Field("patterns", "The list can have "+strconv.Itoa(MaxImagePatterns)+" patterns at most.")
 	}
 	for i, p := range c.Patterns {
 		switch {
 		case len(p) > MaxImagePattern:
-			f.Add("patterns", "A pattern can have "+itoa(MaxImagePattern)+" characters at most, and \""+
+			f.Add("patterns", "A pattern can have "+strconv.Itoa(MaxImagePattern)+" characters at most, and \""+
 				strings.ToValidUTF8(p[:32], "")+"…\" has more.")
 		case !validImagePattern(p):
 			f.Add("patterns", "\""+p+"\" is not an image name, with * for what may differ, such as nginx, "+
@@ -63,7 +65,7 @@ func (tx *Tx) ImageAllowed(image string) (bool, error) {
 }
 
 // CheckImage refuses a definition whose image the site doesn't allow.
-func (tx *Tx) CheckImage(s *Spec) error {
+func (tx *Tx) CheckImage(s *spec.Spec) error {
 	allowed, err := tx.ImageAllowed(s.Image())
 	if err != nil || allowed {
 		return err

@@ -4,43 +4,18 @@ import (
 	"errors"
 	"strings"
 	"time"
+
+	"kiosc/cluster/spec"
 )
 
 var (
-	bucketInstances = bucket("instances") // instance id → Container
-	bucketMembers   = bucket("members")   // container id, instance id → nothing
+	bucketInstances   = bucket("instances") // instance id → Container
+	bucketInstancesOf = bucket("members")   // container id, instance id → nothing
 )
-
-// Instances says for whom the Docker containers of a container are.
-type Instances string
-
-// The kinds of instances. The empty one, of containers that were made before there was a choice, is Shared.
-const (
-	Shared  Instances = "shared"
-	PerUser Instances = "per user"
-	Seats   Instances = "seats" // as many visitors as Spec.Seats have one together
-)
-
-// OwnInstances is the feature level from which on visitors can have instances of their own.
-const OwnInstances FeatureLevel = 4
-
-// MaxInstances bounds the instances of one container.
-const MaxInstances = 1000
 
 // Defines tells whether the container is the definition alone, which its instances are made from. Then no Docker host
 // has it: it says whether the app is open, and sums up how its replicas are.
-func (c *Container) Defines() bool { return c.Of == "" && c.mode() != "" }
-
-// Replicated tells whether there are always as many instances as Replicas says, for all visitors together.
-func (s *Spec) Replicated() bool { return s.mode() == Shared }
-
-// mode is how instances come to be; empty where all visitors share the container itself.
-func (s *Spec) mode() Instances {
-	if s.Instances == "" && s.Replicas > 0 {
-		return Shared
-	}
-	return s.Instances
-}
+func (c *Container) Defines() bool { return c.Of == "" && c.Mode() != "" }
 
 // App is the id of the container that people see.
 func (c *Container) App() string {
@@ -67,7 +42,7 @@ func (tx *Tx) Instance(id string) (c Container, ok bool, err error) {
 // InstancesOf returns the instances of a container, in an order that stays the same.
 func (tx *Tx) InstancesOf(container string) (list []Container, err error) {
 	prefix := key(container, "")
-	for k := range tx.all(bucketMembers, prefix) {
+	for k := range tx.all(bucketInstancesOf, prefix) {
 		c, ok, err := tx.Instance(string(k[len(prefix):]))
 		if err != nil {
 			return nil, err
@@ -122,10 +97,6 @@ func (tx *Tx) EachInstance(f func(Container) bool) error {
 	return each(tx, bucketInstances, nil, func(_ []byte, c Container) bool { return give(c) })
 }
 
-// UserPlaceholder stands for the visitor in the definition of a container with own instances: for the user's name in
-// variables and in the command, and for the user's id in the names of volumes.
-const UserPlaceholder = "{user}"
-
 // instanceFor is a new instance, made of the definition as it is now; for nobody yet where the user is empty.
 func (c *Container) instanceFor(id, user string, at time.Time) Container {
 	own := Container{
@@ -144,7 +115,7 @@ func (c *Container) instanceFor(id, user string, at time.Time) Container {
 	}
 	own.Volumes = nil
 	for _, v := range c.Volumes {
-		own.Volumes = append(own.Volumes, Volume{Name: strings.ReplaceAll(v.Name, UserPlaceholder, user), Path: v.Path})
+		own.Volumes = append(own.Volumes, spec.VolumeMount{Name: strings.ReplaceAll(v.Name, spec.UserPlaceholder, user), Path: v.Path})
 	}
 	return own
 }
@@ -165,7 +136,7 @@ func (c *Container) startInstance(tx *Tx, user, via string, at time.Time) error 
 	}
 	tx.touch(TopicPending)
 	line := LogEntry{Time: at, Level: Info, User: user, Process: ProcessAction, Text: withVia(text, via)}
-	return errors.Join(tx.putRaw(bucketMembers, key(c.Of, c.ID), []byte{}),
+	return errors.Join(tx.putRaw(bucketInstancesOf, key(c.Of, c.ID), []byte{}),
 		tx.putRaw(bucketPending, []byte(c.ID), []byte{}), c.log(tx, line), c.save(tx))
 }
 
@@ -199,7 +170,7 @@ func (c *Container) become(now State, at time.Time) {
 // actOnAll carries out a user's action on a container with instances: it opens or closes the app. A restart replaces
 // the instances; those of single visitors end at once, and their visitors have new ones when they come again.
 func (c *Container) actOnAll(tx *Tx, wish *ActionRequested) error {
-	if wish.NewImage || c.PullPolicy == PullAlways {
+	if wish.NewImage || c.PullPolicy == spec.PullAlways {
 		c.Used = UsedImage{}
 	}
 	switch c.Action {
@@ -209,15 +180,15 @@ func (c *Container) actOnAll(tx *Tx, wish *ActionRequested) error {
 		return errors.Join(c.endInstances(tx, wish.User, wish.Time), c.settle(tx, Exited, wish.Time))
 	}
 	c.Round++
-	if c.Instances == PerUser {
+	if c.Instances == spec.PerUser {
 		if err := c.endInstances(tx, wish.User, wish.Time); err != nil {
 			return err
 		}
 	}
 	if c.Replicated() {
-		return errors.Join(c.save(tx), tx.tend(c.ID, wish.Time))
+		return errors.Join(c.save(tx), tx.reconcile(c.ID, wish.Time))
 	}
-	return errors.Join(c.settle(tx, Running, wish.Time), tx.tend(c.ID, wish.Time))
+	return errors.Join(c.settle(tx, Running, wish.Time), tx.reconcile(c.ID, wish.Time))
 }
 
 // endInstances has the instances removed from their Docker hosts.
@@ -231,7 +202,7 @@ func (c *Container) endInstances(tx *Tx, user string, at time.Time) error {
 
 // removeIfUnused removes a container that is being deleted once it has no instance any more.
 func (c *Container) removeIfUnused(tx *Tx, at time.Time) error {
-	if tx.count(bucketMembers, key(c.ID, ""), 1) > 0 {
+	if tx.count(bucketInstancesOf, key(c.ID, ""), 1) > 0 {
 		return c.save(tx)
 	}
 	return errors.Join(c.endAction(tx, EventOK, at), c.remove(tx))
@@ -241,7 +212,7 @@ func (c *Container) removeIfUnused(tx *Tx, at time.Time) error {
 // takes the container with it.
 func (c *Container) removeInstance(tx *Tx) error {
 	if err := errors.Join(tx.delete(bucketInstances, []byte(c.ID)), tx.delete(bucketPending, []byte(c.ID)),
-		tx.delete(bucketMembers, key(c.Of, c.ID)), tx.delete(bucketBusy, []byte(c.ID)),
+		tx.delete(bucketInstancesOf, key(c.Of, c.ID)), tx.delete(bucketBusy, []byte(c.ID)),
 		tx.delete(bucketLeaving, []byte(c.ID)), tx.removeLog(c.ID),
 		tx.leaveSeats(c.Of, func(s seat) bool { return s.Instance == c.ID })); err != nil {
 		return err
@@ -276,7 +247,7 @@ func (c *Container) removeFormerInstances(tx *Tx) error {
 // updateInstances brings a new definition to the instances, where they can go on with it. Else those of single visitors
 // end, and others are replaced; see plan.
 func (c *Container) updateInstances(tx *Tx, renewed bool, user string, at time.Time) error {
-	if renewed && c.Instances == PerUser {
+	if renewed && c.Instances == spec.PerUser {
 		return c.endInstances(tx, user, at)
 	}
 	if renewed {

@@ -8,15 +8,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
 // visited makes a container c1 whose visitors have own instances, two at most.
 func (f *fixture) visited(change func(*state.Container)) {
 	f.Helper()
-	f.must(&state.FeatureLevelReached{Level: state.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
 	c := container("c1")
-	c.Instances, c.MaxInstances, c.Secrets = state.PerUser, 2, map[string][]byte{"KEY": []byte("sealed")}
+	c.Instances, c.MaxInstances, c.Secrets = spec.PerUser, 2, map[string][]byte{"KEY": []byte("sealed")}
 	c.ReservedMilliCPUs = 500
 	if change != nil {
 		change(&c)
@@ -72,11 +73,11 @@ func (f *fixture) instances() (ids []string) {
 func TestInstanceWanted(t *testing.T) {
 	f := newFixture(t)
 	f.visited(func(c *state.Container) {
-		c.Volumes = []state.Volume{{Name: "data", Path: "/data"}, {Name: "work-{user}", Path: "/work"}}
+		c.Volumes = []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "work-{user}", Path: "/work"}}
 	})
 	own := f.must(wanted("u1")).(state.Container)
 	require.Equal(t, "c1", own.App())
-	require.Equal(t, []state.Volume{{Name: "data", Path: "/data"}, {Name: "work-u1", Path: "/work"}}, own.Volumes)
+	require.Equal(t, []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "work-u1", Path: "/work"}}, own.Volumes)
 	require.True(t, own.Pending())
 	c, _ := f.container("c1")
 	require.Equal(t, state.Running, c.State, "the app is open")
@@ -110,7 +111,7 @@ func TestInstanceWanted_AfterAFailure(t *testing.T) {
 
 func TestInstanceWanted_Refused(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
 	f.must(&state.ContainerCreated{Container: container("c1")})
 	f.refused(fault.NotFound, wanted("u1")) // its visitors share it
 
@@ -127,7 +128,7 @@ func TestInstanceWanted_OfManyApps(t *testing.T) {
 	f := newFixture(t)
 	f.visited(nil)
 	other := container("c2")
-	other.Instances = state.PerUser
+	other.Instances = spec.PerUser
 	f.must(&state.ContainerCreated{Container: other})
 	f.must(wanted("u1"))
 	second := wanted("u1")
@@ -205,20 +206,20 @@ func TestUpdatingAContainerWithOwnInstances(t *testing.T) {
 	f.visited(nil)
 	f.must(wanted("u1"))
 	f.runs("i-u1")
-	update := func(change func(*state.Spec)) *state.ContainerUpdated {
+	update := func(change func(*spec.Spec)) *state.ContainerUpdated {
 		c, _ := f.container("c1")
 		change(&c.Spec)
 		return &state.ContainerUpdated{Container: "c1", Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt,
 			User: "ana", Time: c.ModifiedAt.Add(time.Second)}
 	}
-	f.must(update(func(s *state.Spec) { s.InactivityMinutes = 20 }))
+	f.must(update(func(s *spec.Spec) { s.InactivityMinutes = 20 }))
 	own, _ := f.instance("i-u1")
 	require.Equal(t, 20, own.InactivityMinutes)
 	require.False(t, own.Pending(), "it goes on")
 
-	f.refused(fault.Invalid, update(func(s *state.Spec) { s.Instances = "" }))
+	f.refused(fault.Invalid, update(func(s *spec.Spec) { s.Instances = "" }))
 
-	f.must(update(func(s *state.Spec) { s.ReservedMilliCPUs = 700 }))
+	f.must(update(func(s *spec.Spec) { s.ReservedMilliCPUs = 700 }))
 	own, _ = f.instance("i-u1")
 	require.Equal(t, state.Delete, own.Action)
 	f.gone("i-u1")
@@ -228,18 +229,18 @@ func TestUpdatingAContainerWithOwnInstances(t *testing.T) {
 // TestAContainerChangesItsInstances from one for all visitors to own ones and back.
 func TestAContainerChangesItsInstances(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
 	f.placed("c1", nil)
-	change := func(to state.Instances) *state.ContainerUpdated {
+	change := func(to spec.Mode) *state.ContainerUpdated {
 		c, _ := f.container("c1")
 		c.Instances = to
 		return &state.ContainerUpdated{Container: "c1", Spec: c.Spec, Seen: c.ModifiedAt, Time: c.ModifiedAt.Add(1)}
 	}
-	f.refused(fault.Invalid, change(state.PerUser))
+	f.refused(fault.Invalid, change(spec.PerUser))
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Stop, User: "ana", Time: t0})
 	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: 2, Seq: 1, Done: true,
 		State: state.Exited, DockerID: "d1", Time: t0})
-	f.must(change(state.PerUser))
+	f.must(change(spec.PerUser))
 	c, _ := f.container("c1")
 	require.Empty(t, c.Node, "what is left on the Docker host is removed there")
 	f.must(wanted("u1"))
@@ -252,7 +253,7 @@ func TestAContainerChangesItsInstances(t *testing.T) {
 
 func TestVolumesOfVisitorsStay(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.Volumes = []state.Volume{{Name: "work-{user}", Path: "/work"}} })
+	f.visited(func(c *state.Container) { c.Volumes = []spec.VolumeMount{{Name: "work-{user}", Path: "/work"}} })
 	user := "0e2c8a1e-6d1f-4d55-8f0e-2f1f1f1f1f1f"
 	f.must(wanted(user))
 	f.runs("i-" + user)

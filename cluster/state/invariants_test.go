@@ -125,7 +125,7 @@ func (in invariants) containers() {
 	instances := recordsOf[Container](in, in.tx, bucketInstances)
 	all := slices.Concat(containers, instances)
 	indexed(in, bucketTitles, containers, func(c Container) []byte { return key(c.Project, c.Title) })
-	indexed(in, bucketMembers, instances, func(c Container) []byte { return key(c.Of, c.ID) })
+	indexed(in, bucketInstancesOf, instances, func(c Container) []byte { return key(c.Of, c.ID) })
 	indexed(in, bucketPlaced, all, func(c Container) []byte { return keyIf(c.Node != "", c.Node, c.ID) })
 	indexed(in, bucketPending, all, func(c Container) []byte { return keyIf(c.Pending() && !c.Defines(), c.ID) })
 	for _, c := range instances {
@@ -179,7 +179,7 @@ func (in invariants) files() {
 func (in invariants) noOrphans() {
 	for parent, children := range map[string][][]byte{
 		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames},
-		"containers": {bucketMembers, bucketDefinitions, bucketLinks, bucketSeats, bucketQueue, bucketFavourites,
+		"containers": {bucketInstancesOf, bucketDefinitions, bucketLinks, bucketSeats, bucketQueue, bucketFavourites,
 			bucketPictures, bucketAccesses},
 		"log_meta": {bucketLogs},
 	} {

@@ -3,9 +3,11 @@ package state
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -48,16 +50,16 @@ func (c *InviteCreated) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := newChecks(tx.FeatureLevel())
-	requireText(f, "email", c.Invite.Email, 254)
-	checkText(f, "message", c.Invite.Message, MaxInviteMessage)
+	f := validate.New(tx.FeatureLevel())
+	validate.Required(f, "email", c.Invite.Email, 254)
+	validate.Text(f, "message", c.Invite.Message, MaxInviteMessage)
 	switch {
 	case c.Invite.Role == Owner || !slices.Contains(Roles, c.Invite.Role):
 		f.Add("role", "Nobody can be invited with this role.")
 	case c.Invite.Role == Finder && p.Type != TypeCategory:
 		f.Add("role", "Finders are for categories only.")
 	}
-	if f.level >= checksInvited {
+	if f.Level >= checksInvited {
 		if err := c.checkInvited(tx, f, others); err != nil {
 			return nil, err
 		}
@@ -73,7 +75,7 @@ func (c *InviteCreated) apply(tx *Tx) (any, error) {
 		}
 	}
 	if len(others) >= maxInvites {
-		return nil, fault.New(fault.TooMany, "The project has "+itoa(maxInvites)+" open invites. Revoke some first.")
+		return nil, fault.New(fault.TooMany, "The project has "+strconv.Itoa(maxInvites)+" open invites. Revoke some first.")
 	}
 	return nil, errors.Join(tx.put(bucketInvites, key(p.ID, c.Invite.ID), c.Invite),
 		tx.putRaw(bucketInviteHashes, c.Invite.Hash, key(p.ID, c.Invite.ID)))
@@ -83,7 +85,7 @@ func (c *InviteCreated) apply(tx *Tx) (any, error) {
 // needs.
 const checksInvited FeatureLevel = 3
 
-func (c *InviteCreated) checkInvited(tx *Tx, f checks, others []Invite) error {
+func (c *InviteCreated) checkInvited(tx *Tx, f validate.Result, others []Invite) error {
 	invited := 0
 	for _, other := range others {
 		if other.ID == c.Invite.ID || !other.ExpiresAt.After(c.Invite.CreatedAt) {

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -21,7 +22,7 @@ func TestLanguageOfAUser(t *testing.T) {
 
 func TestLevelOf_WhatVersion090Lacks(t *testing.T) {
 	require.EqualValues(t, 5, state.LevelOf(&state.LanguageSet{}))
-	require.EqualValues(t, 5, state.LevelOf(&state.ContainerUpdated{Spec: state.Spec{Bar: true}}))
+	require.EqualValues(t, 5, state.LevelOf(&state.ContainerUpdated{Spec: spec.Spec{Bar: true}}))
 
 	t.Log("release 71249c1 has written both at level 4")
 	f := newFixture(t)

@@ -3,10 +3,12 @@ package state
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -54,7 +56,7 @@ func (l *Link) UserName(place int) string {
 	if place == 1 {
 		return l.Name()
 	}
-	return linkUser + l.Label + " (" + itoa(place) + ")" // no label has brackets
+	return linkUser + l.Label + " (" + strconv.Itoa(place) + ")" // no label has brackets
 }
 
 // Name is what the link is called in the timeline.
@@ -89,7 +91,7 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := newChecks(tx.FeatureLevel())
+	f := validate.New(tx.FeatureLevel())
 	l.validate(f)
 	living := 0
 	for i := range others {
@@ -108,29 +110,29 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if living >= MaxLinks {
-		return nil, fault.New(fault.TooMany, "The container has "+itoa(MaxLinks)+" links. Revoke some first.")
+		return nil, fault.New(fault.TooMany, "The container has "+strconv.Itoa(MaxLinks)+" links. Revoke some first.")
 	}
 	return nil, errors.Join(tx.put(bucketLinks, key(of.ID, l.ID), l),
 		tx.putRaw(bucketLinkHashes, l.Hash, key(of.ID, l.ID)))
 }
 
-func (l *Link) validate(f checks) {
+func (l *Link) validate(f validate.Result) {
 	switch {
 	case strings.TrimSpace(l.Label) == "":
 		f.Add("label", "This field may not be blank.")
-	case f.tooLong(l.Label, MaxLinkLabel):
-		f.Add("label", "Ensure this field has no more than "+itoa(MaxLinkLabel)+" characters.")
-	case !ValidName(l.Label, AuthLDAP, f.level): // apps get it in a header
+	case f.TooLong(l.Label, MaxLinkLabel):
+		f.Add("label", "Ensure this field has no more than "+strconv.Itoa(MaxLinkLabel)+" characters.")
+	case !ValidName(l.Label, AuthLDAP, f.Level): // apps get it in a header
 		f.Add("label", "Enter letters, digits, blanks and . _ @ + - ' only, and begin with a letter or a digit.")
 	}
 	if l.Label == reviewer && !l.Review {
 		f.Add("label", "This name is kept for people who review an app. Enter another one.")
 	}
-	if f.tooLong(l.Terms, MaxLinkTerms) {
-		f.Add("terms", "Ensure this field has no more than "+itoa(MaxLinkTerms)+" characters.")
+	if f.TooLong(l.Terms, MaxLinkTerms) {
+		f.Add("terms", "Ensure this field has no more than "+strconv.Itoa(MaxLinkTerms)+" characters.")
 	}
 	if l.MaxVisitors < 1 || l.MaxVisitors > MaxLinkVisitors {
-		f.Add("max_visitors", "Enter a number from 1 to "+itoa(MaxLinkVisitors)+".")
+		f.Add("max_visitors", "Enter a number from 1 to "+strconv.Itoa(MaxLinkVisitors)+".")
 	}
 	if !l.ExpiresAt.After(l.CreatedAt) {
 		f.Add("date_expire", "Enter a time in the future.")

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -186,7 +187,7 @@ func TestLinkRevoked_FreesSeats(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.FeatureLevelReached{Level: state.ShareLinks})
 	c := container("c1")
-	c.Instances, c.Seats, c.MaxInstances = state.Seats, 1, 1
+	c.Instances, c.Seats, c.MaxInstances = spec.Seats, 1, 1
 	f.must(&state.ContainerCreated{Container: c})
 	f.must(&state.LinkCreated{Link: link("l1")})
 	v := f.must(opened("eve", 0)).(state.LinkVisit)

@@ -158,7 +158,7 @@ func (tx *Tx) useLinkVisit(use CredentialUse) error {
 const linkVisitor = "link-"
 
 // User is the visitor's id.
-func (v *LinkVisit) User() string { return linkVisitor + v.Link + "." + itoa(v.Place) }
+func (v *LinkVisit) User() string { return linkVisitor + v.Link + "." + strconv.Itoa(v.Place) }
 
 // isLinkVisitor tells whether an id is no user's. Such a one has no role anywhere, and not what everybody has in a
 // project that is open to all users either.

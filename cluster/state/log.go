@@ -97,11 +97,11 @@ type LogChunk struct {
 // Cursor is a place in a Docker log: for each output stream the time of the last stored line, and how many lines with
 // that very time are stored.
 type Cursor struct {
-	Stdout, Stderr Place
+	Stdout, Stderr LogPosition
 }
 
-// Place is a place in the log of one output stream.
-type Place struct {
+// LogPosition is a place in the log of one output stream.
+type LogPosition struct {
 	Time  int64 // nanoseconds since 1970
 	Count uint32
 }

@@ -23,7 +23,7 @@ func (f *fixture) writes(from, to int64, leftOut uint64, texts ...string) {
 	require.NoError(f, err)
 	at := func(n int64) (c state.Cursor) {
 		if n > 0 {
-			c.Stdout = state.Place{Time: n, Count: 1}
+			c.Stdout = state.LogPosition{Time: n, Count: 1}
 		}
 		return c
 	}

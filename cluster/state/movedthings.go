@@ -3,8 +3,11 @@ package state
 import (
 	"errors"
 	"slices"
+	"strconv"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/validate"
 )
 
 // here is errHere where a thing was found.
@@ -137,8 +140,8 @@ func (r *movingIn) freeTitle(id, title string, limit int, free func(string) bool
 		return title
 	}
 	for n := 2; ; n++ {
-		behind := " (" + itoa(n) + ")"
-		if numbered := shortened(title, limit-len(behind)) + behind; free(numbered) {
+		behind := " (" + strconv.Itoa(n) + ")"
+		if numbered := validate.Truncate(title, limit-len(behind)) + behind; free(numbered) {
 			r.result.Renamed = append(r.result.Renamed, MovedNote{id, numbered})
 			return numbered
 		}
@@ -209,7 +212,7 @@ func (r *movingIn) template(in *Template) error {
 	if err := here(known, err); err != nil {
 		return err
 	}
-	t.Title = r.freeTitle(t.ID, t.Title, MaxTitle, func(title string) bool {
+	t.Title = r.freeTitle(t.ID, t.Title, spec.MaxTitle, func(title string) bool {
 		return r.tx.raw(bucketTemplateTitles, key(t.Project, title)) == nil
 	})
 	_, err = (&TemplateCreated{Template: t}).apply(r.tx)
@@ -226,7 +229,7 @@ func (r *movingIn) container(in *Container) error {
 	if err != nil || !ok || p.Type != TypeProject || p.Deleting {
 		return orNotFound(err, "Its project is not here.")
 	}
-	c.Title = r.freeTitle(c.ID, c.Title, MaxTitle, func(title string) bool {
+	c.Title = r.freeTitle(c.ID, c.Title, spec.MaxTitle, func(title string) bool {
 		return tx.raw(bucketTitles, key(c.Project, title)) == nil
 	})
 	if err := c.Validate(tx.FeatureLevel()); err != nil {

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -48,7 +50,6 @@ const (
 const (
 	MaxNodeName   = 64 // bytes
 	MaxNodeLabels = 64
-	MaxLabel      = 256 // characters, key and value each
 )
 
 // TopicNodes wakes those who look at nodes: one joined, changed, or was removed.
@@ -165,39 +166,14 @@ func (n *Node) nameKey() []byte {
 }
 
 func (n *Node) validate(level FeatureLevel) error {
-	f := newChecks(level)
-	requireText(f, "name", n.Name, MaxNodeName)
-	checkText(f, "address", n.Address, MaxLabel)
+	f := validate.New(level)
+	validate.Required(f, "name", n.Name, MaxNodeName)
+	validate.Text(f, "address", n.Address, validate.MaxLabel)
 	if n.Role != ManagerNode && n.Role != AgentNode {
 		f.Add("role", "A node is a manager or an agent.")
 	}
-	checkLabels(f, "A node", MaxNodeLabels, n.Labels)
+	validate.Labels(f, "A node", MaxNodeLabels, n.Labels)
 	return f.Err()
-}
-
-// checkLabels checks the labels of an owner, such as "A node", which can have so many at most.
-func checkLabels(f checks, owner string, most int, labels map[string]string) {
-	if len(labels) > most {
-		f.Add("labels", owner+" can have "+itoa(most)+" labels at most.")
-	}
-	for _, k := range slices.Sorted(maps.Keys(labels)) {
-		if !labelKey(k) {
-			f.Add("labels", "A label's name has up to "+itoa(MaxLabel)+
-				" letters, digits, dots, hyphens and underscores: "+shortened(k, MaxLabel))
-		}
-		if f.tooLong(labels[k], MaxLabel) {
-			f.Add("labels", "The value of the label "+shortened(k, MaxLabel)+" has more than "+itoa(MaxLabel)+
-				" characters.")
-			continue
-		}
-		checkText(f, "labels", labels[k], MaxLabel)
-	}
-}
-
-func labelKey(k string) bool {
-	return k != "" && len(k) <= MaxLabel && strings.IndexFunc(k, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '-' && r != '_'
-	}) < 0
 }
 
 func (n *Node) save(tx *Tx) error {
@@ -297,8 +273,8 @@ func (c *NodeLabelled) apply(tx *Tx) (any, error) {
 		delete(n.SetLabels, k)
 	}
 	maps.Copy(n.SetLabels, c.Set)
-	f := newChecks(tx.FeatureLevel())
-	checkLabels(f, "A node", MaxNodeLabels, n.SetLabels)
+	f := validate.New(tx.FeatureLevel())
+	validate.Labels(f, "A node", MaxNodeLabels, n.SetLabels)
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
@@ -386,7 +362,7 @@ func (c *NodeRemoved) release(tx *Tx, n Node) error {
 		return err
 	}
 	if usage.Active > 0 && !c.Force && n.Availability == Draining {
-		return fault.New(fault.Conflict, "The node "+n.Name+" is still draining: "+itoa(usage.Active)+
+		return fault.New(fault.Conflict, "The node "+n.Name+" is still draining: "+strconv.Itoa(usage.Active)+
 			" of its containers have not moved yet. "+
 			"Wait for them with: kiosc node drain "+n.Name+", or remove it with --force")
 	}
@@ -446,3 +422,6 @@ func (tx *Tx) nodesOf(role NodeRole) ([]Node, error) {
 	nodes, err := tx.Nodes()
 	return slices.DeleteFunc(nodes, func(n Node) bool { return n.Role != role }), err
 }
+
+// Meets reports whether the node satisfies a placement constraint.
+func (n *Node) Meets(c spec.Constraint) bool { return c.Met(n.ID, n.Name, n.AllLabels()) }

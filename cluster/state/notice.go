@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -82,7 +83,7 @@ func (tx *Tx) notify(n Notice, users []string) error {
 	if v := tx.raw(store.Meta, metaNoticeNumber); v != nil {
 		n.Number += binary.BigEndian.Uint64(v)
 	}
-	n.ID = eventID("notice", string(n.Kind), itoa(int(n.Number)), n.At.Format(time.RFC3339Nano))
+	n.ID = eventID("notice", string(n.Kind), strconv.Itoa(int(n.Number)), n.At.Format(time.RFC3339Nano))
 	err := errors.Join(tx.putRaw(store.Meta, metaNoticeNumber, be64(n.Number)), tx.give(n, Webhook, MaxWebhookNotices))
 	for _, user := range users {
 		if err == nil {
@@ -178,7 +179,7 @@ type NoticesRead struct {
 
 func (c *NoticesRead) apply(tx *Tx) (any, error) {
 	if len(c.Numbers) > MaxNotices {
-		return nil, fault.New(fault.Invalid, "More than "+itoa(MaxNotices)+" notices at once.")
+		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxNotices)+" notices at once.")
 	}
 	for _, number := range c.Numbers {
 		at := slices.Concat(key(c.User, ""), be64(number))
@@ -209,7 +210,7 @@ type NoticesSent struct {
 
 func (c *NoticesSent) apply(tx *Tx) (any, error) {
 	if len(c.Numbers) > MaxWebhookNotices {
-		return nil, fault.New(fault.Invalid, "More than "+itoa(MaxWebhookNotices)+" notices at once.")
+		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxWebhookNotices)+" notices at once.")
 	}
 	for _, number := range c.Numbers {
 		at := slices.Concat(key(c.User, ""), be64(number))

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -111,7 +112,7 @@ const c2Retries = 5
 func TestNotices_OfInstances(t *testing.T) {
 	f := noticed(t)
 	c := container("c1")
-	c.MaxRetries, c.Instances = 0, state.PerUser
+	c.MaxRetries, c.Instances = 0, spec.PerUser
 	f.must(&state.ContainerCreated{Container: c})
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Start, User: "ana", Time: t0})
 	for i, after := range []time.Duration{0, time.Hour, 23 * time.Hour, 25 * time.Hour} {

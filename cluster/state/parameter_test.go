@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -19,19 +20,19 @@ func TestParameters(t *testing.T) {
 		{"number 1 10", "1", "NaN"},
 		{"text", "x", "two\nlines"},
 	} {
-		s := state.Spec{Parameters: map[string]string{"p": c.is}}
+		s := spec.Spec{Parameters: map[string]string{"p": c.is}}
 		require.Len(t, s.ParametersOf(), 1, c.is)
 		p := s.ParametersOf()[0]
 		require.Empty(t, p.Check(c.right), c.is)
 		require.NotEmpty(t, p.Check(c.wrong), c.is)
 	}
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
 	for name, is := range map[string]string{"K": "text", "a": "", "b": "text (", "c": "choice", "d": "number 10 1",
 		"e": "file x",
 		"f": "password"} {
 		c := container("c1")
-		c.Instances, c.Parameters = state.PerUser, map[string]string{name: is}
+		c.Instances, c.Parameters = spec.PerUser, map[string]string{name: is}
 		f.refused(fault.Invalid, &state.ContainerCreated{Container: c})
 	}
 }
@@ -60,7 +61,7 @@ func TestInstancesHaveTheValuesThatWereChosen(t *testing.T) {
 
 	f = newFixture(t)
 	f.visited(func(c *state.Container) {
-		c.Instances, c.Seats, c.Parameters = state.Seats, 5, map[string]string{"k": "text"}
+		c.Instances, c.Seats, c.Parameters = spec.Seats, 5, map[string]string{"k": "text"}
 	})
 	first := f.must(with("u1", "1")).(state.Container)
 	require.Equal(t, first.ID, f.must(with("u2", "1")).(state.Container).ID)

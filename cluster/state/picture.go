@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
+	"strconv"
 
 	"kiosc/cluster/fault"
 )
@@ -47,7 +48,7 @@ func (c *PictureSet) apply(tx *Tx) (any, error) {
 		return nil, fault.Field("picture", "This is no picture that can be shown.")
 	}
 	if cont.Picture == "" && tx.count(bucketPictures, nil, MaxPictures) >= MaxPictures {
-		return nil, fault.New(fault.TooMany, itoa(MaxPictures)+" apps of this site have a picture, and no more can. "+
+		return nil, fault.New(fault.TooMany, strconv.Itoa(MaxPictures)+" apps of this site have a picture, and no more can. "+
 			"Remove one that is no longer needed first.")
 	}
 	sum := sha256.Sum256(data)

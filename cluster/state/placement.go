@@ -160,7 +160,7 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 	lost := "The Docker host " + from.Name + " is down. Lines of the log that it had not sent are lost."
 	switch {
 	case cont.Pending() && cont.Action == Delete:
-		return nil, errors.Join(cont.remove(tx), cont.tendOf(tx, c.At))
+		return nil, errors.Join(cont.remove(tx), cont.reconcileContainer(tx, c.At))
 	case cont.Pending() && cont.Action == Stop:
 		cont.State, cont.StatusAt = Exited, c.At
 		cont.DoneGeneration = cont.Generation
@@ -191,7 +191,7 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(cont.save(tx), cont.tendOf(tx, c.At))
+	return nil, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.At))
 }
 
 // again makes a start the container's next goal, by no user's wish.

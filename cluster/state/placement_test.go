@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -332,14 +333,14 @@ func TestConstraints(t *testing.T) {
 		" node.id  ==  n1 ":        true,
 		"node.labels.a.b-c_d != x": true,
 	} {
-		c, err := state.ParseConstraint(text)
+		c, err := spec.ParseConstraint(text)
 		require.NoError(t, err, text)
-		require.Equal(t, met, c.Met(&n), text)
+		require.Equal(t, met, n.Meets(c), text)
 	}
 	for _, text := range []string{"", "gpu", "gpu == true", "node.labels. == x", "node.labels.gpu ==", "node.gpu == x",
 		"node.labels.a b == x",
 		"node.labels.gpu = true", "node.labels.gpu === true", "node.id == a\nb"} {
-		_, err := state.ParseConstraint(text)
+		_, err := spec.ParseConstraint(text)
 		require.Error(t, err, text)
 	}
 }

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -60,8 +62,8 @@ const (
 
 // Validate checks the rules that hold for every project.
 func (p *Project) Validate(level FeatureLevel) error {
-	f := newChecks(level)
-	requireText(f, "title", p.Title, MaxProjectTitle)
+	f := validate.New(level)
+	validate.Required(f, "title", p.Title, MaxProjectTitle)
 	if strings.Contains(p.Title, TitleSeparator) {
 		f.Add("title", "A title can't contain \" / \", which separates titles in a path.")
 	}
@@ -71,8 +73,8 @@ func (p *Project) Validate(level FeatureLevel) error {
 	if p.Type != TypeProject && p.Type != TypeCategory {
 		f.Add("type", "The type is PROJECT or CATEGORY.")
 	}
-	checkBytes(f, "description", p.Description, MaxProjectDescription)
-	checkBytes(f, "readme", p.Readme, MaxReadme)
+	validate.Bytes(f, "description", p.Description, MaxProjectDescription)
+	validate.Bytes(f, "readme", p.Readme, MaxReadme)
 	switch {
 	case p.PublicAccess == "":
 	case p.PublicAccess != Guest && p.PublicAccess != Viewer:
@@ -149,7 +151,7 @@ func (tx *Tx) checkTree(p *Project) error {
 			return wrongField("parent", "A category can't be moved into itself.")
 		}
 		if len(above) > MaxDepth {
-			return wrongField("parent", "Categories can't be nested more than "+itoa(MaxDepth)+" levels deep.")
+			return wrongField("parent", "Categories can't be nested more than "+strconv.Itoa(MaxDepth)+" levels deep.")
 		}
 	}
 	if id := tx.raw(bucketChildren, key(p.Parent, p.Title)); id != nil && string(id) != p.ID {
@@ -277,7 +279,7 @@ func (tx *Tx) depthBelow(p *Project, moved bool) error {
 	}
 	height, err := tx.height(p.ID, MaxDepth+1)
 	if err == nil && len(above)+1+height > MaxDepth+1 {
-		err = wrongField("parent", "Categories can't be nested more than "+itoa(MaxDepth)+" levels deep.")
+		err = wrongField("parent", "Categories can't be nested more than "+strconv.Itoa(MaxDepth)+" levels deep.")
 	}
 	return err
 }

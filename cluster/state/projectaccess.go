@@ -3,6 +3,9 @@ package state
 import (
 	"net/netip"
 	"slices"
+	"strconv"
+
+	"kiosc/cluster/validate"
 )
 
 // MaxAllowed is how many addresses and prefixes a project's list may have.
@@ -58,12 +61,12 @@ func parseAllowed(text string) (netip.Prefix, bool) {
 	return prefix, err == nil
 }
 
-func (a *ProjectAccess) validate(f checks) {
+func (a *ProjectAccess) validate(f validate.Result) {
 	if a == nil {
 		return
 	}
 	if len(a.AllowList) > MaxAllowed {
-		f.Add("ip_allow_list", "Enter at most "+itoa(MaxAllowed)+" addresses and networks.")
+		f.Add("ip_allow_list", "Enter at most "+strconv.Itoa(MaxAllowed)+" addresses and networks.")
 		return
 	}
 	for _, text := range a.AllowList {

@@ -52,7 +52,7 @@ func (tx *Tx) TurnOf(c *Container, user string, at time.Time) (t Turn, err error
 		return true
 	})
 	_, taken, takenErr := tx.seatsTaken(c.ID, at)
-	t.Free = taken+t.Ahead < c.mostInstances()*c.seats()
+	t.Free = taken+t.Ahead < c.InstanceLimit()*c.SeatsPerInstance()
 	return t, errors.Join(err, takenErr)
 }
 
@@ -69,7 +69,7 @@ type InstanceAwaited struct {
 
 func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
-	if err != nil || !ok || of.seats() == 0 {
+	if err != nil || !ok || of.SeatsPerInstance() == 0 {
 		return nil, orNotFound(err, "There is no such container, or its visitors have no seats in instances.")
 	}
 	if err := tx.dropQueue(of.ID, func(w waiting) bool { return !w.waits(c.At) }); err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 )
 
 var (
@@ -177,8 +178,8 @@ func (q Quota) check(used, more, whole Used, whose string) error {
 		return fault.New(fault.Conflict, "There is a quota of CPUs for "+whose+". Give the container a CPU limit or "+
 			"reservation, then start it.")
 	case q.MilliCPUs != nil && more.MilliCPUs > 0 && used.MilliCPUs+more.MilliCPUs > *q.MilliCPUs:
-		return fault.New(fault.Conflict, "The quota of "+whose+" has no room for "+cpus(more.MilliCPUs)+" CPUs: "+
-			cpus(used.MilliCPUs)+" of "+cpus(*q.MilliCPUs)+" are used. "+remedy)
+		return fault.New(fault.Conflict, "The quota of "+whose+" has no room for "+spec.FormatCPUs(more.MilliCPUs)+" CPUs: "+
+			spec.FormatCPUs(used.MilliCPUs)+" of "+spec.FormatCPUs(*q.MilliCPUs)+" are used. "+remedy)
 	case q.MemoryBytes != nil && whole.MemoryBytes == 0:
 		return fault.New(fault.Conflict, "There is a quota of memory for "+whose+". Give the container a memory "+
 			"limit or reservation, then start it.")
@@ -190,8 +191,6 @@ func (q Quota) check(used, more, whole Used, whose string) error {
 }
 
 func amount(n int64) string { return strconv.FormatInt(n, 10) }
-
-func cpus(milli int64) string { return strconv.FormatFloat(float64(milli)/1000, 'f', -1, 64) }
 
 // roughSize is a number of bytes in its largest unit.
 func roughSize(n int64) string {

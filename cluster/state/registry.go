@@ -1,12 +1,14 @@
 package state
 
 import (
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/distribution/reference"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 var bucketRegistries = bucket("registries") // project id, host of a registry → Registry
@@ -57,17 +59,17 @@ func RegistryOf(image string) string {
 
 // Validate checks the rules that hold for every registry.
 func (r *Registry) Validate(level FeatureLevel) error {
-	f := newChecks(level)
-	requireText(f, "host", r.Host, MaxRegistryHost)
+	f := validate.New(level)
+	validate.Required(f, "host", r.Host, MaxRegistryHost)
 	if len(f.Fields["host"]) == 0 && RegistryOf(r.Host+"/image") != r.Host {
 		f.Add("host", "Write the registry as images name it, such as registry.example.org or "+
 			"registry.example.org:5000, or docker.io.")
 	}
-	requireText(f, "user", r.User, MaxRegistryUser)
+	validate.Required(f, "user", r.User, MaxRegistryUser)
 	if len(r.Sealed) == 0 {
 		f.Add("password", "This field may not be blank.")
 	} else if len(r.Sealed) > maxSealed {
-		f.Add("password", tooManyBytes(MaxRegistryPassword))
+		f.Add("password", validate.TooManyBytes(MaxRegistryPassword))
 	}
 	return f.Err()
 }
@@ -97,7 +99,7 @@ func (c *RegistrySet) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 		if len(all) >= maxRegistries {
-			return nil, fault.New(fault.TooMany, "This project has "+itoa(maxRegistries)+
+			return nil, fault.New(fault.TooMany, "This project has "+strconv.Itoa(maxRegistries)+
 				" registries. Remove one that is no longer used first.")
 		}
 	}

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"net/url"
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 // RemoteSite is another site with which projects are shared: the upstream site, from which they come, or a target site,
@@ -61,10 +63,10 @@ var (
 
 // Validate checks the rules that hold for every remote site.
 func (s *RemoteSite) Validate(level FeatureLevel) error {
-	f := newChecks(level)
-	requireText(f, "name", s.Name, maxRemoteName)
-	requireText(f, "url", s.URL, maxRemoteURL)
-	checkText(f, "description", s.Description, maxRemoteText)
+	f := validate.New(level)
+	validate.Required(f, "name", s.Name, maxRemoteName)
+	validate.Required(f, "url", s.URL, maxRemoteURL)
+	validate.Text(f, "description", s.Description, maxRemoteText)
 	if u, err := url.Parse(s.URL); len(f.Fields) == 0 &&
 		(err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" ||
 			u.User != nil || u.RawQuery != "" || u.Fragment != "") {
@@ -102,7 +104,7 @@ func (c *RemoteSiteSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if old.ID == "" && len(sites) >= MaxRemoteSites {
-		return nil, fault.New(fault.TooMany, "There can be "+itoa(MaxRemoteSites)+" remote sites at most.")
+		return nil, fault.New(fault.TooMany, "There can be "+strconv.Itoa(MaxRemoteSites)+" remote sites at most.")
 	}
 	if len(old.Hash) > 0 && !bytes.Equal(old.Hash, s.Hash) {
 		if err := tx.delete(bucketRemoteHashes, old.Hash); err != nil {
@@ -157,7 +159,7 @@ func (c *RemoteProjectsGiven) apply(tx *Tx) (any, error) {
 		return nil, orNotFound(err, "There is no such target site.")
 	}
 	if len(c.Projects) > maxRemoteProjects {
-		return nil, fault.New(fault.Invalid, "Give "+itoa(maxRemoteProjects)+" projects at most at a time.")
+		return nil, fault.New(fault.Invalid, "Give "+strconv.Itoa(maxRemoteProjects)+" projects at most at a time.")
 	}
 	for _, given := range c.Projects {
 		p, ok, err := tx.Project(given.Project)

@@ -3,19 +3,14 @@ package state
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 )
 
 var bucketLeaving = bucket("leaving") // instance id → nothing
-
-func (s *Spec) mostInstances() int {
-	if s.MaxInstances == 0 {
-		return MaxInstances
-	}
-	return s.MaxInstances
-}
 
 // answers tells whether an instance has shown that it can serve visitors.
 func (c *Container) answers() bool { return c.Serves() && !c.Silent }
@@ -61,7 +56,7 @@ func (c *Container) plan(all []Container) (p plan) {
 	if !c.Replicated() {
 		p.leave = before
 		have := len(now)
-		if c.Instances == PerUser {
+		if c.Instances == spec.PerUser {
 			have = unseated
 			for _, one := range now {
 				if one.Visitor == "" && len(p.end) < unseated-c.MinInstances {
@@ -69,7 +64,7 @@ func (c *Container) plan(all []Container) (p plan) {
 				}
 			}
 		}
-		p.start = max(0, min(c.MinInstances-have, c.mostInstances()-len(all)))
+		p.start = max(0, min(c.MinInstances-have, c.InstanceLimit()-len(all)))
 		return p
 	}
 	surplus := min(max(0, len(before)+answering-c.Replicas), len(before))
@@ -93,9 +88,9 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-// tend makes the instances of a container what its definition says, as far as that needs no visitor. It must be called
+// reconcile makes the instances of a container what its definition says, as far as that needs no visitor. It must be called
 // after everything that could change that, and with nothing left to save.
-func (tx *Tx) tend(container string, at time.Time) error {
+func (tx *Tx) reconcile(container string, at time.Time) error {
 	c, there, err := tx.Container(container)
 	if err != nil || !there || !c.Defines() || c.Pending() && c.Action == Delete || !slices.Contains(startLike, c.Action) {
 		return err
@@ -118,7 +113,7 @@ func (tx *Tx) tend(container string, at time.Time) error {
 	c.Reason = ""
 	for range p.start {
 		c.Made++
-		one := c.instanceFor(eventID("instance", c.ID, itoa(int(c.Made))), "", at)
+		one := c.instanceFor(eventID("instance", c.ID, strconv.Itoa(int(c.Made))), "", at)
 		err := one.startInstance(tx, c.ActionUser, "", at)
 		var refused *fault.Error
 		if errors.As(err, &refused) { // it is tried again, see Tx.Untended
@@ -135,12 +130,12 @@ func (tx *Tx) tend(container string, at time.Time) error {
 	return c.save(tx)
 }
 
-// tendOf is tend for the container of an instance that has changed.
-func (c *Container) tendOf(tx *Tx, at time.Time) error {
+// reconcileContainer is tend for the container of an instance that has changed.
+func (c *Container) reconcileContainer(tx *Tx, at time.Time) error {
 	if c.Of == "" {
 		return nil
 	}
-	return tx.tend(c.Of, at)
+	return tx.reconcile(c.Of, at)
 }
 
 // sumUp has a container show how its replicas are: it runs where one answers, and has failed where all have.
@@ -162,7 +157,7 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 			c.Reason = one.Reason
 		case one.neverAnswers(at):
 			failed++
-			c.Reason = "An instance runs and has not answered for " + itoa(int(answerPatience.Minutes())) + " minutes."
+			c.Reason = "An instance runs and has not answered for " + strconv.Itoa(int(answerPatience.Minutes())) + " minutes."
 		}
 	}
 	status := EventOK
@@ -241,11 +236,11 @@ type InstancesTended struct {
 	At        time.Time
 }
 
-func (c *InstancesTended) apply(tx *Tx) (any, error) { return nil, tx.tend(c.Container, c.At) }
+func (c *InstancesTended) apply(tx *Tx) (any, error) { return nil, tx.reconcile(c.Container, c.At) }
 
-// Untended returns the containers that have fewer instances than they should, and those of which a new one never
+// Unreconciled returns the containers that have fewer instances than they should, and those of which a new one never
 // answers, which nobody has been told yet.
-func (tx *Tx) Untended(at time.Time) (ids []string, err error) {
+func (tx *Tx) Unreconciled(at time.Time) (ids []string, err error) {
 	var wrong error
 	err = tx.EachContainer(func(c Container) bool {
 		if !c.Defines() || c.Reason == "" && !c.Pending() || !slices.Contains(startLike, c.Action) {
@@ -305,5 +300,5 @@ func (tx *Tx) KeptReady(one *Container) (bool, error) {
 		return false, nil
 	}
 	all, err := tx.InstancesOf(one.Of)
-	return one.Instances == PerUser || len(all) <= one.MinInstances, err
+	return one.Instances == spec.PerUser || len(all) <= one.MinInstances, err
 }

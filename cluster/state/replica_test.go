@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
 // replicated makes a container c1 with replicas and starts it.
 func (f *fixture) replicated(replicas int) {
 	f.Helper()
-	f.must(&state.FeatureLevelReached{Level: state.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
 	c := container("c1")
 	c.Replicas = replicas
 	f.must(&state.ContainerCreated{Container: c})
@@ -64,7 +65,7 @@ func (f *fixture) leave(id string) {
 	f.gone(id)
 }
 
-func (f *fixture) updated(change func(*state.Spec)) *state.ContainerUpdated {
+func (f *fixture) updated(change func(*spec.Spec)) *state.ContainerUpdated {
 	c, _ := f.container("c1")
 	change(&c.Spec)
 	return &state.ContainerUpdated{Container: "c1", Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, User: "ana",
@@ -91,9 +92,9 @@ func TestReplicas(t *testing.T) {
 	f.refused(fault.Conflict, &state.ActionRequested{Container: f.instances()[0], Action: state.Stop, User: "ana",
 		Time: t0})
 
-	f.must(f.updated(func(s *state.Spec) { s.Replicas = 4 }))
+	f.must(f.updated(func(s *spec.Spec) { s.Replicas = 4 }))
 	require.Len(t, f.waiting(), 1, "the others go on")
-	f.must(f.updated(func(s *state.Spec) { s.Replicas = 2 }))
+	f.must(f.updated(func(s *spec.Spec) { s.Replicas = 2 }))
 	require.Len(t, f.leaving(), 2)
 	for _, id := range f.leaving() {
 		own, _ := f.instance(id)
@@ -111,7 +112,7 @@ func TestReplicas(t *testing.T) {
 	c, _ = f.container("c1")
 	require.Equal(t, state.Exited, c.State)
 	require.Empty(t, f.instances())
-	f.must(f.updated(func(s *state.Spec) { s.Replicas = 0 }))
+	f.must(f.updated(func(s *spec.Spec) { s.Replicas = 0 }))
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Start, User: "ana", Time: t0})
 	require.Empty(t, f.instances(), "the container itself is started")
 }
@@ -124,7 +125,7 @@ func TestAnUpdateReplacesOneReplicaAfterTheOther(t *testing.T) {
 	for _, id := range before {
 		f.runs(id)
 	}
-	f.must(f.updated(func(s *state.Spec) { s.Tag = "2" }))
+	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
 	for step := 1; step <= 3; step++ {
 		c, _ := f.container("c1")
 		require.Equal(t, "restarting", c.Shown())
@@ -152,7 +153,7 @@ func TestAnUpdateStopsAtAReplicaThatFails(t *testing.T) {
 	for _, id := range before {
 		f.runs(id)
 	}
-	f.must(f.updated(func(s *state.Spec) { s.Tag = "broken" }))
+	f.must(f.updated(func(s *spec.Spec) { s.Tag = "broken" }))
 	broken := f.waiting()[0]
 	f.turnsOut(broken, state.Failed)
 	require.Empty(t, f.leaving())
@@ -161,7 +162,7 @@ func TestAnUpdateStopsAtAReplicaThatFails(t *testing.T) {
 	require.Equal(t, "running", c.Shown())
 	require.Contains(t, c.Reason, "The update has stopped")
 
-	f.must(f.updated(func(s *state.Spec) { s.Tag = "2" }))
+	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
 	for range before {
 		for _, id := range f.waiting() {
 			if own, _ := f.instance(id); own.Action == state.Delete {
@@ -187,7 +188,7 @@ func TestReplicas_WhereAQuotaIsInTheWay(t *testing.T) {
 	require.Contains(t, c.Reason, "quota")
 	untended := func() (ids []string) {
 		require.NoError(t, f.store.View(func(tx *state.Tx) (err error) {
-			ids, err = tx.Untended(t0)
+			ids, err = tx.Unreconciled(t0)
 			return err
 		}))
 		return ids
@@ -230,7 +231,7 @@ func TestAVisitorStaysWithAReplica(t *testing.T) {
 		require.Greater(t, visitors[id], 50, "visitors are spread")
 	}
 
-	f.must(f.updated(func(s *state.Spec) { s.Tag = "2" }))
+	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
 	for len(f.leaving()) < 3 {
 		f.runs(f.waiting()[0])
 	}
@@ -246,7 +247,7 @@ func TestAnUpdateStopsAtAReplicaThatNeverAnswers(t *testing.T) {
 	f.replicated(1)
 	before := f.waiting()[0]
 	f.runs(before)
-	f.must(f.updated(func(s *state.Spec) { s.Tag = "slow" }))
+	f.must(f.updated(func(s *spec.Spec) { s.Tag = "slow" }))
 	slow := f.waiting()[0]
 	own, _ := f.instance(slow)
 	report := state.ContainerReported{Container: slow, Node: "n1", Generation: own.Generation, Seq: 1, Done: true,
@@ -255,7 +256,7 @@ func TestAnUpdateStopsAtAReplicaThatNeverAnswers(t *testing.T) {
 	f.must(&report)
 	untended := func(after time.Duration) (ids []string) {
 		require.NoError(t, f.store.View(func(tx *state.Tx) (err error) {
-			ids, err = tx.Untended(t0.Add(after))
+			ids, err = tx.Unreconciled(t0.Add(after))
 			return err
 		}))
 		return ids

@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -67,13 +68,13 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if !cont.News(c) {
 			return nil, nil
 		}
-		return nil, errors.Join(c.applyObserved(tx, &cont), cont.tendOf(tx, c.Time))
+		return nil, errors.Join(c.applyObserved(tx, &cont), cont.reconcileContainer(tx, c.Time))
 	}
 	if c.Generation != cont.Generation || !cont.Pending() || c.Seq <= cont.ReportSeq {
 		return nil, nil // an action of a user, or a later report, has overtaken it
 	}
 	if c.Done && cont.Action == Delete && c.State == Deleted {
-		return nil, errors.Join(cont.endAction(tx, EventOK, c.Time), cont.remove(tx), cont.tendOf(tx, c.Time))
+		return nil, errors.Join(cont.endAction(tx, EventOK, c.Time), cont.remove(tx), cont.reconcileContainer(tx, c.Time))
 	}
 	cont.ReportSeq = c.Seq
 	if c.Done && cont.Action == Stop && (c.State == Initial || c.State == Created) && tx.FeatureLevel() >= 3 {
@@ -91,7 +92,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if err := cont.again(tx, c.Time); err != nil {
 			return nil, err
 		}
-		return nil, errors.Join(cont.save(tx), cont.tendOf(tx, c.Time))
+		return nil, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.Time))
 	}
 	if c.Done && cont.Starting() && c.State == Running && !c.Kept {
 		if err := cont.confirmVolumes(tx, c.Time); err != nil {
@@ -121,7 +122,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		}
 		tx.touch(TopicPending)
 	}
-	return nil, errors.Join(cont.save(tx), cont.tendOf(tx, c.Time))
+	return nil, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.Time))
 }
 
 // applyObserved takes over what became of the Docker container by itself. While an action is under way its own reports
@@ -175,9 +176,9 @@ func (c *ContainerReported) ended(early bool) string {
 	case c.OutOfMemory != nil:
 		return c.OutOfMemory.text()
 	case early:
-		return "The process in the container ended with exit code " + itoa(c.ExitCode) + " right after its start."
+		return "The process in the container ended with exit code " + strconv.Itoa(c.ExitCode) + " right after its start."
 	}
-	return "The process in the container ended with exit code " + itoa(c.ExitCode) + "."
+	return "The process in the container ended with exit code " + strconv.Itoa(c.ExitCode) + "."
 }
 
 // tellFailure tells the timeline of an app that has ended without anybody's wish. Where that was right after its start,

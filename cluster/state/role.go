@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strconv"
 
 	"github.com/google/uuid"
 
@@ -185,10 +186,10 @@ func (tx *Tx) roomForDelegate(project string, limit, invited int) error {
 	switch {
 	case delegates < limit:
 	case invited > 0:
-		return wrongField("role", "There can be "+itoa(limit)+" delegates at most, with those who are invited. "+
+		return wrongField("role", "There can be "+strconv.Itoa(limit)+" delegates at most, with those who are invited. "+
 			"Revoke an invite first.")
 	default:
-		return wrongField("role", "There can be "+itoa(limit)+" delegates at most. Give the present one another role "+
+		return wrongField("role", "There can be "+strconv.Itoa(limit)+" delegates at most. Give the present one another role "+
 			"first.")
 	}
 	return nil

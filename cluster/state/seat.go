@@ -5,9 +5,11 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 )
 
 var bucketSeats = bucket("seats") // container id, user id → seat
@@ -22,17 +24,6 @@ type seat struct {
 
 // SeatPatience is how long a seat is kept for a visitor who does nothing in the app, if others want it.
 const SeatPatience = 10 * time.Minute
-
-// seats is how many visitors an instance is for; 0 for any number.
-func (s *Spec) seats() int {
-	switch s.mode() {
-	case PerUser:
-		return 1
-	case Seats:
-		return s.Seats
-	}
-	return 0
-}
 
 // InstanceOf returns the instance of a container that a visitor has a seat in.
 func (tx *Tx) InstanceOf(container, user string) (c Container, ok bool, err error) {
@@ -116,7 +107,7 @@ func (tx *Tx) endAtLogout(user string, at time.Time) error {
 	for _, id := range ids {
 		one, there, wrong := tx.Instance(id)
 		if err = errors.Join(err, wrong); err == nil && there && one.EndAtLogout {
-			err = errors.Join(one.discard(tx, "", at), one.tendOf(tx, at))
+			err = errors.Join(one.discard(tx, "", at), one.reconcileContainer(tx, at))
 		}
 	}
 	return err
@@ -144,7 +135,7 @@ type InstanceWanted struct {
 
 func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
-	if err != nil || !ok || of.seats() == 0 {
+	if err != nil || !ok || of.SeatsPerInstance() == 0 {
 		return nil, orNotFound(err, "There is no such container, or its visitors have no seats in instances.")
 	}
 	if of.Pending() {
@@ -155,7 +146,7 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	if err != nil || there && same && own.underWay() {
 		return own, err
 	}
-	if err := of.checkValues(c.Values); err != nil {
+	if err := of.CheckValues(c.Values); err != nil {
 		return nil, err
 	}
 	if there && own.isCommon() && (!same || !own.underWay()) { // another one may have room
@@ -191,11 +182,11 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 			Instance: own.ID,
 			User:     c.UserName,
 			Since:    c.Time,
-			Own:      of.Instances == PerUser,
+			Own:      of.Instances == spec.PerUser,
 		})); err != nil {
 		return nil, err
 	}
-	return own, tx.tend(of.ID, c.Time)
+	return own, tx.reconcile(of.ID, c.Time)
 }
 
 // underWay tells whether an instance runs, or has an action to carry out.
@@ -205,9 +196,9 @@ func (c *Container) underWay() bool {
 
 // seat finds an instance for a visitor who has none, or makes a new one.
 func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Container, err error) {
-	if of.Instances == PerUser && c.MaxOwn > 0 {
+	if of.Instances == spec.PerUser && c.MaxOwn > 0 {
 		if n, err := tx.ownInstances(c.User); err != nil || n >= c.MaxOwn {
-			return own, orElse(err, fault.New(fault.Conflict, "You have an instance of "+itoa(c.MaxOwn)+" apps, which "+
+			return own, orElse(err, fault.New(fault.Conflict, "You have an instance of "+strconv.Itoa(c.MaxOwn)+" apps, which "+
 				"is the most on this site. End one that you don't need: the page of its container leads to yours."))
 		}
 	}
@@ -222,15 +213,15 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Container, err error) 
 	switch {
 	case err != nil:
 		return own, err
-	case !there && tx.count(bucketMembers, key(of.ID, ""), of.mostInstances()) >= of.mostInstances():
+	case !there && tx.count(bucketInstancesOf, key(of.ID, ""), of.InstanceLimit()) >= of.InstanceLimit():
 		return own, ErrNoPlace // seats are free, but with other values
 	case !there:
 		own = of.instanceFor(c.ID, c.User, c.Time)
 		own.Values = c.Values
-		if of.Instances != PerUser {
+		if of.Instances != spec.PerUser {
 			own.Visitor = ""
 		}
-	case of.Instances == PerUser:
+	case of.Instances == spec.PerUser:
 		own.Visitor = c.User
 	default:
 		return own, tx.leaveIdle(&own, c.Time)
@@ -250,7 +241,7 @@ var ErrNoPlace = fault.New(fault.Conflict, "All places of this app are taken.")
 
 // Vacant tells whether a visitor without a seat could have one at once, in an instance that answers.
 func (tx *Tx) Vacant(c *Container, user string, at time.Time) (bool, error) {
-	if c.seats() == 0 || len(c.Parameters) > 0 || c.State != Running {
+	if c.SeatsPerInstance() == 0 || len(c.Parameters) > 0 || c.State != Running {
 		return false, nil
 	}
 	one, there, err := c.vacancy(tx, nil, at)
@@ -273,8 +264,8 @@ func (c *Container) vacancy(tx *Tx, values map[string]string, at time.Time) (bes
 		return best, false, err
 	}
 	for _, one := range all {
-		free := one.Round == c.Round && !one.ending() && taken[one.ID] < c.seats() && maps.Equal(one.Values, values) &&
-			(c.Instances != PerUser || one.Visitor == "")
+		free := one.Round == c.Round && !one.ending() && taken[one.ID] < c.SeatsPerInstance() && maps.Equal(one.Values, values) &&
+			(c.Instances != spec.PerUser || one.Visitor == "")
 		if free && (!there || one.answers() && !best.answers() ||
 			one.answers() == best.answers() && taken[one.ID] < taken[best.ID]) {
 			best, there = one, true

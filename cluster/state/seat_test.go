@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
 func TestSeats(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.Instances, c.Seats, c.MaxInstances = state.Seats, 10, 4 })
+	f.visited(func(c *state.Container) { c.Instances, c.Seats, c.MaxInstances = spec.Seats, 10, 4 })
 	for i := range 35 {
 		f.must(wanted(fmt.Sprint("u", i)))
 	}
@@ -66,20 +67,20 @@ func TestInstancesAreReadyBeforeAnybodyComes(t *testing.T) {
 	f.refused(fault.Conflict, wanted("u5"))
 	require.Len(t, f.instances(), 4)
 
-	f.must(f.updated(func(s *state.Spec) { s.MinInstances, s.MaxInstances = 1, 0 }))
+	f.must(f.updated(func(s *spec.Spec) { s.MinInstances, s.MaxInstances = 1, 0 }))
 	require.Len(t, f.instances(), 5)
-	f.must(f.updated(func(s *state.Spec) { s.MinInstances = 0 }))
+	f.must(f.updated(func(s *spec.Spec) { s.MinInstances = 0 }))
 	require.Len(t, f.instances(), 4, "one that nobody has isn't wanted any more")
 }
 
 func TestInstances_ThatDoNotGoTogether(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.OwnInstances})
-	for field, change := range map[string]func(*state.Spec){
-		"seats":         func(s *state.Spec) { s.Instances = state.Seats },
-		"replicas":      func(s *state.Spec) { s.Instances, s.Replicas = state.PerUser, 2 },
-		"min_instances": func(s *state.Spec) { s.MinInstances = 2 },
-		"volumes":       func(s *state.Spec) { s.Replicas, s.Volumes = 2, []state.Volume{{Name: "a", Path: "/a"}} },
+	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	for field, change := range map[string]func(*spec.Spec){
+		"seats":         func(s *spec.Spec) { s.Instances = spec.Seats },
+		"replicas":      func(s *spec.Spec) { s.Instances, s.Replicas = spec.PerUser, 2 },
+		"min_instances": func(s *spec.Spec) { s.MinInstances = 2 },
+		"volumes":       func(s *spec.Spec) { s.Replicas, s.Volumes = 2, []spec.VolumeMount{{Name: "a", Path: "/a"}} },
 	} {
 		c := container("c1")
 		change(&c.Spec)
@@ -89,7 +90,7 @@ func TestInstances_ThatDoNotGoTogether(t *testing.T) {
 		require.Contains(t, wrong.Fields, field)
 	}
 	c := container("c1")
-	c.Instances, c.MinInstances, c.Command = state.PerUser, 1, "serve --for {user}"
+	c.Instances, c.MinInstances, c.Command = spec.PerUser, 1, "serve --for {user}"
 	f.refused(fault.Invalid, &state.ContainerCreated{Container: c})
 }
 
@@ -98,7 +99,7 @@ func TestInstancesEndAtLogout(t *testing.T) {
 	f := newFixture(t)
 	f.visited(func(c *state.Container) { c.EndAtLogout = true })
 	stays := container("c2")
-	stays.Instances = state.PerUser
+	stays.Instances = spec.PerUser
 	f.must(&state.ContainerCreated{Container: stays})
 	open := func(hash string) {
 		f.must(&state.SessionOpened{Session: state.Session{Hash: []byte(hash), User: "u1", CreatedAt: t0,
@@ -121,7 +122,7 @@ func TestInstancesEndAtLogout(t *testing.T) {
 // TestAVisitorMovesFromAnInstanceThatHasFailed to another one with a free seat.
 func TestAVisitorMovesFromAnInstanceThatHasFailed(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.Instances, c.Seats, c.MaxInstances = state.Seats, 2, 2 })
+	f.visited(func(c *state.Container) { c.Instances, c.Seats, c.MaxInstances = spec.Seats, 2, 2 })
 	for _, user := range []string{"u1", "u2", "u3"} {
 		f.must(wanted(user))
 	}

@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -54,7 +55,7 @@ func (c *SettingsSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if len(list) > MaxSettings {
-		return nil, fault.New(fault.Invalid, "The site can have "+itoa(MaxSettings)+" settings of its own at most.")
+		return nil, fault.New(fault.Invalid, "The site can have "+strconv.Itoa(MaxSettings)+" settings of its own at most.")
 	}
 	if err := f.Err(); err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -51,7 +52,7 @@ func TestContainersFromBeforeSpecReadTheSame(t *testing.T) {
 	require.NoError(t, err)
 	want := &state.ContainerCreated{
 		User: "ana",
-		Container: state.Container{ID: "c1", Project: "p1", Spec: state.Spec{Title: "App",
+		Container: state.Container{ID: "c1", Project: "p1", Spec: spec.Spec{Title: "App",
 			Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, InactivityDays: 7, SecretKeys: []string{"K"},
 			Environment: []byte(`{"K":"<masked>"}`), ReservedMilliCPUs: 500},
 			Secrets: map[string][]byte{"K": []byte("sealed")}, CreatedAt: t0},
@@ -70,16 +71,16 @@ func TestContainersFromBeforeSpecReadTheSame(t *testing.T) {
 func TestSpecsThatAreRefused(t *testing.T) {
 	for what, row := range map[string]struct {
 		field  string
-		change func(s *state.Spec)
+		change func(s *spec.Spec)
 	}{
-		"no title":                 {"title", func(s *state.Spec) { s.Title = " " }},
-		"no repository":            {"repository", func(s *state.Spec) { s.Repository = "" }},
-		"no such policy":           {"pull_policy", func(s *state.Spec) { s.PullPolicy = "sometimes" }},
-		"fewer than all GPUs":      {"gpus", func(s *state.Spec) { s.GPUs = -2 }},
-		"too many GPUs":            {"gpus", func(s *state.Spec) { s.GPUs = state.MaxGPUs + 1 }},
-		"shared memory below none": {"shared_memory", func(s *state.Spec) { s.SharedMemory = -1 }},
-		"lifetime below none":      {"max_lifetime", func(s *state.Spec) { s.Lifetime = -1 }},
-		"lifetime of two years":    {"max_lifetime", func(s *state.Spec) { s.Lifetime = 2 * state.MaxLifetime }},
+		"no title":                 {"title", func(s *spec.Spec) { s.Title = " " }},
+		"no repository":            {"repository", func(s *spec.Spec) { s.Repository = "" }},
+		"no such policy":           {"pull_policy", func(s *spec.Spec) { s.PullPolicy = "sometimes" }},
+		"fewer than all GPUs":      {"gpus", func(s *spec.Spec) { s.GPUs = -2 }},
+		"too many GPUs":            {"gpus", func(s *spec.Spec) { s.GPUs = spec.MaxGPUs + 1 }},
+		"shared memory below none": {"shared_memory", func(s *spec.Spec) { s.SharedMemory = -1 }},
+		"lifetime below none":      {"max_lifetime", func(s *spec.Spec) { s.Lifetime = -1 }},
+		"lifetime of two years":    {"max_lifetime", func(s *spec.Spec) { s.Lifetime = 2 * spec.MaxLifetime }},
 		"volume without a name":    {"volumes", volume("", "/data")},
 		"volume of the host":       {"volumes", volume("/var/run/docker.sock", "/data")},
 		"volume named as a path":   {"volumes", volume("../x", "/data")},
@@ -90,24 +91,24 @@ func TestSpecsThatAreRefused(t *testing.T) {
 		"volume outside":           {"volumes", volume("data", "/data/../proc")},
 		"volume twice":             {"volumes", volume("data", "/a", "data", "/b")},
 		"two volumes at one path":  {"volumes", volume("a", "/data", "b", "/data")},
-		"too many volumes": {"volumes", func(s *state.Spec) {
-			for i := range state.MaxVolumes + 1 {
-				s.Volumes = append(s.Volumes, state.Volume{Name: fmt.Sprint("v", i), Path: fmt.Sprint("/v", i)})
+		"too many volumes": {"volumes", func(s *spec.Spec) {
+			for i := range spec.MaxVolumes + 1 {
+				s.Volumes = append(s.Volumes, spec.VolumeMount{Name: fmt.Sprint("v", i), Path: fmt.Sprint("/v", i)})
 			}
 		}},
-		"volume of a long name": {"volumes", volume(strings.Repeat("v", state.MaxVolumeName+1), "/data")},
+		"volume of a long name": {"volumes", volume(strings.Repeat("v", spec.MaxVolumeName+1), "/data")},
 	} {
-		spec := container("c1").Spec
-		row.change(&spec)
-		err := spec.Validate(state.KnownLevel)
+		def := container("c1").Spec
+		row.change(&def)
+		err := def.Validate(state.KnownLevel)
 		require.Equal(t, fault.Invalid, fault.CodeOf(err), what)
 		require.Len(t, err.(*fault.Error).Fields[row.field], 1, what)
 	}
-	spec := container("c1").Spec
-	spec.PullPolicy, spec.GPUs, spec.SharedMemory, spec.Lifetime = state.PullAlways, state.AllGPUs, 1<<30, 3600
-	volume("data", "/home/user", "more.data-2", "/proceedings")(&spec)
-	require.NoError(t, spec.Validate(state.KnownLevel))
-	require.NoError(t, (&state.Spec{
+	def := container("c1").Spec
+	def.PullPolicy, def.GPUs, def.SharedMemory, def.Lifetime = spec.PullAlways, spec.AllGPUs, 1<<30, 3600
+	volume("data", "/home/user", "more.data-2", "/proceedings")(&def)
+	require.NoError(t, def.Validate(state.KnownLevel))
+	require.NoError(t, (&spec.Spec{
 		Title:          "Open",
 		Port:           80,
 		Timeout:        60,
@@ -116,10 +117,10 @@ func TestSpecsThatAreRefused(t *testing.T) {
 }
 
 // volume gives a spec volumes, in pairs of name and path.
-func volume(pairs ...string) func(*state.Spec) {
-	return func(s *state.Spec) {
+func volume(pairs ...string) func(*spec.Spec) {
+	return func(s *spec.Spec) {
 		for i := 0; i < len(pairs); i += 2 {
-			s.Volumes = append(s.Volumes, state.Volume{Name: pairs[i], Path: pairs[i+1]})
+			s.Volumes = append(s.Volumes, spec.VolumeMount{Name: pairs[i], Path: pairs[i+1]})
 		}
 	}
 }

@@ -13,7 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/cluster/validate"
 )
 
 var update = flag.Bool("update", false, "write the table of fields in docs/manual.md anew")
@@ -37,69 +39,69 @@ var full = map[string]string{
 	"end_at_logout": "true", "parameters": "k=number 1 10\ntable=file",
 }
 
-// TestSpecFields_HaveAllOfASpec sets each field by its text, and again by its JSON. A field of Spec without a row in
+// TestFields_HaveAllOfASpec sets each field by its text, and again by its JSON. A field of Spec without a row in
 // the table stays empty.
-func TestSpecFields_HaveAllOfASpec(t *testing.T) {
-	var spec, again state.Spec
-	for _, f := range state.SpecFields {
+func TestFields_HaveAllOfASpec(t *testing.T) {
+	var def, again spec.Spec
+	for _, f := range spec.Fields {
 		require.Contains(t, full, f.Name)
-		require.Empty(t, f.Value.SetText(&spec, full[f.Name]), f.Name)
+		require.Empty(t, f.Value.SetText(&def, full[f.Name]), f.Name)
 	}
-	spec.Tidy()
-	own := spec
+	def.Tidy()
+	own := def
 	own.Replicas, own.Seats, own.MinInstances = 0, 0, 0 // which don't go with own instances
 	require.NoError(t, own.Validate(state.KnownLevel))
-	for i := range reflect.TypeFor[state.Spec]().NumField() {
-		require.False(t, reflect.ValueOf(spec).Field(i).IsZero(), "%s has no row in SpecFields",
-			reflect.TypeFor[state.Spec]().Field(i).Name)
+	for i := range reflect.TypeFor[spec.Spec]().NumField() {
+		require.False(t, reflect.ValueOf(def).Field(i).IsZero(), "%s has no row in Fields",
+			reflect.TypeFor[spec.Spec]().Field(i).Name)
 	}
-	for _, f := range state.SpecFields {
+	for _, f := range spec.Fields {
 		if f.Name != "environment" { // whose text is indented
-			require.Equal(t, full[f.Name], f.Value.Text(&spec))
+			require.Equal(t, full[f.Name], f.Value.Text(&def))
 		}
-		text, err := json.Marshal(f.Value.JSON(&spec))
+		text, err := json.Marshal(f.Value.JSON(&def))
 		require.NoError(t, err)
 		f.Value.SetJSON(&again, func(v any) bool { return json.Unmarshal(text, v) == nil })
 	}
 	again.Tidy()
-	require.JSONEq(t, string(spec.Environment), string(again.Environment))
-	again.Environment = spec.Environment
-	require.Equal(t, spec, again)
+	require.JSONEq(t, string(def.Environment), string(again.Environment))
+	again.Environment = def.Environment
+	require.Equal(t, def, again)
 }
 
 func TestLabels(t *testing.T) {
 	for text, wrong := range map[string]string{"team": "Write each label as name=value, such as team=genomics.",
 		"a=1\n\n a = 2": "The label a is there twice."} {
-		require.Equal(t, wrong, labels.Value.SetText(new(state.Spec), text))
+		require.Equal(t, wrong, labels.Value.SetText(new(spec.Spec), text))
 	}
 	many := make(map[string]string)
-	for i := range state.MaxLabels + 1 {
+	for i := range spec.MaxLabels + 1 {
 		many[fmt.Sprint("n", i)] = ""
 	}
 	for wrong, set := range map[string]map[string]string{
 		"A container can have 32 labels at most.":                                              many,
 		"A label's name has up to 256 letters, digits, dots, hyphens and underscores: my team": {"my team": "x"},
 		"A label's name has up to 256 letters, digits, dots, hyphens and underscores: ":        {"": "x"},
-		"The value of the label team has more than 256 characters.":                            {"team": strings.Repeat("x", state.MaxLabel+1)},
+		"The value of the label team has more than 256 characters.":                            {"team": strings.Repeat("x", validate.MaxLabel+1)},
 		"The value of the label team can't have line ends.":                                    {"team": "a\nb=c"},
 	} {
-		spec := container("c1").Spec
-		spec.Labels = set
+		def := container("c1").Spec
+		def.Labels = set
 		var refused *fault.Error
-		require.ErrorAs(t, spec.Validate(state.KnownLevel), &refused, wrong)
+		require.ErrorAs(t, def.Validate(state.KnownLevel), &refused, wrong)
 		require.Equal(t, fault.Fields{"labels": {wrong}}, refused.Fields)
 	}
-	spec := state.Spec{Labels: map[string]string{"team": "genomics", "old": ""}}
+	def := spec.Spec{Labels: map[string]string{"team": "genomics", "old": ""}}
 	for label, has := range map[string]bool{"team=genomics": true, "team": true, "old=": true, "team=": false,
 		"team=geno": false, "genomics": false, "": false} {
-		require.Equal(t, has, spec.Labelled(label), label)
+		require.Equal(t, has, def.Labelled(label), label)
 	}
 }
 
 var labels, dataMounts = fieldOf("labels"), fieldOf("data_mounts")
 
-func fieldOf(name string) state.SpecField {
-	return state.SpecFields[slices.IndexFunc(state.SpecFields, func(f state.SpecField) bool { return f.Name == name })]
+func fieldOf(name string) spec.Field {
+	return spec.Fields[slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == name })]
 }
 
 // TestFeatureLevel_OfANewField has commands with labels wait until all managers know labels.
@@ -124,7 +126,7 @@ func TestFeatureLevel_OfANewField(t *testing.T) {
 }
 
 const (
-	tableBegins = "<!-- The table is made from cluster/state/specfields.go: go test ./cluster/state -run Manual " +
+	tableBegins = "<!-- The table is made from cluster/spec/fields.go: go test ./cluster/state -run Manual " +
 		"-update -->\n"
 	tableEnds = "<!-- The table ends. -->\n"
 )
@@ -139,7 +141,7 @@ func TestManualHasTheTableOfFields(t *testing.T) {
 	require.True(t, begins && ends, "the manual has no place for the table")
 	var want strings.Builder
 	want.WriteString("| Field | In REST | Meaning |\n|---|---|---|\n")
-	for _, f := range state.SpecFields {
+	for _, f := range spec.Fields {
 		name := "`" + f.Name + "`"
 		if f.Value.Limits != "" {
 			name += ": " + f.Value.Limits

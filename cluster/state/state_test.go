@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -61,7 +62,7 @@ func (f *fixture) refused(code fault.Code, c state.Command) {
 }
 
 func container(id string) state.Container {
-	return state.Container{ID: id, Project: "p1", Spec: state.Spec{
+	return state.Container{ID: id, Project: "p1", Spec: spec.Spec{
 		Title: "App " + id, Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 5, InactivityDays: 7,
 	}, CreatedAt: t0}
 }
@@ -335,7 +336,7 @@ func TestLogIsStoredExactlyOnce(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.ContainerCreated{Container: container("c1"), User: "ana"})
 	f.start("c1", "d1")
-	at := func(n int) state.Cursor { return state.Cursor{Stdout: state.Place{Time: int64(n), Count: 1}} }
+	at := func(n int) state.Cursor { return state.Cursor{Stdout: state.LogPosition{Time: int64(n), Count: 1}} }
 	batch := func(from, to state.Cursor, docker string, texts ...string) state.LogOutcome {
 		var entries []state.LogEntry
 		for _, text := range texts {
@@ -382,7 +383,7 @@ func TestLogKeepsTheNewestLines(t *testing.T) {
 			chunk, err = state.PackLog(entries)
 			require.NoError(t, err)
 		}
-		to := state.Cursor{Stdout: state.Place{Time: int64(i + 1), Count: 1}}
+		to := state.Cursor{Stdout: state.LogPosition{Time: int64(i + 1), Count: 1}}
 		f.must(&state.LogAppended{Container: "c1", Node: "n1", DockerID: "d1", From: from, To: to, Chunk: chunk})
 		from = to
 	}

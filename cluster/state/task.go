@@ -2,6 +2,8 @@ package state
 
 import (
 	"time"
+
+	"kiosc/cluster/validate"
 )
 
 var bucketTasks = bucket("tasks") // name of a periodic task → TaskRun
@@ -34,10 +36,10 @@ type TaskRan struct {
 }
 
 func (c *TaskRan) apply(tx *Tx) (any, error) {
-	f := newChecks(tx.FeatureLevel())
-	requireText(f, "name", c.Run.Name, MaxTaskName)
-	checkText(f, "summary", c.Run.Summary, MaxTaskSummary)
-	checkText(f, "error", c.Run.Error, MaxTaskSummary)
+	f := validate.New(tx.FeatureLevel())
+	validate.Required(f, "name", c.Run.Name, MaxTaskName)
+	validate.Text(f, "summary", c.Run.Summary, MaxTaskSummary)
+	validate.Text(f, "error", c.Run.Error, MaxTaskSummary)
 	if err := f.Err(); err != nil {
 		return nil, err
 	}

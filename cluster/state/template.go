@@ -2,11 +2,13 @@ package state
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/validate"
 )
 
 var (
@@ -20,7 +22,7 @@ type Template struct {
 	ID      string
 	Project string // empty for one of the site
 	// Spec's title is unique in the project or among the site's; its image may be left open.
-	Spec
+	spec.Spec
 	// Source is the template of the site that this one is a copy of, perhaps through others; it may be gone. Empty for
 	// none.
 	Source     string
@@ -61,7 +63,7 @@ type TemplateCreated struct {
 	Template Template
 }
 
-func (c *TemplateCreated) needs() FeatureLevel { return c.Template.needs() }
+func (c *TemplateCreated) needs() FeatureLevel { return c.Template.Level() }
 
 func (c *TemplateCreated) apply(tx *Tx) (any, error) {
 	t := c.Template
@@ -90,7 +92,7 @@ func (t *Template) room(tx *Tx) error {
 		return err
 	}
 	if len(there) >= maxTemplates {
-		return fault.New(fault.TooMany, "There are "+itoa(maxTemplates)+
+		return fault.New(fault.TooMany, "There are "+strconv.Itoa(maxTemplates)+
 			" templates here. Delete one that nobody needs first.")
 	}
 	return nil
@@ -100,13 +102,13 @@ func (t *Template) room(tx *Tx) error {
 // returns the Template.
 type TemplateUpdated struct {
 	ID   string
-	Spec Spec
+	Spec spec.Spec
 	// Seen is Template.ModifiedAt as the user saw it: an update that is based on an older definition is refused.
 	Seen time.Time
 	Time time.Time
 }
 
-func (c *TemplateUpdated) needs() FeatureLevel { return c.Spec.needs() }
+func (c *TemplateUpdated) needs() FeatureLevel { return c.Spec.Level() }
 
 func (c *TemplateUpdated) apply(tx *Tx) (any, error) {
 	t, ok, err := tx.Template(c.ID)
@@ -172,27 +174,16 @@ func (c *TemplateCopied) apply(tx *Tx) (any, error) {
 	for n := 1; ; n++ {
 		behind := " (" + c.Word + ")"
 		if n > 1 {
-			behind = " (" + c.Word + " " + itoa(n) + ")"
+			behind = " (" + c.Word + " " + strconv.Itoa(n) + ")"
 		}
-		if len(behind) > MaxTitle {
-			return nil, fault.Field("title", tooManyBytes(MaxTitle))
+		if len(behind) > spec.MaxTitle {
+			return nil, fault.Field("title", validate.TooManyBytes(spec.MaxTitle))
 		}
-		t.Title = shortened(title, MaxTitle-len(behind)) + behind
+		t.Title = validate.Truncate(title, spec.MaxTitle-len(behind)) + behind
 		if t.titleTaken(tx) == nil {
 			return t, t.save(tx)
 		}
 	}
-}
-
-// shortened is text of at most n bytes, cut between characters.
-func shortened(text string, n int) string {
-	if len(text) <= n {
-		return text
-	}
-	for n > 0 && !utf8.RuneStart(text[n]) {
-		n--
-	}
-	return strings.TrimSpace(text[:n])
 }
 
 // Template returns a template by id.

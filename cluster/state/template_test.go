@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -15,7 +16,7 @@ func template(id, project, title string) state.Template {
 	return state.Template{
 		ID:         id,
 		Project:    project,
-		Spec:       state.Spec{Title: title, Port: 80, Timeout: 60, InactivityDays: 7},
+		Spec:       spec.Spec{Title: title, Port: 80, Timeout: 60, InactivityDays: 7},
 		CreatedAt:  t0,
 		ModifiedAt: t0,
 	}
@@ -60,9 +61,9 @@ func TestNamesOfCopies(t *testing.T) {
 	again := f.copied("t8", "t6", "p2", "Copy")
 	require.Equal(t, []string{"Shiny (Copy) (Copy)", "p2", "t1"}, []string{again.Title, again.Project, again.Source})
 
-	f.must(&state.TemplateCreated{Template: template("t9", "p1", strings.Repeat("ä", state.MaxTitle/2))})
+	f.must(&state.TemplateCreated{Template: template("t9", "p1", strings.Repeat("ä", spec.MaxTitle/2))})
 	long := f.copied("t10", "t9", "p1", "Duplicate").Title
-	require.LessOrEqual(t, len(long), state.MaxTitle)
+	require.LessOrEqual(t, len(long), spec.MaxTitle)
 	require.True(t, strings.HasSuffix(long, "ä (Duplicate)"))
 	require.Equal(t, []string{"Shiny", "Shiny (Duplicate 2)", "Shiny (Duplicate 2) (Duplicate)", "Shiny (Duplicate)"},
 		f.templates(""))
@@ -77,16 +78,16 @@ func TestTemplatesHaveTitlesOfTheirOwnPlace(t *testing.T) {
 	f.refused(fault.NotFound, &state.TemplateCreated{Template: template("t5", "none", "Shiny")})
 	f.refused(fault.Invalid, &state.TemplateCreated{Template: template("t5", "p1", "")})
 
-	spec := template("", "", "Shiny").Spec
-	f.refused(fault.Invalid, &state.TemplateUpdated{ID: "t4", Spec: spec, Seen: t0, Time: t0})
-	spec.Title = "Other"
-	f.must(&state.TemplateUpdated{ID: "t3", Spec: spec, Seen: t0, Time: t0})
-	f.refused(fault.Conflict, &state.TemplateUpdated{ID: "t3", Spec: spec, Seen: t0, Time: t0})
+	def := template("", "", "Shiny").Spec
+	f.refused(fault.Invalid, &state.TemplateUpdated{ID: "t4", Spec: def, Seen: t0, Time: t0})
+	def.Title = "Other"
+	f.must(&state.TemplateUpdated{ID: "t3", Spec: def, Seen: t0, Time: t0})
+	f.refused(fault.Conflict, &state.TemplateUpdated{ID: "t3", Spec: def, Seen: t0, Time: t0})
 	require.Equal(t, []string{"Dash", "Other"}, f.templates("p1"))
 	f.must(&state.TemplateCreated{Template: template("t5", "p1", "Shiny")}) // free again
 	f.refused(fault.NotFound, &state.TemplateDeleted{ID: "none"})
 	f.refused(fault.NotFound, &state.TemplateCopied{ID: "t6", From: "none", Word: "Copy"})
-	f.refused(fault.Invalid, &state.TemplateCopied{ID: "t6", From: "t5", Word: strings.Repeat("a", state.MaxTitle)})
+	f.refused(fault.Invalid, &state.TemplateCopied{ID: "t6", From: "t5", Word: strings.Repeat("a", spec.MaxTitle)})
 }
 
 func TestADeletedProjectLeavesNothingOfSpecs(t *testing.T) {

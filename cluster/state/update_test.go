@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -95,8 +96,8 @@ func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 		"labels": "team=genomics", "data_mounts": "genomes:/genomes",
 		"memory_limit": "1 GiB", "heartbeat_url": "health", "command": "run", "protocol": "https",
 		"forward_email": "true", "shinyproxy_headers": "true", "bar": "true"}
-	for _, field := range state.SpecFields {
-		if field.Section == state.SectionInstances {
+	for _, field := range spec.Fields {
+		if field.Section == spec.SectionInstances {
 			continue // see TestAnUpdateReplacesOneReplicaAfterTheOther
 		}
 		f := newFixture(t)

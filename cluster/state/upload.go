@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -220,7 +221,7 @@ type UploadsDropped struct {
 
 func (c *UploadsDropped) apply(tx *Tx) (any, error) {
 	if len(c.IDs) > maxDropped {
-		return nil, fault.New(fault.Invalid, "More than "+itoa(maxDropped)+" uploads in one command.")
+		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(maxDropped)+" uploads in one command.")
 	}
 	for _, id := range c.IDs {
 		u, ok, err := get[Upload](tx, bucketUploads, []byte(id))

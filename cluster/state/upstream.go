@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -321,5 +322,5 @@ func (r *upstreamRun) record(p Project, name, description string) error {
 
 // eventID is the same on every node.
 func (r *upstreamRun) eventID() string {
-	return uuid.NewSHA1(uuid.Nil, key(r.ID, itoa(r.events))).String()
+	return uuid.NewSHA1(uuid.Nil, key(r.ID, strconv.Itoa(r.events))).String()
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strconv"
 
 	"kiosc/cluster/fault"
 )
@@ -205,7 +206,7 @@ func (r *upstreamRun) tell() error {
 		}
 		n := r.byTheir[id]
 		err = r.record(p, "remote_role_update", "take over the members of {project} from the upstream site: "+
-			itoa(n.Created)+" new, "+itoa(n.Changed)+" changed, "+itoa(n.Removed)+" removed")
+			strconv.Itoa(n.Created)+" new, "+strconv.Itoa(n.Changed)+" changed, "+strconv.Itoa(n.Removed)+" removed")
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"kiosc/cluster/store"
+	"kiosc/cluster/validate"
 )
 
 // TopicUpstream wakes those who look at remote sites, and at the sync with the upstream one.
@@ -34,8 +35,8 @@ type UpstreamSynced struct {
 }
 
 func (c *UpstreamSynced) apply(tx *Tx) (any, error) {
-	f := newChecks(tx.FeatureLevel())
-	checkText(f, "error", c.Result.Error, MaxTaskSummary)
+	f := validate.New(tx.FeatureLevel())
+	validate.Text(f, "error", c.Result.Error, MaxTaskSummary)
 	if len(c.Result.Skips) > MaxUpstreamSkips {
 		f.Add("skips", "Too many things are named that could not be taken over.")
 	}

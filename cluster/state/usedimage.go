@@ -1,6 +1,10 @@
 package state
 
-import "time"
+import (
+	"time"
+
+	"kiosc/cluster/spec"
+)
 
 // UsedImage is the very image that a container was started with.
 type UsedImage struct {
@@ -32,14 +36,14 @@ func (c *Container) ExactImage() (u UsedImage, ok bool) {
 // PullsNew tells whether the next start fetches an image that the Docker host may have already.
 func (c *Container) PullsNew() bool {
 	fromRegistry := c.Used.Name != c.Image() || c.Used.Digest != ""
-	return c.PullPolicy == PullAlways || c.NewImage && c.PullPolicy != PullNever && fromRegistry
+	return c.PullPolicy == spec.PullAlways || c.NewImage && c.PullPolicy != spec.PullNever && fromRegistry
 }
 
 // mayMoveImage lets a start that a person asked for take a new image, where the pull policy says so or that was the
 // wish.
 func (c *Container) mayMoveImage(tx *Tx, wanted bool) {
 	c.NewImage = tx.FeatureLevel() >= 3 && (c.Action == Start || c.Action == Restart) &&
-		(wanted || c.PullPolicy == PullAlways)
+		(wanted || c.PullPolicy == spec.PullAlways)
 }
 
 // noteImage keeps the image of a start that is over, and tells the log and the timeline if it isn't that of the last

@@ -6,16 +6,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
 // imageLife is a container whose tag moves in its registry.
 type imageLife struct {
 	*fixture
-	policy state.PullPolicy
+	policy spec.PullPolicy
 }
 
-func newImageLife(t *testing.T, policy state.PullPolicy) imageLife {
+func newImageLife(t *testing.T, policy spec.PullPolicy) imageLife {
 	f := newFixture(t)
 	f.must(&state.FeatureLevelReached{Level: 3})
 	f.made("c1", func(c *state.Container) { c.PullPolicy, c.MaxRetries = policy, 9 })
@@ -85,14 +86,14 @@ func (l imageLife) requireNext(digest string, pulls bool, why string) {
 
 // TestOnlyPeopleMoveAnImage starts a container in every way.
 func TestOnlyPeopleMoveAnImage(t *testing.T) {
-	for _, policy := range []state.PullPolicy{state.PullMissing, state.PullAlways, state.PullNever} {
+	for _, policy := range []spec.PullPolicy{spec.PullMissing, spec.PullAlways, spec.PullNever} {
 		t.Run(string(policy), func(t *testing.T) {
 			l := newImageLife(t, policy)
 			l.requireNext("sha256:a", false, "on another Docker host")
 			l.ask(state.Stop, false)
 			l.ends(state.Exited, "sha256:a")
 			l.ask(state.Start, false)
-			moves := policy == state.PullAlways
+			moves := policy == spec.PullAlways
 			if moves {
 				l.requireNext("", true, "a person's start")
 			} else {
@@ -118,7 +119,7 @@ func TestOnlyPeopleMoveAnImage(t *testing.T) {
 			require.NotContains(t, strings.Join(l.log("c1"), "\n"), "image has changed")
 
 			l.ask(state.Restart, true)
-			l.requireNext("", policy != state.PullNever, "the image is updated")
+			l.requireNext("", policy != spec.PullNever, "the image is updated")
 			l.ends(state.Running, "sha256:b")
 			l.requireNext("sha256:b", false, "from then on")
 			lines := l.log("c1")
@@ -130,7 +131,7 @@ func TestOnlyPeopleMoveAnImage(t *testing.T) {
 }
 
 func TestAnImageThatCouldNotBeUpdatedStays(t *testing.T) {
-	l := newImageLife(t, state.PullMissing)
+	l := newImageLife(t, spec.PullMissing)
 	l.ask(state.Restart, true)
 	c, _ := l.container("c1")
 	l.must(&state.ContainerReported{
@@ -150,7 +151,7 @@ func TestAnImageThatCouldNotBeUpdatedStays(t *testing.T) {
 }
 
 func TestAnotherTagIsAnotherImage(t *testing.T) {
-	l := newImageLife(t, state.PullMissing)
+	l := newImageLife(t, spec.PullMissing)
 	l.must(l.update("c1", "2"))
 	l.requireNext("", false, "the Docker host may have it")
 	l.ends(state.Running, "sha256:b")

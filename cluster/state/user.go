@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 var bucketUsers = bucket("users") // user id → User
@@ -85,17 +86,17 @@ func (u *User) Auth() AuthType { return cmp.Or(u.AuthType, AuthLocal) }
 
 // Validate checks the rules that hold for every user.
 func (u *User) Validate(level FeatureLevel) error {
-	f := newChecks(level)
+	f := validate.New(level)
 	if !ValidName(u.Name, u.Auth(), level) {
 		f.Add("username", "A user name has 1 to 150 letters, digits or the characters . _ @ + - and begins with a "+
 			"letter or digit.")
 	}
-	checkText(f, "name", u.FullName, 255)
-	checkText(f, "first_name", u.FirstName, 150)
-	checkText(f, "last_name", u.LastName, 150)
-	checkText(f, "email", u.Email, 254)
+	validate.Text(f, "name", u.FullName, 255)
+	validate.Text(f, "first_name", u.FirstName, 150)
+	validate.Text(f, "last_name", u.LastName, 150)
+	validate.Text(f, "email", u.Email, 254)
 	for _, email := range u.AdditionalEmails {
-		checkText(f, "additional_emails", email, 254)
+		validate.Text(f, "additional_emails", email, 254)
 	}
 	return f.Err()
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"kiosc/cluster/fault"
@@ -177,7 +178,7 @@ func (tx *Tx) CheckNoVolumes(n *Node) error {
 		names = append(names, v.label())
 	}
 	if len(list) > len(names) {
-		names = append(names, "… (+"+itoa(len(list)-len(names))+")")
+		names = append(names, "… (+"+strconv.Itoa(len(list)-len(names))+")")
 	}
 	return fault.New(fault.Conflict, "Removing the node "+n.Name+" would abandon these volumes: "+
 		strings.Join(names, ", ")+". Their apps would start with empty volumes on other hosts. Drain the node "+

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 )
 
 var bucketVolumeDeletions = bucket("volume_deletions") // node id, deletion id → VolumeDeletion
@@ -62,7 +63,7 @@ func (tx *Tx) cancelVolumeDeletions() error {
 }
 
 // OwnVolumes returns the volumes that the container's own Docker host deletes with it.
-func (tx *Tx) OwnVolumes(c *Container) (own []Volume, err error) {
+func (tx *Tx) OwnVolumes(c *Container) (own []spec.VolumeMount, err error) {
 	fate, err := tx.Volumes().Fate(c)
 	for _, v := range c.Volumes {
 		h, err := tx.volume(VolumeRef{c.Project, v.Name})
@@ -170,7 +171,7 @@ func (c *Container) forgetVolumesAtLevel4(tx *Tx) error {
 	for _, v := range c.Volumes {
 		named := slices.ContainsFunc(others, func(other Container) bool {
 			return other.ID != c.ID && !other.deleting() &&
-				slices.ContainsFunc(other.Volumes, func(w Volume) bool { return w.Name == v.Name })
+				slices.ContainsFunc(other.Volumes, func(w spec.VolumeMount) bool { return w.Name == v.Name })
 		})
 		if !named {
 			err = errors.Join(err, tx.delete(bucketVolumes, key(c.Project, v.Name)))
@@ -186,7 +187,7 @@ func (c *VolumeGivenUp) applyAtLevel4(tx *Tx) error {
 	}
 	for i := range all {
 		for _, v := range all[i].Volumes {
-			if !v.perVisitor() && v.Name == c.Name || len(v.visitorIn(c.Name)) == userIDLength {
+			if !v.Personal() && v.Name == c.Name || len(v.VisitorIn(c.Name)) == spec.UserIDLength {
 				return errVolumeInUse(&all[i])
 			}
 		}

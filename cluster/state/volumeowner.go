@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 )
 
 // Volumes applies the ownership rule, which all mounts, lists, confirmations and deletions use:
@@ -45,11 +46,11 @@ var visitorID = regexp.MustCompile(linkVisitor + uuidPattern + `\.[0-9]+|` + uui
 
 // visitorOf returns the id of the visitor who owns a volume, or "" for a project's volume.
 func (vs *Volumes) visitorOf(r VolumeRef, h *volumeHome) (string, error) {
-	if h.Visitor != "" || len(r.Name) < userIDLength {
+	if h.Visitor != "" || len(r.Name) < spec.UserIDLength {
 		return h.Visitor, nil
 	}
-	for i := range len(r.Name) - userIDLength + 1 {
-		if id := r.Name[i : i+userIDLength]; vs.tx.raw(bucketUsers, []byte(id)) != nil {
+	for i := range len(r.Name) - spec.UserIDLength + 1 {
+		if id := r.Name[i : i+spec.UserIDLength]; vs.tx.raw(bucketUsers, []byte(id)) != nil {
 			return id, nil
 		}
 	}
@@ -59,7 +60,7 @@ func (vs *Volumes) visitorOf(r VolumeRef, h *volumeHome) (string, error) {
 		for _, v := range c.Volumes {
 			literal = literal || v.Name == r.Name
 			// "w-{user}2" of a link's first visitor reads like "w-{user}" of its twelfth. The first is more likely.
-			id := v.visitorIn(r.Name)
+			id := v.VisitorIn(r.Name)
 			if id != "" && visitorID.FindString(id) == id && (matched == "" || len(id) < len(matched)) {
 				matched = id
 			}
@@ -88,7 +89,7 @@ func (vs *Volumes) CheckMounts(c *Container) error {
 		if err != nil {
 			return err
 		}
-		if v.perVisitor() || h.Node == "" && c.namesOwnVisitor(v.Name) {
+		if v.Personal() || h.Node == "" && c.namesOwnVisitor(v.Name) {
 			continue
 		}
 		visitor, err := vs.visitorOf(r, &h)
@@ -97,7 +98,7 @@ func (vs *Volumes) CheckMounts(c *Container) error {
 		}
 		if visitor != "" && visitor != c.Visitor {
 			return fault.Field("volumes", "The volume "+v.Name+" is personal, so only its owner's instances can "+
-				"mount it. Choose another name, or use "+UserPlaceholder+" with per-user instances.")
+				"mount it. Choose another name, or use "+spec.UserPlaceholder+" with per-user instances.")
 		}
 	}
 	return nil
@@ -156,9 +157,9 @@ func (vs *Volumes) Describe(r VolumeRef) (v VolumeInfo, err error) {
 	if err != nil {
 		return v, err
 	}
-	mounts := func(named Volume) bool {
+	mounts := func(named spec.VolumeMount) bool {
 		if visitor != "" {
-			return named.visitorIn(r.Name) == visitor
+			return named.VisitorIn(r.Name) == visitor
 		}
 		return named.Name == r.Name
 	}
@@ -244,7 +245,7 @@ func (vs *Volumes) Fate(c *Container, with ...string) (fate VolumeFate, err erro
 		switch {
 		case err != nil:
 			return fate, err
-		case named.perVisitor() || v.Personal():
+		case named.Personal() || v.Personal():
 			fate.Personal = append(fate.Personal, v.Name)
 		case c.Of != "" || slices.ContainsFunc(v.Containers, stays) || !vs.deletable(&v):
 			fate.Kept = append(fate.Kept, v.Name)

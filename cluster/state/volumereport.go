@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 )
 
 var bucketVolumesAwaited = bucket("volumes_awaited") // id of each node that has not reported since a restore → 1
@@ -16,12 +17,12 @@ const (
 	// maxVolumeChanges limits the volumes in one VolumesReported.
 	maxVolumeChanges = 200
 	// maxReportedName leaves room for the id of a link's visitor, which is longer than that of a user.
-	maxReportedName = MaxVolumeName + 16
+	maxReportedName = spec.MaxVolumeName + 16
 )
 
 func (r VolumeRef) valid() bool {
-	return len(r.Project) <= userIDLength && volumeName.MatchString(r.Project) &&
-		len(r.Name) <= maxReportedName && volumeName.MatchString(r.Name)
+	return len(r.Project) <= spec.UserIDLength && spec.VolumeName.MatchString(r.Project) &&
+		len(r.Name) <= maxReportedName && spec.VolumeName.MatchString(r.Name)
 }
 
 // VolumeRecordsRestored marks the volume records as outdated, because they come from a backup. No volume is created

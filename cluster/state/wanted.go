@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -46,7 +47,7 @@ func (c *ActionWanted) apply(tx *Tx) (any, error) {
 		return false, errTooManyPending
 	}
 	if c.Action == Delete && cont.Node == "" {
-		return true, errors.Join(cont.remove(tx), cont.tendOf(tx, c.At)) // an instance that no Docker host has
+		return true, errors.Join(cont.remove(tx), cont.reconcileContainer(tx, c.At)) // an instance that no Docker host has
 	}
 	before := cont
 	last := cont.Action
@@ -81,7 +82,7 @@ func (c *ActionWanted) apply(tx *Tx) (any, error) {
 		return false, err
 	}
 	tx.touch(TopicPending)
-	return true, errors.Join(cont.save(tx), cont.tendOf(tx, c.At))
+	return true, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.At))
 }
 
 // RetriesForgiven begins the count of a container's retries anew, because it has run for a while. It is only valid for
@@ -123,7 +124,7 @@ func (c *RetriesGivenUp) apply(tx *Tx) (any, error) {
 		Time:    c.At,
 		Level:   Severe,
 		Process: ProcessTask,
-		Text:    "Given up after " + itoa(cont.Retries) + " of " + itoa(cont.MaxRetries) + " retries. " + remedy + " the container to have it tried again.",
+		Text:    "Given up after " + strconv.Itoa(cont.Retries) + " of " + strconv.Itoa(cont.MaxRetries) + " retries. " + remedy + " the container to have it tried again.",
 	}
 	return true, errors.Join(cont.log(tx, line), cont.save(tx), cont.noticeFailure(tx, c.At))
 }
@@ -182,7 +183,7 @@ type ContainersBusy struct {
 
 func (c *ContainersBusy) apply(tx *Tx) (any, error) {
 	if len(c.Containers) > MaxBusy {
-		return nil, fault.New(fault.Invalid, "More than "+itoa(MaxBusy)+" containers in one command.")
+		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxBusy)+" containers in one command.")
 	}
 	for _, id := range c.Containers {
 		_, known, err := tx.Instance(id)

@@ -9,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/usage"
@@ -255,7 +256,7 @@ func (a *API) listContainers(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	views = labelled(c, views, func(v *apps.ContainerView) *state.Spec { return &v.Spec })
+	views = labelled(c, views, func(v *apps.ContainerView) *spec.Spec { return &v.Spec })
 	return paged(c, views, func(v apps.ContainerView) (containerJSON, error) { return asJSON(v), nil })
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/managertest"
 )
@@ -23,7 +24,7 @@ import (
 // TestGolden compares a container that has every field with the form that clients of the original know, to the letter.
 func TestGolden(t *testing.T) {
 	s := newSite(t)
-	c := state.Container{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Project: s.Project, Spec: state.Spec{
+	c := state.Container{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Project: s.Project, Spec: spec.Spec{
 		Title:             "Shiny <1>",
 		Description:       "An app",
 		Repository:        "registry.example.org/lab/shiny",
@@ -37,14 +38,14 @@ func TestGolden(t *testing.T) {
 		Command:           "R -e 'run()'",
 		MaxRetries:        4,
 		InactivityDays:    8,
-		PullPolicy:        state.PullAlways,
+		PullPolicy:        spec.PullAlways,
 		SharedMemory:      1 << 30,
-		GPUs:              state.AllGPUs,
-		Volumes:           []state.Volume{{Name: "data", Path: "/data"}},
+		GPUs:              spec.AllGPUs,
+		Volumes:           []spec.VolumeMount{{Name: "data", Path: "/data"}},
 		Lifetime:          3600,
 		ReadOnlyRoot:      true,
 		Labels:            map[string]string{"team": "genomics", "stage": "test"},
-		Protocol:          state.HTTPS,
+		Protocol:          spec.HTTPS,
 		ForwardEmail:      true,
 		ShinyProxyHeaders: true,
 	}, Secrets: map[string][]byte{"B": []byte("sealed")}, CreatedAt: time.Date(2026, 1, 2, 3, 4, 5, 6000, time.UTC),
@@ -58,7 +59,7 @@ func TestGolden(t *testing.T) {
 // TestGoldenEmpty is the same for a container that has nothing it needn't have.
 func TestGoldenEmpty(t *testing.T) {
 	s := newSite(t)
-	c := state.Container{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Project: s.Project, Spec: state.Spec{
+	c := state.Container{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Project: s.Project, Spec: spec.Spec{
 		Title: "Plain", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7,
 	}, CreatedAt: time.Unix(0, 0), ModifiedAt: time.Unix(0, 0)}
 	s.Do(&state.ContainerCreated{Container: c, User: "owner"})
@@ -233,7 +234,7 @@ func TestPages(t *testing.T) {
 		at := base.Add(time.Duration(i) * time.Second)
 		_, err := s.Propose(context.Background(), &state.ContainerCreated{
 			Container: state.Container{ID: uuid.NewString(),
-				Project: s.Project, Spec: state.Spec{
+				Project: s.Project, Spec: spec.Spec{
 					Title: fmt.Sprint("App ", i), Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7,
 				}, CreatedAt: at, ModifiedAt: at},
 		})
@@ -304,7 +305,7 @@ func TestStartsAreBounded(t *testing.T) {
 	each(t, len(ids), func(i int) error {
 		ids[i] = uuid.NewString()
 		_, err := s.Propose(context.Background(), &state.ContainerCreated{Container: state.Container{ID: ids[i],
-			Project: s.Project, Spec: state.Spec{
+			Project: s.Project, Spec: spec.Spec{
 				Title: fmt.Sprint("App ", i), Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7,
 			}}})
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -32,7 +33,7 @@ func TestPatterns_AreCheckedBeforeTheyAreProposed(t *testing.T) {
 	s := newSite(t)
 	id, huge := s.Container("App"), strings.Repeat(".{1,1000}", 100)
 	for pattern, reason := range map[string]string{huge: "too complex", "(": "no regular expression"} {
-		body := `{"title":"New","repository":"nginx","tag":"1","instances":"` + string(state.PerUser) +
+		body := `{"title":"New","repository":"nginx","tag":"1","instances":"` + string(spec.PerUser) +
 			`","parameters":{"p":"text ` + pattern + `"}}`
 		for path, method := range map[string]string{
 			"/containers/api/create/" + s.Project: "POST",
@@ -46,7 +47,7 @@ func TestPatterns_AreCheckedBeforeTheyAreProposed(t *testing.T) {
 	}
 
 	c, _ := s.Read(id)
-	c.Instances, c.Parameters = state.PerUser, map[string]string{"p": "text " + huge}
+	c.Instances, c.Parameters = spec.PerUser, map[string]string{"p": "text " + huge}
 	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: time.Now()})
 	got := s.as("owner").send("PATCH", "/containers/api/update/"+id, `{"title":"Renamed"}`)
 	require.Equal(t, http.StatusOK, got.status, "a stored pattern blocks no other change: %s", got.body)

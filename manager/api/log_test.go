@@ -24,7 +24,7 @@ func (s *site) writes(id string, from int64, lines ...state.LogEntry) (to int64)
 	c, _ := s.Read(id)
 	at := func(n int64) (cursor state.Cursor) {
 		if n > 0 {
-			cursor.Stdout = state.Place{Time: n, Count: 1}
+			cursor.Stdout = state.LogPosition{Time: n, Count: 1}
 		}
 		return cursor
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 )
 
 // pageSize is how many objects one page has; SODAR's default.
@@ -84,7 +84,7 @@ var labelQuery = query{"label", "string", "only those with this label: name=valu
 	"several times, all must fit"}
 
 // labelled leaves out of a list what lacks a label that the request names.
-func labelled[T any](c *fiber.Ctx, list []T, spec func(*T) *state.Spec) []T {
+func labelled[T any](c *fiber.Ctx, list []T, spec func(*T) *spec.Spec) []T {
 	wanted := slices.Compact(slices.Sorted(slices.Values(listQuery(c)["label"]))) // repeats would be tested per row
 	return slices.DeleteFunc(list, func(one T) bool {
 		return slices.ContainsFunc(wanted, func(label string) bool { return !spec(&one).Labelled(label) })

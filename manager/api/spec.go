@@ -6,20 +6,20 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/gofiber/fiber/v2"
+	"kiosc/cluster/spec"
 
-	"kiosc/cluster/state"
+	"github.com/gofiber/fiber/v2"
 )
 
 // specJSON stands for the fields that containers and templates have in common, in the schema and, by withSpec, in JSON.
 type specJSON struct {
-	Of *state.Spec `json:"-"`
+	Of *spec.Spec `json:"-"`
 }
 
 var specType = reflect.TypeFor[specJSON]()
 
 // withSpec is the JSON of an object with the fields of a definition behind its own.
-func withSpec(own any, spec specJSON) ([]byte, error) {
+func withSpec(own any, fields specJSON) ([]byte, error) {
 	var out bytes.Buffer
 	enc := json.NewEncoder(&out)
 	enc.SetEscapeHTML(false)
@@ -27,9 +27,9 @@ func withSpec(own any, spec specJSON) ([]byte, error) {
 		return nil, err
 	}
 	out.Truncate(bytes.LastIndexByte(out.Bytes(), '}'))
-	for _, f := range state.SpecFields {
+	for _, f := range spec.Fields {
 		out.WriteString(`,"` + f.Name + `":`)
-		if err := enc.Encode(f.Value.JSON(spec.Of)); err != nil {
+		if err := enc.Encode(f.Value.JSON(fields.Of)); err != nil {
 			return nil, err
 		}
 	}
@@ -40,7 +40,7 @@ func withSpec(own any, spec specJSON) ([]byte, error) {
 // specProperties are the schemas of the fields.
 func (s *schemas) specProperties() (properties object, names []string) {
 	properties = make(object)
-	for _, f := range state.SpecFields {
+	for _, f := range spec.Fields {
 		properties[f.Name] = s.typed(f.Value.Type)
 		names = append(names, f.Name)
 	}
@@ -50,8 +50,8 @@ func (s *schemas) specProperties() (properties object, names []string) {
 // changed reads what a request makes of the definition of a container or template. A PATCH changes what it names; a PUT
 // may not leave out what is required, and gives the rest its defaults. seen is the version that the change is based on:
 // that of modified, which is the present one, unless the request names another in date_modified.
-func (a *API) changed(c *fiber.Ctx, in *input, now state.Spec, modified time.Time,
-	required ...string) (spec state.Spec, seen time.Time, err error) {
+func (a *API) changed(c *fiber.Ctx, in *input, now spec.Spec, modified time.Time,
+	required ...string) (spec spec.Spec, seen time.Time, err error) {
 	if c.Method() == fiber.MethodPut {
 		now = a.service.Apps.NewSpec()
 		in.require(required...)
@@ -65,8 +65,8 @@ func (a *API) changed(c *fiber.Ctx, in *input, now state.Spec, modified time.Tim
 
 // spec reads what a client may say of a container or template. What it leaves out stays as it is in s, and what is
 // Kiosc's to say, such as state or container_id, is ignored.
-func (in *input) spec(s state.Spec) state.Spec {
-	for _, f := range state.SpecFields {
+func (in *input) spec(s spec.Spec) spec.Spec {
+	for _, f := range spec.Fields {
 		raw, given := in.raw[f.Name]
 		if !given {
 			continue

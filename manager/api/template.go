@@ -5,6 +5,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -133,7 +134,7 @@ func (a *API) listTemplates(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return renderTemplates(c, labelled(c, views, func(v *apps.TemplateView) *state.Spec { return &v.Spec }))
+	return renderTemplates(c, labelled(c, views, func(v *apps.TemplateView) *spec.Spec { return &v.Spec }))
 }
 
 func renderTemplates(c *fiber.Ctx, views []apps.TemplateView) error {
@@ -154,7 +155,7 @@ func (a *API) showTemplate(c *fiber.Ctx, actor auth.Actor) error {
 
 func (a *API) createTemplate(c *fiber.Ctx, actor auth.Actor) error {
 	project := id(c, "project") // empty for the site
-	spec, err := read(c, func(in *input) state.Spec { return in.spec(a.service.Apps.NewSpec()) }, "title")
+	spec, err := read(c, func(in *input) spec.Spec { return in.spec(a.service.Apps.NewSpec()) }, "title")
 	if err != nil {
 		return err
 	}

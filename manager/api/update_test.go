@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -38,8 +39,8 @@ func TestPatchChangesWhatItNames(t *testing.T) {
 	}
 	after, _ := s.Read(m.UUID)
 	require.Equal(t, before.Secrets, after.Secrets, "a value that reads <masked> is kept")
-	require.Equal(t, []state.Volume{{Name: "a", Path: "/a"}, {Name: "b", Path: "/b"}}, after.Volumes)
-	require.Equal(t, state.AllGPUs, after.GPUs)
+	require.Equal(t, []spec.VolumeMount{{Name: "a", Path: "/a"}, {Name: "b", Path: "/b"}}, after.Volumes)
+	require.Equal(t, spec.AllGPUs, after.GPUs)
 	require.Contains(t, s.as("owner").send("GET", "/containers/api/logs/"+m.UUID, "").body, "Updated [API]")
 }
 
@@ -124,7 +125,7 @@ func TestUpdate_Rights(t *testing.T) {
 // TestUpdate_AfterTheSitesMaximumWasLowered has a container and a template from when apps could be unused for 30 days.
 func TestUpdate_AfterTheSitesMaximumWasLowered(t *testing.T) {
 	s := newSite(t)
-	old := state.Spec{Title: "Old", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 30}
+	old := spec.Spec{Title: "Old", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 30}
 	container, template := uuid.NewString(), uuid.NewString()
 	s.Do(&state.ContainerCreated{Container: state.Container{ID: container, Project: s.Project, Spec: old}})
 	s.Do(&state.TemplateCreated{Template: state.Template{ID: template, Project: s.Project, Spec: old}})

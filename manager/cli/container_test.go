@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/cli"
 	"kiosc/manager/managertest"
@@ -269,7 +270,7 @@ func TestContainerInstances(t *testing.T) {
 	app := s.Container("Notebook")
 	require.Equal(t, "UUID  STATUS  NODE  OWNER  VISITORS\n", s.ok("container", "instances", "Notebook"))
 	c, _ := s.Read(app)
-	c.Instances = state.PerUser
+	c.Instances = spec.PerUser
 	s.Do(&state.ContainerUpdated{Container: app, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: time.Now()})
 	own := s.Do(&state.InstanceWanted{Container: app, ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", User: s.Users["guest"],
 		UserName: "guest", Time: time.Now().UTC()}).(state.Container)

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"kiosc/cluster/spec"
+
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
-
-	"kiosc/cluster/state"
 )
 
 // container is what the commands read of a container.
@@ -35,7 +35,7 @@ type container struct {
 func (c *container) id() string     { return c.UUID }
 func (c *container) path() []string { return c.titles }
 
-func (c *container) image() string { return state.ImageName(c.Repository, c.Tag) }
+func (c *container) image() string { return spec.ImageName(c.Repository, c.Tag) }
 
 // listContainers asks for all containers that may be seen, with their projects.
 func (c *client) listContainers(ctx context.Context) ([]*container, error) {

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/human"
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 )
 
-// specFlags are the flags of a command for the fields of a container or template, made from state.SpecFields.
+// specFlags are the flags of a command for the fields of a container or template, made from spec.Fields.
 type specFlags struct {
 	fields    []*specFlag
 	variables []string
@@ -25,7 +25,7 @@ type specFlags struct {
 
 // specFlag is the flag of one field. It reads what the form on the page reads.
 type specFlag struct {
-	state.SpecField
+	spec.Field
 	texts []string // as often as it was given
 }
 
@@ -42,9 +42,9 @@ func (f *specFlag) Set(text string) error {
 
 func (f *specFlag) Type() string {
 	switch {
-	case f.Value.Input == state.InputCheck:
+	case f.Value.Input == spec.InputCheck:
 		return "bool"
-	case f.Value.Input == state.InputNumber:
+	case f.Value.Input == spec.InputNumber:
 		return "int"
 	}
 	return "string"
@@ -59,15 +59,15 @@ func (f *specFlag) list() bool {
 // json is the value that the API takes.
 func (f *specFlag) json() (any, error) {
 	text := f.String()
-	if f.Value.Input == state.InputCheck {
+	if f.Value.Input == spec.InputCheck {
 		return text != "false", nil
 	}
 	if !human.ValidText(text) {
-		return nil, invalidText("--" + flagName(f.SpecField))
+		return nil, invalidText("--" + flagName(f.Field))
 	}
-	var spec state.Spec
+	var spec spec.Spec
 	if wrong := f.Value.SetText(&spec, text); wrong != "" {
-		return nil, wrongUsage("--" + flagName(f.SpecField) + ": " + wrong)
+		return nil, wrongUsage("--" + flagName(f.Field) + ": " + wrong)
 	}
 	value := f.Value.JSON(&spec)
 	if raw, err := json.Marshal(value); (err != nil || string(raw) == "null") && strings.TrimSpace(text) != "" {
@@ -77,18 +77,18 @@ func (f *specFlag) json() (any, error) {
 }
 
 // flagName is the field's name in the API as a flag.
-func flagName(f state.SpecField) string { return strings.ReplaceAll(f.Name, "_", "-") }
+func flagName(f spec.Field) string { return strings.ReplaceAll(f.Name, "_", "-") }
 
 func (f *specFlags) add(cmd *cobra.Command) {
-	for _, field := range state.SpecFields {
-		one := &specFlag{SpecField: field}
+	for _, field := range spec.Fields {
+		one := &specFlag{Field: field}
 		f.fields = append(f.fields, one)
 		help := field.Help
 		if help == "" {
 			help = field.About
 		}
 		flag := cmd.Flags().VarPF(one, flagName(field), "", strings.ReplaceAll(help, "`", ""))
-		if field.Value.Input == state.InputCheck {
+		if field.Value.Input == spec.InputCheck {
 			flag.NoOptDefVal = "true"
 		}
 	}
@@ -113,7 +113,7 @@ func (f *specFlags) body(cmd *cobra.Command, now map[string]json.RawMessage) (ma
 		copyFields(in, from)
 	}
 	for _, one := range f.fields {
-		if !cmd.Flags().Changed(flagName(one.SpecField)) {
+		if !cmd.Flags().Changed(flagName(one.Field)) {
 			continue
 		}
 		value, err := one.json()
@@ -165,7 +165,7 @@ func (f *specFlags) addVariables(in map[string]any, now map[string]json.RawMessa
 
 // copyFields adds the fields of a container or template, and nothing else of it.
 func copyFields(to map[string]any, from map[string]json.RawMessage) {
-	for _, field := range state.SpecFields {
+	for _, field := range spec.Fields {
 		if value, given := from[field.Name]; given {
 			to[field.Name] = value
 		}
@@ -190,10 +190,10 @@ func readObject(cmd *cobra.Command, file string) (object map[string]json.RawMess
 
 // specRows are the fields of a container or template for people, without those that are empty.
 func specRows(raw map[string]json.RawMessage) (rows [][]string) {
-	var spec state.Spec
-	for _, field := range state.SpecFields {
-		field.Value.SetJSON(&spec, func(v any) bool { return json.Unmarshal(raw[field.Name], v) == nil })
-		if text := field.Value.Text(&spec); text != "" {
+	var def spec.Spec
+	for _, field := range spec.Fields {
+		field.Value.SetJSON(&def, func(v any) bool { return json.Unmarshal(raw[field.Name], v) == nil })
+		if text := field.Value.Text(&def); text != "" {
 			rows = append(rows, []string{field.Label, text})
 		}
 	}

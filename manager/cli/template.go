@@ -5,9 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"kiosc/cluster/state"
 	"net/http"
 	"strings"
+
+	"kiosc/cluster/spec"
 
 	"github.com/spf13/cobra"
 )
@@ -84,7 +85,7 @@ func newTemplateList() *cobra.Command {
 		for i, t := range all {
 			raw[i] = t.raw
 			rows = append(rows, []string{strings.Join(t.titles, titleSeparator), short(t.UUID),
-				orDash(state.ImageName(t.Repository, t.Tag))})
+				orDash(spec.ImageName(t.Repository, t.Tag))})
 		}
 		if c.asJSON {
 			return printList(cmd.OutOrStdout(), raw)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/pki"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service"
@@ -104,7 +105,7 @@ func (s *Site) Containers(n int) []string {
 
 func (s *Site) newContainer(title string) *state.ContainerCreated {
 	at := time.Now().UTC()
-	c := state.Container{ID: uuid.NewString(), Project: s.Project, CreatedAt: at, ModifiedAt: at, Spec: state.Spec{
+	c := state.Container{ID: uuid.NewString(), Project: s.Project, CreatedAt: at, ModifiedAt: at, Spec: spec.Spec{
 		Title:          title,
 		Repository:     "nginx",
 		Tag:            "latest",
@@ -133,8 +134,8 @@ func (s *Site) OwnInstance(container, user string) string {
 	c, ok := s.Read(container)
 	require.True(s.T, ok)
 	now := time.Now().UTC()
-	if c.Instances != state.PerUser {
-		c.Instances = state.PerUser
+	if c.Instances != spec.PerUser {
+		c.Instances = spec.PerUser
 		s.Do(&state.ContainerUpdated{Container: container, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: now})
 	}
 	own := s.Do(&state.InstanceWanted{Container: container, ID: uuid.NewString(), User: s.Users[user], UserName: user,

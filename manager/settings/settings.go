@@ -27,7 +27,7 @@ import (
 	"kiosc/agent"
 	"kiosc/agent/engine"
 	"kiosc/cluster/blob/s3"
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 	"kiosc/manager"
 	"kiosc/manager/external/mail"
 	"kiosc/manager/service/site"
@@ -233,7 +233,7 @@ func (v *Values) Shown() (list []site.Setting) {
 			Title:    s.Value.title,
 		}
 		if s.Value.secret && one.Value != "" {
-			one.Value = state.Masked
+			one.Value = spec.Masked
 		}
 		list = append(list, one)
 	}

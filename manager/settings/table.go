@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/pki"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/control/lifecycle"
@@ -226,7 +227,7 @@ func (v *Values) table() []Section {
 		About: "A change holds from an app's next start.",
 		Settings: []Setting{
 			{"KIOSC_DOCKER_MAX_INACTIVITY", "max-inactivity", Site,
-				number(&m.Site.MaxInactivityDays, apps.DefaultMaxInactivity, 1, state.MaxInactivity).
+				number(&m.Site.MaxInactivityDays, apps.DefaultMaxInactivity, 1, spec.MaxInactivity).
 					titled("Maximum days of inactivity"),
 				"Days that an app may be unused at most before it is stopped."},
 			{"KIOSC_DOCKER_ACTION_MIN_DELAY", "action-min-delay", Site,

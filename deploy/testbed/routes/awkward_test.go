@@ -20,7 +20,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"kiosc/cluster/human"
-	"kiosc/cluster/state"
+	"kiosc/cluster/spec"
 	"kiosc/deploy/testbed/routes"
 )
 
@@ -132,7 +132,7 @@ func (s *sweep) values(route routes.Route, field routes.Field) []string {
 // repeated reports whether many routes share the code for a field, so that the quick mode can spread the values over
 // them. The routes that create a container still get all values.
 func repeated(route routes.Route, field routes.Field) bool {
-	ofSpec := slices.ContainsFunc(state.SpecFields, func(f state.SpecField) bool { return f.Name == field.Name })
+	ofSpec := slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return f.Name == field.Name })
 	return field.In == routes.InHeader || field.Name == "csrf_token" ||
 		ofSpec && otherSpecRoutes.MatchString(route.Path)
 }

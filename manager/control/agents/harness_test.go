@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/agents"
@@ -74,7 +75,7 @@ func (f *fixture) runs(id string, host *memory.Host) {
 	f.Helper()
 	f.Do(&state.ContainerCreated{
 		User: "ana",
-		Container: state.Container{ID: id, Project: "p1", CreatedAt: time.Now().UTC(), Spec: state.Spec{
+		Container: state.Container{ID: id, Project: "p1", CreatedAt: time.Now().UTC(), Spec: spec.Spec{
 			Title:          "App " + id,
 			Repository:     "nginx",
 			Tag:            "1",

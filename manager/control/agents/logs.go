@@ -172,5 +172,5 @@ func toWire(c state.Cursor) wire.Cursor {
 }
 
 func fromWire(c wire.Cursor) state.Cursor {
-	return state.Cursor{Stdout: state.Place(c.Stdout), Stderr: state.Place(c.Stderr)}
+	return state.Cursor{Stdout: state.LogPosition(c.Stdout), Stderr: state.LogPosition(c.Stderr)}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest/memory"
@@ -82,7 +83,7 @@ func TestDrain_LeavesWhatFitsNowhereElse(t *testing.T) {
 		d1.Connect(f.m1.Manager)
 		d2.Connect(f.m1.Manager)
 		f.Do(&state.NodeLabelled{Node: "d1", Set: map[string]string{"gpu": "true"}})
-		f.container("c1", func(s *state.Spec) { s.Constraints = []string{"node.labels.gpu == true"} })
+		f.container("c1", func(s *spec.Spec) { s.Constraints = []string{"node.labels.gpu == true"} })
 		memory.Pass(time.Second)
 		f.Do(&state.NodeAvailabilitySet{Node: "d1", Availability: state.Draining})
 		memory.Pass(time.Minute)

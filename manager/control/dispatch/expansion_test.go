@@ -6,13 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
 func TestStart_FailsIfPlaceholdersExpandTooFar(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
-		f.ordered("c1", func(s *state.Spec) {
-			s.Path = strings.Repeat("p", state.MaxPath)
+		f.ordered("c1", func(s *spec.Spec) {
+			s.Path = strings.Repeat("p", spec.MaxPath)
 			s.Command = strings.Repeat("__KIOSC_URL_PREFIX__", 1600)
 			s.Environment = []byte(`{"A": "` + strings.Repeat("__KIOSC_URL_PREFIX__", 6500) + `"}`)
 		}, nil)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/dispatch"
@@ -258,7 +259,7 @@ func TestFailover_KeepsTheImage(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		d1, d2 := f.Host("d1"), f.Host("d2")
 		one := d1.Connect(f.m1.Manager)
-		f.container("c1", func(s *state.Spec) { s.PullPolicy = state.PullAlways })
+		f.container("c1", func(s *spec.Spec) { s.PullPolicy = spec.PullAlways })
 		memory.Pass(time.Second)
 		f.requireOn(d1, "c1")
 		var ordered wire.Spec

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/dispatch"
@@ -88,7 +89,7 @@ func (l *leader) lead() {
 }
 
 // container makes a container of the project, and asks for its start.
-func (f *fixture) container(id string, change func(*state.Spec)) {
+func (f *fixture) container(id string, change func(*spec.Spec)) {
 	f.Helper()
 	synctest.Wait() // otherwise the placement depends on which host finishes connecting first
 	f.made(id, change)
@@ -96,14 +97,14 @@ func (f *fixture) container(id string, change func(*state.Spec)) {
 }
 
 // made makes a container that was never started.
-func (f *fixture) made(id string, change func(*state.Spec)) {
+func (f *fixture) made(id string, change func(*spec.Spec)) {
 	f.Helper()
 	f.madeWith(id, change, nil)
 }
 
-func (f *fixture) madeWith(id string, change func(*state.Spec), secrets map[string][]byte) {
+func (f *fixture) madeWith(id string, change func(*spec.Spec), secrets map[string][]byte) {
 	f.Helper()
-	spec := state.Spec{
+	spec := spec.Spec{
 		Title:          "App " + id,
 		Repository:     "nginx",
 		Tag:            "1",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest/memory"
@@ -286,7 +287,7 @@ func TestWithdrawal_WaitsForTheInventoryOfANewStream(t *testing.T) {
 		first := f.nextOrders(link)
 		require.NoError(t, wire.Write(first, &wire.Inventory{}))
 		f.Do(&state.NodeLabelled{Node: "d1", Set: map[string]string{"here": "true"}})
-		f.container("c1", func(s *state.Spec) { s.Constraints = []string{"node.labels.here == true"} })
+		f.container("c1", func(s *spec.Spec) { s.Constraints = []string{"node.labels.here == true"} })
 		memory.Pass(time.Second)
 		require.Equal(t, "d1", f.read("c1").Node)
 

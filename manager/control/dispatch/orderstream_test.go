@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest/memory"
@@ -102,7 +103,7 @@ func TestSilentHost(t *testing.T) {
 				f.Do(&state.NodeLabelled{Node: "d2", Set: map[string]string{"well": "true"}})
 				memory.Pass(time.Second)
 				for i := range 3 {
-					f.container(fmt.Sprint("c", i), func(s *state.Spec) {
+					f.container(fmt.Sprint("c", i), func(s *spec.Spec) {
 						s.Constraints = []string{"node.labels.well == true"}
 					})
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest/memory"
@@ -21,7 +22,7 @@ const gib = 1 << 30
 func TestPlace_CountsWhatWasDecidedBefore(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		for i := range 4 { // each takes more than half of a host
-			f.container(fmt.Sprint("c", i), func(s *state.Spec) { s.ReservedMilliCPUs = 9000 })
+			f.container(fmt.Sprint("c", i), func(s *spec.Spec) { s.ReservedMilliCPUs = 9000 })
 		}
 		memory.Pass(time.Second)
 		text, percent := f.m1.Progress("c0")
@@ -56,7 +57,7 @@ func TestPlace_KeepsToConditions(t *testing.T) {
 		d1.Connect(f.m1.Manager)
 		d2.Connect(f.m1.Manager)
 		f.Do(&state.NodeLabelled{Node: "d2", Set: map[string]string{"gpu": "true"}})
-		onGPU := func(s *state.Spec) { s.Constraints = []string{"node.labels.gpu == true"} }
+		onGPU := func(s *spec.Spec) { s.Constraints = []string{"node.labels.gpu == true"} }
 		for i := range 3 {
 			f.container(fmt.Sprint("c", i), onGPU)
 		}
@@ -73,7 +74,7 @@ func TestRestart_LeavesAHostThatDoesNotFit(t *testing.T) {
 		d1, d2 := f.Host("d1"), f.Host("d2")
 		d1.Connect(f.m1.Manager)
 		f.Do(&state.NodeLabelled{Node: "d1", Set: map[string]string{"gpu": "true"}})
-		f.container("c1", func(s *state.Spec) { s.Constraints = []string{"node.labels.gpu == true"} })
+		f.container("c1", func(s *spec.Spec) { s.Constraints = []string{"node.labels.gpu == true"} })
 		memory.Pass(time.Second)
 		d2.Connect(f.m1.Manager)
 		f.act("c1", state.Restart)
@@ -215,7 +216,7 @@ func TestVolumes_KeepAContainerOnTheirHost(t *testing.T) {
 			}
 		}
 		d1.Connect(f.m1.Manager)
-		withData := func(s *state.Spec) { s.Volumes = []state.Volume{{Name: "data", Path: "/data"}} }
+		withData := func(s *spec.Spec) { s.Volumes = []spec.VolumeMount{{Name: "data", Path: "/data"}} }
 		f.container("c1", withData)
 		memory.Pass(time.Second)
 		f.container("c2", nil)
@@ -240,7 +241,7 @@ func TestDataMounts_GoToHostsThatKnowThem(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		f.Do(&state.DataMountSet{Mount: state.DataMount{Name: "genomes", Source: "/srv/genomes", Writable: true}})
 		f.Do(&state.DataMountGiven{Name: "genomes", Project: "p1"})
-		named := func(s *state.Spec) { s.DataMounts = []state.MountedData{{Mount: "genomes", Path: "/data"}} }
+		named := func(s *spec.Spec) { s.DataMounts = []spec.MountedData{{Mount: "genomes", Path: "/data"}} }
 		old, d2 := f.Host("old"), f.Host("d2")
 		session := old.Connect(f.m1.Manager)
 		f.container("c1", named)
@@ -285,7 +286,7 @@ func TestAnOrderThatCanNotBeMade(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		d1 := f.Host("d1")
 		d1.Connect(f.m1.Manager)
-		secret := func(s *state.Spec) { s.SecretKeys, s.Environment = []string{"KEY"}, []byte(`{"KEY": "<masked>"}`) }
+		secret := func(s *spec.Spec) { s.SecretKeys, s.Environment = []string{"KEY"}, []byte(`{"KEY": "<masked>"}`) }
 		f.madeWith("a", secret, map[string][]byte{"KEY": []byte("damaged")})
 		f.act("a", state.Start)
 		f.container("b", nil)
@@ -328,7 +329,7 @@ func TestPlace_OvertakenByAReport(t *testing.T) {
 		f.Do(&state.NodeLabelled{Node: "d1", Set: map[string]string{"gpu": "true"}})
 		stream := f.orders("d1", f.m1)
 		require.NoError(t, wire.Write(stream, &wire.Inventory{}))
-		f.container("c1", func(s *state.Spec) { s.Constraints = []string{"node.labels.gpu == true"} })
+		f.container("c1", func(s *spec.Spec) { s.Constraints = []string{"node.labels.gpu == true"} })
 		memory.Pass(time.Second)
 		d2 := f.Host("d2")
 		f.Do(&state.NodeLabelled{Node: "d2", Set: map[string]string{"gpu": "true"}})

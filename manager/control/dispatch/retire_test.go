@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/dispatch"
@@ -32,7 +33,7 @@ func TestReplacedInstances_WaitForTheirVisitors(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		d1 := f.Host("d1")
 		d1.Connect(f.m1.Manager)
-		f.container("c1", func(s *state.Spec) { s.Replicas = 2 })
+		f.container("c1", func(s *spec.Spec) { s.Replicas = 2 })
 		memory.Pass(time.Second)
 		before := f.instances("c1")
 		require.Len(t, before, 2)

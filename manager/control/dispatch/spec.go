@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -25,11 +26,11 @@ func placeholders(c *state.Container, v *visitor, appsAtRoot bool) *strings.Repl
 	pairs := []string{"__KIOSC_URL_PREFIX__", root + "/" + c.Path, "__KIOSC_BASE_URL__", root + "/",
 		"__KIOSC_ROOT_PATH__", root}
 	if v != nil && v.name != "" {
-		pairs = append(pairs, state.UserPlaceholder, v.name)
+		pairs = append(pairs, spec.UserPlaceholder, v.name)
 	}
 	if v != nil {
 		for name, value := range v.values {
-			pairs = append(pairs, state.ParameterPlaceholder(name), value)
+			pairs = append(pairs, spec.ParameterPlaceholder(name), value)
 		}
 	}
 	return strings.NewReplacer(pairs...)
@@ -120,7 +121,7 @@ func dataMounts(tx *state.Tx, c *state.Container) (list []wire.DataMount, err er
 	return list, err
 }
 
-func volumes(of []state.Volume) (list []wire.Volume) {
+func volumes(of []spec.VolumeMount) (list []wire.Volume) {
 	for _, v := range of {
 		list = append(list, wire.Volume{Name: v.Name, Path: v.Path})
 	}
@@ -171,12 +172,12 @@ func specOf(c *state.Container, v *visitor, key Opener, appsAtRoot bool, fileHos
 	if used, ok := c.ExactImage(); ok {
 		exact = &wire.ExactImage{ID: used.ID, Digest: used.Digest}
 	} else if c.PullsNew() {
-		pull = state.PullAlways
+		pull = spec.PullAlways
 	}
 	return wire.Spec{
 		Heartbeat:      heartbeat,
 		Ready:          ready(c),
-		TLS:            c.Protocol == state.HTTPS,
+		TLS:            c.Protocol == spec.HTTPS,
 		Project:        c.Project,
 		Image:          c.Image(),
 		Command:        command,
@@ -199,7 +200,7 @@ func specOf(c *state.Container, v *visitor, key Opener, appsAtRoot bool, fileHos
 // ready is where an instance is asked for its first answer that no visitor waits for. One that a visitor has alone is
 // asked by the visitor's page.
 func ready(c *state.Container) string {
-	if c.Of == "" || c.Visitor != "" || c.Protocol == state.H2C {
+	if c.Of == "" || c.Visitor != "" || c.Protocol == spec.H2C {
 		return ""
 	}
 	return "/"
@@ -211,7 +212,7 @@ func environment(c *state.Container, v *visitor, key Opener, places *strings.Rep
 	values := map[string]json.RawMessage{}
 	if c.Environment != nil {
 		var err error
-		if values, err = state.ParseEnvironment(c.Environment); err != nil {
+		if values, err = spec.ParseEnvironment(c.Environment); err != nil {
 			return nil, fmt.Errorf("reading the environment: %w", err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/dispatch"
@@ -27,7 +28,7 @@ func (plain) Open(sealed []byte, context string) ([]byte, error) {
 }
 
 // ordered starts a container with a specification, and returns what its host is ordered to start.
-func (f *fixture) ordered(id string, change func(*state.Spec), secrets map[string][]byte) (spec wire.Spec) {
+func (f *fixture) ordered(id string, change func(*spec.Spec), secrets map[string][]byte) (spec wire.Spec) {
 	f.Helper()
 	d1 := f.Host("d1")
 	d1.Ordered = func(o *wire.Order) { spec = o.Spec }
@@ -40,7 +41,7 @@ func (f *fixture) ordered(id string, change func(*state.Spec), secrets map[strin
 
 func TestEnvironmentReadsAsInTheOriginal(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
-		spec := f.ordered("c1", func(s *state.Spec) {
+		spec := f.ordered("c1", func(s *spec.Spec) {
 			s.Title, s.Port, s.Path, s.SecretKeys = "My app", 3838, "start", []string{"KEY"}
 			s.Environment = []byte(`{"TEXT": "a b", "URL": "x__KIOSC_URL_PREFIX__y", "LIST": ["A", "B", 1, 1.5, true, null],
 				"OBJECT": {"z": "it's", "a": {"deep": "say \"it's\"\n"}}, "YES": true, "NUMBER": 12, "UNSET": null,
@@ -70,7 +71,7 @@ func TestAppsAreToldTheirBaseURL(t *testing.T) {
 				f.m1.stop()
 				f.m1 = f.manager("m1", func(cfg *dispatch.Config) { cfg.AppsAtRoot = root == "" })
 				f.m1.lead()
-				spec := f.ordered("c1", func(s *state.Spec) {
+				spec := f.ordered("c1", func(s *spec.Spec) {
 					s.Path = "my start"
 					s.Environment = []byte(`{"URL": "x__KIOSC_URL_PREFIX__y", "BASE": "__KIOSC_BASE_URL__", "ROOT": "__KIOSC_ROOT_PATH__"}`)
 					s.Command = "run --url=__KIOSC_URL_PREFIX__ --base __KIOSC_BASE_URL__static --root-path " +
@@ -87,10 +88,10 @@ func TestAppsAreToldTheirBaseURL(t *testing.T) {
 }
 
 func TestAgentsHearWhatTheAppSpeaks(t *testing.T) {
-	for protocol, secure := range map[state.Protocol]bool{"": false, state.HTTPS: true} {
+	for protocol, secure := range map[spec.Protocol]bool{"": false, spec.HTTPS: true} {
 		t.Run(string(protocol), func(t *testing.T) {
 			run(t, func(t *testing.T, f *fixture) {
-				spec := f.ordered("c1", func(s *state.Spec) { s.Protocol, s.HeartbeatURL = protocol, "health" }, nil)
+				spec := f.ordered("c1", func(s *spec.Spec) { s.Protocol, s.HeartbeatURL = protocol, "health" }, nil)
 				require.Equal(t, secure, spec.TLS)
 				require.Equal(t, "/health", spec.Heartbeat)
 			})
@@ -100,7 +101,7 @@ func TestAgentsHearWhatTheAppSpeaks(t *testing.T) {
 
 func TestASecretOfAnotherContainerIsNotOpened(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
-		f.ordered("c2", func(s *state.Spec) {
+		f.ordered("c2", func(s *spec.Spec) {
 			s.SecretKeys, s.Environment = []string{"KEY"}, []byte(`{"KEY": "<masked>"}`)
 		},
 			map[string][]byte{"KEY": []byte("container-env\x00c1\x00KEY=\"s3cret\"")})
@@ -111,7 +112,7 @@ func TestASecretOfAnotherContainerIsNotOpened(t *testing.T) {
 
 func TestCommandIsSplitAsAShellWould(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
-		spec := f.ordered("c1", func(s *state.Spec) {
+		spec := f.ordered("c1", func(s *spec.Spec) {
 			s.Command, s.Labels = `run "two words" 'it''s' $HOME *`, map[string]string{"team": "genomics"}
 		}, nil)
 		require.Equal(t, []string{"run", "two words", "its", "$HOME", "*"}, spec.Command)
@@ -123,15 +124,15 @@ func TestCommandIsSplitAsAShellWould(t *testing.T) {
 // TestInstancesAreToldWhatWasChosen by variables and in the command, where each value is one argument.
 func TestInstancesAreToldWhatWasChosen(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
-		var spec wire.Spec
+		var got wire.Spec
 		d1 := f.Host("d1")
-		d1.Ordered = func(o *wire.Order) { spec = o.Spec }
+		d1.Ordered = func(o *wire.Order) { got = o.Spec }
 		d1.Connect(f.m1.Manager)
 		empty := sha256.Sum256(nil)
 		f.Do(&state.FileAdded{Content: state.UploadedContent{Upload: "u", Hash: empty[:]},
 			File: state.File{ID: "f1", Project: "p1", Name: "a b.tsv", ContentType: "text/plain"}})
-		f.made("c1", func(s *state.Spec) {
-			s.Instances = state.PerUser
+		f.made("c1", func(s *spec.Spec) {
+			s.Instances = spec.PerUser
 			s.Parameters = map[string]string{"set": "text", "table": "file"}
 			s.Command = "serve --set={p.set} {p.table} {user}"
 		})
@@ -139,7 +140,7 @@ func TestInstancesAreToldWhatWasChosen(t *testing.T) {
 			Values: map[string]string{"set": "a b; {user}", "table": "f1"}})
 		memory.Pass(time.Second)
 		const file = "http://kiosc-web:8080/containers/file/serve/f1/a%20b.tsv"
-		require.Equal(t, []string{"serve", "--set=a b; {user}", file, "ana"}, spec.Command)
-		require.Subset(t, spec.Env, []string{"KIOSC_P_SET=a b; {user}", "KIOSC_P_TABLE=" + file, "KIOSC_USER=ana"})
+		require.Equal(t, []string{"serve", "--set=a b; {user}", file, "ana"}, got.Command)
+		require.Subset(t, got.Env, []string{"KIOSC_P_SET=a b; {user}", "KIOSC_P_TABLE=" + file, "KIOSC_USER=ana"})
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest/memory"
@@ -73,7 +74,7 @@ func TestAHostWhereStartsFail(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		hosts := f.hosts(2, 1)
 		for i := range 3 {
-			f.container(fmt.Sprint("c", i), func(s *state.Spec) { s.ReservedMilliCPUs = 100 })
+			f.container(fmt.Sprint("c", i), func(s *spec.Spec) { s.ReservedMilliCPUs = 100 })
 			memory.Pass(time.Second)
 		}
 		require.Contains(t, strings.Join(f.m1.Dispatcher.Warnings()["d0"], ""),

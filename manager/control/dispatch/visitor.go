@@ -1,6 +1,9 @@
 package dispatch
 
-import "kiosc/cluster/state"
+import (
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+)
 
 // visitor is whom an instance is for, and what was chosen for it. Without a name it is for several visitors.
 type visitor struct {
@@ -41,7 +44,7 @@ func valuesOf(tx *state.Tx, c *state.Container, fileHost string) (map[string]str
 	values := make(map[string]string)
 	for _, p := range c.ParametersOf() {
 		value := c.Values[p.Name]
-		if p.Kind == state.FileParameter {
+		if p.Kind == spec.FileParameter {
 			file, _, err := tx.File(value)
 			if err != nil {
 				return nil, err
@@ -60,7 +63,7 @@ func (v *visitor) variables(instance string) map[string]string {
 	}
 	texts := map[string]string{"KIOSC_INSTANCE": instance}
 	for name, value := range v.values {
-		texts[state.ParameterVariable(name)] = value
+		texts[spec.ParameterVariable(name)] = value
 	}
 	if v.name != "" {
 		texts["KIOSC_USER"], texts["KIOSC_USER_EMAIL"], texts["KIOSC_USER_ROLE"] = v.name, v.email, v.role

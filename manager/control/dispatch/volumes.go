@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -92,7 +93,7 @@ func (s *orderStream) volumesFromStock(ctx context.Context) *wire.VolumeList {
 
 // storeRecreated announces the volumes that a start had to create although they should have existed.
 func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error {
-	if len(r.Recreated) == 0 || len(r.Recreated) > state.MaxVolumes || !s.d.hasLevel(state.VolumeReports) {
+	if len(r.Recreated) == 0 || len(r.Recreated) > spec.MaxVolumes || !s.d.hasLevel(state.VolumeReports) {
 		return nil
 	}
 	_, err := s.d.node.Propose(ctx, &state.VolumesReported{

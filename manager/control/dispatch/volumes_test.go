@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
@@ -14,10 +15,10 @@ import (
 
 var dataVolume = wire.VolumeRef{Project: "p1", Name: "data"}
 
-func mounting(names ...string) func(*state.Spec) {
-	return func(s *state.Spec) {
+func mounting(names ...string) func(*spec.Spec) {
+	return func(s *spec.Spec) {
 		for _, name := range names {
-			s.Volumes = append(s.Volumes, state.Volume{Name: name, Path: "/" + name})
+			s.Volumes = append(s.Volumes, spec.VolumeMount{Name: name, Path: "/" + name})
 		}
 	}
 }

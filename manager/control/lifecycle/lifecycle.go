@@ -218,7 +218,7 @@ func (c *Care) Sync(ctx context.Context) (summary string, err error) {
 func (c *Care) tend(ctx context.Context, now time.Time) error {
 	var ids []string
 	err := c.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
-		ids, err = tx.Untended(now)
+		ids, err = tx.Unreconciled(now)
 		return err
 	})
 	for _, id := range ids {

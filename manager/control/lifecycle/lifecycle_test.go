@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/managertest"
@@ -70,17 +71,17 @@ func ago(d time.Duration) time.Time { return time.Now().UTC().Add(-d) }
 
 // container makes one that an action led to a state some time ago.
 func (f *fixture) container(id string, action state.Action, to state.State, since time.Duration,
-	spec func(*state.Spec)) {
+	edit func(*spec.Spec)) {
 	f.Helper()
 	c := state.Container{
 		ID:        id,
 		Project:   "p1",
 		CreatedAt: ago(30 * day),
-		Spec: state.Spec{Title: "App " + id, Repository: "nginx", Tag: "1",
+		Spec: spec.Spec{Title: "App " + id, Repository: "nginx", Tag: "1",
 			Port: 80, Timeout: 60, MaxRetries: 3, InactivityDays: 7, HeartbeatURL: "health"},
 	}
-	if spec != nil {
-		spec(&c.Spec)
+	if edit != nil {
+		edit(&c.Spec)
 	}
 	f.node.Do(&state.ContainerCreated{Container: c, User: "ana"})
 	f.act(id, state.Start, state.Running, since)
@@ -271,7 +272,7 @@ func TestThereIsAnEndToRetries(t *testing.T) {
 	f.act("c1", state.Start, state.Failed, day)
 	require.Equal(t, "1 containers differ from their last action, 1 repeated", f.sync())
 
-	f.container("never", state.Start, state.Exited, day, func(s *state.Spec) { s.MaxRetries = 0 })
+	f.container("never", state.Start, state.Exited, day, func(s *spec.Spec) { s.MaxRetries = 0 })
 	require.Equal(t, "1 containers differ from their last action, 1 given up", f.sync())
 	require.NotContains(t, f.lastLine("never"), "Given up")
 }
@@ -359,7 +360,7 @@ func (f *fixture) visit(id string, since time.Duration) {
 
 func TestUnusedAppsAreStopped(t *testing.T) {
 	f := newFixture(t)
-	long := func(s *state.Spec) { s.InactivityDays = 3000 }
+	long := func(s *spec.Spec) { s.InactivityDays = 3000 }
 	f.container("never-visited", state.Start, state.Running, 8*day, nil)
 	f.container("young", state.Start, state.Running, 6*day, nil)
 	f.container("abandoned", state.Start, state.Running, 20*day, long)
@@ -407,7 +408,7 @@ func TestAppsInReviewGoOn(t *testing.T) {
 
 func TestAThresholdInMinutes(t *testing.T) {
 	f := newFixture(t)
-	half := func(s *state.Spec) { s.InactivityMinutes = 30 }
+	half := func(s *spec.Spec) { s.InactivityMinutes = 30 }
 	f.container("unused", state.Start, state.Running, 31*time.Minute, half)
 	f.container("used", state.Start, state.Running, time.Hour, half)
 	f.visit("used", 29*time.Minute)
@@ -422,7 +423,7 @@ func TestAThresholdInMinutes(t *testing.T) {
 
 func TestALifetimeEnds(t *testing.T) {
 	f := newFixture(t)
-	hour := func(s *state.Spec) { s.Lifetime = 3600 }
+	hour := func(s *spec.Spec) { s.Lifetime = 3600 }
 	f.container("old", state.Start, state.Running, 61*time.Minute, hour)
 	f.visit("old", 0)
 	f.used["old"] = 300
@@ -439,9 +440,9 @@ func TestALifetimeEnds(t *testing.T) {
 // TestInstancesOfVisitorsEnd has one that its visitor has left, one that is in use, and one that has failed.
 func TestInstancesOfVisitorsEnd(t *testing.T) {
 	f := newFixture(t)
-	f.node.Do(&state.FeatureLevelReached{Level: state.OwnInstances})
-	f.node.Do(&state.ContainerCreated{Container: state.Container{ID: "c1", Project: "p1", Spec: state.Spec{
-		Title: "Shiny", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7, Instances: state.PerUser,
+	f.node.Do(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	f.node.Do(&state.ContainerCreated{Container: state.Container{ID: "c1", Project: "p1", Spec: spec.Spec{
+		Title: "Shiny", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7, Instances: spec.PerUser,
 	}}})
 	for user, to := range map[string]state.State{"left": state.Running, "there": state.Running, "bad": state.Failed} {
 		f.node.Do(&state.UserCreated{User: state.User{ID: user, Name: user + "@LAB", Active: true}})

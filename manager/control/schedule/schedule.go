@@ -12,6 +12,7 @@ import (
 
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/human"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -125,8 +126,8 @@ func against(c Want, h Host) (kind Obstacle, text string) {
 		return Drained, n.Name + " is being drained."
 	}
 	for _, text := range c.Constraints {
-		constraint, err := state.ParseConstraint(text)
-		if err != nil || !constraint.Met(&n) {
+		constraint, err := spec.ParseConstraint(text)
+		if err != nil || !n.Meets(constraint) {
 			return Constraint, n.Name + " does not meet " + text + "."
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/schedule"
 )
@@ -57,22 +58,22 @@ func TestPick(t *testing.T) {
 		"the least reserved":     {hosts: []schedule.Host{host("a", busy), host("b", active(5))}, id: "b"},
 		"only connected ones":    {hosts: []schedule.Host{host("a", away), host("b", active(9))}, id: "b"},
 		"an exact fit": {
-			want:  state.Container{Spec: state.Spec{ReservedMilliCPUs: 500, ReservedMemory: 2 * gib}},
+			want:  state.Container{Spec: spec.Spec{ReservedMilliCPUs: 500, ReservedMemory: 2 * gib}},
 			hosts: []schedule.Host{host("a", busy)},
 			id:    "a",
 		},
 		"a label": {
-			want:  state.Container{Spec: state.Spec{Constraints: []string{"node.labels.gpu == true"}}},
+			want:  state.Container{Spec: spec.Spec{Constraints: []string{"node.labels.gpu == true"}}},
 			hosts: []schedule.Host{host("a", nil), host("b", gpu)},
 			id:    "b",
 		},
 		"not a label": {
-			want:  state.Container{Spec: state.Spec{Constraints: []string{"node.labels.gpu != true"}}},
+			want:  state.Container{Spec: spec.Spec{Constraints: []string{"node.labels.gpu != true"}}},
 			hosts: []schedule.Host{host("a", gpu), host("b", active(20))},
 			id:    "b",
 		},
 		"room for CPUs": {
-			want:  state.Container{Spec: state.Spec{ReservedMilliCPUs: 1000}},
+			want:  state.Container{Spec: spec.Spec{ReservedMilliCPUs: 1000}},
 			hosts: []schedule.Host{host("a", busy), host("b", nil)},
 			id:    "b",
 		},
@@ -107,13 +108,13 @@ func TestPick(t *testing.T) {
 				"host-b doesn't have the container's volumes"}},
 		"none that has ever been": {reasons: []string{"No Docker host has joined yet."}},
 		"none, host by host": {
-			want:  state.Container{Spec: state.Spec{Constraints: []string{"node.labels.gpu == true"}}},
+			want:  state.Container{Spec: spec.Spec{Constraints: []string{"node.labels.gpu == true"}}},
 			hosts: []schedule.Host{host("a", away), host("b", drained), host("c", down), host("d", nil)},
 			reasons: []string{"host-a is not connected", "host-b is being drained", "host-c is down",
 				"host-d does not meet node.labels.gpu == true"},
 		},
 		"no room": {
-			want: state.Container{Spec: state.Spec{ReservedMilliCPUs: 1500, ReservedMemory: 3 * gib}},
+			want: state.Container{Spec: spec.Spec{ReservedMilliCPUs: 1500, ReservedMemory: 3 * gib}},
 			hosts: []schedule.Host{host("a", busy),
 				host("b", func(h *schedule.Host) { h.Usage.MemoryBytes = 6 * gib })},
 			reasons: []string{"host-a has 0.5 of 4 CPUs left, and 1.5 are wanted.",
@@ -142,7 +143,7 @@ func TestALongListOfReasonsIsCut(t *testing.T) {
 }
 
 func TestAContainerMayStayWhereItsOwnShareFillsTheHost(t *testing.T) {
-	c := schedule.Want{Container: &state.Container{Spec: state.Spec{ReservedMilliCPUs: 4000}, Node: "a"}}
+	c := schedule.Want{Container: &state.Container{Spec: spec.Spec{ReservedMilliCPUs: 4000}, Node: "a"}}
 	full := host("a", func(h *schedule.Host) { h.Usage.MilliCPUs, h.Usage.Active = 4000, 1 })
 	require.NotEmpty(t, schedule.Against(c, full))
 	require.Empty(t, schedule.Against(c, schedule.Without(c, full)))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -36,7 +37,7 @@ func newBook(t *testing.T) *Book {
 				Container: state.Container{
 					ID:      id,
 					Project: "p1",
-					Spec: state.Spec{
+					Spec: spec.Spec{
 						Title:          id,
 						Repository:     "app",
 						Port:           80,
@@ -191,10 +192,10 @@ func TestOldFiguresCountFromWhenTheyWereRead(t *testing.T) {
 // TestAContainerCountsWithItsInstances has one with two replicas.
 func TestAContainerCountsWithItsInstances(t *testing.T) {
 	b := newBook(t)
-	c := state.Container{ID: "c4", Project: "p1", CreatedAt: t0, Spec: state.Spec{Title: "c4", Repository: "app", Port: 80,
+	c := state.Container{ID: "c4", Project: "p1", CreatedAt: t0, Spec: spec.Spec{Title: "c4", Repository: "app", Port: 80,
 		Timeout: 60, MaxRetries: 1, InactivityDays: 1, Replicas: 2}}
 	for _, command := range []state.Command{
-		&state.FeatureLevelReached{Level: state.OwnInstances},
+		&state.FeatureLevelReached{Level: spec.OwnInstances},
 		&state.ContainerCreated{Container: c},
 		&state.ActionRequested{Container: "c4", Action: state.Start, User: "ana", Time: t0},
 	} {

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/settings"
 )
@@ -257,13 +258,13 @@ func isSilent(above []ast.Node) bool {
 func inTables(t *testing.T) (words []string) {
 	t.Helper()
 	plain := func(text string) string { return strings.ReplaceAll(text, "`", "") }
-	for _, f := range state.SpecFields {
+	for _, f := range spec.Fields {
 		words = append(words, f.Label, plain(f.Help), plain(f.HelpInTemplate))
 		for _, o := range f.Value.Options {
 			words = append(words, o.Label)
 		}
 	}
-	for _, s := range state.Sections {
+	for _, s := range spec.Sections {
 		words = append(words, string(s))
 	}
 	for _, r := range state.Roles {

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
@@ -202,7 +203,7 @@ func (c *cell) container() string {
 		Project:    c.place.id,
 		CreatedAt:  at,
 		ModifiedAt: at,
-		Spec: state.Spec{Title: title(),
+		Spec: spec.Spec{Title: title(),
 			Repository: "nginx", Tag: "latest", Port: 80, Timeout: 60, MaxRetries: 5, InactivityDays: 7},
 	}
 	c.Do(&state.ContainerCreated{Container: made, User: "root"})

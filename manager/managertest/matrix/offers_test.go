@@ -123,7 +123,7 @@ func TestListsOfAllProjects(t *testing.T) {
 		}
 		w.Project = p.id
 		containers[p], templates[p] = w.Container("Listed"), uuid.NewString()
-		w.Do(&state.TemplateCreated{Template: state.Template{ID: templates[p], Project: p.id, Spec: spec()}})
+		w.Do(&state.TemplateCreated{Template: state.Template{ID: templates[p], Project: p.id, Spec: validSpec()}})
 	}
 	for _, name := range everybody {
 		callers := []who{w.newToken(name, state.ScopeRead, ""), w.newToken(name, state.ScopeOperate, "")}

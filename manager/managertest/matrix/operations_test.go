@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -81,8 +82,8 @@ func all() (list []operation) {
 	return list
 }
 
-func spec() state.Spec {
-	return state.Spec{
+func validSpec() spec.Spec {
+	return spec.Spec{
 		Title:          title(),
 		Repository:     "nginx",
 		Tag:            "latest",
@@ -160,14 +161,14 @@ var containerOperations = []operation{
 		pages: []string{"GET /containers/history/{container}"}},
 	{name: "create a container", right: auth.CreateContainer,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.CreateContainer(c.ctx, a, c.place.id, apps.ContainerInput{Spec: spec()})
+			_, err := c.Service.Apps.CreateContainer(c.ctx, a, c.place.id, apps.ContainerInput{Spec: validSpec()})
 			return err
 		},
 		rest:  []string{`POST /containers/api/create/{project} {"title":"{n}","repository":"nginx"}`},
 		pages: []string{"GET /containers/create/{project}", "POST /containers/create/{project} " + specForm}},
 	{name: "look for an image", right: auth.CreateContainer,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.FindImage(c.ctx, a, c.place.id, spec())
+			_, err := c.Service.Apps.FindImage(c.ctx, a, c.place.id, validSpec())
 			return err
 		},
 		pages: []string{"POST /containers/image/{project} repository=nginx&tag=latest"}},
@@ -175,7 +176,7 @@ var containerOperations = []operation{
 		call: func(c *cell, a auth.Actor) error {
 			now, err := c.Service.Apps.Container(auth.Operator(), c.id("container"))
 			if err == nil {
-				_, _, err = c.Service.Apps.UpdateContainer(c.ctx, a, now.ID, apps.ContainerInput{Spec: spec()},
+				_, _, err = c.Service.Apps.UpdateContainer(c.ctx, a, now.ID, apps.ContainerInput{Spec: validSpec()},
 					now.ModifiedAt)
 			}
 			return err

@@ -67,7 +67,7 @@ func templatesOf(of string, in kind, object string, view, create, edit, remove, 
 			rest: []string{"GET " + rest + "detail/" + id}, pages: []string{"GET " + pages + "/detail/" + id}},
 		{name: "create a template of a " + of, right: create, sees: sees, in: in,
 			call: func(c *cell, a auth.Actor) error {
-				_, err := c.Service.Apps.CreateTemplate(c.ctx, a, where(c), spec())
+				_, err := c.Service.Apps.CreateTemplate(c.ctx, a, where(c), validSpec())
 				return err
 			},
 			rest:  []string{"POST " + rest + of + "/create" + place + ` {"title":"{n}"}`},
@@ -76,7 +76,7 @@ func templatesOf(of string, in kind, object string, view, create, edit, remove, 
 			call: func(c *cell, a auth.Actor) error {
 				now, err := c.Service.Apps.Template(auth.Operator(), c.id(object))
 				if err == nil {
-					_, err = c.Service.Apps.UpdateTemplate(c.ctx, a, now.ID, spec(), now.ModifiedAt)
+					_, err = c.Service.Apps.UpdateTemplate(c.ctx, a, now.ID, validSpec(), now.ModifiedAt)
 				}
 				return err
 			},
@@ -103,7 +103,7 @@ func templatesOf(of string, in kind, object string, view, create, edit, remove, 
 
 // template makes one in a project, or of the site.
 func (c *cell) template(project string) string {
-	t, err := c.Service.Apps.CreateTemplate(c.ctx, auth.Operator(), project, spec())
+	t, err := c.Service.Apps.CreateTemplate(c.ctx, auth.Operator(), project, validSpec())
 	require.NoError(c.T, err)
 	return t.ID
 }

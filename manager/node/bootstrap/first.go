@@ -11,6 +11,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/pki"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/node/datadir"
@@ -111,7 +112,7 @@ func (b *initializer) initializeDemo(ctx context.Context, owner string) error {
 		return fmt.Errorf("making the demo project: %w", err)
 	}
 	_, err := b.node.Propose(ctx, &state.ContainerCreated{User: AdminName, Container: state.Container{
-		ID: uuid.NewString(), Project: project.ID, CreatedAt: at, ModifiedAt: at, Spec: state.Spec{
+		ID: uuid.NewString(), Project: project.ID, CreatedAt: at, ModifiedAt: at, Spec: spec.Spec{
 			Title:          "Demo app",
 			Description:    demoDescription,
 			Repository:     DemoRepository,

@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -17,7 +18,7 @@ import (
 
 // ContainerInput is the definition that a person or program enters for a container.
 type ContainerInput struct {
-	state.Spec
+	spec.Spec
 	// Template is the id of the template that it came from; empty for none.
 	Template string
 }
@@ -327,7 +328,7 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 
 // define gives c a definition, with the values of c's secret keys that were left masked.
 func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (err error) {
-	before := []state.Spec{c.Spec}
+	before := []spec.Spec{c.Spec}
 	c.Spec = in.Spec
 	c.Spec.Tidy()
 	if in.Template != "" && in.Template != c.Template {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
@@ -108,7 +109,7 @@ func (s *Service) usedImages() (usedImages, error) {
 // A Docker host is asked, with the project's login, and only for a registry from which one has pulled before: nobody
 // can use this to look for servers that aren't there for Kiosc.
 func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
-	image state.Spec) (found FoundImage, err error) {
+	image spec.Spec) (found FoundImage, err error) {
 	if err := a.CheckIn(s.store, project, auth.CreateContainer); err != nil {
 		return found, err
 	}
@@ -139,7 +140,7 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 }
 
 // imageProblem is what is wrong with an image's name, or that the site doesn't allow it; empty for nothing.
-func (s *Service) imageProblem(project string, image *state.Spec) string {
+func (s *Service) imageProblem(project string, image *spec.Spec) string {
 	var refused *fault.Error
 	for _, err := range []error{image.Validate(state.KnownLevel), s.CheckAllowed(project, image)} {
 		if !errors.As(err, &refused) {

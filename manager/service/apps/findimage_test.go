@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest"
@@ -51,7 +52,7 @@ func TestFindImage(t *testing.T) {
 	require.NoError(t, err)
 
 	find := func(repository, tag string) (apps.FoundImage, error) {
-		return s.Service.Apps.FindImage(t.Context(), owner, s.Project, state.Spec{Repository: repository, Tag: tag})
+		return s.Service.Apps.FindImage(t.Context(), owner, s.Project, spec.Spec{Repository: repository, Tag: tag})
 	}
 	found, err := find("10.0.0.1:80/admin", "1")
 	require.NoError(t, err)

@@ -4,9 +4,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/google/uuid"
+	"kiosc/cluster/spec"
 
-	"kiosc/cluster/state"
+	"github.com/google/uuid"
 )
 
 // appsPath is what the addresses of apps below Kiosc's own begin with.
@@ -15,7 +15,7 @@ const appsPath = "/containers/proxy/"
 // ownHeartbeat has a heartbeat URL that is the address at which visitors find the app, below Kiosc's own or at a host
 // of the app's, say the path that the app is asked for there. What isn't there yet has no address; for it, container is
 // empty and that of any app counts, such as the one whose definition was copied.
-func ownHeartbeat(spec *state.Spec, container string) {
+func ownHeartbeat(spec *spec.Spec, container string) {
 	u, err := url.Parse(strings.TrimSpace(spec.HeartbeatURL))
 	if err != nil || u.Host != "" && u.Scheme != "http" && u.Scheme != "https" || u.Host == "" && u.Scheme != "" {
 		return

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
@@ -111,9 +112,9 @@ func (h History) newSecrets(from, to uint64) map[string]bool {
 }
 
 // variablesOf are the values of an environment: texts as they are, all others as JSON.
-func variablesOf(s *state.Spec) map[string]string {
+func variablesOf(s *spec.Spec) map[string]string {
 	values := make(map[string]string)
-	env, err := state.ParseEnvironment(s.Environment)
+	env, err := spec.ParseEnvironment(s.Environment)
 	if err != nil {
 		return values // there is none
 	}

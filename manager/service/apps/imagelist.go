@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -94,7 +95,7 @@ func (s *Service) SetImageAllowList(ctx context.Context, a auth.Actor,
 
 // CheckAllowed refuses a definition whose image the site doesn't allow, or whose data its project doesn't have, as
 // creating a container of it would. One without an image is yet to get it.
-func (s *Service) CheckAllowed(project string, spec *state.Spec) error {
+func (s *Service) CheckAllowed(project string, spec *spec.Spec) error {
 	return s.store.View(func(tx *state.Tx) error {
 		if spec.Repository != "" {
 			if err := tx.CheckImage(spec); err != nil {

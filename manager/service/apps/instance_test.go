@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
@@ -57,7 +58,7 @@ func TestAVisitorTakesAnInstanceThatIsReady(t *testing.T) {
 	s.Fill()
 	id := s.Container("Notebook")
 	c, _ := s.Read(id)
-	c.Instances, c.MinInstances, c.MaxInstances = state.PerUser, 1, 1
+	c.Instances, c.MinInstances, c.MaxInstances = spec.PerUser, 1, 1
 	now := time.Now().UTC()
 	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: now})
 	s.Do(&state.ActionRequested{Container: id, Action: state.Start, User: "owner", Time: now})

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/people"
@@ -276,7 +277,7 @@ func (v *ContainerView) forLink(review bool) {
 			ID:      c.ID,
 			Of:      c.Of,
 			Project: c.Project,
-			Spec: state.Spec{
+			Spec: spec.Spec{
 				Title:      c.Title,
 				Path:       c.Path,
 				Bar:        c.Bar,

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
@@ -114,7 +115,7 @@ func TestCreateLink_ReviewersShareTheApp(t *testing.T) {
 	l.ID, l.Hash, l.Container = "l", []byte("l"), own
 	s.Do(&state.LinkCreated{Link: l})
 	c, _ := s.Read(own)
-	c.Instances, c.MaxInstances = state.PerUser, 3
+	c.Instances, c.MaxInstances = spec.PerUser, 3
 	s.Do(&state.ContainerUpdated{Container: own, Spec: c.Spec, Seen: c.ModifiedAt, Time: time.Now().UTC()})
 	_, _, err = s.Service.Apps.CreateLink(t.Context(), s.actor("owner"), own, review)
 	require.Equal(t, fault.Invalid, fault.CodeOf(err))
@@ -126,7 +127,7 @@ func TestCreateLink_ReviewersShareTheApp(t *testing.T) {
 func TestLinks_VisitorsChooseParameters(t *testing.T) {
 	s := newSharing(t)
 	c, _ := s.Read(s.Container("Own"))
-	c.Instances, c.Parameters = state.PerUser, map[string]string{"how": "choice fast exact"}
+	c.Instances, c.Parameters = spec.PerUser, map[string]string{"how": "choice fast exact"}
 	s.Do(&state.ContainerUpdated{Container: c.ID, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt,
 		Time: time.Now().UTC()})
 	_, link, err := s.Service.Apps.CreateLink(t.Context(), s.actor("owner"), c.ID,

@@ -44,7 +44,7 @@ func (s *logSite) prints(instance string, first, pause time.Duration, texts ...s
 	}
 	chunk, err := state.PackLog(lines)
 	require.NoError(s.T, err)
-	at := func(n int64) state.Cursor { return state.Cursor{Stdout: state.Place{Time: n}} }
+	at := func(n int64) state.Cursor { return state.Cursor{Stdout: state.LogPosition{Time: n}} }
 	from := s.written[instance]
 	s.written[instance]++
 	require.True(s.T, s.Do(&state.LogAppended{Container: instance, Node: managertest.Host, DockerID: managertest.DockerID,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/people"
@@ -83,7 +84,7 @@ func (s *Service) decide(v visit) (app App, until time.Time, err error) {
 		}
 		mayKnow = actor.Check(tx, c.Project, auth.ViewLogs) == nil
 		mayRestart = actor.Check(tx, c.Project, auth.RightFor(state.Restart)) == nil
-		own = c.Instances == state.PerUser
+		own = c.Instances == spec.PerUser
 		if c.Defines() {
 			instance, there, err := s.serving(tx, &c, a.User.ID, v.api)
 			if err != nil {
@@ -115,8 +116,8 @@ func (s *Service) decide(v visit) (app App, until time.Time, err error) {
 		DockerID:   c.DockerID,
 		Node:       c.Node,
 		Port:       c.Port,
-		TLS:        c.Protocol == state.HTTPS,
-		H2C:        c.Protocol == state.H2C,
+		TLS:        c.Protocol == spec.HTTPS,
+		H2C:        c.Protocol == spec.H2C,
 		Title:      c.Title,
 		User:       a.User.Name,
 		Role:       string(role),

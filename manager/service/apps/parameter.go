@@ -2,13 +2,14 @@ package apps
 
 import (
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
 
 // Parameter is something that a visitor is asked for before an instance starts.
 type Parameter struct {
-	state.Parameter
+	spec.Parameter
 	Files []state.File // to choose from
 }
 
@@ -21,7 +22,7 @@ func (s *Service) Parameters(a auth.Actor, container string) (list []Parameter, 
 		}
 		for _, p := range c.ParametersOf() {
 			one := Parameter{Parameter: p}
-			if p.Kind == state.FileParameter && a.Check(tx, c.Project, auth.ViewFiles) == nil {
+			if p.Kind == spec.FileParameter && a.Check(tx, c.Project, auth.ViewFiles) == nil {
 				tree, err := tx.FilesOf(c.Project)
 				if err != nil {
 					return err
@@ -44,7 +45,7 @@ func checkValues(tx *state.Tx, c *state.Container, values map[string]string) err
 			wrong.Add(p.Name, text)
 			continue
 		}
-		if p.Kind == state.FileParameter {
+		if p.Kind == spec.FileParameter {
 			file, there, err := tx.File(value)
 			if err != nil {
 				return err

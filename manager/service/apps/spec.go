@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -23,9 +24,9 @@ const (
 )
 
 // NewSpec is what a form or a request for a new container or template begins with.
-func (s *Service) NewSpec() state.Spec {
-	return state.Spec{Port: DefaultPort, Timeout: DefaultTimeout, MaxRetries: DefaultMaxRetries,
-		InactivityDays: s.MaxInactivity(), PullPolicy: state.PullMissing}
+func (s *Service) NewSpec() spec.Spec {
+	return spec.Spec{Port: DefaultPort, Timeout: DefaultTimeout, MaxRetries: DefaultMaxRetries,
+		InactivityDays: s.MaxInactivity(), PullPolicy: spec.PullMissing}
 }
 
 // MaxInactivity is the most days that the site allows an app to be unused.
@@ -36,43 +37,43 @@ func (s *Service) MaxInactivity() int {
 // checkSite refuses what the site's settings forbid, and secret keys without any variable, which the state lets
 // through. A threshold that one of the definitions before has already is taken: the site may have lowered its maximum
 // since, which manager/control/lifecycle keeps to.
-func (s *Service) checkSite(spec *state.Spec, before ...state.Spec) error {
-	known := func(b state.Spec) bool { return b.InactivityDays == spec.InactivityDays }
-	if most := s.MaxInactivity(); spec.InactivityDays > most && !slices.ContainsFunc(before, known) {
+func (s *Service) checkSite(def *spec.Spec, before ...spec.Spec) error {
+	known := func(b spec.Spec) bool { return b.InactivityDays == def.InactivityDays }
+	if most := s.MaxInactivity(); def.InactivityDays > most && !slices.ContainsFunc(before, known) {
 		return fault.Field("inactivity_threshold", fmt.Sprintf("An app of this site may be unused for %d days at most.",
 			most))
 	}
-	if spec.Environment == nil && len(spec.SecretKeys) > 0 {
+	if def.Environment == nil && len(def.SecretKeys) > 0 {
 		return fault.Field("environment_secret_keys",
-			fmt.Sprintf("Secret key %q is not in environment!", spec.SecretKeys[0]))
+			fmt.Sprintf("Secret key %q is not in environment!", def.SecretKeys[0]))
 	}
 	// Stored patterns that exceed the limits do not block changes to other fields.
-	if len(before) > 0 && maps.Equal(before[0].Parameters, spec.Parameters) {
+	if len(before) > 0 && maps.Equal(before[0].Parameters, def.Parameters) {
 		return nil
 	}
-	return spec.CheckPatterns()
+	return def.CheckPatterns()
 }
 
 // isMasked tells whether a JSON value is the text that stands for a secret one.
 func isMasked(value json.RawMessage) bool {
 	var text string
-	return json.Unmarshal(value, &text) == nil && text == state.Masked
+	return json.Unmarshal(value, &text) == nil && text == spec.Masked
 }
 
-var maskedJSON, _ = json.Marshal(state.Masked)
+var maskedJSON, _ = json.Marshal(spec.Masked)
 
 // seal moves the values of the secret keys out of the environment, which afterwards says Masked for them, and returns
 // them sealed for the container. A value that was left as Masked is the old one.
-func (s *Service) seal(container string, spec *state.Spec, old map[string][]byte) (map[string][]byte, error) {
-	if spec.Environment == nil {
+func (s *Service) seal(container string, def *spec.Spec, old map[string][]byte) (map[string][]byte, error) {
+	if def.Environment == nil {
 		return nil, nil
 	}
-	env, err := state.ParseEnvironment(spec.Environment)
+	env, err := spec.ParseEnvironment(def.Environment)
 	if err != nil {
 		return nil, err
 	}
 	secrets := make(map[string][]byte)
-	for _, k := range spec.SecretKeys {
+	for _, k := range def.SecretKeys {
 		value := env[k]
 		env[k] = maskedJSON
 		switch {
@@ -86,17 +87,17 @@ func (s *Service) seal(container string, spec *state.Spec, old map[string][]byte
 			return nil, fault.Field("environment", fmt.Sprintf("Enter a value for the secret key %q.", k))
 		}
 	}
-	if err := noneMasked(spec, env); err != nil {
+	if err := noneMasked(def, env); err != nil {
 		return nil, err
 	}
-	if spec.Environment, err = json.Marshal(env); err != nil {
+	if def.Environment, err = json.Marshal(env); err != nil {
 		return nil, fmt.Errorf("encoding the environment: %w", err)
 	}
 	return secrets, nil
 }
 
 // noneMasked refuses a hidden value of a key that isn't, or is no longer, secret: only its text would be kept.
-func noneMasked(spec *state.Spec, env map[string]json.RawMessage) error {
+func noneMasked(spec *spec.Spec, env map[string]json.RawMessage) error {
 	secret := spec.SecretKeySet()
 	for k, value := range env {
 		if isMasked(value) && !secret[k] {

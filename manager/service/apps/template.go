@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -176,7 +177,7 @@ func (s *Service) MayCreateTemplate(a auth.Actor, project string) error {
 
 // CreateTemplate adds a template to a project, or to the site for an empty id.
 func (s *Service) CreateTemplate(ctx context.Context, a auth.Actor, project string,
-	in state.Spec) (t state.Template, err error) {
+	in spec.Spec) (t state.Template, err error) {
 	if err := s.MayCreateTemplate(a, project); err != nil {
 		return t, err
 	}
@@ -191,7 +192,7 @@ func (s *Service) CreateTemplate(ctx context.Context, a auth.Actor, project stri
 
 // UpdateTemplate gives a template a new definition. seen is the ModifiedAt that it is based on; where it isn't the
 // template's any more the error has code Conflict.
-func (s *Service) UpdateTemplate(ctx context.Context, a auth.Actor, id string, in state.Spec,
+func (s *Service) UpdateTemplate(ctx context.Context, a auth.Actor, id string, in spec.Spec,
 	seen time.Time) (t state.Template, err error) {
 	if t, err = s.templateTo(a, id, func(r templateRights) auth.Right { return r.edit }); err != nil {
 		return t, err
@@ -274,27 +275,27 @@ func templateEvent(a auth.Actor, t state.Template, doing string) state.Event {
 
 // templateSpec checks what was entered for a template. Values of secret keys are dropped: whoever may use the template
 // could read them in an app of their own. before is the definition that it replaces, if any.
-func (s *Service) templateSpec(spec state.Spec, before ...state.Spec) (state.Spec, error) {
-	spec.Tidy()
-	ownHeartbeat(&spec, "")
-	if err := spec.ValidateTemplate(state.KnownLevel); err != nil {
-		return spec, err
+func (s *Service) templateSpec(def spec.Spec, before ...spec.Spec) (spec.Spec, error) {
+	def.Tidy()
+	ownHeartbeat(&def, "")
+	if err := def.ValidateTemplate(state.KnownLevel); err != nil {
+		return def, err
 	}
-	if err := s.checkSite(&spec, before...); err != nil || spec.Environment == nil {
-		return spec, err
+	if err := s.checkSite(&def, before...); err != nil || def.Environment == nil {
+		return def, err
 	}
-	env, err := state.ParseEnvironment(spec.Environment)
+	env, err := spec.ParseEnvironment(def.Environment)
 	if err != nil {
-		return spec, err
+		return def, err
 	}
-	for _, k := range spec.SecretKeys {
+	for _, k := range def.SecretKeys {
 		env[k] = maskedJSON
 	}
-	if err := noneMasked(&spec, env); err != nil {
-		return spec, err
+	if err := noneMasked(&def, env); err != nil {
+		return def, err
 	}
-	if spec.Environment, err = json.Marshal(env); err != nil {
-		return spec, fmt.Errorf("encoding the environment: %w", err)
+	if def.Environment, err = json.Marshal(env); err != nil {
+		return def, fmt.Errorf("encoding the environment: %w", err)
 	}
-	return spec, nil
+	return def, nil
 }

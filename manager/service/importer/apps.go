@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/importer/dump"
 )
@@ -23,8 +24,8 @@ const (
 )
 
 // spec makes a definition. The notes tell what isn't as it was; with held the app can't be started as it is.
-func (m *move) spec(d *dump.Definition) (s state.Spec, notes []string, held bool) {
-	s = state.Spec{
+func (m *move) spec(d *dump.Definition) (s spec.Spec, notes []string, held bool) {
+	s = spec.Spec{
 		Title:          cmp.Or(strings.TrimSpace(d.Title), "Untitled"),
 		Description:    d.Description,
 		Repository:     d.Repository,
@@ -45,7 +46,7 @@ func (m *move) spec(d *dump.Definition) (s state.Spec, notes []string, held bool
 		most  int
 		what  string
 	}{
-		{&s.Timeout, state.MaxTimeout, "timeout"}, {&s.MaxRetries, state.MaxRetries, "number of retries"},
+		{&s.Timeout, spec.MaxTimeout, "timeout"}, {&s.MaxRetries, spec.MaxRetries, "number of retries"},
 		{&s.InactivityDays, m.cfg.MaxInactivityDays(), "inactivity threshold"},
 	} {
 		if *capped.value > capped.most {
@@ -88,27 +89,27 @@ func tagInside(repository string) (name, tag string, found bool) {
 }
 
 // empty makes a field of a definition what it is by default.
-var empty = map[string]func(*state.Spec){
-	"description":             func(s *state.Spec) { s.Description = "" },
-	"container_port":          func(s *state.Spec) { s.Port = defaultPort },
-	"container_path":          func(s *state.Spec) { s.Path = "" },
-	"heartbeat_url":           func(s *state.Spec) { s.HeartbeatURL = "" },
-	"timeout":                 func(s *state.Spec) { s.Timeout = defaultTimeout },
-	"environment":             func(s *state.Spec) { s.Environment, s.SecretKeys = nil, nil },
-	"environment_secret_keys": func(s *state.Spec) { s.SecretKeys = nil },
-	"command":                 func(s *state.Spec) { s.Command = "" },
-	"max_retries":             func(s *state.Spec) { s.MaxRetries = defaultRetries },
-	"inactivity_threshold":    func(s *state.Spec) { s.InactivityDays = 1 },
-	"tag":                     func(s *state.Spec) { s.Tag = "" },
+var empty = map[string]func(*spec.Spec){
+	"description":             func(s *spec.Spec) { s.Description = "" },
+	"container_port":          func(s *spec.Spec) { s.Port = defaultPort },
+	"container_path":          func(s *spec.Spec) { s.Path = "" },
+	"heartbeat_url":           func(s *spec.Spec) { s.HeartbeatURL = "" },
+	"timeout":                 func(s *spec.Spec) { s.Timeout = defaultTimeout },
+	"environment":             func(s *spec.Spec) { s.Environment, s.SecretKeys = nil, nil },
+	"environment_secret_keys": func(s *spec.Spec) { s.SecretKeys = nil },
+	"command":                 func(s *spec.Spec) { s.Command = "" },
+	"max_retries":             func(s *spec.Spec) { s.MaxRetries = defaultRetries },
+	"inactivity_threshold":    func(s *spec.Spec) { s.InactivityDays = 1 },
+	"tag":                     func(s *spec.Spec) { s.Tag = "" },
 }
 
 // repair empties the fields that can't be as they are. What it can't repair keeps the thing out.
-func (m *move) repair(s *state.Spec) (notes []string, broken bool) {
+func (m *move) repair(s *spec.Spec) (notes []string, broken bool) {
 	var wrong *fault.Error
 	if !errors.As(s.ValidateTemplate(m.level), &wrong) {
 		return nil, false
 	}
-	for _, field := range state.SpecFields {
+	for _, field := range spec.Fields {
 		texts, reset := wrong.Fields[field.Name], empty[field.Name]
 		if len(texts) == 0 || reset == nil {
 			continue
@@ -139,7 +140,7 @@ func environment(raw json.RawMessage) (env []byte, note string) {
 	if len(raw) == 0 || string(raw) == "null" || string(raw) == `""` {
 		return nil, ""
 	}
-	if _, err := state.ParseEnvironment(raw); err == nil {
+	if _, err := spec.ParseEnvironment(raw); err == nil {
 		return raw, ""
 	}
 	var pairs []struct {
@@ -162,7 +163,7 @@ func environment(raw json.RawMessage) (env []byte, note string) {
 }
 
 // sizeOf is roughly how much room a definition takes, with its sealed values.
-func sizeOf(s *state.Spec) int {
+func sizeOf(s *spec.Spec) int {
 	return len(s.Environment)*2 + len(s.Command) + len(s.Description) + 1000
 }
 
@@ -204,25 +205,25 @@ func (m *move) container(ctx context.Context, c *dump.Container) error {
 }
 
 // seal moves the values of the secret keys out of the environment.
-func (m *move) seal(id string, s *state.Spec, keys string) (secrets map[string][]byte, notes []string, err error) {
-	env, err := state.ParseEnvironment(s.Environment)
+func (m *move) seal(id string, s *spec.Spec, keys string) (secrets map[string][]byte, notes []string, err error) {
+	env, err := spec.ParseEnvironment(s.Environment)
 	if err != nil {
 		env = nil // it was left out, or there is none
 	}
-	masked, err := json.Marshal(state.Masked)
+	masked, err := json.Marshal(spec.Masked)
 	if err != nil {
 		return nil, nil, err
 	}
 	var hidden []string
 	for name, value := range env {
 		var text string
-		if json.Unmarshal(value, &text) == nil && text == state.Masked {
+		if json.Unmarshal(value, &text) == nil && text == spec.Masked {
 			hidden = append(hidden, name)
 		}
 	}
 	if slices.Sort(hidden); len(hidden) > 0 {
 		notes = append(notes, "The original has lost the values of "+strings.Join(hidden,
-			", ")+": they read "+state.Masked+
+			", ")+": they read "+spec.Masked+
 			". Enter them again.")
 	}
 	secrets = make(map[string][]byte)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -113,7 +114,7 @@ func (s *Service) LogOut(ctx context.Context, secret string) error {
 	closed := &state.SessionClosed{Hash: auth.HashSecret(secret)}
 	e := timeline.NewEvent(a, timeline.AppUsers, "", "logout", "{user} logs out", timeline.UserObject(a.User))
 	if err := s.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() >= state.OwnInstances {
+		if tx.FeatureLevel() >= spec.OwnInstances {
 			closed.At = e.Time
 		}
 		return nil

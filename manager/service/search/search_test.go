@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
@@ -43,7 +44,7 @@ func actor(s *managertest.Site, user string) auth.Actor {
 }
 
 func add(s *managertest.Site, change func(*state.Container)) string {
-	c := state.Container{ID: uuid.NewString(), Project: s.Project, CreatedAt: time.Now().UTC(), Spec: state.Spec{
+	c := state.Container{ID: uuid.NewString(), Project: s.Project, CreatedAt: time.Now().UTC(), Spec: spec.Spec{
 		Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 5, InactivityDays: 7,
 	}}
 	change(&c)
@@ -57,7 +58,7 @@ func TestFind(t *testing.T) {
 	add(s, func(c *state.Container) { c.Title, c.Repository = "Atlas", "registry.example.org/cellxgene" })
 	add(s, func(c *state.Container) { c.Title = "Ärzte und Mäuse"; c.Labels = map[string]string{"team": "atlas"} })
 	s.Do(&state.TemplateCreated{Template: state.Template{ID: uuid.NewString(), Project: s.Project,
-		Spec: state.Spec{Title: "My atlas", Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 5,
+		Spec: spec.Spec{Title: "My atlas", Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 5,
 			InactivityDays: 7}}})
 	for query, want := range map[string][]string{
 		"atlas": {"container Atlas", "container Kidney atlas", "template My atlas",
@@ -117,7 +118,7 @@ func BenchmarkFind(b *testing.B) {
 			Project: state.Project{ID: project, Title: "Study " + project, Type: state.TypeProject}}})
 		for c := range each {
 			batch = append(batch, state.Entry{Index: uint64(len(batch) + 1), Command: &state.ContainerCreated{
-				Container: state.Container{ID: fmt.Sprint(project, "c", c), Project: project, Spec: state.Spec{
+				Container: state.Container{ID: fmt.Sprint(project, "c", c), Project: project, Spec: spec.Spec{
 					Title: fmt.Sprint("App ", p*each+c), Description: strings.Repeat("What it shows. ", 10),
 					Repository: "registry.example.org/group/app", Tag: "1.0", Port: 80, Timeout: 60, MaxRetries: 5,
 					InactivityDays: 7, Environment: []byte(`{"LEVEL":"info"}`)}}}})

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
@@ -104,7 +105,7 @@ func TestTheUpstreamSite_KeepsItsSecret(t *testing.T) {
 	require.Error(t, set(address, ""), "there is none to keep")
 	require.Error(t, set(address, strings.Repeat("x", 2000)))
 	require.NoError(t, set(address+"/", "a secret"))
-	require.NoError(t, set(address, state.Masked))
+	require.NoError(t, set(address, spec.Masked))
 	source, err := sites.Source()
 	require.NoError(t, err)
 	require.Equal(t, upstream.Source{URL: address, Secret: "a secret"}, source)

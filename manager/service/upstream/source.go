@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/site"
@@ -230,7 +231,7 @@ func (s *Service) SetSource(ctx context.Context, a auth.Actor, in SourceInput) e
 	if !known {
 		site = state.RemoteSite{ID: uuid.NewString(), Upstream: true, CreatedAt: timeline.Now()}
 	}
-	switch keep := in.Secret == "" || in.Secret == state.Masked; {
+	switch keep := in.Secret == "" || in.Secret == spec.Masked; {
 	case len(in.Secret) > maxSecret:
 		return fault.Field("secret", "This is no secret of a remote site.")
 	case keep && (!known || site.URL != in.URL):

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/upstream"
 )
@@ -415,7 +416,7 @@ func TestProjects(t *testing.T) {
 	c := state.Container{
 		ID:      "c",
 		Project: id("Mice"),
-		Spec:    state.Spec{Port: 80, Timeout: 60, MaxRetries: 5, InactivityDays: 7},
+		Spec:    spec.Spec{Port: 80, Timeout: 60, MaxRetries: 5, InactivityDays: 7},
 	}
 	c.Title, c.Repository, c.Tag = "App", "r", "t"
 	s.do(&state.ContainerCreated{Container: c})

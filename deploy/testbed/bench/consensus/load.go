@@ -13,6 +13,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -53,7 +54,7 @@ func containers(node *consensus.Node, name string, n int) error {
 	for i := range n {
 		id := container(name, i)
 		setup = append(setup, &state.ContainerCreated{
-			Container: state.Container{ID: id, Project: "p-" + name, Spec: state.Spec{
+			Container: state.Container{ID: id, Project: "p-" + name, Spec: spec.Spec{
 				Title: id, Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 1, InactivityDays: 7,
 			}, CreatedAt: time.Now()},
 		},
@@ -103,7 +104,7 @@ func lines(name string) func(writer, i int) state.Command {
 
 // appended is the i-th batch of a Docker container's log.
 func appended(container, dockerID string, i int, chunk state.LogChunk) *state.LogAppended {
-	place := func(n int) state.Cursor { return state.Cursor{Stdout: state.Place{Time: int64(n), Count: 1}} }
+	place := func(n int) state.Cursor { return state.Cursor{Stdout: state.LogPosition{Time: int64(n), Count: 1}} }
 	from := place(i)
 	if i == 0 {
 		from = state.Cursor{}

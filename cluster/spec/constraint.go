@@ -1,8 +1,10 @@
-package state
+package spec
 
 import (
 	"errors"
 	"strings"
+
+	"kiosc/cluster/validate"
 )
 
 // MaxConstraints is how many conditions a container may put on its node.
@@ -31,25 +33,25 @@ func ParseConstraint(text string) (c Constraint, err error) {
 	c.Value = strings.TrimSpace(right)
 	label, labelled := strings.CutPrefix(c.Key, "labels.")
 	switch {
-	case !ok, c.Value == "", len(c.Value) > MaxLabel, strings.ContainsAny(c.Value, "=!\r\n\x00"):
+	case !ok, c.Value == "", len(c.Value) > validate.MaxLabel, strings.ContainsAny(c.Value, "=!\r\n\x00"):
 		return c, errConstraint
-	case labelled && !labelKey(label), !labelled && c.Key != "id" && c.Key != "name":
+	case labelled && !validate.LabelKey(label), !labelled && c.Key != "id" && c.Key != "name":
 		return c, errConstraint
 	}
 	return c, nil
 }
 
-// Met tells whether the node meets the condition.
-func (c Constraint) Met(n *Node) bool {
+// Met reports whether a node meets the condition.
+func (c Constraint) Met(id, name string, labels map[string]string) bool {
 	var value string
 	has := true
 	switch label, labelled := strings.CutPrefix(c.Key, "labels."); {
 	case labelled:
-		value, has = n.AllLabels()[label]
+		value, has = labels[label]
 	case c.Key == "id":
-		value = n.ID
+		value = id
 	default:
-		value = n.Name
+		value = name
 	}
 	return (has && value == c.Value) == c.Equal
 }

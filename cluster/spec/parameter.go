@@ -1,4 +1,4 @@
-package state
+package spec
 
 import (
 	"maps"
@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 const (
@@ -116,18 +117,18 @@ func (p *Parameter) Check(value string) string {
 func number(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 
 // parametersField is an object of texts in JSON, and name=text, one a line, in forms.
-func parametersField() SpecValue {
+func parametersField() Value {
 	v := textsField("Write each parameter as name=kind, such as dataset=text GSE[0-9]+.", "parameter",
 		func(s *Spec) *map[string]string { return &s.Parameters })
 	v.MaxText = MaxParameters * 2 * maxParameter
-	v.check = func(f checks, field string, s *Spec) {
+	v.check = func(f validate.Result, field string, s *Spec) {
 		if len(s.Parameters) > MaxParameters {
-			f.Add(field, "A container can have "+itoa(MaxParameters)+" parameters at most.")
+			f.Add(field, "A container can have "+strconv.Itoa(MaxParameters)+" parameters at most.")
 			return
 		}
 		for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
 			p, wrong := parseParameter(name, s.Parameters[name])
-			if p.pattern != "" && f.level < boundedParsing {
+			if p.pattern != "" && f.Level < boundedParsing {
 				_, wrong = p.parsePattern()
 			}
 			if wrong != "" {
@@ -138,8 +139,8 @@ func parametersField() SpecValue {
 	return v
 }
 
-// checkValues refuses values of parameters that no form can have sent. Whether they are right is decided before.
-func (s *Spec) checkValues(values map[string]string) error {
+// CheckValues refuses values of parameters that no form can have sent. Whether they are right is decided before.
+func (s *Spec) CheckValues(values map[string]string) error {
 	for name, value := range values {
 		if _, known := s.Parameters[name]; !known || len(value) > maxParameter {
 			return fault.New(fault.Conflict, "The app wants other parameters by now. Open it again.")

@@ -1,4 +1,4 @@
-package state
+package spec
 
 import (
 	"math"
@@ -7,17 +7,19 @@ import (
 	"strconv"
 	"strings"
 
+	"kiosc/cluster/validate"
+
 	"github.com/docker/go-units"
 )
 
-// SpecField describes one field of a Spec. SpecFields has all of them, and everything that deals with single fields is
+// Field describes one field of a Spec. Fields has all of them, and everything that deals with single fields is
 // made from it: REST and its schema, forms, details pages, limits, and a table of the manual.
-type SpecField struct {
+type Field struct {
 	// Name is the field's in REST, in forms and in errors.
 	Name, Label string
 	Section     Section
 	// Since is the feature level from which on the state can have values of the field; 0 for any.
-	Since FeatureLevel
+	Since validate.FeatureLevel
 	// Heading says that details pages show the field above their rows.
 	Heading bool
 	// Live says that a running app need not be restarted for a new value: Kiosc alone reads it, or the app has it from
@@ -28,7 +30,7 @@ type SpecField struct {
 	// Help is for forms, a sentence or two; HelpInTemplate replaces it in forms of templates unless it is empty. About
 	// is what the manual adds. What is code stands in backticks.
 	Help, HelpInTemplate, About string
-	Value                       SpecValue
+	Value                       Value
 }
 
 // Section is a part of the form.
@@ -64,8 +66,8 @@ const (
 // Option is a choice of an InputSelect.
 type Option struct{ Value, Label string }
 
-// SpecValue reads and writes the value of one field: as JSON for programs and as text for people.
-type SpecValue struct {
+// Value reads and writes the value of one field: as JSON for programs and as text for people.
+type Value struct {
 	Input   Input
 	Rows    int // of an InputArea
 	Options []Option
@@ -92,12 +94,12 @@ type SpecValue struct {
 }
 
 // checker adds what is wrong with the field of a name to f.
-type checker func(f checks, name string, s *Spec)
+type checker func(f validate.Result, name string, s *Spec)
 
 // also checks more.
-func (v SpecValue) also(more checker) SpecValue {
+func (v Value) also(more checker) Value {
 	first := v.check
-	v.check = func(f checks, name string, s *Spec) {
+	v.check = func(f validate.Result, name string, s *Spec) {
 		if first != nil {
 			first(f, name, s)
 		}
@@ -107,7 +109,7 @@ func (v SpecValue) also(more checker) SpecValue {
 }
 
 // then tidies more.
-func (v SpecValue) then(more func(s *Spec)) SpecValue {
+func (v Value) then(more func(s *Spec)) Value {
 	first := v.tidy
 	v.tidy = func(s *Spec) {
 		if first != nil {
@@ -119,20 +121,20 @@ func (v SpecValue) then(more func(s *Spec)) SpecValue {
 }
 
 // area gives the text several lines.
-func (v SpecValue) area(rows int) SpecValue {
+func (v Value) area(rows int) Value {
 	v.Input, v.Rows = InputArea, rows
 	return v
 }
 
 // asEntered keeps blanks around a text.
-func (v SpecValue) asEntered() SpecValue {
+func (v Value) asEntered() Value {
 	v.tidy = nil
 	return v
 }
 
 // jsonValue is a value that JSON has as a T.
-func jsonValue[T any](wrongType string, get func(*Spec) T, set func(*Spec, T)) SpecValue {
-	return SpecValue{
+func jsonValue[T any](wrongType string, get func(*Spec) T, set func(*Spec, T)) Value {
+	return Value{
 		Type:      reflect.TypeFor[T](),
 		JSON:      func(s *Spec) any { return get(s) },
 		WrongType: wrongType,
@@ -146,7 +148,7 @@ func jsonValue[T any](wrongType string, get func(*Spec) T, set func(*Spec, T)) S
 }
 
 // plain is a value that JSON has as the Spec does.
-func plain[T any](wrongType string, at func(*Spec) *T) SpecValue {
+func plain[T any](wrongType string, at func(*Spec) *T) Value {
 	return jsonValue(wrongType, func(s *Spec) T { return *at(s) }, func(s *Spec, v T) { *at(s) = v })
 }
 
@@ -157,7 +159,7 @@ const (
 )
 
 // textField has up to limit characters.
-func textField(limit int, at func(*Spec) *string) SpecValue {
+func textField(limit int, at func(*Spec) *string) Value {
 	v := plain(notText, at)
 	v.MaxText = limit
 	v.Text = func(s *Spec) string { return *at(s) }
@@ -166,26 +168,26 @@ func textField(limit int, at func(*Spec) *string) SpecValue {
 		return ""
 	}
 	v.tidy = func(s *Spec) { *at(s) = strings.TrimSpace(*at(s)) }
-	v.check = func(f checks, name string, s *Spec) { checkText(f, name, *at(s), limit) }
+	v.check = func(f validate.Result, name string, s *Spec) { validate.Text(f, name, *at(s), limit) }
 	return v
 }
 
 // nullTextField is a text that is null in JSON when it is empty.
-func nullTextField(limit int, at func(*Spec) *string) SpecValue {
+func nullTextField(limit int, at func(*Spec) *string) Value {
 	return textField(limit, at).null(func(s *Spec) string { return *at(s) }, func(s *Spec, text string) {
 		*at(s) = text
 	})
 }
 
 // longTextField is a nullTextField that has up to limit bytes.
-func longTextField(limit int, at func(*Spec) *string) SpecValue {
+func longTextField(limit int, at func(*Spec) *string) Value {
 	v := nullTextField(limit, at).area(3)
-	v.check = func(f checks, name string, s *Spec) { checkBytes(f, name, *at(s), limit) }
+	v.check = func(f validate.Result, name string, s *Spec) { validate.Bytes(f, name, *at(s), limit) }
 	return v
 }
 
 // null has JSON say null for an empty text.
-func (v SpecValue) null(get func(*Spec) string, set func(*Spec, string)) SpecValue {
+func (v Value) null(get func(*Spec) string, set func(*Spec, string)) Value {
 	null := jsonValue(notText, func(s *Spec) *string {
 		if text := get(s); text != "" {
 			return &text
@@ -202,7 +204,7 @@ func (v SpecValue) null(get func(*Spec) string, set func(*Spec, string)) SpecVal
 }
 
 // boolField is true or false.
-func boolField(at func(*Spec) *bool) SpecValue {
+func boolField(at func(*Spec) *bool) Value {
 	v := plain("Must be a valid boolean.", at)
 	v.Input = InputCheck
 	v.Text = func(s *Spec) string { return map[bool]string{true: "true"}[*at(s)] }
@@ -214,10 +216,10 @@ func boolField(at func(*Spec) *bool) SpecValue {
 }
 
 // intField is a number from low to high. A form that leaves it empty doesn't change it.
-func intField(low, high int, at func(*Spec) *int) SpecValue {
+func intField(low, high int, at func(*Spec) *int) Value {
 	v := plain(notInteger, at)
-	v.Input, v.Limits = InputNumber, itoa(low)+" to "+itoa(high)
-	v.Text = func(s *Spec) string { return itoa(*at(s)) }
+	v.Input, v.Limits = InputNumber, strconv.Itoa(low)+" to "+strconv.Itoa(high)
+	v.Text = func(s *Spec) string { return strconv.Itoa(*at(s)) }
 	v.SetText = func(s *Spec, text string) string {
 		if text = strings.TrimSpace(text); text == "" {
 			return ""
@@ -229,16 +231,16 @@ func intField(low, high int, at func(*Spec) *int) SpecValue {
 		*at(s) = n
 		return ""
 	}
-	v.check = func(f checks, name string, s *Spec) { checkNumber(f, name, *at(s), low, high) }
+	v.check = func(f validate.Result, name string, s *Spec) { checkNumber(f, name, *at(s), low, high) }
 	return v
 }
 
 // optionalIntField is an integer that can also be 0, which forms show as an empty text.
-func optionalIntField(low, high int, at func(*Spec) *int) SpecValue {
+func optionalIntField(low, high int, at func(*Spec) *int) Value {
 	number := intField(low, high, at)
 	v := orEmpty(number, at, number.Text, func(text string) (int, error) { return strconv.Atoi(text) }, notInteger)
 	v.MaxText, v.Limits = 8, "0 for none, or "+v.Limits
-	v.check = func(f checks, name string, s *Spec) {
+	v.check = func(f validate.Result, name string, s *Spec) {
 		if *at(s) != 0 {
 			number.check(f, name, s)
 		}
@@ -247,8 +249,8 @@ func optionalIntField(low, high int, at func(*Spec) *int) SpecValue {
 }
 
 // orEmpty has forms show 0 as an empty text, and other numbers in a notation of their own.
-func orEmpty[N int | int64](v SpecValue, at func(*Spec) *N, text func(*Spec) string, parse func(string) (N, error),
-	wrong string) SpecValue {
+func orEmpty[N int | int64](v Value, at func(*Spec) *N, text func(*Spec) string, parse func(string) (N, error),
+	wrong string) Value {
 	v.Text = func(s *Spec) string {
 		if *at(s) == 0 {
 			return ""
@@ -271,12 +273,12 @@ func orEmpty[N int | int64](v SpecValue, at func(*Spec) *N, text func(*Spec) str
 }
 
 // cpuField is a number of CPUs, of which the Spec has thousandths.
-func cpuField(at func(*Spec) *int64) SpecValue {
+func cpuField(at func(*Spec) *int64) Value {
 	milli := func(n float64) int64 { return int64(math.Round(min(max(n, -1), 1e9) * 1000)) }
 	v := jsonValue(notNumber, func(s *Spec) float64 { return float64(*at(s)) / 1000 }, func(s *Spec, n float64) {
 		*at(s) = milli(n)
 	})
-	v = orEmpty(v, at, func(s *Spec) string { return cpus(*at(s)) }, func(text string) (int64, error) {
+	v = orEmpty(v, at, func(s *Spec) string { return FormatCPUs(*at(s)) }, func(text string) (int64, error) {
 		n, err := strconv.ParseFloat(text, 64)
 		if err == nil && math.IsNaN(n) {
 			err = strconv.ErrSyntax
@@ -284,7 +286,7 @@ func cpuField(at func(*Spec) *int64) SpecValue {
 		return milli(n), err
 	}, "Enter a number of CPUs such as 0.5 or 2.")
 	v.MaxText, v.Limits = 16, "CPUs, such as 0.5"
-	v.check = func(f checks, name string, s *Spec) {
+	v.check = func(f validate.Result, name string, s *Spec) {
 		if *at(s) < 0 || *at(s) > maxMilliCPUs {
 			f.Add(name, "Give a number of CPUs such as 0.5 or 2, or 0 for none.")
 		}
@@ -293,11 +295,11 @@ func cpuField(at func(*Spec) *int64) SpecValue {
 }
 
 // sizeField is a number of bytes.
-func sizeField(at func(*Spec) *int64) SpecValue {
+func sizeField(at func(*Spec) *int64) Value {
 	v := orEmpty(plain(notNumber, at), at, func(s *Spec) string { return exactSize(*at(s)) }, units.RAMInBytes,
 		"Enter a size such as 512 MiB or 2 GiB.")
 	v.MaxText, v.Limits = 32, "bytes"
-	v.check = func(f checks, name string, s *Spec) {
+	v.check = func(f validate.Result, name string, s *Spec) {
 		if *at(s) < 0 || *at(s) > maxMemory {
 			f.Add(name, "Give a number of bytes, or 0 for none.")
 		}
@@ -317,7 +319,7 @@ func exactSize(n int64) string {
 }
 
 // choiceField is one of several texts, of which the first stands for none, too.
-func choiceField[T ~string](wrong string, options []Option, at func(*Spec) *T) SpecValue {
+func choiceField[T ~string](wrong string, options []Option, at func(*Spec) *T) Value {
 	get := func(s *Spec) T {
 		if *at(s) == "" {
 			return T(options[0].Value)
@@ -332,7 +334,7 @@ func choiceField[T ~string](wrong string, options []Option, at func(*Spec) *T) S
 		return ""
 	}
 	v.tidy = func(s *Spec) { *at(s) = get(s) }
-	v.check = func(f checks, name string, s *Spec) {
+	v.check = func(f validate.Result, name string, s *Spec) {
 		if !slices.ContainsFunc(options, func(o Option) bool { return o.Value == string(get(s)) }) {
 			f.Add(name, wrong)
 		}
@@ -346,7 +348,7 @@ func choiceField[T ~string](wrong string, options []Option, at func(*Spec) *T) S
 }
 
 // listField is several texts, separated in forms.
-func listField(separator string, at func(*Spec) *[]string) SpecValue {
+func listField(separator string, at func(*Spec) *[]string) Value {
 	v := jsonValue("Expected a list of strings.", func(s *Spec) []string { return append([]string{}, *at(s)...) },
 		func(s *Spec, list []string) { *at(s) = list })
 	v.MaxText = 4096
@@ -382,8 +384,11 @@ func pairs(text, separator string) (list [][2]string, ok bool) {
 	return list, true
 }
 
-func checkNumber(f checks, field string, n, low, high int) {
+func checkNumber(f validate.Result, field string, n, low, high int) {
 	if n < low || n > high {
-		f.Add(field, "Ensure this value is between "+itoa(low)+" and "+itoa(high)+".")
+		f.Add(field, "Ensure this value is between "+strconv.Itoa(low)+" and "+strconv.Itoa(high)+".")
 	}
 }
+
+// FormatCPUs formats thousandths of a CPU.
+func FormatCPUs(milli int64) string { return strconv.FormatFloat(float64(milli)/1000, 'f', -1, 64) }

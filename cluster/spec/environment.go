@@ -1,4 +1,4 @@
-package state
+package spec
 
 import (
 	"bytes"
@@ -11,10 +11,11 @@ import (
 	"unicode/utf8"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 // environmentField is a JSON object, also in forms, where it is indented.
-func environmentField() SpecValue {
+func environmentField() Value {
 	v := jsonValue("", shownEnvironment, nil)
 	v.Nullable = true
 	v.SetJSON = func(s *Spec, decode func(any) bool) {
@@ -104,12 +105,12 @@ func setOf(names []string) map[string]bool {
 	return set
 }
 
-func checkEnvironment(f checks, field string, s *Spec) {
+func checkEnvironment(f validate.Result, field string, s *Spec) {
 	if s.Environment == nil {
 		return
 	}
 	if len(s.Environment) > MaxEnvironment {
-		f.Add(field, tooManyBytes(MaxEnvironment))
+		f.Add(field, validate.TooManyBytes(MaxEnvironment))
 		return
 	}
 	env, err := ParseEnvironment(s.Environment)
@@ -117,14 +118,14 @@ func checkEnvironment(f checks, field string, s *Spec) {
 		f.Add(field, err.Error())
 		return
 	}
-	if depth(s.Environment, f.level) > maxDepth {
-		f.Add(field, "Ensure this field is nested at most "+itoa(maxDepth)+" levels deep.")
+	if depth(s.Environment, f.Level) > maxDepth {
+		f.Add(field, "Ensure this field is nested at most "+strconv.Itoa(maxDepth)+" levels deep.")
 	}
 	for k, value := range env {
 		if k == "" || strings.ContainsAny(k, "=\x00") {
 			f.Add(field, "A variable's name can't be empty or contain =.")
 		}
-		if hasZero(value, f.level) {
+		if hasZero(value, f.Level) {
 			f.Add(field, "A variable's value can't contain a zero character.")
 		}
 	}
@@ -132,7 +133,7 @@ func checkEnvironment(f checks, field string, s *Spec) {
 
 // hasZero tells whether a text in valid JSON has a zero character, which no variable can have. Before feature level 3
 // the letters \u0000 of a regular expression were taken for one.
-func hasZero(text []byte, level FeatureLevel) bool {
+func hasZero(text []byte, level validate.FeatureLevel) bool {
 	escape := []byte(`\u0000`)
 	if level < 3 {
 		return bytes.Contains(text, escape)
@@ -151,7 +152,7 @@ func hasZero(text []byte, level FeatureLevel) bool {
 }
 
 // secretKeysField names variables, separated by commas.
-func secretKeysField() SpecValue {
+func secretKeysField() Value {
 	keys := listField(",", func(s *Spec) *[]string { return &s.SecretKeys })
 	return keys.null(keys.Text, func(s *Spec, text string) { keys.SetText(s, text) }).then(func(s *Spec) {
 		var once []string
@@ -162,7 +163,7 @@ func secretKeysField() SpecValue {
 			}
 		}
 		s.SecretKeys = once
-	}).also(func(f checks, field string, s *Spec) {
+	}).also(func(f validate.Result, field string, s *Spec) {
 		env, err := ParseEnvironment(s.Environment)
 		for _, k := range s.SecretKeys {
 			if _, ok := env[k]; !ok && err == nil {
@@ -173,7 +174,7 @@ func secretKeysField() SpecValue {
 }
 
 // depth is how deep valid JSON is nested.
-func depth(text []byte, level FeatureLevel) (deepest int) {
+func depth(text []byte, level validate.FeatureLevel) (deepest int) {
 	at := 0
 	d := json.NewDecoder(bytes.NewReader(text))
 	if level >= boundedParsing {
@@ -216,6 +217,6 @@ func misplaced(text []byte, err error) string {
 	before := text[:min(int(syntax.Offset)-1, len(text)-1)]
 	found, _ := utf8.DecodeRune(text[len(before):])
 	line := before[bytes.LastIndexByte(before, '\n')+1:]
-	return "unexpected " + strconv.Quote(string(found)) + " in line " + itoa(bytes.Count(before, []byte("\n"))+1) +
-		" at character " + itoa(utf8.RuneCount(line)+1)
+	return "unexpected " + strconv.Quote(string(found)) + " in line " + strconv.Itoa(bytes.Count(before, []byte("\n"))+1) +
+		" at character " + strconv.Itoa(utf8.RuneCount(line)+1)
 }

@@ -1,8 +1,10 @@
-package state
+package spec
 
 import (
 	"regexp"
 	"strings"
+
+	"kiosc/cluster/validate"
 
 	"github.com/distribution/reference"
 )
@@ -29,16 +31,16 @@ func tidyTag(s *Spec) {
 
 // digestAsTag is the feature level from which on a container's tag can be a digest, and from which on pages of
 // registries are no longer taken for images.
-const digestAsTag FeatureLevel = 3
+const digestAsTag validate.FeatureLevel = 3
 
 // checkImageName refuses what Docker can't pull, and says what to write instead.
-func checkImageName(f checks, s *Spec) {
+func checkImageName(f validate.Result, s *Spec) {
 	if s.Repository == "" {
 		return
 	}
 	_, err := reference.ParseNormalizedNamed(s.Image())
 	switch {
-	case f.level < digestAsTag:
+	case f.Level < digestAsTag:
 		if err == nil && !digestTag.MatchString(s.Tag) {
 			return
 		}

@@ -1,14 +1,16 @@
-package state
+package spec
 
 import (
 	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
+
+	"kiosc/cluster/validate"
 )
 
-// SpecFields are the fields of a Spec in the order in which JSON has them.
-var SpecFields = append([]SpecField{
+// Fields are the fields of a Spec in the order in which JSON has them.
+var Fields = append([]Field{
 	{
 		Name:     "title",
 		Label:    "Title",
@@ -64,7 +66,7 @@ var SpecFields = append([]SpecField{
 		Help:    "Added to the app's address when it is opened. May be empty.",
 		Value: textField(MaxPath, func(s *Spec) *string { return &s.Path }).then(func(s *Spec) {
 			s.Path = strings.TrimPrefix(s.Path, "/")
-		}).also(func(f checks, name string, s *Spec) {
+		}).also(func(f validate.Result, name string, s *Spec) {
 			if strings.ContainsAny(s.Path, "?#\r\n") {
 				f.Add(name, "A path can't contain ? or # or line ends.")
 			}
@@ -120,7 +122,7 @@ var SpecFields = append([]SpecField{
 		About:   "It has the arguments for the image's entrypoint and is split as a shell would; no shell runs.",
 		Value: longTextField(MaxCommand, func(s *Spec) *string {
 			return &s.Command
-		}).area(2).also(func(f checks, name string, s *Spec) {
+		}).area(2).also(func(f validate.Result, name string, s *Spec) {
 			if _, err := s.Arguments(); err != nil {
 				f.Add(name, "A quote in the command isn't closed.")
 			}
@@ -173,9 +175,9 @@ var SpecFields = append([]SpecField{
 		Help:    "Conditions on the Docker host, one a line, such as `node.labels.gpu == true`. May be empty.",
 		Value: listField("\n", func(s *Spec) *[]string {
 			return &s.Constraints
-		}).area(2).also(func(f checks, name string, s *Spec) {
+		}).area(2).also(func(f validate.Result, name string, s *Spec) {
 			if len(s.Constraints) > MaxConstraints {
-				f.Add(name, "A container can have "+itoa(MaxConstraints)+" constraints at most.")
+				f.Add(name, "A container can have "+strconv.Itoa(MaxConstraints)+" constraints at most.")
 			}
 			for _, text := range s.Constraints {
 				if _, err := ParseConstraint(text); err != nil {
@@ -210,7 +212,7 @@ var SpecFields = append([]SpecField{
 		Label:   "Memory limit",
 		Section: SectionResources,
 		Help:    "The most that the app can use, such as 2 GiB; beyond it Docker ends the app. Empty for no limit.",
-		Value: sizeField(func(s *Spec) *int64 { return &s.LimitMemory }).also(func(f checks, name string, s *Spec) {
+		Value: sizeField(func(s *Spec) *int64 { return &s.LimitMemory }).also(func(f validate.Result, name string, s *Spec) {
 			if s.LimitMemory > 0 && s.LimitMemory < minLimitMemory {
 				f.Add(name, "Docker needs a limit of at least 6 MiB.")
 			}
@@ -254,7 +256,7 @@ var SpecFields = append([]SpecField{
 		Value: volumesField().area(2),
 	},
 	{
-		Name:    fieldDataMounts,
+		Name:    FieldDataMounts,
 		Label:   "Data mounts",
 		Section: SectionHost,
 		Since:   4,
@@ -343,7 +345,7 @@ var SpecFields = append([]SpecField{
 }, instanceFields...)
 
 // durationField is a number of seconds up to limit. Forms show it without units that are zero: 8h and not 8h0m0s.
-func durationField(limit int, at func(*Spec) *int) SpecValue {
+func durationField(limit int, at func(*Spec) *int) Value {
 	v := orEmpty(plain(notInteger, at), at, func(s *Spec) string {
 		text := (time.Duration(*at(s)) * time.Second).String()
 		if strings.HasSuffix(text, "m0s") {
@@ -361,7 +363,7 @@ func durationField(limit int, at func(*Spec) *int) SpecValue {
 		return int(d.Seconds()), err
 	}, "Enter a time such as 8h, 90m or 1h30m, of a year at most.")
 	v.MaxText, v.Limits = 32, "seconds"
-	v.check = func(f checks, name string, s *Spec) { checkNumber(f, name, *at(s), 0, limit) }
+	v.check = func(f validate.Result, name string, s *Spec) { checkNumber(f, name, *at(s), 0, limit) }
 	return v
 }
 
@@ -379,7 +381,7 @@ func (n *gpuCount) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*int)(n))
 }
 
-func gpuField() SpecValue {
+func gpuField() Value {
 	v := jsonValue(`A number of GPUs or "all" is required.`, func(s *Spec) any {
 		if s.GPUs == AllGPUs {
 			return allGPUs
@@ -396,7 +398,7 @@ func gpuField() SpecValue {
 		if s.GPUs == AllGPUs {
 			return allGPUs
 		}
-		return itoa(s.GPUs)
+		return strconv.Itoa(s.GPUs)
 	}, func(text string) (int, error) {
 		if text == allGPUs {
 			return AllGPUs, nil
@@ -404,8 +406,8 @@ func gpuField() SpecValue {
 		n, err := strconv.ParseUint(text, 10, 16)
 		return int(n), err
 	}, "Enter a number of GPUs, or all.")
-	v.MaxText, v.Limits = 16, "0 to "+itoa(MaxGPUs)+", or `\"all\"`"
-	v.check = func(f checks, name string, s *Spec) {
+	v.MaxText, v.Limits = 16, "0 to "+strconv.Itoa(MaxGPUs)+", or `\"all\"`"
+	v.check = func(f validate.Result, name string, s *Spec) {
 		if s.GPUs < AllGPUs || s.GPUs > MaxGPUs {
 			f.Add(name, "Give a number of GPUs, or all.")
 		}

@@ -1,12 +1,65 @@
-package state
+package spec
 
-import "strings"
+import (
+	"strings"
+
+	"kiosc/cluster/validate"
+)
 
 // MaxReplicas bounds Spec.Replicas.
 const MaxReplicas = 100
 
+// Mode says for whom the Docker containers of a container are.
+type Mode string
+
+// The kinds of instances. The empty one, of containers that were made before there was a choice, is Shared.
+const (
+	Shared  Mode = "shared"
+	PerUser Mode = "per user"
+	Seats   Mode = "seats" // as many visitors as Spec.Seats have one together
+)
+
+// OwnInstances is the feature level from which on visitors can have instances of their own.
+const OwnInstances validate.FeatureLevel = 4
+
+// MaxInstances bounds the instances of one container.
+const MaxInstances = 1000
+
+// UserPlaceholder stands for the visitor in the definition of a container with own instances: for the user's name in
+// variables and in the command, and for the user's id in the names of volumes.
+const UserPlaceholder = "{user}"
+
+// Replicated tells whether there are always as many instances as Replicas says, for all visitors together.
+func (s *Spec) Replicated() bool { return s.Mode() == Shared }
+
+// Mode is how instances come to be; empty where all visitors share the container itself.
+func (s *Spec) Mode() Mode {
+	if s.Instances == "" && s.Replicas > 0 {
+		return Shared
+	}
+	return s.Instances
+}
+
+func (s *Spec) InstanceLimit() int {
+	if s.MaxInstances == 0 {
+		return MaxInstances
+	}
+	return s.MaxInstances
+}
+
+// SeatsPerInstance is how many visitors an instance is for; 0 for any number.
+func (s *Spec) SeatsPerInstance() int {
+	switch s.Mode() {
+	case PerUser:
+		return 1
+	case Seats:
+		return s.Seats
+	}
+	return 0
+}
+
 // instanceFields say how many Docker containers there are of a container, and for whom.
-var instanceFields = []SpecField{
+var instanceFields = []Field{
 	{
 		Name:    "instances",
 		Label:   "Instances",
@@ -21,7 +74,7 @@ var instanceFields = []SpecField{
 			{string(Shared), "for all visitors"},
 			{string(PerUser), "one for each visitor"},
 			{string(Seats), "one for some visitors each"},
-		}, func(s *Spec) *Instances { return &s.Instances }).then(func(s *Spec) {
+		}, func(s *Spec) *Mode { return &s.Instances }).then(func(s *Spec) {
 			if s.Instances == Shared {
 				s.Instances = "" // as in containers from before there was a choice
 			}
@@ -91,8 +144,8 @@ var instanceFields = []SpecField{
 }
 
 // validateInstances checks how the fields of instances go together.
-func (s *Spec) validateInstances(f checks) {
-	mode := s.mode()
+func (s *Spec) validateInstances(f validate.Result) {
+	mode := s.Mode()
 	visits := mode == PerUser || mode == Seats
 	switch {
 	case mode == Seats && s.Seats == 0:

@@ -1,9 +1,11 @@
-package state
+package spec
 
 import (
 	"maps"
 	"slices"
 	"strings"
+
+	"kiosc/cluster/validate"
 )
 
 // MaxLabels is how many labels a container or template can have. Their names and values can have MaxLabel characters
@@ -11,7 +13,7 @@ import (
 const MaxLabels = 32
 
 // textsField is an object of texts in JSON, and name=text, one a line, in forms. what it is of is named in errors.
-func textsField(form, what string, at func(*Spec) *map[string]string) SpecValue {
+func textsField(form, what string, at func(*Spec) *map[string]string) Value {
 	v := plain("Expected an object of strings.", at)
 	v.JSON = func(s *Spec) any {
 		if *at(s) == nil {
@@ -54,12 +56,12 @@ func texts(of map[string]string) (list []string) {
 	return list
 }
 
-func labelsField() SpecValue {
+func labelsField() Value {
 	v := textsField("Write each label as name=value, such as team=genomics.", "label",
 		func(s *Spec) *map[string]string { return &s.Labels })
-	v.MaxText = MaxLabels * 2 * (MaxLabel + 1)
-	v.check = func(f checks, field string, s *Spec) {
-		checkLabels(f, "A container", MaxLabels, s.Labels)
+	v.MaxText = MaxLabels * 2 * (validate.MaxLabel + 1)
+	v.check = func(f validate.Result, field string, s *Spec) {
+		validate.Labels(f, "A container", MaxLabels, s.Labels)
 		for _, name := range slices.Sorted(maps.Keys(s.Labels)) {
 			if strings.ContainsAny(s.Labels[name], "\r\n") {
 				f.Add(field, "The value of the label "+name+" can't have line ends.")

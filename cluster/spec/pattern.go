@@ -1,4 +1,4 @@
-package state
+package spec
 
 import (
 	"regexp"
@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/validate"
 )
 
 // boundedParsing is the feature level from which commands leave parameter patterns to Spec.CheckPatterns, and measure
 // the nesting of an environment correctly.
-const boundedParsing FeatureLevel = 5
+const boundedParsing validate.FeatureLevel = 5
 
 // Limits of all parameter patterns of a container together.
 const (

@@ -1,8 +1,9 @@
-package state
+package spec
 
 import (
-	"strconv"
 	"strings"
+
+	"kiosc/cluster/validate"
 
 	"github.com/kballard/go-shellquote"
 )
@@ -84,9 +85,9 @@ type Spec struct {
 	ReservedMilliCPUs, LimitMilliCPUs int64
 	ReservedMemory, LimitMemory       int64
 	PullPolicy                        PullPolicy
-	SharedMemory                      int64    // bytes of /dev/shm; 0 for Docker's default
-	GPUs                              int      // how many the app needs, or AllGPUs
-	Volumes                           []Volume // by name
+	SharedMemory                      int64         // bytes of /dev/shm; 0 for Docker's default
+	GPUs                              int           // how many the app needs, or AllGPUs
+	Volumes                           []VolumeMount // by name
 	// DataMounts are those that the app has, by name.
 	DataMounts []MountedData `cbor:",omitempty"`
 	// Lifetime is how long the app may run after a start, in seconds; 0 for no limit.
@@ -96,7 +97,7 @@ type Spec struct {
 	// Labels are people's own, by which they find containers. They have nothing to do with the labels of nodes.
 	Labels map[string]string `cbor:",omitempty"`
 	// Instances says whom the Docker containers are for; empty for Shared.
-	Instances Instances `cbor:",omitempty"`
+	Instances Mode `cbor:",omitempty"`
 	// Replicas is how many instances there always are, for all visitors together; 0 for none beside the container itself.
 	Replicas int `cbor:",omitempty"`
 	// Seats is how many visitors have an instance together, where Instances is Seats.
@@ -128,8 +129,8 @@ func (s *Spec) Arguments() ([]string, error) { return shellquote.Split(s.Command
 func (s *Spec) Image() string { return ImageName(s.Repository, s.Tag) }
 
 // Validate checks the rules that hold for every container.
-func (s *Spec) Validate(level FeatureLevel) error {
-	f := newChecks(level)
+func (s *Spec) Validate(level validate.FeatureLevel) error {
+	f := validate.New(level)
 	if strings.TrimSpace(s.Repository) == "" {
 		f.Add("repository", "This field may not be blank.")
 	}
@@ -138,14 +139,14 @@ func (s *Spec) Validate(level FeatureLevel) error {
 }
 
 // ValidateTemplate checks the rules that hold for every template: the image may be left open.
-func (s *Spec) ValidateTemplate(level FeatureLevel) error {
-	f := newChecks(level)
+func (s *Spec) ValidateTemplate(level validate.FeatureLevel) error {
+	f := validate.New(level)
 	s.validate(f)
 	return f.Err()
 }
 
-func (s *Spec) validate(f checks) {
-	for _, field := range SpecFields {
+func (s *Spec) validate(f validate.Result) {
+	for _, field := range Fields {
 		if field.Value.check != nil {
 			field.Value.check(f, field.Name, s)
 		}
@@ -170,19 +171,19 @@ func (s *Spec) validate(f checks) {
 
 // Tidy brings what people have entered into the form in which it is kept.
 func (s *Spec) Tidy() {
-	for _, field := range SpecFields {
+	for _, field := range Fields {
 		if field.Value.tidy != nil {
 			field.Value.tidy(s)
 		}
 	}
 }
 
-// needs is the feature level of the newest field that has a value.
-func (s *Spec) needs() (level FeatureLevel) {
+// Level is the feature level of the newest field that has a value.
+func (s *Spec) Level() (level validate.FeatureLevel) {
 	if s.Protocol == H2C {
 		level = 4
 	}
-	for _, field := range SpecFields {
+	for _, field := range Fields {
 		if field.Since > level && field.Value.Text(s) != field.Value.Text(new(Spec)) {
 			level = field.Since
 		}
@@ -190,4 +191,12 @@ func (s *Spec) needs() (level FeatureLevel) {
 	return level
 }
 
-func itoa(n int) string { return strconv.Itoa(n) }
+// Changed are the fields in which a definition differs from the one before.
+func (s *Spec) Changed(before *Spec) (fields []Field) {
+	for _, f := range Fields {
+		if f.Value.Text(s) != f.Value.Text(before) {
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}

@@ -1,10 +1,13 @@
-package state
+package spec
 
 import (
 	"io/fs"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+
+	"kiosc/cluster/validate"
 )
 
 // MountedData is a data mount in the containers that name it.
@@ -30,11 +33,11 @@ func mounted(what, path string) MountedData {
 	return MountedData{Mount: name, Folder: folder, Path: path}
 }
 
-const fieldDataMounts = "data_mounts"
+const FieldDataMounts = "data_mounts"
 
 // dataMountsField is an object of names and paths in JSON, and name:path, one a line, in forms; a folder stands behind
 // the name.
-func dataMountsField() SpecValue {
+func dataMountsField() Value {
 	v := jsonValue("Expected an object of names and paths.", func(s *Spec) map[string]string {
 		paths := make(map[string]string, len(s.DataMounts))
 		for _, d := range s.DataMounts {
@@ -81,9 +84,9 @@ func dataMountsField() SpecValue {
 // is the institute's.
 var ownPlaces = append([]string{"/etc"}, systemPaths...)
 
-func checkMountedData(f checks, field string, s *Spec) {
+func checkMountedData(f validate.Result, field string, s *Spec) {
 	if len(s.DataMounts) > MaxVolumes {
-		f.Add(field, "A container can have "+itoa(MaxVolumes)+" data mounts at most.")
+		f.Add(field, "A container can have "+strconv.Itoa(MaxVolumes)+" data mounts at most.")
 		return
 	}
 	if len(s.Volumes) > MaxVolumes {
@@ -92,7 +95,7 @@ func checkMountedData(f checks, field string, s *Spec) {
 	named := make(map[string]bool)
 	for i, d := range s.DataMounts {
 		switch {
-		case len(d.Mount) > MaxVolumeName || !volumeName.MatchString(d.Mount):
+		case len(d.Mount) > MaxVolumeName || !VolumeName.MatchString(d.Mount):
 			f.Add(field, "\""+d.Mount+"\" is no name of a data mount.")
 		case d.Folder != "" && (!fs.ValidPath(d.Folder) || d.Folder == "." || len(d.Folder) > MaxPath ||
 			strings.ContainsAny(d.Folder, ":\x00\r\n")):

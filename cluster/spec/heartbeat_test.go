@@ -1,11 +1,11 @@
-package state_test
+package spec_test
 
 import (
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"kiosc/cluster/spec"
 
-	"kiosc/cluster/state"
+	"github.com/stretchr/testify/require"
 )
 
 // TestAHeartbeatIsOfTheAppItself says what is asked, and that nothing else is.
@@ -18,7 +18,7 @@ func TestAHeartbeatIsOfTheAppItself(t *testing.T) {
 		"http://user@localhost/":        "",
 		"http://169.254.169.254/latest": "", "file:///etc/passwd": "", "/a b": "", "/a\r\nHost: x": "", "%zz": "",
 	} {
-		spec := state.Spec{HeartbeatURL: text, Port: 8080}
+		spec := spec.Spec{HeartbeatURL: text, Port: 8080}
 		got, ok := spec.Heartbeat()
 		require.Equal(t, want, got, text)
 		require.Equal(t, want != "", ok, text)

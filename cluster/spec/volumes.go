@@ -1,4 +1,4 @@
-package state
+package spec
 
 import (
 	"cmp"
@@ -6,23 +6,26 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"kiosc/cluster/validate"
 )
 
-// Volume is a named volume of the project in the containers that name it.
-type Volume struct {
+// VolumeMount is a named volume of the project in the containers that name it.
+type VolumeMount struct {
 	Name string // in the project
 	Path string // in the container
 }
 
 // String is the volume as people write it.
-func (v Volume) String() string { return v.Name + ":" + v.Path }
+func (v VolumeMount) String() string { return v.Name + ":" + v.Path }
 
-// perVisitor reports whether the name is a pattern for one volume per visitor.
-func (v Volume) perVisitor() bool { return strings.Contains(v.Name, UserPlaceholder) }
+// Personal reports whether the name is a pattern for one volume per visitor.
+func (v VolumeMount) Personal() bool { return strings.Contains(v.Name, UserPlaceholder) }
 
-// visitorIn returns the part of a name that UserPlaceholder stands for, or "" if v is no pattern that matches it.
-func (v Volume) visitorIn(name string) string {
+// VisitorIn returns the part of a name that UserPlaceholder stands for, or "" if v is no pattern that matches it.
+func (v VolumeMount) VisitorIn(name string) string {
 	before, after, pattern := strings.Cut(v.Name, UserPlaceholder)
 	rest, starts := strings.CutPrefix(name, before)
 	if id, ends := strings.CutSuffix(rest, after); pattern && starts && ends {
@@ -31,11 +34,11 @@ func (v Volume) visitorIn(name string) string {
 	return ""
 }
 
-// userIDLength is that of a UUID.
-const userIDLength = 36
+// UserIDLength is that of a UUID.
+const UserIDLength = 36
 
 // volumesField is an object of names and paths in JSON, and name:path, one a line, in forms.
-func volumesField() SpecValue {
+func volumesField() Value {
 	v := jsonValue("Expected an object of names and paths.", func(s *Spec) map[string]string {
 		paths := make(map[string]string, len(s.Volumes))
 		for _, v := range s.Volumes {
@@ -45,7 +48,7 @@ func volumesField() SpecValue {
 	}, func(s *Spec, paths map[string]string) {
 		s.Volumes = nil
 		for _, name := range slices.Sorted(maps.Keys(paths)) {
-			s.Volumes = append(s.Volumes, Volume{Name: name, Path: paths[name]})
+			s.Volumes = append(s.Volumes, VolumeMount{Name: name, Path: paths[name]})
 		}
 	})
 	v.MaxText = 16 << 10
@@ -63,12 +66,12 @@ func volumesField() SpecValue {
 			return "Write each volume as name:path, such as notebooks:/home/jovyan/work."
 		}
 		for _, volume := range list {
-			s.Volumes = append(s.Volumes, Volume{Name: volume[0], Path: volume[1]})
+			s.Volumes = append(s.Volumes, VolumeMount{Name: volume[0], Path: volume[1]})
 		}
 		return ""
 	}
 	v.tidy = func(s *Spec) {
-		s.Volumes = slices.SortedFunc(slices.Values(s.Volumes), func(a, b Volume) int {
+		s.Volumes = slices.SortedFunc(slices.Values(s.Volumes), func(a, b VolumeMount) int {
 			return cmp.Compare(a.Name, b.Name)
 		})
 	}
@@ -76,25 +79,25 @@ func volumesField() SpecValue {
 	return v
 }
 
-var volumeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
+var VolumeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 
 // systemPaths are those that a volume may not lie at or below: what is there is the kernel's.
 var systemPaths = []string{"/proc", "/sys", "/dev"}
 
-func checkVolumes(f checks, field string, s *Spec) {
+func checkVolumes(f validate.Result, field string, s *Spec) {
 	if len(s.Volumes) > MaxVolumes {
-		f.Add(field, "A container can have "+itoa(MaxVolumes)+" volumes at most.")
+		f.Add(field, "A container can have "+strconv.Itoa(MaxVolumes)+" volumes at most.")
 	}
 	names, paths := make(map[string]bool), make(map[string]bool)
 	for _, v := range s.Volumes {
 		name := v.Name
 		if s.Instances == PerUser {
-			name = strings.Replace(name, UserPlaceholder, strings.Repeat("0", userIDLength), 1)
+			name = strings.Replace(name, UserPlaceholder, strings.Repeat("0", UserIDLength), 1)
 		}
 		switch {
-		case len(name) > MaxVolumeName || !volumeName.MatchString(name):
+		case len(name) > MaxVolumeName || !VolumeName.MatchString(name):
 			f.Add(field, "A volume's name has letters, digits, dots, dashes and underscores, and at most "+
-				itoa(MaxVolumeName)+" of them.")
+				strconv.Itoa(MaxVolumeName)+" of them.")
 		case names[v.Name]:
 			f.Add(field, "The volume "+v.Name+" is there twice.")
 		}
@@ -107,7 +110,7 @@ func checkVolumes(f checks, field string, s *Spec) {
 
 // checkPlace refuses what is no place for a thing, such as a volume, in a container: reserved are those that it may not
 // lie at or below.
-func checkPlace(f checks, field, thing, at string, reserved []string) {
+func checkPlace(f validate.Result, field, thing, at string, reserved []string) {
 	inside := func(dir string) bool { return below(at, dir) }
 	switch {
 	case !strings.HasPrefix(at, "/"), path.Clean(at) != at, len(at) > MaxPath, strings.ContainsAny(at, ":\x00\r\n"):
