@@ -6,6 +6,8 @@ export GOFLAGS := -buildvcs=false -trimpath
 export CGO_ENABLED := 0
 VERSION ?= dev
 PROGRAM ?= bin/kiosc
+# Build tags for make build. yamux selects hashicorp/yamux as the multiplexer.
+TAGS :=
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 VULNDB ?= https://vuln.go.dev
@@ -21,7 +23,8 @@ run: build ## build kiosc and start it on the local Docker Engine
 	exec bin/kiosc dev
 
 build: assets ## leaves $(PROGRAM), which needs no file of the system's
-	go build -ldflags "-s -w -X kiosc/manager/cli.Version=$(VERSION) $$(TZ=UTC git log -1 --date=format-local:%FT%TZ \
+	go build -tags "$(TAGS)" \
+		-ldflags "-s -w -X kiosc/manager/cli.Version=$(VERSION) $$(TZ=UTC git log -1 --date=format-local:%FT%TZ \
 		--format='-X kiosc/manager/cli.Commit=%H -X kiosc/manager/cli.Date=%cd' 2>/dev/null)" -o $(PROGRAM) .
 
 image: build ## the Docker image kiosc:$(VERSION), for deploy/docker/compose.yaml
@@ -69,6 +72,7 @@ test: ## unit and integration tests, with a real Docker Engine; never from the c
 	@GOGC=400 deploy/need docker gcc=gcc /usr/include/stdlib.h=libc6-dev
 	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -p 4 -count 1 -timeout 20m \
 		./manager ./agent/engine ./agent ./manager/cli ./deploy/testbed ./proxy ./webui ./manager/managertest/matrix ./...
+	CGO_ENABLED=1 GORACE="$(GORACE)" $(GOTEST) $(RACE) -tags yamux -count 1 ./cluster/wire
 	GOGC=400 $(GOTEST) -count 1 -timeout 10m -run '_Whole$$' $(WHOLE)
 
 test-fast: ## for the loop while developing: no Docker, race detector, clusters, agents or matrix of rights; cached where nothing changed

@@ -69,18 +69,13 @@ var ErrSessionClosed = mux.ErrClosed
 // ErrReset says that the other side killed the stream, or refused it.
 var ErrReset = mux.ErrReset
 
-// The rest of the package has these names, so that the import above alone decides on the multiplexer.
-type (
-	muxStream = mux.Stream
-	muxConfig = mux.Config
-)
-
-var muxClient, muxServer = mux.Client, mux.Server
+// muxConfig, like the errors above, is the same for both multiplexers.
+type muxConfig = mux.Config
 
 // Session is one connection between an agent and a manager, with any number of streams at once. All methods may be
 // called by several goroutines at once. Somebody must call Accept all the time, or the other side can't open streams.
 type Session struct {
-	mux  *mux.Session
+	mux  *muxSession
 	conn net.Conn // for its addresses
 	peer pki.Peer
 
@@ -137,7 +132,7 @@ func sessionConfig() muxConfig {
 	}
 }
 
-func newSession(conn *tls.Conn, begin func(net.Conn, muxConfig) *mux.Session, config muxConfig) (*Session, error) {
+func newSession(conn *tls.Conn, begin func(net.Conn, muxConfig) *muxSession, config muxConfig) (*Session, error) {
 	peer, err := handshake(conn)
 	if err != nil {
 		conn.Close()
