@@ -5,7 +5,10 @@
 // never holds a secret or an internal cause.
 package fault
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Code says what kind of error a person or a program met.
 type Code string
@@ -47,7 +50,7 @@ func (e *Error) Sentence() string {
 }
 
 // New makes an Error without messages for fields.
-func New(code Code, message string) *Error { return &Error{Code: code, Message: message} }
+func New(code Code, message any) *Error { return &Error{Code: code, Message: fmt.Sprint(message)} }
 
 // CodeOf returns the code of the first Error in err's chain, Internal where there is none, "" for nil.
 func CodeOf(err error) Code {
@@ -68,12 +71,12 @@ type Fields map[string][]string
 const CorrectFields = "Please correct the marked fields."
 
 // Field is an error of what was entered in one field.
-func Field(name, text string) error { return Fields{name: {text}}.Err() }
+func Field(name string, text any) error { return Fields{name: {fmt.Sprint(text)}}.Err() }
 
 // Add notes one more thing that is wrong with a field.
-func (f Fields) Add(name, text string) {
+func (f Fields) Add(name string, text any) {
 	if len(f[name]) < maxPerField {
-		f[name] = append(f[name], text)
+		f[name] = append(f[name], fmt.Sprint(text))
 	}
 }
 
