@@ -20,7 +20,7 @@ var metaLevel = []byte("level")
 type FeatureLevel = validate.FeatureLevel
 
 // KnownLevel is the highest feature level that this kiosc knows. Level 0 is that of managers that tell of none.
-const KnownLevel FeatureLevel = 5
+const KnownLevel FeatureLevel = 6
 
 // later is a command that may hold values which came after the command itself.
 type later interface {

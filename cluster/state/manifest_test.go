@@ -25,10 +25,11 @@ var releasedManifests = map[string]string{
 	"level-0-5321871.txt": "7e5d128e73602cdaa4310d5c4565727bb0f33c8e09ef27bafd349fbc8df5e898",
 	"level-4-4cb3af3.txt": "e2f270dabe15bce99b4c9be15e0a7297857260c805de27325ea551eb02c930da",
 	"level-4-71249c1.txt": "ef719ba0c97347d1a6315803cb0cbd37305d38224039554c85ba63f23fd2d945",
+	"level-5-807496c.txt": "19275608165e8926214a1d786cafc2f1f6cfd4fb2e378d94ce6fd3bcebfd2c24",
 }
 
-// releasedLevel is the feature level of the latest release.
-const releasedLevel FeatureLevel = 4
+// releasedLevel is the highest frozen feature level.
+const releasedLevel FeatureLevel = 5
 
 // storedField is a value that is encoded as part of a command or a record.
 type storedField struct {
