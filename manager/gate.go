@@ -15,6 +15,7 @@ import (
 	"kiosc/manager/node/health"
 	"kiosc/manager/service"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
 	"kiosc/manager/web/h2c"
 	"kiosc/proxy"
 )
@@ -79,7 +80,7 @@ func (g gate) open(who proxy.Credentials, container string) (apps.App, error) {
 	if who.App != "" {
 		return g.service.Apps.OpenAppByCookie(who.App, container, who.Address)
 	}
-	if apps.ForReview(who.Link) {
+	if sharing.ForReview(who.Link) {
 		if app, err := byLink(); !isStranger(err) {
 			return app, err
 		}

@@ -17,7 +17,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/manager"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
 )
 
 // greeter is an app that names its visitor, and changes to another protocol where it is asked to.
@@ -67,7 +67,7 @@ func TestLinks_ThroughTheFrontDoor(t *testing.T) {
 				map[string]any{"label": "Reviewer 2", "days": 7, "max_visitors": 1, "password": "correct horse"}, &link)
 
 			b := newBrowser(t, n)
-			at := siteURL + link.Link[strings.Index(link.Link, apps.LinkPath):]
+			at := siteURL + link.Link[strings.Index(link.Link, sharing.LinkPath):]
 			got, body := b.send("GET", at, nil)
 			require.Equal(t, 200, got.StatusCode, body)
 			require.Contains(t, body, "Reviewer 2")

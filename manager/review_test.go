@@ -17,7 +17,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/manager"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
 )
 
 // echo is an app that shows the request that it has got, and answers nothing at /broken.
@@ -106,7 +106,7 @@ func TestReview_NeitherSideLearnsWhoTheOtherIs(t *testing.T) {
 			before := owner.viewsOf(app)
 
 			r := &reviewer{browser: newBrowser(t, n)}
-			at := link.Link[strings.Index(link.Link, apps.LinkPath):]
+			at := link.Link[strings.Index(link.Link, sharing.LinkPath):]
 			status, body := r.get("GET", at, nil)
 			require.Equal(t, 200, status)
 			require.Contains(t, body, "Tell nobody.")

@@ -32,7 +32,7 @@ type projectContainers struct {
 	Quota []shareView
 }
 
-func (c projectContainers) pieces() (from templates, rows, parts []piece) {
+func (c projectContainers) pieces() (from localized, rows, parts []piece) {
 	return containersTemplate, c.rowPieces(), []piece{{"pages", "pages", c.Pager}, {"quota", "quota", c.Quota}}
 }
 
@@ -239,7 +239,7 @@ func (ui *UI) detail(v *visit) error {
 		State:       ui.liveState(view),
 		Notice:      view.Notice,
 		CanViewLogs: view.Rights[auth.ViewLogs],
-		CanShare:    view.Rights[auth.ShareApp] && view.Of == "" && ui.svc.Apps.LinkDays() > 0,
+		CanShare:    view.Rights[auth.ShareApp] && view.Of == "" && ui.svc.Sharing.LinkDays() > 0,
 		Lines:       shownLines(v.Ctx),
 		Choices:     lineChoices,
 

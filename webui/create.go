@@ -15,6 +15,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/data"
 )
 
 func (ui *UI) registerCreate(app *fiber.App) {
@@ -80,7 +81,7 @@ type specPage struct {
 	CanStart bool
 	// Links are what the command may fetch files of the project by, and Data the data mounts that it can name.
 	Links []option
-	Data  []apps.OfferedData
+	Data  []data.OfferedData
 	// From is the id of the template that the fields were filled from; empty for none.
 	From string
 	// Project is where the container is or will be; empty for a template. Images are repositories to choose from.
@@ -148,8 +149,8 @@ func (ui *UI) offer(v *visit, p *specPage, project string) error {
 	var links, data, images error
 	p.Project = project
 	p.Links, links = ui.fileLinks(v, project)
-	p.Data, data = ui.svc.Apps.OfferedData(v.Actor, project)
-	p.Images, images = ui.svc.Apps.UsedImages(v.Actor)
+	p.Data, data = ui.svc.Data.OfferedData(v.Actor, project)
+	p.Images, images = ui.svc.Images.UsedImages(v.Actor)
 	return errors.Join(links, data, images, ui.picker(v, p))
 }
 
@@ -171,7 +172,7 @@ func (ui *UI) fill(v *visit, p *specPage, spec *spec.Spec) error {
 	if from == "" {
 		return nil
 	}
-	template, err := ui.svc.Apps.Template(v.Actor, strings.Clone(from))
+	template, err := ui.svc.Templates.Template(v.Actor, strings.Clone(from))
 	if err != nil {
 		return err
 	}
@@ -193,7 +194,7 @@ func (ui *UI) showFilled(v *visit, p specPage, spec *spec.Spec) error {
 
 // picker offers the templates that the visitor may see, from which refill fills in the form.
 func (ui *UI) picker(v *visit, p *specPage) error {
-	templates, err := ui.svc.Apps.UsableTemplates(v.Actor)
+	templates, err := ui.svc.Templates.UsableTemplates(v.Actor)
 	if err != nil || len(templates) == 0 {
 		return err
 	}

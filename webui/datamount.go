@@ -9,7 +9,7 @@ import (
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/data"
 )
 
 const (
@@ -34,7 +34,7 @@ func (ui *UI) registerDataMounts(app *fiber.App) {
 // dataMountsPage lists the data mounts, for administrators.
 type dataMountsPage struct {
 	adminFrame
-	Rows []apps.DataMountView
+	Rows []data.DataMountView
 }
 
 // dataMountPage is the form for a data mount. One that there is also has its projects and containers.
@@ -44,7 +44,7 @@ type dataMountPage struct {
 	Action   string
 	Fields   []field
 	Error    string
-	Mount    *apps.DataMountView // nil for a new one
+	Mount    *data.DataMountView // nil for a new one
 	Projects []dataProjectRow
 	// Others are the projects that it can be given to.
 	Others field
@@ -54,7 +54,7 @@ type dataMountPage struct {
 
 // dataProjectRow is a project that has a data mount, with what is asked before it is taken from there.
 type dataProjectRow struct {
-	apps.DataProject
+	data.DataProject
 	Taking string
 }
 
@@ -70,14 +70,14 @@ func (p dataMountsPage) Render(w io.Writer) error { return dataMountsTemplate.Ex
 func (p dataMountPage) Render(w io.Writer) error { return dataMountTemplate.Execute(w, p) }
 
 func (ui *UI) dataMounts(v *visit) error {
-	all, err := ui.svc.Apps.DataMounts(v.Actor)
+	all, err := ui.svc.Data.DataMounts(v.Actor)
 	if err != nil {
 		return err
 	}
 	return render(v.Ctx, fiber.StatusOK, dataMountsPage{ui.adminFrame(v, "data-mounts"), all})
 }
 
-func dataMountFields(in apps.DataMountInput) []field {
+func dataMountFields(in data.DataMountInput) []field {
 	writable := ""
 	if in.Writable {
 		writable = "true"
@@ -105,13 +105,13 @@ func (ui *UI) newDataMountPage(v *visit) (dataMountPage, error) {
 		Action:     dataMountPath + "create",
 		Fields: append([]field{{Name: "name", Label: "Name", Required: true, Max: spec.MaxVolumeName,
 			Help: "By which containers name it, such as genomes. It can't be changed later."}},
-			dataMountFields(apps.DataMountInput{})...),
+			dataMountFields(data.DataMountInput{})...),
 	}, v.Actor.CheckAdmin()
 }
 
 // dataMountPage makes the page of the data mount in the address.
 func (ui *UI) dataMountPage(v *visit) (p dataMountPage, err error) {
-	m, err := ui.svc.Apps.DataMount(v.Actor, strings.Clone(v.Params("mount")))
+	m, err := ui.svc.Data.DataMount(v.Actor, strings.Clone(v.Params("mount")))
 	if err != nil {
 		return p, err
 	}
@@ -149,7 +149,7 @@ func (ui *UI) dataMountPage(v *visit) (p dataMountPage, err error) {
 }
 
 // losing says which containers lose a data mount that they name, by the titles of their projects.
-func losing(containers []apps.DataUser, in func(project string) bool) string {
+func losing(containers []data.DataUser, in func(project string) bool) string {
 	var titles []string
 	for _, c := range containers {
 		if in(c.ProjectTitle) {
@@ -203,7 +203,7 @@ func (ui *UI) saveDataMount(v *visit, p dataMountPage, name, done string) error 
 		p.Fields[i].Value = strings.ReplaceAll(strings.Clone(v.FormValue(p.Fields[i].Name)), "\r\n", "\n")
 		entered[p.Fields[i].Name] = p.Fields[i].Value
 	}
-	m, err := ui.svc.Apps.SetDataMount(v.UserContext(), v.Actor, name, apps.DataMountInput{
+	m, err := ui.svc.Data.SetDataMount(v.UserContext(), v.Actor, name, data.DataMountInput{
 		Source:      entered["source"],
 		Description: entered["description"],
 		Writable:    entered["writable"] != "",
@@ -240,7 +240,7 @@ func (ui *UI) giveDataMount(v *visit) error {
 	name := strings.Clone(v.Params("mount"))
 	project, err := giftOf(v)
 	if err == nil {
-		err = ui.svc.Apps.GiveDataMount(v.UserContext(), v.Actor, name, project)
+		err = ui.svc.Data.GiveDataMount(v.UserContext(), v.Actor, name, project)
 	}
 	if err != nil {
 		return err
@@ -254,7 +254,7 @@ func (ui *UI) takeDataMount(v *visit) error {
 	name := strings.Clone(v.Params("mount"))
 	project, err := giftOf(v)
 	if err == nil {
-		err = ui.svc.Apps.TakeDataMount(v.UserContext(), v.Actor, name, project, true)
+		err = ui.svc.Data.TakeDataMount(v.UserContext(), v.Actor, name, project, true)
 	}
 	if err != nil {
 		return err
@@ -265,7 +265,7 @@ func (ui *UI) takeDataMount(v *visit) error {
 
 func (ui *UI) removeDataMount(v *visit) error {
 	name := strings.Clone(v.Params("mount"))
-	if err := ui.svc.Apps.RemoveDataMount(v.UserContext(), v.Actor, name, true); err != nil {
+	if err := ui.svc.Data.RemoveDataMount(v.UserContext(), v.Actor, name, true); err != nil {
 		return err
 	}
 	ui.setFlash(v.Ctx, flash{Text: "The data mount " + name + " is removed."})

@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/data"
+	"kiosc/manager/service/sharing"
 )
 
 // Hurry shortens the intervals of event streams and sets how many there may be.
@@ -76,7 +77,7 @@ func FullPages() map[string]interface{ Render(io.Writer) error } {
 			Versions: []versionRow{{By: "b", Via: "v", Changes: []string{"c"}, TakeBack: "t"}, {}},
 			Failure:  failure{Reason: "r", Last: "l", Outlook: "o", Remedies: []option{{"v", "l"}}}},
 		"link": linkPage{frame: f, Error: "e",
-			App: apps.Invited{Title: "<b>", Label: "<b>", Password: true, Terms: "<b>", Review: true}},
+			App: sharing.Invited{Title: "<b>", Label: "<b>", Password: true, Terms: "<b>", Review: true}},
 		"review": reviewEndedPage{frame: frame{Title: "T", Neutral: true, Assets: f.Assets}, Login: "/login/"},
 		"reviews": linksPage{frame: f, Links: []linkRow{{Review: true, Visits: 2,
 			Days: []state.DayVisits{{Day: "2026-01-02", Visits: 2}}}}},
@@ -106,12 +107,12 @@ func FullPages() map[string]interface{ Render(io.Writer) error } {
 		"accept": acceptPage{frame: f, Error: "e", Fields: accountFields()},
 		"data mounts": dataMountsPage{
 			adminFrame: adminFrame{frame: f},
-			Rows:       []apps.DataMountView{{Name: "n", Nodes: []string{"a", "b"}}},
+			Rows:       []data.DataMountView{{Name: "n", Nodes: []string{"a", "b"}}},
 		},
 		"data mount": dataMountPage{
 			adminFrame: adminFrame{frame: f},
 			Error:      "e",
-			Mount:      &apps.DataMountView{Name: "n", Containers: []apps.DataUser{{Title: "<b>"}}},
+			Mount:      &data.DataMountView{Name: "n", Containers: []data.DataUser{{Title: "<b>"}}},
 			Projects:   []dataProjectRow{{Taking: "t"}},
 			Others:     field{Kind: "select", Options: []option{{"i", "t"}}},
 		},

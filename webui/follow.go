@@ -29,7 +29,7 @@ type piece struct {
 type liveContent interface {
 	// pieces are what follows the state: the rows of a list in their order, by the ids of what they show, and other
 	// parts by name. No piece has the CSRF token: scripts get these.
-	pieces() (from templates, rows, parts []piece)
+	pieces() (from localized, rows, parts []piece)
 }
 
 // moving is content that may change without the state, such as how far a start is.

@@ -40,7 +40,7 @@ type tiles struct {
 	Pager pager
 }
 
-func (t tiles) pieces() (from templates, rows, parts []piece) {
+func (t tiles) pieces() (from localized, rows, parts []piece) {
 	for _, tile := range t.Tiles {
 		rows = append(rows, piece{tile.ID, "tile", tile})
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/images"
 )
 
 func (ui *UI) registerImageAllowList(app *fiber.App) {
@@ -21,7 +21,7 @@ type imageAllowListPage struct {
 	Field field
 	// All says that all images are allowed.
 	All        bool
-	NotAllowed []apps.NotAllowed
+	NotAllowed []images.NotAllowed
 	// Error is why the form came back; empty for none.
 	Error string
 }
@@ -32,7 +32,7 @@ var imageAllowListTemplate = parse("admin_images.html", "admin.html")
 func (p imageAllowListPage) Render(w io.Writer) error { return imageAllowListTemplate.Execute(w, p) }
 
 func (ui *UI) imageAllowListPage(v *visit) (p imageAllowListPage, err error) {
-	list, err := ui.svc.Apps.ImageAllowList(v.Actor)
+	list, err := ui.svc.Images.ImageAllowList(v.Actor)
 	if err != nil {
 		return p, err
 	}
@@ -62,7 +62,7 @@ func (ui *UI) setImageAllowList(v *visit) error {
 		return err
 	}
 	p.Field.Value = strings.ReplaceAll(strings.Clone(v.FormValue("patterns")), "\r\n", "\n")
-	list, err := ui.svc.Apps.SetImageAllowList(v.UserContext(), v.Actor, strings.Split(p.Field.Value, "\n"))
+	list, err := ui.svc.Images.SetImageAllowList(v.UserContext(), v.Actor, strings.Split(p.Field.Value, "\n"))
 	if err != nil {
 		status, fields, message, show := formError(v.Ctx, err)
 		if !show {

@@ -26,7 +26,7 @@ func (ui *UI) registerInstances(app *fiber.App) {
 // instanceTable lists the own instances of a container's visitors.
 type instanceTable struct{ containerTable }
 
-func (t instanceTable) pieces() (from templates, rows, parts []piece) {
+func (t instanceTable) pieces() (from localized, rows, parts []piece) {
 	return instancesTemplate, t.rowPieces(), []piece{{"pages", "pages", t.Pager}}
 }
 

@@ -11,7 +11,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
 )
 
 // LinkCookie begins the names of the cookies of those who have opened a link to an app, before the container's id and
@@ -19,15 +19,15 @@ import (
 const LinkCookie = "kiosc_link_"
 
 func (ui *UI) registerLink(app *fiber.App) {
-	app.Get(apps.LinkPath+":secret", ui.open(ui.showSharedApp))
-	app.Post(apps.LinkPath+":secret", ui.open(ui.openSharedApp))
+	app.Get(sharing.LinkPath+":secret", ui.open(ui.showSharedApp))
+	app.Post(sharing.LinkPath+":secret", ui.open(ui.openSharedApp))
 }
 
 // linkPage is what somebody sees first who has a link to an app. Nobody has come in yet, so that programs which look at
 // the links in mails take nobody's place.
 type linkPage struct {
 	frame
-	App    apps.Invited
+	App    sharing.Invited
 	Secret string
 	// Error is why the app was not opened; empty for none.
 	Error string
@@ -46,7 +46,7 @@ func hideLink(c *fiber.Ctx) { c.Set(fiber.HeaderReferrerPolicy, "strict-origin")
 func (ui *UI) showSharedApp(c *fiber.Ctx) error {
 	hideLink(c)
 	secret := c.Params("secret")
-	found, err := ui.svc.Apps.FindLink(secret, clientAddress(c))
+	found, err := ui.svc.Sharing.FindLink(secret, clientAddress(c))
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (ui *UI) showSharedApp(c *fiber.Ctx) error {
 	return render(c, fiber.StatusOK, ui.linkPage(c, found, secret, ""))
 }
 
-func (ui *UI) linkPage(c *fiber.Ctx, found apps.Invited, secret, wrong string) linkPage {
+func (ui *UI) linkPage(c *fiber.Ctx, found sharing.Invited, secret, wrong string) linkPage {
 	p := linkPage{frame: ui.frameFor(c, auth.Actor{}, found.Title), App: found, Secret: secret, Error: wrong}
 	p.Neutral = found.Review
 	return p
@@ -72,14 +72,14 @@ func orRedirect(c *fiber.Ctx, err error, to string) error {
 func (ui *UI) openSharedApp(c *fiber.Ctx) error {
 	hideLink(c)
 	link := c.Params("secret")
-	found, err := ui.svc.Apps.FindLink(link, clientAddress(c))
+	found, err := ui.svc.Sharing.FindLink(link, clientAddress(c))
 	if err != nil {
 		return err
 	}
 	if in, err := ui.isIn(c, &found); in || err != nil {
 		return orRedirect(c, err, lobbyPath+found.Container)
 	}
-	found, secret, life, err := ui.svc.Apps.OpenLink(c.UserContext(), link, c.FormValue("password"),
+	found, secret, life, err := ui.svc.Sharing.OpenLink(c.UserContext(), link, c.FormValue("password"),
 		c.FormValue("accepted") != "", clientAddress(c))
 	if err != nil && found.Container != "" && fault.CodeOf(err) != fault.Internal {
 		status, message := answer(err)
@@ -114,7 +114,7 @@ func (ui *UI) visitorOf(c *fiber.Ctx, container string) (*visit, error) {
 	if link == "" {
 		return v, err
 	}
-	if err == nil && !apps.ForReview(link) {
+	if err == nil && !sharing.ForReview(link) {
 		if _, err := ui.svc.Apps.Visited(v.Actor, container); fault.CodeOf(err) != fault.NotFound {
 			return v, nil
 		}
@@ -128,7 +128,7 @@ func (ui *UI) visitorOf(c *fiber.Ctx, container string) (*visit, error) {
 
 // isIn tells whether somebody can open an app without taking a place of the link. The error is for who would come as a
 // known user by a link for a review.
-func (ui *UI) isIn(c *fiber.Ctx, to *apps.Invited) (bool, error) {
+func (ui *UI) isIn(c *fiber.Ctx, to *sharing.Invited) (bool, error) {
 	v, err := ui.visitorOf(c, to.Container)
 	if err == nil {
 		_, err = ui.svc.Apps.Visited(v.Actor, to.Container)

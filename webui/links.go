@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
 )
 
 func (ui *UI) registerLinks(app *fiber.App) {
@@ -80,7 +81,7 @@ func (ui *UI) links(v *visit) error {
 	if err != nil {
 		return err
 	}
-	links, err := ui.svc.Apps.Links(v.Actor, view.ID)
+	links, err := ui.svc.Sharing.Links(v.Actor, view.ID)
 	if err != nil {
 		return err
 	}
@@ -89,7 +90,7 @@ func (ui *UI) links(v *visit) error {
 		ID:        view.ID,
 		Name:      view.Title,
 		Trail:     trail,
-		CanCreate: ui.svc.Apps.LinkDays() > 0,
+		CanCreate: ui.svc.Sharing.LinkDays() > 0,
 	}
 	for _, l := range links {
 		row := linkRow{
@@ -116,7 +117,7 @@ func (ui *UI) linkForm(v *visit) (p formPage, view apps.ContainerView, err error
 	if err != nil {
 		return p, view, err
 	}
-	days := ui.svc.Apps.LinkDays()
+	days := ui.svc.Sharing.LinkDays()
 	if days == 0 {
 		return p, view, errNoPage
 	}
@@ -157,7 +158,7 @@ func linkFields(days int) []field {
 		Label:    "Visitors at a time",
 		Kind:     "number",
 		Required: true,
-		Value:    strconv.Itoa(apps.DefaultLinkVisitors),
+		Value:    strconv.Itoa(sharing.DefaultLinkVisitors),
 		Help:     fmt.Sprintf("At most %d, which is also what a link for an anonymous review has.", state.MaxLinkVisitors),
 	}, {
 		Name:  "terms",
@@ -192,7 +193,7 @@ func (ui *UI) newLink(v *visit) error {
 		n, _ := strconv.Atoi(p.value(name)) // 0, which the service refuses, for what is none
 		return n
 	}
-	l, secret, err := ui.svc.Apps.CreateLink(v.UserContext(), v.Actor, view.ID, apps.LinkInput{
+	l, secret, err := ui.svc.Sharing.CreateLink(v.UserContext(), v.Actor, view.ID, sharing.LinkInput{
 		Label:       p.value("label"),
 		Review:      p.value("review") != "",
 		Terms:       p.value("terms"),
@@ -207,7 +208,7 @@ func (ui *UI) newLink(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, newLinkPage{
 		frame:    ui.frame(v, "The link"),
 		ID:       view.ID,
-		Link:     cmp.Or(ui.opts.Site, v.BaseURL()) + apps.LinkPath + secret,
+		Link:     cmp.Or(ui.opts.Site, v.BaseURL()) + sharing.LinkPath + secret,
 		Label:    l.Label,
 		Password: l.PasswordHash != "",
 		Expires:  ui.date(l.ExpiresAt),
@@ -223,7 +224,7 @@ func (ui *UI) revokeLink(v *visit) error {
 	if err != nil {
 		return err
 	}
-	if err := ui.svc.Apps.RevokeLink(v.UserContext(), v.Actor, container, link); err != nil {
+	if err := ui.svc.Sharing.RevokeLink(v.UserContext(), v.Actor, container, link); err != nil {
 		return err
 	}
 	ui.setFlash(v.Ctx, flash{Text: "The link no longer works, and nobody uses the app by it any more."})

@@ -60,7 +60,7 @@ func (t containerTable) rowPieces() (rows []piece) {
 	return rows
 }
 
-func (t containerTable) pieces() (from templates, rows, parts []piece) {
+func (t containerTable) pieces() (from localized, rows, parts []piece) {
 	return containerListTemplate, t.rowPieces(), []piece{{"pages", "pages", t.Pager}}
 }
 

@@ -31,26 +31,26 @@ type page interface {
 
 // templates are a page's in each language, with the frame around them. They are read when somebody first sees the page:
 // most commands of the program have no use for any.
-type templates map[locale.Language]func() *template.Template
+type localized map[locale.Language]func() *template.Template
 
 // Execute makes a page in the language of its frame.
-func (t templates) Execute(w io.Writer, p interface{ language() locale.Language }) error {
+func (t localized) Execute(w io.Writer, p interface{ language() locale.Language }) error {
 	return t[p.language()]().Execute(w, p)
 }
 
 // part makes a part of a page.
-func (t templates) part(w io.Writer, l locale.Language, name string, data any) error {
+func (t localized) part(w io.Writer, l locale.Language, name string, data any) error {
 	return t[l]().ExecuteTemplate(w, name, data)
 }
 
-func parse(names ...string) templates {
+func parse(names ...string) localized {
 	return eachLanguage(func(l locale.Language) *template.Template {
 		return read(template.Must(common[l]().Clone()), l, names...).Lookup("frame.html")
 	})
 }
 
-func eachLanguage(parse func(locale.Language) *template.Template) templates {
-	all := make(templates)
+func eachLanguage(parse func(locale.Language) *template.Template) localized {
+	all := make(localized)
 	for _, l := range locale.Languages {
 		all[l.Language] = sync.OnceValue(func() *template.Template { return parse(l.Language) })
 	}

@@ -167,7 +167,7 @@ type projectList struct {
 	Counted bool // there are counts, and the visitor may know them
 }
 
-func (l projectList) pieces() (from templates, rows, parts []piece) {
+func (l projectList) pieces() (from localized, rows, parts []piece) {
 	for _, row := range l.Rows {
 		rows = append(rows, piece{row.ID, "projectrow", row})
 	}

@@ -175,7 +175,7 @@ func (ui *UI) updateProjectPage(v *visit) (p formPage, view projects.View, err e
 	p = formPage{
 		frame:  ui.frame(v, "Update"),
 		Trail:  append(trailOf(view), crumb{view.Title, "/project/" + view.ID}),
-		Fields: projectFields(view.Type, categories, true, v.Actor.User.Superuser, ui.svc.Apps.LinkDays() > 0),
+		Fields: projectFields(view.Type, categories, true, v.Actor.User.Superuser, ui.svc.Sharing.LinkDays() > 0),
 		Action: "/project/update/" + view.ID,
 		Submit: "Save",
 		Cancel: "/project/" + view.ID,

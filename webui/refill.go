@@ -13,12 +13,12 @@ import (
 // in only where it still has the value of start, with which the form began, or that of the template chosen before. kept
 // are fields that are never filled in.
 func (ui *UI) refill(v *visit, p specPage, start *spec.Spec, kept ...string) error {
-	chosen, err := ui.svc.Apps.Template(v.Actor, strings.Clone(v.FormValue("picked")))
+	chosen, err := ui.svc.Templates.Template(v.Actor, strings.Clone(v.FormValue("picked")))
 	if err != nil {
 		return p.sendBackAs(v, start, "Choose a template first.")
 	}
 	untouched := []*spec.Spec{start}
-	if before, err := ui.svc.Apps.Template(v.Actor, p.From); err == nil {
+	if before, err := ui.svc.Templates.Template(v.Actor, p.From); err == nil {
 		untouched = append(untouched, &before.Spec)
 	}
 	var stay []string

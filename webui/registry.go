@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/images"
 )
 
 func (ui *UI) registerRegistries(app *fiber.App) {
@@ -43,7 +43,7 @@ func (ui *UI) registriesPage(v *visit) (p registriesPage, err error) {
 	if err != nil {
 		return p, err
 	}
-	list, err := ui.svc.Apps.Registries(v.Actor, project)
+	list, err := ui.svc.Images.Registries(v.Actor, project)
 	if err != nil {
 		return p, err
 	}
@@ -87,12 +87,12 @@ func (ui *UI) setRegistry(v *visit) error {
 	if err != nil {
 		return err
 	}
-	in := apps.RegistryInput{
+	in := images.RegistryInput{
 		Host:     strings.Clone(v.FormValue("host")),
 		User:     strings.Clone(v.FormValue("user")),
 		Password: strings.Clone(v.FormValue("password")),
 	}
-	set, err := ui.svc.Apps.SetRegistry(v.UserContext(), v.Actor, p.Project, in)
+	set, err := ui.svc.Images.SetRegistry(v.UserContext(), v.Actor, p.Project, in)
 	if err != nil {
 		status, fields, message, show := formError(v.Ctx, err)
 		if !show {
@@ -114,7 +114,7 @@ func (ui *UI) removeRegistry(v *visit) error {
 		return err
 	}
 	host := strings.Clone(v.FormValue("host"))
-	if err := ui.svc.Apps.RemoveRegistry(v.UserContext(), v.Actor, project, host); err != nil {
+	if err := ui.svc.Images.RemoveRegistry(v.UserContext(), v.Actor, project, host); err != nil {
 		return err
 	}
 	ui.setFlash(v.Ctx, flash{Text: "The login for " + host + " is removed."})

@@ -8,7 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
 )
 
 // errKnown is for people whom the app, and those who manage it, would know by name.
@@ -35,11 +35,11 @@ func (ui *UI) reviewEnded(c *fiber.Ctx, next string) reviewEndedPage {
 
 // reviews tells whether a page goes to somebody who has a link for a review, or has come by one, and isn't logged in.
 func (ui *UI) reviews(c *fiber.Ctx) (found bool) {
-	if secret, ok := strings.CutPrefix(c.Path(), apps.LinkPath); ok && apps.ForReview(secret) {
+	if secret, ok := strings.CutPrefix(c.Path(), sharing.LinkPath); ok && sharing.ForReview(secret) {
 		return true
 	}
 	c.Request().Header.VisitAllCookie(func(name, value []byte) {
-		found = found || strings.HasPrefix(string(name), ui.opts.CookiePrefix+LinkCookie) && apps.ForReview(string(value))
+		found = found || strings.HasPrefix(string(name), ui.opts.CookiePrefix+LinkCookie) && sharing.ForReview(string(value))
 	})
 	if !found {
 		return false

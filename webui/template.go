@@ -8,8 +8,8 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps"
 	"kiosc/manager/service/projects"
+	"kiosc/manager/service/templates"
 )
 
 func (ui *UI) registerTemplates(app *fiber.App) {
@@ -54,8 +54,8 @@ func templatesURL(project string) string {
 }
 
 // templateOptions are templates to choose from, as the original names them.
-func templateOptions(templates []apps.TemplateView) (options []option) {
-	for _, t := range templates {
+func templateOptions(list []templates.TemplateView) (options []option) {
+	for _, t := range list {
 		label := "[Site-wide] "
 		if t.Project != "" {
 			label = "[Project-wide] "
@@ -73,7 +73,7 @@ type templateRow struct {
 	Deletion                          string // what is asked before it
 }
 
-func (ui *UI) templateRow(t apps.TemplateView) templateRow {
+func (ui *UI) templateRow(t templates.TemplateView) templateRow {
 	row := templateRow{
 		Title:   t.Title,
 		Image:   t.Image(),
@@ -136,7 +136,7 @@ func (ui *UI) place(v *visit) (project string, about projects.View, err error) {
 }
 
 // templateTrail are the pages above a template's.
-func templateTrail(t *apps.TemplateView) []crumb {
+func templateTrail(t *templates.TemplateView) []crumb {
 	if t.Project == "" {
 		return []crumb{{words("Site templates"), templatesURL("")}}
 	}
@@ -149,7 +149,7 @@ func (ui *UI) templates(v *visit) error {
 	if err != nil {
 		return err
 	}
-	views, canCreate, err := ui.svc.Apps.Templates(v.Actor, project)
+	views, canCreate, err := ui.svc.Templates.Templates(v.Actor, project)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (ui *UI) templates(v *visit) error {
 		}
 	}
 	if project != "" && canCreate {
-		sources, err := ui.svc.Apps.UsableTemplates(v.Actor)
+		sources, err := ui.svc.Templates.UsableTemplates(v.Actor)
 		if err != nil {
 			return err
 		}
@@ -184,12 +184,12 @@ func (ui *UI) templates(v *visit) error {
 }
 
 // template reads the template of the address.
-func (ui *UI) template(v *visit) (t apps.TemplateView, err error) {
+func (ui *UI) template(v *visit) (t templates.TemplateView, err error) {
 	of, err := id(v.Ctx, "template")
 	if err != nil {
 		return t, err
 	}
-	return ui.svc.Apps.Template(v.Actor, of)
+	return ui.svc.Templates.Template(v.Actor, of)
 }
 
 func (ui *UI) templateDetail(v *visit) error {
@@ -207,7 +207,7 @@ func (ui *UI) templateDetail(v *visit) error {
 	}
 	p.Rows = []detailRow{{Label: "Image", Value: t.Image()}, {Label: "ID", Value: t.ID},
 		{Label: "Created", Time: ui.date(t.CreatedAt)}, {Label: "Modified", Time: ui.date(t.ModifiedAt)}}
-	if source, err := ui.svc.Apps.Template(v.Actor, t.Source); err == nil {
+	if source, err := ui.svc.Templates.Template(v.Actor, t.Source); err == nil {
 		p.Rows = append(p.Rows, detailRow{
 			Label: "Copy of",
 			Value: source.Title,
@@ -223,10 +223,10 @@ func (ui *UI) templateCreatePage(v *visit) (p specPage, project string, err erro
 	if err != nil {
 		return p, "", err
 	}
-	if err := ui.svc.Apps.MayCreateTemplate(v.Actor, project); err != nil {
+	if err := ui.svc.Templates.MayCreateTemplate(v.Actor, project); err != nil {
 		return p, "", err
 	}
-	data, err := ui.svc.Apps.OfferedData(v.Actor, project)
+	data, err := ui.svc.Data.OfferedData(v.Actor, project)
 	p = specPage{frame: ui.frame(v, "Create template"), Submit: "Create", Cancel: templatesURL(project), Data: data,
 		Action: "/containertemplates/site/create", Trail: []crumb{{words("Site templates"), templatesURL("")}}}
 	if project != "" {
@@ -260,7 +260,7 @@ func (ui *UI) templateCreate(v *visit) error {
 	if err := p.read(v, &spec); err != nil {
 		return p.sendBack(v, err)
 	}
-	t, err := ui.svc.Apps.CreateTemplate(v.UserContext(), v.Actor, project, spec)
+	t, err := ui.svc.Templates.CreateTemplate(v.UserContext(), v.Actor, project, spec)
 	if err != nil {
 		return p.sendBack(v, err)
 	}
@@ -269,7 +269,7 @@ func (ui *UI) templateCreate(v *visit) error {
 }
 
 // templateUpdatePage makes the page for somebody who may change the template of the address.
-func (ui *UI) templateUpdatePage(v *visit) (p specPage, t apps.TemplateView, err error) {
+func (ui *UI) templateUpdatePage(v *visit) (p specPage, t templates.TemplateView, err error) {
 	if t, err = ui.template(v); err != nil {
 		return p, t, err
 	}
@@ -277,7 +277,7 @@ func (ui *UI) templateUpdatePage(v *visit) (p specPage, t apps.TemplateView, err
 		return p, t, errNotAllowed
 	}
 	detail := templateURL(&t.Template, "detail")
-	data, err := ui.svc.Apps.OfferedData(v.Actor, t.Project)
+	data, err := ui.svc.Data.OfferedData(v.Actor, t.Project)
 	return specPage{
 		frame:  ui.frame(v, "Update template"),
 		Action: templateURL(&t.Template, "update"),
@@ -312,7 +312,7 @@ func (ui *UI) templateUpdate(v *visit) error {
 	if err := p.read(v, &spec); err != nil {
 		return p.sendBack(v, err)
 	}
-	updated, err := ui.svc.Apps.UpdateTemplate(v.UserContext(), v.Actor, t.ID, spec, seen)
+	updated, err := ui.svc.Templates.UpdateTemplate(v.UserContext(), v.Actor, t.ID, spec, seen)
 	if err != nil {
 		return p.sendBack(v, err)
 	}
@@ -340,7 +340,7 @@ func (ui *UI) templateDelete(v *visit) error {
 	if err != nil {
 		return err
 	}
-	if _, err := ui.svc.Apps.DeleteTemplate(v.UserContext(), v.Actor, t.ID); err != nil {
+	if _, err := ui.svc.Templates.DeleteTemplate(v.UserContext(), v.Actor, t.ID); err != nil {
 		return err
 	}
 	ui.setFlash(v.Ctx, flash{Text: "Template deleted."})
@@ -352,7 +352,7 @@ func (ui *UI) templateDuplicate(v *visit) error {
 	if err != nil {
 		return err
 	}
-	from, made, err := ui.svc.Apps.DuplicateTemplate(v.UserContext(), v.Actor, t.ID)
+	from, made, err := ui.svc.Templates.DuplicateTemplate(v.UserContext(), v.Actor, t.ID)
 	if err != nil {
 		return err
 	}
@@ -367,7 +367,7 @@ func (ui *UI) templateCopy(v *visit) error {
 	// The original names site templates site:ID and those of projects project:ID.
 	source := strings.Clone(v.FormValue("source"))
 	source = strings.TrimPrefix(strings.TrimPrefix(source, "site:"), "project:")
-	from, made, err := ui.svc.Apps.CopyTemplate(v.UserContext(), v.Actor, source, project)
+	from, made, err := ui.svc.Templates.CopyTemplate(v.UserContext(), v.Actor, source, project)
 	if err != nil {
 		return err
 	}

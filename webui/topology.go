@@ -48,7 +48,7 @@ type containerBox struct {
 	X, Width float64
 }
 
-func (t topology) pieces() (from templates, rows, parts []piece) {
+func (t topology) pieces() (from localized, rows, parts []piece) {
 	for _, host := range t.Hosts {
 		rows = append(rows, piece{host.ID, "host", host})
 	}

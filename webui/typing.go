@@ -18,7 +18,7 @@ func (ui *UI) findImage(v *visit) error {
 	if err != nil {
 		return err
 	}
-	found, err := ui.svc.Apps.FindImage(v.UserContext(), v.Actor, project,
+	found, err := ui.svc.Images.FindImage(v.UserContext(), v.Actor, project,
 		spec.Spec{Repository: v.FormValue("repository"), Tag: v.FormValue("tag")})
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/control/usage"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/data"
 )
 
 var containerMedia = media{"application/vnd.bihealth.kiosc-server.containers+json", []string{"1.0"}}
@@ -107,7 +108,7 @@ func (a *API) registerContainers(app *fiber.App) {
 		get(about{
 			summary: "List the data mounts that a project's containers can name",
 			right:   auth.ViewContainer,
-			out:     []apps.OfferedData{},
+			out:     []data.OfferedData{},
 		})
 	a.route(api, "/delete/:container<guid>", containerMedia, methods{fiber.MethodDelete: a.deleteContainer}).
 		del(about{

@@ -5,29 +5,29 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/data"
 )
 
 // registerDataMounts adds the addresses by which administrators define data mounts. The original has none.
 func (a *API) registerDataMounts(api fiber.Router) {
 	a.route(api, "/data-mounts/list", adminMedia, reading(answer(a.listDataMounts))).
-		get(about{summary: "List the data mounts", right: auth.Administer, out: []apps.DataMountView{}})
+		get(about{summary: "List the data mounts", right: auth.Administer, out: []data.DataMountView{}})
 	a.route(api, "/data-mounts/retrieve/:name", adminMedia, reading(answer(a.showDataMount))).
-		get(about{summary: "Show a data mount", right: auth.Administer, out: apps.DataMountView{}})
+		get(about{summary: "Show a data mount", right: auth.Administer, out: data.DataMountView{}})
 	a.route(api, "/data-mounts/set/:name", adminMedia, methods{fiber.MethodPut: answer(a.setDataMount)}).
 		put(about{
 			summary: "Define a data mount, in place of the one of this name; its projects stay",
 			right:   auth.Administer,
-			in:      apps.DataMountInput{},
+			in:      data.DataMountInput{},
 			needs:   []string{"source"},
-			out:     apps.DataMountView{},
+			out:     data.DataMountView{},
 		})
 	a.route(api, "/data-mounts/give/:name", adminMedia, methods{fiber.MethodPost: answer(a.giveDataMount)}).
 		post(about{
 			summary: "Let a project, or all_projects, have a data mount",
 			right:   auth.Administer,
 			in:      dataMountGift{},
-			out:     apps.DataMountView{},
+			out:     data.DataMountView{},
 		})
 	a.route(api, "/data-mounts/take/:name", adminMedia, methods{fiber.MethodPost: answer(a.takeDataMount)}).
 		post(about{
@@ -35,7 +35,7 @@ func (a *API) registerDataMounts(api fiber.Router) {
 				"unless force is set",
 			right: auth.Administer,
 			in:    dataMountGift{},
-			out:   apps.DataMountView{},
+			out:   data.DataMountView{},
 		})
 	a.route(api, "/data-mounts/delete/:name", adminMedia, methods{fiber.MethodDelete: a.removeDataMount}).
 		del(about{
@@ -62,39 +62,39 @@ func gift(c *fiber.Ctx) (dataMountGift, error) {
 	return in, err
 }
 
-func (a *API) listDataMounts(_ *fiber.Ctx, actor auth.Actor) ([]apps.DataMountView, error) {
-	return some(a.service.Apps.DataMounts(actor))
+func (a *API) listDataMounts(_ *fiber.Ctx, actor auth.Actor) ([]data.DataMountView, error) {
+	return some(a.service.Data.DataMounts(actor))
 }
 
-func (a *API) showDataMount(c *fiber.Ctx, actor auth.Actor) (apps.DataMountView, error) {
-	return a.service.Apps.DataMount(actor, named(c, "name"))
+func (a *API) showDataMount(c *fiber.Ctx, actor auth.Actor) (data.DataMountView, error) {
+	return a.service.Data.DataMount(actor, named(c, "name"))
 }
 
-func (a *API) setDataMount(c *fiber.Ctx, actor auth.Actor) (out apps.DataMountView, err error) {
-	in, err := body[apps.DataMountInput](c, "source")
+func (a *API) setDataMount(c *fiber.Ctx, actor auth.Actor) (out data.DataMountView, err error) {
+	in, err := body[data.DataMountInput](c, "source")
 	if err != nil {
 		return out, err
 	}
-	return a.service.Apps.SetDataMount(c.UserContext(), actor, named(c, "name"), in)
+	return a.service.Data.SetDataMount(c.UserContext(), actor, named(c, "name"), in)
 }
 
-func (a *API) giveDataMount(c *fiber.Ctx, actor auth.Actor) (out apps.DataMountView, err error) {
+func (a *API) giveDataMount(c *fiber.Ctx, actor auth.Actor) (out data.DataMountView, err error) {
 	in, err := gift(c)
 	if err != nil {
 		return out, err
 	}
-	if err := a.service.Apps.GiveDataMount(c.UserContext(), actor, named(c, "name"), in.Project); err != nil {
+	if err := a.service.Data.GiveDataMount(c.UserContext(), actor, named(c, "name"), in.Project); err != nil {
 		return out, err
 	}
 	return a.showDataMount(c, actor)
 }
 
-func (a *API) takeDataMount(c *fiber.Ctx, actor auth.Actor) (out apps.DataMountView, err error) {
+func (a *API) takeDataMount(c *fiber.Ctx, actor auth.Actor) (out data.DataMountView, err error) {
 	in, err := gift(c)
 	if err != nil {
 		return out, err
 	}
-	err = a.service.Apps.TakeDataMount(c.UserContext(), actor, named(c, "name"), in.Project, in.Force)
+	err = a.service.Data.TakeDataMount(c.UserContext(), actor, named(c, "name"), in.Project, in.Force)
 	if err != nil {
 		return out, err
 	}
@@ -102,10 +102,10 @@ func (a *API) takeDataMount(c *fiber.Ctx, actor auth.Actor) (out apps.DataMountV
 }
 
 func (a *API) removeDataMount(c *fiber.Ctx, actor auth.Actor) error {
-	return gone(c, a.service.Apps.RemoveDataMount(c.UserContext(), actor, named(c, "name"), c.QueryBool("force")))
+	return gone(c, a.service.Data.RemoveDataMount(c.UserContext(), actor, named(c, "name"), c.QueryBool("force")))
 }
 
 // offeredData lists the data mounts that a project has.
-func (a *API) offeredData(c *fiber.Ctx, actor auth.Actor) ([]apps.OfferedData, error) {
-	return some(a.service.Apps.OfferedData(actor, id(c, "project")))
+func (a *API) offeredData(c *fiber.Ctx, actor auth.Actor) ([]data.OfferedData, error) {
+	return some(a.service.Data.OfferedData(actor, id(c, "project")))
 }

@@ -3,9 +3,9 @@ package api_test
 import (
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"kiosc/manager/service/data"
 
-	"kiosc/manager/service/apps"
+	"github.com/stretchr/testify/require"
 )
 
 func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
@@ -49,19 +49,19 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 	require.Equal(t, 201, status, body)
 	require.Contains(t, body, `"data_mounts":{"genomes/hg38":"/data"}`)
 
-	var view apps.DataMountView
+	var view data.DataMountView
 	root.get(admin+"retrieve/genomes", &view)
 	require.Len(t, view.Containers, 1)
-	require.Equal(t, apps.DataMountView{
+	require.Equal(t, data.DataMountView{
 		Name: "genomes",
-		DataMountInput: apps.DataMountInput{
+		DataMountInput: data.DataMountInput{
 			Source:      "/srv/genomes",
 			Description: "Reference genomes",
 			Hosts:       []string{"docker-1"},
 		},
 		Nodes:    []string{"docker-1"},
-		Projects: []apps.DataProject{{ID: s.Project, FullTitle: "Mice"}},
-		Containers: []apps.DataUser{{
+		Projects: []data.DataProject{{ID: s.Project, FullTitle: "Mice"}},
+		Containers: []data.DataUser{{
 			ID:           view.Containers[0].ID,
 			Title:        "App",
 			ProjectTitle: "Mice",

@@ -4,7 +4,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/images"
 )
 
 // registerImageAllowList adds the address of the image allow-list. The original has none.
@@ -12,13 +12,13 @@ func (a *API) registerImageAllowList(api fiber.Router) {
 	a.route(api, "/image-allow-list", containerMedia,
 		methods{fiber.MethodGet: a.showImageAllowList, fiber.MethodPut: a.setImageAllowList}).
 		get(about{summary: "Show which images are allowed, and which containers have one that isn't any " +
-			"more", right: auth.Administer, out: apps.ImageAllowList{}}).
+			"more", right: auth.Administer, out: images.ImageAllowList{}}).
 		put(about{
 			summary: "Set which images are allowed, as patterns with * and **; none for all images",
 			right:   auth.Administer,
 			in:      imageAllowListInput{},
 			needs:   []string{"patterns"},
-			out:     apps.ImageAllowList{},
+			out:     images.ImageAllowList{},
 		})
 }
 
@@ -28,7 +28,7 @@ type imageAllowListInput struct {
 }
 
 func (a *API) showImageAllowList(c *fiber.Ctx, actor auth.Actor) error {
-	list, err := a.service.Apps.ImageAllowList(actor)
+	list, err := a.service.Images.ImageAllowList(actor)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (a *API) setImageAllowList(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	list, err := a.service.Apps.SetImageAllowList(c.UserContext(), actor, patterns)
+	list, err := a.service.Images.SetImageAllowList(c.UserContext(), actor, patterns)
 	if err != nil {
 		return err
 	}

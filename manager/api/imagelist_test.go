@@ -3,9 +3,9 @@ package api_test
 import (
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"kiosc/manager/service/images"
 
-	"kiosc/manager/service/apps"
+	"github.com/stretchr/testify/require"
 )
 
 func TestTheImageAllowListBindsEverybody(t *testing.T) {
@@ -29,11 +29,11 @@ func TestTheImageAllowListBindsEverybody(t *testing.T) {
 	got := s.as("root").send("PUT", address, `{"patterns":["rocker/*","registry.example.org/**"]}`)
 	require.Equal(t, 200, got.status, got.body)
 
-	var list apps.ImageAllowList
+	var list images.ImageAllowList
 	s.as("root").get(address, &list)
 	require.Equal(t, []string{"rocker/*", "registry.example.org/**"}, list.Patterns)
 	require.Len(t, list.NotAllowed, 1)
-	require.Equal(t, apps.NotAllowed{
+	require.Equal(t, images.NotAllowed{
 		ID:           list.NotAllowed[0].ID,
 		Title:        "nginx",
 		Project:      s.Project,

@@ -6,7 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
 )
 
 func (a *API) registerLinks(api fiber.Router) {
@@ -69,7 +69,7 @@ type linkInput struct {
 	Password    string `json:"password"`
 }
 
-func linkOf(l apps.LinkView) linkJSON {
+func linkOf(l sharing.LinkView) linkJSON {
 	out := linkJSON{
 		UUID:        l.ID,
 		Container:   l.Container,
@@ -94,7 +94,7 @@ func linkOf(l apps.LinkView) linkJSON {
 }
 
 func (a *API) listLinks(c *fiber.Ctx, actor auth.Actor) error {
-	links, err := a.service.Apps.Links(actor, id(c, "container"))
+	links, err := a.service.Sharing.Links(actor, id(c, "container"))
 	if err != nil {
 		return err
 	}
@@ -106,9 +106,9 @@ func (a *API) listLinks(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func (a *API) createLink(c *fiber.Ctx, actor auth.Actor) error {
-	in, err := read(c, func(in *input) apps.LinkInput {
-		l := apps.LinkInput{Label: in.text("label"), Password: in.nullableText("password"),
-			MaxVisitors: apps.DefaultLinkVisitors, Terms: in.nullableText("terms")}
+	in, err := read(c, func(in *input) sharing.LinkInput {
+		l := sharing.LinkInput{Label: in.text("label"), Password: in.nullableText("password"),
+			MaxVisitors: sharing.DefaultLinkVisitors, Terms: in.nullableText("terms")}
 		in.value("review", &l.Review, "Must be a valid boolean.")
 		in.value("days", &l.Days, "A valid integer is required.")
 		in.value("max_visitors", &l.MaxVisitors, "A valid integer is required.")
@@ -117,15 +117,15 @@ func (a *API) createLink(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	l, secret, err := a.service.Apps.CreateLink(c.UserContext(), actor, id(c, "container"), in)
+	l, secret, err := a.service.Sharing.CreateLink(c.UserContext(), actor, id(c, "container"), in)
 	if err != nil {
 		return err
 	}
-	out := linkOf(apps.LinkView{Link: l})
-	out.Link = cmp.Or(a.opts.Site, c.BaseURL()) + apps.LinkPath + secret
+	out := linkOf(sharing.LinkView{Link: l})
+	out.Link = cmp.Or(a.opts.Site, c.BaseURL()) + sharing.LinkPath + secret
 	return render(c, fiber.StatusCreated, out)
 }
 
 func (a *API) revokeLink(c *fiber.Ctx, actor auth.Actor) error {
-	return gone(c, a.service.Apps.RevokeLink(c.UserContext(), actor, id(c, "container"), id(c, "link")))
+	return gone(c, a.service.Sharing.RevokeLink(c.UserContext(), actor, id(c, "container"), id(c, "link")))
 }

@@ -60,7 +60,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	c := s.Running("App")
 	spec := s.Service.Apps.NewSpec()
 	spec.Title = "T"
-	template, err := s.Service.Apps.CreateTemplate(context.Background(), actor(s, "owner"), s.Project, spec)
+	template, err := s.Service.Templates.CreateTemplate(context.Background(), actor(s, "owner"), s.Project, spec)
 	require.NoError(t, err)
 	_, err = s.Service.Files.AddFolder(context.Background(), actor(s, "owner"), s.Project, files.Input{Name: "data"})
 	require.NoError(t, err)

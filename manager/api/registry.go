@@ -8,7 +8,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/images"
 )
 
 // registryJSON is a login for a registry, without its password.
@@ -31,7 +31,7 @@ func asRegistry(r state.Registry) registryJSON {
 }
 
 func (a *API) listRegistries(c *fiber.Ctx, actor auth.Actor) error {
-	list, err := a.service.Apps.Registries(actor, id(c, "project"))
+	list, err := a.service.Images.Registries(actor, id(c, "project"))
 	if err != nil {
 		return err
 	}
@@ -44,13 +44,13 @@ func (a *API) listRegistries(c *fiber.Ctx, actor auth.Actor) error {
 
 // setRegistry adds a login, or replaces the one for the same registry.
 func (a *API) setRegistry(c *fiber.Ctx, actor auth.Actor) error {
-	login, err := read(c, func(in *input) apps.RegistryInput {
-		return apps.RegistryInput{Host: in.text("host"), User: in.text("user"), Password: in.text("password")}
+	login, err := read(c, func(in *input) images.RegistryInput {
+		return images.RegistryInput{Host: in.text("host"), User: in.text("user"), Password: in.text("password")}
 	}, "host", "user", "password")
 	if err != nil {
 		return err
 	}
-	set, err := a.service.Apps.SetRegistry(c.UserContext(), actor, id(c, "project"), login)
+	set, err := a.service.Images.SetRegistry(c.UserContext(), actor, id(c, "project"), login)
 	if err != nil {
 		return err
 	}
@@ -62,5 +62,5 @@ func (a *API) removeRegistry(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return fault.New(fault.NotFound, notFoundText)
 	}
-	return gone(c, a.service.Apps.RemoveRegistry(c.UserContext(), actor, id(c, "project"), state.RegistryHost(host)))
+	return gone(c, a.service.Images.RemoveRegistry(c.UserContext(), actor, id(c, "project"), state.RegistryHost(host)))
 }

@@ -8,7 +8,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/templates"
 )
 
 // The original has no REST for templates; this is in the form of that for containers.
@@ -121,7 +121,7 @@ func asTemplate(t *state.Template) templateJSON {
 }
 
 func (a *API) listUsableTemplates(c *fiber.Ctx, actor auth.Actor) error {
-	views, err := a.service.Apps.UsableTemplates(actor)
+	views, err := a.service.Templates.UsableTemplates(actor)
 	if err != nil {
 		return err
 	}
@@ -130,14 +130,14 @@ func (a *API) listUsableTemplates(c *fiber.Ctx, actor auth.Actor) error {
 
 func (a *API) listTemplates(c *fiber.Ctx, actor auth.Actor) error {
 	project := id(c, "project") // empty for the site
-	views, _, err := a.service.Apps.Templates(actor, project)
+	views, _, err := a.service.Templates.Templates(actor, project)
 	if err != nil {
 		return err
 	}
-	return renderTemplates(c, labelled(c, views, func(v *apps.TemplateView) *spec.Spec { return &v.Spec }))
+	return renderTemplates(c, labelled(c, views, func(v *templates.TemplateView) *spec.Spec { return &v.Spec }))
 }
 
-func renderTemplates(c *fiber.Ctx, views []apps.TemplateView) error {
+func renderTemplates(c *fiber.Ctx, views []templates.TemplateView) error {
 	out := make([]templateJSON, len(views))
 	for i := range views {
 		out[i] = asTemplate(&views[i].Template)
@@ -146,7 +146,7 @@ func renderTemplates(c *fiber.Ctx, views []apps.TemplateView) error {
 }
 
 func (a *API) showTemplate(c *fiber.Ctx, actor auth.Actor) error {
-	view, err := a.service.Apps.Template(actor, id(c, "template"))
+	view, err := a.service.Templates.Template(actor, id(c, "template"))
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func (a *API) createTemplate(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	made, err := a.service.Apps.CreateTemplate(c.UserContext(), actor, project, spec)
+	made, err := a.service.Templates.CreateTemplate(c.UserContext(), actor, project, spec)
 	if err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (a *API) updateTemplate(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	view, err := a.service.Apps.Template(actor, template)
+	view, err := a.service.Templates.Template(actor, template)
 	if err != nil {
 		return err
 	}
@@ -180,7 +180,7 @@ func (a *API) updateTemplate(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	updated, err := a.service.Apps.UpdateTemplate(c.UserContext(), actor, template, spec, seen)
+	updated, err := a.service.Templates.UpdateTemplate(c.UserContext(), actor, template, spec, seen)
 	if err != nil {
 		return err
 	}
@@ -188,12 +188,12 @@ func (a *API) updateTemplate(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func (a *API) deleteTemplate(c *fiber.Ctx, actor auth.Actor) error {
-	_, err := a.service.Apps.DeleteTemplate(c.UserContext(), actor, id(c, "template"))
+	_, err := a.service.Templates.DeleteTemplate(c.UserContext(), actor, id(c, "template"))
 	return gone(c, err)
 }
 
 func (a *API) duplicateTemplate(c *fiber.Ctx, actor auth.Actor) error {
-	_, made, err := a.service.Apps.DuplicateTemplate(c.UserContext(), actor, id(c, "template"))
+	_, made, err := a.service.Templates.DuplicateTemplate(c.UserContext(), actor, id(c, "template"))
 	if err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (a *API) copyTemplate(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	_, made, err := a.service.Apps.CopyTemplate(c.UserContext(), actor, source, id(c, "project"))
+	_, made, err := a.service.Templates.CopyTemplate(c.UserContext(), actor, source, id(c, "project"))
 	if err != nil {
 		return err
 	}

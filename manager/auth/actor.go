@@ -190,3 +190,11 @@ func (a Actor) keptOut(p state.Project, role state.Role) error {
 	}
 	return nil
 }
+
+// CanViewTemplates reports whether the actor may view the templates of a project, or the site's if project is empty.
+func (a Actor) CanViewTemplates(tx *state.Tx, project string) bool {
+	if project == "" {
+		return a.CanSite(ViewSiteTemplate)
+	}
+	return a.Check(tx, project, ViewTemplate) == nil
+}

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/spf13/cobra"
+	"kiosc/manager/service/data"
 
-	"kiosc/manager/service/apps"
+	"github.com/spf13/cobra"
 )
 
 // dataMountsAt is where the API has data mounts for administrators.
@@ -38,7 +38,7 @@ func newDataMountLs() *cobra.Command {
 	})
 }
 
-func showOfferedData(w io.Writer, all []apps.OfferedData) error {
+func showOfferedData(w io.Writer, all []data.OfferedData) error {
 	var rows [][]string
 	for _, m := range all {
 		rows = append(rows, []string{m.Name, access(m.Writable), m.Description})
@@ -53,7 +53,7 @@ func access(writable bool) string {
 	return "read only"
 }
 
-func showDataMounts(w io.Writer, all []apps.DataMountView) error {
+func showDataMounts(w io.Writer, all []data.DataMountView) error {
 	var rows [][]string
 	for _, m := range all {
 		projects := fmt.Sprint(len(m.Projects))
@@ -66,12 +66,12 @@ func showDataMounts(w io.Writer, all []apps.DataMountView) error {
 	return table(w, "NAME | SOURCE | ACCESS | DOCKER HOSTS | PROJECTS | CONTAINERS", rows)
 }
 
-func showDataMount(w io.Writer, m apps.DataMountView) error {
-	return showDataMounts(w, []apps.DataMountView{m})
+func showDataMount(w io.Writer, m data.DataMountView) error {
+	return showDataMounts(w, []data.DataMountView{m})
 }
 
 func newDataMountSet() *cobra.Command {
-	var in apps.DataMountInput
+	var in data.DataMountInput
 	cmd := overREST(&cobra.Command{
 		Use: "set NAME SOURCE", Short: "Define a data mount",
 		Long: "Defines a data mount, in place of the one of this name, whose projects it keeps. SOURCE is a\n" +

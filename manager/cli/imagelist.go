@@ -5,9 +5,9 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/spf13/cobra"
+	"kiosc/manager/service/images"
 
-	"kiosc/manager/service/apps"
+	"github.com/spf13/cobra"
 )
 
 func newImageAllowList() *cobra.Command {
@@ -34,7 +34,7 @@ func newImageAllowListShow() *cobra.Command {
 	return cmd
 }
 
-func showImageAllowList(w io.Writer, list apps.ImageAllowList) error {
+func showImageAllowList(w io.Writer, list images.ImageAllowList) error {
 	if len(list.Patterns) == 0 {
 		_, err := fmt.Fprintln(w, "All images are allowed.")
 		return err

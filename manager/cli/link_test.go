@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"kiosc/manager/service/sharing"
 
-	"kiosc/manager/service/apps"
+	"github.com/stretchr/testify/require"
 )
 
 func TestLinksOnTheCommandLine(t *testing.T) {
@@ -14,9 +14,9 @@ func TestLinksOnTheCommandLine(t *testing.T) {
 	s.Container("Notebook")
 	s.stdin = "correct horse\n"
 	link := strings.TrimSpace(s.ok("link", "create", "Mice/Notebook", "Reviewer 2", "--days", "3", "--password"))
-	_, secret, ok := strings.Cut(link, apps.LinkPath)
+	_, secret, ok := strings.Cut(link, sharing.LinkPath)
 	require.True(t, ok, link)
-	found, err := s.Service.Apps.FindLink(secret, "192.0.2.1")
+	found, err := s.Service.Sharing.FindLink(secret, "192.0.2.1")
 	require.NoError(t, err)
 	require.True(t, found.Password)
 	require.Regexp(t, `^FOR +VISITORS +LAST USED +MADE BY +VALID UNTIL\nReviewer 2 +0/10 +never +owner +20`,
@@ -24,7 +24,7 @@ func TestLinksOnTheCommandLine(t *testing.T) {
 	require.Contains(t, s.refused(1, "link", "create", "Notebook", "Ana", "--days", "31"), "from 1 to 30")
 	require.Contains(t, s.refused(1, "link", "revoke", "Notebook", "Reviewer 1"), "there is no link for")
 	require.Empty(t, s.ok("link", "revoke", "Notebook", "Reviewer 2"))
-	_, err = s.Service.Apps.FindLink(secret, "192.0.2.1")
+	_, err = s.Service.Sharing.FindLink(secret, "192.0.2.1")
 	require.Error(t, err)
 	link = s.ok("link", "create", "Notebook", "Journal", "--review", "--terms", "Tell nobody.")
 	require.Contains(t, link, "/link/review.")

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/images"
 	"kiosc/manager/service/site"
 )
 
@@ -136,10 +137,10 @@ func TestSweepingContainers(t *testing.T) {
 
 func TestTheImageAllowListOnTheCommandLine(t *testing.T) {
 	f := newFake(t)
-	f.answer("GET /containers/api/image-allow-list", apps.ImageAllowList{},
-		apps.ImageAllowList{
+	f.answer("GET /containers/api/image-allow-list", images.ImageAllowList{},
+		images.ImageAllowList{
 			Patterns: []string{"rocker/*", "nginx:1.*"},
-			NotAllowed: []apps.NotAllowed{{
+			NotAllowed: []images.NotAllowed{{
 				ID:           "c-1",
 				Title:        "App",
 				ProjectTitle: "Mice",
@@ -153,8 +154,8 @@ func TestTheImageAllowListOnTheCommandLine(t *testing.T) {
 	require.Equal(t, "PATTERN\nrocker/*\nnginx:1.*\n\nNo longer allowed:\nPROJECT  TITLE  UUID  IMAGE     "+
 		"STATE\nMice     App    c-1   alpine:3  running\n", stdout)
 
-	f.answer("PUT /containers/api/image-allow-list", apps.ImageAllowList{Patterns: []string{"nginx"}},
-		apps.ImageAllowList{})
+	f.answer("PUT /containers/api/image-allow-list", images.ImageAllowList{Patterns: []string{"nginx"}},
+		images.ImageAllowList{})
 	stdout, _ = f.ok("image-allow-list", "set", "nginx")
 	require.Equal(t, "PATTERN\nnginx\n", stdout)
 	f.ok("image-allow-list", "set", "--all")

@@ -1,13 +1,10 @@
-// Package service puts the services of a manager together: each use case is there once, and the web UI, the REST API,
-// the command line and the proxy all come through here and decide nothing themselves.
+// Package service wires a manager's services together and maps their errors to HTTP status codes. Each use case is
+// implemented once, in a subpackage; the web UI, the REST API, the CLI and the proxy call it and decide nothing.
 //
-// It owns which service gets what, the site's settings, and how their errors look in HTTP. It has no use case of its
-// own.
-//
-// What must always hold, in each of the services:
-//   - Every exported method that takes an auth.Actor checks the actor's rights before it reads or changes anything.
-//   - Services know no HTTP, no Docker and no agents, and import each other in one direction: files uses projects,
-//     which like apps uses people; upstream uses site; and all use timeline and auth.
+// Invariants of every service:
+//   - Every exported method that takes an auth.Actor checks its permissions before reading or changing anything.
+//   - Services do not depend on HTTP handlers, Docker or agents. Imports point one way: templates, images and sharing
+//     use apps; files uses projects; apps and projects use people; upstream uses site; all use timeline and auth.
 package service
 
 import (
@@ -21,29 +18,37 @@ import (
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/data"
 	"kiosc/manager/service/files"
+	"kiosc/manager/service/images"
 	"kiosc/manager/service/importer"
 	"kiosc/manager/service/notices"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
 	"kiosc/manager/service/search"
+	"kiosc/manager/service/sharing"
 	"kiosc/manager/service/site"
+	"kiosc/manager/service/templates"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
 )
 
 // Services are those of one manager. They are safe for use by many goroutines.
 type Services struct {
-	Timeline *timeline.Timeline
-	People   *people.Service
-	Site     *site.Service
-	Upstream *upstream.Service
-	Projects *projects.Service
-	Files    *files.Service
-	Apps     *apps.Service
-	Search   *search.Service
-	MoveIn   *importer.Service
-	Notices  *notices.Service
+	Timeline  *timeline.Timeline
+	People    *people.Service
+	Site      *site.Service
+	Upstream  *upstream.Service
+	Projects  *projects.Service
+	Files     *files.Service
+	Apps      *apps.Service
+	Templates *templates.Service
+	Images    *images.Service
+	Data      *data.Service
+	Sharing   *sharing.Service
+	Search    *search.Service
+	MoveIn    *importer.Service
+	Notices   *notices.Service
 }
 
 // Config is what the services work with. Tests leave out what they don't ask for.
@@ -68,7 +73,7 @@ type Config struct {
 	Backups   site.Backups
 	Progress  apps.Progress
 	Figures   apps.Figures
-	Images    apps.Images
+	Images    images.Checker
 	Visits    func(instance string) int
 	// Photograph is that of apps.Config.
 	Photograph func(ctx context.Context, of apps.Sight) ([]byte, error)
@@ -91,7 +96,7 @@ type Settings struct {
 	// MaxOwnInstances is how many apps a user can have an own instance of; 0 for any number.
 	MaxOwnInstances int
 	// ShareLinks lets people without an account open apps by links, and MaxLinkDays is how many days a link is valid at
-	// most; 0 for apps.DefaultLinkDays.
+	// most; 0 for sharing.DefaultLinkDays.
 	ShareLinks  bool
 	MaxLinkDays int
 	Files       files.Settings
@@ -188,16 +193,30 @@ func New(cfg Config) *Services {
 		Sealer:            cfg.Sealer,
 		Progress:          cfg.Progress,
 		Figures:           cfg.Figures,
-		Images:            cfg.Images,
 		Visits:            cfg.Visits,
 		Photograph:        cfg.Photograph,
 		MaxInactivityDays: func() int { return now().MaxInactivityDays },
 		ActionMinDelay:    func() time.Duration { return now().ActionMinDelay },
 		MaxOwnInstances:   func() int { return now().MaxOwnInstances },
-		ShareLinks:        func() bool { return now().ShareLinks },
-		MaxLinkDays:       func() int { return now().MaxLinkDays },
-		Attempts:          attempts,
 		Logger:            cfg.Logger,
+	})
+	s.Templates = templates.New(templates.Config{Node: cfg.Node, Timeline: s.Timeline, Apps: s.Apps})
+	s.Images = images.New(images.Config{
+		Node:     cfg.Node,
+		Timeline: s.Timeline,
+		Apps:     s.Apps,
+		Sealer:   cfg.Sealer,
+		Checker:  cfg.Images,
+		Logger:   cfg.Logger,
+	})
+	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})
+	s.Sharing = sharing.New(sharing.Config{
+		Node:        cfg.Node,
+		Timeline:    s.Timeline,
+		People:      s.People,
+		ShareLinks:  func() bool { return now().ShareLinks },
+		MaxLinkDays: func() int { return now().MaxLinkDays },
+		Attempts:    attempts,
 	})
 	s.MoveIn = importer.New(importer.Config{
 		Node:              cfg.Node,

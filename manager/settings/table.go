@@ -19,6 +19,7 @@ import (
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
+	"kiosc/manager/service/sharing"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/upstream"
 	"kiosc/proxy"
@@ -305,7 +306,7 @@ func (v *Values) table() []Section {
 				truth(&m.Site.ShareLinks, false).titled("Links to apps for people without an account"),
 				"Owners and delegates of projects may make links by which people without an account open an app."},
 			{"KIOSC_SHARE_LINK_DAYS", "share-link-days", Site,
-				number(&m.Site.MaxLinkDays, apps.DefaultLinkDays, 1, century).titled("Maximum days that links are valid"),
+				number(&m.Site.MaxLinkDays, sharing.DefaultLinkDays, 1, century).titled("Maximum days that links are valid"),
 				"Days that a link to an app is valid at most."},
 			{"PROJECTROLES_DELEGATE_LIMIT", "delegate-limit", Site,
 				number(&m.Site.DelegateLimit, 1, 0, 10_000).titled("Delegates of a project"),

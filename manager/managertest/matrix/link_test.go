@@ -9,7 +9,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
 	"kiosc/webui"
 )
 
@@ -67,10 +67,10 @@ func TestLinks_LeadToOneAppAndNothingElse(t *testing.T) {
 
 // comeByLink opens a link to a container and returns the secret in the visitor's cookie.
 func (w *walk) comeByLink(container string) string {
-	_, secret, err := w.Service.Apps.CreateLink(w.ctx, auth.Operator(), container,
-		apps.LinkInput{Label: "reviewers", Days: 1, MaxVisitors: 1})
+	_, secret, err := w.Service.Sharing.CreateLink(w.ctx, auth.Operator(), container,
+		sharing.LinkInput{Label: "reviewers", Days: 1, MaxVisitors: 1})
 	require.NoError(w.t, err)
-	answer, _, err := w.Send("POST", apps.LinkPath+secret, nil, nil)
+	answer, _, err := w.Send("POST", sharing.LinkPath+secret, nil, nil)
 	require.NoError(w.t, err)
 	for _, c := range answer.Cookies() {
 		if c.Name == webui.LinkCookie+container {

@@ -13,11 +13,13 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/data"
 	"kiosc/manager/service/files"
+	"kiosc/manager/service/images"
 	"kiosc/manager/service/notices"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
+	"kiosc/manager/service/sharing"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
 )
@@ -122,8 +124,8 @@ func init() {
 			return i.ID
 		},
 		"link": func(c *cell) string {
-			l, _, err := c.Service.Apps.CreateLink(c.ctx, auth.Operator(), c.id("container"),
-				apps.LinkInput{Label: title(), Days: 1, MaxVisitors: 1})
+			l, _, err := c.Service.Sharing.CreateLink(c.ctx, auth.Operator(), c.id("container"),
+				sharing.LinkInput{Label: title(), Days: 1, MaxVisitors: 1})
 			require.NoError(c.T, err)
 			return l.ID
 		},
@@ -137,8 +139,8 @@ func init() {
 		"site template modified": func(c *cell) string { return c.templateModified(c.id("site template")) },
 		"registry": func(c *cell) string {
 			host := title() + ".example.org"
-			_, err := c.Service.Apps.SetRegistry(c.ctx, auth.Operator(), c.place.id,
-				apps.RegistryInput{Host: host, User: "u", Password: "p"})
+			_, err := c.Service.Images.SetRegistry(c.ctx, auth.Operator(), c.place.id,
+				images.RegistryInput{Host: host, User: "u", Password: "p"})
 			require.NoError(c.T, err)
 			return host
 		},
@@ -150,10 +152,10 @@ func init() {
 		},
 		"data mount": func(c *cell) string {
 			name := title()
-			in := apps.DataMountInput{Source: "/srv/data"}
-			_, err := c.Service.Apps.SetDataMount(c.ctx, auth.Operator(), name, in)
+			in := data.DataMountInput{Source: "/srv/data"}
+			_, err := c.Service.Data.SetDataMount(c.ctx, auth.Operator(), name, in)
 			require.NoError(c.T, err)
-			require.NoError(c.T, c.Service.Apps.GiveDataMount(c.ctx, auth.Operator(), name, ""))
+			require.NoError(c.T, c.Service.Data.GiveDataMount(c.ctx, auth.Operator(), name, ""))
 			return name
 		},
 		"site": func(c *cell) string {

@@ -135,7 +135,7 @@ var containerOperations = []operation{
 		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Projects.Quota(a, c.place.id); return err },
 		rest: []string{"GET /containers/api/quota/{project}"}},
 	{name: "see a project's data mounts", right: auth.ViewContainer,
-		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Apps.OfferedData(a, c.place.id); return err },
+		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Data.OfferedData(a, c.place.id); return err },
 		rest: []string{"GET /containers/api/data-mounts/{project}"}},
 	{name: "see a log", right: auth.ViewLogs, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
@@ -168,7 +168,7 @@ var containerOperations = []operation{
 		pages: []string{"GET /containers/create/{project}", "POST /containers/create/{project} " + specForm}},
 	{name: "look for an image", right: auth.CreateContainer,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.FindImage(c.ctx, a, c.place.id, validSpec())
+			_, err := c.Service.Images.FindImage(c.ctx, a, c.place.id, validSpec())
 			return err
 		},
 		pages: []string{"POST /containers/image/{project} repository=nginx&tag=latest"}},
@@ -279,7 +279,7 @@ var containerOperations = []operation{
 			"POST /containers/own/{container}/delete"}},
 	{name: "share an app", right: auth.ShareApp, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.Links(a, c.id("container"))
+			_, err := c.Service.Sharing.Links(a, c.id("container"))
 			return err
 		},
 		rest: []string{"GET /containers/api/links/{container}",
@@ -288,7 +288,7 @@ var containerOperations = []operation{
 			"POST /containers/links/create/{container} label={n}&days=7&max_visitors=5"}},
 	{name: "revoke a link", right: auth.ShareApp, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
-			return c.Service.Apps.RevokeLink(c.ctx, a, c.id("container"), c.id("link"))
+			return c.Service.Sharing.RevokeLink(c.ctx, a, c.id("container"), c.id("link"))
 		},
 		rest:  []string{"DELETE /containers/api/links/{container}/{link}"},
 		pages: []string{"POST /containers/links/revoke/{container}/{link}"}},

@@ -3,7 +3,7 @@ package matrix_test
 import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/data"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
 	"kiosc/manager/service/site"
@@ -81,18 +81,18 @@ var siteOperations = []operation{
 			`PATCH /containers/api/quota/{project} {"running":null}`},
 		pages: []string{"POST /kioscadmin/quota/site running=", "POST /kioscadmin/quota/{project} running="}},
 	{name: "see which images are allowed", right: auth.Administer, in: once,
-		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Apps.ImageAllowList(a); return err },
+		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Images.ImageAllowList(a); return err },
 		rest: []string{"GET /containers/api/image-allow-list"}, pages: []string{"GET /kioscadmin/overview/images"}},
 	{name: "set which images are allowed", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.SetImageAllowList(c.ctx, a, nil)
+			_, err := c.Service.Images.SetImageAllowList(c.ctx, a, nil)
 			return err
 		},
 		rest:  []string{`PUT /containers/api/image-allow-list {"patterns":[]}`},
 		pages: []string{"POST /kioscadmin/image-allow-list patterns="}},
 	{name: "see data mounts", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.DataMount(a, c.id("data mount"))
+			_, err := c.Service.Data.DataMount(a, c.id("data mount"))
 			return err
 		},
 		rest: []string{"GET /kioscadmin/api/data-mounts/list",
@@ -100,7 +100,7 @@ var siteOperations = []operation{
 		pages: []string{"GET /kioscadmin/overview/data-mounts", "GET /kioscadmin/data-mounts/update/{data mount}"}},
 	{name: "define a data mount", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.SetDataMount(c.ctx, a, title(), apps.DataMountInput{Source: "/srv/data"})
+			_, err := c.Service.Data.SetDataMount(c.ctx, a, title(), data.DataMountInput{Source: "/srv/data"})
 			return err
 		},
 		rest: []string{`PUT /kioscadmin/api/data-mounts/set/{n} {"source":"/srv/data"}`},
@@ -109,19 +109,19 @@ var siteOperations = []operation{
 			"POST /kioscadmin/data-mounts/update/{data mount} source=/srv/data"}},
 	{name: "give a data mount", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			return c.Service.Apps.GiveDataMount(c.ctx, a, c.id("data mount"), c.place.id)
+			return c.Service.Data.GiveDataMount(c.ctx, a, c.id("data mount"), c.place.id)
 		},
 		rest:  []string{`POST /kioscadmin/api/data-mounts/give/{data mount} {"project":"{project}"}`},
 		pages: []string{"POST /kioscadmin/data-mounts/give/{data mount} project={project}"}},
 	{name: "take a data mount", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			return c.Service.Apps.TakeDataMount(c.ctx, a, c.id("data mount"), "", false)
+			return c.Service.Data.TakeDataMount(c.ctx, a, c.id("data mount"), "", false)
 		},
 		rest:  []string{`POST /kioscadmin/api/data-mounts/take/{data mount} {"all_projects":true}`},
 		pages: []string{"POST /kioscadmin/data-mounts/take/{data mount} all=true"}},
 	{name: "remove a data mount", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			return c.Service.Apps.RemoveDataMount(c.ctx, a, c.id("data mount"), false)
+			return c.Service.Data.RemoveDataMount(c.ctx, a, c.id("data mount"), false)
 		},
 		rest:  []string{"DELETE /kioscadmin/api/data-mounts/delete/{data mount}"},
 		pages: []string{"POST /kioscadmin/data-mounts/remove/{data mount}"}},

@@ -6,14 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/images"
 )
 
 var registryOperations = []operation{
 	{
 		name:  "see logins for registries",
 		right: auth.ManageCredentials,
-		call:  func(c *cell, a auth.Actor) error { _, err := c.Service.Apps.Registries(a, c.place.id); return err },
+		call:  func(c *cell, a auth.Actor) error { _, err := c.Service.Images.Registries(a, c.place.id); return err },
 		rest:  []string{"GET /containers/api/registries/{project}"},
 		pages: []string{"GET /containers/registries/{project}"},
 	},
@@ -21,8 +21,8 @@ var registryOperations = []operation{
 		name:  "set a login for a registry",
 		right: auth.ManageCredentials,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.SetRegistry(c.ctx, a, c.place.id,
-				apps.RegistryInput{Host: "registry.example.org", User: "u", Password: "p"})
+			_, err := c.Service.Images.SetRegistry(c.ctx, a, c.place.id,
+				images.RegistryInput{Host: "registry.example.org", User: "u", Password: "p"})
 			return err
 		},
 		rest:  []string{`POST /containers/api/registries/{project} {"host":"registry.example.org","user":"u","password":"p"}`},
@@ -30,7 +30,7 @@ var registryOperations = []operation{
 	},
 	{name: "remove a login for a registry", right: auth.ManageCredentials,
 		call: func(c *cell, a auth.Actor) error {
-			return c.Service.Apps.RemoveRegistry(c.ctx, a, c.place.id, c.id("registry"))
+			return c.Service.Images.RemoveRegistry(c.ctx, a, c.place.id, c.id("registry"))
 		},
 		rest:  []string{"DELETE /containers/api/registries/{project}/{registry}"},
 		pages: []string{"POST /containers/registries/remove/{project} host={registry}"}},
@@ -43,7 +43,7 @@ var templateOperations = append(append(templatesOf("project", onlyProjects, "tem
 	auth.EditSiteTemplate, auth.DeleteSiteTemplate, auth.DuplicateSiteTemplate)...),
 	operation{name: "copy a template", right: auth.DuplicateTemplate,
 		call: func(c *cell, a auth.Actor) error {
-			_, _, err := c.Service.Apps.CopyTemplate(c.ctx, a, c.id("template"), c.place.id)
+			_, _, err := c.Service.Templates.CopyTemplate(c.ctx, a, c.id("template"), c.place.id)
 			return err
 		},
 		rest:  []string{`POST /containertemplates/api/project/copy/{project} {"source":"{template}"}`},
@@ -60,23 +60,23 @@ func templatesOf(of string, in kind, object string, view, create, edit, remove, 
 	}
 	return []operation{
 		{name: "list templates of a " + of, right: view, sees: sees, in: in,
-			call: func(c *cell, a auth.Actor) error { _, _, err := c.Service.Apps.Templates(a, where(c)); return err },
+			call: func(c *cell, a auth.Actor) error { _, _, err := c.Service.Templates.Templates(a, where(c)); return err },
 			rest: []string{"GET " + rest + of + place}, pages: []string{"GET " + pages + place}},
 		{name: "see a template of a " + of, right: view, sees: view, in: in,
-			call: func(c *cell, a auth.Actor) error { _, err := c.Service.Apps.Template(a, c.id(object)); return err },
+			call: func(c *cell, a auth.Actor) error { _, err := c.Service.Templates.Template(a, c.id(object)); return err },
 			rest: []string{"GET " + rest + "detail/" + id}, pages: []string{"GET " + pages + "/detail/" + id}},
 		{name: "create a template of a " + of, right: create, sees: sees, in: in,
 			call: func(c *cell, a auth.Actor) error {
-				_, err := c.Service.Apps.CreateTemplate(c.ctx, a, where(c), validSpec())
+				_, err := c.Service.Templates.CreateTemplate(c.ctx, a, where(c), validSpec())
 				return err
 			},
 			rest:  []string{"POST " + rest + of + "/create" + place + ` {"title":"{n}"}`},
 			pages: []string{"GET " + pages + "/create" + place, "POST " + pages + "/create" + place + " " + specForm}},
 		{name: "change a template of a " + of, right: edit, sees: view, in: in,
 			call: func(c *cell, a auth.Actor) error {
-				now, err := c.Service.Apps.Template(auth.Operator(), c.id(object))
+				now, err := c.Service.Templates.Template(auth.Operator(), c.id(object))
 				if err == nil {
-					_, err = c.Service.Apps.UpdateTemplate(c.ctx, a, now.ID, validSpec(), now.ModifiedAt)
+					_, err = c.Service.Templates.UpdateTemplate(c.ctx, a, now.ID, validSpec(), now.ModifiedAt)
 				}
 				return err
 			},
@@ -86,14 +86,14 @@ func templatesOf(of string, in kind, object string, view, create, edit, remove, 
 				"POST " + pages + "/update/" + id + " date_modified={" + object + " modified}&" + specForm}},
 		{name: "delete a template of a " + of, right: remove, sees: view, in: in,
 			call: func(c *cell, a auth.Actor) error {
-				_, err := c.Service.Apps.DeleteTemplate(c.ctx, a, c.id(object))
+				_, err := c.Service.Templates.DeleteTemplate(c.ctx, a, c.id(object))
 				return err
 			},
 			rest:  []string{"DELETE " + rest + "delete/" + id},
 			pages: []string{"GET " + pages + "/delete/" + id, "POST " + pages + "/delete/" + id}},
 		{name: "duplicate a template of a " + of, right: duplicate, sees: view, in: in,
 			call: func(c *cell, a auth.Actor) error {
-				_, _, err := c.Service.Apps.DuplicateTemplate(c.ctx, a, c.id(object))
+				_, _, err := c.Service.Templates.DuplicateTemplate(c.ctx, a, c.id(object))
 				return err
 			},
 			rest:  []string{"POST " + rest + "duplicate/" + id},
@@ -103,14 +103,14 @@ func templatesOf(of string, in kind, object string, view, create, edit, remove, 
 
 // template makes one in a project, or of the site.
 func (c *cell) template(project string) string {
-	t, err := c.Service.Apps.CreateTemplate(c.ctx, auth.Operator(), project, validSpec())
+	t, err := c.Service.Templates.CreateTemplate(c.ctx, auth.Operator(), project, validSpec())
 	require.NoError(c.T, err)
 	return t.ID
 }
 
 // templateModified is the version that a form is based on.
 func (c *cell) templateModified(id string) string {
-	t, err := c.Service.Apps.Template(auth.Operator(), id)
+	t, err := c.Service.Templates.Template(auth.Operator(), id)
 	require.NoError(c.T, err)
 	return t.ModifiedAt.Format(time.RFC3339Nano)
 }

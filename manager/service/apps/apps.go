@@ -1,12 +1,12 @@
-// Package apps has the use cases about what runs in a project: containers, the templates that they are made of, their
-// logs and figures, who may open an app, and the logins for registries.
+// Package apps implements the use cases for containers: settings, actions, instances, logs, resource usage, and the
+// decision who may open an app.
 //
-// It owns how a definition is checked and its secret values are sealed before they enter the state. It talks to no
-// Docker host: a request for an action is stored, and the leader carries it out.
+// It validates a spec and seals its secrets before they enter the state. It never contacts a Docker host: an action is
+// stored as desired state, and the leader carries it out.
 //
-// What must always hold:
-//   - A container in a project that the actor has no role in answers as if it didn't exist.
-//   - A secret value is never in an answer, and never in the state unless it is sealed.
+// Invariants:
+//   - A container in a project in which the actor has no role is reported as not found.
+//   - A secret value never appears in a response, and is stored only sealed.
 package apps
 
 import (
@@ -37,7 +37,6 @@ type Config struct {
 	Sealer   auth.Sealer
 	Progress Progress
 	Figures  Figures // nil for none
-	Images   Images  // nil where no Docker host can be asked
 	// Visits counts the connections of visitors to an instance, through all managers; nil for 0.
 	Visits func(instance string) int
 	// Photograph returns how an app looks, as a PNG; nil where the site has no browser for it.
@@ -48,13 +47,7 @@ type Config struct {
 	ActionMinDelay func() time.Duration
 	// MaxOwnInstances is how many apps a user can have an own instance of at the same time; 0 for any number.
 	MaxOwnInstances func() int
-	// ShareLinks says that apps can be opened by links, and MaxLinkDays how many days a link is valid at most; 0 for
-	// DefaultLinkDays.
-	ShareLinks  func() bool
-	MaxLinkDays func() int
-	// Attempts slow the guessing of links.
-	Attempts *auth.Attempts
-	Logger   *slog.Logger
+	Logger          *slog.Logger
 }
 
 // Service is safe for use by many goroutines.
@@ -63,7 +56,6 @@ type Service struct {
 	store    *state.Store
 	searches chan struct{} // one taken for each search of a log
 	opened   opened
-	images   imageBook
 }
 
 // New makes a Service.
@@ -76,13 +68,14 @@ var errNoContainer = fault.New(fault.NotFound, "There is no such container, or y
 // container looks up a container, or an own instance of a visitor, for an actor with a right.
 func (s *Service) container(a auth.Actor, id string, right auth.Right) (c state.Container, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		c, err = containerFor(tx, a, id, right)
+		c, err = ContainerFor(tx, a, id, right)
 		return err
 	})
 	return c, err
 }
 
-func containerFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Container, error) {
+// ContainerFor looks up a container or instance and checks that the actor has the permission on it.
+func ContainerFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Container, error) {
 	if a.App != "" {
 		return linked(tx, a, id, right)
 	}
@@ -101,16 +94,4 @@ func containerFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (stat
 		err = errNoContainer
 	}
 	return c, err
-}
-
-// viewAll is a view of each thing in a list.
-func viewAll[T, V any](list []T, view func(T) (V, error)) (views []V, err error) {
-	for _, one := range list {
-		v, err := view(one)
-		if err != nil {
-			return nil, err
-		}
-		views = append(views, v)
-	}
-	return views, nil
 }

@@ -87,7 +87,15 @@ func (s *Service) viewsOf(tx *state.Tx, a auth.Actor, project string, list []sta
 	if err != nil {
 		return nil, err
 	}
-	return viewAll(list, func(c state.Container) (ContainerView, error) { return s.view(tx, in, c) })
+	var views []ContainerView
+	for _, c := range list {
+		v, err := s.view(tx, in, c)
+		if err != nil {
+			return nil, err
+		}
+		views = append(views, v)
+	}
+	return views, nil
 }
 
 // standing is what an actor is in a project, for all of its containers.
@@ -110,7 +118,7 @@ func standingOf(tx *state.Tx, a auth.Actor, project string) (standing, error) {
 // Container returns one container.
 func (s *Service) Container(a auth.Actor, id string) (view ContainerView, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		c, err := containerFor(tx, a, id, auth.ViewContainer)
+		c, err := ContainerFor(tx, a, id, auth.ViewContainer)
 		if err != nil {
 			return err
 		}
@@ -239,8 +247,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v Containe
 		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
 		v.Notice = cmp.Or(v.Notice, why+" The app can't be started; one that runs goes on until it is stopped.")
 	}
-	from, err := templateFor(tx, in.Actor, c.Template, func(r templateRights) auth.Right { return r.view })
-	if err == nil {
+	if from, err := TemplateFor(tx, in.Actor, c.Template); err == nil {
 		v.From = &from
 	}
 	if c.Pending() {
@@ -304,7 +311,7 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 	}
 	return timeline.Act[state.Container](ctx, s.cfg.Timeline,
 		&state.ContainerCreated{Container: c, User: a.User.Name, Via: a.Via()},
-		containerEvent(a, &c, "create_container", "create container {container}"))
+		ContainerEvent(a, &c, "create_container", "create container {container}"))
 }
 
 // UpdateContainer gives a container a new definition. One that runs or is paused is restarted where that is
@@ -319,7 +326,7 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 	if err := s.define(a, &c, in); err != nil {
 		return c, false, err
 	}
-	before, e := c.Generation, containerEvent(a, &c, "update_container", "update container {container}")
+	before, e := c.Generation, ContainerEvent(a, &c, "update_container", "update container {container}")
 	c, err = timeline.Act[state.Container](ctx, s.cfg.Timeline,
 		&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Template: c.Template,
 			Seen: seen, User: a.User.Name, Via: a.Via(), Time: timeline.Now()}, e)
@@ -332,11 +339,14 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (e
 	c.Spec = in.Spec
 	c.Spec.Tidy()
 	if in.Template != "" && in.Template != c.Template {
-		from, err := s.Template(a, in.Template)
+		err := s.store.View(func(tx *state.Tx) error {
+			from, err := TemplateFor(tx, a, in.Template)
+			before = append(before, from.Spec)
+			return err
+		})
 		if err != nil {
 			return err
 		}
-		before = append(before, from.Spec)
 	}
 	c.Template = in.Template
 	if err := c.Validate(state.KnownLevel); err != nil {
@@ -367,7 +377,7 @@ func (s *Service) Act(ctx context.Context, a auth.Actor, id string, action state
 // request stores the wish. via is how it came, for the container's log.
 func (s *Service) request(ctx context.Context, a auth.Actor, c state.Container, action state.Action,
 	via string) (state.Container, error) {
-	e := containerEvent(a, &c, "container_task", string(action)+" container {container}")
+	e := ContainerEvent(a, &c, "container_task", string(action)+" container {container}")
 	e.Status = state.EventSubmit
 	wish := &state.ActionRequested{Container: c.ID, Action: action, User: a.User.Name, Via: via, Time: e.Time,
 		MinDelay: s.cfg.ActionMinDelay(), Event: e.ID}
@@ -462,8 +472,8 @@ func (s *Service) WatchLists() (changed <-chan struct{}, stop func()) {
 	return s.store.Watch(state.TopicContainers, state.TopicProjects, state.TopicNodes)
 }
 
-// containerEvent is an event of a container, which its description names {container}.
-func containerEvent(a auth.Actor, c *state.Container, name, description string) state.Event {
+// ContainerEvent is an event of a container, which its description names {container}.
+func ContainerEvent(a auth.Actor, c *state.Container, name, description string) state.Event {
 	return timeline.NewEvent(a, timeline.AppContainers, c.Project, name, description,
 		state.EventObject{Label: "container", Name: c.Title, Model: "Container", ID: c.App()})
 }

@@ -26,7 +26,7 @@ type Openable struct {
 // Openable lists the apps of all projects that the actor may open: favourites first, then by when the actor last used
 // them, then by title. Visited tells the state of each.
 func (s *Service) Openable(a auth.Actor) (list []Openable, err error) {
-	err = s.eachProject(a, auth.ProxyContainer, func(tx *state.Tx, p state.Project) error {
+	err = s.EachProject(a, auth.ProxyContainer, func(tx *state.Tx, p state.Project) error {
 		containers, err := tx.ContainersOf(p.ID)
 		for i := range containers {
 			c := &containers[i]

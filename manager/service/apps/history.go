@@ -36,7 +36,7 @@ type Difference struct {
 // alone, and nobody knows who made that.
 func (s *Service) History(a auth.Actor, id string) (h History, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		c, err := containerFor(tx, a, id, auth.ViewLogs)
+		c, err := ContainerFor(tx, a, id, auth.ViewLogs)
 		if err != nil {
 			return err
 		}

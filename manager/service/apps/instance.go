@@ -28,7 +28,7 @@ var instanceRights = map[auth.Right]bool{
 // visitors share one.
 func (s *Service) Instances(a auth.Actor, container string) (views []ContainerView, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		c, err := containerFor(tx, a, container, auth.ViewLogs)
+		c, err := ContainerFor(tx, a, container, auth.ViewLogs)
 		if err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (v *ContainerView) keepInstanceRights() {
 func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err error) {
 	var turn state.Turn
 	err = s.store.View(func(tx *state.Tx) error {
-		c, err := containerFor(tx, a, id, auth.ProxyContainer)
+		c, err := ContainerFor(tx, a, id, auth.ProxyContainer)
 		if err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func (s *Service) openOwn(ctx context.Context, a auth.Actor, c state.Container,
 	if !there && !turn.Free {
 		return c, s.await(ctx, a, &c, turn, now)
 	}
-	e := containerEvent(a, &c, "container_task", "start an own instance of container {container}")
+	e := ContainerEvent(a, &c, "container_task", "start an own instance of container {container}")
 	e.Status = state.EventSubmit
 	own, err = timeline.Act[state.Container](ctx, s.cfg.Timeline, &state.InstanceWanted{
 		Container: c.ID,

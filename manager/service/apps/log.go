@@ -210,7 +210,7 @@ func (s *Service) LogsSince(a auth.Actor, id string, f LogFilter,
 
 func (s *Service) viewLog(a auth.Actor, id string, f func(tx *state.Tx) error) error {
 	return s.store.View(func(tx *state.Tx) error {
-		if _, err := containerFor(tx, a, id, auth.ViewLogs); err != nil {
+		if _, err := ContainerFor(tx, a, id, auth.ViewLogs); err != nil {
 			return err
 		}
 		return f(tx)

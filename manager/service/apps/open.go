@@ -78,7 +78,7 @@ func (s *Service) decide(v visit) (app App, until time.Time, err error) {
 	var replica string
 	err = s.store.View(func(tx *state.Tx) (err error) {
 		actor := a.From(v.address)
-		c, err = containerFor(tx, actor, v.container, auth.ProxyContainer)
+		c, err = ContainerFor(tx, actor, v.container, auth.ProxyContainer)
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (s *Service) decide(v visit) (app App, until time.Time, err error) {
 		app.UserUUID = a.User.ID
 	}
 	if state.CameForReview(app.User) {
-		app.Title, app.Anonymous = reviewTitle, true
+		app.Title, app.Anonymous = ReviewTitle, true
 	}
 	if a.User.Superuser {
 		app.Role = Superuser

@@ -16,7 +16,7 @@ type Parameter struct {
 // Parameters are those of a container, for whoever may open the app. Files are offered to those who may see them.
 func (s *Service) Parameters(a auth.Actor, container string) (list []Parameter, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		c, err := containerFor(tx, a, container, auth.ProxyContainer)
+		c, err := ContainerFor(tx, a, container, auth.ProxyContainer)
 		if err != nil {
 			return err
 		}

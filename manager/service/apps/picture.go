@@ -74,14 +74,14 @@ func (s *Service) RemovePicture(ctx context.Context, a auth.Actor, container str
 func (s *Service) changePicture(ctx context.Context, a auth.Actor, c *state.Container, p state.Picture,
 	doing string) error {
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.PictureSet{Container: c.ID, Picture: p},
-		containerEvent(a, c, "container_picture", doing+" the picture of container {container}"))
+		ContainerEvent(a, c, "container_picture", doing+" the picture of container {container}"))
 	return err
 }
 
 // Picture returns the picture of an app for who may open it.
 func (s *Service) Picture(a auth.Actor, container string) (p state.Picture, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		c, err := containerFor(tx, a, container, auth.ProxyContainer)
+		c, err := ContainerFor(tx, a, container, auth.ProxyContainer)
 		if err != nil {
 			return err
 		}

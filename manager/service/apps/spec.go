@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/manager/auth"
 )
 
 // Kiosc's defaults for what people leave out.
@@ -106,4 +107,59 @@ func noneMasked(spec *spec.Spec, env map[string]json.RawMessage) error {
 		}
 	}
 	return nil
+}
+
+// CheckAllowed refuses a definition whose image the site doesn't allow, or whose data its project doesn't have, as
+// creating a container of it would. One without an image is yet to get it.
+func (s *Service) CheckAllowed(project string, spec *spec.Spec) error {
+	return s.store.View(func(tx *state.Tx) error {
+		if spec.Repository != "" {
+			if err := tx.CheckImage(spec); err != nil {
+				return err
+			}
+		}
+		if err := tx.Volumes().CheckMounts(&state.Container{Project: project, Spec: *spec}); err != nil {
+			return err
+		}
+		return tx.CheckData(project, spec)
+	})
+}
+
+// TemplateSpec checks what was entered for a template. Values of secret keys are dropped: whoever may use the template
+// could read them in an app of their own. before is the definition that it replaces, if any.
+func (s *Service) TemplateSpec(def spec.Spec, before ...spec.Spec) (spec.Spec, error) {
+	def.Tidy()
+	ownHeartbeat(&def, "")
+	if err := def.ValidateTemplate(state.KnownLevel); err != nil {
+		return def, err
+	}
+	if err := s.checkSite(&def, before...); err != nil || def.Environment == nil {
+		return def, err
+	}
+	env, err := spec.ParseEnvironment(def.Environment)
+	if err != nil {
+		return def, err
+	}
+	for _, k := range def.SecretKeys {
+		env[k] = maskedJSON
+	}
+	if err := noneMasked(&def, env); err != nil {
+		return def, err
+	}
+	if def.Environment, err = json.Marshal(env); err != nil {
+		return def, fmt.Errorf("encoding the environment: %w", err)
+	}
+	return def, nil
+}
+
+// ErrNoTemplate is returned for a template that does not exist or that the actor may not view.
+var ErrNoTemplate = fault.New(fault.NotFound, "There is no such template, or you have no access to it.")
+
+// TemplateFor looks up a template that the actor may view.
+func TemplateFor(tx *state.Tx, a auth.Actor, id string) (state.Template, error) {
+	t, ok, err := tx.Template(id)
+	if err == nil && (!ok || !a.CanViewTemplates(tx, t.Project)) {
+		return state.Template{}, ErrNoTemplate
+	}
+	return t, err
 }

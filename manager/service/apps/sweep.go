@@ -14,7 +14,7 @@ import (
 
 // AllContainers lists the containers of all projects that the actor may see, newest first.
 func (s *Service) AllContainers(a auth.Actor) (views []ContainerView, err error) {
-	err = s.eachProject(a, auth.ViewContainer, func(tx *state.Tx, p state.Project) error {
+	err = s.EachProject(a, auth.ViewContainer, func(tx *state.Tx, p state.Project) error {
 		list, err := s.views(tx, a, p.ID)
 		views = append(views, list...)
 		return err
@@ -23,8 +23,8 @@ func (s *Service) AllContainers(a auth.Actor) (views []ContainerView, err error)
 	return views, err
 }
 
-// eachProject calls f for each project in which the actor has a right over containers.
-func (s *Service) eachProject(a auth.Actor, right auth.Right, f func(tx *state.Tx, p state.Project) error) error {
+// EachProject calls f for each project in which the actor has a right over containers.
+func (s *Service) EachProject(a auth.Actor, right auth.Right, f func(tx *state.Tx, p state.Project) error) error {
 	if !a.Within(a.Project, auth.ListContainers) || !auth.Can(a.User, "", auth.ListContainers) {
 		return auth.ErrScope
 	}

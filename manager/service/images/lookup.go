@@ -1,4 +1,4 @@
-package apps
+package images
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 	"kiosc/manager/auth"
 )
 
-// Images asks Docker hosts for images.
-type Images interface {
+// Checker asks Docker hosts for images.
+type Checker interface {
 	// CheckImage tells whether a host has an image, or could pull it.
 	CheckImage(ctx context.Context, node string, what *wire.CheckImage) (*wire.ImageChecked, error)
 }
@@ -42,8 +42,8 @@ type FoundImage struct {
 	Problem string `json:"problem"`
 }
 
-// imageBook is what is known of images, in memory.
-type imageBook struct {
+// cache is what is known of images, in memory.
+type cache struct {
 	mu    sync.Mutex
 	found map[string]foundImage // by project and image
 	asked map[string]time.Time  // when each user has last asked a Docker host
@@ -70,7 +70,7 @@ func (s *Service) UsedImages(a auth.Actor) ([]string, error) {
 		return nil, err
 	}
 	seen := make(map[string]bool)
-	err = s.eachProject(a, auth.ViewContainer, func(_ *state.Tx, p state.Project) error {
+	err = s.cfg.Apps.EachProject(a, auth.ViewContainer, func(_ *state.Tx, p state.Project) error {
 		for _, repository := range used.repositories[p.ID] {
 			seen[repository] = true
 		}
@@ -82,10 +82,10 @@ func (s *Service) UsedImages(a auth.Actor) ([]string, error) {
 
 // usedImages reads all containers, at most once in imagesLife.
 func (s *Service) usedImages() (usedImages, error) {
-	s.images.mu.Lock()
-	defer s.images.mu.Unlock()
-	if time.Since(s.images.used.at) < imagesLife {
-		return s.images.used, nil
+	s.cache.mu.Lock()
+	defer s.cache.mu.Unlock()
+	if time.Since(s.cache.used.at) < imagesLife {
+		return s.cache.used, nil
 	}
 	u := usedImages{at: time.Now(), repositories: make(map[string][]string), registries: make(map[string]bool)}
 	err := s.store.View(func(tx *state.Tx) error {
@@ -100,7 +100,7 @@ func (s *Service) usedImages() (usedImages, error) {
 		})
 	})
 	if err == nil {
-		s.images.used = u
+		s.cache.used = u
 	}
 	return u, err
 }
@@ -122,19 +122,19 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 		return FoundImage{Problem: why}, nil
 	}
 	used, err := s.usedImages()
-	if err != nil || !used.registries[state.RegistryOf(name)] || s.cfg.Images == nil {
+	if err != nil || !used.registries[state.RegistryOf(name)] || s.cfg.Checker == nil {
 		return found, err
 	}
 	key := project + " " + name
-	if known, ok := s.images.lately(key); ok {
+	if known, ok := s.cache.get(key); ok {
 		return known, nil
 	}
-	if !s.images.mayAsk(a.User.ID) {
+	if !s.cache.mayAsk(a.User.ID) {
 		return found, fault.New(fault.TooMany, "Wait a moment before you look for another image.")
 	}
 	found, known, err := s.askForImage(ctx, project, name)
 	if err == nil && known {
-		s.images.keep(key, found)
+		s.cache.put(key, found)
 	}
 	return found, err
 }
@@ -142,7 +142,7 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 // imageProblem is what is wrong with an image's name, or that the site doesn't allow it; empty for nothing.
 func (s *Service) imageProblem(project string, image *spec.Spec) string {
 	var refused *fault.Error
-	for _, err := range []error{image.Validate(state.KnownLevel), s.CheckAllowed(project, image)} {
+	for _, err := range []error{image.Validate(state.KnownLevel), s.cfg.Apps.CheckAllowed(project, image)} {
 		if !errors.As(err, &refused) {
 			continue
 		}
@@ -187,7 +187,7 @@ func (s *Service) askForImage(ctx context.Context, project, name string) (found 
 	}
 	ctx, cancel := context.WithTimeout(ctx, imagePatience)
 	defer cancel()
-	told, err := s.cfg.Images.CheckImage(ctx, host, ask)
+	told, err := s.cfg.Checker.CheckImage(ctx, host, ask)
 	if err != nil || told.Unknown != "" {
 		s.cfg.Logger.Debug("a Docker host can't tell whether there is an image", "image", name, "error", err)
 		return found, false, nil
@@ -199,33 +199,33 @@ func (s *Service) askForImage(ctx context.Context, project, name string) (found 
 	return FoundImage{Found: told.Missing == "", Problem: why}, true, nil
 }
 
-func (b *imageBook) lately(key string) (FoundImage, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known, ok := b.found[key]
+func (c *cache) get(key string) (FoundImage, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known, ok := c.found[key]
 	return known.FoundImage, ok && time.Since(known.at) < imagesLife
 }
 
-func (b *imageBook) keep(key string, found FoundImage) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.found == nil || len(b.found) >= maxFound {
-		b.found = make(map[string]foundImage)
+func (c *cache) put(key string, found FoundImage) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.found == nil || len(c.found) >= maxFound {
+		c.found = make(map[string]foundImage)
 	}
-	b.found[key] = foundImage{found, time.Now()}
+	c.found[key] = foundImage{found, time.Now()}
 }
 
-func (b *imageBook) mayAsk(user string) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (c *cache) mayAsk(user string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(b.asked, func(_ string, at time.Time) bool { return now.Sub(at) >= imagePause })
-	if _, early := b.asked[user]; early {
+	maps.DeleteFunc(c.asked, func(_ string, at time.Time) bool { return now.Sub(at) >= imagePause })
+	if _, early := c.asked[user]; early {
 		return false
 	}
-	if b.asked == nil {
-		b.asked = make(map[string]time.Time)
+	if c.asked == nil {
+		c.asked = make(map[string]time.Time)
 	}
-	b.asked[user] = now
+	c.asked[user] = now
 	return true
 }

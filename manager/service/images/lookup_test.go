@@ -1,4 +1,4 @@
-package apps_test
+package images_test
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
-	"kiosc/manager/service/apps"
+	"kiosc/manager/service/images"
 )
 
 // dockerHost plays one that is asked for images.
@@ -47,16 +47,16 @@ func TestFindImage(t *testing.T) {
 	s.Do(&state.ImageAllowListSet{Patterns: []string{"registry.example.org/**", "10.0.0.1:80/**"}})
 	owner, err := s.Service.People.BySession(s.Sessions["owner"])
 	require.NoError(t, err)
-	_, err = s.Service.Apps.SetRegistry(t.Context(), owner, s.Project,
-		apps.RegistryInput{Host: "registry.example.org", User: "robot", Password: "p"})
+	_, err = s.Service.Images.SetRegistry(t.Context(), owner, s.Project,
+		images.RegistryInput{Host: "registry.example.org", User: "robot", Password: "p"})
 	require.NoError(t, err)
 
-	find := func(repository, tag string) (apps.FoundImage, error) {
-		return s.Service.Apps.FindImage(t.Context(), owner, s.Project, spec.Spec{Repository: repository, Tag: tag})
+	find := func(repository, tag string) (images.FoundImage, error) {
+		return s.Service.Images.FindImage(t.Context(), owner, s.Project, spec.Spec{Repository: repository, Tag: tag})
 	}
 	found, err := find("10.0.0.1:80/admin", "1")
 	require.NoError(t, err)
-	require.Equal(t, apps.FoundImage{}, found, "nobody learns what is at other addresses")
+	require.Equal(t, images.FoundImage{}, found, "nobody learns what is at other addresses")
 	found, err = find("Nginx", "1")
 	require.NoError(t, err)
 	require.Contains(t, found.Problem, "Write nginx as the repository")
@@ -67,7 +67,7 @@ func TestFindImage(t *testing.T) {
 
 	found, err = find(" registry.example.org/app", "2")
 	require.NoError(t, err)
-	require.Equal(t, apps.FoundImage{Problem: "There is no image x in its registry."}, found)
+	require.Equal(t, images.FoundImage{Problem: "There is no image x in its registry."}, found)
 	require.Equal(t, []wire.CheckImage{{Image: "registry.example.org/app:2", Registry: &wire.RegistryLogin{
 		Host: "registry.example.org", User: "robot", Password: "p"}}}, host.asked)
 	_, err = find("registry.example.org/app", "2")
@@ -79,12 +79,12 @@ func TestFindImage(t *testing.T) {
 	}
 	require.Equal(t, fault.TooMany, fault.CodeOf(err))
 
-	repositories, err := s.Service.Apps.UsedImages(owner)
+	repositories, err := s.Service.Images.UsedImages(owner)
 	require.NoError(t, err)
 	require.Equal(t, []string{"registry.example.org/app"}, repositories)
 	outsider, err := s.Service.People.BySession(s.Sessions["outsider"])
 	require.NoError(t, err)
-	repositories, err = s.Service.Apps.UsedImages(outsider)
+	repositories, err = s.Service.Images.UsedImages(outsider)
 	require.NoError(t, err)
 	require.Empty(t, repositories)
 }

@@ -1,4 +1,4 @@
-package apps
+package data
 
 import (
 	"cmp"
@@ -91,10 +91,14 @@ func (s *Service) DataMounts(a auth.Actor) (views []DataMountView, err error) {
 		if err != nil {
 			return err
 		}
-		views, err = viewAll(mounts, func(m state.DataMount) (DataMountView, error) {
-			return dataMountView(tx, &m, namers[m.Name])
-		})
-		return err
+		for _, m := range mounts {
+			v, err := dataMountView(tx, &m, namers[m.Name])
+			if err != nil {
+				return err
+			}
+			views = append(views, v)
+		}
+		return nil
 	})
 	return views, err
 }

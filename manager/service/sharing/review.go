@@ -1,4 +1,4 @@
-package apps
+package sharing
 
 import (
 	"strings"
@@ -6,9 +6,6 @@ import (
 
 	"kiosc/cluster/fault"
 )
-
-// reviewTitle is what an app is called for those who may not know whose it is.
-const reviewTitle = "App for review"
 
 // reviewSecret begins the secrets of links for a review and of their visitors. No other secret has a dot.
 const reviewSecret = "review."
@@ -26,9 +23,6 @@ func secretPrefix(review bool) string {
 
 // ForReview tells whether a secret is that of a link for a review or of one of its visitors, valid or not.
 func ForReview(secret string) bool { return strings.HasPrefix(secret, reviewSecret) }
-
-// errNotForReview refuses reviewers a start, which the app's log would tell of.
-var errNotForReview = fault.New(fault.Conflict, "The app can't be opened at the moment. Try again later.")
 
 var (
 	errNoReview = fault.Field("review", "Visitors have instances of their own here, whose logs tell when "+

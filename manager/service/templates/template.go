@@ -1,10 +1,8 @@
-package apps
+package templates
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/timeline"
 )
 
@@ -55,10 +54,7 @@ func rightsOver(project string) templateRights {
 	return projectTemplates
 }
 
-var (
-	errNoTemplate   = fault.New(fault.NotFound, "There is no such template, or you have no access to it.")
-	errSiteTemplate = fault.New(fault.Forbidden, "Templates of the site are made and changed by the people who run it.")
-)
+var errSiteTemplate = fault.New(fault.Forbidden, "Templates of the site are made and changed by the people who run it.")
 
 // mayTemplates checks a right over the templates of a project, or of the site for an empty id.
 func mayTemplates(tx *state.Tx, a auth.Actor, project string, right auth.Right) error {
@@ -70,18 +66,14 @@ func mayTemplates(tx *state.Tx, a auth.Actor, project string, right auth.Right) 
 	case a.CanSite(auth.ViewSiteTemplate):
 		return errSiteTemplate
 	}
-	return errNoTemplate
+	return apps.ErrNoTemplate
 }
 
 // templateFor looks up a template that the actor may see, and checks a right over it.
 func templateFor(tx *state.Tx, a auth.Actor, id string,
 	right func(templateRights) auth.Right) (t state.Template, err error) {
-	t, ok, err := tx.Template(id)
-	if err != nil {
+	if t, err = apps.TemplateFor(tx, a, id); err != nil {
 		return t, err
-	}
-	if !ok || mayTemplates(tx, a, t.Project, rightsOver(t.Project).view) != nil {
-		return state.Template{}, errNoTemplate
 	}
 	return t, mayTemplates(tx, a, t.Project, right(rightsOver(t.Project)))
 }
@@ -124,13 +116,20 @@ func templatesIn(tx *state.Tx, a auth.Actor, project string) (views []TemplateVi
 	if err != nil {
 		return nil, err
 	}
-	return viewAll(list, func(t state.Template) (TemplateView, error) { return templateView(tx, a, t) })
+	for _, t := range list {
+		v, err := templateView(tx, a, t)
+		if err != nil {
+			return nil, err
+		}
+		views = append(views, v)
+	}
+	return views, nil
 }
 
 // UsableTemplates lists all templates that the actor may see, the site's first, then by project.
 func (s *Service) UsableTemplates(a auth.Actor) (views []TemplateView, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		places := []string{""}
+		scopes := []string{""}
 		projects, err := tx.Projects()
 		if err != nil {
 			return err
@@ -138,14 +137,14 @@ func (s *Service) UsableTemplates(a auth.Actor) (views []TemplateView, err error
 		slices.SortStableFunc(projects, func(a, b state.Project) int { return cmp.Compare(a.Title, b.Title) })
 		for _, p := range projects {
 			if p.Type == state.TypeProject {
-				places = append(places, p.ID)
+				scopes = append(scopes, p.ID)
 			}
 		}
-		for _, place := range places {
-			if mayTemplates(tx, a, place, rightsOver(place).view) != nil {
+		for _, project := range scopes {
+			if !a.CanViewTemplates(tx, project) {
 				continue
 			}
-			more, err := templatesIn(tx, a, place)
+			more, err := templatesIn(tx, a, project)
 			if err != nil {
 				return err
 			}
@@ -183,7 +182,7 @@ func (s *Service) CreateTemplate(ctx context.Context, a auth.Actor, project stri
 	}
 	at := timeline.Now()
 	t = state.Template{ID: uuid.NewString(), Project: project, CreatedAt: at, ModifiedAt: at}
-	if t.Spec, err = s.templateSpec(in); err != nil {
+	if t.Spec, err = s.cfg.Apps.TemplateSpec(in); err != nil {
 		return t, err
 	}
 	return timeline.Act[state.Template](ctx, s.cfg.Timeline, &state.TemplateCreated{Template: t},
@@ -197,7 +196,7 @@ func (s *Service) UpdateTemplate(ctx context.Context, a auth.Actor, id string, i
 	if t, err = s.templateTo(a, id, func(r templateRights) auth.Right { return r.edit }); err != nil {
 		return t, err
 	}
-	spec, err := s.templateSpec(in, t.Spec)
+	spec, err := s.cfg.Apps.TemplateSpec(in, t.Spec)
 	if err != nil {
 		return t, err
 	}
@@ -271,31 +270,4 @@ func templateEvent(a auth.Actor, t state.Template, doing string) state.Event {
 	return timeline.NewEvent(a, timeline.AppTemplates, t.Project, doing+"_containertemplate_"+of,
 		doing+" container template {template}",
 		state.EventObject{Label: "template", Name: t.Title, Model: model, ID: t.ID})
-}
-
-// templateSpec checks what was entered for a template. Values of secret keys are dropped: whoever may use the template
-// could read them in an app of their own. before is the definition that it replaces, if any.
-func (s *Service) templateSpec(def spec.Spec, before ...spec.Spec) (spec.Spec, error) {
-	def.Tidy()
-	ownHeartbeat(&def, "")
-	if err := def.ValidateTemplate(state.KnownLevel); err != nil {
-		return def, err
-	}
-	if err := s.checkSite(&def, before...); err != nil || def.Environment == nil {
-		return def, err
-	}
-	env, err := spec.ParseEnvironment(def.Environment)
-	if err != nil {
-		return def, err
-	}
-	for _, k := range def.SecretKeys {
-		env[k] = maskedJSON
-	}
-	if err := noneMasked(&def, env); err != nil {
-		return def, err
-	}
-	if def.Environment, err = json.Marshal(env); err != nil {
-		return def, fmt.Errorf("encoding the environment: %w", err)
-	}
-	return def, nil
 }

@@ -1,4 +1,4 @@
-package apps
+package images
 
 import (
 	"cmp"
@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -91,20 +90,4 @@ func (s *Service) SetImageAllowList(ctx context.Context, a auth.Actor,
 		return list, err
 	}
 	return s.ImageAllowList(a)
-}
-
-// CheckAllowed refuses a definition whose image the site doesn't allow, or whose data its project doesn't have, as
-// creating a container of it would. One without an image is yet to get it.
-func (s *Service) CheckAllowed(project string, spec *spec.Spec) error {
-	return s.store.View(func(tx *state.Tx) error {
-		if spec.Repository != "" {
-			if err := tx.CheckImage(spec); err != nil {
-				return err
-			}
-		}
-		if err := tx.Volumes().CheckMounts(&state.Container{Project: project, Spec: *spec}); err != nil {
-			return err
-		}
-		return tx.CheckData(project, spec)
-	})
 }

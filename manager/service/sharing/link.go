@@ -1,4 +1,4 @@
-package apps
+package sharing
 
 import (
 	"cmp"
@@ -10,9 +10,9 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/timeline"
 )
@@ -62,7 +62,11 @@ func (s *Service) LinkDays() int {
 // CreateLink makes a link to an app and returns its secret, which can't be had again.
 func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string,
 	in LinkInput) (l state.Link, secret string, err error) {
-	c, err := s.container(a, container, auth.ShareApp)
+	var c state.Container
+	err = s.store.View(func(tx *state.Tx) (err error) {
+		c, err = apps.ContainerFor(tx, a, container, auth.ShareApp)
+		return err
+	})
 	if err != nil {
 		return l, "", err
 	}
@@ -102,7 +106,7 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 }
 
 func linkEvent(a auth.Actor, c *state.Container, l *state.Link, name, description string) state.Event {
-	e := containerEvent(a, c, name, description)
+	e := apps.ContainerEvent(a, c, name, description)
 	e.Objects = append(e.Objects, state.EventObject{Label: "link", Name: l.Name(), Model: "Link", ID: l.ID})
 	return e
 }
@@ -111,7 +115,7 @@ func linkEvent(a auth.Actor, c *state.Container, l *state.Link, name, descriptio
 func (s *Service) Links(a auth.Actor, container string) (views []LinkView, err error) {
 	now := time.Now()
 	err = s.store.View(func(tx *state.Tx) error {
-		if _, err := containerFor(tx, a, container, auth.ShareApp); err != nil {
+		if _, err := apps.ContainerFor(tx, a, container, auth.ShareApp); err != nil {
 			return err
 		}
 		links, err := tx.LinksOf(container)
@@ -146,12 +150,12 @@ func (s *Service) Links(a auth.Actor, container string) (views []LinkView, err e
 
 // RevokeLink makes a link worthless. Whoever has come by it loses the access at once.
 func (s *Service) RevokeLink(ctx context.Context, a auth.Actor, container, id string) error {
-	c, err := s.container(a, container, auth.ShareApp)
-	if err != nil {
-		return err
-	}
+	var c state.Container
 	var l state.Link
-	err = s.store.View(func(tx *state.Tx) (err error) {
+	err := s.store.View(func(tx *state.Tx) (err error) {
+		if c, err = apps.ContainerFor(tx, a, container, auth.ShareApp); err != nil {
+			return err
+		}
 		var ok bool
 		if l, ok, err = tx.LinkOf(container, id); err == nil && !ok {
 			err = fault.New(fault.NotFound, "There is no such link.")
@@ -205,7 +209,7 @@ func (s *Service) FindLink(secret, address string) (found Invited, err error) {
 		if !ok || !l.ExpiresAt.After(time.Now()) {
 			return state.ErrNoLink
 		}
-		c, err := containerFor(tx, auth.Actor{App: l.Container}.From(address), l.Container, auth.ProxyContainer)
+		c, err := apps.ContainerFor(tx, auth.Actor{App: l.Container}.From(address), l.Container, auth.ProxyContainer)
 		refused = err
 		found = Invited{
 			Container: c.ID,
@@ -217,7 +221,7 @@ func (s *Service) FindLink(secret, address string) (found Invited, err error) {
 			link:      l,
 		}
 		if l.Review {
-			found.Title, found.Label = reviewTitle, ""
+			found.Title, found.Label = apps.ReviewTitle, ""
 		}
 		return nil
 	})
@@ -255,50 +259,4 @@ func (s *Service) OpenLink(ctx context.Context, link, password string, accepted 
 		return found, secret, found.link.ExpiresAt.Add(reviewMemory).Sub(at), err
 	}
 	return found, secret, v.ExpiresAt.Sub(at), err
-}
-
-// linked is containerFor for somebody who has come by a link: the app that it is to can be opened, and nothing else.
-func linked(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Container, error) {
-	c, ok, err := tx.Container(id)
-	if err != nil {
-		return state.Container{}, err
-	}
-	if !ok || right != auth.ProxyContainer || a.App != id {
-		return state.Container{}, errNoContainer
-	}
-	return c, a.CheckApp(tx, &c)
-}
-
-// forLink is what somebody who has come by a link may know of a container.
-func (v *ContainerView) forLink(review bool) {
-	c := &v.Container
-	*v = ContainerView{
-		Container: state.Container{
-			ID:      c.ID,
-			Of:      c.Of,
-			Project: c.Project,
-			Spec: spec.Spec{
-				Title:      c.Title,
-				Path:       c.Path,
-				Bar:        c.Bar,
-				Instances:  c.Instances,
-				Parameters: c.Parameters,
-			},
-			Visitor:        c.Visitor,
-			Values:         c.Values,
-			State:          c.State,
-			Silent:         c.Silent,
-			Action:         c.Action,
-			Generation:     c.Generation,
-			DoneGeneration: c.DoneGeneration,
-		},
-		Rights:  map[auth.Right]bool{auth.ProxyContainer: true},
-		Step:    v.Step,
-		Percent: v.Percent,
-		Waits:   v.Waits,
-		Ahead:   v.Ahead,
-	}
-	if review {
-		v.Title, v.Step, v.Parameters = reviewTitle, "", nil
-	}
 }

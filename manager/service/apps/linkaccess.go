@@ -1,0 +1,60 @@
+package apps
+
+import (
+	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+)
+
+// ReviewTitle is what an app is called for those who may not know whose it is.
+const ReviewTitle = "App for review"
+
+// errNotForReview refuses reviewers a start, which the app's log would tell of.
+var errNotForReview = fault.New(fault.Conflict, "The app can't be opened at the moment. Try again later.")
+
+// linked is ContainerFor for somebody who has come by a link: the app that it is to can be opened, and nothing else.
+func linked(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Container, error) {
+	c, ok, err := tx.Container(id)
+	if err != nil {
+		return state.Container{}, err
+	}
+	if !ok || right != auth.ProxyContainer || a.App != id {
+		return state.Container{}, errNoContainer
+	}
+	return c, a.CheckApp(tx, &c)
+}
+
+// forLink is what somebody who has come by a link may know of a container.
+func (v *ContainerView) forLink(review bool) {
+	c := &v.Container
+	*v = ContainerView{
+		Container: state.Container{
+			ID:      c.ID,
+			Of:      c.Of,
+			Project: c.Project,
+			Spec: spec.Spec{
+				Title:      c.Title,
+				Path:       c.Path,
+				Bar:        c.Bar,
+				Instances:  c.Instances,
+				Parameters: c.Parameters,
+			},
+			Visitor:        c.Visitor,
+			Values:         c.Values,
+			State:          c.State,
+			Silent:         c.Silent,
+			Action:         c.Action,
+			Generation:     c.Generation,
+			DoneGeneration: c.DoneGeneration,
+		},
+		Rights:  map[auth.Right]bool{auth.ProxyContainer: true},
+		Step:    v.Step,
+		Percent: v.Percent,
+		Waits:   v.Waits,
+		Ahead:   v.Ahead,
+	}
+	if review {
+		v.Title, v.Step, v.Parameters = ReviewTitle, "", nil
+	}
+}
