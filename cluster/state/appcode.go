@@ -28,15 +28,21 @@ func (c *AppCodeUsed) apply(tx *Tx) (any, error) {
 	if !c.ExpiresAt.After(c.At) {
 		return nil, fault.New(fault.Conflict, "This link has expired.")
 	}
-	used := append(be64(uint64(c.ExpiresAt.Unix())), c.ID...)
-	if tx.raw(bucketAppCodes, used) != nil {
+	if tx.CodeUsed(c.ID, c.ExpiresAt) {
 		return nil, fault.New(fault.Conflict, "This link was used before.")
 	}
 	if err := tx.forgetAppCodes(c.At.Add(-codeMargin)); err != nil {
 		return nil, err
 	}
-	return nil, tx.putRaw(bucketAppCodes, used, nil)
+	return nil, tx.putRaw(bucketAppCodes, codeKey(c.ID, c.ExpiresAt), nil)
 }
+
+// CodeUsed reports whether a one-time code was used. The result is only meaningful until the code expires.
+func (tx *Tx) CodeUsed(id []byte, expires time.Time) bool {
+	return tx.raw(bucketAppCodes, codeKey(id, expires)) != nil
+}
+
+func codeKey(id []byte, expires time.Time) []byte { return append(be64(uint64(expires.Unix())), id...) }
 
 // forgetAppCodes forgets the oldest codes of those that have expired before a time.
 func (tx *Tx) forgetAppCodes(before time.Time) error {

@@ -47,7 +47,7 @@ type SessionOpened struct {
 const maxSessions = 50
 
 func (c *SessionOpened) apply(tx *Tx) (any, error) {
-	mine, err := openedBy[Session](tx, bucketSessionsOf, bucketSessions, c.Session.User)
+	mine, err := tx.SessionsOf(c.Session.User)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ type SessionsClosed struct {
 func (c *SessionsClosed) apply(tx *Tx) (any, error) { return nil, tx.forgetSessions(c.User, c.Keep) }
 
 func (tx *Tx) forgetSessions(user string, keep []byte) error {
-	mine, err := openedBy[Session](tx, bucketSessionsOf, bucketSessions, user)
+	mine, err := tx.SessionsOf(user)
 	if err != nil {
 		return err
 	}
@@ -132,6 +132,11 @@ func (tx *Tx) Session(hash []byte) (s Session, ok bool, err error) {
 	return get[Session](tx, bucketSessions, hash)
 }
 
+// SessionsOf returns a user's sessions, including expired ones, in a stable order.
+func (tx *Tx) SessionsOf(user string) ([]Session, error) {
+	return openedBy[Session](tx, bucketSessionsOf, bucketSessions, user)
+}
+
 // Scope is how much of what its user may do an API token may.
 type Scope string
 
@@ -141,6 +146,9 @@ const (
 	ScopeOperate Scope = "operate" // open apps, start and stop containers
 	ScopeAll     Scope = "all"
 )
+
+// Valid reports whether s is a known scope. The empty scope means ScopeAll.
+func (s Scope) Valid() bool { return s == "" || s == ScopeRead || s == ScopeOperate || s == ScopeAll }
 
 // Token is an API token. The secret is shown once; the state has its SHA-256.
 type Token struct {
@@ -245,9 +253,7 @@ type TokenCreated struct {
 func (c *TokenCreated) apply(tx *Tx) (any, error) {
 	f := validate.New(tx.FeatureLevel())
 	validate.Text(f, "label", c.Token.Name, MaxTokenName)
-	switch c.Token.Scope {
-	case "", ScopeRead, ScopeOperate, ScopeAll:
-	default:
+	if !c.Token.Scope.Valid() {
 		f.Add("scope", "A scope is read, operate or all.")
 	}
 	if c.Token.Project != "" {

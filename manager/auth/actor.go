@@ -2,6 +2,7 @@ package auth
 
 import (
 	"net/netip"
+	"time"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
@@ -22,6 +23,8 @@ type Actor struct {
 	// Scope and Project are the limits of the API token; empty for none.
 	Scope   state.Scope
 	Project string
+	// TokenExpiry is when the API token expires; zero if it does not, or if no token was used.
+	TokenExpiry time.Time
 	// App is the id of the only container whose app the actor may open, and sees nothing besides: for those who have
 	// come by a link. They have none of the rights, which CheckApp stands for. Empty for all others.
 	App string
@@ -75,6 +78,7 @@ var (
 	errArchived = fault.New(fault.Forbidden, "This project is archived. An owner or delegate can unarchive it.")
 	errRole     = fault.New(fault.Forbidden, "Your role in this project does not allow this. Ask an owner of the "+
 		"project.")
+	errNoAccount = fault.New(fault.Forbidden, "The admin socket has no user account. Use an API token.")
 	errNoProject = fault.New(fault.NotFound, "There is no such project, or you have no access to it.")
 )
 
@@ -147,6 +151,17 @@ func (a Actor) CheckApp(tx *state.Tx, c *state.Container) error {
 // CheckIn is Check, asked of the present state.
 func (a Actor) CheckIn(store *state.Store, project string, right Right) error {
 	return store.View(func(tx *state.Tx) error { return a.Check(tx, project, right) })
+}
+
+// CheckOwn checks a permission on the actor's own account.
+func (a Actor) CheckOwn(right Right) error {
+	switch {
+	case a.Console:
+		return errNoAccount
+	case !a.Within("", right):
+		return ErrScope
+	}
+	return nil
 }
 
 // Administers tells whether the actor may administer the site.

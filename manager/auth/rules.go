@@ -68,6 +68,8 @@ const (
 
 	ListContainers Right = "containerlist.view"
 	ManageTokens   Right = "tokens.manage" // one's own
+	// ManageAccount covers one's own password, language and sessions, and accepting invites.
+	ManageAccount Right = "account.manage"
 	// ViewNotices is to see one's own notices, UpdateNotices to mark them as read and to choose which come by mail.
 	ViewNotices   Right = "notices.view"
 	UpdateNotices Right = "notices.update"
@@ -146,6 +148,7 @@ var rights = map[Right]rule{
 
 	ListContainers: {everybody: true, scope: state.ScopeRead},
 	ManageTokens:   {everybody: true},
+	ManageAccount:  {everybody: true},
 	ViewNotices:    {everybody: true, scope: state.ScopeRead},
 	UpdateNotices:  {everybody: true},
 	Administer:     {},

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -105,26 +104,6 @@ func (s *Service) rehash(ctx context.Context, user state.User, password string) 
 	}
 }
 
-// LogOut ends a session. An unknown one is no error.
-func (s *Service) LogOut(ctx context.Context, secret string) error {
-	a, err := s.BySession(secret)
-	if err != nil {
-		return nil
-	}
-	closed := &state.SessionClosed{Hash: auth.HashSecret(secret)}
-	e := timeline.NewEvent(a, timeline.AppUsers, "", "logout", "{user} logs out", timeline.UserObject(a.User))
-	if err := s.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() >= spec.OwnInstances {
-			closed.At = e.Time
-		}
-		return nil
-	}); err != nil {
-		return err
-	}
-	_, err = timeline.Act[any](ctx, s.cfg.Timeline, closed, e)
-	return err
-}
-
 // BySession tells who has this session.
 func (s *Service) BySession(secret string) (auth.Actor, error) {
 	a, _, err := s.ByHash(HashOf(secret), false)
@@ -218,6 +197,9 @@ func (s *Service) ByHash(hash []byte, api bool) (a auth.Actor, until time.Time, 
 		}
 		s.uses.Note(credential{string(hash), api}, "")
 		a, until = auth.Actor{User: user, API: api, Scope: g.scope, Project: g.project}, g.until
+		if api {
+			a.TokenExpiry = until
+		}
 		return nil
 	})
 	return a, until, err

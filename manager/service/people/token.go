@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -21,11 +22,21 @@ type TokenInput struct {
 	Project string        // the only one it is for; empty for all
 }
 
+func (in TokenInput) check() error {
+	switch {
+	case in.Life < 0:
+		return fault.Field("ttl", "Ensure this value is greater than or equal to 0.")
+	case !in.Scope.Valid():
+		return fault.Field("scope", "A scope is read, operate or all.")
+	}
+	return nil
+}
+
 // CreateToken makes an API token for the actor and returns it, which can't be had again, and what the state has of it.
 func (s *Service) CreateToken(ctx context.Context, a auth.Actor,
 	in TokenInput) (secret string, t state.Token, err error) {
-	if !a.Within("", auth.ManageTokens) {
-		return "", t, auth.ErrScope
+	if err := a.CheckOwn(auth.ManageTokens); err != nil {
+		return "", t, err
 	}
 	return s.createToken(ctx, a, a, in)
 }
@@ -56,11 +67,11 @@ func (s *Service) CreateTokenOf(ctx context.Context, a auth.Actor, user string,
 	return secret, err
 }
 
-// createToken makes an API token for its owner on behalf of an actor.
+// createToken creates an API token for its owner on behalf of an actor.
 func (s *Service) createToken(ctx context.Context, a, owner auth.Actor,
 	in TokenInput) (secret string, token state.Token, err error) {
-	if in.Life < 0 {
-		return "", token, fault.Field("ttl", "Ensure this value is greater than or equal to 0.")
+	if err := in.check(); err != nil {
+		return "", token, err
 	}
 	if in.Project != "" {
 		if err := owner.CheckIn(s.store, in.Project, auth.ViewContainer); err != nil {
@@ -68,31 +79,38 @@ func (s *Service) createToken(ctx context.Context, a, owner auth.Actor,
 		}
 	}
 	secret, hash := auth.NewSecret(auth.TokenPrefix)
-	token = state.Token{
-		ID:        uuid.NewString(),
-		Hash:      hash,
-		User:      owner.User.ID,
-		Name:      in.Name,
-		CreatedAt: timeline.Now(),
-		Scope:     in.Scope,
-		Project:   in.Project,
-	}
-	if token.Scope == "" {
-		token.Scope = state.ScopeAll
-	}
-	if in.Life > 0 {
-		token.ExpiresAt = token.CreatedAt.Add(in.Life)
-	}
-	e := tokenEvent(a, owner.User, token, "token_create", "create the API token {token}")
-	e.Extra = map[string]string{"scope": string(token.Scope), "project": token.Project}
+	token, e := newToken(a, owner, in, hash)
 	if _, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.TokenCreated{Token: token}, e); err != nil {
 		return "", token, err
 	}
 	return secret, token, nil
 }
 
+// newToken builds a token and the event of its creation. It never outlives the token that its owner is using.
+func newToken(a, owner auth.Actor, in TokenInput, hash []byte) (state.Token, state.Event) {
+	token := state.Token{
+		ID:        uuid.NewString(),
+		Hash:      hash,
+		User:      owner.User.ID,
+		Name:      in.Name,
+		CreatedAt: timeline.Now(),
+		ExpiresAt: owner.TokenExpiry,
+		Scope:     cmp.Or(in.Scope, state.ScopeAll),
+		Project:   in.Project,
+	}
+	if end := token.CreatedAt.Add(in.Life); in.Life > 0 && (token.ExpiresAt.IsZero() || end.Before(token.ExpiresAt)) {
+		token.ExpiresAt = end
+	}
+	e := tokenEvent(a, owner.User, token, "token_create", "create the API token {token}")
+	e.Extra = map[string]string{"scope": string(token.Scope), "project": token.Project}
+	return token, e
+}
+
 // Tokens lists the actor's API tokens.
 func (s *Service) Tokens(a auth.Actor) (tokens []state.Token, err error) {
+	if err := a.CheckOwn(auth.ManageTokens); err != nil {
+		return nil, err
+	}
 	err = s.store.View(func(tx *state.Tx) error {
 		tokens, err = tx.TokensOf(a.User.ID)
 		return err
@@ -102,8 +120,8 @@ func (s *Service) Tokens(a auth.Actor) (tokens []state.Token, err error) {
 
 // DeleteToken deletes one of the actor's API tokens.
 func (s *Service) DeleteToken(ctx context.Context, a auth.Actor, id string) error {
-	if !a.Within("", auth.ManageTokens) {
-		return auth.ErrScope
+	if err := a.CheckOwn(auth.ManageTokens); err != nil {
+		return err
 	}
 	return s.deleteToken(ctx, a, a.User, id)
 }

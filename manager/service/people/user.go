@@ -270,6 +270,9 @@ func checkPassword(field, user, password string) error {
 // ChangePassword gives the actor a new password. It ends all other logins of the actor's, and needs the old password,
 // which can be guessed no faster here than at login.
 func (s *Service) ChangePassword(ctx context.Context, a auth.Actor, session, address, old, password string) error {
+	if err := a.CheckOwn(auth.ManageAccount); err != nil {
+		return err
+	}
 	if elsewhere := s.PasswordElsewhere(a.User); elsewhere != "" {
 		return fault.New(fault.Conflict, elsewhere)
 	}
@@ -299,19 +302,14 @@ func (s *Service) ChangePassword(ctx context.Context, a auth.Actor, session, add
 
 // SetLanguage has pages and mails speak a language to the actor; empty for the one that the browser asks for.
 func (s *Service) SetLanguage(ctx context.Context, a auth.Actor, language locale.Language) error {
+	if err := a.CheckOwn(auth.ManageAccount); err != nil {
+		return err
+	}
 	if language != "" && !language.Known() {
 		return fault.Field("language", "Choose one of the languages.")
 	}
 	_, err := timeline.Propose[any](ctx, s.cfg.Timeline,
 		&state.LanguageSet{User: a.User.ID, Language: string(language)})
-	return err
-}
-
-// LogOutElsewhere ends all logins of the actor's but the one of this session.
-func (s *Service) LogOutElsewhere(ctx context.Context, a auth.Actor, session string) error {
-	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.SessionsClosed{User: a.User.ID, Keep: HashOf(session)},
-		timeline.NewEvent(a, timeline.AppUsers, "", "logout_everywhere", "{user} logs out everywhere else",
-			timeline.UserObject(a.User)))
 	return err
 }
 

@@ -188,8 +188,8 @@ func (s *Service) FindInvite(secret string) (v InviteView, err error) {
 
 // AcceptInvite gives the actor the role of an invite, and uses it up.
 func (s *Service) AcceptInvite(ctx context.Context, a auth.Actor, secret string) (state.Invite, error) {
-	if a.API {
-		return state.Invite{}, auth.ErrScope
+	if err := a.CheckOwn(auth.ManageAccount); err != nil {
+		return state.Invite{}, err
 	}
 	return s.accept(ctx, a, secret, nil)
 }
