@@ -121,7 +121,7 @@ var commandTable = []commandRow{
 	row[UserBound](150, 5),
 	row[UserRetired](151, 5),
 	row[DecisionNeededSet](152, 5),
-	row[DeviceLoginDecided](153, 5, harmless),
+	row[DeviceLoginDecided](153, 6, harmless),
 }
 
 // trait is a set of optional properties of a command.
