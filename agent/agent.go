@@ -36,10 +36,10 @@ type Config struct {
 	Labels map[string]string
 	Build  string // kiosc's version
 	Engine *engine.Engine
-	// Guard keeps containers from the host and the managers; nil to leave the packet filter alone. Allowed they may
+	// Firewall keeps containers from the host and the managers; nil to leave the packet filter alone. Allowed they may
 	// reach.
-	Guard   *firewall.Guard
-	Allowed []firewall.Place
+	Firewall *firewall.Firewall
+	Allowed  []firewall.Endpoint
 	// DemoImage is the reference of the image that is made of Binary, this program's file, when it is first wanted.
 	// Empty for none.
 	DemoImage, Binary string
@@ -60,16 +60,16 @@ type Agent struct {
 	workers   *workers
 	followers *followers
 	watch     *watch
-	links     *links
+	conns     *managerConns
 	lease     *lease
 	hearts    *heartbeats
 	trust     trust
 	rejoined  rejoined
-	figures   figures
+	figures   usageSampler
 	traffic   traffic
 	files     *files
-	fence     *fence
-	room      room
+	firewall  *firewallSync
+	disk      diskSpace
 
 	mu         sync.Mutex
 	term       uint64            // highest Raft term seen
@@ -91,13 +91,13 @@ func New(cfg Config) *Agent {
 	a.followers = newFollowers(cfg.Engine, cfg.Logger)
 	a.workers = newWorkers(a)
 	a.watch = newWatch(a)
-	a.links = newLinks(a)
+	a.conns = newManagerConns(a)
 	a.lease = newLease()
 	a.hearts = newHeartbeats(a)
 	a.trust.changed = make(chan struct{}, 1)
 	a.figures.engine, a.figures.traffic = cfg.Engine, &a.traffic
 	a.files = newFiles(a)
-	a.fence = newFence(a)
+	a.firewall = newFirewallSync(a)
 	return a
 }
 
@@ -112,8 +112,8 @@ func (a *Agent) Run(stopped context.Context) error {
 	defer running.Wait()
 	defer stop()
 	for _, part := range []func(context.Context){
-		a.watch.run, a.renew, a.links.run, a.mindLease, a.hearts.run, a.files.run, a.fence.run,
-		a.measureRoom, a.tellHealth} {
+		a.watch.run, a.renew, a.conns.run, a.mindLease, a.hearts.run, a.files.run, a.firewall.run,
+		a.measureDisk, a.tellHealth} {
 		running.Add(1)
 		go func() {
 			defer running.Done()
@@ -127,7 +127,7 @@ func (a *Agent) Run(stopped context.Context) error {
 	}
 	a.logger.Info("stopping once no visitor waits for an app", "timeout", a.cfg.ShutdownTimeout)
 	a.traffic.settle(a.cfg.ShutdownTimeout)
-	if waiting := a.traffic.waited.Load() + a.traffic.look(); waiting > 0 {
+	if waiting := a.traffic.waited.Load() + a.traffic.poll(); waiting > 0 {
 		a.logger.Warn("visitors' connections to apps are cut off", "waiting", waiting)
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// goneLook is how often a connection to an app is looked at.
-	goneLook = 2 * time.Second
+	// disconnectPoll is how often a connection to an app is looked at.
+	disconnectPoll = 2 * time.Second
 	// goneRetries is how many times in a row the kernel sends something in vain before the app counts as gone. It takes
 	// some six seconds on a Docker host's own network.
 	goneRetries = 5
@@ -23,27 +23,27 @@ type socket interface {
 	Control(f func(fd uintptr)) error
 }
 
-// endWhenGone calls end once the other side of a connection is gone without a word, such as an app that has lost its
+// closeOnDisconnect calls end once the other side of a connection is gone without a word, such as an app that has lost its
 // network, while something is on its way there. Without that the kernel would go on for a quarter of an hour. Where
 // nothing is on its way, probes find it out (see engine.Engine.Dial).
 //
 // TCP_USER_TIMEOUT would do the same, but also end a connection to an app that computes for a while before it reads on.
-func endWhenGone(ctx context.Context, at socket, end func()) {
+func closeOnDisconnect(ctx context.Context, at socket, end func()) {
 	var look func()
 	look = func() {
 		if ctx.Err() != nil {
 			return
 		}
-		if isGone(at) {
+		if isDisconnected(at) {
 			end()
 			return
 		}
-		time.AfterFunc(goneLook, look)
+		time.AfterFunc(disconnectPoll, look)
 	}
-	time.AfterFunc(goneLook, look)
+	time.AfterFunc(disconnectPoll, look)
 }
 
-func isGone(at socket) (gone bool) {
+func isDisconnected(at socket) (gone bool) {
 	_ = at.Control(func(fd uintptr) {
 		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 		gone = err == nil && info.Retransmits >= goneRetries

@@ -20,7 +20,7 @@ func TestAppsThatAreGoneWithoutAWord(t *testing.T) {
 
 func appsThatAreGoneWithoutAWord(w *world) {
 	t := w.T
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	w.run(New(w.config("", a.addr)))
 	talk := a.session()
 	leader := talk.lead(5)

@@ -13,18 +13,20 @@ import (
 // measureEvery is how often the room for Docker's data is measured.
 const measureEvery = 5 * time.Second
 
-// room is how much room there is for Docker's data, as it was last measured. The leader hears it with each lease.
-type room struct{ last atomic.Pointer[wire.DiskRoom] }
+// diskSpace is how much room there is for Docker's data, as it was last measured. The leader hears it with each lease.
+type diskSpace struct {
+	last atomic.Pointer[wire.DiskSpace]
+}
 
-func (r *room) now() wire.DiskRoom {
+func (r *diskSpace) now() wire.DiskSpace {
 	if last := r.last.Load(); last != nil {
 		return *last
 	}
-	return wire.DiskRoom{}
+	return wire.DiskSpace{}
 }
 
-// measureRoom measures until ctx ends, or it is clear that the room can't be told.
-func (a *Agent) measureRoom(ctx context.Context) {
+// measureDisk measures until ctx ends, or it is clear that the room can't be told.
+func (a *Agent) measureDisk(ctx context.Context) {
 	tick := time.NewTicker(measureEvery)
 	defer tick.Stop()
 	for {
@@ -36,7 +38,7 @@ func (a *Agent) measureRoom(ctx context.Context) {
 		case err != nil:
 			a.logger.Debug("the room for Docker's data is not known now", "error", err)
 		default:
-			a.room.last.Store(&wire.DiskRoom{Free: free, Total: total})
+			a.disk.last.Store(&wire.DiskSpace{Free: free, Total: total})
 		}
 		select {
 		case <-tick.C:

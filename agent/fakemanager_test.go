@@ -22,8 +22,8 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// boss is one manager.
-type boss struct {
+// fakeManager is one manager.
+type fakeManager struct {
 	w        *world
 	id, addr string
 	dir      string
@@ -33,7 +33,7 @@ type boss struct {
 	sessions chan *talk // each one when it begins
 
 	mu        sync.Mutex
-	managers  []*boss
+	managers  []*fakeManager
 	refusal   *wire.Refusal
 	noRenewal string        // why certificates are not renewed
 	ahead     time.Duration // by which its clock is
@@ -45,8 +45,8 @@ type boss struct {
 
 // talk is a session from a manager's side.
 type talk struct {
-	*boss
-	link    *wire.Session
+	*fakeManager
+	conn    *wire.Session
 	sockets *handoff.Invitation // nil for none
 	hello   *wire.Hello
 	control *wire.Stream
@@ -54,11 +54,11 @@ type talk struct {
 	done    chan struct{}
 }
 
-// newBoss starts a manager on a port of its own. It tells agents of itself until told otherwise.
-func (w *world) newBoss(id string) *boss {
+// newFakeManager starts a manager on a port of its own. It tells agents of itself until told otherwise.
+func (w *world) newFakeManager(id string) *fakeManager {
 	w.Helper()
-	b := &boss{w: w, id: id, sessions: make(chan *talk, 100), issues: w.ca, lines: newStore(), shelf: newShelf()}
-	b.managers = []*boss{b}
+	b := &fakeManager{w: w, id: id, sessions: make(chan *talk, 100), issues: w.ca, lines: newStore(), shelf: newShelf()}
+	b.managers = []*fakeManager{b}
 	var err error
 	b.dir, err = os.MkdirTemp("", "kiosc") // the path of a socket is short
 	require.NoError(w, err)
@@ -68,7 +68,7 @@ func (w *world) newBoss(id string) *boss {
 	return b
 }
 
-func (b *boss) listen(addr string) {
+func (b *fakeManager) listen(addr string) {
 	b.w.Helper()
 	credentials := pki.NewCredentials(b.w.identity(pki.RoleManager, b.id, time.Now()))
 	var err error
@@ -91,12 +91,12 @@ func (b *boss) listen(addr string) {
 }
 
 // restart ends all sessions and begins again at the same port.
-func (b *boss) restart() {
+func (b *fakeManager) restart() {
 	b.stop()
 	b.listen(b.addr)
 }
 
-func (b *boss) serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
+func (b *fakeManager) serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 	link, err := wire.NewServerSession(conn)
 	if err != nil {
 		return
@@ -132,13 +132,13 @@ func (b *boss) serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 	b.count(+1)
 	defer b.count(-1)
 	s := &talk{
-		boss:    b,
-		link:    link,
-		sockets: invitation,
-		hello:   hello,
-		control: control,
-		trusts:  make(chan *wire.Trusting, 100),
-		done:    make(chan struct{}),
+		fakeManager: b,
+		conn:        link,
+		sockets:     invitation,
+		hello:       hello,
+		control:     control,
+		trusts:      make(chan *wire.Trusting, 100),
+		done:        make(chan struct{}),
 	}
 	defer close(s.done)
 	b.sessions <- s
@@ -160,7 +160,7 @@ func (b *boss) serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 	}
 }
 
-func (b *boss) renew(peer pki.Peer, request *wire.RenewRequest) *wire.RenewAnswer {
+func (b *fakeManager) renew(peer pki.Peer, request *wire.RenewRequest) *wire.RenewAnswer {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.noRenewal != "" {
@@ -174,27 +174,27 @@ func (b *boss) renew(peer pki.Peer, request *wire.RenewRequest) *wire.RenewAnswe
 	return &wire.RenewAnswer{Certificate: certificate}
 }
 
-func (b *boss) count(n int) {
+func (b *fakeManager) count(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.open += n
 }
 
 // connected is the number of sessions.
-func (b *boss) connected() int {
+func (b *fakeManager) connected() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.open
 }
 
-func (b *boss) set(f func()) {
+func (b *fakeManager) set(f func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	f()
 }
 
 // list is what the manager tells agents.
-func (b *boss) list() (list []wire.ManagerAddress) {
+func (b *fakeManager) list() (list []wire.ManagerAddress) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, one := range b.managers {
@@ -204,14 +204,14 @@ func (b *boss) list() (list []wire.ManagerAddress) {
 }
 
 // know makes all the same cluster.
-func know(all ...*boss) {
+func know(all ...*fakeManager) {
 	for _, b := range all {
 		b.set(func() { b.managers = all })
 	}
 }
 
 // session waits for the next session with the agent.
-func (b *boss) session() *talk {
+func (b *fakeManager) session() *talk {
 	b.w.Helper()
 	return receive(b.w.T, "a session with "+b.id, b.sessions)
 }
@@ -249,7 +249,7 @@ func (s *talk) lead(term uint64) *stream {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	var err error
-	o.Stream, err = s.link.Open(ctx, wire.Orders, wire.OrdersHeader{Term: term, Leader: s.id})
+	o.Stream, err = s.conn.Open(ctx, wire.Orders, wire.OrdersHeader{Term: term, Leader: s.id})
 	require.NoError(s.w, err)
 	go o.listen()
 	s.w.Cleanup(func() {
@@ -426,7 +426,7 @@ func (s *talk) dial(to wire.ProxyHeader) (visiting, *wire.ProxyAnswer) {
 	if s.sockets != nil && !to.TLS {
 		return s.take(ctx, to)
 	}
-	stream, err := s.link.Open(ctx, wire.Proxy, to)
+	stream, err := s.conn.Open(ctx, wire.Proxy, to)
 	require.NoError(s.w, err)
 	s.w.Cleanup(stream.Kill)
 	stream.SetReadDeadline(time.Now().Add(patience))
@@ -484,7 +484,7 @@ func (s *store) of(dockerID string) []wire.LogLine {
 
 func (s *talk) takeLogs(ctx context.Context, running *sync.WaitGroup) {
 	for {
-		kind, raw, stream, err := s.link.Accept(ctx)
+		kind, raw, stream, err := s.conn.Accept(ctx)
 		if err != nil {
 			return
 		}

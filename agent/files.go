@@ -89,7 +89,7 @@ func (f *files) run(ctx context.Context) {
 	tick := time.NewTicker(lookForNetworks)
 	defer tick.Stop()
 	for {
-		f.look(ctx)
+		f.reconcile(ctx)
 		select {
 		case <-tick.C:
 			continue
@@ -108,8 +108,8 @@ func (f *files) run(ctx context.Context) {
 	f.running.Wait()
 }
 
-// look begins to listen where a network is new, and ends it where one has gone.
-func (f *files) look(ctx context.Context) {
+// reconcile begins to listen where a network is new, and ends it where one has gone.
+func (f *files) reconcile(ctx context.Context) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
@@ -195,7 +195,7 @@ func (f *files) forget(network string, l *fileListener) {
 // unserved tells why the containers of a project can't fetch files on this host; empty where they can. It looks for new
 // networks first, so that a container that is about to be started finds its own served.
 func (f *files) unserved(ctx context.Context, project string) string {
-	f.look(ctx)
+	f.reconcile(ctx)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, l := range f.listening {

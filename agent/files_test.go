@@ -162,7 +162,7 @@ func gatewayOf(t *testing.T, project string) string {
 func TestContainersFetchTheirFiles(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	b := w.newBoss("m")
+	b := w.newFakeManager("m")
 	a := w.start(w.config("", b.addr))
 	s := b.session()
 	o := s.lead(1)
@@ -232,7 +232,7 @@ func TestContainersFetchTheirFiles(t *testing.T) {
 func TestFilesWithoutAManager(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	b := w.newBoss("m")
+	b := w.newFakeManager("m")
 	w.start(w.config("", b.addr))
 	s := b.session()
 	o := s.lead(1)
@@ -266,7 +266,7 @@ func TestFilesWithoutAManager(t *testing.T) {
 func TestAnAgentThatStartsAgainServesFiles(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	b := w.newBoss("m")
+	b := w.newFakeManager("m")
 	cfg := w.config("", b.addr)
 	first := New(cfg)
 	stop := w.runUntil(first)

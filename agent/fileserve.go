@@ -104,7 +104,7 @@ func (nothing) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
 // ask asks the managers one after the other. The stream is for fetch.
 func (f *files) ask(ctx context.Context, head wire.FileHeader) (*wire.Stream, *wire.FileAnswer, error) {
 	err := errNoManager
-	for _, l := range f.agent.links.all() {
+	for _, l := range f.agent.conns.all() {
 		stream, answer, askErr := askOne(ctx, l, head)
 		if askErr == nil {
 			return stream, answer, nil
@@ -117,7 +117,7 @@ func (f *files) ask(ctx context.Context, head wire.FileHeader) (*wire.Stream, *w
 	return nil, nil, err
 }
 
-func askOne(ctx context.Context, l *link, head wire.FileHeader) (*wire.Stream, *wire.FileAnswer, error) {
+func askOne(ctx context.Context, l *managerConn, head wire.FileHeader) (*wire.Stream, *wire.FileAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	stream, err := l.session.Open(ctx, wire.File, head)

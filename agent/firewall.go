@@ -25,9 +25,9 @@ const (
 	dnsPort    = 53
 )
 
-// fence keeps the guard's rules in step with the projects' networks of this host and the addresses of the managers.
+// firewallSync keeps the guard's rules in step with the projects' networks of this host and the addresses of the managers.
 // Where it can't, containers run all the same, and the log and the node's page say why they are not kept away.
-type fence struct {
+type firewallSync struct {
 	agent *Agent
 	every time.Duration // lookAtRules, but in tests
 
@@ -41,19 +41,19 @@ type fence struct {
 	why      string // why there is no protection, for people; empty where there is, or nothing is known
 }
 
-func newFence(a *Agent) *fence {
-	return &fence{agent: a, every: lookAtRules, resolved: make(map[string][]netip.Addr), first: make(chan struct{})}
+func newFirewallSync(a *Agent) *firewallSync {
+	return &firewallSync{agent: a, every: lookAtRules, resolved: make(map[string][]netip.Addr), first: make(chan struct{})}
 }
 
-func (f *fence) run(ctx context.Context) {
-	if f.agent.cfg.Guard == nil {
+func (f *firewallSync) run(ctx context.Context) {
+	if f.agent.cfg.Firewall == nil {
 		return
 	}
 	tick := time.NewTicker(f.every)
 	defer tick.Stop()
 	for {
 		f.resolve(ctx)
-		f.look(ctx)
+		f.reconcile(ctx)
 		f.once.Do(func() { close(f.first) })
 		select {
 		case <-tick.C:
@@ -64,8 +64,8 @@ func (f *fence) run(ctx context.Context) {
 }
 
 // exposed tells why containers are not kept away from the host's ports; empty where they are.
-func (f *fence) exposed(ctx context.Context) string {
-	if f.agent.cfg.Guard == nil {
+func (f *firewallSync) exposed(ctx context.Context) string {
+	if f.agent.cfg.Firewall == nil {
 		return ""
 	}
 	wait := time.NewTimer(firstLook)
@@ -82,9 +82,9 @@ func (f *fence) exposed(ctx context.Context) string {
 	return f.why
 }
 
-// look brings the rules up to date. It is also called before each start of a container, whose network may be new.
-func (f *fence) look(ctx context.Context) {
-	if f.agent.cfg.Guard == nil {
+// reconcile brings the rules up to date. It is also called before each start of a container, whose network may be new.
+func (f *firewallSync) reconcile(ctx context.Context) {
+	if f.agent.cfg.Firewall == nil {
 		return
 	}
 	f.looking.Lock()
@@ -108,7 +108,7 @@ func (f *fence) look(ctx context.Context) {
 var errElsewhere = errors.New("the agent is not in the network namespace of this Docker Engine, as with rootless " +
 	"Docker")
 
-func (f *fence) apply(ctx context.Context) error {
+func (f *firewallSync) apply(ctx context.Context) error {
 	local, err := f.agent.engine.Local(ctx)
 	if err != nil {
 		return err
@@ -130,12 +130,12 @@ func (f *fence) apply(ctx context.Context) error {
 			Gateway: netip.AddrPortFrom(n.Gateway, filePort),
 		})
 	}
-	return f.agent.cfg.Guard.Apply(ctx, rules)
+	return f.agent.cfg.Firewall.Apply(ctx, rules)
 }
 
 // nameservers are the DNS servers that this host asks, and that Docker gives to containers: one may be the host itself,
 // or link-local.
-func nameservers() (places []firewall.Place) {
+func nameservers() (places []firewall.Endpoint) {
 	text, err := os.ReadFile(resolvConf)
 	if err != nil {
 		return nil
@@ -146,18 +146,18 @@ func nameservers() (places []firewall.Place) {
 			continue
 		}
 		if addr, err := netip.ParseAddr(words[1]); err == nil && addr.Is4() && !addr.IsLoopback() {
-			places = append(places, firewall.Place{Prefix: netip.PrefixFrom(addr, addr.BitLen()), Port: dnsPort})
+			places = append(places, firewall.Endpoint{Prefix: netip.PrefixFrom(addr, addr.BitLen()), Port: dnsPort})
 		}
 	}
 	return places
 }
 
 // resolve finds the managers' addresses. What can't be found now stays as it was.
-func (f *fence) resolve(ctx context.Context) {
+func (f *firewallSync) resolve(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	var all []netip.Addr
-	for _, address := range f.agent.links.addresses() {
+	for _, address := range f.agent.conns.addresses() {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
 			continue

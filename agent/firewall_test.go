@@ -101,18 +101,18 @@ func TestContainersReachTheirProjectAndNotTheHost(t *testing.T) {
 	t.Parallel()
 	require.Zero(t, os.Geteuid(), "only root may change the packet filter: run the tests as root")
 	w := newWorld(t)
-	b := w.newBoss("m")
+	b := w.newFakeManager("m")
 	cfg := w.config("", b.addr, net.JoinHostPort(aManager, "7443"))
 	node := cfg.Credentials.Identity().NodeID
 	// What is allowed proves that it is the rules that keep the container from the rest.
 	bridge := docker0(t)
 	open := listen(t, bridge)
-	allowed, err := firewall.ParsePlace(net.JoinHostPort(bridge, open))
+	allowed, err := firewall.ParseEndpoint(net.JoinHostPort(bridge, open))
 	require.NoError(t, err)
-	cfg.Guard, cfg.Allowed = firewall.New(node), []firewall.Place{allowed}
+	cfg.Firewall, cfg.Allowed = firewall.New(node), []firewall.Endpoint{allowed}
 	a := New(cfg)
-	require.Equal(t, lookAtRules, a.fence.every)
-	a.fence.every = time.Second
+	require.Equal(t, lookAtRules, a.firewall.every)
+	a.firewall.every = time.Second
 	stop := sync.OnceFunc(w.runUntil(a))
 	t.Cleanup(stop)
 	s := b.session()
@@ -194,10 +194,10 @@ func TestTheRulesOutliveTheAgent(t *testing.T) {
 	t.Parallel()
 	require.Zero(t, os.Geteuid(), "only root may change the packet filter: run the tests as root")
 	w := newWorld(t)
-	b := w.newBoss("m")
+	b := w.newFakeManager("m")
 	cfg := w.config("", b.addr)
 	node := cfg.Credentials.Identity().NodeID
-	cfg.Guard = firewall.New(node)
+	cfg.Firewall = firewall.New(node)
 	stop := w.runUntil(New(cfg))
 	s := b.session()
 	o := s.lead(1)
@@ -220,9 +220,9 @@ func TestAgentWithoutRoot_SaysThatItCannotProtect(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "iptables"), []byte(script), 0o755))
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	w := newWorld(t)
-	b := w.newBoss("m")
+	b := w.newFakeManager("m")
 	cfg := w.config("", b.addr)
-	cfg.Guard = firewall.New(cfg.Credentials.Identity().NodeID)
+	cfg.Firewall = firewall.New(cfg.Credentials.Identity().NodeID)
 	w.start(cfg)
 	s := b.session()
 	require.Equal(t, "Apps can reach the ports of this host: the agent may not change the packet filter; it must run "+

@@ -12,9 +12,9 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// handOver lets the manager have connections to apps as sockets, if it is on this machine, until ctx ends. It tells the
+// serveHandoff lets the manager have connections to apps as sockets, if it is on this machine, until ctx ends. It tells the
 // manager why not.
-func (l *link) handOver(ctx context.Context) {
+func (l *managerConn) serveHandoff(ctx context.Context) {
 	if l.offer == nil {
 		return
 	}
@@ -32,7 +32,7 @@ func (l *link) handOver(ctx context.Context) {
 		if reason := err.Error(); reason != said {
 			said = reason
 			l.agent.logger.Info("connections to apps go through the tunnel", "manager", l.address, "reason", reason)
-			if l.write(&wire.HandoverFailed{Reason: reason}) != nil {
+			if l.write(&wire.HandoffFailed{Reason: reason}) != nil {
 				return
 			}
 		}
@@ -46,8 +46,8 @@ func (l *link) handOver(ctx context.Context) {
 	}
 }
 
-// given is a socket that a manager has. This agent doesn't see what passes; the kernel tells of it.
-type given struct {
+// sharedSocket is a socket that a manager has. This agent doesn't see what passes; the kernel tells of it.
+type sharedSocket struct {
 	at    socket
 	all   *traffic
 	last  *atomic.Int64
@@ -56,35 +56,35 @@ type given struct {
 
 // watch counts what passes on a socket as traffic with a Docker container, until the returned function is called.
 func (t *traffic) watch(dockerID string, at socket) (end func()) {
-	g := &given{at: at, all: t, last: t.lastOf(dockerID)}
+	g := &sharedSocket{at: at, all: t, last: t.lastOf(dockerID)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.given == nil {
-		t.given = make(map[*given]bool)
+		t.given = make(map[*sharedSocket]bool)
 	}
 	t.given[g] = true
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		g.look(time.Now())
+		g.poll(time.Now())
 		delete(t.given, g)
 	}
 }
 
-// look brings the times up to date for the sockets that managers have, and tells on how many a visitor waits.
-func (t *traffic) look() (waiting int64) {
+// poll brings the times up to date for the sockets that managers have, and tells on how many a visitor waits.
+func (t *traffic) poll() (waiting int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for g := range t.given {
-		if g.look(time.Now()) {
+		if g.poll(time.Now()) {
 			waiting++
 		}
 	}
 	return waiting
 }
 
-// look tells whether the visitor waits for what the app says, or for the rest of it. all.mu is held.
-func (g *given) look(now time.Time) (waits bool) {
+// poll tells whether the visitor waits for what the app says, or for the rest of it. all.mu is held.
+func (g *sharedSocket) poll(now time.Time) (waits bool) {
 	var info *unix.TCPInfo
 	var unread int
 	var err error

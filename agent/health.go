@@ -49,7 +49,7 @@ func (a *Agent) tellHealth(ctx context.Context) {
 // unready says in a sentence why the agent can't do its work; empty where it can.
 func (a *Agent) unready() string {
 	switch {
-	case !a.links.any():
+	case !a.conns.any():
 		return "This agent is connected with no manager."
 	case a.watch.isAway():
 		return "The Docker Engine does not answer."

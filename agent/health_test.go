@@ -9,7 +9,7 @@ import (
 func TestHealth(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	cfg := w.config("", a.addr)
 	_, err := Health(t.Context(), cfg.Dir)
 	require.ErrorContains(t, err, "no agent answers")

@@ -13,7 +13,7 @@ import (
 func TestAnAppIsAskedWhetherItAnswers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	agent := New(w.config("", a.addr))
 	require.Equal(t, beatEvery, agent.hearts.every)
 	agent.hearts.every = 2 * time.Second

@@ -79,7 +79,7 @@ func (a *Agent) rejoin(ctx context.Context, cause error) error {
 		return advice
 	}
 	a.rejoined.at = time.Now()
-	identity, err := Join(ctx, a.links.addresses(), a.cfg.Token, a.cfg.Name, a.cfg.Dir)
+	identity, err := Join(ctx, a.conns.addresses(), a.cfg.Token, a.cfg.Name, a.cfg.Dir)
 	if err != nil {
 		return fmt.Errorf("%w (the present token: %w)", advice, err)
 	}

@@ -73,7 +73,7 @@ func (a *Agent) mindLease(ctx context.Context) {
 	for {
 		select {
 		case now := <-tick.C:
-			if !a.links.any() && a.lease.lapse(now) {
+			if !a.conns.any() && a.lease.lapse(now) {
 				a.logger.Warn("cut off from all managers for longer than the lease: serving no visitors until a " +
 					"leader confirms what this host has; the containers go on")
 			}

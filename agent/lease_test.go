@@ -15,7 +15,7 @@ func TestVisitorsAreServedWhileTheHostIsConfirmed(t *testing.T) {
 
 func visitorsAreServedWhileTheHostIsConfirmed(w *world) {
 	t := w.T
-	a, b := w.newBoss("a"), w.newBoss("b")
+	a, b := w.newFakeManager("a"), w.newFakeManager("b")
 	know(a, b)
 	agent := w.start(w.config("", a.addr))
 	withA, withB := a.session(), b.session()
@@ -86,7 +86,7 @@ func visitorsAreServedWhileTheHostIsConfirmed(w *world) {
 func TestTheLeaseCountsFromTheLastSignOfLife(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	agent := w.start(w.config("", a.addr))
 	s := a.session()
 	before := time.Now()

@@ -31,7 +31,7 @@ func TestDockerTakesTooLong(t *testing.T) {
 		t.Run(one.name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
-			a := w.newBoss("a")
+			a := w.newFakeManager("a")
 			gate := w.newGateway()
 			w.start(w.config(gate.host(), a.addr))
 			leader := a.session().lead(1)

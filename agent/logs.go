@@ -46,7 +46,7 @@ type followers struct {
 	all    sync.WaitGroup
 
 	mu      sync.Mutex
-	link    *wire.Session
+	leader  *wire.Session
 	changed chan struct{}        // closed and replaced when link changes
 	active  map[string]*follower // by Docker id
 }
@@ -69,21 +69,21 @@ func (f *followers) stop() {
 }
 
 // attach makes link the session over which logs go; detach ends that.
-func (f *followers) attach(link *wire.Session) { f.setLink(link) }
+func (f *followers) attach(link *wire.Session) { f.setLeader(link) }
 
 func (f *followers) detach(link *wire.Session) {
 	f.mu.Lock()
-	same := f.link == link
+	same := f.leader == link
 	f.mu.Unlock()
 	if same {
-		f.setLink(nil)
+		f.setLeader(nil)
 	}
 }
 
-func (f *followers) setLink(link *wire.Session) {
+func (f *followers) setLeader(link *wire.Session) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.link = link
+	f.leader = link
 	close(f.changed)
 	f.changed = make(chan struct{})
 }
@@ -92,7 +92,7 @@ func (f *followers) setLink(link *wire.Session) {
 func (f *followers) session(ctx context.Context) (*wire.Session, <-chan struct{}, error) {
 	for {
 		f.mu.Lock()
-		link, changed := f.link, f.changed
+		link, changed := f.leader, f.changed
 		f.mu.Unlock()
 		if link != nil {
 			return link, changed, nil

@@ -13,7 +13,7 @@ import (
 func TestALogThatNobodyWants_IsNotOfferedAgain(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	b := w.newBoss("a")
+	b := w.newFakeManager("a")
 	b.lines.refusal = &wire.Refusal{Reason: "not now"}
 	a := w.start(w.config("", b.addr))
 	leader := b.session().lead(1)

@@ -29,13 +29,13 @@ func (r *refusal) Error() string { return "the manager refuses this agent: " + r
 // errTwice says that there is a session with the manager already, by another address.
 var errTwice = errors.New("there is a session with this manager already")
 
-// link is one session with one manager.
-type link struct {
+// managerConn is one session with one manager.
+type managerConn struct {
 	agent   *Agent
 	address string // at which it was dialled
 	session *wire.Session
 	control *wire.Stream
-	offer   *wire.HandoverOffer // nil for none
+	offer   *wire.HandoffOffer // nil for none
 	renewed chan *wire.RenewAnswer
 	hears   atomic.Bool // how this agent stands by the CAs that the manager has told it
 
@@ -51,16 +51,16 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer session.Close()
 	stop := context.AfterFunc(ctx, func() { session.Close() })
 	defer stop()
-	l := &link{agent: a, address: address, session: session, renewed: make(chan *wire.RenewAnswer, 1)}
+	l := &managerConn{agent: a, address: address, session: session, renewed: make(chan *wire.RenewAnswer, 1)}
 	id := session.Peer().NodeID
-	if !a.links.claim(id, l) {
+	if !a.conns.claim(id, l) {
 		return errTwice
 	}
-	defer a.links.release(id, l)
+	defer a.conns.release(id, l)
 	if err := l.hello(ctx); err != nil {
 		return err
 	}
-	a.links.up(id, l)
+	a.conns.up(id, l)
 	a.logger.Info("connected with a manager", "manager", address)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -71,7 +71,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 		// Visitors' connections to containers, and a leader's orders and requests for figures.
 		_ = session.ServeStreams(ctx, maxProxied, l.serve)
 	})
-	running.Go(func() { l.handOver(ctx) })
+	running.Go(func() { l.serveHandoff(ctx) })
 	return l.listen()
 }
 
@@ -86,12 +86,12 @@ func (a *Agent) connect(ctx context.Context, address string) (*wire.Session, err
 }
 
 // hello introduces the agent. Docker may be away: its description then comes with a later session.
-func (l *link) hello(ctx context.Context) error {
+func (l *managerConn) hello(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
 	a := l.agent
 	info := l.engineInfo(ctx)
-	info.Exposed = a.fence.exposed(ctx)
+	info.Exposed = a.firewall.exposed(ctx)
 	control, err := l.session.Open(ctx, wire.Control, nil)
 	if err != nil {
 		return fmt.Errorf("opening the control stream: %w", err)
@@ -121,7 +121,7 @@ func (l *link) hello(ctx context.Context) error {
 			return fmt.Errorf("the manager belongs to cluster %s, this agent to %s", m.ClusterID, own)
 		}
 		l.offer = m.Handover
-		a.links.learn(l.session.Peer().NodeID, m.Managers)
+		a.conns.learn(l.session.Peer().NodeID, m.Managers)
 	case *wire.Refusal:
 		return &refusal{m.Reason, m.Final}
 	default:
@@ -132,7 +132,7 @@ func (l *link) hello(ctx context.Context) error {
 }
 
 // engineInfo is without content where Docker is away, or slow.
-func (l *link) engineInfo(ctx context.Context) wire.EngineInfo {
+func (l *managerConn) engineInfo(ctx context.Context) wire.EngineInfo {
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
 	defer cancel()
 	info, err := l.agent.engine.Info(ctx)
@@ -143,7 +143,7 @@ func (l *link) engineInfo(ctx context.Context) wire.EngineInfo {
 }
 
 // listen takes what the manager says on the control stream.
-func (l *link) listen() error {
+func (l *managerConn) listen() error {
 	for {
 		msg, err := wire.Read(l.control)
 		if err != nil {
@@ -151,7 +151,7 @@ func (l *link) listen() error {
 		}
 		switch m := msg.(type) {
 		case *wire.Managers:
-			l.agent.links.learn(l.session.Peer().NodeID, m.Managers)
+			l.agent.conns.learn(l.session.Peer().NodeID, m.Managers)
 		case *wire.CAs:
 			l.hears.Store(true)
 			if err := l.agent.trust.tell(m); err != nil {
@@ -168,28 +168,28 @@ func (l *link) listen() error {
 	}
 }
 
-func (l *link) write(msg any) error {
+func (l *managerConn) write(msg any) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	l.control.SetWriteDeadline(time.Now().Add(writeTimeout))
 	return wire.Write(l.control, msg)
 }
 
-func (l *link) serve(ctx context.Context, kind wire.Kind, raw []byte, stream *wire.Stream) {
+func (l *managerConn) serve(ctx context.Context, kind wire.Kind, raw []byte, stream *wire.Stream) {
 	var to wire.ProxyHeader
 	var head wire.OrdersHeader
 	var usage wire.UsageHeader
-	var stock wire.StockHeader
+	var stock wire.ResourcesHeader
 	switch {
 	case kind == wire.Proxy && wire.DecodeHeader(raw, &to) == nil:
 		l.agent.serveProxy(ctx, stream, to)
 	case kind == wire.Orders && wire.DecodeHeader(raw, &head) == nil:
 		l.agent.serveOrders(ctx, l.session, stream, head)
 	case kind == wire.Usage && wire.DecodeHeader(raw, &usage) == nil:
-		l.agent.serveFigures(ctx, stream, usage)
-	case kind == wire.DockerStock && wire.DecodeHeader(raw, &stock) == nil:
-		l.agent.serveStock(ctx, stream, stock)
-	case kind == wire.StockRemoval:
+		l.agent.serveUsage(ctx, stream, usage)
+	case kind == wire.DockerResources && wire.DecodeHeader(raw, &stock) == nil:
+		l.agent.serveResources(ctx, stream, stock)
+	case kind == wire.Prune:
 		l.agent.serveRemoval(ctx, stream)
 	case kind == wire.ImageCheck:
 		l.agent.serveImageCheck(ctx, stream)

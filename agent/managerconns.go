@@ -27,8 +27,8 @@ var (
 // jitter spreads waits over half of their length.
 func jitter(wait time.Duration) time.Duration { return wait/2 + rand.N(wait/2) }
 
-// links keeps a session with every manager.
-type links struct {
+// managerConns keeps a session with every manager.
+type managerConns struct {
 	agent   *Agent
 	running sync.WaitGroup
 	changed chan struct{} // has a value when the list has changed
@@ -37,19 +37,19 @@ type links struct {
 	known  []wire.ManagerAddress            // all that a connected manager has told of
 	told   map[string][]wire.ManagerAddress // manager → what it told last, of those that are connected
 	ids    map[string]string                // address → node id of the manager found there
-	claims map[string]*link                 // manager → the session that is with it, or about to be
-	live   map[string]*link                 // of those, where the hello is done
+	claims map[string]*managerConn          // manager → the session that is with it, or about to be
+	live   map[string]*managerConn          // of those, where the hello is done
 	dials  map[string]context.CancelFunc    // address → ends its goroutine
 }
 
-func newLinks(a *Agent) *links {
-	l := &links{
+func newManagerConns(a *Agent) *managerConns {
+	l := &managerConns{
 		agent:   a,
 		changed: make(chan struct{}, 1),
 		ids:     make(map[string]string),
-		claims:  make(map[string]*link),
+		claims:  make(map[string]*managerConn),
 		told:    make(map[string][]wire.ManagerAddress),
-		live:    make(map[string]*link),
+		live:    make(map[string]*managerConn),
 		dials:   make(map[string]context.CancelFunc),
 	}
 	l.known = loadManagers(a.cfg.Dir, a.logger)
@@ -57,12 +57,12 @@ func newLinks(a *Agent) *links {
 }
 
 // run keeps the sessions until ctx ends.
-func (l *links) run(ctx context.Context) {
+func (l *managerConns) run(ctx context.Context) {
 	defer l.running.Wait()
 	tick := time.NewTicker(lookAgain)
 	defer tick.Stop()
 	for {
-		l.look(ctx)
+		l.reconcile(ctx)
 		select {
 		case <-l.changed:
 		case <-tick.C:
@@ -72,8 +72,8 @@ func (l *links) run(ctx context.Context) {
 	}
 }
 
-// look dials what should be dialled and leaves what shouldn't.
-func (l *links) look(ctx context.Context) {
+// reconcile dials what should be dialled and leaves what shouldn't.
+func (l *managerConns) reconcile(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	want := l.wanted()
@@ -100,7 +100,7 @@ func (l *links) look(ctx context.Context) {
 
 // wanted lists the addresses to dial: those of the known managers, and the ones from the settings unless they lead to a
 // manager that is known, and connected, by its own address. l.mu is held.
-func (l *links) wanted() []string {
+func (l *managerConns) wanted() []string {
 	var want []string
 	known := make(map[string]string) // id → address
 	for _, m := range l.known {
@@ -121,7 +121,7 @@ func (l *links) wanted() []string {
 }
 
 // addresses are those at which managers are, or may be, host:port.
-func (l *links) addresses() []string {
+func (l *managerConns) addresses() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := slices.Clone(l.agent.cfg.Managers)
@@ -133,7 +133,7 @@ func (l *links) addresses() []string {
 }
 
 // keep has a session with the manager at an address, again and again.
-func (l *links) keep(ctx context.Context, address string) {
+func (l *managerConns) keep(ctx context.Context, address string) {
 	wait, said := firstBackoff, ""
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -183,7 +183,7 @@ func (l *links) keep(ctx context.Context, address string) {
 }
 
 // claim makes one the session with a manager, unless there is another.
-func (l *links) claim(id string, one *link) bool {
+func (l *managerConns) claim(id string, one *managerConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ids[one.address] = id
@@ -194,7 +194,7 @@ func (l *links) claim(id string, one *link) bool {
 	return true
 }
 
-func (l *links) release(id string, one *link) {
+func (l *managerConns) release(id string, one *managerConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.claims[id] == one {
@@ -204,21 +204,21 @@ func (l *links) release(id string, one *link) {
 	}
 }
 
-func (l *links) up(id string, one *link) {
+func (l *managerConns) up(id string, one *managerConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.live[id] = one
 }
 
 // any tells whether there is a session with a manager.
-func (l *links) any() bool {
+func (l *managerConns) any() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.live) > 0
 }
 
 // all returns the sessions.
-func (l *links) all() (list []*link) {
+func (l *managerConns) all() (list []*managerConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, one := range l.live {
@@ -229,7 +229,7 @@ func (l *links) all() (list []*link) {
 
 // learn takes the list of managers that one of them has told. One manager's word is enough for another one to be
 // connected; it is left when no connected manager knows it any more, because one that was cut off tells old news.
-func (l *links) learn(from string, managers []wire.ManagerAddress) {
+func (l *managerConns) learn(from string, managers []wire.ManagerAddress) {
 	if len(managers) == 0 {
 		return
 	}

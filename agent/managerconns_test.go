@@ -17,7 +17,7 @@ import (
 func TestASessionWithEveryManager(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a, b, c, d := w.newBoss("a"), w.newBoss("b"), w.newBoss("c"), w.newBoss("d")
+	a, b, c, d := w.newFakeManager("a"), w.newFakeManager("b"), w.newFakeManager("c"), w.newFakeManager("d")
 	know(a, b, c)
 	// The first manager by a name that isn't its own in the list.
 	cfg := w.config("", "localhost:"+a.addr[strings.LastIndex(a.addr, ":")+1:])
@@ -25,24 +25,24 @@ func TestASessionWithEveryManager(t *testing.T) {
 	withA, withB, withC := a.session(), b.session(), c.session()
 	require.Equal(t, "host", withA.hello.Name)
 	require.NotEmpty(t, withA.hello.Engine.Version)
-	eventually(t, "three sessions", func() bool { return len(agent.links.all()) == 3 })
+	eventually(t, "three sessions", func() bool { return len(agent.conns.all()) == 3 })
 
 	// That the first has an address of its own is no reason to end the session by the other.
 	eventually(t, "the first manager found at its own address, too", func() bool {
-		agent.links.mu.Lock()
-		defer agent.links.mu.Unlock()
-		return agent.links.ids[a.addr] == "a"
+		agent.conns.mu.Lock()
+		defer agent.conns.mu.Unlock()
+		return agent.conns.ids[a.addr] == "a"
 	})
 	for range 3 { // looks at what to dial, of which the first two are over then
-		agent.links.changed <- struct{}{}
+		agent.conns.changed <- struct{}{}
 	}
 	_, answer := withA.visit("unknown")
 	require.NotEmpty(t, answer.Error)
 	require.Empty(t, a.sessions)
 
 	// Another one comes and the second goes. One manager's word is enough to come, but not to go.
-	for _, one := range []*boss{a, b, c, d} {
-		one.set(func() { one.managers = []*boss{a, c, d} })
+	for _, one := range []*fakeManager{a, b, c, d} {
+		one.set(func() { one.managers = []*fakeManager{a, c, d} })
 	}
 	withA.tell()
 	d.session()
@@ -56,7 +56,7 @@ func TestASessionWithEveryManager(t *testing.T) {
 	info, err := os.Stat(filepath.Join(cfg.Dir, managersFile))
 	require.NoError(t, err)
 	require.EqualValues(t, 0o600, info.Mode().Perm())
-	eventually(t, "three sessions", func() bool { return len(agent.links.all()) == 3 })
+	eventually(t, "three sessions", func() bool { return len(agent.conns.all()) == 3 })
 
 	// One that was away is connected with again.
 	d.restart()
@@ -69,7 +69,7 @@ func TestASessionWithEveryManager(t *testing.T) {
 func TestRememberedManagers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a, gone := w.newBoss("a"), w.newBoss("gone")
+	a, gone := w.newFakeManager("a"), w.newFakeManager("gone")
 	gone.stop()
 	remembers := w.config("", gone.addr)
 	require.NoError(t, saveManagers(remembers.Dir, a.list()))
@@ -94,8 +94,8 @@ func TestRememberedManagers(t *testing.T) {
 func TestAnotherManagerAtTheAddress(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a, b := w.newBoss("a"), w.newBoss("b")
-	b.set(func() { b.managers = []*boss{a} })
+	a, b := w.newFakeManager("a"), w.newFakeManager("b")
+	b.set(func() { b.managers = []*fakeManager{a} })
 	cfg := w.config("")
 	require.NoError(t, saveManagers(cfg.Dir, []wire.ManagerAddress{{
 		ID:      "a",
@@ -109,7 +109,7 @@ func TestAnotherManagerAtTheAddress(t *testing.T) {
 func TestARefusalIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	const reason = "This manager does not know the node."
 	a.set(func() { a.refusal = &wire.Refusal{Reason: reason} })
 	agent := w.start(w.config("", a.addr))
@@ -117,26 +117,26 @@ func TestARefusalIsLoggedOnce(t *testing.T) {
 	a.set(func() { a.refusal = nil })
 	a.session()
 	require.Equal(t, 1, w.logs.count(reason))
-	eventually(t, "the session", func() bool { return len(agent.links.all()) == 1 })
+	eventually(t, "the session", func() bool { return len(agent.conns.all()) == 1 })
 }
 
 func TestRun_EndsOnceTheNodeWasRemoved(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	agent := New(w.config("", a.addr))
 	ended := make(chan error, 1)
 	go func() { ended <- agent.Run(t.Context()) }()
 	talk := a.session()
 	a.set(func() { a.refusal = &wire.Refusal{Reason: wire.ErrRemoved.Error(), Final: true} })
-	talk.link.Close()
+	talk.conn.Close()
 	require.ErrorIs(t, receive(t, "the agent's end", ended), wire.ErrRemoved)
 }
 
 func TestAnExpiredCertificateIsNamed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	cfg := w.config("", a.addr)
 	cfg.Credentials = pki.NewCredentials(w.identity(pki.RoleAgent, "old", time.Now().Add(-pki.DefaultLife-time.Hour)))
 	w.start(cfg)

@@ -13,12 +13,12 @@ const writeTimeout = 30 * time.Second
 
 // orders is one stream with the leader.
 type orders struct {
-	agent  *Agent
-	link   *wire.Session
-	stream *wire.Stream
-	term   uint64
-	stock  chan struct{} // has a value when an inventory is to be sent
-	done   chan struct{}
+	agent   *Agent
+	session *wire.Session
+	stream  *wire.Stream
+	term    uint64
+	stock   chan struct{} // has a value when an inventory is to be sent
+	done    chan struct{}
 
 	writing sync.Mutex
 	alive   time.Time // when the last inventory or answer to a lease was sent, for the lease's end
@@ -33,12 +33,12 @@ func (a *Agent) serveOrders(ctx context.Context, link *wire.Session, stream *wir
 		return
 	}
 	o := &orders{
-		agent:  a,
-		link:   link,
-		stream: stream,
-		term:   head.Term,
-		stock:  make(chan struct{}, 1),
-		done:   make(chan struct{}),
+		agent:   a,
+		session: link,
+		stream:  stream,
+		term:    head.Term,
+		stock:   make(chan struct{}, 1),
+		done:    make(chan struct{}),
 	}
 	defer close(o.done)
 	if !a.replaceOrders(o) {
@@ -54,7 +54,7 @@ func (a *Agent) serveOrders(ctx context.Context, link *wire.Session, stream *wir
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	o.takeStock()
+	o.takeInventory()
 	running.Add(1)
 	go func() {
 		defer running.Done()
@@ -97,11 +97,11 @@ func (a *Agent) sendInventory() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.orders != nil {
-		a.orders.takeStock()
+		a.orders.takeInventory()
 	}
 }
 
-func (o *orders) takeStock() {
+func (o *orders) takeInventory() {
 	select {
 	case o.stock <- struct{}{}:
 	default:
@@ -164,7 +164,7 @@ func (o *orders) answerLease(l *wire.Lease) error {
 	o.alive, o.leased = time.Now(), true
 	o.writing.Unlock()
 	o.agent.lease.extend(from.Add(l.Duration))
-	return o.write(&wire.LeaseAck{Seq: l.Seq, DockerAway: o.agent.watch.isAway(), Disk: o.agent.room.now()})
+	return o.write(&wire.LeaseAck{Seq: l.Seq, DockerAway: o.agent.watch.isAway(), Disk: o.agent.disk.now()})
 }
 
 // receive takes orders as they come. It never waits for one to be carried out.
@@ -192,7 +192,7 @@ func (o *orders) receive(ctx context.Context) error {
 		case *wire.Remove:
 			a.workers.removeOrphans(m.DockerIDs)
 		case *wire.InventoryRequest:
-			o.takeStock()
+			o.takeInventory()
 		case *wire.Lease:
 			if err := o.answerLease(m); err != nil {
 				return err

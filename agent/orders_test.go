@@ -15,7 +15,7 @@ import (
 func TestTheHighestTermLeads(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a, b := w.newBoss("a"), w.newBoss("b")
+	a, b := w.newFakeManager("a"), w.newFakeManager("b")
 	know(a, b)
 	w.start(w.config("", a.addr))
 	withA, withB := a.session(), b.session()
@@ -63,7 +63,7 @@ func TestTheHighestTermLeads(t *testing.T) {
 func TestLinesForSuperusers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	w.start(w.config("", a.addr))
 	leader := a.session().lead(1)
 	leader.inventory()
@@ -87,7 +87,7 @@ func TestLinesForSuperusers(t *testing.T) {
 func TestPlacements(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	w.start(w.config("", a.addr))
 	leader := a.session().lead(1)
 	leader.inventory()

@@ -50,7 +50,7 @@ func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.
 }
 
 // serveSocket lets a visitor's manager, which is on this machine, have the connection with a container.
-func (a *Agent) serveSocket(ctx context.Context, to wire.ProxyHeader, give handoff.Give) {
+func (a *Agent) serveSocket(ctx context.Context, to wire.ProxyHeader, give handoff.SendFunc) {
 	to.TLS = false // that is for who moves the bytes
 	ctx, cancel, conn, answer := a.reach(ctx, to)
 	defer cancel()
@@ -60,7 +60,7 @@ func (a *Agent) serveSocket(ctx context.Context, to wire.ProxyHeader, give hando
 		return
 	}
 	defer given.End()
-	endWhenGone(ctx, given, cancel)
+	closeOnDisconnect(ctx, given, cancel)
 	defer a.traffic.watch(to.DockerID, given)()
 	<-ctx.Done()
 }
@@ -79,7 +79,7 @@ func (a *Agent) serveProxy(ctx context.Context, stream *wire.Stream, to wire.Pro
 	}
 	stream.SetWriteDeadline(time.Time{})
 	if at, err := socketOf(conn); err == nil {
-		endWhenGone(ctx, at, cancel)
+		closeOnDisconnect(ctx, at, cancel)
 	}
 	visitor := a.traffic.visitor(to.DockerID, stream)
 	defer visitor.wait(false)

@@ -18,7 +18,7 @@ func TestManagersHearWhereAnAppListensInstead(t *testing.T) {
 
 func managersHearWhereAnAppListensInstead(w *world) {
 	t := w.T
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	w.run(New(w.config("", a.addr)))
 	talk := a.session()
 	leader := talk.lead(5)
@@ -37,7 +37,7 @@ func managersHearWhereAnAppListensInstead(w *world) {
 func TestAnAppThatSpeaksTLSOnly(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	w.run(New(w.config("", a.addr)))
 	talk := a.session()
 	leader := talk.lead(5)

@@ -138,7 +138,7 @@ func (a *Agent) tellTrust() {
 		sum := pki.Fingerprint(ca)
 		msg.CAs = append(msg.CAs, sum[:])
 	}
-	for _, l := range a.links.all() {
+	for _, l := range a.conns.all() {
 		if l.hears.Load() {
 			l.write(msg) // a session on which this fails has ended, or is about to
 		}
@@ -148,7 +148,7 @@ func (a *Agent) tellTrust() {
 // renewOnce asks one manager after the other for a certificate of an authority.
 func (a *Agent) renewOnce(ctx context.Context, ca []byte) error {
 	err := errNobody
-	for _, l := range a.links.all() {
+	for _, l := range a.conns.all() {
 		if err = l.renew(ctx, ca); err == nil {
 			return nil
 		}
@@ -156,7 +156,7 @@ func (a *Agent) renewOnce(ctx context.Context, ca []byte) error {
 	return err
 }
 
-func (l *link) renew(ctx context.Context, ca []byte) error {
+func (l *managerConn) renew(ctx context.Context, ca []byte) error {
 	identity := l.agent.cfg.Credentials.Identity()
 	csr, err := identity.Request()
 	if err != nil {

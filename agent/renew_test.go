@@ -45,7 +45,7 @@ func (s *talk) trust(dir string, want []*pki.CA, cas ...*pki.CA) {
 func TestRenew_FollowsTheClusterToAnotherCA(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a, b := w.newBoss("a"), w.newBoss("b")
+	a, b := w.newFakeManager("a"), w.newFakeManager("b")
 	know(a, b)
 	cfg := w.config("", a.addr)
 	w.start(cfg)
@@ -78,7 +78,7 @@ func TestRenew_FollowsTheClusterToAnotherCA(t *testing.T) {
 func TestRenew_TakesNoCertificateOfAWrongClock(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	a.ahead = 10 * 24 * time.Hour
 	cfg := w.config("", a.addr)
 	cfg.Credentials = pki.NewCredentials(w.identity(pki.RoleAgent, "due", time.Now().Add(-pki.DefaultLife*3/4)))
@@ -96,7 +96,7 @@ func TestRenew_AnAgentThatMissedTheRotationSaysWhatToDo(t *testing.T) {
 	require.NoError(t, err)
 	cfg := w.config("")
 	w.ca = next
-	cfg.Managers = []string{w.newBoss("a").addr}
+	cfg.Managers = []string{w.newFakeManager("a").addr}
 	w.start(cfg)
 	eventually(t, "a word about it", func() bool {
 		return w.logs.count("has replaced its certificate authority") > 0 && w.logs.count("kiosc join-token agent") > 0
@@ -112,7 +112,7 @@ func TestRejoin_WithATokenOfThePresentCA(t *testing.T) {
 	cfg := w.config("")
 	require.NoError(t, cfg.Credentials.Identity().Save(cfg.Dir))
 	w.ca = next
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	a.listener.Handle(wire.ALPNJoin, func(_ context.Context, conn *tls.Conn, _ pki.Peer) {
 		defer conn.Close()
 		request, err := wire.ReadAs[*wire.JoinRequest](conn)
@@ -137,7 +137,7 @@ func TestRejoin_WithATokenOfThePresentCA(t *testing.T) {
 	})
 	cfg.Managers, cfg.Token = []string{a.addr}, pki.NewJoinToken(pki.RoleAgent, next.Certificate).String()
 	w.start(cfg)
-	require.Equal(t, cfg.Credentials.Peer().NodeID, a.session().link.Peer().NodeID)
+	require.Equal(t, cfg.Credentials.Peer().NodeID, a.session().conn.Peer().NodeID)
 	kept, err := pki.LoadIdentity(cfg.Dir)
 	require.NoError(t, err)
 	require.True(t, kept.Trusts(next.Certificate))

@@ -14,7 +14,7 @@ import (
 func TestRestart_KeepsTheAppWhereItsImageIsMissing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	w.start(w.config("", a.addr))
 	leader := a.session().lead(1)
 	leader.inventory()

@@ -7,13 +7,13 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// serveStock tells once what Docker has.
-func (a *Agent) serveStock(ctx context.Context, stream *wire.Stream, header wire.StockHeader) {
+// serveResources tells once what Docker has.
+func (a *Agent) serveResources(ctx context.Context, stream *wire.Stream, header wire.ResourcesHeader) {
 	defer stream.Close()
-	stock, err := a.engine.Stock(ctx, header.Sizes)
+	stock, err := a.engine.Resources(ctx, header.Sizes)
 	if err != nil {
 		a.logger.Warn("Docker does not tell what it has", "error", err)
-		stock = &wire.Stock{Error: "Its Docker Engine does not answer."}
+		stock = &wire.Resources{Error: "Its Docker Engine does not answer."}
 	}
 	stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if err := wire.Write(stream, stock); err != nil {
@@ -29,16 +29,16 @@ const removalTime = 20 * time.Second
 func (a *Agent) serveRemoval(ctx context.Context, stream *wire.Stream) {
 	defer stream.Close()
 	stream.SetReadDeadline(time.Now().Add(writeTimeout))
-	wish, err := wire.ReadAs[*wire.RemoveStock](stream)
-	if err != nil || len(wish.Images)+len(wish.Volumes) > wire.MaxStockRemoval {
+	wish, err := wire.ReadAs[*wire.PruneRequest](stream)
+	if err != nil || len(wish.Images)+len(wish.Volumes) > wire.MaxPrune {
 		a.logger.Warn("a wish for removals can't be read", "error", err)
 		stream.Kill()
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, removalTime)
 	defer cancel()
-	tell := func(id string, remove func() wire.StockRemoved) (heard bool) {
-		out := wire.StockRemoved{ID: id, Refused: "There was no time for it. Ask for it once more."}
+	tell := func(id string, remove func() wire.PruneResult) (heard bool) {
+		out := wire.PruneResult{ID: id, Refused: "There was no time for it. Ask for it once more."}
 		if ctx.Err() == nil {
 			out = remove()
 		}
@@ -51,12 +51,12 @@ func (a *Agent) serveRemoval(ctx context.Context, stream *wire.Stream) {
 		return true
 	}
 	for _, one := range wish.Images {
-		if !tell(one.ID, func() wire.StockRemoved { return a.engine.RemoveImage(ctx, one) }) {
+		if !tell(one.ID, func() wire.PruneResult { return a.engine.RemoveImage(ctx, one) }) {
 			return
 		}
 	}
 	for _, name := range wish.Volumes {
-		if !tell(name, func() wire.StockRemoved { return a.engine.RemoveUnusedVolume(ctx, name) }) {
+		if !tell(name, func() wire.PruneResult { return a.engine.RemoveUnusedVolume(ctx, name) }) {
 			return
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // withApp starts an agent with an app, which is deleted when the test is over.
 func withApp(t *testing.T) (s *talk, made wire.Observed) {
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	w.start(w.config("", a.addr))
 	s = a.session()
 	leader := s.lead(5)
@@ -33,9 +33,9 @@ func TestAManagerLearnsWhatDockerHas(t *testing.T) {
 	s, made := withApp(t)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	stream, err := s.link.Open(ctx, wire.DockerStock, wire.StockHeader{})
+	stream, err := s.conn.Open(ctx, wire.DockerResources, wire.ResourcesHeader{})
 	require.NoError(t, err)
-	stock, err := wire.ReadAs[*wire.Stock](stream)
+	stock, err := wire.ReadAs[*wire.Resources](stream)
 	require.NoError(t, err)
 	require.Empty(t, stock.Error)
 	var found bool
@@ -66,15 +66,15 @@ func TestAManagerLearnsWhatDockerHas(t *testing.T) {
 func TestAManagerHasThingsRemoved(t *testing.T) {
 	t.Parallel()
 	s, made := withApp(t)
-	remove := func(what *wire.RemoveStock) (out []wire.StockRemoved) {
+	remove := func(what *wire.PruneRequest) (out []wire.PruneResult) {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
-		stream, err := s.link.Open(ctx, wire.StockRemoval, wire.StockRemovalHeader{})
+		stream, err := s.conn.Open(ctx, wire.Prune, wire.PruneHeader{})
 		require.NoError(t, err)
 		defer stream.Kill()
 		require.NoError(t, wire.Write(stream, what))
 		for {
-			one, err := wire.ReadAs[*wire.StockRemoved](stream)
+			one, err := wire.ReadAs[*wire.PruneResult](stream)
 			if err != nil {
 				return out
 			}
@@ -83,8 +83,8 @@ func TestAManagerHasThingsRemoved(t *testing.T) {
 	}
 	nameless, err := docker.VolumeCreate(t.Context(), volume.CreateOptions{})
 	require.NoError(t, err)
-	got := remove(&wire.RemoveStock{
-		Images: []wire.StockImageRemoval{{ID: made.ImageID, Tags: []string{appImage}},
+	got := remove(&wire.PruneRequest{
+		Images: []wire.PruneImage{{ID: made.ImageID, Tags: []string{appImage}},
 			{ID: "sha256:" + randomHex(32)}},
 		Volumes: []string{nameless.Name, "absent-" + randomHex(8)},
 	})
@@ -92,7 +92,7 @@ func TestAManagerHasThingsRemoved(t *testing.T) {
 	require.Equal(t, made.ImageID, got[0].ID)
 	require.Contains(t, got[0].Refused, "It is used by the Docker container")
 	require.True(t, got[1].Gone)
-	require.Equal(t, wire.StockRemoved{ID: nameless.Name}, got[2])
+	require.Equal(t, wire.PruneResult{ID: nameless.Name}, got[2])
 	require.True(t, got[3].Gone)
-	require.Empty(t, remove(&wire.RemoveStock{Volumes: make([]string, wire.MaxStockRemoval+1)}), "too many at once")
+	require.Empty(t, remove(&wire.PruneRequest{Volumes: make([]string, wire.MaxPrune+1)}), "too many at once")
 }

@@ -18,7 +18,7 @@ func TestAnAgentThatStops_LetsVisitorsHaveTheRest(t *testing.T) {
 
 func anAgentThatStops_LetsVisitorsHaveTheRest(w *world) {
 	t := w.T
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	cfg := w.config("", a.addr)
 	cfg.ShutdownTimeout = time.Hour
 	stop := w.runUntil(New(cfg))
@@ -61,7 +61,7 @@ func TestAnAgentThatStops_WaitsForSoLongOnly(t *testing.T) {
 
 func anAgentThatStops_WaitsForSoLongOnly(w *world) {
 	t := w.T
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	cfg := w.config("", a.addr)
 	cfg.ShutdownTimeout = 10 * time.Millisecond
 	agent := New(cfg)
@@ -76,7 +76,7 @@ func anAgentThatStops_WaitsForSoLongOnly(w *world) {
 	_, err := io.ReadFull(slow, make([]byte, 1))
 	require.NoError(t, err)
 	eventually(t, "the app to wait for the visitor", func() bool {
-		waits := agent.traffic.look()+agent.traffic.waited.Load() > 0
+		waits := agent.traffic.poll()+agent.traffic.waited.Load() > 0
 		return waits && time.Since(time.Unix(0, agent.traffic.spoke.Load())) > speechPause
 	})
 	stop()

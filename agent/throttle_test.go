@@ -16,7 +16,7 @@ func TestAFloodIsCountedAndNotLost(t *testing.T) {
 	room := throttle{put: func(e entry) error { got = append(got, e); return nil }, room: floodBurst, at: time.Now()}
 	line := strings.Repeat("x", 1023)
 	const all = 40 << 10 // lines of 1 KiB, more than twice the burst
-	at := func(i int) wire.Cursor { return wire.Cursor{Stdout: wire.Place{Time: int64(i), Count: 1}} }
+	at := func(i int) wire.Cursor { return wire.Cursor{Stdout: wire.LogPosition{Time: int64(i), Count: 1}} }
 	for i := 1; i <= all; i++ {
 		require.NoError(t, room.take(wire.LogLine{Time: int64(i), Text: line}, at(i)))
 	}

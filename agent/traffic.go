@@ -22,7 +22,7 @@ type traffic struct {
 	spoke  atomic.Int64 // when an app last said something, nanoseconds since 1970
 
 	mu    sync.Mutex
-	given map[*given]bool // the sockets that managers have
+	given map[*sharedSocket]bool // the sockets that managers have
 }
 
 // visitor is a visitor's connection, whose bytes count as traffic with a Docker container.
@@ -42,7 +42,7 @@ func (t *traffic) settle(limit time.Duration) {
 	defer look.Stop()
 	end := time.After(limit)
 	for {
-		if t.look() == 0 && t.waited.Load() == 0 && time.Since(time.Unix(0, t.spoke.Load())) > speechPause {
+		if t.poll() == 0 && t.waited.Load() == 0 && time.Since(time.Unix(0, t.spoke.Load())) > speechPause {
 			return
 		}
 		select {

@@ -16,7 +16,7 @@ func TestTheLeaderHearsOfVisitors(t *testing.T) {
 
 func theLeaderHearsOfVisitors(w *world) {
 	t := w.T
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	w.run(New(w.config("", a.addr)))
 	talk := a.session()
 	leader := talk.lead(5)
@@ -26,7 +26,7 @@ func theLeaderHearsOfVisitors(w *world) {
 	stream := talk.figures(0)
 	idle := func() time.Duration {
 		stream.SetReadDeadline(time.Now().Add(patience))
-		msg, err := wire.ReadAs[*wire.Figures](stream)
+		msg, err := wire.ReadAs[*wire.UsageReport](stream)
 		require.NoError(t, err)
 		for _, one := range msg.Containers {
 			if one.DockerID == dockerID {

@@ -11,33 +11,33 @@ import (
 )
 
 const (
-	// A leader may ask for figures no more often than minFigures, because Docker works for each time.
-	minFigures = time.Second
-	maxFigures = 10 * time.Minute
+	// A leader may ask for figures no more often than minUsageInterval, because Docker works for each time.
+	minUsageInterval = time.Second
+	maxUsageInterval = 10 * time.Minute
 )
 
-// figures reads what containers use. Nothing is read while no leader asks.
-type figures struct {
+// usageSampler reads what containers use. Nothing is read while no leader asks.
+type usageSampler struct {
 	engine  *engine.Engine
 	traffic *traffic
 
 	mu   sync.Mutex // one reading at a time
 	at   time.Time
-	last []wire.Figure
+	last []wire.UsageSample
 
 	// peaks has the most memory that was read of each Docker container which was there at the last reading.
 	peaks atomic.Pointer[map[string]uint64]
 }
 
 // peak is the most memory that was read of a Docker container; 0 where none was.
-func (f *figures) peak(dockerID string) uint64 {
+func (f *usageSampler) peak(dockerID string) uint64 {
 	if peaks := f.peaks.Load(); peaks != nil {
 		return (*peaks)[dockerID]
 	}
 	return 0
 }
 
-func (f *figures) notePeaks(all []wire.Figure) {
+func (f *usageSampler) notePeaks(all []wire.UsageSample) {
 	peaks := make(map[string]uint64, len(all))
 	for _, one := range all {
 		peaks[one.DockerID] = max(one.Memory, f.peak(one.DockerID))
@@ -46,19 +46,19 @@ func (f *figures) notePeaks(all []wire.Figure) {
 }
 
 // read reads, unless somebody else has just done so: then it returns the same.
-func (f *figures) read(ctx context.Context) (*wire.Figures, error) {
+func (f *usageSampler) read(ctx context.Context) (*wire.UsageReport, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.at.IsZero() || time.Since(f.at) >= minFigures {
-		all, err := f.engine.Figures(ctx)
+	if f.at.IsZero() || time.Since(f.at) >= minUsageInterval {
+		all, err := f.engine.Usage(ctx)
 		if err != nil {
 			return nil, err
 		}
 		f.at, f.last = time.Now(), all
 		f.notePeaks(all)
 	}
-	f.traffic.look()
-	msg := &wire.Figures{Containers: make([]wire.Figure, len(f.last))}
+	f.traffic.poll()
+	msg := &wire.UsageReport{Containers: make([]wire.UsageSample, len(f.last))}
 	for i, one := range f.last {
 		one.Age += time.Since(f.at)
 		one.Idle = f.traffic.idle(one.DockerID)
@@ -67,10 +67,10 @@ func (f *figures) read(ctx context.Context) (*wire.Figures, error) {
 	return msg, nil
 }
 
-// serveFigures sends figures until the leader, or the session, ends the stream. Where Docker doesn't answer it sends
+// serveUsage sends figures until the leader, or the session, ends the stream. Where Docker doesn't answer it sends
 // none, which keeps the stream.
-func (a *Agent) serveFigures(ctx context.Context, stream *wire.Stream, head wire.UsageHeader) {
-	tick := time.NewTicker(min(max(head.Every, minFigures), maxFigures))
+func (a *Agent) serveUsage(ctx context.Context, stream *wire.Stream, head wire.UsageHeader) {
+	tick := time.NewTicker(min(max(head.Every, minUsageInterval), maxUsageInterval))
 	defer tick.Stop()
 	gone := make(chan struct{})
 	go func() { // ends with the stream
@@ -87,7 +87,7 @@ func (a *Agent) serveFigures(ctx context.Context, stream *wire.Stream, head wire
 		msg, err := a.figures.read(ctx)
 		if err != nil {
 			a.logger.Debug("no figures of containers can be read", "error", err)
-			msg = &wire.Figures{}
+			msg = &wire.UsageReport{}
 		}
 		stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if wire.Write(stream, msg) != nil {

@@ -15,7 +15,7 @@ func (s *talk) figures(every time.Duration) *wire.Stream {
 	s.w.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	stream, err := s.link.Open(ctx, wire.Usage, wire.UsageHeader{Every: every})
+	stream, err := s.conn.Open(ctx, wire.Usage, wire.UsageHeader{Every: every})
 	require.NoError(s.w, err)
 	s.w.Cleanup(stream.Kill)
 	return stream
@@ -24,7 +24,7 @@ func (s *talk) figures(every time.Duration) *wire.Stream {
 func TestFiguresComeAsOftenAsTheLeaderWants(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	m := w.newBoss("a")
+	m := w.newFakeManager("a")
 	gateway := w.newGateway()
 	w.start(w.config(gateway.host(), m.addr))
 	s := m.session()
@@ -34,9 +34,9 @@ func TestFiguresComeAsOftenAsTheLeaderWants(t *testing.T) {
 	leader.order(id, 1, 1, "start", "wait")
 	docker := leader.done(id, 1).Observed.DockerID
 	stream := s.figures(0) // no more often than once a second
-	next := func() []wire.Figure {
+	next := func() []wire.UsageSample {
 		stream.SetReadDeadline(time.Now().Add(patience))
-		msg, err := wire.ReadAs[*wire.Figures](stream)
+		msg, err := wire.ReadAs[*wire.UsageReport](stream)
 		require.NoError(t, err)
 		return msg.Containers
 	}
@@ -48,11 +48,11 @@ func TestFiguresComeAsOftenAsTheLeaderWants(t *testing.T) {
 		require.Equal(t, docker, got[0].DockerID)
 		require.NotZero(t, got[0].CPU)
 	}
-	require.GreaterOrEqual(t, time.Since(began), minFigures)
+	require.GreaterOrEqual(t, time.Since(began), minUsageInterval)
 
 	// Another leader's stream doesn't disturb; nor does the end of one.
 	other := s.figures(time.Hour)
-	_, err := wire.ReadAs[*wire.Figures](other)
+	_, err := wire.ReadAs[*wire.UsageReport](other)
 	require.NoError(t, err)
 	other.Kill()
 	require.Len(t, next(), 1)
@@ -65,10 +65,10 @@ func TestFiguresComeAsOftenAsTheLeaderWants(t *testing.T) {
 }
 
 func TestPeaksAreOfWhatIsThere(t *testing.T) {
-	var f figures
+	var f usageSampler
 	require.Zero(t, f.peak("d1"))
-	f.notePeaks([]wire.Figure{{DockerID: "d1", Memory: 7}, {DockerID: "d2", Memory: 1}})
-	f.notePeaks([]wire.Figure{{DockerID: "d1", Memory: 5}})
+	f.notePeaks([]wire.UsageSample{{DockerID: "d1", Memory: 7}, {DockerID: "d2", Memory: 1}})
+	f.notePeaks([]wire.UsageSample{{DockerID: "d1", Memory: 5}})
 	require.EqualValues(t, 7, f.peak("d1"))
 	require.Zero(t, f.peak("d2"))
 }

@@ -24,7 +24,7 @@ func kill(t *testing.T, dockerID string) {
 func TestDockerGoesAway(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	gate := w.newGateway()
 	w.start(w.config(gate.host(), a.addr))
 	s := a.session()
@@ -103,7 +103,7 @@ func TestDockerGoesAway(t *testing.T) {
 func TestDockerIsAwayAtFirst(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	a := w.newBoss("a")
+	a := w.newFakeManager("a")
 	gate := w.newGateway()
 	cfg := w.config(gate.host(), a.addr)
 	gate.close()

@@ -33,8 +33,8 @@ type Config struct {
 	Web       WebConfig
 	// OpenID is the provider at which people can log in; nil for none.
 	OpenID *OpenIDConfig
-	// FiguresEvery is how often what containers use is read; 0 for figures.DefaultEvery.
-	FiguresEvery time.Duration
+	// UsageInterval is how often what containers use is read; 0 for figures.DefaultEvery.
+	UsageInterval time.Duration
 	// Site are the settings that must be the same on all managers.
 	Site service.Settings
 	// Settings are hashes of all that must be the same on all managers, by the names of the settings, for comparing
@@ -60,9 +60,9 @@ type Config struct {
 	// MetricsListen is where Prometheus reads, host:port; empty for nowhere.
 	MetricsListen string
 	// DiskMark is the free room below which this manager's disk is nearly full; the zero value for disk.DefaultMark.
-	DiskMark disk.Mark
+	DiskMark disk.Threshold
 	// HostMark is the same for Docker's data, below which a Docker host gets no new containers.
-	HostMark disk.Mark
+	HostMark disk.Threshold
 	// InstanceDrain is how long visitors can go on with an instance of an app that an update replaces.
 	InstanceDrain time.Duration
 	// MaxStarts is how many containers a Docker host starts at a time; 0 for any number.
@@ -82,8 +82,8 @@ type Config struct {
 	RaftLog consensus.LogKind
 	// RaftMultiplier slows down Raft's clock; see consensus.Config.
 	RaftMultiplier int
-	// NoHandover has connections to apps on this machine go through the session with their agent.
-	NoHandover bool
+	// NoHandoff has connections to apps on this machine go through the session with their agent.
+	NoHandoff bool
 	// NoCommitHints is that of consensus.Config.
 	NoCommitHints bool
 	// ShutdownDelay is how long the manager still serves when it is stopped, for load balancers to see that it isn't

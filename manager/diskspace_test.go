@@ -41,7 +41,7 @@ func TestScarceRoom_OfAnotherManager(t *testing.T) {
 
 	cfg := config(t, "m2")
 	cfg.Join, cfg.Token, cfg.DiskMark = []string{n.cfg.ClusterListen}, n.joinToken("manager", false),
-		disk.Mark{Percent: 100}
+		disk.Threshold{Percent: 100}
 	full := start(t, cfg)
 	n.wait("the first one knows", func(s site.ClusterStatus) bool {
 		return len(s.Nodes) == 3 && len(s.Nodes[1].Warnings) > 0 && s.Nodes[1].DiskSize > 0
@@ -75,7 +75,7 @@ func TestScarceRoom_OfAnotherManager(t *testing.T) {
 func TestScarceRoom_WhenALogEnds(t *testing.T) {
 	t.Parallel()
 	cfg := config(t, "m1")
-	cfg.Bootstrap, cfg.DiskMark = true, disk.Mark{Percent: 100}
+	cfg.Bootstrap, cfg.DiskMark = true, disk.Threshold{Percent: 100}
 	n := start(t, cfg)
 	host := &simhost.Host{Name: "d1", Ordered: func(*wire.Order) {}}
 	n.host(host)

@@ -15,26 +15,26 @@ import (
 // simulatedDocker has two images and two volumes that nobody uses, and is lost when one named lost is to be removed.
 type simulatedDocker struct {
 	mu    sync.Mutex
-	stock wire.Stock
+	stock wire.Resources
 	asked []string
 	lost  string
 }
 
-func (d *simulatedDocker) list(bool) *wire.Stock {
+func (d *simulatedDocker) list(bool) *wire.Resources {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	stock := d.stock
 	return &stock
 }
 
-func (d *simulatedDocker) remove(id string) (wire.StockRemoved, bool) {
+func (d *simulatedDocker) remove(id string) (wire.PruneResult, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.asked = append(d.asked, id)
 	if id == "busy" {
-		return wire.StockRemoved{ID: id, Refused: "A Docker container uses it."}, true
+		return wire.PruneResult{ID: id, Refused: "A Docker container uses it."}, true
 	}
-	return wire.StockRemoved{ID: id, Gone: id == "gone"}, id != d.lost
+	return wire.PruneResult{ID: id, Gone: id == "gone"}, id != d.lost
 }
 
 func (d *simulatedDocker) took() []string {
@@ -50,13 +50,13 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	n := bootstrapped(t)
 	token := n.token()
 	size := int64(3 << 20)
-	d := &simulatedDocker{stock: wire.Stock{
-		Images: []wire.StockImage{{ID: "i1", Tags: []string{"old:1"}, Size: 5 << 20},
+	d := &simulatedDocker{stock: wire.Resources{
+		Images: []wire.DockerImage{{ID: "i1", Tags: []string{"old:1"}, Size: 5 << 20},
 			{ID: "i2", Tags: []string{"simulated:1"}, Size: 1}},
-		Volumes: []wire.StockVolume{{Name: "v1", Anonymous: true, Size: &size}, {Name: "busy", Anonymous: true},
+		Volumes: []wire.DockerVolume{{Name: "v1", Anonymous: true, Size: &size}, {Name: "busy", Anonymous: true},
 			{Name: "notes"}},
 	}}
-	n.host(&simhost.Host{Name: "d1", Ordered: func(*wire.Order) {}, Stock: d.list, Removed: d.remove})
+	n.host(&simhost.Host{Name: "d1", Ordered: func(*wire.Order) {}, Resources: d.list, Removed: d.remove})
 	n.host(&simhost.Host{Name: "m1", Ordered: func(*wire.Order) {}}) // of an older version, and called as the manager
 	n.started(token)
 
@@ -65,7 +65,7 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	require.Len(t, hosts, 2)
 	require.Equal(t, "The Docker host does not answer.", hosts[1].Error)
 	require.Equal(t, &size, hosts[0].Volumes[0].Size)
-	require.True(t, hosts[0].Images[0].Sweep)
+	require.True(t, hosts[0].Images[0].Prunable)
 	require.Contains(t, hosts[0].Images[1].Note, "which needs it to start")
 
 	prune := func(remove bool) (out site.DockerRemoval) {

@@ -19,15 +19,15 @@ import (
 type sickHost struct {
 	simhost.Host
 	mu     sync.Mutex
-	room   wire.DiskRoom
+	room   wire.DiskSpace
 	why    string // no order can be done
 	orders []string
 }
 
 func newSickHost(name string) *sickHost {
-	h := &sickHost{room: wire.DiskRoom{Free: 50 << 30, Total: 100 << 30}}
+	h := &sickHost{room: wire.DiskSpace{Free: 50 << 30, Total: 100 << 30}}
 	h.Name = name
-	h.Disk = func() wire.DiskRoom { h.mu.Lock(); defer h.mu.Unlock(); return h.room }
+	h.Disk = func() wire.DiskSpace { h.mu.Lock(); defer h.mu.Unlock(); return h.room }
 	h.Ordered = func(o *wire.Order) {
 		h.mu.Lock()
 		defer h.mu.Unlock()

@@ -47,8 +47,8 @@ import (
 const (
 	// firstLeader bounds the first start of a cluster. A cluster of one elects itself within two seconds.
 	firstLeader = 30 * time.Second
-	// handOverTimeout bounds the attempt of a leader that stops to make another manager lead at once.
-	handOverTimeout = 3 * time.Second
+	// transferTimeout bounds the attempt of a leader that stops to make another manager lead at once.
+	transferTimeout = 3 * time.Second
 	// maxBody bounds the body of a request to Kiosc's own pages and API, in bytes. Apps have no such limit.
 	maxBody = 16 << 20
 )
@@ -64,24 +64,24 @@ type Manager struct {
 	certificate *proxy.Certificate // nil for plain HTTP
 	plain       net.Listener       // nil for none; leads to web
 	admin       net.Listener
-	handover    *handoff.Listener // nil for none, for the reason noHandover
-	noHandover  string
+	handoff     *handoff.Listener // nil for none, for the reason noHandoff
+	noHandoff   string
 	metrics     net.Listener // nil for none
-	disk        *disk.Watch
+	disk        *disk.Monitor
 	store       *state.Store
 	node        *consensus.Node
 	health      *health.Health
 	peers       *peers.Peers
 	hub         *agents.Hub
 	dispatcher  *dispatch.Dispatcher
-	nodes       *membership.Nodes
-	keeper      *keys.Keeper
-	acme        *acme.Certificates // nil where no CA issues the web port's certificate
+	nodes       *membership.Controller
+	keeper      *keys.Rotator
+	acme        *acme.Manager // nil where no CA issues the web port's certificate
 	service     *service.Services
 	notices     *notices.Sender
 	tasks       *tasks.Runner
-	accesses    *visits.Book
-	figures     *usage.Book
+	accesses    *visits.Tracker
+	usage       *usage.Collector
 	openID      *oidc.Client // nil for none
 	api         *api.API
 	directories []people.DirectoryWithRules
@@ -138,7 +138,7 @@ func New(ctx context.Context, cfg Config) (_ *Manager, err error) {
 	if err := m.openState(first != nil); err != nil {
 		return nil, err
 	}
-	m.listenHandover()
+	m.listenHandoff()
 	if err := m.assemble(); err != nil {
 		return nil, err
 	}
@@ -193,11 +193,11 @@ func (m *Manager) assemble() error {
 		Settings:    m.settingHashes,
 		Fixed:       cfg.Fixed,
 		TaskRuns:    func() map[string]wire.TaskRun { return m.tasks.Repeated() },
-		Figured:     func() map[string]time.Time { return m.figures.Heard() },
+		LastUsage:   func() map[string]time.Time { return m.usage.Heard() },
 	})
 	m.openACME()
-	m.figures = usage.New(usage.Config{Store: m.store, Reach: m.hub.Reach, Leader: m.node.Leader, Self: m.node.ID(),
-		Call: m.peers.Call, Every: cfg.FiguresEvery, Logger: cfg.Logger})
+	m.usage = usage.New(usage.Config{Store: m.store, Reach: m.hub.Reach, Leader: m.node.Leader, Self: m.node.ID(),
+		Call: m.peers.Call, Every: cfg.UsageInterval, Logger: cfg.Logger})
 	m.peers.Handle(peers.Handlers{Take: m.node.Take, Call: m.called, Open: m.hub.Open,
 		Told: func(from string, msg any) {
 			m.nodes.Told(from, msg)
@@ -206,7 +206,7 @@ func (m *Manager) assemble() error {
 			m.tasks.Told(from, msg)
 		}, Left: m.hub.Left})
 	m.cluster.Refuse(m.nodes.Refuse)
-	m.accesses = visits.NewBook(m.node, cfg.Logger)
+	m.accesses = visits.NewTracker(m.node, cfg.Logger)
 	m.tasks = tasks.New(tasks.Config{Node: m.node, Peers: m.peers, Self: m.own.Credentials.Peer().NodeID,
 		Schedules: cfg.Schedules, Settle: settle, Logger: cfg.Logger})
 	m.service = m.newServices()
@@ -225,14 +225,14 @@ func (m *Manager) newServices() *service.Services {
 		OpenID:      m.openID,
 		Cluster:     m.nodes,
 		Tasks:       m.tasks,
-		Stocks:      m.hub,
+		Resources:   m.hub,
 		Rotations:   m.keeper,
 		Backups:     backups{m},
 		Progress:    m.dispatcher,
-		Figures:     m.figures,
+		Usage:       m.usage,
 		Images:      m.hub,
 		Visits:      m.hub.Visits,
-		Photograph:  m.photographer(),
+		Screenshot:  m.photographer(),
 		Address:     m.siteAddress(),
 		Dir:         m.cfg.DataDir,
 		Logger:      m.cfg.Logger,
@@ -253,17 +253,17 @@ func (m *Manager) newServices() *service.Services {
 func (m *Manager) assembleDispatch() {
 	cfg := m.cfg
 	m.hub = agents.New(agents.Config{
-		Node:       m.node,
-		Store:      m.store,
-		Mesh:       m.peers,
-		Managers:   m.managers,
-		Renew:      func(peer pki.Peer, csr []byte) ([]byte, error) { return m.nodes.Renew(peer, csr) },
-		Grace:      func() time.Duration { return max(m.now().NodeGrace, dispatch.MinGrace) },
-		FileHost:   cfg.Site.Files.Host(),
-		Scarce:     func() bool { return m.nodes.Scarce() },
-		Logger:     cfg.Logger,
-		Handover:   m.handover,
-		NoHandover: m.noHandover,
+		Node:      m.node,
+		Store:     m.store,
+		Mesh:      m.peers,
+		Managers:  m.managers,
+		Renew:     func(peer pki.Peer, csr []byte) ([]byte, error) { return m.nodes.Renew(peer, csr) },
+		Grace:     func() time.Duration { return max(m.now().NodeGrace, dispatch.MinGrace) },
+		FileHost:  cfg.Site.Files.Host(),
+		Scarce:    func() bool { return m.nodes.Scarce() },
+		Logger:    cfg.Logger,
+		Handoff:   m.handoff,
+		NoHandoff: m.noHandoff,
 	})
 	m.dispatcher = dispatch.New(dispatch.Config{
 		Node:       m.node,
@@ -272,7 +272,7 @@ func (m *Manager) assembleDispatch() {
 		Agents:     m.hub,
 		Tell:       m.peers.Tell,
 		Key:        m.own.Keys,
-		LastSeen:   func(node string) dispatch.Sighting { return m.nodes.HostSeen(node) },
+		LastSeen:   func(node string) dispatch.LastContact { return m.nodes.HostSeen(node) },
 		Settings:   cfg.dispatchSettings(),
 		AppsAtRoot: cfg.Web.Apps != nil,
 		FileHost:   cfg.Site.Files.Host(),
@@ -378,7 +378,7 @@ func (m *Manager) lead(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, part := range []func(context.Context){
-		m.nodes.Supervise, m.keeper.Lead, m.tasks.Lead, m.figures.Run, m.keepLogLimits, m.notices.Lead} {
+		m.nodes.Supervise, m.keeper.Lead, m.tasks.Lead, m.usage.Run, m.keepLogLimits, m.notices.Lead} {
 		running.Add(1)
 		go func() {
 			defer running.Done()
@@ -399,8 +399,8 @@ func (m *Manager) close() {
 	if m.admin != nil {
 		errs = append(errs, m.admin.Close())
 	}
-	if m.handover != nil {
-		errs = append(errs, m.handover.Close())
+	if m.handoff != nil {
+		errs = append(errs, m.handoff.Close())
 	}
 	if m.metrics != nil {
 		errs = append(errs, m.metrics.Close())

@@ -39,8 +39,8 @@ func TestMetrics(t *testing.T) {
 	n.host(&simhost.Host{
 		Name:    "d1",
 		Ordered: func(*wire.Order) {},
-		Disk:    func() wire.DiskRoom { return wire.DiskRoom{Free: 1 << 40, Total: 2 << 40} },
-		Figures: func() []wire.Figure { return nil },
+		Disk:    func() wire.DiskSpace { return wire.DiskSpace{Free: 1 << 40, Total: 2 << 40} },
+		Usage:   func() []wire.UsageSample { return nil },
 	})
 	token := n.token()
 	id := n.started(token)

@@ -29,7 +29,7 @@ var TaskNames = []string{"check", "drop-uploads", "prune-timeline", "sync", "sto
 func (m *Manager) periodic() []tasks.Task {
 	care := lifecycle.New(lifecycle.Config{
 		Node:          m.node,
-		Figures:       m.figures,
+		Usage:         m.usage,
 		MaxInactivity: m.service.Apps.MaxInactivity,
 		Grace:         func() time.Duration { return cmp.Or(m.now().SyncGrace, lifecycle.DefaultGrace) },
 		KeepSilent:    func() bool { return m.now().KeepSilent },
@@ -99,7 +99,7 @@ func (m *Manager) called(ctx context.Context, from, method string, body []byte) 
 	case method == keys.Method:
 		return m.keeper.Serve(from, body)
 	case method == usage.Method:
-		return m.figures.Serve(body)
+		return m.usage.Serve(body)
 	}
 	return m.nodes.Call(ctx, from, method, body)
 }

@@ -74,8 +74,8 @@ func (m *Manager) Run(ctx context.Context) error {
 		m.health.Stop()
 	}
 	web.stop()
-	reports.stop() // with their last words to the leader
-	m.handOver()   // again, as this manager may have been elected meanwhile
+	reports.stop()         // with their last words to the leader
+	m.transferLeadership() // again, as this manager may have been elected meanwhile
 	rest.stop()
 	if err := app.Shutdown(); err != nil {
 		m.cfg.Logger.Warn("the web server did not stop cleanly", "error", err)
@@ -99,8 +99,8 @@ func (m *Manager) runRest(rest *parts, front *proxy.Server) {
 		rest.run(part)
 	}
 	rest.run(func(ctx context.Context) error { m.node.Lead(ctx, m.lead); return nil })
-	if m.handover != nil {
-		rest.run(m.handover.Serve)
+	if m.handoff != nil {
+		rest.run(m.handoff.Serve)
 	}
 	if m.certificate != nil {
 		rest.run(func(ctx context.Context) error { m.certificate.Watch(ctx); return nil })
@@ -155,7 +155,7 @@ func (m *Manager) withdraw(front *proxy.Server, failed <-chan error) error {
 	front.Drain()
 	delay := time.NewTimer(m.cfg.ShutdownDelay)
 	defer delay.Stop()
-	m.handOver()
+	m.transferLeadership()
 	select {
 	case <-delay.C:
 		return nil
@@ -164,15 +164,15 @@ func (m *Manager) withdraw(front *proxy.Server, failed <-chan error) error {
 	}
 }
 
-// handOver makes another manager lead at once, where this one leads and there is another: without it, nothing could be
+// transferLeadership makes another manager lead at once, where this one leads and there is another: without it, nothing could be
 // written until the others have noticed.
-func (m *Manager) handOver() {
-	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
+func (m *Manager) transferLeadership() {
+	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
 	defer cancel()
 	if len(m.managers()) < 2 {
 		return
 	}
-	if err := m.node.HandOver(ctx); err != nil {
+	if err := m.node.TransferLeadership(ctx); err != nil {
 		m.cfg.Logger.Debug("no other manager could take over", "error", err)
 	}
 }

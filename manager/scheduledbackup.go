@@ -21,7 +21,7 @@ import (
 type BackupConfig struct {
 	Dir string // empty for none
 	// Bucket is the one that Dir is the address of; nil where it is a directory.
-	Bucket     *s3.Bucket
+	Bucket     *s3.Client
 	Passphrase string
 	Keep       int // how many there are at most
 }
@@ -49,7 +49,7 @@ func (m *Manager) keepBackup(ctx context.Context) (string, error) {
 		return "", shown(err)
 	}
 	name := backup.NameOf(cluster, time.Now())
-	size, err := place.Keep(ctx, name, cfg.Passphrase, write)
+	size, err := place.Save(ctx, name, cfg.Passphrase, write)
 	if err == nil {
 		m.noteBackup()
 	}
@@ -60,7 +60,7 @@ func (m *Manager) keepBackup(ctx context.Context) (string, error) {
 	return fmt.Sprintf("wrote %s with %s, removed %d", name, human.Bytes(size), removed), nil
 }
 
-func (m *Manager) backupPlace() (backup.Place, error) {
+func (m *Manager) backupPlace() (backup.Destination, error) {
 	if m.cfg.Backups.Bucket == nil {
 		return backup.Directory(m.cfg.Backups.Dir), nil
 	}
@@ -71,7 +71,7 @@ func (m *Manager) backupPlace() (backup.Place, error) {
 	if err != nil {
 		return nil, fmt.Errorf("a backup is verified here before it is sent: %w", err)
 	}
-	return backup.Remote{Bucket: m.cfg.Backups.Bucket, Through: m.path(datadir.BackupDir)}, nil
+	return backup.Remote{Client: m.cfg.Backups.Bucket, Through: m.path(datadir.BackupDir)}, nil
 }
 
 // shown makes an error one that administrators see with the task, because it is theirs to mend.

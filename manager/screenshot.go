@@ -25,12 +25,12 @@ import (
 )
 
 // photographer opens apps in the site's browser, through a front door that is there for one picture.
-func (m *Manager) photographer() func(context.Context, apps.Sight) ([]byte, error) {
+func (m *Manager) photographer() func(context.Context, apps.ScreenshotTarget) ([]byte, error) {
 	if m.cfg.Browser == "" {
 		return nil
 	}
 	browser := screenshot.New(m.cfg.Browser, m.cfg.Logger)
-	return func(ctx context.Context, of apps.Sight) ([]byte, error) {
+	return func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error) {
 		d, err := m.openSideDoor(ctx, of)
 		if err != nil {
 			return nil, err
@@ -47,7 +47,7 @@ func (m *Manager) photographer() func(context.Context, apps.Sight) ([]byte, erro
 // sideDoor is a front door for a browser of this manager's own, with one app behind it. It looks to the app like the
 // site, but knows one visitor alone, by a secret that nobody else has and that is worth nothing elsewhere.
 type sideDoor struct {
-	sight  apps.Sight
+	sight  apps.ScreenshotTarget
 	secret string
 	// first is the address with which the browser begins, and address where the door is, host:port.
 	first, address string
@@ -56,7 +56,7 @@ type sideDoor struct {
 	close  func()
 }
 
-func (m *Manager) openSideDoor(ctx context.Context, of apps.Sight) (*sideDoor, error) {
+func (m *Manager) openSideDoor(ctx context.Context, of apps.ScreenshotTarget) (*sideDoor, error) {
 	site, err := url.Parse(m.URL())
 	if err != nil {
 		return nil, fmt.Errorf("reading the site's own address: %w", err)
@@ -64,7 +64,7 @@ func (m *Manager) openSideDoor(ctx context.Context, of apps.Sight) (*sideDoor, e
 	d := &sideDoor{sight: of, secret: rand.Text()}
 	d.first = site.String() + "/" + d.secret
 	if m.cfg.Web.Apps != nil {
-		d.first = m.cfg.Web.Apps.HandOverURL(of.Container, d.secret, "/"+of.Path)
+		d.first = m.cfg.Web.Apps.LoginURL(of.Container, d.secret, "/"+of.Path)
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

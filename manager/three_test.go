@@ -64,7 +64,7 @@ func TestThreeManagers_FollowTheirHosts(t *testing.T) {
 // word to remove a Docker container and the deed, and with figures that nobody else has.
 func TestTheNextLeader_GoesOn(t *testing.T) {
 	t.Parallel()
-	all := three(t, func(cfg *manager.Config) { cfg.FiguresEvery = time.Second })
+	all := three(t, func(cfg *manager.Config) { cfg.UsageInterval = time.Second })
 	token, project := all[0].token(), all[0].demo()
 	anew := figuresComeFromTheLeader(t, all, token)
 	uploads(t, all, token, project)

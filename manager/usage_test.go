@@ -29,10 +29,10 @@ func figuresComeFromTheLeader(t *testing.T, all []*node, token string) (anew fun
 	h := &simhost.Host{
 		Name:    "d1",
 		Ordered: func(o *wire.Order) { id.Store(o.Container) },
-		Figures: func() []wire.Figure {
+		Usage: func() []wire.UsageSample {
 			c, _ := id.Load().(string)
 			used := time.Since(began)
-			return []wire.Figure{{Container: c, DockerID: "d", CPU: uint64(used), Memory: 1 << 20, MemoryLimit: 1 << 30,
+			return []wire.UsageSample{{Container: c, DockerID: "d", CPU: uint64(used), Memory: 1 << 20, MemoryLimit: 1 << 30,
 				Received: uint64(used.Seconds() * 1000)}}
 		},
 	}

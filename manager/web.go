@@ -145,7 +145,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 	options := webui.Options{Version: m.cfg.Build, Logger: m.cfg.Logger, CookiePrefix: prefix,
 		Secure:     func(c *fiber.Ctx) bool { return prefix != "" || secure(c) },
 		SameOrigin: proxy.SameOrigin,
-		Strayed: func(container, user, request string) {
+		Misrouted: func(container, user, request string) {
 			m.accesses.Failed(visits.Failure{
 				Container: container,
 				User:      user,

@@ -26,8 +26,8 @@ type AppHosts struct {
 }
 
 const (
-	// handOverPath is taken from every app's own paths.
-	handOverPath = "/.kiosc/open"
+	// appLoginPath is taken from every app's own paths.
+	appLoginPath = "/.kiosc/open"
 	// OpenPath is where Kiosc's own pages hand a visitor over, followed by the
 	// container's id.
 	OpenPath = Prefix + "open/"
@@ -110,10 +110,10 @@ func (a *AppHosts) URL(container, target string) string {
 	return a.scheme + "://" + strings.ReplaceAll(container, "-", "") + "." + a.domain + a.port + target
 }
 
-// HandOverURL is where the app's host takes a code. The visitor goes on to
+// LoginURL is where the app's host takes a code. The visitor goes on to
 // next there, which is a path with its query.
-func (a *AppHosts) HandOverURL(container, code, next string) string {
-	return a.URL(container, handOverPath+"?code="+code+"&next="+url.QueryEscape(next))
+func (a *AppHosts) LoginURL(container, code, next string) string {
+	return a.URL(container, appLoginPath+"?code="+code+"&next="+url.QueryEscape(next))
 }
 
 // Sources are all hosts of apps, as a Content-Security-Policy names them.
@@ -173,8 +173,8 @@ func (s *Server) serveAppHost(c *client, req *request, b body, id string) bool {
 		Token:   token(req.fields),
 		Address: req.address,
 	}
-	if path, query, _ := strings.Cut(req.target, "?"); path == handOverPath {
-		return s.answer(c, req, b, s.endHandOver(c, req, id, who, query))
+	if path, query, _ := strings.Cut(req.target, "?"); path == appLoginPath {
+		return s.answer(c, req, b, s.finishAppLogin(c, req, id, who, query))
 	}
 	if req.target == returnPath {
 		return s.answer(c, req, b, returnToTarget())
@@ -182,17 +182,17 @@ func (s *Server) serveAppHost(c *client, req *request, b body, id string) bool {
 	if who.App != "" && who.Token == "" && req.isForeignToApp() {
 		return s.answer(c, req, b, foreign(req))
 	}
-	at := place{id: id, rest: req.target}
+	at := location{id: id, rest: req.target}
 	if req.isProbe() {
 		return s.answer(c, req, b, s.probe(c, req, at, who))
 	}
 	return s.serveAt(c, req, b, at, who)
 }
 
-// beginHandOver sends the visitor to Kiosc's own pages, to come back with a
+// beginAppLogin sends the visitor to Kiosc's own pages, to come back with a
 // code. A cookie makes sure that this browser is the one that comes back:
 // nobody can make others open an app in their name, or take a code away.
-func (s *Server) beginHandOver(req *request, id string) *answer {
+func (s *Server) beginAppLogin(req *request, id string) *answer {
 	next := req.target
 	if len(next) > maxDeepLink {
 		next = returnPath
@@ -221,9 +221,9 @@ func browserHash(browser string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// endHandOver takes a code, sets the app's cookie and leads on to the address
+// finishAppLogin takes a code, sets the app's cookie and leads on to the address
 // without the code.
-func (s *Server) endHandOver(c *client, req *request, id string, who Credentials, query string) *answer {
+func (s *Server) finishAppLogin(c *client, req *request, id string, who Credentials, query string) *answer {
 	if req.method != http.MethodGet {
 		return failure(req, http.StatusMethodNotAllowed, "This address only opens an app.")
 	}
@@ -244,10 +244,10 @@ func (s *Server) endHandOver(c *client, req *request, id string, who Credentials
 		a.header.Set("Referrer-Policy", "no-referrer")
 		return a
 	}
-	return s.handOverFailed(ctx, id, who, browser, next, err)
+	return s.appLoginFailed(ctx, id, who, browser, next, err)
 }
 
-func (s *Server) handOverFailed(ctx context.Context, id string, who Credentials, browser, next string,
+func (s *Server) appLoginFailed(ctx context.Context, id string, who Credentials, browser, next string,
 	err error) *answer {
 	// Another tab was faster, or the visitor has gone back to the address.
 	if who.App != "" {

@@ -239,7 +239,7 @@ func TestHandOver(t *testing.T) {
 	require.NotEqual(t, "short", other.Value)
 
 	open := func(code, next string, fields ...string) *http.Response {
-		u, err := url.Parse(appHosts(t, "https://kiosc.test", "apps.kiosc.test").HandOverURL(id, code, next))
+		u, err := url.Parse(appHosts(t, "https://kiosc.test", "apps.kiosc.test").LoginURL(id, code, next))
 		require.NoError(t, err)
 		require.Equal(t, appHost, u.Host)
 		c.send(at("GET", u.Host, u.RequestURI(), append(fields, "Accept: text/html")...))

@@ -37,7 +37,7 @@ var onThisMachine = sync.OnceValues(func() (*handoff.Invitation, error) {
 	if err != nil {
 		return nil, err
 	}
-	go agent.Serve(context.Background(), 10_000, func(ctx context.Context, to wire.ProxyHeader, give handoff.Give) {
+	go agent.Serve(context.Background(), 10_000, func(ctx context.Context, to wire.ProxyHeader, give handoff.SendFunc) {
 		conn, err := net.Dial("tcp", to.Container)
 		if err != nil {
 			give(nil, &wire.ProxyAnswer{Error: err.Error()})

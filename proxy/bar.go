@@ -44,7 +44,7 @@ func barredTarget(rest string) (target string, ok bool) {
 }
 
 // serveBar answers with the page that has an app below a bar.
-func (s *Server) serveBar(c *client, req *request, b body, at place, target string, who Credentials) bool {
+func (s *Server) serveBar(c *client, req *request, b body, at location, target string, who Credentials) bool {
 	if req.method != http.MethodGet && req.method != http.MethodHead {
 		return s.answer(c, req, b, failure(req, http.StatusMethodNotAllowed, "This address only opens an app."))
 	}

@@ -45,7 +45,7 @@ func (e dialError) Unwrap() error { return e.error }
 // failed tells of an app that gave no answer. Whoever may not open it any more
 // is no visitor: the access was taken away, or the container is being stopped,
 // and that has ended the request. The same goes for the server itself.
-func (s *Server) failed(c *client, t Target, v visit, err error, waiting bool) {
+func (s *Server) failed(c *client, t Target, v authorization, err error, waiting bool) {
 	if s.cfg.Failed == nil || c.run.ctx.Err() != nil {
 		return
 	}

@@ -20,7 +20,7 @@ func (s *Server) serveContainer(c *client, req *request, b body, id, rest string
 		return s.answer(c, req, b, redirect(http.StatusPermanentRedirect, Prefix+id+"/"+rest))
 	}
 	who := s.credentials(req, id)
-	at := place{id: id, rest: rest, prefix: Prefix + id}
+	at := location{id: id, rest: rest, prefix: Prefix + id}
 	switch {
 	case req.isProbe():
 		return s.answer(c, req, b, s.probe(c, req, at, who))
@@ -32,15 +32,15 @@ func (s *Server) serveContainer(c *client, req *request, b body, id, rest string
 	return s.serveAt(c, req, b, at, who)
 }
 
-// place is where a request finds an app.
-type place struct {
+// location is where a request finds an app.
+type location struct {
 	id     string // of the container
 	rest   string // the target behind prefix
 	prefix string // what the browser has before it; empty at an app's own host
 }
 
 // forApp is the target that the app is asked for.
-func (at place) forApp(t Target) string {
+func (at location) forApp(t Target) string {
 	if t.KeepPrefix {
 		return at.prefix + at.rest
 	}
@@ -48,7 +48,7 @@ func (at place) forApp(t Target) string {
 }
 
 // serveAt lets the app answer.
-func (s *Server) serveAt(c *client, req *request, b body, at place, who Credentials) bool {
+func (s *Server) serveAt(c *client, req *request, b body, at location, who Credentials) bool {
 	if target, barred := barredTarget(at.rest); barred && s.cfg.Bar != nil {
 		return s.serveBar(c, req, b, at, target, who)
 	}
@@ -70,7 +70,7 @@ func (s *Server) serveAt(c *client, req *request, b body, at place, who Credenti
 		target: target,
 		rest:   at.forApp(target),
 		prefix: at.prefix,
-		visit:  visit{who, at.id},
+		visit:  authorization{who, at.id},
 	}
 	x.use(conn)
 	defer x.end()
@@ -94,7 +94,7 @@ func (s *Server) takePlace(ctx context.Context, refusal error) bool {
 
 // reach authorises, counts the exchange in and connects. Its caller counts it
 // out again where there was no refusal. waiting is as in Failure.
-func (s *Server) reach(c *client, req *request, at place, who Credentials, waiting bool) (Target, *backend, *answer) {
+func (s *Server) reach(c *client, req *request, at location, who Credentials, waiting bool) (Target, *backend, *answer) {
 	began := time.Now()
 	target, err := s.cfg.Gate.Authorize(c.run.ctx, who, at.id)
 	if s.takePlace(c.run.ctx, err) {
@@ -105,7 +105,7 @@ func (s *Server) reach(c *client, req *request, at place, who Credentials, waiti
 	}
 	req.container, req.timing = target.Container, s.newTiming(req, target, began)
 	req.timing.end("authorised")
-	if refusal := s.admit(c, req, target, visit{who, at.id}); refusal != nil {
+	if refusal := s.admit(c, req, target, authorization{who, at.id}); refusal != nil {
 		return target, nil, refusal
 	}
 	target.Request = req.id
@@ -117,7 +117,7 @@ func (s *Server) reach(c *client, req *request, at place, who Credentials, waiti
 			s.log.Warn("an app cannot be reached", "container", at.id, "node", target.Node, "request", req.id, "error",
 				err)
 		}
-		s.failed(c, target, visit{who, at.id}, err, waiting)
+		s.failed(c, target, authorization{who, at.id}, err, waiting)
 		return target, nil, s.unreachable(req, target, http.StatusBadGateway, Failure{kindOf(err), err, waiting})
 	}
 	return target, conn, nil
@@ -157,7 +157,7 @@ type exchange struct {
 	target Target
 	rest   string
 	prefix string
-	visit  visit
+	visit  authorization
 
 	bodyRead atomic.Bool    // all of the request was read from the client
 	sentAll  atomic.Bool    // and the app was given all of it
@@ -209,7 +209,7 @@ func (x *exchange) use(b *backend) {
 // end closes the connection to the app unless it waits for another request.
 func (x *exchange) end() {
 	if x.backend != nil {
-		x.c.attach(nil, visit{})
+		x.c.attach(nil, authorization{})
 		_ = x.backend.Close()
 	}
 }
@@ -298,7 +298,7 @@ func (x *exchange) finish(r *reply) {
 	if x.watching || !x.delayed {
 		_ = b.SetDeadline(time.Time{})
 	}
-	x.c.attach(nil, visit{})
+	x.c.attach(nil, authorization{})
 	x.backend = nil
 	x.s.pool.put(b)
 }

@@ -78,7 +78,7 @@ func (l *loads) enter(container string, max Limits, now time.Time) (status int, 
 
 // admit counts a request in when it is its turn. Its caller counts it out again
 // where there was no refusal.
-func (s *Server) admit(c *client, req *request, t Target, v visit) *answer {
+func (s *Server) admit(c *client, req *request, t Target, v authorization) *answer {
 	status, turn := s.loads.enter(t.Instance, s.cfg.Limits(), time.Now())
 	if status == 0 && turn == 0 {
 		return nil

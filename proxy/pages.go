@@ -152,7 +152,7 @@ func (r *request) isNavigation() bool {
 }
 
 // denied is the answer to what the Gate said.
-func (s *Server) denied(req *request, at place, err error) *answer {
+func (s *Server) denied(req *request, at location, err error) *answer {
 	var d *Denial
 	if !errors.As(err, &d) {
 		s.log.Error("deciding on a request failed", "container", at.id, "request", req.id, "error", err)
@@ -160,7 +160,7 @@ func (s *Server) denied(req *request, at place, err error) *answer {
 	}
 	switch {
 	case d.Kind == NotLoggedIn && req.isNavigation() && at.prefix == "":
-		return s.beginHandOver(req, at.id)
+		return s.beginAppLogin(req, at.id)
 	case d.Kind == NotLoggedIn && req.isNavigation():
 		return redirect(http.StatusFound, "/login/?next="+url.QueryEscape(req.target))
 	case d.Kind == NotRunning && req.isNavigation():

@@ -24,7 +24,7 @@ func (r *request) isProbe() bool { return r.method == http.MethodGet && r.fields
 
 // probe asks an app for a page and tells whether it answered, and nothing of
 // what.
-func (s *Server) probe(c *client, req *request, at place, who Credentials) *answer {
+func (s *Server) probe(c *client, req *request, at location, who Credentials) *answer {
 	if target, barred := barredTarget(at.rest); barred {
 		at.rest = target
 	}
@@ -37,16 +37,16 @@ func (s *Server) probe(c *client, req *request, at place, who Credentials) *answ
 	return a
 }
 
-func (s *Server) ask(c *client, req *request, at place, who Credentials) *answer {
+func (s *Server) ask(c *client, req *request, at location, who Credentials) *answer {
 	req.fields = req.fields.without("Accept") // of a page; the answer here is for a script
 	target, conn, refusal := s.reach(c, req, at, who, true)
 	if refusal != nil {
 		return refusal
 	}
 	defer s.loads.leave(target.Instance)
-	defer c.attach(nil, visit{})
+	defer c.attach(nil, authorization{})
 	defer conn.kill()
-	c.attach(conn, visit{who, at.id})
+	c.attach(conn, authorization{who, at.id})
 	_ = conn.SetDeadline(time.Now().Add(probeTimeout))
 	question := *req
 	question.fields = append(req.fields.without(probeField), field{"Accept", "text/html"})
@@ -60,7 +60,7 @@ func (s *Server) ask(c *client, req *request, at place, who Credentials) *answer
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 	case err != nil:
-		s.failed(c, target, visit{who, at.id}, err, true)
+		s.failed(c, target, authorization{who, at.id}, err, true)
 		return s.unreachable(req, target, http.StatusBadGateway, Failure{kindOf(err), err, true})
 	case r.status == http.StatusBadGateway, r.status == http.StatusServiceUnavailable,
 		r.status == http.StatusGatewayTimeout:

@@ -11,8 +11,8 @@ import (
 // from memory, so thousands of them cost it little.
 const recheckEvery = time.Second
 
-// visit is for whom a connection speaks to an app.
-type visit struct {
+// authorization is for whom a connection speaks to an app.
+type authorization struct {
 	who       Credentials
 	container string
 }

@@ -206,8 +206,8 @@ type client struct {
 	watched *exchange
 
 	mu    sync.Mutex
-	app   *backend // nil while it is none of its own
-	visit visit    // to app
+	app   *backend      // nil while it is none of its own
+	visit authorization // to app
 }
 
 // Drain says that clients should go elsewhere: each answer from now on ends its connection. Call it some time before
@@ -287,7 +287,7 @@ func (s *Server) accept(ctx context.Context, ln net.Listener, r *run) error {
 
 // attach says to which app the connection speaks and for whom, so that the end
 // of the grace period and of the access end that as well.
-func (c *client) attach(app *backend, v visit) {
+func (c *client) attach(app *backend, v authorization) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.app, c.visit = app, v

@@ -34,7 +34,7 @@ var accountTemplate = parse("account.html")
 // Render writes the page.
 func (p accountPage) Render(w io.Writer) error { return accountTemplate.Execute(w, p) }
 
-func (ui *UI) accountPage(v *visit) accountPage {
+func (ui *UI) accountPage(v *request) accountPage {
 	return accountPage{frame: ui.frame(v, "Your account"), FullName: v.Actor.User.FullName, Email: v.Actor.User.Email,
 		Superuser: v.Actor.User.Superuser, Elsewhere: ui.svc.People.PasswordElsewhere(v.Actor.User),
 		Speaks: languageField(v.Actor.User.Language),
@@ -53,7 +53,7 @@ func languageField(setting string) field {
 	return f
 }
 
-func (ui *UI) setLanguage(v *visit) error {
+func (ui *UI) setLanguage(v *request) error {
 	language := locale.Language(strings.Clone(v.FormValue("language")))
 	if err := ui.svc.People.SetLanguage(v.UserContext(), v.Actor, language); err != nil {
 		status, fields, message, show := formError(v.Ctx, err)
@@ -69,9 +69,9 @@ func (ui *UI) setLanguage(v *visit) error {
 	return v.Redirect("/account/")
 }
 
-func (ui *UI) account(v *visit) error { return render(v.Ctx, fiber.StatusOK, ui.accountPage(v)) }
+func (ui *UI) account(v *request) error { return render(v.Ctx, fiber.StatusOK, ui.accountPage(v)) }
 
-func (ui *UI) changePassword(v *visit) error {
+func (ui *UI) changePassword(v *request) error {
 	p := ui.accountPage(v)
 	if v.FormValue("new_password") != v.FormValue("repeat_password") {
 		p.Repeat.Errors, p.Error = []string{"The two new passwords differ."}, fault.CorrectFields
@@ -91,7 +91,7 @@ func (ui *UI) changePassword(v *visit) error {
 	return v.Redirect("/account/")
 }
 
-func (ui *UI) logoutEverywhere(v *visit) error {
+func (ui *UI) logoutEverywhere(v *request) error {
 	if err := ui.svc.People.LogOutElsewhere(v.UserContext(), v.Actor, v.Session); err != nil {
 		return err
 	}

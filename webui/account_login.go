@@ -81,8 +81,8 @@ func (ui *UI) showLogin(c *fiber.Ctx) error {
 func (ui *UI) login(c *fiber.Ctx) error {
 	name, next := strings.TrimSpace(c.FormValue("username")), localPath(c.FormValue("next"), "/")
 	if isBrowser(c) && !auth.CheckCSRF(ui.cookie(c, loginCookie), c.FormValue("csrf_token")) {
-		if app, ok := ui.strayed(c); ok {
-			return fault.New(fault.Forbidden, strayedMessage(app, c.Path()))
+		if app, ok := ui.misrouted(c); ok {
+			return fault.New(fault.Forbidden, misroutedMessage(app, c.Path()))
 		}
 		return render(c, fiber.StatusForbidden, ui.loginPage(c, name, next, errOldForm))
 	}
@@ -135,11 +135,11 @@ func (ui *UI) enter(c *fiber.Ctx, secret, next string) error {
 // clientAddress is where a request has come from. The front door says so, and lets nobody else say it.
 func clientAddress(c *fiber.Ctx) string { return c.Get(fiber.HeaderXForwardedFor) }
 
-func (ui *UI) showLogout(v *visit) error {
+func (ui *UI) showLogout(v *request) error {
 	return render(v.Ctx, fiber.StatusOK, logoutPage{ui.frame(v, "Log out")})
 }
 
-func (ui *UI) logout(v *visit) error {
+func (ui *UI) logout(v *request) error {
 	if err := ui.svc.People.LogOut(v.UserContext(), v.Session); err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ var noticesTemplate = parse("notices.html")
 // Render writes the page.
 func (p noticesPage) Render(w io.Writer) error { return noticesTemplate.Execute(w, p) }
 
-func (ui *UI) notices(v *visit) error {
+func (ui *UI) notices(v *request) error {
 	list, err := ui.svc.Notices.List(v.Actor)
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (ui *UI) notices(v *visit) error {
 }
 
 // readNotices marks those as read that the form names: what has come since stays new.
-func (ui *UI) readNotices(v *visit) error {
+func (ui *UI) readNotices(v *request) error {
 	ids := strings.Fields(v.FormValue("notice"))
 	if err := ui.svc.Notices.MarkRead(v.UserContext(), v.Actor, ids); err != nil {
 		return err
@@ -79,7 +79,7 @@ func (ui *UI) readNotices(v *visit) error {
 	return v.Redirect(notices.Page)
 }
 
-func (ui *UI) testNotice(v *visit) error {
+func (ui *UI) testNotice(v *request) error {
 	if err := ui.svc.Notices.Test(v.UserContext(), v.Actor); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ var mailWays = []option{
 }
 
 // mailsForm is the form for notices of all projects, or of that in the address.
-func (ui *UI) mailsForm(v *visit) (p formPage, project string, err error) {
+func (ui *UI) mailsForm(v *request) (p formPage, project string, err error) {
 	choice := field{Name: "mails", Label: "Mails", Kind: "select", Options: mailWays}
 	p = formPage{
 		frame:  ui.frame(v, "Mails with notices"),
@@ -126,7 +126,7 @@ func (ui *UI) mailsForm(v *visit) (p formPage, project string, err error) {
 	return p, project, err
 }
 
-func (ui *UI) showMails(v *visit) error {
+func (ui *UI) showMails(v *request) error {
 	p, _, err := ui.mailsForm(v)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (ui *UI) showMails(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) setMails(v *visit) error {
+func (ui *UI) setMails(v *request) error {
 	p, project, err := ui.mailsForm(v)
 	if err != nil {
 		return err

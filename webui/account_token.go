@@ -69,7 +69,7 @@ func (p tokenFormPage) Render(w io.Writer) error { return tokenFormTemplate.Exec
 // Render writes the page.
 func (p tokenShownPage) Render(w io.Writer) error { return tokenShownTemplate.Execute(w, p) }
 
-func (ui *UI) tokens(v *visit) error {
+func (ui *UI) tokens(v *request) error {
 	tokens, err := ui.svc.People.Tokens(v.Actor)
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ var scopeLabels = []option{
 }
 
 // tokenForm has what was entered.
-func (ui *UI) tokenForm(v *visit, entered func(name, otherwise string) string) (tokenFormPage, error) {
+func (ui *UI) tokenForm(v *request, entered func(name, otherwise string) string) (tokenFormPage, error) {
 	projects, err := ui.svc.Projects.List(v.Actor)
 	if err != nil {
 		return tokenFormPage{}, err
@@ -153,7 +153,7 @@ func (ui *UI) tokenForm(v *visit, entered func(name, otherwise string) string) (
 	}, nil
 }
 
-func (ui *UI) showCreateToken(v *visit) error {
+func (ui *UI) showCreateToken(v *request) error {
 	p, err := ui.tokenForm(v, func(_, otherwise string) string { return otherwise })
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func (ui *UI) showCreateToken(v *visit) error {
 // maxHours is the longest life of a token that time.Duration can hold.
 const maxHours = int(math.MaxInt64 / time.Hour)
 
-func (ui *UI) createToken(v *visit) error {
+func (ui *UI) createToken(v *request) error {
 	p, err := ui.tokenForm(v, func(name, _ string) string { return strings.TrimSpace(v.FormValue(name)) })
 	if err != nil {
 		return err
@@ -191,7 +191,7 @@ func (ui *UI) createToken(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, tokenShownPage{ui.frame(v, "Your new API token"), secret})
 }
 
-func (ui *UI) deleteToken(v *visit) error {
+func (ui *UI) deleteToken(v *request) error {
 	token, err := id(v.Ctx, "token")
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ var adminTabs = []adminTab{
 	{Path: "timeline", Label: "Timeline", Href: "/timeline/site"},
 }
 
-func (ui *UI) adminFrame(v *visit, tab string) adminFrame {
+func (ui *UI) adminFrame(v *request, tab string) adminFrame {
 	f := adminFrame{frame: ui.frame(v, "")}
 	for _, t := range adminTabs {
 		if t.Here = t.Path == tab; t.Here {
@@ -92,7 +92,7 @@ var adminTasksTemplate = parse("admin_tasks.html", "admin.html")
 // Render writes the page.
 func (p adminTasksPage) Render(w io.Writer) error { return adminTasksTemplate.Execute(w, p) }
 
-func (ui *UI) adminTasks(v *visit) error {
+func (ui *UI) adminTasks(v *request) error {
 	all, err := ui.svc.Site.Tasks(v.UserContext(), v.Actor)
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func (ui *UI) taskRow(t site.TaskStatus) taskRow {
 }
 
 // runTask has the leader run a task and says how it went.
-func (ui *UI) runTask(v *visit) error {
+func (ui *UI) runTask(v *request) error {
 	name := v.Params("task")
 	out, err := ui.svc.Site.RunTask(v.UserContext(), v.Actor, name)
 	message := flash{Text: "The task " + name + " is running. This page shows how it went once it has ended."}

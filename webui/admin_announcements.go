@@ -43,7 +43,7 @@ var announcementsTemplate = parse("admin_announcements.html", "admin.html")
 // Render writes the page.
 func (p announcementsPage) Render(w io.Writer) error { return announcementsTemplate.Execute(w, p) }
 
-func (ui *UI) announcements(v *visit) error {
+func (ui *UI) announcements(v *request) error {
 	all, err := ui.svc.Notices.Announcements(v.Actor)
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (ui *UI) announcements(v *visit) error {
 }
 
 // announcementForm is the form for a new announcement, or for that of the address.
-func (ui *UI) announcementForm(v *visit) (p formPage, id string, err error) {
+func (ui *UI) announcementForm(v *request) (p formPage, id string, err error) {
 	if !v.Actor.Administers() {
 		return p, "", auth.ErrNotAdmin
 	}
@@ -92,7 +92,7 @@ func (ui *UI) announcementForm(v *visit) (p formPage, id string, err error) {
 	return p, id, err
 }
 
-func (ui *UI) showAnnouncement(v *visit) error {
+func (ui *UI) showAnnouncement(v *request) error {
 	p, _, err := ui.announcementForm(v)
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (ui *UI) showAnnouncement(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) announce(v *visit) error {
+func (ui *UI) announce(v *request) error {
 	p, id, err := ui.announcementForm(v)
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (ui *UI) announce(v *visit) error {
 	return v.Redirect(announcementsPath)
 }
 
-func (ui *UI) deleteAnnouncement(v *visit) error {
+func (ui *UI) deleteAnnouncement(v *request) error {
 	if err := ui.svc.Notices.RemoveAnnouncement(v.UserContext(), v.Actor, v.Params("announcement")); err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (ui *UI) deleteAnnouncement(v *visit) error {
 }
 
 // dismiss no longer shows an announcement to the visitor, who stays on the same page.
-func (ui *UI) dismiss(v *visit) error {
+func (ui *UI) dismiss(v *request) error {
 	if err := ui.svc.Notices.Dismiss(v.UserContext(), v.Actor, v.Params("announcement")); err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (p dataMountsPage) Render(w io.Writer) error { return dataMountsTemplate.Ex
 // Render writes the page.
 func (p dataMountPage) Render(w io.Writer) error { return dataMountTemplate.Execute(w, p) }
 
-func (ui *UI) dataMounts(v *visit) error {
+func (ui *UI) dataMounts(v *request) error {
 	all, err := ui.svc.Data.DataMounts(v.Actor)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func dataMountFields(in data.DataMountInput) []field {
 }
 
 // newDataMountPage makes the form for a data mount that there isn't yet.
-func (ui *UI) newDataMountPage(v *visit) (dataMountPage, error) {
+func (ui *UI) newDataMountPage(v *request) (dataMountPage, error) {
 	return dataMountPage{
 		adminFrame: ui.adminFrame(v, "data-mounts"),
 		Heading:    words("Add data mount"),
@@ -110,7 +110,7 @@ func (ui *UI) newDataMountPage(v *visit) (dataMountPage, error) {
 }
 
 // dataMountPage makes the page of the data mount in the address.
-func (ui *UI) dataMountPage(v *visit) (p dataMountPage, err error) {
+func (ui *UI) dataMountPage(v *request) (p dataMountPage, err error) {
 	m, err := ui.svc.Data.DataMount(v.Actor, strings.Clone(v.Params("mount")))
 	if err != nil {
 		return p, err
@@ -163,7 +163,7 @@ func losing(containers []data.DataUser, in func(project string) bool) string {
 		"stopped: " + strings.Join(titles, ", ") + "."
 }
 
-func (ui *UI) showNewDataMount(v *visit) error {
+func (ui *UI) showNewDataMount(v *request) error {
 	p, err := ui.newDataMountPage(v)
 	if err != nil {
 		return err
@@ -171,7 +171,7 @@ func (ui *UI) showNewDataMount(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) showDataMount(v *visit) error {
+func (ui *UI) showDataMount(v *request) error {
 	p, err := ui.dataMountPage(v)
 	if err != nil {
 		return err
@@ -179,7 +179,7 @@ func (ui *UI) showDataMount(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) createDataMount(v *visit) error {
+func (ui *UI) createDataMount(v *request) error {
 	p, err := ui.newDataMountPage(v)
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ func (ui *UI) createDataMount(v *visit) error {
 		"The data mount is defined. Now say which projects have it.")
 }
 
-func (ui *UI) updateDataMount(v *visit) error {
+func (ui *UI) updateDataMount(v *request) error {
 	p, err := ui.dataMountPage(v)
 	if err != nil {
 		return err
@@ -197,7 +197,7 @@ func (ui *UI) updateDataMount(v *visit) error {
 }
 
 // saveDataMount takes over what was entered, and leads to the page of the data mount.
-func (ui *UI) saveDataMount(v *visit, p dataMountPage, name, done string) error {
+func (ui *UI) saveDataMount(v *request, p dataMountPage, name, done string) error {
 	entered := make(map[string]string)
 	for i := range p.Fields {
 		p.Fields[i].Value = strings.ReplaceAll(strings.Clone(v.FormValue(p.Fields[i].Name)), "\r\n", "\n")
@@ -226,7 +226,7 @@ func (ui *UI) saveDataMount(v *visit, p dataMountPage, name, done string) error 
 }
 
 // giftOf is the project in a form; empty for all, which a field of its own stands for.
-func giftOf(v *visit) (project string, err error) {
+func giftOf(v *request) (project string, err error) {
 	if v.FormValue("all") != "" {
 		return "", nil
 	}
@@ -236,7 +236,7 @@ func giftOf(v *visit) (project string, err error) {
 	return project, err
 }
 
-func (ui *UI) giveDataMount(v *visit) error {
+func (ui *UI) giveDataMount(v *request) error {
 	name := strings.Clone(v.Params("mount"))
 	project, err := giftOf(v)
 	if err == nil {
@@ -250,7 +250,7 @@ func (ui *UI) giveDataMount(v *visit) error {
 }
 
 // takeDataMount is forced: the question before it has named the containers.
-func (ui *UI) takeDataMount(v *visit) error {
+func (ui *UI) takeDataMount(v *request) error {
 	name := strings.Clone(v.Params("mount"))
 	project, err := giftOf(v)
 	if err == nil {
@@ -263,7 +263,7 @@ func (ui *UI) takeDataMount(v *visit) error {
 	return v.Redirect(dataMountPath + "update/" + name)
 }
 
-func (ui *UI) removeDataMount(v *visit) error {
+func (ui *UI) removeDataMount(v *request) error {
 	name := strings.Clone(v.Params("mount"))
 	if err := ui.svc.Data.RemoveDataMount(v.UserContext(), v.Actor, name, true); err != nil {
 		return err

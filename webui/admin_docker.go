@@ -16,8 +16,8 @@ import (
 func (ui *UI) registerDocker(app *fiber.App) {
 	app.Get("/kioscadmin/overview/not-in-kiosc", ui.page(ui.adminForeign))
 	app.Get("/kioscadmin/overview/docker", ui.page(ui.adminDocker))
-	app.Get("/kioscadmin/docker/remove/:node", ui.page(ui.showUnstock))
-	app.Post("/kioscadmin/docker/remove/:node", ui.page(ui.unstock))
+	app.Get("/kioscadmin/docker/remove/:node", ui.page(ui.showPrune))
+	app.Post("/kioscadmin/docker/remove/:node", ui.page(ui.prune))
 }
 
 // foreignRow is a Docker container that isn't a container of Kiosc.
@@ -35,8 +35,8 @@ type hostPart struct {
 	Volumes         []volumeRow
 	// ImagesSize and VolumesSize are what all of them take.
 	ImagesSize, VolumesSize string
-	// SweepImages and SweepVolumes say that there are unused ones to be removed at once.
-	SweepImages, SweepVolumes bool
+	// PruneImages and PruneVolumes say that there are unused ones to be removed at once.
+	PruneImages, PruneVolumes bool
 }
 
 type networkRow struct {
@@ -83,7 +83,7 @@ func (p adminForeignPage) Render(w io.Writer) error { return adminForeignTemplat
 func (p adminDockerPage) Render(w io.Writer) error { return adminDockerTemplate.Execute(w, p) }
 
 // notes tell what a Docker container is that isn't a container of this Kiosc.
-var notes = map[site.Kinship]string{
+var notes = map[site.Ownership]string{
 	site.Orphan:  "left over from this Kiosc: it is removed soon",
 	site.Sibling: "of another Kiosc",
 	site.Self:    "a manager or an agent runs in it",
@@ -97,7 +97,7 @@ func imageText(image string) string {
 	return image
 }
 
-func (ui *UI) adminForeign(v *visit) error {
+func (ui *UI) adminForeign(v *request) error {
 	all, err := ui.svc.Site.Docker(v.UserContext(), v.Actor, false)
 	if err != nil {
 		return err
@@ -106,14 +106,14 @@ func (ui *UI) adminForeign(v *visit) error {
 	for _, host := range all {
 		part := hostPart{Node: host.Name, Error: host.Error}
 		for _, c := range host.Containers {
-			if c.Kin != site.Known {
+			if c.Ownership != site.Known {
 				part.Foreign = append(part.Foreign, foreignRow{
 					ID:    site.ShortDockerID(c.ID),
 					Name:  c.Name,
 					Image: imageText(c.Image),
 					State: c.State,
-					Note:  notes[c.Kin],
-					Self:  c.Kin == site.Self,
+					Note:  notes[c.Ownership],
+					Self:  c.Ownership == site.Self,
 				})
 			}
 		}
@@ -122,7 +122,7 @@ func (ui *UI) adminForeign(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) adminDocker(v *visit) error {
+func (ui *UI) adminDocker(v *request) error {
 	all, err := ui.svc.Site.Docker(v.UserContext(), v.Actor, true)
 	if err != nil {
 		return err
@@ -164,13 +164,13 @@ func hostPartOf(host *site.DockerHost, names dockerNames) hostPart {
 			Tags:         strings.Join(i.Tags, ", "),
 			removableRow: removable(names.users(i.UsedBy, i.Used), &i.Size, i.Removal),
 		})
-		part.SweepImages = part.SweepImages || i.Sweep
+		part.PruneImages = part.PruneImages || i.Prunable
 		images += i.Size
 	}
 	for _, w := range host.Volumes {
 		part.Volumes = append(part.Volumes, volumeRow{Name: w.Name, Mountpoint: w.Mountpoint, Ours: w.Ours,
 			removableRow: removable(names.users(w.UsedBy, w.Used), w.Size, w.Removal)})
-		part.SweepVolumes = part.SweepVolumes || w.Sweep
+		part.PruneVolumes = part.PruneVolumes || w.Prunable
 		if w.Size != nil {
 			volumes += *w.Size
 		}

@@ -31,7 +31,7 @@ var imageAllowListTemplate = parse("admin_images.html", "admin.html")
 // Render writes the page.
 func (p imageAllowListPage) Render(w io.Writer) error { return imageAllowListTemplate.Execute(w, p) }
 
-func (ui *UI) imageAllowListPage(v *visit) (p imageAllowListPage, err error) {
+func (ui *UI) imageAllowListPage(v *request) (p imageAllowListPage, err error) {
 	list, err := ui.svc.Images.ImageAllowList(v.Actor)
 	if err != nil {
 		return p, err
@@ -48,7 +48,7 @@ func (ui *UI) imageAllowListPage(v *visit) (p imageAllowListPage, err error) {
 	}, nil
 }
 
-func (ui *UI) showImageAllowList(v *visit) error {
+func (ui *UI) showImageAllowList(v *request) error {
 	p, err := ui.imageAllowListPage(v)
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (ui *UI) showImageAllowList(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) setImageAllowList(v *visit) error {
+func (ui *UI) setImageAllowList(v *request) error {
 	p, err := ui.imageAllowListPage(v)
 	if err != nil {
 		return err

@@ -42,16 +42,16 @@ type adminNodesPage struct {
 	Managers, Agents []nodeRow
 	// Shown is the Docker host whose figures are on the page: the one that was asked for, or else the first; empty
 	// where there is none.
-	Shown   string
-	Figures figuresPart
+	Shown string
+	Usage usagePart
 }
 
-var adminNodesTemplate = parse("admin_nodes.html", "admin.html", "figures.html")
+var adminNodesTemplate = parse("admin_nodes.html", "admin.html", "usage.html")
 
 // Render writes the page.
 func (p adminNodesPage) Render(w io.Writer) error { return adminNodesTemplate.Execute(w, p) }
 
-func (ui *UI) adminNodes(v *visit) error {
+func (ui *UI) adminNodes(v *request) error {
 	status, err := ui.svc.Site.ClusterStatus(v.Actor)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func (ui *UI) adminNodes(v *visit) error {
 		at := max(0, slices.IndexFunc(p.Agents, func(n nodeRow) bool { return n.ID == v.Query("node") }))
 		p.Agents[at].Shown = true
 		p.Shown = p.Agents[at].Name
-		p.Figures = ui.figures(v, "node", p.Agents[at].ID, (*apps.Service).NodeFigures)
+		p.Usage = ui.usage(v, "node", p.Agents[at].ID, (*apps.Service).NodeUsage)
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
@@ -121,19 +121,19 @@ func cpuNumber(n float64) string { return fmt.Sprintf("%g", n) }
 // others.
 const drainVisitors = time.Hour
 
-func (ui *UI) drainNode(v *visit) error {
+func (ui *UI) drainNode(v *request) error {
 	return ui.changeNode(v, func(node string) (site.NodeStatus, error) {
 		return ui.svc.Site.DrainNode(v.UserContext(), v.Actor, node, drainVisitors)
 	}, "The Docker host %s is being drained.")
 }
 
-func (ui *UI) activateNode(v *visit) error {
+func (ui *UI) activateNode(v *request) error {
 	return ui.changeNode(v, func(node string) (site.NodeStatus, error) {
 		return ui.svc.Site.ActivateNode(v.UserContext(), v.Actor, node)
 	}, "The Docker host %s is in use again.")
 }
 
-func (ui *UI) changeNode(v *visit, change func(node string) (site.NodeStatus, error), done string) error {
+func (ui *UI) changeNode(v *request, change func(node string) (site.NodeStatus, error), done string) error {
 	node, err := id(v.Ctx, "node")
 	if err != nil {
 		return err

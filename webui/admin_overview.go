@@ -18,13 +18,13 @@ const overviewPath = "/kioscadmin/overview"
 // concern is something that an administrator should look at, with the page for it.
 type concern struct{ Text, Href string }
 
-// figure is a number of the overview. Note says what it is a part of, or what else belongs to it.
-type figure struct{ Label, Value, Note, Href string }
+// stat is a number of the overview. Note says what it is a part of, or what else belongs to it.
+type stat struct{ Label, Value, Note, Href string }
 
 type overviewPage struct {
 	adminFrame
 	Concerns []concern
-	Figures  []figure
+	Stats    []stat
 	// Steps lead through what a new site needs.
 	Steps []firstStep
 }
@@ -38,7 +38,7 @@ func (p overviewPage) Render(w io.Writer) error { return overviewTemplate.Execut
 const shownFailures = 5
 
 // overview says in one look whether all is well.
-func (ui *UI) overview(v *visit) error {
+func (ui *UI) overview(v *request) error {
 	status, err := ui.svc.Site.ClusterStatus(v.Actor)
 	if err != nil {
 		return err
@@ -86,11 +86,11 @@ func (p *overviewPage) addNodes(status site.ClusterStatus) {
 		memory, reserved = memory+n.MemoryBytes, reserved+n.ReservedBytes
 	}
 	managers, hosts := string(state.ManagerNode), string(state.AgentNode)
-	p.Figures = append(p.Figures,
-		figure{"Managers", fmt.Sprint(ready[managers]), fmt.Sprintf("ready, of %d", all[managers]), href},
-		figure{"Docker hosts", fmt.Sprint(ready[hosts]), fmt.Sprintf("ready, of %d", all[hosts]), href},
-		figure{"CPUs reserved", cpuNumber(reservedCPUs), "of " + cpuNumber(cpus), href},
-		figure{"Memory reserved", human.Bytes(reserved), "of " + human.Bytes(memory), href})
+	p.Stats = append(p.Stats,
+		stat{"Managers", fmt.Sprint(ready[managers]), fmt.Sprintf("ready, of %d", all[managers]), href},
+		stat{"Docker hosts", fmt.Sprint(ready[hosts]), fmt.Sprintf("ready, of %d", all[hosts]), href},
+		stat{"CPUs reserved", cpuNumber(reservedCPUs), "of " + cpuNumber(cpus), href},
+		stat{"Memory reserved", human.Bytes(reserved), "of " + human.Bytes(memory), href})
 }
 
 // addApps adds the containers, and names those that have failed.
@@ -112,7 +112,7 @@ func (p *overviewPage) addApps(containers []apps.ContainerView) {
 		p.Concerns = append(p.Concerns, concern{fmt.Sprintf(plural(more, "%d more app has failed.",
 			"%d more apps have failed."), more), href + "?sort=state"})
 	}
-	p.Figures = append(p.Figures,
-		figure{"Apps", fmt.Sprint(running), fmt.Sprintf("running, of %d", len(containers)), href},
-		figure{"Failed apps", fmt.Sprint(failed), "now", href + "?sort=state"})
+	p.Stats = append(p.Stats,
+		stat{"Apps", fmt.Sprint(running), fmt.Sprintf("running, of %d", len(containers)), href},
+		stat{"Failed apps", fmt.Sprint(failed), "now", href + "?sort=state"})
 }

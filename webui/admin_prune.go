@@ -16,7 +16,7 @@ import (
 const dockerTab = "/kioscadmin/overview/docker"
 
 // things reads which images and volumes are named.
-func things(args *fasthttp.Args) (t site.DockerThings) {
+func things(args *fasthttp.Args) (t site.PruneSelection) {
 	for _, raw := range args.PeekMulti(site.KindImage) {
 		t.Images = append(t.Images, string(raw))
 	}
@@ -26,8 +26,8 @@ func things(args *fasthttp.Args) (t site.DockerThings) {
 	return t
 }
 
-// showUnstock asks whether what the address names is to be removed, or all unused images or volumes.
-func (ui *UI) showUnstock(v *visit) error {
+// showPrune asks whether what the address names is to be removed, or all unused images or volumes.
+func (ui *UI) showPrune(v *request) error {
 	node, err := id(v.Ctx, "node")
 	if err != nil {
 		return err
@@ -120,8 +120,8 @@ var adminRemovedTemplate = parse("admin_removed.html", "admin.html")
 // Render writes the page.
 func (p adminRemovedPage) Render(w io.Writer) error { return adminRemovedTemplate.Execute(w, p) }
 
-// unstock removes what was confirmed. Where something is refused, it tells what became of each.
-func (ui *UI) unstock(v *visit) error {
+// prune removes what was confirmed. Where something is refused, it tells what became of each.
+func (ui *UI) prune(v *request) error {
 	node, err := id(v.Ctx, "node")
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (ui *UI) unstock(v *visit) error {
 }
 
 // backToDocker leads back to the list with what is wrong, where that is for people to read there.
-func (ui *UI) backToDocker(v *visit, err error) error {
+func (ui *UI) backToDocker(v *request, err error) error {
 	switch fault.CodeOf(err) {
 	case fault.Invalid, fault.Unavailable:
 		_, text := answer(err)

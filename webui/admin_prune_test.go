@@ -33,8 +33,8 @@ func newDocker(t *testing.T) *testSite {
 		return err
 	}))
 	size := int64(3 << 20)
-	ours := func(name, project string) wire.StockVolume {
-		return wire.StockVolume{
+	ours := func(name, project string) wire.DockerVolume {
+		return wire.DockerVolume{
 			Name:    "kiosc-" + name,
 			Ours:    true,
 			Cluster: s.cluster.id,
@@ -42,15 +42,15 @@ func newDocker(t *testing.T) *testSite {
 			Volume:  name,
 		}
 	}
-	s.cluster.stock = &wire.Stock{
-		Images: []wire.StockImage{
+	s.cluster.stock = &wire.Resources{
+		Images: []wire.DockerImage{
 			{ID: "sha256:used", Tags: []string{"postgres:17"}, Size: 9 << 20, Used: 12, UsedBy: []string{"db", "db2"}},
 			{ID: "sha256:named", Tags: []string{"nginx:latest"}, Size: 7 << 20},
 			{ID: "sha256:digest", Digests: []string{"app@sha256:" + strings.Repeat("ab", 32)}, Size: 1},
 			{ID: "sha256:old", Tags: []string{"old:1", "old:2"}, Size: 5 << 20},
 			{ID: "sha256:0123456789abcdef", Size: 2 << 20},
 		},
-		Volumes: []wire.StockVolume{
+		Volumes: []wire.DockerVolume{
 			{Name: "nameless", Anonymous: true, Size: &size},
 			{Name: "nameless-used", Anonymous: true, Used: 1, UsedBy: []string{"db"}},
 			{Name: "somebodys"},
@@ -89,9 +89,9 @@ func (s *testSite) admin() auth.Actor {
 // removal says what would become of one thing, or what has become of it.
 func (s *testSite) removal(kind, id string, really bool) site.DockerRemoved {
 	s.T.Helper()
-	things := site.DockerThings{Volumes: []string{id}}
+	things := site.PruneSelection{Volumes: []string{id}}
 	if kind == site.KindImage {
-		things = site.DockerThings{Images: []string{id}}
+		things = site.PruneSelection{Images: []string{id}}
 	}
 	out, err := s.Service.Site.RemoveFromDocker(s.T.Context(), s.admin(), dockerID, things, really)
 	require.NoError(s.T, err)
@@ -107,10 +107,10 @@ func TestRemovalFromDocker(t *testing.T) {
 	for _, host := range hosts {
 		if host.ID == dockerID {
 			for _, i := range host.Images {
-				swept[i.ID] = i.Sweep
+				swept[i.ID] = i.Prunable
 			}
 			for _, v := range host.Volumes {
-				swept[v.Name] = v.Sweep
+				swept[v.Name] = v.Prunable
 			}
 		}
 	}
@@ -204,7 +204,7 @@ func TestAllUnusedAreNamedBeforeTheyGo(t *testing.T) {
 	require.Contains(t, page, "which frees 3 MiB")
 
 	// What is confirmed goes, whatever has come to be unused since.
-	s.cluster.removed = map[string]wire.StockRemoved{"sha256:old": {Refused: "A Docker container uses it."},
+	s.cluster.removed = map[string]wire.PruneResult{"sha256:old": {Refused: "A Docker container uses it."},
 		"nameless": {Gone: true}}
 	got := s.post("root", removePath, "image", "sha256:old", "image", "sha256:0123456789abcdef", "volume", "nameless",
 		"volume", "gone")
@@ -227,7 +227,7 @@ func TestAllUnusedAreNamedBeforeTheyGo(t *testing.T) {
 		"what was gone before isn't told twice")
 
 	s.cluster.done = nil
-	s.cluster.stock = &wire.Stock{}
+	s.cluster.stock = &wire.Resources{}
 	require.Contains(t, s.get("root", removePath+"?unused=images").body, "There is nothing to be removed.")
 	require.Equal(t, http.StatusFound, s.post("root", removePath).status)
 	require.Empty(t, s.cluster.done)
@@ -252,7 +252,7 @@ func TestADockerHostThatIsLostBeforeARemoval(t *testing.T) {
 	got := s.post("root", removePath, "image", "sha256:old")
 	require.Equal(t, http.StatusOK, got.status)
 	require.Contains(t, got.body, "has not told what became of it")
-	s.cluster.stock = &wire.Stock{Error: "Its Docker Engine does not answer."}
+	s.cluster.stock = &wire.Resources{Error: "Its Docker Engine does not answer."}
 	for _, got := range []answer{s.get("root", removePath+"?image=sha256:old"),
 		s.post("root", removePath, "image", "sha256:old")} {
 		require.Equal(t, http.StatusFound, got.status)
@@ -271,7 +271,7 @@ func TestRemovalsAreForAdministrators(t *testing.T) {
 	require.Equal(t, http.StatusNotFound,
 		s.post("root", "/kioscadmin/docker/remove/0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", "image", "a").status)
 	_, err := s.Service.Site.RemoveFromDocker(t.Context(), s.admin(), dockerID,
-		site.DockerThings{Images: make([]string, site.MaxDockerRemoval+1)}, true)
+		site.PruneSelection{Images: make([]string, site.MaxDockerRemoval+1)}, true)
 	require.Equal(t, fault.Invalid, fault.CodeOf(err))
 }
 
@@ -279,13 +279,13 @@ func TestDockerTabLeadsToContainersAndProjects(t *testing.T) {
 	s := newDocker(t)
 	const app = "5a1f0a0e-53a1-4b0a-8f0e-6f6f2d0c7a11"
 	size := int64(3 << 20)
-	s.cluster.stock = &wire.Stock{
-		Images: []wire.StockImage{
+	s.cluster.stock = &wire.Resources{
+		Images: []wire.DockerImage{
 			{ID: "sha256:a", Size: 1 << 20, Used: 4, UsedBy: []string{"kiosc-" + app + "-2", "db"}},
 			{ID: "sha256:b", Size: 5 << 20},
 		},
-		Networks: []wire.StockNetwork{{Name: "kiosc-01234567-" + s.Project, Ours: true}},
-		Volumes:  []wire.StockVolume{{Name: "v", Size: &size, Used: 2}},
+		Networks: []wire.DockerNetwork{{Name: "kiosc-01234567-" + s.Project, Ours: true}},
+		Volumes:  []wire.DockerVolume{{Name: "v", Size: &size, Used: 2}},
 	}
 	page := s.get("root", "/kioscadmin/overview/docker").body
 	for _, text := range []string{

@@ -84,7 +84,7 @@ func (p adminQuotasPage) Render(w io.Writer) error { return adminQuotasTemplate.
 // Render writes the page.
 func (p quotaPage) Render(w io.Writer) error { return quotaTemplate.Execute(w, p) }
 
-func (ui *UI) adminQuotas(v *visit) error {
+func (ui *UI) adminQuotas(v *request) error {
 	all, err := ui.svc.Projects.Quotas(v.Actor)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (ui *UI) adminQuotas(v *visit) error {
 }
 
 // quotaPage makes the form for the project, or site, of the address.
-func (ui *UI) quotaPage(v *visit) (p quotaPage, project string, err error) {
+func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 	p = quotaPage{adminFrame: ui.adminFrame(v, "quotas"), Name: projects.SiteName}
 	var q projects.QuotaView
 	if v.Params("project") == projects.SiteName {
@@ -134,7 +134,7 @@ func (ui *UI) quotaPage(v *visit) (p quotaPage, project string, err error) {
 	return p, project, nil
 }
 
-func (ui *UI) showQuota(v *visit) error {
+func (ui *UI) showQuota(v *request) error {
 	p, _, err := ui.quotaPage(v)
 	if err != nil {
 		return err
@@ -142,7 +142,7 @@ func (ui *UI) showQuota(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) setQuota(v *visit) error {
+func (ui *UI) setQuota(v *request) error {
 	p, project, err := ui.quotaPage(v)
 	if err != nil {
 		return err

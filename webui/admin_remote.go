@@ -107,7 +107,7 @@ func (p remoteSitePage) Render(w io.Writer) error { return remoteSiteTemplate.Ex
 func (p remoteSecretPage) Render(w io.Writer) error { return remoteSecretTemplate.Execute(w, p) }
 
 // remotePage has what is known, and what was entered into its form.
-func (ui *UI) remotePage(v *visit, entered func(name, otherwise string) string) (remotePage, error) {
+func (ui *UI) remotePage(v *request, entered func(name, otherwise string) string) (remotePage, error) {
 	up, err := ui.svc.Upstream.Status(v.UserContext(), v.Actor)
 	if err != nil {
 		return remotePage{}, err
@@ -218,7 +218,7 @@ func (ui *UI) upstreamPart(up upstream.View) *upstreamPart {
 
 func asIs(_, otherwise string) string { return otherwise }
 
-func (ui *UI) remoteSites(v *visit) error {
+func (ui *UI) remoteSites(v *request) error {
 	p, err := ui.remotePage(v, asIs)
 	if err != nil {
 		return err
@@ -227,12 +227,12 @@ func (ui *UI) remoteSites(v *visit) error {
 }
 
 // formOf gives what was entered.
-func formOf(v *visit) func(name, _ string) string {
+func formOf(v *request) func(name, _ string) string {
 	return func(name, _ string) string { return strings.TrimSpace(v.FormValue(name)) }
 }
 
 // remoteForm shows the form again with what is wrong in it.
-func (ui *UI) remoteForm(v *visit, err error) error {
+func (ui *UI) remoteForm(v *request, err error) error {
 	status, fields, message, show := formError(v.Ctx, err)
 	if !show {
 		return err
@@ -245,7 +245,7 @@ func (ui *UI) remoteForm(v *visit, err error) error {
 	return render(v.Ctx, status, p)
 }
 
-func (ui *UI) addRemoteSite(v *visit) error {
+func (ui *UI) addRemoteSite(v *request) error {
 	made, err := ui.svc.Upstream.AddTarget(v.UserContext(), v.Actor,
 		upstream.TargetInput{Name: v.FormValue("name"), URL: v.FormValue("url"),
 			All: v.FormValue("all") != ""})
@@ -255,7 +255,7 @@ func (ui *UI) addRemoteSite(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, remoteSecretPage{ui.adminFrame(v, "remote"), made.Name, made.Secret})
 }
 
-func (ui *UI) setUpstream(v *visit) error {
+func (ui *UI) setUpstream(v *request) error {
 	err := ui.svc.Upstream.SetSource(v.UserContext(), v.Actor,
 		upstream.SourceInput{Name: v.FormValue("name"), URL: v.FormValue("url"), Secret: v.FormValue("secret")})
 	if err != nil {
@@ -266,7 +266,7 @@ func (ui *UI) setUpstream(v *visit) error {
 }
 
 // remoteDone goes back to the tab with a message, or with the reason of a refusal.
-func (ui *UI) remoteDone(v *visit, err error, text string) error {
+func (ui *UI) remoteDone(v *request, err error, text string) error {
 	message := flash{Text: text}
 	switch fault.CodeOf(err) {
 	case "":
@@ -280,18 +280,18 @@ func (ui *UI) remoteDone(v *visit, err error, text string) error {
 	return v.Redirect(remotePath)
 }
 
-func (ui *UI) removeUpstream(v *visit) error {
+func (ui *UI) removeUpstream(v *request) error {
 	return ui.remoteDone(v, ui.svc.Upstream.RemoveSource(v.UserContext(), v.Actor),
 		"The upstream site is removed. What was taken over stays.")
 }
 
-func (ui *UI) removeRemoteSite(v *visit) error {
+func (ui *UI) removeRemoteSite(v *request) error {
 	return ui.remoteDone(v, ui.svc.Upstream.RemoveTarget(v.UserContext(), v.Actor, v.Params("site")),
 		"The site is removed. Its secret no longer works.")
 }
 
 // syncUpstream has the leader sync and says how it went.
-func (ui *UI) syncUpstream(v *visit) error {
+func (ui *UI) syncUpstream(v *request) error {
 	out, err := ui.svc.Upstream.Sync(v.UserContext(), v.Actor)
 	text := "The sync is under way. This page shows how it went once it has ended."
 	if err == nil && out.Last != nil && out.Last.Error != "" {
@@ -309,7 +309,7 @@ var levelLabels = []option{
 	{string(state.LevelRevoked), "revoked: roles there are taken away"},
 }
 
-func (ui *UI) remoteSitePage(v *visit) (p remoteSitePage, projects []upstream.GivenProject, err error) {
+func (ui *UI) remoteSitePage(v *request) (p remoteSitePage, projects []upstream.GivenProject, err error) {
 	site, projects, err := ui.svc.Upstream.Target(v.Actor, v.Params("site"))
 	if err != nil {
 		return p, nil, err
@@ -330,7 +330,7 @@ func (ui *UI) remoteSitePage(v *visit) (p remoteSitePage, projects []upstream.Gi
 	return p, projects, nil
 }
 
-func (ui *UI) remoteSite(v *visit) error {
+func (ui *UI) remoteSite(v *request) error {
 	p, _, err := ui.remoteSitePage(v)
 	if err != nil {
 		return err
@@ -339,7 +339,7 @@ func (ui *UI) remoteSite(v *visit) error {
 }
 
 // giveProjects sets the levels that differ from those shown.
-func (ui *UI) giveProjects(v *visit) error {
+func (ui *UI) giveProjects(v *request) error {
 	p, projects, err := ui.remoteSitePage(v)
 	if err != nil {
 		return err

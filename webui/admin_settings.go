@@ -52,7 +52,7 @@ var settingsTemplate = parse("admin_settings.html", "admin.html")
 // Render writes the page.
 func (p settingsPage) Render(w io.Writer) error { return settingsTemplate.Execute(w, p) }
 
-func (ui *UI) adminSettings(v *visit) error {
+func (ui *UI) adminSettings(v *request) error {
 	all, err := ui.svc.Site.Settings(v.Actor)
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func settingText(s site.Setting, value string) string {
 }
 
 // settingForm is the form of a setting that can be changed here.
-func (ui *UI) settingForm(v *visit) (p formPage, variable string, err error) {
+func (ui *UI) settingForm(v *request) (p formPage, variable string, err error) {
 	all, err := ui.svc.Site.Settings(v.Actor)
 	if err != nil {
 		return p, "", err
@@ -153,7 +153,7 @@ func settingField(s site.Setting) field {
 	return f
 }
 
-func (ui *UI) showSetting(v *visit) error {
+func (ui *UI) showSetting(v *request) error {
 	p, _, err := ui.settingForm(v)
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (ui *UI) showSetting(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) setSetting(v *visit) error {
+func (ui *UI) setSetting(v *request) error {
 	p, variable, err := ui.settingForm(v)
 	if err != nil {
 		return err

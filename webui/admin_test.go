@@ -198,9 +198,9 @@ type fakeCluster struct {
 	changes
 	done      []string
 	id, known string // of the cluster, and of a container
-	stock     *wire.Stock
-	removed   map[string]wire.StockRemoved // what becomes of what isn't simply removed
-	lost      bool                         // before anything is removed
+	stock     *wire.Resources
+	removed   map[string]wire.PruneResult // what becomes of what isn't simply removed
+	lost      bool                        // before anything is removed
 	scarce    bool
 	hosts     []site.NodeStatus
 }
@@ -232,23 +232,23 @@ func (f *fakeCluster) Inspect(node string) (site.NodeStatus, error) {
 	return site.NodeStatus{ID: node}, nil
 }
 
-// Stock is of one host that answers; there is another that doesn't.
-func (f *fakeCluster) Stock(_ context.Context, node string, _ bool) (*wire.Stock, error) {
+// Resources is of one host that answers; there is another that doesn't.
+func (f *fakeCluster) Resources(_ context.Context, node string, _ bool) (*wire.Resources, error) {
 	switch {
 	case node == "n2":
 		return nil, errors.New("away")
 	case f.stock != nil:
 		return f.stock, nil
 	}
-	return &wire.Stock{
-		Containers: []wire.StockContainer{
+	return &wire.Resources{
+		Containers: []wire.DockerContainer{
 			{DockerID: "0123456789abcdef", Name: "postgres", Image: "postgres:17", State: "running"},
 			{DockerID: "1", Name: "kiosc-known", Image: "nginx", Cluster: f.id, Container: f.known},
 			{DockerID: "2", Name: "kiosc-orphan", Image: "nginx", Cluster: f.id, Container: "gone"},
 			{DockerID: "3", Name: "kiosc-other", Image: "nginx", Cluster: "another", Container: f.known},
 			{DockerID: "4", Name: "kiosc-agent", Image: "kiosc", Self: true},
 		},
-		Networks: []wire.StockNetwork{{
+		Networks: []wire.DockerNetwork{{
 			ID:         "9876543210fedcba",
 			Name:       "kiosc-net",
 			Driver:     "bridge",
@@ -257,13 +257,13 @@ func (f *fakeCluster) Stock(_ context.Context, node string, _ bool) (*wire.Stock
 			Containers: []string{"a", "b"},
 			Ours:       true,
 		}},
-		Images:  []wire.StockImage{{ID: "sha256:fedcba9876543210", Tags: []string{"nginx:1"}, Size: 50 << 20, Used: 3}},
-		Volumes: []wire.StockVolume{{Name: "data", Mountpoint: "/var/lib/docker/volumes/data"}},
+		Images:  []wire.DockerImage{{ID: "sha256:fedcba9876543210", Tags: []string{"nginx:1"}, Size: 50 << 20, Used: 3}},
+		Volumes: []wire.DockerVolume{{Name: "data", Mountpoint: "/var/lib/docker/volumes/data"}},
 	}, nil
 }
 
-func (f *fakeCluster) RemoveStock(_ context.Context, _ string, what *wire.RemoveStock,
-	told func(wire.StockRemoved)) error {
+func (f *fakeCluster) Prune(_ context.Context, _ string, what *wire.PruneRequest,
+	told func(wire.PruneResult)) error {
 	if f.lost {
 		return errors.New("lost")
 	}

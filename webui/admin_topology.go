@@ -67,7 +67,7 @@ var topologyTemplate = parse("admin_topology.html", "admin.html")
 // Render writes the page.
 func (p topologyPage) Render(w io.Writer) error { return topologyTemplate.Execute(w, p) }
 
-func (ui *UI) showTopology(v *visit) error {
+func (ui *UI) showTopology(v *request) error {
 	hosts, follow, err := shown[topology](v, ui.topology)
 	if err != nil {
 		return err
@@ -75,10 +75,10 @@ func (ui *UI) showTopology(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, topologyPage{ui.adminFrame(v, "topology"), hosts, byCPU(v), follow})
 }
 
-func byCPU(v *visit) bool { return v.Query("by") == "cpu" }
+func byCPU(v *request) bool { return v.Query("by") == "cpu" }
 
 // topology draws all Docker hosts.
-func (ui *UI) topology(v *visit) (lister, error) {
+func (ui *UI) topology(v *request) (lister, error) {
 	of := ofMemory
 	if byCPU(v) {
 		of = ofCPUs

@@ -37,7 +37,7 @@ var bindingTemplate = parse("admin_user_binding.html")
 // Render writes the page.
 func (p bindingPage) Render(w io.Writer) error { return bindingTemplate.Execute(w, p) }
 
-func (ui *UI) showBinding(v *visit) error {
+func (ui *UI) showBinding(v *request) error {
 	u, err := ui.userInPath(v)
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ func (ui *UI) showBinding(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) bindUser(v *visit) error {
+func (ui *UI) bindUser(v *request) error {
 	u, err := ui.userInPath(v)
 	if err != nil {
 		return err
@@ -74,9 +74,9 @@ func (ui *UI) bindUser(v *visit) error {
 	})
 }
 
-func (ui *UI) bindAllUsers(v *visit) error { return ui.bindUsers(v, people.BindInput{All: true}) }
+func (ui *UI) bindAllUsers(v *request) error { return ui.bindUsers(v, people.BindInput{All: true}) }
 
-func (ui *UI) bindUsers(v *visit, in people.BindInput) error {
+func (ui *UI) bindUsers(v *request, in people.BindInput) error {
 	done, err := ui.svc.People.BindUsers(v.UserContext(), v.Actor, in)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (ui *UI) bindUsers(v *visit, in people.BindInput) error {
 	return v.Redirect(usersList)
 }
 
-func (ui *UI) retireUser(v *visit) error {
+func (ui *UI) retireUser(v *request) error {
 	u, err := ui.userInPath(v)
 	if err != nil {
 		return err

@@ -56,7 +56,7 @@ func (p adminUsersPage) Render(w io.Writer) error { return adminUsersTemplate.Ex
 // Render writes the page.
 func (p passwordPage) Render(w io.Writer) error { return passwordTemplate.Execute(w, p) }
 
-func (ui *UI) adminUsers(v *visit) error {
+func (ui *UI) adminUsers(v *request) error {
 	users, err := ui.svc.People.Users(v.Actor)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (p *formPage) userInput(name string) people.UserInput {
 	return people.UserInput{Name: name, FullName: &fullName, Email: &email, Superuser: &superuser, Active: &active}
 }
 
-func (ui *UI) createUserPage(v *visit) (formPage, error) {
+func (ui *UI) createUserPage(v *request) (formPage, error) {
 	p := formPage{
 		frame:  ui.frame(v, "Create user"),
 		Trail:  usersTrail,
@@ -109,7 +109,7 @@ func (ui *UI) createUserPage(v *visit) (formPage, error) {
 	return p, err
 }
 
-func (ui *UI) showCreateUser(v *visit) error {
+func (ui *UI) showCreateUser(v *request) error {
 	p, err := ui.createUserPage(v)
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func (ui *UI) showCreateUser(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) createUser(v *visit) error {
+func (ui *UI) createUser(v *request) error {
 	p, err := ui.createUserPage(v)
 	if err != nil {
 		return err
@@ -130,7 +130,7 @@ func (ui *UI) createUser(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, passwordPage{ui.frame(v, "The new user's password"), made.Name, made.Password})
 }
 
-func (ui *UI) userInPath(v *visit) (people.UserView, error) {
+func (ui *UI) userInPath(v *request) (people.UserView, error) {
 	user, err := id(v.Ctx, "user")
 	if err != nil {
 		return people.UserView{}, err
@@ -138,7 +138,7 @@ func (ui *UI) userInPath(v *visit) (people.UserView, error) {
 	return ui.svc.People.User(v.Actor, user)
 }
 
-func (ui *UI) updateUserPage(v *visit) (p formPage, u people.UserView, err error) {
+func (ui *UI) updateUserPage(v *request) (p formPage, u people.UserView, err error) {
 	if u, err = ui.userInPath(v); err != nil {
 		return p, u, err
 	}
@@ -162,7 +162,7 @@ func (ui *UI) updateUserPage(v *visit) (p formPage, u people.UserView, err error
 	return p, u, nil
 }
 
-func (ui *UI) showUpdateUser(v *visit) error {
+func (ui *UI) showUpdateUser(v *request) error {
 	p, _, err := ui.updateUserPage(v)
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (ui *UI) showUpdateUser(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) updateUser(v *visit) error {
+func (ui *UI) updateUser(v *request) error {
 	p, u, err := ui.updateUserPage(v)
 	if err != nil {
 		return err
@@ -187,7 +187,7 @@ func (ui *UI) updateUser(v *visit) error {
 	return v.Redirect(usersList)
 }
 
-func (ui *UI) resetPassword(v *visit) error {
+func (ui *UI) resetPassword(v *request) error {
 	_, u, err := ui.updateUserPage(v)
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ func (ui *UI) Bar(b Barred) (html []byte, policy string) {
 		p.Script, p.Style = b.Site+ui.assets.BarScript, b.Site+ui.assets.BarStyle
 	}
 	if !state.CameForReview(b.User) {
-		p.Help = ui.svc.Site.Look().Support
+		p.Help = ui.svc.Site.Branding().Support
 	}
 	if !state.CameByLink(b.User) {
 		p.Apps = b.Site + galleryPath

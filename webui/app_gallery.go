@@ -68,7 +68,7 @@ var galleryTemplate = parse("gallery.html")
 // Render writes the page.
 func (p galleryPage) Render(w io.Writer) error { return galleryTemplate.Execute(w, p) }
 
-func (ui *UI) gallery(v *visit) error {
+func (ui *UI) gallery(v *request) error {
 	list, follow, err := shown[tiles](v, ui.openable)
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (ui *UI) gallery(v *visit) error {
 }
 
 // openable lists the apps that an actor may open.
-func (ui *UI) openable(v *visit) (lister, error) {
+func (ui *UI) openable(v *request) (lister, error) {
 	q := queryOf(v)
 	return func(a auth.Actor) (liveContent, error) {
 		all, err := ui.svc.Apps.Openable(a)
@@ -104,7 +104,7 @@ func (ui *UI) openable(v *visit) (lister, error) {
 	}, nil
 }
 
-func (ui *UI) setFavourite(v *visit) error {
+func (ui *UI) setFavourite(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err

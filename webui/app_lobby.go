@@ -43,7 +43,7 @@ var lobbyTemplate = parse("lobby.html")
 // Render writes the page.
 func (p lobbyPage) Render(w io.Writer) error { return lobbyTemplate.Execute(w, p) }
 
-func (ui *UI) lobby(v *visit) error {
+func (ui *UI) lobby(v *request) error {
 	view, err := ui.visited(v)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (ui *UI) lobby(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) openApp(v *visit) error {
+func (ui *UI) openApp(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err

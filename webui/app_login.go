@@ -7,16 +7,16 @@ import (
 	"github.com/gofiber/fiber/v2"
 )
 
-func (ui *UI) registerHandOver(app *fiber.App) {
+func (ui *UI) registerAppLogin(app *fiber.App) {
 	if ui.opts.AppHosts != nil {
-		app.Get("/containers/proxy/open/:container", byLink(ui.page(ui.handOver)))
+		app.Get("/containers/proxy/open/:container", byLink(ui.page(ui.appLogin)))
 	}
 }
 
-// handOver sends a visitor who came from an app's own host back there with a code, because that host knows nobody. It
+// appLogin sends a visitor who came from an app's own host back there with a code, because that host knows nobody. It
 // changes nothing here. It is given to navigations only, so no page can make a browser collect access to other apps
 // unseen.
-func (ui *UI) handOver(v *visit) error {
+func (ui *UI) appLogin(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err
@@ -32,5 +32,5 @@ func (ui *UI) handOver(v *visit) error {
 	if err != nil {
 		return err
 	}
-	return v.Redirect(ui.opts.AppHosts.HandOverURL(container, code, next))
+	return v.Redirect(ui.opts.AppHosts.LoginURL(container, code, next))
 }

@@ -18,9 +18,9 @@ const appPrefix = "/containers/proxy/"
 // askedByBrowsers is how the paths begin that browsers ask for by themselves, whatever page they show.
 var askedByBrowsers = []string{"/favicon.ico", "/apple-touch-icon", "/.well-known/"}
 
-// strayed finds the app whose page has sent the visitor here, where the app doesn't reach. That happens to apps which
+// misrouted finds the app whose page has sent the visitor here, where the app doesn't reach. That happens to apps which
 // take the root of the site for their own, below Kiosc's own address. It notes the request for the app's log.
-func (ui *UI) strayed(c *fiber.Ctx) (app apps.ContainerView, ok bool) {
+func (ui *UI) misrouted(c *fiber.Ctx) (app apps.ContainerView, ok bool) {
 	if slices.ContainsFunc(askedByBrowsers, func(begin string) bool { return strings.HasPrefix(c.Path(), begin) }) {
 		return app, false
 	}
@@ -41,14 +41,14 @@ func (ui *UI) strayed(c *fiber.Ctx) (app apps.ContainerView, ok bool) {
 	if err != nil || !app.Rights[auth.ProxyContainer] {
 		return app, false
 	}
-	if ui.opts.Strayed != nil {
-		ui.opts.Strayed(app.ID, strings.Clone(v.Actor.User.Name), c.Method()+" "+strings.Clone(c.Path()))
+	if ui.opts.Misrouted != nil {
+		ui.opts.Misrouted(app.ID, strings.Clone(v.Actor.User.Name), c.Method()+" "+strings.Clone(c.Path()))
 	}
 	return app, true
 }
 
-// strayedMessage says what an app has done and who can mend it.
-func strayedMessage(app apps.ContainerView, path string) string {
+// misroutedMessage says what an app has done and who can mend it.
+func misroutedMessage(app apps.ContainerView, path string) string {
 	return "The app “" + app.Title + "” led here, to " + path + ", which is outside of its own address. It has to be " +
 		"told its base URL, " +
 		appPrefix + app.ID + "/, by whoever set it up."

@@ -32,7 +32,7 @@ func (p parametersPage) Render(w io.Writer) error { return parametersTemplate.Ex
 
 // valuesFrom are the values that an address has for parameters, itself or in the address where the app is to be opened;
 // nil for none. Names in the latter that the container does not declare belong to the app.
-func valuesFrom(v *visit, view apps.ContainerView) (values map[string]string, _ error) {
+func valuesFrom(v *request, view apps.ContainerView) (values map[string]string, _ error) {
 	take := func(query url.Values) {
 		for name, all := range query {
 			if name, ours := strings.CutPrefix(name, valuePrefix); ours {
@@ -89,7 +89,7 @@ func withoutValues(view apps.ContainerView, next string) string {
 }
 
 // askForValues shows the form, unless the visitor has said what is needed or goes on with the instance that there is.
-func (ui *UI) askForValues(v *visit, view apps.ContainerView, next string,
+func (ui *UI) askForValues(v *request, view apps.ContainerView, next string,
 	values map[string]string) (asked bool, err error) {
 	if len(view.Parameters) == 0 || view.Of != "" && (values == nil || maps.Equal(values, view.Values)) {
 		return false, nil

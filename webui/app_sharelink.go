@@ -108,7 +108,7 @@ type byLinkKey struct{}
 
 // visitorOf finds out who wants to see an app: who is logged in and has access to it, or else who has come by a link.
 // Who reviews the app stays unknown, also with a login.
-func (ui *UI) visitorOf(c *fiber.Ctx, container string) (*visit, error) {
+func (ui *UI) visitorOf(c *fiber.Ctx, container string) (*request, error) {
 	v, err := ui.loggedIn(c)
 	link := ui.cookie(c, LinkCookie+container)
 	if link == "" {
@@ -123,7 +123,7 @@ func (ui *UI) visitorOf(c *fiber.Ctx, container string) (*visit, error) {
 	if linkErr != nil {
 		return v, err
 	}
-	return &visit{Ctx: c, Actor: a.From(clientAddress(c)), Session: strings.Clone(link)}, nil
+	return &request{Ctx: c, Actor: a.From(clientAddress(c)), Session: strings.Clone(link)}, nil
 }
 
 // isIn tells whether somebody can open an app without taking a place of the link. The error is for who would come as a

@@ -43,7 +43,7 @@ type containersPage struct {
 	Head      projectHead
 	Project   string
 	CanCreate bool
-	Figures   figuresPart
+	Usage     usagePart
 }
 
 // detailRow is one line of the details. Key is set for what changes while somebody looks at it.
@@ -72,7 +72,7 @@ type detailPage struct {
 	About       []detailRow
 	Definition  definitionPart
 	Technical   []detailRow
-	Figures     figuresPart
+	Usage       usagePart
 	CanViewLogs bool
 	// Versions are the last changes of the definition, and Events the last events of the app, for those who may see
 	// them.
@@ -95,10 +95,10 @@ type detailPage struct {
 	Log      template.HTML
 	Zone     string // of the log's times
 	Search   logSearch
-	// Place is where the log goes on after Log.
-	Place   uint64
-	Lines   int
-	Choices []int
+	// LogCursor is where the log goes on after Log.
+	LogCursor uint64
+	Lines     int
+	Choices   []int
 }
 
 // controls are the buttons of a container. Only what the visitor has the right to is in it.
@@ -123,8 +123,8 @@ type control struct {
 }
 
 var (
-	containersTemplate = parse("containers.html", "figures.html")
-	detailTemplate     = parse("detail.html", "figures.html", "log.html", "definition.html", "versions.html",
+	containersTemplate = parse("containers.html", "usage.html")
+	detailTemplate     = parse("detail.html", "usage.html", "log.html", "definition.html", "versions.html",
 		"events.html")
 )
 
@@ -134,7 +134,7 @@ func (p containersPage) Render(w io.Writer) error { return containersTemplate.Ex
 // Render writes the page.
 func (p detailPage) Render(w io.Writer) error { return detailTemplate.Execute(w, p) }
 
-func (ui *UI) containers(v *visit) error {
+func (ui *UI) containers(v *request) error {
 	about, err := ui.viewed(v)
 	if err != nil {
 		return err
@@ -155,13 +155,13 @@ func (ui *UI) containers(v *visit) error {
 		CanCreate:         about.Rights[auth.CreateContainer],
 	}
 	if len(list.Rows) > 0 {
-		p.Figures = ui.figures(v, "project", about.ID, (*apps.Service).ProjectFigures)
+		p.Usage = ui.usage(v, "project", about.ID, (*apps.Service).ProjectUsage)
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
 // containersOf lists the containers of the address's project.
-func (ui *UI) containersOf(v *visit) (lister, error) {
+func (ui *UI) containersOf(v *request) (lister, error) {
 	project, err := id(v.Ctx, "project")
 	q := queryOf(v)
 	return func(a auth.Actor) (liveContent, error) {
@@ -209,7 +209,7 @@ func controlsOf(view apps.ContainerView, csrf string) controls {
 // lineChoices are how many log lines the details may show.
 var lineChoices = []int{100, 500, apps.DefaultShownLines, 5000, apps.MaxShownLines}
 
-func (ui *UI) detail(v *visit) error {
+func (ui *UI) detail(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
 		return err
@@ -264,7 +264,7 @@ func (ui *UI) detail(v *visit) error {
 		p.Address = site + appURL(view.ID, view.Path)
 		p.ShortAddress = site + galleryPath + url.PathEscape(shortName(view.Title))
 	}
-	p.Figures = ui.figures(v, "container", view.ID, (*apps.Service).ContainerFigures)
+	p.Usage = ui.usage(v, "container", view.ID, (*apps.Service).ContainerUsage)
 	if err := ui.addLog(v, &p, view); err != nil {
 		return err
 	}
@@ -272,14 +272,14 @@ func (ui *UI) detail(v *visit) error {
 }
 
 // addLog adds what the visitor wants of the log, and may read.
-func (ui *UI) addLog(v *visit, p *detailPage, view apps.ContainerView) error {
+func (ui *UI) addLog(v *request, p *detailPage, view apps.ContainerView) error {
 	if !p.CanViewLogs {
 		return nil
 	}
 	p.Search, p.Zone = ui.searchOf(v, view), time.Now().In(ui.opts.Zone).Format("MST")
 	entries, place, err := ui.svc.Apps.Logs(v.Actor, view.ID, p.Search.filter, p.Lines)
 	lines := ui.logLines(entries, p.Search.Text, p.Search.filter.At)
-	p.Log, p.Place = template.HTML(strings.Join(lines, "")), place
+	p.Log, p.LogCursor = template.HTML(strings.Join(lines, "")), place
 	return err
 }
 
@@ -292,7 +292,7 @@ const (
 )
 
 // addPast adds the last changes of a container, and the last events that tell of it.
-func (ui *UI) addPast(v *visit, p *detailPage, view apps.ContainerView) error {
+func (ui *UI) addPast(v *request, p *detailPage, view apps.ContainerView) error {
 	if !p.CanViewLogs { // events may tell what the log does
 		return nil
 	}
@@ -316,7 +316,7 @@ func (ui *UI) addPast(v *visit, p *detailPage, view apps.ContainerView) error {
 }
 
 // containerTrail are the pages above a container's.
-func (ui *UI) containerTrail(v *visit, project string) ([]crumb, error) {
+func (ui *UI) containerTrail(v *request, project string) ([]crumb, error) {
 	view, err := ui.svc.Projects.Get(v.Actor, project)
 	return append(trailOf(view), crumb{view.Title, "/containers/" + project}), err
 }

@@ -25,7 +25,7 @@ func (ui *UI) registerActions(app *fiber.App) {
 }
 
 func (ui *UI) act(action state.Action) handler {
-	return func(v *visit) error {
+	return func(v *request) error {
 		container, err := id(v.Ctx, "container")
 		if err != nil {
 			return err
@@ -49,7 +49,7 @@ func (ui *UI) act(action state.Action) handler {
 
 // showRestart is for those who come from the bar above an app, which has no token to restart it itself. They go back to
 // the app.
-func (ui *UI) showRestart(v *visit) error {
+func (ui *UI) showRestart(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (ui *UI) showRestart(v *visit) error {
 }
 
 // sendState answers a script with the container as it is after an action, or with the action's error.
-func (ui *UI) sendState(v *visit, container string, err error) error {
+func (ui *UI) sendState(v *request, container string, err error) error {
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (ui *UI) sendState(v *visit, container string, err error) error {
 	return v.JSON(ui.liveState(view).in(languageOf(v.Ctx)))
 }
 
-func (ui *UI) showDelete(v *visit) error {
+func (ui *UI) showDelete(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (ui *UI) showDelete(v *visit) error {
 // deleteWait bounds how long a page waits for a container to be gone; the deletion itself goes on.
 const deleteWait = 30 * time.Second
 
-func (ui *UI) delete(v *visit) error {
+func (ui *UI) delete(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
 		return err

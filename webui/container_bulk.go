@@ -57,7 +57,7 @@ var bulkDeleteTemplate = parse("bulk_delete.html")
 func (p bulkDeletePage) Render(w io.Writer) error { return bulkDeleteTemplate.Execute(w, p) }
 
 // bulk asks for an action on the selected containers and says what came of it. A deletion is asked for twice.
-func (ui *UI) bulk(v *visit) error {
+func (ui *UI) bulk(v *request) error {
 	action := state.Action(v.FormValue("action"))
 	back := localPath(v.FormValue("back"), "/")
 	var ids []string
@@ -81,7 +81,7 @@ func (ui *UI) bulk(v *visit) error {
 	return v.Redirect(back)
 }
 
-func (ui *UI) showBulkDelete(v *visit, ids []string, back string) error {
+func (ui *UI) showBulkDelete(v *request, ids []string, back string) error {
 	p := bulkDeletePage{frame: ui.frame(v, "Delete containers"), Back: back}
 	var views []apps.ContainerView
 	for _, id := range ids {

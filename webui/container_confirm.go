@@ -30,7 +30,7 @@ var askTemplate = parse("ask.html")
 func (p askPage) Render(w io.Writer) error { return askTemplate.Execute(w, p) }
 
 // askFirst answers a form that still has its question.
-func (ui *UI) askFirst(v *visit) error {
+func (ui *UI) askFirst(v *request) error {
 	p := askPage{frame: ui.frame(v, "Are you sure?"), Question: v.FormValue(askField), Action: v.Path(),
 		Back: ui.returnTo(v.Ctx)}
 	v.Request().PostArgs().VisitAll(func(name, value []byte) {
@@ -42,7 +42,7 @@ func (ui *UI) askFirst(v *visit) error {
 }
 
 // ask shows the question before what a POST to the same address does.
-func (ui *UI) ask(v *visit, question, back string) error {
+func (ui *UI) ask(v *request, question, back string) error {
 	return render(v.Ctx, fiber.StatusOK, askPage{frame: ui.frame(v, "Are you sure?"),
 		Question: languageOf(v.Ctx).Text(question), Action: v.Path(), Back: back})
 }

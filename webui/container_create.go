@@ -95,7 +95,7 @@ var specTemplate = parse("spec.html")
 func (p specPage) Render(w io.Writer) error { return specTemplate.Execute(w, p) }
 
 // sendBack shows the form again with what is wrong; an error that has its own page is returned.
-func (p specPage) sendBack(v *visit, err error) error {
+func (p specPage) sendBack(v *request, err error) error {
 	status, fields, message, show := formError(v.Ctx, err)
 	if !show {
 		return err
@@ -111,7 +111,7 @@ var errNotAllowed = fault.New(fault.Forbidden, "Your role in this project does n
 	"project.")
 
 // notAllowed says why the visitor has no such right in a project: it may be archived.
-func (ui *UI) notAllowed(v *visit, project string, right auth.Right) error {
+func (ui *UI) notAllowed(v *request, project string, right auth.Right) error {
 	if err := ui.svc.Projects.Refusal(v.Actor, project, right); fault.CodeOf(err) == fault.Forbidden {
 		return err
 	}
@@ -119,7 +119,7 @@ func (ui *UI) notAllowed(v *visit, project string, right auth.Right) error {
 }
 
 // createPage makes the page for somebody who may create containers in the project of the address.
-func (ui *UI) createPage(v *visit) (p specPage, project string, err error) {
+func (ui *UI) createPage(v *request) (p specPage, project string, err error) {
 	if project, err = id(v.Ctx, "project"); err != nil {
 		return p, "", err
 	}
@@ -145,7 +145,7 @@ func (ui *UI) createPage(v *visit) (p specPage, project string, err error) {
 }
 
 // offer adds what the containers of a project can name: its files, data mounts, images and templates.
-func (ui *UI) offer(v *visit, p *specPage, project string) error {
+func (ui *UI) offer(v *request, p *specPage, project string) error {
 	var links, data, images error
 	p.Project = project
 	p.Links, links = ui.fileLinks(v, project)
@@ -154,7 +154,7 @@ func (ui *UI) offer(v *visit, p *specPage, project string) error {
 	return errors.Join(links, data, images, ui.picker(v, p))
 }
 
-func (ui *UI) showCreate(v *visit) error {
+func (ui *UI) showCreate(v *request) error {
 	p, _, err := ui.createPage(v)
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func (ui *UI) showCreate(v *visit) error {
 }
 
 // fill takes the definition over from the template that the address names, if it names one.
-func (ui *UI) fill(v *visit, p *specPage, spec *spec.Spec) error {
+func (ui *UI) fill(v *request, p *specPage, spec *spec.Spec) error {
 	from := v.Query("template")
 	if from == "" {
 		return nil
@@ -181,7 +181,7 @@ func (ui *UI) fill(v *visit, p *specPage, spec *spec.Spec) error {
 }
 
 // showFilled shows the form with a definition, and says at once what of it the project can't have.
-func (ui *UI) showFilled(v *visit, p specPage, spec *spec.Spec) error {
+func (ui *UI) showFilled(v *request, p specPage, spec *spec.Spec) error {
 	p.Fields = ui.specForm(spec, false)
 	var refused *fault.Error
 	if errors.As(ui.svc.Apps.CheckAllowed(p.Project, spec), &refused) {
@@ -193,7 +193,7 @@ func (ui *UI) showFilled(v *visit, p specPage, spec *spec.Spec) error {
 }
 
 // picker offers the templates that the visitor may see, from which refill fills in the form.
-func (ui *UI) picker(v *visit, p *specPage) error {
+func (ui *UI) picker(v *request, p *specPage) error {
 	templates, err := ui.svc.Templates.UsableTemplates(v.Actor)
 	if err != nil || len(templates) == 0 {
 		return err
@@ -209,7 +209,7 @@ func (ui *UI) picker(v *visit, p *specPage) error {
 	return nil
 }
 
-func (ui *UI) create(v *visit) error {
+func (ui *UI) create(v *request) error {
 	p, project, err := ui.createPage(v)
 	if err != nil {
 		return err
@@ -239,7 +239,7 @@ func (ui *UI) create(v *visit) error {
 }
 
 // updatePage makes the page for somebody who may change the container of the address.
-func (ui *UI) updatePage(v *visit) (p specPage, view apps.ContainerView, err error) {
+func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err error) {
 	if view, err = ui.container(v); err != nil {
 		return p, view, err
 	}
@@ -268,7 +268,7 @@ func (ui *UI) updatePage(v *visit) (p specPage, view apps.ContainerView, err err
 	return p, view, err
 }
 
-func (ui *UI) showUpdate(v *visit) error {
+func (ui *UI) showUpdate(v *request) error {
 	p, view, err := ui.updatePage(v)
 	if err != nil {
 		return err
@@ -279,7 +279,7 @@ func (ui *UI) showUpdate(v *visit) error {
 	return ui.showFilled(v, p, &view.Spec)
 }
 
-func (ui *UI) update(v *visit) error {
+func (ui *UI) update(v *request) error {
 	p, view, err := ui.updatePage(v)
 	if err != nil {
 		return err

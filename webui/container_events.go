@@ -34,14 +34,14 @@ func (ui *UI) registerEvents(app *fiber.App) {
 	app.Get(eventsPrefix+":container", byLink(ui.data(ui.events)))
 }
 
-// place is how far a stream has sent a container's log: all before a place of the store, and some lines after it.
-type place struct {
+// logCursor is how far a stream has sent a container's log: all before a place of the store, and some lines after it.
+type logCursor struct {
 	at   uint64
 	sent int
 }
 
-// parsePlace reads "at" or "at.sent", as the page and Last-Event-ID have it.
-func parsePlace(text string) (p place, ok bool) {
+// parseLogCursor reads "at" or "at.sent", as the page and Last-Event-ID have it.
+func parseLogCursor(text string) (p logCursor, ok bool) {
 	at, sent, _ := strings.Cut(text, ".")
 	n, err := strconv.ParseUint(at, 10, 64)
 	if err != nil {
@@ -54,7 +54,7 @@ func parsePlace(text string) (p place, ok bool) {
 	return p, true
 }
 
-func (ui *UI) events(v *visit) error {
+func (ui *UI) events(v *request) error {
 	get := ui.container
 	if asVisitor(v) {
 		get = ui.visited
@@ -73,8 +73,8 @@ func (ui *UI) events(v *visit) error {
 		return ui.follow(v, s)
 	}
 	var known bool
-	if s.place, known = parsePlace(v.Get("Last-Event-ID")); !known {
-		s.place, known = parsePlace(v.Query("place"))
+	if s.place, known = parseLogCursor(v.Get("Last-Event-ID")); !known {
+		s.place, known = parseLogCursor(v.Query("place"))
 	}
 	if !known && view.Rights[auth.ViewLogs] {
 		if _, s.place.at, err = ui.svc.Apps.Logs(v.Actor, view.ID, apps.LogFilter{}, 0); err != nil {
@@ -94,7 +94,7 @@ type containerSource struct {
 	show func(auth.Actor, string) (apps.ContainerView, error)
 	// stateOnly leaves the log out.
 	stateOnly bool
-	place     place
+	place     logCursor
 	state     []byte // the last sent one
 }
 
@@ -169,7 +169,7 @@ func (s *containerSource) sendLog(f *feed) (more bool, err error) {
 			return false, err
 		}
 	}
-	s.place = place{at: next}
+	s.place = logCursor{at: next}
 	return more, nil
 }
 

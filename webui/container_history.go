@@ -53,7 +53,7 @@ var historyTemplate = parse("history.html", "versions.html")
 // Render writes the page.
 func (p historyPage) Render(w io.Writer) error { return historyTemplate.Execute(w, p) }
 
-func (ui *UI) history(v *visit) error {
+func (ui *UI) history(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (ui *UI) history(v *visit) error {
 }
 
 // versionIn is the version that the address names; else the one at a place of the history.
-func versionIn(v *visit, name string, all apps.History, otherwise int) uint64 {
+func versionIn(v *request, name string, all apps.History, otherwise int) uint64 {
 	number, _ := strconv.ParseUint(v.Query(name), 10, 64)
 	if _, there := all.Version(number); there {
 		return number
@@ -136,7 +136,7 @@ func secretInWords(value string, text words) words {
 
 // takeBack fills the form for an update with the version that the address names, if it names one. Nothing is changed
 // before the form is sent, as with any update.
-func (ui *UI) takeBack(v *visit, p *specPage, view *apps.ContainerView) error {
+func (ui *UI) takeBack(v *request, p *specPage, view *apps.ContainerView) error {
 	if v.Query("version") == "" {
 		return nil
 	}

@@ -61,7 +61,7 @@ func (p instancesPage) Render(w io.Writer) error { return instancesTemplate.Exec
 // Render writes the page.
 func (p ownPage) Render(w io.Writer) error { return ownTemplate.Execute(w, p) }
 
-func (ui *UI) instances(v *visit) error {
+func (ui *UI) instances(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
 		return err
@@ -111,12 +111,12 @@ func instanceName(view apps.ContainerView) string {
 }
 
 // instanceTrail are the pages above those about a container's instances.
-func (ui *UI) instanceTrail(v *visit, view apps.ContainerView) ([]crumb, error) {
+func (ui *UI) instanceTrail(v *request, view apps.ContainerView) ([]crumb, error) {
 	trail, err := ui.containerTrail(v, view.Project)
 	return append(trail, crumb{view.Title, "/containers/detail/" + view.App()}), err
 }
 
-func (ui *UI) instancesOf(v *visit) (lister, error) {
+func (ui *UI) instancesOf(v *request) (lister, error) {
 	container, err := id(v.Ctx, "container")
 	q, language := queryOf(v), languageOf(v.Ctx)
 	return func(a auth.Actor) (liveContent, error) {
@@ -133,7 +133,7 @@ func (ui *UI) instancesOf(v *visit) (lister, error) {
 	}, err
 }
 
-func (ui *UI) own(v *visit) error {
+func (ui *UI) own(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err
@@ -159,7 +159,7 @@ func (ui *UI) own(v *visit) error {
 }
 
 func (ui *UI) actOnOwn(action state.Action) handler {
-	return func(v *visit) error {
+	return func(v *request) error {
 		container, err := id(v.Ctx, "container")
 		if err != nil {
 			return err
@@ -183,7 +183,7 @@ func (ui *UI) actOnOwn(action state.Action) handler {
 }
 
 // visited is the address's container as its visitor has it: with the visitor's own instance, if there are such.
-func (ui *UI) visited(v *visit) (apps.ContainerView, error) {
+func (ui *UI) visited(v *request) (apps.ContainerView, error) {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return apps.ContainerView{}, err
@@ -192,4 +192,4 @@ func (ui *UI) visited(v *visit) (apps.ContainerView, error) {
 }
 
 // asVisitor tells whether a script asks for a container as its visitor has it.
-func asVisitor(v *visit) bool { return v.Query("as") == "visitor" }
+func asVisitor(v *request) bool { return v.Query("as") == "visitor" }

@@ -172,7 +172,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 }
 
 // allContainers lists the containers of all projects that an actor may see.
-func (ui *UI) allContainers(v *visit) (lister, error) {
+func (ui *UI) allContainers(v *request) (lister, error) {
 	q, address := queryOf(v), strings.Clone(strings.TrimPrefix(v.Path(), followPrefix))
 	admin := address != "/containerlist/"
 	return func(a auth.Actor) (liveContent, error) {
@@ -185,7 +185,7 @@ func (ui *UI) allContainers(v *visit) (lister, error) {
 }
 
 // shown makes the content of a page that follows the state, and says how it does.
-func shown[T liveContent](v *visit, list func(v *visit) (lister, error)) (c T, f followed, err error) {
+func shown[T liveContent](v *request, list func(v *request) (lister, error)) (c T, f followed, err error) {
 	make, err := list(v)
 	if err != nil {
 		return c, f, err
@@ -198,7 +198,7 @@ func shown[T liveContent](v *visit, list func(v *visit) (lister, error)) (c T, f
 	return made.(T), f, err
 }
 
-func (ui *UI) containerList(v *visit) error {
+func (ui *UI) containerList(v *request) error {
 	table, follow, err := shown[containerTable](v, ui.allContainers)
 	if err != nil {
 		return err
@@ -206,7 +206,7 @@ func (ui *UI) containerList(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, containerListPage{ui.frame(v, "Containers"), table, follow})
 }
 
-func (ui *UI) adminContainers(v *visit) error {
+func (ui *UI) adminContainers(v *request) error {
 	table, follow, err := shown[containerTable](v, ui.allContainers)
 	if err != nil {
 		return err

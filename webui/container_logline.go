@@ -87,7 +87,7 @@ var colourSequence = regexp.MustCompile("\x1b\\[([0-9;]*)m")
 // writeColoured writes a text with the colours that a terminal would show. Backgrounds are left out, so that everything
 // can be read on that of the log.
 func writeColoured(out *strings.Builder, text string) {
-	var now look
+	var now textStyle
 	for text != "" {
 		piece, rest := text, ""
 		next := colourSequence.FindStringSubmatchIndex(text)
@@ -106,13 +106,13 @@ func writeColoured(out *strings.Builder, text string) {
 	}
 }
 
-// look is how a terminal shows text.
-type look struct {
+// textStyle is how a terminal shows text.
+type textStyle struct {
 	colour int // 1 for red to 7 for white, as their bits are red, green and blue; 8 for black, 0 for none
 	bold   bool
 }
 
-func (l *look) class() string {
+func (l *textStyle) class() string {
 	var classes []string
 	if l.colour != 0 {
 		classes = append(classes, "log-colour-"+strconv.Itoa(l.colour))
@@ -125,12 +125,12 @@ func (l *look) class() string {
 
 // set takes over the numbers of a sequence: "select graphic rendition" of ECMA-48, and the longer ways to name colours
 // that came after it.
-func (l *look) set(numbers []string) {
+func (l *textStyle) set(numbers []string) {
 	for i := 0; i < len(numbers); i++ {
 		n, _ := strconv.Atoi(numbers[i]) // none is 0
 		switch {
 		case n == 0:
-			*l = look{}
+			*l = textStyle{}
 		case n == 1 || n == 22:
 			l.bold = n == 1
 		case n == 39:

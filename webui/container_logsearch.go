@@ -61,7 +61,7 @@ var sourceLabels = []choice{{"", "All sources", false}, {"task", "Task", false},
 	{"action", "Action", false},
 	{"proxy", "Proxy", false}, {"object", "Object", false}}
 
-func (ui *UI) searchOf(v *visit, view apps.ContainerView) logSearch {
+func (ui *UI) searchOf(v *request, view apps.ContainerView) logSearch {
 	s := logSearch{filter: logFilter(v.Ctx)}
 	if at := logTime(v.Query("at"), ui.opts.Zone); !at.IsZero() {
 		s.filter.At, s.At = at, at.In(ui.opts.Zone).Format(inputTime)

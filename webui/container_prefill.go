@@ -25,7 +25,7 @@ var chooseTemplate = parse("choose.html")
 func (p choosePage) Render(w io.Writer) error { return chooseTemplate.Execute(w, p) }
 
 // chooseProject leads to the form of a project, with all that the address has for it. Authors of images link here.
-func (ui *UI) chooseProject(v *visit) error {
+func (ui *UI) chooseProject(v *request) error {
 	all, err := ui.svc.Projects.List(v.Actor)
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ func (ui *UI) chooseProject(v *visit) error {
 
 // prefill takes values over into a new definition: those of the container that the address names as from, then those of
 // fields that it names themselves. What can't be read is left out.
-func (ui *UI) prefill(v *visit, p *specPage, def *spec.Spec) error {
+func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 	if from := v.Query("from"); from != "" {
 		original, err := ui.svc.Apps.Container(v.Actor, strings.Clone(from))
 		if err != nil {
@@ -74,7 +74,7 @@ func cut(text string, most int) string { return strings.ToValidUTF8(text[:min(le
 
 // appByName leads to the app whose title makes the name in the address, such as kidney-atlas. Where there are several,
 // or none any more, it shows those that come near.
-func (ui *UI) appByName(v *visit) error {
+func (ui *UI) appByName(v *request) error {
 	name, err := url.PathUnescape(v.Params("name"))
 	if err != nil {
 		return errNoPage

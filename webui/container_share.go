@@ -65,7 +65,7 @@ func (p linksPage) Render(w io.Writer) error { return linksTemplate.Execute(w, p
 func (p newLinkPage) Render(w io.Writer) error { return newLinkTemplate.Execute(w, p) }
 
 // shared looks up the container of the address for somebody who may share its app.
-func (ui *UI) shared(v *visit) (view apps.ContainerView, trail []crumb, err error) {
+func (ui *UI) shared(v *request) (view apps.ContainerView, trail []crumb, err error) {
 	if view, err = ui.container(v); err != nil {
 		return view, nil, err
 	}
@@ -76,7 +76,7 @@ func (ui *UI) shared(v *visit) (view apps.ContainerView, trail []crumb, err erro
 	return view, trail, err
 }
 
-func (ui *UI) links(v *visit) error {
+func (ui *UI) links(v *request) error {
 	view, trail, err := ui.shared(v)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (ui *UI) links(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) linkForm(v *visit) (p formPage, view apps.ContainerView, err error) {
+func (ui *UI) linkForm(v *request) (p formPage, view apps.ContainerView, err error) {
 	view, trail, err := ui.shared(v)
 	if err != nil {
 		return p, view, err
@@ -175,7 +175,7 @@ func linkFields(days int) []field {
 	}}
 }
 
-func (ui *UI) showNewLink(v *visit) error {
+func (ui *UI) showNewLink(v *request) error {
 	p, _, err := ui.linkForm(v)
 	if err != nil {
 		return err
@@ -183,7 +183,7 @@ func (ui *UI) showNewLink(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) newLink(v *visit) error {
+func (ui *UI) newLink(v *request) error {
 	p, view, err := ui.linkForm(v)
 	if err != nil {
 		return err
@@ -215,7 +215,7 @@ func (ui *UI) newLink(v *visit) error {
 	})
 }
 
-func (ui *UI) revokeLink(v *visit) error {
+func (ui *UI) revokeLink(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err

@@ -68,7 +68,7 @@ func (ui *UI) specForm(s *spec.Spec, template bool) []field {
 }
 
 // read takes over into spec what was entered, and keeps it in the fields for another try.
-func (p specPage) read(v *visit, def *spec.Spec) error {
+func (p specPage) read(v *request, def *spec.Spec) error {
 	wrong := make(fault.Fields)
 	for i, f := range spec.Fields {
 		text := strings.Clone(v.FormValue(f.Name))

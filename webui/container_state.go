@@ -155,7 +155,7 @@ func stateSince(c *state.Container) time.Time {
 	return c.StatusAt
 }
 
-func (ui *UI) dynamicDetails(v *visit) error {
+func (ui *UI) dynamicDetails(v *request) error {
 	get := ui.container
 	if asVisitor(v) {
 		get = ui.visited

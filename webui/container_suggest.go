@@ -13,7 +13,7 @@ func (ui *UI) registerTyping(app *fiber.App) {
 }
 
 // findImage tells whether there is an image.
-func (ui *UI) findImage(v *visit) error {
+func (ui *UI) findImage(v *request) error {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return err
@@ -27,7 +27,7 @@ func (ui *UI) findImage(v *visit) error {
 }
 
 // splitCommand gives back a command as the list of arguments that Docker gets.
-func (ui *UI) splitCommand(v *visit) error {
+func (ui *UI) splitCommand(v *request) error {
 	arguments, err := (&spec.Spec{Command: v.FormValue("command")}).Arguments()
 	if err != nil {
 		return v.JSON(fiber.Map{"problem": "A quote in the command isn't closed."})

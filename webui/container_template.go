@@ -124,7 +124,7 @@ func (p templatesPage) Render(w io.Writer) error { return templatesTemplate.Exec
 func (p templatePage) Render(w io.Writer) error { return templateTemplate.Execute(w, p) }
 
 // place reads the project of the address, which is empty for the site.
-func (ui *UI) place(v *visit) (project string, about projects.View, err error) {
+func (ui *UI) place(v *request) (project string, about projects.View, err error) {
 	if v.Params("project") == "" {
 		return "", about, nil
 	}
@@ -144,7 +144,7 @@ func templateTrail(t *templates.TemplateView) []crumb {
 		{"Templates", templatesURL(t.Project)}}
 }
 
-func (ui *UI) templates(v *visit) error {
+func (ui *UI) templates(v *request) error {
 	project, about, err := ui.place(v)
 	if err != nil {
 		return err
@@ -184,7 +184,7 @@ func (ui *UI) templates(v *visit) error {
 }
 
 // template reads the template of the address.
-func (ui *UI) template(v *visit) (t templates.TemplateView, err error) {
+func (ui *UI) template(v *request) (t templates.TemplateView, err error) {
 	of, err := id(v.Ctx, "template")
 	if err != nil {
 		return t, err
@@ -192,7 +192,7 @@ func (ui *UI) template(v *visit) (t templates.TemplateView, err error) {
 	return ui.svc.Templates.Template(v.Actor, of)
 }
 
-func (ui *UI) templateDetail(v *visit) error {
+func (ui *UI) templateDetail(v *request) error {
 	t, err := ui.template(v)
 	if err != nil {
 		return err
@@ -218,7 +218,7 @@ func (ui *UI) templateDetail(v *visit) error {
 }
 
 // templateCreatePage makes the page for somebody who may add templates to the place of the address.
-func (ui *UI) templateCreatePage(v *visit) (p specPage, project string, err error) {
+func (ui *UI) templateCreatePage(v *request) (p specPage, project string, err error) {
 	project, about, err := ui.place(v)
 	if err != nil {
 		return p, "", err
@@ -236,7 +236,7 @@ func (ui *UI) templateCreatePage(v *visit) (p specPage, project string, err erro
 	return p, project, err
 }
 
-func (ui *UI) showTemplateCreate(v *visit) error {
+func (ui *UI) showTemplateCreate(v *request) error {
 	p, _, err := ui.templateCreatePage(v)
 	if err != nil {
 		return err
@@ -250,7 +250,7 @@ func (ui *UI) showTemplateCreate(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) templateCreate(v *visit) error {
+func (ui *UI) templateCreate(v *request) error {
 	p, project, err := ui.templateCreatePage(v)
 	if err != nil {
 		return err
@@ -269,7 +269,7 @@ func (ui *UI) templateCreate(v *visit) error {
 }
 
 // templateUpdatePage makes the page for somebody who may change the template of the address.
-func (ui *UI) templateUpdatePage(v *visit) (p specPage, t templates.TemplateView, err error) {
+func (ui *UI) templateUpdatePage(v *request) (p specPage, t templates.TemplateView, err error) {
 	if t, err = ui.template(v); err != nil {
 		return p, t, err
 	}
@@ -290,7 +290,7 @@ func (ui *UI) templateUpdatePage(v *visit) (p specPage, t templates.TemplateView
 	}, t, err
 }
 
-func (ui *UI) showTemplateUpdate(v *visit) error {
+func (ui *UI) showTemplateUpdate(v *request) error {
 	p, _, err := ui.templateUpdatePage(v)
 	if err != nil {
 		return err
@@ -298,7 +298,7 @@ func (ui *UI) showTemplateUpdate(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) templateUpdate(v *visit) error {
+func (ui *UI) templateUpdate(v *request) error {
 	p, t, err := ui.templateUpdatePage(v)
 	if err != nil {
 		return err
@@ -320,7 +320,7 @@ func (ui *UI) templateUpdate(v *visit) error {
 	return v.Redirect(templateURL(&updated, "detail"))
 }
 
-func (ui *UI) showTemplateDelete(v *visit) error {
+func (ui *UI) showTemplateDelete(v *request) error {
 	t, err := ui.template(v)
 	if err != nil {
 		return err
@@ -335,7 +335,7 @@ func templateQuestion(t *state.Template) string {
 	return "Delete the template " + t.Title + "? This can't be undone. Containers that were made of it stay as they are."
 }
 
-func (ui *UI) templateDelete(v *visit) error {
+func (ui *UI) templateDelete(v *request) error {
 	t, err := ui.template(v)
 	if err != nil {
 		return err
@@ -347,7 +347,7 @@ func (ui *UI) templateDelete(v *visit) error {
 	return v.Redirect(templatesURL(t.Project))
 }
 
-func (ui *UI) templateDuplicate(v *visit) error {
+func (ui *UI) templateDuplicate(v *request) error {
 	t, err := ui.template(v)
 	if err != nil {
 		return err
@@ -359,7 +359,7 @@ func (ui *UI) templateDuplicate(v *visit) error {
 	return ui.showCopy(v, from, made)
 }
 
-func (ui *UI) templateCopy(v *visit) error {
+func (ui *UI) templateCopy(v *request) error {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return err
@@ -374,7 +374,7 @@ func (ui *UI) templateCopy(v *visit) error {
 	return ui.showCopy(v, from, made)
 }
 
-func (ui *UI) showCopy(v *visit, from, made state.Template) error {
+func (ui *UI) showCopy(v *request, from, made state.Template) error {
 	ui.setFlash(v.Ctx, flash{
 		Text: "Template created: '" + made.Title + "' from '" + from.Title + "'.",
 	})

@@ -59,7 +59,7 @@ func (f face) Hue() uint32 {
 }
 
 // picture serves an app's picture, which has another address once it is another one.
-func (ui *UI) picture(v *visit) error {
+func (ui *UI) picture(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ var pictureTemplate = parse("picture.html")
 // Render writes the page.
 func (p picturePage) Render(w io.Writer) error { return pictureTemplate.Execute(w, p) }
 
-func (ui *UI) showPictureForm(v *visit) error {
+func (ui *UI) showPictureForm(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (ui *UI) showPictureForm(v *visit) error {
 	})
 }
 
-func (ui *UI) setPicture(v *visit) error {
+func (ui *UI) setPicture(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func (ui *UI) setPicture(v *visit) error {
 }
 
 // pictureRefused leads back to the form with what is wrong; an error that has its own page is returned.
-func (ui *UI) pictureRefused(v *visit, container string, err error) error {
+func (ui *UI) pictureRefused(v *request, container string, err error) error {
 	_, fields, message, show := formError(v.Ctx, err)
 	if !show {
 		return err
@@ -159,7 +159,7 @@ func (ui *UI) pictureRefused(v *visit, container string, err error) error {
 }
 
 // takePicture has the site's browser look at the app, and shows what came of it.
-func (ui *UI) takePicture(v *visit) error {
+func (ui *UI) takePicture(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err
@@ -171,7 +171,7 @@ func (ui *UI) takePicture(v *visit) error {
 	return v.Redirect("/containers/picture/" + container)
 }
 
-func (ui *UI) removePicture(v *visit) error {
+func (ui *UI) removePicture(v *request) error {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return err

@@ -17,17 +17,17 @@ import (
 	"kiosc/manager/service/apps"
 )
 
-func (ui *UI) registerFigures(app *fiber.App) {
-	app.Get("/containers/ajax/figures/container/:id", ui.data(ui.figuresBy((*apps.Service).ContainerFigures)))
-	app.Get("/containers/ajax/figures/project/:id", ui.data(ui.figuresBy((*apps.Service).ProjectFigures)))
-	app.Get("/containers/ajax/figures/node/:id", ui.data(ui.figuresBy((*apps.Service).NodeFigures)))
+func (ui *UI) registerUsage(app *fiber.App) {
+	app.Get("/containers/ajax/figures/container/:id", ui.data(ui.usageBy((*apps.Service).ContainerUsage)))
+	app.Get("/containers/ajax/figures/project/:id", ui.data(ui.usageBy((*apps.Service).ProjectUsage)))
+	app.Get("/containers/ajax/figures/node/:id", ui.data(ui.usageBy((*apps.Service).NodeUsage)))
 }
 
-// figuresWait bounds how long a page waits for the leader's figures. It gets them later by itself.
-const figuresWait = 300 * time.Millisecond
+// usageTimeout bounds how long a page waits for the leader's figures. It gets them later by itself.
+const usageTimeout = 300 * time.Millisecond
 
-// figuresPart is a page's part with what containers use, and its JSON is how a page brings it up to date.
-type figuresPart struct {
+// usagePart is a page's part with what containers use, and its JSON is how a page brings it up to date.
+type usagePart struct {
 	// Source is where the page gets it anew, and Every how often, in seconds.
 	Source string `json:"-"`
 	Every  int    `json:"every"`
@@ -51,14 +51,14 @@ const (
 	plotHeight = 40
 )
 
-// noFigures is what a page shows before there are any.
-const noFigures = "No data yet."
+// noUsage is what a page shows before there are any.
+const noUsage = "No data yet."
 
-type figuresOf func(s *apps.Service, ctx context.Context, a auth.Actor, id string) (usage.Report, error)
+type usageFunc func(s *apps.Service, ctx context.Context, a auth.Actor, id string) (usage.Report, error)
 
-// figuresBy serves the figures of something.
-func (ui *UI) figuresBy(of figuresOf) handler {
-	return func(v *visit) error {
+// usageBy serves the figures of something.
+func (ui *UI) usageBy(of usageFunc) handler {
+	return func(v *request) error {
 		what, err := id(v.Ctx, "id")
 		if err != nil {
 			return err
@@ -67,25 +67,25 @@ func (ui *UI) figuresBy(of figuresOf) handler {
 		if err != nil {
 			return err
 		}
-		return v.JSON(drawFigures(report).in(languageOf(v.Ctx)))
+		return v.JSON(drawUsage(report).in(languageOf(v.Ctx)))
 	}
 }
 
-// figures is the part for a page; kind is container, project or node.
-func (ui *UI) figures(v *visit, kind, id string, of figuresOf) figuresPart {
-	ctx, cancel := context.WithTimeout(v.UserContext(), figuresWait)
+// usage is the part for a page; kind is container, project or node.
+func (ui *UI) usage(v *request, kind, id string, of usageFunc) usagePart {
+	ctx, cancel := context.WithTimeout(v.UserContext(), usageTimeout)
 	defer cancel()
 	report, err := of(ui.svc.Apps, ctx, v.Actor, id)
 	if err != nil {
 		report = usage.Report{}
 	}
-	part := drawFigures(report)
+	part := drawUsage(report)
 	part.Source = "/containers/ajax/figures/" + kind + "/" + id
 	return part
 }
 
 // in translates what a script shows. Templates translate it by themselves.
-func (f figuresPart) in(l locale.Language) figuresPart {
+func (f usagePart) in(l locale.Language) usagePart {
 	f.Notice = l.Text(f.Notice)
 	for i := range f.Plots {
 		f.Plots[i].Value, f.Plots[i].Note = l.Text(f.Plots[i].Value), l.Text(f.Plots[i].Note)
@@ -93,14 +93,14 @@ func (f figuresPart) in(l locale.Language) figuresPart {
 	return f
 }
 
-func drawFigures(r usage.Report) figuresPart {
+func drawUsage(r usage.Report) usagePart {
 	step := r.Step
 	if step == 0 {
 		step = int(usage.DefaultEvery.Seconds())
 	}
-	part := figuresPart{Every: max(step, 2)}
+	part := usagePart{Every: max(step, 2)}
 	if len(r.Points) == 0 {
-		part.Notice = noFigures
+		part.Notice = noUsage
 	}
 	shown := spanOf(r.Points, step)
 	drawn := shortly(time.Duration(shown*step) * time.Second)

@@ -12,22 +12,22 @@ import (
 	"kiosc/manager/control/usage"
 )
 
-// fakeFigures stands in for figures that come from Docker hosts over minutes.
-type fakeFigures struct {
+// fakeUsage stands in for figures that come from Docker hosts over minutes.
+type fakeUsage struct {
 	mu     sync.Mutex
-	of     usage.Of
+	of     usage.Query
 	report usage.Report
 	err    error
 }
 
-func (f *fakeFigures) Report(_ context.Context, of usage.Of) (usage.Report, error) {
+func (f *fakeUsage) Report(_ context.Context, of usage.Query) (usage.Report, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.of = of
 	return f.report, f.err
 }
 
-func (f *fakeFigures) set(r usage.Report, err error) {
+func (f *fakeUsage) set(r usage.Report, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.report, f.err = r, err
@@ -62,7 +62,7 @@ func TestFiguresArePlotted(t *testing.T) {
 		require.Contains(t, page, text)
 	}
 	require.Contains(t, page, `d="M0 20L40 20L80 1M160 39L200 39L240 10.5"`, "a gap, and the highest at the top")
-	require.Equal(t, usage.Of{Container: c}, s.figures.of)
+	require.Equal(t, usage.Query{Container: c}, s.figures.of)
 
 	var live struct {
 		Every int
@@ -71,7 +71,7 @@ func TestFiguresArePlotted(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(s.get("guest", "/containers/ajax/figures/project/"+s.Project).body),
 		&live))
 	require.Equal(t, 15, live.Every)
-	require.Equal(t, usage.Of{Project: s.Project}, s.figures.of)
+	require.Equal(t, usage.Query{Project: s.Project}, s.figures.of)
 	require.Equal(t, "1.50 CPUs", live.Plots[0].Value)
 	require.Contains(t, s.get("guest", "/containers/"+s.Project).body, "Usage of all containers")
 

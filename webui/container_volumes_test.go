@@ -74,7 +74,7 @@ func TestVolumes_PersonalOnesOnTheAdminPage(t *testing.T) {
 		{"link:class", "w-link-" + link.ID + ".1", &state.LinkRevoked{Container: id, ID: link.ID, At: now}},
 		{"guest", "w-" + s.Users["guest"], &state.UserChanged{ID: s.Users["guest"], Active: new(bool)}},
 	} {
-		s.cluster.stock.Volumes = []wire.StockVolume{
+		s.cluster.stock.Volumes = []wire.DockerVolume{
 			{Name: "personal", Ours: true, Cluster: s.cluster.id, Project: s.Project, Volume: one.volume},
 		}
 		require.False(t, s.removal("volume", "personal", true).Removed, one.owner)

@@ -143,8 +143,8 @@ func FullPages() map[string]interface{ Render(io.Writer) error } {
 			adminFrame: adminFrame{frame: f},
 			Hosts: []hostPart{{Error: "e"}, {
 				ID:           "i",
-				SweepImages:  true,
-				SweepVolumes: true,
+				PruneImages:  true,
+				PruneVolumes: true,
 				Networks: []networkRow{{Ours: true, Project: option{"v", "l"},
 					Users: dockerUsers{[]option{{"v", "l"}, {"", "l"}}, "m"}}},
 				Images: []imageRow{{removableRow: removableRow{CanRemove: true, Note: "n"}}},

@@ -27,7 +27,7 @@ type testSite struct {
 	ui      *webui.UI
 	tasks   fakeTasks
 	cluster fakeCluster
-	figures fakeFigures
+	figures fakeUsage
 	strayed []string // requests that apps have sent outside of themselves
 }
 
@@ -36,7 +36,7 @@ func newSite(t *testing.T) *testSite { return newSiteWith(t, service.Config{}) }
 func newSiteWith(t *testing.T, cfg service.Config) *testSite {
 	t.Parallel()
 	s := &testSite{}
-	cfg.Tasks, cfg.Cluster, cfg.Stocks, cfg.Figures = &s.tasks, &s.cluster, &s.cluster, &s.figures
+	cfg.Tasks, cfg.Cluster, cfg.Resources, cfg.Usage = &s.tasks, &s.cluster, &s.cluster, &s.figures
 	s.Site = managertest.New(t, cfg)
 	s.Fill()
 	var err error
@@ -45,7 +45,7 @@ func newSiteWith(t *testing.T, cfg service.Config) *testSite {
 		Logger:     slog.New(slog.DiscardHandler),
 		Zone:       time.UTC,
 		SameOrigin: proxy.SameOrigin,
-		Strayed: func(container, user,
+		Misrouted: func(container, user,
 			request string) {
 			s.strayed = append(s.strayed, container+" "+user+" "+request)
 		},

@@ -80,8 +80,8 @@ func (ui *UI) fail(c *fiber.Ctx, err error) error {
 		c.Set(fiber.HeaderRetryAfter, service.RetryAfter)
 	}
 	if status == fiber.StatusNotFound || errors.Is(err, errScript) {
-		if app, ok := ui.strayed(c); ok {
-			message = strayedMessage(app, c.Path())
+		if app, ok := ui.misrouted(c); ok {
+			message = misroutedMessage(app, c.Path())
 		}
 	}
 	if c.Locals(languageKey{}) == nil { // an address that no handler has

@@ -87,7 +87,7 @@ type feed struct {
 
 // follow answers a request with a feed. HEAD tells whether there would be one, which a browser doesn't tell its
 // scripts.
-func (ui *UI) follow(v *visit, from source) error {
+func (ui *UI) follow(v *request, from source) error {
 	if v.Method() == fiber.MethodHead {
 		return v.SendStatus(fiber.StatusNoContent)
 	}

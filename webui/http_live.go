@@ -97,7 +97,7 @@ type followed struct {
 	Rows []template.HTML
 }
 
-func followedBy(v *visit, c liveContent) (followed, error) {
+func followedBy(v *request, c liveContent) (followed, error) {
 	d, err := drawContent(languageOf(v.Ctx), c)
 	f := followed{Address: followPrefix + strings.Clone(v.OriginalURL()), Seen: d.all}
 	for _, key := range d.Order {
@@ -107,8 +107,8 @@ func followedBy(v *visit, c liveContent) (followed, error) {
 }
 
 // registerFollowed adds the events of the page at a path.
-func (ui *UI) registerFollowed(app *fiber.App, path string, list func(v *visit) (lister, error)) {
-	app.Get(followPrefix+path, ui.data(func(v *visit) error {
+func (ui *UI) registerFollowed(app *fiber.App, path string, list func(v *request) (lister, error)) {
+	app.Get(followPrefix+path, ui.data(func(v *request) error {
 		make, err := list(v)
 		if err != nil {
 			return err

@@ -31,8 +31,8 @@ const maxReturn = 32 << 10
 const contentPolicy = "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; " +
 	"frame-ancestors 'none'; form-action 'self'"
 
-// visit is one request of somebody who is logged in.
-type visit struct {
+// request is one request of somebody who is logged in.
+type request struct {
 	*fiber.Ctx
 	Actor auth.Actor
 	// Session is the secret in the cookie.
@@ -40,7 +40,7 @@ type visit struct {
 }
 
 // handler answers a visit. An error becomes an error page, or JSON for a script.
-type handler func(v *visit) error
+type handler func(v *request) error
 
 type languageKey struct{}
 
@@ -136,7 +136,7 @@ func (ui *UI) uploading(h handler) fiber.Handler {
 		if err == nil && !wantsJSON(c) {
 			err = refuseScripts(c)
 		}
-		var v *visit
+		var v *request
 		if err == nil {
 			ui.catchUp(c)
 			v, err = ui.visitor(c)
@@ -153,7 +153,7 @@ func (ui *UI) uploading(h handler) fiber.Handler {
 }
 
 // checkToken checks the CSRF token of a form with files, by the fields that came before the first of them.
-func (v *visit) checkToken(fields map[string]string) error {
+func (v *request) checkToken(fields map[string]string) error {
 	token := v.Get("X-CSRF-Token")
 	if token == "" {
 		token = fields["csrf_token"]
@@ -165,15 +165,15 @@ func (v *visit) checkToken(fields map[string]string) error {
 }
 
 // visitor finds out who asks.
-func (ui *UI) visitor(c *fiber.Ctx) (*visit, error) {
+func (ui *UI) visitor(c *fiber.Ctx) (*request, error) {
 	if c.Locals(byLinkKey{}) != nil {
 		return ui.visitorOf(c, c.Params("container"))
 	}
 	return ui.loggedIn(c)
 }
 
-func (ui *UI) loggedIn(c *fiber.Ctx) (*visit, error) {
-	v := &visit{Ctx: c, Session: strings.Clone(ui.cookie(c, SessionCookie))}
+func (ui *UI) loggedIn(c *fiber.Ctx) (*request, error) {
+	v := &request{Ctx: c, Session: strings.Clone(ui.cookie(c, SessionCookie))}
 	var err error
 	v.Actor, err = ui.svc.People.BySession(v.Session)
 	v.Actor = v.Actor.From(clientAddress(c))
@@ -182,7 +182,7 @@ func (ui *UI) loggedIn(c *fiber.Ctx) (*visit, error) {
 }
 
 // visit finds out who asks, and checks the CSRF token of a POST.
-func (ui *UI) visit(c *fiber.Ctx) (*visit, error) {
+func (ui *UI) visit(c *fiber.Ctx) (*request, error) {
 	v, err := ui.visitor(c)
 	if err != nil {
 		return nil, err
@@ -316,7 +316,7 @@ func id(c *fiber.Ctx, name string) (string, error) {
 }
 
 // container looks up the container of the address for the visitor.
-func (ui *UI) container(v *visit) (apps.ContainerView, error) {
+func (ui *UI) container(v *request) (apps.ContainerView, error) {
 	container, err := id(v.Ctx, "container")
 	if err != nil {
 		return apps.ContainerView{}, err

@@ -20,14 +20,14 @@ var moved = map[string]string{
 
 func (ui *UI) registerMoved(app *fiber.App) {
 	for from, to := range moved {
-		app.Get(from, ui.page(func(v *visit) error { return v.Redirect(pathWith(v, to)) }))
+		app.Get(from, ui.page(func(v *request) error { return v.Redirect(pathWith(v, to)) }))
 	}
 }
 
 // buttonOn answers an address that was typed in, linked to or kept as a bookmark, but changes something: it leads to
 // the page that has the button for it.
 func (ui *UI) buttonOn(page string) handler {
-	return func(v *visit) error {
+	return func(v *request) error {
 		ui.setFlash(v.Ctx, flash{Bad: true, Text: "Nothing was changed: a link cannot do that. Use the button on " +
 			"this page."})
 		return v.Redirect(pathWith(v, page))
@@ -35,7 +35,7 @@ func (ui *UI) buttonOn(page string) handler {
 }
 
 // pathWith puts the parameters of a request's address into a path.
-func pathWith(v *visit, path string) string {
+func pathWith(v *request, path string) string {
 	for _, name := range v.Route().Params {
 		path = strings.ReplaceAll(path, ":"+name, v.Params(name))
 	}

@@ -44,7 +44,7 @@ var manualTemplate = parse("manual.html")
 // Render writes the page.
 func (p manualPage) Render(w io.Writer) error { return manualTemplate.Execute(w, p) }
 
-func (ui *UI) manual(v *visit) error {
+func (ui *UI) manual(v *request) error {
 	name := v.Params("page", manualPages[0].name)
 	source, err := docs.Pages.ReadFile(name + ".md")
 	if err != nil {

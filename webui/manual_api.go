@@ -15,7 +15,7 @@ import (
 func (ui *UI) registerAPIDocs(app *fiber.App) {
 	if ui.opts.OpenAPI != nil {
 		read := sync.OnceValues(func() (apiPage, error) { return readOpenAPI(ui.opts.OpenAPI()) })
-		app.Get("/api/docs/", ui.page(func(v *visit) error {
+		app.Get("/api/docs/", ui.page(func(v *request) error {
 			p, err := read()
 			if err != nil {
 				return err

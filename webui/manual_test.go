@@ -49,7 +49,7 @@ func TestTheManualsLinksLeadSomewhere(t *testing.T) {
 }
 
 func TestTheSiteHasALookOfItsOwn(t *testing.T) {
-	s := newSiteWith(t, service.Config{Site: service.Settings{Look: site.Look{
+	s := newSiteWith(t, service.Config{Site: service.Settings{Branding: site.Branding{
 		Name:      "Apps of <Institute>",
 		LoginText: "Use your account of the hospital.",
 		Support:   "mailto:help@example.org",

@@ -130,8 +130,8 @@ type frame struct {
 	Assets *assets
 	// Stale says that what the page shows may be out of date.
 	Stale bool
-	// Look is what the institute shows, and Announcements what its administrators say.
-	Look          site.Look
+	// Branding is what the institute shows, and Announcements what its administrators say.
+	Branding      site.Branding
 	Announcements []notices.Announcement
 	// Neutral leaves out what tells whose site this is, for those who review an app.
 	Neutral bool
@@ -140,12 +140,12 @@ type frame struct {
 func (f frame) language() locale.Language { return cmp.Or(f.Language, locale.English) }
 
 // frame is that of a page with a title of Kiosc's own, in English.
-func (ui *UI) frame(v *visit, title string) frame {
+func (ui *UI) frame(v *request, title string) frame {
 	return ui.frameAbout(v, languageOf(v.Ctx).Text(title))
 }
 
 // frameAbout is that of a page whose title is a name, which stays as it is.
-func (ui *UI) frameAbout(v *visit, name string) frame {
+func (ui *UI) frameAbout(v *request, name string) frame {
 	if v.Actor.App != "" { // who has come by a link has no account and sees no other page
 		f := ui.frameFor(v.Ctx, auth.Actor{}, name)
 		f.CSRF, f.Neutral = auth.CSRFToken(v.Session), state.CameForReview(v.Actor.User.Name)
@@ -174,7 +174,7 @@ func (ui *UI) frameFor(c *fiber.Ctx, a auth.Actor, title string) frame {
 		ui.opts.Logger.Error("announcements can't be read", "error", err)
 	}
 	return frame{Language: languageOf(c), Title: title, Version: ui.opts.Version, Assets: ui.assets,
-		Look: ui.svc.Site.Look(), Announcements: announced, Stale: ui.svc.Site.Stale()}
+		Branding: ui.svc.Site.Branding(), Announcements: announced, Stale: ui.svc.Site.Stale()}
 }
 
 // render sends a page. It is made whole first, so that a fault in it becomes an error page.

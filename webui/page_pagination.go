@@ -32,7 +32,7 @@ type listQuery struct {
 	page       int
 }
 
-func queryOf(v *visit) listQuery {
+func queryOf(v *request) listQuery {
 	return listQuery{strings.Clone(strings.TrimSpace(v.Query("find"))), strings.Clone(v.Query("sort")),
 		v.QueryInt("page", 1)}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // qrCode draws the address of an app as a QR code, for talks and posters.
-func (ui *UI) qrCode(v *visit) error {
+func (ui *UI) qrCode(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 // refill shows the form again with the template that was chosen in it. What somebody has typed stays: a field is filled
 // in only where it still has the value of start, with which the form began, or that of the template chosen before. kept
 // are fields that are never filled in.
-func (ui *UI) refill(v *visit, p specPage, start *spec.Spec, kept ...string) error {
+func (ui *UI) refill(v *request, p specPage, start *spec.Spec, kept ...string) error {
 	chosen, err := ui.svc.Templates.Template(v.Actor, strings.Clone(v.FormValue("picked")))
 	if err != nil {
 		return p.sendBackAs(v, start, "Choose a template first.")
@@ -43,7 +43,7 @@ func (ui *UI) refill(v *visit, p specPage, start *spec.Spec, kept ...string) err
 }
 
 // sendBackAs shows what was entered again, with a message.
-func (p specPage) sendBackAs(v *visit, start *spec.Spec, message string) error {
+func (p specPage) sendBackAs(v *request, start *spec.Spec, message string) error {
 	spec := *start
 	_ = p.read(v, &spec) // what is wrong with it is told when it is sent
 	p.Error = message

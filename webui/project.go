@@ -213,7 +213,7 @@ func (p projectPage) Render(w io.Writer) error { return projectTemplate.Execute(
 
 // projects lists the projects. Who can do no more in them than open apps, and asks for no list in particular, gets
 // those; administrators of a site without any get its first steps.
-func (ui *UI) projects(v *visit) error {
+func (ui *UI) projects(v *request) error {
 	list, follow, err := shown[projectList](v, ui.allProjects)
 	if err != nil {
 		return err
@@ -230,7 +230,7 @@ func (ui *UI) projects(v *visit) error {
 }
 
 // allProjects lists the projects that an actor may see.
-func (ui *UI) allProjects(*visit) (lister, error) {
+func (ui *UI) allProjects(*request) (lister, error) {
 	return func(a auth.Actor) (liveContent, error) {
 		projects, err := ui.svc.Projects.List(a)
 		return projectList{Rows: rowsOf(projects, 0)}, err
@@ -238,7 +238,7 @@ func (ui *UI) allProjects(*visit) (lister, error) {
 }
 
 // inProject lists what is in the category of the address, or counts the containers of the project.
-func (ui *UI) inProject(v *visit) (lister, error) {
+func (ui *UI) inProject(v *request) (lister, error) {
 	project, err := id(v.Ctx, "project")
 	return func(a auth.Actor) (liveContent, error) {
 		view, err := ui.svc.Projects.Get(a, project)
@@ -255,7 +255,7 @@ func (ui *UI) inProject(v *visit) (lister, error) {
 }
 
 // viewed is the project of the address.
-func (ui *UI) viewed(v *visit) (view projects.View, err error) {
+func (ui *UI) viewed(v *request) (view projects.View, err error) {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return view, err
@@ -264,7 +264,7 @@ func (ui *UI) viewed(v *visit) (view projects.View, err error) {
 }
 
 // viewedFor is the project of the address for a page that only those with a right see.
-func (ui *UI) viewedFor(v *visit, right auth.Right) (view projects.View, err error) {
+func (ui *UI) viewedFor(v *request, right auth.Right) (view projects.View, err error) {
 	view, err = ui.viewed(v)
 	if err == nil && !view.Rights[right] {
 		err = ui.notAllowed(v, view.ID, right)
@@ -272,7 +272,7 @@ func (ui *UI) viewedFor(v *visit, right auth.Right) (view projects.View, err err
 	return view, err
 }
 
-func (ui *UI) project(v *visit) error {
+func (ui *UI) project(v *request) error {
 	view, err := ui.viewed(v)
 	if err != nil {
 		return err

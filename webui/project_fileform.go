@@ -43,7 +43,7 @@ func metaFields(in files.Input) []field {
 }
 
 // folderChoice is the field for the folder that something is in. What is in the folder without is no choice.
-func (ui *UI) folderChoice(v *visit, project, chosen, without string) (field, error) {
+func (ui *UI) folderChoice(v *request, project, chosen, without string) (field, error) {
 	folders, _, err := ui.svc.Files.All(v.Actor, project)
 	f := field{Name: "folder", Label: "Folder", Kind: "select", Value: chosen, Names: true,
 		Options: []option{{"", "/"}}}
@@ -60,7 +60,7 @@ func (ui *UI) folderChoice(v *visit, project, chosen, without string) (field, er
 }
 
 // sendBack shows the form again with what is wrong; an error that has its own page is returned.
-func (p fileForm) sendBack(v *visit, err error) error {
+func (p fileForm) sendBack(v *request, err error) error {
 	status, fields, message, show := formError(v.Ctx, err)
 	if !show {
 		return err
@@ -85,7 +85,7 @@ func (p fileForm) read(value func(name string) string) (in files.Input) {
 	return in
 }
 
-func (ui *UI) addFolderForm(v *visit) (fileForm, files.View, error) {
+func (ui *UI) addFolderForm(v *request) (fileForm, files.View, error) {
 	view, err := ui.filesView(v)
 	if err == nil && !view.CanAdd {
 		err = errNotAllowed
@@ -103,7 +103,7 @@ func (ui *UI) addFolderForm(v *visit) (fileForm, files.View, error) {
 	}, view, nil
 }
 
-func (ui *UI) showAddFolder(v *visit) error {
+func (ui *UI) showAddFolder(v *request) error {
 	p, _, err := ui.addFolderForm(v)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (ui *UI) showAddFolder(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) addFolder(v *visit) error {
+func (ui *UI) addFolder(v *request) error {
 	p, view, err := ui.addFolderForm(v)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (ui *UI) addFolder(v *visit) error {
 	return v.Redirect(p.Cancel)
 }
 
-func (ui *UI) changeFolderForm(v *visit) (p fileForm, d files.FolderView, err error) {
+func (ui *UI) changeFolderForm(v *request) (p fileForm, d files.FolderView, err error) {
 	item, err := id(v.Ctx, "item")
 	if err != nil {
 		return p, d, err
@@ -150,7 +150,7 @@ func (ui *UI) changeFolderForm(v *visit) (p fileForm, d files.FolderView, err er
 	return p, d, err
 }
 
-func (ui *UI) showChangeFolder(v *visit) error {
+func (ui *UI) showChangeFolder(v *request) error {
 	p, _, err := ui.changeFolderForm(v)
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (ui *UI) showChangeFolder(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) changeFolder(v *visit) error {
+func (ui *UI) changeFolder(v *request) error {
 	p, d, err := ui.changeFolderForm(v)
 	if err != nil {
 		return err
@@ -171,7 +171,7 @@ func (ui *UI) changeFolder(v *visit) error {
 	return v.Redirect(folderURL(d.Project, in.Folder))
 }
 
-func (ui *UI) changeFileForm(v *visit) (p fileForm, f files.FileView, err error) {
+func (ui *UI) changeFileForm(v *request) (p fileForm, f files.FileView, err error) {
 	item, err := id(v.Ctx, "item")
 	if err != nil {
 		return p, f, err
@@ -197,7 +197,7 @@ func (ui *UI) changeFileForm(v *visit) (p fileForm, f files.FileView, err error)
 }
 
 // fileInPlace looks up a file that the visitor may change, with the folder that it is in.
-func (ui *UI) fileInPlace(v *visit, item string) (f files.FileView, view files.View, err error) {
+func (ui *UI) fileInPlace(v *request, item string) (f files.FileView, view files.View, err error) {
 	if f, err = ui.svc.Files.Get(v.Actor, item); err != nil {
 		return f, view, err
 	}
@@ -212,7 +212,7 @@ func (ui *UI) fileInPlace(v *visit, item string) (f files.FileView, view files.V
 	return f, view, err
 }
 
-func (ui *UI) showChangeFile(v *visit) error {
+func (ui *UI) showChangeFile(v *request) error {
 	p, _, err := ui.changeFileForm(v)
 	if err != nil {
 		return err
@@ -221,7 +221,7 @@ func (ui *UI) showChangeFile(v *visit) error {
 }
 
 // changeFile changes what is told of a file, and its content where one was chosen.
-func (ui *UI) changeFile(v *visit) error {
+func (ui *UI) changeFile(v *request) error {
 	p, f, err := ui.changeFileForm(v)
 	if err != nil {
 		return err
@@ -249,7 +249,7 @@ func (ui *UI) changeFile(v *visit) error {
 }
 
 // replacement reads the form, and new content for the file if there is any. The upload is the caller's to close.
-func (ui *UI) replacement(v *visit, file string) (up *files.Upload, fields map[string]string, err error) {
+func (ui *UI) replacement(v *request, file string) (up *files.Upload, fields map[string]string, err error) {
 	if !incoming.IsForm(v.Ctx) {
 		return nil, nil, fiber.NewError(fiber.StatusUnsupportedMediaType, "The form can't be read.")
 	}
@@ -295,7 +295,7 @@ var deleteFolderTemplate = parse("folder_delete.html")
 // Render writes the page.
 func (p deleteFolderPage) Render(w io.Writer) error { return deleteFolderTemplate.Execute(w, p) }
 
-func (ui *UI) showDeleteFile(v *visit) error {
+func (ui *UI) showDeleteFile(v *request) error {
 	item, err := id(v.Ctx, "item")
 	if err != nil {
 		return err
@@ -312,7 +312,7 @@ func fileQuestion(name string) string {
 		"its next start."
 }
 
-func (ui *UI) deleteFile(v *visit) error {
+func (ui *UI) deleteFile(v *request) error {
 	item, err := id(v.Ctx, "item")
 	if err != nil {
 		return err
@@ -328,7 +328,7 @@ func (ui *UI) deleteFile(v *visit) error {
 	return v.Redirect(folderURL(f.Project, f.Folder))
 }
 
-func (ui *UI) showDeleteFolder(v *visit) error {
+func (ui *UI) showDeleteFolder(v *request) error {
 	item, err := id(v.Ctx, "item")
 	if err != nil {
 		return err
@@ -357,7 +357,7 @@ func (ui *UI) showDeleteFolder(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) deleteFolder(v *visit) error {
+func (ui *UI) deleteFolder(v *request) error {
 	item, err := id(v.Ctx, "item")
 	if err != nil {
 		return err

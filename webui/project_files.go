@@ -67,7 +67,7 @@ var filesTemplate = parse("files.html")
 // Render writes the page.
 func (p filesPage) Render(w io.Writer) error { return filesTemplate.Execute(w, p) }
 
-func (ui *UI) files(v *visit) error {
+func (ui *UI) files(v *request) error {
 	view, err := ui.filesView(v)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (ui *UI) files(v *visit) error {
 }
 
 // filesView looks up the folder of the address, or the top of the project.
-func (ui *UI) filesView(v *visit) (files.View, error) {
+func (ui *UI) filesView(v *request) (files.View, error) {
 	if v.Params("folder") == "" {
 		project, err := id(v.Ctx, "project")
 		if err != nil {
@@ -169,7 +169,7 @@ func downloadURL(f *state.File) string {
 }
 
 // download sends a file. A browser saves it and never shows it, since it would be a page of Kiosc's own then.
-func (ui *UI) download(v *visit) error {
+func (ui *UI) download(v *request) error {
 	item, err := id(v.Ctx, "item")
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (ui *UI) download(v *visit) error {
 }
 
 // upload takes the files of a form into a folder.
-func (ui *UI) upload(v *visit) error {
+func (ui *UI) upload(v *request) error {
 	project, folder := v.Params("project"), ""
 	if v.Params("folder") != "" {
 		id, err := id(v.Ctx, "folder")
@@ -231,7 +231,7 @@ func (ui *UI) upload(v *visit) error {
 	return v.Redirect(folderURL(project, folder))
 }
 
-func (ui *UI) take(v *visit, project, folder string, f incoming.File) error {
+func (ui *UI) take(v *request, project, folder string, f incoming.File) error {
 	up, err := ui.svc.Files.BeginUpload(v.UserContext(), v.Actor, project)
 	if err != nil {
 		return err
@@ -261,7 +261,7 @@ func named(file string, err error) error {
 }
 
 // fileLinks are the links by which containers of a project fetch its files, for the form with their command.
-func (ui *UI) fileLinks(v *visit, project string) (links []option, err error) {
+func (ui *UI) fileLinks(v *request, project string) (links []option, err error) {
 	all, err := ui.svc.Files.Links(v.Actor, project)
 	for _, l := range all {
 		links = append(links, option{l.URL, l.Label})

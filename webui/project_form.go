@@ -76,7 +76,7 @@ func projectFields(kind state.Type, categories []option, existing, superuser, li
 var kinds = []option{{string(state.TypeProject), "project: has containers"},
 	{string(state.TypeCategory), "category: has projects and other categories"}}
 
-func (ui *UI) createProjectPage(v *visit) (p formPage, parent string, err error) {
+func (ui *UI) createProjectPage(v *request) (p formPage, parent string, err error) {
 	p = formPage{
 		frame:  ui.frame(v, "Create project or category"),
 		Trail:  []crumb{{words("Projects"), "/"}},
@@ -126,7 +126,7 @@ func (ui *UI) createProjectPage(v *visit) (p formPage, parent string, err error)
 	return p, parent, nil
 }
 
-func (ui *UI) showCreateProject(v *visit) error {
+func (ui *UI) showCreateProject(v *request) error {
 	p, _, err := ui.createProjectPage(v)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (p *formPage) projectInput() projects.Input {
 	return projects.Input{Title: &title, Description: &description, Readme: &readme, PublicAccess: &public}
 }
 
-func (ui *UI) createProject(v *visit) error {
+func (ui *UI) createProject(v *request) error {
 	p, parent, err := ui.createProjectPage(v)
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func (ui *UI) createProject(v *visit) error {
 	return v.Redirect("/project/" + made.ID)
 }
 
-func (ui *UI) updateProjectPage(v *visit) (p formPage, view projects.View, err error) {
+func (ui *UI) updateProjectPage(v *request) (p formPage, view projects.View, err error) {
 	view, err = ui.viewedFor(v, auth.UpdateProject)
 	if err != nil {
 		return p, view, err
@@ -202,7 +202,7 @@ func (ui *UI) updateProjectPage(v *visit) (p formPage, view projects.View, err e
 
 // categoriesFor are the categories that the visitor may move a project to, and where it is; none where there is no
 // other.
-func (ui *UI) categoriesFor(v *visit, view projects.View) (choices []option, err error) {
+func (ui *UI) categoriesFor(v *request, view projects.View) (choices []option, err error) {
 	all, err := ui.svc.Projects.List(v.Actor)
 	if err != nil {
 		return nil, err
@@ -226,7 +226,7 @@ func (ui *UI) categoriesFor(v *visit, view projects.View) (choices []option, err
 	return choices, nil
 }
 
-func (ui *UI) showUpdateProject(v *visit) error {
+func (ui *UI) showUpdateProject(v *request) error {
 	p, _, err := ui.updateProjectPage(v)
 	if err != nil {
 		return err
@@ -234,7 +234,7 @@ func (ui *UI) showUpdateProject(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) updateProject(v *visit) error {
+func (ui *UI) updateProject(v *request) error {
 	p, view, err := ui.updateProjectPage(v)
 	if err != nil {
 		return err
@@ -262,7 +262,7 @@ func (ui *UI) updateProject(v *visit) error {
 	return v.Redirect("/project/" + view.ID)
 }
 
-func (ui *UI) archiveProject(v *visit) error {
+func (ui *UI) archiveProject(v *request) error {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return err
@@ -280,7 +280,7 @@ func (ui *UI) archiveProject(v *visit) error {
 	return v.Redirect("/project/" + project)
 }
 
-func (ui *UI) deleteProjectPage(v *visit) (p formPage, view projects.View, err error) {
+func (ui *UI) deleteProjectPage(v *request) (p formPage, view projects.View, err error) {
 	view, err = ui.viewedFor(v, auth.DeleteProject)
 	if err != nil {
 		return p, view, err
@@ -320,7 +320,7 @@ func (ui *UI) deleteProjectPage(v *visit) (p formPage, view projects.View, err e
 	return p, view, nil
 }
 
-func (ui *UI) showDeleteProject(v *visit) error {
+func (ui *UI) showDeleteProject(v *request) error {
 	p, _, err := ui.deleteProjectPage(v)
 	if err != nil {
 		return err
@@ -328,7 +328,7 @@ func (ui *UI) showDeleteProject(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) deleteProject(v *visit) error {
+func (ui *UI) deleteProject(v *request) error {
 	p, view, err := ui.deleteProjectPage(v)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ type inviteRow struct {
 	Role              state.Role
 }
 
-func (ui *UI) inviteRows(v *visit, project string) (rows []inviteRow, err error) {
+func (ui *UI) inviteRows(v *request, project string) (rows []inviteRow, err error) {
 	invites, err := ui.svc.Projects.Invites(v.Actor, project)
 	for _, i := range invites {
 		rows = append(rows, inviteRow{i.ID, i.Email, i.Issuer, ui.date(i.ExpiresAt), i.Role})
@@ -75,7 +75,7 @@ func (p inviteShownPage) Render(w io.Writer) error { return inviteShownTemplate.
 // Render writes the page.
 func (p acceptPage) Render(w io.Writer) error { return acceptTemplate.Execute(w, p) }
 
-func (ui *UI) invitePage(v *visit) (p formPage, view projects.View, err error) {
+func (ui *UI) invitePage(v *request) (p formPage, view projects.View, err error) {
 	view, err = ui.viewedFor(v, auth.Invite)
 	if err != nil {
 		return p, view, err
@@ -104,7 +104,7 @@ func (ui *UI) invitePage(v *visit) (p formPage, view projects.View, err error) {
 	return p, view, nil
 }
 
-func (ui *UI) showInvite(v *visit) error {
+func (ui *UI) showInvite(v *request) error {
 	p, _, err := ui.invitePage(v)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (ui *UI) showInvite(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) invite(v *visit) error {
+func (ui *UI) invite(v *request) error {
 	p, view, err := ui.invitePage(v)
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func (ui *UI) invite(v *visit) error {
 }
 
 // showLink sends an invite's link, or shows it, once.
-func (ui *UI) showLink(v *visit, i state.Invite, secret string) error {
+func (ui *UI) showLink(v *request, i state.Invite, secret string) error {
 	link := cmp.Or(ui.opts.Site, v.BaseURL()) + projects.InvitePath + secret
 	sent, problem, err := ui.svc.Projects.MailInvite(v.UserContext(), v.Actor, i, link)
 	if err != nil {
@@ -147,7 +147,7 @@ func (ui *UI) showLink(v *visit, i state.Invite, secret string) error {
 	})
 }
 
-func (ui *UI) revokeInvite(v *visit) error {
+func (ui *UI) revokeInvite(v *request) error {
 	invite, err := id(v.Ctx, "invite")
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func (ui *UI) revokeInvite(v *visit) error {
 	return v.Redirect("/project/members/" + i.Project)
 }
 
-func (ui *UI) resendInvite(v *visit) error {
+func (ui *UI) resendInvite(v *request) error {
 	invite, err := id(v.Ctx, "invite")
 	if err != nil {
 		return err
@@ -213,7 +213,7 @@ func (ui *UI) showAccept(c *fiber.Ctx) error {
 	return render(c, fiber.StatusOK, p)
 }
 
-func (ui *UI) accept(v *visit) error {
+func (ui *UI) accept(v *request) error {
 	i, err := ui.svc.Projects.AcceptInvite(v.UserContext(), v.Actor, v.Params("secret"))
 	if err != nil {
 		return err

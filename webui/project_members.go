@@ -74,7 +74,7 @@ func givable(view projects.View) (roles []state.Role) {
 	return roles
 }
 
-func (ui *UI) membersPage(v *visit) (p membersPage, view projects.View, err error) {
+func (ui *UI) membersPage(v *request) (p membersPage, view projects.View, err error) {
 	view, err = ui.viewedFor(v, auth.ViewMembers)
 	if err != nil {
 		return p, view, err
@@ -139,7 +139,7 @@ func rowOfMember(m state.Member, a auth.Actor, canUpdate bool, roles []state.Rol
 }
 
 // newMember makes the fields with which somebody is added who has no role of their own yet.
-func (ui *UI) newMember(v *visit, members []state.Member, roles []state.Role) (user, role field, err error) {
+func (ui *UI) newMember(v *request, members []state.Member, roles []state.Role) (user, role field, err error) {
 	had := make(map[string]bool)
 	for _, m := range members {
 		had[m.User.ID] = m.Own != nil
@@ -165,7 +165,7 @@ func nameOf(u people.FoundUser) string {
 	return u.FullName + " (" + u.Name + ")"
 }
 
-func (ui *UI) members(v *visit) error {
+func (ui *UI) members(v *request) error {
 	p, _, err := ui.membersPage(v)
 	if err != nil {
 		return err
@@ -174,7 +174,7 @@ func (ui *UI) members(v *visit) error {
 }
 
 // refusedMember shows the members with what was wrong.
-func (ui *UI) refusedMember(v *visit, refused error) error {
+func (ui *UI) refusedMember(v *request, refused error) error {
 	status, fields, message, show := formError(v.Ctx, refused)
 	if !show {
 		return refused
@@ -195,7 +195,7 @@ func (ui *UI) refusedMember(v *visit, refused error) error {
 	return render(v.Ctx, status, p)
 }
 
-func (ui *UI) setRole(v *visit) error {
+func (ui *UI) setRole(v *request) error {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return err
@@ -215,7 +215,7 @@ func (ui *UI) setRole(v *visit) error {
 	return v.Redirect("/project/members/" + project)
 }
 
-func (ui *UI) removeRole(v *visit) error {
+func (ui *UI) removeRole(v *request) error {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return err
@@ -227,7 +227,7 @@ func (ui *UI) removeRole(v *visit) error {
 	return v.Redirect("/project/members/" + project)
 }
 
-func (ui *UI) leave(v *visit) error {
+func (ui *UI) leave(v *request) error {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return err
@@ -239,7 +239,7 @@ func (ui *UI) leave(v *visit) error {
 	return v.Redirect("/")
 }
 
-func (ui *UI) transferPage(v *visit) (p formPage, view projects.View, err error) {
+func (ui *UI) transferPage(v *request) (p formPage, view projects.View, err error) {
 	view, err = ui.viewedFor(v, auth.UpdateOwner)
 	if err != nil {
 		return p, view, err
@@ -294,7 +294,7 @@ func formerOwner(m state.Member) field {
 	return f
 }
 
-func (ui *UI) showTransfer(v *visit) error {
+func (ui *UI) showTransfer(v *request) error {
 	p, _, err := ui.transferPage(v)
 	if err != nil {
 		return err
@@ -302,7 +302,7 @@ func (ui *UI) showTransfer(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) transfer(v *visit) error {
+func (ui *UI) transfer(v *request) error {
 	p, view, err := ui.transferPage(v)
 	if err != nil {
 		return err

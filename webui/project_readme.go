@@ -27,7 +27,7 @@ func readmeOf(text string) readmeView {
 }
 
 // previewReadme renders a readme that is being edited, as the project's page will show it.
-func (ui *UI) previewReadme(v *visit) error {
+func (ui *UI) previewReadme(v *request) error {
 	text := v.FormValue("readme")
 	if len(text) > state.MaxReadme {
 		return fault.New(fault.Invalid, "The readme is too long: it may have "+human.Bytes(state.MaxReadme)+".")

@@ -38,7 +38,7 @@ var registriesTemplate = parse("registries.html")
 // Render writes the page.
 func (p registriesPage) Render(w io.Writer) error { return registriesTemplate.Execute(w, p) }
 
-func (ui *UI) registriesPage(v *visit) (p registriesPage, err error) {
+func (ui *UI) registriesPage(v *request) (p registriesPage, err error) {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return p, err
@@ -74,7 +74,7 @@ func (ui *UI) registriesPage(v *visit) (p registriesPage, err error) {
 	return p, nil
 }
 
-func (ui *UI) registries(v *visit) error {
+func (ui *UI) registries(v *request) error {
 	p, err := ui.registriesPage(v)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func (ui *UI) registries(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) setRegistry(v *visit) error {
+func (ui *UI) setRegistry(v *request) error {
 	p, err := ui.registriesPage(v)
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func (ui *UI) setRegistry(v *visit) error {
 	return v.Redirect("/containers/registries/" + p.Project)
 }
 
-func (ui *UI) removeRegistry(v *visit) error {
+func (ui *UI) removeRegistry(v *request) error {
 	project, err := id(v.Ctx, "project")
 	if err != nil {
 		return err

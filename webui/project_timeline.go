@@ -68,7 +68,7 @@ var statusColors = map[state.EventStatus]string{state.EventOK: "success", state.
 	state.EventSubmit: "primary",
 	state.EventCancel: "secondary", state.EventInfo: "secondary"}
 
-func (ui *UI) timeline(v *visit) error {
+func (ui *UI) timeline(v *request) error {
 	view, err := ui.viewedFor(v, auth.ViewTimeline)
 	if err != nil {
 		return err
@@ -81,12 +81,12 @@ func (ui *UI) timeline(v *visit) error {
 	})
 }
 
-func (ui *UI) siteTimeline(v *visit) error {
+func (ui *UI) siteTimeline(v *request) error {
 	admin := ui.adminFrame(v, "timeline")
 	return ui.showTimeline(v, "", timelinePage{frame: admin.frame, Tabs: admin.Tabs, Action: "/timeline/site"})
 }
 
-func (ui *UI) showTimeline(v *visit, project string, p timelinePage) error {
+func (ui *UI) showTimeline(v *request, project string, p timelinePage) error {
 	p.Filter = []field{{Name: "find", Label: "Person, app or action", Value: v.Query("find")},
 		{
 			Name:  "status",
@@ -130,7 +130,7 @@ func (ui *UI) showTimeline(v *visit, project string, p timelinePage) error {
 }
 
 // timelineFilter reads which events somebody wants, and the zone in which their days are.
-func (ui *UI) timelineFilter(v *visit) (f timeline.Filter, zone *time.Location, err error) {
+func (ui *UI) timelineFilter(v *request) (f timeline.Filter, zone *time.Location, err error) {
 	f = timeline.Filter{Text: v.Query("find"), Status: state.EventStatus(v.Query("status")), Object: v.Query("object")}
 	if l := languageOf(v.Ctx); l != locale.English {
 		f.Shown = func(e *state.Event) string { return eventText(l, e) }

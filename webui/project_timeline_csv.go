@@ -12,7 +12,7 @@ import (
 )
 
 // downloadTimeline sends the newest events that a filter finds as a table for spreadsheets.
-func (ui *UI) downloadTimeline(v *visit, project string, f timeline.Filter, zone *time.Location) error {
+func (ui *UI) downloadTimeline(v *request, project string, f timeline.Filter, zone *time.Location) error {
 	f.Before, f.Limit = 0, timeline.MaxEvents
 	events, err := ui.svc.Timeline.List(v.Actor, project, f)
 	if err != nil {

@@ -60,7 +60,7 @@ func hitOf(h search.Hit) hit {
 	return shown
 }
 
-func (ui *UI) find(v *visit) (query string, hits []hit, more bool, err error) {
+func (ui *UI) find(v *request) (query string, hits []hit, more bool, err error) {
 	query = strings.Clone(v.Query("q"))
 	found, more, err := ui.svc.Search.Find(v.Actor, query)
 	hits = make([]hit, len(found))
@@ -70,7 +70,7 @@ func (ui *UI) find(v *visit) (query string, hits []hit, more bool, err error) {
 	return query, hits, more, err
 }
 
-func (ui *UI) search(v *visit) error {
+func (ui *UI) search(v *request) error {
 	query, hits, more, err := ui.find(v)
 	p := searchPage{frame: ui.frame(v, "Search"), Query: query, Hits: hits, More: more}
 	if fault.CodeOf(err) == fault.Invalid {
@@ -83,7 +83,7 @@ func (ui *UI) search(v *visit) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) searchForScript(v *visit) error {
+func (ui *UI) searchForScript(v *request) error {
 	_, hits, more, err := ui.find(v)
 	if err != nil {
 		return err

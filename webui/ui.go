@@ -46,17 +46,17 @@ type Options struct {
 	AppHosts AppHosts
 	// OpenAPI gives the description of the REST API as JSON, once its routes are there; nil for no page about it.
 	OpenAPI func() []byte
-	// Strayed is told of a request of a user's that an app's page has sent to an address outside of the app. It must
+	// Misrouted is told of a request of a user's that an app's page has sent to an address outside of the app. It must
 	// not wait. Nil where nobody asks.
-	Strayed func(container, user, request string)
+	Misrouted func(container, user, request string)
 	// Zone is in which times are shown; nil for time.Local.
 	Zone *time.Location
 }
 
 // AppHosts are the apps' own hosts.
 type AppHosts interface {
-	// HandOverURL is where an app takes a code, to go on to next, a path with its query.
-	HandOverURL(container, code, next string) string
+	// LoginURL is where an app takes a code, to go on to next, a path with its query.
+	LoginURL(container, code, next string) string
 	// Sources are all these hosts, as a Content-Security-Policy names them.
 	Sources() string
 }
@@ -117,9 +117,9 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerAdmin(app)
 	ui.registerLink(app)
 	ui.registerLobby(app)
-	ui.registerHandOver(app)
+	ui.registerAppLogin(app)
 	ui.registerEvents(app)
-	ui.registerFigures(app)
+	ui.registerUsage(app)
 	ui.registerCreate(app)
 	ui.registerTyping(app)
 	ui.registerTemplates(app)

@@ -261,7 +261,7 @@ func (r *logReader) give(stderr bool, now int64, line []byte) error {
 		if now == place.Time {
 			place.Count++
 		} else {
-			*place = wire.Place{Time: now, Count: 1}
+			*place = wire.LogPosition{Time: now, Count: 1}
 		}
 		if err := r.f(wire.LogLine{Time: now, Stderr: stderr, Text: part}, r.at); err != nil {
 			return err
@@ -277,7 +277,7 @@ type reread struct {
 }
 
 // has tells whether a line has come already, the last one being at place.
-func (a *reread) has(now int64, place wire.Place) bool {
+func (a *reread) has(now int64, place wire.LogPosition) bool {
 	switch {
 	case now < place.Time && now >= place.Time-int64(rereadSpan):
 		*a = reread{on: true}

@@ -15,7 +15,7 @@ import (
 
 // RemoveImage removes an image that no Docker container, running or not, is made of. It is left where it has got a tag
 // that isn't named.
-func (e *Engine) RemoveImage(ctx context.Context, what wire.StockImageRemoval) wire.StockRemoved {
+func (e *Engine) RemoveImage(ctx context.Context, what wire.PruneImage) wire.PruneResult {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	there, err := e.docker.ImageInspect(ctx, what.ID)
@@ -23,12 +23,12 @@ func (e *Engine) RemoveImage(ctx context.Context, what wire.StockImageRemoval) w
 		return e.removed(what.ID, err)
 	}
 	if there.ID != what.ID {
-		return wire.StockRemoved{ID: what.ID, Refused: "It is not named by its whole id."}
+		return wire.PruneResult{ID: what.ID, Refused: "It is not named by its whole id."}
 	}
 	tags := named(there.RepoTags)
 	for _, tag := range tags {
 		if !slices.Contains(what.Tags, tag) {
-			return wire.StockRemoved{ID: what.ID, Refused: "It has got another name meanwhile: " + tag + "."}
+			return wire.PruneResult{ID: what.ID, Refused: "It has got another name meanwhile: " + tag + "."}
 		}
 	}
 	if refused := e.unused(ctx, what.ID, func(by used) users { return by.images }); refused != nil {
@@ -52,7 +52,7 @@ func (e *Engine) RemoveImage(ctx context.Context, what wire.StockImageRemoval) w
 
 // RemoveUnusedVolume removes a volume, by Docker's name of it, that no Docker container has. That of another Kiosc is
 // left.
-func (e *Engine) RemoveUnusedVolume(ctx context.Context, name string) wire.StockRemoved {
+func (e *Engine) RemoveUnusedVolume(ctx context.Context, name string) wire.PruneResult {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	there, err := e.docker.VolumeInspect(ctx, name)
@@ -60,7 +60,7 @@ func (e *Engine) RemoveUnusedVolume(ctx context.Context, name string) wire.Stock
 		return e.removed(name, err)
 	}
 	if of := there.Labels[labelCluster]; of != "" && of != e.cfg.ClusterID {
-		return wire.StockRemoved{ID: name, Refused: "It is of another Kiosc."}
+		return wire.PruneResult{ID: name, Refused: "It is of another Kiosc."}
 	}
 	if refused := e.unused(ctx, name, func(by used) users { return by.volumes }); refused != nil {
 		return *refused
@@ -69,21 +69,21 @@ func (e *Engine) RemoveUnusedVolume(ctx context.Context, name string) wire.Stock
 }
 
 // unused refuses what a Docker container uses at the moment; nil for none.
-func (e *Engine) unused(ctx context.Context, id string, kind func(used) users) *wire.StockRemoved {
+func (e *Engine) unused(ctx context.Context, id string, kind func(used) users) *wire.PruneResult {
 	containers, err := e.docker.ContainerList(ctx, container.ListOptions{All: true})
 	if err != nil {
 		refused := e.removed(id, err)
 		return &refused
 	}
 	if names, n := kind(usersOf(containers)).of(id); n > 0 {
-		return &wire.StockRemoved{ID: id, Refused: "It is used by the Docker container " + names[0] + "."}
+		return &wire.PruneResult{ID: id, Refused: "It is used by the Docker container " + names[0] + "."}
 	}
 	return nil
 }
 
 // removed says what became of something by Docker's answer, in words for people.
-func (e *Engine) removed(id string, err error) wire.StockRemoved {
-	out := wire.StockRemoved{ID: id}
+func (e *Engine) removed(id string, err error) wire.PruneResult {
+	out := wire.PruneResult{ID: id}
 	switch {
 	case err == nil:
 	case errdefs.IsNotFound(err):

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// stockTimeout bounds all that is asked for a Stock: somebody waits for a page.
-	stockTimeout = 10 * time.Second
+	// resourcesTimeout bounds all that is asked for a Resources message: somebody waits for a page.
+	resourcesTimeout = 10 * time.Second
 	// sizesTimeout bounds Docker's look at what is in the volumes.
 	sizesTimeout = 4 * time.Second
 )
@@ -26,10 +26,10 @@ const (
 // labelAnonymous marks a volume that Docker has made without a name. Before Docker 23 there is only its name to tell.
 const labelAnonymous = "com.docker.volume.anonymous"
 
-// Stock lists everything that Docker has, also what isn't of this cluster. Sizes of volumes are told where they are
+// Resources lists everything that Docker has, also what isn't of this cluster. Sizes of volumes are told where they are
 // wanted and Docker finds them out in time.
-func (e *Engine) Stock(ctx context.Context, sizes bool) (*wire.Stock, error) {
-	ctx, cancel := context.WithTimeout(ctx, stockTimeout)
+func (e *Engine) Resources(ctx context.Context, sizes bool) (*wire.Resources, error) {
+	ctx, cancel := context.WithTimeout(ctx, resourcesTimeout)
 	defer cancel()
 	told := make(chan map[string]int64, 1)
 	go func() {
@@ -73,8 +73,8 @@ func (e *Engine) volumeSizes(ctx context.Context) map[string]int64 {
 	return sizes
 }
 
-// everything is a Stock without the sizes of volumes.
-func (e *Engine) everything(ctx context.Context) (*wire.Stock, error) {
+// everything is a Resources message without the sizes of volumes.
+func (e *Engine) everything(ctx context.Context) (*wire.Resources, error) {
 	containers, err := e.docker.ContainerList(ctx, container.ListOptions{All: true})
 	if err != nil {
 		return nil, explain(err, "listing Docker containers")
@@ -91,10 +91,10 @@ func (e *Engine) everything(ctx context.Context) (*wire.Stock, error) {
 	if err != nil {
 		return nil, explain(err, "listing volumes")
 	}
-	stock := &wire.Stock{}
+	stock := &wire.Resources{}
 	for i := range containers {
 		c := &containers[i]
-		stock.Containers = append(stock.Containers, wire.StockContainer{
+		stock.Containers = append(stock.Containers, wire.DockerContainer{
 			DockerID:  c.ID,
 			Name:      nameOf(c.Names),
 			Image:     c.Image,
@@ -106,7 +106,7 @@ func (e *Engine) everything(ctx context.Context) (*wire.Stock, error) {
 	}
 	by := usersOf(containers)
 	for _, n := range networks {
-		one := wire.StockNetwork{
+		one := wire.DockerNetwork{
 			ID:     n.ID,
 			Name:   n.Name,
 			Driver: n.Driver,
@@ -119,12 +119,12 @@ func (e *Engine) everything(ctx context.Context) (*wire.Stock, error) {
 		stock.Networks = append(stock.Networks, one)
 	}
 	for _, i := range images {
-		one := wire.StockImage{ID: i.ID, Tags: named(i.RepoTags), Digests: named(i.RepoDigests), Size: i.Size}
+		one := wire.DockerImage{ID: i.ID, Tags: named(i.RepoTags), Digests: named(i.RepoDigests), Size: i.Size}
 		one.UsedBy, one.Used = by.images.of(i.ID)
 		stock.Images = append(stock.Images, one)
 	}
 	for _, v := range volumes.Volumes {
-		one := wire.StockVolume{
+		one := wire.DockerVolume{
 			Name:       v.Name,
 			Driver:     v.Driver,
 			Mountpoint: v.Mountpoint,
@@ -137,7 +137,7 @@ func (e *Engine) everything(ctx context.Context) (*wire.Stock, error) {
 		one.UsedBy, one.Used = by.volumes.of(v.Name)
 		stock.Volumes = append(stock.Volumes, one)
 	}
-	tidyStock(stock)
+	tidyResources(stock)
 	return stock, nil
 }
 
@@ -165,7 +165,7 @@ func (u users) add(of, name string) {
 func (u users) of(what string) ([]string, int) {
 	all := u[what]
 	slices.Sort(all)
-	return all[:min(len(all), wire.MaxStockNames)], len(all)
+	return all[:min(len(all), wire.MaxResourceNames)], len(all)
 }
 
 // used says which Docker containers use what: networks and volumes by name, images by id.
@@ -196,16 +196,16 @@ func nameOf(names []string) string {
 	return strings.TrimPrefix(names[0], "/")
 }
 
-// tidyStock sorts and bounds the lists.
-func tidyStock(s *wire.Stock) {
-	slices.SortFunc(s.Containers, func(a, b wire.StockContainer) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(s.Networks, func(a, b wire.StockNetwork) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(s.Images, func(a, b wire.StockImage) int {
+// sortResources sorts and bounds the lists.
+func tidyResources(s *wire.Resources) {
+	slices.SortFunc(s.Containers, func(a, b wire.DockerContainer) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(s.Networks, func(a, b wire.DockerNetwork) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(s.Images, func(a, b wire.DockerImage) int {
 		return cmp.Or(slices.Compare(a.Tags, b.Tags), cmp.Compare(a.ID, b.ID))
 	})
-	slices.SortFunc(s.Volumes, func(a, b wire.StockVolume) int { return cmp.Compare(a.Name, b.Name) })
-	s.Containers = s.Containers[:min(len(s.Containers), wire.MaxStock)]
-	s.Networks = s.Networks[:min(len(s.Networks), wire.MaxStock)]
-	s.Images = s.Images[:min(len(s.Images), wire.MaxStock)]
-	s.Volumes = s.Volumes[:min(len(s.Volumes), wire.MaxStock)]
+	slices.SortFunc(s.Volumes, func(a, b wire.DockerVolume) int { return cmp.Compare(a.Name, b.Name) })
+	s.Containers = s.Containers[:min(len(s.Containers), wire.MaxResources)]
+	s.Networks = s.Networks[:min(len(s.Networks), wire.MaxResources)]
+	s.Images = s.Images[:min(len(s.Images), wire.MaxResources)]
+	s.Volumes = s.Volumes[:min(len(s.Volumes), wire.MaxResources)]
 }

@@ -21,15 +21,15 @@ import (
 	"kiosc/cluster/wire"
 )
 
-func stockOf(t *testing.T, e *engine.Engine, sizes bool) *wire.Stock {
+func resourcesOf(t *testing.T, e *engine.Engine, sizes bool) *wire.Resources {
 	t.Helper()
-	stock, err := e.Stock(t.Context(), sizes)
+	stock, err := e.Resources(t.Context(), sizes)
 	require.NoError(t, err)
 	return stock
 }
 
 // volumeIn finds a volume in the stock; nil where it isn't there.
-func volumeIn(s *wire.Stock, name string) *wire.StockVolume {
+func volumeIn(s *wire.Resources, name string) *wire.DockerVolume {
 	for i := range s.Volumes {
 		if s.Volumes[i].Name == name {
 			return &s.Volumes[i]
@@ -38,7 +38,7 @@ func volumeIn(s *wire.Stock, name string) *wire.StockVolume {
 	return nil
 }
 
-func imageIn(s *wire.Stock, id string) *wire.StockImage {
+func imageIn(s *wire.Resources, id string) *wire.DockerImage {
 	for i := range s.Images {
 		if s.Images[i].ID == id {
 			return &s.Images[i]
@@ -67,11 +67,11 @@ func testAStockOfVolumes(t *testing.T) {
 	named, nameless := plainVolume(t, "kiosc-test-"+randomHex(4), nil), plainVolume(t, "", nil)
 
 	name := ""
-	for _, v := range stockOf(t, e, false).Volumes {
+	for _, v := range resourcesOf(t, e, false).Volumes {
 		if v.Project == project {
 			name = v.Name
 			require.Nil(t, v.Size, "nobody asked for it")
-			require.Equal(t, wire.StockVolume{
+			require.Equal(t, wire.DockerVolume{
 				Name:       v.Name,
 				Driver:     "local",
 				Mountpoint: v.Mountpoint,
@@ -86,10 +86,10 @@ func testAStockOfVolumes(t *testing.T) {
 	require.NotEmpty(t, name)
 	// Docker measures once at a time, and another test may have asked, too.
 	eventually(t, "the size of the volume", func() bool {
-		size := volumeIn(stockOf(t, e, true), name).Size
+		size := volumeIn(resourcesOf(t, e, true), name).Size
 		return size != nil && *size >= int64(len("kept"))
 	})
-	stock := stockOf(t, e, false)
+	stock := resourcesOf(t, e, false)
 	require.False(t, volumeIn(stock, name).Anonymous)
 	require.False(t, volumeIn(stock, named).Anonymous)
 	require.True(t, volumeIn(stock, nameless).Anonymous)
@@ -97,10 +97,10 @@ func testAStockOfVolumes(t *testing.T) {
 
 	spec.Command = []string{"wait"}
 	_, id := createWith(t, e, spec)
-	got := volumeIn(stockOf(t, e, false), name)
+	got := volumeIn(resourcesOf(t, e, false), name)
 	require.Equal(t, 1, got.Used)
 	require.Len(t, got.UsedBy, 1)
-	for _, c := range stockOf(t, e, false).Containers {
+	for _, c := range resourcesOf(t, e, false).Containers {
 		if c.DockerID == id {
 			require.Equal(t, c.Name, got.UsedBy[0], "also by one that doesn't run")
 		}
@@ -134,16 +134,16 @@ func testUnusedVolumesAreRemoved(t *testing.T) {
 	})
 	got := e.RemoveUnusedVolume(t.Context(), name)
 	require.Contains(t, got.Refused, "It is used by the Docker container kiosc-test-user-", "though it never ran")
-	require.NotNil(t, volumeIn(stockOf(t, e, false), name))
+	require.NotNil(t, volumeIn(resourcesOf(t, e, false), name))
 
 	require.NoError(t, docker.ContainerRemove(t.Context(), user.ID, container.RemoveOptions{}))
-	require.Equal(t, wire.StockRemoved{ID: name}, e.RemoveUnusedVolume(t.Context(), name))
-	require.Nil(t, volumeIn(stockOf(t, e, false), name))
-	require.Equal(t, wire.StockRemoved{ID: name, Gone: true}, e.RemoveUnusedVolume(t.Context(), name), "gone is gone")
+	require.Equal(t, wire.PruneResult{ID: name}, e.RemoveUnusedVolume(t.Context(), name))
+	require.Nil(t, volumeIn(resourcesOf(t, e, false), name))
+	require.Equal(t, wire.PruneResult{ID: name, Gone: true}, e.RemoveUnusedVolume(t.Context(), name), "gone is gone")
 
 	sibling := plainVolume(t, "kiosc-test-"+randomHex(4), map[string]string{"kiosc.cluster": "another"})
 	require.Equal(t, "It is of another Kiosc.", e.RemoveUnusedVolume(t.Context(), sibling).Refused)
-	require.NotNil(t, volumeIn(stockOf(t, e, false), sibling))
+	require.NotNil(t, volumeIn(resourcesOf(t, e, false), sibling))
 }
 
 func testTwoRemoveTheSame(t *testing.T) {
@@ -160,7 +160,7 @@ func testTwoRemoveTheSame(t *testing.T) {
 				}
 			})
 			both.Go(func() {
-				if got := e.RemoveImage(t.Context(), wire.StockImageRemoval{
+				if got := e.RemoveImage(t.Context(), wire.PruneImage{
 					ID:   id,
 					Tags: []string{"kiosc-test/" + id[7:15] + ":one"},
 				}); got.Refused != "" {
@@ -169,7 +169,7 @@ func testTwoRemoveTheSame(t *testing.T) {
 			})
 		}
 		both.Wait()
-		stock := stockOf(t, e, false)
+		stock := resourcesOf(t, e, false)
 		require.Nil(t, volumeIn(stock, name))
 		require.Nil(t, imageIn(stock, id))
 	}
@@ -197,14 +197,14 @@ func testUnusedImagesAreRemoved(t *testing.T) {
 	e := openEngine(t, engine.ModeHost)
 	id := copyOfApp(t, e, "one", "two")
 	tags := []string{"kiosc-test/" + id[7:15] + ":one", "kiosc-test/" + id[7:15] + ":two"}
-	got := imageIn(stockOf(t, e, false), id)
+	got := imageIn(resourcesOf(t, e, false), id)
 	require.ElementsMatch(t, tags, got.Tags)
 	require.Zero(t, got.Used)
 	require.Positive(t, got.Size)
 
-	require.Contains(t, e.RemoveImage(t.Context(), wire.StockImageRemoval{ID: id, Tags: tags[:1]}).Refused,
+	require.Contains(t, e.RemoveImage(t.Context(), wire.PruneImage{ID: id, Tags: tags[:1]}).Refused,
 		"It has got another name meanwhile: "+tags[1])
-	require.NotEmpty(t, e.RemoveImage(t.Context(), wire.StockImageRemoval{ID: tags[0], Tags: tags}).Refused,
+	require.NotEmpty(t, e.RemoveImage(t.Context(), wire.PruneImage{ID: tags[0], Tags: tags}).Refused,
 		"names may come to mean something else")
 	user, err := docker.ContainerCreate(t.Context(), &container.Config{Image: id}, nil, nil, nil, "kiosc-test-user-"+
 		randomHex(4))
@@ -212,16 +212,16 @@ func testUnusedImagesAreRemoved(t *testing.T) {
 	t.Cleanup(func() {
 		docker.ContainerRemove(context.Background(), user.ID, container.RemoveOptions{Force: true})
 	})
-	require.Contains(t, e.RemoveImage(t.Context(), wire.StockImageRemoval{ID: id, Tags: tags}).Refused,
+	require.Contains(t, e.RemoveImage(t.Context(), wire.PruneImage{ID: id, Tags: tags}).Refused,
 		"It is used by the Docker container kiosc-test-user-")
-	got = imageIn(stockOf(t, e, false), id)
+	got = imageIn(resourcesOf(t, e, false), id)
 	require.ElementsMatch(t, tags, got.Tags, "it has kept its names")
 	require.Equal(t, 1, got.Used)
 	require.NoError(t, docker.ContainerRemove(t.Context(), user.ID, container.RemoveOptions{}))
 
-	require.Equal(t, wire.StockRemoved{ID: id}, e.RemoveImage(t.Context(), wire.StockImageRemoval{ID: id, Tags: tags}))
-	require.Nil(t, imageIn(stockOf(t, e, false), id))
-	require.Equal(t, wire.StockRemoved{ID: id, Gone: true}, e.RemoveImage(t.Context(), wire.StockImageRemoval{ID: id}))
+	require.Equal(t, wire.PruneResult{ID: id}, e.RemoveImage(t.Context(), wire.PruneImage{ID: id, Tags: tags}))
+	require.Nil(t, imageIn(resourcesOf(t, e, false), id))
+	require.Equal(t, wire.PruneResult{ID: id, Gone: true}, e.RemoveImage(t.Context(), wire.PruneImage{ID: id}))
 }
 
 // testDockerItselfRefuses removes an image that another one is built on.
@@ -237,9 +237,9 @@ func testDockerItselfRefuses(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { docker.ImageRemove(context.Background(), child.ID, image.RemoveOptions{Force: true}) })
 	require.NoError(t, docker.ContainerRemove(t.Context(), from.ID, container.RemoveOptions{}))
-	what := wire.StockImageRemoval{ID: parent, Tags: []string{"kiosc-test/" + parent[7:15] + ":parent"}}
+	what := wire.PruneImage{ID: parent, Tags: []string{"kiosc-test/" + parent[7:15] + ":parent"}}
 	require.Equal(t, "Other images are built on it.", e.RemoveImage(t.Context(), what).Refused)
-	require.NotNil(t, imageIn(stockOf(t, e, false), parent))
+	require.NotNil(t, imageIn(resourcesOf(t, e, false), parent))
 }
 
 func testDockerIsAway(t *testing.T) {
@@ -249,8 +249,8 @@ func testDockerIsAway(t *testing.T) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
 	defer cancel()
 	require.Equal(t, "The Docker Engine does not answer.", e.RemoveUnusedVolume(ctx, name).Refused)
-	require.Equal(t, "The Docker Engine does not answer.", e.RemoveImage(ctx, wire.StockImageRemoval{ID: id}).Refused)
-	_, err := e.Stock(ctx, true)
+	require.Equal(t, "The Docker Engine does not answer.", e.RemoveImage(ctx, wire.PruneImage{ID: id}).Refused)
+	_, err := e.Resources(ctx, true)
 	require.ErrorIs(t, err, engine.ErrUnavailable)
 }
 
@@ -331,7 +331,7 @@ func testKioscKnowsItself(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, strings.Fields(stdout.String()), fmt.Sprintf("disk=%d,<nil>", size))
 	}
-	for _, c := range stockOf(t, e, false).Containers {
+	for _, c := range resourcesOf(t, e, false).Containers {
 		if strings.HasSuffix(c.Name, mark) {
 			require.Equal(t, c.Name == "kiosc-test-manager-"+mark, c.Self, c.Name+" is not this process's")
 		}

@@ -123,7 +123,7 @@ func testAnImageThatSpeaksForKiosc(t *testing.T) {
 	seen, err := e.Inspect(t.Context(), id)
 	require.NoError(t, err)
 	require.Empty(t, seen.Heartbeat+seen.ImageDigest)
-	stock, err := e.Stock(t.Context(), false)
+	stock, err := e.Resources(t.Context(), false)
 	require.NoError(t, err)
 	for _, one := range stock.Containers {
 		require.False(t, one.DockerID == id && one.Self, "it is no node of Kiosc's")

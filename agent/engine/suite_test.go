@@ -64,7 +64,7 @@ var tests = map[string]func(*testing.T){
 	"LogsFollow":                       testLogsFollow,
 	"DockerStopsToFollow":              testDockerStopsToFollow,
 	"ASilentLogIsLeftAlone":            testASilentLogIsLeftAlone,
-	"Figures":                          testFigures,
+	"Usage":                            testUsage,
 	"Dial":                             testDial,
 	"DialIsRefused":                    testDialIsRefused,
 	"WhereAnAppListens":                testWhereAnAppListens,

@@ -21,9 +21,9 @@ const (
 	statsAtOnce = 32
 )
 
-// Figures reads what the running and paused Docker containers of this cluster and node have used. One that Docker gives
+// Usage reads what the running and paused Docker containers of this cluster and node have used. One that Docker gives
 // no figures for, such as one that has just ended, is left out. The Age of each counts up to the return.
-func (e *Engine) Figures(ctx context.Context) ([]wire.Figure, error) {
+func (e *Engine) Usage(ctx context.Context) ([]wire.UsageSample, error) {
 	list, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	args := e.mine()
@@ -35,7 +35,7 @@ func (e *Engine) Figures(ctx context.Context) ([]wire.Figure, error) {
 	}
 	var (
 		mu   sync.Mutex
-		all  []wire.Figure
+		all  []wire.UsageSample
 		read []time.Time // when each was
 		busy sync.WaitGroup
 		room = make(chan struct{}, statsAtOnce)
@@ -62,7 +62,7 @@ func (e *Engine) Figures(ctx context.Context) ([]wire.Figure, error) {
 	return all, ctx.Err()
 }
 
-func (e *Engine) figure(ctx context.Context, dockerID string) (f wire.Figure, err error) {
+func (e *Engine) figure(ctx context.Context, dockerID string) (f wire.UsageSample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 	answer, err := e.docker.ContainerStatsOneShot(ctx, dockerID)
@@ -77,7 +77,7 @@ func (e *Engine) figure(ctx context.Context, dockerID string) (f wire.Figure, er
 	if s.Read.IsZero() {
 		return f, ErrNotRunning
 	}
-	f = wire.Figure{
+	f = wire.UsageSample{
 		DockerID:    dockerID,
 		CPU:         s.CPUStats.CPUUsage.TotalUsage,
 		Memory:      s.MemoryStats.Usage,

@@ -11,18 +11,18 @@ import (
 	"kiosc/cluster/wire"
 )
 
-func testFigures(t *testing.T) {
+func testUsage(t *testing.T) {
 	e := openEngine(t, engine.ModeAuto)
 	busy, busyDocker := startApp(t, e, "burn", strconv.Itoa(appPort))
 	idle, idleDocker := startApp(t, e, "wait")
 	_, ended := startApp(t, e, "exit", "0")
 	awaitState(t, e, ended, "exited")
 	startApp(t, openEngine(t, engine.ModeAuto), "wait") // of another node
-	var last map[string]wire.Figure
-	read := func() map[string]wire.Figure {
-		all, err := e.Figures(t.Context())
+	var last map[string]wire.UsageSample
+	read := func() map[string]wire.UsageSample {
+		all, err := e.Usage(t.Context())
 		require.NoError(t, err)
-		last = make(map[string]wire.Figure)
+		last = make(map[string]wire.UsageSample)
 		for _, f := range all {
 			last[f.Container] = f
 		}

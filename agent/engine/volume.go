@@ -65,7 +65,7 @@ func (e *Engine) ensureVolume(ctx context.Context, limit time.Duration, what str
 // Volumes lists the volumes of this cluster's projects. It ignores the node label, which is outdated on a host that has
 // joined again.
 func (e *Engine) Volumes(ctx context.Context) (*wire.VolumeList, error) {
-	ctx, cancel := context.WithTimeout(ctx, stockTimeout)
+	ctx, cancel := context.WithTimeout(ctx, resourcesTimeout)
 	defer cancel()
 	all, err := e.docker.VolumeList(ctx, volume.ListOptions{})
 	if err != nil {

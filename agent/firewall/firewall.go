@@ -43,17 +43,17 @@ type Rules struct {
 	// Managers are addresses that containers can't reach at all.
 	Managers []netip.Addr
 	// Allowed are reached although they are the host's, a manager's or link-local.
-	Allowed []Place
+	Allowed []Endpoint
 }
 
-// Place is one or several addresses, at a port or at all of them.
-type Place struct {
+// Endpoint is one or several addresses, at a port or at all of them.
+type Endpoint struct {
 	Prefix netip.Prefix
 	Port   uint16 // 0 for all
 }
 
-// ParsePlace reads an IPv4 address or prefix, with a port or without: 192.0.2.7, 192.0.2.0/24 or 192.0.2.7:53.
-func ParsePlace(text string) (p Place, err error) {
+// ParseEndpoint reads an IPv4 address or prefix, with a port or without: 192.0.2.7, 192.0.2.0/24 or 192.0.2.7:53.
+func ParseEndpoint(text string) (p Endpoint, err error) {
 	address, port, found := strings.Cut(text, ":")
 	if found {
 		n, err := strconv.ParseUint(port, 10, 16)
@@ -72,8 +72,8 @@ func ParsePlace(text string) (p Place, err error) {
 	return p, nil
 }
 
-// Guard has the rules of one node. Its methods are for one caller at a time.
-type Guard struct {
+// Firewall has the rules of one node. Its methods are for one caller at a time.
+type Firewall struct {
 	prefix string // of the chains' names
 	swept  bool   // whether what other nodes have left was looked for
 }
@@ -86,7 +86,7 @@ const (
 )
 
 // New makes the guard of a node. Nothing is changed until Apply.
-func New(node string) *Guard {
+func New(node string) *Firewall {
 	keep := func(r rune) rune {
 		if r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' {
 			return r
@@ -94,7 +94,7 @@ func New(node string) *Guard {
 		return -1
 	}
 	node = strings.Map(keep, node)
-	return &Guard{prefix: common + node[:min(idLength, len(node))]}
+	return &Firewall{prefix: common + node[:min(idLength, len(node))]}
 }
 
 // The chains, by what follows the prefix: those that packets to the host and through it come to, and what is asked of
@@ -112,13 +112,13 @@ var (
 
 // Apply makes the rules what they should be, also where somebody has removed them in between. Without networks it
 // removes them. The first time it also removes chains that other nodes have left, whose networks are gone.
-func (g *Guard) Apply(ctx context.Context, r Rules) error {
+func (g *Firewall) Apply(ctx context.Context, r Rules) error {
 	now, err := list(ctx)
 	if err != nil {
 		return err
 	}
 	if !g.swept {
-		sweep(ctx, now, g.prefix)
+		prune(ctx, now, g.prefix)
 		g.swept = true
 	}
 	var change strings.Builder
@@ -130,7 +130,7 @@ func (g *Guard) Apply(ctx context.Context, r Rules) error {
 	return commit(ctx, &change)
 }
 
-func sweep(ctx context.Context, now []string, mine string) {
+func prune(ctx context.Context, now []string, mine string) {
 	for _, prefix := range abandoned(now) {
 		if prefix != mine {
 			var change strings.Builder
@@ -152,7 +152,7 @@ func commit(ctx context.Context, change *strings.Builder) error {
 // linkLocal has the metadata services of clouds.
 const linkLocal = "169.254.0.0/16"
 
-func (g *Guard) write(w *strings.Builder, now []string, r Rules) {
+func (g *Firewall) write(w *strings.Builder, now []string, r Rules) {
 	for _, suffix := range []string{toHost, toHostRules, through, throughRules} {
 		fmt.Fprintf(w, ":%s%s - [0:0]\n", g.prefix, suffix) // made, or emptied
 	}

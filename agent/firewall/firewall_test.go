@@ -13,19 +13,19 @@ import (
 )
 
 func TestPlaces(t *testing.T) {
-	for text, want := range map[string]firewall.Place{
+	for text, want := range map[string]firewall.Endpoint{
 		"192.0.2.7":       {Prefix: netip.MustParsePrefix("192.0.2.7/32")},
 		"192.0.2.7/24":    {Prefix: netip.MustParsePrefix("192.0.2.0/24")},
 		"192.0.2.7:53":    {Prefix: netip.MustParsePrefix("192.0.2.7/32"), Port: 53},
 		"192.0.2.0/24:53": {Prefix: netip.MustParsePrefix("192.0.2.0/24"), Port: 53},
 	} {
-		got, err := firewall.ParsePlace(text)
+		got, err := firewall.ParseEndpoint(text)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
 	for _, bad := range []string{"", "host", "192.0.2.7:", "192.0.2.7:0", "192.0.2.7:65536", "192.0.2.7/33", "::1",
 		"2001:db8::/32", "192.0.2.7:53 -j ACCEPT", "192.0.2.7:x"} {
-		_, err := firewall.ParsePlace(bad)
+		_, err := firewall.ParseEndpoint(bad)
 		require.Error(t, err, bad)
 	}
 }

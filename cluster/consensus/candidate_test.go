@@ -79,7 +79,7 @@ func TestLeaderlessFor_AtHandOvers(t *testing.T) {
 	for range 8 {
 		l := leading(t, all)
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		_ = l.HandOver(ctx) // the next attempt does where this one fails
+		_ = l.TransferLeadership(ctx) // the next attempt does where this one fails
 		cancel()
 	}
 	close(ended)

@@ -538,7 +538,7 @@ func TestLeadershipIsHandedOver(t *testing.T) {
 	t.Parallel()
 	_, all := cluster(t)
 	old := leading(t, all)
-	require.NoError(t, old.HandOver(context.Background()))
+	require.NoError(t, old.TransferLeadership(context.Background()))
 	require.Eventually(t, func() bool { l := leading(t, all); return l != old }, patience, 10*time.Millisecond)
 	_, err := old.Propose(context.Background(), node("n1", "n1"))
 	require.NoError(t, err)

@@ -63,21 +63,21 @@ func (n *Node) changed(f raft.IndexFuture) error {
 	return fmt.Errorf("changing the members of the cluster: %w", err)
 }
 
-// HandOver gives the leadership to another voter, if this node leads and there is one. Without an error another node
+// TransferLeadership gives the leadership to another voter, if this node leads and there is one. Without an error another node
 // leads, or is about to.
-func (n *Node) HandOver(ctx context.Context) error {
+func (n *Node) TransferLeadership(ctx context.Context) error {
 	if !n.Leading() {
 		return nil
 	}
-	return handOver(ctx, n.raft.LeadershipTransfer())
+	return awaitTransfer(ctx, n.raft.LeadershipTransfer())
 }
 
-// HandOverTo gives the leadership to this voter, if this node leads.
-func (n *Node) HandOverTo(ctx context.Context, to Member) error {
-	return handOver(ctx, n.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
+// TransferLeadershipTo gives the leadership to this voter, if this node leads.
+func (n *Node) TransferLeadershipTo(ctx context.Context, to Member) error {
+	return awaitTransfer(ctx, n.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)))
 }
 
-func handOver(ctx context.Context, future raft.Future) error {
+func awaitTransfer(ctx context.Context, future raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- future.Error() }() // ends by Raft's election timeout
 	select {

@@ -94,7 +94,7 @@ func connect(t *testing.T, address string) *pair {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		giver.Serve(ctx, 10, func(ctx context.Context, to wire.ProxyHeader, give handoff.Give) {
+		giver.Serve(ctx, 10, func(ctx context.Context, to wire.ProxyHeader, give handoff.SendFunc) {
 			conn, err := net.Dial("tcp", address)
 			if err != nil {
 				give(nil, &wire.ProxyAnswer{Refused: true, Error: err.Error(), Listening: []string{"127.0.0.1:1"}})
@@ -274,8 +274,8 @@ func TestStrangersGetNothing(t *testing.T) {
 	wrong := make([]byte, len(offer.Secret))
 	rand.Read(wrong)
 	var secret, request bytes.Buffer
-	require.NoError(t, wire.Write(&secret, &wire.HandoverHello{Secret: wrong}))
-	require.NoError(t, wire.Write(&request, &wire.HandoverRequest{ID: 1, To: &wire.ProxyHeader{}}))
+	require.NoError(t, wire.Write(&secret, &wire.HandoffHello{Secret: wrong}))
+	require.NoError(t, wire.Write(&request, &wire.HandoffRequest{ID: 1, To: &wire.ProxyHeader{}}))
 	for what, says := range map[string][]byte{
 		"a wrong secret": secret.Bytes(),
 		"a request":      request.Bytes(),
@@ -298,19 +298,19 @@ func TestStrangersGetNothing(t *testing.T) {
 func TestAnAgentTrustsNoPath(t *testing.T) {
 	require.Zero(t, os.Geteuid(), "only root can give a file to another user: run the tests as root")
 	for name, c := range map[string]struct {
-		change func(t *testing.T, offer *wire.HandoverOffer)
+		change func(t *testing.T, offer *wire.HandoffOffer)
 		err    string
 	}{
-		"another machine": {func(_ *testing.T, o *wire.HandoverOffer) { o.Boot = "another" },
+		"another machine": {func(_ *testing.T, o *wire.HandoffOffer) { o.Boot = "another" },
 			"the agent runs on another machine"},
-		"nothing is there": {func(_ *testing.T, o *wire.HandoverOffer) { o.Path += "x" }, "share its directory"},
-		"another user's": {func(t *testing.T, o *wire.HandoverOffer) {
+		"nothing is there": {func(_ *testing.T, o *wire.HandoffOffer) { o.Path += "x" }, "share its directory"},
+		"another user's": {func(t *testing.T, o *wire.HandoffOffer) {
 			require.NoError(t, os.Lchown(o.Path, 12345, -1))
 		}, "belongs to user 12345"},
-		"a directory for all": {func(t *testing.T, o *wire.HandoverOffer) {
+		"a directory for all": {func(t *testing.T, o *wire.HandoffOffer) {
 			require.NoError(t, os.Chmod(filepath.Dir(o.Path), 0o777))
 		}, "can write to"},
-		"another user listens": {func(_ *testing.T, o *wire.HandoverOffer) { o.User = 12345 },
+		"another user listens": {func(_ *testing.T, o *wire.HandoffOffer) { o.User = 12345 },
 			"user 0 listens on the manager's socket"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -108,7 +108,7 @@ func (l *Listener) Serve(ctx context.Context) error {
 // admit returns whose secret the other side has shown; nil for nobody's.
 func (l *Listener) admit(conn *net.UnixConn) *Invitation {
 	conn.SetDeadline(time.Now().Add(helloTimeout))
-	hello, err := receive[*wire.HandoverHello](conn)
+	hello, err := receive[*wire.HandoffHello](conn)
 	if err != nil {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (l *Listener) admit(conn *net.UnixConn) *Invitation {
 
 // Invitation is one agent's, for as long as its session lasts.
 type Invitation struct {
-	Offer *wire.HandoverOffer
+	Offer *wire.HandoffOffer
 
 	listener *Listener
 	mu       sync.Mutex
@@ -136,7 +136,7 @@ type Invitation struct {
 func (l *Listener) Invite() *Invitation {
 	secret := make([]byte, sha256.Size)
 	rand.Read(secret)
-	i := &Invitation{listener: l, Offer: &wire.HandoverOffer{
+	i := &Invitation{listener: l, Offer: &wire.HandoffOffer{
 		Boot:   l.boot,
 		Path:   l.socket.Addr().String(),
 		User:   os.Geteuid(),

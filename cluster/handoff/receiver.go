@@ -39,7 +39,7 @@ type Receiver struct {
 	done chan struct{} // closed when the agent is gone
 
 	mu       sync.Mutex
-	requests []*wire.HandoverRequest // to be sent; two for each connection at most
+	requests []*wire.HandoffRequest // to be sent; two for each connection at most
 	waiting  map[uint64]chan delivery
 	open     map[uint64]*Conn
 	last     uint64 // id
@@ -75,7 +75,7 @@ func (r *Receiver) Dial(ctx context.Context, to wire.ProxyHeader) (*Conn, *wire.
 	r.last++
 	id := r.last
 	r.waiting[id] = arrives
-	r.request(&wire.HandoverRequest{ID: id, To: &to})
+	r.request(&wire.HandoffRequest{ID: id, To: &to})
 	r.mu.Unlock()
 	select {
 	case d := <-arrives:
@@ -86,7 +86,7 @@ func (r *Receiver) Dial(ctx context.Context, to wire.ProxyHeader) (*Conn, *wire.
 	_, waits := r.waiting[id]
 	delete(r.waiting, id)
 	if waits {
-		r.request(&wire.HandoverRequest{ID: id})
+		r.request(&wire.HandoffRequest{ID: id})
 	}
 	r.mu.Unlock()
 	if !waits {
@@ -98,7 +98,7 @@ func (r *Receiver) Dial(ctx context.Context, to wire.ProxyHeader) (*Conn, *wire.
 }
 
 // request has a message sent. r.mu is held.
-func (r *Receiver) request(msg *wire.HandoverRequest) {
+func (r *Receiver) request(msg *wire.HandoffRequest) {
 	r.requests = append(r.requests, msg)
 	select {
 	case r.news <- struct{}{}:
@@ -159,7 +159,7 @@ func (r *Receiver) take(packet, control []byte) error {
 		return io.EOF
 	}
 	socket := socketIn(control[:oobn])
-	answer, err := wire.ReadAs[*wire.HandoverAnswer](bytes.NewReader(packet[:n]))
+	answer, err := wire.ReadAs[*wire.HandoffAnswer](bytes.NewReader(packet[:n]))
 	if err != nil {
 		if socket != nil {
 			socket.Close()
@@ -186,7 +186,7 @@ func (r *Receiver) deliver(id uint64, d delivery) {
 		r.open[id] = d.conn
 	}
 	if d.err != nil {
-		r.request(&wire.HandoverRequest{ID: id})
+		r.request(&wire.HandoffRequest{ID: id})
 	}
 	r.mu.Unlock()
 	switch {
@@ -235,6 +235,6 @@ func (r *Receiver) leave(id uint64) {
 	defer r.mu.Unlock()
 	if !r.ended {
 		delete(r.open, id)
-		r.request(&wire.HandoverRequest{ID: id})
+		r.request(&wire.HandoffRequest{ID: id})
 	}
 }

@@ -24,8 +24,8 @@ var ErrElsewhere = errors.New("the agent runs on another machine")
 // sendTimeout bounds how long a manager may leave messages unread.
 const sendTimeout = 10 * time.Second
 
-// Giver hands connections over to one manager.
-type Giver struct {
+// Sender hands connections over to one manager.
+type Sender struct {
 	conn *net.UnixConn
 
 	mu    sync.Mutex
@@ -33,13 +33,13 @@ type Giver struct {
 }
 
 // Connect goes to the manager that has made an offer. The error is a clause for people.
-func Connect(ctx context.Context, offer *wire.HandoverOffer) (*Giver, error) {
+func Connect(ctx context.Context, offer *wire.HandoffOffer) (*Sender, error) {
 	if here, err := boot(); err != nil {
 		return nil, fmt.Errorf("the agent can't tell which machine it runs on: %w", err)
 	} else if here != offer.Boot {
 		return nil, ErrElsewhere
 	}
-	if err := checkPlace(offer); err != nil {
+	if err := checkPath(offer); err != nil {
 		return nil, err
 	}
 	dialer := net.Dialer{Timeout: helloTimeout}
@@ -52,11 +52,11 @@ func Connect(ctx context.Context, offer *wire.HandoverOffer) (*Giver, error) {
 		conn.Close()
 		return nil, err
 	}
-	return &Giver{conn: socket, asked: make(map[uint64]context.CancelCauseFunc)}, nil
+	return &Sender{conn: socket, asked: make(map[uint64]context.CancelCauseFunc)}, nil
 }
 
-// checkPlace makes sure that nobody but the manager's user, or root, can have put the socket where it is.
-func checkPlace(offer *wire.HandoverOffer) error {
+// checkPath makes sure that nobody but the manager's user, or root, can have put the socket where it is.
+func checkPath(offer *wire.HandoffOffer) error {
 	dir := filepath.Dir(offer.Path)
 	for _, path := range []string{dir, offer.Path} {
 		info, err := os.Lstat(path)
@@ -78,7 +78,7 @@ func checkPlace(offer *wire.HandoverOffer) error {
 }
 
 // hello makes sure that the manager's user has answered, and shows the secret.
-func hello(conn *net.UnixConn, offer *wire.HandoverOffer) error {
+func hello(conn *net.UnixConn, offer *wire.HandoffOffer) error {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return err
@@ -95,10 +95,10 @@ func hello(conn *net.UnixConn, offer *wire.HandoverOffer) error {
 		return fmt.Errorf("user %d listens on the manager's socket, and not the manager's, %d", peer.Uid, offer.User)
 	}
 	conn.SetDeadline(time.Now().Add(helloTimeout))
-	if err := wire.Write(conn, &wire.HandoverHello{Secret: offer.Secret}); err != nil {
+	if err := wire.Write(conn, &wire.HandoffHello{Secret: offer.Secret}); err != nil {
 		return err
 	}
-	if _, err := receive[*wire.HandoverHello](conn); err != nil {
+	if _, err := receive[*wire.HandoffHello](conn); err != nil {
 		return fmt.Errorf("the manager doesn't answer on its socket: %w", err)
 	}
 	conn.SetDeadline(time.Time{})
@@ -108,15 +108,15 @@ func hello(conn *net.UnixConn, offer *wire.HandoverOffer) error {
 // errDone is why a manager's request ends in order.
 var errDone = errors.New("the manager is done with the connection")
 
-// Give hands over what a request has led to: a connection, which it takes, or none and what is wrong. The socket is
+// SendFunc hands over what a request has led to: a connection, which it takes, or none and what is wrong. The socket is
 // nil where the manager didn't get any.
-type Give func(conn *net.TCPConn, answer *wire.ProxyAnswer) *Socket
+type SendFunc func(conn *net.TCPConn, answer *wire.ProxyAnswer) *Socket
 
 // Serve calls serve, in a goroutine, for each connection that the manager asks for, up to most at a time. ctx of serve
 // ends when the manager is done with the connection, or gone; serve must end the socket before it returns. Serve
 // returns after all of these, when ctx or the manager has ended.
-func (g *Giver) Serve(ctx context.Context, most int,
-	serve func(ctx context.Context, to wire.ProxyHeader, give Give)) error {
+func (g *Sender) Serve(ctx context.Context, most int,
+	serve func(ctx context.Context, to wire.ProxyHeader, give SendFunc)) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -130,7 +130,7 @@ func (g *Giver) Serve(ctx context.Context, most int,
 		if err != nil {
 			return err
 		}
-		request, err := wire.ReadAs[*wire.HandoverRequest](bytes.NewReader(packet[:n]))
+		request, err := wire.ReadAs[*wire.HandoffRequest](bytes.NewReader(packet[:n]))
 		if err != nil {
 			return err
 		}
@@ -146,13 +146,13 @@ func (g *Giver) Serve(ctx context.Context, most int,
 		running.Go(func() {
 			defer g.end(request.ID)
 			serve(ctx, *request.To, func(conn *net.TCPConn, answer *wire.ProxyAnswer) *Socket {
-				return g.give(ctx, request.ID, conn, answer)
+				return g.send(ctx, request.ID, conn, answer)
 			})
 		})
 	}
 }
 
-func (g *Giver) begin(ctx context.Context, id uint64, most int) (_ context.Context, full bool) {
+func (g *Sender) begin(ctx context.Context, id uint64, most int) (_ context.Context, full bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.asked) >= most {
@@ -162,7 +162,7 @@ func (g *Giver) begin(ctx context.Context, id uint64, most int) (_ context.Conte
 	return ctx, false
 }
 
-func (g *Giver) end(id uint64) {
+func (g *Sender) end(id uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if cancel := g.asked[id]; cancel != nil {
@@ -171,7 +171,7 @@ func (g *Giver) end(id uint64) {
 	}
 }
 
-func (g *Giver) give(ctx context.Context, id uint64, conn *net.TCPConn, answer *wire.ProxyAnswer) *Socket {
+func (g *Sender) send(ctx context.Context, id uint64, conn *net.TCPConn, answer *wire.ProxyAnswer) *Socket {
 	if conn == nil {
 		g.answer(id, answer, -1)
 		return nil
@@ -189,9 +189,9 @@ func (g *Giver) give(ctx context.Context, id uint64, conn *net.TCPConn, answer *
 }
 
 // answer sends an answer, with a socket where fd isn't negative. A manager that takes none is gone.
-func (g *Giver) answer(id uint64, answer *wire.ProxyAnswer, fd int) bool {
+func (g *Sender) answer(id uint64, answer *wire.ProxyAnswer, fd int) bool {
 	var packet bytes.Buffer
-	err := wire.Write(&packet, &wire.HandoverAnswer{ID: id, ProxyAnswer: *answer})
+	err := wire.Write(&packet, &wire.HandoffAnswer{ID: id, ProxyAnswer: *answer})
 	if err == nil {
 		var rights []byte
 		if fd >= 0 {

@@ -108,7 +108,7 @@ func checkVolumes(f validate.Result, field string, s *Spec) {
 	}
 }
 
-// checkPlace refuses what is no place for a thing, such as a volume, in a container: reserved are those that it may not
+// checkPath refuses what is no place for a thing, such as a volume, in a container: reserved are those that it may not
 // lie at or below.
 func checkPlace(f validate.Result, field, thing, at string, reserved []string) {
 	inside := func(dir string) bool { return below(at, dir) }

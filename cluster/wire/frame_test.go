@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"flag"
@@ -39,8 +40,8 @@ func samples() []any {
 		StartedAt:   at,
 		Interrupted: true,
 	}
-	from := Cursor{Stdout: Place{Time: 1, Count: 2}, Stderr: Place{Time: 3, Count: 4}}
-	to := Cursor{Stdout: Place{Time: at.UnixNano(), Count: 1}, Stderr: Place{Time: 3, Count: 4}}
+	from := Cursor{Stdout: LogPosition{Time: 1, Count: 2}, Stderr: LogPosition{Time: 3, Count: 4}}
+	to := Cursor{Stdout: LogPosition{Time: at.UnixNano(), Count: 1}, Stderr: LogPosition{Time: 3, Count: 4}}
 	managers := []ManagerAddress{{ID: "m1", Address: "10.1.2.3:7443"}}
 	return []any{
 		&Hello{
@@ -100,8 +101,8 @@ func samples() []any {
 			Lines:   []LogLine{{Time: at.UnixNano(), Text: "hello"}, {Time: 4, Stderr: true, Text: ""}},
 		},
 		&LogAck{Stored: true, Cursor: to},
-		&Figures{
-			Containers: []Figure{{
+		&UsageReport{
+			Containers: []UsageSample{{
 				Container:   "c1",
 				DockerID:    "d1",
 				Age:         time.Second,
@@ -112,9 +113,9 @@ func samples() []any {
 				Sent:        2000,
 			}},
 		},
-		&Stock{
+		&Resources{
 			Error: "no",
-			Containers: []StockContainer{{
+			Containers: []DockerContainer{{
 				DockerID:  "d1",
 				Name:      "web",
 				Image:     "nginx:1",
@@ -122,7 +123,7 @@ func samples() []any {
 				Cluster:   "cl",
 				Container: "c1",
 			}},
-			Networks: []StockNetwork{{
+			Networks: []DockerNetwork{{
 				ID:         "n1",
 				Name:       "bridge",
 				Driver:     "bridge",
@@ -131,20 +132,20 @@ func samples() []any {
 				Containers: []string{"web"},
 				Ours:       true,
 			}},
-			Images:  []StockImage{{ID: "i1", Tags: []string{"nginx:1"}, Size: 5, Used: 1}},
-			Volumes: []StockVolume{{Name: "v1", Driver: "local", Mountpoint: "/x", Used: 2, Ours: true}},
+			Images:  []DockerImage{{ID: "i1", Tags: []string{"nginx:1"}, Size: 5, Used: 1}},
+			Volumes: []DockerVolume{{Name: "v1", Driver: "local", Mountpoint: "/x", Used: 2, Ours: true}},
 		},
-		&RemoveStock{Images: []StockImageRemoval{{ID: "i1", Tags: []string{"nginx:1"}}}, Volumes: []string{"v1"}},
-		&StockRemoved{ID: "i1", Refused: "no", Gone: true},
+		&PruneRequest{Images: []PruneImage{{ID: "i1", Tags: []string{"nginx:1"}}}, Volumes: []string{"v1"}},
+		&PruneResult{ID: "i1", Refused: "no", Gone: true},
 		&CheckImage{Image: "nginx:1", Registry: &RegistryLogin{Host: "docker.io", User: "ana", Password: "p"}},
 		&ImageChecked{Missing: "no", Unknown: "no"},
 		&ProxyAnswer{Error: "connection refused", Refused: true},
 		&FileAnswer{Error: "no such file", Missing: true, Hash: []byte{1, 2}, Size: 3, ContentType: "text/csv"},
 		&FileWanted{},
-		&HandoverFailed{Reason: "no"},
-		&HandoverHello{Secret: []byte{1, 2}},
-		&HandoverRequest{ID: 7, To: &ProxyHeader{Container: "c1", DockerID: "d1", Port: 80}},
-		&HandoverAnswer{ID: 7, ProxyAnswer: ProxyAnswer{Error: "connection refused", Refused: true}},
+		&HandoffFailed{Reason: "no"},
+		&HandoffHello{Secret: []byte{1, 2}},
+		&HandoffRequest{ID: 7, To: &ProxyHeader{Container: "c1", DockerID: "d1", Port: 80}},
+		&HandoffAnswer{ID: 7, ProxyAnswer: ProxyAnswer{Error: "connection refused", Refused: true}},
 		&JoinRequest{
 			Versions: []uint16{1},
 			Secret:   "s",
@@ -164,13 +165,25 @@ func encoded(t testing.TB, msg any) []byte {
 	return b.Bytes()
 }
 
+// goldenNames maps renamed message types to their golden files, which never change.
+var goldenNames = map[string]string{
+	"HandoffAnswer":  "HandoverAnswer",
+	"HandoffFailed":  "HandoverFailed",
+	"HandoffHello":   "HandoverHello",
+	"HandoffRequest": "HandoverRequest",
+	"PruneRequest":   "RemoveStock",
+	"PruneResult":    "StockRemoved",
+	"Resources":      "Stock",
+	"UsageReport":    "Figures",
+}
+
 func TestMessagesLookAsTheyAlwaysDid(t *testing.T) {
 	require.Len(t, samples(), len(types), "each message needs a sample")
 	for _, msg := range samples() {
 		name := reflect.TypeOf(msg).Elem().Name()
 		t.Run(name, func(t *testing.T) {
 			got := encoded(t, msg)
-			file := filepath.Join("testdata", name+".golden")
+			file := filepath.Join("testdata", cmp.Or(goldenNames[name], name)+".golden")
 			if *update {
 				require.NoError(t, os.MkdirAll("testdata", 0o755))
 				require.NoError(t, os.WriteFile(file, got, 0o644))
@@ -188,17 +201,17 @@ func TestMessagesLookAsTheyAlwaysDid(t *testing.T) {
 // TestAStockCarriesWhatCameLater: its sample is as older nodes send it.
 func TestAStockCarriesWhatCameLater(t *testing.T) {
 	empty := int64(0)
-	stock := &Stock{
-		Containers: []StockContainer{{Name: "kiosc", Self: true}},
-		Networks:   []StockNetwork{{Name: "n", Containers: []string{"a"}, Used: 12}},
-		Images: []StockImage{{
+	stock := &Resources{
+		Containers: []DockerContainer{{Name: "kiosc", Self: true}},
+		Networks:   []DockerNetwork{{Name: "n", Containers: []string{"a"}, Used: 12}},
+		Images: []DockerImage{{
 			ID:      "i",
 			Tags:    []string{"a:1"},
 			Digests: []string{"a@sha256:0"},
 			Used:    12,
 			UsedBy:  []string{"a"},
 		}},
-		Volumes: []StockVolume{{
+		Volumes: []DockerVolume{{
 			Name:    "v",
 			UsedBy:  []string{"a"},
 			Cluster: "c",
@@ -334,8 +347,8 @@ func TestLimitsAreEnforcedOnWhatComes(t *testing.T) {
 		"progress":   &Progress{Text: long(maxText)},
 		"log lines":  &LogBatch{Lines: make([]LogLine, maxLogLines+1)},
 		"log line":   &LogBatch{Lines: []LogLine{{Text: long(MaxLine)}}},
-		"figures":    &Figures{Containers: make([]Figure, maxContainers+1)},
-		"figure's":   &Figures{Containers: []Figure{{DockerID: long(maxID)}}},
+		"figures":    &UsageReport{Containers: make([]UsageSample, maxContainers+1)},
+		"figure's":   &UsageReport{Containers: []UsageSample{{DockerID: long(maxID)}}},
 		"request":    &JoinRequest{CSR: make([]byte, maxCSR+1)},
 	} {
 		var b bytes.Buffer

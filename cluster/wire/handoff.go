@@ -5,30 +5,30 @@ import (
 	"time"
 )
 
-// HandoverOffer tells an agent where it can hand connections to apps over as sockets, if it is on the manager's
+// HandoffOffer tells an agent where it can hand connections to apps over as sockets, if it is on the manager's
 // machine; see cluster/handoff.
-type HandoverOffer struct {
+type HandoffOffer struct {
 	Boot   string // the machine's, other after each start of it
 	Path   string // of the Unix socket on which the manager listens
 	User   int    // the manager's, as the kernel knows it
 	Secret []byte // for this session alone, 32 bytes
 }
 
-// HandoverFailed tells the manager, on the control stream, why connections go through the session. Reason is a clause
+// HandoffFailed tells the manager, on the control stream, why connections go through the session. Reason is a clause
 // for people, without a full stop.
-type HandoverFailed struct{ Reason string }
+type HandoffFailed struct{ Reason string }
 
-// HandoverHello is the first message on the Unix socket, from the agent. The manager answers with the same.
-type HandoverHello struct{ Secret []byte }
+// HandoffHello is the first message on the Unix socket, from the agent. The manager answers with the same.
+type HandoffHello struct{ Secret []byte }
 
-// HandoverRequest asks the agent for a connection to an app. Without To the manager is done with the one of this ID.
-type HandoverRequest struct {
+// HandoffRequest asks the agent for a connection to an app. Without To the manager is done with the one of this ID.
+type HandoffRequest struct {
 	ID uint64
 	To *ProxyHeader `cbor:",omitempty"`
 }
 
-// HandoverAnswer comes with the connected socket, unless it has an error.
-type HandoverAnswer struct {
+// HandoffAnswer comes with the connected socket, unless it has an error.
+type HandoffAnswer struct {
 	ID uint64
 	ProxyAnswer
 }

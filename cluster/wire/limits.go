@@ -76,7 +76,7 @@ func check(msg any) error {
 		for _, line := range m.Lines {
 			c.text("line", line.Text, MaxLine)
 		}
-	case *Figures:
+	case *UsageReport:
 		c.count("containers", len(m.Containers), maxContainers)
 		for i := range m.Containers {
 			c.text("container", m.Containers[i].Container, maxID)
@@ -88,11 +88,11 @@ func check(msg any) error {
 		for _, at := range m.Listening {
 			c.text("address", at, maxID)
 		}
-	case *HandoverFailed:
+	case *HandoffFailed:
 		c.text("reason", m.Reason, maxText)
-	case *HandoverHello:
+	case *HandoffHello:
 		c.count("bytes of a secret", len(m.Secret), sha256.Size)
-	case *HandoverAnswer:
+	case *HandoffAnswer:
 		return check(&m.ProxyAnswer)
 	case *FileHeader:
 		c.text("container", m.Container, maxID)

@@ -48,7 +48,7 @@ type Welcome struct {
 	// Managers are all managers of the cluster. The agent keeps a session with each.
 	Managers []ManagerAddress
 	// Handover is where the manager takes connections to apps as sockets; nil where it takes none.
-	Handover *HandoverOffer `cbor:",omitempty"`
+	Handover *HandoffOffer `cbor:",omitempty"`
 }
 
 // ManagerAddress is where a manager's cluster port is reached.
@@ -115,11 +115,11 @@ type LeaseAck struct {
 	// DockerAway says that the host's Docker Engine doesn't answer at the moment. What runs goes on.
 	DockerAway bool
 	// Disk is the room for Docker's data.
-	Disk DiskRoom `cbor:",omitzero"`
+	Disk DiskSpace `cbor:",omitzero"`
 }
 
-// DiskRoom is how much room a disk has, in bytes. The zero value is that of a node that tells of none.
-type DiskRoom struct {
+// DiskSpace is how much room a disk has, in bytes. The zero value is that of a node that tells of none.
+type DiskSpace struct {
 	Free, Total uint64
 	// Level is how the node judges it: 0 for enough, 1 for too little, 2 for a full disk.
 	Level uint8
@@ -271,11 +271,11 @@ type LogsHeader struct {
 // Cursor is a place in a Docker log: for each output stream, the time of the last stored line and how many lines
 // with that very time are stored. Docker orders lines by time within one output stream only, hence two places.
 type Cursor struct {
-	Stdout, Stderr Place
+	Stdout, Stderr LogPosition
 }
 
-// Place is a place in the log of one output stream. The zero value is its beginning.
-type Place struct {
+// LogPosition is a place in the log of one output stream. The zero value is its beginning.
+type LogPosition struct {
 	// Time is in nanoseconds since 1970, as Docker stamped it.
 	Time  int64
 	Count uint32
@@ -320,21 +320,21 @@ type LogAck struct {
 }
 
 // UsageHeader opens a stream of kind Usage, from the leader, directly or through another manager. The agent sends
-// Figures on it at once, and then again each time Every has passed. An agent that doesn't know the kind kills the
+// a UsageReport on it at once, and then again each time Every has passed. An agent that doesn't know the kind kills the
 // stream.
 type UsageHeader struct {
 	Every time.Duration
 }
 
-// Figures is what the running Docker containers of a host have used.
-type Figures struct {
-	Containers []Figure
+// UsageReport is what the running Docker containers of a host have used.
+type UsageReport struct {
+	Containers []UsageSample
 }
 
-// Figure is what one Docker container has used since it was started.
+// UsageSample is what one Docker container has used since it was started.
 //
 // Its names on the wire are one letter long, because there are many.
-type Figure struct {
+type UsageSample struct {
 	Container string `cbor:"c"`
 	DockerID  string `cbor:"d"`
 	// Age is how long before the message the figure was read.

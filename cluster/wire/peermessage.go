@@ -36,7 +36,7 @@ type PeerStatus struct {
 	// Unready says why no requests should be sent to the manager; empty where it can serve.
 	Unready string `cbor:",omitempty"`
 	// Disk is the room for the manager's data.
-	Disk DiskRoom `cbor:",omitzero"`
+	Disk DiskSpace `cbor:",omitzero"`
 	// Warnings are sentences for operators about the manager, such as that its disk is full.
 	Warnings []string `cbor:",omitempty"`
 	// HostWarnings are the leader's about Docker hosts, by node id.
@@ -60,7 +60,7 @@ type HostStatus struct {
 	// DockerAway is for how long the host's Docker Engine has not answered; 0 where it does.
 	DockerAway time.Duration `cbor:",omitempty"`
 	// Disk is the room for Docker's data.
-	Disk DiskRoom `cbor:",omitzero"`
+	Disk DiskSpace `cbor:",omitzero"`
 }
 
 // TaskRun is when a periodic task ran and how long it took.

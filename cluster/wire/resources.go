@@ -1,48 +1,48 @@
 package wire
 
-// StockHeader opens a stream of kind DockerStock, from any manager, directly or through another one. The agent answers
-// with one Stock. One that doesn't know the kind kills the stream.
-type StockHeader struct {
+// ResourcesHeader opens a stream of kind DockerResources, from any manager, directly or through another one. The agent answers
+// with one Resources message. One that doesn't know the kind kills the stream.
+type ResourcesHeader struct {
 	// Sizes asks for those of volumes, too, which Docker may take long to find out.
 	Sizes bool
 }
 
 const (
-	// MaxStock bounds each list of a Stock; of more the rest is left out.
-	MaxStock = 2000
-	// MaxStockNames bounds the names that one entry of a Stock has of a kind.
-	MaxStockNames = 5
-	// MaxStockRemoval bounds what one RemoveStock names.
-	MaxStockRemoval = 200
+	// MaxResources bounds each list of a Resources message; of more the rest is left out.
+	MaxResources = 2000
+	// MaxResourceNames bounds the names that one entry of a Resources message has of a kind.
+	MaxResourceNames = 5
+	// MaxPrune bounds what one Prune names.
+	MaxPrune = 200
 )
 
-// Stock is what the Docker Engine of a host has, of Kiosc and of others. Its lists are sorted by name.
-type Stock struct {
+// Resources is what the Docker Engine of a host has, of Kiosc and of others. Its lists are sorted by name.
+type Resources struct {
 	Error      string // why nothing is known
-	Containers []StockContainer
-	Networks   []StockNetwork
-	Images     []StockImage
-	Volumes    []StockVolume
+	Containers []DockerContainer
+	Networks   []DockerNetwork
+	Images     []DockerImage
+	Volumes    []DockerVolume
 }
 
-// StockContainer is a Docker container. Cluster and Container are from Kiosc's labels; empty for what isn't of a Kiosc.
-type StockContainer struct {
+// DockerContainer is a Docker container. Cluster and Container are from Kiosc's labels; empty for what isn't of a Kiosc.
+type DockerContainer struct {
 	DockerID, Name, Image, State string
 	Cluster, Container           string
 	// Self says that a manager or an agent runs in it.
 	Self bool `cbor:",omitempty"`
 }
 
-// StockNetwork is a Docker network with the names of the first Docker containers in it, and how many there are.
-type StockNetwork struct {
+// DockerNetwork is a Docker network with the names of the first Docker containers in it, and how many there are.
+type DockerNetwork struct {
 	ID, Name, Driver, Subnet, Gateway string
 	Containers                        []string
 	Used                              int  `cbor:",omitempty"`
 	Ours                              bool // of this cluster
 }
 
-// StockImage is an image. Used is how many Docker containers are made of it, UsedBy the names of the first.
-type StockImage struct {
+// DockerImage is an image. Used is how many Docker containers are made of it, UsedBy the names of the first.
+type DockerImage struct {
 	ID      string
 	Tags    []string
 	Digests []string `cbor:",omitempty"` // by which it can be named, too
@@ -51,8 +51,8 @@ type StockImage struct {
 	UsedBy  []string `cbor:",omitempty"`
 }
 
-// StockVolume is a volume. Used is how many Docker containers have it, UsedBy the names of the first.
-type StockVolume struct {
+// DockerVolume is a volume. Used is how many Docker containers have it, UsedBy the names of the first.
+type DockerVolume struct {
 	Name, Driver, Mountpoint string
 	Used                     int
 	UsedBy                   []string `cbor:",omitempty"`
@@ -67,26 +67,26 @@ type StockVolume struct {
 	Size *int64 `cbor:",omitempty"`
 }
 
-// StockRemovalHeader opens a stream of kind StockRemoval, from any manager, directly or through another one. One
-// RemoveStock follows, and the agent answers with a StockRemoved for each entry, the images first, as they go. An agent
+// PruneHeader opens a stream of kind Prune, from any manager, directly or through another one. One
+// Prune follows, and the agent answers with a PruneResult for each entry, the images first, as they go. An agent
 // that doesn't know the kind kills the stream.
-type StockRemovalHeader struct{}
+type PruneHeader struct{}
 
-// RemoveStock asks for images and volumes to be removed that no Docker container uses. It names MaxStockRemoval at
+// PruneRequest asks for images and volumes to be removed that no Docker container uses. It names MaxPrune at
 // most.
-type RemoveStock struct {
-	Images  []StockImageRemoval
+type PruneRequest struct {
+	Images  []PruneImage
 	Volumes []string
 }
 
-// StockImageRemoval is an image to be removed. One that has other tags than these by now is left.
-type StockImageRemoval struct {
+// PruneImage is an image to be removed. One that has other tags than these by now is left.
+type PruneImage struct {
 	ID   string
 	Tags []string
 }
 
-// StockRemoved says what became of an image or a volume. One that wasn't there any more counts as removed.
-type StockRemoved struct {
+// PruneResult says what became of an image or a volume. One that wasn't there any more counts as removed.
+type PruneResult struct {
 	ID string // of the image, or the volume's name
 	// Refused is why it is still there, in a sentence for people; empty where it is removed.
 	Refused string

@@ -59,9 +59,9 @@ func (a *API) registerAdmin(app *fiber.App) {
 	a.route(api, "/containers/remove-stopped", adminMedia, methods{fiber.MethodPost: answer(a.removeStopped)}).
 		post(about{summary: "Delete the containers of all projects that have exited; without remove they are only " +
 			"listed", right: auth.Administer,
-			in: sweepInput{}, out: []apps.Swept{}})
+			in: sweepInput{}, out: []apps.PruneResult{}})
 	a.route(api, "/containers/stop-all", adminMedia, methods{fiber.MethodPost: answer(a.stopAll)}).
-		post(about{summary: "Stop the containers of all projects", right: auth.Administer, out: []apps.Swept{}})
+		post(about{summary: "Stop the containers of all projects", right: auth.Administer, out: []apps.PruneResult{}})
 	api.All("/*", notFound)
 }
 
@@ -162,7 +162,7 @@ type sweepInput struct {
 	Remove bool `json:"remove"`
 }
 
-func (a *API) removeStopped(c *fiber.Ctx, actor auth.Actor) ([]apps.Swept, error) {
+func (a *API) removeStopped(c *fiber.Ctx, actor auth.Actor) ([]apps.PruneResult, error) {
 	in, err := body[sweepInput](c)
 	if err != nil {
 		return nil, err
@@ -170,6 +170,6 @@ func (a *API) removeStopped(c *fiber.Ctx, actor auth.Actor) ([]apps.Swept, error
 	return some(a.service.Apps.RemoveStopped(c.UserContext(), actor, in.Remove))
 }
 
-func (a *API) stopAll(c *fiber.Ctx, actor auth.Actor) ([]apps.Swept, error) {
+func (a *API) stopAll(c *fiber.Ctx, actor auth.Actor) ([]apps.PruneResult, error) {
 	return some(a.service.Apps.StopAll(c.UserContext(), actor))
 }

@@ -55,15 +55,15 @@ func (a *API) registerContainers(app *fiber.App) {
 	a.route(api, "/logs/:container<guid>/download", anyMedia, reading(a.downloadLog)).
 		get(about{summary: "Download a container's whole log", right: auth.ViewLogs, text: "text/plain",
 			query: append([]query{{"format", "string", "text, or jsonl for a JSON object each line"}}, logQueries...)})
-	a.route(api, "/stats/:container<guid>", containerMedia, reading(a.showFigures)).
+	a.route(api, "/stats/:container<guid>", containerMedia, reading(a.showUsage)).
 		get(about{summary: "Show what a container uses", right: auth.ViewContainer, out: usage.Report{}})
-	a.route(api, "/stats/project/:project<guid>", containerMedia, reading(a.showProjectFigures)).
+	a.route(api, "/stats/project/:project<guid>", containerMedia, reading(a.showProjectUsage)).
 		get(about{
 			summary: "Show what the containers of a project use",
 			right:   auth.ViewContainer,
 			out:     usage.Report{},
 		})
-	a.route(api, "/stats/node/:node<guid>", containerMedia, reading(a.showNodeFigures)).
+	a.route(api, "/stats/node/:node<guid>", containerMedia, reading(a.showNodeUsage)).
 		get(about{
 			summary: "Show what the containers of a Docker host use",
 			right:   auth.Administer,

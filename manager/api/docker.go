@@ -61,7 +61,7 @@ func (a *API) removeFromDocker(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	things := site.DockerThings{
+	things := site.PruneSelection{
 		Images:        in.Images,
 		Volumes:       in.Volumes,
 		UnusedImages:  in.Unused,

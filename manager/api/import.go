@@ -40,7 +40,7 @@ func (a *API) importOriginal(c *fiber.Ctx, actor auth.Actor) error {
 			return fault.Field("file", "Send one file.")
 		}
 		set := func(name string) bool { return fields[name] == "true" }
-		report, err = a.service.MoveIn.Import(c.UserContext(), actor, f, importer.Options{DryRun: set("dry_run"),
+		report, err = a.service.Importer.Import(c.UserContext(), actor, f, importer.Options{DryRun: set("dry_run"),
 			WithoutLogs: set("without_logs"), DropIPLimits: set("drop_ip_limits")})
 		return err
 	})
@@ -64,5 +64,5 @@ func (a *API) startMoved(c *fiber.Ctx, actor auth.Actor) ([]importer.Started, er
 	if err != nil {
 		return nil, err
 	}
-	return a.service.MoveIn.Start(c.UserContext(), actor, in.Containers)
+	return a.service.Importer.Start(c.UserContext(), actor, in.Containers)
 }

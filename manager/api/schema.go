@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -85,6 +86,9 @@ func (s *schemas) structure(t reflect.Type) object {
 	return object{"$ref": "#/components/schemas/" + name}
 }
 
+// releasedNames maps renamed Go types to their released schema names, on which generated clients depend.
+var releasedNames = map[string]string{"PruneResult": "Swept"}
+
 // nameOf is how people call a type: containerJSON is Container, and page[containerJSON] PageOfContainer.
 func nameOf(t reflect.Type) string {
 	name, of, generic := strings.Cut(t.Name(), "[")
@@ -93,7 +97,7 @@ func nameOf(t reflect.Type) string {
 		of = strings.TrimSuffix(of[strings.LastIndex(of, ".")+1:], "]")
 		name += "Of" + capital(strings.TrimSuffix(of, "JSON"))
 	}
-	return name
+	return cmp.Or(releasedNames[name], name)
 }
 
 func capital(name string) string {

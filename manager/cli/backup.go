@@ -155,11 +155,11 @@ func warnIfUnencrypted(cmd *cobra.Command, h backup.Header) {
 }
 
 // keep writes a backup into a file, whole or not at all.
-func keep(path, passphrase string, from func() (io.ReadCloser, error)) (backup.Kept, error) {
+func keep(path, passphrase string, from func() (io.ReadCloser, error)) (backup.Saved, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return backup.Kept{}, wrongUsage(path + " is no regular file; give the name of a file")
+		return backup.Saved{}, wrongUsage(path + " is no regular file; give the name of a file")
 	}
-	return backup.Keep(path, passphrase, copied(from))
+	return backup.Save(path, passphrase, copied(from))
 }
 
 // copied writes all that comes.

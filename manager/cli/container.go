@@ -34,7 +34,7 @@ func sweepCommand(cmd *cobra.Command, action string, remove *bool, done, would, 
 			&raw); err != nil {
 			return err
 		}
-		var all []apps.Swept
+		var all []apps.PruneResult
 		if err := json.Unmarshal(raw, &all); err != nil {
 			return fmt.Errorf("reading the manager's answer: %w", err)
 		}
@@ -61,7 +61,7 @@ func sweepCommand(cmd *cobra.Command, action string, remove *bool, done, would, 
 	return cmd
 }
 
-func showSwept(w io.Writer, all []apps.Swept, done, would, none string) error {
+func showSwept(w io.Writer, all []apps.PruneResult, done, would, none string) error {
 	if len(all) == 0 {
 		_, err := fmt.Fprintln(w, none)
 		return err

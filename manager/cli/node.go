@@ -95,7 +95,7 @@ func runAgent(ctx context.Context, v *settings.Values, identity pki.Identity, di
 		return fmt.Errorf("finding this program's file: %w", err)
 	}
 	cfg := v.Agent
-	cfg.Credentials, cfg.Guard = pki.NewCredentials(identity), firewall.New(identity.NodeID)
+	cfg.Credentials, cfg.Firewall = pki.NewCredentials(identity), firewall.New(identity.NodeID)
 	cfg.Dir, cfg.Managers, cfg.Token, cfg.Name, cfg.Build = dir, managers, v.JoinToken, v.Name, Version
 	cfg.DemoImage, cfg.Binary = bootstrap.DemoRepository+":"+bootstrap.DemoTag, binary
 	cfg.Engine, cfg.Logger = e, logger

@@ -76,10 +76,10 @@ func TestQuotasOnTheCommandLine(t *testing.T) {
 func TestSweepingContainers(t *testing.T) {
 	f := newFake(t)
 	f.answer("POST /kioscadmin/api/containers/remove-stopped",
-		[]apps.Swept{{ID: "c-1", Title: "App", Project: "Mice", State: "exited"}},
-		[]apps.Swept{{ID: "c-1", Title: "App", Project: "Mice", State: "exited", Done: true},
+		[]apps.PruneResult{{ID: "c-1", Title: "App", Project: "Mice", State: "exited"}},
+		[]apps.PruneResult{{ID: "c-1", Title: "App", Project: "Mice", State: "exited", Done: true},
 			{ID: "c-2", Title: "Other", Project: "Mice", State: "exited", Detail: "Too many."}},
-		[]apps.Swept{})
+		[]apps.PruneResult{})
 	stdout, _ := f.ok("container", "remove-stopped")
 	require.Equal(t, "PROJECT  TITLE  UUID  STATE   RESULT\nMice     App    c-1   exited  would be removed\n", stdout)
 	stdout, stderr, code := f.run("container", "remove_stopped", "--remove")
@@ -93,7 +93,7 @@ func TestSweepingContainers(t *testing.T) {
 	require.JSONEq(t, `{"remove":false}`, f.requests()[0].body)
 	require.JSONEq(t, `{"remove":true}`, f.requests()[1].body)
 
-	f.answer("POST /kioscadmin/api/containers/stop-all", []apps.Swept{{
+	f.answer("POST /kioscadmin/api/containers/stop-all", []apps.PruneResult{{
 		ID:      "c-1",
 		Title:   "App",
 		Project: "Mice",
@@ -112,14 +112,14 @@ func TestSweepingContainers(t *testing.T) {
   }
 ]
 `, stdout)
-	away := apps.Swept{
+	away := apps.PruneResult{
 		ID:      "c-1",
 		Title:   "App",
 		Project: "Mice",
 		State:   "running",
 		Detail:  "It is not done yet. Waiting for its Docker host. d1 is not connected.",
 	}
-	f.answer("POST /kioscadmin/api/containers/stop-all", []apps.Swept{away})
+	f.answer("POST /kioscadmin/api/containers/stop-all", []apps.PruneResult{away})
 	stdout, _, code = f.run("container", "stop-all", "--json")
 	require.Equal(t, 1, code)
 	require.True(t, json.Valid([]byte(stdout)))

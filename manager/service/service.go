@@ -47,7 +47,7 @@ type Services struct {
 	Data      *data.Service
 	Sharing   *sharing.Service
 	Search    *search.Service
-	MoveIn    *importer.Service
+	Importer  *importer.Service
 	Notices   *notices.Service
 }
 
@@ -68,15 +68,15 @@ type Config struct {
 
 	Cluster   site.Cluster
 	Tasks     site.Tasks
-	Stocks    site.Stocks
+	Resources site.Resources
 	Rotations site.Rotations
 	Backups   site.Backups
 	Progress  apps.Progress
-	Figures   apps.Figures
+	Usage     apps.Usage
 	Images    images.Checker
 	Visits    func(instance string) int
-	// Photograph is that of apps.Config.
-	Photograph func(ctx context.Context, of apps.Sight) ([]byte, error)
+	// Screenshot is that of apps.Config.
+	Screenshot func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error)
 
 	// Address is that at which people open Kiosc, without a slash at its end; empty where it isn't known.
 	Address string
@@ -111,7 +111,7 @@ type Settings struct {
 	// LocalUsers says that the invited may make an account with a password of Kiosc's own, and that users with a
 	// password of the upstream site's own are taken over who are here.
 	LocalUsers bool
-	Look       site.Look
+	Branding   site.Branding
 	// Mail sends the links of invites; nil where the site has no mail server.
 	Mail     projects.Mailer
 	Upstream upstream.Settings
@@ -148,11 +148,11 @@ func New(cfg Config) *Services {
 		Timeline:      s.Timeline,
 		Cluster:       cfg.Cluster,
 		Tasks:         cfg.Tasks,
-		Stocks:        cfg.Stocks,
+		Resources:     cfg.Resources,
 		Rotations:     cfg.Rotations,
 		Backups:       cfg.Backups,
 		Settings:      set.Shown,
-		Look:          func() site.Look { return now().Look },
+		Branding:      func() site.Branding { return now().Branding },
 		CheckSettings: cfg.Check,
 		Logger:        cfg.Logger,
 	})
@@ -192,9 +192,9 @@ func New(cfg Config) *Services {
 		People:            s.People,
 		Sealer:            cfg.Sealer,
 		Progress:          cfg.Progress,
-		Figures:           cfg.Figures,
+		Usage:             cfg.Usage,
 		Visits:            cfg.Visits,
-		Photograph:        cfg.Photograph,
+		Screenshot:        cfg.Screenshot,
 		MaxInactivityDays: func() int { return now().MaxInactivityDays },
 		ActionMinDelay:    func() time.Duration { return now().ActionMinDelay },
 		MaxOwnInstances:   func() int { return now().MaxOwnInstances },
@@ -218,7 +218,7 @@ func New(cfg Config) *Services {
 		MaxLinkDays: func() int { return now().MaxLinkDays },
 		Attempts:    attempts,
 	})
-	s.MoveIn = importer.New(importer.Config{
+	s.Importer = importer.New(importer.Config{
 		Node:              cfg.Node,
 		Timeline:          s.Timeline,
 		Sealer:            cfg.Sealer,

@@ -195,7 +195,7 @@ func (v *Values) setBackups() (err error) {
 var ForS3 = []string{"AWS_ENDPOINT_URL", "AWS_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_CA_BUNDLE"}
 
 // Bucket is the one of an address such as s3://bucket/folder.
-func (v *Values) Bucket(address string) (*s3.Bucket, error) {
+func (v *Values) Bucket(address string) (*s3.Client, error) {
 	if v.s3.AccessKey == "" || v.s3.SecretKey == "" {
 		return nil, errors.New("an S3 store needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}

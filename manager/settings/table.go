@@ -172,7 +172,7 @@ func (v *Values) table() []Section {
 			{"KIOSC_RAFT_LOG", "raft-log", Node,
 				oneOf(&m.RaftLog, consensus.LogBolt, consensus.LogBolt, consensus.LogWAL),
 				"Kind of Raft log of a new data directory: `boltdb`, or `wal`, which is faster for many writes."},
-			{"KIOSC_HANDOVER", "handover", Node, not(&m.NoHandover, true),
+			{"KIOSC_HANDOVER", "handover", Node, not(&m.NoHandoff, true),
 				"Have an agent on the manager's own machine hand over its connections to apps, which is faster. " +
 					"Without it they go through the tunnel, as from other machines."},
 			{"KIOSC_RAFT_COMMIT_HINTS", "raft-commit-hints", Site, not(&m.NoCommitHints, true),
@@ -209,7 +209,7 @@ func (v *Values) table() []Section {
 				"When periodic tasks run, with semicolons between: an interval, five fields as cron has them (in " +
 					"local time), or `off`."},
 			{"KIOSC_FIGURES_EVERY", "figures-every", Site,
-				span(&m.FiguresEvery, usage.DefaultEvery, time.Second, 10*time.Minute),
+				span(&m.UsageInterval, usage.DefaultEvery, time.Second, 10*time.Minute),
 				"How often the use of CPU, memory and network is read from containers."},
 			{"KIOSC_CONTAINER_MAX_LOG_LINES", "container-max-log-lines", Site,
 				number(&m.LogLimits.Lines, state.DefaultLogLimits.Lines, state.MinLogLines, state.MaxLogLines).
@@ -255,19 +255,19 @@ func (v *Values) table() []Section {
 		Title: "The site's look", Of: Manager | Dev,
 		Settings: []Setting{
 			{"KIOSC_SITE_NAME", "site-name", Site,
-				line(&m.Site.Look.Name, site.DefaultName).titled("Name of the site"),
+				line(&m.Site.Branding.Name, site.DefaultName).titled("Name of the site"),
 				"What the site is called on its pages."},
 			{"KIOSC_LOGIN_TEXT", "login-text", Site,
-				text(&m.Site.Look.LoginText, "").like("Use your account of the hospital.").titled("Text at the login"),
+				text(&m.Site.Branding.LoginText, "").like("Use your account of the hospital.").titled("Text at the login"),
 				"What people read above the login."},
 			{"KIOSC_SUPPORT_URL", "support-url", Site,
-				contact(&m.Site.Look.Support).like("help@example.org").titled("Support"),
+				contact(&m.Site.Branding.Support).like("help@example.org").titled("Support"),
 				"Page or mail address for people who need help. All pages lead there."},
 			{"KIOSC_IMPRINT_URL", "imprint-url", Site,
-				contact(&m.Site.Look.Imprint).like("https://example.org/imprint").titled("Imprint"),
+				contact(&m.Site.Branding.Imprint).like("https://example.org/imprint").titled("Imprint"),
 				"Page that says who runs the site. All pages lead there."},
 			{"KIOSC_PRIVACY_URL", "privacy-url", Site,
-				contact(&m.Site.Look.Privacy).like("https://example.org/privacy").titled("Privacy"),
+				contact(&m.Site.Branding.Privacy).like("https://example.org/privacy").titled("Privacy"),
 				"Page about the protection of data. All pages lead there."},
 			{"KIOSC_BROWSER", "browser", Node, text(&m.Browser, "").like("/usr/bin/chromium"),
 				"Chromium on this manager's machine, which takes pictures of apps at a click. See " +
@@ -409,7 +409,7 @@ func (v *Values) table() []Section {
 				parsed(&v.Engine.SubnetPool, "prefix", engine.DefaultSubnetPool, prefix),
 				"Addresses for the networks of projects, which get a /26 each."},
 			{"KIOSC_APP_ACCESS", "app-access", Node,
-				list(&v.Agent.Allowed, "address", firewall.ParsePlace).like("192.0.2.7:5432"),
+				list(&v.Agent.Allowed, "address", firewall.ParseEndpoint).like("192.0.2.7:5432"),
 				"IPv4 addresses or prefixes, with a port or without, that apps may reach although they are this " +
 					"host's, a manager's or link-local."},
 			{"KIOSC_DATA_SOURCES", "data-sources", Node,

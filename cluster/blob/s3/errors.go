@@ -15,7 +15,7 @@ import (
 )
 
 // explain says in a sentence why a store can't be used, and what to do. Errors of this machine's own stay as they are.
-func (b *Bucket) explain(err error) error {
+func (b *Client) explain(err error) error {
 	var answer minio.ErrorResponse
 	var request *url.Error
 	switch {
@@ -32,7 +32,7 @@ func (b *Bucket) explain(err error) error {
 	return err
 }
 
-func (b *Bucket) refused(answer minio.ErrorResponse) error {
+func (b *Client) refused(answer minio.ErrorResponse) error {
 	switch answer.Code {
 	case "NoSuchBucket":
 		return b.fault("The S3 store at %s has no bucket %s. Make it there, or name another one.", b.name)
@@ -57,12 +57,12 @@ func (b *Bucket) refused(answer minio.ErrorResponse) error {
 		answer.Code)
 }
 
-func (b *Bucket) full() error {
+func (b *Client) full() error {
 	return b.fault("The S3 store at %s has no room left for the bucket %s. Make room there, or raise its quota.",
 		b.name)
 }
 
 // fault makes an error that people see, of a sentence whose first value is the store.
-func (b *Bucket) fault(format string, args ...any) error {
+func (b *Client) fault(format string, args ...any) error {
 	return fault.New(fault.Unavailable, fmt.Sprintf(format, append([]any{b.store}, args...)...))
 }

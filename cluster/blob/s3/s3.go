@@ -53,8 +53,8 @@ type Config struct {
 	Silence time.Duration
 }
 
-// Bucket has the files of one bucket whose names begin alike. It is safe for use by many goroutines.
-type Bucket struct {
+// Client has the files of one bucket whose names begin alike. It is safe for use by many goroutines.
+type Client struct {
 	client           *minio.Client
 	name, prefix     string
 	store, accessKey string // for errors
@@ -64,7 +64,7 @@ type Bucket struct {
 func Is(address string) bool { return strings.HasPrefix(address, scheme) }
 
 // New makes the bucket of an address such as s3://bucket/folder. It asks the store nothing yet.
-func New(address string, c Config) (*Bucket, error) {
+func New(address string, c Config) (*Client, error) {
 	name, folder, _ := strings.Cut(strings.TrimPrefix(address, scheme), "/")
 	if folder = strings.Trim(folder, "/"); folder != "" {
 		folder += "/"
@@ -87,7 +87,7 @@ func New(address string, c Config) (*Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Bucket{
+	return &Client{
 		client:    client,
 		name:      name,
 		prefix:    folder,
@@ -134,7 +134,7 @@ func (c impatient) Write(p []byte) (int, error) {
 }
 
 // Put sends a file, and replaces one of that name.
-func (b *Bucket) Put(ctx context.Context, name string, f *os.File) error {
+func (b *Client) Put(ctx context.Context, name string, f *os.File) error {
 	info, err := f.Stat()
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (b *Bucket) Put(ctx context.Context, name string, f *os.File) error {
 }
 
 // Get writes what is in a file.
-func (b *Bucket) Get(ctx context.Context, name string, to io.Writer) error {
+func (b *Client) Get(ctx context.Context, name string, to io.Writer) error {
 	file, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
 		return b.explain(err)
@@ -156,7 +156,7 @@ func (b *Bucket) Get(ctx context.Context, name string, to io.Writer) error {
 }
 
 // Names are those of the files that begin so, in their order.
-func (b *Bucket) Names(ctx context.Context, start string) (names []string, err error) {
+func (b *Client) Names(ctx context.Context, start string) (names []string, err error) {
 	for file := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + start}) {
 		if file.Err != nil {
 			return nil, b.explain(file.Err)
@@ -167,6 +167,6 @@ func (b *Bucket) Names(ctx context.Context, start string) (names []string, err e
 }
 
 // Remove removes a file. It may be gone already.
-func (b *Bucket) Remove(ctx context.Context, name string) error {
+func (b *Client) Remove(ctx context.Context, name string) error {
 	return b.explain(b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }

@@ -64,9 +64,9 @@ func Start(t *testing.T, managers int, program string, target bool) *Site {
 	s.Cluster = testbed.StartCluster(t, testbed.Options{Managers: managers, Shared: true, Program: program,
 		ManagerEnv: env, ManagerArgs: []string{"--log-level", "warn"}})
 	s.host = &simhost.Host{
-		Name:    "simulated",
-		Stock:   func(bool) *wire.Stock { return new(wire.Stock) },
-		Removed: func(string) (wire.StockRemoved, bool) { return wire.StockRemoved{}, true },
+		Name:      "simulated",
+		Resources: func(bool) *wire.Resources { return new(wire.Resources) },
+		Removed:   func(string) (wire.PruneResult, bool) { return wire.PruneResult{}, true },
 	}
 	s.Use(s.Cluster.Manager(1))
 	s.session = s.login("admin")

@@ -46,7 +46,7 @@ func (h *Host) OpenLog(ctx context.Context, manager, container string) (*Log, er
 func (l *Log) Write(lines ...string) error {
 	batch := &wire.LogBatch{From: l.at}
 	for _, text := range lines {
-		l.at.Stdout = wire.Place{Time: max(time.Now().UnixNano(), l.at.Stdout.Time+1), Count: 1}
+		l.at.Stdout = wire.LogPosition{Time: max(time.Now().UnixNano(), l.at.Stdout.Time+1), Count: 1}
 		batch.Lines = append(batch.Lines, wire.LogLine{Time: l.at.Stdout.Time, Text: text})
 	}
 	batch.To = l.at

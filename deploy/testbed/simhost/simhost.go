@@ -26,9 +26,9 @@ type Host struct {
 	Name string
 	// Ordered is called for each order, before it is done, from any goroutine; nil for nothing.
 	Ordered func(*wire.Order)
-	// Figures is what the host says that its containers have used, from any goroutine; nil for a host that is too old
+	// Usage is what the host says that its containers have used, from any goroutine; nil for a host that is too old
 	// to say it.
-	Figures func() []wire.Figure
+	Usage func() []wire.UsageSample
 	// Of is the host whose data directory this one has a copy of; nil for one that joins by itself. Process and Engine
 	// are the ids of the agent's process and of its Docker Engine; empty for an agent that is too old to say them.
 	Of              *Host
@@ -39,17 +39,17 @@ type Host struct {
 	Away func() bool
 	// Disk is the room for Docker's data, and Fails why the host can't do an order; empty where it can. They are called
 	// from any goroutine; nil for a host that is too old to tell, and for never.
-	Disk  func() wire.DiskRoom
+	Disk  func() wire.DiskSpace
 	Fails func(*wire.Order) string
 	// DataSources are what the host lets data mounts give to apps; nil for a host that is too old for them.
 	DataSources []datamount.Source
 	// Keeps tells whether the host doesn't remove what it is told to, from any goroutine; nil for never.
 	Keeps func() bool
-	// Stock is what the host says that its Docker Engine has, and Removed what becomes of what is to be removed of it;
+	// Resources is what the host says that its Docker Engine has, and Removed what becomes of what is to be removed of it;
 	// false for a host that is lost there. They are called from any goroutine, and nil for a host that is too old for
 	// it.
-	Stock   func(sizes bool) *wire.Stock
-	Removed func(id string) (wire.StockRemoved, bool)
+	Resources func(sizes bool) *wire.Resources
+	Removed   func(id string) (wire.PruneResult, bool)
 	// Volumes are the host's volumes; nil for an agent that is too old to report them.
 	Volumes *Volumes
 	// Accept is called for each visitor's connection to a container, in a goroutine of its own; nil for a host that
@@ -205,18 +205,18 @@ func (h *Host) Serve(ctx context.Context, link *wire.Session, address string, up
 			return err
 		}
 		var usage wire.UsageHeader
-		var stock wire.StockHeader
+		var stock wire.ResourcesHeader
 		switch {
-		case kind == wire.DockerStock && h.Stock != nil && wire.DecodeHeader(raw, &stock) == nil:
-			go h.tell(stream, h.Stock(stock.Sizes))
-		case kind == wire.StockRemoval && h.Removed != nil:
-			go h.removeStock(stream)
+		case kind == wire.DockerResources && h.Resources != nil && wire.DecodeHeader(raw, &stock) == nil:
+			go h.tell(stream, h.Resources(stock.Sizes))
+		case kind == wire.Prune && h.Removed != nil:
+			go h.pruneResources(stream)
 		case kind == wire.Proxy && h.Accept != nil:
 			go h.Accept(stream)
 		case kind == wire.Orders:
 			go h.obey(stream)
-		case kind == wire.Usage && h.Figures != nil && wire.DecodeHeader(raw, &usage) == nil:
-			go h.sendFigures(stream, usage.Every)
+		case kind == wire.Usage && h.Usage != nil && wire.DecodeHeader(raw, &usage) == nil:
+			go h.sendUsage(stream, usage.Every)
 		default:
 			stream.Kill()
 		}
@@ -257,27 +257,27 @@ func (h *Host) File(ctx context.Context, manager string, head wire.FileHeader) (
 	return answer, content, err
 }
 
-// sendFigures ends with the stream.
-func (h *Host) sendFigures(stream *wire.Stream, every time.Duration) {
+// sendUsage ends with the stream.
+func (h *Host) sendUsage(stream *wire.Stream, every time.Duration) {
 	defer stream.Kill()
-	for wire.Write(stream, &wire.Figures{Containers: h.Figures()}) == nil {
+	for wire.Write(stream, &wire.UsageReport{Containers: h.Usage()}) == nil {
 		time.Sleep(every)
 	}
 }
 
 // tell ends with what it tells.
-func (h *Host) tell(stream *wire.Stream, stock *wire.Stock) {
+func (h *Host) tell(stream *wire.Stream, stock *wire.Resources) {
 	defer stream.Close()
 	if err := wire.Write(stream, stock); err != nil {
 		stream.Kill()
 	}
 }
 
-// removeStock ends with the last outcome, or where the host is lost. What it has told by then arrives.
-func (h *Host) removeStock(stream *wire.Stream) {
+// pruneResources ends with the last outcome, or where the host is lost. What it has told by then arrives.
+func (h *Host) pruneResources(stream *wire.Stream) {
 	defer stream.Close()
 	msg, err := wire.Read(stream)
-	wish, ok := msg.(*wire.RemoveStock)
+	wish, ok := msg.(*wire.PruneRequest)
 	if err != nil || !ok {
 		stream.Kill()
 		return

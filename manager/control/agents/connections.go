@@ -13,8 +13,8 @@ import (
 // visitLinger is how long a visit counts after its connection has ended, because a visitor who reads a page has none.
 const visitLinger = 10 * time.Second
 
-// visits counts the connections of visitors to each container, here and as other managers tell.
-type visits struct {
+// connTracker counts the connections of visitors to each container, here and as other managers tell.
+type connTracker struct {
 	mu     *sync.Mutex
 	open   map[string]int            // container → connections through this manager
 	ended  map[string]time.Time      // container → when its last connection ended
@@ -22,17 +22,17 @@ type visits struct {
 	said   bool                      // the others were told of visits last time
 }
 
-func newVisits() visits {
-	return visits{mu: new(sync.Mutex), open: make(map[string]int), ended: make(map[string]time.Time),
+func newConnTracker() connTracker {
+	return connTracker{mu: new(sync.Mutex), open: make(map[string]int), ended: make(map[string]time.Time),
 		others: make(map[string]map[string]int)}
 }
 
 // enter counts a connection until it is closed or killed.
-func (v *visits) enter(container string, conn connection) *visit {
+func (v *connTracker) enter(container string, conn connection) *visitorConn {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.open[container]++
-	return &visit{connection: conn, of: v, container: container, counted: true}
+	return &visitorConn{connection: conn, of: v, container: container, counted: true}
 }
 
 // connection is one to an app: a *wire.Stream, or a *handoff.Conn.
@@ -46,19 +46,19 @@ type connection interface {
 	Kill()
 }
 
-// visit is one connection of a visitor. It counts while it is in use, not while the proxy keeps it for the next one.
-type visit struct {
+// visitorConn is one connection of a visitor. It counts while it is in use, not while the proxy keeps it for the next one.
+type visitorConn struct {
 	connection
-	of        *visits
+	of        *connTracker
 	container string
 	counted   bool // guarded by of.mu
 }
 
 // Rest says that the connection waits to be used again.
-func (v *visit) Rest() { v.count(false) }
+func (v *visitorConn) Rest() { v.count(false) }
 
 // Resume says that it is used again. It returns false when the stream can't be.
-func (v *visit) Resume() bool {
+func (v *visitorConn) Resume() bool {
 	if !v.Quiet() {
 		return false
 	}
@@ -67,7 +67,7 @@ func (v *visit) Resume() bool {
 }
 
 // Socket is the connection itself where that is a socket, else nil.
-func (v *visit) Socket() *net.TCPConn {
+func (v *visitorConn) Socket() *net.TCPConn {
 	if c, ok := v.connection.(*handoff.Conn); ok {
 		return c.Socket()
 	}
@@ -75,18 +75,18 @@ func (v *visit) Socket() *net.TCPConn {
 }
 
 // Close ends the connection, see wire.Stream.
-func (v *visit) Close() error {
+func (v *visitorConn) Close() error {
 	v.count(false)
 	return v.connection.Close()
 }
 
 // Kill ends the connection, see wire.Stream.
-func (v *visit) Kill() {
+func (v *visitorConn) Kill() {
 	v.count(false)
 	v.connection.Kill()
 }
 
-func (v *visit) count(use bool) {
+func (v *visitorConn) count(use bool) {
 	v.of.mu.Lock()
 	defer v.of.mu.Unlock()
 	if v.counted == use {
@@ -104,7 +104,7 @@ func (v *visit) count(use bool) {
 }
 
 // here counts the visits through this manager, those included that have just ended.
-func (v *visits) here(now time.Time) map[string]int {
+func (v *connTracker) here(now time.Time) map[string]int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	count := maps.Clone(v.open)
@@ -118,7 +118,7 @@ func (v *visits) here(now time.Time) map[string]int {
 	return count
 }
 
-func (v *visits) told(by string, open map[string]int) {
+func (v *connTracker) told(by string, open map[string]int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(open) == 0 {

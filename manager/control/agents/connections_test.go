@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnlyConnectionsInUseAreVisits(t *testing.T) {
-	v := newVisits()
+	v := newConnTracker()
 	now := time.Now()
 	first, second := v.enter("c", nil), v.enter("c", nil)
 	require.Equal(t, map[string]int{"c": 2}, v.here(now))

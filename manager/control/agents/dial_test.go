@@ -170,16 +170,16 @@ func TestVisits_AreCountedWhileTheyLast(t *testing.T) {
 func TestStock(t *testing.T) {
 	run(t, nil, func(t *testing.T, f *fixture) {
 		d1 := f.Host("d1")
-		d1.Stock = func(sizes bool) *wire.Stock { return &wire.Stock{} }
-		d1.Removed = func(id string) (wire.StockRemoved, bool) { return wire.StockRemoved{}, id != "lost" }
+		d1.Resources = func(sizes bool) *wire.Resources { return &wire.Resources{} }
+		d1.Removed = func(id string) (wire.PruneResult, bool) { return wire.PruneResult{}, id != "lost" }
 		d1.Connect(f.m1)
-		stock, err := f.m1.Stock(t.Context(), "d1", true)
+		stock, err := f.m1.Resources(t.Context(), "d1", true)
 		require.NoError(t, err)
 		require.NotNil(t, stock)
 		count := 0
-		told := func(wire.StockRemoved) { count++ }
-		require.NoError(t, f.m1.RemoveStock(t.Context(), "d1", &wire.RemoveStock{Volumes: []string{"a", "b"}}, told))
-		require.Error(t, f.m1.RemoveStock(t.Context(), "d1", &wire.RemoveStock{Volumes: []string{"a", "lost", "b"}},
+		told := func(wire.PruneResult) { count++ }
+		require.NoError(t, f.m1.Prune(t.Context(), "d1", &wire.PruneRequest{Volumes: []string{"a", "b"}}, told))
+		require.Error(t, f.m1.Prune(t.Context(), "d1", &wire.PruneRequest{Volumes: []string{"a", "lost", "b"}},
 			told))
 		require.Equal(t, 3, count)
 	})

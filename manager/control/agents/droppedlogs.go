@@ -19,18 +19,18 @@ const (
 // errMoved says that the stored log doesn't end where the agent goes on.
 var errMoved = errors.New("the stored log ends at another place")
 
-// leftOut are the lines of one Docker container that are taken from the agent and not stored, because managers have too
+// droppedLines are the lines of one Docker container that are taken from the agent and not stored, because managers have too
 // little room. One line in their place says how many: once there is room again, when the log has ended, and now and
 // then meanwhile. Until that line is stored, the stored log ends before those that it counts: after a crash they come
 // again.
-type leftOut struct {
+type droppedLines struct {
 	number   uint64
 	from, to wire.Cursor
 	newest   int64 // when the last of them was written
 	since    time.Time
 }
 
-func (l *leftOut) add(batch *wire.LogBatch) {
+func (l *droppedLines) add(batch *wire.LogBatch) {
 	if l.number == 0 {
 		l.from, l.since = batch.From, time.Now()
 	}
@@ -39,7 +39,7 @@ func (l *leftOut) add(batch *wire.LogBatch) {
 }
 
 // count stores how many lines were left out, if any were.
-func (l *leftOut) count(ctx context.Context, s *session, head wire.LogsHeader) error {
+func (l *droppedLines) count(ctx context.Context, s *session, head wire.LogsHeader) error {
 	if l.number == 0 {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (l *leftOut) count(ctx context.Context, s *session, head wire.LogsHeader) e
 }
 
 // countLast is count for a log that has ended.
-func (l *leftOut) countLast(ctx context.Context, s *session, head wire.LogsHeader) {
+func (l *droppedLines) countLast(ctx context.Context, s *session, head wire.LogsHeader) {
 	ctx, cancel := context.WithTimeout(ctx, lastCount)
 	defer cancel()
 	if err := l.count(ctx, s, head); err != nil {

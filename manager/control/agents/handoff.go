@@ -5,10 +5,10 @@ import "kiosc/cluster/handoff"
 // handover takes connections to the apps of a node as sockets; nil where its agent hands none over.
 func (h *Hub) handover(node string) *handoff.Receiver {
 	s := h.session(node)
-	if s == nil || s.handover == nil {
+	if s == nil || s.handoff == nil {
 		return nil
 	}
-	return s.handover.Receiver()
+	return s.handoff.Receiver()
 }
 
 // Tunnelled says in a clause why this manager reaches a node's apps through a session with its agent, and not by
@@ -20,8 +20,8 @@ func (h *Hub) Tunnelled(node string) string {
 		return "this manager has no session with the agent"
 	case h.handover(node) != nil:
 		return ""
-	case s.handover == nil:
-		return h.cfg.NoHandover
+	case s.handoff == nil:
+		return h.cfg.NoHandoff
 	case !s.hello.HandsOver:
 		return "the agent is of an earlier version"
 	}

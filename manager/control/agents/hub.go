@@ -45,11 +45,11 @@ type Config struct {
 	FileHost string
 	// Scarce tells whether managers have too little room on their disks for the lines of containers; nil for never.
 	Scarce func() bool
-	// Handover is where agents on this machine hand connections to apps over; nil for nowhere, and then NoHandover says
+	// Handoff is where agents on this machine hand connections to apps over; nil for nowhere, and then NoHandoff says
 	// why, in a clause for people.
-	Handover   *handoff.Listener
-	NoHandover string
-	Logger     *slog.Logger
+	Handoff   *handoff.Listener
+	NoHandoff string
+	Logger    *slog.Logger
 }
 
 // Hub has this manager's sessions with agents. Its methods may be called from any goroutine.
@@ -66,7 +66,7 @@ type Hub struct {
 	routed    chan struct{}                // closed and replaced when sessions or routes change
 	doubted   map[string]time.Time         // node id → until when this manager's own session with it is tried last
 
-	visits visits
+	visits connTracker
 	lines  lineCounts
 }
 
@@ -85,7 +85,7 @@ func New(cfg Config) *Hub {
 		routes:    make(map[string]map[string]string),
 		routed:    make(chan struct{}),
 		doubted:   make(map[string]time.Time),
-		visits:    newVisits(),
+		visits:    newConnTracker(),
 		lines:     newLineCounts(),
 	}
 }
@@ -109,9 +109,9 @@ func (h *Hub) Serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 		logger: logger,
 		outbox: make(chan any, outboxSize),
 	}
-	if h.cfg.Handover != nil {
-		s.handover = h.cfg.Handover.Invite()
-		defer s.handover.Withdraw()
+	if h.cfg.Handoff != nil {
+		s.handoff = h.cfg.Handoff.Invite()
+		defer s.handoff.Withdraw()
 	}
 	defer h.remove(s)
 	if err := s.admit(ctx); err != nil {

@@ -81,7 +81,7 @@ func (s *session) receiveLogs(ctx context.Context, stream *wire.Stream, head wir
 	if err := wire.Write(stream, &wire.LogsCursor{Cursor: toWire(at), MaxLine: wire.MaxLine}); err != nil {
 		return fmt.Errorf("sending the cursor: %w", err)
 	}
-	var left leftOut
+	var left droppedLines
 	for {
 		batch, err := wire.ReadAs[*wire.LogBatch](stream)
 		if err != nil {
@@ -117,7 +117,7 @@ func (s *session) logCursor(head wire.LogsHeader) (at state.Cursor, here bool, e
 
 // storeOrSkip stores a batch, or leaves it out where managers have too little room.
 func (s *session) storeOrSkip(ctx context.Context, head wire.LogsHeader, batch *wire.LogBatch,
-	left *leftOut) (*wire.LogAck, error) {
+	left *droppedLines) (*wire.LogAck, error) {
 	if s.hub.cfg.Scarce() {
 		left.add(batch)
 		if time.Since(left.since) < countEvery {
@@ -168,7 +168,7 @@ func (s *session) storeLines(ctx context.Context, head wire.LogsHeader,
 }
 
 func toWire(c state.Cursor) wire.Cursor {
-	return wire.Cursor{Stdout: wire.Place(c.Stdout), Stderr: wire.Place(c.Stderr)}
+	return wire.Cursor{Stdout: wire.LogPosition(c.Stdout), Stderr: wire.LogPosition(c.Stderr)}
 }
 
 func fromWire(c wire.Cursor) state.Cursor {

@@ -6,23 +6,23 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// Stock asks a Docker host what its Docker Engine has, and with sizes also how large its volumes are.
-func (h *Hub) Stock(ctx context.Context, node string, sizes bool) (*wire.Stock, error) {
-	stream, err := h.Reach(ctx, node, wire.DockerStock, wire.StockHeader{Sizes: sizes})
+// Resources asks a Docker host what its Docker Engine has, and with sizes also how large its volumes are.
+func (h *Hub) Resources(ctx context.Context, node string, sizes bool) (*wire.Resources, error) {
+	stream, err := h.Reach(ctx, node, wire.DockerResources, wire.ResourcesHeader{Sizes: sizes})
 	if err != nil {
 		return nil, err
 	}
 	defer stream.Kill()
 	stop := context.AfterFunc(ctx, stream.Kill)
 	defer stop()
-	return wire.ReadAs[*wire.Stock](stream)
+	return wire.ReadAs[*wire.Resources](stream)
 }
 
-// RemoveStock has a Docker host remove what no Docker container uses there. It calls told with what became of each, as
+// Prune has a Docker host remove what no Docker container uses there. It calls told with what became of each, as
 // it is told. After an error it is not known what became of those that weren't.
-func (h *Hub) RemoveStock(ctx context.Context, node string, what *wire.RemoveStock,
-	told func(wire.StockRemoved)) error {
-	stream, err := h.Reach(ctx, node, wire.StockRemoval, wire.StockRemovalHeader{})
+func (h *Hub) Prune(ctx context.Context, node string, what *wire.PruneRequest,
+	told func(wire.PruneResult)) error {
+	stream, err := h.Reach(ctx, node, wire.Prune, wire.PruneHeader{})
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (h *Hub) RemoveStock(ctx context.Context, node string, what *wire.RemoveSto
 		return err
 	}
 	for range len(what.Images) + len(what.Volumes) {
-		one, err := wire.ReadAs[*wire.StockRemoved](stream)
+		one, err := wire.ReadAs[*wire.PruneResult](stream)
 		if err != nil {
 			return err
 		}

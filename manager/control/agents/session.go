@@ -41,8 +41,8 @@ type session struct {
 	began  time.Time // when it became the node's
 	logger *slog.Logger
 	trust  trust
-	// handover is nil where this manager takes no sockets; tunnelled is why the agent hands none over.
-	handover  *handoff.Invitation
+	// handoff is nil where this manager takes no sockets; tunnelled is why the agent hands none over.
+	handoff   *handoff.Invitation
 	tunnelled atomic.Pointer[string]
 
 	outbox  chan any   // messages that wait to be written to control
@@ -97,8 +97,8 @@ func (s *session) admit(ctx context.Context) error {
 		NodeID:    s.node,
 		Managers:  s.hub.cfg.Managers(),
 	}
-	if s.handover != nil {
-		welcome.Handover = s.handover.Offer
+	if s.handoff != nil {
+		welcome.Handover = s.handoff.Offer
 	}
 	return s.write(welcome)
 }
@@ -188,7 +188,7 @@ func (s *session) listen() error {
 			}
 		case *wire.Trusting:
 			s.noteTrust(m)
-		case *wire.HandoverFailed:
+		case *wire.HandoffFailed:
 			s.tunnelled.Store(&m.Reason)
 		default:
 			return fmt.Errorf("an agent may not send %T here", msg)

@@ -23,8 +23,8 @@ type Agents interface {
 	OpenVia(ctx context.Context, route, node string, kind wire.Kind, header any) (*wire.Stream, error)
 	// Visits counts the connections of visitors to a container, through all managers.
 	Visits(container string) int
-	// Stock lists everything that a host's Docker Engine has.
-	Stock(ctx context.Context, node string, sizes bool) (*wire.Stock, error)
+	// Resources lists everything that a host's Docker Engine has.
+	Resources(ctx context.Context, node string, sizes bool) (*wire.Resources, error)
 }
 
 // Config is what a Dispatcher works with.
@@ -39,7 +39,7 @@ type Config struct {
 	// Key opens what service sealed.
 	Key Opener
 	// LastSeen is what another leader has last told of a host; the zero value for nothing.
-	LastSeen func(node string) Sighting
+	LastSeen func(node string) LastContact
 	// Settings are those to begin with; see Change.
 	Settings Settings
 	// AppsAtRoot says that each app has a host of its own and is not below Kiosc's address.
@@ -61,8 +61,8 @@ type Dispatcher struct {
 	counts   *counts
 
 	mu      sync.Mutex
-	leading *leadership         // nil while this manager doesn't lead
-	led     map[string]Sighting // by node id, from when this manager last led
+	leading *leadership            // nil while this manager doesn't lead
+	led     map[string]LastContact // by node id, from when this manager last led
 }
 
 // New makes a Dispatcher.

@@ -184,12 +184,12 @@ func TestDeadHost_WhileLeadersChange(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		f.m1.stop()
 		// As the managers do: each second the leader's word on the host reaches the others.
-		word := make(map[string]dispatch.Sighting)
+		word := make(map[string]dispatch.LastContact)
 		managers := make([]*leader, 2)
 		for i, id := range []string{"m1", "m2"} {
 			other := []string{"m2", "m1"}[i]
 			managers[i] = f.manager(id, func(cfg *dispatch.Config) {
-				cfg.LastSeen = func(string) dispatch.Sighting { return word[other] }
+				cfg.LastSeen = func(string) dispatch.LastContact { return word[other] }
 			})
 		}
 		d1, d2 := f.Host("d1"), f.Host("d2")
@@ -211,7 +211,7 @@ func TestDeadHost_WhileLeadersChange(t *testing.T) {
 			for range 10 {
 				memory.Pass(time.Second)
 				if host, ok := m.Hosts()["d1"]; ok {
-					word[m.ID()] = dispatch.Sighting{Seen: time.Now().Add(-host.Unseen), At: time.Now()}
+					word[m.ID()] = dispatch.LastContact{Seen: time.Now().Add(-host.Unseen), At: time.Now()}
 				}
 			}
 			m.stop()
@@ -238,8 +238,8 @@ func TestNewLeader_GivesHostsTimeToComeBack(t *testing.T) {
 				f.m1.stop()
 				now := time.Now()
 				m2 := f.manager("m2", func(cfg *dispatch.Config) {
-					cfg.LastSeen = func(string) dispatch.Sighting {
-						return dispatch.Sighting{Seen: now.Add(-c.seen), At: now.Add(-c.told)}
+					cfg.LastSeen = func(string) dispatch.LastContact {
+						return dispatch.LastContact{Seen: now.Add(-c.seen), At: now.Add(-c.told)}
 					}
 				})
 				m2.lead()

@@ -59,7 +59,7 @@ func (f *fixture) manager(id string, change func(*dispatch.Config)) *leader {
 		Agents:   m.Hub,
 		Tell:     m.Tell,
 		Key:      plain{},
-		LastSeen: func(string) dispatch.Sighting { return dispatch.Sighting{} },
+		LastSeen: func(string) dispatch.LastContact { return dispatch.LastContact{} },
 		Settings: dispatch.Settings{Grace: memory.Grace},
 		FileHost: "kiosc-web",
 		Logger:   slog.New(slog.DiscardHandler),

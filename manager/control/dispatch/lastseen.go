@@ -2,8 +2,8 @@ package dispatch
 
 import "time"
 
-// Sighting is when a leader last heard of a host, as it was at a certain time.
-type Sighting struct{ Seen, At time.Time }
+// LastContact is when a leader last heard of a host, as it was at a certain time.
+type LastContact struct{ Seen, At time.Time }
 
 const (
 	// remembered is how old a leader's last word on a host may be for the next leader to go by it. In the time since,
@@ -16,10 +16,10 @@ const (
 
 // endLeading keeps when hosts were last heard of, for the case that this manager leads again.
 func (d *Dispatcher) endLeading(l *leadership) {
-	led := make(map[string]Sighting)
+	led := make(map[string]LastContact)
 	now := time.Now()
 	for _, s := range l.all() {
-		led[s.node] = Sighting{s.status().seen, now}
+		led[s.node] = LastContact{s.status().seen, now}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

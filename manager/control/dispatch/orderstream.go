@@ -53,8 +53,8 @@ type hostStatus struct {
 	seen  time.Time // when the host was last heard
 	// dockerAway is since when its Docker Engine has not answered; zero where it does.
 	dockerAway time.Time
-	disk       wire.DiskRoom // for Docker's data
-	lease      time.Time     // until when the last lease lasts that it has answered; zero for none
+	disk       wire.DiskSpace // for Docker's data
+	lease      time.Time      // until when the last lease lasts that it has answered; zero for none
 	// dataSources are what the host lets data mounts give to apps, by its last inventory on this very stream: another
 	// version of the agent, which may not know data mounts, comes with another one.
 	dataSources []datamount.Source
@@ -251,7 +251,7 @@ func (s *orderStream) setDataSources(sources []datamount.Source) {
 	s.host.dataSources = sources
 }
 
-func (s *orderStream) setDisk(r wire.DiskRoom) {
+func (s *orderStream) setDisk(r wire.DiskSpace) {
 	s.mu.Lock()
 	before := s.host.disk.Level
 	s.host.disk = s.d.settings.get().HostMark.Judge(before, r.Free, r.Total)

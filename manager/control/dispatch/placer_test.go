@@ -178,7 +178,7 @@ func TestDiskNearlyFull(t *testing.T) {
 		var free atomic.Uint64
 		free.Store(50 * gib)
 		d1, d2 := f.Host("d1"), f.Host("d2")
-		d1.Disk = func() wire.DiskRoom { return wire.DiskRoom{Free: free.Load(), Total: 100 * gib} }
+		d1.Disk = func() wire.DiskSpace { return wire.DiskSpace{Free: free.Load(), Total: 100 * gib} }
 		d1.Connect(f.m1.Manager)
 		f.container("c1", nil)
 		f.container("c2", nil)

@@ -14,7 +14,7 @@ type Settings struct {
 	Grace time.Duration
 	// HostMark is the free room on the disk with Docker's data below which a host gets no new containers; the zero
 	// value for disk.DefaultMark.
-	HostMark disk.Mark
+	HostMark disk.Threshold
 	// InstanceDrain is how long visitors can go on with an instance that is replaced; 0 for DefaultInstanceDrain.
 	InstanceDrain time.Duration
 	// MaxStarts is how many containers a host starts at a time; 0 for any number.

@@ -14,8 +14,8 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// stockTimeout limits the wait for an older agent's list of volumes.
-const stockTimeout = 10 * time.Second
+// resourcesTimeout limits the wait for an older agent's list of volumes.
+const resourcesTimeout = 10 * time.Second
 
 // reconcileVolumes updates the volume records from a host's inventory. list is nil if the agent has sent none.
 func (s *orderStream) reconcileVolumes(ctx context.Context, list *wire.VolumeList) error {
@@ -24,7 +24,7 @@ func (s *orderStream) reconcileVolumes(ctx context.Context, list *wire.VolumeLis
 		return nil
 	}
 	if list == nil {
-		if list = s.volumesFromStock(ctx); list == nil {
+		if list = s.volumesFromResources(ctx); list == nil {
 			return nil
 		}
 	}
@@ -61,9 +61,9 @@ func volumeRefs(list []wire.VolumeRef) (refs []state.VolumeRef) {
 	return refs
 }
 
-// volumesFromStock lists the volumes of an older agent the way the admin page does. That is too expensive for each
+// volumesFromResources lists the volumes of an older agent the way the admin page does. That is too expensive for each
 // inventory, so it is done only after a restore. The result is nil if there is no complete list.
-func (s *orderStream) volumesFromStock(ctx context.Context) *wire.VolumeList {
+func (s *orderStream) volumesFromResources(ctx context.Context) *wire.VolumeList {
 	awaited := false
 	s.d.store.View(func(tx *state.Tx) error {
 		awaited = tx.AwaitsVolumesOf(s.node)
@@ -72,10 +72,10 @@ func (s *orderStream) volumesFromStock(ctx context.Context) *wire.VolumeList {
 	if !awaited {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, stockTimeout)
+	ctx, cancel := context.WithTimeout(ctx, resourcesTimeout)
 	defer cancel()
-	stock, err := s.d.cfg.Agents.Stock(ctx, s.node, false)
-	if err != nil || stock.Error != "" || len(stock.Volumes) >= wire.MaxStock {
+	stock, err := s.d.cfg.Agents.Resources(ctx, s.node, false)
+	if err != nil || stock.Error != "" || len(stock.Volumes) >= wire.MaxResources {
 		s.d.logger.Warn("a Docker host does not list its volumes; upgrade its agent", "node", s.node, "error", err)
 		return nil
 	}

@@ -108,8 +108,8 @@ func TestVolumes_AfterARestore(t *testing.T) {
 					f.requireOn(d1, "c1")
 					return
 				case "has an old agent":
-					d2.Volumes, d2.Stock = nil, func(bool) *wire.Stock {
-						return &wire.Stock{Volumes: []wire.StockVolume{
+					d2.Volumes, d2.Resources = nil, func(bool) *wire.Resources {
+						return &wire.Resources{Volumes: []wire.DockerVolume{
 							{Name: "kiosc-p1-data", Ours: true, Cluster: "memory", Project: "p1", Volume: "data"},
 						}}
 					}

@@ -14,7 +14,7 @@ import (
 
 // StopInactive stops the containers that nobody has used for as many days as they may be unused, and that were not busy
 // either. One that was never visited counts from its start.
-func (c *Care) StopInactive(ctx context.Context) (summary string, err error) {
+func (c *Controller) StopInactive(ctx context.Context) (summary string, err error) {
 	if err := c.noteBusy(ctx); err != nil {
 		return "", err
 	}
@@ -40,7 +40,7 @@ func listed(titles []string) string {
 
 // StopExpired stops the containers whose lifetime is over, and those that nobody has used for a threshold in minutes.
 // It also notes which are busy.
-func (c *Care) StopExpired(ctx context.Context) (summary string, err error) {
+func (c *Controller) StopExpired(ctx context.Context) (summary string, err error) {
 	if err := c.noteBusy(ctx); err != nil {
 		return "", err
 	}
@@ -64,7 +64,7 @@ func (c *Care) StopExpired(ctx context.Context) (summary string, err error) {
 	old := 0
 	for i := range over {
 		life := human.Took(time.Duration(over[i].Lifetime) * time.Second)
-		done, _, err := c.want(ctx, &over[i], wish{
+		done, _, err := c.request(ctx, &over[i], actionRequest{
 			action: ending(&over[i]),
 			why:    "The container is stopped: its maximum lifetime of " + life + " is over.",
 			event:  "container_expired",
@@ -108,7 +108,7 @@ func since(one *state.Container) time.Time {
 }
 
 // stopUnused stops the containers that were unused for a threshold; 0 is none.
-func (c *Care) stopUnused(ctx context.Context, threshold func(*state.Container) time.Duration) (stopped []string,
+func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Container) time.Duration) (stopped []string,
 	looked int, err error) {
 	now := c.now()
 	unused, err := c.containers((*state.Tx).EachUsed, func(tx *state.Tx, one *state.Container) (bool, error) {
@@ -130,7 +130,7 @@ func (c *Care) stopUnused(ctx context.Context, threshold func(*state.Container) 
 	})
 	for i := range unused {
 		one := &unused[i]
-		done, _, err := c.want(ctx, one, wish{
+		done, _, err := c.request(ctx, one, actionRequest{
 			action: ending(one),
 			why:    "The container is stopped: nobody has used the app for " + span(threshold(one)) + ", and it wasn't busy.",
 			event:  "container_inactive",
@@ -194,14 +194,14 @@ func span(d time.Duration) string {
 
 // noteBusy makes part of the state which containers compute or load, so that it is known also by the next leader, and
 // when they have ended.
-func (c *Care) noteBusy(ctx context.Context) error {
+func (c *Controller) noteBusy(ctx context.Context) error {
 	now := c.now()
 	var busy []string
 	_, err := c.containers((*state.Tx).EachInstance, func(tx *state.Tx, one *state.Container) (bool, error) {
 		if one.State != state.Running || len(busy) >= state.MaxBusy {
 			return false, nil
 		}
-		cpu, network, known := c.cfg.Figures.Recent(one.ID, busyOver)
+		cpu, network, known := c.cfg.Usage.Recent(one.ID, busyOver)
 		if !known || cpu < busyCPUs*busyOver.Seconds() && float64(network) < busyNetwork*busyOver.Seconds() {
 			return false, nil
 		}

@@ -44,9 +44,9 @@ type Node interface {
 	Store() *state.Store
 }
 
-// Figures knows what containers have used of late: seconds of CPU, and bytes over their networks. ok is false where
+// Usage knows what containers have used of late: seconds of CPU, and bytes over their networks. ok is false where
 // that isn't known for all of the time.
-type Figures interface {
+type Usage interface {
 	Recent(container string, over time.Duration) (cpuSeconds float64, networkBytes uint64, ok bool)
 	// Visited tells when bytes last went between an app and a visitor; zero for never.
 	Visited(container string) (last time.Time, ok bool)
@@ -54,8 +54,8 @@ type Figures interface {
 
 // Config is what a Care works with. SteadyAfter is for tests; 0 for the default.
 type Config struct {
-	Node    Node
-	Figures Figures
+	Node  Node
+	Usage Usage
 	// MaxInactivity bounds the containers' own thresholds, in days.
 	MaxInactivity func() int
 	// Grace is how long a container may be other than it should before the first retry.
@@ -66,25 +66,25 @@ type Config struct {
 	Logger      *slog.Logger
 }
 
-// Care has the tasks. Its methods are for the leader, one at a time each.
-type Care struct {
+// Controller has the tasks. Its methods are for the leader, one at a time each.
+type Controller struct {
 	cfg Config
 	now func() time.Time
 }
 
 // New makes a Care.
-func New(cfg Config) *Care {
+func New(cfg Config) *Controller {
 	if cfg.SteadyAfter == 0 {
 		cfg.SteadyAfter = SteadyAfter
 	}
-	return &Care{cfg: cfg, now: func() time.Time { return time.Now().UTC() }}
+	return &Controller{cfg: cfg, now: func() time.Time { return time.Now().UTC() }}
 }
 
 // each goes through containers and instances in one of the ways that the state has for that.
 type each func(tx *state.Tx, f func(state.Container) bool) error
 
 // containers reads the containers, or their instances, that f wants.
-func (c *Care) containers(all each, f func(*state.Tx, *state.Container) (bool, error)) (list []state.Container,
+func (c *Controller) containers(all each, f func(*state.Tx, *state.Container) (bool, error)) (list []state.Container,
 	err error) {
 	err = c.cfg.Node.Store().View(func(tx *state.Tx) error {
 		var wrong error
@@ -100,8 +100,8 @@ func (c *Care) containers(all each, f func(*state.Tx, *state.Container) (bool, e
 	return list, err
 }
 
-// wish is an action of the leader's own, with what the log and the timeline tell of it.
-type wish struct {
+// actionRequest is an action of the leader's own, with what the log and the timeline tell of it.
+type actionRequest struct {
 	action      state.Action
 	retry       bool
 	silent      bool // see state.ActionWanted
@@ -109,8 +109,8 @@ type wish struct {
 	event, tale string // name and description
 }
 
-// want proposes an action of the leader's own. refused says that a rule, such as a quota, forbids it for now.
-func (c *Care) want(ctx context.Context, one *state.Container, w wish) (done, refused bool, err error) {
+// request proposes an action of the leader's own. refused says that a rule, such as a quota, forbids it for now.
+func (c *Controller) request(ctx context.Context, one *state.Container, w actionRequest) (done, refused bool, err error) {
 	e := one.Event(uuid.NewString(), w.event, w.tale, c.now())
 	e.Status = state.EventSubmit
 	done, err = c.propose(ctx, &state.ActionWanted{Container: one.ID, Generation: one.Generation, Seen: one.State,
@@ -122,7 +122,7 @@ func (c *Care) want(ctx context.Context, one *state.Container, w wish) (done, re
 }
 
 // propose has the timeline tell of a command, if it does something.
-func (c *Care) propose(ctx context.Context, command state.Command, e state.Event) (done bool, err error) {
+func (c *Controller) propose(ctx context.Context, command state.Command, e state.Event) (done bool, err error) {
 	recorded, err := state.Record(e, command)
 	if err != nil {
 		return false, err
@@ -134,7 +134,7 @@ func (c *Care) propose(ctx context.Context, command state.Command, e state.Event
 
 // giveUp has the log and the timeline tell, once, that a container isn't tried again. One that is never to be tried
 // again by itself is no news.
-func (c *Care) giveUp(ctx context.Context, one *state.Container) error {
+func (c *Controller) giveUp(ctx context.Context, one *state.Container) error {
 	if one.MaxRetries == 0 || one.GivenUp == one.Generation {
 		return nil
 	}
@@ -152,9 +152,9 @@ func (c *Care) giveUp(ctx context.Context, one *state.Container) error {
 // Sync repeats the last action of each container that isn't, or didn't stay, what it should be: after a grace period,
 // with longer and longer waits, and as often as the container allows. Failed pulls and starts are repeated alike. It
 // also restarts apps that don't answer.
-func (c *Care) Sync(ctx context.Context) (summary string, err error) {
+func (c *Controller) Sync(ctx context.Context) (summary string, err error) {
 	now := c.now()
-	if err := c.tend(ctx, now); err != nil {
+	if err := c.reconcile(ctx, now); err != nil {
 		return "", err
 	}
 	list, err := c.containers((*state.Tx).EachInstance, func(_ *state.Tx, one *state.Container) (bool, error) {
@@ -193,7 +193,7 @@ func (c *Care) Sync(ctx context.Context) (summary string, err error) {
 			waiting++
 			continue
 		}
-		done, refused, err := c.want(ctx, one, wish{action: action, retry: true,
+		done, refused, err := c.request(ctx, one, actionRequest{action: action, retry: true,
 			why: fmt.Sprintf("Syncing last registered container state (%s) with current Docker state (%s)",
 				one.Expected(), one.State),
 			event: "container_retry", tale: fmt.Sprintf("%s container {container}, retry %d of %d: it is %s and "+
@@ -208,14 +208,14 @@ func (c *Care) Sync(ctx context.Context) (summary string, err error) {
 			waiting++
 		}
 	}
-	silent, err := c.restartSilent(ctx)
+	silent, err := c.restartUnresponsive(ctx)
 	return sentence(fmt.Sprintf("%d containers differ from their last action", differ),
 		count{repeated, "%s, %d repeated"}, count{waiting, "%s, %d waiting"}, count{given, "%s, %d given up"},
 		count{silent, "%s, %d restarted that did not answer"}), err
 }
 
-// tend has the containers asked again for their instances that have fewer than they should.
-func (c *Care) tend(ctx context.Context, now time.Time) error {
+// reconcile has the containers asked again for their instances that have fewer than they should.
+func (c *Controller) reconcile(ctx context.Context, now time.Time) error {
 	var ids []string
 	err := c.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
 		ids, err = tx.Unreconciled(now)
@@ -234,13 +234,13 @@ const skew = time.Minute
 
 // due tells whether a container that has been as it is since a moment is to be tried again. Of a moment that is yet to
 // come, which a leader with a wrong clock has noted, only that it is over is known.
-func (c *Care) due(one *state.Container, since, now time.Time) bool {
+func (c *Controller) due(one *state.Container, since, now time.Time) bool {
 	been := now.Sub(since)
 	return been >= c.wait(one.Retries) || been < -skew
 }
 
 // wait is how long a container must have been as it is before it is tried again.
-func (c *Care) wait(retries int) time.Duration {
+func (c *Controller) wait(retries int) time.Duration {
 	grace := c.cfg.Grace()
 	wait := grace
 	for range retries {

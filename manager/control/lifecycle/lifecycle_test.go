@@ -25,7 +25,7 @@ const (
 type fixture struct {
 	*testing.T
 	node *managertest.Node
-	care *lifecycle.Care
+	care *lifecycle.Controller
 	used map[string]float64 // seconds of CPU over the last five minutes; what is missing isn't known
 	net  map[string]uint64
 	// visited is when apps were last visited; what is missing isn't known.
@@ -40,7 +40,7 @@ func newFixture(t *testing.T) *fixture {
 		visited: make(map[string]time.Time)}
 	f.care = lifecycle.New(lifecycle.Config{
 		Node:          f.node,
-		Figures:       f,
+		Usage:         f,
 		MaxInactivity: func() int { return 7 },
 		Grace:         func() time.Duration { return lifecycle.DefaultGrace },
 		KeepSilent:    func() bool { return f.keepSilent },

@@ -12,10 +12,10 @@ import (
 // quietFor is how long no bytes have gone between an app and its visitors before it may be restarted.
 const quietFor = time.Minute
 
-// restartSilent restarts apps that run and have long not answered at their heartbeat URL, with the waits and the number
+// restartUnresponsive restarts apps that run and have long not answered at their heartbeat URL, with the waits and the number
 // of retries of those that have failed. One that serves a visitor, or computes, is left alone: it may have no time to
 // answer.
-func (c *Care) restartSilent(ctx context.Context) (restarted int, err error) {
+func (c *Controller) restartUnresponsive(ctx context.Context) (restarted int, err error) {
 	if c.cfg.KeepSilent() {
 		return 0, nil
 	}
@@ -34,7 +34,7 @@ func (c *Care) restartSilent(ctx context.Context) (restarted int, err error) {
 		if !c.isIdle(one.ID, now) {
 			continue
 		}
-		done, _, err := c.want(ctx, one, wish{action: state.Restart, retry: true, silent: true,
+		done, _, err := c.request(ctx, one, actionRequest{action: state.Restart, retry: true, silent: true,
 			why: fmt.Sprintf("The app has not answered at its heartbeat URL for %s. It is restarted.",
 				human.Took(now.Sub(one.SilentSince).Round(time.Minute))),
 			event: "container_retry", tale: fmt.Sprintf("restart container {container}, retry %d of %d: it does not "+
@@ -51,11 +51,11 @@ func (c *Care) restartSilent(ctx context.Context) (restarted int, err error) {
 }
 
 // isIdle tells whether an app is known to serve nobody and not to compute.
-func (c *Care) isIdle(container string, now time.Time) bool {
-	visited, known := c.cfg.Figures.Visited(container)
+func (c *Controller) isIdle(container string, now time.Time) bool {
+	visited, known := c.cfg.Usage.Visited(container)
 	if !known || now.Sub(visited) < quietFor {
 		return false
 	}
-	cpu, _, known := c.cfg.Figures.Recent(container, quietFor)
+	cpu, _, known := c.cfg.Usage.Recent(container, quietFor)
 	return known && cpu < busyCPUs*quietFor.Seconds()
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // Run asks every agent for figures until ctx ends. It is for the leader alone.
-func (b *Book) Run(ctx context.Context) {
+func (b *Collector) Run(ctx context.Context) {
 	b.begin(time.Now())
 	defer b.end()
 	var running sync.WaitGroup
@@ -72,7 +72,7 @@ func (b *Book) Run(ctx context.Context) {
 }
 
 // ask has one agent's figures, again and again.
-func (b *Book) ask(ctx context.Context, node string) {
+func (b *Collector) ask(ctx context.Context, node string) {
 	wait := firstRetry
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -90,7 +90,7 @@ func (b *Book) ask(ctx context.Context, node string) {
 }
 
 // listen takes figures from one stream until that ends.
-func (b *Book) listen(ctx context.Context, node string) error {
+func (b *Collector) listen(ctx context.Context, node string) error {
 	opening, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	stream, err := b.cfg.Reach(opening, node, wire.Usage, wire.UsageHeader{Every: b.cfg.Every})
@@ -107,7 +107,7 @@ func (b *Book) listen(ctx context.Context, node string) error {
 		if err != nil {
 			return err
 		}
-		f, ok := msg.(*wire.Figures)
+		f, ok := msg.(*wire.UsageReport)
 		if !ok {
 			return fmt.Errorf("an agent sent %T where figures belong", msg)
 		}

@@ -15,8 +15,8 @@ const Method = "figures"
 // askTimeout bounds the question to the leader: pages wait for it.
 const askTimeout = time.Second
 
-// Of says of what to report: exactly one of these.
-type Of struct {
+// Query says of what to report: exactly one of these.
+type Query struct {
 	Container string `json:",omitempty"`
 	Project   string `json:",omitempty"`
 	Node      string `json:",omitempty"`
@@ -24,7 +24,7 @@ type Of struct {
 
 // Report tells what something uses and has used. Another manager than the leader asks that; the error has code
 // Unavailable where it can't be asked.
-func (b *Book) Report(ctx context.Context, of Of) (r Report, err error) {
+func (b *Collector) Report(ctx context.Context, of Query) (r Report, err error) {
 	leader := b.cfg.Leader()
 	switch leader {
 	case b.cfg.Self:
@@ -40,8 +40,8 @@ func (b *Book) Report(ctx context.Context, of Of) (r Report, err error) {
 }
 
 // Serve answers another manager.
-func (b *Book) Serve(body []byte) ([]byte, error) {
-	var of Of
+func (b *Collector) Serve(body []byte) ([]byte, error) {
+	var of Query
 	if err := json.Unmarshal(body, &of); err != nil {
 		return nil, fault.New(fault.Invalid, "The request of the other manager can't be read. Bring all managers to "+
 			"one version.")
@@ -53,7 +53,7 @@ func (b *Book) Serve(body []byte) ([]byte, error) {
 	return json.Marshal(r)
 }
 
-func (b *Book) here(of Of) (Report, error) {
+func (b *Collector) here(of Query) (Report, error) {
 	ids, err := b.ids(of)
 	if err != nil {
 		return Report{}, err
@@ -62,7 +62,7 @@ func (b *Book) here(of Of) (Report, error) {
 }
 
 // ids are the containers whose figures are summed up, with their instances.
-func (b *Book) ids(of Of) (ids []string, err error) {
+func (b *Collector) ids(of Query) (ids []string, err error) {
 	err = b.cfg.Store.View(func(tx *state.Tx) error {
 		var list []state.Container
 		var err error

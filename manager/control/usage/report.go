@@ -54,7 +54,7 @@ func use(a, b sample) Usage {
 
 // sum reports on containers together. Each one's samples have times of their own; a point's use is that of the samples
 // between which it lies.
-func (b *Book) sum(ids []string, now time.Time) Report {
+func (b *Collector) sum(ids []string, now time.Time) Report {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	step := b.cfg.Every.Milliseconds()
@@ -88,11 +88,11 @@ func (b *Book) sum(ids []string, now time.Time) Report {
 
 // fresh is how old the last figure may be, in milliseconds, for it to say what is used now. It is also the longest time
 // between two figures for which a mean says something: Docker may be slow, and one may be missing.
-func (b *Book) fresh() int64 { return (b.cfg.Every * 5 / 2).Milliseconds() }
+func (b *Collector) fresh() int64 { return (b.cfg.Every * 5 / 2).Milliseconds() }
 
 // spread adds a container's use to the points that it is known at. The last samples stand for the time since, as long
 // as they are fresh: the next ones are still to come.
-func (b *Book) spread(s *series, last int64, totals *[Kept]Usage, known *[Kept]bool) {
+func (b *Collector) spread(s *series, last int64, totals *[Kept]Usage, known *[Kept]bool) {
 	step := b.cfg.Every.Milliseconds()
 	from := last - (Kept-1)*step
 	for i := 1; i < s.len(); i++ {
@@ -119,11 +119,11 @@ func (b *Book) spread(s *series, last int64, totals *[Kept]Usage, known *[Kept]b
 // Recent tells what a container has used in the time up to now: seconds of one CPU, and bytes that went over its
 // networks in either direction. ok is false where that isn't known for all of that time: on a manager that doesn't lead
 // or has led for less, and where the container didn't run. over is at most what Kept figures cover, an hour by default.
-func (b *Book) Recent(container string, over time.Duration) (cpuSeconds float64, networkBytes uint64, ok bool) {
+func (b *Collector) Recent(container string, over time.Duration) (cpuSeconds float64, networkBytes uint64, ok bool) {
 	return b.recent(container, over, time.Now())
 }
 
-func (b *Book) recent(container string, over time.Duration,
+func (b *Collector) recent(container string, over time.Duration,
 	now time.Time) (cpuSeconds float64, networkBytes uint64, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -147,7 +147,7 @@ func (b *Book) recent(container string, over time.Duration,
 
 // Visited tells when bytes last went between an app and a visitor; zero for never. ok is false where that isn't known
 // now.
-func (b *Book) Visited(container string) (last time.Time, ok bool) {
+func (b *Collector) Visited(container string) (last time.Time, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.of[container]

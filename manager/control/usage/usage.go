@@ -48,8 +48,8 @@ type Config struct {
 	Every time.Duration
 }
 
-// Book has the figures. Its methods may be called from any goroutine.
-type Book struct {
+// Collector has the figures. Its methods may be called from any goroutine.
+type Collector struct {
 	cfg Config
 
 	mu    sync.Mutex
@@ -59,11 +59,11 @@ type Book struct {
 }
 
 // New makes an empty Book.
-func New(cfg Config) *Book {
+func New(cfg Config) *Collector {
 	if cfg.Every == 0 {
 		cfg.Every = DefaultEvery
 	}
-	return &Book{cfg: cfg, of: make(map[string]*series), heard: make(map[string]time.Time)}
+	return &Collector{cfg: cfg, of: make(map[string]*series), heard: make(map[string]time.Time)}
 }
 
 // sample is what one container had used at a time. The counters go on where a new Docker container began at 0.
@@ -94,7 +94,7 @@ func (s *series) at(i int) sample { return s.samples[(s.first+i)%len(s.samples)]
 func (s *series) last() sample    { return s.at(len(s.samples) - 1) }
 
 // add takes a figure that was read at a time. One that isn't younger than the last is left out.
-func (s *series) add(f *wire.Figure, at time.Time) {
+func (s *series) add(f *wire.UsageSample, at time.Time) {
 	now := sample{at: at.UnixMilli(), cpu: f.CPU, memory: f.Memory, received: f.Received, sent: f.Sent}
 	if s.len() > 0 && now.at <= s.last().at {
 		return
@@ -120,7 +120,7 @@ func (s *series) add(f *wire.Figure, at time.Time) {
 }
 
 // take adds what an agent has sent.
-func (b *Book) take(node string, msg *wire.Figures, now time.Time) error {
+func (b *Collector) take(node string, msg *wire.UsageReport, now time.Time) error {
 	mine := make([]bool, len(msg.Containers))
 	err := b.cfg.Store.View(func(tx *state.Tx) error {
 		for i := range msg.Containers {
@@ -163,7 +163,7 @@ func (b *Book) take(node string, msg *wire.Figures, now time.Time) error {
 }
 
 // forget drops containers without a figure for the length of the history.
-func (b *Book) forget(now time.Time) {
+func (b *Collector) forget(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for id, s := range b.of {
@@ -174,7 +174,7 @@ func (b *Book) forget(now time.Time) {
 }
 
 // begin and end enclose the time in which this manager leads.
-func (b *Book) begin(now time.Time) {
+func (b *Collector) begin(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.since = now
@@ -183,10 +183,10 @@ func (b *Book) begin(now time.Time) {
 }
 
 // Heard is when each Docker host has given figures last, by node id; empty where this manager doesn't lead.
-func (b *Book) Heard() map[string]time.Time {
+func (b *Collector) Heard() map[string]time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return maps.Clone(b.heard)
 }
 
-func (b *Book) end() { b.begin(time.Time{}) }
+func (b *Collector) end() { b.begin(time.Time{}) }

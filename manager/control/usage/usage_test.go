@@ -18,7 +18,7 @@ import (
 var t0 = time.Date(2026, 3, 4, 5, 0, 0, 0, time.UTC)
 
 // newBook is one that leads since t0. The state has the project p1 with c1 and c2 on the node n1, and c3 on n2.
-func newBook(t *testing.T) *Book {
+func newBook(t *testing.T) *Collector {
 	t.Helper()
 	store, err := state.Open(filepath.Join(t.TempDir(), "state.db"))
 	require.NoError(t, err)
@@ -67,9 +67,9 @@ func newBook(t *testing.T) *Book {
 }
 
 // tell takes one figure that is read now.
-func (b *Book) tell(t *testing.T, node, container, docker string, at time.Time, cpu time.Duration, bytes uint64) {
+func (b *Collector) tell(t *testing.T, node, container, docker string, at time.Time, cpu time.Duration, bytes uint64) {
 	t.Helper()
-	require.NoError(t, b.take(node, &wire.Figures{Containers: []wire.Figure{{Container: container, DockerID: docker,
+	require.NoError(t, b.take(node, &wire.UsageReport{Containers: []wire.UsageSample{{Container: container, DockerID: docker,
 		CPU: uint64(cpu), Memory: 1 << 20, MemoryLimit: 1 << 30, Received: bytes, Sent: 2 * bytes}}}, at))
 }
 
@@ -112,7 +112,7 @@ func TestSumsAndWhoMaySay(t *testing.T) {
 	now := t0.Add(2*DefaultEvery + 5*time.Second)
 	require.Equal(t, 3.0, b.sum([]string{"c1", "c2", "c3", "c9"}, now).Now.CPU)
 	require.Len(t, b.of, 2)
-	for _, of := range []Of{{Project: "p1"}, {Node: "n1"}, {Container: "c2"}, {Node: "n2"}} {
+	for _, of := range []Query{{Project: "p1"}, {Node: "n1"}, {Container: "c2"}, {Node: "n2"}} {
 		r, err := b.Report(context.Background(), of)
 		require.NoError(t, err)
 		require.Nil(t, r.Now, "these figures are of long ago")
@@ -179,8 +179,8 @@ func TestOldFiguresCountFromWhenTheyWereRead(t *testing.T) {
 	b := newBook(t)
 	for i, age := range []time.Duration{0, 10 * time.Second, -time.Hour, time.Hour} {
 		at := t0.Add(time.Duration(i) * time.Minute)
-		require.NoError(t, b.take("n1", &wire.Figures{
-			Containers: []wire.Figure{{Container: "c1", DockerID: "d1", Age: age}},
+		require.NoError(t, b.take("n1", &wire.UsageReport{
+			Containers: []wire.UsageSample{{Container: "c1", DockerID: "d1", Age: age}},
 		}, at))
 	}
 	s := b.of["c1"]
@@ -203,7 +203,7 @@ func TestAContainerCountsWithItsInstances(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, results[0].Err)
 	}
-	ids, err := b.ids(Of{Container: "c4"})
+	ids, err := b.ids(Query{Container: "c4"})
 	require.NoError(t, err)
 	require.Len(t, ids, 3)
 }

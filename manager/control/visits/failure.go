@@ -35,7 +35,7 @@ type Failure struct {
 }
 
 // Failed says that a user who may open an app got no answer of it. Of those who review an app nothing is noted.
-func (b *Book) Failed(f Failure) {
+func (b *Tracker) Failed(f Failure) {
 	if state.CameForReview(f.User) {
 		return
 	}

@@ -18,7 +18,7 @@ func refused(container, user string) visits.Failure {
 }
 
 func TestFailures_AnotherTryIsReportedSoon(t *testing.T) {
-	with(t, func(n *node, b *visits.Book, _ func()) {
+	with(t, func(n *node, b *visits.Tracker, _ func()) {
 		b.Failed(refused("c1", "ana"))
 		pass(30 * time.Second)
 		b.Failed(refused("c1", "ana")) // within a minute: no news
@@ -59,7 +59,7 @@ func TestFailures_AnotherTryIsReportedSoon(t *testing.T) {
 }
 
 func TestFailures_AStartMayTakeItsTime(t *testing.T) {
-	with(t, func(n *node, b *visits.Book, _ func()) {
+	with(t, func(n *node, b *visits.Tracker, _ func()) {
 		wait := func(d time.Duration) {
 			for range d / time.Second {
 				f := refused("c1", "ana")
@@ -80,7 +80,7 @@ func TestFailures_AStartMayTakeItsTime(t *testing.T) {
 }
 
 func TestFailures_HaveABound(t *testing.T) {
-	with(t, func(n *node, b *visits.Book, _ func()) {
+	with(t, func(n *node, b *visits.Tracker, _ func()) {
 		fail := func(waiting bool) {
 			for i := range 6_000 {
 				f := refused(fmt.Sprint("c", i), "ana")

@@ -25,8 +25,8 @@ type Proposer interface {
 	Propose(ctx context.Context, c state.Command) (any, error)
 }
 
-// Book is what this manager knows of accesses. Its methods may be called by many goroutines at once.
-type Book struct {
+// Tracker is what this manager knows of accesses. Its methods may be called by many goroutines at once.
+type Tracker struct {
 	visits   *recorder.Recorder[visit]
 	failures *recorder.Recorder[failure]
 	lobby    lobby
@@ -35,9 +35,9 @@ type Book struct {
 // visit is the use of an app by a user; instance is the replica, or empty.
 type visit struct{ container, user, instance string }
 
-// NewBook makes a Book that reports to node.
-func NewBook(node Proposer, logger *slog.Logger) *Book {
-	return &Book{
+// NewTracker makes a Book that reports to node.
+func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
+	return &Tracker{
 		visits: recorder.New(recorder.Config[visit]{
 			Of:    "uses of apps",
 			Max:   maxVisits,
@@ -88,7 +88,7 @@ func NewBook(node Proposer, logger *slog.Logger) *Book {
 
 // Note says that a user uses an app now, and which replica of it; empty where it has none. Of those who review an app
 // nothing is noted.
-func (b *Book) Note(container, user, replica string) {
+func (b *Tracker) Note(container, user, replica string) {
 	if state.CameForReview(user) {
 		return
 	}
@@ -96,7 +96,7 @@ func (b *Book) Note(container, user, replica string) {
 }
 
 // Run reports what was noted until ctx ends, and then the rest.
-func (b *Book) Run(ctx context.Context) error {
+func (b *Tracker) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { _ = b.visits.Run(ctx) })

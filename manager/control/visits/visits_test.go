@@ -46,10 +46,10 @@ func (n *node) Propose(_ context.Context, c state.Command) (any, error) {
 }
 
 // with runs a test on a Book in a time of its own; stop ends the Book as a manager does.
-func with(t *testing.T, f func(n *node, b *visits.Book, stop func())) {
+func with(t *testing.T, f func(n *node, b *visits.Tracker, stop func())) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &node{}
-		b := visits.NewBook(n, slog.New(slog.DiscardHandler))
+		b := visits.NewTracker(n, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() {
@@ -72,7 +72,7 @@ func pass(d time.Duration) {
 }
 
 func TestReviewers_AreNotNoted(t *testing.T) {
-	with(t, func(n *node, b *visits.Book, stop func()) {
+	with(t, func(n *node, b *visits.Tracker, stop func()) {
 		reviewer := (&state.Link{Label: "Journal", Review: true}).UserName(1)
 		b.Note("c1", reviewer, "")
 		b.Failed(refused("c1", reviewer))
@@ -85,7 +85,7 @@ func TestReviewers_AreNotNoted(t *testing.T) {
 }
 
 func TestVisits_AreReported(t *testing.T) {
-	with(t, func(n *node, b *visits.Book, stop func()) {
+	with(t, func(n *node, b *visits.Tracker, stop func()) {
 		n.leaderless = true
 		began := time.Now().UTC()
 		b.Note("c1", "ana", "")

@@ -11,15 +11,17 @@ import (
 	"time"
 )
 
-// talk speaks the DevTools protocol with a browser over its pipe: JSON messages that end with a zero byte.
-type talk struct {
+// devtools speaks the DevTools protocol with a browser over its pipe: JSON messages that end with a zero byte.
+type devtools struct {
 	in      io.Writer
 	out     *bufio.Reader
 	session string // of the page; empty for the browser itself
 	sent    int
 }
 
-func newTalk(in io.Writer, out io.Reader) *talk { return &talk{in: in, out: bufio.NewReader(out)} }
+func newDevtools(in io.Writer, out io.Reader) *devtools {
+	return &devtools{in: in, out: bufio.NewReader(out)}
+}
 
 // command is a message to the browser, and answer one from it. Events, which have no id, are left out.
 type command struct {
@@ -43,7 +45,7 @@ type refusal struct{ method, why string }
 func (r *refusal) Error() string { return r.method + ": " + r.why }
 
 // call sends a command and reads its answer into result.
-func (t *talk) call(method string, in params, result any) error {
+func (t *devtools) call(method string, in params, result any) error {
 	t.sent++
 	message, err := json.Marshal(command{t.sent, t.session, method, in})
 	if err == nil {
@@ -66,7 +68,7 @@ func (t *talk) call(method string, in params, result any) error {
 }
 
 // picture opens a page and waits until it looks ready.
-func (t *talk) picture(ctx context.Context, page string) (png []byte, err error) {
+func (t *devtools) picture(ctx context.Context, page string) (png []byte, err error) {
 	var target struct{ TargetID string }
 	if err := t.call("Target.createTarget", params{"url": "about:blank"}, &target); err != nil {
 		return nil, err
@@ -88,7 +90,7 @@ func (t *talk) picture(ctx context.Context, page string) (png []byte, err error)
 }
 
 // whenStill returns the picture of the page once it has stopped to change, or was given enough time.
-func (t *talk) whenStill(ctx context.Context) (png []byte, err error) {
+func (t *devtools) whenStill(ctx context.Context) (png []byte, err error) {
 	began := time.Now()
 	changed := began
 	for time.Since(began) < patience && time.Since(changed) < still {

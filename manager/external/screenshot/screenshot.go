@@ -122,7 +122,7 @@ func (b *Browser) run(ctx context.Context, dir, page, door string, said *bytes.B
 		return nil, err
 	}
 	// Reading ends with ctx, as the browser's end of the pipe is closed with its processes.
-	png, err := newTalk(in, out).picture(ctx, page)
+	png, err := newDevtools(in, out).picture(ctx, page)
 	_ = end()
 	_ = cmd.Wait() // it was killed
 	return png, err

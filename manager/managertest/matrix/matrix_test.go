@@ -58,7 +58,7 @@ func TestMatrix_Whole(t *testing.T) {
 type walk struct {
 	*world
 	t      *testing.T
-	place  *place
+	place  *scope
 	shared map[string]string
 	cells  *atomic.Int64
 	// every is how many tries there are for each that is made: enough are for all kinds of requests to meet in all

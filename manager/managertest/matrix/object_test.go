@@ -28,7 +28,7 @@ import (
 type cell struct {
 	*world
 	who   who
-	place *place
+	place *scope
 	// made are the objects of the cell by their kinds. shared are those of the place, for what changes nothing or is
 	// refused.
 	made, shared map[string]string

@@ -116,7 +116,7 @@ func (w *world) get(name, path string) (status int, text string) {
 // one project.
 func TestListsOfAllProjects(t *testing.T) {
 	w := newWorld(t)
-	containers, templates := make(map[*place]string), make(map[*place]string)
+	containers, templates := make(map[*scope]string), make(map[*scope]string)
 	for _, p := range w.places {
 		if p.category {
 			continue

@@ -48,7 +48,7 @@ const (
 	once              // anywhere: it is of no project
 )
 
-func (k kind) has(p *place) bool {
+func (k kind) has(p *scope) bool {
 	switch k {
 	case onlyProjects:
 		return !p.category
@@ -115,7 +115,7 @@ var containerOperations = []operation{
 		right: auth.ViewContainer,
 		sees:  auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.ContainerFigures(c.ctx, a, c.id("container"))
+			_, err := c.Service.Apps.ContainerUsage(c.ctx, a, c.id("container"))
 			return err
 		},
 		rest:  []string{"GET /containers/api/stats/{container}"},
@@ -125,7 +125,7 @@ var containerOperations = []operation{
 		name:  "see what a project uses",
 		right: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.ProjectFigures(c.ctx, a, c.place.id)
+			_, err := c.Service.Apps.ProjectUsage(c.ctx, a, c.place.id)
 			return err
 		},
 		rest:  []string{"GET /containers/api/stats/project/{project}"},

@@ -61,7 +61,7 @@ const (
 var weight = map[state.Scope]int{state.ScopeRead: 1, state.ScopeOperate: 2, state.ScopeAll: 3, "": 3}
 
 // expect says what the manual says.
-func (m manual) expect(w who, p *place, op *operation) verdict {
+func (m manual) expect(w who, p *scope, op *operation) verdict {
 	right, limits := m[op.right], m[op.right]
 	if op.limits != "" {
 		limits = m[op.limits]

@@ -167,7 +167,7 @@ var siteOperations = []operation{
 	{name: "remove from a Docker host", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Site.RemoveFromDocker(c.ctx, a, c.id("node"),
-				site.DockerThings{Volumes: []string{"gone"}}, true)
+				site.PruneSelection{Volumes: []string{"gone"}}, true)
 			return err
 		},
 		rest: []string{`POST /containers/api/docker/{node}/remove {"volumes":["gone"]}`},
@@ -190,7 +190,7 @@ var siteOperations = []operation{
 		sees:  auth.Administer,
 		in:    once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.NodeFigures(c.ctx, a, c.id("node"))
+			_, err := c.Service.Apps.NodeUsage(c.ctx, a, c.id("node"))
 			return err
 		},
 		rest:  []string{"GET /containers/api/stats/node/{node}"},

@@ -35,8 +35,8 @@ var ownRoles = map[string]state.Role{"owner": state.Owner, "delegate": state.Del
 var otherRoles = map[string]state.Role{"finder": state.Finder, "inherited": state.Contributor,
 	"grouped": state.Contributor}
 
-// place is a project or category in which operations are tried.
-type place struct {
+// scope is a project or category in which operations are tried.
+type scope struct {
 	name, id, above    string
 	category           bool
 	archived, upstream bool
@@ -44,7 +44,7 @@ type place struct {
 }
 
 // role is what somebody is in the place, as the manual says: the highest of what they have.
-func (p *place) role(name string) state.Role {
+func (p *scope) role(name string) state.Role {
 	return ownRoles[name].Best(otherRoles[name]).Best(p.public)
 }
 
@@ -65,7 +65,7 @@ type world struct {
 	users   map[string]state.User
 	session map[string]who
 	token   map[string]who
-	places  []*place
+	places  []*scope
 	hosts   sync.WaitGroup // goroutines that act for a Docker host
 	ctx     context.Context
 }
@@ -76,9 +76,9 @@ func newWorld(t *testing.T) *world {
 		Site:        service.Settings{LocalUsers: true, ShareLinks: true, Shown: settings},
 		Directories: directories,
 		Tasks:       noTasks{},
-		Figures:     noFigures{},
+		Usage:       noUsage{},
 		Cluster:     noCluster{},
-		Stocks:      noStocks{},
+		Resources:   noResources{},
 		Backups:     noBackups{},
 		Rotations:   noRotations{},
 	})
@@ -124,7 +124,7 @@ func (w *world) fill() {
 		Type:  state.TypeCategory,
 		Owner: w.users["root"].ID,
 	})
-	w.places = []*place{
+	w.places = []*scope{
 		{name: "project", above: above}, {name: "archived project", above: above, archived: true},
 		{name: "public project", above: above, public: state.Guest},
 		{name: "upstream project", above: upstream, upstream: true},
@@ -149,7 +149,7 @@ func (w *world) fill() {
 }
 
 // make makes a project or category like a place, with everybody's own roles.
-func (w *world) make(p *place, id string) {
+func (w *world) make(p *scope, id string) {
 	kind := state.TypeProject
 	if p.category {
 		kind = state.TypeCategory
@@ -247,24 +247,26 @@ type noRotations struct{}
 
 func (noRotations) Begin(context.Context, state.Rotation, state.Event) error { return nil }
 
-type noFigures struct{}
+type noUsage struct{}
 
-func (noFigures) Report(context.Context, usage.Of) (usage.Report, error) {
+func (noUsage) Report(context.Context, usage.Query) (usage.Report, error) {
 	return usage.Report{}, nil
 }
 
-type noStocks struct{}
+type noResources struct{}
 
-func (noStocks) Stock(context.Context, string, bool) (*wire.Stock, error) { return &wire.Stock{}, nil }
+func (noResources) Resources(context.Context, string, bool) (*wire.Resources, error) {
+	return &wire.Resources{}, nil
+}
 
-func (noStocks) RemoveStock(context.Context, string, *wire.RemoveStock, func(wire.StockRemoved)) error {
+func (noResources) Prune(context.Context, string, *wire.PruneRequest, func(wire.PruneResult)) error {
 	return nil
 }
 
 // appHosts are those of apps that nobody opens here.
 type appHosts struct{}
 
-func (appHosts) HandOverURL(container, code, next string) string {
+func (appHosts) LoginURL(container, code, next string) string {
 	return "http://" + container + ".apps.example.org" + next + "#" + code
 }
 

@@ -79,7 +79,7 @@ func TestVerify_IgnoresInvisibleDifferencesInThePassphrase(t *testing.T) {
 	store, err := state.Open(filepath.Join(t.TempDir(), "state.db"))
 	require.NoError(t, err)
 	defer store.Close()
-	_, err = backup.Keep(filepath.Join(t.TempDir(), "kiosc.backup"), "several w\u00f6rds\t", func(w io.Writer) error {
+	_, err = backup.Save(filepath.Join(t.TempDir(), "kiosc.backup"), "several w\u00f6rds\t", func(w io.Writer) error {
 		return backup.Write(w, store, backup.Header{}, pki.Keys{make([]byte, 32)}, "\ufeffseveral wo\u0308rds \n ")
 	})
 	require.NoError(t, err)

@@ -14,11 +14,11 @@ import (
 	"kiosc/cluster/blob/s3"
 )
 
-// Place is where backups are kept for long.
-type Place interface {
-	// Keep has a backup written there, whole or not at all, and only once it is verified with the passphrase. It
+// Destination is where backups are kept for long.
+type Destination interface {
+	// Save has a backup written there, whole or not at all, and only once it is verified with the passphrase. It
 	// returns the size in bytes.
-	Keep(ctx context.Context, name, passphrase string, write func(io.Writer) error) (size int64, err error)
+	Save(ctx context.Context, name, passphrase string, write func(io.Writer) error) (size int64, err error)
 	// Names are those of the files there that begin so.
 	Names(ctx context.Context, start string) ([]string, error)
 	// Remove removes a file, which may be gone already.
@@ -28,9 +28,9 @@ type Place interface {
 // Directory is a Place in the file system.
 type Directory string
 
-// Keep implements Place.
-func (d Directory) Keep(_ context.Context, name, passphrase string, write func(io.Writer) error) (int64, error) {
-	kept, err := Keep(filepath.Join(string(d), name), passphrase, write)
+// Save implements Place.
+func (d Directory) Save(_ context.Context, name, passphrase string, write func(io.Writer) error) (int64, error) {
+	kept, err := Save(filepath.Join(string(d), name), passphrase, write)
 	return kept.Size, err
 }
 
@@ -55,13 +55,13 @@ func (d Directory) Remove(_ context.Context, name string) error {
 
 // Remote is a Place in a bucket. Backups are written and verified on this machine first.
 type Remote struct {
-	*s3.Bucket
+	*s3.Client
 	// Through is a directory of this Place's own, in which nothing stays.
 	Through string
 }
 
-// Keep implements Place.
-func (r Remote) Keep(ctx context.Context, name, passphrase string, write func(io.Writer) error) (int64, error) {
+// Save implements Place.
+func (r Remote) Save(ctx context.Context, name, passphrase string, write func(io.Writer) error) (int64, error) {
 	// A manager that died here has left its backup.
 	if err := errors.Join(os.RemoveAll(r.Through), os.Mkdir(r.Through, 0o700)); err != nil {
 		return 0, fmt.Errorf("making room for the backup: %w", err)
@@ -94,7 +94,7 @@ func startOf(cluster string) string { return fmt.Sprintf("kiosc-%.8s-", cluster)
 func NameOf(cluster string, at time.Time) string { return startOf(cluster) + at.UTC().Format(nameForm) }
 
 // Prune removes a cluster's oldest backups, so that the newest ones are left. Files of other names are somebody's own.
-func Prune(ctx context.Context, place Place, cluster string, keep int) (removed int, err error) {
+func Prune(ctx context.Context, place Destination, cluster string, keep int) (removed int, err error) {
 	start := startOf(cluster)
 	names, err := place.Names(ctx, start)
 	if err != nil {

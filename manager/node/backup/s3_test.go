@@ -48,12 +48,12 @@ func newSite(t *testing.T) *site {
 func (s *site) place(t *testing.T, address string, c s3.Config) backup.Remote {
 	b, err := s3.New(address, c)
 	require.NoError(t, err)
-	return backup.Remote{Bucket: b, Through: filepath.Join(t.TempDir(), "backup")}
+	return backup.Remote{Client: b, Through: filepath.Join(t.TempDir(), "backup")}
 }
 
 func TestRemote_OfTwoManagersAtOnce(t *testing.T) {
 	s := newSite(t)
-	race(t, func(int) backup.Place { return s.place(t, "s3://backups/kiosc", s.config) })
+	race(t, func(int) backup.Destination { return s.place(t, "s3://backups/kiosc", s.config) })
 }
 
 // TestRemote_SaysWhatIsWrong has what an operator can get wrong, and nothing is left of any try.
@@ -70,12 +70,12 @@ func TestRemote_SaysWhatIsWrong(t *testing.T) {
 		config := s.config
 		change(&config)
 		place := s.place(t, "s3://backups", config)
-		_, err := place.Keep(t.Context(), "x", passphrase, write)
+		_, err := place.Save(t.Context(), "x", passphrase, write)
 		require.ErrorContains(t, err, want)
 		require.Equal(t, fault.Unavailable, fault.CodeOf(err), "people see it")
 		require.NoDirExists(t, place.Through)
 	}
-	_, err := s.place(t, "s3://nowhere", s.config).Keep(t.Context(), "x", passphrase, write)
+	_, err := s.place(t, "s3://nowhere", s.config).Save(t.Context(), "x", passphrase, write)
 	require.EqualError(t, err, "The S3 store at "+s.Endpoint+" has no bucket nowhere. Make it there, or name another "+
 		"one.")
 	names, err := s.place(t, "s3://backups", s.config).Names(t.Context(), "")
@@ -116,14 +116,14 @@ func TestRemote_WithAStoreThatDies(t *testing.T) {
 	defer line.Close()
 	config := s.config
 	config.Endpoint = "https://" + line.Addr().String()
-	_, err = s.place(t, "s3://backups", config).Keep(t.Context(), "first", passphrase, write)
+	_, err = s.place(t, "s3://backups", config).Save(t.Context(), "first", passphrase, write)
 	require.ErrorContains(t, err, "The S3 store at "+config.Endpoint+" can't be used")
 	s.Start()
 	place := s.place(t, "s3://backups", s.config)
 	names, err := place.Names(t.Context(), "")
 	require.NoError(t, err)
 	require.Empty(t, names)
-	_, err = place.Keep(t.Context(), "second", passphrase, write)
+	_, err = place.Save(t.Context(), "second", passphrase, write)
 	require.NoError(t, err)
 	copied, err := os.Create(filepath.Join(t.TempDir(), "copy"))
 	require.NoError(t, err)
@@ -154,6 +154,6 @@ func (s *site) dieDuring(near net.Conn) {
 func TestRemote_WithAFullStore(t *testing.T) {
 	s := newSite(t)
 	testbed.MountDisk(t, filepath.Join(s.Dir, "small"), "1m")
-	_, err := s.place(t, "s3://small", s.config).Keep(t.Context(), "x", passphrase, large(t))
+	_, err := s.place(t, "s3://small", s.config).Save(t.Context(), "x", passphrase, large(t))
 	require.ErrorContains(t, err, "has no room left for the bucket small")
 }

@@ -11,38 +11,38 @@ import (
 // aside is behind the names of backups that have secrets which their key doesn't open.
 const aside = ".unverified"
 
-// Kept describes a backup that was written and verified.
-type Kept struct {
+// Saved describes a backup that was written and verified.
+type Saved struct {
 	Header
 	Size int64 // bytes
 }
 
-// Keep has a backup written into a file, whole or not at all: into another file beside it first, which takes the name
+// Save has a backup written into a file, whole or not at all: into another file beside it first, which takes the name
 // only once it is verified with the passphrase and on disk.
-func Keep(path, passphrase string, write func(io.Writer) error) (Kept, error) {
+func Save(path, passphrase string, write func(io.Writer) error) (Saved, error) {
 	draft, kept, err := draft(path, passphrase, write)
 	if draft == "" {
-		return Kept{}, err
+		return Saved{}, err
 	}
 	defer os.Remove(draft) // is gone where all went well
 	if err != nil {
-		return Kept{}, errors.Join(unverified(path+aside, err), os.Rename(draft, path+aside))
+		return Saved{}, errors.Join(unverified(path+aside, err), os.Rename(draft, path+aside))
 	}
 	if err := os.Rename(draft, path); err != nil {
-		return Kept{}, fmt.Errorf("putting the backup in place: %w", err)
+		return Saved{}, fmt.Errorf("putting the backup in place: %w", err)
 	}
 	if err := syncDir(filepath.Dir(path)); err != nil {
-		return Kept{}, fmt.Errorf("the backup is in place, but may not outlast a power failure: %w", err)
+		return Saved{}, fmt.Errorf("the backup is in place, but may not outlast a power failure: %w", err)
 	}
 	return kept, nil
 }
 
 // draft writes a backup into a file beside path, and verifies it. The file's name is its own, so that two backups at
 // once don't write into one; it is empty where there is no backup. With an error of type Unopened there is one.
-func draft(path, passphrase string, write func(io.Writer) error) (name string, kept Kept, err error) {
+func draft(path, passphrase string, write func(io.Writer) error) (name string, kept Saved, err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp") // with mode 0600
 	if err != nil {
-		return "", Kept{}, fmt.Errorf("making the file of the backup: %w", err)
+		return "", Saved{}, fmt.Errorf("making the file of the backup: %w", err)
 	}
 	defer func() {
 		if name == "" {
@@ -51,11 +51,11 @@ func draft(path, passphrase string, write func(io.Writer) error) (name string, k
 	}()
 	kept.Size, err = Fill(f, write)
 	if err := errors.Join(err, f.Close()); err != nil {
-		return "", Kept{}, fmt.Errorf("no backup was written: %w", err)
+		return "", Saved{}, fmt.Errorf("no backup was written: %w", err)
 	}
 	kept.Header, err = Verify(f.Name(), passphrase)
 	if err != nil && !errors.As(err, new(Unopened)) {
-		return "", Kept{}, fmt.Errorf("no backup was written: what the manager sent is not whole: %w", err)
+		return "", Saved{}, fmt.Errorf("no backup was written: what the manager sent is not whole: %w", err)
 	}
 	return f.Name(), kept, err
 }

@@ -23,8 +23,8 @@ const (
 	StateFile = "state.db"
 	// SocketFile is for kiosc's admin commands.
 	SocketFile = "admin.sock"
-	// HandoverFile is where agents of this machine hand connections to apps over, see cluster/handoff.
-	HandoverFile = "apps.sock"
+	// HandoffFile is where agents of this machine hand connections to apps over, see cluster/handoff.
+	HandoffFile = "apps.sock"
 	// RemovedFile is there once this manager was removed from its cluster.
 	RemovedFile = "removed"
 	// FirstStartFile is there while the first start of a cluster is under way.

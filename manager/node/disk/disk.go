@@ -32,7 +32,7 @@ const (
 	calm = 10
 )
 
-// Level is how much room there is, as wire.DiskRoom has it.
+// Level is how much room there is, as wire.DiskSpace has it.
 type Level = uint8
 
 // The levels, from good to bad.
@@ -52,7 +52,7 @@ func Measure(path string) (free, total uint64, err error) {
 }
 
 // Judge tells how much room there is after a measurement, given the level before.
-func (m Mark) Judge(before Level, free, total uint64) wire.DiskRoom {
+func (m Threshold) Judge(before Level, free, total uint64) wire.DiskSpace {
 	low := m.of(total)
 	limits := map[Level]uint64{Low: low, Full: low / fullShare}
 	level := Enough
@@ -65,29 +65,29 @@ func (m Mark) Judge(before Level, free, total uint64) wire.DiskRoom {
 			level = l
 		}
 	}
-	return wire.DiskRoom{Free: free, Total: total, Level: level}
+	return wire.DiskSpace{Free: free, Total: total, Level: level}
 }
 
-// Watch knows the room at a directory. It is safe for use by many goroutines.
-type Watch struct {
+// Monitor knows the room at a directory. It is safe for use by many goroutines.
+type Monitor struct {
 	dir    string
-	mark   Mark
+	mark   Threshold
 	needed func() (int64, error)
 	logger *slog.Logger
-	room   atomic.Pointer[wire.DiskRoom]
+	space  atomic.Pointer[wire.DiskSpace]
 }
 
 // New measures for the first time. The zero value of mark is DefaultMark. needed is how much will be written at once
 // before long, such as a snapshot of the state: there should be room for that, too.
-func New(dir string, mark Mark, needed func() (int64, error), logger *slog.Logger) *Watch {
-	w := &Watch{dir: dir, mark: mark.OrDefault(), needed: needed, logger: logger}
-	w.room.Store(&wire.DiskRoom{})
+func New(dir string, mark Threshold, needed func() (int64, error), logger *slog.Logger) *Monitor {
+	w := &Monitor{dir: dir, mark: mark.OrDefault(), needed: needed, logger: logger}
+	w.space.Store(&wire.DiskSpace{})
 	w.measure()
 	return w
 }
 
 // Run goes on measuring until ctx ends, and logs when there is another level.
-func (w *Watch) Run(ctx context.Context) error {
+func (w *Monitor) Run(ctx context.Context) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
@@ -100,19 +100,19 @@ func (w *Watch) Run(ctx context.Context) error {
 	}
 }
 
-func (w *Watch) measure() {
+func (w *Monitor) measure() {
 	free, total, err := Measure(w.dir)
 	needed, sizeErr := w.needed()
 	if err = errors.Join(err, sizeErr); err != nil {
 		w.logger.Error("the room for this manager's data is not known", "error", err)
 		return
 	}
-	before := w.Room().Level
+	before := w.Space().Level
 	now := w.mark.Judge(before, free, total)
 	if total > 0 && free < uint64(needed) {
 		now.Level = max(now.Level, Low)
 	}
-	w.room.Store(&now)
+	w.space.Store(&now)
 	switch {
 	case now.Level > before:
 		w.logger.Error(w.Warnings()[0])
@@ -121,11 +121,11 @@ func (w *Watch) measure() {
 	}
 }
 
-// Room is what there was at the last measurement.
-func (w *Watch) Room() wire.DiskRoom { return *w.room.Load() }
+// Space is what there was at the last measurement.
+func (w *Monitor) Space() wire.DiskSpace { return *w.space.Load() }
 
 // Check measures anew, and fails with ENOSPC where the disk hasn't so many bytes besides the spare.
-func (w *Watch) Check(bytes int64) error {
+func (w *Monitor) Check(bytes int64) error {
 	free, total, err := Measure(w.dir)
 	if err == nil && total > 0 && free < min(total/spareShare, maxSpare)+uint64(bytes) {
 		err = &os.PathError{Op: "write", Path: w.dir, Err: syscall.ENOSPC}
@@ -134,8 +134,8 @@ func (w *Watch) Check(bytes int64) error {
 }
 
 // Warnings has a sentence where there is too little room.
-func (w *Watch) Warnings() []string {
-	room := w.Room()
+func (w *Monitor) Warnings() []string {
+	room := w.Space()
 	text := map[Level]string{
 		Low: "The disk with %s is nearly full: %s of %s are free. Make room on it: until then all managers refuse " +
 			"uploads and leave out lines of containers.",
@@ -149,21 +149,21 @@ func (w *Watch) Warnings() []string {
 }
 
 // Collectors are the metrics, for a registry of Prometheus.
-func (w *Watch) Collectors() []prometheus.Collector {
-	gauge := func(name, help string, of func(wire.DiskRoom) uint64) prometheus.Collector {
+func (w *Monitor) Collectors() []prometheus.Collector {
+	gauge := func(name, help string, of func(wire.DiskSpace) uint64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
-			return float64(of(w.Room()))
+			return float64(of(w.Space()))
 		})
 	}
 	return []prometheus.Collector{
-		gauge("kiosc_disk_free_bytes", "Free room for this manager's data.", func(r wire.DiskRoom) uint64 {
+		gauge("kiosc_disk_free_bytes", "Free room for this manager's data.", func(r wire.DiskSpace) uint64 {
 			return r.Free
 		}),
-		gauge("kiosc_disk_size_bytes", "Size of the disk with this manager's data.", func(r wire.DiskRoom) uint64 {
+		gauge("kiosc_disk_size_bytes", "Size of the disk with this manager's data.", func(r wire.DiskSpace) uint64 {
 			return r.Total
 		}),
 		gauge("kiosc_disk_level", "0 where there is enough room for this manager's data, 1 where the disk is nearly "+
 			"full, 2 where it is full.",
-			func(r wire.DiskRoom) uint64 { return uint64(r.Level) }),
+			func(r wire.DiskSpace) uint64 { return uint64(r.Level) }),
 	}
 }

@@ -30,7 +30,7 @@ func TestMark_Next(t *testing.T) {
 
 // TestMark_Next_IsCalm has room come and go around the mark.
 func TestMark_Next_IsCalm(t *testing.T) {
-	m := Mark{Bytes: 1000}
+	m := Threshold{Bytes: 1000}
 	require.Equal(t, Low, m.Judge(Low, 1050, 1e6).Level)
 	require.Equal(t, Enough, m.Judge(Low, 1100, 1e6).Level)
 	require.Equal(t, Enough, m.Judge(Enough, 1050, 1e6).Level)
@@ -40,7 +40,7 @@ func TestMark_Next_IsCalm(t *testing.T) {
 }
 
 func TestParseMark(t *testing.T) {
-	for text, want := range map[string]Mark{
+	for text, want := range map[string]Threshold{
 		"10%,1GiB": DefaultMark,
 		"2.5%":     {Percent: 2.5},
 		"500MiB":   {Bytes: 500 << 20},
@@ -69,7 +69,7 @@ func TestWatch_OfAMissingDirectory(t *testing.T) {
 
 func TestWatch_WithoutRoomForASnapshot(t *testing.T) {
 	w := New(t.TempDir(), DefaultMark, func() (int64, error) { return 1 << 60, nil }, slog.New(slog.DiscardHandler))
-	require.Equal(t, Low, w.Room().Level)
+	require.Equal(t, Low, w.Space().Level)
 	require.NoError(t, w.Check(0))
 	require.ErrorIs(t, w.Check(1<<60), syscall.ENOSPC)
 }

@@ -10,21 +10,21 @@ import (
 	"github.com/docker/go-units"
 )
 
-// Mark says below which free room a disk counts as nearly full. Where it has both a share of the disk and a size, the
+// Threshold says below which free room a disk counts as nearly full. Where it has both a share of the disk and a size, the
 // smaller one counts: a tenth of a large disk is more than anybody needs, and 1 GiB of a small one too much.
-type Mark struct {
+type Threshold struct {
 	Percent float64 // 0 for none
 	Bytes   uint64  // 0 for none
 }
 
 // DefaultMark is a tenth of the disk, and no more than 1 GiB.
-var DefaultMark = Mark{Percent: 10, Bytes: 1 << 30}
+var DefaultMark = Threshold{Percent: 10, Bytes: 1 << 30}
 
 // OrDefault is the mark, or DefaultMark for the zero value.
-func (m Mark) OrDefault() Mark { return cmp.Or(m, DefaultMark) }
+func (m Threshold) OrDefault() Threshold { return cmp.Or(m, DefaultMark) }
 
 // of is the mark for a disk of the size, in bytes.
-func (m Mark) of(total uint64) uint64 {
+func (m Threshold) of(total uint64) uint64 {
 	mark := uint64(math.MaxUint64)
 	if m.Percent > 0 {
 		mark = uint64(float64(total) * m.Percent / 100)
@@ -36,7 +36,7 @@ func (m Mark) of(total uint64) uint64 {
 }
 
 // ParseMark reads a share such as 10%, a size such as 1GiB, or both with a comma between.
-func ParseMark(text string) (m Mark, err error) {
+func ParseMark(text string) (m Threshold, err error) {
 	for _, part := range strings.Split(text, ",") {
 		part = strings.TrimSpace(part)
 		if share, is := strings.CutSuffix(part, "%"); is && m.Percent == 0 {
@@ -44,11 +44,11 @@ func ParseMark(text string) (m Mark, err error) {
 				m.Percent <= maxPercent {
 				continue
 			}
-			return Mark{}, fmt.Errorf("%q is no share between 0%% and %d%%", part, maxPercent)
+			return Threshold{}, fmt.Errorf("%q is no share between 0%% and %d%%", part, maxPercent)
 		}
 		size, err := units.RAMInBytes(part)
 		if err != nil || size <= 0 || m.Bytes > 0 {
-			return Mark{}, fmt.Errorf("%q is neither a share such as 10%% nor a size such as 1GiB", text)
+			return Threshold{}, fmt.Errorf("%q is neither a share such as 10%% nor a size such as 1GiB", text)
 		}
 		m.Bytes = uint64(size)
 	}
@@ -59,7 +59,7 @@ func ParseMark(text string) (m Mark, err error) {
 const maxPercent = 50
 
 // String is what ParseMark reads.
-func (m Mark) String() string {
+func (m Threshold) String() string {
 	var parts []string
 	if m.Percent > 0 {
 		parts = append(parts, strconv.FormatFloat(m.Percent, 'f', -1, 64)+"%")

@@ -25,7 +25,7 @@ type keyAnswer struct{ Key pki.Key }
 var errNoKey = fault.New(fault.NotFound, "This manager does not have the cluster key that is asked for.")
 
 // Serve gives a cluster key to another manager, which has shown its certificate.
-func (k *Keeper) Serve(from string, body []byte) ([]byte, error) {
+func (k *Rotator) Serve(from string, body []byte) ([]byte, error) {
 	var in keyRequest
 	if err := json.Unmarshal(body, &in); err != nil {
 		return nil, fmt.Errorf("reading the request for a cluster key: %w", err)
@@ -50,7 +50,7 @@ func (k *Keeper) Serve(from string, body []byte) ([]byte, error) {
 var errNobody = errors.New("no other manager has it")
 
 // fetch gets a cluster key from another manager.
-func (k *Keeper) fetch(ctx context.Context, number uint64) (pki.Key, error) {
+func (k *Rotator) fetch(ctx context.Context, number uint64) (pki.Key, error) {
 	var managers []state.Node
 	if err := k.store.View(func(tx *state.Tx) (err error) {
 		managers, err = tx.Managers()

@@ -27,7 +27,7 @@ type wanted struct {
 	nodes    []state.Node // all, while a rotation is under way
 }
 
-func (k *Keeper) wanted() (w wanted, err error) {
+func (k *Rotator) wanted() (w wanted, err error) {
 	err = k.store.View(func(tx *state.Tx) error {
 		cluster, _, err := tx.Cluster()
 		if err != nil {
@@ -50,7 +50,7 @@ func (k *Keeper) wanted() (w wanted, err error) {
 
 // follow brings this manager to what is wanted. It first adds what is missing and then drops what no longer counts, so
 // that it can go on wherever it was cut off.
-func (k *Keeper) follow(ctx context.Context, w wanted) error {
+func (k *Rotator) follow(ctx context.Context, w wanted) error {
 	keys, missing := k.collect(ctx, w.keys)
 	own := k.cfg.Credentials.Identity()
 	if err := k.have(union(keys, k.cfg.Keys.Keys()), slices.Concat(w.cas, own.Roots())); err != nil {
@@ -73,7 +73,7 @@ func (k *Keeper) follow(ctx context.Context, w wanted) error {
 
 // noteKeys makes known which keys the nodes have that are in touch with this manager, so that no forged certificate
 // makes another node one of them, and each can prove who it is when the CA of its certificate counts no longer.
-func (k *Keeper) noteKeys(ctx context.Context) error {
+func (k *Rotator) noteKeys(ctx context.Context) error {
 	news := k.cfg.Agents.NodeKeys()
 	news[k.self] = pki.KeySum(k.cfg.Credentials.Identity().Certificate.Leaf)
 	if err := k.store.View(func(tx *state.Tx) (err error) {
@@ -105,7 +105,7 @@ func union(a, b pki.Keys) pki.Keys {
 }
 
 // have makes these keys and CAs the ones that this manager has.
-func (k *Keeper) have(keys pki.Keys, cas [][]byte) error {
+func (k *Rotator) have(keys pki.Keys, cas [][]byte) error {
 	if !keys.Equal(k.cfg.Keys.Keys()) {
 		if err := pki.SaveKeys(filepath.Join(k.cfg.Dir, datadir.KeyFile), keys); err != nil {
 			return err
@@ -128,7 +128,7 @@ func (k *Keeper) have(keys pki.Keys, cas [][]byte) error {
 
 // collect returns the cluster keys with these numbers. Those that this manager doesn't have it gets from another one.
 // The error says that one is missing.
-func (k *Keeper) collect(ctx context.Context, numbers []uint64) (keys pki.Keys, missing error) {
+func (k *Rotator) collect(ctx context.Context, numbers []uint64) (keys pki.Keys, missing error) {
 	for _, number := range numbers {
 		key, ok := k.cfg.Keys.Keys().Find(number)
 		if !ok {
@@ -145,7 +145,7 @@ func (k *Keeper) collect(ctx context.Context, numbers []uint64) (keys pki.Keys, 
 
 // AwaitKeys returns once this manager has all cluster keys that anything may be sealed with: one that was left behind
 // gets them when it is back. It returns false where ctx ends before.
-func (k *Keeper) AwaitKeys(ctx context.Context) bool {
+func (k *Rotator) AwaitKeys(ctx context.Context) bool {
 	tick := time.NewTicker(lookEvery / 10)
 	defer tick.Stop()
 	for {
@@ -169,7 +169,7 @@ func (k *Keeper) AwaitKeys(ctx context.Context) bool {
 }
 
 // saveCA keeps what this manager needs to issue its own certificate without anybody.
-func (k *Keeper) saveCA(certificate, sealedKey []byte) error {
+func (k *Rotator) saveCA(certificate, sealedKey []byte) error {
 	if k.ca[0] == nil {
 		k.ca[0], k.ca[1], _ = pki.LoadCA(k.cfg.Dir) // one that can't be read is replaced
 	}
@@ -184,7 +184,7 @@ func (k *Keeper) saveCA(certificate, sealedKey []byte) error {
 }
 
 // report tells the cluster which nodes have taken the present step of a rotation: this manager, and agents that say so.
-func (k *Keeper) report(ctx context.Context, w wanted) error {
+func (k *Rotator) report(ctx context.Context, w wanted) error {
 	if !w.rotation.UnderWay() {
 		return nil
 	}

@@ -21,7 +21,7 @@ const (
 )
 
 // Begin makes the next CA or cluster key and begins to bring it to all nodes. The event tells of it.
-func (k *Keeper) Begin(ctx context.Context, r state.Rotation, e state.Event) error {
+func (k *Rotator) Begin(ctx context.Context, r state.Rotation, e state.Event) error {
 	k.mu.Lock() // or the next key would be dropped as one that nobody knows
 	defer k.mu.Unlock()
 	next := map[state.RotationOf]func(*state.Rotation) error{state.RotateCA: k.nextCA, state.RotateKey: k.nextKey}[r.Of]
@@ -43,7 +43,7 @@ func (k *Keeper) Begin(ctx context.Context, r state.Rotation, e state.Event) err
 }
 
 // free refuses where no rotation can begin, before anything is made for it.
-func (k *Keeper) free() error {
+func (k *Rotator) free() error {
 	return k.store.View(func(tx *state.Tx) error {
 		r, _, err := tx.Rotation()
 		switch {
@@ -58,7 +58,7 @@ func (k *Keeper) free() error {
 	})
 }
 
-func (k *Keeper) nextCA(r *state.Rotation) error {
+func (k *Rotator) nextCA(r *state.Rotation) error {
 	if older := k.cfg.Agents.WithoutCAs(); len(older) > 0 {
 		return fault.New(fault.Conflict, "These Docker hosts have an older kiosc that can't follow: "+
 			strings.Join(older, ", ")+". Upgrade them first.")
@@ -81,14 +81,14 @@ func (k *Keeper) nextCA(r *state.Rotation) error {
 }
 
 // nextKey makes a key and keeps it, for this manager first of all.
-func (k *Keeper) nextKey(r *state.Rotation) error {
+func (k *Rotator) nextKey(r *state.Rotation) error {
 	key := pki.NextKey()
 	r.OtherKey = key.Number()
 	return k.have(union(k.cfg.Keys.Keys(), pki.Keys{key}), k.cfg.Credentials.Identity().Roots())
 }
 
 // Lead takes rotations on, for the leader alone, until ctx ends.
-func (k *Keeper) Lead(ctx context.Context) {
+func (k *Rotator) Lead(ctx context.Context) {
 	changed, stop := k.store.Watch(state.TopicRotation)
 	defer stop()
 	tick := time.NewTicker(lookEvery)
@@ -106,7 +106,7 @@ func (k *Keeper) Lead(ctx context.Context) {
 	}
 }
 
-func (k *Keeper) lead(ctx context.Context) error {
+func (k *Rotator) lead(ctx context.Context) error {
 	w, err := k.wanted()
 	if err != nil || !w.rotation.UnderWay() {
 		return err
@@ -143,7 +143,7 @@ func (k *Keeper) lead(ctx context.Context) error {
 
 // replaceLost begins to spread another key where the manager was lost that had the only copy. Nothing is sealed with it
 // yet.
-func (k *Keeper) replaceLost(ctx context.Context, r state.Rotation) error {
+func (k *Rotator) replaceLost(ctx context.Context, r state.Rotation) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if _, missing := k.collect(ctx, []uint64{r.OtherKey}); missing == nil {
@@ -158,7 +158,7 @@ func (k *Keeper) replaceLost(ctx context.Context, r state.Rotation) error {
 }
 
 // resealSome seals values anew with a key, and tells whether there were none.
-func (k *Keeper) resealSome(ctx context.Context, number uint64) (done bool, err error) {
+func (k *Rotator) resealSome(ctx context.Context, number uint64) (done bool, err error) {
 	keys := k.cfg.Keys.Keys()
 	key, ok := keys.Find(number)
 	if !ok {
@@ -203,7 +203,7 @@ func (k *Keeper) resealSome(ctx context.Context, number uint64) (done bool, err 
 }
 
 // place says for people where a sealed value is.
-func (k *Keeper) place(context string) (place string) {
+func (k *Rotator) place(context string) (place string) {
 	k.store.View(func(tx *state.Tx) error {
 		place = tx.SealedPlace(context)
 		return nil

@@ -50,8 +50,8 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Keeper is safe for use by many goroutines.
-type Keeper struct {
+// Rotator is safe for use by many goroutines.
+type Rotator struct {
 	cfg    Config
 	node   *consensus.Node
 	store  *state.Store
@@ -66,8 +66,8 @@ type Keeper struct {
 }
 
 // New makes a Keeper.
-func New(cfg Config) *Keeper {
-	return &Keeper{
+func New(cfg Config) *Rotator {
+	return &Rotator{
 		cfg:    cfg,
 		node:   cfg.Node,
 		store:  cfg.Node.Store(),
@@ -77,7 +77,7 @@ func New(cfg Config) *Keeper {
 }
 
 // Run keeps this manager's keys and certificate as they should be, until ctx ends.
-func (k *Keeper) Run(ctx context.Context) error {
+func (k *Rotator) Run(ctx context.Context) error {
 	changed, stop := k.store.Watch(state.TopicRotation)
 	defer stop()
 	nodes, stop := k.store.Watch(state.TopicNodes)
@@ -87,7 +87,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	said := ""
 	for {
 		trouble := ""
-		if err := k.look(ctx); err != nil && ctx.Err() == nil {
+		if err := k.reconcile(ctx); err != nil && ctx.Err() == nil {
 			trouble = err.Error()
 		}
 		if trouble != "" && trouble != said {
@@ -106,7 +106,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	}
 }
 
-func (k *Keeper) look(ctx context.Context) error {
+func (k *Rotator) reconcile(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.node.CaughtUp() { // what its state says may have been true long ago
@@ -125,7 +125,7 @@ func (k *Keeper) look(ctx context.Context) error {
 
 // keepCertificate renews this manager's certificate when half of its life is over, when this machine's clock was ahead
 // as it was made, or when it is of another CA than that in the data directory.
-func (k *Keeper) keepCertificate() error {
+func (k *Rotator) keepCertificate() error {
 	own, now := k.cfg.Credentials.Identity(), time.Now()
 	if own.Valid(now) && now.Before(own.RenewAt()) && (k.ca[0] == nil || string(own.CAs[0].Raw) == string(k.ca[0])) {
 		return nil
@@ -183,7 +183,7 @@ func openCA(keys *pki.Keyring, certificate, sealed []byte) (*pki.CA, error) {
 var errNoCA = errors.New("this manager has no certificate authority yet")
 
 // CA is the authority that issues certificates now.
-func (k *Keeper) CA() (*pki.CA, error) {
+func (k *Rotator) CA() (*pki.CA, error) {
 	var cluster state.Cluster
 	var known bool
 	err := k.store.View(func(tx *state.Tx) (err error) {

@@ -9,7 +9,7 @@ import (
 const lastYear = 365 * 24 * time.Hour
 
 // Warnings are sentences for operators about this manager's keys and certificates.
-func (k *Keeper) Warnings(now time.Time) (list []string) {
+func (k *Rotator) Warnings(now time.Time) (list []string) {
 	if trouble := k.trouble.Load(); trouble != nil && *trouble != "" {
 		list = append(list, "This manager's keys or certificate are not what they should be: "+*trouble+".")
 	}

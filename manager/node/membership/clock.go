@@ -49,7 +49,7 @@ func aheadBy(status *wire.PeerStatus, now time.Time) time.Duration {
 }
 
 // clock compares this manager's clock. Managers of older versions don't tell theirs.
-func (n *Nodes) clock() clock {
+func (n *Controller) clock() clock {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var others []time.Duration
@@ -62,10 +62,10 @@ func (n *Nodes) clock() clock {
 }
 
 // ClockRight tells whether this manager may take for old what looks old to it.
-func (n *Nodes) ClockRight() bool { return n.clock().right() }
+func (n *Controller) ClockRight() bool { return n.clock().right() }
 
 // ClockWarnings are sentences for operators about this manager's clock.
-func (n *Nodes) ClockWarnings() []string {
+func (n *Controller) ClockWarnings() []string {
 	const remedy = "Set it right, and keep clocks in step with NTP."
 	c := n.clock()
 	by := human.Took(c.ahead.Abs().Round(time.Second))

@@ -7,18 +7,18 @@ import (
 	"kiosc/manager/node/disk"
 )
 
-// room is how much room this manager has for its data.
-func (n *Nodes) room() wire.DiskRoom {
+// diskSpace is how much room this manager has for its data.
+func (n *Controller) diskSpace() wire.DiskSpace {
 	if n.cfg.Disk == nil {
-		return wire.DiskRoom{}
+		return wire.DiskSpace{}
 	}
-	return n.cfg.Disk.Room()
+	return n.cfg.Disk.Space()
 }
 
 // Scarce tells whether a manager in contact has too little room for its data. All managers store everything, so what
 // comes in masses has to be kept from all of them then.
-func (n *Nodes) Scarce() bool {
-	if n.room().Level > disk.Enough {
+func (n *Controller) Scarce() bool {
+	if n.diskSpace().Level > disk.Enough {
 		return true
 	}
 	n.mu.Lock()

@@ -9,7 +9,7 @@ import (
 
 // raiseFeatures makes the highest feature level that all members know that of the cluster. One that isn't in contact
 // may have been started with an older kiosc, so that everything new waits for it.
-func (n *Nodes) raiseFeatures(ctx context.Context) error {
+func (n *Controller) raiseFeatures(ctx context.Context) error {
 	n.joined.Lock() // no manager becomes a member between the look and the entry in the log
 	defer n.joined.Unlock()
 	members, err := n.node.Members()
@@ -37,7 +37,7 @@ func (n *Nodes) raiseFeatures(ctx context.Context) error {
 }
 
 // features is the feature level that the cluster has reached, as this manager knows it.
-func (n *Nodes) features() (level state.FeatureLevel, err error) {
+func (n *Controller) features() (level state.FeatureLevel, err error) {
 	err = n.store.View(func(tx *state.Tx) error {
 		level = tx.FeatureLevel()
 		return nil

@@ -8,7 +8,7 @@ import (
 )
 
 // Hosts implements site.Cluster.
-func (n *Nodes) Hosts() ([]site.NodeStatus, error) {
+func (n *Controller) Hosts() ([]site.NodeStatus, error) {
 	var agents []state.Node
 	placed := make(map[string][]site.PlacedContainer)
 	err := n.store.View(func(tx *state.Tx) (err error) {
@@ -38,7 +38,7 @@ func (n *Nodes) Hosts() ([]site.NodeStatus, error) {
 }
 
 // placed lists the containers that are placed on a Docker host.
-func (n *Nodes) placed(tx *state.Tx, host *state.Node) (list []site.PlacedContainer, err error) {
+func (n *Controller) placed(tx *state.Tx, host *state.Node) (list []site.PlacedContainer, err error) {
 	all, err := tx.ContainersOn(host.ID)
 	if err != nil {
 		return nil, err

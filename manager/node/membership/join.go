@@ -34,7 +34,7 @@ var errOlder = fault.New(fault.Conflict, "This manager has an older kiosc than t
 	"\"kiosc cluster status\" shows for the others, then join.")
 
 // ServeJoin gives a certificate to a node that shows the secret of a join token.
-func (n *Nodes) ServeJoin(ctx context.Context, conn *tls.Conn, _ pki.Peer) {
+func (n *Controller) ServeJoin(ctx context.Context, conn *tls.Conn, _ pki.Peer) {
 	defer conn.Close()
 	select {
 	case n.joining <- struct{}{}:
@@ -66,7 +66,7 @@ func (n *Nodes) ServeJoin(ctx context.Context, conn *tls.Conn, _ pki.Peer) {
 }
 
 // admits tells whether the node may join: what it speaks, and whether its token is that of its role.
-func (n *Nodes) admits(request *wire.JoinRequest) error {
+func (n *Controller) admits(request *wire.JoinRequest) error {
 	if _, ok := wire.Negotiate(request.Versions); !ok {
 		return fault.New(fault.Conflict, fmt.Sprintf("This manager speaks protocol version %d and the node %v; "+
 			"bring both to neighbouring kiosc versions.", wire.Version, request.Versions))
@@ -92,7 +92,7 @@ func (n *Nodes) admits(request *wire.JoinRequest) error {
 	return nil
 }
 
-func (n *Nodes) join(ctx context.Context, request *wire.JoinRequest) (*wire.JoinAnswer, error) {
+func (n *Controller) join(ctx context.Context, request *wire.JoinRequest) (*wire.JoinAnswer, error) {
 	if err := n.admits(request); err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func joinEvent(n *state.Node) state.Event {
 
 // noteKey makes known that the key of a certificate is the node's. It is noted later, where not all managers know the
 // command.
-func (n *Nodes) noteKey(ctx context.Context, id string, certificate []byte) error {
+func (n *Controller) noteKey(ctx context.Context, id string, certificate []byte) error {
 	c, err := x509.ParseCertificate(certificate)
 	if err != nil {
 		return fmt.Errorf("reading the certificate: %w", err)
@@ -177,7 +177,7 @@ func (n *Nodes) noteKey(ctx context.Context, id string, certificate []byte) erro
 }
 
 // Renew makes a new certificate for a node that has shown its present one.
-func (n *Nodes) Renew(peer pki.Peer, csr []byte) ([]byte, error) {
+func (n *Controller) Renew(peer pki.Peer, csr []byte) ([]byte, error) {
 	// The state may not know of a removal.
 	if err := cmp.Or(n.node.Serviceable(), n.refuseRemoved(peer.NodeID)); err != nil {
 		return nil, err
@@ -190,7 +190,7 @@ func (n *Nodes) Renew(peer pki.Peer, csr []byte) ([]byte, error) {
 }
 
 // JoinToken implements site.Cluster.
-func (n *Nodes) JoinToken(role string) (string, error) {
+func (n *Controller) JoinToken(role string) (string, error) {
 	known, err := n.knownSecret(role)
 	if err != nil || known == "" {
 		return "", err
@@ -205,7 +205,7 @@ func (n *Nodes) JoinToken(role string) (string, error) {
 }
 
 // NewJoinToken implements site.Cluster.
-func (n *Nodes) NewJoinToken(ctx context.Context, role string, replace bool, e state.Event) (string, error) {
+func (n *Controller) NewJoinToken(ctx context.Context, role string, replace bool, e state.Event) (string, error) {
 	ca, err := n.cfg.CA()
 	if err != nil {
 		return "", err
@@ -231,7 +231,7 @@ func (n *Nodes) NewJoinToken(ctx context.Context, role string, replace bool, e s
 	return token.String(), err
 }
 
-func (n *Nodes) knownSecret(role string) (string, error) {
+func (n *Controller) knownSecret(role string) (string, error) {
 	var sealed []byte
 	err := n.store.View(func(tx *state.Tx) error {
 		sealed = tx.SealedJoinToken(role)

@@ -57,7 +57,7 @@ type memberRequest struct {
 }
 
 // propose makes a command part of the state, together with the event of the request that leads to it.
-func (n *Nodes) propose(ctx context.Context, in memberRequest, c state.Command) (err error) {
+func (n *Controller) propose(ctx context.Context, in memberRequest, c state.Command) (err error) {
 	if in.Event != nil {
 		if c, err = state.Record(*in.Event, c); err != nil {
 			return err
@@ -78,7 +78,7 @@ const (
 )
 
 // Call serves the methods that other managers call.
-func (n *Nodes) Call(ctx context.Context, from, method string, body []byte) ([]byte, error) {
+func (n *Controller) Call(ctx context.Context, from, method string, body []byte) ([]byte, error) {
 	if method == MethodAdmit {
 		return serve(body, func(in AdmitRequest) (AdmitAnswer, error) { return n.admit(ctx, from, in) })
 	}
@@ -90,10 +90,10 @@ func (n *Nodes) Call(ctx context.Context, from, method string, body []byte) ([]b
 	return serve(body, func(in memberRequest) (struct{}, error) { return struct{}{}, f(ctx, in) })
 }
 
-func (n *Nodes) changes() map[string]func(context.Context, memberRequest) error {
+func (n *Controller) changes() map[string]func(context.Context, memberRequest) error {
 	return map[string]func(context.Context, memberRequest) error{
 		methodAdd: n.add, methodVote: n.vote, methodDemote: n.demote, methodRm: n.remove,
-		methodYield: func(ctx context.Context, _ memberRequest) error { return n.node.HandOver(ctx) },
+		methodYield: func(ctx context.Context, _ memberRequest) error { return n.node.TransferLeadership(ctx) },
 	}
 }
 
@@ -111,7 +111,7 @@ func serve[In, Out any](body []byte, f func(In) (Out, error)) ([]byte, error) {
 }
 
 // admit makes the manager that asks a member without a vote, and gives it the cluster key.
-func (n *Nodes) admit(ctx context.Context, from string, in AdmitRequest) (out AdmitAnswer, err error) {
+func (n *Controller) admit(ctx context.Context, from string, in AdmitRequest) (out AdmitAnswer, err error) {
 	if err := n.atLeader(ctx, methodAdd, memberRequest{
 		Node:     from,
 		Address:  in.Address,
@@ -129,7 +129,7 @@ func (n *Nodes) admit(ctx context.Context, from string, in AdmitRequest) (out Ad
 }
 
 // atLeader has the leader do something.
-func (n *Nodes) atLeader(ctx context.Context, method string, in memberRequest) error {
+func (n *Controller) atLeader(ctx context.Context, method string, in memberRequest) error {
 	switch leader := n.node.Leader(); leader {
 	case "":
 		return errNoLeader
@@ -144,7 +144,7 @@ var errNoLeader = fault.New(fault.Unavailable, "No leader is elected at the mome
 	"in a few seconds.")
 
 // manager returns the record of a manager.
-func (n *Nodes) manager(id string) (m state.Node, err error) {
+func (n *Controller) manager(id string) (m state.Node, err error) {
 	err = n.store.View(func(tx *state.Tx) error {
 		var ok bool
 		if m, ok, err = tx.Node(id); err == nil && (!ok || m.Role != state.ManagerNode) {
@@ -155,7 +155,7 @@ func (n *Nodes) manager(id string) (m state.Node, err error) {
 	return m, err
 }
 
-func (n *Nodes) add(ctx context.Context, in memberRequest) error {
+func (n *Controller) add(ctx context.Context, in memberRequest) error {
 	if _, err := n.manager(in.Node); err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (n *Nodes) add(ctx context.Context, in memberRequest) error {
 }
 
 // vote gives a manager its vote as soon as it has caught up, and waits for that.
-func (n *Nodes) vote(ctx context.Context, in memberRequest) error {
+func (n *Controller) vote(ctx context.Context, in memberRequest) error {
 	if err := n.propose(ctx, in, &state.ManagerVoteSet{Node: in.Node, Vote: true}); err != nil {
 		return err
 	}
@@ -188,14 +188,14 @@ func (n *Nodes) vote(ctx context.Context, in memberRequest) error {
 }
 
 // demote takes a manager's vote.
-func (n *Nodes) demote(ctx context.Context, in memberRequest) error {
+func (n *Controller) demote(ctx context.Context, in memberRequest) error {
 	n.voting.Lock()
 	defer n.voting.Unlock()
 	return n.takeVote(ctx, in, "Demoting")
 }
 
 // takeVote takes a manager's vote where the others are a majority without it. n.voting is held.
-func (n *Nodes) takeVote(ctx context.Context, in memberRequest, doing string) error {
+func (n *Controller) takeVote(ctx context.Context, in memberRequest, doing string) error {
 	if err := n.checkQuorumWithout(ctx, in.Node, doing); err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (n *Nodes) takeVote(ctx context.Context, in memberRequest, doing string) er
 
 // remove takes a manager out of the cluster: first its vote, then its certificate, so that it hears of it, then its
 // place in Raft. It ends as soon as it has heard. With a vote until then, one of two would leave no majority behind.
-func (n *Nodes) remove(ctx context.Context, in memberRequest) error {
+func (n *Controller) remove(ctx context.Context, in memberRequest) error {
 	n.voting.Lock()
 	defer n.voting.Unlock()
 	if err := n.takeVote(ctx, memberRequest{Node: in.Node}, "Removing"); err != nil {
@@ -221,7 +221,7 @@ func (n *Nodes) remove(ctx context.Context, in memberRequest) error {
 }
 
 // awaitApplied waits until a manager says that it has applied the log so far, but not for long: it may be dead.
-func (n *Nodes) awaitApplied(ctx context.Context, id string, index uint64) {
+func (n *Controller) awaitApplied(ctx context.Context, id string, index uint64) {
 	within(ctx, heardFrom, func() bool {
 		h, ok := n.last(id)
 		return ok && h.status.Applied >= index
@@ -229,7 +229,7 @@ func (n *Nodes) awaitApplied(ctx context.Context, id string, index uint64) {
 }
 
 // speaks waits for a manager's next word, and tells whether it has come. Who spoke a moment ago may have died since.
-func (n *Nodes) speaks(ctx context.Context, id string) bool {
+func (n *Controller) speaks(ctx context.Context, id string) bool {
 	began := time.Now()
 	return within(ctx, heardFrom, func() bool { return n.heardSince([]string{id}, began) > 0 })
 }
@@ -252,7 +252,7 @@ func within(ctx context.Context, limit time.Duration, ok func() bool) bool {
 
 // checkQuorumWithout refuses to lose a voter where those in contact would no longer be a majority: there would be no
 // leader any more, for good. So it waits for their next words. Who spoke a moment ago may have died since.
-func (n *Nodes) checkQuorumWithout(ctx context.Context, id, doing string) error {
+func (n *Controller) checkQuorumWithout(ctx context.Context, id, doing string) error {
 	left, votes, err := n.votersWithout(id)
 	if err != nil || !votes {
 		return err
@@ -276,7 +276,7 @@ func (n *Nodes) checkQuorumWithout(ctx context.Context, id, doing string) error 
 }
 
 // votersWithout are the voting managers but one, and tells whether that one votes.
-func (n *Nodes) votersWithout(id string) (left []string, votes bool, err error) {
+func (n *Controller) votersWithout(id string) (left []string, votes bool, err error) {
 	members, err := n.node.Members()
 	for _, m := range members {
 		switch {
@@ -290,7 +290,7 @@ func (n *Nodes) votersWithout(id string) (left []string, votes bool, err error) 
 }
 
 // heardSince counts the managers that have said a word since a time.
-func (n *Nodes) heardSince(managers []string, at time.Time) (count int) {
+func (n *Controller) heardSince(managers []string, at time.Time) (count int) {
 	for _, id := range managers {
 		if h, ok := n.last(id); ok && h.at.After(at) {
 			count++
@@ -301,7 +301,7 @@ func (n *Nodes) heardSince(managers []string, at time.Time) (count int) {
 
 // Supervise is for the leader alone: it gives a vote to managers that have caught up, and keeps their addresses in Raft
 // right, until ctx ends.
-func (n *Nodes) Supervise(ctx context.Context) {
+func (n *Controller) Supervise(ctx context.Context) {
 	tick := time.NewTicker(superviseEvery)
 	defer tick.Stop()
 	for {
@@ -316,7 +316,7 @@ func (n *Nodes) Supervise(ctx context.Context) {
 	}
 }
 
-func (n *Nodes) superviseOnce(ctx context.Context) error {
+func (n *Controller) superviseOnce(ctx context.Context) error {
 	if err := n.keepMembers(ctx); err != nil {
 		return err
 	}
@@ -324,7 +324,7 @@ func (n *Nodes) superviseOnce(ctx context.Context) error {
 }
 
 // keepMembers brings each member's vote and address in Raft to what the state says.
-func (n *Nodes) keepMembers(ctx context.Context) error {
+func (n *Controller) keepMembers(ctx context.Context) error {
 	n.voting.Lock()
 	defer n.voting.Unlock()
 	members, err := n.node.Members()
@@ -362,7 +362,7 @@ func (n *Nodes) keepMembers(ctx context.Context) error {
 
 // finishRemoval takes a manager out of Raft whose removal broke off before that, as the leader ended. New features wait
 // for all members.
-func (n *Nodes) finishRemoval(id string) error {
+func (n *Controller) finishRemoval(id string) error {
 	err := n.refuseRemoved(id)
 	if !errors.Is(err, wire.ErrRemoved) {
 		return err
@@ -375,7 +375,7 @@ func (n *Nodes) finishRemoval(id string) error {
 }
 
 // caughtUp tells whether a manager has been no more than a little behind for some time.
-func (n *Nodes) caughtUp(m consensus.Member) bool {
+func (n *Controller) caughtUp(m consensus.Member) bool {
 	h, ok := n.last(m.ID)
 	near := ok && time.Since(h.at) < contact && h.status.Applied+caughtUp >= n.node.Status().Applied
 	n.mu.Lock()

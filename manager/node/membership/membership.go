@@ -46,7 +46,7 @@ type Config struct {
 	// Self describes this manager: name, version and address.
 	Self state.Node
 	// Disk has this manager's data; nil in tests without one.
-	Disk *disk.Watch
+	Disk *disk.Monitor
 	// Settings are hashes of this manager's settings that must be the same on all managers, by their names; nil while
 	// they can't be compared.
 	Settings func() map[string]uint32
@@ -56,13 +56,13 @@ type Config struct {
 	Warnings func() []string
 	// TaskRuns are what the leader tells of its periodic tasks.
 	TaskRuns func() map[string]wire.TaskRun
-	// Figured is when Docker hosts have told last what their containers use, by node id; only the leader knows.
-	Figured func() map[string]time.Time
-	Logger  *slog.Logger
+	// LastUsage is when Docker hosts have told last what their containers use, by node id; only the leader knows.
+	LastUsage func() map[string]time.Time
+	Logger    *slog.Logger
 }
 
-// Nodes is safe for use by many goroutines.
-type Nodes struct {
+// Controller is safe for use by many goroutines.
+type Controller struct {
 	cfg     Config
 	node    *consensus.Node
 	store   *state.Store
@@ -87,8 +87,8 @@ type heard struct {
 }
 
 // New makes a Nodes.
-func New(cfg Config) *Nodes {
-	return &Nodes{
+func New(cfg Config) *Controller {
+	return &Controller{
 		cfg:     cfg,
 		node:    cfg.Node,
 		store:   cfg.Node.Store(),
@@ -101,7 +101,7 @@ func New(cfg Config) *Nodes {
 }
 
 // Told takes what another manager tells of itself.
-func (n *Nodes) Told(from string, msg any) {
+func (n *Controller) Told(from string, msg any) {
 	status, ok := msg.(*wire.PeerStatus)
 	if !ok {
 		return
@@ -115,12 +115,12 @@ func (n *Nodes) Told(from string, msg any) {
 	n.heard[from] = heard{*status, now, aheadBy(status, now)}
 }
 
-func (n *Nodes) isMember(id string) bool {
+func (n *Controller) isMember(id string) bool {
 	return slices.ContainsFunc(Addresses(n.node), func(m wire.ManagerAddress) bool { return m.ID == id })
 }
 
 // last is a manager's last word; of this one, how it stands now.
-func (n *Nodes) last(id string) (heard, bool) {
+func (n *Controller) last(id string) (heard, bool) {
 	if id == n.self {
 		return heard{status: *n.Status(), at: time.Now()}, true
 	}
@@ -131,19 +131,19 @@ func (n *Nodes) last(id string) (heard, bool) {
 }
 
 // HostSeen is what another manager has last told of a Docker host while it led.
-func (n *Nodes) HostSeen(node string) (last dispatch.Sighting) {
+func (n *Controller) HostSeen(node string) (last dispatch.LastContact) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, h := range n.heard {
 		if host, ok := h.status.Hosts[node]; ok && h.at.After(last.At) {
-			last = dispatch.Sighting{Seen: h.at.Add(-host.Unseen), At: h.at}
+			last = dispatch.LastContact{Seen: h.at.Add(-host.Unseen), At: h.at}
 		}
 	}
 	return last
 }
 
 // Status is what this manager tells the others.
-func (n *Nodes) Status() *wire.PeerStatus {
+func (n *Controller) Status() *wire.PeerStatus {
 	s := n.node.Status()
 	var warnings []string
 	if n.cfg.Warnings != nil {
@@ -157,7 +157,7 @@ func (n *Nodes) Status() *wire.PeerStatus {
 		Build:        n.cfg.Self.Version,
 		FeatureLevel: uint16(state.KnownLevel),
 		Unready:      n.cfg.Health.Unready(),
-		Disk:         n.room(),
+		Disk:         n.diskSpace(),
 		Warnings:     warnings,
 		HostWarnings: n.localHostWarnings(),
 		Hosts:        n.seen(s.Leader),
@@ -170,7 +170,7 @@ func (n *Nodes) Status() *wire.PeerStatus {
 
 // localHostWarnings are sentences for operators about Docker hosts, by node id: the leader's, and those about agents
 // that this manager has turned away.
-func (n *Nodes) localHostWarnings() map[string][]string {
+func (n *Controller) localHostWarnings() map[string][]string {
 	warnings := n.cfg.Dispatcher.Warnings()
 	for node, about := range n.cfg.Hub.Warnings() {
 		warnings[node] = append(warnings[node], about)
@@ -180,7 +180,7 @@ func (n *Nodes) localHostWarnings() map[string][]string {
 
 // seen is how the leader sees the Docker hosts and the other managers, by node id; nothing where this manager doesn't
 // lead.
-func (n *Nodes) seen(leader string) map[string]wire.HostStatus {
+func (n *Controller) seen(leader string) map[string]wire.HostStatus {
 	all := n.cfg.Dispatcher.Hosts()
 	if leader != n.self {
 		return all
@@ -207,7 +207,7 @@ func Addresses(node *consensus.Node) []wire.ManagerAddress {
 }
 
 // Run tells the other managers how this one stands, and keeps its description in the state up to date, until ctx ends.
-func (n *Nodes) Run(ctx context.Context) error {
+func (n *Controller) Run(ctx context.Context) error {
 	tick := time.NewTicker(tellEvery)
 	defer tick.Stop()
 	registered := false
@@ -228,7 +228,7 @@ func (n *Nodes) Run(ctx context.Context) error {
 }
 
 // register brings this manager's description up to date, and tells whether that is done.
-func (n *Nodes) register(ctx context.Context) bool {
+func (n *Controller) register(ctx context.Context) bool {
 	var old state.Node
 	err := n.store.View(func(tx *state.Tx) (err error) {
 		old, _, err = tx.Node(n.self)
@@ -246,7 +246,7 @@ func (n *Nodes) register(ctx context.Context) bool {
 }
 
 // Removed waits until ctx ends, or fails with wire.ErrRemoved once this manager was removed from the cluster.
-func (n *Nodes) Removed(ctx context.Context) error {
+func (n *Controller) Removed(ctx context.Context) error {
 	changed, stop := n.store.Watch(state.TopicNodes)
 	defer stop()
 	for {
@@ -266,7 +266,7 @@ var errOtherKey = errors.New("the node is known by another key than this certifi
 
 // Refuse keeps nodes out of the cluster port that were removed, or that aren't who their certificate says. It also
 // judges connections from before the cluster has replaced its CA.
-func (n *Nodes) Refuse(peer pki.Peer, certificate *x509.Certificate) error {
+func (n *Controller) Refuse(peer pki.Peer, certificate *x509.Certificate) error {
 	if err := n.refuseRemoved(peer.NodeID); err != nil {
 		return err
 	}
@@ -281,7 +281,7 @@ func (n *Nodes) Refuse(peer pki.Peer, certificate *x509.Certificate) error {
 }
 
 // nodeKey is the KeySum of a node's key; nil where it isn't known yet.
-func (n *Nodes) nodeKey(id string) (key []byte) {
+func (n *Controller) nodeKey(id string) (key []byte) {
 	n.store.View(func(tx *state.Tx) error {
 		key = tx.NodeKey(id)
 		return nil
@@ -289,7 +289,7 @@ func (n *Nodes) nodeKey(id string) (key []byte) {
 	return key
 }
 
-func (n *Nodes) refuseRemoved(id string) error {
+func (n *Controller) refuseRemoved(id string) error {
 	return n.store.View(func(tx *state.Tx) error {
 		if tx.Revoked(id) {
 			return wire.ErrRemoved
@@ -299,7 +299,7 @@ func (n *Nodes) refuseRemoved(id string) error {
 }
 
 // forget drops what was heard of managers that are no longer members.
-func (n *Nodes) forget(members []consensus.Member) {
+func (n *Controller) forget(members []consensus.Member) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	there := make(map[string]bool, len(members))

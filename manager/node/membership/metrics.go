@@ -83,9 +83,9 @@ func ofHost(name, help string) *prometheus.Desc {
 func seconds(at time.Time) float64 { return float64(at.UnixMilli()) / 1000 }
 
 // Collectors are the metrics of the other nodes as this manager sees them, for a registry of Prometheus.
-func (n *Nodes) Collectors() []prometheus.Collector { return []prometheus.Collector{collector{n}} }
+func (n *Controller) Collectors() []prometheus.Collector { return []prometheus.Collector{collector{n}} }
 
-type collector struct{ *Nodes }
+type collector struct{ *Controller }
 
 // Describe tells what Collect gives.
 func (c collector) Describe(to chan<- *prometheus.Desc) {
@@ -113,7 +113,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	for _, health := range []string{string(state.Ready), string(state.Down), noDocker} {
 		count[kind{health, string(state.Active)}] = 0
 	}
-	until, told := c.cfg.Dispatcher.Leases(), c.cfg.Figured()
+	until, told := c.cfg.Dispatcher.Leases(), c.cfg.LastUsage()
 	for _, node := range cluster.Nodes {
 		if node.Role != string(state.AgentNode) {
 			continue

@@ -13,7 +13,7 @@ import (
 const electionPatience = 20 * time.Second
 
 // Reconnect implements site.Cluster.
-func (n *Nodes) Reconnect(ctx context.Context, addresses []string) (out site.Reconnected, err error) {
+func (n *Controller) Reconnect(ctx context.Context, addresses []string) (out site.Reconnected, err error) {
 	ids, missing := n.cfg.Peers.Reconnect(ctx, addresses)
 	if len(ids) == 0 {
 		return out, missing

@@ -12,10 +12,10 @@ import (
 const patience = 3 * time.Second
 
 // Report logs who leads, and which of the other managers are in contact, whenever that changes, until ctx ends.
-func (n *Nodes) Report(ctx context.Context) error {
+func (n *Controller) Report(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	r := report{Nodes: n, began: time.Now(), away: make(map[string]bool)}
+	r := report{Controller: n, began: time.Now(), away: make(map[string]bool)}
 	for {
 		changed := n.node.LeaderChanged()
 		r.leaders()
@@ -31,7 +31,7 @@ func (n *Nodes) Report(ctx context.Context) error {
 
 // report is what the log has said.
 type report struct {
-	*Nodes
+	*Controller
 	began      time.Time
 	leader     string // node id; empty before the first one
 	leaderless bool

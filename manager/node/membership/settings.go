@@ -20,7 +20,7 @@ type difference struct {
 
 // differences compares this manager's settings with those of the managers in contact. Older versions report none, and a
 // setting that only one side knows is not compared.
-func (n *Nodes) differences() (list []difference) {
+func (n *Controller) differences() (list []difference) {
 	others, same, mine := make(map[string][]string), make(map[string]int), n.cfg.Settings()
 	n.mu.Lock()
 	for id, h := range n.heard {
@@ -60,7 +60,7 @@ func (n *Nodes) differences() (list []difference) {
 
 // Different are warnings about settings of this manager that must be the same on all. Where most managers agree, only
 // the others warn.
-func (n *Nodes) Different() (warnings []string) {
+func (n *Controller) Different() (warnings []string) {
 	settings := make(map[string][]string) // by the managers that have other values
 	for _, d := range n.differences() {
 		if d.odd {

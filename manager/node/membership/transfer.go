@@ -13,14 +13,14 @@ const yieldAgain = 5 * time.Second
 
 // Yield hands the leadership over whenever this manager leads with a full disk or a wrong clock, and another one is
 // better off, until ctx ends.
-func (n *Nodes) Yield(ctx context.Context) error {
+func (n *Controller) Yield(ctx context.Context) error {
 	tick := time.NewTicker(superviseEvery)
 	defer tick.Stop()
 	for {
 		wait := tick.C
 		if to, why := n.fitter(); why != "" {
 			name := n.store.NodeName(to.ID)
-			if err := n.node.HandOverTo(ctx, to); err == nil {
+			if err := n.node.TransferLeadershipTo(ctx, to); err == nil {
 				n.logger.Warn("this manager has handed the leadership over", "reason", why, "to", name)
 			} else {
 				n.logger.Warn("this manager could not hand the leadership over; trying again", "reason", why, "to",
@@ -38,13 +38,13 @@ func (n *Nodes) Yield(ctx context.Context) error {
 
 // fitter finds the voter that should lead instead of this manager, and says why; "" for none. It is the one in contact
 // with the most room, among those whose clocks are right.
-func (n *Nodes) fitter() (best consensus.Member, why string) {
+func (n *Controller) fitter() (best consensus.Member, why string) {
 	own := n.clock()
 	reason := ""
 	switch {
 	case !n.node.Leading():
 		return best, ""
-	case n.room().Level >= disk.Full:
+	case n.diskSpace().Level >= disk.Full:
 		reason = "its disk is full"
 	case own.wrong():
 		reason = "its clock is wrong"

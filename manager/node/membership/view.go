@@ -21,7 +21,7 @@ const yieldPatience = 10 * time.Second
 const unready = "unready"
 
 // Cluster tells how the cluster stands, as this manager sees it.
-func (n *Nodes) Cluster() (out site.ClusterStatus, err error) {
+func (n *Controller) Cluster() (out site.ClusterStatus, err error) {
 	s := n.node.Status()
 	out = site.ClusterStatus{
 		ClusterID: n.cfg.Credentials.Peer().ClusterID,
@@ -91,13 +91,13 @@ func compareNames(a, b state.Node) int {
 	return 0
 }
 
-func (n *Nodes) status(node state.Node) (site.NodeStatus, error) {
+func (n *Controller) status(node state.Node) (site.NodeStatus, error) {
 	leader, _ := n.last(n.node.Leader())
 	return n.statusBy(node, leader)
 }
 
 // statusBy is status with the leader's last word, which has what only the leader knows.
-func (n *Nodes) statusBy(node state.Node, leader heard) (site.NodeStatus, error) {
+func (n *Controller) statusBy(node state.Node, leader heard) (site.NodeStatus, error) {
 	out := site.NodeStatus{ID: node.ID, Name: node.Name, Role: string(node.Role), Version: node.Version,
 		Health: string(node.Health), JoinedAt: node.JoinedAt}
 	if node.Role == state.ManagerNode {
@@ -106,7 +106,7 @@ func (n *Nodes) statusBy(node state.Node, leader heard) (site.NodeStatus, error)
 	return out, n.agentStatus(node, leader, &out)
 }
 
-func (n *Nodes) managerStatus(node state.Node, leader heard, out *site.NodeStatus) error {
+func (n *Controller) managerStatus(node state.Node, leader heard, out *site.NodeStatus) error {
 	out.Address = node.Address
 	members, err := n.node.Members()
 	if err != nil {
@@ -169,7 +169,7 @@ func agentHealth(node *state.Node, host wire.HostStatus) string {
 	return string(node.Health)
 }
 
-func (n *Nodes) agentStatus(node state.Node, leader heard, out *site.NodeStatus) error {
+func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeStatus) error {
 	host, known := leader.status.Hosts[node.ID]
 	out.Health = agentHealth(&node, host)
 	out.Availability = string(node.Availability)
@@ -233,7 +233,7 @@ func (n *Nodes) agentStatus(node state.Node, leader heard, out *site.NodeStatus)
 
 // hostWarnings are the leader's about a Docker host. Only where it has none, others may know of an agent that can't
 // reach the leader.
-func (n *Nodes) hostWarnings(id string, leader heard) []string {
+func (n *Controller) hostWarnings(id string, leader heard) []string {
 	if list := leader.status.HostWarnings[id]; len(list) > 0 {
 		return list
 	}
@@ -257,7 +257,7 @@ func managerNames(tx *state.Tx) (map[string]string, error) {
 }
 
 // Inspect implements site.Cluster.
-func (n *Nodes) Inspect(id string) (out site.NodeStatus, err error) {
+func (n *Controller) Inspect(id string) (out site.NodeStatus, err error) {
 	var node state.Node
 	err = n.store.View(func(tx *state.Tx) error {
 		var ok bool
@@ -286,22 +286,22 @@ func (n *Nodes) Inspect(id string) (out site.NodeStatus, err error) {
 }
 
 // Promote implements site.Cluster.
-func (n *Nodes) Promote(ctx context.Context, manager state.Node, e state.Event) error {
+func (n *Controller) Promote(ctx context.Context, manager state.Node, e state.Event) error {
 	return n.atLeader(ctx, methodVote, memberRequest{Node: manager.ID, Event: &e})
 }
 
 // Demote implements site.Cluster.
-func (n *Nodes) Demote(ctx context.Context, manager state.Node, e state.Event) error {
+func (n *Controller) Demote(ctx context.Context, manager state.Node, e state.Event) error {
 	return n.changeFollower(ctx, methodDemote, memberRequest{Node: manager.ID, Event: &e})
 }
 
 // RemoveManager implements site.Cluster.
-func (n *Nodes) RemoveManager(ctx context.Context, manager state.Node, e state.Event) error {
+func (n *Controller) RemoveManager(ctx context.Context, manager state.Node, e state.Event) error {
 	return n.changeFollower(ctx, methodRm, memberRequest{Node: manager.ID, Event: &e})
 }
 
 // changeFollower has the leader change a manager. Where that one leads, another has to first.
-func (n *Nodes) changeFollower(ctx context.Context, method string, in memberRequest) error {
+func (n *Controller) changeFollower(ctx context.Context, method string, in memberRequest) error {
 	if n.node.Leader() == in.Node {
 		if err := n.yield(ctx, in.Node); err != nil {
 			return err
@@ -312,7 +312,7 @@ func (n *Nodes) changeFollower(ctx context.Context, method string, in memberRequ
 
 // yield has the leader hand over, and waits until another leads. Whether it can be spared is asked first of this
 // manager's own view of the others, which is as good as the leader's.
-func (n *Nodes) yield(ctx context.Context, leader string) error {
+func (n *Controller) yield(ctx context.Context, leader string) error {
 	if err := n.checkQuorumWithout(ctx, leader, "Changing"); err != nil {
 		return err
 	}

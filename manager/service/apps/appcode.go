@@ -81,7 +81,7 @@ func (s *Service) OpenAppByCookie(cookie, container, address string) (App, error
 	if err != nil {
 		return App{}, people.ErrNotLoggedIn
 	}
-	app, err := s.openApp(visit{string(p.session), false, container, address})
+	app, err := s.openApp(accessKey{string(p.session), false, container, address})
 	if err == nil && p.outdated {
 		app.CookieLife = time.Until(p.ends)
 		app.Cookie, err = s.sealPass(p.session, p.ends, cookieContext(container))

@@ -36,11 +36,11 @@ type Config struct {
 	People   *people.Service
 	Sealer   auth.Sealer
 	Progress Progress
-	Figures  Figures // nil for none
+	Usage    Usage // nil for none
 	// Visits counts the connections of visitors to an instance, through all managers; nil for 0.
 	Visits func(instance string) int
-	// Photograph returns how an app looks, as a PNG; nil where the site has no browser for it.
-	Photograph func(ctx context.Context, of Sight) ([]byte, error)
+	// Screenshot returns how an app looks, as a PNG; nil where the site has no browser for it.
+	Screenshot func(ctx context.Context, of ScreenshotTarget) ([]byte, error)
 	// MaxInactivityDays is how many days an app may be unused at most; 0 for DefaultMaxInactivity.
 	MaxInactivityDays func() int
 	// ActionMinDelay is how long after a user's action on a container the next one is refused; 0 for no such delay.
@@ -55,7 +55,7 @@ type Service struct {
 	cfg      Config
 	store    *state.Store
 	searches chan struct{} // one taken for each search of a log
-	opened   opened
+	opened   accessCache
 }
 
 // New makes a Service.

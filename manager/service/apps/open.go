@@ -49,12 +49,12 @@ type App struct {
 // session, and address is the visitor's. The error has code Conflict when the container doesn't run.
 func (s *Service) OpenApp(session, token, container, address string) (App, error) {
 	if token != "" {
-		return s.openApp(visit{string(people.HashOf(token)), true, container, address})
+		return s.openApp(accessKey{string(people.HashOf(token)), true, container, address})
 	}
-	return s.openApp(visit{string(people.HashOf(session)), false, container, address})
+	return s.openApp(accessKey{string(people.HashOf(session)), false, container, address})
 }
 
-func (s *Service) openApp(v visit) (App, error) {
+func (s *Service) openApp(v accessKey) (App, error) {
 	index := s.store.AppliedIndex() // before the state is read, which may be newer
 	if app, ok := s.opened.get(v, index); ok {
 		return app, nil
@@ -67,7 +67,7 @@ func (s *Service) openApp(v visit) (App, error) {
 }
 
 // decide also returns until when that is so if the state doesn't change, or the zero time for always.
-func (s *Service) decide(v visit) (app App, until time.Time, err error) {
+func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 	a, until, err := s.cfg.People.VisitorByHash([]byte(v.hash), v.api)
 	if err != nil {
 		return app, until, err
@@ -228,8 +228,8 @@ func whomToAsk(tx *state.Tx, project string) (string, error) {
 	return "If it stays like this, ask " + cmp.Or(user.FullName, user.Name) + ", who owns its project.", nil
 }
 
-// visit is what is decided about.
-type visit struct {
+// accessKey is what is decided about.
+type accessKey struct {
 	hash      string // of the session, or of the API token
 	api       bool
 	container string
@@ -239,12 +239,12 @@ type visit struct {
 // maxOpened bounds the decisions that are kept. Others are made anew for each request.
 const maxOpened = 10_000
 
-// opened keeps what OpenApp has allowed for as long as the state doesn't change at all, so that the many requests of
+// accessCache keeps what OpenApp has allowed for as long as the state doesn't change at all, so that the many requests of
 // one page are decided once. Refusals are not kept.
-type opened struct {
+type accessCache struct {
 	mu    sync.Mutex
 	index uint64 // of the state in which all were made
-	apps  map[visit]openedApp
+	apps  map[accessKey]openedApp
 }
 
 type openedApp struct {
@@ -252,7 +252,7 @@ type openedApp struct {
 	until time.Time
 }
 
-func (o *opened) get(v visit, index uint64) (App, bool) {
+func (o *accessCache) get(v accessKey, index uint64) (App, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.index != index {
@@ -262,14 +262,14 @@ func (o *opened) get(v visit, index uint64) (App, bool) {
 	return app.App, ok && (app.until.IsZero() || app.until.After(time.Now()))
 }
 
-func (o *opened) put(v visit, index uint64, app App, until time.Time) {
+func (o *accessCache) put(v accessKey, index uint64, app App, until time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if index < o.index {
 		return
 	}
 	if index > o.index || o.apps == nil {
-		o.index, o.apps = index, make(map[visit]openedApp)
+		o.index, o.apps = index, make(map[accessKey]openedApp)
 	}
 	if len(o.apps) < maxOpened {
 		o.apps[v] = openedApp{app, until}

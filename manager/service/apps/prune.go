@@ -45,8 +45,8 @@ func (s *Service) EachProject(a auth.Actor, right auth.Right, f func(tx *state.T
 	})
 }
 
-// Swept is what became of one container in an action on all of a kind.
-type Swept struct {
+// PruneResult is what became of one container in an action on all of a kind.
+type PruneResult struct {
 	ID      string `json:"sodar_uuid"`
 	Title   string `json:"title"`
 	Project string `json:"project"` // title
@@ -60,27 +60,27 @@ type Swept struct {
 	KeptVolumes    []string `json:"kept_volumes,omitempty"`
 }
 
-// sweepPatience is how long a sweep waits for the Docker hosts, which is less than an admin command may take.
-const sweepPatience = 20 * time.Second
+// pruneTimeout is how long a sweep waits for the Docker hosts, which is less than an admin command may take.
+const pruneTimeout = 20 * time.Second
 
 // RemoveStopped deletes all containers that have exited, with their logs and volumes, for administrators. Without
 // remove it only lists them.
-func (s *Service) RemoveStopped(ctx context.Context, a auth.Actor, remove bool) ([]Swept, error) {
-	return s.sweep(ctx, a, state.Delete, remove, func(c *state.Container) bool {
+func (s *Service) RemoveStopped(ctx context.Context, a auth.Actor, remove bool) ([]PruneResult, error) {
+	return s.prune(ctx, a, state.Delete, remove, func(c *state.Container) bool {
 		return c.State == state.Exited && !c.Pending()
 	})
 }
 
 // StopAll stops all containers that run, are paused or are on their way there, for administrators.
-func (s *Service) StopAll(ctx context.Context, a auth.Actor) ([]Swept, error) {
-	return s.sweep(ctx, a, state.Stop, true, func(c *state.Container) bool { return c.Allowed(state.Stop) })
+func (s *Service) StopAll(ctx context.Context, a auth.Actor) ([]PruneResult, error) {
+	return s.prune(ctx, a, state.Stop, true, func(c *state.Container) bool { return c.Allowed(state.Stop) })
 }
 
-// sweep asks for an action on all containers that are wanted, and waits a while for it to be done. One that is refused
+// prune asks for an action on all containers that are wanted, and waits a while for it to be done. One that is refused
 // doesn't keep the others. Those for which the same was asked before, and that still wait for it, count as well, so
 // that a sweep can be repeated until all is done.
-func (s *Service) sweep(ctx context.Context, a auth.Actor, action state.Action, really bool,
-	wanted func(*state.Container) bool) ([]Swept, error) {
+func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, really bool,
+	wanted func(*state.Container) bool) ([]PruneResult, error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
@@ -96,9 +96,9 @@ func (s *Service) sweep(ctx context.Context, a auth.Actor, action state.Action, 
 			return nil, err
 		}
 	}
-	swept := []Swept{}
+	swept := []PruneResult{}
 	for _, view := range views {
-		one := Swept{ID: view.ID, Title: view.Title, Project: view.ProjectTitle, State: view.Shown()}
+		one := PruneResult{ID: view.ID, Title: view.Title, Project: view.ProjectTitle, State: view.Shown()}
 		fate := fates[view.ID]
 		one.DeletedVolumes, one.KeptVolumes = fate.Deleted, slices.Concat(fate.Kept, fate.Personal)
 		if really && !waits(view) {
@@ -113,20 +113,20 @@ func (s *Service) sweep(ctx context.Context, a auth.Actor, action state.Action, 
 		}
 		swept = append(swept, one)
 	}
-	slices.SortStableFunc(swept, func(a, b Swept) int {
+	slices.SortStableFunc(swept, func(a, b PruneResult) int {
 		return strings.Compare(a.Project+"\x00"+a.Title, b.Project+"\x00"+b.Title)
 	})
 	if !really {
 		return swept, nil
 	}
-	return swept, s.awaitSwept(ctx, a, swept)
+	return swept, s.awaitPruned(ctx, a, swept)
 }
 
-// awaitSwept waits until what a sweep has asked for is done, and says of each container that isn't what it waits for.
-func (s *Service) awaitSwept(ctx context.Context, a auth.Actor, swept []Swept) error {
+// awaitPruned waits until what a sweep has asked for is done, and says of each container that isn't what it waits for.
+func (s *Service) awaitPruned(ctx context.Context, a auth.Actor, swept []PruneResult) error {
 	changed, stop := s.store.Watch(state.TopicPending)
 	defer stop()
-	patience := time.NewTimer(sweepPatience)
+	patience := time.NewTimer(pruneTimeout)
 	defer patience.Stop()
 	for last := false; ; {
 		waiting := false
@@ -135,7 +135,7 @@ func (s *Service) awaitSwept(ctx context.Context, a auth.Actor, swept []Swept) e
 			if one.Done || one.Detail != "" {
 				continue
 			}
-			if err := s.look(a, one, last); err != nil {
+			if err := s.refreshResult(a, one, last); err != nil {
 				return err
 			}
 			waiting = waiting || !one.Done && one.Detail == ""
@@ -153,8 +153,8 @@ func (s *Service) awaitSwept(ctx context.Context, a auth.Actor, swept []Swept) e
 	}
 }
 
-// look finds out how the action on a container has ended, or with last what it still waits for.
-func (s *Service) look(a auth.Actor, one *Swept, last bool) error {
+// refreshResult finds out how the action on a container has ended, or with last what it still waits for.
+func (s *Service) refreshResult(a auth.Actor, one *PruneResult, last bool) error {
 	view, err := s.Container(a, one.ID)
 	switch {
 	case fault.CodeOf(err) == fault.NotFound:

@@ -25,8 +25,8 @@ func (s *Service) SetPicture(ctx context.Context, a auth.Actor, container string
 	return s.changePicture(ctx, a, &c, state.Picture{Type: kind, Data: data}, "set")
 }
 
-// Sight is an app that somebody looks at.
-type Sight struct {
+// ScreenshotTarget is an app that somebody looks at.
+type ScreenshotTarget struct {
 	Container string
 	// Path is where the app is opened, without a slash in front.
 	Path string
@@ -35,7 +35,7 @@ type Sight struct {
 }
 
 // TakesPictures tells whether the site has a browser that takes pictures of apps.
-func (s *Service) TakesPictures() bool { return s.cfg.Photograph != nil }
+func (s *Service) TakesPictures() bool { return s.cfg.Screenshot != nil }
 
 // TakePicture gives an app a picture of how it looks to the actor now. session is the actor's, of which the site's
 // browser gets nothing but this app.
@@ -47,7 +47,7 @@ func (s *Service) TakePicture(ctx context.Context, a auth.Actor, container, sess
 	if !s.TakesPictures() {
 		return fault.New(fault.Unavailable, "This site has no browser that takes pictures. Upload one instead.")
 	}
-	of := Sight{Container: c.ID, Path: c.Path, Open: func() (App, error) {
+	of := ScreenshotTarget{Container: c.ID, Path: c.Path, Open: func() (App, error) {
 		return s.OpenApp(session, "", c.ID, a.Address.String())
 	}}
 	if _, err := of.Open(); fault.CodeOf(err) == fault.Conflict {
@@ -55,7 +55,7 @@ func (s *Service) TakePicture(ctx context.Context, a auth.Actor, container, sess
 	} else if err != nil {
 		return err
 	}
-	png, err := s.cfg.Photograph(ctx, of)
+	png, err := s.cfg.Screenshot(ctx, of)
 	if err != nil {
 		return err
 	}

@@ -9,29 +9,29 @@ import (
 	"kiosc/manager/control/usage"
 )
 
-// Figures tells what containers use; see manager/control/usage.
-type Figures interface {
-	Report(ctx context.Context, of usage.Of) (usage.Report, error)
+// Usage tells what containers use; see manager/control/usage.
+type Usage interface {
+	Report(ctx context.Context, of usage.Query) (usage.Report, error)
 }
 
-// ContainerFigures tells what a container uses and has used of late.
-func (s *Service) ContainerFigures(ctx context.Context, a auth.Actor, id string) (usage.Report, error) {
+// ContainerUsage tells what a container uses and has used of late.
+func (s *Service) ContainerUsage(ctx context.Context, a auth.Actor, id string) (usage.Report, error) {
 	if _, err := s.container(a, id, auth.ViewContainer); err != nil {
 		return usage.Report{}, err
 	}
-	return s.report(ctx, usage.Of{Container: id})
+	return s.report(ctx, usage.Query{Container: id})
 }
 
-// ProjectFigures tells what the containers of a project use together.
-func (s *Service) ProjectFigures(ctx context.Context, a auth.Actor, project string) (usage.Report, error) {
+// ProjectUsage tells what the containers of a project use together.
+func (s *Service) ProjectUsage(ctx context.Context, a auth.Actor, project string) (usage.Report, error) {
 	if err := a.CheckIn(s.store, project, auth.ViewContainer); err != nil {
 		return usage.Report{}, err
 	}
-	return s.report(ctx, usage.Of{Project: project})
+	return s.report(ctx, usage.Query{Project: project})
 }
 
-// NodeFigures tells what the containers on a Docker host use together, for admins.
-func (s *Service) NodeFigures(ctx context.Context, a auth.Actor, node string) (usage.Report, error) {
+// NodeUsage tells what the containers on a Docker host use together, for admins.
+func (s *Service) NodeUsage(ctx context.Context, a auth.Actor, node string) (usage.Report, error) {
 	if !a.Can(state.Project{}, "", auth.Administer) {
 		return usage.Report{}, errNoNode
 	}
@@ -45,14 +45,14 @@ func (s *Service) NodeFigures(ctx context.Context, a auth.Actor, node string) (u
 	if err != nil {
 		return usage.Report{}, err
 	}
-	return s.report(ctx, usage.Of{Node: node})
+	return s.report(ctx, usage.Query{Node: node})
 }
 
 var errNoNode = fault.New(fault.NotFound, "There is no such Docker host, or you have no access to it.")
 
-func (s *Service) report(ctx context.Context, of usage.Of) (usage.Report, error) {
-	if s.cfg.Figures == nil {
+func (s *Service) report(ctx context.Context, of usage.Query) (usage.Report, error) {
+	if s.cfg.Usage == nil {
 		return usage.Report{}, fault.New(fault.Unavailable, "This Kiosc has no figures of containers.")
 	}
-	return s.cfg.Figures.Report(ctx, of)
+	return s.cfg.Usage.Report(ctx, of)
 }

@@ -436,11 +436,11 @@ func (s *Service) Remove(ctx context.Context, a auth.Actor, id string) error {
 	return err
 }
 
-// Link is where containers of a project fetch one of its files.
-type Link struct{ Label, URL string }
+// DownloadURL is where containers of a project fetch one of its files.
+type DownloadURL struct{ Label, URL string }
 
 // Links lists the links of all files of a project.
-func (s *Service) Links(a auth.Actor, project string) (links []Link, err error) {
+func (s *Service) Links(a auth.Actor, project string) (links []DownloadURL, err error) {
 	if s.Off() {
 		return nil, nil
 	}
@@ -454,7 +454,7 @@ func (s *Service) Links(a auth.Actor, project string) (links []Link, err error) 
 		}
 		paths := treePaths("", &all)[len(all.Folders):]
 		for i := range all.Files {
-			links = append(links, Link{Label: "/" + paths[i], URL: s.Link(&all.Files[i])})
+			links = append(links, DownloadURL{Label: "/" + paths[i], URL: s.Link(&all.Files[i])})
 		}
 		return nil
 	})

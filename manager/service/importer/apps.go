@@ -24,7 +24,7 @@ const (
 )
 
 // spec makes a definition. The notes tell what isn't as it was; with held the app can't be started as it is.
-func (m *move) spec(d *dump.Definition) (s spec.Spec, notes []string, held bool) {
+func (m *importRun) spec(d *dump.Definition) (s spec.Spec, notes []string, held bool) {
 	s = spec.Spec{
 		Title:          cmp.Or(strings.TrimSpace(d.Title), "Untitled"),
 		Description:    d.Description,
@@ -104,7 +104,7 @@ var empty = map[string]func(*spec.Spec){
 }
 
 // repair empties the fields that can't be as they are. What it can't repair keeps the thing out.
-func (m *move) repair(s *spec.Spec) (notes []string, broken bool) {
+func (m *importRun) repair(s *spec.Spec) (notes []string, broken bool) {
 	var wrong *fault.Error
 	if !errors.As(s.ValidateTemplate(m.level), &wrong) {
 		return nil, false
@@ -167,7 +167,7 @@ func sizeOf(s *spec.Spec) int {
 	return len(s.Environment)*2 + len(s.Command) + len(s.Description) + 1000
 }
 
-func (m *move) template(ctx context.Context, t *dump.Template) error {
+func (m *importRun) template(ctx context.Context, t *dump.Template) error {
 	id := string(t.UUID)
 	spec, notes, _ := m.spec(&t.Definition)
 	name := m.in(t.Project, spec.Title)
@@ -178,7 +178,7 @@ func (m *move) template(ctx context.Context, t *dump.Template) error {
 	})
 }
 
-func (m *move) container(ctx context.Context, c *dump.Container) error {
+func (m *importRun) container(ctx context.Context, c *dump.Container) error {
 	id := string(c.UUID)
 	spec, notes, held := m.spec(&c.Definition)
 	line := &ContainerReport{UUID: id, Name: m.in(c.Project, spec.Title), Was: c.State, DockerID: c.DockerID,
@@ -205,7 +205,7 @@ func (m *move) container(ctx context.Context, c *dump.Container) error {
 }
 
 // seal moves the values of the secret keys out of the environment.
-func (m *move) seal(id string, s *spec.Spec, keys string) (secrets map[string][]byte, notes []string, err error) {
+func (m *importRun) seal(id string, s *spec.Spec, keys string) (secrets map[string][]byte, notes []string, err error) {
 	env, err := spec.ParseEnvironment(s.Environment)
 	if err != nil {
 		env = nil // it was left out, or there is none

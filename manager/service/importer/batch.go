@@ -35,7 +35,7 @@ type item struct {
 }
 
 // add has a thing come with the next command, unless it has come before.
-func (m *move) add(ctx context.Context, in item, put func(*state.MovedIn)) error {
+func (m *importRun) add(ctx context.Context, in item, put func(*state.MovedIn)) error {
 	if known, err := m.known(in.kind, in.id); err != nil || known {
 		return err
 	}
@@ -53,7 +53,7 @@ func (m *move) add(ctx context.Context, in item, put func(*state.MovedIn)) error
 }
 
 // known tells whether a thing has come before, and counts it then.
-func (m *move) known(kind, id string) (known bool, err error) {
+func (m *importRun) known(kind, id string) (known bool, err error) {
 	err = m.into.View(func(tx *state.Tx) error {
 		known = tx.HasMovedIn(kind, id)
 		return nil
@@ -69,11 +69,11 @@ func (m *move) known(kind, id string) (known bool, err error) {
 }
 
 // flush proposes what was gathered of anything.
-func (m *move) flush(ctx context.Context) error {
+func (m *importRun) flush(ctx context.Context) error {
 	return errors.Join(m.flushThings(ctx), m.flushLog(ctx), m.flushEvents(ctx))
 }
 
-func (m *move) flushThings(ctx context.Context) error {
+func (m *importRun) flushThings(ctx context.Context) error {
 	b := m.batch
 	if m.batch = (batch{}); len(b.order) == 0 {
 		return nil
@@ -115,7 +115,7 @@ func (m *move) flushThings(ctx context.Context) error {
 }
 
 // propose has the timeline tell what comes; empty for what was told before.
-func (m *move) propose(ctx context.Context, c *state.MovedIn, what string) (r state.MovedInResult, err error) {
+func (m *importRun) propose(ctx context.Context, c *state.MovedIn, what string) (r state.MovedInResult, err error) {
 	c.Site = m.from.Header.Site
 	if what != "" {
 		c.Event = timeline.NewEvent(m.actor, timeline.AppAdmin, "", "import", "take over from an original Kiosc: "+what)
@@ -126,7 +126,7 @@ func (m *move) propose(ctx context.Context, c *state.MovedIn, what string) (r st
 }
 
 // tell notes something about a thing that comes, and leaveOut why one doesn't: containers have a line of their own.
-func (m *move) tell(kind, id, name, text string) {
+func (m *importRun) tell(kind, id, name, text string) {
 	if c := m.containers[id]; kind == "container" && c != nil {
 		c.Notes = append(c.Notes, text)
 		return
@@ -134,7 +134,7 @@ func (m *move) tell(kind, id, name, text string) {
 	m.report.note(kind, id, name, text)
 }
 
-func (m *move) leaveOut(kind, id, name, why string) {
+func (m *importRun) leaveOut(kind, id, name, why string) {
 	if c := m.containers[id]; kind == "container" && c != nil {
 		c.Notes, c.LeftOut, c.Start = append(c.Notes, why), true, false
 		m.report.count(kind).LeftOut++

@@ -13,7 +13,7 @@ import (
 const checkedAtOnce = 500
 
 // check reads back what has come. What isn't there is an error: it had been confirmed.
-func (m *move) check() error {
+func (m *importRun) check() error {
 	for rest := m.came; len(rest) > 0; {
 		now := rest[:min(len(rest), checkedAtOnce)]
 		rest = rest[len(now):]
@@ -46,7 +46,7 @@ func (m *move) check() error {
 }
 
 // find looks for a thing; a file is returned, as its content is still to be read.
-func (m *move) find(tx *state.Tx, t thing) (file *state.File, err error) {
+func (m *importRun) find(tx *state.Tx, t thing) (file *state.File, err error) {
 	var ok bool
 	switch t.kind {
 	case "user":
@@ -74,7 +74,7 @@ func (m *move) find(tx *state.Tx, t thing) (file *state.File, err error) {
 	return file, err
 }
 
-func (m *move) checkFile(f *state.File) error {
+func (m *importRun) checkFile(f *state.File) error {
 	sum := sha256.New()
 	n, err := io.Copy(sum, m.into.FileContent(f))
 	if err != nil {

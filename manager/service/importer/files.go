@@ -15,7 +15,7 @@ import (
 	"kiosc/manager/service/timeline"
 )
 
-func (m *move) folder(ctx context.Context, d *dump.Folder) error {
+func (m *importRun) folder(ctx context.Context, d *dump.Folder) error {
 	id := string(d.UUID)
 	in := state.Folder{ID: id, Project: string(d.Project), Parent: string(d.Folder), Name: d.Name,
 		Description: d.Description, Owner: string(d.Owner), CreatedAt: d.Modified.Time, ModifiedAt: d.Modified.Time}
@@ -29,7 +29,7 @@ const (
 	fileLimits  = "The limits are FILESFOLDERS_MAX_UPLOAD_SIZE, KIOSC_MAX_FILES and the project's quota."
 )
 
-func (m *move) file(ctx context.Context, f *dump.File) error {
+func (m *importRun) file(ctx context.Context, f *dump.File) error {
 	id, name := string(f.UUID), m.in(f.Project, f.Name)
 	in := state.File{ID: id, Project: string(f.Project), Folder: string(f.Folder.Folder), Name: f.Name,
 		Description: f.Description, Owner: string(f.Owner), CreatedAt: f.Modified.Time, ModifiedAt: f.Modified.Time}
@@ -83,7 +83,7 @@ func (m *move) file(ctx context.Context, f *dump.File) error {
 }
 
 // upload brings content into the state, a chunk at a time.
-func (m *move) upload(ctx context.Context, f *state.File, from io.Reader) (c state.UploadedContent, err error) {
+func (m *importRun) upload(ctx context.Context, f *state.File, from io.Reader) (c state.UploadedContent, err error) {
 	limits, sum, chunk := m.cfg.Files(), sha256.New(), make([]byte, state.FileChunk)
 	c.Upload = uuid.NewString()
 	for {

@@ -58,7 +58,7 @@ var (
 	processes = []state.Process{state.ProcessAction, state.ProcessTask, state.ProcessDocker, state.ProcessProxy}
 )
 
-func (m *move) logLine(ctx context.Context, l *dump.LogLine) error {
+func (m *importRun) logLine(ctx context.Context, l *dump.LogLine) error {
 	id := string(l.Container)
 	if m.opts.WithoutLogs {
 		return nil
@@ -100,7 +100,7 @@ func cut(text string) string {
 	return strings.ToValidUTF8(text[:maxText], "") + " …"
 }
 
-func (m *move) flushLog(ctx context.Context) error {
+func (m *importRun) flushLog(ctx context.Context) error {
 	p := &m.log
 	if len(p.entries) == 0 {
 		return nil
@@ -120,7 +120,7 @@ func (m *move) flushLog(ctx context.Context) error {
 	return err
 }
 
-func (m *move) countPart(kind string, r state.MovedInResult, entries int) {
+func (m *importRun) countPart(kind string, r state.MovedInResult, entries int) {
 	switch c := m.report.count(kind); {
 	case r.Came > 0:
 		c.New += entries
@@ -134,7 +134,7 @@ func (m *move) countPart(kind string, r state.MovedInResult, entries int) {
 var eventStatus = map[string]state.EventStatus{"OK": state.EventOK, "INIT": state.EventSubmit,
 	"SUBMIT": state.EventSubmit, "FAILED": state.EventFailed, "CANCEL": state.EventCancel}
 
-func (m *move) event(ctx context.Context, e *dump.Event) error {
+func (m *importRun) event(ctx context.Context, e *dump.Event) error {
 	if !m.events.begun {
 		if err := m.flush(ctx); err != nil {
 			return err
@@ -191,7 +191,7 @@ func extra(all map[string]json.RawMessage) map[string]string {
 	return kept
 }
 
-func (m *move) flushEvents(ctx context.Context) error {
+func (m *importRun) flushEvents(ctx context.Context) error {
 	p := &m.events
 	if len(p.entries) == 0 {
 		return nil

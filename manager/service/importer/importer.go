@@ -101,8 +101,8 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, export io.Reader, o 
 	return m.report, nil
 }
 
-// move is one import.
-type move struct {
+// importRun is one import.
+type importRun struct {
 	cfg    Config
 	actor  auth.Actor
 	opts   Options
@@ -127,8 +127,8 @@ type project struct {
 	delegates int
 }
 
-func newMove(cfg Config, a auth.Actor, o Options, from *dump.Reader, into target) *move {
-	return &move{
+func newMove(cfg Config, a auth.Actor, o Options, from *dump.Reader, into target) *importRun {
+	return &importRun{
 		cfg:        cfg,
 		actor:      a,
 		opts:       o,
@@ -142,7 +142,7 @@ func newMove(cfg Config, a auth.Actor, o Options, from *dump.Reader, into target
 	}
 }
 
-func (m *move) run(ctx context.Context) error {
+func (m *importRun) run(ctx context.Context) error {
 	err := m.into.View(func(tx *state.Tx) error {
 		if m.level = tx.FeatureLevel(); m.level < state.MovingIn {
 			return errOld
@@ -166,7 +166,7 @@ func (m *move) run(ctx context.Context) error {
 }
 
 // take brings one thing on its way. What can't come is a matter for the report and no error.
-func (m *move) take(ctx context.Context, thing any) error {
+func (m *importRun) take(ctx context.Context, thing any) error {
 	switch t := thing.(type) {
 	case *dump.Unreadable:
 		m.report.unreadable(t)
@@ -203,7 +203,7 @@ func (m *move) take(ctx context.Context, thing any) error {
 }
 
 // in is what people call a thing of a project.
-func (m *move) in(id dump.ID, name string) string {
+func (m *importRun) in(id dump.ID, name string) string {
 	if p := m.projects[string(id)]; p != nil {
 		return p.title + state.TitleSeparator + name
 	}

@@ -42,7 +42,7 @@ func newSite(t *testing.T) *managertest.Site {
 
 func run(t *testing.T, s *managertest.Site, export string, o importer.Options) *importer.Report {
 	t.Helper()
-	report, err := s.Service.MoveIn.Import(context.Background(), auth.Operator(), strings.NewReader(export), o)
+	report, err := s.Service.Importer.Import(context.Background(), auth.Operator(), strings.NewReader(export), o)
 	require.NoError(t, err)
 	return report
 }
@@ -201,7 +201,7 @@ func TestImport_GoesOn(t *testing.T) {
 	s := newSite(t)
 	lines := strings.SplitAfter(export, "\n")
 	for at := 1; at < len(lines); at += 7 {
-		_, err := s.Service.MoveIn.Import(context.Background(), auth.Operator(),
+		_, err := s.Service.Importer.Import(context.Background(), auth.Operator(),
 			io.MultiReader(strings.NewReader(strings.Join(lines[:at], "")), failing{}), importer.Options{})
 		require.ErrorIs(t, err, failing{})
 	}
@@ -223,7 +223,7 @@ func (failing) Read([]byte) (int, error) { return 0, failing{} }
 func TestImport_Refuses(t *testing.T) {
 	s, export := newSite(t), sample(t)
 	try := func(s *managertest.Site, a auth.Actor, export string) error {
-		_, err := s.Service.MoveIn.Import(context.Background(), a, strings.NewReader(export), importer.Options{})
+		_, err := s.Service.Importer.Import(context.Background(), a, strings.NewReader(export), importer.Options{})
 		return err
 	}
 	require.ErrorIs(t, try(s, auth.Actor{User: s.User("mona", false)}, export), auth.ErrNotAdmin)
@@ -255,7 +255,7 @@ func TestImport_Options(t *testing.T) {
 func TestStart(t *testing.T) {
 	s := newSite(t)
 	run(t, s, sample(t), importer.Options{})
-	ctx, moving := context.Background(), s.Service.MoveIn
+	ctx, moving := context.Background(), s.Service.Importer
 	_, err := moving.Start(ctx, auth.Actor{}, nil)
 	require.ErrorIs(t, err, auth.ErrNotAdmin)
 	for range 2 {

@@ -19,7 +19,7 @@ import (
 // firstUser is the name of the first user of every cluster, whose place the one of the original takes.
 const firstUser = "admin"
 
-func (m *move) user(ctx context.Context, u *dump.User) error {
+func (m *importRun) user(ctx context.Context, u *dump.User) error {
 	id := string(u.UUID)
 	in := state.MovedUser{User: state.User{ID: id, Name: u.Name, FullName: u.FullName, FirstName: u.FirstName,
 		LastName: u.LastName, Email: u.Email, AuthType: authType(u.Groups), Superuser: u.Superuser, Active: u.Active,
@@ -85,7 +85,7 @@ func password(u *dump.User, first bool) (hash string, notes []string) {
 }
 
 // subject is who somebody is at this site's provider; empty where that isn't known.
-func (m *move) subject(known []dump.OpenID) string {
+func (m *importRun) subject(known []dump.OpenID) string {
 	for _, at := range known {
 		var claims struct {
 			Issuer string `json:"iss"`
@@ -99,7 +99,7 @@ func (m *move) subject(known []dump.OpenID) string {
 	return ""
 }
 
-func (m *move) token(ctx context.Context, t *dump.Token) error {
+func (m *importRun) token(ctx context.Context, t *dump.Token) error {
 	hash, err := hex.DecodeString(t.SHA512)
 	name := t.Label
 	if name == "" {

@@ -12,7 +12,7 @@ import (
 	"kiosc/manager/service/importer/dump"
 )
 
-func (m *move) project(ctx context.Context, p *dump.Project) error {
+func (m *importRun) project(ctx context.Context, p *dump.Project) error {
 	id := string(p.UUID)
 	title, notes := projectTitle(p.Title)
 	name := m.in(p.Parent, title)
@@ -64,7 +64,7 @@ func projectTitle(old string) (title string, notes []string) {
 }
 
 // access is who is kept out of a project by its settings; nil for nobody.
-func (m *move) access(settings map[string]string) (*state.ProjectAccess, []string) {
+func (m *importRun) access(settings map[string]string) (*state.ProjectAccess, []string) {
 	var notes []string
 	set := func(name string) bool { return settings[name] == "1" || strings.EqualFold(settings[name], "true") }
 	a := state.ProjectAccess{Blocked: set("project_access_block"), Restricted: set("ip_restrict")}
@@ -97,7 +97,7 @@ func (m *move) access(settings map[string]string) (*state.ProjectAccess, []strin
 	return &a, notes
 }
 
-func (m *move) role(ctx context.Context, r *dump.Role) error {
+func (m *importRun) role(ctx context.Context, r *dump.Role) error {
 	id, name := string(r.UUID), m.in(r.Project, r.Role)
 	in := state.RoleAssignment{ID: id, Project: string(r.Project), User: string(r.User), Role: state.Role(r.Role)}
 	p := m.projects[in.Project]
@@ -113,7 +113,7 @@ func (m *move) role(ctx context.Context, r *dump.Role) error {
 	})
 }
 
-func (m *move) site(ctx context.Context, s *dump.Site) error {
+func (m *importRun) site(ctx context.Context, s *dump.Site) error {
 	id := string(s.UUID)
 	var notes []string
 	in := state.MovedSite{RemoteSite: state.RemoteSite{ID: id, Name: s.Name, URL: s.URL, Description: s.Description,
@@ -152,7 +152,7 @@ func (m *move) site(ctx context.Context, s *dump.Site) error {
 	})
 }
 
-func (m *move) invite(ctx context.Context, i *dump.Invite) error {
+func (m *importRun) invite(ctx context.Context, i *dump.Invite) error {
 	id, name := string(i.UUID), m.in(i.Project, i.Email)
 	in := state.Invite{ID: id, Hash: auth.HashSecret(i.Secret), Project: string(i.Project), Role: state.Role(i.Role),
 		Email: i.Email, Message: i.Message, Issuer: i.Issuer, CreatedAt: i.Created.Time, ExpiresAt: i.Expires.Time}

@@ -35,8 +35,8 @@ var countAs = map[state.State]func(*Counts){
 	state.Dead:       func(c *Counts) { c.Failed++ },
 }
 
-// Place is a project or category, by its id and title.
-type Place struct {
+// Ref is a project or category, by its id and title.
+type Ref struct {
 	ID, Title string
 }
 
@@ -45,7 +45,7 @@ type View struct {
 	state.Project
 	FullTitle string
 	// Above are the categories that it is in, the outermost first.
-	Above []Place
+	Above []Ref
 	// Children are the ids of what is directly in a category and may be seen.
 	Children []string
 	Role     state.Role // "" for a superuser without one, and for categories that are shown for what is in them
@@ -171,7 +171,7 @@ func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 	view := View{Project: p, FullTitle: p.Title, Role: role, Rights: a.Rights(p, role)}
 	for _, category := range above {
 		view.FullTitle = category.Title + state.TitleSeparator + view.FullTitle
-		view.Above = append([]Place{{category.ID, category.Title}}, view.Above...)
+		view.Above = append([]Ref{{category.ID, category.Title}}, view.Above...)
 	}
 	if p.Type == state.TypeCategory {
 		if view.Children, err = seenIn(tx, a, p.ID); err != nil {

@@ -1,7 +1,7 @@
 package site
 
-// Look is what the institute shows on the pages. The zero value shows nothing but the default name.
-type Look struct {
+// Branding is what the institute shows on the pages. The zero value shows nothing but the default name.
+type Branding struct {
 	Name string
 	// LoginText is shown at the login.
 	LoginText string
@@ -12,9 +12,9 @@ type Look struct {
 // DefaultName is what a site is called that has no name of its own.
 const DefaultName = "Kiosc"
 
-// Look returns what is shown to everybody.
-func (s *Service) Look() Look {
-	look := s.cfg.Look()
+// Branding returns what is shown to everybody.
+func (s *Service) Branding() Branding {
+	look := s.cfg.Branding()
 	if look.Name == "" {
 		look.Name = DefaultName
 	}

@@ -13,16 +13,16 @@ import (
 	"kiosc/manager/auth"
 )
 
-// stockPatience is how long a page waits for the Docker hosts to tell what they have.
-const stockPatience = 8 * time.Second
+// resourcesTimeout is how long a page waits for the Docker hosts to tell what they have.
+const resourcesTimeout = 8 * time.Second
 
-// Stocks reaches Docker hosts.
-type Stocks interface {
-	// Stock tells what a host's Docker Engine has, and with sizes also how large its volumes are.
-	Stock(ctx context.Context, node string, sizes bool) (*wire.Stock, error)
-	// RemoveStock has it remove things, and calls told with what became of each. After an error that isn't known of
+// Resources reaches Docker hosts.
+type Resources interface {
+	// Resources tells what a host's Docker Engine has, and with sizes also how large its volumes are.
+	Resources(ctx context.Context, node string, sizes bool) (*wire.Resources, error)
+	// Prune has it remove things, and calls told with what became of each. After an error that isn't known of
 	// those that told wasn't called with.
-	RemoveStock(ctx context.Context, node string, what *wire.RemoveStock, told func(wire.StockRemoved)) error
+	Prune(ctx context.Context, node string, what *wire.PruneRequest, told func(wire.PruneResult)) error
 }
 
 // DockerHost is what the Docker Engine of a host has.
@@ -37,24 +37,24 @@ type DockerHost struct {
 	Volumes    []DockerVolume    `json:"volumes"`
 }
 
-// Kinship says what a Docker container is to this Kiosc.
-type Kinship string
+// Ownership says what a Docker container is to this Kiosc.
+type Ownership string
 
 const (
-	Known   Kinship = "known"   // of a container that there is
-	Orphan  Kinship = "orphan"  // of this cluster, and of no container; it is removed soon
-	Sibling Kinship = "sibling" // of another Kiosc
-	Self    Kinship = "self"    // Kiosc itself: a manager or an agent runs in it
-	Foreign Kinship = "foreign" // of nobody that Kiosc knows
+	Known   Ownership = "known"   // of a container that there is
+	Orphan  Ownership = "orphan"  // of this cluster, and of no container; it is removed soon
+	Sibling Ownership = "sibling" // of another Kiosc
+	Self    Ownership = "self"    // Kiosc itself: a manager or an agent runs in it
+	Foreign Ownership = "foreign" // of nobody that Kiosc knows
 )
 
 // DockerContainer is what Docker calls a container.
 type DockerContainer struct {
-	ID    string  `json:"id"`
-	Name  string  `json:"name"`
-	Image string  `json:"image"`
-	State string  `json:"state"`
-	Kin   Kinship `json:"kinship"`
+	ID        string    `json:"id"`
+	Name      string    `json:"name"`
+	Image     string    `json:"image"`
+	State     string    `json:"state"`
+	Ownership Ownership `json:"kinship"`
 }
 
 // DockerNetwork is a network with the names of the first Docker containers in it; Used counts them all.
@@ -72,8 +72,8 @@ type DockerNetwork struct {
 // Removal says whether administrators can remove something that no Docker container uses.
 type Removal struct {
 	Can bool `json:"removable"`
-	// Sweep says that it goes with all unused ones, not only when it is named.
-	Sweep bool `json:"unused"`
+	// Prunable says that it goes with all unused ones, not only when it is named.
+	Prunable bool `json:"unused"`
 	// Note is what to know before, or why it can't be removed though no Docker container uses it; empty for nothing.
 	Note string `json:"note"`
 }
@@ -156,7 +156,7 @@ func (s *Service) DockerOf(ctx context.Context, a auth.Actor, node string) (host
 }
 
 func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, sizes bool) DockerHost {
-	ctx, cancel := context.WithTimeout(ctx, stockPatience)
+	ctx, cancel := context.WithTimeout(ctx, resourcesTimeout)
 	defer cancel()
 	host := DockerHost{
 		ID:         n.ID,
@@ -166,7 +166,7 @@ func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, s
 		Images:     []DockerImage{},
 		Volumes:    []DockerVolume{},
 	}
-	stock, err := s.cfg.Stocks.Stock(ctx, n.ID, sizes)
+	stock, err := s.cfg.Resources.Resources(ctx, n.ID, sizes)
 	switch {
 	case err != nil:
 		s.cfg.Logger.Debug("a Docker host does not tell what it has", "node", n.Name, "error", err)

@@ -20,15 +20,15 @@ import (
 
 const (
 	// MaxDockerRemoval is how many images and volumes one request may remove.
-	MaxDockerRemoval = wire.MaxStockRemoval
+	MaxDockerRemoval = wire.MaxPrune
 	// removalPatience is how long a Docker host may take to remove things: a little more than its agent gives itself.
 	removalPatience = 24 * time.Second
 	// tellRemovalsTimeout bounds the telling of the timeline after it, for all of them.
 	tellRemovalsTimeout = 10 * time.Second
 )
 
-// DockerThings says which images, by their ids, and volumes, by their names.
-type DockerThings struct {
+// PruneSelection says which images, by their ids, and volumes, by their names.
+type PruneSelection struct {
 	Images  []string
 	Volumes []string
 	// UnusedImages and UnusedVolumes stand for all that nobody uses and that hold nobody's data, as many as one request
@@ -64,7 +64,7 @@ type DockerRemoval struct {
 // RemoveFromDocker removes images and volumes of a Docker host that nobody uses, for administrators. Each is looked at
 // for itself: some may be refused while others are removed. One that isn't there any more counts as removed. Unless
 // really is set, it only tells what would become of them.
-func (s *Service) RemoveFromDocker(ctx context.Context, a auth.Actor, node string, things DockerThings,
+func (s *Service) RemoveFromDocker(ctx context.Context, a auth.Actor, node string, things PruneSelection,
 	really bool) (out DockerRemoval, err error) {
 	host, err := s.DockerOf(ctx, a, node)
 	if err != nil {
@@ -92,16 +92,16 @@ func (s *Service) RemoveFromDocker(ctx context.Context, a auth.Actor, node strin
 }
 
 // name names the unused things that are asked for.
-func (h *DockerHost) name(t *DockerThings) {
+func (h *DockerHost) name(t *PruneSelection) {
 	room := MaxDockerRemoval - len(t.Images) - len(t.Volumes)
 	for _, i := range h.Images {
-		if t.UnusedImages && i.Sweep && room > 0 {
+		if t.UnusedImages && i.Prunable && room > 0 {
 			t.Images = append(t.Images, i.ID)
 			room--
 		}
 	}
 	for _, v := range h.Volumes {
-		if t.UnusedVolumes && v.Sweep && room > 0 {
+		if t.UnusedVolumes && v.Prunable && room > 0 {
 			t.Volumes = append(t.Volumes, v.Name)
 			room--
 		}
@@ -155,7 +155,7 @@ type removal struct {
 }
 
 // newRemoval looks at what is named. What can't be removed has its outcome at once.
-func (s *Service) newRemoval(a auth.Actor, host DockerHost, things DockerThings) *removal {
+func (s *Service) newRemoval(a auth.Actor, host DockerHost, things PruneSelection) *removal {
 	r := &removal{Service: s, actor: a, host: host, at: make(map[string]int), all: []DockerRemoved{}}
 	for _, id := range unique(things.Images) {
 		r.take(KindImage, id)
@@ -255,11 +255,11 @@ func (r *removal) carryOut(ctx context.Context) {
 	if len(r.asked) == 0 {
 		return
 	}
-	var wish wire.RemoveStock
+	var wish wire.PruneRequest
 	for _, t := range r.asked {
 		r.all[r.at[t.kind+t.id]].Detail = "The Docker host has not told what became of it. Look at the list again."
 		if t.kind == KindImage {
-			wish.Images = append(wish.Images, wire.StockImageRemoval{ID: t.id, Tags: t.tags})
+			wish.Images = append(wish.Images, wire.PruneImage{ID: t.id, Tags: t.tags})
 		} else {
 			wish.Volumes = append(wish.Volumes, t.id)
 		}
@@ -267,7 +267,7 @@ func (r *removal) carryOut(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, removalPatience)
 	defer cancel()
 	next := r.asked // images come first here, too
-	err := r.cfg.Stocks.RemoveStock(ctx, r.host.ID, &wish, func(told wire.StockRemoved) {
+	err := r.cfg.Resources.Prune(ctx, r.host.ID, &wish, func(told wire.PruneResult) {
 		if len(next) == 0 || next[0].id != told.ID {
 			r.cfg.Logger.Warn("a Docker host tells of a removal that it wasn't asked for", "node", r.host.Name, "id",
 				told.ID)

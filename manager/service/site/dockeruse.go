@@ -56,14 +56,14 @@ func fullName(image string) string {
 	return reference.TagNameOnly(named).String()
 }
 
-func (c *claims) fill(host *DockerHost, stock *wire.Stock) {
+func (c *claims) fill(host *DockerHost, stock *wire.Resources) {
 	for _, one := range stock.Containers {
 		host.Containers = append(host.Containers, DockerContainer{
-			ID:    one.DockerID,
-			Name:  one.Name,
-			Image: one.Image,
-			State: one.State,
-			Kin:   c.kin(one),
+			ID:        one.DockerID,
+			Name:      one.Name,
+			Image:     one.Image,
+			State:     one.State,
+			Ownership: c.ownership(one),
 		})
 	}
 	for _, n := range stock.Networks {
@@ -107,7 +107,7 @@ func (c *claims) fill(host *DockerHost, stock *wire.Stock) {
 // some is never nil, which JSON would have as null.
 func some(list []string) []string { return append([]string{}, list...) }
 
-func (c *claims) kin(one wire.StockContainer) Kinship {
+func (c *claims) ownership(one wire.DockerContainer) Ownership {
 	switch {
 	case one.Self:
 		return Self
@@ -122,7 +122,7 @@ func (c *claims) kin(one wire.StockContainer) Kinship {
 }
 
 // image tells whether an image can be removed. One that a container needs for its next start is never swept away.
-func (c *claims) image(i wire.StockImage) Removal {
+func (c *claims) image(i wire.DockerImage) Removal {
 	if i.Used > 0 {
 		return Removal{}
 	}
@@ -131,12 +131,12 @@ func (c *claims) image(i wire.StockImage) Removal {
 			return Removal{Can: true, Note: "Named by the container " + title + ", which needs it to start."}
 		}
 	}
-	return Removal{Can: true, Sweep: true}
+	return Removal{Can: true, Prunable: true}
 }
 
 // volume tells whether a volume can be removed. What may hold somebody's data is never swept away, and what may be in
 // use though no Docker container has it is not removed.
-func (c *claims) volume(v wire.StockVolume) Removal {
+func (c *claims) volume(v wire.DockerVolume) Removal {
 	switch {
 	case v.Used > 0:
 		return Removal{}
@@ -145,11 +145,11 @@ func (c *claims) volume(v wire.StockVolume) Removal {
 	case v.Cluster == "" && v.Ours: // an agent of before there were removals
 		return Removal{Note: "Of this Kiosc. The agent there is too old to tell of which container."}
 	case v.Cluster == "" && v.Anonymous:
-		return Removal{Can: true, Sweep: true}
+		return Removal{Can: true, Prunable: true}
 	case v.Cluster == "":
 		return Removal{Can: true, Note: "Not made by Kiosc. It may hold somebody's data."}
 	case v.Project == "": // an NFS export of a data mount
-		return Removal{Can: true, Sweep: true}
+		return Removal{Can: true, Prunable: true}
 	}
 	return Removal{} // see describeVolumes
 }

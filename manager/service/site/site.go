@@ -25,13 +25,13 @@ type Config struct {
 	Timeline  *timeline.Timeline
 	Cluster   Cluster
 	Tasks     Tasks
-	Stocks    Stocks
+	Resources Resources
 	Rotations Rotations
 	Backups   Backups
 	// Settings are all of this manager as it was started.
 	Settings []Setting
-	// Look is what the institute shows on the pages; it may change at any time.
-	Look func() Look
+	// Branding is what the institute shows on the pages; it may change at any time.
+	Branding func() Branding
 	// CheckSettings tells which values of the site's settings can't be used, with what to do about each in a sentence;
 	// both by their variables.
 	CheckSettings func(values map[string]string) (mistakes map[string]string)

@@ -37,7 +37,7 @@ func nodeVolumes(tx *state.Tx, node string) (list []NodeVolume, err error) {
 }
 
 // describeVolumes adds the owners of Kiosc's volumes to a host's list, and whether they can be removed.
-func describeVolumes(tx *state.Tx, host *DockerHost, stock []wire.StockVolume) error {
+func describeVolumes(tx *state.Tx, host *DockerHost, stock []wire.DockerVolume) error {
 	volumes := tx.Volumes()
 	for i, listed := range stock {
 		if !listed.Ours || listed.Project == "" {

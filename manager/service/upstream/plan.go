@@ -38,14 +38,14 @@ type planner struct {
 	ids     map[string]string // user name → id of those who are here, or will be
 	admin   string            // user id
 	nodes   map[string]state.Project
-	titles  map[place]string // project ids, as the tree will be
+	titles  map[titleKey]string // project ids, as the tree will be
 	placed  map[string]bool
 	skipped map[string]bool
 	fresh   map[string]bool // projects that are new
 }
 
-// place is where a title is taken.
-type place struct{ parent, title string }
+// titleKey is where a title is taken.
+type titleKey struct{ parent, title string }
 
 // makePlan finds out what has to change. The error says why nothing at all may be changed.
 func makePlan(tx *state.Tx, a *Answer, o Options) (plan, error) {
@@ -55,7 +55,7 @@ func makePlan(tx *state.Tx, a *Answer, o Options) (plan, error) {
 		options: o,
 		ids:     make(map[string]string),
 		nodes:   make(map[string]state.Project),
-		titles:  make(map[place]string),
+		titles:  make(map[titleKey]string),
 		placed:  make(map[string]bool),
 		skipped: make(map[string]bool),
 		fresh:   make(map[string]bool),
@@ -81,7 +81,7 @@ func (p *planner) load() error {
 	all, err := p.tx.Projects()
 	for _, project := range all {
 		p.nodes[project.ID] = project
-		p.titles[place{project.Parent, project.Title}] = project.ID
+		p.titles[titleKey{project.Parent, project.Title}] = project.ID
 	}
 	return err
 }
@@ -258,7 +258,7 @@ func (p *planner) placeProjects() error {
 
 // holder is the id of another project at the place that one is to have.
 func (p *planner) holder(in *project) string {
-	if id := p.titles[place{in.Parent, in.Title}]; id != in.ID {
+	if id := p.titles[titleKey{in.Parent, in.Title}]; id != in.ID {
 		return id
 	}
 	return ""
@@ -299,8 +299,8 @@ func (p *planner) place(in *project) error {
 		p.projects = append(p.projects, item)
 	}
 	if known {
-		delete(p.titles, place{old.Parent, old.Title})
+		delete(p.titles, titleKey{old.Parent, old.Title})
 	}
-	p.nodes[in.ID], p.titles[place{next.Parent, next.Title}], p.placed[in.ID] = next, in.ID, true
+	p.nodes[in.ID], p.titles[titleKey{next.Parent, next.Title}], p.placed[in.ID] = next, in.ID, true
 	return nil
 }

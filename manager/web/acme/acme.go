@@ -63,8 +63,8 @@ type Config struct {
 	Logger    *slog.Logger
 }
 
-// Certificates are safe for use by many goroutines.
-type Certificates struct {
+// Manager are safe for use by many goroutines.
+type Manager struct {
 	cfg   Config
 	store *state.Store
 	http  *http.Client // to the CA
@@ -72,10 +72,10 @@ type Certificates struct {
 }
 
 // New makes Certificates.
-func New(cfg Config) *Certificates {
+func New(cfg Config) *Manager {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{RootCAs: cfg.Roots}
-	c := &Certificates{
+	c := &Manager{
 		cfg:   cfg,
 		store: cfg.Node.Store(),
 		http:  &http.Client{Transport: transport, Timeout: requestTimeout},
@@ -93,7 +93,7 @@ type view struct {
 
 // now is the view of the present state. Where that can't be opened, because this manager has yet to get the key, the
 // last one goes on.
-func (c *Certificates) now() *view {
+func (c *Manager) now() *view {
 	v, err := c.read()
 	if err != nil {
 		c.cfg.Logger.Warn("the web port's certificates in the state can't be used; the last ones go on", "error", err)
@@ -102,7 +102,7 @@ func (c *Certificates) now() *view {
 }
 
 // read returns the last view together with an error.
-func (c *Certificates) read() (*view, error) {
+func (c *Manager) read() (*view, error) {
 	last := c.last.Load()
 	var sealed []byte
 	if err := c.store.View(func(tx *state.Tx) error {
@@ -142,7 +142,7 @@ func (v *view) open(keys *pki.Keyring) error {
 }
 
 // Get returns the certificate for a new connection, or the answer to a CA that asks over it; nil for none.
-func (c *Certificates) Get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (c *Manager) Get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	name := strings.ToLower(hello.ServerName)
 	if len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == acme.ALPNProto {
 		return c.tlsAnswer(hello.Context(), name)
@@ -158,7 +158,7 @@ func (c *Certificates) Get(hello *tls.ClientHelloInfo) (*tls.Certificate, error)
 }
 
 // Ends is when the first of the certificates expires; the zero time where one is missing.
-func (c *Certificates) Ends() (first time.Time) {
+func (c *Manager) Ends() (first time.Time) {
 	shown := c.now().shown
 	for i, name := range c.cfg.Names {
 		if shown[name] == nil {
@@ -173,7 +173,7 @@ func (c *Certificates) Ends() (first time.Time) {
 
 // Warnings are the leader's sentences for operators about certificates that it can't get, from the first failure on.
 // Why that is, the task says that renews them. nil has none.
-func (c *Certificates) Warnings(now time.Time) (list []string) {
+func (c *Manager) Warnings(now time.Time) (list []string) {
 	if c == nil || !c.cfg.Node.Leading() {
 		return nil
 	}
@@ -208,7 +208,7 @@ func late(c *x509.Certificate) time.Time {
 }
 
 // await calls find until it returns true, for as long as a manager may be behind the leader.
-func (c *Certificates) await(ctx context.Context, find func(*record) bool) bool {
+func (c *Manager) await(ctx context.Context, find func(*record) bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, behind)
 	defer cancel()
 	tick := time.NewTicker(behind / 50)

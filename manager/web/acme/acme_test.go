@@ -37,7 +37,7 @@ func newSite(t *testing.T) *site {
 }
 
 // open is what each manager, and each start of one, has.
-func (s *site) open(settings acme.Settings, names ...string) *acme.Certificates {
+func (s *site) open(settings acme.Settings, names ...string) *acme.Manager {
 	return acme.New(acme.Config{
 		Settings: settings,
 		Names:    append([]string{siteName}, names...),
@@ -47,7 +47,7 @@ func (s *site) open(settings acme.Settings, names ...string) *acme.Certificates 
 	})
 }
 
-func (s *site) refused(c *acme.Certificates, atOnce bool, why string) {
+func (s *site) refused(c *acme.Manager, atOnce bool, why string) {
 	s.T.Helper()
 	_, err := c.Renew(context.Background(), atOnce)
 	require.ErrorContains(s.T, err, why)

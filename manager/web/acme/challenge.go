@@ -20,7 +20,7 @@ const (
 
 // kinds are those that can be answered, the preferred one first. Without DNS the two others take turns after a failure:
 // perhaps only one of the ports is open to the CA.
-func (c *Certificates) kinds(failures int) []string {
+func (c *Manager) kinds(failures int) []string {
 	switch {
 	case c.cfg.Hook != "":
 		return []string{overDNS}
@@ -33,7 +33,7 @@ func (c *Certificates) kinds(failures int) []string {
 }
 
 // prove answers a challenge for a name, unless that was done before. All managers know the answer before the CA asks.
-func (c *Certificates) prove(ctx context.Context, client *acme.Client, name, orderURL, url string, failures int) error {
+func (c *Manager) prove(ctx context.Context, client *acme.Client, name, orderURL, url string, failures int) error {
 	z, err := client.GetAuthorization(ctx, url)
 	if err != nil || z.Status == acme.StatusValid {
 		return err
@@ -76,7 +76,7 @@ func (c *Certificates) prove(ctx context.Context, client *acme.Client, name, ord
 const hookWait = time.Second
 
 // runHook has the operator's program set or remove a TXT record. It is called as lego calls programs.
-func (c *Certificates) runHook(ctx context.Context, action, at, value string) error {
+func (c *Manager) runHook(ctx context.Context, action, at, value string) error {
 	cmd := exec.CommandContext(ctx, c.cfg.Hook, action, at, value)
 	cmd.WaitDelay = hookWait
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -85,14 +85,14 @@ func (c *Certificates) runHook(ctx context.Context, action, at, value string) er
 	return nil
 }
 
-func (c *Certificates) cleanUp(ctx context.Context, at, value string) {
+func (c *Manager) cleanUp(ctx context.Context, at, value string) {
 	if err := c.runHook(ctx, "cleanup", at, value); err != nil && ctx.Err() == nil {
 		c.cfg.Logger.Warn("a DNS record for a CA could not be removed", "name", at, "error", err)
 	}
 }
 
 // HTTPAnswer is what a CA wants to read over plain HTTP under a token; false for a token that is none of an order.
-func (c *Certificates) HTTPAnswer(ctx context.Context, token string) (answer string, ok bool) {
+func (c *Manager) HTTPAnswer(ctx context.Context, token string) (answer string, ok bool) {
 	client, _, ok := c.challenged(ctx, func(_ string, o *order) bool { return o.Type == overHTTP && o.Token == token })
 	if !ok {
 		return "", false
@@ -102,7 +102,7 @@ func (c *Certificates) HTTPAnswer(ctx context.Context, token string) (answer str
 }
 
 // tlsAnswer is the certificate with which a CA is answered that asks for a name.
-func (c *Certificates) tlsAnswer(ctx context.Context, name string) (*tls.Certificate, error) {
+func (c *Manager) tlsAnswer(ctx context.Context, name string) (*tls.Certificate, error) {
 	client, token, ok := c.challenged(ctx, func(of string, o *order) bool { return o.Type == overTLS && of == name })
 	if !ok {
 		return nil, errors.New("no certificate authority was asked for this name")
@@ -112,7 +112,7 @@ func (c *Certificates) tlsAnswer(ctx context.Context, name string) (*tls.Certifi
 }
 
 // challenged finds the order to whose challenge an answer is wanted.
-func (c *Certificates) challenged(ctx context.Context, is func(name string, o *order) bool) (client *acme.Client,
+func (c *Manager) challenged(ctx context.Context, is func(name string, o *order) bool) (client *acme.Client,
 	token string, ok bool) {
 	ok = c.await(ctx, func(r *record) bool {
 		for name, one := range r.Certificates {

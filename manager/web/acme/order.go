@@ -26,7 +26,7 @@ const (
 var errElsewhere = fault.New(fault.Conflict, "Another manager goes on with the certificates.")
 
 // newClient speaks to the CA as an account that may be yet to be made.
-func (c *Certificates) newClient(a account) (*acme.Client, error) {
+func (c *Manager) newClient(a account) (*acme.Client, error) {
 	key, err := parseKey(a.Key)
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (c *Certificates) newClient(a account) (*acme.Client, error) {
 }
 
 // enter returns a client with an account at the CA, which it makes if there is none.
-func (c *Certificates) enter(ctx context.Context) (*acme.Client, error) {
+func (c *Manager) enter(ctx context.Context) (*acme.Client, error) {
 	a := c.now().Account
 	client, err := c.newClient(a)
 	if err != nil || a.URL != "" && a.Email == c.cfg.Email {
@@ -78,7 +78,7 @@ func (c *Certificates) enter(ctx context.Context) (*acme.Client, error) {
 }
 
 // mayRegister says what the CA asks for and the operator has not given.
-func (c *Certificates) mayRegister(ctx context.Context, client *acme.Client) error {
+func (c *Manager) mayRegister(ctx context.Context, client *acme.Client) error {
 	directory, err := client.Discover(ctx)
 	switch {
 	case err != nil:
@@ -94,7 +94,7 @@ func (c *Certificates) mayRegister(ctx context.Context, client *acme.Client) err
 }
 
 // obtain gets a certificate from the CA, in as many steps as are left, and returns until when it is valid.
-func (c *Certificates) obtain(ctx context.Context, name string, failures int) (end time.Time, err error) {
+func (c *Manager) obtain(ctx context.Context, name string, failures int) (end time.Time, err error) {
 	client, err := c.enter(ctx)
 	if err != nil {
 		return end, err
@@ -125,7 +125,7 @@ func (c *Certificates) obtain(ctx context.Context, name string, failures int) (e
 }
 
 // order returns the one that is under way, or asks for one.
-func (c *Certificates) order(ctx context.Context, client *acme.Client, name string) (*order, error) {
+func (c *Manager) order(ctx context.Context, client *acme.Client, name string) (*order, error) {
 	if one := c.now().Certificates[name]; one != nil && one.Order != nil {
 		return one.Order, nil
 	}
@@ -167,7 +167,7 @@ func finish(ctx context.Context, client *acme.Client, at *acme.Order, name strin
 }
 
 // take puts a new certificate into the place of the old one.
-func (c *Certificates) take(ctx context.Context, name string, mine *order, chain [][]byte) (end time.Time, err error) {
+func (c *Manager) take(ctx context.Context, name string, mine *order, chain [][]byte) (end time.Time, err error) {
 	next := &certificate{Directory: c.cfg.Directory, Sealer: mine.Sealer, Chain: chain, Key: mine.Key}
 	shown, err := next.parse()
 	if err == nil {

@@ -24,7 +24,7 @@ import (
 )
 
 // shows has a manager's port show its certificates until the end of the test, and returns where.
-func shows(t *testing.T, c *acme.Certificates) (port int) {
+func shows(t *testing.T, c *acme.Manager) (port int) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	config := &tls.Config{GetCertificate: c.Get, NextProtos: []string{"http/1.1", proxy.ChallengeProtocol}}

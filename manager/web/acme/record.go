@@ -97,7 +97,7 @@ func parseKey(raw []byte) (*ecdsa.PrivateKey, error) {
 
 // change brings a change of the record into the state, with an event that tells of it, or nil for none. Whatever else
 // has changed in the meantime stays: edit may be called several times.
-func (c *Certificates) change(ctx context.Context, e *state.Event, edit func(*record) error) error {
+func (c *Manager) change(ctx context.Context, e *state.Event, edit func(*record) error) error {
 	for {
 		v, err := c.read()
 		if err != nil {
@@ -130,7 +130,7 @@ func (r *record) clone() (*record, error) {
 }
 
 // propose puts a record into the place of the one that was sealed.
-func (c *Certificates) propose(ctx context.Context, e *state.Event, next *record, was []byte) error {
+func (c *Manager) propose(ctx context.Context, e *state.Event, next *record, was []byte) error {
 	plain, err := json.Marshal(next)
 	if err != nil {
 		return err

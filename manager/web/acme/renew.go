@@ -32,7 +32,7 @@ const (
 
 // Renew gets the certificates that are missing or old. It leaves the CA alone for some time after a failure, unless it
 // is to try at once. It is for the leader alone.
-func (c *Certificates) Renew(ctx context.Context, atOnce bool) (summary string, err error) {
+func (c *Manager) Renew(ctx context.Context, atOnce bool) (summary string, err error) {
 	if err := c.prepare(ctx); err != nil {
 		return "", err
 	}
@@ -56,7 +56,7 @@ func (c *Certificates) Renew(ctx context.Context, atOnce bool) (summary string, 
 }
 
 // prepare gives the record an account at the CA of now, and the names of now.
-func (c *Certificates) prepare(ctx context.Context) error {
+func (c *Manager) prepare(ctx context.Context) error {
 	v, err := c.read()
 	if err != nil {
 		return err
@@ -90,17 +90,17 @@ func (c *Certificates) prepare(ctx context.Context) error {
 
 // sealer is the number of the cluster key that seals now. Whoever replaces it thinks that others have had the old one:
 // then what it has sealed is replaced, too.
-func (c *Certificates) sealer() uint64 { return c.cfg.Keys.Keys()[0].Number() }
+func (c *Manager) sealer() uint64 { return c.cfg.Keys.Keys()[0].Number() }
 
 // isForeign tells whether an account is to be replaced by a new one. One that is tied to the operator's own can't be
 // made anew: some CAs take a key for that once only.
-func (c *Certificates) isForeign(a *account) bool {
+func (c *Manager) isForeign(a *account) bool {
 	return a.Directory != c.cfg.Directory || a.Sealer != c.sealer() && c.cfg.KeyID == ""
 }
 
 // renew sees to one certificate, and returns until when it is valid. Its error is a *fault.Error where the CA has not
 // given one.
-func (c *Certificates) renew(ctx context.Context, name string, atOnce bool) (end time.Time, err error) {
+func (c *Manager) renew(ctx context.Context, name string, atOnce bool) (end time.Time, err error) {
 	v, err := c.read()
 	if err != nil {
 		return end, err
@@ -130,7 +130,7 @@ func (c *certificate) refusal() *fault.Error {
 }
 
 // note keeps why there is no certificate, and for how long the CA is left alone. It returns that in a sentence.
-func (c *Certificates) note(ctx context.Context, name string, failure error) error {
+func (c *Manager) note(ctx context.Context, name string, failure error) error {
 	var now certificate
 	err := c.change(ctx, nil, func(r *record) error {
 		one := r.Certificates[name]

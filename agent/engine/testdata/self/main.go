@@ -21,7 +21,7 @@ func main() {
 	defer e.Close()
 	_, total, err := e.Disk(ctx)
 	fmt.Printf("disk=%d,%v\n", total, err)
-	stock, err := e.Stock(ctx, false)
+	stock, err := e.Resources(ctx, false)
 	if err != nil {
 		log.Fatal(err)
 	}
