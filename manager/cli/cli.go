@@ -2,6 +2,9 @@
 //
 // It owns what people and scripts see of kiosc in a terminal, and nothing else. What is for machines goes to standard
 // output, everything else to standard error. The exit codes are those of exit.go.
+//
+// Commands that use the REST API also build for macOS and Windows. Only files restricted to Linux may import server
+// packages.
 package cli
 
 import (
@@ -19,7 +22,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/cluster/state"
 	"kiosc/manager/settings"
 )
 
@@ -84,10 +86,10 @@ func newRoot() *cobra.Command {
 		newProject(), newMember(), newContainer(), newTemplate(), newFile(), newLink(), newRegistry(), newQuota(),
 		newUser(), newToken(), newAudit(), newImageAllowList(), newDataMount(), newSettings(), newNotice(),
 		newAnnouncement(), newSync(), newRemoteSite(),
-		newCluster(), newManagerSet(), newNode(), newDocker(), newTask(), newJoinToken(), newBackup(), newRestore(),
-		newImport(),
-		newManager(), newAgent(), newDev(), newDemo(), newConfig(), newHealth(), newDebug(), newVersion(),
+		newCluster(), newManagerSet(), newNode(), newDocker(), newTask(), newJoinToken(), newImport(),
+		newDemo(), newDebug(), newVersion(),
 	)
+	root.AddCommand(serverCommands()...)
 	return root
 }
 
@@ -126,8 +128,8 @@ func newVersion() *cobra.Command {
 				Date         string `json:"date,omitempty"`
 				Go           string `json:"go"`
 				Platform     string `json:"platform"`
-				FeatureLevel int    `json:"feature_level"`
-			}{Version, Commit, Date, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, int(state.KnownLevel)})
+				FeatureLevel int    `json:"feature_level,omitempty"`
+			}{Version, Commit, Date, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, featureLevel})
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print an object with what else tells programs apart")

@@ -4,11 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"kiosc/agent"
-	"kiosc/cluster/consensus"
-	"kiosc/cluster/pki"
-	"kiosc/cluster/state"
-	"kiosc/cluster/wire"
 	"kiosc/manager/settings"
 )
 
@@ -27,10 +22,6 @@ const exitHelp = "The exit code is 0 if all went well, 2 if an argument, a flag 
 	"unknown or can't be read, so that nothing was begun, 3 if a node can't go on until somebody\n" +
 	"has done what its last line says, 4 if a check has found something, and else 1."
 
-// stuck are the errors that starting a node again doesn't end.
-var stuck = []error{wire.ErrRemoved, state.ErrNewer, consensus.ErrLost, pki.ErrIdentity, pki.ErrKeys,
-	agent.ErrNoManagers}
-
 // wrongUsage says what is wrong with the arguments of a command that has not begun anything.
 type wrongUsage string
 
@@ -48,3 +39,8 @@ func exitCode(err error) int {
 	}
 	return exitFailed
 }
+
+// notReady is why a node runs and can't do its work.
+type notReady string
+
+func (n notReady) Error() string { return string(n) }

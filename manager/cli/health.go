@@ -1,3 +1,5 @@
+//go:build linux
+
 package cli
 
 import (
@@ -13,11 +15,6 @@ import (
 
 // healthTimeout bounds a health check. Docker and others wait for 30 seconds by default.
 const healthTimeout = 10 * time.Second
-
-// notReady is why a node runs and can't do its work.
-type notReady string
-
-func (n notReady) Error() string { return string(n) }
 
 const errSilent = overdue("the manager does not answer")
 

@@ -1,12 +1,12 @@
+//go:build linux
+
 package settings
 
 import (
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -91,21 +91,6 @@ func labels(to *map[string]string) *Value {
 func groupRules(to *[]people.GroupRule, normal func(string) (string, error)) *Value {
 	return parsed(to, "json", "", func(text string) ([]people.GroupRule, error) {
 		return people.ParseGroupRules(text, normal)
-	})
-}
-
-// authorities are the certificates in a PEM file.
-func authorities(to **x509.CertPool) *Value {
-	return parsed(to, "file", "", func(file string) (*x509.CertPool, error) {
-		pem, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		pool := x509.NewCertPool()
-		if !pool.AppendCertsFromPEM(pem) {
-			return nil, errors.New("give a PEM file with certificates of CAs")
-		}
-		return pool, nil
 	})
 }
 

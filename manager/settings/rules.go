@@ -1,3 +1,5 @@
+//go:build linux
+
 package settings
 
 import (
@@ -24,14 +26,6 @@ import (
 	"kiosc/manager/service/upstream"
 	"kiosc/proxy"
 )
-
-// rule is what several settings must fulfil together, and what follows from them.
-type rule struct {
-	// of are patterns of variables. The rule is for programs that have the first, and needs all to be readable.
-	of string
-	// check returns an error with a line for each mistake.
-	check func(*Values) error
-}
 
 var rules = []rule{
 	{"KIOSC_JOIN KIOSC_JOIN_TOKEN* KIOSC_BOOTSTRAP", (*Values).checkFirstStart},

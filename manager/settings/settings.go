@@ -4,6 +4,7 @@
 // A setting is a row of the table: its variable, its flag, where it has to be the same, its form with default and
 // limits, and its description. The flags, deploy/env.example, docs/settings.md and the names that are known are made
 // from the table; nothing else reads the environment. The package starts nothing and opens no connection.
+// The settings of nodes exist only on Linux; other platforms have only those of commands.
 //
 // What must always hold:
 //   - All mistakes are reported together, each under the name by which the setting was given.
@@ -11,26 +12,14 @@
 package settings
 
 import (
-	"cmp"
-	"crypto/sha256"
 	"crypto/x509"
-	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
-
-	"kiosc/agent"
-	"kiosc/agent/engine"
-	"kiosc/cluster/blob/s3"
-	"kiosc/cluster/spec"
-	"kiosc/manager"
-	"kiosc/manager/external/mail"
-	"kiosc/manager/service/site"
 )
 
 // Program is what has settings. Sections of the table are for one or more of them.
@@ -89,14 +78,12 @@ const (
 // Values are the settings of one program, each where it is used. The exported ones are complete once Read has
 // succeeded.
 type Values struct {
+	nodeValues
 	Name, DataDir string
 	LogLevel      slog.Level
 	LogFormat     LogFormat
 	Join          []string // cluster ports of managers
 	JoinToken     string
-	Manager       manager.Config
-	Agent         agent.Config
-	Engine        engine.Config
 	// Addr and Token are of the manager that commands talk to, empty for the one on this machine. CAs may have signed
 	// its certificate; nil for those of the system.
 	Addr, Token string
@@ -110,21 +97,6 @@ type Values struct {
 	of       Program
 	sections []Section
 	used     []Setting // in the order of the table
-
-	// Settings from which others follow.
-	appDomain, siteMode    string
-	acmeKey, webhookSecret string
-
-	s3          s3.Config
-	mail        mail.Config
-	directories [2]struct {
-		on bool
-		manager.DirectoryConfig
-	}
-	openID struct {
-		on bool
-		manager.OpenIDConfig
-	}
 }
 
 // New makes the settings of a program, with their defaults.
@@ -195,51 +167,6 @@ func (s Setting) split() []Setting {
 	return []Setting{s, file}
 }
 
-// Hashes are for comparing what must be the same on all managers, by the names of the settings. They are too short to
-// reveal a secret.
-func (v *Values) Hashes() map[string]uint32 {
-	all := make(map[string]uint32)
-	for _, s := range v.used {
-		if s.Scope == Site && s.Value.canonical != nil {
-			sum := sha256.Sum256([]byte(s.Variable + "=" + s.Value.canonical()))
-			all[s.Variable] = binary.BigEndian.Uint32(sum[:])
-		}
-	}
-	return all
-}
-
-// linked is a link in Markdown, of which only the text is shown.
-var linked = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
-
-// Shown are the settings with their values, for administrators. Secrets are masked.
-func (v *Values) Shown() (list []site.Setting) {
-	sections := make(map[string]string)
-	for _, section := range v.sections {
-		for _, s := range section.Settings {
-			sections[s.Variable] = section.Title
-		}
-	}
-	for _, s := range v.used {
-		one := site.Setting{
-			Variable: s.Variable,
-			Value:    s.Value.String(),
-			Source:   s.Value.source,
-			Site:     s.Scope == Site,
-			Section:  cmp.Or(sections[s.Variable], sections[strings.TrimSuffix(s.Variable, inFile)]),
-			Help:     strings.ReplaceAll(linked.ReplaceAllString(s.Help, "$1"), "`", ""),
-			Form:     s.Value.form,
-			Default:  s.Value.byDefault,
-			Limits:   s.Value.limits,
-			Title:    s.Value.title,
-		}
-		if s.Value.secret && one.Value != "" {
-			one.Value = spec.Masked
-		}
-		list = append(list, one)
-	}
-	return list
-}
-
 // Mistakes are all that is wrong with the settings.
 type Mistakes []string
 
@@ -305,4 +232,12 @@ func (v *Values) read(s Setting, given map[string]string) error {
 		return nil
 	}
 	return value.take()
+}
+
+// rule is what several settings must fulfil together, and what follows from them.
+type rule struct {
+	// of are patterns of variables. The rule is for programs that have the first, and needs all to be readable.
+	of string
+	// check returns an error with a line for each mistake.
+	check func(*Values) error
 }

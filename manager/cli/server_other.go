@@ -1,0 +1,43 @@
+//go:build !linux
+
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+// This binary contains no node, so it has neither a feature level nor a node's errors.
+const featureLevel = 0
+
+var stuck []error
+
+func serverCommands() []*cobra.Command {
+	return []*cobra.Command{
+		needsLinux("manager", "Run a manager"),
+		needsLinux("agent", "Run the agent of a Docker host"),
+		needsLinux("dev", "Run a manager and an agent in one process"),
+		needsLinux("config", "Check and reload settings of nodes"),
+		needsLinux("health", "Check a node on this machine"),
+		needsLinux("backup", "Back up the state of the cluster"),
+		needsLinux("restore", "Restore a cluster from a backup"),
+	}
+}
+
+func newClusterRecover() *cobra.Command {
+	return needsLinux("recover", "Recover the cluster from its last manager")
+}
+
+// needsLinux accepts any flags and arguments, so that users see the explanation rather than a syntax error.
+func needsLinux(name, short string) *cobra.Command {
+	return &cobra.Command{
+		Use:                name,
+		Short:              short + " (Linux only)",
+		DisableFlagParsing: true,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return wrongUsage(fmt.Sprintf("%q needs Linux. Run it on a Linux server or virtual machine. To use an "+
+				"existing site from this computer, run: kiosc login URL", cmd.CommandPath()))
+		},
+	}
+}

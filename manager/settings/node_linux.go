@@ -1,0 +1,110 @@
+package settings
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"regexp"
+	"strings"
+
+	"kiosc/agent"
+	"kiosc/agent/engine"
+	"kiosc/cluster/blob/s3"
+	"kiosc/cluster/spec"
+	"kiosc/manager"
+	"kiosc/manager/external/mail"
+	"kiosc/manager/service/site"
+)
+
+// nodeValues are the settings whose types come from server packages.
+type nodeValues struct {
+	Manager manager.Config
+	Agent   agent.Config
+	Engine  engine.Config
+
+	// Settings from which others follow.
+	appDomain, siteMode    string
+	acmeKey, webhookSecret string
+
+	s3          s3.Config
+	mail        mail.Config
+	directories [2]struct {
+		on bool
+		manager.DirectoryConfig
+	}
+	openID struct {
+		on bool
+		manager.OpenIDConfig
+	}
+}
+
+// tableOfCommands is the part of the table that commands read. There are a hundred of them, and each has settings of
+// its own.
+func (v *Values) tableOfCommands() []Section {
+	return []Section{{Of: Manager | Agent | Dev, Settings: []Setting{v.dataDir()}}, v.store(), v.commands()}
+}
+
+func (v *Values) store() Section {
+	return Section{
+		Title: "An S3 store", Of: Manager | Dev,
+		About: "The store for backups in `s3://…`. `kiosc restore` and `kiosc backup verify` read these settings, " +
+			"too, which have the names that other programs for S3 know.",
+		Settings: []Setting{
+			{"AWS_ENDPOINT_URL", "s3-endpoint", Node, text(&v.s3.Endpoint, "").like("https://s3.example.org"),
+				"Address of the S3 store; by default Amazon's."},
+			{"AWS_REGION", "s3-region", Node, text(&v.s3.Region, "").like("eu-central-1"),
+				"Region of the bucket, for S3 stores that don't tell it."},
+			{"AWS_ACCESS_KEY_ID", "s3-access-key", Node, text(&v.s3.AccessKey, "").like("kiosc"),
+				"Access key for the S3 store. It may list, read, write and remove files in the bucket."},
+			{"AWS_SECRET_ACCESS_KEY", "s3-secret-key-file", Node,
+				secret(&v.s3.SecretKey).like("as-the-store-shows-it"), "Secret key that belongs to it."},
+			{"AWS_CA_BUNDLE", "s3-ca-file", Node, authorities(&v.s3.CAs).like("/etc/kiosc/s3-ca.pem"),
+				"PEM file of the CAs that may have signed the S3 store's certificate; by default those of the system."},
+		},
+	}
+}
+
+// Hashes are for comparing what must be the same on all managers, by the names of the settings. They are too short to
+// reveal a secret.
+func (v *Values) Hashes() map[string]uint32 {
+	all := make(map[string]uint32)
+	for _, s := range v.used {
+		if s.Scope == Site && s.Value.canonical != nil {
+			sum := sha256.Sum256([]byte(s.Variable + "=" + s.Value.canonical()))
+			all[s.Variable] = binary.BigEndian.Uint32(sum[:])
+		}
+	}
+	return all
+}
+
+// linked is a link in Markdown, of which only the text is shown.
+var linked = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
+
+// Shown are the settings with their values, for administrators. Secrets are masked.
+func (v *Values) Shown() (list []site.Setting) {
+	sections := make(map[string]string)
+	for _, section := range v.sections {
+		for _, s := range section.Settings {
+			sections[s.Variable] = section.Title
+		}
+	}
+	for _, s := range v.used {
+		one := site.Setting{
+			Variable: s.Variable,
+			Value:    s.Value.String(),
+			Source:   s.Value.source,
+			Site:     s.Scope == Site,
+			Section:  cmp.Or(sections[s.Variable], sections[strings.TrimSuffix(s.Variable, inFile)]),
+			Help:     strings.ReplaceAll(linked.ReplaceAllString(s.Help, "$1"), "`", ""),
+			Form:     s.Value.form,
+			Default:  s.Value.byDefault,
+			Limits:   s.Value.limits,
+			Title:    s.Value.title,
+		}
+		if s.Value.secret && one.Value != "" {
+			one.Value = spec.Masked
+		}
+		list = append(list, one)
+	}
+	return list
+}
