@@ -1,0 +1,126 @@
+package client
+
+import "context"
+
+// Container is a container with its settings and status.
+type Container struct {
+	UUID             string  `json:"sodar_uuid"`
+	DateCreated      Time    `json:"date_created"`
+	DateModified     Time    `json:"date_modified"`
+	DateStatusUpdate *Time   `json:"date_last_status_update"`
+	Project          string  `json:"project"`
+	ImageID          *string `json:"image_id"`
+	ImageDigest      *string `json:"image_digest"` // registry digest of the image at the last start
+	ContainerID      *string `json:"container_id"` // Docker's ID
+	ContainerIP      *string `json:"container_ip"`
+	HostPort         *int    `json:"host_port"`
+	Node             *string `json:"node"` // name of the Docker host
+	State            string  `json:"state"`
+	Status           string  `json:"status"`         // State, or a transition such as starting
+	PendingAction    *string `json:"pending_action"` // the action in progress
+	Answering        *bool   `json:"answering"`      // nil unless it runs and has a heartbeat URL
+	Retries          int     `json:"retries"`        // automatic retries of the last action
+	Reason           *string `json:"reason"`         // why it failed; only for callers who may read the log
+	TemplateSite     *string `json:"containertemplatesite"`
+	TemplateProject  *string `json:"containertemplateproject"`
+	Spec
+}
+
+// ContainerInput creates or updates a container.
+type ContainerInput struct {
+	SpecUpdate
+	// Template links the container to a site or project template. It does not copy the template's settings.
+	Template string `json:"containertemplatesite,omitempty"`
+}
+
+// Action is an operation on a container or an instance.
+type Action string
+
+// The actions. ActionDelete is valid only for BulkAction.
+const (
+	ActionStart       Action = "start"
+	ActionStop        Action = "stop"
+	ActionRestart     Action = "restart"
+	ActionUpdateImage Action = "update-image"
+	ActionPause       Action = "pause"
+	ActionUnpause     Action = "unpause"
+	ActionDelete      Action = "delete"
+)
+
+// Instance is an instance of a container. Its UUID is valid for logs, resource usage and actions.
+type Instance struct {
+	UUID        string  `json:"sodar_uuid"`
+	Container   string  `json:"container"`
+	User        *string `json:"user"` // name of the owner of a per-user instance
+	Visitors    int     `json:"visitors"`
+	DateCreated Time    `json:"date_created"`
+	DateAccess  *Time   `json:"date_last_access"`
+	ContainerID *string `json:"container_id"` // Docker's ID
+	Node        *string `json:"node"`
+	State       string  `json:"state"`
+	Status      string  `json:"status"`
+	Reason      *string `json:"reason"`
+}
+
+// ContainerVersion is an entry in the history of a container's settings.
+type ContainerVersion struct {
+	Version uint64   `json:"version"`
+	Date    Time     `json:"date"`
+	User    *string  `json:"user"`    // name; nil if the version predates the history
+	Via     *string  `json:"via"`     // nil for the web UI
+	Changed []string `json:"changed"` // fields that differ from the previous version
+	Spec
+}
+
+// Containers lists the containers that the caller may see, newest first.
+func (c *Client) Containers(ctx context.Context) ([]Container, error) {
+	return call[[]Container](ctx, c, get("/containers/api/list"))
+}
+
+// ProjectContainers returns a page, counted from 1, of a project's containers. Labels filter by "name" or "name=value".
+func (c *Client) ProjectContainers(ctx context.Context, project string, page int,
+	labels ...string) (Page[Container], error) {
+	r := get("/containers/api/{project}", project)
+	return call[Page[Container]](ctx, c, r.param("page", page).param("label", labels))
+}
+
+// Container returns a container.
+func (c *Client) Container(ctx context.Context, container string) (Container, error) {
+	return call[Container](ctx, c, get("/containers/api/detail/{container}", container))
+}
+
+// CreateContainer creates a container without starting it. Title and Repository are required.
+func (c *Client) CreateContainer(ctx context.Context, project string, in ContainerInput) (Container, error) {
+	return call[Container](ctx, c, post("/containers/api/create/{project}", project).json(in))
+}
+
+// UpdateContainer changes the settings that are set. Most changes restart a running container.
+func (c *Client) UpdateContainer(ctx context.Context, container string, in ContainerInput) (Container, error) {
+	return call[Container](ctx, c, patch("/containers/api/update/{container}", container).json(in))
+}
+
+// ReplaceContainer is UpdateContainer, but resets all other settings to their defaults.
+func (c *Client) ReplaceContainer(ctx context.Context, container string, in ContainerInput) (Container, error) {
+	return call[Container](ctx, c, put("/containers/api/update/{container}", container).json(in))
+}
+
+// DeleteContainer deletes a container. It returns nil once the container is gone, or a message if the deletion
+// continues in the background.
+func (c *Client) DeleteContainer(ctx context.Context, container string) (*Message, error) {
+	return call[*Message](ctx, c, del("/containers/api/delete/{container}", container))
+}
+
+// ContainerAction submits an action. It is complete when the container's PendingAction is nil.
+func (c *Client) ContainerAction(ctx context.Context, container string, action Action) error {
+	return c.exec(ctx, post("/containers/api/{action}/{container}", string(action), container))
+}
+
+// Instances lists a container's replicas or per-user instances.
+func (c *Client) Instances(ctx context.Context, container string) ([]Instance, error) {
+	return call[[]Instance](ctx, c, get("/containers/api/instances/{container}", container))
+}
+
+// ContainerHistory lists the versions of a container's settings, newest first.
+func (c *Client) ContainerHistory(ctx context.Context, container string) ([]ContainerVersion, error) {
+	return call[[]ContainerVersion](ctx, c, get("/containers/api/history/{container}", container))
+}

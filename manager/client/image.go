@@ -1,0 +1,34 @@
+package client
+
+import "context"
+
+// ImageAllowList restricts the images of the site's containers.
+type ImageAllowList struct {
+	Patterns   []string              `json:"patterns"` // empty allows all images
+	NotAllowed []DisallowedContainer `json:"not_allowed"`
+}
+
+// DisallowedContainer is a container whose image is no longer allowed. It may run, but cannot be started.
+type DisallowedContainer struct {
+	ID           string `json:"sodar_uuid"`
+	Title        string `json:"title"`
+	Project      string `json:"project"`
+	ProjectTitle string `json:"project_title"`
+	Image        string `json:"image"`
+	State        string `json:"state"`
+}
+
+// ImageAllowListInput replaces the allow-list.
+type ImageAllowListInput struct {
+	Patterns []string `json:"patterns"` // with * and **; an empty, non-nil list allows all images
+}
+
+// ImageAllowList returns the image allow-list.
+func (c *Client) ImageAllowList(ctx context.Context) (ImageAllowList, error) {
+	return call[ImageAllowList](ctx, c, get("/containers/api/image-allow-list"))
+}
+
+// SetImageAllowList replaces the image allow-list.
+func (c *Client) SetImageAllowList(ctx context.Context, in ImageAllowListInput) (ImageAllowList, error) {
+	return call[ImageAllowList](ctx, c, put("/containers/api/image-allow-list").json(in))
+}
