@@ -17,6 +17,7 @@ import (
 )
 
 func (ui *UI) registerTokens(app *fiber.App) {
+	ui.registerDeviceLogin(app)
 	app.Get("/tokens/", ui.page(ui.tokens))
 	app.Get("/tokens/create", ui.page(ui.showCreateToken))
 	app.Post("/tokens/create", ui.page(ui.createToken))

@@ -13,7 +13,9 @@ type about struct {
 	summary string
 	// right is what the caller needs; empty for nothing but to be known.
 	right auth.Right
-	query []query
+	// public routes need no credentials.
+	public bool
+	query  []query
 	// in has the fields of the body, as a value of a struct type; nil for none. needs are those that can't be left out.
 	in    any
 	needs []string

@@ -68,6 +68,8 @@ func (a *API) Register(app *fiber.App) {
 	a.registerHealth(app)
 	a.registerRemote(app)
 	a.registerLogins(app)
+	a.registerDeviceLogin(app)
+	a.registerSelfService(app)
 	a.registerProjects(app)
 	a.registerTimeline(app)
 	a.registerNotices(app)

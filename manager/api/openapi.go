@@ -46,7 +46,7 @@ var tags = []struct{ prefix, name string }{
 	{"/project/api/invites/", "Invites"}, {"/project/api/users/", "Users"}, {"/project/", "Projects and categories"},
 	{"/timeline/", "Timeline"}, {"/notices/", "Notices"}, {"/kioscadmin/api/notices/", "Notices"},
 	{"/kioscadmin/api/users/", "Users"}, {"/kioscadmin/api/tokens/", "API tokens"},
-	{"/tokens/api/", "API tokens"}, {"/api/auth/", "API tokens"},
+	{"/tokens/api/", "API tokens"}, {"/api/auth/", "API tokens"}, {"/account/", "Your account"},
 	{"/kioscadmin/api/upstream", "Other sites"}, {"/kioscadmin/api/remote-sites/", "Other sites"},
 	{"/kioscadmin/api/", "Cluster and site"}, {"/api/", "This description"},
 }
@@ -118,6 +118,9 @@ func (s *schemas) operation(path string, d described) object {
 	words := regexp.MustCompile(`[a-z]+`).FindAllString(strings.ToLower(d.method)+path, -1)
 	op := object{"summary": d.summary, "operationId": strings.Join(words, "_"), "tags": []string{tagOf(path)},
 		"responses": s.responses(path, d)}
+	if d.public {
+		op["security"] = []object{}
+	}
 	if d.right != "" {
 		op["description"] = "Needs the right `" + string(d.right) + "`, and of an API token the scope " +
 			leastScope(d.right) + " or a wider one."

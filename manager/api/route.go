@@ -60,7 +60,7 @@ func (a *API) with(who identify, accepted media, h handler) fiber.Handler {
 		if err != nil {
 			return a.fail(c, err)
 		}
-		if a.opts.Version != "" {
+		if a.opts.Version != "" && actor.User.Active { // not for anonymous callers
 			c.Set("X-Kiosc-Version", a.opts.Version)
 		}
 		if a.service.Site.Stale() {

@@ -23,6 +23,7 @@ const (
 	newInvite = `POST /project/api/invites/create/{project} {"email":"{unique}@example.org","role":"project guest"}`
 	newLink   = `POST /containers/api/links/{container} {"label":"{unique}","days":1,"max_visitors":100}`
 	newSite   = "POST " + adminAPI + `remote-sites/create {"name":"{unique}","url":"{upstreamURL}","all":true}`
+	newDevice = "POST /api/auth/device/start {}"
 	newSpec   = ` {"title":"{unique}","repository":"localhost/app"}`
 )
 
@@ -97,6 +98,13 @@ func (s *Site) create(fixture string) string {
 		return ""
 	case "inviteSecret":
 		return path.Base(s.rest(newInvite, "link"))
+	case "deviceCode":
+		return s.rest(newDevice, "device_code")
+	case "deviceRequest":
+		return path.Base(s.rest(newDevice, "verification_url"))
+	case "sessionID":
+		s.expand("{session}")
+		return s.valueOf(s.must(s.do(User, http.MethodGet, "/account/api/sessions", nil, "")), "id")
 	case "linkSecret":
 		return path.Base(s.rest(newLink, "link"))
 	case "visit":

@@ -25,6 +25,8 @@ type Sample struct {
 	Refusal string
 	// Level is the feature level that the request needs, if the latest release does not have it.
 	Level state.FeatureLevel
+	// FollowUp marks routes that have no valid request below Level, because their fixture needs it too.
+	FollowUp bool
 	// Unreleased marks routes that the latest release does not have.
 	Unreleased bool
 	// Target marks routes that need the site mode TARGET, and Cluster those that need three managers.
@@ -34,6 +36,7 @@ type Sample struct {
 func (s *Sample) merge(later Sample) {
 	s.fields += "&" + later.fields
 	s.needs += later.needs
+	s.FollowUp = s.FollowUp || later.FollowUp
 	s.form, s.undo, s.as = cmp.Or(later.form, s.form), cmp.Or(later.undo, s.undo), cmp.Or(later.as, s.as)
 	s.Refusal, s.Level = cmp.Or(later.Refusal, s.Refusal), max(later.Level, s.Level)
 	s.unsafeGET, s.Unreleased = s.unsafeGET || later.unsafeGET, s.Unreleased || later.Unreleased
@@ -69,10 +72,22 @@ var samples = []Sample{
 	{routes: `/social/login/`, fields: "?next=/&?there=1"},
 	{routes: `/social/complete/`, fields: "?state=a&?code=a&?iss=&?error=&?error_description=", Refusal: "login"},
 	{routes: `GET /account/.action`, fields: ":action=password"},
-	{routes: `POST /account/`, form: "/account/"},
+	{routes: `POST /account/[a-z-]+$`, form: "/account/"},
 	{routes: `POST /account/language`, fields: "language=de", Level: 5},
 	{routes: `POST /account/password`,
 		fields: "old_password=" + password + "&new_password=another password&repeat_password=another password"},
+	{routes: ` /(account/api/|tokens/(approve|api/(list|create|delete))|project/api/invites/accept)`, as: User,
+		Unreleased: true},
+	{routes: `PUT /account/api/language`, fields: "language=de", Level: 5},
+	{routes: `/account/api/password`, fields: "old_password=" + password + "&new_password=another password"},
+	{routes: `/account/api/sessions/`, fields: ":session={sessionID}"},
+	{routes: `/account/api/`, needs: "{login}"},
+	{routes: `/api/invites/accept`, fields: "secret={inviteSecret}"},
+	{routes: `/api/auth/device/`, as: Anonymous, Unreleased: true, Level: 6},
+	{routes: `/device/poll`, fields: "device_code={deviceCode}", FollowUp: true},
+	{routes: `/tokens/approve/`, fields: ":request={deviceRequest}", Level: 6, FollowUp: true},
+	{routes: `POST /tokens/approve/`, fields: "decision=approve&confirmed=true"},
+	{routes: `/containers/api/own/|/notices/api/(dismiss|announcements)`, Unreleased: true},
 	{routes: `users/relink`, fields: "username={username}"},
 	{routes: `users/(bind|retire)`, Unreleased: true},
 	{routes: `users/(bind|retire)/`, fields: ":user={formerUser}", Level: 5},
@@ -133,7 +148,7 @@ var samples = []Sample{
 	{routes: `POST /apps/favourite/`, fields: "favourite=true"},
 	{routes: `/lobby/`, needs: "{parameters}", fields: "?p.t=text&?p.n=1&?next=&?anew="},
 	{routes: `POST .*/lobby/`, as: Visitor},
-	{routes: `/containers/own/`, needs: "{instance}"},
+	{routes: `/containers/(api/)?own/`, needs: "{instance}"},
 	{routes: `/proxy/open/`, fields: "?next=/&?browser=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"},
 	{routes: ` /link/`, fields: ":secret={linkSecret}"},
 	{routes: `POST /link/`, fields: "password=&accepted=true"},

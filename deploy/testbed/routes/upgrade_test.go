@@ -78,7 +78,7 @@ func exercise(t *testing.T, s *routes.Site, stage string, writes []routes.Route,
 	t.Logf("%s: %d routes", stage, len(writes))
 	level := state.FeatureLevel(s.Cluster.Status().FeatureLevel)
 	for _, route := range writes {
-		if viaOld && route.Unreleased {
+		if viaOld && route.Unreleased || route.FollowUp && route.Level > level {
 			continue
 		}
 		got := s.Send(s.Valid(route))

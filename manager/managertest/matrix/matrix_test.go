@@ -275,7 +275,7 @@ func judge(r *http.Response, text string, op *operation) verdict {
 		return refused
 	case r.StatusCode == http.StatusUnauthorized, strings.HasPrefix(r.Header.Get("Location"), "/login/"):
 		return login
-	case r.StatusCode < 400:
+	case r.StatusCode < 400, op != nil && op.conflicts && r.StatusCode == http.StatusConflict:
 		return allowed
 	case r.StatusCode == http.StatusForbidden:
 		return refused

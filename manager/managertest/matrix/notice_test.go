@@ -54,6 +54,7 @@ var noticeOperations = []operation{
 		pages: []string{"POST /kioscadmin/announcement/delete/{announcement}"}},
 	{name: "dismiss an announcement", right: auth.UpdateNotices, in: once,
 		call:  func(c *cell, a auth.Actor) error { return c.Service.Notices.Dismiss(c.ctx, a, c.id("announcement")) },
+		rest:  []string{"POST /notices/api/dismiss/{announcement}"},
 		pages: []string{"POST /notices/dismiss/{announcement}"}},
 	{name: "send a test notice", right: auth.Administer, in: once,
 		call:  func(c *cell, a auth.Actor) error { return c.Service.Notices.Test(c.ctx, a) },

@@ -93,6 +93,7 @@ func init() {
 		},
 		"doomed":      func(c *cell) string { return c.doomed() },
 		"stranger":    func(c *cell) string { return c.User("user"+uuid.NewString()[:8], false).ID },
+		"device":      (*cell).deviceLogin,
 		"former user": (*cell).formerUser,
 		"stranger name": func(c *cell) string {
 			u, err := c.Service.People.User(auth.Operator(), c.id("stranger"))

@@ -34,6 +34,8 @@ type operation struct {
 	tokens bool
 	// bulk says that the answer has the outcome in its body.
 	bulk bool
+	// conflicts says that an authorized request gets 409, because there is nothing to act on.
+	conflicts bool
 }
 
 // kind chooses places.
@@ -76,7 +78,8 @@ func all() (list []operation) {
 	for _, some := range [][]operation{containerOperations, registryOperations, templateOperations, projectOperations,
 		memberOperations,
 		fileOperations, timelineOperations, siteOperations, clusterOperations, remoteOperations,
-		noticeOperations} {
+		noticeOperations,
+		accountOperations} {
 		list = append(list, some...)
 	}
 	return list
@@ -275,6 +278,8 @@ var containerOperations = []operation{
 			_, err := c.Service.Apps.Visited(a, c.id("container"))
 			return err
 		},
+		rest:      []string{"POST /containers/api/own/{container}/restart", "POST /containers/api/own/{container}/delete"},
+		conflicts: true,
 		pages: []string{"GET /containers/own/{container}", "POST /containers/own/{container}/restart",
 			"POST /containers/own/{container}/delete"}},
 	{name: "share an app", right: auth.ShareApp, sees: auth.ViewContainer,

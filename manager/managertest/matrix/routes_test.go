@@ -16,7 +16,11 @@ var noRight = []string{
 	"GET /api/openapi.json", "GET /api/docs/", "GET /healthz", "GET /readyz", "GET /static/:name", "GET /login/",
 	"POST /login/", "POST /login/kept", "GET /logout/", "POST /logout/",
 	"GET /account/", "POST /account/password", "POST /account/logout-everywhere", "POST /account/language",
-	"GET /project/api/users/current",
+	"GET /project/api/users/current", "GET /account/api/language", "GET /notices/api/announcements",
+	"POST /api/auth/device/start", "POST /api/auth/device/poll",
+	// would change the credentials and roles that the matrix uses; see manager/api/selfservice_test.go
+	"POST /account/api/password", "POST /account/api/logout-everywhere", "POST /project/api/invites/accept",
+	"DELETE /account/api/sessions/:session<guid>", "DELETE /tokens/api/delete/:token<guid>",
 	// one's own; another's is not there
 	"POST /tokens/delete/:token",
 	// delete the caller's own tokens; see manager/api TestScriptsLogIn

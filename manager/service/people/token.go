@@ -11,6 +11,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
@@ -168,15 +169,19 @@ func (s *Service) deleteToken(ctx context.Context, a auth.Actor, owner state.Use
 	return err
 }
 
-// TokenView is an API token as admins see it, without what it could be used with.
-type TokenView struct {
-	ID        string      `json:"id"`
-	Name      string      `json:"name"`
-	Scope     state.Scope `json:"scope"`
-	Project   string      `json:"project,omitempty"` // id
-	CreatedAt time.Time   `json:"date_created"`
-	ExpiresAt *time.Time  `json:"expires,omitempty"`
-	UsedAt    *time.Time  `json:"last_used,omitempty"` // to within a few minutes
+// TokenView is an API token without its secret.
+type TokenView = client.Token
+
+// DescribeToken returns a token without its hash.
+func DescribeToken(t state.Token) client.Token {
+	view := client.Token{ID: t.ID, Name: t.Name, Scope: string(t.Scope), Project: t.Project, CreatedAt: t.CreatedAt}
+	if !t.ExpiresAt.IsZero() {
+		view.ExpiresAt = &t.ExpiresAt
+	}
+	if !t.UsedAt.IsZero() {
+		view.UsedAt = &t.UsedAt
+	}
+	return view
 }
 
 // TokensOf lists a user's API tokens, for superusers.
@@ -190,14 +195,7 @@ func (s *Service) TokensOf(a auth.Actor, user string) (views []TokenView, err er
 	}
 	tokens, err := s.Tokens(auth.Actor{User: u})
 	for _, t := range tokens {
-		view := TokenView{ID: t.ID, Name: t.Name, Scope: t.Scope, Project: t.Project, CreatedAt: t.CreatedAt}
-		if !t.ExpiresAt.IsZero() {
-			view.ExpiresAt = &t.ExpiresAt
-		}
-		if !t.UsedAt.IsZero() {
-			view.UsedAt = &t.UsedAt
-		}
-		views = append(views, view)
+		views = append(views, DescribeToken(t))
 	}
 	return views, err
 }
