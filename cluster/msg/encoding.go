@@ -11,12 +11,20 @@ import (
 const marker = "\x1e"
 
 const (
-	kindVerbatim = 'v'
-	kindNumber   = 'n'
-	kindTime     = 't'
-	kindFormat   = 'f' // a list: the key, then the arguments
-	kindJoin     = 'j' // a list: the separator, then the parts
+	kindVerbatim   = 'v'
+	kindNumber     = 'n'
+	kindTime       = 't'
+	kindCapitalize = 'c' // a Text
+	kindPlain      = 'p' // a Text
+	kindFormat     = 'f' // a list: the key, then the arguments
+	kindJoin       = 'j' // a list: the separator, then the parts
 )
+
+// Encode returns the encoding, for transports other than CBOR.
+func (t Text) Encode() []byte { return []byte(t) }
+
+// Decode is the inverse of Encode. Any input is safe to render.
+func Decode(encoded []byte) Text { return Text(encoded) }
 
 func encode(kind rune, body string) Text {
 	if body == "" {

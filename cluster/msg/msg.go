@@ -54,6 +54,14 @@ func Verbatim(text string) Text { return encode(kindVerbatim, text) }
 // Enum returns a value of an enumeration, such as a role. Every constant of the type T is a key.
 func Enum[T ~string](value T) Text { return Stored(string(value), "") }
 
+// OneOf returns the key that equals value, or else the value verbatim. It is Enum for identifiers without a type.
+func OneOf(value string, keys ...Text) Text {
+	if slices.Contains(keys, Text(value)) {
+		return Text(value)
+	}
+	return Verbatim(value)
+}
+
 // Stored returns the message of a record or a network message that has English text, and a Text beside it if its writer
 // supported that. Without a matching Text, the English is the key, so it must be Kiosc's own.
 func Stored(english string, text Text) Text {
@@ -66,6 +74,18 @@ func Stored(english string, text Text) Text {
 	return Text(english)
 }
 
+// StoredList is Stored for parallel lists.
+func StoredList(english []string, texts []Text) (list []Text) {
+	for i, one := range english {
+		var text Text
+		if i < len(texts) {
+			text = texts[i]
+		}
+		list = append(list, Stored(one, text))
+	}
+	return list
+}
+
 // Join concatenates the non-empty parts, with a separator that is not translated.
 func Join(separator string, parts ...Text) Text {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(part Text) bool { return part == "" })
@@ -76,6 +96,21 @@ func Join(separator string, parts ...Text) Text {
 		return parts[0]
 	}
 	return encodeList(kindJoin, append([]Text{Text(separator)}, parts...))
+}
+
+// Capitalize converts the first letter to upper case after translation. The text must not start with a user's value.
+func Capitalize(text Text) Text { return encode(kindCapitalize, string(text)) }
+
+// Plain removes Markdown's links and backticks after translation, for help text that is also part of the manual.
+func Plain(text Text) Text { return encode(kindPlain, string(text)) }
+
+// Truncate applies human.Truncate to the English. If that changes it, the result is no longer translatable.
+func Truncate(text Text, limit int) Text {
+	english := text.String()
+	if short := human.Truncate(english, limit); short != english {
+		return Verbatim(short)
+	}
+	return text
 }
 
 // Number marks a formatted number, with or without a unit, whose separators depend on the language.

@@ -1,6 +1,10 @@
 package msg
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
 
 // Renderer writes the elements of a Text in one language.
 type Renderer interface {
@@ -22,6 +26,8 @@ const (
 // malformed replaces an element that cannot be decoded.
 const malformed = "\uFFFD"
 
+var markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
+
 // Render returns the text in the renderer's language.
 func (t Text) Render(r Renderer) string { return t.render(r, 0) }
 
@@ -41,6 +47,12 @@ func (t Text) render(r Renderer, depth int) string {
 		return r.Number(body)
 	case kindTime:
 		return r.Time(body)
+	case kindCapitalize:
+		text := Text(body).render(r, depth+1)
+		_, size := utf8.DecodeRuneInString(text)
+		return strings.ToUpper(text[:size]) + text[size:]
+	case kindPlain:
+		return strings.ReplaceAll(markdownLink.ReplaceAllString(Text(body).render(r, depth+1), "$1"), "`", "")
 	}
 	fields := decodeList(body)
 	if len(fields) == 0 {
