@@ -59,7 +59,7 @@ func newDocker(t *testing.T) *testSite {
 			ours("data", s.Project), ours("forgotten", s.Project), ours("lost", "no project any more"),
 		},
 	}
-	c := state.Container{
+	c := state.FlatContainer{
 		ID:        "5a1f0a0e-53a1-4b0a-8f0e-6f6f2d0c7a11",
 		Project:   s.Project,
 		CreatedAt: time.Now().UTC(),

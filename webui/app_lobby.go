@@ -59,16 +59,16 @@ func (ui *UI) lobby(v *request) error {
 	if asked, err := ui.askForValues(v, view, next, values); asked || err != nil {
 		return err
 	}
-	other := len(view.Parameters) > 0 && values != nil && !maps.Equal(values, view.Values)
+	other := len(view.Parameters) > 0 && values != nil && !maps.Equal(values, view.Instance.Values)
 	if view.State == state.Running && !view.Pending() && !view.Silent && !other {
 		return v.Redirect(next)
 	}
-	p := lobbyPage{frame: ui.frameAbout(v, view.Title), ID: view.App(), Name: view.Title, Project: view.Project,
-		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), Next: next, AppPrefix: appURL(view.App(), ""),
+	p := lobbyPage{frame: ui.frameAbout(v, view.Title), ID: view.Container.ID, Name: view.Title, Project: view.Project,
+		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), Next: next, AppPrefix: appURL(view.Container.ID, ""),
 		Values: queryOfValues(values),
 		Failed: view.State == state.Failed && !view.Pending(), CanLogs: view.Rights[auth.ViewLogs]}
 	if !p.CanLogs {
-		p.Ask = ui.svc.Apps.WhomToAsk(view.App(), v.Actor.User.Name)
+		p.Ask = ui.svc.Apps.WhomToAsk(view.Container.ID, v.Actor.User.Name)
 	}
 	if view.State == state.Running && view.Silent && !view.Pending() {
 		p.State.Ongoing, p.State.Step = true, "waiting for the app to answer"
@@ -111,15 +111,15 @@ func (ui *UI) openApp(v *request) error {
 
 // nextInApp is where an app is opened: at next if that is an address of this very app, else at the container's path.
 func nextInApp(view apps.ContainerView, next string) string {
-	prefix := appURL(view.App(), "")
+	prefix := appURL(view.Container.ID, "")
 	local := localPath(next, "")
 	inApp, within := strings.CutPrefix(local, prefix)
 	if !within {
-		return openURL(view, view.App())
+		return openURL(view, view.Container.ID)
 	}
 	path, query, asked := strings.Cut(inApp, "?")
 	if path != "" && escapePath(path) == "" {
-		return openURL(view, view.App())
+		return openURL(view, view.Container.ID)
 	}
 	if asked {
 		return prefix + escapePath(path) + "?" + query

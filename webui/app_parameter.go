@@ -91,15 +91,15 @@ func withoutValues(view apps.ContainerView, next string) string {
 // askForValues shows the form, unless the visitor has said what is needed or goes on with the instance that there is.
 func (ui *UI) askForValues(v *request, view apps.ContainerView, next string,
 	values map[string]string) (asked bool, err error) {
-	if len(view.Parameters) == 0 || view.Of != "" && (values == nil || maps.Equal(values, view.Values)) {
+	if len(view.Parameters) == 0 || view.InPool() && (values == nil || maps.Equal(values, view.Instance.Values)) {
 		return false, nil
 	}
-	parameters, err := ui.svc.Apps.Parameters(v.Actor, view.App())
+	parameters, err := ui.svc.Apps.Parameters(v.Actor, view.Container.ID)
 	if err != nil {
 		return false, err
 	}
-	other := view.Visitor != "" && v.Query("anew") == ""
-	page := parametersPage{frame: ui.frameAbout(v, view.Title), ID: view.App(), Name: view.Title, Next: next,
+	other := view.Instance.Visitor != "" && v.Query("anew") == ""
+	page := parametersPage{frame: ui.frameAbout(v, view.Title), ID: view.Container.ID, Name: view.Title, Next: next,
 		Other: other}
 	wrong := false
 	for _, p := range parameters {

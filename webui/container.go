@@ -219,37 +219,36 @@ func (ui *UI) detail(v *request) error {
 		return err
 	}
 	name, language := view.Title, languageOf(v.Ctx)
-	if view.Of != "" {
+	if view.InPool() {
 		name = language.Text("Instance " + instanceName(view))
 		if view.VisitorName != "" {
 			name = language.Text("Instance of " + view.VisitorName)
 		}
-		trail = append(trail, crumb{view.Title, "/containers/detail/" + view.Of},
-			crumb{words("Instances"), "/containers/instances/" + view.Of})
+		trail = append(trail, crumb{view.Title, "/containers/detail/" + view.Container.ID},
+			crumb{words("Instances"), "/containers/instances/" + view.Container.ID})
 	}
 	p := detailPage{
 		frame:       ui.frameAbout(v, name+" ("+language.Text(stateText(view))+")"),
 		ID:          view.ID,
-		App:         view.App(),
+		App:         view.Container.ID,
 		Name:        name,
-		Own:         view.Defines() && view.Instances == spec.PerUser,
 		Description: view.Description,
 		Project:     view.Project,
 		Trail:       trail,
 		State:       ui.liveState(view),
 		Notice:      view.Notice,
 		CanViewLogs: view.Rights[auth.ViewLogs],
-		CanShare:    view.Rights[auth.ShareApp] && view.Of == "" && ui.svc.Sharing.LinkDays() > 0,
+		CanShare:    view.Rights[auth.ShareApp] && ui.svc.Sharing.LinkDays() > 0,
 		Lines:       shownLines(v.Ctx),
 		Choices:     lineChoices,
 
-		Face:            face{view.App(), view.Title, view.Picture},
-		CanPicture:      view.Rights[auth.EditContainer] && view.Of == "",
-		CanCopy:         view.Rights[auth.CreateContainer] && view.Of == "",
-		CanMakeTemplate: view.Rights[auth.CreateTemplate] && view.Of == "",
+		Face:            face{view.Container.ID, view.Title, view.Container.Picture},
+		CanPicture:      view.Rights[auth.EditContainer],
+		CanCopy:         view.Rights[auth.CreateContainer],
+		CanMakeTemplate: view.Rights[auth.CreateTemplate],
 	}
-	if view.Defines() {
-		p.Instances = aboutInstances(&view.Spec)
+	if view.IsPool() {
+		p.Instances, p.Own = aboutInstances(&view.Spec), view.Instances == spec.PerUser
 	}
 	p.Controls, p.Since = controlsOf(view, p.CSRF), ui.date(p.State.since)
 	p.About, p.Definition, p.Technical = ui.aboutRows(view), ui.definitionOf(&view.Spec), ui.technicalRows(view)
@@ -296,7 +295,7 @@ func (ui *UI) addPast(v *request, p *detailPage, view apps.ContainerView) error 
 	if !p.CanViewLogs { // events may tell what the log does
 		return nil
 	}
-	if view.Of == "" {
+	if !view.InPool() {
 		all, err := ui.svc.Apps.History(v.Actor, view.ID)
 		if err != nil {
 			return err
@@ -325,7 +324,7 @@ func (ui *UI) containerTrail(v *request, project string) ([]crumb, error) {
 func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 	live := ui.liveState(view)
 	host := detailRow{Label: "Host", Key: "node", Value: live.Node}
-	if view.Defines() {
+	if view.IsPool() {
 		host = detailRow{Label: "Host", Value: whereabouts(view)}
 		if view.Rights[auth.ViewLogs] {
 			host.Href = "/containers/instances/" + view.ID
@@ -337,7 +336,7 @@ func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 		{Label: "Last used", Time: ui.date(view.LastAccess), By: view.LastVisitor},
 		{Label: "Last action", Key: "last_action", Value: words(live.LastAction)},
 		{Label: "Created", Time: ui.date(view.CreatedAt)},
-		{Label: "Modified", Time: ui.date(view.ModifiedAt)},
+		{Label: "Modified", Time: ui.date(view.Container.ModifiedAt)},
 	}
 	if t := view.From; t != nil {
 		rows = append(rows, detailRow{Label: "Template", Value: t.Title, Href: templateURL(t, "detail")})
@@ -352,9 +351,9 @@ func (ui *UI) technicalRows(view apps.ContainerView) []detailRow {
 		{Label: "ID", Value: view.ID},
 		{Label: "Image ID", Key: "image_id", Value: live.ImageID},
 		{Label: "Image digest", Value: view.Used.Digest},
-		{Label: "Docker container", Key: "container_id", Value: view.DockerID},
+		{Label: "Docker container", Key: "container_id", Value: view.Instance.DockerID},
 		{Label: "Host port", Key: "host_port", Value: live.HostPort},
-		{Label: "IP address", Key: "container_ip", Value: view.IP},
+		{Label: "IP address", Key: "container_ip", Value: view.Instance.IP},
 		{Label: "Last output", Time: ui.date(view.LastDockerLog)},
 	}
 }

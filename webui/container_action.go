@@ -57,7 +57,7 @@ func (ui *UI) showRestart(v *request) error {
 	if right := auth.RightFor(state.Restart); !view.Rights[right] {
 		return ui.notAllowed(v, view.Project, right)
 	}
-	back := lobbyPath + view.App()
+	back := lobbyPath + view.Container.ID
 	return render(v.Ctx, fiber.StatusOK, askPage{
 		frame:    ui.frame(v, "Are you sure?"),
 		Question: "Restart " + view.Title + "? Whoever uses it is interrupted.",

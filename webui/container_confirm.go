@@ -49,7 +49,7 @@ func (ui *UI) ask(v *request, question, back string) error {
 
 // deletionQuestion names a container and what goes with it.
 func deletionQuestion(view apps.ContainerView) string {
-	if view.Of != "" { // the volumes of a visitor stay
+	if view.InPool() { // the volumes of a visitor stay
 		return "Delete the instance of " + view.VisitorName + " with its log? This can't be undone, and cuts off its " +
 			"visitors."
 	}

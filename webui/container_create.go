@@ -257,8 +257,8 @@ func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err e
 		Submit: "Update",
 		Cancel: detail,
 		Trail:  append(trail, crumb{view.Title, detail}),
-		Seen:   view.ModifiedAt.Format(time.RFC3339Nano),
-		From:   cmp.Or(strings.Clone(v.FormValue("template")), view.Template),
+		Seen:   view.Container.ModifiedAt.Format(time.RFC3339Nano),
+		From:   cmp.Or(strings.Clone(v.FormValue("template")), view.Container.Template),
 	}
 	if view.State == state.Running || view.State == state.Paused {
 		p.Hint = "The app is restarted with what you change here. Who uses it now may lose unsaved work. " +

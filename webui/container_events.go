@@ -69,7 +69,7 @@ func (ui *UI) events(v *request) error {
 	}
 	s := &containerSource{ui: ui, container: view.ID, project: view.Project, filter: filter, show: ui.svc.Apps.Container}
 	if s.stateOnly = asVisitor(v); s.stateOnly {
-		s.container, s.show = view.App(), ui.svc.Apps.Visited
+		s.container, s.show = view.Container.ID, ui.svc.Apps.Visited
 		return ui.follow(v, s)
 	}
 	var known bool

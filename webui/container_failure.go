@@ -63,17 +63,17 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 	case view.Pending() || view.State != state.Failed && (view.State != state.Exited || !view.Differs()):
 		return f, nil
 	case !view.Rights[auth.ViewLogs]:
-		f.Reason = strings.TrimSpace(text + " " + ui.svc.Apps.WhomToAsk(view.App(), a.User.Name))
+		f.Reason = strings.TrimSpace(text + " " + ui.svc.Apps.WhomToAsk(view.Container.ID, a.User.Name))
 		return f, nil
 	}
-	f.Reason, f.Outlook = cmp.Or(view.Reason, text+" Its log may tell why."), outlook(&view.Container)
+	f.Reason, f.Outlook = cmp.Or(view.Reason, text+" Its log may tell why."), outlook(&view.Workload)
 	ran := false
 	for _, r := range remedies {
 		if !strings.Contains(f.Reason, r.part) {
 			continue
 		}
 		ran = ran || r.ran
-		if view.Rights[r.right] && view.Of == "" {
+		if view.Rights[r.right] && !view.InPool() {
 			page := strings.NewReplacer("{container}", view.ID, "{project}", view.Project).Replace(r.page)
 			f.Remedies = append(f.Remedies, option{page, r.label})
 		}
@@ -85,7 +85,7 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 }
 
 // outlook tells whether an app that isn't there is started again.
-func outlook(c *state.Container) string {
+func outlook(c *state.Workload) string {
 	switch {
 	case !c.Differs() || c.Expected() != state.Running || c.MaxRetries == 0:
 		return ""

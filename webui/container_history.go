@@ -68,9 +68,9 @@ func (ui *UI) history(v *request) error {
 	}
 	p := historyPage{
 		frame:    ui.frame(v, "History of "+view.Title),
-		ID:       view.App(),
+		ID:       view.Container.ID,
 		Name:     view.Title,
-		Trail:    append(trail, crumb{view.Title, "/containers/detail/" + view.App()}),
+		Trail:    append(trail, crumb{view.Title, "/containers/detail/" + view.Container.ID}),
 		Versions: ui.versionRows(view, all),
 	}
 	if len(all) > 1 {
@@ -106,7 +106,7 @@ func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []ver
 			row.Changes = []string{"Created"}
 		}
 		if i > 0 && view.Rights[auth.EditContainer] {
-			row.TakeBack = fmt.Sprintf("/containers/update/%s?version=%d", view.App(), version.Number)
+			row.TakeBack = fmt.Sprintf("/containers/update/%s?version=%d", view.Container.ID, version.Number)
 		}
 		rows = append(rows, row)
 	}
@@ -156,7 +156,7 @@ func (ui *UI) takeBack(v *request, p *specPage, view *apps.ContainerView) error 
 	}
 	var missing []string
 	for _, name := range version.SecretKeys {
-		if view.Secrets[name] == nil {
+		if view.Container.Secrets[name] == nil {
 			missing = append(missing, name)
 		}
 	}

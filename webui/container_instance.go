@@ -113,7 +113,7 @@ func instanceName(view apps.ContainerView) string {
 // instanceTrail are the pages above those about a container's instances.
 func (ui *UI) instanceTrail(v *request, view apps.ContainerView) ([]crumb, error) {
 	trail, err := ui.containerTrail(v, view.Project)
-	return append(trail, crumb{view.Title, "/containers/detail/" + view.App()}), err
+	return append(trail, crumb{view.Title, "/containers/detail/" + view.Container.ID}), err
 }
 
 func (ui *UI) instancesOf(v *request) (lister, error) {
@@ -149,9 +149,9 @@ func (ui *UI) own(v *request) error {
 	live := ui.liveState(view)
 	return render(v.Ctx, fiber.StatusOK, ownPage{
 		frame: ui.frame(v, "Your instance of "+view.Title),
-		ID:    view.App(),
+		ID:    view.Container.ID,
 		Name:  view.Title,
-		There: view.Of != "" && (view.Action != state.Delete || !view.Pending()),
+		There: view.InPool() && (view.Action != state.Delete || !view.Pending()),
 		State: live,
 		Since: ui.date(live.since),
 		Trail: trail,

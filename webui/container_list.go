@@ -99,7 +99,7 @@ var orders = []struct {
 	{"image", "Image", false, func(a, b *apps.ContainerView) int { return human.Compare(a.Image(), b.Image()) }},
 	{"node", "Host", true, func(a, b *apps.ContainerView) int { return human.Compare(a.NodeName, b.NodeName) }},
 	{"created", "Created", true, func(a, b *apps.ContainerView) int { return a.CreatedAt.Compare(b.CreatedAt) }},
-	{"modified", "Modified", true, func(a, b *apps.ContainerView) int { return a.ModifiedAt.Compare(b.ModifiedAt) }},
+	{"modified", "Modified", true, func(a, b *apps.ContainerView) int { return a.Container.ModifiedAt.Compare(b.Container.ModifiedAt) }},
 	{"state", "State", false, func(a, b *apps.ContainerView) int {
 		return human.Compare(stateText(*a), stateText(*b))
 	}},
@@ -144,7 +144,7 @@ func (ui *UI) tableOf(views []apps.ContainerView, address string, q listQuery, o
 
 // whereabouts is where a container is: on a Docker host, or in instances that have one each.
 func whereabouts(view apps.ContainerView) any {
-	if !view.Defines() {
+	if !view.IsPool() {
 		return view.NodeName
 	}
 	return words(counted(view.Running, "%d instance", "%d instances"))
@@ -160,7 +160,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		Project:      view.Project,
 		ProjectTitle: view.ProjectTitle,
 		Created:      ui.date(view.CreatedAt),
-		Modified:     ui.date(view.ModifiedAt),
+		Modified:     ui.date(view.Container.ModifiedAt),
 		State:        ui.liveState(view),
 		Controls:     controlsOf(view, ""),
 		Assets:       ui.assets,

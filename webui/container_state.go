@@ -83,8 +83,8 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		State:       view.State,
 		Shown:       stateText(view),
 		Color:       "dark",
-		ContainerID: view.DockerID,
-		ContainerIP: view.IP,
+		ContainerID: view.Instance.DockerID,
+		ContainerIP: view.Instance.IP,
 		Reason:      view.Reason,
 		Step:        view.Step,
 		Percent:     view.Percent,
@@ -102,12 +102,12 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	if color := stateColors[view.State]; color != "" && !l.Ongoing {
 		l.Color = color
 	}
-	l.ImageID, l.Node = view.ImageID, view.NodeName
-	if view.HostPort != 0 {
-		l.HostPort = strconv.Itoa(view.HostPort)
+	l.ImageID, l.Node = view.Instance.ImageID, view.NodeName
+	if view.Instance.HostPort != 0 {
+		l.HostPort = strconv.Itoa(view.Instance.HostPort)
 	}
 	l.Retries, l.Answering = view.Retries, view.State != state.Running || !view.Silent
-	if l.since = stateSince(&view.Container); !l.since.IsZero() {
+	if l.since = stateSince(&view.Workload); !l.since.IsZero() {
 		l.Since = l.since.UTC().Format(time.RFC3339)
 	}
 	if view.Action != "" {
@@ -145,7 +145,7 @@ func (s liveState) in(l locale.Language) liveState {
 }
 
 // stateSince is when the state began in which people see a container; zero where nobody knows.
-func stateSince(c *state.Container) time.Time {
+func stateSince(c *state.Workload) time.Time {
 	switch {
 	case c.Pending():
 		return c.ActionAt

@@ -162,7 +162,7 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	id := strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/")
 	c, _ := s.Read(id)
 	require.Equal(t, []any{"Mine", "run", `{"A":2}`, "rocker/shiny", second},
-		[]any{c.Title, c.Command, string(c.Environment), c.Repository, c.Template})
+		[]any{c.Title, c.Command, string(c.Environment), c.Repository, c.Container.Template})
 
 	update := "/containers/update/" + id
 	page = s.post("contributor", update, form(t, s.get("contributor", update).body, "tag", "mine", "fill", "true",

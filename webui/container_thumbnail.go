@@ -104,7 +104,7 @@ func (ui *UI) showPictureForm(v *request) error {
 	return render(v.Ctx, fiber.StatusOK, picturePage{
 		frame: ui.frame(v, "Picture"),
 		Trail: append(trail, crumb{view.Title, back}),
-		Face:  face{view.ID, view.Title, view.Picture},
+		Face:  face{view.ID, view.Title, view.Container.Picture},
 		Back:  back,
 
 		CanTake: ui.svc.Apps.TakesPictures(),

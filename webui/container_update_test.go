@@ -77,7 +77,7 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 	require.Equal(t, 302, got.status, got.body)
 	after, _ := s.Read(id)
 	require.Equal(t, before.Spec, after.Spec)
-	require.Equal(t, before.Secrets, after.Secrets)
+	require.Equal(t, before.Container.Secrets, after.Container.Secrets)
 
 	again := s.post("contributor", "/containers/update/"+id, form(t, page.body, "tag", "2")...)
 	require.Equal(t, 409, again.status, "the form is of an older version")

@@ -22,7 +22,7 @@ func (s *testSite) mount(id string, mode spec.Mode, names ...string) error {
 		c.Volumes = append(c.Volumes, spec.VolumeMount{Name: name, Path: "/" + name})
 	}
 	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), s.admin(), id, apps.ContainerInput{Spec: c.Spec},
-		c.ModifiedAt)
+		c.Container.ModifiedAt)
 	return err
 }
 

@@ -38,7 +38,7 @@ func TestAChangeIsSeenAtTheNextManager(t *testing.T) {
 		require.Equal(t, http.StatusNotFound, s.get("owner", "/containers/detail/"+made).status)
 	}
 	at := time.Now().UTC()
-	s.Do(&state.ContainerCreated{User: "owner", Container: state.Container{ID: made, Project: s.Project, CreatedAt: at,
+	s.Do(&state.ContainerCreated{User: "owner", Container: state.FlatContainer{ID: made, Project: s.Project, CreatedAt: at,
 		ModifiedAt: at, Spec: spec.Spec{Title: "Made elsewhere", Repository: "nginx", Tag: "latest", Port: 80,
 			Timeout: 60, InactivityDays: 7}}})
 	require.Equal(t, http.StatusOK, <-answered)

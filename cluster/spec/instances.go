@@ -186,3 +186,6 @@ func (s *Spec) namesVisitor() bool {
 	}
 	return strings.Contains(s.Command, UserPlaceholder) || strings.Contains(string(s.Environment), UserPlaceholder)
 }
+
+// OnDemand reports whether instances are created as visitors arrive.
+func (s *Spec) OnDemand() bool { return s.Instances == PerUser || s.Instances == Seats }

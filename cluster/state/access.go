@@ -73,7 +73,7 @@ func (tx *Tx) noteReplica(a Access, cont *Container) error {
 		return err
 	}
 	one, there, err := tx.Instance(a.Instance)
-	if err != nil || !there || one.Of != cont.ID || !one.ClosedSince.IsZero() {
+	if err != nil || !there || one.Container != cont.ID || !one.ClosedSince.IsZero() {
 		return err
 	}
 	at := key(cont.ID, user)

@@ -149,7 +149,7 @@ func (f *FailedAccess) text(tx *Tx, cont *Container) (string, error) {
 		return "More came at once than an app is allowed to get, so visitors had to wait or were refused. " +
 			"Administrators can raise the limits (KIOSC_APP_REQUESTS, KIOSC_APP_STREAMS).", nil
 	}
-	node, known, err := tx.Node(cont.Node)
+	node, known, err := tx.Node(cont.Workload().Instance.Node)
 	if err != nil {
 		return "", err
 	}

@@ -14,30 +14,30 @@ const failureNotices = 24 * time.Hour
 
 // noticeFailure gives notice of a container that should run, doesn't, and is not started again. Of one whose instances
 // fail, one notice a day is enough.
-func (c *Container) noticeFailure(tx *Tx, at time.Time) error {
-	if tx.FeatureLevel() < Notices || !slices.Contains(startLike, c.Action) {
+func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
+	if tx.FeatureLevel() < Notices || !slices.Contains(startLike, in.Action) {
 		return nil
 	}
-	if c.Of != "" {
-		last, _, err := get[time.Time](tx, bucketFailed, []byte(c.Of))
+	if in.InPool() {
+		last, _, err := get[time.Time](tx, bucketFailed, []byte(in.Container))
 		if err != nil || at.Sub(last) < failureNotices {
 			return err
 		}
-		if err := tx.put(bucketFailed, []byte(c.Of), at); err != nil {
+		if err := tx.put(bucketFailed, []byte(in.Container), at); err != nil {
 			return err
 		}
 	}
-	n := c.notice(NoticeAppFailed, c.Reason, at)
-	n.Retries = c.Retries
-	if c.Hangs() {
+	n := in.notice(NoticeAppFailed, in.Reason, at)
+	n.Retries = in.Retries
+	if in.Hangs() {
 		n.Reason = cmp.Or(n.Reason, "It runs and does not answer at its heartbeat URL.")
 	}
 	return tx.notifyProject(n)
 }
 
 // notice begins a notice about the container.
-func (c *Container) notice(kind NoticeKind, reason string, at time.Time) Notice {
-	return Notice{At: at, Kind: kind, Project: c.Project, Container: c.App(), About: c.Title, Reason: reason}
+func (in *Instance) notice(kind NoticeKind, reason string, at time.Time) Notice {
+	return Notice{At: at, Kind: kind, Project: in.Project, Container: in.Container, About: in.Title, Reason: reason}
 }
 
 // maxAppsNamed is how many apps the notice of a drained host names.
@@ -45,7 +45,7 @@ const maxAppsNamed = 20
 
 // noticeDrain gives notice to each project whose apps leave the node.
 func (n *Node) noticeDrain(tx *Tx, at time.Time) error {
-	placed, err := tx.ContainersOn(n.ID)
+	placed, err := tx.InstancesOn(n.ID)
 	if err != nil {
 		return err
 	}
@@ -53,10 +53,10 @@ func (n *Node) noticeDrain(tx *Tx, at time.Time) error {
 	named := make(map[string]bool)
 	for i := range placed {
 		c := &placed[i]
-		if !c.Active() || c.State == Paused && !c.Pending() || named[c.App()] {
+		if !c.Active() || c.State == Paused && !c.Pending() || named[c.Container] {
 			continue // it stays
 		}
-		named[c.App()] = true
+		named[c.Container] = true
 		of := slices.IndexFunc(notices, func(one Notice) bool { return one.Project == c.Project })
 		if of < 0 {
 			of = len(notices)

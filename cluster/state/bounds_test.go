@@ -12,7 +12,7 @@ import (
 	"kiosc/cluster/state"
 )
 
-func withPatterns(id, pattern string) state.Container {
+func withPatterns(id, pattern string) state.FlatContainer {
 	c := container(id)
 	c.Instances, c.Parameters = spec.PerUser, map[string]string{}
 	for i := range spec.MaxParameters {

@@ -338,10 +338,10 @@ func (tx *Tx) CheckData(project string, s *spec.Spec) error {
 }
 
 // checkDataAtStart checks the data mounts and volumes of a container that was defined before.
-func (tx *Tx) checkDataAtStart(c *Container) error {
-	err := tx.CheckData(c.Project, &c.Spec)
+func (tx *Tx) checkDataAtStart(project string, s *spec.Spec, visitor string) error {
+	err := tx.CheckData(project, s)
 	if err == nil && tx.FeatureLevel() >= VolumeReports {
-		err = tx.Volumes().CheckMounts(c)
+		err = tx.Volumes().CheckMounts(project, s.Volumes, visitor)
 	}
 	var refused *fault.Error
 	if errors.As(err, &refused) {

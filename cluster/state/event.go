@@ -101,8 +101,13 @@ func (c *Container) Event(id, name, description string, at time.Time) Event {
 		Name:        name,
 		Description: description,
 		Status:      EventOK,
-		Objects:     []EventObject{{Label: "container", Name: c.Title, Model: "Container", ID: c.App()}},
+		Objects:     []EventObject{{Label: "container", Name: c.Title, Model: "Container", ID: c.ID}},
 	}
+}
+
+// Event returns an event of the instance's container.
+func (in *Instance) Event(id, name, description string, at time.Time) Event {
+	return (&Container{ID: in.Container, Project: in.Project, Spec: in.Spec}).Event(id, name, description, at)
 }
 
 func (c *Recorded) apply(tx *Tx) (value any, err error) {

@@ -80,7 +80,7 @@ func TestAnOlderFormatIsBroughtUpToDate(t *testing.T) {
 	})
 	require.False(t, f.session(first.Hash), "the index knows it")
 	require.NoError(t, f.store.View(func(tx *state.Tx) error {
-		on, err := tx.ContainersOn("n1")
+		on, err := tx.InstancesOn("n1")
 		require.Len(t, on, 1)
 		return err
 	}))

@@ -251,6 +251,10 @@ func (g *generator) text(typ, owner, field string, awkward bool) string {
 			strings.Repeat("a", 33_000))
 	case optional != "" && !g.oneIn(3):
 		return ""
+	case bucket == "containers":
+		return g.anyKey(g.tx.layout().containers())
+	case bucket == "instances":
+		return g.anyKey(g.tx.layout().instances())
 	case bucket != "":
 		return g.anyKey([]byte(bucket))
 	}
@@ -266,7 +270,7 @@ func (g *generator) spec() spec.Spec {
 	s := spec.Spec{
 		Title: fmt.Sprint("App ", g.IntN(6)), Repository: "nginx", Tag: oneOf(g, "1", "2"), Port: 80, Timeout: 60,
 		MaxRetries: g.IntN(2), InactivityDays: 7, ReservedMilliCPUs: oneOf[int64](g, 0, 500),
-		ReservedMemory: oneOf[int64](g, 0, 64<<20),
+		ReservedMemory: oneOf[int64](g, 0, 64<<20), PullPolicy: oneOf(g, "", "", spec.PullAlways),
 	}
 	switch g.IntN(6) {
 	case 0:

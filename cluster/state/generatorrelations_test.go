@@ -19,11 +19,11 @@ func (g *generator) relate(v any) {
 }
 
 // instance prefers instances with a pending action, and sometimes returns a stale generation.
-func (g *generator) instance() Container {
+func (g *generator) instance() Instance {
 	c, ok, err := g.tx.Instance(g.anyKey(bucketPending))
 	require.NoError(g.t, err)
 	if !ok || g.oneIn(3) {
-		c = anyRecord[Container](g, bucketContainers, bucketInstances)
+		c = g.instanceWith(func(*Instance) bool { return true })
 	}
 	if g.oneIn(20) {
 		c.Generation--
@@ -31,9 +31,8 @@ func (g *generator) instance() Container {
 	return c
 }
 
-func (g *generator) instanceWith(property func(*Container) bool) Container {
-	all := append(recordsOf[Container](g.t, g.tx, bucketContainers), recordsOf[Container](g.t, g.tx, bucketInstances)...)
-	return oneOf(g, slices.DeleteFunc(all, func(c Container) bool { return !property(&c) })...)
+func (g *generator) instanceWith(property func(*Instance) bool) Instance {
+	return oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachInstance), func(c Instance) bool { return !property(&c) })...)
 }
 
 func (g *generator) sealed() []byte {
@@ -42,16 +41,22 @@ func (g *generator) sealed() []byte {
 
 func (g *generator) relateContainers(v any) {
 	switch c := v.(type) {
-	case *Container:
-		*c = Container{ID: c.ID, Project: c.Project, Spec: c.Spec, CreatedAt: c.CreatedAt, ModifiedAt: c.ModifiedAt}
+	case *FlatContainer:
+		*c = FlatContainer{ID: c.ID, Project: c.Project, Spec: c.Spec, CreatedAt: c.CreatedAt, ModifiedAt: c.ModifiedAt}
 		c.Secrets = map[string][]byte{"KEY": g.sealed()}
 	case *ContainerUpdated:
-		old := anyRecord[Container](g, bucketContainers)
+		old := oneOf(g, allOf(g.t, g.tx.EachContainer)...)
 		c.Container, c.Seen, c.Secrets = old.ID, old.ModifiedAt, old.Secrets
 		// Below level 5, changing the mode while instances are being removed can leave them without a container.
-		keepMode := g.tx.FeatureLevel() < 5 && g.tx.count(bucketInstancesOf, key(old.ID, ""), 1) > 0
+		keepMode := g.tx.FeatureLevel() < 5 && g.tx.count(bucketPools, key(old.ID, ""), 1) > 0
 		if old.Tag, old.Title = c.Spec.Tag, c.Spec.Title; g.oneIn(2) || keepMode {
 			c.Spec = old.Spec
+		}
+		if c.Restores != 0 && !g.awkward {
+			all, err := g.tx.RevisionsOf(&old)
+			require.NoError(g.t, err)
+			r := oneOf(g, all...)
+			c.Restores, c.Spec = r.Number, r.Spec
 		}
 	case *ActionRequested:
 		c.Container = oneOf(g, c.Container, c.Container, g.instance().ID)
@@ -66,11 +71,8 @@ func (g *generator) relateContainers(v any) {
 		require.NoError(g.t, err)
 		c.Container = cmp.Or(oneOf(g, ids...), c.Container)
 	case *ContainerPlaced:
-		if one := g.instance(); !one.Defines() {
-			c.Container, c.Generation = one.ID, one.Generation
-		} else {
-			c.Container = "missing" // the leader places only instances
-		}
+		one := g.instance()
+		c.Container, c.Generation = one.ID, one.Generation
 	case *ContainerReported:
 		one := g.instance()
 		c.Container, c.Node, c.Generation, c.Seq = one.ID, cmp.Or(one.Node, "missing"), one.Generation, one.ReportSeq+1
@@ -88,22 +90,25 @@ func (g *generator) relateContainers(v any) {
 		one := g.instance()
 		c.Container, c.Generation = one.ID, one.Generation
 	case *ActionWanted:
-		one := g.instanceWith(func(c *Container) bool { return !c.Pending() })
+		one := oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachUnit), func(u Unit) bool { return u.Pending() })...).Workload
+		if in := g.instanceWith(func(c *Instance) bool { return !c.Pending() }); g.oneIn(2) {
+			one.ID, one.Status = in.ID, in.Status
+		}
 		c.Container, c.Generation, c.Seen, c.Retry = one.ID, one.Generation, one.State, g.oneIn(2)
 	case *RetriesForgiven:
-		one := g.instanceWith(func(c *Container) bool { return c.Retries > 0 })
+		one := g.instanceWith(func(c *Instance) bool { return c.Retries > 0 })
 		c.Container, c.Generation = one.ID, one.Generation
 	case *RetriesGivenUp:
-		one := g.instanceWith((*Container).Differs)
+		one := g.instanceWith((*Instance).Differs)
 		c.Container, c.Generation = one.ID, one.Generation
 	case *LogAppended:
 		one := g.instance()
 		c.Container, c.Node, c.From = one.ID, one.Node, Cursor{}
 	case *VolumeGivenUp:
 		c.Project, c.Name, _ = strings.Cut(g.anyKey(bucketVolumes), "\x00")
-		home, _, err := get[volumeHome](g.tx, bucketVolumes, key(c.Project, c.Name))
+		home, _, err := get[Volume](g.tx, bucketVolumes, key(c.Project, c.Name))
 		require.NoError(g.t, err)
-		c.Node = home.Node
+		c.Node = home.Host
 	}
 }
 

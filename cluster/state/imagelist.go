@@ -77,18 +77,15 @@ func (tx *Tx) CheckImage(s *spec.Spec) error {
 
 // checkStart refuses an action that starts a container whose image the site doesn't allow any more, or whose project
 // lacks its data.
-func (tx *Tx) checkStart(c *Container) error {
-	if c.Action != Start && c.Action != Restart {
-		return nil
-	}
-	if err := tx.checkDataAtStart(c); err != nil {
+func (tx *Tx) checkStart(project string, s *spec.Spec, visitor string) error {
+	if err := tx.checkDataAtStart(project, s, visitor); err != nil {
 		return err
 	}
-	allowed, err := tx.ImageAllowed(c.Image())
+	allowed, err := tx.ImageAllowed(s.Image())
 	if err != nil || allowed {
 		return err
 	}
-	return fault.New(fault.Conflict, "The image "+fullImage(c.Image())+" is not allowed on this site any more, so "+
+	return fault.New(fault.Conflict, "The image "+fullImage(s.Image())+" is not allowed on this site any more, so "+
 		"the container is not started. Choose another image, or ask the people who run this site to allow it.")
 }
 

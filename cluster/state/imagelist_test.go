@@ -134,7 +134,7 @@ func TestOnlyAllowedImagesAreTakenAndStarted(t *testing.T) {
 	require.Contains(t, refusal.Fields, "repository")
 	_, there := f.container("new")
 	require.False(t, there)
-	f.made("good", func(c *state.Container) { c.Repository = "registry.example.org/group/app" })
+	f.made("good", func(c *state.FlatContainer) { c.Repository = "registry.example.org/group/app" })
 	require.NoError(t, f.act("good", state.Start).Err)
 
 	err = f.act("idle", state.Start).Err

@@ -2,278 +2,211 @@ package state
 
 import (
 	"errors"
-	"strings"
+	"slices"
 	"time"
 
 	"kiosc/cluster/spec"
 )
 
-var (
-	bucketInstances   = bucket("instances") // instance id → Container
-	bucketInstancesOf = bucket("members")   // container id, instance id → nothing
-)
+// Instance is the unit that Kiosc schedules: one Docker container that runs a revision on a host.
+type Instance struct {
+	ID, Container, Project string
+	// Revision is the number of the revision that the instance runs, or 0 below feature level Revisions.
+	Revision uint64
+	// Spec is loaded from the revision, and Secrets from the container.
+	spec.Spec `cbor:"-"`
+	Secrets   map[string][]byte `cbor:"-"`
+	// Volumes hides Spec.Volumes. In its names, spec.UserPlaceholder is replaced.
+	Volumes []spec.VolumeMount `cbor:",omitempty"`
+	// Visitor is the ID of a per-user instance's user.
+	Visitor string `cbor:",omitempty"`
+	// Values are the parameter values that the instance was started with.
+	Values    map[string]string `cbor:",omitempty"`
+	CreatedAt time.Time
+	// Round is Container.Round when the instance was created.
+	Round uint64 `cbor:",omitempty"`
+	// An instance that is being replaced gets no new visitors from LeavingSince, and no requests from ClosedSince.
+	LeavingSince, ClosedSince time.Time `cbor:",omitzero"`
 
-// Defines tells whether the container is the definition alone, which its instances are made from. Then no Docker host
-// has it: it says whether the app is open, and sums up how its replicas are.
-func (c *Container) Defines() bool { return c.Of == "" && c.Mode() != "" }
+	Status
+	// Node is the ID of the Docker host, if the instance is placed.
+	Node string `cbor:",omitempty"`
+	// Placement increases with each choice of a host. A Docker container with a lower one is an orphan.
+	Placement uint64 `cbor:",omitempty"`
 
-// App is the id of the container that people see.
-func (c *Container) App() string {
-	if c.Of != "" {
-		return c.Of
-	}
-	return c.ID
+	// The last report of this generation and placement.
+	ReportSeq             uint64 `cbor:",omitempty"`
+	DockerID, ImageID, IP string `cbor:",omitempty"`
+	HostPort, ExitCode    int    `cbor:",omitempty"`
 }
 
-// Instance returns by its id what is placed on a Docker host: a container that all its visitors share, or an own
-// instance of a visitor. The latter has the definition that it was made from.
-func (tx *Tx) Instance(id string) (c Container, ok bool, err error) {
-	if c, ok, err = tx.Container(id); err != nil || ok {
-		return c, ok, err
-	}
-	if c, ok, err = get[Container](tx, bucketInstances, []byte(id)); err != nil || !ok {
-		return c, false, err
-	}
-	of, _, err := tx.Container(c.Of)
-	c.Secrets = of.Secrets // kept once, so that a rotation of the cluster key finds all
-	return c, true, err
+// InPool reports whether the instance is not its container's primary one.
+func (in *Instance) InPool() bool { return in.ID != in.Container }
+
+// Interchangeable reports whether the instance is one of a pool that belongs to no single user.
+func (in *Instance) Interchangeable() bool { return in.InPool() && in.Visitor == "" }
+
+// Serves reports whether the instance can take requests. During a restart it can, until its Docker container is replaced.
+func (in *Instance) Serves() bool {
+	return in.State == Running && in.DockerID != "" && (!in.Pending() || in.Action == Restart)
 }
 
-// InstancesOf returns the instances of a container, in an order that stays the same.
-func (tx *Tx) InstancesOf(container string) (list []Container, err error) {
-	prefix := key(container, "")
-	for k := range tx.all(bucketInstancesOf, prefix) {
-		c, ok, err := tx.Instance(string(k[len(prefix):]))
+// Hangs reports whether the app runs and fails its health check, with no action pending.
+func (in *Instance) Hangs() bool { return in.hangs(&in.Spec) }
+
+// answers tells whether an instance has shown that it can serve visitors.
+func (in *Instance) answers() bool { return in.Serves() && !in.Silent }
+
+// ending tells whether an instance gets no new visitors any more.
+func (in *Instance) ending() bool {
+	return !in.LeavingSince.IsZero() || in.Action == Delete && in.Pending()
+}
+
+func (in *Instance) resolvedSpec() spec.Spec {
+	s := in.Spec
+	s.Volumes = in.Volumes
+	return s
+}
+
+func (in *Instance) supports(a Action) bool { return a != Stop && a != Pause || !in.Interchangeable() }
+
+func (in *Instance) unplaced() bool { return in.Node == "" }
+
+// goal also restarts the numbering of reports, because the next ones may come from another host.
+func (in *Instance) goal(a Action, user string, at time.Time) {
+	in.Status.goal(a, user, at)
+	in.ReportSeq = 0
+}
+
+func (in *Instance) execute(tx *Tx, _ bool) error {
+	return errors.Join(in.save(tx), tx.reconcile(in.Container, in.ActionAt))
+}
+
+func (in *Instance) discard(tx *Tx, user string, at time.Time) error {
+	switch {
+	case in.unplaced():
+		return in.remove(tx)
+	case in.deleting():
+		return nil
+	}
+	in.goal(Delete, user, at)
+	return errors.Join(in.log(tx, actionLine("Delete", user, at)), in.save(tx))
+}
+
+// save stores the instance, and updates the indexes and totals that derive from it.
+func (in *Instance) save(tx *Tx) error {
+	return errors.Join(tx.reindexInstance(in.ID, in), in.settleVolumes(tx), tx.layout().putInstance(in))
+}
+
+// deleteInstance deletes the record of an instance, if it exists, with its share of the indexes and totals.
+func (tx *Tx) deleteInstance(id string) error {
+	return errors.Join(tx.reindexInstance(id, nil), tx.delete(tx.layout().instances(), []byte(id)))
+}
+
+// reindexInstance replaces the stored instance with in, or with nothing, in the indexes and totals.
+func (tx *Tx) reindexInstance(id string, in *Instance) error {
+	load := tx.layout().addressed
+	if in == nil {
+		load = tx.Instance
+	}
+	old, existed, err := load(id)
+	if err != nil || !existed && in == nil {
+		return err
+	}
+	if in == nil {
+		in = &Instance{ID: id, Container: old.Container, Project: old.Project}
+	}
+	tx.touch(TopicContainer(id))
+	tx.touch(TopicContainer(in.Container))
+	tx.touch(TopicContainers)
+	if in.Pending() != old.Pending() || in.Generation != old.Generation {
+		tx.touch(TopicPending)
+		if in.Pending() {
+			err = tx.putRaw(bucketPending, []byte(id), []byte{})
+		} else {
+			err = tx.delete(bucketPending, []byte(id))
+		}
+	}
+	return errors.Join(err, indexPlacement(tx, &old, in), countUse(tx, in.Project, old.used(), in.used()))
+}
+
+// remove deletes the instance with its log and seats. The last instance of a container that is being deleted takes the
+// container with it.
+func (in *Instance) remove(tx *Tx) error {
+	c, exists, err := tx.Container(in.Container)
+	switch {
+	case err != nil:
+		return err
+	case !in.InPool():
+		return c.remove(tx)
+	}
+	id := []byte(in.ID)
+	err = errors.Join(tx.deleteInstance(in.ID), tx.delete(bucketPools, key(in.Container, in.ID)),
+		tx.delete(bucketBusy, id), tx.delete(bucketLeaving, id), tx.removeLog(in.ID),
+		tx.leaveSeats(in.Container, func(s seat) bool { return s.Instance == in.ID }))
+	if err != nil || !exists || !c.deleting() {
+		return err
+	}
+	return c.removeIfUnused(tx, in.ActionAt)
+}
+
+// Instance returns an instance by ID.
+func (tx *Tx) Instance(id string) (in Instance, ok bool, err error) { return tx.layout().instance(id) }
+
+// indexedInstances returns the instances whose IDs follow a prefix in the keys of an index.
+func (tx *Tx) indexedInstances(index, prefix []byte) (list []Instance, err error) {
+	for k := range tx.all(index, prefix) {
+		in, ok, err := tx.Instance(string(k[len(prefix):]))
 		if err != nil {
 			return nil, err
 		}
 		if ok {
-			list = append(list, c)
+			list = append(list, in)
 		}
 	}
 	return list, nil
 }
 
-// RunsOf returns a project's containers with the own instances of their visitors.
-func (tx *Tx) RunsOf(project string) ([]Container, error) {
-	list, err := tx.ContainersOf(project)
-	for _, c := range list {
-		if err != nil || !c.Defines() {
-			continue
-		}
-		var own []Container
-		own, err = tx.InstancesOf(c.ID)
-		list = append(list, own...)
+// Pending returns the instances with a pending action.
+func (tx *Tx) Pending() ([]Instance, error) { return tx.indexedInstances(bucketPending, nil) }
+
+// InstancesOn returns the instances on a Docker host, ordered by ID.
+func (tx *Tx) InstancesOn(node string) ([]Instance, error) {
+	return tx.indexedInstances(bucketPlaced, key(node, ""))
+}
+
+// InstancesOf returns all instances of a container.
+func (tx *Tx) InstancesOf(container string) ([]Instance, error) {
+	list, err := tx.PoolOf(container)
+	if err != nil {
+		return nil, err
+	}
+	primary, ok, err := tx.Instance(container)
+	if ok {
+		list = append(list, primary)
 	}
 	return list, err
 }
 
-// EachUsed calls f for everything that is started and stopped as a whole, in an order that stays the same, until f
-// returns false: containers with their replicas, and the instances in which visitors have seats.
-func (tx *Tx) EachUsed(f func(Container) bool) error {
-	more := true
-	err := tx.EachContainer(func(c Container) bool {
-		more = c.Defines() && !c.Replicated() || f(c)
-		return more
-	})
-	if err != nil || !more {
-		return err
-	}
-	return each(tx, bucketInstances, nil, func(_ []byte, c Container) bool { return c.Replicated() || f(c) })
-}
-
-// EachInstance calls f for everything that Docker hosts have or shall have, in an order that stays the same, until f
-// returns false.
-func (tx *Tx) EachInstance(f func(Container) bool) error {
-	more := true
-	give := func(c Container) bool {
-		more = c.Defines() || f(c)
-		return more
-	}
-	err := tx.EachContainer(give)
-	if err != nil || !more {
-		return err
-	}
-	return each(tx, bucketInstances, nil, func(_ []byte, c Container) bool { return give(c) })
-}
-
-// instanceFor is a new instance, made of the definition as it is now; for nobody yet where the user is empty.
-func (c *Container) instanceFor(id, user string, at time.Time) Container {
-	own := Container{
-		ID:         id,
-		Of:         c.ID,
-		Visitor:    user,
-		Round:      c.Round,
-		Project:    c.Project,
-		Spec:       c.Spec,
-		Secrets:    c.Secrets,
-		Template:   c.Template,
-		CreatedAt:  at,
-		ModifiedAt: c.ModifiedAt,
-		State:      Initial,
-		Used:       c.Used,
-	}
-	own.Volumes = nil
-	for _, v := range c.Volumes {
-		own.Volumes = append(own.Volumes, spec.VolumeMount{Name: strings.ReplaceAll(v.Name, spec.UserPlaceholder, user), Path: v.Path})
-	}
-	return own
-}
-
-// startInstance makes a start, or a restart, the goal of an instance, new or not, unless a rule forbids that.
-func (c *Container) startInstance(tx *Tx, user, via string, at time.Time) error {
-	if tx.PendingCount() >= MaxPending {
-		return errTooManyPending
-	}
-	before, action, text := *c, Start, "Start"
-	if c.underWay() {
-		action, text = Restart, "Restart"
-	}
-	c.goal(action, user, at)
-	c.Retries = 0
-	if err := errors.Join(tx.checkStart(c), tx.checkQuota(&before, c)); err != nil {
-		return err
-	}
-	tx.touch(TopicPending)
-	line := LogEntry{Time: at, Level: Info, User: user, Process: ProcessAction, Text: withVia(text, via)}
-	return errors.Join(tx.putRaw(bucketInstancesOf, key(c.Of, c.ID), []byte{}),
-		tx.putRaw(bucketPending, []byte(c.ID), []byte{}), c.log(tx, line), c.save(tx))
-}
-
-// open notes that a container with instances is open to visitors.
-func (c *Container) open(tx *Tx, user, via string, at time.Time) error {
-	if c.State == Running {
-		return nil
-	}
-	c.goal(Start, user, at)
-	return errors.Join(c.settle(tx, Running, at),
-		c.log(tx, LogEntry{Time: at, Level: Info, User: user, Process: ProcessAction, Text: withVia("Start", via)}))
-}
-
-// settle ends an action that no Docker host has anything to do for.
-func (c *Container) settle(tx *Tx, now State, at time.Time) error {
-	c.become(now, at)
-	c.DoneGeneration = c.Generation
-	return errors.Join(c.endAction(tx, EventOK, at), c.save(tx))
-}
-
-// become notes what the instances of a container amount to.
-func (c *Container) become(now State, at time.Time) {
-	if c.State != now {
-		c.State, c.StatusAt, c.RunningSince = now, at, time.Time{}
-	}
-	if now == Running && c.RunningSince.IsZero() {
-		c.RunningSince = at
-	}
-}
-
-// actOnAll carries out a user's action on a container with instances: it opens or closes the app. A restart replaces
-// the instances; those of single visitors end at once, and their visitors have new ones when they come again.
-func (c *Container) actOnAll(tx *Tx, wish *ActionRequested) error {
-	if wish.NewImage || c.PullPolicy == spec.PullAlways {
-		c.Used = UsedImage{}
-	}
-	switch c.Action {
-	case Delete:
-		return errors.Join(c.endInstances(tx, wish.User, wish.Time), c.removeIfUnused(tx, wish.Time))
-	case Stop:
-		return errors.Join(c.endInstances(tx, wish.User, wish.Time), c.settle(tx, Exited, wish.Time))
-	}
-	c.Round++
-	if c.Instances == spec.PerUser {
-		if err := c.endInstances(tx, wish.User, wish.Time); err != nil {
-			return err
+// InstancesIn returns all instances of a project.
+func (tx *Tx) InstancesIn(project string) (list []Instance, err error) {
+	for _, id := range tx.all(bucketTitles, key(project, "")) {
+		some, err := tx.InstancesOf(string(id))
+		if err != nil {
+			return nil, err
 		}
+		list = append(list, some...)
 	}
-	if c.Replicated() {
-		return errors.Join(c.save(tx), tx.reconcile(c.ID, wish.Time))
-	}
-	return errors.Join(c.settle(tx, Running, wish.Time), tx.reconcile(c.ID, wish.Time))
+	return list, nil
 }
 
-// endInstances has the instances removed from their Docker hosts.
-func (c *Container) endInstances(tx *Tx, user string, at time.Time) error {
-	all, err := tx.InstancesOf(c.ID)
-	for i := range all {
-		err = errors.Join(err, all[i].discard(tx, user, at))
-	}
-	return err
-}
-
-// removeIfUnused removes a container that is being deleted once it has no instance any more.
-func (c *Container) removeIfUnused(tx *Tx, at time.Time) error {
-	if tx.count(bucketInstancesOf, key(c.ID, ""), 1) > 0 {
-		return c.save(tx)
-	}
-	return errors.Join(c.endAction(tx, EventOK, at), c.remove(tx))
-}
-
-// removeInstance forgets an instance, with its log and who was there. The last one of a container that is being deleted
-// takes the container with it.
-func (c *Container) removeInstance(tx *Tx) error {
-	if err := errors.Join(tx.delete(bucketInstances, []byte(c.ID)), tx.delete(bucketPending, []byte(c.ID)),
-		tx.delete(bucketInstancesOf, key(c.Of, c.ID)), tx.delete(bucketBusy, []byte(c.ID)),
-		tx.delete(bucketLeaving, []byte(c.ID)), tx.removeLog(c.ID),
-		tx.leaveSeats(c.Of, func(s seat) bool { return s.Instance == c.ID })); err != nil {
-		return err
-	}
-	tx.touch(TopicContainer(c.Of))
-	of, there, err := tx.Container(c.Of)
-	if err != nil || !there || !of.Pending() || of.Action != Delete {
-		return err
-	}
-	if !of.Defines() && tx.FeatureLevel() >= formerInstances {
-		return nil // the container's own Docker host has yet to remove it
-	}
-	return of.removeIfUnused(tx, c.ActionAt)
-}
-
-// formerInstances is the feature level from which deleting a container accounts for instances that were still being
-// removed when it became a shared one.
-const formerInstances FeatureLevel = 5
-
-// removeFormerInstances deletes their records after the container's own. Their hosts have been ordered to remove them.
-func (c *Container) removeFormerInstances(tx *Tx) error {
-	if tx.FeatureLevel() < formerInstances {
-		return nil
-	}
-	all, err := tx.InstancesOf(c.ID)
-	for i := range all {
-		err = errors.Join(err, all[i].remove(tx))
-	}
-	return err
-}
-
-// updateInstances brings a new definition to the instances, where they can go on with it. Else those of single visitors
-// end, and others are replaced; see plan.
-func (c *Container) updateInstances(tx *Tx, renewed bool, user string, at time.Time) error {
-	if renewed && c.Instances == spec.PerUser {
-		return c.endInstances(tx, user, at)
-	}
-	if renewed {
-		return nil
-	}
-	all, err := tx.InstancesOf(c.ID)
-	if err != nil {
-		return err
-	}
-	for _, own := range all {
-		volumes := own.Volumes
-		own.Spec, own.ModifiedAt = c.Spec, c.ModifiedAt
-		own.Volumes = volumes
-		if err := own.save(tx); err != nil {
+// EachInstance calls f for every instance, ordered by container, until f returns false.
+func (tx *Tx) EachInstance(f func(Instance) bool) error {
+	for id := range tx.all(tx.layout().containers(), nil) {
+		list, err := tx.InstancesOf(string(id))
+		if err != nil || slices.ContainsFunc(list, func(in Instance) bool { return !f(in) }) {
 			return err
 		}
 	}
 	return nil
-}
-
-// noteImageOf has later instances take the image of the first one.
-func (c *Container) noteImageOf(tx *Tx) error {
-	of, there, err := tx.Container(c.Of)
-	if c.Of == "" || err != nil || !there || of.Used.ID != "" || of.Round != c.Round {
-		return err
-	}
-	of.Used = c.Used
-	return of.save(tx)
 }

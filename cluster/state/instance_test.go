@@ -13,12 +13,13 @@ import (
 )
 
 // visited makes a container c1 whose visitors have own instances, two at most.
-func (f *fixture) visited(change func(*state.Container)) {
+func (f *fixture) visited(change func(*state.FlatContainer)) {
 	f.Helper()
-	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
 	c := container("c1")
 	c.Instances, c.MaxInstances, c.Secrets = spec.PerUser, 2, map[string][]byte{"KEY": []byte("sealed")}
 	c.ReservedMilliCPUs = 500
+	c.Environment, c.SecretKeys = []byte(`{"KEY":"<masked>"}`), []string{"KEY"}
 	if change != nil {
 		change(&c)
 	}
@@ -49,7 +50,7 @@ func (f *fixture) gone(id string) {
 		State: state.Deleted, Time: t0})
 }
 
-func (f *fixture) instance(id string) (c state.Container, ok bool) {
+func (f *fixture) instance(id string) (c state.Instance, ok bool) {
 	f.Helper()
 	require.NoError(f, f.store.View(func(tx *state.Tx) (err error) {
 		c, ok, err = tx.Instance(id)
@@ -61,7 +62,7 @@ func (f *fixture) instance(id string) (c state.Container, ok bool) {
 func (f *fixture) instances() (ids []string) {
 	f.Helper()
 	require.NoError(f, f.store.View(func(tx *state.Tx) error {
-		list, err := tx.InstancesOf("c1")
+		list, err := tx.PoolOf("c1")
 		for _, c := range list {
 			ids = append(ids, c.ID)
 		}
@@ -72,11 +73,11 @@ func (f *fixture) instances() (ids []string) {
 
 func TestInstanceWanted(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) {
+	f.visited(func(c *state.FlatContainer) {
 		c.Volumes = []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "work-{user}", Path: "/work"}}
 	})
-	own := f.must(wanted("u1")).(state.Container)
-	require.Equal(t, "c1", own.App())
+	own := f.must(wanted("u1")).(state.Instance)
+	require.Equal(t, "c1", own.Container)
 	require.Equal(t, []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "work-u1", Path: "/work"}}, own.Volumes)
 	require.True(t, own.Pending())
 	c, _ := f.container("c1")
@@ -86,7 +87,7 @@ func TestInstanceWanted(t *testing.T) {
 	require.False(t, isContainer, "people see one container")
 
 	f.runs("i-u1")
-	again := f.must(&state.InstanceWanted{Container: "c1", ID: "other", User: "u1", Time: t0}).(state.Container)
+	again := f.must(&state.InstanceWanted{Container: "c1", ID: "other", User: "u1", Time: t0}).(state.Instance)
 	require.Equal(t, "i-u1", again.ID, "a visitor has one")
 	stored, _ := f.instance("i-u1")
 	require.Equal(t, map[string][]byte{"KEY": []byte("sealed")}, stored.Secrets)
@@ -104,19 +105,19 @@ func TestInstanceWanted_AfterAFailure(t *testing.T) {
 	f.must(&state.ContainerPlaced{Container: "i-u1", Generation: 1, Node: "n1"})
 	f.must(&state.ContainerReported{Container: "i-u1", Node: "n1", Generation: 1, Seq: 1, Done: true,
 		State: state.Failed, Time: t0})
-	own := f.must(wanted("u1")).(state.Container)
+	own := f.must(wanted("u1")).(state.Instance)
 	require.Equal(t, "i-u1", own.ID)
 	require.True(t, own.Pending(), "it is tried again")
 }
 
 func TestInstanceWanted_Refused(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
 	f.must(&state.ContainerCreated{Container: container("c1")})
 	f.refused(fault.NotFound, wanted("u1")) // its visitors share it
 
 	f = newFixture(t)
-	f.visited(func(c *state.Container) { c.MaxInstances = 0 })
+	f.visited(func(c *state.FlatContainer) { c.MaxInstances = 0 })
 	one := int64(1)
 	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{Running: &one}, At: t0})
 	f.must(wanted("u1"))
@@ -229,7 +230,7 @@ func TestUpdatingAContainerWithOwnInstances(t *testing.T) {
 // TestAContainerChangesItsInstances from one for all visitors to own ones and back.
 func TestAContainerChangesItsInstances(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
 	f.placed("c1", nil)
 	change := func(to spec.Mode) *state.ContainerUpdated {
 		c, _ := f.container("c1")
@@ -242,7 +243,7 @@ func TestAContainerChangesItsInstances(t *testing.T) {
 		State: state.Exited, DockerID: "d1", Time: t0})
 	f.must(change(spec.PerUser))
 	c, _ := f.container("c1")
-	require.Empty(t, c.Node, "what is left on the Docker host is removed there")
+	require.Empty(t, c.Primary, "what is left on the Docker host is removed there")
 	f.must(wanted("u1"))
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Stop, User: "ana", Time: t0})
 	f.must(change(""))
@@ -253,8 +254,9 @@ func TestAContainerChangesItsInstances(t *testing.T) {
 
 func TestVolumesOfVisitorsStay(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.Volumes = []spec.VolumeMount{{Name: "work-{user}", Path: "/work"}} })
+	f.visited(func(c *state.FlatContainer) { c.Volumes = []spec.VolumeMount{{Name: "work-{user}", Path: "/work"}} })
 	user := "0e2c8a1e-6d1f-4d55-8f0e-2f1f1f1f1f1f"
+	f.must(&state.UserCreated{User: state.User{ID: user, Name: "ben", Active: true}})
 	f.must(wanted(user))
 	f.runs("i-" + user)
 	f.must(&state.ActionRequested{Container: "i-" + user, Action: state.Delete, User: "ana", Time: t0})
@@ -266,7 +268,7 @@ func TestVolumesOfVisitorsStay(t *testing.T) {
 	}))
 	f.gone("i-" + user)
 	f.refused(fault.Conflict, &state.VolumeGivenUp{Project: "p1", Name: "work-" + user, Node: "n1"})
-	own = f.must(wanted(user)).(state.Container)
+	own = f.must(wanted(user)).(state.Instance)
 	require.NoError(t, f.store.View(func(tx *state.Tx) error {
 		homes, err := tx.HomesOf(&own)
 		require.Equal(t, []string{"n1"}, homes, "the next one goes to where the work is")
@@ -276,7 +278,7 @@ func TestVolumesOfVisitorsStay(t *testing.T) {
 
 func TestTheMaximumOfInstancesHolds(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.MaxInstances = 10 })
+	f.visited(func(c *state.FlatContainer) { c.MaxInstances = 10 })
 	full := 0
 	for i := range 200 {
 		if f.apply(wanted(fmt.Sprint("u", i))).Err != nil {

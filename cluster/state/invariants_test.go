@@ -121,18 +121,19 @@ func (in invariants) projects() {
 }
 
 func (in invariants) containers() {
-	containers := recordsOf[Container](in, in.tx, bucketContainers)
-	instances := recordsOf[Container](in, in.tx, bucketInstances)
-	all := slices.Concat(containers, instances)
+	containers, all := allOf(in, in.tx.EachContainer), allOf(in, in.tx.EachInstance)
 	indexed(in, bucketTitles, containers, func(c Container) []byte { return key(c.Project, c.Title) })
-	indexed(in, bucketInstancesOf, instances, func(c Container) []byte { return key(c.Of, c.ID) })
-	indexed(in, bucketPlaced, all, func(c Container) []byte { return keyIf(c.Node != "", c.Node, c.ID) })
-	indexed(in, bucketPending, all, func(c Container) []byte { return keyIf(c.Pending() && !c.Defines(), c.ID) })
-	for _, c := range instances {
+	indexed(in, bucketPools, all, func(c Instance) []byte { return keyIf(c.InPool(), c.Container, c.ID) })
+	indexed(in, bucketPlaced, all, func(c Instance) []byte { return keyIf(c.Node != "", c.Node, c.ID) })
+	indexed(in, bucketPending, all, func(c Instance) []byte { return keyIf(c.Pending(), c.ID) })
+	for _, c := range recordsOf[FlatContainer](in, in.tx, bucketFlatInstances) {
 		require.Empty(in, c.Secrets, "key rotation would miss the secrets of an instance")
 	}
+	if in.tx.FeatureLevel() >= Revisions {
+		in.separateRecords(containers, all)
+	}
 	for _, s := range recordsOf[seat](in, in.tx, bucketSeats) {
-		in.exists(bucketInstances, s.Instance, "a seat")
+		in.exists(in.tx.layout().instances(), s.Instance, "a seat")
 	}
 	usage, used := make(map[string]Usage), make(map[string]Used)
 	for _, c := range all {
@@ -153,6 +154,25 @@ func (in invariants) containers() {
 	}
 	totals(in, bucketUsage, usage)
 	totals(in, bucketUsed, used)
+}
+
+func (in invariants) separateRecords(containers []Container, instances []Instance) {
+	require.Zero(in, in.tx.count(bucketFlatContainers, nil, 1)+in.tx.count(bucketFlatInstances, nil, 1))
+	indexed(in, bucketInstances, instances, func(c Instance) []byte { return key(c.ID) })
+	for _, c := range containers {
+		require.Equal(in, in.tx.lastRevision(c.ID), c.Revision, "the newest revision is the current one")
+		require.Equal(in, c.Mode() == "", c.Primary != nil)
+		if c.Primary != nil {
+			require.Equal(in, c.Revision, c.Primary.Revision)
+			require.True(in, slices.Equal(c.Volumes, c.Primary.Volumes))
+		}
+	}
+	for _, r := range recordsOf[Revision](in, in.tx, bucketRevisions) {
+		require.True(in, r.Resolved == UsedImage{} || r.Resolved.resolves(&r.Spec), "%+v", r)
+	}
+	for _, v := range recordsOf[Volume](in, in.tx, bucketVolumes) {
+		require.NotZero(in, v.Epoch)
+	}
 }
 
 func (in invariants) files() {
@@ -179,8 +199,8 @@ func (in invariants) files() {
 func (in invariants) noOrphans() {
 	for parent, children := range map[string][][]byte{
 		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames},
-		"containers": {bucketInstancesOf, bucketDefinitions, bucketLinks, bucketSeats, bucketQueue, bucketFavourites,
-			bucketPictures, bucketAccesses},
+		string(in.tx.layout().containers()): {bucketPools, bucketRevisions, bucketLinks, bucketSeats, bucketQueue,
+			bucketFavourites, bucketPictures, bucketAccesses},
 		"log_meta": {bucketLogs},
 	} {
 		for _, bucket := range children {
@@ -191,8 +211,8 @@ func (in invariants) noOrphans() {
 		}
 	}
 	for id := range in.tx.all(bucketLogMeta, nil) {
-		if in.tx.raw(bucketInstances, id) == nil {
-			in.exists(bucketContainers, string(id), "a log")
+		if in.tx.raw(in.tx.layout().instances(), id) == nil {
+			in.exists(in.tx.layout().containers(), string(id), "a log")
 		}
 	}
 }

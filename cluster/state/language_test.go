@@ -31,6 +31,6 @@ func TestLevelOf_WhatVersion090Lacks(t *testing.T) {
 	c := container("c1")
 	c.Bar = true
 	f.must(&state.ContainerCreated{Container: c})
-	c, _ = f.container("c1")
-	require.True(t, c.Bar)
+	stored, _ := f.container("c1")
+	require.True(t, stored.Bar)
 }

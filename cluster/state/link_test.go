@@ -90,7 +90,7 @@ func TestLinkOpened(t *testing.T) {
 	v := f.must(opened("eve", time.Hour)).(state.LinkVisit)
 	require.Equal(t, t0.Add(24*time.Hour), v.ExpiresAt, "nobody stays for longer than the link is valid")
 	require.NoError(t, f.store.View(func(tx *state.Tx) error {
-		name, err := tx.VisitorOf(&state.Container{Of: "c1", Visitor: v.User()})
+		name, err := tx.VisitorOf(&state.Instance{Container: "c1", Visitor: v.User()})
 		require.Equal(t, "link:for l1", name.Name)
 		return err
 	}))
@@ -132,7 +132,7 @@ func TestLinkVisitors_HaveNamesOfTheirOwn(t *testing.T) {
 	f := newLinkFixture(t)
 	name := func(v state.LinkVisit) (name string) {
 		require.NoError(t, f.store.View(func(tx *state.Tx) error {
-			u, err := tx.VisitorOf(&state.Container{Of: "c1", Visitor: v.User()})
+			u, err := tx.VisitorOf(&state.Instance{Container: "c1", Visitor: v.User()})
 			name = u.Name
 			return err
 		}))
@@ -194,7 +194,7 @@ func TestLinkRevoked_FreesSeats(t *testing.T) {
 	f.must(&state.InstanceWanted{Container: "c1", ID: "i1", User: v.User(), UserName: "link:for l1", Time: t0})
 	f.refused(fault.Conflict, wanted("u1"))
 	f.must(&state.LinkRevoked{Container: "c1", ID: "l1", User: "ana", At: t0})
-	require.Equal(t, "i1", f.must(wanted("u1")).(state.Container).ID, "others have seats there, so it goes on")
+	require.Equal(t, "i1", f.must(wanted("u1")).(state.Instance).ID, "others have seats there, so it goes on")
 }
 
 func TestLinks_GoWithTheirContainer(t *testing.T) {

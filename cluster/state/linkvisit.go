@@ -166,14 +166,14 @@ func isLinkVisitor(id string) bool { return strings.HasPrefix(id, linkVisitor) }
 
 // VisitorOf is for whom an own instance of a container is: a user, or somebody who has come by a link and has an id and
 // a name only. It is the zero User for neither.
-func (tx *Tx) VisitorOf(c *Container) (User, error) {
+func (tx *Tx) VisitorOf(c *Instance) (User, error) {
 	if !isLinkVisitor(c.Visitor) {
 		u, _, err := tx.User(c.Visitor)
 		return u, err
 	}
 	id, number, _ := strings.Cut(strings.TrimPrefix(c.Visitor, linkVisitor), ".")
 	place, _ := strconv.Atoi(number) // as User has written it
-	l, ok, err := tx.LinkOf(c.Of, id)
+	l, ok, err := tx.LinkOf(c.Container, id)
 	if !ok {
 		l.Label = "revoked" // until its instance is removed
 	}

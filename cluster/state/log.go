@@ -198,7 +198,7 @@ type LogOutcome struct {
 }
 
 func (c *LogAppended) apply(tx *Tx) (any, error) {
-	cont, ok, err := tx.Instance(c.Container)
+	cont, ok, err := tx.layout().addressed(c.Container)
 	if err != nil || !ok || cont.Node != c.Node {
 		return nil, orNotFound(err, "There is no such container on this node.")
 	}
@@ -238,12 +238,17 @@ func (m *LogMeta) setCursor(dockerID string, at Cursor) {
 	}
 }
 
-// log adds lines of Kiosc's own.
+// log adds lines to the container's log, which is also that of its primary instance.
 func (c *Container) log(tx *Tx, entries ...LogEntry) error {
+	return (&Instance{ID: c.ID, Container: c.ID}).log(tx, entries...)
+}
+
+// log adds lines of Kiosc's own.
+func (in *Instance) log(tx *Tx, entries ...LogEntry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	meta, err := tx.LogMeta(c.ID)
+	meta, err := tx.LogMeta(in.ID)
 	if err != nil {
 		return err
 	}
@@ -251,7 +256,7 @@ func (c *Container) log(tx *Tx, entries ...LogEntry) error {
 	if err != nil {
 		return err
 	}
-	return c.addLog(tx, &meta, chunk, time.Time{}, 0)
+	return in.addLog(tx, &meta, chunk, time.Time{}, 0)
 }
 
 // addLog adds lines to the log of a container. Those of an instance are written twice: to its own log, and to that of
@@ -259,20 +264,20 @@ func (c *Container) log(tx *Tx, entries ...LogEntry) error {
 // would take a thousand places to go on from, and as many readings for each page; this way reading, searching and
 // following know one log only. It costs no more room than any log may take, since the same limits hold for it, and what
 // an instance wrote before it ended can still be read.
-func (c *Container) addLog(tx *Tx, meta *LogMeta, chunk LogChunk, last time.Time, leftOut uint64) error {
-	if err := tx.appendChunk(c.ID, meta, chunk, last, leftOut); err != nil || c.Of == "" {
+func (in *Instance) addLog(tx *Tx, meta *LogMeta, chunk LogChunk, last time.Time, leftOut uint64) error {
+	if err := tx.appendChunk(in.ID, meta, chunk, last, leftOut); err != nil || !in.InPool() {
 		return err
 	}
-	whole, err := tx.LogMeta(c.Of)
+	whole, err := tx.LogMeta(in.Container)
 	if err != nil {
 		return err
 	}
-	visitor, err := tx.VisitorOf(c)
+	visitor, err := tx.VisitorOf(in)
 	if err != nil {
 		return err
 	}
-	chunk.Instance, chunk.Visitor = c.ID, visitor.Name
-	return tx.appendChunk(c.Of, &whole, chunk, last, leftOut)
+	chunk.Instance, chunk.Visitor = in.ID, visitor.Name
+	return tx.appendChunk(in.Container, &whole, chunk, last, leftOut)
 }
 
 // appendChunk adds to one log. last is the time of the newest line that a Docker container wrote, zero for none.

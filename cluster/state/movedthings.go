@@ -219,8 +219,8 @@ func (r *movingIn) template(in *Template) error {
 	return err
 }
 
-func (r *movingIn) container(in *Container) error {
-	tx, c := r.tx, *in
+func (r *movingIn) container(in *FlatContainer) error {
+	tx, c := r.tx, in.container()
 	_, known, err := tx.Container(c.ID)
 	if err := here(known, err); err != nil {
 		return err
@@ -238,8 +238,10 @@ func (r *movingIn) container(in *Container) error {
 	if err := tx.checkSecrets(c.Secrets); err != nil {
 		return err
 	}
-	c.State, c.Generation = Initial, 0
-	return errors.Join(tx.putRaw(bucketTitles, key(c.Project, c.Title), []byte(c.ID)), c.save(tx))
+	if tx.FeatureLevel() >= Revisions {
+		err = c.addRevision(tx, c.firstRevision())
+	}
+	return errors.Join(err, c.insert(tx))
 }
 
 func (r *movingIn) folder(in *Folder) error {

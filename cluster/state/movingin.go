@@ -45,7 +45,7 @@ type MovedIn struct {
 	Sites      []MovedSite      `cbor:",omitempty"`
 	Invites    []Invite         `cbor:",omitempty"`
 	Templates  []Template       `cbor:",omitempty"`
-	Containers []Container      `cbor:",omitempty"`
+	Containers []FlatContainer  `cbor:",omitempty"`
 	Folders    []Folder         `cbor:",omitempty"`
 	Files      []FileAdded      `cbor:",omitempty"`
 	Tokens     []Token          `cbor:",omitempty"`
@@ -117,7 +117,7 @@ func (c *MovedIn) apply(tx *Tx) (any, error) {
 	bring(r, kindSite, c.Sites, func(s *MovedSite) string { return s.ID }, r.site)
 	bring(r, kindInvite, c.Invites, func(i *Invite) string { return i.ID }, r.invite)
 	bring(r, kindTemplate, c.Templates, func(t *Template) string { return t.ID }, r.template)
-	bring(r, kindContainer, c.Containers, func(c *Container) string { return c.ID }, r.container)
+	bring(r, kindContainer, c.Containers, func(c *FlatContainer) string { return c.ID }, r.container)
 	bring(r, kindFolder, c.Folders, func(d *Folder) string { return d.ID }, r.folder)
 	bring(r, kindFile, c.Files, func(f *FileAdded) string { return f.File.ID }, r.file)
 	bring(r, kindToken, c.Tokens, func(t *Token) string { return t.ID }, r.token)

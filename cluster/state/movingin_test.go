@@ -83,7 +83,7 @@ func household() *state.MovedIn {
 		Invites: []state.Invite{{ID: "i1", Hash: hash('i', 1), Project: "k1", Role: state.Guest, Email: "x@example.org",
 			ExpiresAt: t0.Add(1)}},
 		Templates:  []state.Template{{ID: "t1", Spec: c.Spec}, {ID: "t2", Spec: c.Spec}},
-		Containers: []state.Container{c},
+		Containers: []state.FlatContainer{c},
 		Folders:    []state.Folder{{ID: "d1", Project: "p1", Name: "data", Owner: "u1"}},
 		Files: []state.FileAdded{{File: state.File{ID: "f1", Project: "p1", Folder: "d1", Name: "empty", Owner: "u1",
 			ContentType: "text/plain"}, Content: state.UploadedContent{Upload: "none", Hash: sum(nil)}}},
@@ -190,8 +190,8 @@ func TestWhatCantMoveIn(t *testing.T) {
 		"for categories only": {Roles: []state.RoleAssignment{{ID: "x", Project: "p1", User: "a", Role: state.Finder}}},
 		"given the role":      {Roles: []state.RoleAssignment{{ID: "x", Project: "p1", User: "a", Role: state.Owner}}},
 		"no such folder": {Folders: []state.Folder{{ID: "x", Project: "p1", Name: "x", Parent: "x"}},
-			Containers: []state.Container{{ID: "c0"}}},
-		"project is not": {Containers: []state.Container{{ID: "x", Project: "k1"}}},
+			Containers: []state.FlatContainer{{ID: "c0"}}},
+		"project is not": {Containers: []state.FlatContainer{{ID: "x", Project: "k1"}}},
 	} {
 		before := f.told()
 		result := f.must(moved(c)).(state.MovedInResult)

@@ -370,7 +370,7 @@ func (c *NodeRemoved) release(tx *Tx, n Node) error {
 		return fault.New(fault.Conflict, "The node "+n.Name+" has running containers. Drain it first with: kiosc "+
 			"node drain "+n.Name+", or remove it with --force")
 	}
-	mine, err := tx.ContainersOn(n.ID)
+	mine, err := tx.InstancesOn(n.ID)
 	if err != nil {
 		return err
 	}

@@ -45,13 +45,13 @@ func TestInstancesHaveTheValuesThatWereChosen(t *testing.T) {
 		return w
 	}
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.Parameters = map[string]string{"k": "text"} })
+	f.visited(func(c *state.FlatContainer) { c.Parameters = map[string]string{"k": "text"} })
 	f.must(with("u1", "1"))
 	f.runs("i-u1")
 	f.must(with("u1", "1"))
 	f.must(wanted("u1"))
 	require.Empty(t, f.waiting(), "the visitor goes on with it")
-	again := f.must(with("u1", "2")).(state.Container)
+	again := f.must(with("u1", "2")).(state.Instance)
 	require.Equal(t, "i-u1", again.ID)
 	require.Equal(t, state.Restart, again.Action)
 	require.Equal(t, "2", again.Values["k"])
@@ -60,13 +60,13 @@ func TestInstancesHaveTheValuesThatWereChosen(t *testing.T) {
 	f.refused(fault.Conflict, unknown)
 
 	f = newFixture(t)
-	f.visited(func(c *state.Container) {
+	f.visited(func(c *state.FlatContainer) {
 		c.Instances, c.Seats, c.Parameters = spec.Seats, 5, map[string]string{"k": "text"}
 	})
-	first := f.must(with("u1", "1")).(state.Container)
-	require.Equal(t, first.ID, f.must(with("u2", "1")).(state.Container).ID)
-	second := f.must(with("u3", "2")).(state.Container)
+	first := f.must(with("u1", "1")).(state.Instance)
+	require.Equal(t, first.ID, f.must(with("u2", "1")).(state.Instance).ID)
+	second := f.must(with("u3", "2")).(state.Instance)
 	require.NotEqual(t, first.ID, second.ID)
-	require.Equal(t, second.ID, f.must(with("u1", "2")).(state.Container).ID, "the visitor moves over")
+	require.Equal(t, second.ID, f.must(with("u1", "2")).(state.Instance).ID, "the visitor moves over")
 	f.refused(fault.Conflict, with("u4", "3"))
 }

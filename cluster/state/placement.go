@@ -2,12 +2,11 @@ package state
 
 import (
 	"errors"
-	"slices"
 	"time"
 )
 
 var (
-	bucketPlaced = bucket("placed") // node id, container id → nothing
+	bucketPlaced = bucket("placed") // node id, instance id → nothing
 	bucketUsage  = bucket("usage")  // node id → Usage
 )
 
@@ -20,40 +19,21 @@ type Usage struct {
 	MemoryBytes int64
 }
 
-// startLike are the actions after which the container takes part of its node.
-var startLike = []Action{Start, Restart, Unpause, Pause, Move}
-
-// Active tells whether the container runs, or shall, so that what it has reserved is taken.
-func (c *Container) Active() bool {
-	if c.Pending() {
-		return slices.Contains(startLike, c.Action)
+// indexPlacement replaces old with in, in the totals and the index of their hosts.
+func indexPlacement(tx *Tx, old, in *Instance) error {
+	err := errors.Join(count(tx, old, -1), count(tx, in, +1))
+	if old.Node != "" && old.Node != in.Node {
+		err = errors.Join(err, tx.delete(bucketPlaced, key(old.Node, old.ID)))
 	}
-	return c.State == Running || c.State == Restarting || c.State == Paused
-}
-
-// index keeps the indices of placement in step with a container's record. old is nil for a new one, c for one that
-// goes.
-func index(tx *Tx, old, c *Container) error {
-	if err := count(tx, old, -1); err != nil {
-		return err
+	if in.Node != "" && old.Node != in.Node {
+		err = errors.Join(err, tx.putRaw(bucketPlaced, key(in.Node, in.ID), []byte{}))
 	}
-	if err := count(tx, c, +1); err != nil {
-		return err
-	}
-	if old != nil && old.Node != "" && (c == nil || c.Node != old.Node) {
-		if err := tx.delete(bucketPlaced, key(old.Node, old.ID)); err != nil {
-			return err
-		}
-	}
-	if c != nil && c.Node != "" && (old == nil || c.Node != old.Node) {
-		return tx.putRaw(bucketPlaced, key(c.Node, c.ID), []byte{})
-	}
-	return nil
+	return err
 }
 
 // count adds a container to its node's usage, or takes it away.
-func count(tx *Tx, c *Container, sign int) error {
-	if c == nil || c.Node == "" {
+func count(tx *Tx, c *Instance, sign int) error {
+	if c.Node == "" {
 		return nil
 	}
 	u, err := tx.Usage(c.Node)
@@ -78,21 +58,6 @@ func (tx *Tx) Usage(node string) (Usage, error) {
 	return u, err
 }
 
-// ContainersOn returns the containers that are placed on a node, in an order that stays the same.
-func (tx *Tx) ContainersOn(node string) (list []Container, err error) {
-	prefix := append([]byte(node), 0)
-	for k := range tx.all(bucketPlaced, prefix) {
-		cont, ok, err := tx.Instance(string(k[len(prefix):]))
-		if err != nil {
-			return nil, err
-		}
-		if ok {
-			list = append(list, cont)
-		}
-	}
-	return list, nil
-}
-
 // UsedNodes lists the nodes that containers are placed on, removed ones included, in an order that stays the same.
 func (tx *Tx) UsedNodes() (ids []string, err error) {
 	err = each(tx, bucketUsage, nil, func(k []byte, _ Usage) bool {
@@ -103,9 +68,9 @@ func (tx *Tx) UsedNodes() (ids []string, err error) {
 }
 
 // unplace takes the container from its node; what ran there is the node's to remove.
-func (c *Container) unplace() {
-	c.Node, c.DockerID, c.IP, c.HostPort = "", "", "", 0
-	c.ReportSeq = 0
+func (in *Instance) unplace() {
+	in.Node, in.DockerID, in.IP, in.HostPort = "", "", "", 0
+	in.ReportSeq = 0
 }
 
 // ContainerPlaced says which node has the container from here on. It is only valid for the container's current
@@ -118,21 +83,21 @@ type ContainerPlaced struct {
 }
 
 func (c *ContainerPlaced) apply(tx *Tx) (any, error) {
-	cont, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || cont.Generation != c.Generation || tx.FeatureLevel() >= 2 && !cont.Pending() {
+	in, ok, err := tx.Instance(c.Container)
+	if err != nil || !ok || in.Generation != c.Generation || tx.FeatureLevel() >= pendingPlacements && !in.Pending() {
 		return false, err
 	}
 	if _, known, err := tx.Node(c.Node); err != nil || !known {
 		return false, err
 	}
-	if allowed, err := tx.volumesAllow(&cont, c.Node); err != nil || !allowed {
+	if allowed, err := tx.volumesAllow(&in, c.Node); err != nil || !allowed {
 		return false, err
 	}
-	cont.unplace()
-	cont.Node = c.Node
-	cont.Placement++
+	in.unplace()
+	in.Node = c.Node
+	in.Placement++
 	tx.touch(TopicPending)
-	return true, cont.save(tx)
+	return true, in.save(tx)
 }
 
 // ContainerLost says that the node of a container is down for the leader. One that runs, or shall, goes to the node To
@@ -146,8 +111,8 @@ type ContainerLost struct {
 }
 
 func (c *ContainerLost) apply(tx *Tx) (any, error) {
-	cont, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || cont.Generation != c.Generation || cont.Node != c.From {
+	in, ok, err := tx.Instance(c.Container)
+	if err != nil || !ok || in.Generation != c.Generation || in.Node != c.From {
 		return nil, err
 	}
 	from, known, err := tx.Node(c.From)
@@ -159,47 +124,39 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 	}
 	lost := "The Docker host " + from.Name + " is down. Lines of the log that it had not sent are lost."
 	switch {
-	case cont.Pending() && cont.Action == Delete:
-		return nil, errors.Join(cont.remove(tx), cont.reconcileContainer(tx, c.At))
-	case cont.Pending() && cont.Action == Stop:
-		cont.State, cont.StatusAt = Exited, c.At
-		cont.DoneGeneration = cont.Generation
-		cont.unplace()
-		if err := tx.delete(bucketPending, []byte(cont.ID)); err != nil {
-			return nil, err
-		}
-		tx.touch(TopicPending)
-	case c.To != "" && cont.Active():
+	case in.Pending() && in.Action == Delete:
+		return nil, errors.Join(in.remove(tx), tx.reconcile(in.Container, c.At))
+	case in.Pending() && in.Action == Stop:
+		in.State, in.StatusAt = Exited, c.At
+		in.DoneGeneration = in.Generation
+		in.unplace()
+	case c.To != "" && in.Active():
 		to, known, err := tx.Node(c.To)
 		if err != nil || !known {
 			return nil, err
 		}
-		if allowed, err := tx.volumesAllow(&cont, c.To); err != nil || !allowed {
+		if allowed, err := tx.volumesAllow(&in, c.To); err != nil || !allowed {
 			return nil, err
 		}
 		lost += " The container is started on " + to.Name + "."
-		cont.unplace()
-		cont.Node = c.To
-		cont.Placement++
-		if err := cont.again(tx, c.At); err != nil {
-			return nil, err
-		}
+		in.unplace()
+		in.Node = c.To
+		in.Placement++
+		in.again(c.At)
 	default:
 		return nil, nil
 	}
-	err = cont.log(tx, LogEntry{Time: c.At, Level: Severe, Process: ProcessTask, Text: lost})
+	err = in.log(tx, LogEntry{Time: c.At, Level: Severe, Process: ProcessTask, Text: lost})
 	if err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.At))
+	return nil, errors.Join(in.save(tx), tx.reconcile(in.Container, c.At))
 }
 
-// again makes a start the container's next goal, by no user's wish.
-func (c *Container) again(tx *Tx, at time.Time) error {
-	c.goal(Start, "", at)
-	c.State, c.StatusAt = Initial, at
-	tx.touch(TopicPending)
-	return tx.putRaw(bucketPending, []byte(c.ID), []byte{})
+// again starts the instance automatically.
+func (in *Instance) again(at time.Time) {
+	in.goal(Start, "", at)
+	in.State, in.StatusAt = Initial, at
 }
 
 // ContainerMoveRequested asks the container's node, which drains, to give it up. Once the Docker container is removed
@@ -211,23 +168,19 @@ type ContainerMoveRequested struct {
 }
 
 func (c *ContainerMoveRequested) apply(tx *Tx) (any, error) {
-	cont, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || cont.Generation != c.Generation || cont.Node == "" || !cont.Active() {
+	in, ok, err := tx.Instance(c.Container)
+	if err != nil || !ok || in.Generation != c.Generation || in.Node == "" || !in.Active() {
 		return nil, err
 	}
-	node, _, err := tx.Node(cont.Node)
+	node, _, err := tx.Node(in.Node)
 	if err != nil {
 		return nil, err
 	}
-	cont.goal(Move, "", c.At)
-	err = cont.log(tx, LogEntry{Time: c.At, Process: ProcessTask,
+	in.goal(Move, "", c.At)
+	err = in.log(tx, LogEntry{Time: c.At, Process: ProcessTask,
 		Text: "The Docker host " + node.Name + " is being drained. The container moves to another one."})
 	if err != nil {
 		return nil, err
 	}
-	if err := tx.putRaw(bucketPending, []byte(cont.ID), []byte{}); err != nil {
-		return nil, err
-	}
-	tx.touch(TopicPending)
-	return nil, cont.save(tx)
+	return nil, in.save(tx)
 }

@@ -19,7 +19,7 @@ func (f *fixture) node(id, name string) {
 }
 
 // placed makes a container that runs on n1.
-func (f *fixture) placed(id string, change func(*state.Container)) {
+func (f *fixture) placed(id string, change func(*state.FlatContainer)) {
 	f.Helper()
 	c := container(id)
 	if change != nil {
@@ -64,7 +64,7 @@ func (f *fixture) lastLine(id string) (text string) {
 func TestUsageFollowsTheContainers(t *testing.T) {
 	f := newFixture(t)
 	f.node("n2", "host2")
-	reserve := func(c *state.Container) { c.ReservedMilliCPUs, c.ReservedMemory = 1500, 1<<30 }
+	reserve := func(c *state.FlatContainer) { c.ReservedMilliCPUs, c.ReservedMemory = 1500, 1<<30 }
 	f.placed("c1", reserve)
 	f.placed("c2", reserve)
 	require.Equal(t, state.Usage{Placed: 2, Active: 2, MilliCPUs: 3000, MemoryBytes: 2 << 30}, f.usage("n1"))
@@ -105,16 +105,16 @@ func TestALostContainerGoesToAnotherHost(t *testing.T) {
 	f.must(&state.ContainerLost{Container: "c1", Generation: 1, From: "n9", To: "n2", At: t0})
 	f.must(&state.ContainerLost{Container: "c1", Generation: 1, From: "n1", To: "n9", At: t0})
 	c, _ := f.container("c1")
-	require.Equal(t, "n1", c.Node, "decisions that were overtaken change nothing")
+	require.Equal(t, "n1", c.Primary.Node, "decisions that were overtaken change nothing")
 
 	f.must(&state.ContainerLost{Container: "c1", Generation: 1, From: "n1", To: "n2", At: t0})
 	c, _ = f.container("c1")
-	require.Equal(t, "n2", c.Node)
-	require.EqualValues(t, 2, c.Placement)
+	require.Equal(t, "n2", c.Primary.Node)
+	require.EqualValues(t, 2, c.Primary.Placement)
 	require.EqualValues(t, 2, c.Generation)
 	require.True(t, c.Pending())
 	require.Equal(t, "starting", c.Shown())
-	require.Empty(t, c.DockerID)
+	require.Empty(t, c.Primary.DockerID)
 	require.Contains(t, f.lastLine("c1"), "The Docker host host1 is down.")
 	f.must(&state.ContainerReported{Container: "c1", Node: "n1", State: state.Exited, DockerID: "d1", Time: t0})
 	f.must(&state.ContainerReported{
@@ -174,7 +174,7 @@ func TestAMoveEndsOnAnotherHost(t *testing.T) {
 		Time:       t0,
 	})
 	c, _ = f.container("c1")
-	require.Empty(t, c.Node)
+	require.Empty(t, c.Primary.Node)
 	require.Equal(t, state.Start, c.Action)
 	require.EqualValues(t, 3, c.Generation)
 	require.True(t, c.Pending())
@@ -198,7 +198,7 @@ func TestAnInterruptedContainerStartsAgain(t *testing.T) {
 	c, _ := f.container("c1")
 	require.True(t, c.Pending())
 	require.Equal(t, state.Start, c.Action)
-	require.Equal(t, "n1", c.Node)
+	require.Equal(t, "n1", c.Primary.Node)
 
 	// One that a user has stopped does not, nor one that had ended by itself long before.
 	f.placed("c2", nil)
@@ -286,7 +286,7 @@ func TestARemovedNodeDoesNotComeBack(t *testing.T) {
 	f.refused(fault.Conflict, &state.NodeRemoved{Node: "n1", At: t0})
 	f.must(&state.NodeRemoved{Node: "n1", Force: true, At: t0})
 	c, _ := f.container("c1")
-	require.Equal(t, "n1", c.Node, "what runs stays its own until the leader has another host")
+	require.Equal(t, "n1", c.Primary.Node, "what runs stays its own until the leader has another host")
 	f.refused(fault.Forbidden, &state.NodeRegistered{Node: state.Node{ID: "n1", Name: "host1", Role: state.AgentNode}})
 	require.NoError(t, f.store.View(func(tx *state.Tx) error {
 		require.True(t, tx.Revoked("n1"))
@@ -297,7 +297,7 @@ func TestARemovedNodeDoesNotComeBack(t *testing.T) {
 	f.node("n2", "host1") // the name is free again
 	f.must(&state.ContainerLost{Container: "c1", Generation: 1, From: "n1", To: "n2", At: t0})
 	c, _ = f.container("c1")
-	require.Equal(t, "n2", c.Node)
+	require.Equal(t, "n2", c.Primary.Node)
 }
 
 func TestARestoredClusterHasOneManager(t *testing.T) {
@@ -347,12 +347,12 @@ func TestConstraints(t *testing.T) {
 
 func TestResourcesAreChecked(t *testing.T) {
 	f := newFixture(t)
-	for field, change := range map[string]func(*state.Container){
-		"constraints":        func(c *state.Container) { c.Constraints = []string{"gpu"} },
-		"cpu_limit":          func(c *state.Container) { c.LimitMilliCPUs = -1 },
-		"cpu_reservation":    func(c *state.Container) { c.ReservedMilliCPUs, c.LimitMilliCPUs = 2000, 1000 },
-		"memory_limit":       func(c *state.Container) { c.LimitMemory = 1 << 20 },
-		"memory_reservation": func(c *state.Container) { c.ReservedMemory, c.LimitMemory = 2<<30, 1<<30 },
+	for field, change := range map[string]func(*state.FlatContainer){
+		"constraints":        func(c *state.FlatContainer) { c.Constraints = []string{"gpu"} },
+		"cpu_limit":          func(c *state.FlatContainer) { c.LimitMilliCPUs = -1 },
+		"cpu_reservation":    func(c *state.FlatContainer) { c.ReservedMilliCPUs, c.LimitMilliCPUs = 2000, 1000 },
+		"memory_limit":       func(c *state.FlatContainer) { c.LimitMemory = 1 << 20 },
+		"memory_reservation": func(c *state.FlatContainer) { c.ReservedMemory, c.LimitMemory = 2<<30, 1<<30 },
 	} {
 		c := container("bad")
 		change(&c)
@@ -374,6 +374,6 @@ func TestContainerPlaced_AfterTheActionIsDone(t *testing.T) {
 	f.start("c1", "d1")
 	f.must(&state.ContainerPlaced{Container: "c1", Generation: 1, Node: "n2"})
 	c, _ := f.container("c1")
-	require.Equal(t, []string{"n1", "d1"}, []string{c.Node, c.DockerID},
+	require.Equal(t, []string{"n1", "d1"}, []string{c.Primary.Node, c.Primary.DockerID},
 		"else it counts as running, and nowhere does it")
 }

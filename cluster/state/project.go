@@ -333,28 +333,13 @@ func (c *ProjectDeleted) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	for _, cont := range containers {
-		if err := cont.discard(tx, c.User, c.At); err != nil {
+		w := cont.Workload()
+		t, _ := w.target()
+		if err := t.discard(tx, c.User, c.At); err != nil {
 			return nil, err
 		}
 	}
 	return p, tx.removeIfEmptied(p.ID)
-}
-
-// discard removes a container, by its host where one has it.
-func (c *Container) discard(tx *Tx, user string, at time.Time) error {
-	if c.Node == "" && !c.Defines() {
-		return c.remove(tx)
-	}
-	if c.Action == Delete && c.Pending() {
-		return nil
-	}
-	c.goal(Delete, user, at)
-	if c.Defines() {
-		return errors.Join(c.endInstances(tx, user, at), c.removeIfUnused(tx, at))
-	}
-	tx.touch(TopicPending)
-	line := LogEntry{Time: at, Level: Info, User: user, Process: ProcessAction, Text: "Delete"}
-	return errors.Join(tx.putRaw(bucketPending, []byte(c.ID), []byte{}), c.log(tx, line), c.save(tx))
 }
 
 // removeIfEmptied removes a project that is being deleted once it has no container any more.

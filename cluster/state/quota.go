@@ -89,23 +89,20 @@ func (tx *Tx) SiteQuota() (Quota, Used, error) { return tx.QuotaOf(quotaSite) }
 func (tx *Tx) removeQuota(project string) error { return tx.delete(bucketQuotas, []byte(project)) }
 
 // counts tells whether the container counts as running: from the wish to start it until it is stopped.
-func (c *Container) counts() bool {
-	if c.Defines() {
-		return false // its instances do
+func (in *Instance) counts() bool {
+	if in.Pending() && (in.Action == Stop || in.Action == Delete) {
+		return in.State == Running || in.State == Restarting || in.State == Paused || in.State == Pulling ||
+			in.State == Created
 	}
-	if c.Pending() && (c.Action == Stop || c.Action == Delete) {
-		return c.State == Running || c.State == Restarting || c.State == Paused || c.State == Pulling ||
-			c.State == Created
-	}
-	return c.Active()
+	return in.Active()
 }
 
 // used is what the container takes of quotas.
-func (c *Container) used() (u Used) {
-	if c == nil || !c.counts() {
+func (in *Instance) used() (u Used) {
+	if !in.counts() {
 		return u
 	}
-	return Used{1, orOther(c.LimitMilliCPUs, c.ReservedMilliCPUs), orOther(c.LimitMemory, c.ReservedMemory)}
+	return Used{1, orOther(in.LimitMilliCPUs, in.ReservedMilliCPUs), orOther(in.LimitMemory, in.ReservedMemory)}
 }
 
 func orOther(n, other int64) int64 {
@@ -119,17 +116,11 @@ func (u Used) plus(sign int64, v Used) Used {
 	return Used{u.Running + sign*v.Running, u.MilliCPUs + sign*v.MilliCPUs, u.MemoryBytes + sign*v.MemoryBytes}
 }
 
-// countUse keeps what is used in step with a container's record. old is nil for a new one, c for one that goes.
-func countUse(tx *Tx, old, c *Container) error {
-	change := c.used().plus(-1, old.used())
+// countUse updates the totals for a change in an instance's share of quotas.
+func countUse(tx *Tx, project string, before, after Used) error {
+	change := after.plus(-1, before)
 	if change == (Used{}) {
 		return nil
-	}
-	project := ""
-	if c != nil {
-		project = c.Project
-	} else {
-		project = old.Project
 	}
 	for _, key := range []string{project, quotaSite} {
 		u, _, err := get[Used](tx, bucketUsed, []byte(key))
@@ -150,17 +141,17 @@ func countUse(tx *Tx, old, c *Container) error {
 
 // checkQuota refuses a change of a container by which more of a quota would be used than there is. It must be asked
 // before anything is written. Whatever leaves the use as it is, or makes it less, is allowed also beyond a quota.
-func (tx *Tx) checkQuota(old, c *Container) error {
-	more := c.used().plus(-1, old.used())
+func (tx *Tx) checkQuota(project string, before, after Used) error {
+	more := after.plus(-1, before)
 	if more.Running <= 0 && more.MilliCPUs <= 0 && more.MemoryBytes <= 0 {
 		return nil
 	}
-	for _, of := range []struct{ key, whose string }{{c.Project, "this project"}, {quotaSite, "this site"}} {
+	for _, of := range []struct{ key, whose string }{{project, "this project"}, {quotaSite, "this site"}} {
 		q, used, err := tx.QuotaOf(of.key)
 		if err != nil {
 			return err
 		}
-		if err := q.check(used, more, c.used(), of.whose); err != nil {
+		if err := q.check(used, more, after, of.whose); err != nil {
 			return err
 		}
 	}

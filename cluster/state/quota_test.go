@@ -28,7 +28,7 @@ func (f *fixture) used(project string) (used state.Used) {
 	return used
 }
 
-func (f *fixture) made(id string, change func(*state.Container)) {
+func (f *fixture) made(id string, change func(*state.FlatContainer)) {
 	f.Helper()
 	c := container(id)
 	if change != nil {
@@ -46,14 +46,14 @@ func (f *fixture) act(id string, a state.Action) state.Result {
 func (f *fixture) done(id string, s state.State) {
 	f.Helper()
 	c, _ := f.container(id)
-	if c.Node == "" {
+	if c.Primary.Node == "" {
 		f.must(&state.ContainerPlaced{Container: id, Generation: c.Generation, Node: "n1"})
 	}
 	f.must(&state.ContainerReported{
 		Container:  id,
 		Node:       "n1",
 		Generation: c.Generation,
-		Seq:        c.ReportSeq + 1,
+		Seq:        c.Primary.ReportSeq + 1,
 		Done:       true,
 		State:      s,
 		DockerID:   "d-" + id,
@@ -103,16 +103,16 @@ func TestAQuotaOfCPUsAndMemory(t *testing.T) {
 	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{MilliCPUs: count(2000), MemoryBytes: count(3 << 30)}})
 	f.made("none", nil)
 	require.ErrorContains(t, f.act("none", state.Start).Err, "Give the container a CPU limit or reservation")
-	f.made("cpu", func(c *state.Container) { c.LimitMilliCPUs = 500 })
+	f.made("cpu", func(c *state.FlatContainer) { c.LimitMilliCPUs = 500 })
 	require.ErrorContains(t, f.act("cpu", state.Start).Err, "Give the container a memory limit or reservation")
-	f.made("limited", func(c *state.Container) {
+	f.made("limited", func(c *state.FlatContainer) {
 		c.ReservedMilliCPUs, c.LimitMilliCPUs, c.ReservedMemory, c.LimitMemory = 100, 1500, 1<<20, 1<<30
 	})
-	f.made("reserved", func(c *state.Container) { c.ReservedMilliCPUs, c.ReservedMemory = 500, 1<<30 })
+	f.made("reserved", func(c *state.FlatContainer) { c.ReservedMilliCPUs, c.ReservedMemory = 500, 1<<30 })
 	require.NoError(t, f.act("limited", state.Start).Err)
 	require.NoError(t, f.act("reserved", state.Start).Err)
 	require.Equal(t, state.Used{Running: 2, MilliCPUs: 2000, MemoryBytes: 2 << 30}, f.used("p1"))
-	f.made("more", func(c *state.Container) { c.LimitMilliCPUs, c.LimitMemory = 10, 1536<<20 })
+	f.made("more", func(c *state.FlatContainer) { c.LimitMilliCPUs, c.LimitMemory = 10, 1536<<20 })
 	require.ErrorContains(t, f.act("more", state.Start).Err, "no room for 0.01 CPUs: 2 of 2 are used")
 	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{MemoryBytes: count(3 << 30)}})
 	require.ErrorContains(t, f.act("more", state.Start).Err, "no room for 1.5 GiB of memory: 2 GiB of 3 GiB are used")
@@ -125,7 +125,7 @@ func TestTheSiteHasAQuotaToo(t *testing.T) {
 	f.must(&state.ProjectCreated{Project: state.Project{ID: "p2", Title: "Rats", Type: state.TypeProject}, Owner: "u1"})
 	f.must(&state.QuotaSet{Quota: state.Quota{Running: count(1)}})
 	f.made("c1", nil)
-	f.made("c2", func(c *state.Container) { c.Project = "p2" })
+	f.made("c2", func(c *state.FlatContainer) { c.Project = "p2" })
 	require.NoError(t, f.act("c1", state.Start).Err)
 	require.ErrorContains(t, f.act("c2", state.Start).Err, "The quota of this site is used up")
 	// Less than what runs ends nothing and hinders no action but more of it.

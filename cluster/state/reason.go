@@ -44,8 +44,8 @@ func lastError(lines []LogEntry) (text string) {
 }
 
 // explain keeps why a container isn't what it should be. Managers from before feature level 3 know no reasons.
-func (c *Container) explain(tx *Tx, reason string) {
-	if tx.FeatureLevel() >= 3 {
-		c.Reason = reason
+func (in *Instance) explain(tx *Tx, reason string) {
+	if tx.FeatureLevel() >= failureDetails {
+		in.Reason = reason
 	}
 }

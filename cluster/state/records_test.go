@@ -24,10 +24,11 @@ var recordTypes = map[string]any{
 	"busy":                  time.Time{},
 	"children":              nil,
 	"concerns":              Concern{},
-	"containers":            Container{},
+	"container_records":     Container{},
+	"containers":            FlatContainer{},
 	"data_given":            nil,
 	"data_mounts":           DataMount{},
-	"definitions":           Definition{},
+	"definitions":           Revision{},
 	"directory_decisions":   nil,
 	"directory_ids":         nil,
 	"dismissed":             nil,
@@ -44,7 +45,8 @@ var recordTypes = map[string]any{
 	"former_names":          nil,
 	"group_roles":           Role(""),
 	"group_roles_of":        nil,
-	"instances":             Container{},
+	"instance_records":      Instance{},
+	"instances":             FlatContainer{},
 	"invite_hashes":         nil,
 	"invites":               Invite{},
 	"join_tokens":           nil,
@@ -112,7 +114,7 @@ var recordTypes = map[string]any{
 	"user_names":            nil,
 	"users":                 User{},
 	"volume_deletions":      VolumeDeletion{},
-	"volumes":               volumeHome{},
+	"volumes":               Volume{},
 	"volumes_awaited":       nil,
 }
 
@@ -198,4 +200,13 @@ func (r replica) checksum() (sum uint32) {
 func (r replica) dump() (lines []string) {
 	r.view(func(tx *Tx) { lines = tx.Dump() })
 	return lines
+}
+
+// allOf collects the values of a method such as Tx.EachContainer.
+func allOf[T any](t testing.TB, each func(func(T) bool) error) (list []T) {
+	require.NoError(t, each(func(v T) bool {
+		list = append(list, v)
+		return true
+	}))
+	return list
 }

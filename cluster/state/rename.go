@@ -77,7 +77,7 @@ func (tx *Tx) rename(u *User, name string, retired bool) error {
 
 // renameVisitor moves the user's seats and times of last access to a new name.
 func (tx *Tx) renameVisitor(u *User, name string) (err error) {
-	for id := range tx.all(bucketContainers, nil) {
+	for id := range tx.all(tx.layout().containers(), nil) {
 		container := string(id)
 		if last := tx.raw(bucketAccesses, key(container, u.Name)); last != nil {
 			err = errors.Join(err, tx.putRaw(bucketAccesses, key(container, name), slices.Clone(last)),

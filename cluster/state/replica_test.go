@@ -15,7 +15,7 @@ import (
 // replicated makes a container c1 with replicas and starts it.
 func (f *fixture) replicated(replicas int) {
 	f.Helper()
-	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
 	c := container("c1")
 	c.Replicas = replicas
 	f.must(&state.ContainerCreated{Container: c})

@@ -46,7 +46,7 @@ type ContainerReported struct {
 func (c *ContainerReported) needs() FeatureLevel {
 	switch {
 	case c.OutOfMemory != nil || c.ImageDigest != "":
-		return 3
+		return max(failureDetails, exactImages)
 	case c.Found || c.Kept:
 		return 1
 	}
@@ -57,117 +57,111 @@ func (c *ContainerReported) needs() FeatureLevel {
 const earlyExit = 10 * time.Second
 
 func (c *ContainerReported) apply(tx *Tx) (any, error) {
-	cont, ok, err := tx.Instance(c.Container)
+	in, ok, err := tx.Instance(c.Container)
 	if err == nil && !ok {
 		return nil, c.endVolumeDeletion(tx)
 	}
-	if err != nil || cont.Node != c.Node {
+	if err != nil || in.Node != c.Node {
 		return nil, err
 	}
 	if c.Generation == 0 {
-		if !cont.News(c) {
+		if !in.News(c) {
 			return nil, nil
 		}
-		return nil, errors.Join(c.applyObserved(tx, &cont), cont.reconcileContainer(tx, c.Time))
+		return nil, errors.Join(c.applyObserved(tx, &in), tx.reconcile(in.Container, c.Time))
 	}
-	if c.Generation != cont.Generation || !cont.Pending() || c.Seq <= cont.ReportSeq {
+	if c.Generation != in.Generation || !in.Pending() || c.Seq <= in.ReportSeq {
 		return nil, nil // an action of a user, or a later report, has overtaken it
 	}
-	if c.Done && cont.Action == Delete && c.State == Deleted {
-		return nil, errors.Join(cont.endAction(tx, EventOK, c.Time), cont.remove(tx), cont.reconcileContainer(tx, c.Time))
+	if c.Done && in.Action == Delete && c.State == Deleted {
+		return nil, errors.Join(endAction(tx, &in, EventOK, c.Time), in.remove(tx), tx.reconcile(in.Container, c.Time))
 	}
-	cont.ReportSeq = c.Seq
-	if c.Done && cont.Action == Stop && (c.State == Initial || c.State == Created) && tx.FeatureLevel() >= 3 {
+	in.ReportSeq = c.Seq
+	if c.Done && in.Action == Stop && (c.State == Initial || c.State == Created) && tx.FeatureLevel() >= failureDetails {
 		c.State = Exited // it never ran, and is as stopped as any other
 	}
-	cont.observe(tx, c, c.State)
+	in.observe(tx, c, c.State)
 	for i := range c.Lines {
-		c.Lines[i].User = cont.ActionUser
+		c.Lines[i].User = in.ActionUser
 	}
-	if err := cont.log(tx, c.Lines...); err != nil {
+	if err := in.log(tx, c.Lines...); err != nil {
 		return nil, err
 	}
-	if c.Done && cont.Action == Move && c.State == Deleted {
-		cont.unplace()
-		if err := cont.again(tx, c.Time); err != nil {
-			return nil, err
-		}
-		return nil, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.Time))
+	if c.Done && in.Action == Move && c.State == Deleted {
+		in.unplace()
+		in.again(c.Time)
+		return nil, errors.Join(in.save(tx), tx.reconcile(in.Container, c.Time))
 	}
-	if c.Done && cont.Starting() && c.State == Running && !c.Kept {
-		if err := cont.confirmVolumes(tx, c.Time); err != nil {
+	if c.Done && in.Starting() && c.State == Running && !c.Kept {
+		if err := in.confirmVolumes(tx, c.Time); err != nil {
 			return nil, err
 		}
 	}
 	if c.Done {
-		cont.DoneGeneration = c.Generation
+		in.DoneGeneration = c.Generation
 		status := EventOK
 		if c.State == Failed || c.State == Dead || c.Kept {
 			status = EventFailed
 		}
 		if c.State == Failed {
-			cont.explain(tx, lastError(c.Lines))
+			in.explain(tx, lastError(c.Lines))
 		}
-		if err := cont.noteImage(tx, c); err != nil {
+		if err := in.noteImage(tx, c); err != nil {
 			return nil, err
 		}
-		if err := errors.Join(tx.delete(bucketPending, []byte(cont.ID)),
-			cont.endAction(tx, status, c.Time)); err != nil {
+		if err := endAction(tx, &in, status, c.Time); err != nil {
 			return nil, err
 		}
-		if cont.MaxRetries == 0 && cont.Differs() {
-			if err := cont.noticeFailure(tx, c.Time); err != nil {
+		if in.MaxRetries == 0 && in.Differs() {
+			if err := in.noticeFailure(tx, c.Time); err != nil {
 				return nil, err
 			}
 		}
-		tx.touch(TopicPending)
 	}
-	return nil, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.Time))
+	return nil, errors.Join(in.save(tx), tx.reconcile(in.Container, c.Time))
 }
 
 // applyObserved takes over what became of the Docker container by itself. While an action is under way its own reports
 // tell; an observation is no news then.
-func (c *ContainerReported) applyObserved(tx *Tx, cont *Container) error {
+func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	next := c.State
 	line := LogEntry{Time: c.Time, Level: Warning, Process: ProcessTask}
-	if c.Interrupted && next == Exited && cont.wasRunning(c.Time) {
+	if c.Interrupted && next == Exited && in.wasRunning(c.Time) {
 		line.Text = "Docker or its host was restarted, which ended the container. It is started again."
-		if err := cont.again(tx, c.Time); err != nil {
-			return err
-		}
-		return errors.Join(cont.log(tx, line), cont.save(tx))
+		in.again(c.Time)
+		return errors.Join(in.log(tx, line), in.save(tx))
 	}
 	switch {
 	case c.Found:
 		line.Text = "The Docker container " + short(c.DockerID) + " was found again on its Docker host."
 	case next == "":
 		next, line.Level = Failed, Severe
-		line.Text = "The Docker container " + short(cont.DockerID) + " is gone from its Docker host."
+		line.Text = "The Docker container " + short(in.DockerID) + " is gone from its Docker host."
 	case next == Exited && c.Time.Sub(c.StartedAt) < earlyExit:
 		next, line.Level = Failed, Severe
 		line.Text = c.ended(true)
 	case next == Exited:
 		line.Text = c.ended(false)
 	}
-	differed := cont.Differs()
-	cont.observe(tx, c, next)
+	differed := in.Differs()
+	in.observe(tx, c, next)
 	if line.Text != "" {
-		if err := cont.log(tx, line); err != nil {
+		if err := in.log(tx, line); err != nil {
 			return err
 		}
 	}
 	if next == Failed || next == Exited {
-		cont.explain(tx, line.Text)
-		if err := cont.tellFailure(tx, c); err != nil {
+		in.explain(tx, line.Text)
+		if err := in.tellFailure(tx, c); err != nil {
 			return err
 		}
 	}
-	if cont.MaxRetries == 0 && cont.Differs() && !differed {
-		if err := cont.noticeFailure(tx, c.Time); err != nil {
+	if in.MaxRetries == 0 && in.Differs() && !differed {
+		if err := in.noticeFailure(tx, c.Time); err != nil {
 			return err
 		}
 	}
-	return cont.save(tx)
+	return in.save(tx)
 }
 
 // ended says how the process has ended; early is right after its start.
@@ -183,42 +177,42 @@ func (c *ContainerReported) ended(early bool) string {
 
 // tellFailure tells the timeline of an app that has ended without anybody's wish. Where that was right after its start,
 // the start has failed. Managers from before feature level 3 tell nothing.
-func (c *Container) tellFailure(tx *Tx, r *ContainerReported) error {
-	if tx.FeatureLevel() < 3 {
+func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
+	if tx.FeatureLevel() < failureDetails {
 		return nil
 	}
-	e := c.Event(eventID("failed", c.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_failed",
-		"container {container} has failed. "+c.Reason, r.Time)
+	e := in.Event(eventID("failed", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_failed",
+		"container {container} has failed. "+in.Reason, r.Time)
 	e.Status = EventFailed
-	if r.State == Exited && c.State == Failed {
-		e.Of = c.DoneEvent
+	if r.State == Exited && in.State == Failed {
+		e.Of = in.DoneEvent
 	}
 	return tx.record(e)
 }
 
 // News tells whether an observation, a report without a generation, changes anything. Leaders ask before they put one
 // into the log: hosts tell all that they have every now and then.
-func (c *Container) News(r *ContainerReported) bool {
+func (in *Instance) News(r *ContainerReported) bool {
 	switch {
 	case r.Found:
-		return c.Lost() && (r.State == Running || r.State == Paused)
-	case c.Pending() || c.DockerID == "" || r.DockerID != c.DockerID:
+		return in.Lost() && (r.State == Running || r.State == Paused)
+	case in.Pending() || in.DockerID == "" || r.DockerID != in.DockerID:
 		return false
 	case r.State == "":
-		return c.State != Failed
-	case r.Interrupted && r.State == Exited && c.wasRunning(r.Time):
+		return in.State != Failed
+	case r.Interrupted && r.State == Exited && in.wasRunning(r.Time):
 		return true
-	case c.State == Failed && (r.State == Created || r.State == Exited || r.State == Dead):
+	case in.State == Failed && (r.State == Created || r.State == Exited || r.State == Dead):
 		return false // failed stays until somebody acts
 	case r.State == Exited:
-		return c.State != Exited
+		return in.State != Exited
 	}
-	return r.State != c.State || r.IP != c.IP || r.HostPort != c.HostPort || r.Silent != c.Silent && r.State == Running
+	return r.State != in.State || r.IP != in.IP || r.HostPort != in.HostPort || r.Silent != in.Silent && r.State == Running
 }
 
 // Lost tells whether the container should run, and counts as gone from its node.
-func (c *Container) Lost() bool {
-	return !c.Pending() && c.State == Failed && c.DockerID == "" && c.Expected() == Running
+func (in *Instance) Lost() bool {
+	return !in.Pending() && in.State == Failed && in.DockerID == "" && in.Expected() == Running
 }
 
 // lastWords is how long before a process may have ended that Docker's own stop has ended: its end can be reported
@@ -226,47 +220,47 @@ func (c *Container) Lost() bool {
 const lastWords = 2 * time.Minute
 
 // wasRunning tells whether the container ran, by its users' wish, until just before at.
-func (c *Container) wasRunning(at time.Time) bool {
-	running := c.State == Running || c.State == Restarting
-	return slices.Contains(startLike, c.Action) && (running || at.Sub(c.StatusAt) < lastWords)
+func (in *Instance) wasRunning(at time.Time) bool {
+	running := in.State == Running || in.State == Restarting
+	return slices.Contains(startLike, in.Action) && (running || at.Sub(in.StatusAt) < lastWords)
 }
 
 // observe takes over the fields that a report tells of the Docker container.
-func (c *Container) observe(tx *Tx, r *ContainerReported, next State) {
-	if c.State != next {
-		c.StatusAt = r.Time
+func (in *Instance) observe(tx *Tx, r *ContainerReported, next State) {
+	if in.State != next {
+		in.StatusAt = r.Time
 	}
-	c.noteRunning(r, next)
-	c.noteSilence(tx, r)
-	c.State, c.DockerID, c.IP, c.HostPort, c.ExitCode = next, r.DockerID, r.IP, r.HostPort, r.ExitCode
-	c.Reason = ""
+	in.noteRunning(r, next)
+	in.noteSilence(tx, r)
+	in.State, in.DockerID, in.IP, in.HostPort, in.ExitCode = next, r.DockerID, r.IP, r.HostPort, r.ExitCode
+	in.Reason = ""
 	if r.State == "" {
-		c.DockerID = ""
+		in.DockerID = ""
 	}
 	if r.ImageID != "" {
-		c.ImageID = r.ImageID
+		in.ImageID = r.ImageID
 	}
 }
 
 // noteRunning keeps since when the process runs, which a pause doesn't interrupt, and whether the app answers.
-func (c *Container) noteRunning(r *ContainerReported, next State) {
+func (in *Instance) noteRunning(r *ContainerReported, next State) {
 	switch {
 	case next != Running && next != Paused:
-		c.RunningSince = time.Time{}
-	case c.RunningSince.IsZero() || r.DockerID != c.DockerID || next == Running && c.State != Running &&
-		c.State != Paused:
-		c.RunningSince = r.Began
+		in.RunningSince = time.Time{}
+	case in.RunningSince.IsZero() || r.DockerID != in.DockerID || next == Running && in.State != Running &&
+		in.State != Paused:
+		in.RunningSince = r.Began
 	}
-	c.Silent = r.Silent && next == Running
+	in.Silent = r.Silent && next == Running
 }
 
 // noteSilence keeps since when the app doesn't answer.
-func (c *Container) noteSilence(tx *Tx, r *ContainerReported) {
+func (in *Instance) noteSilence(tx *Tx, r *ContainerReported) {
 	switch {
-	case !c.Silent || tx.FeatureLevel() < 3:
-		c.SilentSince = time.Time{}
-	case c.SilentSince.IsZero() || r.DockerID != c.DockerID:
-		c.SilentSince = r.Time
+	case !in.Silent || tx.FeatureLevel() < failureDetails:
+		in.SilentSince = time.Time{}
+	case in.SilentSince.IsZero() || r.DockerID != in.DockerID:
+		in.SilentSince = r.Time
 	}
 }
 

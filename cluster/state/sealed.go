@@ -82,12 +82,8 @@ var sealedSources = []sealedSource{
 	})},
 	joinTokenSource(ManagerNode),
 	joinTokenSource(AgentNode),
-	{bucketContainers, nil, sealedIn(func(c Container) (values []SealedValue) {
-		for _, name := range slices.Sorted(maps.Keys(c.Secrets)) {
-			values = append(values, SealedValue{SecretContext(c.ID, name), c.Secrets[name]})
-		}
-		return values
-	})},
+	{bucketContainers, nil, sealedIn(secretsOf)},
+	{bucketFlatContainers, nil, sealedIn(func(f FlatContainer) []SealedValue { return secretsOf(f.container()) })},
 	{bucketRegistries, nil, sealedIn(func(r Registry) []SealedValue {
 		return []SealedValue{{RegistryContext(r.Project, r.Host), r.Sealed}}
 	})},
@@ -97,6 +93,13 @@ var sealedSources = []sealedSource{
 	{bucketManagerSecrets, nil, func(name, raw []byte) ([]SealedValue, error) {
 		return []SealedValue{{ManagerSecretContext(string(name)), bytes.Clone(raw)}}, nil
 	}},
+}
+
+func secretsOf(c Container) (values []SealedValue) {
+	for _, name := range slices.Sorted(maps.Keys(c.Secrets)) {
+		values = append(values, SealedValue{SecretContext(c.ID, name), c.Secrets[name]})
+	}
+	return values
 }
 
 func joinTokenSource(role NodeRole) sealedSource {
@@ -229,7 +232,7 @@ func (v *ResealedValue) put(tx *Tx) error {
 			return err
 		}
 		c.Secrets[name] = v.Sealed
-		return tx.put(bucketContainers, []byte(id), c)
+		return tx.layout().putContainer(&c)
 	case registryPlace:
 		r, _, err := tx.Registry(id, name)
 		if err != nil || !v.replaces(r.Sealed) {

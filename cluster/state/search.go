@@ -4,35 +4,34 @@ import (
 	"bytes"
 	"iter"
 	"strings"
-
-	"kiosc/cluster/store"
 )
 
 // ContainersSaying are the containers of a project, and perhaps some more of it, whose texts have all words. Words are
 // in lower case, and the case of the texts doesn't matter. Records are compared as they are stored, so that only few of
 // many have to be decoded: the caller looks again where the words were found.
 func (tx *Tx) ContainersSaying(project string, words []string) iter.Seq2[Container, error] {
-	return saying[Container](tx, bucketTitles, bucketContainers, project, words)
+	return saying(tx, bucketTitles, project, words, tx.layout().rawSettings, tx.Container)
 }
 
 // FilesSaying are the small files of a project as ContainersSaying are its containers.
 func (tx *Tx) FilesSaying(project string, words []string) iter.Seq2[File, error] {
-	return saying[File](tx, bucketFileNames, bucketFiles, project, words)
+	record := func(id string) []byte { return tx.raw(bucketFiles, []byte(id)) }
+	return saying(tx, bucketFileNames, project, words, record, tx.File)
 }
 
 // saying finds records of a project by an index whose keys begin with the project and whose values are ids.
-func saying[T any](tx *Tx, index, bucket []byte, project string, words []string) iter.Seq2[T, error] {
+func saying[T any](tx *Tx, index []byte, project string, words []string, record func(id string) []byte,
+	load func(id string) (T, bool, error)) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var folded []byte
 		parts := partsOf(words)
 		for _, id := range tx.all(index, key(project, "")) {
-			raw := tx.raw(bucket, id)
-			folded = foldASCII(folded[:0], raw)
+			raw := record(string(id))
+			folded = foldASCII(foldASCII(folded[:0], id), raw)
 			if raw == nil || !says(folded, parts) {
 				continue // nil for what else is in the index, such as folders
 			}
-			var v T
-			err := store.Unmarshal(raw, &v)
+			v, _, err := load(string(id))
 			if !yield(v, err) || err != nil {
 				return
 			}

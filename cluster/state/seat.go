@@ -26,7 +26,7 @@ type seat struct {
 const SeatPatience = 10 * time.Minute
 
 // InstanceOf returns the instance of a container that a visitor has a seat in.
-func (tx *Tx) InstanceOf(container, user string) (c Container, ok bool, err error) {
+func (tx *Tx) InstanceOf(container, user string) (c Instance, ok bool, err error) {
 	s, ok, err := get[seat](tx, bucketSeats, key(container, user))
 	if err != nil || !ok {
 		return c, false, err
@@ -35,8 +35,8 @@ func (tx *Tx) InstanceOf(container, user string) (c Container, ok bool, err erro
 }
 
 // VisitorsOf returns the names of those who have a seat in an instance.
-func (tx *Tx) VisitorsOf(instance *Container) (names []string, err error) {
-	err = each(tx, bucketSeats, key(instance.Of, ""), func(_ []byte, s seat) bool {
+func (tx *Tx) VisitorsOf(instance *Instance) (names []string, err error) {
+	err = each(tx, bucketSeats, key(instance.Container, ""), func(_ []byte, s seat) bool {
 		if s.Instance == instance.ID {
 			names = append(names, s.User)
 		}
@@ -107,7 +107,7 @@ func (tx *Tx) endAtLogout(user string, at time.Time) error {
 	for _, id := range ids {
 		one, there, wrong := tx.Instance(id)
 		if err = errors.Join(err, wrong); err == nil && there && one.EndAtLogout {
-			err = errors.Join(one.discard(tx, "", at), one.reconcileContainer(tx, at))
+			err = errors.Join(one.discard(tx, "", at), tx.reconcile(one.Container, at))
 		}
 	}
 	return err
@@ -116,7 +116,7 @@ func (tx *Tx) endAtLogout(user string, at time.Time) error {
 // InstanceWanted gives a visitor a seat in an instance of a container, and has that started unless it runs or is on its
 // way. A container that was stopped is open again. How many instances there may be, and how many visitors in each, is
 // decided here, so that no number of visitors at once, over whichever managers, makes more, and those who wait have
-// theirs first. Applied, it returns the instance as a Container.
+// theirs first. Applied, it returns the Instance.
 type InstanceWanted struct {
 	Container string
 	ID        string // of a new instance
@@ -149,7 +149,7 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	if err := of.CheckValues(c.Values); err != nil {
 		return nil, err
 	}
-	if there && own.isCommon() && (!same || !own.underWay()) { // another one may have room
+	if there && own.Interchangeable() && (!same || !own.underWay()) { // another one may have room
 		there = false
 		if err := tx.delete(bucketSeats, key(c.Container, c.User)); err != nil {
 			return nil, err
@@ -166,12 +166,12 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	}
 	if !same || !own.underWay() {
 		if own.Pending() {
-			if err := own.endAction(tx, EventCancel, c.Time); err != nil {
+			if err := endAction(tx, &own, EventCancel, c.Time); err != nil {
 				return nil, err
 			}
 		}
 		own.ActionEvent = c.Event
-		if err := own.startInstance(tx, c.UserName, c.Via, c.Time); err != nil {
+		if err := own.startInPool(tx, c.UserName, c.Via, c.Time); err != nil {
 			return nil, err
 		}
 	} else if err := own.save(tx); err != nil {
@@ -189,13 +189,8 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	return own, tx.reconcile(of.ID, c.Time)
 }
 
-// underWay tells whether an instance runs, or has an action to carry out.
-func (c *Container) underWay() bool {
-	return c.Pending() || c.State == Running || c.State == Restarting
-}
-
 // seat finds an instance for a visitor who has none, or makes a new one.
-func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Container, err error) {
+func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 	if of.Instances == spec.PerUser && c.MaxOwn > 0 {
 		if n, err := tx.ownInstances(c.User); err != nil || n >= c.MaxOwn {
 			return own, orElse(err, fault.New(fault.Conflict, "You have an instance of "+strconv.Itoa(c.MaxOwn)+" apps, which "+
@@ -213,10 +208,10 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Container, err error) 
 	switch {
 	case err != nil:
 		return own, err
-	case !there && tx.count(bucketInstancesOf, key(of.ID, ""), of.InstanceLimit()) >= of.InstanceLimit():
+	case !there && tx.count(bucketPools, key(of.ID, ""), of.InstanceLimit()) >= of.InstanceLimit():
 		return own, ErrNoPlace // seats are free, but with other values
 	case !there:
-		own = of.instanceFor(c.ID, c.User, c.Time)
+		own = of.newInstance(c.ID, c.User, c.Time)
 		own.Values = c.Values
 		if of.Instances != spec.PerUser {
 			own.Visitor = ""
@@ -254,8 +249,8 @@ func (tx *Tx) Vacant(c *Container, user string, at time.Time) (bool, error) {
 
 // vacancy is the instance with these values that has room for another visitor, if there is one: one that answers before
 // others, then the one with the fewest visitors. Seats that nobody has used for a while are free.
-func (c *Container) vacancy(tx *Tx, values map[string]string, at time.Time) (best Container, there bool, err error) {
-	all, err := tx.InstancesOf(c.ID)
+func (c *Container) vacancy(tx *Tx, values map[string]string, at time.Time) (best Instance, there bool, err error) {
+	all, err := tx.PoolOf(c.ID)
 	if err != nil {
 		return best, false, err
 	}
@@ -275,13 +270,13 @@ func (c *Container) vacancy(tx *Tx, values map[string]string, at time.Time) (bes
 }
 
 // leaveIdle takes the seats of an instance from visitors who don't use them.
-func (tx *Tx) leaveIdle(instance *Container, at time.Time) error {
+func (tx *Tx) leaveIdle(instance *Instance, at time.Time) error {
 	var wrong error
-	err := tx.leaveSeats(instance.Of, func(s seat) bool {
+	err := tx.leaveSeats(instance.Container, func(s seat) bool {
 		if s.Instance != instance.ID {
 			return false
 		}
-		used, err := tx.inUse(instance.Of, s, at)
+		used, err := tx.inUse(instance.Container, s, at)
 		wrong = errors.Join(wrong, err)
 		return !used && err == nil
 	})

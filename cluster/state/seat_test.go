@@ -14,7 +14,7 @@ import (
 
 func TestSeats(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.Instances, c.Seats, c.MaxInstances = spec.Seats, 10, 4 })
+	f.visited(func(c *state.FlatContainer) { c.Instances, c.Seats, c.MaxInstances = spec.Seats, 10, 4 })
 	for i := range 35 {
 		f.must(wanted(fmt.Sprint("u", i)))
 	}
@@ -34,7 +34,7 @@ func TestSeats(t *testing.T) {
 		}
 	}
 	f.must(&state.AppsAccessed{Accesses: there})
-	own := f.must(late).(state.Container)
+	own := f.must(late).(state.Instance)
 	require.NoError(t, f.store.View(func(tx *state.Tx) error {
 		_, seated, err := tx.InstanceOf("c1", "u7")
 		require.False(t, seated, "who does nothing makes room")
@@ -50,13 +50,13 @@ func TestSeats(t *testing.T) {
 // TestInstancesAreReadyBeforeAnybodyComes has two, of which a visitor takes one.
 func TestInstancesAreReadyBeforeAnybodyComes(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.MinInstances, c.MaxInstances = 2, 4 })
+	f.visited(func(c *state.FlatContainer) { c.MinInstances, c.MaxInstances = 2, 4 })
 	require.Empty(t, f.instances())
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Start, User: "ana", Time: t0})
 	warm := f.instances()
 	require.Len(t, warm, 2)
 	f.runs(warm[1])
-	own := f.must(wanted("u1")).(state.Container)
+	own := f.must(wanted("u1")).(state.Instance)
 	require.Equal(t, warm[1], own.ID, "the one that answers")
 	require.False(t, own.Pending())
 	require.Equal(t, "u1", own.Visitor)
@@ -75,7 +75,7 @@ func TestInstancesAreReadyBeforeAnybodyComes(t *testing.T) {
 
 func TestInstances_ThatDoNotGoTogether(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
 	for field, change := range map[string]func(*spec.Spec){
 		"seats":         func(s *spec.Spec) { s.Instances = spec.Seats },
 		"replicas":      func(s *spec.Spec) { s.Instances, s.Replicas = spec.PerUser, 2 },
@@ -97,7 +97,7 @@ func TestInstances_ThatDoNotGoTogether(t *testing.T) {
 // TestInstancesEndAtLogout where the container says so, with the last login of their visitor.
 func TestInstancesEndAtLogout(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.EndAtLogout = true })
+	f.visited(func(c *state.FlatContainer) { c.EndAtLogout = true })
 	stays := container("c2")
 	stays.Instances = spec.PerUser
 	f.must(&state.ContainerCreated{Container: stays})
@@ -122,14 +122,14 @@ func TestInstancesEndAtLogout(t *testing.T) {
 // TestAVisitorMovesFromAnInstanceThatHasFailed to another one with a free seat.
 func TestAVisitorMovesFromAnInstanceThatHasFailed(t *testing.T) {
 	f := newFixture(t)
-	f.visited(func(c *state.Container) { c.Instances, c.Seats, c.MaxInstances = spec.Seats, 2, 2 })
+	f.visited(func(c *state.FlatContainer) { c.Instances, c.Seats, c.MaxInstances = spec.Seats, 2, 2 })
 	for _, user := range []string{"u1", "u2", "u3"} {
 		f.must(wanted(user))
 	}
 	f.turnsOut("i-u1", state.Failed)
 	f.runs("i-u3")
-	require.Equal(t, "i-u3", f.must(wanted("u1")).(state.Container).ID)
-	again := f.must(wanted("u2")).(state.Container)
+	require.Equal(t, "i-u3", f.must(wanted("u1")).(state.Instance).ID)
+	again := f.must(wanted("u2")).(state.Instance)
 	require.Equal(t, "i-u1", again.ID, "the other one is full")
 	require.True(t, again.Pending(), "it is tried again")
 }

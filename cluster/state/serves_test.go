@@ -15,7 +15,7 @@ func TestRestart_ServesUntilTheNewOneIsMade(t *testing.T) {
 	serves := func() bool {
 		c, ok := f.container("c1")
 		require.True(t, ok)
-		return c.Serves()
+		return c.Primary.Serves()
 	}
 	seq := uint64(1)
 	report := func(generation uint64, s state.State, id string, done, kept bool) {

@@ -52,7 +52,7 @@ func TestContainersFromBeforeSpecReadTheSame(t *testing.T) {
 	require.NoError(t, err)
 	want := &state.ContainerCreated{
 		User: "ana",
-		Container: state.Container{ID: "c1", Project: "p1", Spec: spec.Spec{Title: "App",
+		Container: state.FlatContainer{ID: "c1", Project: "p1", Spec: spec.Spec{Title: "App",
 			Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, InactivityDays: 7, SecretKeys: []string{"K"},
 			Environment: []byte(`{"K":"<masked>"}`), ReservedMilliCPUs: 500},
 			Secrets: map[string][]byte{"K": []byte("sealed")}, CreatedAt: t0},

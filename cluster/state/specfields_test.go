@@ -109,7 +109,7 @@ func TestFeatureLevel_OfANewField(t *testing.T) {
 	for _, set := range []map[string]string{nil, {"team": "genomics"}} {
 		spec := container("c1").Spec
 		spec.Labels = set
-		for _, c := range []state.Command{&state.ContainerCreated{Container: state.Container{Spec: spec}},
+		for _, c := range []state.Command{&state.ContainerCreated{Container: state.FlatContainer{Spec: spec}},
 			&state.ContainerUpdated{Spec: spec},
 			&state.TemplateCreated{Template: state.Template{Spec: spec}}, &state.TemplateUpdated{Spec: spec}} {
 			want := state.FeatureLevel(0)

@@ -61,8 +61,8 @@ func (f *fixture) refused(code fault.Code, c state.Command) {
 	require.Equal(f, code, fault.CodeOf(f.apply(c).Err))
 }
 
-func container(id string) state.Container {
-	return state.Container{ID: id, Project: "p1", Spec: spec.Spec{
+func container(id string) state.FlatContainer {
+	return state.FlatContainer{ID: id, Project: "p1", Spec: spec.Spec{
 		Title: "App " + id, Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 5, InactivityDays: 7,
 	}, CreatedAt: t0}
 }
@@ -98,7 +98,7 @@ func (f *fixture) start(id, dockerID string) {
 		Container:  id,
 		Node:       "n1",
 		Generation: c.Generation,
-		Seq:        c.ReportSeq + 1,
+		Seq:        c.Primary.ReportSeq + 1,
 		Done:       true,
 		State:      state.Running,
 		DockerID:   dockerID,
@@ -173,7 +173,7 @@ func TestActionsByState(t *testing.T) {
 	for _, s := range state.States {
 		for _, a := range []state.Action{state.Start, state.Stop, state.Pause, state.Unpause, state.Restart,
 			state.Delete} {
-			c := state.Container{State: s}
+			c := state.Workload{Status: state.Status{State: s}, Instance: state.Instance{ID: "c1", Container: "c1"}}
 			want := false
 			for _, ok := range allowed[s] {
 				want = want || ok == a
@@ -181,7 +181,7 @@ func TestActionsByState(t *testing.T) {
 			require.Equal(t, want, c.Allowed(a), "%s in %s", a, s)
 		}
 	}
-	pending := state.Container{State: state.Pulling, Generation: 1, Action: state.Start}
+	pending := state.Workload{Status: state.Status{State: state.Pulling, Generation: 1, Action: state.Start}}
 	require.True(t, pending.Allowed(state.Stop), "a pull that takes too long can be ended")
 	require.True(t, pending.Allowed(state.Delete))
 	require.False(t, pending.Allowed(state.Start))
@@ -226,7 +226,7 @@ func TestStaleAndForeignReportsArePassedOver(t *testing.T) {
 			Container:  "c1",
 			Node:       "n1",
 			Generation: 2,
-			Seq:        before.ReportSeq,
+			Seq:        before.Primary.ReportSeq,
 			Done:       true,
 			State:      state.Failed,
 		},
@@ -269,11 +269,11 @@ func TestWhatBecomesOfAContainerByItself(t *testing.T) {
 			f.start("c1", "d1")
 			c.report.Container, c.report.Node, c.report.DockerID = "c1", "n1", "d1"
 			before, _ := f.container("c1")
-			require.True(t, before.News(&c.report))
+			require.True(t, before.Primary.News(&c.report))
 			f.must(&c.report)
 			after, _ := f.container("c1")
 			require.Equal(t, c.want, after.State)
-			require.False(t, after.News(&c.report), "the second time")
+			require.False(t, after.Primary.News(&c.report), "the second time")
 			if c.line != "" {
 				lines := f.log("c1")
 				require.Contains(t, lines[len(lines)-1], c.line)
@@ -285,21 +285,21 @@ func TestWhatBecomesOfAContainerByItself(t *testing.T) {
 func TestBadContainersAreRefusedWhole(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.ContainerCreated{Container: container("c0"), User: "ana"})
-	for field, spoil := range map[string]func(*state.Container){
-		"title":          func(c *state.Container) { c.Title = strings.Repeat("x", 10<<20) },
-		"container_port": func(c *state.Container) { c.Port = 70000 },
-		"repository":     func(c *state.Container) { c.Repository = "UPPER CASE" },
-		"environment":    func(c *state.Container) { c.Environment = []byte(`["A"]`) },
-		"environment (deep)": func(c *state.Container) {
+	for field, spoil := range map[string]func(*state.FlatContainer){
+		"title":          func(c *state.FlatContainer) { c.Title = strings.Repeat("x", 10<<20) },
+		"container_port": func(c *state.FlatContainer) { c.Port = 70000 },
+		"repository":     func(c *state.FlatContainer) { c.Repository = "UPPER CASE" },
+		"environment":    func(c *state.FlatContainer) { c.Environment = []byte(`["A"]`) },
+		"environment (deep)": func(c *state.FlatContainer) {
 			c.Environment = []byte(`{"A":` + strings.Repeat("[", 40) + strings.Repeat("]", 40) + `}`)
 		},
-		"environment (zero)": func(c *state.Container) { c.Environment = []byte(`{"A":"\u0000"}`) },
-		"environment_secret_keys": func(c *state.Container) {
+		"environment (zero)": func(c *state.FlatContainer) { c.Environment = []byte(`{"A":"\u0000"}`) },
+		"environment_secret_keys": func(c *state.FlatContainer) {
 			c.Environment, c.SecretKeys = []byte(`{"A":1}`), []string{"B"}
 		},
-		"command":        func(c *state.Container) { c.Command = `echo "open` },
-		"timeout":        func(c *state.Container) { c.Timeout = 0 },
-		"container_path": func(c *state.Container) { c.Path = "a?b" },
+		"command":        func(c *state.FlatContainer) { c.Command = `echo "open` },
+		"timeout":        func(c *state.FlatContainer) { c.Timeout = 0 },
+		"container_path": func(c *state.FlatContainer) { c.Path = "a?b" },
 	} {
 		c := container("bad")
 		spoil(&c)

@@ -121,7 +121,7 @@ func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 func TestANewSecretRestarts(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.FeatureLevelReached{Level: 3})
-	f.made("c1", func(c *state.Container) {
+	f.made("c1", func(c *state.FlatContainer) {
 		c.Environment, c.SecretKeys, c.Secrets = []byte(`{"A":"<masked>"}`), []string{"A"},
 			map[string][]byte{"A": []byte("old")}
 	})

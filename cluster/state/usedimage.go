@@ -27,54 +27,61 @@ func (u UsedImage) same(v UsedImage) bool {
 	return u.Name == v.Name && (u.ID == v.ID || u.Digest != "" && u.Digest == v.Digest)
 }
 
-// ExactImage is the image that the next start has to use, whatever its name stands for by now; ok is false where the
-// name, and the pull policy, decide.
-func (c *Container) ExactImage() (u UsedImage, ok bool) {
-	return c.Used, !c.NewImage && c.Used.ID != "" && c.Used.Name == c.Image()
+// resolves reports whether u is an image that the name in the settings has referred to.
+func (u UsedImage) resolves(s *spec.Spec) bool { return u.ID != "" && u.Name == s.Image() }
+
+// ExactImage returns the image that the next start must use. If ok is false, the name and the pull policy decide.
+func (in *Instance) ExactImage() (u UsedImage, ok bool) {
+	if in.Pinned.resolves(&in.Spec) {
+		return in.Pinned, true
+	}
+	return in.Used, !in.NewImage && in.Used.resolves(&in.Spec)
 }
 
 // PullsNew tells whether the next start fetches an image that the Docker host may have already.
-func (c *Container) PullsNew() bool {
-	fromRegistry := c.Used.Name != c.Image() || c.Used.Digest != ""
-	return c.PullPolicy == spec.PullAlways || c.NewImage && c.PullPolicy != spec.PullNever && fromRegistry
+func (in *Instance) PullsNew() bool {
+	fromRegistry := in.Used.Name != in.Image() || in.Used.Digest != ""
+	return in.PullPolicy == spec.PullAlways || in.NewImage && in.PullPolicy != spec.PullNever && fromRegistry
 }
 
-// mayMoveImage lets a start that a person asked for take a new image, where the pull policy says so or that was the
-// wish.
-func (c *Container) mayMoveImage(tx *Tx, wanted bool) {
-	c.NewImage = tx.FeatureLevel() >= 3 && (c.Action == Start || c.Action == Restart) &&
-		(wanted || c.PullPolicy == spec.PullAlways)
+// mayMoveImage lets a user's start resolve the image name again, if the user or the pull policy asks for that. Only the
+// user releases a pinned image.
+func (s *Status) mayMoveImage(tx *Tx, policy spec.PullPolicy, requested bool) {
+	s.NewImage = tx.FeatureLevel() >= exactImages && s.Starting() && (requested || policy == spec.PullAlways)
+	if s.NewImage && requested {
+		s.Pinned = UsedImage{}
+	}
 }
 
 // noteImage keeps the image of a start that is over, and tells the log and the timeline if it isn't that of the last
 // one. After a start that has failed without an app that goes on, the next try may still take a new one.
-func (c *Container) noteImage(tx *Tx, r *ContainerReported) error {
-	if tx.FeatureLevel() < 3 || c.Action != Start && c.Action != Restart || r.State == Failed {
+func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
+	if tx.FeatureLevel() < exactImages || in.Action != Start && in.Action != Restart || r.State == Failed {
 		return nil
 	}
-	c.NewImage = false
+	in.NewImage = false
 	if r.Kept || r.ImageID == "" {
 		return nil
 	}
-	before := c.Used
-	c.Used = UsedImage{Name: c.Image(), ID: r.ImageID, Digest: r.ImageDigest}
-	if err := c.noteImageOf(tx); err != nil {
+	before := in.Used
+	in.Used = UsedImage{Name: in.Image(), ID: r.ImageID, Digest: r.ImageDigest}
+	if err := tx.layout().recordImage(in, r.Time); err != nil {
 		return err
 	}
-	if before.ID == "" || before.same(c.Used) {
+	if before.ID == "" || before.same(in.Used) {
 		return nil
 	}
-	change := "from " + before.String() + " to " + c.Used.String()
-	e := c.Event(eventID("image", c.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_image",
+	change := "from " + before.String() + " to " + in.Used.String()
+	e := in.Event(eventID("image", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_image",
 		"image of container {container} changed "+change, r.Time)
-	e.User = c.ActionUser
+	e.User = in.ActionUser
 	if err := tx.record(e); err != nil {
 		return err
 	}
-	return c.log(tx, LogEntry{
+	return in.log(tx, LogEntry{
 		Time:    r.Time,
 		Level:   Info,
-		User:    c.ActionUser,
+		User:    in.ActionUser,
 		Process: ProcessTask,
 		Text:    "The image has changed " + change + ".",
 	})

@@ -19,7 +19,7 @@ type imageLife struct {
 func newImageLife(t *testing.T, policy spec.PullPolicy) imageLife {
 	f := newFixture(t)
 	f.must(&state.FeatureLevelReached{Level: 3})
-	f.made("c1", func(c *state.Container) { c.PullPolicy, c.MaxRetries = policy, 9 })
+	f.made("c1", func(c *state.FlatContainer) { c.PullPolicy, c.MaxRetries = policy, 9 })
 	l := imageLife{f, policy}
 	l.ask(state.Start, false)
 	l.ends(state.Running, "sha256:a")
@@ -31,7 +31,7 @@ func (l imageLife) ask(a state.Action, newImage bool) {
 	l.Helper()
 	l.must(&state.ActionRequested{Container: "c1", Action: a, User: "ana", Time: t0, NewImage: newImage})
 	c, _ := l.container("c1")
-	if c.Node == "" {
+	if c.Primary.Node == "" {
 		l.must(&state.ContainerPlaced{Container: "c1", Generation: c.Generation, Node: "n1"})
 	}
 }
@@ -57,7 +57,7 @@ func (l imageLife) ends(s state.State, digest string) {
 		Container:   "c1",
 		Node:        "n1",
 		Generation:  c.Generation,
-		Seq:         c.ReportSeq + 1,
+		Seq:         c.Primary.ReportSeq + 1,
 		Done:        true,
 		State:       s,
 		DockerID:    "d" + digest,
@@ -71,10 +71,10 @@ func (l imageLife) ends(s state.State, digest string) {
 // fetched.
 func (l imageLife) next() (digest string, pulls bool) {
 	c, _ := l.container("c1")
-	if used, ok := c.ExactImage(); ok {
+	if used, ok := c.Primary.ExactImage(); ok {
 		return used.Digest, false
 	}
-	return "", c.PullsNew()
+	return "", c.Primary.PullsNew()
 }
 
 func (l imageLife) requireNext(digest string, pulls bool, why string) {

@@ -11,7 +11,7 @@ import (
 	"kiosc/cluster/store"
 )
 
-var bucketVolumes = bucket("volumes") // project id, volume name → volumeHome
+var bucketVolumes = bucket("volumes") // project id, volume name → Volume
 
 // VolumeReports is the feature level at which the volume records are reconciled with the Docker hosts.
 const VolumeReports FeatureLevel = 5
@@ -23,13 +23,17 @@ type VolumeRef struct {
 
 func (r VolumeRef) key() []byte { return key(r.Project, r.Name) }
 
-// volumeHome records where a volume is. Docker keeps a volume on one host, so its containers can run only there.
-type volumeHome struct {
-	// Node is the home, or the last home of a lost volume.
-	Node string
-	// Visitor is the id of a personal volume's owner. Older records lack it; see Volumes.visitorOf.
-	Visitor string `cbor:",omitempty"`
-	// Reserved means that a start is about to create the volume on Node.
+// Volume is persistent storage on one Docker host. The instances that mount it can run only there.
+type Volume struct {
+	VolumeRef `cbor:"-"`
+	// Host is the ID of the node with the current copy, or of the last one if the volume is lost.
+	Host string `cbor:"Node"`
+	// Owner is the visitor's ID for a personal volume, and empty for a project's; see Volumes.visitorOf.
+	Owner string `cbor:"Visitor,omitempty"`
+	// Epoch starts at 1, and increases whenever another copy or an empty replacement becomes the current one. It is 0
+	// below feature level Revisions.
+	Epoch uint64 `cbor:",omitempty"`
+	// Reserved means that a start is about to create the volume on Host.
 	Reserved bool `cbor:",omitempty"`
 	// Lost means that the data is gone, so the next volume with this name is a replacement.
 	Lost bool `cbor:",omitempty"`
@@ -37,52 +41,59 @@ type volumeHome struct {
 	Copies []string `cbor:",omitempty"`
 }
 
+// beginEpoch makes the data on a host the current copy.
+func (h *Volume) beginEpoch(tx *Tx, host string) {
+	h.Host = host
+	if tx.FeatureLevel() >= Revisions {
+		h.Epoch++
+	}
+}
+
+func (h *Volume) save(tx *Tx) error { return tx.put(bucketVolumes, h.key(), h) }
+
 // home returns the node to which the volume binds its containers, if any.
-func (h *volumeHome) home() string {
+func (h *Volume) home() string {
 	if h.Lost && !h.Reserved {
 		return ""
 	}
-	return h.Node
+	return h.Host
 }
 
-// volume returns a volume's record, or the zero value. Volumes of removed nodes count as lost.
-func (tx *Tx) volume(r VolumeRef) (volumeHome, error) {
-	h, ok, err := get[volumeHome](tx, bucketVolumes, r.key())
-	if ok && tx.raw(bucketNodes, []byte(h.Node)) == nil {
+// Volume returns a volume; its Host is empty if it is unknown. Volumes of removed nodes count as lost.
+func (tx *Tx) Volume(r VolumeRef) (Volume, error) {
+	h, ok, err := get[Volume](tx, bucketVolumes, r.key())
+	if h.VolumeRef = r; ok && tx.raw(bucketNodes, []byte(h.Host)) == nil {
 		h.Lost, h.Reserved = true, false
 	}
 	return h, err
 }
 
-// volumeRecord is a record with its key.
-type volumeRecord struct {
-	VolumeRef
-	volumeHome
+// volumeRecordsOn returns the records that refer to a node, including copies and lost volumes.
+func (tx *Tx) volumeRecordsOn(node string) ([]Volume, error) {
+	id := []byte(node) // the filter avoids decoding the records of all other hosts for each inventory
+	list, err := tx.volumesWhere(func(raw []byte) bool { return bytes.Contains(raw, id) })
+	return slices.DeleteFunc(list, func(v Volume) bool { return v.Host != node && !slices.Contains(v.Copies, node) }), err
 }
 
-// volumeRecordsOn returns the records that refer to a node, including copies and lost volumes.
-func (tx *Tx) volumeRecordsOn(node string) (list []volumeRecord, err error) {
-	id := []byte(node)
+func (tx *Tx) volumesWhere(match func(raw []byte) bool) (list []Volume, err error) {
 	for k, raw := range tx.all(bucketVolumes, nil) {
-		if !bytes.Contains(raw, id) { // avoids decoding the records of all other hosts for each inventory
+		if !match(raw) {
 			continue
 		}
-		var one volumeRecord
-		if err := store.Unmarshal(raw, &one.volumeHome); err != nil {
+		var v Volume
+		if err := store.Unmarshal(raw, &v); err != nil {
 			return nil, err
 		}
-		if one.Node == node || slices.Contains(one.Copies, node) {
-			one.Project, one.Name, _ = strings.Cut(string(k), "\x00")
-			list = append(list, one)
-		}
+		v.Project, v.Name, _ = strings.Cut(string(k), "\x00")
+		list = append(list, v)
 	}
 	return list, nil
 }
 
 // HomesOf returns the nodes that the container's volumes are on. It can run only if that is one node, or none.
-func (tx *Tx) HomesOf(c *Container) (nodes []string, err error) {
+func (tx *Tx) HomesOf(c *Instance) (nodes []string, err error) {
 	for _, v := range c.Volumes {
-		h, err := tx.volume(VolumeRef{c.Project, v.Name})
+		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
 		if err != nil {
 			return nil, err
 		}
@@ -95,12 +106,12 @@ func (tx *Tx) HomesOf(c *Container) (nodes []string, err error) {
 
 // VolumeExists reports whether the volume is known to have been created on its home.
 func (tx *Tx) VolumeExists(r VolumeRef) (bool, error) {
-	h, err := tx.volume(r)
+	h, err := tx.Volume(r)
 	return tx.FeatureLevel() >= VolumeReports && h.home() != "" && !h.Reserved, err
 }
 
 // volumesAllow reports whether the container's volumes permit placing it on a node.
-func (tx *Tx) volumesAllow(c *Container, node string) (bool, error) {
+func (tx *Tx) volumesAllow(c *Instance, node string) (bool, error) {
 	if tx.FeatureLevel() < VolumeReports {
 		return true, nil
 	}
@@ -112,36 +123,34 @@ func (tx *Tx) volumesAllow(c *Container, node string) (bool, error) {
 	return len(awaited) == 0, err
 }
 
-// Starting reports whether the pending action creates a Docker container, and with it any missing volume.
-func (c *Container) Starting() bool { return c.Pending() && (c.Action == Start || c.Action == Restart) }
-
 // settleVolumes makes the container's node the home of those of its volumes that have none.
-func (c *Container) settleVolumes(tx *Tx) error {
-	if c.Node == "" || len(c.Volumes) == 0 {
+func (in *Instance) settleVolumes(tx *Tx) error {
+	if in.Node == "" || len(in.Volumes) == 0 {
 		return nil
 	}
 	reported := tx.FeatureLevel() >= VolumeReports
-	if reported && (!c.Starting() || tx.raw(bucketNodes, []byte(c.Node)) == nil) {
+	if reported && (!in.Starting() || tx.raw(bucketNodes, []byte(in.Node)) == nil) {
 		return nil
 	}
-	if allowed, err := tx.volumesAllow(c, c.Node); err != nil || !allowed {
+	if allowed, err := tx.volumesAllow(in, in.Node); err != nil || !allowed {
 		return err
 	}
-	for _, v := range c.Volumes {
-		r := VolumeRef{c.Project, v.Name}
-		h, err := tx.volume(r)
+	for _, v := range in.Volumes {
+		r := VolumeRef{in.Project, v.Name}
+		h, err := tx.Volume(r)
 		switch {
 		case err != nil:
 			return err
 		case h.home() != "":
 			continue
 		case !reported:
-			h = volumeHome{}
-		case h.Node == "" && c.namesOwnVisitor(v.Name):
-			h.Visitor = c.Visitor
+			h = Volume{VolumeRef: r}
+		case h.Host == "" && namesVisitor(v.Name, in.Visitor):
+			h.Owner = in.Visitor
 		}
-		h.Node, h.Reserved = c.Node, reported
-		if err := tx.put(bucketVolumes, r.key(), h); err != nil {
+		h.beginEpoch(tx, in.Node)
+		h.Reserved = reported
+		if err := h.save(tx); err != nil {
 			return err
 		}
 	}

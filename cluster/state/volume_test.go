@@ -9,7 +9,7 @@ import (
 	"kiosc/cluster/state"
 )
 
-func withVolumes(id string, pairs ...string) state.Container {
+func withVolumes(id string, pairs ...string) state.FlatContainer {
 	c := container(id)
 	volume(pairs...)(&c.Spec)
 	return c
@@ -19,7 +19,7 @@ func (f *fixture) homes(id string) (homes []string) {
 	f.Helper()
 	c, _ := f.container(id)
 	require.NoError(f, f.store.View(func(tx *state.Tx) (err error) {
-		homes, err = tx.HomesOf(&c)
+		homes, err = tx.HomesOf(c.Primary)
 		return err
 	}))
 	return homes
@@ -29,7 +29,7 @@ func (f *fixture) own(id string) (names []string) {
 	f.Helper()
 	c, _ := f.container(id)
 	require.NoError(f, f.store.View(func(tx *state.Tx) error {
-		own, err := tx.OwnVolumes(&c)
+		own, err := tx.OwnVolumes(c.Primary)
 		for _, v := range own {
 			names = append(names, v.Name)
 		}

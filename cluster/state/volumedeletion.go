@@ -49,28 +49,39 @@ func (c *ContainerReported) endVolumeDeletion(tx *Tx) error {
 // cancelVolumeDeletions keeps all volumes that were about to be deleted, including those of containers being deleted.
 func (tx *Tx) cancelVolumeDeletions() error {
 	var deleting []Container
-	err := each(tx, bucketContainers, nil, func(_ []byte, c Container) bool {
+	err := tx.EachContainer(func(c Container) bool {
 		if c.deleting() && len(c.Volumes) > 0 {
 			deleting = append(deleting, c)
 		}
 		return true
 	})
 	for _, c := range deleting {
+		before := c
 		c.Volumes = nil
+		if tx.FeatureLevel() >= Revisions {
+			err = errors.Join(err, c.revise(tx, &before, Revision{Time: c.ActionAt}))
+		}
+		if c.Primary != nil {
+			single{&c}.follow()
+		}
 		err = errors.Join(err, c.save(tx))
 	}
 	return errors.Join(err, tx.clear(bucketVolumeDeletions, nil))
 }
 
-// OwnVolumes returns the volumes that the container's own Docker host deletes with it.
-func (tx *Tx) OwnVolumes(c *Container) (own []spec.VolumeMount, err error) {
-	fate, err := tx.Volumes().Fate(c)
+// OwnVolumes returns the volumes that an instance's host deletes with it. Only a primary instance has any.
+func (tx *Tx) OwnVolumes(in *Instance) (own []spec.VolumeMount, err error) {
+	c, ok, err := tx.Container(in.ID)
+	if err != nil || !ok {
+		return nil, err
+	}
+	fate, err := tx.Volumes().Fate(&c)
 	for _, v := range c.Volumes {
-		h, err := tx.volume(VolumeRef{c.Project, v.Name})
+		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(fate.Deleted, v.Name) && !slices.Contains(h.Copies, c.Node) {
+		if slices.Contains(fate.Deleted, v.Name) && !slices.Contains(h.Copies, in.Node) {
 			own = append(own, v)
 		}
 	}
@@ -106,7 +117,7 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 // forgetVolumesOf drops the volume records of a deleted project, except those of volumes that remain on a host.
 func (tx *Tx) forgetVolumesOf(project string) error {
 	var keys [][]byte
-	err := each(tx, bucketVolumes, key(project, ""), func(k []byte, h volumeHome) bool {
+	err := each(tx, bucketVolumes, key(project, ""), func(k []byte, h Volume) bool {
 		if tx.FeatureLevel() < VolumeReports || h.home() == "" {
 			keys = append(keys, slices.Clone(k))
 		}
@@ -158,43 +169,4 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 
 func errVolumeInUse(by *Container) error {
 	return fault.New(fault.Conflict, "It is of the container "+by.Title+".")
-}
-
-// The functions below are frozen: logs written up to feature level 4 must replay to the same records. They delete no
-// data, because the services and the dispatcher apply the ownership rule at every level.
-
-func (c *Container) forgetVolumesAtLevel4(tx *Tx) error {
-	if len(c.Volumes) == 0 {
-		return nil
-	}
-	others, err := tx.ContainersOf(c.Project)
-	for _, v := range c.Volumes {
-		named := slices.ContainsFunc(others, func(other Container) bool {
-			return other.ID != c.ID && !other.deleting() &&
-				slices.ContainsFunc(other.Volumes, func(w spec.VolumeMount) bool { return w.Name == v.Name })
-		})
-		if !named {
-			err = errors.Join(err, tx.delete(bucketVolumes, key(c.Project, v.Name)))
-		}
-	}
-	return err
-}
-
-func (c *VolumeGivenUp) applyAtLevel4(tx *Tx) error {
-	all, err := tx.ContainersOf(c.Project)
-	if err != nil {
-		return err
-	}
-	for i := range all {
-		for _, v := range all[i].Volumes {
-			if !v.Personal() && v.Name == c.Name || len(v.VisitorIn(c.Name)) == spec.UserIDLength {
-				return errVolumeInUse(&all[i])
-			}
-		}
-	}
-	h, err := tx.volume(VolumeRef{c.Project, c.Name})
-	if err != nil || h.home() != c.Node {
-		return err
-	}
-	return tx.delete(bucketVolumes, key(c.Project, c.Name))
 }

@@ -45,9 +45,10 @@ const uuidPattern = `[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`
 var visitorID = regexp.MustCompile(linkVisitor + uuidPattern + `\.[0-9]+|` + uuidPattern)
 
 // visitorOf returns the id of the visitor who owns a volume, or "" for a project's volume.
-func (vs *Volumes) visitorOf(r VolumeRef, h *volumeHome) (string, error) {
-	if h.Visitor != "" || len(r.Name) < spec.UserIDLength {
-		return h.Visitor, nil
+func (vs *Volumes) visitorOf(h *Volume) (string, error) {
+	r := h.VolumeRef
+	if h.Owner != "" || len(r.Name) < spec.UserIDLength {
+		return h.Owner, nil
 	}
 	for i := range len(r.Name) - spec.UserIDLength + 1 {
 		if id := r.Name[i : i+spec.UserIDLength]; vs.tx.raw(bucketUsers, []byte(id)) != nil {
@@ -70,33 +71,31 @@ func (vs *Volumes) visitorOf(r VolumeRef, h *volumeHome) (string, error) {
 		return cmp.Or(matched, id), err
 	}
 	// The UUID is no user's, such as that of a data set. A pattern never claims a volume recorded as the project's.
-	if literal || h.Node != "" {
+	if literal || h.Host != "" {
 		return "", err
 	}
 	return matched, err // a user whom a restored backup does not know
 }
 
-// namesOwnVisitor reports whether c is a per-user instance whose visitor's id is part of a volume name.
-func (c *Container) namesOwnVisitor(name string) bool {
-	return c.Visitor != "" && strings.Contains(name, c.Visitor)
+func namesVisitor(volume, visitor string) bool {
+	return visitor != "" && strings.Contains(volume, visitor)
 }
 
-// CheckMounts refuses a container or an instance that names somebody else's personal volume.
-func (vs *Volumes) CheckMounts(c *Container) error {
-	for _, v := range c.Volumes {
-		r := VolumeRef{c.Project, v.Name}
-		h, err := vs.tx.volume(r)
+// CheckMounts refuses mounts of personal volumes, except those of the visitor, who is optional.
+func (vs *Volumes) CheckMounts(project string, mounts []spec.VolumeMount, visitor string) error {
+	for _, v := range mounts {
+		h, err := vs.tx.Volume(VolumeRef{project, v.Name})
 		if err != nil {
 			return err
 		}
-		if v.Personal() || h.Node == "" && c.namesOwnVisitor(v.Name) {
+		if v.Personal() || h.Host == "" && namesVisitor(v.Name, visitor) {
 			continue
 		}
-		visitor, err := vs.visitorOf(r, &h)
+		owner, err := vs.visitorOf(&h)
 		if err != nil {
 			return err
 		}
-		if visitor != "" && visitor != c.Visitor {
+		if owner != "" && owner != visitor {
 			return fault.Field("volumes", "The volume "+v.Name+" is personal, so only its owner's instances can "+
 				"mount it. Choose another name, or use "+spec.UserPlaceholder+" with per-user instances.")
 		}
@@ -115,7 +114,7 @@ type VolumeInfo struct {
 	// Containers are those that would mount the volume, directly or in the owner's instance.
 	Containers []Container
 
-	record volumeHome
+	record Volume
 }
 
 // Personal reports whether the volume belongs to a visitor.
@@ -146,10 +145,10 @@ func (v *VolumeInfo) label() string {
 // Describe returns what is known about a volume, even if it has no record.
 func (vs *Volumes) Describe(r VolumeRef) (v VolumeInfo, err error) {
 	v.VolumeRef = r
-	if v.record, err = vs.tx.volume(r); err != nil {
+	if v.record, err = vs.tx.Volume(r); err != nil {
 		return v, err
 	}
-	visitor, err := vs.visitorOf(r, &v.record)
+	visitor, err := vs.visitorOf(&v.record)
 	if err != nil {
 		return v, err
 	}
@@ -247,7 +246,7 @@ func (vs *Volumes) Fate(c *Container, with ...string) (fate VolumeFate, err erro
 			return fate, err
 		case named.Personal() || v.Personal():
 			fate.Personal = append(fate.Personal, v.Name)
-		case c.Of != "" || slices.ContainsFunc(v.Containers, stays) || !vs.deletable(&v):
+		case slices.ContainsFunc(v.Containers, stays) || !vs.deletable(&v):
 			fate.Kept = append(fate.Kept, v.Name)
 		default:
 			fate.Deleted = append(fate.Deleted, v.Name)
@@ -262,7 +261,7 @@ func (vs *Volumes) deletable(v *VolumeInfo) bool {
 		return vs.tx.count(bucketVolumesAwaited, nil, 1) == 0
 	}
 	return vs.tx.FeatureLevel() >= VolumeReports ||
-		slices.ContainsFunc(v.Containers, func(c Container) bool { return c.Node == v.Home() })
+		slices.ContainsFunc(v.Containers, func(c Container) bool { return c.Workload().Instance.Node == v.Home() })
 }
 
 // ProjectFate returns what happens to a project's volumes if it is deleted. Personal lists each existing volume.
@@ -284,5 +283,3 @@ func (vs *Volumes) ProjectFate(project string) (fate VolumeFate, err error) {
 	}
 	return fate, nil
 }
-
-func (c *Container) deleting() bool { return c.Action == Delete && c.Pending() }

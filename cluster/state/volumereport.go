@@ -45,14 +45,14 @@ func (tx *Tx) AwaitsVolumesOf(node string) bool {
 
 // HostsAwaitedBy returns the names of the Docker hosts that must report before the container can start, because one of
 // its volumes has no confirmed home and may be on any of them.
-func (tx *Tx) HostsAwaitedBy(c *Container) (names []string, err error) {
+func (tx *Tx) HostsAwaitedBy(c *Instance) (names []string, err error) {
 	unsure := false
 	for _, v := range c.Volumes {
-		h, err := tx.volume(VolumeRef{c.Project, v.Name})
+		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
 		if err != nil {
 			return nil, err
 		}
-		unsure = unsure || h.home() == "" || h.Reserved || tx.AwaitsVolumesOf(h.Node)
+		unsure = unsure || h.home() == "" || h.Reserved || tx.AwaitsVolumesOf(h.Host)
 	}
 	if !unsure {
 		return nil, nil
@@ -100,11 +100,11 @@ func (tx *Tx) VolumeChanges(node string, listed []VolumeRef, at time.Time) (chan
 	var present, missing []VolumeRef
 	volumes := tx.Volumes()
 	for _, one := range records {
-		visitor, err := volumes.visitorOf(one.VolumeRef, &one.volumeHome)
+		visitor, err := volumes.visitorOf(&one)
 		switch exists := unrecorded[one.VolumeRef]; {
 		case err != nil:
 			return nil, err
-		case exists && one.Node == node && (one.Reserved || one.Lost || visitor != one.Visitor):
+		case exists && one.Host == node && (one.Reserved || one.Lost || visitor != one.Owner):
 			present = append(present, one.VolumeRef)
 		case !exists && one.home() != "" && !(one.Reserved && starting[one.VolumeRef]):
 			v, err := volumes.Describe(one.VolumeRef)
@@ -179,13 +179,13 @@ func (c *VolumesReported) apply(tx *Tx) (any, error) {
 }
 
 // confirmVolumes records that a successful start has created the reserved volumes. Older agents report nothing else.
-func (c *Container) confirmVolumes(tx *Tx, at time.Time) error {
+func (in *Instance) confirmVolumes(tx *Tx, at time.Time) error {
 	volumes := tx.Volumes()
-	for _, v := range c.Volumes {
-		r := VolumeRef{c.Project, v.Name}
-		h, err := tx.volume(r)
-		if err == nil && h.Reserved && h.Node == c.Node {
-			err = volumes.present(r, c.Node, at)
+	for _, v := range in.Volumes {
+		r := VolumeRef{in.Project, v.Name}
+		h, err := tx.Volume(r)
+		if err == nil && h.Reserved && h.Host == in.Node {
+			err = volumes.present(r, in.Node, at)
 		}
 		if err != nil {
 			return err
@@ -204,10 +204,10 @@ func (vs *Volumes) present(r VolumeRef, node string, at time.Time) error {
 		return err
 	}
 	h := v.record
-	h.Visitor = v.Owner.ID
+	h.Owner = v.Owner.ID
 	if v.Home() != "" && v.Home() != node {
 		h.Copies = append(h.Copies, node)
-		return errors.Join(vs.announce(NoticeVolumeCopy, &v, node, at), vs.tx.put(bucketVolumes, r.key(), h))
+		return errors.Join(vs.announce(NoticeVolumeCopy, &v, node, at), h.save(vs.tx))
 	}
 	switch {
 	case h.Lost && h.Reserved:
@@ -215,18 +215,22 @@ func (vs *Volumes) present(r VolumeRef, node string, at time.Time) error {
 	case h.Lost:
 		err = vs.announce(NoticeVolumeFound, &v, node, at)
 	}
-	h.Node, h.Reserved, h.Lost = node, false, false
-	return errors.Join(err, vs.tx.put(bucketVolumes, r.key(), h))
+	if h.home() == "" {
+		h.beginEpoch(vs.tx, node)
+	}
+	h.Reserved, h.Lost = false, false
+	return errors.Join(err, h.save(vs.tx))
 }
 
 // recreated records that a volume's home has replaced it with an empty one.
 func (vs *Volumes) recreated(r VolumeRef, node string, at time.Time) error {
 	v, err := vs.Describe(r)
-	if err != nil || v.record.Node != node {
+	if err != nil || v.record.Host != node {
 		return err
 	}
+	v.record.beginEpoch(vs.tx, node)
 	v.record.Reserved, v.record.Lost = false, false
-	return errors.Join(vs.announce(NoticeVolumeReplaced, &v, node, at), vs.tx.put(bucketVolumes, r.key(), v.record))
+	return errors.Join(vs.announce(NoticeVolumeReplaced, &v, node, at), v.record.save(vs.tx))
 }
 
 // missing records that a node does not have a volume. If that was its home, a second copy takes over.
@@ -236,7 +240,7 @@ func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
 		return err
 	}
 	h := v.record
-	h.Visitor = v.Owner.ID
+	h.Owner = v.Owner.ID
 	// The loss is expected only if the project or all of the volume's containers are being deleted.
 	wanted := v.ProjectTitle != "" && !v.deleting()
 	switch {
@@ -245,8 +249,9 @@ func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
 	case !wanted: // the hosts of any copies report them again
 		return vs.tx.delete(bucketVolumes, r.key())
 	case len(h.Copies) > 0:
-		h = volumeHome{Node: h.Copies[0], Visitor: h.Visitor, Copies: h.Copies[1:]}
-		err = vs.announce(NoticeVolumeFound, &v, h.Node, at)
+		h.beginEpoch(vs.tx, h.Copies[0])
+		h.Reserved, h.Lost, h.Copies = false, false, h.Copies[1:]
+		err = vs.announce(NoticeVolumeFound, &v, h.Host, at)
 	case h.Reserved && !h.Lost: // it was never created
 		return vs.tx.delete(bucketVolumes, r.key())
 	case h.Reserved:
@@ -255,5 +260,5 @@ func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
 		h.Lost = true
 		err = vs.announce(NoticeVolumeLost, &v, node, at)
 	}
-	return errors.Join(err, vs.tx.put(bucketVolumes, r.key(), h))
+	return errors.Join(err, h.save(vs.tx))
 }

@@ -15,7 +15,7 @@ const volumeUser = "0e2c8a1e-6d1f-4d55-8f0e-2f1f1f1f1f1f"
 
 func newVolumeFixture(t *testing.T) *fixture {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.VolumeReports})
+	f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
 	f.must(&state.NodeRegistered{Node: state.Node{ID: "n2", Name: "host2", Role: state.AgentNode}})
 	f.must(&state.UserCreated{User: state.User{ID: volumeUser, Name: "bob", Active: true}})
 	return f
@@ -52,7 +52,7 @@ func TestContainerPlaced_OnlyOnTheHostOfItsVolumes(t *testing.T) {
 	require.Equal(t, false, f.must(&state.ContainerPlaced{Container: "c2", Generation: 1, Node: "n2"}))
 	f.must(&state.ContainerLost{Container: "c1", Generation: 1, From: "n1", To: "n2", At: t0})
 	c, _ := f.container("c1")
-	require.Equal(t, "n1", c.Node)
+	require.Equal(t, "n1", c.Primary.Node)
 
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Stop, Time: t0})
 	f.reportVolumes("n1")
@@ -62,7 +62,7 @@ func TestContainerPlaced_OnlyOnTheHostOfItsVolumes(t *testing.T) {
 func TestCheckMounts_PersonalVolumes(t *testing.T) {
 	const other = "11111111-2222-4333-8444-555555555555"
 	f := newVolumeFixture(t)
-	f.visited(func(c *state.Container) { volume("w-{user}", "/w")(&c.Spec) })
+	f.visited(func(c *state.FlatContainer) { volume("w-{user}", "/w")(&c.Spec) })
 	f.reportVolumes("n1", "w-"+volumeUser, "w-link-"+other+".11")
 	for _, one := range []struct {
 		why, name, visitor string
@@ -80,7 +80,7 @@ func TestCheckMounts_PersonalVolumes(t *testing.T) {
 	} {
 		c := withVolumes("c2", one.name, "/data")
 		c.Visitor = one.visitor
-		err := f.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(&c) })
+		err := f.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(c.Project, c.Volumes, c.Visitor) })
 		require.Equal(t, one.allowed, err == nil, "%s: %v", one.why, err)
 	}
 	f.must(&state.ContainerCreated{Container: withVolumes("c2", "w-"+volumeUser, "/data")})
@@ -124,12 +124,12 @@ func TestVolumeRecordsRestored_CancelsDeletions(t *testing.T) {
 func TestNodeRemoved_PersonalVolumeFromLevel4(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.UserCreated{User: state.User{ID: volumeUser, Name: "bob", Active: true}})
-	f.visited(func(c *state.Container) { volume("w-{user}", "/w")(&c.Spec) })
+	f.visited(func(c *state.FlatContainer) { volume("w-{user}", "/w")(&c.Spec) })
 	f.must(wanted(volumeUser))
 	f.runs("i-" + volumeUser)
 	f.must(&state.ActionRequested{Container: "i-" + volumeUser, Action: state.Delete, Time: t0})
 	f.gone("i-" + volumeUser)
-	f.must(&state.FeatureLevelReached{Level: state.VolumeReports})
+	f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
 	f.must(&state.MailsSet{User: volumeUser, Project: "p1", Mails: state.MailsOff})
 
 	require.ErrorContains(t, f.apply(&state.NodeRemoved{Node: "n1", At: t0}).Err, "Mice / w-"+volumeUser+" (bob)")
@@ -213,11 +213,11 @@ func TestCheckMounts_ProjectVolumeStaysTheProjects(t *testing.T) {
 	const dataSet, unknownUser = "w-11111111-2222-4333-8444-555555555555", "w-21111111-2222-4333-8444-555555555555"
 	f := newVolumeFixture(t)
 	f.reportVolumes("n1", dataSet) // kept after it was removed from a definition
-	f.visited(func(c *state.Container) { volume("w-{user}", "/w")(&c.Spec) })
+	f.visited(func(c *state.FlatContainer) { volume("w-{user}", "/w")(&c.Spec) })
 	f.reportVolumes("n1", dataSet, unknownUser)
 	check := func(name string) error {
 		c := withVolumes("c2", name, "/data")
-		return f.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(&c) })
+		return f.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(c.Project, c.Volumes, c.Visitor) })
 	}
 	require.NoError(t, check(dataSet))
 	require.Error(t, check(unknownUser))
@@ -232,7 +232,7 @@ func TestVolumeRecordsRestored_PendingDeleteKeepsItsVolumes(t *testing.T) {
 	f.reportVolumes("n1", "data") // of a container that was created after the backup
 	c, _ := f.container("c1")
 	require.NoError(t, f.store.View(func(tx *state.Tx) error {
-		own, err := tx.OwnVolumes(&c)
+		own, err := tx.OwnVolumes(c.Primary)
 		require.Empty(t, own)
 		return err
 	}))

@@ -2,7 +2,6 @@ package state
 
 import (
 	"errors"
-	"slices"
 	"strconv"
 	"time"
 
@@ -31,58 +30,49 @@ type ActionWanted struct {
 
 func (c *ActionWanted) needs() FeatureLevel {
 	if c.Silent {
-		return 3
+		return failureDetails
 	}
 	return 0
 }
 
 func (c *ActionWanted) apply(tx *Tx) (any, error) {
-	cont, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || cont.Generation != c.Generation || cont.Pending() || cont.State != c.Seen ||
-		!tx.allowed(&cont, c.Action) ||
-		c.Silent && !cont.Hangs() || c.Retry && cont.Retries >= cont.MaxRetries || c.Action == Delete && cont.Of == "" {
+	w, ok, err := tx.Workload(c.Container)
+	if err != nil || !ok || w.Generation != c.Generation || w.Pending() || w.State != c.Seen ||
+		!tx.allowed(&w, c.Action) || c.Silent && !w.hangs(&w.Spec) || c.Retry && w.Retries >= w.MaxRetries ||
+		c.Action == Delete && !w.InPool() {
 		return false, err
 	}
 	if tx.PendingCount() >= MaxPending {
 		return false, errTooManyPending
 	}
-	if c.Action == Delete && cont.Node == "" {
-		return true, errors.Join(cont.remove(tx), cont.reconcileContainer(tx, c.At)) // an instance that no Docker host has
+	t, s := w.target()
+	if c.Action == Delete && t.unplaced() {
+		return true, errors.Join(t.remove(tx), tx.reconcile(w.Container.ID, c.At))
 	}
-	before := cont
-	last := cont.Action
-	cont.goal(c.Action, "", c.At)
-	cont.ActionEvent = c.Event
-	if err := tx.checkStart(&cont); err != nil {
+	last := s.Action
+	if err := w.setGoal(tx, c.Action, "", c.At); err != nil {
 		return false, err
 	}
-	if err := tx.checkQuota(&before, &cont); err != nil {
-		return false, err
-	}
+	s.ActionEvent = c.Event
 	level := Info
 	if c.Retry {
-		cont.Retries++
+		s.Retries++
 		level = Warning
-		if last == Restart && c.Action == Start { // people see the action that they have asked for
-			cont.Action = Restart
+		if last == Restart && c.Action == Start { // users see the action that they requested
+			s.Action = Restart
 		}
 	}
-	if err := cont.log(tx, LogEntry{Time: c.At, Level: level, Process: ProcessTask, Text: c.Why}); err != nil {
+	if err := t.log(tx, LogEntry{Time: c.At, Level: level, Process: ProcessTask, Text: c.Why}); err != nil {
 		return false, err
 	}
 	if c.Action == Stop && !c.Retry {
-		if err := tx.notifyProject(cont.notice(NoticeAppStopped, c.Why, c.At)); err != nil {
+		n := Notice{At: c.At, Kind: NoticeAppStopped, Project: w.Project, Container: w.Container.ID, About: w.Title}
+		n.Reason = c.Why
+		if err := tx.notifyProject(n); err != nil {
 			return false, err
 		}
 	}
-	if cont.Defines() {
-		return true, cont.actOnAll(tx, &ActionRequested{Action: c.Action, Time: c.At})
-	}
-	if err := tx.putRaw(bucketPending, []byte(cont.ID), []byte{}); err != nil {
-		return false, err
-	}
-	tx.touch(TopicPending)
-	return true, errors.Join(cont.save(tx), cont.reconcileContainer(tx, c.At))
+	return true, t.execute(tx, false)
 }
 
 // RetriesForgiven begins the count of a container's retries anew, because it has run for a while. It is only valid for
@@ -93,12 +83,12 @@ type RetriesForgiven struct {
 }
 
 func (c *RetriesForgiven) apply(tx *Tx) (any, error) {
-	cont, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || cont.Generation != c.Generation || cont.Retries == 0 {
+	in, ok, err := tx.layout().addressed(c.Container)
+	if err != nil || !ok || in.Generation != c.Generation || in.Retries == 0 {
 		return nil, err
 	}
-	cont.Retries = 0
-	return nil, cont.save(tx)
+	in.Retries = 0
+	return nil, in.save(tx)
 }
 
 // RetriesGivenUp notes that a container isn't what it should be and has no retry left. It is only valid for the
@@ -110,65 +100,23 @@ type RetriesGivenUp struct {
 }
 
 func (c *RetriesGivenUp) apply(tx *Tx) (any, error) {
-	cont, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || cont.Generation != c.Generation || cont.GivenUp == c.Generation ||
-		cont.Retries < cont.MaxRetries || !cont.Differs() && !(tx.FeatureLevel() >= 3 && cont.Hangs()) {
+	in, ok, err := tx.layout().addressed(c.Container)
+	if err != nil || !ok || in.Generation != c.Generation || in.GivenUp == c.Generation ||
+		in.Retries < in.MaxRetries || !in.Differs() && !(tx.FeatureLevel() >= failureDetails && in.Hangs()) {
 		return false, err
 	}
-	cont.GivenUp = c.Generation
+	in.GivenUp = c.Generation
 	remedy := "Start"
-	if cont.Hangs() {
+	if in.Hangs() {
 		remedy = "Restart"
 	}
 	line := LogEntry{
 		Time:    c.At,
 		Level:   Severe,
 		Process: ProcessTask,
-		Text:    "Given up after " + strconv.Itoa(cont.Retries) + " of " + strconv.Itoa(cont.MaxRetries) + " retries. " + remedy + " the container to have it tried again.",
+		Text:    "Given up after " + strconv.Itoa(in.Retries) + " of " + strconv.Itoa(in.MaxRetries) + " retries. " + remedy + " the container to have it tried again.",
 	}
-	return true, errors.Join(cont.log(tx, line), cont.save(tx), cont.noticeFailure(tx, c.At))
-}
-
-// expected is what a container should be after an action.
-var expected = map[Action]State{
-	Start:   Running,
-	Restart: Running,
-	Unpause: Running,
-	Move:    Running,
-	Pause:   Paused,
-	Stop:    Exited,
-	Delete:  Deleted,
-}
-
-// Expected is the state in which the last action should have left the container; "" before the first, also where one
-// was done before the container moved in.
-func (c *Container) Expected() State {
-	if c.Generation == 0 {
-		return ""
-	}
-	return expected[c.Action]
-}
-
-// stopped are the states that are as good as Exited after a stop.
-var stopped = []State{Exited, Initial, Created, Failed, Dead, Deleted}
-
-// Differs tells whether the container isn't what its last action should have made it, while nothing is under way.
-func (c *Container) Differs() bool {
-	want := c.Expected()
-	switch {
-	case want == "" || c.Pending() || c.State == want:
-		return false
-	case want == Exited:
-		return !slices.Contains(stopped, c.State)
-	case want == Running:
-		return c.State != Restarting
-	}
-	return true
-}
-
-// Hangs tells whether the app runs and doesn't answer at its heartbeat URL, while nothing is under way.
-func (c *Container) Hangs() bool {
-	return !c.Pending() && c.State == Running && c.HeartbeatURL != "" && c.Silent && !c.SilentSince.IsZero()
+	return true, errors.Join(in.log(tx, line), in.save(tx), in.noticeFailure(tx, c.At))
 }
 
 // MaxBusy bounds the containers of one ContainersBusy.
@@ -186,7 +134,7 @@ func (c *ContainersBusy) apply(tx *Tx) (any, error) {
 		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxBusy)+" containers in one command.")
 	}
 	for _, id := range c.Containers {
-		_, known, err := tx.Instance(id)
+		_, known, err := tx.Workload(id)
 		if err != nil {
 			return nil, err
 		}
@@ -204,9 +152,4 @@ func (c *ContainersBusy) apply(tx *Tx) (any, error) {
 func (tx *Tx) LastBusy(container string) (time.Time, error) {
 	at, _, err := get[time.Time](tx, bucketBusy, []byte(container))
 	return at, err
-}
-
-// EachContainer calls f for every container, in an order that stays the same, until f returns false.
-func (tx *Tx) EachContainer(f func(Container) bool) error {
-	return each(tx, bucketContainers, nil, func(_ []byte, c Container) bool { return f(c) })
 }

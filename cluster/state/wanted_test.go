@@ -34,7 +34,7 @@ func TestAnActionTooSoonAfterAnotherIsPassedOver(t *testing.T) {
 	require.EqualValues(t, 1, c.Generation)
 	require.Contains(t, f.log("c1"), "[2026-01-02 03:04:05 WARNING bo] (Task) Action not performed: stop. Cool-down "+
 		"is active (2s)")
-	require.IsType(t, state.Container{}, act(state.Stop, "bo", 2*time.Second).Value)
+	require.IsType(t, state.Workload{}, act(state.Stop, "bo", 2*time.Second).Value)
 
 	// What Kiosc does by itself holds nobody up.
 	f.made("c2", nil)
@@ -49,7 +49,7 @@ func TestAnActionTooSoonAfterAnotherIsPassedOver(t *testing.T) {
 		At:         t0.Add(time.Hour),
 	})
 	f.done("c2", state.Exited)
-	require.IsType(t, state.Container{}, f.must(&state.ActionRequested{
+	require.IsType(t, state.Workload{}, f.must(&state.ActionRequested{
 		Container: "c2",
 		Action:    state.Start,
 		User:      "ana",
@@ -60,7 +60,7 @@ func TestAnActionTooSoonAfterAnotherIsPassedOver(t *testing.T) {
 
 func TestTheLeaderWantsAnActionOnlyOfWhatItHasSeen(t *testing.T) {
 	f := newFixture(t)
-	f.made("c1", func(c *state.Container) { c.MaxRetries = 2 })
+	f.made("c1", func(c *state.FlatContainer) { c.MaxRetries = 2 })
 	f.start("c1", "d1")
 	retry := func(generation uint64, seen state.State, a state.Action) bool {
 		return f.must(&state.ActionWanted{
@@ -135,7 +135,7 @@ func TestAStateThatDiffersFromTheLastAction(t *testing.T) {
 		{state.Stop, state.Running, true}, {state.Stop, state.Paused, true},
 		{state.Pause, state.Paused, false}, {state.Pause, state.Running, true}, {state.Delete, state.Failed, true},
 	} {
-		one := state.Container{Action: c.action, State: c.state}
+		one := state.Status{Action: c.action, State: c.state}
 		require.False(t, one.Differs(), "the action was done elsewhere, before the container moved in")
 		one.Generation, one.DoneGeneration = 1, 1
 		require.Equal(t, c.want, one.Differs(), "%s after %s", c.state, c.action)
@@ -179,7 +179,7 @@ func TestSinceWhenAContainerRuns(t *testing.T) {
 
 func TestRetriesAreGivenUpOnce(t *testing.T) {
 	f := newFixture(t)
-	f.made("c1", func(c *state.Container) { c.MaxRetries = 1 })
+	f.made("c1", func(c *state.FlatContainer) { c.MaxRetries = 1 })
 	f.start("c1", "d1")
 	give := func(generation uint64) bool {
 		return f.must(&state.RetriesGivenUp{Container: "c1", Generation: generation, At: t0}).(bool)
@@ -249,7 +249,8 @@ func TestWhatHasFailedCanBeStopped(t *testing.T) {
 	c, _ := f.container("c1")
 	require.Equal(t, state.Failed, c.State)
 	require.True(t, c.Differs())
-	c = f.must(stop).(state.Container)
+	f.must(stop)
+	c, _ = f.container("c1")
 	require.True(t, c.Pending())
 	f.must(&state.ContainerReported{
 		Container:  "c1",

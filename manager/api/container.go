@@ -212,15 +212,15 @@ func (c containerJSON) MarshalJSON() ([]byte, error) {
 
 // asJSON is a container as an actor sees it: with its template only where the actor may see that.
 func asJSON(v apps.ContainerView) containerJSON {
-	c := v.Container
+	c := v.Workload
 	out := containerJSON{
 		UUID:         c.ID,
 		DateCreated:  dateText(c.CreatedAt),
-		DateModified: dateText(c.ModifiedAt),
+		DateModified: dateText(c.Container.ModifiedAt),
 		Project:      c.Project,
-		ImageID:      orNull(c.ImageID),
-		ContainerID:  orNull(c.DockerID),
-		ContainerIP:  orNull(c.IP),
+		ImageID:      orNull(c.Instance.ImageID),
+		ContainerID:  orNull(c.Instance.DockerID),
+		ContainerIP:  orNull(c.Instance.IP),
 		Node:         orNull(v.NodeName),
 		State:        string(c.State),
 		Status:       c.Shown(),
@@ -235,8 +235,8 @@ func asJSON(v apps.ContainerView) containerJSON {
 	if !c.StatusAt.IsZero() {
 		out.DateStatusUpdate = orNull(dateText(c.StatusAt))
 	}
-	if c.HostPort != 0 {
-		out.HostPort = &c.HostPort
+	if c.Instance.HostPort != 0 {
+		out.HostPort = &c.Instance.HostPort
 	}
 	if c.HeartbeatURL != "" && c.State == state.Running {
 		out.Answering = new(!c.Silent)
@@ -335,12 +335,12 @@ func (a *API) updateContainer(c *fiber.Ctx, actor auth.Actor) error {
 	in.fixed("project", view.Container.Project, "A container can't be moved to another project. Create it there, and "+
 		"delete this one.")
 	in.fixed("sodar_uuid", container, errOwnID)
-	spec, seen, err := a.changed(c, in, view.Spec, view.ModifiedAt, "title", "repository")
+	spec, seen, err := a.changed(c, in, view.Spec, view.Container.ModifiedAt, "title", "repository")
 	if err != nil {
 		return err
 	}
 	updated, _, err := a.service.Apps.UpdateContainer(c.UserContext(), actor, container,
-		apps.ContainerInput{Spec: spec, Template: in.template(view.Template)}, seen)
+		apps.ContainerInput{Spec: spec, Template: in.template(view.Container.Template)}, seen)
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ import (
 // TestGolden compares a container that has every field with the form that clients of the original know, to the letter.
 func TestGolden(t *testing.T) {
 	s := newSite(t)
-	c := state.Container{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Project: s.Project, Spec: spec.Spec{
+	c := state.FlatContainer{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Project: s.Project, Spec: spec.Spec{
 		Title:             "Shiny <1>",
 		Description:       "An app",
 		Repository:        "registry.example.org/lab/shiny",
@@ -59,7 +59,7 @@ func TestGolden(t *testing.T) {
 // TestGoldenEmpty is the same for a container that has nothing it needn't have.
 func TestGoldenEmpty(t *testing.T) {
 	s := newSite(t)
-	c := state.Container{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Project: s.Project, Spec: spec.Spec{
+	c := state.FlatContainer{ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", Project: s.Project, Spec: spec.Spec{
 		Title: "Plain", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7,
 	}, CreatedAt: time.Unix(0, 0), ModifiedAt: time.Unix(0, 0)}
 	s.Do(&state.ContainerCreated{Container: c, User: "owner"})
@@ -233,7 +233,7 @@ func TestPages(t *testing.T) {
 	each(t, 250, func(i int) error {
 		at := base.Add(time.Duration(i) * time.Second)
 		_, err := s.Propose(context.Background(), &state.ContainerCreated{
-			Container: state.Container{ID: uuid.NewString(),
+			Container: state.FlatContainer{ID: uuid.NewString(),
 				Project: s.Project, Spec: spec.Spec{
 					Title: fmt.Sprint("App ", i), Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7,
 				}, CreatedAt: at, ModifiedAt: at},
@@ -304,7 +304,7 @@ func TestStartsAreBounded(t *testing.T) {
 	owner, ids := s.as("owner"), make([]string, state.MaxPending+1)
 	each(t, len(ids), func(i int) error {
 		ids[i] = uuid.NewString()
-		_, err := s.Propose(context.Background(), &state.ContainerCreated{Container: state.Container{ID: ids[i],
+		_, err := s.Propose(context.Background(), &state.ContainerCreated{Container: state.FlatContainer{ID: ids[i],
 			Project: s.Project, Spec: spec.Spec{
 				Title: fmt.Sprint("App ", i), Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7,
 			}}})

@@ -31,11 +31,11 @@ func (a *API) listInstances(c *fiber.Ctx, actor auth.Actor) error {
 	return list(c, views, func(v apps.ContainerView) (instanceJSON, error) {
 		out := instanceJSON{
 			UUID:        v.ID,
-			Container:   v.Of,
+			Container:   v.Container.ID,
 			User:        orNull(v.VisitorName),
 			Visitors:    v.Visitors,
 			DateCreated: dateText(v.CreatedAt),
-			ContainerID: orNull(v.DockerID),
+			ContainerID: orNull(v.Instance.DockerID),
 			Node:        orNull(v.NodeName),
 			State:       string(v.State),
 			Status:      v.Shown(),

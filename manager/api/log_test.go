@@ -30,7 +30,7 @@ func (s *site) writes(id string, from int64, lines ...state.LogEntry) (to int64)
 	}
 	s.Do(&state.LogAppended{
 		Container: id,
-		Node:      c.Node,
+		Node:      c.Instance.Node,
 		DockerID:  "log",
 		From:      at(from),
 		To:        at(from + 1),

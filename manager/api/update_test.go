@@ -38,7 +38,7 @@ func TestPatchChangesWhatItNames(t *testing.T) {
 		require.Contains(t, got.body, text)
 	}
 	after, _ := s.Read(m.UUID)
-	require.Equal(t, before.Secrets, after.Secrets, "a value that reads <masked> is kept")
+	require.Equal(t, before.Container.Secrets, after.Container.Secrets, "a value that reads <masked> is kept")
 	require.Equal(t, []spec.VolumeMount{{Name: "a", Path: "/a"}, {Name: "b", Path: "/b"}}, after.Volumes)
 	require.Equal(t, spec.AllGPUs, after.GPUs)
 	require.Contains(t, s.as("owner").send("GET", "/containers/api/logs/"+m.UUID, "").body, "Updated [API]")
@@ -105,11 +105,11 @@ func TestMaskedValues(t *testing.T) {
 
 	require.Equal(t, 200, contributor.send("PATCH", path, `{"environment":{"K":"another"}}`).status)
 	after, _ = s.Read(m.UUID)
-	require.NotEqual(t, before.Secrets["K"], after.Secrets["K"])
+	require.NotEqual(t, before.Container.Secrets["K"], after.Container.Secrets["K"])
 	require.Equal(t, 200, contributor.send("PATCH", path,
 		`{"environment":{"K":"shown"},"environment_secret_keys":null}`).status)
 	after, _ = s.Read(m.UUID)
-	require.Empty(t, after.Secrets)
+	require.Empty(t, after.Container.Secrets)
 	require.JSONEq(t, `{"K":"shown"}`, string(after.Environment))
 }
 
@@ -127,7 +127,7 @@ func TestUpdate_AfterTheSitesMaximumWasLowered(t *testing.T) {
 	s := newSite(t)
 	old := spec.Spec{Title: "Old", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 30}
 	container, template := uuid.NewString(), uuid.NewString()
-	s.Do(&state.ContainerCreated{Container: state.Container{ID: container, Project: s.Project, Spec: old}})
+	s.Do(&state.ContainerCreated{Container: state.FlatContainer{ID: container, Project: s.Project, Spec: old}})
 	s.Do(&state.TemplateCreated{Template: state.Template{ID: template, Project: s.Project, Spec: old}})
 	for _, c := range []struct {
 		method, path, body string

@@ -32,9 +32,9 @@ func (s *testSite) host(container string, to state.State) (done func()) {
 			case c.Pending() && to == state.Deleted:
 				s.Do(&state.ContainerReported{
 					Container:  container,
-					Node:       c.Node,
+					Node:       c.Instance.Node,
 					Generation: c.Generation,
-					Seq:        c.ReportSeq + 1,
+					Seq:        c.Instance.ReportSeq + 1,
 					Done:       true,
 					State:      to,
 				})
@@ -271,9 +271,9 @@ func TestContainerInstances(t *testing.T) {
 	require.Equal(t, "UUID  STATUS  NODE  OWNER  VISITORS\n", s.ok("container", "instances", "Notebook"))
 	c, _ := s.Read(app)
 	c.Instances = spec.PerUser
-	s.Do(&state.ContainerUpdated{Container: app, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: time.Now()})
+	s.Do(&state.ContainerUpdated{Container: app, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt, Time: time.Now()})
 	own := s.Do(&state.InstanceWanted{Container: app, ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", User: s.Users["guest"],
-		UserName: "guest", Time: time.Now().UTC()}).(state.Container)
+		UserName: "guest", Time: time.Now().UTC()}).(state.Instance)
 	require.Equal(t, "UUID                                  STATUS    NODE  OWNER  VISITORS\n"+
 		own.ID+"  starting  -     guest  1\n", s.ok("container", "instances", "Notebook"))
 	require.Contains(t, s.ok("container", "logs", own.ID), "(Action) Start")

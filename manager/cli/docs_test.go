@@ -68,7 +68,7 @@ func (s *testSite) actAsHost() {
 				look.Stop()
 				return
 			}
-			var pending []state.Container
+			var pending []state.Instance
 			s.View(func(tx *state.Tx) (err error) {
 				pending, err = tx.Pending()
 				return err

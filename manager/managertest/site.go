@@ -105,7 +105,7 @@ func (s *Site) Containers(n int) []string {
 
 func (s *Site) newContainer(title string) *state.ContainerCreated {
 	at := time.Now().UTC()
-	c := state.Container{ID: uuid.NewString(), Project: s.Project, CreatedAt: at, ModifiedAt: at, Spec: spec.Spec{
+	c := state.FlatContainer{ID: uuid.NewString(), Project: s.Project, CreatedAt: at, ModifiedAt: at, Spec: spec.Spec{
 		Title:          title,
 		Repository:     "nginx",
 		Tag:            "latest",
@@ -136,19 +136,19 @@ func (s *Site) OwnInstance(container, user string) string {
 	now := time.Now().UTC()
 	if c.Instances != spec.PerUser {
 		c.Instances = spec.PerUser
-		s.Do(&state.ContainerUpdated{Container: container, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: now})
+		s.Do(&state.ContainerUpdated{Container: container, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt, Time: now})
 	}
 	own := s.Do(&state.InstanceWanted{Container: container, ID: uuid.NewString(), User: s.Users[user], UserName: user,
-		Time: now}).(state.Container)
+		Time: now}).(state.Instance)
 	s.Report(own.ID, state.Running)
 	return own.ID
 }
 
 // Read returns a container or an instance of one; ok is false where there is none.
-func (n *Node) Read(container string) (c state.Container, ok bool) {
+func (n *Node) Read(container string) (c state.Workload, ok bool) {
 	n.T.Helper()
 	n.View(func(tx *state.Tx) (err error) {
-		c, ok, err = tx.Instance(container)
+		c, ok, err = tx.Workload(container)
 		return err
 	})
 	return c, ok
@@ -169,7 +169,7 @@ func (s *Site) Report(container string, to state.State) {
 		Container:  container,
 		Node:       Host,
 		Generation: c.Generation,
-		Seq:        c.ReportSeq + 1,
+		Seq:        c.Instance.ReportSeq + 1,
 		Done:       true,
 		State:      to,
 		DockerID:   DockerID,

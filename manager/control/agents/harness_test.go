@@ -75,7 +75,7 @@ func (f *fixture) runs(id string, host *memory.Host) {
 	f.Helper()
 	f.Do(&state.ContainerCreated{
 		User: "ana",
-		Container: state.Container{ID: id, Project: "p1", CreatedAt: time.Now().UTC(), Spec: spec.Spec{
+		Container: state.FlatContainer{ID: id, Project: "p1", CreatedAt: time.Now().UTC(), Spec: spec.Spec{
 			Title:          "App " + id,
 			Repository:     "nginx",
 			Tag:            "1",
@@ -92,9 +92,9 @@ func (f *fixture) runs(id string, host *memory.Host) {
 // moved places the container on a host, which reports that it runs.
 func (f *fixture) moved(id string, host *memory.Host) {
 	f.Helper()
-	var c state.Container
+	var c state.Instance
 	f.View(func(tx *state.Tx) (err error) {
-		c, _, err = tx.Container(id)
+		c, _, err = tx.Instance(id)
 		return err
 	})
 	docker := id + " on " + host.ID

@@ -116,7 +116,7 @@ func (f *fixture) madeWith(id string, change func(*spec.Spec), secrets map[strin
 	if change != nil {
 		change(&spec)
 	}
-	c := state.Container{ID: id, Project: "p1", Spec: spec, Secrets: secrets, CreatedAt: time.Now().UTC()}
+	c := state.FlatContainer{ID: id, Project: "p1", Spec: spec, Secrets: secrets, CreatedAt: time.Now().UTC()}
 	f.Do(&state.ContainerCreated{Container: c, User: "ana"})
 }
 
@@ -125,11 +125,11 @@ func (f *fixture) act(id string, a state.Action) {
 	f.Do(&state.ActionRequested{Container: id, Action: a, User: "ana", Time: time.Now().UTC()})
 }
 
-func (f *fixture) read(id string) *state.Container {
+func (f *fixture) read(id string) *state.Instance {
 	f.Helper()
-	var c state.Container
+	var c state.Instance
 	f.View(func(tx *state.Tx) (err error) {
-		c, _, err = tx.Container(id)
+		c, _, err = tx.Instance(id)
 		return err
 	})
 	return &c

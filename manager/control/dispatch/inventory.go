@@ -53,7 +53,7 @@ func (s *orderStream) compare(tx *state.Tx, inv *wire.Inventory) (d difference, 
 	if d.noted, err = tx.Orphans(s.node); err != nil {
 		return d, err
 	}
-	mine, err := tx.ContainersOn(s.node)
+	mine, err := tx.InstancesOn(s.node)
 	for _, c := range mine {
 		if !c.Pending() && c.DockerID != "" && !there[c.DockerID] {
 			d.gone++

@@ -104,7 +104,7 @@ func (l *leadership) reconcile(ctx context.Context) error {
 }
 
 // forgetDone drops what was kept of actions that are over.
-func (l *leadership) forgetDone(under []state.Container, deletions []state.VolumeDeletion) {
+func (l *leadership) forgetDone(under []state.Instance, deletions []state.VolumeDeletion) {
 	pending := make(map[string]bool, len(under))
 	for _, c := range under {
 		pending[c.ID] = true
@@ -122,13 +122,13 @@ func (l *leadership) forgetDone(under []state.Container, deletions []state.Volum
 type view struct {
 	// tried is from before the state was read, which so has the reports on all of it.
 	tried   triedHosts
-	pending []state.Container
+	pending []state.Instance
 	agents  []state.Node
 	usage   map[string]state.Usage
 	// leaving are the running containers without an action on hosts that are down, drain or are removed.
-	leaving []state.Container
+	leaving []state.Instance
 	// replaced are the instances that end when their visitors have left them.
-	replaced []state.Container
+	replaced []state.Instance
 	// data are the data mounts that they name, without those that their project can't have: the order says that.
 	data map[string][]state.DataMount
 	// deletions are the volumes that hosts have yet to delete.
@@ -156,7 +156,7 @@ func (v *view) read(tx *state.Tx) (err error) {
 	if err := v.readLeaving(tx); err != nil {
 		return err
 	}
-	for _, list := range [][]state.Container{v.pending, v.leaving} {
+	for _, list := range [][]state.Instance{v.pending, v.leaving} {
 		for _, c := range list {
 			if v.data[c.ID], err = tx.DataOf(c.Project, &c.Spec); fault.CodeOf(err) == fault.Internal {
 				return err
@@ -179,7 +179,7 @@ func (v *view) readLeaving(tx *state.Tx) error {
 		if known && n.Health != state.Down && n.Availability != state.Draining {
 			continue
 		}
-		on, err := tx.ContainersOn(id)
+		on, err := tx.InstancesOn(id)
 		if err != nil {
 			return err
 		}
@@ -251,7 +251,7 @@ func (l *leadership) noteDraining(agents []state.Node) {
 }
 
 // hasVisitors tells whether a container of a draining host is to stay for its visitors, as far as is known.
-func (l *leadership) hasVisitors(c *state.Container, host *state.Node) bool {
+func (l *leadership) hasVisitors(c *state.Instance, host *state.Node) bool {
 	if !time.Now().Before(host.DrainBy) {
 		return false
 	}

@@ -20,7 +20,7 @@ func (o sentOrder) starts() bool { return o.action == state.Start || o.action ==
 var errSpec = errors.New("the container's settings can't be used")
 
 // sendOrder sends the container's current order unless this stream has carried it before.
-func (s *orderStream) sendOrder(c *state.Container, name string) error {
+func (s *orderStream) sendOrder(c *state.Instance, name string) error {
 	next := sentOrder{c.Generation, c.Placement, c.Action}
 	s.mu.Lock()
 	due := s.host.ready && s.sent[c.ID] != next
@@ -57,7 +57,7 @@ func (s *orderStream) sendOrder(c *state.Container, name string) error {
 	return nil
 }
 
-func (s *orderStream) order(c *state.Container, action state.Action, spec wire.Spec) *wire.Order {
+func (s *orderStream) order(c *state.Instance, action state.Action, spec wire.Spec) *wire.Order {
 	return &wire.Order{
 		Term:       s.lead.term,
 		Container:  c.ID,
@@ -71,7 +71,7 @@ func (s *orderStream) order(c *state.Container, action state.Action, spec wire.S
 
 // withdraw has the host give up what it has of a container that was placed elsewhere, also an order that waits for
 // Docker. Where it can't be told, its next inventory shows what it has.
-func (s *orderStream) withdraw(c *state.Container) {
+func (s *orderStream) withdraw(c *state.Instance) {
 	if !s.isReady() {
 		return
 	}

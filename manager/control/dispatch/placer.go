@@ -59,7 +59,7 @@ func (l *leadership) placer(v *view) *placer {
 }
 
 // pick finds a host for c, other than the one that it is on and those that could not start it.
-func (p *placer) pick(c *state.Container) (id, reason string) {
+func (p *placer) pick(c *state.Instance) (id, reason string) {
 	failed := p.tried.of(c.ID, c.Generation)
 	var hosts []schedule.Host
 	for _, id := range p.ids {
@@ -81,20 +81,20 @@ func (p *placer) pick(c *state.Container) (id, reason string) {
 }
 
 // wait tells people why there is no host for c, after pick has said so.
-func (p *placer) wait(c *state.Container, reason string) {
+func (p *placer) wait(c *state.Instance, reason string) {
 	for _, obstacle := range p.against {
 		p.unplaced[obstacle]++
 	}
 	p.d.setProgress(c, reason, -1)
 }
 
-func (p *placer) want(c *state.Container) schedule.Want {
-	return schedule.Want{Container: c, Homes: p.homes[c.ID], Data: p.data[c.ID]}
+func (p *placer) want(c *state.Instance) schedule.Want {
+	return schedule.Want{Instance: c, Homes: p.homes[c.ID], Data: p.data[c.ID]}
 }
 
 // unfit says why the host that c is on can't have it any more; empty where it can. A restart, which may bring a new
 // definition, leaves a host for that alone, and not because it is being drained.
-func (p *placer) unfit(c *state.Container, host schedule.Host) string {
+func (p *placer) unfit(c *state.Instance, host schedule.Host) string {
 	if c.Action == state.Restart {
 		host.Node.Availability = state.Active
 	}
@@ -103,7 +103,7 @@ func (p *placer) unfit(c *state.Container, host schedule.Host) string {
 }
 
 // reserve counts a decision.
-func (p *placer) reserve(c *state.Container, id string) {
+func (p *placer) reserve(c *state.Instance, id string) {
 	h := p.hosts[id]
 	h.Usage.Active++
 	h.Usage.MilliCPUs += c.ReservedMilliCPUs
@@ -111,7 +111,7 @@ func (p *placer) reserve(c *state.Container, id string) {
 }
 
 // advance brings the action of a container one step further.
-func (p *placer) advance(ctx context.Context, c *state.Container) error {
+func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 	if located, err := p.locateVolumes(c); !located {
 		return err
 	}
@@ -137,7 +137,7 @@ func (p *placer) advance(ctx context.Context, c *state.Container) error {
 
 // hasBetterHost tells whether another host is better for a start than its own, which can't do it well at the moment:
 // there is little room, other starts have failed there, or Docker doesn't answer and has not begun with it.
-func (p *placer) hasBetterHost(c *state.Container, host *schedule.Host) bool {
+func (p *placer) hasBetterHost(c *state.Instance, host *schedule.Host) bool {
 	waits := host.Away != "" && !p.lead.stream(c.Node).status().dockerAway.IsZero() && c.ReportSeq == 0
 	if c.Action != state.Start || !waits && (host.Away != "" || host.Full == "" && !host.Shaky) {
 		return false
@@ -148,7 +148,7 @@ func (p *placer) hasBetterHost(c *state.Container, host *schedule.Host) bool {
 
 // retryElsewhere tries a start on another host, because that of c could not do it for reasons of its own. Where there
 // is no other, the start has failed.
-func (p *placer) retryElsewhere(ctx context.Context, c *state.Container, from string) error {
+func (p *placer) retryElsewhere(ctx context.Context, c *state.Instance, from string) error {
 	id, reason := p.pick(c)
 	if id == "" {
 		return p.fail(ctx, c, reason)
@@ -172,7 +172,7 @@ func (p *placer) retryElsewhere(ctx context.Context, c *state.Container, from st
 }
 
 // place gives c to another host. Where there is none, c stays as it is and people are told why.
-func (p *placer) place(ctx context.Context, c *state.Container, against string) error {
+func (p *placer) place(ctx context.Context, c *state.Instance, against string) error {
 	id, reason := p.pick(c)
 	if id == "" {
 		if against != "" {
@@ -195,7 +195,7 @@ func (p *placer) place(ctx context.Context, c *state.Container, against string) 
 }
 
 // failOver takes a container from a host that is down or removed to another one.
-func (p *placer) failOver(ctx context.Context, c *state.Container) error {
+func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
 	command := &state.ContainerLost{Container: c.ID, Generation: c.Generation, From: c.Node, At: time.Now().UTC()}
 	if !c.Pending() || c.Action != state.Delete && c.Action != state.Stop {
 		id, reason := p.pick(c)
@@ -216,7 +216,7 @@ func (p *placer) failOver(ctx context.Context, c *state.Container) error {
 
 // evacuate moves a running container away from a host that is down, removed or drains. From a draining one it goes when
 // nobody visits it or the deadline is over, and only where another host will have it.
-func (p *placer) evacuate(ctx context.Context, c *state.Container) error {
+func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
 	if located, err := p.locateVolumes(c); !located {
 		return err
 	}
@@ -243,7 +243,7 @@ func (p *placer) evacuate(ctx context.Context, c *state.Container) error {
 
 // order sends c's order to its host, if that is connected. An order that can't be sent is tried again; one that can't
 // be made has failed.
-func (p *placer) order(ctx context.Context, c *state.Container, host *schedule.Host) error {
+func (p *placer) order(ctx context.Context, c *state.Instance, host *schedule.Host) error {
 	if host.Away != "" {
 		p.d.setProgress(c, "Waiting for its Docker host. "+host.Away, -1)
 		return nil
@@ -259,7 +259,7 @@ func (p *placer) order(ctx context.Context, c *state.Container, host *schedule.H
 }
 
 // fail ends c's action with the reason in its log.
-func (p *placer) fail(ctx context.Context, c *state.Container, reason string) error {
+func (p *placer) fail(ctx context.Context, c *state.Instance, reason string) error {
 	p.d.counts.end(c.Action, "failed")
 	at := time.Now().UTC()
 	line := func(text string) state.LogEntry {

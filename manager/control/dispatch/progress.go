@@ -63,7 +63,7 @@ func (d *Dispatcher) Told(msg any) {
 }
 
 // setProgress makes the momentary step of c's action known here and to the other managers.
-func (d *Dispatcher) setProgress(c *state.Container, text string, percent int) {
+func (d *Dispatcher) setProgress(c *state.Instance, text string, percent int) {
 	if d.progress.set(c.ID, progress{c.Generation, text, percent}) {
 		d.cfg.Tell(&wire.Progress{Container: c.ID, Generation: c.Generation, Text: text, Percent: percent})
 	}

@@ -18,7 +18,7 @@ const lastRequests = 10 * time.Second
 
 // retire ends an instance that is replaced, in two steps, so that no request is lost: first its visitors' next requests
 // go to others, then it is removed. Either step waits until nobody is there, but not for ever.
-func (l *leadership) retire(ctx context.Context, one *state.Container) error {
+func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 	since, patience := one.LeavingSince, l.d.settings.get().InstanceDrain
 	if !one.ClosedSince.IsZero() {
 		since, patience = one.ClosedSince, lastRequests

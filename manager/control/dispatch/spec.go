@@ -18,8 +18,8 @@ import (
 
 // placeholders replaces what stands for the app's base URL, for the visitor of an own instance, and for what was chosen
 // for an instance, in the values of variables and in the command.
-func placeholders(c *state.Container, v *visitor, appsAtRoot bool) *strings.Replacer {
-	root := "/containers/proxy/" + c.App()
+func placeholders(c *state.Instance, v *visitor, appsAtRoot bool) *strings.Replacer {
+	root := "/containers/proxy/" + c.Container
 	if appsAtRoot {
 		root = ""
 	}
@@ -56,7 +56,7 @@ type Opener interface {
 
 // spec is all that c's order needs. Only one that makes a Docker container tells what it is made of: secrets go nowhere
 // without need, and what can't be made any more can still be stopped and deleted.
-func (d *Dispatcher) spec(c *state.Container) (spec wire.Spec, err error) {
+func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 	if c.Action != state.Start && c.Action != state.Restart {
 		spec = wire.Spec{
 			Project: c.Project,
@@ -101,7 +101,7 @@ func (d *Dispatcher) spec(c *state.Container) (spec wire.Spec, err error) {
 }
 
 // dataMounts are those that c names, as they are defined now.
-func dataMounts(tx *state.Tx, c *state.Container) (list []wire.DataMount, err error) {
+func dataMounts(tx *state.Tx, c *state.Instance) (list []wire.DataMount, err error) {
 	data, err := tx.DataOf(c.Project, &c.Spec)
 	var refused *fault.Error
 	if errors.As(err, &refused) {
@@ -129,7 +129,7 @@ func volumes(of []spec.VolumeMount) (list []wire.Volume) {
 }
 
 // login is what the project has for the image's registry; nil for nothing.
-func (d *Dispatcher) login(tx *state.Tx, c *state.Container) (*wire.RegistryLogin, error) {
+func (d *Dispatcher) login(tx *state.Tx, c *state.Instance) (*wire.RegistryLogin, error) {
 	r, ok, err := tx.Registry(c.Project, state.RegistryOf(c.Image()))
 	if err != nil || !ok {
 		return nil, err
@@ -145,7 +145,7 @@ func (d *Dispatcher) login(tx *state.Tx, c *state.Container) (*wire.RegistryLogi
 // beyond the size of a message, and an order that cannot be sent would be retried forever.
 const maxExpanded = 2 << 20
 
-func specOf(c *state.Container, v *visitor, key Opener, appsAtRoot bool, fileHost string) (wire.Spec, error) {
+func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost string) (wire.Spec, error) {
 	command, err := c.Arguments()
 	if err != nil {
 		return wire.Spec{}, fmt.Errorf("splitting the command: %w", err)
@@ -199,8 +199,8 @@ func specOf(c *state.Container, v *visitor, key Opener, appsAtRoot bool, fileHos
 
 // ready is where an instance is asked for its first answer that no visitor waits for. One that a visitor has alone is
 // asked by the visitor's page.
-func ready(c *state.Container) string {
-	if c.Of == "" || c.Visitor != "" || c.Protocol == spec.H2C {
+func ready(c *state.Instance) string {
+	if !c.Interchangeable() || c.Protocol == spec.H2C {
 		return ""
 	}
 	return "/"
@@ -208,7 +208,7 @@ func ready(c *state.Container) string {
 
 // environment gives the variables as the original Kiosc hands them to Docker, sorted by name: text as it is with
 // placeholders replaced, null as a bare name, and any other value in Python's notation.
-func environment(c *state.Container, v *visitor, key Opener, places *strings.Replacer) ([]string, error) {
+func environment(c *state.Instance, v *visitor, key Opener, places *strings.Replacer) ([]string, error) {
 	values := map[string]json.RawMessage{}
 	if c.Environment != nil {
 		var err error
@@ -217,7 +217,7 @@ func environment(c *state.Container, v *visitor, key Opener, places *strings.Rep
 		}
 	}
 	for k, sealed := range c.Secrets {
-		plain, err := key.Open(sealed, state.SecretContext(c.App(), k))
+		plain, err := key.Open(sealed, state.SecretContext(c.Container, k))
 		if err != nil {
 			return nil, fmt.Errorf("opening the secret value of %q: %w", k, err)
 		}

@@ -13,8 +13,8 @@ type visitor struct {
 
 // visitorOf returns nil for a container that all its visitors share. The mail address is only there for apps that are
 // told it with each request, too.
-func visitorOf(tx *state.Tx, c *state.Container, fileHost string) (*visitor, error) {
-	if c.Of == "" {
+func visitorOf(tx *state.Tx, c *state.Instance, fileHost string) (*visitor, error) {
+	if !c.InPool() {
 		return nil, nil
 	}
 	values, err := valuesOf(tx, c, fileHost)
@@ -40,7 +40,7 @@ func visitorOf(tx *state.Tx, c *state.Container, fileHost string) (*visitor, err
 }
 
 // valuesOf are the values of an instance's parameters as the app gets them: of a file, the address where it is.
-func valuesOf(tx *state.Tx, c *state.Container, fileHost string) (map[string]string, error) {
+func valuesOf(tx *state.Tx, c *state.Instance, fileHost string) (map[string]string, error) {
 	values := make(map[string]string)
 	for _, p := range c.ParametersOf() {
 		value := c.Values[p.Name]

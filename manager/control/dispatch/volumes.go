@@ -108,11 +108,11 @@ func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error 
 func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
 	var stops []*state.ActionWanted
 	err := s.d.store.View(func(tx *state.Tx) error {
-		placed, err := tx.ContainersOn(s.node)
+		placed, err := tx.InstancesOn(s.node)
 		volumes := tx.Volumes()
 		for _, c := range placed {
 			var refused *fault.Error
-			if !c.Pending() && c.Active() && errors.As(volumes.CheckMounts(&c), &refused) {
+			if !c.Pending() && c.Active() && errors.As(volumes.CheckMounts(c.Project, c.Volumes, c.Visitor), &refused) {
 				stops = append(stops, &state.ActionWanted{
 					Container:  c.ID,
 					Generation: c.Generation,
@@ -166,7 +166,8 @@ func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
 		return nil
 	}
 	spec := wire.Spec{Project: d.Volume.Project, Volumes: []wire.Volume{{Name: d.Volume.Name}}}
-	if err := s.write(s.order(&state.Container{ID: d.ID, Generation: 1}, state.Delete, spec)); err != nil {
+	in := &state.Instance{ID: d.ID, Status: state.Status{Generation: 1}}
+	if err := s.write(s.order(in, state.Delete, spec)); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -177,7 +178,7 @@ func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
 
 // locateVolumes reads the homes of c's volumes, which the previous placement may just have changed. It reports false if
 // c must wait for hosts to report.
-func (p *placer) locateVolumes(c *state.Container) (located bool, err error) {
+func (p *placer) locateVolumes(c *state.Instance) (located bool, err error) {
 	if len(c.Volumes) == 0 {
 		return true, nil
 	}
@@ -209,8 +210,8 @@ func (p *placer) splitVolumesText(homes []string) (text string) {
 var errVolumeDeletion = errors.New("a volume is being deleted")
 
 // mountedVolumes returns the volumes of an order to start. Every start passes through here, at any feature level.
-func mountedVolumes(tx *state.Tx, c *state.Container) ([]wire.Volume, error) {
-	err := tx.Volumes().CheckMounts(c)
+func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
+	err := tx.Volumes().CheckMounts(c.Project, c.Volumes, c.Visitor)
 	var refused *fault.Error
 	if errors.As(err, &refused) {
 		return nil, fmt.Errorf("%w: %s", errSpec, refused.Sentence())

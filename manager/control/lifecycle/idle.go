@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,7 +17,7 @@ func (c *Controller) StopInactive(ctx context.Context) (summary string, err erro
 	if err := c.noteBusy(ctx); err != nil {
 		return "", err
 	}
-	names, looked, err := c.stopUnused(ctx, func(one *state.Container) time.Duration {
+	names, looked, err := c.stopUnused(ctx, func(one *state.Unit) time.Duration {
 		return time.Duration(min(one.InactivityDays, c.cfg.MaxInactivity())) * 24 * time.Hour
 	})
 	summary = fmt.Sprintf("%d running containers", looked)
@@ -44,17 +43,14 @@ func (c *Controller) StopExpired(ctx context.Context) (summary string, err error
 	if err := c.noteBusy(ctx); err != nil {
 		return "", err
 	}
-	unused, looked, err := c.stopUnused(ctx, func(one *state.Container) time.Duration {
-		if one.Of != "" && one.InactivityMinutes == 0 {
-			return ownUnused
-		}
-		return time.Duration(one.InactivityMinutes) * time.Minute
+	unused, looked, err := c.stopUnused(ctx, func(one *state.Unit) time.Duration {
+		return one.IdleTimeout
 	})
 	if err != nil {
 		return "", err
 	}
 	now := c.now()
-	over, err := c.containers((*state.Tx).EachUsed, func(_ *state.Tx, one *state.Container) (bool, error) {
+	over, err := collect(c, (*state.Tx).EachUnit, func(_ *state.Tx, one *state.Unit) (bool, error) {
 		life := time.Duration(one.Lifetime) * time.Second
 		return runs(one) && life > 0 && now.Sub(since(one)) >= life, nil
 	})
@@ -64,8 +60,8 @@ func (c *Controller) StopExpired(ctx context.Context) (summary string, err error
 	old := 0
 	for i := range over {
 		life := human.Took(time.Duration(over[i].Lifetime) * time.Second)
-		done, _, err := c.request(ctx, &over[i], actionRequest{
-			action: ending(&over[i]),
+		done, _, err := c.request(ctx, ofUnit(&over[i]), actionRequest{
+			action: over[i].End,
 			why:    "The container is stopped: its maximum lifetime of " + life + " is over.",
 			event:  "container_expired",
 			tale:   "stop container {container}, whose maximum lifetime of " + life + " is over",
@@ -82,25 +78,14 @@ func (c *Controller) StopExpired(ctx context.Context) (summary string, err error
 		count{old, "%s, %d stopped after their lifetime"}), nil
 }
 
-// ownUnused is after how long without use an own instance of a visitor ends where the container says nothing else.
-const ownUnused = time.Hour
-
 // runs tells whether a container runs or is paused, and nothing is under way. An own instance of a visitor takes a
 // place in any state.
-func runs(one *state.Container) bool {
-	return !one.Pending() && (one.State == state.Running || one.State == state.Paused || one.Of != "")
-}
-
-// ending is what ends a container that nobody uses. A visitor who comes again gets a new instance.
-func ending(one *state.Container) state.Action {
-	if one.Of != "" {
-		return state.Delete
-	}
-	return state.Stop
+func runs(one *state.Unit) bool {
+	return !one.Pending() && (one.State == state.Running || one.State == state.Paused || one.End == state.Delete)
 }
 
 // since is when the container was started.
-func since(one *state.Container) time.Time {
+func since(one *state.Unit) time.Time {
 	if one.RunningSince.IsZero() {
 		return one.StatusAt
 	}
@@ -108,10 +93,10 @@ func since(one *state.Container) time.Time {
 }
 
 // stopUnused stops the containers that were unused for a threshold; 0 is none.
-func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Container) time.Duration) (stopped []string,
+func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit) time.Duration) (stopped []string,
 	looked int, err error) {
 	now := c.now()
-	unused, err := c.containers((*state.Tx).EachUsed, func(tx *state.Tx, one *state.Container) (bool, error) {
+	unused, err := collect(c, (*state.Tx).EachUnit, func(tx *state.Tx, one *state.Unit) (bool, error) {
 		most := threshold(one)
 		if !runs(one) || most <= 0 {
 			return false, nil
@@ -121,17 +106,17 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Conta
 		if err != nil || now.Sub(used) < most {
 			return false, err
 		}
-		kept, err := tx.KeptReady(one)
+		kept, err := tx.KeptReady(&one.Instance)
 		if err != nil || kept {
 			return false, err
 		}
-		kept, err = tx.InReview(one.App(), now)
+		kept, err = tx.InReview(one.Container.ID, now)
 		return !kept, err
 	})
 	for i := range unused {
 		one := &unused[i]
-		done, _, err := c.request(ctx, one, actionRequest{
-			action: ending(one),
+		done, _, err := c.request(ctx, ofUnit(one), actionRequest{
+			action: one.End,
 			why:    "The container is stopped: nobody has used the app for " + span(threshold(one)) + ", and it wasn't busy.",
 			event:  "container_inactive",
 			tale:   "stop container {container}, which nobody has used for " + span(threshold(one)),
@@ -147,8 +132,8 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Conta
 }
 
 // lastUse is when a container was last used: by a visitor, by itself, or by who has acted on it.
-func lastUse(tx *state.Tx, one *state.Container) (last time.Time, err error) {
-	visited, err := lastVisit(tx, one)
+func lastUse(tx *state.Tx, one *state.Unit) (last time.Time, err error) {
+	_, visited, err := tx.Visits(&one.Workload)
 	if err != nil {
 		return last, err
 	}
@@ -156,22 +141,6 @@ func lastUse(tx *state.Tx, one *state.Container) (last time.Time, err error) {
 	last = since(one)
 	for _, at := range []time.Time{one.ActionAt, visited, busy} {
 		if at.After(last) {
-			last = at
-		}
-	}
-	return last, err
-}
-
-// lastVisit is when anybody last came; for an instance, when any of its visitors did.
-func lastVisit(tx *state.Tx, one *state.Container) (last time.Time, err error) {
-	if one.Of == "" {
-		_, last, err = tx.LastAccess(one.ID)
-		return last, err
-	}
-	names, err := tx.VisitorsOf(one)
-	for _, name := range names {
-		at, wrong := tx.LastAccessOf(one.Of, name)
-		if err = errors.Join(err, wrong); at.After(last) {
 			last = at
 		}
 	}
@@ -196,22 +165,21 @@ func span(d time.Duration) string {
 // when they have ended.
 func (c *Controller) noteBusy(ctx context.Context) error {
 	now := c.now()
+	works := func(in state.Instance) bool {
+		if in.State != state.Running {
+			return false
+		}
+		cpu, network, known := c.cfg.Usage.Recent(in.ID, busyOver)
+		return known && (cpu >= busyCPUs*busyOver.Seconds() || float64(network) >= busyNetwork*busyOver.Seconds())
+	}
 	var busy []string
-	_, err := c.containers((*state.Tx).EachInstance, func(tx *state.Tx, one *state.Container) (bool, error) {
-		if one.State != state.Running || len(busy) >= state.MaxBusy {
+	_, err := collect(c, (*state.Tx).EachUnit, func(tx *state.Tx, one *state.Unit) (bool, error) {
+		if len(busy) >= state.MaxBusy || !slices.ContainsFunc(one.Instances, works) {
 			return false, nil
 		}
-		cpu, network, known := c.cfg.Usage.Recent(one.ID, busyOver)
-		if !known || cpu < busyCPUs*busyOver.Seconds() && float64(network) < busyNetwork*busyOver.Seconds() {
-			return false, nil
-		}
-		id := one.ID
-		if one.Replicated() {
-			id = one.App() // its replicas are stopped together
-		}
-		noted, err := tx.LastBusy(id)
-		if now.Sub(noted) >= busyRepeat && !slices.Contains(busy, id) {
-			busy = append(busy, id)
+		noted, err := tx.LastBusy(one.ID)
+		if now.Sub(noted) >= busyRepeat {
+			busy = append(busy, one.ID)
 		}
 		return false, err
 	})

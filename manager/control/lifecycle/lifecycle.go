@@ -80,15 +80,12 @@ func New(cfg Config) *Controller {
 	return &Controller{cfg: cfg, now: func() time.Time { return time.Now().UTC() }}
 }
 
-// each goes through containers and instances in one of the ways that the state has for that.
-type each func(tx *state.Tx, f func(state.Container) bool) error
-
-// containers reads the containers, or their instances, that f wants.
-func (c *Controller) containers(all each, f func(*state.Tx, *state.Container) (bool, error)) (list []state.Container,
-	err error) {
+// collect returns the values of a method such as Tx.EachInstance for which f returns true.
+func collect[T any](c *Controller, all func(*state.Tx, func(T) bool) error,
+	f func(*state.Tx, *T) (bool, error)) (list []T, err error) {
 	err = c.cfg.Node.Store().View(func(tx *state.Tx) error {
 		var wrong error
-		err := all(tx, func(one state.Container) bool {
+		err := all(tx, func(one T) bool {
 			var wanted bool
 			if wanted, wrong = f(tx, &one); wanted {
 				list = append(list, one)
@@ -109,11 +106,22 @@ type actionRequest struct {
 	event, tale string // name and description
 }
 
+// subject is the instance or the unit that an action is for, as the controller has seen it.
+type subject struct {
+	id string
+	*state.Status
+	event func(id, name, description string, at time.Time) state.Event
+}
+
+func ofInstance(in *state.Instance) subject { return subject{in.ID, &in.Status, in.Event} }
+
+func ofUnit(u *state.Unit) subject { return subject{u.ID, &u.Status, u.Container.Event} }
+
 // request proposes an action of the leader's own. refused says that a rule, such as a quota, forbids it for now.
-func (c *Controller) request(ctx context.Context, one *state.Container, w actionRequest) (done, refused bool, err error) {
-	e := one.Event(uuid.NewString(), w.event, w.tale, c.now())
+func (c *Controller) request(ctx context.Context, to subject, w actionRequest) (done, refused bool, err error) {
+	e := to.event(uuid.NewString(), w.event, w.tale, c.now())
 	e.Status = state.EventSubmit
-	done, err = c.propose(ctx, &state.ActionWanted{Container: one.ID, Generation: one.Generation, Seen: one.State,
+	done, err = c.propose(ctx, &state.ActionWanted{Container: to.id, Generation: to.Generation, Seen: to.State,
 		Action: w.action, Retry: w.retry, Silent: w.silent, Why: w.why, At: e.Time, Event: e.ID}, e)
 	if code := fault.CodeOf(err); code == fault.Conflict || code == fault.TooMany {
 		return false, true, nil
@@ -134,7 +142,7 @@ func (c *Controller) propose(ctx context.Context, command state.Command, e state
 
 // giveUp has the log and the timeline tell, once, that a container isn't tried again. One that is never to be tried
 // again by itself is no news.
-func (c *Controller) giveUp(ctx context.Context, one *state.Container) error {
+func (c *Controller) giveUp(ctx context.Context, one *state.Instance) error {
 	if one.MaxRetries == 0 || one.GivenUp == one.Generation {
 		return nil
 	}
@@ -157,7 +165,7 @@ func (c *Controller) Sync(ctx context.Context) (summary string, err error) {
 	if err := c.reconcile(ctx, now); err != nil {
 		return "", err
 	}
-	list, err := c.containers((*state.Tx).EachInstance, func(_ *state.Tx, one *state.Container) (bool, error) {
+	list, err := collect(c, (*state.Tx).EachInstance, func(_ *state.Tx, one *state.Instance) (bool, error) {
 		return one.Differs() || one.Retries > 0 && one.State == state.Running, nil
 	})
 	if err != nil {
@@ -193,7 +201,7 @@ func (c *Controller) Sync(ctx context.Context) (summary string, err error) {
 			waiting++
 			continue
 		}
-		done, refused, err := c.request(ctx, one, actionRequest{action: action, retry: true,
+		done, refused, err := c.request(ctx, ofInstance(one), actionRequest{action: action, retry: true,
 			why: fmt.Sprintf("Syncing last registered container state (%s) with current Docker state (%s)",
 				one.Expected(), one.State),
 			event: "container_retry", tale: fmt.Sprintf("%s container {container}, retry %d of %d: it is %s and "+
@@ -234,7 +242,7 @@ const skew = time.Minute
 
 // due tells whether a container that has been as it is since a moment is to be tried again. Of a moment that is yet to
 // come, which a leader with a wrong clock has noted, only that it is over is known.
-func (c *Controller) due(one *state.Container, since, now time.Time) bool {
+func (c *Controller) due(one *state.Instance, since, now time.Time) bool {
 	been := now.Sub(since)
 	return been >= c.wait(one.Retries) || been < -skew
 }
@@ -252,7 +260,7 @@ func (c *Controller) wait(retries int) time.Duration {
 }
 
 // repeat is the action that makes a container what it should be; "" where none does.
-func repeat(one *state.Container) state.Action {
+func repeat(one *state.Instance) state.Action {
 	switch want := one.Expected(); {
 	case want == state.Running && one.State == state.Paused:
 		return state.Unpause

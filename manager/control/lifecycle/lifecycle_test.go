@@ -73,7 +73,7 @@ func ago(d time.Duration) time.Time { return time.Now().UTC().Add(-d) }
 func (f *fixture) container(id string, action state.Action, to state.State, since time.Duration,
 	edit func(*spec.Spec)) {
 	f.Helper()
-	c := state.Container{
+	c := state.FlatContainer{
 		ID:        id,
 		Project:   "p1",
 		CreatedAt: ago(30 * day),
@@ -104,14 +104,14 @@ func (f *fixture) act(id string, action state.Action, to state.State, since time
 func (f *fixture) done(id string, to state.State, since time.Duration) {
 	f.Helper()
 	c := f.read(id)
-	if c.Node == "" {
+	if c.Instance.Node == "" {
 		f.node.Do(&state.ContainerPlaced{Container: id, Generation: c.Generation, Node: "n1"})
 	}
 	f.node.Do(&state.ContainerReported{
 		Container:  id,
 		Node:       "n1",
 		Generation: c.Generation,
-		Seq:        c.ReportSeq + 1,
+		Seq:        c.Instance.ReportSeq + 1,
 		Done:       true,
 		State:      to,
 		DockerID:   fmt.Sprint(id, "-", c.Generation),
@@ -135,17 +135,17 @@ func (f *fixture) observe(id string, to state.State, since time.Duration) {
 		Container: id,
 		Node:      "n1",
 		State:     to,
-		DockerID:  f.read(id).DockerID,
+		DockerID:  f.read(id).Instance.DockerID,
 		Began:     ago(since),
 		StartedAt: ago(since + time.Hour),
 		Time:      ago(since),
 	})
 }
 
-func (f *fixture) read(id string) (c *state.Container) {
+func (f *fixture) read(id string) (c *state.Workload) {
 	f.Helper()
 	f.node.View(func(tx *state.Tx) error {
-		one, _, err := tx.Instance(id)
+		one, _, err := tx.Workload(id)
 		c = &one
 		return err
 	})
@@ -283,7 +283,7 @@ func TestALeaderThatIsOvertakenTellsNothing(t *testing.T) {
 	f.container("c1", state.Start, state.Exited, day, nil)
 	c := f.read("c1")
 	for i := range 2 {
-		e := c.Event(fmt.Sprint("e", i), "container_retry", "start container {container}", time.Now().UTC())
+		e := c.Container.Event(fmt.Sprint("e", i), "container_retry", "start container {container}", time.Now().UTC())
 		r, err := state.Record(e, &state.ActionWanted{
 			Container:  "c1",
 			Generation: c.Generation,
@@ -441,7 +441,7 @@ func TestALifetimeEnds(t *testing.T) {
 func TestInstancesOfVisitorsEnd(t *testing.T) {
 	f := newFixture(t)
 	f.node.Do(&state.FeatureLevelReached{Level: spec.OwnInstances})
-	f.node.Do(&state.ContainerCreated{Container: state.Container{ID: "c1", Project: "p1", Spec: spec.Spec{
+	f.node.Do(&state.ContainerCreated{Container: state.FlatContainer{ID: "c1", Project: "p1", Spec: spec.Spec{
 		Title: "Shiny", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7, Instances: spec.PerUser,
 	}}})
 	for user, to := range map[string]state.State{"left": state.Running, "there": state.Running, "bad": state.Failed} {

@@ -20,7 +20,7 @@ func (c *Controller) restartUnresponsive(ctx context.Context) (restarted int, er
 		return 0, nil
 	}
 	now := c.now()
-	silent, err := c.containers((*state.Tx).EachInstance, func(_ *state.Tx, one *state.Container) (bool, error) {
+	silent, err := collect(c, (*state.Tx).EachInstance, func(_ *state.Tx, one *state.Instance) (bool, error) {
 		return one.Hangs() && c.due(one, one.SilentSince, now), nil
 	})
 	for i := range silent {
@@ -34,7 +34,7 @@ func (c *Controller) restartUnresponsive(ctx context.Context) (restarted int, er
 		if !c.isIdle(one.ID, now) {
 			continue
 		}
-		done, _, err := c.request(ctx, one, actionRequest{action: state.Restart, retry: true, silent: true,
+		done, _, err := c.request(ctx, ofInstance(one), actionRequest{action: state.Restart, retry: true, silent: true,
 			why: fmt.Sprintf("The app has not answered at its heartbeat URL for %s. It is restarted.",
 				human.Took(now.Sub(one.SilentSince).Round(time.Minute))),
 			event: "container_retry", tale: fmt.Sprintf("restart container {container}, retry %d of %d: it does not "+

@@ -23,7 +23,7 @@ func (f *fixture) hush(id string, since time.Duration) {
 		Container: id,
 		Node:      "n1",
 		State:     state.Running,
-		DockerID:  f.read(id).DockerID,
+		DockerID:  f.read(id).Instance.DockerID,
 		Silent:    true,
 		Began:     ago(day),
 		StartedAt: ago(day),

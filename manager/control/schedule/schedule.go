@@ -32,7 +32,7 @@ type Host struct {
 
 // Want is a container that is to be placed.
 type Want struct {
-	*state.Container
+	*state.Instance
 	// Homes are the nodes that its volumes are on: it can run on no other.
 	Homes []string
 	// Data are the data mounts that it names: it runs where they all are.

@@ -41,7 +41,7 @@ func TestPick(t *testing.T) {
 		return func(h *schedule.Host) { h.DataSources = sources }
 	}
 	for name, c := range map[string]struct {
-		want  state.Container
+		want  state.Instance
 		homes []string
 		data  []state.DataMount
 		hosts []schedule.Host
@@ -58,22 +58,22 @@ func TestPick(t *testing.T) {
 		"the least reserved":     {hosts: []schedule.Host{host("a", busy), host("b", active(5))}, id: "b"},
 		"only connected ones":    {hosts: []schedule.Host{host("a", away), host("b", active(9))}, id: "b"},
 		"an exact fit": {
-			want:  state.Container{Spec: spec.Spec{ReservedMilliCPUs: 500, ReservedMemory: 2 * gib}},
+			want:  state.Instance{Spec: spec.Spec{ReservedMilliCPUs: 500, ReservedMemory: 2 * gib}},
 			hosts: []schedule.Host{host("a", busy)},
 			id:    "a",
 		},
 		"a label": {
-			want:  state.Container{Spec: spec.Spec{Constraints: []string{"node.labels.gpu == true"}}},
+			want:  state.Instance{Spec: spec.Spec{Constraints: []string{"node.labels.gpu == true"}}},
 			hosts: []schedule.Host{host("a", nil), host("b", gpu)},
 			id:    "b",
 		},
 		"not a label": {
-			want:  state.Container{Spec: spec.Spec{Constraints: []string{"node.labels.gpu != true"}}},
+			want:  state.Instance{Spec: spec.Spec{Constraints: []string{"node.labels.gpu != true"}}},
 			hosts: []schedule.Host{host("a", gpu), host("b", active(20))},
 			id:    "b",
 		},
 		"room for CPUs": {
-			want:  state.Container{Spec: spec.Spec{ReservedMilliCPUs: 1000}},
+			want:  state.Instance{Spec: spec.Spec{ReservedMilliCPUs: 1000}},
 			hosts: []schedule.Host{host("a", busy), host("b", nil)},
 			id:    "b",
 		},
@@ -97,7 +97,7 @@ func TestPick(t *testing.T) {
 		},
 		"not where there is no room": {hosts: []schedule.Host{host("a", full), host("b", active(9))}, id: "b"},
 		"but what is there stays": {
-			want:  state.Container{Node: "a"},
+			want:  state.Instance{Node: "a"},
 			hosts: []schedule.Host{host("a", full)},
 			id:    "a",
 		},
@@ -108,13 +108,13 @@ func TestPick(t *testing.T) {
 				"host-b doesn't have the container's volumes"}},
 		"none that has ever been": {reasons: []string{"No Docker host has joined yet."}},
 		"none, host by host": {
-			want:  state.Container{Spec: spec.Spec{Constraints: []string{"node.labels.gpu == true"}}},
+			want:  state.Instance{Spec: spec.Spec{Constraints: []string{"node.labels.gpu == true"}}},
 			hosts: []schedule.Host{host("a", away), host("b", drained), host("c", down), host("d", nil)},
 			reasons: []string{"host-a is not connected", "host-b is being drained", "host-c is down",
 				"host-d does not meet node.labels.gpu == true"},
 		},
 		"no room": {
-			want: state.Container{Spec: spec.Spec{ReservedMilliCPUs: 1500, ReservedMemory: 3 * gib}},
+			want: state.Instance{Spec: spec.Spec{ReservedMilliCPUs: 1500, ReservedMemory: 3 * gib}},
 			hosts: []schedule.Host{host("a", busy),
 				host("b", func(h *schedule.Host) { h.Usage.MemoryBytes = 6 * gib })},
 			reasons: []string{"host-a has 0.5 of 4 CPUs left, and 1.5 are wanted.",
@@ -122,7 +122,7 @@ func TestPick(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			id, reason := schedule.Pick(schedule.Want{Container: &c.want, Homes: c.homes, Data: c.data}, c.hosts)
+			id, reason := schedule.Pick(schedule.Want{Instance: &c.want, Homes: c.homes, Data: c.data}, c.hosts)
 			require.Equal(t, c.id, id)
 			require.Equal(t, len(c.reasons) == 0, reason == "")
 			for _, part := range c.reasons {
@@ -137,13 +137,13 @@ func TestALongListOfReasonsIsCut(t *testing.T) {
 	for range 100 {
 		hosts = append(hosts, host("x", func(h *schedule.Host) { h.Node.Health = state.Down }))
 	}
-	_, reason := schedule.Pick(schedule.Want{Container: &state.Container{}}, hosts)
+	_, reason := schedule.Pick(schedule.Want{Instance: &state.Instance{}}, hosts)
 	require.Equal(t, 10, strings.Count(reason, "is down"))
 	require.Contains(t, reason, "Neither can 90 others.")
 }
 
 func TestAContainerMayStayWhereItsOwnShareFillsTheHost(t *testing.T) {
-	c := schedule.Want{Container: &state.Container{Spec: spec.Spec{ReservedMilliCPUs: 4000}, Node: "a"}}
+	c := schedule.Want{Instance: &state.Instance{Spec: spec.Spec{ReservedMilliCPUs: 4000}, Node: "a"}}
 	full := host("a", func(h *schedule.Host) { h.Usage.MilliCPUs, h.Usage.Active = 4000, 1 })
 	require.NotEmpty(t, schedule.Against(c, full))
 	require.Empty(t, schedule.Against(c, schedule.Without(c, full)))

@@ -64,16 +64,16 @@ func (b *Collector) here(of Query) (Report, error) {
 // ids are the containers whose figures are summed up, with their instances.
 func (b *Collector) ids(of Query) (ids []string, err error) {
 	err = b.cfg.Store.View(func(tx *state.Tx) error {
-		var list []state.Container
+		var list []state.Instance
 		var err error
 		switch {
 		case of.Container != "":
 			ids = []string{of.Container}
-			list, err = tx.InstancesOf(of.Container)
+			list, err = tx.PoolOf(of.Container)
 		case of.Project != "":
-			list, err = tx.RunsOf(of.Project)
+			list, err = tx.InstancesIn(of.Project)
 		case of.Node != "":
-			list, err = tx.ContainersOn(of.Node)
+			list, err = tx.InstancesOn(of.Node)
 		}
 		for _, c := range list {
 			ids = append(ids, c.ID)

@@ -34,7 +34,7 @@ func newBook(t *testing.T) *Collector {
 	for id, node := range map[string]string{"c1": "n1", "c2": "n1", "c3": "n2"} {
 		commands = append(commands,
 			&state.ContainerCreated{
-				Container: state.Container{
+				Container: state.FlatContainer{
 					ID:      id,
 					Project: "p1",
 					Spec: spec.Spec{
@@ -192,7 +192,7 @@ func TestOldFiguresCountFromWhenTheyWereRead(t *testing.T) {
 // TestAContainerCountsWithItsInstances has one with two replicas.
 func TestAContainerCountsWithItsInstances(t *testing.T) {
 	b := newBook(t)
-	c := state.Container{ID: "c4", Project: "p1", CreatedAt: t0, Spec: spec.Spec{Title: "c4", Repository: "app", Port: 80,
+	c := state.FlatContainer{ID: "c4", Project: "p1", CreatedAt: t0, Spec: spec.Spec{Title: "c4", Repository: "app", Port: 80,
 		Timeout: 60, MaxRetries: 1, InactivityDays: 1, Replicas: 2}}
 	for _, command := range []state.Command{
 		&state.FeatureLevelReached{Level: spec.OwnInstances},

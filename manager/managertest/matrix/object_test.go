@@ -82,7 +82,7 @@ func init() {
 		"modified": func(c *cell) string {
 			view, err := c.Service.Apps.Container(auth.Operator(), c.id("container"))
 			require.NoError(c.T, err)
-			return view.ModifiedAt.Format(time.RFC3339Nano)
+			return view.Container.ModifiedAt.Format(time.RFC3339Nano)
 		},
 		"running": func(c *cell) string { return c.containerAs(state.Running) },
 		"paused":  func(c *cell) string { return c.containerAs(state.Paused) },
@@ -201,7 +201,7 @@ func (c *cell) lastEvent() string {
 
 func (c *cell) container() string {
 	at := time.Now().UTC().Add(-time.Hour)
-	made := state.Container{
+	made := state.FlatContainer{
 		ID:         uuid.NewString(),
 		Project:    c.place.id,
 		CreatedAt:  at,

@@ -180,7 +180,7 @@ var containerOperations = []operation{
 			now, err := c.Service.Apps.Container(auth.Operator(), c.id("container"))
 			if err == nil {
 				_, _, err = c.Service.Apps.UpdateContainer(c.ctx, a, now.ID, apps.ContainerInput{Spec: validSpec()},
-					now.ModifiedAt)
+					now.Container.ModifiedAt)
 			}
 			return err
 		},

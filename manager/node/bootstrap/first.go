@@ -111,7 +111,7 @@ func (b *initializer) initializeDemo(ctx context.Context, owner string) error {
 	if _, err := b.node.Propose(ctx, &state.ProjectCreated{Project: project, Owner: owner}); err != nil {
 		return fmt.Errorf("making the demo project: %w", err)
 	}
-	_, err := b.node.Propose(ctx, &state.ContainerCreated{User: AdminName, Container: state.Container{
+	_, err := b.node.Propose(ctx, &state.ContainerCreated{User: AdminName, Container: state.FlatContainer{
 		ID: uuid.NewString(), Project: project.ID, CreatedAt: at, ModifiedAt: at, Spec: spec.Spec{
 			Title:          "Demo app",
 			Description:    demoDescription,

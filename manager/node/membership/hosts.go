@@ -39,7 +39,7 @@ func (n *Controller) Hosts() ([]site.NodeStatus, error) {
 
 // placed lists the containers that are placed on a Docker host.
 func (n *Controller) placed(tx *state.Tx, host *state.Node) (list []site.PlacedContainer, err error) {
-	all, err := tx.ContainersOn(host.ID)
+	all, err := tx.InstancesOn(host.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -74,24 +74,31 @@ func (s *Service) container(a auth.Actor, id string, right auth.Right) (c state.
 	return c, err
 }
 
-// ContainerFor looks up a container or instance and checks that the actor has the permission on it.
+// ContainerFor returns a container if the actor has the right for it. For the ID of an instance, it returns the
+// instance's container.
 func ContainerFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Container, error) {
+	w, err := workloadFor(tx, a, id, right)
+	return w.Container, err
+}
+
+func workloadFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Workload, error) {
 	if a.App != "" {
-		return linked(tx, a, id, right)
+		c, err := linked(tx, a, id, right)
+		return c.Workload(), err
 	}
-	c, ok, err := tx.Instance(id)
+	w, ok, err := tx.Workload(id)
 	if err != nil {
-		return c, err
+		return w, err
 	}
-	if !ok || c.Of != "" && (!instanceRights[right] || a.Check(tx, c.Project, auth.ViewLogs) != nil) {
-		return c, errNoContainer
+	if !ok || w.InPool() && (!instanceRights[right] || a.Check(tx, w.Project, auth.ViewLogs) != nil) {
+		return w, errNoContainer
 	}
-	err = a.Check(tx, c.Project, right)
+	err = a.Check(tx, w.Project, right)
 	if err == nil || errors.Is(err, auth.ErrBlocked) || errors.Is(err, auth.ErrAddress) {
-		return c, err
+		return w, err
 	}
-	if a.Check(tx, c.Project, auth.ViewContainer) != nil {
+	if a.Check(tx, w.Project, auth.ViewContainer) != nil {
 		err = errNoContainer
 	}
-	return c, err
+	return w, err
 }

@@ -23,9 +23,9 @@ type ContainerInput struct {
 	Template string
 }
 
-// ContainerView is a container as an actor sees it.
+// ContainerView is a container, or one instance of its pool, as an actor sees it.
 type ContainerView struct {
-	state.Container
+	state.Workload
 	ProjectTitle string
 	// NodeName is where the container is placed; empty before the first start.
 	NodeName string
@@ -89,7 +89,7 @@ func (s *Service) viewsOf(tx *state.Tx, a auth.Actor, project string, list []sta
 	}
 	var views []ContainerView
 	for _, c := range list {
-		v, err := s.view(tx, in, c)
+		v, err := s.view(tx, in, c.Workload())
 		if err != nil {
 			return nil, err
 		}
@@ -118,7 +118,7 @@ func standingOf(tx *state.Tx, a auth.Actor, project string) (standing, error) {
 // Container returns one container.
 func (s *Service) Container(a auth.Actor, id string) (view ContainerView, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		c, err := ContainerFor(tx, a, id, auth.ViewContainer)
+		c, err := workloadFor(tx, a, id, auth.ViewContainer)
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (s *Service) Container(a auth.Actor, id string) (view ContainerView, err er
 }
 
 // lastVisitor is who has last used the app of a container.
-func lastVisitor(tx *state.Tx, c *state.Container) (string, error) {
+func lastVisitor(tx *state.Tx, c *state.Workload) (string, error) {
 	name, _, err := tx.LastAccess(c.ID)
 	if err != nil {
 		return "", err
@@ -146,36 +146,7 @@ func knownAs(tx *state.Tx, name string) (string, error) {
 	return cmp.Or(u.FullName, name), err
 }
 
-// visits are the names of an instance's visitors, and when anybody has last used it or the container.
-func visits(tx *state.Tx, c *state.Container) (visitors []string, last time.Time, err error) {
-	switch {
-	case c.Of == "":
-		_, last, err = tx.LastAccess(c.ID)
-		return nil, last, err
-	case c.Visitor != "":
-		user, err := tx.VisitorOf(c)
-		if err != nil {
-			return nil, last, err
-		}
-		visitors = []string{user.Name}
-	default:
-		if visitors, err = tx.VisitorsOf(c); err != nil {
-			return nil, last, err
-		}
-	}
-	for _, name := range visitors {
-		at, err := tx.LastAccessOf(c.Of, name)
-		if err != nil {
-			return nil, last, err
-		}
-		if at.After(last) {
-			last = at
-		}
-	}
-	return visitors, last, nil
-}
-
-func (s *Service) viewOf(tx *state.Tx, a auth.Actor, c state.Container) (v ContainerView, err error) {
+func (s *Service) viewOf(tx *state.Tx, a auth.Actor, c state.Workload) (v ContainerView, err error) {
 	in, err := standingOf(tx, a, c.Project)
 	if err != nil {
 		return v, err
@@ -183,8 +154,8 @@ func (s *Service) viewOf(tx *state.Tx, a auth.Actor, c state.Container) (v Conta
 	return s.view(tx, in, c)
 }
 
-func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v ContainerView, err error) {
-	node, _, err := tx.Node(c.Node)
+func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v ContainerView, err error) {
+	node, _, err := tx.Node(c.Instance.Node)
 	if err != nil {
 		return v, err
 	}
@@ -192,12 +163,12 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v Containe
 	if err != nil {
 		return v, err
 	}
-	visitors, accessed, err := visits(tx, &c)
+	visitors, accessed, err := tx.Visits(&c)
 	if err != nil {
 		return v, err
 	}
 	v = ContainerView{
-		Container:     c,
+		Workload:      c,
 		LastAccess:    accessed,
 		Visitors:      len(visitors),
 		ProjectTitle:  in.project.Title,
@@ -209,19 +180,21 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v Containe
 		LeftOutLines:  log.LeftOut,
 		Notice:        notice(&c, &node),
 	}
-	if c.Defines() {
-		all, err := tx.InstancesOf(c.ID)
+	pool, err := tx.PoolOf(c.ID)
+	if err != nil {
+		return v, err
+	}
+	for _, one := range pool {
+		if one.State == state.Running {
+			v.Running++
+		}
+	}
+	if c.Instance.Visitor != "" {
+		user, err := tx.VisitorOf(&c.Instance)
 		if err != nil {
 			return v, err
 		}
-		for _, one := range all {
-			if one.State == state.Running {
-				v.Running++
-			}
-		}
-	}
-	if c.Visitor != "" && len(visitors) > 0 {
-		v.VisitorName = visitors[0]
+		v.VisitorName, v.Visitors = user.Name, 1
 	}
 	for _, action := range []state.Action{state.Start, state.Stop, state.Pause, state.Unpause, state.Restart,
 		state.Delete} {
@@ -231,11 +204,11 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v Containe
 		v.Reason = "" // it may tell what the log does
 	}
 	v.Allowed[state.UpdateImage] = v.Allowed[state.Restart]
-	if v.VolumeFate, err = in.volumes.Fate(&c); err != nil {
+	if v.VolumeFate, err = in.volumes.Fate(&c.Container); err != nil {
 		return v, err
 	}
 	var refused *fault.Error
-	if errors.As(in.volumes.CheckMounts(&c), &refused) {
+	if errors.As(in.volumes.CheckMounts(c.Project, c.Volumes, c.Instance.Visitor), &refused) {
 		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
 		v.Notice = refused.Sentence()
 	}
@@ -247,7 +220,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v Containe
 		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
 		v.Notice = cmp.Or(v.Notice, why+" The app can't be started; one that runs goes on until it is stopped.")
 	}
-	if from, err := TemplateFor(tx, in.Actor, c.Template); err == nil {
+	if from, err := TemplateFor(tx, in.Actor, c.Container.Template); err == nil {
 		v.From = &from
 	}
 	if c.Pending() {
@@ -257,7 +230,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Container) (v Containe
 }
 
 // unstartable says why the site doesn't let the container start any more; empty where it does.
-func unstartable(tx *state.Tx, c *state.Container) (why string, err error) {
+func unstartable(tx *state.Tx, c *state.Workload) (why string, err error) {
 	allowed, err := tx.ImageAllowed(c.Image())
 	if err != nil {
 		return "", err
@@ -274,7 +247,7 @@ func unstartable(tx *state.Tx, c *state.Container) (why string, err error) {
 }
 
 // notice tells what people should know of the container's host.
-func notice(c *state.Container, node *state.Node) string {
+func notice(c *state.Workload, node *state.Node) string {
 	switch {
 	case c.State != state.Running || c.Pending():
 		return ""
@@ -304,13 +277,22 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 		return c, err
 	}
 	at := timeline.Now()
-	c = state.Container{ID: uuid.NewString(), Project: project, CreatedAt: at, ModifiedAt: at}
+	c = state.Container{ID: uuid.NewString(), Project: project}
 	ownHeartbeat(&in.Spec, "")
 	if err := s.define(a, &c, in); err != nil {
 		return c, err
 	}
+	created := state.FlatContainer{
+		ID:         c.ID,
+		Project:    project,
+		Spec:       c.Spec,
+		Secrets:    c.Secrets,
+		Template:   c.Template,
+		CreatedAt:  at,
+		ModifiedAt: at,
+	}
 	return timeline.Act[state.Container](ctx, s.cfg.Timeline,
-		&state.ContainerCreated{Container: c, User: a.User.Name, Via: a.Via()},
+		&state.ContainerCreated{Container: created, User: a.User.Name, Via: a.Via()},
 		ContainerEvent(a, &c, "create_container", "create container {container}"))
 }
 
@@ -355,7 +337,7 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (e
 	if err := s.checkSite(&c.Spec, before...); err != nil {
 		return err
 	}
-	if err := s.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(c) }); err != nil {
+	if err := s.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(c.Project, c.Volumes, "") }); err != nil {
 		return err
 	}
 	if _, ok := c.Heartbeat(); !ok && c.HeartbeatURL != "" {
@@ -366,8 +348,11 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (e
 }
 
 // Act asks for an action. It returns once the wish is stored; manager/control/dispatch carries it out.
-func (s *Service) Act(ctx context.Context, a auth.Actor, id string, action state.Action) (state.Container, error) {
-	c, err := s.container(a, id, auth.RightFor(action))
+func (s *Service) Act(ctx context.Context, a auth.Actor, id string, action state.Action) (c state.Workload, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		c, err = workloadFor(tx, a, id, auth.RightFor(action))
+		return err
+	})
 	if err != nil {
 		return c, err
 	}
@@ -375,9 +360,9 @@ func (s *Service) Act(ctx context.Context, a auth.Actor, id string, action state
 }
 
 // request stores the wish. via is how it came, for the container's log.
-func (s *Service) request(ctx context.Context, a auth.Actor, c state.Container, action state.Action,
-	via string) (state.Container, error) {
-	e := ContainerEvent(a, &c, "container_task", string(action)+" container {container}")
+func (s *Service) request(ctx context.Context, a auth.Actor, c state.Workload, action state.Action,
+	via string) (state.Workload, error) {
+	e := ContainerEvent(a, &c.Container, "container_task", string(action)+" container {container}")
 	e.Status = state.EventSubmit
 	wish := &state.ActionRequested{Container: c.ID, Action: action, User: a.User.Name, Via: via, Time: e.Time,
 		MinDelay: s.cfg.ActionMinDelay(), Event: e.ID}
@@ -393,7 +378,7 @@ func (s *Service) request(ctx context.Context, a auth.Actor, c state.Container, 
 		return c, fault.New(fault.TooMany, "Someone changed this container less than "+human.Took(cooling.MinDelay)+
 			" ago, so your action was not carried out. Check its current state and try again.")
 	}
-	c, _ = got.(state.Container)
+	c, _ = got.(state.Workload)
 	return c, nil
 }
 
@@ -401,11 +386,12 @@ func (s *Service) request(ctx context.Context, a auth.Actor, c state.Container, 
 // needed. Whoever may open the app may do it. A container that is on its way is left alone. values are those of the
 // container's parameters, by name; nil where the visitor goes on with the instance that there is.
 func (s *Service) Open(ctx context.Context, a auth.Actor, id string,
-	values map[string]string) (state.Container, error) {
-	c, err := s.container(a, id, auth.ProxyContainer)
-	if err == nil && c.Defines() && !c.Replicated() {
-		return s.openOwn(ctx, a, c, values)
+	values map[string]string) (state.Workload, error) {
+	container, err := s.container(a, id, auth.ProxyContainer)
+	if err == nil && container.OnDemand() {
+		return s.openOwn(ctx, a, container, values)
 	}
+	c := container.Workload()
 	if err != nil || c.Pending() || c.State == state.Running {
 		return c, err
 	}
@@ -435,10 +421,10 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
 	changed, stop := s.store.Watch(state.TopicContainer(id))
 	defer stop()
 	for {
-		var now state.Container
+		var now state.Workload
 		var there bool
 		err := s.store.View(func(tx *state.Tx) (err error) {
-			now, there, err = tx.Instance(id)
+			now, there, err = tx.Workload(id)
 			return err
 		})
 		switch {
@@ -475,5 +461,5 @@ func (s *Service) WatchLists() (changed <-chan struct{}, stop func()) {
 // ContainerEvent is an event of a container, which its description names {container}.
 func ContainerEvent(a auth.Actor, c *state.Container, name, description string) state.Event {
 	return timeline.NewEvent(a, timeline.AppContainers, c.Project, name, description,
-		state.EventObject{Label: "container", Name: c.Title, Model: "Container", ID: c.App()})
+		state.EventObject{Label: "container", Name: c.Title, Model: "Container", ID: c.ID})
 }

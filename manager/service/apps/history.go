@@ -13,7 +13,7 @@ import (
 
 // Version is a definition that a container has or had.
 type Version struct {
-	state.Definition
+	state.Revision
 	// By is who made it, as people know them; empty where nobody knows.
 	By string
 }
@@ -40,10 +40,7 @@ func (s *Service) History(a auth.Actor, id string) (h History, err error) {
 		if err != nil {
 			return err
 		}
-		all, err := tx.Definitions(c.App())
-		if len(all) == 0 {
-			all = []state.Definition{{Number: 1, Spec: c.Spec, Time: c.ModifiedAt}}
-		}
+		all, err := tx.RevisionsOf(&c)
 		for _, d := range all {
 			by, wrong := knownAs(tx, d.User)
 			h, err = append(h, Version{d, by}), errors.Join(err, wrong)
@@ -73,11 +70,11 @@ func (h History) Differences(from, to uint64) (list []Difference) {
 				After: f.Value.Text(&after.Spec)})
 		}
 	}
-	return append(list, h.variables(&before.Definition, &after.Definition)...)
+	return append(list, h.variables(&before.Revision, &after.Revision)...)
 }
 
 // variables tells how the environments differ.
-func (h History) variables(before, after *state.Definition) (list []Difference) {
+func (h History) variables(before, after *state.Revision) (list []Difference) {
 	was, is := variablesOf(&before.Spec), variablesOf(&after.Spec)
 	both := maps.Clone(was)
 	maps.Copy(both, is)

@@ -32,11 +32,16 @@ func (s *Service) Instances(a auth.Actor, container string) (views []ContainerVi
 		if err != nil {
 			return err
 		}
-		list, err := tx.InstancesOf(container)
+		list, err := tx.PoolOf(container)
 		if err != nil {
 			return err
 		}
-		views, err = s.viewsOf(tx, a, c.Project, list)
+		in, err := standingOf(tx, a, c.Project)
+		for i := 0; i < len(list) && err == nil; i++ {
+			var v ContainerView
+			v, err = s.view(tx, in, c.WorkloadOf(&list[i]))
+			views = append(views, v)
+		}
 		return err
 	})
 	for i := range views {
@@ -47,14 +52,14 @@ func (s *Service) Instances(a auth.Actor, container string) (views []ContainerVi
 
 // keepInstanceRights leaves those that others than its visitor have over an own instance.
 func (v *ContainerView) keepInstanceRights() {
-	if v.Of == "" {
+	if !v.InPool() {
 		return
 	}
 	kept := make(map[auth.Right]bool)
 	for right, has := range v.Rights {
 		kept[right] = has && instanceRights[right]
 	}
-	v.Rights = kept
+	v.Rights, v.VolumeFate = kept, state.VolumeFate{} // deleting an instance deletes no volume
 }
 
 // Visited returns a container as it is for the actor as a visitor: with the own instance, where visitors have one.
@@ -65,21 +70,20 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 		if err != nil {
 			return err
 		}
-		if c.Defines() {
-			own, there, err := tx.InstanceFor(&c, a.User.ID)
-			switch {
-			case err != nil:
+		w := c.Workload()
+		own, there, err := tx.InstanceFor(&c, a.User.ID)
+		switch {
+		case err != nil:
+			return err
+		case there:
+			w = c.WorkloadOf(&own)
+		case c.OnDemand():
+			w.State = state.Initial
+			if turn, err = tx.TurnOf(&c, a.User.ID, timeline.Now()); err != nil {
 				return err
-			case there:
-				c = own
-			case !c.Replicated():
-				c.State = state.Initial
-				if turn, err = tx.TurnOf(&c, a.User.ID, timeline.Now()); err != nil {
-					return err
-				}
 			}
 		}
-		view, err = s.viewOf(tx, a, c)
+		view, err = s.viewOf(tx, a, w)
 		view.Waits, view.Ahead = !turn.Seen.IsZero(), turn.Ahead
 		if a.App != "" {
 			view.forLink(state.CameForReview(a.User.Name))
@@ -92,12 +96,12 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 // openOwn gives a visitor a seat in an instance and has that started, unless it runs or is on its way. Where all places
 // are taken the visitor waits for one, and has to ask again every few seconds.
 func (s *Service) openOwn(ctx context.Context, a auth.Actor, c state.Container,
-	values map[string]string) (state.Container, error) {
-	var own state.Container
+	values map[string]string) (state.Workload, error) {
+	var own state.Instance
 	var there bool
 	var turn state.Turn
 	if state.CameForReview(a.User.Name) {
-		return own, errNotForReview
+		return c.WorkloadOf(&own), errNotForReview
 	}
 	now := timeline.Now()
 	err := s.store.View(func(tx *state.Tx) (err error) {
@@ -111,14 +115,14 @@ func (s *Service) openOwn(ctx context.Context, a auth.Actor, c state.Container,
 	})
 	same := values == nil || maps.Equal(values, own.Values)
 	if err != nil || there && same && (own.Pending() || own.State == state.Running) {
-		return own, err
+		return c.WorkloadOf(&own), err
 	}
 	if !there && !turn.Free {
-		return c, s.await(ctx, a, &c, turn, now)
+		return c.Workload(), s.await(ctx, a, &c, turn, now)
 	}
 	e := ContainerEvent(a, &c, "container_task", "start an own instance of container {container}")
 	e.Status = state.EventSubmit
-	own, err = timeline.Act[state.Container](ctx, s.cfg.Timeline, &state.InstanceWanted{
+	own, err = timeline.Act[state.Instance](ctx, s.cfg.Timeline, &state.InstanceWanted{
 		Container: c.ID,
 		ID:        uuid.NewString(),
 		User:      a.User.ID,
@@ -130,9 +134,9 @@ func (s *Service) openOwn(ctx context.Context, a auth.Actor, c state.Container,
 		MaxOwn:    s.cfg.MaxOwnInstances(),
 	}, e)
 	if errors.Is(err, state.ErrNoPlace) { // somebody was faster
-		return c, s.await(ctx, a, &c, turn, now)
+		return c.Workload(), s.await(ctx, a, &c, turn, now)
 	}
-	return own, err
+	return c.WorkloadOf(&own), err
 }
 
 // await keeps a visitor's place among those who wait for an own instance. What the state knows for a while yet isn't
@@ -154,9 +158,9 @@ func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, 
 	if err != nil {
 		return err
 	}
-	if view.Of == "" {
+	if !view.InPool() {
 		return fault.New(fault.Conflict, "You have no instance of this app at the moment. Open the app to get one.")
 	}
-	_, err = s.request(ctx, a, view.Container, action, "[Visitor]")
+	_, err = s.request(ctx, a, view.Workload, action, "[Visitor]")
 	return err
 }

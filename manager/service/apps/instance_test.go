@@ -60,16 +60,16 @@ func TestAVisitorTakesAnInstanceThatIsReady(t *testing.T) {
 	c, _ := s.Read(id)
 	c.Instances, c.MinInstances, c.MaxInstances = spec.PerUser, 1, 1
 	now := time.Now().UTC()
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt, Time: now})
+	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt, Time: now})
 	s.Do(&state.ActionRequested{Container: id, Action: state.Start, User: "owner", Time: now})
 	var vacancy *apps.Vacancy
 	_, err := s.Service.Apps.OpenApp(s.Sessions["guest"], "", id, "")
 	require.Equal(t, fault.Conflict, fault.CodeOf(err))
 	require.NotErrorAs(t, err, &vacancy, "it doesn't run yet")
 
-	var ready state.Container
+	var ready state.Instance
 	require.NoError(t, s.Node.Store().View(func(tx *state.Tx) error {
-		all, err := tx.InstancesOf(id)
+		all, err := tx.PoolOf(id)
 		ready = all[0]
 		return err
 	}))

@@ -27,12 +27,12 @@ func linked(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Cont
 
 // forLink is what somebody who has come by a link may know of a container.
 func (v *ContainerView) forLink(review bool) {
-	c := &v.Container
+	c := &v.Workload
 	*v = ContainerView{
-		Container: state.Container{
-			ID:      c.ID,
-			Of:      c.Of,
-			Project: c.Project,
+		Workload: state.Workload{
+			ID:        c.ID,
+			Container: state.Container{ID: c.Container.ID},
+			Project:   c.Project,
 			Spec: spec.Spec{
 				Title:      c.Title,
 				Path:       c.Path,
@@ -40,13 +40,14 @@ func (v *ContainerView) forLink(review bool) {
 				Instances:  c.Instances,
 				Parameters: c.Parameters,
 			},
-			Visitor:        c.Visitor,
-			Values:         c.Values,
-			State:          c.State,
-			Silent:         c.Silent,
-			Action:         c.Action,
-			Generation:     c.Generation,
-			DoneGeneration: c.DoneGeneration,
+			Instance: state.Instance{ID: c.Instance.ID, Visitor: c.Instance.Visitor, Values: c.Instance.Values},
+			Status: state.Status{
+				State:          c.State,
+				Silent:         c.Silent,
+				Action:         c.Action,
+				Generation:     c.Generation,
+				DoneGeneration: c.DoneGeneration,
+			},
 		},
 		Rights:  map[auth.Right]bool{auth.ProxyContainer: true},
 		Step:    v.Step,

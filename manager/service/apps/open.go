@@ -73,6 +73,7 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 		return app, until, err
 	}
 	var c state.Container
+	var in state.Instance
 	var role state.Role
 	var mayKnow, mayRestart, own bool
 	var replica string
@@ -85,20 +86,22 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 		mayKnow = actor.Check(tx, c.Project, auth.ViewLogs) == nil
 		mayRestart = actor.Check(tx, c.Project, auth.RightFor(state.Restart)) == nil
 		own = c.Instances == spec.PerUser
-		if c.Defines() {
-			instance, there, err := s.serving(tx, &c, a.User.ID, v.api)
-			if err != nil {
-				return err
-			}
-			if !there {
-				return s.vacancy(tx, actor, c)
-			}
-			if c.Replicated() && v.api {
-				until = time.Now() // the next request may go elsewhere
-			} else if c.Replicated() {
-				replica = instance.ID
-			}
-			c = instance
+		var there bool
+		switch {
+		case !c.Replicated():
+			in, there, err = tx.InstanceFor(&c, a.User.ID)
+		case v.api:
+			in, there, err = s.leastBusy(tx, &c, a.User.ID)
+			until = time.Now() // the next request may go elsewhere
+		default:
+			in, there, err = tx.InstanceFor(&c, a.User.ID)
+			replica = in.ID
+		}
+		if err != nil {
+			return err
+		}
+		if !there {
+			return s.vacancy(tx, actor, c)
 		}
 		role, err = tx.RoleOf(c.Project, a.User.ID)
 		return err
@@ -106,24 +109,24 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 	if err != nil {
 		return app, until, err
 	}
-	if !c.Serves() {
+	if !in.Serves() {
 		return app, until, errNotRunning
 	}
 	app = App{
-		Container:  c.App(),
-		Instance:   c.ID,
+		Container:  c.ID,
+		Instance:   in.ID,
 		Replica:    replica,
-		DockerID:   c.DockerID,
-		Node:       c.Node,
-		Port:       c.Port,
-		TLS:        c.Protocol == spec.HTTPS,
-		H2C:        c.Protocol == spec.H2C,
+		DockerID:   in.DockerID,
+		Node:       in.Node,
+		Port:       in.Port,
+		TLS:        in.Protocol == spec.HTTPS,
+		H2C:        in.Protocol == spec.H2C,
 		Title:      c.Title,
 		User:       a.User.Name,
 		Role:       string(role),
 		ShinyProxy: c.ShinyProxyHeaders,
 		MayKnow:    mayKnow,
-		KeepPrefix: c.KeepPrefix,
+		KeepPrefix: in.KeepPrefix,
 		MayRestart: mayRestart,
 		Own:        own,
 		Language:   a.User.Language,
@@ -143,10 +146,9 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 	return app, until, nil
 }
 
-// serving is the instance that a request goes to. Of replicas, programs get the one with the fewest visitors each time,
-// while people stay where they are.
-func (s *Service) serving(tx *state.Tx, c *state.Container, user string, api bool) (state.Container, bool, error) {
-	if !api || !c.Replicated() || s.cfg.Visits == nil {
+// leastBusy returns the replica with the fewest open requests.
+func (s *Service) leastBusy(tx *state.Tx, c *state.Container, user string) (state.Instance, bool, error) {
+	if s.cfg.Visits == nil {
 		return tx.InstanceFor(c, user)
 	}
 	all, err := tx.Answering(c)

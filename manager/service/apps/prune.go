@@ -73,7 +73,9 @@ func (s *Service) RemoveStopped(ctx context.Context, a auth.Actor, remove bool) 
 
 // StopAll stops all containers that run, are paused or are on their way there, for administrators.
 func (s *Service) StopAll(ctx context.Context, a auth.Actor) ([]PruneResult, error) {
-	return s.prune(ctx, a, state.Stop, true, func(c *state.Container) bool { return c.Allowed(state.Stop) })
+	return s.prune(ctx, a, state.Stop, true, func(c *state.Container) bool {
+		return new(c.Workload()).Allowed(state.Stop)
+	})
 }
 
 // prune asks for an action on all containers that are wanted, and waits a while for it to be done. One that is refused

@@ -118,7 +118,7 @@ func (s *Service) CheckAllowed(project string, spec *spec.Spec) error {
 				return err
 			}
 		}
-		if err := tx.Volumes().CheckMounts(&state.Container{Project: project, Spec: *spec}); err != nil {
+		if err := tx.Volumes().CheckMounts(project, spec.Volumes, ""); err != nil {
 			return err
 		}
 		return tx.CheckData(project, spec)

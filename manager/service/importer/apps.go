@@ -193,7 +193,7 @@ func (m *importRun) container(ctx context.Context, c *dump.Container) error {
 		return err
 	}
 	line.Notes = append(notes, more...)
-	in := state.Container{ID: id, Project: string(c.Project), Spec: spec, Secrets: secrets,
+	in := state.FlatContainer{ID: id, Project: string(c.Project), Spec: spec, Secrets: secrets,
 		Template:  string(c.Template),
 		CreatedAt: c.Created.Time, ModifiedAt: c.Modified.Time}
 	if last := state.Action(c.Last.Action); last.Known() {

@@ -155,7 +155,7 @@ func TestImport(t *testing.T) {
 func checkState(t *testing.T, s *managertest.Site) {
 	c, _ := s.Read(uuid("501"))
 	require.JSONEq(t, `{"LEVEL": "info", "PASSWORD": "<masked>"}`, string(c.Environment))
-	secret, err := make(pki.Key, 32).Open(c.Secrets["PASSWORD"], state.SecretContext(c.ID, "PASSWORD"))
+	secret, err := make(pki.Key, 32).Open(c.Container.Secrets["PASSWORD"], state.SecretContext(c.ID, "PASSWORD"))
 	require.NoError(t, err)
 	require.Equal(t, `"hunter2"`, string(secret))
 	require.Equal(t, state.Start, c.Action)

@@ -43,8 +43,8 @@ func actor(s *managertest.Site, user string) auth.Actor {
 	return a
 }
 
-func add(s *managertest.Site, change func(*state.Container)) string {
-	c := state.Container{ID: uuid.NewString(), Project: s.Project, CreatedAt: time.Now().UTC(), Spec: spec.Spec{
+func add(s *managertest.Site, change func(*state.FlatContainer)) string {
+	c := state.FlatContainer{ID: uuid.NewString(), Project: s.Project, CreatedAt: time.Now().UTC(), Spec: spec.Spec{
 		Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 5, InactivityDays: 7,
 	}}
 	change(&c)
@@ -54,9 +54,12 @@ func add(s *managertest.Site, change func(*state.Container)) string {
 
 func TestFind(t *testing.T) {
 	s := newSite(t)
-	id := add(s, func(c *state.Container) { c.Title, c.Description = "Kidney atlas", "Cells of 12 donors" })
-	add(s, func(c *state.Container) { c.Title, c.Repository = "Atlas", "registry.example.org/cellxgene" })
-	add(s, func(c *state.Container) { c.Title = "Ärzte und Mäuse"; c.Labels = map[string]string{"team": "atlas"} })
+	id := add(s, func(c *state.FlatContainer) { c.Title, c.Description = "Kidney atlas", "Cells of 12 donors" })
+	add(s, func(c *state.FlatContainer) { c.Title, c.Repository = "Atlas", "registry.example.org/cellxgene" })
+	add(s, func(c *state.FlatContainer) {
+		c.Title = "Ärzte und Mäuse"
+		c.Labels = map[string]string{"team": "atlas"}
+	})
 	s.Do(&state.TemplateCreated{Template: state.Template{ID: uuid.NewString(), Project: s.Project,
 		Spec: spec.Spec{Title: "My atlas", Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 5,
 			InactivityDays: 7}}})
@@ -118,7 +121,7 @@ func BenchmarkFind(b *testing.B) {
 			Project: state.Project{ID: project, Title: "Study " + project, Type: state.TypeProject}}})
 		for c := range each {
 			batch = append(batch, state.Entry{Index: uint64(len(batch) + 1), Command: &state.ContainerCreated{
-				Container: state.Container{ID: fmt.Sprint(project, "c", c), Project: project, Spec: spec.Spec{
+				Container: state.FlatContainer{ID: fmt.Sprint(project, "c", c), Project: project, Spec: spec.Spec{
 					Title: fmt.Sprint("App ", p*each+c), Description: strings.Repeat("What it shows. ", 10),
 					Repository: "registry.example.org/group/app", Tag: "1.0", Port: 80, Timeout: 60, MaxRetries: 5,
 					InactivityDays: 7, Environment: []byte(`{"LEVEL":"info"}`)}}}})

@@ -78,7 +78,7 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 		return l, "", fault.Field("days", fmt.Sprintf("Enter a number from 1 to %d.", most))
 	}
 	if in.Review {
-		if c.Defines() && !c.Replicated() {
+		if c.OnDemand() {
 			return l, "", errNoReview
 		}
 		in.MaxVisitors = state.MaxLinkVisitors // what is taken would tell that somebody is there

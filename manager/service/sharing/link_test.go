@@ -116,7 +116,7 @@ func TestCreateLink_ReviewersShareTheApp(t *testing.T) {
 	s.Do(&state.LinkCreated{Link: l})
 	c, _ := s.Read(own)
 	c.Instances, c.MaxInstances = spec.PerUser, 3
-	s.Do(&state.ContainerUpdated{Container: own, Spec: c.Spec, Seen: c.ModifiedAt, Time: time.Now().UTC()})
+	s.Do(&state.ContainerUpdated{Container: own, Spec: c.Spec, Seen: c.Container.ModifiedAt, Time: time.Now().UTC()})
 	_, _, err = s.Service.Sharing.CreateLink(t.Context(), s.actor("owner"), own, review)
 	require.Equal(t, fault.Invalid, fault.CodeOf(err))
 	reviewer := auth.Actor{User: state.User{ID: "link-l.1", Name: l.UserName(1)}, App: own}
@@ -128,7 +128,7 @@ func TestLinks_VisitorsChooseParameters(t *testing.T) {
 	s := newSharedApp(t)
 	c, _ := s.Read(s.Container("Own"))
 	c.Instances, c.Parameters = spec.PerUser, map[string]string{"how": "choice fast exact"}
-	s.Do(&state.ContainerUpdated{Container: c.ID, Spec: c.Spec, Secrets: c.Secrets, Seen: c.ModifiedAt,
+	s.Do(&state.ContainerUpdated{Container: c.ID, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt,
 		Time: time.Now().UTC()})
 	_, link, err := s.Service.Sharing.CreateLink(t.Context(), s.actor("owner"), c.ID,
 		sharing.LinkInput{Label: "Ana", Days: 1, MaxVisitors: 1})
@@ -145,7 +145,7 @@ func TestLinks_VisitorsChooseParameters(t *testing.T) {
 	require.NoError(t, err)
 	view, err = s.Service.Apps.Visited(a, c.ID)
 	require.NoError(t, err)
-	require.Equal(t, values, view.Values)
+	require.Equal(t, values, view.Instance.Values)
 }
 
 func TestFindLink_SlowsGuessing(t *testing.T) {

@@ -31,14 +31,19 @@ func readClaims(tx *state.Tx) (c claims, err error) {
 		return c, err
 	}
 	for _, p := range projects {
-		all, err := tx.RunsOf(p.ID)
+		all, err := tx.ContainersOf(p.ID)
+		if err != nil {
+			return c, err
+		}
+		instances, err := tx.InstancesIn(p.ID)
 		if err != nil {
 			return c, err
 		}
 		for _, one := range all {
-			title := p.Title + " / " + one.Title
-			c.containers[one.ID] = true
-			c.images[fullName(one.Image())] = title
+			c.images[fullName(one.Image())] = p.Title + " / " + one.Title
+		}
+		for _, one := range instances {
+			c.containers[one.ID], c.images[fullName(one.Image())] = true, p.Title+" / "+one.Title
 		}
 	}
 	return c, nil

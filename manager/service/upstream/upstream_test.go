@@ -413,7 +413,7 @@ func TestProjects(t *testing.T) {
 			Owner:   id("admin"),
 		})
 	s.mustSync(url, options)
-	c := state.Container{
+	c := state.FlatContainer{
 		ID:      "c",
 		Project: id("Mice"),
 		Spec:    spec.Spec{Port: 80, Timeout: 60, MaxRetries: 5, InactivityDays: 7},

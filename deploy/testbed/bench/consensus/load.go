@@ -54,7 +54,7 @@ func containers(node *consensus.Node, name string, n int) error {
 	for i := range n {
 		id := container(name, i)
 		setup = append(setup, &state.ContainerCreated{
-			Container: state.Container{ID: id, Project: "p-" + name, Spec: spec.Spec{
+			Container: state.FlatContainer{ID: id, Project: "p-" + name, Spec: spec.Spec{
 				Title: id, Repository: "nginx", Tag: "1", Port: 80, Timeout: 60, MaxRetries: 1, InactivityDays: 7,
 			}, CreatedAt: time.Now()},
 		},

@@ -12,7 +12,9 @@ var migrations = map[uint64]func(tx *Tx) error{
 	// The indices of placement, of names of nodes, and of what users have opened are new.
 	1: func(tx *Tx) error {
 		return errors.Join(
-			reindex(tx, bucketContainers, func(c Container) error { return index(tx, nil, &c) }),
+			reindex(tx, bucketFlatContainers, func(c FlatContainer) error {
+				return indexPlacement(tx, &Instance{}, new(c.instance()))
+			}),
 			reindex(tx, bucketNodes, func(n Node) error {
 				return tx.putRaw(bucketNodeNames, n.nameKey(), []byte(n.ID))
 			}),
@@ -30,7 +32,9 @@ var migrations = map[uint64]func(tx *Tx) error{
 			reindex(tx, bucketProjects, func(p Project) error {
 				return tx.putRaw(bucketChildren, key(p.Parent, p.Title), []byte(p.ID))
 			}),
-			reindex(tx, bucketContainers, func(c Container) error { return countUse(tx, nil, &c) }))
+			reindex(tx, bucketFlatContainers, func(c FlatContainer) error {
+				return countUse(tx, c.Project, Used{}, new(c.instance()).used())
+			}))
 	},
 }
 

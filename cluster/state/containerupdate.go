@@ -1,0 +1,190 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
+)
+
+// ContainerUpdated gives a container new settings. An active container restarts, unless only live fields change (see
+// spec.Field.Live). Applied, it returns the Container.
+type ContainerUpdated struct {
+	Container string
+	Spec      spec.Spec
+	// Secrets has the sealed values of Spec.SecretKeys.
+	Secrets map[string][]byte
+	// Template is the one that the definition came from; empty for none.
+	Template string
+	// Seen is Container.ModifiedAt as the user saw it: an update that is based on an older definition is refused.
+	Seen time.Time
+	User string // user name, for the log
+	Via  string
+	Time time.Time
+	// Restores makes the update a rollback. It is the number of the revision that Spec comes from.
+	Restores uint64 `cbor:",omitempty"`
+}
+
+func (c *ContainerUpdated) needs() FeatureLevel {
+	if c.Restores != 0 {
+		return max(Revisions, c.Spec.Level())
+	}
+	return c.Spec.Level()
+}
+
+func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
+	before, ok, err := tx.Container(c.Container)
+	if err != nil || !ok {
+		return nil, orNotFound(err, "There is no such container.")
+	}
+	if err := c.check(tx, &before); err != nil {
+		return nil, err
+	}
+	pinned, err := c.pinnedImage(tx, &before)
+	if err != nil {
+		return nil, err
+	}
+	cont := before
+	cont.Spec, cont.Secrets, cont.Template = c.Spec, c.Secrets, c.Template
+	if cont.ModifiedAt = c.Time; !c.Time.After(c.Seen) {
+		cont.ModifiedAt = c.Seen.Add(1) // clocks differ between managers, and Seen must identify one update
+	}
+	if before.Mode() != cont.Mode() {
+		if err := c.changeMode(tx, &before, &cont); err != nil {
+			return nil, err
+		}
+	}
+	cont.Pinned = pinned
+	restart := c.restarts(tx, &before, pinned)
+	if restart {
+		if !cont.Pending() && tx.PendingCount() >= MaxPending {
+			return nil, errTooManyPending
+		}
+		cont.goal(Restart, c.User, c.Time)
+		cont.mayMoveImage(tx, cont.PullPolicy, false)
+		if c.Restores != 0 {
+			cont.Retries = 0
+		}
+	}
+	if err := c.checkSite(tx, &before, &cont, restart); err != nil {
+		return nil, err
+	}
+	if err := c.store(tx, &before, &cont, restart); err != nil {
+		return nil, err
+	}
+	return cont, tx.reconcile(cont.ID, c.Time)
+}
+
+func (c *ContainerUpdated) check(tx *Tx, before *Container) error {
+	if err := c.Spec.Validate(tx.FeatureLevel()); err != nil {
+		return err
+	}
+	if err := tx.checkSecrets(c.Secrets); err != nil {
+		return err
+	}
+	switch {
+	case !before.ModifiedAt.Equal(c.Seen):
+		return fault.New(fault.Conflict, "Somebody else has changed this container in the meantime. Look at it "+
+			"as it is now, and make your changes again.")
+	case before.deleting():
+		return fault.New(fault.Conflict, "This container is being deleted.")
+	}
+	return nil
+}
+
+// ErrNoRevision reports a revision that never existed or has been pruned.
+var ErrNoRevision = fault.New(fault.NotFound, "This revision does not exist. Choose one from the container's history.")
+
+// pinnedImage returns Status.Pinned after the update. Changing the image name or the pull policy releases a pin.
+func (c *ContainerUpdated) pinnedImage(tx *Tx, before *Container) (pinned UsedImage, err error) {
+	switch {
+	case c.Restores != 0:
+		r, ok, err := tx.Revision(before.ID, c.Restores)
+		if err != nil || !ok {
+			return pinned, orElse(err, ErrNoRevision)
+		}
+		pinned = r.Resolved
+	case cmp.Or(c.Spec.PullPolicy, spec.PullMissing) == cmp.Or(before.PullPolicy, spec.PullMissing):
+		pinned = before.Pinned
+	}
+	if !pinned.resolves(&c.Spec) {
+		return UsedImage{}, nil
+	}
+	return pinned, nil
+}
+
+// restarts reports whether the update replaces the Docker containers.
+func (c *ContainerUpdated) restarts(tx *Tx, before *Container, pinned UsedImage) bool {
+	if c.Restores == 0 {
+		return before.Active() && (tx.FeatureLevel() < liveUpdates || c.needsRestart(before))
+	}
+	// A rollback is also the remedy for an update that has failed or hangs.
+	return before.Expected() == Running && (before.Differs() || before.Pending()) ||
+		before.Active() && (c.needsRestart(before) || pinned.ID != "" && !pinned.same(before.Used))
+}
+
+func (c *ContainerUpdated) changeMode(tx *Tx, before, cont *Container) error {
+	if before.Active() || before.Pending() {
+		field := "instances"
+		if before.Instances == cont.Instances {
+			field = "replicas"
+		}
+		return fault.Field(field, "Stop the container first. Then you can change for whom its instances are.")
+	}
+	return errors.Join(scalerOf(cont, &before.Spec).leave(tx, c.User, c.Time), cont.scaler().enter(tx))
+}
+
+// checkSite applies the rules that can have changed since the container was last saved.
+func (c *ContainerUpdated) checkSite(tx *Tx, before, cont *Container, restart bool) error {
+	if restart || cont.Image() != before.Image() {
+		if err := tx.CheckImage(&cont.Spec); err != nil {
+			return err
+		}
+	}
+	if restart || !slices.Equal(cont.DataMounts, before.DataMounts) {
+		if err := tx.CheckData(cont.Project, &cont.Spec); err != nil {
+			return err
+		}
+	}
+	return cont.titleTaken(tx)
+}
+
+func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool) error {
+	next := Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt, Restores: c.Restores}
+	if err := cont.revise(tx, before, next); err != nil {
+		return err
+	}
+	if err := cont.scaler().update(tx, restart); err != nil {
+		return err
+	}
+	text := "Updated"
+	if c.Restores != 0 {
+		text = "Rolled back to revision " + strconv.FormatUint(c.Restores, 10)
+	}
+	lines := []LogEntry{{Time: c.Time, Level: Info, User: c.User, Process: ProcessObject, Text: withVia(text, c.Via)}}
+	if restart {
+		lines = append(lines, actionLine(withVia("Restart", c.Via), c.User, c.Time))
+	}
+	return errors.Join(tx.delete(bucketTitles, key(before.Project, before.Title)),
+		tx.putRaw(bucketTitles, key(cont.Project, cont.Title), []byte(cont.ID)), cont.log(tx, lines...), cont.save(tx))
+}
+
+// needsRestart tells whether an app that runs as it was defined before can't go on with the new definition.
+func (c *ContainerUpdated) needsRestart(before *Container) bool {
+	return slices.ContainsFunc(c.Spec.Changed(&before.Spec), func(f spec.Field) bool { return !f.Live }) ||
+		!maps.EqualFunc(c.Secrets, before.Secrets, bytes.Equal)
+}
+
+// withVia is a log line's text with the way that the wish came by, if that is worth telling.
+func withVia(text, via string) string {
+	if via == "" {
+		return text
+	}
+	return text + " " + via
+}

@@ -1,0 +1,155 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"kiosc/cluster/spec"
+)
+
+var (
+	bucketContainers = bucket("container_records") // container id → Container
+	bucketInstances  = bucket("instance_records")  // instance id → Instance
+)
+
+// layout maps containers, revisions and instances to records. Commands use the same types at every feature level, and
+// only the layout differs: see flatLayout for the levels below Revisions.
+type layout interface {
+	// containers and instances return the names of the buckets.
+	containers() []byte
+	instances() []byte
+	container(id string) (Container, bool, error)
+	instance(id string) (Instance, bool, error)
+	// addressed is instance for a command that may have been proposed before the container changed its mode.
+	addressed(id string) (Instance, bool, error)
+	// rawSettings returns an encoded record that contains a container's current settings.
+	rawSettings(container string) []byte
+	putContainer(*Container) error
+	putInstance(*Instance) error
+	// revise adds the next revision, if it differs from before.
+	revise(c, before *Container, next Revision) error
+	// updatePool passes the current revision to the instances of a pool that continue to run.
+	updatePool(*Container) error
+	// recordImage passes the image that an instance has started with to its container and revision.
+	recordImage(in *Instance, at time.Time) error
+}
+
+func (tx *Tx) layout() layout {
+	if tx.FeatureLevel() < Revisions {
+		return flatLayout{tx}
+	}
+	return separateLayout{tx}
+}
+
+// separateLayout stores each type as a record of its own. Settings are stored only in revisions.
+type separateLayout struct{ tx *Tx }
+
+func (separateLayout) containers() []byte { return bucketContainers }
+
+func (separateLayout) instances() []byte { return bucketInstances }
+
+func (l separateLayout) revision(container string, number uint64) (Revision, error) {
+	r, ok, err := l.tx.Revision(container, number)
+	if err == nil && !ok {
+		err = fmt.Errorf("revision %d of container %s is missing", number, container)
+	}
+	return r, err
+}
+
+func (l separateLayout) container(id string) (Container, bool, error) {
+	c, ok, err := get[Container](l.tx, bucketContainers, []byte(id))
+	if err != nil || !ok {
+		return c, false, err
+	}
+	r, err := l.revision(id, c.Revision)
+	if err != nil {
+		return c, false, err
+	}
+	c.Spec = r.Spec
+	in, ok, err := get[Instance](l.tx, bucketInstances, []byte(id))
+	if ok {
+		in.Spec, in.Secrets = c.Spec, c.Secrets
+		c.Primary, c.Status = &in, in.Status
+	}
+	return c, true, err
+}
+
+func (l separateLayout) instance(id string) (Instance, bool, error) {
+	in, ok, err := get[Instance](l.tx, bucketInstances, []byte(id))
+	if err != nil || !ok {
+		return in, false, err
+	}
+	r, err := l.revision(in.Container, in.Revision)
+	if in.Spec = r.Spec; err != nil || len(in.SecretKeys) == 0 {
+		return in, err == nil, err
+	}
+	c, _, err := get[Container](l.tx, bucketContainers, []byte(in.Container))
+	in.Secrets = c.Secrets
+	return in, true, err
+}
+
+func (l separateLayout) addressed(id string) (Instance, bool, error) { return l.instance(id) }
+
+func (l separateLayout) rawSettings(container string) []byte {
+	return l.tx.raw(bucketRevisions, revisionKey(container, l.tx.lastRevision(container)))
+}
+
+func (l separateLayout) putContainer(c *Container) error {
+	record := *c
+	if c.Primary != nil {
+		record.Status = Status{}
+	}
+	return l.tx.put(bucketContainers, []byte(c.ID), &record)
+}
+
+func (l separateLayout) putInstance(in *Instance) error {
+	return l.tx.put(bucketInstances, []byte(in.ID), in)
+}
+
+func (l separateLayout) revise(c, before *Container, next Revision) error {
+	if len(next.NewSecrets) == 0 && next.Restores == 0 && sameSettings(&c.Spec, &before.Spec) {
+		return nil
+	}
+	pullsFirst := c.PullPolicy == spec.PullAlways && (c.Starting() || !c.Active())
+	switch {
+	case c.Pinned.ID != "":
+		next.Resolved = c.Pinned
+	case c.Used.resolves(&c.Spec) && !pullsFirst:
+		next.Resolved = c.Used
+	}
+	return c.addRevision(l.tx, next)
+}
+
+func (l separateLayout) updatePool(c *Container) error {
+	pool, err := l.tx.PoolOf(c.ID)
+	for _, in := range pool {
+		if in.Round == c.Round && in.Action != Delete && (in.Revision != c.Revision || in.Pinned != c.Pinned) {
+			in.Revision, in.Spec, in.Pinned = c.Revision, c.Spec, c.Pinned
+			err = errors.Join(err, in.save(l.tx))
+		}
+	}
+	return err
+}
+
+// recordImage adds a revision if the current one has run another image, so that a rollback can return to that.
+func (l separateLayout) recordImage(in *Instance, at time.Time) error {
+	c, ok, err := l.container(in.Container)
+	if err != nil || !ok {
+		return err
+	}
+	r, err := l.revision(c.ID, in.Revision)
+	if err == nil && r.Resolved.ID == "" {
+		r.Resolved = in.Used
+		err = r.save(l.tx, c.ID)
+	}
+	if err != nil || !c.scaler().adoptImage(in) {
+		return err
+	}
+	if !r.Resolved.same(in.Used) {
+		next := Revision{Resolved: in.Used, User: c.ActionUser, Time: at}
+		err = errors.Join(c.addRevision(l.tx, next), c.scaler().update(l.tx, false))
+		in.Revision = c.Revision
+	}
+	return errors.Join(err, c.save(l.tx))
+}

@@ -1,0 +1,145 @@
+package state
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
+)
+
+// plan lists the changes that give a pool the instances it needs without any visitor.
+type plan struct {
+	start int
+	leave []Instance // once their visitors have left
+	end   []Instance // immediately
+}
+
+// byRound separates the instances of the current round from the outdated ones that still serve. It plans the end of
+// the other outdated ones.
+func (c *Container) byRound(pool []Instance) (current, outdated []Instance, p plan) {
+	for _, in := range pool {
+		switch {
+		case in.ending():
+		case in.Round == c.Round:
+			current = append(current, in)
+		case in.Serves():
+			outdated = append(outdated, in)
+		default:
+			p.end = append(p.end, in)
+		}
+	}
+	return current, outdated, p
+}
+
+// reconcile gives a container the instances that its revision requires. Commands call it after any change to the
+// container or an instance, with nothing left to save.
+func (tx *Tx) reconcile(container string, at time.Time) error {
+	c, ok, err := tx.Container(container)
+	if err != nil || !ok || !slices.Contains(startLike, c.Action) {
+		return err
+	}
+	return c.scaler().reconcile(tx, at)
+}
+
+// scalePool executes the plan. The caller saves the container.
+func (c *Container) scalePool(tx *Tx, at time.Time) error {
+	pool, err := tx.PoolOf(c.ID)
+	if err != nil {
+		return err
+	}
+	p := c.scaler().plan(pool)
+	for _, in := range p.end {
+		if err := in.discard(tx, "", at); err != nil {
+			return err
+		}
+	}
+	for _, in := range p.leave {
+		if err := in.leave(tx, at); err != nil {
+			return err
+		}
+	}
+	c.Reason = ""
+	for range p.start {
+		c.Made++
+		in := c.newInstance(eventID("instance", c.ID, strconv.Itoa(int(c.Made))), "", at)
+		err := in.startInPool(tx, c.ActionUser, "", at)
+		var refused *fault.Error
+		if errors.As(err, &refused) { // Tx.Unreconciled causes a retry
+			c.Reason = refused.Message
+			break
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// leave has an instance replaced: new visitors go to others, and it ends when those who are there have left it.
+func (in *Instance) leave(tx *Tx, at time.Time) error {
+	in.LeavingSince = at
+	line := LogEntry{Time: at, Level: Info, Process: ProcessTask,
+		Text: "The instance is replaced. It ends when its visitors have left it."}
+	return errors.Join(tx.putRaw(bucketLeaving, []byte(in.ID), []byte{}), in.log(tx, line), in.save(tx))
+}
+
+var bucketLeaving = bucket("leaving") // instance id → nothing
+
+// Leaving returns the instances that are removed once their visitors have left.
+func (tx *Tx) Leaving() ([]Instance, error) { return tx.indexedInstances(bucketLeaving, nil) }
+
+// InstanceClosed takes the visitors of a leaving instance to others with their next request. What is under way there
+// goes on.
+type InstanceClosed struct {
+	Instance string
+	At       time.Time
+}
+
+func (c *InstanceClosed) apply(tx *Tx) (any, error) {
+	one, ok, err := tx.Instance(c.Instance)
+	if err != nil || !ok || one.LeavingSince.IsZero() || !one.ClosedSince.IsZero() {
+		return nil, err
+	}
+	one.ClosedSince = c.At
+	return nil, errors.Join(tx.leaveSeats(one.Container, func(s seat) bool { return s.Instance == one.ID }), one.save(tx))
+}
+
+// InstancesTended repeats what the rules of a container ask for, because a quota or a full queue has kept its instances
+// from being as many as they should, or because time has gone by.
+type InstancesTended struct {
+	Container string
+	At        time.Time
+}
+
+func (c *InstancesTended) apply(tx *Tx) (any, error) { return nil, tx.reconcile(c.Container, c.At) }
+
+// Unreconciled returns the containers that have fewer instances than they should, and those of which a new one never
+// answers, which nobody has been told yet.
+func (tx *Tx) Unreconciled(at time.Time) (ids []string, err error) {
+	var wrong error
+	err = tx.EachContainer(func(c Container) bool {
+		if c.Reason == "" && !c.Pending() || !slices.Contains(startLike, c.Action) {
+			return true
+		}
+		var all []Instance
+		all, wrong = tx.PoolOf(c.ID)
+		silent := c.Pending() && slices.ContainsFunc(all, func(one Instance) bool { return one.neverAnswers(at) })
+		if silent || c.Reason != "" && c.scaler().plan(all).start > 0 {
+			ids = append(ids, c.ID)
+		}
+		return wrong == nil
+	})
+	return ids, errors.Join(err, wrong)
+}
+
+// KeptReady tells whether an instance is there for visitors to come, however long nobody comes.
+func (tx *Tx) KeptReady(one *Instance) (bool, error) {
+	if !one.Interchangeable() || one.MinInstances == 0 {
+		return false, nil
+	}
+	all, err := tx.PoolOf(one.Container)
+	return one.Instances == spec.PerUser || len(all) <= one.MinInstances, err
+}

@@ -1,0 +1,180 @@
+package state
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"kiosc/cluster/spec"
+)
+
+var bucketRevisions = bucket("definitions") // container id, number (8 bytes) → Revision
+
+// Revisions is the feature level from which containers, revisions and instances are separate records.
+const Revisions FeatureLevel = 6
+
+// A container keeps its newest revisions within these limits, and any revision that one of its instances runs.
+const (
+	MaxRevisions     = 50
+	maxRevisionBytes = 1 << 20 // of all long texts
+)
+
+// Revision is an immutable version of a container's settings and image, without secret values. Only two writes follow
+// its creation: its first start fills in Resolved, and a variable that becomes secret is masked.
+type Revision struct {
+	// Number counts a container's revisions from 1.
+	Number uint64
+	spec.Spec
+	// Resolved is the image that the revision runs. It is empty until that is known.
+	Resolved UsedImage `cbor:",omitzero"`
+	// NewSecrets are the secret keys whose values changed with this revision.
+	NewSecrets []string `cbor:",omitempty"`
+	// Restores is the number of the revision that a rollback has copied.
+	Restores uint64 `cbor:",omitempty"`
+	// User is a user name, if known. Via is the channel of the change, as in events.
+	User, Via string
+	Time      time.Time
+}
+
+// Revision returns one revision of a container.
+func (tx *Tx) Revision(container string, number uint64) (r Revision, ok bool, err error) {
+	return get[Revision](tx, bucketRevisions, revisionKey(container, number))
+}
+
+// RevisionsOf returns a container's revisions, starting with the current one.
+func (tx *Tx) RevisionsOf(c *Container) (list []Revision, err error) {
+	err = each(tx, bucketRevisions, key(c.ID, ""), func(_ []byte, r Revision) bool {
+		list = append(list, r)
+		return true
+	})
+	if len(list) == 0 { // possible only below feature level Revisions
+		list = append(list, c.firstRevision())
+	}
+	slices.Reverse(list)
+	return list, err
+}
+
+// firstRevision is that of a container without a history.
+func (c *Container) firstRevision() Revision {
+	return Revision{Number: 1, Spec: c.Spec, Time: c.ModifiedAt}
+}
+
+// revise adds a revision for an update, unless that changes nothing.
+func (c *Container) revise(tx *Tx, before *Container, next Revision) error {
+	for _, k := range slices.Sorted(maps.Keys(c.Secrets)) {
+		if !bytes.Equal(c.Secrets[k], before.Secrets[k]) {
+			next.NewSecrets = append(next.NewSecrets, k)
+		}
+	}
+	return tx.layout().revise(c, before, next)
+}
+
+// sameSettings compares the values as well as their texts, because different values can have the same text.
+func sameSettings(a, b *spec.Spec) bool {
+	return len(a.Changed(b)) == 0 && !slices.ContainsFunc(spec.Fields, func(f spec.Field) bool {
+		return !reflect.DeepEqual(f.Value.JSON(a), f.Value.JSON(b))
+	})
+}
+
+// addRevision stores the container's Spec as its current revision. The caller saves the container.
+func (c *Container) addRevision(tx *Tx, next Revision) error {
+	if tx.FeatureLevel() < settingsHistory {
+		return nil
+	}
+	next.Number, next.Spec = tx.lastRevision(c.ID)+1, c.Spec
+	if tx.FeatureLevel() >= Revisions {
+		c.Revision = next.Number
+	}
+	return errors.Join(next.save(tx, c.ID), c.pruneRevisions(tx))
+}
+
+// lastRevision returns the number of a container's newest revision, or 0.
+func (tx *Tx) lastRevision(container string) (number uint64) {
+	for k := range tx.all(bucketRevisions, key(container, "")) {
+		number = binary.BigEndian.Uint64(k[len(k)-8:])
+	}
+	return number
+}
+
+// pruneRevisions deletes the revisions beyond the limits. In the others, it masks the variables that are now secret.
+func (c *Container) pruneRevisions(tx *Tx) error {
+	all, err := tx.RevisionsOf(c)
+	if err != nil {
+		return err
+	}
+	instances, err := tx.InstancesOf(c.ID)
+	size := all[0].size()
+	for i := 1; i < len(all) && err == nil; i++ {
+		r := &all[i]
+		size += r.size()
+		inUse := slices.ContainsFunc(instances, func(in Instance) bool { return in.Revision == r.Number })
+		switch {
+		case !inUse && (i >= MaxRevisions || size > maxRevisionBytes):
+			err = tx.delete(bucketRevisions, revisionKey(c.ID, r.Number))
+		case r.hide(c.SecretKeys):
+			err = r.save(tx, c.ID)
+		}
+	}
+	return err
+}
+
+// size is that of the texts that can be long, in bytes.
+func (r *Revision) size() int { return len(r.Description) + len(r.Environment) + len(r.Command) }
+
+// hide makes variables secret that weren't, and tells whether there are any.
+func (r *Revision) hide(secret []string) bool {
+	env, err := spec.ParseEnvironment(r.Environment)
+	if err != nil {
+		return false // there is none
+	}
+	var open []string
+	mask := make(map[string]bool)
+	hidden := r.SecretKeySet()
+	for _, k := range secret {
+		if _, there := env[k]; there && !hidden[k] {
+			open, mask[k] = append(open, k), true
+		}
+	}
+	if len(open) == 0 {
+		return false
+	}
+	r.Environment, r.SecretKeys = masked(r.Environment, mask), append(r.SecretKeys, open...)
+	return true
+}
+
+// masked is a valid JSON object with Masked as the value of some keys. All else stays as it was written, so that
+// managers of different versions make the same of it.
+func masked(object []byte, keys map[string]bool) (out []byte) {
+	d := json.NewDecoder(bytes.NewReader(object))
+	_, err := d.Token()
+	done := 0
+	for err == nil && d.More() {
+		var name json.Token
+		var value json.RawMessage
+		if name, err = d.Token(); err == nil {
+			err = d.Decode(&value)
+		}
+		if text, _ := name.(string); err == nil && keys[text] {
+			end := int(d.InputOffset())
+			out = append(append(out, object[done:end-len(value)]...), `"`+spec.Masked+`"`...)
+			done = end
+		}
+	}
+	if err != nil {
+		return nil // rather than what may have to be hidden
+	}
+	return append(out, object[done:]...)
+}
+
+func revisionKey(container string, number uint64) []byte {
+	return append(key(container, ""), be64(number)...)
+}
+
+func (r *Revision) save(tx *Tx, container string) error {
+	return tx.put(bucketRevisions, revisionKey(container, r.Number), r)
+}

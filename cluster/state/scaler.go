@@ -1,0 +1,215 @@
+package state
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"kiosc/cluster/spec"
+)
+
+// scaler implements an instance mode for one container. Except in reconcile, the caller saves the container.
+type scaler interface {
+	// enter and leave begin and end the mode, while the container is inactive.
+	enter(tx *Tx) error
+	leave(tx *Tx, user string, at time.Time) error
+	// update passes the current revision to the instances, which restart or continue with it.
+	update(tx *Tx, restart bool) error
+	// restart replaces the instances for the container's action.
+	restart(tx *Tx) error
+	// adoptImage reports whether the image that an instance has just started with becomes that of the container.
+	adoptImage(in *Instance) bool
+	plan(pool []Instance) plan
+	reconcile(tx *Tx, at time.Time) error
+	route(tx *Tx, user string) (in Instance, ok bool, err error)
+	units(tx *Tx) ([]Unit, error)
+}
+
+func (c *Container) scaler() scaler { return scalerOf(c, &c.Spec) }
+
+func scalerOf(c *Container, s *spec.Spec) scaler {
+	switch s.Mode() {
+	case "":
+		return single{c}
+	case spec.Shared:
+		return replicas{pooled{c}}
+	}
+	return onDemand{pooled{c}}
+}
+
+// InstanceFor returns the instance that a user's requests go to, if there is one. It may not be running.
+func (tx *Tx) InstanceFor(c *Container, user string) (in Instance, ok bool, err error) {
+	return c.scaler().route(tx, user)
+}
+
+// Unit is a workload that idle timeouts and lifetimes apply to as a whole.
+type Unit struct {
+	Workload
+	Instances []Instance
+	// End is the action for an idle or expired unit. After Delete, a returning visitor gets a new one.
+	End Action
+	// IdleTimeout applies in addition to InactivityDays, unless it is 0.
+	IdleTimeout time.Duration
+}
+
+func newUnit(w Workload, end Action, instances ...Instance) Unit {
+	return Unit{w, instances, end, time.Duration(w.InactivityMinutes) * time.Minute}
+}
+
+// EachUnit calls f for every unit, ordered by container, until f returns false.
+func (tx *Tx) EachUnit(f func(Unit) bool) error {
+	var unreadable error
+	err := tx.EachContainer(func(c Container) bool {
+		var units []Unit
+		units, unreadable = c.scaler().units(tx)
+		return unreadable == nil && !slices.ContainsFunc(units, func(u Unit) bool { return !f(u) })
+	})
+	return errors.Join(err, unreadable)
+}
+
+// single runs a container as its primary instance.
+type single struct{ *Container }
+
+func (c single) enter(tx *Tx) error {
+	in, _, err := tx.layout().addressed(c.ID)
+	in.ID, in.Container, in.Project, in.CreatedAt = c.ID, c.ID, c.Project, c.CreatedAt
+	in.Round, in.Placement = c.Round, c.LastPlacement
+	c.Primary, c.LastPlacement = &in, 0
+	c.follow()
+	return err
+}
+
+// leave makes the Docker container an orphan, which its host removes.
+func (c single) leave(tx *Tx, _ string, _ time.Time) error {
+	in := c.Primary
+	in.unplace()
+	c.Primary, c.LastPlacement = nil, in.Placement
+	return errors.Join(in.save(tx), tx.deleteInstance(in.ID))
+}
+
+func (c single) follow() {
+	in := c.Primary
+	in.Revision, in.Spec, in.Volumes, in.Secrets, in.Status = c.Revision, c.Spec, c.Volumes, c.Secrets, c.Status
+}
+
+func (c single) update(tx *Tx, restart bool) error {
+	before := c.Primary.used()
+	if c.follow(); restart {
+		c.Primary.ReportSeq = 0
+	}
+	return tx.checkQuota(c.Project, before, c.Primary.used())
+}
+
+func (c single) restart(tx *Tx) error { return c.update(tx, true) }
+
+func (c single) adoptImage(in *Instance) bool {
+	if in.ID != c.ID {
+		return false // it remains from a former pool
+	}
+	c.Primary, c.Status = in, in.Status
+	return true
+}
+
+func (single) plan([]Instance) plan { return plan{} }
+
+func (single) reconcile(*Tx, time.Time) error { return nil }
+
+func (c single) route(*Tx, string) (Instance, bool, error) { return *c.Primary, true, nil }
+
+func (c single) units(*Tx) ([]Unit, error) {
+	return []Unit{newUnit(c.Workload(), Stop, *c.Primary)}, nil
+}
+
+// pooled is the common part of the modes with a pool.
+type pooled struct{ *Container }
+
+func (pooled) enter(*Tx) error { return nil }
+
+// leave removes failed instances, whose retries would otherwise run in the new mode.
+func (c pooled) leave(tx *Tx, user string, at time.Time) error {
+	if tx.FeatureLevel() < Revisions {
+		return nil
+	}
+	return c.endInstances(tx, user, at)
+}
+
+func (c pooled) update(tx *Tx, restart bool) error {
+	if !restart {
+		return tx.layout().updatePool(c.Container)
+	}
+	c.NewImage = false
+	c.Round++
+	return nil
+}
+
+// adoptImage lets the first instance of a round decide the image of the others.
+func (c pooled) adoptImage(in *Instance) bool {
+	decided := c.Used.resolves(&c.Spec) && (c.Pinned.ID == "" || c.Pinned.same(c.Used))
+	if decided || in.Round != c.Round || !in.Used.resolves(&c.Spec) {
+		return false
+	}
+	c.Used = in.Used
+	return true
+}
+
+// onDemand creates instances as visitors arrive: one per user, or one per number of seats.
+type onDemand struct{ pooled }
+
+// onDemandIdleTimeout is the default, because an idle instance takes a place from other visitors.
+const onDemandIdleTimeout = time.Hour
+
+func (c onDemand) update(tx *Tx, restart bool) error {
+	if err := c.pooled.update(tx, restart); err != nil || !restart {
+		return err
+	}
+	c.DoneGeneration = c.Generation
+	return c.endPerUser(tx)
+}
+
+func (c onDemand) restart(tx *Tx) error {
+	c.Round++
+	return errors.Join(c.endPerUser(tx), c.settle(tx, Running, c.ActionAt))
+}
+
+// endPerUser removes per-user instances immediately. Instances with seats stay until their visitors have left.
+func (c onDemand) endPerUser(tx *Tx) error {
+	if c.Instances != spec.PerUser {
+		return nil
+	}
+	return c.endInstances(tx, c.ActionUser, c.ActionAt)
+}
+
+// plan keeps MinInstances ready. A per-user instance counts only until a user takes it.
+func (c onDemand) plan(pool []Instance) plan {
+	ready, outdated, p := c.byRound(pool)
+	p.leave = outdated
+	if c.Instances == spec.PerUser {
+		ready = slices.DeleteFunc(ready, func(in Instance) bool { return in.Visitor != "" })
+		for _, in := range ready {
+			if len(p.end) < len(ready)-c.MinInstances {
+				p.end = append(p.end, in)
+			}
+		}
+	}
+	p.start = max(0, min(c.MinInstances-len(ready), c.InstanceLimit()-len(pool)))
+	return p
+}
+
+func (c onDemand) reconcile(tx *Tx, at time.Time) error {
+	return errors.Join(c.scalePool(tx, at), c.save(tx))
+}
+
+func (c onDemand) route(tx *Tx, user string) (Instance, bool, error) {
+	return tx.InstanceOf(c.ID, user)
+}
+
+func (c onDemand) units(tx *Tx) (units []Unit, err error) {
+	pool, err := tx.PoolOf(c.ID)
+	for i := range pool {
+		u := newUnit(c.WorkloadOf(&pool[i]), Delete, pool[i])
+		u.IdleTimeout = cmp.Or(u.IdleTimeout, onDemandIdleTimeout)
+		units = append(units, u)
+	}
+	return units, err
+}

@@ -1,0 +1,121 @@
+package state
+
+import (
+	"errors"
+	"time"
+
+	"kiosc/cluster/spec"
+)
+
+// Workload is what an ID in a URL or in an action refers to: a whole container, or one instance of a pool. It is never
+// stored.
+type Workload struct {
+	ID, Project string
+	CreatedAt   time.Time
+	spec.Spec
+	Status
+
+	Container Container
+	// Instance is the instance with this ID. It is the zero value for a container with a pool.
+	Instance Instance
+}
+
+// Workload returns the container as a whole.
+func (c *Container) Workload() Workload {
+	w := Workload{ID: c.ID, Project: c.Project, CreatedAt: c.CreatedAt, Spec: c.Spec, Status: c.Status, Container: *c}
+	if c.Primary != nil {
+		w.Instance = *c.Primary
+	}
+	return w
+}
+
+// WorkloadOf returns one of the container's instances.
+func (c *Container) WorkloadOf(in *Instance) Workload {
+	return Workload{in.ID, in.Project, in.CreatedAt, in.resolvedSpec(), in.Status, *c, *in}
+}
+
+// Workload returns the container or the instance with an ID.
+func (tx *Tx) Workload(id string) (w Workload, ok bool, err error) {
+	c, ok, err := tx.Container(id)
+	if err != nil || ok {
+		return c.Workload(), ok, err
+	}
+	in, ok, err := tx.Instance(id)
+	if err != nil || !ok {
+		return w, false, err
+	}
+	c, _, err = tx.Container(in.Container)
+	c.ID = in.Container // see formerInstances
+	return c.WorkloadOf(&in), true, err
+}
+
+// InPool reports whether the workload is one instance of a pool.
+func (w *Workload) InPool() bool { return w.ID != w.Container.ID }
+
+// IsPool reports whether the workload is a container with a pool.
+func (w *Workload) IsPool() bool { return w.Instance.ID == "" }
+
+// Allowed reports whether the action can be requested now.
+func (w *Workload) Allowed(a Action) bool {
+	t, _ := w.target()
+	return t.supports(a) && w.allows(a)
+}
+
+func (tx *Tx) allowed(w *Workload, a Action) bool {
+	return w.Allowed(a) && (w.State != Failed || a != Stop || w.Pending() || tx.FeatureLevel() >= failureDetails)
+}
+
+// target executes actions. An instance passes them to its Docker host, and a container passes them to its pool.
+type target interface {
+	Event(id, name, description string, at time.Time) Event
+	status() *Status
+	supports(Action) bool
+	goal(a Action, user string, at time.Time)
+	// used is the target's own share of quotas.
+	used() Used
+	// unplaced reports whether a stop or a deletion has nothing to wait for.
+	unplaced() bool
+	log(tx *Tx, entries ...LogEntry) error
+	// execute saves the target and initiates its action.
+	execute(tx *Tx, newImage bool) error
+	// discard deletes the target, as soon as no Docker host has any part of it.
+	discard(tx *Tx, user string, at time.Time) error
+	remove(tx *Tx) error
+}
+
+// target returns pointers into w. Changing them does not update w.Status.
+func (w *Workload) target() (target, *Status) {
+	if w.IsPool() {
+		return &w.Container, &w.Container.Status
+	}
+	return &w.Instance, &w.Instance.Status
+}
+
+// setGoal gives the target its next action, unless the site's rules or a quota forbid it.
+func (w *Workload) setGoal(tx *Tx, a Action, user string, at time.Time) error {
+	t, _ := w.target()
+	before := t.used()
+	t.goal(a, user, at)
+	if a == Start || a == Restart {
+		if err := tx.checkStart(w.Project, &w.Spec, w.Instance.Visitor); err != nil {
+			return err
+		}
+	}
+	return tx.checkQuota(w.Project, before, t.used())
+}
+
+// Visits returns the time of the last access. For an instance of a pool, it also returns the names of its visitors.
+func (tx *Tx) Visits(w *Workload) (visitors []string, last time.Time, err error) {
+	if !w.InPool() {
+		_, last, err = tx.LastAccess(w.ID)
+		return nil, last, err
+	}
+	visitors, err = tx.VisitorsOf(&w.Instance)
+	for _, name := range visitors {
+		at, unreadable := tx.LastAccessOf(w.Container.ID, name)
+		if err = errors.Join(err, unreadable); at.After(last) {
+			last = at
+		}
+	}
+	return visitors, last, err
+}
