@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
+	"path/filepath"
 	"sync"
 	"time"
 
+	"kiosc/agent/content"
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
 	"kiosc/cluster/pki"
@@ -67,7 +69,7 @@ type Agent struct {
 	rejoined  rejoined
 	figures   usageSampler
 	traffic   traffic
-	files     *files
+	files     *content.Server
 	firewall  *firewallSync
 	disk      diskSpace
 
@@ -96,7 +98,12 @@ func New(cfg Config) *Agent {
 	a.hearts = newHeartbeats(a)
 	a.trust.changed = make(chan struct{}, 1)
 	a.figures.engine, a.figures.traffic = cfg.Engine, &a.traffic
-	a.files = newFiles(a)
+	a.files = content.New(content.Config{
+		CacheDir: filepath.Join(cfg.Dir, "files"),
+		Engine:   cfg.Engine,
+		Managers: a.conns.sessions,
+		Logger:   cfg.Logger,
+	})
 	a.firewall = newFirewallSync(a)
 	return a
 }
@@ -112,7 +119,7 @@ func (a *Agent) Run(stopped context.Context) error {
 	defer running.Wait()
 	defer stop()
 	for _, part := range []func(context.Context){
-		a.watch.run, a.renew, a.conns.run, a.mindLease, a.hearts.run, a.files.run, a.firewall.run,
+		a.watch.run, a.renew, a.conns.run, a.mindLease, a.hearts.run, a.files.Run, a.firewall.run,
 		a.measureDisk, a.tellHealth} {
 		running.Add(1)
 		go func() {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/agent/content"
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
 )
@@ -127,7 +128,7 @@ func (f *firewallSync) apply(ctx context.Context) error {
 	for _, n := range networks {
 		rules.Networks = append(rules.Networks, firewall.Network{
 			Bridge:  n.Bridge,
-			Gateway: netip.AddrPortFrom(n.Gateway, filePort),
+			Gateway: netip.AddrPortFrom(n.Gateway, content.Port),
 		})
 	}
 	return f.agent.cfg.Firewall.Apply(ctx, rules)

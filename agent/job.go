@@ -282,7 +282,7 @@ func (j *job) startDocker(ctx context.Context, o wire.Observed) (string, wire.Ob
 // is.
 func (j *job) serveFiles(ctx context.Context) {
 	spec := &j.order.Spec
-	why := j.agent.files.unserved(ctx, spec.Project)
+	why := j.agent.files.Problem(ctx, spec.Project)
 	asks := func(text string) bool { return strings.Contains(text, "://"+spec.FileHost+":") }
 	if why != "" && spec.FileHost != "" &&
 		(slices.ContainsFunc(spec.Command, asks) || slices.ContainsFunc(spec.Env, asks)) {

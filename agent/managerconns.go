@@ -258,3 +258,11 @@ func (l *managerConns) learn(from string, managers []wire.ManagerAddress) {
 	default:
 	}
 }
+
+// sessions returns the sessions of all live connections.
+func (l *managerConns) sessions() (list []*wire.Session) {
+	for _, conn := range l.all() {
+		list = append(list, conn.session)
+	}
+	return list
+}

@@ -1,4 +1,4 @@
-package agent
+package content
 
 import (
 	"context"
@@ -33,7 +33,7 @@ var (
 )
 
 // ServeHTTP gives a container a small file of its project. No header says who asks.
-func (f *files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	path := filePath.FindStringSubmatch(r.URL.Path)
 	if path == nil {
@@ -45,33 +45,33 @@ func (f *files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Only GET and HEAD are possible here.", http.StatusMethodNotAllowed)
 		return
 	}
-	err := f.serve(w, r, path[1])
+	err := s.serve(w, r, path[1])
 	switch {
 	case err == nil || r.Context().Err() != nil:
 	case errors.Is(err, errNoSuchFile):
 		http.Error(w, "There is no such file in the project of this container.", http.StatusNotFound)
 	default:
-		f.logger.Warn("a container could not get a small file", "file", path[1], "from", r.RemoteAddr, "error", err)
+		s.cfg.Logger.Warn("a container could not get a small file", "file", path[1], "from", r.RemoteAddr, "error", err)
 		w.Header().Set("Retry-After", "2")
 		http.Error(w, "The file can't be had at the moment. Try again in a few seconds.", http.StatusServiceUnavailable)
 	}
 }
 
 // serve writes nothing before it returns an error.
-func (f *files) serve(w http.ResponseWriter, r *http.Request, id string) error {
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, id string) error {
 	network := r.Context().Value(networkKey{}).(engine.ProjectNetwork)
 	from := remoteAddr(r)
 	if !network.Subnet.Contains(from) {
 		return errNoSuchFile
 	}
-	container, err := f.agent.engine.Caller(r.Context(), network, from)
+	container, err := s.cfg.Engine.Caller(r.Context(), network, from)
 	if errors.Is(err, engine.ErrNotFound) {
 		return errNoSuchFile
 	}
 	if err != nil {
 		return err
 	}
-	stream, answer, err := f.ask(r.Context(), wire.FileHeader{File: id, Container: container})
+	stream, answer, err := s.ask(r.Context(), wire.FileHeader{File: id, Container: container})
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (f *files) serve(w http.ResponseWriter, r *http.Request, id string) error {
 		stream.Close()
 		content = io.NewSectionReader(nothing{}, 0, answer.Size) // is not read
 	} else {
-		kept, err := f.fetch(r.Context(), stream, answer)
+		kept, err := s.fetch(r.Context(), stream, answer)
 		if err != nil {
 			return err
 		}
@@ -102,10 +102,10 @@ type nothing struct{}
 func (nothing) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
 
 // ask asks the managers one after the other. The stream is for fetch.
-func (f *files) ask(ctx context.Context, head wire.FileHeader) (*wire.Stream, *wire.FileAnswer, error) {
+func (s *Server) ask(ctx context.Context, head wire.FileHeader) (*wire.Stream, *wire.FileAnswer, error) {
 	err := errNoManager
-	for _, l := range f.agent.conns.all() {
-		stream, answer, askErr := askOne(ctx, l, head)
+	for _, session := range s.cfg.Managers() {
+		stream, answer, askErr := askOne(ctx, session, head)
 		if askErr == nil {
 			return stream, answer, nil
 		}
@@ -117,10 +117,10 @@ func (f *files) ask(ctx context.Context, head wire.FileHeader) (*wire.Stream, *w
 	return nil, nil, err
 }
 
-func askOne(ctx context.Context, l *managerConn, head wire.FileHeader) (*wire.Stream, *wire.FileAnswer, error) {
+func askOne(ctx context.Context, session *wire.Session, head wire.FileHeader) (*wire.Stream, *wire.FileAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	stream, err := l.session.Open(ctx, wire.File, head)
+	stream, err := session.Open(ctx, wire.File, head)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -150,12 +150,12 @@ func askOne(ctx context.Context, l *managerConn, head wire.FileHeader) (*wire.St
 }
 
 // fetch returns the file's content, from the cache or the manager.
-func (f *files) fetch(ctx context.Context, stream *wire.Stream, answer *wire.FileAnswer) (io.ReadSeekCloser, error) {
+func (s *Server) fetch(ctx context.Context, stream *wire.Stream, answer *wire.FileAnswer) (io.ReadSeekCloser, error) {
 	ctx, cancel := context.WithTimeout(ctx, fillTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, stream.Kill)
 	defer stop()
-	kept, err := f.cache.open(ctx, answer.Hash, answer.Size, func(w io.Writer) error {
+	kept, err := s.cache.open(ctx, answer.Hash, answer.Size, func(w io.Writer) error {
 		if err := wire.Write(stream, &wire.FileWanted{}); err != nil {
 			return err
 		}

@@ -1,14 +1,21 @@
-package agent
+// Package content serves a project's small files to its containers on this Docker host, from a cache on disk.
+//
+// Invariants:
+//   - The server listens only at the gateways of project networks.
+//   - The network and source address identify the caller. Headers are never trusted.
+//   - A manager authorizes every request, including those served from the cache.
+//   - Content is verified against its hash before it is cached.
+package content
 
 import (
 	"context"
 	"errors"
+	"io"
 	"log"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
-	"path/filepath"
 	"strconv"
 	"sync"
 	"time"
@@ -18,10 +25,10 @@ import (
 )
 
 const (
-	// filePort is where containers ask for small files, at the gateway of their project's network; it is in the links.
-	filePort = 8080
-	// lookForNetworks is how often the projects' networks are looked at without being asked to.
-	lookForNetworks = 30 * time.Second
+	// Port is where containers ask for small files, at the gateway of their project's network; it is in the links.
+	Port = 8080
+	// reconcileInterval is how often the projects' networks are looked at without being asked to.
+	reconcileInterval = 30 * time.Second
 	// maxFileConns bounds the connections from one project's network, maxAllFileConns those from all. More wait.
 	maxFileConns    = 64
 	maxAllFileConns = 1024
@@ -34,12 +41,19 @@ const (
 	filesStopGrace   = 2 * time.Second
 )
 
-// files answers the containers of this host that fetch small files of their project. It listens at the gateway of each
-// project's network, and nowhere else. Who asks is told by the network that the connection came over and by Docker,
-// which knows whose the address is.
-type files struct {
-	agent  *Agent
-	logger *slog.Logger
+// Config holds the dependencies of a Server.
+type Config struct {
+	// CacheDir is emptied when the server starts.
+	CacheDir string
+	Engine   *engine.Engine
+	// Managers returns the current sessions with managers.
+	Managers func() []*wire.Session
+	Logger   *slog.Logger
+}
+
+// Server is the HTTP server from which containers fetch small files.
+type Server struct {
+	cfg    Config
 	cache  *fileCache
 	server *http.Server
 	conns  chan struct{} // one taken for each connection
@@ -51,45 +65,41 @@ type files struct {
 	running   sync.WaitGroup
 }
 
-func newFiles(a *Agent) *files {
-	f := &files{
-		agent:     a,
-		logger:    a.logger,
-		cache:     newFileCache(filepath.Join(a.cfg.Dir, "files"), maxCached),
+// New returns a Server, which listens once Run is called.
+func New(cfg Config) *Server {
+	s := &Server{
+		cfg:       cfg,
+		cache:     newFileCache(cfg.CacheDir, maxCached),
 		conns:     make(chan struct{}, maxAllFileConns),
 		listening: make(map[string]*fileListener),
 		failed:    make(map[string]string),
 	}
-	f.server = &http.Server{
-		Handler:        f,
+	s.server = &http.Server{
+		Handler:        s,
 		ReadTimeout:    fileHeadTimeout,
 		IdleTimeout:    fileIdleTimeout,
 		WriteTimeout:   fileWriteTimeout,
 		MaxHeaderBytes: maxFileHead,
-		ErrorLog:       log.New(noWriter{}, "", 0), // clients' faults
+		ErrorLog:       log.New(io.Discard, "", 0), // clients' faults
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, networkKey{}, c.(*fileConn).network)
 		},
 	}
-	return f
+	return s
 }
-
-type noWriter struct{}
-
-func (noWriter) Write(p []byte) (int, error) { return len(p), nil }
 
 // networkKey finds the network in the context of a request.
 type networkKey struct{}
 
-// run listens in the projects' networks until ctx ends, and returns after all requests have.
-func (f *files) run(ctx context.Context) {
-	if err := f.cache.clear(); err != nil {
-		f.logger.Error("containers can't fetch small files", "error", err)
+// Run listens in the projects' networks until ctx ends, and returns after all requests have.
+func (s *Server) Run(ctx context.Context) {
+	if err := s.cache.clear(); err != nil {
+		s.cfg.Logger.Error("containers can't fetch small files", "error", err)
 	}
-	tick := time.NewTicker(lookForNetworks)
+	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	for {
-		f.reconcile(ctx)
+		s.reconcile(ctx)
 		select {
 		case <-tick.C:
 			continue
@@ -97,28 +107,28 @@ func (f *files) run(ctx context.Context) {
 		}
 		break
 	}
-	f.mu.Lock()
-	f.closed = true
-	f.mu.Unlock()
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
 	grace, cancel := context.WithTimeout(context.Background(), filesStopGrace)
 	defer cancel()
-	if f.server.Shutdown(grace) != nil {
-		f.server.Close()
+	if s.server.Shutdown(grace) != nil {
+		s.server.Close()
 	}
-	f.running.Wait()
+	s.running.Wait()
 }
 
 // reconcile begins to listen where a network is new, and ends it where one has gone.
-func (f *files) reconcile(ctx context.Context) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.closed {
+func (s *Server) reconcile(ctx context.Context) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
 		return
 	}
-	networks, err := f.agent.engine.ProjectNetworks(ctx)
+	networks, err := s.cfg.Engine.ProjectNetworks(ctx)
 	if err != nil {
 		if ctx.Err() == nil {
-			f.logger.Debug("the projects' networks can't be looked at", "error", err)
+			s.cfg.Logger.Debug("the projects' networks can't be looked at", "error", err)
 		}
 		return
 	}
@@ -127,83 +137,83 @@ func (f *files) reconcile(ctx context.Context) {
 		there[n.ID] = true
 	}
 	// First: a new network may have the address of one that has gone.
-	for id, l := range f.listening {
+	for id, l := range s.listening {
 		if !there[id] {
 			l.Close()
-			delete(f.listening, id)
+			delete(s.listening, id)
 		}
 	}
-	for id := range f.failed {
+	for id := range s.failed {
 		if !there[id] {
-			delete(f.failed, id)
+			delete(s.failed, id)
 		}
 	}
 	for _, n := range networks {
-		if f.listening[n.ID] == nil {
-			f.listen(n)
+		if s.listening[n.ID] == nil {
+			s.listen(n)
 		}
 	}
 }
 
-// listen begins to serve a network. f.mu is held.
-func (f *files) listen(n engine.ProjectNetwork) {
+// listen begins to serve a network. s.mu is held.
+func (s *Server) listen(n engine.ProjectNetwork) {
 	why := ""
 	var ln net.Listener
 	if !engine.IsLocal(n.Gateway) {
 		why = "The agent is not in the network namespace of this Docker Engine, as with rootless Docker."
 	} else {
 		var err error
-		if ln, err = wire.ListenShared(net.JoinHostPort(n.Gateway.String(), strconv.Itoa(filePort))); err != nil {
+		if ln, err = wire.ListenShared(net.JoinHostPort(n.Gateway.String(), strconv.Itoa(Port))); err != nil {
 			why = "The agent can't listen at the gateway of the project's network: " + err.Error() + "."
 		}
 	}
 	if why != "" {
-		if f.failed[n.ID] != why {
-			f.logger.Warn("containers of a project can't fetch small files on this Docker host", "project", n.Project,
+		if s.failed[n.ID] != why {
+			s.cfg.Logger.Warn("containers of a project can't fetch small files on this Docker host", "project", n.Project,
 				"reason", why)
 		}
-		f.failed[n.ID] = why
+		s.failed[n.ID] = why
 		return
 	}
-	delete(f.failed, n.ID)
+	delete(s.failed, n.ID)
 	l := &fileListener{
 		Listener: ln,
 		network:  n,
 		slots:    make(chan struct{}, maxFileConns),
-		all:      f.conns,
+		all:      s.conns,
 		done:     make(chan struct{}),
 	}
-	f.listening[n.ID] = l
-	f.running.Go(func() {
-		if err := f.server.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-			f.logger.Warn("the agent no longer answers in a project's network", "project", n.Project, "error", err)
-			f.forget(n.ID, l)
+	s.listening[n.ID] = l
+	s.running.Go(func() {
+		if err := s.server.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
+			s.cfg.Logger.Warn("the agent no longer answers in a project's network", "project", n.Project, "error", err)
+			s.forget(n.ID, l)
 		}
 	})
 }
 
 // forget makes the next look listen anew.
-func (f *files) forget(network string, l *fileListener) {
+func (s *Server) forget(network string, l *fileListener) {
 	l.Close()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.listening[network] == l {
-		delete(f.listening, network)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.listening[network] == l {
+		delete(s.listening, network)
 	}
 }
 
-// unserved tells why the containers of a project can't fetch files on this host; empty where they can. It looks for new
+// Problem reports why the containers of a project can't fetch files on this host; empty where they can. It looks for new
 // networks first, so that a container that is about to be started finds its own served.
-func (f *files) unserved(ctx context.Context, project string) string {
-	f.reconcile(ctx)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, l := range f.listening {
+func (s *Server) Problem(ctx context.Context, project string) string {
+	s.reconcile(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.listening {
 		if l.network.Project == project {
 			return ""
 		}
 	}
-	for _, why := range f.failed {
+	for _, why := range s.failed {
 		return why // the same for all
 	}
 	return "Its project's network is not known to the agent."
