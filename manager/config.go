@@ -2,14 +2,22 @@ package manager
 
 import (
 	"log/slog"
+	"net/netip"
+	"net/url"
 	"time"
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/external/ldap"
+	"kiosc/manager/external/oidc"
+	"kiosc/manager/node/backup"
 	"kiosc/manager/node/disk"
 	"kiosc/manager/service"
 	"kiosc/manager/service/notices"
+	"kiosc/manager/service/people"
+	"kiosc/manager/web/acme"
+	"kiosc/proxy"
 )
 
 // Config is what an operator decides.
@@ -33,7 +41,7 @@ type Config struct {
 	Web       WebConfig
 	// OpenID is the provider at which people can log in; nil for none.
 	OpenID *OpenIDConfig
-	// UsageInterval is how often what containers use is read; 0 for figures.DefaultEvery.
+	// UsageInterval is how often what containers use is read; 0 for usage.DefaultEvery.
 	UsageInterval time.Duration
 	// Site are the settings that must be the same on all managers.
 	Site service.Settings
@@ -52,7 +60,7 @@ type Config struct {
 	Webhook    notices.WebhookConfig
 	NoticePace notices.Pace
 	// Backups are those that the leader makes by itself.
-	Backups BackupConfig
+	Backups backup.Config
 	// Browser is a program that takes pictures of apps, such as /usr/bin/chromium; empty for none.
 	Browser string
 	// Limits are what the site allows each app.
@@ -94,4 +102,39 @@ type Config struct {
 	// Version is what nodes and the API call the program, and Build what the foot of each page does, with the commit.
 	Version, Build string
 	Logger         *slog.Logger
+}
+
+// WebConfig is what an operator decides of the web port.
+type WebConfig struct {
+	// CertFile and KeyFile are PEM files for TLS. Where both are empty, SelfSigned says whether the manager makes a
+	// certificate itself or speaks plain HTTP.
+	CertFile, KeyFile string
+	SelfSigned        bool
+	// ACME is a CA that issues certificates for Site and Apps. Until there is one, the manager shows its own.
+	ACME acme.Settings
+	// TrustedProxies are where proxies in front connect from.
+	TrustedProxies []netip.Prefix
+	// Site is the address of Kiosc's own pages; nil where nobody has said. Apps gives apps hosts of their own; nil for
+	// none.
+	Site *url.URL
+	Apps *proxy.AppHosts
+	// Limits hold for each app, on each manager by itself.
+	Limits proxy.Limits
+}
+
+// DirectoryConfig is an LDAP directory that people log in with, and what its groups give.
+type DirectoryConfig struct {
+	LDAP  ldap.Config
+	Rules people.GroupRules
+}
+
+// OpenIDConfig is the OpenID provider at which people can log in, and what its groups give.
+type OpenIDConfig struct {
+	Provider oidc.Config
+	Rules    people.GroupRules
+}
+
+func (c *Config) dispatchSettings() dispatch.Settings {
+	return dispatch.Settings{Grace: c.NodeGrace, HostMark: c.HostMark,
+		InstanceDrain: c.InstanceDrain, MaxStarts: c.MaxStarts, Limits: c.Limits}
 }

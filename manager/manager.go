@@ -1,10 +1,10 @@
-// Package manager is one manager node: it puts the parts together, starts them in order and stops them in reverse.
+// Package manager wires the components of a manager node together, starts them in order and stops them in reverse.
 //
-// It owns the data directory, the listeners and the first start of a cluster. It has no use cases of its own; those are
-// in the services that manager/service puts together.
+// It owns the data directory and the listeners. Features live in its subpackages.
 //
-// What must always hold: everything that New or Run started has ended when Run returns, and the data directory belongs
-// to one process only.
+// Invariants:
+//   - Everything that New or Run started has stopped when Run returns.
+//   - Only one process uses a data directory.
 package manager
 
 import (
@@ -30,17 +30,20 @@ import (
 	"kiosc/manager/control/usage"
 	"kiosc/manager/control/visits"
 	"kiosc/manager/external/oidc"
+	"kiosc/manager/node/backup"
 	"kiosc/manager/node/bootstrap"
 	"kiosc/manager/node/datadir"
 	"kiosc/manager/node/disk"
 	"kiosc/manager/node/health"
 	"kiosc/manager/node/keys"
+	"kiosc/manager/node/liveconfig"
 	"kiosc/manager/node/membership"
 	"kiosc/manager/node/peers"
 	"kiosc/manager/service"
 	"kiosc/manager/service/notices"
 	"kiosc/manager/service/people"
 	"kiosc/manager/web/acme"
+	"kiosc/manager/web/adminsocket"
 	"kiosc/proxy"
 )
 
@@ -56,7 +59,7 @@ const (
 // Manager is one running manager.
 type Manager struct {
 	cfg         Config // as the manager was started
-	settings    siteSettings
+	settings    *liveconfig.Config[Config]
 	lock        *os.File
 	own         keys.Own // what this manager proves itself and seals with
 	cluster     *wire.Listener
@@ -75,12 +78,13 @@ type Manager struct {
 	hub         *agents.Hub
 	dispatcher  *dispatch.Dispatcher
 	nodes       *membership.Controller
-	keeper      *keys.Rotator
+	rotator     *keys.Rotator
 	acme        *acme.Manager // nil where no CA issues the web port's certificate
 	service     *service.Services
+	backups     *backup.Service
 	notices     *notices.Sender
 	tasks       *tasks.Runner
-	accesses    *visits.Tracker
+	visits      *visits.Tracker
 	usage       *usage.Collector
 	openID      *oidc.Client // nil for none
 	api         *api.API
@@ -96,7 +100,6 @@ type Manager struct {
 // here. The caller must call Run, which also closes everything.
 func New(ctx context.Context, cfg Config) (_ *Manager, err error) {
 	m := &Manager{cfg: cfg}
-	m.settings.config = &m.cfg
 	defer func() {
 		if err != nil {
 			m.close()
@@ -138,7 +141,7 @@ func New(ctx context.Context, cfg Config) (_ *Manager, err error) {
 	if err := m.openState(first != nil); err != nil {
 		return nil, err
 	}
-	m.listenHandoff()
+	m.handoff, m.noHandoff = agents.ListenHandoff(!cfg.NoHandoff, m.path(datadir.HandoffFile), m.node.ID(), cfg.Logger)
 	if err := m.assemble(); err != nil {
 		return nil, err
 	}
@@ -152,7 +155,7 @@ func New(ctx context.Context, cfg Config) (_ *Manager, err error) {
 			return nil, err
 		}
 	}
-	if m.admin, err = listenAdmin(m.path(datadir.SocketFile)); err != nil {
+	if m.admin, err = adminsocket.Listen(m.path(datadir.SocketFile)); err != nil {
 		return nil, err
 	}
 	if cfg.MetricsListen != "" {
@@ -168,7 +171,7 @@ func (m *Manager) assemble() error {
 	cfg := m.cfg
 	m.assembleDispatch()
 	m.health = health.New(m.node)
-	m.keeper = keys.New(keys.Config{
+	m.rotator = keys.New(keys.Config{
 		Own:     m.own,
 		Node:    m.node,
 		Call:    m.peers.Call,
@@ -184,13 +187,13 @@ func (m *Manager) assemble() error {
 		Dispatcher:  m.dispatcher,
 		Credentials: m.own.Credentials,
 		Keys:        m.own.Keys,
-		CA:          m.keeper.CA,
+		CA:          m.rotator.CA,
 		CertLife:    cfg.CertLife,
 		Logger:      cfg.Logger,
 		Self:        state.Node{Name: cfg.Name, Version: cfg.Version, Address: m.advertised()},
 		Disk:        m.disk,
 		Warnings:    m.warnings,
-		Settings:    m.settingHashes,
+		Settings:    m.settings.Hashes,
 		Fixed:       cfg.Fixed,
 		TaskRuns:    func() map[string]wire.TaskRun { return m.tasks.Repeated() },
 		LastUsage:   func() map[string]time.Time { return m.usage.Heard() },
@@ -206,47 +209,21 @@ func (m *Manager) assemble() error {
 			m.tasks.Told(from, msg)
 		}, Left: m.hub.Left})
 	m.cluster.Refuse(m.nodes.Refuse)
-	m.accesses = visits.NewTracker(m.node, cfg.Logger)
+	m.visits = visits.NewTracker(m.node, cfg.Logger)
 	m.tasks = tasks.New(tasks.Config{Node: m.node, Peers: m.peers, Self: m.own.Credentials.Peer().NodeID,
 		Schedules: cfg.Schedules, Settle: settle, Logger: cfg.Logger})
+	m.backups = &backup.Service{
+		Node:      m.node,
+		Keys:      m.own.Keys,
+		Disk:      m.disk,
+		ClusterID: m.own.Credentials.Peer().ClusterID,
+		Version:   cfg.Version,
+		DataDir:   cfg.DataDir,
+		Logger:    cfg.Logger,
+	}
 	m.service = m.newServices()
 	m.notices = m.newNotices()
 	return m.registerTasks()
-}
-
-func (m *Manager) newServices() *service.Services {
-	cfg := service.Config{
-		Node:        m.node,
-		Health:      m.health,
-		Sealer:      m.own.Keys,
-		Site:        m.cfg.Site,
-		Now:         func() *service.Settings { return &m.now().Site },
-		Directories: m.directories,
-		OpenID:      m.openID,
-		Cluster:     m.nodes,
-		Tasks:       m.tasks,
-		Resources:   m.hub,
-		Rotations:   m.keeper,
-		Backups:     backups{m},
-		Progress:    m.dispatcher,
-		Usage:       m.usage,
-		Images:      m.hub,
-		Visits:      m.hub.Visits,
-		Screenshot:  m.photographer(),
-		Address:     m.siteAddress(),
-		Dir:         m.cfg.DataDir,
-		Logger:      m.cfg.Logger,
-	}
-	if m.cfg.With != nil {
-		cfg.Check = func(values map[string]string) map[string]string {
-			_, mistakes := m.cfg.With(values)
-			return mistakes
-		}
-	}
-	if m.cfg.OpenID != nil {
-		cfg.OpenIDRules = m.cfg.OpenID.Rules
-	}
-	return service.New(cfg)
 }
 
 // assembleDispatch puts together what works with Docker hosts.
@@ -311,7 +288,13 @@ func (m *Manager) openState(first bool) (err error) {
 	if m.store, err = state.Open(m.path(datadir.StateFile)); err != nil {
 		return err
 	}
-	m.settings.changed, _ = m.store.Watch(state.TopicSettings)
+	m.settings = liveconfig.New(liveconfig.Options[Config]{
+		Store:   m.store,
+		Initial: &m.cfg,
+		With:    m.cfg.With,
+		Hashes:  func(c *Config) map[string]uint32 { return c.Settings },
+		Logger:  m.cfg.Logger,
+	})
 	m.disk = disk.New(m.cfg.DataDir, m.cfg.DiskMark, m.store.Size, m.cfg.Logger)
 	m.peers = peers.New(peers.Config{
 		Credentials: m.own.Credentials,
@@ -378,7 +361,7 @@ func (m *Manager) lead(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, part := range []func(context.Context){
-		m.nodes.Supervise, m.keeper.Lead, m.tasks.Lead, m.usage.Run, m.keepLogLimits, m.notices.Lead} {
+		m.nodes.Supervise, m.rotator.Lead, m.tasks.Lead, m.usage.Run, m.keepLogLimits, m.notices.Lead} {
 		running.Add(1)
 		go func() {
 			defer running.Done()
@@ -386,7 +369,7 @@ func (m *Manager) lead(ctx context.Context) {
 		}()
 	}
 	m.dispatcher.Change(m.now().dispatchSettings())
-	if m.keeper.AwaitKeys(ctx) { // or starts would fail for secrets that can't be opened
+	if m.rotator.AwaitKeys(ctx) { // or starts would fail for secrets that can't be opened
 		m.dispatcher.Run(ctx)
 	}
 }
@@ -428,4 +411,21 @@ func (m *Manager) close() {
 			m.cfg.Logger.Warn("closing", "error", err)
 		}
 	}
+}
+
+// called serves what other managers call.
+func (m *Manager) called(ctx context.Context, from, method string, body []byte) ([]byte, error) {
+	switch {
+	case tasks.Serves(method):
+		return m.tasks.Call(ctx, method, body)
+	case agents.Serves(method):
+		return m.hub.Call(ctx, method, body)
+	case method == peers.MethodLook:
+		return m.peers.Look(ctx, body)
+	case method == keys.Method:
+		return m.rotator.Serve(from, body)
+	case method == usage.Method:
+		return m.usage.Serve(body)
+	}
+	return m.nodes.Call(ctx, from, method, body)
 }

@@ -3,17 +3,14 @@ package manager
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/control/agents"
+	"kiosc/manager/auth"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/control/tasks"
-	"kiosc/manager/control/usage"
-	"kiosc/manager/node/keys"
-	"kiosc/manager/node/peers"
+	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
 	"kiosc/manager/web/acme"
 )
@@ -27,7 +24,7 @@ var TaskNames = []string{"check", "drop-uploads", "prune-timeline", "sync", "sto
 
 // periodic are the tasks that the leader does now and then. Settings may give each another schedule.
 func (m *Manager) periodic() []tasks.Task {
-	care := lifecycle.New(lifecycle.Config{
+	controller := lifecycle.New(lifecycle.Config{
 		Node:          m.node,
 		Usage:         m.usage,
 		MaxInactivity: m.service.Apps.MaxInactivity,
@@ -35,45 +32,27 @@ func (m *Manager) periodic() []tasks.Task {
 		KeepSilent:    func() bool { return m.now().KeepSilent },
 		Logger:        m.cfg.Logger,
 	})
+	prune := func(ctx context.Context) (string, error) {
+		return m.service.Timeline.Prune(ctx, m.now().Site.KeepTimeline)
+	}
 	return []tasks.Task{
 		{Name: "check", Schedule: "30s", Timeout: 30 * time.Second, Run: m.dispatcher.Check,
 			About: "Compares what each Docker host has with what is known of it, in case an event was missed."},
 		{Name: "drop-uploads", Schedule: "1m", Timeout: 30 * time.Second,
-			Run:   m.timely(m.service.Files.DropIdleUploads),
+			Run:   m.nodes.IfClockRight(m.service.Files.DropIdleUploads),
 			About: "Drops small files whose upload was begun and has stopped."},
-		{Name: "prune-timeline", Schedule: "23 2 * * *", Timeout: 10 * time.Minute, Run: m.timely(m.pruneTimeline),
+		{Name: "prune-timeline", Schedule: "23 2 * * *", Timeout: 10 * time.Minute, Run: m.nodes.IfClockRight(prune),
 			About: "Removes events of the timeline that are older than the site keeps them."},
-		{Name: "sync", Schedule: "1m", Run: care.Sync,
+		{Name: "sync", Schedule: "1m", Run: controller.Sync,
 			About: "Repeats the last action of containers that are not what they should be, such as apps that have " +
 				"ended."},
-		{Name: "stop-expired", Schedule: "1m", Run: m.timely(care.StopExpired),
+		{Name: "stop-expired", Schedule: "1m", Run: m.nodes.IfClockRight(controller.StopExpired),
 			About: "Stops apps whose maximum lifetime is over, and those unused for a threshold in minutes."},
-		{Name: "stop-inactive", Schedule: "11 1 * * *", Run: m.timely(care.StopInactive),
+		{Name: "stop-inactive", Schedule: "11 1 * * *", Run: m.nodes.IfClockRight(controller.StopInactive),
 			About: "Stops apps that nobody has used for as many days as they may be unused."},
 		{Name: "orphans", Schedule: "30 * * * *", Timeout: 30 * time.Second, Run: m.dispatcher.RemoveOrphans,
 			About: "Removes Docker containers of this cluster that belong to no container any more."},
 	}
-}
-
-// timely keeps a task that ends what is old from its work while this manager may have the wrong time. One that is
-// known to have it hands the leadership over besides.
-func (m *Manager) timely(run func(context.Context) (string, error)) func(context.Context) (string, error) {
-	return func(ctx context.Context) (string, error) {
-		if !m.nodes.ClockRight() {
-			return "", fault.New(fault.Unavailable, "Nothing was done, because the clocks of the managers differ.")
-		}
-		return run(ctx)
-	}
-}
-
-// pruneTimeline removes what is older than the site's setting says.
-func (m *Manager) pruneTimeline(ctx context.Context) (string, error) {
-	keep := m.now().Site.KeepTimeline
-	if keep == 0 {
-		return "all events are kept", nil
-	}
-	removed, err := m.service.Timeline.Prune(ctx, time.Now().Add(-keep))
-	return fmt.Sprintf("%d events removed", removed), err
 }
 
 // registerTasks has the leader run the periodic tasks.
@@ -87,19 +66,75 @@ func (m *Manager) registerTasks() error {
 	return nil
 }
 
-// called serves what other managers call.
-func (m *Manager) called(ctx context.Context, from, method string, body []byte) ([]byte, error) {
-	switch {
-	case tasks.Serves(method):
-		return m.tasks.Call(ctx, method, body)
-	case agents.Serves(method):
-		return m.hub.Call(ctx, method, body)
-	case method == peers.MethodLook:
-		return m.peers.Look(ctx, body)
-	case method == keys.Method:
-		return m.keeper.Serve(from, body)
-	case method == usage.Method:
-		return m.usage.Serve(body)
+const backupTask = "backup"
+
+func (m *Manager) backupTask() []tasks.Task {
+	if m.cfg.Backups.Dir == "" {
+		return nil
 	}
-	return m.nodes.Call(ctx, from, method, body)
+	run := func(ctx context.Context) (string, error) {
+		e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "backup_create", "make a backup of the whole state")
+		if err := m.service.Timeline.RecordReading(ctx, e); err != nil {
+			return "", err
+		}
+		return m.backups.RunScheduled(ctx, m.cfg.Backups)
+	}
+	return []tasks.Task{{Name: backupTask, Schedule: "47 3 * * *", Timeout: time.Hour, Run: run,
+		About: "Writes a backup to where they are kept, verifies it, and removes the oldest."}}
+}
+
+// ldapTask is the name of the periodic task that syncs with the directories.
+const ldapTask = "ldap-sync"
+
+// syncTimeout ends a sync with all directories. One of 5,000 people takes seconds.
+const syncTimeout = 30 * time.Minute
+
+// directoryTask is nothing without a directory.
+func (m *Manager) directoryTask() []tasks.Task {
+	if len(m.directories) == 0 {
+		return nil
+	}
+	return []tasks.Task{{Name: ldapTask, Schedule: "15m", Timeout: syncTimeout, Run: m.syncDirectories,
+		About: "Brings names, groups and roles of people from LDAP directories up to date, and deactivates who has " +
+			"left."}}
+}
+
+func (m *Manager) syncDirectories(ctx context.Context) (string, error) {
+	if !m.node.CaughtUp() {
+		return "", fault.New(fault.Unavailable, "This manager has just begun to lead and waits for the state.")
+	}
+	return m.service.People.SyncDirectories(ctx)
+}
+
+// upstreamTimeout ends a sync with the upstream site. One of 5,000 users and 2,000 projects takes seconds.
+const upstreamTimeout = 10 * time.Minute
+
+// upstreamTask is nothing where this site takes nothing over.
+func (m *Manager) upstreamTask() []tasks.Task {
+	if !m.cfg.Site.Upstream.Target {
+		return nil
+	}
+	schedule := tasks.Off
+	if m.cfg.Site.Upstream.Enable {
+		schedule = m.service.Upstream.SyncInterval().String()
+	}
+	sync := upstream.NewSyncer(upstream.SyncConfig{
+		Node:    m.node,
+		Source:  m.service.Upstream.Source,
+		Options: m.service.Upstream.SyncOptions(),
+		Logger:  m.cfg.Logger,
+	})
+	return []tasks.Task{{Name: upstream.SyncTask, Schedule: schedule, Timeout: upstreamTimeout, Run: sync.Run,
+		About: "Takes projects, users and roles over from the upstream site."}}
+}
+
+func (m *Manager) certificatesTask() []tasks.Task {
+	if m.acme == nil {
+		return nil
+	}
+	return []tasks.Task{{Name: acme.TaskName, Schedule: "30s", Timeout: 3 * acme.Timeout,
+		About: "Gets the web port's certificates from the certificate authority, and renews them in time.",
+		Run: func(ctx context.Context) (string, error) {
+			return m.acme.Renew(ctx, tasks.Asked(ctx))
+		}}}
 }

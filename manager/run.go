@@ -55,7 +55,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	failed := make(chan error, 1)
 	web, reports, rest := newParts(failed), newParts(failed), newParts(failed)
 	m.runRest(rest, front)
-	reports.run(m.accesses.Run)
+	reports.run(m.visits.Run)
 	reports.run(m.service.People.RecordUses)
 	web.run(func(ctx context.Context) error {
 		m.awaitCluster(ctx)
@@ -65,7 +65,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		web.run(func(ctx context.Context) error { return m.servePlain(ctx, app) })
 	}
 	context.AfterFunc(web.ctx, m.api.Close)
-	web.run(func(ctx context.Context) error { return m.serveAdmin(ctx, m.admin) })
+	web.run(m.serveAdmin)
 
 	select {
 	case <-ctx.Done():
@@ -95,7 +95,7 @@ func (m *Manager) runRest(rest *parts, front *proxy.Server) {
 	m.cluster.Handle(wire.ALPNPeer, m.peers.Serve)
 	for _, part := range []func(context.Context) error{
 		m.cluster.Serve, m.disk.Run, m.peers.Run, m.nodes.Run, m.nodes.Removed,
-		m.nodes.Report, m.nodes.Yield, m.keeper.Run, m.hub.Keep, m.catchUp, m.followSettings, m.node.Failed} {
+		m.nodes.Report, m.nodes.Yield, m.rotator.Run, m.hub.Keep, m.catchUp, m.followSettings, m.node.Failed} {
 		rest.run(part)
 	}
 	rest.run(func(ctx context.Context) error { m.node.Lead(ctx, m.lead); return nil })
@@ -110,7 +110,7 @@ func (m *Manager) runRest(rest *parts, front *proxy.Server) {
 	}
 	if m.metrics != nil {
 		all := metrics.New(m.store, m.cfg.Version, m.cfg.Logger, m.node, m.health, m.hub, m.nodes, m.service.People,
-			m.dispatcher, m.tasks, front, m.disk, upkeep{m})
+			m.dispatcher, m.tasks, front, m.disk, m.maintenanceMetrics())
 		rest.run(func(ctx context.Context) error { return all.Serve(ctx, m.metrics) })
 	}
 }

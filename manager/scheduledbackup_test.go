@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager"
 	"kiosc/manager/node/backup"
 )
 
@@ -18,7 +17,7 @@ func TestTheLeaderKeepsBackups(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "mine.backup"), nil, 0o600))
 	cfg := config(t, "m1")
 	cfg.Bootstrap = true
-	cfg.Backups = manager.BackupConfig{Dir: dir, Passphrase: "a long passphrase", Keep: 1}
+	cfg.Backups = backup.Config{Dir: dir, Passphrase: "a long passphrase", Keep: 1}
 	n := start(t, cfg)
 	files := func() []string {
 		all, err := filepath.Glob(filepath.Join(dir, "*"))

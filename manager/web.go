@@ -2,44 +2,25 @@ package manager
 
 import (
 	"context"
-	"errors"
+	"crypto/tls"
 	"net"
 	"net/netip"
-	"net/url"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/gofiber/fiber/v2/middleware/adaptor"
 
-	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/api"
-	"kiosc/manager/control/visits"
 	"kiosc/manager/external/tracing"
 	"kiosc/manager/locale"
 	"kiosc/manager/web/acme"
+	"kiosc/manager/web/adminsocket"
 	"kiosc/manager/web/compress"
+	"kiosc/manager/web/gateway"
 	"kiosc/manager/web/incoming"
 	"kiosc/proxy"
 	"kiosc/webui"
 )
-
-// WebConfig is what an operator decides of the web port.
-type WebConfig struct {
-	// CertFile and KeyFile are PEM files for TLS. Where both are empty, SelfSigned says whether the manager makes a
-	// certificate itself or speaks plain HTTP.
-	CertFile, KeyFile string
-	SelfSigned        bool
-	// ACME is a CA that issues certificates for Site and Apps. Until there is one, the manager shows its own.
-	ACME acme.Settings
-	// TrustedProxies are where proxies in front connect from.
-	TrustedProxies []netip.Prefix
-	// Site is the address of Kiosc's own pages; nil where nobody has said. Apps gives apps hosts of their own; nil for
-	// none.
-	Site *url.URL
-	Apps *proxy.AppHosts
-	// Limits hold for each app, on each manager by itself.
-	Limits proxy.Limits
-}
 
 // maxHead limits the URL and headers of a request, in bytes.
 const maxHead = 64 << 10
@@ -142,17 +123,11 @@ func (m *Manager) openTracer() error {
 func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 	web := m.cfg.Web
 	prefix := proxy.CookiePrefix(web.Site)
+	gate := &gateway.Gateway{Services: m.service, Store: m.store, Visits: m.visits}
 	options := webui.Options{Version: m.cfg.Build, Logger: m.cfg.Logger, CookiePrefix: prefix,
 		Secure:     func(c *fiber.Ctx) bool { return prefix != "" || secure(c) },
 		SameOrigin: proxy.SameOrigin,
-		Misrouted: func(container, user, request string) {
-			m.accesses.Failed(visits.Failure{
-				Container: container,
-				User:      user,
-				Reason:    state.AppStrayed,
-				Cause:     errors.New(request),
-			})
-		}}
+		Misrouted:  gate.Misrouted}
 	if web.Apps != nil {
 		options.AppHosts = web.Apps
 	}
@@ -168,17 +143,16 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	app := fiber.New(fiber.Config{
-		AppName: "Kiosc", DisableStartupMessage: true, BodyLimit: maxBody, ReadBufferSize: maxHead, Immutable: true,
-		ErrorHandler: m.api.ErrorHandler(ui.ErrorHandler),
-	})
+	config := fiberConfig()
+	config.ErrorHandler = m.api.ErrorHandler(ui.ErrorHandler)
+	app := fiber.New(config)
 	app.Use(compress.Answers)
 	m.api.Register(app)
 	ui.Register(app)
 	app.Handler() // builds the routes, which Server alone would not
 	return app, proxy.New(proxy.Config{
-		Gate:           gate{m.service},
-		Dialer:         dialer{m.hub, m.health},
+		Gate:           gate,
+		Dialer:         gateway.Dialer{Hub: m.hub, Health: m.health},
 		App:            app.Server(),
 		Uploads:        incoming.Server(app),
 		UploadPrefix:   filesPrefix,
@@ -188,14 +162,14 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		TrustedProxies: web.TrustedProxies,
 		Site:           web.Site,
 		Apps:           web.Apps,
-		Redeemer:       gate{m.service},
+		Redeemer:       gate,
 		Logger:         m.cfg.Logger,
 		Grace:          m.cfg.ShutdownTimeout,
 		EndStreams:     ui.Close,
 		Limits:         func() proxy.Limits { return m.now().Web.Limits },
-		Accessed:       func(t proxy.Target) { m.accesses.Note(t.Container, t.User, t.Replica) },
-		Failed:         m.noteFailure,
-		Explain:        m.explain,
+		Accessed:       func(t proxy.Target) { m.visits.Note(t.Container, t.User, t.Replica) },
+		Failed:         gate.Failed,
+		Explain:        gate.Explain,
 		Language:       func(accept string) proxy.Language { return locale.Choose("", accept) },
 		Bar:            bar(ui),
 		Traced:         m.traced,
@@ -229,3 +203,61 @@ func bar(ui *webui.UI) proxy.Bar {
 
 // secure tells whether a request came over TLS. The front door says so, and lets nobody else say it.
 func secure(c *fiber.Ctx) bool { return c.Get(fiber.HeaderXForwardedProto) == "https" }
+
+// openACME gets certificates from a CA, if one is set.
+func (m *Manager) openACME() {
+	web := m.cfg.Web
+	if web.ACME.Directory == "" {
+		return
+	}
+	names := []string{web.Site.Hostname()}
+	if web.Apps != nil {
+		names = append(names, "*."+web.Apps.Domain())
+	}
+	m.acme = acme.New(acme.Config{
+		Settings:  web.ACME,
+		Names:     names,
+		PlainHTTP: m.plain != nil,
+		Node:      m.node,
+		Keys:      m.own.Keys,
+		Version:   m.cfg.Version,
+		Logger:    m.cfg.Logger,
+	})
+}
+
+// tlsConfig shows the certificates of a CA where there are any, else the manager's own or that of the files.
+func (m *Manager) tlsConfig() *tls.Config {
+	config := m.certificate.TLSConfig()
+	if m.cfg.Web.ACME.Directory == "" {
+		return config
+	}
+	config.NextProtos = append(config.NextProtos, proxy.ChallengeProtocol)
+	own := config.GetCertificate
+	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		if got, err := m.acme.Get(hello); got != nil || err != nil {
+			return got, err
+		}
+		return own(hello)
+	}
+	return config
+}
+
+// siteAddress is the address that operators have set for the site; empty for none.
+func (m *Manager) siteAddress() string {
+	if m.cfg.Web.Site == nil {
+		return ""
+	}
+	return m.cfg.Web.Site.String()
+}
+
+// serveAdmin serves the REST API on the admin socket, with the operator's permissions.
+func (m *Manager) serveAdmin(ctx context.Context) error {
+	rest := api.New(m.service, api.Options{Operator: true, Version: m.cfg.Version, Logger: m.cfg.Logger, Site: m.URL()})
+	return adminsocket.Serve(ctx, m.admin, rest, fiberConfig())
+}
+
+func fiberConfig() fiber.Config {
+	return fiber.Config{
+		AppName: "Kiosc", DisableStartupMessage: true, BodyLimit: maxBody, ReadBufferSize: maxHead, Immutable: true,
+	}
+}

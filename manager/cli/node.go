@@ -24,6 +24,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/manager"
 	"kiosc/manager/node/bootstrap"
+	"kiosc/manager/node/gctune"
 	"kiosc/manager/settings"
 )
 
@@ -281,6 +282,6 @@ func newAgent() *cobra.Command {
 // tuneCollector leaves the last word to GOGC.
 func tuneCollector() {
 	if os.Getenv("GOGC") == "" {
-		manager.TuneCollector()
+		gctune.Start()
 	}
 }

@@ -26,13 +26,13 @@ import (
 
 // unseen begins the names of packages and files whose sentences no page shows: those of logs, programs and commands.
 var unseen = []string{
-	"agent/files", "agent/firewall", "agent/health", "agent/throttle",
+	"agent/content", "agent/firewall", "agent/health", "agent/throttle",
 	"cluster/handoff", "cluster/pki", "cluster/state/access", "cluster/state/usedimage", "cluster/wire",
-	"manager/control/agents/catchup", "manager/control/agents/leftout", "manager/control/agents/session",
+	"manager/control/agents/catchup", "manager/control/agents/droppedlogs", "manager/control/agents/session",
 	"manager/api", "manager/node/backup", "manager/node/bootstrap", "manager/cli", "manager/node/keys/call", "manager/node/keys/rotate",
 	"manager/service/importer", "manager/node/membership/join", "manager/node/membership/members", "manager/node/membership/reconnect", "manager/service/importer/dump",
 	"manager/node/peers/serve", "manager/service/projects/invite", "manager/settings", "manager/service/upstream/payload",
-	"manager/warnings", "proxy/counts", "proxy/plain", "webui/apidocs", "webui/csv",
+	"manager/external/metrics", "proxy/counts", "proxy/plain", "webui/manual_api", "webui/project_timeline_csv",
 }
 
 // pages are packages all of whose texts pages show, also those that are no sentences.

@@ -1,9 +1,11 @@
 package membership
 
 import (
+	"context"
 	"slices"
 	"time"
 
+	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/wire"
 )
@@ -79,5 +81,15 @@ func (n *Controller) ClockWarnings() []string {
 		return []string{"The clock of this manager is " + by + " ahead. " + remedy}
 	default:
 		return []string{"The clock of this manager is " + by + " behind. " + remedy}
+	}
+}
+
+// IfClockRight wraps a task that expires data, so that it fails while this manager's clock may be wrong.
+func (n *Controller) IfClockRight(run func(context.Context) (string, error)) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) {
+		if !n.ClockRight() {
+			return "", fault.New(fault.Unavailable, "Nothing was done, because the clocks of the managers differ.")
+		}
+		return run(ctx)
 	}
 }

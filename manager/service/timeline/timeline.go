@@ -285,14 +285,3 @@ func (t *Timeline) Verify(a auth.Actor) (c Check, err error) {
 	})
 	return c, err
 }
-
-// Prune removes the events from before a time, and tells how many.
-func (t *Timeline) Prune(ctx context.Context, before time.Time) (removed int, err error) {
-	for {
-		n, err := Propose[int](ctx, t, &state.EventsPruned{Before: before.UTC().Round(0)})
-		removed += n
-		if err != nil || n == 0 {
-			return removed, err
-		}
-	}
-}

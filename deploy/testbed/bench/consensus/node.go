@@ -16,7 +16,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
-	"kiosc/manager"
+	"kiosc/manager/node/gctune"
 	"kiosc/manager/node/membership"
 	"kiosc/manager/node/peers"
 )
@@ -37,7 +37,7 @@ type settings struct {
 
 // serve is a node's process. It does what it is told on standard input, and answers on standard output, in lines.
 func serve() error {
-	manager.TuneCollector()
+	gctune.Start()
 	var s settings
 	if err := json.Unmarshal([]byte(os.Getenv(nodeEnv)), &s); err != nil {
 		return err

@@ -1,4 +1,8 @@
-package manager
+// Package adminsocket serves the REST API on a Unix socket in the data directory, for the CLI on a manager's host.
+//
+// Invariant: clients have every permission, so only the manager's user and root can connect. Both the file mode and
+// the peer's credentials enforce this.
+package adminsocket
 
 import (
 	"context"
@@ -16,8 +20,8 @@ import (
 	"kiosc/manager/web/incoming"
 )
 
-// listenAdmin opens the admin socket. Only the owner of the data directory may connect.
-func listenAdmin(path string) (net.Listener, error) {
+// Listen opens the admin socket. Only the owner of the data directory may connect.
+func Listen(path string) (net.Listener, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("clearing the admin socket: %w", err)
 	}
@@ -61,12 +65,10 @@ func trustedPeer(conn net.Conn) bool {
 // under way at the end.
 const socketTimeout = 30 * time.Second
 
-// serveAdmin serves the REST API on the admin socket until ctx ends. Whoever reaches that may do everything: it is
-// protected by its file mode and by the peer's credentials. It also serves while there is no leader.
-func (m *Manager) serveAdmin(ctx context.Context, l net.Listener) error {
-	rest := api.New(m.service, api.Options{Operator: true, Version: m.cfg.Version, Logger: m.cfg.Logger, Site: m.URL()})
-	app := fiber.New(fiber.Config{AppName: "Kiosc", DisableStartupMessage: true, BodyLimit: maxBody, Immutable: true,
-		ReadBufferSize: maxHead, ErrorHandler: rest.ErrorHandler(fiber.DefaultErrorHandler)})
+// Serve serves the API until ctx is canceled, even while the cluster has no leader.
+func Serve(ctx context.Context, l net.Listener, rest *api.API, cfg fiber.Config) error {
+	cfg.ErrorHandler = rest.ErrorHandler(fiber.DefaultErrorHandler)
+	app := fiber.New(cfg)
 	app.Use(drainBody)
 	rest.Register(app)
 	server := incoming.Server(app)
@@ -98,7 +100,8 @@ func drainBody(c *fiber.Ctx) error {
 	// Reading a chunked body, which has no length, blocks if the handler has already reached its end.
 	if c.Request().Header.ContentLength() > 0 {
 		_ = c.Context().Conn().SetReadDeadline(time.Now().Add(socketTimeout))
-		_, _ = io.CopyN(io.Discard, c.Context().RequestBodyStream(), maxBody) // the connection closes in any case
+		limit := int64(c.App().Config().BodyLimit)
+		_, _ = io.CopyN(io.Discard, c.Context().RequestBodyStream(), limit) // the connection closes in any case
 	}
 	return err
 }

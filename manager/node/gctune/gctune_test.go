@@ -1,4 +1,4 @@
-package manager_test
+package gctune_test
 
 import (
 	"runtime"
@@ -7,17 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
+	"kiosc/manager/node/gctune"
 
-	"kiosc/manager"
+	"github.com/stretchr/testify/require"
 )
 
-// TestTuneCollector has much in use for a while: the heap may become no larger than twice that, and later grows by more
-// than its size again.
-func TestTuneCollector(t *testing.T) {
+// A large heap may at most double; a small one may grow by more.
+func TestStart_FollowsTheLiveHeap(t *testing.T) {
 	before := debug.SetGCPercent(100)
 	t.Cleanup(func() { debug.SetGCPercent(before) })
-	manager.TuneCollector()
+	gctune.Start()
 	percent := func() uint64 {
 		runtime.GC()
 		s := []metrics.Sample{{Name: "/gc/gogc:percent"}}

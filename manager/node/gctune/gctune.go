@@ -1,4 +1,6 @@
-package manager
+// Package gctune adapts the garbage collector to the size of the live heap, trading a bounded amount of memory for
+// throughput. It affects the whole process.
+package gctune
 
 import (
 	"runtime"
@@ -15,9 +17,9 @@ const (
 	maxGrowth    = 64 << 20
 )
 
-// TuneCollector fits the garbage collector to a process with a manager, from now on and after each collection. Call it
+// Start fits the garbage collector to a process with a manager, from now on and after each collection. Call it
 // once.
-func TuneCollector() {
+func Start() {
 	debug.SetGCPercent(mostPercent)
 	afterCollection(mostPercent)
 }

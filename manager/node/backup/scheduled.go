@@ -1,0 +1,65 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+
+	"kiosc/cluster/blob/s3"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
+	"kiosc/manager/node/datadir"
+)
+
+// Config says where the leader keeps backups of its own. They need a passphrase.
+type Config struct {
+	Dir string // empty for none
+	// Bucket is the one that Dir is the address of; nil where it is a directory.
+	Bucket     *s3.Client
+	Passphrase string
+	Keep       int // how many there are at most
+}
+
+// RunScheduled writes a backup, and removes the oldest ones only after that.
+func (s *Service) RunScheduled(ctx context.Context, cfg Config) (string, error) {
+	write := func(w io.Writer) error { return s.write(w, cfg.Passphrase) }
+	dest, err := s.destination(cfg)
+	if err != nil {
+		return "", asFault(err)
+	}
+	name := NameOf(s.ClusterID, time.Now())
+	size, err := dest.Save(ctx, name, cfg.Passphrase, write)
+	if err == nil {
+		s.noteBackup()
+	}
+	removed, pruneErr := Prune(ctx, dest, s.ClusterID, cfg.Keep)
+	if err := errors.Join(err, pruneErr); err != nil {
+		return "", asFault(err)
+	}
+	return fmt.Sprintf("wrote %s with %s, removed %d", name, human.Bytes(size), removed), nil
+}
+
+func (s *Service) destination(cfg Config) (Destination, error) {
+	if cfg.Bucket == nil {
+		return Directory(cfg.Dir), nil
+	}
+	size, err := s.Node.Store().Size()
+	if err == nil {
+		err = s.Disk.Check(size)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("a backup is verified here before it is sent: %w", err)
+	}
+	return Remote{Client: cfg.Bucket, Through: filepath.Join(s.DataDir, datadir.BackupDir)}, nil
+}
+
+// asFault makes an error one that administrators see with the task, because it is theirs to mend.
+func asFault(err error) error {
+	if errors.As(err, new(*fault.Error)) {
+		return err
+	}
+	return fault.New(fault.Unavailable, "The backup has failed: "+err.Error()+".")
+}

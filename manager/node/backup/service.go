@@ -1,0 +1,53 @@
+package backup
+
+import (
+	"io"
+	"log/slog"
+	"time"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/pki"
+	"kiosc/manager/node/datadir"
+	"kiosc/manager/node/disk"
+)
+
+// Service backs up a running manager.
+type Service struct {
+	Node      *consensus.Node
+	Keys      *pki.Keyring
+	Disk      *disk.Monitor
+	ClusterID string
+	Version   string
+	DataDir   string
+	Logger    *slog.Logger
+}
+
+// Backup implements site.Backups.
+func (s *Service) Backup(w io.Writer, passphrase string) error {
+	err := s.write(w, passphrase)
+	if err == nil {
+		s.noteBackup()
+	}
+	return err
+}
+
+func (s *Service) write(w io.Writer, passphrase string) error {
+	err := Write(w, s.Node.Store(), Header{
+		ClusterID: s.ClusterID,
+		CreatedAt: time.Now().UTC(),
+		Term:      s.Node.Term(),
+		Kiosc:     s.Version,
+	}, s.Keys.Keys(), passphrase)
+	if err != nil {
+		s.Logger.Error("a backup failed", "error", err)
+	}
+	return err
+}
+
+// noteBackup notes that there is a backup of now, for the metrics.
+func (s *Service) noteBackup() {
+	s.Logger.Info("a backup was taken")
+	if err := datadir.NoteBackup(s.DataDir); err != nil {
+		s.Logger.Warn("a backup has left no note", "error", err)
+	}
+}

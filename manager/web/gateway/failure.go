@@ -1,0 +1,85 @@
+package gateway
+
+import (
+	"errors"
+	"strings"
+
+	"kiosc/cluster/state"
+	"kiosc/manager/control/agents"
+	"kiosc/manager/control/visits"
+	"kiosc/proxy"
+)
+
+// causes say to the people who run an app why it gives no answer.
+var causes = map[proxy.FailureKind]string{
+	proxy.NoAnswer: "It has taken the request and gave no proper answer in HTTP/1.1. If it speaks HTTPS, or " +
+		"HTTP/2 only as gRPC servers do, say so in the container's protocol.",
+	proxy.Unready:     "It says itself that it isn't ready.",
+	proxy.Unconnected: "Its Docker host could not connect to it.",
+	proxy.Unreachable: "Its Docker host can't be reached.",
+}
+
+// Explain says on error pages why an app gives no answer, to those who may read its log, and to others whom to ask.
+func (g *Gateway) Explain(t proxy.Target, f proxy.Failure) string {
+	if !t.MayKnow {
+		return g.Services.Apps.WhomToAsk(t.Container, t.User)
+	}
+	var refusal *agents.Refusal
+	if errors.As(f.Cause, &refusal) {
+		text := refusal.Error()
+		text = strings.ToUpper(text[:1]) + text[1:]
+		if len(refusal.Listening) == 0 {
+			text += " It may still be starting."
+		}
+		return text
+	}
+	return causes[f.Kind]
+}
+
+// failures maps what the proxy finds out to what the logs of containers tell.
+var failures = map[proxy.FailureKind]state.AccessFailure{
+	proxy.Refused:     state.AppRefused,
+	proxy.Late:        state.AppLate,
+	proxy.NoAnswer:    state.AppNoAnswer,
+	proxy.Unconnected: state.AppUnconnected,
+	proxy.Unreachable: state.HostUnreachable,
+	proxy.Limited:     state.AppLimited,
+}
+
+// Failed has the log of a container tell that somebody got no answer of its app. Of an app that refuses
+// connections the cause is where it listens, which managers of earlier feature levels don't know as that.
+func (g *Gateway) Failed(t proxy.Target, f proxy.Failure) {
+	cause := f.Cause
+	if f.Kind == proxy.Refused {
+		cause = nil
+		var refusal *agents.Refusal
+		if errors.As(f.Cause, &refusal) && len(refusal.Listening) > 0 && g.hasReached(state.RefusalsExplained) {
+			cause = refusal
+		}
+	}
+	g.Visits.Failed(visits.Failure{
+		Container: t.Container,
+		User:      t.User,
+		Reason:    failures[f.Kind],
+		Cause:     cause,
+		Waiting:   f.Waiting,
+	})
+}
+
+func (g *Gateway) hasReached(level state.FeatureLevel) (reached bool) {
+	err := g.Store.View(func(tx *state.Tx) error {
+		reached = tx.FeatureLevel() >= level
+		return nil
+	})
+	return err == nil && reached
+}
+
+// Misrouted records that an app's page requested a URL outside the app's path prefix.
+func (g *Gateway) Misrouted(container, user, request string) {
+	g.Visits.Failed(visits.Failure{
+		Container: container,
+		User:      user,
+		Reason:    state.AppStrayed,
+		Cause:     errors.New(request),
+	})
+}

@@ -1,0 +1,128 @@
+// Package gateway connects the proxy, which knows neither users nor state, to the rest of the manager. It asks the
+// services who may open an app, dials apps through the agents, and records and explains failed requests.
+//
+// Invariants:
+//   - The services make every access decision. This package only selects the credential and translates the result.
+//   - Only visitors who may read an app's log see why it failed.
+//   - A screenshot's secret opens one app, through a loopback listener that exists for that screenshot only.
+package gateway
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/control/visits"
+	"kiosc/manager/service"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/sharing"
+	"kiosc/proxy"
+)
+
+// Gateway authorizes requests for apps and handles their failures.
+type Gateway struct {
+	Services *service.Services
+	Store    *state.Store
+	Visits   *visits.Tracker
+}
+
+// denials maps what service says to what the proxy answers.
+var denials = map[fault.Code]proxy.DenialKind{
+	fault.Unauthenticated: proxy.NotLoggedIn,
+	fault.Forbidden:       proxy.NoAccess,
+	fault.NotFound:        proxy.NoAccess,
+	fault.Conflict:        proxy.NotRunning,
+	fault.Unavailable:     proxy.Unavailable,
+	fault.TooMany:         proxy.Unavailable,
+}
+
+// Authorize implements proxy.Gate.
+func (g *Gateway) Authorize(_ context.Context, who proxy.Credentials, container string) (proxy.Target, error) {
+	app, err := g.open(who, container)
+	if err != nil {
+		return proxy.Target{}, denial(err)
+	}
+	return targetOf(&app), nil
+}
+
+// targetOf is an app as the proxy knows it.
+func targetOf(app *apps.App) proxy.Target {
+	return proxy.Target{
+		Container:  app.Container,
+		Instance:   app.Instance,
+		Replica:    app.Replica,
+		DockerID:   app.DockerID,
+		Node:       app.Node,
+		Port:       app.Port,
+		TLS:        app.TLS,
+		H2C:        app.H2C,
+		User:       app.User,
+		UserUUID:   app.UserUUID,
+		Role:       app.Role,
+		Email:      app.Email,
+		Anonymous:  app.Anonymous,
+		ShinyProxy: app.ShinyProxy,
+		Title:      app.Title,
+		MayKnow:    app.MayKnow,
+		MayRestart: app.MayRestart,
+		Own:        app.Own,
+		Language:   app.Language,
+		Timed:      app.Role == apps.Superuser,
+		KeepPrefix: app.KeepPrefix,
+		Cookie:     app.Cookie,
+		CookieLife: app.CookieLife,
+	}
+}
+
+// open decides by whatever the request shows of its sender. A login goes before a link, except one for a review: who
+// has come by that stays unknown, also with a login.
+func (g *Gateway) open(who proxy.Credentials, container string) (apps.App, error) {
+	byLink := func() (apps.App, error) { return g.Services.Apps.OpenApp(who.Link, "", container, who.Address) }
+	if who.Token != "" || who.App == "" && who.Link == "" {
+		return g.Services.Apps.OpenApp(who.Session, who.Token, container, who.Address)
+	}
+	if who.App != "" {
+		return g.Services.Apps.OpenAppByCookie(who.App, container, who.Address)
+	}
+	if sharing.ForReview(who.Link) {
+		if app, err := byLink(); !isStranger(err) {
+			return app, err
+		}
+	}
+	app, err := g.Services.Apps.OpenApp(who.Session, "", container, who.Address)
+	if isStranger(err) {
+		if linked, linkErr := byLink(); !isStranger(linkErr) {
+			return linked, linkErr
+		}
+	}
+	return app, err
+}
+
+// isStranger tells whether somebody was refused who has no access to an app, and may have it by a link.
+func isStranger(err error) bool {
+	code := fault.CodeOf(err)
+	return code == fault.Unauthenticated || code == fault.NotFound
+}
+
+// Redeem implements proxy.Redeemer.
+func (g *Gateway) Redeem(ctx context.Context, code, container,
+	browser string) (cookie string, life time.Duration, err error) {
+	cookie, life, err = g.Services.Apps.UseAppCode(ctx, code, container, browser)
+	return cookie, life, denial(err)
+}
+
+// denial is an error of service as the proxy knows it.
+func denial(err error) error {
+	var refused *fault.Error
+	if kind, known := denials[fault.CodeOf(err)]; known && errors.As(err, &refused) {
+		d := &proxy.Denial{Kind: kind, Message: refused.Message}
+		var vacancy *apps.Vacancy
+		if errors.As(err, &vacancy) {
+			d.Take = vacancy.Take
+		}
+		return d
+	}
+	return err
+}
