@@ -1,14 +1,14 @@
-// Package firewall keeps the containers of projects away from their Docker host, from the managers, from other networks of
-// Docker's, and from link-local addresses such as a cloud's metadata service, by rules of the host's packet filter.
+// Package firewall blocks traffic from project containers to their Docker host, the managers, other Docker networks and
+// link-local addresses such as a cloud metadata service.
 //
-// It owns four chains of the kernel's mangle table that are named after the node, and the two jumps that lead there. It
-// never changes another rule, and looks at no packet but those that come out of bridges of Docker's.
+// It owns four chains in the mangle table, named after the node, and the two jumps to them. It changes no other rule
+// and inspects only packets from Docker bridges.
 //
-// What must always hold:
-//   - Packets of networks that it wasn't given pass. So do answers to whoever has connected to a container.
-//   - It only ever forbids: what it lets through, other firewalls may still drop. The mangle table comes before theirs
-//     and Docker's, so that neither their order nor their reloads matter.
-//   - Rules are replaced in one step. There is no moment without them.
+// Invariants:
+//   - Packets from networks that it does not manage pass, as do responses on connections made to a container.
+//   - It only denies, so other firewalls may still drop what it allows. The mangle table precedes their rules and
+//     Docker's, so their order and reloads do not matter.
+//   - Rules are replaced atomically.
 package firewall
 
 import (

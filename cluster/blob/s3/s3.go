@@ -1,11 +1,9 @@
-// Package s3 keeps files in a bucket of an S3 store, such as Amazon's, Ceph's or MinIO's.
+// Package s3 stores objects in an S3-compatible bucket (Amazon S3, Ceph, MinIO) and turns the store's errors into
+// readable messages. It never interprets objects or deletes them on its own.
 //
-// It owns the client of the store, and says in a sentence what is wrong where the store can't be used. It knows nothing
-// of what is in the files, and removes none by itself.
-//
-// What must always hold:
-//   - A file is there whole or not at all.
-//   - Nothing waits for a store that has fallen silent, and no file is held in memory.
+// Invariants:
+//   - An object is stored completely or not at all.
+//   - Requests to an unresponsive store time out, and no object is held in memory.
 package s3
 
 import (

@@ -1,17 +1,13 @@
-// Package dispatch brings every container from what is to what should be.
+// Package dispatch reconciles the observed state of Docker hosts with the desired state.
 //
-// On the leader it talks with the agent of each Docker host over one stream of orders: it decides on placements, sends
-// the orders of pending actions, stores what agents report, and moves containers away from hosts that are down or
-// drained. On every manager it knows the momentary progress of actions.
+// On the leader it keeps one order stream per agent: it places instances, sends pending actions, stores the agents'
+// reports, and moves instances off hosts that are down or draining. On every manager it tracks the progress of actions.
+// It has no stored state of its own, never calls Docker and never changes what users requested.
 //
-// It owns no state: what should be is read from the store, what is comes from agents, and the difference becomes orders
-// and commands. It never talks to Docker and never changes what users want.
-//
-// What must always hold:
-//   - Only the leader sends orders, with its Raft term, after it has applied all that was committed before.
-//   - An order goes out only over a stream on which the agent has listed what it has, and what doesn't belong there was
-//     removed.
-//   - A container is placed elsewhere only after its host was unseen, by any route, for the grace period; a host's
-//     lease has run out by then.
-//   - A host's volumes are reconciled before it receives orders, and no order mounts another visitor's personal volume.
+// Invariants:
+//   - Only the leader sends orders, with its Raft term, after it has applied all earlier commits.
+//   - Orders are sent on a stream only after the agent has listed its containers and stale ones have been removed.
+//   - An instance fails over only after its host has been unreachable by every route for the grace period. The host's
+//     lease has expired by then.
+//   - A host's volumes are reconciled before it receives orders, and no order mounts another user's personal volume.
 package dispatch

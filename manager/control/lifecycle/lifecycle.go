@@ -1,11 +1,11 @@
-// Package lifecycle keeps containers what they should be without anybody asking: it starts again what has failed, and stops
-// what nobody uses or what has run for as long as it may.
+// Package lifecycle restarts failed apps, and stops apps that are idle or have reached their maximum lifetime.
 //
-// It runs on the leader alone, as periodic tasks. It owns no state: it compares what the state has with the time, and
-// each decision is a command that counts only if the container is still as it was seen.
+// It runs as periodic tasks on the leader and has no stored state of its own. Each decision is a conditional command,
+// which takes effect only if the app has not changed since it was read.
 //
-// What must always hold: no container is started again without end, and none that somebody uses, or that computes, is
-// stopped for being unused.
+// Invariants:
+//   - Restarts are limited.
+//   - An app that has visitors or is computing is never stopped as idle.
 package lifecycle
 
 import (

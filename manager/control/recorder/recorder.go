@@ -1,11 +1,9 @@
-// Package recorder remembers things that happen all the time, such as visits to apps, and reports them to the state now
-// and then.
+// Package recorder buffers frequent events, such as visits to apps, and commits them in batches. Its keys are opaque.
 //
-// It owns the bounded memory in which they wait. It never holds up who notes something, and doesn't know what the keys
-// mean.
-//
-// What must always hold: what begins is reported at the next tick, what goes on every few minutes, and what can't be
-// reported, because there is no leader, at a later one.
+// Invariants:
+//   - Recording never blocks the caller, and memory use is bounded.
+//   - New activity is reported on the next tick, and continuing activity every few minutes.
+//   - A batch that cannot be committed, for lack of a leader, is retried.
 package recorder
 
 import (

@@ -1,7 +1,5 @@
-// Package schedule decides on which Docker host a container runs.
-//
-// It owns the rules of placement and nothing else: it is given what is known and returns a decision. It keeps no state
-// and talks to nobody.
+// Package schedule chooses the Docker host for an instance. It holds the placement rules, keeps no state and does no
+// I/O.
 package schedule
 
 import (

@@ -1,13 +1,10 @@
-// Package tasks runs the periodic tasks of the cluster, on the leader alone.
+// Package tasks runs periodic tasks on the leader. It owns their schedules, their timeouts and the record of their last
+// run. Tasks are registered before the manager starts.
 //
-// It owns when a task runs, how long it may take, and the record of its last run. It knows nothing of what a task does:
-// each part of Kiosc registers its own before the manager runs.
-//
-// What must always hold:
-//   - Of a task, one run at most is under way: one that takes longer than its period delays the next and doesn't pile
-//     up.
-//   - All runs end with the leadership, and Lead returns only after they have.
-//   - A run that was due while nobody led is made up for once, by the next leader.
+// Invariants:
+//   - Runs of one task never overlap or queue up: a slow run delays the next one.
+//   - Losing leadership cancels all runs, and Lead returns only after they have stopped.
+//   - The next leader runs a task once if it became due while there was no leader.
 package tasks
 
 import (

@@ -1,13 +1,12 @@
-// Package usage knows what containers use of CPU, memory and network, and have used of late.
+// Package usage collects the CPU, memory and network usage of containers.
 //
-// On the leader it asks every agent for figures and keeps those of the last hour, in memory alone: they are worth
-// neither a place in Raft nor a disk's. Another manager asks the leader. It decides nothing and authorises nobody;
-// manager/service/apps does.
+// The leader receives samples from every agent and keeps the last hour in memory only. Other managers query the leader.
+// Authorization belongs to manager/service/apps.
 //
-// What must always hold:
-//   - A figure counts only where the state says that the container is on the node that sent it.
-//   - Memory is bounded: Kept samples for each of at most maxContainers containers.
-//   - With a new leader the history begins anew. What isn't known is told as such and never as zero.
+// Invariants:
+//   - A sample is accepted only from the node on which the container is placed.
+//   - Memory use is bounded: Kept samples for each of at most maxContainers containers.
+//   - The history restarts with a new leader. Missing data is reported as unknown, never as zero.
 package usage
 
 import (

@@ -1,6 +1,7 @@
-// Package visits records who uses which app through this manager, and who gets no answer of one.
+// Package visits records who uses which app through this manager, and which requests failed. It makes no access
+// decisions.
 //
-// It never decides who may use an app, and never holds up a request: Note and Failed touch memory only.
+// Invariant: Note and Failed only touch memory, so they never delay a request.
 package visits
 
 import (

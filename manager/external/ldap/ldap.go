@@ -1,14 +1,14 @@
-// Package ldap asks an LDAP directory who somebody is, and whether a password is theirs.
+// Package ldap looks up and authenticates users in an LDAP directory.
 //
-// It owns the connections to a directory, the filters and what of an entry becomes a Person. It knows nothing of
-// Kiosc's accounts, roles and sessions: manager/service/people decides what follows from an answer. It never writes to a
-// directory, never follows a referral, and neither keeps nor logs a password.
+// It owns connections, filters and the mapping from an entry to a Person. Accounts, roles and sessions belong to
+// manager/service/people.
 //
-// What must always hold:
-//   - A password reaches a directory over TLS only, except on loopback or where the operator has allowed it.
-//   - No bind is made with an empty password or an empty DN, which directories take for nobody and let in.
-//   - What a person types becomes the value of a comparison in a filter, and nothing else of it (see filter).
-//   - ErrNoSuchUser is the clear answer of a directory that works. All that is unclear is another error.
+// Invariants:
+//   - It never writes to a directory, follows a referral, or stores or logs a password.
+//   - Passwords are sent only over TLS, except on loopback or if the operator allows it.
+//   - It never binds with an empty password or DN, which directories accept as an anonymous bind.
+//   - User input becomes only the value of a comparison in a filter (see filter).
+//   - ErrNoSuchUser is a definite response from a working directory. Any ambiguous result is a different error.
 package ldap
 
 import (

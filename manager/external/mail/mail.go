@@ -1,10 +1,9 @@
-// Package mail sends mails of Kiosc through a mail server.
+// Package mail formats email and sends it over SMTP, with a timeout. It has no queue: the caller learns whether the
+// server accepted a message.
 //
-// It owns the settings of that server, the form of a mail and the time that sending may take. It keeps no queue: who
-// sends is told whether the server took the mail, and says so to people.
-//
-// What must always hold: a password goes over TLS only, unless the server is on this machine, and neither addresses nor
-// subjects can add a header or a recipient.
+// Invariants:
+//   - The password is sent only over TLS, unless the server is on this machine.
+//   - Addresses and subjects cannot inject headers or recipients.
 package mail
 
 import (

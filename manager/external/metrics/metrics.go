@@ -1,8 +1,7 @@
-// Package metrics shows a manager's metrics to Prometheus.
+// Package metrics serves a manager's Prometheus metrics. It owns the registry, the HTTP server and the gauges read at
+// scrape time; other packages provide their own collectors.
 //
-// It owns the registry and the listener for it, and what is read from the state when it is asked. What happens in other
-// packages is counted there. It has no login: whoever reaches the listener reads it, and it tells neither names of
-// people nor of containers.
+// Invariant: the endpoint is unauthenticated, so metrics contain no user or container names.
 package metrics
 
 import (

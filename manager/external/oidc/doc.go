@@ -1,14 +1,12 @@
-// Package oidc logs people in at an OpenID provider: discovery, the authorization code flow with PKCE, and what the
-// provider says of who came.
+// Package oidc implements OpenID Connect login: discovery, the authorization code flow with PKCE, and claims.
 //
-// It owns the conversation with the provider. It keeps nothing of a login that is under way: that is an Attempt, which
-// the caller keeps with the browser, so that a login can end at another manager than the one where it began. It knows
-// no users, sessions or cookies, and doesn't decide who may come in.
+// A pending login is an Attempt, which the caller stores in the browser, so any manager can complete it. Accounts,
+// sessions, cookies and the decision who may log in belong to the caller.
 //
-// What must always hold:
-//   - A Person comes only out of an ID token whose signature, issuer, audience, nonce and time are right, for a code
-//     that came with the state of the same Attempt.
-//   - Every request has a time limit, every answer a limit of length, and a provider that is down keeps nobody waiting
-//     for more than one request's time.
-//   - Errors are sentences for people. The causes go to the log, without codes, tokens or secrets.
+// Invariants:
+//   - A Person comes only from an ID token with a valid signature, issuer, audience, nonce and lifetime, obtained for a
+//     code that arrived with the same Attempt's state.
+//   - Every request has a timeout and every response a size limit. A provider outage delays a caller by at most one
+//     request timeout.
+//   - Errors can be shown to users. Their causes are logged, without codes, tokens or secrets.
 package oidc

@@ -1,11 +1,10 @@
-// Package screenshot takes pictures of pages with the browser that a site has installed: Chromium or one of its kind.
+// Package screenshot captures web pages with an installed Chromium-based browser. It owns the browser process, its
+// network access and the decision when a page has loaded.
 //
-// It owns the browser's process, what that may reach, and when a page is ready. It knows nothing of apps and their
-// visitors.
-//
-// What must always hold: whatever a page asks for, its browser reaches one address alone, so that a page gets no nearer
-// to this machine and its network than in the browser of a visitor. It has a profile of its own and nothing of the
-// manager's environment, and nothing of it is left when the picture is there, or can't be had.
+// Invariants:
+//   - The browser can reach only one address, so a page gains no access to this machine or its network.
+//   - The browser has a temporary profile and does not inherit the manager's environment.
+//   - No process or file remains after a capture, whether it succeeds or fails.
 package screenshot
 
 import (

@@ -1,8 +1,9 @@
-// Package tracing sends a collector of OpenTelemetry what requests take their time for.
+// Package tracing exports request traces to an OpenTelemetry collector. It is disabled unless the standard
+// OpenTelemetry environment variables are set.
 //
-// It is set up by OpenTelemetry's own variables of the environment, which all programs share, and does nothing without
-// them. It never holds up a request: what can't be sent in time is dropped. Who has asked, and for what, it doesn't
-// know.
+// Invariants:
+//   - Exporting never delays a request: spans that cannot be sent in time are dropped.
+//   - Spans identify neither the user nor the requested URL.
 package tracing
 
 import (

@@ -1,6 +1,5 @@
-// Package matrix has no code but a test: it walks every role × every operation × every interface of a manager, and
-// compares what happens with the matrix in docs/access.md.
+// Package matrix contains only tests. They try every operation with every role through every interface and compare the
+// results with docs/access.md. They also check the import rules and the developer documentation.
 //
-// It owns the table of operations. Each route of pages and API is in that table, or in the short list of routes that
-// need no right, so that a new route can't be forgotten.
+// Invariant: every web UI and API route is in the table of operations or in the list of routes that need no permission.
 package matrix

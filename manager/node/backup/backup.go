@@ -1,8 +1,7 @@
-// Package backup writes a cluster's whole state into one file, reads it back, and makes a manager's data directory of
-// it. It also keeps such files in a directory or a bucket, and only the newest of them.
+// Package backup writes the cluster's state to a single file, verifies such files and restores a data directory from
+// one. It saves scheduled backups to a directory or to S3 and prunes old ones.
 //
-// It owns the file format, which docs/backup-format.md specifies, and the names of the files that it keeps. It does not
-// authorize backups and starts no manager.
+// docs/backup-format.md specifies the format. Callers authorize backups.
 //
 // Invariants:
 //   - A file with a wrong checksum is never accepted. Checking it needs no passphrase.

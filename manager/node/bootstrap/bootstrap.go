@@ -1,11 +1,9 @@
-// Package bootstrap brings a manager to its cluster: one that it has been in before, one that it joins, or a new one.
+// Package bootstrap obtains a manager's certificate and cluster key at startup, by loading them, joining a cluster or
+// creating one. It also writes a new cluster's initial state. Package membership handles the other side of a join.
 //
-// It owns how a manager gets its certificate and the cluster's key, and what a new cluster begins with. What joining
-// means for those who are there already is manager/node/membership'.
-//
-// What must always hold:
-//   - A first start or a join that was cut off is completed, or begun anew, by the next start.
-//   - A data directory that has belonged to a manager never becomes that of a new cluster.
+// Invariants:
+//   - The next start completes or repeats an interrupted bootstrap or join.
+//   - A data directory that has belonged to a manager is never used for a new cluster.
 package bootstrap
 
 import (

@@ -1,6 +1,4 @@
-// Package datadir knows the files of a manager's data directory, and keeps it to one process.
-//
-// It owns their names and the lock. What is in them is the concern of those who write them.
+// Package datadir defines the file names in a manager's data directory, and locks the directory for one process.
 package datadir
 
 import (

@@ -1,6 +1,5 @@
-// Package disk watches how much room is left for a manager's data.
-//
-// It owns the judgement whether that is enough. It writes nothing, and frees nothing.
+// Package disk monitors the free disk space for a manager's data and compares it with a threshold. It neither writes
+// nor deletes files.
 package disk
 
 import (

@@ -1,10 +1,8 @@
-// Package health judges whether requests should be sent to a manager, and whether what it shows may be out of date.
+// Package health decides whether a manager is ready for requests and whether its data may be stale, so that load
+// balancers, pages, operators and metrics agree. It is passive: the status of other managers is reported to it.
 //
-// It owns that judgement alone, so that load balancers, pages, operators and metrics hear the same. It asks nobody and
-// changes nothing: how the other managers stand is reported to it.
-//
-// What must always hold: a manager that can serve apps and pages is ready, also without a majority, unless others can
-// do better.
+// Invariant: a manager that can serve apps and pages is ready even without a quorum, unless other managers can serve
+// them better.
 package health
 
 import (

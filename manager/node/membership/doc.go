@@ -1,11 +1,8 @@
-// Package membership decides who belongs to the cluster: it lets nodes join, renews their certificates, gives managers their
-// votes in Raft, and removes nodes. It also tells how the cluster stands.
+// Package membership admits and removes nodes, renews their certificates, manages Raft voters and reports the cluster's
+// status. Sessions belong to packages peers and agents, and callers authorize changes.
 //
-// It owns the rules of membership. It carries no traffic of its own: sessions are manager/node/peers' and
-// manager/control/dispatch's, and who may ask for a change was decided by its callers.
-//
-// What must always hold:
-//   - A node gets a certificate only for a join token's secret, or for the key of the certificate that it has.
-//   - A change of the voters never leaves fewer managers in contact than a majority needs.
-//   - What only the leader can do is done by the leader, whichever manager was asked.
+// Invariants:
+//   - A certificate is issued only for a join token's secret, or to the holder of the current certificate's key.
+//   - A change of voters never leaves fewer reachable managers than a quorum.
+//   - Leader-only operations run on the leader, whichever manager received the request.
 package membership

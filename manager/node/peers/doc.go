@@ -1,12 +1,10 @@
-// Package peers connects a manager with the other managers.
+// Package peers connects a manager to the other managers.
 //
-// It owns one session to each of them, over which this manager hands commands to the leader, calls what the leader
-// alone may do, reaches agents that have no session with it, and tells how it stands. What others want of this manager
-// comes over the sessions that they have dialled. The package knows nothing of containers, and Raft's own traffic has
-// connections of its own.
+// It dials one session to each, which forwards commands and calls to the leader, relays streams to agents and carries
+// status updates. Incoming requests arrive on the sessions that the others dial. Raft uses separate connections.
 //
-// What must always hold:
-//   - Only managers whose certificate the cluster port has let in are heard.
-//   - A peer that is slow or gone blocks nobody here: what is told to it waits in a bounded queue, of which the oldest
-//     are left out, and each call has a deadline.
+// Invariants:
+//   - Only managers whose certificate the cluster port has accepted are served.
+//   - A slow or unreachable peer blocks nothing: messages wait in a bounded queue that drops the oldest, and every call
+//     has a deadline.
 package peers

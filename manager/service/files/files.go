@@ -1,11 +1,9 @@
-// Package files has the use cases about small files and folders of projects, and takes uploads.
+// Package files implements the use cases for small files, folders and uploads. Containers download files through their
+// agent instead (agent/content).
 //
-// It owns who may see and change which file, and how an upload gets into the state. It serves no container: agents
-// fetch what containers ask for themselves.
-//
-// What must always hold:
-//   - An upload holds one chunk in memory, and what didn't become a file's content is dropped.
-//   - A file in a project that the actor has no role in answers as if it didn't exist.
+// Invariants:
+//   - An upload holds one chunk in memory, and incomplete uploads are discarded.
+//   - A file in a project in which the actor has no role is reported as not found.
 package files
 
 import (

@@ -1,13 +1,10 @@
-// Package importer brings what an original Kiosc had into a new cluster, from the export that manager/service/importer/dump reads.
+// Package importer imports data from the original Kiosc (Python) into a new cluster. It maps the records that package
+// dump reads to commands, which the state validates, and reports the result.
 //
-// It owns what becomes of each thing, and the report that tells people of it. It reads no database of the original, and
-// decides nothing about what the state may have.
-//
-// What must always hold:
-//   - A dry run does the very same, with a copy of the state that is thrown away.
-//   - An import that broke off is completed by the next one, which neither doubles anything nor undoes what people have
-//     changed since.
-//   - Memory holds one batch, and for each thing not more than what the report and the check at the end need.
+// Invariants:
+//   - A dry run executes the same code on a temporary copy of the state.
+//   - Repeating an interrupted import completes it, without creating duplicates or undoing later changes.
+//   - Memory holds one batch, plus what the report and the final check need for each record.
 //   - Secrets leave this package only sealed or hashed.
 package importer
 

@@ -1,13 +1,12 @@
-// Package notices tells people what has happened while they were not there to see it: on pages, by mail, and programs
-// by the site's webhook.
+// Package notices delivers notifications in the web UI, by email and to the site's webhook.
 //
-// It owns the texts of notices, who may read them, when they are sent, and how often that is tried. What a notice tells
-// of is decided where it happens: by commands of the state, or by the leader's look at what administrators should know.
+// It owns their text, visibility, timing and retries. Notifications originate in state commands and in the leader's
+// check for problems that administrators must know about.
 //
-// What must always hold:
-//   - Who may no longer see a project gets nothing of it, neither on pages nor by mail.
-//   - A notice that was to be sent is sent, whoever leads. It comes twice only where a leader has ended between
-//     sending it and noting that, and then under the same id.
+// Invariants:
+//   - A user who has lost access to a project receives no notifications about it.
+//   - Delivery is at least once. A duplicate occurs only if a leader stops between sending and recording a
+//     notification, and has the same ID.
 package notices
 
 import (

@@ -1,13 +1,13 @@
-// Package people has the use cases about who uses Kiosc: accounts, logins with a password, a directory or an OpenID
-// provider, sessions and API tokens.
+// Package people implements the use cases for accounts, login (password, LDAP, OpenID Connect), sessions and API
+// tokens.
 //
-// It owns who an actor is, how long a login lasts, and what groups outside of Kiosc give. It knows no cookie and no
-// page, and decides nothing about what somebody may do, which is manager/auth's table.
+// It authenticates actors and maps external groups to roles. Permissions belong to manager/auth, and cookies to the
+// callers.
 //
-// What must always hold:
-//   - Nobody becomes an actor without a proof that was checked here: a password, a session, an API token, a link to an
-//     app, or the word of a directory or provider that the operator has set.
-//   - The answer for an unknown user is that for a wrong password, and takes as long.
+// Invariants:
+//   - An actor requires a credential verified here: a password, session, API token or share link, or the confirmation
+//     of a configured directory or provider.
+//   - An unknown user gets the same response as a wrong password, in the same time.
 package people
 
 import (

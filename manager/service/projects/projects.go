@@ -1,10 +1,7 @@
-// Package projects has the use cases about projects and categories: who sees and changes them, members and their roles,
-// invites, and quotas.
+// Package projects implements the use cases for projects, categories, members, roles, invites and quotas. A project's
+// contents belong to packages apps, templates and files.
 //
-// It owns what goes with a project and what it may have. What is in a project, its containers, templates and files, is
-// manager/service/apps' and manager/service/files'.
-//
-// What must always hold: a project in which the actor has no role answers as if it didn't exist.
+// Invariant: a project in which the actor has no role is reported as not found.
 package projects
 
 import (

@@ -1,10 +1,7 @@
-// Package search finds things by words over all projects: projects themselves, containers, templates, small files and,
-// for administrators, users.
+// Package search finds and ranks projects, containers, templates, small files and, for administrators, users. It keeps
+// no index: each query scans the state.
 //
-// It owns how a query is read, what it is compared with, and the order of what is found. It keeps no index: the
-// state is read for each query.
-//
-// What must always hold: nothing is found that its own page would not show to the same actor.
+// Invariant: results contain only what the actor is allowed to view.
 package search
 
 import (

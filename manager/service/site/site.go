@@ -1,10 +1,7 @@
-// Package site has the use cases of those who run the whole site: the cluster and its nodes, periodic tasks, what
-// Docker hosts have beside Kiosc's containers, and the rotation of the cluster's keys.
+// Package site implements the administrators' use cases: nodes, periodic tasks, settings, backups, Docker resources and
+// key rotation. It authorizes requests and builds responses; the components that do the work are behind interfaces.
 //
-// It owns who may ask for these, and the form of the answers. It carries nothing out itself: nodes, tasks, Docker hosts
-// and keys are behind interfaces.
-//
-// What must always hold: everything here is for administrators only, but for how this manager itself stands.
+// Invariant: everything except this manager's own status and the site's branding requires an administrator.
 package site
 
 import (

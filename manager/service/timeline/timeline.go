@@ -1,11 +1,9 @@
-// Package timeline records what people and Kiosc itself do, and shows it.
+// Package timeline records, lists, exports, verifies and prunes the timeline (audit log). Services change the state
+// through it.
 //
-// It owns the way by which services change the state: a command goes into it together with the event that tells of it,
-// or not at all. It reads, exports, checks and prunes what was recorded. It decides nothing about what is done.
-//
-// What must always hold:
-//   - There is no change by an actor without its event.
-//   - Classified events, and more than the plain facts of others, are shown to those only who have the right.
+// Invariants:
+//   - An actor's change and its event are committed atomically.
+//   - Classified events, and the details of other events, are shown only to actors with the permission.
 package timeline
 
 import (

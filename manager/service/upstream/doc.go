@@ -1,13 +1,8 @@
-// Package upstream takes projects, users and roles over from another site, as SODAR's remote project API gives them,
-// and makes the answers of that API for sites that take over from this one. Administrators set here which sites these
-// are.
+// Package upstream synchronizes projects, users and roles from another site through SODAR's remote project API, and
+// serves that API to target sites. It also manages the list of these sites. Package tasks schedules the sync.
 //
-// It owns the form of the answers, how one is asked for and checked, what has to change here, and what which site is
-// given. It doesn't decide when a sync runs, which is manager/control/tasks'.
-//
-// What must always hold:
-//   - An answer is checked whole before anything is changed. One that is broken, cut off, too large or of another form
-//     changes nothing.
-//   - A sync with an answer that was taken over before proposes no command that changes a user, a project or a role.
-//   - The secret, which is a part of the address that is asked, appears in no error and no log.
+// Invariants:
+//   - A response is validated completely first. One that is malformed, truncated or too large changes nothing.
+//   - Syncing the same response again proposes no change to a user, project or role.
+//   - The secret, which is part of the request URL, never appears in an error or a log.
 package upstream

@@ -1,15 +1,12 @@
-// Package acme gets the web port's certificates from a certificate authority (CA) by ACME, and keeps them for
-// all managers.
+// Package acme obtains and renews the web port's certificates from a certificate authority (CA) through ACME.
 //
-// It owns the account at the CA, the orders under way with the answers to their challenges, and the certificates with
-// their keys. All of it is one sealed value of the state. The leader alone asks the CA; every manager answers it and
-// shows the certificates. The package opens no port.
+// The account, pending orders, challenge responses, certificates and keys are one sealed value in the state. Only the
+// leader contacts the CA; every manager responds to challenges and serves the certificates. The package opens no port.
 //
-// What must always hold:
-//   - What the CA has begun is in the state before the next step, so that another leader goes on with it and asks for
-//     nothing twice.
-//   - After a failure the CA is left alone for longer each time, whoever leads and however often managers are started.
-//   - A certificate is shown until a newer one is there.
+// Invariants:
+//   - Each step of an order is committed before the next, so a new leader resumes it without duplicate requests.
+//   - The backoff after a failure survives leader changes and restarts.
+//   - A certificate is served until a newer one exists.
 package acme
 
 import (

@@ -1,11 +1,8 @@
-// Package compress makes answers of Kiosc's own pages and API shorter on the way, as browsers ask for it.
+// Package compress compresses responses of the web UI and the REST API. Streams and content that is already compressed
+// pass unchanged, and responses of apps never reach it.
 //
-// It owns which answers are worth it, and how. Streams, such as events and downloads, go out as they come, and so does
-// what is compressed already. Answers of apps never get here.
-//
-// What must always hold: an answer that a page of another site may have caused is never compressed. Such a page could
-// try out words in the address, and whoever sees how long the answers are on the way could tell which of them are also
-// in a title, a token or whatever else the answer has (an attack known as BREACH).
+// Invariant: a response that another site may have requested is never compressed, because its length could reveal
+// secrets in it (the BREACH attack).
 package compress
 
 import (

@@ -1,7 +1,5 @@
-// Package h2c lets requests in HTTP/1.1 reach a server that speaks HTTP/2 without TLS only.
-//
-// It owns the translation on one connection. It decides nothing about requests: the proxy has changed their headers by
-// then. HTTP/2 has no upgrades here, so that a WebSocket is answered with 502.
+// Package h2c translates HTTP/1.1 requests on one connection for an app that supports only cleartext HTTP/2. The proxy
+// has already rewritten their headers. Upgrades are not supported, so a WebSocket request gets status 502.
 package h2c
 
 import (

@@ -1,11 +1,10 @@
-// Package incoming validates the text in requests for pages, the REST API and the admin socket, and reads bodies that
-// may be larger than a manager wants to hold in memory.
+// Package incoming validates the text in requests to the web UI, the REST API and the admin socket, and streams large
+// bodies and multipart forms. Callers authorize requests and store uploads.
 //
-// It owns how a body becomes bytes or the parts of a form. It knows no use case: who may send what, and where a file
-// goes, is its callers' concern.
-//
-// What must always hold: no body is read whole without a limit, and a body that breaks off is an error and never looks
-// like one that has ended. Text that passes is UTF-8 without NUL. File contents and requests for apps are not checked.
+// Invariants:
+//   - No body is read into memory without a limit.
+//   - A truncated body is an error and never appears complete.
+//   - Accepted text is UTF-8 without NUL. File contents and requests for apps are not checked.
 package incoming
 
 import (

@@ -1,10 +1,6 @@
-// Package thumbnail makes small pictures of those that people upload.
+// Package thumbnail scales uploaded images to thumbnails, and defines the accepted formats and sizes.
 //
-// It owns which kinds are taken, and how large a picture is that Kiosc keeps. It knows nothing of who uploads what for
-// which purpose.
-//
-// What must always hold: what it returns was drawn and encoded here, so that nothing else that was in the upload, such
-// as a script or the place where a photo was taken, is in it.
+// Invariant: the output is always re-encoded, so it contains no scripts or metadata from the upload.
 package thumbnail
 
 import (

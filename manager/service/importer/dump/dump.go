@@ -1,13 +1,10 @@
-// Package dump reads what deploy/import/export.sql writes of the database of an original Kiosc.
+// Package dump parses the database export that deploy/import/export.sql writes for the original Kiosc (Python): one
+// JSON record per line, with each file followed by the chunks of its content. It does not depend on the state.
 //
-// It owns the form of that export: lines of JSON, each with one thing, and after a file the pieces of its content. It
-// decides nothing about what becomes of a thing, and knows no state.
-//
-// What must always hold:
-//   - No input makes it panic, or hold more than one line in memory. A line that can't be read is told of, and reading
-//     goes on behind it.
-//   - Every id that it returns is a UUID in its usual form.
-//   - io.EOF means that all of the export was there.
+// Invariants:
+//   - No input causes a panic or holds more than one line in memory. An unreadable line is reported and skipped.
+//   - Every returned ID is a canonical UUID.
+//   - io.EOF means that the export was complete.
 package dump
 
 import (
