@@ -31,10 +31,13 @@ func TestReplay_MatchesTheReleases_Whole(t *testing.T) {
 	files, err := filepath.Glob("testdata/replay/*.cbor.zst")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
+	decoder, err := zstd.NewReader(nil)
+	require.NoError(t, err)
+	defer decoder.Close()
 	for _, file := range files {
 		raw, err := os.ReadFile(file)
 		require.NoError(t, err)
-		raw, err = zstdDecoder().DecodeAll(raw, nil)
+		raw, err = decoder.DecodeAll(raw, nil)
 		require.NoError(t, err)
 		var sequences [][]recordedStep
 		require.NoError(t, store.Unmarshal(raw, &sequences))
@@ -44,6 +47,9 @@ func TestReplay_MatchesTheReleases_Whole(t *testing.T) {
 				if err := r.apply(step.Command)[0].Err; fault.CodeOf(err) != step.Code || r.checksum() != step.Checksum {
 					t.Fatalf("%s, sequence %d, step %d: the result (%v, was %q) or the state differs. New behavior needs "+
 						"a new feature level.\n%#v", file, n, i, err, step.Code, DecodeEntry(0, step.Command).Command)
+				}
+				if (i+1)%200 == 0 {
+					requireLosslessSplit(t, r)
 				}
 			}
 		}
