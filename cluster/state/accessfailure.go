@@ -21,7 +21,7 @@ const (
 	HostUnreachable AccessFailure = "unreachable" // the Docker host could not be reached
 	AppLimited      AccessFailure = "limited"     // the app gets no more at a time; from feature level 1 on
 	// a page of the app asked for an address outside of it; from feature level 1 on
-	AppStrayed AccessFailure = "strayed"
+	AppMisrouted AccessFailure = "strayed"
 )
 
 // MaxFailureCause bounds FailedAccess.Cause, in bytes.
@@ -56,7 +56,7 @@ func (c *AccessesFailed) needs() FeatureLevel {
 		return RefusalsExplained
 	}
 	if slices.ContainsFunc(c.Failures, func(f FailedAccess) bool {
-		return f.Reason == AppLimited || f.Reason == AppStrayed
+		return f.Reason == AppLimited || f.Reason == AppMisrouted
 	}) {
 		return 1
 	}
@@ -113,7 +113,7 @@ func (tx *Tx) noteFailure(f *FailedAccess, cont *Container) error {
 			return err
 		}
 		lines := []LogEntry{{Time: now.Line, Level: Severe, User: f.User, Process: ProcessProxy, Text: text}}
-		if f.Cause != "" && f.Reason != AppStrayed && f.Reason != AppRefused {
+		if f.Cause != "" && f.Reason != AppMisrouted && f.Reason != AppRefused {
 			lines = append(lines, LogEntry{
 				Time:    now.Line,
 				Level:   Debug,
@@ -142,7 +142,7 @@ func (f *FailedAccess) text(tx *Tx, cont *Container) (string, error) {
 		return failed + ": there was no answer in time.", nil
 	case AppNoAnswer:
 		return failed + ": it gave no proper answer in HTTP.", nil
-	case AppStrayed:
+	case AppMisrouted:
 		return "A page of the app asked for " + f.Cause + ", which is outside of the app's address. Tell the app its " +
 			"base URL, or ask administrators for hosts of their own for apps (KIOSC_APP_DOMAIN).", nil
 	case AppLimited:

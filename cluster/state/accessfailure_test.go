@@ -91,8 +91,8 @@ func TestAccessFailures_ThatNeedNoCause(t *testing.T) {
 	f := newFixture(t)
 	f.placed("c1", nil)
 	for reason, text := range map[state.AccessFailure]string{
-		state.AppLimited: "More came at once than an app is allowed to get",
-		state.AppStrayed: "A page of the app asked for GET /assets/a.js, which is outside of the app's address.",
+		state.AppLimited:   "More came at once than an app is allowed to get",
+		state.AppMisrouted: "A page of the app asked for GET /assets/a.js, which is outside of the app's address.",
 	} {
 		c := &state.AccessesFailed{
 			Failures: []state.FailedAccess{{

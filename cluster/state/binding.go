@@ -184,7 +184,7 @@ func (u *User) needs() FeatureLevel {
 func (c *UserCreated) needs() FeatureLevel    { return c.User.needs() }
 func (c *InviteAccepted) needs() FeatureLevel { return c.NewUser.needs() }
 
-func (c *MovedIn) needs() (level FeatureLevel) {
+func (c *Imported) needs() (level FeatureLevel) {
 	for i := range c.Users {
 		level = max(level, c.Users[i].needs())
 	}

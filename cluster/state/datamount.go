@@ -214,7 +214,7 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 	if force {
 		return nil
 	}
-	all, err := tx.NamersOfData()
+	all, err := tx.ContainersByDataMount()
 	if err != nil {
 		return err
 	}
@@ -238,9 +238,9 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 		"and isn't started again.")
 }
 
-// NamersOfData returns the containers of all projects that name data mounts, by the names of these, each list in an
+// ContainersByDataMount returns the containers of all projects that name data mounts, by the names of these, each list in an
 // order that stays the same.
-func (tx *Tx) NamersOfData() (map[string][]Container, error) {
+func (tx *Tx) ContainersByDataMount() (map[string][]Container, error) {
 	namers := make(map[string][]Container)
 	err := tx.EachContainer(func(c Container) bool {
 		for i, d := range c.DataMounts {

@@ -69,7 +69,7 @@ func TestDataMounts_AreForThoseWhoWereGivenThem(t *testing.T) {
 	require.Equal(t, state.Running, c.State, "what runs goes on")
 	for _, start := range []state.Command{
 		&state.ActionRequested{Container: "c1", Action: state.Restart, User: "ana", Time: t0},
-		&state.ActionWanted{
+		&state.ActionScheduled{
 			Container:  "c1",
 			Generation: c.Generation,
 			Seen:       state.Running,

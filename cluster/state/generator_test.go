@@ -71,7 +71,7 @@ func (g *generator) newID() string {
 var frequentCommands = []Command{
 	&UserCreated{}, &ProjectCreated{}, &NodeRegistered{}, &ContainerCreated{}, &ContainerUpdated{}, &RoleAssigned{},
 	&ActionRequested{}, &ActionRequested{}, &InstanceWanted{}, &InstanceWanted{}, &ContainerPlaced{}, &ContainerPlaced{},
-	&ContainerReported{}, &ContainerReported{}, &ContainerReported{}, &ActionWanted{}, &ChunkUploaded{},
+	&ContainerReported{}, &ContainerReported{}, &ContainerReported{}, &ActionScheduled{}, &ChunkUploaded{},
 }
 
 // next returns a command that a manager could propose in the state of r, with its encoding.
@@ -233,7 +233,7 @@ var samples = map[string]string{
 	"URL":              "https://a.example.org|https://b.example.org",
 
 	"JoinTokenSet.Role":           "agent|manager",
-	"MovedIn.Site":                "original",
+	"Imported.Site":               "original",
 	"Picture.Type":                "image/png",
 	"Project.PublicAccess":        "||project guest",
 	"ProjectChanged.PublicAccess": "|project guest",

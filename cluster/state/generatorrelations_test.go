@@ -66,7 +66,7 @@ func (g *generator) relateContainers(v any) {
 		}
 	case *InstanceClosed:
 		c.Instance = g.anyKey(bucketLeaving)
-	case *InstancesTended:
+	case *PoolReconciled:
 		ids, err := g.tx.Unreconciled(c.At)
 		require.NoError(g.t, err)
 		c.Container = cmp.Or(oneOf(g, ids...), c.Container)
@@ -89,7 +89,7 @@ func (g *generator) relateContainers(v any) {
 	case *ContainerMoveRequested:
 		one := g.instance()
 		c.Container, c.Generation = one.ID, one.Generation
-	case *ActionWanted:
+	case *ActionScheduled:
 		one := oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachUnit), func(u Unit) bool { return u.Pending() })...).Workload
 		if in := g.instanceWith(func(c *Instance) bool { return !c.Pending() }); g.oneIn(2) {
 			one.ID, one.Status = in.ID, in.Status
@@ -165,8 +165,8 @@ func (g *generator) relateContent(v any) {
 		chunk, err := packPlain([]LogEntry{{Time: g.now, Process: ProcessDocker, Text: "a line"}})
 		require.NoError(g.t, err)
 		*c = chunk
-	case *MovedPart:
-		c.From = MovedPlace{}
+	case *ImportRange:
+		c.From = ImportCursor{}
 	case *ChunkUploaded:
 		c.Upload, c.Number, c.Data = g.newID(), 0, []byte(oneOf(g, "a", "bb", "ccc"))
 		c.Limits = FileLimits{File: 100, Site: 1000}

@@ -164,7 +164,7 @@ func TestOnlyAllowedImagesAreTakenAndStarted(t *testing.T) {
 	})
 	runs, _ := f.container("runs")
 	require.Equal(t, state.Exited, runs.State)
-	wanted := &state.ActionWanted{
+	wanted := &state.ActionScheduled{
 		Container:  "runs",
 		Generation: runs.Generation,
 		Seen:       state.Exited,

@@ -31,6 +31,13 @@ var releasedManifests = map[string]string{
 // releasedLevel is the highest frozen feature level.
 const releasedLevel FeatureLevel = 5
 
+// releasedNames maps renamed command types to their names in the frozen manifests.
+var releasedNames = map[string]string{
+	"ActionScheduled": "ActionWanted",
+	"Imported":        "MovedIn",
+	"PoolReconciled":  "InstancesTended",
+}
+
 // storedField is a value that is encoded as part of a command or a record.
 type storedField struct {
 	path, typ string
@@ -99,7 +106,8 @@ func (f storedField) String() string {
 // that field is set.
 func manifest() (lines []string) {
 	for _, row := range commandTable {
-		lines = append(lines, fmt.Sprintf("command %03d %s level=%d", row.kind, row.typ.Elem().Name(), row.level))
+		name := cmp.Or(releasedNames[row.typ.Elem().Name()], row.typ.Elem().Name())
+		lines = append(lines, fmt.Sprintf("command %03d %s level=%d", row.kind, name, row.level))
 		for _, f := range storedFields(row.typ.Elem()) {
 			c := row.new()
 			f.set(reflect.ValueOf(c).Elem())

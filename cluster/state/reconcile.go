@@ -107,14 +107,14 @@ func (c *InstanceClosed) apply(tx *Tx) (any, error) {
 	return nil, errors.Join(tx.leaveSeats(one.Container, func(s seat) bool { return s.Instance == one.ID }), one.save(tx))
 }
 
-// InstancesTended repeats what the rules of a container ask for, because a quota or a full queue has kept its instances
+// PoolReconciled repeats what the rules of a container ask for, because a quota or a full queue has kept its instances
 // from being as many as they should, or because time has gone by.
-type InstancesTended struct {
+type PoolReconciled struct {
 	Container string
 	At        time.Time
 }
 
-func (c *InstancesTended) apply(tx *Tx) (any, error) { return nil, tx.reconcile(c.Container, c.At) }
+func (c *PoolReconciled) apply(tx *Tx) (any, error) { return nil, tx.reconcile(c.Container, c.At) }
 
 // Unreconciled returns the containers that have fewer instances than they should, and those of which a new one never
 // answers, which nobody has been told yet.

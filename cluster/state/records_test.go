@@ -74,7 +74,7 @@ var recordTypes = map[string]any{
 	"meta/rotation":         Rotation{},
 	"meta/settings":         []Setting{},
 	"meta/upstream":         UpstreamResult{},
-	"moved_in":              MovedPlace{},
+	"moved_in":              ImportCursor{},
 	"node_keys":             nil,
 	"node_names":            nil,
 	"nodes":                 Node{},

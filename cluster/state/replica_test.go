@@ -61,7 +61,7 @@ func (f *fixture) leave(id string) {
 	f.Helper()
 	f.must(&state.InstanceClosed{Instance: id, At: t0})
 	own, _ := f.instance(id)
-	f.must(&state.ActionWanted{Container: id, Generation: own.Generation, Seen: own.State, Action: state.Delete, At: t0})
+	f.must(&state.ActionScheduled{Container: id, Generation: own.Generation, Seen: own.State, Action: state.Delete, At: t0})
 	f.gone(id)
 }
 
@@ -195,7 +195,7 @@ func TestReplicas_WhereAQuotaIsInTheWay(t *testing.T) {
 	}
 	require.Equal(t, []string{"c1"}, untended())
 	f.must(&state.QuotaSet{Project: "p1", At: t0})
-	f.must(&state.InstancesTended{Container: "c1", At: t0})
+	f.must(&state.PoolReconciled{Container: "c1", At: t0})
 	require.Len(t, f.instances(), 3)
 	require.Empty(t, untended())
 }
@@ -263,7 +263,7 @@ func TestAnUpdateStopsAtAReplicaThatNeverAnswers(t *testing.T) {
 	}
 	require.Empty(t, untended(4*time.Minute))
 	require.Equal(t, []string{"c1"}, untended(5*time.Minute))
-	f.must(&state.InstancesTended{Container: "c1", At: t0.Add(5 * time.Minute)})
+	f.must(&state.PoolReconciled{Container: "c1", At: t0.Add(5 * time.Minute)})
 	c, _ := f.container("c1")
 	require.False(t, c.Pending())
 	require.Equal(t, state.Running, c.State)

@@ -39,7 +39,7 @@ func (l imageLife) ask(a state.Action, newImage bool) {
 func (l imageLife) repeat() {
 	l.Helper()
 	c, _ := l.container("c1")
-	require.Equal(l, true, l.must(&state.ActionWanted{
+	require.Equal(l, true, l.must(&state.ActionScheduled{
 		Container:  "c1",
 		Generation: c.Generation,
 		Seen:       c.State,

@@ -34,7 +34,7 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 		_, err := l.d.node.Propose(ctx, &state.InstanceClosed{Instance: one.ID, At: now})
 		return err
 	}
-	_, err := l.d.node.Propose(ctx, &state.ActionWanted{
+	_, err := l.d.node.Propose(ctx, &state.ActionScheduled{
 		Container:  one.ID,
 		Generation: one.Generation,
 		Seen:       one.State,

@@ -106,14 +106,14 @@ func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error 
 
 // stopForbiddenMounts stops containers that an earlier release has started with somebody else's personal volume.
 func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
-	var stops []*state.ActionWanted
+	var stops []*state.ActionScheduled
 	err := s.d.store.View(func(tx *state.Tx) error {
 		placed, err := tx.InstancesOn(s.node)
 		volumes := tx.Volumes()
 		for _, c := range placed {
 			var refused *fault.Error
 			if !c.Pending() && c.Active() && errors.As(volumes.CheckMounts(c.Project, c.Volumes, c.Visitor), &refused) {
-				stops = append(stops, &state.ActionWanted{
+				stops = append(stops, &state.ActionScheduled{
 					Container:  c.ID,
 					Generation: c.Generation,
 					Seen:       c.State,

@@ -101,7 +101,7 @@ func collect[T any](c *Controller, all func(*state.Tx, func(T) bool) error,
 type actionRequest struct {
 	action      state.Action
 	retry       bool
-	silent      bool // see state.ActionWanted
+	silent      bool // see state.ActionScheduled
 	why         string
 	event, tale string // name and description
 }
@@ -121,7 +121,7 @@ func ofUnit(u *state.Unit) subject { return subject{u.ID, &u.Status, u.Container
 func (c *Controller) request(ctx context.Context, to subject, w actionRequest) (done, refused bool, err error) {
 	e := to.event(uuid.NewString(), w.event, w.tale, c.now())
 	e.Status = state.EventSubmit
-	done, err = c.propose(ctx, &state.ActionWanted{Container: to.id, Generation: to.Generation, Seen: to.State,
+	done, err = c.propose(ctx, &state.ActionScheduled{Container: to.id, Generation: to.Generation, Seen: to.State,
 		Action: w.action, Retry: w.retry, Silent: w.silent, Why: w.why, At: e.Time, Event: e.ID}, e)
 	if code := fault.CodeOf(err); code == fault.Conflict || code == fault.TooMany {
 		return false, true, nil
@@ -231,7 +231,7 @@ func (c *Controller) reconcile(ctx context.Context, now time.Time) error {
 	})
 	for _, id := range ids {
 		if err == nil {
-			_, err = c.cfg.Node.Propose(ctx, &state.InstancesTended{Container: id, At: now})
+			_, err = c.cfg.Node.Propose(ctx, &state.PoolReconciled{Container: id, At: now})
 		}
 	}
 	return err

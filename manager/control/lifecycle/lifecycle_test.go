@@ -217,7 +217,7 @@ func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
 			f.container(id, state.Start, state.Exited, 10*day, nil)
 			for range i {
 				c := f.read(id)
-				f.node.Do(&state.ActionWanted{
+				f.node.Do(&state.ActionScheduled{
 					Container:  id,
 					Generation: c.Generation,
 					Seen:       c.State,
@@ -284,7 +284,7 @@ func TestALeaderThatIsOvertakenTellsNothing(t *testing.T) {
 	c := f.read("c1")
 	for i := range 2 {
 		e := c.Container.Event(fmt.Sprint("e", i), "container_retry", "start container {container}", time.Now().UTC())
-		r, err := state.Record(e, &state.ActionWanted{
+		r, err := state.Record(e, &state.ActionScheduled{
 			Container:  "c1",
 			Generation: c.Generation,
 			Seen:       c.State,

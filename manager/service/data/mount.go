@@ -87,7 +87,7 @@ func (s *Service) DataMounts(a auth.Actor) (views []DataMountView, err error) {
 		if err != nil {
 			return err
 		}
-		namers, err := tx.NamersOfData()
+		namers, err := tx.ContainersByDataMount()
 		if err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func (s *Service) DataMount(a auth.Actor, name string) (view DataMountView, err 
 		if err != nil {
 			return err
 		}
-		namers, err := tx.NamersOfData()
+		namers, err := tx.ContainersByDataMount()
 		if err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ type thing struct{ kind, id string }
 // batch gathers things of one kind for a command.
 type batch struct {
 	kind    string
-	command state.MovedIn
+	command state.Imported
 	names   map[string]string // by id
 	notes   map[string][]string
 	order   []string // of the ids
@@ -35,7 +35,7 @@ type item struct {
 }
 
 // add has a thing come with the next command, unless it has come before.
-func (m *importRun) add(ctx context.Context, in item, put func(*state.MovedIn)) error {
+func (m *importRun) add(ctx context.Context, in item, put func(*state.Imported)) error {
 	if known, err := m.known(in.kind, in.id); err != nil || known {
 		return err
 	}
@@ -55,7 +55,7 @@ func (m *importRun) add(ctx context.Context, in item, put func(*state.MovedIn)) 
 // known tells whether a thing has come before, and counts it then.
 func (m *importRun) known(kind, id string) (known bool, err error) {
 	err = m.into.View(func(tx *state.Tx) error {
-		known = tx.HasMovedIn(kind, id)
+		known = tx.IsImported(kind, id)
 		return nil
 	})
 	if !known || err != nil {
@@ -115,13 +115,13 @@ func (m *importRun) flushThings(ctx context.Context) error {
 }
 
 // propose has the timeline tell what comes; empty for what was told before.
-func (m *importRun) propose(ctx context.Context, c *state.MovedIn, what string) (r state.MovedInResult, err error) {
+func (m *importRun) propose(ctx context.Context, c *state.Imported, what string) (r state.ImportResult, err error) {
 	c.Site = m.from.Header.Site
 	if what != "" {
 		c.Event = timeline.NewEvent(m.actor, timeline.AppAdmin, "", "import", "take over from an original Kiosc: "+what)
 	}
 	got, err := m.into.propose(ctx, c)
-	r, _ = got.(state.MovedInResult)
+	r, _ = got.(state.ImportResult)
 	return r, err
 }
 

@@ -65,7 +65,7 @@ func (m *importRun) find(tx *state.Tx, t thing) (file *state.File, err error) {
 			file = &f
 		}
 	default:
-		ok = tx.HasMovedIn(t.kind, t.id)
+		ok = tx.IsImported(t.kind, t.id)
 	}
 	if err == nil && !ok {
 		err = fault.New(fault.Conflict, "The "+t.kind+" "+t.id+" was taken over and is gone again. Did somebody "+

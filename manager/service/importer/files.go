@@ -19,7 +19,7 @@ func (m *importRun) folder(ctx context.Context, d *dump.Folder) error {
 	id := string(d.UUID)
 	in := state.Folder{ID: id, Project: string(d.Project), Parent: string(d.Folder), Name: d.Name,
 		Description: d.Description, Owner: string(d.Owner), CreatedAt: d.Modified.Time, ModifiedAt: d.Modified.Time}
-	return m.add(ctx, item{"folder", id, m.in(d.Project, d.Name), 1000, nil}, func(c *state.MovedIn) {
+	return m.add(ctx, item{"folder", id, m.in(d.Project, d.Name), 1000, nil}, func(c *state.Imported) {
 		c.Folders = append(c.Folders, in)
 	})
 }
@@ -64,7 +64,7 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 	if err == nil {
 		// Uploads that wait for long to become files are dropped, so that a batch has some 16 MiB of content at most.
 		size := 1000 + int(content.Size>>7)
-		return m.add(ctx, item{"file", id, name, size, notes}, func(c *state.MovedIn) {
+		return m.add(ctx, item{"file", id, name, size, notes}, func(c *state.Imported) {
 			c.Files = append(c.Files, state.FileAdded{File: in, Content: content})
 		})
 	}

@@ -34,14 +34,14 @@ const (
 type part[T any] struct {
 	of      string // id of the container; empty for the timeline
 	begun   bool
-	first   bool            // nothing of it has come with this import
-	at      state.MovedPart // From is how far it has come, To where the last entry is
+	first   bool              // nothing of it has come with this import
+	at      state.ImportRange // From is how far it has come, To where the last entry is
 	entries []T
 	bytes   int
 }
 
 // take adds an entry, unless it has come before. It returns whether the part is full.
-func (p *part[T]) take(place state.MovedPlace, entry T, size int) (full bool) {
+func (p *part[T]) take(place state.ImportCursor, entry T, size int) (full bool) {
 	if !p.at.From.Before(place) {
 		return false
 	}
@@ -50,7 +50,7 @@ func (p *part[T]) take(place state.MovedPlace, entry T, size int) (full bool) {
 }
 
 // next begins the part behind this one.
-func (p *part[T]) next() { *p = part[T]{of: p.of, begun: true, at: state.MovedPart{From: p.at.To}} }
+func (p *part[T]) next() { *p = part[T]{of: p.of, begun: true, at: state.ImportRange{From: p.at.To}} }
 
 // What the original's lines can be of, but for the defaults.
 var (
@@ -69,7 +69,7 @@ func (m *importRun) logLine(ctx context.Context, l *dump.LogLine) error {
 		}
 		m.log = part[state.LogEntry]{of: id, begun: true, first: true}
 		if err := m.into.View(func(tx *state.Tx) (err error) {
-			m.log.at.From, err = tx.MovedLog(id)
+			m.log.at.From, err = tx.ImportedLog(id)
 			return err
 		}); err != nil {
 			return err
@@ -86,7 +86,7 @@ func (m *importRun) logLine(ctx context.Context, l *dump.LogLine) error {
 	if !slices.Contains(processes, entry.Process) {
 		entry.Process = state.ProcessObject
 	}
-	if m.log.take(state.MovedPlace{Time: l.Time.Time, Row: l.Row}, entry, len(entry.Text)+100) {
+	if m.log.take(state.ImportCursor{Time: l.Time.Time, Row: l.Row}, entry, len(entry.Text)+100) {
 		return m.flushLog(ctx)
 	}
 	return nil
@@ -114,13 +114,13 @@ func (m *importRun) flushLog(ctx context.Context) error {
 		what = "the log of " + m.containers[p.of].Name
 	}
 	result, err := m.propose(ctx,
-		&state.MovedIn{Logs: []state.MovedLog{{MovedPart: p.at, Container: p.of, Chunk: chunk}}}, what)
+		&state.Imported{Logs: []state.ImportedLog{{ImportRange: p.at, Container: p.of, Chunk: chunk}}}, what)
 	m.countPart(logLines, result, len(p.entries))
 	p.next()
 	return err
 }
 
-func (m *importRun) countPart(kind string, r state.MovedInResult, entries int) {
+func (m *importRun) countPart(kind string, r state.ImportResult, entries int) {
 	switch c := m.report.count(kind); {
 	case r.Came > 0:
 		c.New += entries
@@ -141,7 +141,7 @@ func (m *importRun) event(ctx context.Context, e *dump.Event) error {
 		}
 		m.events.begun, m.events.first = true, true
 		if err := m.into.View(func(tx *state.Tx) (err error) {
-			m.events.at.From, err = tx.MovedEvents()
+			m.events.at.From, err = tx.ImportedEvents()
 			return err
 		}); err != nil {
 			return err
@@ -165,7 +165,7 @@ func (m *importRun) event(ctx context.Context, e *dump.Event) error {
 	for name, value := range in.Extra {
 		size += len(name) + len(value)
 	}
-	if m.events.take(state.MovedPlace{Time: e.Time.Time, Row: e.Row}, in, size) {
+	if m.events.take(state.ImportCursor{Time: e.Time.Time, Row: e.Row}, in, size) {
 		return m.flushEvents(ctx)
 	}
 	return nil
@@ -201,7 +201,7 @@ func (m *importRun) flushEvents(ctx context.Context) error {
 		what = "the timeline"
 	}
 	result, err := m.propose(ctx,
-		&state.MovedIn{Events: []state.MovedEvents{{MovedPart: p.at, Events: p.entries}}}, what)
+		&state.Imported{Events: []state.ImportedEvents{{ImportRange: p.at, Events: p.entries}}}, what)
 	m.countPart(events, result, len(p.entries))
 	p.next()
 	return err

@@ -141,10 +141,10 @@ func newMove(cfg Config, a auth.Actor, o Options, from *dump.Reader, into target
 
 func (m *importRun) run(ctx context.Context) error {
 	err := m.into.View(func(tx *state.Tx) error {
-		if m.level = tx.FeatureLevel(); m.level < state.MovingIn {
+		if m.level = tx.FeatureLevel(); m.level < state.Imports {
 			return errOld
 		}
-		return tx.MayMoveIn(m.from.Header.Site)
+		return tx.CanImport(m.from.Header.Site)
 	})
 	for err == nil {
 		var thing any

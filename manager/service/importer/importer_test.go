@@ -106,7 +106,7 @@ func TestImport(t *testing.T) {
 	s, export := newSite(t), sample(t)
 	trial := run(t, s, export, importer.Options{DryRun: true})
 	s.View(func(tx *state.Tx) error {
-		require.Empty(t, tx.MovedFrom(), "a dry run changes nothing")
+		require.Empty(t, tx.ImportSource(), "a dry run changes nothing")
 		return nil
 	})
 	report := run(t, s, export, importer.Options{})

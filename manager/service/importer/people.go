@@ -21,13 +21,13 @@ const firstUser = "admin"
 
 func (m *importRun) user(ctx context.Context, u *dump.User) error {
 	id := string(u.UUID)
-	in := state.MovedUser{User: state.User{ID: id, Name: u.Name, FullName: u.FullName, FirstName: u.FirstName,
+	in := state.ImportedUser{User: state.User{ID: id, Name: u.Name, FullName: u.FullName, FirstName: u.FirstName,
 		LastName: u.LastName, Email: u.Email, AuthType: authType(u.Groups), Superuser: u.Superuser, Active: u.Active,
 		CreatedAt: u.Created.Time, AdditionalEmails: u.Emails}}
 	if u.Name == firstUser {
 		err := m.into.View(func(tx *state.Tx) error {
 			first, ok, err := tx.UserByName(firstUser)
-			if ok && !tx.HasMovedIn("user", first.ID) && first.ID != id {
+			if ok && !tx.IsImported("user", first.ID) && first.ID != id {
 				in.Replaces = first.ID
 			}
 			return err
@@ -50,7 +50,7 @@ func (m *importRun) user(ctx context.Context, u *dump.User) error {
 				"next logs in there with this name will be this user.")
 		}
 	}
-	return m.add(ctx, item{"user", id, u.Name, 1000, notes}, func(c *state.MovedIn) { c.Users = append(c.Users, in) })
+	return m.add(ctx, item{"user", id, u.Name, 1000, notes}, func(c *state.Imported) { c.Users = append(c.Users, in) })
 }
 
 // authType is how somebody with these groups logs in.
@@ -116,7 +116,7 @@ func (m *importRun) token(ctx context.Context, t *dump.Token) error {
 	}
 	in := state.Token{ID: id, Hash: hash, User: string(t.User), Name: name, CreatedAt: t.Created.Time,
 		ExpiresAt: t.Expires.Time, Scope: state.ScopeAll}
-	return m.add(ctx, item{"token", id, name, 500, nil}, func(c *state.MovedIn) {
+	return m.add(ctx, item{"token", id, name, 500, nil}, func(c *state.Imported) {
 		c.Tokens = append(c.Tokens, in)
 	})
 }

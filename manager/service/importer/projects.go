@@ -40,7 +40,7 @@ func (m *importRun) project(ctx context.Context, p *dump.Project) error {
 	in.Project.Access = access
 	notes = append(notes, more...)
 	m.projects[id] = &project{title: name}
-	return m.add(ctx, item{"project", id, name, len(p.Readme) + 1000, notes}, func(c *state.MovedIn) {
+	return m.add(ctx, item{"project", id, name, len(p.Readme) + 1000, notes}, func(c *state.Imported) {
 		c.Projects = append(c.Projects, in)
 	})
 }
@@ -108,7 +108,7 @@ func (m *importRun) role(ctx context.Context, r *dump.Role) error {
 				", PROJECTROLES_DELEGATE_LIMIT). All are taken over.")
 		}
 	}
-	return m.add(ctx, item{"role", id, name, 200, nil}, func(c *state.MovedIn) {
+	return m.add(ctx, item{"role", id, name, 200, nil}, func(c *state.Imported) {
 		c.Roles = append(c.Roles, in)
 	})
 }
@@ -116,7 +116,7 @@ func (m *importRun) role(ctx context.Context, r *dump.Role) error {
 func (m *importRun) site(ctx context.Context, s *dump.Site) error {
 	id := string(s.UUID)
 	var notes []string
-	in := state.MovedSite{RemoteSite: state.RemoteSite{ID: id, Name: s.Name, URL: s.URL, Description: s.Description,
+	in := state.ImportedSite{RemoteSite: state.RemoteSite{ID: id, Name: s.Name, URL: s.URL, Description: s.Description,
 		CreatedAt: m.now}}
 	switch s.Mode {
 	case "SOURCE":
@@ -147,7 +147,7 @@ func (m *importRun) site(ctx context.Context, s *dump.Site) error {
 		m.report.leftOut("site", id, s.Name, "Sites beside this one are not taken over.")
 		return nil
 	}
-	return m.add(ctx, item{"site", id, s.Name, 1000 + 100*len(in.Given), notes}, func(c *state.MovedIn) {
+	return m.add(ctx, item{"site", id, s.Name, 1000 + 100*len(in.Given), notes}, func(c *state.Imported) {
 		c.Sites = append(c.Sites, in)
 	})
 }
@@ -156,7 +156,7 @@ func (m *importRun) invite(ctx context.Context, i *dump.Invite) error {
 	id, name := string(i.UUID), m.in(i.Project, i.Email)
 	in := state.Invite{ID: id, Hash: auth.HashSecret(i.Secret), Project: string(i.Project), Role: state.Role(i.Role),
 		Email: i.Email, Message: i.Message, Issuer: i.Issuer, CreatedAt: i.Created.Time, ExpiresAt: i.Expires.Time}
-	return m.add(ctx, item{"invite", id, name, len(i.Message) + 500, nil}, func(c *state.MovedIn) {
+	return m.add(ctx, item{"invite", id, name, len(i.Message) + 500, nil}, func(c *state.Imported) {
 		c.Invites = append(c.Invites, in)
 	})
 }

@@ -49,7 +49,7 @@ func (s *Service) start(ctx context.Context, id string) error {
 		switch {
 		case err != nil:
 			return err
-		case !ok || !tx.HasMovedIn("container", id):
+		case !ok || !tx.IsImported("container", id):
 			return fault.New(fault.NotFound, "There is no such container that has moved in.")
 		case c.Generation > 0:
 			return fault.New(fault.Conflict, "Somebody has started or stopped it here already.")

@@ -87,7 +87,7 @@ func (f *fixture) stops(title string) {
 	f.T.Helper()
 	id := f.Running(title)
 	c, _ := f.Read(id)
-	f.Do(&state.ActionWanted{
+	f.Do(&state.ActionScheduled{
 		Container:  id,
 		Generation: c.Generation,
 		Seen:       c.State,

@@ -135,7 +135,7 @@ func TestBinding_ExistingAccountsAreBoundAfterTheUpgrade(t *testing.T) {
 	s := newOldInstitute(t)
 	byLogin, bySync, expired := s.hire("ana"), s.hire("ben"), s.hire("eva")
 	s.slapd.AddPerson("ida", "secret", nil)
-	s.node.Do(&state.MovedIn{Users: []state.MovedUser{
+	s.node.Do(&state.Imported{Users: []state.ImportedUser{
 		{User: state.User{ID: "imported", Name: "Ida@ACME", AuthType: state.AuthLDAP, Active: true}}}})
 	s.mustSync()
 	require.Empty(t, s.view(byLogin).DirectoryID, "older managers would drop the field")

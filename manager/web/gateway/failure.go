@@ -79,7 +79,7 @@ func (g *Gateway) Misrouted(container, user, request string) {
 	g.Visits.Failed(visits.Failure{
 		Container: container,
 		User:      user,
-		Reason:    state.AppStrayed,
+		Reason:    state.AppMisrouted,
 		Cause:     errors.New(request),
 	})
 }

@@ -8,11 +8,11 @@ import (
 	"kiosc/cluster/store"
 )
 
-// MovingIn is the feature level from which on users and all else can move in from an original Kiosc.
-const MovingIn FeatureLevel = 4
+// Imports is the feature level from which on users and all else can move in from an original Kiosc.
+const Imports FeatureLevel = 4
 
 var (
-	bucketMovedIn = bucket("moved_in") // kind, id → MovedPlace for what comes in parts, else nothing
+	bucketMovedIn = bucket("moved_in") // kind, id → ImportCursor for what comes in parts, else nothing
 	metaMovedFrom = []byte("moved_from")
 )
 
@@ -32,89 +32,89 @@ func (c *PasswordRehashed) apply(tx *Tx) (any, error) {
 	return nil, tx.put(bucketUsers, []byte(u.ID), u)
 }
 
-// MovedIn brings a part of what an original Kiosc had into the state. Each thing comes whole or is left out, and comes
+// Imported brings a part of what an original Kiosc had into the state. Each thing comes whole or is left out, and comes
 // once: what is here already, or was and has been changed or deleted since, stays as it is. Applied, it returns a
-// MovedInResult.
-type MovedIn struct {
+// ImportResult.
+type Imported struct {
 	// Site tells one original Kiosc from another: everything that moves in is from the same one.
 	Site string
 	// The fields are gone through in this order, so that a thing comes after what it belongs to.
-	Users      []MovedUser      `cbor:",omitempty"`
+	Users      []ImportedUser   `cbor:",omitempty"`
 	Projects   []ProjectCreated `cbor:",omitempty"` // categories before what is in them
 	Roles      []RoleAssignment `cbor:",omitempty"` // but for owners
-	Sites      []MovedSite      `cbor:",omitempty"`
+	Sites      []ImportedSite   `cbor:",omitempty"`
 	Invites    []Invite         `cbor:",omitempty"`
 	Templates  []Template       `cbor:",omitempty"`
 	Containers []FlatContainer  `cbor:",omitempty"`
 	Folders    []Folder         `cbor:",omitempty"`
 	Files      []FileAdded      `cbor:",omitempty"`
 	Tokens     []Token          `cbor:",omitempty"`
-	Logs       []MovedLog       `cbor:",omitempty"`
-	Events     []MovedEvents    `cbor:",omitempty"`
+	Logs       []ImportedLog    `cbor:",omitempty"`
+	Events     []ImportedEvents `cbor:",omitempty"`
 	// Event tells of it in the timeline, unless nothing has come. Only the first part of something that comes in parts
 	// needs one; others have the zero value.
 	Event Event
 }
 
-// MovedUser is a user, who may take the place of the first one of this cluster.
-type MovedUser struct {
+// ImportedUser is a user, who may take the place of the first one of this cluster.
+type ImportedUser struct {
 	User
 	Replaces string // id of that one; empty for nobody
 }
 
-// MovedSite is a remote site with what it is given.
-type MovedSite struct {
+// ImportedSite is a remote site with what it is given.
+type ImportedSite struct {
 	RemoteSite
 	Given []RemoteProject
 }
 
-// MovedPlace is how far something has come that comes in parts: the time and the row, in the original's table, of the
+// ImportCursor is how far something has come that comes in parts: the time and the row, in the original's table, of the
 // last one.
-type MovedPlace struct {
+type ImportCursor struct {
 	Time time.Time
 	Row  int64
 }
 
 // Before tells whether a place is before another one.
-func (p MovedPlace) Before(other MovedPlace) bool {
+func (p ImportCursor) Before(other ImportCursor) bool {
 	return p.Time.Before(other.Time) || p.Time.Equal(other.Time) && p.Row < other.Row
 }
 
-// MovedPart says which part of something it is: it comes only where the one before it has come.
-type MovedPart struct{ From, To MovedPlace }
+// ImportRange says which part of something it is: it comes only where the one before it has come.
+type ImportRange struct{ From, To ImportCursor }
 
-// MovedLog is a part of a container's log.
-type MovedLog struct {
-	MovedPart
+// ImportedLog is a part of a container's log.
+type ImportedLog struct {
+	ImportRange
 	Container string
 	Chunk     LogChunk
 }
 
-// MovedEvents is a part of the timeline.
-type MovedEvents struct {
-	MovedPart
+// ImportedEvents is a part of the timeline.
+type ImportedEvents struct {
+	ImportRange
 	Events []Event
 }
 
-// MovedInResult tells what became of the things of a MovedIn.
-type MovedInResult struct {
+// ImportResult tells what became of the things of a Imported.
+type ImportResult struct {
 	Came, Here int // Here were there before
 	// LeftOut says why something can't come, and Renamed what it is called now because its name was taken.
-	LeftOut, Renamed []MovedNote
+	LeftOut, Renamed []ImportNote
 }
 
-// MovedNote is about one thing.
-type MovedNote struct{ ID, Text string }
+// ImportNote is about one thing.
+type ImportNote struct{ ID, Text string }
 
-func (c *MovedIn) apply(tx *Tx) (any, error) {
-	if err := tx.MayMoveIn(c.Site); err != nil {
+func (c *Imported) apply(tx *Tx) (any, error) {
+	if err := tx.CanImport(c.Site); err != nil {
 		return nil, err
 	}
-	r := &movingIn{tx: tx}
-	bring(r, kindUser, c.Users, func(u *MovedUser) string { return u.ID }, r.user)
+	r := &importRun{tx: tx}
+	bring(r, kindUser, c.Users, func(u *ImportedUser) string { return u.ID }, r.user)
 	bring(r, kindProject, c.Projects, func(p *ProjectCreated) string { return p.Project.ID }, r.project)
 	bring(r, kindRole, c.Roles, func(a *RoleAssignment) string { return a.ID }, r.role)
-	bring(r, kindSite, c.Sites, func(s *MovedSite) string { return s.ID }, r.site)
+	bring(r, kindSite, c.Sites, func(s *ImportedSite) string { return s.ID }, r.site)
 	bring(r, kindInvite, c.Invites, func(i *Invite) string { return i.ID }, r.invite)
 	bring(r, kindTemplate, c.Templates, func(t *Template) string { return t.ID }, r.template)
 	bring(r, kindContainer, c.Containers, func(c *FlatContainer) string { return c.ID }, r.container)
@@ -122,10 +122,10 @@ func (c *MovedIn) apply(tx *Tx) (any, error) {
 	bring(r, kindFile, c.Files, func(f *FileAdded) string { return f.File.ID }, r.file)
 	bring(r, kindToken, c.Tokens, func(t *Token) string { return t.ID }, r.token)
 	for i := range c.Logs {
-		r.part(kindLog, c.Logs[i].Container, c.Logs[i].MovedPart, func() error { return r.log(&c.Logs[i]) })
+		r.part(kindLog, c.Logs[i].Container, c.Logs[i].ImportRange, func() error { return r.log(&c.Logs[i]) })
 	}
 	for i := range c.Events {
-		r.part(kindEvents, "", c.Events[i].MovedPart, func() error { return r.events(&c.Events[i]) })
+		r.part(kindEvents, "", c.Events[i].ImportRange, func() error { return r.events(&c.Events[i]) })
 	}
 	if r.err != nil || r.result.Came == 0 {
 		return r.result, r.err
@@ -136,13 +136,13 @@ func (c *MovedIn) apply(tx *Tx) (any, error) {
 	return r.result, tx.record(c.Event)
 }
 
-// MovedFrom is the Site of what has moved in; empty for nothing.
-func (tx *Tx) MovedFrom() string { return string(tx.raw(store.Meta, metaMovedFrom)) }
+// ImportSource is the Site of what has moved in; empty for nothing.
+func (tx *Tx) ImportSource() string { return string(tx.raw(store.Meta, metaMovedFrom)) }
 
-// MayMoveIn refuses what is from another site than what has moved in before, and, where nothing has, a cluster that is
+// CanImport refuses what is from another site than what has moved in before, and, where nothing has, a cluster that is
 // in use: it may have one user and one project.
-func (tx *Tx) MayMoveIn(site string) error {
-	switch from := tx.MovedFrom(); {
+func (tx *Tx) CanImport(site string) error {
+	switch from := tx.ImportSource(); {
 	case from == site:
 		return nil
 	case from != "":
@@ -172,10 +172,10 @@ const (
 	kindEvents    = "events"
 )
 
-// movingIn is a MovedIn that is being applied. After an error that is no refusal nothing more is done.
-type movingIn struct {
+// importRun is a Imported that is being applied. After an error that is no refusal nothing more is done.
+type importRun struct {
 	tx     *Tx
-	result MovedInResult
+	result ImportResult
 	err    error
 }
 
@@ -183,7 +183,7 @@ type movingIn struct {
 var errHere = errors.New("it is here already")
 
 // bring takes the things of one kind, each by a function that returns errHere for one that didn't have to come.
-func bring[T any](r *movingIn, kind string, list []T, id func(*T) string, take func(*T) error) {
+func bring[T any](r *importRun, kind string, list []T, id func(*T) string, take func(*T) error) {
 	for i := range list {
 		one := &list[i]
 		at := key(kind, id(one))
@@ -202,7 +202,7 @@ func bring[T any](r *movingIn, kind string, list []T, id func(*T) string, take f
 	}
 }
 
-func (r *movingIn) count(id string, err error) {
+func (r *importRun) count(id string, err error) {
 	var refused *fault.Error
 	switch {
 	case err == nil:
@@ -210,18 +210,18 @@ func (r *movingIn) count(id string, err error) {
 	case errors.Is(err, errHere):
 		r.result.Here++
 	case errors.As(err, &refused):
-		r.result.LeftOut = append(r.result.LeftOut, MovedNote{id, refused.Sentence()})
+		r.result.LeftOut = append(r.result.LeftOut, ImportNote{id, refused.Sentence()})
 	default:
 		r.err = err
 	}
 }
 
 // part takes the next part of something.
-func (r *movingIn) part(kind, id string, p MovedPart, take func() error) {
+func (r *importRun) part(kind, id string, p ImportRange, take func() error) {
 	if r.err != nil {
 		return
 	}
-	at, err := r.tx.movedPlace(kind, id)
+	at, err := r.tx.importCursor(kind, id)
 	if err == nil && at != p.From {
 		err = errHere
 	}
@@ -236,19 +236,19 @@ func (r *movingIn) part(kind, id string, p MovedPart, take func() error) {
 	r.count(id, err)
 }
 
-func (tx *Tx) movedPlace(kind, id string) (MovedPlace, error) {
-	at, _, err := get[MovedPlace](tx, bucketMovedIn, key(kind, id))
+func (tx *Tx) importCursor(kind, id string) (ImportCursor, error) {
+	at, _, err := get[ImportCursor](tx, bucketMovedIn, key(kind, id))
 	return at, err
 }
 
-// MovedLog tells how far the log of a container has moved in.
-func (tx *Tx) MovedLog(container string) (MovedPlace, error) {
-	return tx.movedPlace(kindLog, container)
+// ImportedLog tells how far the log of a container has moved in.
+func (tx *Tx) ImportedLog(container string) (ImportCursor, error) {
+	return tx.importCursor(kindLog, container)
 }
 
-// MovedEvents tells how far the timeline has moved in.
-func (tx *Tx) MovedEvents() (MovedPlace, error) { return tx.movedPlace(kindEvents, "") }
+// ImportedEvents tells how far the timeline has moved in.
+func (tx *Tx) ImportedEvents() (ImportCursor, error) { return tx.importCursor(kindEvents, "") }
 
-// HasMovedIn tells whether a thing has come before, of a kind such as user or container. It may have been changed or
+// IsImported tells whether a thing has come before, of a kind such as user or container. It may have been changed or
 // deleted since.
-func (tx *Tx) HasMovedIn(kind, id string) bool { return tx.raw(bucketMovedIn, key(kind, id)) != nil }
+func (tx *Tx) IsImported(kind, id string) bool { return tx.raw(bucketMovedIn, key(kind, id)) != nil }

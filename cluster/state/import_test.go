@@ -25,8 +25,8 @@ func TestAPasswordIsHashedAnew(t *testing.T) {
 	f.must(&state.PasswordRehashed{User: "nobody", Was: "old", Now: "new"})
 }
 
-// moved is a MovedIn from one original Kiosc.
-func moved(c state.MovedIn) *state.MovedIn {
+// moved is a Imported from one original Kiosc.
+func moved(c state.Imported) *state.Imported {
 	c.Site, c.Event = "old", state.Event{ID: "e", Time: t0, Name: "import"}
 	return &c
 }
@@ -63,11 +63,11 @@ func (f *fixture) told() (n uint64) {
 }
 
 // household is one of each kind of thing that can move in.
-func household() *state.MovedIn {
+func household() *state.Imported {
 	c := container("c1")
 	c.Action, c.ActionUser, c.State = state.Start, "ana", state.Running
-	return moved(state.MovedIn{
-		Users: []state.MovedUser{
+	return moved(state.Imported{
+		Users: []state.ImportedUser{
 			{User: state.User{ID: "a", Name: "admin", Active: false}, Replaces: "first"},
 			{User: state.User{ID: "u1", Name: "ana", Active: true, AuthType: state.AuthOIDC, Subject: "i#1"}},
 			{User: state.User{ID: "u2", Name: "ben", AdditionalEmails: []string{"b@example.org"}}},
@@ -78,7 +78,7 @@ func household() *state.MovedIn {
 				Owner: "u1"},
 		},
 		Roles: []state.RoleAssignment{{ID: "r1", Project: "p1", User: "u2", Role: state.Delegate}},
-		Sites: []state.MovedSite{{RemoteSite: state.RemoteSite{ID: "s1", Name: "SODAR", URL: "https://sodar.example"},
+		Sites: []state.ImportedSite{{RemoteSite: state.RemoteSite{ID: "s1", Name: "SODAR", URL: "https://sodar.example"},
 			Given: []state.RemoteProject{{Project: "p1", Level: state.LevelReadRoles}, {Project: "gone"}}}},
 		Invites: []state.Invite{{ID: "i1", Hash: hash('i', 1), Project: "k1", Role: state.Guest, Email: "x@example.org",
 			ExpiresAt: t0.Add(1)}},
@@ -88,7 +88,7 @@ func household() *state.MovedIn {
 		Files: []state.FileAdded{{File: state.File{ID: "f1", Project: "p1", Folder: "d1", Name: "empty", Owner: "u1",
 			ContentType: "text/plain"}, Content: state.UploadedContent{Upload: "none", Hash: sum(nil)}}},
 		Tokens: []state.Token{{ID: "k1", Hash: hash('k', 1), User: "u1"}},
-		Events: []state.MovedEvents{{MovedPart: state.MovedPart{To: state.MovedPlace{Time: t0, Row: 2}},
+		Events: []state.ImportedEvents{{ImportRange: state.ImportRange{To: state.ImportCursor{Time: t0, Row: 2}},
 			Events: []state.Event{{ID: "old1", Time: t0}, {ID: "old2", Time: t0}}}},
 	})
 }
@@ -102,9 +102,9 @@ func TestAnOriginalMovesIn(t *testing.T) {
 	f := newCluster(t)
 	token := state.Token{ID: "t0", Hash: hash('t', 0), User: "first"}
 	f.must(&state.TokenCreated{Token: token})
-	result := f.must(household()).(state.MovedInResult)
+	result := f.must(household()).(state.ImportResult)
 	require.Empty(t, result.LeftOut)
-	require.Equal(t, state.MovedInResult{Came: 15, Renamed: []state.MovedNote{{ID: "p1", Text: "Lab (2)"},
+	require.Equal(t, state.ImportResult{Came: 15, Renamed: []state.ImportNote{{ID: "p1", Text: "Lab (2)"},
 		{ID: "t2", Text: "App c1 (2)"}}}, result)
 	require.Equal(t, uint64(3), f.told())
 
@@ -130,11 +130,11 @@ func TestAnOriginalMovesIn(t *testing.T) {
 	require.Equal(t, state.Start, c.Action)
 
 	t.Log("what is here already counts as having come")
-	result = f.must(moved(state.MovedIn{Roles: []state.RoleAssignment{
-		{ID: "r9", Project: "p1", User: "u2", Role: state.Guest}}})).(state.MovedInResult)
-	require.Equal(t, state.MovedInResult{Here: 1}, result)
+	result = f.must(moved(state.Imported{Roles: []state.RoleAssignment{
+		{ID: "r9", Project: "p1", User: "u2", Role: state.Guest}}})).(state.ImportResult)
+	require.Equal(t, state.ImportResult{Here: 1}, result)
 	f.view(func(tx *state.Tx) error {
-		require.True(t, tx.HasMovedIn("role", "r9"))
+		require.True(t, tx.IsImported("role", "r9"))
 		return nil
 	})
 
@@ -142,13 +142,13 @@ func TestAnOriginalMovesIn(t *testing.T) {
 	f.must(&state.UserChanged{ID: "u2", FullName: ptr("Ben")})
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Delete, User: "ana", Time: t0})
 	events := f.told()
-	result = f.must(household()).(state.MovedInResult)
-	require.Equal(t, state.MovedInResult{Here: 15}, result)
+	result = f.must(household()).(state.ImportResult)
+	require.Equal(t, state.ImportResult{Here: 15}, result)
 	require.Equal(t, events, f.told(), "and nothing is told")
 	require.Equal(t, "Ben", f.user("u2").FullName)
 	_, ok := f.container("c1")
 	require.False(t, ok)
-	f.refused(fault.Conflict, &state.MovedIn{Site: "another"})
+	f.refused(fault.Conflict, &state.Imported{Site: "another"})
 }
 
 func TestPartsMoveInOnce(t *testing.T) {
@@ -159,29 +159,29 @@ func TestPartsMoveInOnce(t *testing.T) {
 		require.NoError(t, err)
 		return chunk
 	}
-	at := func(row int64) state.MovedPlace { return state.MovedPlace{Time: t0, Row: row} }
-	first := state.MovedLog{Container: "c1", MovedPart: state.MovedPart{To: at(1)}, Chunk: line("one")}
-	second := state.MovedLog{Container: "c1", MovedPart: state.MovedPart{From: at(1), To: at(2)}, Chunk: line("two")}
+	at := func(row int64) state.ImportCursor { return state.ImportCursor{Time: t0, Row: row} }
+	first := state.ImportedLog{Container: "c1", ImportRange: state.ImportRange{To: at(1)}, Chunk: line("one")}
+	second := state.ImportedLog{Container: "c1", ImportRange: state.ImportRange{From: at(1), To: at(2)}, Chunk: line("two")}
 	for range 2 {
-		f.must(moved(state.MovedIn{Logs: []state.MovedLog{first, second, first}}))
+		f.must(moved(state.Imported{Logs: []state.ImportedLog{first, second, first}}))
 	}
 	require.Len(t, f.log("c1"), 2)
 	f.view(func(tx *state.Tx) error {
-		place, err := tx.MovedLog("c1")
+		place, err := tx.ImportedLog("c1")
 		require.True(t, at(1).Before(place) && !place.Before(at(2)))
 		return err
 	})
 	first.Container = "gone"
-	require.Len(t, f.must(moved(state.MovedIn{Logs: []state.MovedLog{first}})).(state.MovedInResult).LeftOut, 1)
+	require.Len(t, f.must(moved(state.Imported{Logs: []state.ImportedLog{first}})).(state.ImportResult).LeftOut, 1)
 }
 
 func TestWhatCantMoveIn(t *testing.T) {
 	f := newCluster(t)
 	f.must(household())
-	for text, c := range map[string]state.MovedIn{
-		"There is a user": {Users: []state.MovedUser{{User: state.User{ID: "x", Name: "ANA"}}}},
-		"A user name has": {Users: []state.MovedUser{{User: state.User{ID: "x", Name: ""}}}},
-		"Another user is": {Users: []state.MovedUser{{User: state.User{ID: "x", Name: "eve", Subject: "i#1"}}}},
+	for text, c := range map[string]state.Imported{
+		"There is a user": {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: "ANA"}}}},
+		"A user name has": {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: ""}}}},
+		"Another user is": {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: "eve", Subject: "i#1"}}}},
 		"category is not": {Projects: []state.ProjectCreated{{Project: state.Project{ID: "x", Title: "x",
 			Parent: "p1"}}}},
 		"owner is not": {Projects: []state.ProjectCreated{{Project: state.Project{ID: "x", Title: "x",
@@ -194,7 +194,7 @@ func TestWhatCantMoveIn(t *testing.T) {
 		"project is not": {Containers: []state.FlatContainer{{ID: "x", Project: "k1"}}},
 	} {
 		before := f.told()
-		result := f.must(moved(c)).(state.MovedInResult)
+		result := f.must(moved(c)).(state.ImportResult)
 		require.Len(t, result.LeftOut, 1, text)
 		require.Contains(t, result.LeftOut[0].Text, text)
 		require.Equal(t, before, f.told(), text)

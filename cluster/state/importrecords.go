@@ -18,7 +18,7 @@ func here(found bool, err error) error {
 	return err
 }
 
-func (r *movingIn) user(in *MovedUser) error {
+func (r *importRun) user(in *ImportedUser) error {
 	tx, u := r.tx, in.User.unbound()
 	_, known, err := tx.User(u.ID)
 	if err := here(known, err); err != nil {
@@ -68,13 +68,13 @@ func (tx *Tx) replaceUser(id string, by *User) error {
 	}
 	projects, err2 := tx.Projects()
 	for _, p := range projects {
-		err = errors.Join(err, tx.handOver(p.ID, id, by.ID))
+		err = errors.Join(err, tx.transferOwnership(p.ID, id, by.ID))
 	}
 	return errors.Join(err, err2, tx.forgetSessions(id, nil), tx.unnameUser(&old), tx.delete(bucketUsers, []byte(id)))
 }
 
-// handOver makes a user's role and files in a project another user's.
-func (tx *Tx) handOver(project, from, to string) error {
+// transferOwnership makes a user's role and files in a project another user's.
+func (tx *Tx) transferOwnership(project, from, to string) error {
 	role, ok, err := tx.Assignment(project, from)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (tx *Tx) handOver(project, from, to string) error {
 	return errors.Join(err, err2)
 }
 
-func (r *movingIn) project(in *ProjectCreated) error {
+func (r *importRun) project(in *ProjectCreated) error {
 	tx, p := r.tx, in.Project
 	_, known, err := tx.Project(p.ID)
 	if err := here(known, err); err != nil {
@@ -135,20 +135,20 @@ func (r *movingIn) project(in *ProjectCreated) error {
 }
 
 // freeTitle is a title with a number behind it where it is taken.
-func (r *movingIn) freeTitle(id, title string, limit int, free func(string) bool) string {
+func (r *importRun) freeTitle(id, title string, limit int, free func(string) bool) string {
 	if free(title) {
 		return title
 	}
 	for n := 2; ; n++ {
 		behind := " (" + strconv.Itoa(n) + ")"
 		if numbered := validate.Truncate(title, limit-len(behind)) + behind; free(numbered) {
-			r.result.Renamed = append(r.result.Renamed, MovedNote{id, numbered})
+			r.result.Renamed = append(r.result.Renamed, ImportNote{id, numbered})
 			return numbered
 		}
 	}
 }
 
-func (r *movingIn) role(in *RoleAssignment) error {
+func (r *importRun) role(in *RoleAssignment) error {
 	tx := r.tx
 	_, taken, err := tx.AssignmentByID(in.ID)
 	if err := here(taken, err); err != nil {
@@ -174,7 +174,7 @@ func (r *movingIn) role(in *RoleAssignment) error {
 	return in.save(tx)
 }
 
-func (r *movingIn) site(in *MovedSite) error {
+func (r *importRun) site(in *ImportedSite) error {
 	_, known, err := r.tx.RemoteSite(in.ID)
 	if err := here(known, err); err != nil {
 		return err
@@ -197,7 +197,7 @@ func (r *movingIn) site(in *MovedSite) error {
 	return nil
 }
 
-func (r *movingIn) invite(in *Invite) error {
+func (r *importRun) invite(in *Invite) error {
 	_, known, err := r.tx.InviteByID(in.ID)
 	if err := here(known, err); err != nil {
 		return err
@@ -206,7 +206,7 @@ func (r *movingIn) invite(in *Invite) error {
 	return err
 }
 
-func (r *movingIn) template(in *Template) error {
+func (r *importRun) template(in *Template) error {
 	t := *in
 	_, known, err := r.tx.Template(t.ID)
 	if err := here(known, err); err != nil {
@@ -219,7 +219,7 @@ func (r *movingIn) template(in *Template) error {
 	return err
 }
 
-func (r *movingIn) container(in *FlatContainer) error {
+func (r *importRun) container(in *FlatContainer) error {
 	tx, c := r.tx, in.container()
 	_, known, err := tx.Container(c.ID)
 	if err := here(known, err); err != nil {
@@ -244,7 +244,7 @@ func (r *movingIn) container(in *FlatContainer) error {
 	return errors.Join(err, c.insert(tx))
 }
 
-func (r *movingIn) folder(in *Folder) error {
+func (r *importRun) folder(in *Folder) error {
 	_, known, err := r.tx.Folder(in.ID)
 	if err := here(known, err); err != nil {
 		return err
@@ -253,7 +253,7 @@ func (r *movingIn) folder(in *Folder) error {
 	return err
 }
 
-func (r *movingIn) file(in *FileAdded) error {
+func (r *importRun) file(in *FileAdded) error {
 	_, known, err := r.tx.File(in.File.ID)
 	if err := here(known, err); err != nil {
 		return err
@@ -262,7 +262,7 @@ func (r *movingIn) file(in *FileAdded) error {
 	return err
 }
 
-func (r *movingIn) token(in *Token) error {
+func (r *importRun) token(in *Token) error {
 	_, known, err := r.tx.Token(in.Hash)
 	if err := here(known, err); err != nil {
 		return err
@@ -274,7 +274,7 @@ func (r *movingIn) token(in *Token) error {
 	return err
 }
 
-func (r *movingIn) log(in *MovedLog) error {
+func (r *importRun) log(in *ImportedLog) error {
 	if _, ok, err := r.tx.Container(in.Container); err != nil || !ok {
 		return orNotFound(err, "Its container is not here.")
 	}
@@ -285,7 +285,7 @@ func (r *movingIn) log(in *MovedLog) error {
 	return r.tx.appendChunk(in.Container, &meta, in.Chunk, in.To.Time, 0)
 }
 
-func (r *movingIn) events(in *MovedEvents) error {
+func (r *importRun) events(in *ImportedEvents) error {
 	for _, e := range in.Events {
 		if err := r.tx.record(e); err != nil {
 			return err

@@ -40,7 +40,7 @@ func TestAnActionTooSoonAfterAnotherIsPassedOver(t *testing.T) {
 	f.made("c2", nil)
 	f.start("c2", "d2")
 	c, _ = f.container("c2")
-	f.must(&state.ActionWanted{
+	f.must(&state.ActionScheduled{
 		Container:  "c2",
 		Generation: c.Generation,
 		Seen:       state.Running,
@@ -63,7 +63,7 @@ func TestTheLeaderWantsAnActionOnlyOfWhatItHasSeen(t *testing.T) {
 	f.made("c1", func(c *state.FlatContainer) { c.MaxRetries = 2 })
 	f.start("c1", "d1")
 	retry := func(generation uint64, seen state.State, a state.Action) bool {
-		return f.must(&state.ActionWanted{
+		return f.must(&state.ActionScheduled{
 			Container:  "c1",
 			Generation: generation,
 			Seen:       seen,
@@ -113,7 +113,7 @@ func TestTheLeaderWantsAnActionOnlyOfWhatItHasSeen(t *testing.T) {
 
 	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{Running: count(0)}})
 	f.done("c1", state.Failed)
-	f.refused(fault.Conflict, &state.ActionWanted{
+	f.refused(fault.Conflict, &state.ActionScheduled{
 		Container:  "c1",
 		Generation: c.Generation,
 		Seen:       state.Failed,
@@ -193,7 +193,7 @@ func TestRetriesAreGivenUpOnce(t *testing.T) {
 		Time:      t0.Add(time.Minute),
 	})
 	require.False(t, give(1), "there is a retry left")
-	require.Equal(t, true, f.must(&state.ActionWanted{
+	require.Equal(t, true, f.must(&state.ActionScheduled{
 		Container:  "c1",
 		Generation: 1,
 		Seen:       state.Exited,
@@ -265,7 +265,7 @@ func TestWhatHasFailedCanBeStopped(t *testing.T) {
 	c, _ = f.container("c1")
 	require.Equal(t, state.Exited, c.State, "a Docker container that never ran is stopped as well")
 	require.False(t, c.Differs())
-	require.Equal(t, false, f.must(&state.ActionWanted{
+	require.Equal(t, false, f.must(&state.ActionScheduled{
 		Container:  "c1",
 		Generation: c.Generation - 1,
 		Seen:       state.Failed,

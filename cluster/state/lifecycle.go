@@ -10,10 +10,10 @@ import (
 
 var bucketBusy = bucket("busy") // container id → when it was last seen to be busy
 
-// ActionWanted makes an action the container's next goal, by the leader's own decision. It is only valid for the
+// ActionScheduled makes an action the container's next goal, by the leader's own decision. It is only valid for the
 // generation that the leader has seen, while no action is under way and the container is in the state that was seen;
 // else it changes nothing. Applied, it tells whether it did.
-type ActionWanted struct {
+type ActionScheduled struct {
 	Container  string
 	Generation uint64
 	Seen       State
@@ -28,14 +28,14 @@ type ActionWanted struct {
 	Event string
 }
 
-func (c *ActionWanted) needs() FeatureLevel {
+func (c *ActionScheduled) needs() FeatureLevel {
 	if c.Silent {
 		return failureDetails
 	}
 	return 0
 }
 
-func (c *ActionWanted) apply(tx *Tx) (any, error) {
+func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	w, ok, err := tx.Workload(c.Container)
 	if err != nil || !ok || w.Generation != c.Generation || w.Pending() || w.State != c.Seen ||
 		!tx.allowed(&w, c.Action) || c.Silent && !w.hangs(&w.Spec) || c.Retry && w.Retries >= w.MaxRetries ||
