@@ -1,24 +1,44 @@
 package matrix_test
 
 import (
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// TestTheArchitectureNamesEachPackage lets a newcomer find in docs/architecture.md where a thing lives.
+// The package map in docs/architecture.md must list every package under its parent, and only directories that exist.
 func TestTheArchitectureNamesEachPackage(t *testing.T) {
-	const root = "../../.."
-	page, err := os.ReadFile(filepath.Join(root, "docs", "architecture.md"))
+	root := os.DirFS(repository)
+	page, err := fs.ReadFile(root, "docs/architecture.md")
 	require.NoError(t, err)
-	for _, part := range []string{"cluster", "manager", "agent"} {
-		files, err := filepath.Glob(filepath.Join(root, part, "*", "*.go"))
-		require.NoError(t, err)
-		require.NotEmpty(t, files)
-		for _, file := range files {
-			require.Contains(t, string(page), "\n  "+filepath.Base(filepath.Dir(file))+"/ ", "the package of %s", file)
-		}
+	_, tree, _ := strings.Cut(string(page), "```")
+	tree, _, _ = strings.Cut(tree, "```")
+
+	listed := make(map[string]bool)
+	var parents []string
+	for _, row := range regexp.MustCompile(`(?m)^( *)(\w+)/ `).FindAllStringSubmatch(tree, -1) {
+		depth := len(row[1]) / 2
+		require.LessOrEqual(t, depth, len(parents), "%s is indented too far", row[2])
+		parents = append(parents[:depth], row[2])
+		dir := path.Join(parents...)
+		require.DirExists(t, filepath.Join(repository, dir))
+		listed[dir] = true
+	}
+	for _, top := range []string{"agent", "cluster", "manager", "proxy", "webui"} {
+		require.NoError(t, fs.WalkDir(root, top, func(file string, _ fs.DirEntry, err error) error {
+			if name := path.Base(file); name == "testdata" || name == "node_modules" {
+				return fs.SkipDir
+			}
+			if path.Ext(file) == ".go" {
+				require.True(t, listed[path.Dir(file)], "the package map lacks %s", path.Dir(file))
+			}
+			return err
+		}))
 	}
 }

@@ -133,10 +133,19 @@ func TestImportsPointOneWay(t *testing.T) {
 		"cluster": {"cluster"},
 		"agent":   {"agent", "cluster"},
 		"proxy":   {"cluster/netio", "cluster/wire"},
+
+		"manager/external": {"cluster", "proxy"},
+		"manager/control":  {"cluster", "manager/control", "manager/node/disk", "manager/service/site"},
+		"manager/node":     {"cluster", "manager/node", "manager/auth", "manager/control", "manager/service/site"},
+		"manager/service": {
+			"cluster", "manager/service", "manager/auth", "manager/client", "manager/locale", "manager/external",
+			"manager/control/recorder", "manager/control/usage", "manager/node/health", "manager/web/markdown",
+		},
 	}
 	never := map[string][]string{
 		"manager/api": {"cluster/consensus", "cluster/wire", "agent", "webui"},
 		"webui":       {"cluster/consensus", "cluster/wire", "agent", "manager/api"},
+		"manager/web": {"agent", "webui", "manager/cli", "manager/settings"},
 	}
 	alone := map[string]string{ // the one package that knows a library
 		"github.com/docker/docker/client": "agent/engine",
