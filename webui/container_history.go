@@ -118,10 +118,10 @@ func differenceOf(d apps.Difference) differenceRow {
 		return differenceRow{d.Label, secretInWords(d.Before, "a value (secret)"),
 			secretInWords(d.After, "another value (secret)")}
 	}
-	if d.Variable != "" {
+	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field })
+	if d.Variable != "" || at < 0 {
 		return differenceRow{d.Label, d.Before, d.After}
 	}
-	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field })
 	f := spec.Fields[at]
 	return differenceRow{d.Label, inWords(f, d.Before), inWords(f, d.After)}
 }

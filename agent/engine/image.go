@@ -17,6 +17,7 @@ import (
 	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/jsonmessage"
 
+	"kiosc/cluster/human"
 	"kiosc/cluster/wire"
 )
 
@@ -41,6 +42,16 @@ type Wanted struct {
 	Login *wire.RegistryLogin
 }
 
+// missing is the error for an image that the host does not have and cannot pull.
+func (w *Wanted) missing(ref string) error {
+	if w.Exact != nil && w.Exact.Pinned {
+		return fmt.Errorf("the pinned image %s (%s) is not on this Docker host, and it has no registry digest or its "+
+			"pull policy is never; load it on the host, roll back to another revision, or use Update image",
+			w.Image, human.ID(w.Exact.ID))
+	}
+	return fmt.Errorf("the image %s is not on this Docker host, and its pull policy is never", ref)
+}
+
 // EnsureImage pulls an image as its policy says, and returns its id. progress is called while it pulls.
 func (e *Engine) EnsureImage(ctx context.Context, want Wanted,
 	progress func(PullProgress)) (id string, pulled bool, err error) {
@@ -58,6 +69,8 @@ func (e *Engine) EnsureImage(ctx context.Context, want Wanted,
 			if want.PullPolicy == "always" { // what has this digest never changes
 				want.PullPolicy = "missing"
 			}
+		} else if want.Exact.Pinned {
+			return "", false, want.missing(want.Image)
 		}
 	}
 	// Docker is asked for the full name: it would take sha256:0123 and the like for the beginning of an image's id.
@@ -69,7 +82,7 @@ func (e *Engine) EnsureImage(ctx context.Context, want Wanted,
 			return id, false, explain(err, "looking for the image")
 		}
 		if want.PullPolicy == "never" {
-			return "", false, fmt.Errorf("the image %s is not on this Docker host, and its pull policy is never", ref)
+			return "", false, want.missing(ref)
 		}
 	}
 	if err := e.pull(ctx, ref, want.Login, progress); err != nil {

@@ -205,3 +205,18 @@ func TestFindImage(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, missing+d.login, "it is on the Docker host, and no registry is asked")
 }
+
+func TestEnsureImage_PinnedNeverUsesTheTag(t *testing.T) {
+	d := &registryDocker{}
+	e := d.engine(t)
+	want := engine.Wanted{Image: "app:1", Exact: &wire.ExactImage{ID: otherDigest, Pinned: true}}
+	for _, want.PullPolicy = range []string{"missing", "always", "never"} {
+		_, _, err := e.EnsureImage(t.Context(), want, nil)
+		require.ErrorContains(t, err, "the pinned image app:1 (bbbbbbbbbbbb) is not on this Docker host")
+		require.False(t, d.pulled)
+	}
+	want.PullPolicy, want.Exact.Digest = "always", appDigest
+	_, _, err := e.EnsureImage(t.Context(), want, nil)
+	require.NoError(t, err)
+	require.Equal(t, "docker.io/library/app "+appDigest, d.ref)
+}

@@ -125,8 +125,19 @@ func (c *ContainerUpdated) restarts(tx *Tx, before *Container, pinned UsedImage)
 		return before.Active() && (tx.FeatureLevel() < liveUpdates || c.needsRestart(before))
 	}
 	// A rollback is also the remedy for an update that has failed or hangs.
-	return before.Expected() == Running && (before.Differs() || before.Pending()) ||
-		before.Active() && (c.needsRestart(before) || pinned.ID != "" && !pinned.same(before.Used))
+	if before.Expected() == Running && (before.Differs() || before.Pending() || before.RestartFailed()) {
+		return true
+	}
+	// Instances of a pool may be starting with the former pin, which Used does not show yet.
+	sameImage := pinned.same(before.Used) && (before.Pinned.ID == "" || pinned.same(before.Pinned))
+	return before.Active() && (c.needsRestart(before) || pinned.ID != "" && !sameImage)
+}
+
+// RollbackRestarts reports whether a rollback to the revision would restart the container.
+func (tx *Tx) RollbackRestarts(c *Container, r *Revision) bool {
+	// If the secret keys differ, so do the settings.
+	update := ContainerUpdated{Spec: r.Spec, Secrets: c.Secrets, Restores: r.Number}
+	return update.restarts(tx, c, r.Resolved)
 }
 
 func (c *ContainerUpdated) changeMode(tx *Tx, before, cont *Container) error {

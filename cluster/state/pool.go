@@ -16,7 +16,7 @@ func (tx *Tx) PoolOf(container string) ([]Instance, error) {
 }
 
 // newInstance returns an instance of the current revision. The user is optional.
-func (c *Container) newInstance(id, user string, at time.Time) Instance {
+func (c *Container) newInstance(tx *Tx, id, user string, at time.Time) Instance {
 	in := Instance{
 		ID:        id,
 		Container: c.ID,
@@ -29,6 +29,8 @@ func (c *Container) newInstance(id, user string, at time.Time) Instance {
 		Round:     c.Round,
 		Status:    Status{State: Initial, Used: c.Used, Pinned: c.Pinned},
 	}
+	// After "Update image", instances pull until the first one has decided the image.
+	in.NewImage = tx.FeatureLevel() >= Revisions && c.NewImage && c.Used.ID == "" && c.Used.Digest != ""
 	for _, v := range c.Volumes {
 		v.Name = strings.ReplaceAll(v.Name, spec.UserPlaceholder, user)
 		in.Volumes = append(in.Volumes, v)
@@ -63,7 +65,10 @@ func (c *Container) unplaced() bool { return false }
 
 // execute passes the container's action to its pool. A start or a restart replaces all instances.
 func (c *Container) execute(tx *Tx, newImage bool) error {
-	if newImage || c.PullPolicy == spec.PullAlways {
+	switch {
+	case newImage && tx.FeatureLevel() >= Revisions && c.Used.Name == c.Image():
+		c.Used.ID = "" // the digest shows that there is a registry to pull from
+	case newImage || c.PullPolicy == spec.PullAlways:
 		c.Used = UsedImage{}
 	}
 	user, at := c.ActionUser, c.ActionAt

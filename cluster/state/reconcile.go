@@ -64,7 +64,7 @@ func (c *Container) scalePool(tx *Tx, at time.Time) error {
 	c.Reason = ""
 	for range p.start {
 		c.Made++
-		in := c.newInstance(eventID("instance", c.ID, strconv.Itoa(int(c.Made))), "", at)
+		in := c.newInstance(tx, eventID("instance", c.ID, strconv.Itoa(int(c.Made))), "", at)
 		err := in.startInPool(tx, c.ActionUser, "", at)
 		var refused *fault.Error
 		if errors.As(err, &refused) { // Tx.Unreconciled causes a retry

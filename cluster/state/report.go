@@ -103,7 +103,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if c.State == Failed || c.State == Dead || c.Kept {
 			status = EventFailed
 		}
-		if c.State == Failed {
+		if c.State == Failed || c.Kept && tx.FeatureLevel() >= Revisions {
 			in.explain(tx, lastError(c.Lines))
 		}
 		if err := in.noteImage(tx, c); err != nil {

@@ -211,7 +211,7 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 	case !there && tx.count(bucketPools, key(of.ID, ""), of.InstanceLimit()) >= of.InstanceLimit():
 		return own, ErrNoPlace // seats are free, but with other values
 	case !there:
-		own = of.newInstance(c.ID, c.User, c.Time)
+		own = of.newInstance(tx, c.ID, c.User, c.Time)
 		own.Values = c.Values
 		if of.Instances != spec.PerUser {
 			own.Visitor = ""

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"time"
 
 	"kiosc/cluster/spec"
@@ -15,17 +16,17 @@ type UsedImage struct {
 }
 
 // String names the image and its digest.
-func (u UsedImage) String() string {
-	if u.Digest != "" {
-		return u.Name + " (" + u.Digest + ")"
-	}
-	return u.Name + " (" + u.ID + ")"
+func (u UsedImage) String() string { return u.Name + " (" + u.Hash() + ")" }
+
+// Hash returns the registry digest, or the ID of an image that has none.
+func (u UsedImage) Hash() string { return cmp.Or(u.Digest, u.ID) }
+
+// SameContent reports whether both are one image under any name. Docker hosts can have different IDs for it.
+func (u UsedImage) SameContent(v UsedImage) bool {
+	return u.ID == v.ID || u.Digest != "" && u.Digest == v.Digest
 }
 
-// same tells whether both are one image. Docker hosts can have different ids for it.
-func (u UsedImage) same(v UsedImage) bool {
-	return u.Name == v.Name && (u.ID == v.ID || u.Digest != "" && u.Digest == v.Digest)
-}
+func (u UsedImage) same(v UsedImage) bool { return u.Name == v.Name && u.SameContent(v) }
 
 // resolves reports whether u is an image that the name in the settings has referred to.
 func (u UsedImage) resolves(s *spec.Spec) bool { return u.ID != "" && u.Name == s.Image() }

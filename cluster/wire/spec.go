@@ -61,6 +61,8 @@ type ExactImage struct {
 	// none.
 	ID     string
 	Digest string `cbor:",omitempty"`
+	// Pinned forbids falling back to the image name if the image is missing.
+	Pinned bool `cbor:",omitempty"`
 }
 
 // Volume is a named volume of the project and its place in a container.

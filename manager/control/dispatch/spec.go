@@ -167,13 +167,7 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 			maxExpanded>>20)
 	}
 	heartbeat, _ := c.Heartbeat()
-	var exact *wire.ExactImage
-	pull := c.PullPolicy
-	if used, ok := c.ExactImage(); ok {
-		exact = &wire.ExactImage{ID: used.ID, Digest: used.Digest}
-	} else if c.PullsNew() {
-		pull = spec.PullAlways
-	}
+	exact, pull := imageOf(c)
 	return wire.Spec{
 		Heartbeat:      heartbeat,
 		Ready:          ready(c),
@@ -342,4 +336,22 @@ func pythonQuote(s string) string {
 	}
 	out.WriteRune(quote)
 	return out.String()
+}
+
+// imageOf returns the exact image of an instance's next start, if it has one, and the pull policy for that start.
+func imageOf(in *state.Instance) (*wire.ExactImage, spec.PullPolicy) {
+	image, ok := in.ExactImage()
+	switch {
+	case !ok && in.PullsNew():
+		return nil, spec.PullAlways
+	case !ok:
+		return nil, in.PullPolicy
+	}
+	exact := &wire.ExactImage{ID: image.ID, Digest: image.Digest, Pinned: image == in.Pinned}
+	if exact.Pinned && exact.Digest == "" {
+		// Older agents ignore Pinned, and use the tag unless there is a digest. With this one, they fail instead.
+		exact.Digest = exact.ID
+		return exact, spec.PullNever
+	}
+	return exact, in.PullPolicy
 }

@@ -40,13 +40,18 @@ func (s *Service) History(a auth.Actor, id string) (h History, err error) {
 		if err != nil {
 			return err
 		}
-		all, err := tx.RevisionsOf(&c)
-		for _, d := range all {
-			by, wrong := knownAs(tx, d.User)
-			h, err = append(h, Version{d, by}), errors.Join(err, wrong)
-		}
+		h, err = historyOf(tx, &c)
 		return err
 	})
+	return h, err
+}
+
+func historyOf(tx *state.Tx, c *state.Container) (h History, err error) {
+	all, err := tx.RevisionsOf(c)
+	for _, r := range all {
+		by, unreadable := knownAs(tx, r.User)
+		h, err = append(h, Version{r, by}), errors.Join(err, unreadable)
+	}
 	return h, err
 }
 
@@ -69,6 +74,9 @@ func (h History) Differences(from, to uint64) (list []Difference) {
 			list = append(list, Difference{Field: f.Name, Label: f.Label, Before: f.Value.Text(&before.Spec),
 				After: f.Value.Text(&after.Spec)})
 		}
+	}
+	if was, is := before.Resolved, after.Resolved; was.ID != "" && is.ID != "" && !was.SameContent(is) {
+		list = append(list, Difference{Field: "image_digest", Label: "Image digest", Before: was.Hash(), After: is.Hash()})
 	}
 	return append(list, h.variables(&before.Revision, &after.Revision)...)
 }

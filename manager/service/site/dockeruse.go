@@ -1,7 +1,9 @@
 package site
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/distribution/reference"
 
@@ -14,12 +16,14 @@ type claims struct {
 	cluster    string
 	containers map[string]bool
 	images     map[string]string // a container, by the full name of its image
+	hashes     map[string]string // a container, by the ID or digest of its image
 }
 
 func readClaims(tx *state.Tx) (c claims, err error) {
 	c = claims{
 		containers: make(map[string]bool),
 		images:     make(map[string]string),
+		hashes:     make(map[string]string),
 	}
 	cluster, _, err := tx.Cluster()
 	if err != nil {
@@ -40,13 +44,29 @@ func readClaims(tx *state.Tx) (c claims, err error) {
 			return c, err
 		}
 		for _, one := range all {
-			c.images[fullName(one.Image())] = p.Title + " / " + one.Title
+			current, _, err := tx.Revision(one.ID, one.Revision)
+			if err != nil {
+				return c, err
+			}
+			c.claimImages(p.Title+" / "+one.Title, one.Image(), one.Used, one.Pinned, current.Resolved)
 		}
 		for _, one := range instances {
-			c.containers[one.ID], c.images[fullName(one.Image())] = true, p.Title+" / "+one.Title
+			c.containers[one.ID] = true
+			c.claimImages(p.Title+" / "+one.Title, one.Image(), one.Used, one.Pinned)
 		}
 	}
 	return c, nil
+}
+
+// claimImages claims an image name and the exact images behind it, which lose their tag when it moves.
+func (c *claims) claimImages(container, name string, exact ...state.UsedImage) {
+	c.images[fullName(name)] = container
+	for _, image := range exact {
+		if image.ID == "" || image.Name != name {
+			continue
+		}
+		c.hashes[image.ID], c.hashes[image.Hash()] = container, container
+	}
 }
 
 // fullName is the one way to write the name of an image; empty where it has no valid one.
@@ -131,10 +151,13 @@ func (c *claims) image(i wire.DockerImage) Removal {
 	if i.Used > 0 {
 		return Removal{}
 	}
+	title := c.hashes[i.ID]
 	for _, name := range slices.Concat(i.Tags, i.Digests) {
-		if title := c.images[fullName(name)]; title != "" {
-			return Removal{Can: true, Note: "Named by the container " + title + ", which needs it to start."}
-		}
+		_, digest, _ := strings.Cut(name, "@")
+		title = cmp.Or(title, c.images[fullName(name)], c.hashes[digest])
+	}
+	if title != "" {
+		return Removal{Can: true, Note: "Named by the container " + title + ", which needs it to start."}
 	}
 	return Removal{Can: true, Prunable: true}
 }
