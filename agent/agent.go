@@ -67,7 +67,7 @@ type Agent struct {
 	hearts    *heartbeats
 	trust     trust
 	rejoined  rejoined
-	figures   usageSampler
+	sampler   usageSampler
 	traffic   traffic
 	files     *content.Server
 	firewall  *firewallSync
@@ -97,7 +97,7 @@ func New(cfg Config) *Agent {
 	a.lease = newLease()
 	a.hearts = newHeartbeats(a)
 	a.trust.changed = make(chan struct{}, 1)
-	a.figures.engine, a.figures.traffic = cfg.Engine, &a.traffic
+	a.sampler.engine, a.sampler.traffic = cfg.Engine, &a.traffic
 	a.files = content.New(content.Config{
 		CacheDir: filepath.Join(cfg.Dir, "files"),
 		Engine:   cfg.Engine,

@@ -23,8 +23,8 @@ type socket interface {
 	Control(f func(fd uintptr)) error
 }
 
-// closeOnDisconnect calls end once the other side of a connection is gone without a word, such as an app that has lost its
-// network, while something is on its way there. Without that the kernel would go on for a quarter of an hour. Where
+// closeOnDisconnect calls end once the other side of a connection is gone without a word, such as an app that has lost
+// its network, while something is on its way there. Without that the kernel would go on for a quarter of an hour. Where
 // nothing is on its way, probes find it out (see engine.Engine.Dial).
 //
 // TCP_USER_TIMEOUT would do the same, but also end a connection to an app that computes for a while before it reads on.

@@ -26,8 +26,9 @@ const (
 	dnsPort    = 53
 )
 
-// firewallSync keeps the guard's rules in step with the projects' networks of this host and the addresses of the managers.
-// Where it can't, containers run all the same, and the log and the node's page say why they are not kept away.
+// firewallSync keeps the guard's rules in step with the projects' networks of this host and the addresses of the
+// managers. Where it can't, containers run all the same, and the log and the node's page say why they are not kept
+// away.
 type firewallSync struct {
 	agent *Agent
 	every time.Duration // lookAtRules, but in tests
@@ -43,7 +44,12 @@ type firewallSync struct {
 }
 
 func newFirewallSync(a *Agent) *firewallSync {
-	return &firewallSync{agent: a, every: lookAtRules, resolved: make(map[string][]netip.Addr), first: make(chan struct{})}
+	return &firewallSync{
+		agent:    a,
+		every:    lookAtRules,
+		resolved: make(map[string][]netip.Addr),
+		first:    make(chan struct{}),
+	}
 }
 
 func (f *firewallSync) run(ctx context.Context) {

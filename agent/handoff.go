@@ -12,19 +12,19 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// serveHandoff lets the manager have connections to apps as sockets, if it is on this machine, until ctx ends. It tells the
-// manager why not.
+// serveHandoff lets the manager have connections to apps as sockets, if it is on this machine, until ctx ends. It tells
+// the manager why not.
 func (l *managerConn) serveHandoff(ctx context.Context) {
 	if l.offer == nil {
 		return
 	}
 	said := ""
 	for ctx.Err() == nil {
-		giver, err := handoff.Connect(ctx, l.offer)
+		sender, err := handoff.Connect(ctx, l.offer)
 		if err == nil {
 			said = ""
 			l.agent.logger.Info("handing connections to apps over as sockets", "manager", l.address)
-			err = giver.Serve(ctx, maxProxied, l.agent.serveSocket)
+			err = sender.Serve(ctx, maxProxied, l.agent.serveSocket)
 		}
 		if ctx.Err() != nil {
 			return

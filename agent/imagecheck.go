@@ -11,14 +11,14 @@ import (
 func (a *Agent) serveImageCheck(ctx context.Context, stream *wire.Stream) {
 	defer stream.Close()
 	stream.SetReadDeadline(time.Now().Add(writeTimeout))
-	wish, err := wire.ReadAs[*wire.CheckImage](stream)
+	req, err := wire.ReadAs[*wire.CheckImage](stream)
 	if err != nil {
 		a.logger.Warn("a question for an image can't be read", "error", err)
 		stream.Kill()
 		return
 	}
 	var out wire.ImageChecked
-	if out.Missing, err = a.engine.FindImage(ctx, wish.Image, wish.Registry); err != nil {
+	if out.Missing, err = a.engine.FindImage(ctx, req.Image, req.Registry); err != nil {
 		out.Unknown = err.Error()
 	}
 	stream.SetWriteDeadline(time.Now().Add(writeTimeout))

@@ -69,21 +69,21 @@ func (f *followers) stop() {
 }
 
 // attach makes link the session over which logs go; detach ends that.
-func (f *followers) attach(link *wire.Session) { f.setLeader(link) }
+func (f *followers) attach(tunnel *wire.Session) { f.setLeader(tunnel) }
 
-func (f *followers) detach(link *wire.Session) {
+func (f *followers) detach(tunnel *wire.Session) {
 	f.mu.Lock()
-	same := f.leader == link
+	same := f.leader == tunnel
 	f.mu.Unlock()
 	if same {
 		f.setLeader(nil)
 	}
 }
 
-func (f *followers) setLeader(link *wire.Session) {
+func (f *followers) setLeader(tunnel *wire.Session) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.leader = link
+	f.leader = tunnel
 	close(f.changed)
 	f.changed = make(chan struct{})
 }
@@ -92,10 +92,10 @@ func (f *followers) setLeader(link *wire.Session) {
 func (f *followers) session(ctx context.Context) (*wire.Session, <-chan struct{}, error) {
 	for {
 		f.mu.Lock()
-		link, changed := f.leader, f.changed
+		tunnel, changed := f.leader, f.changed
 		f.mu.Unlock()
-		if link != nil {
-			return link, changed, nil
+		if tunnel != nil {
+			return tunnel, changed, nil
 		}
 		select {
 		case <-changed:
@@ -162,12 +162,12 @@ func (f *followers) drain(ctx context.Context, dockerID string, timeout time.Dur
 func (f *followers) run(container, dockerID string) {
 	wait := followRetry
 	for f.ctx.Err() == nil {
-		link, changed, err := f.session(f.ctx)
+		tunnel, changed, err := f.session(f.ctx)
 		if err != nil {
 			return
 		}
 		began := time.Now()
-		err = f.send(f.ctx, link, container, dockerID)
+		err = f.send(f.ctx, tunnel, container, dockerID)
 		if err == nil || errors.Is(err, engine.ErrNotFound) || errors.Is(err, errUnwanted) {
 			return
 		}
@@ -194,10 +194,10 @@ type entry struct {
 
 // send asks the manager where its stored log ends and sends what follows. It returns nil when Docker's log has ended
 // and everything is acknowledged.
-func (f *followers) send(ctx context.Context, link *wire.Session, container, dockerID string) error {
+func (f *followers) send(ctx context.Context, tunnel *wire.Session, container, dockerID string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := link.Open(ctx, wire.Logs, wire.LogsHeader{Container: container, DockerID: dockerID})
+	stream, err := tunnel.Open(ctx, wire.Logs, wire.LogsHeader{Container: container, DockerID: dockerID})
 	if err != nil {
 		return fmt.Errorf("opening a log stream: %w", err)
 	}

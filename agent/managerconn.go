@@ -179,7 +179,7 @@ func (l *managerConn) serve(ctx context.Context, kind wire.Kind, raw []byte, str
 	var to wire.ProxyHeader
 	var head wire.OrdersHeader
 	var usage wire.UsageHeader
-	var stock wire.ResourcesHeader
+	var resources wire.ResourcesHeader
 	switch {
 	case kind == wire.Proxy && wire.DecodeHeader(raw, &to) == nil:
 		l.agent.serveProxy(ctx, stream, to)
@@ -187,8 +187,8 @@ func (l *managerConn) serve(ctx context.Context, kind wire.Kind, raw []byte, str
 		l.agent.serveOrders(ctx, l.session, stream, head)
 	case kind == wire.Usage && wire.DecodeHeader(raw, &usage) == nil:
 		l.agent.serveUsage(ctx, stream, usage)
-	case kind == wire.DockerResources && wire.DecodeHeader(raw, &stock) == nil:
-		l.agent.serveResources(ctx, stream, stock)
+	case kind == wire.DockerResources && wire.DecodeHeader(raw, &resources) == nil:
+		l.agent.serveResources(ctx, stream, resources)
 	case kind == wire.Prune:
 		l.agent.serveRemoval(ctx, stream)
 	case kind == wire.ImageCheck:

@@ -13,12 +13,12 @@ const writeTimeout = 30 * time.Second
 
 // orders is one stream with the leader.
 type orders struct {
-	agent   *Agent
-	session *wire.Session
-	stream  *wire.Stream
-	term    uint64
-	stock   chan struct{} // has a value when an inventory is to be sent
-	done    chan struct{}
+	agent        *Agent
+	session      *wire.Session
+	stream       *wire.Stream
+	term         uint64
+	inventoryDue chan struct{} // has a value when an inventory is to be sent
+	done         chan struct{}
 
 	writing sync.Mutex
 	alive   time.Time // when the last inventory or answer to a lease was sent, for the lease's end
@@ -26,19 +26,19 @@ type orders struct {
 }
 
 // serveOrders follows a leader until the stream ends, or a newer one replaces it.
-func (a *Agent) serveOrders(ctx context.Context, link *wire.Session, stream *wire.Stream, head wire.OrdersHeader) {
+func (a *Agent) serveOrders(ctx context.Context, tunnel *wire.Session, stream *wire.Stream, head wire.OrdersHeader) {
 	defer stream.Kill()
 	if !a.accepts(head.Term) {
 		a.logger.Warn("orders of an older leader are refused", "leader", head.Leader, "term", head.Term)
 		return
 	}
 	o := &orders{
-		agent:   a,
-		session: link,
-		stream:  stream,
-		term:    head.Term,
-		stock:   make(chan struct{}, 1),
-		done:    make(chan struct{}),
+		agent:        a,
+		session:      tunnel,
+		stream:       stream,
+		term:         head.Term,
+		inventoryDue: make(chan struct{}, 1),
+		done:         make(chan struct{}),
 	}
 	defer close(o.done)
 	if !a.replaceOrders(o) {
@@ -46,8 +46,8 @@ func (a *Agent) serveOrders(ctx context.Context, link *wire.Session, stream *wir
 	}
 	defer a.endOrders(o)
 	a.logger.Info("following a leader", "leader", head.Leader, "term", head.Term)
-	a.followers.attach(link)
-	defer a.followers.detach(link)
+	a.followers.attach(tunnel)
+	defer a.followers.detach(tunnel)
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(ctx, stream.Kill)
 	defer stop()
@@ -103,7 +103,7 @@ func (a *Agent) sendInventory() {
 
 func (o *orders) takeInventory() {
 	select {
-	case o.stock <- struct{}{}:
+	case o.inventoryDue <- struct{}{}:
 	default:
 	}
 }
@@ -128,7 +128,7 @@ func (o *orders) send(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-o.stock:
+		case <-o.inventoryDue:
 			at := time.Now()
 			inventory := o.agent.watch.inventory(ctx)
 			if first {

@@ -10,13 +10,13 @@ import (
 // serveResources tells once what Docker has.
 func (a *Agent) serveResources(ctx context.Context, stream *wire.Stream, header wire.ResourcesHeader) {
 	defer stream.Close()
-	stock, err := a.engine.Resources(ctx, header.Sizes)
+	resources, err := a.engine.Resources(ctx, header.Sizes)
 	if err != nil {
 		a.logger.Warn("Docker does not tell what it has", "error", err)
-		stock = &wire.Resources{Error: "Its Docker Engine does not answer."}
+		resources = &wire.Resources{Error: "Its Docker Engine does not answer."}
 	}
 	stream.SetWriteDeadline(time.Now().Add(writeTimeout))
-	if err := wire.Write(stream, stock); err != nil {
+	if err := wire.Write(stream, resources); err != nil {
 		a.logger.Debug("what Docker has could not be told", "error", err)
 	}
 }
@@ -29,8 +29,8 @@ const removalTime = 20 * time.Second
 func (a *Agent) serveRemoval(ctx context.Context, stream *wire.Stream) {
 	defer stream.Close()
 	stream.SetReadDeadline(time.Now().Add(writeTimeout))
-	wish, err := wire.ReadAs[*wire.PruneRequest](stream)
-	if err != nil || len(wish.Images)+len(wish.Volumes) > wire.MaxPrune {
+	req, err := wire.ReadAs[*wire.PruneRequest](stream)
+	if err != nil || len(req.Images)+len(req.Volumes) > wire.MaxPrune {
 		a.logger.Warn("a wish for removals can't be read", "error", err)
 		stream.Kill()
 		return
@@ -50,12 +50,12 @@ func (a *Agent) serveRemoval(ctx context.Context, stream *wire.Stream) {
 		}
 		return true
 	}
-	for _, one := range wish.Images {
+	for _, one := range req.Images {
 		if !tell(one.ID, func() wire.PruneResult { return a.engine.RemoveImage(ctx, one) }) {
 			return
 		}
 	}
-	for _, name := range wish.Volumes {
+	for _, name := range req.Volumes {
 		if !tell(name, func() wire.PruneResult { return a.engine.RemoveUnusedVolume(ctx, name) }) {
 			return
 		}

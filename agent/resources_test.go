@@ -35,11 +35,11 @@ func TestAManagerLearnsWhatDockerHas(t *testing.T) {
 	defer cancel()
 	stream, err := s.conn.Open(ctx, wire.DockerResources, wire.ResourcesHeader{})
 	require.NoError(t, err)
-	stock, err := wire.ReadAs[*wire.Resources](stream)
+	resources, err := wire.ReadAs[*wire.Resources](stream)
 	require.NoError(t, err)
-	require.Empty(t, stock.Error)
+	require.Empty(t, resources.Error)
 	var found bool
-	for _, c := range stock.Containers {
+	for _, c := range resources.Containers {
 		if c.DockerID == made.DockerID {
 			found = true
 			require.Equal(t, made.Container, c.Container)
@@ -49,12 +49,12 @@ func TestAManagerLearnsWhatDockerHas(t *testing.T) {
 	}
 	require.True(t, found)
 	used, ours := 0, 0
-	for _, i := range stock.Images {
+	for _, i := range resources.Images {
 		if i.ID == made.ImageID {
 			used = i.Used
 		}
 	}
-	for _, n := range stock.Networks {
+	for _, n := range resources.Networks {
 		if n.Ours && len(n.Containers) > 0 {
 			ours++
 		}

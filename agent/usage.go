@@ -84,7 +84,7 @@ func (a *Agent) serveUsage(ctx context.Context, stream *wire.Stream, head wire.U
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for {
-		msg, err := a.figures.read(ctx)
+		msg, err := a.sampler.read(ctx)
 		if err != nil {
 			a.logger.Debug("no figures of containers can be read", "error", err)
 			msg = &wire.UsageReport{}

@@ -216,7 +216,7 @@ func (a *Agent) observe(ctx context.Context, container, dockerID string) error {
 		return err
 	}
 	if o.OutOfMemory != nil {
-		o.OutOfMemory.Peak = a.figures.peak(dockerID)
+		o.OutOfMemory.Peak = a.sampler.peak(dockerID)
 	}
 	a.watch.note(&o)
 	a.hearts.tell(&o)

@@ -164,8 +164,8 @@ func (m *Manager) withdraw(front *proxy.Server, failed <-chan error) error {
 	}
 }
 
-// transferLeadership makes another manager lead at once, where this one leads and there is another: without it, nothing could be
-// written until the others have noticed.
+// transferLeadership makes another manager lead at once, where this one leads and there is another: without it, nothing
+// could be written until the others have noticed.
 func (m *Manager) transferLeadership() {
 	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
 	defer cancel()

@@ -94,7 +94,8 @@ func (s *Server) takePlace(ctx context.Context, refusal error) bool {
 
 // reach authorises, counts the exchange in and connects. Its caller counts it
 // out again where there was no refusal. waiting is as in Failure.
-func (s *Server) reach(c *client, req *request, at location, who Credentials, waiting bool) (Target, *backend, *answer) {
+func (s *Server) reach(c *client, req *request, at location, who Credentials,
+	waiting bool) (Target, *backend, *answer) {
 	began := time.Now()
 	target, err := s.cfg.Gate.Authorize(c.run.ctx, who, at.id)
 	if s.takePlace(c.run.ctx, err) {

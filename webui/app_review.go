@@ -39,7 +39,8 @@ func (ui *UI) reviews(c *fiber.Ctx) (found bool) {
 		return true
 	}
 	c.Request().Header.VisitAllCookie(func(name, value []byte) {
-		found = found || strings.HasPrefix(string(name), ui.opts.CookiePrefix+LinkCookie) && sharing.ForReview(string(value))
+		found = found ||
+			strings.HasPrefix(string(name), ui.opts.CookiePrefix+LinkCookie) && sharing.ForReview(string(value))
 	})
 	if !found {
 		return false

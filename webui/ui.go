@@ -8,8 +8,8 @@
 // What must always hold:
 //   - A POST changes something only with the session's CSRF token, and never when a browser says that it comes from
 //     another site. No GET changes anything, but the one with which somebody comes back from an OpenID provider.
-//   - What hurts others or can't be undone is asked for, by the form's field "ask" (see ask.go), which names the object
-//     and what follows, or by a page where that is a list. What takes a moment to undo asks nothing.
+//   - What hurts others or can't be undone is asked for, by the form's field "ask" (see container_confirm.go), which
+//     names the object and what follows, or by a page where that is a list. What takes a moment to undo asks nothing.
 //   - Apps run in the same browser origin, unless they have hosts of their own. So a page is given only to a navigation
 //     and never to a script (see refuseScripts), because whoever reads a page can read its CSRF token.
 //   - A page is a typed struct with a Render method, and offers nothing that its visitor may not do.

@@ -202,8 +202,8 @@ func (s *Server) forget(network string, l *fileListener) {
 	}
 }
 
-// Problem reports why the containers of a project can't fetch files on this host; empty where they can. It looks for new
-// networks first, so that a container that is about to be started finds its own served.
+// Problem reports why the containers of a project can't fetch files on this host; empty where they can. It looks for
+// new networks first, so that a container that is about to be started finds its own served.
 func (s *Server) Problem(ctx context.Context, project string) string {
 	s.reconcile(ctx)
 	s.mu.Lock()

@@ -243,9 +243,9 @@ func (r *logReader) finish() error {
 
 // give gives a line away, unless it is stored already.
 func (r *logReader) give(stderr bool, now int64, line []byte) error {
-	from, place, skipped, again := r.from.Stdout, &r.at.Stdout, &r.skipped.stdout, &r.again.stdout
+	from, position, skipped, again := r.from.Stdout, &r.at.Stdout, &r.skipped.stdout, &r.again.stdout
 	if stderr {
-		from, place, skipped, again = r.from.Stderr, &r.at.Stderr, &r.skipped.stderr, &r.again.stderr
+		from, position, skipped, again = r.from.Stderr, &r.at.Stderr, &r.skipped.stderr, &r.again.stderr
 	}
 	for _, part := range split(string(line), r.maxLine) {
 		if now < from.Time {
@@ -255,13 +255,13 @@ func (r *logReader) give(stderr bool, now int64, line []byte) error {
 			*skipped++
 			continue
 		}
-		if again.has(now, *place) {
+		if again.has(now, *position) {
 			continue
 		}
-		if now == place.Time {
-			place.Count++
+		if now == position.Time {
+			position.Count++
 		} else {
-			*place = wire.LogPosition{Time: now, Count: 1}
+			*position = wire.LogPosition{Time: now, Count: 1}
 		}
 		if err := r.f(wire.LogLine{Time: now, Stderr: stderr, Text: part}, r.at); err != nil {
 			return err
@@ -277,12 +277,12 @@ type reread struct {
 }
 
 // has tells whether a line has come already, the last one being at place.
-func (a *reread) has(now int64, place wire.LogPosition) bool {
+func (a *reread) has(now int64, position wire.LogPosition) bool {
 	switch {
-	case now < place.Time && now >= place.Time-int64(rereadSpan):
+	case now < position.Time && now >= position.Time-int64(rereadSpan):
 		*a = reread{on: true}
 		return true
-	case a.on && now == place.Time && a.seen < place.Count:
+	case a.on && now == position.Time && a.seen < position.Count:
 		a.seen++
 		return true
 	}

@@ -39,7 +39,7 @@ func (e *Engine) Resources(ctx context.Context, sizes bool) (*wire.Resources, er
 		}
 		told <- e.volumeSizes(ctx)
 	}()
-	stock, err := e.everything(ctx)
+	resources, err := e.everything(ctx)
 	if err != nil {
 		cancel()
 	}
@@ -47,12 +47,12 @@ func (e *Engine) Resources(ctx context.Context, sizes bool) (*wire.Resources, er
 	if err != nil {
 		return nil, err
 	}
-	for i := range stock.Volumes {
-		if size, ok := known[stock.Volumes[i].Name]; ok {
-			stock.Volumes[i].Size = &size
+	for i := range resources.Volumes {
+		if size, ok := known[resources.Volumes[i].Name]; ok {
+			resources.Volumes[i].Size = &size
 		}
 	}
-	return stock, nil
+	return resources, nil
 }
 
 // volumeSizes are those of the volumes that Docker knows the size of, in bytes.
@@ -91,10 +91,10 @@ func (e *Engine) everything(ctx context.Context) (*wire.Resources, error) {
 	if err != nil {
 		return nil, explain(err, "listing volumes")
 	}
-	stock := &wire.Resources{}
+	resources := &wire.Resources{}
 	for i := range containers {
 		c := &containers[i]
-		stock.Containers = append(stock.Containers, wire.DockerContainer{
+		resources.Containers = append(resources.Containers, wire.DockerContainer{
 			DockerID:  c.ID,
 			Name:      nameOf(c.Names),
 			Image:     c.Image,
@@ -116,12 +116,12 @@ func (e *Engine) everything(ctx context.Context) (*wire.Resources, error) {
 		if len(n.IPAM.Config) > 0 {
 			one.Subnet, one.Gateway = n.IPAM.Config[0].Subnet, n.IPAM.Config[0].Gateway
 		}
-		stock.Networks = append(stock.Networks, one)
+		resources.Networks = append(resources.Networks, one)
 	}
 	for _, i := range images {
 		one := wire.DockerImage{ID: i.ID, Tags: named(i.RepoTags), Digests: named(i.RepoDigests), Size: i.Size}
 		one.UsedBy, one.Used = by.images.of(i.ID)
-		stock.Images = append(stock.Images, one)
+		resources.Images = append(resources.Images, one)
 	}
 	for _, v := range volumes.Volumes {
 		one := wire.DockerVolume{
@@ -135,10 +135,10 @@ func (e *Engine) everything(ctx context.Context) (*wire.Resources, error) {
 			Anonymous:  anonymous(v),
 		}
 		one.UsedBy, one.Used = by.volumes.of(v.Name)
-		stock.Volumes = append(stock.Volumes, one)
+		resources.Volumes = append(resources.Volumes, one)
 	}
-	tidyResources(stock)
-	return stock, nil
+	tidyResources(resources)
+	return resources, nil
 }
 
 // anonymous tells whether Docker has made the volume's name itself.

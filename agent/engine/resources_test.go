@@ -23,9 +23,9 @@ import (
 
 func resourcesOf(t *testing.T, e *engine.Engine, sizes bool) *wire.Resources {
 	t.Helper()
-	stock, err := e.Resources(t.Context(), sizes)
+	resources, err := e.Resources(t.Context(), sizes)
 	require.NoError(t, err)
-	return stock
+	return resources
 }
 
 // volumeIn finds a volume in the stock; nil where it isn't there.
@@ -89,11 +89,11 @@ func testAStockOfVolumes(t *testing.T) {
 		size := volumeIn(resourcesOf(t, e, true), name).Size
 		return size != nil && *size >= int64(len("kept"))
 	})
-	stock := resourcesOf(t, e, false)
-	require.False(t, volumeIn(stock, name).Anonymous)
-	require.False(t, volumeIn(stock, named).Anonymous)
-	require.True(t, volumeIn(stock, nameless).Anonymous)
-	require.Empty(t, volumeIn(stock, named).Cluster)
+	resources := resourcesOf(t, e, false)
+	require.False(t, volumeIn(resources, name).Anonymous)
+	require.False(t, volumeIn(resources, named).Anonymous)
+	require.True(t, volumeIn(resources, nameless).Anonymous)
+	require.Empty(t, volumeIn(resources, named).Cluster)
 
 	spec.Command = []string{"wait"}
 	_, id := createWith(t, e, spec)
@@ -169,9 +169,9 @@ func testTwoRemoveTheSame(t *testing.T) {
 			})
 		}
 		both.Wait()
-		stock := resourcesOf(t, e, false)
-		require.Nil(t, volumeIn(stock, name))
-		require.Nil(t, imageIn(stock, id))
+		resources := resourcesOf(t, e, false)
+		require.Nil(t, volumeIn(resources, name))
+		require.Nil(t, imageIn(resources, id))
 	}
 }
 

@@ -123,9 +123,9 @@ func testAnImageThatSpeaksForKiosc(t *testing.T) {
 	seen, err := e.Inspect(t.Context(), id)
 	require.NoError(t, err)
 	require.Empty(t, seen.Heartbeat+seen.ImageDigest)
-	stock, err := e.Resources(t.Context(), false)
+	resources, err := e.Resources(t.Context(), false)
 	require.NoError(t, err)
-	for _, one := range stock.Containers {
+	for _, one := range resources.Containers {
 		require.False(t, one.DockerID == id && one.Self, "it is no node of Kiosc's")
 	}
 	info, err := docker.ContainerInspect(t.Context(), id)

@@ -44,7 +44,7 @@ func (e *Engine) Usage(ctx context.Context) ([]wire.UsageSample, error) {
 		room <- struct{}{}
 		busy.Go(func() {
 			defer func() { <-room }()
-			f, err := e.figure(ctx, c.ID)
+			f, err := e.sample(ctx, c.ID)
 			if err != nil {
 				e.logger.Debug("a Docker container has no figures", "id", c.ID, "error", err)
 				return
@@ -62,7 +62,7 @@ func (e *Engine) Usage(ctx context.Context) ([]wire.UsageSample, error) {
 	return all, ctx.Err()
 }
 
-func (e *Engine) figure(ctx context.Context, dockerID string) (f wire.UsageSample, err error) {
+func (e *Engine) sample(ctx context.Context, dockerID string) (f wire.UsageSample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 	answer, err := e.docker.ContainerStatsOneShot(ctx, dockerID)

@@ -75,7 +75,7 @@ func ParseEndpoint(text string) (p Endpoint, err error) {
 // Firewall has the rules of one node. Its methods are for one caller at a time.
 type Firewall struct {
 	prefix string // of the chains' names
-	swept  bool   // whether what other nodes have left was looked for
+	pruned bool   // whether what other nodes have left was looked for
 }
 
 // common begins the names of all nodes' chains, idLength is how much of a node's id follows; names have 28 characters
@@ -117,9 +117,9 @@ func (g *Firewall) Apply(ctx context.Context, r Rules) error {
 	if err != nil {
 		return err
 	}
-	if !g.swept {
+	if !g.pruned {
 		prune(ctx, now, g.prefix)
-		g.swept = true
+		g.pruned = true
 	}
 	var change strings.Builder
 	if len(r.Networks) == 0 {
@@ -258,8 +258,8 @@ func run(ctx context.Context, stdin, name string, args ...string) (string, error
 	defer cancel()
 	var out, problem bytes.Buffer
 	path, err := "", error(ErrMissing)
-	for _, place := range places {
-		if path, err = exec.LookPath(place + name); err == nil {
+	for _, endpoint := range places {
+		if path, err = exec.LookPath(endpoint + name); err == nil {
 			break
 		}
 	}

@@ -43,11 +43,11 @@ func TestMain(m *testing.M) {
 // network is the loopback network between the nodes of a test, with faults.
 type network struct {
 	mu    sync.Mutex
-	names map[string]string  // address → node
-	cut   map[[2]string]bool // from, to
-	conns map[*link]struct{} // that a node has dialled
-	nodes map[string]*member // that run
-	moved map[string]string  // node → its new address
+	names map[string]string      // address → node
+	cut   map[[2]string]bool     // from, to
+	conns map[*nodeConn]struct{} // that a node has dialled
+	nodes map[string]*member     // that run
+	moved map[string]string      // node → its new address
 }
 
 // where is what nodes have heard of each other's addresses.
@@ -59,14 +59,14 @@ func (n *network) where(node, known string) string {
 
 var errCut = errors.New("the network is cut")
 
-// link is a connection of one node to another.
-type link struct {
+// nodeConn is a connection of one node to another.
+type nodeConn struct {
 	net.Conn
 	from, to string
 	on       *network
 }
 
-func (l *link) Close() error {
+func (l *nodeConn) Close() error {
 	l.on.mu.Lock()
 	delete(l.on.conns, l)
 	l.on.mu.Unlock()
@@ -76,7 +76,7 @@ func (l *link) Close() error {
 // isolate cuts a node off from all others, or with heal lets it back.
 func (n *network) isolate(node string, heal bool) {
 	n.mu.Lock()
-	var broken []*link
+	var broken []*nodeConn
 	for _, other := range n.names {
 		if other != node {
 			n.cut[[2]string{node, other}], n.cut[[2]string{other, node}] = !heal, !heal
@@ -176,7 +176,7 @@ func (l *faultyLayer) Dial(node, address string, timeout time.Duration) (net.Con
 	if err != nil {
 		return nil, err
 	}
-	made := &link{conn, l.from, to, l.on}
+	made := &nodeConn{conn, l.from, to, l.on}
 	l.on.mu.Lock()
 	cut = l.on.cut[[2]string{l.from, to}] // isolate doesn't know of a connection that is still being made
 	if !cut {
@@ -225,7 +225,7 @@ func clusterWith(t *testing.T, change func(*consensus.Config)) (*network, []*mem
 	on := &network{
 		names: map[string]string{},
 		cut:   map[[2]string]bool{},
-		conns: map[*link]struct{}{},
+		conns: map[*nodeConn]struct{}{},
 		nodes: map[string]*member{},
 		moved: map[string]string{},
 	}

@@ -63,8 +63,8 @@ func (n *Node) changed(f raft.IndexFuture) error {
 	return fmt.Errorf("changing the members of the cluster: %w", err)
 }
 
-// TransferLeadership gives the leadership to another voter, if this node leads and there is one. Without an error another node
-// leads, or is about to.
+// TransferLeadership gives the leadership to another voter, if this node leads and there is one. Without an error
+// another node leads, or is about to.
 func (n *Node) TransferLeadership(ctx context.Context) error {
 	if !n.Leading() {
 		return nil

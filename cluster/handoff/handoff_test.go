@@ -86,7 +86,7 @@ func connect(t *testing.T, address string) *pair {
 	t.Helper()
 	l := listen(t)
 	p := &pair{T: t, listener: l, invitation: l.Invite()}
-	giver, err := handoff.Connect(t.Context(), p.invitation.Offer)
+	sender, err := handoff.Connect(t.Context(), p.invitation.Offer)
 	require.NoError(t, err)
 	leased, end := context.WithCancel(context.Background())
 	p.end = end
@@ -94,7 +94,7 @@ func connect(t *testing.T, address string) *pair {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		giver.Serve(ctx, 10, func(ctx context.Context, to wire.ProxyHeader, give handoff.SendFunc) {
+		sender.Serve(ctx, 10, func(ctx context.Context, to wire.ProxyHeader, give handoff.SendFunc) {
 			conn, err := net.Dial("tcp", address)
 			if err != nil {
 				give(nil, &wire.ProxyAnswer{Refused: true, Error: err.Error(), Listening: []string{"127.0.0.1:1"}})

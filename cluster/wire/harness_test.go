@@ -83,15 +83,15 @@ func serve(t *testing.T, id *pki.Credentials, handlers map[string]Handler) *List
 	return l
 }
 
-// link is a session between an agent and a manager, with the raw connections below.
-type link struct {
+// sessionPair is a session between an agent and a manager, with the raw connections below.
+type sessionPair struct {
 	agent, manager       *Session
 	agentTCP, managerTCP net.Conn
 }
 
-func newLink(t *testing.T) link { return newLinkWith(t, func(*muxConfig) {}) }
+func newLink(t *testing.T) sessionPair { return newLinkWith(t, func(*muxConfig) {}) }
 
-func newLinkWith(t *testing.T, change func(*muxConfig)) (l link) {
+func newLinkWith(t *testing.T, change func(*muxConfig)) (l sessionPair) {
 	t.Helper()
 	noLeaks(t)
 	ca := newCA(t)
@@ -127,7 +127,7 @@ func newLinkWith(t *testing.T, change func(*muxConfig)) (l link) {
 }
 
 // pair opens a proxy stream from the manager and accepts it at the agent.
-func (l link) pair(t *testing.T) (manager, agent *Stream) {
+func (l sessionPair) pair(t *testing.T) (manager, agent *Stream) {
 	t.Helper()
 	manager, err := l.manager.Open(limited(t), Proxy, ProxyHeader{Container: "c", DockerID: "d", Port: 80})
 	require.NoError(t, err)

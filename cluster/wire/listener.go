@@ -213,21 +213,21 @@ func (t *turnedAway) say(ctx context.Context, conn *tls.Conn) {
 	if protocol := conn.ConnectionState().NegotiatedProtocol; protocol != ALPNAgent && protocol != ALPNPeer {
 		return
 	}
-	link, err := NewServerSession(conn)
+	tunnel, err := NewServerSession(conn)
 	if err != nil {
 		return
 	}
-	defer link.Close()
+	defer tunnel.Close()
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	_, _, stream, err := link.Accept(ctx)
+	_, _, stream, err := tunnel.Accept(ctx)
 	if err != nil {
 		return
 	}
 	stream.SetDeadline(time.Now().Add(handshakeTimeout))
 	if Write(stream, &Refusal{Reason: t.reason.Error(), Final: errors.Is(t.reason, ErrRemoved)}) == nil {
 		select {
-		case <-link.Done(): // the node has heard it
+		case <-tunnel.Done(): // the node has heard it
 		case <-ctx.Done():
 		}
 	}

@@ -117,10 +117,10 @@ func TestARefusedNodeIsKeptOut(t *testing.T) {
 		"early":   {Reason: "not known yet"},
 	} {
 		credentials := identity(t, ca, pki.RoleAgent, node)
-		link, err := Dial(t.Context(), l.Addr().String(), credentials, ALPNAgent)
+		sessionPair, err := Dial(t.Context(), l.Addr().String(), credentials, ALPNAgent)
 		require.NoError(t, err)
-		defer link.Close()
-		control, err := link.Open(t.Context(), Control, nil)
+		defer sessionPair.Close()
+		control, err := sessionPair.Open(t.Context(), Control, nil)
 		require.NoError(t, err)
 		require.NoError(t, Write(control, &Hello{}))
 		answer, err := Read(control)

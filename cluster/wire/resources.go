@@ -1,7 +1,7 @@
 package wire
 
-// ResourcesHeader opens a stream of kind DockerResources, from any manager, directly or through another one. The agent answers
-// with one Resources message. One that doesn't know the kind kills the stream.
+// ResourcesHeader opens a stream of kind DockerResources, from any manager, directly or through another one. The agent
+// answers with one Resources message. One that doesn't know the kind kills the stream.
 type ResourcesHeader struct {
 	// Sizes asks for those of volumes, too, which Docker may take long to find out.
 	Sizes bool
@@ -25,7 +25,8 @@ type Resources struct {
 	Volumes    []DockerVolume
 }
 
-// DockerContainer is a Docker container. Cluster and Container are from Kiosc's labels; empty for what isn't of a Kiosc.
+// DockerContainer is a Docker container. Cluster and Container are from Kiosc's labels; empty for what isn't of a
+// Kiosc.
 type DockerContainer struct {
 	DockerID, Name, Image, State string
 	Cluster, Container           string

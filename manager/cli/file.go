@@ -38,8 +38,7 @@ type file struct {
 	raw      json.RawMessage // as it came
 }
 
-func (f *file) id() string     { return f.UUID }
-func (f *file) path() []string { return strings.Split(f.at, "/") }
+func (f *file) id() string { return f.UUID }
 
 const (
 	filePath   = "/files/api/file/"

@@ -73,7 +73,7 @@ func addQuiet(cmd *cobra.Command, quiet *bool) {
 	cmd.MarkFlagsMutuallyExclusive("quiet", "json")
 }
 
-func printIDs[T object](w io.Writer, all []T) error {
+func printIDs[T interface{ id() string }](w io.Writer, all []T) error {
 	for _, o := range all {
 		if _, err := fmt.Fprintln(w, o.id()); err != nil {
 			return err

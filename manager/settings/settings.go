@@ -110,9 +110,6 @@ func New(of Program) *Values {
 	return v
 }
 
-// Sections is the table, for commands only the part of it that they read.
-func (v *Values) Sections() []Section { return v.sections }
-
 // Use takes the settings of the program, or only those that are named, and adds their flags.
 func (v *Values) Use(flags *pflag.FlagSet, variables ...string) {
 	for _, section := range v.sections {

@@ -44,7 +44,8 @@ func shinyImage(file string) func(testing.TB, string) {
 	}
 }
 
-// standIn is an image with deploy/testbed/apps/standin in place of a program, which it runs where no command says what else.
+// standIn is an image with deploy/testbed/apps/standin in place of a program, which it runs where no command says what
+// else.
 func standIn(program string) func(testing.TB, string) {
 	return func(t testing.TB, name string) {
 		testbed.ImageWith(t, name, "kiosc/deploy/testbed/apps/standin", "usr/bin/"+program, `CMD ["`+program+`"]`)

@@ -17,7 +17,9 @@ const module = "kiosc"
 
 // neverRetried are the directories of the state, the store, consensus, the codecs and the scheduler. A rare failure
 // there is the finding, so the list can't name them.
-var neverRetried = []string{"cluster/", "manager/control/dispatch/", "manager/service/importer/dump/", "manager/control/schedule/"}
+var neverRetried = []string{
+	"cluster/", "manager/control/dispatch/", "manager/service/importer/dump/", "manager/control/schedule/",
+}
 
 var testFunction = regexp.MustCompile(`(?m)^func (Test\w*)\(`)
 

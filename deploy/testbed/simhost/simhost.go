@@ -45,9 +45,9 @@ type Host struct {
 	DataSources []datamount.Source
 	// Keeps tells whether the host doesn't remove what it is told to, from any goroutine; nil for never.
 	Keeps func() bool
-	// Resources is what the host says that its Docker Engine has, and Removed what becomes of what is to be removed of it;
-	// false for a host that is lost there. They are called from any goroutine, and nil for a host that is too old for
-	// it.
+	// Resources is what the host says that its Docker Engine has, and Removed what becomes of what is to be removed of
+	// it; false for a host that is lost there. They are called from any goroutine, and nil for a host that is too old
+	// for it.
 	Resources func(sizes bool) *wire.Resources
 	Removed   func(id string) (wire.PruneResult, bool)
 	// Volumes are the host's volumes; nil for an agent that is too old to report them.
@@ -205,10 +205,10 @@ func (h *Host) Serve(ctx context.Context, link *wire.Session, address string, up
 			return err
 		}
 		var usage wire.UsageHeader
-		var stock wire.ResourcesHeader
+		var resources wire.ResourcesHeader
 		switch {
-		case kind == wire.DockerResources && h.Resources != nil && wire.DecodeHeader(raw, &stock) == nil:
-			go h.tell(stream, h.Resources(stock.Sizes))
+		case kind == wire.DockerResources && h.Resources != nil && wire.DecodeHeader(raw, &resources) == nil:
+			go h.tell(stream, h.Resources(resources.Sizes))
 		case kind == wire.Prune && h.Removed != nil:
 			go h.pruneResources(stream)
 		case kind == wire.Proxy && h.Accept != nil:
@@ -266,9 +266,9 @@ func (h *Host) sendUsage(stream *wire.Stream, every time.Duration) {
 }
 
 // tell ends with what it tells.
-func (h *Host) tell(stream *wire.Stream, stock *wire.Resources) {
+func (h *Host) tell(stream *wire.Stream, resources *wire.Resources) {
 	defer stream.Close()
-	if err := wire.Write(stream, stock); err != nil {
+	if err := wire.Write(stream, resources); err != nil {
 		stream.Kill()
 	}
 }
@@ -277,16 +277,16 @@ func (h *Host) tell(stream *wire.Stream, stock *wire.Resources) {
 func (h *Host) pruneResources(stream *wire.Stream) {
 	defer stream.Close()
 	msg, err := wire.Read(stream)
-	wish, ok := msg.(*wire.PruneRequest)
+	req, ok := msg.(*wire.PruneRequest)
 	if err != nil || !ok {
 		stream.Kill()
 		return
 	}
 	var ids []string
-	for _, one := range wish.Images {
+	for _, one := range req.Images {
 		ids = append(ids, one.ID)
 	}
-	for _, id := range append(ids, wish.Volumes...) {
+	for _, id := range append(ids, req.Volumes...) {
 		out, there := h.Removed(id)
 		if !there || wire.Write(stream, &out) != nil {
 			return

@@ -46,7 +46,8 @@ type connection interface {
 	Kill()
 }
 
-// visitorConn is one connection of a visitor. It counts while it is in use, not while the proxy keeps it for the next one.
+// visitorConn is one connection of a visitor. It counts while it is in use, not while the proxy keeps it for the next
+// one.
 type visitorConn struct {
 	connection
 	of        *connTracker

@@ -39,7 +39,7 @@ func (h *Hub) Open(ctx context.Context, node string, kind wire.Kind, header any)
 	if s == nil {
 		return nil, ErrNotConnected
 	}
-	stream, err := s.link.Open(ctx, kind, header)
+	stream, err := s.tunnel.Open(ctx, kind, header)
 	if err != nil {
 		return nil, fmt.Errorf("opening a stream to the Docker host: %w", err)
 	}
@@ -99,7 +99,7 @@ func tryRoutes[T any](ctx context.Context, h *Hub, node string,
 }
 
 func (h *Hub) dial(ctx context.Context, route, node string, to wire.ProxyHeader) (connection, error) {
-	if socket := h.handover(node); route == Direct && socket != nil && !to.TLS { // an agent speaks TLS to apps
+	if socket := h.receiver(node); route == Direct && socket != nil && !to.TLS { // an agent speaks TLS to apps
 		conn, answer, err := socket.Dial(ctx, to)
 		switch {
 		case err == nil && conn != nil:

@@ -15,10 +15,10 @@ import (
 )
 
 // answer has an agent answer each visitor's connection, until its session ends.
-func answer(link *wire.Session, with wire.ProxyAnswer) {
+func answer(tunnel *wire.Session, with wire.ProxyAnswer) {
 	go func() {
 		for {
-			kind, _, stream, err := link.Accept(context.Background())
+			kind, _, stream, err := tunnel.Accept(context.Background())
 			if err != nil {
 				return
 			}
@@ -55,8 +55,8 @@ func TestDial(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, nil, func(t *testing.T, f *fixture) {
 				f.Host("d1")
-				link, _, _ := f.hello("d1", nil)
-				answer(link, c.answer)
+				tunnel, _, _ := f.hello("d1", nil)
+				answer(tunnel, c.answer)
 				conn, err := f.m1.Dial(t.Context(), "d1", toApp)
 				if c.err == "" {
 					require.NoError(t, err)
@@ -134,8 +134,8 @@ func TestVisits_AreCountedWhileTheyLast(t *testing.T) {
 	run(t, nil, func(t *testing.T, f *fixture) {
 		m2 := f.Manager("m2", nil)
 		f.Host("d1")
-		link, _, _ := f.hello("d1", nil)
-		answer(link, wire.ProxyAnswer{})
+		tunnel, _, _ := f.hello("d1", nil)
+		answer(tunnel, wire.ProxyAnswer{})
 		dial := func() net.Conn {
 			conn, err := f.m1.Dial(t.Context(), "d1", toApp)
 			require.NoError(t, err)
@@ -199,8 +199,8 @@ func TestDial_AnAppThatSpeaksTLS(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, nil, func(t *testing.T, f *fixture) {
 				f.Host("d1")
-				link, _, _ := f.hello("d1", nil)
-				answer(link, wire.ProxyAnswer{TLS: c.knows})
+				tunnel, _, _ := f.hello("d1", nil)
+				answer(tunnel, wire.ProxyAnswer{TLS: c.knows})
 				conn, err := f.m1.Dial(t.Context(), "d1", secure)
 				if c.err != "" {
 					require.EqualError(t, err, c.err)

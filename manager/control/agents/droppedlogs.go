@@ -19,10 +19,10 @@ const (
 // errMoved says that the stored log doesn't end where the agent goes on.
 var errMoved = errors.New("the stored log ends at another place")
 
-// droppedLines are the lines of one Docker container that are taken from the agent and not stored, because managers have too
-// little room. One line in their place says how many: once there is room again, when the log has ended, and now and
-// then meanwhile. Until that line is stored, the stored log ends before those that it counts: after a crash they come
-// again.
+// droppedLines are the lines of one Docker container that are taken from the agent and not stored, because managers
+// have too little room. One line in their place says how many: once there is room again, when the log has ended, and
+// now and then meanwhile. Until that line is stored, the stored log ends before those that it counts: after a crash
+// they come again.
 type droppedLines struct {
 	number   uint64
 	from, to wire.Cursor

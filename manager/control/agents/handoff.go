@@ -3,7 +3,7 @@ package agents
 import "kiosc/cluster/handoff"
 
 // handover takes connections to the apps of a node as sockets; nil where its agent hands none over.
-func (h *Hub) handover(node string) *handoff.Receiver {
+func (h *Hub) receiver(node string) *handoff.Receiver {
 	s := h.session(node)
 	if s == nil || s.handoff == nil {
 		return nil
@@ -18,7 +18,7 @@ func (h *Hub) Tunnelled(node string) string {
 	switch {
 	case s == nil:
 		return "this manager has no session with the agent"
-	case h.handover(node) != nil:
+	case h.receiver(node) != nil:
 		return ""
 	case s.handoff == nil:
 		return h.cfg.NoHandoff

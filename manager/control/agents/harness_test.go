@@ -47,8 +47,8 @@ func (f *fixture) manager(id string, change func(*agents.Config)) *memory.Manage
 // hello begins an agent's session and returns its control stream and the manager's answer.
 func (f *fixture) hello(node string, change func(*wire.Hello)) (*wire.Session, *wire.Stream, any) {
 	f.Helper()
-	link := f.Dial(node, f.m1).Link()
-	control, err := link.Open(f.Context(), wire.Control, nil)
+	tunnel := f.Dial(node, f.m1).Link()
+	control, err := tunnel.Open(f.Context(), wire.Control, nil)
 	require.NoError(f, err)
 	hello := &wire.Hello{Versions: []uint16{wire.Version}, Name: node, Build: "1.2.3", Process: "process of " + node,
 		Engine: wire.EngineInfo{ID: "engine", Version: "20.10", CPUs: 4, MemoryBytes: 1 << 30}}
@@ -58,7 +58,7 @@ func (f *fixture) hello(node string, change func(*wire.Hello)) (*wire.Session, *
 	require.NoError(f, wire.Write(control, hello))
 	answer, err := wire.Read(control)
 	require.NoError(f, err)
-	return link, control, answer
+	return tunnel, control, answer
 }
 
 func (f *fixture) node(id string) (n state.Node) {

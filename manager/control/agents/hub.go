@@ -94,15 +94,15 @@ func New(cfg Config) *Hub {
 // replaces its older session.
 func (h *Hub) Serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 	logger := h.logger.With("node", peer.NodeID)
-	link, err := wire.NewServerSession(conn)
+	tunnel, err := wire.NewServerSession(conn)
 	if err != nil {
 		logger.Warn("an agent's session could not begin", "error", err)
 		return
 	}
-	defer link.Close()
+	defer tunnel.Close()
 	s := &session{
 		hub:    h,
-		link:   link,
+		tunnel: tunnel,
 		peer:   peer,
 		key:    pki.KeySum(conn.ConnectionState().PeerCertificates[0]),
 		node:   peer.NodeID,
@@ -191,7 +191,7 @@ func (h *Hub) keepSessions(managers []wire.ManagerAddress, news bool) {
 	})
 	for _, s := range removed {
 		s.logger.Info("ending the session of a removed node", "name", s.hello.Name)
-		s.link.Close()
+		s.tunnel.Close()
 	}
 	if news && len(managers) > 0 {
 		for _, s := range sessions {

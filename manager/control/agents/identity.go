@@ -33,7 +33,7 @@ type claim struct {
 }
 
 func (s *session) claim() claim {
-	address := s.link.RemoteAddr().String()
+	address := s.tunnel.RemoteAddr().String()
 	if host, _, err := net.SplitHostPort(address); err == nil {
 		address = host
 	}
@@ -114,7 +114,7 @@ func (h *Hub) replace(old, s *session) bool {
 	h.routesChanged()
 	h.mu.Unlock()
 	if old != nil {
-		old.link.Close()
+		old.tunnel.Close()
 	}
 	h.announce()
 	return true
@@ -123,7 +123,7 @@ func (h *Hub) replace(old, s *session) bool {
 func (s *session) alive(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, aliveTimeout)
 	defer cancel()
-	return s.link.Ping(ctx) == nil
+	return s.tunnel.Ping(ctx) == nil
 }
 
 // reject notes that a claim was refused, because the holder is the node.
@@ -208,7 +208,7 @@ func (h *Hub) resolveConflicts(ctx context.Context) {
 			rival, there := h.rival(ctx, s)
 			if mine := s.claim(); there && rival.before(mine, h.engineOf(s.node)) {
 				h.reject(s.node, rival, mine, time.Now())
-				s.link.Close()
+				s.tunnel.Close()
 			}
 		}
 	}

@@ -17,7 +17,7 @@ import (
 func (s *session) accept(ctx context.Context, streams *sync.WaitGroup) {
 	logs, files := make(chan struct{}, maxLogStreams), make(chan struct{}, maxFileStreams)
 	for {
-		kind, raw, stream, err := s.link.Accept(ctx)
+		kind, raw, stream, err := s.tunnel.Accept(ctx)
 		if err != nil {
 			return
 		}

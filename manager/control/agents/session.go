@@ -33,7 +33,7 @@ const (
 // session is one connection with one agent, from its Hello on.
 type session struct {
 	hub    *Hub
-	link   *wire.Session
+	tunnel *wire.Session
 	peer   pki.Peer
 	key    []byte // its public key's KeySum
 	node   string
@@ -59,7 +59,7 @@ func (s *session) send(msg any) {
 	select {
 	case s.outbox <- msg:
 	default:
-		s.link.Close()
+		s.tunnel.Close()
 	}
 }
 
@@ -67,7 +67,7 @@ func (s *session) send(msg any) {
 func (s *session) admit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	kind, _, control, err := s.link.Accept(ctx)
+	kind, _, control, err := s.tunnel.Accept(ctx)
 	if err != nil {
 		return fmt.Errorf("waiting for the control stream: %w", err)
 	}
@@ -146,7 +146,7 @@ func (s *session) write(msg any) error {
 func (s *session) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stop := context.AfterFunc(ctx, func() { s.link.Close() })
+	stop := context.AfterFunc(ctx, func() { s.tunnel.Close() })
 	defer stop()
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -155,7 +155,7 @@ func (s *session) run(ctx context.Context) error {
 	running.Go(func() { s.register(ctx) })
 	err := s.listen()
 	cancel()
-	s.link.Close()
+	s.tunnel.Close()
 	return err
 }
 
@@ -165,7 +165,7 @@ func (s *session) empty(ctx context.Context) {
 		select {
 		case msg := <-s.outbox:
 			if s.write(msg) != nil {
-				s.link.Close()
+				s.tunnel.Close()
 				return
 			}
 		case <-ctx.Done():

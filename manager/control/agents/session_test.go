@@ -61,7 +61,7 @@ func TestNodeDescription(t *testing.T) {
 	run(t, nil, func(t *testing.T, f *fixture) {
 		f.Host("d1")
 		f.Refuse(func(state.Command) error { return fault.New(fault.Unavailable, "No leader.") })
-		link, _, _ := f.hello("d1", func(h *wire.Hello) { h.Labels = map[string]string{"gpu": "true"} })
+		tunnel, _, _ := f.hello("d1", func(h *wire.Hello) { h.Labels = map[string]string{"gpu": "true"} })
 		memory.Pass(10 * time.Second)
 		require.Empty(t, f.node("d1").Version)
 		f.Refuse(nil)
@@ -69,21 +69,21 @@ func TestNodeDescription(t *testing.T) {
 		n := f.node("d1")
 		require.Equal(t, []any{"1.2.3", "20.10", 4, "engine", "true"},
 			[]any{n.Version, n.DockerVersion, n.CPUs, n.EngineID, n.Labels["gpu"]})
-		link.Close()
+		tunnel.Close()
 		memory.Pass(time.Second)
 
 		before := f.Commands()
-		link, _, _ = f.hello("d1", func(h *wire.Hello) { h.Labels = map[string]string{"gpu": "true"} })
+		tunnel, _, _ = f.hello("d1", func(h *wire.Hello) { h.Labels = map[string]string{"gpu": "true"} })
 		memory.Pass(10 * time.Second)
 		require.Equal(t, before, f.Commands(), "the same again is no news")
-		link.Close()
+		tunnel.Close()
 		memory.Pass(time.Second)
 
-		link, _, _ = f.hello("d1", func(h *wire.Hello) { h.Engine = wire.EngineInfo{} })
+		tunnel, _, _ = f.hello("d1", func(h *wire.Hello) { h.Engine = wire.EngineInfo{} })
 		memory.Pass(10 * time.Second)
 		require.Equal(t, 4, f.node("d1").CPUs, "where Docker doesn't answer, what was known stays")
 		require.Empty(t, f.node("d1").Labels)
-		link.Close()
+		tunnel.Close()
 		memory.Pass(time.Second)
 
 		f.hello("d1", func(h *wire.Hello) { h.Engine.ID, h.Engine.CPUs = "another", 8 })
@@ -125,7 +125,7 @@ func TestKeep_TellsOfManagers(t *testing.T) {
 	run(t, nil, func(t *testing.T, f *fixture) {
 		f.Host("d1")
 		f.Host("old")
-		link, control, _ := f.hello("d1", func(h *wire.Hello) { h.TakesCAs = true })
+		tunnel, control, _ := f.hello("d1", func(h *wire.Hello) { h.TakesCAs = true })
 		f.hello("old", nil)
 		memory.Pass(time.Second)
 		f.Manager("m2", nil)
@@ -149,7 +149,7 @@ func TestKeep_TellsOfManagers(t *testing.T) {
 		f.Do(&state.NodeRemoved{Node: "d1", At: time.Now().UTC()})
 		_, err = wire.Read(control)
 		require.Error(t, err, "and it was told of the authorities once")
-		<-link.Done()
+		<-tunnel.Done()
 		memory.Pass(0)
 		require.False(t, f.m1.Connected("d1"))
 		require.True(t, f.m1.Connected("old"))
@@ -176,8 +176,8 @@ func TestAnAgentThatReadsNothing(t *testing.T) {
 func TestStreamsThatAgentsMayNotOpen(t *testing.T) {
 	run(t, nil, func(t *testing.T, f *fixture) {
 		f.Host("d1")
-		link, _, _ := f.hello("d1", nil)
-		stream, err := link.Open(t.Context(), wire.Forward, nil)
+		tunnel, _, _ := f.hello("d1", nil)
+		stream, err := tunnel.Open(t.Context(), wire.Forward, nil)
 		require.NoError(t, err)
 		_, err = wire.Read(stream)
 		require.Error(t, err)

@@ -74,13 +74,13 @@ func (s *orderStream) volumesFromResources(ctx context.Context) *wire.VolumeList
 	}
 	ctx, cancel := context.WithTimeout(ctx, resourcesTimeout)
 	defer cancel()
-	stock, err := s.d.cfg.Agents.Resources(ctx, s.node, false)
-	if err != nil || stock.Error != "" || len(stock.Volumes) >= wire.MaxResources {
+	resources, err := s.d.cfg.Agents.Resources(ctx, s.node, false)
+	if err != nil || resources.Error != "" || len(resources.Volumes) >= wire.MaxResources {
 		s.d.logger.Warn("a Docker host does not list its volumes; upgrade its agent", "node", s.node, "error", err)
 		return nil
 	}
 	list := &wire.VolumeList{}
-	for _, v := range stock.Volumes {
+	for _, v := range resources.Volumes {
 		switch {
 		case v.Ours && v.Cluster == "": // the agent is too old to send labels
 			return nil

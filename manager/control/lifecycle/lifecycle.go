@@ -52,7 +52,7 @@ type Usage interface {
 	Visited(container string) (last time.Time, ok bool)
 }
 
-// Config is what a Care works with. SteadyAfter is for tests; 0 for the default.
+// Config is what a Controller works with. SteadyAfter is for tests; 0 for the default.
 type Config struct {
 	Node  Node
 	Usage Usage
@@ -72,7 +72,7 @@ type Controller struct {
 	now func() time.Time
 }
 
-// New makes a Care.
+// New makes a Controller.
 func New(cfg Config) *Controller {
 	if cfg.SteadyAfter == 0 {
 		cfg.SteadyAfter = SteadyAfter

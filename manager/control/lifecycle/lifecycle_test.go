@@ -21,7 +21,7 @@ const (
 	soon = 20 * time.Second
 )
 
-// fixture is a Care on a cluster of one. Containers tell of times that are past.
+// fixture is a Controller on a cluster of one. Containers tell of times that are past.
 type fixture struct {
 	*testing.T
 	node *managertest.Node

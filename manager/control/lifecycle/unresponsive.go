@@ -12,9 +12,9 @@ import (
 // quietFor is how long no bytes have gone between an app and its visitors before it may be restarted.
 const quietFor = time.Minute
 
-// restartUnresponsive restarts apps that run and have long not answered at their heartbeat URL, with the waits and the number
-// of retries of those that have failed. One that serves a visitor, or computes, is left alone: it may have no time to
-// answer.
+// restartUnresponsive restarts apps that run and have long not answered at their heartbeat URL, with the waits and the
+// number of retries of those that have failed. One that serves a visitor, or computes, is left alone: it may have no
+// time to answer.
 func (c *Controller) restartUnresponsive(ctx context.Context) (restarted int, err error) {
 	if c.cfg.KeepSilent() {
 		return 0, nil

@@ -31,7 +31,7 @@ const (
 	maxAge = time.Minute
 )
 
-// Config is what a Book works with.
+// Config is what a Collector works with.
 type Config struct {
 	Store *state.Store
 	// Reach opens a stream to an agent.
@@ -47,7 +47,7 @@ type Config struct {
 	Every time.Duration
 }
 
-// Collector has the figures. Its methods may be called from any goroutine.
+// Collector holds the recent usage samples. It is safe for concurrent use.
 type Collector struct {
 	cfg Config
 
@@ -57,7 +57,7 @@ type Collector struct {
 	heard map[string]time.Time // node id → its last word
 }
 
-// New makes an empty Book.
+// New makes an empty Collector.
 func New(cfg Config) *Collector {
 	if cfg.Every == 0 {
 		cfg.Every = DefaultEvery

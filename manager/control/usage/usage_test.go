@@ -69,7 +69,8 @@ func newBook(t *testing.T) *Collector {
 // tell takes one figure that is read now.
 func (b *Collector) tell(t *testing.T, node, container, docker string, at time.Time, cpu time.Duration, bytes uint64) {
 	t.Helper()
-	require.NoError(t, b.take(node, &wire.UsageReport{Containers: []wire.UsageSample{{Container: container, DockerID: docker,
+	require.NoError(t, b.take(node, &wire.UsageReport{Containers: []wire.UsageSample{{
+		Container: container, DockerID: docker,
 		CPU: uint64(cpu), Memory: 1 << 20, MemoryLimit: 1 << 30, Received: bytes, Sent: 2 * bytes}}}, at))
 }
 

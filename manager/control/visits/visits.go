@@ -36,7 +36,7 @@ type Tracker struct {
 // visit is the use of an app by a user; instance is the replica, or empty.
 type visit struct{ container, user, instance string }
 
-// NewTracker makes a Book that reports to node.
+// NewTracker makes a Tracker that reports to node.
 func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
 	return &Tracker{
 		visits: recorder.New(recorder.Config[visit]{

@@ -45,7 +45,7 @@ func (n *node) Propose(_ context.Context, c state.Command) (any, error) {
 	return nil, nil
 }
 
-// with runs a test on a Book in a time of its own; stop ends the Book as a manager does.
+// with runs a test on a Tracker in a time of its own; stop ends the Tracker as a manager does.
 func with(t *testing.T, f func(n *node, b *visits.Tracker, stop func())) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &node{}

@@ -38,10 +38,10 @@ func (c *Cluster) Host(name string) *Host {
 
 // Session is a connection of an agent with a manager.
 type Session struct {
-	link *wire.Session
-	lost *atomic.Bool
-	end  func()
-	err  error // why the agent was not let in, or its session ended; valid after Close
+	tunnel *wire.Session
+	lost   *atomic.Bool
+	end    func()
+	err    error // why the agent was not let in, or its session ended; valid after Close
 }
 
 // Connect begins a session with a manager, until Close or the end of the test. It returns once the host is let in, or
@@ -53,7 +53,7 @@ func (h *Host) Connect(m *Manager) *Session {
 	up, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		s.err = h.Serve(ctx, s.link, m.id, func() { close(up) })
+		s.err = h.Serve(ctx, s.tunnel, m.id, func() { close(up) })
 	}()
 	end := s.end
 	s.end = sync.OnceFunc(func() {
@@ -81,12 +81,12 @@ func (c *Cluster) Dial(node string, m *Manager) *Session {
 			c.credentials(pki.RoleManager, m.id).ServerConfig([]string{wire.ALPNAgent}))
 		m.Serve(ctx, conn, pki.Peer{Role: pki.RoleAgent, NodeID: node, ClusterID: "memory"})
 	}()
-	link, err := wire.NewClientSession(tls.Client(&pipe{agentEnd, lost},
+	tunnel, err := wire.NewClientSession(tls.Client(&pipe{agentEnd, lost},
 		c.credentials(pki.RoleAgent, node).ClientConfig(wire.ALPNAgent)))
 	require.NoError(c.T, err)
-	s := &Session{link: link, lost: lost}
+	s := &Session{tunnel: tunnel, lost: lost}
 	s.end = sync.OnceFunc(func() {
-		link.Close()
+		tunnel.Close()
 		cancel()
 		<-served
 	})
@@ -104,7 +104,7 @@ func (c *Cluster) credentials(role pki.Role, node string) *pki.Credentials {
 }
 
 // Link is the agent's side.
-func (s *Session) Link() *wire.Session { return s.link }
+func (s *Session) Link() *wire.Session { return s.tunnel }
 
 // Close ends the session from the agent's side, and returns when both sides have noticed.
 func (s *Session) Close() { s.end() }

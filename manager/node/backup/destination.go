@@ -25,7 +25,7 @@ type Destination interface {
 	Remove(ctx context.Context, name string) error
 }
 
-// Directory is a Place in the file system.
+// Directory is a Destination in the file system.
 type Directory string
 
 // Save implements Place.
@@ -53,7 +53,7 @@ func (d Directory) Remove(_ context.Context, name string) error {
 	return nil
 }
 
-// Remote is a Place in a bucket. Backups are written and verified on this machine first.
+// Remote is a Destination in a bucket. Backups are written and verified on this machine first.
 type Remote struct {
 	*s3.Client
 	// Through is a directory of this Place's own, in which nothing stays.
@@ -94,9 +94,9 @@ func startOf(cluster string) string { return fmt.Sprintf("kiosc-%.8s-", cluster)
 func NameOf(cluster string, at time.Time) string { return startOf(cluster) + at.UTC().Format(nameForm) }
 
 // Prune removes a cluster's oldest backups, so that the newest ones are left. Files of other names are somebody's own.
-func Prune(ctx context.Context, place Destination, cluster string, keep int) (removed int, err error) {
+func Prune(ctx context.Context, dest Destination, cluster string, keep int) (removed int, err error) {
 	start := startOf(cluster)
-	names, err := place.Names(ctx, start)
+	names, err := dest.Names(ctx, start)
 	if err != nil {
 		return 0, fmt.Errorf("looking for old backups: %w", err)
 	}
@@ -107,7 +107,7 @@ func Prune(ctx context.Context, place Destination, cluster string, keep int) (re
 			return err != nil
 		})
 		for _, name := range old[:max(len(old)-keep, 0)] {
-			if err := place.Remove(ctx, name); err != nil {
+			if err := dest.Remove(ctx, name); err != nil {
 				return removed, fmt.Errorf("removing an old backup: %w", err)
 			}
 			removed++

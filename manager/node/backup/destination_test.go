@@ -46,9 +46,9 @@ func writer(t testing.TB, more ...state.Command) func(io.Writer) error {
 func day(n int) time.Time { return time.Date(2026, time.March, n, 3, 47, 0, 0, time.UTC) }
 
 // race has two managers that both take themselves for the leader keep backups in a place that others use, too.
-func race(t *testing.T, place func(manager int) backup.Destination) {
+func race(t *testing.T, dest func(manager int) backup.Destination) {
 	const rounds, keep = 5, 3
-	first := place(0)
+	first := dest(0)
 	write := writer(t)
 	others := []string{backup.NameOf(neighbour, day(1)), "kiosc-0a1b2c3d-before-the-upgrade.backup", "mine"}
 	for _, name := range others {
@@ -58,7 +58,7 @@ func race(t *testing.T, place func(manager int) backup.Destination) {
 	var managers sync.WaitGroup
 	for i := range 2 {
 		managers.Go(func() {
-			own := place(i)
+			own := dest(i)
 			for n := range rounds {
 				_, err := own.Save(t.Context(), backup.NameOf(cluster, day(n+1)), passphrase, write)
 				if err == nil {
@@ -87,14 +87,14 @@ func TestDirectory_OfTwoManagersAtOnce(t *testing.T) {
 // TestPrune_KeepsUnverifiedOnesApart has backups with a secret that nothing opens, one each night.
 func TestPrune_KeepsUnverifiedOnesApart(t *testing.T) {
 	dir := t.TempDir()
-	place := backup.Directory(dir)
-	_, err := place.Save(t.Context(), backup.NameOf(cluster, day(1)), passphrase, writer(t))
+	dest := backup.Directory(dir)
+	_, err := dest.Save(t.Context(), backup.NameOf(cluster, day(1)), passphrase, writer(t))
 	require.NoError(t, err)
 	bad := writer(t, &state.JoinTokenSet{Role: "agent", Hash: []byte("h"), Sealed: []byte("nonsense")})
 	for n := 2; n < 6; n++ {
-		_, err := place.Save(t.Context(), backup.NameOf(cluster, day(n)), passphrase, bad)
+		_, err := dest.Save(t.Context(), backup.NameOf(cluster, day(n)), passphrase, bad)
 		require.ErrorAs(t, err, new(backup.Unopened))
-		_, err = backup.Prune(t.Context(), place, cluster, 2)
+		_, err = backup.Prune(t.Context(), dest, cluster, 2)
 		require.NoError(t, err)
 	}
 	entries, err := os.ReadDir(dir)

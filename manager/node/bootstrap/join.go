@@ -125,15 +125,15 @@ func (b *starter) keep(a membership.AdmitAnswer) error {
 func (b *starter) admitted(ctx context.Context, address string) (answer membership.AdmitAnswer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	link, err := peers.Dial(ctx, b.Credentials, address)
+	tunnel, err := peers.Dial(ctx, b.Credentials, address)
 	if err != nil {
 		return answer, err
 	}
-	defer link.Close()
-	if _, err := peers.Greet(ctx, link, b.cfg.Version, b.cfg.Address); err != nil {
+	defer tunnel.Close()
+	if _, err := peers.Greet(ctx, tunnel, b.cfg.Version, b.cfg.Address); err != nil {
 		return answer, err
 	}
-	err = peers.CallOn(ctx, link, membership.MethodAdmit, membership.AdmitRequest{
+	err = peers.CallOn(ctx, tunnel, membership.MethodAdmit, membership.AdmitRequest{
 		Address:  b.cfg.Address,
 		Features: state.KnownLevel,
 	}, &answer)

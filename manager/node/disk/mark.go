@@ -10,8 +10,8 @@ import (
 	"github.com/docker/go-units"
 )
 
-// Threshold says below which free room a disk counts as nearly full. Where it has both a share of the disk and a size, the
-// smaller one counts: a tenth of a large disk is more than anybody needs, and 1 GiB of a small one too much.
+// Threshold says below which free room a disk counts as nearly full. Where it has both a share of the disk and a size,
+// the smaller one counts: a tenth of a large disk is more than anybody needs, and 1 GiB of a small one too much.
 type Threshold struct {
 	Percent float64 // 0 for none
 	Bytes   uint64  // 0 for none

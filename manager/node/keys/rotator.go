@@ -38,7 +38,7 @@ type Agents interface {
 	NodeKeys() map[string][]byte
 }
 
-// Config is what a Keeper works with.
+// Config is what a Rotator works with.
 type Config struct {
 	Own
 	Node *consensus.Node
@@ -65,7 +65,7 @@ type Rotator struct {
 	unopened atomic.Pointer[[]string] // places of sealed values that the leader can't seal anew
 }
 
-// New makes a Keeper.
+// New makes a Rotator.
 func New(cfg Config) *Rotator {
 	return &Rotator{
 		cfg:    cfg,

@@ -29,7 +29,7 @@ const (
 	contact = 4 * time.Second
 )
 
-// Config is what Nodes works with.
+// Config is what a Controller works with.
 type Config struct {
 	Node        *consensus.Node
 	Health      *health.Health
@@ -86,7 +86,7 @@ type heard struct {
 	ahead  time.Duration // by which its clock was ahead of this one's
 }
 
-// New makes a Nodes.
+// New makes a Controller.
 func New(cfg Config) *Controller {
 	return &Controller{
 		cfg:     cfg,

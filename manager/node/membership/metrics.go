@@ -73,7 +73,7 @@ var ofHosts = []struct {
 var (
 	leases = ofHost("lease_expiry_timestamp_seconds", "Until when a Docker host may serve visitors if it hears of no "+
 		"manager any more.")
-	figured = ofHost("figures_timestamp_seconds", "When a Docker host told last what its containers use.")
+	lastUsage = ofHost("figures_timestamp_seconds", "When a Docker host told last what its containers use.")
 )
 
 func ofHost(name, help string) *prometheus.Desc {
@@ -89,7 +89,7 @@ type collector struct{ *Controller }
 
 // Describe tells what Collect gives.
 func (c collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{hosts, differing, leases, figured} {
+	for _, d := range []*prometheus.Desc{hosts, differing, leases, lastUsage} {
 		to <- d
 	}
 	for _, m := range ofHosts {
@@ -128,7 +128,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 			gauge(leases, seconds(at), node.Name)
 		}
 		if at, known := told[node.ID]; known {
-			gauge(figured, seconds(at), node.Name)
+			gauge(lastUsage, seconds(at), node.Name)
 		}
 	}
 	for k, n := range count {

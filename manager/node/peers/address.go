@@ -98,12 +98,12 @@ func (p *Peers) look(ctx context.Context, addresses, next []string) (ids, missin
 func (p *Peers) lookAt(ctx context.Context, address string, next []string) (id string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	link, err := Dial(ctx, p.cfg.Credentials, address)
+	tunnel, err := Dial(ctx, p.cfg.Credentials, address)
 	if err != nil {
 		return "", err
 	}
-	defer link.Close()
-	id = link.Peer().NodeID
+	defer tunnel.Close()
+	id = tunnel.Peer().NodeID
 	if id == p.self {
 		return "", errors.New("it is the one that looks")
 	}
@@ -111,7 +111,7 @@ func (p *Peers) lookAt(ctx context.Context, address string, next []string) (id s
 		return "", errors.New("the manager there was removed, or has not joined")
 	}
 	if len(next) > 0 {
-		return id, CallOn(ctx, link, MethodLook, next, &struct{}{})
+		return id, CallOn(ctx, tunnel, MethodLook, next, &struct{}{})
 	}
 	return id, nil
 }

@@ -17,25 +17,25 @@ const callTimeout = 30 * time.Second
 // Call asks another manager for something and waits for the answer. The error is a *fault.Error where the other manager
 // has refused; with code Unavailable where it can't be reached.
 func (p *Peers) Call(ctx context.Context, id, method string, in, out any) error {
-	link, _ := p.peer(id).session()
-	if link == nil {
+	tunnel, _ := p.peer(id).session()
+	if tunnel == nil {
 		return errUnreachable
 	}
-	return CallOn(ctx, link, method, in, out)
+	return CallOn(ctx, tunnel, method, in, out)
 }
 
 var errUnreachable = fault.New(fault.Unavailable, "The manager that must do this can't be reached at the moment. Try "+
 	"again in a few seconds.")
 
 // CallOn is Call on a session that the caller has.
-func CallOn(ctx context.Context, link *wire.Session, method string, in, out any) error {
+func CallOn(ctx context.Context, tunnel *wire.Session, method string, in, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	body, err := json.Marshal(in)
 	if err != nil {
 		return fmt.Errorf("encoding a call: %w", err)
 	}
-	stream, err := link.Open(ctx, wire.Call, nil)
+	stream, err := tunnel.Open(ctx, wire.Call, nil)
 	if err != nil {
 		return errUnreachable
 	}

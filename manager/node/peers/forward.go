@@ -31,8 +31,8 @@ func (p *Peers) Forward(ctx context.Context, leader string, origin, command []by
 
 // forwarder sends commands over one stream of a session, any number under way at once.
 type forwarder struct {
-	link  *wire.Session
-	queue chan *wire.ForwardRequest
+	tunnel *wire.Session
+	queue  chan *wire.ForwardRequest
 
 	mu     sync.Mutex
 	next   uint64
@@ -40,11 +40,11 @@ type forwarder struct {
 	closed bool
 }
 
-func newForwarder(link *wire.Session) *forwarder {
+func newForwarder(tunnel *wire.Session) *forwarder {
 	return &forwarder{
-		link:  link,
-		queue: make(chan *wire.ForwardRequest, maxForwarded),
-		under: make(map[uint64]func(error)),
+		tunnel: tunnel,
+		queue:  make(chan *wire.ForwardRequest, maxForwarded),
+		under:  make(map[uint64]func(error)),
 	}
 }
 
@@ -75,7 +75,7 @@ func (f *forwarder) take(id uint64) func(error) {
 // run sends what comes until the session ends.
 func (f *forwarder) run(ctx context.Context) {
 	defer f.close()
-	stream, err := f.link.Open(ctx, wire.Forward, nil)
+	stream, err := f.tunnel.Open(ctx, wire.Forward, nil)
 	if err != nil {
 		return
 	}
@@ -97,7 +97,7 @@ func (f *forwarder) run(ctx context.Context) {
 				f.refuse(request.ID) // it can't have been read whole
 				return
 			}
-		case <-f.link.Done():
+		case <-f.tunnel.Done():
 			return
 		case <-answered:
 			return

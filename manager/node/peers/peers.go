@@ -94,7 +94,7 @@ type peer struct {
 	tell    chan any // messages to be told
 
 	mu        sync.Mutex
-	link      *wire.Session
+	tunnel    *wire.Session
 	forwarder *forwarder
 }
 
@@ -192,14 +192,14 @@ func (p *Peers) keep(ctx context.Context, one *peer) {
 
 // session is one session from the dialling to its end.
 func (p *Peers) session(ctx context.Context, one *peer) error {
-	link, control, err := p.connect(ctx, one)
+	tunnel, control, err := p.connect(ctx, one)
 	if err != nil {
 		return err
 	}
-	defer link.Close()
-	stop := context.AfterFunc(ctx, func() { link.Close() })
+	defer tunnel.Close()
+	stop := context.AfterFunc(ctx, func() { tunnel.Close() })
 	defer stop()
-	forwarder := newForwarder(link)
+	forwarder := newForwarder(tunnel)
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer forwarder.close()
@@ -208,7 +208,7 @@ func (p *Peers) session(ctx context.Context, one *peer) error {
 		defer running.Done()
 		forwarder.run(ctx)
 	}()
-	one.set(link, forwarder)
+	one.set(tunnel, forwarder)
 	defer one.set(nil, nil)
 	p.cfg.Logger.Debug("connected with another manager", "manager", one.id, "address", one.address)
 	for _, msg := range p.cfg.First() {
@@ -222,8 +222,8 @@ func (p *Peers) session(ctx context.Context, one *peer) error {
 			if err := write(control, msg); err != nil {
 				return err
 			}
-		case <-link.Done():
-			return link.Err()
+		case <-tunnel.Done():
+			return tunnel.Err()
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -238,35 +238,35 @@ func write(stream *wire.Stream, msg any) error {
 func (p *Peers) connect(ctx context.Context, one *peer) (*wire.Session, *wire.Stream, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	link, err := Dial(ctx, p.cfg.Credentials, one.address)
+	tunnel, err := Dial(ctx, p.cfg.Credentials, one.address)
 	if err != nil {
 		return nil, nil, err
 	}
-	if id := link.Peer().NodeID; id != one.id {
-		link.Close()
+	if id := tunnel.Peer().NodeID; id != one.id {
+		tunnel.Close()
 		return nil, nil, fmt.Errorf("at %s is the manager %s", one.address, id)
 	}
-	control, err := Greet(ctx, link, p.cfg.Build, p.cfg.Address)
+	control, err := Greet(ctx, tunnel, p.cfg.Build, p.cfg.Address)
 	if err != nil {
-		link.Close()
+		tunnel.Close()
 		return nil, nil, err
 	}
-	return link, control, nil
+	return tunnel, control, nil
 }
 
 // Dial begins a session with the manager at an address. Greet must follow.
 func Dial(ctx context.Context, credentials *pki.Credentials, address string) (*wire.Session, error) {
-	link, err := wire.Dial(ctx, address, credentials, wire.ALPNPeer)
+	tunnel, err := wire.Dial(ctx, address, credentials, wire.ALPNPeer)
 	if err != nil {
 		return nil, fmt.Errorf("beginning a session with the manager at %s: %w", address, err)
 	}
-	return link, nil
+	return tunnel, nil
 }
 
 // Greet introduces this manager, with the address at which it is reached, on a new session and returns the control
 // stream.
-func Greet(ctx context.Context, link *wire.Session, build, address string) (*wire.Stream, error) {
-	control, err := link.Open(ctx, wire.Control, nil)
+func Greet(ctx context.Context, tunnel *wire.Session, build, address string) (*wire.Stream, error) {
+	control, err := tunnel.Open(ctx, wire.Control, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -295,10 +295,10 @@ func Greet(ctx context.Context, link *wire.Session, build, address string) (*wir
 	return nil, fmt.Errorf("the other manager answered with %T", answer)
 }
 
-func (o *peer) set(link *wire.Session, f *forwarder) {
+func (o *peer) set(tunnel *wire.Session, f *forwarder) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.link, o.forwarder = link, f
+	o.tunnel, o.forwarder = tunnel, f
 }
 
 func (o *peer) session() (*wire.Session, *forwarder) {
@@ -307,7 +307,7 @@ func (o *peer) session() (*wire.Session, *forwarder) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.link, o.forwarder
+	return o.tunnel, o.forwarder
 }
 
 func (p *Peers) peer(id string) *peer {
@@ -318,17 +318,17 @@ func (p *Peers) peer(id string) *peer {
 
 // Connected tells whether this manager has a session with the other.
 func (p *Peers) Connected(id string) bool {
-	link, _ := p.peer(id).session()
-	return link != nil
+	tunnel, _ := p.peer(id).session()
+	return tunnel != nil
 }
 
 // Open begins a stream to another manager.
 func (p *Peers) Open(ctx context.Context, id string, kind wire.Kind, header any) (*wire.Stream, error) {
-	link, _ := p.peer(id).session()
-	if link == nil {
+	tunnel, _ := p.peer(id).session()
+	if tunnel == nil {
 		return nil, ErrNotConnected
 	}
-	return link.Open(ctx, kind, header)
+	return tunnel.Open(ctx, kind, header)
 }
 
 // Tell sends a message about this manager to all others. It never waits: a peer that takes too little misses the
@@ -337,7 +337,7 @@ func (p *Peers) Tell(msg any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, one := range p.peers {
-		if link, _ := one.session(); link == nil {
+		if tunnel, _ := one.session(); tunnel == nil {
 			continue // it hears what matters first when it comes back
 		}
 		select {

@@ -20,15 +20,15 @@ const (
 
 // Serve serves the session of a manager that has dialled this one, until either side ends it.
 func (p *Peers) Serve(ctx context.Context, conn *tls.Conn, from pki.Peer) {
-	link, err := wire.NewServerSession(conn)
+	tunnel, err := wire.NewServerSession(conn)
 	if err != nil {
 		p.cfg.Logger.Warn("another manager's session could not begin", "manager", from.NodeID, "error", err)
 		return
 	}
-	defer link.Close()
-	stop := context.AfterFunc(ctx, func() { link.Close() })
+	defer tunnel.Close()
+	stop := context.AfterFunc(ctx, func() { tunnel.Close() })
 	defer stop()
-	err = link.ServeStreams(ctx, maxStreams, func(ctx context.Context, kind wire.Kind, header []byte,
+	err = tunnel.ServeStreams(ctx, maxStreams, func(ctx context.Context, kind wire.Kind, header []byte,
 		stream *wire.Stream) {
 		if err := p.serveStream(ctx, from.NodeID, kind, header, stream); err != nil {
 			p.cfg.Logger.Debug("a stream of another manager ended", "manager", from.NodeID, "kind", kind, "reason", err)

@@ -364,13 +364,13 @@ func (s *Service) request(ctx context.Context, a auth.Actor, c state.Workload, a
 	via string) (state.Workload, error) {
 	e := ContainerEvent(a, &c.Container, "container_task", string(action)+" container {container}")
 	e.Status = state.EventSubmit
-	wish := &state.ActionRequested{Container: c.ID, Action: action, User: a.User.Name, Via: via, Time: e.Time,
+	req := &state.ActionRequested{Container: c.ID, Action: action, User: a.User.Name, Via: via, Time: e.Time,
 		MinDelay: s.cfg.ActionMinDelay(), Event: e.ID}
 	if action == state.UpdateImage {
-		wish.Action, wish.NewImage = state.Restart, true
+		req.Action, req.NewImage = state.Restart, true
 		e.Description = "update image of container {container}"
 	}
-	got, err := timeline.Act[any](ctx, s.cfg.Timeline, wish, e)
+	got, err := timeline.Act[any](ctx, s.cfg.Timeline, req, e)
 	if err != nil {
 		return c, err
 	}

@@ -241,8 +241,8 @@ type accessKey struct {
 // maxOpened bounds the decisions that are kept. Others are made anew for each request.
 const maxOpened = 10_000
 
-// accessCache keeps what OpenApp has allowed for as long as the state doesn't change at all, so that the many requests of
-// one page are decided once. Refusals are not kept.
+// accessCache keeps what OpenApp has allowed for as long as the state doesn't change at all, so that the many requests
+// of one page are decided once. Refusals are not kept.
 type accessCache struct {
 	mu    sync.Mutex
 	index uint64 // of the state in which all were made

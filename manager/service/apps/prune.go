@@ -98,7 +98,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 			return nil, err
 		}
 	}
-	swept := []PruneResult{}
+	results := []PruneResult{}
 	for _, view := range views {
 		one := PruneResult{ID: view.ID, Title: view.Title, Project: view.ProjectTitle, State: view.Shown()}
 		fate := fates[view.ID]
@@ -110,30 +110,30 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 			case errors.As(err, &refused):
 				one.Detail = refused.Message
 			case err != nil:
-				return swept, err
+				return results, err
 			}
 		}
-		swept = append(swept, one)
+		results = append(results, one)
 	}
-	slices.SortStableFunc(swept, func(a, b PruneResult) int {
+	slices.SortStableFunc(results, func(a, b PruneResult) int {
 		return strings.Compare(a.Project+"\x00"+a.Title, b.Project+"\x00"+b.Title)
 	})
 	if !really {
-		return swept, nil
+		return results, nil
 	}
-	return swept, s.awaitPruned(ctx, a, swept)
+	return results, s.awaitPruned(ctx, a, results)
 }
 
 // awaitPruned waits until what a sweep has asked for is done, and says of each container that isn't what it waits for.
-func (s *Service) awaitPruned(ctx context.Context, a auth.Actor, swept []PruneResult) error {
+func (s *Service) awaitPruned(ctx context.Context, a auth.Actor, results []PruneResult) error {
 	changed, stop := s.store.Watch(state.TopicPending)
 	defer stop()
 	patience := time.NewTimer(pruneTimeout)
 	defer patience.Stop()
 	for last := false; ; {
 		waiting := false
-		for i := range swept {
-			one := &swept[i]
+		for i := range results {
+			one := &results[i]
 			if one.Done || one.Detail != "" {
 				continue
 			}

@@ -168,8 +168,8 @@ func TestFindLink_SlowsGuessing(t *testing.T) {
 func TestLinks_OfContributors(t *testing.T) {
 	s := newSharedApp(t)
 	share := func(user string) fault.Code {
-		_, _, err := s.Service.Sharing.CreateLink(t.Context(), s.actor(user), s.container, sharing.LinkInput{Label: user, Days: 1,
-			MaxVisitors: 1})
+		_, _, err := s.Service.Sharing.CreateLink(t.Context(), s.actor(user), s.container,
+			sharing.LinkInput{Label: user, Days: 1, MaxVisitors: 1})
 		return fault.CodeOf(err)
 	}
 	allow := func(may bool) {

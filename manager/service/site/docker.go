@@ -166,16 +166,17 @@ func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, s
 		Images:     []DockerImage{},
 		Volumes:    []DockerVolume{},
 	}
-	stock, err := s.cfg.Resources.Resources(ctx, n.ID, sizes)
+	resources, err := s.cfg.Resources.Resources(ctx, n.ID, sizes)
 	switch {
 	case err != nil:
 		s.cfg.Logger.Debug("a Docker host does not tell what it has", "node", n.Name, "error", err)
 		host.Error = "The Docker host does not answer."
-	case stock.Error != "":
-		host.Error = stock.Error
+	case resources.Error != "":
+		host.Error = resources.Error
 	default:
-		claims.fill(&host, stock)
-		if err := s.store.View(func(tx *state.Tx) error { return describeVolumes(tx, &host, stock.Volumes) }); err != nil {
+		claims.fill(&host, resources)
+		describe := func(tx *state.Tx) error { return describeVolumes(tx, &host, resources.Volumes) }
+		if err := s.store.View(describe); err != nil {
 			s.cfg.Logger.Error("the owners of volumes could not be read", "node", n.Name, "error", err)
 		}
 	}

@@ -255,19 +255,19 @@ func (r *removal) carryOut(ctx context.Context) {
 	if len(r.asked) == 0 {
 		return
 	}
-	var wish wire.PruneRequest
+	var req wire.PruneRequest
 	for _, t := range r.asked {
 		r.all[r.at[t.kind+t.id]].Detail = "The Docker host has not told what became of it. Look at the list again."
 		if t.kind == KindImage {
-			wish.Images = append(wish.Images, wire.PruneImage{ID: t.id, Tags: t.tags})
+			req.Images = append(req.Images, wire.PruneImage{ID: t.id, Tags: t.tags})
 		} else {
-			wish.Volumes = append(wish.Volumes, t.id)
+			req.Volumes = append(req.Volumes, t.id)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, removalPatience)
 	defer cancel()
 	next := r.asked // images come first here, too
-	err := r.cfg.Resources.Prune(ctx, r.host.ID, &wish, func(told wire.PruneResult) {
+	err := r.cfg.Resources.Prune(ctx, r.host.ID, &req, func(told wire.PruneResult) {
 		if len(next) == 0 || next[0].id != told.ID {
 			r.cfg.Logger.Warn("a Docker host tells of a removal that it wasn't asked for", "node", r.host.Name, "id",
 				told.ID)

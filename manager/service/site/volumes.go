@@ -37,9 +37,9 @@ func nodeVolumes(tx *state.Tx, node string) (list []NodeVolume, err error) {
 }
 
 // describeVolumes adds the owners of Kiosc's volumes to a host's list, and whether they can be removed.
-func describeVolumes(tx *state.Tx, host *DockerHost, stock []wire.DockerVolume) error {
+func describeVolumes(tx *state.Tx, host *DockerHost, resources []wire.DockerVolume) error {
 	volumes := tx.Volumes()
-	for i, listed := range stock {
+	for i, listed := range resources {
 		if !listed.Ours || listed.Project == "" {
 			continue
 		}

@@ -46,7 +46,7 @@ type Settings struct {
 	Hook string
 }
 
-// Config is what Certificates work with.
+// Config is what a Manager works with.
 type Config struct {
 	Settings
 	// Names are those that certificates are for, one each: the site's first, then perhaps one such as
@@ -60,7 +60,7 @@ type Config struct {
 	Logger    *slog.Logger
 }
 
-// Manager are safe for use by many goroutines.
+// Manager holds safe for use by many goroutines.
 type Manager struct {
 	cfg   Config
 	store *state.Store
@@ -68,7 +68,7 @@ type Manager struct {
 	last  atomic.Pointer[view]
 }
 
-// New makes Certificates.
+// New returns a Manager.
 func New(cfg Config) *Manager {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{RootCAs: cfg.Roots}

@@ -124,8 +124,8 @@ func withOwnCertificate(ln net.Listener, site *url.URL) (net.Listener, error) {
 	return tls.NewListener(ln, &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}), nil
 }
 
-// serveLogin is all that there is beside the app: the way to it. Where the browser is led to a page of Kiosc's, such as the
-// lobby, the app is gone.
+// serveLogin is all that there is beside the app: the way to it. Where the browser is led to a page of Kiosc's, such as
+// the lobby, the app is gone.
 func (p *tempProxy) serveLogin(c *fasthttp.RequestCtx, cookie string, secure bool) {
 	path := string(c.Path())
 	if !p.knows(strings.TrimPrefix(path, "/")) {
@@ -161,7 +161,7 @@ func (p *tempProxy) Authorize(_ context.Context, who proxy.Credentials, containe
 }
 
 // Redeem implements proxy.Redeemer.
-func (p *tempProxy) Redeem(_ context.Context, code, container, _ string) (cookie string, life time.Duration, err error) {
+func (p *tempProxy) Redeem(_ context.Context, code, container, _ string) (string, time.Duration, error) {
 	if container != p.target.Container || !p.knows(code) {
 		return "", 0, &proxy.Denial{Kind: proxy.NoAccess}
 	}

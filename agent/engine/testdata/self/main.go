@@ -21,11 +21,11 @@ func main() {
 	defer e.Close()
 	_, total, err := e.Disk(ctx)
 	fmt.Printf("disk=%d,%v\n", total, err)
-	stock, err := e.Resources(ctx, false)
+	resources, err := e.Resources(ctx, false)
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, c := range stock.Containers {
+	for _, c := range resources.Containers {
 		if c.Self {
 			fmt.Println(c.Name)
 		}
