@@ -14,6 +14,7 @@ import (
 	"kiosc/agent/content"
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
+	"kiosc/cluster/msg"
 )
 
 const (
@@ -40,7 +41,7 @@ type firewallSync struct {
 
 	mu       sync.Mutex
 	managers []netip.Addr
-	why      string // why there is no protection, for people; empty where there is, or nothing is known
+	why      msg.Text // why there is no protection, for people; empty where there is, or nothing is known
 }
 
 func newFirewallSync(a *Agent) *firewallSync {
@@ -71,7 +72,7 @@ func (f *firewallSync) run(ctx context.Context) {
 }
 
 // exposed tells why containers are not kept away from the host's ports; empty where they are.
-func (f *firewallSync) exposed(ctx context.Context) string {
+func (f *firewallSync) exposed(ctx context.Context) msg.Text {
 	if f.agent.cfg.Firewall == nil {
 		return ""
 	}
@@ -100,9 +101,9 @@ func (f *firewallSync) reconcile(ctx context.Context) {
 	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) {
 		return
 	}
-	why := ""
+	var why msg.Text
 	if err != nil {
-		why = "Apps can reach the ports of this host: " + err.Error() + "."
+		why = msg.New("Apps can reach the ports of this host: %s.", err)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -112,7 +113,7 @@ func (f *firewallSync) reconcile(ctx context.Context) {
 	f.why = why
 }
 
-var errElsewhere = errors.New("the agent is not in the network namespace of this Docker Engine, as with rootless " +
+var errElsewhere = msg.Error("the agent is not in the network namespace of this Docker Engine, as with rootless " +
 	"Docker")
 
 func (f *firewallSync) apply(ctx context.Context) error {

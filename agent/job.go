@@ -10,6 +10,7 @@ import (
 
 	"kiosc/agent/engine"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -35,6 +36,7 @@ type job struct {
 	kept   bool            // the order has failed, and the app runs as before
 
 	recreated []wire.VolumeRef // not reported yet
+	failure   msg.Text         // why the action failed
 }
 
 // actions is how each action is carried out. Each function returns what the container is afterwards.
@@ -101,6 +103,7 @@ func (j *job) dropHalfMade(ctx context.Context) {
 func (j *job) fail(ctx context.Context, cause error) error {
 	j.line("task", "error", "Action failed: "+j.order.Action)
 	j.line("docker", "error", cause.Error())
+	j.failure = msg.Truncate(msg.OfError(cause), maxLine)
 	j.fault = j.starts() && engine.IsHostFault(cause)
 	left := wire.Observed{Container: j.order.Container}
 	found, err := j.engine.Find(ctx, j.order.Container)
@@ -133,11 +136,13 @@ func (j *job) detail(format string, args ...any) {
 	j.line("task", "debug", fmt.Sprintf(format, args...))
 }
 
-func (j *job) step(text string, percent int) {
+func (j *job) step(text msg.Text, percent int) {
+	message := msg.Truncate(text, maxLine)
 	j.agent.progress(&wire.Progress{
 		Container:  j.order.Container,
 		Generation: j.order.Generation,
-		Text:       human.Truncate(text, maxLine),
+		Text:       message.String(),
+		TextMsg:    message,
 		Percent:    percent,
 	})
 }
@@ -156,6 +161,7 @@ func (j *job) report(ctx context.Context, done bool, state string, o wire.Observ
 		HostFault:  j.fault,
 		Kept:       j.kept,
 		Recreated:  j.recreated,
+		FailureMsg: j.failure,
 	}
 	j.lines, j.recreated = nil, nil
 	return j.agent.reports.add(ctx, r)
@@ -202,7 +208,7 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 		state, now = older[at].State, older[at]
 	}
 	j.line("task", "info", "Pulling image ...")
-	j.step("Pulling image "+j.order.Spec.Image, -1)
+	j.step(msg.New("Pulling image %s", j.order.Spec.Image), -1)
 	if err := j.report(ctx, false, state, now); err != nil {
 		return o, err
 	}
@@ -243,7 +249,7 @@ func (j *job) image(ctx context.Context, flush func() error) (id string, pulled 
 		Login:      j.order.Spec.Registry,
 	}
 	return j.engine.EnsureImage(ctx, want, func(p engine.PullProgress) {
-		j.step("Pulling image "+j.order.Spec.Image, p.Percent)
+		j.step(msg.New("Pulling image %s", j.order.Spec.Image), p.Percent)
 		if p.Line == "" {
 			return
 		}

@@ -91,7 +91,8 @@ func (l *managerConn) hello(ctx context.Context) error {
 	defer cancel()
 	a := l.agent
 	info := l.engineInfo(ctx)
-	info.Exposed = a.firewall.exposed(ctx)
+	exposed := a.firewall.exposed(ctx)
+	info.Exposed, info.ExposedMsg = exposed.String(), exposed
 	control, err := l.session.Open(ctx, wire.Control, nil)
 	if err != nil {
 		return fmt.Errorf("opening the control stream: %w", err)

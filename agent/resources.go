@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -13,7 +14,7 @@ func (a *Agent) serveResources(ctx context.Context, stream *wire.Stream, header 
 	resources, err := a.engine.Resources(ctx, header.Sizes)
 	if err != nil {
 		a.logger.Warn("Docker does not tell what it has", "error", err)
-		resources = &wire.Resources{Error: "Its Docker Engine does not answer."}
+		resources = &wire.Resources{Error: msg.Key("Its Docker Engine does not answer.")}
 	}
 	stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if err := wire.Write(stream, resources); err != nil {
@@ -38,7 +39,7 @@ func (a *Agent) serveRemoval(ctx context.Context, stream *wire.Stream) {
 	ctx, cancel := context.WithTimeout(ctx, removalTime)
 	defer cancel()
 	tell := func(id string, remove func() wire.PruneResult) (heard bool) {
-		out := wire.PruneResult{ID: id, Refused: "There was no time for it. Ask for it once more."}
+		out := wire.PruneResult{ID: id, Refused: msg.Key("There was no time for it. Ask for it once more.")}
 		if ctx.Err() == nil {
 			out = remove()
 		}

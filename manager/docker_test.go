@@ -63,10 +63,10 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	var hosts []site.DockerHost
 	n.api(token, http.MethodGet, "/containers/api/docker", nil, &hosts)
 	require.Len(t, hosts, 2)
-	require.Equal(t, "The Docker host does not answer.", hosts[1].Error)
+	require.Equal(t, "The Docker host does not answer.", hosts[1].Error.String())
 	require.Equal(t, &size, hosts[0].Volumes[0].Size)
 	require.True(t, hosts[0].Images[0].Prunable)
-	require.Contains(t, hosts[0].Images[1].Note, "which needs it to start")
+	require.Contains(t, hosts[0].Images[1].Note.String(), "which needs it to start")
 
 	prune := func(remove bool) (out site.DockerRemoval) {
 		require.NoError(t, n.ask("POST /containers/api/docker/d1/remove",
@@ -84,7 +84,7 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	require.Equal(t, []string{"i1", "busy", "v1"}, d.took(), "what a container or somebody needs is left")
 	require.True(t, results["i1"].Removed)
 	require.True(t, results["v1"].Removed)
-	require.Equal(t, "A Docker container uses it.", results["busy"].Detail)
+	require.Equal(t, "A Docker container uses it.", results["busy"].Detail.String())
 
 	var told []struct {
 		Name   string              `json:"event_name"`
@@ -111,7 +111,7 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	require.Equal(t, "never", out.Results[1].ID)
 	require.True(t, out.Results[1].Removed, "what isn't there is as good as removed")
 	require.False(t, out.Results[2].Removed)
-	require.Contains(t, out.Results[2].Detail, "has not told what became of it")
+	require.Contains(t, out.Results[2].Detail.String(), "has not told what became of it")
 
 	require.ErrorContains(t, n.ask("POST /containers/api/docker/m1/remove",
 		map[string]bool{"unused": true, "dry_run": false}, &out), "Nothing can be removed from m1.")

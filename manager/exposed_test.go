@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/manager/service/site"
@@ -17,7 +18,8 @@ func TestNodeStatus_ExposedHost(t *testing.T) {
 	n := bootstrapped(t)
 	n.host(&simhost.Host{Name: "d1", Exposed: reason, Ordered: func(*wire.Order) {}})
 	n.wait("the host's warning", func(s site.ClusterStatus) bool {
-		return slices.ContainsFunc(s.Nodes, func(n site.NodeStatus) bool { return slices.Contains(n.Warnings, reason) })
+		return slices.ContainsFunc(s.Nodes,
+			func(n site.NodeStatus) bool { return slices.Contains(msg.Strings(n.Warnings), reason) })
 	})
 	var host map[string]any
 	require.NoError(t, n.ask("GET /kioscadmin/api/nodes/retrieve/d1", nil, &host))

@@ -96,7 +96,7 @@ func TestAHostThatCantStartContainers(t *testing.T) {
 		}
 	}
 	require.Eventually(t, func() bool { return len(n.hostStatus("d1").Warnings) == 1 }, soon, 50*time.Millisecond)
-	require.Contains(t, n.hostStatus("d1").Warnings[0], noSpace)
+	require.Contains(t, n.hostStatus("d1").Warnings[0].String(), noSpace)
 	fifth := n.begun(token, "fifth")
 	n.running(token, fifth)
 	require.False(t, sick.had("start "+fifth), "it is chosen last, although it has the fewest containers")
@@ -104,7 +104,7 @@ func TestAHostThatCantStartContainers(t *testing.T) {
 	// One with little room gets nothing new, whatever it could do.
 	sick.set(1<<20, "")
 	n.wait("the room is known", func(site.ClusterStatus) bool { return n.hostStatus("d1").DiskFree == 1<<20 })
-	require.Contains(t, n.hostStatus("d1").Warnings[0], "1 MiB of 100 GiB are free")
+	require.Contains(t, n.hostStatus("d1").Warnings[0].String(), "1 MiB of 100 GiB are free")
 	sixth := n.begun(token, "sixth")
 	n.running(token, sixth)
 	require.False(t, sick.had("start "+sixth))

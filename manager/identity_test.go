@@ -71,7 +71,7 @@ func TestTwoAgentsWithOneIdentity(t *testing.T) {
 	warned := func(text string) func() bool {
 		return func() bool {
 			for _, w := range n.hostStatus("d1").Warnings {
-				if len(w) >= len(text) && w[:len(text)] == text {
+				if len(w) >= len(text) && w.String()[:len(text)] == text {
 					return true
 				}
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/control/tasks"
@@ -32,7 +33,7 @@ func (m *Manager) periodic() []tasks.Task {
 		KeepSilent:    func() bool { return m.now().KeepSilent },
 		Logger:        m.cfg.Logger,
 	})
-	prune := func(ctx context.Context) (string, error) {
+	prune := func(ctx context.Context) (msg.Text, error) {
 		return m.service.Timeline.Prune(ctx, m.now().Site.KeepTimeline)
 	}
 	return []tasks.Task{
@@ -72,7 +73,7 @@ func (m *Manager) backupTask() []tasks.Task {
 	if m.cfg.Backups.Dir == "" {
 		return nil
 	}
-	run := func(ctx context.Context) (string, error) {
+	run := func(ctx context.Context) (msg.Text, error) {
 		e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "backup_create", "make a backup of the whole state")
 		if err := m.service.Timeline.RecordReading(ctx, e); err != nil {
 			return "", err
@@ -99,7 +100,7 @@ func (m *Manager) directoryTask() []tasks.Task {
 			"left."}}
 }
 
-func (m *Manager) syncDirectories(ctx context.Context) (string, error) {
+func (m *Manager) syncDirectories(ctx context.Context) (msg.Text, error) {
 	if !m.node.CaughtUp() {
 		return "", fault.New(fault.Unavailable, "This manager has just begun to lead and waits for the state.")
 	}
@@ -134,7 +135,7 @@ func (m *Manager) certificatesTask() []tasks.Task {
 	}
 	return []tasks.Task{{Name: acme.TaskName, Schedule: "30s", Timeout: 3 * acme.Timeout,
 		About: "Gets the web port's certificates from the certificate authority, and renews them in time.",
-		Run: func(ctx context.Context) (string, error) {
+		Run: func(ctx context.Context) (msg.Text, error) {
 			return m.acme.Renew(ctx, tasks.Asked(ctx))
 		}}}
 }

@@ -89,7 +89,7 @@ func TestNothingEndsForItsAgeWhileClocksDiffer(t *testing.T) {
 		require.Empty(t, n.run(task).Last.Error, task)
 		require.Eventually(t, func() bool { // a word of long ago doesn't count
 			n.m.Told("m2", &wire.PeerStatus{Time: time.Now().Add(time.Hour)})
-			return strings.Contains(n.run(task).Last.Error, "the clocks of the managers differ")
+			return strings.Contains(n.run(task).Last.Error.String(), "the clocks of the managers differ")
 		}, soon, 50*time.Millisecond, task)
 		n.m.Told("m2", &wire.PeerStatus{Time: time.Now()})
 	}

@@ -27,16 +27,17 @@ func TestTheLeaderKeepsBackups(t *testing.T) {
 	out := n.run("backup")
 	require.Empty(t, out.Last.Error)
 	first := files()[0]
-	require.Contains(t, out.Last.Summary, "wrote "+filepath.Base(first))
+	require.Contains(t, out.Last.Summary.String(), "wrote "+filepath.Base(first))
 	_, err := backup.Verify(first, "a long passphrase")
 	require.NoError(t, err)
 	year := regexp.MustCompile(`-20\d\d-`)
 	require.NoError(t, os.Rename(first, year.ReplaceAllString(first, "-2025-")))
 	out = n.run("backup")
-	require.Contains(t, out.Last.Summary, "removed 1")
+	require.Contains(t, out.Last.Summary.String(), "removed 1")
 	require.Len(t, files(), 2)
 	require.Equal(t, "mine.backup", filepath.Base(files()[1]), "what is somebody's own stays")
 
 	require.NoError(t, os.RemoveAll(dir))
-	require.Contains(t, n.run("backup").Last.Error, "The backup has failed: making the file of the backup: open "+dir)
+	require.Contains(t, n.run("backup").Last.Error.String(),
+		"The backup has failed: making the file of the backup: open "+dir)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager"
 	"kiosc/manager/service/site"
 )
@@ -36,7 +37,7 @@ func differentSettingsAreNamed(t *testing.T, all []*node) {
 		got := make(map[string][]string)
 		require.Eventually(t, func() bool {
 			for _, node := range n.status().Nodes {
-				got[node.Name] = node.Warnings
+				got[node.Name] = msg.Strings(node.Warnings)
 			}
 			return len(got["m1"]) > 0 && len(got["m2"]) > 0 && strings.Contains(got["m2"][0], "m1 and m3") &&
 				len(got["m3"]) > 0
@@ -64,7 +65,7 @@ func differentSettingsAreNamed(t *testing.T, all []*node) {
 	older.Settings = nil
 	start(t, older)
 	all[0].wait("only those that tell are compared", func(s site.ClusterStatus) bool {
-		return s.Nodes[0].Warnings != nil && strings.Contains(s.Nodes[0].Warnings[0], "as on m3.") &&
+		return s.Nodes[0].Warnings != nil && strings.Contains(s.Nodes[0].Warnings[0].String(), "as on m3.") &&
 			s.Nodes[1].Warnings == nil && s.Nodes[1].Health == "ready"
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/external/metrics"
 	"kiosc/manager/node/datadir"
@@ -13,7 +14,7 @@ import (
 
 // warnings are sentences for operators about this manager, of all parts that have any. They are asked for every second,
 // so none may take long or wait for anything.
-func (m *Manager) warnings() []string {
+func (m *Manager) warnings() []msg.Text {
 	return slices.Concat(
 		m.disk.Warnings(),
 		m.nodes.Different(),

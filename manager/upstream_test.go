@@ -102,18 +102,18 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 
 	t.Log("the target has no site yet, then a wrong secret, then the right one")
 	require.Equal(t, "No upstream site is set. Set its address and secret on the admin page, or by "+
-		"KIOSC_UPSTREAM_URL and KIOSC_UPSTREAM_SECRET.", n.syncNow().Last.Error)
+		"KIOSC_UPSTREAM_URL and KIOSC_UPSTREAM_SECRET.", n.syncNow().Last.Error.String())
 	set := func(secret string) {
 		t.Helper()
 		require.NoError(t, n.ask("PUT /kioscadmin/api/upstream",
 			upstream.SourceInput{Name: "SODAR", URL: "http://" + source.m.Addr() + "/", Secret: secret}, &struct{}{}))
 	}
 	set("wrong")
-	require.Contains(t, n.syncNow().Last.Error, "does not know the secret")
+	require.Contains(t, n.syncNow().Last.Error.String(), "does not know the secret")
 	set(site.Secret)
 	set("")
 	require.Equal(t, "users: 0 created, 1 changed, 0 unchanged; projects: 2 created, 0 changed, 0 unchanged; "+
-		"roles: 0 created, 0 changed, 0 removed, 2 unchanged; 0 skipped", n.syncNow().Last.Summary)
+		"roles: 0 created, 0 changed, 0 removed, 2 unchanged; 0 skipped", n.syncNow().Last.Summary.String())
 	var status upstream.View
 	require.NoError(t, n.ask("GET /kioscadmin/api/upstream", nil, &status))
 	require.Equal(t, []int{1, 1, 1}, []int{status.Projects, status.Categories, status.Users})
@@ -138,15 +138,15 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	t.Log("revoked")
 	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/"+site.ID,
 		upstream.GiveInput{Projects: []string{mice}, Level: state.LevelRevoked}, &given))
-	require.Contains(t, n.syncNow().Last.Summary, "0 skipped")
+	require.Contains(t, n.syncNow().Last.Summary.String(), "0 skipped")
 	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/target", upstream.GiveInput{All: new(true)},
 		&given))
 	require.Equal(t, []int{2, 1}, []int{given.Given, given.Revoked}, "Rats and Demo")
-	require.Contains(t, n.syncNow().Last.Summary, "projects: 1 created")
+	require.Contains(t, n.syncNow().Last.Summary.String(), "projects: 1 created")
 
 	t.Log("without a source, things go on as they are, and can be released")
 	require.NoError(t, source.ask("DELETE /kioscadmin/api/remote-sites/delete/target", nil, nil))
-	require.Contains(t, n.syncNow().Last.Error, "does not know the secret")
+	require.Contains(t, n.syncNow().Last.Error.String(), "does not know the secret")
 	var released state.UpstreamTally
 	require.NoError(t, n.ask("POST /kioscadmin/api/upstream/release",
 		upstream.ReleaseInput{Projects: []string{"Lab / Mice"}}, &released))
@@ -267,7 +267,8 @@ func TestTheNextLeaderCompletesASyncWithTheUpstreamSite(t *testing.T) {
 	t.Logf("the next one has completed it after %s", time.Since(began))
 	require.Eventually(t, func() bool {
 		s := status(others[0])
-		return s.Task.Last != nil && strings.Contains(s.Task.Last.Summary, fmt.Sprintf("%d unchanged", projects))
+		return s.Task.Last != nil &&
+			strings.Contains(s.Task.Last.Summary.String(), fmt.Sprintf("%d unchanged", projects))
 	}, 2*soon, 200*time.Millisecond, "and then there is nothing left to do")
 }
 
@@ -359,5 +360,5 @@ func TestTheUpstreamSiteOnTheAdminPage(t *testing.T) {
 	require.Contains(t, body, "Enter the secret", "the secret isn't given to another address")
 	answer, _ = post("/kioscadmin/remote/upstream/remove", url.Values{})
 	require.Equal(t, 302, answer.StatusCode)
-	require.Contains(t, n.syncNow().Last.Error, "No upstream site is set")
+	require.Contains(t, n.syncNow().Last.Error.String(), "No upstream site is set")
 }

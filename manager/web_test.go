@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/deploy/testbed"
 	"kiosc/manager"
 	"kiosc/manager/service/site"
@@ -41,7 +42,8 @@ func TestCookiesUnderTLS(t *testing.T) {
 			return answer.StatusCode == 200
 		}, soon, 20*time.Millisecond)
 		s := n.wait("it has described itself", func(s site.ClusterStatus) bool { return len(s.Nodes) == 1 })
-		require.Contains(t, strings.Join(s.Nodes[0].Warnings, ""), "The certificate of the web port expires on ")
+		require.Contains(t, strings.Join(msg.Strings(s.Nodes[0].Warnings), ""),
+			"The certificate of the web port expires on ")
 		got := logInOverTLS(b)
 		require.Equal(t, want, got.Name)
 		require.True(t, got.Secure && got.HttpOnly)

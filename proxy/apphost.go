@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // AppHosts are the hosts of apps: each has one of its own below a domain, and
@@ -256,7 +258,7 @@ func (s *Server) appLoginFailed(ctx context.Context, id string, who Credentials,
 			return redirect(http.StatusFound, next)
 		}
 	}
-	status, text := http.StatusForbidden, ""
+	status, text := http.StatusForbidden, msg.Text("")
 	var d *Denial
 	switch {
 	case !errors.As(err, &d):

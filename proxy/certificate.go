@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/netio"
 )
 
@@ -82,17 +83,17 @@ func (c *Certificate) Ends() time.Time { return c.current.Load().Leaf.NotAfter }
 const lastDays = 14 * 24 * time.Hour
 
 // Warnings are sentences for operators about a certificate that has ended or soon will; none for nil.
-func (c *Certificate) Warnings(now time.Time) []string {
+func (c *Certificate) Warnings(now time.Time) []msg.Text {
 	if c == nil {
 		return nil
 	}
 	switch end := c.Ends(); {
 	case now.After(end):
-		return []string{"The certificate of the web port has expired on " + end.Format(time.DateOnly) +
-			". Browsers refuse it. Replace its file."}
+		return []msg.Text{msg.New("The certificate of the web port has expired on %s. Browsers refuse it. Replace "+
+			"its file.", msg.Time(end, time.DateOnly))}
 	case now.After(end.Add(-lastDays)):
-		return []string{"The certificate of the web port expires on " + end.Format(time.DateOnly) +
-			". Replace its file before."}
+		return []msg.Text{msg.New("The certificate of the web port expires on %s. Replace its file before.",
+			msg.Time(end, time.DateOnly))}
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/proxy"
 )
 
@@ -158,11 +159,11 @@ func TestPagesSayWhyThereIsNoAnswer(t *testing.T) {
 					return proxy.Target{Container: id, Title: "App", MayKnow: c.mayKnow}, nil
 				}),
 				Dialer: dialer(func(context.Context) (net.Conn, error) { return nil, proxy.ErrRefused }),
-				Explain: func(to proxy.Target, f proxy.Failure) string {
+				Explain: func(to proxy.Target, f proxy.Failure) msg.Text {
 					if to.Container != id || f.Kind != proxy.Refused {
 						t.Errorf("wrong failure: %v of %v", f, to)
 					}
-					return c.why
+					return msg.Verbatim(c.why)
 				},
 			}, ln)
 			for _, field := range []string{"X: y", "Kiosc-Probe: 1"} {
@@ -185,8 +186,8 @@ type reversed struct{}
 
 func (reversed) String() string { return "rev" }
 
-func (reversed) Text(english string) string {
-	text := []rune(english)
+func (reversed) Text(english msg.Text) string {
+	text := []rune(english.String())
 	slices.Reverse(text)
 	return string(text)
 }

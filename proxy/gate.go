@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // Credentials is what a request shows of who sent it; all may be empty. A
@@ -102,11 +104,11 @@ const (
 // unless Kind is NoAccess.
 type Denial struct {
 	Kind    DenialKind
-	Message string
+	Message msg.Text
 	// Take gives the visitor a place in an app that has a free one, after which the Gate lets the request through; nil
 	// where there is none.
 	Take func(ctx context.Context) error
 }
 
 // Error returns the message of the denial.
-func (d *Denial) Error() string { return d.Message }
+func (d *Denial) Error() string { return d.Message.String() }

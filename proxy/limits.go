@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // Limits bound what one app gets through this server, so that a flood to one
@@ -138,12 +140,13 @@ func busyApp(req *request, t Target, status int) *answer {
 		title = "The app"
 	}
 	if status == http.StatusTooManyRequests {
-		a := failure(req, status, title+" gets more requests than it is allowed to. Please try again in a moment.")
+		a := failure(req, status,
+			msg.New("%s gets more requests than it is allowed to. Please try again in a moment.", title))
 		a.header.Set("Retry-After", "1")
 		return a
 	}
-	a := failure(req, status, title+" has as many open connections as it is allowed to. Please try again in a "+
-		"moment, or close other windows of it.")
+	a := failure(req, status, msg.New("%s has as many open connections as it is allowed to. Please try again in a "+
+		"moment, or close other windows of it.", title))
 	a.header.Set("Retry-After", "5")
 	return a
 }

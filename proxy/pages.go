@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // answer is a response of the proxy itself.
@@ -19,14 +21,14 @@ type answer struct {
 	header http.Header
 	// What it says is a page for people, or one sentence for programs. Other answers have a body.
 	shown  *page
-	detail string
+	detail msg.Text
 	body   []byte
 	close  bool
 }
 
 func newAnswer(status int) *answer { return &answer{status: status, header: http.Header{}} }
 
-func (a *answer) json(detail string) {
+func (a *answer) json(detail msg.Text) {
 	a.detail = detail
 	a.header.Set("Content-Type", "application/json")
 }
@@ -34,7 +36,7 @@ func (a *answer) json(detail string) {
 // Language is one in which visitors are spoken to. Its name is that of HTML, such as de.
 type Language interface {
 	fmt.Stringer
-	Text(english string) string
+	Text(english msg.Text) string
 }
 
 // speak translates an answer into the language that a request asks for: also the one sentence for programs, which pages
@@ -45,10 +47,11 @@ func (s *Server) speak(a *answer, req *request) {
 	}
 	l := s.cfg.Language(req.fields.get("Accept-Language"))
 	if p := a.shown; p != nil {
-		p.Language, p.Title, p.Text, p.Label = l.String(), l.Text(p.Title), l.Text(p.Text), l.Text(p.Label)
-		p.About = l.Text(p.About)
+		p.Language, p.Title, p.Text, p.Label = l.String(), msg.Verbatim(l.Text(p.Title)), msg.Verbatim(l.Text(p.Text)),
+			msg.Verbatim(l.Text(p.Label))
+		p.About = msg.Verbatim(l.Text(p.About))
 	}
-	a.detail = l.Text(a.detail)
+	a.detail = msg.Verbatim(l.Text(a.detail))
 }
 
 var pageTemplate = template.Must(template.New("page").Parse(`<!doctype html>
@@ -64,20 +67,23 @@ a{color:#0b57d0}@media(prefers-color-scheme:dark){body{color:#eee;background:#1b
 `))
 
 type page struct {
-	Language                 string
-	Title, Text, Link, Label string
+	Language    string
+	Title, Text msg.Text
+	Link        string
+	Label       msg.Text
 	// Request is a request's id, where it helps to find out what went wrong; else empty. About says what it is.
-	Request, About string
-	Script         template.JS
+	Request string
+	About   msg.Text
+	Script  template.JS
 }
 
 // page says something to a person. retry is an address, or empty.
-func (a *answer) page(title, text, retry string) {
+func (a *answer) page(title, text msg.Text, retry string) {
 	a.render(page{Title: title, Text: text, Link: retry, Label: "Retry"})
 }
 
 // script has the browser do something, and shows a link to where it leads.
-func (a *answer) script(code template.JS, title, link string) {
+func (a *answer) script(code template.JS, title msg.Text, link string) {
 	a.render(page{Title: title, Link: link, Label: "Continue", Script: code})
 }
 
@@ -95,7 +101,7 @@ func (a *answer) content() []byte {
 		_ = pageTemplate.Execute(&b, a.shown)
 		return b.Bytes()
 	case a.detail != "":
-		text, _ := json.Marshal(map[string]string{"detail": a.detail})
+		text, _ := json.Marshal(map[string]string{"detail": a.detail.String()})
 		return text
 	}
 	return a.body
@@ -199,19 +205,19 @@ func (s *Server) unreachable(req *request, t Target, status int, f Failure) *ans
 	if title == "" {
 		title = "The app"
 	}
-	why := ""
+	var why msg.Text
 	if s.cfg.Explain != nil {
 		why = s.cfg.Explain(t, f)
 	}
-	text := title + " does not answer at the moment."
+	text := msg.New("%s does not answer at the moment.", title)
 	switch {
 	case status == http.StatusGatewayTimeout:
-		text = title + " has not answered in time."
+		text = msg.New("%s has not answered in time.", title)
 	case why == "" || !t.MayKnow:
-		text += " It may still be starting."
+		text = msg.New("%s It may still be starting.", text)
 	}
 	if why != "" {
-		text += " " + why
+		text = msg.New("%s %s", text, why)
 	}
 	a := failure(req, status, text)
 	if status == http.StatusBadGateway {
@@ -237,7 +243,7 @@ setTimeout(again, 1000)`
 
 // cutOff is the answer to a request that took too long for a server that stops.
 func cutOff(req *request) *answer {
-	text := "The site is being restarted, and the app has not answered in time. Please try again."
+	text := msg.Text("The site is being restarted, and the app has not answered in time. Please try again.")
 	if !req.isRepeatable() {
 		text = "The site is being restarted, and the app has not answered in time. Look whether it has done what you " +
 			"wanted before you try again."
@@ -267,9 +273,9 @@ func noEvents(text string) *answer {
 
 // failure says in plain words what went wrong, as a page or as JSON. An event
 // stream that may come later ends instead.
-func failure(req *request, status int, text string) *answer {
+func failure(req *request, status int, text msg.Text) *answer {
 	if req.isEventSource() && (status == http.StatusTooManyRequests || status > http.StatusInternalServerError) {
-		return noEvents(text)
+		return noEvents(text.String())
 	}
 	a := newAnswer(status)
 	if !req.isNavigation() {

@@ -35,6 +35,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/netio"
 )
 
@@ -119,7 +120,7 @@ type Config struct {
 	EndStreams func()
 	// Explain says in sentences on the page that a visitor gets instead of an app's answer why there is none, or what
 	// to do; empty for nothing. nil where nobody does.
-	Explain func(Target, Failure) string
+	Explain func(Target, Failure) msg.Text
 	// Language is the one that a visitor's Accept-Language asks for; nil for English.
 	Language func(accept string) Language
 	// Bar makes the page that has an app below a bar. nil where apps have none.
@@ -457,7 +458,7 @@ func (s *Server) refuse(c *client, bad *badRequest) {
 	a := s.withoutCookies(c, bad.head)
 	if a == nil {
 		a = newAnswer(bad.status)
-		a.json(http.StatusText(bad.status) + ": " + bad.reason)
+		a.json(msg.New("%s: %s", http.StatusText(bad.status), bad.reason))
 	}
 	a.close = true
 	if a.write(c, http.MethodGet) == nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/locale"
 )
 
@@ -23,10 +24,10 @@ type accountPage struct {
 	FullName, Email string
 	Superuser       bool
 	// Elsewhere says who keeps the password; empty where it is changed here.
-	Elsewhere        string
+	Elsewhere        msg.Text
 	Old, New, Repeat field
 	Speaks           field
-	Error            string
+	Error            msg.Text
 }
 
 var accountTemplate = parse("account.html")
@@ -48,7 +49,7 @@ func languageField(setting string) field {
 	f := field{Name: "language", Label: "Language", Kind: "select", Names: true, Value: setting,
 		Options: []option{{"", "as the browser asks for"}}}
 	for _, l := range locale.Languages {
-		f.Options = append(f.Options, option{string(l.Language), l.Name})
+		f.Options = append(f.Options, option{string(l.Language), msg.Verbatim(l.Name)})
 	}
 	return f
 }
@@ -62,7 +63,7 @@ func (ui *UI) setLanguage(v *request) error {
 		}
 		p := ui.accountPage(v)
 		if p.Speaks.Errors = fields["language"]; p.Speaks.Errors == nil {
-			p.Speaks.Errors = []string{message}
+			p.Speaks.Errors = []msg.Text{message}
 		}
 		return render(v.Ctx, status, p)
 	}
@@ -74,7 +75,7 @@ func (ui *UI) account(v *request) error { return render(v.Ctx, fiber.StatusOK, u
 func (ui *UI) changePassword(v *request) error {
 	p := ui.accountPage(v)
 	if v.FormValue("new_password") != v.FormValue("repeat_password") {
-		p.Repeat.Errors, p.Error = []string{"The two new passwords differ."}, fault.CorrectFields
+		p.Repeat.Errors, p.Error = []msg.Text{"The two new passwords differ."}, fault.CorrectFields
 		return render(v.Ctx, fiber.StatusBadRequest, p)
 	}
 	err := ui.svc.People.ChangePassword(v.UserContext(), v.Actor, v.Session, clientAddress(v.Ctx),

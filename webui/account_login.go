@@ -8,6 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
 	"kiosc/manager/service/people"
@@ -31,7 +32,7 @@ type loginPage struct {
 	// Domains are what people can log in with besides local accounts.
 	Domains []people.Domain
 	// Error is why the last attempt failed; empty for none.
-	Error string
+	Error msg.Text
 	// Provider is the OpenID provider's name; empty for none.
 	Provider string
 	// Kept is a form to send after the login, sealed; empty for none.
@@ -53,7 +54,7 @@ func (p loginPage) Render(w io.Writer) error { return loginTemplate.Execute(w, p
 // Render writes the page.
 func (p logoutPage) Render(w io.Writer) error { return logoutTemplate.Execute(w, p) }
 
-func (ui *UI) loginPage(c *fiber.Ctx, name, next, wrong string) loginPage {
+func (ui *UI) loginPage(c *fiber.Ctx, name, next string, wrong msg.Text) loginPage {
 	f := ui.plainFrame(c, "Log in")
 	secret := ui.cookie(c, loginCookie)
 	if secret == "" {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/notices"
 )
@@ -34,7 +35,7 @@ type noticesPage struct {
 	// New are the ids of those that are unread, with blanks between.
 	New string
 	// Mails says how they are sent.
-	Mails   string
+	Mails   msg.Text
 	CanTest bool
 }
 
@@ -100,7 +101,7 @@ func (ui *UI) mailsForm(v *request) (p formPage, project string, err error) {
 	choice := field{Name: "mails", Label: "Mails", Kind: "select", Options: mailWays}
 	p = formPage{
 		frame:  ui.frame(v, "Mails with notices"),
-		Trail:  []crumb{{words("Notices"), notices.Page}},
+		Trail:  []crumb{{"Notices", notices.Page}},
 		Text:   "Notices always come to this site, too. Single projects can have a choice of their own.",
 		Action: mailsPath,
 		Submit: "Save",
@@ -112,9 +113,9 @@ func (ui *UI) mailsForm(v *request) (p formPage, project string, err error) {
 			return p, "", err
 		}
 		project = view.ID
-		p.Title = p.Language.Text("Notices of " + view.Title)
+		p.Title = p.Language.Text(msg.New("Notices of %s", view.Title))
 		p.Action, p.Cancel = mailsPath+"/"+project, "/project/"+project
-		p.Trail = append(trailOf(view), crumb{view.Title, p.Cancel})
+		p.Trail = append(trailOf(view), crumb{msg.Verbatim(view.Title), p.Cancel})
 		p.Text = "You are notified when an app fails for good, is stopped because nobody uses it, or moves. Without " +
 			"a choice here, only owners and delegates are."
 		choice.Options = append([]option{{"", "as for all projects"}}, choice.Options...)

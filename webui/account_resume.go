@@ -13,6 +13,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 )
 
@@ -54,7 +55,7 @@ func (ui *UI) keepForm(c *fiber.Ctx) *keptForm {
 		}
 		for _, value := range list {
 			if name != "csrf_token" {
-				kept.Fields = append(kept.Fields, option{name, value})
+				kept.Fields = append(kept.Fields, option{name, msg.Verbatim(value)})
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/people"
 )
@@ -29,7 +30,7 @@ func (ui *UI) registerTokens(app *fiber.App) {
 type tokenRow struct {
 	ID, Name string
 	Created  when
-	Scope    string // with the project, where it is for one
+	Scope    msg.Text // with the project, where it is for one
 	// Expires is empty for a token that doesn't.
 	Expires when
 	Expired bool
@@ -46,7 +47,7 @@ type tokensPage struct {
 type tokenFormPage struct {
 	frame
 	Label, TTL, Scope, Project field
-	Error                      string
+	Error                      msg.Text
 }
 
 // tokenShownPage is the only page that ever has a token's secret.
@@ -102,15 +103,15 @@ func (ui *UI) tokens(v *request) error {
 }
 
 // scopeText tells what a token is for.
-func scopeText(t state.Token, titles map[string]string) string {
-	scope := cmp.Or(string(t.Scope), string(state.ScopeAll))
+func scopeText(t state.Token, titles map[string]string) msg.Text {
+	scope := cmp.Or(msg.Enum(t.Scope), msg.Enum(state.ScopeAll))
 	switch title := titles[t.Project]; {
 	case t.Project == "":
 		return scope
 	case title == "":
-		return scope + ", in a project that you have no access to"
+		return msg.New("%s, in a project that you have no access to", scope)
 	default:
-		return scope + ", in " + title
+		return msg.New("%s, in %s", scope, title)
 	}
 }
 
@@ -129,7 +130,7 @@ func (ui *UI) tokenForm(v *request, entered func(name, otherwise string) string)
 	}
 	of := []option{{"", "all projects"}}
 	for _, p := range projects {
-		of = append(of, option{p.ID, p.Title})
+		of = append(of, option{p.ID, msg.Verbatim(p.Title)})
 	}
 	return tokenFormPage{
 		frame: ui.frame(v, "Create API token"),
@@ -172,7 +173,7 @@ func (ui *UI) createToken(v *request) error {
 	}
 	hours, err := strconv.Atoi(p.TTL.Value)
 	if err != nil || hours > maxHours || hours < -maxHours {
-		p.TTL.Errors = []string{"A valid integer is required."}
+		p.TTL.Errors = []msg.Text{"A valid integer is required."}
 		p.Error = fault.CorrectFields
 		return render(v.Ctx, fiber.StatusBadRequest, p)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/manager/service/site"
 )
 
@@ -29,8 +30,10 @@ func (ui *UI) registerAdmin(app *fiber.App) {
 
 // adminTab is one of the admin page's tabs.
 type adminTab struct {
-	Path, Label, Href string
-	Here              bool
+	Path  string
+	Label msg.Text
+	Href  string
+	Here  bool
 }
 
 // adminFrame is what all tabs of the admin page have around their content.
@@ -74,12 +77,14 @@ func (ui *UI) adminFrame(v *request, tab string) adminFrame {
 
 // taskRow is a periodic task in the list.
 type taskRow struct {
-	Name, About, Schedule, Took string
-	Next, Last                  when // empty for never
-	Running                     when // since when; empty for not
-	Result                      string
-	Who                         string // manager, and who asked for it
-	Failed                      bool
+	Name           string
+	About          msg.Text
+	Schedule, Took string
+	Next, Last     when // empty for never
+	Running        when // since when; empty for not
+	Result         msg.Text
+	Who            msg.Text // manager, and who asked for it
+	Failed         bool
 }
 
 type adminTasksPage struct {
@@ -116,12 +121,12 @@ func (ui *UI) taskRow(t site.TaskStatus) taskRow {
 		return row
 	}
 	row.Last, row.Took, row.Result, row.Who = ui.moment(t.Last.At), human.Took(t.Last.Duration), t.Last.Summary,
-		t.Last.Manager
+		msg.Verbatim(t.Last.Manager)
 	if t.Last.Error != "" {
 		row.Result, row.Failed = t.Last.Error, true
 	}
 	if t.Last.User != "" {
-		row.Who = t.Last.Manager + ", for " + t.Last.User
+		row.Who = msg.New("%s, for %s", t.Last.Manager, t.Last.User)
 	}
 	return row
 }
@@ -130,7 +135,7 @@ func (ui *UI) taskRow(t site.TaskStatus) taskRow {
 func (ui *UI) runTask(v *request) error {
 	name := v.Params("task")
 	out, err := ui.svc.Site.RunTask(v.UserContext(), v.Actor, name)
-	message := flash{Text: "The task " + name + " is running. This page shows how it went once it has ended."}
+	message := flash{Text: msg.New("The task %s is running. This page shows how it went once it has ended.", name)}
 	switch {
 	case fault.CodeOf(err) == fault.Conflict || fault.CodeOf(err) == fault.Unavailable:
 		_, text := answer(err)
@@ -138,9 +143,9 @@ func (ui *UI) runTask(v *request) error {
 	case err != nil:
 		return err
 	case out.Last != nil && out.Last.Error != "":
-		message = flash{Bad: true, Text: "The task " + name + " has failed: " + out.Last.Error}
+		message = flash{Bad: true, Text: msg.New("The task %s has failed: %s", name, out.Last.Error)}
 	case out.Last != nil:
-		message.Text = "The task " + name + " has run: " + out.Last.Summary
+		message.Text = msg.New("The task %s has run: %s", name, out.Last.Summary)
 	}
 	ui.setFlash(v.Ctx, message)
 	return v.Redirect("/kioscadmin/overview/tasks")

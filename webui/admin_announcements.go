@@ -8,6 +8,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/notices"
 )
@@ -65,7 +66,7 @@ func (ui *UI) announcementForm(v *request) (p formPage, id string, err error) {
 		return p, "", auth.ErrNotAdmin
 	}
 	id = v.Params("announcement")
-	old, days, title, submit := notices.Announcement{}, "", "Announce something", "Announce"
+	old, days, title, submit := notices.Announcement{}, "", msg.Text("Announce something"), msg.Text("Announce")
 	if id != "" {
 		old, err = ui.svc.Notices.Announcement(v.Actor, id)
 		title, submit = "Change an announcement", "Save"
@@ -75,7 +76,7 @@ func (ui *UI) announcementForm(v *request) (p formPage, id string, err error) {
 	}
 	p = formPage{
 		frame:  ui.frame(v, title),
-		Trail:  []crumb{{words("Announcements"), announcementsPath}},
+		Trail:  []crumb{{"Announcements", announcementsPath}},
 		Action: v.Path(),
 		Submit: submit,
 		Cancel: announcementsPath,

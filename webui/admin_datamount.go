@@ -7,6 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/data"
@@ -40,22 +41,22 @@ type dataMountsPage struct {
 // dataMountPage is the form for a data mount. One that there is also has its projects and containers.
 type dataMountPage struct {
 	adminFrame
-	Heading  any // a name, or words
+	Heading  msg.Text
 	Action   string
 	Fields   []field
-	Error    string
+	Error    msg.Text
 	Mount    *data.DataMountView // nil for a new one
 	Projects []dataProjectRow
 	// Others are the projects that it can be given to.
 	Others field
 	// Removal and TakingAll are what is asked before these.
-	Removal, TakingAll string
+	Removal, TakingAll msg.Text
 }
 
 // dataProjectRow is a project that has a data mount, with what is asked before it is taken from there.
 type dataProjectRow struct {
 	data.DataProject
-	Taking string
+	Taking msg.Text
 }
 
 var (
@@ -101,7 +102,7 @@ func dataMountFields(in data.DataMountInput) []field {
 func (ui *UI) newDataMountPage(v *request) (dataMountPage, error) {
 	return dataMountPage{
 		adminFrame: ui.adminFrame(v, "data-mounts"),
-		Heading:    words("Add data mount"),
+		Heading:    "Add data mount",
 		Action:     dataMountPath + "create",
 		Fields: append([]field{{Name: "name", Label: "Name", Required: true, Max: spec.MaxVolumeName,
 			Help: "By which containers name it, such as genomes. It can't be changed later."}},
@@ -117,13 +118,13 @@ func (ui *UI) dataMountPage(v *request) (p dataMountPage, err error) {
 	}
 	p = dataMountPage{
 		adminFrame: ui.adminFrame(v, "data-mounts"),
-		Heading:    m.Name,
+		Heading:    msg.Verbatim(m.Name),
 		Action:     dataMountPath + "update/" + m.Name,
 		Fields:     dataMountFields(m.DataMountInput),
 		Mount:      &m,
 		Others:     field{Name: "project", Label: "Project", Kind: "select", Names: true},
-		TakingAll:  "Take " + m.Name + " from all projects that it was not given to by themselves?",
-		Removal:    "Remove the data mount " + m.Name + "? The data stays where it is.",
+		TakingAll:  msg.New("Take %s from all projects that it was not given to by themselves?", m.Name),
+		Removal:    msg.New("Remove the data mount %s? The data stays where it is.", m.Name),
 	}
 	for i := range m.Containers {
 		m.Containers[i].State = stateWords(m.Containers[i].State)
@@ -131,25 +132,26 @@ func (ui *UI) dataMountPage(v *request) (p dataMountPage, err error) {
 	given := make(map[string]bool) // projects by their ids and titles
 	for _, project := range m.Projects {
 		given[project.ID], given[project.FullTitle] = true, true
-		row := dataProjectRow{project, "Take " + m.Name + " from " + project.FullTitle + "?"}
+		row := dataProjectRow{project, msg.New("Take %s from %s?", m.Name, project.FullTitle)}
 		if !m.AllProjects {
-			row.Taking += losing(m.Containers, func(title string) bool { return title == project.FullTitle })
+			row.Taking = msg.New("%s%s", row.Taking,
+				losing(m.Containers, func(title string) bool { return title == project.FullTitle }))
 		}
 		p.Projects = append(p.Projects, row)
 	}
-	p.Removal += losing(m.Containers, func(string) bool { return true })
-	p.TakingAll += losing(m.Containers, func(title string) bool { return !given[title] })
+	p.Removal = msg.New("%s%s", p.Removal, losing(m.Containers, func(string) bool { return true }))
+	p.TakingAll = msg.New("%s%s", p.TakingAll, losing(m.Containers, func(title string) bool { return !given[title] }))
 	all, err := ui.svc.Projects.List(v.Actor)
 	for _, project := range all {
 		if project.Type == state.TypeProject && !given[project.ID] && !m.AllProjects {
-			p.Others.Options = append(p.Others.Options, option{project.ID, project.FullTitle})
+			p.Others.Options = append(p.Others.Options, option{project.ID, msg.Verbatim(project.FullTitle)})
 		}
 	}
 	return p, err
 }
 
 // losing says which containers lose a data mount that they name, by the titles of their projects.
-func losing(containers []data.DataUser, in func(project string) bool) string {
+func losing(containers []data.DataUser, in func(project string) bool) msg.Text {
 	var titles []string
 	for _, c := range containers {
 		if in(c.ProjectTitle) {
@@ -159,8 +161,8 @@ func losing(containers []data.DataUser, in func(project string) bool) string {
 	if len(titles) == 0 {
 		return ""
 	}
-	return " These containers name it, and can't be started any more without it; what runs goes on until it is " +
-		"stopped: " + strings.Join(titles, ", ") + "."
+	return msg.New(" These containers name it, and can't be started any more without it; what runs goes on until it "+
+		"is stopped: %s.", strings.Join(titles, ", "))
 }
 
 func (ui *UI) showNewDataMount(v *request) error {
@@ -197,7 +199,7 @@ func (ui *UI) updateDataMount(v *request) error {
 }
 
 // saveDataMount takes over what was entered, and leads to the page of the data mount.
-func (ui *UI) saveDataMount(v *request, p dataMountPage, name, done string) error {
+func (ui *UI) saveDataMount(v *request, p dataMountPage, name string, done msg.Text) error {
 	entered := make(map[string]string)
 	for i := range p.Fields {
 		p.Fields[i].Value = strings.ReplaceAll(strings.Clone(v.FormValue(p.Fields[i].Name)), "\r\n", "\n")
@@ -245,7 +247,7 @@ func (ui *UI) giveDataMount(v *request) error {
 	if err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "Containers can name " + name + " there from now on."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("Containers can name %s there from now on.", name)})
 	return v.Redirect(dataMountPath + "update/" + name)
 }
 
@@ -259,7 +261,7 @@ func (ui *UI) takeDataMount(v *request) error {
 	if err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: name + " was taken away."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("%s was taken away.", name)})
 	return v.Redirect(dataMountPath + "update/" + name)
 }
 
@@ -268,6 +270,6 @@ func (ui *UI) removeDataMount(v *request) error {
 	if err := ui.svc.Data.RemoveDataMount(v.UserContext(), v.Actor, name, true); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The data mount " + name + " is removed."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("The data mount %s is removed.", name)})
 	return v.Redirect(dataMountsPath)
 }

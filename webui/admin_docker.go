@@ -1,14 +1,14 @@
 package webui
 
 import (
-	"fmt"
 	"io"
 	"regexp"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/site"
 )
@@ -22,19 +22,21 @@ func (ui *UI) registerDocker(app *fiber.App) {
 
 // foreignRow is a Docker container that isn't a container of Kiosc.
 type foreignRow struct {
-	ID, Name, Image, State, Note string
-	Self                         bool // Kiosc itself
+	ID, Name, Image string
+	State, Note     msg.Text
+	Self            bool // Kiosc itself
 }
 
 // hostPart is what one Docker host has; Error says why nothing is known of it.
 type hostPart struct {
-	ID, Node, Error string
-	Foreign         []foreignRow
-	Networks        []networkRow
-	Images          []imageRow
-	Volumes         []volumeRow
+	ID, Node string
+	Error    msg.Text
+	Foreign  []foreignRow
+	Networks []networkRow
+	Images   []imageRow
+	Volumes  []volumeRow
 	// ImagesSize and VolumesSize are what all of them take.
-	ImagesSize, VolumesSize string
+	ImagesSize, VolumesSize msg.Text
 	// PruneImages and PruneVolumes say that there are unused ones to be removed at once.
 	PruneImages, PruneVolumes bool
 }
@@ -49,7 +51,7 @@ type networkRow struct {
 // removableRow is of what can be removed.
 type removableRow struct {
 	Users      dockerUsers
-	Size, Note string
+	Size, Note msg.Text
 	CanRemove  bool
 }
 
@@ -83,7 +85,7 @@ func (p adminForeignPage) Render(w io.Writer) error { return adminForeignTemplat
 func (p adminDockerPage) Render(w io.Writer) error { return adminDockerTemplate.Execute(w, p) }
 
 // notes tell what a Docker container is that isn't a container of this Kiosc.
-var notes = map[site.Ownership]string{
+var notes = map[site.Ownership]msg.Text{
 	site.Orphan:  "left over from this Kiosc: it is removed soon",
 	site.Sibling: "of another Kiosc",
 	site.Self:    "a manager or an agent runs in it",
@@ -111,7 +113,7 @@ func (ui *UI) adminForeign(v *request) error {
 					ID:    site.ShortDockerID(c.ID),
 					Name:  c.Name,
 					Image: imageText(c.Image),
-					State: c.State,
+					State: msg.Enum(state.State(c.State)),
 					Note:  notes[c.Ownership],
 					Self:  c.Ownership == site.Self,
 				})
@@ -175,14 +177,14 @@ func hostPartOf(host *site.DockerHost, names dockerNames) hostPart {
 			volumes += *w.Size
 		}
 	}
-	part.ImagesSize, part.VolumesSize = human.Bytes(images), human.Bytes(volumes)
+	part.ImagesSize, part.VolumesSize = msg.Bytes(images), msg.Bytes(volumes)
 	return part
 }
 
 func removable(users dockerUsers, size *int64, r site.Removal) removableRow {
 	row := removableRow{Users: users, Size: "unknown", Note: r.Note, CanRemove: r.Can}
 	if size != nil {
-		row.Size = human.Bytes(*size)
+		row.Size = msg.Bytes(*size)
 	}
 	return row
 }
@@ -193,8 +195,8 @@ type dockerNames map[string]option
 func namesOf(containers []apps.ContainerView) dockerNames {
 	names := make(dockerNames)
 	for _, c := range containers {
-		names[c.ID] = option{"/containers/detail/" + c.ID, c.ProjectTitle + " / " + c.Title}
-		names[c.Project] = option{"/containers/" + c.Project, c.ProjectTitle}
+		names[c.ID] = option{"/containers/detail/" + c.ID, msg.New("%s / %s", c.ProjectTitle, c.Title)}
+		names[c.Project] = option{"/containers/" + c.Project, msg.Verbatim(c.ProjectTitle)}
 	}
 	return names
 }
@@ -207,22 +209,22 @@ func (names dockerNames) find(name string) option { return names[anyID.FindStrin
 // dockerUsers are the first Docker containers that use something, and how many more there are.
 type dockerUsers struct {
 	Named []option // Value is empty where there is no page
-	More  string
+	More  msg.Text
 }
 
 func (names dockerNames) users(called []string, n int) (u dockerUsers) {
 	for _, name := range called {
 		one := names.find(name)
 		if one.Value == "" {
-			one.Label = name
+			one.Label = msg.Verbatim(name)
 		}
 		u.Named = append(u.Named, one)
 	}
 	switch more := n - len(called); {
 	case more > 0 && len(called) == 0:
-		u.More = counted(n, "%d Docker container", "%d Docker containers")
+		u.More = msg.Plural(n, "%d Docker container", "%d Docker containers")
 	case more > 0:
-		u.More = fmt.Sprintf("and %d more", more)
+		u.More = msg.New("and %d more", more)
 	}
 	return u
 }

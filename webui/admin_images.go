@@ -6,6 +6,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/images"
 )
@@ -23,7 +24,7 @@ type imageAllowListPage struct {
 	All        bool
 	NotAllowed []images.NotAllowed
 	// Error is why the form came back; empty for none.
-	Error string
+	Error msg.Text
 }
 
 var imageAllowListTemplate = parse("admin_images.html", "admin.html")

@@ -10,7 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/site"
@@ -24,16 +24,22 @@ func (ui *UI) registerNodes(app *fiber.App) {
 
 // nodeRow is a manager or a Docker host.
 type nodeRow struct {
-	ID, Name, Health, Version string
-	Contact                   when   // empty for never
-	Disk, DiskSize            string // free and in all, with a manager's data or Docker's; empty where not known
-	Bad                       bool
-	Warnings                  []string
+	ID, Name       string
+	Health         msg.Text
+	Version        string
+	Contact        when     // empty for never
+	Disk, DiskSize msg.Text // free and in all, with a manager's data or Docker's; empty where not known
+	Bad            bool
+	Warnings       []msg.Text
 	// Of managers.
-	Role, Address, Lag string
+	Role         msg.Text
+	Address, Lag string
 	// Of Docker hosts.
-	Availability, Docker, CPUs, Memory, Containers, Labels string
-	Draining, Shown                                        bool
+	Availability             msg.Text
+	Docker                   string
+	CPUs, Memory, Containers msg.Text
+	Labels                   string
+	Draining, Shown          bool
 }
 
 type adminNodesPage struct {
@@ -81,21 +87,21 @@ func (ui *UI) nodeRow(n site.NodeStatus) nodeRow {
 	row := nodeRow{
 		ID:           n.ID,
 		Name:         n.Name,
-		Health:       n.Health,
+		Health:       healthLabel(n.Health),
 		Version:      n.Version,
 		Bad:          n.Health != string(state.Ready),
 		Address:      n.Address,
 		Lag:          fmt.Sprint(n.Lag),
 		Role:         "no vote",
-		Availability: n.Availability,
+		Availability: msg.Enum(state.Availability(n.Availability)),
 		Docker:       n.DockerVersion,
 		Warnings:     n.Warnings,
-		CPUs:         fmt.Sprintf("%s of %d reserved", cpuNumber(n.ReservedCPUs), n.CPUs),
-		Containers:   fmt.Sprintf("%d of %d active", n.Active, n.Containers),
-		Memory:       human.Bytes(n.ReservedBytes) + " of " + human.Bytes(n.MemoryBytes) + " reserved",
+		CPUs:         msg.New("%s of %d reserved", cpuNumber(n.ReservedCPUs), n.CPUs),
+		Containers:   msg.New("%d of %d active", n.Active, n.Containers),
+		Memory:       msg.New("%s of %s reserved", msg.Bytes(n.ReservedBytes), msg.Bytes(n.MemoryBytes)),
 	}
 	if n.DiskSize > 0 {
-		row.Disk, row.DiskSize = human.Bytes(n.DiskFree), human.Bytes(n.DiskSize)
+		row.Disk, row.DiskSize = msg.Bytes(n.DiskFree), msg.Bytes(n.DiskSize)
 	}
 	if n.LastContact != nil {
 		row.Contact = ui.moment(*n.LastContact)
@@ -107,7 +113,8 @@ func (ui *UI) nodeRow(n site.NodeStatus) nodeRow {
 		row.Role = "votes"
 	}
 	if row.Draining = n.Availability == string(state.Draining); row.Draining && n.DrainBy != nil {
-		row.Availability = "drains, with visitors until " + n.DrainBy.In(ui.opts.Zone).Format(time.DateTime+" MST")
+		row.Availability = msg.New("drains, with visitors until %s",
+			msg.Time(n.DrainBy.In(ui.opts.Zone), time.DateTime+" MST"))
 	}
 	for _, k := range slices.Sorted(maps.Keys(n.Labels)) {
 		row.Labels += k + "=" + n.Labels[k] + " "
@@ -115,7 +122,7 @@ func (ui *UI) nodeRow(n site.NodeStatus) nodeRow {
 	return row
 }
 
-func cpuNumber(n float64) string { return fmt.Sprintf("%g", n) }
+func cpuNumber(n float64) msg.Text { return msg.Number(fmt.Sprintf("%g", n)) }
 
 // drainVisitors is how long visitors of apps may stay on a host that is drained by the page; the command line has
 // others.
@@ -124,16 +131,21 @@ const drainVisitors = time.Hour
 func (ui *UI) drainNode(v *request) error {
 	return ui.changeNode(v, func(node string) (site.NodeStatus, error) {
 		return ui.svc.Site.DrainNode(v.UserContext(), v.Actor, node, drainVisitors)
-	}, "The Docker host %s is being drained.")
+	}, func(name string) msg.Text {
+		return msg.New("The Docker host %s is being drained.", name)
+	})
 }
 
 func (ui *UI) activateNode(v *request) error {
 	return ui.changeNode(v, func(node string) (site.NodeStatus, error) {
 		return ui.svc.Site.ActivateNode(v.UserContext(), v.Actor, node)
-	}, "The Docker host %s is in use again.")
+	}, func(name string) msg.Text {
+		return msg.New("The Docker host %s is in use again.", name)
+	})
 }
 
-func (ui *UI) changeNode(v *request, change func(node string) (site.NodeStatus, error), done string) error {
+func (ui *UI) changeNode(v *request, change func(node string) (site.NodeStatus, error),
+	done func(name string) msg.Text) error {
 	node, err := id(v.Ctx, "node")
 	if err != nil {
 		return err
@@ -141,7 +153,7 @@ func (ui *UI) changeNode(v *request, change func(node string) (site.NodeStatus, 
 	out, err := change(node)
 	switch code := fault.CodeOf(err); {
 	case err == nil:
-		ui.setFlash(v.Ctx, flash{Text: fmt.Sprintf(done, out.Name)})
+		ui.setFlash(v.Ctx, flash{Text: done(out.Name)})
 	case code == fault.Conflict || code == fault.Unavailable || code == fault.NotFound:
 		_, text := answer(err)
 		ui.setFlash(v.Ctx, flash{Bad: true, Text: text})
@@ -149,4 +161,9 @@ func (ui *UI) changeNode(v *request, change func(node string) (site.NodeStatus, 
 		return err
 	}
 	return v.Redirect("/kioscadmin/overview/nodes")
+}
+
+// healthLabel returns the health in a site.NodeStatus for translation.
+func healthLabel(health string) msg.Text {
+	return msg.OneOf(health, msg.Text(state.Ready), msg.Text(state.Down), "unready", "new", "no-docker")
 }

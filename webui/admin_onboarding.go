@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/projects"
@@ -10,8 +11,9 @@ import (
 
 // firstStep is something that a new site needs. Whether it is done is looked up, and not remembered.
 type firstStep struct {
-	Text, Href string
-	Done       bool
+	Text msg.Text
+	Href string
+	Done bool
 }
 
 // grown is how many containers a site has that needs no such advice.

@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/site"
@@ -16,10 +16,16 @@ import (
 const overviewPath = "/kioscadmin/overview"
 
 // concern is something that an administrator should look at, with the page for it.
-type concern struct{ Text, Href string }
+type concern struct {
+	Text msg.Text
+	Href string
+}
 
 // stat is a number of the overview. Note says what it is a part of, or what else belongs to it.
-type stat struct{ Label, Value, Note, Href string }
+type stat struct {
+	Label, Value, Note msg.Text
+	Href               string
+}
 
 type overviewPage struct {
 	adminFrame
@@ -87,10 +93,10 @@ func (p *overviewPage) addNodes(status site.ClusterStatus) {
 	}
 	managers, hosts := string(state.ManagerNode), string(state.AgentNode)
 	p.Stats = append(p.Stats,
-		stat{"Managers", fmt.Sprint(ready[managers]), fmt.Sprintf("ready, of %d", all[managers]), href},
-		stat{"Docker hosts", fmt.Sprint(ready[hosts]), fmt.Sprintf("ready, of %d", all[hosts]), href},
-		stat{"CPUs reserved", cpuNumber(reservedCPUs), "of " + cpuNumber(cpus), href},
-		stat{"Memory reserved", human.Bytes(reserved), "of " + human.Bytes(memory), href})
+		stat{"Managers", msg.Verbatim(fmt.Sprint(ready[managers])), msg.New("ready, of %d", all[managers]), href},
+		stat{"Docker hosts", msg.Verbatim(fmt.Sprint(ready[hosts])), msg.New("ready, of %d", all[hosts]), href},
+		stat{"CPUs reserved", cpuNumber(reservedCPUs), msg.New("of %s", cpuNumber(cpus)), href},
+		stat{"Memory reserved", msg.Bytes(reserved), msg.New("of %s", msg.Bytes(memory)), href})
 }
 
 // addApps adds the containers, and names those that have failed.
@@ -102,17 +108,18 @@ func (p *overviewPage) addApps(containers []apps.ContainerView) {
 			running++
 		case c.State == state.Failed && !c.Pending():
 			if failed++; failed <= shownFailures {
-				p.Concerns = append(p.Concerns, concern{c.ProjectTitle + " / " + c.Title + " has failed. " + c.Reason,
+				p.Concerns = append(p.Concerns, concern{msg.New("%s / %s has failed. %s", c.ProjectTitle, c.Title,
+					msg.Stored(c.Reason, c.ReasonMsg)),
 					"/containers/detail/" + c.ID})
 			}
 		}
 	}
 	const href = "/kioscadmin/overview/containers"
 	if more := failed - shownFailures; more > 0 {
-		p.Concerns = append(p.Concerns, concern{fmt.Sprintf(plural(more, "%d more app has failed.",
-			"%d more apps have failed."), more), href + "?sort=state"})
+		p.Concerns = append(p.Concerns, concern{msg.Plural(more, "%d more app has failed.",
+			"%d more apps have failed."), href + "?sort=state"})
 	}
 	p.Stats = append(p.Stats,
-		stat{"Apps", fmt.Sprint(running), fmt.Sprintf("running, of %d", len(containers)), href},
-		stat{"Failed apps", fmt.Sprint(failed), "now", href + "?sort=state"})
+		stat{"Apps", msg.Verbatim(fmt.Sprint(running)), msg.New("running, of %d", len(containers)), href},
+		stat{"Failed apps", msg.Verbatim(fmt.Sprint(failed)), "now", href + "?sort=state"})
 }

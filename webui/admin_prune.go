@@ -1,15 +1,13 @@
 package webui
 
 import (
-	"fmt"
 	"io"
-	"strings"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/valyala/fasthttp"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/manager/service/site"
 )
 
@@ -39,46 +37,46 @@ func (ui *UI) showPrune(v *request) error {
 		return ui.backToDocker(v, err)
 	}
 	p := formPage{
-		frame:  ui.frame(v, "Remove from "+plan.Name),
-		Trail:  []crumb{{words("Administration"), overviewPath}, {words("Networks, images, volumes"), dockerTab}},
+		frame:  ui.frame(v, msg.New("Remove from %s", plan.Name)),
+		Trail:  []crumb{{"Administration", overviewPath}, {"Networks, images, volumes", dockerTab}},
 		Action: "/kioscadmin/docker/remove/" + plan.Node,
 		Submit: "Remove",
 		Danger: true,
 		Cancel: dockerTab,
 	}
-	var notes, refused []string
+	var notes, refused []msg.Text
 	var going []site.DockerRemoved
 	for _, one := range plan.Results {
-		name, size := "The volume "+one.Name, site.SizeText(one.Size)
-		lost := "the volume " + one.Name + " (" + size + ")"
+		name, size := msg.New("The volume %s", one.Name), site.SizeText(one.Size)
+		lost := msg.New("the volume %s (%s)", one.Name, size)
 		if one.Kind == site.KindImage {
-			name, lost = "The image "+one.Name, "the image "+one.Name+" ("+size+")"
+			name, lost = msg.New("The image %s", one.Name), msg.New("the image %s (%s)", one.Name, size)
 		}
 		if one.Detail != "" {
-			refused = append(refused, name+": "+one.Detail)
+			refused = append(refused, msg.New("%s: %s", name, one.Detail))
 			continue
 		}
 		going = append(going, one)
 		p.Lost = append(p.Lost, lost)
 		p.Fields = append(p.Fields, field{Kind: "hidden", Name: one.Kind, Value: one.ID})
 		if one.Note != "" {
-			notes = append(notes, name+": "+one.Note)
+			notes = append(notes, msg.New("%s: %s", name, one.Note))
 		}
 	}
-	p.Error = strings.Join(refused, " ")
+	p.Error = msg.Join(" ", refused...)
 	if len(going) == 0 {
 		p.Text, p.NoSubmit = "There is nothing to be removed.", true
 		return render(v.Ctx, fiber.StatusOK, p)
 	}
-	p.Text = "This is removed from the Docker host " + plan.Name + ", " + freed(going) + ":"
+	p.Text = msg.New("This is removed from the Docker host %s, %s:", plan.Name, freed(going))
 	if len(notes) > 0 {
-		p.Warning = strings.Join(notes, " ") + " This can't be undone."
+		p.Warning = msg.New("%s This can't be undone.", msg.Join(" ", notes...))
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
 // freed tells how much room there will be. Images may share layers with others, which stay.
-func freed(all []site.DockerRemoved) string {
+func freed(all []site.DockerRemoved) msg.Text {
 	var sum int64
 	images, unknown := false, false
 	for _, one := range all {
@@ -89,24 +87,24 @@ func freed(all []site.DockerRemoved) string {
 		}
 		sum += *one.Size
 	}
-	text := human.Bytes(sum)
+	text := msg.Bytes(sum)
 	switch {
 	case unknown && sum == 0:
 		return "which frees an unknown size"
 	case unknown:
-		return "which frees " + text + " and what is not known"
+		return msg.New("which frees %s and what is not known", text)
 	case images:
-		return "which frees up to " + text
+		return msg.New("which frees up to %s", text)
 	}
-	return "which frees " + text
+	return msg.New("which frees %s", text)
 }
-
-func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 // removedRow is what became of an image or a volume.
 type removedRow struct {
-	Kind, Name, Size, Result string
-	Bad                      bool
+	Kind         msg.Text
+	Name         string
+	Size, Result msg.Text
+	Bad          bool
 }
 
 type adminRemovedPage struct {
@@ -134,7 +132,7 @@ func (ui *UI) prune(v *request) error {
 	bad := false
 	for _, one := range out.Results {
 		row := removedRow{
-			Kind:   one.Kind,
+			Kind:   site.KindLabel(one.Kind),
 			Name:   one.Name,
 			Size:   site.SizeText(one.Size),
 			Result: "Removed.",
@@ -149,9 +147,9 @@ func (ui *UI) prune(v *request) error {
 	if bad {
 		return render(v.Ctx, fiber.StatusOK, p)
 	}
-	text := out.Results[0].Name + " is removed from " + out.Name + "."
+	text := msg.New("%s is removed from %s.", out.Results[0].Name, out.Name)
 	if n := len(out.Results); n > 1 {
-		text = fmt.Sprintf("%d images and volumes are removed from %s.", n, out.Name)
+		text = msg.New("%d images and volumes are removed from %s.", n, out.Name)
 	}
 	ui.setFlash(v.Ctx, flash{Text: text})
 	return v.Redirect(dockerTab)

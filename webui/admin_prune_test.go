@@ -136,19 +136,19 @@ func TestRemovalFromDocker(t *testing.T) {
 		{"volume", "kiosc-lost", "Of a project that is gone. It may hold data of theirs.", "", false},
 	} {
 		got := s.removal(one.kind, one.id, false)
-		require.Equal(t, one.refused, got.Detail, one.id)
-		require.Equal(t, one.note, got.Note, one.id)
+		require.Equal(t, one.refused, got.Detail.String(), one.id)
+		require.Equal(t, one.note, got.Note.String(), one.id)
 		require.False(t, got.Removed)
 		require.Equal(t, one.swept, swept[one.id], one.id)
 		if one.refused != "" {
-			require.Equal(t, one.refused, s.removal(one.kind, one.id, true).Detail,
+			require.Equal(t, one.refused, s.removal(one.kind, one.id, true).Detail.String(),
 				"also who asks past the page is refused")
 		}
 	}
 	require.Empty(t, s.cluster.done, "the host was asked for nothing")
 	got := s.removal("volume", "never", true)
 	require.True(t, got.Removed)
-	require.Equal(t, "It was not there any more.", got.Detail)
+	require.Equal(t, "It was not there any more.", got.Detail.String())
 	require.Empty(t, s.cluster.done)
 }
 

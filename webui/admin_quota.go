@@ -9,6 +9,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/manager/service/projects"
 )
 
@@ -20,14 +21,14 @@ func (ui *UI) registerQuotas(app *fiber.App) {
 
 // shareView is how much of something is used, for people.
 type shareView struct {
-	Label, Used, Limit string // Limit is empty where there is none
+	Label, Used, Limit msg.Text // Limit is empty where there is none
 	// Percent of the limit, 100 at most.
 	Percent int
 	Full    bool
 }
 
 func sharesOf(v projects.QuotaView) []shareView {
-	one := func(label string, s projects.Share, text func(int64) string) shareView {
+	one := func(label msg.Text, s projects.Share, text func(int64) msg.Text) shareView {
 		out := shareView{Label: label, Used: text(s.Used)}
 		if s.Limit == nil {
 			return out
@@ -38,10 +39,11 @@ func sharesOf(v projects.QuotaView) []shareView {
 		}
 		return out
 	}
-	count := func(n int64) string { return strconv.FormatInt(n, 10) }
-	return []shareView{one("Running containers", v.Running, count), one("CPUs", v.CPUs, human.CPUs),
-		one("Memory", v.Memory, human.Bytes),
-		one("Small files", v.Files, human.Bytes)}
+	count := func(n int64) msg.Text { return msg.Verbatim(strconv.FormatInt(n, 10)) }
+	cpus := func(milli int64) msg.Text { return msg.Number(human.CPUs(milli)) }
+	return []shareView{one("Running containers", v.Running, count), one("CPUs", v.CPUs, cpus),
+		one("Memory", v.Memory, msg.Bytes),
+		one("Small files", v.Files, msg.Bytes)}
 }
 
 // limited are the shares that have a limit.
@@ -57,7 +59,7 @@ func limited(v projects.QuotaView) (some []shareView) {
 // quotaRow is a project in the list of quotas.
 type quotaRow struct {
 	Name   string // part of its address
-	Title  any    // a name, or words
+	Title  msg.Text
 	Shares []shareView
 }
 
@@ -68,9 +70,10 @@ type adminQuotasPage struct {
 
 type quotaPage struct {
 	adminFrame
-	Name, Heading string
-	Fields        []field
-	Error         string
+	Name    string
+	Heading msg.Text
+	Fields  []field
+	Error   msg.Text
 }
 
 var (
@@ -93,7 +96,7 @@ func (ui *UI) adminQuotas(v *request) error {
 	for _, q := range all {
 		row := quotaRow{Name: q.Project, Title: q.Title, Shares: sharesOf(q)}
 		if q.Project == "" {
-			row.Name, row.Title = projects.SiteName, words(q.Title)
+			row.Name, row.Title = projects.SiteName, q.Title
 		}
 		p.Rows = append(p.Rows, row)
 	}
@@ -115,12 +118,13 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 	if err != nil {
 		return p, project, err
 	}
-	p.Heading = "Quota of " + q.Title
+	p.Heading = msg.New("Quota of %s", q.Title)
 	if project == "" {
 		p.Heading = "Quota of the whole site"
 	}
-	limit := func(name, label string, s shareView, help string) field {
-		return field{Name: name, Label: label, Value: s.Limit, Max: 32, Help: help + " Used: " + s.Used + "."}
+	limit := func(name string, label msg.Text, s shareView, help msg.Text) field {
+		return field{Name: name, Label: label, Value: s.Limit.String(), Max: 32,
+			Help: msg.New("%s Used: %s.", help, s.Used)}
 	}
 	shares := sharesOf(q)
 	p.Fields = []field{

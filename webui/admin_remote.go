@@ -1,14 +1,13 @@
 package webui
 
 import (
-	"fmt"
 	"io"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/upstream"
@@ -33,25 +32,30 @@ func (ui *UI) registerRemote(app *fiber.App) {
 type remoteRow struct {
 	ID, Name, URL, Description string
 	Created                    when
-	Given                      string // what it is given, in words
+	Given                      msg.Text // what it is given, in words
 }
 
 // skipRow is something that could not be taken over.
-type skipRow struct{ Kind, Name, Reason string }
+type skipRow struct {
+	Kind   msg.Text
+	Name   string
+	Reason msg.Text
+}
 
 // upstreamPart is how this site stands to the upstream one.
 type upstreamPart struct {
 	Name, URL  string
 	BySettings bool
-	Syncs      string // when, in words
-	Has        string // what has come from there, in words
-	Options    []string
+	Syncs      msg.Text // when, in words
+	Has        msg.Text // what has come from there, in words
+	Options    []msg.Text
 	// Running is since when a sync is under way; empty for not. Last is when the last began.
 	Running, Last        when
-	Took, Who, Result    string
+	Took                 string
+	Who, Result          msg.Text
 	Failed               bool
 	Changed              when
-	Changes              string // when something was changed last, and what
+	Changes              msg.Text // when something was changed last, and what
 	Skips                []skipRow
 	Skipped, MoreSkipped int
 }
@@ -63,7 +67,7 @@ type remotePage struct {
 	Sites             []remoteRow
 	Name, URL, Secret field
 	All               field
-	Error             string
+	Error             msg.Text
 }
 
 // levelRow is a project in the list of what a target site is given.
@@ -73,8 +77,9 @@ type levelRow struct {
 }
 
 type levelChoice struct {
-	Value, Label string
-	Chosen       bool
+	Value  string
+	Label  msg.Text
+	Chosen bool
 }
 
 type remoteSitePage struct {
@@ -82,7 +87,7 @@ type remoteSitePage struct {
 	Site     remoteRow
 	All      field
 	Projects []levelRow
-	Error    string
+	Error    msg.Text
 }
 
 // remoteSecretPage is the only page that ever has a target site's secret.
@@ -157,12 +162,12 @@ func (ui *UI) remotePage(v *request, entered func(name, otherwise string) string
 }
 
 func (ui *UI) remoteRow(s upstream.TargetView) remoteRow {
-	given := counted(s.Given, "%d project", "%d projects")
+	given := msg.Plural(s.Given, "%d project", "%d projects")
 	if s.All {
-		given = fmt.Sprintf("all projects, at present %d", s.Given)
+		given = msg.New("all projects, at present %d", s.Given)
 	}
 	if s.Revoked > 0 {
-		given = fmt.Sprintf("%s, %d revoked", given, s.Revoked)
+		given = msg.New("%s, %d revoked", given, s.Revoked)
 	}
 	return remoteRow{
 		ID:          s.ID,
@@ -174,19 +179,16 @@ func (ui *UI) remoteRow(s upstream.TargetView) remoteRow {
 	}
 }
 
-// counted is a number of things in words, by the formats for one of them and for several.
-func counted(n int, one, several string) string { return fmt.Sprintf(plural(n, one, several), n) }
-
 func (ui *UI) upstreamPart(up upstream.View) *upstreamPart {
 	p := &upstreamPart{Name: up.Name, URL: up.URL, BySettings: up.BySettings, Syncs: "only when somebody asks for it",
-		Has: fmt.Sprintf("%s, %s and %s", counted(up.Projects, "%d project", "%d projects"),
-			counted(up.Categories, "%d category", "%d categories"), counted(up.Users, "%d user", "%d users"))}
+		Has: msg.New("%s, %s and %s", msg.Plural(up.Projects, "%d project", "%d projects"),
+			msg.Plural(up.Categories, "%d category", "%d categories"), msg.Plural(up.Users, "%d user", "%d users"))}
 	if up.Enabled {
-		p.Syncs = "every " + human.Took(up.Interval)
+		p.Syncs = msg.New("every %s", msg.Duration(up.Interval))
 	}
-	p.Options = []string{"Users with a password of the upstream site's own are not taken over.",
+	p.Options = []msg.Text{"Users with a password of the upstream site's own are not taken over.",
 		"People create no projects here.",
-		"What can't keep its owner belongs to the user " + up.DefaultAdmin + "."}
+		msg.New("What can't keep its owner belongs to the user %s.", up.DefaultAdmin)}
 	if up.LocalUsers {
 		p.Options[0] = "Users with a password of the upstream site's own are taken over who are here already."
 	}
@@ -204,13 +206,13 @@ func (ui *UI) upstreamPart(up upstream.View) *upstreamPart {
 	r := up.Result
 	if !r.ChangedAt.IsZero() {
 		p.Changed = ui.moment(r.ChangedAt)
-		p.Changes = fmt.Sprintf("users: %d created, %d changed; projects: %d created, %d changed; roles: %d created, "+
-			"%d changed, %d removed",
-			r.Users.Created, r.Users.Changed, r.Projects.Created, r.Projects.Changed, r.Roles.Created, r.Roles.Changed,
-			r.Roles.Removed)
+		p.Changes = msg.New("users: %d created, %d changed; projects: %d created, %d changed; roles: %d created, %d "+
+			"changed, %d removed", r.Users.Created, r.Users.Changed, r.Projects.Created, r.Projects.Changed,
+			r.Roles.Created, r.Roles.Changed, r.Roles.Removed)
 	}
 	for _, s := range r.Skips {
-		p.Skips = append(p.Skips, skipRow{s.Kind, s.Name, s.Reason})
+		p.Skips = append(p.Skips,
+			skipRow{msg.OneOf(s.Kind, "user", "project", "role"), s.Name, msg.Stored(s.Reason, s.ReasonMsg)})
 	}
 	p.Skipped, p.MoreSkipped = r.Skipped, r.Skipped-len(r.Skips)
 	return p
@@ -266,7 +268,7 @@ func (ui *UI) setUpstream(v *request) error {
 }
 
 // remoteDone goes back to the tab with a message, or with the reason of a refusal.
-func (ui *UI) remoteDone(v *request, err error, text string) error {
+func (ui *UI) remoteDone(v *request, err error, text msg.Text) error {
 	message := flash{Text: text}
 	switch fault.CodeOf(err) {
 	case "":
@@ -293,11 +295,11 @@ func (ui *UI) removeRemoteSite(v *request) error {
 // syncUpstream has the leader sync and says how it went.
 func (ui *UI) syncUpstream(v *request) error {
 	out, err := ui.svc.Upstream.Sync(v.UserContext(), v.Actor)
-	text := "The sync is under way. This page shows how it went once it has ended."
+	text := msg.Text("The sync is under way. This page shows how it went once it has ended.")
 	if err == nil && out.Last != nil && out.Last.Error != "" {
-		err = fault.New(fault.Conflict, "The sync has failed: "+out.Last.Error)
+		err = fault.New(fault.Conflict, msg.New("The sync has failed: %s", out.Last.Error))
 	} else if err == nil && out.Last != nil {
-		text = "The sync is done: " + out.Last.Summary
+		text = msg.New("The sync is done: %s", out.Last.Summary)
 	}
 	return ui.remoteDone(v, err, text)
 }
@@ -373,6 +375,6 @@ func (ui *UI) giveProjects(v *request) error {
 			return render(v.Ctx, status, p)
 		}
 	}
-	ui.setFlash(v.Ctx, flash{Text: "Saved. " + p.Site.Name + " gets the change with its next sync."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("Saved. %s gets the change with its next sync.", p.Site.Name)})
 	return v.Redirect("/kioscadmin/remote/site/" + p.Site.ID)
 }

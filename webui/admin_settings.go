@@ -10,6 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/site"
 )
@@ -28,15 +29,15 @@ func (ui *UI) registerSettings(app *fiber.App) {
 // settingRow is a setting that can be changed here.
 type settingRow struct {
 	site.Setting
-	Value string
+	Value msg.Text
 	SetAt when
 	// FixedBy are the managers that have another value by themselves.
-	FixedBy string
+	FixedBy msg.Text
 }
 
 // settingsSection are settings that belong together.
 type settingsSection struct {
-	Title string
+	Title msg.Text
 	Rows  []settingRow
 	// Fixed are those that only a start of the managers can change.
 	Fixed []site.Setting
@@ -80,23 +81,23 @@ func (ui *UI) settingRow(s site.Setting) settingRow {
 	if s.SetAt != nil {
 		row.SetAt = ui.moment(*s.SetAt)
 	}
-	var managers []string
+	var managers []msg.Text
 	for _, name := range slices.Sorted(maps.Keys(s.Fixed)) {
-		managers = append(managers, name+": "+settingText(s, s.Fixed[name]))
+		managers = append(managers, msg.New("%s: %s", name, settingText(s, s.Fixed[name])))
 	}
-	row.FixedBy = strings.Join(managers, ", ")
+	row.FixedBy = msg.Join(", ", managers...)
 	return row
 }
 
 // settingText is a value for people, who have no true and false.
-func settingText(s site.Setting, value string) string {
+func settingText(s site.Setting, value string) msg.Text {
 	switch {
 	case s.Form == "bool" && value == "true":
 		return "yes"
 	case s.Form == "bool" && value == "false":
 		return "no"
 	}
-	return value
+	return msg.Verbatim(value)
 }
 
 // settingForm is the form of a setting that can be changed here.
@@ -114,7 +115,7 @@ func (ui *UI) settingForm(v *request) (p formPage, variable string, err error) {
 	s := all[at]
 	p = formPage{
 		frame:  ui.frame(v, s.Title),
-		Trail:  []crumb{{words("Settings"), settingsPath}},
+		Trail:  []crumb{{"Settings", settingsPath}},
 		Fields: []field{settingField(s)},
 		Text:   s.Help,
 		Action: settingPath + s.Variable,
@@ -122,15 +123,14 @@ func (ui *UI) settingForm(v *request) (p formPage, variable string, err error) {
 		Cancel: settingsPath,
 	}
 	if by := ui.settingRow(s).FixedBy; by != "" {
-		p.Fields, p.NoSubmit, p.Warning = nil, true, "This is fixed by a variable or flag of managers ("+by+"). Take "+
-			s.Variable+
-			" out there and restart them to change it here."
+		p.Fields, p.NoSubmit, p.Warning = nil, true, msg.New("This is fixed by a variable or flag of managers (%s). "+
+			"Take %s out there and restart them to change it here.", by, s.Variable)
 	}
 	return p, s.Variable, nil
 }
 
 // writtenAs says how people write values, by their forms.
-var writtenAs = map[string]string{
+var writtenAs = map[string]msg.Text{
 	"time":    "Written as 90s, 5m or 12h.",
 	"seconds": "Seconds, or a time such as 500ms.",
 }
@@ -139,17 +139,17 @@ func settingField(s site.Setting) field {
 	f := field{Name: "value", Label: "Value", Value: s.SetTo, Max: state.MaxSettingValue}
 	if s.Form == "bool" {
 		f.Kind = "select"
-		f.Options = []option{{"", "Default (" + settingText(s, s.Default) + ")"}, {"true", "Yes"}, {"false", "No"}}
+		f.Options = []option{{"", msg.New("Default (%s)", settingText(s, s.Default))}, {"true", "Yes"}, {"false", "No"}}
 		if !slices.ContainsFunc(f.Options, func(o option) bool { return o.Value == s.SetTo }) {
-			f.Options = append(f.Options, option{s.SetTo, s.SetTo}) // such as on, from a command
+			f.Options = append(f.Options, option{s.SetTo, msg.Verbatim(s.SetTo)}) // such as on, from a command
 		}
 		return f
 	}
-	help := []string{"Empty for the default, " + s.Default + "."}
+	help := []msg.Text{msg.New("Empty for the default, %s.", s.Default)}
 	if s.Limits != "" {
-		help = append(help, capital(s.Limits)+".")
+		help = append(help, msg.New("%s.", msg.Capitalize(s.Limits)))
 	}
-	f.Help = strings.TrimSpace(strings.Join(help, " ") + " " + writtenAs[s.Form])
+	f.Help = msg.Join(" ", append(help, writtenAs[s.Form])...)
 	return f
 }
 
@@ -176,6 +176,6 @@ func (ui *UI) setSetting(v *request) error {
 		}
 		return p.refused(v.Ctx, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: p.Title + " was saved. All managers use it within a few seconds."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("%s was saved. All managers use it within a few seconds.", p.Title)})
 	return v.Redirect(settingsPath)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/managertest"
@@ -217,7 +218,7 @@ func (f *fakeCluster) Cluster() (site.ClusterStatus, error) {
 			Role:         "agent",
 			Health:       "ready",
 			Availability: "active",
-			Warnings:     []string{"Apps can reach the ports of this host."},
+			Warnings:     []msg.Text{"Apps can reach the ports of this host."},
 			CPUs:         4,
 			ReservedCPUs: 1.5,
 			Active:       2,

@@ -2,7 +2,6 @@ package webui
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/site"
@@ -25,25 +25,27 @@ func (ui *UI) registerTopology(app *fiber.App) {
 // topology is all Docker hosts with their containers.
 type topology struct {
 	// Totals are what all hosts have together.
-	Totals string
+	Totals msg.Text
 	Hosts  []hostPicture
 }
 
 // hostPicture is a Docker host with its containers.
 type hostPicture struct {
-	ID, Name, Health, Usage, Free string
-	Bad, Draining                 bool
-	Warnings                      int
+	ID, Name            string
+	Health, Usage, Free msg.Text
+	Bad, Draining       bool
+	Warnings            int
 	// Of is what the boxes are as wide as.
-	Of string
+	Of msg.Text
 	// Boxes are the containers that have reserved something of it. Others run without, and Idle don't run.
 	Boxes, Others, Idle []containerBox
 }
 
 // containerBox is a container in the picture of its host.
 type containerBox struct {
-	ID, Title, About string
-	Moving           bool // its state is about to change
+	ID, Title string
+	About     msg.Text
+	Moving    bool // its state is about to change
 	// X and Width are percent of the host.
 	X, Width float64
 }
@@ -99,11 +101,11 @@ func (ui *UI) topology(v *request) (lister, error) {
 
 // resource is what containers reserve of a host.
 type resource struct {
-	name     string
+	name     msg.Text
 	capacity func(*site.NodeStatus) float64
 	taken    func(*site.NodeStatus) float64
 	part     func(*site.PlacedContainer) float64
-	text     func(float64) string
+	text     func(float64) msg.Text
 }
 
 var (
@@ -112,21 +114,25 @@ var (
 		capacity: func(n *site.NodeStatus) float64 { return float64(n.MemoryBytes) },
 		taken:    func(n *site.NodeStatus) float64 { return float64(n.ReservedBytes) },
 		part:     func(c *site.PlacedContainer) float64 { return float64(c.ReservedBytes) },
-		text:     human.Bytes[float64],
+		text:     msg.Bytes[float64],
 	}
 	ofCPUs = resource{
 		name:     "CPUs",
 		capacity: func(n *site.NodeStatus) float64 { return float64(n.CPUs) },
 		taken:    func(n *site.NodeStatus) float64 { return n.ReservedCPUs },
 		part:     func(c *site.PlacedContainer) float64 { return c.ReservedCPUs },
-		text: func(n float64) string {
-			return cpuNumber(math.Round(n*1000)/1000) + " " + plural(int(math.Ceil(n)), "CPU", "CPUs")
+		text: func(n float64) msg.Text {
+			count := cpuNumber(math.Round(n*1000) / 1000)
+			if math.Ceil(n) == 1 {
+				return msg.New("%s CPU", count)
+			}
+			return msg.New("%s CPUs", count)
 		},
 	}
 )
 
 // totals tells of all hosts together.
-func (r resource) totals(hosts []site.NodeStatus) string {
+func (r resource) totals(hosts []site.NodeStatus) msg.Text {
 	var capacity, taken float64
 	away, drained := 0, 0
 	for i := range hosts {
@@ -141,14 +147,14 @@ func (r resource) totals(hosts []site.NodeStatus) string {
 		}
 		capacity, taken = capacity+r.capacity(n), taken+r.taken(n)
 	}
-	text := counted(len(hosts), "%d Docker host.", "%d Docker hosts.")
+	text := msg.Plural(len(hosts), "%d Docker host.", "%d Docker hosts.")
 	if away > 0 {
-		text += fmt.Sprintf(" %d not ready.", away)
+		text = msg.New("%s %d not ready.", text, away)
 	}
 	if drained > 0 {
-		text += fmt.Sprintf(" %d drained.", drained)
+		text = msg.New("%s %d drained.", text, drained)
 	}
-	text += fmt.Sprintf(" %s of %s free on those in use.", r.text(max(0, capacity-taken)), r.text(capacity))
+	text = msg.New("%s %s of %s free on those in use.", text, r.text(max(0, capacity-taken)), r.text(capacity))
 	return text
 }
 
@@ -161,12 +167,12 @@ func (r resource) picture(n *site.NodeStatus) hostPicture {
 	h := hostPicture{
 		ID:       n.ID,
 		Name:     n.Name,
-		Health:   n.Health,
+		Health:   healthLabel(n.Health),
 		Bad:      n.Health != string(state.Ready),
 		Draining: n.Availability == string(state.Draining),
 		Warnings: len(n.Warnings),
-		Usage:    r.text(taken) + " of " + r.text(capacity) + " reserved",
-		Free:     r.text(max(0, capacity-taken)) + " free",
+		Usage:    msg.New("%s of %s reserved", r.text(taken), r.text(capacity)),
+		Free:     msg.New("%s free", r.text(max(0, capacity-taken))),
 		Of:       r.name,
 	}
 	placed := slices.Clone(n.Placed)
@@ -178,8 +184,8 @@ func (r resource) picture(n *site.NodeStatus) hostPicture {
 		box := containerBox{
 			ID:     c.ID,
 			Title:  c.Title,
-			About:  fmt.Sprintf("%s / %s, %s", c.Project, c.Title, stateWords(c.State)),
-			Moving: c.Active && c.State != string(state.Running) && c.State != string(state.Paused),
+			About:  msg.New("%s / %s, %s", c.Project, c.Title, stateWords(c.State)),
+			Moving: c.Active && c.State.String() != string(state.Running) && c.State.String() != string(state.Paused),
 		}
 		switch part := r.part(c); {
 		case !c.Active:
@@ -187,7 +193,7 @@ func (r resource) picture(n *site.NodeStatus) hostPicture {
 		case part == 0 || capacity == 0:
 			h.Others = append(h.Others, box)
 		default:
-			box.About = fmt.Sprintf("%s / %s, %s, %s reserved", c.Project, c.Title, stateWords(c.State), r.text(part))
+			box.About = msg.New("%s / %s, %s, %s reserved", c.Project, c.Title, stateWords(c.State), r.text(part))
 			box.Width = max(leastBox, part/capacity*100)
 			h.Boxes = append(h.Boxes, box)
 		}

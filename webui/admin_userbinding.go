@@ -9,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/service/people"
 )
 
@@ -43,7 +44,7 @@ func (ui *UI) showBinding(v *request) error {
 		return err
 	}
 	p := bindingPage{
-		frame: ui.frame(v, "Directory entry of "+u.Name),
+		frame: ui.frame(v, msg.New("Directory entry of %s", u.Name)),
 		Trail: usersTrail,
 		To:    cmp.Or(strings.TrimSpace(v.Query("to")), u.FormerName, u.Name),
 	}
@@ -54,7 +55,7 @@ func (ui *UI) showBinding(v *request) error {
 		p.Binding = found[0]
 		p.Current = p.Entry.ID == u.DirectoryID && (p.Entry.ID != "" || u.Active && p.Entry.Name == u.Name)
 	case fault.Conflict, fault.Unavailable:
-		p.User, p.Error = u, err.Error()
+		p.User, p.Error = u, msg.OfError(err)
 	default:
 		return err
 	}

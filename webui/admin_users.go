@@ -5,6 +5,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/people"
 )
@@ -77,7 +78,7 @@ func (ui *UI) adminUsers(v *request) error {
 
 const usersList = "/kioscadmin/overview/users"
 
-var usersTrail = []crumb{{words("Admin"), overviewPath}, {words("Users"), usersList}}
+var usersTrail = []crumb{{"Admin", overviewPath}, {"Users", usersList}}
 
 // userFields are the fields of the form for a user.
 func userFields() []field {
@@ -143,7 +144,7 @@ func (ui *UI) updateUserPage(v *request) (p formPage, u people.UserView, err err
 		return p, u, err
 	}
 	p = formPage{
-		frame:  ui.frame(v, "Update "+u.Name),
+		frame:  ui.frame(v, msg.New("Update %s", u.Name)),
 		Trail:  usersTrail,
 		Action: "/kioscadmin/users/update/" + u.ID,
 		Submit: "Save",

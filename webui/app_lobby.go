@@ -8,6 +8,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -35,7 +36,7 @@ type lobbyPage struct {
 	CanLogs   bool
 	Log       string
 	// Ask says who can help; empty for those who can read the log.
-	Ask string
+	Ask msg.Text
 }
 
 var lobbyTemplate = parse("lobby.html")

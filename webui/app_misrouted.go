@@ -8,6 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 	"github.com/google/uuid"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 )
@@ -48,8 +49,7 @@ func (ui *UI) misrouted(c *fiber.Ctx) (app apps.ContainerView, ok bool) {
 }
 
 // misroutedMessage says what an app has done and who can mend it.
-func misroutedMessage(app apps.ContainerView, path string) string {
-	return "The app “" + app.Title + "” led here, to " + path + ", which is outside of its own address. It has to be " +
-		"told its base URL, " +
-		appPrefix + app.ID + "/, by whoever set it up."
+func misroutedMessage(app apps.ContainerView, path string) msg.Text {
+	return msg.New("The app “%s” led here, to %s, which is outside of its own address. It has to be told its base "+
+		"URL, %s%s/, by whoever set it up.", app.Title, path, appPrefix, app.ID)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/web/incoming"
@@ -106,7 +107,7 @@ func (ui *UI) askForValues(v *request, view apps.ContainerView, next string,
 		f := parameterField(p, values[p.Name])
 		if values != nil {
 			if text := p.Check(f.Value); text != "" {
-				f.Errors, wrong = []string{text}, true
+				f.Errors, wrong = []msg.Text{text}, true
 			}
 		}
 		page.Fields = append(page.Fields, f)
@@ -118,19 +119,20 @@ func (ui *UI) askForValues(v *request, view apps.ContainerView, next string,
 }
 
 func parameterField(p apps.Parameter, value string) field {
-	f := field{Name: valuePrefix + p.Name, Label: p.Name, Named: true, Names: true, Value: value, Required: true}
+	f := field{Name: valuePrefix + p.Name, Label: msg.Verbatim(p.Name), Named: true, Names: true, Value: value,
+		Required: true}
 	switch p.Kind {
 	case spec.NumberParameter:
 		f.Kind = "number"
 	case spec.ChoiceParameter:
 		f.Kind = "select"
 		for _, choice := range p.Choices {
-			f.Options = append(f.Options, option{choice, choice})
+			f.Options = append(f.Options, option{choice, msg.Verbatim(choice)})
 		}
 	case spec.FileParameter:
 		f.Kind = "select"
 		for _, file := range p.Files {
-			f.Options = append(f.Options, option{file.ID, file.Name})
+			f.Options = append(f.Options, option{file.ID, msg.Verbatim(file.Name)})
 		}
 	}
 	return f

@@ -8,6 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
@@ -30,7 +31,7 @@ type linkPage struct {
 	App    sharing.Invited
 	Secret string
 	// Error is why the app was not opened; empty for none.
-	Error string
+	Error msg.Text
 }
 
 const lobbyPath = "/containers/proxy/lobby/"
@@ -56,7 +57,7 @@ func (ui *UI) showSharedApp(c *fiber.Ctx) error {
 	return render(c, fiber.StatusOK, ui.linkPage(c, found, secret, ""))
 }
 
-func (ui *UI) linkPage(c *fiber.Ctx, found sharing.Invited, secret, wrong string) linkPage {
+func (ui *UI) linkPage(c *fiber.Ctx, found sharing.Invited, secret string, wrong msg.Text) linkPage {
 	p := linkPage{frame: ui.frameFor(c, auth.Actor{}, found.Title), App: found, Secret: secret, Error: wrong}
 	p.Neutral = found.Review
 	return p
@@ -147,7 +148,7 @@ func (ui *UI) isIn(c *fiber.Ctx, to *sharing.Invited) (bool, error) {
 var proxied = regexp.MustCompile(`^` + appPrefix + `(?:lobby/|open/)?([0-9a-f-]{36})(?:[/?]|$)`)
 
 // linkEnded tells somebody who is sent to the login why, if a link has led to the app before; it is empty for others.
-func (ui *UI) linkEnded(c *fiber.Ctx, next string) string {
+func (ui *UI) linkEnded(c *fiber.Ctx, next string) msg.Text {
 	app := proxied.FindStringSubmatch(next)
 	if app == nil || ui.cookie(c, LinkCookie+app[1]) == "" {
 		return ""

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -48,12 +48,13 @@ type containersPage struct {
 
 // detailRow is one line of the details. Key is set for what changes while somebody looks at it.
 type detailRow struct {
-	Label, Key string
-	Value      any    // a name or whatever else stays as it is, or words; nil for none
-	Time       when   // in place of Value
-	By         string // who has done at Time what the row tells; empty for nobody or unknown
-	Block      bool   // shown as it is typed, over several lines
-	Href       string // where Value leads; empty for nowhere
+	Label msg.Text
+	Key   string
+	Value msg.Text
+	Time  when   // in place of Value
+	By    string // who has done at Time what the row tells; empty for nobody or unknown
+	Block bool   // shown as it is typed, over several lines
+	Href  string // where Value leads; empty for nowhere
 }
 
 type detailPage struct {
@@ -61,7 +62,7 @@ type detailPage struct {
 	ID, Name, Description, Project string
 	Trail                          []crumb
 	// Notice tells of the Docker host: down, or drained; empty for nothing.
-	Notice string
+	Notice msg.Text
 	State  liveState
 	// Since is when the state began; empty where nobody knows.
 	Since    when
@@ -81,7 +82,7 @@ type detailPage struct {
 	// App is the id of the container that people see; ID may be that of an instance.
 	App string
 	// Instances says what instances the container has, and Own that each visitor has an own one.
-	Instances string
+	Instances msg.Text
 	Own       bool
 	// Face is how people recognise the app, and CanPicture says that the visitor may give it a picture.
 	Face       face
@@ -111,15 +112,16 @@ type controls struct {
 	CanUpdate       bool
 	CanDelete       bool
 	DeleteAllowed   bool
-	Deletion        string // what is asked before it
+	Deletion        msg.Text // what is asked before it
 }
 
 // control is a button for an action that the visitor has the right to. It is hidden where the state doesn't allow it,
 // so that a live page can show it once it does.
 type control struct {
-	Action      state.Action
-	Label, Icon string
-	Allowed     bool
+	Action  state.Action
+	Label   msg.Text
+	Icon    string
+	Allowed bool
 }
 
 var (
@@ -147,7 +149,7 @@ func (ui *UI) containers(v *request) error {
 		return err
 	}
 	p := containersPage{
-		frame:             ui.frame(v, "Containers of "+about.Title),
+		frame:             ui.frame(v, msg.New("Containers of %s", about.Title)),
 		projectContainers: list,
 		Follow:            follow,
 		Head:              headOf(about, "Containers"),
@@ -220,12 +222,12 @@ func (ui *UI) detail(v *request) error {
 	}
 	name, language := view.Title, languageOf(v.Ctx)
 	if view.InPool() {
-		name = language.Text("Instance " + instanceName(view))
+		name = language.Text(msg.New("Instance %s", instanceName(view)))
 		if view.VisitorName != "" {
-			name = language.Text("Instance of " + view.VisitorName)
+			name = language.Text(msg.New("Instance of %s", view.VisitorName))
 		}
-		trail = append(trail, crumb{view.Title, "/containers/detail/" + view.Container.ID},
-			crumb{words("Instances"), "/containers/instances/" + view.Container.ID})
+		trail = append(trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + view.Container.ID},
+			crumb{"Instances", "/containers/instances/" + view.Container.ID})
 	}
 	p := detailPage{
 		frame:       ui.frameAbout(v, name+" ("+language.Text(stateText(view))+")"),
@@ -317,13 +319,13 @@ func (ui *UI) addPast(v *request, p *detailPage, view apps.ContainerView) error 
 // containerTrail are the pages above a container's.
 func (ui *UI) containerTrail(v *request, project string) ([]crumb, error) {
 	view, err := ui.svc.Projects.Get(v.Actor, project)
-	return append(trailOf(view), crumb{view.Title, "/containers/" + project}), err
+	return append(trailOf(view), crumb{msg.Verbatim(view.Title), "/containers/" + project}), err
 }
 
 // aboutRows are what people look for on the page of a container.
 func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 	live := ui.liveState(view)
-	host := detailRow{Label: "Host", Key: "node", Value: live.Node}
+	host := detailRow{Label: "Host", Key: "node", Value: msg.Verbatim(live.Node)}
 	if view.IsPool() {
 		host = detailRow{Label: "Host", Value: whereabouts(view)}
 		if view.Rights[auth.ViewLogs] {
@@ -331,15 +333,15 @@ func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 		}
 	}
 	rows := []detailRow{
-		{Label: "Image", Value: view.Image()},
+		{Label: "Image", Value: msg.Verbatim(view.Image())},
 		host,
 		{Label: "Last used", Time: ui.date(view.LastAccess), By: view.LastVisitor},
-		{Label: "Last action", Key: "last_action", Value: words(live.LastAction)},
+		{Label: "Last action", Key: "last_action", Value: live.LastAction},
 		{Label: "Created", Time: ui.date(view.CreatedAt)},
 		{Label: "Modified", Time: ui.date(view.Container.ModifiedAt)},
 	}
 	if t := view.From; t != nil {
-		rows = append(rows, detailRow{Label: "Template", Value: t.Title, Href: templateURL(t, "detail")})
+		rows = append(rows, detailRow{Label: "Template", Value: msg.Verbatim(t.Title), Href: templateURL(t, "detail")})
 	}
 	return rows
 }
@@ -348,19 +350,19 @@ func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 func (ui *UI) technicalRows(view apps.ContainerView) []detailRow {
 	live := ui.liveState(view)
 	return []detailRow{
-		{Label: "ID", Value: view.ID},
-		{Label: "Image ID", Key: "image_id", Value: live.ImageID},
-		{Label: "Image digest", Value: view.Used.Digest},
-		{Label: "Docker container", Key: "container_id", Value: view.Instance.DockerID},
-		{Label: "Host port", Key: "host_port", Value: live.HostPort},
-		{Label: "IP address", Key: "container_ip", Value: view.Instance.IP},
+		{Label: "ID", Value: msg.Verbatim(view.ID)},
+		{Label: "Image ID", Key: "image_id", Value: msg.Verbatim(live.ImageID)},
+		{Label: "Image digest", Value: msg.Verbatim(view.Used.Digest)},
+		{Label: "Docker container", Key: "container_id", Value: msg.Verbatim(view.Instance.DockerID)},
+		{Label: "Host port", Key: "host_port", Value: msg.Verbatim(live.HostPort)},
+		{Label: "IP address", Key: "container_ip", Value: msg.Verbatim(view.Instance.IP)},
 		{Label: "Last output", Time: ui.date(view.LastDockerLog)},
 	}
 }
 
-func memoryText(bytes int64) string {
+func memoryText(bytes int64) msg.Text {
 	if bytes == 0 {
 		return "none"
 	}
-	return human.Bytes(bytes)
+	return msg.Bytes(bytes)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
@@ -60,10 +61,10 @@ func (ui *UI) showRestart(v *request) error {
 	back := lobbyPath + view.Container.ID
 	return render(v.Ctx, fiber.StatusOK, askPage{
 		frame:    ui.frame(v, "Are you sure?"),
-		Question: "Restart " + view.Title + "? Whoever uses it is interrupted.",
+		Question: languageOf(v.Ctx).Text(msg.New("Restart %s? Whoever uses it is interrupted.", view.Title)),
 		Action:   v.Path(),
 		Back:     back,
-		Fields:   []option{{"next", back}},
+		Fields:   []option{{"next", msg.Verbatim(back)}},
 	})
 }
 

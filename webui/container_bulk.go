@@ -1,15 +1,14 @@
 package webui
 
 import (
-	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -42,7 +41,7 @@ func bulkFor(views []apps.ContainerView) (some []control) {
 type bulkRow struct {
 	ID, Title string
 	Running   bool
-	Volumes   string // what happens to them
+	Volumes   msg.Text // what happens to them
 }
 
 type bulkDeletePage struct {
@@ -72,7 +71,7 @@ func (ui *UI) bulk(v *request) error {
 	outcomes, err := ui.svc.Apps.ActAll(v.UserContext(), v.Actor, ids, action)
 	switch {
 	case fault.CodeOf(err) == fault.Invalid:
-		ui.setFlash(v.Ctx, flash{Bad: true, Text: err.Error()})
+		ui.setFlash(v.Ctx, flash{Bad: true, Text: msg.OfError(err)})
 	case err != nil:
 		return err
 	default:
@@ -118,32 +117,29 @@ func (ui *UI) showBulkDelete(v *request, ids []string, back string) error {
 const shownRefusals = 3
 
 func bulkFlash(action state.Action, outcomes []apps.Outcome) flash {
-	var refused []string
+	var refused []msg.Text
 	for _, o := range outcomes {
 		if o.Err != nil {
 			_, text := answer(o.Err)
 			if o.Title != "" {
-				text = o.Title + ": " + text
+				text = msg.New("%s: %s", o.Title, text)
 			}
 			refused = append(refused, text)
 		}
 	}
 	done := len(outcomes) - len(refused)
-	text := fmt.Sprintf(plural(done, "%s of %d container was submitted.", "%s of %d containers was submitted."),
-		strings.ToUpper(string(action[:1]))+string(action[1:]), done)
+	name := msg.Capitalize(msg.Enum(action))
+	text := msg.New("%s of %d containers was submitted.", name, done)
+	if done == 1 {
+		text = msg.New("%s of %d container was submitted.", name, done)
+	}
 	if len(refused) == 0 {
 		return flash{Text: text}
 	}
-	text += fmt.Sprintf(" %d refused: %s", len(refused), strings.Join(refused[:min(len(refused), shownRefusals)], " "))
+	text = msg.New("%s %d refused: %s", text, len(refused),
+		msg.Join(" ", refused[:min(len(refused), shownRefusals)]...))
 	if len(refused) > shownRefusals {
-		text += " …"
+		text = msg.New("%s …", text)
 	}
 	return flash{Bad: true, Text: text}
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
 }

@@ -1,12 +1,12 @@
 package webui
 
 import (
-	"fmt"
 	"io"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
 )
@@ -35,49 +35,50 @@ func (ui *UI) askFirst(v *request) error {
 		Back: ui.returnTo(v.Ctx)}
 	v.Request().PostArgs().VisitAll(func(name, value []byte) {
 		if field := string(name); field != askField && field != "csrf_token" {
-			p.Fields = append(p.Fields, option{field, string(value)})
+			p.Fields = append(p.Fields, option{field, msg.Verbatim(string(value))})
 		}
 	})
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
 // ask shows the question before what a POST to the same address does.
-func (ui *UI) ask(v *request, question, back string) error {
+func (ui *UI) ask(v *request, question msg.Text, back string) error {
 	return render(v.Ctx, fiber.StatusOK, askPage{frame: ui.frame(v, "Are you sure?"),
 		Question: languageOf(v.Ctx).Text(question), Action: v.Path(), Back: back})
 }
 
 // deletionQuestion names a container and what goes with it.
-func deletionQuestion(view apps.ContainerView) string {
+func deletionQuestion(view apps.ContainerView) msg.Text {
 	if view.InPool() { // the volumes of a visitor stay
-		return "Delete the instance of " + view.VisitorName + " with its log? This can't be undone, and cuts off its " +
-			"visitors."
+		return msg.New("Delete the instance of %s with its log? This can't be undone, and cuts off its visitors.",
+			view.VisitorName)
 	}
-	text := "Delete " + view.Title + " with its log? This can't be undone, and cuts off its visitors."
-	return strings.TrimSpace(text + " " + volumeFateText(view.VolumeFate))
+	text := msg.New("Delete %s with its log? This can't be undone, and cuts off its visitors.", view.Title)
+	return msg.Join(" ", text, volumeFateText(view.VolumeFate))
 }
 
 // volumeFateText says what deleting a container does to its volumes.
-func volumeFateText(fate state.VolumeFate) (text string) {
+func volumeFateText(fate state.VolumeFate) (text msg.Text) {
 	if len(fate.Deleted) > 0 {
-		text += " These volumes are deleted with their data: " + strings.Join(fate.Deleted, ", ") + "."
+		text = msg.Join(" ", text,
+			msg.New("These volumes are deleted with their data: %s.", strings.Join(fate.Deleted, ", ")))
 	}
 	if len(fate.Kept) > 0 {
-		text += " These volumes are kept: " + strings.Join(fate.Kept, ", ") + "."
+		text = msg.Join(" ", text, msg.New("These volumes are kept: %s.", strings.Join(fate.Kept, ", ")))
 	}
 	if len(fate.Personal) > 0 {
-		text += " Personal volumes are kept until an administrator removes them: " +
-			strings.Join(fate.Personal, ", ") + "."
+		text = msg.Join(" ", text, msg.New("Personal volumes are kept until an administrator removes them: %s.",
+			strings.Join(fate.Personal, ", ")))
 	}
-	return strings.TrimSpace(text)
+	return text
 }
 
 // keptVolumesText says which volumes outlive a project. Personal volumes are counted, because there may be thousands.
-func keptVolumesText(fate state.VolumeFate) string {
+func keptVolumesText(fate state.VolumeFate) msg.Text {
 	text := volumeFateText(state.VolumeFate{Kept: fate.Kept})
 	if n := len(fate.Personal); n > 0 {
-		text += " " + fmt.Sprintf(plural(n, "%d personal volume is kept until an administrator removes it.",
-			"%d personal volumes are kept until an administrator removes them."), n)
+		text = msg.Join(" ", text, msg.Plural(n, "%d personal volume is kept until an administrator removes it.",
+			"%d personal volumes are kept until an administrator removes them."))
 	}
-	return strings.TrimSpace(text)
+	return text
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -28,7 +29,10 @@ func (ui *UI) registerCreate(app *fiber.App) {
 
 // field is one field of a form with what was entered.
 type field struct {
-	Name, Label, Value, Help string
+	Name  string
+	Label msg.Text
+	Value string
+	Help  msg.Text
 	// Kind is "text" (also when empty), "password", "number", "area", "select" of Options, or "check", whose Value is
 	// empty while it isn't checked.
 	Kind     string
@@ -37,7 +41,7 @@ type field struct {
 	Max      int // length in characters; 0 for any
 	Required bool
 	Markdown bool // has a preview
-	Errors   []string
+	Errors   []msg.Text
 	// Named says that the label is a name that people gave, and Names that the labels of the options are, but for the
 	// one without a value. Names are never translated.
 	Named, Names bool
@@ -52,11 +56,14 @@ type field struct {
 func (f field) MaxLength() int { return 2 * f.Max }
 
 // option is a choice of a field.
-type option struct{ Value, Label string }
+type option struct {
+	Value string
+	Label msg.Text
+}
 
 // crumb is a page above the one that is shown.
 type crumb struct {
-	Label any // a name, or words
+	Label msg.Text
 	Href  string
 }
 
@@ -66,17 +73,19 @@ type specPage struct {
 	Trail  []crumb
 	Fields []field
 	// Action is where the form goes, Submit the button's text, and Cancel the page that leads away from it.
-	Action, Submit, Cancel string
+	Action string
+	Submit msg.Text
+	Cancel string
 	// Hint tells what sending the form brings about besides; empty for nothing.
-	Hint string
+	Hint msg.Text
 	// Error is why the form came back; empty for none.
-	Error string
+	Error msg.Text
 	// Seen is the version that the form is based on; empty for a new object.
 	Seen string
 	// Picker offers templates to fill the fields from; no options for none.
 	Picker field
 	// Filled tells what a template has filled in; empty for nothing.
-	Filled string
+	Filled msg.Text
 	// CanStart offers to start what is made at once.
 	CanStart bool
 	// Links are what the command may fetch files of the project by, and Data the data mounts that it can name.
@@ -133,7 +142,7 @@ func (ui *UI) createPage(v *request) (p specPage, project string, err error) {
 	list := "/containers/" + project
 	p = specPage{
 		frame:    ui.frame(v, "Create container"),
-		Trail:    append(trailOf(view), crumb{view.Title, list}),
+		Trail:    append(trailOf(view), crumb{msg.Verbatim(view.Title), list}),
 		Action:   "/containers/create/" + project,
 		Submit:   "Create",
 		Cancel:   list,
@@ -231,7 +240,7 @@ func (ui *UI) create(v *request) error {
 		done.Text = "Container created. It is being started."
 		if _, err := ui.svc.Apps.Act(v.UserContext(), v.Actor, c.ID, state.Start); err != nil {
 			_, why := answer(err)
-			done = flash{Bad: true, Text: "Container created, but not started: " + why}
+			done = flash{Bad: true, Text: msg.New("Container created, but not started: %s", why)}
 		}
 	}
 	ui.setFlash(v.Ctx, done)
@@ -256,7 +265,7 @@ func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err e
 		Action: "/containers/update/" + view.ID,
 		Submit: "Update",
 		Cancel: detail,
-		Trail:  append(trail, crumb{view.Title, detail}),
+		Trail:  append(trail, crumb{msg.Verbatim(view.Title), detail}),
 		Seen:   view.Container.ModifiedAt.Format(time.RFC3339Nano),
 		From:   cmp.Or(strings.Clone(v.FormValue("template")), view.Container.Template),
 	}
@@ -310,7 +319,7 @@ func (ui *UI) update(v *request) error {
 }
 
 // formError tells how to show an error in the form that caused it; show is false for one that has its own page.
-func formError(c *fiber.Ctx, err error) (status int, fields map[string][]string, message string, show bool) {
+func formError(c *fiber.Ctx, err error) (status int, fields map[string][]msg.Text, message msg.Text, show bool) {
 	var e *fault.Error
 	if !errors.As(err, &e) {
 		return 0, nil, "", false

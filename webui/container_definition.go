@@ -3,6 +3,7 @@ package webui
 import (
 	"slices"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -11,7 +12,7 @@ type definitionPart struct{ Set, Rest []settingGroup }
 
 // settingGroup has the settings of a section.
 type settingGroup struct {
-	Title string
+	Title msg.Text
 	Rows  []detailRow
 }
 
@@ -19,7 +20,7 @@ type settingGroup struct {
 func (ui *UI) definitionOf(s *spec.Spec) (d definitionPart) {
 	unchanged := ui.svc.Apps.NewSpec()
 	for _, section := range spec.Sections {
-		set, rest := settingGroup{Title: string(section)}, settingGroup{Title: string(section)}
+		set, rest := settingGroup{Title: msg.Enum(section)}, settingGroup{Title: msg.Enum(section)}
 		for _, f := range spec.Fields {
 			text := f.Value.Text(s)
 			switch {
@@ -46,13 +47,13 @@ func definitionRow(f spec.Field, text string) detailRow {
 }
 
 // inWords is the text of a field as people read it who don't edit it.
-func inWords(f spec.Field, text string) any {
+func inWords(f spec.Field, text string) msg.Text {
 	switch f.Value.Input {
 	case spec.InputCheck:
-		return map[bool]words{true: "yes", false: "no"}[text != ""]
+		return map[bool]msg.Text{true: "yes", false: "no"}[text != ""]
 	case spec.InputSelect:
 		chosen := slices.IndexFunc(f.Value.Options, func(o spec.Option) bool { return o.Value == text })
-		return words(f.Value.Options[max(chosen, 0)].Label)
+		return f.Value.Options[max(chosen, 0)].Label
 	}
-	return text
+	return msg.Verbatim(text)
 }

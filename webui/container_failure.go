@@ -2,9 +2,9 @@ package webui
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
@@ -13,11 +13,11 @@ import (
 
 // failure is what people see of an app that has ended without anybody's wish.
 type failure struct {
-	Reason string // empty for no failure
+	Reason msg.Text // empty for no failure
 	// Last are the last lines that the app has written; empty where it hasn't run, or the visitor may not read them.
 	Last string
 	// Outlook says whether Kiosc goes on to try; empty where it never does.
-	Outlook string
+	Outlook msg.Text
 	// Remedies lead to where the cause can be removed.
 	Remedies []option
 }
@@ -28,7 +28,7 @@ type remedy struct {
 	// ran says that the app has run, so that its last lines may tell more.
 	ran   bool
 	right auth.Right
-	label string
+	label msg.Text
 	page  string // with the id of the container or project
 }
 
@@ -55,7 +55,7 @@ const (
 )
 
 func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err error) {
-	text := "The app has failed."
+	text := msg.Text("The app has failed.")
 	if view.State != state.Failed {
 		text = "The app has ended by itself."
 	}
@@ -63,13 +63,14 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 	case view.Pending() || view.State != state.Failed && (view.State != state.Exited || !view.Differs()):
 		return f, nil
 	case !view.Rights[auth.ViewLogs]:
-		f.Reason = strings.TrimSpace(text + " " + ui.svc.Apps.WhomToAsk(view.Container.ID, a.User.Name))
+		f.Reason = msg.Join(" ", text, ui.svc.Apps.WhomToAsk(view.Container.ID, a.User.Name))
 		return f, nil
 	}
-	f.Reason, f.Outlook = cmp.Or(view.Reason, text+" Its log may tell why."), outlook(&view.Workload)
+	f.Reason, f.Outlook = cmp.Or(msg.Stored(view.Reason, view.ReasonMsg), msg.New("%s Its log may tell why.", text)),
+		outlook(&view.Workload)
 	ran := false
 	for _, r := range remedies {
-		if !strings.Contains(f.Reason, r.part) {
+		if !strings.Contains(f.Reason.String(), r.part) {
 			continue
 		}
 		ran = ran || r.ran
@@ -85,16 +86,15 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 }
 
 // outlook tells whether an app that isn't there is started again.
-func outlook(c *state.Workload) string {
+func outlook(c *state.Workload) msg.Text {
 	switch {
 	case !c.Differs() || c.Expected() != state.Running || c.MaxRetries == 0:
 		return ""
 	case c.GivenUp == c.Generation:
-		return fmt.Sprintf(plural(c.Retries, "Kiosc has started it again %d time, and has given up.",
-			"Kiosc has started it again %d times, and has given up."), c.Retries)
+		return msg.Plural(c.Retries, "Kiosc has started it again %d time, and has given up.",
+			"Kiosc has started it again %d times, and has given up.")
 	}
-	return fmt.Sprintf("Kiosc starts it again by itself: %d of %d tries are left.", c.MaxRetries-c.Retries,
-		c.MaxRetries)
+	return msg.New("Kiosc starts it again by itself: %d of %d tries are left.", c.MaxRetries-c.Retries, c.MaxRetries)
 }
 
 // lastWords are the last lines that a container's app has written.

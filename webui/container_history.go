@@ -10,6 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -25,7 +26,7 @@ type versionRow struct {
 	Time    when
 	By, Via string // By is empty where nobody knows
 	// Changes name what is different from the version before; none for the oldest that is kept.
-	Changes []string
+	Changes []msg.Text
 	// TakeBack leads to the form that is filled with this version; empty for the present one, and for who may not
 	// change the container.
 	TakeBack string
@@ -35,8 +36,8 @@ type versionRow struct {
 
 // differenceRow is something in which two versions differ.
 type differenceRow struct {
-	Label         string
-	Before, After any // as a detailRow has them
+	Label         msg.Text
+	Before, After msg.Text
 }
 
 type historyPage struct {
@@ -67,10 +68,10 @@ func (ui *UI) history(v *request) error {
 		return err
 	}
 	p := historyPage{
-		frame:    ui.frame(v, "History of "+view.Title),
+		frame:    ui.frame(v, msg.New("History of %s", view.Title)),
 		ID:       view.Container.ID,
 		Name:     view.Title,
-		Trail:    append(trail, crumb{view.Title, "/containers/detail/" + view.Container.ID}),
+		Trail:    append(trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + view.Container.ID}),
 		Versions: ui.versionRows(view, all),
 	}
 	if len(all) > 1 {
@@ -103,7 +104,7 @@ func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []ver
 				row.Changes = append(row.Changes, d.Label)
 			}
 		} else if version.User != "" && version.Number == 1 {
-			row.Changes = []string{"Created"}
+			row.Changes = []msg.Text{"Created"}
 		}
 		if i > 0 && view.Rights[auth.EditContainer] {
 			row.TakeBack = fmt.Sprintf("/containers/update/%s?version=%d", view.Container.ID, version.Number)
@@ -120,14 +121,14 @@ func differenceOf(d apps.Difference) differenceRow {
 	}
 	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field })
 	if d.Variable != "" || at < 0 {
-		return differenceRow{d.Label, d.Before, d.After}
+		return differenceRow{d.Label, msg.Verbatim(d.Before), msg.Verbatim(d.After)}
 	}
 	f := spec.Fields[at]
 	return differenceRow{d.Label, inWords(f, d.Before), inWords(f, d.After)}
 }
 
 // secretInWords tells of a secret value whether there is one.
-func secretInWords(value string, text words) words {
+func secretInWords(value string, text msg.Text) msg.Text {
 	if value == "" {
 		return ""
 	}
@@ -150,9 +151,9 @@ func (ui *UI) takeBack(v *request, p *specPage, view *apps.ContainerView) error 
 		return fault.New(fault.NotFound, "This version of the container is no longer kept.")
 	}
 	view.Spec = version.Spec
-	p.Filled = fmt.Sprintf("Filled in from version %d. Nothing is saved yet.", number)
+	p.Filled = msg.New("Filled in from version %d. Nothing is saved yet.", number)
 	if version.By != "" {
-		p.Filled = fmt.Sprintf("Filled in from version %d, made by %s. Nothing is saved yet.", number, version.By)
+		p.Filled = msg.New("Filled in from version %d, made by %s. Nothing is saved yet.", number, version.By)
 	}
 	var missing []string
 	for _, name := range version.SecretKeys {
@@ -162,9 +163,9 @@ func (ui *UI) takeBack(v *request, p *specPage, view *apps.ContainerView) error 
 	}
 	switch {
 	case len(missing) > 0:
-		p.Filled += " Enter the secret values again: " + strings.Join(missing, ", ") + "."
+		p.Filled = msg.New("%s Enter the secret values again: %s.", p.Filled, strings.Join(missing, ", "))
 	case len(version.SecretKeys) > 0:
-		p.Filled += " Secret values stay as they are now."
+		p.Filled = msg.New("%s Secret values stay as they are now.", p.Filled)
 	}
 	return nil
 }

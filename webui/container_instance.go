@@ -1,13 +1,12 @@
 package webui
 
 import (
-	"fmt"
 	"io"
-	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -35,7 +34,7 @@ type instancesPage struct {
 	instanceTable
 	Follow   followed
 	ID, Name string
-	About    string
+	About    msg.Text
 	Trail    []crumb
 }
 
@@ -75,7 +74,7 @@ func (ui *UI) instances(v *request) error {
 		return err
 	}
 	return render(v.Ctx, fiber.StatusOK, instancesPage{
-		frame:         ui.frame(v, "Instances of "+view.Title),
+		frame:         ui.frame(v, msg.New("Instances of %s", view.Title)),
 		instanceTable: table,
 		Follow:        follow,
 		ID:            view.ID,
@@ -86,34 +85,34 @@ func (ui *UI) instances(v *request) error {
 }
 
 // aboutInstances says what instances a container has.
-func aboutInstances(s *spec.Spec) string {
+func aboutInstances(s *spec.Spec) msg.Text {
 	switch {
 	case s.Replicated() && s.Replicas == 1:
 		return "An update starts a new instance before the old one ends."
 	case s.Replicated():
-		return fmt.Sprintf("The app runs in %d instances side by side. Visitors are spread over them.", s.Replicas)
+		return msg.New("The app runs in %d instances side by side. Visitors are spread over them.", s.Replicas)
 	case s.Instances == spec.Seats:
-		return fmt.Sprintf("Up to %d visitors have an instance together; the next one begins where all are full.", s.Seats)
+		return msg.New("Up to %d visitors have an instance together; the next one begins where all are full.", s.Seats)
 	}
 	return "Each visitor has an instance of this app."
 }
 
 // instanceName tells one instance from others, as logs do, and how many visitors share it.
-func instanceName(view apps.ContainerView) string {
+func instanceName(view apps.ContainerView) msg.Text {
 	name := state.InstanceName(view.ID, view.VisitorName)
 	switch {
 	case view.VisitorName != "" || view.Visitors == 0:
 		return name
 	case view.Visitors == 1:
-		return name + ", 1 visitor"
+		return msg.New("%s, 1 visitor", name)
 	}
-	return fmt.Sprintf("%s, %d visitors", name, view.Visitors)
+	return msg.New("%s, %d visitors", name, view.Visitors)
 }
 
 // instanceTrail are the pages above those about a container's instances.
 func (ui *UI) instanceTrail(v *request, view apps.ContainerView) ([]crumb, error) {
 	trail, err := ui.containerTrail(v, view.Project)
-	return append(trail, crumb{view.Title, "/containers/detail/" + view.Container.ID}), err
+	return append(trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + view.Container.ID}), err
 }
 
 func (ui *UI) instancesOf(v *request) (lister, error) {
@@ -122,9 +121,9 @@ func (ui *UI) instancesOf(v *request) (lister, error) {
 	return func(a auth.Actor) (liveContent, error) {
 		views, err := ui.svc.Apps.Instances(a, container)
 		for i := range views {
-			views[i].Title, views[i].Description = strings.TrimPrefix(instanceName(views[i]), "of "), ""
+			views[i].Title, views[i].Description = views[i].VisitorName, ""
 			if views[i].VisitorName == "" {
-				views[i].Title = language.Text(views[i].Title)
+				views[i].Title = language.Text(instanceName(views[i]))
 			}
 		}
 		table := ui.tableOf(views, "/containers/instances/"+container, q, true)
@@ -148,7 +147,7 @@ func (ui *UI) own(v *request) error {
 	}
 	live := ui.liveState(view)
 	return render(v.Ctx, fiber.StatusOK, ownPage{
-		frame: ui.frame(v, "Your instance of "+view.Title),
+		frame: ui.frame(v, msg.New("Your instance of %s", view.Title)),
 		ID:    view.Container.ID,
 		Name:  view.Title,
 		There: view.InPool() && (view.Action != state.Delete || !view.Pending()),

@@ -9,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 )
@@ -22,7 +23,8 @@ func (ui *UI) registerList(app *fiber.App) {
 
 // column is a column of a list that can be sorted by it.
 type column struct {
-	Label, Href string
+	Label msg.Text
+	Href  string
 	// Sorted is ascending or descending, as aria-sort has it; empty for neither.
 	Sorted string
 	// Wide columns are left out on screens that have no room for them.
@@ -32,7 +34,7 @@ type column struct {
 // containerRow is a container in a list.
 type containerRow struct {
 	ID, Title, About, Image string
-	Node                    any // its name, or words
+	Node                    string
 	// Project and ProjectTitle are empty in the list of one project.
 	Project, ProjectTitle string
 	Created, Modified     when
@@ -89,9 +91,10 @@ func (p adminContainersPage) Render(w io.Writer) error { return adminContainersT
 
 // orders are the ways to sort a list, by their names in the address, in the order of the columns.
 var orders = []struct {
-	name, label string
-	wide        bool
-	compare     func(a, b *apps.ContainerView) int
+	name    string
+	label   msg.Text
+	wide    bool
+	compare func(a, b *apps.ContainerView) int
 }{
 	{"title", "Title", false, func(a, b *apps.ContainerView) int {
 		return cmp.Or(human.Compare(a.ProjectTitle, b.ProjectTitle), human.Compare(a.Title, b.Title))
@@ -101,7 +104,7 @@ var orders = []struct {
 	{"created", "Created", true, func(a, b *apps.ContainerView) int { return a.CreatedAt.Compare(b.CreatedAt) }},
 	{"modified", "Modified", true, func(a, b *apps.ContainerView) int { return a.Container.ModifiedAt.Compare(b.Container.ModifiedAt) }},
 	{"state", "State", false, func(a, b *apps.ContainerView) int {
-		return human.Compare(stateText(*a), stateText(*b))
+		return human.Compare(stateText(*a).String(), stateText(*b).String())
 	}},
 }
 
@@ -143,11 +146,11 @@ func (ui *UI) tableOf(views []apps.ContainerView, address string, q listQuery, o
 }
 
 // whereabouts is where a container is: on a Docker host, or in instances that have one each.
-func whereabouts(view apps.ContainerView) any {
+func whereabouts(view apps.ContainerView) msg.Text {
 	if !view.IsPool() {
-		return view.NodeName
+		return msg.Verbatim(view.NodeName)
 	}
-	return words(counted(view.Running, "%d instance", "%d instances"))
+	return msg.Plural(view.Running, "%d instance", "%d instances")
 }
 
 func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
@@ -156,7 +159,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		Title:        view.Title,
 		About:        view.Description,
 		Image:        view.Image(),
-		Node:         whereabouts(view),
+		Node:         whereabouts(view).String(),
 		Project:      view.Project,
 		ProjectTitle: view.ProjectTitle,
 		Created:      ui.date(view.CreatedAt),
@@ -166,7 +169,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		Assets:       ui.assets,
 	}
 	for _, label := range view.LabelTexts() {
-		row.Labels = append(row.Labels, option{list.finding(label), label})
+		row.Labels = append(row.Labels, option{list.finding(label), msg.Verbatim(label)})
 	}
 	return row
 }

@@ -7,14 +7,16 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
 )
 
 // choice is one of several.
 type choice struct {
-	Value, Label string
-	Chosen       bool
+	Value  string
+	Label  msg.Text
+	Chosen bool
 }
 
 // logSearch is what the details show of a log, and how that is chosen.
@@ -26,7 +28,7 @@ type logSearch struct {
 	// Query is the choice for the events and the downloads; empty for everything.
 	Query string
 	// LeftOut says how many lines the log doesn't have; empty for none.
-	LeftOut string
+	LeftOut msg.Text
 	// At is the time around which the lines are, as a form has it; empty for the end of the log.
 	At string
 }
@@ -89,7 +91,7 @@ func (ui *UI) searchOf(v *request, view apps.ContainerView) logSearch {
 	case 1:
 		s.LeftOut = "One line was left out, because the container wrote too much at once."
 	default:
-		s.LeftOut = strconv.FormatUint(n, 10) + " lines were left out, because the container wrote too much at once."
+		s.LeftOut = msg.New("%d lines were left out, because the container wrote too much at once.", n)
 	}
 	return s
 }

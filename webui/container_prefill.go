@@ -8,6 +8,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -34,7 +35,8 @@ func (ui *UI) chooseProject(v *request) error {
 	query := string(v.Request().URI().QueryString())
 	for _, project := range all {
 		if project.Type == state.TypeProject && project.Rights[auth.CreateContainer] {
-			p.Projects = append(p.Projects, option{"/containers/create/" + project.ID + "?" + query, project.FullTitle})
+			p.Projects = append(p.Projects,
+				option{"/containers/create/" + project.ID + "?" + query, msg.Verbatim(project.FullTitle)})
 		}
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
@@ -53,9 +55,9 @@ func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 			p.From = t.ID
 		}
 		def.Title = cut(original.Title, spec.MaxTitle-len(copyOf)) + copyOf
-		p.Filled = "Filled in from " + original.Title + ". Nothing is saved yet."
+		p.Filled = msg.New("Filled in from %s. Nothing is saved yet.", original.Title)
 		if len(def.SecretKeys) > 0 {
-			p.Filled += " Enter the secret values again: " + strings.Join(def.SecretKeys, ", ") + "."
+			p.Filled = msg.New("%s Enter the secret values again: %s.", p.Filled, strings.Join(def.SecretKeys, ", "))
 		}
 	}
 	for _, f := range spec.Fields {

@@ -2,13 +2,13 @@ package webui
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"slices"
 	"strconv"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -86,7 +86,7 @@ func (ui *UI) links(v *request) error {
 		return err
 	}
 	p := linksPage{
-		frame:     ui.frame(v, "Links to "+view.Title),
+		frame:     ui.frame(v, msg.New("Links to %s", view.Title)),
 		ID:        view.ID,
 		Name:      view.Title,
 		Trail:     trail,
@@ -124,7 +124,7 @@ func (ui *UI) linkForm(v *request) (p formPage, view apps.ContainerView, err err
 	list := "/containers/links/" + view.ID
 	return formPage{
 		frame:  ui.frame(v, "New link"),
-		Trail:  append(trail, crumb{words("Links"), list}),
+		Trail:  append(trail, crumb{"Links", list}),
 		Fields: linkFields(days),
 		Action: "/containers/links/create/" + view.ID,
 		Submit: "Make the link",
@@ -152,14 +152,14 @@ func linkFields(days int) []field {
 		Kind:     "number",
 		Required: true,
 		Value:    strconv.Itoa(min(days, 7)),
-		Help:     fmt.Sprintf("At most %d.", days),
+		Help:     msg.New("At most %d.", days),
 	}, {
 		Name:     "max_visitors",
 		Label:    "Visitors at a time",
 		Kind:     "number",
 		Required: true,
 		Value:    strconv.Itoa(sharing.DefaultLinkVisitors),
-		Help:     fmt.Sprintf("At most %d, which is also what a link for an anonymous review has.", state.MaxLinkVisitors),
+		Help:     msg.New("At most %d, which is also what a link for an anonymous review has.", state.MaxLinkVisitors),
 	}, {
 		Name:  "terms",
 		Label: "Text to accept",

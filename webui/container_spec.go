@@ -5,12 +5,13 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
 // formSection is a part of the form for a container or template. One with a title is folded until it is open.
 type formSection struct {
-	Title  string
+	Title  msg.Text
 	Open   bool
 	Fields []field
 }
@@ -19,9 +20,9 @@ type formSection struct {
 // there.
 func (p specPage) Sections() (sections []formSection) {
 	for i, name := range spec.Sections {
-		section := formSection{Title: string(name)}
+		section := formSection{Title: msg.Enum(name)}
 		for _, f := range p.Fields {
-			if f.Section == section.Title {
+			if f.Section == section.Title.String() {
 				section.Fields = append(section.Fields, f)
 			}
 		}
@@ -48,7 +49,7 @@ func (ui *UI) specForm(s *spec.Spec, template bool) []field {
 		fields[i] = field{
 			Name:     f.Name,
 			Label:    f.Label,
-			Help:     strings.ReplaceAll(help, "`", ""),
+			Help:     msg.Plain(help),
 			Kind:     string(f.Value.Input),
 			Rows:     f.Value.Rows,
 			Max:      f.Value.MaxText,

@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
@@ -20,29 +20,29 @@ import (
 type liveState struct {
 	State state.State `json:"state"`
 	// Color is Bootstrap's name of the colour.
-	Color string `json:"state_color"`
-	Shown string `json:"state_shown"`
+	Color string   `json:"state_color"`
+	Shown msg.Text `json:"state_shown"`
 	// Bell tells that the state isn't what the last action should have made of it; null where it is.
-	Bell *string `json:"state_bell"`
+	Bell *msg.Text `json:"state_bell"`
 	// Reason says why the app has failed, or ended without anybody's wish; empty for neither.
-	Reason      string `json:"reason"`
-	ContainerID string `json:"container_id"`
-	ContainerIP string `json:"container_ip"`
+	Reason      msg.Text `json:"reason"`
+	ContainerID string   `json:"container_id"`
+	ContainerIP string   `json:"container_ip"`
 	// LastDockerLog is null for never.
 	LastDockerLog *string `json:"date_last_docker_log"`
 	Retries       int     `json:"retries"`
 	// Answering is false while the container runs and doesn't answer at its heartbeat URL.
 	Answering bool `json:"answering"`
 	// LastAction is what was wanted last; ImageID and the others are as the details show them.
-	LastAction string `json:"last_action"`
+	LastAction msg.Text `json:"last_action"`
 	// Since is when the shown state began, in RFC 3339; empty where nobody knows.
 	Since    string `json:"since"`
 	since    time.Time
-	ImageID  string `json:"image_id"`
-	Node     string `json:"node"`
-	HostPort string `json:"host_port"`
-	Step     string `json:"step"`
-	Percent  int    `json:"percent"` // -1 where it can't be told
+	ImageID  string   `json:"image_id"`
+	Node     string   `json:"node"`
+	HostPort string   `json:"host_port"`
+	Step     msg.Text `json:"step"`
+	Percent  int      `json:"percent"` // -1 where it can't be told
 	// Queued says that the visitor waits until there is room for an own instance.
 	Queued bool `json:"queued"`
 	// Ongoing says that the state will change without anybody doing something.
@@ -57,10 +57,10 @@ type dynamicDetails struct {
 }
 
 // stateText is the state in the words of pages.
-func stateText(view apps.ContainerView) string { return stateWords(view.Shown()) }
+func stateText(view apps.ContainerView) msg.Text { return stateWords(view.Shown()) }
 
-func stateWords(shown string) string {
-	switch shown {
+func stateWords(shown msg.Text) msg.Text {
+	switch shown.String() {
 	case string(state.Initial):
 		return "not started"
 	case string(state.Exited):
@@ -85,7 +85,7 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		Color:       "dark",
 		ContainerID: view.Instance.DockerID,
 		ContainerIP: view.Instance.IP,
-		Reason:      view.Reason,
+		Reason:      msg.Stored(view.Reason, view.ReasonMsg),
 		Step:        view.Step,
 		Percent:     view.Percent,
 		Allowed:     []state.Action{},
@@ -95,8 +95,7 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	if view.Waits {
 		l.Queued, l.Ongoing, l.Step = true, true, "You are the next one."
 		if view.Ahead > 0 {
-			l.Step = fmt.Sprintf(plural(view.Ahead, "%d person waits before you.", "%d people wait before you."),
-				view.Ahead)
+			l.Step = msg.Plural(view.Ahead, "%d person waits before you.", "%d people wait before you.")
 		}
 	}
 	if color := stateColors[view.State]; color != "" && !l.Ongoing {
@@ -111,10 +110,10 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		l.Since = l.since.UTC().Format(time.RFC3339)
 	}
 	if view.Action != "" {
-		l.LastAction = fmt.Sprintf("%s (%d/%d)", view.Action, view.Retries, view.MaxRetries)
+		l.LastAction = msg.New("%s (%d/%d)", msg.Enum(view.Action), view.Retries, view.MaxRetries)
 	}
 	if view.Differs() {
-		text := "Should be " + string(view.Expected())
+		text := msg.New("Should be %s", msg.Enum(view.Expected()))
 		l.Bell = &text
 	}
 	if view.State == state.Running && view.Silent && !l.Ongoing {
@@ -135,11 +134,11 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 
 // in translates the words of a state for a script. Templates translate them by themselves.
 func (s liveState) in(l locale.Language) liveState {
-	s.Shown, s.Reason, s.Step = l.Text(s.Shown), l.Text(s.Reason), l.Text(s.Step)
-	s.LastAction = l.Text(s.LastAction)
+	s.Shown, s.Reason, s.Step = msg.Verbatim(l.Text(s.Shown)), msg.Verbatim(l.Text(s.Reason)),
+		msg.Verbatim(l.Text(s.Step))
+	s.LastAction = msg.Verbatim(l.Text(s.LastAction))
 	if s.Bell != nil {
-		text := l.Text(*s.Bell)
-		s.Bell = &text
+		s.Bell = new(msg.Verbatim(l.Text(*s.Bell)))
 	}
 	return s
 }

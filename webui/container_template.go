@@ -7,6 +7,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/projects"
 	"kiosc/manager/service/templates"
@@ -60,7 +61,7 @@ func templateOptions(list []templates.TemplateView) (options []option) {
 		if t.Project != "" {
 			label = "[Project-wide] "
 		}
-		options = append(options, option{t.ID, label + t.Name()})
+		options = append(options, option{t.ID, msg.New("%s%s", label, t.Name())})
 	}
 	return options
 }
@@ -69,8 +70,8 @@ func templateOptions(list []templates.TemplateView) (options []option) {
 type templateRow struct {
 	Title, Image                      string
 	Created                           when
-	Detail, Update, Delete, Duplicate string // addresses; empty for what the visitor may not do
-	Deletion                          string // what is asked before it
+	Detail, Update, Delete, Duplicate string   // addresses; empty for what the visitor may not do
+	Deletion                          msg.Text // what is asked before it
 }
 
 func (ui *UI) templateRow(t templates.TemplateView) templateRow {
@@ -138,9 +139,9 @@ func (ui *UI) place(v *request) (project string, about projects.View, err error)
 // templateTrail are the pages above a template's.
 func templateTrail(t *templates.TemplateView) []crumb {
 	if t.Project == "" {
-		return []crumb{{words("Site templates"), templatesURL("")}}
+		return []crumb{{"Site templates", templatesURL("")}}
 	}
-	return []crumb{{words("Projects"), "/"}, {t.ProjectTitle, "/containers/" + t.Project},
+	return []crumb{{"Projects", "/"}, {msg.Verbatim(t.ProjectTitle), "/containers/" + t.Project},
 		{"Templates", templatesURL(t.Project)}}
 }
 
@@ -156,7 +157,7 @@ func (ui *UI) templates(v *request) error {
 	p := templatesPage{frame: ui.frame(v, "Site templates")}
 	if project != "" {
 		head := headOf(about, "Templates")
-		p.Title, p.Head = p.Language.Text("Templates of "+about.Title), &head
+		p.Title, p.Head = p.Language.Text(msg.New("Templates of %s", about.Title)), &head
 	}
 	for _, t := range views {
 		p.Rows = append(p.Rows, ui.templateRow(t))
@@ -205,12 +206,12 @@ func (ui *UI) templateDetail(v *request) error {
 		Row:         ui.templateRow(t),
 		Definition:  ui.definitionOf(&t.Spec),
 	}
-	p.Rows = []detailRow{{Label: "Image", Value: t.Image()}, {Label: "ID", Value: t.ID},
+	p.Rows = []detailRow{{Label: "Image", Value: msg.Verbatim(t.Image())}, {Label: "ID", Value: msg.Verbatim(t.ID)},
 		{Label: "Created", Time: ui.date(t.CreatedAt)}, {Label: "Modified", Time: ui.date(t.ModifiedAt)}}
 	if source, err := ui.svc.Templates.Template(v.Actor, t.Source); err == nil {
 		p.Rows = append(p.Rows, detailRow{
 			Label: "Copy of",
-			Value: source.Title,
+			Value: msg.Verbatim(source.Title),
 			Href:  templateURL(&source.Template, "detail"),
 		})
 	}
@@ -228,10 +229,10 @@ func (ui *UI) templateCreatePage(v *request) (p specPage, project string, err er
 	}
 	data, err := ui.svc.Data.OfferedData(v.Actor, project)
 	p = specPage{frame: ui.frame(v, "Create template"), Submit: "Create", Cancel: templatesURL(project), Data: data,
-		Action: "/containertemplates/site/create", Trail: []crumb{{words("Site templates"), templatesURL("")}}}
+		Action: "/containertemplates/site/create", Trail: []crumb{{"Site templates", templatesURL("")}}}
 	if project != "" {
 		p.Action, p.Trail = "/containertemplates/project/create/"+project, append(trailOf(about),
-			crumb{about.Title, "/project/" + project}, crumb{words("Templates"), templatesURL(project)})
+			crumb{msg.Verbatim(about.Title), "/project/" + project}, crumb{"Templates", templatesURL(project)})
 	}
 	return p, project, err
 }
@@ -283,7 +284,7 @@ func (ui *UI) templateUpdatePage(v *request) (p specPage, t templates.TemplateVi
 		Action: templateURL(&t.Template, "update"),
 		Submit: "Update",
 		Cancel: detail,
-		Trail:  append(templateTrail(&t), crumb{t.Title, detail}),
+		Trail:  append(templateTrail(&t), crumb{msg.Verbatim(t.Title), detail}),
 		Seen:   t.ModifiedAt.Format(time.RFC3339Nano),
 		Fields: ui.specForm(&t.Spec, true),
 		Data:   data,
@@ -331,8 +332,9 @@ func (ui *UI) showTemplateDelete(v *request) error {
 	return ui.ask(v, templateQuestion(&t.Template), templateURL(&t.Template, "detail"))
 }
 
-func templateQuestion(t *state.Template) string {
-	return "Delete the template " + t.Title + "? This can't be undone. Containers that were made of it stay as they are."
+func templateQuestion(t *state.Template) msg.Text {
+	return msg.New("Delete the template %s? This can't be undone. Containers that were made of it stay as they are.",
+		t.Title)
 }
 
 func (ui *UI) templateDelete(v *request) error {
@@ -376,7 +378,7 @@ func (ui *UI) templateCopy(v *request) error {
 
 func (ui *UI) showCopy(v *request, from, made state.Template) error {
 	ui.setFlash(v.Ctx, flash{
-		Text: "Template created: '" + made.Title + "' from '" + from.Title + "'.",
+		Text: msg.New("Template created: '%s' from '%s'.", made.Title, from.Title),
 	})
 	return v.Redirect(templateURL(&made, "detail"))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/web/incoming"
 )
@@ -103,7 +104,7 @@ func (ui *UI) showPictureForm(v *request) error {
 	back := "/containers/detail/" + view.ID
 	return render(v.Ctx, fiber.StatusOK, picturePage{
 		frame: ui.frame(v, "Picture"),
-		Trail: append(trail, crumb{view.Title, back}),
+		Trail: append(trail, crumb{msg.Verbatim(view.Title), back}),
 		Face:  face{view.ID, view.Title, view.Container.Picture},
 		Back:  back,
 

@@ -10,7 +10,7 @@ import (
 	"github.com/docker/go-units"
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/usage"
 	"kiosc/manager/locale"
@@ -32,18 +32,18 @@ type usagePart struct {
 	Source string `json:"-"`
 	Every  int    `json:"every"`
 	// Notice tells why there is nothing, or too little, to see; empty for nothing.
-	Notice string `json:"notice"`
-	Plots  []plot `json:"plots"`
+	Notice msg.Text `json:"notice"`
+	Plots  []plot   `json:"plots"`
 }
 
 // plot is one small picture with a value. Its lines are paths of SVG in a box of plotWidth by plotHeight.
 type plot struct {
-	Key   string `json:"key"`
-	Label string `json:"-"`
-	Value string `json:"value"`
-	Note  string `json:"note"`
-	Line  string `json:"line"`
-	Area  string `json:"area"`
+	Key   string   `json:"key"`
+	Label msg.Text `json:"-"`
+	Value msg.Text `json:"value"`
+	Note  msg.Text `json:"note"`
+	Line  string   `json:"line"`
+	Area  string   `json:"area"`
 }
 
 const (
@@ -86,9 +86,10 @@ func (ui *UI) usage(v *request, kind, id string, of usageFunc) usagePart {
 
 // in translates what a script shows. Templates translate it by themselves.
 func (f usagePart) in(l locale.Language) usagePart {
-	f.Notice = l.Text(f.Notice)
+	f.Notice = msg.Verbatim(l.Text(f.Notice))
 	for i := range f.Plots {
-		f.Plots[i].Value, f.Plots[i].Note = l.Text(f.Plots[i].Value), l.Text(f.Plots[i].Note)
+		f.Plots[i].Value, f.Plots[i].Note = msg.Verbatim(l.Text(f.Plots[i].Value)),
+			msg.Verbatim(l.Text(f.Plots[i].Note))
 	}
 	return f
 }
@@ -114,16 +115,16 @@ func drawUsage(r usage.Report) usagePart {
 			most = max(most, q.of(at.Usage))
 		}
 		if len(r.Points) > 0 {
-			p.Note = "peak " + q.text(most) + " (" + drawn + ")"
+			p.Note = msg.New("peak %s (%s)", q.text(most), drawn)
 			p.Line, p.Area = draw(r.Points, step, shown, max(most, q.least), q.of)
 		}
 		if q.key == "memory" && r.Now != nil && r.Containers == 1 && r.MemoryLimit > 0 {
-			p.Note = "of " + memoryText(int64(r.MemoryLimit)) + "; " + p.Note
+			p.Note = msg.New("of %s; %s", memoryText(int64(r.MemoryLimit)), p.Note)
 		}
 		part.Plots = append(part.Plots, p)
 	}
 	if r.Restarts > 0 {
-		part.Notice = fmt.Sprintf("Restarts in the last %d minutes: %d.", step*usage.Kept/60, r.Restarts)
+		part.Notice = msg.New("Restarts in the last %d minutes: %d.", step*usage.Kept/60, r.Restarts)
 	}
 	return part
 }
@@ -131,13 +132,14 @@ func drawUsage(r usage.Report) usagePart {
 // quantities are what is plotted. least is the height of a plot at least, so that what is next to nothing looks like
 // it.
 var quantities = []struct {
-	key, label string
-	least      float64
-	of         func(usage.Usage) float64
-	text       func(float64) string
+	key   string
+	label msg.Text
+	least float64
+	of    func(usage.Usage) float64
+	text  func(float64) msg.Text
 }{
 	{"cpu", "CPU", 0.05, func(u usage.Usage) float64 { return u.CPU }, cpusText},
-	{"memory", "Memory", 8 << 20, func(u usage.Usage) float64 { return u.Memory }, human.Bytes[float64]},
+	{"memory", "Memory", 8 << 20, func(u usage.Usage) float64 { return u.Memory }, msg.Bytes[float64]},
 	{"received", "Network in", 2000, func(u usage.Usage) float64 { return u.Received }, rateText},
 	{"sent", "Network out", 2000, func(u usage.Usage) float64 { return u.Sent }, rateText},
 }
@@ -151,19 +153,19 @@ func spanOf(points []usage.Point, step int) int {
 }
 
 // shortly is a time before now, in words.
-func shortly(d time.Duration) string {
+func shortly(d time.Duration) msg.Text {
 	switch {
 	case d < time.Minute:
-		return "last " + strconv.Itoa(int(d.Seconds())) + " seconds"
+		return msg.New("last %d seconds", int(d.Seconds()))
 	case d < 2*time.Minute:
 		return "last minute"
 	case d == time.Hour:
 		return "last hour"
 	}
-	return "last " + strconv.Itoa(int(d.Minutes())) + " minutes"
+	return msg.New("last %d minutes", int(d.Minutes()))
 }
 
-func cpusText(n float64) string {
+func cpusText(n float64) msg.Text {
 	switch {
 	case n == 0:
 		return "0 CPUs"
@@ -176,19 +178,19 @@ func cpusText(n float64) string {
 	}
 	text := strconv.FormatFloat(n, 'f', digits, 64)
 	if text == "1.00" {
-		return text + " CPU"
+		return msg.New("%s CPU", text)
 	}
-	return text + " CPUs"
+	return msg.New("%s CPUs", text)
 }
 
-func rateText(n float64) string {
+func rateText(n float64) msg.Text {
 	switch {
 	case n == 0:
 		return "0 kB/s"
 	case n < 1000:
 		return "< 1 kB/s"
 	}
-	return units.CustomSize("%.3g %s", n, 1000, []string{"B/s", "kB/s", "MB/s", "GB/s", "TB/s"})
+	return msg.Number(units.CustomSize("%.3g %s", n, 1000, []string{"B/s", "kB/s", "MB/s", "GB/s", "TB/s"}))
 }
 
 // draw gives the points' line, and the area below it, over as many steps as are shown. The last point is at the right;

@@ -56,7 +56,7 @@ func TestVolumes_PersonalOnesCannotBeNamed(t *testing.T) {
 		s.Service.Apps.CheckAllowed(s.Project, &c.Spec)} {
 		var refused *fault.Error
 		require.ErrorAs(t, err, &refused)
-		require.Contains(t, refused.Sentence(), "is personal")
+		require.Contains(t, refused.Sentence().String(), "is personal")
 	}
 }
 

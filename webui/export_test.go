@@ -4,6 +4,7 @@ import (
 	"io"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/data"
 	"kiosc/manager/service/sharing"
@@ -74,7 +75,7 @@ func FullPages() map[string]interface{ Render(io.Writer) error } {
 		},
 		"detail": detailPage{frame: f, State: on, Controls: all, CanViewLogs: true, Log: "l", Choices: lineChoices,
 			Address: "a", About: []detailRow{{Label: "a", Key: "k", Value: "v", Block: true, By: "b"}},
-			Versions: []versionRow{{By: "b", Via: "v", Changes: []string{"c"}, TakeBack: "t"}, {}},
+			Versions: []versionRow{{By: "b", Via: "v", Changes: []msg.Text{"c"}, TakeBack: "t"}, {}},
 			Failure:  failure{Reason: "r", Last: "l", Outlook: "o", Remedies: []option{{"v", "l"}}}},
 		"link": linkPage{frame: f, Error: "e",
 			App: sharing.Invited{Title: "<b>", Label: "<b>", Password: true, Terms: "<b>", Review: true}},
@@ -84,7 +85,7 @@ func FullPages() map[string]interface{ Render(io.Writer) error } {
 		"links":      linksPage{frame: f, CanCreate: true, Links: []linkRow{{Label: "<b>", Password: true}, {Used: "2001"}}},
 		"link shown": newLinkPage{frame: f, Label: "<b>", Password: true},
 		"lobby":      lobbyPage{frame: f, State: on, Failed: true, CanLogs: true, Log: "l"},
-		"token form": tokenFormPage{frame: f, Error: "e", Label: field{Errors: []string{"x"}, Help: "h", Max: 3}},
+		"token form": tokenFormPage{frame: f, Error: "e", Label: field{Errors: []msg.Text{"x"}, Help: "h", Max: 3}},
 		"tokens":     tokensPage{frame: f, Tokens: []tokenRow{{Expired: true, Expires: "2001"}, {Name: "n"}}},
 		"account": accountPage{
 			frame:     f,
@@ -100,9 +101,9 @@ func FullPages() map[string]interface{ Render(io.Writer) error } {
 			Error:   "e",
 			Text:    "t",
 			Warning: "w",
-			Lost:    []string{"l"},
+			Lost:    []msg.Text{"l"},
 			Danger:  true,
-			Fields:  []field{{Errors: []string{"x"}}},
+			Fields:  []field{{Errors: []msg.Text{"x"}}},
 		},
 		"accept": acceptPage{frame: f, Error: "e", Fields: accountFields()},
 		"data mounts": dataMountsPage{
@@ -121,11 +122,11 @@ func FullPages() map[string]interface{ Render(io.Writer) error } {
 		"upstream": remotePage{
 			adminFrame: adminFrame{frame: f},
 			Error:      "e",
-			Secret:     field{Name: "secret", Kind: "password", Errors: []string{"x"}},
+			Secret:     field{Name: "secret", Kind: "password", Errors: []msg.Text{"x"}},
 			Upstream: &upstreamPart{
 				Name:        "n",
 				URL:         "u",
-				Options:     []string{"o"},
+				Options:     []msg.Text{"o"},
 				Running:     "r",
 				Last:        "l",
 				Took:        "t",

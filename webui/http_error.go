@@ -9,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
 )
@@ -18,7 +19,7 @@ const generalError = "Something went wrong here. Please try again; if it happens
 	"site."
 
 // errorTitles are the headings of error pages.
-var errorTitles = map[int]string{
+var errorTitles = map[int]msg.Text{
 	400: "This is not possible",
 	401: "Please log in",
 	403: "Not allowed",
@@ -45,7 +46,7 @@ var errorTemplate = parse("error.html")
 func (p errorPage) Render(w io.Writer) error { return errorTemplate.Execute(w, p) }
 
 // answer is an error's HTTP status and what people see of it.
-func answer(err error) (status int, message string) {
+func answer(err error) (status int, message msg.Text) {
 	var e *fault.Error
 	var f *fiber.Error
 	switch {
@@ -54,9 +55,9 @@ func answer(err error) (status int, message string) {
 	case errors.As(err, &f) && f.Code == fiber.StatusNotFound:
 		return f.Code, errNoPage.Message
 	case errors.As(err, &f) && f.Code == fiber.StatusRequestEntityTooLarge:
-		return f.Code, errTooLong.Message
+		return f.Code, msg.Text(tooLongText)
 	case errors.As(err, &f) && f.Code < 500:
-		return f.Code, f.Message
+		return f.Code, msg.Stored(f.Message, "")
 	}
 	return fiber.StatusInternalServerError, generalError
 }
@@ -88,15 +89,15 @@ func (ui *UI) fail(c *fiber.Ctx, err error) error {
 		_, _ = ui.loggedIn(c)
 	}
 	l := languageOf(c)
-	message = l.Text(message)
+	translated := l.Text(message)
 	if wantsJSON(c) {
-		return c.Status(status).JSON(fiber.Map{"message": message})
+		return c.Status(status).JSON(fiber.Map{"message": translated})
 	}
 	title := errorTitles[status]
 	if title == "" {
 		title = errorTitles[400]
 	}
-	p := errorPage{frame: ui.plainFrame(c, title), Message: message}
+	p := errorPage{frame: ui.plainFrame(c, title), Message: translated}
 	p.Neutral = ui.reviews(c)
 	if status == fiber.StatusInternalServerError {
 		p.Request = c.Get(fiber.HeaderXRequestID)
@@ -109,7 +110,7 @@ func (ui *UI) fail(c *fiber.Ctx, err error) error {
 	}
 	if err := render(c, status, p); err != nil {
 		ui.opts.Logger.Error("an error page failed", "error", err)
-		return c.Status(status).SendString(template.HTMLEscapeString(strings.TrimSpace(message)))
+		return c.Status(status).SendString(template.HTMLEscapeString(strings.TrimSpace(translated)))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
 	"kiosc/manager/service"
@@ -205,10 +206,11 @@ var (
 		"page and try again.")
 	errCrossSite = fault.New(fault.Forbidden, "This request came from another site, so nothing was changed.")
 	errScript    = fault.New(fault.Forbidden, "This page can only be opened in a window of its own.")
-	errTooLong   = fiber.NewError(fiber.StatusRequestEntityTooLarge,
-		"What you sent is too long. A form may have 1 MiB at most.")
-	errNoPage = fault.New(fault.NotFound, "There is no such page.")
+	errTooLong   = fiber.NewError(fiber.StatusRequestEntityTooLarge, tooLongText)
+	errNoPage    = fault.New(fault.NotFound, "There is no such page.")
 )
+
+const tooLongText = "What you sent is too long. A form may have 1 MiB at most."
 
 // refuse turns away what no page answers: invalid text, a form from another site or of any length, and a script that
 // wants a page. A script may send a form if it takes JSON for an answer, which never has a token in it.
@@ -255,9 +257,9 @@ func (ui *UI) refuseCrossSite(c *fiber.Ctx) error {
 	}
 	ui.opts.Logger.Warn("a form was refused, because the browser names another host than the request does; a reverse "+
 		"proxy in front must pass on the host that visitors use", "origin", origin, "host", c.Hostname())
-	return fault.New(fault.Forbidden, "This request came from a page of "+origin+", but for Kiosc it went to "+
-		c.Hostname()+
-		", so nothing was changed. If both are this site, its reverse proxy does not pass on the right host.")
+	return fault.New(fault.Forbidden, msg.New("This request came from a page of %s, but for Kiosc it went to %s, so "+
+		"nothing was changed. If both are this site, its reverse proxy does not pass on the right host.", origin,
+		c.Hostname()))
 }
 
 // isHere tells whether an origin is this site's, as the request names it. The front door has the request name the site

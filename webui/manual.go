@@ -15,13 +15,17 @@ import (
 	"github.com/yuin/goldmark/parser"
 	"github.com/yuin/goldmark/text"
 
+	"kiosc/cluster/msg"
 	"kiosc/docs"
 )
 
 const manualPath = "/manual/"
 
 // manualPages are the manual's pages, first those for users.
-var manualPages = []struct{ name, label string }{
+var manualPages = []struct {
+	name  string
+	label msg.Text
+}{
 	{"manual", "Manual"}, {"cookbook", "Cookbook"}, {"visitors", "Visitors and instances"}, {"volumes", "Volumes"},
 	{"access", "Rights"}, {"operations", "Operations"}, {"settings", "Settings"}, {"cluster", "Clusters"},
 	{"upgrading", "Upgrading"}, {"web", "The web port"}, {"security", "Security"}, {"monitoring", "Monitoring"},

@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/gofiber/fiber/v2"
+
+	"kiosc/cluster/msg"
 )
 
 func (ui *UI) registerAPIDocs(app *fiber.App) {
@@ -29,7 +31,7 @@ func (ui *UI) registerAPIDocs(app *fiber.App) {
 // apiPage is the API's description for people.
 type apiPage struct {
 	frame
-	About  string
+	About  msg.Text
 	Groups []apiGroup
 	Types  []apiType
 }
@@ -106,7 +108,7 @@ func readOpenAPI(text []byte) (p apiPage, err error) {
 	if err := json.Unmarshal(text, &doc); err != nil {
 		return p, fmt.Errorf("reading the API's description: %w", err)
 	}
-	p.About = strings.ReplaceAll(doc.Info.Description, "`", "")
+	p.About = msg.Verbatim(strings.ReplaceAll(doc.Info.Description, "`", ""))
 	groups := make(map[string][]apiOperation)
 	for _, path := range slices.Sorted(maps.Keys(doc.Paths)) {
 		for _, method := range slices.Sorted(maps.Keys(doc.Paths[path])) {

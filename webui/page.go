@@ -5,15 +5,15 @@ import (
 	"cmp"
 	"embed"
 	"encoding/base64"
-	"fmt"
 	"html/template"
 	"io"
-	"reflect"
 	"strings"
 	"sync"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
@@ -57,22 +57,15 @@ func eachLanguage(parse func(locale.Language) *template.Template) localized {
 	return all
 }
 
-// common is what each page has a copy of: most of what there is to read for one. Kiosc's own words among a page's
-// values are translated by the function tr; what people have entered never comes there.
+// common is what each page has a copy of: most of what there is to read for one. The function tr translates a
+// msg.Text, and msg builds one.
 var common = eachLanguage(func(l locale.Language) *template.Template {
 	return read(template.New("").Funcs(template.FuncMap{
 		"icon":     icon,
 		"part":     part,
 		"language": func() locale.Language { return l },
-		"mixed": func(value any) string {
-			if own, is := value.(words); is {
-				return l.Text(string(own))
-			}
-			return fmt.Sprint(value)
-		},
-		"tr": func(text any) string {
-			return l.Text(fmt.Sprint(reflect.Indirect(reflect.ValueOf(text))))
-		},
+		"msg":      msg.New,
+		"tr":       l.Text,
 	}), l, "frame.html", "parts.html")
 })
 
@@ -87,9 +80,6 @@ func read(to *template.Template, l locale.Language, names ...string) *template.T
 	}
 	return to
 }
-
-// words are Kiosc's own among values that may also be names, as the template function mixed shows them.
-type words string
 
 // icon is the address of a picture; empty, and then nothing is shown, where the assets were not built.
 func icon(a *assets, name string) string {
@@ -139,8 +129,8 @@ type frame struct {
 
 func (f frame) language() locale.Language { return cmp.Or(f.Language, locale.English) }
 
-// frame is that of a page with a title of Kiosc's own, in English.
-func (ui *UI) frame(v *request, title string) frame {
+// frame is that of a page with a title of Kiosc's own.
+func (ui *UI) frame(v *request, title msg.Text) frame {
 	return ui.frameAbout(v, languageOf(v.Ctx).Text(title))
 }
 
@@ -163,7 +153,7 @@ func (ui *UI) frameAbout(v *request, name string) frame {
 }
 
 // plainFrame is frame where nobody is logged in.
-func (ui *UI) plainFrame(c *fiber.Ctx, title string) frame {
+func (ui *UI) plainFrame(c *fiber.Ctx, title msg.Text) frame {
 	return ui.frameFor(c, auth.Actor{}, languageOf(c).Text(title))
 }
 
@@ -187,10 +177,10 @@ func render(c *fiber.Ctx, status int, p page) error {
 	return c.Send(out.Bytes())
 }
 
-// flash is a message for the next page that somebody sees, in English.
+// flash is a message for the next page that somebody sees.
 type flash struct {
 	Bad  bool
-	Text string
+	Text msg.Text
 }
 
 // The cookie with the flash message: it is gone once shown, and after a minute in any case.
@@ -198,6 +188,10 @@ const (
 	flashCookie  = "kiosc_flash"
 	flashSeconds = 60
 	maxFlash     = 1000 // bytes
+
+	// The translatable form has its own cookie, because the next page may come from an older manager.
+	flashMsgCookie = "kiosc_flash_msg"
+	maxFlashMsg    = 2000 // bytes
 )
 
 func (ui *UI) setFlash(c *fiber.Ctx, f flash) {
@@ -205,8 +199,11 @@ func (ui *UI) setFlash(c *fiber.Ctx, f flash) {
 	if f.Bad {
 		kind = "-"
 	}
-	text := strings.ToValidUTF8(f.Text[:min(len(f.Text), maxFlash)], "")
+	text := human.Truncate(f.Text.String(), maxFlash)
 	ui.setCookie(c, flashCookie, base64.RawURLEncoding.EncodeToString([]byte(kind+text)), flashSeconds)
+	if encoded := f.Text.Encode(); string(encoded) != text && len(encoded) <= maxFlashMsg {
+		ui.setCookie(c, flashMsgCookie, base64.RawURLEncoding.EncodeToString(encoded), flashSeconds)
+	}
 }
 
 func (ui *UI) takeFlash(c *fiber.Ctx) *flash {
@@ -219,5 +216,10 @@ func (ui *UI) takeFlash(c *fiber.Ctx) *flash {
 	if err != nil || len(raw) < 2 || len(raw) > maxFlash+1 {
 		return nil
 	}
-	return &flash{Bad: raw[0] == '-', Text: strings.ToValidUTF8(string(raw[1:]), "")}
+	encoded, _ := base64.RawURLEncoding.DecodeString(ui.cookie(c, flashMsgCookie)) // Stored ignores a damaged one
+	if len(encoded) > 0 {
+		ui.setCookie(c, flashMsgCookie, "", -1)
+	}
+	text := msg.Stored(strings.ToValidUTF8(string(raw[1:]), ""), msg.Decode(encoded[:min(len(encoded), maxFlashMsg)]))
+	return &flash{Bad: raw[0] == '-', Text: text}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
+
+	"kiosc/cluster/msg"
 )
 
 // formPage is a page that is a form and no more.
@@ -13,17 +15,19 @@ type formPage struct {
 	Trail  []crumb
 	Fields []field
 	// Text is shown above the fields, Warning where something is lost; empty for nothing.
-	Text, Warning string
+	Text, Warning msg.Text
 	// Lost lists what is lost.
-	Lost []string
+	Lost []msg.Text
 	// Action is where the form goes, Submit the button's text, and Cancel the page that leads away from it.
-	Action, Submit, Cancel string
+	Action string
+	Submit msg.Text
+	Cancel string
 	// Ask is asked before the form counts; empty for nothing.
-	Ask string
+	Ask msg.Text
 	// Danger marks a button that deletes. NoSubmit leaves it out.
 	Danger, NoSubmit bool
 	// Error is why the form came back; empty for none.
-	Error string
+	Error msg.Text
 }
 
 var formTemplate = parse("form.html")
@@ -60,7 +64,7 @@ func (p *formPage) refused(c *fiber.Ctx, err error) error {
 		delete(fields, p.Fields[i].Name)
 	}
 	for _, texts := range fields { // of fields that the form doesn't have
-		p.Error += " " + strings.Join(texts, " ")
+		p.Error = msg.New("%s %s", p.Error, msg.Join(" ", texts...))
 	}
 	return render(c, status, p)
 }

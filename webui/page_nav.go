@@ -1,18 +1,24 @@
 package webui
 
-import "strings"
+import (
+	"strings"
+
+	"kiosc/cluster/msg"
+)
 
 // navLink is an address in the bar at the top of every page.
 type navLink struct {
-	Label, Href string
-	Here        bool // the page belongs there
+	Label msg.Text
+	Href  string
+	Here  bool // the page belongs there
 }
 
 // navPlaces are these addresses. Pages are how the addresses of the pages begin that belong to each.
 var navPlaces = []struct {
-	label, href string
-	admin       bool
-	pages       []string
+	label msg.Text
+	href  string
+	admin bool
+	pages []string
 }{
 	{"Apps", galleryPath, false, nil},
 	{"Projects", projectsPath, false, []string{"/project/", "/containers/", "/containertemplates/project", "/files/",

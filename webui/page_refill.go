@@ -7,6 +7,8 @@ import (
 	"kiosc/cluster/spec"
 
 	"github.com/gofiber/fiber/v2"
+
+	"kiosc/cluster/msg"
 )
 
 // refill shows the form again with the template that was chosen in it. What somebody has typed stays: a field is filled
@@ -21,7 +23,7 @@ func (ui *UI) refill(v *request, p specPage, start *spec.Spec, kept ...string) e
 	if before, err := ui.svc.Templates.Template(v.Actor, p.From); err == nil {
 		untouched = append(untouched, &before.Spec)
 	}
-	var stay []string
+	var stay []msg.Text
 	for i, f := range spec.Fields {
 		entered := strings.ReplaceAll(strings.Clone(v.FormValue(f.Name)), "\r\n", "\n")
 		filled := f.Value.Text(&chosen.Spec)
@@ -35,15 +37,15 @@ func (ui *UI) refill(v *request, p specPage, start *spec.Spec, kept ...string) e
 		}
 	}
 	p.From, p.Picker.Value = chosen.ID, chosen.ID
-	p.Filled = "Filled in from the template " + chosen.Title + ". Nothing is saved yet."
+	p.Filled = msg.New("Filled in from the template %s. Nothing is saved yet.", chosen.Title)
 	if len(stay) > 0 {
-		p.Filled += " Not replaced: " + strings.Join(stay, ", ") + "."
+		p.Filled = msg.New("%s Not replaced: %s.", p.Filled, msg.Join(", ", stay...))
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
 // sendBackAs shows what was entered again, with a message.
-func (p specPage) sendBackAs(v *request, start *spec.Spec, message string) error {
+func (p specPage) sendBackAs(v *request, start *spec.Spec, message msg.Text) error {
 	spec := *start
 	_ = p.read(v, &spec) // what is wrong with it is told when it is sent
 	p.Error = message

@@ -9,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/projects"
@@ -48,21 +49,23 @@ type projectHead struct {
 	Archived   bool
 	Upstream   bool
 	Deleting   bool
-	Public     string // the role that everybody has; empty for none
-	Background string // the description
+	Public     msg.Text // the role that everybody has; empty for none
+	Background string   // the description
 }
 
 // projectTab is one of a project's pages.
 type projectTab struct {
-	Label, Href string
-	Here        bool
+	Label msg.Text
+	Href  string
+	Here  bool
 }
 
 // projectTabs are the pages of a project, each for those with a right.
 var projectTabs = []struct {
-	label, path string
-	right       auth.Right
-	categories  bool // have it, too
+	label      msg.Text
+	path       string
+	right      auth.Right
+	categories bool // have it, too
 }{
 	{"Overview", "/project/", auth.FindProject, true},
 	{"Containers", "/containers/", auth.ViewContainer, false},
@@ -83,12 +86,12 @@ func headOf(view projects.View, here string) projectHead {
 		Archived:   view.Archived,
 		Upstream:   view.Upstream,
 		Deleting:   view.Deleting,
-		Public:     string(view.PublicAccess),
+		Public:     msg.Enum(view.PublicAccess),
 		Background: view.Description,
 	}
 	for _, tab := range projectTabs {
 		if (tab.categories || !h.Category) && view.Rights[tab.right] {
-			h.Tabs = append(h.Tabs, projectTab{tab.label, tab.path + view.ID, tab.label == here})
+			h.Tabs = append(h.Tabs, projectTab{tab.label, tab.path + view.ID, tab.label.String() == here})
 		}
 	}
 	return h
@@ -96,9 +99,9 @@ func headOf(view projects.View, here string) projectHead {
 
 // trailOf leads to a project, and not to itself.
 func trailOf(view projects.View) []crumb {
-	trail := []crumb{{words("Projects"), projectsPath}}
+	trail := []crumb{{"Projects", projectsPath}}
 	for _, above := range view.Above {
-		trail = append(trail, crumb{above.Title, "/project/" + above.ID})
+		trail = append(trail, crumb{msg.Verbatim(above.Title), "/project/" + above.ID})
 	}
 	return trail
 }
@@ -150,10 +153,10 @@ func isCounted(v projects.View) bool {
 }
 
 // roleIn is what the visitor is in a project, in words.
-func roleIn(view projects.View, a auth.Actor) string {
+func roleIn(view projects.View, a auth.Actor) msg.Text {
 	switch {
 	case view.Role != "":
-		return string(view.Role)
+		return msg.Enum(view.Role)
 	case a.User.Superuser:
 		return "superuser"
 	}
@@ -190,7 +193,7 @@ type projectPage struct {
 	Follow      followed
 	Project     projectHead
 	Readme      readmeView
-	Role        string
+	Role        msg.Text
 	CanCreate   bool
 	CanUpdate   bool
 	CanDelete   bool

@@ -6,7 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/files"
 	"kiosc/manager/web/incoming"
@@ -18,15 +18,17 @@ type fileForm struct {
 	Trail  []crumb
 	Fields []field
 	// Action is where the form goes, Submit the button's text, Cancel the page that leads away from it.
-	Action, Submit, Cancel string
+	Action string
+	Submit msg.Text
+	Cancel string
 	// Upload asks for a file, too; MaxText is how large it may be.
 	Upload     bool
-	MaxText    string
-	FileErrors []string
+	MaxText    msg.Text
+	FileErrors []msg.Text
 	// Link is what containers fetch the file by; empty for none.
 	Link string
 	// Error is why the form came back; empty for none.
-	Error string
+	Error msg.Text
 }
 
 var fileFormTemplate = parse("file_form.html")
@@ -54,7 +56,7 @@ func (ui *UI) folderChoice(v *request, project, chosen, without string) (field, 
 			continue
 		}
 		paths[d.ID] = at + d.Name + "/"
-		f.Options = append(f.Options, option{d.ID, paths[d.ID]})
+		f.Options = append(f.Options, option{d.ID, msg.Verbatim(paths[d.ID])})
 	}
 	return f, err
 }
@@ -188,7 +190,7 @@ func (ui *UI) changeFileForm(v *request) (p fileForm, f files.FileView, err erro
 		Fields:  metaFields(files.Input{Name: f.Name, Description: f.Description}),
 		Cancel:  folderURL(f.Project, f.Folder),
 		Upload:  true,
-		MaxText: human.Bytes(ui.svc.Files.Limits().File),
+		MaxText: msg.Bytes(ui.svc.Files.Limits().File),
 		Link:    ui.svc.Files.Link(&f.File),
 	}
 	choice, err := ui.folderChoice(v, f.Project, f.Folder, "")
@@ -307,9 +309,9 @@ func (ui *UI) showDeleteFile(v *request) error {
 	return ui.ask(v, fileQuestion(f.Name), folderURL(f.Project, f.Folder))
 }
 
-func fileQuestion(name string) string {
-	return "Delete the file " + name + "? This can't be undone. A container whose command fetches it won't find it at " +
-		"its next start."
+func fileQuestion(name string) msg.Text {
+	return msg.New("Delete the file %s? This can't be undone. A container whose command fetches it won't find it at "+
+		"its next start.", name)
 }
 
 func (ui *UI) deleteFile(v *request) error {
@@ -324,7 +326,7 @@ func (ui *UI) deleteFile(v *request) error {
 	if err := ui.svc.Files.Remove(v.UserContext(), v.Actor, item); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "File " + f.Name + " deleted."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("File %s deleted.", f.Name)})
 	return v.Redirect(folderURL(f.Project, f.Folder))
 }
 
@@ -375,6 +377,6 @@ func (ui *UI) deleteFolder(v *request) error {
 	if err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "Folder " + d.Name + " deleted."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("Folder %s deleted.", d.Name)})
 	return v.Redirect(folderURL(d.Project, d.Parent))
 }

@@ -4,12 +4,11 @@ import (
 	"errors"
 	"io"
 	"net/url"
-	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/projects"
@@ -42,24 +41,26 @@ type filesPage struct {
 	Head projectHead
 	// Trail leads to the folder, from the top, Here is its name, or Small files at the top, and About describes it.
 	Trail []crumb
-	Here  any
+	Here  msg.Text
 	About string
 	// AddTo and UploadTo are where folders are added and files sent; empty for who may not.
 	AddTo, UploadTo string
 	// Max is the size of a file in bytes, MaxText for people.
 	Max           int64
-	MaxText, Used string
+	MaxText, Used msg.Text
 	Rows          []fileRow
 }
 
 // fileRow is a file or folder in the list.
 type fileRow struct {
-	Icon, Name, Href, About, Size, Owner string
-	Modified                             when
+	Icon, Name, Href, About string
+	Size                    msg.Text
+	Owner                   string
+	Modified                when
 	// Change and Delete are the pages for it; empty for who may not. Download is empty for a folder.
 	Change, Delete, Download string
 	// Deletion is what is asked before it; empty for a folder, where a page lists what goes with it.
-	Deletion string
+	Deletion msg.Text
 }
 
 var filesTemplate = parse("files.html")
@@ -73,16 +74,16 @@ func (ui *UI) files(v *request) error {
 		return err
 	}
 	p := filesPage{
-		frame:   ui.frame(v, "Small files of "+view.Project.Title),
+		frame:   ui.frame(v, msg.New("Small files of %s", view.Project.Title)),
 		Head:    headOf(view.Project, "Small files"),
-		Here:    words("Small files"),
+		Here:    "Small files",
 		About:   view.Folder.Description,
 		Max:     ui.svc.Files.Limits().File,
-		MaxText: human.Bytes(ui.svc.Files.Limits().File),
-		Used:    human.Bytes(view.Used),
+		MaxText: msg.Bytes(ui.svc.Files.Limits().File),
+		Used:    msg.Bytes(view.Used),
 	}
 	if n := len(view.Path); n > 0 {
-		p.Here, p.Trail = view.Folder.Name, foldersTrail(view.Project.ID, view.Path[:n-1])
+		p.Here, p.Trail = msg.Verbatim(view.Folder.Name), foldersTrail(view.Project.ID, view.Path[:n-1])
 	}
 	if view.CanAdd {
 		p.AddTo, p.UploadTo = "/files/folder/add/"+view.Project.ID, "/files/upload/"+view.Project.ID
@@ -114,7 +115,7 @@ func (ui *UI) files(v *request) error {
 			About:    f.Description,
 			Owner:    f.OwnerName,
 			Modified: ui.date(f.ModifiedAt),
-			Size:     human.Bytes(f.Size),
+			Size:     msg.Bytes(f.Size),
 		}
 		if f.CanChange {
 			row.Change, row.Delete = "/files/update/"+f.ID, "/files/delete/"+f.ID
@@ -143,15 +144,15 @@ func (ui *UI) filesView(v *request) (files.View, error) {
 
 // filesTrail leads to a folder, with it at the end.
 func filesTrail(project *projects.View, path []state.Folder) []crumb {
-	return append(append(trailOf(*project), crumb{project.Title, "/project/" + project.ID}),
+	return append(append(trailOf(*project), crumb{msg.Verbatim(project.Title), "/project/" + project.ID}),
 		foldersTrail(project.ID, path)...)
 }
 
 // foldersTrail is the part of it within the project.
 func foldersTrail(project string, path []state.Folder) []crumb {
-	trail := []crumb{{words("Small files"), "/files/" + project}}
+	trail := []crumb{{"Small files", "/files/" + project}}
 	for _, d := range path {
-		trail = append(trail, crumb{d.Name, "/files/folder/" + d.ID})
+		trail = append(trail, crumb{msg.Verbatim(d.Name), "/files/folder/" + d.ID})
 	}
 	return trail
 }
@@ -226,7 +227,7 @@ func (ui *UI) upload(v *request) error {
 	case err != nil:
 		return err
 	default:
-		ui.setFlash(v.Ctx, flash{Text: counted(stored, "%d file uploaded.", "%d files uploaded.")})
+		ui.setFlash(v.Ctx, flash{Text: msg.Plural(stored, "%d file uploaded.", "%d files uploaded.")})
 	}
 	return v.Redirect(folderURL(project, folder))
 }
@@ -254,17 +255,17 @@ func named(file string, err error) error {
 	if len(refused.Fields) > 0 {
 		text = ""
 		for _, field := range []string{"name", "file", "folder", "description", "content_type"} {
-			text += strings.Join(refused.Fields[field], " ")
+			text = msg.New("%s%s", text, msg.Join(" ", refused.Fields[field]...))
 		}
 	}
-	return fault.New(refused.Code, file+": "+text)
+	return fault.New(refused.Code, msg.New("%s: %s", file, text))
 }
 
 // fileLinks are the links by which containers of a project fetch its files, for the form with their command.
 func (ui *UI) fileLinks(v *request, project string) (links []option, err error) {
 	all, err := ui.svc.Files.Links(v.Actor, project)
 	for _, l := range all {
-		links = append(links, option{l.URL, l.Label})
+		links = append(links, option{l.URL, msg.Verbatim(l.Label)})
 	}
 	return links, err
 }

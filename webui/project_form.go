@@ -1,13 +1,12 @@
 package webui
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/projects"
@@ -79,7 +78,7 @@ var kinds = []option{{string(state.TypeProject), "project: has containers"},
 func (ui *UI) createProjectPage(v *request) (p formPage, parent string, err error) {
 	p = formPage{
 		frame:  ui.frame(v, "Create project or category"),
-		Trail:  []crumb{{words("Projects"), "/"}},
+		Trail:  []crumb{{"Projects", "/"}},
 		Action: "/project/create",
 		Submit: "Create",
 		Cancel: "/",
@@ -93,7 +92,7 @@ func (ui *UI) createProjectPage(v *request) (p formPage, parent string, err erro
 			return p, "", fault.New(fault.NotFound, "Projects can only be created in a category.")
 		}
 		parent = view.ID
-		p.Trail = append(trailOf(view), crumb{view.Title, "/project/" + view.ID})
+		p.Trail = append(trailOf(view), crumb{msg.Verbatim(view.Title), "/project/" + view.ID})
 		p.Action, p.Cancel = "/project/create/"+view.ID, "/project/"+view.ID
 	} else if !ui.svc.Projects.CreatesAtTop(v.Actor) {
 		return p, "", fault.New(fault.Forbidden, "Only superusers may create projects and categories at the top. "+
@@ -119,7 +118,7 @@ func (ui *UI) createProjectPage(v *request) (p formPage, parent string, err erro
 			return p, parent, err
 		}
 		for _, u := range known {
-			owner.Options = append(owner.Options, option{u.Name, u.FullName})
+			owner.Options = append(owner.Options, option{u.Name, msg.Verbatim(u.FullName)})
 		}
 		p.Fields = append(p.Fields, owner)
 	}
@@ -174,7 +173,7 @@ func (ui *UI) updateProjectPage(v *request) (p formPage, view projects.View, err
 	}
 	p = formPage{
 		frame:  ui.frame(v, "Update"),
-		Trail:  append(trailOf(view), crumb{view.Title, "/project/" + view.ID}),
+		Trail:  append(trailOf(view), crumb{msg.Verbatim(view.Title), "/project/" + view.ID}),
 		Fields: projectFields(view.Type, categories, true, v.Actor.User.Superuser, ui.svc.Sharing.LinkDays() > 0),
 		Action: "/project/update/" + view.ID,
 		Submit: "Save",
@@ -217,7 +216,7 @@ func (ui *UI) categoriesFor(v *request, view projects.View) (choices []option, e
 		}
 		if c.Type == state.TypeCategory && !inside &&
 			(c.Rights[auth.CreateProject] && !c.Upstream || c.ID == view.Parent) {
-			choices = append(choices, option{c.ID, c.FullTitle})
+			choices = append(choices, option{c.ID, msg.Verbatim(c.FullTitle)})
 		}
 	}
 	if len(choices) < 2 {
@@ -272,7 +271,7 @@ func (ui *UI) archiveProject(v *request) error {
 		projects.Input{Archived: &archive}); err != nil {
 		return err
 	}
-	text := "The project is archived. Nothing in it can be changed; running apps stay available."
+	text := msg.Text("The project is archived. Nothing in it can be changed; running apps stay available.")
 	if !archive {
 		text = "The project is no longer archived."
 	}
@@ -290,31 +289,34 @@ func (ui *UI) deleteProjectPage(v *request) (p formPage, view projects.View, err
 		return p, view, err
 	}
 	p = formPage{
-		frame:  ui.frame(v, "Delete "+view.Title),
-		Trail:  append(trailOf(view), crumb{view.Title, "/project/" + view.ID}),
+		frame:  ui.frame(v, msg.New("Delete %s", view.Title)),
+		Trail:  append(trailOf(view), crumb{msg.Verbatim(view.Title), "/project/" + view.ID}),
 		Action: "/project/delete/" + view.ID,
 		Submit: "Delete",
 		Danger: true,
 		Cancel: "/project/" + view.ID,
 	}
 	if len(d.Children) > 0 {
-		p.Text, p.Lost, p.NoSubmit = "The category is not empty. Delete or move first what is in it:", d.Children, true
+		p.Text, p.NoSubmit = "The category is not empty. Delete or move first what is in it:", true
+		for _, title := range d.Children {
+			p.Lost = append(p.Lost, msg.Verbatim(title))
+		}
 		return p, view, nil
 	}
 	p.Text = "The following will be deleted permanently:"
 	for _, title := range d.Containers {
-		p.Lost = append(p.Lost, "the container "+title+" with its log")
+		p.Lost = append(p.Lost, msg.New("the container %s with its log", title))
 	}
 	for _, name := range d.Volumes.Deleted {
-		p.Lost = append(p.Lost, "the volume "+name+" with its data")
+		p.Lost = append(p.Lost, msg.New("the volume %s with its data", name))
 	}
 	p.Warning = keptVolumesText(d.Volumes)
 	if d.Files > 0 {
-		p.Lost = append(p.Lost, fmt.Sprintf("small files and folders: %d, with %s", d.Files, human.Bytes(d.FileBytes)))
+		p.Lost = append(p.Lost, msg.New("small files and folders: %d, with %s", d.Files, msg.Bytes(d.FileBytes)))
 	}
-	p.Lost = append(p.Lost, fmt.Sprintf("roles of members: %d", d.Members))
+	p.Lost = append(p.Lost, msg.New("roles of members: %d", d.Members))
 	if d.Invites > 0 {
-		p.Lost = append(p.Lost, fmt.Sprintf("open invites: %d", d.Invites))
+		p.Lost = append(p.Lost, msg.New("open invites: %d", d.Invites))
 	}
 	p.Fields = []field{{Name: "title", Label: "Type the title to confirm", Required: true}}
 	return p, view, nil
@@ -340,6 +342,7 @@ func (ui *UI) deleteProject(v *request) error {
 	if err := ui.svc.Projects.Delete(v.UserContext(), v.Actor, view.ID); err != nil {
 		return p.refused(v.Ctx, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: view.Title + " is deleted. Its apps end once their Docker hosts have removed them."})
+	ui.setFlash(v.Ctx,
+		flash{Text: msg.New("%s is deleted. Its apps end once their Docker hosts have removed them.", view.Title)})
 	return v.Redirect("/")
 }

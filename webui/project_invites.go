@@ -6,6 +6,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/people"
@@ -48,7 +49,7 @@ type inviteShownPage struct {
 	// Sent says that the link was sent by mail; it is not shown then. Problem says why it wasn't; empty for no mail
 	// server.
 	Sent    bool
-	Problem string
+	Problem msg.Text
 }
 
 type acceptPage struct {
@@ -61,7 +62,7 @@ type acceptPage struct {
 	// LoggedIn says that the visitor has an account already. Fields make one, where the site has accounts of its own.
 	LoggedIn bool
 	Fields   []field
-	Error    string
+	Error    msg.Text
 }
 
 var (
@@ -82,12 +83,12 @@ func (ui *UI) invitePage(v *request) (p formPage, view projects.View, err error)
 	}
 	role := field{Name: "role", Label: "Role", Kind: "select", Value: string(state.Guest)}
 	for _, r := range givable(view) {
-		role.Options = append(role.Options, option{string(r), string(r)})
+		role.Options = append(role.Options, option{string(r), msg.Enum(r)})
 	}
 	members := "/project/members/" + view.ID
 	p = formPage{
 		frame: ui.frame(v, "Invite"),
-		Trail: append(trailOf(view), crumb{view.Title, "/project/" + view.ID}, crumb{words("Members"), members}),
+		Trail: append(trailOf(view), crumb{msg.Verbatim(view.Title), "/project/" + view.ID}, crumb{"Members", members}),
 		Fields: []field{{
 			Name:     "email",
 			Label:    "E-mail address",
@@ -190,7 +191,7 @@ func (ui *UI) acceptPage(c *fiber.Ctx) (p acceptPage, err error) {
 		return p, err
 	}
 	p = acceptPage{
-		frame:   ui.plainFrame(c, "Invite to "+i.ProjectTitle),
+		frame:   ui.plainFrame(c, msg.New("Invite to %s", i.ProjectTitle)),
 		Project: i.ProjectTitle,
 		Role:    i.Role,
 		Issuer:  i.Issuer,

@@ -8,6 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/people"
@@ -31,7 +32,7 @@ type memberRow struct {
 	Active, Self              bool
 	Role                      state.Role
 	// Why tells where the role is from, where it isn't given in the project itself.
-	Why string
+	Why msg.Text
 	// Choices are the roles that the visitor may give the member; none where that isn't possible.
 	Choices   []roleChoice
 	CanRemove bool
@@ -53,7 +54,7 @@ type membersPage struct {
 	User        field // of the form for a new member
 	Role        field
 	Invites     []inviteRow
-	Error       string
+	Error       msg.Text
 }
 
 var membersTemplate = parse("members.html")
@@ -84,7 +85,7 @@ func (ui *UI) membersPage(v *request) (p membersPage, view projects.View, err er
 		return p, view, err
 	}
 	p = membersPage{
-		frame:       ui.frame(v, "Members of "+view.Title),
+		frame:       ui.frame(v, msg.New("Members of %s", view.Title)),
 		Project:     headOf(view, "Members"),
 		CanUpdate:   view.Rights[auth.UpdateMembers],
 		CanTransfer: view.Rights[auth.UpdateOwner],
@@ -119,7 +120,7 @@ func rowOfMember(m state.Member, a auth.Actor, canUpdate bool, roles []state.Rol
 	}
 	switch m.Role {
 	case m.Inherited:
-		row.Why = "from " + m.From.Title
+		row.Why = msg.New("from %s", m.From.Title)
 	case m.ByGroup:
 		row.Why = "by a group of the directory"
 	}
@@ -149,11 +150,11 @@ func (ui *UI) newMember(v *request, members []state.Member, roles []state.Role) 
 	known, err := ui.svc.Projects.Known(v.Actor)
 	for _, u := range known {
 		if !had[u.ID] {
-			user.Options = append(user.Options, option{u.Name, u.FullName})
+			user.Options = append(user.Options, option{u.Name, msg.Verbatim(u.FullName)})
 		}
 	}
 	for _, r := range roles {
-		role.Options = append(role.Options, option{string(r), string(r)})
+		role.Options = append(role.Options, option{string(r), msg.Enum(r)})
 	}
 	return user, role, err
 }
@@ -210,8 +211,8 @@ func (ui *UI) setRole(v *request) error {
 	if err != nil {
 		return ui.refusedMember(v, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "Saved: " + cmp.Or(nameOf(user), text) + " has the role " +
-		string(given.Role) + "."})
+	ui.setFlash(v.Ctx,
+		flash{Text: msg.New("Saved: %s has the role %s.", cmp.Or(nameOf(user), text), msg.Enum(given.Role))})
 	return v.Redirect("/project/members/" + project)
 }
 
@@ -256,19 +257,20 @@ func (ui *UI) transferPage(v *request) (p formPage, view projects.View, err erro
 		case m.Own != nil && m.Own.Role == state.Owner:
 			old = formerOwner(m)
 		case m.User.Active:
-			next.Options = append(next.Options, option{m.User.ID, nameOf(people.Found(m.User))})
+			next.Options = append(next.Options, option{m.User.ID, msg.Verbatim(nameOf(people.Found(m.User)))})
 		}
 	}
 	members := "/project/members/" + view.ID
 	p = formPage{
-		frame:  ui.frame(v, "Transfer ownership"),
-		Trail:  append(trailOf(view), crumb{view.Title, "/project/" + view.ID}, crumb{words("Members"), members}),
+		frame: ui.frame(v, "Transfer ownership"),
+		Trail: append(trailOf(view), crumb{msg.Verbatim(view.Title), "/project/" + view.ID},
+			crumb{"Members", members}),
 		Fields: []field{next, old},
 		Action: "/project/members/transfer/" + view.ID,
 		Submit: "Transfer ownership",
 		Cancel: members,
 		Text:   "A project has exactly one owner. Add a user as a member first to make them the owner.",
-		Ask:    "Transfer the ownership of " + view.Title + "? Only the new owner can give it back.",
+		Ask:    msg.New("Transfer the ownership of %s? Only the new owner can give it back.", view.Title),
 	}
 	return p, view, nil
 }
@@ -285,11 +287,11 @@ func formerOwner(m state.Member) field {
 	}
 	for _, r := range []state.Role{state.Delegate, state.Contributor, state.Guest} {
 		if r != m.Inherited && r.Best(m.Inherited) == r {
-			f.Options = append(f.Options, option{string(r), string(r)})
+			f.Options = append(f.Options, option{string(r), msg.Enum(r)})
 		}
 	}
 	if m.Inherited != "" {
-		f.Help = "The role " + string(m.Inherited) + " from " + m.From.Title + " stays in any case."
+		f.Help = msg.New("The role %s from %s stays in any case.", msg.Enum(m.Inherited), m.From.Title)
 	}
 	return f
 }

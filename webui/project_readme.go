@@ -6,7 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/web/markdown"
 )
@@ -14,14 +14,15 @@ import (
 // readmeView is a stored readme. One from an older version, an import or an upstream site may exceed the limits of
 // Markdown; it is then shown as plain text, with the reason.
 type readmeView struct {
-	HTML          template.HTML
-	Plain, Reason string
+	HTML   template.HTML
+	Plain  string
+	Reason msg.Text
 }
 
 func readmeOf(text string) readmeView {
 	html, err := markdown.Render(text)
 	if err != nil {
-		return readmeView{Plain: text, Reason: err.Error()}
+		return readmeView{Plain: text, Reason: msg.OfError(err)}
 	}
 	return readmeView{HTML: noEmptyHeaders(html)}
 }
@@ -30,7 +31,7 @@ func readmeOf(text string) readmeView {
 func (ui *UI) previewReadme(v *request) error {
 	text := v.FormValue("readme")
 	if len(text) > state.MaxReadme {
-		return fault.New(fault.Invalid, "The readme is too long: it may have "+human.Bytes(state.MaxReadme)+".")
+		return fault.New(fault.Invalid, msg.New("The readme is too long: it may have %s.", msg.Bytes(state.MaxReadme)))
 	}
 	html, err := markdown.Render(text)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/images"
 )
@@ -30,7 +31,7 @@ type registriesPage struct {
 	Rows    []registryRow
 	Fields  []field
 	// Error is why the form came back; empty for none.
-	Error string
+	Error msg.Text
 }
 
 var registriesTemplate = parse("registries.html")
@@ -104,7 +105,7 @@ func (ui *UI) setRegistry(v *request) error {
 		}
 		return render(v.Ctx, status, p)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The login for " + set.Host + " is used from the next pull on."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("The login for %s is used from the next pull on.", set.Host)})
 	return v.Redirect("/containers/registries/" + p.Project)
 }
 
@@ -117,6 +118,6 @@ func (ui *UI) removeRegistry(v *request) error {
 	if err := ui.svc.Images.RemoveRegistry(v.UserContext(), v.Actor, project, host); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The login for " + host + " is removed."})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("The login for %s is removed.", host)})
 	return v.Redirect("/containers/registries/" + project)
 }

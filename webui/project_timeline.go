@@ -11,6 +11,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
@@ -27,7 +28,8 @@ type eventRow struct {
 	Time                      when
 	User, FullName, Via, Name string
 	Parts                     []eventPart
-	Status, Color             string
+	Status                    msg.Text
+	Color                     string
 	Extra                     []string
 	Later                     []laterRow // how it went on
 	Classified                bool
@@ -38,7 +40,7 @@ type laterRow struct {
 	Time  when
 	Parts []eventPart
 	// Detail is more of it, in English.
-	Detail string
+	Detail msg.Text
 }
 
 // eventPart is a piece of an event's description; Href is empty for plain text.
@@ -75,7 +77,7 @@ func (ui *UI) timeline(v *request) error {
 	}
 	head := headOf(view, "Timeline")
 	return ui.showTimeline(v, view.ID, timelinePage{
-		frame:   ui.frame(v, "Timeline of "+view.Title),
+		frame:   ui.frame(v, msg.New("Timeline of %s", view.Title)),
 		Project: &head,
 		Action:  "/timeline/" + view.ID,
 	})
@@ -162,13 +164,14 @@ func (ui *UI) eventRow(l locale.Language, e timeline.Event) eventRow {
 		FullName:   e.FullName,
 		Via:        e.Via,
 		Name:       e.Name,
-		Status:     string(e.Outcome()),
+		Status:     msg.Enum(e.Outcome()),
 		Color:      statusColors[e.Outcome()],
 		Classified: e.Classified,
 		Parts:      eventParts(l, &e.Event),
 	}
 	for _, later := range e.Later {
-		row.Later = append(row.Later, laterRow{ui.moment(later.Time), eventParts(l, &later), later.Extra["detail"]})
+		row.Later = append(row.Later,
+			laterRow{ui.moment(later.Time), eventParts(l, &later), msg.Stored(later.Extra["detail"], later.DetailMsg)})
 	}
 	row.Extra = extraTexts(&e.Event)
 	return row
@@ -177,7 +180,7 @@ func (ui *UI) eventRow(l locale.Language, e timeline.Event) eventRow {
 // eventParts are what an event says in a language. Only its description is translated, where objects have no names yet:
 // what people have called them stays.
 func eventParts(l locale.Language, e *state.Event) (parts []eventPart) {
-	text := l.Text(e.Description)
+	text := l.Text(msg.Stored(e.Description, e.DescriptionMsg))
 	for text != "" {
 		open := strings.IndexByte(text, '{')
 		end := strings.IndexByte(text, '}')

@@ -7,6 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/service/search"
 )
 
@@ -18,11 +19,11 @@ func (ui *UI) registerSearch(app *fiber.App) {
 // hit is something that was found. Its JSON is what the box of the pages' script reads.
 type hit struct {
 	// Type is what it is, in a word for people.
-	Type    string `json:"type"`
-	Title   string `json:"title"`
-	About   string `json:"about"`
-	Project string `json:"project"` // title
-	Href    string `json:"href"`
+	Type    msg.Text `json:"type"`
+	Title   string   `json:"title"`
+	About   string   `json:"about"`
+	Project string   `json:"project"` // title
+	Href    string   `json:"href"`
 }
 
 type searchPage struct {
@@ -31,7 +32,7 @@ type searchPage struct {
 	Hits  []hit
 	More  bool
 	// Mistake says what is wrong with the query.
-	Mistake string
+	Mistake msg.Text
 }
 
 var searchTemplate = parse("search.html")
@@ -41,7 +42,7 @@ func (p searchPage) Render(w io.Writer) error { return searchTemplate.Execute(w,
 
 // hitOf leads to what was found.
 func hitOf(h search.Hit) hit {
-	shown := hit{string(h.Kind), h.Title, h.About, h.ProjectTitle, ""}
+	shown := hit{msg.Enum(h.Kind), h.Title, h.About, h.ProjectTitle, ""}
 	switch h.Kind {
 	case search.Project, search.Category:
 		shown.Href = "/project/" + h.ID

@@ -18,6 +18,7 @@ import (
 	"github.com/docker/docker/pkg/jsonmessage"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -49,7 +50,7 @@ func (w *Wanted) missing(ref string) error {
 			"pull policy is never; load it on the host, roll back to another revision, or use Update image",
 			w.Image, human.ID(w.Exact.ID))
 	}
-	return fmt.Errorf("the image %s is not on this Docker host, and its pull policy is never", ref)
+	return msg.Error(msg.New("the image %s is not on this Docker host, and its pull policy is never", ref))
 }
 
 // EnsureImage pulls an image as its policy says, and returns its id. progress is called while it pulls.
@@ -192,20 +193,24 @@ func pullError(ctx context.Context, ref string, login *wire.RegistryLogin, err e
 		return absent{noAccess(ref, login, err)}
 	case has("dial tcp", "lookup ", "no such host", "connection refused", "i/o timeout", "Client.Timeout",
 		"TLS handshake timeout", "request canceled"):
-		return fmt.Errorf("the registry of the image %s can't be reached from this Docker host (%w)", ref, err)
+		return msg.Error(msg.New("the registry of the image %s can't be reached from this Docker host (%s)", ref, err),
+			err)
 	case errdefs.IsNotFound(err), has("not found", "manifest unknown", "name unknown"):
-		return absent{fmt.Errorf("there is no image %s in its registry; check repository and tag (%w)", ref, err)}
+		return absent{msg.Error(msg.New("there is no image %s in its registry; check repository and tag (%s)", ref,
+			err), err)}
 	}
 	return explain(err, "pulling "+ref)
 }
 
 func noAccess(ref string, login *wire.RegistryLogin, err error) error {
 	if login == nil {
-		return fmt.Errorf("the registry gives no access to the image %s without a login, or has none of this name; a "+
-			"user and password for it can be set in the project's registries (%w)", ref, err)
+		return msg.Error(msg.New(
+			"the registry gives no access to the image %s without a login, or has none of this name; a "+
+				"user and password for it can be set in the project's registries (%s)", ref, err), err)
 	}
-	return fmt.Errorf("the registry %s gives the user %s no access to the image %s, or has none of this name; check "+
-		"the user and password in the project's registries (%w)", login.Host, login.User, ref, err)
+	return msg.Error(msg.New(
+		"the registry %s gives the user %s no access to the image %s, or has none of this name; check "+
+			"the user and password in the project's registries (%s)", login.Host, login.User, ref, err), err)
 }
 
 // layers adds up what Docker says of each.

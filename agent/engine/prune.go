@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -23,12 +24,13 @@ func (e *Engine) RemoveImage(ctx context.Context, what wire.PruneImage) wire.Pru
 		return e.removed(what.ID, err)
 	}
 	if there.ID != what.ID {
-		return wire.PruneResult{ID: what.ID, Refused: "It is not named by its whole id."}
+		return wire.PruneResult{ID: what.ID, Refused: msg.Key("It is not named by its whole id.")}
 	}
 	tags := named(there.RepoTags)
 	for _, tag := range tags {
 		if !slices.Contains(what.Tags, tag) {
-			return wire.PruneResult{ID: what.ID, Refused: "It has got another name meanwhile: " + tag + "."}
+			refused := msg.New("It has got another name meanwhile: %s.", tag)
+			return wire.PruneResult{ID: what.ID, Refused: refused.String(), RefusedMsg: refused}
 		}
 	}
 	if refused := e.unused(ctx, what.ID, func(by used) users { return by.images }); refused != nil {
@@ -60,7 +62,7 @@ func (e *Engine) RemoveUnusedVolume(ctx context.Context, name string) wire.Prune
 		return e.removed(name, err)
 	}
 	if of := there.Labels[labelCluster]; of != "" && of != e.cfg.ClusterID {
-		return wire.PruneResult{ID: name, Refused: "It is of another Kiosc."}
+		return wire.PruneResult{ID: name, Refused: msg.Key("It is of another Kiosc.")}
 	}
 	if refused := e.unused(ctx, name, func(by used) users { return by.volumes }); refused != nil {
 		return *refused
@@ -76,7 +78,8 @@ func (e *Engine) unused(ctx context.Context, id string, kind func(used) users) *
 		return &refused
 	}
 	if names, n := kind(usersOf(containers)).of(id); n > 0 {
-		return &wire.PruneResult{ID: id, Refused: "It is used by the Docker container " + names[0] + "."}
+		refused := msg.New("It is used by the Docker container %s.", names[0])
+		return &wire.PruneResult{ID: id, Refused: refused.String(), RefusedMsg: refused}
 	}
 	return nil
 }
@@ -89,15 +92,15 @@ func (e *Engine) removed(id string, err error) wire.PruneResult {
 	case errdefs.IsNotFound(err):
 		out.Gone = true
 	case errors.Is(explain(err, ""), ErrUnavailable):
-		out.Refused = "The Docker Engine does not answer."
+		out.Refused = msg.Key("The Docker Engine does not answer.")
 	case strings.Contains(err.Error(), "dependent child images"):
-		out.Refused = "Other images are built on it."
+		out.Refused = msg.Key("Other images are built on it.")
 	case strings.Contains(err.Error(), "multiple repositories"):
-		out.Refused = "It has names in several repositories, and Docker removes it only by force."
+		out.Refused = msg.Key("It has names in several repositories, and Docker removes it only by force.")
 	case errdefs.IsConflict(err):
-		out.Refused = "A Docker container uses it."
+		out.Refused = msg.Key("A Docker container uses it.")
 	default:
-		out.Refused = "Docker has not removed it; the agent's log says why."
+		out.Refused = msg.Key("Docker has not removed it; the agent's log says why.")
 	}
 	if out.Refused != "" {
 		e.logger.Info("Docker keeps what was to be removed", "id", id, "error", err)

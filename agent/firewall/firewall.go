@@ -14,7 +14,6 @@ package firewall
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -23,6 +22,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // callTimeout bounds one call of iptables, lockWait how long it waits for others that change rules, in seconds.
@@ -106,8 +107,8 @@ const (
 
 // ErrNotAllowed says that this process may not change the packet filter, ErrMissing that the host has no iptables.
 var (
-	ErrNotAllowed = errors.New("the agent may not change the packet filter; it must run as root or have CAP_NET_ADMIN")
-	ErrMissing    = errors.New("iptables is not installed")
+	ErrNotAllowed = msg.Error("the agent may not change the packet filter; it must run as root or have CAP_NET_ADMIN")
+	ErrMissing    = msg.Error("iptables is not installed")
 )
 
 // Apply makes the rules what they should be, also where somebody has removed them in between. Without networks it

@@ -7,7 +7,8 @@ package fault
 
 import (
 	"errors"
-	"fmt"
+
+	"kiosc/cluster/msg"
 )
 
 // Code says what kind of error a person or a program met.
@@ -28,15 +29,15 @@ const (
 // Error is an answer for people. Message is a whole sentence that says what is wrong and, where there is a remedy,
 // what to do. Errors are stored with the results of commands and sent between managers: the names of the fields stay.
 type Error struct {
-	Code    Code   `cbor:"code"`
-	Message string `cbor:"message"`
-	Fields  Fields `cbor:"fields,omitempty"`
+	Code    Code     `cbor:"code"`
+	Message msg.Text `cbor:"message"`
+	Fields  Fields   `cbor:"fields,omitempty"`
 }
 
-func (e *Error) Error() string { return e.Message }
+func (e *Error) Error() string { return e.Message.String() }
 
 // Sentence is what the error says of its first field, or else its message, for people who see no form.
-func (e *Error) Sentence() string {
+func (e *Error) Sentence() msg.Text {
 	first := ""
 	for field, texts := range e.Fields {
 		if len(texts) > 0 && (first == "" || field < first) {
@@ -50,7 +51,7 @@ func (e *Error) Sentence() string {
 }
 
 // New makes an Error without messages for fields.
-func New(code Code, message any) *Error { return &Error{Code: code, Message: fmt.Sprint(message)} }
+func New(code Code, message msg.Text) *Error { return &Error{Code: code, Message: message} }
 
 // CodeOf returns the code of the first Error in err's chain, Internal where there is none, "" for nil.
 func CodeOf(err error) Code {
@@ -65,18 +66,18 @@ func CodeOf(err error) Code {
 }
 
 // Fields has what is wrong with what was entered, by the name of the field.
-type Fields map[string][]string
+type Fields map[string][]msg.Text
 
 // CorrectFields is the message of an error that says the rest by its Fields.
 const CorrectFields = "Please correct the marked fields."
 
 // Field is an error of what was entered in one field.
-func Field(name string, text any) error { return Fields{name: {fmt.Sprint(text)}}.Err() }
+func Field(name string, text msg.Text) error { return Fields{name: {text}}.Err() }
 
 // Add notes one more thing that is wrong with a field.
-func (f Fields) Add(name string, text any) {
+func (f Fields) Add(name string, text msg.Text) {
 	if len(f[name]) < maxPerField {
-		f[name] = append(f[name], fmt.Sprint(text))
+		f[name] = append(f[name], text)
 	}
 }
 

@@ -26,6 +26,6 @@ func TestFields(t *testing.T) {
 	var err *fault.Error
 	require.ErrorAs(t, fields.Err(), &err)
 	require.Equal(t, fault.Error{Code: fault.Invalid, Message: fault.CorrectFields, Fields: fields}, *err)
-	require.Equal(t, "Enter a number.", err.Sentence(), "the first field, whatever the order of the map")
-	require.Equal(t, "It runs.", fault.New(fault.Conflict, "It runs.").Sentence())
+	require.Equal(t, "Enter a number.", err.Sentence().String(), "the first field, whatever the order of the map")
+	require.Equal(t, "It runs.", fault.New(fault.Conflict, "It runs.").Sentence().String())
 }

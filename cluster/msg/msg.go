@@ -74,6 +74,10 @@ func Stored(english string, text Text) Text {
 	return Text(english)
 }
 
+// Key returns the English of a constant message, for a string field that is read with Stored. It marks the constant as
+// a key, which needs no Text beside it.
+func Key(constant Text) string { return constant.String() }
+
 // StoredList is Stored for parallel lists.
 func StoredList(english []string, texts []Text) (list []Text) {
 	for i, one := range english {

@@ -4,9 +4,9 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -58,7 +58,7 @@ func dataMountsField() Value {
 		}
 		return strings.Join(lines, "\n")
 	}
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		s.DataMounts = nil
 		list, ok := pairs(text, ":")
 		if !ok {
@@ -86,7 +86,7 @@ var ownPlaces = append([]string{"/etc"}, systemPaths...)
 
 func checkMountedData(f validate.Result, field string, s *Spec) {
 	if len(s.DataMounts) > MaxVolumes {
-		f.Add(field, "A container can have "+strconv.Itoa(MaxVolumes)+" data mounts at most.")
+		f.Add(field, msg.New("A container can have %d data mounts at most.", MaxVolumes))
 		return
 	}
 	if len(s.Volumes) > MaxVolumes {
@@ -96,20 +96,21 @@ func checkMountedData(f validate.Result, field string, s *Spec) {
 	for i, d := range s.DataMounts {
 		switch {
 		case len(d.Mount) > MaxVolumeName || !VolumeName.MatchString(d.Mount):
-			f.Add(field, "\""+d.Mount+"\" is no name of a data mount.")
+			f.Add(field, msg.New(`"%s" is no name of a data mount.`, d.Mount))
 		case d.Folder != "" && (!fs.ValidPath(d.Folder) || d.Folder == "." || len(d.Folder) > MaxPath ||
 			strings.ContainsAny(d.Folder, ":\x00\r\n")):
-			f.Add(field, "The folder \""+d.Folder+"\" can't be used: write it as lies within the data mount, such as "+
-				d.Mount+"/2024/images.")
+			f.Add(field, msg.New(`The folder "%s" can't be used: write it as lies within the data mount, such as `+
+				`%s/2024/images.`, d.Folder, d.Mount))
 		case named[d.what()]:
-			f.Add(field, "The data mount "+d.what()+" is there twice.")
+			f.Add(field, msg.New("The data mount %s is there twice.", d.what()))
 		}
 		named[d.what()] = true
 		checkPlace(f, field, "data mount", d.Path, ownPlaces)
 		// For what lies below, Docker would make a directory in the institute's data.
 		for _, other := range s.placesBeside(i) {
 			if below(other, d.Path) {
-				f.Add(field, "Nothing else can be at "+other+", because the data mount "+d.what()+" is at "+d.Path+".")
+				f.Add(field,
+					msg.New("Nothing else can be at %s, because the data mount %s is at %s.", other, d.what(), d.Path))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -29,7 +30,7 @@ func environmentField() Value {
 	}
 	v.MaxText = MaxEnvironment
 	v.Text = func(s *Spec) string { return indented(s.Environment) }
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		s.Environment = []byte(text)
 		return ""
 	}
@@ -115,11 +116,11 @@ func checkEnvironment(f validate.Result, field string, s *Spec) {
 	}
 	env, err := ParseEnvironment(s.Environment)
 	if err != nil {
-		f.Add(field, err.Error())
+		f.Add(field, msg.OfError(err))
 		return
 	}
 	if depth(s.Environment, f.Level) > maxDepth {
-		f.Add(field, "Ensure this field is nested at most "+strconv.Itoa(maxDepth)+" levels deep.")
+		f.Add(field, msg.New("Ensure this field is nested at most %d levels deep.", maxDepth))
 	}
 	for k, value := range env {
 		if k == "" || strings.ContainsAny(k, "=\x00") {
@@ -167,7 +168,7 @@ func secretKeysField() Value {
 		env, err := ParseEnvironment(s.Environment)
 		for _, k := range s.SecretKeys {
 			if _, ok := env[k]; !ok && err == nil {
-				f.Add(field, "Secret key \""+k+"\" is not in environment!")
+				f.Add(field, msg.New(`Secret key "%s" is not in environment!`, k))
 			}
 		}
 	})
@@ -202,14 +203,14 @@ func ParseEnvironment(text []byte) (map[string]json.RawMessage, error) {
 	}
 	var env map[string]json.RawMessage
 	if err := json.Unmarshal(text, &env); err != nil {
-		return nil, fault.New(fault.Invalid, "This is not valid JSON: "+misplaced(text, err)+
-			`. Example: {"LEVEL": "info"}`)
+		return nil, fault.New(fault.Invalid,
+			msg.New(`This is not valid JSON: %s. Example: {"LEVEL": "info"}`, misplaced(text, err)))
 	}
 	return env, nil
 }
 
 // misplaced says for people where JSON is wrong.
-func misplaced(text []byte, err error) string {
+func misplaced(text []byte, err error) msg.Text {
 	var syntax *json.SyntaxError
 	if !errors.As(err, &syntax) || syntax.Offset < 1 || syntax.Error() == "unexpected end of JSON input" {
 		return "its end is missing"
@@ -217,6 +218,6 @@ func misplaced(text []byte, err error) string {
 	before := text[:min(int(syntax.Offset)-1, len(text)-1)]
 	found, _ := utf8.DecodeRune(text[len(before):])
 	line := before[bytes.LastIndexByte(before, '\n')+1:]
-	return "unexpected " + strconv.Quote(string(found)) + " in line " + strconv.Itoa(bytes.Count(before, []byte("\n"))+1) +
-		" at character " + strconv.Itoa(utf8.RuneCount(line)+1)
+	return msg.New("unexpected %s in line %d at character %d", strconv.Quote(string(found)),
+		bytes.Count(before, []byte("\n"))+1, utf8.RuneCount(line)+1)
 }

@@ -10,14 +10,17 @@ import (
 	"kiosc/cluster/validate"
 
 	"github.com/docker/go-units"
+
+	"kiosc/cluster/msg"
 )
 
 // Field describes one field of a Spec. Fields has all of them, and everything that deals with single fields is
 // made from it: REST and its schema, forms, details pages, limits, and a table of the manual.
 type Field struct {
 	// Name is the field's in REST, in forms and in errors.
-	Name, Label string
-	Section     Section
+	Name    string
+	Label   msg.Text
+	Section Section
 	// Since is the feature level from which on the state can have values of the field; 0 for any.
 	Since validate.FeatureLevel
 	// Heading says that details pages show the field above their rows.
@@ -29,8 +32,9 @@ type Field struct {
 	Required, OpenInTemplate bool
 	// Help is for forms, a sentence or two; HelpInTemplate replaces it in forms of templates unless it is empty. About
 	// is what the manual adds. What is code stands in backticks.
-	Help, HelpInTemplate, About string
-	Value                       Value
+	Help, HelpInTemplate msg.Text
+	About                string
+	Value                Value
 }
 
 // Section is a part of the form.
@@ -64,7 +68,10 @@ const (
 )
 
 // Option is a choice of an InputSelect.
-type Option struct{ Value, Label string }
+type Option struct {
+	Value string
+	Label msg.Text
+}
 
 // Value reads and writes the value of one field: as JSON for programs and as text for people.
 type Value struct {
@@ -87,7 +94,7 @@ type Value struct {
 
 	Text func(s *Spec) string
 	// SetText returns what is wrong with a text that can't be read; empty for nothing. Limits are left to Validate.
-	SetText func(s *Spec, text string) (wrong string)
+	SetText func(s *Spec, text string) (wrong msg.Text)
 
 	tidy  func(s *Spec) // nil for nothing to do
 	check checker       // nil for nothing to check
@@ -163,7 +170,7 @@ func textField(limit int, at func(*Spec) *string) Value {
 	v := plain(notText, at)
 	v.MaxText = limit
 	v.Text = func(s *Spec) string { return *at(s) }
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		*at(s) = text
 		return ""
 	}
@@ -208,7 +215,7 @@ func boolField(at func(*Spec) *bool) Value {
 	v := plain("Must be a valid boolean.", at)
 	v.Input = InputCheck
 	v.Text = func(s *Spec) string { return map[bool]string{true: "true"}[*at(s)] }
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		*at(s) = text != ""
 		return ""
 	}
@@ -220,7 +227,7 @@ func intField(low, high int, at func(*Spec) *int) Value {
 	v := plain(notInteger, at)
 	v.Input, v.Limits = InputNumber, strconv.Itoa(low)+" to "+strconv.Itoa(high)
 	v.Text = func(s *Spec) string { return strconv.Itoa(*at(s)) }
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		if text = strings.TrimSpace(text); text == "" {
 			return ""
 		}
@@ -250,14 +257,14 @@ func optionalIntField(low, high int, at func(*Spec) *int) Value {
 
 // orEmpty has forms show 0 as an empty text, and other numbers in a notation of their own.
 func orEmpty[N int | int64](v Value, at func(*Spec) *N, text func(*Spec) string, parse func(string) (N, error),
-	wrong string) Value {
+	wrong msg.Text) Value {
 	v.Text = func(s *Spec) string {
 		if *at(s) == 0 {
 			return ""
 		}
 		return text(s)
 	}
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		*at(s) = 0
 		if text = strings.TrimSpace(text); text == "" {
 			return ""
@@ -319,7 +326,7 @@ func exactSize(n int64) string {
 }
 
 // choiceField is one of several texts, of which the first stands for none, too.
-func choiceField[T ~string](wrong string, options []Option, at func(*Spec) *T) Value {
+func choiceField[T ~string](wrong msg.Text, options []Option, at func(*Spec) *T) Value {
 	get := func(s *Spec) T {
 		if *at(s) == "" {
 			return T(options[0].Value)
@@ -329,7 +336,7 @@ func choiceField[T ~string](wrong string, options []Option, at func(*Spec) *T) V
 	v := jsonValue(notText, get, func(s *Spec, value T) { *at(s) = value })
 	v.Input, v.Options = InputSelect, options
 	v.Text = func(s *Spec) string { return string(get(s)) }
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		*at(s) = T(text)
 		return ""
 	}
@@ -353,7 +360,7 @@ func listField(separator string, at func(*Spec) *[]string) Value {
 		func(s *Spec, list []string) { *at(s) = list })
 	v.MaxText = 4096
 	v.Text = func(s *Spec) string { return strings.Join(*at(s), separator) }
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		*at(s) = strings.Split(text, separator)
 		return ""
 	}
@@ -386,7 +393,7 @@ func pairs(text, separator string) (list [][2]string, ok bool) {
 
 func checkNumber(f validate.Result, field string, n, low, high int) {
 	if n < low || n > high {
-		f.Add(field, "Ensure this value is between "+strconv.Itoa(low)+" and "+strconv.Itoa(high)+".")
+		f.Add(field, msg.New("Ensure this value is between %d and %d.", low, high))
 	}
 }
 

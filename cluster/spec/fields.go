@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -177,11 +178,11 @@ var Fields = append([]Field{
 			return &s.Constraints
 		}).area(2).also(func(f validate.Result, name string, s *Spec) {
 			if len(s.Constraints) > MaxConstraints {
-				f.Add(name, "A container can have "+strconv.Itoa(MaxConstraints)+" constraints at most.")
+				f.Add(name, msg.New("A container can have %d constraints at most.", MaxConstraints))
 			}
 			for _, text := range s.Constraints {
 				if _, err := ParseConstraint(text); err != nil {
-					f.Add(name, "\""+text+"\" can't be used: "+err.Error()+".")
+					f.Add(name, msg.New(`"%s" can't be used: %s.`, text, err))
 				}
 			}
 		}),

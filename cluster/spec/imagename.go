@@ -7,6 +7,8 @@ import (
 	"kiosc/cluster/validate"
 
 	"github.com/distribution/reference"
+
+	"kiosc/cluster/msg"
 )
 
 // ImageName is the reference of an image as Docker writes it. The tag may also be a digest, or empty.
@@ -71,7 +73,7 @@ func isWebPage(repository string) bool {
 const noImageName = "This is not an image name that Docker knows, such as nginx or registry.example.org/group/app."
 
 // betterImageName says what to write for an image whose name can't be used.
-func betterImageName(s *Spec) string {
+func betterImageName(s *Spec) msg.Text {
 	name := guessImageName(s.Repository)
 	named, err := reference.ParseNormalizedNamed(name)
 	if err != nil {
@@ -81,11 +83,11 @@ func betterImageName(s *Spec) string {
 	tag := strings.TrimLeft(strings.TrimPrefix(strings.TrimPrefix(name, familiar), named.Name()), ":@")
 	switch {
 	case tag != "":
-		return "Write " + familiar + " as the repository, and " + tag + " as the tag."
+		return msg.New("Write %s as the repository, and %s as the tag.", familiar, tag)
 	case familiar == s.Repository:
-		return "\"" + s.Tag + "\" is no tag or digest that Docker knows. Write one such as latest or 1.4."
+		return msg.New(`"%s" is no tag or digest that Docker knows. Write one such as latest or 1.4.`, s.Tag)
 	}
-	return "Write " + familiar + " as the repository."
+	return msg.New("Write %s as the repository.", familiar)
 }
 
 // guessImageName finds the name in what people copy: the address of a page, a command, or a name in capitals.

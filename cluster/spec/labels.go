@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -13,7 +14,7 @@ import (
 const MaxLabels = 32
 
 // textsField is an object of texts in JSON, and name=text, one a line, in forms. what it is of is named in errors.
-func textsField(form, what string, at func(*Spec) *map[string]string) Value {
+func textsField(form msg.Text, what string, at func(*Spec) *map[string]string) Value {
 	v := plain("Expected an object of strings.", at)
 	v.JSON = func(s *Spec) any {
 		if *at(s) == nil {
@@ -22,7 +23,7 @@ func textsField(form, what string, at func(*Spec) *map[string]string) Value {
 		return *at(s)
 	}
 	v.Text = func(s *Spec) string { return strings.Join(texts(*at(s)), "\n") }
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		*at(s) = make(map[string]string)
 		list, ok := pairs(text, "=")
 		if !ok {
@@ -30,7 +31,7 @@ func textsField(form, what string, at func(*Spec) *map[string]string) Value {
 		}
 		for _, one := range list {
 			if _, twice := (*at(s))[one[0]]; twice {
-				return "The " + what + " " + one[0] + " is there twice."
+				return msg.New("The %s %s is there twice.", what, one[0])
 			}
 			(*at(s))[one[0]] = one[1]
 		}
@@ -64,7 +65,7 @@ func labelsField() Value {
 		validate.Labels(f, "A container", MaxLabels, s.Labels)
 		for _, name := range slices.Sorted(maps.Keys(s.Labels)) {
 			if strings.ContainsAny(s.Labels[name], "\r\n") {
-				f.Add(field, "The value of the label "+name+" can't have line ends.")
+				f.Add(field, msg.New("The value of the label %s can't have line ends.", name))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -39,7 +40,7 @@ type Parameter struct {
 
 	pattern string // empty for any text
 	// unusable says why the pattern is not run. No value is valid then, because the app relies on the pattern.
-	unusable string
+	unusable msg.Text
 }
 
 var parameterName = regexp.MustCompile(`^[a-z][a-z0-9_]{0,31}$`)
@@ -51,15 +52,16 @@ func ParameterVariable(name string) string { return "KIOSC_P_" + strings.ToUpper
 func ParameterPlaceholder(name string) string { return "{p." + name + "}" }
 
 // parseParameter reads a kind with what belongs to it: "text GSE[0-9]+", "choice fast exact", "number 1 10" or "file".
-func parseParameter(name, text string) (p Parameter, wrong string) {
+func parseParameter(name, text string) (p Parameter, wrong msg.Text) {
 	kind, rest, _ := strings.Cut(strings.TrimSpace(text), " ")
 	rest = strings.TrimSpace(rest)
 	p = Parameter{Name: name, Kind: ParameterKind(kind)}
 	switch {
 	case !parameterName.MatchString(name):
-		return p, "A parameter's name has up to 32 small letters, digits and underscores, and begins with a letter: " + name
+		return p, msg.New(
+			"A parameter's name has up to 32 small letters, digits and underscores, and begins with a letter: %s", name)
 	case len(text) > maxParameter:
-		return p, "What is said of the parameter " + name + " is too long."
+		return p, msg.New("What is said of the parameter %s is too long.", name)
 	case p.Kind == TextParameter && rest != "":
 		p.pattern = rest
 	case p.Kind == ChoiceParameter && rest != "":
@@ -70,12 +72,13 @@ func parseParameter(name, text string) (p Parameter, wrong string) {
 		p.Min, errs[0] = strconv.ParseFloat(least, 64)
 		p.Max, errs[1] = strconv.ParseFloat(strings.TrimSpace(most), 64)
 		if errs[0] != nil || errs[1] != nil || !(p.Min <= p.Max) {
-			return p, "Say from which number to which the parameter " + name + " can be, such as " + name + "=number 1 10."
+			return p,
+				msg.New("Say from which number to which the parameter %s can be, such as %s=number 1 10.", name, name)
 		}
 	case p.Kind == TextParameter, p.Kind == FileParameter && rest == "":
 	default:
-		return p, "Say of the parameter " + name + " what it is: text, with a pattern if you like, choice with the " +
-			"choices, number with the smallest and the largest, or file."
+		return p, msg.New("Say of the parameter %s what it is: text, with a pattern if you like, choice with the "+
+			"choices, number with the smallest and the largest, or file.", name)
 	}
 	return p, ""
 }
@@ -95,7 +98,7 @@ func (s *Spec) ParametersOf() (list []Parameter) {
 }
 
 // Check returns what is wrong with a value; empty for nothing. Whether there is such a file is left to the caller.
-func (p *Parameter) Check(value string) string {
+func (p *Parameter) Check(value string) msg.Text {
 	n, err := strconv.ParseFloat(value, 64)
 	switch {
 	case p.unusable != "":
@@ -103,11 +106,11 @@ func (p *Parameter) Check(value string) string {
 	case len(value) > maxParameter || strings.ContainsFunc(value, unicode.IsControl):
 		return "This text is too long, or has characters that can't be in it."
 	case p.Kind == ChoiceParameter && !slices.Contains(p.Choices, value):
-		return "Choose one of " + strings.Join(p.Choices, ", ") + "."
+		return msg.New("Choose one of %s.", strings.Join(p.Choices, ", "))
 	case p.Kind == NumberParameter && (err != nil || !(n >= p.Min && n <= p.Max)):
-		return "Give a number from " + number(p.Min) + " to " + number(p.Max) + "."
+		return msg.New("Give a number from %s to %s.", number(p.Min), number(p.Max))
 	case p.pattern != "" && !p.matches(value):
-		return "This isn't in the form that the app wants: " + p.pattern
+		return msg.New("This isn't in the form that the app wants: %s", p.pattern)
 	case value == "" && p.pattern == "":
 		return "This field may not be blank."
 	}
@@ -123,7 +126,7 @@ func parametersField() Value {
 	v.MaxText = MaxParameters * 2 * maxParameter
 	v.check = func(f validate.Result, field string, s *Spec) {
 		if len(s.Parameters) > MaxParameters {
-			f.Add(field, "A container can have "+strconv.Itoa(MaxParameters)+" parameters at most.")
+			f.Add(field, msg.New("A container can have %d parameters at most.", MaxParameters))
 			return
 		}
 		for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -45,9 +46,9 @@ func (s *Spec) CheckPatterns() error {
 type patternBudget struct{ size, classes, ranges int }
 
 // admit charges a parameter's pattern to the budget, or returns why the pattern cannot be used.
-func (b *patternBudget) admit(p *Parameter) (wrong string) {
-	tooComplex := "The pattern of the parameter " + p.Name + " is too complex. The container's patterns need fewer " +
-		"or smaller repetitions and Unicode classes."
+func (b *patternBudget) admit(p *Parameter) (wrong msg.Text) {
+	tooComplex := msg.New("The pattern of the parameter %s is too complex. The container's patterns need fewer or "+
+		"smaller repetitions and Unicode classes.", p.Name)
 	classes, ranges := b.classes+strings.Count(p.pattern, `\p`)+strings.Count(p.pattern, `\P`), b.ranges
 	if caseFlag.MatchString(p.pattern) {
 		ranges += len(wideRange.FindAllStringIndex(p.pattern, -1))
@@ -71,10 +72,10 @@ func (b *patternBudget) admit(p *Parameter) (wrong string) {
 func (p *Parameter) anchored() string { return "^(?:" + p.pattern + ")$" }
 
 // parsePattern accepts exactly what regexp.Compile does, without expanding repetitions.
-func (p *Parameter) parsePattern() (tree *syntax.Regexp, wrong string) {
+func (p *Parameter) parsePattern() (tree *syntax.Regexp, wrong msg.Text) {
 	tree, err := syntax.Parse(p.anchored(), syntax.Perl)
 	if err != nil {
-		return nil, "The pattern of the parameter " + p.Name + " is no regular expression."
+		return nil, msg.New("The pattern of the parameter %s is no regular expression.", p.Name)
 	}
 	return tree, ""
 }

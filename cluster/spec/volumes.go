@@ -6,9 +6,9 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -59,7 +59,7 @@ func volumesField() Value {
 		}
 		return strings.Join(lines, "\n")
 	}
-	v.SetText = func(s *Spec, text string) string {
+	v.SetText = func(s *Spec, text string) msg.Text {
 		s.Volumes = nil
 		list, ok := pairs(text, ":")
 		if !ok {
@@ -86,7 +86,7 @@ var systemPaths = []string{"/proc", "/sys", "/dev"}
 
 func checkVolumes(f validate.Result, field string, s *Spec) {
 	if len(s.Volumes) > MaxVolumes {
-		f.Add(field, "A container can have "+strconv.Itoa(MaxVolumes)+" volumes at most.")
+		f.Add(field, msg.New("A container can have %d volumes at most.", MaxVolumes))
 	}
 	names, paths := make(map[string]bool), make(map[string]bool)
 	for _, v := range s.Volumes {
@@ -96,13 +96,13 @@ func checkVolumes(f validate.Result, field string, s *Spec) {
 		}
 		switch {
 		case len(name) > MaxVolumeName || !VolumeName.MatchString(name):
-			f.Add(field, "A volume's name has letters, digits, dots, dashes and underscores, and at most "+
-				strconv.Itoa(MaxVolumeName)+" of them.")
+			f.Add(field, msg.New("A volume's name has letters, digits, dots, dashes and underscores, and at most %d "+
+				"of them.", MaxVolumeName))
 		case names[v.Name]:
-			f.Add(field, "The volume "+v.Name+" is there twice.")
+			f.Add(field, msg.New("The volume %s is there twice.", v.Name))
 		}
 		if checkPlace(f, field, "volume", v.Path, systemPaths); paths[v.Path] {
-			f.Add(field, "Two volumes can't be at "+v.Path+".")
+			f.Add(field, msg.New("Two volumes can't be at %s.", v.Path))
 		}
 		names[v.Name], paths[v.Path] = true, true
 	}
@@ -110,13 +110,13 @@ func checkVolumes(f validate.Result, field string, s *Spec) {
 
 // checkPath refuses what is no place for a thing, such as a volume, in a container: reserved are those that it may not
 // lie at or below.
-func checkPlace(f validate.Result, field, thing, at string, reserved []string) {
+func checkPlace(f validate.Result, field string, thing msg.Text, at string, reserved []string) {
 	inside := func(dir string) bool { return below(at, dir) }
 	switch {
 	case !strings.HasPrefix(at, "/"), path.Clean(at) != at, len(at) > MaxPath, strings.ContainsAny(at, ":\x00\r\n"):
-		f.Add(field, "A "+thing+"'s place in the container is a path such as /home/user/data.")
+		f.Add(field, msg.New("A %s's place in the container is a path such as /home/user/data.", thing))
 	case at == "/" || slices.ContainsFunc(reserved, inside):
-		f.Add(field, "A "+thing+" can't be at "+at+".")
+		f.Add(field, msg.New("A %s can't be at %s.", thing, at))
 	}
 }
 

@@ -2,12 +2,12 @@ package state
 
 import (
 	"errors"
-	"strconv"
 	"time"
 
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -37,7 +37,7 @@ type AppsAccessed struct {
 
 func (c *AppsAccessed) apply(tx *Tx) (any, error) {
 	if len(c.Accesses) > MaxAccesses {
-		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxAccesses)+" accesses in one command.")
+		return nil, fault.New(fault.Invalid, msg.New("More than %d accesses in one command.", MaxAccesses))
 	}
 	for _, a := range c.Accesses {
 		cont, known, err := tx.Container(a.Container)
@@ -106,7 +106,7 @@ func (tx *Tx) noteAccess(a Access, cont *Container) error {
 			Project:     cont.Project,
 			App:         "containers",
 			Name:        "container_access",
-			Description: "open the app of {container}",
+			Description: msg.Key("open the app of {container}"),
 			Objects:     []EventObject{{Label: "container", Name: cont.Title, Model: "Container", ID: cont.ID}},
 			Status:      EventOK,
 		}

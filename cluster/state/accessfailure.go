@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 var bucketFailures = bucket("failures") // container id, user name, reason → failing
@@ -71,13 +72,13 @@ type failing struct {
 
 func (c *AccessesFailed) apply(tx *Tx) (any, error) {
 	if len(c.Failures) > MaxAccesses {
-		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxAccesses)+" failed accesses in one command.")
+		return nil, fault.New(fault.Invalid, msg.New("More than %d failed accesses in one command.", MaxAccesses))
 	}
 	for i := range c.Failures {
 		f := &c.Failures[i]
 		if len(f.Cause) > MaxFailureCause {
-			return nil, fault.New(fault.Invalid, "The cause of a failed access has more than "+strconv.Itoa(MaxFailureCause)+
-				" bytes.")
+			return nil, fault.New(fault.Invalid,
+				msg.New("The cause of a failed access has more than %d bytes.", MaxFailureCause))
 		}
 		cont, known, err := tx.Container(f.Container)
 		if err != nil {

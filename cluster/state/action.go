@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 var bucketPending = bucket("pending") // id of each instance with a pending action → nothing
@@ -65,7 +66,8 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 			Text: "Action not performed: " + string(c.Action) + ". Cool-down is active (" + seconds(c.MinDelay) + "s)"}
 		return CoolingDown{c.MinDelay}, t.log(tx, line)
 	case !tx.allowed(&w, c.Action):
-		return nil, fault.New(fault.Conflict, "Action "+string(c.Action)+" not allowed in state "+s.Shown())
+		return nil,
+			fault.New(fault.Conflict, msg.New("Action %s not allowed in state %s", msg.Enum(c.Action), s.Shown()))
 	case c.Action == Delete && t.unplaced():
 		s.Action, s.ActionUser, s.ActionEvent = c.Action, c.User, c.Event
 		err = errors.Join(endAction(tx, t, EventOK, c.Time), t.remove(tx), tx.reconcile(w.Container.ID, c.Time))
@@ -119,7 +121,7 @@ func (c *ActionRequested) tooSoon(s *Status) bool {
 func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', -1, 64) }
 
 // actionEnds is how the timeline tells of the end of an action.
-var actionEnds = map[EventStatus]string{
+var actionEnds = map[EventStatus]msg.Text{
 	EventOK:     "is done",
 	EventFailed: "has failed",
 	EventCancel: "was overtaken by another action",
@@ -132,7 +134,7 @@ func endAction(tx *Tx, t target, outcome EventStatus, at time.Time) error {
 		return nil
 	}
 	e := t.Event(eventID("end", s.ActionEvent), "container_task",
-		string(s.Action)+" container {container} "+actionEnds[outcome], at)
+		msg.New("%s container {container} %s", msg.Enum(s.Action), actionEnds[outcome]), at)
 	e.User, e.Status, e.Of = s.ActionUser, outcome, s.ActionEvent
 	if tx.FeatureLevel() >= failureDetails {
 		s.DoneEvent = s.ActionEvent

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -70,8 +70,8 @@ func (c *AnnouncementSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if err == nil && count >= MaxAnnouncements {
-		err = fault.New(fault.Conflict, "There can be "+strconv.Itoa(MaxAnnouncements)+" announcements at a time. Remove one "+
-			"first.")
+		err = fault.New(fault.Conflict,
+			msg.New("There can be %d announcements at a time. Remove one first.", MaxAnnouncements))
 	}
 	if err == nil && old.Text != c.Announcement.Text {
 		err = tx.clear(bucketDismissed, key(c.Announcement.ID, ""))

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // bucketFailed has when notice was last given of instances of a container that have failed.
@@ -27,17 +29,19 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 			return err
 		}
 	}
-	n := in.notice(NoticeAppFailed, in.Reason, at)
+	n := in.notice(NoticeAppFailed, msg.Stored(in.Reason, in.ReasonMsg), at)
 	n.Retries = in.Retries
 	if in.Hangs() {
-		n.Reason = cmp.Or(n.Reason, "It runs and does not answer at its heartbeat URL.")
+		reason := cmp.Or(msg.Stored(n.Reason, n.ReasonMsg), "It runs and does not answer at its heartbeat URL.")
+		n.Reason, n.ReasonMsg = reason.String(), reason
 	}
 	return tx.notifyProject(n)
 }
 
 // notice begins a notice about the container.
-func (in *Instance) notice(kind NoticeKind, reason string, at time.Time) Notice {
-	return Notice{At: at, Kind: kind, Project: in.Project, Container: in.Container, About: in.Title, Reason: reason}
+func (in *Instance) notice(kind NoticeKind, reason msg.Text, at time.Time) Notice {
+	return Notice{At: at, Kind: kind, Project: in.Project, Container: in.Container, About: in.Title,
+		Reason: reason.String(), ReasonMsg: reason}
 }
 
 // maxAppsNamed is how many apps the notice of a drained host names.

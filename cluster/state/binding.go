@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // DirectoryBindings is the feature level from which LDAP users are bound to the permanent ID of their directory entry.
@@ -68,7 +69,7 @@ func (tx *Tx) directoryUser(id string) (User, error) {
 		return u, orNotFound(err, "There is no such user.")
 	}
 	if u.Auth() != AuthLDAP {
-		return u, fault.New(fault.Conflict, u.Name+" does not belong to a configured LDAP directory.")
+		return u, fault.New(fault.Conflict, msg.New("%s does not belong to a configured LDAP directory.", u.Name))
 	}
 	return u, nil
 }

@@ -49,7 +49,7 @@ func TestPatterns_BeyondTheLimitsReplayButAcceptNoValue(t *testing.T) {
 		c := f.must(&state.ContainerCreated{Container: withPatterns(fmt.Sprint(i), pattern)}).(state.Container)
 		require.Len(t, c.ParametersOf(), spec.MaxParameters)
 		for _, p := range c.ParametersOf() {
-			require.Contains(t, p.Check("a"), "too complex")
+			require.Contains(t, p.Check("a").String(), "too complex")
 		}
 	}
 }
@@ -61,7 +61,7 @@ func TestPatterns_AreNotParsedByCommandsFromLevel5(t *testing.T) {
 	f.refused(fault.Invalid, create)
 	f.must(&state.FeatureLevelReached{Level: 5})
 	c := f.must(create).(state.Container)
-	require.Contains(t, c.ParametersOf()[0].Check("("), "no regular expression")
+	require.Contains(t, c.ParametersOf()[0].Check("(").String(), "no regular expression")
 }
 
 func TestEnvironment_NestedBehindAHugeNumber(t *testing.T) {

@@ -70,7 +70,7 @@ func TestLimitsCountCharacters(t *testing.T) {
 			var refused *fault.Error
 			require.ErrorAs(t, f.apply(row.command(longest+letter)).Err, &refused, what)
 			require.NotEmpty(t, refused.Fields[row.field], what)
-			require.Contains(t, refused.Fields[row.field][0], "characters", what)
+			require.Contains(t, refused.Fields[row.field][0].String(), "characters", what)
 			f.must(row.command(longest))
 		}
 	}
@@ -87,7 +87,7 @@ func TestLimitsOfLongTextsSayBytes(t *testing.T) {
 		change(&spec, strings.Repeat("ü", 100_000))
 		var refused *fault.Error
 		require.ErrorAs(t, spec.Validate(state.KnownLevel), &refused, field)
-		require.Contains(t, refused.Fields[field][0], " bytes.", field)
+		require.Contains(t, refused.Fields[field][0].String(), " bytes.", field)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -114,7 +115,7 @@ func orError(err error, other *fault.Error) error {
 }
 
 // orConflict returns err, or where it is nil a Conflict with this message.
-func orConflict(err error, message string) error {
+func orConflict(err error, message msg.Text) error {
 	if err != nil {
 		return err
 	}

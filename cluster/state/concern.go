@@ -1,10 +1,10 @@
 package state
 
 import (
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 var bucketConcerns = bucket("concerns") // key → Concern
@@ -24,6 +24,8 @@ type Concern struct {
 	// Text are sentences.
 	Text  string
 	Since time.Time
+	// TextMsg is Text for translation; see msg.Stored.
+	TextMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 // ConcernsChanged says which concerns the leader has found, and which of the known ones are over. Each gives notice to
@@ -36,7 +38,7 @@ type ConcernsChanged struct {
 
 func (c *ConcernsChanged) apply(tx *Tx) (any, error) {
 	if len(c.Found) > MaxConcerns {
-		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxConcerns)+" concerns in one command.")
+		return nil, fault.New(fault.Invalid, msg.New("More than %d concerns in one command.", MaxConcerns))
 	}
 	for _, k := range c.Over {
 		old, known, err := get[Concern](tx, bucketConcerns, []byte(k))
@@ -49,7 +51,8 @@ func (c *ConcernsChanged) apply(tx *Tx) (any, error) {
 		if err := tx.delete(bucketConcerns, []byte(k)); err != nil {
 			return nil, err
 		}
-		if err := tx.notifyAdmins(Notice{At: c.At, Kind: NoticeConcernOver, Reason: old.Text}); err != nil {
+		if err := tx.notifyAdmins(Notice{At: c.At, Kind: NoticeConcernOver, Reason: old.Text,
+			ReasonMsg: old.TextMsg}); err != nil {
 			return nil, err
 		}
 	}
@@ -60,10 +63,12 @@ func (c *ConcernsChanged) apply(tx *Tx) (any, error) {
 		if tx.raw(bucketConcerns, []byte(one.Key)) != nil || tx.count(bucketConcerns, nil, MaxConcerns) == MaxConcerns {
 			continue
 		}
+		one.TextMsg = tx.message(one.Text, one.TextMsg)
 		if err := tx.put(bucketConcerns, []byte(one.Key), one); err != nil {
 			return nil, err
 		}
-		if err := tx.notifyAdmins(Notice{At: one.Since, Kind: NoticeConcern, Reason: one.Text}); err != nil {
+		if err := tx.notifyAdmins(Notice{At: one.Since, Kind: NoticeConcern, Reason: one.Text,
+			ReasonMsg: one.TextMsg}); err != nil {
 			return nil, err
 		}
 	}

@@ -94,7 +94,7 @@ func (c *Container) titleTaken(tx *Tx) error {
 		return nil
 	}
 	return &fault.Error{Code: fault.Invalid, Message: "A container with this title already exists in this project.",
-		Fields: map[string][]string{"title": {"Container with this Project and Title already exists."}}}
+		Fields: fault.Fields{"title": {"Container with this Project and Title already exists."}}}
 }
 
 // insert stores a new container.

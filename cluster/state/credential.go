@@ -3,12 +3,12 @@ package state
 import (
 	"bytes"
 	"errors"
-	"strconv"
 	"time"
 
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/validate"
 )
@@ -185,7 +185,7 @@ type CredentialsUsed struct {
 
 func (c *CredentialsUsed) apply(tx *Tx) (any, error) {
 	if len(c.Sessions)+len(c.Tokens) > MaxCredentialUses {
-		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxCredentialUses)+" uses in one command.")
+		return nil, fault.New(fault.Invalid, msg.New("More than %d uses in one command.", MaxCredentialUses))
 	}
 	for _, use := range c.Sessions {
 		s, ok, err := tx.Session(use.Hash)
@@ -227,7 +227,7 @@ func (tx *Tx) useToken(use CredentialUse) error {
 			Via:         "[API]",
 			App:         "tokens",
 			Name:        "token_use",
-			Description: "use the API token {token}",
+			Description: msg.Key("use the API token {token}"),
 			Objects:     []EventObject{{Label: "token", Name: t.Name, Model: "Token", ID: t.ID}},
 			Status:      EventOK,
 		}

@@ -3,11 +3,11 @@ package state
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/validate"
 )
@@ -61,8 +61,8 @@ func (m *DataMount) On(n *Node) bool {
 func (m *DataMount) Validate(level FeatureLevel) error {
 	f := validate.New(level)
 	if len(m.Name) > spec.MaxVolumeName || !spec.VolumeName.MatchString(m.Name) {
-		f.Add("name", "A data mount's name has letters, digits, dots, dashes and underscores, and at most "+
-			strconv.Itoa(spec.MaxVolumeName)+" of them.")
+		f.Add("name", msg.New("A data mount's name has letters, digits, dots, dashes and underscores, and at most %d "+
+			"of them.", spec.MaxVolumeName))
 	}
 	validate.Text(f, "description", m.Description, MaxDataMountDescription)
 	source, err := datamount.Parse(string(m.Source))
@@ -74,13 +74,13 @@ func (m *DataMount) Validate(level FeatureLevel) error {
 		f.Add("options", "Only NFS exports have options.")
 	}
 	if len(m.Hosts) > MaxDataMountHosts {
-		f.Add("hosts", "Give "+strconv.Itoa(MaxDataMountHosts)+" names and conditions at most.")
+		f.Add("hosts", msg.New("Give %d names and conditions at most.", MaxDataMountHosts))
 	}
 	for _, text := range m.Hosts {
 		_, err := spec.ParseConstraint(text)
 		if err != nil && (strings.ContainsAny(text, "=!\r\n") || text == "" || len(text) > MaxNodeName) {
-			f.Add("hosts", "\""+text+"\" can't be used: give the name of a Docker host, or "+
-				"a condition such as node.labels.storage == isilon.")
+			f.Add("hosts", msg.New(`"%s" can't be used: give the name of a Docker host, or a condition such as `+
+				`node.labels.storage == isilon.`, text))
 		}
 	}
 	return f.Err()
@@ -113,8 +113,8 @@ func (c *DataMountSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if !known && len(all) >= MaxDataMounts {
-		return nil, fault.New(fault.TooMany, "There are "+strconv.Itoa(MaxDataMounts)+
-			" data mounts already. Remove one that nobody needs first.")
+		return nil, fault.New(fault.TooMany,
+			msg.New("There are %d data mounts already. Remove one that nobody needs first.", MaxDataMounts))
 	}
 	return m, tx.put(bucketDataMounts, []byte(m.Name), m)
 }
@@ -129,8 +129,8 @@ func (m *DataMount) checkBeside(other *DataMount) error {
 	if !outer.Writable || inner.Source == outer.Source || !inner.Source.Within(outer.Source) {
 		return nil
 	}
-	return fault.Field("source", "\""+inner.Name+"\" lies in \""+outer.Name+"\", where apps can write, and so could "+
-		"put something else in its place. Let apps only read \""+outer.Name+"\", or give it another directory.")
+	return fault.Field("source", msg.New(`"%s" lies in "%s", where apps can write, and so could put something else `+
+		`in its place. Let apps only read "%s", or give it another directory.`, inner.Name, outer.Name, outer.Name))
 }
 
 // DataMountRemoved removes a data mount. Containers that name it can't be started any more; what runs goes on. It is
@@ -190,7 +190,7 @@ func (c *DataMountTaken) apply(tx *Tx) (any, error) {
 		loses = func(project string) bool { return project == c.Project && !m.All }
 	}
 	if !given {
-		return nil, fault.New(fault.NotFound, "The data mount \""+m.Name+"\" was not given in this way.")
+		return nil, fault.New(fault.NotFound, msg.New(`The data mount "%s" was not given in this way.`, m.Name))
 	}
 	if err := tx.checkUnnamed(m.Name, c.Force, loses); err != nil {
 		return nil, err
@@ -222,20 +222,20 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 	if len(namers) == 0 {
 		return nil
 	}
-	var titles []string
+	var titles []msg.Text
 	for _, c := range namers[:min(len(namers), shownNamers)] {
 		path, err := tx.FullTitle(c.Project)
 		if err != nil {
 			return err
 		}
-		titles = append(titles, path+TitleSeparator+c.Title)
+		titles = append(titles, msg.New("%s%s%s", path, TitleSeparator, c.Title))
 	}
 	if more := len(namers) - shownNamers; more > 0 {
-		titles = append(titles, "and "+strconv.Itoa(more)+" more")
+		titles = append(titles, msg.New("and %d more", more))
 	}
-	return fault.New(fault.Conflict, "Containers name the data mount \""+name+"\": "+strings.Join(titles, ", ")+
-		". Take it out of them first. With force they lose it all the same: what runs goes on, "+
-		"and isn't started again.")
+	return fault.New(fault.Conflict, msg.New(`Containers name the data mount "%s": %s. Take it out of them first. `+
+		`With force they lose it all the same: what runs goes on, and isn't started again.`, name,
+		msg.Join(", ", titles...)))
 }
 
 // ContainersByDataMount returns the containers of all projects that name data mounts, by the names of these, each list in an
@@ -302,13 +302,13 @@ func (tx *Tx) DataOf(project string, s *spec.Spec) (data []DataMount, err error)
 	for _, d := range s.DataMounts {
 		at := slices.IndexFunc(all, func(m DataMount) bool { return m.Name == d.Mount })
 		if at < 0 || !all[at].All && !tx.dataGiven(d.Mount, project) {
-			f.Add(spec.FieldDataMounts, "This project has no data mount \""+d.Mount+"\". Leave it out, or ask the people "+
-				"who run this site for it.")
+			f.Add(spec.FieldDataMounts, msg.New(`This project has no data mount "%s". Leave it out, or ask the `+
+				`people who run this site for it.`, d.Mount))
 			continue
 		}
 		if why := whole(&all[at], d.Folder, all); why != "" {
-			f.Add(spec.FieldDataMounts, "The folder \""+d.Folder+"\" of the data mount \""+d.Mount+"\" can't be had by "+
-				"itself, because "+why+". Leave out the folder.")
+			f.Add(spec.FieldDataMounts, msg.New(`The folder "%s" of the data mount "%s" can't be had by itself, `+
+				`because %s. Leave out the folder.`, d.Folder, d.Mount, why))
 		}
 		data = append(data, all[at])
 	}
@@ -317,7 +317,7 @@ func (tx *Tx) DataOf(project string, s *spec.Spec) (data []DataMount, err error)
 
 // whole says why a folder of a data mount can't be had by itself; empty where it can. In the moment of a start, a
 // folder that apps can exchange could lead anywhere on a Docker host; what is on an NFS server nobody looks at before.
-func whole(m *DataMount, folder string, all []DataMount) string {
+func whole(m *DataMount, folder string, all []DataMount) msg.Text {
 	if folder == "" {
 		return ""
 	}

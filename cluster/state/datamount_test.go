@@ -19,7 +19,7 @@ func data(name string, source datamount.Source) *state.DataMountSet {
 func naming(id, text string) *state.ContainerCreated {
 	c := container(id)
 	if wrong := dataMounts.Value.SetText(&c.Spec, text); wrong != "" {
-		panic(wrong)
+		panic(wrong.String())
 	}
 	c.Tidy()
 	return &state.ContainerCreated{Container: c, User: "ana"}
@@ -30,7 +30,7 @@ func (f *fixture) sentence(c state.Command) string {
 	f.Helper()
 	var refused *fault.Error
 	require.ErrorAs(f, f.apply(c).Err, &refused)
-	return refused.Sentence()
+	return refused.Sentence().String()
 }
 
 func TestDataMounts_AreForThoseWhoWereGivenThem(t *testing.T) {
@@ -205,7 +205,7 @@ func TestDataMounts_InADefinition(t *testing.T) {
 		def := container("c1").Spec
 		def.Volumes = []spec.VolumeMount{{Name: "own", Path: "/cache/own"}}
 		if got := dataMounts.Value.SetText(&def, text); got != "" {
-			require.Equal(t, wrong, got)
+			require.Equal(t, wrong, got.String())
 			continue
 		}
 		def.Tidy()
@@ -217,6 +217,6 @@ func TestDataMounts_InADefinition(t *testing.T) {
 		}
 		var refused *fault.Error
 		require.ErrorAs(t, err, &refused, text)
-		require.Contains(t, refused.Sentence(), wrong)
+		require.Contains(t, refused.Sentence().String(), wrong)
 	}
 }

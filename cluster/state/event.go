@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -61,6 +62,8 @@ type Event struct {
 	Of string
 	// Classified events are for owners and delegates.
 	Classified bool
+	// DescriptionMsg and DetailMsg are Description and Extra["detail"] for translation; see msg.Stored.
+	DescriptionMsg, DetailMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 // Sentence is the description with the names of what it is about.
@@ -92,21 +95,22 @@ func Record(e Event, c Command) (*Recorded, error) {
 func (c *Recorded) needs() FeatureLevel { return c.level }
 
 // Event begins an event of what Kiosc does to the container by itself. The description names it {container}.
-func (c *Container) Event(id, name, description string, at time.Time) Event {
+func (c *Container) Event(id, name string, description msg.Text, at time.Time) Event {
 	return Event{
-		ID:          id,
-		Time:        at,
-		Project:     c.Project,
-		App:         "containers",
-		Name:        name,
-		Description: description,
-		Status:      EventOK,
-		Objects:     []EventObject{{Label: "container", Name: c.Title, Model: "Container", ID: c.ID}},
+		ID:             id,
+		Time:           at,
+		Project:        c.Project,
+		App:            "containers",
+		Name:           name,
+		Description:    description.String(),
+		DescriptionMsg: description,
+		Status:         EventOK,
+		Objects:        []EventObject{{Label: "container", Name: c.Title, Model: "Container", ID: c.ID}},
 	}
 }
 
 // Event returns an event of the instance's container.
-func (in *Instance) Event(id, name, description string, at time.Time) Event {
+func (in *Instance) Event(id, name string, description msg.Text, at time.Time) Event {
 	return (&Container{ID: in.Container, Project: in.Project, Spec: in.Spec}).Event(id, name, description, at)
 }
 
@@ -141,6 +145,8 @@ func (tx *Tx) record(e Event) error {
 	}
 	e.Number++
 	e.Previous = bytes.Clone(tx.raw(store.Meta, metaEventHash))
+	e.DescriptionMsg = tx.message(e.Description, e.DescriptionMsg)
+	e.DetailMsg = tx.message(e.Extra["detail"], e.DetailMsg)
 	raw, err := store.Marshal(e)
 	if err != nil {
 		return fmt.Errorf("encoding an event: %w", err)

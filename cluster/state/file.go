@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 var (
@@ -50,7 +51,7 @@ func (f *File) Validate(level FeatureLevel) error {
 	_, _, err := mime.ParseMediaType(f.ContentType)
 	if err != nil || len(f.ContentType) > MaxContentType || !utf8.ValidString(f.ContentType) {
 		const text = "The content type is not valid."
-		return &fault.Error{Code: fault.Invalid, Message: text, Fields: map[string][]string{"content_type": {text}}}
+		return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"content_type": {text}}}
 	}
 	return nil
 }
@@ -264,9 +265,8 @@ func (tx *Tx) roomForFiles(project string, limits FileLimits, more int64) error 
 		return err
 	}
 	if site.Bytes+more > limits.Site {
-		return fileError("There is no room for this file: all small files of this site together may have " +
-			sizeText(limits.Site) +
-			". Delete some that nobody needs, or ask the people who run this site.")
+		return fileError(msg.New("There is no room for this file: all small files of this site together may have %s. "+
+			"Delete some that nobody needs, or ask the people who run this site.", sizeText(limits.Site)))
 	}
 	return nil
 }
@@ -279,16 +279,16 @@ func (tx *Tx) useFiles(project string, bytes int64, objects int) error {
 	}
 	u.Bytes, u.Objects = u.Bytes+bytes, u.Objects+objects
 	if objects > 0 && u.Objects > MaxFileObjects {
-		return fault.New(fault.Conflict, "A project can have "+strconv.Itoa(MaxFileObjects)+
-			" files and folders at most. Delete some that nobody needs.")
+		return fault.New(fault.Conflict,
+			msg.New("A project can have %d files and folders at most. Delete some that nobody needs.", MaxFileObjects))
 	}
 	return tx.put(bucketFileUsage, []byte(project), u)
 }
 
 func (tx *Tx) useSite(bytes int64) error { return tx.useFiles(siteUsage, bytes, 0) }
 
-func fileError(text string) error {
-	return &fault.Error{Code: fault.Invalid, Message: text, Fields: map[string][]string{"file": {text}}}
+func fileError(text msg.Text) error {
+	return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"file": {text}}}
 }
 
 // sizeText is a limit in bytes for people.

@@ -3,11 +3,11 @@ package state
 import (
 	"crypto/sha256"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -264,14 +264,14 @@ func (tx *Tx) filesProject(id string) error {
 func (tx *Tx) folderFor(project, id string, height int) error {
 	path, err := tx.FolderPath(id)
 	if fault.CodeOf(err) == fault.NotFound || err == nil && len(path) > 0 && path[len(path)-1].Project != project {
-		return &fault.Error{Code: fault.Invalid, Message: noFolder, Fields: map[string][]string{"folder": {noFolder}}}
+		return &fault.Error{Code: fault.Invalid, Message: noFolder, Fields: fault.Fields{"folder": {noFolder}}}
 	}
 	if err != nil {
 		return err
 	}
 	if len(path)+height > MaxFolderDepth {
-		text := "Folders can be nested " + strconv.Itoa(MaxFolderDepth) + " levels deep at most."
-		return &fault.Error{Code: fault.Invalid, Message: text, Fields: map[string][]string{"folder": {text}}}
+		text := msg.New("Folders can be nested %d levels deep at most.", MaxFolderDepth)
+		return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"folder": {text}}}
 	}
 	return nil
 }
@@ -302,7 +302,7 @@ func (tx *Tx) notBelow(id, folder string) error {
 	for _, d := range path {
 		if d.ID == folder {
 			const text = "A folder can't be moved into itself."
-			return &fault.Error{Code: fault.Invalid, Message: text, Fields: map[string][]string{"folder": {text}}}
+			return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"folder": {text}}}
 		}
 	}
 	return nil
@@ -312,7 +312,7 @@ func (tx *Tx) notBelow(id, folder string) error {
 func (tx *Tx) freeName(name []byte, id string) error {
 	if has := tx.raw(bucketFileNames, name); has != nil && string(has) != id {
 		const text = "There is one of this name in this folder already."
-		return &fault.Error{Code: fault.Invalid, Message: text, Fields: map[string][]string{"name": {text}}}
+		return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"name": {text}}}
 	}
 	return nil
 }

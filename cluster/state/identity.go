@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // Outside is what a directory or an OpenID provider says of somebody.
@@ -90,11 +91,11 @@ func (c *IdentityTaken) apply(tx *Tx) (any, error) {
 func (u *User) admits(o *Outside) error {
 	switch {
 	case u.Auth() != o.AuthType:
-		return fault.New(fault.Conflict, "There is a user "+u.Name+" already who logs in another way. An admin has "+
-			"to rename or remove one of the two.")
+		return fault.New(fault.Conflict, msg.New("There is a user %s already who logs in another way. An admin has "+
+			"to rename or remove one of the two.", u.Name))
 	case u.Subject != "" && o.Subject != "" && u.Subject != o.Subject:
-		return fault.New(fault.Conflict, "The name "+u.Name+" belonged to somebody else when it was first used here. "+
-			"Ask an admin.")
+		return fault.New(fault.Conflict,
+			msg.New("The name %s belonged to somebody else when it was first used here. Ask an admin.", u.Name))
 	case !u.Active && !u.Gone:
 		return fault.New(fault.Forbidden, "Your account has been deactivated. Ask an admin.")
 	case o.DirectoryID == "" && u.NamedByDirectory(), o.DirectoryID != "" && u.DirectoryID == "" && u.Gone:

@@ -2,12 +2,12 @@ package state
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/distribution/reference"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/store"
 )
@@ -29,18 +29,18 @@ type ImageAllowListSet struct {
 func (c *ImageAllowListSet) apply(tx *Tx) (any, error) {
 	f := fault.Fields{}
 	if len(c.Patterns) > MaxImagePatterns {
-		return nil, fault.Field("patterns", "The list can have "+strconv.Itoa(MaxImagePatterns)+" patterns at most.")
+		return nil, fault.Field("patterns", msg.New("The list can have %d patterns at most.", MaxImagePatterns))
 	}
 	for i, p := range c.Patterns {
 		switch {
 		case len(p) > MaxImagePattern:
-			f.Add("patterns", "A pattern can have "+strconv.Itoa(MaxImagePattern)+" characters at most, and \""+
-				strings.ToValidUTF8(p[:32], "")+"…\" has more.")
+			f.Add("patterns", msg.New(`A pattern can have %d characters at most, and "%s…" has more.`, MaxImagePattern,
+				strings.ToValidUTF8(p[:32], "")))
 		case !validImagePattern(p):
-			f.Add("patterns", "\""+p+"\" is not an image name, with * for what may differ, such as nginx, "+
-				"registry.example.org/** or group/app:1.*.")
+			f.Add("patterns", msg.New(`"%s" is not an image name, with * for what may differ, such as nginx, `+
+				`registry.example.org/** or group/app:1.*.`, p))
 		case slices.Contains(c.Patterns[:i], p):
-			f.Add("patterns", "\""+p+"\" is there twice.")
+			f.Add("patterns", msg.New(`"%s" is there twice.`, p))
 		}
 	}
 	if err := f.Err(); err != nil {
@@ -70,9 +70,9 @@ func (tx *Tx) CheckImage(s *spec.Spec) error {
 	if err != nil || allowed {
 		return err
 	}
-	text := "The image " + fullImage(s.Image()) + " is not allowed on this site. Choose another one, or ask the " +
-		"people who run this site to allow it."
-	return &fault.Error{Code: fault.Invalid, Message: text, Fields: map[string][]string{"repository": {text}}}
+	text := msg.New("The image %s is not allowed on this site. Choose another one, or ask the people who run this "+
+		"site to allow it.", fullImage(s.Image()))
+	return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"repository": {text}}}
 }
 
 // checkStart refuses an action that starts a container whose image the site doesn't allow any more, or whose project
@@ -85,8 +85,8 @@ func (tx *Tx) checkStart(project string, s *spec.Spec, visitor string) error {
 	if err != nil || allowed {
 		return err
 	}
-	return fault.New(fault.Conflict, "The image "+fullImage(s.Image())+" is not allowed on this site any more, so "+
-		"the container is not started. Choose another image, or ask the people who run this site to allow it.")
+	return fault.New(fault.Conflict, msg.New("The image %s is not allowed on this site any more, so the container is "+
+		"not started. Choose another image, or ask the people who run this site to allow it.", fullImage(s.Image())))
 }
 
 // fullImage is the form of an image's name in which patterns are compared with it: with registry, and with a tag or

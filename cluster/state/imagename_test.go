@@ -48,7 +48,7 @@ func TestImagesAsPeopleTypeThem(t *testing.T) {
 		var refused *fault.Error
 		require.ErrorAs(t, err, &refused, row.repository)
 		require.Len(t, refused.Fields["repository"], 1)
-		require.Contains(t, refused.Fields["repository"][0], row.advice, row.repository)
+		require.Contains(t, refused.Fields["repository"][0].String(), row.advice, row.repository)
 	}
 	spec := container("c1").Spec
 	spec.Tag = digest

@@ -210,7 +210,7 @@ func (r *importRun) count(id string, err error) {
 	case errors.Is(err, errHere):
 		r.result.Here++
 	case errors.As(err, &refused):
-		r.result.LeftOut = append(r.result.LeftOut, ImportNote{id, refused.Sentence()})
+		r.result.LeftOut = append(r.result.LeftOut, ImportNote{id, refused.Sentence().String()})
 	default:
 		r.err = err
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/validate"
 )
@@ -167,7 +168,7 @@ func (r *importRun) role(in *RoleAssignment) error {
 	}
 	switch {
 	case in.Role == Owner || !slices.Contains(Roles, in.Role):
-		return fault.New(fault.Invalid, "Nobody can be given the role \""+string(in.Role)+"\".")
+		return fault.New(fault.Invalid, msg.New(`Nobody can be given the role "%s".`, msg.Enum(in.Role)))
 	case in.Role == Finder && p.Type != TypeCategory:
 		return fault.New(fault.Invalid, "Finders are for categories only.")
 	}

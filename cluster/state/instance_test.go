@@ -186,7 +186,7 @@ func TestDeletingAContainerWithOwnInstances(t *testing.T) {
 			f.must(command)
 			c, there := f.container("c1")
 			require.True(t, there, "it is there as long as a Docker host has something of it")
-			require.Equal(t, "deleting", c.Shown())
+			require.Equal(t, "deleting", c.Shown().String())
 			f.refused(fault.Conflict, wanted("u2"))
 			f.gone("i-u1")
 			_, there = f.container("c1")

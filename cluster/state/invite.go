@@ -3,10 +3,10 @@ package state
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -75,7 +75,7 @@ func (c *InviteCreated) apply(tx *Tx) (any, error) {
 		}
 	}
 	if len(others) >= maxInvites {
-		return nil, fault.New(fault.TooMany, "The project has "+strconv.Itoa(maxInvites)+" open invites. Revoke some first.")
+		return nil, fault.New(fault.TooMany, msg.New("The project has %d open invites. Revoke some first.", maxInvites))
 	}
 	return nil, errors.Join(tx.put(bucketInvites, key(p.ID, c.Invite.ID), c.Invite),
 		tx.putRaw(bucketInviteHashes, c.Invite.Hash, key(p.ID, c.Invite.ID)))
@@ -108,7 +108,7 @@ func (c *InviteCreated) checkInvited(tx *Tx, f validate.Result, others []Invite)
 	members, err := tx.Members(c.Invite.Project)
 	for _, m := range members {
 		if m.User.Active && m.User.hasEmail(c.Invite.Email) {
-			f.Add("email", "This is the address of "+m.User.Name+", who is a member already.")
+			f.Add("email", msg.New("This is the address of %s, who is a member already.", m.User.Name))
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 var bucketBusy = bucket("busy") // container id → when it was last seen to be busy
@@ -26,6 +27,8 @@ type ActionScheduled struct {
 	At     time.Time
 	// Event is the id of the timeline's event that tells of the action, as in ActionRequested.
 	Event string
+	// WhyMsg is Why for translation; see msg.Stored.
+	WhyMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 func (c *ActionScheduled) needs() FeatureLevel {
@@ -67,7 +70,7 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	}
 	if c.Action == Stop && !c.Retry {
 		n := Notice{At: c.At, Kind: NoticeAppStopped, Project: w.Project, Container: w.Container.ID, About: w.Title}
-		n.Reason = c.Why
+		n.Reason, n.ReasonMsg = c.Why, c.WhyMsg
 		if err := tx.notifyProject(n); err != nil {
 			return false, err
 		}
@@ -131,7 +134,7 @@ type ContainersBusy struct {
 
 func (c *ContainersBusy) apply(tx *Tx) (any, error) {
 	if len(c.Containers) > MaxBusy {
-		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxBusy)+" containers in one command.")
+		return nil, fault.New(fault.Invalid, msg.New("More than %d containers in one command.", MaxBusy))
 	}
 	for _, id := range c.Containers {
 		_, known, err := tx.Workload(id)

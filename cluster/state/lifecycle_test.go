@@ -165,14 +165,14 @@ func TestSinceWhenAContainerRuns(t *testing.T) {
 	}
 	require.Equal(t, t0.Add(time.Minute), observe(state.Running, time.Minute, true).RunningSince)
 	c, _ := f.container("c1")
-	require.Equal(t, "running (not answering)", c.Shown())
+	require.Equal(t, "running (not answering)", c.Shown().String())
 	require.Equal(t, state.Running, c.State)
 	c = observe(state.Paused, 2*time.Minute, true)
-	require.Equal(t, "paused", c.Shown())
+	require.Equal(t, "paused", c.Shown().String())
 	require.Equal(t, t0.Add(time.Minute), c.RunningSince)
 	c = observe(state.Running, 3*time.Minute, false)
 	require.Equal(t, t0.Add(time.Minute), c.RunningSince, "a pause interrupts nothing")
-	require.Equal(t, "running", c.Shown())
+	require.Equal(t, "running", c.Shown().String())
 	require.Zero(t, observe(state.Exited, 0, false).RunningSince)
 	require.Equal(t, t0.Add(5*time.Minute), observe(state.Running, 5*time.Minute, false).RunningSince)
 }

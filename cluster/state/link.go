@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -103,14 +104,15 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 		}
 		living++
 		if others[i].Label == l.Label {
-			f.Add("label", "There is a link for "+l.Label+" already. Revoke that one first, or name this one otherwise.")
+			f.Add("label",
+				msg.New("There is a link for %s already. Revoke that one first, or name this one otherwise.", l.Label))
 		}
 	}
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
 	if living >= MaxLinks {
-		return nil, fault.New(fault.TooMany, "The container has "+strconv.Itoa(MaxLinks)+" links. Revoke some first.")
+		return nil, fault.New(fault.TooMany, msg.New("The container has %d links. Revoke some first.", MaxLinks))
 	}
 	return nil, errors.Join(tx.put(bucketLinks, key(of.ID, l.ID), l),
 		tx.putRaw(bucketLinkHashes, l.Hash, key(of.ID, l.ID)))
@@ -121,7 +123,7 @@ func (l *Link) validate(f validate.Result) {
 	case strings.TrimSpace(l.Label) == "":
 		f.Add("label", "This field may not be blank.")
 	case f.TooLong(l.Label, MaxLinkLabel):
-		f.Add("label", "Ensure this field has no more than "+strconv.Itoa(MaxLinkLabel)+" characters.")
+		f.Add("label", msg.New("Ensure this field has no more than %d characters.", MaxLinkLabel))
 	case !ValidName(l.Label, AuthLDAP, f.Level): // apps get it in a header
 		f.Add("label", "Enter letters, digits, blanks and . _ @ + - ' only, and begin with a letter or a digit.")
 	}
@@ -129,10 +131,10 @@ func (l *Link) validate(f validate.Result) {
 		f.Add("label", "This name is kept for people who review an app. Enter another one.")
 	}
 	if f.TooLong(l.Terms, MaxLinkTerms) {
-		f.Add("terms", "Ensure this field has no more than "+strconv.Itoa(MaxLinkTerms)+" characters.")
+		f.Add("terms", msg.New("Ensure this field has no more than %d characters.", MaxLinkTerms))
 	}
 	if l.MaxVisitors < 1 || l.MaxVisitors > MaxLinkVisitors {
-		f.Add("max_visitors", "Enter a number from 1 to "+strconv.Itoa(MaxLinkVisitors)+".")
+		f.Add("max_visitors", msg.New("Enter a number from 1 to %d.", MaxLinkVisitors))
 	}
 	if !l.ExpiresAt.After(l.CreatedAt) {
 		f.Add("date_expire", "Enter a time in the future.")

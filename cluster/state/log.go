@@ -10,6 +10,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -53,11 +54,11 @@ type LogEntry struct {
 }
 
 // InstanceName is how people tell one instance from others: by whose own it is, else by the beginning of its id.
-func InstanceName(id, visitor string) string {
+func InstanceName(id, visitor string) msg.Text {
 	if visitor != "" {
-		return "of " + visitor
+		return msg.New("of %s", visitor)
 	}
-	return id[:min(len(id), 8)]
+	return msg.Verbatim(id[:min(len(id), 8)])
 }
 
 // Message is the text, after the name of the instance that it is from.
@@ -65,7 +66,7 @@ func (e *LogEntry) Message() string {
 	if e.Instance == "" {
 		return e.Text
 	}
-	return InstanceName(e.Instance, e.Visitor) + " | " + e.Text
+	return InstanceName(e.Instance, e.Visitor).String() + " | " + e.Text
 }
 
 // Format gives the line as people know it: [YYYY-MM-DD HH:MM:SS LEVEL user] (Process) message.

@@ -1,9 +1,8 @@
 package state
 
 import (
-	"fmt"
-
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -36,11 +35,11 @@ const maxTrim = 10_000
 func (l LogLimits) Validate() error {
 	switch {
 	case l.Lines < MinLogLines || l.Lines > MaxLogLines:
-		return fault.New(fault.Invalid, fmt.Sprintf("A container's log can keep %d to %d lines, not %d.", MinLogLines,
-			MaxLogLines, l.Lines))
+		return fault.New(fault.Invalid,
+			msg.New("A container's log can keep %d to %d lines, not %d.", MinLogLines, MaxLogLines, l.Lines))
 	case l.Bytes < MinLogBytes || l.Bytes > MaxLogBytes:
-		return fault.New(fault.Invalid, fmt.Sprintf("A container's log can keep %d to %d bytes, not %d.", MinLogBytes,
-			MaxLogBytes, l.Bytes))
+		return fault.New(fault.Invalid,
+			msg.New("A container's log can keep %d to %d bytes, not %d.", MinLogBytes, MaxLogBytes, l.Bytes))
 	}
 	return nil
 }

@@ -16,6 +16,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/msg"
 )
 
 var update = flag.Bool("update-manifest", false, "rewrite the manifest of the unreleased feature level")
@@ -64,6 +66,8 @@ func storedFields(t reflect.Type) (fields []storedField) {
 		return leaf("time", time.Unix(1, 0))
 	case kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		return leaf("bytes", []byte("x"))
+	case t == reflect.TypeFor[msg.Text]():
+		return leaf("message", "x")
 	case kind == reflect.String:
 		return leaf("string", "x")
 	case kind == reflect.Bool:
@@ -149,7 +153,9 @@ func TestManifest_ReleasedLevelsAreFrozen(t *testing.T) {
 	var text strings.Builder
 	for _, line := range added {
 		require.Greater(t, KnownLevel, releasedLevel, "raise KnownLevel before adding: %s", line)
-		if strings.HasPrefix(line, "command") && !strings.HasSuffix(line, fmt.Sprint("level=", KnownLevel)) {
+		discarded := strings.Contains(line, " message optional") // at earlier levels; see storedMessages
+		if strings.HasPrefix(line, "command") && !discarded &&
+			!strings.HasSuffix(line, fmt.Sprint("level=", KnownLevel)) {
 			t.Errorf("earlier managers do not know this; require level %d in commandTable or needs: %s", KnownLevel, line)
 		}
 		if released[subjectOf(line)] && !strings.Contains(line, " optional") {

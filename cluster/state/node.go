@@ -6,10 +6,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/validate"
 )
@@ -86,6 +86,8 @@ type Node struct {
 	Availability Availability
 	// DrainBy is until when visitors of the node's apps may stay while it drains.
 	DrainBy time.Time
+	// ExposedMsg is Exposed for translation; see msg.Stored.
+	ExposedMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 // AllLabels are the labels that placement goes by.
@@ -136,8 +138,8 @@ func (c *NodeRegistered) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if other := tx.raw(bucketNodeNames, node.nameKey()); other != nil && string(other) != node.ID {
-		return nil, fault.New(fault.Conflict, "There is a node of the name "+node.Name+" already. Choose another "+
-			"name, or remove the old one with: kiosc node rm "+node.Name)
+		return nil, fault.New(fault.Conflict, msg.New("There is a node of the name %s already. Choose another name, "+
+			"or remove the old one with: kiosc node rm %s", node.Name, node.Name))
 	}
 	node.Health, node.Availability = Ready, Active
 	node.HealthAt = node.JoinedAt
@@ -179,6 +181,7 @@ func (n *Node) validate(level FeatureLevel) error {
 func (n *Node) save(tx *Tx) error {
 	tx.touch(TopicNodes)
 	tx.touch(TopicPending)
+	n.ExposedMsg = tx.message(n.Exposed, n.ExposedMsg)
 	return tx.put(bucketNodes, []byte(n.ID), n)
 }
 
@@ -216,7 +219,8 @@ func (c *NodeAvailabilitySet) apply(tx *Tx) (any, error) {
 		return nil, orError(err, errNoNode)
 	}
 	if n.Role != AgentNode {
-		return nil, fault.New(fault.Conflict, "Only Docker hosts have containers to drain; "+n.Name+" is a manager.")
+		return nil,
+			fault.New(fault.Conflict, msg.New("Only Docker hosts have containers to drain; %s is a manager.", n.Name))
 	}
 	if c.Availability != Active && c.Availability != Draining {
 		return nil, fault.New(fault.Invalid, "A node is active or drains.")
@@ -244,7 +248,7 @@ func (c *ManagerVoteSet) apply(tx *Tx) (any, error) {
 		return nil, orError(err, errNoNode)
 	}
 	if n.Role != ManagerNode {
-		return nil, fault.New(fault.Conflict, n.Name+" is a Docker host; only managers vote.")
+		return nil, fault.New(fault.Conflict, msg.New("%s is a Docker host; only managers vote.", n.Name))
 	}
 	n.NoVote = !c.Vote
 	return n, n.save(tx)
@@ -267,8 +271,8 @@ func (c *NodeLabelled) apply(tx *Tx) (any, error) {
 	}
 	for _, k := range c.Remove {
 		if _, own := n.Labels[k]; own && n.SetLabels[k] == "" {
-			return nil, fault.New(fault.Conflict, "The label "+k+
-				" comes from the agent's own settings; change it there.")
+			return nil, fault.New(fault.Conflict,
+				msg.New("The label %s comes from the agent's own settings; change it there.", k))
 		}
 		delete(n.SetLabels, k)
 	}
@@ -362,13 +366,12 @@ func (c *NodeRemoved) release(tx *Tx, n Node) error {
 		return err
 	}
 	if usage.Active > 0 && !c.Force && n.Availability == Draining {
-		return fault.New(fault.Conflict, "The node "+n.Name+" is still draining: "+strconv.Itoa(usage.Active)+
-			" of its containers have not moved yet. "+
-			"Wait for them with: kiosc node drain "+n.Name+", or remove it with --force")
+		return fault.New(fault.Conflict, msg.New("The node %s is still draining: %d of its containers have not moved "+
+			"yet. Wait for them with: kiosc node drain %s, or remove it with --force", n.Name, usage.Active, n.Name))
 	}
 	if usage.Active > 0 && !c.Force {
-		return fault.New(fault.Conflict, "The node "+n.Name+" has running containers. Drain it first with: kiosc "+
-			"node drain "+n.Name+", or remove it with --force")
+		return fault.New(fault.Conflict, msg.New("The node %s has running containers. Drain it first with: kiosc "+
+			"node drain %s, or remove it with --force", n.Name, n.Name))
 	}
 	mine, err := tx.InstancesOn(n.ID)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -70,6 +71,8 @@ type Notice struct {
 	Until    time.Time `cbor:",omitzero"`
 	// Read says that the user has seen it.
 	Read bool
+	// ReasonMsg is Reason for translation; see msg.Stored.
+	ReasonMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 var metaNoticeNumber = []byte("notice_number")
@@ -79,6 +82,7 @@ func (tx *Tx) notify(n Notice, users []string) error {
 	if tx.FeatureLevel() < Notices {
 		return nil
 	}
+	n.ReasonMsg = tx.message(n.Reason, n.ReasonMsg)
 	n.Number = 1
 	if v := tx.raw(store.Meta, metaNoticeNumber); v != nil {
 		n.Number += binary.BigEndian.Uint64(v)
@@ -179,7 +183,7 @@ type NoticesRead struct {
 
 func (c *NoticesRead) apply(tx *Tx) (any, error) {
 	if len(c.Numbers) > MaxNotices {
-		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxNotices)+" notices at once.")
+		return nil, fault.New(fault.Invalid, msg.New("More than %d notices at once.", MaxNotices))
 	}
 	for _, number := range c.Numbers {
 		at := slices.Concat(key(c.User, ""), be64(number))
@@ -210,7 +214,7 @@ type NoticesSent struct {
 
 func (c *NoticesSent) apply(tx *Tx) (any, error) {
 	if len(c.Numbers) > MaxWebhookNotices {
-		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(MaxWebhookNotices)+" notices at once.")
+		return nil, fault.New(fault.Invalid, msg.New("More than %d notices at once.", MaxWebhookNotices))
 	}
 	for _, number := range c.Numbers {
 		at := slices.Concat(key(c.User, ""), be64(number))

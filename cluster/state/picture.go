@@ -5,9 +5,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
-	"strconv"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 var bucketPictures = bucket("pictures") // container id → Picture
@@ -48,8 +48,8 @@ func (c *PictureSet) apply(tx *Tx) (any, error) {
 		return nil, fault.Field("picture", "This is no picture that can be shown.")
 	}
 	if cont.Picture == "" && tx.count(bucketPictures, nil, MaxPictures) >= MaxPictures {
-		return nil, fault.New(fault.TooMany, strconv.Itoa(MaxPictures)+" apps of this site have a picture, and no more can. "+
-			"Remove one that is no longer needed first.")
+		return nil, fault.New(fault.TooMany, msg.New("%d apps of this site have a picture, and no more can. Remove "+
+			"one that is no longer needed first.", MaxPictures))
 	}
 	sum := sha256.Sum256(data)
 	cont.Picture = hex.EncodeToString(sum[:8])

@@ -113,7 +113,7 @@ func TestALostContainerGoesToAnotherHost(t *testing.T) {
 	require.EqualValues(t, 2, c.Primary.Placement)
 	require.EqualValues(t, 2, c.Generation)
 	require.True(t, c.Pending())
-	require.Equal(t, "starting", c.Shown())
+	require.Equal(t, "starting", c.Shown().String())
 	require.Empty(t, c.Primary.DockerID)
 	require.Contains(t, f.lastLine("c1"), "The Docker host host1 is down.")
 	f.must(&state.ContainerReported{Container: "c1", Node: "n1", State: state.Exited, DockerID: "d1", Time: t0})
@@ -162,7 +162,7 @@ func TestAMoveEndsOnAnotherHost(t *testing.T) {
 	require.False(t, c.Pending(), "a decision that was overtaken changes nothing")
 	f.must(&state.ContainerMoveRequested{Container: "c1", Generation: 1, At: t0})
 	c, _ = f.container("c1")
-	require.Equal(t, "moving", c.Shown())
+	require.Equal(t, "moving", c.Shown().String())
 	f.refused(fault.Conflict, &state.ActionRequested{Container: "c1", Action: state.Start, Time: t0})
 	f.must(&state.ContainerReported{
 		Container:  "c1",

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -151,7 +151,7 @@ func (tx *Tx) checkTree(p *Project) error {
 			return wrongField("parent", "A category can't be moved into itself.")
 		}
 		if len(above) > MaxDepth {
-			return wrongField("parent", "Categories can't be nested more than "+strconv.Itoa(MaxDepth)+" levels deep.")
+			return wrongField("parent", msg.New("Categories can't be nested more than %d levels deep.", MaxDepth))
 		}
 	}
 	if id := tx.raw(bucketChildren, key(p.Parent, p.Title)); id != nil && string(id) != p.ID {
@@ -164,10 +164,10 @@ func (tx *Tx) checkTree(p *Project) error {
 func (p *Project) takesChanges() error {
 	switch {
 	case p.Deleting:
-		return fault.New(fault.Conflict, "\""+p.Title+"\" is being deleted.")
+		return fault.New(fault.Conflict, msg.New(`"%s" is being deleted.`, p.Title))
 	case p.Upstream:
-		return fault.New(fault.Conflict, "\""+p.Title+"\" comes from the upstream SODAR site and can only be changed "+
-			"there.")
+		return fault.New(fault.Conflict,
+			msg.New(`"%s" comes from the upstream SODAR site and can only be changed there.`, p.Title))
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func (tx *Tx) depthBelow(p *Project, moved bool) error {
 	}
 	height, err := tx.height(p.ID, MaxDepth+1)
 	if err == nil && len(above)+1+height > MaxDepth+1 {
-		err = wrongField("parent", "Categories can't be nested more than "+strconv.Itoa(MaxDepth)+" levels deep.")
+		err = wrongField("parent", msg.New("Categories can't be nested more than %d levels deep.", MaxDepth))
 	}
 	return err
 }
@@ -433,7 +433,7 @@ func (tx *Tx) ProjectByPath(path string) (p Project, ok bool, err error) {
 	return tx.Project(id)
 }
 
-func orNotFound(err error, message string) error {
+func orNotFound(err error, message msg.Text) error {
 	if err != nil {
 		return err
 	}
@@ -441,6 +441,6 @@ func orNotFound(err error, message string) error {
 }
 
 // wrongField is an Invalid error of one field.
-func wrongField(field, message string) error {
+func wrongField(field string, message msg.Text) error {
 	return fault.Field(field, message)
 }

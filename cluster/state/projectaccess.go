@@ -3,8 +3,8 @@ package state
 import (
 	"net/netip"
 	"slices"
-	"strconv"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -66,7 +66,7 @@ func (a *ProjectAccess) validate(f validate.Result) {
 		return
 	}
 	if len(a.AllowList) > MaxAllowed {
-		f.Add("ip_allow_list", "Enter at most "+strconv.Itoa(MaxAllowed)+" addresses and networks.")
+		f.Add("ip_allow_list", msg.New("Enter at most %d addresses and networks.", MaxAllowed))
 		return
 	}
 	for _, text := range a.AllowList {

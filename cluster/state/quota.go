@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -146,7 +147,10 @@ func (tx *Tx) checkQuota(project string, before, after Used) error {
 	if more.Running <= 0 && more.MilliCPUs <= 0 && more.MemoryBytes <= 0 {
 		return nil
 	}
-	for _, of := range []struct{ key, whose string }{{project, "this project"}, {quotaSite, "this site"}} {
+	for _, of := range []struct {
+		key   string
+		whose msg.Text
+	}{{project, "this project"}, {quotaSite, "this site"}} {
 		q, used, err := tx.QuotaOf(of.key)
 		if err != nil {
 			return err
@@ -159,24 +163,26 @@ func (tx *Tx) checkQuota(project string, before, after Used) error {
 }
 
 // check refuses more where used is up. whole is what the container has then.
-func (q Quota) check(used, more, whole Used, whose string) error {
+func (q Quota) check(used, more, whole Used, whose msg.Text) error {
 	const remedy = "Stop a container that nobody needs, or ask the people who run this site for more."
 	switch {
 	case q.Running != nil && more.Running > 0 && used.Running+more.Running > *q.Running:
-		return fault.New(fault.Conflict, "The quota of "+whose+" is used up: "+amount(used.Running)+" of "+
-			amount(*q.Running)+" containers run or start. "+remedy)
+		return fault.New(fault.Conflict, msg.New("The quota of %s is used up: %s of %s containers run or start. %s",
+			whose, amount(used.Running), amount(*q.Running), msg.Text(remedy)))
 	case q.MilliCPUs != nil && whole.MilliCPUs == 0:
-		return fault.New(fault.Conflict, "There is a quota of CPUs for "+whose+". Give the container a CPU limit or "+
-			"reservation, then start it.")
+		return fault.New(fault.Conflict, msg.New(
+			"There is a quota of CPUs for %s. Give the container a CPU limit or reservation, then start it.", whose))
 	case q.MilliCPUs != nil && more.MilliCPUs > 0 && used.MilliCPUs+more.MilliCPUs > *q.MilliCPUs:
-		return fault.New(fault.Conflict, "The quota of "+whose+" has no room for "+spec.FormatCPUs(more.MilliCPUs)+" CPUs: "+
-			spec.FormatCPUs(used.MilliCPUs)+" of "+spec.FormatCPUs(*q.MilliCPUs)+" are used. "+remedy)
+		return fault.New(fault.Conflict, msg.New("The quota of %s has no room for %s CPUs: %s of %s are used. %s",
+			whose, spec.FormatCPUs(more.MilliCPUs), spec.FormatCPUs(used.MilliCPUs), spec.FormatCPUs(*q.MilliCPUs),
+			msg.Text(remedy)))
 	case q.MemoryBytes != nil && whole.MemoryBytes == 0:
-		return fault.New(fault.Conflict, "There is a quota of memory for "+whose+". Give the container a memory "+
-			"limit or reservation, then start it.")
+		return fault.New(fault.Conflict, msg.New("There is a quota of memory for %s. Give the container a memory "+
+			"limit or reservation, then start it.", whose))
 	case q.MemoryBytes != nil && more.MemoryBytes > 0 && used.MemoryBytes+more.MemoryBytes > *q.MemoryBytes:
-		return fault.New(fault.Conflict, "The quota of "+whose+" has no room for "+roughSize(more.MemoryBytes)+
-			" of memory: "+roughSize(used.MemoryBytes)+" of "+roughSize(*q.MemoryBytes)+" are used. "+remedy)
+		return fault.New(fault.Conflict, msg.New("The quota of %s has no room for %s of memory: %s of %s are used. %s",
+			whose, roughSize(more.MemoryBytes), roughSize(used.MemoryBytes), roughSize(*q.MemoryBytes),
+			msg.Text(remedy)))
 	}
 	return nil
 }
@@ -199,7 +205,10 @@ func roughSize(n int64) string {
 // checkFileQuota refuses so many bytes more of small files in a project where the project's or the site's quota has no
 // room for them.
 func (tx *Tx) checkFileQuota(project string, more int64) error {
-	for _, of := range []struct{ key, usage, whose string }{{project, project, "this project"},
+	for _, of := range []struct {
+		key, usage string
+		whose      msg.Text
+	}{{project, project, "this project"},
 		{quotaSite, siteUsage, "this site"}} {
 		q, _, err := tx.QuotaOf(of.key)
 		if err != nil {
@@ -210,9 +219,9 @@ func (tx *Tx) checkFileQuota(project string, more int64) error {
 			return err
 		}
 		if q.FileBytes != nil && used.Bytes+more > *q.FileBytes {
-			return fileError("There is no room for this file: the small files of " + of.whose + " may have " +
-				roughSize(*q.FileBytes) +
-				" together. Delete some that nobody needs, or ask the people who run this site.")
+			return fileError(msg.New("There is no room for this file: the small files of %s may have %s together. "+
+				"Delete some that nobody needs, or ask the people who run this site.", of.whose,
+				roughSize(*q.FileBytes)))
 		}
 	}
 	return nil

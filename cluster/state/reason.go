@@ -1,6 +1,10 @@
 package state
 
-import "github.com/docker/go-units"
+import (
+	"github.com/docker/go-units"
+
+	"kiosc/cluster/msg"
+)
 
 // OutOfMemory is what is known of an app that was ended because of its memory, in bytes.
 type OutOfMemory struct {
@@ -9,18 +13,18 @@ type OutOfMemory struct {
 }
 
 // text says what happened and what to do.
-func (o *OutOfMemory) text() string {
+func (o *OutOfMemory) text() msg.Text {
 	limit, peak := memoryText(float64(o.Limit)), memoryText(float64(o.Peak))
 	switch {
 	case o.Limit > 0 && o.Peak > 0:
-		return "The app ran out of memory and was ended: its limit is " + limit + "; it was last seen to use up to " +
-			peak + ". Raise the memory limit of the container, or have the app use less."
+		return msg.New("The app ran out of memory and was ended: its limit is %s; it was last seen to use up to %s. "+
+			"Raise the memory limit of the container, or have the app use less.", limit, peak)
 	case o.Limit > 0:
-		return "The app ran out of memory and was ended: its limit is " + limit + ". Raise the memory limit of the " +
-			"container, or have the app use less."
+		return msg.New("The app ran out of memory and was ended: its limit is %s. Raise the memory limit of the "+
+			"container, or have the app use less.", limit)
 	case o.Peak > 0:
-		return "The app ran out of memory and was ended: it has no limit, and its Docker host had no memory left; it " +
-			"was last seen to use up to " + peak + ". Reserve memory for the container, or have the app use less."
+		return msg.New("The app ran out of memory and was ended: it has no limit, and its Docker host had no memory "+
+			"left; it was last seen to use up to %s. Reserve memory for the container, or have the app use less.", peak)
 	}
 	return "The app ran out of memory and was ended: it has no limit, and its Docker host had no memory left. " +
 		"Reserve memory for the container, or have the app use less."
@@ -44,8 +48,8 @@ func lastError(lines []LogEntry) (text string) {
 }
 
 // explain keeps why a container isn't what it should be. Managers from before feature level 3 know no reasons.
-func (in *Instance) explain(tx *Tx, reason string) {
+func (in *Instance) explain(tx *Tx, reason msg.Text) {
 	if tx.FeatureLevel() >= failureDetails {
-		in.Reason = reason
+		in.Reason, in.ReasonMsg = reason.String(), tx.message(reason.String(), reason)
 	}
 }

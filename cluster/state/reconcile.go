@@ -61,14 +61,14 @@ func (c *Container) scalePool(tx *Tx, at time.Time) error {
 			return err
 		}
 	}
-	c.Reason = ""
+	c.Reason, c.ReasonMsg = "", ""
 	for range p.start {
 		c.Made++
 		in := c.newInstance(tx, eventID("instance", c.ID, strconv.Itoa(int(c.Made))), "", at)
 		err := in.startInPool(tx, c.ActionUser, "", at)
 		var refused *fault.Error
 		if errors.As(err, &refused) { // Tx.Unreconciled causes a retry
-			c.Reason = refused.Message
+			c.Reason, c.ReasonMsg = refused.Message.String(), refused.Message
 			break
 		}
 		if err != nil {

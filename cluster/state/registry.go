@@ -1,13 +1,13 @@
 package state
 
 import (
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/distribution/reference"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -99,8 +99,8 @@ func (c *RegistrySet) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 		if len(all) >= maxRegistries {
-			return nil, fault.New(fault.TooMany, "This project has "+strconv.Itoa(maxRegistries)+
-				" registries. Remove one that is no longer used first.")
+			return nil, fault.New(fault.TooMany,
+				msg.New("This project has %d registries. Remove one that is no longer used first.", maxRegistries))
 		}
 	}
 	return r, tx.put(bucketRegistries, key(r.Project, r.Host), r)

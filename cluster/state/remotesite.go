@@ -6,10 +6,10 @@ import (
 	"errors"
 	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -104,7 +104,7 @@ func (c *RemoteSiteSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if old.ID == "" && len(sites) >= MaxRemoteSites {
-		return nil, fault.New(fault.TooMany, "There can be "+strconv.Itoa(MaxRemoteSites)+" remote sites at most.")
+		return nil, fault.New(fault.TooMany, msg.New("There can be %d remote sites at most.", MaxRemoteSites))
 	}
 	if len(old.Hash) > 0 && !bytes.Equal(old.Hash, s.Hash) {
 		if err := tx.delete(bucketRemoteHashes, old.Hash); err != nil {
@@ -159,7 +159,7 @@ func (c *RemoteProjectsGiven) apply(tx *Tx) (any, error) {
 		return nil, orNotFound(err, "There is no such target site.")
 	}
 	if len(c.Projects) > maxRemoteProjects {
-		return nil, fault.New(fault.Invalid, "Give "+strconv.Itoa(maxRemoteProjects)+" projects at most at a time.")
+		return nil, fault.New(fault.Invalid, msg.New("Give %d projects at most at a time.", maxRemoteProjects))
 	}
 	for _, given := range c.Projects {
 		p, ok, err := tx.Project(given.Project)
@@ -169,8 +169,8 @@ func (c *RemoteProjectsGiven) apply(tx *Tx) (any, error) {
 		case !ok:
 			return nil, fault.New(fault.NotFound, "There is no such project.")
 		case p.Type != TypeProject:
-			return nil, fault.New(fault.Invalid, "\""+p.Title+"\" is a category. Categories are given along with the "+
-				"projects in them.")
+			return nil, fault.New(fault.Invalid,
+				msg.New(`"%s" is a category. Categories are given along with the projects in them.`, p.Title))
 		}
 		switch given.Level {
 		case LevelNone, LevelReadRoles, LevelRevoked:

@@ -3,8 +3,9 @@ package state
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // replicas keeps a fixed number of instances for all visitors.
@@ -69,10 +70,11 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 			answering++
 		case one.State == Failed && !one.Pending():
 			failed++
-			c.Reason = one.Reason
+			c.Reason, c.ReasonMsg = one.Reason, one.ReasonMsg
 		case one.neverAnswers(at):
 			failed++
-			c.Reason = "An instance runs and has not answered for " + strconv.Itoa(int(answerPatience.Minutes())) + " minutes."
+			reason := msg.New("An instance runs and has not answered for %d minutes.", int(answerPatience.Minutes()))
+			c.Reason, c.ReasonMsg = reason.String(), reason
 		}
 	}
 	status := EventOK
@@ -87,7 +89,9 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 	}
 	if before > 0 && failed > 0 {
 		status = EventFailed
-		c.Reason = "The update has stopped, because a new instance has failed; those from before go on. " + c.Reason
+		reason := msg.New("The update has stopped, because a new instance has failed; those from before go on. %s",
+			msg.Stored(c.Reason, c.ReasonMsg))
+		c.Reason, c.ReasonMsg = reason.String(), reason
 	}
 	if c.Pending() && (status == EventFailed || answering > 0 && before == 0) {
 		c.DoneGeneration = c.Generation

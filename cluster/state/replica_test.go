@@ -77,11 +77,11 @@ func TestReplicas(t *testing.T) {
 	f.replicated(3)
 	require.Len(t, f.waiting(), 3)
 	c, _ := f.container("c1")
-	require.Equal(t, "starting", c.Shown())
+	require.Equal(t, "starting", c.Shown().String())
 	first := f.instances()[0]
 	f.runs(first)
 	c, _ = f.container("c1")
-	require.Equal(t, "running", c.Shown(), "one is enough for visitors")
+	require.Equal(t, "running", c.Shown().String(), "one is enough for visitors")
 
 	f.must(&state.ActionRequested{Container: first, Action: state.Delete, User: "ana", Time: t0})
 	require.Len(t, f.instances(), 4, "another one takes its place")
@@ -128,7 +128,7 @@ func TestAnUpdateReplacesOneReplicaAfterTheOther(t *testing.T) {
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
 	for step := 1; step <= 3; step++ {
 		c, _ := f.container("c1")
-		require.Equal(t, "restarting", c.Shown())
+		require.Equal(t, "restarting", c.Shown().String())
 		next := f.waiting()
 		require.Len(t, next, 1)
 		require.Len(t, f.leaving(), step-1, "none leaves before a new one answers")
@@ -137,7 +137,7 @@ func TestAnUpdateReplacesOneReplicaAfterTheOther(t *testing.T) {
 	}
 	require.ElementsMatch(t, before, f.leaving())
 	c, _ := f.container("c1")
-	require.Equal(t, "running", c.Shown())
+	require.Equal(t, "running", c.Shown().String())
 	for _, id := range before {
 		f.leave(id)
 	}
@@ -159,7 +159,7 @@ func TestAnUpdateStopsAtAReplicaThatFails(t *testing.T) {
 	require.Empty(t, f.leaving())
 	require.Empty(t, f.waiting())
 	c, _ := f.container("c1")
-	require.Equal(t, "running", c.Shown())
+	require.Equal(t, "running", c.Shown().String())
 	require.Contains(t, c.Reason, "The update has stopped")
 
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))

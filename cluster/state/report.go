@@ -3,8 +3,9 @@ package state
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // ContainerReported is what a node says of a container: how far an action is (Generation set), or what became of the
@@ -41,6 +42,8 @@ type ContainerReported struct {
 	Kept bool `cbor:",omitempty"`
 	// OutOfMemory says that the process was ended because of its memory; nil where it wasn't.
 	OutOfMemory *OutOfMemory `cbor:",omitempty"`
+	// ReasonMsg is the line with the cause of a failure, for translation; see msg.Stored.
+	ReasonMsg msg.Text `cbor:",omitempty"`
 }
 
 func (c *ContainerReported) needs() FeatureLevel {
@@ -104,7 +107,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 			status = EventFailed
 		}
 		if c.State == Failed || c.Kept && tx.FeatureLevel() >= Revisions {
-			in.explain(tx, lastError(c.Lines))
+			in.explain(tx, msg.Stored(lastError(c.Lines), c.ReasonMsg))
 		}
 		if err := in.noteImage(tx, c); err != nil {
 			return nil, err
@@ -131,27 +134,28 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 		in.again(c.Time)
 		return errors.Join(in.log(tx, line), in.save(tx))
 	}
+	var reason msg.Text
 	switch {
 	case c.Found:
-		line.Text = "The Docker container " + short(c.DockerID) + " was found again on its Docker host."
+		reason = msg.New("The Docker container %s was found again on its Docker host.", short(c.DockerID))
 	case next == "":
 		next, line.Level = Failed, Severe
-		line.Text = "The Docker container " + short(in.DockerID) + " is gone from its Docker host."
+		reason = msg.New("The Docker container %s is gone from its Docker host.", short(in.DockerID))
 	case next == Exited && c.Time.Sub(c.StartedAt) < earlyExit:
 		next, line.Level = Failed, Severe
-		line.Text = c.ended(true)
+		reason = c.ended(true)
 	case next == Exited:
-		line.Text = c.ended(false)
+		reason = c.ended(false)
 	}
 	differed := in.Differs()
 	in.observe(tx, c, next)
-	if line.Text != "" {
+	if line.Text = reason.String(); line.Text != "" {
 		if err := in.log(tx, line); err != nil {
 			return err
 		}
 	}
 	if next == Failed || next == Exited {
-		in.explain(tx, line.Text)
+		in.explain(tx, reason)
 		if err := in.tellFailure(tx, c); err != nil {
 			return err
 		}
@@ -165,14 +169,14 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 }
 
 // ended says how the process has ended; early is right after its start.
-func (c *ContainerReported) ended(early bool) string {
+func (c *ContainerReported) ended(early bool) msg.Text {
 	switch {
 	case c.OutOfMemory != nil:
 		return c.OutOfMemory.text()
 	case early:
-		return "The process in the container ended with exit code " + strconv.Itoa(c.ExitCode) + " right after its start."
+		return msg.New("The process in the container ended with exit code %d right after its start.", c.ExitCode)
 	}
-	return "The process in the container ended with exit code " + strconv.Itoa(c.ExitCode) + "."
+	return msg.New("The process in the container ended with exit code %d.", c.ExitCode)
 }
 
 // tellFailure tells the timeline of an app that has ended without anybody's wish. Where that was right after its start,
@@ -182,7 +186,7 @@ func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
 		return nil
 	}
 	e := in.Event(eventID("failed", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_failed",
-		"container {container} has failed. "+in.Reason, r.Time)
+		msg.New("container {container} has failed. %s", msg.Stored(in.Reason, in.ReasonMsg)), r.Time)
 	e.Status = EventFailed
 	if r.State == Exited && in.State == Failed {
 		e.Of = in.DoneEvent
@@ -233,7 +237,7 @@ func (in *Instance) observe(tx *Tx, r *ContainerReported, next State) {
 	in.noteRunning(r, next)
 	in.noteSilence(tx, r)
 	in.State, in.DockerID, in.IP, in.HostPort, in.ExitCode = next, r.DockerID, r.IP, r.HostPort, r.ExitCode
-	in.Reason = ""
+	in.Reason, in.ReasonMsg = "", ""
 	if r.State == "" {
 		in.DockerID = ""
 	}

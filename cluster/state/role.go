@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 var (
@@ -18,6 +18,9 @@ var (
 
 // Role is what a user may do in a project; see manager/auth for what that is.
 type Role string
+
+// Label returns the name of the role for translation.
+func (r Role) Label() msg.Text { return msg.Enum(r) }
 
 // The roles, as in SODAR.
 const (
@@ -159,8 +162,8 @@ func (tx *Tx) checkRole(p *Project, u *User, role, old Role, delegateLimit int) 
 		return err
 	}
 	if inherited.Rank() <= role.Rank() && inherited != "" {
-		return wrongField("role", u.Name+" has the role "+string(inherited)+" from a category above. A role here can "+
-			"only be a higher one.")
+		return wrongField("role", msg.New("%s has the role %s from a category above. A role here can only be a "+
+			"higher one.", u.Name, msg.Enum(inherited)))
 	}
 	if role != Delegate || old == Delegate {
 		return nil
@@ -186,11 +189,11 @@ func (tx *Tx) roomForDelegate(project string, limit, invited int) error {
 	switch {
 	case delegates < limit:
 	case invited > 0:
-		return wrongField("role", "There can be "+strconv.Itoa(limit)+" delegates at most, with those who are invited. "+
-			"Revoke an invite first.")
+		return wrongField("role",
+			msg.New("There can be %d delegates at most, with those who are invited. Revoke an invite first.", limit))
 	default:
-		return wrongField("role", "There can be "+strconv.Itoa(limit)+" delegates at most. Give the present one another role "+
-			"first.")
+		return wrongField("role",
+			msg.New("There can be %d delegates at most. Give the present one another role first.", limit))
 	}
 	return nil
 }
@@ -242,7 +245,7 @@ func (c *OwnershipTransferred) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if !ok || old.User == c.NewOwner {
-		return nil, wrongField("new_owner", user.Name+" is the owner already.")
+		return nil, wrongField("new_owner", msg.New("%s is the owner already.", user.Name))
 	}
 	next, had, err := tx.Assignment(c.Project, c.NewOwner)
 	if err != nil {

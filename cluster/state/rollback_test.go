@@ -155,7 +155,7 @@ func TestRollback_LeavesAStoppedAppStopped(t *testing.T) {
 		l.do(action(state.Stop))
 		l.do(l.rollback(1))
 		c, _ := l.container("c1")
-		require.Equal(l, "exited", c.Shown())
+		require.Equal(l, "exited", c.Shown().String())
 		l.do(action(state.Start))
 		l.requireRuns("3 1 a")
 	})

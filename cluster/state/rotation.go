@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -154,12 +155,12 @@ func (c *RotationStarted) apply(tx *Tx) (any, error) {
 
 // Refusal is what who wants to begin another rotation is told while this one is under way.
 func (r *Rotation) Refusal() *fault.Error {
-	return fault.New(fault.Conflict, "A rotation of "+r.Of.name()+" is under way. Wait for its end; \"kiosc cluster "+
-		"status\" shows how far it is.")
+	return fault.New(fault.Conflict, msg.New(
+		`A rotation of %s is under way. Wait for its end; "kiosc cluster status" shows how far it is.`, r.Of.name()))
 }
 
-func (of RotationOf) name() string {
-	return map[RotationOf]string{RotateCA: "the CA", RotateKey: "the cluster key"}[of]
+func (of RotationOf) name() msg.Text {
+	return map[RotationOf]msg.Text{RotateCA: "the CA", RotateKey: "the cluster key"}[of]
 }
 
 // RotationFollowed says that nodes have taken a step. It does nothing where the rotation is elsewhere by now.
@@ -239,14 +240,16 @@ func (c *RotationAdvanced) apply(tx *Tx) (any, error) {
 
 // Event is that of the rotation's begin.
 func (r *Rotation) Event() Event {
+	description := msg.New("rotate %s", r.Of.name())
 	return Event{ID: r.ID, Time: r.StartedAt, User: r.StartedBy, App: "kioscadmin", Name: "rotate_" + string(r.Of),
-		Description: "rotate " + r.Of.name(), Status: EventSubmit}
+		Description: description.String(), DescriptionMsg: description, Status: EventSubmit}
 }
 
 func (r *Rotation) recordEnd(tx *Tx) error {
 	e := r.Event()
 	e.ID, e.Of, e.Time, e.Status = uuid.NewSHA1(uuid.Nil, []byte("end "+r.ID)).String(), r.ID, r.StepAt, EventOK
-	e.Description = "rotate " + r.Of.name() + " is done"
+	description := msg.New("rotate %s is done", r.Of.name())
+	e.Description, e.DescriptionMsg = description.String(), description
 	return tx.record(e)
 }
 

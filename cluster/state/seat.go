@@ -5,10 +5,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -193,8 +193,8 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 	if of.Instances == spec.PerUser && c.MaxOwn > 0 {
 		if n, err := tx.ownInstances(c.User); err != nil || n >= c.MaxOwn {
-			return own, orElse(err, fault.New(fault.Conflict, "You have an instance of "+strconv.Itoa(c.MaxOwn)+" apps, which "+
-				"is the most on this site. End one that you don't need: the page of its container leads to yours."))
+			return own, orElse(err, fault.New(fault.Conflict, msg.New("You have an instance of %d apps, which is the "+
+				"most on this site. End one that you don't need: the page of its container leads to yours.", c.MaxOwn)))
 		}
 	}
 	turn, err := tx.TurnOf(of, c.User, c.Time)

@@ -3,10 +3,10 @@ package state
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -55,7 +55,7 @@ func (c *SettingsSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if len(list) > MaxSettings {
-		return nil, fault.New(fault.Invalid, "The site can have "+strconv.Itoa(MaxSettings)+" settings of its own at most.")
+		return nil, fault.New(fault.Invalid, msg.New("The site can have %d settings of its own at most.", MaxSettings))
 	}
 	if err := f.Err(); err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/validate"
@@ -72,7 +73,7 @@ func TestFields_HaveAllOfASpec(t *testing.T) {
 func TestLabels(t *testing.T) {
 	for text, wrong := range map[string]string{"team": "Write each label as name=value, such as team=genomics.",
 		"a=1\n\n a = 2": "The label a is there twice."} {
-		require.Equal(t, wrong, labels.Value.SetText(new(spec.Spec), text))
+		require.Equal(t, wrong, labels.Value.SetText(new(spec.Spec), text).String())
 	}
 	many := make(map[string]string)
 	for i := range spec.MaxLabels + 1 {
@@ -89,7 +90,7 @@ func TestLabels(t *testing.T) {
 		def.Labels = set
 		var refused *fault.Error
 		require.ErrorAs(t, def.Validate(state.KnownLevel), &refused, wrong)
-		require.Equal(t, fault.Fields{"labels": {wrong}}, refused.Fields)
+		require.Equal(t, fault.Fields{"labels": {msg.Verbatim(wrong)}}, refused.Fields)
 	}
 	def := spec.Spec{Labels: map[string]string{"team": "genomics", "old": ""}}
 	for label, has := range map[string]bool{"team=genomics": true, "team": true, "old=": true, "team=": false,
@@ -146,7 +147,7 @@ func TestManualHasTheTableOfFields(t *testing.T) {
 		if f.Value.Limits != "" {
 			name += ": " + f.Value.Limits
 		}
-		fmt.Fprintf(&want, "| %s | %s | %s |\n", f.Label, name, strings.TrimSpace(f.Help+" "+f.About))
+		fmt.Fprintf(&want, "| %s | %s | %s |\n", f.Label, name, strings.TrimSpace(f.Help.String()+" "+f.About))
 	}
 	if *update {
 		require.NoError(t, os.WriteFile(path, []byte(before+tableBegins+want.String()+tableEnds+after), 0o644))

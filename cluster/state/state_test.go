@@ -115,7 +115,7 @@ func TestLifeOfAContainer(t *testing.T) {
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Start, User: "ana", Time: t0})
 	c, _ = f.container("c1")
 	require.True(t, c.Pending())
-	require.Equal(t, "starting", c.Shown())
+	require.Equal(t, "starting", c.Shown().String())
 	require.Equal(t, state.Initial, c.State, "what is shown is never stored")
 
 	f.must(&state.ContainerPlaced{Container: "c1", Generation: 1, Node: "n1"})
@@ -133,7 +133,7 @@ func TestLifeOfAContainer(t *testing.T) {
 	})
 	c, _ = f.container("c1")
 	require.False(t, c.Pending())
-	require.Equal(t, "running", c.Shown())
+	require.Equal(t, "running", c.Shown().String())
 	require.Equal(t, []string{
 		"[2026-01-02 03:04:05 INFO ana] (Object) Created",
 		"[2026-01-02 03:04:05 INFO ana] (Action) Start",

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -47,7 +48,7 @@ const (
 // allowed in every state. To stop what has failed means that it isn't wanted any more: it is not tried again.
 var actions = map[Action]struct {
 	from    []State
-	ongoing string
+	ongoing msg.Text
 }{
 	Start:   {[]State{Initial, Created, Exited, Dead, Failed, Deleted}, "starting"},
 	Stop:    {[]State{Running, Paused, Restarting, Failed}, "stopping"},
@@ -91,6 +92,8 @@ type Status struct {
 	// Silent means that the app runs, but has not responded to its health check since SilentSince.
 	Silent      bool      `cbor:",omitempty"`
 	SilentSince time.Time `cbor:",omitzero"`
+	// ReasonMsg is Reason for translation; see msg.Stored.
+	ReasonMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 // allows reports whether the state permits an action. Stop and delete can interrupt a pending action, such as a slow
@@ -106,21 +109,21 @@ func (s *Status) allows(a Action) bool {
 func (s *Status) goal(a Action, user string, at time.Time) {
 	s.Generation++
 	s.Action, s.ActionUser, s.ActionAt = a, user, at
-	s.Reason, s.DoneEvent = "", ""
+	s.Reason, s.ReasonMsg, s.DoneEvent = "", "", ""
 }
 
 // Pending tells whether the last action is still to be carried out.
 func (s *Status) Pending() bool { return s.Generation > s.DoneGeneration }
 
 // Shown is the state for people: while an action is under way it says so, else it is State. It is never stored.
-func (s *Status) Shown() string {
+func (s *Status) Shown() msg.Text {
 	switch {
 	case s.Pending() && s.State != Pulling:
 		return actions[s.Action].ongoing
 	case s.State == Running && s.Silent:
 		return NotAnswering
 	}
-	return string(s.State)
+	return msg.Enum(s.State)
 }
 
 // NotAnswering is what people see of a container that runs and doesn't answer at its heartbeat URL.

@@ -3,6 +3,7 @@ package state
 import (
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/validate"
 )
 
@@ -28,6 +29,8 @@ type TaskRun struct {
 	Summary, Error string
 	Manager        string // node id of the leader
 	User           string // name of who asked for it; empty for the schedule
+	// SummaryMsg and ErrorMsg are Summary and Error for translation; see msg.Stored.
+	SummaryMsg, ErrorMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 // TaskRan notes a run in place of the one before.
@@ -44,6 +47,8 @@ func (c *TaskRan) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	tx.touch(TopicTasks)
+	c.Run.SummaryMsg = tx.message(c.Run.Summary, c.Run.SummaryMsg)
+	c.Run.ErrorMsg = tx.message(c.Run.Error, c.Run.ErrorMsg)
 	return c.Run, tx.put(bucketTasks, []byte(c.Run.Name), c.Run)
 }
 

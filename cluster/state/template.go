@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/validate"
 )
@@ -41,7 +42,7 @@ func (t *Template) titleTaken(tx *Tx) error {
 		return nil
 	}
 	return &fault.Error{Code: fault.Invalid, Message: "There is a template of this title here already.",
-		Fields: map[string][]string{"title": {"Container Template with this Title already exists."}}}
+		Fields: fault.Fields{"title": {"Container Template with this Title already exists."}}}
 }
 
 func (t *Template) save(tx *Tx) error {
@@ -92,8 +93,8 @@ func (t *Template) room(tx *Tx) error {
 		return err
 	}
 	if len(there) >= maxTemplates {
-		return fault.New(fault.TooMany, "There are "+strconv.Itoa(maxTemplates)+
-			" templates here. Delete one that nobody needs first.")
+		return fault.New(fault.TooMany,
+			msg.New("There are %d templates here. Delete one that nobody needs first.", maxTemplates))
 	}
 	return nil
 }

@@ -6,10 +6,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 var (
@@ -87,8 +87,8 @@ func (c *ChunkUploaded) apply(tx *Tx) (any, error) {
 }
 
 // TooLargeText tells people that a file is larger than limit bytes.
-func TooLargeText(limit int64) string {
-	return "The file is too large. A small file may have " + sizeText(min(limit, MaxFileSize)) + " at most."
+func TooLargeText(limit int64) msg.Text {
+	return msg.New("The file is too large. A small file may have %s at most.", sizeText(min(limit, MaxFileSize)))
 }
 
 var errUploadGone = fault.New(fault.Conflict, "The upload was interrupted and nothing was stored. Upload the file "+
@@ -221,7 +221,7 @@ type UploadsDropped struct {
 
 func (c *UploadsDropped) apply(tx *Tx) (any, error) {
 	if len(c.IDs) > maxDropped {
-		return nil, fault.New(fault.Invalid, "More than "+strconv.Itoa(maxDropped)+" uploads in one command.")
+		return nil, fault.New(fault.Invalid, msg.New("More than %d uploads in one command.", maxDropped))
 	}
 	for _, id := range c.IDs {
 		u, ok, err := get[Upload](tx, bucketUploads, []byte(id))

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // Limits of what is taken over of a user, beside those that hold for every user.
@@ -94,6 +95,8 @@ type UpstreamSkip struct {
 	// Kind is user, project or role; Name what people call it.
 	Kind, Name string
 	Reason     string // a sentence
+	// ReasonMsg is Reason for translation; see msg.Stored.
+	ReasonMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 func (c *UpstreamTaken) apply(tx *Tx) (any, error) {
@@ -153,7 +156,9 @@ func (r *upstreamRun) count(kind, name string, counts *UpstreamCounts, step func
 	did, err := step()
 	var refused *fault.Error
 	if errors.As(err, &refused) {
-		r.tally.Skipped = append(r.tally.Skipped, UpstreamSkip{kind, name, refused.Sentence()})
+		reason := refused.Sentence()
+		r.tally.Skipped = append(r.tally.Skipped,
+			UpstreamSkip{Kind: kind, Name: name, Reason: reason.String(), ReasonMsg: reason})
 		return nil
 	}
 	counts.add(did)
@@ -306,17 +311,18 @@ func (r *upstreamRun) release() error {
 }
 
 // record adds an event on a project to the timeline.
-func (r *upstreamRun) record(p Project, name, description string) error {
+func (r *upstreamRun) record(p Project, name string, description msg.Text) error {
 	r.events++
 	return r.tx.record(Event{
-		ID:          r.eventID(),
-		Time:        r.At,
-		Project:     p.ID,
-		App:         "projectroles",
-		Name:        name,
-		Description: description,
-		Objects:     []EventObject{{Label: "project", Name: p.Title, Model: "Project", ID: p.ID}},
-		Status:      EventOK,
+		ID:             r.eventID(),
+		Time:           r.At,
+		Project:        p.ID,
+		App:            "projectroles",
+		Name:           name,
+		Description:    description.String(),
+		DescriptionMsg: description,
+		Objects:        []EventObject{{Label: "project", Name: p.Title, Model: "Project", ID: p.ID}},
+		Status:         EventOK,
 	})
 }
 

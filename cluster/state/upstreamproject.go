@@ -4,9 +4,9 @@ import (
 	"errors"
 	"reflect"
 	"slices"
-	"strconv"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // project creates or changes one.
@@ -50,8 +50,8 @@ func (r *upstreamRun) project(in *UpstreamProject) (change, error) {
 func (in *UpstreamProject) On(p Project, level FeatureLevel) (Project, error) {
 	switch {
 	case p.Type != in.Type:
-		return p, fault.New(fault.Conflict, "There is a "+string(p.Type)+" of this UUID here already, and at the "+
-			"upstream site it is a "+string(in.Type)+".")
+		return p, fault.New(fault.Conflict, msg.New("There is a %s of this UUID here already, and at the upstream "+
+			"site it is a %s.", string(p.Type), string(in.Type)))
 	case p.Deleting:
 		return p, fault.New(fault.Conflict, "It is being deleted here.")
 	}
@@ -145,7 +145,7 @@ func (r *upstreamRun) role(in *UpstreamRole) (change, error) {
 // checkUpstreamRole refuses a role that can't be, and settles the assignment's id.
 func (tx *Tx) checkUpstreamRole(p *Project, next *RoleAssignment) error {
 	if !slices.Contains(Roles, next.Role) {
-		return fault.New(fault.Invalid, "There is no role \""+string(next.Role)+"\".")
+		return fault.New(fault.Invalid, msg.New(`There is no role "%s".`, msg.Enum(next.Role)))
 	}
 	if next.Role == Finder && p.Type != TypeCategory {
 		return fault.New(fault.Invalid, "Finders are for categories only.")
@@ -205,8 +205,8 @@ func (r *upstreamRun) tell() error {
 			return err
 		}
 		n := r.byTheir[id]
-		err = r.record(p, "remote_role_update", "take over the members of {project} from the upstream site: "+
-			strconv.Itoa(n.Created)+" new, "+strconv.Itoa(n.Changed)+" changed, "+strconv.Itoa(n.Removed)+" removed")
+		err = r.record(p, "remote_role_update", msg.New("take over the members of {project} from the upstream site: "+
+			"%d new, %d changed, %d removed", n.Created, n.Changed, n.Removed))
 		if err != nil {
 			return err
 		}

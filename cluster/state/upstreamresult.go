@@ -44,6 +44,9 @@ func (c *UpstreamSynced) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	tx.touch(TopicUpstream)
+	for i, skip := range c.Result.Skips {
+		c.Result.Skips[i].ReasonMsg = tx.message(skip.Reason, skip.ReasonMsg)
+	}
 	return nil, tx.put(store.Meta, metaUpstream, c.Result)
 }
 

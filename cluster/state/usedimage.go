@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -72,9 +73,9 @@ func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
 	if before.ID == "" || before.same(in.Used) {
 		return nil
 	}
-	change := "from " + before.String() + " to " + in.Used.String()
+	change := msg.New("from %s to %s", before.String(), in.Used.String())
 	e := in.Event(eventID("image", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_image",
-		"image of container {container} changed "+change, r.Time)
+		msg.New("image of container {container} changed %s", change), r.Time)
 	e.User = in.ActionUser
 	if err := tx.record(e); err != nil {
 		return err
@@ -84,6 +85,6 @@ func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
 		Level:   Info,
 		User:    in.ActionUser,
 		Process: ProcessTask,
-		Text:    "The image has changed " + change + ".",
+		Text:    "The image has changed " + change.String() + ".",
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/text/unicode/rangetable"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // A user name stands for one person whatever its case: nobody shall be given a role, or be trusted, for a name that
@@ -89,8 +90,8 @@ func (tx *Tx) freeUserName(u *User) error {
 	}
 	for _, id := range tx.namesakes(u.Name) {
 		if other, _, err := tx.User(id); err != nil || id != u.ID {
-			return orConflict(err, "There is a user "+other.Name+" already. Names that differ in case only stand for "+
-				"the same person.")
+			return orConflict(err, msg.New(
+				"There is a user %s already. Names that differ in case only stand for the same person.", other.Name))
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 )
 
@@ -177,8 +178,8 @@ func (tx *Tx) CheckNoVolumes(n *Node) error {
 	case err != nil:
 		return err
 	case len(list) == 0 && tx.AwaitsVolumesOf(n.ID):
-		return fault.New(fault.Conflict, "The node "+n.Name+" has not reported its volumes since the restore. Start "+
-			"its agent, or use --force to abandon any volumes that it has.")
+		return fault.New(fault.Conflict, msg.New("The node %s has not reported its volumes since the restore. Start "+
+			"its agent, or use --force to abandon any volumes that it has.", n.Name))
 	case len(list) == 0:
 		return nil
 	}
@@ -189,9 +190,9 @@ func (tx *Tx) CheckNoVolumes(n *Node) error {
 	if len(list) > len(names) {
 		names = append(names, "… (+"+strconv.Itoa(len(list)-len(names))+")")
 	}
-	return fault.New(fault.Conflict, "Removing the node "+n.Name+" would abandon these volumes: "+
-		strings.Join(names, ", ")+". Their apps would start with empty volumes on other hosts. Drain the node "+
-		"and save the data, then use --force. For details, run: kiosc node inspect "+n.Name)
+	return fault.New(fault.Conflict, msg.New("Removing the node %s would abandon these volumes: %s. Their apps would "+
+		"start with empty volumes on other hosts. Drain the node and save the data, then use --force. For details, "+
+		"run: kiosc node inspect %s", n.Name, strings.Join(names, ", "), n.Name))
 }
 
 // abandonVolumes gives up the volumes of a Docker host that is being removed.

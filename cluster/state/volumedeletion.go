@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -168,5 +169,5 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 }
 
 func errVolumeInUse(by *Container) error {
-	return fault.New(fault.Conflict, "It is of the container "+by.Title+".")
+	return fault.New(fault.Conflict, msg.New("It is of the container %s.", by.Title))
 }

@@ -3,6 +3,8 @@ package state
 import (
 	"errors"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 // The kinds of notifications about volumes.
@@ -19,7 +21,8 @@ func (vs *Volumes) announce(kind NoticeKind, v *VolumeInfo, node string, at time
 	if err != nil || v.ProjectTitle == "" {
 		return err
 	}
-	n := Notice{At: at, Kind: kind, About: v.ProjectTitle, Reason: volumeSentence(kind, v.label(), host.Name)}
+	reason := volumeSentence(kind, v.label(), host.Name)
+	n := Notice{At: at, Kind: kind, About: v.ProjectTitle, Reason: reason.String(), ReasonMsg: reason}
 	for i := range v.Containers {
 		c := &v.Containers[i]
 		n.Container, n.About = c.ID, c.Title
@@ -33,15 +36,15 @@ func (vs *Volumes) announce(kind NoticeKind, v *VolumeInfo, node string, at time
 	return errors.Join(err, vs.tx.notifyProject(n))
 }
 
-func volumeSentence(kind NoticeKind, volume, host string) (text string) {
+func volumeSentence(kind NoticeKind, volume, host string) (text msg.Text) {
 	switch kind {
 	case NoticeVolumeLost:
-		return "The volume " + volume + " on the Docker host " + host + " is no longer available."
+		return msg.New("The volume %s on the Docker host %s is no longer available.", volume, host)
 	case NoticeVolumeReplaced:
-		return "The volume " + volume + " was lost and has been replaced with an empty one on the Docker host " +
-			host + "."
+		return msg.New("The volume %s was lost and has been replaced with an empty one on the Docker host %s.", volume,
+			host)
 	case NoticeVolumeCopy:
-		return "A second copy of the volume " + volume + " exists on the Docker host " + host + "."
+		return msg.New("A second copy of the volume %s exists on the Docker host %s.", volume, host)
 	}
-	return "The volume " + volume + " was lost, and the copy found on the Docker host " + host + " is now used."
+	return msg.New("The volume %s was lost, and the copy found on the Docker host %s is now used.", volume, host)
 }

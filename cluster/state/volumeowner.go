@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -96,8 +97,8 @@ func (vs *Volumes) CheckMounts(project string, mounts []spec.VolumeMount, visito
 			return err
 		}
 		if owner != "" && owner != visitor {
-			return fault.Field("volumes", "The volume "+v.Name+" is personal, so only its owner's instances can "+
-				"mount it. Choose another name, or use "+spec.UserPlaceholder+" with per-user instances.")
+			return fault.Field("volumes", msg.New("The volume %s is personal, so only its owner's instances can "+
+				"mount it. Choose another name, or use %s with per-user instances.", v.Name, spec.UserPlaceholder))
 		}
 	}
 	return nil

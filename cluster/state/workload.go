@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -67,7 +68,7 @@ func (tx *Tx) allowed(w *Workload, a Action) bool {
 
 // target executes actions. An instance passes them to its Docker host, and a container passes them to its pool.
 type target interface {
-	Event(id, name, description string, at time.Time) Event
+	Event(id, name string, description msg.Text, at time.Time) Event
 	status() *Status
 	supports(Action) bool
 	goal(a Action, user string, at time.Time)

@@ -7,11 +7,11 @@ package validate
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // FeatureLevel selects a version of the rules; see state.FeatureLevel.
@@ -34,7 +34,7 @@ const countsCharacters FeatureLevel = 3
 // Text refuses text with more characters than limit, or that isn't valid.
 func Text(f Result, field, text string, limit int) {
 	if f.TooLong(text, limit) {
-		f.Add(field, "Ensure this field has no more than "+strconv.Itoa(limit)+" characters.")
+		f.Add(field, msg.New("Ensure this field has no more than %d characters.", limit))
 		return
 	}
 	UTF8(f, field, text)
@@ -59,8 +59,8 @@ func Bytes(f Result, field, text string, limit int) {
 }
 
 // TooManyBytes is the message for a text that exceeds a limit in bytes.
-func TooManyBytes(limit int) string {
-	return "Ensure this field has no more than " + strconv.Itoa(limit) + " bytes."
+func TooManyBytes(limit int) msg.Text {
+	return msg.New("Ensure this field has no more than %d bytes.", limit)
 }
 
 // UTF8 rejects invalid UTF-8 and NUL.
@@ -83,18 +83,18 @@ func Required(f Result, field, text string, limit int) {
 const MaxLabel = 256
 
 // Labels checks the labels of an owner, such as "A node", which can have so many at most.
-func Labels(f Result, owner string, most int, labels map[string]string) {
+func Labels(f Result, owner msg.Text, most int, labels map[string]string) {
 	if len(labels) > most {
-		f.Add("labels", owner+" can have "+strconv.Itoa(most)+" labels at most.")
+		f.Add("labels", msg.New("%s can have %d labels at most.", owner, most))
 	}
 	for _, k := range slices.Sorted(maps.Keys(labels)) {
 		if !LabelKey(k) {
-			f.Add("labels", "A label's name has up to "+strconv.Itoa(MaxLabel)+
-				" letters, digits, dots, hyphens and underscores: "+Truncate(k, MaxLabel))
+			f.Add("labels", msg.New("A label's name has up to %d letters, digits, dots, hyphens and underscores: %s",
+				MaxLabel, Truncate(k, MaxLabel)))
 		}
 		if f.TooLong(labels[k], MaxLabel) {
-			f.Add("labels", "The value of the label "+Truncate(k, MaxLabel)+" has more than "+strconv.Itoa(MaxLabel)+
-				" characters.")
+			f.Add("labels",
+				msg.New("The value of the label %s has more than %d characters.", Truncate(k, MaxLabel), MaxLabel))
 			continue
 		}
 		Text(f, "labels", labels[k], MaxLabel)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/msg"
 )
 
 // Hello is the first message of an agent on a new session.
@@ -38,6 +39,8 @@ type EngineInfo struct {
 	Exposed string `cbor:",omitempty"`
 	// ID is the engine's own.
 	ID string `cbor:",omitempty"`
+	// ExposedMsg is Exposed for translation; see msg.Stored.
+	ExposedMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 // Welcome answers Hello. From here on both sides speak Version.
@@ -228,6 +231,8 @@ type Report struct {
 	Kept bool `cbor:",omitempty"`
 	// Recreated are the volumes that the order expected on the host and had to create; see Volume.Exists.
 	Recreated []VolumeRef `cbor:",omitempty"`
+	// FailureMsg is the line with the cause of a failure, for translation; see msg.Stored.
+	FailureMsg msg.Text `cbor:",omitempty"`
 }
 
 // TaskLine is one line for the container's log about what Kiosc or Docker did.
@@ -253,6 +258,8 @@ type Progress struct {
 	Text string
 	// Percent is 0 to 100, or -1 where it can't be told.
 	Percent int
+	// TextMsg is Text for translation; see msg.Stored.
+	TextMsg msg.Text `cbor:",omitempty" json:"-"`
 }
 
 // Remove tells an agent to remove Docker containers that belong to no container of the cluster.

@@ -1,6 +1,10 @@
 package wire
 
-import "time"
+import (
+	"time"
+
+	"kiosc/cluster/msg"
+)
 
 // RelayHeader opens a stream of kind Relay between managers: the other manager opens a stream of the kind with the
 // header on its session with the node, and from then on every byte goes through.
@@ -41,6 +45,9 @@ type PeerStatus struct {
 	Warnings []string `cbor:",omitempty"`
 	// HostWarnings are the leader's about Docker hosts, by node id.
 	HostWarnings map[string][]string `cbor:",omitempty"`
+	// WarningMsgs and HostWarningMsgs are the warnings for translation; see msg.StoredList.
+	WarningMsgs     []msg.Text            `cbor:",omitempty"`
+	HostWarningMsgs map[string][]msg.Text `cbor:",omitempty"`
 	// Settings are short hashes of the settings that must be the same on all managers, by their names.
 	Settings map[string]uint32 `cbor:",omitempty"`
 	// Fixed are settings that the manager has by a flag or variable of its own, and would have by the state otherwise.
@@ -109,4 +116,6 @@ type CallAnswer struct {
 	// Code and Message are those of a fault.Error; empty on success.
 	Code, Message string
 	Body          []byte // JSON
+	// MessageMsg is Message for translation; see msg.Stored.
+	MessageMsg msg.Text `cbor:",omitempty" json:"-"`
 }

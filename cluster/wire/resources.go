@@ -1,5 +1,7 @@
 package wire
 
+import "kiosc/cluster/msg"
+
 // ResourcesHeader opens a stream of kind DockerResources, from any manager, directly or through another one. The agent
 // answers with one Resources message. One that doesn't know the kind kills the stream.
 type ResourcesHeader struct {
@@ -92,4 +94,6 @@ type PruneResult struct {
 	// Refused is why it is still there, in a sentence for people; empty where it is removed.
 	Refused string
 	Gone    bool // before anybody asked
+	// RefusedMsg is Refused for translation; see msg.Stored.
+	RefusedMsg msg.Text `cbor:",omitempty" json:"-"`
 }

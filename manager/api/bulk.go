@@ -83,7 +83,7 @@ func (a *API) detailOf(err error) *string {
 	}
 	var refused *fault.Error
 	if errors.As(err, &refused) && refused.Code != fault.Internal {
-		return &refused.Message
+		return new(refused.Message.String())
 	}
 	a.opts.Logger.Error("an action on a selection failed", "error", err)
 	text := generalText

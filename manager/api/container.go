@@ -223,7 +223,7 @@ func asJSON(v apps.ContainerView) containerJSON {
 		ContainerIP:  orNull(c.Instance.IP),
 		Node:         orNull(v.NodeName),
 		State:        string(c.State),
-		Status:       c.Shown(),
+		Status:       c.Shown().String(),
 		Retries:      c.Retries,
 		ImageDigest:  orNull(c.Used.Digest),
 		Reason:       orNull(c.Reason),

@@ -51,7 +51,7 @@ func (a *API) fail(c *fiber.Ctx, err error) error {
 	if len(known.Fields) > 0 {
 		return render(c, status, known.Fields)
 	}
-	return detail(c, status, known.Message)
+	return detail(c, status, known.Message.String())
 }
 
 type detailJSON struct {

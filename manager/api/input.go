@@ -10,6 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/web/incoming"
 )
 
@@ -92,10 +93,12 @@ func nesting(text []byte) (deepest int) {
 	return deepest
 }
 
-func parseError(why string) error { return fault.New(fault.Invalid, "JSON parse error - "+why) }
+func parseError(why string) error {
+	return fault.New(fault.Invalid, msg.New("JSON parse error - %s", why))
+}
 
 func (in *input) fault(field, message string) {
-	in.faults.Add(field, message)
+	in.faults.Add(field, msg.Verbatim(message))
 }
 
 // err is what was wrong with the fields that were read.

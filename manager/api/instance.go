@@ -38,7 +38,7 @@ func (a *API) listInstances(c *fiber.Ctx, actor auth.Actor) error {
 			ContainerID: orNull(v.Instance.DockerID),
 			Node:        orNull(v.NodeName),
 			State:       string(v.State),
-			Status:      v.Shown(),
+			Status:      v.Shown().String(),
 			Reason:      orNull(v.Reason),
 		}
 		if !v.LastAccess.IsZero() {

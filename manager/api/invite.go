@@ -103,9 +103,11 @@ func (a *API) createInvite(c *fiber.Ctx, actor auth.Actor) error {
 func (a *API) renderInvite(c *fiber.Ctx, actor auth.Actor, status int, i state.Invite, secret string) (err error) {
 	out := inviteOf(i)
 	link := cmp.Or(a.opts.Site, c.BaseURL()) + projects.InvitePath + secret
-	if out.Sent, out.Problem, err = a.service.Projects.MailInvite(c.UserContext(), actor, i, link); err != nil {
+	sent, problem, err := a.service.Projects.MailInvite(c.UserContext(), actor, i, link)
+	if err != nil {
 		return err
 	}
+	out.Sent, out.Problem = sent, problem.String()
 	if !out.Sent {
 		out.Link = link
 	}

@@ -236,7 +236,7 @@ func TestInvites_ThatNobodyCouldAccept(t *testing.T) {
 	require.ErrorContains(t, err, "marked fields")
 	var wrong *fault.Error
 	require.ErrorAs(t, err, &wrong)
-	require.Contains(t, wrong.Sentence(), "1 delegates at most")
+	require.Contains(t, wrong.Sentence().String(), "1 delegates at most")
 }
 
 func TestUsers(t *testing.T) {

@@ -77,7 +77,7 @@ func asQuota(v projects.QuotaView) quotaJSON {
 	}
 	return quotaJSON{
 		Project: orNull(v.Project),
-		Title:   v.Title,
+		Title:   v.Title.String(),
 		Running: share(v.Running, 1),
 		CPUs:    share(v.CPUs, 1000),
 		Memory:  share(v.Memory, 1),

@@ -35,7 +35,7 @@ func (a *API) remoteAnswer(c *fiber.Ctx) error {
 	var known *fault.Error
 	switch {
 	case errors.Is(err, upstream.ErrUnknownSite):
-		return render(c, fiber.StatusUnauthorized, upstream.ErrUnknownSite.Message)
+		return render(c, fiber.StatusUnauthorized, upstream.ErrUnknownSite.Message.String())
 	case errors.As(err, &known):
 		return a.fail(c, err)
 	case err != nil:

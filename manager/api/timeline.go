@@ -6,6 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -115,7 +116,7 @@ func (a *API) events(c *fiber.Ctx, actor auth.Actor, project string) error {
 	}
 	limit, err := strconv.Atoi(c.Query("limit", strconv.Itoa(timeline.MaxEvents)))
 	if err != nil || limit < 1 || limit > timeline.MaxEvents {
-		return fault.Field("limit", "Ensure this value is between 1 and "+strconv.Itoa(timeline.MaxEvents)+".")
+		return fault.Field("limit", msg.New("Ensure this value is between 1 and %d.", timeline.MaxEvents))
 	}
 	events, err := a.service.Timeline.List(actor, project, timeline.Filter{
 		User:   c.Query("user"),

@@ -1,12 +1,12 @@
 package auth
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // allowance is how many wrong passwords may come at once, and after which time one more.
@@ -47,8 +47,8 @@ type guesses struct {
 // that couldn't be checked, doesn't count.
 func (a *Attempts) Try(account, address string, check func() (right bool, err error)) (bool, error) {
 	if wait := a.Begin(account, address, time.Now()); wait > 0 {
-		return false, fault.New(fault.TooMany, fmt.Sprintf("Too many wrong passwords. Try again in %d seconds.",
-			int(wait.Seconds())+1))
+		return false, fault.New(fault.TooMany,
+			msg.New("Too many wrong passwords. Try again in %d seconds.", int(wait.Seconds())+1))
 	}
 	right, err := check()
 	if right || err != nil {

@@ -146,7 +146,7 @@ func showWarnings(w io.Writer, nodes []site.NodeStatus) error {
 	var rows [][]string
 	for _, n := range nodes {
 		for _, warning := range n.Warnings {
-			rows = append(rows, []string{n.Name, warning})
+			rows = append(rows, []string{n.Name, warning.String()})
 		}
 	}
 	if len(rows) == 0 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/cli"
 	"kiosc/manager/service/site"
 )
@@ -46,7 +47,7 @@ func sample(now time.Time) site.ClusterStatus {
 				Index:        1204,
 				Lag:          2,
 				FeatureLevel: 1,
-				Warnings:     []string{"The disk is full."},
+				Warnings:     []msg.Text{"The disk is full."},
 			},
 			{
 				ID:     "cccccccc-0000-4000-8000-000000000003",
@@ -214,7 +215,7 @@ func TestClusterStatus_Check(t *testing.T) {
 			Name:     "m1",
 			Role:     "manager",
 			Health:   "ready",
-			Warnings: []string{"Its disk is nearly full."},
+			Warnings: []msg.Text{"Its disk is nearly full."},
 		},
 			{Name: "host-1", Role: "agent", Health: "down", Availability: "drain"}},
 	}

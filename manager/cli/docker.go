@@ -48,15 +48,15 @@ func showDocker(w io.Writer, all []site.DockerHost) error {
 	var rows [][]string
 	for _, host := range all {
 		if host.Error != "" {
-			rows = append(rows, []string{host.Name, "-", "-", "-", "-", host.Error})
+			rows = append(rows, []string{host.Name, "-", "-", "-", "-", host.Error.String()})
 		}
 		for _, i := range host.Images {
-			rows = append(rows, []string{host.Name, site.KindImage, i.Title(), site.SizeText(&i.Size),
-				users(i.UsedBy, i.Used), orDash(i.Note)})
+			rows = append(rows, []string{host.Name, site.KindImage, i.Title(), site.SizeText(&i.Size).String(),
+				users(i.UsedBy, i.Used), orDash(i.Note.String())})
 		}
 		for _, v := range host.Volumes {
-			rows = append(rows, []string{host.Name, site.KindVolume, v.Name, site.SizeText(v.Size),
-				users(v.UsedBy, v.Used), orDash(v.Note)})
+			rows = append(rows, []string{host.Name, site.KindVolume, v.Name, site.SizeText(v.Size).String(),
+				users(v.UsedBy, v.Used), orDash(v.Note.String())})
 		}
 	}
 	return table(w, dockerHead, rows)
@@ -119,10 +119,10 @@ func showPruned(w io.Writer, raw json.RawMessage, out site.DockerRemoval, asJSON
 		case one.Removed:
 			result = "removed"
 		case one.Detail != "":
-			result = "REFUSED: " + one.Detail
+			result = "REFUSED: " + one.Detail.String()
 			refused++
 		}
-		rows = append(rows, []string{one.Kind, one.Name, site.SizeText(one.Size), result})
+		rows = append(rows, []string{one.Kind, one.Name, site.SizeText(one.Size).String(), result})
 	}
 	var err error
 	switch {

@@ -48,7 +48,7 @@ func showImageAllowList(w io.Writer, list images.ImageAllowList) error {
 	}
 	rows = nil
 	for _, c := range list.NotAllowed {
-		rows = append(rows, []string{c.ProjectTitle, c.Title, c.ID, c.Image, c.State})
+		rows = append(rows, []string{c.ProjectTitle, c.Title, c.ID, c.Image, c.State.String()})
 	}
 	if _, err := fmt.Fprintln(w, "\nNo longer allowed:"); err != nil {
 		return err

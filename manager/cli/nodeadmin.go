@@ -195,7 +195,7 @@ func showDetails(w io.Writer, n site.NodeStatus, now time.Time) error {
 			{"Containers", fmt.Sprintf("%d active of %d placed", n.Active, n.Containers)}}...)
 	}
 	for _, w := range n.Warnings {
-		rows = append(rows, []string{"Warning", w})
+		rows = append(rows, []string{"Warning", w.String()})
 	}
 	if n.DrainBy != nil {
 		rows = append(rows, []string{"Visitors until", clock(*n.DrainBy)})
@@ -205,7 +205,7 @@ func showDetails(w io.Writer, n site.NodeStatus, now time.Time) error {
 	}
 	rows = nil
 	for _, c := range n.Placed {
-		rows = append(rows, []string{c.ID, c.Project, c.Title, c.State, orDash(c.Note)})
+		rows = append(rows, []string{c.ID, c.Project, c.Title, c.State.String(), orDash(c.Note.String())})
 	}
 	fmt.Fprintln(w)
 	return table(w, "CONTAINER | PROJECT | TITLE | STATE | NOTE", rows)
@@ -300,11 +300,11 @@ func stillRuns(n site.NodeStatus, now time.Time) string {
 	}
 	text.WriteString(":\n")
 	for _, c := range n.Placed {
-		if slices.Contains(idle, c.State) {
+		if slices.Contains(idle, c.State.String()) {
 			continue
 		}
-		fmt.Fprintf(&text, "  %s (%s), %s", plain(c.Title), plain(c.Project), plain(c.State))
-		if why := cmp.Or(c.Note, waits); why != "" {
+		fmt.Fprintf(&text, "  %s (%s), %s", plain(c.Title), plain(c.Project), plain(c.State.String()))
+		if why := cmp.Or(c.Note.String(), waits); why != "" {
 			fmt.Fprintf(&text, ": %s", plain(why))
 		}
 		text.WriteByte('\n')

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/cli"
 	"kiosc/manager/service/site"
 )
@@ -167,7 +168,7 @@ func TestANodeThatDoesNotProtect(t *testing.T) {
 	f.answer("GET /kioscadmin/api/nodes/retrieve/host-2", site.NodeStatus{
 		Name:     "host-2",
 		Role:     "agent",
-		Warnings: []string{"Apps can reach the ports of this host."},
+		Warnings: []msg.Text{"Apps can reach the ports of this host."},
 	})
 	stdout, _ := f.ok("node", "inspect", "host-2")
 	require.Contains(t, stdout, "Warning       Apps can reach the ports of this host.\n")

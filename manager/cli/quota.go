@@ -13,6 +13,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/manager/service/projects"
 )
 
@@ -131,7 +132,7 @@ func inOneLine(err error) error {
 	}
 	var all []string
 	for _, field := range slices.Sorted(maps.Keys(wrong.Fields)) {
-		all = append(all, "--"+field+": "+strings.Join(wrong.Fields[field], " "))
+		all = append(all, "--"+field+": "+strings.Join(msg.Strings(wrong.Fields[field]), " "))
 	}
 	return wrongUsage(strings.Join(all, " "))
 }

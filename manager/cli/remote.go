@@ -67,7 +67,7 @@ func syncRows(v upstream.View) [][]string {
 		{"Taken over", fmt.Sprintf("projects: %d, categories: %d, users: %d", v.Projects, v.Categories, v.Users)}}
 	if v.Task != nil && v.Task.Last != nil {
 		rows = append(rows, []string{"Last sync", ago(&v.Task.Last.At, time.Now()) + ": " +
-			v.Task.Last.Summary + v.Task.Last.Error})
+			v.Task.Last.Summary.String() + v.Task.Last.Error.String()})
 	}
 	if v.Result == nil {
 		return rows

@@ -88,7 +88,7 @@ func changedBy(s setting) string {
 		parts = append(parts, "by "+s.Source)
 	}
 	if s.Problem != "" {
-		parts = append(parts, "NOT USED: "+s.Problem)
+		parts = append(parts, "NOT USED: "+s.Problem.String())
 	}
 	return cmp.Or(strings.Join(parts, "; "), "-")
 }
@@ -163,7 +163,7 @@ func completeSettings(ctx context.Context, c *client, values bool) (names []cobr
 		if values {
 			name += "=" + s.Value
 		}
-		names = append(names, cobra.CompletionWithDesc(name, s.Title))
+		names = append(names, cobra.CompletionWithDesc(name, s.Title.String()))
 	}
 	return names, err
 }

@@ -66,7 +66,7 @@ func (f *specFlag) json() (any, error) {
 		return nil, invalidText("--" + flagName(f.Field))
 	}
 	var spec spec.Spec
-	if wrong := f.Value.SetText(&spec, text); wrong != "" {
+	if wrong := f.Value.SetText(&spec, text).String(); wrong != "" {
 		return nil, wrongUsage("--" + flagName(f.Field) + ": " + wrong)
 	}
 	value := f.Value.JSON(&spec)
@@ -83,7 +83,7 @@ func (f *specFlags) add(cmd *cobra.Command) {
 	for _, field := range spec.Fields {
 		one := &specFlag{Field: field}
 		f.fields = append(f.fields, one)
-		help := field.Help
+		help := field.Help.String()
 		if help == "" {
 			help = field.About
 		}
@@ -194,7 +194,7 @@ func specRows(raw map[string]json.RawMessage) (rows [][]string) {
 	for _, field := range spec.Fields {
 		field.Value.SetJSON(&def, func(v any) bool { return json.Unmarshal(raw[field.Name], v) == nil })
 		if text := field.Value.Text(&def); text != "" {
-			rows = append(rows, []string{field.Label, text})
+			rows = append(rows, []string{field.Label.String(), text})
 		}
 	}
 	return rows

@@ -49,9 +49,9 @@ func newTaskList() *cobra.Command {
 func taskRow(t site.TaskStatus, now time.Time) []string {
 	row := []string{t.Name, t.Schedule, "never", "-", "-", "-"}
 	if t.Last != nil {
-		row[2], row[3], row[4] = ago(&t.Last.At, now), human.Took(t.Last.Duration), t.Last.Summary
+		row[2], row[3], row[4] = ago(&t.Last.At, now), human.Took(t.Last.Duration), t.Last.Summary.String()
 		if t.Last.Error != "" {
-			row[4] = "FAILED: " + t.Last.Error
+			row[4] = "FAILED: " + t.Last.Error.String()
 		}
 	}
 	if t.RunningSince != nil {
@@ -100,9 +100,9 @@ func runTask(cmd *cobra.Command, admin *client, path string) error {
 	case t.Last == nil:
 		fmt.Fprintf(cmd.ErrOrStderr(), "The task %s is still running. \"kiosc task ls\" shows how it went.\n", t.Name)
 	case t.Last.Error != "":
-		return errors.New(t.Last.Error)
+		return errors.New(t.Last.Error.String())
 	case !admin.asJSON:
-		fmt.Fprintf(cmd.OutOrStdout(), "%s (%s)\n", plain(t.Last.Summary), human.Took(t.Last.Duration))
+		fmt.Fprintf(cmd.OutOrStdout(), "%s (%s)\n", plain(t.Last.Summary.String()), human.Took(t.Last.Duration))
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func bindUsers(cmd *cobra.Command, admin *client, in people.BindInput) error {
 	var failed error
 	for _, b := range bindings {
 		if b.Error != "" {
-			failed = errors.Join(failed, errors.New(plain(b.User.Name+": "+b.Error)))
+			failed = errors.Join(failed, errors.New(plain(b.User.Name+": "+b.Error.String())))
 			continue
 		}
 		rows = append(rows, []string{b.User.Name, orDash(b.User.FullName), orDash(b.User.Email), b.Entry.Name,

@@ -1,11 +1,7 @@
-// Package locale gives people Kiosc's texts in their language.
+// Package locale translates messages (msg.Text) and HTML templates, and chooses a user's language.
 //
-// It owns the languages, the choice of one, and the catalogues: a JSON file for each part of Kiosc, from the English
-// text to the translation. Kiosc speaks English inside: errors, states, labels and templates are made in English, and
-// are translated where a person is shown them. So REST, logs, events and the command line are English for all.
-//
-// What must always hold: only Kiosc's own texts come here, never what people have entered. A text without a translation
-// stays English.
+// The catalogs are JSON files that map English keys to translations. Lookup is by exact key; arguments are never parsed
+// or looked up. A key without a translation appears in English.
 package locale
 
 import (
@@ -13,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/text/language"
+
+	"kiosc/cluster/msg"
 )
 
 // Language is one that Kiosc speaks, as HTML names it. The zero value is English.
@@ -57,11 +55,13 @@ func (l Language) String() string { return string(cmp.Or(l, English)) }
 // Known tells whether Kiosc speaks the language.
 func (l Language) Known() bool { return l == English || l == German }
 
-// Text translates a text of Kiosc's own. It may have values in it: "Kidney runs." is found as "%s runs.", and what
-// stands for %s is kept as it is. It may also be several sentences that are known one by one.
-func (l Language) Text(english string) string {
-	if l != German || english == "" {
-		return english
+// Text translates a message.
+func (l Language) Text(text msg.Text) string { return text.Render(l.Renderer()) }
+
+// Renderer returns the renderer of the language.
+func (l Language) Renderer() msg.Renderer {
+	if l == German {
+		return german()
 	}
-	return german().text(english)
+	return msg.English{}
 }

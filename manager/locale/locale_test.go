@@ -28,36 +28,6 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-func TestText(t *testing.T) {
-	for english, want := range map[string]string{
-		"Cancel":               "Abbrechen",
-		"Kidney (2) is named.": "Kidney (2) is named.", // nothing that Kiosc says
-		"Invite to Cancel":     "Einladung zu Cancel",
-		"%s":                   "%s",
-		"1.5 GiB":              "1,5 GiB",
-		"12.3 kB/s":            "12,3 kB/s",
-		"1 min 2 s":            "1 min 2 s",
-		"1.5.2":                "1.5.2",
-		"1.5 GiB free":         "1,5 GiB frei",
-		"1.5 is down.":         "1.5 ist ausgefallen.",
-		"users: 1,000 created": "users: 1,000 created",
-		"The certificate for a.org has expired on 2026-01-31. Browsers refuse it.": "Das Zertifikat für a.org ist am " +
-			"31.01.2026 abgelaufen. Browser lehnen es ab.",
-		"No. there is no image a:1 in its registry; check repository and tag (x).": "No. Das Image a:1 gibt es in " +
-			"seiner Registry nicht. Prüfen Sie Repository und Tag (x).",
-		"start container {container}":            "Container {container} starten",
-		"restart container {container} is done":  "Container {container} neu starten: erledigt",
-		"2 running containers, 1 stopped (A, B)": "laufende Container: 2, gestoppt: 1 (A, B)",
-		"Invite to Mice. Cancel. What is this? There is no such page.": "Einladung zu Mice. Cancel. What is this? " +
-			"Diese Seite gibt es nicht.",
-	} {
-		for range 2 { // the second time it is remembered
-			require.Equal(t, want, locale.German.Text(english))
-		}
-		require.Equal(t, english, locale.English.Text(english))
-	}
-}
-
 func TestTemplateTexts(t *testing.T) {
 	const bell = `Notices{{with .New}}, {{.}} new{{end}}`
 	for source, want := range map[string][]string{

@@ -13,7 +13,7 @@ func (l Language) Template(source string) string {
 	if l != German {
 		return source
 	}
-	return translated(source, func(text string) string { return german().whole[text] })
+	return translated(source, func(text string) string { return german().texts[text] })
 }
 
 // TemplateTexts are the texts of a template as the catalogue has them.

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
@@ -184,4 +185,4 @@ func (s *Site) Report(container string, to state.State) {
 type Progress struct{}
 
 // Progress implements apps.Progress.
-func (Progress) Progress(string) (string, int) { return "Pulling image <1/2>", 50 }
+func (Progress) Progress(string) (msg.Text, int) { return "Pulling image <1/2>", 50 }

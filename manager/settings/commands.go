@@ -1,9 +1,13 @@
 package settings
 
+import "kiosc/cluster/msg"
+
 func (v *Values) dataDir() Setting {
-	byDefault, help := "/var/lib/kiosc", "Directory of this node's data, with its keys. By default that of agents is "+
-		"`/var/lib/kiosc-agent`, and that of `kiosc dev` is `data`. The systemd units make these; any other has to "+
-		"be named in `ReadWritePaths=`."
+	byDefault, help := "/var/lib/kiosc",
+		msg.Text("Directory of this node's data, with its keys. By default that of agents is "+
+			"`/var/lib/kiosc-agent`, and that of `kiosc dev` is `data`. The systemd units make these; any other has "+
+			"to "+
+			"be named in `ReadWritePaths=`.")
 	switch v.of {
 	case Agent:
 		byDefault = "/var/lib/kiosc-agent"

@@ -103,7 +103,7 @@ func example(sections []settings.Section) string {
 				if of := scope(&s); of != "" {
 					mark = " [" + of + "]"
 				}
-				comment(&out, s.Help+mark)
+				comment(&out, s.Help.String()+mark)
 			}
 			fmt.Fprintf(&out, "#%s=%s\n", s.Variable, s.Value.Example())
 		}

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"regexp"
 	"strings"
 
 	"kiosc/agent"
 	"kiosc/agent/engine"
 	"kiosc/cluster/blob/s3"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/manager"
 	"kiosc/manager/external/mail"
@@ -77,12 +77,9 @@ func (v *Values) Hashes() map[string]uint32 {
 	return all
 }
 
-// linked is a link in Markdown, of which only the text is shown.
-var linked = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
-
 // Shown are the settings with their values, for administrators. Secrets are masked.
 func (v *Values) Shown() (list []site.Setting) {
-	sections := make(map[string]string)
+	sections := make(map[string]msg.Text)
 	for _, section := range v.sections {
 		for _, s := range section.Settings {
 			sections[s.Variable] = section.Title
@@ -95,7 +92,7 @@ func (v *Values) Shown() (list []site.Setting) {
 			Source:   s.Value.source,
 			Site:     s.Scope == Site,
 			Section:  cmp.Or(sections[s.Variable], sections[strings.TrimSuffix(s.Variable, inFile)]),
-			Help:     strings.ReplaceAll(linked.ReplaceAllString(s.Help, "$1"), "`", ""),
+			Help:     msg.Plain(s.Help),
 			Form:     s.Value.form,
 			Default:  s.Value.byDefault,
 			Limits:   s.Value.limits,

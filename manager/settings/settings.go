@@ -20,6 +20,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"kiosc/cluster/msg"
 )
 
 // Program is what has settings. Sections of the table are for one or more of them.
@@ -52,7 +54,7 @@ type Setting struct {
 	Scope Scope
 	Value *Value
 	// Help are sentences. The first one also describes the flag.
-	Help string
+	Help msg.Text
 }
 
 // Runtime tells whether administrators can set it for the whole site while managers run. A flag or variable goes before
@@ -61,9 +63,10 @@ func (s *Setting) Runtime() bool { return s.Value.title != "" }
 
 // Section are settings that belong together.
 type Section struct {
-	Title, About string
-	Of           Program
-	Settings     []Setting
+	Title    msg.Text
+	About    string
+	Of       Program
+	Settings []Setting
 }
 
 // LogFormat is the form of a node's log.
@@ -129,7 +132,7 @@ func (v *Values) Use(flags *pflag.FlagSet, variables ...string) {
 }
 
 func (s Setting) addTo(flags *pflag.FlagSet) {
-	help, _, _ := strings.Cut(strings.TrimSuffix(s.Help, "."), ". ")
+	help, _, _ := strings.Cut(strings.TrimSuffix(s.Help.String(), "."), ". ")
 	if s.Scope == Site {
 		help += "; the same on all managers"
 	}
@@ -156,7 +159,7 @@ func (s Setting) split() []Setting {
 		Variable: s.Variable + inFile,
 		Scope:    s.Scope,
 		Value:    fromFile(s.Value),
-		Help:     "File with the value of " + s.Variable + ".",
+		Help:     msg.New("File with the value of %s.", s.Variable),
 	}
 	if strings.HasSuffix(s.Flag, fileFlag) {
 		file.Flag, s.Flag = s.Flag, ""

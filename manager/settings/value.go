@@ -18,20 +18,22 @@ import (
 	"unicode"
 
 	"github.com/docker/go-units"
+
+	"kiosc/cluster/msg"
 )
 
 // Value reads one setting into the place where it is used. As the value of a flag it keeps the text until all settings
 // are read, so that all mistakes are reported.
 type Value struct {
-	form      string // what it looks like, in a word; "bool" needs no text as a flag
-	title     string // for the page of the site's settings; empty for one that only a start can change
-	byDefault string // as one would write it
-	example   string // for the documentation, where there is no default
-	limits    string // such as "from 1 to 10"; empty for none
-	secret    bool   // never shown
-	once      bool   // counts at the first start of a node only
-	separator string // where the flag may be given several times: what is between the parts
-	empty     bool   // an empty text doesn't stand for the default
+	form      string   // what it looks like, in a word; "bool" needs no text as a flag
+	title     msg.Text // for the page of the site's settings; empty for one that only a start can change
+	byDefault string   // as one would write it
+	example   string   // for the documentation, where there is no default
+	limits    msg.Text // such as "from 1 to 10"; empty for none
+	secret    bool     // never shown
+	once      bool     // counts at the first start of a node only
+	separator string   // where the flag may be given several times: what is between the parts
+	empty     bool     // an empty text doesn't stand for the default
 	read      func(text string) error
 	canonical func() string // the same text for equal values
 
@@ -54,7 +56,7 @@ func (v *Value) Type() string { return v.form }
 
 // Default is the value without any setting, as one would write it. Limits say what it may be, such as "from 1 to 10".
 func (v *Value) Default() string { return v.byDefault }
-func (v *Value) Limits() string  { return v.limits }
+func (v *Value) Limits() string  { return v.limits.String() }
 
 // Example is what one would write: the default, or where that says nothing another value.
 func (v *Value) Example() string { return cmp.Or(v.example, v.byDefault) }
@@ -101,7 +103,7 @@ func (v *Value) like(example string) *Value {
 }
 
 // titled makes it one that administrators can change while the managers run, and gives the name that it has for them.
-func (v *Value) titled(title string) *Value {
+func (v *Value) titled(title msg.Text) *Value {
 	v.title = title
 	return v
 }
@@ -259,15 +261,15 @@ type limits struct {
 	open             bool // there is no upper limit
 }
 
-func (l limits) String() string {
+func (l limits) text() msg.Text {
 	if l.open {
-		return "from " + l.from
+		return msg.New("from %s", l.from)
 	}
-	return "from " + l.from + " to " + l.upTo
+	return msg.New("from %s to %s", l.from, l.upTo)
 }
 
 func (l limits) bound(v *Value) *Value {
-	v.limits = l.String()
+	v.limits = l.text()
 	return v
 }
 
@@ -275,7 +277,7 @@ func (l limits) check(ok bool) error {
 	if ok {
 		return nil
 	}
-	return fmt.Errorf("give %s, %s", l.form, l)
+	return fmt.Errorf("give %s, %s", l.form, l.text())
 }
 
 // brief writes a time without the parts that are zero.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // explain says in a sentence why a store can't be used, and what to do. Errors of this machine's own stay as they are.
@@ -24,10 +24,11 @@ func (b *Client) explain(err error) error {
 	case err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		return err
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return b.fault("The S3 store at %s shows a certificate of an authority that is not known here. Name a file " +
-			"with the authority's certificate in AWS_CA_BUNDLE.")
+		return unavailable(msg.New("The S3 store at %s shows a certificate of an authority that is not known here. "+
+			"Name a file with the authority's certificate in AWS_CA_BUNDLE.", b.store))
 	case errors.As(err, &request):
-		return b.fault("The S3 store at %s can't be used: %s.", strings.TrimRight(request.Err.Error(), "."))
+		return unavailable(msg.New("The S3 store at %s can't be used: %s.", b.store,
+			strings.TrimRight(request.Err.Error(), ".")))
 	}
 	return err
 }
@@ -35,34 +36,35 @@ func (b *Client) explain(err error) error {
 func (b *Client) refused(answer minio.ErrorResponse) error {
 	switch answer.Code {
 	case "NoSuchBucket":
-		return b.fault("The S3 store at %s has no bucket %s. Make it there, or name another one.", b.name)
+		return unavailable(msg.New("The S3 store at %s has no bucket %s. Make it there, or name another one.", b.store,
+			b.name))
 	case "NoSuchKey":
-		return b.fault("The S3 store at %s has no such file in the bucket %s.", b.name)
+		return unavailable(msg.New("The S3 store at %s has no such file in the bucket %s.", b.store, b.name))
 	case "InvalidAccessKeyId":
-		return b.fault("The S3 store at %s doesn't know the access key %s.", b.accessKey)
+		return unavailable(msg.New("The S3 store at %s doesn't know the access key %s.", b.store, b.accessKey))
 	case "SignatureDoesNotMatch":
-		return b.fault("The S3 store at %s refuses the secret key that was given with the access key %s.", b.accessKey)
+		return unavailable(msg.New("The S3 store at %s refuses the secret key that was given with the access key %s.",
+			b.store, b.accessKey))
 	case "AccessDenied":
-		return b.fault("The S3 store at %s doesn't allow the access key %s what is needed in the bucket %s: to list, "+
-			"read, write and remove files.", b.accessKey, b.name)
+		return unavailable(msg.New("The S3 store at %s doesn't allow the access key %s what is needed in the bucket "+
+			"%s: to list, read, write and remove files.", b.store, b.accessKey, b.name))
 	case "RequestTimeTooSkewed":
-		return b.fault("The S3 store at %s has another time than this machine. Keep the clocks of both in step.")
+		return unavailable(msg.New(
+			"The S3 store at %s has another time than this machine. Keep the clocks of both in step.", b.store))
 	case "QuotaExceeded", "XMinioAdminBucketQuotaExceeded", "XMinioStorageFull":
 		return b.full()
 	}
 	if answer.StatusCode == http.StatusInsufficientStorage {
 		return b.full()
 	}
-	return b.fault("The S3 store at %s has refused a request: %s (%s).", strings.TrimRight(answer.Error(), "."),
-		answer.Code)
+	return unavailable(msg.New("The S3 store at %s has refused a request: %s (%s).", b.store,
+		strings.TrimRight(answer.Error(), "."), answer.Code))
 }
 
 func (b *Client) full() error {
-	return b.fault("The S3 store at %s has no room left for the bucket %s. Make room there, or raise its quota.",
-		b.name)
+	return unavailable(msg.New(
+		"The S3 store at %s has no room left for the bucket %s. Make room there, or raise its quota.", b.store, b.name))
 }
 
 // fault makes an error that people see, of a sentence whose first value is the store.
-func (b *Client) fault(format string, args ...any) error {
-	return fault.New(fault.Unavailable, fmt.Sprintf(format, append([]any{b.store}, args...)...))
-}
+func unavailable(text msg.Text) error { return fault.New(fault.Unavailable, text) }

@@ -52,8 +52,8 @@ func TestRefusals(t *testing.T) {
 		store.Close()
 		var shown *fault.Error
 		require.ErrorAs(t, err, &shown)
-		require.Contains(t, shown.Message, "The S3 store at "+store.URL+" "+want)
-		require.NotContains(t, shown.Message, "the-secret")
+		require.Contains(t, shown.Message.String(), "The S3 store at "+store.URL+" "+want)
+		require.NotContains(t, shown.Message.String(), "the-secret")
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -215,18 +216,17 @@ func (h *Hub) resolveConflicts(ctx context.Context) {
 }
 
 // Warnings are sentences for operators about agents that were turned away of late, by node id.
-func (h *Hub) Warnings() map[string]string {
+func (h *Hub) Warnings() map[string]msg.Text {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	warnings := make(map[string]string)
+	warnings := make(map[string]msg.Text)
 	for node, c := range h.conflicts {
 		if time.Since(c.at) > max(conflictShown, h.cfg.Grace()) {
 			delete(h.conflicts, node)
 			continue
 		}
-		warnings[node] = "Two agents use this identity: " + c.holder.String() + ", which is served, and " +
-			c.refused.String() +
-			", which is refused. Remove the data directory of the copy and join it anew."
+		warnings[node] = msg.New("Two agents use this identity: %s, which is served, and %s, which is refused. "+
+			"Remove the data directory of the copy and join it anew.", c.holder.String(), c.refused.String())
 	}
 	return warnings
 }

@@ -254,7 +254,8 @@ func (s *session) description() (*state.Node, error) {
 	news.Name, news.Version, news.Labels = h.Name, h.Build, h.Labels
 	if h.Engine.Version != "" {
 		news.DockerVersion, news.NetworkMode = h.Engine.Version, h.Engine.NetworkMode
-		news.CPUs, news.MemoryBytes, news.Exposed = h.Engine.CPUs, h.Engine.MemoryBytes, h.Engine.Exposed
+		news.CPUs, news.MemoryBytes, news.Exposed, news.ExposedMsg = h.Engine.CPUs, h.Engine.MemoryBytes,
+			h.Engine.Exposed, h.Engine.ExposedMsg
 	}
 	if old.EngineID == "" && engines {
 		news.EngineID = h.Engine.ID

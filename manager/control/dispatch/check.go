@@ -2,13 +2,13 @@ package dispatch
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -64,21 +64,21 @@ func (c *checkCounter) now() (checkCounts, <-chan struct{}) {
 
 // Check has each connected Docker host list what it has, in case an event was missed, and returns what came of it. It
 // is for the leader alone.
-func (d *Dispatcher) Check(ctx context.Context) (summary string, err error) {
+func (d *Dispatcher) Check(ctx context.Context) (summary msg.Text, err error) {
 	r, err := d.check(ctx)
 	return r.text(), err
 }
 
 // RemoveOrphans is Check, told for those who want to know what was removed. It asks hosts once more that have not
 // removed what doesn't belong there.
-func (d *Dispatcher) RemoveOrphans(ctx context.Context) (summary string, err error) {
+func (d *Dispatcher) RemoveOrphans(ctx context.Context) (summary msg.Text, err error) {
 	if l := d.leadership(); l != nil {
 		for _, one := range l.all() {
 			one.retryRemovals()
 		}
 	}
 	r, err := d.check(ctx)
-	return r.unanswered(fmt.Sprintf("%d of %d Docker hosts, %d Docker containers removed", r.inventories, r.hosts,
+	return r.unanswered(msg.New("%d of %d Docker hosts, %d Docker containers removed", r.inventories, r.hosts,
 		r.removed)), err
 }
 
@@ -139,13 +139,13 @@ func (s *orderStream) awaitInventory(ctx context.Context, before checkCounts) (c
 	}
 }
 
-func (r checkResult) text() (summary string) {
-	summary = fmt.Sprintf("%d of %d Docker hosts, %d Docker containers", r.inventories, r.hosts, r.seen)
+func (r checkResult) text() (summary msg.Text) {
+	summary = msg.New("%d of %d Docker hosts, %d Docker containers", r.inventories, r.hosts, r.seen)
 	if r.corrected > 0 {
-		summary = fmt.Sprintf("%s, %d states corrected", summary, r.corrected)
+		summary = msg.New("%s, %d states corrected", summary, r.corrected)
 	}
 	if r.removed > 0 {
-		summary = fmt.Sprintf("%s, %d removed that belong nowhere", summary, r.removed)
+		summary = msg.New("%s, %d removed that belong nowhere", summary, r.removed)
 	}
 	return r.unanswered(summary)
 }
@@ -154,7 +154,7 @@ func (r checkResult) text() (summary string) {
 const shownSilent = 10
 
 // unanswered adds to a summary which hosts' Docker Engines don't answer.
-func (r checkResult) unanswered(before string) (summary string) {
+func (r checkResult) unanswered(before msg.Text) (summary msg.Text) {
 	if len(r.silent) == 0 {
 		return before
 	}
@@ -162,5 +162,5 @@ func (r checkResult) unanswered(before string) (summary string) {
 	if len(names) > shownSilent {
 		names = append(names[:shownSilent:shownSilent], "…")
 	}
-	return before + "; no answer from Docker on " + strings.Join(names, ", ")
+	return msg.New("%s; no answer from Docker on %s", before, strings.Join(names, ", "))
 }

@@ -77,7 +77,7 @@ func TestFailover_WaitsForAnotherHost(t *testing.T) {
 		memory.Pass(memory.Grace + 5*time.Second)
 		require.Equal(t, state.Down, f.health("d1"))
 		text, _ := f.m1.Progress("c1")
-		require.Equal(t, "There is no other Docker host.", text)
+		require.Equal(t, "There is no other Docker host.", text.String())
 		d1.Connect(f.m1.Manager)
 		memory.Pass(5 * time.Second)
 		f.requireOn(d1, "c1")

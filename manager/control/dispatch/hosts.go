@@ -1,10 +1,9 @@
 package dispatch
 
 import (
-	"fmt"
 	"time"
 
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 	"kiosc/manager/node/disk"
 )
@@ -49,8 +48,8 @@ func (d *Dispatcher) Leases() map[string]time.Time {
 }
 
 // Warnings are the leader's sentences for operators about Docker hosts, by node id.
-func (d *Dispatcher) Warnings() map[string][]string {
-	warnings := make(map[string][]string)
+func (d *Dispatcher) Warnings() map[string][]msg.Text {
+	warnings := make(map[string][]msg.Text)
 	for _, s := range d.shownStreams() {
 		if about := s.warnings(); len(about) > 0 {
 			warnings[s.node] = about
@@ -59,25 +58,23 @@ func (d *Dispatcher) Warnings() map[string][]string {
 	return warnings
 }
 
-func (s *orderStream) warnings() (list []string) {
+func (s *orderStream) warnings() (list []msg.Text) {
 	host := s.status()
 	if host.ready && !host.dockerAway.IsZero() {
 		list = append(list, "Its Docker Engine does not answer. What runs goes on and is served; nothing new is "+
 			"started there.")
 	}
 	if !host.otherEngine.IsZero() {
-		list = append(list, "It has come with another Docker Engine than before, without its containers. They count "+
-			"as lost if that lasts for "+
-			human.Took(s.d.grace())+".")
+		list = append(list, msg.New("It has come with another Docker Engine than before, without its containers. "+
+			"They count as lost if that lasts for %s.", msg.Duration(s.d.grace())))
 	}
 	if host.disk.Level > disk.Enough {
-		list = append(list, fmt.Sprintf("The disk with Docker's data is nearly full: %s of %s are free. It gets no "+
-			"new containers until there is more room.",
-			human.Bytes(host.disk.Free), human.Bytes(host.disk.Total)))
+		list = append(list, msg.New("The disk with Docker's data is nearly full: %s of %s are free. It gets no new "+
+			"containers until there is more room.", msg.Bytes(host.disk.Free), msg.Bytes(host.disk.Total)))
 	}
 	if why, avoided := s.lead.failures.avoided(s.node); avoided {
-		list = append(list, "The last starts of containers have failed there, so that others are preferred for new "+
-			"ones. The reason of the last: "+why)
+		list = append(list, msg.New("The last starts of containers have failed there, so that others are preferred "+
+			"for new ones. The reason of the last: %s", why))
 	}
 	return list
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -121,12 +122,12 @@ func TestInventory_AgainstTheState(t *testing.T) {
 				require.NoError(t, err)
 				memory.Pass(time.Second)
 				if c.removed {
-					require.Contains(t, summary, "1 removed that belong nowhere")
+					require.Contains(t, summary.String(), "1 removed that belong nowhere")
 					require.Len(t, f.events("orphan_removed"), 1)
 					require.Contains(t, f.events("orphan_removed")[0], "which did not belong on the Docker host d1")
 					f.requireOn(d1, "c1")
 				} else {
-					require.Contains(t, summary, "1 states corrected")
+					require.Contains(t, summary.String(), "1 states corrected")
 					require.Empty(t, f.events("orphan_removed"))
 				}
 				require.Equal(t, before, f.read("moved"))
@@ -366,10 +367,11 @@ func TestOtherEngine(t *testing.T) {
 		f.container("c2", nil)
 		memory.Pass(memory.Grace / 2)
 		require.Equal(t, state.Running, f.read("c1").State, "it may be a copy of the agent")
-		require.Contains(t, strings.Join(f.m1.Dispatcher.Warnings()["d1"], ""), "It has come with another Docker "+
-			"Engine than before, without its containers.")
+		require.Contains(t, strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""),
+			"It has come with another Docker "+
+				"Engine than before, without its containers.")
 		text, _ := f.m1.Progress("c2")
-		require.Contains(t, text, "d1 has come with another Docker Engine than before")
+		require.Contains(t, text.String(), "d1 has come with another Docker Engine than before")
 		memory.Pass(memory.Grace)
 		require.Equal(t, state.Failed, f.read("c1").State)
 		f.requireOn(d1, "c2")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -17,7 +18,7 @@ type sentOrder struct {
 func (o sentOrder) starts() bool { return o.action == state.Start || o.action == state.Restart }
 
 // errSpec says that no order can be made of the container as it is, now or later.
-var errSpec = errors.New("the container's settings can't be used")
+var errSpec = msg.Error("the container's settings can't be used")
 
 // sendOrder sends the container's current order unless this stream has carried it before.
 func (s *orderStream) sendOrder(c *state.Instance, name string) error {
@@ -35,7 +36,7 @@ func (s *orderStream) sendOrder(c *state.Instance, name string) error {
 		return nil
 	}
 	if most := s.d.settings.get().MaxStarts; next.starts() && most > 0 && starting >= most {
-		s.d.setProgress(c, fmt.Sprintf("Waiting for %d other starts on the Docker host %s.", starting, name), -1)
+		s.d.setProgress(c, msg.New("Waiting for %d other starts on the Docker host %s.", starting, name), -1)
 		return nil
 	}
 	spec, err := s.d.spec(c)
@@ -46,7 +47,7 @@ func (s *orderStream) sendOrder(c *state.Instance, name string) error {
 	if err != nil {
 		return err
 	}
-	s.d.setProgress(c, "Waiting for the Docker host "+name+".", -1)
+	s.d.setProgress(c, msg.New("Waiting for the Docker host %s.", name), -1)
 	if err := s.write(s.order(c, c.Action, spec)); err != nil {
 		return fmt.Errorf("sending an order: %w", err)
 	}

@@ -27,7 +27,8 @@ func TestStartsAtATime(t *testing.T) {
 		memory.Pass(5 * time.Second)
 		held := 0
 		for n := range apps {
-			if text, _ := f.m1.Progress(fmt.Sprint("c", n)); text == "Waiting for 2 other starts on the Docker host d1." {
+			if text, _ := f.m1.Progress(fmt.Sprint("c",
+				n)); text.String() == "Waiting for 2 other starts on the Docker host d1." {
 				held++
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/schedule"
 	"kiosc/manager/node/disk"
@@ -41,15 +41,15 @@ func (l *leadership) placer(v *view) *placer {
 		h := &schedule.Host{Node: n, Usage: v.usage[n.ID], DataSources: host.dataSources}
 		switch {
 		case n.NeverConnected():
-			h.Away = n.Name + " has never connected."
+			h.Away = msg.New("%s has never connected.", n.Name)
 		case !host.otherEngine.IsZero():
-			h.Away = n.Name + " has come with another Docker Engine than before."
+			h.Away = msg.New("%s has come with another Docker Engine than before.", n.Name)
 		case !host.ready:
-			h.Away = n.Name + " is not connected."
+			h.Away = msg.New("%s is not connected.", n.Name)
 		case !host.dockerAway.IsZero():
-			h.Away = n.Name + " has a Docker Engine that does not answer."
+			h.Away = msg.New("%s has a Docker Engine that does not answer.", n.Name)
 		case host.disk.Level > disk.Enough:
-			h.Full = n.Name + " has " + human.Bytes(host.disk.Free) + " of disk left."
+			h.Full = msg.New("%s has %s of disk left.", n.Name, msg.Bytes(host.disk.Free))
 		}
 		_, h.Shaky = l.failures.avoided(n.ID)
 		p.hosts[n.ID] = h
@@ -59,7 +59,7 @@ func (l *leadership) placer(v *view) *placer {
 }
 
 // pick finds a host for c, other than the one that it is on and those that could not start it.
-func (p *placer) pick(c *state.Instance) (id, reason string) {
+func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
 	failed := p.tried.of(c.ID, c.Generation)
 	var hosts []schedule.Host
 	for _, id := range p.ids {
@@ -81,7 +81,7 @@ func (p *placer) pick(c *state.Instance) (id, reason string) {
 }
 
 // wait tells people why there is no host for c, after pick has said so.
-func (p *placer) wait(c *state.Instance, reason string) {
+func (p *placer) wait(c *state.Instance, reason msg.Text) {
 	for _, obstacle := range p.against {
 		p.unplaced[obstacle]++
 	}
@@ -94,7 +94,7 @@ func (p *placer) want(c *state.Instance) schedule.Want {
 
 // unfit says why the host that c is on can't have it any more; empty where it can. A restart, which may bring a new
 // definition, leaves a host for that alone, and not because it is being drained.
-func (p *placer) unfit(c *state.Instance, host schedule.Host) string {
+func (p *placer) unfit(c *state.Instance, host schedule.Host) msg.Text {
 	if c.Action == state.Restart {
 		host.Node.Availability = state.Active
 	}
@@ -172,11 +172,11 @@ func (p *placer) retryElsewhere(ctx context.Context, c *state.Instance, from str
 }
 
 // place gives c to another host. Where there is none, c stays as it is and people are told why.
-func (p *placer) place(ctx context.Context, c *state.Instance, against string) error {
+func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text) error {
 	id, reason := p.pick(c)
 	if id == "" {
 		if against != "" {
-			reason += " " + against
+			reason = msg.New("%s %s", reason, against)
 		}
 		p.wait(c, reason)
 		return nil
@@ -245,12 +245,12 @@ func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
 // be made has failed.
 func (p *placer) order(ctx context.Context, c *state.Instance, host *schedule.Host) error {
 	if host.Away != "" {
-		p.d.setProgress(c, "Waiting for its Docker host. "+host.Away, -1)
+		p.d.setProgress(c, msg.New("Waiting for its Docker host. %s", host.Away), -1)
 		return nil
 	}
 	err := p.lead.stream(c.Node).sendOrder(c, host.Node.Name)
 	if errors.Is(err, errSpec) {
-		return p.fail(ctx, c, err.Error())
+		return p.fail(ctx, c, msg.OfError(err))
 	}
 	if err != nil {
 		p.d.logger.Warn("an order could not be given", "container", c.ID, "node", c.Node, "error", err)
@@ -259,7 +259,7 @@ func (p *placer) order(ctx context.Context, c *state.Instance, host *schedule.Ho
 }
 
 // fail ends c's action with the reason in its log.
-func (p *placer) fail(ctx context.Context, c *state.Instance, reason string) error {
+func (p *placer) fail(ctx context.Context, c *state.Instance, reason msg.Text) error {
 	p.d.counts.end(c.Action, "failed")
 	at := time.Now().UTC()
 	line := func(text string) state.LogEntry {
@@ -267,6 +267,6 @@ func (p *placer) fail(ctx context.Context, c *state.Instance, reason string) err
 	}
 	_, err := p.d.node.Propose(ctx, &state.ContainerReported{Container: c.ID, Node: c.Node, Generation: c.Generation,
 		Seq: c.ReportSeq + 1, Done: true, State: state.Failed, DockerID: c.DockerID, Time: at,
-		Lines: []state.LogEntry{line(actionFailed + string(c.Action)), line(reason)}})
+		Lines: []state.LogEntry{line(actionFailed + string(c.Action)), line(reason.String())}, ReasonMsg: reason})
 	return err
 }

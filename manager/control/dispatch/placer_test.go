@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -26,7 +27,7 @@ func TestPlace_CountsWhatWasDecidedBefore(t *testing.T) {
 		}
 		memory.Pass(time.Second)
 		text, percent := f.m1.Progress("c0")
-		require.Equal(t, "No Docker host has joined yet.", text)
+		require.Equal(t, "No Docker host has joined yet.", text.String())
 		require.Equal(t, -1, percent)
 
 		var hosts []*memory.Host
@@ -43,7 +44,7 @@ func TestPlace_CountsWhatWasDecidedBefore(t *testing.T) {
 		require.Equal(t, []string{"d0", "d1", "d2"}, on)
 		require.Empty(t, f.read("c3").Node)
 		text, _ = f.m1.Progress("c3")
-		require.Contains(t, text, "d0 has 7 of 16 CPUs left, and 9 are wanted.")
+		require.Contains(t, text.String(), "d0 has 7 of 16 CPUs left, and 9 are wanted.")
 
 		f.act("c0", state.Delete)
 		memory.Pass(2 * time.Second)
@@ -87,8 +88,8 @@ func TestRestart_LeavesAHostThatDoesNotFit(t *testing.T) {
 		f.act("c1", state.Restart)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("c1")
-		require.Contains(t, text, "d2 does not meet node.labels.gpu == true.")
-		require.Contains(t, text, "d1 does not meet node.labels.gpu == true", "its own host, too")
+		require.Contains(t, text.String(), "d2 does not meet node.labels.gpu == true.")
+		require.Contains(t, text.String(), "d1 does not meet node.labels.gpu == true", "its own host, too")
 		f.Do(&state.NodeLabelled{Node: "d2", Set: map[string]string{"gpu": "true"}})
 		memory.Pass(time.Second)
 		f.requireOn(d2, "c1")
@@ -120,7 +121,7 @@ func TestOrder_WaitsForItsHost(t *testing.T) {
 		f.act("c1", state.Stop)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("c1")
-		require.Equal(t, "Waiting for its Docker host. d1 is not connected.", text)
+		require.Equal(t, "Waiting for its Docker host. d1 is not connected.", text.String())
 		d1.Connect(f.m1.Manager)
 		memory.Pass(time.Second)
 		require.Equal(t, state.Exited, f.read("c1").State)
@@ -146,7 +147,7 @@ func TestDockerAway(t *testing.T) {
 		memory.Pass(10 * time.Second)
 		require.Equal(t, "Its Docker Engine does not answer. What runs goes on and is served; nothing new is started "+
 			"there.",
-			strings.Join(f.m1.Dispatcher.Warnings()["d1"], ""))
+			strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""))
 		require.Positive(t, f.m1.Hosts()["d1"].DockerAway)
 
 		f.container("new", nil)
@@ -154,9 +155,9 @@ func TestDockerAway(t *testing.T) {
 		f.act("stopped", state.Start)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("runs")
-		require.Equal(t, "Waiting for its Docker host. d1 has a Docker Engine that does not answer.", text)
+		require.Equal(t, "Waiting for its Docker host. d1 has a Docker Engine that does not answer.", text.String())
 		text, _ = f.m1.Progress("new")
-		require.Contains(t, text, "d1 has a Docker Engine that does not answer")
+		require.Contains(t, text.String(), "d1 has a Docker Engine that does not answer")
 
 		d2.Connect(f.m1.Manager)
 		memory.Pass(time.Second)
@@ -187,11 +188,12 @@ func TestDiskNearlyFull(t *testing.T) {
 		free.Store(gib / 2)
 		memory.Pass(10 * time.Second)
 		f.requireOn(d1, "c1")
-		require.Contains(t, strings.Join(f.m1.Dispatcher.Warnings()["d1"], ""), "512 MiB of 100 GiB are free")
+		require.Contains(t, strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""),
+			"512 MiB of 100 GiB are free")
 		f.container("c3", nil)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("c3")
-		require.Contains(t, text, "d1 has 512 MiB of disk left")
+		require.Contains(t, text.String(), "d1 has 512 MiB of disk left")
 		f.act("c2", state.Start)
 		memory.Pass(time.Second)
 		f.requireOn(d1, "c2") // the image is there, and no other host has room
@@ -247,7 +249,7 @@ func TestDataMounts_GoToHostsThatKnowThem(t *testing.T) {
 		f.container("c1", named)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("c1")
-		require.Contains(t, text, "old doesn't let apps have the data mount genomes")
+		require.Contains(t, text.String(), "old doesn't let apps have the data mount genomes")
 
 		d2.DataSources = []datamount.Source{"/srv"}
 		orders := make(chan *wire.Order, 10)
@@ -270,7 +272,7 @@ func TestDataMounts_GoToHostsThatKnowThem(t *testing.T) {
 		memory.Pass(time.Second)
 		require.True(t, f.read("c1").Pending())
 		text, _ = f.m1.Progress("c1")
-		require.Contains(t, text, "d2 doesn't let apps have the data mount genomes")
+		require.Contains(t, text.String(), "d2 doesn't let apps have the data mount genomes")
 
 		// The project loses the data while the start waits.
 		f.Do(&state.DataMountTaken{Name: "genomes", Project: "p1", Force: true})

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"sync"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -18,7 +19,7 @@ type progresses struct {
 
 type progress struct {
 	generation uint64
-	text       string
+	text       msg.Text
 	percent    int
 }
 
@@ -45,7 +46,7 @@ func (p *progresses) clear(container string) {
 
 // Progress is the momentary step of a container's action, and how much of it is done; "" when nothing is known, and -1
 // where that can't be said in percent.
-func (d *Dispatcher) Progress(container string) (text string, percent int) {
+func (d *Dispatcher) Progress(container string) (text msg.Text, percent int) {
 	d.progress.mu.Lock()
 	defer d.progress.mu.Unlock()
 	at, ok := d.progress.of[container]
@@ -56,15 +57,16 @@ func (d *Dispatcher) Progress(container string) (text string, percent int) {
 }
 
 // Told takes what the leader tells of actions.
-func (d *Dispatcher) Told(msg any) {
-	if m, ok := msg.(*wire.Progress); ok {
-		d.progress.set(m.Container, progress{m.Generation, m.Text, m.Percent})
+func (d *Dispatcher) Told(message any) {
+	if m, ok := message.(*wire.Progress); ok {
+		d.progress.set(m.Container, progress{m.Generation, msg.Stored(m.Text, m.TextMsg), m.Percent})
 	}
 }
 
 // setProgress makes the momentary step of c's action known here and to the other managers.
-func (d *Dispatcher) setProgress(c *state.Instance, text string, percent int) {
+func (d *Dispatcher) setProgress(c *state.Instance, text msg.Text, percent int) {
 	if d.progress.set(c.ID, progress{c.Generation, text, percent}) {
-		d.cfg.Tell(&wire.Progress{Container: c.ID, Generation: c.Generation, Text: text, Percent: percent})
+		d.cfg.Tell(&wire.Progress{Container: c.ID, Generation: c.Generation, Text: text.String(), TextMsg: text,
+			Percent: percent})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -101,6 +102,7 @@ func (s *orderStream) command(r *wire.Report) *state.ContainerReported {
 		Time:        now,
 		Began:       now,
 		Silent:      o.Silent,
+		ReasonMsg:   r.FailureMsg,
 		Kept:        r.Kept && s.d.hasLevel(1),
 	}
 	if o.ImageDigest != "" && s.d.hasLevel(3) {
@@ -157,7 +159,7 @@ func (s *orderStream) handleProgress(p *wire.Progress) {
 	s.d.store.View(func(tx *state.Tx) error {
 		c, ok, err := tx.Instance(p.Container)
 		if err == nil && ok && c.Node == s.node && c.Generation == p.Generation && c.Pending() {
-			s.d.setProgress(&c, p.Text, p.Percent)
+			s.d.setProgress(&c, msg.Stored(p.Text, p.TextMsg), p.Percent)
 		}
 		return err
 	})

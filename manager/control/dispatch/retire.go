@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -39,7 +40,7 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 		Generation: one.Generation,
 		Seen:       one.State,
 		Action:     state.Delete,
-		Why:        "The instance has been replaced and is removed.",
+		Why:        msg.Key("The instance has been replaced and is removed."),
 		At:         now,
 	})
 	return err

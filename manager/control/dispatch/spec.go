@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -82,7 +83,7 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 		return spec, err
 	}
 	if spec, err = specOf(c, v, d.cfg.Key, d.cfg.AppsAtRoot, d.cfg.FileHost); err != nil {
-		return spec, fmt.Errorf("%w: %w", errSpec, err)
+		return spec, msg.Error(msg.New("%s: %s", errSpec, err), errSpec, err)
 	}
 	limits := d.settings.get().Limits
 	spec.NoFileSoft, spec.NoFileHard = limits.NoFileSoft, limits.NoFileHard
@@ -105,7 +106,7 @@ func dataMounts(tx *state.Tx, c *state.Instance) (list []wire.DataMount, err err
 	data, err := tx.DataOf(c.Project, &c.Spec)
 	var refused *fault.Error
 	if errors.As(err, &refused) {
-		return nil, fmt.Errorf("%w: %s", errSpec, refused.Sentence())
+		return nil, msg.Error(msg.New("%s: %s", errSpec, refused.Sentence()), errSpec)
 	}
 	for i, m := range data {
 		named := c.DataMounts[i]
@@ -163,8 +164,9 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 		size += len(text)
 	}
 	if size > maxExpanded {
-		return wire.Spec{}, fmt.Errorf("the command and environment exceed %d MiB with their placeholders replaced",
-			maxExpanded>>20)
+		return wire.Spec{},
+			msg.Error(msg.New("the command and environment exceed %d MiB with their placeholders replaced",
+				maxExpanded>>20))
 	}
 	heartbeat, _ := c.Heartbeat()
 	exact, pull := imageOf(c)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -77,7 +78,7 @@ func TestAHostWhereStartsFail(t *testing.T) {
 			f.container(fmt.Sprint("c", i), func(s *spec.Spec) { s.ReservedMilliCPUs = 100 })
 			memory.Pass(time.Second)
 		}
-		require.Contains(t, strings.Join(f.m1.Dispatcher.Warnings()["d0"], ""),
+		require.Contains(t, strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d0"]), ""),
 			"The reason of the last: no space left on device")
 		f.mended.Store(true)
 		f.container("c3", nil)
@@ -141,7 +142,7 @@ func TestStop_OfWhatHasFailed(t *testing.T) {
 		f.act("c1", state.Stop)
 		memory.Pass(time.Second)
 		c := f.read("c1")
-		require.Equal(t, string(state.Exited), c.Shown())
+		require.Equal(t, string(state.Exited), c.Shown().String())
 		require.False(t, c.Differs())
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -113,12 +114,14 @@ func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
 		for _, c := range placed {
 			var refused *fault.Error
 			if !c.Pending() && c.Active() && errors.As(volumes.CheckMounts(c.Project, c.Volumes, c.Visitor), &refused) {
+				why := refused.Sentence()
 				stops = append(stops, &state.ActionScheduled{
 					Container:  c.ID,
 					Generation: c.Generation,
 					Seen:       c.State,
 					Action:     state.Stop,
-					Why:        refused.Sentence(),
+					Why:        why.String(),
+					WhyMsg:     why,
 					At:         time.Now().UTC(),
 				})
 			}
@@ -190,20 +193,20 @@ func (p *placer) locateVolumes(c *state.Instance) (located bool, err error) {
 		return err
 	})
 	if len(awaited) > 0 {
-		p.d.setProgress(c, "Waiting for these Docker hosts to report their volumes after the restore: "+
-			strings.Join(awaited[:min(len(awaited), shownSilent)], ", ")+".", -1)
+		p.d.setProgress(c, msg.New("Waiting for these Docker hosts to report their volumes after the restore: %s.",
+			strings.Join(awaited[:min(len(awaited), shownSilent)], ", ")), -1)
 	}
 	return err == nil && len(awaited) == 0, err
 }
 
 // splitVolumesText explains why a container with volumes on these hosts cannot start.
-func (p *placer) splitVolumesText(homes []string) (text string) {
+func (p *placer) splitVolumesText(homes []string) (text msg.Text) {
 	var names []string
 	for _, id := range homes {
 		names = append(names, p.d.store.NodeName(id))
 	}
-	return "The container's volumes are on different Docker hosts: " + strings.Join(names, ", ") + ". Ask an " +
-		"administrator to move them to one host."
+	return msg.New("The container's volumes are on different Docker hosts: %s. Ask an administrator to move them to "+
+		"one host.", strings.Join(names, ", "))
 }
 
 // errVolumeDeletion delays a start until its host has deleted an earlier volume with the same name.
@@ -214,7 +217,7 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 	err := tx.Volumes().CheckMounts(c.Project, c.Volumes, c.Visitor)
 	var refused *fault.Error
 	if errors.As(err, &refused) {
-		return nil, fmt.Errorf("%w: %s", errSpec, refused.Sentence())
+		return nil, msg.Error(msg.New("%s: %s", errSpec, refused.Sentence()), errSpec)
 	}
 	if err != nil {
 		return nil, err

@@ -96,7 +96,7 @@ func TestVolumes_AfterARestore(t *testing.T) {
 				memory.Pass(3 * memory.Grace)
 				f.requireOn(d1, "plain")
 				text, _ := f.m1.Progress("c1")
-				require.Contains(t, text, "report their volumes after the restore: d2.")
+				require.Contains(t, text.String(), "report their volumes after the restore: d2.")
 				f.actAndWait("plain", state.Delete)
 
 				switch outcome {
@@ -276,6 +276,6 @@ func TestVolumes_OnDifferentHosts(t *testing.T) {
 		f.container("c1", mounting("data", "work"))
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("c1")
-		require.Contains(t, text, "volumes are on different Docker hosts: d1, d2.")
+		require.Contains(t, text.String(), "volumes are on different Docker hosts: d1, d2.")
 	})
 }

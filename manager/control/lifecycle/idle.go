@@ -2,27 +2,26 @@ package lifecycle
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
 // StopInactive stops the containers that nobody has used for as many days as they may be unused, and that were not busy
 // either. One that was never visited counts from its start.
-func (c *Controller) StopInactive(ctx context.Context) (summary string, err error) {
+func (c *Controller) StopInactive(ctx context.Context) (summary msg.Text, err error) {
 	if err := c.noteBusy(ctx); err != nil {
 		return "", err
 	}
 	names, looked, err := c.stopUnused(ctx, func(one *state.Unit) time.Duration {
 		return time.Duration(min(one.InactivityDays, c.cfg.MaxInactivity())) * 24 * time.Hour
 	})
-	summary = fmt.Sprintf("%d running containers", looked)
+	summary = msg.New("%d running containers", looked)
 	if len(names) > 0 {
-		summary = fmt.Sprintf("%s, %d stopped (%s)", summary, len(names), listed(names))
+		summary = msg.New("%s, %d stopped (%s)", summary, len(names), listed(names))
 	}
 	return summary, err
 }
@@ -39,7 +38,7 @@ func listed(titles []string) string {
 
 // StopExpired stops the containers whose lifetime is over, and those that nobody has used for a threshold in minutes.
 // It also notes which are busy.
-func (c *Controller) StopExpired(ctx context.Context) (summary string, err error) {
+func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err error) {
 	if err := c.noteBusy(ctx); err != nil {
 		return "", err
 	}
@@ -59,12 +58,12 @@ func (c *Controller) StopExpired(ctx context.Context) (summary string, err error
 	}
 	old := 0
 	for i := range over {
-		life := human.Took(time.Duration(over[i].Lifetime) * time.Second)
+		life := msg.Duration(time.Duration(over[i].Lifetime) * time.Second)
 		done, _, err := c.request(ctx, ofUnit(&over[i]), actionRequest{
 			action: over[i].End,
-			why:    "The container is stopped: its maximum lifetime of " + life + " is over.",
+			why:    msg.New("The container is stopped: its maximum lifetime of %s is over.", life),
 			event:  "container_expired",
-			tale:   "stop container {container}, whose maximum lifetime of " + life + " is over",
+			tale:   msg.New("stop container {container}, whose maximum lifetime of %s is over", life),
 		})
 		if err != nil {
 			return "", err
@@ -73,7 +72,7 @@ func (c *Controller) StopExpired(ctx context.Context) (summary string, err error
 			old++
 		}
 	}
-	return sentence(fmt.Sprintf("%d running containers with a threshold in minutes", looked),
+	return sentence(msg.New("%d running containers with a threshold in minutes", looked),
 		count{len(unused), "%s, %d stopped"},
 		count{old, "%s, %d stopped after their lifetime"}), nil
 }
@@ -117,9 +116,10 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit)
 		one := &unused[i]
 		done, _, err := c.request(ctx, ofUnit(one), actionRequest{
 			action: one.End,
-			why:    "The container is stopped: nobody has used the app for " + span(threshold(one)) + ", and it wasn't busy.",
-			event:  "container_inactive",
-			tale:   "stop container {container}, which nobody has used for " + span(threshold(one)),
+			why: msg.New("The container is stopped: nobody has used the app for %s, and it wasn't busy.",
+				span(threshold(one))),
+			event: "container_inactive",
+			tale:  msg.New("stop container {container}, which nobody has used for %s", span(threshold(one))),
 		})
 		if err != nil {
 			return stopped, looked, err
@@ -148,17 +148,17 @@ func lastUse(tx *state.Tx, one *state.Unit) (last time.Time, err error) {
 }
 
 // span is a time for people.
-func span(d time.Duration) string {
+func span(d time.Duration) msg.Text {
 	if day := 24 * time.Hour; d >= day && d%day == 0 {
 		if d == day {
 			return "a day"
 		}
-		return fmt.Sprintf("%d days", d/day)
+		return msg.New("%d days", int(d/day))
 	}
 	if d%time.Hour == 0 {
-		return fmt.Sprintf("%d hours", d/time.Hour)
+		return msg.New("%d hours", int(d/time.Hour))
 	}
-	return fmt.Sprintf("%d minutes", d/time.Minute)
+	return msg.New("%d minutes", int(d/time.Minute))
 }
 
 // noteBusy makes part of the state which containers compute or load, so that it is known also by the next leader, and

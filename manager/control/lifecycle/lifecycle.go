@@ -18,6 +18,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -99,18 +100,19 @@ func collect[T any](c *Controller, all func(*state.Tx, func(T) bool) error,
 
 // actionRequest is an action of the leader's own, with what the log and the timeline tell of it.
 type actionRequest struct {
-	action      state.Action
-	retry       bool
-	silent      bool // see state.ActionScheduled
-	why         string
-	event, tale string // name and description
+	action state.Action
+	retry  bool
+	silent bool // see state.ActionScheduled
+	why    msg.Text
+	event  string
+	tale   msg.Text // name and description
 }
 
 // subject is the instance or the unit that an action is for, as the controller has seen it.
 type subject struct {
 	id string
 	*state.Status
-	event func(id, name, description string, at time.Time) state.Event
+	event func(id, name string, description msg.Text, at time.Time) state.Event
 }
 
 func ofInstance(in *state.Instance) subject { return subject{in.ID, &in.Status, in.Event} }
@@ -122,7 +124,8 @@ func (c *Controller) request(ctx context.Context, to subject, w actionRequest) (
 	e := to.event(uuid.NewString(), w.event, w.tale, c.now())
 	e.Status = state.EventSubmit
 	done, err = c.propose(ctx, &state.ActionScheduled{Container: to.id, Generation: to.Generation, Seen: to.State,
-		Action: w.action, Retry: w.retry, Silent: w.silent, Why: w.why, At: e.Time, Event: e.ID}, e)
+		Action: w.action, Retry: w.retry, Silent: w.silent, Why: w.why.String(), WhyMsg: w.why, At: e.Time,
+		Event: e.ID}, e)
 	if code := fault.CodeOf(err); code == fault.Conflict || code == fault.TooMany {
 		return false, true, nil
 	}
@@ -146,12 +149,12 @@ func (c *Controller) giveUp(ctx context.Context, one *state.Instance) error {
 	if one.MaxRetries == 0 || one.GivenUp == one.Generation {
 		return nil
 	}
-	why := fmt.Sprintf("it is %s and should be %s", one.State, one.Expected())
+	why := msg.New("it is %s and should be %s", msg.Enum(one.State), msg.Enum(one.Expected()))
 	if one.Hangs() {
 		why = "it does not answer at its heartbeat URL"
 	}
 	e := one.Event(uuid.NewString(), "container_given_up",
-		fmt.Sprintf("give up container {container} after %d retries: %s", one.Retries, why), c.now())
+		msg.New("give up container {container} after %d retries: %s", one.Retries, why), c.now())
 	e.Status = state.EventFailed
 	_, err := c.propose(ctx, &state.RetriesGivenUp{Container: one.ID, Generation: one.Generation, At: e.Time}, e)
 	return err
@@ -160,7 +163,7 @@ func (c *Controller) giveUp(ctx context.Context, one *state.Instance) error {
 // Sync repeats the last action of each container that isn't, or didn't stay, what it should be: after a grace period,
 // with longer and longer waits, and as often as the container allows. Failed pulls and starts are repeated alike. It
 // also restarts apps that don't answer.
-func (c *Controller) Sync(ctx context.Context) (summary string, err error) {
+func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 	now := c.now()
 	if err := c.reconcile(ctx, now); err != nil {
 		return "", err
@@ -202,11 +205,11 @@ func (c *Controller) Sync(ctx context.Context) (summary string, err error) {
 			continue
 		}
 		done, refused, err := c.request(ctx, ofInstance(one), actionRequest{action: action, retry: true,
-			why: fmt.Sprintf("Syncing last registered container state (%s) with current Docker state (%s)",
-				one.Expected(), one.State),
-			event: "container_retry", tale: fmt.Sprintf("%s container {container}, retry %d of %d: it is %s and "+
-				"should be %s",
-				action, one.Retries+1, one.MaxRetries, one.State, one.Expected())})
+			why: msg.New("Syncing last registered container state (%s) with current Docker state (%s)",
+				msg.Enum(one.Expected()), msg.Enum(one.State)),
+			event: "container_retry", tale: msg.New("%s container {container}, retry %d of %d: it is %s and should "+
+				"be %s", msg.Enum(action), one.Retries+1, one.MaxRetries, msg.Enum(one.State),
+				msg.Enum(one.Expected()))})
 		switch {
 		case err != nil:
 			return "", err
@@ -217,7 +220,7 @@ func (c *Controller) Sync(ctx context.Context) (summary string, err error) {
 		}
 	}
 	silent, err := c.restartUnresponsive(ctx)
-	return sentence(fmt.Sprintf("%d containers differ from their last action", differ),
+	return sentence(msg.New("%d containers differ from their last action", differ),
 		count{repeated, "%s, %d repeated"}, count{waiting, "%s, %d waiting"}, count{given, "%s, %d given up"},
 		count{silent, "%s, %d restarted that did not answer"}), err
 }
@@ -277,14 +280,14 @@ func repeat(one *state.Instance) state.Action {
 // count is one of the numbers of a summary, and how it stands behind what was said before.
 type count struct {
 	n    int
-	form string
+	form msg.Text
 }
 
 // sentence leaves out what there is none of.
-func sentence(summary string, counts ...count) string {
+func sentence(summary msg.Text, counts ...count) msg.Text {
 	for _, c := range counts {
 		if c.n > 0 {
-			summary = fmt.Sprintf(c.form, summary, c.n)
+			summary = msg.Verbatim(fmt.Sprintf(c.form.String(), summary, c.n))
 		}
 	}
 	return summary

@@ -196,7 +196,7 @@ func (f *fixture) sync() string {
 	f.Helper()
 	summary, err := f.care.Sync(context.Background())
 	require.NoError(f, err)
-	return summary
+	return summary.String()
 }
 
 func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
@@ -342,14 +342,14 @@ func (f *fixture) inactive() string {
 	f.Helper()
 	summary, err := f.care.StopInactive(context.Background())
 	require.NoError(f, err)
-	return summary
+	return summary.String()
 }
 
 func (f *fixture) expired() string {
 	f.Helper()
 	summary, err := f.care.StopExpired(context.Background())
 	require.NoError(f, err)
-	return summary
+	return summary.String()
 }
 
 func (f *fixture) visit(id string, since time.Duration) {

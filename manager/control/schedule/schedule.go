@@ -6,10 +6,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
@@ -19,9 +19,9 @@ type Host struct {
 	Node  state.Node
 	Usage state.Usage
 	// Away is a sentence that says why the host can't be given orders now; empty where it can.
-	Away string
+	Away msg.Text
 	// Full says likewise why the host can't have containers that are not on it yet.
-	Full string
+	Full msg.Text
 	// DataSources are what its administrators let data mounts give to apps.
 	DataSources []datamount.Source
 	// Shaky hosts, on which other starts have failed, are taken where no other can have the container.
@@ -44,12 +44,12 @@ const maxReasons = 10
 // whichever is greater, then with the fewest active containers per CPU, then the one whose id sorts first, so that the
 // decision can be repeated. A shaky one is taken only where there is no other. Where there is none at all, reason tells
 // people why, host by host.
-func Pick(c Want, hosts []Host) (id, reason string) {
+func Pick(c Want, hosts []Host) (id string, reason msg.Text) {
 	if len(hosts) == 0 {
 		return "", "No Docker host has joined yet."
 	}
 	var fitting []Host
-	var against []string
+	var against []msg.Text
 	for _, h := range hosts {
 		if why := Against(c, h); why != "" {
 			against = append(against, why)
@@ -59,9 +59,9 @@ func Pick(c Want, hosts []Host) (id, reason string) {
 	}
 	if len(fitting) == 0 {
 		if n := len(against) - maxReasons; n > 0 {
-			against = append(against[:maxReasons], fmt.Sprintf("Neither can %d others.", n))
+			against = append(against[:maxReasons], msg.New("Neither can %d others.", n))
 		}
-		return "", "No Docker host can take the container now. " + strings.Join(against, " ")
+		return "", msg.New("No Docker host can take the container now. %s", msg.Join(" ", against...))
 	}
 	best := slices.MinFunc(fitting, func(a, b Host) int {
 		return cmp.Or(cmp.Compare(shakiness(a), shakiness(b)), cmp.Compare(reserved(a), reserved(b)),
@@ -103,47 +103,47 @@ func Why(c Want, hosts []Host) (kinds []Obstacle) {
 }
 
 // Against is a sentence that says why c may not run on the host; empty where it may.
-func Against(c Want, h Host) string {
+func Against(c Want, h Host) msg.Text {
 	_, text := against(c, h)
 	return text
 }
 
-func against(c Want, h Host) (kind Obstacle, text string) {
+func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 	n := h.Node
 	elsewhere := func(home string) bool { return home != n.ID }
 	switch {
 	case slices.ContainsFunc(c.Homes, elsewhere):
-		return Volumes, n.Name + " doesn't have the container's volumes."
+		return Volumes, msg.New("%s doesn't have the container's volumes.", n.Name)
 	case n.Health == state.Down:
-		return Down, n.Name + " is down."
+		return Down, msg.New("%s is down.", n.Name)
 	case h.Away != "":
 		return Away, h.Away
 	case h.Full != "" && c.Node != n.ID:
 		return Full, h.Full
 	case n.Availability == state.Draining:
-		return Drained, n.Name + " is being drained."
+		return Drained, msg.New("%s is being drained.", n.Name)
 	}
 	for _, text := range c.Constraints {
 		constraint, err := spec.ParseConstraint(text)
 		if err != nil || !n.Meets(constraint) {
-			return Constraint, n.Name + " does not meet " + text + "."
+			return Constraint, msg.New("%s does not meet %s.", n.Name, text)
 		}
 	}
 	for _, m := range c.Data {
 		allows := func(s datamount.Source) bool { return m.Source.Within(s) }
 		switch {
 		case !m.On(&n):
-			return Data, n.Name + " doesn't have the data mount " + m.Name + "."
+			return Data, msg.New("%s doesn't have the data mount %s.", n.Name, m.Name)
 		case !slices.ContainsFunc(h.DataSources, allows):
-			return Data, n.Name + " doesn't let apps have the data mount " + m.Name + "."
+			return Data, msg.New("%s doesn't let apps have the data mount %s.", n.Name, m.Name)
 		}
 	}
 	if total := int64(n.CPUs) * 1000; c.ReservedMilliCPUs > 0 && h.Usage.MilliCPUs+c.ReservedMilliCPUs > total {
-		return CPUs, fmt.Sprintf("%s has %s of %d CPUs left, and %s are wanted.", n.Name,
-			human.CPUs(max(0, total-h.Usage.MilliCPUs)), n.CPUs, human.CPUs(c.ReservedMilliCPUs))
+		return CPUs, msg.New("%s has %s of %d CPUs left, and %s are wanted.", n.Name, msg.Number(human.CPUs(max(0,
+			total-h.Usage.MilliCPUs))), n.CPUs, msg.Number(human.CPUs(c.ReservedMilliCPUs)))
 	}
 	if c.ReservedMemory > 0 && h.Usage.MemoryBytes+c.ReservedMemory > n.MemoryBytes {
-		return Memory, fmt.Sprintf("%s has %s of %s memory left, and %s are wanted.", n.Name,
+		return Memory, msg.New("%s has %s of %s memory left, and %s are wanted.", n.Name,
 			gib(max(0, n.MemoryBytes-h.Usage.MemoryBytes)), gib(n.MemoryBytes), gib(c.ReservedMemory))
 	}
 	return "", ""

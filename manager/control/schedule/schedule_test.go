@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/schedule"
@@ -28,13 +29,13 @@ func host(id string, change func(*schedule.Host)) schedule.Host {
 func active(n int) func(*schedule.Host) { return func(h *schedule.Host) { h.Usage.Active = n } }
 
 func TestPick(t *testing.T) {
-	away := func(h *schedule.Host) { h.Away = h.Node.Name + " is not connected." }
+	away := func(h *schedule.Host) { h.Away = msg.New("%s is not connected.", h.Node.Name) }
 	drained := func(h *schedule.Host) { h.Node.Availability = state.Draining }
 	down := func(h *schedule.Host) { h.Node.Health = state.Down }
 	gpu := func(h *schedule.Host) { h.Node.SetLabels = map[string]string{"gpu": "true"}; h.Usage.Active = 9 }
 	busy := func(h *schedule.Host) { h.Usage.MilliCPUs, h.Usage.MemoryBytes = 3500, 6*gib }
 	large := func(h *schedule.Host) { h.Node.CPUs, h.Usage.Active = 64, 8 }
-	full := func(h *schedule.Host) { h.Full = h.Node.Name + " has 1GiB of disk left." }
+	full := func(h *schedule.Host) { h.Full = msg.New("%s has 1GiB of disk left.", h.Node.Name) }
 	shaky := func(h *schedule.Host) { h.Shaky = true }
 	genomes := state.DataMount{Name: "genomes", Source: "/srv/genomes", Hosts: []string{"node.name != host-a"}}
 	allows := func(sources ...datamount.Source) func(*schedule.Host) {
@@ -126,7 +127,7 @@ func TestPick(t *testing.T) {
 			require.Equal(t, c.id, id)
 			require.Equal(t, len(c.reasons) == 0, reason == "")
 			for _, part := range c.reasons {
-				require.Contains(t, reason, part)
+				require.Contains(t, reason.String(), part)
 			}
 		})
 	}
@@ -138,8 +139,8 @@ func TestALongListOfReasonsIsCut(t *testing.T) {
 		hosts = append(hosts, host("x", func(h *schedule.Host) { h.Node.Health = state.Down }))
 	}
 	_, reason := schedule.Pick(schedule.Want{Instance: &state.Instance{}}, hosts)
-	require.Equal(t, 10, strings.Count(reason, "is down"))
-	require.Contains(t, reason, "Neither can 90 others.")
+	require.Equal(t, 10, strings.Count(reason.String(), "is down"))
+	require.Contains(t, reason.String(), "Neither can 90 others.")
 }
 
 func TestAContainerMayStayWhereItsOwnShareFillsTheHost(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/service/site"
@@ -42,7 +43,7 @@ type Task struct {
 	// Name is what people and settings call it: lower-case words with hyphens.
 	Name string
 	// About says in a sentence what it does.
-	About string
+	About msg.Text
 	// Schedule is when it runs: an interval such as 30s, five fields as cron has them, in the manager's local time, or
 	// Off. Settings may say something else.
 	Schedule string
@@ -50,7 +51,7 @@ type Task struct {
 	Timeout time.Duration
 	// Run does it once. It must return soon after ctx has ended. The summary says what was done, in a few words. An
 	// error that is a *fault.Error is shown to people; the cause of any other goes to the leader's log.
-	Run func(ctx context.Context) (summary string, err error)
+	Run func(ctx context.Context) (summary msg.Text, err error)
 }
 
 // Off is the schedule of a task that runs only when somebody asks for it.
@@ -213,7 +214,8 @@ func (r *Runner) Tasks(ctx context.Context) ([]site.TaskStatus, error) {
 }
 
 func (r *Runner) asRun(run state.TaskRun) *site.TaskRun {
-	out := &site.TaskRun{At: run.At, Duration: run.Duration, Summary: run.Summary, Error: run.Error, User: run.User}
+	out := &site.TaskRun{At: run.At, Duration: run.Duration, Summary: msg.Stored(run.Summary, run.SummaryMsg),
+		Error: msg.Stored(run.Error, run.ErrorMsg), User: run.User}
 	r.cfg.Node.Store().View(func(tx *state.Tx) error { // a manager that is gone has no name
 		node, _, err := tx.Node(run.Manager)
 		out.Manager = node.Name
@@ -238,6 +240,12 @@ type runRequest struct {
 	Event state.Event
 }
 
+// runResponse adds the encoded messages of the run, because the JSON of a status is English.
+type runResponse struct {
+	site.TaskStatus
+	SummaryMsg, ErrorMsg []byte `json:",omitempty"`
+}
+
 // Call serves the methods that other managers call.
 func (r *Runner) Call(ctx context.Context, method string, body []byte) ([]byte, error) {
 	if method == methodRunning {
@@ -252,7 +260,11 @@ func (r *Runner) Call(ctx context.Context, method string, body []byte) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(out)
+	response := runResponse{TaskStatus: out}
+	if last := out.Last; last != nil {
+		response.SummaryMsg, response.ErrorMsg = last.Summary.Encode(), last.Error.Encode()
+	}
+	return json.Marshal(response)
 }
 
 func (r *Runner) running(ctx context.Context) map[string]time.Time {
@@ -300,9 +312,13 @@ func (r *Runner) RunNow(ctx context.Context, name string, e state.Event) (site.T
 	case leader == r.cfg.Self || r.cfg.Peers == nil:
 		return r.runHere(ctx, in)
 	default:
-		var out site.TaskStatus
+		var out runResponse
 		err := r.cfg.Peers.Call(ctx, leader, methodRun, in, &out)
-		return out, err
+		if last := out.Last; last != nil {
+			last.Summary = msg.Stored(last.Summary.String(), msg.Decode(out.SummaryMsg))
+			last.Error = msg.Stored(last.Error.String(), msg.Decode(out.ErrorMsg))
+		}
+		return out.TaskStatus, err
 	}
 }
 
@@ -343,7 +359,7 @@ func (r *Runner) runHere(ctx context.Context, in runRequest) (out site.TaskStatu
 }
 
 // sentence is what people see of a failure.
-func (r *Runner) sentence(name string, err error) string {
+func (r *Runner) sentence(name string, err error) msg.Text {
 	var refused *fault.Error
 	if errors.As(err, &refused) {
 		return refused.Message

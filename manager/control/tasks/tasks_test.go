@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
@@ -85,7 +85,7 @@ func (f *fixture) await(what string, ok func() bool) {
 
 func TestATaskRunsBySchedule(t *testing.T) {
 	var runs atomic.Int32
-	f := newFixture(t, tasks.Task{Name: "changed", Schedule: tasks.Off, Run: func(context.Context) (string, error) {
+	f := newFixture(t, tasks.Task{Name: "changed", Schedule: tasks.Off, Run: func(context.Context) (msg.Text, error) {
 		runs.Add(1)
 		return "done", nil
 	}})
@@ -97,16 +97,16 @@ func TestATaskRunsBySchedule(t *testing.T) {
 	require.Equal(t, "m1", run.Manager)
 	list, err := f.runner.Tasks(context.Background())
 	require.NoError(t, err)
-	require.Equal(t, "done", list[0].Last.Summary)
+	require.Equal(t, "done", list[0].Last.Summary.String())
 	require.NotNil(t, list[0].Next)
 }
 
 // TestARunThatEndsLikeTheLast_WritesNothing has a task run every second.
 func TestARunThatEndsLikeTheLast_WritesNothing(t *testing.T) {
 	var runs, sick atomic.Int32
-	f := newFixture(t, tasks.Task{Name: "changed", Schedule: "1s", Run: func(context.Context) (string, error) {
+	f := newFixture(t, tasks.Task{Name: "changed", Schedule: "1s", Run: func(context.Context) (msg.Text, error) {
 		runs.Add(1)
-		return fmt.Sprintf("%d are sick", sick.Load()), nil
+		return msg.New("%d are sick", sick.Load()), nil
 	}})
 	f.lead()
 	f.await("the first run is noted", func() bool { _, ok := f.last("changed"); return ok })
@@ -114,7 +114,7 @@ func TestARunThatEndsLikeTheLast_WritesNothing(t *testing.T) {
 	f.await("it goes on", func() bool { return runs.Load() >= 4 })
 	require.Equal(t, index, f.node.Store().AppliedIndex())
 	require.True(t, f.told().Last.At.After(first.Last.At), "the last run is told all the same")
-	require.Equal(t, "0 are sick", f.told().Last.Summary)
+	require.Equal(t, "0 are sick", f.told().Last.Summary.String())
 	follower := tasks.New(tasks.Config{Node: f.node.Node, Self: "m2", Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, follower.Register(tasks.Task{Name: "changed", Schedule: "1s"}))
 	require.Empty(t, follower.Repeated(), "it has no runs to tell of")
@@ -130,7 +130,7 @@ func TestARunThatEndsLikeTheLast_WritesNothing(t *testing.T) {
 func TestRunsOfATaskDontPileUp(t *testing.T) {
 	var now, most, begun atomic.Int32
 	release := make(chan struct{})
-	f := newFixture(t, tasks.Task{Name: "slow", Schedule: "1s", Run: func(ctx context.Context) (string, error) {
+	f := newFixture(t, tasks.Task{Name: "slow", Schedule: "1s", Run: func(ctx context.Context) (msg.Text, error) {
 		most.Store(max(most.Load(), now.Add(1)))
 		defer now.Add(-1)
 		begun.Add(1)
@@ -155,7 +155,7 @@ func TestRunsOfATaskDontPileUp(t *testing.T) {
 
 func TestTasksEndWithTheLeadership(t *testing.T) {
 	var inside atomic.Bool
-	f := newFixture(t, tasks.Task{Name: "long", Schedule: tasks.Off, Run: func(ctx context.Context) (string, error) {
+	f := newFixture(t, tasks.Task{Name: "long", Schedule: tasks.Off, Run: func(ctx context.Context) (msg.Text, error) {
 		inside.Store(true)
 		<-ctx.Done()
 		inside.Store(false)
@@ -185,8 +185,8 @@ func TestTasksEndWithTheLeadership(t *testing.T) {
 
 func TestTheNextLeaderMakesUpForAMissedRun(t *testing.T) {
 	var missed, fresh atomic.Int32
-	count := func(n *atomic.Int32) func(context.Context) (string, error) {
-		return func(context.Context) (string, error) { n.Add(1); return "", nil }
+	count := func(n *atomic.Int32) func(context.Context) (msg.Text, error) {
+		return func(context.Context) (msg.Text, error) { n.Add(1); return "", nil }
 	}
 	f := newFixture(t, tasks.Task{Name: "missed", Schedule: "11 1 * * *", Run: count(&missed)},
 		tasks.Task{Name: "fresh", Schedule: "11 1 * * *", Run: count(&fresh)})
@@ -203,22 +203,22 @@ func TestTheNextLeaderMakesUpForAMissedRun(t *testing.T) {
 
 func TestAFailedRunIsTold(t *testing.T) {
 	f := newFixture(t,
-		tasks.Task{Name: "refused", Schedule: tasks.Off, Run: func(context.Context) (string, error) {
+		tasks.Task{Name: "refused", Schedule: tasks.Off, Run: func(context.Context) (msg.Text, error) {
 			return "", fault.New(fault.Unavailable, "The other site does not answer.")
 		}},
-		tasks.Task{Name: "broken", Schedule: tasks.Off, Run: func(context.Context) (string, error) {
+		tasks.Task{Name: "broken", Schedule: tasks.Off, Run: func(context.Context) (msg.Text, error) {
 			return "", errors.New("dial tcp: the secret cause")
 		}},
 		tasks.Task{
 			Name:     "faulty",
 			Schedule: tasks.Off,
-			Run:      func(context.Context) (string, error) { panic("a fault") },
+			Run:      func(context.Context) (msg.Text, error) { panic("a fault") },
 		},
 		tasks.Task{
 			Name:     "late",
 			Schedule: tasks.Off,
 			Timeout:  20 * time.Millisecond,
-			Run: func(ctx context.Context) (string, error) {
+			Run: func(ctx context.Context) (msg.Text, error) {
 				<-ctx.Done()
 				return "", ctx.Err()
 			},
@@ -236,7 +236,7 @@ func TestAFailedRunIsTold(t *testing.T) {
 	} {
 		out, err := f.runner.RunNow(context.Background(), name, state.Event{User: "ana"})
 		require.NoError(t, err)
-		require.Equal(t, text, out.Last.Error)
+		require.Equal(t, text, out.Last.Error.String())
 		run, ok := f.last(name)
 		require.True(t, ok)
 		require.Equal(t, text, run.Error)
@@ -278,7 +278,7 @@ func (w peers) Call(ctx context.Context, _, method string, in, out any) error {
 
 func TestRunNow_ThroughAnotherManager(t *testing.T) {
 	release := make(chan struct{})
-	task := tasks.Task{Name: "check", Schedule: tasks.Off, Run: func(ctx context.Context) (string, error) {
+	task := tasks.Task{Name: "check", Schedule: tasks.Off, Run: func(ctx context.Context) (msg.Text, error) {
 		select {
 		case <-release:
 		case <-ctx.Done():
@@ -319,7 +319,7 @@ func TestRunNow_ThroughAnotherManager(t *testing.T) {
 	close(release)
 	got := <-ended
 	require.NoError(t, got.err)
-	require.Equal(t, "3 checked", got.Last.Summary)
+	require.Equal(t, "3 checked", got.Last.Summary.String())
 	require.Equal(t, "ana", got.Last.User)
 	f.node.View(func(tx *state.Tx) error {
 		return tx.EventsFrom(1, func(e *state.Event) bool {

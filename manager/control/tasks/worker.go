@@ -10,7 +10,7 @@ import (
 	"github.com/robfig/cron/v3"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -137,7 +137,7 @@ func (w *worker) ask(user string) (answer <-chan state.TaskRun, err error) {
 	case !w.awake:
 		return nil, errNoLeader
 	case !w.since.IsZero():
-		return nil, fault.New(fault.Conflict, "The task "+w.Name+" is running already.")
+		return nil, fault.New(fault.Conflict, msg.New("The task %s is running already.", w.Name))
 	}
 	w.since = time.Now()
 	r := request{user, make(chan state.TaskRun, 1)}
@@ -159,11 +159,14 @@ func (w *worker) run(ctx context.Context, user string) state.TaskRun {
 	}
 	switch {
 	case err != nil && bounded.Err() != nil:
-		run.Error = "The run was ended because it took longer than " + human.Took(w.Timeout) + "."
+		failure := msg.New("The run was ended because it took longer than %s.", msg.Duration(w.Timeout))
+		run.Error, run.ErrorMsg = failure.String(), failure
 	case err != nil:
-		run.Error = kept(w.runner.sentence(w.Name, err))
+		failure := kept(w.runner.sentence(w.Name, err))
+		run.Error, run.ErrorMsg = failure.String(), failure
 	default:
-		run.Summary = kept(summary)
+		message := kept(summary)
+		run.Summary, run.SummaryMsg = message.String(), message
 	}
 	if w.runner.repeats(run) {
 		return run
@@ -175,12 +178,12 @@ func (w *worker) run(ctx context.Context, user string) state.TaskRun {
 }
 
 // kept is as much of a text as the state takes.
-func kept(text string) string {
-	return human.Truncate(text, state.MaxTaskSummary)
+func kept(text msg.Text) msg.Text {
+	return msg.Truncate(text, state.MaxTaskSummary)
 }
 
 // safely keeps a fault in one task from ending the manager.
-func (w *worker) safely(ctx context.Context) (summary string, err error) {
+func (w *worker) safely(ctx context.Context) (summary msg.Text, err error) {
 	defer func() {
 		if fault := recover(); fault != nil {
 			err = fmt.Errorf("a fault: %v\n%s", fault, debug.Stack())

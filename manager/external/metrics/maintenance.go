@@ -7,11 +7,13 @@ import (
 	"kiosc/cluster/pki"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"kiosc/cluster/msg"
 )
 
 // Maintenance is the Source of metrics about warnings, backups and certificate expiry.
 type Maintenance struct {
-	Warnings    func() []string
+	Warnings    func() []msg.Text
 	LastBackup  func() (time.Time, error)
 	Credentials *pki.Credentials
 	// WebExpiry returns when the web port's certificate expires. It is nil without TLS.

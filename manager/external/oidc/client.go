@@ -22,6 +22,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 const (
@@ -317,6 +318,6 @@ func unanswered(ctx context.Context, err error) bool {
 }
 
 func (c *Client) unreachable() error {
-	return fault.New(fault.Unavailable, c.cfg.Name+" can't be reached at the moment. Try again later. People with a "+
-		"password in Kiosc itself can log in with that.")
+	return fault.New(fault.Unavailable, msg.New("%s can't be reached at the moment. Try again later. People with a "+
+		"password in Kiosc itself can log in with that.", c.cfg.Name))
 }

@@ -13,6 +13,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 )
 
 // maxSkew is by how much the provider's clock may differ from this machine's.
@@ -106,10 +107,11 @@ func (c *Client) denied(r Return) error {
 	c.logger.Warn("the OpenID provider has refused a login", "code", clip(r.Error), "description", clip(r.Description))
 	switch r.Error {
 	case "access_denied":
-		return fault.New(fault.Forbidden, c.cfg.Name+" did not let you in, or you have cancelled the login. If you "+
-			"should have access, ask those who run it.")
+		return fault.New(fault.Forbidden, msg.New("%s did not let you in, or you have cancelled the login. If you "+
+			"should have access, ask those who run it.", c.cfg.Name))
 	case "login_required", "interaction_required", "consent_required", "account_selection_required":
-		return fault.New(fault.Unauthenticated, c.cfg.Name+" wants you to log in there first. Log in again.")
+		return fault.New(fault.Unauthenticated,
+			msg.New("%s wants you to log in there first. Log in again.", c.cfg.Name))
 	case "server_error", "temporarily_unavailable":
 		return c.unreachable()
 	}
@@ -137,22 +139,22 @@ func (c *Client) notExchanged(err error) error {
 
 // misconfigured is the answer where the provider doesn't take Kiosc for one of its own.
 func (c *Client) misconfigured() error {
-	return fault.New(fault.Unavailable, c.cfg.Name+" does not accept logins for this Kiosc. Tell the people who run "+
-		"this site; their log says more.")
+	return fault.New(fault.Unavailable, msg.New("%s does not accept logins for this Kiosc. Tell the people who run "+
+		"this site; their log says more.", c.cfg.Name))
 }
 
 // untrusted is the answer to what the provider should never have said.
 func (c *Client) untrusted(cause string, details ...any) error {
 	c.logger.Error("a login has failed: "+cause, details...)
-	return fault.New(fault.Unavailable, "The answer of "+c.cfg.Name+" can't be trusted, so nobody is logged in. Tell "+
-		"the people who run this site; their log says more.")
+	return fault.New(fault.Unavailable, msg.New("The answer of %s can't be trusted, so nobody is logged in. Tell the "+
+		"people who run this site; their log says more.", c.cfg.Name))
 }
 
 func (c *Client) wrongClock(token, here time.Time) error {
 	c.logger.Error("a login has failed: the clocks of the OpenID provider and of this machine differ, or its tokens "+
 		"live too short", "token", token.UTC(), "here", here.UTC())
-	return fault.New(fault.Unavailable, "The clocks of "+c.cfg.Name+" and of this Kiosc differ by too much, so "+
-		"nobody can be logged in. Tell the people who run this site.")
+	return fault.New(fault.Unavailable, msg.New("The clocks of %s and of this Kiosc differ by too much, so nobody "+
+		"can be logged in. Tell the people who run this site.", c.cfg.Name))
 }
 
 // verify checks the ID token that came for a code of this attempt.

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // maxSubject is the length of a subject that the standard allows, in bytes.
@@ -59,8 +60,8 @@ func (c *Client) person(ctx context.Context, p *provider, token *oidc.IDToken, t
 		c.logger.Error("a login has failed: the claim of the user's name is missing or no text", "claim",
 			c.cfg.UserNameClaim,
 			"claims", slices.Sorted(maps.Keys(said)))
-		return Person{}, fault.New(fault.Unavailable, c.cfg.Name+" does not tell your user name. Tell the people who "+
-			"run this site; their log says more.")
+		return Person{}, fault.New(fault.Unavailable, msg.New(
+			"%s does not tell your user name. Tell the people who run this site; their log says more.", c.cfg.Name))
 	}
 	if verified, known := said["email_verified"]; !known || verified == true || verified == "true" {
 		who.Email = said.text("email")
@@ -71,8 +72,8 @@ func (c *Client) person(ctx context.Context, p *provider, token *oidc.IDToken, t
 	if elsewhere, _ := said["_claim_names"].(map[string]any); elsewhere[c.cfg.GroupsClaim] != nil {
 		c.logger.Error("a login has failed: the provider has left out the groups because there are too many; have it "+
 			"tell fewer", "user", clip(who.Name))
-		return Person{}, fault.New(fault.Unavailable, c.cfg.Name+" has left out your groups, so your roles are not "+
-			"known. Tell the people who run this site; their log says more.")
+		return Person{}, fault.New(fault.Unavailable, msg.New("%s has left out your groups, so your roles are not "+
+			"known. Tell the people who run this site; their log says more.", c.cfg.Name))
 	}
 	var ok bool
 	if who.Groups, ok = said.groups(c.cfg.GroupsClaim); !ok {

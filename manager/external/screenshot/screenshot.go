@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 const (
@@ -71,8 +72,8 @@ func (b *Browser) Take(ctx context.Context, page, door string) (png []byte, err 
 	case err == nil:
 		return png, nil
 	case errors.Is(err, os.ErrNotExist):
-		return nil, fault.New(fault.Unavailable, "There is no browser at "+b.program+" on this manager's machine. Ask "+
-			"the site's administrators to install it.")
+		return nil, fault.New(fault.Unavailable, msg.New("There is no browser at %s on this manager's machine. Ask "+
+			"the site's administrators to install it.", b.program))
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	}

@@ -10,7 +10,7 @@ import (
 
 	"kiosc/cluster/blob/s3"
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/manager/node/datadir"
 )
 
@@ -24,7 +24,7 @@ type Config struct {
 }
 
 // RunScheduled writes a backup, and removes the oldest ones only after that.
-func (s *Service) RunScheduled(ctx context.Context, cfg Config) (string, error) {
+func (s *Service) RunScheduled(ctx context.Context, cfg Config) (msg.Text, error) {
 	write := func(w io.Writer) error { return s.write(w, cfg.Passphrase) }
 	dest, err := s.destination(cfg)
 	if err != nil {
@@ -39,7 +39,7 @@ func (s *Service) RunScheduled(ctx context.Context, cfg Config) (string, error) 
 	if err := errors.Join(err, pruneErr); err != nil {
 		return "", asFault(err)
 	}
-	return fmt.Sprintf("wrote %s with %s, removed %d", name, human.Bytes(size), removed), nil
+	return msg.New("wrote %s with %s, removed %d", name, msg.Bytes(size), removed), nil
 }
 
 func (s *Service) destination(cfg Config) (Destination, error) {
@@ -61,5 +61,5 @@ func asFault(err error) error {
 	if errors.As(err, new(*fault.Error)) {
 		return err
 	}
-	return fault.New(fault.Unavailable, "The backup has failed: "+err.Error()+".")
+	return fault.New(fault.Unavailable, msg.New("The backup has failed: %s.", err))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -114,7 +115,7 @@ func (w *Monitor) measure() {
 	w.space.Store(&now)
 	switch {
 	case now.Level > before:
-		w.logger.Error(w.Warnings()[0])
+		w.logger.Error(w.Warnings()[0].String())
 	case now.Level < before && now.Level == Enough:
 		w.logger.Info("there is enough room for this manager's data again", "free", human.Bytes(free))
 	}
@@ -133,18 +134,20 @@ func (w *Monitor) Check(bytes int64) error {
 }
 
 // Warnings has a sentence where there is too little room.
-func (w *Monitor) Warnings() []string {
+func (w *Monitor) Warnings() []msg.Text {
 	room := w.Space()
-	text := map[Level]string{
-		Low: "The disk with %s is nearly full: %s of %s are free. Make room on it: until then all managers refuse " +
-			"uploads and leave out lines of containers.",
-		Full: "The disk with %s is full: %s of %s are free. Make room on it: changes fail here, and this manager " +
-			"falls behind.",
-	}[room.Level]
-	if text == "" {
-		return nil
+	free, total := msg.Bytes(room.Free), msg.Bytes(room.Total)
+	switch room.Level {
+	case Low:
+		return []msg.Text{msg.New(
+			"The disk with %s is nearly full: %s of %s are free. Make room on it: until then all managers refuse "+
+				"uploads and leave out lines of containers.", w.dir, free, total)}
+	case Full:
+		return []msg.Text{msg.New(
+			"The disk with %s is full: %s of %s are free. Make room on it: changes fail here, and this manager "+
+				"falls behind.", w.dir, free, total)}
 	}
-	return []string{fmt.Sprintf(text, w.dir, human.Bytes(room.Free), human.Bytes(room.Total))}
+	return nil
 }
 
 // Collectors are the metrics, for a registry of Prometheus.

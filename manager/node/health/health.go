@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/store"
 	"kiosc/cluster/wire"
 )
@@ -78,21 +79,21 @@ func (h *Health) heard(s *wire.PeerStatus, now time.Time) {
 func (h *Health) Stop() { h.stopping.Store(true) }
 
 // Unready says in a sentence why no requests should be sent to this manager; empty where it can serve.
-func (h *Health) Unready() string {
+func (h *Health) Unready() msg.Text {
 	if h.stopping.Load() {
 		return stopping
 	}
 	if err := h.node.Serviceable(); err != nil {
-		return err.Error()
+		return msg.OfError(err)
 	}
 	return h.Stuck()
 }
 
 // Stuck says in a sentence why this manager can't go on while others do; empty where it can. What is written through it
 // is not confirmed, or late.
-func (h *Health) Stuck() string { return h.stuck(time.Now()) }
+func (h *Health) Stuck() msg.Text { return h.stuck(time.Now()) }
 
-func (h *Health) stuck(now time.Time) string {
+func (h *Health) stuck(now time.Time) msg.Text {
 	leaderless, late, led := h.compare(now)
 	switch {
 	case leaderless > stuckAfter && led:

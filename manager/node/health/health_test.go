@@ -28,7 +28,7 @@ func (n *node) LogError() error              { return n.logError }
 func TestUnready(t *testing.T) {
 	n := &node{behindItsStart: true, unserviceable: errors.New("it has just been started")}
 	h := New(n)
-	require.Equal(t, "it has just been started", h.Unready())
+	require.Equal(t, "it has just been started", h.Unready().String())
 	require.True(t, h.Stale())
 	n.unserviceable = nil
 	require.Empty(t, h.Unready(), "it serves from its disk")
@@ -37,12 +37,12 @@ func TestUnready(t *testing.T) {
 	require.Empty(t, h.Unready())
 	require.False(t, h.Stale())
 	n.logError = errors.New("no space left on device")
-	require.Equal(t, noDisk, h.Unready())
+	require.Equal(t, noDisk, h.Unready().String())
 	n.leaderless = time.Hour
 	require.Empty(t, h.Unready(), "nobody can do better")
 	require.True(t, h.Stale())
 	h.Stop()
-	require.Equal(t, stopping, h.Unready())
+	require.Equal(t, stopping, h.Unready().String())
 	require.Empty(t, h.Stuck(), "what is under way can be written still")
 }
 
@@ -63,11 +63,11 @@ func TestStuck_WhereOthersGoOn(t *testing.T) {
 	for s := 30; s < 200; s++ {
 		h.heard(&wire.PeerStatus{Applied: uint64(1000 * s), Leader: "m2"}, at(s))
 		require.Equal(t, s > 29+3, h.stale(at(s)), s)
-		require.Equal(t, s > 29+10, h.stuck(at(s)) == behind, s)
+		require.Equal(t, s > 29+10, h.stuck(at(s)).String() == behind, s)
 	}
 	// It comes on, but stays late.
 	n.applied = 180_000
-	require.Equal(t, behind, h.stuck(at(200)))
+	require.Equal(t, behind, h.stuck(at(200)).String())
 	n.applied = 199_000
 	require.Empty(t, h.stuck(at(200)))
 	require.False(t, h.stale(at(200)))
@@ -83,7 +83,7 @@ func TestStuck_WithoutALeader(t *testing.T) {
 	require.True(t, h.Leaderless())
 	h.heard(&wire.PeerStatus{Applied: 7, Leader: "m2"}, now)
 	require.False(t, h.Leaderless())
-	require.Equal(t, cutOff, h.stuck(now))
+	require.Equal(t, cutOff, h.stuck(now).String())
 	require.Empty(t, h.stuck(now.Add(time.Minute)), "whether they still have one isn't known")
 	n.leaderless = time.Second
 	require.Empty(t, h.stuck(now), "an election may be under way")

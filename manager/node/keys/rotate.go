@@ -8,6 +8,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 )
@@ -60,8 +61,8 @@ func (k *Rotator) free() error {
 
 func (k *Rotator) nextCA(r *state.Rotation) error {
 	if older := k.cfg.Agents.WithoutCAs(); len(older) > 0 {
-		return fault.New(fault.Conflict, "These Docker hosts have an older kiosc that can't follow: "+
-			strings.Join(older, ", ")+". Upgrade them first.")
+		return fault.New(fault.Conflict, msg.New("These Docker hosts have an older kiosc that can't follow: %s. "+
+			"Upgrade them first.", strings.Join(older, ", ")))
 	}
 	present, err := k.CA()
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -67,26 +67,26 @@ func (n *Controller) clock() clock {
 func (n *Controller) ClockRight() bool { return n.clock().right() }
 
 // ClockWarnings are sentences for operators about this manager's clock.
-func (n *Controller) ClockWarnings() []string {
+func (n *Controller) ClockWarnings() []msg.Text {
 	const remedy = "Set it right, and keep clocks in step with NTP."
 	c := n.clock()
-	by := human.Took(c.ahead.Abs().Round(time.Second))
+	by := msg.Duration(c.ahead.Abs().Round(time.Second))
 	switch {
 	case c.right():
 		return nil
 	case !c.known:
-		return []string{"The clocks of the managers differ. Set them right, and keep them in step with NTP. Until " +
+		return []msg.Text{"The clocks of the managers differ. Set them right, and keep them in step with NTP. Until " +
 			"then no app is stopped for its age or because nobody uses it."}
 	case c.ahead > 0:
-		return []string{"The clock of this manager is " + by + " ahead. " + remedy}
+		return []msg.Text{msg.New("The clock of this manager is %s ahead. %s", by, msg.Text(remedy))}
 	default:
-		return []string{"The clock of this manager is " + by + " behind. " + remedy}
+		return []msg.Text{msg.New("The clock of this manager is %s behind. %s", by, msg.Text(remedy))}
 	}
 }
 
 // IfClockRight wraps a task that expires data, so that it fails while this manager's clock may be wrong.
-func (n *Controller) IfClockRight(run func(context.Context) (string, error)) func(context.Context) (string, error) {
-	return func(ctx context.Context) (string, error) {
+func (n *Controller) IfClockRight(run func(context.Context) (msg.Text, error)) func(context.Context) (msg.Text, error) {
+	return func(ctx context.Context) (msg.Text, error) {
 		if !n.ClockRight() {
 			return "", fault.New(fault.Unavailable, "Nothing was done, because the clocks of the managers differ.")
 		}

@@ -16,6 +16,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -54,8 +55,8 @@ func (n *Controller) ServeJoin(ctx context.Context, conn *tls.Conn, _ pki.Peer) 
 	var refused *fault.Error
 	switch {
 	case errors.As(err, &refused):
-		answer = &wire.JoinAnswer{Refused: refused.Message, Elsewhere: refused.Code == fault.Unavailable}
-		logger.Warn("a node was not let in", "reason", refused.Message)
+		answer = &wire.JoinAnswer{Refused: refused.Message.String(), Elsewhere: refused.Code == fault.Unavailable}
+		logger.Warn("a node was not let in", "reason", refused.Message.String())
 	case err != nil:
 		answer = &wire.JoinAnswer{Refused: "The manager could not issue a certificate. Its log says why."}
 		logger.Error("a node could not join", "error", err)
@@ -68,8 +69,8 @@ func (n *Controller) ServeJoin(ctx context.Context, conn *tls.Conn, _ pki.Peer) 
 // admits tells whether the node may join: what it speaks, and whether its token is that of its role.
 func (n *Controller) admits(request *wire.JoinRequest) error {
 	if _, ok := wire.Negotiate(request.Versions); !ok {
-		return fault.New(fault.Conflict, fmt.Sprintf("This manager speaks protocol version %d and the node %v; "+
-			"bring both to neighbouring kiosc versions.", wire.Version, request.Versions))
+		return fault.New(fault.Conflict, msg.New("This manager speaks protocol version %d and the node %s; bring "+
+			"both to neighbouring kiosc versions.", wire.Version, request.Versions))
 	}
 	role := pki.Role(request.Role)
 	if role != pki.RoleAgent && role != pki.RoleManager {
@@ -85,7 +86,7 @@ func (n *Controller) admits(request *wire.JoinRequest) error {
 	case err != nil:
 		return err
 	case len(want) == 0 || subtle.ConstantTimeCompare(want, pki.HashSecret(request.Secret)) != 1:
-		return fault.New(fault.Forbidden, refusedJoin+request.Role)
+		return fault.New(fault.Forbidden, msg.New("%s%s", refusedJoin, request.Role))
 	case role == pki.RoleManager && state.FeatureLevel(request.FeatureLevel) < level:
 		return errOlder
 	}
@@ -151,14 +152,16 @@ func (n *Controller) join(ctx context.Context, request *wire.JoinRequest) (*wire
 
 // joinEvent tells of a node that has joined by a join token.
 func joinEvent(n *state.Node) state.Event {
+	description := msg.New("{node} joins the cluster as %s", msg.Enum(n.Role))
 	return state.Event{
-		ID:          uuid.NewString(),
-		Time:        n.JoinedAt,
-		App:         "kioscadmin",
-		Name:        "node_join",
-		Status:      state.EventOK,
-		Description: "{node} joins the cluster as " + string(n.Role),
-		Objects:     []state.EventObject{{Label: "node", Name: n.Name, Model: "Node", ID: n.ID}},
+		ID:             uuid.NewString(),
+		Time:           n.JoinedAt,
+		App:            "kioscadmin",
+		Name:           "node_join",
+		Status:         state.EventOK,
+		Description:    description.String(),
+		DescriptionMsg: description,
+		Objects:        []state.EventObject{{Label: "node", Name: n.Name, Model: "Node", ID: n.ID}},
 	}
 }
 

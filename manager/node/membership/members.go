@@ -5,11 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -84,8 +84,8 @@ func (n *Controller) Call(ctx context.Context, from, method string, body []byte)
 	}
 	f, ok := n.changes()[method]
 	if !ok {
-		return nil, fault.New(fault.Invalid, "This manager does not know the method "+method+
-			". Bring all managers to one version.")
+		return nil, fault.New(fault.Invalid,
+			msg.New("This manager does not know the method %s. Bring all managers to one version.", method))
 	}
 	return serve(body, func(in memberRequest) (struct{}, error) { return struct{}{}, f(ctx, in) })
 }
@@ -195,7 +195,7 @@ func (n *Controller) demote(ctx context.Context, in memberRequest) error {
 }
 
 // takeVote takes a manager's vote where the others are a majority without it. n.voting is held.
-func (n *Controller) takeVote(ctx context.Context, in memberRequest, doing string) error {
+func (n *Controller) takeVote(ctx context.Context, in memberRequest, doing msg.Text) error {
 	if err := n.checkQuorumWithout(ctx, in.Node, doing); err != nil {
 		return err
 	}
@@ -252,14 +252,14 @@ func within(ctx context.Context, limit time.Duration, ok func() bool) bool {
 
 // checkQuorumWithout refuses to lose a voter where those in contact would no longer be a majority: there would be no
 // leader any more, for good. So it waits for their next words. Who spoke a moment ago may have died since.
-func (n *Controller) checkQuorumWithout(ctx context.Context, id, doing string) error {
+func (n *Controller) checkQuorumWithout(ctx context.Context, id string, doing msg.Text) error {
 	left, votes, err := n.votersWithout(id)
 	if err != nil || !votes {
 		return err
 	}
 	if len(left) == 0 {
-		return fault.New(fault.Conflict, doing+" the only voting manager would end the cluster. Add another manager "+
-			"first.")
+		return fault.New(fault.Conflict,
+			msg.New("%s the only voting manager would end the cluster. Add another manager first.", doing))
 	}
 	need, inContact, began := len(left)/2+1, 0, time.Now()
 	enough := func() bool { return n.heardSince(left, began) >= need }
@@ -270,9 +270,8 @@ func (n *Controller) checkQuorumWithout(ctx context.Context, id, doing string) e
 	if enough() || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return fault.New(fault.Conflict, fmt.Sprintf("%s this manager would leave %d of %d voting managers in "+
-		"contact where %d are needed. Bring the others back, or add managers, first.",
-		doing, inContact, len(left), need))
+	return fault.New(fault.Conflict, msg.New("%s this manager would leave %d of %d voting managers in contact where "+
+		"%d are needed. Bring the others back, or add managers, first.", doing, inContact, len(left), need))
 }
 
 // votersWithout are the voting managers but one, and tells whether that one votes.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -53,7 +54,7 @@ type Config struct {
 	// Fixed are its own values of settings that can also be set for the whole site.
 	Fixed map[string]string
 	// Warnings are sentences for operators about this manager; nil for none.
-	Warnings func() []string
+	Warnings func() []msg.Text
 	// TaskRuns are what the leader tells of its periodic tasks.
 	TaskRuns func() map[string]wire.TaskRun
 	// LastUsage is when Docker hosts have told last what their containers use, by node id; only the leader knows.
@@ -145,32 +146,38 @@ func (n *Controller) HostSeen(node string) (last dispatch.LastContact) {
 // Status is what this manager tells the others.
 func (n *Controller) Status() *wire.PeerStatus {
 	s := n.node.Status()
-	var warnings []string
+	var warnings []msg.Text
 	if n.cfg.Warnings != nil {
 		warnings = n.cfg.Warnings()
 	}
+	hostWarnings, english := n.localHostWarnings(), make(map[string][]string)
+	for node, list := range hostWarnings {
+		english[node] = msg.Strings(list)
+	}
 	return &wire.PeerStatus{
-		Term:         s.Term,
-		Leader:       s.Leader,
-		Applied:      s.Applied,
-		Last:         s.Last,
-		Build:        n.cfg.Self.Version,
-		FeatureLevel: uint16(state.KnownLevel),
-		Unready:      n.cfg.Health.Unready(),
-		Disk:         n.diskSpace(),
-		Warnings:     warnings,
-		HostWarnings: n.localHostWarnings(),
-		Hosts:        n.seen(s.Leader),
-		TaskRuns:     n.cfg.TaskRuns(),
-		Settings:     n.cfg.Settings(),
-		Fixed:        n.cfg.Fixed,
-		Time:         time.Now().UTC(),
+		Term:            s.Term,
+		Leader:          s.Leader,
+		Applied:         s.Applied,
+		Last:            s.Last,
+		Build:           n.cfg.Self.Version,
+		FeatureLevel:    uint16(state.KnownLevel),
+		Unready:         n.cfg.Health.Unready().String(),
+		Disk:            n.diskSpace(),
+		Warnings:        msg.Strings(warnings),
+		WarningMsgs:     warnings,
+		HostWarnings:    english,
+		HostWarningMsgs: hostWarnings,
+		Hosts:           n.seen(s.Leader),
+		TaskRuns:        n.cfg.TaskRuns(),
+		Settings:        n.cfg.Settings(),
+		Fixed:           n.cfg.Fixed,
+		Time:            time.Now().UTC(),
 	}
 }
 
 // localHostWarnings are sentences for operators about Docker hosts, by node id: the leader's, and those about agents
 // that this manager has turned away.
-func (n *Controller) localHostWarnings() map[string][]string {
+func (n *Controller) localHostWarnings() map[string][]msg.Text {
 	warnings := n.cfg.Dispatcher.Warnings()
 	for node, about := range n.cfg.Hub.Warnings() {
 		warnings[node] = append(warnings[node], about)

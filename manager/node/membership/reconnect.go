@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/site"
 )
@@ -24,8 +25,8 @@ func (n *Controller) Reconnect(ctx context.Context, addresses []string) (out sit
 	wait, cancel := context.WithTimeout(ctx, electionPatience)
 	defer cancel()
 	if n.node.WaitLeader(wait) != nil {
-		return out, fault.New(fault.Unavailable, "The managers have found each other, but elect no leader: a "+
-			"majority of all is needed. Give the addresses of more of them. "+out.Missing)
+		return out, fault.New(fault.Unavailable, msg.New("The managers have found each other, but elect no leader: a "+
+			"majority of all is needed. Give the addresses of more of them. %s", out.Missing))
 	}
 	err = n.store.View(func(tx *state.Tx) error {
 		managers, err := tx.Managers()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -60,7 +61,7 @@ func (n *Controller) differences() (list []difference) {
 
 // Different are warnings about settings of this manager that must be the same on all. Where most managers agree, only
 // the others warn.
-func (n *Controller) Different() (warnings []string) {
+func (n *Controller) Different() (warnings []msg.Text) {
 	settings := make(map[string][]string) // by the managers that have other values
 	for _, d := range n.differences() {
 		if d.odd {
@@ -69,8 +70,8 @@ func (n *Controller) Different() (warnings []string) {
 		}
 	}
 	for _, others := range slices.Sorted(maps.Keys(settings)) {
-		warnings = append(warnings, strings.Join(settings[others], ", ")+" should be the same as on "+others+
-			". This is expected while you change settings on one manager after the other.")
+		warnings = append(warnings, msg.New("%s should be the same as on %s. This is expected while you change "+
+			"settings on one manager after the other.", strings.Join(settings[others], ", "), others))
 	}
 	return warnings
 }

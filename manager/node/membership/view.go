@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -29,7 +30,7 @@ func (n *Controller) Cluster() (out site.ClusterStatus, err error) {
 		Leader:    s.Leader,
 		Term:      s.Term,
 		Quorum:    s.Leader != "",
-		Unready:   n.cfg.Health.Unready(),
+		Unready:   n.cfg.Health.Unready().String(),
 		Stale:     n.cfg.Health.Stale(),
 		Index:     s.Applied,
 	}
@@ -127,13 +128,14 @@ func (n *Controller) managerStatus(node state.Node, leader heard, out *site.Node
 	if h, ok := n.last(node.ID); ok {
 		out.Index, out.LastContact, out.FeatureLevel = h.status.Applied, &h.at, h.status.FeatureLevel
 		out.Settings = h.status.Fixed
-		out.Warnings, out.DiskFree, out.DiskSize = h.status.Warnings, h.status.Disk.Free, h.status.Disk.Total
+		out.Warnings, out.DiskFree, out.DiskSize = msg.StoredList(h.status.Warnings, h.status.WarningMsgs),
+			h.status.Disk.Free, h.status.Disk.Total
 		switch {
 		case time.Since(h.at) >= contact:
 		case h.status.Unready == "":
 			out.Health = string(state.Ready)
 		default:
-			out.Health, out.Warnings = unready, append([]string{h.status.Unready}, out.Warnings...)
+			out.Health, out.Warnings = unready, append([]msg.Text{msg.Stored(h.status.Unready, "")}, out.Warnings...)
 		}
 	}
 	if seen, ok := leader.status.Hosts[node.ID]; ok { // this manager may have been started since
@@ -179,13 +181,13 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 	out.DiskFree, out.DiskSize = host.Disk.Free, host.Disk.Total
 	out.DockerVersion, out.NetworkMode, out.Exposed = node.DockerVersion, node.NetworkMode, node.Exposed
 	if node.Exposed != "" {
-		out.Warnings = append(out.Warnings, node.Exposed)
+		out.Warnings = append(out.Warnings, msg.Stored(node.Exposed, node.ExposedMsg))
 	}
 	out.Warnings = append(out.Warnings, n.hostWarnings(node.ID, leader)...)
 	if says, ok := n.cfg.Hub.Trusting()[node.ID]; ok &&
 		time.Until(says.Until) < cmp.Or(n.cfg.CertLife, pki.DefaultLife)/4 {
-		out.Warnings = append(out.Warnings, "Its certificate expires on "+says.Until.Format(time.DateTime)+
-			" and could not be renewed. The log of its agent says why.")
+		out.Warnings = append(out.Warnings, msg.New("Its certificate expires on %s and could not be renewed. The log "+
+			"of its agent says why.", msg.Time(says.Until, time.DateTime)))
 	}
 	out.CPUs, out.MemoryBytes, out.Labels = node.CPUs, node.MemoryBytes, node.AllLabels()
 	var names map[string]string
@@ -213,8 +215,8 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 	slices.Sort(out.Managers)
 	if node.NeverConnected() {
 		if time.Since(node.JoinedAt) > expected {
-			out.Warnings = append(out.Warnings, "It has joined and never connected. Its agent's log says why. If it "+
-				"isn't to come, remove it with: kiosc node rm "+node.Name)
+			out.Warnings = append(out.Warnings, msg.New("It has joined and never connected. Its agent's log says "+
+				"why. If it isn't to come, remove it with: kiosc node rm %s", node.Name))
 		}
 		return err
 	}
@@ -233,15 +235,15 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 
 // hostWarnings are the leader's about a Docker host. Only where it has none, others may know of an agent that can't
 // reach the leader.
-func (n *Controller) hostWarnings(id string, leader heard) []string {
+func (n *Controller) hostWarnings(id string, leader heard) []msg.Text {
 	if list := leader.status.HostWarnings[id]; len(list) > 0 {
-		return list
+		return msg.StoredList(list, leader.status.HostWarningMsgs[id])
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, manager := range slices.Sorted(maps.Keys(n.heard)) {
 		if h := n.heard[manager]; time.Since(h.at) < contact && len(h.status.HostWarnings[id]) > 0 {
-			return h.status.HostWarnings[id]
+			return msg.StoredList(h.status.HostWarnings[id], h.status.HostWarningMsgs[id])
 		}
 	}
 	return nil

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // moved is a manager that is elsewhere than the cluster knows. It tells the leader itself, once the leader has found
@@ -58,7 +58,7 @@ const MethodLook = "look"
 func (p *Peers) Reconnect(ctx context.Context, addresses []string) (ids []string, err error) {
 	ids, missing := p.look(ctx, addresses, append(slices.Clone(addresses), p.cfg.Address))
 	if len(missing) > 0 {
-		err = fault.New(fault.NotFound, strings.Join(missing, " "))
+		err = fault.New(fault.NotFound, msg.Join(" ", missing...))
 	}
 	return ids, err
 }
@@ -75,7 +75,7 @@ func (p *Peers) Look(ctx context.Context, body []byte) ([]byte, error) {
 
 // look finds out who is at the addresses. Each manager there is given the list that it shall look at, unless that is
 // empty.
-func (p *Peers) look(ctx context.Context, addresses, next []string) (ids, missing []string) {
+func (p *Peers) look(ctx context.Context, addresses, next []string) (ids []string, missing []msg.Text) {
 	var mu sync.Mutex
 	var looking sync.WaitGroup
 	for _, address := range addresses {
@@ -84,8 +84,7 @@ func (p *Peers) look(ctx context.Context, addresses, next []string) (ids, missin
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				missing = append(missing, fmt.Sprintf("At %s there is no other manager of this cluster: %s.", address,
-					err))
+				missing = append(missing, msg.New("At %s there is no other manager of this cluster: %s.", address, err))
 			} else {
 				ids = append(ids, id)
 			}

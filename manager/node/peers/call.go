@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -47,16 +48,16 @@ func CallOn(ctx context.Context, tunnel *wire.Session, method string, in, out an
 	if err := wire.Write(stream, &wire.CallRequest{Method: method, Body: body}); err != nil {
 		return errUnreachable
 	}
-	msg, err := wire.Read(stream)
+	reply, err := wire.Read(stream)
 	if err != nil {
 		return errUnreachable
 	}
-	answer, ok := msg.(*wire.CallAnswer)
+	answer, ok := reply.(*wire.CallAnswer)
 	if !ok {
-		return fmt.Errorf("a call was answered with %T", msg)
+		return fmt.Errorf("a call was answered with %T", reply)
 	}
 	if answer.Code != "" {
-		return fault.New(fault.Code(answer.Code), answer.Message)
+		return fault.New(fault.Code(answer.Code), msg.Stored(answer.Message, answer.MessageMsg))
 	}
 	if err := json.Unmarshal(answer.Body, out); err != nil {
 		return fmt.Errorf("decoding the answer to a call: %w", err)
@@ -75,11 +76,12 @@ func (p *Peers) serveCall(ctx context.Context, from string, stream *wire.Stream)
 	answer := &wire.CallAnswer{}
 	answer.Body, err = p.handlers.Call(ctx, from, request.Method, request.Body)
 	if err != nil {
-		answer.Code, answer.Message = string(fault.CodeOf(err)), "The manager that was asked could not do this. Its "+
-			"log says why."
+		answer.Code, answer.Message = string(fault.CodeOf(err)),
+			msg.Key("The manager that was asked could not do this. Its "+
+				"log says why.")
 		var refused *fault.Error
 		if errors.As(err, &refused) {
-			answer.Message = refused.Message
+			answer.Message, answer.MessageMsg = refused.Message.String(), refused.Message
 		} else {
 			p.cfg.Logger.Error("a call of another manager failed", "method", request.Method, "error", err)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/people"
@@ -26,7 +27,7 @@ import (
 // Progress tells the momentary step of a container's action, for people who wait.
 type Progress interface {
 	// Progress returns "" when nothing is known; percent is -1 where it can't be told.
-	Progress(container string) (text string, percent int)
+	Progress(container string) (text msg.Text, percent int)
 }
 
 // Config is what a Service works with.

@@ -2,10 +2,10 @@ package apps
 
 import (
 	"context"
-	"strconv"
 	"sync"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
@@ -41,7 +41,7 @@ func (s *Service) ActAll(ctx context.Context, a auth.Actor, ids []string, action
 	case len(ids) == 0:
 		return nil, fault.New(fault.Invalid, "Select at least one container.")
 	case len(ids) > MaxSelection:
-		return nil, fault.New(fault.Invalid, "Select "+strconv.Itoa(MaxSelection)+" containers at most.")
+		return nil, fault.New(fault.Invalid, msg.New("Select %d containers at most.", MaxSelection))
 	}
 	var outcomes []Outcome
 	seen := make(map[string]bool, len(ids))

@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -30,13 +30,13 @@ type ContainerView struct {
 	// NodeName is where the container is placed; empty before the first start.
 	NodeName string
 	// Notice tells people about the Docker host: it is down, or being drained; empty for nothing.
-	Notice string
+	Notice msg.Text
 	// Rights are what the actor may do in the project, and one map for all of its containers; Allowed are the actions
 	// that the state allows besides.
 	Rights  map[auth.Right]bool
 	Allowed map[state.Action]bool
 	// Step tells what a running action does; Percent is -1 where it can't be told.
-	Step    string
+	Step    msg.Text
 	Percent int
 	// LeftOutLines is how many lines are not in the log because the Docker container wrote too many at once.
 	LeftOutLines uint64
@@ -218,7 +218,8 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	}
 	if why != "" {
 		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
-		v.Notice = cmp.Or(v.Notice, why+" The app can't be started; one that runs goes on until it is stopped.")
+		v.Notice = cmp.Or(v.Notice,
+			msg.New("%s The app can't be started; one that runs goes on until it is stopped.", why))
 	}
 	if from, err := TemplateFor(tx, in.Actor, c.Container.Template); err == nil {
 		v.From = &from
@@ -230,13 +231,13 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 }
 
 // unstartable says why the site doesn't let the container start any more; empty where it does.
-func unstartable(tx *state.Tx, c *state.Workload) (why string, err error) {
+func unstartable(tx *state.Tx, c *state.Workload) (why msg.Text, err error) {
 	allowed, err := tx.ImageAllowed(c.Image())
 	if err != nil {
 		return "", err
 	}
 	if !allowed {
-		return "The image " + c.Image() + " is not allowed on this site any more.", nil
+		return msg.New("The image %s is not allowed on this site any more.", c.Image()), nil
 	}
 	err = tx.CheckData(c.Project, &c.Spec)
 	var refused *fault.Error
@@ -247,25 +248,26 @@ func unstartable(tx *state.Tx, c *state.Workload) (why string, err error) {
 }
 
 // notice tells what people should know of the container's host.
-func notice(c *state.Workload, node *state.Node) string {
+func notice(c *state.Workload, node *state.Node) msg.Text {
 	switch {
 	case c.State != state.Running || c.Pending():
 		return ""
 	case node.Health == state.Down && len(c.Volumes) > 0:
-		return "The Docker host " + node.Name + " is down, and the app's volumes are there. The app goes on when the " +
-			"host is back."
+		return msg.New("The Docker host %s is down, and the app's volumes are there. The app goes on when the host "+
+			"is back.", node.Name)
 	case node.Availability == state.Draining && len(c.Volumes) > 0:
-		return "The Docker host " + node.Name + " is being taken out of use, and the app's volumes are there. The " +
-			"app stays on it; save what you need elsewhere."
+		return msg.New("The Docker host %s is being taken out of use, and the app's volumes are there. The app stays "+
+			"on it; save what you need elsewhere.", node.Name)
 	case node.Health == state.Down:
-		return "The Docker host " + node.Name + " is down. The app starts on another one as soon as one can take it."
+		return msg.New("The Docker host %s is down. The app starts on another one as soon as one can take it.",
+			node.Name)
 	case node.Availability == state.Draining && !node.DrainBy.After(time.Now()):
-		return "The Docker host " + node.Name + " is being taken out of use. The app moves to another one, and " +
-			"starts anew there."
+		return msg.New("The Docker host %s is being taken out of use. The app moves to another one, and starts anew "+
+			"there.", node.Name)
 	case node.Availability == state.Draining:
-		return "The Docker host " + node.Name + " is being taken out of use. The app moves to another one, and " +
-			"starts anew there, once nobody uses it, or on " +
-			node.DrainBy.Local().Format("2006-01-02 15:04") + ". Save your work before."
+		return msg.New("The Docker host %s is being taken out of use. The app moves to another one, and starts anew "+
+			"there, once nobody uses it, or on %s. Save your work before.", node.Name,
+			msg.Time(node.DrainBy.Local(), "2006-01-02 15:04"))
 	}
 	return ""
 }
@@ -362,21 +364,21 @@ func (s *Service) Act(ctx context.Context, a auth.Actor, id string, action state
 // request stores the wish. via is how it came, for the container's log.
 func (s *Service) request(ctx context.Context, a auth.Actor, c state.Workload, action state.Action,
 	via string) (state.Workload, error) {
-	e := ContainerEvent(a, &c.Container, "container_task", string(action)+" container {container}")
+	e := ContainerEvent(a, &c.Container, "container_task", msg.New("%s container {container}", msg.Enum(action)))
 	e.Status = state.EventSubmit
 	req := &state.ActionRequested{Container: c.ID, Action: action, User: a.User.Name, Via: via, Time: e.Time,
 		MinDelay: s.cfg.ActionMinDelay(), Event: e.ID}
 	if action == state.UpdateImage {
 		req.Action, req.NewImage = state.Restart, true
-		e.Description = "update image of container {container}"
+		e.Description = msg.Key("update image of container {container}")
 	}
 	got, err := timeline.Act[any](ctx, s.cfg.Timeline, req, e)
 	if err != nil {
 		return c, err
 	}
 	if cooling, ok := got.(state.CoolingDown); ok {
-		return c, fault.New(fault.TooMany, "Someone changed this container less than "+human.Took(cooling.MinDelay)+
-			" ago, so your action was not carried out. Check its current state and try again.")
+		return c, fault.New(fault.TooMany, msg.New("Someone changed this container less than %s ago, so your action "+
+			"was not carried out. Check its current state and try again.", msg.Duration(cooling.MinDelay)))
 	}
 	c, _ = got.(state.Workload)
 	return c, nil
@@ -433,7 +435,7 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
 		case !there:
 			return nil
 		case !now.Pending():
-			return fault.New(fault.Conflict, "Failed deleting container "+c.Title)
+			return fault.New(fault.Conflict, msg.New("Failed deleting container %s", c.Title))
 		}
 		select {
 		case <-changed:
@@ -459,7 +461,7 @@ func (s *Service) WatchLists() (changed <-chan struct{}, stop func()) {
 }
 
 // ContainerEvent is an event of a container, which its description names {container}.
-func ContainerEvent(a auth.Actor, c *state.Container, name, description string) state.Event {
+func ContainerEvent(a auth.Actor, c *state.Container, name string, description msg.Text) state.Event {
 	return timeline.NewEvent(a, timeline.AppContainers, c.Project, name, description,
 		state.EventObject{Label: "container", Name: c.Title, Model: "Container", ID: c.ID})
 }

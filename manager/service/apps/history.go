@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -25,7 +26,7 @@ type History []Version
 type Difference struct {
 	// Field is the one of REST, and Variable a name in the environment; empty for the whole field.
 	Field, Variable string
-	Label           string
+	Label           msg.Text
 	// Before and After are as forms have them; empty for nothing.
 	Before, After string
 	// Secret says that the values are secret; then Before and After only tell whether there is one.
@@ -91,7 +92,7 @@ func (h History) variables(before, after *state.Revision) (list []Difference) {
 		d := Difference{
 			Field:    "environment",
 			Variable: name,
-			Label:    "Variable " + name,
+			Label:    msg.New("Variable %s", name),
 			Before:   was[name],
 			After:    is[name],
 			Secret:   wasSecret[name] || isSecret[name],

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -200,7 +201,7 @@ var errNotRunning = fault.New(fault.Conflict, "The container is not running.")
 
 // WhomToAsk says in a sentence who can help the visitors of an app that doesn't answer; it is empty where nobody is
 // known. visitor is the name of who asks.
-func (s *Service) WhomToAsk(container, visitor string) (text string) {
+func (s *Service) WhomToAsk(container, visitor string) (text msg.Text) {
 	if state.CameByLink(visitor) {
 		return "If it stays like this, ask whoever gave you the link."
 	}
@@ -218,7 +219,7 @@ func (s *Service) WhomToAsk(container, visitor string) (text string) {
 	return text
 }
 
-func whomToAsk(tx *state.Tx, project string) (string, error) {
+func whomToAsk(tx *state.Tx, project string) (msg.Text, error) {
 	owner, ok, err := tx.OwnerOf(project)
 	if err != nil || !ok {
 		return "", err
@@ -227,7 +228,7 @@ func whomToAsk(tx *state.Tx, project string) (string, error) {
 	if err != nil || !ok {
 		return "", err
 	}
-	return "If it stays like this, ask " + cmp.Or(user.FullName, user.Name) + ", who owns its project.", nil
+	return msg.New("If it stays like this, ask %s, who owns its project.", cmp.Or(user.FullName, user.Name)), nil
 }
 
 // accessKey is what is decided about.

@@ -100,7 +100,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 	}
 	results := []PruneResult{}
 	for _, view := range views {
-		one := PruneResult{ID: view.ID, Title: view.Title, Project: view.ProjectTitle, State: view.Shown()}
+		one := PruneResult{ID: view.ID, Title: view.Title, Project: view.ProjectTitle, State: view.Shown().String()}
 		fate := fates[view.ID]
 		one.DeletedVolumes, one.KeptVolumes = fate.Deleted, slices.Concat(fate.Kept, fate.Personal)
 		if really && !waits(view) {
@@ -108,7 +108,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 			var refused *fault.Error
 			switch {
 			case errors.As(err, &refused):
-				one.Detail = refused.Message
+				one.Detail = refused.Message.String()
 			case err != nil:
 				return results, err
 			}
@@ -168,7 +168,7 @@ func (s *Service) refreshResult(a auth.Actor, one *PruneResult, last bool) error
 	case !view.Pending():
 		one.Done = true
 	case last:
-		one.Detail = "It is not done yet. " + view.Step
+		one.Detail = "It is not done yet. " + view.Step.String()
 	}
 	return nil
 }

@@ -139,7 +139,7 @@ func (s *Service) Rollback(ctx context.Context, a auth.Actor, id string, in Roll
 		return p, err
 	}
 	e := ContainerEvent(a, &c, "rollback_container",
-		msg.New("roll back container {container} to revision %d", p.Target.Number).String())
+		msg.New("roll back container {container} to revision %d", p.Target.Number))
 	after, err := timeline.Act[state.Container](ctx, s.cfg.Timeline, &state.ContainerUpdated{
 		Container: c.ID,
 		Spec:      c.Spec,

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -41,12 +43,12 @@ func (s *Service) MaxInactivity() int {
 func (s *Service) checkSite(def *spec.Spec, before ...spec.Spec) error {
 	known := func(b spec.Spec) bool { return b.InactivityDays == def.InactivityDays }
 	if most := s.MaxInactivity(); def.InactivityDays > most && !slices.ContainsFunc(before, known) {
-		return fault.Field("inactivity_threshold", fmt.Sprintf("An app of this site may be unused for %d days at most.",
-			most))
+		return fault.Field("inactivity_threshold",
+			msg.New("An app of this site may be unused for %d days at most.", most))
 	}
 	if def.Environment == nil && len(def.SecretKeys) > 0 {
 		return fault.Field("environment_secret_keys",
-			fmt.Sprintf("Secret key %q is not in environment!", def.SecretKeys[0]))
+			msg.New("Secret key %s is not in environment!", strconv.Quote(def.SecretKeys[0])))
 	}
 	// Stored patterns that exceed the limits do not block changes to other fields.
 	if len(before) > 0 && maps.Equal(before[0].Parameters, def.Parameters) {
@@ -85,7 +87,7 @@ func (s *Service) seal(container string, def *spec.Spec, old map[string][]byte) 
 		case old[k] != nil:
 			secrets[k] = old[k]
 		default:
-			return nil, fault.Field("environment", fmt.Sprintf("Enter a value for the secret key %q.", k))
+			return nil, fault.Field("environment", msg.New("Enter a value for the secret key %s.", strconv.Quote(k)))
 		}
 	}
 	if err := noneMasked(def, env); err != nil {
@@ -102,8 +104,8 @@ func noneMasked(spec *spec.Spec, env map[string]json.RawMessage) error {
 	secret := spec.SecretKeySet()
 	for k, value := range env {
 		if isMasked(value) && !secret[k] {
-			return fault.Field("environment", fmt.Sprintf("The value of %q is hidden. Enter the value, or keep %q "+
-				"among the secret keys.", k, k))
+			return fault.Field("environment", msg.New("The value of %s is hidden. Enter the value, or keep %s among "+
+				"the secret keys.", strconv.Quote(k), strconv.Quote(k)))
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps/thumbnail"
@@ -72,9 +73,9 @@ func (s *Service) RemovePicture(ctx context.Context, a auth.Actor, container str
 }
 
 func (s *Service) changePicture(ctx context.Context, a auth.Actor, c *state.Container, p state.Picture,
-	doing string) error {
+	doing msg.Text) error {
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.PictureSet{Container: c.ID, Picture: p},
-		ContainerEvent(a, c, "container_picture", doing+" the picture of container {container}"))
+		ContainerEvent(a, c, "container_picture", msg.New("%s the picture of container {container}", doing)))
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -44,10 +45,10 @@ type DataProject struct {
 
 // DataUser is a container that names a data mount.
 type DataUser struct {
-	ID           string `json:"sodar_uuid"`
-	Title        string `json:"title"`
-	ProjectTitle string `json:"project_title"`
-	State        string `json:"state"` // as it is shown
+	ID           string   `json:"sodar_uuid"`
+	Title        string   `json:"title"`
+	ProjectTitle string   `json:"project_title"`
+	State        msg.Text `json:"state"` // as it is shown
 }
 
 // OfferedData is a data mount that the containers of a project can name.
@@ -196,11 +197,11 @@ func (s *Service) SetDataMount(ctx context.Context, a auth.Actor, name string,
 	}
 	wrong := make(fault.Fields)
 	if dir := m.Source.System(); dir != "" {
-		wrong.Add("source", "Apps never get "+string(m.Source)+", because "+string(dir)+" is the system's.")
+		wrong.Add("source", msg.New("Apps never get %s, because %s is the system's.", string(m.Source), string(dir)))
 	}
 	if m.Options != "" {
 		if err := datamount.CheckOptions(m.Options); err != nil {
-			wrong.Add("options", "These can't be used: "+err.Error()+".")
+			wrong.Add("options", msg.New("These can't be used: %s.", err))
 		}
 	}
 	if err := wrong.Err(); err != nil {
@@ -231,7 +232,7 @@ func (s *Service) GiveDataMount(ctx context.Context, a auth.Actor, name, project
 	if err := a.CheckAdmin(); err != nil {
 		return err
 	}
-	e := dataEvent(a, name, project, "data_mount_give", "give "+whom(project)+" the data mount {mount}")
+	e := dataEvent(a, name, project, "data_mount_give", msg.New("give %s the data mount {mount}", whom(project)))
 	_, err := timeline.Act[state.DataMount](ctx, s.cfg.Timeline, &state.DataMountGiven{Name: name, Project: project}, e)
 	return err
 }
@@ -241,13 +242,13 @@ func (s *Service) TakeDataMount(ctx context.Context, a auth.Actor, name, project
 	if err := a.CheckAdmin(); err != nil {
 		return err
 	}
-	e := dataEvent(a, name, project, "data_mount_take", "take the data mount {mount} from "+whom(project))
+	e := dataEvent(a, name, project, "data_mount_take", msg.New("take the data mount {mount} from %s", whom(project)))
 	_, err := timeline.Act[state.DataMount](ctx, s.cfg.Timeline,
 		&state.DataMountTaken{Name: name, Project: project, Force: force}, e)
 	return err
 }
 
-func whom(project string) string {
+func whom(project string) msg.Text {
 	if project == "" {
 		return "all projects"
 	}
@@ -255,7 +256,7 @@ func whom(project string) string {
 }
 
 // dataEvent is an event about a data mount, which its description names {mount}, in a project or of the site.
-func dataEvent(a auth.Actor, mount, project, name, description string) state.Event {
+func dataEvent(a auth.Actor, mount, project, name string, description msg.Text) state.Event {
 	app := timeline.AppAdmin
 	if project != "" {
 		app = timeline.AppContainers

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"fmt"
 	"strings"
 
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/projects"
@@ -467,7 +467,7 @@ func (s *Service) Link(f *state.File) string {
 }
 
 // DropIdleUploads drops uploads that were begun and have stopped, as with the manager that took them.
-func (s *Service) DropIdleUploads(ctx context.Context) (summary string, err error) {
+func (s *Service) DropIdleUploads(ctx context.Context) (summary msg.Text, err error) {
 	at, dropped := timeline.Now().Add(-state.UploadLife), 0
 	for {
 		var ids []string
@@ -476,7 +476,7 @@ func (s *Service) DropIdleUploads(ctx context.Context) (summary string, err erro
 			return err
 		})
 		if err != nil || len(ids) == 0 {
-			return fmt.Sprintf("%d uploads dropped", dropped), err
+			return msg.New("%d uploads dropped", dropped), err
 		}
 		if _, err := s.cfg.Node.Propose(ctx, &state.UploadsDropped{IDs: ids, Idle: at}); err != nil {
 			return "", err
@@ -486,7 +486,7 @@ func (s *Service) DropIdleUploads(ctx context.Context) (summary string, err erro
 }
 
 // fileEvent is an event of a file or folder, which its description names by its kind.
-func fileEvent(a auth.Actor, kind, project, id, title, name, description string) state.Event {
+func fileEvent(a auth.Actor, kind, project, id, title, name string, description msg.Text) state.Event {
 	return timeline.NewEvent(a, timeline.AppFiles, project, name, description,
 		state.EventObject{Label: kind, Name: title, Model: strings.ToUpper(kind[:1]) + kind[1:], ID: id})
 }

@@ -156,7 +156,7 @@ func (u *Upload) Take(ctx context.Context, content io.Reader, name, contentType 
 		return &fault.Error{
 			Code:    fault.Invalid,
 			Message: "Send one file.",
-			Fields:  map[string][]string{"file": {"Send one file."}},
+			Fields:  fault.Fields{"file": {"Send one file."}},
 		}
 	}
 	u.taken, u.contentType = true, typeOf(name, contentType)
@@ -170,7 +170,7 @@ func (u *Upload) Take(ctx context.Context, content io.Reader, name, contentType 
 		}
 		if u.content.Size+int64(n) > limit {
 			text := state.TooLargeText(limit)
-			return &fault.Error{Code: fault.Invalid, Message: text, Fields: map[string][]string{"file": {text}}}
+			return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"file": {text}}}
 		}
 		if n > 0 {
 			if err := u.store(ctx, chunk[:n], sum); err != nil {
@@ -233,7 +233,7 @@ func (u *Upload) Taken() bool { return u.taken }
 var errNoContent = &fault.Error{
 	Code:    fault.Invalid,
 	Message: "Choose a file.",
-	Fields:  map[string][]string{"file": {"No file was submitted."}},
+	Fields:  fault.Fields{"file": {"No file was submitted."}},
 }
 
 // Add makes a file of the upload.

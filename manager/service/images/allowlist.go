@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -22,12 +23,12 @@ type ImageAllowList struct {
 
 // NotAllowed is a container whose image the site allows no more. It may still run, and can't be started.
 type NotAllowed struct {
-	ID           string `json:"sodar_uuid"`
-	Title        string `json:"title"`
-	Project      string `json:"project"`
-	ProjectTitle string `json:"project_title"`
-	Image        string `json:"image"`
-	State        string `json:"state"` // as it is shown
+	ID           string   `json:"sodar_uuid"`
+	Title        string   `json:"title"`
+	Project      string   `json:"project"`
+	ProjectTitle string   `json:"project_title"`
+	Image        string   `json:"image"`
+	State        msg.Text `json:"state"` // as it is shown
 }
 
 // ImageAllowList reads the list, for administrators.

@@ -148,7 +148,7 @@ func (s *Service) imageProblem(project string, image *spec.Spec) string {
 		}
 		for _, field := range []string{"repository", "tag"} {
 			if wrong := refused.Fields[field]; len(wrong) > 0 {
-				return wrong[0]
+				return wrong[0].String()
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -47,7 +48,7 @@ func (s *Service) SetRegistry(ctx context.Context, a auth.Actor, project string,
 	switch {
 	case len(in.Password) > state.MaxRegistryPassword:
 		return r, fault.Field("password",
-			fmt.Sprintf("Ensure this field has no more than %d bytes.", state.MaxRegistryPassword))
+			msg.New("Ensure this field has no more than %d bytes.", state.MaxRegistryPassword))
 	case in.Password != "":
 		if r.Sealed, err = s.cfg.Sealer.Seal([]byte(in.Password), state.RegistryContext(project, r.Host)); err != nil {
 			return r, fmt.Errorf("sealing a registry's password: %w", err)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/importer/dump"
@@ -110,7 +111,7 @@ func (m *importRun) repair(s *spec.Spec) (notes []string, broken bool) {
 		return nil, false
 	}
 	for _, field := range spec.Fields {
-		texts, reset := wrong.Fields[field.Name], empty[field.Name]
+		texts, reset := msg.Strings(wrong.Fields[field.Name]), empty[field.Name]
 		if len(texts) == 0 || reset == nil {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/timeline"
 )
@@ -78,7 +79,7 @@ func (m *importRun) flushThings(ctx context.Context) error {
 	if m.batch = (batch{}); len(b.order) == 0 {
 		return nil
 	}
-	result, err := m.propose(ctx, &b.command, itoa(len(b.order))+" of the kind "+b.kind)
+	result, err := m.propose(ctx, &b.command, msg.New("%d of the kind %s", len(b.order), b.kind))
 	if err != nil {
 		return err
 	}
@@ -115,10 +116,11 @@ func (m *importRun) flushThings(ctx context.Context) error {
 }
 
 // propose has the timeline tell what comes; empty for what was told before.
-func (m *importRun) propose(ctx context.Context, c *state.Imported, what string) (r state.ImportResult, err error) {
+func (m *importRun) propose(ctx context.Context, c *state.Imported, what msg.Text) (r state.ImportResult, err error) {
 	c.Site = m.from.Header.Site
 	if what != "" {
-		c.Event = timeline.NewEvent(m.actor, timeline.AppAdmin, "", "import", "take over from an original Kiosc: "+what)
+		c.Event = timeline.NewEvent(m.actor, timeline.AppAdmin, "", "import",
+			msg.New("take over from an original Kiosc: %s", what))
 	}
 	got, err := m.into.propose(ctx, c)
 	r, _ = got.(state.ImportResult)

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -68,8 +69,8 @@ func (m *importRun) find(tx *state.Tx, t thing) (file *state.File, err error) {
 		ok = tx.IsImported(t.kind, t.id)
 	}
 	if err == nil && !ok {
-		err = fault.New(fault.Conflict, "The "+t.kind+" "+t.id+" was taken over and is gone again. Did somebody "+
-			"delete it meanwhile? Import once more.")
+		err = fault.New(fault.Conflict, msg.New("The %s %s was taken over and is gone again. Did somebody delete it "+
+			"meanwhile? Import once more.", t.kind, t.id))
 	}
 	return file, err
 }
@@ -81,8 +82,8 @@ func (m *importRun) checkFile(f *state.File) error {
 		return fmt.Errorf("reading the file %s again: %w", f.Name, err)
 	}
 	if [sha256.Size]byte(sum.Sum(nil)) != m.hashes[f.ID] {
-		return fault.New(fault.Conflict, "The file "+f.Name+" ("+f.ID+") isn't as it was in the export. Did somebody "+
-			"change it meanwhile? Import once more.")
+		return fault.New(fault.Conflict, msg.New("The file %s (%s) isn't as it was in the export. Did somebody "+
+			"change it meanwhile? Import once more.", f.Name, f.ID))
 	}
 	m.report.Checked.Files++
 	m.report.Checked.Bytes += n

@@ -51,7 +51,7 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 	}
 	var refused *fault.Error
 	if err := in.Validate(m.level); errors.As(err, &refused) {
-		m.report.leftOut("file", id, name, refused.Sentence())
+		m.report.leftOut("file", id, name, refused.Sentence().String())
 		return nil
 	}
 	// Categories and folders must be there before content is sent for them.
@@ -70,7 +70,7 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 	}
 	why := "Its content in the database of the original is damaged."
 	if errors.As(err, &refused) && refused.Code != fault.Unavailable {
-		why = refused.Sentence() + " " + fileLimits
+		why = refused.Sentence().String() + " " + fileLimits
 	} else if !errors.Is(err, dump.ErrContent) {
 		return err
 	}

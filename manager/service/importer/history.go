@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/importer/dump"
 )
@@ -109,9 +110,9 @@ func (m *importRun) flushLog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	what := ""
+	var what msg.Text
 	if p.first {
-		what = "the log of " + m.containers[p.of].Name
+		what = msg.New("the log of %s", m.containers[p.of].Name)
 	}
 	result, err := m.propose(ctx,
 		&state.Imported{Logs: []state.ImportedLog{{ImportRange: p.at, Container: p.of, Chunk: chunk}}}, what)
@@ -196,7 +197,7 @@ func (m *importRun) flushEvents(ctx context.Context) error {
 	if len(p.entries) == 0 {
 		return nil
 	}
-	what := ""
+	var what msg.Text
 	if p.first {
 		what = "the timeline"
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
@@ -26,14 +27,14 @@ func (s *Service) Start(ctx context.Context, a auth.Actor, containers []string) 
 		return nil, err
 	}
 	if len(containers) > MaxStarts {
-		return nil, fault.New(fault.Invalid, "Start "+itoa(MaxStarts)+" apps at most at a time.")
+		return nil, fault.New(fault.Invalid, msg.New("Start %d apps at most at a time.", MaxStarts))
 	}
 	started := make([]Started, 0, len(containers))
 	for _, id := range containers {
 		one := Started{Container: id}
 		var refused *fault.Error
 		if err := s.start(ctx, id); errors.As(err, &refused) {
-			one.Refused = refused.Sentence()
+			one.Refused = refused.Sentence().String()
 		} else if err != nil {
 			return nil, err
 		}
@@ -65,7 +66,7 @@ func (s *Service) start(ctx context.Context, id string) error {
 		return err
 	}
 	if !owner.Active {
-		return fault.New(fault.Conflict, "The owner of its project, "+owner.Name+", isn't active.")
+		return fault.New(fault.Conflict, msg.New("The owner of its project, %s, isn't active.", owner.Name))
 	}
 	return s.cfg.Start(ctx, auth.Actor{User: owner}.Anywhere(), id)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -119,7 +120,7 @@ func (s *Service) Announce(ctx context.Context, a auth.Actor, id string, in Anno
 	return announcementOf(made), err
 }
 
-func announcementEvent(a auth.Actor, name, tale, message string) state.Event {
+func announcementEvent(a auth.Actor, name string, tale msg.Text, message string) state.Event {
 	e := timeline.NewEvent(a, timeline.AppAdmin, "", name, tale)
 	e.Extra = map[string]string{"message": message}
 	return e

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/external/mail"
@@ -194,7 +195,7 @@ func (l *letter) compose(address string) mail.Message {
 	in := locale.Choose(l.user.Language, "")
 	subject, count := l.notices[0].In(in).Title, len(l.notices)+l.dropped
 	if count > 1 {
-		subject += in.Text(fmt.Sprintf(", and %d more", count-1))
+		subject += in.Text(msg.New(", and %d more", count-1))
 	}
 	var text strings.Builder
 	for _, n := range l.notices[:min(len(l.notices), maxInMail)] {
@@ -205,7 +206,7 @@ func (l *letter) compose(address string) mail.Message {
 		text.WriteByte('\n')
 	}
 	if more := count - min(len(l.notices), maxInMail); more > 0 {
-		text.WriteString(in.Text(fmt.Sprintf(
+		text.WriteString(in.Text(msg.New(
 			"There are %d more, on the page Notices and in the timelines of your projects.", more)) + "\n\n")
 	}
 	text.WriteString(in.Text("You choose which of these mails you get on the page Notices"))

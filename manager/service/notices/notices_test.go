@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed"
 	"kiosc/manager/external/mail"
@@ -236,7 +237,7 @@ func TestConcerns_AreToldOnceAndWhenTheyAreOver(t *testing.T) {
 	notice("The disk is nearly full: 2 GB are free")
 
 	stop()
-	disk.Text = strings.Replace(disk.Text, "2", "1", 1)
+	disk.Text = msg.Verbatim(strings.Replace(disk.Text.String(), "2", "1", 1))
 	f.concerns.Store(&[]site.Concern{disk, {Key: "host", Text: "The Docker host d1 is down."}})
 	f.lead()
 	notice("The Docker host d1 is down")

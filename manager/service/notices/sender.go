@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/external/mail"
 	"kiosc/manager/service/site"
@@ -64,7 +65,7 @@ type Sender struct {
 	cfg SenderConfig
 
 	mu      sync.Mutex
-	trouble map[string]string // why notices can't be sent, in a sentence, by the way; empty for none
+	trouble map[string]msg.Text // why notices can't be sent, in a sentence, by the way; empty for none
 }
 
 // NewSender makes a Sender.
@@ -81,7 +82,7 @@ func NewSender(cfg SenderConfig) *Sender {
 	if cfg.Zone == nil {
 		cfg.Zone = time.Local
 	}
-	return &Sender{cfg: cfg, trouble: make(map[string]string)}
+	return &Sender{cfg: cfg, trouble: make(map[string]msg.Text)}
 }
 
 // Lead works until ctx ends.
@@ -144,11 +145,11 @@ const (
 )
 
 // note keeps why notices can't be sent in a way; nil where they can.
-func (s *Sender) note(way string, err error) {
+func (s *Sender) note(way msg.Text, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.trouble[way] = ""; err != nil {
-		s.trouble[way] = "Notices can't be sent " + way + ": " + err.Error() + "."
+	if s.trouble[way.String()] = ""; err != nil {
+		s.trouble[way.String()] = msg.New("Notices can't be sent %s: %s.", way, err)
 	}
 }
 

@@ -1,10 +1,11 @@
 package notices
 
 import (
-	"fmt"
+	"cmp"
 	"strings"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/locale"
 )
@@ -25,6 +26,9 @@ type View struct {
 
 	// Path is that of URL.
 	Path string `json:"-"`
+
+	// title and text are Title and Text before translation. Without a title, the first sentence is used.
+	title, text msg.Text
 }
 
 // viewOf puts a notice into words.
@@ -34,84 +38,84 @@ func viewOf(tx *state.Tx, n *state.Notice, address string) (View, error) {
 	if err != nil {
 		return v, err
 	}
-	v.Title, v.Text = words(n, project.Title)
+	v.title, v.text = words(n, project.Title)
 	v.Path, err = pageOf(tx, n)
 	v.URL = address + v.Path
-	return v, err
+	return v.In(locale.English), err
 }
 
 // words are the title and the text of a notice.
-func words(n *state.Notice, project string) (title, text string) {
+func words(n *state.Notice, project string) (title, text msg.Text) {
 	switch n.Kind {
 	case state.NoticeAppFailed:
-		failed := n.About + " in " + project + " has failed and is not started again."
+		failed := msg.New("%s in %s has failed and is not started again.", n.About, project)
 		switch n.Retries {
 		case 0:
 		case 1:
-			failed = n.About + " in " + project + " has failed. Kiosc started it again once, without success."
+			failed = msg.New("%s in %s has failed. Kiosc started it again once, without success.", n.About, project)
 		default:
-			failed = fmt.Sprintf("%s in %s has failed. Kiosc started it again %d times, without success.", n.About,
-				project, n.Retries)
+			failed = msg.New("%s in %s has failed. Kiosc started it again %d times, without success.", n.About, project,
+				n.Retries)
 		}
-		return n.About + " is down", join(failed, n.Reason, "Start it once the cause is fixed. Its log may say more.")
+		return msg.New("%s is down", n.About),
+			join(failed, msg.Stored(n.Reason, n.ReasonMsg), "Start it once the cause is fixed. Its log may say more.")
 	case state.NoticeAppStopped:
-		return n.About + " was stopped", join(n.About+" in "+project+" no longer runs.", n.Reason,
-			"Start it when it is needed again.")
+		return msg.New("%s was stopped", n.About),
+			join(msg.New("%s in %s no longer runs.", n.About, project), msg.Stored(n.Reason, n.ReasonMsg),
+				"Start it when it is needed again.")
 	case state.NoticeHostDrained:
-		more := ""
+		var more msg.Text
 		if n.MoreApps > 0 {
-			more = fmt.Sprintf("So do %d more.", n.MoreApps)
+			more = msg.New("So do %d more.", n.MoreApps)
 		}
-		return "Apps of " + project + " move to another Docker host", join("The Docker host "+n.About+
-			" is taken out of use. These apps move to another one: "+strings.Join(n.Apps, ", ")+".", more,
-			"Each is away for a moment, once nobody uses it, or on "+n.Until.UTC().Format("2006-01-02 15:04")+
-				" UTC at the latest.")
+		return msg.New("Apps of %s move to another Docker host", project), join(msg.New("The Docker host %s is taken "+
+			"out of use. These apps move to another one: %s.", n.About, strings.Join(n.Apps, ", ")), more,
+			msg.New("Each is away for a moment, once nobody uses it, or on %s UTC at the latest.",
+				msg.Time(n.Until.UTC(), "2006-01-02 15:04")))
 	case state.NoticeVolumeLost:
-		return "A volume of " + n.About + " was lost", join(n.Reason,
+		return msg.New("A volume of %s was lost", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"The app will start with an empty volume. If you need the data, contact an administrator before you "+
 				"start the app.")
 	case state.NoticeVolumeReplaced:
-		return "A volume of " + n.About + " was replaced", join(n.Reason,
+		return msg.New("A volume of %s was replaced", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"If you need the earlier data, contact an administrator.")
 	case state.NoticeVolumeCopy:
-		return "A volume of " + n.About + " has a second copy", join(n.Reason,
+		return msg.New("A volume of %s has a second copy", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"The app does not use this copy. If files are missing, ask an administrator to recover them from it.")
 	case state.NoticeVolumeFound:
-		return "A volume of " + n.About + " was found", join(n.Reason, "Check that your files are up to date.")
-	case state.NoticeConcern, state.NoticeAnnouncement:
-		return headOf(n.Reason), n.Reason
+		return msg.New("A volume of %s was found", n.About),
+			join(msg.Stored(n.Reason, n.ReasonMsg), "Check that your files are up to date.")
+	case state.NoticeAnnouncement:
+		return "", msg.Verbatim(n.Reason)
+	case state.NoticeConcern:
+		return "", msg.Stored(n.Reason, n.ReasonMsg)
 	case state.NoticeConcernOver:
-		return headOf("Resolved: " + n.Reason), "Resolved: " + n.Reason
+		return "", msg.New("Resolved: %s", msg.Stored(n.Reason, n.ReasonMsg))
 	}
 	return "Test notice", "An administrator sent this notice to test that notices arrive. There is nothing to do."
 }
 
 // In puts the notice into a language, without what an administrator has written.
 func (v View) In(l locale.Language) View {
-	switch v.Kind {
-	case state.NoticeAnnouncement:
-	case state.NoticeConcern, state.NoticeConcernOver:
-		v.Text = l.Text(v.Text)
-		v.Title = headOf(v.Text)
-	default:
-		v.Title, v.Text = l.Text(v.Title), l.Text(v.Text)
-	}
+	v.Text = l.Text(v.text)
+	v.Title = cmp.Or(l.Text(v.title), headOf(v.Text))
 	return v
 }
 
 // join puts sentences behind each other, without those that are empty.
-func join(sentences ...string) string {
-	var all []string
+func join(sentences ...msg.Text) msg.Text {
+	var all []msg.Text
 	for _, s := range sentences {
-		if s = strings.TrimSpace(s); s == "" {
-			continue
+		english := strings.TrimSpace(s.String())
+		if english != s.String() { // output of Docker
+			s = msg.Verbatim(english)
 		}
-		if !strings.Contains(".!?", s[len(s)-1:]) {
-			s += "."
+		if english != "" && !strings.Contains(".!?", english[len(english)-1:]) {
+			s = msg.New("%s.", s)
 		}
 		all = append(all, s)
 	}
-	return strings.Join(all, " ")
+	return msg.Join(" ", all...)
 }
 
 // headOf is the first sentence of a text, without its full stop.

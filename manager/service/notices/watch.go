@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/site"
 )
@@ -54,8 +55,8 @@ func (w *watch) compare(found []site.Concern, known []state.Concern, now time.Ti
 		there[key] = true
 		since := first(w.since, key, now)
 		if !told[key] && now.Sub(since) >= one.Patience && len(c.Found) < state.MaxConcerns {
-			text := human.Truncate(one.Text, state.MaxConcernText)
-			c.Found = append(c.Found, state.Concern{Key: key, Text: text, Since: now})
+			text := msg.Truncate(one.Text, state.MaxConcernText)
+			c.Found = append(c.Found, state.Concern{Key: key, Text: text.String(), TextMsg: text, Since: now})
 		}
 	}
 	for _, one := range known {

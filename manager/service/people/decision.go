@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/external/ldap"
@@ -31,7 +32,7 @@ type Binding struct {
 	// Retires is the name of the entry's current user, whom the binding retires.
 	Retires string `json:"retires,omitempty"`
 	// Error is why BindInput.All skipped this user.
-	Error string `json:"error,omitempty"`
+	Error msg.Text `json:"error,omitempty"`
 }
 
 // EntryView is a directory entry.
@@ -72,7 +73,7 @@ func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in BindInput) ([]
 		if code := fault.CodeOf(err); code == fault.Internal || code == fault.Unavailable {
 			return nil, err
 		} else if err != nil {
-			b.User, b.Error = u, err.Error()
+			b.User, b.Error = u, msg.OfError(err)
 		}
 		bindings = append(bindings, b)
 	}
@@ -124,7 +125,8 @@ func (s *Service) bindUser(ctx context.Context, a auth.Actor, in BindInput) (b B
 }
 
 func errNoDirectory(name string) error {
-	return fault.New(fault.Conflict, oneLine(name, maxOutsideName)+" does not belong to a configured LDAP directory.")
+	return fault.New(fault.Conflict,
+		msg.New("%s does not belong to a configured LDAP directory.", oneLine(name, maxOutsideName)))
 }
 
 func (s *Service) entryNamed(ctx context.Context, name string) (*DirectoryWithRules, ldap.Person, error) {
@@ -135,7 +137,7 @@ func (s *Service) entryNamed(ctx context.Context, name string) (*DirectoryWithRu
 	account, _ := d.Account(name)
 	p, err := d.Find(ctx, account)
 	if errors.Is(err, ldap.ErrNoSuchUser) {
-		return nil, p, fault.New(fault.Conflict, "The directory has no entry for "+account+".")
+		return nil, p, fault.New(fault.Conflict, msg.New("The directory has no entry for %s.", account))
 	}
 	return d, p, s.directoryError(d, err)
 }
@@ -162,7 +164,8 @@ func (s *Service) RetireUser(ctx context.Context, a auth.Actor, name string) (vi
 		return view, err
 	}
 	if u.Auth() == state.AuthLDAP && u.Active && !view.DecisionNeeded {
-		return view, fault.New(fault.Conflict, u.Name+" is active and needs no decision. Deactivate the user first.")
+		return view,
+			fault.New(fault.Conflict, msg.New("%s is active and needs no decision. Deactivate the user first.", u.Name))
 	}
 	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_retire", "retire {user} and free the user name",
 		timeline.UserObject(u))

@@ -3,10 +3,10 @@ package people
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/external/ldap"
 )
@@ -46,10 +46,10 @@ func (s *Service) Domains() (domains []Domain) {
 }
 
 // PasswordElsewhere says in a sentence who keeps a user's password; it is empty for those that Kiosc keeps.
-func (s *Service) PasswordElsewhere(u state.User) string {
+func (s *Service) PasswordElsewhere(u state.User) msg.Text {
 	switch u.Auth() {
 	case state.AuthLDAP:
-		return "You log in with your password of the directory" + of(s.directoryOf(u)) + ", and change it there."
+		return msg.New("You log in with your password of the directory%s, and change it there.", of(s.directoryOf(u)))
 	case state.AuthOIDC:
 		return "You log in at another site, which keeps your password."
 	}
@@ -57,11 +57,11 @@ func (s *Service) PasswordElsewhere(u state.User) string {
 }
 
 // of says whose directory it is, with a blank before it; empty where nobody has said.
-func of(d *DirectoryWithRules) string {
+func of(d *DirectoryWithRules) msg.Text {
 	if d == nil || d.Printable() == "" {
 		return ""
 	}
-	return " of " + d.Printable()
+	return msg.New(" of %s", d.Printable())
 }
 
 // directoryFor finds the directory that is to check a login, and the name of the account in Kiosc. Local users are
@@ -155,6 +155,6 @@ func identity(p ldap.Person) Identity {
 
 // errDirectory is the answer where nobody could be asked.
 func errDirectory(d *DirectoryWithRules) error {
-	return fault.New(fault.Unavailable, fmt.Sprintf("The directory%s does not answer; your password was not checked. "+
-		"Try again in a few minutes. Local accounts of this Kiosc still work.", of(d)))
+	return fault.New(fault.Unavailable, msg.New("The directory%s does not answer; your password was not checked. Try "+
+		"again in a few minutes. Local accounts of this Kiosc still work.", of(d)))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -203,7 +204,7 @@ func (s *site) role(project, name string) (role state.Role) {
 }
 
 // sync runs one, and returns its summary and the problems.
-func (s *site) sync() (summary, problems string) {
+func (s *site) sync() (summary msg.Text, problems string) {
 	s.Helper()
 	summary, err := s.SyncDirectories(context.Background())
 	if err != nil {
@@ -341,7 +342,8 @@ func TestSync(t *testing.T) {
 	}
 	before := s.node.Store().AppliedIndex()
 	summary, problems := s.sync()
-	require.Equal(t, "plain names: 0 people, 0 changed, 0 gone; Acme Institute: 3 people, 0 changed, 0 gone", summary)
+	require.Equal(t, "plain names: 0 people, 0 changed, 0 gone; Acme Institute: 3 people, 0 changed, 0 gone",
+		summary.String())
 	require.Empty(t, problems)
 	require.Equal(t, before, s.node.Store().AppliedIndex(), "nothing is written where nothing has changed")
 
@@ -364,7 +366,7 @@ func TestSync(t *testing.T) {
 
 	s.acme.set(func() { s.acme.down = false })
 	summary, problems = s.sync()
-	require.Contains(t, summary, "Acme Institute: 3 people, 1 changed, 1 not clear, 1 gone")
+	require.Contains(t, summary.String(), "Acme Institute: 3 people, 1 changed, 1 not clear, 1 gone")
 	require.Empty(t, problems)
 	_, err = s.BySession(secret)
 	require.Error(t, err)
@@ -375,12 +377,12 @@ func TestSync(t *testing.T) {
 
 	s.acme.add("ana@ACME", "secret", "mice")
 	summary, _ = s.sync()
-	require.Contains(t, summary, "3 people, 1 changed, 1 not clear, 0 gone")
+	require.Contains(t, summary.String(), "3 people, 1 changed, 1 not clear, 0 gone")
 	_, err = s.ByToken(token)
 	require.NoError(t, err, "who is back has the tokens again")
 	s.acme.set(func() { s.acme.people["ana@ACME"].Disabled = true })
 	summary, _ = s.sync()
-	require.Contains(t, summary, "1 gone")
+	require.Contains(t, summary.String(), "1 gone")
 	s.acme.set(func() { s.acme.people["ana@ACME"].Disabled = false })
 	_, err = s.login("ana@ACME", "secret")
 	require.NoError(t, err)
@@ -403,7 +405,7 @@ func TestADirectoryThatHasLostEverybody(t *testing.T) {
 	}
 	summary, problems := s.sync()
 	require.Empty(t, problems)
-	require.Contains(t, summary, "6 people, 0 changed, 3 gone")
+	require.Contains(t, summary.String(), "6 people, 0 changed, 3 gone")
 }
 
 func TestTheLastSuperuserStaysAndTheSyncSaysSo(t *testing.T) {
@@ -416,7 +418,7 @@ func TestTheLastSuperuserStaysAndTheSyncSaysSo(t *testing.T) {
 	require.NoError(t, err)
 	s.acme.set(func() { delete(s.acme.people, "ana@ACME") })
 	summary, problems := s.sync()
-	require.Contains(t, summary, "1 people, 0 changed, 0 gone")
+	require.Contains(t, summary.String(), "1 people, 0 changed, 0 gone")
 	require.Equal(t, "ana@ACME stays as before: This is the last superuser who is active. Make another one "+
 		"first.", problems)
 }

@@ -3,11 +3,10 @@ package people
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"sync"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/external/ldap"
@@ -35,28 +34,28 @@ type directoryRun struct {
 	missing, disabled, replaced   []state.User
 	unclear, undecided, withoutID int
 	// problems are sentences.
-	problems []string
+	problems []msg.Text
 }
 
 // SyncDirectories brings all users of directories to what these say now: names, groups and what the groups give. Who is
 // gone or disabled is deactivated, if the directory says so clearly. It is for the leader. The summary is for people,
 // also beside an error.
-func (s *Service) SyncDirectories(ctx context.Context) (summary string, err error) {
+func (s *Service) SyncDirectories(ctx context.Context) (summary msg.Text, err error) {
 	people, err := s.directoryUsers()
 	if err != nil {
 		return "", err
 	}
-	var problems []string
+	var problems []msg.Text
 	for i := range s.cfg.Directories {
 		d := &s.cfg.Directories[i]
 		part, wrong := s.syncDirectory(ctx, d, people[d])
 		if summary != "" {
-			part = summary + "; " + part
+			part = msg.New("%s; %s", summary, part)
 		}
 		summary, problems = part, append(problems, wrong...)
 	}
 	if len(problems) > 0 {
-		return summary, fault.New(fault.Unavailable, strings.Join(problems, " "))
+		return summary, fault.New(fault.Unavailable, msg.Join(" ", problems...))
 	}
 	return summary, nil
 }
@@ -89,21 +88,22 @@ func (s *Service) directoryOf(u state.User) *DirectoryWithRules {
 	return nil
 }
 
-func directoryName(d *DirectoryWithRules) string {
+func directoryName(d *DirectoryWithRules) msg.Text {
 	if d.Printable() != "" {
-		return d.Printable()
+		return msg.Verbatim(d.Printable())
 	}
 	return "plain names"
 }
 
 // syncDirectory returns what was done, and sentences on what couldn't be.
 func (s *Service) syncDirectory(ctx context.Context, d *DirectoryWithRules,
-	people []state.User) (summary string, problems []string) {
+	people []state.User) (summary msg.Text, problems []msg.Text) {
 	run := &directoryRun{service: s, directory: d}
 	if err := run.askAll(ctx, people); err != nil {
-		s.cfg.Logger.Warn("the sync with a directory has ended early", "directory", directoryName(d), "error", err)
-		return fmt.Sprintf("%s: %d changed, then no answer", directoryName(d), run.changed),
-			append(run.problems, "The directory "+directoryName(d)+" does not answer; nobody was deactivated.")
+		s.cfg.Logger.Warn("the sync with a directory has ended early", "directory", directoryName(d).String(), "error",
+			err)
+		return msg.New("%s: %d changed, then no answer", directoryName(d), run.changed),
+			append(run.problems, msg.New("The directory %s does not answer; nobody was deactivated.", directoryName(d)))
 	}
 	active := 0
 	for _, u := range people {
@@ -111,12 +111,12 @@ func (s *Service) syncDirectory(ctx context.Context, d *DirectoryWithRules,
 			active++
 		}
 	}
-	summary = fmt.Sprintf("%s: %d people, %d changed", directoryName(d), len(people), run.changed)
+	summary = msg.New("%s: %d people, %d changed", directoryName(d), len(people), run.changed)
 	if run.unclear > 0 {
-		summary = fmt.Sprintf("%s, %d not clear", summary, run.unclear)
+		summary = msg.New("%s, %d not clear", summary, run.unclear)
 	}
 	if run.withoutID > 0 {
-		summary = fmt.Sprintf("%s, %d without an ID", summary, run.withoutID)
+		summary = msg.New("%s, %d without an ID", summary, run.withoutID)
 	}
 	leaving := run.disabled
 	if implausible(len(run.missing), active) {
@@ -125,12 +125,13 @@ func (s *Service) syncDirectory(ctx context.Context, d *DirectoryWithRules,
 		leaving = append(leaving, run.missing...)
 	}
 	if run.undecided > 0 {
-		summary = fmt.Sprintf("%s, %d awaiting a decision", summary, run.undecided)
+		summary = msg.New("%s, %d awaiting a decision", summary, run.undecided)
 	}
 	gone := 0
 	for _, u := range leaving {
 		e := timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", "user_update",
-			"deactivate {user}, whom the directory "+directoryName(d)+" does not have any more", timeline.UserObject(u))
+			msg.New("deactivate {user}, whom the directory %s does not have any more", directoryName(d)),
+			timeline.UserObject(u))
 		if _, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.UserGone{ID: u.ID}, e); err != nil {
 			run.problem(u, err)
 			continue
@@ -138,13 +139,13 @@ func (s *Service) syncDirectory(ctx context.Context, d *DirectoryWithRules,
 		gone++
 		s.cfg.Logger.Info("a user is deactivated whom the directory does not have any more", "user", u.Name)
 	}
-	return fmt.Sprintf("%s, %d gone", summary, gone), run.problems
+	return msg.New("%s, %d gone", summary, gone), run.problems
 }
 
 // holdBack reports that too many users are missing to deactivate them.
 func (run *directoryRun) holdBack(ctx context.Context, active int) {
-	run.problems = append(run.problems, fmt.Sprintf("The directory %s does not have %d of its %d people any more. As "+
-		"a precaution, they were not deactivated. Check the search base and the bind account's permissions, or "+
+	run.problems = append(run.problems, msg.New("The directory %s does not have %d of its %d people any more. As a "+
+		"precaution, they were not deactivated. Check the search base and the bind account's permissions, or "+
 		"deactivate them yourself.", directoryName(run.directory), len(run.missing), active))
 	if len(run.replaced) > 0 {
 		run.problems = append(run.problems, "If the directory was rebuilt, run \"kiosc user bind --all\".")
@@ -164,7 +165,7 @@ func (run *directoryRun) problem(u state.User, err error) {
 		why = err.Error()
 	}
 	run.service.cfg.Logger.Warn("a user could not be brought to what the directory says", "user", u.Name, "error", err)
-	run.problems = append(run.problems, u.Name+" stays as before: "+why)
+	run.problems = append(run.problems, msg.New("%s stays as before: %s", u.Name, why))
 }
 
 // askAll looks up everybody. It ends early with an error where the directory doesn't answer.
@@ -258,8 +259,8 @@ func (run *directoryRun) update(ctx context.Context, u state.User, found lookup)
 		run.changed++
 	}
 	if !hasName(*p, now.Name) {
-		run.problems = append(run.problems, fmt.Sprintf("%s cannot be renamed to %s, which is taken or invalid. "+
-			"Choose another name in the directory.", now.Name, oneLine(p.Account, maxOutsideName)))
+		run.problems = append(run.problems, msg.New("%s cannot be renamed to %s, which is taken or invalid. Choose "+
+			"another name in the directory.", now.Name, oneLine(p.Account, maxOutsideName)))
 	}
 	return nil
 }

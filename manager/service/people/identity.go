@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -52,9 +53,9 @@ func (s *Service) takeOver(ctx context.Context, id Identity,
 		id.Name = strings.TrimSpace(id.Name)
 	}
 	if !state.ValidName(id.Name, id.AuthType, state.KnownLevel) {
-		return user, false, fault.New(fault.Invalid, "A user of the name \""+oneLine(id.Name, maxOutsideName)+
-			"\" can't be in Kiosc: a name has up to 150 letters, digits and the characters . _ @ + - ' and blank. "+
-			"Ask an admin.")
+		return user, false, fault.New(fault.Invalid, msg.New(`A user of the name "%s" can't be in Kiosc: a name has `+
+			`up to 150 letters, digits and the characters . _ @ + - ' and blank. Ask an admin.`,
+			oneLine(id.Name, maxOutsideName)))
 	}
 	outside := state.Outside{AuthType: id.AuthType, Name: id.Name, Subject: id.Subject, DirectoryID: id.DirectoryID,
 		FirstName: oneLine(id.FirstName, maxOutsideName), LastName: oneLine(id.LastName, maxOutsideName),
@@ -82,10 +83,10 @@ func (s *Service) takeOver(ctx context.Context, id Identity,
 	if claimed != id.Name && user.ID != "" && user.Subject != id.Subject {
 		return state.User{}, false, errNameTaken // trimming must not lead to another person's account
 	}
-	name, what := "user_update", "take over what "+string(id.AuthType)+" says of {user}"
+	name, what := "user_update", msg.New("take over what %s says of {user}", string(id.AuthType))
 	if user.ID == "" {
 		user = state.User{ID: uuid.NewString(), Name: id.Name}
-		name, what = "user_create", "make {user} a user, who logs in by "+string(id.AuthType)
+		name, what = "user_create", msg.New("make {user} a user, who logs in by %s", string(id.AuthType))
 	}
 	e := timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", name, what, timeline.UserObject(user))
 	if id.DirectoryID != "" {

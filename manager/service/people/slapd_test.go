@@ -110,7 +110,7 @@ func (s institute) mustSync() string {
 	s.Helper()
 	summary, problems := s.sync()
 	require.Empty(s, problems)
-	return summary
+	return summary.String()
 }
 
 func (s institute) bind(in people.BindInput) []people.Binding {

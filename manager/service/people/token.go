@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
@@ -62,7 +63,7 @@ func (s *Service) CreateTokenOf(ctx context.Context, a auth.Actor, user string,
 		return "", err
 	}
 	if !u.Active {
-		return "", fault.New(fault.Conflict, u.Name+" is deactivated and can't use any API token.")
+		return "", fault.New(fault.Conflict, msg.New("%s is deactivated and can't use any API token.", u.Name))
 	}
 	secret, _, err = s.createToken(ctx, a, auth.Actor{User: u}.Anywhere(), in)
 	return secret, err
@@ -214,11 +215,12 @@ func (s *Service) DeleteTokenOf(ctx context.Context, a auth.Actor, user, id stri
 
 // tokenEvent is an event of an API token, which its description names {token}. It names its owner where that is
 // somebody else.
-func tokenEvent(a auth.Actor, owner state.User, t state.Token, name, description string) state.Event {
+func tokenEvent(a auth.Actor, owner state.User, t state.Token, name string, description msg.Text) state.Event {
 	e := timeline.NewEvent(a, timeline.AppTokens, "", name, description,
 		state.EventObject{Label: "token", Name: t.Name, Model: "Token", ID: t.ID})
 	if owner.ID != a.User.ID {
-		e.Description = description + " of {user}"
+		message := msg.New("%s of {user}", description)
+		e.Description, e.DescriptionMsg = message.String(), message
 		e.Objects = append(e.Objects, timeline.UserObject(owner))
 	}
 	return e

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
@@ -169,16 +170,16 @@ func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in UserInput) (U
 		return UserView{}, err
 	}
 	if u.Upstream && (in.FullName != nil || in.Email != nil) {
-		return UserView{}, fault.New(fault.Conflict, u.Name+" comes from the upstream SODAR site; name and e-mail "+
-			"address are changed there.")
+		return UserView{}, fault.New(fault.Conflict,
+			msg.New("%s comes from the upstream SODAR site; name and e-mail address are changed there.", u.Name))
 	}
 	hash, generated, err := newPassword(u.Name, in)
 	if err != nil {
 		return UserView{}, err
 	}
 	if hash != nil && u.Auth() != state.AuthLocal {
-		return UserView{}, fault.New(fault.Conflict, "The password of "+u.Name+
-			" is kept elsewhere and can't be set here.")
+		return UserView{},
+			fault.New(fault.Conflict, msg.New("The password of %s is kept elsewhere and can't be set here.", u.Name))
 	}
 	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_update", "change {user}", timeline.UserObject(u))
 	e.Extra = in.changes()
@@ -264,7 +265,7 @@ func checkPassword(field, user, password string) error {
 		return nil
 	}
 	text := err.Error()
-	return fault.Field(field, strings.ToUpper(text[:1])+text[1:]+".")
+	return fault.Field(field, msg.New("%s%s.", strings.ToUpper(text[:1]), text[1:]))
 }
 
 // ChangePassword gives the actor a new password. It ends all other logins of the actor's, and needs the old password,

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/external/mail"
@@ -39,7 +40,7 @@ func (s *Service) Invite(ctx context.Context, a auth.Actor, project string,
 		Email:   strings.TrimSpace(in.Email),
 		Message: in.Message,
 	},
-		"invite_create", "invite somebody as "+string(in.Role)+" to {project}")
+		"invite_create", msg.New("invite somebody as %s to {project}", msg.Enum(in.Role)))
 }
 
 // ResendInvite gives an invite a new link and a new end; the old link no longer counts.
@@ -52,8 +53,8 @@ func (s *Service) ResendInvite(ctx context.Context, a auth.Actor,
 	return s.invite(ctx, a, old.Project, old, "invite_resend", "send an invite to {project} again")
 }
 
-func (s *Service) invite(ctx context.Context, a auth.Actor, project string, i state.Invite, name,
-	description string) (state.Invite, string, error) {
+func (s *Service) invite(ctx context.Context, a auth.Actor, project string, i state.Invite, name string,
+	description msg.Text) (state.Invite, string, error) {
 	p, err := s.projectFor(a, project, auth.Invite)
 	if err == nil && i.Role == state.Delegate {
 		_, err = s.projectFor(a, project, auth.UpdateDelegates)
@@ -84,7 +85,7 @@ type Mailer interface {
 // MailInvite sends an invite's link to the invited, where the site has a mail server. Where that fails, problem says so
 // to people, who then have to send the link themselves.
 func (s *Service) MailInvite(ctx context.Context, a auth.Actor, i state.Invite,
-	link string) (sent bool, problem string, err error) {
+	link string) (sent bool, problem msg.Text, err error) {
 	p, err := s.projectFor(a, i.Project, auth.Invite)
 	if err != nil || s.cfg.Mail == nil {
 		return false, "", err
@@ -92,7 +93,7 @@ func (s *Service) MailInvite(ctx context.Context, a auth.Actor, i state.Invite,
 	in := locale.Choose(a.User.Language, "")
 	if err := s.cfg.Mail.Send(ctx, mail.Message{
 		To:      i.Email,
-		Subject: in.Text("Invite to " + p.Title),
+		Subject: in.Text(msg.New("Invite to %s", p.Title)),
 		Text:    inviteText(in, a, p, i, link),
 	}); err != nil {
 		s.cfg.Logger.Warn("the link of an invite was not sent", "project", p.ID, "error", err)
@@ -103,10 +104,10 @@ func (s *Service) MailInvite(ctx context.Context, a auth.Actor, i state.Invite,
 
 // inviteText is the mail in the language of who invites: nobody knows that of the invited.
 func inviteText(in locale.Language, a auth.Actor, p state.Project, i state.Invite, link string) string {
-	until := i.ExpiresAt.UTC().Format("2006-01-02 15:04")
-	text := in.Text(cmp.Or(a.User.FullName, a.User.Name)+" invites you to \""+p.Title+"\" on Kiosc, with the role "+
-		string(i.Role)+".") + "\n\n" +
-		in.Text("Open this link to accept. It works once, until "+until+" UTC:") + "\n\n" + link + "\n"
+	until := msg.Time(i.ExpiresAt.UTC(), "2006-01-02 15:04")
+	text := in.Text(msg.New(`%s invites you to "%s" on Kiosc, with the role %s.`, cmp.Or(a.User.FullName, a.User.Name),
+		p.Title, msg.Enum(i.Role))) + "\n\n" +
+		in.Text(msg.New("Open this link to accept. It works once, until %s UTC:", until)) + "\n\n" + link + "\n"
 	if i.Message != "" {
 		text += "\n" + i.Message + "\n"
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/people"
@@ -147,7 +148,8 @@ func (s *Service) SetRole(ctx context.Context, a auth.Actor, project, user strin
 	if err != nil {
 		return r, err
 	}
-	e := projectEvent(a, p, "role_update", "give {user} the role "+string(role)+" in {project}", timeline.UserObject(u))
+	e := projectEvent(a, p, "role_update", msg.New("give {user} the role %s in {project}", msg.Enum(role)),
+		timeline.UserObject(u))
 	return timeline.Act[state.RoleAssignment](ctx, s.cfg.Timeline,
 		&state.RoleAssigned{ID: uuid.NewString(), Project: project, User: user, Role: role,
 			DelegateLimit: s.cfg.DelegateLimit()}, e)
@@ -218,7 +220,7 @@ func (s *Service) transfer(ctx context.Context, a auth.Actor, project string, ol
 			return err
 		}
 		if !slices.ContainsFunc(members, func(m state.Member) bool { return m.User.ID == u.ID }) {
-			return fault.Field("new_owner", u.Name+" is not a member of this project. Add the user first.")
+			return fault.Field("new_owner", msg.New("%s is not a member of this project. Add the user first.", u.Name))
 		}
 		p, _, err = tx.Project(project)
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -254,7 +255,7 @@ func checkReadme(readme *string, stored string) error {
 		return nil
 	}
 	if err := markdown.Check(*readme); err != nil {
-		return fault.Field("readme", err.Error())
+		return fault.Field("readme", msg.OfError(err))
 	}
 	return nil
 }
@@ -394,7 +395,8 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
 }
 
 // projectEvent is an event of a project, which its description names {project}.
-func projectEvent(a auth.Actor, p state.Project, name, description string, objects ...state.EventObject) state.Event {
+func projectEvent(a auth.Actor, p state.Project, name string, description msg.Text,
+	objects ...state.EventObject) state.Event {
 	objects = append([]state.EventObject{{Label: "project", Name: p.Title, Model: "Project", ID: p.ID}}, objects...)
 	return timeline.NewEvent(a, timeline.AppProjects, p.ID, name, description, objects...)
 }

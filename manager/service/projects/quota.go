@@ -11,6 +11,7 @@ import (
 	"github.com/docker/go-units"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -18,12 +19,12 @@ import (
 
 // QuotaView is what a project, or the site, may have and has.
 type QuotaView struct {
-	Project string `json:"project"` // id; empty for the site
-	Title   string `json:"title"`
-	Running Share  `json:"running"` // containers
-	CPUs    Share  `json:"cpus"`    // thousandths
-	Memory  Share  `json:"memory"`  // bytes
-	Files   Share  `json:"files"`   // bytes
+	Project string   `json:"project"` // id; empty for the site
+	Title   msg.Text `json:"title"`
+	Running Share    `json:"running"` // containers
+	CPUs    Share    `json:"cpus"`    // thousandths
+	Memory  Share    `json:"memory"`  // bytes
+	Files   Share    `json:"files"`   // bytes
 }
 
 // Share is how much of something is used, and how much there is: nil for no quota.
@@ -40,7 +41,7 @@ func (v QuotaView) Any() bool {
 // SiteTitle stands for the whole site where projects have their titles.
 const SiteTitle = "Whole site"
 
-func quotaView(tx *state.Tx, project, title string) (v QuotaView, err error) {
+func quotaView(tx *state.Tx, project string, title msg.Text) (v QuotaView, err error) {
 	v = QuotaView{Project: project, Title: title}
 	var q state.Quota
 	var used state.Used
@@ -67,7 +68,7 @@ func (s *Service) Quota(a auth.Actor, project string) (v QuotaView, err error) {
 		if err != nil {
 			return err
 		}
-		v, err = quotaView(tx, project, p.Title)
+		v, err = quotaView(tx, project, msg.Verbatim(p.Title))
 		return err
 	})
 	return v, err
@@ -99,13 +100,14 @@ func (s *Service) Quotas(a auth.Actor) (views []QuotaView, err error) {
 			if p.Type != state.TypeProject {
 				continue
 			}
-			v, err := quotaView(tx, p.ID, p.Title)
+			v, err := quotaView(tx, p.ID, msg.Verbatim(p.Title))
 			if err != nil {
 				return err
 			}
 			views = append(views, v)
 		}
-		slices.SortStableFunc(views, func(a, b QuotaView) int { return cmp.Compare(a.Title, b.Title) })
+		slices.SortStableFunc(views,
+			func(a, b QuotaView) int { return cmp.Compare(a.Title.String(), b.Title.String()) })
 		site, err := quotaView(tx, "", SiteTitle)
 		views = slices.Insert(views, 0, site)
 		return err
@@ -145,7 +147,8 @@ func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
 			*one.now = *one.to
 		}
 	}
-	e := timeline.NewEvent(a, timeline.AppAdmin, project, "quota_set", "set the quota of the "+quotaOf(project))
+	e := timeline.NewEvent(a, timeline.AppAdmin, project, "quota_set",
+		msg.New("set the quota of the %s", quotaOf(project)))
 	if _, err = timeline.Act[state.Quota](ctx, s.cfg.Timeline,
 		&state.QuotaSet{Project: project, Quota: q, User: a.User.Name, At: timeline.Now()}, e); err != nil {
 		return v, err
@@ -170,7 +173,7 @@ type QuotaText struct {
 // Parse reads the text. The error names the fields that are wrong.
 func (t QuotaText) Parse() (change QuotaChange, err error) {
 	wrong := make(fault.Fields)
-	read := func(field, text, help string, number func(string) (int64, error)) **int64 {
+	read := func(field, text string, help msg.Text, number func(string) (int64, error)) **int64 {
 		text = strings.TrimSpace(text)
 		if text == "" {
 			return nil
@@ -221,9 +224,9 @@ func (s *Service) Named(a auth.Actor, name string) (project string, err error) {
 	case err != nil:
 		return "", err
 	case len(found) == 0:
-		return "", fault.New(fault.NotFound, "There is no project "+name+".")
+		return "", fault.New(fault.NotFound, msg.New("There is no project %s.", name))
 	case len(found) > 1:
-		return "", fault.New(fault.Conflict, "Several projects are called "+name+". Give the UUID of one.")
+		return "", fault.New(fault.Conflict, msg.New("Several projects are called %s. Give the UUID of one.", name))
 	}
 	return found[0], nil
 }

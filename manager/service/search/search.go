@@ -12,6 +12,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
@@ -86,8 +87,8 @@ func parse(text string) (q query, err error) {
 			continue
 		}
 		if q.kind = kinds[name]; q.kind == "" {
-			return q, fault.New(fault.Invalid, "There is no type "+name+". Types are project, container, template, "+
-				"file and user.")
+			return q, fault.New(fault.Invalid,
+				msg.New("There is no type %s. Types are project, container, template, file and user.", name))
 		}
 	}
 	return q, nil

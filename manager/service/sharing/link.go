@@ -3,13 +3,13 @@ package sharing
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -75,7 +75,7 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 		return l, "", errNoLinks
 	}
 	if in.Days < 1 || in.Days > most {
-		return l, "", fault.Field("days", fmt.Sprintf("Enter a number from 1 to %d.", most))
+		return l, "", fault.Field("days", msg.New("Enter a number from 1 to %d.", most))
 	}
 	if in.Review {
 		if c.OnDemand() {
@@ -105,7 +105,7 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 	return l, secret, err
 }
 
-func linkEvent(a auth.Actor, c *state.Container, l *state.Link, name, description string) state.Event {
+func linkEvent(a auth.Actor, c *state.Container, l *state.Link, name string, description msg.Text) state.Event {
 	e := apps.ContainerEvent(a, c, name, description)
 	e.Objects = append(e.Objects, state.EventObject{Label: "link", Name: l.Name(), Model: "Link", ID: l.ID})
 	return e
@@ -197,7 +197,7 @@ func (s *Service) FindLink(secret, address string) (found Invited, err error) {
 	hash := auth.HashSecret(secret)
 	account := "link\x00" + string(hash)
 	if wait := s.cfg.Attempts.Begin(account, address, time.Now()); wait > 0 {
-		return found, fault.New(fault.TooMany, fmt.Sprintf("Too many links that are not valid were opened from where you "+
+		return found, fault.New(fault.TooMany, msg.New("Too many links that are not valid were opened from where you "+
 			"are. Try again in %d seconds.", int(wait.Seconds())+1))
 	}
 	var refused error // of a link that there is

@@ -2,10 +2,10 @@ package site
 
 import (
 	"context"
-	"fmt"
 	"io"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
 )
@@ -27,9 +27,8 @@ func (s *Service) Backup(ctx context.Context, a auth.Actor,
 		return nil, err
 	}
 	if len(passphrase) < MinPassphrase {
-		return nil, fault.New(fault.Invalid, fmt.Sprintf(
-			"Give a passphrase of at least %d characters. The backup holds the key that opens all secrets, wrapped "+
-				"by it.", MinPassphrase))
+		return nil, fault.New(fault.Invalid, msg.New("Give a passphrase of at least %d characters. The backup holds "+
+			"the key that opens all secrets, wrapped by it.", MinPassphrase))
 	}
 	write = func(w io.Writer) error { return s.cfg.Backups.Backup(w, passphrase) }
 	return write, s.cfg.Timeline.RecordReading(ctx,

@@ -1,6 +1,10 @@
 package site
 
-import "time"
+import (
+	"time"
+
+	"kiosc/cluster/msg"
+)
 
 // ClusterStatus is the cluster as one manager sees it.
 type ClusterStatus struct {
@@ -52,7 +56,7 @@ type NodeStatus struct {
 	// LastContact is when the answering manager, or for agents the leader, last heard of the node; null for never.
 	LastContact *time.Time `json:"last_contact"`
 	// Warnings are sentences about what an operator should look at.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []msg.Text `json:"warnings,omitempty"`
 	// Exposed is the reason why apps can reach the ports of a Docker host. Warnings has it, too.
 	Exposed string `json:"exposed,omitempty"`
 	// DiskFree of DiskSize bytes are free for the node's data; 0 of 0 where that isn't known.
@@ -97,16 +101,16 @@ type NodeStatus struct {
 
 // PlacedContainer is a container on a node.
 type PlacedContainer struct {
-	ID      string `json:"sodar_uuid"`
-	Title   string `json:"title"`
-	Project string `json:"project"` // title
-	State   string `json:"state"`
+	ID      string   `json:"sodar_uuid"`
+	Title   string   `json:"title"`
+	Project string   `json:"project"` // title
+	State   msg.Text `json:"state"`
 	// Active says that it runs, or shall. Only then it takes what it has reserved.
 	Active        bool    `json:"active"`
 	ReservedCPUs  float64 `json:"reserved_cpus,omitempty"`
 	ReservedBytes int64   `json:"reserved_memory_bytes,omitempty"`
 	// Note says what keeps the container from being where it should be; empty for nothing.
-	Note string `json:"note,omitempty"`
+	Note msg.Text `json:"note,omitempty"`
 }
 
 // Reconnected tells what came of bringing managers together again.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -13,7 +14,7 @@ type Concern struct {
 	// Key is the same for one cause, whatever figures are in the text.
 	Key string
 	// Text are sentences.
-	Text string
+	Text msg.Text
 	// Page is the admin page with more about it.
 	Page string
 	// Patience is how long it may last before anybody need be told.
@@ -33,21 +34,22 @@ const (
 // Concerns finds what administrators should look at.
 func Concerns(status ClusterStatus, tasks []TaskStatus) (list []Concern) {
 	for _, n := range status.Nodes {
-		down, says := "The Docker host "+n.Name+" is down.", "The Docker host "+n.Name+": "
+		down, says := msg.New("The Docker host %s is down.", n.Name), msg.New("The Docker host %s: ", n.Name)
 		if n.Role == string(state.ManagerNode) {
-			down, says = "The manager "+n.Name+" is down.", "The manager "+n.Name+": "
+			down, says = msg.New("The manager %s is down.", n.Name), msg.New("The manager %s: ", n.Name)
 		}
 		if n.Health == string(state.Down) {
 			list = append(list, Concern{n.ID + " down", down, nodesPage, downPatience})
 			continue // what it has said before is out of date
 		}
 		for _, warning := range n.Warnings {
-			list = append(list, Concern{n.ID + " " + cause(warning), says + warning, nodesPage, patience})
+			list = append(list,
+				Concern{n.ID + " " + cause(warning.String()), msg.New("%s%s", says, warning), nodesPage, patience})
 		}
 	}
 	for _, task := range tasks {
 		if task.Last != nil && task.Last.Error != "" {
-			text := "The task " + task.Name + " has failed: " + task.Last.Error
+			text := msg.New("The task %s has failed: %s", task.Name, task.Last.Error)
 			list = append(list, Concern{"task " + task.Name, text, tasksPage, patience})
 		}
 	}

@@ -5,16 +5,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/service/site"
 )
 
 func TestConcerns_OfOneCauseHaveOneKey(t *testing.T) {
-	found := func(health string, warnings ...string) (keys, texts []string) {
+	found := func(health string, warnings ...msg.Text) (keys, texts []string) {
 		for _, c := range site.Concerns(site.ClusterStatus{Nodes: []site.NodeStatus{
 			{ID: "n1", Name: "m1", Role: "manager", Health: health, Warnings: warnings},
 			{ID: "n2", Name: "d1", Role: "agent", Health: "ready"},
 		}}, []site.TaskStatus{{Name: "sync"}, {Name: "check", Last: &site.TaskRun{Summary: "done"}}}) {
-			keys, texts = append(keys, c.Key), append(texts, c.Text)
+			keys, texts = append(keys, c.Key), append(texts, c.Text.String())
 		}
 		return keys, texts
 	}

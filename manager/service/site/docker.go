@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
@@ -30,7 +31,7 @@ type DockerHost struct {
 	ID   string `json:"node"`
 	Name string `json:"name"`
 	// Error says in a sentence why nothing is known of it; empty where the lists tell.
-	Error      string            `json:"error"`
+	Error      msg.Text          `json:"error"`
 	Containers []DockerContainer `json:"containers"`
 	Networks   []DockerNetwork   `json:"networks"`
 	Images     []DockerImage     `json:"images"`
@@ -75,7 +76,7 @@ type Removal struct {
 	// Prunable says that it goes with all unused ones, not only when it is named.
 	Prunable bool `json:"unused"`
 	// Note is what to know before, or why it can't be removed though no Docker container uses it; empty for nothing.
-	Note string `json:"note"`
+	Note msg.Text `json:"note"`
 }
 
 // DockerImage is an image. Used counts the Docker containers that are made of it; UsedBy has the names of the first.
@@ -172,7 +173,7 @@ func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, s
 		s.cfg.Logger.Debug("a Docker host does not tell what it has", "node", n.Name, "error", err)
 		host.Error = "The Docker host does not answer."
 	case resources.Error != "":
-		host.Error = resources.Error
+		host.Error = msg.Stored(resources.Error, "")
 	default:
 		claims.fill(&host, resources)
 		describe := func(tx *state.Tx) error { return describeVolumes(tx, &host, resources.Volumes) }

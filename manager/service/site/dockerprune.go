@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
@@ -49,9 +47,9 @@ type DockerRemoved struct {
 	Name string `json:"name"` // for people
 	Size *int64 `json:"size"` // bytes; nil where it isn't known
 	// Removed says that it is gone. Without it Detail says why not, and without either it would be removed.
-	Removed bool   `json:"removed"`
-	Detail  string `json:"detail"`
-	Note    string `json:"note"` // what to know before; empty for nothing
+	Removed bool     `json:"removed"`
+	Detail  msg.Text `json:"detail"`
+	Note    msg.Text `json:"note"` // what to know before; empty for nothing
 }
 
 // DockerRemoval is what became of a request to remove things from a Docker host.
@@ -71,14 +69,14 @@ func (s *Service) RemoveFromDocker(ctx context.Context, a auth.Actor, node strin
 		return out, err
 	}
 	if host.Error != "" {
-		return out, fault.New(fault.Unavailable, "Nothing can be removed from "+host.Name+". "+host.Error)
+		return out, fault.New(fault.Unavailable, msg.New("Nothing can be removed from %s. %s", host.Name, host.Error))
 	}
 	host.name(&things)
 	switch n := len(things.Images) + len(things.Volumes); {
 	case n == 0 && !things.UnusedImages && !things.UnusedVolumes:
 		return out, fault.New(fault.Invalid, "Name at least one image or volume.")
 	case n > MaxDockerRemoval:
-		return out, fault.New(fault.Invalid, "Name "+strconv.Itoa(MaxDockerRemoval)+" images and volumes at most.")
+		return out, fault.New(fault.Invalid, msg.New("Name %d images and volumes at most.", MaxDockerRemoval))
 	}
 	r := s.newRemoval(a, host, things)
 	if really && len(r.asked) > 0 {
@@ -173,7 +171,7 @@ func (r *removal) take(kind, id string) {
 	case !there:
 		out.Removed, out.Detail = true, goneBefore
 	case len(t.users) > 0:
-		out.Detail = "It is used by the Docker container " + t.users[0] + "."
+		out.Detail = msg.New("It is used by the Docker container %s.", t.users[0])
 	case !t.may.Can:
 		out.Detail = cmp.Or(t.may.Note, "A Docker container uses it.")
 	default:
@@ -188,8 +186,8 @@ const goneBefore = "It was not there any more."
 // begin makes the wish part of the timeline before anything is removed, and takes Kiosc's own volumes out of the state.
 // One that a container has come to name meanwhile is left.
 func (r *removal) begin(ctx context.Context) error {
-	e := timeline.NewEvent(r.actor, timeline.AppAdmin, "", "docker_remove", "remove "+r.summary()+
-		" from the Docker host {node}", r.nodeObject())
+	e := timeline.NewEvent(r.actor, timeline.AppAdmin, "", "docker_remove",
+		msg.New("remove %s from the Docker host {node}", r.summary()), r.nodeObject())
 	e.Status, r.begun = state.EventSubmit, e.ID
 	if _, err := r.cfg.Node.Propose(ctx, &state.Recorded{Event: e}); err != nil {
 		return err
@@ -225,7 +223,7 @@ func (r *removal) begin(ctx context.Context) error {
 }
 
 // summary counts what is asked for.
-func (r *removal) summary() string {
+func (r *removal) summary() msg.Text {
 	images, volumes := 0, 0
 	for _, t := range r.asked {
 		if t.kind == KindImage {
@@ -234,20 +232,14 @@ func (r *removal) summary() string {
 			volumes++
 		}
 	}
-	var parts []string
-	for _, one := range []struct {
-		n         int
-		one, many string
-	}{{images, "%d image", "%d images"}, {volumes, "%d volume", "%d volumes"}} {
-		switch one.n {
-		case 0:
-		case 1:
-			parts = append(parts, fmt.Sprintf(one.one, one.n))
-		default:
-			parts = append(parts, fmt.Sprintf(one.many, one.n))
-		}
+	var parts []msg.Text
+	if images > 0 {
+		parts = append(parts, msg.Plural(images, "%d image", "%d images"))
 	}
-	return strings.Join(parts, ", ")
+	if volumes > 0 {
+		parts = append(parts, msg.Plural(volumes, "%d volume", "%d volumes"))
+	}
+	return msg.Join(", ", parts...)
 }
 
 // carryOut asks the host. What it doesn't tell of is told as not known.
@@ -275,7 +267,7 @@ func (r *removal) carryOut(ctx context.Context) {
 		}
 		out := &r.all[r.at[next[0].kind+told.ID]]
 		next = next[1:]
-		out.Removed, out.Detail = told.Refused == "", told.Refused
+		out.Removed, out.Detail = told.Refused == "", msg.Stored(told.Refused, told.RefusedMsg)
 		if told.Gone {
 			out.Detail = goneBefore
 		}
@@ -294,12 +286,13 @@ func (r *removal) tell(ctx context.Context) {
 		if one.Removed && one.Detail != "" {
 			continue // by somebody else
 		}
-		e := timeline.NewEvent(r.actor, timeline.AppAdmin, "", "docker_remove_"+t.kind, "remove the "+t.kind+" {"+
-			t.kind+"} ("+SizeText(t.size)+") from the Docker host {node}",
+		e := timeline.NewEvent(r.actor, timeline.AppAdmin, "", "docker_remove_"+t.kind,
+			msg.New("remove the %s {%s} (%s) from the Docker host {node}", KindLabel(t.kind), t.kind, SizeText(t.size)),
 			state.EventObject{Label: t.kind, Name: t.name, Model: "Docker " + t.kind, ID: t.id}, r.nodeObject())
 		e.Of = r.begun
 		if !one.Removed {
-			e.Status, e.Extra = state.EventFailed, map[string]string{"detail": one.Detail}
+			e.Status, e.Extra = state.EventFailed, map[string]string{"detail": one.Detail.String()}
+			e.DetailMsg = one.Detail
 		}
 		if _, err := r.cfg.Node.Propose(ctx, &state.Recorded{Event: e}); err != nil {
 			r.cfg.Logger.Error("a removal was not told to the timeline", "node", r.host.Name, "kind", t.kind, "id",
@@ -313,11 +306,11 @@ func (r *removal) nodeObject() state.EventObject {
 }
 
 // SizeText is how large something is, for people.
-func SizeText(size *int64) string {
+func SizeText(size *int64) msg.Text {
 	if size == nil {
 		return "size unknown"
 	}
-	return human.Bytes(*size)
+	return msg.Bytes(*size)
 }
 
 // Title is what people call an image: its tags, or the beginning of its id.
@@ -333,3 +326,6 @@ func ShortDockerID(id string) string {
 	id = strings.TrimPrefix(id, "sha256:")
 	return id[:min(len(id), 12)]
 }
+
+// KindLabel returns KindImage or KindVolume for translation.
+func KindLabel(kind string) msg.Text { return msg.OneOf(kind, KindImage, KindVolume) }

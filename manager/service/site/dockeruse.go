@@ -7,6 +7,7 @@ import (
 
 	"github.com/distribution/reference"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -157,7 +158,7 @@ func (c *claims) image(i wire.DockerImage) Removal {
 		title = cmp.Or(title, c.images[fullName(name)], c.hashes[digest])
 	}
 	if title != "" {
-		return Removal{Can: true, Note: "Named by the container " + title + ", which needs it to start."}
+		return Removal{Can: true, Note: msg.New("Named by the container %s, which needs it to start.", title)}
 	}
 	return Removal{Can: true, Prunable: true}
 }

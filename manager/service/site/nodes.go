@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -102,14 +103,14 @@ func (s *Service) findNode(a auth.Actor, name string, among func(*state.Tx) ([]s
 	case 1:
 		return matches[0], nil
 	case 0:
-		return found, fault.New(fault.NotFound, "There is no node "+name+". \"kiosc node ls\" lists them.")
+		return found, fault.New(fault.NotFound, msg.New(`There is no node %s. "kiosc node ls" lists them.`, name))
 	}
-	return found, fault.New(fault.Conflict, "Several nodes are called "+name+
-		". Give the id that \"kiosc node ls\" shows.")
+	return found,
+		fault.New(fault.Conflict, msg.New(`Several nodes are called %s. Give the id that "kiosc node ls" shows.`, name))
 }
 
 // nodeEvent is an event of a node, which its description names {node}.
-func nodeEvent(a auth.Actor, n state.Node, name, description string) state.Event {
+func nodeEvent(a auth.Actor, n state.Node, name string, description msg.Text) state.Event {
 	return timeline.NewEvent(a, timeline.AppAdmin, "", name, description,
 		state.EventObject{Label: "node", Name: n.Name, Model: "Node", ID: n.ID})
 }
@@ -185,14 +186,14 @@ func (s *Service) DemoteManager(ctx context.Context, a auth.Actor, name string) 
 	return s.changeVote(ctx, a, name, "manager_demote", "take the vote of the manager {node}", s.cfg.Cluster.Demote)
 }
 
-func (s *Service) changeVote(ctx context.Context, a auth.Actor, name, event, description string,
+func (s *Service) changeVote(ctx context.Context, a auth.Actor, name, event string, description msg.Text,
 	change func(context.Context, state.Node, state.Event) error) (NodeStatus, error) {
 	node, err := s.findNode(a, name, (*state.Tx).Nodes)
 	if err != nil {
 		return NodeStatus{}, err
 	}
 	if node.Role != state.ManagerNode {
-		return NodeStatus{}, fault.New(fault.Conflict, node.Name+" is a Docker host; only managers vote.")
+		return NodeStatus{}, fault.New(fault.Conflict, msg.New("%s is a Docker host; only managers vote.", node.Name))
 	}
 	if err := change(ctx, node, nodeEvent(a, node, event, description)); err != nil {
 		return NodeStatus{}, err
@@ -244,11 +245,12 @@ func (s *Service) JoinToken(ctx context.Context, a auth.Actor, role string, rota
 		}
 		if token != "" {
 			return token, s.cfg.Timeline.RecordReading(ctx,
-				timeline.NewEvent(a, timeline.AppAdmin, "", "join_token_read", "read the join token for "+role+"s"))
+				timeline.NewEvent(a, timeline.AppAdmin, "", "join_token_read",
+					msg.New("read the join token for %ss", role)))
 		}
 	}
 	return s.cfg.Cluster.NewJoinToken(ctx, role, rotate,
-		timeline.NewEvent(a, timeline.AppAdmin, "", "join_token_create", "make a join token for "+role+"s"))
+		timeline.NewEvent(a, timeline.AppAdmin, "", "join_token_create", msg.New("make a join token for %ss", role)))
 }
 
 // Reconnect has this manager look for the others at new addresses, for administrators, after all of them have moved.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -22,22 +23,22 @@ type Setting struct {
 	// default.
 	Source string `json:"source"`
 	// Site says that all managers must have the same value.
-	Site    bool   `json:"site"`
-	Section string `json:"section"`
-	Help    string `json:"help"`
-	Form    string `json:"form"` // such as number, time, size or bool
-	Default string `json:"default"`
-	Limits  string `json:"limits"` // such as "from 1 to 10"; empty for none
+	Site    bool     `json:"site"`
+	Section msg.Text `json:"section"`
+	Help    msg.Text `json:"help"`
+	Form    string   `json:"form"` // such as number, time, size or bool
+	Default string   `json:"default"`
+	Limits  msg.Text `json:"limits"` // such as "from 1 to 10"; empty for none
 
 	// Title names a setting that administrators can change while managers run; empty for others, which have nothing of
 	// what follows.
-	Title string `json:"title"`
+	Title msg.Text `json:"title"`
 	// SetTo is what is set for the site, SetBy the user who has set it, and SetAt when; empty and null for the default.
 	SetTo string     `json:"set_to"`
 	SetBy string     `json:"set_by"`
 	SetAt *time.Time `json:"set_at"`
 	// Problem is why this manager can't use what is set, and has the default; empty for nothing.
-	Problem string `json:"problem"`
+	Problem msg.Text `json:"problem"`
 	// Fixed are the values that managers have by a flag or a variable of their own, by their names. These go before
 	// what is set for the site.
 	Fixed map[string]string `json:"fixed"`
@@ -66,7 +67,8 @@ func (s *Service) Settings(a auth.Actor) ([]Setting, error) {
 		one.Fixed = make(map[string]string)
 		maps.Copy(one.Fixed, fixed[one.Variable])
 		if by, ok := set[one.Variable]; ok {
-			one.SetTo, one.SetBy, one.SetAt, one.Problem = by.Value, by.User, &by.At, problems[one.Variable]
+			one.SetTo, one.SetBy, one.SetAt, one.Problem = by.Value, by.User, &by.At,
+				msg.Verbatim(problems[one.Variable])
 			if one.Source == "" && one.Problem == "" {
 				one.Value = by.Value
 			}
@@ -140,7 +142,7 @@ func (s *Service) SetSettings(ctx context.Context, a auth.Actor, values map[stri
 	}
 	if len(c.Settings) > 0 {
 		e := timeline.NewEvent(a, timeline.AppAdmin, "", "settings_set",
-			"change the settings "+timeline.ShortList(changes))
+			msg.New("change the settings %s", timeline.ShortList(changes)))
 		if _, err := timeline.Act[any](ctx, s.cfg.Timeline, c, e); err != nil {
 			return nil, err
 		}
@@ -159,7 +161,7 @@ func (s *Service) checkSettings(list []Setting, given map[string]string) error {
 		if one.Title == "" {
 			continue
 		}
-		known[one.Variable], before[one.Variable], after[one.Variable] = true, one.Problem, one.SetTo
+		known[one.Variable], before[one.Variable], after[one.Variable] = true, one.Problem.String(), one.SetTo
 		if value, ok := given[one.Variable]; ok {
 			after[one.Variable] = value
 			if text := one.overruled(value); text != "" {
@@ -174,7 +176,7 @@ func (s *Service) checkSettings(list []Setting, given map[string]string) error {
 	}
 	for name, text := range s.cfg.CheckSettings(after) {
 		if _, ok := given[name]; ok || before[name] == "" {
-			wrong.Add(name, text)
+			wrong.Add(name, msg.Verbatim(text))
 		}
 	}
 	return wrong.Err()
@@ -182,7 +184,7 @@ func (s *Service) checkSettings(list []Setting, given map[string]string) error {
 
 // overruled says which managers have another value than this by themselves; empty where none has. The same value can be
 // set, so that it stays when it is taken from them.
-func (s *Setting) overruled(value string) string {
+func (s *Setting) overruled(value string) msg.Text {
 	var managers []string
 	for _, name := range slices.Sorted(maps.Keys(s.Fixed)) {
 		if value != "" && s.Fixed[name] != value {
@@ -192,6 +194,6 @@ func (s *Setting) overruled(value string) string {
 	if len(managers) == 0 {
 		return ""
 	}
-	return "A variable or flag of " + strings.Join(managers, " and ") + " goes before this. Take " + s.Variable +
-		" out there and restart the manager."
+	return msg.New("A variable or flag of %s goes before this. Take %s out there and restart the manager.",
+		strings.Join(managers, " and "), s.Variable)
 }

@@ -58,7 +58,7 @@ func (s *Service) Await(ctx context.Context, applied uint64) error {
 
 // Unready says in a sentence why no requests should be sent to this manager; empty where it can serve apps and pages,
 // also without a leader.
-func (s *Service) Unready() string { return s.cfg.Health.Unready() }
+func (s *Service) Unready() string { return s.cfg.Health.Unready().String() }
 
 // leaderWait is how long CanChange waits, so that an election isn't taken for the loss of the majority.
 const leaderWait = time.Second

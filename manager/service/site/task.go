@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -11,9 +12,9 @@ import (
 
 // TaskStatus is one of the leader's periodic tasks.
 type TaskStatus struct {
-	Name     string `json:"name"`
-	About    string `json:"about"`
-	Schedule string `json:"schedule"` // an interval, five fields as cron has them, or off
+	Name     string   `json:"name"`
+	About    msg.Text `json:"about"`
+	Schedule string   `json:"schedule"` // an interval, five fields as cron has them, or off
 	// Timeout is how long a run may take, in nanoseconds.
 	Timeout time.Duration `json:"timeout"`
 	// Next is when it is due; null for a task that is off.
@@ -28,8 +29,8 @@ type TaskStatus struct {
 type TaskRun struct {
 	At       time.Time     `json:"at"`
 	Duration time.Duration `json:"duration"` // nanoseconds
-	Summary  string        `json:"summary"`
-	Error    string        `json:"error"`   // empty where it went well
+	Summary  msg.Text      `json:"summary"`
+	Error    msg.Text      `json:"error"`   // empty where it went well
 	Manager  string        `json:"manager"` // name of the leader
 	User     string        `json:"user"`    // who asked for it; empty for the schedule
 }

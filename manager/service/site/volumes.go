@@ -3,6 +3,7 @@ package site
 import (
 	"cmp"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -58,30 +59,33 @@ func describeVolumes(tx *state.Tx, host *DockerHost, resources []wire.DockerVolu
 			if err != nil {
 				return err
 			}
-			out.Note += " This is a second copy, whose data may differ from the volume in use on " + home.Name + "."
+			out.Note = msg.New("%s This is a second copy, whose data may differ from the volume in use on %s.",
+				out.Note, home.Name)
 		}
 	}
 	return nil
 }
 
-func ownerNote(v *state.VolumeInfo) (text string) {
+func ownerNote(v *state.VolumeInfo) (text msg.Text) {
 	switch {
 	case v.ProjectTitle == "" && v.Personal():
-		return "Personal volume of " + v.Owner.Name + " from a deleted project."
+		return msg.New("Personal volume of %s from a deleted project.", v.Owner.Name)
 	case v.ProjectTitle == "":
 		return "Of a project that is gone. It may hold data of theirs."
 	case len(v.Containers) == 0 && v.Personal():
-		return "Personal volume of " + v.Owner.Name + " in the project " + v.ProjectTitle + ", not used by any container."
+		return msg.New("Personal volume of %s in the project %s, not used by any container.", v.Owner.Name,
+			v.ProjectTitle)
 	case len(v.Containers) == 0:
-		return "Of the project " + v.ProjectTitle + ", where no container names it any more. It may hold data of theirs."
+		return msg.New("Of the project %s, where no container names it any more. It may hold data of theirs.",
+			v.ProjectTitle)
 	}
 	container := v.ProjectTitle + " / " + v.Containers[0].Title
 	switch {
 	case !v.Personal():
-		return "Of the container " + container + "."
+		return msg.New("Of the container %s.", container)
 	case v.Owner.Active:
-		return "Personal volume of " + v.Owner.Name + " for the container " + container + "."
+		return msg.New("Personal volume of %s for the container %s.", v.Owner.Name, container)
 	}
-	return "Personal volume of " + v.Owner.Name + " for the container " + container + ". The account or share link " +
-		"is no longer active."
+	return msg.New("Personal volume of %s for the container %s. The account or share link is no longer active.",
+		v.Owner.Name, container)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -262,12 +263,12 @@ func (s *Service) templateTo(a auth.Actor, id string,
 }
 
 // templateEvent tells of something done with a template, with the original's names.
-func templateEvent(a auth.Actor, t state.Template, doing string) state.Event {
+func templateEvent(a auth.Actor, t state.Template, doing msg.Text) state.Event {
 	of, model := "site", "ContainerTemplateSite"
 	if t.Project != "" {
 		of, model = "project", "ContainerTemplateProject"
 	}
-	return timeline.NewEvent(a, timeline.AppTemplates, t.Project, doing+"_containertemplate_"+of,
-		doing+" container template {template}",
+	return timeline.NewEvent(a, timeline.AppTemplates, t.Project, doing.String()+"_containertemplate_"+of,
+		msg.New("%s container template {template}", doing),
 		state.EventObject{Label: "template", Name: t.Title, Model: model, ID: t.ID})
 }

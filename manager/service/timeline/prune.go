@@ -2,14 +2,14 @@ package timeline
 
 import (
 	"context"
-	"fmt"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
 // Prune removes events older than the retention period and returns a summary. A period of 0 keeps all events.
-func (t *Timeline) Prune(ctx context.Context, retention time.Duration) (string, error) {
+func (t *Timeline) Prune(ctx context.Context, retention time.Duration) (msg.Text, error) {
 	if retention == 0 {
 		return "all events are kept", nil
 	}
@@ -18,7 +18,7 @@ func (t *Timeline) Prune(ctx context.Context, retention time.Duration) (string, 
 		n, err := Propose[int](ctx, t, &state.EventsPruned{Before: before})
 		removed += n
 		if err != nil || n == 0 {
-			return fmt.Sprintf("%d events removed", removed), err
+			return msg.New("%d events removed", removed), err
 		}
 	}
 }

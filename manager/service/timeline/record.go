@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
@@ -24,18 +25,19 @@ const (
 )
 
 // NewEvent begins an event of something that an actor does.
-func NewEvent(a auth.Actor, app, project, name, description string, objects ...state.EventObject) state.Event {
+func NewEvent(a auth.Actor, app, project, name string, description msg.Text, objects ...state.EventObject) state.Event {
 	return state.Event{
-		ID:          uuid.NewString(),
-		Time:        Now(),
-		User:        a.User.Name,
-		Via:         a.Via(),
-		Project:     project,
-		App:         app,
-		Name:        name,
-		Description: description,
-		Objects:     objects,
-		Status:      state.EventOK,
+		ID:             uuid.NewString(),
+		Time:           Now(),
+		User:           a.User.Name,
+		Via:            a.Via(),
+		Project:        project,
+		App:            app,
+		Name:           name,
+		Description:    description.String(),
+		DescriptionMsg: description,
+		Objects:        objects,
+		Status:         state.EventOK,
 	}
 }
 
@@ -59,7 +61,7 @@ func Act[T any](ctx context.Context, t *Timeline, c state.Command, e state.Event
 // Propose makes a command part of the state that needs no event, and returns its value as a T.
 func Propose[T any](ctx context.Context, t *Timeline, c state.Command) (v T, err error) {
 	if why := t.cfg.Health.Stuck(); why != "" {
-		return v, fault.New(fault.Unavailable, why+" Nothing was changed. Try again in a few seconds.")
+		return v, fault.New(fault.Unavailable, msg.New("%s Nothing was changed. Try again in a few seconds.", why))
 	}
 	got, err := t.cfg.Node.Propose(ctx, c)
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -16,6 +15,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 )
 
 // Source is a site that is asked.
@@ -91,8 +91,8 @@ func (s Source) Fetch(ctx context.Context, log func(cause string)) ([]byte, erro
 		log(s.redact(cause(err).Error()))
 		return nil, explain(base.Hostname(), err)
 	}
-	return nil, fault.New(fault.Conflict, "The upstream site speaks none of the versions "+strings.Join(Versions, ", ")+
-		" of the remote project API.")
+	return nil, fault.New(fault.Conflict, msg.New(
+		"The upstream site speaks none of the versions %s of the remote project API.", strings.Join(Versions, ", ")))
 }
 
 func (s Source) client() *http.Client {
@@ -169,8 +169,8 @@ func statusFault(status int) error {
 		return fault.New(fault.Conflict, "Nothing answers at the upstream site's address with SODAR's remote project "+
 			"API. Set the site's address, without a path behind it.")
 	}
-	return fault.New(fault.Unavailable, fmt.Sprintf("The upstream site answered with the status %d. Nothing was "+
-		"changed; the next sync tries again.", status))
+	return fault.New(fault.Unavailable, msg.New(
+		"The upstream site answered with the status %d. Nothing was changed; the next sync tries again.", status))
 }
 
 // cause takes off what has the whole address, and the secret with it.
@@ -197,7 +197,7 @@ func explain(host string, err error) error {
 	var timeout net.Error
 	var certificate *tls.CertificateVerificationError
 	var name *net.DNSError
-	what := "can't be reached"
+	what := msg.Text("can't be reached")
 	switch {
 	case errors.As(err, &certificate):
 		what = "shows a TLS certificate that can't be trusted; set KIOSC_UPSTREAM_CA_FILE if it is of a CA of its own"
@@ -206,6 +206,6 @@ func explain(host string, err error) error {
 	case errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, context.DeadlineExceeded):
 		what = "did not answer in time"
 	}
-	return fault.New(fault.Unavailable, "The upstream site "+human.Truncate(host, 253)+" "+what+
-		". Nothing was changed; the next sync tries again.")
+	return fault.New(fault.Unavailable, msg.New(
+		"The upstream site %s %s. Nothing was changed; the next sync tries again.", human.Truncate(host, 253), what))
 }

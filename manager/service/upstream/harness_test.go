@@ -131,7 +131,7 @@ func (s *site) sync(url string, o upstream.Options) (string, error) {
 	defer cancel()
 	summary, err := s.syncer(s.node, url, o).Run(ctx)
 	require.NotContains(s, s.log.String(), "the-secret", "the log")
-	return summary, err
+	return summary.String(), err
 }
 
 // mustSync syncs, and once more to see that nothing is left to do.

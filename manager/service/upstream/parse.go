@@ -15,6 +15,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -39,11 +40,12 @@ type Answer struct {
 }
 
 // skip leaves an entry out, and names it.
-func (a *Answer) skip(kind, name, reason string) {
+func (a *Answer) skip(kind, name string, reason msg.Text) {
 	a.skipped = append(a.skipped, state.UpstreamSkip{
-		Kind:   kind,
-		Name:   human.Truncate(name, 300),
-		Reason: reason,
+		Kind:      kind,
+		Name:      human.Truncate(name, 300),
+		Reason:    reason.String(),
+		ReasonMsg: reason,
 	})
 }
 
@@ -71,8 +73,8 @@ type role struct {
 // errBroken begins what is said of an answer that can't be used. The rest tells what is wrong, without anything of the
 // answer that is longer than a uuid.
 func errBroken(format string, args ...any) error {
-	return fault.New(fault.Conflict, "The answer of the upstream site can't be used, and nothing was changed: "+
-		fmt.Sprintf(format, args...)+".")
+	return fault.New(fault.Conflict, msg.New(
+		"The answer of the upstream site can't be used, and nothing was changed: %s.", fmt.Sprintf(format, args...)))
 }
 
 // Parse reads an answer. Fields that it doesn't know are passed over.
@@ -135,7 +137,7 @@ func (a *Answer) readUsers(all map[string]userJSON) {
 		in := all[key]
 		name := in.Username
 		id, ok := canonical(key)
-		reason := ""
+		var reason msg.Text
 		switch {
 		case !ok:
 			reason = noUUID
@@ -213,7 +215,7 @@ func (a *Answer) readProjects(all map[string]projectJSON) error {
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		id, ok := canonical(key)
 		if _, twice := r.all[id]; !ok || twice {
-			a.skip("project", all[key].Title, map[bool]string{true: "It is there twice.", false: noUUID}[ok])
+			a.skip("project", all[key].Title, map[bool]msg.Text{true: "It is there twice.", false: noUUID}[ok])
 			continue
 		}
 		r.all[id] = all[key]
@@ -269,8 +271,8 @@ func (r *projectReader) misplaced(id string) error {
 		case category.Type != string(state.TypeCategory):
 			return fault.New(fault.Invalid, "It is not in a category, but in something else.")
 		case depth >= state.MaxDepth:
-			return fault.New(fault.Invalid, fmt.Sprintf("Its categories are in themselves, or nested more than %d "+
-				"levels deep.", state.MaxDepth))
+			return fault.New(fault.Invalid,
+				msg.New("Its categories are in themselves, or nested more than %d levels deep.", state.MaxDepth))
 		}
 		above = r.parent(above)
 	}
@@ -341,7 +343,7 @@ func (r *projectReader) readRoles(in projectJSON) []role {
 	for _, key := range slices.Sorted(maps.Keys(in.Roles)) {
 		given := in.Roles[key]
 		id, ok := canonical(key)
-		reason := ""
+		var reason msg.Text
 		switch {
 		case !ok:
 			reason = noUUID

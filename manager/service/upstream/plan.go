@@ -8,6 +8,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -62,8 +63,8 @@ func makePlan(tx *state.Tx, a *Answer, o Options) (plan, error) {
 	}
 	admin, ok, err := tx.UserByName(o.DefaultAdmin)
 	if err == nil && !ok {
-		err = fault.New(fault.Conflict, "There is no user \""+o.DefaultAdmin+"\" here, who is to own what a user "+
-			"owns that can't be taken over. Create one, or set PROJECTROLES_DEFAULT_ADMIN to another.")
+		err = fault.New(fault.Conflict, msg.New(`There is no user "%s" here, who is to own what a user owns that `+
+			`can't be taken over. Create one, or set PROJECTROLES_DEFAULT_ADMIN to another.`, o.DefaultAdmin))
 	}
 	p.admin = admin.ID
 	p.tally.Skipped = slices.Clone(a.skipped)
@@ -127,12 +128,13 @@ func (p *planner) foreignCategories() error {
 }
 
 func (p *planner) skip(kind, name string, err error) {
-	reason := "A fault kept it from being taken over."
+	reason := msg.Text("A fault kept it from being taken over.")
 	var refused *fault.Error
 	if errors.As(err, &refused) {
 		reason = refused.Sentence()
 	}
-	p.tally.Skipped = append(p.tally.Skipped, state.UpstreamSkip{Kind: kind, Name: human.Truncate(name, 300), Reason: reason})
+	p.tally.Skipped = append(p.tally.Skipped,
+		state.UpstreamSkip{Kind: kind, Name: human.Truncate(name, 300), Reason: reason.String(), ReasonMsg: reason})
 }
 
 var (
@@ -208,8 +210,8 @@ func (p *planner) match(u *user, here *usersHere) (*state.User, error) {
 	case named != nil:
 		return named, nil
 	case alike != nil && p.answer.byName[alike.Name] != nil:
-		return nil, fault.New(fault.Conflict, "The name differs from that of "+alike.Name+
-			" in case only. Both would be taken for one person.")
+		return nil, fault.New(fault.Conflict,
+			msg.New("The name differs from that of %s in case only. Both would be taken for one person.", alike.Name))
 	case alike != nil:
 		return alike, nil
 	case u.local:
@@ -219,7 +221,7 @@ func (p *planner) match(u *user, here *usersHere) (*state.User, error) {
 	case same.Upstream && p.answer.byName[same.Name] == nil:
 		return same, nil
 	}
-	return nil, fault.New(fault.Conflict, "Another user here, "+same.Name+", has the same UUID.")
+	return nil, fault.New(fault.Conflict, msg.New("Another user here, %s, has the same UUID.", same.Name))
 }
 
 // placeProjects finds out which projects and categories are new or change, each behind its category, and behind those

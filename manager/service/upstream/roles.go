@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -98,7 +98,7 @@ func (p *planner) wanted(in *project) map[string]state.UpstreamRole {
 		switch {
 		case err != nil:
 		case !slices.Contains(state.Roles, r.role):
-			err = fault.New(fault.Invalid, "There is no role \""+human.Truncate(string(r.role), 100)+"\" here.")
+			err = fault.New(fault.Invalid, msg.New(`There is no role "%s" here.`, msg.Truncate(msg.Enum(r.role), 100)))
 		case r.role == state.Finder && in.Type != state.TypeCategory:
 			err = fault.New(fault.Invalid, "Finders are for categories only.")
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -217,7 +218,7 @@ func (s *Service) SetSource(ctx context.Context, a auth.Actor, in SourceInput) e
 	in.Name, in.URL, in.Secret = strings.TrimSpace(in.Name), strings.TrimRight(strings.TrimSpace(in.URL), "/"),
 		strings.TrimSpace(in.Secret)
 	if _, err := CheckURL(in.URL, s.cfg.AllowPlain); err != nil {
-		return fault.Field("url", err.Error())
+		return fault.Field("url", msg.OfError(err))
 	}
 	var site state.RemoteSite
 	var known bool
@@ -319,7 +320,7 @@ func toRelease(tx *state.Tx, in ReleaseInput) (projects, users []string, err err
 			return nil, nil, err
 		}
 		if !p.Upstream {
-			return nil, nil, fault.New(fault.Conflict, "\""+p.Title+"\" does not come from the upstream site.")
+			return nil, nil, fault.New(fault.Conflict, msg.New(`"%s" does not come from the upstream site.`, p.Title))
 		}
 		projects = append(projects, p.ID)
 	}

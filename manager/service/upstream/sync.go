@@ -12,6 +12,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -38,7 +39,7 @@ func NewSyncer(cfg SyncConfig) *Syncer { return &Syncer{cfg} }
 
 // Run syncs once, on the leader. When it ends half-way, with ctx or with the leadership, what was taken over stays, and
 // the next run does the rest. Runs must not overlap, though two that do, at an old leader and a new one, do no harm.
-func (s *Syncer) Run(ctx context.Context) (summary string, err error) {
+func (s *Syncer) Run(ctx context.Context) (summary msg.Text, err error) {
 	p, done, err := s.sync(ctx)
 	if ctx.Err() != nil && err != nil {
 		return "", err
@@ -60,7 +61,7 @@ func (s *Syncer) Run(ctx context.Context) (summary string, err error) {
 	if len(p.users)+len(p.projects)+len(p.roles) > 0 {
 		level = slog.LevelInfo
 	}
-	s.cfg.Logger.Log(ctx, level, "synced with the upstream site", "result", summary)
+	s.cfg.Logger.Log(ctx, level, "synced with the upstream site", "result", summary.String())
 	return summary, nil
 }
 
@@ -163,19 +164,19 @@ func add(to *state.UpstreamTally, part state.UpstreamTally) {
 }
 
 // describe is the summary of a run.
-func describe(t state.UpstreamTally) (summary string) {
+func describe(t state.UpstreamTally) (summary msg.Text) {
 	users, projects, roles := &t.Users, &t.Projects, &t.Roles
-	return fmt.Sprintf("users: %d created, %d changed, %d unchanged; projects: %d created, %d changed, %d unchanged; "+
-		"roles: %d created, %d changed, %d removed, %d unchanged; %d skipped",
-		users.Created, users.Changed, users.Unchanged, projects.Created, projects.Changed, projects.Unchanged,
-		roles.Created, roles.Changed, roles.Removed, roles.Unchanged, len(t.Skipped))
+	return msg.New("users: %d created, %d changed, %d unchanged; projects: %d created, %d changed, %d unchanged; "+
+		"roles: %d created, %d changed, %d removed, %d unchanged; %d skipped", users.Created, users.Changed,
+		users.Unchanged, projects.Created, projects.Changed, projects.Unchanged, roles.Created, roles.Changed,
+		roles.Removed, roles.Unchanged, len(t.Skipped))
 }
 
 // sentence is what people see of an error.
 func (s *Syncer) sentence(err error) string {
 	var refused *fault.Error
 	if errors.As(err, &refused) {
-		return refused.Sentence()
+		return refused.Sentence().String()
 	}
 	s.cfg.Logger.Error("a sync with the upstream site ended by a fault", "error", err)
 	return "The sync has ended by a fault of Kiosc's own. The leader's log says why."
@@ -199,7 +200,8 @@ func (s *Syncer) note(ctx context.Context, done state.UpstreamTally, failed erro
 	} else {
 		next.Skipped, next.Skips = len(done.Skipped), done.Skipped[:min(len(done.Skipped), state.MaxUpstreamSkips)]
 	}
-	told := next.Error != last.Error || next.Skipped != last.Skipped || !slices.Equal(next.Skips, last.Skips)
+	told := next.Error != last.Error || next.Skipped != last.Skipped ||
+		!slices.EqualFunc(next.Skips, last.Skips, sameSkip)
 	changed := did(done.Users) || did(done.Projects) || did(done.Roles)
 	if !told && !changed {
 		return nil
@@ -215,3 +217,8 @@ func (s *Syncer) note(ctx context.Context, done state.UpstreamTally, failed erro
 }
 
 func did(c state.UpstreamCounts) bool { return c.Created+c.Changed+c.Removed > 0 }
+
+// sameSkip ignores ReasonMsg, which is not always stored.
+func sameSkip(a, b state.UpstreamSkip) bool {
+	return a.Kind == b.Kind && a.Name == b.Name && a.Reason == b.Reason
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -255,8 +256,8 @@ func projectNamed(tx *state.Tx, name string) (state.Project, error) {
 		p, ok, err = tx.ProjectByPath(name)
 	}
 	if err == nil && !ok {
-		err = fault.New(fault.NotFound, "There is no project \""+name+"\". Name it by its UUID, or by its titles "+
-			"such as \"Lab / Mice\".")
+		err = fault.New(fault.NotFound,
+			msg.New(`There is no project "%s". Name it by its UUID, or by its titles such as "Lab / Mice".`, name))
 	}
 	return p, err
 }

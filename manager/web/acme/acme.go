@@ -15,7 +15,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -25,6 +24,7 @@ import (
 	"golang.org/x/crypto/acme"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 )
@@ -170,7 +170,7 @@ func (c *Manager) Ends() (first time.Time) {
 
 // Warnings are the leader's sentences for operators about certificates that it can't get, from the first failure on.
 // Why that is, the task says that renews them. nil has none.
-func (c *Manager) Warnings(now time.Time) (list []string) {
+func (c *Manager) Warnings(now time.Time) (list []msg.Text) {
 	if c == nil || !c.cfg.Node.Leading() {
 		return nil
 	}
@@ -178,21 +178,21 @@ func (c *Manager) Warnings(now time.Time) (list []string) {
 	for _, name := range c.cfg.Names {
 		switch shown, one := v.shown[name], v.Certificates[name]; {
 		case shown == nil:
-			list = append(list, "The web port has no certificate for "+name+" yet, and browsers warn of the one that "+
-				"it shows. "+whyNot)
+			list = append(list, msg.New("The web port has no certificate for %s yet, and browsers warn of the one "+
+				"that it shows. %s", name, whyNot))
 		case now.After(shown.Leaf.NotAfter):
-			list = append(list, fmt.Sprintf("The certificate for %s has expired on %s. Browsers refuse it. %s", name,
-				shown.Leaf.NotAfter.Format(time.DateOnly), whyNot))
+			list = append(list, msg.New("The certificate for %s has expired on %s. Browsers refuse it. %s", name,
+				msg.Time(shown.Leaf.NotAfter, time.DateOnly), whyNot))
 		case one.Failures > 0 || now.After(late(shown.Leaf)):
-			list = append(list, fmt.Sprintf("The certificate for %s could not be renewed. It expires on %s. %s", name,
-				shown.Leaf.NotAfter.Format(time.DateTime), whyNot))
+			list = append(list, msg.New("The certificate for %s could not be renewed. It expires on %s. %s", name,
+				msg.Time(shown.Leaf.NotAfter, time.DateTime), whyNot))
 		}
 	}
 	return list
 }
 
 // whyNot leads to what the CA has said.
-const whyNot = "\"kiosc task run " + TaskName + "\" tries again and says why not."
+const whyNot msg.Text = "\"kiosc task run " + TaskName + "\" tries again and says why not."
 
 // renewAt is when two thirds of a certificate's life are over, as CAs ask for.
 func renewAt(c *x509.Certificate) time.Time {

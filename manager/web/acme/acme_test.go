@@ -77,7 +77,7 @@ func TestACAThatIsAskedTooOftenIsLeftAlone(t *testing.T) {
 	s.refused(c, false, "Five is enough.")
 	require.EqualValues(t, 1, asked.Load())
 	require.Len(t, c.Warnings(time.Now()), 1)
-	require.Contains(t, c.Warnings(time.Now())[0], "The web port has no certificate for kiosc.test yet")
+	require.Contains(t, c.Warnings(time.Now())[0].String(), "The web port has no certificate for kiosc.test yet")
 	s.refused(c, true, "Five is enough.")
 	require.EqualValues(t, 2, asked.Load(), "somebody wants it")
 

@@ -44,9 +44,10 @@ type certificate struct {
 
 	// Failures are how often in a row the next one could not be had, and Reason a sentence about the last time. The CA
 	// isn't asked again before Next.
-	Failures int
-	Reason   string
-	Next     time.Time
+	Failures  int
+	Reason    string
+	ReasonMsg []byte `json:",omitempty"` // encoded msg.Text
+	Next      time.Time
 }
 
 // order is one that the CA has taken. Type and Token are of the challenge that is being answered; empty for none.

@@ -3,7 +3,6 @@ package acme
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -32,11 +32,11 @@ const (
 
 // Renew gets the certificates that are missing or old. It leaves the CA alone for some time after a failure, unless it
 // is to try at once. It is for the leader alone.
-func (c *Manager) Renew(ctx context.Context, atOnce bool) (summary string, err error) {
+func (c *Manager) Renew(ctx context.Context, atOnce bool) (summary msg.Text, err error) {
 	if err := c.prepare(ctx); err != nil {
 		return "", err
 	}
-	var valid, wrong []string
+	var valid, wrong []msg.Text
 	for _, name := range c.cfg.Names {
 		end, err := c.renew(ctx, name, atOnce)
 		var known *fault.Error
@@ -46,13 +46,13 @@ func (c *Manager) Renew(ctx context.Context, atOnce bool) (summary string, err e
 		case err != nil:
 			return "", err
 		default:
-			valid = append(valid, name+" is valid until "+end.Format(time.DateOnly))
+			valid = append(valid, msg.New("%s is valid until %s", name, msg.Time(end, time.DateOnly)))
 		}
 	}
 	if len(wrong) > 0 {
-		return "", fault.New(fault.Unavailable, strings.Join(wrong, " "))
+		return "", fault.New(fault.Unavailable, msg.Join(" ", wrong...))
 	}
-	return strings.Join(valid, ", "), nil
+	return msg.Join(", ", valid...), nil
 }
 
 // prepare gives the record an account at the CA of now, and the names of now.
@@ -125,8 +125,8 @@ func (c *Manager) renew(ctx context.Context, name string, atOnce bool) (end time
 }
 
 func (c *certificate) refusal() *fault.Error {
-	return fault.New(fault.Unavailable, fmt.Sprintf("%s It is tried again after %s.", c.Reason,
-		c.Next.UTC().Format("2006-01-02 15:04 MST")))
+	return fault.New(fault.Unavailable, msg.New("%s It is tried again after %s.",
+		msg.Stored(c.Reason, msg.Decode(c.ReasonMsg)), msg.Time(c.Next.UTC(), "2006-01-02 15:04 MST")))
 }
 
 // note keeps why there is no certificate, and for how long the CA is left alone. It returns that in a sentence.
@@ -138,7 +138,8 @@ func (c *Manager) note(ctx context.Context, name string, failure error) error {
 			return errElsewhere
 		}
 		one.Failures++
-		one.Reason = "There is no new certificate for " + name + ": " + reason(failure) + "."
+		text := msg.New("There is no new certificate for %s: %s.", name, reason(failure))
+		one.Reason, one.ReasonMsg = text.String(), text.Encode()
 		one.Next = timeline.Now().Add(pause(one.Failures, failure))
 		if isOver(failure) {
 			one.Order = nil
@@ -213,7 +214,7 @@ func reason(err error) string {
 
 // obtained is the event of a new certificate.
 func obtained(name string, end time.Time) *state.Event {
-	e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "certificate_obtain", "get a certificate for "+name+
-		", valid until "+end.Format(time.DateOnly))
+	e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "certificate_obtain",
+		msg.New("get a certificate for %s, valid until %s", name, msg.Time(end, time.DateOnly)))
 	return &e
 }

@@ -2,8 +2,8 @@ package gateway
 
 import (
 	"errors"
-	"strings"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/agents"
 	"kiosc/manager/control/visits"
@@ -11,7 +11,7 @@ import (
 )
 
 // causes say to the people who run an app why it gives no answer.
-var causes = map[proxy.FailureKind]string{
+var causes = map[proxy.FailureKind]msg.Text{
 	proxy.NoAnswer: "It has taken the request and gave no proper answer in HTTP/1.1. If it speaks HTTPS, or " +
 		"HTTP/2 only as gRPC servers do, say so in the container's protocol.",
 	proxy.Unready:     "It says itself that it isn't ready.",
@@ -20,16 +20,16 @@ var causes = map[proxy.FailureKind]string{
 }
 
 // Explain says on error pages why an app gives no answer, to those who may read its log, and to others whom to ask.
-func (g *Gateway) Explain(t proxy.Target, f proxy.Failure) string {
+func (g *Gateway) Explain(t proxy.Target, f proxy.Failure) msg.Text {
 	if !t.MayKnow {
 		return g.Services.Apps.WhomToAsk(t.Container, t.User)
 	}
 	var refusal *agents.Refusal
 	if errors.As(f.Cause, &refusal) {
-		text := refusal.Error()
-		text = strings.ToUpper(text[:1]) + text[1:]
+		text := msg.OfError(refusal)
+		text = msg.Capitalize(text)
 		if len(refusal.Listening) == 0 {
-			text += " It may still be starting."
+			text = msg.New("%s It may still be starting.", text)
 		}
 		return text
 	}

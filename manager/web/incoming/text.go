@@ -12,6 +12,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
 )
 
 // invalidText names the field in the message for pages, and in Fields for the API.
@@ -19,7 +20,7 @@ func invalidText(field string) error {
 	field = fmt.Sprintf("%.100s", human.Sanitize(field))
 	return &fault.Error{
 		Code:    fault.Invalid,
-		Message: fmt.Sprintf("The field “%s” contains invalid text. Use UTF-8 without NUL characters.", field),
+		Message: msg.New("The field “%s” contains invalid text. Use UTF-8 without NUL characters.", field),
 		Fields:  fault.Fields{field: {"This field must be valid text."}},
 	}
 }

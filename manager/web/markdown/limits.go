@@ -2,32 +2,47 @@ package markdown
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/yuin/goldmark/ast"
 	"github.com/yuin/goldmark/parser"
 	"github.com/yuin/goldmark/text"
+
+	"kiosc/cluster/msg"
 )
 
 // limit applies to a whole text. docs/limits.md lists them.
 type limit struct {
 	max     int
-	message string
+	message msg.Text
 }
 
-func counted(most int, format string) *limit { return &limit{most, fmt.Sprintf(format, most)} }
+func counted(most int, message func(int) msg.Text) *limit {
+	return &limit{most, message(most)}
+}
 
 var (
-	lines        = counted(20_000, "The text has more than %d lines. Shorten it.")
-	depth        = counted(32, "The text is nested more than %d levels deep. Use fewer nested lists and quotes.")
-	cells        = counted(50_000, "The tables have more than %d cells. Upload large tables as files.")
-	escapedPipes = counted(1_000, "The tables have more than %d escaped vertical bars. Upload large tables as files.")
-	definitions  = counted(2_000, "The text has more than %d link definitions. Use inline links.")
-	linkBytes    = &limit{1 << 20, "The URLs and titles of the links are too long in total. Use fewer or shorter links."}
-	inlineWork   = &limit{100_000_000, "The text has very long paragraphs with too much markup. Split them with blank " +
+	lines = counted(20_000, func(n int) msg.Text {
+		return msg.New("The text has more than %d lines. Shorten it.", n)
+	})
+	depth = counted(32, func(n int) msg.Text {
+		return msg.New("The text is nested more than %d levels deep. Use fewer nested lists and quotes.", n)
+	})
+	cells = counted(50_000, func(n int) msg.Text {
+		return msg.New("The tables have more than %d cells. Upload large tables as files.", n)
+	})
+	escapedPipes = counted(1_000, func(n int) msg.Text {
+		return msg.New("The tables have more than %d escaped vertical bars. Upload large tables as files.", n)
+	})
+	definitions = counted(2_000, func(n int) msg.Text {
+		return msg.New("The text has more than %d link definitions. Use inline links.", n)
+	})
+	linkBytes  = &limit{1 << 20, "The URLs and titles of the links are too long in total. Use fewer or shorter links."}
+	inlineWork = &limit{100_000_000, "The text has very long paragraphs with too much markup. Split them with blank " +
 		"lines, or use a code block."}
-	markers = counted(5_000, "A paragraph has more than %d markup characters. Split it with blank lines, or use a "+
-		"code block.")
+	markers = counted(5_000, func(n int) msg.Text {
+		return msg.New("A paragraph has more than %d markup characters. Split it with blank lines, or use a "+
+			"code block.", n)
+	})
 )
 
 // check panics with the limit if n exceeds it, because goldmark's hooks cannot return errors. parse recovers.

@@ -25,5 +25,5 @@ func TestSmall_LimitsTheScansOfAJPEG(t *testing.T) {
 	_, _, err = thumbnail.Small(progressive(65))
 	var refused *fault.Error
 	require.ErrorAs(t, err, &refused)
-	require.Contains(t, refused.Sentence(), "more than 64 scans")
+	require.Contains(t, refused.Sentence().String(), "more than 64 scans")
 }

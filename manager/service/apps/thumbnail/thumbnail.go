@@ -16,6 +16,7 @@ import (
 	"golang.org/x/image/webp"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 const (
@@ -73,13 +74,13 @@ func Small(upload io.Reader) (data []byte, kind string, err error) {
 	return encode(small)
 }
 
-func refusal(text string) error { return fault.Field("picture", text) }
+func refusal(text msg.Text) error { return fault.Field("picture", text) }
 
 func decode(raw []byte) (image.Image, error) {
 	// Every scan begins with this marker and the high byte of a short length. Other data rarely contains all three.
 	if begins(raw, jpegMagic) && bytes.Count(raw, []byte("\xff\xda\x00")) > maxScans {
-		return nil, refusal(fmt.Sprintf("The JPEG has more than %d scans. Save it as a baseline JPEG or as a PNG.",
-			maxScans))
+		return nil,
+			refusal(msg.New("The JPEG has more than %d scans. Save it as a baseline JPEG or as a PNG.", maxScans))
 	}
 	for _, d := range decoders {
 		if !begins(raw, d.magic) {
@@ -90,7 +91,7 @@ func decode(raw []byte) (image.Image, error) {
 			break
 		}
 		if size.Width > maxSide || size.Height > maxSide {
-			return nil, refusal(fmt.Sprintf("A picture may be %d pixels wide and high at most.", maxSide))
+			return nil, refusal(msg.New("A picture may be %d pixels wide and high at most.", maxSide))
 		}
 		if large, err := d.decode(bytes.NewReader(raw)); err == nil && !large.Bounds().Empty() {
 			return large, nil

@@ -91,6 +91,6 @@ func TestSmall_RefusesWhatIsNoPicture(t *testing.T) {
 		require.Equal(t, fault.Invalid, fault.CodeOf(err), what)
 		var refused *fault.Error
 		require.ErrorAs(t, err, &refused, what)
-		require.Contains(t, refused.Fields["picture"][0], row[1], what)
+		require.Contains(t, refused.Fields["picture"][0].String(), row[1], what)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"kiosc/cluster/human"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 )
 
 // maxLine bounds a line, in bytes. The longest texts that can move in have far less.
@@ -59,9 +60,9 @@ func (h *Header) check() error {
 		return fault.New(fault.Invalid, "This export was made with the export.sql of a newer Kiosc. Use the one that "+
 			"belongs to this Kiosc.")
 	case h.Containers < firstContainers || h.Projectroles < firstProjectroles:
-		return fault.New(fault.Invalid, fmt.Sprintf("This is the export of a Kiosc before 0.5 (containers %.4s, "+
-			"projectroles %.4s). Upgrade it to 0.5.2 first, start it once, and export it again.", h.Containers,
-			h.Projectroles))
+		return fault.New(fault.Invalid, msg.New("This is the export of a Kiosc before 0.5 (containers %s, "+
+			"projectroles %s). Upgrade it to 0.5.2 first, start it once, and export it again.",
+			fmt.Sprintf("%.4s", h.Containers), fmt.Sprintf("%.4s", h.Projectroles)))
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package locale_test
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -10,30 +9,34 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/locale"
 )
 
-var update = flag.Bool("update", false, "write texts without a translation into the catalogues, and drop unused ones")
+var update = flag.Bool("update", false, "write texts without a translation into the catalogs, and drop unused ones")
 
 const repository = "../.."
 
-// areas are the catalogues, with what finds the texts that belong into each.
+// areas are the catalogs, with what finds the texts that belong into each.
 var areas = []struct {
 	name  string
 	texts func(t *testing.T) []string
-	// alone says that the catalogue is read alone. Others need no entry for what an earlier one has.
+	// alone says that the catalog is read alone. Others need no entry for what an earlier one has.
 	alone bool
 }{
 	{name: "pages", texts: func(t *testing.T) []string { return templateTexts(t, "[^a]*.html", "a[^d]*.html") }},
 	{name: "admin", texts: func(t *testing.T) []string { return templateTexts(t, "admin*.html") }},
 	{name: "browser", texts: scriptTexts, alone: true},
+	{name: "messages", texts: messageKeys},
 }
 
 func templateTexts(t *testing.T, patterns ...string) (texts []string) {
@@ -46,18 +49,11 @@ func templateTexts(t *testing.T, patterns ...string) (texts []string) {
 			source, err := os.ReadFile(file)
 			require.NoError(t, err)
 			texts = append(texts, locale.TemplateTexts(string(source))...)
-			for _, question := range asked.FindAllStringSubmatch(string(source), -1) {
-				text, err := strconv.Unquote(question[1])
-				require.NoError(t, err)
-				texts = append(texts, text)
-			}
+
 		}
 	}
 	return texts
 }
-
-// asked are the questions that templates make with values, for what is shown by {{tr}}.
-var asked = regexp.MustCompile(`\(printf ("(?:[^"\\]|\\.)*")`)
 
 // said are the calls that translate in scripts, up to their end if there is no other call in them.
 var said = regexp.MustCompile(`(?s)\bsay\(([^()]*(?:\([^()]*\)[^()]*)*)\)`)
@@ -86,7 +82,7 @@ func scriptTexts(t *testing.T) (texts []string) {
 	return texts
 }
 
-func catalogue(t *testing.T, area string) (file string, texts map[string]string) {
+func catalog(t *testing.T, area string) (file string, texts map[string]string) {
 	t.Helper()
 	file = filepath.Join("de", area+".json")
 	raw, err := os.ReadFile(file)
@@ -98,14 +94,14 @@ func catalogue(t *testing.T, area string) (file string, texts map[string]string)
 	return file, texts
 }
 
-// translations are those of all catalogues.
+// translations are those of all catalogs.
 func translations(t *testing.T) map[string]string {
 	t.Helper()
 	files, err := filepath.Glob("de/*.json")
 	require.NoError(t, err)
 	all := make(map[string]string)
 	for _, file := range files {
-		_, texts := catalogue(t, strings.TrimSuffix(filepath.Base(file), ".json"))
+		_, texts := catalog(t, strings.TrimSuffix(filepath.Base(file), ".json"))
 		for english, own := range texts {
 			if other := all[english]; own != "" {
 				require.True(t, other == "" || other == own, "%s has two translations: %s, %s", english, other, own)
@@ -116,13 +112,14 @@ func translations(t *testing.T) map[string]string {
 	return all
 }
 
-// TestMissing finds texts of templates and scripts that have no translation, and translations that nothing uses. With
-// -update the catalogues have the first with an empty one, for somebody to fill in, and the second no more. Package
-// matrix looks after the texts of Go code.
-func TestMissing(t *testing.T) {
+// With -update, this adds missing keys with an empty translation and removes unused ones.
+func TestCatalogs_MatchTheSource(t *testing.T) {
 	translations, known := translations(t), make(map[string]bool)
+	files, err := filepath.Glob("de/*.json")
+	require.NoError(t, err)
+	assert.Len(t, files, len(areas), "every catalog needs a row in areas")
 	for _, area := range areas {
-		file, entries := catalogue(t, area.name)
+		file, entries := catalog(t, area.name)
 		used := make(map[string]string)
 		for _, text := range area.texts(t) {
 			if area.alone || !known[text] {
@@ -159,58 +156,57 @@ func write(t *testing.T, file string, texts map[string]string) {
 	require.NoError(t, os.WriteFile(file, out.Bytes(), 0o644))
 }
 
+// englishOnly lists the packages whose messages reach only the command line, the REST API or logs.
+var englishOnly = []string{
+	"kiosc/manager/api", "kiosc/manager/cli", "kiosc/manager/node/bootstrap",
+	"kiosc/manager/service/importer", "kiosc/manager/service/importer/dump",
+}
+
+func messageKeys(t *testing.T) (keys []string) {
+	t.Helper()
+	x := extract(t, "kiosc")
+	for _, problem := range x.problems {
+		t.Error(problem)
+	}
+	shown := func(pkg string) bool { return !slices.Contains(englishOnly, pkg) }
+	for key, packages := range x.keys {
+		if hasWords(key) && slices.ContainsFunc(packages, shown) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 var (
-	mark        = regexp.MustCompile(`\{\{.*?\}\}|<[^>]*>|\{\w+\}`)
-	placeholder = regexp.MustCompile(`%(?:\[(\d)\])?([sqvdfw])`)
+	markup = regexp.MustCompile(`\{\{.*?\}\}|<[^>]*>|\{\w+\}`)
+	verb   = regexp.MustCompile(`%(?:\[\d+\])?.?`)
 )
 
-// TestTranslationsKeepValues makes sure that a translation has the actions, elements and values of its text.
-func TestTranslationsKeepValues(t *testing.T) {
+func hasWords(key string) bool {
+	return strings.ContainsFunc(verb.ReplaceAllString(key, ""), unicode.IsLetter)
+}
+
+func verbsOf(key string) []string {
+	return slices.DeleteFunc(verb.FindAllString(key, -1), func(verb string) bool { return verb == "%%" })
+}
+
+func TestCatalogs_KeepMarkupAndArguments(t *testing.T) {
 	all := translations(t)
 	require.NotEmpty(t, all)
-	for english, own := range all {
-		require.ElementsMatch(t, mark.FindAllString(english, -1), mark.FindAllString(own, -1), english)
-		require.Equal(t, kinds(english), kinds(own), english)
-	}
-}
-
-// kinds counts the values of a text by how they are written.
-func kinds(text string) map[string]int {
-	kinds := make(map[string]int)
-	for _, found := range placeholder.FindAllStringSubmatch(text, -1) {
-		kinds[strings.NewReplacer("w", "s", "f", "s").Replace(found[2])]++
-	}
-	return kinds
-}
-
-// TestTextsWithValuesAreFound puts values into each text that can have some, and looks for the translation with these:
-// no other text may be taken for it.
-func TestTextsWithValuesAreFound(t *testing.T) {
-	for _, area := range []string{"events", "sentences", "settings"} {
-		file, texts := catalogue(t, area)
-		for english, own := range texts {
-			values := placeholder.FindAllString(english, -1)
-			if len(values) == 0 {
-				continue
-			}
-			var given []string
-			for i, value := range values {
-				given = append(given, map[string]string{"%d": strconv.Itoa(i + 3)}[value])
-				given[i] = cmp.Or(given[i], "Ab"+strconv.Itoa(i))
-			}
-			next := 0
-			put := func(place string) string {
-				if at := placeholder.FindStringSubmatch(place)[1]; at != "" {
-					next, _ = strconv.Atoi(at)
-					next--
-				}
-				next++
-				return given[next-1]
-			}
-			text := placeholder.ReplaceAllStringFunc(english, put)
-			next = 0
-			want := placeholder.ReplaceAllStringFunc(own, put)
-			require.Equal(t, want, locale.German.Text(text), "%s: %s", file, english)
+	for key, german := range all {
+		assert.ElementsMatch(t, markup.FindAllString(key, -1), markup.FindAllString(german, -1), key)
+		assert.Len(t, verbsOf(german), len(verbsOf(key)), key)
+		if !strings.Contains(key, "%s") && !strings.Contains(key, "%d") {
+			continue
+		}
+		var args []any
+		for i := range verbsOf(key) {
+			args = append(args, "«2.5 h "+strconv.Itoa(i)+"»")
+		}
+		text := locale.German.Text(msg.New(msg.Format(key), args...))
+		assert.NotContains(t, text, "%!", key)
+		for _, arg := range args {
+			assert.Contains(t, text, arg, key)
 		}
 	}
 }
