@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/deploy/testbed"
+	"kiosc/manager/client"
 	"kiosc/manager/service/site"
 )
 
@@ -62,7 +63,7 @@ func TestAManagerComesBackAtAnotherAddress(t *testing.T) {
 		all[i] = move(n)
 	}
 	all[0].wait("none finds another", func(s site.ClusterStatus) bool { return !s.Quorum })
-	var out site.Reconnected
+	var out client.ReconnectResult
 	err := all[0].ask("POST /kioscadmin/api/cluster/reconnect",
 		map[string][]string{"addresses": []string{testbed.FreeAddr(t), all[0].cfg.ClusterListen}}, &out)
 	require.ErrorContains(t, err, "there is no other manager of this cluster")

@@ -27,10 +27,10 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed"
 	"kiosc/manager"
+	"kiosc/manager/client"
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
-	"kiosc/manager/service/people"
 	"kiosc/manager/service/site"
 )
 
@@ -286,7 +286,7 @@ func TestRemovingAManager(t *testing.T) {
 	require.NoError(t, others[1].end())
 	require.ErrorContains(t, l.ask("DELETE /kioscadmin/api/nodes/delete/"+others[0].cfg.Name, nil, nil),
 		"1 of 2 voting managers", "also right after another one has died")
-	var tokens []people.TokenView
+	var tokens []client.Token
 	require.NoError(t, l.ask("GET /kioscadmin/api/tokens/list/admin", nil, &tokens))
 	require.Len(t, tokens, 1)
 	require.NotNil(t, tokens[0].UsedAt)
@@ -454,7 +454,7 @@ func TestAManagerAlone(t *testing.T) {
 	answer, body := logIn(in)
 	require.Equal(t, 302, answer.StatusCode, body)
 	token := survivor.token()
-	var tokens []people.TokenView
+	var tokens []client.Token
 	require.NoError(t, survivor.ask("GET /kioscadmin/api/tokens/list/admin", nil, &tokens))
 	require.Len(t, tokens, 1)
 	require.NoError(t, survivor.ask("DELETE /kioscadmin/api/tokens/delete/admin/"+tokens[0].ID, nil, nil))
@@ -487,7 +487,7 @@ func TestAManagerAlone(t *testing.T) {
 	require.Equal(t, 503, answer.StatusCode, body)
 	require.Contains(t, body, "Nobody can log in")
 	require.ErrorContains(t, survivor.ask("POST /kioscadmin/api/users/create",
-		people.UserInput{Name: "ben", Password: new(password)}, &people.UserView{}), "nothing was changed")
+		client.AccountInput{Name: "ben", Password: new(password)}, &client.Account{}), "nothing was changed")
 
 	// Without the mark it can't know whether it has everything.
 	require.NoError(t, survivor.end())

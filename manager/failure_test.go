@@ -11,7 +11,7 @@ import (
 
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 )
 
 // proxyLines are what a container's log has of its proxy, without dates, from a level on.
@@ -36,7 +36,7 @@ func TestALogTellsWhoGotNoAnswer(t *testing.T) {
 	id := n.started(token)
 	path := "/containers/proxy/" + id + "/"
 	require.NoError(t, n.ask("POST /kioscadmin/api/users/create",
-		people.UserInput{Name: "ben", Password: new(password)}, &people.UserView{}))
+		client.AccountInput{Name: "ben", Password: new(password)}, &client.Account{}))
 	var bens secret
 	require.NoError(t, n.ask("POST /kioscadmin/api/tokens/create/ben", map[string]string{"name": "test"}, &bens))
 

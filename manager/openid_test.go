@@ -17,6 +17,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed/openid"
 	"kiosc/manager"
+	"kiosc/manager/client"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/service/people"
 )
@@ -202,26 +203,26 @@ func TestOpenIDTakesNobodysAccount(t *testing.T) {
 	require.Equal(t, 401, got.StatusCode, "Kiosc has no password of the user's")
 	off := false
 	require.NoError(t, n.ask("PATCH /kioscadmin/api/users/update/ana@EXAMPLE",
-		people.UserInput{Name: "ana@EXAMPLE", Active: &off}, &people.UserView{}))
+		client.AccountInput{Name: "ana@EXAMPLE", Active: &off}, &client.Account{}))
 	require.Equal(t, siteURL+"/login/?next=%2F", b.led(siteURL+"/"), "the login has ended")
 	b.refused(b.atProvider(p, "/", "ana@EXAMPLE"), 403, "Your account has been deactivated.")
 	on := true
 	require.NoError(t, n.ask("PATCH /kioscadmin/api/users/update/ana@EXAMPLE",
-		people.UserInput{Name: "ana@EXAMPLE", Active: &on}, &people.UserView{}))
+		client.AccountInput{Name: "ana@EXAMPLE", Active: &on}, &client.Account{}))
 
 	// The provider has given the name to somebody else.
 	p.Set(openid.User{ID: "u1", Name: "gone"})
 	p.Set(openid.User{ID: "u3", Name: "ana@EXAMPLE"})
 	b.refused(b.atProvider(p, "/", "ana@EXAMPLE"), 409, "belonged to somebody else")
 
-	var relinked people.RelinkView
-	require.NoError(t, n.ask("POST /kioscadmin/api/users/relink", people.RelinkInput{Name: "ana@EXAMPLE"}, &relinked))
+	var relinked client.RelinkResult
+	require.NoError(t, n.ask("POST /kioscadmin/api/users/relink", client.RelinkInput{Name: "ana@EXAMPLE"}, &relinked))
 	require.Equal(t, 1, relinked.Users)
 	require.Equal(t, siteURL+"/", newBrowser(t, n).openID(p, "/", "ana@EXAMPLE"))
-	require.NoError(t, n.ask("POST /kioscadmin/api/users/relink", people.RelinkInput{All: true}, &relinked))
-	require.Error(t, n.ask("POST /kioscadmin/api/users/relink", people.RelinkInput{All: true, Name: "ana@EXAMPLE"},
+	require.NoError(t, n.ask("POST /kioscadmin/api/users/relink", client.RelinkInput{All: true}, &relinked))
+	require.Error(t, n.ask("POST /kioscadmin/api/users/relink", client.RelinkInput{All: true, Name: "ana@EXAMPLE"},
 		&relinked))
-	require.Error(t, n.ask("POST /kioscadmin/api/users/relink", people.RelinkInput{Name: "nobody"}, &relinked))
+	require.Error(t, n.ask("POST /kioscadmin/api/users/relink", client.RelinkInput{Name: "nobody"}, &relinked))
 
 	p.Set(openid.User{ID: "u4", Name: "<b>"})
 	b = newBrowser(t, n)
@@ -233,7 +234,7 @@ func TestOpenIDTakesNobodysAccount(t *testing.T) {
 	p.Set(openid.User{ID: "u3", Name: "ana.c", First: "Ana", Last: "C."})
 	require.Equal(t, siteURL+"/", b.openID(p, "/", "ana.c"))
 	require.Equal(t, "Ana C.", user(n, "ana@EXAMPLE").FullName, "the account goes with the person")
-	var users []people.UserView
+	var users []client.Account
 	require.NoError(t, n.ask("GET /kioscadmin/api/users/list", nil, &users))
 	require.Len(t, users, 2)
 }

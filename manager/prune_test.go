@@ -10,8 +10,8 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
+	"kiosc/manager/client"
 	"kiosc/manager/node/bootstrap"
-	"kiosc/manager/service/apps"
 	"kiosc/manager/service/site"
 )
 
@@ -25,7 +25,7 @@ func TestCommandsOnAllContainers(t *testing.T) {
 	views, err := svc.Apps.AllContainers(actor)
 	require.NoError(t, err)
 	require.Len(t, views, 1, "the demo app")
-	sweep := func(action string, remove bool) (all []apps.PruneResult) {
+	sweep := func(action string, remove bool) (all []client.CleanupResult) {
 		require.NoError(t, n.ask("POST /kioscadmin/api/containers/"+action, map[string]bool{"remove": remove}, &all))
 		return all
 	}
@@ -55,15 +55,15 @@ func TestASweepTellsWhatItWaitsFor(t *testing.T) {
 	stop := n.host(&simhost.Host{Name: "d1", Ordered: func(*wire.Order) {}})
 	token := n.token()
 	id := n.started(token)
-	var swept []apps.PruneResult
+	var swept []client.CleanupResult
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/stop-all", nil, &swept))
-	require.Equal(t, []apps.PruneResult{{ID: id, Title: "app", Project: "Demo", State: "running", Done: true}}, swept)
+	require.Equal(t, []client.CleanupResult{{ID: id, Title: "app", Project: "Demo", State: "running", Done: true}}, swept)
 
 	n.api(token, http.MethodPost, "/containers/api/start/"+id, nil, &struct{}{})
 	n.running(token, id)
 	stop()
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/stop-all", nil, &swept))
-	require.Equal(t, []apps.PruneResult{{ID: id, Title: "app", Project: "Demo", State: "running",
+	require.Equal(t, []client.CleanupResult{{ID: id, Title: "app", Project: "Demo", State: "running",
 		Detail: "It is not done yet. Waiting for its Docker host. d1 is not connected."}}, swept)
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/remove-stopped", map[string]bool{"remove": true}, &swept))
 	require.Empty(t, swept, "it isn't stopped")

@@ -18,6 +18,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/manager"
+	"kiosc/manager/client"
 	"kiosc/manager/node/backup"
 	"kiosc/manager/node/peers"
 	"kiosc/manager/service/site"
@@ -55,7 +56,7 @@ func (n *node) agent(name string) (dir string) {
 	return dir
 }
 
-func (n *node) rotate(of string, leave ...string) (out site.RotationStatus, err error) {
+func (n *node) rotate(of string, leave ...string) (out client.RotationStatus, err error) {
 	err = n.ask("POST /kioscadmin/api/cluster/rotate",
 		map[string]any{"of": of, "leave_behind": append([]string{}, leave...)}, &out)
 	return out, err

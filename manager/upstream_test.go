@@ -17,7 +17,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/upstream"
 )
@@ -73,7 +73,7 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	n := start(t, cfg)
 	for _, site := range []*node{source, n} {
 		require.NoError(t, site.ask("POST /kioscadmin/api/users/create",
-			people.UserInput{Name: "ana", FullName: new("Ana of " + site.cfg.Name)}, &people.UserView{}))
+			client.AccountInput{Name: "ana", FullName: new("Ana of " + site.cfg.Name)}, &client.Account{}))
 	}
 	token, made := source.token(), map[string]any{}
 	create := func(body map[string]any) string {
@@ -81,22 +81,22 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 		require.Equal(t, 201, source.call(token, "POST", "/project/api/create", body, &made), made)
 		return made["sodar_uuid"].(string)
 	}
-	var ana people.UserView
+	var ana client.Account
 	require.NoError(t, source.ask("PATCH /kioscadmin/api/users/update/ana",
-		people.UserInput{Name: "ana", Email: new("ana@example.org")}, &ana))
+		client.AccountInput{Name: "ana", Email: new("ana@example.org")}, &ana))
 	lab := create(map[string]any{"title": "Lab", "type": "CATEGORY", "parent": "", "owner": ana.ID})
 	mice := create(map[string]any{"title": "Mice", "type": "PROJECT", "parent": lab, "owner": ana.ID,
 		"description": "of the lab"})
 	create(map[string]any{"title": "Rats", "type": "PROJECT", "parent": lab, "owner": ana.ID})
 
 	t.Log("the source gives what it is told to, to whom has the secret")
-	var site upstream.TargetView
+	var site client.RemoteSite
 	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/create",
-		upstream.TargetInput{Name: "target", URL: "https://target.example.org"}, &site))
+		client.RemoteSiteInput{Name: "target", URL: "https://target.example.org"}, &site))
 	require.Len(t, site.Secret, 43)
-	var given upstream.TargetView
+	var given client.RemoteSite
 	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/target",
-		upstream.GiveInput{Projects: []string{"Lab / Mice"}, Level: state.LevelReadRoles}, &given))
+		client.RemoteAccessInput{Projects: []string{"Lab / Mice"}, Level: string(state.LevelReadRoles)}, &given))
 	require.Equal(t, 1, given.Given)
 	require.Empty(t, given.Secret)
 
@@ -106,7 +106,7 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	set := func(secret string) {
 		t.Helper()
 		require.NoError(t, n.ask("PUT /kioscadmin/api/upstream",
-			upstream.SourceInput{Name: "SODAR", URL: "http://" + source.m.Addr() + "/", Secret: secret}, &struct{}{}))
+			client.UpstreamInput{Name: "SODAR", URL: "http://" + source.m.Addr() + "/", Secret: secret}, &struct{}{}))
 	}
 	set("wrong")
 	require.Contains(t, n.syncNow().Last.Error.String(), "does not know the secret")
@@ -131,15 +131,15 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	require.Equal(t, 201, n.call(mine, "POST", "/project/api/create",
 		map[string]any{"title": "Own", "type": "CATEGORY", "parent": ""}, &out), out)
 	require.ErrorContains(t, n.ask("PATCH /kioscadmin/api/users/update/ana",
-		people.UserInput{Name: "ana", FullName: new("x")}, &ana), "changed there")
+		client.AccountInput{Name: "ana", FullName: new("x")}, &ana), "changed there")
 	require.ErrorContains(t, n.ask("POST /kioscadmin/api/remote-sites/create",
-		upstream.TargetInput{Name: "x", URL: "https://x.example.org"}, &site), "SITE_MODE=TARGET")
+		client.RemoteSiteInput{Name: "x", URL: "https://x.example.org"}, &site), "SITE_MODE=TARGET")
 
 	t.Log("revoked")
 	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/"+site.ID,
-		upstream.GiveInput{Projects: []string{mice}, Level: state.LevelRevoked}, &given))
+		client.RemoteAccessInput{Projects: []string{mice}, Level: string(state.LevelRevoked)}, &given))
 	require.Contains(t, n.syncNow().Last.Summary.String(), "0 skipped")
-	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/target", upstream.GiveInput{All: new(true)},
+	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/target", client.RemoteAccessInput{All: new(true)},
 		&given))
 	require.Equal(t, []int{2, 1}, []int{given.Given, given.Revoked}, "Rats and Demo")
 	require.Contains(t, n.syncNow().Last.Summary.String(), "projects: 1 created")
@@ -149,7 +149,7 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	require.Contains(t, n.syncNow().Last.Error.String(), "does not know the secret")
 	var released state.UpstreamTally
 	require.NoError(t, n.ask("POST /kioscadmin/api/upstream/release",
-		upstream.ReleaseInput{Projects: []string{"Lab / Mice"}}, &released))
+		client.ReleaseInput{Projects: []string{"Lab / Mice"}}, &released))
 	require.Equal(t, 200, n.call(mine, "PATCH", "/project/api/update/"+mice, map[string]any{"title": "Old mice"}, &out),
 		out)
 }
@@ -159,9 +159,9 @@ func TestTheRemoteProjectAPI(t *testing.T) {
 	cfg := config(t, "source")
 	cfg.Bootstrap = true
 	n := start(t, cfg)
-	var site upstream.TargetView
+	var site client.RemoteSite
 	require.NoError(t, n.ask("POST /kioscadmin/api/remote-sites/create",
-		upstream.TargetInput{Name: "t", URL: "https://t.example.org", All: true}, &site))
+		client.RemoteSiteInput{Name: "t", URL: "https://t.example.org", All: true}, &site))
 	ask := func(secret, accept string) (*http.Response, string) {
 		request, err := http.NewRequest("GET", "http://"+n.m.Addr()+upstream.Path+secret, nil)
 		require.NoError(t, err)
@@ -255,7 +255,7 @@ func TestTheNextLeaderCompletesASyncWithTheUpstreamSite(t *testing.T) {
 		return s
 	}
 	require.Eventually(t, func() bool { // counting projects would mean to read all that their readme files say
-		var users []people.UserView
+		var users []client.Account
 		require.NoError(t, others[0].ask("GET /kioscadmin/api/users/list", nil, &users))
 		return len(users) > 1
 	}, soon, 10*time.Millisecond, "more than the admin")
@@ -292,11 +292,11 @@ func TestRemoteSitesOnTheAdminPage(t *testing.T) {
 	answer, body = post("/kioscadmin/remote/add", url.Values{"name": {"clinic"}, "url": {"https://clinic.example.org"}})
 	require.Equal(t, 200, answer.StatusCode, body)
 	require.Contains(t, body, "shown only this once")
-	var sites []upstream.TargetView
+	var sites []client.RemoteSite
 	require.NoError(t, n.ask("GET /kioscadmin/api/remote-sites/list", nil, &sites))
 	var inspected struct {
-		Site     upstream.TargetView
-		Projects []upstream.GivenProject
+		Site     client.RemoteSite
+		Projects []client.RemoteProject
 	}
 	require.NoError(t, n.ask("GET /kioscadmin/api/remote-sites/retrieve/clinic", nil, &inspected))
 	project := inspected.Projects[0]

@@ -15,7 +15,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
-	"kiosc/manager/control/usage"
+	"kiosc/manager/client"
 	"kiosc/manager/service/site"
 )
 
@@ -46,9 +46,9 @@ func figuresComeFromTheLeader(t *testing.T, all []*node, token string) (anew fun
 	var detail struct{ Project string }
 	l.api(token, http.MethodGet, "/containers/api/detail/"+c, nil, &detail)
 
-	known := func(n *node, path string) (r usage.Report) {
+	known := func(n *node, path string) (r client.UsageReport) {
 		require.Eventually(t, func() bool { // without a leader, none are known
-			r = usage.Report{}
+			r = client.UsageReport{}
 			status, body := n.send(token, http.MethodGet, "/containers/api/stats/"+path, nil)
 			return status == http.StatusOK && json.Unmarshal(body, &r) == nil && r.Now != nil && len(r.Points) > 0
 		}, soon, 100*time.Millisecond, path)

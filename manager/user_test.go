@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 )
 
 func TestUsers(t *testing.T) {
@@ -16,14 +16,14 @@ func TestUsers(t *testing.T) {
 	cfg := config(t, "m1")
 	cfg.Bootstrap = true
 	n := start(t, cfg)
-	user := func(request string, in people.UserInput) (out people.UserView) {
+	user := func(request string, in client.AccountInput) (out client.Account) {
 		t.Helper()
 		require.NoError(t, n.ask(request, in, &out))
 		return out
 	}
-	refused := func(text, request string, in people.UserInput) {
+	refused := func(text, request string, in client.AccountInput) {
 		t.Helper()
-		require.ErrorContains(t, n.ask(request, in, &people.UserView{}), text)
+		require.ErrorContains(t, n.ask(request, in, &client.Account{}), text)
 	}
 	logIn := func(name, password string) (*browser, int) {
 		b := newBrowser(t, n)
@@ -34,7 +34,7 @@ func TestUsers(t *testing.T) {
 		answer, _ := b.send("GET", "http://kiosc.test/", nil)
 		return answer.StatusCode
 	}
-	made := user("POST /kioscadmin/api/users/create", people.UserInput{
+	made := user("POST /kioscadmin/api/users/create", client.AccountInput{
 		Name:     "ana",
 		FullName: new("Ana B."),
 		Email:    new("ana@example.org"),
@@ -43,13 +43,13 @@ func TestUsers(t *testing.T) {
 	b, status := logIn("ana", made.Password)
 	require.Equal(t, 302, status)
 	require.Equal(t, 200, home(b))
-	refused("There is a user of this name already.", "POST /kioscadmin/api/users/create", people.UserInput{Name: "ana"})
-	refused("A user name has", "POST /kioscadmin/api/users/create", people.UserInput{Name: "a b"})
+	refused("There is a user of this name already.", "POST /kioscadmin/api/users/create", client.AccountInput{Name: "ana"})
+	refused("A user name has", "POST /kioscadmin/api/users/create", client.AccountInput{Name: "a b"})
 	refused("at least 8 characters", "POST /kioscadmin/api/users/create",
-		people.UserInput{Name: "ben", Password: new("short")})
+		client.AccountInput{Name: "ben", Password: new("short")})
 	refused("There is no user of this name.", "PATCH /kioscadmin/api/users/update/ben",
-		people.UserInput{Name: "ben", Active: new(false)})
-	var users []people.UserView
+		client.AccountInput{Name: "ben", Active: new(false)})
+	var users []client.Account
 	require.NoError(t, n.ask("GET /kioscadmin/api/users/list", nil, &users))
 	require.Len(t, users, 2, "what is refused leaves nothing")
 	require.Equal(t, []string{"admin", "ana"}, []string{users[0].Name, users[1].Name})
@@ -57,7 +57,7 @@ func TestUsers(t *testing.T) {
 	require.Empty(t, users[1].Password)
 
 	// A new password, by an admin.
-	user("PATCH /kioscadmin/api/users/update/ana", people.UserInput{Name: "ana", Password: new("a new password")})
+	user("PATCH /kioscadmin/api/users/update/ana", client.AccountInput{Name: "ana", Password: new("a new password")})
 	require.Equal(t, 302, home(b), "the login has ended")
 	_, status = logIn("ana", made.Password)
 	require.Equal(t, 401, status)
@@ -66,12 +66,12 @@ func TestUsers(t *testing.T) {
 
 	// Superusers come and go, but one stays.
 	refused("last superuser", "PATCH /kioscadmin/api/users/update/admin",
-		people.UserInput{Name: "admin", Active: new(false)})
+		client.AccountInput{Name: "admin", Active: new(false)})
 	require.True(t, user("PATCH /kioscadmin/api/users/update/ana",
-		people.UserInput{Name: "ana", Superuser: new(true)}).Superuser)
+		client.AccountInput{Name: "ana", Superuser: new(true)}).Superuser)
 	require.False(t, user("PATCH /kioscadmin/api/users/update/admin",
-		people.UserInput{Name: "admin", Superuser: new(false)}).Superuser)
-	user("PATCH /kioscadmin/api/users/update/admin", people.UserInput{Name: "admin", Superuser: new(true)})
+		client.AccountInput{Name: "admin", Superuser: new(false)}).Superuser)
+	user("PATCH /kioscadmin/api/users/update/admin", client.AccountInput{Name: "admin", Superuser: new(true)})
 
 	// Deactivation takes everything at once.
 	var token secret
@@ -79,13 +79,13 @@ func TestUsers(t *testing.T) {
 	_, err := n.m.Service().People.ByToken(token.Token)
 	require.NoError(t, err)
 	require.False(t, user("PATCH /kioscadmin/api/users/update/ana",
-		people.UserInput{Name: "ana", Active: new(false)}).Active)
+		client.AccountInput{Name: "ana", Active: new(false)}).Active)
 	require.Equal(t, 302, home(b))
 	_, status = logIn("ana", "a new password")
 	require.Equal(t, 401, status)
 	_, err = n.m.Service().People.ByToken(token.Token)
 	require.Error(t, err)
-	user("PATCH /kioscadmin/api/users/update/ana", people.UserInput{Name: "ana", Active: new(true)})
+	user("PATCH /kioscadmin/api/users/update/ana", client.AccountInput{Name: "ana", Active: new(true)})
 	_, status = logIn("ana", "a new password")
 	require.Equal(t, 302, status)
 }
@@ -117,7 +117,7 @@ func TestALoginFloodLeavesOthersAlone(t *testing.T) {
 	cfg.Bootstrap = true
 	n := start(t, cfg)
 	require.NoError(t, n.ask("POST /kioscadmin/api/users/create",
-		people.UserInput{Name: "ana", Password: new("a new password")}, &people.UserView{}))
+		client.AccountInput{Name: "ana", Password: new("a new password")}, &client.Account{}))
 	began := time.Now()
 	tried := map[int]int{}
 	b := newBrowser(t, n)
@@ -142,7 +142,7 @@ func TestOperator_CreatesProjectsForOthers(t *testing.T) {
 	n := bootstrapped(t)
 	in := map[string]string{"title": "Rats", "type": "PROJECT"}
 	require.ErrorContains(t, n.ask("POST /project/api/create", in, nil), "Give the user who owns the project.")
-	var users []people.UserView
+	var users []client.Account
 	require.NoError(t, n.ask("GET /kioscadmin/api/users/list", nil, &users))
 	in["owner"] = users[0].ID
 	require.NoError(t, n.ask("POST /project/api/create", in, &struct{}{}))

@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/notices"
 )
 
@@ -30,7 +31,7 @@ func (ui *UI) registerAnnouncements(app *fiber.App) {
 
 // announcementRow is an announcement in the list.
 type announcementRow struct {
-	notices.Announcement
+	client.Announcement
 	Ends, Written when
 }
 
@@ -66,7 +67,7 @@ func (ui *UI) announcementForm(v *request) (p formPage, id string, err error) {
 		return p, "", auth.ErrNotAdmin
 	}
 	id = v.Params("announcement")
-	old, days, title, submit := notices.Announcement{}, "", msg.Text("Announce something"), msg.Text("Announce")
+	old, days, title, submit := client.Announcement{}, "", msg.Text("Announce something"), msg.Text("Announce")
 	if id != "" {
 		old, err = ui.svc.Notices.Announcement(v.Actor, id)
 		title, submit = "Change an announcement", "Save"
@@ -107,7 +108,7 @@ func (ui *UI) announce(v *request) error {
 		return err
 	}
 	p.read(v.Ctx)
-	in := notices.AnnouncementInput{Message: p.value("message"), Public: p.value("public") != "",
+	in := client.AnnouncementInput{Message: p.value("message"), Public: p.value("public") != "",
 		Mail: p.value("mail") != ""}
 	if days := p.value("days"); days != "" {
 		if in.Days, err = strconv.Atoi(days); err != nil {

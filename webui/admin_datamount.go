@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 	"kiosc/manager/service/data"
 )
 
@@ -55,7 +56,7 @@ type dataMountPage struct {
 
 // dataProjectRow is a project that has a data mount, with what is asked before it is taken from there.
 type dataProjectRow struct {
-	data.DataProject
+	client.DataMountProject
 	Taking msg.Text
 }
 
@@ -78,7 +79,7 @@ func (ui *UI) dataMounts(v *request) error {
 	return render(v.Ctx, fiber.StatusOK, dataMountsPage{ui.adminFrame(v, "data-mounts"), all})
 }
 
-func dataMountFields(in data.DataMountInput) []field {
+func dataMountFields(in client.DataMountInput) []field {
 	writable := ""
 	if in.Writable {
 		writable = "true"
@@ -106,7 +107,7 @@ func (ui *UI) newDataMountPage(v *request) (dataMountPage, error) {
 		Action:     dataMountPath + "create",
 		Fields: append([]field{{Name: "name", Label: "Name", Required: true, Max: spec.MaxVolumeName,
 			Help: "By which containers name it, such as genomes. It can't be changed later."}},
-			dataMountFields(data.DataMountInput{})...),
+			dataMountFields(client.DataMountInput{})...),
 	}, v.Actor.CheckAdmin()
 }
 
@@ -205,7 +206,7 @@ func (ui *UI) saveDataMount(v *request, p dataMountPage, name string, done msg.T
 		p.Fields[i].Value = strings.ReplaceAll(strings.Clone(v.FormValue(p.Fields[i].Name)), "\r\n", "\n")
 		entered[p.Fields[i].Name] = p.Fields[i].Value
 	}
-	m, err := ui.svc.Data.SetDataMount(v.UserContext(), v.Actor, name, data.DataMountInput{
+	m, err := ui.svc.Data.SetDataMount(v.UserContext(), v.Actor, name, client.DataMountInput{
 		Source:      entered["source"],
 		Description: entered["description"],
 		Writable:    entered["writable"] != "",

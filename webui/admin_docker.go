@@ -9,6 +9,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/site"
 )
@@ -85,10 +86,10 @@ func (p adminForeignPage) Render(w io.Writer) error { return adminForeignTemplat
 func (p adminDockerPage) Render(w io.Writer) error { return adminDockerTemplate.Execute(w, p) }
 
 // notes tell what a Docker container is that isn't a container of this Kiosc.
-var notes = map[site.Ownership]msg.Text{
-	site.Orphan:  "left over from this Kiosc: it is removed soon",
-	site.Sibling: "of another Kiosc",
-	site.Self:    "a manager or an agent runs in it",
+var notes = map[client.Ownership]msg.Text{
+	client.OwnershipOrphan:  "left over from this Kiosc: it is removed soon",
+	client.OwnershipSibling: "of another Kiosc",
+	client.OwnershipSelf:    "a manager or an agent runs in it",
 }
 
 // imageText is an image's name, or what Docker shows where its name has gone to another one.
@@ -108,14 +109,14 @@ func (ui *UI) adminForeign(v *request) error {
 	for _, host := range all {
 		part := hostPart{Node: host.Name, Error: host.Error}
 		for _, c := range host.Containers {
-			if c.Ownership != site.Known {
+			if c.Ownership != client.OwnershipKnown {
 				part.Foreign = append(part.Foreign, foreignRow{
 					ID:    site.ShortDockerID(c.ID),
 					Name:  c.Name,
 					Image: imageText(c.Image),
 					State: msg.Enum(state.State(c.State)),
 					Note:  notes[c.Ownership],
-					Self:  c.Ownership == site.Self,
+					Self:  c.Ownership == client.OwnershipSelf,
 				})
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/manager/service/projects"
 )
 
@@ -155,10 +156,10 @@ func (ui *UI) setQuota(v *request) error {
 	for i := range p.Fields {
 		p.Fields[i].Value = strings.Clone(v.FormValue(p.Fields[i].Name))
 		if texts[i] = strings.TrimSpace(p.Fields[i].Value); texts[i] == "" {
-			texts[i] = projects.NoQuota
+			texts[i] = spec.NoQuota
 		}
 	}
-	change, err := projects.QuotaText{Running: texts[0], CPUs: texts[1], Memory: texts[2], Files: texts[3]}.Parse()
+	change, err := spec.QuotaText{Running: texts[0], CPUs: texts[1], Memory: texts[2], Files: texts[3]}.Parse()
 	if err == nil {
 		_, err = ui.svc.Projects.SetQuota(v.UserContext(), v.Actor, project, change)
 	}

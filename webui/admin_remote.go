@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 	"kiosc/manager/service/upstream"
 )
 
@@ -161,7 +162,7 @@ func (ui *UI) remotePage(v *request, entered func(name, otherwise string) string
 	return p, err
 }
 
-func (ui *UI) remoteRow(s upstream.TargetView) remoteRow {
+func (ui *UI) remoteRow(s client.RemoteSite) remoteRow {
 	given := msg.Plural(s.Given, "%d project", "%d projects")
 	if s.All {
 		given = msg.New("all projects, at present %d", s.Given)
@@ -249,7 +250,7 @@ func (ui *UI) remoteForm(v *request, err error) error {
 
 func (ui *UI) addRemoteSite(v *request) error {
 	made, err := ui.svc.Upstream.AddTarget(v.UserContext(), v.Actor,
-		upstream.TargetInput{Name: v.FormValue("name"), URL: v.FormValue("url"),
+		client.RemoteSiteInput{Name: v.FormValue("name"), URL: v.FormValue("url"),
 			All: v.FormValue("all") != ""})
 	if err != nil {
 		return ui.remoteForm(v, err)
@@ -259,7 +260,7 @@ func (ui *UI) addRemoteSite(v *request) error {
 
 func (ui *UI) setUpstream(v *request) error {
 	err := ui.svc.Upstream.SetSource(v.UserContext(), v.Actor,
-		upstream.SourceInput{Name: v.FormValue("name"), URL: v.FormValue("url"), Secret: v.FormValue("secret")})
+		client.UpstreamInput{Name: v.FormValue("name"), URL: v.FormValue("url"), Secret: v.FormValue("secret")})
 	if err != nil {
 		return ui.remoteForm(v, err)
 	}
@@ -311,7 +312,7 @@ var levelLabels = []option{
 	{string(state.LevelRevoked), "revoked: roles there are taken away"},
 }
 
-func (ui *UI) remoteSitePage(v *request) (p remoteSitePage, projects []upstream.GivenProject, err error) {
+func (ui *UI) remoteSitePage(v *request) (p remoteSitePage, projects []client.RemoteProject, err error) {
 	site, projects, err := ui.svc.Upstream.Target(v.Actor, v.Params("site"))
 	if err != nil {
 		return p, nil, err
@@ -347,17 +348,17 @@ func (ui *UI) giveProjects(v *request) error {
 		return err
 	}
 	all := v.FormValue("all") != ""
-	changes := map[state.RemoteLevel][]string{}
+	changes := map[string][]string{}
 	for _, project := range projects {
-		if level := state.RemoteLevel(v.FormValue("level-" + project.ID)); level != "" && level != project.Level {
+		if level := v.FormValue("level-" + project.ID); level != "" && level != project.Level {
 			changes[level] = append(changes[level], project.ID)
 		}
 	}
-	gives := []upstream.GiveInput{{Site: p.Site.ID, All: &all}}
+	gives := []client.RemoteAccessInput{{All: &all}}
 	for _, l := range levelLabels {
-		level := state.RemoteLevel(l.Value)
+		level := l.Value
 		if len(changes[level]) > 0 {
-			gives = append(gives, upstream.GiveInput{Site: p.Site.ID, Projects: changes[level], Level: level})
+			gives = append(gives, client.RemoteAccessInput{Projects: changes[level], Level: level})
 		}
 		delete(changes, level)
 	}
@@ -366,7 +367,7 @@ func (ui *UI) giveProjects(v *request) error {
 		return render(v.Ctx, fiber.StatusBadRequest, p)
 	}
 	for _, give := range gives {
-		if _, err := ui.svc.Upstream.GiveProjects(v.UserContext(), v.Actor, give); err != nil {
+		if _, err := ui.svc.Upstream.GiveProjects(v.UserContext(), v.Actor, p.Site.ID, give); err != nil {
 			status, _, message, show := formError(v.Ctx, err)
 			if !show {
 				return err

@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 )
 
@@ -49,7 +50,7 @@ func (ui *UI) showBinding(v *request) error {
 		To:    cmp.Or(strings.TrimSpace(v.Query("to")), u.FormerName, u.Name),
 	}
 	found, err := ui.svc.People.BindUsers(v.UserContext(), v.Actor,
-		people.BindInput{Name: u.Name, To: p.To, DryRun: true})
+		client.BindInput{Name: u.Name, To: p.To, DryRun: true})
 	switch fault.CodeOf(err) {
 	case "":
 		p.Binding = found[0]
@@ -68,16 +69,16 @@ func (ui *UI) bindUser(v *request) error {
 	if err != nil {
 		return err
 	}
-	return ui.bindUsers(v, people.BindInput{
+	return ui.bindUsers(v, client.BindInput{
 		Name:        u.Name,
 		To:          strings.Clone(v.FormValue("to")),
 		DirectoryID: strings.Clone(v.FormValue("directory_id")),
 	})
 }
 
-func (ui *UI) bindAllUsers(v *request) error { return ui.bindUsers(v, people.BindInput{All: true}) }
+func (ui *UI) bindAllUsers(v *request) error { return ui.bindUsers(v, client.BindInput{All: true}) }
 
-func (ui *UI) bindUsers(v *request, in people.BindInput) error {
+func (ui *UI) bindUsers(v *request, in client.BindInput) error {
 	done, err := ui.svc.People.BindUsers(v.UserContext(), v.Actor, in)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 )
 
@@ -23,7 +24,7 @@ func (ui *UI) registerUsers(app *fiber.App) {
 
 // userRow is a user in the list.
 type userRow struct {
-	people.UserView
+	client.Account
 	Created when
 	// Local says that Kiosc itself knows the password.
 	Local bool
@@ -36,7 +37,7 @@ type adminUsersPage struct {
 	// Alike are names that differ in case only.
 	Alike []string
 	// Undecided are the users who need a decision. Rebuilt counts the active ones.
-	Undecided []people.UserView
+	Undecided []client.Account
 	Rebuilt   int
 }
 
@@ -64,8 +65,8 @@ func (ui *UI) adminUsers(v *request) error {
 	}
 	p := adminUsersPage{adminFrame: ui.adminFrame(v, "users"), Alike: people.Alike(users)}
 	for _, u := range users {
-		p.Rows = append(p.Rows, userRow{u, ui.date(u.CreatedAt), u.AuthType == state.AuthLocal,
-			u.AuthType == state.AuthLDAP})
+		p.Rows = append(p.Rows, userRow{u, ui.date(u.CreatedAt), u.AuthType == string(state.AuthLocal),
+			u.AuthType == string(state.AuthLDAP)})
 		if u.DecisionNeeded {
 			p.Undecided = append(p.Undecided, u)
 			if u.Active {
@@ -88,10 +89,10 @@ func userFields() []field {
 			"API tokens."}}
 }
 
-func (p *formPage) userInput(name string) people.UserInput {
+func (p *formPage) userInput(name string) client.AccountInput {
 	fullName, email := p.value("name"), p.value("email")
 	superuser, active := p.value("is_superuser") != "", p.value("is_active") != ""
-	return people.UserInput{Name: name, FullName: &fullName, Email: &email, Superuser: &superuser, Active: &active}
+	return client.AccountInput{Name: name, FullName: &fullName, Email: &email, Superuser: &superuser, Active: &active}
 }
 
 func (ui *UI) createUserPage(v *request) (formPage, error) {
@@ -131,15 +132,15 @@ func (ui *UI) createUser(v *request) error {
 	return render(v.Ctx, fiber.StatusOK, passwordPage{ui.frame(v, "The new user's password"), made.Name, made.Password})
 }
 
-func (ui *UI) userInPath(v *request) (people.UserView, error) {
+func (ui *UI) userInPath(v *request) (client.Account, error) {
 	user, err := id(v.Ctx, "user")
 	if err != nil {
-		return people.UserView{}, err
+		return client.Account{}, err
 	}
 	return ui.svc.People.User(v.Actor, user)
 }
 
-func (ui *UI) updateUserPage(v *request) (p formPage, u people.UserView, err error) {
+func (ui *UI) updateUserPage(v *request) (p formPage, u client.Account, err error) {
 	if u, err = ui.userInPath(v); err != nil {
 		return p, u, err
 	}
@@ -151,7 +152,7 @@ func (ui *UI) updateUserPage(v *request) (p formPage, u people.UserView, err err
 		Cancel: usersList,
 		Fields: userFields(),
 	}
-	if u.AuthType == state.AuthLDAP && !u.Active && u.DirectoryID == "" && u.FormerName == "" {
+	if u.AuthType == string(state.AuthLDAP) && !u.Active && u.DirectoryID == "" && u.FormerName == "" {
 		p.Warning = "If you activate this account, it goes to the person who now has its user name in the directory."
 	}
 	values := map[string]string{"name": u.FullName, "email": u.Email,
@@ -194,7 +195,7 @@ func (ui *UI) resetPassword(v *request) error {
 		return err
 	}
 	changed, err := ui.svc.People.ChangeUser(v.UserContext(), v.Actor,
-		people.UserInput{Name: u.Name, GeneratePassword: true})
+		client.AccountInput{Name: u.Name, GeneratePassword: true})
 	if err != nil {
 		return err
 	}

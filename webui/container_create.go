@@ -14,9 +14,9 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/data"
 )
 
 func (ui *UI) registerCreate(app *fiber.App) {
@@ -90,7 +90,7 @@ type specPage struct {
 	CanStart bool
 	// Links are what the command may fetch files of the project by, and Data the data mounts that it can name.
 	Links []option
-	Data  []data.OfferedData
+	Data  []client.ProjectDataMount
 	// From is the id of the template that the fields were filled from; empty for none.
 	From string
 	// Project is where the container is or will be; empty for a template. Images are repositories to choose from.

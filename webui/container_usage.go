@@ -12,6 +12,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/control/usage"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
@@ -54,7 +55,7 @@ const (
 // noUsage is what a page shows before there are any.
 const noUsage = "No data yet."
 
-type usageFunc func(s *apps.Service, ctx context.Context, a auth.Actor, id string) (usage.Report, error)
+type usageFunc func(s *apps.Service, ctx context.Context, a auth.Actor, id string) (client.UsageReport, error)
 
 // usageBy serves the figures of something.
 func (ui *UI) usageBy(of usageFunc) handler {
@@ -77,7 +78,7 @@ func (ui *UI) usage(v *request, kind, id string, of usageFunc) usagePart {
 	defer cancel()
 	report, err := of(ui.svc.Apps, ctx, v.Actor, id)
 	if err != nil {
-		report = usage.Report{}
+		report = client.UsageReport{}
 	}
 	part := drawUsage(report)
 	part.Source = "/containers/ajax/figures/" + kind + "/" + id
@@ -94,7 +95,7 @@ func (f usagePart) in(l locale.Language) usagePart {
 	return f
 }
 
-func drawUsage(r usage.Report) usagePart {
+func drawUsage(r client.UsageReport) usagePart {
 	step := r.Step
 	if step == 0 {
 		step = int(usage.DefaultEvery.Seconds())
@@ -135,17 +136,17 @@ var quantities = []struct {
 	key   string
 	label msg.Text
 	least float64
-	of    func(usage.Usage) float64
+	of    func(client.Usage) float64
 	text  func(float64) msg.Text
 }{
-	{"cpu", "CPU", 0.05, func(u usage.Usage) float64 { return u.CPU }, cpusText},
-	{"memory", "Memory", 8 << 20, func(u usage.Usage) float64 { return u.Memory }, msg.Bytes[float64]},
-	{"received", "Network in", 2000, func(u usage.Usage) float64 { return u.Received }, rateText},
-	{"sent", "Network out", 2000, func(u usage.Usage) float64 { return u.Sent }, rateText},
+	{"cpu", "CPU", 0.05, func(u client.Usage) float64 { return u.CPU }, cpusText},
+	{"memory", "Memory", 8 << 20, func(u client.Usage) float64 { return u.Memory }, msg.Bytes[float64]},
+	{"received", "Network in", 2000, func(u client.Usage) float64 { return u.Received }, rateText},
+	{"sent", "Network out", 2000, func(u client.Usage) float64 { return u.Sent }, rateText},
 }
 
 // spanOf is how many steps a plot shows: all that are kept, or the fewer since the first point.
-func spanOf(points []usage.Point, step int) int {
+func spanOf(points []client.UsagePoint, step int) int {
 	if len(points) == 0 {
 		return usage.Kept
 	}
@@ -195,7 +196,7 @@ func rateText(n float64) msg.Text {
 
 // draw gives the points' line, and the area below it, over as many steps as are shown. The last point is at the right;
 // where points are missing, both have a gap.
-func draw(points []usage.Point, step, shown int, most float64, of func(usage.Usage) float64) (line, area string) {
+func draw(points []client.UsagePoint, step, shown int, most float64, of func(client.Usage) float64) (line, area string) {
 	last, wide := points[len(points)-1].At, float64(plotWidth)/float64(shown)
 	var l, a strings.Builder
 	begin := -1.0

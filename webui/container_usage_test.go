@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/manager/client"
 	"kiosc/manager/control/usage"
 )
 
@@ -16,18 +17,18 @@ import (
 type fakeUsage struct {
 	mu     sync.Mutex
 	of     usage.Query
-	report usage.Report
+	report client.UsageReport
 	err    error
 }
 
-func (f *fakeUsage) Report(_ context.Context, of usage.Query) (usage.Report, error) {
+func (f *fakeUsage) Report(_ context.Context, of usage.Query) (client.UsageReport, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.of = of
 	return f.report, f.err
 }
 
-func (f *fakeUsage) set(r usage.Report, err error) {
+func (f *fakeUsage) set(r client.UsageReport, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.report, f.err = r, err
@@ -37,21 +38,21 @@ func TestFiguresArePlotted(t *testing.T) {
 	s := newSite(t)
 	c := s.Container("app")
 	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "No data yet.")
-	s.figures.set(usage.Report{}, fault.New(fault.Unavailable, "No leader."))
+	s.figures.set(client.UsageReport{}, fault.New(fault.Unavailable, "No leader."))
 	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "No data yet.", "the page comes all the same")
 	require.Equal(t, 503, s.get("guest", "/containers/ajax/figures/container/"+c).status)
 
-	use := func(cpu float64) usage.Usage {
-		return usage.Usage{CPU: cpu, Memory: 512 << 20, Received: 12_300, Sent: 0}
+	use := func(cpu float64) client.Usage {
+		return client.Usage{CPU: cpu, Memory: 512 << 20, Received: 12_300, Sent: 0}
 	}
 	now := use(1.5)
-	s.figures.set(usage.Report{
+	s.figures.set(client.UsageReport{
 		Now:         &now,
 		MemoryLimit: 1 << 30,
 		Containers:  1,
 		Restarts:    2,
 		Step:        15,
-		Points: []usage.Point{
+		Points: []client.UsagePoint{
 			{At: 1500, Usage: use(1)}, {At: 1515, Usage: use(2)}, {At: 1560, Usage: use(0)},
 			{At: 1575, Usage: use(1.5)}},
 	}, nil)
@@ -75,12 +76,12 @@ func TestFiguresArePlotted(t *testing.T) {
 	require.Equal(t, "1.50 CPUs", live.Plots[0].Value)
 	require.Contains(t, s.get("guest", "/containers/"+s.Project).body, "Usage of all containers")
 
-	idle := usage.Usage{CPU: 0.001, Received: 36.6}
-	s.figures.set(usage.Report{Now: &idle, Step: 15, Points: []usage.Point{{At: 15, Usage: idle}}}, nil)
+	idle := client.Usage{CPU: 0.001, Received: 36.6}
+	s.figures.set(client.UsageReport{Now: &idle, Step: 15, Points: []client.UsagePoint{{At: 15, Usage: idle}}}, nil)
 	page = s.get("guest", "/containers/detail/"+c).body
 	require.Contains(t, page, `d="M0 `, "the first point fills the plot")
 	require.Contains(t, page, "peak &lt; 0.01 CPUs (last 15 seconds)")
 	require.Contains(t, page, "&lt; 1 kB/s")
-	s.figures.set(usage.Report{Now: &idle, Step: 15, Points: []usage.Point{{At: 15}, {At: 3600}}}, nil)
+	s.figures.set(client.UsageReport{Now: &idle, Step: 15, Points: []client.UsagePoint{{At: 15}, {At: 3600}}}, nil)
 	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "(last hour)")
 }

@@ -16,8 +16,8 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/locale"
-	"kiosc/manager/service/notices"
 	"kiosc/manager/service/site"
 )
 
@@ -122,7 +122,7 @@ type frame struct {
 	Stale bool
 	// Branding is what the institute shows, and Announcements what its administrators say.
 	Branding      site.Branding
-	Announcements []notices.Announcement
+	Announcements []client.Announcement
 	// Neutral leaves out what tells whose site this is, for those who review an app.
 	Neutral bool
 }

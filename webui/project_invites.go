@@ -9,7 +9,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 	"kiosc/manager/service/projects"
 )
 
@@ -232,7 +232,7 @@ func (ui *UI) acceptAsNew(c *fiber.Ctx) error {
 	form.read(c)
 	name, password := form.value("name"), c.FormValue("password")
 	accepted, err := ui.svc.Projects.AcceptInviteAsNew(c.UserContext(), p.Secret,
-		people.UserInput{Name: form.value("username"), FullName: &name, Password: &password})
+		client.AccountInput{Name: form.value("username"), FullName: &name, Password: &password})
 	if err != nil {
 		status, fields, message, show := formError(c, err)
 		if !show {

@@ -26,14 +26,11 @@ type Quota struct {
 	FileBytes *int64
 }
 
-// MaxQuota is more than anybody has of anything.
-const MaxQuota = 1 << 50
-
 func (q Quota) validate() error {
 	f := fault.Fields{}
 	for field, n := range map[string]*int64{"running": q.Running, "cpus": q.MilliCPUs, "memory": q.MemoryBytes,
 		"files": q.FileBytes} {
-		if n != nil && (*n < 0 || *n > MaxQuota) {
+		if n != nil && (*n < 0 || *n > spec.MaxQuota) {
 			f.Add(field, "Give a number from 0, or nothing for no quota.")
 		}
 	}

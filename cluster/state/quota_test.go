@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -140,7 +141,7 @@ func TestQuotasThatCantBe(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.ProjectCreated{Project: state.Project{ID: "k1", Title: "All", Type: state.TypeCategory}, Owner: "u1"})
 	f.refused(fault.Invalid, &state.QuotaSet{Project: "p1", Quota: state.Quota{Running: count(-1)}})
-	f.refused(fault.Invalid, &state.QuotaSet{Project: "p1", Quota: state.Quota{FileBytes: count(state.MaxQuota + 1)}})
+	f.refused(fault.Invalid, &state.QuotaSet{Project: "p1", Quota: state.Quota{FileBytes: count(spec.MaxQuota + 1)}})
 	f.refused(fault.Invalid, &state.QuotaSet{Project: "k1"})
 	f.refused(fault.NotFound, &state.QuotaSet{Project: "p9"})
 }

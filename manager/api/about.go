@@ -6,6 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 )
 
 // about tells what a method of an address does, for the description of the API.
@@ -40,7 +41,7 @@ type query struct{ name, kind, about string }
 type either struct{ one, other any }
 
 // listOf is the answer of list: everything, or a page of it.
-func listOf[T any]() either { return either{[]T{}, page[T]{}} }
+func listOf[T any]() either { return either{[]T{}, client.Page[T]{}} }
 
 var pageQuery = query{"page", "integer", "a page of 100, from 1 on, instead of the whole list"}
 

@@ -5,6 +5,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 )
 
@@ -12,58 +13,58 @@ import (
 // the user name or the UUID.
 func (a *API) registerAccounts(api fiber.Router) {
 	a.route(api, "/users/list", adminMedia, reading(answer(a.listAccounts))).
-		get(about{summary: "List all users, also deactivated ones", right: auth.Administer, out: []people.UserView{}})
+		get(about{summary: "List all users, also deactivated ones", right: auth.Administer, out: []client.Account{}})
 	a.route(api, "/users/create", adminMedia, methods{fiber.MethodPost: a.createAccount}).
 		post(about{summary: "Add a user who can log in with a password, which is generated where none is " +
 			"given", right: auth.Administer,
-			in: people.UserInput{}, needs: []string{"username"}, out: people.UserView{}, status: fiber.StatusCreated})
+			in: client.AccountInput{}, needs: []string{"username"}, out: client.Account{}, status: fiber.StatusCreated})
 	a.route(api, "/users/update/:user", adminMedia, methods{fiber.MethodPatch: answer(a.changeAccount)}).
 		patch(about{
 			summary: "Change a user, or give a new password",
 			right:   auth.Administer,
-			in:      people.UserInput{},
-			out:     people.UserView{},
+			in:      client.AccountInput{},
+			out:     client.Account{},
 		})
 	a.route(api, "/users/relink", adminMedia, methods{fiber.MethodPost: answer(a.relinkAccounts)}).
 		post(about{
 			summary: "Unlink users from the OpenID provider",
 			right:   auth.Administer,
-			in:      people.RelinkInput{},
-			out:     people.RelinkView{},
+			in:      client.RelinkInput{},
+			out:     client.RelinkResult{},
 		})
 	a.route(api, "/users/bind", adminMedia, methods{fiber.MethodPost: answer(a.bindAccounts)}).
 		post(about{
 			summary: "Bind LDAP users to directory entries",
 			right:   auth.Administer,
-			in:      people.BindInput{},
-			out:     []people.Binding{},
+			in:      client.BindInput{},
+			out:     []client.Binding{},
 		})
 	a.route(api, "/users/retire/:user", adminMedia, methods{fiber.MethodPost: answer(a.retireAccount)}).
 		post(about{
 			summary: "Deactivate an LDAP user and free the user name",
 			right:   auth.Administer,
-			out:     people.UserView{},
+			out:     client.Account{},
 		})
 	a.route(api, "/tokens/list/:user", adminMedia, reading(answer(a.listTokens))).
-		get(about{summary: "List the API tokens of a user", right: auth.Administer, out: []people.TokenView{}})
+		get(about{summary: "List the API tokens of a user", right: auth.Administer, out: []client.Token{}})
 	a.route(api, "/tokens/create/:user", adminMedia, methods{fiber.MethodPost: a.createToken}).
 		post(about{
 			summary: "Make an API token for a user; it can't be read again",
 			right:   auth.Administer,
-			in:      newTokenInput{},
-			out:     tokenJSON{},
+			in:      client.TokenInput{},
+			out:     client.Secret{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/tokens/delete/:user/:token<guid>", adminMedia, methods{fiber.MethodDelete: a.deleteToken}).
 		del(about{summary: "Delete an API token of a user", right: auth.Administer, status: fiber.StatusNoContent})
 }
 
-func (a *API) listAccounts(_ *fiber.Ctx, actor auth.Actor) ([]people.UserView, error) {
+func (a *API) listAccounts(_ *fiber.Ctx, actor auth.Actor) ([]client.Account, error) {
 	return some(a.service.People.Users(actor))
 }
 
 func (a *API) createAccount(c *fiber.Ctx, actor auth.Actor) error {
-	in, err := body[people.UserInput](c, "username")
+	in, err := body[client.AccountInput](c, "username")
 	if err != nil {
 		return err
 	}
@@ -74,8 +75,8 @@ func (a *API) createAccount(c *fiber.Ctx, actor auth.Actor) error {
 	return render(c, fiber.StatusCreated, made)
 }
 
-func (a *API) changeAccount(c *fiber.Ctx, actor auth.Actor) (out people.UserView, err error) {
-	in, err := body[people.UserInput](c)
+func (a *API) changeAccount(c *fiber.Ctx, actor auth.Actor) (out client.Account, err error) {
+	in, err := body[client.AccountInput](c)
 	if err != nil {
 		return out, err
 	}
@@ -83,49 +84,41 @@ func (a *API) changeAccount(c *fiber.Ctx, actor auth.Actor) (out people.UserView
 	return a.service.People.ChangeUser(c.UserContext(), actor, in)
 }
 
-func (a *API) relinkAccounts(c *fiber.Ctx, actor auth.Actor) (out people.RelinkView, err error) {
-	in, err := body[people.RelinkInput](c)
+func (a *API) relinkAccounts(c *fiber.Ctx, actor auth.Actor) (out client.RelinkResult, err error) {
+	in, err := body[client.RelinkInput](c)
 	if err != nil {
 		return out, err
 	}
 	return a.service.People.RelinkUsers(c.UserContext(), actor, in)
 }
 
-func (a *API) bindAccounts(c *fiber.Ctx, actor auth.Actor) ([]people.Binding, error) {
-	in, err := body[people.BindInput](c)
+func (a *API) bindAccounts(c *fiber.Ctx, actor auth.Actor) ([]client.Binding, error) {
+	in, err := body[client.BindInput](c)
 	if err != nil {
 		return nil, err
 	}
-	return a.service.People.BindUsers(c.UserContext(), actor, in)
+	return english[[]client.Binding](a.service.People.BindUsers(c.UserContext(), actor, in))
 }
 
-func (a *API) retireAccount(c *fiber.Ctx, actor auth.Actor) (people.UserView, error) {
+func (a *API) retireAccount(c *fiber.Ctx, actor auth.Actor) (client.Account, error) {
 	return a.service.People.RetireUser(c.UserContext(), actor, named(c, "user"))
 }
 
-func (a *API) listTokens(c *fiber.Ctx, actor auth.Actor) ([]people.TokenView, error) {
+func (a *API) listTokens(c *fiber.Ctx, actor auth.Actor) ([]client.Token, error) {
 	return some(a.service.People.TokensOf(actor, named(c, "user")))
 }
 
-// newTokenInput is what a new API token shall be.
-type newTokenInput struct {
-	Name    string      `json:"name"`
-	TTL     int64       `json:"ttl"`     // seconds for which it is valid; 0 for ever
-	Scope   state.Scope `json:"scope"`   // read, operate or all; all where it is left out
-	Project string      `json:"project"` // UUID of the only project that it is for; empty for all
-}
-
 func (a *API) createToken(c *fiber.Ctx, actor auth.Actor) error {
-	in, err := body[newTokenInput](c)
+	in, err := body[client.TokenInput](c)
 	if err != nil {
 		return err
 	}
 	secret, err := a.service.People.CreateTokenOf(c.UserContext(), actor, named(c, "user"),
-		people.TokenInput{Name: in.Name, Life: seconds(in.TTL), Scope: in.Scope, Project: in.Project})
+		people.TokenInput{Name: in.Name, Life: seconds(in.TTL), Scope: state.Scope(in.Scope), Project: in.Project})
 	if err != nil {
 		return err
 	}
-	return render(c, fiber.StatusCreated, tokenJSON{secret})
+	return render(c, fiber.StatusCreated, client.Secret{Token: secret})
 }
 
 func (a *API) deleteToken(c *fiber.Ctx, actor auth.Actor) error {

@@ -10,8 +10,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/service/apps"
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 var adminMedia = media{"application/vnd.bihealth.kiosc-server.kioscadmin+json", []string{"1.0"}}
@@ -32,24 +31,24 @@ func (a *API) registerAdmin(app *fiber.App) {
 		get(about{
 			summary: "List the periodic tasks of the leader with their last runs",
 			right:   auth.Administer,
-			out:     []site.TaskStatus{},
+			out:     []client.TaskStatus{},
 		})
 	a.route(api, "/tasks/run/:task", adminMedia, methods{fiber.MethodPost: answer(a.runTask)}).
 		post(about{
 			summary: "Run a periodic task now; last is null where it takes more than 20 seconds, and goes on",
 			right:   auth.Administer,
-			out:     site.TaskStatus{},
+			out:     client.TaskStatus{},
 		})
 	a.route(api, "/settings/list", adminMedia, reading(answer(a.listSettings))).
 		get(about{
 			summary: "List the settings of the manager that answers, without secrets",
 			right:   auth.Administer,
-			out:     []site.Setting{},
+			out:     []client.Setting{},
 		})
 	a.route(api, "/settings/update", adminMedia, methods{fiber.MethodPatch: answer(a.updateSettings)}).
 		patch(about{summary: "Set settings of the whole site by their variables, all or none; an empty value or null " +
 			"is the default",
-			right: auth.Administer, in: settingsInput{}, needs: []string{"settings"}, out: []site.Setting{}})
+			right: auth.Administer, in: client.SettingsInput{}, needs: []string{"settings"}, out: []client.Setting{}})
 	a.route(api, "/notices/test", adminMedia, methods{fiber.MethodPost: a.testNotice}).
 		post(about{
 			summary: "Send a test notice to yourself and to the webhook",
@@ -59,9 +58,9 @@ func (a *API) registerAdmin(app *fiber.App) {
 	a.route(api, "/containers/remove-stopped", adminMedia, methods{fiber.MethodPost: answer(a.removeStopped)}).
 		post(about{summary: "Delete the containers of all projects that have exited; without remove they are only " +
 			"listed", right: auth.Administer,
-			in: sweepInput{}, out: []apps.PruneResult{}})
+			in: client.RemoveStoppedInput{}, out: []client.CleanupResult{}})
 	a.route(api, "/containers/stop-all", adminMedia, methods{fiber.MethodPost: answer(a.stopAll)}).
-		post(about{summary: "Stop the containers of all projects", right: auth.Administer, out: []apps.PruneResult{}})
+		post(about{summary: "Stop the containers of all projects", right: auth.Administer, out: []client.CleanupResult{}})
 	api.All("/*", notFound)
 }
 
@@ -132,44 +131,34 @@ func seconds(n int64) time.Duration {
 	return time.Duration(min(max(n, -most), most)) * time.Second
 }
 
-func (a *API) listTasks(c *fiber.Ctx, actor auth.Actor) ([]site.TaskStatus, error) {
-	return some(a.service.Site.Tasks(c.UserContext(), actor))
+func (a *API) listTasks(c *fiber.Ctx, actor auth.Actor) ([]client.TaskStatus, error) {
+	return english[[]client.TaskStatus](some(a.service.Site.Tasks(c.UserContext(), actor)))
 }
 
-func (a *API) runTask(c *fiber.Ctx, actor auth.Actor) (site.TaskStatus, error) {
-	return a.service.Site.RunTask(c.UserContext(), actor, named(c, "task"))
+func (a *API) runTask(c *fiber.Ctx, actor auth.Actor) (client.TaskStatus, error) {
+	return english[client.TaskStatus](a.service.Site.RunTask(c.UserContext(), actor, named(c, "task")))
 }
 
-func (a *API) listSettings(_ *fiber.Ctx, actor auth.Actor) ([]site.Setting, error) {
-	return some(a.service.Site.Settings(actor))
+func (a *API) listSettings(_ *fiber.Ctx, actor auth.Actor) ([]client.Setting, error) {
+	return english[[]client.Setting](some(a.service.Site.Settings(actor)))
 }
 
-// settingsInput has new values of settings, by their variables.
-type settingsInput struct {
-	Settings map[string]string `json:"settings"`
-}
-
-func (a *API) updateSettings(c *fiber.Ctx, actor auth.Actor) ([]site.Setting, error) {
-	in, err := body[settingsInput](c, "settings")
+func (a *API) updateSettings(c *fiber.Ctx, actor auth.Actor) ([]client.Setting, error) {
+	in, err := body[client.SettingsInput](c, "settings")
 	if err != nil {
 		return nil, err
 	}
-	return some(a.service.Site.SetSettings(c.UserContext(), actor, in.Settings))
+	return english[[]client.Setting](some(a.service.Site.SetSettings(c.UserContext(), actor, in.Settings)))
 }
 
-// sweepInput says whether containers are removed or only listed.
-type sweepInput struct {
-	Remove bool `json:"remove"`
-}
-
-func (a *API) removeStopped(c *fiber.Ctx, actor auth.Actor) ([]apps.PruneResult, error) {
-	in, err := body[sweepInput](c)
+func (a *API) removeStopped(c *fiber.Ctx, actor auth.Actor) ([]client.CleanupResult, error) {
+	in, err := body[client.RemoveStoppedInput](c)
 	if err != nil {
 		return nil, err
 	}
 	return some(a.service.Apps.RemoveStopped(c.UserContext(), actor, in.Remove))
 }
 
-func (a *API) stopAll(c *fiber.Ctx, actor auth.Actor) ([]apps.PruneResult, error) {
+func (a *API) stopAll(c *fiber.Ctx, actor auth.Actor) ([]client.CleanupResult, error) {
 	return some(a.service.Apps.StopAll(c.UserContext(), actor))
 }

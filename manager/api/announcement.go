@@ -4,7 +4,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/service/notices"
+	"kiosc/manager/client"
 )
 
 // registerAnnouncements adds the addresses by which administrators say something to everybody.
@@ -13,15 +13,15 @@ func (a *API) registerAnnouncements(api fiber.Router) {
 		get(about{
 			summary: "List the announcements that are not over",
 			right:   auth.Administer,
-			out:     []notices.Announcement{},
+			out:     []client.Announcement{},
 		})
 	a.route(api, "/announcements/create", adminMedia, methods{fiber.MethodPost: a.createAnnouncement}).
 		post(about{
 			summary: "Announce something to everybody, on all pages",
 			right:   auth.Administer,
-			in:      notices.AnnouncementInput{},
+			in:      client.AnnouncementInput{},
 			needs:   []string{"message"},
-			out:     notices.Announcement{},
+			out:     client.Announcement{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/announcements/update/:announcement<guid>", adminMedia,
@@ -29,16 +29,16 @@ func (a *API) registerAnnouncements(api fiber.Router) {
 		put(about{
 			summary: "Change an announcement; with another message all see it again",
 			right:   auth.Administer,
-			in:      notices.AnnouncementInput{},
+			in:      client.AnnouncementInput{},
 			needs:   []string{"message"},
-			out:     notices.Announcement{},
+			out:     client.Announcement{},
 		})
 	a.route(api, "/announcements/delete/:announcement<guid>", adminMedia,
 		methods{fiber.MethodDelete: a.removeAnnouncement}).
 		del(about{summary: "Remove an announcement", right: auth.Administer, status: fiber.StatusNoContent})
 }
 
-func (a *API) listAnnouncements(_ *fiber.Ctx, actor auth.Actor) ([]notices.Announcement, error) {
+func (a *API) listAnnouncements(_ *fiber.Ctx, actor auth.Actor) ([]client.Announcement, error) {
 	return some(a.service.Notices.Announcements(actor))
 }
 
@@ -51,8 +51,8 @@ func (a *API) createAnnouncement(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 // changeAnnouncement changes the announcement in the address, or makes one.
-func (a *API) changeAnnouncement(c *fiber.Ctx, actor auth.Actor) (out notices.Announcement, err error) {
-	in, err := body[notices.AnnouncementInput](c, "message")
+func (a *API) changeAnnouncement(c *fiber.Ctx, actor auth.Actor) (out client.Announcement, err error) {
+	in, err := body[client.AnnouncementInput](c, "message")
 	if err != nil {
 		return out, err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/apps"
 )
 
@@ -15,7 +16,7 @@ func (a *API) registerApps(api fiber.Router) {
 			summary: "List the apps that the caller may open: favourites first, then the last used",
 			right:   auth.ListContainers,
 			query:   []query{pageQuery},
-			out:     listOf[appJSON](),
+			out:     listOf[client.App](),
 		})
 	a.route(api, "/favourite/:container<guid>", containerMedia,
 		methods{fiber.MethodPut: a.setFavourite(true), fiber.MethodDelete: a.setFavourite(false)}).
@@ -45,25 +46,13 @@ func (a *API) registerApps(api fiber.Router) {
 		})
 }
 
-// appJSON is an app as those know it who open it. Its id is the container's.
-type appJSON struct {
-	UUID         string  `json:"sodar_uuid"`
-	Title        string  `json:"title"`
-	Description  string  `json:"description"`
-	Project      string  `json:"project"`
-	ProjectTitle string  `json:"project_title"`
-	Favourite    bool    `json:"favourite"`
-	Picture      *string `json:"picture"`       // its address; null for none
-	DateUsed     *string `json:"date_last_use"` // by the caller
-}
-
 func (a *API) listApps(c *fiber.Ctx, actor auth.Actor) error {
 	all, err := a.service.Apps.Openable(actor)
 	if err != nil {
 		return err
 	}
-	return list(c, all, func(o apps.Openable) (appJSON, error) {
-		out := appJSON{
+	return list(c, all, func(o apps.Openable) (client.App, error) {
+		out := client.App{
 			UUID:         o.ID,
 			Title:        o.Title,
 			Description:  o.Description,
@@ -74,9 +63,7 @@ func (a *API) listApps(c *fiber.Ctx, actor auth.Actor) error {
 		if o.Picture != "" {
 			out.Picture = orNull("/containers/api/picture/" + o.ID)
 		}
-		if !o.UsedAt.IsZero() {
-			out.DateUsed = orNull(dateText(o.UsedAt))
-		}
+		out.DateUsed = timestampOrNull(o.UsedAt)
 		return out, nil
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 )
 
 // submittedTexts are the answers to actions that the original's API doesn't have, in its style.
@@ -22,25 +23,6 @@ func (a *API) acting(action state.Action, submitted string) handler {
 	return func(c *fiber.Ctx, actor auth.Actor) error { return a.act(c, actor, action, submitted) }
 }
 
-// outcomeJSON is what became of an action on one container of a selection.
-type outcomeJSON struct {
-	UUID  string  `json:"sodar_uuid"`
-	Title *string `json:"title"`
-	// Submitted tells whether the action is under way; Detail says why not.
-	Submitted bool    `json:"submitted"`
-	Detail    *string `json:"detail"`
-}
-
-type bulkJSON struct {
-	Results []outcomeJSON `json:"results"`
-}
-
-// bulkInput is what a request says of a selection.
-type bulkInput struct {
-	Action     string   `json:"action"` // start, stop, restart or delete
-	Containers []string `json:"containers"`
-}
-
 // actOnSelection asks for an action on several containers. The answer is 200 also where some were refused.
 func (a *API) actOnSelection(c *fiber.Ctx, actor auth.Actor) error {
 	in, err := decode(c)
@@ -48,7 +30,8 @@ func (a *API) actOnSelection(c *fiber.Ctx, actor auth.Actor) error {
 		return err
 	}
 	in.require("action", "containers")
-	action, ids := state.Action(in.text("action")), in.texts("containers")
+	selection := bind[client.BulkInput](in)
+	action, ids := state.Action(selection.Action), selection.Containers
 	for i, id := range ids {
 		parsed, err := uuid.Parse(id)
 		if err != nil {
@@ -64,9 +47,9 @@ func (a *API) actOnSelection(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	out := bulkJSON{Results: make([]outcomeJSON, len(outcomes))}
+	out := client.BulkResult{Results: make([]client.BulkOutcome, len(outcomes))}
 	for i, o := range outcomes {
-		out.Results[i] = outcomeJSON{
+		out.Results[i] = client.BulkOutcome{
 			UUID:      o.Container,
 			Title:     orNull(o.Title),
 			Submitted: o.Err == nil,

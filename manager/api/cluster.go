@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/site"
 )
 
@@ -15,41 +16,41 @@ import (
 func (a *API) registerCluster(api fiber.Router) {
 	post := func(path, summary string, h handler, in any, needs ...string) {
 		a.route(api, path, adminMedia, methods{fiber.MethodPost: h}).
-			post(about{summary: summary, right: auth.Administer, in: in, needs: needs, out: site.NodeStatus{}})
+			post(about{summary: summary, right: auth.Administer, in: in, needs: needs, out: client.NodeStatus{}})
 	}
 	a.route(api, "/cluster", adminMedia, reading(answer(a.showCluster))).
 		get(about{
 			summary: "Show how the cluster and its nodes stand",
 			right:   auth.Administer,
-			out:     site.ClusterStatus{},
+			out:     client.ClusterStatus{},
 		})
 	a.route(api, "/cluster/reconnect", adminMedia, methods{fiber.MethodPost: answer(a.reconnect)}).
 		post(about{
 			summary: "Look for the other managers at new addresses, after all have moved",
 			right:   auth.Administer,
-			in:      reconnectInput{},
+			in:      client.ReconnectInput{},
 			needs:   []string{"addresses"},
-			out:     site.Reconnected{},
+			out:     client.ReconnectResult{},
 		})
 	a.route(api, "/cluster/rotate", adminMedia, methods{fiber.MethodPost: answer(a.rotate)}).
 		post(about{summary: "Replace the certificate authority or the key of the cluster, or follow the rotation " +
 			"under way", right: auth.Administer,
-			in: rotateInput{}, needs: []string{"of"}, out: site.RotationStatus{}})
+			in: client.RotateInput{}, needs: []string{"of"}, out: client.RotationStatus{}})
 	a.route(api, "/cluster/join-token/:role", adminMedia, methods{fiber.MethodPost: answer(a.joinToken)}).
 		post(about{
 			summary: "Read the token with which managers or agents join, or make a new one",
 			right:   auth.Administer,
-			in:      joinTokenInput{},
-			out:     tokenJSON{},
+			in:      client.JoinTokenInput{},
+			out:     client.Secret{},
 		})
 	a.route(api, "/backup", adminMedia, methods{fiber.MethodPost: a.backup}).
 		post(about{summary: "Make a backup of the whole state, as a file for kiosc restore", right: auth.Administer,
-			in: backupInput{}, needs: []string{"passphrase"}, text: fiber.MIMEOctetStream})
+			in: client.BackupInput{}, needs: []string{"passphrase"}, text: fiber.MIMEOctetStream})
 	a.route(api, "/nodes/retrieve/:node", adminMedia, reading(answer(a.showNode))).
 		get(about{
 			summary: "Show a node with the containers that are placed on it",
 			right:   auth.Administer,
-			out:     site.NodeStatus{},
+			out:     client.NodeStatus{},
 		})
 	a.route(api, "/nodes/delete/:node", adminMedia, methods{fiber.MethodDelete: a.removeNode}).
 		del(about{
@@ -58,39 +59,27 @@ func (a *API) registerCluster(api fiber.Router) {
 			status:  fiber.StatusNoContent,
 			query:   []query{{"force", "boolean", "remove a Docker host with running containers or volumes, too"}},
 		})
-	post("/nodes/drain/:node", "Drain a Docker host", answer(a.drainNode), drainInput{})
+	post("/nodes/drain/:node", "Drain a Docker host", answer(a.drainNode), client.DrainInput{})
 	post("/nodes/activate/:node", "Bring a Docker host back into use", answer(a.activateNode), nil)
-	post("/nodes/label/:node", "Set and remove labels of a node", answer(a.labelNode), labelInput{})
+	post("/nodes/label/:node", "Set and remove labels of a node", answer(a.labelNode), client.LabelInput{})
 	post("/nodes/promote/:node", "Give a manager a vote", answer(a.promoteManager), nil)
 	post("/nodes/demote/:node", "Take the vote of a manager", answer(a.demoteManager), nil)
 }
 
-func (a *API) showCluster(_ *fiber.Ctx, actor auth.Actor) (site.ClusterStatus, error) {
-	return a.service.Site.ClusterStatus(actor)
+func (a *API) showCluster(_ *fiber.Ctx, actor auth.Actor) (client.ClusterStatus, error) {
+	return english[client.ClusterStatus](a.service.Site.ClusterStatus(actor))
 }
 
-// reconnectInput says where other managers are, as host:port of their cluster ports.
-type reconnectInput struct {
-	Addresses []string `json:"addresses"`
-}
-
-func (a *API) reconnect(c *fiber.Ctx, actor auth.Actor) (out site.Reconnected, err error) {
-	in, err := body[reconnectInput](c, "addresses")
+func (a *API) reconnect(c *fiber.Ctx, actor auth.Actor) (out client.ReconnectResult, err error) {
+	in, err := body[client.ReconnectInput](c, "addresses")
 	if err != nil {
 		return out, err
 	}
 	return a.service.Site.Reconnect(c.UserContext(), actor, in.Addresses)
 }
 
-// rotateInput says what is replaced.
-type rotateInput struct {
-	Of          string   `json:"of"`           // ca or key
-	Overlap     int64    `json:"overlap"`      // seconds for which both count at least
-	LeaveBehind []string `json:"leave_behind"` // nodes that the rotation doesn't wait for
-}
-
-func (a *API) rotate(c *fiber.Ctx, actor auth.Actor) (out site.RotationStatus, err error) {
-	in, err := body[rotateInput](c, "of")
+func (a *API) rotate(c *fiber.Ctx, actor auth.Actor) (out client.RotationStatus, err error) {
+	in, err := body[client.RotateInput](c, "of")
 	if err != nil {
 		return out, err
 	}
@@ -101,18 +90,8 @@ func (a *API) rotate(c *fiber.Ctx, actor auth.Actor) (out site.RotationStatus, e
 	})
 }
 
-// joinTokenInput says whether a new join token takes the place of the one before.
-type joinTokenInput struct {
-	Rotate bool `json:"rotate"`
-}
-
-// tokenJSON is a token, to be kept secret.
-type tokenJSON struct {
-	Token string `json:"token"`
-}
-
-func (a *API) joinToken(c *fiber.Ctx, actor auth.Actor) (out tokenJSON, err error) {
-	in, err := body[joinTokenInput](c)
+func (a *API) joinToken(c *fiber.Ctx, actor auth.Actor) (out client.Secret, err error) {
+	in, err := body[client.JoinTokenInput](c)
 	if err != nil {
 		return out, err
 	}
@@ -120,14 +99,9 @@ func (a *API) joinToken(c *fiber.Ctx, actor auth.Actor) (out tokenJSON, err erro
 	return out, err
 }
 
-// backupInput has the passphrase without which the backup can't be restored.
-type backupInput struct {
-	Passphrase string `json:"passphrase"`
-}
-
 // backup sends the backup piece by piece. One that breaks off lacks its checksum, and so is none.
 func (a *API) backup(c *fiber.Ctx, actor auth.Actor) error {
-	in, err := body[backupInput](c, "passphrase")
+	in, err := body[client.BackupInput](c, "passphrase")
 	if err != nil {
 		return err
 	}
@@ -140,49 +114,38 @@ func (a *API) backup(c *fiber.Ctx, actor auth.Actor) error {
 	return nil
 }
 
-func (a *API) showNode(c *fiber.Ctx, actor auth.Actor) (site.NodeStatus, error) {
-	return a.service.Site.Node(actor, named(c, "node"))
+func (a *API) showNode(c *fiber.Ctx, actor auth.Actor) (client.NodeStatus, error) {
+	return english[client.NodeStatus](a.service.Site.Node(actor, named(c, "node")))
 }
 
 func (a *API) removeNode(c *fiber.Ctx, actor auth.Actor) error {
 	return gone(c, a.service.Site.RemoveNode(c.UserContext(), actor, named(c, "node"), c.QueryBool("force")))
 }
 
-// drainInput says how many seconds visitors of apps may stay.
-type drainInput struct {
-	Deadline int64 `json:"deadline"`
-}
-
-func (a *API) drainNode(c *fiber.Ctx, actor auth.Actor) (out site.NodeStatus, err error) {
-	in, err := body[drainInput](c)
+func (a *API) drainNode(c *fiber.Ctx, actor auth.Actor) (out client.NodeStatus, err error) {
+	in, err := body[client.DrainInput](c)
 	if err != nil {
 		return out, err
 	}
-	return a.service.Site.DrainNode(c.UserContext(), actor, named(c, "node"), seconds(in.Deadline))
+	return english[client.NodeStatus](a.service.Site.DrainNode(c.UserContext(), actor, named(c, "node"), seconds(in.Deadline)))
 }
 
-func (a *API) activateNode(c *fiber.Ctx, actor auth.Actor) (site.NodeStatus, error) {
-	return a.service.Site.ActivateNode(c.UserContext(), actor, named(c, "node"))
+func (a *API) activateNode(c *fiber.Ctx, actor auth.Actor) (client.NodeStatus, error) {
+	return english[client.NodeStatus](a.service.Site.ActivateNode(c.UserContext(), actor, named(c, "node")))
 }
 
-// labelInput changes the labels of a node.
-type labelInput struct {
-	Set    map[string]string `json:"set"`
-	Remove []string          `json:"remove"`
-}
-
-func (a *API) labelNode(c *fiber.Ctx, actor auth.Actor) (out site.NodeStatus, err error) {
-	in, err := body[labelInput](c)
+func (a *API) labelNode(c *fiber.Ctx, actor auth.Actor) (out client.NodeStatus, err error) {
+	in, err := body[client.LabelInput](c)
 	if err != nil {
 		return out, err
 	}
-	return a.service.Site.LabelNode(c.UserContext(), actor, named(c, "node"), in.Set, in.Remove)
+	return english[client.NodeStatus](a.service.Site.LabelNode(c.UserContext(), actor, named(c, "node"), in.Set, in.Remove))
 }
 
-func (a *API) promoteManager(c *fiber.Ctx, actor auth.Actor) (site.NodeStatus, error) {
-	return a.service.Site.PromoteManager(c.UserContext(), actor, named(c, "node"))
+func (a *API) promoteManager(c *fiber.Ctx, actor auth.Actor) (client.NodeStatus, error) {
+	return english[client.NodeStatus](a.service.Site.PromoteManager(c.UserContext(), actor, named(c, "node")))
 }
 
-func (a *API) demoteManager(c *fiber.Ctx, actor auth.Actor) (site.NodeStatus, error) {
-	return a.service.Site.DemoteManager(c.UserContext(), actor, named(c, "node"))
+func (a *API) demoteManager(c *fiber.Ctx, actor auth.Actor) (client.NodeStatus, error) {
+	return english[client.NodeStatus](a.service.Site.DemoteManager(c.UserContext(), actor, named(c, "node")))
 }

@@ -12,9 +12,8 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/usage"
+	"kiosc/manager/client"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/data"
 )
 
 var containerMedia = media{"application/vnd.bihealth.kiosc-server.containers+json", []string{"1.0"}}
@@ -31,23 +30,23 @@ func (a *API) registerContainers(app *fiber.App) {
 			summary: "List the containers that the caller may see in all projects, the newest first",
 			right:   auth.ListContainers,
 			query:   []query{pageQuery},
-			out:     listOf[containerJSON](),
+			out:     listOf[client.Container](),
 		})
 	a.route(api, "/detail/:container<guid>", containerMedia, reading(a.showContainer)).
-		get(about{summary: "Show a container", right: auth.ViewContainer, out: containerJSON{}})
+		get(about{summary: "Show a container", right: auth.ViewContainer, out: client.Container{}})
 	a.route(api, "/instances/:container<guid>", containerMedia, reading(a.listInstances)).
 		get(about{
 			summary: "List the own instances of a container's visitors; their ids can stand for a container's in other " +
 				"addresses",
 			right: auth.ViewLogs,
 			query: []query{pageQuery},
-			out:   listOf[instanceJSON](),
+			out:   listOf[client.Instance](),
 		})
 	a.route(api, "/logs/:container<guid>", containerMedia, reading(a.showLog)).
 		get(about{
 			summary: "Read a part of a container's log, with the lines of its instances",
 			right:   auth.ViewLogs,
-			out:     logPage{},
+			out:     client.LogPage{},
 			query: append([]query{
 				{"after", "integer", "the place after which to begin; next of the part before"},
 				{"last", "integer", "so many of the last lines instead"}}, logQueries...),
@@ -56,26 +55,26 @@ func (a *API) registerContainers(app *fiber.App) {
 		get(about{summary: "Download a container's whole log", right: auth.ViewLogs, text: "text/plain",
 			query: append([]query{{"format", "string", "text, or jsonl for a JSON object each line"}}, logQueries...)})
 	a.route(api, "/stats/:container<guid>", containerMedia, reading(a.showUsage)).
-		get(about{summary: "Show what a container uses", right: auth.ViewContainer, out: usage.Report{}})
+		get(about{summary: "Show what a container uses", right: auth.ViewContainer, out: client.UsageReport{}})
 	a.route(api, "/stats/project/:project<guid>", containerMedia, reading(a.showProjectUsage)).
 		get(about{
 			summary: "Show what the containers of a project use",
 			right:   auth.ViewContainer,
-			out:     usage.Report{},
+			out:     client.UsageReport{},
 		})
 	a.route(api, "/stats/node/:node<guid>", containerMedia, reading(a.showNodeUsage)).
 		get(about{
 			summary: "Show what the containers of a Docker host use",
 			right:   auth.Administer,
-			out:     usage.Report{},
+			out:     client.UsageReport{},
 		})
 	a.route(api, "/create/:project<guid>", containerMedia, methods{fiber.MethodPost: a.createContainer}).
 		post(about{
 			summary: "Create a container",
 			right:   auth.CreateContainer,
-			in:      specJSON{},
+			in:      client.SpecInput{},
 			needs:   []string{"title", "repository"},
-			out:     containerJSON{},
+			out:     client.Container{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/update/:container<guid>", containerMedia,
@@ -83,21 +82,21 @@ func (a *API) registerContainers(app *fiber.App) {
 		put(about{
 			summary: "Give a container a new definition; what is left out gets its default",
 			right:   auth.EditContainer,
-			in:      specChange{},
+			in:      client.SpecUpdate{},
 			needs:   []string{"title", "repository"},
-			out:     containerJSON{},
+			out:     client.Container{},
 		}).
-		patch(about{summary: "Change a container", right: auth.EditContainer, in: specChange{}, out: containerJSON{}})
+		patch(about{summary: "Change a container", right: auth.EditContainer, in: client.SpecUpdate{}, out: client.Container{}})
 	a.route(api, "/registries/:project<guid>", containerMedia,
 		methods{fiber.MethodGet: a.listRegistries, fiber.MethodHead: a.listRegistries,
 			fiber.MethodPost: a.setRegistry}).
 		get(about{
 			summary: "List a project's logins for registries",
 			right:   auth.ManageCredentials,
-			out:     []registryJSON{},
+			out:     []client.Registry{},
 		}).
-		post(about{summary: "Set a project's login for a registry", right: auth.ManageCredentials, in: registryInput{},
-			needs: []string{"host", "user", "password"}, out: registryJSON{}})
+		post(about{summary: "Set a project's login for a registry", right: auth.ManageCredentials, in: client.RegistryInput{},
+			needs: []string{"host", "user", "password"}, out: client.Registry{}})
 	a.route(api, "/registries/:project<guid>/:host", containerMedia, methods{fiber.MethodDelete: a.removeRegistry}).
 		del(about{
 			summary: "Remove a project's login for a registry",
@@ -108,7 +107,7 @@ func (a *API) registerContainers(app *fiber.App) {
 		get(about{
 			summary: "List the data mounts that a project's containers can name",
 			right:   auth.ViewContainer,
-			out:     []data.OfferedData{},
+			out:     []client.ProjectDataMount{},
 		})
 	a.route(api, "/delete/:container<guid>", containerMedia, methods{fiber.MethodDelete: a.deleteContainer}).
 		del(about{
@@ -121,18 +120,18 @@ func (a *API) registerContainers(app *fiber.App) {
 	// The original starts and stops by GET, and its clients do. HEAD is left out: nobody expects it to do anything.
 	a.route(api, "/start/:container<guid>", containerMedia,
 		methods{fiber.MethodGet: tokenOnly(a.startContainer), fiber.MethodPost: a.startContainer}).
-		get(about{summary: "Start a container; by API token only", right: auth.StartContainer, out: messageJSON{}}).
-		post(about{summary: "Start a container", right: auth.StartContainer, out: messageJSON{}})
+		get(about{summary: "Start a container; by API token only", right: auth.StartContainer, out: client.Message{}}).
+		post(about{summary: "Start a container", right: auth.StartContainer, out: client.Message{}})
 	a.route(api, "/stop/:container<guid>", containerMedia,
 		methods{fiber.MethodGet: tokenOnly(a.stopContainer), fiber.MethodPost: a.stopContainer}).
-		get(about{summary: "Stop a container; by API token only", right: auth.StopContainer, out: messageJSON{}}).
-		post(about{summary: "Stop a container", right: auth.StopContainer, out: messageJSON{}})
+		get(about{summary: "Stop a container; by API token only", right: auth.StopContainer, out: client.Message{}}).
+		post(about{summary: "Stop a container", right: auth.StopContainer, out: client.Message{}})
 	a.route(api, "/"+string(state.UpdateImage)+"/:container<guid>", containerMedia,
 		methods{fiber.MethodPost: a.acting(state.UpdateImage, "container image update job submitted")}).
 		post(about{
 			summary: "Restart a container with the image that its name stands for now",
 			right:   auth.StartContainer,
-			out:     messageJSON{},
+			out:     client.Message{},
 		})
 	for action, submitted := range submittedTexts {
 		a.route(api, "/"+string(action)+"/:container<guid>", containerMedia,
@@ -140,15 +139,15 @@ func (a *API) registerContainers(app *fiber.App) {
 			post(about{
 				summary: capital(string(action)) + " a container",
 				right:   auth.RightFor(action),
-				out:     messageJSON{},
+				out:     client.Message{},
 			})
 	}
 	a.route(api, "/bulk", containerMedia, methods{fiber.MethodPost: a.actOnSelection}).
 		post(about{
 			summary: "Do something with several containers; the answer says for each what came of it",
-			in:      bulkInput{},
+			in:      client.BulkInput{},
 			needs:   []string{"action", "containers"},
-			out:     bulkJSON{},
+			out:     client.BulkResult{},
 		})
 	a.registerQuotas(api)
 	a.registerImageAllowList(api)
@@ -158,65 +157,18 @@ func (a *API) registerContainers(app *fiber.App) {
 			summary: "List the containers of a project",
 			right:   auth.ViewContainer,
 			query:   []query{pageQuery, labelQuery},
-			out:     page[containerJSON]{},
+			out:     client.Page[client.Container]{},
 		})
 	api.All("/*", notFound)
 }
 
-// specChange is what a request may change of a container or template.
-type specChange struct {
-	specJSON
-	// DateModified is the one that the change is based on, which then must still hold.
-	DateModified string `json:"date_modified"`
-}
-
-// containerJSON is a container in the original's form.
-type containerJSON struct {
-	UUID             string  `json:"sodar_uuid"`
-	DateCreated      string  `json:"date_created"`
-	DateModified     string  `json:"date_modified"`
-	DateStatusUpdate *string `json:"date_last_status_update"`
-	Project          string  `json:"project"`
-	ImageID          *string `json:"image_id"`
-	// ImageDigest is what the registry has the image of the last start by; null where it came from none. The original
-	// doesn't have it.
-	ImageDigest *string `json:"image_digest"`
-	ContainerID *string `json:"container_id"`
-	ContainerIP *string `json:"container_ip"`
-	HostPort    *int    `json:"host_port"`
-	// Node is the name of the Docker host; null before the first start. The original has one only.
-	Node  *string `json:"node"`
-	State string  `json:"state"`
-	// Status is State for people: it also says what is being done, such as starting. PendingAction is the action that
-	// isn't over yet, such as start; null for none. The original has neither.
-	Status        string  `json:"status"`
-	PendingAction *string `json:"pending_action"`
-	// Answering is null where there is no heartbeat URL, and while the container doesn't run. Retries counts how often
-	// Kiosc has repeated the last action by itself. The original has neither.
-	Answering *bool `json:"answering"`
-	Retries   int   `json:"retries"`
-	// Reason says why the container has failed or ended without anybody's wish, to those who may read its log; null for
-	// nothing. The original doesn't have it.
-	Reason *string `json:"reason"`
-	// The original has numbers of its database here.
-	TemplateSite    *string `json:"containertemplatesite"`
-	TemplateProject *string `json:"containertemplateproject"`
-	specJSON
-}
-
-// MarshalJSON implements json.Marshaler.
-func (c containerJSON) MarshalJSON() ([]byte, error) {
-	type own containerJSON
-	return withSpec(own(c), c.specJSON)
-}
-
 // asJSON is a container as an actor sees it: with its template only where the actor may see that.
-func asJSON(v apps.ContainerView) containerJSON {
+func asJSON(v apps.ContainerView) client.Container {
 	c := v.Workload
-	out := containerJSON{
+	out := client.Container{
 		UUID:         c.ID,
-		DateCreated:  dateText(c.CreatedAt),
-		DateModified: dateText(c.Container.ModifiedAt),
+		DateCreated:  timestamp(c.CreatedAt),
+		DateModified: timestamp(c.Container.ModifiedAt),
 		Project:      c.Project,
 		ImageID:      orNull(c.Instance.ImageID),
 		ContainerID:  orNull(c.Instance.DockerID),
@@ -227,14 +179,12 @@ func asJSON(v apps.ContainerView) containerJSON {
 		Retries:      c.Retries,
 		ImageDigest:  orNull(c.Used.Digest),
 		Reason:       orNull(c.Reason),
-		specJSON:     specJSON{&c.Spec},
+		Spec:         specOf(&c.Spec),
 	}
 	if c.Pending() {
 		out.PendingAction = orNull(string(c.Action))
 	}
-	if !c.StatusAt.IsZero() {
-		out.DateStatusUpdate = orNull(dateText(c.StatusAt))
-	}
+	out.DateStatusUpdate = timestampOrNull(c.StatusAt)
 	if c.Instance.HostPort != 0 {
 		out.HostPort = &c.Instance.HostPort
 	}
@@ -249,7 +199,15 @@ func asJSON(v apps.ContainerView) containerJSON {
 	return out
 }
 
-func dateText(at time.Time) string { return at.UTC().Format("2006-01-02T15:04:05.000000Z") }
+func timestamp(at time.Time) client.Time { return client.Time{Time: at} }
+
+// timestampOrNull returns nil for the zero time.
+func timestampOrNull(at time.Time) *client.Time {
+	if at.IsZero() {
+		return nil
+	}
+	return new(timestamp(at))
+}
 
 func (a *API) listContainers(c *fiber.Ctx, actor auth.Actor) error {
 	project := id(c, "project")
@@ -258,7 +216,7 @@ func (a *API) listContainers(c *fiber.Ctx, actor auth.Actor) error {
 		return err
 	}
 	views = labelled(c, views, func(v *apps.ContainerView) *spec.Spec { return &v.Spec })
-	return paged(c, views, func(v apps.ContainerView) (containerJSON, error) { return asJSON(v), nil })
+	return paged(c, views, func(v apps.ContainerView) (client.Container, error) { return asJSON(v), nil })
 }
 
 func (a *API) listAllContainers(c *fiber.Ctx, actor auth.Actor) error {
@@ -266,7 +224,7 @@ func (a *API) listAllContainers(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return list(c, views, func(v apps.ContainerView) (containerJSON, error) { return asJSON(v), nil })
+	return list(c, views, func(v apps.ContainerView) (client.Container, error) { return asJSON(v), nil })
 }
 
 // containers tells a project without containers from none at all, which to a superuser look alike in the list.
@@ -380,10 +338,6 @@ func (a *API) act(c *fiber.Ctx, actor auth.Actor, action state.Action, submitted
 	return message(c, fiber.StatusOK, submitted)
 }
 
-type messageJSON struct {
-	Message string `json:"message"`
-}
-
 func message(c *fiber.Ctx, status int, text string) error {
-	return render(c, status, messageJSON{text})
+	return render(c, status, client.Message{Message: text})
 }

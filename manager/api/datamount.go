@@ -5,37 +5,37 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/data"
+	"kiosc/manager/client"
 )
 
 // registerDataMounts adds the addresses by which administrators define data mounts. The original has none.
 func (a *API) registerDataMounts(api fiber.Router) {
 	a.route(api, "/data-mounts/list", adminMedia, reading(answer(a.listDataMounts))).
-		get(about{summary: "List the data mounts", right: auth.Administer, out: []data.DataMountView{}})
+		get(about{summary: "List the data mounts", right: auth.Administer, out: []client.DataMount{}})
 	a.route(api, "/data-mounts/retrieve/:name", adminMedia, reading(answer(a.showDataMount))).
-		get(about{summary: "Show a data mount", right: auth.Administer, out: data.DataMountView{}})
+		get(about{summary: "Show a data mount", right: auth.Administer, out: client.DataMount{}})
 	a.route(api, "/data-mounts/set/:name", adminMedia, methods{fiber.MethodPut: answer(a.setDataMount)}).
 		put(about{
 			summary: "Define a data mount, in place of the one of this name; its projects stay",
 			right:   auth.Administer,
-			in:      data.DataMountInput{},
+			in:      client.DataMountInput{},
 			needs:   []string{"source"},
-			out:     data.DataMountView{},
+			out:     client.DataMount{},
 		})
 	a.route(api, "/data-mounts/give/:name", adminMedia, methods{fiber.MethodPost: answer(a.giveDataMount)}).
 		post(about{
 			summary: "Let a project, or all_projects, have a data mount",
 			right:   auth.Administer,
-			in:      dataMountGift{},
-			out:     data.DataMountView{},
+			in:      client.DataMountGrant{},
+			out:     client.DataMount{},
 		})
 	a.route(api, "/data-mounts/take/:name", adminMedia, methods{fiber.MethodPost: answer(a.takeDataMount)}).
 		post(about{
 			summary: "Take a data mount from a project, or from all_projects; 409 while their containers name it, " +
 				"unless force is set",
 			right: auth.Administer,
-			in:    dataMountGift{},
-			out:   data.DataMountView{},
+			in:    client.DataMountGrant{},
+			out:   client.DataMount{},
 		})
 	a.route(api, "/data-mounts/delete/:name", adminMedia, methods{fiber.MethodDelete: a.removeDataMount}).
 		del(about{
@@ -46,39 +46,32 @@ func (a *API) registerDataMounts(api fiber.Router) {
 		})
 }
 
-// dataMountGift says who gets or loses a data mount: a project by its UUID, or all projects. Force is for taking it.
-type dataMountGift struct {
-	Project     string `json:"project"`
-	AllProjects bool   `json:"all_projects"`
-	Force       bool   `json:"force"`
-}
-
 // gift reads one. Nothing but the word for it stands for all projects, so that no slip gives them data.
-func gift(c *fiber.Ctx) (dataMountGift, error) {
-	in, err := body[dataMountGift](c)
+func gift(c *fiber.Ctx) (client.DataMountGrant, error) {
+	in, err := body[client.DataMountGrant](c)
 	if err == nil && in.AllProjects == (in.Project != "") {
 		err = fault.Field("project", "Give the UUID of a project, or set all_projects.")
 	}
 	return in, err
 }
 
-func (a *API) listDataMounts(_ *fiber.Ctx, actor auth.Actor) ([]data.DataMountView, error) {
-	return some(a.service.Data.DataMounts(actor))
+func (a *API) listDataMounts(_ *fiber.Ctx, actor auth.Actor) ([]client.DataMount, error) {
+	return english[[]client.DataMount](some(a.service.Data.DataMounts(actor)))
 }
 
-func (a *API) showDataMount(c *fiber.Ctx, actor auth.Actor) (data.DataMountView, error) {
-	return a.service.Data.DataMount(actor, named(c, "name"))
+func (a *API) showDataMount(c *fiber.Ctx, actor auth.Actor) (client.DataMount, error) {
+	return english[client.DataMount](a.service.Data.DataMount(actor, named(c, "name")))
 }
 
-func (a *API) setDataMount(c *fiber.Ctx, actor auth.Actor) (out data.DataMountView, err error) {
-	in, err := body[data.DataMountInput](c, "source")
+func (a *API) setDataMount(c *fiber.Ctx, actor auth.Actor) (out client.DataMount, err error) {
+	in, err := body[client.DataMountInput](c, "source")
 	if err != nil {
 		return out, err
 	}
-	return a.service.Data.SetDataMount(c.UserContext(), actor, named(c, "name"), in)
+	return english[client.DataMount](a.service.Data.SetDataMount(c.UserContext(), actor, named(c, "name"), in))
 }
 
-func (a *API) giveDataMount(c *fiber.Ctx, actor auth.Actor) (out data.DataMountView, err error) {
+func (a *API) giveDataMount(c *fiber.Ctx, actor auth.Actor) (out client.DataMount, err error) {
 	in, err := gift(c)
 	if err != nil {
 		return out, err
@@ -89,7 +82,7 @@ func (a *API) giveDataMount(c *fiber.Ctx, actor auth.Actor) (out data.DataMountV
 	return a.showDataMount(c, actor)
 }
 
-func (a *API) takeDataMount(c *fiber.Ctx, actor auth.Actor) (out data.DataMountView, err error) {
+func (a *API) takeDataMount(c *fiber.Ctx, actor auth.Actor) (out client.DataMount, err error) {
 	in, err := gift(c)
 	if err != nil {
 		return out, err
@@ -106,6 +99,6 @@ func (a *API) removeDataMount(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 // offeredData lists the data mounts that a project has.
-func (a *API) offeredData(c *fiber.Ctx, actor auth.Actor) ([]data.OfferedData, error) {
+func (a *API) offeredData(c *fiber.Ctx, actor auth.Actor) ([]client.ProjectDataMount, error) {
 	return some(a.service.Data.OfferedData(actor, id(c, "project")))
 }

@@ -3,6 +3,7 @@ package api_test
 import (
 	"testing"
 
+	"kiosc/manager/client"
 	"kiosc/manager/service/data"
 
 	"github.com/stretchr/testify/require"
@@ -54,13 +55,13 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 	require.Len(t, view.Containers, 1)
 	require.Equal(t, data.DataMountView{
 		Name: "genomes",
-		DataMountInput: data.DataMountInput{
+		DataMountInput: client.DataMountInput{
 			Source:      "/srv/genomes",
 			Description: "Reference genomes",
 			Hosts:       []string{"docker-1"},
 		},
 		Nodes:    []string{"docker-1"},
-		Projects: []data.DataProject{{ID: s.Project, FullTitle: "Mice"}},
+		Projects: []client.DataMountProject{{ID: s.Project, FullTitle: "Mice"}},
 		Containers: []data.DataUser{{
 			ID:           view.Containers[0].ID,
 			Title:        "App",

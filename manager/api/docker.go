@@ -4,6 +4,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/site"
 )
 
@@ -13,38 +14,30 @@ func (a *API) registerDocker(api fiber.Router) {
 		get(about{
 			summary: "List what the Docker hosts have, of Kiosc and of others",
 			right:   auth.Administer,
-			out:     []site.DockerHost{},
+			out:     []client.DockerHost{},
 		})
 	a.route(api, "/docker/:node", containerMedia, reading(answer(a.showDockerOf))).
 		get(about{
 			summary: "Show what one Docker host has; it is named by its id or its name",
 			right:   auth.Administer,
-			out:     site.DockerHost{},
+			out:     client.DockerHost{},
 		})
 	a.route(api, "/docker/:node/remove", containerMedia, methods{fiber.MethodPost: a.removeFromDocker}).
 		post(about{summary: "Remove images and volumes that no Docker container uses from a Docker host; those that " +
 			"are refused stay",
-			right: auth.Administer, in: dockerInput{}, out: site.DockerRemoval{}})
+			right: auth.Administer, in: client.PruneInput{}, out: client.PruneResult{}})
 }
 
-// dockerInput names images by their whole ids, and volumes by their names.
-type dockerInput struct {
-	Images  []string `json:"images"`
-	Volumes []string `json:"volumes"`
-	Unused  bool     `json:"unused"`  // all images and volumes that nothing uses and that hold nobody's data
-	DryRun  bool     `json:"dry_run"` // only list what would be removed
-}
-
-func (a *API) showDockerOf(c *fiber.Ctx, actor auth.Actor) (out site.DockerHost, err error) {
+func (a *API) showDockerOf(c *fiber.Ctx, actor auth.Actor) (out client.DockerHost, err error) {
 	node, err := a.service.Site.DockerHost(actor, named(c, "node"))
 	if err != nil {
 		return out, err
 	}
-	return a.service.Site.DockerOf(c.UserContext(), actor, node.ID)
+	return english[client.DockerHost](a.service.Site.DockerOf(c.UserContext(), actor, node.ID))
 }
 
 func (a *API) showDocker(c *fiber.Ctx, actor auth.Actor) error {
-	all, err := a.service.Site.Docker(c.UserContext(), actor, true)
+	all, err := english[[]client.DockerHost](a.service.Site.Docker(c.UserContext(), actor, true))
 	if err != nil {
 		return err
 	}
@@ -53,7 +46,7 @@ func (a *API) showDocker(c *fiber.Ctx, actor auth.Actor) error {
 
 // removeFromDocker answers with 200 also where some were refused.
 func (a *API) removeFromDocker(c *fiber.Ctx, actor auth.Actor) error {
-	in, err := body[dockerInput](c)
+	in, err := body[client.PruneInput](c)
 	if err != nil {
 		return err
 	}
@@ -67,7 +60,8 @@ func (a *API) removeFromDocker(c *fiber.Ctx, actor auth.Actor) error {
 		UnusedImages:  in.Unused,
 		UnusedVolumes: in.Unused,
 	}
-	out, err := a.service.Site.RemoveFromDocker(c.UserContext(), actor, node.ID, things, !in.DryRun)
+	out, err := english[client.PruneResult](
+		a.service.Site.RemoveFromDocker(c.UserContext(), actor, node.ID, things, !in.DryRun))
 	if err != nil {
 		return err
 	}

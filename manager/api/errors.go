@@ -8,6 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/manager/client"
 	"kiosc/manager/service"
 )
 
@@ -54,12 +55,8 @@ func (a *API) fail(c *fiber.Ctx, err error) error {
 	return detail(c, status, known.Message.String())
 }
 
-type detailJSON struct {
-	Detail string `json:"detail"`
-}
-
 func detail(c *fiber.Ctx, status int, text string) error {
-	return render(c, status, detailJSON{text})
+	return render(c, status, client.Detail{Detail: text})
 }
 
 // notAllowed says which methods an address has for the caller.

@@ -4,33 +4,13 @@ import (
 	"bufio"
 	"encoding/base64"
 	"encoding/json"
-	"time"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/timeline"
+	"kiosc/manager/client"
 )
-
-// exportedEvent is a line of an export of the timeline.
-type exportedEvent struct {
-	Number      uint64              `json:"number"`
-	Previous    string              `json:"previous"` // hash of the event before, base64
-	ID          string              `json:"sodar_uuid"`
-	Time        time.Time           `json:"timestamp"`
-	User        string              `json:"user,omitempty"`
-	Via         string              `json:"via,omitempty"`
-	Project     string              `json:"project,omitempty"`
-	App         string              `json:"app"`
-	Name        string              `json:"event_name"`
-	Description string              `json:"description"`
-	Objects     []state.EventObject `json:"event_objects,omitempty"`
-	Extra       map[string]string   `json:"extra_data,omitempty"`
-	Status      string              `json:"status"`
-	Of          string              `json:"ends,omitempty"`
-	Classified  bool                `json:"classified,omitempty"`
-}
 
 // exportTimeline sends the timeline as JSON lines. It takes POST, as an export is told of in the timeline itself.
 func (a *API) exportTimeline(c *fiber.Ctx, actor auth.Actor) error {
@@ -42,7 +22,11 @@ func (a *API) exportTimeline(c *fiber.Ctx, actor auth.Actor) error {
 	stream(c, func(w *bufio.Writer) error {
 		out := json.NewEncoder(w)
 		err := export(func(e state.Event) error {
-			return out.Encode(exportedEvent{
+			var objects []client.ExportedObject
+			for _, o := range e.Objects {
+				objects = append(objects, client.ExportedObject{Label: o.Label, Name: o.Name, Model: o.Model, ID: o.ID})
+			}
+			return out.Encode(client.ExportedEvent{
 				Number:      e.Number,
 				Previous:    base64.StdEncoding.EncodeToString(e.Previous),
 				ID:          e.ID,
@@ -53,7 +37,7 @@ func (a *API) exportTimeline(c *fiber.Ctx, actor auth.Actor) error {
 				App:         e.App,
 				Name:        e.Name,
 				Description: e.Description,
-				Objects:     e.Objects,
+				Objects:     objects,
 				Extra:       e.Extra,
 				Status:      string(e.Status),
 				Of:          e.Of,
@@ -64,11 +48,11 @@ func (a *API) exportTimeline(c *fiber.Ctx, actor auth.Actor) error {
 			a.opts.Logger.Warn("an export of the timeline broke off", "error", err)
 			return err
 		}
-		return out.Encode(map[string]bool{"end": true})
+		return out.Encode(json.RawMessage(client.ExportEnd))
 	})
 	return nil
 }
 
-func (a *API) verifyTimeline(_ *fiber.Ctx, actor auth.Actor) (timeline.Check, error) {
+func (a *API) verifyTimeline(_ *fiber.Ctx, actor auth.Actor) (client.TimelineCheck, error) {
 	return a.service.Timeline.Verify(actor)
 }

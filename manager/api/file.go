@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/files"
 	"kiosc/manager/web/incoming"
 )
@@ -27,28 +28,28 @@ func (a *API) registerFiles(app *fiber.App) {
 			summary: "List all folders of a project",
 			right:   auth.ViewFiles,
 			query:   []query{pageQuery},
-			out:     listOf[folderJSON](),
+			out:     listOf[client.Folder](),
 		}).
 		post(about{
 			summary: "Add a folder",
 			right:   auth.AddFiles,
-			in:      fileInput{},
+			in:      client.FileInput{},
 			needs:   []string{"name"},
-			out:     folderJSON{},
+			out:     client.Folder{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/folder/retrieve-update-destroy/:item<guid>", filesMedia, methods{fiber.MethodGet: a.showFolder,
 		fiber.MethodHead: a.showFolder, fiber.MethodPut: a.changeFolder, fiber.MethodPatch: a.changeFolder,
 		fiber.MethodDelete: a.deleteFolder}).
-		get(about{summary: "Show a folder", right: auth.ViewFiles, out: folderJSON{}}).
+		get(about{summary: "Show a folder", right: auth.ViewFiles, out: client.Folder{}}).
 		put(about{
 			summary: "Change a folder",
 			right:   auth.UpdateOwnFiles,
-			in:      fileInput{},
+			in:      client.FileInput{},
 			needs:   []string{"name"},
-			out:     folderJSON{},
+			out:     client.Folder{},
 		}).
-		patch(about{summary: "Change a folder", right: auth.UpdateOwnFiles, in: fileInput{}, out: folderJSON{}}).
+		patch(about{summary: "Change a folder", right: auth.UpdateOwnFiles, in: client.FileInput{}, out: client.Folder{}}).
 		del(about{summary: "Delete an empty folder", right: auth.UpdateOwnFiles, status: fiber.StatusNoContent})
 	a.route(api, "/file/list-create/:project<guid>", filesMedia,
 		methods{fiber.MethodGet: a.listFiles, fiber.MethodHead: a.listFiles, fiber.MethodPost: a.createFile}).
@@ -56,35 +57,35 @@ func (a *API) registerFiles(app *fiber.App) {
 			summary: "List all files of a project",
 			right:   auth.ViewFiles,
 			query:   []query{pageQuery},
-			out:     listOf[fileJSON](),
+			out:     listOf[client.File](),
 		}).
 		post(about{
 			summary: "Upload a file",
 			right:   auth.AddFiles,
-			in:      fileInput{},
+			in:      client.FileInput{},
 			needs:   []string{"name"},
 			file:    true,
-			out:     fileJSON{},
+			out:     client.File{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/file/retrieve-update-destroy/:item<guid>", filesMedia, methods{fiber.MethodGet: a.showFile,
 		fiber.MethodHead: a.showFile, fiber.MethodPut: a.changeFile, fiber.MethodPatch: a.changeFile,
 		fiber.MethodDelete: a.deleteFile}).
-		get(about{summary: "Show a file", right: auth.ViewFiles, out: fileJSON{}}).
+		get(about{summary: "Show a file", right: auth.ViewFiles, out: client.File{}}).
 		put(about{
 			summary: "Change a file",
 			right:   auth.UpdateOwnFiles,
-			in:      fileInput{},
+			in:      client.FileInput{},
 			needs:   []string{"name"},
 			file:    true,
-			out:     fileJSON{},
+			out:     client.File{},
 		}).
 		patch(about{
 			summary: "Change a file",
 			right:   auth.UpdateOwnFiles,
-			in:      fileInput{},
+			in:      client.FileInput{},
 			file:    true,
-			out:     fileJSON{},
+			out:     client.File{},
 		}).
 		del(about{summary: "Delete a file", right: auth.UpdateOwnFiles, status: fiber.StatusNoContent})
 	a.route(api, "/file/serve/:item<guid>", filesMedia, reading(a.serveFile)).
@@ -92,50 +93,21 @@ func (a *API) registerFiles(app *fiber.App) {
 	api.All("/*", notFound)
 }
 
-// fileInput is what a request may say of a file or folder.
-type fileInput struct {
-	Name        string  `json:"name"`
-	Folder      *string `json:"folder"`
-	Description *string `json:"description"`
-}
-
-// folderJSON is a folder in SODAR's form.
-type folderJSON struct {
-	Name         string  `json:"name"`
-	Folder       *string `json:"folder"` // null at the top
-	Owner        string  `json:"owner"`
-	Project      string  `json:"project"`
-	Flag         *string `json:"flag"` // always null
-	Description  string  `json:"description"`
-	DateModified string  `json:"date_modified"`
-	UUID         string  `json:"sodar_uuid"`
-}
-
-// fileJSON is a file in SODAR's form, with what it is besides.
-type fileJSON struct {
-	folderJSON
-	PublicURL   bool    `json:"public_url"` // always false
-	Secret      *string `json:"secret"`     // always null
-	Size        int64   `json:"size"`
-	ContentType string  `json:"content_type"`
-	Hash        string  `json:"sha256"`
-}
-
-func folderAsJSON(d state.Folder) folderJSON {
-	return folderJSON{
+func folderAsJSON(d state.Folder) client.Folder {
+	return client.Folder{
 		Name:         d.Name,
-		Folder:       orNull(d.Parent),
+		Parent:       orNull(d.Parent),
 		Owner:        d.Owner,
 		Project:      d.Project,
 		Description:  d.Description,
-		DateModified: dateText(d.ModifiedAt),
+		DateModified: timestamp(d.ModifiedAt),
 		UUID:         d.ID,
 	}
 }
 
-func fileAsJSON(f state.File) fileJSON {
-	return fileJSON{folderJSON: folderJSON{Name: f.Name, Folder: orNull(f.Folder), Owner: f.Owner, Project: f.Project,
-		Description: f.Description, DateModified: dateText(f.ModifiedAt), UUID: f.ID},
+func fileAsJSON(f state.File) client.File {
+	return client.File{Folder: client.Folder{Name: f.Name, Parent: orNull(f.Folder), Owner: f.Owner, Project: f.Project,
+		Description: f.Description, DateModified: timestamp(f.ModifiedAt), UUID: f.ID},
 		Size: f.Size, ContentType: f.ContentType, Hash: hex.EncodeToString(f.Hash)}
 }
 
@@ -144,7 +116,7 @@ func (a *API) listFolders(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return list(c, folders, func(d files.FolderView) (folderJSON, error) { return folderAsJSON(d.Folder), nil })
+	return list(c, folders, func(d files.FolderView) (client.Folder, error) { return folderAsJSON(d.Folder), nil })
 }
 
 func (a *API) listFiles(c *fiber.Ctx, actor auth.Actor) error {
@@ -152,7 +124,7 @@ func (a *API) listFiles(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return list(c, all, func(f files.FileView) (fileJSON, error) { return fileAsJSON(f.File), nil })
+	return list(c, all, func(f files.FileView) (client.File, error) { return fileAsJSON(f.File), nil })
 }
 
 func (a *API) allFiles(c *fiber.Ctx, actor auth.Actor) ([]files.FolderView, []files.FileView, error) {
@@ -296,9 +268,10 @@ func (a *API) serveFile(c *fiber.Ctx, actor auth.Actor) error {
 
 // fileMeta reads what is told of a file or folder; fields that are missing stay as they are.
 func fileMeta(in *input, meta files.Input) files.Input {
-	in.value("name", &meta.Name, "Not a valid string.")
-	in.nullable("description", &meta.Description, "Not a valid string.")
-	in.nullable("folder", &meta.Folder, "Not a valid string.")
+	sent := bind[client.FileInput](in)
+	meta.Name = valueOr(ifSet(sent.Name), meta.Name)
+	meta.Description = valueOr(sent.Description, meta.Description)
+	meta.Folder = valueOr(sent.Folder, meta.Folder)
 	if meta.Folder != "" {
 		parsed, err := uuid.Parse(meta.Folder)
 		if err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/importer"
 	"kiosc/manager/web/incoming"
 )
@@ -16,20 +17,13 @@ func (a *API) registerImport(api fiber.Router) {
 		post(about{
 			summary: "Take over what an original Kiosc had, from an export of its database",
 			right:   auth.Administer,
-			in:      importInput{},
+			in:      client.ImportInput{},
 			file:    true,
-			out:     importer.Report{},
+			out:     client.ImportReport{},
 		})
 	a.route(api, "/import/start", adminMedia, methods{fiber.MethodPost: answer(a.startMoved)}).
 		post(about{summary: "Start up to ten apps that were taken over, as the owners of their projects",
-			right: auth.Administer, in: startInput{}, needs: []string{"containers"}, out: []importer.Started{}})
-}
-
-// importInput says how much is taken over. Its fields come before the file.
-type importInput struct {
-	DryRun       bool `json:"dry_run"`
-	WithoutLogs  bool `json:"without_logs"`
-	DropIPLimits bool `json:"drop_ip_limits"`
+			right: auth.Administer, in: client.StartImportedInput{}, needs: []string{"containers"}, out: []client.ImportStart{}})
 }
 
 // importOriginal reads the export as it comes, and answers when all of it was taken over.
@@ -51,16 +45,11 @@ func (a *API) importOriginal(c *fiber.Ctx, actor auth.Actor) error {
 	if report == nil {
 		return fault.Field("file", "No file was submitted.")
 	}
-	return render(c, fiber.StatusOK, report)
+	return render(c, fiber.StatusOK, report.ImportReport)
 }
 
-// startInput names containers by their UUIDs.
-type startInput struct {
-	Containers []string `json:"containers"`
-}
-
-func (a *API) startMoved(c *fiber.Ctx, actor auth.Actor) ([]importer.Started, error) {
-	in, err := body[startInput](c, "containers")
+func (a *API) startMoved(c *fiber.Ctx, actor auth.Actor) ([]client.ImportStart, error) {
+	in, err := body[client.StartImportedInput](c, "containers")
 	if err != nil {
 		return nil, err
 	}

@@ -122,15 +122,6 @@ func (in *input) value(field string, v any, wrong string) bool {
 	return true
 }
 
-// nullable is value for a field in which null stands for the zero value.
-func (in *input) nullable(field string, v *string, wrong string) {
-	if isNull(in.raw[field]) {
-		*v = ""
-		return
-	}
-	in.value(field, v, wrong)
-}
-
 // fixed refuses a value other than the present one for a field that can't be changed at this address. A client may send
 // back what it has read.
 func (in *input) fixed(field, present, why string) {
@@ -161,10 +152,4 @@ func (in *input) nullableText(field string) string {
 		return ""
 	}
 	return in.text(field)
-}
-
-// texts is nil for a missing field.
-func (in *input) texts(field string) (list []string) {
-	in.value(field, &list, "Expected a list of strings.")
-	return list
 }

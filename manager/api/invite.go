@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/projects"
 )
 
@@ -16,57 +17,33 @@ func (a *API) registerInvites(api fiber.Router) {
 			summary: "List the open invites of a project",
 			right:   auth.Invite,
 			query:   []query{pageQuery},
-			out:     listOf[inviteJSON](),
+			out:     listOf[client.Invite](),
 		})
 	a.route(api, "/invites/create/:project<guid>", projectMedia, methods{fiber.MethodPost: a.createInvite}).
 		post(about{
 			summary: "Invite somebody",
 			right:   auth.Invite,
-			in:      inviteInput{},
+			in:      client.InviteInput{},
 			needs:   []string{"email", "role"},
-			out:     inviteJSON{},
+			out:     client.Invite{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/invites/retrieve/:invite<guid>", projectMedia, reading(a.showInvite)).
-		get(about{summary: "Show an open invite", right: auth.Invite, out: inviteJSON{}})
+		get(about{summary: "Show an open invite", right: auth.Invite, out: client.Invite{}})
 	a.route(api, "/invites/revoke/:invite<guid>", projectMedia, methods{fiber.MethodPost: a.revokeInvite}).
-		post(about{summary: "Make an invite's link worthless", right: auth.Invite, out: messageJSON{}})
+		post(about{summary: "Make an invite's link worthless", right: auth.Invite, out: client.Message{}})
 	a.route(api, "/invites/resend/:invite<guid>", projectMedia, methods{fiber.MethodPost: a.resendInvite}).
-		post(about{summary: "Give an invite a new link and a new end", right: auth.Invite, out: inviteJSON{}})
+		post(about{summary: "Give an invite a new link and a new end", right: auth.Invite, out: client.Invite{}})
 }
 
-// inviteJSON is an invite in SODAR's form.
-type inviteJSON struct {
-	Email       string `json:"email"`
-	Project     string `json:"project"`
-	Role        string `json:"role"`
-	Issuer      string `json:"issuer"` // user name
-	DateCreated string `json:"date_created"`
-	DateExpire  string `json:"date_expire"`
-	Message     string `json:"message"`
-	UUID        string `json:"sodar_uuid"`
-	// Link is in the answer to the request that made it, and nowhere else, unless it was sent by mail. Problem says why
-	// it wasn't, where the site has a mail server.
-	Link    string `json:"link,omitempty"`
-	Sent    bool   `json:"sent,omitempty"`
-	Problem string `json:"problem,omitempty"`
-}
-
-// inviteInput is what a request says of an invite.
-type inviteInput struct {
-	Email   string  `json:"email"`
-	Role    string  `json:"role"`
-	Message *string `json:"message"`
-}
-
-func inviteOf(i state.Invite) inviteJSON {
-	return inviteJSON{
+func inviteOf(i state.Invite) client.Invite {
+	return client.Invite{
 		Email:       i.Email,
 		Project:     i.Project,
 		Role:        string(i.Role),
 		Issuer:      i.Issuer,
-		DateCreated: dateText(i.CreatedAt),
-		DateExpire:  dateText(i.ExpiresAt),
+		DateCreated: timestamp(i.CreatedAt),
+		DateExpire:  timestamp(i.ExpiresAt),
 		Message:     i.Message,
 		UUID:        i.ID,
 	}
@@ -78,20 +55,15 @@ func (a *API) listInvites(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return list(c, invites, func(i state.Invite) (inviteJSON, error) { return inviteOf(i), nil })
+	return list(c, invites, func(i state.Invite) (client.Invite, error) { return inviteOf(i), nil })
 }
 
 func (a *API) createInvite(c *fiber.Ctx, actor auth.Actor) error {
-	invite, err := read(c, func(in *input) projects.InviteInput {
-		return projects.InviteInput{
-			Email:   in.text("email"),
-			Role:    state.Role(in.text("role")),
-			Message: in.nullableText("message"),
-		}
-	}, "email", "role")
+	in, err := strictBody[client.InviteInput](c, "email", "role")
 	if err != nil {
 		return err
 	}
+	invite := projects.InviteInput{Email: in.Email, Role: state.Role(in.Role), Message: valueOr(in.Message, "")}
 	made, secret, err := a.service.Projects.Invite(c.UserContext(), actor, id(c, "project"), invite)
 	if err != nil {
 		return err

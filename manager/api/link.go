@@ -6,6 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/sharing"
 )
 
@@ -15,14 +16,14 @@ func (a *API) registerLinks(api fiber.Router) {
 		get(about{
 			summary: "List the links by which people without an account can open a container's app",
 			right:   auth.ShareApp,
-			out:     []linkJSON{},
+			out:     []client.ShareLink{},
 		}).
 		post(about{
 			summary: "Make a link by which people without an account can open a container's app",
 			right:   auth.ShareApp,
-			in:      linkInput{},
+			in:      client.ShareLinkInput{},
 			needs:   []string{"label", "days"},
-			out:     linkJSON{},
+			out:     client.ShareLink{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/links/:container<guid>/:link<guid>", containerMedia, methods{fiber.MethodDelete: a.revokeLink}).
@@ -33,44 +34,8 @@ func (a *API) registerLinks(api fiber.Router) {
 		})
 }
 
-// linkJSON is a link to an app.
-type linkJSON struct {
-	UUID        string  `json:"sodar_uuid"`
-	Container   string  `json:"container"`
-	Label       string  `json:"label"`  // for whom it is
-	Review      bool    `json:"review"` // neither side learns who the other is
-	Terms       string  `json:"terms"`  // visitors have to accept them
-	Issuer      string  `json:"issuer"`
-	Password    bool    `json:"has_password"`
-	Visitors    int     `json:"visitors"`
-	MaxVisitors int     `json:"max_visitors"`
-	DateCreated string  `json:"date_created"`
-	DateExpire  string  `json:"date_expire"`
-	DateUsed    *string `json:"date_last_use"`
-	// Visits are those of a review that began on each day before today.
-	Visits []dayVisitsJSON `json:"visits"`
-	// Link is in the answer to the request that made it, and nowhere else.
-	Link string `json:"link,omitempty"`
-}
-
-// dayVisitsJSON is how many visits began on a day in UTC.
-type dayVisitsJSON struct {
-	Date   string `json:"date"`
-	Visits int    `json:"visits"`
-}
-
-// linkInput is what a request says of a link.
-type linkInput struct {
-	Label       string `json:"label"`
-	Review      bool   `json:"review"`
-	Terms       string `json:"terms"`
-	Days        int    `json:"days"`
-	MaxVisitors int    `json:"max_visitors"`
-	Password    string `json:"password"`
-}
-
-func linkOf(l sharing.LinkView) linkJSON {
-	out := linkJSON{
+func linkOf(l sharing.LinkView) client.ShareLink {
+	out := client.ShareLink{
 		UUID:        l.ID,
 		Container:   l.Container,
 		Label:       l.Label,
@@ -80,16 +45,14 @@ func linkOf(l sharing.LinkView) linkJSON {
 		Password:    l.PasswordHash != "",
 		Visitors:    l.Visitors,
 		MaxVisitors: l.MaxVisitors,
-		DateCreated: dateText(l.CreatedAt),
-		DateExpire:  dateText(l.ExpiresAt),
-		Visits:      []dayVisitsJSON{},
+		DateCreated: timestamp(l.CreatedAt),
+		DateExpire:  timestamp(l.ExpiresAt),
+		Visits:      []client.DayVisits{},
 	}
 	for _, day := range l.Link.Visits {
-		out.Visits = append(out.Visits, dayVisitsJSON{Date: day.Day, Visits: day.Visits})
+		out.Visits = append(out.Visits, client.DayVisits{Date: day.Day, Visits: day.Visits})
 	}
-	if !l.UsedAt.IsZero() {
-		out.DateUsed = orNull(dateText(l.UsedAt))
-	}
+	out.DateUsed = timestampOrNull(l.UsedAt)
 	return out
 }
 
@@ -98,7 +61,7 @@ func (a *API) listLinks(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	out := []linkJSON{}
+	out := []client.ShareLink{}
 	for _, l := range links {
 		out = append(out, linkOf(l))
 	}
@@ -107,12 +70,15 @@ func (a *API) listLinks(c *fiber.Ctx, actor auth.Actor) error {
 
 func (a *API) createLink(c *fiber.Ctx, actor auth.Actor) error {
 	in, err := read(c, func(in *input) sharing.LinkInput {
-		l := sharing.LinkInput{Label: in.text("label"), Password: in.nullableText("password"),
-			MaxVisitors: sharing.DefaultLinkVisitors, Terms: in.nullableText("terms")}
-		in.value("review", &l.Review, "Must be a valid boolean.")
-		in.value("days", &l.Days, "A valid integer is required.")
-		in.value("max_visitors", &l.MaxVisitors, "A valid integer is required.")
-		return l
+		l := bind[client.ShareLinkInput](in, "password", "terms")
+		return sharing.LinkInput{
+			Label:       l.Label,
+			Review:      l.Review,
+			Terms:       l.Terms,
+			Days:        l.Days,
+			MaxVisitors: valueOr(ifSet(l.MaxVisitors), sharing.DefaultLinkVisitors),
+			Password:    l.Password,
+		}
 	}, "label", "days")
 	if err != nil {
 		return err

@@ -12,17 +12,9 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/apps"
 )
-
-// logPage is a part of a container's log.
-type logPage struct {
-	Next  uint64   `json:"next"` // where the next part begins
-	Lines []string `json:"lines"`
-	// Instances has for each line the id of the instance that it is from, empty for the container itself. It is left
-	// out where no line is from any.
-	Instances []string `json:"instances,omitempty"`
-}
 
 var logQueries = []query{{"text", "string", "what the lines contain"},
 	{"source", "string", "task, docker, action, proxy, object; several with commas"},
@@ -62,7 +54,7 @@ func (a *API) showLog(c *fiber.Ctx, actor auth.Actor) error {
 			return err
 		}
 	}
-	out := logPage{Next: next, Lines: make([]string, len(entries))}
+	out := client.LogPage{Next: next, Lines: make([]string, len(entries))}
 	for i, e := range entries {
 		out.Lines[i] = e.Format(time.Local)
 		if e.Instance != "" {

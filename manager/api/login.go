@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 	"kiosc/manager/web/incoming"
 )
@@ -28,12 +29,12 @@ func (a *API) registerLogins(app *fiber.App) {
 	a.routeFor(a.byPassword, app, "/tokens/api/login", tokensMedia, methods{fiber.MethodPost: a.renewToken}).
 		post(about{summary: "Get an API token for user name and password (HTTP Basic); all other API tokens of the " +
 			"user are deleted",
-			right: auth.ManageTokens, in: loginInput{}, out: loginJSON{}, status: fiber.StatusCreated})
+			right: auth.ManageTokens, in: client.RenewTokenInput{}, out: client.RenewedToken{}, status: fiber.StatusCreated})
 	a.routeFor(a.byPassword, app, "/api/auth/login/", anyMedia, methods{fiber.MethodPost: a.addToken}).
 		post(about{
 			summary: "Get an API token for user name and password (HTTP Basic), valid for ten hours",
 			right:   auth.ManageTokens,
-			out:     keyJSON{},
+			out:     client.LoginToken{},
 		})
 	a.route(app, "/api/auth/logout/", anyMedia, methods{fiber.MethodPost: a.returnToken}).
 		post(about{summary: "Delete the API token with which this is requested", status: fiber.StatusNoContent})
@@ -65,43 +66,18 @@ func (a *API) byPassword(c *fiber.Ctx) (auth.Actor, error) {
 	return auth.Actor{User: user, API: true}.From(address), err
 }
 
-// loginInput says what the new API token shall be.
-type loginInput struct {
-	Expiry int64  `json:"expiry"` // hours for which it is valid; 0 for ever
-	Label  string `json:"sodar_label"`
-}
-
-// keyJSON is a new API token, which can't be read again.
-type keyJSON struct {
-	Expiry *string `json:"expiry"` // null for a token that is valid for ever
-	Token  string  `json:"token"`
-}
-
-// loginJSON is keyJSON in SODAR's form.
-type loginJSON struct {
-	keyJSON
-	Deleted int    `json:"delete_count"`
-	Label   string `json:"sodar_label"`
-	User    string `json:"user_uuid"`
-}
-
-func keyOf(secret string, t state.Token) keyJSON {
-	out := keyJSON{Token: secret}
-	if !t.ExpiresAt.IsZero() {
-		out.Expiry = new(dateText(t.ExpiresAt))
-	}
-	return out
+func keyOf(secret string, t state.Token) client.LoginToken {
+	return client.LoginToken{Token: secret, Expiry: timestampOrNull(t.ExpiresAt)}
 }
 
 func (a *API) renewToken(c *fiber.Ctx, actor auth.Actor) error {
-	var in loginInput
+	var in client.RenewTokenInput
 	if len(c.Request().Body()) > 0 {
 		sent, err := decode(c)
 		if err != nil {
 			return err
 		}
-		sent.value("expiry", &in.Expiry, "A valid integer is required.")
-		in.Label = sent.nullableText("sodar_label")
+		in = bind[client.RenewTokenInput](sent, "sodar_label")
 		if in.Expiry < 0 || in.Expiry > maxHours {
 			sent.fault("expiry", "Ensure this value is between 0 and "+strconv.Itoa(maxHours)+".")
 		}
@@ -114,7 +90,12 @@ func (a *API) renewToken(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return render(c, fiber.StatusCreated, loginJSON{keyOf(secret, token), deleted, token.Name, actor.User.ID})
+	return render(c, fiber.StatusCreated, client.RenewedToken{
+		LoginToken: keyOf(secret, token),
+		Deleted:    deleted,
+		Label:      token.Name,
+		User:       actor.User.ID,
+	})
 }
 
 func (a *API) addToken(c *fiber.Ctx, actor auth.Actor) error {

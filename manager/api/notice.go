@@ -5,7 +5,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/notices"
+	"kiosc/manager/client"
 )
 
 var noticesMedia = media{"application/vnd.bihealth.kiosc-server.notices+json", []string{"1.0"}}
@@ -14,66 +14,70 @@ var noticesMedia = media{"application/vnd.bihealth.kiosc-server.notices+json", [
 func (a *API) registerNotices(app *fiber.App) {
 	api := app.Group("/notices/api")
 	a.route(api, "/list", noticesMedia, reading(answer(a.listNotices))).
-		get(about{summary: "List your notices, the newest first", right: auth.ViewNotices, out: []notices.Received{}})
+		get(about{summary: "List your notices, the newest first", right: auth.ViewNotices, out: []client.Notification{}})
 	a.route(api, "/read", noticesMedia, methods{fiber.MethodPost: answer(a.readNotices)}).
 		post(about{
 			summary: "Mark notices as read, and list all",
 			right:   auth.UpdateNotices,
-			in:      readInput{},
+			in:      client.MarkReadInput{},
 			needs:   []string{"notices"},
-			out:     []notices.Received{},
+			out:     []client.Notification{},
 		})
 	for path, of := range map[string]string{"/mails": "all projects", "/mails/:project<guid>": "a project"} {
 		a.route(api, path, noticesMedia,
 			methods{fiber.MethodGet: answer(a.showMails), fiber.MethodPut: answer(a.setMails)}).
-			get(about{summary: "Show how you are sent notices of " + of, right: auth.ViewNotices, out: mailsJSON{}}).
+			get(about{summary: "Show how you are sent notices of " + of, right: auth.ViewNotices, out: client.EmailPreference{}}).
 			put(about{
 				summary: "Choose how you are sent notices of " + of,
 				right:   auth.UpdateNotices,
-				in:      mailsJSON{},
+				in:      client.EmailPreference{},
 				needs:   []string{"mails"},
-				out:     mailsJSON{},
+				out:     client.EmailPreference{},
 			})
 	}
 	api.All("/*", notFound)
 }
 
-type readInput struct {
-	Notices []string `json:"notices"` // UUIDs
+func (a *API) listNotices(_ *fiber.Ctx, actor auth.Actor) (out []client.Notification, err error) {
+	all, err := a.service.Notices.List(actor)
+	for _, n := range all {
+		out = append(out, client.Notification{
+			ID:        n.ID,
+			Kind:      string(n.Kind),
+			At:        n.At,
+			Title:     n.Title,
+			Text:      n.Text,
+			URL:       n.URL,
+			Project:   n.Project,
+			Container: n.Container,
+			Read:      n.Read,
+		})
+	}
+	return some(out, err)
 }
 
-// mailsJSON is soon, daily or never, or for a project also off, which leaves its notices out of pages, too. It is empty
-// for no choice.
-type mailsJSON struct {
-	Mails state.Mails `json:"mails"`
-}
-
-func (a *API) listNotices(_ *fiber.Ctx, actor auth.Actor) ([]notices.Received, error) {
-	return some(a.service.Notices.List(actor))
-}
-
-func (a *API) readNotices(c *fiber.Ctx, actor auth.Actor) ([]notices.Received, error) {
-	in, err := body[readInput](c, "notices")
+func (a *API) readNotices(c *fiber.Ctx, actor auth.Actor) ([]client.Notification, error) {
+	in, err := body[client.MarkReadInput](c, "notices")
 	if err != nil {
 		return nil, err
 	}
-	if err := a.service.Notices.MarkRead(c.UserContext(), actor, in.Notices); err != nil {
+	if err := a.service.Notices.MarkRead(c.UserContext(), actor, in.IDs); err != nil {
 		return nil, err
 	}
-	return some(a.service.Notices.List(actor))
+	return a.listNotices(c, actor)
 }
 
-func (a *API) showMails(c *fiber.Ctx, actor auth.Actor) (out mailsJSON, err error) {
-	out.Mails, err = a.service.Notices.Mails(actor, id(c, "project"))
-	return out, err
+func (a *API) showMails(c *fiber.Ctx, actor auth.Actor) (out client.EmailPreference, err error) {
+	mails, err := a.service.Notices.Mails(actor, id(c, "project"))
+	return client.EmailPreference{Mails: string(mails)}, err
 }
 
-func (a *API) setMails(c *fiber.Ctx, actor auth.Actor) (out mailsJSON, err error) {
-	in, err := body[mailsJSON](c, "mails")
+func (a *API) setMails(c *fiber.Ctx, actor auth.Actor) (out client.EmailPreference, err error) {
+	in, err := body[client.EmailPreference](c, "mails")
 	if err != nil {
 		return out, err
 	}
-	return in, a.service.Notices.SetMails(c.UserContext(), actor, id(c, "project"), in.Mails)
+	return in, a.service.Notices.SetMails(c.UserContext(), actor, id(c, "project"), state.Mails(in.Mails))
 }
 
 func (a *API) testNotice(c *fiber.Ctx, actor auth.Actor) error {

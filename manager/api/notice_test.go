@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 	"kiosc/manager/service/notices"
 )
 
@@ -37,7 +38,7 @@ func TestAnnouncements(t *testing.T) {
 	s := newSite(t)
 	const at = "/kioscadmin/api/announcements/"
 	require.Equal(t, 201, s.as("root").send("POST", at+"create", `{"message":"Hello","days":2}`).status)
-	var list []notices.Announcement
+	var list []client.Announcement
 	s.as("root").get(at+"list", &list)
 	require.Len(t, list, 1)
 	require.Equal(t, list[0].Modified.AddDate(0, 0, 2), *list[0].Expires)

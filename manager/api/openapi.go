@@ -13,6 +13,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 )
 
 // object is a JSON object.
@@ -200,7 +201,7 @@ func (s *schemas) responses(path string, d described) object {
 	}
 	for _, status := range slices.Sorted(maps.Keys(d.also)) {
 		out[strconv.Itoa(status)] = object{"description": d.also[status],
-			"content": object{fiber.MIMEApplicationJSON: object{"schema": s.of(messageJSON{})}}}
+			"content": object{fiber.MIMEApplicationJSON: object{"schema": s.of(client.Message{})}}}
 	}
 	out["default"] = object{"description": "Another error, such as 406 for a version that isn't served, 409, 429, " +
 		"503, or 507 for a file that there is no room for",

@@ -9,18 +9,11 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/spec"
+	"kiosc/manager/client"
 )
 
 // pageSize is how many objects one page has; SODAR's default.
 const pageSize = 100
-
-// page is a part of a list.
-type page[T any] struct {
-	Count    int     `json:"count"`
-	Next     *string `json:"next"`
-	Previous *string `json:"previous"`
-	Results  []T     `json:"results"`
-}
 
 // list answers with all of a list, or with a page of it where the client asks for one, as SODAR does.
 func list[V, T any](c *fiber.Ctx, all []V, show func(V) (T, error)) error {
@@ -62,7 +55,7 @@ func paged[V, T any](c *fiber.Ctx, all []V, show func(V) (T, error)) error {
 		}
 		return &address
 	}
-	out := page[T]{Count: len(all), Next: link(number + 1), Previous: link(number - 1), Results: []T{}}
+	out := client.Page[T]{Count: len(all), Next: link(number + 1), Previous: link(number - 1), Results: []T{}}
 	for _, v := range all[(number-1)*pageSize : min(number*pageSize, len(all))] {
 		shown, err := show(v)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
 )
@@ -19,17 +20,17 @@ func (a *API) registerProjects(app *fiber.App) {
 		get(about{
 			summary: "List the projects and categories that the caller may find",
 			query:   []query{pageQuery},
-			out:     listOf[projectJSON](),
+			out:     listOf[client.Project](),
 		})
 	a.route(api, "/retrieve/:project<guid>", projectMedia, reading(a.showProject)).
-		get(about{summary: "Show a project or category", right: auth.FindProject, out: projectJSON{}})
+		get(about{summary: "Show a project or category", right: auth.FindProject, out: client.Project{}})
 	a.route(api, "/create", projectMedia, methods{fiber.MethodPost: a.createProject}).
 		post(about{
 			summary: "Create a project or category",
 			right:   auth.CreateProject,
-			in:      projectInput{},
+			in:      client.ProjectInput{},
 			needs:   []string{"title", "type"},
-			out:     projectJSON{},
+			out:     client.Project{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/update/:project<guid>", projectMedia,
@@ -37,15 +38,15 @@ func (a *API) registerProjects(app *fiber.App) {
 		put(about{
 			summary: "Change a project or category",
 			right:   auth.UpdateProject,
-			in:      projectInput{},
+			in:      client.ProjectInput{},
 			needs:   []string{"title"},
-			out:     projectJSON{},
+			out:     client.Project{},
 		}).
 		patch(about{
 			summary: "Change a project or category",
 			right:   auth.UpdateProject,
-			in:      projectInput{},
-			out:     projectJSON{},
+			in:      client.ProjectInput{},
+			out:     client.Project{},
 		})
 	a.route(api, "/destroy/:project<guid>", projectMedia, methods{fiber.MethodDelete: a.deleteProject}).
 		del(about{
@@ -62,54 +63,8 @@ func (a *API) registerProjects(app *fiber.App) {
 	api.All("/*", notFound)
 }
 
-// projectJSON is a project or category in SODAR's form.
-type projectJSON struct {
-	Title        string  `json:"title"`
-	Type         string  `json:"type"`
-	Parent       *string `json:"parent"`
-	Description  string  `json:"description"`
-	Readme       string  `json:"readme"`
-	PublicAccess *string `json:"public_access"`
-	// PublicGuest is what versions before 2.0 have instead of PublicAccess. Kiosc returns both in every version.
-	PublicGuest bool `json:"public_guest_access"`
-	// ContributorLinks is Kiosc's own, and only there where it is true.
-	ContributorLinks bool   `json:"contributor_links,omitempty"`
-	Archive          bool   `json:"archive"`
-	FullTitle        string `json:"full_title"`
-	// Roles are by the id of the assignment; empty for who may not see the members.
-	Roles    map[string]roleJSON `json:"roles"`
-	Children []string            `json:"children"`
-	// Upstream says that the project comes from an upstream site, and is changed there only.
-	Upstream bool   `json:"is_remote"`
-	UUID     string `json:"sodar_uuid"`
-}
-
-// projectInput is what a request may say of a project.
-type projectInput struct {
-	Title        string  `json:"title"`
-	Type         string  `json:"type"` // PROJECT or CATEGORY
-	Parent       *string `json:"parent"`
-	Description  *string `json:"description"`
-	Readme       *string `json:"readme"`
-	PublicAccess *string `json:"public_access"`
-	PublicGuest  bool    `json:"public_guest_access"`
-	Archive      bool    `json:"archive"`
-	// ContributorLinks lets contributors make links to apps.
-	ContributorLinks bool    `json:"contributor_links"`
-	Owner            *string `json:"owner"` // of a new one; the caller otherwise
-}
-
-// roleJSON is a role assignment.
-type roleJSON struct {
-	Role      string `json:"role"`
-	User      any    `json:"user"` // id; in a project before version 2.0 the userJSON
-	Project   string `json:"project,omitempty"`
-	Inherited bool   `json:"inherited"`
-	UUID      string `json:"sodar_uuid"`
-}
-
-func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out projectJSON, err error) {
-	out = projectJSON{
+func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out client.Project, err error) {
+	out = client.Project{
 		Title:            v.Title,
 		Type:             string(v.Type),
 		Parent:           orNull(v.Parent),
@@ -120,7 +75,7 @@ func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out proj
 		Archive:          v.Archived,
 		ContributorLinks: v.ContributorLinks,
 		FullTitle:        v.FullTitle,
-		Roles:            map[string]roleJSON{},
+		Roles:            map[string]client.RoleAssignment{},
 		Children:         append([]string{}, v.Children...),
 		Upstream:         v.Upstream,
 		UUID:             v.ID,
@@ -133,7 +88,7 @@ func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out proj
 	if err != nil {
 		return out, err
 	}
-	users := make(map[string]userJSON)
+	users := make(map[string]client.User)
 	if old {
 		members, err := a.service.Projects.Members(actor, v.ID)
 		if err != nil {
@@ -144,7 +99,7 @@ func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out proj
 		}
 	}
 	for _, r := range assignments {
-		role := roleJSON{Role: string(r.Role), User: r.User, Inherited: r.Project != v.ID, UUID: r.ID}
+		role := client.RoleAssignment{Role: string(r.Role), User: r.User, Inherited: r.Project != v.ID, UUID: r.ID}
 		if old {
 			role.User = users[r.User]
 		}
@@ -158,7 +113,7 @@ func (a *API) listProjects(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return list(c, views, func(v projects.View) (projectJSON, error) { return a.project(c, actor, v) })
+	return list(c, views, func(v projects.View) (client.Project, error) { return a.project(c, actor, v) })
 }
 
 func (a *API) showProject(c *fiber.Ctx, actor auth.Actor) error {
@@ -177,39 +132,27 @@ func (a *API) renderProject(c *fiber.Ctx, actor auth.Actor, project string, stat
 	return render(c, status, out)
 }
 
-// projectInput reads what a client may say of a project.
-func (in *input) project() (p projects.Input) {
-	in.optional("title", &p.Title)
-	in.optional("description", &p.Description)
-	in.optional("readme", &p.Readme)
-	if _, given := in.raw["parent"]; given {
-		parent := in.nullableText("parent")
-		p.Parent = &parent
-	}
+// project decodes a client.ProjectInput.
+func (in *input) project() projects.Input {
 	if _, given := in.raw["public_access"]; given {
-		role := state.Role(in.nullableText("public_access"))
-		p.PublicAccess = &role
-	} else if guest := in.boolean("public_guest_access"); guest != nil {
-		role := map[bool]state.Role{true: state.Guest}[*guest]
-		p.PublicAccess = &role
+		in = in.without("public_guest_access")
 	}
-	p.Archived = in.boolean("archive")
-	p.ContributorLinks = in.boolean("contributor_links")
-	return p
-}
-
-// optional reads a text that is left alone where the field is missing.
-func (in *input) optional(field string, text **string) {
-	if _, given := in.raw[field]; given {
-		value := in.nullableText(field)
-		*text = &value
+	p := bind[client.ProjectInput](in, "title")
+	access := (*state.Role)(p.PublicAccess)
+	if p.PublicGuest.IsSet {
+		access = new(map[bool]state.Role{true: state.Guest}[p.PublicGuest.Value])
 	}
-}
-
-// boolean is nil for a missing field.
-func (in *input) boolean(field string) (b *bool) {
-	in.value(field, &b, "Must be a valid boolean.")
-	return b
+	return projects.Input{
+		Title:            ifSet(p.Title),
+		Type:             state.Type(p.Type),
+		Parent:           p.Parent,
+		Description:      p.Description,
+		Readme:           p.Readme,
+		PublicAccess:     access,
+		Archived:         ifSet(p.Archive),
+		ContributorLinks: ifSet(p.ContributorLinks),
+		Owner:            valueOr(p.Owner, ""),
+	}
 }
 
 func (a *API) createProject(c *fiber.Ctx, actor auth.Actor) error {
@@ -219,7 +162,6 @@ func (a *API) createProject(c *fiber.Ctx, actor auth.Actor) error {
 	}
 	in.require("title", "type")
 	project := in.project()
-	project.Type, project.Owner = state.Type(in.text("type")), in.nullableText("owner")
 	if err := in.err(); err != nil {
 		return err
 	}
@@ -239,7 +181,7 @@ func (a *API) updateProject(c *fiber.Ctx, actor auth.Actor) error {
 	if c.Method() == fiber.MethodPut {
 		in.require("title")
 	}
-	change := in.project()
+	change := in.without("type", "owner").project()
 	view, err := a.service.Projects.Get(actor, project)
 	if err != nil {
 		return err

@@ -8,26 +8,12 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/images"
 )
 
-// registryJSON is a login for a registry, without its password.
-type registryJSON struct {
-	Host  string `json:"host"`
-	User  string `json:"user"`
-	SetBy string `json:"set_by"`
-	SetAt string `json:"date_set"`
-}
-
-// registryInput is what a request says of a login.
-type registryInput struct {
-	Host     string `json:"host"`
-	User     string `json:"user"`
-	Password string `json:"password"`
-}
-
-func asRegistry(r state.Registry) registryJSON {
-	return registryJSON{Host: r.Host, User: r.User, SetBy: r.SetBy, SetAt: dateText(r.SetAt)}
+func asRegistry(r state.Registry) client.Registry {
+	return client.Registry{Host: r.Host, User: r.User, SetBy: r.SetBy, SetAt: timestamp(r.SetAt)}
 }
 
 func (a *API) listRegistries(c *fiber.Ctx, actor auth.Actor) error {
@@ -35,7 +21,7 @@ func (a *API) listRegistries(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	out := []registryJSON{}
+	out := []client.Registry{}
 	for _, r := range list {
 		out = append(out, asRegistry(r))
 	}
@@ -44,13 +30,11 @@ func (a *API) listRegistries(c *fiber.Ctx, actor auth.Actor) error {
 
 // setRegistry adds a login, or replaces the one for the same registry.
 func (a *API) setRegistry(c *fiber.Ctx, actor auth.Actor) error {
-	login, err := read(c, func(in *input) images.RegistryInput {
-		return images.RegistryInput{Host: in.text("host"), User: in.text("user"), Password: in.text("password")}
-	}, "host", "user", "password")
+	login, err := strictBody[client.RegistryInput](c, "host", "user", "password")
 	if err != nil {
 		return err
 	}
-	set, err := a.service.Images.SetRegistry(c.UserContext(), actor, id(c, "project"), login)
+	set, err := a.service.Images.SetRegistry(c.UserContext(), actor, id(c, "project"), images.RegistryInput(login))
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 )
 
@@ -15,15 +16,15 @@ func (a *API) registerRoles(api fiber.Router) {
 			summary: "List the members of a project, the highest role first",
 			right:   auth.ViewMembers,
 			query:   []query{pageQuery},
-			out:     listOf[memberJSON](),
+			out:     listOf[client.Member](),
 		})
 	a.route(api, "/roles/create/:project<guid>", projectMedia, methods{fiber.MethodPost: a.createRole}).
 		post(about{
 			summary: "Add a member; a delegate needs the right to choose delegates",
 			right:   auth.UpdateMembers,
-			in:      roleInput{},
+			in:      client.RoleInput{},
 			needs:   []string{"role", "user"},
-			out:     roleJSON{},
+			out:     client.RoleAssignment{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/roles/update/:assignment<guid>", projectMedia,
@@ -31,16 +32,16 @@ func (a *API) registerRoles(api fiber.Router) {
 		put(about{
 			summary: "Give a member another role",
 			right:   auth.UpdateMembers,
-			in:      roleInput{},
+			in:      client.RoleInput{},
 			needs:   []string{"role"},
-			out:     roleJSON{},
+			out:     client.RoleAssignment{},
 		}).
 		patch(about{
 			summary: "Give a member another role",
 			right:   auth.UpdateMembers,
-			in:      roleInput{},
+			in:      client.RoleInput{},
 			needs:   []string{"role"},
-			out:     roleJSON{},
+			out:     client.RoleAssignment{},
 		})
 	a.route(api, "/roles/destroy/:assignment<guid>", projectMedia, methods{fiber.MethodDelete: a.deleteRole}).
 		del(about{summary: "Remove a member, or leave", right: auth.UpdateMembers, status: fiber.StatusNoContent})
@@ -48,29 +49,14 @@ func (a *API) registerRoles(api fiber.Router) {
 		post(about{
 			summary: "Transfer the ownership",
 			right:   auth.UpdateOwner,
-			in:      transferInput{},
+			in:      client.TransferInput{},
 			needs:   []string{"new_owner"},
-			out:     messageJSON{},
+			out:     client.Message{},
 		})
 }
 
-// memberJSON is a user with a role in a project. SODAR has no such address.
-type memberJSON struct {
-	User   userJSON `json:"user"`
-	Active bool     `json:"is_active"`
-	// Role is the highest that the member has there.
-	Role string `json:"role"`
-	// Assignment is the UUID of the role that was given in the project itself; null for none.
-	Assignment *string `json:"assignment"`
-	// ByGroup is the role by a group of a directory, Inherited the one from the category InheritedFrom, a UUID; null
-	// for none.
-	ByGroup       *string `json:"by_group"`
-	Inherited     *string `json:"inherited"`
-	InheritedFrom *string `json:"inherited_from"`
-}
-
-func memberOf(m state.Member) (out memberJSON, err error) {
-	out = memberJSON{
+func memberOf(m state.Member) (out client.Member, err error) {
+	out = client.Member{
 		Active:        m.User.Active,
 		Role:          string(m.Role),
 		ByGroup:       orNull(string(m.ByGroup)),
@@ -92,31 +78,14 @@ func (a *API) listMembers(c *fiber.Ctx, actor auth.Actor) error {
 	return list(c, members, memberOf)
 }
 
-// roleInput is what a request says of a role.
-type roleInput struct {
-	Role string `json:"role"`
-	User string `json:"user"` // id
-}
-
-// transferInput says who the owner will be, by the user name.
-type transferInput struct {
-	NewOwner string  `json:"new_owner"`
-	OldRole  *string `json:"old_owner_role"`
-}
-
 func renderRole(c *fiber.Ctx, status int, r state.RoleAssignment) error {
-	return render(c, status, roleJSON{Role: string(r.Role), User: r.User, Project: r.Project, UUID: r.ID})
+	return render(c, status, client.RoleAssignment{Role: string(r.Role), User: r.User, Project: r.Project, UUID: r.ID})
 }
 
 func (a *API) createRole(c *fiber.Ctx, actor auth.Actor) error {
 	project := id(c, "project")
-	in, err := decode(c)
+	in, err := strictBody[client.RoleInput](c, "role", "user")
 	if err != nil {
-		return err
-	}
-	in.require("role", "user")
-	role, user := state.Role(in.text("role")), in.text("user")
-	if err := in.err(); err != nil {
 		return err
 	}
 	members, err := a.service.Projects.Members(actor, project)
@@ -124,11 +93,11 @@ func (a *API) createRole(c *fiber.Ctx, actor auth.Actor) error {
 		return err
 	}
 	for _, m := range members {
-		if m.User.ID == user && m.Own != nil {
+		if m.User.ID == in.User && m.Own != nil {
 			return fault.Field("user", "The user has a role in the project already. Update it instead.")
 		}
 	}
-	made, err := a.service.Projects.SetRole(c.UserContext(), actor, project, user, role)
+	made, err := a.service.Projects.SetRole(c.UserContext(), actor, project, in.User, state.Role(in.Role))
 	if err != nil {
 		return err
 	}
@@ -175,15 +144,11 @@ func (a *API) deleteRole(c *fiber.Ctx, actor auth.Actor) error {
 
 // transferOwnership takes the new owner's user name, as SODAR does.
 func (a *API) transferOwnership(c *fiber.Ctx, actor auth.Actor) error {
-	in, err := decode(c)
+	in, err := strictBody[client.TransferInput](c, "new_owner")
 	if err != nil {
 		return err
 	}
-	in.require("new_owner")
-	name, role := in.text("new_owner"), state.Role(in.nullableText("old_owner_role"))
-	if err := in.err(); err != nil {
-		return err
-	}
+	name, role := in.NewOwner, state.Role(valueOr(in.OldRole, ""))
 	if err := a.service.Projects.TransferOwnershipTo(c.UserContext(), actor, id(c, "project"), name, role); err != nil {
 		return err
 	}

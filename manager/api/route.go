@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service"
 	"kiosc/manager/web/incoming"
 )
@@ -61,7 +62,7 @@ func (a *API) with(who identify, accepted media, h handler) fiber.Handler {
 			return a.fail(c, err)
 		}
 		if a.opts.Version != "" && actor.User.Active { // not for anonymous callers
-			c.Set("X-Kiosc-Version", a.opts.Version)
+			c.Set(client.VersionHeader, a.opts.Version)
 		}
 		if a.service.Site.Stale() {
 			c.Set(service.StaleHeader, "true")

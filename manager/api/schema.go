@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"kiosc/manager/client"
 )
 
 // schemas makes JSON schemas of Go types, as encoding/json writes them. Structs with a name are made once.
@@ -54,6 +56,12 @@ func (s *schemas) typed(t reflect.Type) object {
 		if t == moment {
 			return object{"type": "string", "format": "date-time"}
 		}
+		if t == reflect.TypeFor[client.Time]() {
+			return object{"type": "string"}
+		}
+		if isOptional(t) {
+			return s.typed(t.Field(0).Type)
+		}
 		return s.structure(t)
 	case reflect.Interface:
 		return object{}
@@ -86,16 +94,56 @@ func (s *schemas) structure(t reflect.Type) object {
 	return object{"$ref": "#/components/schemas/" + name}
 }
 
-// releasedNames maps renamed Go types to their released schema names, on which generated clients depend.
-var releasedNames = map[string]string{"PruneResult": "Swept"}
+// releasedNames maps Go types to their released schema names, on which generated clients depend.
+var releasedNames = map[string]string{
+	"Account":             "UserView",
+	"BulkOutcome":         "Outcome",
+	"BulkResult":          "Bulk",
+	"CleanupResult":       "Swept",
+	"ContainerVersion":    "Version",
+	"DataMount":           "DataMountView",
+	"DataMountContainer":  "DataUser",
+	"DataMountProject":    "DataProject",
+	"DirectoryEntry":      "EntryView",
+	"DisallowedContainer": "NotAllowed",
+	"EmailPreference":     "Mails",
+	"ImportCheck":         "Checked",
+	"ImportCount":         "Count",
+	"ImportNote":          "Note",
+	"ImportReport":        "Report",
+	"ImportStart":         "Started",
+	"ImportedContainer":   "ContainerReport",
+	"LoginToken":          "Key",
+	"Notification":        "Received",
+	"ProjectDataMount":    "OfferedData",
+	"ProjectSetting":      "Setting",
+	"PruneOutcome":        "DockerRemoved",
+	"PruneResult":         "DockerRemoval",
+	"QuotaUsage":          "Share",
+	"ReconnectResult":     "Reconnected",
+	"RelinkResult":        "RelinkView",
+	"RemoteProject":       "GivenProject",
+	"RemoteSite":          "TargetView",
+	"RemoteSiteDetail":    "RemoteSite",
+	"RenewedToken":        "Login",
+	"RoleAssignment":      "Role",
+	"SearchHit":           "Hit",
+	"SearchResult":        "Search",
+	"Secret":              "Token",
+	"ShareLink":           "Link",
+	"TimelineCheck":       "Check",
+	"Token":               "TokenView",
+	"Upstream":            "View",
+	"UsagePoint":          "Point",
+	"UsageReport":         "Report",
+}
 
-// nameOf is how people call a type: containerJSON is Container, and page[containerJSON] PageOfContainer.
+// nameOf returns a type's schema name, such as PageOfContainer for Page[Container].
 func nameOf(t reflect.Type) string {
 	name, of, generic := strings.Cut(t.Name(), "[")
-	name = capital(strings.TrimSuffix(name, "JSON"))
 	if generic {
 		of = strings.TrimSuffix(of[strings.LastIndex(of, ".")+1:], "]")
-		name += "Of" + capital(strings.TrimSuffix(of, "JSON"))
+		return name + "Of" + cmp.Or(releasedNames[of], of)
 	}
 	return cmp.Or(releasedNames[name], name)
 }
@@ -109,13 +157,13 @@ func capital(name string) string {
 
 // properties are the fields of a struct, with those of the structs in it that have no name of their own there.
 func (s *schemas) properties(t reflect.Type) (properties object, required []string) {
-	if t == specType {
+	if isSpec(t) {
 		return s.specProperties()
 	}
 	properties = make(object)
-	for _, f := range reflect.VisibleFields(t) {
-		if f.Type == specType {
-			common, names := s.specProperties()
+	for f := range t.Fields() {
+		if f.Anonymous {
+			common, names := s.properties(f.Type)
 			maps.Copy(properties, common)
 			required = append(required, names...)
 		}

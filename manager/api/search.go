@@ -4,6 +4,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 )
 
 func (a *API) registerSearch(api fiber.Router) {
@@ -12,24 +13,8 @@ func (a *API) registerSearch(api fiber.Router) {
 			summary: "Find projects, containers, templates, small files and, for administrators, users",
 			query: []query{{"q", "string", "words that all have to be there, in any order; type:container and the " +
 				"like for one type only"}},
-			out: searchJSON{},
+			out: client.SearchResult{},
 		})
-}
-
-// searchJSON is what a search has found, the best first.
-type searchJSON struct {
-	Results []hitJSON `json:"results"`
-	// More says that there is more than what is listed.
-	More bool `json:"more"`
-}
-
-type hitJSON struct {
-	Type         string  `json:"type"`
-	UUID         string  `json:"sodar_uuid"`
-	Title        string  `json:"title"`
-	Description  string  `json:"description"`
-	Project      *string `json:"project"`
-	ProjectTitle *string `json:"project_title"`
 }
 
 func (a *API) search(c *fiber.Ctx, actor auth.Actor) error {
@@ -37,9 +22,9 @@ func (a *API) search(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	out := searchJSON{Results: make([]hitJSON, len(hits)), More: more}
+	out := client.SearchResult{Results: make([]client.SearchHit, len(hits)), More: more}
 	for i, h := range hits {
-		out.Results[i] = hitJSON{
+		out.Results[i] = client.SearchHit{
 			Type:         string(h.Kind),
 			UUID:         h.ID,
 			Title:        h.Title,

@@ -12,7 +12,6 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/managertest"
-	"kiosc/manager/service/notices"
 	"kiosc/manager/service/projects"
 )
 
@@ -176,7 +175,7 @@ func TestInvite_AcceptedOnce(t *testing.T) {
 
 func TestAnnouncement_DismissedForCallerOnly(t *testing.T) {
 	s, ctx := newSite(t), t.Context()
-	one, err := s.Service.Notices.Announce(ctx, auth.Operator(), "", notices.AnnouncementInput{Message: "Hello"})
+	one, err := s.Service.Notices.Announce(ctx, auth.Operator(), "", client.AnnouncementInput{Message: "Hello"})
 	require.NoError(t, err)
 	require.NoError(t, s.clientWith(s.token["guest"]).DismissAnnouncement(ctx, one.ID))
 	for user, want := range map[string][]client.OwnAnnouncement{"guest": {}, "owner": {{ID: one.ID, Message: "Hello"}}} {

@@ -9,37 +9,18 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/projects"
 )
 
-// settingsPlugin is the app of SODAR's that has a project's settings.
-const settingsPlugin = "projectroles"
-
 func (a *API) registerSettings(api fiber.Router) {
 	a.route(api, "/settings/retrieve/:project<guid>", projectMedia, reading(a.showSetting)).
-		get(about{summary: "Show a setting of a project", right: auth.UpdateProject, out: settingJSON{}, query: []query{
-			{"plugin_name", "string", settingsPlugin},
+		get(about{summary: "Show a setting of a project", right: auth.UpdateProject, out: client.ProjectSetting{}, query: []query{
+			{"plugin_name", "string", client.ProjectSettingsPlugin},
 			{"setting_name", "string", "ip_restrict, ip_allow_list or project_access_block"}}})
 	a.route(api, "/settings/set/:project<guid>", projectMedia, methods{fiber.MethodPost: a.setSetting}).
-		post(about{summary: "Change a setting of a project", right: auth.UpdateProject, in: settingInput{},
-			needs: []string{"plugin_name", "setting_name", "value"}, out: detailJSON{}})
-}
-
-// settingJSON is a setting in SODAR's form.
-type settingJSON struct {
-	Plugin         string  `json:"plugin_name"`
-	Project        string  `json:"project"`
-	User           *string `json:"user"` // always null
-	Name           string  `json:"name"`
-	Type           string  `json:"type"` // BOOLEAN or STRING
-	Value          any     `json:"value"`
-	UserModifiable bool    `json:"user_modifiable"`
-}
-
-type settingInput struct {
-	Plugin string `json:"plugin_name"`
-	Name   string `json:"setting_name"`
-	Value  any    `json:"value"`
+		post(about{summary: "Change a setting of a project", right: auth.UpdateProject, in: client.ProjectSettingInput{},
+			needs: []string{"plugin_name", "setting_name", "value"}, out: client.Detail{}})
 }
 
 // setting reads a setting of a project, and another value into it.
@@ -88,7 +69,7 @@ func (a *API) settingOf(c *fiber.Ctx, actor auth.Actor, plugin,
 		return s, access, errForbidden
 	}
 	s, known := settings[name]
-	if !known || plugin != settingsPlugin || view.Type != state.TypeProject {
+	if !known || plugin != client.ProjectSettingsPlugin || view.Type != state.TypeProject {
 		return s, access, fault.Field("setting_name", "There is no such setting.")
 	}
 	if view.Access != nil {
@@ -103,8 +84,8 @@ func (a *API) showSetting(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return render(c, fiber.StatusOK, settingJSON{
-		Plugin:         settingsPlugin,
+	return render(c, fiber.StatusOK, client.ProjectSetting{
+		Plugin:         client.ProjectSettingsPlugin,
 		Project:        id(c, "project"),
 		Name:           name,
 		Type:           s.kind,
@@ -138,5 +119,5 @@ func (a *API) setSetting(c *fiber.Ctx, actor auth.Actor) error {
 		projects.Input{Access: &access}); err != nil {
 		return err
 	}
-	return detail(c, fiber.StatusOK, "Set value for "+settingsPlugin+"."+name)
+	return detail(c, fiber.StatusOK, "Set value for "+client.ProjectSettingsPlugin+"."+name)
 }

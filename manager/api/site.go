@@ -3,10 +3,8 @@ package api
 import (
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/site"
-	"kiosc/manager/service/upstream"
+	"kiosc/manager/client"
 )
 
 // registerSites adds the addresses of the upstream site, and of target sites. A target site is named by its name or its
@@ -17,47 +15,47 @@ func (a *API) registerSites(api fiber.Router) {
 		get(about{
 			summary: "Show the status of the sync",
 			right:   auth.Administer,
-			out:     upstream.View{},
+			out:     client.Upstream{},
 		}).
 		put(about{
 			summary: "Set the upstream site",
 			right:   auth.Administer,
-			in:      upstream.SourceInput{},
+			in:      client.UpstreamInput{},
 			needs:   []string{"url"},
-			out:     upstream.View{},
+			out:     client.Upstream{},
 		})
 	a.route(api, "/upstream/sync", adminMedia, methods{fiber.MethodPost: answer(a.syncUpstream)}).
-		post(about{summary: "Sync with the upstream site now", right: auth.Administer, out: site.TaskStatus{}})
+		post(about{summary: "Sync with the upstream site now", right: auth.Administer, out: client.TaskStatus{}})
 	a.route(api, "/upstream/release", adminMedia, methods{fiber.MethodPost: answer(a.releaseUpstream)}).
 		post(about{
 			summary: "Have projects of the upstream site changed here from now on",
 			right:   auth.Administer,
-			in:      upstream.ReleaseInput{},
-			out:     state.UpstreamTally{},
+			in:      client.ReleaseInput{},
+			out:     client.UpstreamTally{},
 		})
 	a.route(api, "/remote-sites/list", adminMedia, reading(answer(a.listRemoteSites))).
-		get(about{summary: "List the target sites", right: auth.Administer, out: []upstream.TargetView{}})
+		get(about{summary: "List the target sites", right: auth.Administer, out: []client.RemoteSite{}})
 	a.route(api, "/remote-sites/create", adminMedia, methods{fiber.MethodPost: a.addRemoteSite}).
 		post(about{
 			summary: "Add a target site; its secret can't be read again",
 			right:   auth.Administer,
-			in:      upstream.TargetInput{},
+			in:      client.RemoteSiteInput{},
 			needs:   []string{"name", "url"},
-			out:     upstream.TargetView{},
+			out:     client.RemoteSite{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/remote-sites/retrieve/:site", adminMedia, reading(answer(a.showRemoteSite))).
 		get(about{
 			summary: "Show a target site and how much it is given of each project",
 			right:   auth.Administer,
-			out:     remoteSiteJSON{},
+			out:     client.RemoteSiteDetail{},
 		})
 	a.route(api, "/remote-sites/give/:site", adminMedia, methods{fiber.MethodPost: answer(a.giveProjects)}).
 		post(about{
 			summary: "Set how much a target site is given of some projects",
 			right:   auth.Administer,
-			in:      upstream.GiveInput{},
-			out:     upstream.TargetView{},
+			in:      client.RemoteAccessInput{},
+			out:     client.RemoteSite{},
 		})
 	a.route(api, "/remote-sites/delete/:site", adminMedia, methods{fiber.MethodDelete: a.removeRemoteSite}).
 		del(about{
@@ -67,39 +65,39 @@ func (a *API) registerSites(api fiber.Router) {
 		})
 }
 
-func (a *API) showUpstream(c *fiber.Ctx, actor auth.Actor) (upstream.View, error) {
-	return a.service.Upstream.Status(c.UserContext(), actor)
+func (a *API) showUpstream(c *fiber.Ctx, actor auth.Actor) (client.Upstream, error) {
+	return english[client.Upstream](a.service.Upstream.Status(c.UserContext(), actor))
 }
 
-func (a *API) setUpstream(c *fiber.Ctx, actor auth.Actor) (out upstream.View, err error) {
-	in, err := body[upstream.SourceInput](c, "url")
+func (a *API) setUpstream(c *fiber.Ctx, actor auth.Actor) (out client.Upstream, err error) {
+	in, err := body[client.UpstreamInput](c, "url")
 	if err != nil {
 		return out, err
 	}
 	if err := a.service.Upstream.SetSource(c.UserContext(), actor, in); err != nil {
 		return out, err
 	}
-	return a.service.Upstream.Status(c.UserContext(), actor)
+	return english[client.Upstream](a.service.Upstream.Status(c.UserContext(), actor))
 }
 
-func (a *API) syncUpstream(c *fiber.Ctx, actor auth.Actor) (site.TaskStatus, error) {
-	return a.service.Upstream.Sync(c.UserContext(), actor)
+func (a *API) syncUpstream(c *fiber.Ctx, actor auth.Actor) (client.TaskStatus, error) {
+	return english[client.TaskStatus](a.service.Upstream.Sync(c.UserContext(), actor))
 }
 
-func (a *API) releaseUpstream(c *fiber.Ctx, actor auth.Actor) (out state.UpstreamTally, err error) {
-	in, err := body[upstream.ReleaseInput](c)
+func (a *API) releaseUpstream(c *fiber.Ctx, actor auth.Actor) (out client.UpstreamTally, err error) {
+	in, err := body[client.ReleaseInput](c)
 	if err != nil {
 		return out, err
 	}
-	return a.service.Upstream.Release(c.UserContext(), actor, in)
+	return english[client.UpstreamTally](a.service.Upstream.Release(c.UserContext(), actor, in))
 }
 
-func (a *API) listRemoteSites(_ *fiber.Ctx, actor auth.Actor) ([]upstream.TargetView, error) {
+func (a *API) listRemoteSites(_ *fiber.Ctx, actor auth.Actor) ([]client.RemoteSite, error) {
 	return some(a.service.Upstream.Targets(actor))
 }
 
 func (a *API) addRemoteSite(c *fiber.Ctx, actor auth.Actor) error {
-	in, err := body[upstream.TargetInput](c, "name", "url")
+	in, err := body[client.RemoteSiteInput](c, "name", "url")
 	if err != nil {
 		return err
 	}
@@ -110,24 +108,17 @@ func (a *API) addRemoteSite(c *fiber.Ctx, actor auth.Actor) error {
 	return render(c, fiber.StatusCreated, made)
 }
 
-// remoteSiteJSON is a target site with what it is given.
-type remoteSiteJSON struct {
-	Site     upstream.TargetView     `json:"site"`
-	Projects []upstream.GivenProject `json:"projects"`
-}
-
-func (a *API) showRemoteSite(c *fiber.Ctx, actor auth.Actor) (out remoteSiteJSON, err error) {
+func (a *API) showRemoteSite(c *fiber.Ctx, actor auth.Actor) (out client.RemoteSiteDetail, err error) {
 	out.Site, out.Projects, err = a.service.Upstream.Target(actor, named(c, "site"))
 	return out, err
 }
 
-func (a *API) giveProjects(c *fiber.Ctx, actor auth.Actor) (out upstream.TargetView, err error) {
-	in, err := body[upstream.GiveInput](c)
+func (a *API) giveProjects(c *fiber.Ctx, actor auth.Actor) (out client.RemoteSite, err error) {
+	in, err := body[client.RemoteAccessInput](c)
 	if err != nil {
 		return out, err
 	}
-	in.Site = named(c, "site")
-	return a.service.Upstream.GiveProjects(c.UserContext(), actor, in)
+	return a.service.Upstream.GiveProjects(c.UserContext(), actor, named(c, "site"), in)
 }
 
 func (a *API) removeRemoteSite(c *fiber.Ctx, actor auth.Actor) error {

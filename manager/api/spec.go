@@ -1,40 +1,32 @@
 package api
 
 import (
-	"bytes"
 	"encoding/json"
 	"reflect"
 	"time"
 
 	"kiosc/cluster/spec"
+	"kiosc/manager/client"
 
 	"github.com/gofiber/fiber/v2"
 )
 
-// specJSON stands for the fields that containers and templates have in common, in the schema and, by withSpec, in JSON.
-type specJSON struct {
-	Of *spec.Spec `json:"-"`
+// isSpec reports whether a type's schema comes from the field table.
+func isSpec(t reflect.Type) bool {
+	return t == reflect.TypeFor[client.Spec]() || t == reflect.TypeFor[client.SpecInput]()
 }
 
-var specType = reflect.TypeFor[specJSON]()
-
-// withSpec is the JSON of an object with the fields of a definition behind its own.
-func withSpec(own any, fields specJSON) ([]byte, error) {
-	var out bytes.Buffer
-	enc := json.NewEncoder(&out)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(own); err != nil {
-		return nil, err
-	}
-	out.Truncate(bytes.LastIndexByte(out.Bytes(), '}'))
-	for _, f := range spec.Fields {
-		out.WriteString(`,"` + f.Name + `":`)
-		if err := enc.Encode(f.Value.JSON(fields.Of)); err != nil {
-			return nil, err
+// specOf converts settings for a response, with secrets masked. It relies on client.Spec having the order and types of
+// the field table, which TestSpec_MatchesFieldTable checks.
+func specOf(s *spec.Spec) (out client.Spec) {
+	fields := reflect.ValueOf(&out).Elem()
+	for i, f := range spec.Fields {
+		if to := fields.Field(i); to.Type() != reflect.TypeFor[client.GPUs]() {
+			to.Set(reflect.ValueOf(f.Value.JSON(s)).Convert(to.Type()))
 		}
 	}
-	out.WriteByte('}')
-	return out.Bytes(), nil
+	out.GPUs = client.GPUs(s.GPUs) // the table yields a number or "all"
+	return out
 }
 
 // specProperties are the schemas of the fields.
@@ -57,7 +49,7 @@ func (a *API) changed(c *fiber.Ctx, in *input, now spec.Spec, modified time.Time
 		in.require(required...)
 	}
 	spec, seen = in.spec(now), modified
-	if based := in.text("date_modified"); based != "" && based != dateText(modified) {
+	if based := in.text("date_modified"); based != "" && based != timestamp(modified).String() {
 		seen = time.Time{} // which nothing has, so that the service says what is wrong
 	}
 	return spec, seen, in.err()

@@ -8,6 +8,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/templates"
 )
 
@@ -20,22 +21,22 @@ func (a *API) registerTemplates(app *fiber.App) {
 		get(about{
 			summary: "List the templates that the caller may see, the site's first",
 			right:   auth.ViewSiteTemplate,
-			out:     []templateJSON{},
+			out:     []client.Template{},
 		})
 	a.route(api, "/site", templateMedia, reading(a.listTemplates)).
 		get(about{
 			summary: "List the site's templates",
 			right:   auth.ViewSiteTemplate,
 			query:   []query{labelQuery},
-			out:     []templateJSON{},
+			out:     []client.Template{},
 		})
 	a.route(api, "/site/create", templateMedia, methods{fiber.MethodPost: a.createTemplate}).
 		post(about{
 			summary: "Create a template of the site",
 			right:   auth.CreateSiteTemplate,
-			in:      specJSON{},
+			in:      client.SpecInput{},
 			needs:   []string{"title"},
-			out:     templateJSON{},
+			out:     client.Template{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/project/:project<guid>", templateMedia, reading(a.listTemplates)).
@@ -43,80 +44,58 @@ func (a *API) registerTemplates(app *fiber.App) {
 			summary: "List a project's templates",
 			right:   auth.ViewTemplate,
 			query:   []query{labelQuery},
-			out:     []templateJSON{},
+			out:     []client.Template{},
 		})
 	a.route(api, "/project/create/:project<guid>", templateMedia, methods{fiber.MethodPost: a.createTemplate}).
 		post(about{
 			summary: "Create a template of a project",
 			right:   auth.CreateTemplate,
-			in:      specJSON{},
+			in:      client.SpecInput{},
 			needs:   []string{"title"},
-			out:     templateJSON{},
+			out:     client.Template{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/project/copy/:project<guid>", templateMedia, methods{fiber.MethodPost: a.copyTemplate}).
 		post(about{
 			summary: "Copy a template into a project",
 			right:   auth.DuplicateTemplate,
-			in:      copyInput{},
+			in:      client.CopyTemplateInput{},
 			needs:   []string{"source"},
-			out:     templateJSON{},
+			out:     client.Template{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/detail/:template<guid>", templateMedia, reading(a.showTemplate)).
-		get(about{summary: "Show a template", right: auth.ViewTemplate, out: templateJSON{}})
+		get(about{summary: "Show a template", right: auth.ViewTemplate, out: client.Template{}})
 	a.route(api, "/update/:template<guid>", templateMedia,
 		methods{fiber.MethodPut: a.updateTemplate, fiber.MethodPatch: a.updateTemplate}).
 		put(about{
 			summary: "Give a template a new definition; what is left out gets its default",
 			right:   auth.EditTemplate,
-			in:      specChange{},
+			in:      client.SpecUpdate{},
 			needs:   []string{"title"},
-			out:     templateJSON{},
+			out:     client.Template{},
 		}).
-		patch(about{summary: "Change a template", right: auth.EditTemplate, in: specChange{}, out: templateJSON{}})
+		patch(about{summary: "Change a template", right: auth.EditTemplate, in: client.SpecUpdate{}, out: client.Template{}})
 	a.route(api, "/delete/:template<guid>", templateMedia, methods{fiber.MethodDelete: a.deleteTemplate}).
 		del(about{summary: "Delete a template", right: auth.DeleteTemplate, status: fiber.StatusNoContent})
 	a.route(api, "/duplicate/:template<guid>", templateMedia, methods{fiber.MethodPost: a.duplicateTemplate}).
 		post(about{
 			summary: "Make a second template of one, in the same place",
 			right:   auth.DuplicateTemplate,
-			out:     templateJSON{},
+			out:     client.Template{},
 			status:  fiber.StatusCreated,
 		})
 	api.All("/*", notFound)
 }
 
-// copyInput names the template that is copied.
-type copyInput struct {
-	Source string `json:"source"`
-}
-
-type templateJSON struct {
-	UUID         string `json:"sodar_uuid"`
-	DateCreated  string `json:"date_created"`
-	DateModified string `json:"date_modified"`
-	// Project is null for a template of the site.
-	Project *string `json:"project"`
-	// Source is the template of the site that this one is a copy of.
-	Source *string `json:"containertemplatesite"`
-	specJSON
-}
-
-// MarshalJSON implements json.Marshaler.
-func (t templateJSON) MarshalJSON() ([]byte, error) {
-	type own templateJSON
-	return withSpec(own(t), t.specJSON)
-}
-
-func asTemplate(t *state.Template) templateJSON {
-	return templateJSON{
+func asTemplate(t *state.Template) client.Template {
+	return client.Template{
 		UUID:         t.ID,
-		DateCreated:  dateText(t.CreatedAt),
-		DateModified: dateText(t.ModifiedAt),
+		DateCreated:  timestamp(t.CreatedAt),
+		DateModified: timestamp(t.ModifiedAt),
 		Project:      orNull(t.Project),
 		Source:       orNull(t.Source),
-		specJSON:     specJSON{&t.Spec},
+		Spec:         specOf(&t.Spec),
 	}
 }
 
@@ -138,7 +117,7 @@ func (a *API) listTemplates(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func renderTemplates(c *fiber.Ctx, views []templates.TemplateView) error {
-	out := make([]templateJSON, len(views))
+	out := make([]client.Template, len(views))
 	for i := range views {
 		out[i] = asTemplate(&views[i].Template)
 	}
@@ -201,11 +180,12 @@ func (a *API) duplicateTemplate(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func (a *API) copyTemplate(c *fiber.Ctx, actor auth.Actor) error {
-	source, err := read(c, func(in *input) string { return strings.ToLower(in.text("source")) }, "source")
+	in, err := strictBody[client.CopyTemplateInput](c, "source")
 	if err != nil {
 		return err
 	}
-	_, made, err := a.service.Templates.CopyTemplate(c.UserContext(), actor, source, id(c, "project"))
+	_, made, err := a.service.Templates.CopyTemplate(c.UserContext(), actor, strings.ToLower(in.Source),
+		id(c, "project"))
 	if err != nil {
 		return err
 	}

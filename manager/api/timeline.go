@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
@@ -27,59 +28,28 @@ func (a *API) registerTimeline(app *fiber.App) {
 			summary: "List events of the whole site, the newest first",
 			right:   auth.Administer,
 			query:   eventQueries,
-			out:     listOf[eventJSON](),
+			out:     listOf[client.Event](),
 		})
 	a.route(api, "/list/:project<guid>", timelineMedia, reading(a.listEvents)).
 		get(about{
 			summary: "List events of a project, the newest first",
 			right:   auth.ViewTimeline,
 			query:   eventQueries,
-			out:     listOf[eventJSON](),
+			out:     listOf[client.Event](),
 		})
 	a.route(api, "/retrieve/:event<guid>", timelineMedia, reading(a.showEvent)).
-		get(about{summary: "Show an event", right: auth.ViewTimeline, out: eventJSON{}})
+		get(about{summary: "Show an event", right: auth.ViewTimeline, out: client.Event{}})
 	a.route(api, "/export", timelineMedia, methods{fiber.MethodPost: a.exportTimeline}).
 		post(about{summary: "Export all events, one JSON object a line; the last line {\"end\":true} says that none " +
 			"is missing", right: auth.Administer,
 			text: "application/x-ndjson"})
 	a.route(api, "/verify", timelineMedia, reading(answer(a.verifyTimeline))).
-		get(about{summary: "Check that no event was altered or removed", right: auth.Administer, out: timeline.Check{}})
+		get(about{summary: "Check that no event was altered or removed", right: auth.Administer, out: client.TimelineCheck{}})
 	api.All("/*", notFound)
 }
 
-// eventJSON is an event of the timeline in SODAR's form.
-type eventJSON struct {
-	Project     *string           `json:"project"`
-	App         string            `json:"app"`
-	Plugin      *string           `json:"plugin"` // always null
-	User        *string           `json:"user"`   // id; null for Kiosc itself
-	Name        string            `json:"event_name"`
-	Description string            `json:"description"`
-	Extra       map[string]string `json:"extra_data"` // for owners, delegates and superusers
-	Classified  bool              `json:"classified"`
-	Status      []eventStatusJSON `json:"status_changes"` // the oldest first
-	Objects     []eventObjectJSON `json:"event_objects"`
-	UUID        string            `json:"sodar_uuid"`
-	// SODAR has neither.
-	Via    *string `json:"via"` // how, where not on a page
-	Number uint64  `json:"number"`
-}
-
-type eventStatusJSON struct {
-	Timestamp   string `json:"timestamp"`
-	Type        string `json:"status_type"`
-	Description string `json:"description"`
-}
-
-type eventObjectJSON struct {
-	Label string `json:"label"`
-	Name  string `json:"name"`
-	Model string `json:"object_model"`
-	UUID  string `json:"object_uuid"`
-}
-
-func eventOf(e timeline.Event) (eventJSON, error) {
-	out := eventJSON{
+func eventOf(e timeline.Event) (client.Event, error) {
+	out := client.Event{
 		Project:     orNull(e.Project),
 		App:         e.App,
 		User:        orNull(e.UserID),
@@ -87,17 +57,21 @@ func eventOf(e timeline.Event) (eventJSON, error) {
 		Description: e.Description,
 		Extra:       e.Extra,
 		Classified:  e.Classified,
-		Status:      []eventStatusJSON{{dateText(e.Time), string(e.Status), ""}},
-		Objects:     []eventObjectJSON{},
+		Status:      []client.EventStatus{{Timestamp: timestamp(e.Time), Type: string(e.Status)}},
+		Objects:     []client.EventObject{},
 		UUID:        e.ID,
 		Via:         orNull(e.Via),
 		Number:      e.Number,
 	}
 	for _, later := range e.Later {
-		out.Status = append(out.Status, eventStatusJSON{dateText(later.Time), string(later.Status), later.Sentence()})
+		out.Status = append(out.Status, client.EventStatus{
+			Timestamp:   timestamp(later.Time),
+			Type:        string(later.Status),
+			Description: later.Sentence(),
+		})
 	}
 	for _, o := range e.Objects {
-		out.Objects = append(out.Objects, eventObjectJSON{o.Label, o.Name, o.Model, o.ID})
+		out.Objects = append(out.Objects, client.EventObject{Label: o.Label, Name: o.Name, Model: o.Model, UUID: o.ID})
 	}
 	return out, nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 )
 
@@ -14,27 +15,16 @@ func (a *API) registerUsers(api fiber.Router) {
 			summary: "List the active users",
 			right:   auth.ListContainers,
 			query:   []query{pageQuery},
-			out:     listOf[userJSON](),
+			out:     listOf[client.User](),
 		})
 	a.route(api, "/users/current", projectMedia, reading(a.showSelf)).
-		get(about{summary: "Show the caller", out: userJSON{}})
+		get(about{summary: "Show the caller", out: client.User{}})
 	a.route(api, "/users/:user<guid>", projectMedia, reading(a.showUser)).
-		get(about{summary: "Show an active user", right: auth.ListContainers, out: userJSON{}})
+		get(about{summary: "Show an active user", right: auth.ListContainers, out: client.User{}})
 }
 
-// userJSON is a user in SODAR's form.
-type userJSON struct {
-	Username  string   `json:"username"`
-	Name      string   `json:"name"`
-	Email     string   `json:"email"`
-	Emails    []string `json:"additional_emails"`
-	Superuser bool     `json:"is_superuser"`
-	AuthType  string   `json:"auth_type"`
-	UUID      string   `json:"sodar_uuid"`
-}
-
-func userOf(u people.FoundUser) (userJSON, error) {
-	return userJSON{
+func userOf(u people.FoundUser) (client.User, error) {
+	return client.User{
 		Username:  u.Name,
 		Name:      u.FullName,
 		Email:     u.Email,

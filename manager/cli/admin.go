@@ -2,24 +2,17 @@ package cli
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/cluster/state"
+	"kiosc/manager/client"
 )
-
-// secret is an answer with a token.
-type secret struct {
-	Token string `json:"token"`
-}
 
 func newToken() *cobra.Command {
 	cmd := &cobra.Command{Use: "token", Short: "Manage API tokens"}
-	var admin client
+	var admin connection
 	var user, name, scope, project string
 	var life time.Duration
 	create := &cobra.Command{
@@ -31,10 +24,9 @@ func newToken() *cobra.Command {
 			"--data-dir /var/lib/kiosc",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			in := map[string]any{"name": name, "ttl": int(life.Seconds()), "scope": scope, "project": project}
-			var out secret
-			if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/tokens/create/"+url.PathEscape(user),
-				in, &out); err != nil {
+			in := client.TokenInput{Name: name, TTL: int64(life.Seconds()), Scope: scope, Project: project}
+			out, err := admin.CreateUserToken(cmd.Context(), user, in)
+			if err != nil {
 				return err
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), out.Token)
@@ -45,7 +37,7 @@ func newToken() *cobra.Command {
 	create.Flags().StringVar(&user, "user", "", "name of the user whom the token stands for")
 	create.Flags().StringVar(&name, "name", "command line", "what the token is for")
 	create.Flags().DurationVar(&life, "ttl", 0, "how long the token is valid, such as 720h; 0 for ever")
-	create.Flags().StringVar(&scope, "scope", string(state.ScopeAll), "what the token may do of what the user may: "+
+	create.Flags().StringVar(&scope, "scope", "all", "what the token may do of what the user may: "+
 		"read, operate (open apps, start and stop) or all")
 	create.Flags().StringVar(&project, "project", "", "UUID of the only project that the token is for")
 	create.MarkFlagRequired("user")
@@ -54,7 +46,7 @@ func newToken() *cobra.Command {
 }
 
 func newJoinToken() *cobra.Command {
-	var admin client
+	var admin connection
 	var rotate bool
 	var file string
 	cmd := &cobra.Command{
@@ -69,11 +61,10 @@ func newJoinToken() *cobra.Command {
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		ValidArgs: []string{"manager", "agent"},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := map[string]bool{"rotate": rotate}
-			var out secret
-			ask := func() error {
-				return admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/cluster/join-token/"+args[0], in,
-					&out)
+			var out client.Secret
+			ask := func() (err error) {
+				out, err = admin.Client.JoinToken(cmd.Context(), args[0], client.JoinTokenInput{Rotate: rotate})
+				return err
 			}
 			if file != "" {
 				if err := retry(cmd, ask); err != nil {

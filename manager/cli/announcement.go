@@ -3,35 +3,32 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/notices"
+	"kiosc/manager/client"
 )
-
-const announcementsAt = "/kioscadmin/api/announcements/"
 
 func newAnnouncement() *cobra.Command {
 	cmd := &cobra.Command{Use: "announcement", Short: "Say something to everybody, on all pages"}
 	list := overREST(&cobra.Command{
 		Use: "ls", Short: "List the announcements that are not over", Args: cobra.NoArgs,
-	}, func(cmd *cobra.Command, c *client, _ []string) error {
-		return printFrom(cmd, c, announcementsAt+"list", showAnnouncements)
+	}, func(cmd *cobra.Command, c *connection, _ []string) error {
+		return output(cmd, c, showAnnouncements)(c.Announcements(cmd.Context()))
 	})
 	remove := overREST(&cobra.Command{
 		Use: "rm MESSAGE|UUID", Short: "Remove an announcement",
 		Example: `  kiosc announcement rm "Kiosc is updated tonight at 20:00."`,
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
-		var all []notices.Announcement
-		if err := c.get(cmd.Context(), announcementsAt+"list", &all); err != nil {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
+		all, err := c.Announcements(cmd.Context())
+		if err != nil {
 			return err
 		}
 		for _, a := range all {
 			if a.Message == args[0] || a.ID == args[0] {
-				return c.send(cmd.Context(), http.MethodDelete, announcementsAt+"delete/"+a.ID, nil, nil)
+				return c.DeleteAnnouncement(cmd.Context(), a.ID)
 			}
 		}
 		return fmt.Errorf("there is no announcement %q; \"kiosc announcement ls\" lists them", args[0])
@@ -41,18 +38,17 @@ func newAnnouncement() *cobra.Command {
 }
 
 func newAnnouncementAdd() *cobra.Command {
-	var in notices.AnnouncementInput
+	var in client.AnnouncementInput
 	cmd := overREST(&cobra.Command{
 		Use: "add MESSAGE", Short: "Announce something",
 		Long:    "Announces something on all pages, for as long as you say, and to each user until they dismiss it.",
 		Example: `  kiosc announcement add "Kiosc is updated tonight at 20:00." --days 1 --public`,
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		in.Message = args[0]
-		return printSent(cmd, c, http.MethodPost, announcementsAt+"create", in,
-			func(w io.Writer, made notices.Announcement) error {
-				return showAnnouncements(w, []notices.Announcement{made})
-			})
+		return output(cmd, c, func(w io.Writer, made client.Announcement) error {
+			return showAnnouncements(w, []client.Announcement{made})
+		})(c.CreateAnnouncement(cmd.Context(), in))
 	})
 	cmd.Flags().IntVar(&in.Days, "days", 0, "days that it is shown; 0 for no end")
 	cmd.Flags().BoolVar(&in.Public, "public", false, "show it to people who aren't logged in, too")
@@ -60,7 +56,7 @@ func newAnnouncementAdd() *cobra.Command {
 	return cmd
 }
 
-func showAnnouncements(w io.Writer, all []notices.Announcement) error {
+func showAnnouncements(w io.Writer, all []client.Announcement) error {
 	var rows [][]string
 	for _, a := range all {
 		ends, who := "never", "users"

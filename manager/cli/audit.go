@@ -6,14 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/people"
-	"kiosc/manager/service/timeline"
+	"kiosc/manager/client"
 )
 
 func newAudit() *cobra.Command {
@@ -23,14 +20,14 @@ func newAudit() *cobra.Command {
 }
 
 func newAuditVerify() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{Use: "verify", Short: "Check that no event of the timeline was altered or removed",
 		Long: "Reads the whole timeline of one manager and compares each event with the hash that the next one\n" +
 			"has of it. It prints how many events there are, and fails where one was altered, is missing or\n" +
 			"doesn't fit.\n\n" + reachHelp, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var out timeline.Check
-			if err := admin.get(cmd.Context(), "/timeline/api/verify", &out); err != nil {
+			out, err := admin.VerifyTimeline(cmd.Context())
+			if err != nil {
 				return err
 			}
 			if out.Fault != "" {
@@ -43,20 +40,17 @@ func newAuditVerify() *cobra.Command {
 	return cmd
 }
 
-// exportEnd is the last line of a whole export, which isn't printed.
-const exportEnd = `{"end":true}`
-
 // maxEventLine is more than any event has.
 const maxEventLine = 4 << 20
 
 func newAuditExport() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{Use: "export", Short: "Print the timeline as JSON lines",
 		Long: "Prints all events of the timeline, the oldest first, one JSON object a line, with the hash of\n" +
 			"the event before. It fails where the export breaks off.\n\n" + reachHelp,
 		Example: "  kiosc audit export --data-dir /var/lib/kiosc >timeline.jsonl", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			body, err := admin.open(cmd.Context(), http.MethodPost, "/timeline/api/export", nil)
+			body, err := admin.ExportTimeline(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -71,7 +65,7 @@ func copyLines(to io.Writer, from io.Reader) error {
 	lines := bufio.NewScanner(from)
 	lines.Buffer(make([]byte, 64<<10), maxEventLine)
 	for lines.Scan() {
-		if bytes.Equal(lines.Bytes(), []byte(exportEnd)) {
+		if bytes.Equal(lines.Bytes(), []byte(client.ExportEnd)) {
 			return nil
 		}
 		if _, err := fmt.Fprintf(to, "%s\n", lines.Bytes()); err != nil {
@@ -82,21 +76,20 @@ func copyLines(to io.Writer, from io.Reader) error {
 }
 
 func newTokenLs() *cobra.Command {
-	var admin client
+	var admin connection
 	var user string
 	cmd := &cobra.Command{Use: "ls --user NAME", Short: "List a user's API tokens", Long: "Lists a user's API " +
 		"tokens. The tokens themselves can't be had again.\n\n" + reachHelp,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printFrom(cmd, &admin, "/kioscadmin/api/tokens/list/"+url.PathEscape(user),
-				func(w io.Writer, tokens []people.TokenView) error {
-					var rows [][]string
-					for _, t := range tokens {
-						rows = append(rows, []string{t.ID, t.Name, string(t.Scope), t.Project,
-							t.CreatedAt.Local().Format(time.DateOnly), day(t.ExpiresAt), day(t.UsedAt)})
-					}
-					return table(w, "ID | NAME | SCOPE | PROJECT | CREATED | EXPIRES | LAST USED", rows)
-				})
+			return output(cmd, &admin, func(w io.Writer, tokens []client.Token) error {
+				var rows [][]string
+				for _, t := range tokens {
+					rows = append(rows, []string{t.ID, t.Name, t.Scope, t.Project,
+						t.CreatedAt.Local().Format(time.DateOnly), day(t.ExpiresAt), day(t.UsedAt)})
+				}
+				return table(w, "ID | NAME | SCOPE | PROJECT | CREATED | EXPIRES | LAST USED", rows)
+			})(admin.UserTokens(cmd.Context(), user))
 		}}
 	admin.add(cmd)
 	cmd.Flags().StringVar(&user, "user", "", "name of the user")
@@ -113,14 +106,13 @@ func day(t *time.Time) string {
 }
 
 func newTokenRm() *cobra.Command {
-	var admin client
+	var admin connection
 	var user string
 	cmd := &cobra.Command{Use: "rm ID --user NAME", Short: "Delete an API token", Long: "Deletes an API token of a " +
 		"user. Programs that use it lose their access at once.\n\n" + reachHelp,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return admin.send(cmd.Context(), http.MethodDelete, "/kioscadmin/api/tokens/delete/"+url.PathEscape(user)+
-				"/"+url.PathEscape(args[0]), nil, nil)
+			return admin.DeleteUserToken(cmd.Context(), user, args[0])
 		}}
 	admin.add(cmd)
 	cmd.Flags().StringVar(&user, "user", "", "name of the user")

@@ -7,16 +7,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/service/people"
-	"kiosc/manager/service/timeline"
+	"kiosc/manager/client"
 )
 
 func TestAuditCommands(t *testing.T) {
 	f := newFake(t)
-	f.answer("GET /timeline/api/verify", timeline.Check{Events: 12})
+	f.answer("GET /timeline/api/verify", client.TimelineCheck{Events: 12})
 	stdout, _ := f.ok("audit", "verify")
 	require.Equal(t, "12 events, all as they were stored\n", stdout)
-	f.answer("GET /timeline/api/verify", timeline.Check{Events: 7, Fault: "event 8 was altered"})
+	f.answer("GET /timeline/api/verify", client.TimelineCheck{Events: 7, Fault: "event 8 was altered"})
 	_, stderr, code := f.run("audit", "verify")
 	require.NotZero(t, code)
 	require.Contains(t, stderr, "after 7 good events: event 8 was altered")
@@ -36,7 +35,7 @@ func TestAuditCommands(t *testing.T) {
 func TestTokenCommandsListAndDelete(t *testing.T) {
 	f := newFake(t)
 	used := time.Date(2026, 1, 2, 12, 0, 0, 0, time.Local)
-	f.answer("GET /kioscadmin/api/tokens/list/ana", []people.TokenView{{
+	f.answer("GET /kioscadmin/api/tokens/list/ana", []client.Token{{
 		ID:        "t1",
 		Name:      "nightly",
 		Scope:     "read",

@@ -7,21 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path"
-	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/blob/s3"
+	"kiosc/manager/client"
 	"kiosc/manager/node/backup"
 	"kiosc/manager/settings"
 )
-
-// streamIdle ends a stream of which nothing comes any more.
-const streamIdle = time.Minute
 
 const passphraseVariable = "KIOSC_BACKUP_PASSPHRASE"
 
@@ -29,7 +25,7 @@ var errNoPassphrase = settings.Mistakes{"give a passphrase with --passphrase-fil
 	": a backup holds the key that opens all secrets, wrapped by it"}
 
 func newBackup() *cobra.Command {
-	var admin client
+	var admin connection
 	var verify bool
 	cmd := &cobra.Command{
 		Use: "backup FILE", Short: "Back up the state of the cluster",
@@ -60,8 +56,7 @@ func newBackup() *cobra.Command {
 				return errors.New("no backup was written: the passphrase is not valid UTF-8; save its file as UTF-8")
 			}
 			from := func() (io.ReadCloser, error) {
-				return admin.open(cmd.Context(), http.MethodPost, "/kioscadmin/api/backup",
-					map[string]string{"passphrase": admin.Passphrase})
+				return admin.Backup(cmd.Context(), client.BackupInput{Passphrase: admin.Passphrase})
 			}
 			if args[0] == "-" {
 				return printBackup(cmd, admin.Passphrase, from)
@@ -83,7 +78,7 @@ func newBackup() *cobra.Command {
 }
 
 func newBackupVerify() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "verify FILE", Short: "Verify that a backup can be restored",
 		Long: "Does what --verify does: it looks at a backup that is there, and talks to no manager.\n\n" +
@@ -199,48 +194,6 @@ func printBackup(cmd *cobra.Command, passphrase string, from func() (io.ReadClos
 		return fmt.Errorf("writing the backup: %w", err)
 	}
 	return nil
-}
-
-// idleReader fails when nothing comes for a while. The time between reads doesn't count.
-type idleReader struct {
-	io.ReadCloser
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	idle   time.Duration
-	timer  *time.Timer
-	// stalled is what cancels ctx when nothing comes.
-	stalled error
-}
-
-// newIdleReader makes a reader of a body that ends when cancel ends ctx.
-func newIdleReader(ctx context.Context, cancel context.CancelCauseFunc, body io.ReadCloser,
-	idle time.Duration) *idleReader {
-	r := &idleReader{ReadCloser: body, ctx: ctx, cancel: cancel, idle: idle,
-		stalled: fmt.Errorf("nothing has come from the manager for %s", idle)}
-	r.timer = time.AfterFunc(idle, func() { cancel(r.stalled) })
-	r.timer.Stop()
-	return r
-}
-
-func (r *idleReader) Read(p []byte) (int, error) {
-	r.timer.Reset(r.idle)
-	defer r.timer.Stop()
-	n, err := r.ReadCloser.Read(p)
-	switch cause := context.Cause(r.ctx); {
-	case err == nil || err == io.EOF:
-		return n, err
-	case cause == r.stalled || cause == errNoAnswer:
-		return n, cause
-	case cause != nil:
-		return n, errEnded
-	}
-	return n, fmt.Errorf("the manager's answer broke off: %w", err)
-}
-
-// Close ends the stream.
-func (r *idleReader) Close() error {
-	defer r.cancel(nil)
-	return r.ReadCloser.Close()
 }
 
 func newRestore() *cobra.Command {

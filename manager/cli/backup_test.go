@@ -2,7 +2,6 @@ package cli_test
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"net/http"
 	"os"
@@ -14,7 +13,6 @@ import (
 
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
-	"kiosc/manager/cli"
 	"kiosc/manager/node/backup"
 )
 
@@ -224,31 +222,6 @@ func TestBackupAsksForNothing(t *testing.T) {
 	require.Equal(t, 1, code)
 	holds(t, dir)
 	require.Empty(t, f.requests())
-}
-
-func TestStreamThatStalls(t *testing.T) {
-	ctx, cancel := context.WithCancelCause(t.Context())
-	defer cancel(nil)
-	out, in := io.Pipe()
-	context.AfterFunc(ctx, func() { in.CloseWithError(context.Cause(ctx)) })
-	const idle = 100 * time.Millisecond
-	go func() {
-		for range 4 { // longer than idle in all
-			time.Sleep(idle / 2)
-			in.Write([]byte("x"))
-		}
-	}()
-	r := cli.NewIdleReader(ctx, cancel, out, idle)
-	p := make([]byte, 1)
-	for range 4 {
-		_, err := r.Read(p)
-		require.NoError(t, err)
-	}
-	time.Sleep(2 * idle) // a slow disk is not the manager's fault
-	require.NoError(t, ctx.Err())
-	_, err := r.Read(p)
-	require.EqualError(t, err, "nothing has come from the manager for 100ms")
-	require.NoError(t, r.Close())
 }
 
 func TestRestoreRefuses(t *testing.T) {

@@ -3,8 +3,7 @@ package cli
 import (
 	"strings"
 
-	"kiosc/cluster/state"
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 // unwell are the reasons why a cluster is not as it should be.
@@ -14,7 +13,7 @@ func (u unwell) Error() string { return "the cluster needs care: " + strings.Joi
 
 // check returns an unwell where something in the cluster doesn't work. Hosts that drain may be away, and warnings are
 // for people.
-func check(s site.ClusterStatus) error {
+func check(s client.ClusterStatus) error {
 	var wrong unwell
 	if !s.Quorum {
 		wrong = append(wrong, "no quorum")
@@ -23,7 +22,7 @@ func check(s site.ClusterStatus) error {
 		wrong = append(wrong, "the manager that answers is out of date")
 	}
 	for _, n := range s.Nodes {
-		if n.Health != string(state.Ready) && n.Availability != string(state.Draining) {
+		if n.Health != "ready" && n.Availability != "drain" {
 			wrong = append(wrong, n.Name+" is "+n.Health)
 		}
 	}

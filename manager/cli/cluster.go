@@ -2,17 +2,15 @@ package cli
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 	"kiosc/manager/settings"
 )
 
@@ -24,7 +22,7 @@ func newCluster() *cobra.Command {
 }
 
 func newClusterStatus() *cobra.Command {
-	var admin client
+	var admin connection
 	var checked bool
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the status of the cluster",
@@ -39,19 +37,9 @@ func newClusterStatus() *cobra.Command {
 			"sleep 1; done",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var raw json.RawMessage
-			if err := admin.send(cmd.Context(), http.MethodGet, "/kioscadmin/api/cluster", nil, &raw); err != nil {
-				return err
-			}
-			var s site.ClusterStatus
-			if err := json.Unmarshal(raw, &s); err != nil {
-				return fmt.Errorf("reading the manager's answer: %w", err)
-			}
-			show := func() error { return showCluster(cmd.OutOrStdout(), s, time.Now()) }
-			if admin.asJSON {
-				show = func() error { return printJSON(cmd.OutOrStdout(), raw) }
-			}
-			if err := show(); err != nil || !checked {
+			s, err := admin.ClusterStatus(cmd.Context())
+			text := func(w io.Writer, s client.ClusterStatus) error { return showCluster(w, s, time.Now()) }
+			if err := output(cmd, &admin, text)(s, err); err != nil || !checked {
 				return err
 			}
 			return check(s)
@@ -64,7 +52,7 @@ func newClusterStatus() *cobra.Command {
 }
 
 // features is the feature level in use, with the managers that keep the next one from being used.
-func features(s site.ClusterStatus) string {
+func features(s client.ClusterStatus) string {
 	var newest uint16
 	for _, n := range s.Nodes {
 		newest = max(newest, n.FeatureLevel)
@@ -87,7 +75,7 @@ func addJSON(cmd *cobra.Command, asJSON *bool) {
 }
 
 // doubts say why what a manager shows of the cluster is not the whole truth.
-func doubts(w io.Writer, s site.ClusterStatus) {
+func doubts(w io.Writer, s client.ClusterStatus) {
 	if !s.Quorum {
 		fmt.Fprintln(w, "WARNING: no quorum. This manager is in touch with no leader. Apps go on, and nothing can be "+
 			"changed.")
@@ -100,7 +88,7 @@ func doubts(w io.Writer, s site.ClusterStatus) {
 	}
 }
 
-func showCluster(w io.Writer, s site.ClusterStatus, now time.Time) error {
+func showCluster(w io.Writer, s client.ClusterStatus, now time.Time) error {
 	names := make(map[string]string)
 	var managers, agents [][]string
 	for _, n := range s.Nodes {
@@ -142,11 +130,11 @@ func showCluster(w io.Writer, s site.ClusterStatus, now time.Time) error {
 }
 
 // showWarnings lists what an operator should look at; nothing where there is nothing.
-func showWarnings(w io.Writer, nodes []site.NodeStatus) error {
+func showWarnings(w io.Writer, nodes []client.NodeStatus) error {
 	var rows [][]string
 	for _, n := range nodes {
 		for _, warning := range n.Warnings {
-			rows = append(rows, []string{n.Name, warning.String()})
+			rows = append(rows, []string{n.Name, warning})
 		}
 	}
 	if len(rows) == 0 {
@@ -157,7 +145,7 @@ func showWarnings(w io.Writer, nodes []site.NodeStatus) error {
 }
 
 func newClusterReconnect() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "reconnect HOST:PORT...", Short: "Reconnect managers whose addresses have all changed",
 		Long: "Tells a running manager where the others are now. Managers that move one after the other need no\n" +
@@ -174,9 +162,8 @@ func newClusterReconnect() *cobra.Command {
 						"m2.example.org:7443", address)}
 				}
 			}
-			var out site.Reconnected
-			if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/cluster/reconnect",
-				map[string][]string{"addresses": args}, &out); err != nil {
+			out, err := admin.Reconnect(cmd.Context(), client.ReconnectInput{Addresses: args})
+			if err != nil {
 				return err
 			}
 			if out.Missing != "" {

@@ -7,18 +7,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/cluster/msg"
 	"kiosc/manager/cli"
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 // sample is a cluster of three managers, one of which is lost, and two Docker hosts.
-func sample(now time.Time) site.ClusterStatus {
+func sample(now time.Time) client.ClusterStatus {
 	before := func(d time.Duration) *time.Time { at := now.Add(-d); return &at }
-	return site.ClusterStatus{
+	return client.ClusterStatus{
 		ClusterID: "c1c1c1c1-0000-4000-8000-000000000000", Answered: "bbbbbbbb-0000-4000-8000-000000000002",
 		Leader: "aaaaaaaa-0000-4000-8000-000000000001", Term: 7, Quorum: true, Index: 1204, FeatureLevel: 1,
-		Nodes: []site.NodeStatus{
+		Nodes: []client.NodeStatus{
 			{
 				ID:           "aaaaaaaa-0000-4000-8000-000000000001",
 				Name:         "m1",
@@ -47,7 +46,7 @@ func sample(now time.Time) site.ClusterStatus {
 				Index:        1204,
 				Lag:          2,
 				FeatureLevel: 1,
-				Warnings:     []msg.Text{"The disk is full."},
+				Warnings:     []string{"The disk is full."},
 			},
 			{
 				ID:     "cccccccc-0000-4000-8000-000000000003",
@@ -209,13 +208,13 @@ func TestRecoverAndRestoreWantAnAddress(t *testing.T) {
 
 func TestClusterStatus_Check(t *testing.T) {
 	f := newFake(t)
-	well := site.ClusterStatus{
+	well := client.ClusterStatus{
 		Quorum: true,
-		Nodes: []site.NodeStatus{{
+		Nodes: []client.NodeStatus{{
 			Name:     "m1",
 			Role:     "manager",
 			Health:   "ready",
-			Warnings: []msg.Text{"Its disk is nearly full."},
+			Warnings: []string{"Its disk is nearly full."},
 		},
 			{Name: "host-1", Role: "agent", Health: "down", Availability: "drain"}},
 	}

@@ -19,6 +19,7 @@ import (
 	"kiosc/manager"
 	"kiosc/manager/auth"
 	"kiosc/manager/cli"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/settings"
@@ -213,7 +214,7 @@ func administered(t *testing.T) (m1, m2 *manager.Manager, admin *terminal) {
 	require.NoError(t, err)
 	for name, superuser := range map[string]bool{"ana": false, "bob": true} {
 		_, err := m1.Service().People.CreateUser(t.Context(), auth.Operator(),
-			people.UserInput{Name: name, Superuser: &superuser})
+			client.AccountInput{Name: name, Superuser: &superuser})
 		require.NoError(t, err)
 	}
 	return m1, m2, admin

@@ -7,45 +7,40 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-
-	"kiosc/cluster/state"
 )
 
 // completionTime is how long a shell waits for names.
 const completionTime = 3 * time.Second
 
 // completers give what an argument can be, by its name in the usage line of a command.
-var completers = map[string]func(context.Context, *client) ([]cobra.Completion, error){
-	"CONTAINER": func(ctx context.Context, c *client) ([]cobra.Completion, error) {
+var completers = map[string]func(context.Context, *connection) ([]cobra.Completion, error){
+	"CONTAINER": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		all, err := c.listContainers(ctx)
 		return completions(all, func(one *container) string { return one.Status }), err
 	},
-	"PROJECT": func(ctx context.Context, c *client) ([]cobra.Completion, error) {
+	"PROJECT": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		all, err := c.listProjects(ctx)
 		return completions(all, func(p project) string { return p.Description }), err
 	},
-	"TEMPLATE": func(ctx context.Context, c *client) ([]cobra.Completion, error) {
+	"TEMPLATE": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		all, err := c.listTemplates(ctx)
 		return completions(all, func(t *template) string { return t.Repository }), err
 	},
-	"USER": func(ctx context.Context, c *client) (names []cobra.Completion, err error) {
-		all, err := c.listUsers(ctx)
+	"USER": func(ctx context.Context, c *connection) (names []cobra.Completion, err error) {
+		all, err := c.Users(ctx)
 		for _, u := range all {
 			names = append(names, cobra.CompletionWithDesc(u.Username, plain(u.Name)))
 		}
 		return names, err
 	},
-	"VARIABLE": func(ctx context.Context, c *client) ([]cobra.Completion, error) {
+	"VARIABLE": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		return completeSettings(ctx, c, false)
 	},
-	"VARIABLE=VALUE": func(ctx context.Context, c *client) ([]cobra.Completion, error) {
+	"VARIABLE=VALUE": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		return completeSettings(ctx, c, true)
 	},
-	"ROLE": func(context.Context, *client) (names []cobra.Completion, err error) {
-		for _, role := range state.Roles {
-			names = append(names, strings.TrimPrefix(string(role), rolePrefix))
-		}
-		return names, nil
+	"ROLE": func(context.Context, *connection) (names []cobra.Completion, err error) {
+		return []cobra.Completion{"owner", "delegate", "contributor", "guest", "viewer", "finder"}, nil
 	},
 }
 
@@ -58,7 +53,7 @@ func completions[T object](all []T, about func(T) string) (names []cobra.Complet
 }
 
 // complete has shells complete the arguments of a command, as its usage line names them.
-func complete(cmd *cobra.Command, c *client) {
+func complete(cmd *cobra.Command, c *connection) {
 	arguments := strings.Fields(cmd.Use)[1:]
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion,
 		cobra.ShellCompDirective) {
@@ -78,7 +73,7 @@ func complete(cmd *cobra.Command, c *client) {
 			return strings.HasPrefix(v, "KIOSC_ACTIVE_HELP=")
 		})
 		names := completers[argument]
-		if names == nil || c.Read(environment) != nil {
+		if names == nil || c.Read(environment) != nil || c.connect() != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)

@@ -1,15 +1,14 @@
 package cli
 
 import (
-	"encoding/json"
+	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/apps"
+	"kiosc/manager/client"
 )
 
 func newContainer() *cobra.Command {
@@ -24,19 +23,14 @@ func newContainer() *cobra.Command {
 const sweptHead = "PROJECT | TITLE | UUID | STATE | RESULT"
 
 // sweepCommand makes a command that acts on all containers of a kind. none is what it says where there are none.
-func sweepCommand(cmd *cobra.Command, action string, remove *bool, done, would, none string) *cobra.Command {
-	var admin client
+func sweepCommand(cmd *cobra.Command, run func(*connection, context.Context) ([]client.CleanupResult, error),
+	done, would, none string) *cobra.Command {
+	var admin connection
 	cmd.Args = cobra.NoArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var raw json.RawMessage
-		in := map[string]bool{"remove": *remove}
-		if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/containers/"+action, in,
-			&raw); err != nil {
+		all, err := run(&admin, cmd.Context())
+		if err != nil {
 			return err
-		}
-		var all []apps.PruneResult
-		if err := json.Unmarshal(raw, &all); err != nil {
-			return fmt.Errorf("reading the manager's answer: %w", err)
 		}
 		refused := 0
 		for _, one := range all {
@@ -44,9 +38,8 @@ func sweepCommand(cmd *cobra.Command, action string, remove *bool, done, would, 
 				refused++
 			}
 		}
-		var err error
 		if admin.asJSON {
-			err = printJSON(cmd.OutOrStdout(), raw)
+			err = printJSON(cmd.OutOrStdout(), admin.response)
 		} else {
 			err = showSwept(cmd.OutOrStdout(), all, done, would, none)
 		}
@@ -61,7 +54,7 @@ func sweepCommand(cmd *cobra.Command, action string, remove *bool, done, would, 
 	return cmd
 }
 
-func showSwept(w io.Writer, all []apps.PruneResult, done, would, none string) error {
+func showSwept(w io.Writer, all []client.CleanupResult, done, would, none string) error {
 	if len(all) == 0 {
 		_, err := fmt.Fprintln(w, none)
 		return err
@@ -101,7 +94,10 @@ func newRemoveStopped() *cobra.Command {
 		Example: "  kiosc container remove-stopped\n  kiosc container remove-stopped --remove",
 	}
 	cmd.Flags().BoolVar(&remove, "remove", false, "delete them; without it they are only listed")
-	return sweepCommand(cmd, "remove-stopped", &remove, "removed", "would be removed",
+	run := func(c *connection, ctx context.Context) ([]client.CleanupResult, error) {
+		return c.RemoveStopped(ctx, client.RemoveStoppedInput{Remove: remove})
+	}
+	return sweepCommand(cmd, run, "removed", "would be removed",
 		"No container has exited; there is nothing to remove.")
 }
 
@@ -110,7 +106,7 @@ func newStopAll() *cobra.Command {
 		Use: "stop-all", Aliases: []string{"stop_all"}, Short: "Stop all containers",
 		Long:    "Stops the containers of all projects that run, are paused, or are about to run.\n" + sweepHelp,
 		Example: "  kiosc container stop-all",
-	}, "stop-all", new(bool), "stopped", "", "No container is running; there is nothing to stop.")
+	}, (*connection).StopAll, "stopped", "", "No container is running; there is nothing to stop.")
 }
 
 func newStopUnused() *cobra.Command {

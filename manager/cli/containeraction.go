@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"kiosc/manager/client"
 )
 
 // containerActions are the actions that have commands of their own, with the status that each leads to.
@@ -31,7 +32,7 @@ func newContainerActions() (all []*cobra.Command) {
 			Long:    a.short + ", and show them. " + waitHelp,
 			Example: "  kiosc container " + a.name + " Mice/App\n  kiosc container " + a.name + " Mice/App --wait=2m",
 			Args:    cobra.MinimumNArgs(1),
-		}, func(cmd *cobra.Command, c *client, args []string) error {
+		}, func(cmd *cobra.Command, c *connection, args []string) error {
 			return c.actOnContainers(cmd, args, a.name, a.status, wait)
 		})
 		wait.add(cmd)
@@ -57,7 +58,7 @@ func (w *waiting) context(cmd *cobra.Command) (context.Context, context.CancelFu
 
 // actOnContainers asks for an action on each container, and shows what has become of them. One that is refused doesn't
 // keep the others.
-func (c *client) actOnContainers(cmd *cobra.Command, names []string, action, status string, wait *waiting) error {
+func (c *connection) actOnContainers(cmd *cobra.Command, names []string, action, status string, wait *waiting) error {
 	ids, err := c.findContainers(cmd.Context(), names...)
 	if err != nil {
 		return err
@@ -65,7 +66,7 @@ func (c *client) actOnContainers(cmd *cobra.Command, names []string, action, sta
 	var failed []error
 	var begun []int
 	for i, id := range ids {
-		if err := c.send(cmd.Context(), http.MethodPost, "/containers/api/"+action+"/"+id, nil, nil); err != nil {
+		if err := c.ContainerAction(cmd.Context(), id, client.Action(action)); err != nil {
 			failed = append(failed, fmt.Errorf("%s: %w", names[i], err))
 			continue
 		}
@@ -87,7 +88,7 @@ func (c *client) actOnContainers(cmd *cobra.Command, names []string, action, sta
 }
 
 // printSome shows some of the containers as they are now.
-func (c *client) printSome(cmd *cobra.Command, ids []string, some []int) error {
+func (c *connection) printSome(cmd *cobra.Command, ids []string, some []int) error {
 	all, err := c.listContainers(cmd.Context())
 	if err != nil {
 		return err
@@ -104,11 +105,10 @@ func (c *client) printSome(cmd *cobra.Command, ids []string, some []int) error {
 }
 
 // awaitStatus waits until no action on a container is under way any more. It must then have the status.
-func (c *client) awaitStatus(ctx context.Context, id, status string) error {
-	var now container
-	err := poll(ctx, func() (bool, error) {
-		now = container{}
-		err := c.get(ctx, "/containers/api/detail/"+id, &now)
+func (c *connection) awaitStatus(ctx context.Context, id, status string) error {
+	var now client.Container
+	err := poll(ctx, func() (done bool, err error) {
+		now, err = c.Container(ctx, id)
 		starts := now.Answering != nil && !*now.Answering // and isn't ready for visitors
 		return err == nil && now.PendingAction == nil && !starts, err
 	})
@@ -126,7 +126,7 @@ func newContainerRemove() *cobra.Command {
 			"container of the project names. Personal volumes are kept. This can't be undone.\n" + waitHelp,
 		Example: "  kiosc container rm Mice/App --wait",
 		Args:    cobra.MinimumNArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args...)
 		if err != nil {
 			return err
@@ -138,15 +138,9 @@ func newContainerRemove() *cobra.Command {
 }
 
 // deleteContainers has several containers deleted, as the page with the selection does: that request doesn't wait.
-func (c *client) deleteContainers(cmd *cobra.Command, names, ids []string, wait *waiting) error {
-	var out struct {
-		Results []struct {
-			Submitted bool   `json:"submitted"`
-			Detail    string `json:"detail"`
-		} `json:"results"`
-	}
-	in := map[string]any{"action": "delete", "containers": ids}
-	if err := c.send(cmd.Context(), http.MethodPost, "/containers/api/bulk", in, &out); err != nil {
+func (c *connection) deleteContainers(cmd *cobra.Command, names, ids []string, wait *waiting) error {
+	out, err := c.BulkAction(cmd.Context(), client.BulkInput{Action: client.ActionDelete, Containers: ids})
+	if err != nil {
 		return err
 	}
 	ctx, cancel := wait.context(cmd)
@@ -156,7 +150,7 @@ func (c *client) deleteContainers(cmd *cobra.Command, names, ids []string, wait 
 		var err error
 		switch {
 		case !one.Submitted:
-			err = errors.New(one.Detail)
+			err = errors.New(orEmpty(one.Detail))
 		case wait.Duration > 0:
 			err = c.awaitGone(ctx, ids[i])
 		}
@@ -168,12 +162,11 @@ func (c *client) deleteContainers(cmd *cobra.Command, names, ids []string, wait 
 }
 
 // awaitGone waits until a container isn't there any more.
-func (c *client) awaitGone(ctx context.Context, id string) error {
+func (c *connection) awaitGone(ctx context.Context, id string) error {
 	return poll(ctx, func() (bool, error) {
-		var now container
-		err := c.get(ctx, "/containers/api/detail/"+id, &now)
+		now, err := c.Container(ctx, id)
 		switch {
-		case refusedWith(err, http.StatusNotFound):
+		case client.IsNotFound(err):
 			return true, nil
 		case err == nil && now.PendingAction == nil:
 			return false, fmt.Errorf("it could not be removed; \"kiosc container logs %s\" says why", id)

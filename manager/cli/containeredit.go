@@ -1,11 +1,11 @@
 package cli
 
 import (
-	"encoding/json"
 	"io"
-	"net/http"
 
 	"github.com/spf13/cobra"
+
+	"kiosc/manager/client"
 )
 
 func newContainerShow() *cobra.Command {
@@ -13,27 +13,21 @@ func newContainerShow() *cobra.Command {
 		Use: "show CONTAINER", Short: "Show a container with all its fields",
 		Example: "  kiosc container show Mice/App\n  kiosc container show Mice/App --json",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return printFrom(cmd, c, "/containers/api/detail/"+ids[0], showContainer)
+		return output(cmd, c, showContainer)(c.Container(cmd.Context(), ids[0]))
 	})
 }
 
-func showContainer(w io.Writer, raw map[string]json.RawMessage) error {
-	var c container
-	for name, to := range map[string]any{"sodar_uuid": &c.UUID, "status": &c.Status, "node": &c.Node} {
-		if err := json.Unmarshal(raw[name], to); err != nil {
-			return err
-		}
-	}
+func showContainer(w io.Writer, c client.Container) error {
 	return table(w, "FIELD | VALUE", append([][]string{
 		{"UUID", c.UUID},
 		{"Status", c.Status},
-		{"Docker host", orDash(c.Node)},
-	}, specRows(raw)...))
+		{"Docker host", orDash(orEmpty(c.Node))},
+	}, specRows(c.Spec)...))
 }
 
 func newContainerCreate() *cobra.Command {
@@ -47,30 +41,27 @@ func newContainerCreate() *cobra.Command {
 		Example: "  kiosc container create Mice --title App --repository nginx --tag 1.27 --container-port 80\n" +
 			"  kiosc container create Mice --template Jupyter --title Notebook --env LEVEL=info",
 		Args: cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		in := make(map[string]any)
-		var from map[string]json.RawMessage
+		var in client.ContainerInput
+		var environment client.Environment
 		if template != "" {
 			t, err := c.findTemplate(cmd.Context(), template)
 			if err != nil {
 				return err
 			}
-			from = t.fields
-			copyFields(in, from)
-			in["containertemplatesite"] = t.UUID // which also takes those of projects
+			if err := setFields(&in.SpecInput, jsonFields(t.raw)); err != nil {
+				return err
+			}
+			in.Template, environment = t.UUID, t.Environment
 		}
-		given, err := fields.body(cmd, from)
-		if err != nil {
+		if err := fields.apply(cmd, &in.SpecInput, environment); err != nil {
 			return err
 		}
-		for name, value := range given {
-			in[name] = value
-		}
-		return printSent(cmd, c, http.MethodPost, "/containers/api/create/"+p.UUID, in, showContainer)
+		return output(cmd, c, showContainer)(c.CreateContainer(cmd.Context(), p.UUID, in))
 	})
 	fields.add(cmd)
 	cmd.Flags().StringVar(&template, "template", "", "template to begin with")
@@ -89,52 +80,31 @@ func newContainerUpdate() *cobra.Command {
 		Example: "  kiosc container update Mice/App --tag 1.28 --wait\n  kiosc container update Mice/App --env " +
 			"LEVEL=debug --memory-limit 2g",
 		Args: cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		in, err := c.changes(cmd, "/containers/api/detail/"+ids[0], &fields)
+		now, err := c.Container(cmd.Context(), ids[0])
 		if err != nil {
 			return err
 		}
-		var raw json.RawMessage
-		if err := c.send(cmd.Context(), http.MethodPatch, "/containers/api/update/"+ids[0], in, &raw); err != nil {
+		in, err := fields.update(cmd, now.Spec, now.DateModified)
+		if err != nil {
 			return err
 		}
-		var now container
-		if err := json.Unmarshal(raw, &now); err != nil {
-			return err
-		}
-		if wait.Duration == 0 || now.PendingAction == nil {
-			return show(cmd, c, raw, showContainer)
+		now, err = c.UpdateContainer(cmd.Context(), ids[0], client.ContainerInput{SpecUpdate: in})
+		if err != nil || wait.Duration == 0 || now.PendingAction == nil {
+			return output(cmd, c, showContainer)(now, err)
 		}
 		ctx, cancel := wait.context(cmd)
 		defer cancel()
 		if err := c.awaitStatus(ctx, ids[0], "running"); err != nil {
 			return err
 		}
-		return printFrom(cmd, c, "/containers/api/detail/"+ids[0], showContainer)
+		return output(cmd, c, showContainer)(c.Container(cmd.Context(), ids[0]))
 	})
 	fields.add(cmd)
 	wait.add(cmd)
 	return cmd
-}
-
-// changes is the body that changes the object at an address. It is refused where somebody else has changed that
-// meanwhile.
-func (c *client) changes(cmd *cobra.Command, address string, fields *specFlags) (map[string]any, error) {
-	var now map[string]json.RawMessage
-	if err := c.get(cmd.Context(), address, &now); err != nil {
-		return nil, err
-	}
-	in, err := fields.body(cmd, now)
-	if err == nil && len(in) == 0 {
-		err = wrongUsage("give a flag for each field that changes")
-	}
-	if err != nil {
-		return nil, err
-	}
-	in["date_modified"] = now["date_modified"]
-	return in, nil
 }

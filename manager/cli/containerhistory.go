@@ -1,22 +1,15 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
-)
 
-// definition is what the commands read of a definition that a container has or had.
-type definition struct {
-	Number  uint64   `json:"version"`
-	Date    string   `json:"date"`
-	User    string   `json:"user"`
-	Changed []string `json:"changed"`
-}
+	"kiosc/manager/client"
+)
 
 func newContainerHistory() *cobra.Command {
 	var number uint64
@@ -28,27 +21,19 @@ func newContainerHistory() *cobra.Command {
 		Example: "  kiosc container history Mice/App\n" +
 			"  kiosc container history Mice/App --version 2 --json | kiosc container update Mice/App --from -",
 		Args: cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		address := "/containers/api/history/" + ids[0]
-		if number == 0 {
-			return printFrom(cmd, c, address, showHistory)
+		all, err := c.ContainerHistory(cmd.Context(), ids[0])
+		if err != nil || number == 0 {
+			return output(cmd, c, showHistory)(all, err)
 		}
-		var all []json.RawMessage
-		if err := c.get(cmd.Context(), address, &all); err != nil {
-			return err
-		}
-		for _, raw := range all {
-			var v definition
-			if err := json.Unmarshal(raw, &v); err != nil {
-				return err
-			}
-			if v.Number == number {
-				return show(cmd, c, raw, func(w io.Writer, fields map[string]json.RawMessage) error {
-					return table(w, "FIELD | VALUE", specRows(fields))
+		for i, v := range all {
+			if v.Version == number {
+				return show(cmd, c, v.Spec, c.responseItems()[i], func(w io.Writer, s client.Spec) error {
+					return table(w, "FIELD | VALUE", specRows(s))
 				})
 			}
 		}
@@ -58,10 +43,10 @@ func newContainerHistory() *cobra.Command {
 	return cmd
 }
 
-func showHistory(w io.Writer, all []definition) error {
+func showHistory(w io.Writer, all []client.ContainerVersion) error {
 	var rows [][]string
 	for _, v := range all {
-		rows = append(rows, []string{strconv.FormatUint(v.Number, 10), v.Date, orDash(v.User),
+		rows = append(rows, []string{strconv.FormatUint(v.Version, 10), v.Date.String(), orDash(orEmpty(v.User)),
 			orDash(strings.Join(v.Changed, ", "))})
 	}
 	return table(w, "VERSION | DATE | USER | CHANGED", rows)

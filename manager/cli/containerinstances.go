@@ -5,16 +5,9 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
-)
 
-// instance is what the commands read of an instance.
-type instance struct {
-	UUID     string `json:"sodar_uuid"`
-	User     string `json:"user"`
-	Visitors int    `json:"visitors"`
-	Status   string `json:"status"`
-	Node     string `json:"node"`
-}
+	"kiosc/manager/client"
+)
 
 func newContainerInstances() *cobra.Command {
 	return overREST(&cobra.Command{
@@ -23,18 +16,18 @@ func newContainerInstances() *cobra.Command {
 			"Their UUIDs can stand for a container where logs are read, and where something is restarted or deleted.",
 		Example: "  kiosc container instances Mice/Notebook",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return printFrom(cmd, c, "/containers/api/instances/"+ids[0], func(w io.Writer, all []instance) error {
+		return output(cmd, c, func(w io.Writer, all []client.Instance) error {
 			var rows [][]string
 			for _, one := range all {
-				rows = append(rows, []string{one.UUID, one.Status, orDash(one.Node), orDash(one.User),
+				rows = append(rows, []string{one.UUID, one.Status, orDash(orEmpty(one.Node)), orDash(orEmpty(one.User)),
 					strconv.Itoa(one.Visitors)})
 			}
 			return table(w, "UUID | STATUS | NODE | OWNER | VISITORS", rows)
-		})
+		})(c.Instances(cmd.Context(), ids[0]))
 	})
 }

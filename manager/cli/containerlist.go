@@ -3,33 +3,22 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"kiosc/cluster/spec"
-
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
+
+	"kiosc/cluster/spec"
+	"kiosc/manager/client"
 )
 
-// container is what the commands read of a container.
+// container adds the path by which users name a container.
 type container struct {
-	UUID          string  `json:"sodar_uuid"`
-	Project       string  `json:"project"` // UUID
-	Title         string  `json:"title"`
-	Status        string  `json:"status"`
-	PendingAction *string `json:"pending_action"`
-	Answering     *bool   `json:"answering"`
-	Node          string  `json:"node"`
-	Repository    string  `json:"repository"`
-	Tag           string  `json:"tag"`
-
-	Labels map[string]string `json:"labels"`
-
-	titles []string        // of its project's path and its own
-	raw    json.RawMessage // as it came
+	client.Container
+	titles []string
+	raw    json.RawMessage // for --json
 }
 
 func (c *container) id() string     { return c.UUID }
@@ -38,21 +27,19 @@ func (c *container) path() []string { return c.titles }
 func (c *container) image() string { return spec.ImageName(c.Repository, c.Tag) }
 
 // listContainers asks for all containers that may be seen, with their projects.
-func (c *client) listContainers(ctx context.Context) ([]*container, error) {
-	var raw []json.RawMessage
-	if err := c.get(ctx, "/containers/api/list", &raw); err != nil {
+func (c *connection) listContainers(ctx context.Context) ([]*container, error) {
+	list, err := c.Containers(ctx)
+	if err != nil {
 		return nil, err
 	}
+	raw := c.responseItems()
 	projects, err := c.projectPaths(ctx)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]*container, len(raw))
 	for i := range raw {
-		one := &container{raw: raw[i]}
-		if err := json.Unmarshal(raw[i], one); err != nil {
-			return nil, fmt.Errorf("reading the manager's answer: %w", err)
-		}
+		one := &container{Container: list[i], raw: raw[i]}
 		one.titles = append(append(one.titles, projects[one.Project]...), one.Title)
 		all[i] = one
 	}
@@ -60,7 +47,7 @@ func (c *client) listContainers(ctx context.Context) ([]*container, error) {
 }
 
 // findContainers returns the UUIDs of containers by their names.
-func (c *client) findContainers(ctx context.Context, names ...string) (ids []string, err error) {
+func (c *connection) findContainers(ctx context.Context, names ...string) (ids []string, err error) {
 	var all []*container
 	for _, name := range names {
 		if parsed, err := uuid.Parse(name); err == nil {
@@ -85,8 +72,8 @@ const containerHead = "CONTAINER | UUID | STATUS | NODE | IMAGE"
 
 func containerRows(all []*container) (rows [][]string) {
 	for _, c := range all {
-		rows = append(rows, []string{strings.Join(c.titles, titleSeparator), short(c.UUID), c.Status, orDash(c.Node),
-			c.image()})
+		rows = append(rows, []string{strings.Join(c.titles, titleSeparator), short(c.UUID), c.Status,
+			orDash(orEmpty(c.Node)), c.image()})
 	}
 	return rows
 }
@@ -100,7 +87,7 @@ func newContainerList() *cobra.Command {
 		Example: "  kiosc container ls\n  kiosc container ls Mice --label team=genomics\n  kiosc container stop " +
 			"$(kiosc container ls Mice --quiet)",
 		Args: cobra.MaximumNArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		all, err := c.listContainers(cmd.Context())
 		if err == nil && len(args) > 0 {
 			all, err = c.within(cmd.Context(), args[0], all)
@@ -132,7 +119,7 @@ func (c *container) labelled(wanted []string) bool {
 }
 
 // within returns the containers of a project, or of the projects in a category.
-func (c *client) within(ctx context.Context, name string, all []*container) (kept []*container, err error) {
+func (c *connection) within(ctx context.Context, name string, all []*container) (kept []*container, err error) {
 	project, err := c.findProject(ctx, name)
 	if err != nil {
 		return nil, err
@@ -146,7 +133,7 @@ func (c *client) within(ctx context.Context, name string, all []*container) (kep
 	return kept, nil
 }
 
-func (c *client) printContainers(w io.Writer, all []*container) error {
+func (c *connection) printContainers(w io.Writer, all []*container) error {
 	if !c.asJSON {
 		return table(w, containerHead, containerRows(all))
 	}

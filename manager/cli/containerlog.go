@@ -1,14 +1,12 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/spf13/cobra"
+
+	"kiosc/manager/client"
 )
 
 // maxFollowed is how many lines there are before those that are followed; the API gives no more at once.
@@ -27,12 +25,12 @@ func newContainerLogs() *cobra.Command {
 		Example: "  kiosc container logs Mice/App\n  kiosc container logs Mice/App --follow --tail 20\n" +
 			"  kiosc container logs Mice/App --source docker,task --level warning",
 		Args: cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args...)
 		if err != nil {
 			return err
 		}
-		filter := url.Values{"source": {source}, "level": {level}, "text": {text}}
+		filter := client.LogFilter{Source: source, Level: level, Text: text}
 		if !follow && !cmd.Flags().Changed("tail") {
 			return c.downloadLog(cmd, ids[0], filter)
 		}
@@ -50,11 +48,12 @@ func newContainerLogs() *cobra.Command {
 }
 
 // downloadLog prints the whole log.
-func (c *client) downloadLog(cmd *cobra.Command, id string, filter url.Values) error {
+func (c *connection) downloadLog(cmd *cobra.Command, id string, filter client.LogFilter) error {
+	format := client.LogText
 	if c.asJSON {
-		filter.Set("format", "jsonl")
+		format = client.LogJSONLines
 	}
-	log, err := c.open(cmd.Context(), http.MethodGet, "/containers/api/logs/"+id+"/download?"+filter.Encode(), nil)
+	log, err := c.DownloadLog(cmd.Context(), id, filter, format)
 	if err != nil {
 		return err
 	}
@@ -64,24 +63,27 @@ func (c *client) downloadLog(cmd *cobra.Command, id string, filter url.Values) e
 }
 
 // printLog prints the last lines, and with follow those that come after them.
-func (c *client) printLog(cmd *cobra.Command, id string, filter url.Values, last int, follow bool) error {
-	filter.Set("last", strconv.Itoa(last))
-	place, err := c.printLines(cmd.Context(), cmd.OutOrStdout(), id, filter)
+func (c *connection) printLog(cmd *cobra.Command, id string, filter client.LogFilter, last int, follow bool) error {
+	write := func(page client.LogPage, err error) (next uint64, _ error) {
+		if err != nil {
+			return 0, err
+		}
+		return page.Next, printLines(cmd.OutOrStdout(), page.Lines)
+	}
+	place, err := write(c.LogTail(cmd.Context(), id, filter, last))
 	if err != nil || !follow {
 		return err
 	}
-	filter.Del("last")
 	pause := new(pauses)
 	for away := false; ; {
-		filter.Set("after", strconv.FormatUint(place, 10))
-		next, err := c.printLines(cmd.Context(), cmd.OutOrStdout(), id, filter)
+		next, err := write(c.LogAfter(cmd.Context(), id, filter, place))
 		switch {
 		case cmd.Context().Err() != nil:
 			return nil // as people end it
-		case refusedWith(err, http.StatusNotFound):
+		case client.IsNotFound(err):
 			fmt.Fprintln(cmd.ErrOrStderr(), "The container was deleted.")
 			return nil
-		case err != nil && !passing(err):
+		case err != nil && !client.IsTemporary(err):
 			return err
 		case err != nil && !away:
 			fmt.Fprintln(cmd.ErrOrStderr(), "waiting: "+err.Error())
@@ -95,19 +97,11 @@ func (c *client) printLog(cmd *cobra.Command, id string, filter url.Values, last
 	}
 }
 
-// printLines prints a part of a log, and returns where the next one begins.
-func (c *client) printLines(ctx context.Context, w io.Writer, id string, which url.Values) (next uint64, err error) {
-	var part struct {
-		Next  uint64   `json:"next"`
-		Lines []string `json:"lines"`
-	}
-	if err := c.get(ctx, "/containers/api/logs/"+id+"?"+which.Encode(), &part); err != nil {
-		return 0, err
-	}
-	for _, line := range part.Lines {
+func printLines(w io.Writer, lines []string) error {
+	for _, line := range lines {
 		if _, err := fmt.Fprintln(w, line); err != nil {
-			return 0, fmt.Errorf("writing the log: %w", err)
+			return fmt.Errorf("writing the log: %w", err)
 		}
 	}
-	return part.Next, nil
+	return nil
 }

@@ -3,17 +3,12 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"strings"
 
-	"kiosc/manager/service/data"
+	"kiosc/manager/client"
 
 	"github.com/spf13/cobra"
 )
-
-// dataMountsAt is where the API has data mounts for administrators.
-const dataMountsAt = "/kioscadmin/api/data-mounts/"
 
 func newDataMount() *cobra.Command {
 	cmd := &cobra.Command{Use: "data-mount", Short: "Manage data mounts, by which apps have data of the institute"}
@@ -26,19 +21,19 @@ func newDataMountLs() *cobra.Command {
 		Use: "ls [PROJECT]", Short: "List the data mounts of the site, or of a project",
 		Long: "Lists all data mounts, for administrators, or those that the containers of a project can name.",
 		Args: cobra.MaximumNArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		if len(args) == 0 {
-			return printFrom(cmd, c, dataMountsAt+"list", showDataMounts)
+			return output(cmd, c, showDataMounts)(c.DataMounts(cmd.Context()))
 		}
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return printFrom(cmd, c, "/containers/api/data-mounts/"+p.UUID, showOfferedData)
+		return output(cmd, c, showOfferedData)(c.ProjectDataMounts(cmd.Context(), p.UUID))
 	})
 }
 
-func showOfferedData(w io.Writer, all []data.OfferedData) error {
+func showOfferedData(w io.Writer, all []client.ProjectDataMount) error {
 	var rows [][]string
 	for _, m := range all {
 		rows = append(rows, []string{m.Name, access(m.Writable), m.Description})
@@ -53,7 +48,7 @@ func access(writable bool) string {
 	return "read only"
 }
 
-func showDataMounts(w io.Writer, all []data.DataMountView) error {
+func showDataMounts(w io.Writer, all []client.DataMount) error {
 	var rows [][]string
 	for _, m := range all {
 		projects := fmt.Sprint(len(m.Projects))
@@ -66,12 +61,12 @@ func showDataMounts(w io.Writer, all []data.DataMountView) error {
 	return table(w, "NAME | SOURCE | ACCESS | DOCKER HOSTS | PROJECTS | CONTAINERS", rows)
 }
 
-func showDataMount(w io.Writer, m data.DataMountView) error {
-	return showDataMounts(w, []data.DataMountView{m})
+func showDataMount(w io.Writer, m client.DataMount) error {
+	return showDataMounts(w, []client.DataMount{m})
 }
 
 func newDataMountSet() *cobra.Command {
-	var in data.DataMountInput
+	var in client.DataMountInput
 	cmd := overREST(&cobra.Command{
 		Use: "set NAME SOURCE", Short: "Define a data mount",
 		Long: "Defines a data mount, in place of the one of this name, whose projects it keeps. SOURCE is a\n" +
@@ -81,9 +76,9 @@ func newDataMountSet() *cobra.Command {
 			"nfs.example.org:/export/scans --writable --host host-1 --host host-2\n  kiosc data-mount set images " +
 			"/data/images --host 'node.labels.storage == isilon'",
 		Args: cobra.ExactArgs(2),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		in.Source = args[1]
-		return printSent(cmd, c, http.MethodPut, dataMountsAt+"set/"+url.PathEscape(args[0]), in, showDataMount)
+		return output(cmd, c, showDataMount)(c.SetDataMount(cmd.Context(), args[0], in))
 	})
 	cmd.Flags().StringVar(&in.Description, "description", "", "what the data is, for those who make containers")
 	cmd.Flags().BoolVar(&in.Writable, "writable", false, "let apps change the data")
@@ -98,7 +93,7 @@ func newDataMountGive() *cobra.Command {
 		Use: "give NAME [PROJECT]", Short: "Let a project have a data mount",
 		Long:    "Lets the containers of a project name a data mount, or those of all projects with --all.",
 		Example: "  kiosc data-mount give genomes Mice\n  kiosc data-mount give genomes --all",
-	}, "give", false)
+	}, false)
 }
 
 func newDataMountTake() *cobra.Command {
@@ -108,18 +103,14 @@ func newDataMountTake() *cobra.Command {
 			"That is refused while their containers name it. With --force what runs goes on with the data\n" +
 			"until it is stopped, and can't be started again.",
 		Example: "  kiosc data-mount take genomes Mice --force",
-	}, "take", true)
+	}, true)
 }
 
 // dataMountGift completes a command that gives or takes a data mount.
-func dataMountGift(cmd *cobra.Command, what string, forced bool) *cobra.Command {
-	var in struct {
-		Project     string `json:"project"`
-		AllProjects bool   `json:"all_projects"`
-		Force       bool   `json:"force"`
-	}
+func dataMountGift(cmd *cobra.Command, revoke bool) *cobra.Command {
+	var in client.DataMountGrant
 	cmd.Args = cobra.RangeArgs(1, 2)
-	cmd = overREST(cmd, func(cmd *cobra.Command, c *client, args []string) error {
+	cmd = overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
 		if in.AllProjects == (len(args) == 2) {
 			return wrongUsage("name a project, or give --all")
 		}
@@ -130,10 +121,14 @@ func dataMountGift(cmd *cobra.Command, what string, forced bool) *cobra.Command 
 			}
 			in.Project = p.UUID
 		}
-		return printSent(cmd, c, http.MethodPost, dataMountsAt+what+"/"+url.PathEscape(args[0]), in, showDataMount)
+		change := c.GrantDataMount
+		if revoke {
+			change = c.RevokeDataMount
+		}
+		return output(cmd, c, showDataMount)(change(cmd.Context(), args[0], in))
 	})
 	cmd.Flags().BoolVar(&in.AllProjects, "all", false, "all projects, those of later, too")
-	if forced {
+	if revoke {
 		cmd.Flags().BoolVar(&in.Force, "force", false, forceHelp)
 	}
 	return cmd
@@ -148,9 +143,8 @@ func newDataMountRm() *cobra.Command {
 		Long: "Removes a data mount; the data stays where it is. That is refused while containers name it. With\n" +
 			"--force what runs goes on with the data until it is stopped, and can't be started again.",
 		Args: cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
-		return c.send(cmd.Context(), http.MethodDelete, fmt.Sprintf("%sdelete/%s?force=%t", dataMountsAt,
-			url.PathEscape(args[0]), force), nil, nil)
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
+		return c.DeleteDataMount(cmd.Context(), args[0], force)
 	})
 	cmd.Flags().BoolVar(&force, "force", false, forceHelp)
 	return cmd

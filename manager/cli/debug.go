@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"time"
 
@@ -20,20 +19,31 @@ func newDebug() *cobra.Command {
 	return cmd
 }
 
-// part is a file of a bundle, and where a manager has it.
-type part struct{ file, path string }
+// part is a file of a bundle.
+type part struct {
+	file string
+	read func() ([]byte, error)
+}
 
-var bundled = []part{
-	{"cluster.json", "/kioscadmin/api/cluster"},
-	{"settings.json", "/kioscadmin/api/settings/list"},
-	{"tasks.json", "/kioscadmin/api/tasks/list"},
-	{"goroutines.txt", "/kioscadmin/api/debug/goroutine"},
-	{"heap.pprof", "/kioscadmin/api/debug/heap"},
-	{"mutex.pprof", "/kioscadmin/api/debug/mutex"},
+func (c *connection) bundleParts(ctx context.Context, cpuSeconds int) []part {
+	raw := func(_ any, err error) ([]byte, error) { return append(c.response, '\n'), err }
+	parts := []part{
+		{"cluster.json", func() ([]byte, error) { return raw(c.ClusterStatus(ctx)) }},
+		{"settings.json", func() ([]byte, error) { return raw(c.Settings(ctx)) }},
+		{"tasks.json", func() ([]byte, error) { return raw(c.Tasks(ctx)) }},
+		{"goroutines.txt", func() ([]byte, error) { return readAll(c.Profile(ctx, "goroutine")) }},
+		{"heap.pprof", func() ([]byte, error) { return readAll(c.Profile(ctx, "heap")) }},
+		{"mutex.pprof", func() ([]byte, error) { return readAll(c.Profile(ctx, "mutex")) }},
+	}
+	if cpuSeconds > 0 {
+		cpu := func() ([]byte, error) { return readAll(c.CPUProfile(ctx, cpuSeconds)) }
+		parts = append(parts, part{"cpu.pprof", cpu})
+	}
+	return parts
 }
 
 func newDebugBundle() *cobra.Command {
-	var admin client
+	var admin connection
 	var cpu int
 	cmd := &cobra.Command{
 		Use: "bundle FILE", Short: "Gather what helps to find a fault",
@@ -45,16 +55,12 @@ func newDebugBundle() *cobra.Command {
 		Example: "  kiosc debug bundle kiosc.tar.gz\n  kiosc debug bundle kiosc.tar.gz --cpu 10",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			parts := bundled
-			if cpu > 0 {
-				parts = append(parts[:len(parts):len(parts)], part{"cpu.pprof",
-					fmt.Sprint("/kioscadmin/api/debug/cpu?seconds=", cpu)})
-			}
+			parts := admin.bundleParts(cmd.Context(), cpu)
 			f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 			if err != nil {
 				return fmt.Errorf("making the file: %w", err)
 			}
-			missing, err := admin.bundle(cmd.Context(), f, parts)
+			missing, err := bundle(f, parts)
 			if err := errors.Join(err, f.Close()); err != nil {
 				return errors.Join(fmt.Errorf("writing the bundle: %w", err), os.Remove(args[0]))
 			}
@@ -68,7 +74,7 @@ func newDebugBundle() *cobra.Command {
 }
 
 // bundle writes the parts, and tells how many of them could not be had.
-func (c *client) bundle(ctx context.Context, to io.Writer, parts []part) (missing int, err error) {
+func bundle(to io.Writer, parts []part) (missing int, err error) {
 	zipped := gzip.NewWriter(to)
 	out := tar.NewWriter(zipped)
 	add := func(name string, content []byte) error {
@@ -82,7 +88,7 @@ func (c *client) bundle(ctx context.Context, to io.Writer, parts []part) (missin
 	errs := ""
 	err = add("version.txt", []byte(version()+"\n"))
 	for _, part := range parts {
-		content, wrong := c.read(ctx, part.path)
+		content, wrong := part.read()
 		if wrong != nil {
 			errs += part.file + ": " + wrong.Error() + "\n"
 			missing++
@@ -96,13 +102,10 @@ func (c *client) bundle(ctx context.Context, to io.Writer, parts []part) (missin
 	return missing, errors.Join(err, out.Close(), zipped.Close())
 }
 
-func (c *client) read(ctx context.Context, path string) ([]byte, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, 2*answerTimeout, errNoAnswer)
-	defer cancel()
-	response, err := c.do(ctx, http.MethodGet, path, "", nil)
+func readAll(body io.ReadCloser, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer response.Body.Close()
-	return io.ReadAll(response.Body)
+	defer body.Close()
+	return io.ReadAll(body)
 }

@@ -4,13 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/site"
+	"kiosc/cluster/human"
+	"kiosc/manager/client"
 )
 
 func newDocker() *cobra.Command {
@@ -22,7 +21,7 @@ func newDocker() *cobra.Command {
 const dockerHead = "NODE | KIND | NAME | SIZE | USED BY | NOTE"
 
 func newDockerList() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "ls [NODE]", Short: "List the images and volumes of the Docker hosts",
 		Long: "Lists the images and volumes of one Docker host, or of all, with their sizes and the Docker\n" +
@@ -31,12 +30,11 @@ func newDockerList() *cobra.Command {
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return printFrom(cmd, &admin, "/containers/api/docker", showDocker)
+				return output(cmd, &admin, showDocker)(admin.DockerHosts(cmd.Context()))
 			}
-			return printFrom(cmd, &admin, "/containers/api/docker/"+url.PathEscape(args[0]),
-				func(w io.Writer, host site.DockerHost) error {
-					return showDocker(w, []site.DockerHost{host})
-				})
+			return output(cmd, &admin, func(w io.Writer, host client.DockerHost) error {
+				return showDocker(w, []client.DockerHost{host})
+			})(admin.DockerHost(cmd.Context(), args[0]))
 		},
 	}
 	admin.add(cmd)
@@ -44,19 +42,19 @@ func newDockerList() *cobra.Command {
 	return cmd
 }
 
-func showDocker(w io.Writer, all []site.DockerHost) error {
+func showDocker(w io.Writer, all []client.DockerHost) error {
 	var rows [][]string
 	for _, host := range all {
 		if host.Error != "" {
-			rows = append(rows, []string{host.Name, "-", "-", "-", "-", host.Error.String()})
+			rows = append(rows, []string{host.Name, "-", "-", "-", "-", host.Error})
 		}
 		for _, i := range host.Images {
-			rows = append(rows, []string{host.Name, site.KindImage, i.Title(), site.SizeText(&i.Size).String(),
-				users(i.UsedBy, i.Used), orDash(i.Note.String())})
+			rows = append(rows, []string{host.Name, "image", i.Title(), sizeText(&i.Size),
+				users(i.UsedBy, i.Used), orDash(i.Note)})
 		}
 		for _, v := range host.Volumes {
-			rows = append(rows, []string{host.Name, site.KindVolume, v.Name, site.SizeText(v.Size).String(),
-				users(v.UsedBy, v.Used), orDash(v.Note.String())})
+			rows = append(rows, []string{host.Name, "volume", v.Name, sizeText(v.Size),
+				users(v.UsedBy, v.Used), orDash(v.Note)})
 		}
 	}
 	return table(w, dockerHead, rows)
@@ -78,29 +76,23 @@ func users(names []string, n int) string {
 const prunedHead = "KIND | NAME | SIZE | RESULT"
 
 func newDockerPrune() *cobra.Command {
-	var admin client
+	var admin connection
 	var remove bool
 	cmd := &cobra.Command{
 		Use:   "prune NODE",
 		Short: "Remove the unused images and volumes of a Docker host",
 		Long: "Lists the images of a Docker host that no Docker container uses and no container of Kiosc names,\n" +
 			"and the volumes that Docker has made without a name and no Docker container has. With --remove\n" +
-			"they are removed, which can't be undone, at most " + fmt.Sprint(site.MaxDockerRemoval) + "\n" +
+			"they are removed, which can't be undone, at most " + fmt.Sprint(client.MaxPrune) + "\n" +
 			"at a time. Volumes with names may hold somebody's data: remove those one by one on the admin page. " + sweepHelp,
 		Example: "  kiosc docker prune docker1\n  kiosc docker prune docker1 --remove",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := map[string]bool{"unused": true, "dry_run": !remove}
-			var raw json.RawMessage
-			if err := admin.send(cmd.Context(), http.MethodPost, "/containers/api/docker/"+url.PathEscape(args[0])+
-				"/remove", in, &raw); err != nil {
+			out, err := admin.Prune(cmd.Context(), args[0], client.PruneInput{Unused: true, DryRun: !remove})
+			if err != nil {
 				return err
 			}
-			var out site.DockerRemoval
-			if err := json.Unmarshal(raw, &out); err != nil {
-				return fmt.Errorf("reading the manager's answer: %w", err)
-			}
-			return showPruned(cmd.OutOrStdout(), raw, out, admin.asJSON)
+			return showPruned(cmd.OutOrStdout(), admin.response, out, admin.asJSON)
 		},
 	}
 	admin.add(cmd)
@@ -110,7 +102,7 @@ func newDockerPrune() *cobra.Command {
 }
 
 // showPruned ends with an error where something was refused.
-func showPruned(w io.Writer, raw json.RawMessage, out site.DockerRemoval, asJSON bool) error {
+func showPruned(w io.Writer, raw json.RawMessage, out client.PruneResult, asJSON bool) error {
 	var rows [][]string
 	refused := 0
 	for _, one := range out.Results {
@@ -119,10 +111,10 @@ func showPruned(w io.Writer, raw json.RawMessage, out site.DockerRemoval, asJSON
 		case one.Removed:
 			result = "removed"
 		case one.Detail != "":
-			result = "REFUSED: " + one.Detail.String()
+			result = "REFUSED: " + one.Detail
 			refused++
 		}
-		rows = append(rows, []string{one.Kind, one.Name, site.SizeText(one.Size).String(), result})
+		rows = append(rows, []string{one.Kind, one.Name, sizeText(one.Size), result})
 	}
 	var err error
 	switch {
@@ -137,4 +129,11 @@ func showPruned(w io.Writer, raw json.RawMessage, out site.DockerRemoval, asJSON
 		err = fmt.Errorf("%d of %d were refused", refused, len(rows))
 	}
 	return err
+}
+
+func sizeText(size *int64) string {
+	if size == nil {
+		return "size unknown"
+	}
+	return human.Bytes(*size)
 }

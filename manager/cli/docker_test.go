@@ -5,22 +5,22 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 func TestDockerList(t *testing.T) {
 	f := newFake(t)
 	size := int64(2048)
-	f.answer("GET /containers/api/docker", []site.DockerHost{
+	f.answer("GET /containers/api/docker", []client.DockerHost{
 		{
 			Name: "d1",
-			Images: []site.DockerImage{{
+			Images: []client.DockerImage{{
 				ID:     "sha256:0123456789abcdef",
 				Size:   1 << 20,
 				Used:   12,
 				UsedBy: []string{"a", "b"},
 			}},
-			Volumes: []site.DockerVolume{{Name: "data\x1b[1m", Removal: site.Removal{Note: "Of another Kiosc."}},
+			Volumes: []client.DockerVolume{{Name: "data\x1b[1m", Removal: client.Removal{Note: "Of another Kiosc."}},
 				{Name: "v", Size: &size}},
 		},
 		{Name: "d2", Error: "The Docker host does not answer."}})
@@ -30,7 +30,7 @@ func TestDockerList(t *testing.T) {
 		"d1    volume  data [1m      size unknown  -         Of another Kiosc.\n"+
 		"d1    volume  v             2 KiB         -         -\n"+
 		"d2    -       -             -             -         The Docker host does not answer.\n", stdout)
-	f.answer("GET /containers/api/docker/d2", site.DockerHost{Name: "d2", Error: "The Docker host does not answer."})
+	f.answer("GET /containers/api/docker/d2", client.DockerHost{Name: "d2", Error: "The Docker host does not answer."})
 	stdout, _ = f.ok("docker", "ls", "d2")
 	require.Contains(t, stdout, "d2    -     -     -     -        The Docker host does not answer.\n")
 }
@@ -38,16 +38,16 @@ func TestDockerList(t *testing.T) {
 func TestPruningADockerHost(t *testing.T) {
 	f := newFake(t)
 	size := int64(2048)
-	image := site.DockerRemoved{Kind: "image", ID: "i", Name: "old:1", Size: &size}
-	f.answer("POST /containers/api/docker/d1/remove", site.DockerRemoval{Results: []site.DockerRemoved{image}})
+	image := client.PruneOutcome{Kind: "image", ID: "i", Name: "old:1", Size: &size}
+	f.answer("POST /containers/api/docker/d1/remove", client.PruneResult{Results: []client.PruneOutcome{image}})
 	stdout, _ := f.ok("docker", "prune", "d1")
 	require.Equal(t, "KIND   NAME   SIZE   RESULT\nimage  old:1  2 KiB  would be removed\n", stdout)
 	require.JSONEq(t, `{"unused":true,"dry_run":true}`, f.requests()[0].body)
 
 	gone := image
 	gone.Removed = true
-	f.answer("POST /containers/api/docker/d1/remove", site.DockerRemoval{
-		Results: []site.DockerRemoved{gone, {Kind: "volume", Name: "v", Detail: "A Docker container uses it."}},
+	f.answer("POST /containers/api/docker/d1/remove", client.PruneResult{
+		Results: []client.PruneOutcome{gone, {Kind: "volume", Name: "v", Detail: "A Docker container uses it."}},
 	})
 	stdout, stderr, code := f.run("docker", "prune", "d1", "--remove")
 	require.Equal(t, 1, code)
@@ -55,7 +55,7 @@ func TestPruningADockerHost(t *testing.T) {
 	require.Contains(t, stdout, "REFUSED: A Docker container uses it.")
 	require.Contains(t, stderr, "1 of 2 were refused")
 	require.JSONEq(t, `{"unused":true,"dry_run":false}`, f.requests()[1].body)
-	f.answer("POST /containers/api/docker/d1/remove", site.DockerRemoval{Results: []site.DockerRemoved{}})
+	f.answer("POST /containers/api/docker/d1/remove", client.PruneResult{Results: []client.PruneOutcome{}})
 	stdout, _ = f.ok("docker", "prune", "d1", "--remove")
 	require.Equal(t, "There is nothing to be removed.\n", stdout)
 }

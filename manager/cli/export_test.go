@@ -1,11 +1,10 @@
 package cli
 
-// For tests of what people see at a given time, and of streams that stall.
+// For tests of what people see at a given time.
 var (
-	ShowCluster   = showCluster
-	ShowDetails   = showDetails
-	Ago           = ago
-	NewIdleReader = newIdleReader
+	ShowCluster = showCluster
+	ShowDetails = showDetails
+	Ago         = ago
 )
 
 // ManagerConfig is what "kiosc manager" makes of its settings.

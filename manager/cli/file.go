@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -10,40 +9,27 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"mime/multipart"
-	"net/http"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/human"
+	"kiosc/manager/client"
 )
 
-// file is what the commands read of a small file or a folder.
+// file is a small file or a folder, with its path.
 type file struct {
-	UUID     string    `json:"sodar_uuid"`
-	Name     string    `json:"name"`
-	Folder   string    `json:"folder"` // UUID; empty at the top
-	Size     int64     `json:"size"`
-	Hash     string    `json:"sha256"`
-	Modified time.Time `json:"date_modified"`
-
+	client.File
 	isFolder bool
 	at       string          // its path from the top, such as tables/genes.tsv
 	raw      json.RawMessage // as it came
 }
 
 func (f *file) id() string { return f.UUID }
-
-const (
-	filePath   = "/files/api/file/"
-	folderPath = "/files/api/folder/"
-)
 
 func newFile() *cobra.Command {
 	cmd := &cobra.Command{Use: "file", Short: "Manage the small files of projects"}
@@ -52,25 +38,27 @@ func newFile() *cobra.Command {
 }
 
 // listFiles asks for all files and folders of a project, and returns them by path.
-func (c *client) listFiles(ctx context.Context, project string) (all []*file, err error) {
+func (c *connection) listFiles(ctx context.Context, project string) (all []*file, err error) {
+	folders, err := c.Folders(ctx, project)
+	if err != nil {
+		return nil, err
+	}
 	byID := make(map[string]*file)
-	for _, address := range []string{folderPath, filePath} {
-		var raw []json.RawMessage
-		if err := c.get(ctx, address+"list-create/"+project, &raw); err != nil {
-			return nil, err
-		}
-		for i := range raw {
-			f := &file{isFolder: address == folderPath, raw: raw[i]}
-			if err := json.Unmarshal(raw[i], f); err != nil {
-				return nil, fmt.Errorf("reading the manager's answer: %w", err)
-			}
-			byID[f.UUID] = f
-			all = append(all, f)
-		}
+	for i, raw := range c.responseItems() {
+		f := &file{File: client.File{Folder: folders[i]}, isFolder: true, raw: raw}
+		byID[f.UUID] = f
+		all = append(all, f)
+	}
+	files, err := c.Files(ctx, project)
+	if err != nil {
+		return nil, err
+	}
+	for i, raw := range c.responseItems() {
+		all = append(all, &file{File: files[i], raw: raw})
 	}
 	for _, f := range all {
 		f.at = f.Name
-		for in := byID[f.Folder]; in != nil; in = byID[in.Folder] {
+		for in := byID[orEmpty(f.Parent)]; in != nil; in = byID[orEmpty(in.Parent)] {
 			f.at = in.Name + "/" + f.at
 		}
 	}
@@ -93,7 +81,7 @@ func findFile(all []*file, name string, folder bool) (*file, error) {
 }
 
 // filesOf finds a project, and all files and folders that it has.
-func (c *client) filesOf(ctx context.Context, name string) (p project, all []*file, err error) {
+func (c *connection) filesOf(ctx context.Context, name string) (p project, all []*file, err error) {
 	if p, err = c.findProject(ctx, name); err == nil {
 		all, err = c.listFiles(ctx, p.UUID)
 	}
@@ -107,7 +95,7 @@ func newFileList() *cobra.Command {
 		Long:    "Lists the small files and folders of a project, or of one of its folders, with all that is in them.",
 		Example: "  kiosc file ls Mice\n  kiosc file ls Mice tables",
 		Args:    cobra.RangeArgs(1, 2),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		_, all, err := c.filesOf(cmd.Context(), args[0])
 		if err == nil && len(args) > 1 {
 			var folder *file
@@ -127,7 +115,7 @@ func newFileList() *cobra.Command {
 	return cmd
 }
 
-func (c *client) printFiles(w io.Writer, all []*file) error {
+func (c *connection) printFiles(w io.Writer, all []*file) error {
 	if c.asJSON {
 		raw := make([]json.RawMessage, len(all))
 		for i, f := range all {
@@ -141,7 +129,7 @@ func (c *client) printFiles(w io.Writer, all []*file) error {
 		if f.isFolder {
 			name, length = name+"/", "-"
 		}
-		rows = append(rows, []string{name, length, clock(f.Modified), short(f.UUID)})
+		rows = append(rows, []string{name, length, clock(f.DateModified.Time), short(f.UUID)})
 	}
 	return table(w, "PATH | SIZE | MODIFIED | UUID", rows)
 }
@@ -156,7 +144,7 @@ func newFilePut() *cobra.Command {
 		Example: "  kiosc file put Mice genes.tsv samples.tsv --to tables\n  zcat genes.tsv.gz | kiosc file put Mice " +
 			"- --name genes.tsv",
 		Args: cobra.MinimumNArgs(2),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		sources := args[1:]
 		if name != "" && len(sources) > 1 || name == "" && slices.Contains(sources, "-") {
 			return wrongUsage("--name is for a single file, and needed for standard input")
@@ -187,7 +175,7 @@ func newFilePut() *cobra.Command {
 }
 
 // putFile uploads one file, in place of the one that is there.
-func (c *client) putFile(cmd *cobra.Command, p project, all []*file, to *file, source, name string) (*file, error) {
+func (c *connection) putFile(cmd *cobra.Command, p project, all []*file, to *file, source, name string) (*file, error) {
 	content := cmd.InOrStdin()
 	if source != "-" {
 		opened, err := os.Open(source)
@@ -198,56 +186,15 @@ func (c *client) putFile(cmd *cobra.Command, p project, all []*file, to *file, s
 		content = opened
 	}
 	put := &file{at: cleanPath(to.at + "/" + name)}
-	method, address := http.MethodPost, filePath+"list-create/"+p.UUID
-	fields := map[string]string{"name": name, "folder": to.UUID}
-	if old, err := findFile(all, put.at, false); err == nil {
-		method, address, fields = http.MethodPatch, filePath+"retrieve-update-destroy/"+old.UUID, nil
-	}
-	err := c.upload(cmd.Context(), method, address, fields, name, content, answerTimeout, &put.raw)
+	old, err := findFile(all, put.at, false)
 	if err == nil {
-		err = json.Unmarshal(put.raw, put)
+		put.File, err = c.ReplaceFileContent(cmd.Context(), old.UUID, name, content)
+	} else {
+		in := client.FileInput{Name: client.Set(name), Folder: &to.UUID}
+		put.File, err = c.UploadFile(cmd.Context(), p.UUID, in, content)
 	}
+	put.raw = c.response
 	return put, err
-}
-
-// upload sends a form with a file, as it is read. It may take as long as it likes, but not stall for longer than
-// patience.
-func (c *client) upload(ctx context.Context, method, address string, fields map[string]string, name string,
-	content io.Reader, patience time.Duration, out any) error {
-	var form bytes.Buffer
-	parts := multipart.NewWriter(&form)
-	var err error
-	for field, value := range fields {
-		err = errors.Join(err, parts.WriteField(field, value))
-	}
-	_, failed := parts.CreateFormFile("file", name)
-	before := form.Len()
-	if err = errors.Join(err, failed, parts.Close()); err != nil {
-		return fmt.Errorf("encoding the form: %w", err)
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stalled := time.AfterFunc(patience, func() { cancel(errNoAnswer) })
-	defer stalled.Stop()
-	body := io.MultiReader(bytes.NewReader(form.Bytes()[:before]), content, bytes.NewReader(form.Bytes()[before:]))
-	response, err := c.do(ctx, method, address, parts.FormDataContentType(), &moving{body, stalled, patience})
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	return decodeAnswer(ctx, response, out)
-}
-
-// moving puts off what happens when nothing is read any more.
-type moving struct {
-	io.Reader
-	stalled  *time.Timer
-	patience time.Duration
-}
-
-func (m *moving) Read(p []byte) (int, error) {
-	m.stalled.Reset(m.patience)
-	return m.Reader.Read(p)
 }
 
 func newFileGet() *cobra.Command {
@@ -259,7 +206,7 @@ func newFileGet() *cobra.Command {
 			"what the manager has.",
 		Example: "  kiosc file get Mice tables/genes.tsv\n  kiosc file get Mice tables/genes.tsv -o - | head",
 		Args:    cobra.ExactArgs(2),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		_, all, err := c.filesOf(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -278,8 +225,8 @@ func newFileGet() *cobra.Command {
 }
 
 // download writes the content of a file, and fails where it isn't whole.
-func (c *client) download(ctx context.Context, f *file, w io.Writer) error {
-	content, err := c.open(ctx, http.MethodGet, filePath+"serve/"+f.UUID, nil)
+func (c *connection) download(ctx context.Context, f *file, w io.Writer) error {
+	content, err := c.DownloadFile(ctx, f.UUID)
 	if err != nil {
 		return err
 	}
@@ -295,7 +242,7 @@ func (c *client) download(ctx context.Context, f *file, w io.Writer) error {
 }
 
 // downloadTo leaves the whole file or none.
-func (c *client) downloadTo(ctx context.Context, f *file, name string) (err error) {
+func (c *connection) downloadTo(ctx context.Context, f *file, name string) (err error) {
 	part, err := os.Create(name + ".part")
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", name, err)
@@ -318,7 +265,7 @@ func newFileRemove() *cobra.Command {
 		Example: "  kiosc file rm Mice tables/genes.tsv\n  kiosc file rm Mice tables/",
 		Long:    "Deletes small files, and folders that are empty, whose paths end with a slash.",
 		Args:    cobra.MinimumNArgs(2),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		_, all, err := c.filesOf(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -328,9 +275,11 @@ func newFileRemove() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			address := map[bool]string{true: folderPath, false: filePath}[f.isFolder]
-			if err := c.send(cmd.Context(), http.MethodDelete, address+"retrieve-update-destroy/"+f.UUID, nil,
-				nil); err != nil {
+			remove := c.DeleteFile
+			if f.isFolder {
+				remove = c.DeleteFolder
+			}
+			if err := remove(cmd.Context(), f.UUID); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 		}
@@ -344,7 +293,7 @@ func newFileMkdir() *cobra.Command {
 		Long:    "Makes a folder, with the folders above it that aren't there yet, and lists those that it has made.",
 		Example: "  kiosc file mkdir Mice tables/2026",
 		Args:    cobra.ExactArgs(2),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, all, err := c.filesOf(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -355,15 +304,11 @@ func newFileMkdir() *cobra.Command {
 			at = cleanPath(at + "/" + name)
 			f, err := findFile(all, at, true)
 			if err != nil {
-				f = &file{isFolder: true, at: at}
-				fields := map[string]any{"name": name, "folder": nullable(in)}
-				if err := c.send(cmd.Context(), http.MethodPost, folderPath+"list-create/"+p.UUID, fields,
-					&f.raw); err != nil {
+				folder, err := c.CreateFolder(cmd.Context(), p.UUID, client.FileInput{Name: client.Set(name), Folder: &in})
+				if err != nil {
 					return err
 				}
-				if err := json.Unmarshal(f.raw, f); err != nil {
-					return fmt.Errorf("reading the manager's answer: %w", err)
-				}
+				f = &file{File: client.File{Folder: folder}, isFolder: true, at: at, raw: c.response}
 				made = append(made, f)
 			}
 			in = f.UUID

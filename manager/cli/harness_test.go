@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/cli"
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 // fake is a manager's admin API that records what it is asked and answers what a test says.
@@ -144,7 +144,7 @@ func run(args ...string) (stdout, stderr string, code int) {
 	return (&terminal{environment: os.Environ()}).run(args...)
 }
 
-func host(name string, active int, placed ...site.PlacedContainer) site.NodeStatus {
-	return site.NodeStatus{ID: "5e0c7d7a-1111-4222-8333-444455556666", Name: name, Role: "agent", Health: "ready",
+func host(name string, active int, placed ...client.PlacedContainer) client.NodeStatus {
+	return client.NodeStatus{ID: "5e0c7d7a-1111-4222-8333-444455556666", Name: name, Role: "agent", Health: "ready",
 		Availability: "drain", Active: active, Containers: len(placed), Placed: placed}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"kiosc/agent"
+	"kiosc/manager/client"
 	"kiosc/manager/settings"
 )
 
@@ -30,7 +31,7 @@ func newHealth() *cobra.Command {
 }
 
 func newManagerHealth() *cobra.Command {
-	var c client
+	var c connection
 	var ready bool
 	cmd := &cobra.Command{
 		Use: "manager", Short: "Tell whether the manager is alive", Args: cobra.NoArgs,
@@ -38,12 +39,13 @@ func newManagerHealth() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeoutCause(cmd.Context(), healthTimeout, errSilent)
 			defer cancel()
-			path := "/healthz"
+			var err error
 			if ready {
-				path = "/readyz"
+				err = c.Ready(ctx, false)
+			} else {
+				err = c.Health(ctx)
 			}
-			_, err := c.read(ctx, path)
-			if refusedWith(err, http.StatusServiceUnavailable) {
+			if client.HasStatus(err, http.StatusServiceUnavailable) {
 				return notReady(err.Error())
 			}
 			return err

@@ -3,9 +3,8 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
 
-	"kiosc/manager/service/images"
+	"kiosc/manager/client"
 
 	"github.com/spf13/cobra"
 )
@@ -17,7 +16,7 @@ func newImageAllowList() *cobra.Command {
 }
 
 func newImageAllowListShow() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List the patterns, and containers whose image is no longer allowed",
 		Long: "Lists the patterns of which each container's image must fit one; without any all images are\n" +
@@ -26,7 +25,7 @@ func newImageAllowListShow() *cobra.Command {
 		Example: "  kiosc image-allow-list ls --data-dir /var/lib/kiosc",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printFrom(cmd, &admin, "/containers/api/image-allow-list", showImageAllowList)
+			return output(cmd, &admin, showImageAllowList)(admin.ImageAllowList(cmd.Context()))
 		},
 	}
 	admin.add(cmd)
@@ -34,7 +33,7 @@ func newImageAllowListShow() *cobra.Command {
 	return cmd
 }
 
-func showImageAllowList(w io.Writer, list images.ImageAllowList) error {
+func showImageAllowList(w io.Writer, list client.ImageAllowList) error {
 	if len(list.Patterns) == 0 {
 		_, err := fmt.Fprintln(w, "All images are allowed.")
 		return err
@@ -48,7 +47,7 @@ func showImageAllowList(w io.Writer, list images.ImageAllowList) error {
 	}
 	rows = nil
 	for _, c := range list.NotAllowed {
-		rows = append(rows, []string{c.ProjectTitle, c.Title, c.ID, c.Image, c.State.String()})
+		rows = append(rows, []string{c.ProjectTitle, c.Title, c.ID, c.Image, c.State})
 	}
 	if _, err := fmt.Fprintln(w, "\nNo longer allowed:"); err != nil {
 		return err
@@ -57,7 +56,7 @@ func showImageAllowList(w io.Writer, list images.ImageAllowList) error {
 }
 
 func newImageAllowListSet() *cobra.Command {
-	var admin client
+	var admin connection
 	var all bool
 	cmd := &cobra.Command{
 		Use: "set PATTERN... | --all", Short: "Replace the patterns",
@@ -71,8 +70,8 @@ func newImageAllowListSet() *cobra.Command {
 			if all == (len(patterns) > 0) {
 				return wrongUsage("give the patterns, or --all to allow all images")
 			}
-			return printSent(cmd, &admin, http.MethodPut, "/containers/api/image-allow-list",
-				map[string][]string{"patterns": append([]string{}, patterns...)}, showImageAllowList)
+			in := client.ImageAllowListInput{Patterns: append([]string{}, patterns...)}
+			return output(cmd, &admin, showImageAllowList)(admin.SetImageAllowList(cmd.Context(), in))
 		},
 	}
 	admin.add(cmd)

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"strconv"
 	"strings"
@@ -15,11 +13,11 @@ import (
 
 	"kiosc/cluster/human"
 	exporting "kiosc/deploy/import"
-	"kiosc/manager/service/importer"
+	"kiosc/manager/client"
 )
 
 func newImport() *cobra.Command {
-	var o importer.Options
+	var o client.ImportInput
 	var start, script bool
 	cmd := overREST(&cobra.Command{
 		Use: "import [FILE]", Short: "Take over what an original Kiosc had",
@@ -33,7 +31,7 @@ func newImport() *cobra.Command {
 		Example: "  kiosc import --script >export.sql\n  kiosc import kiosc.jsonl --dry-run\n" +
 			"  kiosc import kiosc.jsonl --start",
 		Args: cobra.MaximumNArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		switch {
 		case script:
 			_, err := io.WriteString(cmd.OutOrStdout(), exporting.Export)
@@ -48,19 +46,9 @@ func newImport() *cobra.Command {
 			return err
 		}
 		defer export.Close()
-		fields := map[string]string{"dry_run": strconv.FormatBool(o.DryRun),
-			"without_logs": strconv.FormatBool(o.WithoutLogs), "drop_ip_limits": strconv.FormatBool(o.DropIPLimits)}
-		var raw json.RawMessage
-		if err := c.upload(cmd.Context(), http.MethodPost, "/kioscadmin/api/import", fields, "kiosc.jsonl", export,
-			importTimeout, &raw); err != nil {
+		report, err := c.Import(cmd.Context(), o, export)
+		if err := output(cmd, c, printReport)(report, err); err != nil || !start || o.DryRun {
 			return err
-		}
-		if err := show(cmd, c, raw, printReport); err != nil || !start || o.DryRun {
-			return err
-		}
-		var report importer.Report
-		if err := json.Unmarshal(raw, &report); err != nil {
-			return fmt.Errorf("reading the manager's answer: %w", err)
 		}
 		return c.startMoved(cmd, report.Containers)
 	})
@@ -71,10 +59,6 @@ func newImport() *cobra.Command {
 	cmd.Flags().BoolVar(&o.DropIPLimits, "drop-ip-limits", false, "let people use all projects from anywhere")
 	return cmd
 }
-
-// importTimeout bounds how long a manager may be busy without reading on, and at the end with reading back what has
-// come.
-const importTimeout = time.Hour
 
 // progress tells now and then how much of an export was read.
 type progress struct {
@@ -109,7 +93,7 @@ func (p *progress) Read(b []byte) (int, error) {
 }
 
 // printReport writes what became of an export for people: first what is left out, last what is to be done.
-func printReport(w io.Writer, r importer.Report) error {
+func printReport(w io.Writer, r client.ImportReport) error {
 	var rows [][]string
 	for _, c := range r.Counts {
 		rows = append(rows, []string{c.Kind, strconv.Itoa(c.New), strconv.Itoa(c.Here), strconv.Itoa(c.LeftOut)})
@@ -137,7 +121,7 @@ func printReport(w io.Writer, r importer.Report) error {
 	return err
 }
 
-func printMoved(w io.Writer, containers []*importer.ContainerReport) {
+func printMoved(w io.Writer, containers []*client.ImportedContainer) {
 	head := "\nContainers:\n"
 	var old []string
 	for _, c := range containers {
@@ -166,7 +150,7 @@ func printMoved(w io.Writer, containers []*importer.ContainerReport) {
 }
 
 // startMoved starts the apps that ran, some at a time.
-func (c *client) startMoved(cmd *cobra.Command, containers []*importer.ContainerReport) error {
+func (c *connection) startMoved(cmd *cobra.Command, containers []*client.ImportedContainer) error {
 	names := make(map[string]string)
 	var ids []string
 	for _, one := range containers {
@@ -176,11 +160,10 @@ func (c *client) startMoved(cmd *cobra.Command, containers []*importer.Container
 	}
 	var failed []error
 	for len(ids) > 0 {
-		now := ids[:min(len(ids), importer.MaxStarts)]
+		now := ids[:min(len(ids), client.MaxImportStarts)]
 		ids = ids[len(now):]
-		var started []importer.Started
-		in := map[string]any{"containers": now}
-		if err := c.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/import/start", in, &started); err != nil {
+		started, err := c.StartImported(cmd.Context(), client.StartImportedInput{Containers: now})
+		if err != nil {
 			return errors.Join(append(failed, err)...)
 		}
 		wait := waiting{10 * time.Minute}

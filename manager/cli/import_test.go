@@ -8,25 +8,25 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/service/importer"
+	"kiosc/manager/client"
 )
 
 func TestImport(t *testing.T) {
 	f := newFake(t)
-	report := importer.Report{
-		Counts: []*importer.Count{{Kind: "user", New: 2, LeftOut: 1}},
-		Notes: []importer.Note{{Kind: "user", Name: "old hash", Text: "No name.", LeftOut: true},
+	report := client.ImportReport{
+		Counts: []*client.ImportCount{{Kind: "user", New: 2, LeftOut: 1}},
+		Notes: []client.ImportNote{{Kind: "user", Name: "old hash", Text: "No name.", LeftOut: true},
 			{Kind: "user", Name: "weak", Text: "No\x1bpassword."}},
-		Containers: []*importer.ContainerReport{
+		Containers: []*client.ImportedContainer{
 			{UUID: "c1", Name: "Mice / App", Was: "running", DockerID: "4f1d", Start: true},
 			{UUID: "c2", Name: "Mice / Busy", Was: "paused", Start: true},
 			{UUID: "c3", Name: "Mice / Path", Was: "running", DockerID: "ffe4", Notes: []string{"Mend it."}},
 		},
-		Checked: importer.Checked{Things: 4, Files: 1, Bytes: 2048, Events: 9},
+		Checked: client.ImportCheck{Things: 4, Files: 1, Bytes: 2048, Events: 9},
 	}
 	f.answer("POST /kioscadmin/api/import", &report)
 	f.answer("POST /kioscadmin/api/import/start",
-		[]importer.Started{{Container: "c1"}, {Container: "c2", Refused: "The quota is used up."}})
+		[]client.ImportStart{{Container: "c1"}, {Container: "c2", Refused: "The quota is used up."}})
 	f.answer("GET /containers/api/detail/c1", `{"sodar_uuid": "c1", "status": "running"}`)
 	export := filepath.Join(t.TempDir(), "kiosc.jsonl")
 	require.NoError(t, os.WriteFile(export, []byte("the export"), 0o600))

@@ -3,10 +3,11 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"kiosc/manager/client"
 )
 
 func newLink() *cobra.Command {
@@ -15,21 +16,21 @@ func newLink() *cobra.Command {
 		Use:   "ls CONTAINER",
 		Short: "List the links to a container's app",
 		Args:  cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, at string, _ []string) error {
-		return printFrom(cmd, c, at, showLinks)
+	}, func(cmd *cobra.Command, c *connection, id string, _ []string) error {
+		return output(cmd, c, showLinks)(c.ShareLinks(cmd.Context(), id))
 	})
 	revoke := linkCommand(&cobra.Command{
 		Use: "revoke CONTAINER LABEL", Short: "Revoke a link, and disconnect whoever uses the app by it",
 		Example: `  kiosc link revoke Mice/App "Reviewer 2"`,
 		Args:    cobra.ExactArgs(2),
-	}, func(cmd *cobra.Command, c *client, at string, args []string) error {
-		var all []appLink
-		if err := c.send(cmd.Context(), http.MethodGet, at, nil, &all); err != nil {
+	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
+		all, err := c.ShareLinks(cmd.Context(), id)
+		if err != nil {
 			return err
 		}
 		for _, l := range all {
 			if l.Label == args[0] || l.UUID == args[0] {
-				return c.send(cmd.Context(), http.MethodDelete, at+"/"+l.UUID, nil, nil)
+				return c.RevokeShareLink(cmd.Context(), id, l.UUID)
 			}
 		}
 		return fmt.Errorf("there is no link for %q; \"kiosc link ls\" lists them", args[0])
@@ -50,20 +51,26 @@ func newLinkCreate() *cobra.Command {
 			"day. They can't start the app, so leave it running.",
 		Example: "  kiosc link create Mice/App \"Reviewer 2\" --days 30 --password < password-file",
 		Args:    cobra.ExactArgs(2),
-	}, func(cmd *cobra.Command, c *client, at string, args []string) error {
-		in := map[string]any{"label": args[0], "days": days, "max_visitors": visitors, "review": review, "terms": terms}
+	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
+		in := client.ShareLinkInput{
+			Label:       args[0],
+			Days:        days,
+			MaxVisitors: client.Set(visitors),
+			Review:      review,
+			Terms:       terms,
+		}
 		if password {
 			line, err := firstLine(cmd.InOrStdin())
 			if err != nil {
 				return fmt.Errorf("reading the password: %w", err)
 			}
-			in["password"] = line
+			in.Password = line
 		}
-		var made appLink
-		if err := c.send(cmd.Context(), http.MethodPost, at, in, &made); err != nil {
+		made, err := c.CreateShareLink(cmd.Context(), id, in)
+		if err != nil {
 			return err
 		}
-		_, err := fmt.Fprintln(cmd.OutOrStdout(), made.Link)
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), made.Link)
 		return err
 	})
 	cmd.Flags().IntVar(&days, "days", 7, "days that the link is valid")
@@ -74,39 +81,26 @@ func newLinkCreate() *cobra.Command {
 	return cmd
 }
 
-// linkCommand completes a command about the links to the container that its first argument names. at is their address,
+// linkCommand completes a command about the links to the container that its first argument names. id is its UUID,
 // args are the further arguments.
 func linkCommand(cmd *cobra.Command,
-	do func(cmd *cobra.Command, c *client, at string, args []string) error) *cobra.Command {
-	return overREST(cmd, func(cmd *cobra.Command, c *client, args []string) error {
+	do func(cmd *cobra.Command, c *connection, id string, args []string) error) *cobra.Command {
+	return overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
 		ids, err := c.findContainers(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return do(cmd, c, "/containers/api/links/"+ids[0], args[1:])
+		return do(cmd, c, ids[0], args[1:])
 	})
 }
 
-// appLink is what the commands read of a link.
-type appLink struct {
-	UUID        string     `json:"sodar_uuid"`
-	Label       string     `json:"label"`
-	Review      bool       `json:"review"`
-	Issuer      string     `json:"issuer"`
-	Visitors    int        `json:"visitors"`
-	MaxVisitors int        `json:"max_visitors"`
-	Expires     time.Time  `json:"date_expire"`
-	Used        *time.Time `json:"date_last_use"`
-	Link        string     `json:"link"`
-	Visits      []struct {
-		Visits int `json:"visits"`
-	} `json:"visits"`
-}
-
-func showLinks(w io.Writer, all []appLink) error {
+func showLinks(w io.Writer, all []client.ShareLink) error {
 	var rows [][]string
 	for _, l := range all {
-		visitors, used := fmt.Sprintf("%d/%d", l.Visitors, l.MaxVisitors), ago(l.Used, time.Now())
+		visitors, used := fmt.Sprintf("%d/%d", l.Visitors, l.MaxVisitors), "never"
+		if l.DateUsed != nil {
+			used = ago(&l.DateUsed.Time, time.Now())
+		}
 		if l.Review {
 			visits := 0
 			for _, day := range l.Visits {
@@ -114,7 +108,7 @@ func showLinks(w io.Writer, all []appLink) error {
 			}
 			visitors, used = fmt.Sprintf("%d before today", visits), "not told"
 		}
-		rows = append(rows, []string{l.Label, visitors, used, l.Issuer, clock(l.Expires)})
+		rows = append(rows, []string{l.Label, visitors, used, l.Issuer, clock(l.DateExpire.Time)})
 	}
 	return table(w, "FOR | VISITORS | LAST USED | MADE BY | VALID UNTIL", rows)
 }

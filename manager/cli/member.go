@@ -4,28 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"kiosc/manager/client"
 )
-
-// member is what the commands read of a member of a project.
-type member struct {
-	User       user   `json:"user"`
-	Active     bool   `json:"is_active"`
-	Role       string `json:"role"`
-	Assignment string `json:"assignment"` // UUID; empty for a role that wasn't given in the project itself
-	ByGroup    string `json:"by_group"`
-}
-
-// user is what the commands read of a user.
-type user struct {
-	UUID     string `json:"sodar_uuid"`
-	Username string `json:"username"`
-	Name     string `json:"name"`
-	Email    string `json:"email"`
-}
 
 // rolePrefix begins the names of all roles in the API. People may leave it out.
 const rolePrefix = "project "
@@ -47,7 +31,7 @@ func newMemberList() *cobra.Command {
 		Use: "ls PROJECT", Short: "List the members of a project or category",
 		Example: "  kiosc member ls Mice",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -56,32 +40,32 @@ func newMemberList() *cobra.Command {
 	})
 }
 
-func (c *client) printMembers(cmd *cobra.Command, p project) error {
-	return printFrom(cmd, c, "/project/api/roles/list/"+p.UUID, func(w io.Writer, all []member) error {
+func (c *connection) printMembers(cmd *cobra.Command, p project) error {
+	return output(cmd, c, func(w io.Writer, all []client.Member) error {
 		var rows [][]string
 		for _, m := range all {
 			rows = append(rows, []string{m.User.Username, orDash(m.User.Name), orDash(m.User.Email),
-				strings.TrimPrefix(m.Role, rolePrefix), m.notes()})
+				strings.TrimPrefix(m.Role, rolePrefix), memberNotes(m)})
 		}
 		return table(w, "USER | NAME | E-MAIL | ROLE | NOTES", rows)
-	})
+	})(c.Members(cmd.Context(), p.UUID))
 }
 
-// notes say where a role is from that wasn't given in the project itself, and that the user can't log in.
-func (m *member) notes() string {
-	notes := m.source()
+// memberNotes say where a role is from that wasn't given in the project itself, and that the user can't log in.
+func memberNotes(m client.Member) string {
+	notes := roleSource(m)
 	if !m.Active {
 		notes = append(notes, "deactivated")
 	}
 	return orDash(strings.Join(notes, ", "))
 }
 
-// source is where a role is from; nothing for the project itself.
-func (m *member) source() []string {
+// roleSource is where a role is from; nothing for the project itself.
+func roleSource(m client.Member) []string {
 	switch {
-	case m.Assignment != "":
+	case m.Assignment != nil:
 		return nil
-	case m.ByGroup != "":
+	case m.ByGroup != nil:
 		return []string{"by a group"}
 	}
 	return []string{"from a category"}
@@ -93,7 +77,7 @@ func newMemberAdd() *cobra.Command {
 		Long:    "Gives a user, by user name, a role in a project or category, and lists the members. " + roleHelp,
 		Example: "  kiosc member add Mice ana contributor",
 		Args:    cobra.ExactArgs(3),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -102,22 +86,16 @@ func newMemberAdd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		in := map[string]string{"user": u.UUID, "role": fullRole(args[2])}
-		if err := c.send(cmd.Context(), http.MethodPost, "/project/api/roles/create/"+p.UUID, in, nil); err != nil {
+		in := client.RoleInput{User: u.UUID, Role: fullRole(args[2])}
+		if _, err := c.CreateRole(cmd.Context(), p.UUID, in); err != nil {
 			return err
 		}
 		return c.printMembers(cmd, p)
 	})
 }
 
-// listUsers asks for all users who can log in.
-func (c *client) listUsers(ctx context.Context) (all []user, err error) {
-	err = c.get(ctx, "/project/api/users/list", &all)
-	return all, err
-}
-
-func (c *client) findUser(ctx context.Context, name string) (u user, err error) {
-	all, err := c.listUsers(ctx)
+func (c *connection) findUser(ctx context.Context, name string) (u client.User, err error) {
+	all, err := c.Users(ctx)
 	if err != nil {
 		return u, err
 	}
@@ -138,18 +116,17 @@ func newMemberUpdate() *cobra.Command {
 			"--old-owner.",
 		Example: "  kiosc member update Mice ana guest\n  kiosc member update Mice ana owner --old-owner delegate",
 		Args:    cobra.ExactArgs(3),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, m, err := c.findMember(cmd.Context(), args[0], args[1])
 		if err != nil {
 			return err
 		}
 		role := fullRole(args[2])
 		if role == fullRole("owner") {
-			in := map[string]string{"new_owner": m.User.Username, "old_owner_role": fullRole(before)}
-			err = c.send(cmd.Context(), http.MethodPost, "/project/api/roles/owner-transfer/"+p.UUID, in, nil)
-		} else if err = m.hasOwnRole(); err == nil {
-			err = c.send(cmd.Context(), http.MethodPatch, "/project/api/roles/update/"+m.Assignment,
-				map[string]string{"role": role}, nil)
+			in := client.TransferInput{NewOwner: m.User.Username, OldRole: new(fullRole(before))}
+			err = c.TransferOwnership(cmd.Context(), p.UUID, in)
+		} else if err = hasOwnRole(m); err == nil {
+			_, err = c.UpdateRole(cmd.Context(), *m.Assignment, client.RoleInput{Role: role})
 		}
 		if err != nil {
 			return err
@@ -166,25 +143,26 @@ func newMemberRemove() *cobra.Command {
 		Long:    "Takes the role of a member away. One's own ends, too: to leave a project.",
 		Example: "  kiosc member rm Mice ana",
 		Args:    cobra.ExactArgs(2),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		_, m, err := c.findMember(cmd.Context(), args[0], args[1])
 		if err == nil {
-			err = m.hasOwnRole()
+			err = hasOwnRole(m)
 		}
 		if err == nil {
-			err = c.send(cmd.Context(), http.MethodDelete, "/project/api/roles/destroy/"+m.Assignment, nil, nil)
+			err = c.DeleteRole(cmd.Context(), *m.Assignment)
 		}
 		return err
 	})
 }
 
 // findMember finds a member of a project by user name.
-func (c *client) findMember(ctx context.Context, project, name string) (p project, m member, err error) {
+func (c *connection) findMember(ctx context.Context, project, name string) (p project, m client.Member,
+	err error) {
 	if p, err = c.findProject(ctx, project); err != nil {
 		return p, m, err
 	}
-	var all []member
-	if err = c.get(ctx, "/project/api/roles/list/"+p.UUID, &all); err != nil {
+	all, err := c.Members(ctx, p.UUID)
+	if err != nil {
 		return p, m, err
 	}
 	for _, m := range all {
@@ -196,10 +174,10 @@ func (c *client) findMember(ctx context.Context, project, name string) (p projec
 }
 
 // hasOwnRole refuses to change a role that wasn't given in the project itself.
-func (m *member) hasOwnRole() error {
-	if m.Assignment != "" {
+func hasOwnRole(m client.Member) error {
+	if m.Assignment != nil {
 		return nil
 	}
 	return fmt.Errorf("the role of %s is %s; change it there, or give another one with \"kiosc member add\"",
-		m.User.Username, m.source()[0])
+		m.User.Username, roleSource(m)[0])
 }

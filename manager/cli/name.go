@@ -83,13 +83,16 @@ func printIDs[T interface{ id() string }](w io.Writer, all []T) error {
 }
 
 // listProjects asks for all projects and categories that may be found.
-func (c *client) listProjects(ctx context.Context) (all []project, err error) {
-	err = c.get(ctx, "/project/api/list", &all)
+func (c *connection) listProjects(ctx context.Context) (all []project, err error) {
+	list, err := c.Projects(ctx)
+	for _, p := range list {
+		all = append(all, project(p))
+	}
 	return all, err
 }
 
 // projectPaths returns the paths of all projects by UUID.
-func (c *client) projectPaths(ctx context.Context) (map[string][]string, error) {
+func (c *connection) projectPaths(ctx context.Context) (map[string][]string, error) {
 	all, err := c.listProjects(ctx)
 	paths := make(map[string][]string, len(all))
 	for _, p := range all {
@@ -99,7 +102,7 @@ func (c *client) projectPaths(ctx context.Context) (map[string][]string, error) 
 }
 
 // findProject asks for the project or category of a name.
-func (c *client) findProject(ctx context.Context, name string) (project, error) {
+func (c *connection) findProject(ctx context.Context, name string) (project, error) {
 	all, err := c.listProjects(ctx)
 	if err != nil {
 		return project{}, err

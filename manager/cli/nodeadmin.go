@@ -3,41 +3,33 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 // nodeCommand makes a command that does one thing with one node and shows how it stands then.
-func nodeCommand(use, short, long, example, action string) *cobra.Command {
-	var admin client
+func nodeCommand(use, short, long, example string,
+	action func(*connection, context.Context, string) (client.NodeStatus, error)) *cobra.Command {
+	var admin connection
 	cmd := &cobra.Command{
 		Use: use, Short: short, Long: long + "\n\n" + reachHelp, Example: example, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return printSent(cmd, &admin, http.MethodPost, nodePath(action, args[0]), nil,
-				func(w io.Writer, n site.NodeStatus) error {
-					return table(w, nodeHead, [][]string{nodeRow(n, time.Now())})
-				})
+			return output(cmd, &admin, func(w io.Writer, n client.NodeStatus) error {
+				return table(w, nodeHead, [][]string{nodeRow(n, time.Now())})
+			})(action(&admin, cmd.Context(), args[0]))
 		},
 	}
 	admin.add(cmd)
 	addJSON(cmd, &admin.asJSON)
 	return cmd
-}
-
-// nodePath is the address of an action on a node.
-func nodePath(action, node string) string {
-	return "/kioscadmin/api/nodes/" + action + "/" + url.PathEscape(node)
 }
 
 func newNode() *cobra.Command {
@@ -46,12 +38,12 @@ func newNode() *cobra.Command {
 		nodeCommand("activate NODE", "Bring a Docker host back into use",
 			"Ends a drain: containers may be placed on the Docker host again. Those that have moved away stay where "+
 				"they are.",
-			"  kiosc node activate host-2", "activate"))
+			"  kiosc node activate host-2", (*connection).ActivateNode))
 	return cmd
 }
 
 func newNodeRemove() *cobra.Command {
-	var admin client
+	var admin connection
 	var force bool
 	cmd := &cobra.Command{
 		Use: "rm NODE", Short: "Remove a node from the cluster for good",
@@ -63,22 +55,19 @@ func newNodeRemove() *cobra.Command {
 			"on the host, their owners are notified, and their apps start with empty volumes elsewhere.\n\n" + reachHelp,
 		Example: "  kiosc node rm host-2\n  kiosc node rm m3",
 		Args:    cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var node json.RawMessage // read first, because the response to the removal has no body
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var node client.NodeStatus // read first, because the response to the removal has no body
 			if admin.asJSON || force {
-				if err := admin.get(cmd.Context(), nodePath("retrieve", args[0]), &node); err != nil {
+				if node, err = admin.Node(cmd.Context(), args[0]); err != nil {
 					return err
 				}
 			}
-			path := nodePath("delete", args[0])
-			if force {
-				path += "?force=true"
-			}
-			if err := admin.send(cmd.Context(), http.MethodDelete, path, nil, nil); err != nil {
+			raw := admin.response
+			if err := admin.RemoveNode(cmd.Context(), args[0], force); err != nil {
 				return err
 			}
 			if admin.asJSON {
-				return printJSON(cmd.OutOrStdout(), node)
+				return printJSON(cmd.OutOrStdout(), raw)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), plain(args[0]))
 			if force {
@@ -94,16 +83,15 @@ func newNodeRemove() *cobra.Command {
 }
 
 // showAbandoned lists the volumes of a removed node.
-func showAbandoned(w io.Writer, node json.RawMessage) error {
-	var n site.NodeStatus
-	if err := json.Unmarshal(node, &n); err != nil || len(n.Volumes) == 0 {
-		return err
+func showAbandoned(w io.Writer, n client.NodeStatus) error {
+	if len(n.Volumes) == 0 {
+		return nil
 	}
 	fmt.Fprintln(w, "These volumes were abandoned. Their data is still on the host.")
 	return showVolumes(w, n.Volumes)
 }
 
-func showVolumes(w io.Writer, volumes []site.NodeVolume) error {
+func showVolumes(w io.Writer, volumes []client.NodeVolume) error {
 	if len(volumes) == 0 {
 		return nil
 	}
@@ -120,7 +108,7 @@ func showVolumes(w io.Writer, volumes []site.NodeVolume) error {
 }
 
 func newNodeList() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List the nodes",
 		Long: "Lists all nodes, the managers first. DISK FREE is of the disk with a manager's data, or with\n" +
@@ -130,29 +118,22 @@ func newNodeList() *cobra.Command {
 		Example: "  kiosc node ls --data-dir /var/lib/kiosc\n  kiosc node ls --json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var out struct {
-				site.ClusterStatus
-				Nodes json.RawMessage `json:"nodes"`
-			}
-			if err := admin.send(cmd.Context(), http.MethodGet, "/kioscadmin/api/cluster", nil, &out); err != nil {
+			out, err := admin.ClusterStatus(cmd.Context())
+			if err != nil {
 				return err
 			}
-			doubts(cmd.ErrOrStderr(), out.ClusterStatus)
+			doubts(cmd.ErrOrStderr(), out)
 			if admin.asJSON {
-				return printJSON(cmd.OutOrStdout(), out.Nodes)
-			}
-			var nodes []site.NodeStatus
-			if err := json.Unmarshal(out.Nodes, &nodes); err != nil {
-				return fmt.Errorf("reading the manager's answer: %w", err)
+				return printJSON(cmd.OutOrStdout(), jsonFields(admin.response)["nodes"])
 			}
 			var rows [][]string
-			for _, n := range nodes {
+			for _, n := range out.Nodes {
 				rows = append(rows, nodeRow(n, time.Now()))
 			}
 			if err := table(cmd.OutOrStdout(), nodeHead, rows); err != nil {
 				return err
 			}
-			return showWarnings(cmd.ErrOrStderr(), nodes)
+			return showWarnings(cmd.ErrOrStderr(), out.Nodes)
 		},
 	}
 	admin.add(cmd)
@@ -161,7 +142,7 @@ func newNodeList() *cobra.Command {
 }
 
 func newNodeInspect() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "inspect NODE", Short: "Show a node with its containers and volumes",
 		Long: "Shows a node, with what keeps containers from being where they should be. NODE is a name, an id,\n" +
@@ -169,9 +150,9 @@ func newNodeInspect() *cobra.Command {
 		Example: "  kiosc node inspect host-2\n  kiosc node inspect host-2 --json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return printFrom(cmd, &admin, nodePath("retrieve", args[0]), func(w io.Writer, n site.NodeStatus) error {
+			return output(cmd, &admin, func(w io.Writer, n client.NodeStatus) error {
 				return errors.Join(showDetails(w, n, time.Now()), showVolumes(w, n.Volumes))
-			})
+			})(admin.Node(cmd.Context(), args[0]))
 		},
 	}
 	admin.add(cmd)
@@ -179,7 +160,7 @@ func newNodeInspect() *cobra.Command {
 	return cmd
 }
 
-func showDetails(w io.Writer, n site.NodeStatus, now time.Time) error {
+func showDetails(w io.Writer, n client.NodeStatus, now time.Time) error {
 	rows := [][]string{{"Name", n.Name}, {"ID", n.ID}, {"Role", n.Role}, {"Health", n.Health},
 		{"Version", orDash(n.Version)},
 		{"Joined", clock(n.JoinedAt)}, {"Last contact", ago(n.LastContact, now)}, {"Disk free", diskFree(n)}}
@@ -195,7 +176,7 @@ func showDetails(w io.Writer, n site.NodeStatus, now time.Time) error {
 			{"Containers", fmt.Sprintf("%d active of %d placed", n.Active, n.Containers)}}...)
 	}
 	for _, w := range n.Warnings {
-		rows = append(rows, []string{"Warning", w.String()})
+		rows = append(rows, []string{"Warning", w})
 	}
 	if n.DrainBy != nil {
 		rows = append(rows, []string{"Visitors until", clock(*n.DrainBy)})
@@ -205,14 +186,14 @@ func showDetails(w io.Writer, n site.NodeStatus, now time.Time) error {
 	}
 	rows = nil
 	for _, c := range n.Placed {
-		rows = append(rows, []string{c.ID, c.Project, c.Title, c.State.String(), orDash(c.Note.String())})
+		rows = append(rows, []string{c.ID, c.Project, c.Title, c.State, orDash(c.Note)})
 	}
 	fmt.Fprintln(w)
 	return table(w, "CONTAINER | PROJECT | TITLE | STATE | NOTE", rows)
 }
 
 // way is how the manager that was asked reaches the apps of a Docker host.
-func way(n site.NodeStatus) string {
+func way(n client.NodeStatus) string {
 	if n.WhyTunnel != "" {
 		return n.AppsBy + ", because " + n.WhyTunnel
 	}
@@ -220,7 +201,7 @@ func way(n site.NodeStatus) string {
 }
 
 func newNodeDrain() *cobra.Command {
-	var admin client
+	var admin connection
 	var deadline time.Duration
 	var now, detach bool
 	cmd := &cobra.Command{
@@ -237,9 +218,8 @@ func newNodeDrain() *cobra.Command {
 			if now {
 				deadline = 0
 			}
-			var out site.NodeStatus
-			in := map[string]int{"deadline": int(deadline.Seconds())}
-			if err := admin.send(cmd.Context(), http.MethodPost, nodePath("drain", args[0]), in, &out); err != nil {
+			out, err := admin.DrainNode(cmd.Context(), args[0], client.DrainInput{Deadline: int64(deadline.Seconds())})
+			if err != nil {
 				return err
 			}
 			if !detach {
@@ -260,11 +240,10 @@ func newNodeDrain() *cobra.Command {
 }
 
 // awaitDrain waits until nothing runs on the node, and tells what still does whenever that changes.
-func awaitDrain(ctx context.Context, admin *client, node string, progress io.Writer) error {
+func awaitDrain(ctx context.Context, admin *connection, node string, progress io.Writer) error {
 	said := ""
 	for pause := new(pauses); ; pause.wait(ctx) {
-		var n site.NodeStatus
-		err := admin.get(ctx, nodePath("retrieve", node), &n)
+		n, err := admin.Node(ctx, node)
 		switch {
 		case ctx.Err() != nil:
 			return errors.New("no longer waiting; the drain goes on")
@@ -286,7 +265,7 @@ func awaitDrain(ctx context.Context, admin *client, node string, progress io.Wri
 var idle = []string{"initial", "created", "exited", "failed", "dead", "deleted", "stopping", "deleting"}
 
 // stillRuns tells what is active on a node that drains, and why.
-func stillRuns(n site.NodeStatus, now time.Time) string {
+func stillRuns(n client.NodeStatus, now time.Time) string {
 	var text strings.Builder
 	count := fmt.Sprintf("%d containers still run", n.Active)
 	if n.Active == 1 {
@@ -300,11 +279,11 @@ func stillRuns(n site.NodeStatus, now time.Time) string {
 	}
 	text.WriteString(":\n")
 	for _, c := range n.Placed {
-		if slices.Contains(idle, c.State.String()) {
+		if slices.Contains(idle, c.State) {
 			continue
 		}
-		fmt.Fprintf(&text, "  %s (%s), %s", plain(c.Title), plain(c.Project), plain(c.State.String()))
-		if why := cmp.Or(c.Note.String(), waits); why != "" {
+		fmt.Fprintf(&text, "  %s (%s), %s", plain(c.Title), plain(c.Project), plain(c.State))
+		if why := cmp.Or(c.Note, waits); why != "" {
 			fmt.Fprintf(&text, ": %s", plain(why))
 		}
 		text.WriteByte('\n')
@@ -313,7 +292,7 @@ func stillRuns(n site.NodeStatus, now time.Time) string {
 }
 
 func newNodeLabel() *cobra.Command {
-	var admin client
+	var admin connection
 	var remove []string
 	cmd := &cobra.Command{
 		Use: "label NODE [KEY=VALUE …]", Short: "Set and remove labels of a node",
@@ -334,12 +313,8 @@ func newNodeLabel() *cobra.Command {
 			if len(set)+len(remove) == 0 {
 				return wrongUsage("give labels to set as KEY=VALUE, or to remove with --remove KEY")
 			}
-			in := map[string]any{"set": set}
-			if len(remove) > 0 {
-				in["remove"] = remove
-			}
-			var out site.NodeStatus
-			if err := admin.send(cmd.Context(), http.MethodPost, nodePath("label", args[0]), in, &out); err != nil {
+			out, err := admin.LabelNode(cmd.Context(), args[0], client.LabelInput{Set: set, Remove: remove})
+			if err != nil {
 				return err
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), plain(labels(out.Labels)))
@@ -358,9 +333,10 @@ func newManagerSet() *cobra.Command {
 		"and serves everything, but doesn't count. A manager that has joined votes by itself once it has\n" +
 		"caught up."
 	cmd.AddCommand(
-		nodeCommand("promote NODE", "Give a manager a vote", about, "  kiosc manager-set promote m4", "promote"),
+		nodeCommand("promote NODE", "Give a manager a vote", about, "  kiosc manager-set promote m4",
+			(*connection).PromoteManager),
 		nodeCommand("demote NODE", "Take a manager's vote", about+"\nA demotion is refused if too few of the others "+
 			"are in contact; a manager that leads hands over first.",
-			"  kiosc manager-set demote m4", "demote"))
+			"  kiosc manager-set demote m4", (*connection).DemoteManager))
 	return cmd
 }

@@ -11,9 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/cluster/msg"
 	"kiosc/manager/cli"
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 func TestInspect(t *testing.T) {
@@ -21,14 +20,14 @@ func TestInspect(t *testing.T) {
 	seen := now.Add(-5 * time.Second)
 	by := now.Add(time.Hour)
 	n := host("host-2", 1,
-		site.PlacedContainer{
+		client.PlacedContainer{
 			ID:      "1a",
 			Title:   "Shiny",
 			Project: "Demo",
 			State:   "running",
 			Note:    "No other host has the label gpu.",
 		},
-		site.PlacedContainer{ID: "2b", Title: "Old", Project: "Demo", State: "exited"})
+		client.PlacedContainer{ID: "2b", Title: "Old", Project: "Demo", State: "exited"})
 	n.Version, n.LastContact, n.DrainBy, n.JoinedAt = "1.2.0", &seen, &by, now
 	n.CPUs, n.ReservedCPUs, n.MemoryBytes, n.ReservedBytes, n.Managers = 8, 2.5, 16<<30, 1<<30, []string{"m1", "m2"}
 	var out strings.Builder
@@ -62,7 +61,7 @@ CONTAINER  PROJECT  TITLE  STATE    NOTE
 
 func TestLabel(t *testing.T) {
 	f := newFake(t)
-	f.answer("POST /kioscadmin/api/nodes/label/host-2", site.NodeStatus{
+	f.answer("POST /kioscadmin/api/nodes/label/host-2", client.NodeStatus{
 		Labels: map[string]string{"rack": "7", "gpu": "true"},
 	})
 	stdout, _ := f.ok("node", "label", "host-2", "gpu=true")
@@ -78,7 +77,7 @@ func TestDrainWaits(t *testing.T) {
 	begun := host("host-2", 2)
 	begun.DrainBy = &by
 	two, one := begun, begun
-	two.Placed = []site.PlacedContainer{
+	two.Placed = []client.PlacedContainer{
 		{Title: "Shiny\x1b[2J", Project: "Demo", State: "running"},
 		{Title: "Jupyter", Project: "Demo", State: "running", Note: "No other Docker host has the label gpu."},
 		{Title: "Old", Project: "Demo", State: "exited", Note: "left over"},
@@ -99,7 +98,7 @@ func TestDrainWaits(t *testing.T) {
 func TestDrainSaysNothingTwice(t *testing.T) {
 	f := newFake(t)
 	f.answer("POST /kioscadmin/api/nodes/drain/host-2", host("host-2", 1))
-	busy := host("host-2", 1, site.PlacedContainer{Title: "Shiny", Project: "Demo", State: "moving"})
+	busy := host("host-2", 1, client.PlacedContainer{Title: "Shiny", Project: "Demo", State: "moving"})
 	f.answer(look, busy, busy, host("host-2", 0))
 	_, stderr := f.ok("node", "drain", "host-2", "--now")
 	require.Equal(t, "1 container still runs on host-2:\n  Shiny (Demo), moving\n", stderr)
@@ -165,10 +164,10 @@ func interrupt(t *testing.T) {
 
 func TestANodeThatDoesNotProtect(t *testing.T) {
 	f := newFake(t)
-	f.answer("GET /kioscadmin/api/nodes/retrieve/host-2", site.NodeStatus{
+	f.answer("GET /kioscadmin/api/nodes/retrieve/host-2", client.NodeStatus{
 		Name:     "host-2",
 		Role:     "agent",
-		Warnings: []msg.Text{"Apps can reach the ports of this host."},
+		Warnings: []string{"Apps can reach the ports of this host."},
 	})
 	stdout, _ := f.ok("node", "inspect", "host-2")
 	require.Contains(t, stdout, "Warning       Apps can reach the ports of this host.\n")
@@ -176,7 +175,7 @@ func TestANodeThatDoesNotProtect(t *testing.T) {
 
 func TestHowANodesAppsAreReached(t *testing.T) {
 	f := newFake(t)
-	for says, node := range map[string]site.NodeStatus{
+	for says, node := range map[string]client.NodeStatus{
 		"sockets":                       {Role: "agent", AppsBy: "sockets"},
 		"tunnel, because it is far off": {Role: "agent", AppsBy: "tunnel", WhyTunnel: "it is far off"},
 	} {

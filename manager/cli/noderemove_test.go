@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 func TestNodeRemove_JSON(t *testing.T) {
@@ -18,7 +18,7 @@ func TestNodeRemove_JSON(t *testing.T) {
 	f.serve(remove, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 
 	stdout, _ := f.ok("node", "rm", "host-2", "--json")
-	var printed site.NodeStatus
+	var printed client.NodeStatus
 	require.NoError(t, json.Unmarshal([]byte(stdout), &printed))
 	require.Equal(t, node, printed)
 	require.Contains(t, f.names(), remove)

@@ -3,12 +3,11 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/notices"
+	"kiosc/manager/client"
 )
 
 func newNotice() *cobra.Command {
@@ -19,32 +18,33 @@ func newNotice() *cobra.Command {
 			Long: "Lists what has happened to your apps, and for administrators to the site. It needs KIOSC_TOKEN:\n" +
 				"operators on a manager's machine are no users and have none.",
 			Args: cobra.NoArgs,
-		}, func(cmd *cobra.Command, c *client, _ []string) error {
-			return printFrom(cmd, c, "/notices/api/list", showNotices)
+		}, func(cmd *cobra.Command, c *connection, _ []string) error {
+			return output(cmd, c, showNotices)(c.Notifications(cmd.Context()))
 		}),
 		overREST(&cobra.Command{
 			Use: "read", Short: "Mark all your notices as read", Args: cobra.NoArgs,
-		}, func(cmd *cobra.Command, c *client, _ []string) error {
-			var all []notices.Received
-			if err := c.get(cmd.Context(), "/notices/api/list", &all); err != nil {
+		}, func(cmd *cobra.Command, c *connection, _ []string) error {
+			all, err := c.Notifications(cmd.Context())
+			if err != nil {
 				return err
 			}
 			ids := make([]string, len(all))
 			for i := range all {
 				ids[i] = all[i].ID
 			}
-			return c.send(cmd.Context(), http.MethodPost, "/notices/api/read", map[string][]string{"notices": ids}, nil)
+			_, err = c.MarkNotificationsRead(cmd.Context(), client.MarkReadInput{IDs: ids})
+			return err
 		}),
 		overREST(&cobra.Command{
 			Use: "test", Short: "Send a test notice to yourself and to the webhook", Args: cobra.NoArgs,
-		}, func(cmd *cobra.Command, c *client, _ []string) error {
-			return c.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/notices/test", nil, nil)
+		}, func(cmd *cobra.Command, c *connection, _ []string) error {
+			return c.SendTestNotification(cmd.Context())
 		}),
 	)
 	return cmd
 }
 
-func showNotices(w io.Writer, all []notices.Received) error {
+func showNotices(w io.Writer, all []client.Notification) error {
 	for _, n := range all {
 		mark := " "
 		if !n.Read {

@@ -4,34 +4,21 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"kiosc/manager/client"
 )
 
-// project is what the commands read of a project or category.
-type project struct {
-	UUID         string          `json:"sodar_uuid"`
-	Type         string          `json:"type"`
-	FullTitle    string          `json:"full_title"`
-	Description  string          `json:"description"`
-	PublicAccess string          `json:"public_access"`
-	Archived     bool            `json:"archive"`
-	Upstream     bool            `json:"is_remote"`
-	Roles        map[string]role `json:"roles"` // by the UUID of the assignment; none for who may not see the members
-}
-
-// role is what the commands read of a role in a project.
-type role struct {
-	User string `json:"user"` // UUID
-}
+// project adds naming and formatting to a project or category.
+type project client.Project
 
 // members is how many users have a role, of the project's own or in a category above.
 func (p project) members() string {
 	users := make(map[string]bool)
 	for _, r := range p.Roles {
-		users[r.User] = true
+		users[fmt.Sprint(r.User)] = true
 	}
 	if len(users) == 0 {
 		return "-"
@@ -45,10 +32,10 @@ func (p project) path() []string { return strings.Split(p.FullTitle, titleSepara
 // notes are what is out of the ordinary.
 func (p project) notes() string {
 	var notes []string
-	if p.PublicAccess != "" {
-		notes = append(notes, "everybody: "+strings.TrimPrefix(p.PublicAccess, "project "))
+	if p.PublicAccess != nil {
+		notes = append(notes, "everybody: "+strings.TrimPrefix(*p.PublicAccess, "project "))
 	}
-	if p.Archived {
+	if p.Archive {
 		notes = append(notes, "archived")
 	}
 	if p.Upstream {
@@ -68,15 +55,15 @@ func newProjectList() *cobra.Command {
 		Use: "ls", Short: "List projects and categories",
 		Example: "  kiosc project ls",
 		Args:    cobra.NoArgs,
-	}, func(cmd *cobra.Command, c *client, _ []string) error {
-		return printFrom(cmd, c, "/project/api/list", func(w io.Writer, all []project) error {
+	}, func(cmd *cobra.Command, c *connection, _ []string) error {
+		return output(cmd, c, func(w io.Writer, all []project) error {
 			var rows [][]string
 			for _, p := range all {
 				rows = append(rows, []string{p.FullTitle, short(p.UUID), strings.ToLower(p.Type), p.members(),
 					p.notes()})
 			}
 			return table(w, "PROJECT | UUID | TYPE | MEMBERS | NOTES", rows)
-		})
+		})(c.listProjects(cmd.Context()))
 	})
 }
 
@@ -85,16 +72,17 @@ func newProjectShow() *cobra.Command {
 		Use: "show PROJECT", Short: "Show a project or category",
 		Example: "  kiosc project show \"Lab / Mice\"\n  kiosc project show Mice --json",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return printFrom(cmd, c, "/project/api/retrieve/"+p.UUID, showProject)
+		return output(cmd, c, showProject)(c.Project(cmd.Context(), p.UUID))
 	})
 }
 
-func showProject(w io.Writer, p project) error {
+func showProject(w io.Writer, result client.Project) error {
+	p := project(result)
 	return table(w, "", [][]string{
 		{"Project", p.FullTitle},
 		{"UUID", p.UUID},
@@ -122,28 +110,30 @@ func (f *projectFields) add(cmd *cobra.Command) {
 }
 
 // body has the fields of those flags that were given.
-func (f *projectFields) body(cmd *cobra.Command, c *client) (map[string]any, error) {
-	in := make(map[string]any)
-	for flag, value := range map[string]any{"title": f.title, "description": f.description, "readme": f.readme,
-		"archive": f.archive} {
-		if cmd.Flags().Changed(flag) {
-			in[flag] = value
+func (f *projectFields) body(cmd *cobra.Command, c *connection) (in client.ProjectInput, err error) {
+	changed := cmd.Flags().Changed
+	in.Title = client.Optional[string]{Value: f.title, IsSet: changed("title")}
+	in.Archive = client.Optional[bool]{Value: f.archive, IsSet: changed("archive")}
+	if changed("description") {
+		in.Description = &f.description
+	}
+	if changed("readme") {
+		in.Readme = &f.readme
+	}
+	if changed("public-access") {
+		if in.PublicAccess = new(""); f.access != "none" {
+			*in.PublicAccess = fullRole(f.access)
 		}
 	}
-	if cmd.Flags().Changed("public-access") {
-		if in["public_access"] = nil; f.access != "none" {
-			in["public_access"] = fullRole(f.access)
-		}
-	}
-	if !cmd.Flags().Changed("in") {
+	if !changed("in") {
 		return in, nil
 	}
-	if in["parent"] = nil; f.category != "" {
+	if in.Parent = new(""); f.category != "" {
 		parent, err := c.findProject(cmd.Context(), f.category)
 		if err != nil {
-			return nil, err
+			return in, err
 		}
-		in["parent"] = parent.UUID
+		*in.Parent = parent.UUID
 	}
 	return in, nil
 }
@@ -157,20 +147,20 @@ func newProjectCreate() *cobra.Command {
 		Long:    "Creates a project, or with --category a category, and shows it. " + projectFieldsHelp,
 		Example: "  kiosc project create Lab --category\n  kiosc project create Mice --in Lab --owner ana",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		in, err := fields.body(cmd, c)
 		if err != nil {
 			return err
 		}
-		in["title"], in["type"] = args[0], map[bool]string{true: "CATEGORY", false: "PROJECT"}[category]
+		in.Title, in.Type = client.Set(args[0]), map[bool]string{true: "CATEGORY", false: "PROJECT"}[category]
 		if owner != "" {
 			u, err := c.findUser(cmd.Context(), owner)
 			if err != nil {
 				return err
 			}
-			in["owner"] = u.UUID
+			in.Owner = &u.UUID
 		}
-		return printSent(cmd, c, http.MethodPost, "/project/api/create", in, showProject)
+		return output(cmd, c, showProject)(c.CreateProject(cmd.Context(), in))
 	})
 	fields.add(cmd)
 	cmd.Flags().BoolVar(&category, "category", false,
@@ -186,7 +176,7 @@ func newProjectUpdate() *cobra.Command {
 		Long:    "Changes what flags are given for, and shows the project. " + projectFieldsHelp,
 		Example: "  kiosc project update Mice --title \"Old mice\" --archive\n  kiosc project update Mice --in Lab",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -195,7 +185,7 @@ func newProjectUpdate() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return printSent(cmd, c, http.MethodPatch, "/project/api/update/"+p.UUID, in, showProject)
+		return output(cmd, c, showProject)(c.UpdateProject(cmd.Context(), p.UUID, in))
 	})
 	fields.add(cmd)
 	cmd.Flags().StringVar(&fields.title, "title", "", "new title")
@@ -216,13 +206,13 @@ func newProjectRemove() *cobra.Command {
 			"Docker hosts until an administrator removes them.",
 		Example: "  kiosc project rm \"Lab / Old mice\" --force --wait",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err == nil && !force && p.Type == "PROJECT" {
 			err = c.isEmpty(cmd.Context(), p)
 		}
 		if err == nil {
-			err = c.send(cmd.Context(), http.MethodDelete, "/project/api/destroy/"+p.UUID, nil, nil)
+			_, err = c.DeleteProject(cmd.Context(), p.UUID)
 		}
 		if err != nil || wait.Duration == 0 {
 			return err
@@ -230,8 +220,8 @@ func newProjectRemove() *cobra.Command {
 		ctx, cancel := wait.context(cmd)
 		defer cancel()
 		return poll(ctx, func() (bool, error) {
-			err := c.get(ctx, "/project/api/retrieve/"+p.UUID, nil)
-			if refusedWith(err, http.StatusNotFound) {
+			_, err := c.Project(ctx, p.UUID)
+			if client.IsNotFound(err) {
 				return true, nil
 			}
 			return false, err
@@ -243,15 +233,13 @@ func newProjectRemove() *cobra.Command {
 }
 
 // isEmpty refuses to go on with a project that has something that people would miss.
-func (c *client) isEmpty(ctx context.Context, p project) error {
-	var containers struct {
-		Count int `json:"count"`
-	}
-	if err := c.get(ctx, "/containers/api/"+p.UUID, &containers); err != nil {
+func (c *connection) isEmpty(ctx context.Context, p project) error {
+	containers, err := c.ProjectContainers(ctx, p.UUID, 1)
+	if err != nil {
 		return err
 	}
 	files, err := c.listFiles(ctx, p.UUID)
-	if err != nil && !refusedWith(err, http.StatusNotFound) { // where the site has no small files
+	if err != nil && !client.IsNotFound(err) { // where the site has no small files
 		return err
 	}
 	if containers.Count+len(files) == 0 {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -14,7 +13,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
-	"kiosc/manager/service/projects"
+	"kiosc/cluster/spec"
+	"kiosc/manager/client"
 )
 
 func newQuota() *cobra.Command {
@@ -26,7 +26,7 @@ func newQuota() *cobra.Command {
 const quotaHead = "PROJECT | UUID | RUNNING | CPUS | MEMORY | SMALL FILES"
 
 func newQuotaList() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List the quotas with what is used of them",
 		Long: "Lists the quotas of the whole site and of each project, with what is used of them: containers\n" +
@@ -35,7 +35,7 @@ func newQuotaList() *cobra.Command {
 		Example: "  kiosc quota ls --data-dir /var/lib/kiosc",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printFrom(cmd, &admin, "/containers/api/quota/list", showQuotas)
+			return output(cmd, &admin, showQuotas)(admin.Quotas(cmd.Context()))
 		},
 	}
 	admin.add(cmd)
@@ -43,49 +43,33 @@ func newQuotaList() *cobra.Command {
 	return cmd
 }
 
-// quota is what the commands read of the quota of a project, or of the site.
-type quota struct {
-	Title   string `json:"title"`
-	Project string `json:"project"` // UUID; empty for the site
-	Running share  `json:"running"`
-	CPUs    share  `json:"cpus"`
-	Memory  share  `json:"memory"`
-	Files   share  `json:"files"`
-}
-
-// share is what is used of something, and how much there is: nil for no quota.
-type share struct {
-	Used  float64  `json:"used"`
-	Limit *float64 `json:"limit"`
-}
-
-// text is what is used, of what there is.
-func (s share) text(of func(float64) string) string {
+// usageText is what is used, of what there is.
+func usageText(s client.QuotaUsage, of func(float64) string) string {
 	if s.Limit == nil {
 		return of(s.Used)
 	}
 	return of(s.Used) + " of " + of(*s.Limit)
 }
 
-func showQuotas(w io.Writer, all []quota) error {
+func showQuotas(w io.Writer, all []client.Quota) error {
 	number := func(n float64) string { return fmt.Sprint(n) }
 	var rows [][]string
 	for _, q := range all {
 		rows = append(rows, []string{
 			q.Title,
-			orDash(q.Project),
-			q.Running.text(number),
-			q.CPUs.text(number),
-			q.Memory.text(human.Bytes[float64]),
-			q.Files.text(human.Bytes[float64]),
+			orDash(orEmpty(q.Project)),
+			usageText(q.Running, number),
+			usageText(q.CPUs, number),
+			usageText(q.Memory, human.Bytes[float64]),
+			usageText(q.Files, human.Bytes[float64]),
 		})
 	}
 	return table(w, quotaHead, rows)
 }
 
 func newQuotaSet() *cobra.Command {
-	var admin client
-	var in projects.QuotaText
+	var admin connection
+	var in spec.QuotaText
 	cmd := &cobra.Command{
 		Use: "set PROJECT|site", Short: "Set the quota of a project or of the whole site",
 		Long: "Sets quotas of a project, given by its title or UUID, or of the whole site. What isn't given\n" +
@@ -100,18 +84,17 @@ func newQuotaSet() *cobra.Command {
 			if err != nil {
 				return inOneLine(err)
 			}
-			of := args[0]
-			if of != projects.SiteName {
-				p, err := admin.findProject(cmd.Context(), of)
-				if err != nil {
-					return err
-				}
-				of = p.UUID
+			show := output(cmd, &admin, func(w io.Writer, q client.Quota) error {
+				return showQuotas(w, []client.Quota{q})
+			})
+			if args[0] == "site" {
+				return show(admin.UpdateSiteQuota(cmd.Context(), limits(change)))
 			}
-			return printSent(cmd, &admin, http.MethodPatch, "/containers/api/quota/"+of, limits(change),
-				func(w io.Writer, q quota) error {
-					return showQuotas(w, []quota{q})
-				})
+			p, err := admin.findProject(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return show(admin.UpdateProjectQuota(cmd.Context(), p.UUID, limits(change)))
 		},
 	}
 	admin.add(cmd)
@@ -138,21 +121,18 @@ func inOneLine(err error) error {
 }
 
 // limits is a change of a quota as the API takes it.
-func limits(change projects.QuotaChange) map[string]*float64 {
-	out := make(map[string]*float64)
-	set := func(field string, to **int64, unit float64) {
-		switch {
-		case to == nil:
-		case *to == nil:
-			out[field] = nil
-		default:
-			n := float64(**to) / unit
-			out[field] = &n
-		}
+func limits(change spec.QuotaChange) client.QuotaInput {
+	return client.QuotaInput{
+		Running: limit(change.Running, int64(1)),
+		CPUs:    limit(change.MilliCPUs, 1000.0),
+		Memory:  limit(change.MemoryBytes, int64(1)),
+		Files:   limit(change.FileBytes, int64(1)),
 	}
-	set("running", change.Running, 1)
-	set("cpus", change.MilliCPUs, 1000)
-	set("memory", change.MemoryBytes, 1)
-	set("files", change.FileBytes, 1)
+}
+
+func limit[N int64 | float64](to **int64, unit N) (out client.Optional[*N]) {
+	if out.IsSet = to != nil; out.IsSet && *to != nil {
+		out.Value = new(N(**to) / unit)
+	}
 	return out
 }

@@ -3,11 +3,10 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
-	"time"
 
 	"github.com/spf13/cobra"
+
+	"kiosc/manager/client"
 )
 
 func newRegistry() *cobra.Command {
@@ -21,8 +20,8 @@ func newRegistry() *cobra.Command {
 		Use: "rm PROJECT HOST", Short: "Remove a registry login from a project",
 		Example: "  kiosc registry rm Mice registry.example.org",
 		Args:    cobra.ExactArgs(2),
-	}, func(cmd *cobra.Command, c *client, at string, args []string) error {
-		return c.send(cmd.Context(), http.MethodDelete, at+"/"+url.PathEscape(args[0]), nil, nil)
+	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
+		return c.DeleteRegistry(cmd.Context(), id, args[0])
 	})
 	set := registryCommand(&cobra.Command{
 		Use: "set PROJECT HOST USER", Short: "Add a registry login to a project",
@@ -30,49 +29,40 @@ func newRegistry() *cobra.Command {
 			"first line of standard input; it is stored encrypted and never shown again.",
 		Example: "  kiosc registry set Mice registry.example.org robot < password-file",
 		Args:    cobra.ExactArgs(3),
-	}, func(cmd *cobra.Command, c *client, at string, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
 		password, err := firstLine(cmd.InOrStdin())
 		if err != nil {
 			return fmt.Errorf("reading the password: %w", err)
 		}
-		return c.send(cmd.Context(), http.MethodPost, at,
-			map[string]string{"host": args[0], "user": args[1], "password": password}, nil)
+		_, err = c.SetRegistry(cmd.Context(), id, client.RegistryInput{Host: args[0], User: args[1], Password: password})
+		return err
 	})
 	cmd.AddCommand(list, set, remove)
 	return cmd
 }
 
 // registryCommand completes a command that changes the logins of the project that its first argument names, unless
-// change is nil, and then lists them. at is their address, args are the further arguments.
+// change is nil, and then lists them. id is the project's UUID, args are the further arguments.
 func registryCommand(cmd *cobra.Command,
-	change func(cmd *cobra.Command, c *client, at string, args []string) error) *cobra.Command {
-	return overREST(cmd, func(cmd *cobra.Command, c *client, args []string) error {
+	change func(cmd *cobra.Command, c *connection, id string, args []string) error) *cobra.Command {
+	return overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		at := "/containers/api/registries/" + p.UUID
 		if change != nil {
-			if err := change(cmd, c, at, args[1:]); err != nil {
+			if err := change(cmd, c, p.UUID, args[1:]); err != nil {
 				return err
 			}
 		}
-		return printFrom(cmd, c, at, showRegistries)
+		return output(cmd, c, showRegistries)(c.Registries(cmd.Context(), p.UUID))
 	})
 }
 
-// registryLogin is what the commands read of a login for a registry.
-type registryLogin struct {
-	Host  string    `json:"host"`
-	User  string    `json:"user"`
-	SetBy string    `json:"set_by"`
-	SetAt time.Time `json:"date_set"`
-}
-
-func showRegistries(w io.Writer, all []registryLogin) error {
+func showRegistries(w io.Writer, all []client.Registry) error {
 	var rows [][]string
 	for _, r := range all {
-		rows = append(rows, []string{r.Host, r.User, orDash(r.SetBy), clock(r.SetAt)})
+		rows = append(rows, []string{r.Host, r.User, orDash(r.SetBy), clock(r.SetAt.Time)})
 	}
 	return table(w, "REGISTRY | USER | SET BY | SET AT", rows)
 }

@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 )
 
 func TestRelink(t *testing.T) {
 	f := newFake(t)
-	f.answer("POST /kioscadmin/api/users/relink", people.RelinkView{Users: 3})
+	f.answer("POST /kioscadmin/api/users/relink", client.RelinkResult{Users: 3})
 	_, stderr := f.ok("user", "relink", "ana")
 	require.Contains(t, stderr, "Forgotten for 3 users.")
 	f.ok("user", "relink", "--all")

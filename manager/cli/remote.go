@@ -3,15 +3,12 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/cluster/state"
-	"kiosc/manager/service/upstream"
+	"kiosc/manager/client"
 )
 
 func newSync() *cobra.Command {
@@ -21,14 +18,18 @@ func newSync() *cobra.Command {
 }
 
 func newSyncRun() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "run", Short: "Sync with the upstream site now",
 		Long: "Has the leader take over now what the upstream site has, and waits for the end for some 20\n" +
 			"seconds; a sync that takes longer goes on. The exit code is 1 where it has failed.\n\n" + reachHelp,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return runTask(cmd, &admin, "/kioscadmin/api/upstream/sync")
+			t, err := admin.SyncUpstream(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return showTaskRun(cmd, &admin, t)
 		},
 	}
 	admin.add(cmd)
@@ -37,16 +38,16 @@ func newSyncRun() *cobra.Command {
 }
 
 func newSyncStatus() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the status of the sync",
 		Long: "Shows which site projects are taken over from, how many there are, and what could not be taken\n" +
 			"over.\n\n" + reachHelp,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printFrom(cmd, &admin, "/kioscadmin/api/upstream", func(w io.Writer, v upstream.View) error {
+			return output(cmd, &admin, func(w io.Writer, v client.Upstream) error {
 				return table(w, "", syncRows(v))
-			})
+			})(admin.Upstream(cmd.Context()))
 		},
 	}
 	admin.add(cmd)
@@ -54,7 +55,7 @@ func newSyncStatus() *cobra.Command {
 	return cmd
 }
 
-func syncRows(v upstream.View) [][]string {
+func syncRows(v client.Upstream) [][]string {
 	if !v.Target {
 		return [][]string{{"Site mode", "SOURCE: this site takes nothing over"}}
 	}
@@ -67,7 +68,7 @@ func syncRows(v upstream.View) [][]string {
 		{"Taken over", fmt.Sprintf("projects: %d, categories: %d, users: %d", v.Projects, v.Categories, v.Users)}}
 	if v.Task != nil && v.Task.Last != nil {
 		rows = append(rows, []string{"Last sync", ago(&v.Task.Last.At, time.Now()) + ": " +
-			v.Task.Last.Summary.String() + v.Task.Last.Error.String()})
+			v.Task.Last.Summary + v.Task.Last.Error})
 	}
 	if v.Result == nil {
 		return rows
@@ -85,7 +86,7 @@ func syncRows(v upstream.View) [][]string {
 }
 
 func newSyncSet() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "set NAME URL", Short: "Set the upstream site, with its secret from standard input",
 		Long: "Sets which site projects are taken over from, as the admin page does. The secret that the\n" +
@@ -97,8 +98,9 @@ func newSyncSet() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("reading the secret: %w", err)
 			}
-			in := upstream.SourceInput{Name: args[0], URL: args[1], Secret: line}
-			return admin.send(cmd.Context(), http.MethodPut, "/kioscadmin/api/upstream", in, &struct{}{})
+			in := client.UpstreamInput{Name: args[0], URL: args[1], Secret: line}
+			_, err = admin.SetUpstream(cmd.Context(), in)
+			return err
 		},
 	}
 	admin.add(cmd)
@@ -106,8 +108,8 @@ func newSyncSet() *cobra.Command {
 }
 
 func newSyncRelease() *cobra.Command {
-	var admin client
-	var in upstream.ReleaseInput
+	var admin connection
+	var in client.ReleaseInput
 	cmd := &cobra.Command{
 		Use: "release [PROJECT...]", Short: "Release synced projects, to change them here",
 		Long: "Makes projects and categories, named by UUID or by their titles such as \"Lab / Mice\", be\n" +
@@ -118,9 +120,8 @@ func newSyncRelease() *cobra.Command {
 			if in.Projects = args; in.All == (len(args) > 0) {
 				return wrongUsage("name projects, or give --all")
 			}
-			var out state.UpstreamTally
-			if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/upstream/release", in,
-				&out); err != nil {
+			out, err := admin.ReleaseUpstream(cmd.Context(), in)
+			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "released projects and categories: %d, users: %d\n", out.Projects.Changed,
@@ -141,8 +142,8 @@ func newRemoteSite() *cobra.Command {
 }
 
 func newRemoteSiteAdd() *cobra.Command {
-	var admin client
-	var in upstream.TargetInput
+	var admin connection
+	var in client.RemoteSiteInput
 	cmd := &cobra.Command{
 		Use: "add NAME URL", Short: "Add a target site and print its secret",
 		Long: "Adds a site that may ask this one for projects, and prints its secret alone on standard output;\n" +
@@ -152,9 +153,8 @@ func newRemoteSiteAdd() *cobra.Command {
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in.Name, in.URL = args[0], args[1]
-			var out upstream.TargetView
-			if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/remote-sites/create", in,
-				&out); err != nil {
+			out, err := admin.CreateRemoteSite(cmd.Context(), in)
+			if err != nil {
 				return err
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), out.Secret)
@@ -168,22 +168,21 @@ func newRemoteSiteAdd() *cobra.Command {
 }
 
 func newRemoteSiteLs() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use:   "ls",
 		Short: "List the target sites",
 		Long:  "Lists the sites that may ask this one for projects.\n\n" + reachHelp,
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printFrom(cmd, &admin, "/kioscadmin/api/remote-sites/list",
-				func(w io.Writer, sites []upstream.TargetView) error {
-					var rows [][]string
-					for _, s := range sites {
-						rows = append(rows, []string{s.Name, short(s.ID), s.URL, yes(s.All), fmt.Sprint(s.Given),
-							fmt.Sprint(s.Revoked), s.CreatedAt.Local().Format(time.DateOnly)})
-					}
-					return table(w, "NAME | ID | URL | ALL | PROJECTS | REVOKED | CREATED", rows)
-				})
+			return output(cmd, &admin, func(w io.Writer, sites []client.RemoteSite) error {
+				var rows [][]string
+				for _, s := range sites {
+					rows = append(rows, []string{s.Name, short(s.ID), s.URL, yes(s.All), fmt.Sprint(s.Given),
+						fmt.Sprint(s.Revoked), s.CreatedAt.Local().Format(time.DateOnly)})
+				}
+				return table(w, "NAME | ID | URL | ALL | PROJECTS | REVOKED | CREATED", rows)
+			})(admin.RemoteSites(cmd.Context()))
 		},
 	}
 	admin.add(cmd)
@@ -192,23 +191,20 @@ func newRemoteSiteLs() *cobra.Command {
 }
 
 func newRemoteSiteProjects() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use:   "projects SITE",
 		Short: "List a target site's access to projects",
 		Long:  "Lists all projects, and how much of each a target site is given.\n\n" + reachHelp,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return printFrom(cmd, &admin, "/kioscadmin/api/remote-sites/retrieve/"+url.PathEscape(args[0]),
-				func(w io.Writer, out struct {
-					Projects []upstream.GivenProject `json:"projects"`
-				}) error {
-					var rows [][]string
-					for _, p := range out.Projects {
-						rows = append(rows, []string{p.FullTitle, p.ID, string(p.Level)})
-					}
-					return table(w, "PROJECT | ID | LEVEL", rows)
-				})
+			return output(cmd, &admin, func(w io.Writer, out client.RemoteSiteDetail) error {
+				var rows [][]string
+				for _, p := range out.Projects {
+					rows = append(rows, []string{p.FullTitle, p.ID, p.Level})
+				}
+				return table(w, "PROJECT | ID | LEVEL", rows)
+			})(admin.RemoteSite(cmd.Context(), args[0]))
 		},
 	}
 	admin.add(cmd)
@@ -217,25 +213,23 @@ func newRemoteSiteProjects() *cobra.Command {
 }
 
 func newRemoteSiteRm() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{Use: "rm SITE", Short: "Remove a target site and revoke its secret",
 		Long: "Removes a target site. What it has taken over stays there; to have it take roles away first,\n" +
 			"give it the projects with --level revoked and wait for its next sync.\n\n" + reachHelp,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return admin.send(cmd.Context(), http.MethodDelete, "/kioscadmin/api/remote-sites/delete/"+
-				url.PathEscape(args[0]), nil, nil)
+			return admin.DeleteRemoteSite(cmd.Context(), args[0])
 		}}
 	admin.add(cmd)
 	return cmd
 }
 
 // levels are those of projects as people type them.
-var levels = map[string]state.RemoteLevel{"read-roles": state.LevelReadRoles, "revoked": state.LevelRevoked,
-	"none": state.LevelNone}
+var levels = map[string]string{"read-roles": "READ_ROLES", "revoked": "REVOKED", "none": "NONE"}
 
 func newRemoteSiteGive() *cobra.Command {
-	var admin client
+	var admin connection
 	var level string
 	var all bool
 	cmd := &cobra.Command{
@@ -253,15 +247,14 @@ func newRemoteSiteGive() *cobra.Command {
 			if !known {
 				return wrongUsage(fmt.Sprintf("--level is %q; give read-roles, revoked or none", level))
 			}
-			in := upstream.GiveInput{Projects: args[1:], Level: at}
+			in := client.RemoteAccessInput{Projects: args[1:], Level: at}
 			if cmd.Flags().Changed("all") {
 				in.All = &all
 			} else if len(in.Projects) == 0 {
 				return wrongUsage("name projects, or give --all")
 			}
-			var out upstream.TargetView
-			if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/remote-sites/give/"+
-				url.PathEscape(args[0]), in, &out); err != nil {
+			out, err := admin.SetRemoteAccess(cmd.Context(), args[0], in)
+			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "projects that %s is given: %d\n", plain(out.Name), out.Given)

@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 const rotateHelp = "The command tells how far it is; Ctrl-C ends only the waiting. Given again while a rotation is\n" +
@@ -48,18 +47,15 @@ func newClusterRotateKey() *cobra.Command {
 }
 
 func rotateCommand(of string, cmd *cobra.Command) *cobra.Command {
-	var admin client
+	var admin connection
 	var leave []string
 	var overlap time.Duration
 	var detach bool
 	cmd.Args = cobra.NoArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		in := map[string]any{"of": of, "overlap": int(overlap.Seconds())}
-		if len(leave) > 0 {
-			in["leave_behind"] = leave
-		}
-		var begun site.RotationStatus
-		if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/cluster/rotate", in, &begun); err != nil {
+		in := client.RotateInput{Of: of, Overlap: int64(overlap.Seconds()), LeaveBehind: leave}
+		begun, err := admin.Rotate(cmd.Context(), in)
+		if err != nil {
 			return err
 		}
 		if detach {
@@ -93,11 +89,10 @@ var rotationSteps = map[string][3]string{
 }
 
 // awaitRotation waits until a rotation is complete, and tells how far it is whenever that changes.
-func awaitRotation(ctx context.Context, admin *client, id string, progress io.Writer) error {
+func awaitRotation(ctx context.Context, admin *connection, id string, progress io.Writer) error {
 	said := ""
 	for pause := new(pauses); ; pause.wait(ctx) {
-		var s site.ClusterStatus
-		err := admin.send(ctx, http.MethodGet, "/kioscadmin/api/cluster", nil, &s)
+		s, err := admin.ClusterStatus(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return errors.New("no longer waiting; the rotation goes on")
@@ -114,7 +109,7 @@ func awaitRotation(ctx context.Context, admin *client, id string, progress io.Wr
 }
 
 // rotationText tells how far the last rotation is; empty where there was none.
-func rotationText(s site.ClusterStatus) string {
+func rotationText(s client.ClusterStatus) string {
 	r := s.Rotation
 	if r == nil || r.Step < 1 {
 		return ""

@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 	"kiosc/manager/settings"
 )
 
@@ -32,7 +31,7 @@ func newSettingsList() *cobra.Command {
 			"start of the manager can change.",
 		Example: "  kiosc settings ls\n  kiosc settings ls --all --json",
 		Args:    cobra.NoArgs,
-	}, func(cmd *cobra.Command, c *client, _ []string) error {
+	}, func(cmd *cobra.Command, c *connection, _ []string) error {
 		list, err := c.listSettings(cmd.Context(), all)
 		if err != nil {
 			return err
@@ -50,20 +49,26 @@ func newSettingsList() *cobra.Command {
 	return cmd
 }
 
-// setting is one as the API tells of it.
+// setting keeps the JSON of a setting for --json.
 type setting struct {
-	site.Setting
+	client.Setting
 	raw json.RawMessage
 }
 
-func (s *setting) UnmarshalJSON(raw []byte) error {
-	s.raw = slices.Clone(raw)
-	return json.Unmarshal(raw, &s.Setting)
+// withJSON pairs the settings of the latest response with their JSON.
+func (c *connection) withJSON(all []client.Setting, err error) (list []setting, _ error) {
+	if err != nil {
+		return nil, err
+	}
+	for i, raw := range c.responseItems() {
+		list = append(list, setting{all[i], raw})
+	}
+	return list, nil
 }
 
 // listSettings reads the settings that can be changed, or all.
-func (c *client) listSettings(ctx context.Context, all bool) (list []setting, err error) {
-	err = c.get(ctx, "/kioscadmin/api/settings/list", &list)
+func (c *connection) listSettings(ctx context.Context, all bool) (list []setting, err error) {
+	list, err = c.withJSON(c.Settings(ctx))
 	return slices.DeleteFunc(list, func(s setting) bool { return s.Title == "" && !all }), err
 }
 
@@ -88,7 +93,7 @@ func changedBy(s setting) string {
 		parts = append(parts, "by "+s.Source)
 	}
 	if s.Problem != "" {
-		parts = append(parts, "NOT USED: "+s.Problem.String())
+		parts = append(parts, "NOT USED: "+s.Problem)
 	}
 	return cmp.Or(strings.Join(parts, "; "), "-")
 }
@@ -98,7 +103,7 @@ func newSettingsGet() *cobra.Command {
 		Use: "get VARIABLE", Short: "Print the value of a setting",
 		Example: "  kiosc settings get KIOSC_SESSION_IDLE",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		list, err := c.listSettings(cmd.Context(), true)
 		if err != nil {
 			return err
@@ -107,7 +112,7 @@ func newSettingsGet() *cobra.Command {
 		if at < 0 {
 			return wrongUsage("there is no setting " + args[0] + "; \"kiosc settings ls --all\" lists them")
 		}
-		return show(cmd, c, list[at].raw, func(w io.Writer, s setting) error {
+		return show(cmd, c, list[at], list[at].raw, func(w io.Writer, s setting) error {
 			_, err := fmt.Fprintln(w, plain(s.Value))
 			return err
 		})
@@ -122,7 +127,7 @@ func newSettingsSet() *cobra.Command {
 			"manager gives can't be changed here.",
 		Example: "  kiosc settings set KIOSC_SESSION_IDLE=12h KIOSC_SESSION_LIFE=48h",
 		Args:    cobra.MinimumNArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		values := make(map[string]string)
 		for _, arg := range args {
 			name, value, _ := strings.Cut(arg, "=")
@@ -141,7 +146,7 @@ func newSettingsReset() *cobra.Command {
 		Use: "reset VARIABLE…", Short: "Reset settings of the site to their defaults",
 		Example: "  kiosc settings reset KIOSC_SESSION_IDLE",
 		Args:    cobra.MinimumNArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		values := make(map[string]string)
 		for _, name := range args {
 			values[name] = ""
@@ -150,20 +155,20 @@ func newSettingsReset() *cobra.Command {
 	})
 }
 
-func updateSettings(cmd *cobra.Command, c *client, values map[string]string) error {
-	in := map[string]any{"settings": values}
-	return printSent(cmd, c, http.MethodPatch, "/kioscadmin/api/settings/update", in, showSettings)
+func updateSettings(cmd *cobra.Command, c *connection, values map[string]string) error {
+	in := client.SettingsInput{Settings: values}
+	return output(cmd, c, showSettings)(c.withJSON(c.UpdateSettings(cmd.Context(), in)))
 }
 
 // completeSettings are the variables that can be changed, with their values where these are asked for.
-func completeSettings(ctx context.Context, c *client, values bool) (names []cobra.Completion, err error) {
+func completeSettings(ctx context.Context, c *connection, values bool) (names []cobra.Completion, err error) {
 	list, err := c.listSettings(ctx, false)
 	for _, s := range list {
 		name := s.Variable
 		if values {
 			name += "=" + s.Value
 		}
-		names = append(names, cobra.CompletionWithDesc(name, s.Title.String()))
+		names = append(names, cobra.CompletionWithDesc(name, s.Title))
 	}
 	return names, err
 }

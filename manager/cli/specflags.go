@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"kiosc/cluster/human"
 	"kiosc/cluster/spec"
+	"kiosc/manager/client"
 )
 
 // specFlags are the flags of a command for the fields of a container or template, made from spec.Fields.
@@ -101,75 +103,89 @@ func (f *specFlags) add(cmd *cobra.Command) {
 const specFlagsHelp = "Each field of the form on the page has a flag, which takes the same values; docs/manual.md " +
 	"has all of them."
 
-// body has the fields that were given by the file and by flags. now are the present ones, whose environment --env adds
-// to.
-func (f *specFlags) body(cmd *cobra.Command, now map[string]json.RawMessage) (map[string]any, error) {
-	in := make(map[string]any)
+// apply sets the fields from the file, then those from flags. If neither has an environment, --env adds to current.
+func (f *specFlags) apply(cmd *cobra.Command, in *client.SpecInput, current client.Environment) error {
+	fields := make(map[string]json.RawMessage)
 	if f.file != "" {
 		from, err := readObject(cmd, f.file)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		copyFields(in, from)
+		maps.Copy(fields, from)
 	}
 	for _, one := range f.fields {
 		if !cmd.Flags().Changed(flagName(one.Field)) {
 			continue
 		}
 		value, err := one.json()
-		if err != nil {
-			return nil, err
+		if err == nil {
+			fields[one.Name], err = json.Marshal(value)
 		}
-		in[one.Name] = value
+		if err != nil {
+			return err
+		}
 	}
-	if len(f.variables) > 0 {
-		return in, f.addVariables(in, now)
+	if err := setFields(in, fields); err != nil || len(f.variables) == 0 {
+		return err
 	}
-	return in, nil
+	if raw, given := fields[environmentName]; given {
+		if current = nil; json.Unmarshal(raw, &current) != nil {
+			return wrongUsage("--environment is no JSON object")
+		}
+	}
+	return f.addVariables(in, current)
+}
+
+// update returns the requested change. The manager rejects it if the object has been modified since.
+func (f *specFlags) update(cmd *cobra.Command, current client.Spec, modified client.Time) (client.SpecUpdate, error) {
+	in := client.SpecUpdate{DateModified: modified}
+	err := f.apply(cmd, &in.SpecInput, current.Environment)
+	if err == nil && reflect.ValueOf(in.SpecInput).IsZero() {
+		err = wrongUsage("give a flag for each field that changes")
+	}
+	return in, err
 }
 
 // environmentName is the field that --env adds to.
 const environmentName = "environment"
 
-func (f *specFlags) addVariables(in map[string]any, now map[string]json.RawMessage) error {
-	before, given := in[environmentName]
-	if !given {
-		before = now[environmentName]
-	}
-	if err := checkText(environmentName, reflect.ValueOf(before)); err != nil {
-		return err
-	}
-	raw, err := json.Marshal(before)
-	if err != nil {
-		return fmt.Errorf("encoding the environment: %w", err)
-	}
-	environment := make(map[string]any)
-	numbers := json.NewDecoder(bytes.NewReader(raw))
-	numbers.UseNumber() // they stay as they were written
-	if err := numbers.Decode(&environment); err != nil {
-		return wrongUsage("--environment is no JSON object")
-	}
-	if environment == nil {
-		environment = make(map[string]any)
-	}
+func (f *specFlags) addVariables(in *client.SpecInput, current client.Environment) error {
+	environment := make(client.Environment)
+	maps.Copy(environment, current)
 	for _, variable := range f.variables {
 		key, value, ok := strings.Cut(variable, "=")
 		if !ok || key == "" {
 			return wrongUsage(fmt.Sprintf("%q is no variable; write KEY=VALUE", variable))
 		}
+		if !human.ValidText(variable) {
+			return invalidText(environmentName)
+		}
 		environment[key] = value
 	}
-	in[environmentName] = environment
+	raw, err := json.Marshal(environment)
+	in.Environment = client.Set[json.RawMessage](raw)
+	return err
+}
+
+// setFields sets the settings among the fields of a JSON object, and ignores other fields.
+func setFields(in *client.SpecInput, from map[string]json.RawMessage) error {
+	for _, field := range spec.Fields {
+		value, given := from[field.Name]
+		if !given {
+			continue
+		}
+		if !human.ValidJSONText(value) { // decoding would replace it with U+FFFD
+			return invalidText(field.Name)
+		}
+		if err := json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", field.Name, value), in); err != nil {
+			return fmt.Errorf("reading %s: %w", field.Name, err)
+		}
+	}
 	return nil
 }
 
-// copyFields adds the fields of a container or template, and nothing else of it.
-func copyFields(to map[string]any, from map[string]json.RawMessage) {
-	for _, field := range spec.Fields {
-		if value, given := from[field.Name]; given {
-			to[field.Name] = value
-		}
-	}
+func invalidText(field string) error {
+	return wrongUsage((&client.InvalidTextError{Field: field}).Error())
 }
 
 func readObject(cmd *cobra.Command, file string) (object map[string]json.RawMessage, err error) {
@@ -189,7 +205,12 @@ func readObject(cmd *cobra.Command, file string) (object map[string]json.RawMess
 }
 
 // specRows are the fields of a container or template for people, without those that are empty.
-func specRows(raw map[string]json.RawMessage) (rows [][]string) {
+func specRows(s client.Spec) (rows [][]string) {
+	var encoded bytes.Buffer
+	encoder := json.NewEncoder(&encoded)
+	encoder.SetEscapeHTML(false) // the environment is shown as JSON
+	_ = encoder.Encode(s)        // was decoded from JSON
+	raw := jsonFields(encoded.Bytes())
 	var def spec.Spec
 	for _, field := range spec.Fields {
 		field.Value.SetJSON(&def, func(v any) bool { return json.Unmarshal(raw[field.Name], v) == nil })

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 // shortID is how much of an id a table shows; it is enough to name a node by.
@@ -64,7 +64,7 @@ const (
 	nodeHead = "NAME | ID | ROLE | HEALTH | AVAILABILITY | LAST CONTACT | DISK FREE | CONTAINERS | VERSION"
 )
 
-func managerRow(n site.NodeStatus, now time.Time) []string {
+func managerRow(n client.NodeStatus, now time.Time) []string {
 	index, lag := "-", "-"
 	if n.LastContact != nil { // a manager that was never heard of is not known to be behind
 		index, lag = fmt.Sprint(n.Index), fmt.Sprint(n.Lag)
@@ -73,7 +73,7 @@ func managerRow(n site.NodeStatus, now time.Time) []string {
 		orDash(n.Address), orDash(n.Version)}
 }
 
-func agentRow(n site.NodeStatus, now time.Time) []string {
+func agentRow(n client.NodeStatus, now time.Time) []string {
 	cpus, memory := "-", "-"
 	if n.CPUs > 0 {
 		cpus, memory = fmt.Sprintf("%.3g/%d", n.ReservedCPUs, n.CPUs),
@@ -84,7 +84,7 @@ func agentRow(n site.NodeStatus, now time.Time) []string {
 		memory, diskFree(n), containers(n), labels(n.Labels), orDash(n.Version)}
 }
 
-func nodeRow(n site.NodeStatus, now time.Time) []string {
+func nodeRow(n client.NodeStatus, now time.Time) []string {
 	role := "agent"
 	if n.Role == "manager" {
 		role = "manager (" + raftRole(n) + ")"
@@ -94,7 +94,7 @@ func nodeRow(n site.NodeStatus, now time.Time) []string {
 }
 
 // raftRole is a manager's part in Raft.
-func raftRole(n site.NodeStatus) string {
+func raftRole(n client.NodeStatus) string {
 	switch {
 	case n.Leader:
 		return "leader"
@@ -105,7 +105,7 @@ func raftRole(n site.NodeStatus) string {
 }
 
 // containers are the active ones of those placed, as CPUs and memory are what is reserved of what there is.
-func containers(n site.NodeStatus) string {
+func containers(n client.NodeStatus) string {
 	if n.Role == "manager" {
 		return "-"
 	}
@@ -113,7 +113,7 @@ func containers(n site.NodeStatus) string {
 }
 
 // diskFree is what is free on the disk with a manager's data, or Docker's, of all that it has.
-func diskFree(n site.NodeStatus) string {
+func diskFree(n client.NodeStatus) string {
 	if n.DiskSize == 0 {
 		return "-"
 	}

@@ -1,18 +1,15 @@
 package cli
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/human"
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 func newTask() *cobra.Command {
@@ -24,7 +21,7 @@ func newTask() *cobra.Command {
 const taskHead = "NAME | SCHEDULE | LAST RUN | TOOK | RESULT | NEXT RUN"
 
 func newTaskList() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List the periodic tasks with their last runs",
 		Long: "Lists the tasks that the leader does now and then, with how their last runs went. Any manager\n" +
@@ -32,13 +29,13 @@ func newTaskList() *cobra.Command {
 		Example: "  kiosc task ls --data-dir /var/lib/kiosc\n  kiosc task ls --json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printFrom(cmd, &admin, "/kioscadmin/api/tasks/list", func(w io.Writer, all []site.TaskStatus) error {
+			return output(cmd, &admin, func(w io.Writer, all []client.TaskStatus) error {
 				var rows [][]string
 				for _, t := range all {
 					rows = append(rows, taskRow(t, time.Now()))
 				}
 				return table(w, taskHead, rows)
-			})
+			})(admin.Tasks(cmd.Context()))
 		},
 	}
 	admin.add(cmd)
@@ -46,12 +43,12 @@ func newTaskList() *cobra.Command {
 	return cmd
 }
 
-func taskRow(t site.TaskStatus, now time.Time) []string {
+func taskRow(t client.TaskStatus, now time.Time) []string {
 	row := []string{t.Name, t.Schedule, "never", "-", "-", "-"}
 	if t.Last != nil {
-		row[2], row[3], row[4] = ago(&t.Last.At, now), human.Took(t.Last.Duration), t.Last.Summary.String()
+		row[2], row[3], row[4] = ago(&t.Last.At, now), human.Took(t.Last.Duration), t.Last.Summary
 		if t.Last.Error != "" {
-			row[4] = "FAILED: " + t.Last.Error.String()
+			row[4] = "FAILED: " + t.Last.Error
 		}
 	}
 	if t.RunningSince != nil {
@@ -64,7 +61,7 @@ func taskRow(t site.TaskStatus, now time.Time) []string {
 }
 
 func newTaskRun() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use: "run TASK", Short: "Run a periodic task now",
 		Long: "Has the leader run a task now, and waits for its end for some 20 seconds; a run that takes\n" +
@@ -73,7 +70,11 @@ func newTaskRun() *cobra.Command {
 		Example: "  kiosc task run check",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return runTask(cmd, &admin, "/kioscadmin/api/tasks/run/"+url.PathEscape(args[0]))
+			t, err := admin.RunTask(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return showTaskRun(cmd, &admin, t)
 		},
 	}
 	admin.add(cmd)
@@ -81,18 +82,10 @@ func newTaskRun() *cobra.Command {
 	return cmd
 }
 
-// runTask sends a request that runs a task, and tells how it went.
-func runTask(cmd *cobra.Command, admin *client, path string) error {
-	var raw json.RawMessage
-	if err := admin.send(cmd.Context(), http.MethodPost, path, nil, &raw); err != nil {
-		return err
-	}
-	var t site.TaskStatus
-	if err := json.Unmarshal(raw, &t); err != nil {
-		return fmt.Errorf("reading the manager's answer: %w", err)
-	}
+// showTaskRun reports the result of a run, and returns its error.
+func showTaskRun(cmd *cobra.Command, admin *connection, t client.TaskStatus) error {
 	if admin.asJSON {
-		if err := printJSON(cmd.OutOrStdout(), raw); err != nil {
+		if err := printJSON(cmd.OutOrStdout(), admin.response); err != nil {
 			return err
 		}
 	}
@@ -100,9 +93,9 @@ func runTask(cmd *cobra.Command, admin *client, path string) error {
 	case t.Last == nil:
 		fmt.Fprintf(cmd.ErrOrStderr(), "The task %s is still running. \"kiosc task ls\" shows how it went.\n", t.Name)
 	case t.Last.Error != "":
-		return errors.New(t.Last.Error.String())
+		return errors.New(t.Last.Error)
 	case !admin.asJSON:
-		fmt.Fprintf(cmd.OutOrStdout(), "%s (%s)\n", plain(t.Last.Summary.String()), human.Took(t.Last.Duration))
+		fmt.Fprintf(cmd.OutOrStdout(), "%s (%s)\n", plain(t.Last.Summary), human.Took(t.Last.Duration))
 	}
 	return nil
 }

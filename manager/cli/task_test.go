@@ -7,22 +7,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/service/apps"
-	"kiosc/manager/service/images"
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 func TestTasksInATable(t *testing.T) {
 	f := newFake(t)
 	at := time.Now().Add(-3 * time.Minute)
-	f.answer("GET /kioscadmin/api/tasks/list", []site.TaskStatus{
+	f.answer("GET /kioscadmin/api/tasks/list", []client.TaskStatus{
 		{
 			Name:     "check",
 			Schedule: "30s",
-			Last:     &site.TaskRun{At: at, Duration: 12 * time.Millisecond, Summary: "3 of 3\x1b[1m"},
+			Last:     &client.TaskRun{At: at, Duration: 12 * time.Millisecond, Summary: "3 of 3\x1b[1m"},
 		},
 		{Name: "sync", Schedule: "off"},
-		{Name: "orphans", Schedule: "1h", Last: &site.TaskRun{At: at, Duration: 90 * time.Second, Error: "It broke."}}})
+		{Name: "orphans", Schedule: "1h", Last: &client.TaskRun{At: at, Duration: 90 * time.Second, Error: "It broke."}}})
 	stdout, _ := f.ok("task", "ls")
 	require.Equal(t, "NAME     SCHEDULE  LAST RUN  TOOK        RESULT             NEXT RUN\n"+
 		"check    30s       3m ago    12 ms       3 of 3 [1m         -\n"+
@@ -34,16 +32,16 @@ func TestTasksInATable(t *testing.T) {
 
 func TestRunningATask(t *testing.T) {
 	f := newFake(t)
-	f.answer("POST /kioscadmin/api/tasks/run/check", site.TaskStatus{
+	f.answer("POST /kioscadmin/api/tasks/run/check", client.TaskStatus{
 		Name: "check",
-		Last: &site.TaskRun{Duration: time.Second, Summary: "3 of 3 Docker hosts"},
+		Last: &client.TaskRun{Duration: time.Second, Summary: "3 of 3 Docker hosts"},
 	})
 	stdout, _ := f.ok("task", "run", "check")
 	require.Equal(t, "3 of 3 Docker hosts (1 s)\n", stdout)
 
-	f.answer("POST /kioscadmin/api/tasks/run/check", site.TaskStatus{
+	f.answer("POST /kioscadmin/api/tasks/run/check", client.TaskStatus{
 		Name: "check",
-		Last: &site.TaskRun{Error: "It broke."},
+		Last: &client.TaskRun{Error: "It broke."},
 	})
 	_, stderr, code := f.run("task", "run", "check")
 	require.Equal(t, 1, code)
@@ -52,7 +50,7 @@ func TestRunningATask(t *testing.T) {
 	require.Equal(t, 1, code, "a script sees the failure, too")
 	require.Contains(t, stdout, `"error": "It broke."`)
 
-	f.answer("POST /kioscadmin/api/tasks/run/check", site.TaskStatus{Name: "check"})
+	f.answer("POST /kioscadmin/api/tasks/run/check", client.TaskStatus{Name: "check"})
 	_, stderr = f.ok("task", "run", "check")
 	require.Contains(t, stderr, "still running")
 }
@@ -76,10 +74,10 @@ func TestQuotasOnTheCommandLine(t *testing.T) {
 func TestSweepingContainers(t *testing.T) {
 	f := newFake(t)
 	f.answer("POST /kioscadmin/api/containers/remove-stopped",
-		[]apps.PruneResult{{ID: "c-1", Title: "App", Project: "Mice", State: "exited"}},
-		[]apps.PruneResult{{ID: "c-1", Title: "App", Project: "Mice", State: "exited", Done: true},
+		[]client.CleanupResult{{ID: "c-1", Title: "App", Project: "Mice", State: "exited"}},
+		[]client.CleanupResult{{ID: "c-1", Title: "App", Project: "Mice", State: "exited", Done: true},
 			{ID: "c-2", Title: "Other", Project: "Mice", State: "exited", Detail: "Too many."}},
-		[]apps.PruneResult{})
+		[]client.CleanupResult{})
 	stdout, _ := f.ok("container", "remove-stopped")
 	require.Equal(t, "PROJECT  TITLE  UUID  STATE   RESULT\nMice     App    c-1   exited  would be removed\n", stdout)
 	stdout, stderr, code := f.run("container", "remove_stopped", "--remove")
@@ -93,7 +91,7 @@ func TestSweepingContainers(t *testing.T) {
 	require.JSONEq(t, `{"remove":false}`, f.requests()[0].body)
 	require.JSONEq(t, `{"remove":true}`, f.requests()[1].body)
 
-	f.answer("POST /kioscadmin/api/containers/stop-all", []apps.PruneResult{{
+	f.answer("POST /kioscadmin/api/containers/stop-all", []client.CleanupResult{{
 		ID:      "c-1",
 		Title:   "App",
 		Project: "Mice",
@@ -112,14 +110,14 @@ func TestSweepingContainers(t *testing.T) {
   }
 ]
 `, stdout)
-	away := apps.PruneResult{
+	away := client.CleanupResult{
 		ID:      "c-1",
 		Title:   "App",
 		Project: "Mice",
 		State:   "running",
 		Detail:  "It is not done yet. Waiting for its Docker host. d1 is not connected.",
 	}
-	f.answer("POST /kioscadmin/api/containers/stop-all", []apps.PruneResult{away})
+	f.answer("POST /kioscadmin/api/containers/stop-all", []client.CleanupResult{away})
 	stdout, _, code = f.run("container", "stop-all", "--json")
 	require.Equal(t, 1, code)
 	require.True(t, json.Valid([]byte(stdout)))
@@ -129,7 +127,7 @@ func TestSweepingContainers(t *testing.T) {
 	_, _, code = f.run("container", "stop-all", "--remove")
 	require.Equal(t, 2, code, "it has no such flag")
 	f.answer("POST /kioscadmin/api/tasks/run/stop-inactive",
-		site.TaskStatus{Name: "stop-inactive", Last: &site.TaskRun{Summary: "3 running containers, 1 stopped (App)"}})
+		client.TaskStatus{Name: "stop-inactive", Last: &client.TaskRun{Summary: "3 running containers, 1 stopped (App)"}})
 	f.ok("container", "stop_unused")
 	stdout, _ = f.ok("container", "stop-unused")
 	require.Contains(t, stdout, "1 stopped (App)")
@@ -137,10 +135,10 @@ func TestSweepingContainers(t *testing.T) {
 
 func TestTheImageAllowListOnTheCommandLine(t *testing.T) {
 	f := newFake(t)
-	f.answer("GET /containers/api/image-allow-list", images.ImageAllowList{},
-		images.ImageAllowList{
+	f.answer("GET /containers/api/image-allow-list", client.ImageAllowList{},
+		client.ImageAllowList{
 			Patterns: []string{"rocker/*", "nginx:1.*"},
-			NotAllowed: []images.NotAllowed{{
+			NotAllowed: []client.DisallowedContainer{{
 				ID:           "c-1",
 				Title:        "App",
 				ProjectTitle: "Mice",
@@ -154,8 +152,8 @@ func TestTheImageAllowListOnTheCommandLine(t *testing.T) {
 	require.Equal(t, "PATTERN\nrocker/*\nnginx:1.*\n\nNo longer allowed:\nPROJECT  TITLE  UUID  IMAGE     "+
 		"STATE\nMice     App    c-1   alpine:3  running\n", stdout)
 
-	f.answer("PUT /containers/api/image-allow-list", images.ImageAllowList{Patterns: []string{"nginx"}},
-		images.ImageAllowList{})
+	f.answer("PUT /containers/api/image-allow-list", client.ImageAllowList{Patterns: []string{"nginx"}},
+		client.ImageAllowList{})
 	stdout, _ = f.ok("image-allow-list", "set", "nginx")
 	require.Equal(t, "PATTERN\nnginx\n", stdout)
 	f.ok("image-allow-list", "set", "--all")

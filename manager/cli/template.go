@@ -3,33 +3,24 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
-	"net/http"
 	"strings"
 
-	"kiosc/cluster/spec"
-
 	"github.com/spf13/cobra"
+
+	"kiosc/cluster/spec"
+	"kiosc/manager/client"
 )
 
-// template is what the commands read of a template.
+// template adds the path by which users name a template.
 type template struct {
-	UUID       string `json:"sodar_uuid"`
-	Project    string `json:"project"` // UUID; empty for the site's
-	Title      string `json:"title"`
-	Repository string `json:"repository"`
-	Tag        string `json:"tag"`
-
-	titles []string // of its project's path and its own
-	fields map[string]json.RawMessage
-	raw    json.RawMessage // as it came
+	client.Template
+	titles []string
+	raw    json.RawMessage // for --json
 }
 
 func (t *template) id() string     { return t.UUID }
 func (t *template) path() []string { return t.titles }
-
-const templatesPath = "/containertemplates/api/"
 
 func newTemplate() *cobra.Command {
 	cmd := &cobra.Command{Use: "template", Short: "Manage container templates"}
@@ -39,30 +30,26 @@ func newTemplate() *cobra.Command {
 }
 
 // listTemplates asks for all templates that may be seen, with their projects.
-func (c *client) listTemplates(ctx context.Context) ([]*template, error) {
-	var raw []json.RawMessage
-	if err := c.get(ctx, templatesPath+"list", &raw); err != nil {
+func (c *connection) listTemplates(ctx context.Context) ([]*template, error) {
+	list, err := c.Templates(ctx)
+	if err != nil {
 		return nil, err
 	}
+	raw := c.responseItems()
 	projects, err := c.projectPaths(ctx)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]*template, len(raw))
 	for i := range raw {
-		one := &template{raw: raw[i]}
-		for _, to := range []any{one, &one.fields} {
-			if err := json.Unmarshal(raw[i], to); err != nil {
-				return nil, fmt.Errorf("reading the manager's answer: %w", err)
-			}
-		}
-		one.titles = append(append(one.titles, projects[one.Project]...), one.Title)
+		one := &template{Template: list[i], raw: raw[i]}
+		one.titles = append(append(one.titles, projects[orEmpty(one.Project)]...), one.Title)
 		all[i] = one
 	}
 	return all, nil
 }
 
-func (c *client) findTemplate(ctx context.Context, name string) (*template, error) {
+func (c *connection) findTemplate(ctx context.Context, name string) (*template, error) {
 	all, err := c.listTemplates(ctx)
 	if err != nil {
 		return nil, err
@@ -75,7 +62,7 @@ func newTemplateList() *cobra.Command {
 		Use: "ls", Short: "List the templates of the site and of projects",
 		Example: "  kiosc template ls",
 		Args:    cobra.NoArgs,
-	}, func(cmd *cobra.Command, c *client, _ []string) error {
+	}, func(cmd *cobra.Command, c *connection, _ []string) error {
 		all, err := c.listTemplates(cmd.Context())
 		if err != nil {
 			return err
@@ -94,17 +81,13 @@ func newTemplateList() *cobra.Command {
 	})
 }
 
-func showTemplate(w io.Writer, raw map[string]json.RawMessage) error {
-	var id string
-	if err := json.Unmarshal(raw["sodar_uuid"], &id); err != nil {
-		return err
-	}
-	return table(w, "FIELD | VALUE", append([][]string{{"UUID", id}}, specRows(raw)...))
+func showTemplate(w io.Writer, t client.Template) error {
+	return table(w, "FIELD | VALUE", append([][]string{{"UUID", t.UUID}}, specRows(t.Spec)...))
 }
 
 // onTemplate makes a command on the template that its first argument names.
-func onTemplate(cmd *cobra.Command, run func(*cobra.Command, *client, *template, []string) error) *cobra.Command {
-	return overREST(cmd, func(cmd *cobra.Command, c *client, args []string) error {
+func onTemplate(cmd *cobra.Command, run func(*cobra.Command, *connection, *template, []string) error) *cobra.Command {
+	return overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
 		t, err := c.findTemplate(cmd.Context(), args[0])
 		if err != nil {
 			return err
@@ -118,8 +101,8 @@ func newTemplateShow() *cobra.Command {
 		Use: "show TEMPLATE", Short: "Show a template with all its fields",
 		Example: "  kiosc template show Jupyter",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, t *template, _ []string) error {
-		return printFrom(cmd, c, templatesPath+"detail/"+t.UUID, showTemplate)
+	}, func(cmd *cobra.Command, c *connection, t *template, _ []string) error {
+		return output(cmd, c, showTemplate)(c.Template(cmd.Context(), t.UUID))
 	})
 }
 
@@ -133,20 +116,19 @@ func newTemplateCreate() *cobra.Command {
 			"8888\n" +
 			"  kiosc container show Mice/App --json | kiosc template create Mice --from - --title \"Like App\"",
 		Args: cobra.MaximumNArgs(1),
-	}, func(cmd *cobra.Command, c *client, args []string) error {
-		in, err := fields.body(cmd, nil)
+	}, func(cmd *cobra.Command, c *connection, args []string) error {
+		var in client.SpecInput
+		if err := fields.apply(cmd, &in, nil); err != nil {
+			return err
+		}
+		if len(args) == 0 {
+			return output(cmd, c, showTemplate)(c.CreateSiteTemplate(cmd.Context(), in))
+		}
+		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		address := templatesPath + "site/create"
-		if len(args) > 0 {
-			p, err := c.findProject(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			address = templatesPath + "project/create/" + p.UUID
-		}
-		return printSent(cmd, c, http.MethodPost, address, in, showTemplate)
+		return output(cmd, c, showTemplate)(c.CreateProjectTemplate(cmd.Context(), p.UUID, in))
 	})
 	fields.add(cmd)
 	return cmd
@@ -160,12 +142,12 @@ func newTemplateUpdate() *cobra.Command {
 			"as they are.\n" + specFlagsHelp,
 		Example: "  kiosc template update Jupyter --tag 2026-11",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, t *template, _ []string) error {
-		in, err := c.changes(cmd, templatesPath+"detail/"+t.UUID, &fields)
+	}, func(cmd *cobra.Command, c *connection, t *template, _ []string) error {
+		in, err := fields.update(cmd, t.Spec, t.DateModified)
 		if err != nil {
 			return err
 		}
-		return printSent(cmd, c, http.MethodPatch, templatesPath+"update/"+t.UUID, in, showTemplate)
+		return output(cmd, c, showTemplate)(c.UpdateTemplate(cmd.Context(), t.UUID, in))
 	})
 	fields.add(cmd)
 	return cmd
@@ -177,16 +159,16 @@ func newTemplateCopy() *cobra.Command {
 		Long:    "Copies a template into a project, or without one into the place where it is, and shows the copy.",
 		Example: "  kiosc template copy Jupyter Mice",
 		Args:    cobra.RangeArgs(1, 2),
-	}, func(cmd *cobra.Command, c *client, t *template, args []string) error {
+	}, func(cmd *cobra.Command, c *connection, t *template, args []string) error {
 		if len(args) == 0 {
-			return printSent(cmd, c, http.MethodPost, templatesPath+"duplicate/"+t.UUID, nil, showTemplate)
+			return output(cmd, c, showTemplate)(c.DuplicateTemplate(cmd.Context(), t.UUID))
 		}
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return printSent(cmd, c, http.MethodPost, templatesPath+"project/copy/"+p.UUID,
-			map[string]string{"source": t.UUID}, showTemplate)
+		in := client.CopyTemplateInput{Source: t.UUID}
+		return output(cmd, c, showTemplate)(c.CopyTemplate(cmd.Context(), p.UUID, in))
 	})
 }
 
@@ -196,7 +178,7 @@ func newTemplateRemove() *cobra.Command {
 		Long:    "Deletes a template. Containers that were made of it stay as they are.",
 		Example: "  kiosc template rm Mice/Jupyter",
 		Args:    cobra.ExactArgs(1),
-	}, func(cmd *cobra.Command, c *client, t *template, _ []string) error {
-		return c.send(cmd.Context(), http.MethodDelete, templatesPath+"delete/"+t.UUID, nil, nil)
+	}, func(cmd *cobra.Command, c *connection, t *template, _ []string) error {
+		return c.DeleteTemplate(cmd.Context(), t.UUID)
 	})
 }

@@ -5,30 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 	"kiosc/manager/settings"
 )
 
 func newUser() *cobra.Command {
 	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
 	cmd.AddCommand(newUserAdd(), newUserLs(), newUserPasswd(),
-		newUserSet("admin NAME", "Make a user a superuser, who may do everything", func(in *people.UserInput) {
+		newUserSet("admin NAME", "Make a user a superuser, who may do everything", func(in *client.AccountInput) {
 			in.Superuser = new(true)
 		}),
-		newUserSet("no-admin NAME", "Make a superuser an ordinary user", func(in *people.UserInput) {
+		newUserSet("no-admin NAME", "Make a superuser an ordinary user", func(in *client.AccountInput) {
 			in.Superuser = new(false)
 		}),
-		newUserSet("deactivate NAME", "Take all access from a user, at once", func(in *people.UserInput) {
+		newUserSet("deactivate NAME", "Take all access from a user, at once", func(in *client.AccountInput) {
 			in.Active = new(false)
 		}),
-		newUserSet("activate NAME", "Give a deactivated user the access back", func(in *people.UserInput) {
+		newUserSet("activate NAME", "Give a deactivated user the access back", func(in *client.AccountInput) {
 			in.Active = new(true)
 		}),
 		newUserRelink(), newUserBind(), newUserRetire())
@@ -40,7 +38,7 @@ const passwordHelp = "The password is read from standard input with --password-s
 	"printed alone on standard output; it can't be printed again."
 
 func newUserAdd() *cobra.Command {
-	var admin client
+	var admin connection
 	var fullName, email string
 	var superuser, stdin bool
 	cmd := &cobra.Command{
@@ -50,11 +48,11 @@ func newUserAdd() *cobra.Command {
 		Example: "  kiosc user add ana --full-name \"Ana Beispiel\" --email ana@example.org",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := people.UserInput{Name: args[0], FullName: &fullName, Email: &email, Superuser: &superuser}
+			in := client.AccountInput{Name: args[0], FullName: &fullName, Email: &email, Superuser: &superuser}
 			if err := readPassword(cmd, stdin, &in); err != nil {
 				return err
 			}
-			return setUser(cmd, &admin, http.MethodPost, "create", in)
+			return output(cmd, &admin, showPassword)(admin.CreateAccount(cmd.Context(), in))
 		},
 	}
 	admin.add(cmd)
@@ -66,7 +64,7 @@ func newUserAdd() *cobra.Command {
 }
 
 func newUserPasswd() *cobra.Command {
-	var admin client
+	var admin connection
 	var stdin bool
 	cmd := &cobra.Command{
 		Use:   "passwd NAME",
@@ -74,11 +72,11 @@ func newUserPasswd() *cobra.Command {
 		Long:  "Gives a user a new password and ends all of the user's logins. API tokens stay. " + passwordHelp + "\n\n" + reachHelp,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := people.UserInput{Name: args[0], GeneratePassword: !stdin}
+			in := client.AccountInput{Name: args[0], GeneratePassword: !stdin}
 			if err := readPassword(cmd, stdin, &in); err != nil {
 				return err
 			}
-			return setUser(cmd, &admin, http.MethodPatch, "update/"+url.PathEscape(args[0]), in)
+			return output(cmd, &admin, showPassword)(admin.UpdateAccount(cmd.Context(), args[0], in))
 		},
 	}
 	admin.add(cmd)
@@ -86,20 +84,20 @@ func newUserPasswd() *cobra.Command {
 	return cmd
 }
 
-func newUserSet(use, short string, change func(*people.UserInput)) *cobra.Command {
-	var admin client
+func newUserSet(use, short string, change func(*client.AccountInput)) *cobra.Command {
+	var admin connection
 	cmd := &cobra.Command{Use: use, Short: short, Long: short + ".\n\n" + reachHelp, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := people.UserInput{Name: args[0]}
+			in := client.AccountInput{Name: args[0]}
 			change(&in)
-			return setUser(cmd, &admin, http.MethodPatch, "update/"+url.PathEscape(args[0]), in)
+			return output(cmd, &admin, showPassword)(admin.UpdateAccount(cmd.Context(), args[0], in))
 		}}
 	admin.add(cmd)
 	return cmd
 }
 
 func newUserRelink() *cobra.Command {
-	var admin client
+	var admin connection
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "relink [NAME]",
@@ -114,12 +112,12 @@ func newUserRelink() *cobra.Command {
 			if all == (len(args) == 1) {
 				return wrongUsage("give the name of a user, or --all")
 			}
-			in := people.RelinkInput{All: all}
+			in := client.RelinkInput{All: all}
 			if !all {
 				in.Name = args[0]
 			}
-			var out people.RelinkView
-			if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/users/relink", in, &out); err != nil {
+			out, err := admin.RelinkAccounts(cmd.Context(), in)
+			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "Forgotten for %d users.\n", out.Users)
@@ -131,22 +129,18 @@ func newUserRelink() *cobra.Command {
 	return cmd
 }
 
-// setUser sends a request about a user, and prints a generated password and nothing else.
-func setUser(cmd *cobra.Command, admin *client, method, action string, in people.UserInput) error {
-	var out people.UserView
-	if err := admin.send(cmd.Context(), method, "/kioscadmin/api/users/"+action, in, &out); err != nil {
-		return err
+// showPassword prints the account's password if it was generated.
+func showPassword(w io.Writer, account client.Account) (err error) {
+	if account.Password != "" {
+		_, err = fmt.Fprintln(w, account.Password)
 	}
-	if out.Password != "" {
-		fmt.Fprintln(cmd.OutOrStdout(), out.Password)
-	}
-	return nil
+	return err
 }
 
 // maxPasswordLine is more than any password has.
 const maxPasswordLine = 4 << 10
 
-func readPassword(cmd *cobra.Command, stdin bool, in *people.UserInput) error {
+func readPassword(cmd *cobra.Command, stdin bool, in *client.AccountInput) error {
 	if !stdin {
 		return nil
 	}
@@ -171,23 +165,22 @@ func firstLine(r io.Reader) (string, error) {
 }
 
 func newUserLs() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use:   "ls",
 		Short: "List the users",
 		Long:  "Lists the users.\n\n" + reachHelp,
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printFrom(cmd, &admin, "/kioscadmin/api/users/list",
-				func(w io.Writer, users []people.UserView) error {
-					var rows [][]string
-					for _, u := range users {
-						rows = append(rows, []string{u.Name, u.FullName, u.Email, yes(u.Superuser), yes(u.Active),
-							u.CreatedAt.Local().Format(time.DateOnly)})
-					}
-					defer printDecisions(cmd.ErrOrStderr(), users)
-					return table(w, "NAME | FULL NAME | E-MAIL | SUPERUSER | ACTIVE | CREATED", rows)
-				})
+			return output(cmd, &admin, func(w io.Writer, users []client.Account) error {
+				var rows [][]string
+				for _, u := range users {
+					rows = append(rows, []string{u.Name, u.FullName, u.Email, yes(u.Superuser), yes(u.Active),
+						u.CreatedAt.Local().Format(time.DateOnly)})
+				}
+				defer printDecisions(cmd.ErrOrStderr(), users)
+				return table(w, "NAME | FULL NAME | E-MAIL | SUPERUSER | ACTIVE | CREATED", rows)
+			})(admin.Accounts(cmd.Context()))
 		},
 	}
 	admin.add(cmd)

@@ -7,20 +7,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 )
 
 func TestUserCommands(t *testing.T) {
 	f := newFake(t)
-	f.answer("POST /kioscadmin/api/users/create", people.UserView{Name: "ana", Password: "generated"})
-	f.answer("PATCH /kioscadmin/api/users/update/ana", people.UserView{Name: "ana"})
+	f.answer("POST /kioscadmin/api/users/create", client.Account{Name: "ana", Password: "generated"})
+	f.answer("PATCH /kioscadmin/api/users/update/ana", client.Account{Name: "ana"})
 	stdout, _ := f.ok("user", "add", "ana", "--full-name", "Ana B.", "--superuser")
 	require.Equal(t, "generated\n", stdout)
 	for _, command := range []string{"admin", "no-admin", "deactivate", "activate"} {
 		stdout, _ = f.ok("user", command, "ana")
 		require.Empty(t, stdout)
 	}
-	f.answer("PATCH /kioscadmin/api/users/update/ana", people.UserView{Name: "ana", Password: "another"})
+	f.answer("PATCH /kioscadmin/api/users/update/ana", client.Account{Name: "ana", Password: "another"})
 	stdout, _ = f.ok("user", "passwd", "ana")
 	require.Equal(t, "another\n", stdout)
 	var bodies []string
@@ -44,7 +44,7 @@ func TestUserCommands(t *testing.T) {
 
 func TestAPasswordFromStandardInput(t *testing.T) {
 	f := newFake(t)
-	f.answer("PATCH /kioscadmin/api/users/update/ana", people.UserView{Name: "ana"})
+	f.answer("PATCH /kioscadmin/api/users/update/ana", client.Account{Name: "ana"})
 	in := terminal{stdin: "pass word \r\nmore\n"}
 	stdout, stderr, code := in.run("user", "passwd", "ana", "--password-stdin", "--data-dir", f.dir)
 	require.Zero(t, code, stderr)
@@ -55,7 +55,7 @@ func TestAPasswordFromStandardInput(t *testing.T) {
 func TestUsersInATable(t *testing.T) {
 	f := newFake(t)
 	at := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
-	f.answer("GET /kioscadmin/api/users/list", []people.UserView{{
+	f.answer("GET /kioscadmin/api/users/list", []client.Account{{
 		Name:      "admin",
 		Superuser: true,
 		Active:    true,

@@ -1,21 +1,18 @@
 package cli
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 
 	"github.com/spf13/cobra"
 
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 )
 
 func newUserBind() *cobra.Command {
-	var admin client
-	var in people.BindInput
+	var admin connection
+	var in client.BindInput
 	cmd := &cobra.Command{
 		Use:   "bind [NAME]",
 		Short: "Confirm that an LDAP user and a directory entry are the same person",
@@ -43,20 +40,16 @@ func newUserBind() *cobra.Command {
 	return cmd
 }
 
-func bindUsers(cmd *cobra.Command, admin *client, in people.BindInput) error {
-	var raw json.RawMessage
-	if err := admin.send(cmd.Context(), http.MethodPost, "/kioscadmin/api/users/bind", in, &raw); err != nil {
+func bindUsers(cmd *cobra.Command, admin *connection, in client.BindInput) error {
+	bindings, err := admin.BindAccounts(cmd.Context(), in)
+	if err != nil {
 		return err
-	}
-	var bindings []people.Binding
-	if err := json.Unmarshal(raw, &bindings); err != nil {
-		return fmt.Errorf("reading the manager's response: %w", err)
 	}
 	var rows [][]string
 	var failed error
 	for _, b := range bindings {
 		if b.Error != "" {
-			failed = errors.Join(failed, errors.New(plain(b.User.Name+": "+b.Error.String())))
+			failed = errors.Join(failed, errors.New(plain(b.User.Name+": "+b.Error)))
 			continue
 		}
 		rows = append(rows, []string{b.User.Name, orDash(b.User.FullName), orDash(b.User.Email), b.Entry.Name,
@@ -66,14 +59,14 @@ func bindUsers(cmd *cobra.Command, admin *client, in people.BindInput) error {
 		defer fmt.Fprintf(cmd.ErrOrStderr(), "Accounts bound: %d.\n", len(rows))
 	}
 	if admin.asJSON {
-		return errors.Join(printJSON(cmd.OutOrStdout(), raw), failed)
+		return errors.Join(printJSON(cmd.OutOrStdout(), admin.response), failed)
 	}
 	const head = "ACCOUNT | NAME | EMAIL | ENTRY | ENTRY NAME | ENTRY EMAIL | RETIRES"
 	return errors.Join(table(cmd.OutOrStdout(), head, rows), failed)
 }
 
 func newUserRetire() *cobra.Command {
-	var admin client
+	var admin connection
 	cmd := &cobra.Command{
 		Use:   "retire NAME",
 		Short: "Free an LDAP user's name for a different person",
@@ -82,9 +75,8 @@ func newUserRetire() *cobra.Command {
 		Example: "  kiosc user retire meier@ACME",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var out people.UserView
-			path := "/kioscadmin/api/users/retire/" + url.PathEscape(args[0])
-			if err := admin.send(cmd.Context(), http.MethodPost, path, nil, &out); err != nil {
+			out, err := admin.RetireAccount(cmd.Context(), args[0])
+			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "The account is retired as %s.\n", plain(out.Name))
@@ -96,7 +88,7 @@ func newUserRetire() *cobra.Command {
 }
 
 // printDecisions lists the users who need a decision, with the commands for it.
-func printDecisions(w io.Writer, users []people.UserView) {
+func printDecisions(w io.Writer, users []client.Account) {
 	found := false
 	for _, u := range users {
 		if u.DecisionNeeded {

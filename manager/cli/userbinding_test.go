@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"kiosc/manager/service/people"
+	"kiosc/manager/client"
 )
 
 func TestUserLs_NamesPendingDecisions(t *testing.T) {
 	f := newFake(t)
-	f.answer("GET /kioscadmin/api/users/list", []people.UserView{{Name: "ana"}, {Name: "ben", DecisionNeeded: true}})
+	f.answer("GET /kioscadmin/api/users/list", []client.Account{{Name: "ana"}, {Name: "ben", DecisionNeeded: true}})
 	_, stderr := f.ok("user", "ls")
 	require.Contains(t, stderr, "Decision needed: ben")
 	require.NotContains(t, stderr, "Decision needed: ana")
@@ -18,8 +18,8 @@ func TestUserLs_NamesPendingDecisions(t *testing.T) {
 
 func TestUserBind_FailsIfAnAccountIsSkipped(t *testing.T) {
 	f := newFake(t)
-	f.answer("POST /kioscadmin/api/users/bind", []people.Binding{
-		{User: people.UserView{Name: "ana"}}, {User: people.UserView{Name: "ben"}, Error: "No entry."}})
+	f.answer("POST /kioscadmin/api/users/bind", []client.Binding{
+		{User: client.Account{Name: "ana"}}, {User: client.Account{Name: "ben"}, Error: "No entry."}})
 	stdout, stderr, code := f.run("user", "bind", "--all")
 	require.Equal(t, 1, code)
 	require.Contains(t, stdout, "ana")

@@ -18,13 +18,25 @@ type DockerHost struct {
 	Volumes    []DockerVolume    `json:"volumes"`
 }
 
+// Ownership relates a Docker container to this cluster.
+type Ownership string
+
+// The kinds of ownership.
+const (
+	OwnershipKnown   Ownership = "known"   // belongs to a container
+	OwnershipOrphan  Ownership = "orphan"  // belongs to this cluster, and will be removed
+	OwnershipSibling Ownership = "sibling" // belongs to another cluster
+	OwnershipSelf    Ownership = "self"    // runs a manager or agent
+	OwnershipForeign Ownership = "foreign" // unrelated to Kiosc
+)
+
 // DockerContainer is a Docker container.
 type DockerContainer struct {
-	ID        string `json:"id"`
-	Name      string `json:"name"`
-	Image     string `json:"image"`
-	State     string `json:"state"`
-	Ownership string `json:"kinship"` // known, orphan, sibling (another cluster), self (a Kiosc node) or foreign
+	ID        string    `json:"id"`
+	Name      string    `json:"name"`
+	Image     string    `json:"image"`
+	State     string    `json:"state"`
+	Ownership Ownership `json:"kinship"`
 }
 
 // DockerNetwork is a Docker network.
@@ -41,9 +53,9 @@ type DockerNetwork struct {
 
 // Removal reports whether an image or volume can be removed.
 type Removal struct {
-	Can   bool   `json:"removable"`
-	Sweep bool   `json:"unused"` // included in PruneInput.Unused
-	Note  string `json:"note"`   // a warning, or why it cannot be removed
+	Can      bool   `json:"removable"`
+	Prunable bool   `json:"unused"` // included in PruneInput.Unused
+	Note     string `json:"note"`   // a warning, or why it cannot be removed
 }
 
 // DockerImage is a Docker image.

@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 )
 
 // Method is the call by which other managers ask the leader; see Serve.
@@ -24,7 +25,7 @@ type Query struct {
 
 // Report tells what something uses and has used. Another manager than the leader asks that; the error has code
 // Unavailable where it can't be asked.
-func (b *Collector) Report(ctx context.Context, of Query) (r Report, err error) {
+func (b *Collector) Report(ctx context.Context, of Query) (r client.UsageReport, err error) {
 	leader := b.cfg.Leader()
 	switch leader {
 	case b.cfg.Self:
@@ -53,10 +54,10 @@ func (b *Collector) Serve(body []byte) ([]byte, error) {
 	return json.Marshal(r)
 }
 
-func (b *Collector) here(of Query) (Report, error) {
+func (b *Collector) here(of Query) (client.UsageReport, error) {
 	ids, err := b.ids(of)
 	if err != nil {
-		return Report{}, err
+		return client.UsageReport{}, err
 	}
 	return b.sum(ids, time.Now()), nil
 }

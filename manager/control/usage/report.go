@@ -3,64 +3,33 @@ package usage
 import (
 	"math"
 	"time"
+
+	"kiosc/manager/client"
 )
 
-// Usage is what one or several containers use.
-type Usage struct {
-	// CPU is in CPUs: 0.5 is half of one.
-	CPU float64 `json:"cpu"`
-	// Memory is in bytes.
-	Memory float64 `json:"memory"`
-	// Received and Sent are in bytes a second.
-	Received float64 `json:"received"`
-	Sent     float64 `json:"sent"`
-}
-
-func (u *Usage) add(v Usage) {
+func addUsage(u *client.Usage, v client.Usage) {
 	u.CPU += v.CPU
 	u.Memory += v.Memory
 	u.Received += v.Received
 	u.Sent += v.Sent
 }
 
-// Point is the use at a time, in seconds since 1970.
-type Point struct {
-	At int64 `json:"at"`
-	Usage
-}
-
-// Report tells of one container, or of several together.
-type Report struct {
-	// Now is nil where it isn't known: nothing runs, or the leader has just begun.
-	Now *Usage `json:"now"`
-	// MemoryLimit is the sum of what Docker lets the containers have, in bytes; without a limit that is what the host
-	// has.
-	MemoryLimit uint64 `json:"memory_limit"`
-	// Containers is how many of them Now has.
-	Containers int `json:"containers"`
-	// Restarts is how often they were seen to start anew since the first of Points.
-	Restarts int `json:"restarts"`
-	// Step is the time between two Points in seconds; one that is missing wasn't known. They are in order of time.
-	Step   int     `json:"step"`
-	Points []Point `json:"points"`
-}
-
 // use is the mean use between two samples, with the memory of the later.
-func use(a, b sample) Usage {
+func use(a, b sample) client.Usage {
 	seconds := float64(b.at-a.at) / 1000
-	return Usage{CPU: float64(b.cpu-a.cpu) / 1e9 / seconds, Memory: float64(b.memory),
+	return client.Usage{CPU: float64(b.cpu-a.cpu) / 1e9 / seconds, Memory: float64(b.memory),
 		Received: float64(b.received-a.received) / seconds, Sent: float64(b.sent-a.sent) / seconds}
 }
 
 // sum reports on containers together. Each one's samples have times of their own; a point's use is that of the samples
 // between which it lies.
-func (b *Collector) sum(ids []string, now time.Time) Report {
+func (b *Collector) sum(ids []string, now time.Time) client.UsageReport {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	step := b.cfg.Every.Milliseconds()
 	last := now.UnixMilli() / step * step
-	r := Report{Step: int(math.Round(b.cfg.Every.Seconds())), Points: []Point{}}
-	var totals [Kept]Usage
+	r := client.UsageReport{Step: int(math.Round(b.cfg.Every.Seconds())), Points: []client.UsagePoint{}}
+	var totals [Kept]client.Usage
 	var known [Kept]bool
 	for _, id := range ids {
 		s := b.of[id]
@@ -69,9 +38,9 @@ func (b *Collector) sum(ids []string, now time.Time) Report {
 		}
 		if newest := s.last(); now.UnixMilli()-newest.at <= b.fresh() && newest.at-s.at(s.len()-2).at <= b.fresh() {
 			if r.Now == nil {
-				r.Now = &Usage{}
+				r.Now = &client.Usage{}
 			}
-			r.Now.add(use(s.at(s.len()-2), newest))
+			addUsage(r.Now, use(s.at(s.len()-2), newest))
 			r.MemoryLimit += s.limit
 			r.Containers++
 		}
@@ -80,7 +49,7 @@ func (b *Collector) sum(ids []string, now time.Time) Report {
 	}
 	for i := range totals {
 		if known[i] {
-			r.Points = append(r.Points, Point{At: (last - int64(Kept-1-i)*step) / 1000, Usage: totals[i]})
+			r.Points = append(r.Points, client.UsagePoint{At: (last - int64(Kept-1-i)*step) / 1000, Usage: totals[i]})
 		}
 	}
 	return r
@@ -92,7 +61,7 @@ func (b *Collector) fresh() int64 { return (b.cfg.Every * 5 / 2).Milliseconds() 
 
 // spread adds a container's use to the points that it is known at. The last samples stand for the time since, as long
 // as they are fresh: the next ones are still to come.
-func (b *Collector) spread(s *series, last int64, totals *[Kept]Usage, known *[Kept]bool) {
+func (b *Collector) spread(s *series, last int64, totals *[Kept]client.Usage, known *[Kept]bool) {
 	step := b.cfg.Every.Milliseconds()
 	from := last - (Kept-1)*step
 	for i := 1; i < s.len(); i++ {
@@ -110,7 +79,7 @@ func (b *Collector) spread(s *series, last int64, totals *[Kept]Usage, known *[K
 			if from+k*step <= a.at {
 				continue
 			}
-			totals[k].add(u)
+			addUsage(&totals[k], u)
 			known[k] = true
 		}
 	}

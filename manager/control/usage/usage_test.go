@@ -13,6 +13,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/client"
 )
 
 var t0 = time.Date(2026, 3, 4, 5, 0, 0, 0, time.UTC)
@@ -87,7 +88,7 @@ func TestRatesOfAContainer(t *testing.T) {
 	}
 	r = b.sum([]string{"c1"}, at(4).Add(time.Second))
 	require.NotNil(t, r.Now)
-	require.Equal(t, Usage{CPU: 0.5, Memory: 1 << 20, Received: 1000, Sent: 2000}, *r.Now)
+	require.Equal(t, client.Usage{CPU: 0.5, Memory: 1 << 20, Received: 1000, Sent: 2000}, *r.Now)
 	require.Equal(t, 1, r.Containers)
 	require.EqualValues(t, 1<<30, r.MemoryLimit)
 	require.Equal(t, 15, r.Step)

@@ -3,7 +3,7 @@ package matrix_test
 import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/notices"
+	"kiosc/manager/client"
 )
 
 var noticeOperations = []operation{
@@ -38,7 +38,7 @@ var noticeOperations = []operation{
 	{name: "announce something", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Notices.Announce(c.ctx, a, c.id("announcement"),
-				notices.AnnouncementInput{Message: "Hi"})
+				client.AnnouncementInput{Message: "Hi"})
 			return err
 		},
 		rest: []string{`POST /kioscadmin/api/announcements/create {"message":"Hello","days":1}`,

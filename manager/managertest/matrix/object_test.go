@@ -12,16 +12,14 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/managertest"
-	"kiosc/manager/service/data"
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/images"
-	"kiosc/manager/service/notices"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
 	"kiosc/manager/service/sharing"
 	"kiosc/manager/service/timeline"
-	"kiosc/manager/service/upstream"
 )
 
 // cell is one operation that somebody tries in a place.
@@ -147,13 +145,13 @@ func init() {
 		},
 		"announcement": func(c *cell) string {
 			made, err := c.Service.Notices.Announce(c.ctx, auth.Operator(), "",
-				notices.AnnouncementInput{Message: title()})
+				client.AnnouncementInput{Message: title()})
 			require.NoError(c.T, err)
 			return made.ID
 		},
 		"data mount": func(c *cell) string {
 			name := title()
-			in := data.DataMountInput{Source: "/srv/data"}
+			in := client.DataMountInput{Source: "/srv/data"}
 			_, err := c.Service.Data.SetDataMount(c.ctx, auth.Operator(), name, in)
 			require.NoError(c.T, err)
 			require.NoError(c.T, c.Service.Data.GiveDataMount(c.ctx, auth.Operator(), name, ""))
@@ -161,7 +159,7 @@ func init() {
 		},
 		"site": func(c *cell) string {
 			made, err := c.Service.Upstream.AddTarget(c.ctx, auth.Operator(),
-				upstream.TargetInput{Name: title(), URL: "https://target.example.org"})
+				client.RemoteSiteInput{Name: title(), URL: "https://target.example.org"})
 			require.NoError(c.T, err)
 			return made.ID
 		},

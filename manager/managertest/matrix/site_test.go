@@ -1,13 +1,13 @@
 package matrix_test
 
 import (
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/service/data"
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
 	"kiosc/manager/service/site"
-	"kiosc/manager/service/upstream"
 )
 
 var siteOperations = []operation{
@@ -40,14 +40,14 @@ var siteOperations = []operation{
 		pages: []string{"GET /kioscadmin/overview/users"}},
 	{name: "create a user", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.People.CreateUser(c.ctx, a, people.UserInput{Name: title()})
+			_, err := c.Service.People.CreateUser(c.ctx, a, client.AccountInput{Name: title()})
 			return err
 		},
 		rest:  []string{`POST /kioscadmin/api/users/create {"username":"{n}"}`},
 		pages: []string{"GET /kioscadmin/users/create", "POST /kioscadmin/users/create username={n}&is_active=true"}},
 	{name: "change a user", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.People.ChangeUser(c.ctx, a, people.UserInput{
+			_, err := c.Service.People.ChangeUser(c.ctx, a, client.AccountInput{
 				Name:     c.id("stranger name"),
 				FullName: new("New Name"),
 			})
@@ -74,7 +74,7 @@ var siteOperations = []operation{
 	},
 	{name: "set a quota", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Projects.SetQuota(c.ctx, a, c.place.id, projects.QuotaChange{})
+			_, err := c.Service.Projects.SetQuota(c.ctx, a, c.place.id, spec.QuotaChange{})
 			return err
 		},
 		rest: []string{`PATCH /containers/api/quota/site {"running":null}`,
@@ -100,7 +100,7 @@ var siteOperations = []operation{
 		pages: []string{"GET /kioscadmin/overview/data-mounts", "GET /kioscadmin/data-mounts/update/{data mount}"}},
 	{name: "define a data mount", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Data.SetDataMount(c.ctx, a, title(), data.DataMountInput{Source: "/srv/data"})
+			_, err := c.Service.Data.SetDataMount(c.ctx, a, title(), client.DataMountInput{Source: "/srv/data"})
 			return err
 		},
 		rest: []string{`PUT /kioscadmin/api/data-mounts/set/{n} {"source":"/srv/data"}`},
@@ -266,7 +266,7 @@ var clusterOperations = []operation{
 			"/kioscadmin/api/tokens/delete/{stranger}/{stranger token}"}},
 	{name: "bind an LDAP user", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.People.BindUsers(c.ctx, a, people.BindInput{Name: c.id("former user")})
+			_, err := c.Service.People.BindUsers(c.ctx, a, client.BindInput{Name: c.id("former user")})
 			return err
 		},
 		rest: []string{`POST /kioscadmin/api/users/bind {"username":"{former user}"}`},
@@ -281,7 +281,7 @@ var clusterOperations = []operation{
 		pages: []string{"POST /kioscadmin/users/retire/{former user}"}},
 	{name: "forget who somebody is at the OpenID provider", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.People.RelinkUsers(c.ctx, a, people.RelinkInput{Name: c.id("stranger name")})
+			_, err := c.Service.People.RelinkUsers(c.ctx, a, client.RelinkInput{Name: c.id("stranger name")})
 			return err
 		},
 		rest: []string{`POST /kioscadmin/api/users/relink {"username":"{stranger name}"}`}},
@@ -305,7 +305,7 @@ var remoteOperations = []operation{
 		pages: []string{"GET /kioscadmin/overview/remote", "GET /kioscadmin/remote/site/{site}"}},
 	{name: "change remote sites", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Upstream.GiveProjects(c.ctx, a, upstream.GiveInput{Site: c.id("site"), All: new(false)})
+			_, err := c.Service.Upstream.GiveProjects(c.ctx, a, c.id("site"), client.RemoteAccessInput{All: new(false)})
 			return err
 		},
 		rest: []string{`POST /kioscadmin/api/remote-sites/create {"name":"{n}","url":"https://kiosc.example.org"}`,

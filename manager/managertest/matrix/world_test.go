@@ -16,6 +16,7 @@ import (
 	"kiosc/cluster/wire"
 	"kiosc/manager/api"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/control/usage"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
@@ -232,8 +233,8 @@ func (noCluster) Promote(context.Context, state.Node, state.Event) error       {
 func (noCluster) Demote(context.Context, state.Node, state.Event) error        { return nil }
 func (noCluster) RemoveManager(context.Context, state.Node, state.Event) error { return nil }
 func (noCluster) JoinToken(string) (string, error)                             { return "token", nil }
-func (noCluster) Reconnect(context.Context, []string) (site.Reconnected, error) {
-	return site.Reconnected{}, nil
+func (noCluster) Reconnect(context.Context, []string) (client.ReconnectResult, error) {
+	return client.ReconnectResult{}, nil
 }
 func (noCluster) NewJoinToken(context.Context, string, bool, state.Event) (string, error) {
 	return "token", nil
@@ -249,8 +250,8 @@ func (noRotations) Begin(context.Context, state.Rotation, state.Event) error { r
 
 type noUsage struct{}
 
-func (noUsage) Report(context.Context, usage.Query) (usage.Report, error) {
-	return usage.Report{}, nil
+func (noUsage) Report(context.Context, usage.Query) (client.UsageReport, error) {
+	return client.UsageReport{}, nil
 }
 
 type noResources struct{}

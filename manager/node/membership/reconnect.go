@@ -7,14 +7,14 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
-	"kiosc/manager/service/site"
+	"kiosc/manager/client"
 )
 
 // electionPatience is how long managers that have found each other may take to elect a leader.
 const electionPatience = 20 * time.Second
 
 // Reconnect implements site.Cluster.
-func (n *Controller) Reconnect(ctx context.Context, addresses []string) (out site.Reconnected, err error) {
+func (n *Controller) Reconnect(ctx context.Context, addresses []string) (out client.ReconnectResult, err error) {
 	ids, missing := n.cfg.Peers.Reconnect(ctx, addresses)
 	if len(ids) == 0 {
 		return out, missing

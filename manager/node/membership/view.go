@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/client"
 	"kiosc/manager/service/site"
 )
 
@@ -68,8 +69,8 @@ func (n *Controller) Cluster() (out site.ClusterStatus, err error) {
 	return out, nil
 }
 
-func rotationStatus(r *state.Rotation, nodes []state.Node) *site.RotationStatus {
-	out := &site.RotationStatus{ID: r.ID, Of: string(r.Of), Step: int(r.Step), Done: !r.UnderWay(), StepAt: r.StepAt,
+func rotationStatus(r *state.Rotation, nodes []state.Node) *client.RotationStatus {
+	out := &client.RotationStatus{ID: r.ID, Of: string(r.Of), Step: int(r.Step), Done: !r.UnderWay(), StepAt: r.StepAt,
 		StartedAt: r.StartedAt, StartedBy: r.StartedBy, LeftBehind: r.LeftBehind}
 	if r.Step == state.Switching {
 		out.Until = r.StepAt.Add(r.Overlap)

@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 )
 
 // AllContainers lists the containers of all projects that the actor may see, newest first.
@@ -45,34 +46,19 @@ func (s *Service) EachProject(a auth.Actor, right auth.Right, f func(tx *state.T
 	})
 }
 
-// PruneResult is what became of one container in an action on all of a kind.
-type PruneResult struct {
-	ID      string `json:"sodar_uuid"`
-	Title   string `json:"title"`
-	Project string `json:"project"` // title
-	State   string `json:"state"`   // before
-	// Done tells whether it is stopped or deleted; Detail says why not, or what it waits for. Without either it would
-	// be.
-	Done   bool   `json:"done"`
-	Detail string `json:"detail"`
-	// DeletedVolumes and KeptVolumes name what a deletion does to the container's volumes.
-	DeletedVolumes []string `json:"deleted_volumes,omitempty"`
-	KeptVolumes    []string `json:"kept_volumes,omitempty"`
-}
-
 // pruneTimeout is how long a sweep waits for the Docker hosts, which is less than an admin command may take.
 const pruneTimeout = 20 * time.Second
 
 // RemoveStopped deletes all containers that have exited, with their logs and volumes, for administrators. Without
 // remove it only lists them.
-func (s *Service) RemoveStopped(ctx context.Context, a auth.Actor, remove bool) ([]PruneResult, error) {
+func (s *Service) RemoveStopped(ctx context.Context, a auth.Actor, remove bool) ([]client.CleanupResult, error) {
 	return s.prune(ctx, a, state.Delete, remove, func(c *state.Container) bool {
 		return c.State == state.Exited && !c.Pending()
 	})
 }
 
 // StopAll stops all containers that run, are paused or are on their way there, for administrators.
-func (s *Service) StopAll(ctx context.Context, a auth.Actor) ([]PruneResult, error) {
+func (s *Service) StopAll(ctx context.Context, a auth.Actor) ([]client.CleanupResult, error) {
 	return s.prune(ctx, a, state.Stop, true, func(c *state.Container) bool {
 		return new(c.Workload()).Allowed(state.Stop)
 	})
@@ -82,7 +68,7 @@ func (s *Service) StopAll(ctx context.Context, a auth.Actor) ([]PruneResult, err
 // doesn't keep the others. Those for which the same was asked before, and that still wait for it, count as well, so
 // that a sweep can be repeated until all is done.
 func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, really bool,
-	wanted func(*state.Container) bool) ([]PruneResult, error) {
+	wanted func(*state.Container) bool) ([]client.CleanupResult, error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
@@ -98,9 +84,9 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 			return nil, err
 		}
 	}
-	results := []PruneResult{}
+	results := []client.CleanupResult{}
 	for _, view := range views {
-		one := PruneResult{ID: view.ID, Title: view.Title, Project: view.ProjectTitle, State: view.Shown().String()}
+		one := client.CleanupResult{ID: view.ID, Title: view.Title, Project: view.ProjectTitle, State: view.Shown().String()}
 		fate := fates[view.ID]
 		one.DeletedVolumes, one.KeptVolumes = fate.Deleted, slices.Concat(fate.Kept, fate.Personal)
 		if really && !waits(view) {
@@ -115,7 +101,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 		}
 		results = append(results, one)
 	}
-	slices.SortStableFunc(results, func(a, b PruneResult) int {
+	slices.SortStableFunc(results, func(a, b client.CleanupResult) int {
 		return strings.Compare(a.Project+"\x00"+a.Title, b.Project+"\x00"+b.Title)
 	})
 	if !really {
@@ -125,7 +111,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 }
 
 // awaitPruned waits until what a sweep has asked for is done, and says of each container that isn't what it waits for.
-func (s *Service) awaitPruned(ctx context.Context, a auth.Actor, results []PruneResult) error {
+func (s *Service) awaitPruned(ctx context.Context, a auth.Actor, results []client.CleanupResult) error {
 	changed, stop := s.store.Watch(state.TopicPending)
 	defer stop()
 	patience := time.NewTimer(pruneTimeout)
@@ -156,7 +142,7 @@ func (s *Service) awaitPruned(ctx context.Context, a auth.Actor, results []Prune
 }
 
 // refreshResult finds out how the action on a container has ended, or with last what it still waits for.
-func (s *Service) refreshResult(a auth.Actor, one *PruneResult, last bool) error {
+func (s *Service) refreshResult(a auth.Actor, one *client.CleanupResult, last bool) error {
 	view, err := s.Container(a, one.ID)
 	switch {
 	case fault.CodeOf(err) == fault.NotFound:

@@ -6,34 +6,35 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/control/usage"
 )
 
 // Usage tells what containers use; see manager/control/usage.
 type Usage interface {
-	Report(ctx context.Context, of usage.Query) (usage.Report, error)
+	Report(ctx context.Context, of usage.Query) (client.UsageReport, error)
 }
 
 // ContainerUsage tells what a container uses and has used of late.
-func (s *Service) ContainerUsage(ctx context.Context, a auth.Actor, id string) (usage.Report, error) {
+func (s *Service) ContainerUsage(ctx context.Context, a auth.Actor, id string) (client.UsageReport, error) {
 	if _, err := s.container(a, id, auth.ViewContainer); err != nil {
-		return usage.Report{}, err
+		return client.UsageReport{}, err
 	}
 	return s.report(ctx, usage.Query{Container: id})
 }
 
 // ProjectUsage tells what the containers of a project use together.
-func (s *Service) ProjectUsage(ctx context.Context, a auth.Actor, project string) (usage.Report, error) {
+func (s *Service) ProjectUsage(ctx context.Context, a auth.Actor, project string) (client.UsageReport, error) {
 	if err := a.CheckIn(s.store, project, auth.ViewContainer); err != nil {
-		return usage.Report{}, err
+		return client.UsageReport{}, err
 	}
 	return s.report(ctx, usage.Query{Project: project})
 }
 
 // NodeUsage tells what the containers on a Docker host use together, for admins.
-func (s *Service) NodeUsage(ctx context.Context, a auth.Actor, node string) (usage.Report, error) {
+func (s *Service) NodeUsage(ctx context.Context, a auth.Actor, node string) (client.UsageReport, error) {
 	if !a.Can(state.Project{}, "", auth.Administer) {
-		return usage.Report{}, errNoNode
+		return client.UsageReport{}, errNoNode
 	}
 	err := s.store.View(func(tx *state.Tx) error {
 		n, ok, err := tx.Node(node)
@@ -43,16 +44,16 @@ func (s *Service) NodeUsage(ctx context.Context, a auth.Actor, node string) (usa
 		return err
 	})
 	if err != nil {
-		return usage.Report{}, err
+		return client.UsageReport{}, err
 	}
 	return s.report(ctx, usage.Query{Node: node})
 }
 
 var errNoNode = fault.New(fault.NotFound, "There is no such Docker host, or you have no access to it.")
 
-func (s *Service) report(ctx context.Context, of usage.Query) (usage.Report, error) {
+func (s *Service) report(ctx context.Context, of usage.Query) (client.UsageReport, error) {
 	if s.cfg.Usage == nil {
-		return usage.Report{}, fault.New(fault.Unavailable, "This Kiosc has no figures of containers.")
+		return client.UsageReport{}, fault.New(fault.Unavailable, "This Kiosc has no figures of containers.")
 	}
 	return s.cfg.Usage.Report(ctx, of)
 }

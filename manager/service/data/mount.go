@@ -12,35 +12,21 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
-
-// DataMountInput is the definition of a data mount as an administrator enters it; see state.DataMount.
-type DataMountInput struct {
-	Source      string   `json:"source"`
-	Description string   `json:"description"`
-	Writable    bool     `json:"writable"`
-	Hosts       []string `json:"hosts"`
-	Options     string   `json:"options"`
-}
 
 // DataMountView is a data mount as administrators see it.
 type DataMountView struct {
 	Name string `json:"name"`
-	DataMountInput
+	client.DataMountInput
 	// Nodes are the names of the Docker hosts that have it by the definition.
 	Nodes []string `json:"nodes"`
 	// AllProjects says that all projects have it; Projects are those that it was given to by themselves.
-	AllProjects bool          `json:"all_projects"`
-	Projects    []DataProject `json:"projects"`
+	AllProjects bool                      `json:"all_projects"`
+	Projects    []client.DataMountProject `json:"projects"`
 	// Containers are those that name it.
 	Containers []DataUser `json:"containers"`
-}
-
-// DataProject is a project that a data mount was given to.
-type DataProject struct {
-	ID        string `json:"sodar_uuid"`
-	FullTitle string `json:"full_title"`
 }
 
 // DataUser is a container that names a data mount.
@@ -51,15 +37,8 @@ type DataUser struct {
 	State        msg.Text `json:"state"` // as it is shown
 }
 
-// OfferedData is a data mount that the containers of a project can name.
-type OfferedData struct {
-	Name        string `json:"name"`
-	Description string `json:"description"`
-	Writable    bool   `json:"writable"`
-}
-
 // OfferedData lists the data mounts that a project has, by name; all of the site for an empty id, for administrators.
-func (s *Service) OfferedData(a auth.Actor, project string) (offered []OfferedData, err error) {
+func (s *Service) OfferedData(a auth.Actor, project string) (offered []client.ProjectDataMount, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		check, list := a.CheckAdmin, tx.DataMounts
 		if project != "" {
@@ -71,7 +50,7 @@ func (s *Service) OfferedData(a auth.Actor, project string) (offered []OfferedDa
 		}
 		mounts, err := list()
 		for _, m := range mounts {
-			offered = append(offered, OfferedData{m.Name, m.Description, m.Writable})
+			offered = append(offered, client.ProjectDataMount{m.Name, m.Description, m.Writable})
 		}
 		return err
 	})
@@ -127,7 +106,7 @@ func (s *Service) DataMount(a auth.Actor, name string) (view DataMountView, err 
 func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (v DataMountView, err error) {
 	v = DataMountView{
 		Name: m.Name,
-		DataMountInput: DataMountInput{
+		DataMountInput: client.DataMountInput{
 			Source:      string(m.Source),
 			Description: m.Description,
 			Writable:    m.Writable,
@@ -136,7 +115,7 @@ func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (
 		},
 		Nodes:       []string{},
 		AllProjects: m.All,
-		Projects:    []DataProject{},
+		Projects:    []client.DataMountProject{},
 		Containers:  []DataUser{},
 	}
 	nodes, err := tx.Agents()
@@ -154,9 +133,9 @@ func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (
 		if err != nil {
 			return v, err
 		}
-		v.Projects = append(v.Projects, DataProject{id, title})
+		v.Projects = append(v.Projects, client.DataMountProject{id, title})
 	}
-	slices.SortFunc(v.Projects, func(a, b DataProject) int { return strings.Compare(a.FullTitle, b.FullTitle) })
+	slices.SortFunc(v.Projects, func(a, b client.DataMountProject) int { return strings.Compare(a.FullTitle, b.FullTitle) })
 	for _, c := range namers {
 		title, err := tx.FullTitle(c.Project)
 		if err != nil {
@@ -173,7 +152,7 @@ func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (
 // SetDataMount defines a data mount, in place of the one of this name, for administrators. Containers have it as it is
 // defined from their next start on.
 func (s *Service) SetDataMount(ctx context.Context, a auth.Actor, name string,
-	in DataMountInput) (view DataMountView, err error) {
+	in client.DataMountInput) (view DataMountView, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return view, err
 	}

@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 	"kiosc/manager/service/importer/dump"
 )
 
@@ -182,7 +183,7 @@ func (m *importRun) template(ctx context.Context, t *dump.Template) error {
 func (m *importRun) container(ctx context.Context, c *dump.Container) error {
 	id := string(c.UUID)
 	spec, notes, held := m.spec(&c.Definition)
-	line := &ContainerReport{UUID: id, Name: m.in(c.Project, spec.Title), Was: c.State, DockerID: c.DockerID,
+	line := &client.ImportedContainer{UUID: id, Name: m.in(c.Project, spec.Title), Was: c.State, DockerID: c.DockerID,
 		Start: !held && (c.State == string(state.Running) || c.State == string(state.Paused))}
 	m.containers[id], m.report.Containers = line, append(m.report.Containers, line)
 	if spec.Image() == "" {

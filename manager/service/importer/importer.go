@@ -21,6 +21,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/importer/dump"
 	"kiosc/manager/service/timeline"
 )
@@ -111,7 +112,7 @@ type importRun struct {
 	level  state.FeatureLevel
 
 	projects   map[string]*project // by id; of those that came or were here
-	containers map[string]*ContainerReport
+	containers map[string]*client.ImportedContainer
 	came       []thing
 	hashes     map[string][sha256.Size]byte // of files that came, by id
 	log        part[state.LogEntry]
@@ -134,7 +135,7 @@ func newMove(cfg Config, a auth.Actor, o Options, from *dump.Reader, into target
 		report:     newReport(from, o),
 		now:        timeline.Now(),
 		projects:   make(map[string]*project),
-		containers: make(map[string]*ContainerReport),
+		containers: make(map[string]*client.ImportedContainer),
 		hashes:     make(map[string][sha256.Size]byte),
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 	"kiosc/manager/service/importer"
@@ -137,7 +138,7 @@ func TestImport(t *testing.T) {
 		again := run(t, s, export, importer.Options{})
 		for i, c := range again.Counts {
 			if c.Kind != "log line" && c.Kind != "event" {
-				require.Equal(t, importer.Count{Kind: c.Kind, Here: report.Counts[i].New,
+				require.Equal(t, client.ImportCount{Kind: c.Kind, Here: report.Counts[i].New,
 					LeftOut: report.Counts[i].LeftOut}, *c)
 			}
 		}

@@ -8,30 +8,21 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 )
-
-// MaxStarts is how many apps one request starts, so that their images aren't all pulled at once.
-const MaxStarts = 10
-
-// Started is what became of one.
-type Started struct {
-	Container string `json:"container"`
-	// Refused says why it wasn't started; empty where it was.
-	Refused string `json:"refused,omitempty"`
-}
 
 // Start starts apps that have moved in, as the owners of their projects and within their quotas, for administrators.
 // Those that somebody has acted on since are left alone.
-func (s *Service) Start(ctx context.Context, a auth.Actor, containers []string) ([]Started, error) {
+func (s *Service) Start(ctx context.Context, a auth.Actor, containers []string) ([]client.ImportStart, error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
-	if len(containers) > MaxStarts {
-		return nil, fault.New(fault.Invalid, msg.New("Start %d apps at most at a time.", MaxStarts))
+	if len(containers) > client.MaxImportStarts {
+		return nil, fault.New(fault.Invalid, msg.New("Start %d apps at most at a time.", client.MaxImportStarts))
 	}
-	started := make([]Started, 0, len(containers))
+	started := make([]client.ImportStart, 0, len(containers))
 	for _, id := range containers {
-		one := Started{Container: id}
+		one := client.ImportStart{Container: id}
 		var refused *fault.Error
 		if err := s.start(ctx, id); errors.As(err, &refused) {
 			one.Refused = refused.Sentence().String()

@@ -12,34 +12,15 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
-
-// Announcement is what administrators say to everybody, on all pages.
-type Announcement struct {
-	ID      string `json:"sodar_uuid"`
-	Message string `json:"message"`
-	// Expires is null for no end.
-	Expires *time.Time `json:"date_expire"`
-	// Public says that it is also for those who aren't logged in, or have come by a link to an app.
-	Public   bool      `json:"public"`
-	Modified time.Time `json:"date_modified"`
-	User     string    `json:"user"` // name of who has written it last
-}
 
 // MaxAnnouncementDays is how many days an announcement with an end can be shown.
 const MaxAnnouncementDays = 365
 
-// AnnouncementInput is what an administrator enters.
-type AnnouncementInput struct {
-	Message string `json:"message"`
-	Days    int    `json:"days"` // from now on; 0 for no end
-	Public  bool   `json:"public"`
-	Mail    bool   `json:"mail"` // has it come to all users by mail, too
-}
-
-func announcementOf(a state.Announcement) Announcement {
-	out := Announcement{ID: a.ID, Message: a.Text, Public: a.Public, Modified: a.At, User: a.User}
+func announcementOf(a state.Announcement) client.Announcement {
+	out := client.Announcement{ID: a.ID, Message: a.Text, Public: a.Public, Modified: a.At, User: a.User}
 	if !a.Until.IsZero() {
 		out.Expires = &a.Until
 	}
@@ -47,7 +28,7 @@ func announcementOf(a state.Announcement) Announcement {
 }
 
 // Announcements lists those that are not over, the newest first, for administrators.
-func (s *Service) Announcements(a auth.Actor) ([]Announcement, error) {
+func (s *Service) Announcements(a auth.Actor) ([]client.Announcement, error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
@@ -55,7 +36,7 @@ func (s *Service) Announcements(a auth.Actor) ([]Announcement, error) {
 }
 
 // Announced are those that the actor is shown. Who isn't logged in is the zero Actor.
-func (s *Service) Announced(a auth.Actor) ([]Announcement, error) {
+func (s *Service) Announced(a auth.Actor) ([]client.Announcement, error) {
 	return s.announcements(func(tx *state.Tx, one *state.Announcement) bool {
 		if a.User.ID == "" || a.App != "" {
 			return one.Public
@@ -64,7 +45,7 @@ func (s *Service) Announced(a auth.Actor) ([]Announcement, error) {
 	})
 }
 
-func (s *Service) announcements(which func(tx *state.Tx, a *state.Announcement) bool) (list []Announcement, err error) {
+func (s *Service) announcements(which func(tx *state.Tx, a *state.Announcement) bool) (list []client.Announcement, err error) {
 	now := time.Now()
 	err = s.cfg.Store.View(func(tx *state.Tx) error {
 		all, err := tx.Announcements()
@@ -81,18 +62,18 @@ func (s *Service) announcements(which func(tx *state.Tx, a *state.Announcement) 
 var errNoAnnouncement = fault.New(fault.NotFound, "There is no such announcement.")
 
 // Announcement returns one by its id, for administrators.
-func (s *Service) Announcement(a auth.Actor, id string) (Announcement, error) {
+func (s *Service) Announcement(a auth.Actor, id string) (client.Announcement, error) {
 	all, err := s.Announcements(a)
 	for _, one := range all {
 		if one.ID == id {
 			return one, nil
 		}
 	}
-	return Announcement{}, cmp.Or(err, error(errNoAnnouncement))
+	return client.Announcement{}, cmp.Or(err, error(errNoAnnouncement))
 }
 
 // Announce adds an announcement, or changes that of an id, for administrators.
-func (s *Service) Announce(ctx context.Context, a auth.Actor, id string, in AnnouncementInput) (Announcement, error) {
+func (s *Service) Announce(ctx context.Context, a auth.Actor, id string, in client.AnnouncementInput) (client.Announcement, error) {
 	err, event := a.CheckAdmin(), announcementEvent(a, "announcement_create", "announce something to everybody",
 		in.Message)
 	if id != "" {
@@ -100,10 +81,10 @@ func (s *Service) Announce(ctx context.Context, a auth.Actor, id string, in Anno
 		event = announcementEvent(a, "announcement_update", "change an announcement", in.Message)
 	}
 	if err != nil {
-		return Announcement{}, err
+		return client.Announcement{}, err
 	}
 	if in.Days < 0 || in.Days > MaxAnnouncementDays {
-		return Announcement{}, fault.Field("days", "Give 1 to 365 days, or 0 for no end.")
+		return client.Announcement{}, fault.Field("days", "Give 1 to 365 days, or 0 for no end.")
 	}
 	now := timeline.Now()
 	c := &state.AnnouncementSet{Mail: in.Mail, Announcement: state.Announcement{

@@ -35,7 +35,7 @@ func New(cfg Config) *Service { return &Service{cfg} }
 // Received is a notice as the user has it who got it.
 type Received struct {
 	View
-	Read bool `json:"read"`
+	Read bool
 }
 
 // List returns the actor's notices, the newest first.

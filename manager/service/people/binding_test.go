@@ -13,8 +13,8 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/external/ldap"
-	"kiosc/manager/service/people"
 	"kiosc/manager/service/timeline"
 )
 
@@ -145,7 +145,7 @@ func TestBinding_ExistingAccountsAreBoundAfterTheUpgrade(t *testing.T) {
 	require.NotEmpty(t, s.view(byLogin).DirectoryID)
 	s.slapd.Set(expired.dn, "shadowExpire", "1")
 	s.mustSync()
-	_, err := s.RelinkUsers(t.Context(), auth.Operator(), people.RelinkInput{All: true}) // concerns only OIDC
+	_, err := s.RelinkUsers(t.Context(), auth.Operator(), client.RelinkInput{All: true}) // concerns only OIDC
 	require.NoError(t, err)
 	for _, m := range []member{bySync, expired, {id: "imported"}} {
 		require.NotEmpty(t, s.view(m).DirectoryID)
@@ -168,10 +168,10 @@ func TestDecision_AccountDeactivatedBeforeItWasBound(t *testing.T) {
 
 	s.upgrade()
 	require.Contains(t, s.mustSync(), "2 awaiting a decision")
-	require.Empty(t, s.bind(people.BindInput{All: true}), "deactivated accounts are decided individually")
-	preview := s.bind(people.BindInput{Name: "ben@ACME", DryRun: true})[0]
+	require.Empty(t, s.bind(client.BindInput{All: true}), "deactivated accounts are decided individually")
+	preview := s.bind(client.BindInput{Name: "ben@ACME", DryRun: true})[0]
 	require.Equal(t, []string{"Nobody", "Newcomer"}, []string{preview.User.FullName, preview.Entry.FullName})
-	for _, in := range []people.BindInput{{Name: "ana@ACME", DirectoryID: "stale"}, {Name: "eva@ACME"},
+	for _, in := range []client.BindInput{{Name: "ana@ACME", DirectoryID: "stale"}, {Name: "eva@ACME"},
 		{Name: "root", To: "ana@ACME"}, {Name: "ana@ACME", To: "ana@ELSEWHERE"}} {
 		_, err := s.BindUsers(t.Context(), auth.Operator(), in)
 		require.Equal(t, fault.Conflict, fault.CodeOf(err), in)
@@ -182,11 +182,11 @@ func TestDecision_AccountDeactivatedBeforeItWasBound(t *testing.T) {
 	}
 	s.requireSettled()
 
-	s.bind(people.BindInput{Name: "ana@ACME"})
+	s.bind(client.BindInput{Name: "ana@ACME"})
 	s.requireOwns(same, "ana@ACME")
 	_, err := s.RetireUser(t.Context(), auth.Operator(), "ana@ACME")
 	require.ErrorContains(t, err, "needs no decision")
-	s.bind(people.BindInput{Name: "eva@ACME", To: "eve@ACME"})
+	s.bind(client.BindInput{Name: "eva@ACME", To: "eve@ACME"})
 	s.requireOwns(renamed, "eve@ACME")
 	_, err = s.RetireUser(t.Context(), auth.Operator(), "ben@ACME")
 	require.NoError(t, err)
@@ -206,7 +206,7 @@ func TestDecision_DoesNotLiftAnAdministratorsDeactivation(t *testing.T) {
 	_, err := s.login("ana@ACME", "secret")
 	require.ErrorContains(t, err, "deactivated")
 	require.True(t, s.view(m).DecisionNeeded)
-	s.bind(people.BindInput{Name: "ana@ACME"})
+	s.bind(client.BindInput{Name: "ana@ACME"})
 	s.slapd.Rename(m.dn, "anna")
 	_, err = s.login("anna@ACME", "secret")
 	require.ErrorContains(t, err, "deactivated")
@@ -218,7 +218,7 @@ func TestDecision_RecreatedEntryGetsItsAccountBack(t *testing.T) {
 	m := s.hire("ana")
 	s.recreate(m)
 	interim := s.enroll(m.dn, "ana@ACME")
-	require.Equal(t, "ana@ACME", s.bind(people.BindInput{Name: s.view(m).Name})[0].Retires)
+	require.Equal(t, "ana@ACME", s.bind(client.BindInput{Name: s.view(m).Name})[0].Retires)
 	s.requireOwns(m, "ana@ACME")
 	s.requireSettled()
 	s.requireLockedOut(interim)
@@ -244,7 +244,7 @@ func TestDecision_RetiredAccountLosesItsEntry(t *testing.T) {
 			require.Empty(t, s.role("mice", "intern@ACME"))
 			s.requireSettled()
 
-			s.bind(people.BindInput{Name: m.id})
+			s.bind(client.BindInput{Name: m.id})
 			require.Equal(t, "intern@ACME", s.view(m).Name, "binding undoes the retirement")
 		})
 	}
@@ -261,11 +261,11 @@ func TestDecision_RebuiltDirectory(t *testing.T) {
 	require.Contains(t, problems, "kiosc user bind --all")
 	s.requireSettled()
 	for _, m := range all[:3] {
-		s.bind(people.BindInput{Name: m.id})
+		s.bind(client.BindInput{Name: m.id})
 	}
 	s.requireUndecided(all[3])
 	s.slapd.Delete(all[5].dn)
-	done := s.bind(people.BindInput{All: true})
+	done := s.bind(client.BindInput{All: true})
 	require.Len(t, done, 3)
 	require.Contains(t, done[2].Error.String(), "no entry for u5@ACME")
 	for i, m := range all[:5] {
@@ -283,7 +283,7 @@ func TestBinding_DirectoryWithoutIDs(t *testing.T) {
 	s.mustSync()
 	s.slapd.AddPerson("ana", "secret", nil)
 	s.requireUndecided(m)
-	s.bind(people.BindInput{Name: "ana@ACME"})
+	s.bind(client.BindInput{Name: "ana@ACME"})
 	s.requireOwns(m, "ana@ACME")
 
 	t.Log("a bound account does not fall back to its name")

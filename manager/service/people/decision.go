@@ -9,46 +9,26 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/service/timeline"
 )
 
-// BindInput selects the users to bind to directory entries.
-type BindInput struct {
-	Name string `json:"username,omitempty"`
-	// To is the entry's user name, if it differs from the user's.
-	To string `json:"to,omitempty"`
-	// DirectoryID is optional. If the entry has another ID, it changed after the preview and nothing is bound.
-	DirectoryID string `json:"directory_id,omitempty"`
-	// All selects the active users who need a decision, which is the state after a directory was rebuilt.
-	All    bool `json:"all,omitempty"`
-	DryRun bool `json:"dry_run,omitempty"`
-}
-
 // Binding compares a user, before the change, with a directory entry.
 type Binding struct {
-	User  UserView  `json:"user"`
-	Entry EntryView `json:"entry"`
+	User  client.Account        `json:"user"`
+	Entry client.DirectoryEntry `json:"entry"`
 	// Retires is the name of the entry's current user, whom the binding retires.
 	Retires string `json:"retires,omitempty"`
 	// Error is why BindInput.All skipped this user.
 	Error msg.Text `json:"error,omitempty"`
 }
 
-// EntryView is a directory entry.
-type EntryView struct {
-	ID       string `json:"directory_id"`
-	Name     string `json:"username"`
-	FullName string `json:"name"`
-	Email    string `json:"email"`
-	DN       string `json:"dn"`
-}
-
 // maxShownDN is the length to which a DN is truncated for display, in bytes.
 const maxShownDN = 1000
 
 // BindUsers records a superuser's decision that users and directory entries are the same people.
-func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in BindInput) ([]Binding, error) {
+func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in client.BindInput) ([]Binding, error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
@@ -69,7 +49,7 @@ func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in BindInput) ([]
 		if !u.Active || !u.DecisionNeeded {
 			continue
 		}
-		b, err := s.bindUser(ctx, a, BindInput{Name: u.Name, DryRun: in.DryRun})
+		b, err := s.bindUser(ctx, a, client.BindInput{Name: u.Name, DryRun: in.DryRun})
 		if code := fault.CodeOf(err); code == fault.Internal || code == fault.Unavailable {
 			return nil, err
 		} else if err != nil {
@@ -80,7 +60,7 @@ func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in BindInput) ([]
 	return bindings, nil
 }
 
-func (s *Service) bindUser(ctx context.Context, a auth.Actor, in BindInput) (b Binding, err error) {
+func (s *Service) bindUser(ctx context.Context, a auth.Actor, in client.BindInput) (b Binding, err error) {
 	u, err := s.userNamed(in.Name)
 	if err != nil {
 		return b, err
@@ -98,7 +78,7 @@ func (s *Service) bindUser(ctx context.Context, a auth.Actor, in BindInput) (b B
 	if in.DirectoryID != "" && in.DirectoryID != p.ID {
 		return b, fault.New(fault.Conflict, "The directory entry has changed. Review it again.")
 	}
-	b.Entry = EntryView{
+	b.Entry = client.DirectoryEntry{
 		ID:       p.ID,
 		Name:     p.Account,
 		FullName: oneLine(p.FirstName+" "+p.LastName, maxOutsideFull),
@@ -152,7 +132,7 @@ func (s *Service) bind(ctx context.Context, a auth.Actor, u state.User, p ldap.P
 }
 
 // RetireUser records a superuser's decision that an LDAP user's name now belongs to a different person.
-func (s *Service) RetireUser(ctx context.Context, a auth.Actor, name string) (view UserView, err error) {
+func (s *Service) RetireUser(ctx context.Context, a auth.Actor, name string) (view client.Account, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return view, err
 	}

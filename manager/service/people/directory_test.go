@@ -17,6 +17,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/managertest"
 	"kiosc/manager/node/health"
@@ -321,11 +322,11 @@ func TestLocalAccountsAreTheirOwn(t *testing.T) {
 	err = s.ChangePassword(context.Background(), ana, secret, "10.0.0.1", "secret", "another password")
 	require.EqualError(t, err, "You log in with your password of the directory of Acme Institute, and change it there.")
 	_, err = s.ChangeUser(context.Background(), auth.Operator(),
-		people.UserInput{Name: "ana@ACME", GeneratePassword: true})
+		client.AccountInput{Name: "ana@ACME", GeneratePassword: true})
 	require.Equal(t, fault.Conflict, fault.CodeOf(err), "a second password would outlive the first")
 
 	inactive := false
-	_, err = s.ChangeUser(context.Background(), auth.Operator(), people.UserInput{Name: "ana@ACME", Active: &inactive})
+	_, err = s.ChangeUser(context.Background(), auth.Operator(), client.AccountInput{Name: "ana@ACME", Active: &inactive})
 	require.NoError(t, err)
 	_, err = s.login("ana@ACME", "secret")
 	require.Equal(t, fault.Forbidden, fault.CodeOf(err))
@@ -414,7 +415,7 @@ func TestTheLastSuperuserStaysAndTheSyncSaysSo(t *testing.T) {
 	_, err := s.login("ana@ACME", "secret")
 	require.NoError(t, err)
 	no := false
-	_, err = s.ChangeUser(context.Background(), auth.Operator(), people.UserInput{Name: "root", Superuser: &no})
+	_, err = s.ChangeUser(context.Background(), auth.Operator(), client.AccountInput{Name: "root", Superuser: &no})
 	require.NoError(t, err)
 	s.acme.set(func() { delete(s.acme.people, "ana@ACME") })
 	summary, problems := s.sync()

@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/service/timeline"
 )
@@ -106,19 +107,8 @@ func (s *Service) openAttempt(kept string) (a openIDAttempt, ok bool) {
 	return a, a.Ends.After(time.Now())
 }
 
-// RelinkInput says whom the OpenID provider's numbers are to be forgotten for.
-type RelinkInput struct {
-	Name string `json:"username,omitempty"`
-	All  bool   `json:"all,omitempty"` // instead of a name
-}
-
-// RelinkView tells for how many users there was one.
-type RelinkView struct {
-	Users int `json:"users"`
-}
-
 // RelinkUsers makes the next login at the OpenID provider with a user's name be the user. Only superusers may.
-func (s *Service) RelinkUsers(ctx context.Context, a auth.Actor, in RelinkInput) (out RelinkView, err error) {
+func (s *Service) RelinkUsers(ctx context.Context, a auth.Actor, in client.RelinkInput) (out client.RelinkResult, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return out, err
 	}

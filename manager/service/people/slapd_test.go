@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/service/people"
 )
@@ -99,7 +100,7 @@ func (s institute) idOf(login string) string {
 	return u.ID
 }
 
-func (s institute) view(m member) people.UserView {
+func (s institute) view(m member) client.Account {
 	s.Helper()
 	u, err := s.User(auth.Operator(), m.id)
 	require.NoError(s, err)
@@ -113,7 +114,7 @@ func (s institute) mustSync() string {
 	return summary.String()
 }
 
-func (s institute) bind(in people.BindInput) []people.Binding {
+func (s institute) bind(in client.BindInput) []people.Binding {
 	s.Helper()
 	done, err := s.BindUsers(s.Context(), auth.Operator(), in)
 	require.NoError(s, err)

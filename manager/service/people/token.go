@@ -170,9 +170,6 @@ func (s *Service) deleteToken(ctx context.Context, a auth.Actor, owner state.Use
 	return err
 }
 
-// TokenView is an API token without its secret.
-type TokenView = client.Token
-
 // DescribeToken returns a token without its hash.
 func DescribeToken(t state.Token) client.Token {
 	view := client.Token{ID: t.ID, Name: t.Name, Scope: string(t.Scope), Project: t.Project, CreatedAt: t.CreatedAt}
@@ -186,7 +183,7 @@ func DescribeToken(t state.Token) client.Token {
 }
 
 // TokensOf lists a user's API tokens, for superusers.
-func (s *Service) TokensOf(a auth.Actor, user string) (views []TokenView, err error) {
+func (s *Service) TokensOf(a auth.Actor, user string) (views []client.Token, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}

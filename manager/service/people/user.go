@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 	"golang.org/x/text/unicode/norm"
@@ -16,50 +15,20 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/timeline"
 )
 
-// UserInput is what an admin enters for a user. For a new one nil means empty, else it leaves a field as it is.
-type UserInput struct {
-	Name             string  `json:"username"`
-	FullName         *string `json:"name,omitempty"`
-	Email            *string `json:"email,omitempty"`
-	Superuser        *bool   `json:"is_superuser,omitempty"`
-	Active           *bool   `json:"is_active,omitempty"`
-	Password         *string `json:"password,omitempty"`
-	GeneratePassword bool    `json:"generate_password,omitempty"`
-}
-
-// UserView is a user as admins see one.
-type UserView struct {
-	ID        string         `json:"sodar_uuid"`
-	Name      string         `json:"username"`
-	FullName  string         `json:"name"`
-	Email     string         `json:"email"`
-	Superuser bool           `json:"is_superuser"`
-	Active    bool           `json:"is_active"`
-	AuthType  state.AuthType `json:"auth_type"`
-	CreatedAt time.Time      `json:"date_created"`
-	// DirectoryID identifies the LDAP entry that the user is bound to.
-	DirectoryID string `json:"directory_id,omitempty"`
-	// DecisionNeeded means that an administrator must bind or retire the user.
-	DecisionNeeded bool `json:"decision_needed,omitempty"`
-	// FormerName is the name that a retired user had.
-	FormerName string `json:"former_username,omitempty"`
-	// Password is a generated one, which can't be had again.
-	Password string `json:"password,omitempty"`
-}
-
-func userView(tx *state.Tx, u state.User) UserView {
-	view := UserView{
+func userView(tx *state.Tx, u state.User) client.Account {
+	view := client.Account{
 		ID:             u.ID,
 		Name:           u.Name,
 		FullName:       u.FullName,
 		Email:          u.Email,
 		Superuser:      u.Superuser,
 		Active:         u.Active,
-		AuthType:       u.Auth(),
+		AuthType:       string(u.Auth()),
 		CreatedAt:      u.CreatedAt,
 		DirectoryID:    u.DirectoryID,
 		DecisionNeeded: tx.DecisionNeeded(u.ID),
@@ -71,7 +40,7 @@ func userView(tx *state.Tx, u state.User) UserView {
 }
 
 // Users lists all users by name, for superusers.
-func (s *Service) Users(a auth.Actor) (views []UserView, err error) {
+func (s *Service) Users(a auth.Actor) (views []client.Account, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
@@ -87,7 +56,7 @@ func (s *Service) Users(a auth.Actor) (views []UserView, err error) {
 
 // Alike are the names of active users that differ in case only, as they could before there was one person for each
 // name.
-func Alike(users []UserView) (names []string) {
+func Alike(users []client.Account) (names []string) {
 	byKey := make(map[string][]string)
 	for _, u := range users {
 		if u.Active {
@@ -104,7 +73,7 @@ func Alike(users []UserView) (names []string) {
 }
 
 // User returns a user, for superusers.
-func (s *Service) User(a auth.Actor, id string) (view UserView, err error) {
+func (s *Service) User(a auth.Actor, id string) (view client.Account, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return view, err
 	}
@@ -120,7 +89,7 @@ func (s *Service) User(a auth.Actor, id string) (view UserView, err error) {
 }
 
 // NewUser makes of the input a user who can log in with a password, which is generated where there is none.
-func NewUser(in UserInput) (u state.User, generated string, err error) {
+func NewUser(in client.AccountInput) (u state.User, generated string, err error) {
 	u = state.User{
 		ID:        uuid.NewString(),
 		Name:      tidyName(in.Name),
@@ -142,17 +111,17 @@ func NewUser(in UserInput) (u state.User, generated string, err error) {
 func tidyName(name string) string { return norm.NFC.String(strings.TrimSpace(name)) }
 
 // CreateUser adds a user who can log in with a password. One that isn't given is generated. Only superusers may.
-func (s *Service) CreateUser(ctx context.Context, a auth.Actor, in UserInput) (UserView, error) {
+func (s *Service) CreateUser(ctx context.Context, a auth.Actor, in client.AccountInput) (client.Account, error) {
 	if err := a.CheckAdmin(); err != nil {
-		return UserView{}, err
+		return client.Account{}, err
 	}
 	u, generated, err := NewUser(in)
 	if err != nil {
-		return UserView{}, err
+		return client.Account{}, err
 	}
 	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_create", "create {user}", timeline.UserObject(u))
 	if _, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.UserCreated{User: u}, e); err != nil {
-		return UserView{}, err
+		return client.Account{}, err
 	}
 	view, err := s.User(a, u.ID)
 	view.Password = generated
@@ -161,28 +130,28 @@ func (s *Service) CreateUser(ctx context.Context, a auth.Actor, in UserInput) (U
 
 // ChangeUser changes the user of the name in the input. A new password ends the user's logins, and deactivation at once
 // all access, that by API tokens too. Only superusers may.
-func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in UserInput) (UserView, error) {
+func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in client.AccountInput) (client.Account, error) {
 	if err := a.CheckAdmin(); err != nil {
-		return UserView{}, err
+		return client.Account{}, err
 	}
 	u, err := s.userNamed(in.Name)
 	if err != nil {
-		return UserView{}, err
+		return client.Account{}, err
 	}
 	if u.Upstream && (in.FullName != nil || in.Email != nil) {
-		return UserView{}, fault.New(fault.Conflict,
+		return client.Account{}, fault.New(fault.Conflict,
 			msg.New("%s comes from the upstream SODAR site; name and e-mail address are changed there.", u.Name))
 	}
 	hash, generated, err := newPassword(u.Name, in)
 	if err != nil {
-		return UserView{}, err
+		return client.Account{}, err
 	}
 	if hash != nil && u.Auth() != state.AuthLocal {
-		return UserView{},
+		return client.Account{},
 			fault.New(fault.Conflict, msg.New("The password of %s is kept elsewhere and can't be set here.", u.Name))
 	}
 	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_update", "change {user}", timeline.UserObject(u))
-	e.Extra = in.changes()
+	e.Extra = accountChanges(in)
 	u, err = timeline.Act[state.User](ctx, s.cfg.Timeline, &state.UserChanged{
 		ID:           u.ID,
 		FullName:     in.FullName,
@@ -192,15 +161,15 @@ func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in UserInput) (U
 		Active:       in.Active,
 	}, e)
 	if err != nil {
-		return UserView{}, err
+		return client.Account{}, err
 	}
 	view, err := s.User(a, u.ID)
 	view.Password = generated
 	return view, err
 }
 
-// changes is what the input changes, for the timeline.
-func (in *UserInput) changes() map[string]string {
+// accountChanges is what the input changes, for the timeline.
+func accountChanges(in client.AccountInput) map[string]string {
 	changes := make(map[string]string)
 	if in.Superuser != nil {
 		changes["is_superuser"] = strconv.FormatBool(*in.Superuser)
@@ -240,7 +209,7 @@ func NewPassword() string {
 
 // newPassword returns the hash of the password in the input, and the password where it was generated. The hash is nil
 // where there is none.
-func newPassword(user string, in UserInput) (hash *string, generated string, err error) {
+func newPassword(user string, in client.AccountInput) (hash *string, generated string, err error) {
 	var password string
 	switch {
 	case in.Password != nil:

@@ -5,11 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/manager/client"
 	"kiosc/manager/service/people"
 )
 
 func TestAlike(t *testing.T) {
-	users := []people.UserView{{Name: "ANA", Active: true}, {Name: "Vera", Active: true}, {Name: "ana"},
+	users := []client.Account{{Name: "ANA", Active: true}, {Name: "Vera", Active: true}, {Name: "ana"},
 		{Name: "bo", Active: true},
 		{Name: "vera", Active: true}}
 	require.Equal(t, []string{"Vera", "vera"}, people.Alike(users), "who is deactivated can't be taken for anybody")

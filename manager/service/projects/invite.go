@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/external/mail"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/people"
@@ -196,7 +197,7 @@ func (s *Service) AcceptInvite(ctx context.Context, a auth.Actor, secret string)
 }
 
 // AcceptInviteAsNew makes an account with a password for somebody who has none, and gives it the role of an invite.
-func (s *Service) AcceptInviteAsNew(ctx context.Context, secret string, in people.UserInput) (state.Invite, error) {
+func (s *Service) AcceptInviteAsNew(ctx context.Context, secret string, in client.AccountInput) (state.Invite, error) {
 	if !s.cfg.LocalUsers() {
 		return state.Invite{}, fault.New(fault.Forbidden, "This site has no accounts of its own. Log in with that of "+
 			"your organisation.")

@@ -3,15 +3,11 @@ package projects
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
-	"strconv"
-	"strings"
-
-	"github.com/docker/go-units"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -115,14 +111,9 @@ func (s *Service) Quotas(a auth.Actor) (views []QuotaView, err error) {
 	return views, err
 }
 
-// QuotaChange says what becomes of a quota: nil leaves a number as it is, a pointer to nil ends that quota.
-type QuotaChange struct {
-	Running, MilliCPUs, MemoryBytes, FileBytes **int64
-}
-
 // SetQuota changes the quota of a project, or the site's where project is empty, for administrators.
 func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
-	change QuotaChange) (v QuotaView, err error) {
+	change spec.QuotaChange) (v QuotaView, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return v, err
 	}
@@ -157,52 +148,6 @@ func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
 		return s.SiteQuota(a)
 	}
 	return s.Quota(a, project)
-}
-
-// NoQuota is how people write that there is no quota.
-const NoQuota = "none"
-
-// QuotaText is a change of a quota as people write it. An empty text leaves a number as it is; NoQuota ends that quota.
-type QuotaText struct {
-	Running string `json:"running"`
-	CPUs    string `json:"cpus"`   // such as 2.5
-	Memory  string `json:"memory"` // such as 8 GiB
-	Files   string `json:"files"`  // such as 100 MiB
-}
-
-// Parse reads the text. The error names the fields that are wrong.
-func (t QuotaText) Parse() (change QuotaChange, err error) {
-	wrong := make(fault.Fields)
-	read := func(field, text string, help msg.Text, number func(string) (int64, error)) **int64 {
-		text = strings.TrimSpace(text)
-		if text == "" {
-			return nil
-		}
-		var limit *int64
-		if text != NoQuota {
-			n, err := number(text)
-			if err != nil || n < 0 || n > state.MaxQuota {
-				wrong.Add(field, help)
-			}
-			limit = &n
-		}
-		return &limit
-	}
-	size := func(text string) (int64, error) { return units.RAMInBytes(text) }
-	change.Running = read("running", t.Running, "Enter a whole number, or none.", func(text string) (int64, error) {
-		return strconv.ParseInt(text, 10, 64)
-	})
-	change.MilliCPUs = read("cpus", t.CPUs, "Enter a number of CPUs such as 2 or 0.5, or none.",
-		func(text string) (int64, error) {
-			n, err := strconv.ParseFloat(text, 64)
-			if err == nil && !(n >= 0 && n < 1e9) {
-				err = strconv.ErrRange
-			}
-			return int64(math.Round(n * 1000)), err
-		})
-	change.MemoryBytes = read("memory", t.Memory, "Enter a size such as 8 GiB, or none.", size)
-	change.FileBytes = read("files", t.Files, "Enter a size such as 100 MiB, or none.", size)
-	return change, wrong.Err()
 }
 
 // Named finds a project by its id or its title, for administrators. It is empty for the name of the site.

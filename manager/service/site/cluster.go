@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"kiosc/cluster/msg"
+	"kiosc/manager/client"
 )
 
 // ClusterStatus is the cluster as one manager sees it.
@@ -25,24 +26,8 @@ type ClusterStatus struct {
 	// FeatureLevel is the one that all managers know and that is in use.
 	FeatureLevel uint16 `json:"feature_level"`
 	// Rotation is the last one, which may be under way; null where there was none.
-	Rotation *RotationStatus `json:"rotation"`
-	Nodes    []NodeStatus    `json:"nodes"`
-}
-
-// RotationStatus tells how far a rotation of the cluster's CA or key is.
-type RotationStatus struct {
-	ID        string    `json:"id"`
-	Of        string    `json:"of"`   // ca or key
-	Step      int       `json:"step"` // 1 to 3; 4 for the end
-	Done      bool      `json:"done"`
-	StepAt    time.Time `json:"step_at"` // when the step, or the end, was reached
-	StartedAt time.Time `json:"started_at"`
-	StartedBy string    `json:"started_by"`
-	// Until is the earliest time at which the second step ends.
-	Until time.Time `json:"until"`
-	// Awaited are the ids of the nodes that have not followed the step, LeftBehind of those that it doesn't wait for.
-	Awaited    []string `json:"awaited"`
-	LeftBehind []string `json:"left_behind"`
+	Rotation *client.RotationStatus `json:"rotation"`
+	Nodes    []NodeStatus           `json:"nodes"`
 }
 
 // NodeStatus is one node.
@@ -96,7 +81,7 @@ type NodeStatus struct {
 	// Placed lists the containers; only inspect gives it, and the topology.
 	Placed []PlacedContainer `json:"placed,omitempty"`
 	// Volumes are listed only if a single Docker host is inspected.
-	Volumes []NodeVolume `json:"volumes,omitempty"`
+	Volumes []client.NodeVolume `json:"volumes,omitempty"`
 }
 
 // PlacedContainer is a container on a node.
@@ -111,11 +96,4 @@ type PlacedContainer struct {
 	ReservedBytes int64   `json:"reserved_memory_bytes,omitempty"`
 	// Note says what keeps the container from being where it should be; empty for nothing.
 	Note msg.Text `json:"note,omitempty"`
-}
-
-// Reconnected tells what came of bringing managers together again.
-type Reconnected struct {
-	Found   []string `json:"found"`             // names of managers
-	Missing string   `json:"missing,omitempty"` // what is at the other addresses
-	Leader  string   `json:"leader"`            // name of the manager that leads
 }

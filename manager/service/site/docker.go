@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 )
 
 // resourcesTimeout is how long a page waits for the Docker hosts to tell what they have.
@@ -31,43 +32,11 @@ type DockerHost struct {
 	ID   string `json:"node"`
 	Name string `json:"name"`
 	// Error says in a sentence why nothing is known of it; empty where the lists tell.
-	Error      msg.Text          `json:"error"`
-	Containers []DockerContainer `json:"containers"`
-	Networks   []DockerNetwork   `json:"networks"`
-	Images     []DockerImage     `json:"images"`
-	Volumes    []DockerVolume    `json:"volumes"`
-}
-
-// Ownership says what a Docker container is to this Kiosc.
-type Ownership string
-
-const (
-	Known   Ownership = "known"   // of a container that there is
-	Orphan  Ownership = "orphan"  // of this cluster, and of no container; it is removed soon
-	Sibling Ownership = "sibling" // of another Kiosc
-	Self    Ownership = "self"    // Kiosc itself: a manager or an agent runs in it
-	Foreign Ownership = "foreign" // of nobody that Kiosc knows
-)
-
-// DockerContainer is what Docker calls a container.
-type DockerContainer struct {
-	ID        string    `json:"id"`
-	Name      string    `json:"name"`
-	Image     string    `json:"image"`
-	State     string    `json:"state"`
-	Ownership Ownership `json:"kinship"`
-}
-
-// DockerNetwork is a network with the names of the first Docker containers in it; Used counts them all.
-type DockerNetwork struct {
-	ID      string   `json:"id"`
-	Name    string   `json:"name"`
-	Driver  string   `json:"driver"`
-	Subnet  string   `json:"subnet"`
-	Gateway string   `json:"gateway"`
-	Ours    bool     `json:"kiosc"`
-	Used    int      `json:"used"`
-	UsedBy  []string `json:"used_by"`
+	Error      msg.Text                 `json:"error"`
+	Containers []client.DockerContainer `json:"containers"`
+	Networks   []client.DockerNetwork   `json:"networks"`
+	Images     []DockerImage            `json:"images"`
+	Volumes    []DockerVolume           `json:"volumes"`
 }
 
 // Removal says whether administrators can remove something that no Docker container uses.
@@ -162,8 +131,8 @@ func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, s
 	host := DockerHost{
 		ID:         n.ID,
 		Name:       n.Name,
-		Containers: []DockerContainer{},
-		Networks:   []DockerNetwork{},
+		Containers: []client.DockerContainer{},
+		Networks:   []client.DockerNetwork{},
 		Images:     []DockerImage{},
 		Volumes:    []DockerVolume{},
 	}

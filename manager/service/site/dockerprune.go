@@ -13,12 +13,13 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
 const (
 	// MaxDockerRemoval is how many images and volumes one request may remove.
-	MaxDockerRemoval = wire.MaxPrune
+	MaxDockerRemoval = min(client.MaxPrune, wire.MaxPrune)
 	// removalPatience is how long a Docker host may take to remove things: a little more than its agent gives itself.
 	removalPatience = 24 * time.Second
 	// tellRemovalsTimeout bounds the telling of the timeline after it, for all of them.

@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/client"
 )
 
 // claims is what the state has a use for of what Docker hosts have.
@@ -84,7 +85,7 @@ func fullName(image string) string {
 
 func (c *claims) fill(host *DockerHost, stock *wire.Resources) {
 	for _, one := range stock.Containers {
-		host.Containers = append(host.Containers, DockerContainer{
+		host.Containers = append(host.Containers, client.DockerContainer{
 			ID:        one.DockerID,
 			Name:      one.Name,
 			Image:     one.Image,
@@ -93,7 +94,7 @@ func (c *claims) fill(host *DockerHost, stock *wire.Resources) {
 		})
 	}
 	for _, n := range stock.Networks {
-		host.Networks = append(host.Networks, DockerNetwork{
+		host.Networks = append(host.Networks, client.DockerNetwork{
 			ID:      n.ID,
 			Name:    n.Name,
 			Driver:  n.Driver,
@@ -133,18 +134,18 @@ func (c *claims) fill(host *DockerHost, stock *wire.Resources) {
 // some is never nil, which JSON would have as null.
 func some(list []string) []string { return append([]string{}, list...) }
 
-func (c *claims) ownership(one wire.DockerContainer) Ownership {
+func (c *claims) ownership(one wire.DockerContainer) client.Ownership {
 	switch {
 	case one.Self:
-		return Self
+		return client.OwnershipSelf
 	case one.Cluster == "":
-		return Foreign
+		return client.OwnershipForeign
 	case one.Cluster != c.cluster:
-		return Sibling
+		return client.OwnershipSibling
 	case c.containers[one.Container]:
-		return Known
+		return client.OwnershipKnown
 	}
-	return Orphan
+	return client.OwnershipOrphan
 }
 
 // image tells whether an image can be removed. One that a container needs for its next start is never swept away.

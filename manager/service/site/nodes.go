@@ -8,6 +8,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
@@ -31,7 +32,7 @@ type Cluster interface {
 	NewJoinToken(ctx context.Context, role string, replace bool, e state.Event) (string, error)
 	// Reconnect brings managers together again that know only old addresses of each other: those at the given ones,
 	// host:port.
-	Reconnect(ctx context.Context, addresses []string) (Reconnected, error)
+	Reconnect(ctx context.Context, addresses []string) (client.ReconnectResult, error)
 	// Scarce tells whether managers have too little room on their disks for files.
 	Scarce() bool
 }
@@ -254,7 +255,7 @@ func (s *Service) JoinToken(ctx context.Context, a auth.Actor, role string, rota
 }
 
 // Reconnect has this manager look for the others at new addresses, for administrators, after all of them have moved.
-func (s *Service) Reconnect(ctx context.Context, a auth.Actor, addresses []string) (out Reconnected, err error) {
+func (s *Service) Reconnect(ctx context.Context, a auth.Actor, addresses []string) (out client.ReconnectResult, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return out, err
 	}

@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
@@ -32,7 +33,7 @@ type RotateInput struct {
 
 // Rotate begins to replace the cluster's CA or its key, for administrators. Where that is under way already it only
 // leaves nodes behind. It returns how far the rotation is.
-func (s *Service) Rotate(ctx context.Context, a auth.Actor, in RotateInput) (out RotationStatus, err error) {
+func (s *Service) Rotate(ctx context.Context, a auth.Actor, in RotateInput) (out client.RotationStatus, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return out, err
 	}

@@ -6,23 +6,13 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/client"
 )
 
-// NodeVolume is a volume on a Docker host.
-type NodeVolume struct {
-	Name    string `json:"name"`    // in the project
-	Project string `json:"project"` // title, or the UUID of a deleted project
-	// Owner is the user name of a personal volume's owner; empty for a project's volume.
-	Owner      string   `json:"owner"`
-	Containers []string `json:"containers"` // titles
-	// SecondCopy means that the containers use a volume with this name on another host.
-	SecondCopy bool `json:"second_copy"`
-}
-
-func nodeVolumes(tx *state.Tx, node string) (list []NodeVolume, err error) {
+func nodeVolumes(tx *state.Tx, node string) (list []client.NodeVolume, err error) {
 	volumes, err := tx.Volumes().On(node)
 	for _, v := range volumes {
-		one := NodeVolume{
+		one := client.NodeVolume{
 			Name:       v.Name,
 			Project:    cmp.Or(v.ProjectTitle, v.Project),
 			Owner:      v.Owner.Name,

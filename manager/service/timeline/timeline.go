@@ -19,6 +19,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/node/health"
 )
 
@@ -261,15 +262,8 @@ func (t *Timeline) each(f func(e state.Event) error) error {
 	}
 }
 
-// Check is what a check of the timeline has found.
-type Check struct {
-	Events uint64 `json:"events"`
-	// Fault names the first event that isn't as it was stored; empty for none.
-	Fault string `json:"fault,omitempty"`
-}
-
 // Verify reads this manager's whole timeline and compares each event with the hash that the next one has of it.
-func (t *Timeline) Verify(a auth.Actor) (c Check, err error) {
+func (t *Timeline) Verify(a auth.Actor) (c client.TimelineCheck, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return c, err
 	}

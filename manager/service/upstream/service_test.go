@@ -13,6 +13,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 	tasks "kiosc/manager/service/site"
@@ -48,10 +49,10 @@ func TestTargets_AreGivenWhatAdministratorsSay(t *testing.T) {
 	s := managertest.New(t, service.Config{})
 	s.Fill()
 	root, sites := actor(s, "root"), s.Service.Upstream
-	site, err := sites.AddTarget(t.Context(), root, upstream.TargetInput{Name: " clinic ", URL: "https://c.example.org/"})
+	site, err := sites.AddTarget(t.Context(), root, client.RemoteSiteInput{Name: " clinic ", URL: "https://c.example.org/"})
 	require.NoError(t, err)
 	require.Equal(t, "clinic", site.Name)
-	_, err = sites.AddTarget(t.Context(), root, upstream.TargetInput{Name: "clinic", URL: "no address"})
+	_, err = sites.AddTarget(t.Context(), root, client.RemoteSiteInput{Name: "clinic", URL: "no address"})
 	require.Equal(t, fault.Invalid, fault.CodeOf(err))
 
 	wants, _ := upstream.WantsOf("", "")
@@ -63,7 +64,7 @@ func TestTargets_AreGivenWhatAdministratorsSay(t *testing.T) {
 	}
 	give := func(level state.RemoteLevel, project string) error {
 		_, err := sites.GiveProjects(t.Context(), root,
-			upstream.GiveInput{Site: "clinic", Projects: []string{project}, Level: level})
+			"clinic", client.RemoteAccessInput{Projects: []string{project}, Level: string(level)})
 		return err
 	}
 	require.Zero(t, projects(), "nothing at first")
@@ -74,7 +75,7 @@ func TestTargets_AreGivenWhatAdministratorsSay(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 1, view.Given)
 	require.Empty(t, view.Secret)
-	require.Equal(t, []upstream.GivenProject{{ID: s.Project, FullTitle: "Mice", Level: state.LevelReadRoles}}, given)
+	require.Equal(t, []client.RemoteProject{{ID: s.Project, FullTitle: "Mice", Level: "READ_ROLES"}}, given)
 
 	require.NoError(t, sites.RemoveTarget(t.Context(), root, "clinic"))
 	_, err = sites.Answer(t.Context(), site.Secret, "10.0.0.1", wants)
@@ -91,14 +92,14 @@ func TestTheUpstreamSite_KeepsItsSecret(t *testing.T) {
 	s := targetSite(t)
 	s.Fill()
 	root, sites := actor(s, "root"), s.Service.Upstream
-	_, err := sites.AddTarget(t.Context(), root, upstream.TargetInput{Name: "clinic", URL: "https://c.example.org"})
+	_, err := sites.AddTarget(t.Context(), root, client.RemoteSiteInput{Name: "clinic", URL: "https://c.example.org"})
 	require.Equal(t, fault.Conflict, fault.CodeOf(err), "a target site gives nothing to others")
 	_, err = sites.Source()
 	require.ErrorContains(t, err, "No upstream site is set.")
 	require.Equal(t, fault.NotFound, fault.CodeOf(sites.RemoveSource(t.Context(), root)))
 
 	set := func(url, secret string) error {
-		return sites.SetSource(t.Context(), root, upstream.SourceInput{Name: "SODAR", URL: url, Secret: secret})
+		return sites.SetSource(t.Context(), root, client.UpstreamInput{Name: "SODAR", URL: url, Secret: secret})
 	}
 	const address = "https://sodar.example.org"
 	require.ErrorContains(t, set("http://sodar.example.org", "a secret"), "marked fields", "it would be read on its way")
@@ -128,14 +129,14 @@ func TestRemoteSites_AreForAdministrators(t *testing.T) {
 	for name, call := range map[string]func() error{
 		"Status":       func() error { _, err := sites.Status(ctx, owner); return err },
 		"Sync":         func() error { _, err := sites.Sync(ctx, owner); return err },
-		"SetSource":    func() error { return sites.SetSource(ctx, owner, upstream.SourceInput{}) },
+		"SetSource":    func() error { return sites.SetSource(ctx, owner, client.UpstreamInput{}) },
 		"RemoveSource": func() error { return sites.RemoveSource(ctx, owner) },
-		"Release":      func() error { _, err := sites.Release(ctx, owner, upstream.ReleaseInput{All: true}); return err },
+		"Release":      func() error { _, err := sites.Release(ctx, owner, client.ReleaseInput{All: true}); return err },
 		"Targets":      func() error { _, err := sites.Targets(owner); return err },
 		"Target":       func() error { _, _, err := sites.Target(owner, "clinic"); return err },
-		"AddTarget":    func() error { _, err := sites.AddTarget(ctx, owner, upstream.TargetInput{}); return err },
+		"AddTarget":    func() error { _, err := sites.AddTarget(ctx, owner, client.RemoteSiteInput{}); return err },
 		"RemoveTarget": func() error { return sites.RemoveTarget(ctx, owner, "clinic") },
-		"GiveProjects": func() error { _, err := sites.GiveProjects(ctx, owner, upstream.GiveInput{}); return err },
+		"GiveProjects": func() error { _, err := sites.GiveProjects(ctx, owner, "", client.RemoteAccessInput{}); return err },
 	} {
 		require.ErrorIs(t, call(), auth.ErrNotAdmin, name)
 	}
@@ -156,20 +157,20 @@ func TestRelease_LetsProjectsBeChangedHere(t *testing.T) {
 	})
 	_, err := syncer.Run(t.Context())
 	require.NoError(t, err)
-	release := func(in upstream.ReleaseInput) state.UpstreamTally {
+	release := func(in client.ReleaseInput) state.UpstreamTally {
 		t.Helper()
 		out, err := sites.Release(t.Context(), root, in)
 		require.NoError(t, err)
 		return out
 	}
-	_, err = sites.Release(t.Context(), root, upstream.ReleaseInput{Projects: []string{s.Project}})
+	_, err = sites.Release(t.Context(), root, client.ReleaseInput{Projects: []string{s.Project}})
 	require.ErrorContains(t, err, "does not come from the upstream site")
 	view, err := sites.Status(t.Context(), root)
 	require.NoError(t, err)
 	require.Equal(t, []int{1, 1, 3}, []int{view.Projects, view.Categories, view.Users})
 
-	require.Equal(t, 1, release(upstream.ReleaseInput{Projects: []string{"Lab / Mice"}}).Projects.Changed)
-	require.Equal(t, 1, release(upstream.ReleaseInput{All: true}).Projects.Changed)
+	require.Equal(t, 1, release(client.ReleaseInput{Projects: []string{"Lab / Mice"}}).Projects.Changed)
+	require.Equal(t, 1, release(client.ReleaseInput{All: true}).Projects.Changed)
 	view, err = sites.Status(t.Context(), root)
 	require.NoError(t, err)
 	require.Equal(t, []int{0, 0, 0}, []int{view.Projects, view.Categories, view.Users})

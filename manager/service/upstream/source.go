@@ -13,6 +13,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/timeline"
 )
@@ -196,19 +197,11 @@ func (s *Service) Sync(ctx context.Context, a auth.Actor) (site.TaskStatus, erro
 	return s.cfg.Site.RunTask(ctx, a, SyncTask)
 }
 
-// SourceInput is what an admin enters for the upstream site.
-type SourceInput struct {
-	Name string `json:"name"`
-	URL  string `json:"url"`
-	// Secret is empty, or what a page shows in its place, to keep the one of before.
-	Secret string `json:"secret"`
-}
-
 // maxSecret bounds the secret of a remote site, in bytes.
 const maxSecret = 1024
 
 // SetSource sets the upstream site. Only superusers may. A secret is kept only for the address that it was given for.
-func (s *Service) SetSource(ctx context.Context, a auth.Actor, in SourceInput) error {
+func (s *Service) SetSource(ctx context.Context, a auth.Actor, in client.UpstreamInput) error {
 	if err := a.CheckAdmin(); err != nil {
 		return err
 	}
@@ -271,20 +264,13 @@ func (s *Service) RemoveSource(ctx context.Context, a auth.Actor) error {
 	return err
 }
 
-// ReleaseInput says what is changed here from now on, and not at the upstream site.
-type ReleaseInput struct {
-	// Projects are ids or full titles of projects and categories; All is for all of them, and all users.
-	Projects []string `json:"projects"`
-	All      bool     `json:"all"`
-}
-
 // maxReleased is how many things are released by one command.
 const maxReleased = 5000
 
 // Release makes projects that were taken over be changed here. What the upstream site still has is taken over again by
 // the next sync. Only superusers may.
 func (s *Service) Release(ctx context.Context, a auth.Actor,
-	in ReleaseInput) (released state.UpstreamTally, err error) {
+	in client.ReleaseInput) (released state.UpstreamTally, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return released, err
 	}
@@ -313,7 +299,7 @@ func cutAt(list []string, n int) (first, rest []string) {
 	return list[:n], list[n:]
 }
 
-func toRelease(tx *state.Tx, in ReleaseInput) (projects, users []string, err error) {
+func toRelease(tx *state.Tx, in client.ReleaseInput) (projects, users []string, err error) {
 	for _, name := range in.Projects {
 		p, err := projectNamed(tx, name)
 		if err != nil {

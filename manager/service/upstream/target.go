@@ -12,39 +12,9 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
-
-// TargetInput is what an admin enters for a target site, which asks this one for projects.
-type TargetInput struct {
-	Name        string `json:"name"`
-	URL         string `json:"url"`
-	Description string `json:"description,omitempty"`
-	// All gives the site all projects, but for those with a level of their own.
-	All bool `json:"all,omitempty"`
-}
-
-// TargetView is a target site as admins see it.
-type TargetView struct {
-	ID          string `json:"sodar_uuid"`
-	Name        string `json:"name"`
-	URL         string `json:"url"`
-	Description string `json:"description"`
-	All         bool   `json:"all"`
-	// Given and Revoked count the projects of these levels.
-	Given     int       `json:"given"`
-	Revoked   int       `json:"revoked"`
-	CreatedAt time.Time `json:"date_created"`
-	// Secret is that of a new site, with which it asks. It can't be had again.
-	Secret string `json:"secret,omitempty"`
-}
-
-// GivenProject is how much of a project a target site is given.
-type GivenProject struct {
-	ID        string            `json:"sodar_uuid"`
-	FullTitle string            `json:"full_title"`
-	Level     state.RemoteLevel `json:"level"`
-}
 
 var (
 	errNoSite     = fault.New(fault.NotFound, "There is no such remote site.")
@@ -53,7 +23,7 @@ var (
 )
 
 // Targets lists the target sites by name, for superusers.
-func (s *Service) Targets(a auth.Actor) (views []TargetView, err error) {
+func (s *Service) Targets(a auth.Actor) (views []client.RemoteSite, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
@@ -78,7 +48,7 @@ func (s *Service) Targets(a auth.Actor) (views []TargetView, err error) {
 }
 
 // Target returns a target site, by its id or name, and all projects with their levels, by title; for superusers.
-func (s *Service) Target(a auth.Actor, name string) (view TargetView, projects []GivenProject, err error) {
+func (s *Service) Target(a auth.Actor, name string) (view client.RemoteSite, projects []client.RemoteProject, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return view, nil, err
 	}
@@ -108,8 +78,8 @@ func targetSite(tx *state.Tx, name string) (state.RemoteSite, error) {
 	return sites[i], nil
 }
 
-func remoteSite(tx *state.Tx, site state.RemoteSite) (view TargetView, projects []GivenProject, err error) {
-	view = TargetView{
+func remoteSite(tx *state.Tx, site state.RemoteSite) (view client.RemoteSite, projects []client.RemoteProject, err error) {
+	view = client.RemoteSite{
 		ID:          site.ID,
 		Name:        site.Name,
 		URL:         site.URL,
@@ -140,9 +110,9 @@ func remoteSite(tx *state.Tx, site state.RemoteSite) (view TargetView, projects 
 		case state.LevelRevoked:
 			view.Revoked++
 		}
-		projects = append(projects, GivenProject{p.ID, title, level})
+		projects = append(projects, client.RemoteProject{p.ID, title, string(level)})
 	}
-	slices.SortFunc(projects, func(a, b GivenProject) int { return strings.Compare(a.FullTitle, b.FullTitle) })
+	slices.SortFunc(projects, func(a, b client.RemoteProject) int { return strings.Compare(a.FullTitle, b.FullTitle) })
 	return view, projects, nil
 }
 
@@ -152,12 +122,12 @@ func siteObject(s state.RemoteSite) state.EventObject {
 }
 
 // AddTarget adds a target site and makes its secret. Only superusers may.
-func (s *Service) AddTarget(ctx context.Context, a auth.Actor, in TargetInput) (TargetView, error) {
+func (s *Service) AddTarget(ctx context.Context, a auth.Actor, in client.RemoteSiteInput) (client.RemoteSite, error) {
 	if err := a.CheckAdmin(); err != nil {
-		return TargetView{}, err
+		return client.RemoteSite{}, err
 	}
 	if s.cfg.Target {
-		return TargetView{}, errTargetMode
+		return client.RemoteSite{}, errTargetMode
 	}
 	secret, hash := auth.NewSecret("")
 	site := state.RemoteSite{
@@ -172,9 +142,9 @@ func (s *Service) AddTarget(ctx context.Context, a auth.Actor, in TargetInput) (
 	e := timeline.NewEvent(a, timeline.AppProjects, "", "remote_site_create", "add the target site {site}",
 		siteObject(site))
 	if _, err := timeline.Act[state.RemoteSite](ctx, s.cfg.Timeline, &state.RemoteSiteSet{Site: site}, e); err != nil {
-		return TargetView{}, err
+		return client.RemoteSite{}, err
 	}
-	return TargetView{
+	return client.RemoteSite{
 		ID:          site.ID,
 		Name:        site.Name,
 		URL:         site.URL,
@@ -205,25 +175,16 @@ func (s *Service) RemoveTarget(ctx context.Context, a auth.Actor, name string) e
 	return err
 }
 
-// GiveInput says how much of which projects a target site is given.
-type GiveInput struct {
-	Site string `json:"-"` // id or name
-	// Projects are ids or full titles.
-	Projects []string          `json:"projects"`
-	Level    state.RemoteLevel `json:"level"`
-	// All is nil to leave it as it is.
-	All *bool `json:"all,omitempty"`
-}
-
 // GiveProjects sets how much of some projects a target site is given. Only superusers may.
-func (s *Service) GiveProjects(ctx context.Context, a auth.Actor, in GiveInput) (view TargetView, err error) {
+func (s *Service) GiveProjects(ctx context.Context, a auth.Actor, target string,
+	in client.RemoteAccessInput) (view client.RemoteSite, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return view, err
 	}
 	var site state.RemoteSite
 	give := &state.RemoteProjectsGiven{All: in.All}
 	err = s.store.View(func(tx *state.Tx) error {
-		if site, err = targetSite(tx, in.Site); err != nil {
+		if site, err = targetSite(tx, target); err != nil {
 			return err
 		}
 		give.Site = site.ID
@@ -232,7 +193,7 @@ func (s *Service) GiveProjects(ctx context.Context, a auth.Actor, in GiveInput) 
 			if err != nil {
 				return err
 			}
-			give.Projects = append(give.Projects, state.RemoteProject{Project: p.ID, Level: in.Level})
+			give.Projects = append(give.Projects, state.RemoteProject{Project: p.ID, Level: state.RemoteLevel(in.Level)})
 		}
 		return nil
 	})
@@ -241,7 +202,7 @@ func (s *Service) GiveProjects(ctx context.Context, a auth.Actor, in GiveInput) 
 	}
 	e := timeline.NewEvent(a, timeline.AppProjects, "", "remote_access_update", "change which projects {site} is given",
 		siteObject(site))
-	e.Extra = map[string]string{"level": string(in.Level), "projects": timeline.ShortList(in.Projects)}
+	e.Extra = map[string]string{"level": in.Level, "projects": timeline.ShortList(in.Projects)}
 	if _, err := timeline.Act[any](ctx, s.cfg.Timeline, give, e); err != nil {
 		return view, err
 	}

@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"kiosc/manager/client"
+	"kiosc/manager/settings"
+)
+
+// connection is a command's client: for the manager at KIOSC_ADDR, or else for the local manager's admin socket. It is
+// not safe for concurrent use.
+type connection struct {
+	*settings.Values
+	*client.Client
+	asJSON bool
+	// response is the latest JSON response. --json prints it, so that the fields of a newer manager are preserved.
+	response json.RawMessage
+}
+
+const reachHelp = "The command talks to the manager on this machine, as the user that runs it or as root, and may\n" +
+	"do everything. With KIOSC_ADDR and KIOSC_TOKEN set it talks to the manager at that address\n" +
+	"instead, and may do what the user of that API token may do."
+
+// add has the command read the settings that say which manager it talks to, and further variables of its own.
+func (c *connection) add(cmd *cobra.Command, variables ...string) {
+	c.Values = settings.New(settings.Command)
+	uses(cmd, c.Values, append(variables, "KIOSC_DATA_DIR", "KIOSC_ADDR", "KIOSC_TOKEN", "KIOSC_CA_FILE")...)
+	read := cmd.PreRunE
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := read(cmd, args); err != nil {
+			return err
+		}
+		return c.connect()
+	}
+}
+
+// connect creates the client once the settings are read.
+func (c *connection) connect() (err error) {
+	c.Client, err = client.New(client.Config{
+		URL:        c.Addr,
+		Token:      c.Token,
+		RootCAs:    c.CAs,
+		Socket:     filepath.Join(c.dataDir(), adminSocket),
+		OnResponse: func(body []byte) { c.response = body },
+		WrapError:  c.explain,
+	})
+	if err != nil {
+		return wrongUsage("KIOSC_ADDR is no address such as https://kiosc.example.org: " + err.Error())
+	}
+	return nil
+}
+
+const (
+	adminSocket = "admin.sock"
+	// installed is where a manager that runs as a service has its data, local where "kiosc dev" has them.
+	installed, local = "/var/lib/kiosc", "data"
+)
+
+// dataDir is the one that was given, or that of the manager on this machine.
+func (c *connection) dataDir() string {
+	if c.DataDir != "" {
+		return c.DataDir
+	}
+	// A directory that this user may not look into is there, too.
+	if _, err := os.Stat(filepath.Join(installed, adminSocket)); errors.Is(err, os.ErrNotExist) {
+		return local
+	}
+	return installed
+}
+
+// explain adds advice for users of the CLI to a client's error.
+func (c *connection) explain(ctx context.Context, err error) error {
+	switch e := err.(type) {
+	case *client.Error:
+		if to := e.Location; to != nil {
+			return reworded{e, fmt.Sprintf("the manager is at another address: set KIOSC_ADDR to %s://%s", to.Scheme,
+				to.Host)}
+		}
+		if e.StatusCode == http.StatusUnauthorized {
+			return reworded{e, e.Message + " Set KIOSC_TOKEN to an API token of yours."}
+		}
+		return c.explainSkew(ctx, e)
+	case *client.ConnectionError:
+		if c.Addr == "" {
+			return reworded{e, fmt.Sprintf("no manager answers in the data directory %s; is it running, and is "+
+				"--data-dir right? (%s)", c.dataDir(), errors.Unwrap(e.Err))}
+		}
+	case *client.InvalidTextError:
+		return wrongUsage(e.Error())
+	case *client.TimeoutError:
+		return e
+	}
+	if ctx.Err() != nil {
+		return interrupted(ctx)
+	}
+	return err
+}
+
+// reworded replaces the message of an error.
+type reworded struct {
+	cause   error
+	message string
+}
+
+func (r reworded) Error() string { return r.message }
+func (r reworded) Unwrap() error { return r.cause }
+
+// overREST completes a command that uses the REST API, with --json.
+func overREST(cmd *cobra.Command, run func(*cobra.Command, *connection, []string) error) *cobra.Command {
+	c := new(connection)
+	cmd.Long = strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + reachHelp)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, c, args) }
+	c.add(cmd)
+	addJSON(cmd, &c.asJSON)
+	complete(cmd, c)
+	return cmd
+}
