@@ -5,6 +5,7 @@ import (
 	"html/template"
 	"io"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -339,6 +340,10 @@ func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 		{Label: "Last action", Key: "last_action", Value: live.LastAction},
 		{Label: "Created", Time: ui.date(view.CreatedAt)},
 		{Label: "Modified", Time: ui.date(view.Container.ModifiedAt)},
+	}
+	if n := view.Revision(); n != 0 && view.InPool() {
+		rows = append(rows, detailRow{Label: "Revision", Value: msg.Verbatim(strconv.FormatUint(n, 10)),
+			Href: "/containers/history/" + view.Container.ID})
 	}
 	if t := view.From; t != nil {
 		rows = append(rows, detailRow{Label: "Template", Value: msg.Verbatim(t.Title), Href: templateURL(t, "detail")})

@@ -20,6 +20,8 @@ type failure struct {
 	Outlook msg.Text
 	// Remedies lead to where the cause can be removed.
 	Remedies []option
+	// Pin explains a pinned image. It shares the failure's live region, so it disappears with "Update image".
+	Pin msg.Text
 }
 
 // remedy is what helps against failures whose reason has a part in it.
@@ -59,7 +61,9 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 	if view.State != state.Failed {
 		text = "The app has ended by itself."
 	}
+	f.Pin = pinNotice(view)
 	switch {
+	case view.RestartFailed(): // a view has a reason only for users who may read the log
 	case view.Pending() || view.State != state.Failed && (view.State != state.Exited || !view.Differs()):
 		return f, nil
 	case !view.Rights[auth.ViewLogs]:
@@ -68,6 +72,9 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 	}
 	f.Reason, f.Outlook = cmp.Or(msg.Stored(view.Reason, view.ReasonMsg), msg.New("%s Its log may tell why.", text)),
 		outlook(&view.Workload)
+	if view.RestartFailed() && !view.IsPool() {
+		f.Outlook = "The restart failed. The app still runs with its previous settings and image."
+	}
 	ran := false
 	for _, r := range remedies {
 		if !strings.Contains(f.Reason.String(), r.part) {

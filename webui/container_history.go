@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strconv"
@@ -9,29 +8,47 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 )
 
 func (ui *UI) registerHistory(app *fiber.App) {
 	app.Get("/containers/history/:container", ui.page(ui.history))
+	app.Get("/containers/rollback/:container", ui.page(ui.showRollback))
+	app.Post("/containers/rollback/:container", ui.page(ui.rollback))
 }
 
-// versionRow is a definition that a container has or had.
+// versionRow is a revision in the history.
 type versionRow struct {
-	Number  uint64
-	Time    when
-	By, Via string // By is empty where nobody knows
-	// Changes name what is different from the version before; none for the oldest that is kept.
-	Changes []msg.Text
-	// TakeBack leads to the form that is filled with this version; empty for the present one, and for who may not
-	// change the container.
-	TakeBack string
-	// From and To say that the version is compared.
+	Container        string
+	Number, Restores uint64
+	Time             when
+	By, Via          string // By is empty if the user is unknown
+	// Hash and ShortHash are empty if no image was recorded.
+	Image, Hash, ShortHash string
+	// Changes lists the differences from the previous revision.
+	Changes             msg.Text
+	Current, CanRestore bool
+	// From and To mark the compared revisions.
 	From, To bool
+}
+
+// comparison lists the differences between two revisions.
+type comparison struct {
+	From, To    uint64
+	Differences []differenceRow
+}
+
+func compare(from, to uint64, differences []apps.Difference) comparison {
+	c := comparison{From: from, To: to}
+	for _, d := range differences {
+		c.Differences = append(c.Differences, differenceOf(d))
+	}
+	return c
 }
 
 // differenceRow is something in which two versions differ.
@@ -42,11 +59,10 @@ type differenceRow struct {
 
 type historyPage struct {
 	frame
-	ID, Name    string
-	Trail       []crumb
-	Versions    []versionRow
-	From, To    uint64 // are compared
-	Differences []differenceRow
+	ID, Name string
+	Trail    []crumb
+	Versions []versionRow
+	comparison
 }
 
 var historyTemplate = parse("history.html", "versions.html")
@@ -75,13 +91,11 @@ func (ui *UI) history(v *request) error {
 		Versions: ui.versionRows(view, all),
 	}
 	if len(all) > 1 {
-		p.From, p.To = versionIn(v, "from", all, 1), versionIn(v, "to", all, 0)
+		from, to := versionIn(v, "from", all, 1), versionIn(v, "to", all, 0)
+		p.comparison = compare(from, to, all.Differences(from, to))
 		for i := range p.Versions {
 			row := &p.Versions[i]
 			row.From, row.To = row.Number == p.From, row.Number == p.To
-		}
-		for _, d := range all.Differences(p.From, p.To) {
-			p.Differences = append(p.Differences, differenceOf(d))
 		}
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
@@ -97,27 +111,46 @@ func versionIn(v *request, name string, all apps.History, otherwise int) uint64 
 }
 
 func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []versionRow) {
-	for i, version := range all {
-		row := versionRow{Number: version.Number, Time: ui.date(version.Time), By: version.By, Via: version.Via}
-		if i+1 < len(all) {
-			for _, d := range all.Differences(all[i+1].Number, version.Number) {
-				row.Changes = append(row.Changes, d.Label)
-			}
-		} else if version.User != "" && version.Number == 1 {
-			row.Changes = []msg.Text{"Created"}
-		}
-		if i > 0 && view.Rights[auth.EditContainer] {
-			row.TakeBack = fmt.Sprintf("/containers/update/%s?version=%d", view.Container.ID, version.Number)
-		}
-		rows = append(rows, row)
+	for i, r := range all {
+		rows = append(rows, versionRow{
+			Container:  view.Container.ID,
+			Number:     r.Number,
+			Restores:   r.Restores,
+			Time:       ui.date(r.Time),
+			By:         r.By,
+			Via:        r.Via,
+			Image:      r.Image(),
+			Hash:       r.Resolved.Hash(),
+			ShortHash:  human.ID(r.Resolved.Hash()),
+			Changes:    changesOf(all[i:]),
+			Current:    i == 0,
+			CanRestore: i > 0 && view.Rights[auth.EditContainer],
+		})
 	}
 	return rows
 }
 
+// changesOf summarizes the newest revision of a history.
+func changesOf(h apps.History) msg.Text {
+	switch {
+	case h[0].Number == 1 && h[0].User != "":
+		return "Created"
+	case len(h) == 1:
+		return "Oldest available revision"
+	}
+	var labels []msg.Text
+	for _, d := range h.Differences(h[1].Number, h[0].Number) {
+		labels = append(labels, d.Label)
+	}
+	return msg.Join(", ", labels...)
+}
+
 func differenceOf(d apps.Difference) differenceRow {
+	if d.Secret && d.Before == "" {
+		return differenceRow{d.Label, "", "a value (secret)"}
+	}
 	if d.Secret {
-		return differenceRow{d.Label, secretInWords(d.Before, "a value (secret)"),
-			secretInWords(d.After, "another value (secret)")}
+		return differenceRow{d.Label, "a value (secret)", secretInWords(d.After, "another value (secret)")}
 	}
 	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field })
 	if d.Variable != "" || at < 0 {
@@ -148,12 +181,12 @@ func (ui *UI) takeBack(v *request, p *specPage, view *apps.ContainerView) error 
 	number, _ := strconv.ParseUint(v.Query("version"), 10, 64)
 	version, there := all.Version(number)
 	if !there {
-		return fault.New(fault.NotFound, "This version of the container is no longer kept.")
+		return state.ErrNoRevision
 	}
 	view.Spec = version.Spec
-	p.Filled = msg.New("Filled in from version %d. Nothing is saved yet.", number)
+	p.Filled = msg.New("Filled in from revision %d. Nothing is saved yet.", number)
 	if version.By != "" {
-		p.Filled = msg.New("Filled in from version %d, made by %s. Nothing is saved yet.", number, version.By)
+		p.Filled = msg.New("Filled in from revision %d, made by %s. Nothing is saved yet.", number, version.By)
 	}
 	var missing []string
 	for _, name := range version.SecretKeys {

@@ -25,16 +25,16 @@ func TestAnOlderDefinitionIsTakenBack(t *testing.T) {
 	require.Equal(t, http.StatusFound, s.post("owner", update, noSecret...).status)
 
 	page := s.get("contributor", history).body
-	require.Regexp(t, `(?s)data-label="Version">3<.*owner.*Variable B.*data-label="Version">2<.*contributor.*`+
-		`Tag, Command, Variable A, Variable LEVEL.*data-label="Version">1<`, page)
-	require.Contains(t, page, "From version 2 to 3")
+	require.Regexp(t, `(?s)data-label="Revision">3 <.*owner.*Variable B.*data-label="Revision">2<.*contributor.*`+
+		`Tag, Command, Variable A, Variable LEVEL.*data-label="Revision">1<`, page)
+	require.Contains(t, page, "From revision 2 to 3")
 	compared := s.get("contributor", history+"?from=1&to=3").body
 	require.Regexp(t, `(?s)Tag</td>.*>latest<.*>2<.*Variable A</td>.*>1<.*>–<.*Variable B</td>.*>a value \(secret\)<`,
-		strings.Split(compared, "From version 1 to 3")[1])
-	require.Contains(t, s.get("contributor", detail).body, update+"?version=1")
+		strings.Split(compared, "From revision 1 to 3")[1])
+	require.Contains(t, s.get("contributor", history).body, update+"?version=1")
 
 	back := s.get("contributor", update+"?version=1").body
-	require.Contains(t, back, "Filled in from version 1, made by owner. Nothing is saved yet. Enter the secret values "+
+	require.Contains(t, back, "Filled in from revision 1, made by owner. Nothing is saved yet. Enter the secret values "+
 		"again: B.")
 	require.Contains(t, back, `value="latest"`)
 	refused := s.post("contributor", update, form(t, back)...)

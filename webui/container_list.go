@@ -42,6 +42,8 @@ type containerRow struct {
 	Controls              controls
 	// Labels lead to the containers of the list that have the same one.
 	Labels []option
+	// Revision is set for the instances of a pool.
+	Revision uint64
 	// Selectable says that rows can be selected.
 	Selectable bool
 	Assets     *assets
@@ -167,6 +169,9 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		State:        ui.liveState(view),
 		Controls:     controlsOf(view, ""),
 		Assets:       ui.assets,
+	}
+	if view.InPool() {
+		row.Revision = view.Revision()
 	}
 	for _, label := range view.LabelTexts() {
 		row.Labels = append(row.Labels, option{list.finding(label), msg.Verbatim(label)})

@@ -120,3 +120,11 @@ func (tx *Tx) Visits(w *Workload) (visitors []string, last time.Time, err error)
 	}
 	return visitors, last, err
 }
+
+// Revision returns the number of the revision that Spec comes from, or 0 below feature level Revisions.
+func (w *Workload) Revision() uint64 {
+	if w.InPool() {
+		return w.Instance.Revision
+	}
+	return w.Container.Revision
+}

@@ -178,6 +178,8 @@ func asJSON(v apps.ContainerView) client.Container {
 		Status:       c.Shown().String(),
 		Retries:      c.Retries,
 		ImageDigest:  orNull(c.Used.Digest),
+		Revision:     revisionOrNull(c.Revision()),
+		PinnedImage:  orNull(c.Pinned.Hash()),
 		Reason:       orNull(c.Reason),
 		Spec:         specOf(&c.Spec),
 	}

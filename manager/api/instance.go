@@ -25,8 +25,14 @@ func (a *API) listInstances(c *fiber.Ctx, actor auth.Actor) error {
 			State:       string(v.State),
 			Status:      v.Shown().String(),
 			Reason:      orNull(v.Reason),
+			Revision:    revisionOrNull(v.Revision()),
+			ImageID:     orNull(v.Instance.ImageID),
+			PinnedImage: orNull(v.Pinned.Hash()),
 		}
 		out.DateAccess = timestampOrNull(v.LastAccess)
+		if v.Instance.ImageID != "" && v.Instance.ImageID == v.Used.ID { // until then, Used is inherited
+			out.ImageDigest = orNull(v.Used.Digest)
+		}
 		return out, nil
 	})
 }

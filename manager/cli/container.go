@@ -14,7 +14,7 @@ import (
 func newContainer() *cobra.Command {
 	cmd := &cobra.Command{Use: "container", Short: "Manage containers"}
 	cmd.AddCommand(newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
-		newContainerLogs(), newContainerInstances(), newContainerHistory())
+		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback())
 	cmd.AddCommand(newContainerActions()...)
 	cmd.AddCommand(newContainerRemove(), newRemoveStopped(), newStopAll(), newStopUnused())
 	return cmd

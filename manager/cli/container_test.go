@@ -287,7 +287,7 @@ func TestContainerHistory(t *testing.T) {
 	s.Container("App")
 	s.as("owner")
 	s.ok("container", "update", "App", "--tag", "2")
-	require.Regexp(t, `^VERSION +DATE +USER +CHANGED\n2 +\S+ +owner +tag\n1 +\S+ +owner +-\n$`,
+	require.Regexp(t, `^VERSION +DATE +USER +CHANGED +IMAGE\n2 +\S+ +owner +tag +-\n1 +\S+ +owner +- +-\n$`,
 		s.ok("container", "history", "App"))
 	require.Regexp(t, `Tag +latest\n`, s.ok("container", "history", "App", "--version", "1"))
 	require.Contains(t, s.refused(1, "container", "history", "App", "--version", "7"), "version 7 of App is not kept")

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"io"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -23,11 +24,18 @@ func newContainerShow() *cobra.Command {
 }
 
 func showContainer(w io.Writer, c client.Container) error {
-	return table(w, "FIELD | VALUE", append([][]string{
+	rows := append([][]string{
 		{"UUID", c.UUID},
 		{"Status", c.Status},
 		{"Docker host", orDash(orEmpty(c.Node))},
-	}, specRows(c.Spec)...))
+	}, specRows(c.Spec)...)
+	if c.Revision != nil {
+		rows = append(rows, []string{"Revision", strconv.FormatUint(*c.Revision, 10)})
+	}
+	if c.PinnedImage != nil {
+		rows = append(rows, []string{"Pinned image", *c.PinnedImage})
+	}
+	return table(w, "FIELD | VALUE", rows)
 }
 
 func newContainerCreate() *cobra.Command {

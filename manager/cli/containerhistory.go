@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -8,16 +9,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/human"
 	"kiosc/manager/client"
 )
 
 func newContainerHistory() *cobra.Command {
 	var number uint64
 	cmd := overREST(&cobra.Command{
-		Use: "history CONTAINER", Short: "Show how a container was defined before",
-		Long: "Lists who changed what of a container, the newest first. With --version it shows all fields of that\n" +
-			"version; with --json too, they can be taken back. Values of secret variables are not kept: they stay\n" +
-			"as they are now.",
+		Use: "history CONTAINER", Short: "List the revisions of a container",
+		Long: "Lists a container's revisions with their images, newest first. With --version, it shows the\n" +
+			"settings of one revision. Use \"kiosc container rollback\" to restore one.",
 		Example: "  kiosc container history Mice/App\n" +
 			"  kiosc container history Mice/App --version 2 --json | kiosc container update Mice/App --from -",
 		Args: cobra.ExactArgs(1),
@@ -46,8 +47,12 @@ func newContainerHistory() *cobra.Command {
 func showHistory(w io.Writer, all []client.ContainerVersion) error {
 	var rows [][]string
 	for _, v := range all {
+		changed := v.Changed
+		if v.Restores != nil {
+			changed = append([]string{fmt.Sprint("rollback to ", *v.Restores)}, changed...)
+		}
 		rows = append(rows, []string{strconv.FormatUint(v.Version, 10), v.Date.String(), orDash(orEmpty(v.User)),
-			orDash(strings.Join(v.Changed, ", "))})
+			orDash(strings.Join(changed, ", ")), orDash(human.ID(orEmpty(cmp.Or(v.ImageDigest, v.ImageID))))})
 	}
-	return table(w, "VERSION | DATE | USER | CHANGED", rows)
+	return table(w, "VERSION | DATE | USER | CHANGED | IMAGE", rows)
 }

@@ -23,6 +23,8 @@ type Container struct {
 	Reason           *string `json:"reason"`         // why it failed; only for callers who may read the log
 	TemplateSite     *string `json:"containertemplatesite"`
 	TemplateProject  *string `json:"containertemplateproject"`
+	Revision         *uint64 `json:"revision"`     // nil below feature level 6
+	PinnedImage      *string `json:"pinned_image"` // digest or ID of the image that a rollback has pinned
 	Spec
 }
 
@@ -60,15 +62,23 @@ type Instance struct {
 	State       string  `json:"state"`
 	Status      string  `json:"status"`
 	Reason      *string `json:"reason"`
+	Revision    *uint64 `json:"revision"` // nil below feature level 6
+	ImageID     *string `json:"image_id"`
+	ImageDigest *string `json:"image_digest"`
+	PinnedImage *string `json:"pinned_image"`
 }
 
-// ContainerVersion is an entry in the history of a container's settings.
+// ContainerVersion is a revision of a container. Version is its number.
 type ContainerVersion struct {
 	Version uint64   `json:"version"`
 	Date    Time     `json:"date"`
 	User    *string  `json:"user"`    // name; nil if the version predates the history
 	Via     *string  `json:"via"`     // nil for the web UI
 	Changed []string `json:"changed"` // fields that differ from the previous version
+	// ImageID is nil if no image was recorded. ImageDigest is also nil if the image is not from a registry.
+	ImageID     *string `json:"image_id"`
+	ImageDigest *string `json:"image_digest"`
+	Restores    *uint64 `json:"restores"` // the revision that a rollback has copied
 	Spec
 }
 

@@ -151,7 +151,7 @@ var workflows = []workflow{
 		},
 	},
 	{
-		does:    "changes the container, and takes that back",
+		does:    "changes the container, and rolls it back",
 		by:      "contributor",
 		at:      "/containers/detail/{app}",
 		closed:  "guest stranger",
@@ -162,10 +162,10 @@ var workflows = []workflow{
 			p.fill("Description", "Which genes mark which cells")
 			p.press("Update")
 			p.sees("Container updated.", "Which genes mark which cells")
-			p.press("Take back version 1")
-			p.fill("Tag", "1")
-			p.press("Update")
-			p.sees("Container updated.")
+			p.press("Roll back to revision 1")
+			p.sees("The app does not need a restart.")
+			p.press("Roll back")
+			p.sees("Rolled back to revision 1.")
 			require.NotContains(p, eval[string](p.browser, `document.querySelector("main > div").innerText`),
 				"Which genes mark which cells")
 		},

@@ -48,6 +48,7 @@ var restFixtures = map[string]struct{ request, key string }{
 	"siteTemplate": {"POST /containertemplates/api/site/create" + newSpec, uuidKey},
 	"link":         {newLink, uuidKey},
 	"picture":      {"PUT /containers/api/picture/{container} " + picture, ""},
+	"update":       {`PATCH /containers/api/update/{container} {"tag":"{unique}"}`, ""},
 	"host": {"POST /containers/api/registries/{project} " +
 		`{"host":"localhost","user":"u","password":"p"}`, "host"},
 	"parameters": {"PATCH /containers/api/update/{container} " +

@@ -84,6 +84,11 @@ func init() {
 		},
 		"running": func(c *cell) string { return c.containerAs(state.Running) },
 		"paused":  func(c *cell) string { return c.containerAs(state.Paused) },
+		"revised": func(c *cell) string {
+			id := c.container()
+			c.Edit(id, func(s *spec.Spec) { s.Port++ })
+			return id
+		},
 		"pictured": func(c *cell) string {
 			id := c.container()
 			require.NoError(c.T, c.Service.Apps.SetPicture(c.ctx, auth.Operator(), id, strings.NewReader(dot)))
@@ -232,7 +237,7 @@ func (c *cell) settle() {
 			require.NoError(c.T, c.Service.Notices.RemoveAnnouncement(c.ctx, auth.Operator(), id))
 		}
 	}
-	for _, kind := range []string{"container", "running", "paused", "pictured"} {
+	for _, kind := range []string{"container", "running", "paused", "pictured", "revised"} {
 		if id := c.made[kind]; id != "" {
 			c.remove(id)
 		}

@@ -188,6 +188,19 @@ var containerOperations = []operation{
 			`PUT /containers/api/update/{container} {"title":"{n}","repository":"nginx"}`},
 		pages: []string{"GET /containers/update/{container}", "POST /containers/update/{container} " +
 			"date_modified={modified}&" + specForm}},
+	{name: "preview a rollback", right: auth.EditContainer, sees: auth.ViewContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Apps.PlanRollback(a, c.id("revised"), 0)
+			return err
+		},
+		pages: []string{"GET /containers/rollback/{revised}"}},
+	{name: "roll back a container", right: auth.EditContainer, sees: auth.ViewContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Apps.Rollback(c.ctx, a, c.id("revised"), apps.RollbackInput{})
+			return err
+		},
+		rest:  []string{`POST /containers/api/rollback/{revised} {"revision":1}`},
+		pages: []string{"POST /containers/rollback/{revised} revision=1&current_revision=2"}},
 	{name: "delete a container", right: auth.DeleteContainer, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error { return c.Service.Apps.Delete(c.ctx, a, c.id("doomed")) },
 		rest: []string{"DELETE /containers/api/delete/{doomed}"}, pages: []string{"GET /containers/delete/{container}",

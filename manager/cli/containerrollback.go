@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"kiosc/cluster/human"
+	"kiosc/manager/client"
+)
+
+func newContainerRollback() *cobra.Command {
+	var in client.RollbackInput
+	var secretsFile string
+	wait := new(waiting)
+	cmd := overREST(&cobra.Command{
+		Use: "rollback CONTAINER [REVISION]", Short: "Restore the settings and image of an earlier revision",
+		Long: "Restores a revision, by default the previous one, and shows the container. A running or failed\n" +
+			"app restarts if necessary. With --wait, the command fails if that restart fails.\n" +
+			"The image stays pinned until \"kiosc container update-image\". Volumes and secret values are not\n" +
+			"rolled back, and secrets that the revision does not use are deleted.",
+		Example: "  kiosc container rollback Mice/App --wait\n" +
+			"  kiosc container rollback Mice/App 3 --secrets-from secrets.json",
+		Args: cobra.RangeArgs(1, 2),
+	}, func(cmd *cobra.Command, c *connection, args []string) (err error) {
+		if len(args) == 2 {
+			if in.Revision, err = strconv.ParseUint(args[1], 10, 63); err != nil || in.Revision == 0 {
+				return wrongUsage(fmt.Sprintf("%q is not a revision number; see \"kiosc container history\"", args[1]))
+			}
+		}
+		if in.Secrets, err = readSecrets(cmd, secretsFile); err != nil {
+			return err
+		}
+		return output(cmd, c, showContainer)(c.rollback(cmd, args[0], in, wait))
+	})
+	cmd.Flags().StringVar(&secretsFile, "secrets-from", "",
+		"read secret values from a JSON object in this `file`, or - for standard input")
+	cmd.Flags().Uint64Var(&in.CurrentRevision, "current-revision", 0, "fail unless the container is at this revision")
+	wait.add(cmd)
+	return cmd
+}
+
+func readSecrets(cmd *cobra.Command, file string) (secrets map[string]string, err error) {
+	var text []byte
+	switch file {
+	case "":
+		return nil, nil
+	case "-":
+		text, err = io.ReadAll(cmd.InOrStdin())
+	default:
+		text, err = os.ReadFile(file)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the secrets: %w", err)
+	}
+	if json.Unmarshal(text, &secrets) != nil || !human.ValidJSONText(text) { // the decoder's error could quote a secret
+		return nil, wrongUsage(`--secrets-from needs a JSON object in UTF-8, such as {"API_KEY": "value"}`)
+	}
+	return secrets, nil
+}
+
+func (c *connection) rollback(cmd *cobra.Command, name string, in client.RollbackInput,
+	wait *waiting) (now client.Container, err error) {
+	ids, err := c.findContainers(cmd.Context(), name)
+	if err != nil {
+		return now, err
+	}
+	now, err = c.RollbackContainer(cmd.Context(), ids[0], in)
+	var refused *client.Error
+	if errors.As(err, &refused) && refused.Fields["secrets"] != nil && in.Secrets == nil {
+		return now, fmt.Errorf("%w\nUse --secrets-from to supply secret values", err)
+	}
+	if err != nil {
+		return now, err
+	}
+	if now.PinnedImage == nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: no image was recorded for this revision, so only its settings were "+
+			"restored. Its tag may now refer to a different image.")
+	}
+	if wait.Duration == 0 {
+		return now, nil
+	}
+	ctx, cancel := wait.context(cmd)
+	defer cancel()
+	if err := poll(ctx, func() (bool, error) { return c.rolledBack(ctx, now.UUID) }); err != nil {
+		return now, err
+	}
+	return c.Container(cmd.Context(), now.UUID)
+}
+
+// rolledBack reports whether the restart of a rollback is complete. The status alone does not show a failure, because
+// the app may continue to run as it was.
+func (c *connection) rolledBack(ctx context.Context, id string) (done bool, err error) {
+	failure := func(reason *string) error {
+		return fmt.Errorf("the rollback was saved, but the restart failed: %s",
+			cmp.Or(orEmpty(reason), `see "kiosc container logs `+id+`"`))
+	}
+	now, err := c.Container(ctx, id)
+	switch {
+	case err != nil || now.PendingAction != nil:
+		return false, err
+	case now.Reason != nil || now.Status == "failed":
+		return false, failure(now.Reason)
+	}
+	done = now.Answering == nil || *now.Answering
+	// A per-user app has no pending action while its instances start.
+	instances, err := c.Instances(ctx, id)
+	for _, in := range instances {
+		switch {
+		case in.Revision == nil || now.Revision == nil || *in.Revision != *now.Revision:
+		case in.Status == "failed":
+			return false, failure(in.Reason)
+		case in.Status == "starting" || in.Status == "pulling":
+			done = false
+		}
+	}
+	return done && err == nil, err
+}

@@ -1,0 +1,141 @@
+package webui
+
+import (
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/gofiber/fiber/v2"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
+)
+
+type rollbackPage struct {
+	frame
+	comparison
+	ID, Name string
+	Trail    []crumb
+	// Hash is empty if the revision has no recorded image. Local means that the image has no registry digest.
+	Image, Hash    string
+	Local          bool
+	Restart        msg.Text
+	DroppedSecrets string
+	Secrets        []field
+	Error          msg.Text
+	// Blocked hides the submit button.
+	Blocked bool
+}
+
+var rollbackTemplate = parse("rollback.html", "versions.html")
+
+// Render writes the page.
+func (p rollbackPage) Render(w io.Writer) error { return rollbackTemplate.Execute(w, p) }
+
+// secretField is the prefix of the form fields for secret values.
+const secretField = "secret."
+
+func (ui *UI) planRollback(v *request) (plan apps.RollbackPlan, err error) {
+	container, err := id(v.Ctx, "container")
+	if err != nil {
+		return plan, err
+	}
+	text := v.FormValue("revision")
+	revision, err := strconv.ParseUint(text, 10, 64)
+	if text != "" && (err != nil || revision == 0) {
+		return plan, state.ErrNoRevision
+	}
+	return ui.svc.Apps.PlanRollback(v.Actor, container, revision)
+}
+
+func (ui *UI) showRollback(v *request) error { return ui.renderRollback(v, fiber.StatusOK, "") }
+
+func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
+	plan, err := ui.planRollback(v)
+	if err != nil {
+		return err
+	}
+	c, target := &plan.Container, &plan.Target
+	trail, err := ui.containerTrail(v, c.Project)
+	if err != nil {
+		return err
+	}
+	p := rollbackPage{
+		frame:      ui.frame(v, "Rollback"),
+		comparison: compare(c.Revision, target.Number, plan.Differences),
+		ID:         c.ID,
+		Name:       c.Title,
+		Trail: append(trail, crumb{msg.Verbatim(c.Title), "/containers/detail/" + c.ID},
+			crumb{"History", "/containers/history/" + c.ID}),
+		Image:          target.Image(),
+		Hash:           target.Resolved.Hash(),
+		Local:          target.Resolved.Digest == "",
+		Restart:        restartText(&plan),
+		DroppedSecrets: strings.Join(plan.DroppedSecrets, ", "),
+		Error:          refusal,
+	}
+	if plan.Conflict != nil {
+		p.Error, p.Blocked = plan.Conflict.Sentence(), true
+	}
+	for _, key := range plan.MissingSecrets {
+		p.Secrets = append(p.Secrets, field{Name: secretField + key, Label: msg.New("Secret value of %s", key),
+			Kind: "password", Required: true, Help: "The container no longer has this secret."})
+	}
+	return render(v.Ctx, status, p)
+}
+
+func restartText(plan *apps.RollbackPlan) msg.Text {
+	switch {
+	case plan.Restarts:
+		return "The app restarts. Its users may lose unsaved work."
+	case plan.Container.Active():
+		return "The app does not need a restart."
+	}
+	return "The app stays stopped. The rollback takes effect at its next start."
+}
+
+func (ui *UI) rollback(v *request) error {
+	plan, err := ui.planRollback(v)
+	if err != nil {
+		return err
+	}
+	in := apps.RollbackInput{Revision: plan.Target.Number, Secrets: make(map[string]string)}
+	if in.Current, err = strconv.ParseUint(v.FormValue("current_revision"), 10, 64); err != nil {
+		return errStalePage
+	}
+	for _, key := range plan.MissingSecrets {
+		if value := v.FormValue(secretField + key); value != "" {
+			in.Secrets[key] = value
+		}
+	}
+	plan, err = ui.svc.Apps.Rollback(v.UserContext(), v.Actor, plan.Container.ID, in)
+	if err != nil {
+		status, fields, message, show := formError(v.Ctx, err)
+		if !show {
+			return err
+		}
+		return ui.renderRollback(v, status, (&fault.Error{Message: message, Fields: fields}).Sentence())
+	}
+	ui.setFlash(v.Ctx, flash{Text: rollbackText(&plan)})
+	return v.Redirect("/containers/detail/" + plan.Container.ID)
+}
+
+func rollbackText(plan *apps.RollbackPlan) msg.Text {
+	if plan.Restarts {
+		return msg.New("The rollback to revision %d has started.", plan.Target.Number)
+	}
+	return msg.New("Rolled back to revision %d.", plan.Target.Number)
+}
+
+// pinNotice explains a pinned image to the users who can see the history.
+func pinNotice(view apps.ContainerView) msg.Text {
+	if view.Pinned.ID == "" || view.InPool() || !view.Rights[auth.ViewLogs] {
+		return ""
+	}
+	return msg.New("A rollback pinned the image to %s, regardless of the pull policy. To release it, use Update image, "+
+		"or change the repository, tag or pull policy.", human.ID(view.Pinned.Hash()))
+}
