@@ -46,9 +46,9 @@ type Wanted struct {
 // missing is the error for an image that the host does not have and cannot pull.
 func (w *Wanted) missing(ref string) error {
 	if w.Exact != nil && w.Exact.Pinned {
-		return fmt.Errorf("the pinned image %s (%s) is not on this Docker host, and it has no registry digest or its "+
-			"pull policy is never; load it on the host, roll back to another revision, or use Update image",
-			w.Image, human.ID(w.Exact.ID))
+		return msg.Error(msg.New("the pinned image %s (%s) is not on this Docker host, and it has no registry digest "+
+			"or its pull policy is never; load it on the host, roll back to another revision, or use Update image",
+			w.Image, human.ID(w.Exact.ID)))
 	}
 	return msg.Error(msg.New("the image %s is not on this Docker host, and its pull policy is never", ref))
 }
