@@ -57,7 +57,8 @@ func TestASweepTellsWhatItWaitsFor(t *testing.T) {
 	id := n.started(token)
 	var swept []client.CleanupResult
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/stop-all", nil, &swept))
-	require.Equal(t, []client.CleanupResult{{ID: id, Title: "app", Project: "Demo", State: "running", Done: true}}, swept)
+	require.Equal(t, []client.CleanupResult{{ID: id, Title: "app", Project: "Demo", State: "running", Done: true}},
+		swept)
 
 	n.api(token, http.MethodPost, "/containers/api/start/"+id, nil, &struct{}{})
 	n.running(token, id)

@@ -139,7 +139,8 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/"+site.ID,
 		client.RemoteAccessInput{Projects: []string{mice}, Level: string(state.LevelRevoked)}, &given))
 	require.Contains(t, n.syncNow().Last.Summary.String(), "0 skipped")
-	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/target", client.RemoteAccessInput{All: new(true)},
+	require.NoError(t, source.ask("POST /kioscadmin/api/remote-sites/give/target",
+		client.RemoteAccessInput{All: new(true)},
 		&given))
 	require.Equal(t, []int{2, 1}, []int{given.Given, given.Revoked}, "Rats and Demo")
 	require.Contains(t, n.syncNow().Last.Summary.String(), "projects: 1 created")

@@ -43,7 +43,8 @@ func TestUsers(t *testing.T) {
 	b, status := logIn("ana", made.Password)
 	require.Equal(t, 302, status)
 	require.Equal(t, 200, home(b))
-	refused("There is a user of this name already.", "POST /kioscadmin/api/users/create", client.AccountInput{Name: "ana"})
+	refused("There is a user of this name already.", "POST /kioscadmin/api/users/create",
+		client.AccountInput{Name: "ana"})
 	refused("A user name has", "POST /kioscadmin/api/users/create", client.AccountInput{Name: "a b"})
 	refused("at least 8 characters", "POST /kioscadmin/api/users/create",
 		client.AccountInput{Name: "ben", Password: new("short")})

@@ -196,7 +196,8 @@ func rateText(n float64) msg.Text {
 
 // draw gives the points' line, and the area below it, over as many steps as are shown. The last point is at the right;
 // where points are missing, both have a gap.
-func draw(points []client.UsagePoint, step, shown int, most float64, of func(client.Usage) float64) (line, area string) {
+func draw(points []client.UsagePoint, step, shown int, most float64,
+	of func(client.Usage) float64) (line, area string) {
 	last, wide := points[len(points)-1].At, float64(plotWidth)/float64(shown)
 	var l, a strings.Builder
 	begin := -1.0

@@ -60,7 +60,11 @@ func (a *API) registerAdmin(app *fiber.App) {
 			"listed", right: auth.Administer,
 			in: client.RemoveStoppedInput{}, out: []client.CleanupResult{}})
 	a.route(api, "/containers/stop-all", adminMedia, methods{fiber.MethodPost: answer(a.stopAll)}).
-		post(about{summary: "Stop the containers of all projects", right: auth.Administer, out: []client.CleanupResult{}})
+		post(about{
+			summary: "Stop the containers of all projects",
+			right:   auth.Administer,
+			out:     []client.CleanupResult{},
+		})
 	api.All("/*", notFound)
 }
 

@@ -127,7 +127,8 @@ func (a *API) drainNode(c *fiber.Ctx, actor auth.Actor) (out client.NodeStatus, 
 	if err != nil {
 		return out, err
 	}
-	return english[client.NodeStatus](a.service.Site.DrainNode(c.UserContext(), actor, named(c, "node"), seconds(in.Deadline)))
+	return english[client.NodeStatus](a.service.Site.DrainNode(c.UserContext(), actor, named(c, "node"),
+		seconds(in.Deadline)))
 }
 
 func (a *API) activateNode(c *fiber.Ctx, actor auth.Actor) (client.NodeStatus, error) {
@@ -139,7 +140,8 @@ func (a *API) labelNode(c *fiber.Ctx, actor auth.Actor) (out client.NodeStatus, 
 	if err != nil {
 		return out, err
 	}
-	return english[client.NodeStatus](a.service.Site.LabelNode(c.UserContext(), actor, named(c, "node"), in.Set, in.Remove))
+	return english[client.NodeStatus](a.service.Site.LabelNode(c.UserContext(), actor, named(c, "node"), in.Set,
+		in.Remove))
 }
 
 func (a *API) promoteManager(c *fiber.Ctx, actor auth.Actor) (client.NodeStatus, error) {

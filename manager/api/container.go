@@ -86,7 +86,12 @@ func (a *API) registerContainers(app *fiber.App) {
 			needs:   []string{"title", "repository"},
 			out:     client.Container{},
 		}).
-		patch(about{summary: "Change a container", right: auth.EditContainer, in: client.SpecUpdate{}, out: client.Container{}})
+		patch(about{
+			summary: "Change a container",
+			right:   auth.EditContainer,
+			in:      client.SpecUpdate{},
+			out:     client.Container{},
+		})
 	a.route(api, "/registries/:project<guid>", containerMedia,
 		methods{fiber.MethodGet: a.listRegistries, fiber.MethodHead: a.listRegistries,
 			fiber.MethodPost: a.setRegistry}).
@@ -95,7 +100,8 @@ func (a *API) registerContainers(app *fiber.App) {
 			right:   auth.ManageCredentials,
 			out:     []client.Registry{},
 		}).
-		post(about{summary: "Set a project's login for a registry", right: auth.ManageCredentials, in: client.RegistryInput{},
+		post(about{summary: "Set a project's login for a registry", right: auth.ManageCredentials,
+			in:    client.RegistryInput{},
 			needs: []string{"host", "user", "password"}, out: client.Registry{}})
 	a.route(api, "/registries/:project<guid>/:host", containerMedia, methods{fiber.MethodDelete: a.removeRegistry}).
 		del(about{

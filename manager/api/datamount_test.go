@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"kiosc/manager/client"
-	"kiosc/manager/service/data"
 
 	"github.com/stretchr/testify/require"
 )
@@ -50,10 +49,10 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 	require.Equal(t, 201, status, body)
 	require.Contains(t, body, `"data_mounts":{"genomes/hg38":"/data"}`)
 
-	var view data.DataMountView
+	var view client.DataMount
 	root.get(admin+"retrieve/genomes", &view)
 	require.Len(t, view.Containers, 1)
-	require.Equal(t, data.DataMountView{
+	require.Equal(t, client.DataMount{
 		Name: "genomes",
 		DataMountInput: client.DataMountInput{
 			Source:      "/srv/genomes",
@@ -62,7 +61,7 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 		},
 		Nodes:    []string{"docker-1"},
 		Projects: []client.DataMountProject{{ID: s.Project, FullTitle: "Mice"}},
-		Containers: []data.DataUser{{
+		Containers: []client.DataMountContainer{{
 			ID:           view.Containers[0].ID,
 			Title:        "App",
 			ProjectTitle: "Mice",

@@ -49,7 +49,12 @@ func (a *API) registerFiles(app *fiber.App) {
 			needs:   []string{"name"},
 			out:     client.Folder{},
 		}).
-		patch(about{summary: "Change a folder", right: auth.UpdateOwnFiles, in: client.FileInput{}, out: client.Folder{}}).
+		patch(about{
+			summary: "Change a folder",
+			right:   auth.UpdateOwnFiles,
+			in:      client.FileInput{},
+			out:     client.Folder{},
+		}).
 		del(about{summary: "Delete an empty folder", right: auth.UpdateOwnFiles, status: fiber.StatusNoContent})
 	a.route(api, "/file/list-create/:project<guid>", filesMedia,
 		methods{fiber.MethodGet: a.listFiles, fiber.MethodHead: a.listFiles, fiber.MethodPost: a.createFile}).

@@ -3,7 +3,7 @@ package api_test
 import (
 	"testing"
 
-	"kiosc/manager/service/images"
+	"kiosc/manager/client"
 
 	"github.com/stretchr/testify/require"
 )
@@ -29,11 +29,11 @@ func TestTheImageAllowListBindsEverybody(t *testing.T) {
 	got := s.as("root").send("PUT", address, `{"patterns":["rocker/*","registry.example.org/**"]}`)
 	require.Equal(t, 200, got.status, got.body)
 
-	var list images.ImageAllowList
+	var list client.ImageAllowList
 	s.as("root").get(address, &list)
 	require.Equal(t, []string{"rocker/*", "registry.example.org/**"}, list.Patterns)
 	require.Len(t, list.NotAllowed, 1)
-	require.Equal(t, images.NotAllowed{
+	require.Equal(t, client.DisallowedContainer{
 		ID:           list.NotAllowed[0].ID,
 		Title:        "nginx",
 		Project:      s.Project,

@@ -23,7 +23,8 @@ func (a *API) registerImport(api fiber.Router) {
 		})
 	a.route(api, "/import/start", adminMedia, methods{fiber.MethodPost: answer(a.startMoved)}).
 		post(about{summary: "Start up to ten apps that were taken over, as the owners of their projects",
-			right: auth.Administer, in: client.StartImportedInput{}, needs: []string{"containers"}, out: []client.ImportStart{}})
+			right: auth.Administer, in: client.StartImportedInput{}, needs: []string{"containers"},
+			out: []client.ImportStart{}})
 }
 
 // importOriginal reads the export as it comes, and answers when all of it was taken over.

@@ -29,7 +29,8 @@ func (a *API) registerLogins(app *fiber.App) {
 	a.routeFor(a.byPassword, app, "/tokens/api/login", tokensMedia, methods{fiber.MethodPost: a.renewToken}).
 		post(about{summary: "Get an API token for user name and password (HTTP Basic); all other API tokens of the " +
 			"user are deleted",
-			right: auth.ManageTokens, in: client.RenewTokenInput{}, out: client.RenewedToken{}, status: fiber.StatusCreated})
+			right: auth.ManageTokens, in: client.RenewTokenInput{}, out: client.RenewedToken{},
+			status: fiber.StatusCreated})
 	a.routeFor(a.byPassword, app, "/api/auth/login/", anyMedia, methods{fiber.MethodPost: a.addToken}).
 		post(about{
 			summary: "Get an API token for user name and password (HTTP Basic), valid for ten hours",

@@ -14,7 +14,11 @@ var noticesMedia = media{"application/vnd.bihealth.kiosc-server.notices+json", [
 func (a *API) registerNotices(app *fiber.App) {
 	api := app.Group("/notices/api")
 	a.route(api, "/list", noticesMedia, reading(answer(a.listNotices))).
-		get(about{summary: "List your notices, the newest first", right: auth.ViewNotices, out: []client.Notification{}})
+		get(about{
+			summary: "List your notices, the newest first",
+			right:   auth.ViewNotices,
+			out:     []client.Notification{},
+		})
 	a.route(api, "/read", noticesMedia, methods{fiber.MethodPost: answer(a.readNotices)}).
 		post(about{
 			summary: "Mark notices as read, and list all",
@@ -26,7 +30,11 @@ func (a *API) registerNotices(app *fiber.App) {
 	for path, of := range map[string]string{"/mails": "all projects", "/mails/:project<guid>": "a project"} {
 		a.route(api, path, noticesMedia,
 			methods{fiber.MethodGet: answer(a.showMails), fiber.MethodPut: answer(a.setMails)}).
-			get(about{summary: "Show how you are sent notices of " + of, right: auth.ViewNotices, out: client.EmailPreference{}}).
+			get(about{
+				summary: "Show how you are sent notices of " + of,
+				right:   auth.ViewNotices,
+				out:     client.EmailPreference{},
+			}).
 			put(about{
 				summary: "Choose how you are sent notices of " + of,
 				right:   auth.UpdateNotices,

@@ -36,7 +36,12 @@ func (a *API) registerQuotas(api fiber.Router) {
 			right:   auth.ViewContainer,
 			out:     client.Quota{},
 		}).
-		patch(about{summary: "Change a project's quota", right: auth.Administer, in: client.QuotaInput{}, out: client.Quota{}})
+		patch(about{
+			summary: "Change a project's quota",
+			right:   auth.Administer,
+			in:      client.QuotaInput{},
+			out:     client.Quota{},
+		})
 }
 
 func quotaAnswer(c *fiber.Ctx, v projects.QuotaView) error {

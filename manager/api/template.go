@@ -75,7 +75,12 @@ func (a *API) registerTemplates(app *fiber.App) {
 			needs:   []string{"title"},
 			out:     client.Template{},
 		}).
-		patch(about{summary: "Change a template", right: auth.EditTemplate, in: client.SpecUpdate{}, out: client.Template{}})
+		patch(about{
+			summary: "Change a template",
+			right:   auth.EditTemplate,
+			in:      client.SpecUpdate{},
+			out:     client.Template{},
+		})
 	a.route(api, "/delete/:template<guid>", templateMedia, methods{fiber.MethodDelete: a.deleteTemplate}).
 		del(about{summary: "Delete a template", right: auth.DeleteTemplate, status: fiber.StatusNoContent})
 	a.route(api, "/duplicate/:template<guid>", templateMedia, methods{fiber.MethodPost: a.duplicateTemplate}).

@@ -44,7 +44,11 @@ func (a *API) registerTimeline(app *fiber.App) {
 			"is missing", right: auth.Administer,
 			text: "application/x-ndjson"})
 	a.route(api, "/verify", timelineMedia, reading(answer(a.verifyTimeline))).
-		get(about{summary: "Check that no event was altered or removed", right: auth.Administer, out: client.TimelineCheck{}})
+		get(about{
+			summary: "Check that no event was altered or removed",
+			right:   auth.Administer,
+			out:     client.TimelineCheck{},
+		})
 	api.All("/*", notFound)
 }
 

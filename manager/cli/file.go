@@ -304,7 +304,8 @@ func newFileMkdir() *cobra.Command {
 			at = cleanPath(at + "/" + name)
 			f, err := findFile(all, at, true)
 			if err != nil {
-				folder, err := c.CreateFolder(cmd.Context(), p.UUID, client.FileInput{Name: client.Set(name), Folder: &in})
+				folder, err := c.CreateFolder(cmd.Context(), p.UUID, client.FileInput{Name: client.Set(name),
+					Folder: &in})
 				if err != nil {
 					return err
 				}

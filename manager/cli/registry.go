@@ -34,7 +34,8 @@ func newRegistry() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("reading the password: %w", err)
 		}
-		_, err = c.SetRegistry(cmd.Context(), id, client.RegistryInput{Host: args[0], User: args[1], Password: password})
+		_, err = c.SetRegistry(cmd.Context(), id, client.RegistryInput{Host: args[0], User: args[1],
+			Password: password})
 		return err
 	})
 	cmd.AddCommand(list, set, remove)

@@ -20,7 +20,8 @@ func TestTasksInATable(t *testing.T) {
 			Last:     &client.TaskRun{At: at, Duration: 12 * time.Millisecond, Summary: "3 of 3\x1b[1m"},
 		},
 		{Name: "sync", Schedule: "off"},
-		{Name: "orphans", Schedule: "1h", Last: &client.TaskRun{At: at, Duration: 90 * time.Second, Error: "It broke."}}})
+		{Name: "orphans", Schedule: "1h", Last: &client.TaskRun{At: at, Duration: 90 * time.Second,
+			Error: "It broke."}}})
 	stdout, _ := f.ok("task", "ls")
 	require.Equal(t, "NAME     SCHEDULE  LAST RUN  TOOK        RESULT             NEXT RUN\n"+
 		"check    30s       3m ago    12 ms       3 of 3 [1m         -\n"+
@@ -127,7 +128,8 @@ func TestSweepingContainers(t *testing.T) {
 	_, _, code = f.run("container", "stop-all", "--remove")
 	require.Equal(t, 2, code, "it has no such flag")
 	f.answer("POST /kioscadmin/api/tasks/run/stop-inactive",
-		client.TaskStatus{Name: "stop-inactive", Last: &client.TaskRun{Summary: "3 running containers, 1 stopped (App)"}})
+		client.TaskStatus{Name: "stop-inactive",
+			Last: &client.TaskRun{Summary: "3 running containers, 1 stopped (App)"}})
 	f.ok("container", "stop_unused")
 	stdout, _ = f.ok("container", "stop-unused")
 	require.Contains(t, stdout, "1 stopped (App)")

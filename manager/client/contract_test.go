@@ -102,7 +102,8 @@ func TestSpec_MatchesFieldTable(t *testing.T) {
 			require.Equal(t, shape(f.Value.Type), shape(out.Field(i).Type), f.Name)
 		}
 		if f.Name != "environment" { // raw in requests
-			require.Equal(t, strings.TrimPrefix(shape(out.Field(i).Type), "ptr "), shape(in.Field(i).Type.Field(0).Type))
+			require.Equal(t, strings.TrimPrefix(shape(out.Field(i).Type), "ptr "),
+				shape(in.Field(i).Type.Field(0).Type))
 		}
 	}
 }

@@ -135,7 +135,9 @@ func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (
 		}
 		v.Projects = append(v.Projects, client.DataMountProject{id, title})
 	}
-	slices.SortFunc(v.Projects, func(a, b client.DataMountProject) int { return strings.Compare(a.FullTitle, b.FullTitle) })
+	slices.SortFunc(v.Projects, func(a, b client.DataMountProject) int {
+		return strings.Compare(a.FullTitle, b.FullTitle)
+	})
 	for _, c := range namers {
 		title, err := tx.FullTitle(c.Project)
 		if err != nil {

@@ -45,7 +45,8 @@ func (s *Service) Announced(a auth.Actor) ([]client.Announcement, error) {
 	})
 }
 
-func (s *Service) announcements(which func(tx *state.Tx, a *state.Announcement) bool) (list []client.Announcement, err error) {
+func (s *Service) announcements(which func(tx *state.Tx,
+	a *state.Announcement) bool) (list []client.Announcement, err error) {
 	now := time.Now()
 	err = s.cfg.Store.View(func(tx *state.Tx) error {
 		all, err := tx.Announcements()
@@ -73,7 +74,8 @@ func (s *Service) Announcement(a auth.Actor, id string) (client.Announcement, er
 }
 
 // Announce adds an announcement, or changes that of an id, for administrators.
-func (s *Service) Announce(ctx context.Context, a auth.Actor, id string, in client.AnnouncementInput) (client.Announcement, error) {
+func (s *Service) Announce(ctx context.Context, a auth.Actor, id string,
+	in client.AnnouncementInput) (client.Announcement, error) {
 	err, event := a.CheckAdmin(), announcementEvent(a, "announcement_create", "announce something to everybody",
 		in.Message)
 	if id != "" {

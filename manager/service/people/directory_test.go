@@ -326,7 +326,8 @@ func TestLocalAccountsAreTheirOwn(t *testing.T) {
 	require.Equal(t, fault.Conflict, fault.CodeOf(err), "a second password would outlive the first")
 
 	inactive := false
-	_, err = s.ChangeUser(context.Background(), auth.Operator(), client.AccountInput{Name: "ana@ACME", Active: &inactive})
+	_, err = s.ChangeUser(context.Background(), auth.Operator(), client.AccountInput{Name: "ana@ACME",
+		Active: &inactive})
 	require.NoError(t, err)
 	_, err = s.login("ana@ACME", "secret")
 	require.Equal(t, fault.Forbidden, fault.CodeOf(err))

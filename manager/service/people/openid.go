@@ -108,7 +108,8 @@ func (s *Service) openAttempt(kept string) (a openIDAttempt, ok bool) {
 }
 
 // RelinkUsers makes the next login at the OpenID provider with a user's name be the user. Only superusers may.
-func (s *Service) RelinkUsers(ctx context.Context, a auth.Actor, in client.RelinkInput) (out client.RelinkResult, err error) {
+func (s *Service) RelinkUsers(ctx context.Context, a auth.Actor,
+	in client.RelinkInput) (out client.RelinkResult, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return out, err
 	}

@@ -255,7 +255,8 @@ func (s *Service) JoinToken(ctx context.Context, a auth.Actor, role string, rota
 }
 
 // Reconnect has this manager look for the others at new addresses, for administrators, after all of them have moved.
-func (s *Service) Reconnect(ctx context.Context, a auth.Actor, addresses []string) (out client.ReconnectResult, err error) {
+func (s *Service) Reconnect(ctx context.Context, a auth.Actor,
+	addresses []string) (out client.ReconnectResult, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return out, err
 	}

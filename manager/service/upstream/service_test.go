@@ -49,7 +49,8 @@ func TestTargets_AreGivenWhatAdministratorsSay(t *testing.T) {
 	s := managertest.New(t, service.Config{})
 	s.Fill()
 	root, sites := actor(s, "root"), s.Service.Upstream
-	site, err := sites.AddTarget(t.Context(), root, client.RemoteSiteInput{Name: " clinic ", URL: "https://c.example.org/"})
+	site, err := sites.AddTarget(t.Context(), root, client.RemoteSiteInput{Name: " clinic ",
+		URL: "https://c.example.org/"})
 	require.NoError(t, err)
 	require.Equal(t, "clinic", site.Name)
 	_, err = sites.AddTarget(t.Context(), root, client.RemoteSiteInput{Name: "clinic", URL: "no address"})
@@ -131,12 +132,18 @@ func TestRemoteSites_AreForAdministrators(t *testing.T) {
 		"Sync":         func() error { _, err := sites.Sync(ctx, owner); return err },
 		"SetSource":    func() error { return sites.SetSource(ctx, owner, client.UpstreamInput{}) },
 		"RemoveSource": func() error { return sites.RemoveSource(ctx, owner) },
-		"Release":      func() error { _, err := sites.Release(ctx, owner, client.ReleaseInput{All: true}); return err },
+		"Release": func() error {
+			_, err := sites.Release(ctx, owner, client.ReleaseInput{All: true})
+			return err
+		},
 		"Targets":      func() error { _, err := sites.Targets(owner); return err },
 		"Target":       func() error { _, _, err := sites.Target(owner, "clinic"); return err },
 		"AddTarget":    func() error { _, err := sites.AddTarget(ctx, owner, client.RemoteSiteInput{}); return err },
 		"RemoveTarget": func() error { return sites.RemoveTarget(ctx, owner, "clinic") },
-		"GiveProjects": func() error { _, err := sites.GiveProjects(ctx, owner, "", client.RemoteAccessInput{}); return err },
+		"GiveProjects": func() error {
+			_, err := sites.GiveProjects(ctx, owner, "", client.RemoteAccessInput{})
+			return err
+		},
 	} {
 		require.ErrorIs(t, call(), auth.ErrNotAdmin, name)
 	}

@@ -48,7 +48,8 @@ func (s *Service) Targets(a auth.Actor) (views []client.RemoteSite, err error) {
 }
 
 // Target returns a target site, by its id or name, and all projects with their levels, by title; for superusers.
-func (s *Service) Target(a auth.Actor, name string) (view client.RemoteSite, projects []client.RemoteProject, err error) {
+func (s *Service) Target(a auth.Actor,
+	name string) (view client.RemoteSite, projects []client.RemoteProject, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return view, nil, err
 	}
@@ -78,7 +79,8 @@ func targetSite(tx *state.Tx, name string) (state.RemoteSite, error) {
 	return sites[i], nil
 }
 
-func remoteSite(tx *state.Tx, site state.RemoteSite) (view client.RemoteSite, projects []client.RemoteProject, err error) {
+func remoteSite(tx *state.Tx,
+	site state.RemoteSite) (view client.RemoteSite, projects []client.RemoteProject, err error) {
 	view = client.RemoteSite{
 		ID:          site.ID,
 		Name:        site.Name,
@@ -193,7 +195,8 @@ func (s *Service) GiveProjects(ctx context.Context, a auth.Actor, target string,
 			if err != nil {
 				return err
 			}
-			give.Projects = append(give.Projects, state.RemoteProject{Project: p.ID, Level: state.RemoteLevel(in.Level)})
+			give.Projects = append(give.Projects, state.RemoteProject{Project: p.ID,
+				Level: state.RemoteLevel(in.Level)})
 		}
 		return nil
 	})
