@@ -29,7 +29,7 @@ type versionRow struct {
 	Time             when
 	By, Via          string // By is empty if the user is unknown
 	// Hash and ShortHash are empty if no image was recorded.
-	Image, Hash, ShortHash string
+	Image, Tag, Hash, ShortHash string
 	// Changes lists the differences from the previous revision.
 	Changes             msg.Text
 	Current, CanRestore bool
@@ -112,6 +112,9 @@ func versionIn(v *request, name string, all apps.History, otherwise int) uint64 
 
 func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []versionRow) {
 	for i, r := range all {
+		if r.Number > 1 && r.By == "" && r.Via == "" {
+			r.By = "Kiosc" // a start without a user has resolved a new image
+		}
 		rows = append(rows, versionRow{
 			Container:  view.Container.ID,
 			Number:     r.Number,
@@ -120,6 +123,7 @@ func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []ver
 			By:         r.By,
 			Via:        r.Via,
 			Image:      r.Image(),
+			Tag:        r.Tag,
 			Hash:       r.Resolved.Hash(),
 			ShortHash:  human.ID(r.Resolved.Hash()),
 			Changes:    changesOf(all[i:]),
@@ -151,6 +155,9 @@ func differenceOf(d apps.Difference) differenceRow {
 	}
 	if d.Secret {
 		return differenceRow{d.Label, "a value (secret)", secretInWords(d.After, "another value (secret)")}
+	}
+	if d.Field == "image_digest" {
+		d.Before, d.After = human.ID(d.Before), human.ID(d.After)
 	}
 	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field })
 	if d.Variable != "" || at < 0 {

@@ -21,7 +21,7 @@ func TestRollbackPage_PinsTheImage(t *testing.T) {
 	require.Regexp(t, `(?s)>bbbbbbbbbbbb<.*"Changed">Image digest<.*>aaaaaaaaaaaa<.*`+rollback+`\?revision=1`, page)
 	require.NotContains(t, page, "?revision=2")
 	page = s.get("contributor", rollback+"?revision=1").body
-	for _, part := range []string{managertest.OldDigest, managertest.NewDigest, "The app restarts.",
+	for _, part := range []string{managertest.OldDigest, ">bbbbbbbbbbbb<", "The app restarts.",
 		"volumes and secret values are not rolled back", `name="current_revision" value="2"`} {
 		require.Contains(t, page, part)
 	}

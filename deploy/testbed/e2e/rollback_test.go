@@ -156,7 +156,6 @@ func TestRollback_OlderAgentNeverUsesTheTag(t *testing.T) {
 	t.Parallel()
 	released := testbed.Earlier(t, "71249c1")
 	k := testbed.StartManager(t)
-	k.CLI("project", "create", "Demo", "--owner", "admin")
 	current, token := k.Binary, strings.TrimSpace(k.CLI("join-token", "agent"))
 	k.Binary = released
 	t.Cleanup(k.Agent(token).Stop)

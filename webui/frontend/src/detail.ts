@@ -11,7 +11,7 @@ export function startDetail(root: HTMLElement): void {
   const pre = document.getElementById("log");
   const box = pre && new LogBox(pre, Math.max(Number(lines), 1), new URLSearchParams(filter).has("text"));
 
-  let failure = "";
+  let failure = live(root, "failure")?.innerHTML;
   const show = (s: LiveState & { failure: string }) => {
     apply(root, s);
     const why = live(root, "failure");
