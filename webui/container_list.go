@@ -34,7 +34,7 @@ type column struct {
 // containerRow is a container in a list.
 type containerRow struct {
 	ID, Title, About, Image string
-	Node                    string
+	Node                    msg.Text
 	// Project and ProjectTitle are empty in the list of one project.
 	Project, ProjectTitle string
 	Created, Modified     when
@@ -161,7 +161,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		Title:        view.Title,
 		About:        view.Description,
 		Image:        view.Image(),
-		Node:         whereabouts(view).String(),
+		Node:         whereabouts(view),
 		Project:      view.Project,
 		ProjectTitle: view.ProjectTitle,
 		Created:      ui.date(view.CreatedAt),
