@@ -418,3 +418,6 @@ func MountDisk(t testing.TB, dir, size string) {
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, 0)) })
 }
+
+// Binary returns the path of the kiosc binary built from this source.
+func (c *Cluster) Binary() string { return c.binary }

@@ -87,7 +87,7 @@ func newRoot() *cobra.Command {
 		newUser(), newToken(), newAudit(), newImageAllowList(), newDataMount(), newSettings(), newNotice(),
 		newAnnouncement(), newSync(), newRemoteSite(),
 		newCluster(), newManagerSet(), newNode(), newDocker(), newTask(), newJoinToken(), newImport(),
-		newDemo(), newDebug(), newVersion(),
+		newLogin(), newLogout(), newDemo(), newDebug(), newVersion(),
 	)
 	root.AddCommand(serverCommands()...)
 	return root

@@ -91,7 +91,8 @@ var administration = []struct{ command, event string }{
 
 // others are commands, or groups of them, that ask no manager or the one of this machine only, that are for the members
 // of projects, or that need an upstream site, a directory, a Docker host that answers, or a cluster that is new.
-var others = []string{"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "version",
+var others = []string{"login", "logout",
+	"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "version",
 	"cluster recover",
 	"project", "member", "file", "template", "link", "registry", "container", "sync run", "sync set", "docker prune",
 	"backup verify", "import", "debug", "notice ls", "notice read", "health", "user retire"}

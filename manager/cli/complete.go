@@ -73,7 +73,7 @@ func complete(cmd *cobra.Command, c *connection) {
 			return strings.HasPrefix(v, "KIOSC_ACTIVE_HELP=")
 		})
 		names := completers[argument]
-		if names == nil || c.Read(environment) != nil || c.connect() != nil {
+		if names == nil || c.Read(environment) != nil || c.connect(cmd) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)

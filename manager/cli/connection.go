@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,18 +18,20 @@ import (
 	"kiosc/manager/settings"
 )
 
-// connection is a command's client: for the manager at KIOSC_ADDR, or else for the local manager's admin socket. It is
-// not safe for concurrent use.
+// connection is a command's client: for KIOSC_ADDR, the saved login or the local manager's admin socket. It is not
+// safe for concurrent use.
 type connection struct {
 	*settings.Values
 	*client.Client
 	asJSON bool
+	// ignoreLogin is set by commands about this machine. savedToken reports that Token is that of "kiosc login".
+	ignoreLogin, savedToken bool
 	// response is the latest JSON response. --json prints it, so that the fields of a newer manager are preserved.
 	response json.RawMessage
 }
 
 const reachHelp = "The command talks to the manager on this machine, as the user that runs it or as root, and may\n" +
-	"do everything. With KIOSC_ADDR and KIOSC_TOKEN set it talks to the manager at that address\n" +
+	"do everything. After \"kiosc login\", or with KIOSC_ADDR and KIOSC_TOKEN, it talks to that site\n" +
 	"instead, and may do what the user of that API token may do."
 
 // add has the command read the settings that say which manager it talks to, and further variables of its own.
@@ -40,12 +43,21 @@ func (c *connection) add(cmd *cobra.Command, variables ...string) {
 		if err := read(cmd, args); err != nil {
 			return err
 		}
-		return c.connect()
+		return c.connect(cmd)
 	}
 }
 
 // connect creates the client once the settings are read.
-func (c *connection) connect() (err error) {
+func (c *connection) connect(cmd *cobra.Command) (err error) {
+	if !c.ignoreLogin {
+		if c.savedToken, err = applySavedLogin(cmd, c.Values); err != nil {
+			return err
+		}
+	}
+	if c.Addr == "" && runtime.GOOS != "linux" {
+		return wrongUsage("no site is selected. Run \"kiosc login URL\", or set KIOSC_ADDR and KIOSC_TOKEN. The admin " +
+			"socket (--data-dir) needs Linux")
+	}
 	c.Client, err = client.New(client.Config{
 		URL:        c.Addr,
 		Token:      c.Token,
@@ -86,6 +98,9 @@ func (c *connection) explain(ctx context.Context, err error) error {
 			return reworded{e, fmt.Sprintf("the manager is at another address: set KIOSC_ADDR to %s://%s", to.Scheme,
 				to.Host)}
 		}
+		if e.StatusCode == http.StatusUnauthorized && c.savedToken {
+			return reworded{e, "the saved login has expired or was revoked. Run: kiosc login " + c.Addr}
+		}
 		if e.StatusCode == http.StatusUnauthorized {
 			return reworded{e, e.Message + " Set KIOSC_TOKEN to an API token of yours."}
 		}
@@ -93,7 +108,7 @@ func (c *connection) explain(ctx context.Context, err error) error {
 	case *client.ConnectionError:
 		if c.Addr == "" {
 			return reworded{e, fmt.Sprintf("no manager answers in the data directory %s; is it running, and is "+
-				"--data-dir right? (%s)", c.dataDir(), errors.Unwrap(e.Err))}
+				"--data-dir right? (%s)\n  To use a remote site, run: kiosc login URL", c.dataDir(), errors.Unwrap(e.Err))}
 		}
 	case *client.InvalidTextError:
 		return wrongUsage(e.Error())

@@ -139,9 +139,10 @@ func (t *terminal) run(args ...string) (stdout, stderr string, code int) {
 	return out.String(), messages.String(), code
 }
 
-// run runs a command with the variables of this process, which no other test may change meanwhile.
+// run runs a command with the variables of this process, which no other test may change meanwhile. It hides the
+// developer's saved login.
 func run(args ...string) (stdout, stderr string, code int) {
-	return (&terminal{environment: os.Environ()}).run(args...)
+	return (&terminal{environment: append(os.Environ(), "XDG_CONFIG_HOME="+os.DevNull)}).run(args...)
 }
 
 func host(name string, active int, placed ...client.PlacedContainer) client.NodeStatus {

@@ -31,7 +31,7 @@ func newHealth() *cobra.Command {
 }
 
 func newManagerHealth() *cobra.Command {
-	var c connection
+	c := connection{ignoreLogin: true}
 	var ready bool
 	cmd := &cobra.Command{
 		Use: "manager", Short: "Tell whether the manager is alive", Args: cobra.NoArgs,

@@ -379,17 +379,17 @@ func split(text, separator string) (parts []string) {
 	return parts
 }
 
-// authorities are the certificates in a PEM file.
-func authorities(to **x509.CertPool) *Value {
-	return parsed(to, "file", "", func(file string) (*x509.CertPool, error) {
-		pem, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		pool := x509.NewCertPool()
-		if !pool.AppendCertsFromPEM(pem) {
-			return nil, errors.New("give a PEM file with certificates of CAs")
-		}
-		return pool, nil
-	})
+func authorities(to **x509.CertPool) *Value { return parsed(to, "file", "", ReadCAs) }
+
+// ReadCAs reads the certificates in a PEM file.
+func ReadCAs(file string) (*x509.CertPool, error) {
+	pem, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(pem) {
+		return nil, errors.New("give a PEM file with certificates of CAs")
+	}
+	return pool, nil
 }
