@@ -16,16 +16,22 @@ VULNDB ?= https://vuln.go.dev
 NEED_LOCKED := flock --close --timeout 3600 deploy/need deploy/need
 
 .PHONY: run build image dist dist-check assets test test-fast lint bench bench-proxy e2e soak screenshots e2e-needs \
-	fuzz clean
+	fuzz cli clean
 
 run: build ## build kiosc and start it on the local Docker Engine
 	@deploy/need docker
 	exec bin/kiosc dev
 
+GO_LDFLAGS = -s -w -X kiosc/manager/cli.Version=$(VERSION) $$(TZ=UTC git log -1 --date=format-local:%FT%TZ \
+	--format='-X kiosc/manager/cli.Commit=%H -X kiosc/manager/cli.Date=%cd' 2>/dev/null)
+
 build: assets ## leaves $(PROGRAM), which needs no file of the system's
-	go build -tags "$(TAGS)" \
-		-ldflags "-s -w -X kiosc/manager/cli.Version=$(VERSION) $$(TZ=UTC git log -1 --date=format-local:%FT%TZ \
-		--format='-X kiosc/manager/cli.Commit=%H -X kiosc/manager/cli.Date=%cd' 2>/dev/null)" -o $(PROGRAM) .
+	go build -tags "$(TAGS)" -ldflags "$(GO_LDFLAGS)" -o $(PROGRAM) .
+
+CLI_DIR := bin
+cli: ## the CLI for macOS and Windows, in $(CLI_DIR)
+	set -e; for os in darwin windows; do for arch in amd64 arm64; do export GOOS=$$os GOARCH=$$arch; \
+		go build -ldflags "$(GO_LDFLAGS)" -o $(CLI_DIR)/kiosc-$(VERSION)-$$os-$$arch$$(go env GOEXE) .; done; done
 
 image: build ## the Docker image kiosc:$(VERSION), for deploy/docker/compose.yaml
 	@deploy/need docker iptables=iptables /etc/ssl/certs/ca-certificates.crt=ca-certificates
@@ -110,6 +116,7 @@ e2e-needs: ## what make e2e has installed and made before: packages, Docker, an 
 lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.package-lock.json ## static checks
 	@! gofmt -l . | grep -v /node_modules/ >&2 || { echo 'gofmt these files' >&2; exit 1; }
 	go vet -tags e2e,soak,lint ./...
+	$(MAKE) cli
 	go run $(STATICCHECK) -tags e2e,soak,lint ./...
 	go run ./deploy/lint vulns go run $(GOVULNCHECK) -format json -db $(VULNDB) ./...
 	@$(NEED_LOCKED) shellcheck=shellcheck git=git
