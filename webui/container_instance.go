@@ -150,7 +150,7 @@ func (ui *UI) own(v *request) error {
 		frame: ui.frame(v, msg.New("Your instance of %s", view.Title)),
 		ID:    view.Container.ID,
 		Name:  view.Title,
-		There: view.InPool() && (view.Action != state.Delete || !view.Pending()),
+		There: view.Exclusive() && (view.Action != state.Delete || !view.Pending()),
 		State: live,
 		Since: ui.date(live.since),
 		Trail: trail,

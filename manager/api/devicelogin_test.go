@@ -107,7 +107,8 @@ func TestDeviceLogin_StaysPendingIfApprovalFails(t *testing.T) {
 	request, code := s.startDevice()
 	byToken, err := s.Service.People.ByToken(s.token["root"])
 	require.NoError(t, err)
-	require.Equal(t, fault.Forbidden, fault.CodeOf(s.Service.People.DecideDeviceLogin(t.Context(), byToken, request, true)))
+	require.Equal(t, fault.Forbidden,
+		fault.CodeOf(s.Service.People.DecideDeviceLogin(t.Context(), byToken, request, true)))
 	for range 199 {
 		s.Token(s.Users["guest"], state.ScopeRead, "")
 	}

@@ -35,9 +35,11 @@ func (a *API) registerSelfService(app *fiber.App) {
 	a.route(app, "/notices/api/dismiss/:announcement<guid>", noticesMedia, methods{fiber.MethodPost: a.dismiss}).
 		post(about{summary: "Dismiss an announcement", right: auth.UpdateNotices, status: fiber.StatusNoContent})
 	a.route(app, "/containers/api/own/:container<guid>/restart", containerMedia, a.actOnOwn(state.Restart)).
-		post(about{summary: "Restart your instance of an app", right: auth.ProxyContainer, status: fiber.StatusNoContent})
+		post(about{summary: "Restart your instance of an app", right: auth.ProxyContainer,
+			status: fiber.StatusNoContent})
 	a.route(app, "/containers/api/own/:container<guid>/delete", containerMedia, a.actOnOwn(state.Delete)).
-		post(about{summary: "Delete your instance of an app", right: auth.ProxyContainer, status: fiber.StatusNoContent})
+		post(about{summary: "Delete your instance of an app", right: auth.ProxyContainer,
+			status: fiber.StatusNoContent})
 }
 
 func (a *API) registerOwnTokens(api fiber.Router) {

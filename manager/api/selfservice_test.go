@@ -71,7 +71,8 @@ func TestOwnTokens_NeverOutliveTheirCreator(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, time.Minute, short.ExpiresAt.Sub(short.CreatedAt))
 	for _, path := range []string{"/api/auth/login/", "/tokens/api/login"} {
-		require.Contains(t, s.key(parent.Secret).send("POST", path, "").body, client.Time{Time: *parent.ExpiresAt}.String())
+		require.Contains(t, s.key(parent.Secret).send("POST", path, "").body,
+			client.Time{Time: *parent.ExpiresAt}.String())
 	}
 }
 
@@ -108,7 +109,8 @@ func TestSelfService_RejectsLimitedCredentials(t *testing.T) {
 func TestPassword_ChangeEndsSessionsAndIsRateLimited(t *testing.T) {
 	s, ctx := newSite(t), t.Context()
 	change := func(old, password string) error {
-		return s.clientWith(s.token["guest"]).ChangePassword(ctx, client.PasswordInput{OldPassword: old, NewPassword: password})
+		return s.clientWith(s.token["guest"]).ChangePassword(ctx,
+			client.PasswordInput{OldPassword: old, NewPassword: password})
 	}
 	require.ErrorContains(t, change("wrong", "a new password"), "old_password")
 	require.ErrorContains(t, change(managertest.Password, "short"), "new_password")
@@ -197,4 +199,20 @@ func TestOwnInstance_RestartAndDelete(t *testing.T) {
 	for instance, want := range map[string]string{guests: "Restart", owners: "Delete"} {
 		require.Contains(t, s.as("owner").send("GET", "/containers/api/logs/"+instance, "").body, want)
 	}
+}
+
+func TestOwnInstance_ExcludesSharedReplicas(t *testing.T) {
+	s := newSite(t)
+	container, owner := s.Container("Dashboard"), s.as("owner")
+	require.Equal(t, 200, owner.send("PATCH", "/containers/api/update/"+container, `{"replicas":2}`).status)
+	require.Equal(t, 200, owner.send("POST", "/containers/api/start/"+container, "").status)
+	var replicas []struct {
+		ID string `json:"sodar_uuid"`
+	}
+	owner.get("/containers/api/instances/"+container, &replicas)
+	require.Len(t, replicas, 2)
+	for _, replica := range replicas {
+		s.Report(replica.ID, state.Running)
+	}
+	requireRejected(t, http.StatusConflict, s.clientWith(s.token["guest"]).DeleteOwnInstance(t.Context(), container))
 }

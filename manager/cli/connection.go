@@ -55,8 +55,8 @@ func (c *connection) connect(cmd *cobra.Command) (err error) {
 		}
 	}
 	if c.Addr == "" && runtime.GOOS != "linux" {
-		return wrongUsage("no site is selected. Run \"kiosc login URL\", or set KIOSC_ADDR and KIOSC_TOKEN. The admin " +
-			"socket (--data-dir) needs Linux")
+		return wrongUsage("no site is selected. Run \"kiosc login URL\", or set KIOSC_ADDR and KIOSC_TOKEN. " +
+			"The admin socket (--data-dir) needs Linux")
 	}
 	c.Client, err = client.New(client.Config{
 		URL:        c.Addr,
@@ -108,7 +108,8 @@ func (c *connection) explain(ctx context.Context, err error) error {
 	case *client.ConnectionError:
 		if c.Addr == "" {
 			return reworded{e, fmt.Sprintf("no manager answers in the data directory %s; is it running, and is "+
-				"--data-dir right? (%s)\n  To use a remote site, run: kiosc login URL", c.dataDir(), errors.Unwrap(e.Err))}
+				"--data-dir right? (%s)\n  To use a remote site, run: kiosc login URL",
+				c.dataDir(), errors.Unwrap(e.Err))}
 		}
 	case *client.InvalidTextError:
 		return wrongUsage(e.Error())

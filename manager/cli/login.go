@@ -139,7 +139,9 @@ func (o *loginOptions) authorize(cmd *cobra.Command, cfg client.Config) (result 
 // saveLogin makes a login the current one, and revokes the token that it replaces.
 func saveLogin(cmd *cobra.Command, site string, login savedLogin, cas *x509.CertPool) error {
 	var replaced savedLogin
-	err := updateCredentials(cmd, func(c *credentials) { replaced, c.Sites[site], c.Current = c.Sites[site], login, site })
+	err := updateCredentials(cmd, func(c *credentials) {
+		replaced, c.Sites[site], c.Current = c.Sites[site], login, site
+	})
 	if err != nil {
 		return errors.Join(err, login.revoke(cmd.Context(), site, cas))
 	}

@@ -46,7 +46,8 @@ func logout(cmd *cobra.Command, args []string, v *settings.Values, force bool) e
 		cmd.PrintErrln("You are not logged in.")
 		return nil
 	case !found:
-		return wrongUsage("specify the URL of a saved login: " + strings.Join(slices.Sorted(maps.Keys(saved.Sites)), ", "))
+		return wrongUsage("specify the URL of a saved login: " +
+			strings.Join(slices.Sorted(maps.Keys(saved.Sites)), ", "))
 	}
 	if err := login.revoke(cmd.Context(), site, v.CAs); err != nil {
 		if !force {

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -149,6 +150,9 @@ func (s *Service) await(ctx context.Context, a auth.Actor, c *state.Container, t
 	return err
 }
 
+// Exclusive reports whether the view is a per-user instance. Replicas and instances with seats also serve other users.
+func (v *ContainerView) Exclusive() bool { return v.InPool() && v.Instances == spec.PerUser }
+
 // ActOnOwn has a visitor's own instance restarted or ended. Whoever may open the app may do it.
 func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, action state.Action) error {
 	if action != state.Restart && action != state.Delete {
@@ -158,7 +162,7 @@ func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, 
 	if err != nil {
 		return err
 	}
-	if !view.InPool() {
+	if !view.Exclusive() {
 		return fault.New(fault.Conflict, "You have no instance of this app at the moment. Open the app to get one.")
 	}
 	_, err = s.request(ctx, a, view.Workload, action, "[Visitor]")
