@@ -55,9 +55,9 @@ func answer(err error) (status int, message msg.Text) {
 	case errors.As(err, &f) && f.Code == fiber.StatusNotFound:
 		return f.Code, errNoPage.Message
 	case errors.As(err, &f) && f.Code == fiber.StatusRequestEntityTooLarge:
-		return f.Code, msg.Text(tooLongText)
+		return f.Code, tooLongText
 	case errors.As(err, &f) && f.Code < 500:
-		return f.Code, msg.Stored(f.Message, "")
+		return f.Code, msg.Stored(f.Message, msg.OfError(err))
 	}
 	return fiber.StatusInternalServerError, generalError
 }

@@ -108,7 +108,7 @@ func readOpenAPI(text []byte) (p apiPage, err error) {
 	if err := json.Unmarshal(text, &doc); err != nil {
 		return p, fmt.Errorf("reading the API's description: %w", err)
 	}
-	p.About = msg.Verbatim(strings.ReplaceAll(doc.Info.Description, "`", ""))
+	p.About = msg.Plain(msg.Stored(doc.Info.Description, ""))
 	groups := make(map[string][]apiOperation)
 	for _, path := range slices.Sorted(maps.Keys(doc.Paths)) {
 		for _, method := range slices.Sorted(maps.Keys(doc.Paths[path])) {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/html"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -132,5 +133,32 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 				t.Errorf("%s is English on %s", text, path)
 			}
 		}
+	}
+}
+
+func TestGermanPages_KeepUserValues(t *testing.T) {
+	s := newSite(t)
+	require.Equal(t, 302, s.post("owner", "/account/language", "language", "de").status)
+	for _, title := range []string{"2.5 h", "Apps", "running", "100%s", "2026-01-31", "Cancel. Log in", "{container}"} {
+		id := s.Container(title)
+		require.Contains(t, textsOn(t, s.get("owner", "/containers/"+s.Project).body), title)
+		require.Contains(t, textsOn(t, s.get("owner", "/containers/detail/"+id).body), title)
+		require.Contains(t, s.get("owner", "/containers/history/"+id).body, " von "+title+" – ")
+
+		text := msg.New("Invite to %s", title)
+		s.Do(&state.Recorded{Event: state.Event{ID: uuid.NewString(), Project: s.Project, Status: state.EventOK,
+			Description: text.String(), DescriptionMsg: text}})
+		require.Contains(t, s.get("owner", "/timeline/"+s.Project).body, "Einladung zu "+title)
+	}
+}
+
+func TestGermanTimeline_ShowsEventsWithoutAKey(t *testing.T) {
+	s := newSite(t)
+	for stored, want := range map[string]string{
+		"There is no such page.": "Diese Seite gibt es nicht.",
+		"Invite to 2.5 h":        "Invite to 2.5 h",
+	} {
+		s.Do(&state.Recorded{Event: state.Event{ID: uuid.NewString(), Project: s.Project, Description: stored}})
+		require.Contains(t, s.get("owner", "/timeline/"+s.Project, "Accept-Language", "de").body, want)
 	}
 }

@@ -253,7 +253,7 @@ func (ui *UI) changeFile(v *request) error {
 // replacement reads the form, and new content for the file if there is any. The upload is the caller's to close.
 func (ui *UI) replacement(v *request, file string) (up *files.Upload, fields map[string]string, err error) {
 	if !incoming.IsForm(v.Ctx) {
-		return nil, nil, fiber.NewError(fiber.StatusUnsupportedMediaType, "The form can't be read.")
+		return nil, nil, incoming.Error(fiber.StatusUnsupportedMediaType, "The form can't be read.")
 	}
 	var before map[string]string
 	fields, err = incoming.Form(v.Ctx, func(sofar map[string]string, f incoming.File) error {

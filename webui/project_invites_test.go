@@ -2,6 +2,7 @@ package webui_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"regexp"
 	"testing"
@@ -49,4 +50,20 @@ func TestInvitesWithoutTheMailServer(t *testing.T) {
 	link := regexp.MustCompile(projects.InvitePath + `[^"<]+`).FindString(got.body)
 	require.NotEmpty(t, link, "the invite isn't lost")
 	require.Equal(t, http.StatusOK, s.get("", link).status)
+}
+
+func TestGermanEmail_KeepsUserValues(t *testing.T) {
+	box := &outbox{}
+	s := newSiteWith(t, service.Config{Site: service.Settings{Mail: box}})
+	require.Equal(t, http.StatusFound, s.post("owner", "/account/language", "language", "de").status)
+	for i, title := range []string{"2.5 h", "Apps", "running", "100%s"} {
+		s.Do(&state.ProjectChanged{ID: s.Project, Title: &title})
+		got := s.post("owner", "/project/invites/create/"+s.Project, "email", fmt.Sprint(i, "@example.org"),
+			"role", string(state.Guest), "message", "Cancel")
+		require.Equal(t, http.StatusOK, got.status, got.body)
+		require.Equal(t, "Einladung zu "+title, box.Subject)
+		for _, part := range []string{title, "Gast", "\nCancel\n"} {
+			require.Contains(t, box.Text, part)
+		}
+	}
 }

@@ -180,18 +180,29 @@ func (ui *UI) eventRow(l locale.Language, e timeline.Event) eventRow {
 // eventParts are what an event says in a language. Only its description is translated, where objects have no names yet:
 // what people have called them stays.
 func eventParts(l locale.Language, e *state.Event) (parts []eventPart) {
-	text := l.Text(msg.Stored(e.Description, e.DescriptionMsg))
+	text := msg.Stored(e.Description, e.DescriptionMsg).Render(braceEscaper{l.Renderer()})
 	for text != "" {
 		open := strings.IndexByte(text, '{')
 		end := strings.IndexByte(text, '}')
 		if open < 0 || end < open {
 			break
 		}
-		parts = append(parts, eventPart{Text: text[:open]}, partOf(e, text[open+1:end]))
+		parts = append(parts, eventPart{Text: restoreBraces.Replace(text[:open])}, partOf(e, text[open+1:end]))
 		text = text[end+1:]
 	}
-	return append(parts, eventPart{Text: text})
+	return append(parts, eventPart{Text: restoreBraces.Replace(text)})
 }
+
+// braceEscaper prevents braces in a user's value from being read as the label of an object.
+type braceEscaper struct{ msg.Renderer }
+
+func (braceEscaper) Verbatim(text string) string { return escapeBraces.Replace(text) }
+
+// Stored text is valid UTF-8, so it never contains these bytes.
+var (
+	escapeBraces  = strings.NewReplacer("{", "\xfe", "}", "\xff")
+	restoreBraces = strings.NewReplacer("\xfe", "{", "\xff", "}")
+)
 
 // eventText is what eventParts say.
 func eventText(l locale.Language, e *state.Event) string {

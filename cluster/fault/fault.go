@@ -27,14 +27,17 @@ const (
 )
 
 // Error is an answer for people. Message is a whole sentence that says what is wrong and, where there is a remedy,
-// what to do. Errors are stored with the results of commands and sent between managers: the names of the fields stay.
+// what to do.
 type Error struct {
-	Code    Code     `cbor:"code"`
-	Message msg.Text `cbor:"message"`
-	Fields  Fields   `cbor:"fields,omitempty"`
+	Code    Code
+	Message msg.Text
+	Fields  Fields
 }
 
 func (e *Error) Error() string { return e.Message.String() }
+
+// Text returns the message for msg.OfError.
+func (e *Error) Text() msg.Text { return e.Message }
 
 // Sentence is what the error says of its first field, or else its message, for people who see no form.
 func (e *Error) Sentence() msg.Text {

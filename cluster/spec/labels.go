@@ -14,7 +14,7 @@ import (
 const MaxLabels = 32
 
 // textsField is an object of texts in JSON, and name=text, one a line, in forms. what it is of is named in errors.
-func textsField(form msg.Text, what string, at func(*Spec) *map[string]string) Value {
+func textsField(form, what msg.Text, at func(*Spec) *map[string]string) Value {
 	v := plain("Expected an object of strings.", at)
 	v.JSON = func(s *Spec) any {
 		if *at(s) == nil {

@@ -90,7 +90,8 @@ func TestLabels(t *testing.T) {
 		def.Labels = set
 		var refused *fault.Error
 		require.ErrorAs(t, def.Validate(state.KnownLevel), &refused, wrong)
-		require.Equal(t, fault.Fields{"labels": {msg.Verbatim(wrong)}}, refused.Fields)
+		require.Len(t, refused.Fields, 1)
+		require.Equal(t, []string{wrong}, msg.Strings(refused.Fields["labels"]))
 	}
 	def := spec.Spec{Labels: map[string]string{"team": "genomics", "old": ""}}
 	for label, has := range map[string]bool{"team=genomics": true, "team": true, "old=": true, "team=": false,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
@@ -98,7 +99,7 @@ func (a *API) openAPI() object {
 		"additionalProperties": object{"type": "array", "items": object{"type": "string"}}}
 	return object{
 		"openapi": "3.1.0",
-		"info":    object{"title": "Kiosc", "version": version, "description": aboutAPI},
+		"info":    object{"title": "Kiosc", "version": version, "description": msg.Key(aboutAPI)},
 		"tags":    tagged, "paths": paths,
 		"security": []object{{"token": []string{}}, {"bearer": []string{}}, {"session": []string{}}},
 		"components": object{"schemas": s.named, "securitySchemes": object{

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -156,10 +157,17 @@ func write(t *testing.T, file string, texts map[string]string) {
 	require.NoError(t, os.WriteFile(file, out.Bytes(), 0o644))
 }
 
-// englishOnly lists the packages whose messages reach only the command line, the REST API or logs.
-var englishOnly = []string{
-	"kiosc/manager/api", "kiosc/manager/cli", "kiosc/manager/node/bootstrap",
-	"kiosc/manager/service/importer", "kiosc/manager/service/importer/dump",
+// englishOnly reports whether the messages of a file reach only the command line, the REST API or logs.
+func englishOnly(file string) bool {
+	switch path.Dir(file) {
+	case "kiosc/manager/api":
+		return path.Base(file) != "openapi.go" // its introduction is on a page
+	case "kiosc/manager/service/importer":
+		return path.Base(file) != "batch.go" && path.Base(file) != "history.go" // they write timeline events
+	case "kiosc/manager/cli", "kiosc/manager/node/bootstrap", "kiosc/manager/service/importer/dump":
+		return true
+	}
+	return false
 }
 
 func messageKeys(t *testing.T) (keys []string) {
@@ -168,9 +176,9 @@ func messageKeys(t *testing.T) (keys []string) {
 	for _, problem := range x.problems {
 		t.Error(problem)
 	}
-	shown := func(pkg string) bool { return !slices.Contains(englishOnly, pkg) }
-	for key, packages := range x.keys {
-		if hasWords(key) && slices.ContainsFunc(packages, shown) {
+	shown := func(file string) bool { return !englishOnly(file) }
+	for key, files := range x.keys {
+		if hasWords(key) && slices.ContainsFunc(files, shown) {
 			keys = append(keys, key)
 		}
 	}

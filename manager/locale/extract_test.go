@@ -25,7 +25,7 @@ const msgPackage = "kiosc/cluster/msg"
 
 // extractor finds message keys by their types, and the code that misuses these types.
 type extractor struct {
-	keys     map[string][]string // the packages that use each key
+	keys     map[string][]string // the files that use each key
 	problems []string
 
 	positions *token.FileSet
@@ -33,6 +33,7 @@ type extractor struct {
 	checked   map[string]*types.Package // with their unexported constants
 	pkg       *types.Package
 	info      *types.Info
+	file      string
 }
 
 type listedPackage struct {
@@ -78,7 +79,8 @@ func (x *extractor) read(p listedPackage) (err error) {
 		return err
 	}
 	x.checked[p.ImportPath] = x.pkg
-	for _, file := range files {
+	for i, file := range files {
+		x.file = p.ImportPath + "/" + p.GoFiles[i]
 		ast.Inspect(file, x.visit)
 	}
 	if x.pkg.Name() != "webui" {
@@ -92,7 +94,7 @@ func (x *extractor) read(p listedPackage) (err error) {
 	return w.walkPages(filepath.Join(p.Dir, "templates"), files)
 }
 
-func (x *extractor) add(key string) { x.keys[key] = append(x.keys[key], x.pkg.Path()) }
+func (x *extractor) add(key string) { x.keys[key] = append(x.keys[key], x.file) }
 
 func (x *extractor) report(place any, problem string) {
 	if n, ok := place.(ast.Node); ok {
@@ -210,4 +212,23 @@ func (x *extractor) visitAction(place, function string, args []operand) {
 		x.add(args[0].literal.Text)
 		x.checkVerbs(place, args[0].literal.Text, args[1:])
 	}
+}
+
+func TestExtract_ReportsMisuse(t *testing.T) {
+	x := extract(t, "./testdata/misuse")
+	require.Contains(t, x.keys, "%s has %d apps.")
+	var got []string
+	for _, problem := range x.problems {
+		_, problem, _ = strings.Cut(problem, "misuse.go:")
+		got = append(got, problem)
+	}
+	require.ElementsMatch(t, []string{
+		"9:3: key built at run time",
+		"10:3: key built at run time",
+		"11:3: encoding used as text",
+		"12:11: arguments do not match the key",
+		"13:11: arguments do not match the key",
+		"14:3: not an enumeration",
+		"15:3: separator is not constant punctuation",
+	}, got)
 }

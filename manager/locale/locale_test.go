@@ -2,9 +2,11 @@ package locale_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/locale"
 )
 
@@ -49,5 +51,22 @@ func TestTemplateTexts(t *testing.T) {
 		`{{define "x"}}<p>In it</p>{{end}}{{range .All}}<i>{{.}}</i>{{end}}`: {"In it"},
 	} {
 		require.Equal(t, want, locale.TemplateTexts(source), source)
+	}
+}
+
+func TestText_TranslatesKeysOnly(t *testing.T) {
+	day := time.Date(2026, 1, 31, 8, 5, 0, 0, time.UTC)
+	for text, want := range map[msg.Text]string{
+		"Cancel":                                          "Abbrechen",
+		msg.Verbatim("Cancel"):                            "Cancel",
+		msg.New("Invite to %s", "Cancel"):                 "Einladung zu Cancel",
+		msg.New("%s free", "1.5 GiB"):                     "1.5 GiB frei",
+		msg.New("%s free", msg.Bytes(3<<29)):              "1,5 GiB frei",
+		msg.Time(day, time.DateTime):                      "31.01.2026 08:05:00",
+		msg.Stored("Cancel", ""):                          "Abbrechen",
+		msg.Stored("Invite to Mice", ""):                  "Invite to Mice",
+		msg.New("A removed key: %s, %d%%", "100%s", 8080): "A removed key: 100%s, 8080%",
+	} {
+		require.Equal(t, want, locale.German.Text(text))
 	}
 }

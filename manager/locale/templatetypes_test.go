@@ -1,12 +1,14 @@
 package locale_test
 
 import (
+	"fmt"
 	"go/ast"
 	"go/constant"
 	"go/types"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"text/template/parse"
 )
 
@@ -22,6 +24,8 @@ type templateWalker struct {
 	info  *types.Info
 	text  types.Type // msg.Text
 	trees map[string]*parse.Tree
+	// unreached has the templates that were not walked, and so not checked.
+	unreached map[string]bool
 	// visit is called for each function call, and without a function for each printed value.
 	visit func(place, function string, args []operand)
 }
@@ -29,6 +33,8 @@ type templateWalker struct {
 // walkPages walks each template with the data that the Go files pass to it.
 func (w *templateWalker) walkPages(dir string, files []*ast.File) error {
 	sets := make(map[types.Object]map[string]*parse.Tree)
+	w.unreached = make(map[string]bool)
+	var common map[string]*parse.Tree // any set has parts.html
 	for _, init := range w.info.InitOrder {
 		call, ok := init.Rhs.(*ast.CallExpr)
 		if !ok || types.ExprString(call.Fun) != "parse" {
@@ -47,19 +53,28 @@ func (w *templateWalker) walkPages(dir string, files []*ast.File) error {
 			if _, err := tree.Parse(string(source), "", "", defined); err != nil {
 				return err
 			}
-			maps.Copy(set, defined)
-		}
-		sets[init.Lhs[0]] = set
-	}
-	for _, file := range files {
-		for _, decl := range file.Decls {
-			for n := range ast.Preorder(decl) {
-				if name, ok := n.(*ast.Ident); ok && sets[w.info.Uses[name]] != nil {
-					w.trees = sets[w.info.Uses[name]]
-					w.walkUses(decl)
+			for name, tree := range defined {
+				set[name] = tree
+				if !parse.IsEmptyTree(tree.Root) {
+					w.unreached[tree.ParseName+": "+name] = true
 				}
 			}
 		}
+		sets[init.Lhs[0]], common = set, set
+	}
+	for _, file := range files {
+		for _, decl := range file.Decls {
+			w.trees = common
+			for n := range ast.Preorder(decl) {
+				if name, ok := n.(*ast.Ident); ok && sets[w.info.Uses[name]] != nil {
+					w.trees = sets[w.info.Uses[name]]
+				}
+			}
+			w.walkUses(decl)
+		}
+	}
+	if len(w.unreached) > 0 {
+		return fmt.Errorf("no use of these templates was found: %q", slices.Sorted(maps.Keys(w.unreached)))
 	}
 	return nil
 }
@@ -73,11 +88,12 @@ func (w *templateWalker) walkUses(decl ast.Decl) {
 			list = n.Elts
 		case *ast.CallExpr:
 			list = n.Args
-			if f, ok := n.Fun.(*ast.SelectorExpr); ok && f.Sel.Name == "Execute" {
+			if f, ok := n.Fun.(*ast.SelectorExpr); ok && f.Sel.Name == "Execute" &&
+				!types.IsInterface(w.info.TypeOf(list[1])) {
 				w.enter("frame.html", operand{typ: w.info.TypeOf(list[1])})
 			}
 		}
-		if last := len(list) - 1; last > 1 {
+		if last := len(list) - 1; last > 1 && w.info.Types[list[last]].Value == nil {
 			if name := w.info.Types[list[last-1]].Value; name != nil && name.Kind() == constant.String {
 				w.enter(constant.StringVal(name), operand{typ: w.info.TypeOf(list[last])})
 			}
@@ -90,6 +106,7 @@ type scope map[string]operand
 
 func (w *templateWalker) enter(name string, dot operand) {
 	if tree := w.trees[name]; tree != nil {
+		delete(w.unreached, tree.ParseName+": "+name)
 		delete(w.trees, name) // a template may be recursive
 		w.walk(tree.Root, scope{".": dot, "$": dot})
 		w.trees[name] = tree

@@ -73,8 +73,8 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 		}
 	}
 	return sentence(msg.New("%d running containers with a threshold in minutes", looked),
-		count{len(unused), "%s, %d stopped"},
-		count{old, "%s, %d stopped after their lifetime"}), nil
+		count{len(unused), msg.New("%d stopped", len(unused))},
+		count{old, msg.New("%d stopped after their lifetime", old)}), nil
 }
 
 // runs tells whether a container runs or is paused, and nothing is under way. An own instance of a visitor takes a

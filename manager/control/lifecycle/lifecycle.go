@@ -11,7 +11,6 @@ package lifecycle
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -221,8 +220,10 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 	}
 	silent, err := c.restartUnresponsive(ctx)
 	return sentence(msg.New("%d containers differ from their last action", differ),
-		count{repeated, "%s, %d repeated"}, count{waiting, "%s, %d waiting"}, count{given, "%s, %d given up"},
-		count{silent, "%s, %d restarted that did not answer"}), err
+		count{repeated, msg.New("%d repeated", repeated)},
+		count{waiting, msg.New("%d waiting", waiting)},
+		count{given, msg.New("%d given up", given)},
+		count{silent, msg.New("%d restarted that did not answer", silent)}), err
 }
 
 // reconcile has the containers asked again for their instances that have fewer than they should.
@@ -277,17 +278,17 @@ func repeat(one *state.Instance) state.Action {
 	return ""
 }
 
-// count is one of the numbers of a summary, and how it stands behind what was said before.
+// count is one of the numbers of a summary, with its text.
 type count struct {
 	n    int
-	form msg.Text
+	text msg.Text
 }
 
 // sentence leaves out what there is none of.
 func sentence(summary msg.Text, counts ...count) msg.Text {
 	for _, c := range counts {
 		if c.n > 0 {
-			summary = msg.Verbatim(fmt.Sprintf(c.form.String(), summary, c.n))
+			summary = msg.Join(", ", summary, c.text)
 		}
 	}
 	return summary

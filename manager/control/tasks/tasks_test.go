@@ -283,7 +283,7 @@ func TestRunNow_ThroughAnotherManager(t *testing.T) {
 		case <-release:
 		case <-ctx.Done():
 		}
-		return "3 checked", nil
+		return msg.New("%d checked", 3), nil
 	}}
 	f := newFixture(t, task)
 	follower := tasks.New(tasks.Config{
@@ -319,7 +319,7 @@ func TestRunNow_ThroughAnotherManager(t *testing.T) {
 	close(release)
 	got := <-ended
 	require.NoError(t, got.err)
-	require.Equal(t, "3 checked", got.Last.Summary.String())
+	require.Equal(t, msg.New("%d checked", 3), got.Last.Summary)
 	require.Equal(t, "ana", got.Last.User)
 	f.node.View(func(tx *state.Tx) error {
 		return tx.EventsFrom(1, func(e *state.Event) bool {

@@ -9,7 +9,6 @@ package incoming
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"mime"
 	"mime/multipart"
@@ -17,6 +16,8 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/valyala/fasthttp"
+
+	"kiosc/cluster/msg"
 )
 
 const (
@@ -29,8 +30,8 @@ const (
 // Errors of Form, as answers to the client.
 var (
 	ErrTooLarge = fiber.NewError(fiber.StatusRequestEntityTooLarge, "The request is too large.")
-	ErrEncoded  = fiber.NewError(fiber.StatusUnsupportedMediaType, "The request must not be compressed.")
-	ErrBroken   = fiber.NewError(fiber.StatusBadRequest, "The form broke off before its end, or is not a valid one.")
+	ErrEncoded  = Error(fiber.StatusUnsupportedMediaType, "The request must not be compressed.")
+	ErrBroken   = Error(fiber.StatusBadRequest, "The form broke off before its end, or is not a valid one.")
 )
 
 // Server is a server with the same handlers as app's, which leaves reading the body to them.
@@ -138,7 +139,7 @@ func Form(c *fiber.Ctx, take func(fields map[string]string, f File) error) (map[
 			continue
 		}
 		if files++; files > maxFiles {
-			return nil, fiber.NewError(fiber.StatusBadRequest, fmt.Sprintf("Send at most %d files at once.", maxFiles))
+			return nil, Error(fiber.StatusBadRequest, msg.New("Send at most %d files at once.", maxFiles))
 		}
 		f := File{
 			Field:       part.FormName(),
@@ -187,4 +188,9 @@ func field(fields map[string]string, part *multipart.Part) error {
 // lastOf is a file's name without the folders that some browsers send, of either kind of system.
 func lastOf(name string) string {
 	return name[strings.LastIndexAny(name, `/\`)+1:]
+}
+
+// Error returns an error that wraps a *fiber.Error and has a translatable message.
+func Error(status int, text msg.Text) error {
+	return msg.Error(text, fiber.NewError(status, text.String()))
 }
