@@ -397,3 +397,32 @@ func TestDockerComesBack_IsNoInventory(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestOrphans_EventNamesTheContainer(t *testing.T) {
+	for id, want := range map[string]struct{ project, title string }{
+		"pool":    {"p1", "Formerly shared"},
+		"deleted": {"", "deleted"},
+	} {
+		t.Run(id, func(t *testing.T) {
+			run(t, func(t *testing.T, f *fixture) {
+				f.Do(&state.FeatureLevelReached{Level: state.KnownLevel})
+				f.made("pool", func(s *spec.Spec) { s.Title, s.Replicas = "Formerly shared", 2 })
+				d1 := f.Host("d1")
+				d1.Have(wire.Observed{Container: id, DockerID: "x", State: "exited"})
+				d1.Connect(f.m1.Manager)
+				memory.Pass(time.Second)
+				var event state.Event
+				f.View(func(tx *state.Tx) error {
+					return tx.EventsFrom(0, func(e *state.Event) bool {
+						event = *e
+						return e.Name != "orphan_removed"
+					})
+				})
+				require.Equal(t, "orphan_removed", event.Name)
+				require.Equal(t, want.project, event.Project)
+				require.Equal(t, want.title, event.Objects[0].Name)
+				require.Equal(t, id, event.Objects[0].ID)
+			})
+		})
+	}
+}

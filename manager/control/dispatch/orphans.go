@@ -52,10 +52,11 @@ func (s *orderStream) orphanGone(ctx context.Context, o state.Orphan, inv *wire.
 func (s *orderStream) orphanRemoved(o state.Orphan, command state.Command) (state.Command, error) {
 	var e state.Event
 	err := s.d.store.View(func(tx *state.Tx) error {
-		c, known, err := tx.Instance(o.Container)
+		w, known, err := tx.Workload(o.Container)
 		if err != nil {
 			return err
 		}
+		c := w.Container
 		if !known {
 			c.ID, c.Title = o.Container, o.Container
 		}
