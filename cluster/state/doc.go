@@ -1,15 +1,21 @@
-// Package state holds Kiosc's domain types and the replicated state: typed commands in, queries out.
+// Package state is the replicated state machine: its records, the commands that change them, and queries. It holds all
+// cluster-wide data, such as users, projects, apps, nodes, logs and small files. It does not use the network, Docker or
+// Raft, and leaves authorization to the services.
 //
-// It owns what is true for the whole cluster: users, projects, roles, containers with what they should be and what
-// they were last seen as, nodes, logs and small files. It knows no network, no Docker and no Raft; of Kiosc it imports
-// cluster/fault and cluster/store alone.
+// Four types describe an app:
+//   - [Container] is its identity, current revision and desired state.
+//   - [Revision] is an immutable version of its settings and image.
+//   - [Instance] is the unit of scheduling: one Docker container that runs a revision on a host. A container has either
+//     a primary instance or a pool.
+//   - [Volume] is persistent storage with an owner, a host and an epoch.
 //
-// What must always hold:
-//   - A command either changes everything that it says or nothing. Applying the same commands in the same order gives
-//     the same state on every node, so no command reads a clock, a random source or anything outside its fields.
-//   - A command's number, and the meaning of its fields, never change once released. New fields are optional, and what
-//     is new, also in what a command does, counts only from a feature level on; see FeatureLevel.
-//   - Secret values reach a command only sealed (environment) or hashed (passwords, tokens, sessions).
+// Invariants:
+//   - Commands are atomic and deterministic. They depend only on their fields and the state, never on a clock,
+//     randomness, map order or I/O.
+//   - A released command keeps its number and meaning. New fields are optional, and new behavior requires a new
+//     [FeatureLevel]; see docs/stored-format.md.
+//   - Commands contain secrets only sealed (environment variables) or hashed (passwords, tokens, sessions).
 //
-// One file per object holds its type, its limits and Validate, its commands and its queries.
+// Files are grouped by object, with its type, limits, commands and queries. The legacy files hold the code for earlier
+// feature levels.
 package state
