@@ -57,6 +57,7 @@ func (a *API) byPassword(c *fiber.Ctx) (auth.Actor, error) {
 		if err == nil && actor.Console {
 			err = errNoCredentials // the operator is no user, who could have a token
 		}
+		actor.TokenExpiry = time.Time{} // scripts renew their tokens through these routes
 		return actor, err
 	}
 	if err := incoming.CheckText("username", name); err != nil {
