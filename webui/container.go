@@ -5,14 +5,12 @@ import (
 	"html/template"
 	"io"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/msg"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -221,20 +219,10 @@ func (ui *UI) detail(v *request) error {
 	if err != nil {
 		return err
 	}
-	name, language := view.Title, languageOf(v.Ctx)
-	if view.InPool() {
-		name = language.Text(msg.New("Instance %s", instanceName(view)))
-		if view.VisitorName != "" {
-			name = language.Text(msg.New("Instance of %s", view.VisitorName))
-		}
-		trail = append(trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + view.Container.ID},
-			crumb{"Instances", "/containers/instances/" + view.Container.ID})
-	}
 	p := detailPage{
-		frame:       ui.frameAbout(v, name+" ("+language.Text(stateText(view))+")"),
 		ID:          view.ID,
 		App:         view.Container.ID,
-		Name:        name,
+		Name:        view.Title,
 		Description: view.Description,
 		Project:     view.Project,
 		Trail:       trail,
@@ -250,15 +238,24 @@ func (ui *UI) detail(v *request) error {
 		CanCopy:         view.Rights[auth.CreateContainer],
 		CanMakeTemplate: view.Rights[auth.CreateTemplate],
 	}
-	if view.IsPool() {
-		p.Instances, p.Own = aboutInstances(&view.Spec), view.Instances == spec.PerUser
-	}
-	p.Controls, p.Since = controlsOf(view, p.CSRF), ui.date(p.State.since)
 	p.About, p.Definition, p.Technical = ui.aboutRows(view), ui.definitionOf(&view.Spec), ui.technicalRows(view)
+	switch {
+	case view.InPool():
+		p.describeInstance(languageOf(v.Ctx), view)
+	case view.IsPool():
+		p.describePool(view)
+		fallthrough
+	default:
+		if err := ui.addRevisions(v, &p, view); err != nil {
+			return err
+		}
+	}
+	p.frame = ui.frameAbout(v, p.Name+" ("+languageOf(v.Ctx).Text(stateText(view))+")")
+	p.Controls, p.Since = controlsOf(view, p.CSRF), ui.date(p.State.since)
 	if p.Failure, err = ui.failureOf(v.Actor, view); err != nil {
 		return err
 	}
-	if err := ui.addPast(v, &p, view); err != nil {
+	if err := ui.addEvents(v, &p, view); err != nil {
 		return err
 	}
 	if p.Controls.CanOpen {
@@ -293,20 +290,20 @@ const (
 	scannedEvents = 1000
 )
 
-// addPast adds the last changes of a container, and the last events that tell of it.
-func (ui *UI) addPast(v *request, p *detailPage, view apps.ContainerView) error {
-	if !p.CanViewLogs { // events may tell what the log does
+// addRevisions adds the container's latest revisions.
+func (ui *UI) addRevisions(v *request, p *detailPage, view apps.ContainerView) error {
+	if !p.CanViewLogs {
 		return nil
 	}
-	if !view.InPool() {
-		all, err := ui.svc.Apps.History(v.Actor, view.ID)
-		if err != nil {
-			return err
-		}
-		rows := ui.versionRows(view, all[:min(len(all), shownVersions+1)]) // the last is for what the one after changed
-		p.Versions = rows[:min(len(rows), shownVersions)]
-	}
-	if !view.Rights[auth.ViewTimeline] {
+	all, err := ui.svc.Apps.History(v.Actor, view.ID)
+	rows := ui.versionRows(view, all[:min(len(all), shownVersions+1)]) // the extra one is only compared with
+	p.Versions = rows[:min(len(rows), shownVersions)]
+	return err
+}
+
+// addEvents adds the container's latest events, which can reveal as much as its log.
+func (ui *UI) addEvents(v *request, p *detailPage, view apps.ContainerView) error {
+	if !p.CanViewLogs || !view.Rights[auth.ViewTimeline] {
 		return nil
 	}
 	events, err := ui.svc.Timeline.List(v.Actor, view.Project,
@@ -326,24 +323,13 @@ func (ui *UI) containerTrail(v *request, project string) ([]crumb, error) {
 // aboutRows are what people look for on the page of a container.
 func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 	live := ui.liveState(view)
-	host := detailRow{Label: "Host", Key: "node", Value: msg.Verbatim(live.Node)}
-	if view.IsPool() {
-		host = detailRow{Label: "Host", Value: whereabouts(view)}
-		if view.Rights[auth.ViewLogs] {
-			host.Href = "/containers/instances/" + view.ID
-		}
-	}
 	rows := []detailRow{
 		{Label: "Image", Value: msg.Verbatim(view.Image())},
-		host,
+		{Label: "Host", Key: "node", Value: msg.Verbatim(live.Node)},
 		{Label: "Last used", Time: ui.date(view.LastAccess), By: view.LastVisitor},
 		{Label: "Last action", Key: "last_action", Value: live.LastAction},
 		{Label: "Created", Time: ui.date(view.CreatedAt)},
 		{Label: "Modified", Time: ui.date(view.Container.ModifiedAt)},
-	}
-	if n := view.Revision(); n != 0 && view.InPool() {
-		rows = append(rows, detailRow{Label: "Revision", Value: msg.Verbatim(strconv.FormatUint(n, 10)),
-			Href: "/containers/history/" + view.Container.ID})
 	}
 	if t := view.From; t != nil {
 		rows = append(rows, detailRow{Label: "Template", Value: msg.Verbatim(t.Title), Href: templateURL(t, "detail")})

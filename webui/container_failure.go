@@ -81,8 +81,8 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 			continue
 		}
 		ran = ran || r.ran
-		if view.Rights[r.right] && !view.InPool() {
-			page := strings.NewReplacer("{container}", view.ID, "{project}", view.Project).Replace(r.page)
+		if view.Rights[r.right] {
+			page := strings.NewReplacer("{container}", view.Container.ID, "{project}", view.Project).Replace(r.page)
 			f.Remedies = append(f.Remedies, option{page, r.label})
 		}
 	}

@@ -2,6 +2,8 @@ package webui
 
 import (
 	"io"
+	"slices"
+	"strconv"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -10,6 +12,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
 )
 
@@ -82,6 +85,30 @@ func (ui *UI) instances(v *request) error {
 		About:         aboutInstances(&view.Spec),
 		Trail:         trail,
 	})
+}
+
+// describeInstance adapts a container's page to one instance of its pool.
+func (p *detailPage) describeInstance(language locale.Language, view apps.ContainerView) {
+	p.Name = language.Text(msg.New("Instance %s", instanceName(view)))
+	if view.VisitorName != "" {
+		p.Name = language.Text(msg.New("Instance of %s", view.VisitorName))
+	}
+	p.Trail = append(p.Trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + p.App},
+		crumb{"Instances", "/containers/instances/" + p.App})
+	if n := view.Revision(); n != 0 {
+		p.About = append(p.About, detailRow{Label: "Revision", Value: msg.Verbatim(strconv.FormatUint(n, 10)),
+			Href: "/containers/history/" + p.App})
+	}
+}
+
+// describePool shows a container's instances in place of a host.
+func (p *detailPage) describePool(view apps.ContainerView) {
+	p.Instances, p.Own = aboutInstances(&view.Spec), view.Instances == spec.PerUser
+	host := &p.About[slices.IndexFunc(p.About, func(row detailRow) bool { return row.Key == "node" })]
+	host.Key, host.Value = "", whereabouts(view)
+	if p.CanViewLogs {
+		host.Href = "/containers/instances/" + p.App
+	}
 }
 
 // aboutInstances says what instances a container has.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/spec"
 )
 
 // plan lists the changes that give a pool the instances it needs without any visitor.
@@ -133,13 +132,4 @@ func (tx *Tx) Unreconciled(at time.Time) (ids []string, err error) {
 		return wrong == nil
 	})
 	return ids, errors.Join(err, wrong)
-}
-
-// KeptReady tells whether an instance is there for visitors to come, however long nobody comes.
-func (tx *Tx) KeptReady(one *Instance) (bool, error) {
-	if !one.Interchangeable() || one.MinInstances == 0 {
-		return false, nil
-	}
-	all, err := tx.PoolOf(one.Container)
-	return one.Instances == spec.PerUser || len(all) <= one.MinInstances, err
 }

@@ -51,10 +51,12 @@ type Unit struct {
 	End Action
 	// IdleTimeout applies in addition to InactivityDays, unless it is 0.
 	IdleTimeout time.Duration
+	// KeptReady exempts the unit from idle timeouts, because MinInstances requires it.
+	KeptReady bool
 }
 
 func newUnit(w Workload, end Action, instances ...Instance) Unit {
-	return Unit{w, instances, end, time.Duration(w.InactivityMinutes) * time.Minute}
+	return Unit{Workload: w, Instances: instances, End: end, IdleTimeout: time.Duration(w.InactivityMinutes) * time.Minute}
 }
 
 // EachUnit calls f for every unit, ordered by container, until f returns false.
@@ -209,6 +211,8 @@ func (c onDemand) units(tx *Tx) (units []Unit, err error) {
 	for i := range pool {
 		u := newUnit(c.WorkloadOf(&pool[i]), Delete, pool[i])
 		u.IdleTimeout = cmp.Or(u.IdleTimeout, onDemandIdleTimeout)
+		u.KeptReady = u.Instance.Visitor == "" && c.MinInstances > 0 &&
+			(c.Instances == spec.PerUser || len(pool) <= c.MinInstances)
 		units = append(units, u)
 	}
 	return units, err

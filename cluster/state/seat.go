@@ -149,7 +149,7 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	if err := of.CheckValues(c.Values); err != nil {
 		return nil, err
 	}
-	if there && own.Interchangeable() && (!same || !own.underWay()) { // another one may have room
+	if there && own.Visitor == "" && (!same || !own.underWay()) { // another one may have room
 		there = false
 		if err := tx.delete(bucketSeats, key(c.Container, c.User)); err != nil {
 			return nil, err

@@ -102,14 +102,10 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit)
 		}
 		looked++
 		used, err := lastUse(tx, one)
-		if err != nil || now.Sub(used) < most {
+		if err != nil || now.Sub(used) < most || one.KeptReady {
 			return false, err
 		}
-		kept, err := tx.KeptReady(&one.Instance)
-		if err != nil || kept {
-			return false, err
-		}
-		kept, err = tx.InReview(one.Container.ID, now)
+		kept, err := tx.InReview(one.Container.ID, now)
 		return !kept, err
 	})
 	for i := range unused {
