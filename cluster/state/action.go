@@ -60,7 +60,10 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 	case !c.Action.Known():
 		return nil, fault.New(fault.Invalid, "There is no such action.")
 	case c.Action == Delete && s.deleting():
-		return w, nil // asking twice is no error
+		if w.IsPool() {
+			err = t.discard(tx, c.User, c.Time)
+		}
+		return w, err // asking twice is no error
 	case c.tooSoon(s):
 		line := LogEntry{Time: c.Time, Level: Warning, User: c.User, Process: ProcessTask,
 			Text: "Action not performed: " + string(c.Action) + ". Cool-down is active (" + seconds(c.MinDelay) + "s)"}

@@ -83,7 +83,10 @@ func (c *Container) execute(tx *Tx, newImage bool) error {
 
 func (c *Container) discard(tx *Tx, user string, at time.Time) error {
 	if c.deleting() {
-		return nil
+		if tx.FeatureLevel() < Revisions {
+			return nil
+		}
+		return c.endInstances(tx, user, at) // retries those whose removal has failed
 	}
 	c.goal(Delete, user, at)
 	return errors.Join(c.endInstances(tx, user, at), c.removeIfUnused(tx, at))

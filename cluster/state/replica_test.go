@@ -275,3 +275,24 @@ func TestAnUpdateStopsAtAReplicaThatNeverAnswers(t *testing.T) {
 	f.must(&report)
 	require.Equal(t, []string{before}, f.leaving())
 }
+
+func TestReplicas_DeletingAgainRetriesAFailedRemoval(t *testing.T) {
+	request := &state.ActionRequested{Container: "c1", Action: state.Delete, Time: t0}
+	for name, again := range map[string]state.Command{"container": request, "project": &state.ProjectDeleted{ID: "p1"}} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.replicated(1)
+			id := f.instances()[0]
+			f.runs(id)
+			f.must(request)
+			f.turnsOut(id, state.Failed)
+			require.Empty(t, f.waiting())
+
+			f.must(again)
+			require.Equal(t, []string{id}, f.waiting())
+			f.gone(id)
+			_, exists := f.container("c1")
+			require.False(t, exists)
+		})
+	}
+}
