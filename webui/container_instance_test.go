@@ -17,7 +17,8 @@ func TestInstancesAreCounted(t *testing.T) {
 	c, _ := s.Read(id)
 	c.Replicas = 2
 	now := time.Now().UTC()
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt, Time: now})
+	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+		Seen: c.Container.ModifiedAt, Time: now})
 	s.Do(&state.ActionRequested{Container: id, Action: state.Start, User: "owner", Time: now})
 	var one state.Instance
 	require.NoError(t, s.Node.Store().View(func(tx *state.Tx) error {

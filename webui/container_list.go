@@ -104,7 +104,10 @@ var orders = []struct {
 	{"image", "Image", false, func(a, b *apps.ContainerView) int { return human.Compare(a.Image(), b.Image()) }},
 	{"node", "Host", true, func(a, b *apps.ContainerView) int { return human.Compare(a.NodeName, b.NodeName) }},
 	{"created", "Created", true, func(a, b *apps.ContainerView) int { return a.CreatedAt.Compare(b.CreatedAt) }},
-	{"modified", "Modified", true, func(a, b *apps.ContainerView) int { return a.Container.ModifiedAt.Compare(b.Container.ModifiedAt) }},
+	{"modified", "Modified", true, func(a,
+		b *apps.ContainerView) int {
+		return a.Container.ModifiedAt.Compare(b.Container.ModifiedAt)
+	}},
 	{"state", "State", false, func(a, b *apps.ContainerView) int {
 		return human.Compare(stateText(*a).String(), stateText(*b).String())
 	}},

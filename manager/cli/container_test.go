@@ -257,7 +257,8 @@ func TestTemplates(t *testing.T) {
 	s.as("owner")
 	s.ok("template", "copy", "Jupyter", "Mice")
 	s.ok("template", "update", "Mice/Jupyter (Copy)", "--title", "Ours", "--tag", "2026")
-	require.Regexp(t, `^TEMPLATE +UUID +IMAGE\nJupyter +\w{8} +jupyter/base-notebook\nMice / Ours +\w{8} +jupyter/base-notebook:2026\n$`, s.ok("template", "ls"))
+	require.Regexp(t,
+		`^TEMPLATE +UUID +IMAGE\nJupyter +\w{8} +jupyter/base-notebook\nMice / Ours +\w{8} +jupyter/base-notebook:2026\n$`, s.ok("template", "ls"))
 	require.Regexp(t, `Title +Ours \(Duplicate\)\n`, s.ok("template", "copy", "Ours"))
 	require.Regexp(t, `Tag +2026\n`, s.ok("template", "show", "Ours"))
 	require.Empty(t, s.ok("template", "rm", "Ours"))
@@ -271,7 +272,8 @@ func TestContainerInstances(t *testing.T) {
 	require.Equal(t, "UUID  STATUS  NODE  OWNER  VISITORS\n", s.ok("container", "instances", "Notebook"))
 	c, _ := s.Read(app)
 	c.Instances = spec.PerUser
-	s.Do(&state.ContainerUpdated{Container: app, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt, Time: time.Now()})
+	s.Do(&state.ContainerUpdated{Container: app, Spec: c.Spec, Secrets: c.Container.Secrets,
+		Seen: c.Container.ModifiedAt, Time: time.Now()})
 	own := s.Do(&state.InstanceWanted{Container: app, ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", User: s.Users["guest"],
 		UserName: "guest", Time: time.Now().UTC()}).(state.Instance)
 	require.Equal(t, "UUID                                  STATUS    NODE  OWNER  VISITORS\n"+

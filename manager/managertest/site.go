@@ -137,7 +137,8 @@ func (s *Site) OwnInstance(container, user string) string {
 	now := time.Now().UTC()
 	if c.Instances != spec.PerUser {
 		c.Instances = spec.PerUser
-		s.Do(&state.ContainerUpdated{Container: container, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt, Time: now})
+		s.Do(&state.ContainerUpdated{Container: container, Spec: c.Spec, Secrets: c.Container.Secrets,
+			Seen: c.Container.ModifiedAt, Time: now})
 	}
 	own := s.Do(&state.InstanceWanted{Container: container, ID: uuid.NewString(), User: s.Users[user], UserName: user,
 		Time: now}).(state.Instance)

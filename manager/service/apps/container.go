@@ -339,7 +339,10 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (e
 	if err := s.checkSite(&c.Spec, before...); err != nil {
 		return err
 	}
-	if err := s.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckMounts(c.Project, c.Volumes, "") }); err != nil {
+	if err := s.store.View(func(tx *state.Tx) error {
+		return tx.Volumes().CheckMounts(c.Project, c.Volumes,
+			"")
+	}); err != nil {
 		return err
 	}
 	if _, ok := c.Heartbeat(); !ok && c.HeartbeatURL != "" {

@@ -60,7 +60,8 @@ func TestAVisitorTakesAnInstanceThatIsReady(t *testing.T) {
 	c, _ := s.Read(id)
 	c.Instances, c.MinInstances, c.MaxInstances = spec.PerUser, 1, 1
 	now := time.Now().UTC()
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt, Time: now})
+	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+		Seen: c.Container.ModifiedAt, Time: now})
 	s.Do(&state.ActionRequested{Container: id, Action: state.Start, User: "owner", Time: now})
 	var vacancy *apps.Vacancy
 	_, err := s.Service.Apps.OpenApp(s.Sessions["guest"], "", id, "")

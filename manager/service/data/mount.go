@@ -50,7 +50,7 @@ func (s *Service) OfferedData(a auth.Actor, project string) (offered []client.Pr
 		}
 		mounts, err := list()
 		for _, m := range mounts {
-			offered = append(offered, client.ProjectDataMount{m.Name, m.Description, m.Writable})
+			offered = append(offered, client.ProjectDataMount{Name: m.Name, Description: m.Description, Writable: m.Writable})
 		}
 		return err
 	})
@@ -133,7 +133,7 @@ func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (
 		if err != nil {
 			return v, err
 		}
-		v.Projects = append(v.Projects, client.DataMountProject{id, title})
+		v.Projects = append(v.Projects, client.DataMountProject{ID: id, FullTitle: title})
 	}
 	slices.SortFunc(v.Projects, func(a, b client.DataMountProject) int {
 		return strings.Compare(a.FullTitle, b.FullTitle)

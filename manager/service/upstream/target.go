@@ -112,7 +112,7 @@ func remoteSite(tx *state.Tx,
 		case state.LevelRevoked:
 			view.Revoked++
 		}
-		projects = append(projects, client.RemoteProject{p.ID, title, string(level)})
+		projects = append(projects, client.RemoteProject{ID: p.ID, FullTitle: title, Level: string(level)})
 	}
 	slices.SortFunc(projects, func(a, b client.RemoteProject) int { return strings.Compare(a.FullTitle, b.FullTitle) })
 	return view, projects, nil
