@@ -77,6 +77,7 @@ var prefixes = []string{"/api/auth/", "/api/openapi", "/containers/api/", "/cont
 
 // unread says why a request never reached a handler.
 var unread = map[int]string{
+	fiber.StatusNotFound:                    notFoundText,
 	fiber.StatusRequestTimeout:              "The request did not arrive in time.",
 	fiber.StatusRequestEntityTooLarge:       "The request is too large.",
 	fiber.StatusRequestHeaderFieldsTooLarge: "The request's headers are too large.",

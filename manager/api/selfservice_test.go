@@ -218,3 +218,8 @@ func TestOwnInstance_ExcludesSharedReplicas(t *testing.T) {
 	}
 	requireRejected(t, http.StatusConflict, s.clientWith(s.token["guest"]).DeleteOwnInstance(t.Context(), container))
 }
+
+func TestOwnTokens_MalformedIDIsNotFound(t *testing.T) {
+	got := newSite(t).as("guest").send("DELETE", "/tokens/api/delete/laptop", "")
+	require.JSONEq(t, `{"detail": "Not found."}`, got.body)
+}
