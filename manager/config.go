@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/external/ldap"
@@ -53,7 +54,7 @@ type Config struct {
 	// With returns this configuration with values that are set for the whole site, by the names of the settings,
 	// wherever neither a flag nor a variable gives one. Those that can't be used are left out, and mistakes has a
 	// sentence for each. nil where none can be set.
-	With func(values map[string]string) (cfg Config, mistakes map[string]string)
+	With func(values map[string]string) (cfg Config, mistakes map[string]msg.Text)
 	// Directories are those that people log in with, two at most.
 	Directories []DirectoryConfig
 	// Webhook is where notices are posted, and NoticePace how long they wait; the zero value for the defaults.

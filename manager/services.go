@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"kiosc/cluster/msg"
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/external/screenshot"
@@ -47,7 +48,7 @@ func (m *Manager) newServices() *service.Services {
 		cfg.Screenshot = screenshots.Take
 	}
 	if m.cfg.With != nil {
-		cfg.Check = func(values map[string]string) map[string]string {
+		cfg.Check = func(values map[string]string) map[string]msg.Text {
 			_, mistakes := m.cfg.With(values)
 			return mistakes
 		}

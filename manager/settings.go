@@ -2,6 +2,8 @@ package manager
 
 import (
 	"context"
+
+	"kiosc/cluster/msg"
 )
 
 // now returns the configuration with the current site settings. Call it for each use.
@@ -9,10 +11,10 @@ func (m *Manager) now() *Config { return m.settings.Current() }
 
 // followSettings gives the dispatcher what administrators set for the whole site, until ctx ends.
 func (m *Manager) followSettings(ctx context.Context) error {
-	m.settings.Watch(ctx, func(config *Config, mistakes map[string]string) error {
+	m.settings.Watch(ctx, func(config *Config, mistakes map[string]msg.Text) error {
 		for name, text := range mistakes {
 			m.cfg.Logger.Warn("a setting of the site can't be used; its default counts", "setting", name, "reason",
-				text)
+				text.String())
 		}
 		m.dispatcher.Change(config.dispatchSettings())
 		return nil
@@ -23,7 +25,7 @@ func (m *Manager) followSettings(ctx context.Context) error {
 // keepLogLimits makes the limits of logs part of the state, where every manager must have the same. It is for the
 // leader alone.
 func (m *Manager) keepLogLimits(ctx context.Context) {
-	m.settings.Watch(ctx, func(config *Config, _ map[string]string) error {
+	m.settings.Watch(ctx, func(config *Config, _ map[string]msg.Text) error {
 		return m.hub.SetLogLimits(ctx, config.LogLimits)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
 	"kiosc/manager/settings"
@@ -20,7 +21,7 @@ func TestAdministratorsChangeSettings(t *testing.T) {
 		"EMAIL_SENDER=kiosc@example.org"}))
 	s := newSiteWith(t, service.Config{
 		Site: service.Settings{Shown: v.Shown()},
-		Check: func(values map[string]string) map[string]string {
+		Check: func(values map[string]string) map[string]msg.Text {
 			_, mistakes := v.With(values)
 			return mistakes
 		},
@@ -65,4 +66,25 @@ func TestAdministratorsChangeSettings(t *testing.T) {
 		s.post("root", "/kioscadmin/settings/KIOSC_NODE_GRACE", "value", "1m").status)
 	require.Equal(t, http.StatusNotFound, s.get("root", "/kioscadmin/settings/KIOSC_LISTEN").status)
 	require.Contains(t, s.get("root", "/timeline/site").body, "change the settings KIOSC_SESSION_IDLE=12h")
+}
+
+func TestSettingForm_TranslatesErrors(t *testing.T) {
+	v := settings.New(settings.Dev)
+	v.Use(pflag.NewFlagSet("", pflag.ContinueOnError))
+	require.NoError(t, v.Read(nil))
+	s := newSiteWith(t, service.Config{
+		Site: service.Settings{Shown: v.Shown()},
+		Check: func(values map[string]string) map[string]msg.Text {
+			_, mistakes := v.With(values)
+			return mistakes
+		},
+	})
+	require.Equal(t, http.StatusFound, s.post("root", "/account/language", "language", "de").status)
+	for name, want := range map[string]string{
+		"KIOSC_SESSION_IDLE":  "Geben Sie eine Zeit wie 90s oder 12h ein, ab 30m.",
+		"KIOSC_TIMELINE_DAYS": "Geben Sie eine Zahl ein, von 0 bis 36500.",
+		"KIOSC_SUPPORT_URL":   "Geben Sie eine Adresse wie",
+	} {
+		require.Contains(t, s.post("root", "/kioscadmin/settings/"+name, "value", "soon").body, want)
+	}
 }

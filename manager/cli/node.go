@@ -20,6 +20,7 @@ import (
 	"kiosc/agent/firewall"
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/journal"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 	"kiosc/manager"
@@ -71,7 +72,7 @@ func managerConfig(v *settings.Values, logger *slog.Logger) manager.Config {
 	cfg.DataDir, cfg.Name, cfg.Join, cfg.Token = v.DataDir, v.Name, v.Join, v.JoinToken
 	cfg.Version, cfg.Build, cfg.Logger, cfg.Settings = Version, version(), logger, v.Hashes()
 	cfg.Site.Shown, cfg.Fixed = v.Shown(), v.Fixed()
-	cfg.With = func(values map[string]string) (manager.Config, map[string]string) {
+	cfg.With = func(values map[string]string) (manager.Config, map[string]msg.Text) {
 		now, mistakes := v.With(values)
 		return managerConfig(now, logger), mistakes
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/external/oidc"
@@ -60,7 +61,7 @@ type Config struct {
 	// Now has Site with what administrators have changed since, and Check is site.Config's CheckSettings; nil for both
 	// where they can't change anything.
 	Now   func() *Settings
-	Check func(values map[string]string) (mistakes map[string]string)
+	Check func(values map[string]string) (mistakes map[string]msg.Text)
 
 	Directories []people.DirectoryWithRules
 	OpenID      *oidc.Client // nil for none
@@ -126,7 +127,7 @@ func New(cfg Config) *Services {
 		now = func() *Settings { return &set }
 	}
 	if cfg.Check == nil {
-		cfg.Check = func(map[string]string) map[string]string { return nil }
+		cfg.Check = func(map[string]string) map[string]msg.Text { return nil }
 	}
 	s.Timeline = timeline.New(timeline.Config{Node: cfg.Node, Health: cfg.Health, Logger: cfg.Logger})
 	s.People = people.New(people.Config{

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"kiosc/cluster/msg"
 )
 
 // Fixed are the texts of settings that a flag or variable gives, and that could also be set while managers run.
@@ -22,8 +24,8 @@ func (v *Values) Fixed() map[string]string {
 // With returns the settings as they are once Read has succeeded, with values that are set for the whole site where
 // neither a flag nor a variable gives one. mistakes has a sentence for each that can't be used, by its variable; the
 // default counts there.
-func (v *Values) With(site map[string]string) (now *Values, mistakes map[string]string) {
-	now, mistakes = v.copy(), make(map[string]string)
+func (v *Values) With(site map[string]string) (now *Values, mistakes map[string]msg.Text) {
+	now, mistakes = v.copy(), make(map[string]msg.Text)
 	set := make(map[string]*Value) // what the site gives
 	for _, s := range now.used {
 		text := site[s.Variable]
@@ -81,7 +83,4 @@ func (v *Values) copy() *Values {
 func (v *Value) reset() { _ = v.read(v.byDefault) } // which every value can read
 
 // sentence is an error for people.
-func sentence(err error) string {
-	text := err.Error()
-	return strings.ToUpper(text[:1]) + text[1:] + "."
-}
+func sentence(err error) msg.Text { return msg.New("%s.", msg.Capitalize(msg.OfError(err))) }

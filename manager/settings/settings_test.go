@@ -518,7 +518,8 @@ func TestWith_HasWhatIsSetForTheSite(t *testing.T) {
 		"PROJECTROLES_TARGET_SYNC_INTERVAL": "9", // which only a start can change
 		"KIOSC_UNHEARD_OF":                  "1",
 	})
-	require.Equal(t, map[string]string{"KIOSC_DOCKER_MAX_INACTIVITY": "Give a number, from 1 to 3650."}, mistakes)
+	require.Len(t, mistakes, 1)
+	require.Equal(t, "Give a number, from 1 to 3650.", mistakes["KIOSC_DOCKER_MAX_INACTIVITY"].String())
 	require.Equal(t, 2*time.Minute, now.Manager.NodeGrace, "the variable goes before")
 	require.Equal(t, time.Hour, now.Manager.Site.SessionIdle)
 	require.Equal(t, 100*time.Hour, now.Manager.Site.SessionLife, "the flag goes on")
@@ -534,8 +535,9 @@ func TestWith_HasWhatIsSetForTheSite(t *testing.T) {
 	require.Equal(t, other.Hashes(), now.Hashes(), "managers are compared by what counts")
 
 	now, mistakes = v.With(map[string]string{"KIOSC_SESSION_IDLE": "101h"})
-	require.Equal(t, map[string]string{"KIOSC_SESSION_IDLE": "KIOSC_SESSION_IDLE is 101h, but a login ends after " +
-		"100h (--session-life)."}, mistakes)
+	require.Len(t, mistakes, 1)
+	require.Equal(t, "KIOSC_SESSION_IDLE is 101h, but a login ends after "+
+		"100h (--session-life).", mistakes["KIOSC_SESSION_IDLE"].String())
 	require.Equal(t, people.DefaultSessionIdle, now.Manager.Site.SessionIdle, "what doesn't go together isn't used")
 	now, mistakes = now.With(nil)
 	require.Empty(t, mistakes)

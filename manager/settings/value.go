@@ -146,7 +146,7 @@ func contact(to *string) *Value {
 		}
 		u, err := url.Parse(text)
 		if text != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http") {
-			return "", errors.New("give an address such as https://example.org/help or help@example.org")
+			return "", msg.Error("give an address such as https://example.org/help or help@example.org")
 		}
 		return text, nil
 	})
@@ -257,8 +257,9 @@ func size[T ~int | ~int64](to *T, byDefault, from, upTo T) *Value {
 
 // limits say what a value may be.
 type limits struct {
-	form, from, upTo string
-	open             bool // there is no upper limit
+	form       msg.Text
+	from, upTo string
+	open       bool // there is no upper limit
 }
 
 func (l limits) text() msg.Text {
@@ -277,7 +278,10 @@ func (l limits) check(ok bool) error {
 	if ok {
 		return nil
 	}
-	return fmt.Errorf("give %s, %s", l.form, l.text())
+	if l.open {
+		return msg.Error(msg.New("give %s, from %s", l.form, l.from))
+	}
+	return msg.Error(msg.New("give %s, from %s to %s", l.form, l.from, l.upTo))
 }
 
 // brief writes a time without the parts that are zero.

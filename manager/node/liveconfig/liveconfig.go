@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -27,7 +28,7 @@ type Options[C any] struct {
 	Store   *state.Store
 	Initial *C
 	// With applies site settings by name, and explains each one that it rejects. If nil, Initial never changes.
-	With func(values map[string]string) (config C, mistakes map[string]string)
+	With func(values map[string]string) (config C, mistakes map[string]msg.Text)
 	// Hashes returns the hashes of the settings that must be equal on all managers.
 	Hashes func(*C) map[string]uint32
 	Logger *slog.Logger
@@ -40,7 +41,7 @@ type Config[C any] struct {
 
 	mu       sync.RWMutex
 	config   *C
-	mistakes map[string]string
+	mistakes map[string]msg.Text
 	since    time.Time // when the hashes last changed
 }
 
@@ -63,7 +64,7 @@ func (c *Config[C]) Current() *C {
 }
 
 // reload reads the site's settings from the state. Where that fails the earlier ones go on.
-func (c *Config[C]) reload() (*C, map[string]string) {
+func (c *Config[C]) reload() (*C, map[string]msg.Text) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	select {
@@ -107,7 +108,7 @@ func (c *Config[C]) Hashes() map[string]uint32 {
 
 // Watch calls use with the settings of now, and after each change of the site's, until ctx ends. Where use fails
 // it is called again.
-func (c *Config[C]) Watch(ctx context.Context, use func(config *C, mistakes map[string]string) error) {
+func (c *Config[C]) Watch(ctx context.Context, use func(config *C, mistakes map[string]msg.Text) error) {
 	changed, stop := c.opts.Store.Watch(state.TopicSettings)
 	defer stop()
 	for {

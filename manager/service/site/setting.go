@@ -68,7 +68,7 @@ func (s *Service) Settings(a auth.Actor) ([]Setting, error) {
 		maps.Copy(one.Fixed, fixed[one.Variable])
 		if by, ok := set[one.Variable]; ok {
 			one.SetTo, one.SetBy, one.SetAt, one.Problem = by.Value, by.User, &by.At,
-				msg.Verbatim(problems[one.Variable])
+				problems[one.Variable]
 			if one.Source == "" && one.Problem == "" {
 				one.Value = by.Value
 			}
@@ -176,7 +176,7 @@ func (s *Service) checkSettings(list []Setting, given map[string]string) error {
 	}
 	for name, text := range s.cfg.CheckSettings(after) {
 		if _, ok := given[name]; ok || before[name] == "" {
-			wrong.Add(name, msg.Verbatim(text))
+			wrong.Add(name, text)
 		}
 	}
 	return wrong.Err()

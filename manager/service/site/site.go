@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service/timeline"
@@ -31,7 +32,7 @@ type Config struct {
 	Branding func() Branding
 	// CheckSettings tells which values of the site's settings can't be used, with what to do about each in a sentence;
 	// both by their variables.
-	CheckSettings func(values map[string]string) (mistakes map[string]string)
+	CheckSettings func(values map[string]string) (mistakes map[string]msg.Text)
 	Logger        *slog.Logger
 }
 
