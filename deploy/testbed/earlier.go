@@ -1,10 +1,13 @@
 package testbed
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -55,4 +58,18 @@ func earlier(t testing.TB, commit, name string, flags ...string) string {
 	out, err = exec.Command("install", made, program).CombinedOutput()
 	require.NoError(t, err, "keeping the program: %s", out)
 	return program
+}
+
+// FetchModules downloads the dependencies of a commit, so that Earlier can build it without a network.
+func FetchModules(commit string) error {
+	const script = `dir=$(mktemp -d) && trap 'rm -rf "$dir"' EXIT &&
+		git show "$1:go.mod" >"$dir/go.mod" && git show "$1:go.sum" >"$dir/go.sum" && go -C "$dir" mod download`
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "sh", "-c", script, "sh", commit)
+	cmd.WaitDelay = time.Second
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("downloading the modules of commit %s: %w: %s", commit, err, out)
+	}
+	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
+
+	"kiosc/deploy/testbed"
 )
 
 // isolate prepares the namespaces. An empty resolv.conf keeps DNS queries on loopback, too. The data directories are in
@@ -20,6 +22,12 @@ const isolate = `ip link set lo up && mount --bind /dev/null /etc/resolv.conf &&
 func TestMain(m *testing.M) {
 	if os.Getenv("TESTBED_ISOLATED") != "" {
 		os.Exit(m.Run())
+	}
+	for _, commit := range []string{testbed.Release090, testbed.LatestRelease} {
+		if err := testbed.FetchModules(commit); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
 	}
 	args := []string{"unshare", "--net", "--mount"}
 	if os.Getuid() != 0 {
