@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -90,6 +91,8 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 
 func restartText(plan *apps.RollbackPlan) msg.Text {
 	switch {
+	case plan.Restarts && plan.Container.Instances == spec.PerUser:
+		return "All per-user instances are removed. Their users may lose unsaved work."
 	case plan.Restarts:
 		return "The app restarts. Its users may lose unsaved work."
 	case plan.Container.Active():

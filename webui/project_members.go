@@ -120,7 +120,7 @@ func rowOfMember(m state.Member, a auth.Actor, canUpdate bool, roles []state.Rol
 	}
 	switch m.Role {
 	case m.Inherited:
-		row.Why = msg.New("from %s", m.From.Title)
+		row.Why = msg.New("inherited from %s", m.From.Title)
 	case m.ByGroup:
 		row.Why = "by a group of the directory"
 	}

@@ -238,8 +238,7 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 		msg.Join(", ", titles...)))
 }
 
-// ContainersByDataMount returns the containers of all projects that name data mounts, by the names of these, each list in an
-// order that stays the same.
+// ContainersByDataMount returns the containers that use each data mount, ordered by ID.
 func (tx *Tx) ContainersByDataMount() (map[string][]Container, error) {
 	namers := make(map[string][]Container)
 	err := tx.EachContainer(func(c Container) bool {

@@ -73,9 +73,9 @@ func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
 	if before.ID == "" || before.same(in.Used) {
 		return nil
 	}
-	change := msg.New("from %s to %s", before.String(), in.Used.String())
+	from, to := before.String(), in.Used.String()
 	e := in.Event(eventID("image", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_image",
-		msg.New("image of container {container} changed %s", change), r.Time)
+		msg.New("image of container {container} changed from %s to %s", from, to), r.Time)
 	e.User = in.ActionUser
 	if err := tx.record(e); err != nil {
 		return err
@@ -85,6 +85,6 @@ func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
 		Level:   Info,
 		User:    in.ActionUser,
 		Process: ProcessTask,
-		Text:    "The image has changed " + change.String() + ".",
+		Text:    "The image has changed from " + from + " to " + to + ".",
 	})
 }
