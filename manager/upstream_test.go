@@ -301,13 +301,13 @@ func TestRemoteSitesOnTheAdminPage(t *testing.T) {
 	}
 	require.NoError(t, n.ask("GET /kioscadmin/api/remote-sites/retrieve/clinic", nil, &inspected))
 	project := inspected.Projects[0]
-	require.Equal(t, state.LevelNone, project.Level)
+	require.EqualValues(t, state.LevelNone, project.Level)
 	_, body = b.send("GET", siteURL+"/kioscadmin/remote/site/"+sites[0].ID, nil)
 	require.Contains(t, body, project.FullTitle)
 	answer, body = post("/kioscadmin/remote/site/"+sites[0].ID, url.Values{"level-" + project.ID: {"READ_ROLES"}})
 	require.Equal(t, 302, answer.StatusCode, body)
 	require.NoError(t, n.ask("GET /kioscadmin/api/remote-sites/retrieve/clinic", nil, &inspected))
-	require.Equal(t, state.LevelReadRoles, inspected.Projects[0].Level)
+	require.EqualValues(t, state.LevelReadRoles, inspected.Projects[0].Level)
 	require.False(t, inspected.Site.All)
 	answer, _ = post("/kioscadmin/remote/site/"+sites[0].ID, url.Values{"level-" + project.ID: {"KING"}})
 	require.Equal(t, 400, answer.StatusCode)
