@@ -190,7 +190,7 @@ func printBackup(cmd *cobra.Command, passphrase string, from func() (io.ReadClos
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	if _, err := io.Copy(cmd.OutOrStdout(), f); err != nil {
+	if _, err := io.Copy(rawOutput(cmd), f); err != nil {
 		return fmt.Errorf("writing the backup: %w", err)
 	}
 	return nil

@@ -44,6 +44,7 @@ func run(args, environment []string, stdin io.Reader, stdout, stderr io.Writer) 
 	root := newRoot()
 	root.SetArgs(args)
 	root.SetIn(stdin)
+	stdout, stderr = textWriter{stdout}, textWriter{stderr}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	begun := false

@@ -24,7 +24,7 @@ func newDemo() *cobra.Command {
 			if port == "" {
 				port = "8080"
 			}
-			out := bufio.NewWriter(cmd.OutOrStdout())
+			out := bufio.NewWriter(rawOutput(cmd))
 			for i := range lines {
 				fmt.Fprintf(out, "line %d\n", i+1)
 			}
@@ -41,12 +41,12 @@ func newDemo() *cobra.Command {
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "demo: serving on port "+port)
 			if every > 0 {
-				go demo.Tick(cmd.Context(), cmd.OutOrStdout(), every)
+				go demo.Tick(cmd.Context(), rawOutput(cmd), every)
 			}
 			if flood > 0 {
-				go demo.Flood(cmd.Context(), cmd.OutOrStdout(), flood)
+				go demo.Flood(cmd.Context(), rawOutput(cmd), flood)
 			}
-			return demo.Serve(cmd.Context(), ":"+port, cmd.OutOrStdout())
+			return demo.Serve(cmd.Context(), ":"+port, rawOutput(cmd))
 		},
 	}
 	cmd.Flags().IntVar(&lines, "lines", 0, "print so many numbered lines first")

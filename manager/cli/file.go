@@ -216,7 +216,7 @@ func newFileGet() *cobra.Command {
 			return err
 		}
 		if output == "-" {
-			return c.download(cmd.Context(), f, cmd.OutOrStdout())
+			return c.download(cmd.Context(), f, rawOutput(cmd))
 		}
 		return c.downloadTo(cmd.Context(), f, cmp.Or(output, filepath.Base(f.Name)))
 	})

@@ -39,7 +39,7 @@ func table(w io.Writer, head string, rows [][]string) error {
 // plain keeps what users have named from steering the terminal of an operator, and from breaking a table.
 func plain(text string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
+		if unicode.IsPrint(r) || unicode.Is(unicode.Join_Control, r) {
 			return r
 		}
 		return ' '
