@@ -137,6 +137,8 @@ func (h *hook) deliver(ctx context.Context, to *WebhookConfig, n *posted) error 
 // posted is a notice as the webhook has it.
 type posted struct {
 	View
+	// PlainText is Text before it was escaped for chats.
+	PlainText string `json:"plain_text"`
 	// LeftOut is how many notices before this one were dropped, because there were too many that could not be posted.
 	LeftOut int `json:"left_out"`
 
@@ -154,7 +156,9 @@ func (h *hook) unsent() (list []posted, dropped int, err error) {
 			if err != nil {
 				return err
 			}
-			list = append(list, posted{View: view, number: n.Number})
+			p := posted{View: view, PlainText: view.Text, number: n.Number}
+			p.Text = chatText(p.Text)
+			list = append(list, p)
 		}
 		dropped, err = tx.DroppedNotices(state.Webhook)
 		return err
