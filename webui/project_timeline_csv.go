@@ -3,6 +3,7 @@ package webui
 import (
 	"encoding/csv"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -20,6 +21,7 @@ func (ui *UI) downloadTimeline(v *request, project string, f timeline.Filter, zo
 	}
 	v.Attachment("timeline.csv")
 	v.Set(fiber.HeaderContentType, "text/csv; charset=utf-8")
+	v.Response().AppendBodyString("\ufeff") // Excel reads UTF-8 only after a byte order mark
 	out := csv.NewWriter(v.Response().BodyWriter())
 	name := zone.String()
 	if zone == time.Local {
@@ -37,7 +39,7 @@ func (ui *UI) downloadTimeline(v *request, project string, f timeline.Filter, zo
 	}
 	for _, row := range rows {
 		for i := range row {
-			row[i] = harmless(row[i])
+			row[i] = formula.ReplaceAllString(row[i], "$1'$2")
 		}
 	}
 	if err := out.WriteAll(rows); err != nil {
@@ -46,10 +48,6 @@ func (ui *UI) downloadTimeline(v *request, project string, f timeline.Filter, zo
 	return nil
 }
 
-// harmless keeps spreadsheets from taking a text for a formula, which could send on what else is in the table.
-func harmless(cell string) string {
-	if cell != "" && strings.ContainsRune("=+-@\t\r", rune(cell[0])) {
-		return "'" + cell
-	}
-	return cell
-}
+// formula matches the start of a formula, which could send the table's contents elsewhere. Depending on its locale, a
+// spreadsheet starts a cell after a semicolon, tab or line break even inside quotes.
+var formula = regexp.MustCompile(`((?:^|[;\t\r\n])[\p{Z}\p{C}"]*)([-=+@－＝＋＠])`)

@@ -126,10 +126,22 @@ func TestTheTimelineAsATable(t *testing.T) {
 	rows, err := csv.NewReader(strings.NewReader(table.body)).ReadAll()
 	require.NoError(t, err)
 	require.Equal(t, [][]string{
-		{"Time (Europe/Berlin)", "User", "Name", "By", "Event", "What", "Status", "Later", "Details"},
+		{"\ufeffTime (Europe/Berlin)", "User", "Name", "By", "Event", "What", "Status", "Later", "Details"},
 		{"2025-06-02 01:00:00", "'=1+1", "", "", "x", `'@late, "in" Berlin the second day`, "OK", "", ""},
 	}, rows, "no formula, and no details for a guest")
 	require.Contains(t, s.get("owner", address+"?format=csv").body, "detail: secret")
+	for text, cell := range map[string]string{
+		"x;=1+1;":    "x;'=1+1;",
+		"x; +1;@a":   "x; '+1;'@a",
+		`x;"=1"`:     `"x;""'=1"""`,
+		"x;\t-1":     "x;\t'-1",
+		"x\n=1":      "\"x\n'=1\"",
+		"＝1":         "'＝1",
+		"a-b; ö = 1": "a-b; ö = 1",
+	} {
+		add(noon, "owner", text)
+		require.Contains(t, s.get("owner", address+"?format=csv").body, ","+cell+",")
+	}
 	require.Equal(t, http.StatusNotFound, s.get("outsider", address+"?format=csv").status)
 	require.Equal(t, http.StatusForbidden, s.get("owner", "/timeline/site?format=csv").status)
 }
