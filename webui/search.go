@@ -2,6 +2,7 @@ package webui
 
 import (
 	"io"
+	"net/url"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
@@ -14,6 +15,16 @@ import (
 func (ui *UI) registerSearch(app *fiber.App) {
 	app.Get("/search/", ui.page(ui.search))
 	app.Get("/search/ajax", ui.data(ui.searchForScript))
+	app.Get("/project/search/results/", ui.page(redirectToSearch))
+	app.Get("/project/search/advanced", ui.page(redirectToSearch))
+}
+
+// redirectToSearch serves the search URLs of the original Kiosc.
+func redirectToSearch(v *request) error {
+	if terms := v.Query("s"); terms != "" {
+		return v.Redirect("/search/?q=" + url.QueryEscape(terms))
+	}
+	return v.Redirect("/search/")
 }
 
 // hit is something that was found. Its JSON is what the box of the pages' script reads.

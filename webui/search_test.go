@@ -50,3 +50,15 @@ func TestWhatIsFoundHasAPage(t *testing.T) {
 	}
 	require.Equal(t, map[string]bool{"container": true, "template": true, "user": true, "category": true}, types)
 }
+
+func TestSearch_OriginalURLsRedirect(t *testing.T) {
+	s := newSite(t)
+	for from, to := range map[string]string{
+		"/project/search/results/?s=a%26b+type:project": "/search/?q=a%26b+type%3Aproject",
+		"/project/search/results?s=kidney":              "/search/?q=kidney",
+		"/project/search/results/":                      "/search/",
+		"/project/search/advanced":                      "/search/",
+	} {
+		require.Equal(t, to, s.get("guest", from).header.Get("Location"), from)
+	}
+}

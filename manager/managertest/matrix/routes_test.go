@@ -33,6 +33,7 @@ var noRight = []string{
 	"GET /containers/create/", // leads to the forms that one may use
 	"GET /apps/:name",         // leads to apps that one may open
 	"GET /search/", "GET /search/ajax", "GET /project/api/search",
+	"GET /project/search/results/", "GET /project/search/advanced",
 	"GET /project/api/list",                                        // shows what one may find, see TestLists
 	"GET /containers/api/list", "GET /containertemplates/api/list", // show what one may see, see TestListsOfAllProjects
 	"GET /containers/api/apps", // shows what one may open, see there, too
