@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/gofiber/fiber/v2"
+	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
@@ -52,7 +53,20 @@ func (a *API) registerTimeline(app *fiber.App) {
 	api.All("/*", notFound)
 }
 
+// partOf derives a stable UUID, because the parts of an event are not stored as separate records.
+func partOf(event, name string, extra map[string]string) client.EventPart {
+	if extra == nil {
+		extra = map[string]string{}
+	}
+	return client.EventPart{Event: event, Extra: extra, ID: uuid.NewSHA1(uuid.Nil, []byte(event+"/"+name)).String()}
+}
+
 func eventOf(e timeline.Event) (client.Event, error) {
+	first := client.EventStatus{
+		EventPart: partOf(e.ID, "status", nil),
+		Timestamp: timestamp(e.Time),
+		Type:      string(e.Status),
+	}
 	out := client.Event{
 		Project:     orNull(e.Project),
 		App:         e.App,
@@ -61,7 +75,7 @@ func eventOf(e timeline.Event) (client.Event, error) {
 		Description: e.Description,
 		Extra:       e.Extra,
 		Classified:  e.Classified,
-		Status:      []client.EventStatus{{Timestamp: timestamp(e.Time), Type: string(e.Status)}},
+		Status:      []client.EventStatus{first},
 		Objects:     []client.EventObject{},
 		UUID:        e.ID,
 		Via:         orNull(e.Via),
@@ -69,13 +83,20 @@ func eventOf(e timeline.Event) (client.Event, error) {
 	}
 	for _, later := range e.Later {
 		out.Status = append(out.Status, client.EventStatus{
+			EventPart:   partOf(e.ID, later.ID, later.Extra),
 			Timestamp:   timestamp(later.Time),
 			Type:        string(later.Status),
 			Description: later.Sentence(),
 		})
 	}
-	for _, o := range e.Objects {
-		out.Objects = append(out.Objects, client.EventObject{Label: o.Label, Name: o.Name, Model: o.Model, UUID: o.ID})
+	for i, o := range e.Objects {
+		out.Objects = append(out.Objects, client.EventObject{
+			EventPart: partOf(e.ID, strconv.Itoa(i), nil),
+			Label:     o.Label,
+			Name:      o.Name,
+			Model:     o.Model,
+			UUID:      o.ID,
+		})
 	}
 	return out, nil
 }

@@ -23,8 +23,16 @@ type Event struct {
 	Number      uint64            `json:"number"`
 }
 
+// EventPart has the fields that status changes and objects share.
+type EventPart struct {
+	Event string            `json:"event"`
+	Extra map[string]string `json:"extra_data"` // empty, except for owners, delegates and superusers
+	ID    string            `json:"sodar_uuid"`
+}
+
 // EventStatus is a status change of an event.
 type EventStatus struct {
+	EventPart
 	Timestamp   Time   `json:"timestamp"`
 	Type        string `json:"status_type"`
 	Description string `json:"description"`
@@ -32,6 +40,7 @@ type EventStatus struct {
 
 // EventObject is an object that an event refers to.
 type EventObject struct {
+	EventPart
 	Label string `json:"label"`
 	Name  string `json:"name"`
 	Model string `json:"object_model"`
