@@ -132,15 +132,27 @@ func (r *report) ended(e event, title string) {
 	}
 }
 
-// crashed tells of the test during which its package ended early, as when the time was up: it has no end of its own.
+// crashed reports the tests that were running when their package ended early, as after a timeout. If none of them shows
+// a panic, it reports all, so that a failure never goes without a name.
 func (r *report) crashed(pkg string) {
-	for title, text := range r.output {
-		name, of := strings.CutPrefix(title, pkg+" ")
-		if of && unforgivable.MatchString(text.String()) {
-			fmt.Fprint(r.to, text)
-			r.failures = append(r.failures, failure{test{pkg, name}, title, brief(text.String())})
-			delete(r.output, title)
+	var unfinished, panicked []string
+	for _, title := range slices.Sorted(maps.Keys(r.output)) {
+		if !strings.HasPrefix(title, pkg+" ") {
+			continue
 		}
+		unfinished = append(unfinished, title)
+		if unforgivable.MatchString(r.output[title].String()) {
+			panicked = append(panicked, title)
+		}
+	}
+	if len(panicked) > 0 {
+		unfinished = panicked
+	}
+	for _, title := range unfinished {
+		text := r.output[title].String()
+		fmt.Fprint(r.to, text)
+		r.failures = append(r.failures, failure{test{pkg, title[len(pkg)+1:]}, title, brief(text)})
+		delete(r.output, title)
 	}
 }
 

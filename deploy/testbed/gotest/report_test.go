@@ -98,3 +98,11 @@ func TestTheEndSaysWhatRanWhenTheTimeWasUp(t *testing.T) {
     TestHangs (19m2s)
 `)
 }
+
+func TestReport_NamesUnfinishedTestsWithoutAPanic(t *testing.T) {
+	var out strings.Builder
+	r := newReport(&out)
+	r.read(strings.NewReader(events(t, "TestHangs", "run", "SIGQUIT: quit\n") + events(t, "", "fail", "")))
+	require.False(t, r.end())
+	require.Regexp(t, "(?s)SIGQUIT.*failed: kiosc/proxy TestHangs", out.String())
+}
