@@ -97,3 +97,11 @@ func TestPrune_KeepsUntaggedImagesThatAppsNeed(t *testing.T) {
 	s.ReportImage(id, managertest.OldDigest)
 	require.Equal(t, []bool{false, true}, prunable())
 }
+
+func TestRollbackPage_WarnsOfPerUserInstances(t *testing.T) {
+	s := newSite(t)
+	id := s.Container("App")
+	s.OwnInstance(id, "guest")
+	s.Edit(id, func(s *spec.Spec) { s.Command = "serve" })
+	require.Contains(t, s.get("owner", "/containers/rollback/"+id).body, "All per-user instances are removed.")
+}
