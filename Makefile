@@ -13,7 +13,8 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 VULNDB ?= https://vuln.go.dev
 # .ci/run runs lint and e2e-needs concurrently, and apt fails if it is already running. A dockerd that is started must
 # not inherit the lock.
-NEED_LOCKED := flock --close --timeout 3600 deploy/need deploy/need
+APT_LOCK := flock --close --timeout 3600 deploy/need
+NEED_LOCKED := $(APT_LOCK) deploy/need
 
 .PHONY: run build image dist dist-check assets test test-fast lint bench bench-proxy e2e soak screenshots e2e-needs \
 	fuzz cli clean
@@ -105,12 +106,13 @@ screenshots: build e2e-needs ## each page in light and dark, wide and on a phone
 	go test -vet=off -tags e2e -count 1 ./deploy/testbed/e2e -run TestPagesFitAndCanBeRead \
 		-pictures $(CURDIR)/e2e-artifacts/pages
 
-e2e-needs: ## what make e2e has installed and made before: packages, Docker, an image
+e2e-needs: ## what make e2e has installed and made before: packages, two Docker Engines, an image
 	GOGC=400 $(NEED_LOCKED) docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
 		/usr/share/doc/postgresql=postgresql docker-registry=docker-registry mmdebstrap=mmdebstrap \
 		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus \
 		/etc/ssl/certs/ca-certificates.crt=ca-certificates
+	$(APT_LOCK) deploy/testbed/need-engine
 	deploy/testbed/need-apps
 
 lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.package-lock.json ## static checks

@@ -37,6 +37,8 @@ type Options struct {
 	// Shared starts all nodes as processes of this machine, with the local Docker Engine as that of every agent. It
 	// needs neither root nor time; Cluster.Machines is nil then.
 	Shared bool
+	// Engines are assigned to d1, d2, … in turn, so a single one applies to all. The default is Classic.
+	Engines []Engine
 	// Labels are the agents' by their names, such as {"d1": {"gpu": "true"}}.
 	Labels map[string]map[string]string
 	// ManagerArgs and AgentArgs are added to the commands of all managers and of all agents.
@@ -94,6 +96,7 @@ type Agent struct{ *Node }
 func StartCluster(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	require.Positive(t, o.Managers)
+	require.False(t, o.Shared && len(o.Engines) > 0, "a shared cluster uses the local Docker Engine")
 	build := build
 	if o.Hardware {
 		build = buildOnHardware
@@ -103,7 +106,7 @@ func StartCluster(t testing.TB, o Options) *Cluster {
 	c := &Cluster{Client: Client{TB: t, TLS: o.Certificate != nil}, options: o, binary: binary, dir: t.TempDir()}
 	c.Client.choose = func() string { return c.ready().Addr }
 	if !o.Shared {
-		c.Machines = Up(t, o.Agents, o.Managers)
+		c.Machines = Up(t, o.Agents, o.Managers, o.Engines...)
 	}
 	for name, size := range o.Disks {
 		if name[0] == 'd' {

@@ -49,6 +49,7 @@ type Machines struct {
 	env     []string
 	sockets map[string]string // by name; empty without Docker
 	ips     map[string]string
+	engines map[string]Engine
 
 	mu  sync.Mutex
 	off map[string]bool
@@ -61,8 +62,8 @@ var findHosts = sync.OnceValues(func() (string, error) {
 })
 
 // Up brings up fresh machines and removes them when the test ends. Machines of other tests don't disturb it, also not
-// those of other processes.
-func Up(t testing.TB, docker, plain int) *Machines {
+// those of other processes. The Docker hosts take the engines in turn, so a single engine applies to all of them.
+func Up(t testing.TB, docker, plain int, engines ...Engine) *Machines {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Fatal("this test makes network namespaces and Docker Engines: run it as root")
@@ -74,13 +75,19 @@ func Up(t testing.TB, docker, plain int) *Machines {
 		script:  script,
 		sockets: map[string]string{},
 		ips:     map[string]string{},
+		engines: map[string]Engine{},
 		off:     map[string]bool{},
 	}
 	m.choose()
 	t.Cleanup(m.Down)
 	m.Down() // what a test has left that was killed
-	for _, line := range strings.Split(m.hosts("up", "--docker", fmt.Sprint(docker), "--plain", fmt.Sprint(plain)),
-		"\n") {
+	up := []string{"up", "--docker", fmt.Sprint(docker), "--plain", fmt.Sprint(plain)}
+	for i := 0; i < docker && len(engines) > 0; i++ {
+		name, engine := fmt.Sprint("d", i+1), engines[i%len(engines)]
+		m.engines[name] = engine
+		up = append(up, "--engine", name+"="+string(engine))
+	}
+	for line := range strings.Lines(m.hosts(up...)) {
 		var name, ip, socket string
 		if _, err := fmt.Sscan(line, &name, &ip, &socket); err == nil {
 			m.ips[name], m.sockets[name] = ip, strings.TrimPrefix(socket, "-")
@@ -173,12 +180,12 @@ func (m *Machines) Restart(name string) {
 	m.setOff(name, false)
 }
 
-// giveDisk gives a Docker host a disk of its own for Docker's data, of a size such as 400m and with room for that many
+// giveDisk gives a Docker host a disk of its own for its ImageDir, of a size such as 400m and with room for that many
 // files.
 func (m *Machines) giveDisk(name, size string, files int) {
 	m.Helper()
 	m.Kill(name, KillAll)
-	dir := m.DockerDir(name)
+	dir := m.ImageDir(name)
 	require.NoError(m, os.RemoveAll(dir))
 	MountDisk(m, dir, fmt.Sprintf("%s,nr_inodes=%d", size, files))
 	m.Restart(name)
