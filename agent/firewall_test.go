@@ -1,13 +1,10 @@
 package agent
 
 import (
-	"context"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -17,9 +14,6 @@ import (
 
 	"kiosc/agent/firewall"
 )
-
-// aManager is an address at which no manager is, of those that are for documentation.
-const aManager = "192.0.2.7"
 
 // rules lists the packet filter's rules that name a node's chains.
 func rules(t *testing.T, node string) (list []string) {
@@ -32,19 +26,6 @@ func rules(t *testing.T, node string) (list []string) {
 		}
 	}
 	return list
-}
-
-// dropped counts the packets to an address that a node's rules have dropped since the agent last wrote them, which it
-// does again and again.
-func dropped(t *testing.T, node, address string) int {
-	t.Helper()
-	out, err := exec.Command("iptables", "-w", "5", "-t", "mangle", "-vnxL", "KIOSC-"+node[:10]+"-FW2").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	found := regexp.MustCompile(`(?m)^ *(\d+) .*DROP .* ` + regexp.QuoteMeta(address)).FindSubmatch(out)
-	require.NotNil(t, found, "%s", out)
-	n, err := strconv.Atoi(string(found[1]))
-	require.NoError(t, err)
-	return n
 }
 
 // listen has something of the host's listen at an address of a Docker network's.
@@ -102,7 +83,7 @@ func TestContainersReachTheirProjectAndNotTheHost(t *testing.T) {
 	require.Zero(t, os.Geteuid(), "only root may change the packet filter: run the tests as root")
 	w := newWorld(t)
 	b := w.newFakeManager("m")
-	cfg := w.config("", b.addr, net.JoinHostPort(aManager, "7443"))
+	cfg := w.config("", b.addr)
 	node := cfg.Credentials.Identity().NodeID
 	// What is allowed proves that it is the rules that keep the container from the rest.
 	bridge := docker0(t)
@@ -152,20 +133,8 @@ func TestContainersReachTheirProjectAndNotTheHost(t *testing.T) {
 		t.Cleanup(func() { exec.Command("iptables", append([]string{"-w", "5", "-D"}, rule...)...).Run() })
 	}
 
-	// So are managers elsewhere and metadata services, and another project also where Docker lets packets through.
+	// Another project stays blocked if Docker accepts the packets. TestAHostileApp covers other machines, in namespaces.
 	areDenied(t, denial{one, ip(other) + ":8080"})
-	for rule, address := range map[string]string{aManager: aManager + ":8080", "169.254.0.0/16": "169.254.169.254:80"} {
-		ctx, end := context.WithCancel(t.Context())
-		var trying sync.WaitGroup
-		trying.Go(func() {
-			for ctx.Err() == nil {
-				areDenied(t, denial{one, address})
-			}
-		})
-		eventually(t, "packets to "+rule+" that are dropped", func() bool { return dropped(t, node, rule) > 0 })
-		end()
-		trying.Wait()
-	}
 
 	// Somebody empties the packet filter.
 	port := listen(t, gatewayOf(t, project))
