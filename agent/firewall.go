@@ -15,6 +15,7 @@ import (
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/wire"
 )
 
 const (
@@ -41,7 +42,7 @@ type firewallSync struct {
 
 	mu       sync.Mutex
 	managers []netip.Addr
-	why      msg.Text // why there is no protection, for people; empty where there is, or nothing is known
+	why      *msg.Text // see status
 }
 
 func newFirewallSync(a *Agent) *firewallSync {
@@ -81,10 +82,18 @@ func (f *firewallSync) exposed(ctx context.Context) msg.Text {
 	select {
 	case <-f.first:
 	case <-wait.C:
-		return "" // Docker is slow; a later session tells
+		return "" // Docker is slow; the next lease reports it
 	case <-ctx.Done():
 		return ""
 	}
+	if why := f.status(); why != nil {
+		return *why
+	}
+	return ""
+}
+
+// status returns why the host is unprotected: an empty text if it is protected, and nil before the first check.
+func (f *firewallSync) status() *msg.Text {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.why
@@ -103,14 +112,18 @@ func (f *firewallSync) reconcile(ctx context.Context) {
 	}
 	var why msg.Text
 	if err != nil {
-		why = msg.New("Apps can reach the ports of this host: %s.", err)
+		why = msg.Truncate(msg.New("Apps can reach the ports of this host: %s.", err), wire.MaxWarning)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if why != f.why && why != "" {
+	switch {
+	case f.why != nil && *f.why == why:
+	case why != "":
 		f.agent.logger.Warn("containers are not kept from this host's ports", "reason", err)
+	case f.why != nil:
+		f.agent.logger.Info("the firewall protects this host again")
 	}
-	f.why = why
+	f.why = &why
 }
 
 var errElsewhere = msg.Error("the agent is not in the network namespace of this Docker Engine, as with rootless " +

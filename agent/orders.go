@@ -164,7 +164,13 @@ func (o *orders) answerLease(l *wire.Lease) error {
 	o.alive, o.leased = time.Now(), true
 	o.writing.Unlock()
 	o.agent.lease.extend(from.Add(l.Duration))
-	return o.write(&wire.LeaseAck{Seq: l.Seq, DockerAway: o.agent.watch.isAway(), Disk: o.agent.disk.now()})
+	return o.write(&wire.LeaseAck{
+		Seq:        l.Seq,
+		DockerAway: o.agent.watch.isAway(),
+		Disk:       o.agent.disk.now(),
+		Exposed:    o.agent.firewall.status(),
+		Warnings:   o.agent.engine.Warnings(),
+	})
 }
 
 // receive takes orders as they come. It never waits for one to be carried out.

@@ -171,6 +171,8 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 		Containers:  seen,
 		Engine:      w.agent.engine.ID(),
 		DataSources: w.agent.engine.DataSources(),
+
+		SupportsEntrypoint: true,
 	}
 }
 

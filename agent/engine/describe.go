@@ -76,6 +76,12 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 			MemoryReservation: spec.ReservedMemory,
 		},
 	}
+	if len(spec.Entrypoint) > 0 { // an empty list would remove the image's entrypoint
+		config.Entrypoint = spec.Entrypoint
+	}
+	if spec.Init { // otherwise the daemon's default applies
+		host.Init = new(true)
+	}
 	if spec.ReadOnlyRoot && !hasMountAt(spec, "/tmp") {
 		host.Tmpfs = map[string]string{"/tmp": scratch}
 	}

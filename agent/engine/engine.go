@@ -102,6 +102,7 @@ type Engine struct {
 
 	networks  sync.Mutex // one change of networks at a time, and none while a Docker container is made in one
 	addresses addresses
+	warnings  warnings
 	owned     sync.Map     // Docker ids whose label was seen
 	id        atomic.Value // the engine's own id; none until it was asked
 	dataPath  atomic.Value // a path on the file system with Docker's data; none until it was found

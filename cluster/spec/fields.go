@@ -343,6 +343,30 @@ var Fields = append([]Field{
 		About:   "See [visitors.md](visitors.md#a-bar-above-the-app).",
 		Value:   boolField(func(s *Spec) *bool { return &s.Bar }),
 	},
+	{
+		Name:    "entrypoint",
+		Label:   "Entrypoint",
+		Section: SectionProgram,
+		Since:   6,
+		Help:    "Optional program that replaces the image's entrypoint and default command, such as `/bin/sh -c`.",
+		About:   "It has the same syntax and placeholders as the command. Enter `\"\"` to run the command directly.",
+		Value: longTextField(MaxCommand, func(s *Spec) *string {
+			return &s.Entrypoint
+		}).area(2).also(func(f validate.Result, name string, s *Spec) {
+			if _, err := s.EntrypointArguments(); err != nil {
+				f.Add(name, "A quote in the command isn't closed.")
+			}
+		}),
+	},
+	{
+		Name:    "init",
+		Label:   "Init process",
+		Section: SectionProgram,
+		Since:   6,
+		Help:    "Forwards signals and reaps zombie processes; leave it off if the image has its own init, such as s6.",
+		About:   "It is the same as `docker run --init`.",
+		Value:   boolField(func(s *Spec) *bool { return &s.Init }),
+	},
 }, instanceFields...)
 
 // durationField is a number of seconds up to limit. Forms show it without units that are zero: 8h and not 8h0m0s.

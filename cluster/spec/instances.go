@@ -184,7 +184,8 @@ func (s *Spec) namesVisitor() bool {
 			return true
 		}
 	}
-	return strings.Contains(s.Command, UserPlaceholder) || strings.Contains(string(s.Environment), UserPlaceholder)
+	return strings.Contains(s.Command, UserPlaceholder) || strings.Contains(s.Entrypoint, UserPlaceholder) ||
+		strings.Contains(string(s.Environment), UserPlaceholder)
 }
 
 // OnDemand reports whether instances are created as visitors arrive.

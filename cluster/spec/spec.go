@@ -110,6 +110,10 @@ type Spec struct {
 	Parameters map[string]string `cbor:",omitempty"`
 	// EndAtLogout ends an own instance when its visitor has logged out everywhere.
 	EndAtLogout bool `cbor:",omitempty"`
+	// Entrypoint replaces the image's entrypoint and is split like Command; empty for the image's own.
+	Entrypoint string `cbor:",omitempty"`
+	// Init runs Docker's init as process 1.
+	Init bool `cbor:",omitempty"`
 }
 
 // Protocol is how an app is asked.
@@ -124,6 +128,9 @@ const (
 
 // Arguments are those of the command, split as a shell would. Placeholders stand in them as they were entered.
 func (s *Spec) Arguments() ([]string, error) { return shellquote.Split(s.Command) }
+
+// EntrypointArguments is Arguments for the entrypoint.
+func (s *Spec) EntrypointArguments() ([]string, error) { return shellquote.Split(s.Entrypoint) }
 
 // Image is the full image reference; empty where a template leaves the repository open.
 func (s *Spec) Image() string { return ImageName(s.Repository, s.Tag) }

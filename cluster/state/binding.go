@@ -189,6 +189,16 @@ func (c *Imported) needs() (level FeatureLevel) {
 	for i := range c.Users {
 		level = max(level, c.Users[i].needs())
 	}
+	settings := FeatureLevel(0)
+	for i := range c.Templates {
+		settings = max(settings, c.Templates[i].Spec.Level())
+	}
+	for i := range c.Containers {
+		settings = max(settings, c.Containers[i].Spec.Level())
+	}
+	if settings >= Revisions { // the levels of released fields are frozen for this command
+		level = max(level, settings)
+	}
 	return level
 }
 

@@ -124,7 +124,9 @@ func (c *Container) pruneRevisions(tx *Tx) error {
 }
 
 // size is that of the texts that can be long, in bytes.
-func (r *Revision) size() int { return len(r.Description) + len(r.Environment) + len(r.Command) }
+func (r *Revision) size() int {
+	return len(r.Description) + len(r.Environment) + len(r.Command) + len(r.Entrypoint)
+}
 
 // hide makes variables secret that weren't, and tells whether there are any.
 func (r *Revision) hide(secret []string) bool {

@@ -37,7 +37,7 @@ var full = map[string]string{
 	"max_lifetime": "1h30m", "read_only_root": "true", "labels": "stage=test=1\nteam=genomics",
 	"protocol": "https", "forward_email": "true", "shinyproxy_headers": "true", "bar": "true", "instances": "per user",
 	"max_instances": "5", "min_instances": "1", "replicas": "2", "seats": "3",
-	"end_at_logout": "true", "parameters": "k=number 1 10\ntable=file",
+	"end_at_logout": "true", "parameters": "k=number 1 10\ntable=file", "entrypoint": "sh -c", "init": "true",
 }
 
 // TestFields_HaveAllOfASpec sets each field by its text, and again by its JSON. A field of Spec without a row in

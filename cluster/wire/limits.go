@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/msg"
 )
 
 // The limits on what a side takes. Sizes are in bytes.
@@ -26,6 +27,9 @@ const (
 	MaxDataSources = 100
 	// MaxListening bounds ProxyAnswer.Listening.
 	MaxListening = 8
+	// MaxWarnings bounds LeaseAck.Warnings, and MaxWarning the English text of each warning in a LeaseAck.
+	MaxWarnings = 8
+	MaxWarning  = 512
 )
 
 // check enforces the limits on what nodes with fewer rights send: agents to managers, and whoever wants to join.
@@ -67,6 +71,14 @@ func check(msg any) error {
 			c.text("line", line.Text, maxText)
 			c.text("process and level", line.Process+line.Level, maxID)
 			c.process(line)
+		}
+	case *LeaseAck:
+		c.count("warnings", len(m.Warnings), MaxWarnings)
+		for _, warning := range m.Warnings {
+			c.warning(warning)
+		}
+		if m.Exposed != nil {
+			c.warning(*m.Exposed)
 		}
 	case *Progress:
 		c.text("container", m.Container, maxID)
@@ -125,6 +137,14 @@ func (c *checker) text(what, text string, limit int) {
 func (c *checker) count(what string, n, limit int) {
 	if c.err == nil && n > limit {
 		c.err = fmt.Errorf("%d %s, at most %d may come", n, what, limit)
+	}
+}
+
+// warning bounds both forms of a text, because the leader forwards both to the other managers.
+func (c *checker) warning(text msg.Text) {
+	c.count("bytes of an encoded warning", len(text), 4*MaxWarning)
+	if c.err == nil {
+		c.text("warning", text.String(), MaxWarning)
 	}
 }
 

@@ -119,6 +119,10 @@ type LeaseAck struct {
 	DockerAway bool
 	// Disk is the room for Docker's data.
 	Disk DiskSpace `cbor:",omitzero"`
+	// Exposed supersedes EngineInfo.Exposed, which is sent only once per session. It is nil if unknown.
+	Exposed *msg.Text `cbor:",omitempty"`
+	// Warnings are the host's other current problems, for administrators.
+	Warnings []msg.Text `cbor:",omitempty"`
 }
 
 // DiskSpace is how much room a disk has, in bytes. The zero value is that of a node that tells of none.
@@ -149,6 +153,8 @@ type Inventory struct {
 	DataSources []datamount.Source `cbor:",omitempty"`
 	// Volumes is nil if the agent is too old to list them, or has no complete list.
 	Volumes *VolumeList `cbor:",omitempty"`
+	// SupportsEntrypoint is false for older agents, which would ignore Spec.Entrypoint and Spec.Init.
+	SupportsEntrypoint bool `cbor:",omitempty"`
 }
 
 // Observed is what the Docker Engine says of one Docker container.

@@ -68,6 +68,8 @@ type HostStatus struct {
 	DockerAway time.Duration `cbor:",omitempty"`
 	// Disk is the room for Docker's data.
 	Disk DiskSpace `cbor:",omitzero"`
+	// Exposed is the latest LeaseAck.Exposed.
+	Exposed *msg.Text `cbor:",omitempty"`
 }
 
 // TaskRun is when a periodic task ran and how long it took.

@@ -53,6 +53,9 @@ type Spec struct {
 	// Registry is the login for the image's registry; nil for none. An agent keeps it for as long as the order lasts,
 	// in memory only.
 	Registry *RegistryLogin `cbor:",omitempty"`
+	// Entrypoint replaces the image's, and Init runs Docker's init as process 1; see Inventory.SupportsEntrypoint.
+	Entrypoint []string `cbor:",omitempty"`
+	Init       bool     `cbor:",omitempty"`
 }
 
 // ExactImage is an image that a container was started with before.

@@ -39,6 +39,8 @@ type Spec struct {
 	ForwardEmail      bool              `json:"forward_email"`
 	ShinyProxyHeaders bool              `json:"shinyproxy_headers"`
 	Bar               bool              `json:"bar"`
+	Entrypoint        *string           `json:"entrypoint"`
+	Init              bool              `json:"init"`
 	Instances         string            `json:"instances"`
 	Replicas          int               `json:"replicas"`
 	Seats             int               `json:"seats"`
@@ -82,6 +84,8 @@ type SpecInput struct {
 	ForwardEmail      Optional[bool]              `json:"forward_email,omitzero"`
 	ShinyProxyHeaders Optional[bool]              `json:"shinyproxy_headers,omitzero"`
 	Bar               Optional[bool]              `json:"bar,omitzero"`
+	Entrypoint        Optional[string]            `json:"entrypoint,omitzero"`
+	Init              Optional[bool]              `json:"init,omitzero"`
 	Instances         Optional[string]            `json:"instances,omitzero"`
 	Replicas          Optional[int]               `json:"replicas,omitzero"`
 	Seats             Optional[int]               `json:"seats,omitzero"`

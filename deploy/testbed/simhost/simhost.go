@@ -35,6 +35,10 @@ type Host struct {
 	Process, Engine string
 	// Exposed is the reason why apps can reach the host's ports; empty if they can't.
 	Exposed string
+	// Ack, if set, can change each response to a lease. It is called from any goroutine.
+	Ack func(*wire.LeaseAck)
+	// IgnoresEntrypoint simulates an agent that is too old for the entrypoint and init fields.
+	IgnoresEntrypoint bool
 	// Away tells whether the host's Docker Engine doesn't answer, from any goroutine; nil for never.
 	Away func() bool
 	// Disk is the room for Docker's data, and Fails why the host can't do an order; empty where it can. They are called
@@ -317,6 +321,9 @@ func (h *Host) obey(stream *wire.Stream) {
 			if h.Disk != nil {
 				ack.Disk = h.Disk()
 			}
+			if h.Ack != nil {
+				h.Ack(ack)
+			}
 			err = h.write(stream, ack)
 		case *wire.Remove:
 			h.remove(m.DockerIDs)
@@ -354,6 +361,7 @@ func (h *Host) inventory() *wire.Inventory {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := &wire.Inventory{Engine: h.Engine, DataSources: h.DataSources, Volumes: h.Volumes.list()}
+	all.SupportsEntrypoint = !h.IgnoresEntrypoint
 	for _, o := range h.containers {
 		all.Containers = append(all.Containers, o)
 	}

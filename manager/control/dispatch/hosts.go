@@ -26,7 +26,7 @@ func (d *Dispatcher) Hosts() map[string]wire.HostStatus {
 	hosts := make(map[string]wire.HostStatus)
 	for _, s := range d.shownStreams() {
 		host := s.status()
-		status := wire.HostStatus{Unseen: time.Since(host.seen), Disk: host.disk}
+		status := wire.HostStatus{Unseen: time.Since(host.seen), Disk: host.disk, Exposed: host.exposed}
 		if host.ready && !host.dockerAway.IsZero() {
 			status.DockerAway = time.Since(host.dockerAway)
 		}
@@ -76,5 +76,5 @@ func (s *orderStream) warnings() (list []msg.Text) {
 		list = append(list, msg.New("The last starts of containers have failed there, so that others are preferred "+
 			"for new ones. The reason of the last: %s", why))
 	}
-	return list
+	return append(list, host.warnings...)
 }

@@ -72,8 +72,8 @@ func (s *orderStream) handleInventory(ctx context.Context, inv *wire.Inventory) 
 		s.checks.miss()
 		return nil
 	}
+	s.setCapabilities(inv) // first, or the placer could find the host available but unfit
 	s.setDockerAway(false)
-	s.setDataSources(inv.DataSources)
 	var d difference
 	err := s.d.store.View(func(tx *state.Tx) (err error) {
 		d, err = s.compare(tx, inv)

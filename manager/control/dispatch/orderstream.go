@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
 
@@ -58,6 +59,11 @@ type hostStatus struct {
 	// dataSources are what the host lets data mounts give to apps, by its last inventory on this very stream: another
 	// version of the agent, which may not know data mounts, comes with another one.
 	dataSources []datamount.Source
+	// supportsEntrypoint comes from the same inventory.
+	supportsEntrypoint bool
+	// exposed and warnings come from the last wire.LeaseAck.
+	exposed  *msg.Text
+	warnings []msg.Text
 	// otherEngine is since when it has another Docker Engine than it is known to have, which doesn't count yet; zero
 	// for not.
 	otherEngine time.Time
@@ -122,7 +128,7 @@ func (s *orderStream) begin(stream *wire.Stream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stream, s.sent, s.host.ready, s.removals = stream, make(map[string]sentOrder), false, 0
-	s.host.dataSources = nil
+	s.host.dataSources, s.host.supportsEntrypoint = nil, false
 }
 
 func (s *orderStream) end() {
@@ -167,6 +173,7 @@ func (s *orderStream) listen(ctx context.Context, stream *wire.Stream, reports c
 				return err
 			}
 			s.setDisk(m.Disk)
+			s.setWarnings(m)
 			passAck(acks, m.Seq)
 		default:
 			return fmt.Errorf("an agent may not send %T", msg)
@@ -245,10 +252,16 @@ func (s *orderStream) noteDocker(away bool) error {
 	return nil
 }
 
-func (s *orderStream) setDataSources(sources []datamount.Source) {
+func (s *orderStream) setCapabilities(inv *wire.Inventory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.host.dataSources = sources
+	s.host.dataSources, s.host.supportsEntrypoint = inv.DataSources, inv.SupportsEntrypoint
+}
+
+func (s *orderStream) setWarnings(ack *wire.LeaseAck) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.host.exposed, s.host.warnings = ack.Exposed, ack.Warnings
 }
 
 func (s *orderStream) setDisk(r wire.DiskSpace) {

@@ -151,16 +151,22 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 	if err != nil {
 		return wire.Spec{}, fmt.Errorf("splitting the command: %w", err)
 	}
+	entrypoint, err := c.EntrypointArguments()
+	if err != nil {
+		return wire.Spec{}, fmt.Errorf("splitting the entrypoint: %w", err)
+	}
 	places := placeholders(c, v, appsAtRoot)
-	for i, word := range command {
-		command[i] = places.Replace(word)
+	for _, words := range [][]string{entrypoint, command} {
+		for i, word := range words {
+			words[i] = places.Replace(word)
+		}
 	}
 	env, err := environment(c, v, key, places)
 	if err != nil {
 		return wire.Spec{}, err
 	}
 	size := 0
-	for _, text := range slices.Concat(command, env) {
+	for _, text := range slices.Concat(entrypoint, command, env) {
 		size += len(text)
 	}
 	if size > maxExpanded {
@@ -177,6 +183,8 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 		Project:        c.Project,
 		Image:          c.Image(),
 		Command:        command,
+		Entrypoint:     entrypoint,
+		Init:           c.Init,
 		Env:            env,
 		Port:           c.Port,
 		Timeout:        time.Duration(c.Timeout) * time.Second,

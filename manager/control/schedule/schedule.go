@@ -24,6 +24,8 @@ type Host struct {
 	Full msg.Text
 	// DataSources are what its administrators let data mounts give to apps.
 	DataSources []datamount.Source
+	// SupportsEntrypoint is false if its agent would ignore the entrypoint and init fields.
+	SupportsEntrypoint bool
 	// Shaky hosts, on which other starts have failed, are taken where no other can have the container.
 	Shaky bool
 }
@@ -74,7 +76,7 @@ func Pick(c Want, hosts []Host) (id string, reason msg.Text) {
 type Obstacle string
 
 // Obstacles are all of them.
-var Obstacles = []Obstacle{Missing, Volumes, Down, Away, Full, Drained, Constraint, Data, CPUs, Memory}
+var Obstacles = []Obstacle{Missing, Volumes, Down, Away, Full, Drained, Constraint, Data, CPUs, Memory, OldAgent}
 
 const (
 	Missing    Obstacle = "no-host" // there is none at all
@@ -87,6 +89,7 @@ const (
 	Data       Obstacle = "data-mount"
 	CPUs       Obstacle = "cpus"
 	Memory     Obstacle = "memory"
+	OldAgent   Obstacle = "old-agent"
 )
 
 // Why lists what is against the hosts, each kind once. It is for a container that Pick has found none for.
@@ -122,6 +125,8 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 		return Full, h.Full
 	case n.Availability == state.Draining:
 		return Drained, msg.New("%s is being drained.", n.Name)
+	case (c.Entrypoint != "" || c.Init) && !h.SupportsEntrypoint:
+		return OldAgent, msg.New("%s needs a newer agent for the entrypoint and init settings.", n.Name)
 	}
 	for _, text := range c.Constraints {
 		constraint, err := spec.ParseConstraint(text)

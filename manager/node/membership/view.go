@@ -180,9 +180,13 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 		out.DrainBy = &node.DrainBy
 	}
 	out.DiskFree, out.DiskSize = host.Disk.Free, host.Disk.Total
-	out.DockerVersion, out.NetworkMode, out.Exposed = node.DockerVersion, node.NetworkMode, node.Exposed
-	if node.Exposed != "" {
-		out.Warnings = append(out.Warnings, msg.Stored(node.Exposed, node.ExposedMsg))
+	exposed := msg.Stored(node.Exposed, node.ExposedMsg)
+	if host.Exposed != nil {
+		exposed = *host.Exposed
+	}
+	out.DockerVersion, out.NetworkMode, out.Exposed = node.DockerVersion, node.NetworkMode, exposed.String()
+	if exposed != "" {
+		out.Warnings = append(out.Warnings, exposed)
 	}
 	out.Warnings = append(out.Warnings, n.hostWarnings(node.ID, leader)...)
 	if says, ok := n.cfg.Hub.Trusting()[node.ID]; ok &&

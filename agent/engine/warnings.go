@@ -1,0 +1,46 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/wire"
+)
+
+// warnings holds the current problems of this Docker host, by topic.
+type warnings struct {
+	mu      sync.Mutex
+	byTopic map[string]msg.Text
+}
+
+// Warn sets the node's warning about a topic, or clears it if text is empty. A new warning is logged once, and
+// administrators see it in the node's status until it is cleared or the agent restarts.
+func (e *Engine) Warn(topic string, text msg.Text) {
+	w := &e.warnings
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if text == "" {
+		delete(w.byTopic, topic)
+		return
+	}
+	if w.byTopic == nil {
+		w.byTopic = make(map[string]msg.Text)
+	}
+	if w.byTopic[topic] != text {
+		e.logger.Warn("this Docker host needs attention", "topic", topic, "warning", text.String())
+	}
+	w.byTopic[topic] = text
+}
+
+// Warnings returns the node's warnings, ordered by topic and within the limits of the protocol.
+func (e *Engine) Warnings() (list []msg.Text) {
+	w := &e.warnings
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, topic := range slices.Sorted(maps.Keys(w.byTopic)) {
+		list = append(list, msg.Truncate(w.byTopic[topic], wire.MaxWarning))
+	}
+	return list[:min(len(list), wire.MaxWarnings)]
+}
