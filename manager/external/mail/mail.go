@@ -33,7 +33,8 @@ type Config struct {
 	Sender string
 	// SubjectPrefix begins each subject; it may be empty.
 	SubjectPrefix string
-	// CAs may have signed the server's certificate; nil for those of the system.
+	// CAs may have signed the server's certificate; nil for those of the system, and for no verification of
+	// a server on this machine.
 	CAs *x509.CertPool
 }
 
@@ -78,7 +79,6 @@ func New(c Config) (*Mailer, error) {
 	m.options = []mail.Option{
 		mail.WithPort(m.port),
 		mail.WithTimeout(sendTimeout),
-		mail.WithTLSConfig(m.config),
 	}
 	if at.User != nil {
 		password, _ := at.User.Password()
@@ -130,6 +130,9 @@ func (m *Mailer) Send(ctx context.Context, message Message) error {
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("%w: %w", ctx.Err(), err)
 	}
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		err = fmt.Errorf("%w; set KIOSC_EMAIL_CA_FILE to the certificate of the server's CA", err)
+	}
 	if err != nil {
 		return fmt.Errorf("sending a mail through the server %s: %w", m.host, err)
 	}
@@ -165,21 +168,23 @@ func (m *Mailer) deliver(ctx context.Context, message *mail.Msg) error {
 // security has the client use a connection, and TLS on it. Mails have links that give access, and passwords go before
 // them: neither crosses a network in the clear.
 func (m *Mailer) security(conn net.Conn) []mail.Option {
-	policy := mail.WithTLSPolicy(mail.TLSMandatory)
+	policy, config := mail.WithTLSPolicy(mail.TLSMandatory), m.config.Clone()
 	if m.near(conn.RemoteAddr()) {
 		policy = mail.WithTLSPolicy(mail.TLSOpportunistic)
+		// Local relays usually have a self-signed certificate, and may be used without TLS anyway.
+		config.InsecureSkipVerify = config.RootCAs == nil
 	}
 	if m.tls {
 		policy = mail.WithSSL()
 	}
 	dialled := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		if m.tls {
-			secure := tls.Client(conn, m.config)
+			secure := tls.Client(conn, config)
 			return secure, secure.HandshakeContext(ctx)
 		}
 		return conn, nil
 	}
-	return []mail.Option{policy, mail.WithDialContextFunc(dialled)}
+	return []mail.Option{policy, mail.WithTLSConfig(config), mail.WithDialContextFunc(dialled)}
 }
 
 func isLoopback(a net.Addr) bool {

@@ -249,7 +249,7 @@ func TestMailsThatCannotBeSent(t *testing.T) {
 		require.ErrorIs(t, send(to, trusted.address, pool), mail.ErrAddress, "%q", to)
 	}
 	for why, err := range map[string]error{
-		"certificate": send("ana@example.org", trusted.address, nil),
+		"certificate": send("ana@example.org", trusted.address, x509.NewCertPool()),
 		"no room":     send("ana@example.org", full.address, nil),
 		"refused":     send("ana@example.org", testbed.FreeAddr(t), nil),
 		"AUTH":        send("ana@example.org", without.address, nil),
@@ -306,5 +306,19 @@ func TestSettings(t *testing.T) {
 		_, err := mail.New(wrong)
 		require.Error(t, err)
 		require.NotContains(t, err.Error(), "hidden")
+	}
+}
+
+func TestSend_SelfSignedOnlyOnLoopback(t *testing.T) {
+	own, _ := certificate(t)
+	for _, scheme := range []string{"smtp", "smtps"} {
+		s := serve(t, &server{tls: own, implicit: scheme == "smtps"})
+		m, err := mail.New(mail.Config{URL: scheme + "://" + s.address, Sender: "kiosc@example.org"})
+		require.NoError(t, err)
+		require.NoError(t, m.Send(t.Context(), toAna))
+		require.True(t, (<-s.mails).secure)
+		m.Far()
+		require.ErrorContains(t, m.Send(t.Context(), toAna), "set KIOSC_EMAIL_CA_FILE")
+		require.Empty(t, s.mails)
 	}
 }
