@@ -19,6 +19,8 @@ func (b *Client) explain(err error) error {
 	var answer minio.ErrorResponse
 	var request *url.Error
 	switch {
+	case errors.As(err, new(*fault.Error)):
+		return err
 	case errors.As(err, &answer):
 		return b.refused(answer)
 	case err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
@@ -48,6 +50,9 @@ func (b *Client) refused(answer minio.ErrorResponse) error {
 	case "AccessDenied":
 		return unavailable(msg.New("The S3 store at %s doesn't allow the access key %s what is needed in the bucket "+
 			"%s: to list, read, write and remove files.", b.store, b.accessKey, b.name))
+	case "ExpiredToken", "InvalidToken":
+		return unavailable(msg.New("The S3 store at %s rejects the session token. Renew the temporary credentials, "+
+			"or unset AWS_SESSION_TOKEN if the access key is permanent.", b.store))
 	case "RequestTimeTooSkewed":
 		return unavailable(msg.New(
 			"The S3 store at %s has another time than this machine. Keep the clocks of both in step.", b.store))

@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 const (
@@ -36,6 +35,9 @@ const (
 	// atOnce is how much is sent as one request. Stores take up to 5 GiB so, some a little less. What is larger goes in
 	// parts, of which a store may keep some that no file has, where a manager dies in between.
 	atOnce = 4 << 30
+	// partSize is small because a part is buffered to compute its checksum. S3 allows maxParts per object.
+	partSize = 64 << 20
+	maxParts = 10_000
 )
 
 // Config says which store it is, and who asks.
@@ -45,6 +47,10 @@ type Config struct {
 	// Region is for stores that don't tell it themselves.
 	Region               string
 	AccessKey, SecretKey string
+	// SessionToken belongs to a temporary access key.
+	SessionToken string
+	// RoleEndpoint is the URL of an instance metadata service that provides credentials instead. It has no default.
+	RoleEndpoint string
 	// CAs may have signed the store's certificate; nil for those of the system.
 	CAs *x509.CertPool
 	// Silence is how long the store may neither take nor say anything; 0 for DefaultSilence.
@@ -75,8 +81,12 @@ func New(address string, c Config) (*Client, error) {
 		strings.Trim(endpoint.Path, "/") != "" {
 		return nil, errors.New("the address of the S3 store is none such as https://s3.example.org")
 	}
+	creds, err := c.credentials()
+	if err != nil {
+		return nil, err
+	}
 	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds:      credentials.NewStaticV4(c.AccessKey, c.SecretKey, ""),
+		Creds:      creds,
 		Secure:     endpoint.Scheme == "https",
 		Region:     c.Region,
 		Transport:  c.transport(),
@@ -90,7 +100,7 @@ func New(address string, c Config) (*Client, error) {
 		name:      name,
 		prefix:    folder,
 		store:     endpoint.Scheme + "://" + endpoint.Host,
-		accessKey: c.AccessKey,
+		accessKey: cmp.Or(c.AccessKey, "(IAM)"),
 	}, nil
 }
 
@@ -137,8 +147,13 @@ func (b *Client) Put(ctx context.Context, name string, f *os.File) error {
 	if err != nil {
 		return err
 	}
-	_, err = b.client.PutObject(ctx, b.name, b.prefix+name, io.NewSectionReader(f, 0, info.Size()), info.Size(),
-		minio.PutObjectOptions{PartSize: atOnce})
+	size := info.Size()
+	_, err = b.client.PutObject(ctx, b.name, b.prefix+name, io.NewSectionReader(f, 0, size), size,
+		minio.PutObjectOptions{
+			DisableMultipart: size <= atOnce,
+			PartSize:         uint64(max(partSize, size/maxParts+1)),
+			SendContentMd5:   true, // required by buckets with Object Lock
+		})
 	return b.explain(err)
 }
 

@@ -24,6 +24,11 @@ func put(t *testing.T, c s3.Config) error {
 	c.AccessKey, c.SecretKey, c.Region = "kiosc", "the-secret", "here"
 	b, err := s3.New("s3://backups/kiosc", c)
 	require.NoError(t, err)
+	return upload(t, b)
+}
+
+func upload(t *testing.T, b *s3.Client) error {
+	t.Helper()
 	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
 	require.NoError(t, err)
 	defer f.Close()
@@ -40,6 +45,7 @@ func TestRefusals(t *testing.T) {
 		"SignatureDoesNotMatch": "refuses the secret key that was given with the access key kiosc.",
 		"AccessDenied":          "doesn't allow the access key kiosc what is needed",
 		"RequestTimeTooSkewed":  "has another time than this machine. Keep the clocks of both in step.",
+		"ExpiredToken":          "rejects the session token.",
 		"QuotaExceeded":         "has no room left for the bucket backups.",
 		"MalformedACLError":     "has refused a request: why (MalformedACLError).",
 	} {
