@@ -43,6 +43,8 @@ type PebbleOptions struct {
 	Life time.Duration
 	// Accounts are keys in Base64 by their ids, one of which a new account needs; nil for none.
 	Accounts map[string]string
+	// Profiles are the lifetimes of additional profiles. For an order without a profile, Pebble may choose any.
+	Profiles map[string]time.Duration
 	// Env are variables of its own, such as PEBBLE_VA_SLEEPTIME=5.
 	Env []string
 }
@@ -64,6 +66,10 @@ func StartPebble(t testing.TB, o PebbleOptions) *Pebble {
 		authority: process{t: t, name: "pebble", out: filepath.Join(dir, "pebble.out")},
 		resolver:  process{t: t, name: "pebble-challtestsrv", out: filepath.Join(dir, "dns.out")},
 	}
+	profiles := map[string]any{"default": map[string]any{"description": "all", "validityPeriod": int(o.Life.Seconds())}}
+	for name, life := range o.Profiles {
+		profiles[name] = map[string]any{"description": name, "validityPeriod": int(life.Seconds())}
+	}
 	config := map[string]any{
 		"listenAddress":                  listen,
 		"managementListenAddress":        p.roots,
@@ -75,9 +81,7 @@ func StartPebble(t testing.TB, o PebbleOptions) *Pebble {
 		"externalAccountMACKeys":         o.Accounts,
 		"retryAfter":                     map[string]int{"authz": 1, "order": 1},
 		"keyAlgorithm":                   "ecdsa",
-		"profiles": map[string]any{
-			"default": map[string]any{"description": "all", "validityPeriod": int(o.Life.Seconds())},
-		},
+		"profiles":                       profiles,
 	}
 	raw, err := json.Marshal(map[string]any{"pebble": config})
 	require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +45,8 @@ type Settings struct {
 	MACKey []byte
 	// Hook is a program that sets and removes DNS records; empty for none.
 	Hook string
+	// Profile is a certificate profile that the CA offers; empty for its default.
+	Profile string
 }
 
 // Config is what a Manager works with.
@@ -66,6 +69,9 @@ type Manager struct {
 	store *state.Store
 	http  *http.Client // to the CA
 	last  atomic.Pointer[view]
+
+	mu          sync.Mutex
+	suggestions map[string]suggestion // by name
 }
 
 // New returns a Manager.
@@ -73,9 +79,10 @@ func New(cfg Config) *Manager {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{RootCAs: cfg.Roots}
 	c := &Manager{
-		cfg:   cfg,
-		store: cfg.Node.Store(),
-		http:  &http.Client{Transport: transport, Timeout: requestTimeout},
+		cfg:         cfg,
+		store:       cfg.Node.Store(),
+		suggestions: make(map[string]suggestion),
+		http:        &http.Client{Transport: transport, Timeout: requestTimeout},
 	}
 	c.last.Store(&view{})
 	return c

@@ -97,3 +97,17 @@ func TestADamagedSecretIsReplaced(t *testing.T) {
 	s.refused(c, false, "connection refused")
 	s.refused(c, false, "It is tried again after ")
 }
+
+func TestRenew_HonorsRetryAfterOf503(t *testing.T) {
+	until := time.Now().UTC().Add(3 * time.Hour).Truncate(time.Minute).Add(30 * time.Second)
+	var asked atomic.Int32
+	ca := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		asked.Add(1)
+		w.Header().Set("Retry-After", until.Format(http.TimeFormat))
+		http.Error(w, "maintenance", http.StatusServiceUnavailable)
+	}))
+	defer ca.Close()
+	s := newSite(t)
+	s.refused(s.open(acme.Settings{Directory: ca.URL}), false, "again after "+until.Format("2006-01-02 15:04"))
+	require.EqualValues(t, 1, asked.Load())
+}

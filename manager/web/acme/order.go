@@ -21,6 +21,8 @@ const (
 	// moment, is repeated up to repeats times.
 	requestTimeout = 30 * time.Second
 	repeats        = 5
+	// maxRepeatDelay is the longest Retry-After that is awaited within an attempt.
+	maxRepeatDelay = 10 * time.Second
 )
 
 var errElsewhere = fault.New(fault.Conflict, "Another manager goes on with the certificates.")
@@ -38,10 +40,11 @@ func (c *Manager) newClient(a account) (*acme.Client, error) {
 		HTTPClient:   c.http,
 		UserAgent:    "kiosc/" + c.cfg.Version,
 		RetryBackoff: func(n int, _ *http.Request, answer *http.Response) time.Duration {
-			if n > repeats || answer.StatusCode == tooMany {
+			asked := retryAfter(answer.Header)
+			if n > repeats || answer.StatusCode == tooMany || asked > maxRepeatDelay {
 				return 0
 			}
-			return 100 * time.Millisecond << n
+			return max(asked, 100*time.Millisecond<<n)
 		},
 	}, nil
 }
@@ -133,11 +136,15 @@ func (c *Manager) order(ctx context.Context, client *acme.Client, name string) (
 	if err != nil {
 		return nil, err
 	}
-	made, err := client.AuthorizeOrder(ctx, acme.DomainIDs(name))
+	var options []acme.OrderOption
+	if c.cfg.Profile != "" {
+		options = append(options, acme.WithOrderIssuanceProfile(acme.ProfileName(c.cfg.Profile)))
+	}
+	made, err := client.AuthorizeOrder(ctx, acme.DomainIDs(name), options...)
 	if err != nil {
 		return nil, err
 	}
-	mine := &order{URL: made.URI, Sealer: c.sealer(), Key: key}
+	mine := &order{URL: made.URI, Sealer: c.sealer(), Key: key, Profile: c.cfg.Profile}
 	return mine, c.change(ctx, nil, func(r *record) error {
 		one := r.Certificates[name]
 		if one == nil || one.Order != nil {
@@ -168,7 +175,13 @@ func finish(ctx context.Context, client *acme.Client, at *acme.Order, name strin
 
 // take puts a new certificate into the place of the old one.
 func (c *Manager) take(ctx context.Context, name string, mine *order, chain [][]byte) (end time.Time, err error) {
-	next := &certificate{Directory: c.cfg.Directory, Sealer: mine.Sealer, Chain: chain, Key: mine.Key}
+	next := &certificate{
+		Directory: c.cfg.Directory,
+		Sealer:    mine.Sealer,
+		Chain:     chain,
+		Key:       mine.Key,
+		Profile:   mine.Profile,
+	}
 	shown, err := next.parse()
 	if err == nil {
 		err = shown.Leaf.VerifyHostname(name)
@@ -185,6 +198,8 @@ func (c *Manager) take(ctx context.Context, name string, mine *order, chain [][]
 		return nil
 	})
 	if err == nil {
+		// A CA that declares every certificate due must not cause an order at each run of the task.
+		c.remember(name, suggestion{id: certificateID(shown.Leaf), nextPoll: time.Now().Add(defaultPoll)})
 		c.cfg.Logger.Info("there is a new certificate for the web port", "name", name, "until", end)
 	}
 	return end, err

@@ -4,10 +4,12 @@ package acme_test
 
 import (
 	"context"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"net"
+	"net/http"
 	"os"
 	"strconv"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	xacme "golang.org/x/crypto/acme"
 
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
@@ -121,4 +124,47 @@ func TestWithPebble(t *testing.T) {
 	require.Equal(t, []string{"*.apps.kiosc.test"}, shown(t, ca, port, "1.apps.kiosc.test").DNSNames)
 	settings.Hook = "/bin/false"
 	s.refused(s.open(settings, "*.more.test"), false, "/bin/false present _acme-challenge.more.test.: exit status 1")
+}
+
+func TestRenew_ProfileAndRevocation(t *testing.T) {
+	const sixDays = 6 * 24 * time.Hour
+	s := newSite(t)
+	port := shows(t, s.open(acme.Settings{}))
+	ca := testbed.StartPebble(t, testbed.PebbleOptions{
+		Host:     "127.0.0.1",
+		TLSPort:  port,
+		Profiles: map[string]time.Duration{"shortlived": sixDays},
+	})
+	settings := settingsOf(t, ca)
+	renew := func(c *acme.Manager, atOnce bool) *x509.Certificate {
+		t.Helper()
+		_, err := c.Renew(t.Context(), atOnce)
+		require.NoError(t, err)
+		return shown(t, ca, port, siteName)
+	}
+	settings.Profile = "shortlifed"
+	s.refused(s.open(settings), true, "shortlived")
+	settings.Profile = "default"
+	renew(s.open(settings), true)
+	settings.Profile = "shortlived"
+	c := s.open(settings)
+	first := renew(c, false)
+	require.WithinDuration(t, first.NotBefore.Add(sixDays), first.NotAfter, time.Minute)
+	require.Equal(t, first, renew(c, true), "the suggested window is in the future")
+
+	served, err := c.Get(&tls.ClientHelloInfo{ServerName: siteName})
+	require.NoError(t, err)
+	revoker := xacme.Client{
+		Key:          served.PrivateKey.(crypto.Signer),
+		DirectoryURL: ca.Directory,
+		HTTPClient:   &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: settings.Roots}}},
+	}
+	require.NoError(t, revoker.RevokeCert(t.Context(), revoker.Key, first.Raw, xacme.CRLReasonKeyCompromise))
+	require.Equal(t, first, renew(c, false), "the CA is not polled before its Retry-After")
+	second := renew(s.open(settings), false)
+	require.NotEqual(t, first.PublicKey, second.PublicKey)
+	require.Equal(t, second, renew(c, true))
+
+	settings.Roots = x509.NewCertPool()
+	require.Equal(t, second, renew(s.open(settings), true), "renewal information is optional")
 }

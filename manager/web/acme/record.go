@@ -41,6 +41,7 @@ type certificate struct {
 	Chain     [][]byte // DER, the certificate first; empty before there is one
 	Key       []byte   // PKCS #8
 	Order     *order   // nil for none
+	Profile   string   `json:",omitempty"` // as ordered
 
 	// Failures are how often in a row the next one could not be had, and Reason a sentence about the last time. The CA
 	// isn't asked again before Next.
@@ -56,6 +57,7 @@ type order struct {
 	Sealer      uint64
 	Key         []byte // of the certificate to come, PKCS #8
 	Type, Token string
+	Profile     string `json:",omitempty"`
 }
 
 func (c *certificate) parse() (*tls.Certificate, error) {

@@ -2,9 +2,12 @@ package acme
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"maps"
+	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -109,8 +112,7 @@ func (c *Manager) renew(ctx context.Context, name string, atOnce bool) (end time
 	switch {
 	case one == nil:
 		return end, errElsewhere
-	case shown != nil && one.Directory == c.cfg.Directory && one.Sealer == c.sealer() &&
-		time.Now().Before(renewAt(shown.Leaf)):
+	case shown != nil && !c.outdated(one, shown.Leaf) && !c.suggestsRenewal(ctx, name, shown.Leaf, atOnce):
 		return shown.Leaf.NotAfter, nil
 	case !atOnce && time.Now().Before(one.Next):
 		return end, one.refusal()
@@ -122,6 +124,13 @@ func (c *Manager) renew(ctx context.Context, name string, atOnce bool) (end time
 		return end, err
 	}
 	return end, c.note(ctx, name, err)
+}
+
+// outdated reports whether a certificate must be renewed regardless of the CA's suggestion. A renewal that has begun
+// continues, because a new leader does not know its cause.
+func (c *Manager) outdated(one *certificate, leaf *x509.Certificate) bool {
+	return one.Directory != c.cfg.Directory || one.Profile != c.cfg.Profile || one.Sealer != c.sealer() ||
+		one.Order != nil || one.Failures > 0 || !time.Now().Before(renewAt(leaf))
 }
 
 func (c *certificate) refusal() *fault.Error {
@@ -163,11 +172,25 @@ func pause(failures int, last error) time.Duration {
 	wait := min(firstWait<<min(2*(failures-1), 10), longestWait)
 	var answer *acme.Error
 	if errors.As(last, &answer) {
-		if asked, limited := acme.RateLimit(answer); limited {
-			wait = max(wait, asked)
+		asked := retryAfter(answer.Header)
+		if _, limited := acme.RateLimit(answer); !limited { // only rate limits last for days
+			asked = min(asked, longestWait)
 		}
+		wait = max(wait, asked)
 	}
 	return wait
+}
+
+// retryAfter returns the delay that a response asks for, or 0.
+func retryAfter(h http.Header) time.Duration {
+	value := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return max(0, time.Until(at))
+	}
+	return 0
 }
 
 // isOver tells whether nothing can come of the order any more.
