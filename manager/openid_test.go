@@ -17,6 +17,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed/openid"
 	"kiosc/manager"
+	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/service/people"
@@ -367,4 +368,58 @@ func TestWithoutOpenID(t *testing.T) {
 	require.NotContains(t, body, "oidc")
 	got, _ := b.send("GET", siteURL+openIDBegin, nil)
 	require.Equal(t, 404, got.StatusCode)
+}
+
+func TestOpenID_UserInfoFailureKeepsProfile(t *testing.T) {
+	t.Parallel()
+	p := provider(t)
+	n := one(t, p, people.GroupRules{})
+	newBrowser(t, n).openID(p, "/", "ana@EXAMPLE")
+	p.BreakUserInfo()
+	b := newBrowser(t, n)
+	b.openID(p, "/", "ana@EXAMPLE")
+	require.NotEmpty(t, b.session())
+	u := user(n, "ana@EXAMPLE")
+	require.Equal(t, []string{"Ana B.", "Ana", "B.", "ana@example.org"},
+		[]string{u.FullName, u.FirstName, u.LastName, u.Email})
+}
+
+func TestOpenID_LogoutAtAndFromProvider(t *testing.T) {
+	t.Parallel()
+	p := provider(t)
+	p.Set(openid.User{ID: "u2", Name: "ben"})
+	n := one(t, p, people.GroupRules{})
+	var browsers []*browser
+	for i, name := range []string{"ana@EXAMPLE", "ana@EXAMPLE", "ana@EXAMPLE", "ben"} {
+		p.SetSession("abcd"[i : i+1])
+		browsers = append(browsers, newBrowser(t, n))
+		browsers[i].openID(p, "/", name)
+	}
+	past := time.Now().Add(-time.Hour).Unix()
+	for _, step := range []struct {
+		claims map[string]any
+		status int
+		ended  int // number of browsers that are logged out
+	}{
+		{map[string]any{}, 400, 0},
+		{map[string]any{"sub": "u1", "aud": "another client"}, 400, 0},
+		{map[string]any{"sub": "u1", "exp": past}, 400, 0},
+		{map[string]any{"sub": "u1", "iat": past}, 200, 0},
+		{map[string]any{"sub": "unknown"}, 200, 0},
+		{map[string]any{"sub": "u1", "sid": "a"}, 200, 1},
+		{map[string]any{"sid": "b"}, 200, 2},
+		{map[string]any{"sub": "u1"}, 200, 3},
+	} {
+		got, body := newBrowser(t, n).send("POST", siteURL+"/social/logout/oidc/",
+			url.Values{"logout_token": {p.LogoutToken(t, step.claims)}})
+		require.Equal(t, step.status, got.StatusCode, "%v: %s", step.claims, body)
+		for i, b := range browsers {
+			got, _ := b.send("GET", siteURL+"/tokens/", nil)
+			require.Equal(t, i >= step.ended, got.StatusCode == 200, "%v: browser %d", step.claims, i)
+		}
+	}
+	b := browsers[3]
+	got, _ := b.send("POST", siteURL+"/logout/", url.Values{"csrf_token": {auth.CSRFToken(b.session())}})
+	_, page := b.send("GET", siteURL+got.Header.Get("Location"), nil)
+	require.Contains(t, page, `href="`+p.Issuer+`/logout?client_id=kiosc">Also log out of Institute login`)
 }

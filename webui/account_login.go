@@ -9,6 +9,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
 	"kiosc/manager/service/people"
@@ -35,6 +36,8 @@ type loginPage struct {
 	Error msg.Text
 	// Provider is the OpenID provider's name; empty for none.
 	Provider string
+	// ProviderLogout is its logout page, which is offered after a logout from Kiosc.
+	ProviderLogout string
 	// Kept is a form to send after the login, sealed; empty for none.
 	Kept string
 
@@ -76,6 +79,9 @@ func (ui *UI) showLogin(c *fiber.Ctx) error {
 	}
 	p := ui.loginPage(c, "", next, ui.linkEnded(c, next))
 	p.Flash = ui.takeFlash(c)
+	if c.Query("logout") == "oidc" {
+		p.ProviderLogout = ui.svc.People.OpenIDLogoutURL()
+	}
 	return render(c, fiber.StatusOK, p)
 }
 
@@ -147,5 +153,8 @@ func (ui *UI) logout(v *request) error {
 	ui.noteFormer(v.Ctx, v.Session)
 	ui.setCookie(v.Ctx, SessionCookie, "", -1)
 	ui.setFlash(v.Ctx, flash{Text: "You are logged out."})
+	if v.Actor.User.Auth() == state.AuthOIDC && ui.svc.People.OpenIDLogoutURL() != "" {
+		return v.Redirect("/login/?logout=oidc")
+	}
 	return v.Redirect("/login/")
 }

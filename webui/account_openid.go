@@ -27,6 +27,7 @@ func (ui *UI) registerOpenID(app *fiber.App) {
 	if ui.svc.People.OpenIDName() != "" {
 		app.Get(openIDBegin, ui.open(ui.beginOpenID))
 		app.Get(openIDEnd, ui.open(ui.endOpenID))
+		app.Post("/social/logout/oidc/", ui.open(ui.backChannelLogout))
 	}
 }
 
@@ -82,4 +83,10 @@ func (ui *UI) endOpenID(c *fiber.Ctx) error {
 		return c.Redirect(next) // back to a page of the login that has gone well
 	}
 	return ui.refuseLogin(c, err, "", next)
+}
+
+// backChannelLogout receives a logout from the provider's server, so the request has no cookie or CSRF token.
+func (ui *UI) backChannelLogout(c *fiber.Ctx) error {
+	c.Request().Header.Set(fiber.HeaderAccept, fiber.MIMEApplicationJSON)
+	return ui.svc.People.LogOutByProvider(c.UserContext(), c.FormValue("logout_token"))
 }

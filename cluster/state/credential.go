@@ -28,6 +28,8 @@ type Session struct {
 	ExpiresAt time.Time
 	// UsedAt is when it was last used, to within a few minutes; zero for never since it was opened.
 	UsedAt time.Time
+	// ProviderSession is the hash of the session ID at the OpenID provider, if there is one.
+	ProviderSession []byte `cbor:",omitempty"`
 }
 
 // LastUse is when the session was last used, to within a few minutes.
@@ -41,6 +43,16 @@ func (s *Session) LastUse() time.Time {
 // SessionOpened stores a session and forgets the user's expired ones.
 type SessionOpened struct {
 	Session Session
+}
+
+// ProviderSessions is the feature level from which sessions record their session at the OpenID provider.
+const ProviderSessions FeatureLevel = 6
+
+func (c *SessionOpened) needs() FeatureLevel {
+	if len(c.Session.ProviderSession) > 0 {
+		return ProviderSessions
+	}
+	return 0
 }
 
 // maxSessions bounds the sessions of one user; the oldest goes first.

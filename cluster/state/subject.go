@@ -1,5 +1,10 @@
 package state
 
+import (
+	"bytes"
+	"slices"
+)
+
 var bucketSubjects = bucket("subjects") // User.Subject → user id
 
 // A provider that numbers people says who somebody is whatever the name; see User.Subject. A subject belongs to one
@@ -51,4 +56,25 @@ func (c *SubjectForgotten) apply(tx *Tx) (any, error) {
 		forgotten++
 	}
 	return forgotten, nil
+}
+
+// ProviderLogins returns the sessions that a logout at the OpenID provider refers to. Either argument may be empty. A
+// subject's session that has no recorded provider session always matches.
+func (tx *Tx) ProviderLogins(subject string, providerSession []byte) (list []Session, err error) {
+	if subject == "" {
+		err = each(tx, bucketSessions, nil, func(_ []byte, s Session) bool {
+			if len(providerSession) > 0 && bytes.Equal(s.ProviderSession, providerSession) {
+				list = append(list, s)
+			}
+			return true
+		})
+		return list, err
+	}
+	if id := tx.raw(bucketSubjects, []byte(subject)); id != nil {
+		list, err = tx.SessionsOf(string(id))
+	}
+	return slices.DeleteFunc(list, func(s Session) bool {
+		return len(providerSession) > 0 && len(s.ProviderSession) > 0 &&
+			!bytes.Equal(s.ProviderSession, providerSession)
+	}), err
 }

@@ -51,6 +51,8 @@ type Provider struct {
 	signer jose.Signer
 
 	mu        sync.Mutex
+	noInfo    bool
+	session   string
 	users     map[string]User // by id
 	redirects []string
 	logins    map[string]url.Values // what Kiosc has asked for, by the id of the login page
@@ -121,6 +123,35 @@ func (p *Provider) Allow(redirect string) {
 	p.redirects = append(p.redirects, redirect)
 }
 
+// BreakUserInfo makes the UserInfo endpoint fail, and puts the user name and an empty group list into ID tokens.
+func (p *Provider) BreakUserInfo() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.noInfo = true
+}
+
+// SetSession sets the session ID of the following logins.
+func (p *Provider) SetSession(id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.session = id
+}
+
+// LogoutToken signs a back-channel logout token. The claims override its defaults.
+func (p *Provider) LogoutToken(t testing.TB, claims map[string]any) string {
+	t.Helper()
+	signed, err := jwt.Signed(p.signer).Claims(map[string]any{
+		"iss":    p.Issuer,
+		"aud":    ClientID,
+		"jti":    rand.Text(),
+		"iat":    time.Now().Unix(),
+		"exp":    time.Now().Add(time.Minute).Unix(),
+		"events": map[string]any{"http://schemas.openid.net/event/backchannel-logout": struct{}{}},
+	}).Claims(claims).Serialize()
+	require.NoError(t, err)
+	return signed
+}
+
 func reply(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
@@ -137,6 +168,7 @@ func (p *Provider) describe(w http.ResponseWriter, _ *http.Request) {
 		"authorization_endpoint":                p.Issuer + "/authorize",
 		"token_endpoint":                        p.Issuer + "/token",
 		"userinfo_endpoint":                     p.Issuer + "/userinfo",
+		"end_session_endpoint":                  p.Issuer + "/logout",
 		"jwks_uri":                              p.Issuer + "/keys",
 		"response_types_supported":              []string{"code"},
 		"subject_types_supported":               []string{"public"},
@@ -239,6 +271,12 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 	}
 	claims["iss"], claims["aud"], claims["nonce"] = p.Issuer, ClientID, l.asked.Get("nonce")
 	claims["iat"], claims["exp"] = time.Now().Unix(), time.Now().Add(time.Minute).Unix()
+	if p.session != "" {
+		claims["sid"] = p.session
+	}
+	if p.noInfo {
+		claims["preferred_username"], claims["groups"] = p.users[l.user].Name, []string{}
+	}
 	claims["at_hash"] = base64.RawURLEncoding.EncodeToString(half[:len(half)/2])
 	signed, err := jwt.Signed(p.signer).Claims(claims).Serialize()
 	if err != nil {
@@ -253,7 +291,7 @@ func (p *Provider) information(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	user := p.tokens[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")]
-	if user == "" {
+	if user == "" || p.noInfo {
 		refuse(w, http.StatusUnauthorized, "invalid_token")
 		return
 	}

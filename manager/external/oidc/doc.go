@@ -1,4 +1,4 @@
-// Package oidc implements OpenID Connect login: discovery, the authorization code flow with PKCE, and claims.
+// Package oidc implements OpenID Connect: discovery, the authorization code flow with PKCE, claims and logout.
 //
 // A pending login is an Attempt, which the caller stores in the browser, so any manager can complete it. Accounts,
 // sessions, cookies and the decision who may log in belong to the caller.

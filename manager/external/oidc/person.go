@@ -28,6 +28,10 @@ type Person struct {
 	Name, FullName, FirstName, LastName, Email string
 	// Groups are those that the person is in; nil where no claim for them is set.
 	Groups []string
+	// Session is the provider's session ID (sid), if it has one.
+	Session string
+	// Partial means that the UserInfo endpoint failed, so empty names and an empty email address are unknown values.
+	Partial bool
 }
 
 // claims are what the provider says of somebody.
@@ -40,21 +44,21 @@ func (c *Client) person(ctx context.Context, p *provider, token *oidc.IDToken, t
 	if err := token.Claims(&said); err != nil {
 		return Person{}, c.untrusted("the ID token is wrong", "error", err)
 	}
-	wanted := []string{c.cfg.UserNameClaim, "email", "name"}
-	if c.cfg.GroupsClaim != "" {
-		wanted = append(wanted, c.cfg.GroupsClaim)
-	}
-	if p.UserInfoEndpoint() != "" &&
-		slices.ContainsFunc(wanted, func(name string) bool { return said.at(name) == nil }) {
-		more, err := c.userInfo(ctx, p, token, tokens)
+	session, _ := said["sid"].(string)
+	missing := func(name string) bool { return name != "" && said.at(name) == nil }
+	required, partial := missing(c.cfg.UserNameClaim) || missing(c.cfg.GroupsClaim), false
+	if p.UserInfoEndpoint() != "" && (required || missing("email") || said.fullName() == "") {
+		more, err := c.userInfo(ctx, p, token, tokens, required)
 		if err != nil {
 			return Person{}, err
 		}
-		maps.Copy(more, said)
-		said = more
+		if partial = more == nil; !partial {
+			maps.Copy(more, said)
+			said = more
+		}
 	}
 	name, _ := said.at(c.cfg.UserNameClaim).(string)
-	who := Person{Issuer: p.issuer, Subject: token.Subject, Name: name,
+	who := Person{Issuer: p.issuer, Subject: token.Subject, Name: name, Session: session, Partial: partial,
 		FullName: said.fullName(), FirstName: said.text("given_name"), LastName: said.text("family_name")}
 	if strings.TrimSpace(name) == "" {
 		c.logger.Error("a login has failed: the claim of the user's name is missing or no text", "claim",
@@ -82,8 +86,14 @@ func (c *Client) person(ctx context.Context, p *provider, token *oidc.IDToken, t
 	return who, nil
 }
 
-func (c *Client) userInfo(ctx context.Context, p *provider, token *oidc.IDToken, tokens *oauth2.Token) (claims, error) {
+// userInfo returns nil claims if the request fails and they are not required.
+func (c *Client) userInfo(ctx context.Context, p *provider, token *oidc.IDToken, tokens *oauth2.Token,
+	required bool) (claims, error) {
 	info, err := p.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
+	if err != nil && !required {
+		c.logger.Warn("the UserInfo request failed; the login uses only the ID token", "error", clip(err.Error()))
+		return nil, nil
+	}
 	if unanswered(ctx, err) {
 		c.logger.Warn("a login has failed: the OpenID provider did not tell more of the user", "error", err)
 		return nil, c.unreachable()

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"unicode"
@@ -29,6 +30,10 @@ type Identity struct {
 	DirectoryID string
 	// Groups are all that the person is in, in the form of GroupRules.
 	Groups []string
+	// Partial keeps the user's names and email address if they are empty here.
+	Partial bool
+	// ProviderSession is as in state.Session.
+	ProviderSession []byte
 }
 
 // The lengths to which what comes from outside is cut, in bytes.
@@ -75,6 +80,12 @@ func (s *Service) takeOver(ctx context.Context, id Identity,
 		}
 		outside.Groups, outside.Roles, outside.Superuser = given.groups, given.roles, given.superuser
 		user, same, err = tx.IdentityKnown(outside)
+		if err == nil && id.Partial {
+			o := &outside
+			o.FirstName, o.LastName = cmp.Or(o.FirstName, user.FirstName), cmp.Or(o.LastName, user.LastName)
+			o.FullName, o.Email = cmp.Or(o.FullName, user.FullName), cmp.Or(o.Email, user.Email)
+			user, same, err = tx.IdentityKnown(outside)
+		}
 		return err
 	})
 	if err != nil || same {
@@ -110,19 +121,28 @@ func (s *Service) LogInAs(ctx context.Context, id Identity,
 	if user, err = s.TakeOver(ctx, id, rules); err != nil {
 		return "", user, err
 	}
-	secret, err = s.openSession(ctx, user, string(id.AuthType))
+	secret, err = s.openSession(ctx, user, string(id.AuthType), id.ProviderSession)
 	return secret, user, err
 }
 
 // openSession logs a user in, who has proven by a method, such as LOCAL, to be it.
-func (s *Service) openSession(ctx context.Context, user state.User, method string) (string, error) {
+func (s *Service) openSession(ctx context.Context, user state.User, method string,
+	providerSession []byte) (string, error) {
+	if err := s.store.View(func(tx *state.Tx) error {
+		if tx.FeatureLevel() < state.ProviderSessions {
+			providerSession = nil
+		}
+		return nil
+	}); err != nil {
+		return "", err
+	}
 	secret, hash := auth.NewSecret("")
 	at := timeline.Now()
 	e := timeline.NewEvent(auth.Actor{User: user}, timeline.AppUsers, "", "login", "{user} logs in",
 		timeline.UserObject(user))
 	e.Extra = map[string]string{"auth_type": method}
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.SessionOpened{Session: state.Session{
-		Hash: hash, User: user.ID, CreatedAt: at, ExpiresAt: at.Add(s.SessionLife()),
+		Hash: hash, User: user.ID, CreatedAt: at, ExpiresAt: at.Add(s.SessionLife()), ProviderSession: providerSession,
 	}}, e)
 	return secret, err
 }

@@ -37,7 +37,7 @@ func (s *Service) LogIn(ctx context.Context, name, password, address string) (se
 	if err != nil {
 		return "", err
 	}
-	return s.openSession(ctx, user, string(user.Auth()))
+	return s.openSession(ctx, user, string(user.Auth()), nil)
 }
 
 // CheckLogin is LogIn for a program that wants an API token instead of a session.

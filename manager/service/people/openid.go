@@ -77,14 +77,16 @@ func (s *Service) FinishOpenID(ctx context.Context, kept string, r oidc.Return,
 		return "", a.Next, err
 	}
 	secret, user, err := s.LogInAs(ctx, Identity{
-		Name:      p.Name,
-		FullName:  p.FullName,
-		FirstName: p.FirstName,
-		LastName:  p.LastName,
-		Email:     p.Email,
-		AuthType:  state.AuthOIDC,
-		Subject:   p.Issuer + "#" + p.Subject,
-		Groups:    p.Groups,
+		Name:            p.Name,
+		FullName:        p.FullName,
+		FirstName:       p.FirstName,
+		LastName:        p.LastName,
+		Email:           p.Email,
+		AuthType:        state.AuthOIDC,
+		Subject:         p.Issuer + "#" + p.Subject,
+		Groups:          p.Groups,
+		Partial:         p.Partial,
+		ProviderSession: providerSession(p.Issuer, p.Session),
 	}, s.cfg.OpenIDRules)
 	if err != nil {
 		s.cfg.Logger.Warn("a login was refused: who comes from the OpenID provider is not let in", "user", p.Name,
