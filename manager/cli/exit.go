@@ -20,7 +20,8 @@ const (
 
 const exitHelp = "The exit code is 0 if all went well, 2 if an argument, a flag or a setting is missing,\n" +
 	"unknown or can't be read, so that nothing was begun, 3 if a node can't go on until somebody\n" +
-	"has done what its last line says, 4 if a check has found something, and else 1."
+	"has done what its last line says, 4 if a check has found something or an import has skipped\n" +
+	"records, and else 1."
 
 // wrongUsage says what is wrong with the arguments of a command that has not begun anything.
 type wrongUsage string
@@ -31,7 +32,7 @@ func exitCode(err error) int {
 	switch {
 	case errors.As(err, new(settings.Mistakes)), errors.As(err, new(wrongUsage)):
 		return exitUsage
-	case errors.As(err, new(unwell)), errors.As(err, new(notReady)):
+	case errors.As(err, new(unwell)), errors.As(err, new(notReady)), errors.As(err, new(incompleteImport)):
 		return exitUnwell
 	}
 	if slices.ContainsFunc(stuck, func(cause error) bool { return errors.Is(err, cause) }) {

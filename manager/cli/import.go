@@ -27,7 +27,8 @@ func newImport() *cobra.Command {
 			"standard input.\n\n" +
 			"The command runs on the machine of a manager only. It can be repeated: what is here already\n" +
 			"stays as it is, also where people have changed or deleted it since. One that was interrupted is\n" +
-			"completed so.",
+			"completed so.\n\n" +
+			"The exit code is 4 if anything but expired tokens was skipped, except in a dry run.",
 		Example: "  kiosc import --script >export.sql\n  kiosc import kiosc.jsonl --dry-run\n" +
 			"  kiosc import kiosc.jsonl --start",
 		Args: cobra.MaximumNArgs(1),
@@ -47,10 +48,15 @@ func newImport() *cobra.Command {
 		}
 		defer export.Close()
 		report, err := c.Import(cmd.Context(), o, export)
-		if err := output(cmd, c, printReport)(report, err); err != nil || !start || o.DryRun {
+		if err := output(cmd, c, printReport)(report, err); err != nil || o.DryRun {
 			return err
 		}
-		return c.startMoved(cmd, report.Containers)
+		if start {
+			if err := c.startMoved(cmd, report.Containers); err != nil {
+				return err
+			}
+		}
+		return checkComplete(report)
 	})
 	cmd.Flags().BoolVar(&script, "script", false, "print the script for psql that makes an export, and do nothing else")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only tell what would become of everything")
@@ -58,6 +64,24 @@ func newImport() *cobra.Command {
 	cmd.Flags().BoolVar(&o.WithoutLogs, "without-logs", false, "leave out the logs of containers")
 	cmd.Flags().BoolVar(&o.DropIPLimits, "drop-ip-limits", false, "let people use all projects from anywhere")
 	return cmd
+}
+
+// incompleteImport is the number of records that an import skipped.
+type incompleteImport int
+
+func (n incompleteImport) Error() string {
+	return fmt.Sprintf("the import has finished, but skipped %d of the records; the report lists the reasons", int(n))
+}
+
+func checkComplete(r client.ImportReport) error {
+	skipped := -r.ExpiredTokens
+	for _, c := range r.Counts {
+		skipped += c.LeftOut
+	}
+	if skipped > 0 {
+		return incompleteImport(skipped)
+	}
+	return nil
 }
 
 // progress tells now and then how much of an export was read.

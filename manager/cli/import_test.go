@@ -67,3 +67,20 @@ func TestImport(t *testing.T) {
 	require.Equal(t, 2, status)
 	require.Contains(t, errs, "without KIOSC_ADDR")
 }
+
+func TestImport_ExitCodeAndTitles(t *testing.T) {
+	const title = "👩\u200d🔬 می\u200cخواهم"
+	f := newFake(t)
+	for expired, want := range []int{4, 0} {
+		f.answer("POST /kioscadmin/api/import", client.ImportReport{
+			Counts:        []*client.ImportCount{{Kind: "token", LeftOut: 1}},
+			Containers:    []*client.ImportedContainer{{Name: title}},
+			ExpiredTokens: expired,
+		})
+		for _, flag := range []string{"--json=false", "--json", "--start"} {
+			out, _, code := f.run("import", "-", flag)
+			require.Equal(t, want, code, flag)
+			require.Contains(t, out, title)
+		}
+	}
+}

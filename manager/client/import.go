@@ -22,6 +22,8 @@ type ImportReport struct {
 	MoreNotes  int                  `json:"more_notes,omitempty"` // number of omitted notes
 	Containers []*ImportedContainer `json:"containers"`
 	Checked    ImportCheck          `json:"checked"`
+	// ExpiredTokens are counted as left out, although nothing is lost with them.
+	ExpiredTokens int `json:"expired_tokens,omitempty"`
 }
 
 // ImportCount counts objects of one kind.
@@ -49,7 +51,7 @@ type ImportedContainer struct {
 	DockerID string   `json:"docker_id,omitempty"` // of its old Docker container
 	Notes    []string `json:"notes,omitempty"`
 	LeftOut  bool     `json:"left_out"`
-	Here     bool     `json:"here"`  // imported earlier, and unchanged
+	Here     bool     `json:"here"`  // imported earlier
 	Start    bool     `json:"start"` // it was running and can be started
 }
 
@@ -78,7 +80,7 @@ type ImportStart struct {
 // Import imports a database export of Kiosc 0.5 (Python). It requires the admin socket.
 func (c *Client) Import(ctx context.Context, in ImportInput, export io.Reader) (ImportReport, error) {
 	r := post("/kioscadmin/api/import").form(in, "kiosc.jsonl", export)
-	r.extraTime = time.Hour // the manager verifies all data before it responds
+	r.extraTime = 24 * time.Hour // the import only begins when the upload is complete
 	return upload[ImportReport](ctx, c, r)
 }
 

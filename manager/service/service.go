@@ -230,9 +230,11 @@ func New(cfg Config) *Services {
 			_, err := s.Apps.Act(ctx, a, container, state.Start)
 			return err
 		},
-		Issuer: cfg.OpenID.Issuer(),
-		Dir:    cfg.Dir,
-		Logger: cfg.Logger,
+		DefaultAdmin: func() string { return s.Upstream.SyncOptions().DefaultAdmin },
+		Scarce:       func() bool { return cfg.Cluster != nil && cfg.Cluster.Scarce() },
+		Issuer:       cfg.OpenID.Issuer(),
+		Dir:          cfg.Dir,
+		Logger:       cfg.Logger,
 	})
 	return s
 }

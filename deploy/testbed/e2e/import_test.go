@@ -42,6 +42,8 @@ func TestMovingIn(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	require.Len(t, blocks, 4)
 	var said []string
+	const skipsRecords = " && exit 1 || test $? = 4" // the sample has records that cannot be imported
+	blocks[2][1] = strings.TrimSpace(blocks[2][1]) + skipsRecords
 	for _, block := range blocks {
 		said = append(said, shell(block[1]))
 	}
@@ -62,7 +64,7 @@ func TestMovingIn(t *testing.T) {
 	const app = "00000000-0000-4000-8000-000000000501"
 	usesWhatMovedIn(t, c, app)
 	t.Log("again: nothing is doubled")
-	require.Regexp(t, `(?m)^container +0 +11 +1$`, shell("kiosc import kiosc.jsonl"))
+	require.Regexp(t, `(?m)^container +0 +11 +1$`, shell("kiosc import kiosc.jsonl"+skipsRecords))
 	require.Equal(t, 1, strings.Count(strings.Join(c.Log(app), "\n"), "listening at 8080"))
 }
 

@@ -8,13 +8,16 @@ import (
 // colourSequence sets colours and the like in a terminal.
 var colourSequence = regexp.MustCompile("^\x1b\\[[0-9;]*m$")
 
+// lineBreaks keeps the words of a multiline entry apart.
+var lineBreaks = strings.NewReplacer("\r\n", " ", "\n", " ")
+
 // plain is a line as a terminal would leave it: escape sequences and other control characters are removed, but for
 // those of colours where these are wanted, and of what a progress bar overwrote the last is shown.
 func plain(text string, colours bool) string {
 	if strings.IndexFunc(text, isControl) < 0 {
 		return text
 	}
-	text = strings.TrimRight(text, "\r\n")
+	text = lineBreaks.Replace(strings.TrimRight(text, "\r\n"))
 	if i := strings.LastIndexByte(text, '\r'); i >= 0 {
 		text = text[i+1:]
 	}

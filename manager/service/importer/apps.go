@@ -175,7 +175,9 @@ func (m *importRun) template(ctx context.Context, t *dump.Template) error {
 	name := m.in(t.Project, spec.Title)
 	in := state.Template{ID: id, Project: string(t.Project), Spec: spec, Source: string(t.Source),
 		CreatedAt: t.Created.Time, ModifiedAt: t.Modified.Time}
-	return m.add(ctx, item{"template", id, name, sizeOf(&spec), notes}, func(c *state.Imported) {
+	it := newItem("template", id, name, sizeOf(&spec), notes)
+	it.spec = &spec
+	return m.add(ctx, it, func(c *state.Imported) {
 		c.Templates = append(c.Templates, in)
 	})
 }
@@ -201,7 +203,9 @@ func (m *importRun) container(ctx context.Context, c *dump.Container) error {
 	if last := state.Action(c.Last.Action); last.Known() {
 		in.Action, in.ActionUser, in.ActionAt = last, c.Last.User, c.Last.Time.Time
 	}
-	return m.add(ctx, item{"container", id, line.Name, sizeOf(&spec), nil}, func(c *state.Imported) {
+	it := newItem("container", id, line.Name, sizeOf(&spec), nil)
+	it.spec = &spec
+	return m.add(ctx, it, func(c *state.Imported) {
 		c.Containers = append(c.Containers, in)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/timeline"
 )
@@ -14,9 +15,6 @@ const (
 	batchThings = 100
 	batchBytes  = 128 << 10
 )
-
-// thing is one that came, as the check at the end looks for it.
-type thing struct{ kind, id string }
 
 // batch gathers things of one kind for a command.
 type batch struct {
@@ -33,11 +31,19 @@ type item struct {
 	kind, id, name string
 	size           int
 	notes          []string
+	// If earlier is set, a previous run imported the item, and check compares the other fields with the state.
+	earlier      bool
+	title, owner string     // of a project
+	spec         *spec.Spec // of a container or template
+}
+
+func newItem(kind, id, name string, size int, notes []string) item {
+	return item{kind: kind, id: id, name: name, size: size, notes: notes}
 }
 
 // add has a thing come with the next command, unless it has come before.
 func (m *importRun) add(ctx context.Context, in item, put func(*state.Imported)) error {
-	if known, err := m.known(in.kind, in.id); err != nil || known {
+	if known, err := m.known(in); err != nil || known {
 		return err
 	}
 	b := &m.batch
@@ -53,8 +59,9 @@ func (m *importRun) add(ctx context.Context, in item, put func(*state.Imported))
 	return nil
 }
 
-// known tells whether a thing has come before, and counts it then.
-func (m *importRun) known(kind, id string) (known bool, err error) {
+// known reports whether a previous run imported an item. It repeats the notes: an interrupted run has no report.
+func (m *importRun) known(in item) (known bool, err error) {
+	kind, id := in.kind, in.id
 	err = m.into.View(func(tx *state.Tx) error {
 		known = tx.IsImported(kind, id)
 		return nil
@@ -64,8 +71,13 @@ func (m *importRun) known(kind, id string) (known bool, err error) {
 	}
 	m.report.count(kind).Here++
 	if c := m.containers[id]; kind == "container" {
-		c.Here, c.Notes = true, nil
+		c.Here = true
 	}
+	for _, text := range in.notes {
+		m.tell(kind, id, in.name, text)
+	}
+	in.earlier = true
+	m.came = append(m.came, in)
 	return true, nil
 }
 
@@ -87,7 +99,7 @@ func (m *importRun) flushThings(ctx context.Context) error {
 	count.New += result.Came
 	count.Here += result.Here
 	for _, renamed := range result.Renamed {
-		b.notes[renamed.ID] = append(b.notes[renamed.ID], "Its title was taken; it is \""+renamed.Text+"\" now.")
+		b.notes[renamed.ID] = append(b.notes[renamed.ID], renamedNote(renamed.Text))
 	}
 	var uploads []string
 	for _, refused := range result.LeftOut {
@@ -103,7 +115,7 @@ func (m *importRun) flushThings(ctx context.Context) error {
 		if _, ok := b.names[id]; !ok {
 			continue
 		}
-		m.came = append(m.came, thing{b.kind, id})
+		m.came = append(m.came, item{kind: b.kind, id: id})
 		for _, text := range b.notes[id] {
 			m.tell(b.kind, id, b.names[id], text)
 		}
@@ -114,6 +126,8 @@ func (m *importRun) flushThings(ctx context.Context) error {
 	_, err = m.into.propose(ctx, &state.UploadsDropped{IDs: uploads})
 	return err
 }
+
+func renamedNote(title string) string { return "Its title was taken; it is \"" + title + "\" now." }
 
 // propose has the timeline tell what comes; empty for what was told before.
 func (m *importRun) propose(ctx context.Context, c *state.Imported, what msg.Text) (r state.ImportResult, err error) {

@@ -4,41 +4,22 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"regexp"
+	"strings"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
-// checkedAtOnce is how many things one view of the state looks for.
-const checkedAtOnce = 500
-
-// check reads back what has come. What isn't there is an error: it had been confirmed.
+// check reads back everything that this run or an earlier one imported. A difference is an error for a record of this
+// run, and a note for an earlier one, which users may have changed.
 func (m *importRun) check() error {
-	for rest := m.came; len(rest) > 0; {
-		now := rest[:min(len(rest), checkedAtOnce)]
-		rest = rest[len(now):]
-		var files []state.File
-		if err := m.into.View(func(tx *state.Tx) error {
-			for _, t := range now {
-				f, err := m.find(tx, t)
-				if err != nil {
-					return err
-				}
-				if f != nil {
-					files = append(files, *f)
-				}
-			}
-			return nil
-		}); err != nil {
+	for _, in := range m.came {
+		if err := m.checkItem(in); err != nil {
 			return err
 		}
-		for i := range files {
-			if err := m.checkFile(&files[i]); err != nil {
-				return err
-			}
-		}
-		m.report.Checked.Things += len(now)
 	}
 	return m.into.View(func(tx *state.Tx) (err error) {
 		m.report.Checked.Events, err = tx.VerifyEvents()
@@ -46,46 +27,115 @@ func (m *importRun) check() error {
 	})
 }
 
-// find looks for a thing; a file is returned, as its content is still to be read.
-func (m *importRun) find(tx *state.Tx, t thing) (file *state.File, err error) {
-	var ok bool
-	switch t.kind {
-	case "user":
-		_, ok, err = tx.User(t.id)
-	case "project":
-		_, ok, err = tx.Project(t.id)
-	case "template":
-		_, ok, err = tx.Template(t.id)
-	case "container":
-		_, ok, err = tx.Container(t.id)
-	case "folder":
-		_, ok, err = tx.Folder(t.id)
-	case "file":
-		var f state.File
-		if f, ok, err = tx.File(t.id); ok {
-			file = &f
+func (m *importRun) checkItem(in item) error {
+	var got stored
+	if err := m.into.View(func(tx *state.Tx) (err error) {
+		got, err = find(tx, in)
+		return err
+	}); err != nil {
+		return err
+	}
+	var differences []string
+	switch {
+	case !got.exists && !in.earlier:
+		return fault.New(fault.Conflict, msg.New("The %s %s was taken over and is gone again. Did somebody delete it "+
+			"meanwhile? Import once more.", in.kind, in.id))
+	case !got.exists:
+		m.tell(in.kind, in.id, in.name, "It was deleted after an earlier import, and is not imported again.")
+		if in.kind == "container" {
+			m.containers[in.id].Start = false
 		}
-	default:
-		ok = tx.IsImported(t.kind, t.id)
+		return nil
+	case in.kind == "file":
+		switch same, err := m.checkFile(&got.file); {
+		case err != nil:
+			return err
+		case !same && !in.earlier:
+			return fault.New(fault.Conflict, msg.New("The file %s (%s) isn't as it was in the export. Did somebody "+
+				"change it meanwhile? Import once more.", got.file.Name, in.id))
+		case !same:
+			differences = []string{"Content"}
+		}
+	case in.earlier:
+		differences = m.compare(in, got)
 	}
-	if err == nil && !ok {
-		err = fault.New(fault.Conflict, msg.New("The %s %s was taken over and is gone again. Did somebody delete it "+
-			"meanwhile? Import once more.", t.kind, t.id))
+	if len(differences) > 0 {
+		m.tell(in.kind, in.id, in.name, "It was imported earlier and is kept, but differs from this export: "+
+			strings.Join(differences, ", ")+".")
+		return nil
 	}
-	return file, err
+	m.report.Checked.Things++
+	return nil
 }
 
-func (m *importRun) checkFile(f *state.File) error {
+// stored is the part of a record that check compares.
+type stored struct {
+	exists       bool
+	title, owner string
+	spec         spec.Spec
+	file         state.File
+}
+
+func find(tx *state.Tx, in item) (got stored, err error) {
+	switch in.kind {
+	case "user":
+		_, got.exists, err = tx.User(in.id)
+	case "project":
+		p, ok, err := tx.Project(in.id)
+		if err != nil || !ok {
+			return got, err
+		}
+		owner, _, err := tx.OwnerOf(in.id)
+		return stored{exists: true, title: p.Title, owner: owner.User}, err
+	case "template":
+		t, ok, err := tx.Template(in.id)
+		return stored{exists: ok, title: t.Title, spec: t.Spec}, err
+	case "container":
+		c, ok, err := tx.Container(in.id)
+		return stored{exists: ok, title: c.Title, spec: c.Spec}, err
+	case "folder":
+		_, got.exists, err = tx.Folder(in.id)
+	case "file":
+		got.file, got.exists, err = tx.File(in.id)
+	default:
+		got.exists = tx.IsImported(in.kind, in.id)
+	}
+	return got, err
+}
+
+// numbered matches the title that the state gives to a record whose own is taken.
+var numbered = regexp.MustCompile(`^(.+) \(\d+\)$`)
+
+// compare returns the fields in which a record of an earlier run differs from the export.
+func (m *importRun) compare(in item, got stored) (fields []string) {
+	if in.spec != nil {
+		in.title, got.spec.Title = in.spec.Title, in.spec.Title
+		for _, f := range got.spec.Changed(in.spec) {
+			fields = append(fields, f.Label.String())
+		}
+	}
+	switch match := numbered.FindStringSubmatch(got.title); {
+	case got.title == in.title:
+	case match != nil && strings.HasPrefix(in.title, match[1]):
+		m.tell(in.kind, in.id, in.name, renamedNote(got.title))
+	default:
+		fields = append(fields, "Title")
+	}
+	if got.owner != in.owner {
+		fields = append(fields, "Owner")
+	}
+	return fields
+}
+
+func (m *importRun) checkFile(f *state.File) (same bool, err error) {
 	sum := sha256.New()
 	n, err := io.Copy(sum, m.into.FileContent(f))
 	if err != nil {
-		return fmt.Errorf("reading the file %s again: %w", f.Name, err)
+		return false, fmt.Errorf("reading the file %s again: %w", f.Name, err)
 	}
-	if [sha256.Size]byte(sum.Sum(nil)) != m.hashes[f.ID] {
-		return fault.New(fault.Conflict, msg.New("The file %s (%s) isn't as it was in the export. Did somebody "+
-			"change it meanwhile? Import once more.", f.Name, f.ID))
+	if same = [sha256.Size]byte(sum.Sum(nil)) == m.hashes[f.ID]; same {
+		m.report.Checked.Files++
+		m.report.Checked.Bytes += n
 	}
-	m.report.Checked.Files++
-	m.report.Checked.Bytes += n
-	return nil
+	return same, nil
 }

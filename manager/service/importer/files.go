@@ -19,7 +19,7 @@ func (m *importRun) folder(ctx context.Context, d *dump.Folder) error {
 	id := string(d.UUID)
 	in := state.Folder{ID: id, Project: string(d.Project), Parent: string(d.Folder), Name: d.Name,
 		Description: d.Description, Owner: string(d.Owner), CreatedAt: d.Modified.Time, ModifiedAt: d.Modified.Time}
-	return m.add(ctx, item{"folder", id, m.in(d.Project, d.Name), 1000, nil}, func(c *state.Imported) {
+	return m.add(ctx, newItem("folder", id, m.in(d.Project, d.Name), 1000, nil), func(c *state.Imported) {
 		c.Folders = append(c.Folders, in)
 	})
 }
@@ -33,9 +33,6 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 	id, name := string(f.UUID), m.in(f.Project, f.Name)
 	in := state.File{ID: id, Project: string(f.Project), Folder: string(f.Folder.Folder), Name: f.Name,
 		Description: f.Description, Owner: string(f.Owner), CreatedAt: f.Modified.Time, ModifiedAt: f.Modified.Time}
-	if known, err := m.known("file", id); err != nil || known {
-		return err
-	}
 	var notes []string
 	if f.ContentType == nil {
 		m.report.leftOut("file", id, name, "Its content is missing in the database of the original.")
@@ -48,6 +45,11 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 	}
 	if f.Public {
 		notes = append(notes, "Its public link is gone: files are for the project's members and containers.")
+	}
+	if known, err := m.known(newItem("file", id, name, 0, notes)); err != nil {
+		return err
+	} else if known {
+		return m.hash(id, f.Content)
 	}
 	var refused *fault.Error
 	if err := in.Validate(m.level); errors.As(err, &refused) {
@@ -64,7 +66,7 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 	if err == nil {
 		// Uploads that wait for long to become files are dropped, so that a batch has some 16 MiB of content at most.
 		size := 1000 + int(content.Size>>7)
-		return m.add(ctx, item{"file", id, name, size, notes}, func(c *state.Imported) {
+		return m.add(ctx, newItem("file", id, name, size, notes), func(c *state.Imported) {
 			c.Files = append(c.Files, state.FileAdded{File: in, Content: content})
 		})
 	}
@@ -79,6 +81,16 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 		_, err = m.into.propose(ctx, &state.UploadsDropped{IDs: []string{content.Upload}})
 		return err
 	}
+	return nil
+}
+
+// hash records the checksum of a file that is not uploaded again. Check reports damaged content as a difference.
+func (m *importRun) hash(id string, content io.Reader) error {
+	sum := sha256.New()
+	if _, err := io.Copy(sum, content); err != nil && !errors.Is(err, dump.ErrContent) {
+		return err
+	}
+	m.hashes[id] = [sha256.Size]byte(sum.Sum(nil))
 	return nil
 }
 

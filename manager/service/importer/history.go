@@ -11,6 +11,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 	"kiosc/manager/service/importer/dump"
 )
 
@@ -41,12 +42,13 @@ type part[T any] struct {
 	bytes   int
 }
 
-// take adds an entry, unless it has come before. It returns whether the part is full.
-func (p *part[T]) take(place state.ImportCursor, entry T, size int) (full bool) {
+// take adds the entries of one row, or counts them if they were imported earlier. It returns whether the part is full.
+func (p *part[T]) take(count *client.ImportCount, place state.ImportCursor, size int, entries ...T) (full bool) {
 	if !p.at.From.Before(place) {
+		count.Here += len(entries)
 		return false
 	}
-	p.entries, p.bytes, p.at.To = append(p.entries, entry), p.bytes+size, place
+	p.entries, p.bytes, p.at.To = append(p.entries, entries...), p.bytes+size, place
 	return len(p.entries) >= partEntries || p.bytes >= partBytes
 }
 
@@ -77,27 +79,36 @@ func (m *importRun) logLine(ctx context.Context, l *dump.LogLine) error {
 		}
 	}
 	if c := m.containers[id]; c == nil || c.LeftOut {
+		m.report.count(logLines).LeftOut++
 		return nil
 	}
 	entry := state.LogEntry{Time: l.Time.Time, Level: state.Level(l.Level), User: l.User,
-		Process: state.Process(l.Process), Text: cut(l.Text)}
+		Process: state.Process(l.Process)}
 	if !slices.Contains(levels, entry.Level) {
 		entry.Level = ""
 	}
 	if !slices.Contains(processes, entry.Process) {
 		entry.Process = state.ProcessObject
 	}
-	if m.log.take(state.ImportCursor{Time: l.Time.Time, Row: l.Row}, entry, len(entry.Text)+100) {
+	// A stored entry is one line. The rest of a very long text stays together, which bounds the command's size.
+	text := m.cut(logLines, strings.TrimRight(l.Text, "\r\n"))
+	var entries []state.LogEntry
+	for _, entry.Text = range strings.SplitN(strings.ReplaceAll(text, "\r\n", "\n"), "\n", partEntries) {
+		entries = append(entries, entry)
+	}
+	place := state.ImportCursor{Time: l.Time.Time, Row: l.Row}
+	if m.log.take(m.report.count(logLines), place, len(text)+100*len(entries), entries...) {
 		return m.flushLog(ctx)
 	}
 	return nil
 }
 
 // cut keeps a text within bounds.
-func cut(text string) string {
+func (m *importRun) cut(kind, text string) string {
 	if len(text) <= maxText {
 		return text
 	}
+	m.shortened[kind]++
 	return strings.ToValidUTF8(text[:maxText], "") + " …"
 }
 
@@ -149,9 +160,12 @@ func (m *importRun) event(ctx context.Context, e *dump.Event) error {
 		}
 	}
 	in := state.Event{ID: string(e.UUID), Time: e.Time.Time, User: e.User, Via: viaImport, Project: string(e.Project),
-		App: e.App, Name: e.Name, Description: cut(e.Description), Status: eventStatus[e.Status],
+		App: e.App, Name: e.Name, Description: m.cut(events, e.Description), Status: eventStatus[e.Status],
 		Classified: e.Classified,
 		Extra:      extra(e.Extra)}
+	if len(in.Extra) < len(e.Extra) {
+		m.shortened[events]++
+	}
 	if in.Status == "" {
 		in.Status = state.EventInfo
 	}
@@ -166,7 +180,7 @@ func (m *importRun) event(ctx context.Context, e *dump.Event) error {
 	for name, value := range in.Extra {
 		size += len(name) + len(value)
 	}
-	if m.events.take(state.ImportCursor{Time: e.Time.Time, Row: e.Row}, in, size) {
+	if m.events.take(m.report.count(events), state.ImportCursor{Time: e.Time.Time, Row: e.Row}, size, in) {
 		return m.flushEvents(ctx)
 	}
 	return nil

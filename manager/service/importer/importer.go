@@ -3,9 +3,10 @@
 //
 // Invariants:
 //   - A dry run executes the same code on a temporary copy of the state.
+//   - A truncated export changes nothing.
 //   - Repeating an interrupted import completes it, without creating duplicates or undoing later changes.
 //   - Memory holds one batch, plus what the report and the final check need for each record.
-//   - Secrets leave this package only sealed or hashed.
+//   - Secrets enter the state only sealed or hashed.
 package importer
 
 import (
@@ -34,12 +35,15 @@ type Config struct {
 	Files             func() state.FileLimits
 	MaxInactivityDays func() int
 	DelegateLimit     func() int // 0 for any number
+	// DefaultAdmin names the user who gets the projects of skipped users.
+	DefaultAdmin func() string
+	// Scarce reports whether a manager is low on disk space.
+	Scarce func() bool
 	// Start starts an app.
 	Start func(ctx context.Context, a auth.Actor, container string) error
 	// Issuer is the OpenID provider of this site; empty for none.
 	Issuer string
-	// Dir is where a dry run has its copy of the state, as large as what moves in; empty for the system's own directory
-	// for such files.
+	// Dir holds the temporary copy of the export, or of the state in a dry run; empty for the system default.
 	Dir    string
 	Logger *slog.Logger
 }
@@ -76,6 +80,14 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, export io.Reader, o 
 		return nil, errBusy
 	}
 	defer s.busy.Unlock()
+	if !o.DryRun {
+		complete, err := s.spool(ctx, export)
+		if err != nil {
+			return nil, err
+		}
+		defer complete.Close()
+		export = complete
+	}
 	from, err := dump.NewReader(export)
 	if err != nil {
 		return nil, err
@@ -113,7 +125,9 @@ type importRun struct {
 
 	projects   map[string]*project // by id; of those that came or were here
 	containers map[string]*client.ImportedContainer
-	came       []thing
+	users      map[dump.ID]string // names, including those of skipped users
+	came       []item
+	shortened  map[string]int               // number of truncated entries by kind
 	hashes     map[string][sha256.Size]byte // of files that came, by id
 	log        part[state.LogEntry]
 	events     part[state.Event]
@@ -134,19 +148,27 @@ func newMove(cfg Config, a auth.Actor, o Options, from *dump.Reader, into target
 		into:       into,
 		report:     newReport(from, o),
 		now:        timeline.Now(),
+		users:      make(map[dump.ID]string),
+		shortened:  make(map[string]int),
 		projects:   make(map[string]*project),
 		containers: make(map[string]*client.ImportedContainer),
 		hashes:     make(map[string][sha256.Size]byte),
 	}
 }
 
-func (m *importRun) run(ctx context.Context) error {
-	err := m.into.View(func(tx *state.Tx) error {
-		if m.level = tx.FeatureLevel(); m.level < state.Imports {
+// checkTarget returns the feature level of a state that accepts an import from site.
+func checkTarget(view func(func(*state.Tx) error) error, site string) (level state.FeatureLevel, err error) {
+	err = view(func(tx *state.Tx) error {
+		if level = tx.FeatureLevel(); level < state.Imports {
 			return errOld
 		}
-		return tx.CanImport(m.from.Header.Site)
+		return tx.CanImport(site)
 	})
+	return level, err
+}
+
+func (m *importRun) run(ctx context.Context) (err error) {
+	m.level, err = checkTarget(m.into.View, m.from.Header.Site)
 	for err == nil {
 		var thing any
 		if thing, err = m.from.Next(); err == nil {
@@ -159,6 +181,7 @@ func (m *importRun) run(ctx context.Context) error {
 	if err := m.flush(ctx); err != nil {
 		return err
 	}
+	m.noteChangedText()
 	m.report.compare(m.from.Total)
 	return m.check()
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
 
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
@@ -194,33 +194,6 @@ func checkState(t *testing.T, s *managertest.Site) {
 	})
 }
 
-// TestImport_GoesOn cuts the export off at many places; the next import completes what is there then.
-func TestImport_GoesOn(t *testing.T) {
-	export := sample(t)
-	whole := newSite(t)
-	want := run(t, whole, export, importer.Options{})
-	s := newSite(t)
-	lines := strings.SplitAfter(export, "\n")
-	for at := 1; at < len(lines); at += 7 {
-		_, err := s.Service.Importer.Import(context.Background(), auth.Operator(),
-			io.MultiReader(strings.NewReader(strings.Join(lines[:at], "")), failing{}), importer.Options{})
-		require.ErrorIs(t, err, failing{})
-	}
-	got := run(t, s, export, importer.Options{})
-	for i, c := range got.Counts {
-		require.Equal(t, want.Counts[i].LeftOut, c.LeftOut, c.Kind)
-		if c.Kind != "log line" && c.Kind != "event" {
-			require.Equal(t, want.Counts[i].New, c.New+c.Here, c.Kind)
-		}
-	}
-	checkState(t, s)
-}
-
-type failing struct{}
-
-func (failing) Error() string            { return "unplugged" }
-func (failing) Read([]byte) (int, error) { return 0, failing{} }
-
 func TestImport_Refuses(t *testing.T) {
 	s, export := newSite(t), sample(t)
 	try := func(s *managertest.Site, a auth.Actor, export string) error {
@@ -234,6 +207,7 @@ func TestImport_Refuses(t *testing.T) {
 	s = newSite(t)
 	cut := export[:strings.LastIndex(export, `{"end"`)]
 	require.ErrorContains(t, try(s, auth.Operator(), cut), "broke off")
+	run(t, s, export, importer.Options{})
 	other := strings.Replace(export, "2021-06-30", "2022-06-30", 1)
 	require.ErrorContains(t, try(s, auth.Operator(), other), "Another original Kiosc has moved in")
 
@@ -285,5 +259,55 @@ func TestImport_SanitizesInvalidValues(t *testing.T) {
 			return true
 		})
 	})
-	require.Contains(t, events, "start\uFFFD[\"J\uFFFDrg\"]")
+	require.Contains(t, events, "start\uFFFD[\"Jörg\"]")
+	require.Contains(t, fmt.Sprint(report.Notes), "It is not UTF-8")
+}
+
+func TestImport_ProjectsOfSkippedUsersGoToAdmin(t *testing.T) {
+	for name, export := range map[string]string{
+		"_svc": strings.Replace(sample(t), `"name": "mona"`, `"name": "_svc"`, 1),
+		"EVE": strings.NewReplacer(`"user": "`+uuid("002"), `"user": "`+uuid("008"),
+			`"owner": "`+uuid("002"), `"owner": "`+uuid("008")).Replace(sample(t)),
+	} {
+		s := newSite(t)
+		report := run(t, s, export, importer.Options{})
+		require.Contains(t, about(report)[uuid("102")], "Its owner "+name+" was not imported, so it belongs to admin.")
+		require.False(t, report.Containers[0].LeftOut)
+		require.Equal(t, 3, report.Checked.Files)
+		s.View(func(tx *state.Tx) error {
+			owner, _, err := tx.OwnerOf(uuid("102"))
+			require.Equal(t, uuid("001"), owner.User)
+			return err
+		})
+	}
+}
+
+func TestImport_KeepsText(t *testing.T) {
+	const title = "👩\u200d🔬 می\u200cخواهم"
+	s := newSite(t)
+	report := run(t, s, strings.NewReplacer(`"title": "App"`, `"title": "`+title+`"`,
+		"What is this", `two\r\nlines\n`, "listening at 8080", strings.Repeat("x", 70_000)).Replace(sample(t)),
+		importer.Options{})
+	require.Contains(t, about(report)[""], "Values that were too long are truncated: 1.")
+	c, _ := s.Read(uuid("501"))
+	require.Equal(t, title, c.Title)
+	s.View(func(tx *state.Tx) error {
+		lines, _, err := tx.LogTail(c.ID, 2)
+		require.Equal(t, []string{"two", "lines"}, []string{lines[0].Text, lines[1].Text})
+		return err
+	})
+}
+
+func TestImport_SavedOnWindows(t *testing.T) {
+	want := run(t, newSite(t), sample(t), importer.Options{})
+	crlf := strings.ReplaceAll(sample(t), "\n", "\r\n")
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(crlf)
+	require.NoError(t, err)
+	for _, export := range []string{"\ufeff" + crlf, utf16} {
+		s := newSite(t)
+		_, err := s.Service.Importer.Import(t.Context(), auth.Operator(), strings.NewReader(export[:5001]),
+			importer.Options{})
+		require.ErrorContains(t, err, "nothing was imported")
+		require.Equal(t, want, run(t, s, export, importer.Options{}))
+	}
 }

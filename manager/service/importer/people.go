@@ -24,12 +24,15 @@ func (m *importRun) user(ctx context.Context, u *dump.User) error {
 	in := state.ImportedUser{User: state.User{ID: id, Name: u.Name, FullName: u.FullName, FirstName: u.FirstName,
 		LastName: u.LastName, Email: u.Email, AuthType: authType(u.Groups), Superuser: u.Superuser, Active: u.Active,
 		CreatedAt: u.Created.Time, AdditionalEmails: u.Emails}}
+	m.users[u.UUID] = u.Name
+	replaces := false
 	if u.Name == firstUser {
 		err := m.into.View(func(tx *state.Tx) error {
 			first, ok, err := tx.UserByName(firstUser)
 			if ok && !tx.IsImported("user", first.ID) && first.ID != id {
 				in.Replaces = first.ID
 			}
+			replaces = in.Replaces != "" || first.ID == id
 			return err
 		})
 		if err != nil {
@@ -38,7 +41,7 @@ func (m *importRun) user(ctx context.Context, u *dump.User) error {
 	}
 	var notes []string
 	if in.Auth() == state.AuthLocal {
-		in.PasswordHash, notes = password(u, in.Replaces != "")
+		in.PasswordHash, notes = password(u, replaces)
 	}
 	if len(in.AdditionalEmails) > state.MaxAdditionalEmails {
 		in.AdditionalEmails = in.AdditionalEmails[:state.MaxAdditionalEmails]
@@ -50,7 +53,9 @@ func (m *importRun) user(ctx context.Context, u *dump.User) error {
 				"next logs in there with this name will be this user.")
 		}
 	}
-	return m.add(ctx, item{"user", id, u.Name, 1000, notes}, func(c *state.Imported) { c.Users = append(c.Users, in) })
+	return m.add(ctx, newItem("user", id, u.Name, 1000, notes), func(c *state.Imported) {
+		c.Users = append(c.Users, in)
+	})
 }
 
 // authType is how somebody with these groups logs in.
@@ -112,11 +117,12 @@ func (m *importRun) token(ctx context.Context, t *dump.Token) error {
 		return nil
 	case !t.Expires.IsZero() && t.Expires.Before(m.now):
 		m.report.leftOut("token", id, name, "It has expired.")
+		m.report.ExpiredTokens++
 		return nil
 	}
 	in := state.Token{ID: id, Hash: hash, User: string(t.User), Name: name, CreatedAt: t.Created.Time,
 		ExpiresAt: t.Expires.Time, Scope: state.ScopeAll}
-	return m.add(ctx, item{"token", id, name, 500, nil}, func(c *state.Imported) {
+	return m.add(ctx, newItem("token", id, name, 500, nil), func(c *state.Imported) {
 		c.Tokens = append(c.Tokens, in)
 	})
 }

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -21,7 +22,18 @@ func (m *importRun) project(ctx context.Context, p *dump.Project) error {
 			"nothing in it is taken over either. Mend that in the original, and import a new export.")
 		return nil
 	}
-	in := state.ProjectCreated{Owner: string(p.Owners[0].User), Assignment: string(p.Owners[0].UUID),
+	owner, note, err := m.owner(ctx, p.Owners[0].User)
+	if err != nil {
+		return err
+	}
+	if owner == "" {
+		m.report.leftOut("project", id, name, note)
+		return nil
+	}
+	if note != "" {
+		notes = append(notes, note)
+	}
+	in := state.ProjectCreated{Owner: owner, Assignment: string(p.Owners[0].UUID),
 		Project: state.Project{
 			ID: id, Title: title, Type: state.Type(p.Type), Parent: string(p.Parent), Description: p.Description,
 			Readme: p.Readme, PublicAccess: state.Role(p.PublicAccess), Archived: p.Archive, Upstream: p.Upstream,
@@ -40,10 +52,38 @@ func (m *importRun) project(ctx context.Context, p *dump.Project) error {
 	in.Project.Access = access
 	notes = append(notes, more...)
 	m.projects[id] = &project{title: name}
-	return m.add(ctx, item{"project", id, name, len(p.Readme) + 1000, notes}, func(c *state.Imported) {
+	it := newItem("project", id, name, len(p.Readme)+1000, notes)
+	it.title, it.owner = title, owner
+	return m.add(ctx, it, func(c *state.Imported) {
 		c.Projects = append(c.Projects, in)
 	})
 }
+
+// owner returns the ID of a project's owner, which is the default admin if the user was skipped. It never picks a user
+// with a similar name, who may be another person. If there is no owner, the note says why.
+func (m *importRun) owner(ctx context.Context, user dump.ID) (id, note string, err error) {
+	if m.batch.kind == "user" {
+		if err := m.flush(ctx); err != nil {
+			return "", "", err
+		}
+	}
+	err = m.into.View(func(tx *state.Tx) error {
+		u, ok, err := tx.User(string(user))
+		if id = u.ID; err != nil || ok {
+			return err
+		}
+		note = "Its owner " + m.userName(user) + " was not imported"
+		if u, ok, err = tx.UserByName(m.cfg.DefaultAdmin()); ok {
+			id, note = u.ID, note+", so it belongs to "+u.Name+"."
+		} else {
+			note += ", and the user " + m.cfg.DefaultAdmin() + " (PROJECTROLES_DEFAULT_ADMIN) does not exist."
+		}
+		return err
+	})
+	return id, note, err
+}
+
+func (m *importRun) userName(id dump.ID) string { return cmp.Or(m.users[id], string(id)) }
 
 // projectTitle makes a title fit for a path of titles.
 func projectTitle(old string) (title string, notes []string) {
@@ -98,7 +138,7 @@ func (m *importRun) access(settings map[string]string) (*state.ProjectAccess, []
 }
 
 func (m *importRun) role(ctx context.Context, r *dump.Role) error {
-	id, name := string(r.UUID), m.in(r.Project, r.Role)
+	id, name := string(r.UUID), m.in(r.Project, r.Role+" "+m.userName(r.User))
 	in := state.RoleAssignment{ID: id, Project: string(r.Project), User: string(r.User), Role: state.Role(r.Role)}
 	p := m.projects[in.Project]
 	if in.Role == state.Delegate && p != nil {
@@ -108,7 +148,7 @@ func (m *importRun) role(ctx context.Context, r *dump.Role) error {
 				", PROJECTROLES_DELEGATE_LIMIT). All are taken over.")
 		}
 	}
-	return m.add(ctx, item{"role", id, name, 200, nil}, func(c *state.Imported) {
+	return m.add(ctx, newItem("role", id, name, 200, nil), func(c *state.Imported) {
 		c.Roles = append(c.Roles, in)
 	})
 }
@@ -147,7 +187,7 @@ func (m *importRun) site(ctx context.Context, s *dump.Site) error {
 		m.report.leftOut("site", id, s.Name, "Sites beside this one are not taken over.")
 		return nil
 	}
-	return m.add(ctx, item{"site", id, s.Name, 1000 + 100*len(in.Given), notes}, func(c *state.Imported) {
+	return m.add(ctx, newItem("site", id, s.Name, 1000+100*len(in.Given), notes), func(c *state.Imported) {
 		c.Sites = append(c.Sites, in)
 	})
 }
@@ -156,7 +196,7 @@ func (m *importRun) invite(ctx context.Context, i *dump.Invite) error {
 	id, name := string(i.UUID), m.in(i.Project, i.Email)
 	in := state.Invite{ID: id, Hash: auth.HashSecret(i.Secret), Project: string(i.Project), Role: state.Role(i.Role),
 		Email: i.Email, Message: i.Message, Issuer: i.Issuer, CreatedAt: i.Created.Time, ExpiresAt: i.Expires.Time}
-	return m.add(ctx, item{"invite", id, name, len(i.Message) + 500, nil}, func(c *state.Imported) {
+	return m.add(ctx, newItem("invite", id, name, len(i.Message)+500, nil), func(c *state.Imported) {
 		c.Invites = append(c.Invites, in)
 	})
 }

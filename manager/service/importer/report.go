@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 
@@ -66,6 +67,17 @@ func (r *Report) unreadable(u *dump.Unreadable) {
 		kind = "line"
 	}
 	r.leftOut(kind, "", "line "+itoa(u.Line), "It can't be read: "+u.Why+".")
+}
+
+// noteChangedText summarizes changes that may affect too many records to list.
+func (m *importRun) noteChangedText() {
+	for _, kind := range slices.Sorted(maps.Keys(m.shortened)) {
+		m.report.note(kind, "", "text", "Values that were too long are truncated: "+itoa(m.shortened[kind])+".")
+	}
+	if m.from.Recoded > 0 {
+		m.report.note("line", "", itoa(m.from.FirstRecoded), "It is not UTF-8, and was read as Windows-1252 if "+
+			"possible. Check accented letters. Lines affected: "+itoa(m.from.Recoded)+".")
+	}
 }
 
 // compare tells of things that the database had and the export doesn't have.

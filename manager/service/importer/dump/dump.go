@@ -14,11 +14,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"unicode/utf8"
 
 	"kiosc/cluster/human"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/textfile"
 )
 
 // maxLine bounds a line, in bytes. The longest texts that can move in have far less.
@@ -37,8 +39,10 @@ const (
 var (
 	ErrNoExport = fault.New(fault.Invalid, "This is no export of an original Kiosc. Make one with export.sql, as the "+
 		"chapter \"Moving in\" of the manual says.")
-	ErrCutOff = fault.New(fault.Invalid, "The export broke off before its end. Look at what psql said when it was "+
-		"made, and make it again.")
+	errEncoding = fault.New(fault.Invalid, "The export is damaged or truncated UTF-16 or UTF-32, so nothing was "+
+		"imported. Export again with psql -o FILE.")
+	ErrCutOff = fault.New(fault.Invalid, "The export broke off before its end, so nothing was imported. Check the "+
+		"output of psql, and export again.")
 )
 
 // Header says what was exported.
@@ -79,6 +83,8 @@ type Reader struct {
 	Header Header
 	// Total counts what the database had when it was exported, by kind. It is known after io.EOF.
 	Total map[string]int
+	// Recoded counts the lines that were not UTF-8, and FirstRecoded is the number of the first.
+	Recoded, FirstRecoded int
 
 	lines *bufio.Reader
 	line  int
@@ -88,7 +94,7 @@ type Reader struct {
 
 // NewReader reads the beginning of an export. The error is for people.
 func NewReader(r io.Reader) (*Reader, error) {
-	e := &Reader{lines: bufio.NewReaderSize(r, 64<<10)}
+	e := &Reader{lines: bufio.NewReaderSize(textfile.NewReader(r), 64<<10)}
 	text, err := e.read()
 	if errors.Is(err, io.EOF) || errors.Is(err, errTooLong) {
 		return nil, ErrNoExport
@@ -166,7 +172,7 @@ func (e *Reader) decode(text []byte) any {
 	}
 	thing := known()
 	// Fields that stay raw JSON would keep invalid UTF-8.
-	if err := json.Unmarshal(bytes.ToValidUTF8(raw, []byte("\uFFFD")), thing); err != nil {
+	if err := json.Unmarshal(e.toUTF8(raw), thing); err != nil {
 		return &Unreadable{e.line, kind, reasonOf(err)}
 	}
 	human.SanitizeAll(thing)
@@ -175,6 +181,19 @@ func (e *Reader) decode(text []byte) any {
 		f.Content = e.file
 	}
 	return thing
+}
+
+func (e *Reader) toUTF8(text []byte) []byte {
+	if utf8.Valid(text) {
+		return text
+	}
+	if e.Recoded++; e.Recoded == 1 {
+		e.FirstRecoded = e.line
+	}
+	if converted, _, err := textfile.FromLegacy(text); err == nil {
+		return converted
+	}
+	return bytes.ToValidUTF8(text, []byte("\uFFFD"))
 }
 
 // reasonOf says what is wrong with a line without the names of Go's types.
@@ -226,6 +245,8 @@ func (e *Reader) readLine() (text []byte, err error) {
 		case errors.Is(err, bufio.ErrBufferFull):
 			continue
 		case errors.Is(err, io.EOF) && len(text) > 0, err == nil:
+		case errors.Is(err, textfile.ErrDamaged):
+			return nil, errEncoding
 		default:
 			return nil, err
 		}
