@@ -348,6 +348,11 @@ func (m *Manager) AgentToken(ctx context.Context) (string, error) {
 	return m.service.Site.JoinToken(ctx, auth.Operator(), string(pki.RoleAgent), false)
 }
 
+// ReclaimAgent lets an agent in this process take its former place after a restore. See membership.Controller.
+func (m *Manager) ReclaimAgent(ctx context.Context, name, dir string) error {
+	return m.nodes.ReclaimAgent(ctx, name, dir)
+}
+
 // MetricsAddr is where Prometheus reads; empty for nowhere.
 func (m *Manager) MetricsAddr() string {
 	if m.metrics == nil {

@@ -89,9 +89,11 @@ func syncDir(path string) error {
 // openLog opens the log of a Raft directory. A directory keeps the kind that it began with.
 func openLog(dir string, kind LogKind, failure *failure) (*guardedLog, error) {
 	switch bolt, wal := exists(filepath.Join(dir, boltFile)), exists(filepath.Join(dir, walDir)); {
-	case bolt && kind == LogWAL, wal && kind == LogBolt:
-		return nil, errors.New("this data directory has a Raft log of the other kind; KIOSC_RAFT_LOG counts for new " +
-			"data directories only")
+	case bolt && wal:
+		return nil, fmt.Errorf("%s has two Raft logs, %s and %s; move away the one that this manager did not use last",
+			dir, boltFile, walDir)
+	case bolt:
+		kind = LogBolt
 	case wal:
 		kind = LogWAL
 	}

@@ -325,6 +325,15 @@ func (n *Node) revoke(tx *Tx, at time.Time) error {
 // long as it is one, so that only the first that is noted counts: no certificate makes another key that node's.
 type NodeKeysNoted struct {
 	Keys map[string][]byte
+	// Replace is the exception, for an agent whose key was lost with the data directory of a restored manager.
+	Replace bool `cbor:",omitempty"`
+}
+
+func (c *NodeKeysNoted) needs() FeatureLevel {
+	if c.Replace {
+		return 6
+	}
+	return 0
 }
 
 func (c *NodeKeysNoted) apply(tx *Tx) (any, error) {
@@ -333,7 +342,7 @@ func (c *NodeKeysNoted) apply(tx *Tx) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !known || tx.NodeKey(id) != nil {
+		if !known || tx.NodeKey(id) != nil && !c.Replace {
 			continue
 		}
 		if err := tx.putRaw(bucketNodeKeys, []byte(id), c.Keys[id]); err != nil {

@@ -150,6 +150,9 @@ func runDev(cmd *cobra.Command, v *settings.Values) error {
 		served <- m.Run(ctx)
 	}()
 	greet(cmd.ErrOrStderr(), m, v.DataDir)
+	if err := agent.CheckDemoBinary("/proc/self/exe"); err != nil {
+		logger.Warn(err.Error())
+	}
 	running.Add(1)
 	worked := make(chan error, 1)
 	go func() {
@@ -172,6 +175,11 @@ func runDevAgent(ctx context.Context, m *manager.Manager, v *settings.Values, lo
 	dir := filepath.Join(v.DataDir, "agent")
 	managers := []string{m.ClusterAddr()}
 	identity, err := pki.LoadIdentity(dir)
+	if errors.Is(err, os.ErrNotExist) { // backups do not contain the agent's key
+		if err = m.ReclaimAgent(ctx, v.Name, dir); err == nil {
+			identity, err = pki.LoadIdentity(dir)
+		}
+	}
 	if errors.Is(err, os.ErrNotExist) || err == nil && !identity.Valid(time.Now()) {
 		var token string
 		if token, err = m.AgentToken(ctx); err == nil {

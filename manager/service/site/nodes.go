@@ -48,7 +48,7 @@ func (s *Service) ClusterStatus(a auth.Actor) (ClusterStatus, error) {
 // Node tells of one node with the containers that are placed on it, to administrators. It is found by its id, the first
 // characters of that, or its name.
 func (s *Service) Node(a auth.Actor, name string) (NodeStatus, error) {
-	node, err := s.findNode(a, name, (*state.Tx).Nodes)
+	node, err := s.findNode(a, name, (*state.Tx).Agents, (*state.Tx).Managers)
 	if err != nil {
 		return NodeStatus{}, err
 	}
@@ -69,45 +69,6 @@ func (s *Service) Topology(a auth.Actor) ([]NodeStatus, error) {
 		return nil, err
 	}
 	return s.cfg.Cluster.Hosts()
-}
-
-// DockerHost finds a Docker host as Node does, whatever managers are called, for administrators.
-func (s *Service) DockerHost(a auth.Actor, name string) (state.Node, error) {
-	return s.findNode(a, name, (*state.Tx).Agents)
-}
-
-// shortestID is how many characters of a node's id stand for it at least.
-const shortestID = 6
-
-func (s *Service) findNode(a auth.Actor, name string, among func(*state.Tx) ([]state.Node, error)) (found state.Node,
-	err error) {
-	if err := a.CheckAdmin(); err != nil {
-		return found, err
-	}
-	var list []state.Node
-	if err := s.store.View(func(tx *state.Tx) (err error) {
-		list, err = among(tx)
-		return err
-	}); err != nil {
-		return found, err
-	}
-	var matches []state.Node
-	for _, node := range list {
-		if node.ID == name {
-			return node, nil
-		}
-		if node.Name == name || len(name) >= shortestID && len(name) <= len(node.ID) && node.ID[:len(name)] == name {
-			matches = append(matches, node)
-		}
-	}
-	switch len(matches) {
-	case 1:
-		return matches[0], nil
-	case 0:
-		return found, fault.New(fault.NotFound, msg.New(`There is no node %s. "kiosc node ls" lists them.`, name))
-	}
-	return found,
-		fault.New(fault.Conflict, msg.New(`Several nodes are called %s. Give the id that "kiosc node ls" shows.`, name))
 }
 
 // nodeEvent is an event of a node, which its description names {node}.
@@ -166,7 +127,7 @@ func (s *Service) LabelNode(ctx context.Context, a auth.Actor, name string, set 
 // changeNode proposes a change of a node and tells how it stands then.
 func (s *Service) changeNode(ctx context.Context, a auth.Actor, name string,
 	change func(state.Node) (state.Command, state.Event)) (NodeStatus, error) {
-	node, err := s.findNode(a, name, (*state.Tx).Nodes)
+	node, err := s.findNode(a, name, (*state.Tx).Agents, (*state.Tx).Managers)
 	if err != nil {
 		return NodeStatus{}, err
 	}
@@ -189,7 +150,7 @@ func (s *Service) DemoteManager(ctx context.Context, a auth.Actor, name string) 
 
 func (s *Service) changeVote(ctx context.Context, a auth.Actor, name, event string, description msg.Text,
 	change func(context.Context, state.Node, state.Event) error) (NodeStatus, error) {
-	node, err := s.findNode(a, name, (*state.Tx).Nodes)
+	node, err := s.findNode(a, name, (*state.Tx).Managers, (*state.Tx).Agents)
 	if err != nil {
 		return NodeStatus{}, err
 	}
@@ -205,7 +166,7 @@ func (s *Service) changeVote(ctx context.Context, a auth.Actor, name, event stri
 // RemoveNode takes a node out of the cluster for good, for administrators. A Docker host with running containers or
 // volumes is only removed by force.
 func (s *Service) RemoveNode(ctx context.Context, a auth.Actor, name string, force bool) error {
-	node, err := s.findNode(a, name, (*state.Tx).Nodes)
+	node, err := s.findNode(a, name, dispensable, (*state.Tx).Managers)
 	if err != nil {
 		return err
 	}

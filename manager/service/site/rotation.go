@@ -42,7 +42,7 @@ func (s *Service) Rotate(ctx context.Context, a auth.Actor, in RotateInput) (out
 	}
 	var left []string
 	for _, name := range in.LeftBehind {
-		node, err := s.findNode(a, name, (*state.Tx).Nodes)
+		node, err := s.findNode(a, name, dispensable, (*state.Tx).Managers)
 		if err != nil {
 			return out, err
 		}
