@@ -247,3 +247,21 @@ func TestRestoreRefuses(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "precious", string(kept))
 }
+
+func TestBackupVerify_UsesScheduledPassphrase(t *testing.T) {
+	file, secret := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "passphrase")
+	require.NoError(t, os.WriteFile(file, backupOf(t), 0o600))
+	require.NoError(t, os.WriteFile(secret, []byte(passphrase), 0o600))
+	verify := func(want int, text string, flags ...string) {
+		t.Helper()
+		_, stderr, code := run(append([]string{"backup", "verify", file}, flags...)...)
+		require.Equal(t, want, code, stderr)
+		require.Contains(t, stderr, text)
+	}
+	t.Setenv("KIOSC_BACKUPS_PASSPHRASE", "another passphrase")
+	verify(1, "passphrase is wrong")
+	verify(0, "can be restored", "--passphrase-file", secret)
+	t.Setenv("KIOSC_BACKUPS_PASSPHRASE", "")
+	t.Setenv("KIOSC_BACKUPS_PASSPHRASE_FILE", secret)
+	verify(0, "can be restored")
+}

@@ -1,6 +1,10 @@
 package settings
 
-import "kiosc/cluster/msg"
+import (
+	"strings"
+
+	"kiosc/cluster/msg"
+)
 
 func (v *Values) dataDir() Setting {
 	byDefault, help := "/var/lib/kiosc",
@@ -34,7 +38,26 @@ func (v *Values) commands() Section {
 					"system."},
 			{"KIOSC_BACKUP_PASSPHRASE", "passphrase-file", Node,
 				secret(&v.Passphrase).keepUndecoded(&v.UndecodedPassphrase).like("a-long-passphrase"),
-				"Passphrase of `kiosc backup` and `kiosc restore`."},
+				"Passphrase of `kiosc backup` and `kiosc restore`; by default `KIOSC_BACKUPS_PASSPHRASE`."},
 		},
+	}
+}
+
+// inheritPassphrase gives a command that has no passphrase that of the scheduled backups.
+func (v *Values) inheritPassphrase(given map[string]string) {
+	const own, scheduled = "KIOSC_BACKUP_PASSPHRASE", "KIOSC_BACKUPS_PASSPHRASE"
+	values := make(map[string]*Value)
+	for _, s := range v.used {
+		if suffix, ok := strings.CutPrefix(s.Variable, own); ok {
+			if s.Value.source != "" || given[s.Variable] != "" {
+				return
+			}
+			values[scheduled+suffix] = s.Value
+		}
+	}
+	for name, value := range values {
+		if given[name] != "" {
+			value.text, value.source = given[name], name
+		}
 	}
 }

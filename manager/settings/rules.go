@@ -34,7 +34,7 @@ var rules = []rule{
 	{"KIOSC_APP_DOMAIN KIOSC_URL", (*Values).setAppHosts},
 	{"KIOSC_HTTP_LISTEN KIOSC_URL", (*Values).checkPlainPort},
 	{"KIOSC_ACME_* KIOSC_TLS_* KIOSC_URL KIOSC_APP_DOMAIN", (*Values).setACME},
-	{"KIOSC_BACKUPS_* AWS_*", (*Values).setBackups},
+	{"KIOSC_BACKUPS_* AWS_* KIOSC_S3_*", (*Values).setBackups},
 	{"KIOSC_SESSION_*", (*Values).checkSessions},
 	{"KIOSC_DOCKER_MAX_ULIMIT_*", (*Values).checkOpenFiles},
 	{"EMAIL_*", (*Values).setMailer},
@@ -186,12 +186,17 @@ func (v *Values) setBackups() (err error) {
 }
 
 // ForS3 are the settings that Bucket needs.
-var ForS3 = []string{"AWS_ENDPOINT_URL", "AWS_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_CA_BUNDLE"}
+var ForS3 = []string{"AWS_ENDPOINT_URL", "AWS_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_CA_BUNDLE",
+	"AWS_SESSION_TOKEN", "KIOSC_S3_ROLE_ENDPOINT"}
 
 // Bucket is the one of an address such as s3://bucket/folder.
 func (v *Values) Bucket(address string) (*s3.Client, error) {
-	if v.s3.AccessKey == "" || v.s3.SecretKey == "" {
-		return nil, errors.New("an S3 store needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	switch c := v.s3; {
+	case c.RoleEndpoint == "" && (c.AccessKey == "" || c.SecretKey == ""):
+		return nil, errors.New("an S3 store needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or " +
+			"KIOSC_S3_ROLE_ENDPOINT")
+	case c.RoleEndpoint != "" && c.AccessKey != "":
+		return nil, errors.New("set either AWS_ACCESS_KEY_ID or KIOSC_S3_ROLE_ENDPOINT, not both")
 	}
 	return s3.New(address, v.s3)
 }

@@ -187,6 +187,7 @@ func (v *Values) Read(environment []string) error {
 		given[name] = value
 	}
 	mistakes := v.checkNames(slices.Sorted(maps.Keys(given)))
+	v.inheritPassphrase(given)
 	var names, wrong []string
 	for _, s := range v.used {
 		names = append(names, s.Variable)

@@ -154,6 +154,13 @@ func TestBackups_InAnS3StoreNeedAKey(t *testing.T) {
 	const keys = "\nAWS_ACCESS_KEY_ID=kiosc\nAWS_SECRET_ACCESS_KEY=the-secret"
 	_, err = read(t, settings.Dev, given+"s3.test"+keys)
 	require.ErrorContains(t, err, "none such as https://s3.example.org")
+	const role = "https://s3.test\nKIOSC_S3_ROLE_ENDPOINT="
+	_, err = read(t, settings.Dev, given+role+"http://127.0.0.1:1") // reading settings opens no connection
+	require.NoError(t, err)
+	_, err = read(t, settings.Dev, given+role+"http://127.0.0.1:1"+keys)
+	require.ErrorContains(t, err, "not both")
+	_, err = read(t, settings.Dev, given+role+"true")
+	require.ErrorContains(t, err, "must be an http or https URL")
 	v, err := read(t, settings.Dev, given+"https://s3.test"+keys)
 	require.NoError(t, err)
 	require.NotNil(t, v.Manager.Backups.Bucket)

@@ -136,6 +136,8 @@ func (v *Values) table() []Section {
 				"You accept the CA's terms of service."},
 			{"KIOSC_ACME_EMAIL", "acme-email", Site, text(&m.Web.ACME.Email, "").like("kiosc@example.org"),
 				"Mail address that the CA gets."},
+			{"KIOSC_ACME_PROFILE", "acme-profile", Site, text(&m.Web.ACME.Profile, "").like("shortlived"),
+				"Certificate profile to order; by default the CA chooses."},
 			{"KIOSC_ACME_DNS_HOOK", "acme-dns-hook", Node,
 				text(&m.Web.ACME.Hook, "").like("/usr/local/bin/kiosc-dns"),
 				"Program that puts the CA's challenges into the DNS. Without it the CA has to reach the managers, at " +
@@ -324,6 +326,8 @@ func (v *Values) table() []Section {
 			{"EMAIL_URL", "", Site, secret(&v.mail.URL).like("smtp://user:password@mail.example.org:587"),
 				"Mail server for invites and notices, as `smtp://user:password@host:port`, or `smtps://` for TLS " +
 					"from the start. User, password and port may be left out."},
+			{"KIOSC_EMAIL_CA_FILE", "email-ca-file", Node, authorities(&v.mail.CAs).like("/etc/kiosc/email-ca.pem"),
+				"PEM file of the CAs to trust for the mail server; by default those of the system."},
 			{"EMAIL_SENDER", "email-sender", Site, text(&v.mail.Sender, "").like("kiosc@example.org"),
 				"Address that mails are from."},
 			{"EMAIL_SUBJECT_PREFIX", "email-subject-prefix", Site, orNothing(text(&v.mail.SubjectPrefix, "[Kiosc]")),
