@@ -8,13 +8,13 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/netio"
+	"kiosc/cluster/textfile"
 )
 
 // certificateCheck is how often the files are looked at. New ones are taken
@@ -170,10 +170,10 @@ func (c *Certificate) watch(ctx context.Context, ticks <-chan time.Time) {
 }
 
 func (c *Certificate) read() (p pemPair, err error) {
-	if p.cert, err = os.ReadFile(c.certFile); err != nil {
+	if p.cert, err = textfile.ReadPEM(c.certFile); err != nil {
 		return p, fmt.Errorf("reading the TLS certificate: %w", err)
 	}
-	if p.key, err = os.ReadFile(c.keyFile); err != nil {
+	if p.key, err = textfile.ReadPEM(c.keyFile); err != nil {
 		return p, fmt.Errorf("reading the key of the TLS certificate: %w", err)
 	}
 	return p, nil

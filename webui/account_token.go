@@ -5,7 +5,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/people"
 )
@@ -171,7 +171,7 @@ func (ui *UI) createToken(v *request) error {
 	if err != nil {
 		return err
 	}
-	hours, err := strconv.Atoi(p.TTL.Value)
+	hours, err := notation.Count(p.TTL.Value, time.Hour)
 	if err != nil || hours > maxHours || hours < -maxHours {
 		p.TTL.Errors = []msg.Text{"A valid integer is required."}
 		p.Error = fault.CorrectFields

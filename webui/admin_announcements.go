@@ -9,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/service/notices"
@@ -111,7 +112,7 @@ func (ui *UI) announce(v *request) error {
 	in := client.AnnouncementInput{Message: p.value("message"), Public: p.value("public") != "",
 		Mail: p.value("mail") != ""}
 	if days := p.value("days"); days != "" {
-		if in.Days, err = strconv.Atoi(days); err != nil {
+		if in.Days, err = notation.Count(days, notation.Day); err != nil {
 			in.Days = -1 // which is refused with the right words
 		}
 	}

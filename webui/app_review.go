@@ -8,6 +8,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/notation"
 	"kiosc/manager/service/sharing"
 )
 
@@ -35,7 +36,8 @@ func (ui *UI) reviewEnded(c *fiber.Ctx, next string) reviewEndedPage {
 
 // reviews tells whether a page goes to somebody who has a link for a review, or has come by one, and isn't logged in.
 func (ui *UI) reviews(c *fiber.Ctx) (found bool) {
-	if secret, ok := strings.CutPrefix(c.Path(), sharing.LinkPath); ok && sharing.ForReview(secret) {
+	secret, ok := strings.CutPrefix(c.Path(), sharing.LinkPath)
+	if ok && sharing.ForReview(notation.LinkSecret(secret)) {
 		return true
 	}
 	c.Request().Header.VisitAllCookie(func(name, value []byte) {

@@ -9,6 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -189,16 +190,15 @@ func (ui *UI) newLink(v *request) error {
 		return err
 	}
 	p.read(v.Ctx)
-	number := func(name string) int {
-		n, _ := strconv.Atoi(p.value(name)) // 0, which the service refuses, for what is none
-		return n
-	}
+	// The service rejects the 0 that invalid text yields.
+	days, _ := notation.Count(p.value("days"), notation.Day)
+	visitors, _ := notation.Integer[int](p.value("max_visitors"))
 	l, secret, err := ui.svc.Sharing.CreateLink(v.UserContext(), v.Actor, view.ID, sharing.LinkInput{
 		Label:       p.value("label"),
 		Review:      p.value("review") != "",
 		Terms:       p.value("terms"),
-		Days:        number("days"),
-		MaxVisitors: number("max_visitors"),
+		Days:        days,
+		MaxVisitors: visitors,
 		Password:    v.FormValue("password"),
 	})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/spec"
 )
 
@@ -74,9 +75,18 @@ func (p specPage) read(v *request, def *spec.Spec) error {
 	for i, f := range spec.Fields {
 		text := strings.Clone(v.FormValue(f.Name))
 		p.Fields[i].Value = text
-		if why := f.Value.SetText(def, strings.ReplaceAll(text, "\r\n", "\n")); why != "" {
+		if text = notation.Newlines(text); unedited(f.Value, def, text) {
+			continue
+		}
+		if why := f.Value.SetText(def, text); why != "" {
 			wrong.Add(f.Name, why)
 		}
 	}
 	return wrong.Err()
+}
+
+// unedited reports whether text is what a browser submits for the stored value, which must not be parsed again.
+func unedited(v spec.Value, stored *spec.Spec, text string) bool {
+	shown := notation.Newlines(v.Text(stored))
+	return text == shown || v.Input == spec.InputLine && text == strings.ReplaceAll(shown, "\n", "")
 }

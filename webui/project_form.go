@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/projects"
@@ -250,7 +251,7 @@ func (ui *UI) updateProject(v *request) error {
 			in.Access = &state.ProjectAccess{
 				Blocked:    p.value("project_access_block") != "" || !v.Actor.User.Superuser && view.Access != nil && view.Access.Blocked,
 				Restricted: f.Value != "",
-				AllowList:  strings.Fields(p.value("ip_allow_list")),
+				AllowList:  notation.List(p.value("ip_allow_list")),
 			}
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"strings"
+
+	"kiosc/cluster/notation"
 )
 
 // JoinToken is what an operator carries to a new node: which cluster to trust, and the proof that the cluster wants it.
@@ -41,7 +43,7 @@ var errToken = errors.New("this is no join token; it begins with " + tokenBegin 
 
 // ParseJoinToken reads a token's text.
 func ParseJoinToken(text string) (t JoinToken, err error) {
-	rest, ok := strings.CutPrefix(strings.TrimSpace(text), tokenBegin)
+	rest, ok := strings.CutPrefix(notation.Token(text), tokenBegin)
 	parts := strings.Split(rest, "-")
 	if !ok || len(parts) != 3 {
 		return t, errToken

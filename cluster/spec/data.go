@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/validate"
 )
 
@@ -76,6 +77,10 @@ func dataMountsField() Value {
 		}
 		slices.SortFunc(s.DataMounts, func(a, b MountedData) int { return strings.Compare(a.what(), b.what()) })
 	}
+	v.normalize = eachNew(func(s *Spec) *[]MountedData { return &s.DataMounts }, func(d MountedData) MountedData {
+		d.Mount, d.Path = notation.Clean(d.Mount), mountPath(d.Path)
+		return d
+	})
 	v.check = checkMountedData
 	return v
 }

@@ -15,7 +15,7 @@ import (
 	"kiosc/cluster/validate"
 )
 
-// environmentField is a JSON object, also in forms, where it is indented.
+// environmentField is a JSON object. Forms show it indented, and also accept NAME=value lines.
 func environmentField() Value {
 	v := jsonValue("", shownEnvironment, nil)
 	v.Nullable = true
@@ -30,10 +30,15 @@ func environmentField() Value {
 	}
 	v.MaxText = MaxEnvironment
 	v.Text = func(s *Spec) string { return indented(s.Environment) }
-	v.SetText = func(s *Spec, text string) msg.Text {
-		s.Environment = []byte(text)
-		return ""
+	v.SetText = func(s *Spec, text string) (wrong msg.Text) {
+		s.Environment, wrong = EnvironmentJSON(text)
+		return wrong
 	}
+	v.AsText = func(raw json.RawMessage) (string, bool) {
+		text, _ := jsonString(raw)
+		return text, strings.Contains(text, "=")
+	}
+	v.normalize, v.expanded = checkVariableNames, expandedVariables
 	v.tidy = func(s *Spec) {
 		if s.Environment = bytes.TrimSpace(s.Environment); len(s.Environment) == 0 || string(s.Environment) == "null" {
 			s.Environment = nil
@@ -154,7 +159,7 @@ func hasZero(text []byte, level validate.FeatureLevel) bool {
 
 // secretKeysField names variables, separated by commas.
 func secretKeysField() Value {
-	keys := listField(",", func(s *Spec) *[]string { return &s.SecretKeys })
+	keys := listField(",", func(s *Spec) *[]string { return &s.SecretKeys }).normalized(splitSecretKeys)
 	return keys.null(keys.Text, func(s *Spec, text string) { keys.SetText(s, text) }).then(func(s *Spec) {
 		var once []string
 		seen := make(map[string]bool)

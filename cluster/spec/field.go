@@ -1,17 +1,17 @@
 package spec
 
 import (
-	"math"
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"kiosc/cluster/validate"
 
-	"github.com/docker/go-units"
-
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 )
 
 // Field describes one field of a Spec. Fields has all of them, and everything that deals with single fields is
@@ -96,8 +96,14 @@ type Value struct {
 	// SetText returns what is wrong with a text that can't be read; empty for nothing. Limits are left to Validate.
 	SetText func(s *Spec, text string) (wrong msg.Text)
 
-	tidy  func(s *Spec) // nil for nothing to do
-	check checker       // nil for nothing to check
+	// AsText returns the text for SetText if a request has the value in another type than Type. It may be nil.
+	AsText func(raw json.RawMessage) (text string, ok bool)
+
+	// Each of these may be nil.
+	tidy      func(s *Spec)
+	normalize normalizer
+	check     checker
+	expanded  func(s *Spec) []string // the texts in which placeholders are replaced
 }
 
 // checker adds what is wrong with the field of a name to f.
@@ -227,11 +233,12 @@ func intField(low, high int, at func(*Spec) *int) Value {
 	v := plain(notInteger, at)
 	v.Input, v.Limits = InputNumber, strconv.Itoa(low)+" to "+strconv.Itoa(high)
 	v.Text = func(s *Spec) string { return strconv.Itoa(*at(s)) }
+	v.AsText = jsonString
 	v.SetText = func(s *Spec, text string) msg.Text {
-		if text = strings.TrimSpace(text); text == "" {
+		if text = notation.Trim(text); text == "" {
 			return ""
 		}
-		n, err := strconv.Atoi(text)
+		n, err := notation.Integer[int](text)
 		if err != nil {
 			return notInteger
 		}
@@ -242,10 +249,29 @@ func intField(low, high int, at func(*Spec) *int) Value {
 	return v
 }
 
+// jsonString returns a JSON string that is not blank.
+func jsonString(raw json.RawMessage) (text string, ok bool) {
+	err := json.Unmarshal(raw, &text)
+	return text, err == nil && notation.Trim(text) != ""
+}
+
+// in lets an integer that counts units of time be entered as a duration too.
+func (v Value) in(unit time.Duration) Value {
+	set := v.SetText
+	v.SetText = func(s *Spec, text string) msg.Text {
+		if n, err := notation.Count(text, unit); err == nil {
+			text = strconv.Itoa(n)
+		}
+		return set(s, text)
+	}
+	v.MaxText = 32
+	return v
+}
+
 // optionalIntField is an integer that can also be 0, which forms show as an empty text.
 func optionalIntField(low, high int, at func(*Spec) *int) Value {
 	number := intField(low, high, at)
-	v := orEmpty(number, at, number.Text, func(text string) (int, error) { return strconv.Atoi(text) }, notInteger)
+	v := orEmpty(number, at, number.Text, notation.Integer[int], notInteger)
 	v.MaxText, v.Limits = 8, "0 for none, or "+v.Limits
 	v.check = func(f validate.Result, name string, s *Spec) {
 		if *at(s) != 0 {
@@ -264,14 +290,15 @@ func orEmpty[N int | int64](v Value, at func(*Spec) *N, text func(*Spec) string,
 		}
 		return text(s)
 	}
+	v.AsText = jsonString
 	v.SetText = func(s *Spec, text string) msg.Text {
 		*at(s) = 0
-		if text = strings.TrimSpace(text); text == "" {
+		if text = notation.Trim(text); text == "" {
 			return ""
 		}
 		n, err := parse(text)
 		if err != nil {
-			return wrong
+			return notation.Explain(err, wrong)
 		}
 		*at(s) = n
 		return ""
@@ -281,17 +308,11 @@ func orEmpty[N int | int64](v Value, at func(*Spec) *N, text func(*Spec) string,
 
 // cpuField is a number of CPUs, of which the Spec has thousandths.
 func cpuField(at func(*Spec) *int64) Value {
-	milli := func(n float64) int64 { return int64(math.Round(min(max(n, -1), 1e9) * 1000)) }
 	v := jsonValue(notNumber, func(s *Spec) float64 { return float64(*at(s)) / 1000 }, func(s *Spec, n float64) {
-		*at(s) = milli(n)
+		*at(s) = notation.MilliCPUs(n)
 	})
-	v = orEmpty(v, at, func(s *Spec) string { return FormatCPUs(*at(s)) }, func(text string) (int64, error) {
-		n, err := strconv.ParseFloat(text, 64)
-		if err == nil && math.IsNaN(n) {
-			err = strconv.ErrSyntax
-		}
-		return milli(n), err
-	}, "Enter a number of CPUs such as 0.5 or 2.")
+	v = orEmpty(v, at, func(s *Spec) string { return FormatCPUs(*at(s)) }, notation.CPUs,
+		"Enter a number of CPUs such as 0.5 or 2.")
 	v.MaxText, v.Limits = 16, "CPUs, such as 0.5"
 	v.check = func(f validate.Result, name string, s *Spec) {
 		if *at(s) < 0 || *at(s) > maxMilliCPUs {
@@ -303,7 +324,7 @@ func cpuField(at func(*Spec) *int64) Value {
 
 // sizeField is a number of bytes.
 func sizeField(at func(*Spec) *int64) Value {
-	v := orEmpty(plain(notNumber, at), at, func(s *Spec) string { return exactSize(*at(s)) }, units.RAMInBytes,
+	v := orEmpty(plain(notNumber, at), at, func(s *Spec) string { return exactSize(*at(s)) }, notation.Memory,
 		"Enter a size such as 512 MiB or 2 GiB.")
 	v.MaxText, v.Limits = 32, "bytes"
 	v.check = func(f validate.Result, name string, s *Spec) {
@@ -341,6 +362,7 @@ func choiceField[T ~string](wrong msg.Text, options []Option, at func(*Spec) *T)
 		return ""
 	}
 	v.tidy = func(s *Spec) { *at(s) = get(s) }
+	v = v.cleaned(func(text string) string { return strings.ToLower(notation.Clean(text)) })
 	v.check = func(f validate.Result, name string, s *Spec) {
 		if !slices.ContainsFunc(options, func(o Option) bool { return o.Value == string(get(s)) }) {
 			f.Add(name, wrong)
@@ -378,15 +400,15 @@ func listField(separator string, at func(*Spec) *[]string) Value {
 
 // pairs are the two parts of each line that isn't empty; ok is false where the separator is missing.
 func pairs(text, separator string) (list [][2]string, ok bool) {
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line == "" {
+	for line := range strings.Lines(notation.Newlines(text)) {
+		if line = notation.Trim(line); line == "" {
 			continue
 		}
 		first, second, ok := strings.Cut(line, separator)
 		if !ok {
 			return nil, false
 		}
-		list = append(list, [2]string{strings.TrimSpace(first), strings.TrimSpace(second)})
+		list = append(list, [2]string{notation.Trim(first), notation.Trim(second)})
 	}
 	return list, true
 }

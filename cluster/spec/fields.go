@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/validate"
 )
 
@@ -40,7 +41,7 @@ var Fields = append([]Field{
 		OpenInTemplate: true,
 		Help: "Name of the Docker image, with its registry where that isn't Docker Hub, such as " +
 			"`registry.example.org/group/app`.",
-		Value: textField(MaxRepository, func(s *Spec) *string { return &s.Repository }),
+		Value: textField(MaxRepository, func(s *Spec) *string { return &s.Repository }).normalized(normalizeImage),
 	},
 	{
 		Name:           "tag",
@@ -50,7 +51,7 @@ var Fields = append([]Field{
 		Required:       true,
 		OpenInTemplate: true,
 		Help:           "Version of the image, such as `latest` or `1.4`, or a digest, `sha256:…`.",
-		Value:          textField(MaxTag, func(s *Spec) *string { return &s.Tag }).then(tidyTag),
+		Value:          textField(MaxTag, func(s *Spec) *string { return &s.Tag }).then(tidyTag).cleaned(notation.Clean),
 	},
 	{
 		Name:     "container_port",
@@ -71,7 +72,7 @@ var Fields = append([]Field{
 			if strings.ContainsAny(s.Path, "?#\r\n") {
 				f.Add(name, "A path can't contain ? or # or line ends.")
 			}
-		}),
+		}).cleaned(notation.Trim),
 	},
 	{
 		Name:    "heartbeat_url",
@@ -79,7 +80,7 @@ var Fields = append([]Field{
 		Section: SectionAddress,
 		Help:    "A path of the app, such as `health`, that answers once the app can be used. May be empty.",
 		About:   "It is asked all the time. Addresses elsewhere are refused.",
-		Value:   nullTextField(MaxPath, func(s *Spec) *string { return &s.HeartbeatURL }),
+		Value:   nullTextField(MaxPath, func(s *Spec) *string { return &s.HeartbeatURL }).cleaned(notation.URL),
 	},
 	{
 		Name:     "timeout",
@@ -92,13 +93,13 @@ var Fields = append([]Field{
 			"more. A pull may take as long as it likes, but ends when nothing has come for so long. Then the action " +
 			"has failed and the log says `not done by Docker in time`; what was half made is removed. While Docker " +
 			"doesn't answer at all, actions wait for it.",
-		Value: intField(1, MaxTimeout, func(s *Spec) *int { return &s.Timeout }),
+		Value: intField(1, MaxTimeout, func(s *Spec) *int { return &s.Timeout }).in(time.Second),
 	},
 	{
 		Name:    "environment",
 		Label:   "Environment",
 		Section: SectionProgram,
-		Help: "Variables for the app; as JSON an object, such as `{\"LEVEL\": \"info\"}`. `__KIOSC_BASE_URL__` in a " +
+		Help: "Variables for the app, as `NAME=value` lines or a JSON object. `__KIOSC_BASE_URL__` in a " +
 			"value becomes the path at which visitors reach the app.",
 		About: "There are [more such placeholders](cookbook.md#base-urls). They are replaced in texts only. Lists " +
 			"and objects reach the app in Python's notation. `TITLE`, `DESCRIPTION` and `CONTAINER_PORT` are added.",
@@ -123,7 +124,7 @@ var Fields = append([]Field{
 		About:   "It has the arguments for the image's entrypoint and is split as a shell would; no shell runs.",
 		Value: longTextField(MaxCommand, func(s *Spec) *string {
 			return &s.Command
-		}).area(2).also(func(f validate.Result, name string, s *Spec) {
+		}).area(2).command().also(func(f validate.Result, name string, s *Spec) {
 			if _, err := s.Arguments(); err != nil {
 				f.Add(name, "A quote in the command isn't closed.")
 			}
@@ -146,7 +147,7 @@ var Fields = append([]Field{
 		Required: true,
 		Help:     "The app is stopped when nobody has used it for so long.",
 		About:    "The site has a maximum.",
-		Value:    intField(1, MaxInactivity, func(s *Spec) *int { return &s.InactivityDays }),
+		Value:    intField(1, MaxInactivity, func(s *Spec) *int { return &s.InactivityDays }).in(notation.Day),
 	},
 
 	// The original doesn't have what follows.
@@ -159,7 +160,7 @@ var Fields = append([]Field{
 			"least 15. Empty for days only.",
 		Value: optionalIntField(MinInactivityMinutes, MaxInactivity*24*60, func(s *Spec) *int {
 			return &s.InactivityMinutes
-		}),
+		}).in(time.Minute),
 	},
 	{
 		Name:    "keep_prefix",
@@ -176,7 +177,7 @@ var Fields = append([]Field{
 		Help:    "Conditions on the Docker host, one a line, such as `node.labels.gpu == true`. May be empty.",
 		Value: listField("\n", func(s *Spec) *[]string {
 			return &s.Constraints
-		}).area(2).also(func(f validate.Result, name string, s *Spec) {
+		}).area(2).normalized(normalizeConstraints).also(func(f validate.Result, name string, s *Spec) {
 			if len(s.Constraints) > MaxConstraints {
 				f.Add(name, msg.New("A container can have %d constraints at most.", MaxConstraints))
 			}
@@ -199,14 +200,14 @@ var Fields = append([]Field{
 		Label:   "CPU limit",
 		Section: SectionResources,
 		Help:    "The most that the app can use, such as 2. Empty for no limit.",
-		Value:   cpuField(func(s *Spec) *int64 { return &s.LimitMilliCPUs }),
+		Value:   cpuField(func(s *Spec) *int64 { return &s.LimitMilliCPUs }).normalized(usableCPULimit),
 	},
 	{
 		Name:    "memory_reservation",
 		Label:   "Reserved memory",
 		Section: SectionResources,
 		Help:    "Kept free for the app on its Docker host, such as 512 MiB. May be empty.",
-		Value:   sizeField(func(s *Spec) *int64 { return &s.ReservedMemory }),
+		Value:   sizeField(func(s *Spec) *int64 { return &s.ReservedMemory }).normalized(usableReservation),
 	},
 	{
 		Name:    "memory_limit",
@@ -237,7 +238,7 @@ var Fields = append([]Field{
 		Label:   "Shared memory",
 		Section: SectionResources,
 		Help:    "Size of `/dev/shm`, such as 1 GiB. Empty for Docker's 64 MiB.",
-		Value:   sizeField(func(s *Spec) *int64 { return &s.SharedMemory }),
+		Value:   sizeField(func(s *Spec) *int64 { return &s.SharedMemory }).normalized(usableSharedMemory),
 	},
 	{
 		Name:    "gpus",
@@ -352,7 +353,7 @@ var Fields = append([]Field{
 		About:   "It has the same syntax and placeholders as the command. Enter `\"\"` to run the command directly.",
 		Value: longTextField(MaxCommand, func(s *Spec) *string {
 			return &s.Entrypoint
-		}).area(2).also(func(f validate.Result, name string, s *Spec) {
+		}).area(2).command().also(func(f validate.Result, name string, s *Spec) {
 			if _, err := s.EntrypointArguments(); err != nil {
 				f.Add(name, "A quote in the command isn't closed.")
 			}
@@ -381,9 +382,9 @@ func durationField(limit int, at func(*Spec) *int) Value {
 		}
 		return text
 	}, func(text string) (int, error) {
-		d, err := time.ParseDuration(text)
-		if err == nil && (d < time.Second || d.Seconds() > float64(limit)) {
-			err = strconv.ErrRange
+		d, err := notation.Duration(text, 0)
+		if err == nil && d != 0 && (d < time.Second || d.Seconds() > float64(limit)) {
+			err = notation.ErrSyntax
 		}
 		return int(d.Seconds()), err
 	}, "Enter a time such as 8h, 90m or 1h30m, of a year at most.")
@@ -425,11 +426,14 @@ func gpuField() Value {
 		}
 		return strconv.Itoa(s.GPUs)
 	}, func(text string) (int, error) {
-		if text == allGPUs {
+		if strings.EqualFold(text, allGPUs) {
 			return AllGPUs, nil
 		}
-		n, err := strconv.ParseUint(text, 10, 16)
-		return int(n), err
+		n, err := notation.Integer[int](text)
+		if n < 0 {
+			err = notation.ErrSyntax
+		}
+		return n, err
 	}, "Enter a number of GPUs, or all.")
 	v.MaxText, v.Limits = 16, "0 to "+strconv.Itoa(MaxGPUs)+", or `\"all\"`"
 	v.check = func(f validate.Result, name string, s *Spec) {

@@ -1,7 +1,9 @@
 package spec
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"kiosc/cluster/validate"
@@ -9,6 +11,7 @@ import (
 	"github.com/distribution/reference"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 )
 
 // ImageName is the reference of an image as Docker writes it. The tag may also be a digest, or empty.
@@ -29,6 +32,31 @@ func tidyTag(s *Spec) {
 	if digest := strings.TrimPrefix(s.Tag, "@"); digestTag.MatchString(digest) {
 		s.Tag = digest
 	}
+}
+
+var pullCommand = regexp.MustCompile(`^(?:[$#>]\s*)?(?:sudo\s+)?(?i:docker|podman)\s+(?:image\s+)?pull\s+`)
+
+// normalizeImage splits a pasted reference or pull command into the repository and the tag.
+func normalizeImage(s *Spec, stored []Spec) msg.Text {
+	if _, err := reference.ParseNormalizedNamed(s.Image()); err == nil {
+		return ""
+	}
+	name := pullCommand.ReplaceAllString(notation.URL(notation.Clean(s.Repository)), "")
+	name = strings.TrimPrefix(name, "docker://")
+	if _, err := reference.ParseNormalizedNamed(name); err != nil {
+		return "" // checkImageName suggests a correction
+	}
+	name, tag, _ := strings.Cut(name, "@")
+	if colon := strings.LastIndexByte(name, ':'); colon > strings.LastIndexByte(name, '/') {
+		name, tag = name[:colon], cmp.Or(tag, name[colon+1:]) // Docker ignores a tag beside a digest
+	}
+	entered := notation.Clean(s.Tag)
+	if tag != "" && entered != "" && entered != tag &&
+		!slices.ContainsFunc(stored, func(old Spec) bool { return old.Tag == entered }) {
+		return msg.New("The repository includes the tag %s, but the tag field has %s. Remove one of them.", tag, entered)
+	}
+	s.Repository, s.Tag = name, cmp.Or(tag, s.Tag)
+	return ""
 }
 
 // digestAsTag is the feature level from which on a container's tag can be a digest, and from which on pages of

@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/validate"
 )
 
@@ -30,6 +31,23 @@ const (
 	NumberParameter ParameterKind = "number" // from Min to Max
 	FileParameter   ParameterKind = "file"   // the id of a small file of the project
 )
+
+// quotedChoices defines a ChoiceParameter whose choices are each in double quotes, with inner quotes doubled. It needs
+// its own keyword, because quotes are literal characters in stored "choice" definitions.
+const (
+	quotedChoices      ParameterKind         = "choices"
+	quotedChoicesLevel validate.FeatureLevel = 6
+)
+
+var quotedChoice = regexp.MustCompile(`"((?:[^"]|"")+)"`)
+
+func isQuotedChoices(text string) bool {
+	return strings.HasPrefix(strings.TrimSpace(text), string(quotedChoices)+" ")
+}
+
+func (s *Spec) hasQuotedChoices() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.Parameters)), isQuotedChoices)
+}
 
 // Parameter is something that visitors tell an app before their instance starts.
 type Parameter struct {
@@ -52,7 +70,7 @@ func ParameterVariable(name string) string { return "KIOSC_P_" + strings.ToUpper
 func ParameterPlaceholder(name string) string { return "{p." + name + "}" }
 
 // parseParameter reads a kind with what belongs to it: "text GSE[0-9]+", "choice fast exact", "number 1 10" or "file".
-func parseParameter(name, text string) (p Parameter, wrong msg.Text) {
+func parseParameter(name, text string, level validate.FeatureLevel) (p Parameter, wrong msg.Text) {
 	kind, rest, _ := strings.Cut(strings.TrimSpace(text), " ")
 	rest = strings.TrimSpace(rest)
 	p = Parameter{Name: name, Kind: ParameterKind(kind)}
@@ -66,6 +84,11 @@ func parseParameter(name, text string) (p Parameter, wrong msg.Text) {
 		p.pattern = rest
 	case p.Kind == ChoiceParameter && rest != "":
 		p.Choices = strings.Fields(rest)
+	case p.Kind == quotedChoices && level >= quotedChoicesLevel && quotedChoice.MatchString(rest):
+		p.Kind = ChoiceParameter
+		for _, m := range quotedChoice.FindAllStringSubmatch(rest, -1) {
+			p.Choices = append(p.Choices, strings.ReplaceAll(m[1], `""`, `"`))
+		}
 	case p.Kind == NumberParameter:
 		least, most, _ := strings.Cut(rest, " ")
 		var errs [2]error
@@ -87,7 +110,7 @@ func parseParameter(name, text string) (p Parameter, wrong msg.Text) {
 func (s *Spec) ParametersOf() (list []Parameter) {
 	var budget patternBudget
 	for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
-		if p, wrong := parseParameter(name, s.Parameters[name]); wrong == "" {
+		if p, wrong := parseParameter(name, s.Parameters[name], quotedChoicesLevel); wrong == "" {
 			if p.pattern != "" {
 				p.unusable = budget.admit(&p)
 			}
@@ -99,7 +122,7 @@ func (s *Spec) ParametersOf() (list []Parameter) {
 
 // Check returns what is wrong with a value; empty for nothing. Whether there is such a file is left to the caller.
 func (p *Parameter) Check(value string) msg.Text {
-	n, err := strconv.ParseFloat(value, 64)
+	n, err := notation.Number(value[:min(len(value), maxParameter)])
 	switch {
 	case p.unusable != "":
 		return p.unusable
@@ -107,6 +130,8 @@ func (p *Parameter) Check(value string) msg.Text {
 		return "This text is too long, or has characters that can't be in it."
 	case p.Kind == ChoiceParameter && !slices.Contains(p.Choices, value):
 		return msg.New("Choose one of %s.", strings.Join(p.Choices, ", "))
+	case p.Kind == NumberParameter && err != nil && err != notation.ErrSyntax:
+		return msg.OfError(err)
 	case p.Kind == NumberParameter && (err != nil || !(n >= p.Min && n <= p.Max)):
 		return msg.New("Give a number from %s to %s.", number(p.Min), number(p.Max))
 	case p.pattern != "" && !p.matches(value):
@@ -124,13 +149,14 @@ func parametersField() Value {
 	v := textsField("Write each parameter as name=kind, such as dataset=text GSE[0-9]+.", "parameter",
 		func(s *Spec) *map[string]string { return &s.Parameters })
 	v.MaxText = MaxParameters * 2 * maxParameter
+	v.normalize = normalizeParameters
 	v.check = func(f validate.Result, field string, s *Spec) {
 		if len(s.Parameters) > MaxParameters {
 			f.Add(field, msg.New("A container can have %d parameters at most.", MaxParameters))
 			return
 		}
 		for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
-			p, wrong := parseParameter(name, s.Parameters[name])
+			p, wrong := parseParameter(name, s.Parameters[name], f.Level)
 			if p.pattern != "" && f.Level < boundedParsing {
 				_, wrong = p.parsePattern()
 			}

@@ -190,6 +190,9 @@ func (s *Spec) Level() (level validate.FeatureLevel) {
 	if s.Protocol == H2C {
 		level = 4
 	}
+	if s.hasQuotedChoices() {
+		level = quotedChoicesLevel
+	}
 	for _, field := range Fields {
 		if field.Since > level && field.Value.Text(s) != field.Value.Text(new(Spec)) {
 			level = field.Since

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/validate"
 )
 
@@ -75,6 +76,10 @@ func volumesField() Value {
 			return cmp.Compare(a.Name, b.Name)
 		})
 	}
+	v.normalize = eachNew(func(s *Spec) *[]VolumeMount { return &s.Volumes }, func(m VolumeMount) VolumeMount {
+		m.Name, m.Path = notation.Clean(m.Name), mountPath(m.Path)
+		return m
+	})
 	v.check = checkVolumes
 	return v
 }

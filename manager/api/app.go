@@ -34,7 +34,7 @@ func (a *API) registerApps(api fiber.Router) {
 		fiber.MethodHead: a.showPicture, fiber.MethodPut: a.setPicture, fiber.MethodDelete: a.removePicture}).
 		get(about{summary: "Show the picture of an app", right: auth.ProxyContainer, text: "image/*"}).
 		put(about{
-			summary: "Give an app a picture: a PNG, JPEG or WebP of 5 MiB at most, of which a small one is kept",
+			summary: "Give an app a picture: a PNG, JPEG or WebP of 15 MiB at most, of which a small one is kept",
 			right:   auth.EditContainer,
 			body:    "image/*",
 			status:  fiber.StatusNoContent,

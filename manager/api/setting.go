@@ -7,6 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
@@ -48,9 +49,7 @@ var settings = map[string]setting{
 		kind: "STRING",
 		get:  func(a *state.ProjectAccess) any { return strings.Join(a.AllowList, ",") },
 		set: func(in *input, a *state.ProjectAccess) {
-			a.AllowList = strings.FieldsFunc(in.nullableText("value"), func(r rune) bool {
-				return strings.ContainsRune(", \r\n", r)
-			})
+			a.AllowList = notation.List(in.nullableText("value"))
 		},
 	},
 	"project_access_block": func() setting {

@@ -36,7 +36,7 @@ func newToken() *cobra.Command {
 	admin.add(create)
 	create.Flags().StringVar(&user, "user", "", "name of the user whom the token stands for")
 	create.Flags().StringVar(&name, "name", "command line", "what the token is for")
-	create.Flags().DurationVar(&life, "ttl", 0, "how long the token is valid, such as 720h; 0 for ever")
+	create.Flags().Var(duration(&life, 0), "ttl", "how long the token is valid, such as 720h; 0 for ever")
 	create.Flags().StringVar(&scope, "scope", "all", "what the token may do of what the user may: "+
 		"read, operate (open apps, start and stop) or all")
 	create.Flags().StringVar(&project, "project", "", "UUID of the only project that the token is for")

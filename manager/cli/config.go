@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 
@@ -32,15 +33,21 @@ func newConfigCheck(use, whose string, of settings.Program) *cobra.Command {
 		Use: use, Short: "Check the settings of " + whose, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			environment := environ(cmd)
+			var parsed settings.EnvironmentFile
 			if file != "" {
-				text, err := os.ReadFile(file)
+				raw, err := os.ReadFile(file)
 				if err != nil {
 					return settings.Mistakes{"--env-file can't be read: " + err.Error()}
 				}
-				environment = settings.ParseEnvironmentFile(string(text))
+				parsed = settings.ParseEnvironmentFile(raw)
+				environment = parsed.Variables
 			}
 			err := readSettings(cmd, v, environment)
-			for _, notice := range v.Notices {
+			if len(parsed.Mistakes) > 0 {
+				others, _ := errors.AsType[settings.Mistakes](err)
+				err = append(parsed.Mistakes, others...)
+			}
+			for _, notice := range append(parsed.Notices, v.Notices...) {
 				fmt.Fprintln(cmd.ErrOrStderr(), notice)
 			}
 			if err == nil {

@@ -17,6 +17,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/notation"
+	"kiosc/cluster/textfile"
 	"kiosc/manager/client"
 	"kiosc/manager/settings"
 )
@@ -76,7 +78,7 @@ func loadCredentials(cmd *cobra.Command) (*credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the saved login: %w", err)
 	}
-	if json.Unmarshal([]byte(settings.DecodeText(raw)), c) != nil || c.Sites == nil ||
+	if json.Unmarshal([]byte(textfile.Secret(raw)), c) != nil || c.Sites == nil ||
 		c.Current != "" && c.Sites[c.Current].Token == "" {
 		return nil, fmt.Errorf("the credentials file %s is damaged. Delete it, run \"kiosc login URL\", and revoke "+
 			"the old token on the API tokens page", c.path)
@@ -155,7 +157,7 @@ func applySavedLogin(cmd *cobra.Command, v *settings.Values) (savedToken bool, e
 // siteOrigin reduces a host name or the URL of any page to scheme://host[:port]. The default scheme is https, or http
 // on loopback.
 func siteOrigin(text string) (string, error) {
-	if text = strings.TrimSpace(text); !hasScheme.MatchString(text) {
+	if text = notation.URL(text); !hasScheme.MatchString(text) {
 		text = "//" + text
 	}
 	u, err := url.Parse(text)

@@ -51,8 +51,8 @@ func newDemo() *cobra.Command {
 	}
 	cmd.Flags().IntVar(&lines, "lines", 0, "print so many numbered lines first")
 	cmd.Flags().IntVar(&flood, "flood", 0, "print so many MB of numbered lines each second")
-	cmd.Flags().DurationVar(&every, "every", 0, "print a numbered line each time so much has passed")
-	cmd.Flags().DurationVar(&late, "late", 0, "listen only after so much time, as apps do that load data first")
+	cmd.Flags().Var(duration(&every, 0), "every", "print a numbered line each time so much has passed")
+	cmd.Flags().Var(duration(&late, 0), "late", "listen only after so much time, as apps do that load data first")
 	cmd.Flags().BoolVar(&fail, "fail", false, "end at once with an error")
 	return cmd
 }

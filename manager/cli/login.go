@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/notation"
 	"kiosc/manager/client"
 	"kiosc/manager/settings"
 )
@@ -44,7 +45,7 @@ func newLogin() *cobra.Command {
 	}
 	uses(cmd, o.Values, "KIOSC_ADDR", "KIOSC_CA_FILE")
 	cmd.Flags().StringVar(&o.scope, "scope", "all", "scope of the token: read, operate or all")
-	cmd.Flags().DurationVar(&o.life, "ttl", 30*24*time.Hour, "lifetime of the token; 0 for no expiry")
+	cmd.Flags().Var(duration(&o.life, 30*notation.Day), "ttl", "lifetime of the token; 0 for no expiry")
 	cmd.Flags().BoolVar(&o.noBrowser, "no-browser", false, "print the URL without opening a browser")
 	return cmd
 }

@@ -72,7 +72,7 @@ func rotateCommand(of string, cmd *cobra.Command) *cobra.Command {
 		"several times")
 	cmd.Flags().BoolVar(&detach, "detach", false, "return as soon as the rotation has begun")
 	if of == "key" {
-		cmd.Flags().DurationVar(&overlap, "overlap", 30*time.Second,
+		cmd.Flags().Var(duration(&overlap, 30*time.Second), "overlap",
 			"how long both keys count at least, so that what people have begun comes to its end; at most 24h")
 	}
 	return cmd

@@ -1,17 +1,13 @@
 package cli
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"kiosc/manager/client"
-	"kiosc/manager/settings"
 )
 
 func newUser() *cobra.Command {
@@ -137,9 +133,6 @@ func showPassword(w io.Writer, account client.Account) (err error) {
 	return err
 }
 
-// maxPasswordLine is more than any password has.
-const maxPasswordLine = 4 << 10
-
 func readPassword(cmd *cobra.Command, stdin bool, in *client.AccountInput) error {
 	if !stdin {
 		return nil
@@ -150,18 +143,6 @@ func readPassword(cmd *cobra.Command, stdin bool, in *client.AccountInput) error
 	}
 	in.Password = &password
 	return nil
-}
-
-// firstLine reads a password, or another secret.
-func firstLine(r io.Reader) (string, error) {
-	line, err := bufio.NewReader(io.LimitReader(r, maxPasswordLine)).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) {
-		return "", err
-	}
-	if strings.HasPrefix(line, "\xff\xfe") && len(line)%2 == 1 {
-		line = strings.TrimSuffix(line, "\n") // the first byte of a line feed in UTF-16LE
-	}
-	return strings.TrimRight(settings.DecodeText([]byte(line)), "\r\n"), nil
 }
 
 func newUserLs() *cobra.Command {

@@ -39,7 +39,7 @@ func (c *Client) Thumbnail(ctx context.Context, container string) (io.ReadCloser
 	return c.download(ctx, get("/containers/api/picture/{container}", container))
 }
 
-// SetThumbnail sets an app's thumbnail from a PNG, JPEG or WebP image of up to 5 MiB.
+// SetThumbnail sets an app's thumbnail from a PNG, JPEG or WebP image of up to 15 MiB.
 func (c *Client) SetThumbnail(ctx context.Context, container string, image []byte) error {
 	r := put("/containers/api/picture/{container}", container)
 	return c.exec(ctx, r.content(http.DetectContentType(image), bytes.NewReader(image)))

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 )
 
 func (v *Values) dataDir() Setting {
@@ -29,9 +30,9 @@ func (v *Values) commands() Section {
 		Title: "Commands", Of: Command,
 		About: "These are for people who run commands, and don't belong into the environment of a manager or an agent.",
 		Settings: []Setting{
-			{"KIOSC_ADDR", "", Node, text(&v.Addr, "").like("https://kiosc.example.org"),
+			{"KIOSC_ADDR", "", Node, pasted(text(&v.Addr, ""), notation.URL).like("https://kiosc.example.org"),
 				"Address of the manager that commands talk to, instead of the one on this machine."},
-			{"KIOSC_TOKEN", "", Node, secret(&v.Token).like("kiosc_…"),
+			{"KIOSC_TOKEN", "", Node, pasted(secret(&v.Token), notation.Token).like("kiosc_…"),
 				"API token for commands with `KIOSC_ADDR`, which may do what its user may."},
 			{"KIOSC_CA_FILE", "", Node, authorities(&v.CAs).like("/etc/kiosc/ca.pem"),
 				"PEM file of the CAs that may have signed the certificate at `KIOSC_ADDR`; by default those of the " +

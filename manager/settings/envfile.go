@@ -1,56 +1,82 @@
 package settings
 
-import "strings"
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode/utf8"
 
-// ParseEnvironmentFile reads the text of a file with variables as systemd does for EnvironmentFile=, and returns them
-// as variable=value. Lines that systemd passes over are passed over.
-func ParseEnvironmentFile(text string) (environment []string) {
-	for text != "" {
-		line, rest, _ := strings.Cut(text, "\n")
-		name, _, assigned := strings.Cut(line, "=")
-		if name = strings.TrimSpace(name); assigned && !strings.HasPrefix(name, "#") && !strings.HasPrefix(name, ";") {
-			var value string
-			value, rest = parseValue(text[strings.IndexByte(text, '=')+1:])
-			environment = append(environment, name+"="+value)
-		}
-		text = rest
-	}
-	return environment
+	"kiosc/cluster/notation"
+	"kiosc/cluster/textfile"
+)
+
+// EnvironmentFile is a parsed file for systemd's EnvironmentFile=.
+type EnvironmentFile struct {
+	// Variables are the intended assignments, as NAME=value.
+	Variables []string
+	// Mistakes describe the assignments that systemd would skip or misread. Kiosc cannot tolerate them, because it
+	// never sees the file at startup.
+	Mistakes Mistakes
+	// Notices describe suspicious lines that may be intended.
+	Notices []string
 }
 
-// parseValue reads a value up to the end of its line, which can be lines below because of quotes and backslashes.
-func parseValue(text string) (value, rest string) {
-	var out strings.Builder
-	quote, bare := byte(0), false // bare text has begun, in which quotes are letters and blanks at the end don't count
-	kept := 0                     // of what was written, without such blanks
-	for i := 0; i < len(text); i++ {
-		c := text[i]
-		switch {
-		case c == '\\' && quote != '\'' && i+1 < len(text):
-			i++
-			if quote == '"' && !strings.ContainsRune("\"\\`$\n", rune(text[i])) {
-				out.WriteByte(c)
-			}
-			if text[i] != '\n' {
-				out.WriteByte(text[i])
-			}
-			bare = bare || quote == 0
-		case c == quote:
-			quote = 0
-		case quote == 0 && c == '\n':
-			return out.String()[:kept], text[i+1:]
-		case quote == 0 && !bare && (c == '\'' || c == '"'):
-			quote = c
-		case quote == 0 && (c == ' ' || c == '\t' || c == '\r'):
-			if bare {
-				out.WriteByte(c)
-			}
-			continue
-		default:
-			out.WriteByte(c)
-			bare = bare || quote == 0
-		}
-		kept = out.Len()
+var (
+	systemdName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	// settingName finds the variable in an invalid line. The rest of the line may be a secret.
+	settingName = regexp.MustCompile(`^\W*(?:[a-z]+ +)?([A-Z]+_[A-Z\d_]+)(?:\W|$)`)
+	// systemd removes neither typographic quotes nor a comment after a value.
+	literalDecoration = regexp.MustCompile(`^[“„‘‚].*[”“’‘]$|\s#`)
+)
+
+// ParseEnvironmentFile reads variables as systemd does, and reports everything that systemd would skip.
+func ParseEnvironmentFile(raw []byte) (f EnvironmentFile) {
+	text, err := textfile.Decode(raw)
+	if err != nil || bytes.IndexByte(raw, 0) >= 0 {
+		f.Mistakes = Mistakes{"The file is in UTF-16 or contains NUL, so systemd cannot read it. Save it as UTF-8."}
 	}
-	return out.String()[:kept], ""
+	lines := bytes.Split(raw, []byte("\n"))
+	for _, v := range notation.Variables(string(text), notation.Systemd) {
+		place := fmt.Sprintf("Line %d", v.Line)
+		named := settingName.FindStringSubmatch(v.Written)
+		if named != nil {
+			place += " (" + named[1] + ")"
+		}
+		switch cause := misread(v, lines[min(v.Line, len(lines))-1]); {
+		case v.Name == "" && named == nil:
+			f.Notices = append(f.Notices, place+" is ignored, because it is not of the form NAME=value.")
+		case cause != "":
+			f.Mistakes = append(f.Mistakes, place+": "+cause)
+		case literalDecoration.MatchString(v.Value) || strings.ContainsFunc(v.Value, notation.Invisible):
+			f.Notices = append(f.Notices,
+				place+": The value includes typographic quotes, a # comment or an invisible character.")
+		}
+		if v.Problem == "" {
+			f.Variables = append(f.Variables, v.Name+"="+v.Value)
+		}
+	}
+	return f
+}
+
+// misread says why systemd would not set a variable as intended. saved is its first line before decoding.
+func misread(v notation.Variable, saved []byte) string {
+	switch {
+	case v.Name == "":
+		return "systemd ignores this line. " + v.Problem.String()
+	case v.Problem != "":
+		return v.Problem.String()
+	case bytes.HasPrefix(saved, []byte("\ufeff")):
+		return "systemd ignores a variable after a byte order mark (BOM). Save the file as UTF-8 without a BOM."
+	case strings.ContainsFunc(v.Written, notation.Invisible):
+		return "systemd ignores this line, because the name has an invisible character. Retype it."
+	case !systemdName.MatchString(v.Written):
+		return `systemd ignores this line. Remove "export" or other text before the name, which may have only ` +
+			"letters, digits and underscores."
+	case !utf8.ValidString(v.Value):
+		return "The value is not UTF-8, so systemd cannot read it. Save the file as UTF-8."
+	case bytes.HasSuffix(saved, []byte("\\\r")) && !bytes.HasSuffix(saved, []byte("\\\\\r")):
+		return "systemd does not continue a line that ends in CRLF. Save the file with LF line endings."
+	}
+	return ""
 }

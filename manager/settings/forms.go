@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
+	"kiosc/cluster/notation"
 	"kiosc/manager"
 	"kiosc/manager/control/tasks"
 	"kiosc/manager/service/people"
@@ -57,9 +57,9 @@ func pairs(to *map[string]string, form, separator string, check func(name, value
 	v := parsed(to, form, "", func(text string) (map[string]string, error) {
 		all := make(map[string]string)
 		for _, part := range split(text, separator) {
-			name, value, ok := strings.Cut(part, "=")
-			name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-			if !ok || name == "" {
+			name, value, ok := notation.Assignment(part)
+			value = notation.Trim(value)
+			if !ok {
 				return nil, fmt.Errorf("%q is not of the form %s", part, form)
 			}
 			if err := check(name, value); err != nil {
@@ -90,7 +90,7 @@ func labels(to *map[string]string) *Value {
 // groupRules are the roles that groups give. normal brings names of groups into one form.
 func groupRules(to *[]people.GroupRule, normal func(string) (string, error)) *Value {
 	return parsed(to, "json", "", func(text string) ([]people.GroupRule, error) {
-		return people.ParseGroupRules(text, normal)
+		return people.ParseGroupRules(notation.JSON(text), normal)
 	})
 }
 
@@ -122,7 +122,7 @@ func orNothing(v *Value) *Value {
 func (v *Value) zeroIsDefault() *Value {
 	read := v.read
 	v.read = func(text string) error {
-		if d, err := time.ParseDuration(text); err == nil && d == 0 {
+		if d, err := notation.Duration(text, 0); err == nil && d == 0 {
 			text = v.byDefault
 		}
 		return read(text)

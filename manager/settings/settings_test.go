@@ -384,7 +384,7 @@ func TestDirectories(t *testing.T) {
 		"AUTH_LDAP2_USERNAME_DOMAIN=":        "AUTH_LDAP2_USERNAME_DOMAIN is missing",
 		"AUTH_LDAP2_USERNAME_DOMAIN=acme":    "each needs its own",
 		"AUTH_LDAP2_CA_CERT_FILE=/none":      "AUTH_LDAP2_CA_CERT_FILE can't be read",
-		"AUTH_LDAP_TIMEOUT=5":                "give a time",
+		"AUTH_LDAP_TIMEOUT=5":                "has no unit",
 		"AUTH_LDAP_USER_FILTER=(uid=%s)":     "AUTH_LDAP_USER_FILTER has a %",
 		"KIOSC_LDAP2_SUPERUSER_GROUP=chiefs": "no DN",
 		roles + "{}":                         "not of the form",
@@ -462,7 +462,7 @@ func TestParseEnvironmentFile(t *testing.T) {
 		"PLAIN=a b", "EMPTY=", "QUOTED= a ' b ", "SINGLE=a \\ \" b", "JSON=[{\"group\": \"x\"}]", "HASH=a#b # c",
 		"TWO=ab",
 		"CONTINUED=a b", "ESCAPED=a\"b", "DOUBLE=a\\nb\"c$d", "LINES=a\nb", "LAST=x",
-	}, settings.ParseEnvironmentFile(`
+	}, settings.ParseEnvironmentFile([]byte(`
 # COMMENT=1
 ; COMMENT=2
 no assignment
@@ -479,7 +479,7 @@ ESCAPED=a\"b
 DOUBLE="a\nb\"c\$d"
 LINES="a
 b"
-LAST=x`))
+LAST=x`)).Variables)
 }
 
 func TestHashes(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"kiosc/agent/firewall"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
@@ -99,7 +100,7 @@ func (v *Values) table() []Section {
 				"Addresses or prefixes of reverse proxies, whose `X-Forwarded-For`, `-Proto` and `-Host` are " +
 					"believed."},
 			{"KIOSC_URL", "url", Site,
-				parsed(&m.Web.Site, "url", "", proxy.ParseSite).like("https://kiosc.example.org"),
+				pasted(parsed(&m.Web.Site, "url", "", proxy.ParseSite), notation.URL).like("https://kiosc.example.org"),
 				"Address at which people open Kiosc. With `https` people can log in there only, over TLS."},
 			{"KIOSC_APP_DOMAIN", "app-domain", Site, text(&v.appDomain, "").like("apps.example.org"),
 				"Domain below which each app has a host of its own. It needs `KIOSC_URL`."},
@@ -134,7 +135,7 @@ func (v *Values) table() []Section {
 				"Address of the CA's ACME directory. It needs `KIOSC_URL`, and takes the place of `KIOSC_TLS_CERT`."},
 			{"KIOSC_ACME_ACCEPT_TERMS", "acme-accept-terms", Site, truth(&m.Web.ACME.Terms, false),
 				"You accept the CA's terms of service."},
-			{"KIOSC_ACME_EMAIL", "acme-email", Site, text(&m.Web.ACME.Email, "").like("kiosc@example.org"),
+			{"KIOSC_ACME_EMAIL", "acme-email", Site, email(&m.Web.ACME.Email).like("kiosc@example.org"),
 				"Mail address that the CA gets."},
 			{"KIOSC_ACME_PROFILE", "acme-profile", Site, text(&m.Web.ACME.Profile, "").like("shortlived"),
 				"Certificate profile to order; by default the CA chooses."},
@@ -232,7 +233,7 @@ func (v *Values) table() []Section {
 		About: "A change holds from an app's next start.",
 		Settings: []Setting{
 			{"KIOSC_DOCKER_MAX_INACTIVITY", "max-inactivity", Site,
-				number(&m.Site.MaxInactivityDays, apps.DefaultMaxInactivity, 1, spec.MaxInactivity).
+				wholeUnits(&m.Site.MaxInactivityDays, day, apps.DefaultMaxInactivity, 1, spec.MaxInactivity).
 					titled("Maximum days of inactivity"),
 				"Days that an app may be unused at most before it is stopped."},
 			{"KIOSC_DOCKER_ACTION_MIN_DELAY", "action-min-delay", Site,
@@ -310,7 +311,8 @@ func (v *Values) table() []Section {
 				truth(&m.Site.ShareLinks, false).titled("Links to apps for people without an account"),
 				"Owners and delegates of projects may make links by which people without an account open an app."},
 			{"KIOSC_SHARE_LINK_DAYS", "share-link-days", Site,
-				number(&m.Site.MaxLinkDays, sharing.DefaultLinkDays, 1, century).titled("Maximum days that links are valid"),
+				wholeUnits(&m.Site.MaxLinkDays, day, sharing.DefaultLinkDays, 1, century).
+					titled("Maximum days that links are valid"),
 				"Days that a link to an app is valid at most."},
 			{"PROJECTROLES_DELEGATE_LIMIT", "delegate-limit", Site,
 				number(&m.Site.DelegateLimit, 1, 0, 10_000).titled("Delegates of a project"),
@@ -337,7 +339,8 @@ func (v *Values) table() []Section {
 		Title: "Notices", Of: Manager | Dev,
 		About: "Notices can also go to a program, such as a chat; see operations.md.",
 		Settings: []Setting{
-			{"KIOSC_WEBHOOK_URL", "", Site, secret(&m.Webhook.URL).like("https://chat.example.org/hooks/abc"),
+			{"KIOSC_WEBHOOK_URL", "", Site,
+				pasted(secret(&m.Webhook.URL), notation.URL).like("https://chat.example.org/hooks/abc"),
 				"Address to which all notices are posted as JSON. It may be within your network, and without TLS. " +
 					"Like a password it is shown nowhere, because who knows that of a chat can write there."},
 			{"KIOSC_WEBHOOK_SECRET", "webhook-secret-file", Site,
@@ -363,7 +366,7 @@ func (v *Values) table() []Section {
 				text(&m.Site.Upstream.DefaultAdmin, upstream.DefaultAdmin),
 				"User who becomes the owner where the upstream site's owner can't be taken over."},
 			{"KIOSC_UPSTREAM_URL", "upstream-url", Site,
-				text(&m.Site.Upstream.URL, "").like("https://sodar.example.org"),
+				pasted(text(&m.Site.Upstream.URL, ""), notation.URL).like("https://sodar.example.org"),
 				"Address of the upstream site, if it isn't set on the admin page."},
 			{"KIOSC_UPSTREAM_SECRET", "upstream-secret-file", Site,
 				secret(&m.Site.Upstream.Secret).like("as-the-upstream-site-shows-it"),

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"net/mail"
 	"net/netip"
 	"net/url"
 	"os"
@@ -20,6 +19,8 @@ import (
 	"github.com/docker/go-units"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
+	"kiosc/cluster/textfile"
 )
 
 // Value reads one setting into the place where it is used. As the value of a flag it keeps the text until all settings
@@ -113,6 +114,9 @@ func parsed[T any](to *T, form, byDefault string, parse func(string) (T, error))
 	v := &Value{form: form, byDefault: byDefault, canonical: func() string { return fmt.Sprint(*to) }}
 	v.read = func(text string) error {
 		value, err := parse(text)
+		if trimmed := notation.Trim(text); err != nil && trimmed != text {
+			value, err = parse(trimmed)
+		}
 		if err == nil {
 			*to = value
 		}
@@ -122,7 +126,22 @@ func parsed[T any](to *T, form, byDefault string, parse func(string) (T, error))
 }
 
 func text(to *string, byDefault string) *Value {
-	return parsed(to, "text", byDefault, func(text string) (string, error) { return strings.TrimSpace(text), nil })
+	return parsed(to, "text", byDefault, func(text string) (string, error) { return notation.Trim(text), nil })
+}
+
+// pasted cleans the text of a value before it is read.
+func pasted(v *Value, clean func(string) string) *Value {
+	read := v.read
+	v.read = func(text string) error { return read(clean(text)) }
+	return v
+}
+
+// email extracts a pasted address. It keeps other text, for the recipient of the setting to judge.
+func email(to *string) *Value {
+	return pasted(text(to, ""), func(text string) string {
+		address, _ := notation.Email(text)
+		return cmp.Or(address, text)
+	})
 }
 
 // maxLine is how long a text may be that stands beside others, in bytes.
@@ -141,8 +160,10 @@ func line(to *string, byDefault string) *Value {
 // contact is the address of a page, or a mail address, which becomes one that browsers open.
 func contact(to *string) *Value {
 	return parsed(to, "url", "", func(text string) (string, error) {
-		if _, err := mail.ParseAddress(text); err == nil && !strings.ContainsAny(text, "<> ") {
-			return "mailto:" + text, nil
+		if text = notation.URL(text); !strings.Contains(text, "://") {
+			if address, err := notation.Email(text); err == nil {
+				return "mailto:" + address, nil
+			}
 		}
 		u, err := url.Parse(text)
 		if text != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http") {
@@ -160,7 +181,7 @@ func secret(to *string) *Value {
 	return v
 }
 
-// keepUndecoded also stores the bytes of a secret's file as they are before DecodeText.
+// keepUndecoded also stores the bytes of a secret's file before decoding.
 func (v *Value) keepUndecoded(to *string) *Value {
 	v.undecoded = to
 	return v
@@ -173,7 +194,7 @@ func fromFile(secret *Value) *Value {
 		if err != nil {
 			return fmt.Errorf("the file can't be read: %w", err)
 		}
-		text := strings.TrimRight(DecodeText(raw), "\r\n")
+		text := textfile.Secret(raw)
 		if text == "" {
 			return errors.New("the file is empty")
 		}
@@ -187,11 +208,8 @@ func fromFile(secret *Value) *Value {
 // truth reads what the original and Go take for true and false.
 func truth(to *bool, byDefault bool) *Value {
 	v := parsed(to, "bool", strconv.FormatBool(byDefault), func(text string) (bool, error) {
-		switch strings.ToLower(text) {
-		case "true", "on", "ok", "y", "yes", "t", "1":
-			return true, nil
-		case "false", "off", "n", "no", "none", "f", "0":
-			return false, nil
+		if on, err := notation.Bool(text); err == nil {
+			return on, nil
 		}
 		return false, errors.New("give true or false")
 	})
@@ -204,15 +222,25 @@ const unbounded = math.MaxInt32
 func number[T ~int | ~int64](to *T, byDefault, from, upTo T) *Value {
 	form := limits{"a number", fmt.Sprint(from), fmt.Sprint(upTo), upTo == unbounded}
 	return form.bound(parsed(to, "number", fmt.Sprint(byDefault), func(text string) (T, error) {
-		n, err := strconv.ParseInt(text, 10, 64)
-		return T(n), form.check(err == nil && T(n) >= from && T(n) <= upTo)
+		n, err := notation.Integer[T](text)
+		return n, form.check(err, n >= from && n <= upTo)
 	}))
+}
+
+// wholeUnits is a number of units, such as days, that can also be written as a duration.
+func wholeUnits(to *int, unit time.Duration, byDefault, from, upTo int) *Value {
+	return pasted(number(to, byDefault, from, upTo), func(text string) string {
+		if n, err := notation.Count(text, unit); err == nil {
+			return strconv.Itoa(n)
+		}
+		return text
+	})
 }
 
 // count is a time that is written as a number of units, such as days.
 func count(to *time.Duration, unit time.Duration, byDefault, from, upTo int) *Value {
 	n := new(int)
-	v := number(n, byDefault, from, upTo)
+	v := wholeUnits(n, unit, byDefault, from, upTo)
 	read := v.read
 	v.read = func(text string) error {
 		err := read(text)
@@ -228,8 +256,8 @@ const forever = time.Duration(math.MaxInt64)
 func span(to *time.Duration, byDefault, from, upTo time.Duration) *Value {
 	form := limits{"a time such as 90s or 12h", brief(from), brief(upTo), upTo == forever}
 	return form.bound(parsed(to, "time", brief(byDefault), func(text string) (time.Duration, error) {
-		d, err := time.ParseDuration(text)
-		return d, form.check(err == nil && d >= from && d <= upTo)
+		d, err := notation.Duration(text, 0)
+		return d, form.check(err, d >= from && d <= upTo)
 	}))
 }
 
@@ -238,11 +266,8 @@ func seconds(to *time.Duration, byDefault, from, upTo time.Duration) *Value {
 	form := limits{"a number of seconds, or a time such as 500ms", brief(from), brief(upTo), false}
 	return form.bound(parsed(to, "seconds", fmt.Sprint(int(byDefault.Seconds())),
 		func(text string) (time.Duration, error) {
-			if _, err := strconv.Atoi(text); err == nil {
-				text += "s"
-			}
-			d, err := time.ParseDuration(text)
-			return d, form.check(err == nil && d >= from && d <= upTo)
+			d, err := notation.Duration(text, time.Second)
+			return d, form.check(err, d >= from && d <= upTo)
 		}))
 }
 
@@ -250,8 +275,8 @@ func size[T ~int | ~int64](to *T, byDefault, from, upTo T) *Value {
 	written := func(n T) string { return units.BytesSize(float64(n)) }
 	form := limits{"a size such as 10MiB", written(from), written(upTo), false}
 	return form.bound(parsed(to, "size", written(byDefault), func(text string) (T, error) {
-		n, err := units.RAMInBytes(text)
-		return T(n), form.check(err == nil && T(n) >= from && T(n) <= upTo)
+		n, err := notation.Size(text)
+		return T(n), form.check(err, T(n) >= from && T(n) <= upTo)
 	}))
 }
 
@@ -274,14 +299,18 @@ func (l limits) bound(v *Value) *Value {
 	return v
 }
 
-func (l limits) check(ok bool) error {
-	if ok {
+func (l limits) check(err error, inRange bool) error {
+	if err == nil && inRange {
 		return nil
 	}
+	advice := msg.New("give %s, from %s to %s", l.form, l.from, l.upTo)
 	if l.open {
-		return msg.Error(msg.New("give %s, from %s", l.form, l.from))
+		advice = msg.New("give %s, from %s", l.form, l.from)
 	}
-	return msg.Error(msg.New("give %s, from %s to %s", l.form, l.from, l.upTo))
+	if err != nil && err != notation.ErrSyntax {
+		advice = msg.Join(" ", msg.OfError(err), msg.Capitalize(advice))
+	}
+	return msg.Error(advice)
 }
 
 // brief writes a time without the parts that are zero.
@@ -339,7 +368,11 @@ func reachable(to *string) *Value {
 // list has commas between its parts, each of which parse reads.
 func list[T any](to *[]T, form string, parse func(string) (T, error)) *Value {
 	v := parsed(to, form+",...", "", func(text string) (all []T, err error) {
-		for _, part := range split(text, ",") {
+		parts := notation.List(text)
+		if form == "source" { // a path can contain spaces and semicolons
+			parts = split(text, ",")
+		}
+		for _, part := range parts {
 			one, err := parse(part)
 			if err != nil {
 				return nil, err
@@ -365,7 +398,7 @@ func sorted[T any](list []T) string {
 // words has blanks or commas between them.
 func words(to *[]string) *Value {
 	v := parsed(to, "text", "", func(text string) ([]string, error) {
-		return strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || r == ',' }), nil
+		return notation.List(text), nil
 	})
 	v.canonical = func() string { return sorted(*to) }
 	return v
@@ -376,7 +409,7 @@ func asIs(text string) (string, error) { return text, nil }
 // split leaves out empty parts, and blanks around the others.
 func split(text, separator string) (parts []string) {
 	for part := range strings.SplitSeq(text, separator) {
-		if part = strings.TrimSpace(part); part != "" {
+		if part = notation.Trim(part); part != "" {
 			parts = append(parts, part)
 		}
 	}
@@ -387,7 +420,7 @@ func authorities(to **x509.CertPool) *Value { return parsed(to, "file", "", Read
 
 // ReadCAs reads the certificates in a PEM file.
 func ReadCAs(file string) (*x509.CertPool, error) {
-	pem, err := os.ReadFile(file)
+	pem, err := textfile.ReadPEM(file)
 	if err != nil {
 		return nil, err
 	}

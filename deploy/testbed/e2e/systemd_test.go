@@ -241,7 +241,7 @@ b"
 		`>/etc/systemd/system/tricky.service && systemctl daemon-reload && systemctl start tricky`)
 	raw, err := os.ReadFile(filepath.Join(s.dir, "etc", "read"))
 	require.NoError(s, err)
-	require.Subset(s, strings.Split(string(raw), "\x00"), settings.ParseEnvironmentFile(file))
+	require.Subset(s, strings.Split(string(raw), "\x00"), settings.ParseEnvironmentFile([]byte(file)).Variables)
 }
 
 // TestTheUnitsAreGood has systemd check the units: that it knows every setting, and how much they leave open.

@@ -131,6 +131,7 @@ var samples = []Sample{
 	{routes: `POST /containers/bulk`, fields: "action=start&container={container}&back=/&sure=true"},
 	{routes: `/containers/api/bulk`, fields: "action=start&containers={container}"},
 	{routes: `POST /containers/command`, fields: "command=run"},
+	{routes: `POST /containers/variables`, fields: "environment=A=1", Unreleased: true},
 	{routes: `POST /containers/image/`, fields: "repository=localhost/app&tag=1"},
 	{routes: `/figures/container/`, fields: ":id={running}"},
 	{routes: `/figures/project/`, fields: ":id={project}"},

@@ -23,6 +23,7 @@ import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/service/site"
@@ -110,11 +111,11 @@ const shortest = time.Second
 
 // ParseSchedule reads a Task's Schedule. The result is nil for Off.
 func ParseSchedule(text string) (cron.Schedule, error) {
-	text = strings.TrimSpace(text)
+	text = notation.Clean(text)
 	if text == Off {
 		return nil, nil
 	}
-	if every, err := time.ParseDuration(text); err == nil {
+	if every, err := notation.Duration(text, 0); err == nil {
 		if every < shortest {
 			return nil, fmt.Errorf("%s is less than %s", text, shortest)
 		}

@@ -8,13 +8,14 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 	"unicode"
+
+	"kiosc/cluster/textfile"
 )
 
 // Config is one directory's settings, named as those of the original without their prefix.
@@ -179,7 +180,7 @@ func loadCAs(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
-	pem, err := os.ReadFile(file)
+	pem, err := textfile.ReadPEM(file)
 	if err != nil {
 		return nil, fmt.Errorf("can't be read: %w", err)
 	}

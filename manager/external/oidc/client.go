@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +22,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/textfile"
 )
 
 const (
@@ -135,7 +135,7 @@ func trusted(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
-	pem, err := os.ReadFile(file)
+	pem, err := textfile.ReadPEM(file)
 	if err != nil {
 		return nil, fmt.Errorf("reading the certificates that the OpenID provider's may come from: %w", err)
 	}

@@ -25,8 +25,9 @@ var noRight = []string{
 	"POST /tokens/delete/:token",
 	// delete the caller's own tokens; see manager/api TestScriptsLogIn
 	"POST /tokens/api/login", "POST /api/auth/logout/", "POST /api/auth/logoutall/",
-	"POST /project/preview",    // gives back what it was sent
-	"POST /containers/command", // too
+	"POST /project/preview",      // gives back what it was sent
+	"POST /containers/command",   // too
+	"POST /containers/variables", // too
 	"GET /", "GET /follow/", "GET /project/", "GET /follow/project/",
 	"GET /events",                       // asks the addresses that it is given, as whoever asks
 	"GET /manual/", "GET /manual/:page", // for everybody

@@ -4,10 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/docker/go-units"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 )
 
 // Threshold says below which free room a disk counts as nearly full. Where it has both a share of the disk and a size,
@@ -35,18 +39,29 @@ func (m Threshold) of(total uint64) uint64 {
 	return mark
 }
 
+// decimalComma follows a number that is too small to be a size in bytes.
+var decimalComma = regexp.MustCompile(`(?:^|[,;]) *(\d{1,3},\d+) *(%?)`)
+
 // ParseMark reads a share such as 10%, a size such as 1GiB, or both with a comma between.
 func ParseMark(text string) (m Threshold, err error) {
-	for _, part := range strings.Split(text, ",") {
+	text = notation.Clean(text)
+	for _, found := range decimalComma.FindAllStringSubmatch(text, 2) {
+		number, err := notation.Decimal(found[1])
+		if err != nil || found[2] == "%" {
+			return m, msg.Error("the comma is ambiguous, because it also separates a size from a percentage; use a " +
+				"decimal point and units, as in 2.5% or 2GiB,5%")
+		}
+		text = strings.Replace(text, found[1], number, 1)
+	}
+	for part := range strings.SplitSeq(strings.ReplaceAll(text, ";", ","), ",") {
 		part = strings.TrimSpace(part)
 		if share, is := strings.CutSuffix(part, "%"); is && m.Percent == 0 {
-			if m.Percent, err = strconv.ParseFloat(strings.TrimSpace(share), 64); err == nil && m.Percent > 0 &&
-				m.Percent <= maxPercent {
+			if m.Percent, err = notation.Number(share); err == nil && m.Percent > 0 && m.Percent <= maxPercent {
 				continue
 			}
 			return Threshold{}, fmt.Errorf("%q is no share between 0%% and %d%%", part, maxPercent)
 		}
-		size, err := units.RAMInBytes(part)
+		size, err := notation.Size(part)
 		if err != nil || size <= 0 || m.Bytes > 0 {
 			return Threshold{}, fmt.Errorf("%q is neither a share such as 10%% nor a size such as 1GiB", text)
 		}

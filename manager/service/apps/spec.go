@@ -130,9 +130,8 @@ func (s *Service) CheckAllowed(project string, spec *spec.Spec) error {
 // TemplateSpec checks what was entered for a template. Values of secret keys are dropped: whoever may use the template
 // could read them in an app of their own. before is the definition that it replaces, if any.
 func (s *Service) TemplateSpec(def spec.Spec, before ...spec.Spec) (spec.Spec, error) {
-	def.Tidy()
 	ownHeartbeat(&def, "")
-	if err := def.ValidateTemplate(state.KnownLevel); err != nil {
+	if err := def.Accept((*spec.Spec).ValidateTemplate, state.KnownLevel, before...); err != nil {
 		return def, err
 	}
 	if err := s.checkSite(&def, before...); err != nil || def.Environment == nil {

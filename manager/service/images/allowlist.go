@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -81,7 +82,7 @@ func (s *Service) SetImageAllowList(ctx context.Context, a auth.Actor,
 	}
 	c := &state.ImageAllowListSet{}
 	for _, p := range patterns {
-		if p = strings.TrimSpace(p); p != "" {
+		if p = notation.Clean(p); p != "" {
 			c.Patterns = append(c.Patterns, p)
 		}
 	}

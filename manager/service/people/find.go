@@ -1,10 +1,13 @@
 package people
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 )
@@ -40,12 +43,14 @@ func (s *Service) Named(a auth.Actor, text string) (FoundUser, error) {
 	if err != nil {
 		return FoundUser{}, err
 	}
+	email, invalid := notation.Email(text)
+	email = cmp.Or(email, text)
 	for _, fits := range []func(u FoundUser) bool{
 		func(u FoundUser) bool { return u.ID == text || u.Name == text },
-		func(u FoundUser) bool { return state.UserKey(u.Name) == state.UserKey(text) },
+		func(u FoundUser) bool { return state.UserKey(u.Name) == state.UserKey(notation.Trim(text)) },
 		func(u FoundUser) bool {
 			return slices.ContainsFunc(append([]string{u.Email}, u.AdditionalEmails...),
-				func(address string) bool { return text != "" && strings.EqualFold(address, text) })
+				func(address string) bool { return email != "" && strings.EqualFold(address, email) })
 		},
 	} {
 		named := slices.DeleteFunc(slices.Clone(users), func(u FoundUser) bool { return !fits(u) })
@@ -55,6 +60,9 @@ func (s *Service) Named(a auth.Actor, text string) (FoundUser, error) {
 		case len(named) > 1:
 			return FoundUser{}, fault.Field("user", "This stands for several users. Enter the user name as it is written.")
 		}
+	}
+	if invalid == notation.ErrSeveralEmails {
+		return FoundUser{}, fault.Field("user", msg.OfError(invalid))
 	}
 	return FoundUser{}, fault.Field("user", "Nobody has this user name or mail address. Enter it in full, or invite "+
 		"the person if they have no account yet.")

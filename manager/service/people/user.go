@@ -13,6 +13,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
@@ -90,6 +91,9 @@ func (s *Service) User(a auth.Actor, id string) (view client.Account, err error)
 
 // NewUser makes of the input a user who can log in with a password, which is generated where there is none.
 func NewUser(in client.AccountInput) (u state.User, generated string, err error) {
+	if in.Email, err = enteredEmail(in.Email, ""); err != nil {
+		return u, "", err
+	}
 	u = state.User{
 		ID:        uuid.NewString(),
 		Name:      tidyName(in.Name),
@@ -105,6 +109,18 @@ func NewUser(in client.AccountInput) (u state.User, generated string, err error)
 		u.PasswordHash = *hash
 	}
 	return u, generated, err
+}
+
+// enteredEmail extracts the address from pasted text. Accounts accept any text as an address, except for a list.
+func enteredEmail(text *string, stored string) (*string, error) {
+	if text == nil || *text == stored {
+		return text, nil
+	}
+	address, err := notation.Email(*text)
+	if err == notation.ErrSeveralEmails {
+		return nil, fault.Field("email", msg.OfError(err))
+	}
+	return new(cmp.Or(address, *text)), nil
 }
 
 // tidyName has letters such as ü in the form in which most keyboards write them: one character and not two.
@@ -141,6 +157,9 @@ func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in client.Accoun
 	if u.Upstream && (in.FullName != nil || in.Email != nil) {
 		return client.Account{}, fault.New(fault.Conflict,
 			msg.New("%s comes from the upstream SODAR site; name and e-mail address are changed there.", u.Name))
+	}
+	if in.Email, err = enteredEmail(in.Email, u.Email); err != nil {
+		return client.Account{}, err
 	}
 	hash, generated, err := newPassword(u.Name, in)
 	if err != nil {

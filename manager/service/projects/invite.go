@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
@@ -62,6 +63,11 @@ func (s *Service) invite(ctx context.Context, a auth.Actor, project string, i st
 	}
 	if err != nil {
 		return i, "", err
+	}
+	if address, err := notation.Email(i.Email); err == nil {
+		i.Email = address
+	} else if err == notation.ErrSeveralEmails {
+		return i, "", fault.Field("email", msg.OfError(err))
 	}
 	if i.Email != "" && mail.CheckAddress(i.Email) != nil {
 		return i, "", fault.Field("email", "Enter a valid e-mail address, such as ana@example.org.")
@@ -174,7 +180,7 @@ type InviteView struct {
 // FindInvite returns the invite of a link's secret.
 func (s *Service) FindInvite(secret string) (v InviteView, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		i, ok, err := tx.Invite(auth.HashSecret(secret))
+		i, ok, err := tx.Invite(auth.HashSecret(notation.LinkSecret(secret)))
 		if err != nil {
 			return err
 		}

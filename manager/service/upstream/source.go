@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -208,8 +209,8 @@ func (s *Service) SetSource(ctx context.Context, a auth.Actor, in client.Upstrea
 	if s.cfg.URL != "" {
 		return fault.New(fault.Conflict, "The operator's settings say which site it is (KIOSC_UPSTREAM_URL).")
 	}
-	in.Name, in.URL, in.Secret = strings.TrimSpace(in.Name), strings.TrimRight(strings.TrimSpace(in.URL), "/"),
-		strings.TrimSpace(in.Secret)
+	in.Name, in.URL, in.Secret = strings.TrimSpace(in.Name), strings.TrimRight(notation.URL(in.URL), "/"),
+		notation.Trim(in.Secret)
 	if _, err := CheckURL(in.URL, s.cfg.AllowPlain); err != nil {
 		return fault.Field("url", msg.OfError(err))
 	}

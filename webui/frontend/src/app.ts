@@ -10,6 +10,7 @@ import { startList } from "./list";
 import { startLobby } from "./lobby";
 import { startLogin } from "./login";
 import { startNotices } from "./notice";
+import { startPhoto } from "./photo";
 import { startPreview } from "./preview";
 import { startQuiet } from "./quiet";
 import { startSearch } from "./search";
@@ -47,6 +48,7 @@ startNotices();
 startTimes();
 startSelection();
 for (const form of document.querySelectorAll<HTMLFormElement>("form[data-upload]")) startUpload(form);
+for (const input of document.querySelectorAll<HTMLInputElement>("[data-photo]")) startPhoto(input);
 for (const part of document.querySelectorAll<HTMLElement>("[data-insert]")) startInsert(part);
 for (const button of document.querySelectorAll<HTMLButtonElement>("[data-line]")) startLine(button);
 

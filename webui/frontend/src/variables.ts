@@ -1,6 +1,7 @@
 // The environment of a container as rows, each with a lock for a secret value. The fields that the form has without
 // scripts, one for JSON and one for the names of secrets, stay what is sent.
 
+import { onPaste, parseVariables } from "./paste";
 import { say } from "./words";
 
 const masked = "<masked>";
@@ -69,6 +70,7 @@ class Editor {
   private readonly rows = document.createElement("div");
   private readonly add = button(say("Add variable"));
   private readonly toggle = button(say("As JSON"));
+  private readonly problem = document.createElement("div");
 
   constructor(private readonly json: HTMLTextAreaElement, private readonly secrets: HTMLInputElement,
     private readonly secretsField: HTMLElement) {}
@@ -80,11 +82,14 @@ class Editor {
     this.rows.className = "variables";
     this.rows.setAttribute("role", "group");
     this.rows.setAttribute("aria-label", say("Environment"));
-    this.json.before(this.rows, tools);
+    this.problem.className = "text-danger-emphasis small";
+    this.problem.setAttribute("role", "alert");
+    this.json.before(this.rows, tools, this.problem);
     this.add.addEventListener("click", () => {
       this.row({ name: "", json: '""' }, false).querySelector("input")?.focus();
     });
-    this.toggle.addEventListener("click", () => {
+    this.toggle.addEventListener("click", async () => {
+      if (!variablesIn(this.json.value)) this.json.value = await this.parse(this.json.value) ?? this.json.value;
       this.show(this.json.hidden);
       if (!this.json.hidden) this.json.focus(); // also where it can't be read, to be mended
     });
@@ -109,21 +114,51 @@ class Editor {
     this.toggle.textContent = say(rows ? "As JSON" : "As rows");
   }
 
+  /** parse converts text to JSON, or shows why it cannot. */
+  private async parse(text: string): Promise<string | undefined> {
+    const { json, problem } = await parseVariables(this.json.form!, text);
+    this.problem.textContent = problem ?? "";
+    return json;
+  }
+
+  /** paste adds a row for each variable in text. An existing variable gets the new value, and stays secret if it is. */
+  private async paste(text: string, at: HTMLElement): Promise<void> {
+    const nameOf = (row: Element) => row.querySelector("input")?.value.trim();
+    const isSecret = (row: Element) => row.querySelector("[aria-pressed=true]") !== null;
+    const variables = variablesIn(await this.parse(text) ?? "") ?? [];
+    for (const one of variables) {
+      const existing = [...this.rows.children].find((row) => nameOf(row) === one.name);
+      const row = this.row(one, isSecret(at) || isSecret(existing ?? at));
+      existing?.replaceWith(row);
+      row.querySelector("input")?.focus();
+    }
+    if (variables.length && !nameOf(at) && at.dataset.json === '""') at.remove();
+    this.store();
+  }
+
   private row(one: Variable, secret: boolean): HTMLElement {
     const row = document.createElement("div");
     row.dataset.json = one.json;
     const name = input(say("Name"), one.name);
-    const value = input(say("Value"), shown(one.json));
+    const value = input(say("Value"), shown(one.json), /[\r\n]/.test(shown(one.json)));
     const kept = value.value === masked ? one.json : ""; // a secret that stays as it is
-    if (shown(one.json).includes("\n")) {
-      value.readOnly = true;
-      value.title = say("This value has several lines. Change it as JSON.");
-    }
+    onPaste(name, (text) => /[=\r\n{]/.test(text.trim()), (text) => void this.paste(text, row));
+    // A single-line field would drop the line breaks.
+    onPaste(value, (text) => value instanceof HTMLInputElement && /[\r\n]/.test(text.trim()), (text) => {
+      const whole = value.value.slice(0, value.selectionStart ?? 0) + text.replace(/\r\n?/g, "\n") +
+        value.value.slice(value.selectionEnd ?? 0);
+      const wider = this.row({ name: name.value, json: entered(whole, row.dataset.json ?? "") },
+        lock.getAttribute("aria-pressed") === "true");
+      row.replaceWith(wider);
+      wider.querySelector("textarea")?.focus();
+      this.store();
+    });
     const lock = button(say("Secret"));
     const remove = button(say("Remove"));
     const look = () => {
       const locked = lock.getAttribute("aria-pressed") === "true";
-      value.type = locked ? "password" : "text";
+      if (value instanceof HTMLInputElement) value.type = locked ? "password" : "text";
+      else value.classList.toggle("masked", locked);
       value.autocomplete = locked ? "new-password" : "off";
       if (row.dataset.json === kept) value.value = "";
       if (kept) value.placeholder = say(locked ? "stays as it is" : "enter it anew");
@@ -171,8 +206,9 @@ function button(text: string): HTMLButtonElement {
   return made;
 }
 
-function input(label: string, value: string): HTMLInputElement {
-  const made = document.createElement("input");
+function input(label: string, value: string, multiline = false): HTMLInputElement | HTMLTextAreaElement {
+  const made = document.createElement(multiline ? "textarea" : "input");
+  if (made instanceof HTMLTextAreaElement) made.rows = 4;
   made.className = "form-control form-control-sm";
   made.setAttribute("aria-label", label);
   made.placeholder = label;

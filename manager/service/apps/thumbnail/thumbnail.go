@@ -20,9 +20,12 @@ import (
 )
 
 const (
-	// MaxUpload is how large an upload may be, in bytes, and maxSide how many pixels wide and high.
-	MaxUpload = 5 << 20
-	maxSide   = 5000
+	// MaxUpload is the maximum size of an upload, in bytes. With its form, it must fit in a request body.
+	MaxUpload = 15 << 20
+	// maxSide allows for panoramas.
+	maxSide = 20_000
+	// Limits in megapixels. A camera's baseline JPEG needs at most 3 bytes per pixel to decode, other images far more.
+	maxPhoto, maxOther = 65, 25
 	// maxScans limits a progressive JPEG, where a few bytes cause another pass over all pixels. Encoders write about 10.
 	maxScans = 64
 	// side is how many pixels wide or high a small picture is: three for each point that it has on a page.
@@ -38,10 +41,14 @@ const (
 	JPEG = "image/jpeg"
 )
 
-// one is taken by who decodes a picture: a large one needs up to 100 MB of memory.
+// one is taken by who decodes a picture: a large one needs hundreds of megabytes.
 var one = make(chan struct{}, 1)
 
-const jpegMagic = "\xff\xd8\xff"
+const (
+	jpegMagic = "\xff\xd8\xff"
+	pngMagic  = "\x89PNG\r\n\x1a\n"
+	webpMagic = "RIFF????WEBP"
+)
 
 // decoders are the kinds that are taken, by how they begin.
 var decoders = []struct {
@@ -49,9 +56,9 @@ var decoders = []struct {
 	config func(io.Reader) (image.Config, error)
 	decode func(io.Reader) (image.Image, error)
 }{
-	{"\x89PNG\r\n\x1a\n", png.DecodeConfig, png.Decode},
+	{pngMagic, png.DecodeConfig, png.Decode},
 	{jpegMagic, jpeg.DecodeConfig, jpeg.Decode},
-	{"RIFF????WEBP", webp.DecodeConfig, webp.Decode},
+	{webpMagic, webp.DecodeConfig, webp.Decode},
 }
 
 // Small makes a small picture of a PNG, JPEG or WebP, and tells its media type.
@@ -61,7 +68,7 @@ func Small(upload io.Reader) (data []byte, kind string, err error) {
 		return nil, "", fmt.Errorf("reading a picture: %w", err)
 	}
 	if len(raw) > MaxUpload {
-		return nil, "", refusal("A picture may have 5 MiB at most.")
+		return nil, "", refusal("The image is larger than 15 MiB. Reduce its size.")
 	}
 	one <- struct{}{}
 	defer func() { <-one }()
@@ -69,9 +76,15 @@ func Small(upload io.Reader) (data []byte, kind string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	small := image.NewNRGBA(fitted(large.Bounds()))
+	small := image.NewNRGBA(fitted(large.Bounds(), side))
+	if reduced := fitted(large.Bounds(), 8*side); reduced.Size() != large.Bounds().Size() {
+		// The precise filter would take seconds for all pixels of a photo.
+		medium := image.NewRGBA(reduced)
+		draw.ApproxBiLinear.Scale(medium, reduced, large, large.Bounds(), draw.Src, nil)
+		large = medium
+	}
 	draw.CatmullRom.Scale(small, small.Bounds(), large, large.Bounds(), draw.Src, nil)
-	return encode(small)
+	return encode(upright(small, orientation(exif(raw))))
 }
 
 func refusal(text msg.Text) error { return fault.Field("picture", text) }
@@ -93,10 +106,20 @@ func decode(raw []byte) (image.Image, error) {
 		if size.Width > maxSide || size.Height > maxSide {
 			return nil, refusal(msg.New("A picture may be %d pixels wide and high at most.", maxSide))
 		}
+		limit := maxOther
+		if size.ColorModel == color.YCbCrModel && isBaselineJPEG(raw) {
+			limit = maxPhoto
+		}
+		if size.Width*size.Height > limit*1e6 {
+			return nil, refusal(msg.New("The image has more than %d megapixels. Reduce its resolution.", limit))
+		}
 		if large, err := d.decode(bytes.NewReader(raw)); err == nil && !large.Bounds().Empty() {
 			return large, nil
 		}
 		break
+	}
+	if begins(raw, "????ftyphe") || begins(raw, "????ftypmif1") || begins(raw, "????ftypavi") {
+		return nil, refusal("HEIC and AVIF images are not supported. Export the photo as a JPEG.")
 	}
 	return nil, refusal("Choose a picture in PNG, JPEG or WebP format.")
 }
@@ -114,7 +137,7 @@ func begins(raw []byte, magic string) bool {
 }
 
 // fitted keeps the proportions. What is small already stays as it is.
-func fitted(b image.Rectangle) image.Rectangle {
+func fitted(b image.Rectangle, side int) image.Rectangle {
 	w, h := b.Dx(), b.Dy()
 	if longer := max(w, h); longer > side {
 		w, h = max(w*side/longer, 1), max(h*side/longer, 1)
