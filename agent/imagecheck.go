@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -18,7 +19,10 @@ func (a *Agent) serveImageCheck(ctx context.Context, stream *wire.Stream) {
 		return
 	}
 	var out wire.ImageChecked
-	if out.Missing, err = a.engine.FindImage(ctx, req.Image, req.Registry); err != nil {
+	if out.Ports, err = a.engine.ExposedPorts(ctx, cmp.Or(req.Local, req.Image)); err != nil && req.Local == "" {
+		out.Missing, err = a.engine.FindImage(ctx, req.Image, req.Registry)
+	}
+	if err != nil {
 		out.Unknown = err.Error()
 	}
 	stream.SetWriteDeadline(time.Now().Add(writeTimeout))

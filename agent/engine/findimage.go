@@ -3,11 +3,34 @@ package engine
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/distribution/reference"
+	"github.com/docker/go-connections/nat"
 
 	"kiosc/cluster/wire"
 )
+
+// ExposedPorts returns the TCP ports that an image declares with EXPOSE. It fails if the image is not on the host.
+func (e *Engine) ExposedPorts(ctx context.Context, name string) (ports []uint16, err error) {
+	named, err := reference.ParseNormalizedNamed(name)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	info, err := e.docker.ImageInspect(ctx, reference.TagNameOnly(named).String())
+	if err != nil || info.Config == nil {
+		return nil, err
+	}
+	for exposed := range info.Config.ExposedPorts {
+		if port := nat.Port(exposed); port.Proto() == "tcp" && port.Int() > 0 {
+			ports = append(ports, uint16(port.Int()))
+		}
+	}
+	slices.Sort(ports)
+	return ports, nil
+}
 
 // FindImage looks for an image on the Docker host, and else asks its registry, in the way in which Docker would pull
 // it. missing says why it can't be had; it is empty where it can. The error is why nobody knows.

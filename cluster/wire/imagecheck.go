@@ -8,6 +8,8 @@ type ImageCheckHeader struct{}
 type CheckImage struct {
 	Image    string
 	Registry *RegistryLogin `cbor:",omitempty"`
+	// Local replaces Image if no registry may be contacted. An older agent ignores it and rejects the empty Image.
+	Local string `cbor:",omitempty"`
 }
 
 // ImageChecked is the answer.
@@ -16,4 +18,6 @@ type ImageChecked struct {
 	Missing string
 	// Unknown is why the Docker host can't tell; empty where it can.
 	Unknown string
+	// Ports are the TCP ports that the image exposes, in ascending order, if it is on the host.
+	Ports []uint16 `cbor:",omitempty"`
 }

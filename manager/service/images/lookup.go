@@ -33,6 +33,10 @@ const (
 	// maxFound bounds the answers that are kept, and maxUsed the images that a form offers.
 	maxFound = 1000
 	maxUsed  = 500
+	// A search for a local image queries up to maxHosts hosts, for localPatience each, and returns up to maxPorts ports.
+	maxHosts      = 8
+	localPatience = 2 * time.Second
+	maxPorts      = 8
 )
 
 // FoundImage tells whether there is an image.
@@ -40,6 +44,8 @@ type FoundImage struct {
 	Found bool `json:"found"`
 	// Problem is why it can't be had, in a sentence; empty where it can, or where nobody can tell.
 	Problem string `json:"problem"`
+	// Ports are the TCP ports that the image exposes, if a Docker host has it.
+	Ports []uint16 `json:"ports,omitempty"`
 }
 
 // cache is what is known of images, in memory.
@@ -106,8 +112,8 @@ func (s *Service) usedImages() (usedImages, error) {
 }
 
 // FindImage tells somebody who may create containers in a project whether there is an image, while its name is typed.
-// A Docker host is asked, with the project's login, and only for a registry from which one has pulled before: nobody
-// can use this to look for servers that aren't there for Kiosc.
+// If no Docker host has it, one queries the registry with the project's login, but only a registry that Kiosc has
+// pulled from before, so that users cannot scan the network.
 func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 	image spec.Spec) (found FoundImage, err error) {
 	if err := a.CheckIn(s.store, project, auth.CreateContainer); err != nil {
@@ -122,7 +128,7 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 		return FoundImage{Problem: why}, nil
 	}
 	used, err := s.usedImages()
-	if err != nil || !used.registries[state.RegistryOf(name)] || s.cfg.Checker == nil {
+	if err != nil || s.cfg.Checker == nil {
 		return found, err
 	}
 	key := project + " " + name
@@ -132,7 +138,15 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 	if !s.cache.mayAsk(a.User.ID) {
 		return found, fault.New(fault.TooMany, "Wait a moment before you look for another image.")
 	}
-	found, known, err := s.askForImage(ctx, project, name)
+	hosts, err := s.usableHosts()
+	if err != nil || len(hosts) == 0 {
+		return found, err
+	}
+	found = s.findLocal(ctx, hosts, name)
+	known := found.Found
+	if !known && used.registries[state.RegistryOf(name)] {
+		found, known, err = s.askForImage(ctx, hosts[0], project, name)
+	}
 	if err == nil && known {
 		s.cache.put(key, found)
 	}
@@ -155,22 +169,37 @@ func (s *Service) imageProblem(project string, image *spec.Spec) string {
 	return ""
 }
 
-// askForImage asks the first Docker host that is there. known is false where that can't tell.
-func (s *Service) askForImage(ctx context.Context, project, name string) (found FoundImage, known bool, err error) {
-	ask := &wire.CheckImage{Image: name}
-	var host string
+func (s *Service) usableHosts() (ids []string, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		nodes, err := tx.Nodes()
-		if err != nil {
-			return err
+		for _, n := range nodes {
+			if n.Role == state.AgentNode && n.Health != state.Down && n.Availability != state.Draining {
+				ids = append(ids, n.ID)
+			}
 		}
-		at := slices.IndexFunc(nodes, func(n state.Node) bool {
-			return n.Role == state.AgentNode && n.Health != state.Down && n.Availability != state.Draining
-		})
-		if at < 0 {
-			return nil
+		return err
+	})
+	return ids[:min(len(ids), maxHosts)], err
+}
+
+// findLocal looks for an image on the hosts, without contacting a registry.
+func (s *Service) findLocal(ctx context.Context, hosts []string, name string) FoundImage {
+	for _, host := range hosts {
+		ctx, cancel := context.WithTimeout(ctx, localPatience)
+		out, err := s.cfg.Checker.CheckImage(ctx, host, &wire.CheckImage{Local: name})
+		cancel()
+		if err == nil && out.Missing == "" && out.Unknown == "" {
+			return FoundImage{Found: true, Ports: slices.Clone(out.Ports[:min(len(out.Ports), maxPorts)])}
 		}
-		host = nodes[at].ID
+	}
+	return FoundImage{}
+}
+
+// askForImage queries the image's registry through a host. known is false if that gives no result.
+func (s *Service) askForImage(ctx context.Context, host, project,
+	name string) (found FoundImage, known bool, err error) {
+	ask := &wire.CheckImage{Image: name}
+	err = s.store.View(func(tx *state.Tx) error {
 		r, ok, err := tx.Registry(project, state.RegistryOf(name))
 		if err != nil || !ok {
 			return err
@@ -182,7 +211,7 @@ func (s *Service) askForImage(ctx context.Context, project, name string) (found 
 		ask.Registry = &wire.RegistryLogin{Host: r.Host, User: r.User, Password: string(password)}
 		return nil
 	})
-	if err != nil || host == "" {
+	if err != nil {
 		return found, false, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, imagePatience)

@@ -39,12 +39,29 @@ function afterTyping(fields: (HTMLElement | null)[], act: () => void): void {
   }
 }
 
+/** portFiller returns a function that prefills the port of a blank form, until the user enters one. */
+function portFiller(form: HTMLFormElement): (exposed: number[]) => void {
+  const port = form.querySelector<HTMLInputElement>("#f-container_port");
+  if (!port || form.querySelector<HTMLInputElement>("#f-repository")?.defaultValue) return () => {};
+  let edited = false;
+  port.addEventListener("input", () => { edited = true; });
+  return (exposed) => {
+    if (edited) return;
+    // Lower ports, other than the default, are mostly SSH or TLS.
+    const best = exposed.find((p) => String(p) === port.defaultValue) ?? exposed.find((p) => p >= 1024) ?? exposed[0];
+    port.value = String(best ?? port.defaultValue);
+  };
+}
+
 export function startSpec(form: HTMLFormElement): void {
   const found = document.getElementById("image-found");
   if (form.dataset.images && found) {
+    const fillPort = portFiller(form);
     const ask = asker(form, form.dataset.images, ["repository", "tag"], (answer) => {
       found.hidden = !answer.found && !answer.problem;
       found.textContent = answer.found ? `✓ ${say("This image is there.")}` : answer.problem ?? "";
+      if (answer.ports) found.append(" ", say("Exposed ports: %s", answer.ports.join(", ")));
+      fillPort(answer.ports ?? []);
       found.classList.toggle("text-warning-emphasis", !answer.found);
     });
     afterTyping([document.getElementById("f-repository"), document.getElementById("f-tag")], ask);
