@@ -11,6 +11,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/control/tasks"
+	"kiosc/manager/service/site"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
 	"kiosc/manager/web/acme"
@@ -67,7 +68,7 @@ func (m *Manager) registerTasks() error {
 	return nil
 }
 
-const backupTask = "backup"
+const backupTask = site.BackupTask
 
 func (m *Manager) backupTask() []tasks.Task {
 	if m.cfg.Backups.Dir == "" {

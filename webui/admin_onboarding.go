@@ -1,6 +1,8 @@
 package webui
 
 import (
+	"strings"
+
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -61,6 +63,20 @@ func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus, containers int
 		}
 	}
 	return nil, err
+}
+
+// setupGaps lists missing backups and TLS. Both can be deliberate, so they cause no notifications.
+func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, err error) {
+	backedUp, err := ui.svc.Site.BackedUp(v.Actor, tasks)
+	if !backedUp && tasks != nil { // without a leader, the schedule is unknown
+		gaps = append(gaps, concern{"No backups are scheduled, and none was created in the last 7 days.",
+			"/manual/cluster#backup-and-restore"})
+	}
+	if !ui.opts.Secure(v.Ctx) && !strings.HasPrefix(ui.opts.Site, "https://") {
+		gaps = append(gaps, concern{"This site does not use TLS (HTTPS), so passwords and app data are sent " +
+			"unencrypted.", "/manual/web"})
+	}
+	return gaps, err
 }
 
 // isShared tells whether anybody but the owner has a role in a project.

@@ -71,6 +71,11 @@ func (ui *UI) overview(v *request) error {
 		p.Concerns = append(p.Concerns, concern{c.Text, c.Page})
 	}
 	p.addApps(containers)
+	gaps, err := ui.setupGaps(v, tasks)
+	if err != nil {
+		return err
+	}
+	p.Concerns = append(p.Concerns, gaps...)
 	if p.Steps, err = ui.firstSteps(v.Actor, status, len(containers)); err != nil {
 		return err
 	}
@@ -99,18 +104,24 @@ func (p *overviewPage) addNodes(status site.ClusterStatus) {
 		stat{"Memory reserved", msg.Bytes(reserved), msg.New("of %s", msg.Bytes(memory)), href})
 }
 
+func failureText(c *apps.ContainerView) msg.Text {
+	if c.State == state.Running {
+		return msg.New("The rollout of %s / %s has failed. %s", c.ProjectTitle, c.Title, c.Rollout.Reason)
+	}
+	return msg.New("%s / %s has failed. %s", c.ProjectTitle, c.Title, c.Rollout.Reason)
+}
+
 // addApps adds the containers, and names those that have failed.
 func (p *overviewPage) addApps(containers []apps.ContainerView) {
 	running, failed := 0, 0
 	for i := range containers {
-		switch c := &containers[i]; {
-		case c.State == state.Running:
+		c := &containers[i]
+		if c.State == state.Running {
 			running++
-		case c.State == state.Failed && !c.Pending():
+		}
+		if c.State == state.Failed && !c.Pending() || c.State == state.Running && c.Rollout.Outcome == state.OutcomeFailed {
 			if failed++; failed <= shownFailures {
-				p.Concerns = append(p.Concerns, concern{msg.New("%s / %s has failed. %s", c.ProjectTitle, c.Title,
-					msg.Stored(c.Reason, c.ReasonMsg)),
-					"/containers/detail/" + c.ID})
+				p.Concerns = append(p.Concerns, concern{failureText(c), "/containers/detail/" + c.ID})
 			}
 		}
 	}

@@ -181,6 +181,9 @@ func (r resource) picture(n *site.NodeStatus) hostPicture {
 	})
 	for i := range placed {
 		c := &placed[i]
+		if c.Starting && c.State.String() == string(state.Running) {
+			c.State = "starting"
+		}
 		box := containerBox{
 			ID:     c.ID,
 			Title:  c.Title,

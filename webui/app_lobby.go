@@ -61,7 +61,7 @@ func (ui *UI) lobby(v *request) error {
 		return err
 	}
 	other := len(view.Parameters) > 0 && values != nil && !maps.Equal(values, view.Instance.Values)
-	if view.State == state.Running && !view.Pending() && !view.Silent && !other {
+	if view.State == state.Running && !view.Pending() && !view.Silent && !view.Rollout.Starting && !other {
 		return v.Redirect(next)
 	}
 	p := lobbyPage{frame: ui.frameAbout(v, view.Title), ID: view.Container.ID, Name: view.Title, Project: view.Project,
@@ -71,7 +71,7 @@ func (ui *UI) lobby(v *request) error {
 	if !p.CanLogs {
 		p.Ask = ui.svc.Apps.WhomToAsk(view.Container.ID, v.Actor.User.Name)
 	}
-	if view.State == state.Running && view.Silent && !view.Pending() {
+	if view.State == state.Running && (view.Silent || view.Rollout.Starting) && !view.Pending() {
 		p.State.Ongoing, p.State.Step = true, "waiting for the app to answer"
 	}
 	if p.Failed && p.CanLogs {

@@ -191,7 +191,7 @@ func controlsOf(view apps.ContainerView, csrf string) controls {
 		Title:         view.Title,
 		CSRF:          csrf,
 		CanOpen:       view.Rights[auth.ProxyContainer],
-		Running:       view.State == state.Running && !view.Silent,
+		Running:       view.State == state.Running && !view.Silent && !view.Rollout.Starting,
 		AppURL:        openURL(view, view.ID),
 		CanUpdate:     view.Rights[auth.EditContainer],
 		CanDelete:     view.Rights[auth.DeleteContainer],

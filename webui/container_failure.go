@@ -22,6 +22,9 @@ type failure struct {
 	Remedies []option
 	// Pin explains a pinned image. It shares the failure's live region, so it disappears with "Update image".
 	Pin msg.Text
+	// Port explains why a running app accepts no connections. PortForm is the URL for changing the port, if permitted.
+	Port     msg.Text
+	PortForm string
 }
 
 // remedy is what helps against failures whose reason has a part in it.
@@ -62,15 +65,18 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 		text = "The app has ended by itself."
 	}
 	f.Pin = pinNotice(view)
+	if f.Port = view.Rollout.PortProblem(); f.Port != "" && view.Rights[auth.EditContainer] {
+		f.PortForm = "/containers/update/" + view.Container.ID + "#f-container_port"
+	}
 	switch {
-	case view.RestartFailed(): // a view has a reason only for users who may read the log
+	case view.Rollout.Outcome == state.OutcomeFailed && view.Rollout.Reason != "": // even if other instances run
 	case view.Pending() || view.State != state.Failed && (view.State != state.Exited || !view.Differs()):
 		return f, nil
 	case !view.Rights[auth.ViewLogs]:
 		f.Reason = msg.Join(" ", text, ui.svc.Apps.WhomToAsk(view.Container.ID, a.User.Name))
 		return f, nil
 	}
-	f.Reason, f.Outlook = cmp.Or(msg.Stored(view.Reason, view.ReasonMsg), msg.New("%s Its log may tell why.", text)),
+	f.Reason, f.Outlook = cmp.Or(view.Rollout.Reason, msg.New("%s Its log may tell why.", text)),
 		outlook(&view.Workload)
 	if view.RestartFailed() && !view.IsPool() {
 		f.Outlook = "The restart failed. The app still runs with its previous settings and image."

@@ -33,6 +33,8 @@ type liveState struct {
 	Retries       int     `json:"retries"`
 	// Answering is false while the container runs and doesn't answer at its heartbeat URL.
 	Answering bool `json:"answering"`
+	// Starting means that the app runs, but its port accepts no connections yet.
+	Starting bool `json:"starting"`
 	// LastAction is what was wanted last; ImageID and the others are as the details show them.
 	LastAction msg.Text `json:"last_action"`
 	// Since is when the shown state began, in RFC 3339; empty where nobody knows.
@@ -57,7 +59,12 @@ type dynamicDetails struct {
 }
 
 // stateText is the state in the words of pages.
-func stateText(view apps.ContainerView) msg.Text { return stateWords(view.Shown()) }
+func stateText(view apps.ContainerView) msg.Text {
+	if view.Rollout.Starting {
+		return "starting"
+	}
+	return stateWords(view.Shown())
+}
 
 func stateWords(shown msg.Text) msg.Text {
 	switch shown.String() {
@@ -88,10 +95,11 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		Reason:      msg.Stored(view.Reason, view.ReasonMsg),
 		Step:        view.Step,
 		Percent:     view.Percent,
+		Starting:    view.Rollout.Starting,
 		Allowed:     []state.Action{},
 	}
 	l.Ongoing = view.Pending() || view.State == state.Pulling || view.State == state.Restarting ||
-		view.State == state.Deleting
+		view.State == state.Deleting || l.Starting
 	if view.Waits {
 		l.Queued, l.Ongoing, l.Step = true, true, "You are the next one."
 		if view.Ahead > 0 {
@@ -112,8 +120,7 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	if view.Action != "" {
 		l.LastAction = msg.New("%s (%d/%d)", msg.Enum(view.Action), view.Retries, view.MaxRetries)
 	}
-	if view.Differs() {
-		text := msg.New("Should be %s", msg.Enum(view.Expected()))
+	if text := stateWarning(view); text != "" {
 		l.Bell = &text
 	}
 	if view.State == state.Running && view.Silent && !l.Ongoing {
@@ -130,6 +137,19 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		}
 	}
 	return l
+}
+
+// stateWarning is the label beside a state that is not what the last action intended.
+func stateWarning(view apps.ContainerView) (label msg.Text) {
+	switch {
+	case view.Differs():
+		label = msg.New("Should be %s", msg.Enum(view.Expected()))
+	case view.Rollout.Port != nil:
+		label, _ = view.Rollout.Port.Diagnosis()
+	case view.State == state.Running && view.Rollout.Outcome == state.OutcomeFailed && view.Rights[auth.ViewLogs]:
+		label = "Rollout failed"
+	}
+	return label
 }
 
 // in translates the words of a state for a script. Templates translate them by themselves.

@@ -18,6 +18,9 @@ import (
 // refusalWait is how long a connection through Docker's own proxy is watched for a refusal.
 const refusalWait = 50 * time.Millisecond
 
+// probeWait is refusalWait for Accepts. It is longer, because one false result among many probes would be final.
+const probeWait = 500 * time.Millisecond
+
 // reach is where the ports of a running Docker container are reached. A zero one is unknown.
 type reach struct {
 	ip    string         // its address in the project's network, for all ports; empty in ModeHost
@@ -127,6 +130,24 @@ func (e *Engine) Dial(ctx context.Context, dockerID string, port int) (net.Conn,
 	return conn, explainDial(err, port)
 }
 
+// Accepts reports whether a port of a running Docker container accepts connections. Unlike Dial, it does not query
+// Docker after a refusal, so it can be called frequently.
+func (e *Engine) Accepts(ctx context.Context, dockerID string, port int) bool {
+	at := e.addresses.get(dockerID).to(port)
+	if at == "" {
+		var err error
+		if at, err = e.address(ctx, dockerID, port); err != nil {
+			return false
+		}
+	}
+	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", at)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	return e.mode != ModeHost || !closedWithin(conn, probeWait)
+}
+
 func explainDial(err error, port int) error {
 	switch {
 	case err == nil:
@@ -146,7 +167,7 @@ func (e *Engine) connectTo(ctx context.Context, dockerID, hostPort string) (net.
 		return nil, err
 	}
 	if e.mode == ModeHost && !e.addresses.isProven(dockerID, hostPort) {
-		if closedAtOnce(conn) {
+		if closedWithin(conn, refusalWait) {
 			conn.Close()
 			return nil, ErrRefused
 		}
@@ -155,8 +176,8 @@ func (e *Engine) connectTo(ctx context.Context, dockerID, hostPort string) (net.
 	return conn, nil
 }
 
-// closedAtOnce looks at the first byte without taking it.
-func closedAtOnce(conn net.Conn) (closed bool) {
+// closedWithin looks at the first byte without taking it.
+func closedWithin(conn net.Conn, wait time.Duration) (closed bool) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return false
@@ -165,7 +186,7 @@ func closedAtOnce(conn net.Conn) (closed bool) {
 	if err != nil {
 		return false
 	}
-	tcp.SetReadDeadline(time.Now().Add(refusalWait))
+	tcp.SetReadDeadline(time.Now().Add(wait))
 	defer tcp.SetReadDeadline(time.Time{})
 	raw.Read(func(fd uintptr) bool {
 		var first [1]byte

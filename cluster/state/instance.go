@@ -38,6 +38,8 @@ type Instance struct {
 	ReportSeq             uint64 `cbor:",omitempty"`
 	DockerID, ImageID, IP string `cbor:",omitempty"`
 	HostPort, ExitCode    int    `cbor:",omitempty"`
+	// Closed is set until the running process has opened its port.
+	Closed *ClosedPort `cbor:",omitempty"`
 }
 
 // InPool reports whether the instance is not its container's primary one.
@@ -55,7 +57,7 @@ func (in *Instance) Serves() bool {
 func (in *Instance) Hangs() bool { return in.hangs(&in.Spec) }
 
 // answers tells whether an instance has shown that it can serve visitors.
-func (in *Instance) answers() bool { return in.Serves() && !in.Silent }
+func (in *Instance) answers() bool { return in.Serves() && !in.Silent && in.Closed == nil }
 
 // ending tells whether an instance gets no new visitors any more.
 func (in *Instance) ending() bool {

@@ -107,7 +107,8 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 const answerPatience = 5 * time.Minute
 
 func (in *Instance) neverAnswers(at time.Time) bool {
-	return in.State == Running && !in.Pending() && in.Silent && at.Sub(in.RunningSince) >= answerPatience
+	return in.State == Running && !in.Pending() && (in.Silent || in.Closed != nil) &&
+		at.Sub(in.RunningSince) >= answerPatience
 }
 
 // route returns the instance that serves a visitor of a container with replicas: the one where the visitor was

@@ -44,10 +44,14 @@ type ContainerReported struct {
 	OutOfMemory *OutOfMemory `cbor:",omitempty"`
 	// ReasonMsg is the line with the cause of a failure, for translation; see msg.Stored.
 	ReasonMsg msg.Text `cbor:",omitempty"`
+	// Closed is set if the app's port has not accepted a connection yet.
+	Closed *ClosedPort `cbor:",omitempty"`
 }
 
 func (c *ContainerReported) needs() FeatureLevel {
 	switch {
+	case c.Closed != nil:
+		return Readiness
 	case c.OutOfMemory != nil || c.ImageDigest != "":
 		return max(failureDetails, exactImages)
 	case c.Found || c.Kept:
@@ -211,7 +215,8 @@ func (in *Instance) News(r *ContainerReported) bool {
 	case r.State == Exited:
 		return in.State != Exited
 	}
-	return r.State != in.State || r.IP != in.IP || r.HostPort != in.HostPort || r.Silent != in.Silent && r.State == Running
+	return r.State != in.State || r.IP != in.IP || r.HostPort != in.HostPort ||
+		r.State == Running && (r.Silent != in.Silent || !in.Closed.equal(in.closedAfter(r)))
 }
 
 // Lost tells whether the container should run, and counts as gone from its node.
@@ -234,10 +239,16 @@ func (in *Instance) observe(tx *Tx, r *ContainerReported, next State) {
 	if in.State != next {
 		in.StatusAt = r.Time
 	}
+	if tx.FeatureLevel() >= Readiness {
+		in.Closed = in.closedAfter(r)
+	}
+	// The health of a process that has outlived a failed restart does not change that failure.
+	if tx.FeatureLevel() < Readiness || !in.continues(r) {
+		in.Reason, in.ReasonMsg = "", ""
+	}
 	in.noteRunning(r, next)
 	in.noteSilence(tx, r)
 	in.State, in.DockerID, in.IP, in.HostPort, in.ExitCode = next, r.DockerID, r.IP, r.HostPort, r.ExitCode
-	in.Reason, in.ReasonMsg = "", ""
 	if r.State == "" {
 		in.DockerID = ""
 	}

@@ -47,6 +47,12 @@ func (s *Site) reportRunning(id string, r *state.ContainerReported) {
 	require.True(s.T, c.Starting())
 	s.Do(&state.ContainerPlaced{Container: id, Generation: c.Generation, Node: Host})
 	r.Container, r.Node, r.Generation, r.Seq = id, Host, c.Generation, c.Instance.ReportSeq+1
+	if !r.Kept && c.State == state.Running { // as an agent does when it replaces the Docker container
+		created := *r
+		created.State, created.Time = state.Created, reported
+		s.Do(&created)
+		r.Seq++
+	}
 	r.Done, r.State, r.DockerID, r.Time = true, state.Running, DockerID, reported
 	s.Do(r)
 }

@@ -1,10 +1,10 @@
 package agents
 
 import (
-	"fmt"
 	"net/netip"
-	"slices"
-	"strings"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
 )
 
 // Refusal says that the Docker host answered and that visitors reach nothing at the container's port. It is an
@@ -19,32 +19,17 @@ type Refusal struct {
 func (r *Refusal) Is(target error) bool { return target == ErrRefused }
 
 // Error says to the people who run the app what is wrong and what to do.
-func (r *Refusal) Error() string {
-	var here, open, hidden []string
-	for _, at := range r.Listening {
-		switch {
-		case int(at.Port()) == r.Port:
-			here = append(here, at.String())
-		case at.Addr().IsLoopback():
-			hidden = append(hidden, at.String())
-		default:
-			open = append(open, fmt.Sprint(at.Port()))
-		}
-	}
-	switch {
-	case len(here) > 0:
-		return "it listens on " + list(here) + " only, which can't be reached from outside of the container. Have it " +
-			"listen on 0.0.0.0."
-	case len(open) > 0:
-		return fmt.Sprintf("it listens on port %s, not %d. Change the container port, or the port in the "+
-			"app.", list(open), r.Port)
-	case len(hidden) > 0:
-		return fmt.Sprintf("it listens on %s only, not on port %d of all addresses (0.0.0.0).", list(hidden), r.Port)
-	}
-	return fmt.Sprintf("nothing listens on port %d in the container.", r.Port)
-}
+func (r *Refusal) Error() string { return r.Text().String() }
 
-func list(texts []string) string { return strings.Join(slices.Compact(texts), ", ") }
+// Text is Error for translation.
+func (r *Refusal) Text() msg.Text {
+	port := state.ClosedPort{Port: r.Port}
+	for _, at := range r.Listening {
+		port.Listening = append(port.Listening, at.String())
+	}
+	_, cause := port.Diagnosis()
+	return cause
+}
 
 // refusal reads what an agent has said.
 func refusal(port int, listening []string) *Refusal {

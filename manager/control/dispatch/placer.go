@@ -152,7 +152,8 @@ func (p *placer) hasBetterHost(c *state.Instance, host *schedule.Host) bool {
 func (p *placer) retryElsewhere(ctx context.Context, c *state.Instance, from string) error {
 	id, reason := p.pick(c)
 	if id == "" {
-		return p.fail(ctx, c, reason)
+		return p.fail(ctx, c, msg.New("The start failed on the Docker host %s (%s). %s", from, p.tried[c.ID].cause,
+			reason))
 	}
 	at := time.Now().UTC()
 	text := "The Docker host " + from + " can't start the container at the moment. It is tried on " +

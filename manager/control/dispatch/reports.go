@@ -63,7 +63,7 @@ func (s *orderStream) store(ctx context.Context, r *wire.Report) (news bool, err
 	}
 	switch {
 	case r.Done && r.HostFault:
-		s.lead.failures.add(r.Container, r.Generation, s.node, lastError(c.Lines))
+		s.lead.failures.add(r.Container, r.Generation, s.node, msg.Stored(lastError(c.Lines), c.ReasonMsg))
 		s.d.wake()
 	case r.Done && c.State == state.Running:
 		s.lead.failures.endStreak(s.node)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"kiosc/cluster/msg"
 )
 
 const (
@@ -29,6 +31,7 @@ type triedHosts map[string]tried
 type tried struct {
 	generation uint64
 	hosts      []string
+	cause      msg.Text // of the last failure
 }
 
 // of are those for a generation of a container.
@@ -57,10 +60,10 @@ func (f *startFailures) mayRetry(container string, generation uint64, node strin
 }
 
 // add notes a start that has failed on a host.
-func (f *startFailures) add(container string, generation uint64, node, why string) {
+func (f *startFailures) add(container string, generation uint64, node string, why msg.Text) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.streaks[node] = streak{f.streaks[node].fails + 1, time.Now(), why}
+	f.streaks[node] = streak{f.streaks[node].fails + 1, time.Now(), why.String()}
 	t := f.tried[container]
 	if t.generation != generation {
 		t = tried{generation: generation}
@@ -68,6 +71,7 @@ func (f *startFailures) add(container string, generation uint64, node, why strin
 	if !slices.Contains(t.hosts, node) {
 		t.hosts = append(slices.Clone(t.hosts), node)
 	}
+	t.cause = why
 	f.tried[container] = t
 }
 

@@ -55,6 +55,7 @@ func (n *Controller) placed(tx *state.Tx, host *state.Node) (list []site.PlacedC
 		}
 		one := site.PlacedContainer{ID: c.ID, Title: c.Title, Project: title, State: c.Shown(), Active: c.Active()}
 		if one.Active {
+			one.Starting = c.State == state.Running && c.Closed != nil
 			one.ReservedCPUs, one.ReservedBytes = float64(c.ReservedMilliCPUs)/1000, c.ReservedMemory
 		}
 		if c.Pending() || host.Health == state.Down || host.Availability == state.Draining {

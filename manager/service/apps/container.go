@@ -27,6 +27,8 @@ type ContainerInput struct {
 type ContainerView struct {
 	state.Workload
 	ProjectTitle string
+	// Rollout has a reason and a port only for users who may read the log.
+	Rollout state.Rollout
 	// NodeName is where the container is placed; empty before the first start.
 	NodeName string
 	// Notice tells people about the Docker host: it is down, or being drained; empty for nothing.
@@ -200,8 +202,10 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		state.Delete} {
 		v.Allowed[action] = c.Allowed(action) && in.rights[auth.RightFor(action)]
 	}
+	v.Rollout = state.RolloutOf(&c, pool)
 	if !v.Rights[auth.ViewLogs] {
 		v.Reason = "" // it may tell what the log does
+		v.Rollout.Reason, v.Rollout.Port = "", nil
 	}
 	v.Allowed[state.UpdateImage] = v.Allowed[state.Restart]
 	if v.VolumeFate, err = in.volumes.Fate(&c.Container); err != nil {

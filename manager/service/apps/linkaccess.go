@@ -52,6 +52,7 @@ func (v *ContainerView) forLink(review bool) {
 		Rights:  map[auth.Right]bool{auth.ProxyContainer: true},
 		Step:    v.Step,
 		Percent: v.Percent,
+		Rollout: state.Rollout{Starting: v.Rollout.Starting},
 		Waits:   v.Waits,
 		Ahead:   v.Ahead,
 	}

@@ -3,6 +3,8 @@ package site
 import (
 	"context"
 	"io"
+	"slices"
+	"time"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
@@ -14,6 +16,23 @@ import (
 type Backups interface {
 	// Backup writes the current state, encrypted with the passphrase.
 	Backup(w io.Writer, passphrase string) error
+}
+
+// BackupTask is the name of the periodic task that creates scheduled backups.
+const BackupTask = "backup"
+
+// BackedUp reports whether backups are scheduled, or one was requested in the last week, for example by a cron job.
+// Concerns reports a scheduled backup that has failed.
+func (s *Service) BackedUp(a auth.Actor, tasks []TaskStatus) (bool, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return false, err
+	}
+	if slices.ContainsFunc(tasks, func(t TaskStatus) bool { return t.Name == BackupTask && t.Next != nil }) {
+		return true, nil
+	}
+	recent := timeline.Filter{Name: "backup_create", From: time.Now().AddDate(0, 0, -7), Limit: 1}
+	events, err := s.cfg.Timeline.List(a, "", recent)
+	return len(events) > 0, err
 }
 
 // MinPassphrase is the shortest passphrase of a backup, in bytes.

@@ -90,6 +90,8 @@ type PlacedContainer struct {
 	Title   string   `json:"title"`
 	Project string   `json:"project"` // title
 	State   msg.Text `json:"state"`
+	// Starting means that it runs, but its port accepts no connections yet.
+	Starting bool `json:"starting,omitempty"`
 	// Active says that it runs, or shall. Only then it takes what it has reserved.
 	Active        bool    `json:"active"`
 	ReservedCPUs  float64 `json:"reserved_cpus,omitempty"`

@@ -21,6 +21,7 @@ class Lobby {
   private stream: Stream | null = null;
   private probing = false;
   private ready = false;
+  private probeNow = (): void => {};
   private slow = 0;
   private restarts = 0;
   private queued = false;
@@ -77,7 +78,7 @@ class Lobby {
         `${s.step} ${say("Leave this page open: the app opens by itself.")}`);
       clearTimeout(this.turn);
       this.turn = window.setTimeout(() => void this.start(), askAgain);
-    } else if (s.ongoing) {
+    } else if (s.ongoing && !s.starting) {
       this.probing = false;
       const percent = s.percent >= 0 ? ` (${s.percent} %)` : "";
       this.waiting(say("Container is loading ..."), s.step ? s.step + percent : `${s.state_shown} …`);
@@ -88,6 +89,7 @@ class Lobby {
       void this.probe();
     } else if (s.state === "running") {
       this.ready = true;
+      if (!s.starting) this.probeNow();
       void this.probe();
     } else if (s.state === "failed") {
       this.stopped(say("Container failed to start."));
@@ -113,6 +115,7 @@ class Lobby {
     this.toggle("bar", false);
     const began = Date.now();
     while (this.probing) {
+      const due = new Promise<void>((resolve) => { this.probeNow = resolve; });
       try {
         const answer = await fetch(this.next, {
           credentials: "same-origin", redirect: "manual", cache: "no-store", headers: { "Kiosc-Probe": "1" },
@@ -130,7 +133,8 @@ class Lobby {
       } catch {
         // Not reachable: tried again.
       }
-      await new Promise((later) => setTimeout(later, probeEvery));
+      setTimeout(this.probeNow, probeEvery);
+      await due;
     }
   }
 

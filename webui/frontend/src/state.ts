@@ -19,6 +19,7 @@ export interface LiveState {
   ongoing: boolean;
   queued: boolean;
   answering: boolean;
+  starting: boolean;
   allowed: string[];
 }
 
@@ -64,5 +65,6 @@ export function apply(root: HTMLElement, s: LiveState): void {
     button.hidden = !s.allowed.includes(button.dataset.action ?? "");
   }
   const open = root.querySelector<HTMLAnchorElement>("[data-open]");
-  if (open) open.href = (s.state === "running" && s.answering ? open.dataset.app : open.dataset.lobby) ?? "";
+  const ready = s.state === "running" && s.answering && !s.starting;
+  if (open) open.href = (ready ? open.dataset.app : open.dataset.lobby) ?? "";
 }

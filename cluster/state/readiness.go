@@ -1,0 +1,80 @@
+package state
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"kiosc/cluster/msg"
+)
+
+// Readiness is the feature level from which instances record a ClosedPort.
+const Readiness FeatureLevel = 6
+
+// ClosedPort describes an app's port that has not accepted a connection yet. Older agents never report one, so their
+// apps are ready as soon as they run.
+type ClosedPort struct {
+	Port int
+	// Listening are the addresses that the app listens on instead, if the agent can see them.
+	Listening []string `cbor:",omitempty"`
+	// Overdue means that the port has been closed for longer than most apps need to start.
+	Overdue bool `cbor:",omitempty"`
+}
+
+func (p *ClosedPort) suspect() bool { return p != nil && (p.Overdue || len(p.Listening) > 0) }
+
+func (p *ClosedPort) equal(other *ClosedPort) bool {
+	if p == nil || other == nil {
+		return p == other
+	}
+	return p.Port == other.Port && p.Overdue == other.Overdue && slices.Equal(p.Listening, other.Listening)
+}
+
+// Diagnosis returns a label for lists, and the cause with its remedy, which continues a sentence about the app.
+func (p *ClosedPort) Diagnosis() (label, cause msg.Text) {
+	var here, open, hidden []string
+	for _, text := range p.Listening {
+		switch at, err := netip.ParseAddrPort(text); {
+		case err != nil:
+		case int(at.Port()) == p.Port:
+			here = append(here, at.String())
+		case at.Addr().IsLoopback():
+			hidden = append(hidden, at.String())
+		case !slices.Contains(open, strconv.Itoa(int(at.Port()))):
+			open = append(open, strconv.Itoa(int(at.Port())))
+		}
+	}
+	port := strconv.Itoa(p.Port) // without digit grouping
+	label = msg.New("Port %s is closed", port)
+	switch {
+	case len(here) > 0:
+		return label, msg.New("it listens on %s only, which can't be reached from outside of the container. Have it "+
+			"listen on 0.0.0.0.", strings.Join(here, ", "))
+	case len(open) > 0:
+		ports := strings.Join(open, ", ")
+		return msg.New("Listens on port %s, not %s", ports, port),
+			msg.New("it listens on port %s, not %s. Change the container port, or the port in the app.", ports, port)
+	case len(hidden) > 0:
+		return label, msg.New("it listens on %s only, not on port %s of all addresses (0.0.0.0).",
+			strings.Join(hidden, ", "), port)
+	}
+	return label, msg.New("nothing listens on port %s in the container.", port)
+}
+
+// continues reports whether a report is about the process that already runs.
+func (in *Instance) continues(r *ContainerReported) bool {
+	return in.State == Running && r.State == Running && in.DockerID == r.DockerID
+}
+
+// closedAfter returns Instance.Closed after a report. A process stays ready, although a restarted agent or a delayed
+// inventory reports its port as closed.
+func (in *Instance) closedAfter(r *ContainerReported) *ClosedPort {
+	if r.State != Running || in.continues(r) && in.Closed == nil {
+		return nil
+	}
+	return r.Closed
+}
+
+// AwaitsPort reports whether the process runs, but has not opened its port yet.
+func (in *Instance) AwaitsPort() bool { return in.State == Running && !in.Pending() && in.Closed != nil }
