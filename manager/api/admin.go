@@ -103,7 +103,7 @@ func body[T any](c *fiber.Ctx, required ...string) (T, error) {
 		fields := reflect.ValueOf(&v).Elem()
 		for i := range fields.NumField() {
 			field, _, _ := strings.Cut(fields.Type().Field(i).Tag.Get("json"), ",")
-			if isNull(in.raw[field]) { // as if it were left out
+			if raw, _ := in.field(field); isNull(raw) { // as if it were left out
 				continue
 			}
 			in.value(field, fields.Field(i).Addr().Interface(), "Not a valid "+kindOf(fields.Field(i).Type())+".")

@@ -30,7 +30,7 @@ var wrongType = map[reflect.Kind]string{
 func bind[T any](in *input, nullable ...string) (out T) {
 	for field, value := range reflect.ValueOf(&out).Elem().Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		raw, given := in.raw[name]
+		raw, given := in.field(name)
 		if !given {
 			continue
 		}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -186,7 +187,8 @@ func asJSON(v apps.ContainerView) client.Container {
 		ImageDigest:  orNull(c.Used.Digest),
 		Revision:     revisionOrNull(c.Revision()),
 		PinnedImage:  orNull(c.Pinned.Hash()),
-		Reason:       orNull(c.Reason),
+		Reason:       orNull(v.Rollout.Reason.String()),
+		Readiness:    readinessOf(v),
 		Spec:         specOf(&c.Spec),
 	}
 	if c.Pending() {
@@ -203,6 +205,17 @@ func asJSON(v apps.ContainerView) client.Container {
 		out.TemplateSite = &t.ID
 	} else if t != nil {
 		out.TemplateProject = &t.ID
+	}
+	return out
+}
+
+func readinessOf(v apps.ContainerView) client.Readiness {
+	out := client.Readiness{
+		Outcome:     orNull(string(v.Rollout.Outcome)),
+		PortProblem: orNull(v.Rollout.PortProblem().String()),
+	}
+	if v.State == state.Running {
+		out.Ready = new(!v.Rollout.Starting && v.Instance.Closed == nil)
 	}
 	return out
 }
@@ -259,15 +272,8 @@ func (a *API) sendContainer(c *fiber.Ctx, actor auth.Actor, id string, status in
 // template is the id of the template that a container's definition came from, as the request says in either field;
 // without one it is the one before. It is a link only: the fields are the request's.
 func (in *input) template(before string) string {
-	for _, field := range []string{"containertemplatesite", "containertemplateproject"} {
-		if _, given := in.raw[field]; !given {
-			continue
-		}
-		if given := in.nullableText(field); given != "" {
-			return strings.ToLower(given)
-		}
-	}
-	return before
+	site, project := in.nullableText("containertemplatesite"), in.nullableText("containertemplateproject")
+	return strings.ToLower(cmp.Or(site, project, before))
 }
 
 func (a *API) createContainer(c *fiber.Ctx, actor auth.Actor) error {

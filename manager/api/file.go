@@ -321,10 +321,6 @@ func fileForm(c *fiber.Ctx, begin func() (*files.Upload, error)) (in *input, up 
 	if err != nil {
 		return nil, up, err
 	}
-	values := make(url.Values, len(fields))
-	for name, value := range fields {
-		values.Set(name, value)
-	}
-	in, err = formInput(values)
+	in, err = streamedInput(c, fields)
 	return in, up, err
 }

@@ -24,18 +24,18 @@ func decodeForm(c *fiber.Ctx) (*input, error) {
 		for field := range form.File {
 			return nil, fault.Field(field, "No file is expected here.")
 		}
-		return formInput(form.Value)
+		return formInput(c, form.Value)
 	}
 	values, err := url.ParseQuery(string(c.Request().Body()))
 	if err != nil {
 		return nil, incoming.ErrBroken
 	}
-	return formInput(values)
+	return formInput(c, values)
 }
 
 // formInput makes a form's fields the input that JSON would have been. All of them are text, and several of one name
 // are a list.
-func formInput(fields url.Values) (*input, error) {
+func formInput(c *fiber.Ctx, fields url.Values) (*input, error) {
 	if err := incoming.CheckValues(fields); err != nil {
 		return nil, err
 	}
@@ -51,7 +51,16 @@ func formInput(fields url.Values) (*input, error) {
 		}
 		in.raw[name] = raw
 	}
-	return in, nil
+	return in.track(c), nil
+}
+
+// streamedInput is formInput for the result of incoming.Form.
+func streamedInput(c *fiber.Ctx, fields map[string]string) (*input, error) {
+	values := make(url.Values, len(fields))
+	for name, value := range fields {
+		values.Set(name, value)
+	}
+	return formInput(c, values)
 }
 
 // isForm tells whether the body is a form of either kind.

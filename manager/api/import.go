@@ -30,11 +30,15 @@ func (a *API) registerImport(api fiber.Router) {
 // importOriginal reads the export as it comes, and answers when all of it was taken over.
 func (a *API) importOriginal(c *fiber.Ctx, actor auth.Actor) error {
 	var report *importer.Report
-	_, err := incoming.Form(c, func(fields map[string]string, f incoming.File) (err error) {
+	used := make(map[string]bool) // options count only if they precede the file
+	fields, err := incoming.Form(c, func(fields map[string]string, f incoming.File) (err error) {
 		if report != nil {
 			return fault.Field("file", "Send one file.")
 		}
-		set := func(name string) bool { return fields[name] == "true" }
+		set := func(name string) bool {
+			used[name] = fields[name] == "true" || fields[name] == "false"
+			return fields[name] == "true"
+		}
 		report, err = a.service.Importer.Import(c.UserContext(), actor, f, importer.Options{DryRun: set("dry_run"),
 			WithoutLogs: set("without_logs"), DropIPLimits: set("drop_ip_limits")})
 		return err
@@ -46,6 +50,11 @@ func (a *API) importOriginal(c *fiber.Ctx, actor auth.Actor) error {
 	if report == nil {
 		return fault.Field("file", "No file was submitted.")
 	}
+	in, err := streamedInput(c, fields)
+	if err != nil {
+		return err
+	}
+	in.used = used
 	return render(c, fiber.StatusOK, report.ImportReport)
 }
 

@@ -19,10 +19,11 @@ import (
 const maxDepth = 100
 
 // input is a JSON object whose fields are read one by one, so that a client learns of all its mistakes at once. What
-// isn't read is ignored, as by the original.
+// isn't read is ignored, as by the original, but causes a warning.
 type input struct {
 	raw    map[string]json.RawMessage
 	faults fault.Fields
+	used   map[string]bool
 	form   bool // every value came as text
 }
 
@@ -53,7 +54,7 @@ func decode(c *fiber.Ctx) (*input, error) {
 	case err != nil:
 		return nil, parseError("the text is not JSON.")
 	}
-	return in, incoming.CheckJSON(body)
+	return in.track(c), incoming.CheckJSON(body)
 }
 
 // read decodes a request's body and reads its fields into one value, for which it may not leave out those required.
@@ -109,7 +110,7 @@ func (in *input) err() error {
 // value reads a field into v, which stays as it is where the field is missing. It returns false for a field that can't
 // be read.
 func (in *input) value(field string, v any, wrong string) bool {
-	raw, given := in.raw[field]
+	raw, given := in.field(field)
 	switch {
 	case !given:
 	case isNull(raw):
@@ -148,7 +149,7 @@ func (in *input) text(field string) (text string) {
 
 // nullableText takes null for no text.
 func (in *input) nullableText(field string) string {
-	if isNull(in.raw[field]) {
+	if raw, _ := in.field(field); isNull(raw) {
 		return ""
 	}
 	return in.text(field)

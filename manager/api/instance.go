@@ -28,6 +28,7 @@ func (a *API) listInstances(c *fiber.Ctx, actor auth.Actor) error {
 			Revision:    revisionOrNull(v.Revision()),
 			ImageID:     orNull(v.Instance.ImageID),
 			PinnedImage: orNull(v.Pinned.Hash()),
+			Readiness:   readinessOf(v),
 		}
 		out.DateAccess = timestampOrNull(v.LastAccess)
 		if v.Instance.ImageID != "" && v.Instance.ImageID == v.Used.ID { // until then, Used is inherited

@@ -117,7 +117,7 @@ func (a *API) setQuota(c *fiber.Ctx, actor auth.Actor, project string) error {
 
 // limit is nil for a missing field, and a pointer to nil for null.
 func (in *input) limit(field string, unit float64) **int64 {
-	raw, given := in.raw[field]
+	raw, given := in.field(field)
 	if !given {
 		return nil
 	}

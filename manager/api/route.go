@@ -70,6 +70,7 @@ func (a *API) with(who identify, accepted media, h handler) fiber.Handler {
 		if err := h(c, actor); err != nil {
 			return a.fail(c, err)
 		}
+		warnOfIgnored(c)
 		return nil
 	}
 }

@@ -59,7 +59,7 @@ func (a *API) changed(c *fiber.Ctx, in *input, now spec.Spec, modified time.Time
 // Kiosc's to say, such as state or container_id, is ignored.
 func (in *input) spec(s spec.Spec) spec.Spec {
 	for _, f := range spec.Fields {
-		raw, given := in.raw[f.Name]
+		raw, given := in.field(f.Name)
 		if !given {
 			continue
 		}

@@ -42,6 +42,8 @@ type Config struct {
 	// OnResponse, if set, receives the body of each successful JSON response, including fields that this package does
 	// not know. It runs on the caller's goroutine and may keep the body.
 	OnResponse func(body []byte)
+	// OnWarning, if set, receives the text of each warning in a response, such as about an ignored field.
+	OnWarning func(text string)
 	// WrapError, if set, adds the application's advice to the error of a failed request.
 	WrapError func(ctx context.Context, err error) error
 }
@@ -58,7 +60,9 @@ func New(cfg Config) (*Client, error) {
 	cfg.IdleTimeout = cmp.Or(cfg.IdleTimeout, time.Minute)
 	dialer := net.Dialer{Timeout: 30 * time.Second}
 	transport := &http.Transport{
-		DialContext:         dialer.DialContext,
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			return withEarlyResponse(dialer.DialContext(ctx, network, address))
+		},
 		TLSClientConfig:     &tls.Config{RootCAs: cfg.RootCAs, MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout: 10 * time.Second,
 		IdleConnTimeout:     90 * time.Second,
@@ -76,7 +80,7 @@ func New(cfg Config) (*Client, error) {
 	case cfg.Socket != "":
 		cfg.URL, cfg.Token = "http://kiosc", ""
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return dialer.DialContext(ctx, "unix", cfg.Socket)
+			return withEarlyResponse(dialer.DialContext(ctx, "unix", cfg.Socket))
 		}
 	default:
 		return nil, errors.New("a URL or the path of an admin socket is required")

@@ -25,8 +25,26 @@ type Container struct {
 	TemplateProject  *string `json:"containertemplateproject"`
 	Revision         *uint64 `json:"revision"`     // nil below feature level 6
 	PinnedImage      *string `json:"pinned_image"` // digest or ID of the image that a rollback has pinned
+	Readiness
 	Spec
 }
+
+// Readiness shows what a state of "running" hides. All fields are nil in responses of older managers.
+type Readiness struct {
+	// Ready is false until the app's port accepts connections, and nil unless the state is running.
+	Ready *bool `json:"ready"`
+	// PortProblem names a port that is probably wrong, for callers who may read the log.
+	PortProblem *string `json:"port_problem"`
+	// Outcome is the result of the last action on all instances, or nil before the first action.
+	Outcome *string `json:"outcome"`
+}
+
+// The values of Readiness.Outcome.
+const (
+	OutcomePending   = "pending"
+	OutcomeSucceeded = "succeeded"
+	OutcomeFailed    = "failed"
+)
 
 // ContainerInput creates or updates a container.
 type ContainerInput struct {
@@ -66,6 +84,7 @@ type Instance struct {
 	ImageID     *string `json:"image_id"`
 	ImageDigest *string `json:"image_digest"`
 	PinnedImage *string `json:"pinned_image"`
+	Readiness
 }
 
 // ContainerVersion is a revision of a container. Version is its number.
@@ -120,7 +139,7 @@ func (c *Client) DeleteContainer(ctx context.Context, container string) (*Messag
 	return call[*Message](ctx, c, del("/containers/api/delete/{container}", container))
 }
 
-// ContainerAction submits an action. It is complete when the container's PendingAction is nil.
+// ContainerAction submits an action. The container's Outcome shows its result.
 func (c *Client) ContainerAction(ctx context.Context, container string, action Action) error {
 	return c.exec(ctx, post("/containers/api/{action}/{container}", string(action), container))
 }

@@ -126,6 +126,9 @@ func (c *Client) decode(ctx context.Context, r *request, out any) error {
 	return nil
 }
 
+// WarningPrefix precedes the quoted text in a manager's Warning header.
+const WarningPrefix = "299 kiosc "
+
 // send returns a successful response, whose body the caller must close.
 func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 	if r.err != nil {
@@ -142,6 +145,11 @@ func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 	response, err := c.http.Do(request)
 	if err != nil {
 		return nil, cmp.Or[error](context.Cause(ctx), &ConnectionError{URL: c.cfg.URL, Err: err})
+	}
+	for _, warning := range response.Header.Values("Warning") {
+		if text, ours := strings.CutPrefix(warning, WarningPrefix); ours && c.cfg.OnWarning != nil {
+			c.cfg.OnWarning(strings.Trim(text, `"`))
+		}
 	}
 	if response.StatusCode >= http.StatusMultipleChoices {
 		defer response.Body.Close()

@@ -72,19 +72,24 @@ func upload[T any](ctx context.Context, c *Client, r *request) (out T, err error
 	limit := c.cfg.Timeout + r.extraTime
 	timer := time.AfterFunc(limit, func() { cancel(noResponse(limit)) })
 	defer timer.Stop()
-	r.body = &uploadBody{body: r.body, timer: timer, limit: limit}
+	r.body = &uploadBody{body: r.body, timer: timer, limit: limit, cancel: cancel}
 	err = c.decode(streaming, r, &out)
 	return out, c.wrap(ctx, err)
 }
 
-// uploadBody restarts a timer at each read.
+// uploadBody restarts a timer at each read. A read error cancels the request, so that it is no ConnectionError.
 type uploadBody struct {
-	body  io.Reader
-	timer *time.Timer
-	limit time.Duration
+	body   io.Reader
+	timer  *time.Timer
+	limit  time.Duration
+	cancel context.CancelCauseFunc
 }
 
 func (u *uploadBody) Read(p []byte) (int, error) {
 	u.timer.Reset(u.limit)
-	return u.body.Read(p)
+	n, err := u.body.Read(p)
+	if err != nil && err != io.EOF {
+		u.cancel(fmt.Errorf("reading the data to upload: %w", err))
+	}
+	return n, err
 }
