@@ -94,13 +94,20 @@ func TestWhatCannotStartFailsWithTheReason(t *testing.T) {
 			"can't be reached from this Docker host"},
 		"ends at once": {map[string]any{"command": "--fail"}, "right after its start"},
 		"no such file": {map[string]any{"command": "--no-such-flag"}, "unknown flag"},
-		"no such data": {map[string]any{"data_mounts": map[string]string{"genomes": "/data"}},
+		"no such data": {map[string]any{"data_mounts": map[string]string{"genomes": "/data"}, "max_retries": 0},
 			"the data mount genomes can't be had on this Docker host: there is no directory " + data + "/genomes"},
 	} {
 		id := k.Create(title, c.fields)
 		k.Act("start", id)
 		k.WaitState(soon, id, "failed")
 		k.Wait(soon, "the log of \""+title+"\" gives the reason", func() bool { return k.LogHas(id, c.reason) })
+		if c.fields["data_mounts"] != nil {
+			require.Contains(t, k.CLI("container", "show", id), c.reason)
+			k.Wait(soon, "the notification gives the reason", func() bool {
+				_, body := k.Request(http.MethodGet, "/notices/api/list", nil)
+				return strings.Contains(string(body), c.reason)
+			})
+		}
 	}
 }
 

@@ -47,6 +47,7 @@ func run(args, environment []string, stdin io.Reader, stdout, stderr io.Writer) 
 	stdout, stderr = textWriter{stdout}, textWriter{stderr}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	rejectUnknownCommands(root)
 	begun := false
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		err := errors.Join(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups())

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -28,6 +29,7 @@ type connection struct {
 	ignoreLogin, savedToken bool
 	// response is the latest JSON response. --json prints it, so that the fields of a newer manager are preserved.
 	response json.RawMessage
+	warn     func(text string)
 }
 
 const reachHelp = "The command talks to the manager on this machine, as the user that runs it or as root, and may\n" +
@@ -58,6 +60,7 @@ func (c *connection) connect(cmd *cobra.Command) (err error) {
 		return wrongUsage("no site is selected. Run \"kiosc login URL\", or set KIOSC_ADDR and KIOSC_TOKEN. " +
 			"The admin socket (--data-dir) needs Linux")
 	}
+	c.warn = func(text string) { printWarning(cmd, text) }
 	c.Client, err = client.New(client.Config{
 		URL:        c.Addr,
 		Token:      c.Token,
@@ -65,6 +68,7 @@ func (c *connection) connect(cmd *cobra.Command) (err error) {
 		Socket:     filepath.Join(c.dataDir(), adminSocket),
 		OnResponse: func(body []byte) { c.response = body },
 		WrapError:  c.explain,
+		OnWarning:  c.warn,
 	})
 	if err != nil {
 		return wrongUsage("KIOSC_ADDR is no address such as https://kiosc.example.org: " + err.Error())
@@ -106,6 +110,10 @@ func (c *connection) explain(ctx context.Context, err error) error {
 		}
 		return c.explainSkew(ctx, e)
 	case *client.ConnectionError:
+		if op, ok := errors.AsType[*net.OpError](e); c.Addr == "" && (!ok || op.Op != "dial") {
+			return reworded{e, fmt.Sprintf("the manager closed the connection without a response; check its log (%s)",
+				errors.Unwrap(e.Err))}
+		}
 		if c.Addr == "" {
 			return reworded{e, fmt.Sprintf("no manager answers in the data directory %s; is it running, and is "+
 				"--data-dir right? (%s)\n  To use a remote site, run: kiosc login URL",
@@ -120,6 +128,10 @@ func (c *connection) explain(ctx context.Context, err error) error {
 		return interrupted(ctx)
 	}
 	return err
+}
+
+func printWarning(cmd *cobra.Command, text string) {
+	fmt.Fprintln(cmd.ErrOrStderr(), "Warning: "+plain(text))
 }
 
 // reworded replaces the message of an error.

@@ -1,10 +1,8 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,15 +19,12 @@ var containerActions = []struct{ name, short, status string }{
 	{"unpause", "Let paused containers go on", "running"},
 }
 
-const waitHelp = "The action goes on when the command has ended. With --wait the command waits until it is over,\n" +
-	"and fails where it has failed or takes too long."
-
 func newContainerActions() (all []*cobra.Command) {
 	for _, a := range containerActions {
 		wait := new(waiting)
 		cmd := overREST(&cobra.Command{
 			Use: a.name + " CONTAINER…", Short: a.short,
-			Long:    a.short + ", and show them. " + waitHelp,
+			Long:    a.short + ", and show them.\n" + waitHelp,
 			Example: "  kiosc container " + a.name + " Mice/App\n  kiosc container " + a.name + " Mice/App --wait=2m",
 			Args:    cobra.MinimumNArgs(1),
 		}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -39,21 +34,6 @@ func newContainerActions() (all []*cobra.Command) {
 		all = append(all, cmd)
 	}
 	return all
-}
-
-// waiting is how long a command waits for what it has begun; 0 for not at all.
-type waiting struct{ time.Duration }
-
-func (w *waiting) add(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&w.Duration, "wait", 0, "wait until the action is over, five minutes at most, or as long "+
-		"as given by --wait=2m")
-	cmd.Flags().Lookup("wait").NoOptDefVal = (5 * time.Minute).String()
-}
-
-// context ends when the command has waited for long enough.
-func (w *waiting) context(cmd *cobra.Command) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(cmd.Context(), w.Duration,
-		overdue("it isn't over yet after "+w.String()+", and goes on"))
 }
 
 // actOnContainers asks for an action on each container, and shows what has become of them. One that is refused doesn't
@@ -76,7 +56,7 @@ func (c *connection) actOnContainers(cmd *cobra.Command, names []string, action,
 		ctx, cancel := wait.context(cmd)
 		defer cancel()
 		for _, i := range begun {
-			if err := c.awaitStatus(ctx, ids[i], status); err != nil {
+			if err := c.awaitState(ctx, ids[i], status); err != nil {
 				failed = append(failed, fmt.Errorf("%s: %w", names[i], err))
 			}
 		}
@@ -102,20 +82,6 @@ func (c *connection) printSome(cmd *cobra.Command, ids []string, some []int) err
 		}
 	}
 	return c.printContainers(cmd.OutOrStdout(), shown)
-}
-
-// awaitStatus waits until no action on a container is under way any more. It must then have the status.
-func (c *connection) awaitStatus(ctx context.Context, id, status string) error {
-	var now client.Container
-	err := poll(ctx, func() (done bool, err error) {
-		now, err = c.Container(ctx, id)
-		starts := now.Answering != nil && !*now.Answering // and isn't ready for visitors
-		return err == nil && now.PendingAction == nil && !starts, err
-	})
-	if err == nil && now.Status != status {
-		err = fmt.Errorf("it is %s instead of %s; \"kiosc container logs %s\" says why", now.Status, status, id)
-	}
-	return err
 }
 
 func newContainerRemove() *cobra.Command {
@@ -159,18 +125,4 @@ func (c *connection) deleteContainers(cmd *cobra.Command, names, ids []string, w
 		}
 	}
 	return errors.Join(failed...)
-}
-
-// awaitGone waits until a container isn't there any more.
-func (c *connection) awaitGone(ctx context.Context, id string) error {
-	return poll(ctx, func() (bool, error) {
-		now, err := c.Container(ctx, id)
-		switch {
-		case client.IsNotFound(err):
-			return true, nil
-		case err == nil && now.PendingAction == nil:
-			return false, fmt.Errorf("it could not be removed; \"kiosc container logs %s\" says why", id)
-		}
-		return false, err
-	})
 }

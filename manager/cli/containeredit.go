@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"encoding/json"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/spec"
 	"kiosc/manager/client"
 )
 
@@ -24,11 +27,15 @@ func newContainerShow() *cobra.Command {
 }
 
 func showContainer(w io.Writer, c client.Container) error {
-	rows := append([][]string{
-		{"UUID", c.UUID},
-		{"Status", c.Status},
-		{"Docker host", orDash(orEmpty(c.Node))},
-	}, specRows(c.Spec)...)
+	rows := [][]string{{"UUID", c.UUID}, {"Status", statusText(c.Status, c.Readiness)}}
+	if c.Reason != nil {
+		rows = append(rows, []string{"Reason", *c.Reason})
+	}
+	if c.PortProblem != nil {
+		rows = append(rows, []string{"Warning", *c.PortProblem})
+	}
+	rows = append(rows, []string{"Docker host", orDash(orEmpty(c.Node))})
+	rows = append(rows, specRows(c.Spec)...)
 	if c.Revision != nil {
 		rows = append(rows, []string{"Revision", strconv.FormatUint(*c.Revision, 10)})
 	}
@@ -76,6 +83,13 @@ func newContainerCreate() *cobra.Command {
 	return cmd
 }
 
+// needsRestart reports whether an update has a setting that takes effect only after a restart.
+func needsRestart(in client.SpecInput) bool {
+	raw, _ := json.Marshal(in) // the request has already encoded it
+	given := jsonFields(raw)
+	return slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return !f.Live && given[f.Name] != nil })
+}
+
 func newContainerUpdate() *cobra.Command {
 	var fields specFlags
 	wait := new(waiting)
@@ -101,16 +115,13 @@ func newContainerUpdate() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		active := now.State == "running" || now.State == "paused" || now.PendingAction != nil
 		now, err = c.UpdateContainer(cmd.Context(), ids[0], client.ContainerInput{SpecUpdate: in})
-		if err != nil || wait.Duration == 0 || now.PendingAction == nil {
-			return output(cmd, c, showContainer)(now, err)
+		// A restart is not pending if it has already failed, or if instances start on demand.
+		if err == nil && wait.Duration > 0 && (now.PendingAction != nil || active && needsRestart(in.SpecInput)) {
+			now, err = c.awaitRollout(cmd, ids[0], wait)
 		}
-		ctx, cancel := wait.context(cmd)
-		defer cancel()
-		if err := c.awaitStatus(ctx, ids[0], "running"); err != nil {
-			return err
-		}
-		return output(cmd, c, showContainer)(c.Container(cmd.Context(), ids[0]))
+		return output(cmd, c, showContainer)(now, err)
 	})
 	fields.add(cmd)
 	wait.add(cmd)

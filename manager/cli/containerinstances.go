@@ -24,8 +24,8 @@ func newContainerInstances() *cobra.Command {
 		return output(cmd, c, func(w io.Writer, all []client.Instance) error {
 			var rows [][]string
 			for _, one := range all {
-				rows = append(rows, []string{one.UUID, one.Status, orDash(orEmpty(one.Node)), orDash(orEmpty(one.User)),
-					strconv.Itoa(one.Visitors)})
+				rows = append(rows, []string{one.UUID, statusText(one.Status, one.Readiness), orDash(orEmpty(one.Node)),
+					orDash(orEmpty(one.User)), strconv.Itoa(one.Visitors)})
 			}
 			return table(w, "UUID | STATUS | NODE | OWNER | VISITORS", rows)
 		})(c.Instances(cmd.Context(), ids[0]))

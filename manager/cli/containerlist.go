@@ -68,12 +68,29 @@ func (c *connection) findContainers(ctx context.Context, names ...string) (ids [
 	return ids, nil
 }
 
+func isStarting(status string, r client.Readiness) bool {
+	return strings.HasPrefix(status, "running") && r.Ready != nil && !*r.Ready
+}
+
+// statusText adds what the API's status omits for compatibility.
+func statusText(status string, r client.Readiness) string {
+	switch {
+	case status == "running" && orEmpty(r.Outcome) == client.OutcomeFailed:
+		return "running (rollout failed)"
+	case isStarting(status, r) && r.PortProblem != nil:
+		return "starting (check the port)"
+	case isStarting(status, r):
+		return "starting"
+	}
+	return status
+}
+
 const containerHead = "CONTAINER | UUID | STATUS | NODE | IMAGE"
 
 func containerRows(all []*container) (rows [][]string) {
 	for _, c := range all {
-		rows = append(rows, []string{strings.Join(c.titles, titleSeparator), short(c.UUID), c.Status,
-			orDash(orEmpty(c.Node)), c.image()})
+		rows = append(rows, []string{strings.Join(c.titles, titleSeparator), short(c.UUID),
+			statusText(c.Status, c.Readiness), orDash(orEmpty(c.Node)), c.image()})
 	}
 	return rows
 }

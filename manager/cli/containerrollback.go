@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -87,39 +85,5 @@ func (c *connection) rollback(cmd *cobra.Command, name string, in client.Rollbac
 	if wait.Duration == 0 {
 		return now, nil
 	}
-	ctx, cancel := wait.context(cmd)
-	defer cancel()
-	if err := poll(ctx, func() (bool, error) { return c.rolledBack(ctx, now.UUID) }); err != nil {
-		return now, err
-	}
-	return c.Container(cmd.Context(), now.UUID)
-}
-
-// rolledBack reports whether the restart of a rollback is complete. The status alone does not show a failure, because
-// the app may continue to run as it was.
-func (c *connection) rolledBack(ctx context.Context, id string) (done bool, err error) {
-	failure := func(reason *string) error {
-		return fmt.Errorf("the rollback was saved, but the restart failed: %s",
-			cmp.Or(orEmpty(reason), `see "kiosc container logs `+id+`"`))
-	}
-	now, err := c.Container(ctx, id)
-	switch {
-	case err != nil || now.PendingAction != nil:
-		return false, err
-	case now.Reason != nil || now.Status == "failed":
-		return false, failure(now.Reason)
-	}
-	done = now.Answering == nil || *now.Answering
-	// A per-user app has no pending action while its instances start.
-	instances, err := c.Instances(ctx, id)
-	for _, in := range instances {
-		switch {
-		case in.Revision == nil || now.Revision == nil || *in.Revision != *now.Revision:
-		case in.Status == "failed":
-			return false, failure(in.Reason)
-		case in.Status == "starting" || in.Status == "pulling":
-			done = false
-		}
-	}
-	return done && err == nil, err
+	return c.awaitRollout(cmd, now.UUID, wait)
 }

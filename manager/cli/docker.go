@@ -84,7 +84,8 @@ func newDockerPrune() *cobra.Command {
 		Long: "Lists the images of a Docker host that no Docker container uses and no container of Kiosc names,\n" +
 			"and the volumes that Docker has made without a name and no Docker container has. With --remove\n" +
 			"they are removed, which can't be undone, at most " + fmt.Sprint(client.MaxPrune) + "\n" +
-			"at a time. Volumes with names may hold somebody's data: remove those one by one on the admin page. " + sweepHelp,
+			"at a time. Volumes with names may hold somebody's data: remove those one by one on the admin page.\n" +
+			"The exit code is 1 if an image or volume could not be removed.\n\n" + reachHelp,
 		Example: "  kiosc docker prune docker1\n  kiosc docker prune docker1 --remove",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

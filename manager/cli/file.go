@@ -134,69 +134,6 @@ func (c *connection) printFiles(w io.Writer, all []*file) error {
 	return table(w, "PATH | SIZE | MODIFIED | UUID", rows)
 }
 
-func newFilePut() *cobra.Command {
-	var folder, name string
-	cmd := overREST(&cobra.Command{
-		Use: "put PROJECT FILE…", Short: "Upload small files",
-		Long: "Uploads files into a folder of a project, and lists them. One that is there under the same name\n" +
-			"gets the new content, and keeps its UUID and its link. The file - stands for standard input, and\n" +
-			"needs --name.",
-		Example: "  kiosc file put Mice genes.tsv samples.tsv --to tables\n  zcat genes.tsv.gz | kiosc file put Mice " +
-			"- --name genes.tsv",
-		Args: cobra.MinimumNArgs(2),
-	}, func(cmd *cobra.Command, c *connection, args []string) error {
-		sources := args[1:]
-		if name != "" && len(sources) > 1 || name == "" && slices.Contains(sources, "-") {
-			return wrongUsage("--name is for a single file, and needed for standard input")
-		}
-		p, all, err := c.filesOf(cmd.Context(), args[0])
-		if err != nil {
-			return err
-		}
-		to := &file{} // the top
-		if cleanPath(folder) != "" {
-			if to, err = findFile(all, folder, true); err != nil {
-				return err
-			}
-		}
-		var put []*file
-		for _, source := range sources {
-			f, err := c.putFile(cmd, p, all, to, source, cmp.Or(name, filepath.Base(source)))
-			if err != nil {
-				return errors.Join(fmt.Errorf("%s: %w", source, err), c.printFiles(cmd.OutOrStdout(), put))
-			}
-			put = append(put, f)
-		}
-		return c.printFiles(cmd.OutOrStdout(), put)
-	})
-	cmd.Flags().StringVar(&folder, "to", "", "folder that the files go into; the top of the project otherwise")
-	cmd.Flags().StringVar(&name, "name", "", "name that the file gets")
-	return cmd
-}
-
-// putFile uploads one file, in place of the one that is there.
-func (c *connection) putFile(cmd *cobra.Command, p project, all []*file, to *file, source, name string) (*file, error) {
-	content := cmd.InOrStdin()
-	if source != "-" {
-		opened, err := os.Open(source)
-		if err != nil {
-			return nil, errors.Unwrap(err) // whose text names the file again
-		}
-		defer opened.Close()
-		content = opened
-	}
-	put := &file{at: cleanPath(to.at + "/" + name)}
-	old, err := findFile(all, put.at, false)
-	if err == nil {
-		put.File, err = c.ReplaceFileContent(cmd.Context(), old.UUID, name, content)
-	} else {
-		in := client.FileInput{Name: client.Set(name), Folder: &to.UUID}
-		put.File, err = c.UploadFile(cmd.Context(), p.UUID, in, content)
-	}
-	put.raw = c.response
-	return put, err
-}
-
 func newFileGet() *cobra.Command {
 	var output string
 	cmd := overREST(&cobra.Command{

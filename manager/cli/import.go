@@ -34,6 +34,8 @@ func newImport() *cobra.Command {
 		Args: cobra.MaximumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		switch {
+		case script && len(args) > 0:
+			return wrongUsage("--script takes no file; it prints the script to standard output")
 		case script:
 			_, err := io.WriteString(cmd.OutOrStdout(), exporting.Export)
 			return err
@@ -195,7 +197,7 @@ func (c *connection) startMoved(cmd *cobra.Command, containers []*client.Importe
 		for _, one := range started {
 			err := errors.New(one.Refused)
 			if one.Refused == "" {
-				err = c.awaitStatus(ctx, one.Container, "running")
+				err = c.awaitState(ctx, one.Container, "running")
 			}
 			if err != nil {
 				failed = append(failed, fmt.Errorf("%s: %w", plain(names[one.Container]), err))

@@ -27,7 +27,7 @@ func TestImport(t *testing.T) {
 	f.answer("POST /kioscadmin/api/import", &report)
 	f.answer("POST /kioscadmin/api/import/start",
 		[]client.ImportStart{{Container: "c1"}, {Container: "c2", Refused: "The quota is used up."}})
-	f.answer("GET /containers/api/detail/c1", `{"sodar_uuid": "c1", "status": "running"}`)
+	f.answer("GET /containers/api/detail/c1", `{"sodar_uuid": "c1", "state": "running"}`)
 	export := filepath.Join(t.TempDir(), "kiosc.jsonl")
 	require.NoError(t, os.WriteFile(export, []byte("the export"), 0o600))
 

@@ -186,6 +186,9 @@ func showDetails(w io.Writer, n client.NodeStatus, now time.Time) error {
 	}
 	rows = nil
 	for _, c := range n.Placed {
+		if c.Starting && c.State == "running" {
+			c.State = "starting"
+		}
 		rows = append(rows, []string{c.ID, c.Project, c.Title, c.State, orDash(c.Note)})
 	}
 	fmt.Fprintln(w)
@@ -209,8 +212,8 @@ func newNodeDrain() *cobra.Command {
 		Long: "Places nothing new on a Docker host, and moves what runs there to others. A container moves as\n" +
 			"soon as nobody visits its app, and at the deadline in any case. One that no other host can take\n" +
 			"goes on where it is; the command says why. The command waits until nothing runs there any more,\n" +
-			"and tells what still does; Ctrl-C ends only the waiting. The host stays out of use until \"kiosc\n" +
-			"node activate\".\n\n" + reachHelp,
+			"and exits with 1 if a moved app does not start within five minutes. Ctrl-C ends only the\n" +
+			"waiting. The host stays out of use until \"kiosc node activate\".\n\n" + reachHelp,
 		Example: "  kiosc node drain host-2\n  kiosc node drain host-2 --deadline 1h --detach\n  kiosc node drain " +
 			"host-2 --now",
 		Args: cobra.ExactArgs(1),
@@ -225,6 +228,9 @@ func newNodeDrain() *cobra.Command {
 			if !detach {
 				// By its id, as names can be given anew.
 				if err := awaitDrain(cmd.Context(), &admin, out.ID, cmd.ErrOrStderr()); err != nil {
+					return err
+				}
+				if err := admin.awaitMoved(cmd, out.Placed); err != nil {
 					return err
 				}
 			}

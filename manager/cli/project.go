@@ -219,13 +219,7 @@ func newProjectRemove() *cobra.Command {
 		}
 		ctx, cancel := wait.context(cmd)
 		defer cancel()
-		return poll(ctx, func() (bool, error) {
-			_, err := c.Project(ctx, p.UUID)
-			if client.IsNotFound(err) {
-				return true, nil
-			}
-			return false, err
-		})
+		return c.awaitProjectGone(ctx, p.UUID)
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "delete its containers and small files, too")
 	wait.add(cmd)

@@ -64,6 +64,7 @@ func (s *testSite) ok(args ...string) string {
 	s.T.Helper()
 	stdout, stderr, code := s.run(args...)
 	require.Zero(s.T, code, "%q: %s", args, stderr)
+	require.NotContains(s.T, stderr, "Ignored unknown", args)
 	return stdout
 }
 

@@ -112,6 +112,7 @@ func (f *specFlags) apply(cmd *cobra.Command, in *client.SpecInput, current clie
 			return err
 		}
 		maps.Copy(fields, from)
+		warnOfUnknown(cmd, f.file, from)
 	}
 	for _, one := range f.fields {
 		if !cmd.Flags().Changed(flagName(one.Field)) {
@@ -182,6 +183,20 @@ func setFields(in *client.SpecInput, from map[string]json.RawMessage) error {
 		}
 	}
 	return nil
+}
+
+// warnOfUnknown names the fields of a file that no "show --json" prints. The manager never receives them.
+func warnOfUnknown(cmd *cobra.Command, file string, fields map[string]json.RawMessage) {
+	unknown := maps.Clone(fields)
+	for _, shown := range []any{client.Container{}, client.Template{}, client.ContainerVersion{}} {
+		for _, field := range reflect.VisibleFields(reflect.TypeOf(shown)) {
+			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			delete(unknown, name)
+		}
+	}
+	if len(unknown) > 0 {
+		printWarning(cmd, "Ignored unknown fields in "+file+": "+strings.Join(slices.Sorted(maps.Keys(unknown)), ", "))
+	}
 }
 
 func invalidText(field string) error {

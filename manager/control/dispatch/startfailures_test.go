@@ -66,7 +66,9 @@ func TestStart_FailsWithoutAnotherHost(t *testing.T) {
 		f.container("c1", nil)
 		memory.Pass(time.Second)
 		require.Equal(t, state.Failed, f.read("c1").State)
-		require.Equal(t, []string{"Action failed: start", "There is no other Docker host."}, f.log("c1")[3:5])
+		reason := f.read("c1").Reason
+		require.Regexp(t, `^The start failed on .*no space left on device\)\. There is no other Docker host\.$`, reason)
+		require.Equal(t, []string{"Action failed: start", reason}, f.log("c1")[3:5])
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 	"kiosc/manager/service/images"
@@ -24,9 +25,27 @@ type dockerHost struct {
 }
 
 func (h *dockerHost) CheckImage(_ context.Context, node string, what *wire.CheckImage) (*wire.ImageChecked, error) {
+	if what.Local == "local/shiny:1" {
+		return &wire.ImageChecked{Ports: []uint16{3838}}, nil
+	}
+	if what.Image == "" && what.Registry == nil { // the response of an older agent
+		return &wire.ImageChecked{Missing: "the image name is not valid"}, nil
+	}
 	h.asked = append(h.asked, *what)
 	answer := h.answer
 	return &answer, nil
+}
+
+func TestFindImage_LocalImageHasPorts(t *testing.T) {
+	t.Parallel()
+	host := new(dockerHost)
+	s := managertest.New(t, service.Config{Images: host})
+	s.Fill()
+	found, err := s.Service.Images.FindImage(t.Context(), auth.Operator(), s.Project,
+		spec.Spec{Repository: "local/shiny", Tag: "1"})
+	require.NoError(t, err)
+	require.Equal(t, images.FoundImage{Found: true, Ports: []uint16{3838}}, found)
+	require.Empty(t, host.asked, "no registry is contacted")
 }
 
 func TestFindImage(t *testing.T) {
@@ -55,7 +74,8 @@ func TestFindImage(t *testing.T) {
 	find := func(repository, tag string) (images.FoundImage, error) {
 		return s.Service.Images.FindImage(t.Context(), owner, s.Project, spec.Spec{Repository: repository, Tag: tag})
 	}
-	found, err := find("10.0.0.1:80/admin", "1")
+	found, err := s.Service.Images.FindImage(t.Context(), auth.Operator(), s.Project, // with its own rate limit
+		spec.Spec{Repository: "10.0.0.1:80/admin", Tag: "1"})
 	require.NoError(t, err)
 	require.Equal(t, images.FoundImage{}, found, "nobody learns what is at other addresses")
 	found, err = find("Nginx", "1")
