@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -129,7 +130,12 @@ func (f *firewallSync) reconcile(ctx context.Context) {
 var errElsewhere = msg.Error("the agent is not in the network namespace of this Docker Engine, as with rootless " +
 	"Docker")
 
+var errPodman = msg.Error("Podman is unsupported, and the firewall leaves its networks unprotected; use Docker Engine")
+
 func (f *firewallSync) apply(ctx context.Context) error {
+	if f.agent.engine.IsPodman() {
+		return errPodman
+	}
 	local, err := f.agent.engine.Local(ctx)
 	if err != nil {
 		return err
@@ -137,21 +143,50 @@ func (f *firewallSync) apply(ctx context.Context) error {
 	if !local {
 		return errElsewhere
 	}
-	networks, err := f.agent.engine.ProjectNetworks(ctx)
+	networks, err := f.networks(ctx)
 	if err != nil {
 		return err
 	}
 	f.mu.Lock()
 	managers := f.managers
 	f.mu.Unlock()
-	rules := firewall.Rules{Managers: managers, Allowed: slices.Concat(f.agent.cfg.Allowed, nameservers())}
+	err = f.agent.cfg.Firewall.Apply(ctx, firewall.Rules{
+		Networks: networks,
+		Managers: managers,
+		Allowed:  slices.Concat(f.agent.cfg.Allowed, nameservers()),
+	})
+	if err != nil {
+		return err
+	}
+	return f.verify(ctx, networks)
+}
+
+// verify returns the first mismatch between the rules and the host's interfaces.
+func (f *firewallSync) verify(ctx context.Context, networks []firewall.Network) error {
 	for _, n := range networks {
-		rules.Networks = append(rules.Networks, firewall.Network{
+		mismatch := n.Verify()
+		if mismatch == nil {
+			continue
+		}
+		// The network may have been removed since it was listed.
+		if current, err := f.networks(ctx); err != nil || slices.Contains(current, n) {
+			return cmp.Or(err, mismatch)
+		}
+	}
+	return nil
+}
+
+// networks lists the networks that need rules, in a stable order so that a warning does not alternate between them.
+func (f *firewallSync) networks(ctx context.Context) (list []firewall.Network, err error) {
+	networks, err := f.agent.engine.ProjectNetworks(ctx)
+	for _, n := range networks {
+		list = append(list, firewall.Network{
 			Bridge:  n.Bridge,
 			Gateway: netip.AddrPortFrom(n.Gateway, content.Port),
 		})
 	}
-	return f.agent.cfg.Firewall.Apply(ctx, rules)
+	slices.SortFunc(list, func(a, b firewall.Network) int { return cmp.Compare(a.Bridge, b.Bridge) })
+	return list, err
 }
 
 // nameservers are the DNS servers that this host asks, and that Docker gives to containers: one may be the host itself,

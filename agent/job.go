@@ -37,6 +37,8 @@ type job struct {
 
 	recreated []wire.VolumeRef // not reported yet
 	failure   msg.Text         // why the action failed
+
+	imageVolumes *wire.ImageVolumes // of a start
 }
 
 // actions is how each action is carried out. Each function returns what the container is afterwards.
@@ -163,6 +165,9 @@ func (j *job) report(ctx context.Context, done bool, state string, o wire.Observ
 		Recreated:  j.recreated,
 		FailureMsg: j.failure,
 	}
+	if done {
+		r.ImageVolumes = j.imageVolumes
+	}
 	j.lines, j.recreated = nil, nil
 	return j.agent.reports.add(ctx, r)
 }
@@ -184,6 +189,9 @@ func (j *job) start(ctx context.Context) (string, wire.Observed, error) {
 		found = slices.Delete(found, at, at+1)
 	} else if made, err = j.make(ctx, found); err != nil {
 		return "", wire.Observed{}, err
+	}
+	if err := j.prepareVolumes(ctx, made); err != nil {
+		return "", made, err
 	}
 	if slices.ContainsFunc(found, isRunning) { // whose visitors wait from now on
 		if err := j.report(ctx, false, "created", made); err != nil {
@@ -291,7 +299,7 @@ func (j *job) serveFiles(ctx context.Context) {
 	why := j.agent.files.Problem(ctx, spec.Project)
 	asks := func(text string) bool { return strings.Contains(text, "://"+spec.FileHost+":") }
 	if why != "" && spec.FileHost != "" &&
-		(slices.ContainsFunc(spec.Command, asks) || slices.ContainsFunc(spec.Env, asks)) {
+		slices.ContainsFunc(slices.Concat(spec.Entrypoint, spec.Command, spec.Env), asks) {
 		j.line("task", "warning", "Small files can't be fetched on this Docker host. "+why)
 	}
 }

@@ -178,11 +178,12 @@ type Making struct {
 	Recreated func(wire.VolumeRef)
 }
 
+func (m Making) name() string { return fmt.Sprintf("kiosc-%s-%d", m.Container, m.Generation) }
+
 // Create makes a Docker container of a generation, in the project's network. It isn't started. With ErrTooLong, Docker
 // may have made it or make it yet.
 func (e *Engine) Create(ctx context.Context, m Making) (string, error) {
-	id, generation, spec, limit := m.Container, m.Generation, m.Spec, limitOf(ctx, callTimeout)
-	name := fmt.Sprintf("kiosc-%s-%d", id, generation)
+	name, spec, limit := m.name(), m.Spec, limitOf(ctx, callTimeout)
 	if err := e.clearName(ctx, limit, name); err != nil {
 		return "", err
 	}
@@ -204,6 +205,9 @@ func (e *Engine) Create(ctx context.Context, m Making) (string, error) {
 		return "", err
 	}
 	config, host := e.describe(m)
+	if err := e.keepOwners(ctx, m.ImageID, host.Mounts); err != nil {
+		return "", err
+	}
 	host.NetworkMode, host.Mounts = container.NetworkMode(net.ID), append(host.Mounts, data...)
 	if spec.FileHost != "" && net.Gateway.IsValid() {
 		host.ExtraHosts = []string{spec.FileHost + ":" + net.Gateway.String()}

@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"math"
-	"slices"
 	"strconv"
 	"syscall"
 
@@ -82,7 +81,7 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 	if spec.Init { // otherwise the daemon's default applies
 		host.Init = new(true)
 	}
-	if spec.ReadOnlyRoot && !hasMountAt(spec, "/tmp") {
+	if spec.ReadOnlyRoot && !spec.HasMountAt("/tmp") {
 		host.Tmpfs = map[string]string{"/tmp": scratch}
 	}
 	if spec.GPUs != 0 {
@@ -124,9 +123,4 @@ func (e *Engine) mounts(spec wire.Spec) (mounts []mount.Mount) {
 		})
 	}
 	return mounts
-}
-
-func hasMountAt(spec wire.Spec, path string) bool {
-	return slices.ContainsFunc(spec.Volumes, func(v wire.Volume) bool { return v.Path == path }) ||
-		slices.ContainsFunc(spec.DataMounts, func(d wire.DataMount) bool { return d.Path == path })
 }

@@ -97,6 +97,7 @@ type Engine struct {
 	cfg    Config
 	docker *client.Client
 	mode   string
+	podman bool
 	self   self
 	logger *slog.Logger
 
@@ -181,6 +182,9 @@ func (e *Engine) prepare(ctx context.Context) error {
 		return fmt.Errorf("the subnet pool %s is too small; give an IPv4 prefix of at most /%d", e.cfg.SubnetPool,
 			subnetBits)
 	}
+	if err := e.detectPodman(ctx); err != nil {
+		return err
+	}
 	switch e.mode {
 	case ModeDockerShared, ModeHost:
 		return nil
@@ -196,7 +200,8 @@ func (e *Engine) prepare(ctx context.Context) error {
 // bridge Docker keeps apart from the others.
 func (e *Engine) detect(ctx context.Context) error {
 	local, err := e.Local(ctx)
-	if e.mode = ModeHost; local {
+	// Podman's bridges exist only while containers run, so the mode would differ from start to start.
+	if e.mode = ModeHost; local && !e.podman {
 		e.mode = ModeDockerShared
 	}
 	return err
@@ -251,6 +256,9 @@ func (e *Engine) Info(ctx context.Context) (wire.EngineInfo, error) {
 	info, err := e.docker.Info(ctx)
 	if err != nil {
 		return wire.EngineInfo{}, explain(err, "asking Docker what it is")
+	}
+	if e.podman {
+		info.ID = "" // random for each request
 	}
 	e.id.Store(info.ID)
 	return wire.EngineInfo{

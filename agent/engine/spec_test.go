@@ -348,3 +348,13 @@ func removeTag(t *testing.T, ref string) {
 	_, err := docker.ImageRemove(t.Context(), ref, image.RemoveOptions{})
 	require.NoError(t, err)
 }
+
+func testEntrypointAndInit(t *testing.T) {
+	t.Parallel()
+	e := openEngine(t, "")
+	spec := specOf(randomHex(4), "/kiosc", "pid")
+	spec.Entrypoint = []string{""}
+	require.Equal(t, "1\n", outputOf(t, e, spec))
+	spec.Entrypoint, spec.Command, spec.Init = spec.Command, nil, true
+	require.Regexp(t, `^([2-9]|\d\d+)\n$`, outputOf(t, e, spec))
+}

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/volume"
 
 	"kiosc/cluster/wire"
@@ -32,6 +35,7 @@ func (e *Engine) ensureVolumes(ctx context.Context, limit time.Duration, m Makin
 				labelNode:    e.cfg.NodeID,
 				labelProject: m.Spec.Project,
 				labelVolume:  v.Name,
+				labelCreator: m.name(),
 			},
 		})
 		if err != nil {
@@ -108,4 +112,21 @@ func (e *Engine) RemoveVolume(ctx context.Context, project, name string) error {
 	default:
 		return e.judge(ctx, limit, err, "removing the volume "+name)
 	}
+}
+
+// ImageVolumes returns the VOLUME paths of a Docker container's image.
+func (e *Engine) ImageVolumes(ctx context.Context, dockerID string) ([]string, error) {
+	info, err := e.inspect(ctx, dockerID)
+	if err != nil {
+		return nil, err
+	}
+	return declaredVolumes(info), nil
+}
+
+func declaredVolumes(info container.InspectResponse) (paths []string) {
+	for dir := range info.Config.Volumes {
+		paths = append(paths, path.Join("/", dir))
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }

@@ -60,6 +60,12 @@ func check(msg any) error {
 			c.count("volumes", len(m.Volumes.Volumes), MaxVolumes)
 		}
 	case *Report:
+		if m.ImageVolumes != nil {
+			c.count("image volumes", len(m.ImageVolumes.Paths), maxImageVolumes)
+			for _, path := range m.ImageVolumes.Paths {
+				c.text("image volume", path, maxImageVolumePath)
+			}
+		}
 		for _, v := range m.Recreated {
 			c.text("volume", v.Project+v.Name, maxName)
 		}

@@ -239,6 +239,8 @@ type Report struct {
 	Recreated []VolumeRef `cbor:",omitempty"`
 	// FailureMsg is the line with the cause of a failure, for translation; see msg.Stored.
 	FailureMsg msg.Text `cbor:",omitempty"`
+	// ImageVolumes comes with the last report of a start. Older agents do not send it.
+	ImageVolumes *ImageVolumes `cbor:",omitempty"`
 }
 
 // TaskLine is one line for the container's log about what Kiosc or Docker did.

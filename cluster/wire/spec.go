@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"slices"
 	"time"
 
 	"kiosc/cluster/datamount"
@@ -56,6 +57,12 @@ type Spec struct {
 	// Entrypoint replaces the image's, and Init runs Docker's init as process 1; see Inventory.SupportsEntrypoint.
 	Entrypoint []string `cbor:",omitempty"`
 	Init       bool     `cbor:",omitempty"`
+}
+
+// HasMountAt reports whether a volume or a data mount is at exactly this path.
+func (s *Spec) HasMountAt(path string) bool {
+	return slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Path == path }) ||
+		slices.ContainsFunc(s.DataMounts, func(d DataMount) bool { return d.Path == path })
 }
 
 // ExactImage is an image that a container was started with before.

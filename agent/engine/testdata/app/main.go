@@ -70,6 +70,14 @@ func main() {
 		eat()
 	case "write":
 		report("write", os.WriteFile(os.Args[2], []byte(os.Args[3]), 0o644))
+	case "owner":
+		for _, path := range os.Args[2:] {
+			var stat syscall.Stat_t
+			syscall.Stat(path, &stat)
+			fmt.Printf("%d:%d %o\n", stat.Uid, stat.Gid, stat.Mode&0o7777)
+		}
+	case "pid":
+		fmt.Println(os.Getpid())
 	case "read":
 		text, err := os.ReadFile(os.Args[2])
 		report(string(text), err)

@@ -1,0 +1,27 @@
+package firewall
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+
+	"kiosc/cluster/msg"
+)
+
+// Verify checks that the network's rules can match its packets: the bridge must exist and have the gateway's address.
+// iptables accepts rules for any interface name.
+func (n Network) Verify() error {
+	bridge, err := net.InterfaceByName(n.Bridge)
+	if err != nil {
+		return msg.Error(msg.New("the firewall rules name the interface %s, which was not found", n.Bridge), err)
+	}
+	addresses, err := bridge.Addrs()
+	if !slices.ContainsFunc(addresses, func(a net.Addr) bool {
+		prefix, err := netip.ParsePrefix(a.String())
+		return err == nil && prefix.Addr() == n.Gateway.Addr()
+	}) {
+		return msg.Error(msg.New("the firewall rules name the interface %s, which does not have the address %s",
+			n.Bridge, n.Gateway.Addr()), err)
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+
+	"kiosc/cluster/wire"
+)
+
+// prepareVolumes sets the owner of a Docker container's new volumes, and warns about VOLUME paths without one.
+func (j *job) prepareVolumes(ctx context.Context, made wire.Observed) error {
+	paths, err := j.engine.ImageVolumes(ctx, made.DockerID)
+	if err != nil {
+		return err
+	}
+	j.imageVolumes = wire.NewImageVolumes(paths)
+	if made.State != "created" {
+		return nil
+	}
+	spec := j.order.Spec
+	for _, path := range j.imageVolumes.Paths {
+		if !spec.HasMountAt(path) {
+			j.line("task", "warning", fmt.Sprintf("The image stores data in %s, which is discarded when the app stops "+
+				"or restarts. Add a volume at this path to keep it.", path))
+		}
+	}
+	err = j.engine.ChownVolumes(ctx, made.DockerID, spec)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	// The app may not need to write, or may own its volumes already.
+	j.line("task", "warning", "The app may be unable to write to a new volume: "+err.Error())
+	return nil
+}
