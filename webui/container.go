@@ -121,6 +121,8 @@ type control struct {
 	Label   msg.Text
 	Icon    string
 	Allowed bool
+	// Question must be confirmed first, unless it is empty.
+	Question msg.Text
 }
 
 var (
@@ -200,7 +202,7 @@ func controlsOf(view apps.ContainerView, csrf string) controls {
 	}
 	for _, b := range buttons {
 		if view.Rights[auth.RightFor(b.Action)] {
-			b.Allowed = view.Allowed[b.Action]
+			b.Allowed, b.Question = view.Allowed[b.Action], discardQuestion(view, b.Action)
 			c.Actions = append(c.Actions, b)
 		}
 	}
@@ -330,6 +332,9 @@ func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 		{Label: "Last action", Key: "last_action", Value: live.LastAction},
 		{Label: "Created", Time: ui.date(view.CreatedAt)},
 		{Label: "Modified", Time: ui.date(view.Container.ModifiedAt)},
+	}
+	if notice := storageNotice(view); notice != "" {
+		rows = append(rows, detailRow{Label: "Storage", Value: notice})
 	}
 	if t := view.From; t != nil {
 		rows = append(rows, detailRow{Label: "Template", Value: msg.Verbatim(t.Title), Href: templateURL(t, "detail")})

@@ -59,9 +59,10 @@ func (ui *UI) showRestart(v *request) error {
 		return ui.notAllowed(v, view.Project, right)
 	}
 	back := lobbyPath + view.Container.ID
+	question := msg.New("Restart %s? Whoever uses it is interrupted.", view.Title)
 	return render(v.Ctx, fiber.StatusOK, askPage{
 		frame:    ui.frame(v, "Are you sure?"),
-		Question: languageOf(v.Ctx).Text(msg.New("Restart %s? Whoever uses it is interrupted.", view.Title)),
+		Question: languageOf(v.Ctx).Text(msg.Join(" ", question, view.StorageWarning())),
 		Action:   v.Path(),
 		Back:     back,
 		Fields:   []option{{"next", msg.Verbatim(back)}},

@@ -22,8 +22,10 @@ func (ui *UI) registerBulk(app *fiber.App) {
 // bulkButtons are the actions on a selection, in the order in which pages show them.
 var bulkButtons = []control{
 	{Action: state.Start, Label: "Start", Icon: "play-fill"},
-	{Action: state.Restart, Label: "Restart", Icon: "arrow-clockwise"},
-	{Action: state.Stop, Label: "Stop", Icon: "stop-fill"},
+	{Action: state.Restart, Label: "Restart", Icon: "arrow-clockwise",
+		Question: "Restart the selected containers? Files saved outside their volumes are discarded."},
+	{Action: state.Stop, Label: "Stop", Icon: "stop-fill",
+		Question: "Stop the selected containers? Files saved outside their volumes are discarded."},
 	{Action: state.Delete, Label: "Delete", Icon: "trash"},
 }
 

@@ -33,11 +33,13 @@ func (p askPage) Render(w io.Writer) error { return askTemplate.Execute(w, p) }
 func (ui *UI) askFirst(v *request) error {
 	p := askPage{frame: ui.frame(v, "Are you sure?"), Question: v.FormValue(askField), Action: v.Path(),
 		Back: ui.returnTo(v.Ctx)}
-	v.Request().PostArgs().VisitAll(func(name, value []byte) {
+	keep := func(name, value []byte) {
 		if field := string(name); field != askField && field != "csrf_token" {
 			p.Fields = append(p.Fields, option{field, msg.Verbatim(string(value))})
 		}
-	})
+	}
+	v.Request().URI().QueryArgs().VisitAll(keep) // a button that has the question needs its URL for other values
+	v.Request().PostArgs().VisitAll(keep)
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
@@ -50,8 +52,9 @@ func (ui *UI) ask(v *request, question msg.Text, back string) error {
 // deletionQuestion names a container and what goes with it.
 func deletionQuestion(view apps.ContainerView) msg.Text {
 	if view.InPool() { // the volumes of a visitor stay
-		return msg.New("Delete the instance of %s with its log? This can't be undone, and cuts off its visitors.",
+		text := msg.New("Delete the instance of %s with its log? This can't be undone, and cuts off its visitors.",
 			view.VisitorName)
+		return msg.Join(" ", text, view.StorageWarning())
 	}
 	text := msg.New("Delete %s with its log? This can't be undone, and cuts off its visitors.", view.Title)
 	return msg.Join(" ", text, volumeFateText(view.VolumeFate))

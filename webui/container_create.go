@@ -272,6 +272,7 @@ func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err e
 	if view.State == state.Running || view.State == state.Paused {
 		p.Hint = "The app is restarted with what you change here. Who uses it now may lose unsaved work. " +
 			"Title, description, labels, retries and time limits can be changed without a restart."
+		p.Hint = msg.Join(" ", p.Hint, view.StorageWarning())
 	}
 	err = ui.offer(v, &p, view.Project)
 	return p, view, err
@@ -285,6 +286,7 @@ func (ui *UI) showUpdate(v *request) error {
 	if err := ui.takeBack(v, &p, &view); err != nil {
 		return err
 	}
+	addOfferedVolumes(v, &p, &view)
 	return ui.showFilled(v, p, &view.Spec)
 }
 

@@ -22,6 +22,8 @@ type failure struct {
 	Remedies []option
 	// Pin explains a pinned image. It shares the failure's live region, so it disappears with "Update image".
 	Pin msg.Text
+	// VolumeOffer is in that region too, so it appears after the first start.
+	VolumeOffer *option
 	// Port explains why a running app accepts no connections. PortForm is the URL for changing the port, if permitted.
 	Port     msg.Text
 	PortForm string
@@ -64,7 +66,7 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 	if view.State != state.Failed {
 		text = "The app has ended by itself."
 	}
-	f.Pin = pinNotice(view)
+	f.Pin, f.VolumeOffer = pinNotice(view), volumeOffer(view)
 	if f.Port = view.Rollout.PortProblem(); f.Port != "" && view.Rights[auth.EditContainer] {
 		f.PortForm = "/containers/update/" + view.Container.ID + "#f-container_port"
 	}

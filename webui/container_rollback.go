@@ -79,6 +79,10 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 		DroppedSecrets: strings.Join(plan.DroppedSecrets, ", "),
 		Error:          refusal,
 	}
+	if plan.Restarts {
+		current := c.Workload()
+		p.Restart = msg.Join(" ", p.Restart, current.StorageWarning())
+	}
 	if plan.Conflict != nil {
 		p.Error, p.Blocked = plan.Conflict.Sentence(), true
 	}

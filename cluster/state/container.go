@@ -39,6 +39,8 @@ type Container struct {
 	Made uint64 `cbor:",omitempty"`
 	// LastPlacement is that of a former primary instance. Agents reject lower placements for the same ID.
 	LastPlacement uint64 `cbor:",omitempty"`
+	// ImageVolumes come from the last start.
+	ImageVolumes ImageVolumes `cbor:",omitzero"`
 }
 
 // ContainerCreated adds a container. Applied, it returns the Container.

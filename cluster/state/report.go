@@ -44,12 +44,16 @@ type ContainerReported struct {
 	OutOfMemory *OutOfMemory `cbor:",omitempty"`
 	// ReasonMsg is the line with the cause of a failure, for translation; see msg.Stored.
 	ReasonMsg msg.Text `cbor:",omitempty"`
+	// ImageVolumes has the paths of the image that a start has used; nil if unknown.
+	ImageVolumes *ImageVolumes `cbor:",omitempty"`
 	// Closed is set if the app's port has not accepted a connection yet.
 	Closed *ClosedPort `cbor:",omitempty"`
 }
 
 func (c *ContainerReported) needs() FeatureLevel {
 	switch {
+	case c.ImageVolumes != nil:
+		return Revisions
 	case c.Closed != nil:
 		return Readiness
 	case c.OutOfMemory != nil || c.ImageDigest != "":
@@ -113,7 +117,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if c.State == Failed || c.Kept && tx.FeatureLevel() >= Revisions {
 			in.explain(tx, msg.Stored(lastError(c.Lines), c.ReasonMsg))
 		}
-		if err := in.noteImage(tx, c); err != nil {
+		if err := errors.Join(in.noteImage(tx, c), in.noteImageVolumes(tx, c)); err != nil {
 			return nil, err
 		}
 		if err := endAction(tx, &in, status, c.Time); err != nil {

@@ -195,6 +195,8 @@ func asJSON(v apps.ContainerView) client.Container {
 		out.PendingAction = orNull(string(c.Action))
 	}
 	out.DateStatusUpdate = timestampOrNull(c.StatusAt)
+	out.StorageWarning = orNull(c.StorageWarning().String())
+	out.MissingVolumes = append([]string{}, c.MissingVolumes()...)
 	if c.Instance.HostPort != 0 {
 		out.HostPort = &c.Instance.HostPort
 	}

@@ -106,6 +106,7 @@ func newStopAll() *cobra.Command {
 		Use: "stop-all", Aliases: []string{"stop_all"}, Short: "Stop all containers",
 		Long:    "Stops the containers of all projects that run, are paused, or are about to run.\n" + sweepHelp,
 		Example: "  kiosc container stop-all",
+		PreRun:  warnOfBulkDiscard,
 	}, (*connection).StopAll, "stopped", "", "No container is running; there is nothing to stop.")
 }
 
@@ -117,6 +118,7 @@ func newStopUnused() *cobra.Command {
 		"that aren't busy, and stop them. It does so by itself once a day; this is \"kiosc task run\n" +
 		"stop-inactive\". It can be repeated safely.\n\n" + reachHelp
 	cmd.Example = "  kiosc container stop-unused"
+	cmd.PreRun = warnOfBulkDiscard
 	cmd.Args = cobra.NoArgs
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return run(cmd, []string{"stop-inactive"}) }

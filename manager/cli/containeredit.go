@@ -36,6 +36,9 @@ func showContainer(w io.Writer, c client.Container) error {
 	}
 	rows = append(rows, []string{"Docker host", orDash(orEmpty(c.Node))})
 	rows = append(rows, specRows(c.Spec)...)
+	if c.StorageWarning != nil {
+		rows = append(rows, []string{"Storage", *c.StorageWarning})
+	}
 	if c.Revision != nil {
 		rows = append(rows, []string{"Revision", strconv.FormatUint(*c.Revision, 10)})
 	}
@@ -116,6 +119,9 @@ func newContainerUpdate() *cobra.Command {
 			return err
 		}
 		active := now.State == "running" || now.State == "paused" || now.PendingAction != nil
+		if mayRestart(in.SpecInput) {
+			warnOfDiscard(cmd, now)
+		}
 		now, err = c.UpdateContainer(cmd.Context(), ids[0], client.ContainerInput{SpecUpdate: in})
 		// A restart is not pending if it has already failed, or if instances start on demand.
 		if err == nil && wait.Duration > 0 && (now.PendingAction != nil || active && needsRestart(in.SpecInput)) {

@@ -25,6 +25,10 @@ type Container struct {
 	TemplateProject  *string `json:"containertemplateproject"`
 	Revision         *uint64 `json:"revision"`     // nil below feature level 6
 	PinnedImage      *string `json:"pinned_image"` // digest or ID of the image that a rollback has pinned
+	// StorageWarning says which files a stop or restart discards; nil for none.
+	StorageWarning *string `json:"storage_warning"`
+	// MissingVolumes are the image's VOLUME paths that have no volume. They are known from its first start.
+	MissingVolumes []string `json:"missing_volumes"`
 	Readiness
 	Spec
 }

@@ -66,3 +66,9 @@ func (s *Site) Edit(id string, change func(*spec.Spec)) {
 		c.Container.ModifiedAt)
 	require.NoError(s.T, err)
 }
+
+// ReportImageVolumes completes a pending start with an image that has VOLUME instructions.
+func (s *Site) ReportImageVolumes(id string, paths ...string) {
+	s.T.Helper()
+	s.reportRunning(id, &state.ContainerReported{ImageVolumes: &state.ImageVolumes{Paths: paths}})
+}

@@ -298,7 +298,7 @@ func createAndDelete(t *testing.T, k *testbed.Kiosc, b *browser) {
 	b.visit("/containers/proxy/" + id + "/")
 	b.until("the app opens", `document.querySelector("h1")?.textContent === "My <b>app</b>"`)
 	b.visit("/containers/detail/" + id)
-	b.do(chromedp.Click(`form[action="/containers/stop/` + id + `"] button`))
+	b.do(chromedp.Click(`form[action="/containers/stop/`+id+`"] button`), chromedp.Click("dialog.ask .btn-danger"))
 	k.WaitState(stepTimeout, id, "exited")
 	b.until("the page can start it again", `document.querySelector('form[action="/containers/start/`+id+`"] button')`)
 	// The page still changes what it shows of the container, and may move the button away from under a mouse.

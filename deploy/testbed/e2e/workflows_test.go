@@ -179,6 +179,8 @@ var workflows = []workflow{
 		address: "POST /containers/stop/{app}",
 		how: func(p *somebody) {
 			p.press("Stop")
+			p.until("a dialog warns", `document.querySelector("dialog.ask")?.innerText.includes("are discarded")`)
+			p.press("Stop")
 			p.sees("stopped")
 			p.of["guest"].visit("/apps/")
 			p.of["guest"].follow("Kidney atlas")

@@ -108,6 +108,9 @@ func (s *orderStream) command(r *wire.Report) *state.ContainerReported {
 	if o.ImageDigest != "" && s.d.hasLevel(3) {
 		c.ImageDigest = o.ImageDigest
 	}
+	if r.ImageVolumes != nil && s.d.hasLevel(state.Revisions) {
+		c.ImageVolumes = &state.ImageVolumes{Paths: r.ImageVolumes.Paths}
+	}
 	if o.OutOfMemory != nil && s.d.hasLevel(3) {
 		c.OutOfMemory = &state.OutOfMemory{Limit: o.OutOfMemory.Limit, Peak: o.OutOfMemory.Peak}
 	}

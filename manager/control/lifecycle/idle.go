@@ -61,9 +61,10 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 		life := msg.Duration(time.Duration(over[i].Lifetime) * time.Second)
 		done, _, err := c.request(ctx, ofUnit(&over[i]), actionRequest{
 			action: over[i].End,
-			why:    msg.New("The container is stopped: its maximum lifetime of %s is over.", life),
-			event:  "container_expired",
-			tale:   msg.New("stop container {container}, whose maximum lifetime of %s is over", life),
+			why: msg.Join(" ", msg.New("The container is stopped: its maximum lifetime of %s is over.", life),
+				over[i].StorageWarning()),
+			event: "container_expired",
+			tale:  msg.New("stop container {container}, whose maximum lifetime of %s is over", life),
 		})
 		if err != nil {
 			return "", err
@@ -112,8 +113,8 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit)
 		one := &unused[i]
 		done, _, err := c.request(ctx, ofUnit(one), actionRequest{
 			action: one.End,
-			why: msg.New("The container is stopped: nobody has used the app for %s, and it wasn't busy.",
-				span(threshold(one))),
+			why: msg.Join(" ", msg.New("The container is stopped: nobody has used the app for %s, and it wasn't busy.",
+				span(threshold(one))), one.StorageWarning()),
 			event: "container_inactive",
 			tale:  msg.New("stop container {container}, which nobody has used for %s", span(threshold(one))),
 		})

@@ -382,7 +382,7 @@ func TestUnusedAppsAreStopped(t *testing.T) {
 		"paused": true, "stopped": false, "computing": false, "loading": false, "tab": true} {
 		require.Equal(t, stopped, f.read(id).Pending(), id)
 	}
-	require.Equal(t, "The container is stopped: nobody has used the app for 7 days, and it wasn't busy.",
+	require.Equal(t, "The container is stopped: nobody has used the app for 7 days, and it wasn't busy."+noVolume,
 		f.lastLine("abandoned"))
 	require.Equal(t, state.Stop, f.read("abandoned").Action)
 	require.Len(t, f.told(), 4)
@@ -417,7 +417,7 @@ func TestAThresholdInMinutes(t *testing.T) {
 	f.container("days", state.Start, state.Running, 6*day, nil)
 	require.Equal(t, "3 running containers with a threshold in minutes, 1 stopped", f.expired())
 	require.True(t, f.read("unused").Pending())
-	require.Equal(t, "The container is stopped: nobody has used the app for 30 minutes, and it wasn't busy.",
+	require.Equal(t, "The container is stopped: nobody has used the app for 30 minutes, and it wasn't busy."+noVolume,
 		f.lastLine("unused"))
 }
 
@@ -430,7 +430,7 @@ func TestALifetimeEnds(t *testing.T) {
 	f.container("young", state.Start, state.Running, 59*time.Minute, hour)
 	require.Equal(t, "0 running containers with a threshold in minutes, 1 stopped after their lifetime", f.expired())
 	require.True(t, f.read("old").Pending())
-	require.Equal(t, "The container is stopped: its maximum lifetime of 1 h is over.", f.lastLine("old"))
+	require.Equal(t, "The container is stopped: its maximum lifetime of 1 h is over."+noVolume, f.lastLine("old"))
 	require.Equal(t, []string{"container_expired SUBMIT: stop container App old, whose maximum lifetime of 1 h is " +
 		"over"}, f.told())
 	f.done("old", state.Exited, 0)
@@ -461,3 +461,5 @@ func TestInstancesOfVisitorsEnd(t *testing.T) {
 	}
 	require.Equal(t, state.Running, f.read("c1").State, "the app is open to the next visitor")
 }
+
+const noVolume = " The app has no volume, so files saved in it are discarded when it stops or restarts."
