@@ -73,6 +73,8 @@ type Agent struct {
 	firewall  *firewallSync
 	disk      diskSpace
 
+	stopping chan struct{} // closed when the shutdown begins
+
 	mu         sync.Mutex
 	term       uint64            // highest Raft term seen
 	orders     *orders           // the stream that orders come on; nil for none
@@ -85,6 +87,7 @@ func New(cfg Config) *Agent {
 		cfg:        cfg,
 		process:    rand.Text(),
 		removed:    make(chan struct{}, 1),
+		stopping:   make(chan struct{}),
 		engine:     cfg.Engine,
 		logger:     cfg.Logger,
 		reports:    newOutbox(),
@@ -132,11 +135,7 @@ func (a *Agent) Run(stopped context.Context) error {
 		return wire.ErrRemoved
 	case <-stopped.Done():
 	}
-	a.logger.Info("stopping once no visitor waits for an app", "timeout", a.cfg.ShutdownTimeout)
-	a.traffic.settle(a.cfg.ShutdownTimeout)
-	if waiting := a.traffic.waited.Load() + a.traffic.poll(); waiting > 0 {
-		a.logger.Warn("visitors' connections to apps are cut off", "waiting", waiting)
-	}
+	a.drain()
 	return nil
 }
 

@@ -494,6 +494,10 @@ func (s *talk) takeLogs(ctx context.Context, running *sync.WaitGroup) {
 			running.Go(func() { s.shelf.send(stream, file) })
 			continue
 		}
+		if kind == wire.Shutdown { // like a manager that predates it
+			stream.Kill()
+			continue
+		}
 		if kind != wire.Logs || wire.DecodeHeader(raw, &head) != nil {
 			s.w.Errorf("an agent opened a stream of kind %d", kind)
 			stream.Kill()

@@ -37,7 +37,8 @@ type managerConn struct {
 	control *wire.Stream
 	offer   *wire.HandoffOffer // nil for none
 	renewed chan *wire.RenewAnswer
-	hears   atomic.Bool // how this agent stands by the CAs that the manager has told it
+	drained chan struct{} // closed when the shutdown no longer waits for this manager
+	hears   atomic.Bool   // how this agent stands by the CAs that the manager has told it
 
 	writing sync.Mutex
 }
@@ -51,7 +52,13 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer session.Close()
 	stop := context.AfterFunc(ctx, func() { session.Close() })
 	defer stop()
-	l := &managerConn{agent: a, address: address, session: session, renewed: make(chan *wire.RenewAnswer, 1)}
+	l := &managerConn{
+		agent:   a,
+		address: address,
+		session: session,
+		renewed: make(chan *wire.RenewAnswer, 1),
+		drained: make(chan struct{}),
+	}
 	id := session.Peer().NodeID
 	if !a.conns.claim(id, l) {
 		return errTwice
@@ -72,6 +79,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 		_ = session.ServeStreams(ctx, maxProxied, l.serve)
 	})
 	running.Go(func() { l.serveHandoff(ctx) })
+	running.Go(func() { l.announceShutdown(ctx) })
 	return l.listen()
 }
 

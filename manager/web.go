@@ -168,6 +168,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		EndStreams:     ui.Close,
 		Limits:         func() proxy.Limits { return m.now().Web.Limits },
 		Accessed:       func(t proxy.Target) { m.visits.Note(t.Container, t.User, t.Replica) },
+		GoingAway:      func(t proxy.Target) bool { return m.service.Apps.GoingAway(t.Instance) },
 		Failed:         gate.Failed,
 		Explain:        gate.Explain,
 		Language:       func(accept string) proxy.Language { return locale.Choose("", accept) },

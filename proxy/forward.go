@@ -58,10 +58,12 @@ func (s *Server) serveAt(c *client, req *request, b body, at location, who Crede
 		s.counts.status(byApp, refusal.status)
 		return s.answer(c, req, b, refusal)
 	}
-	defer s.loads.leave(target.Instance)
 	s.counts.streams.Inc()
 	defer s.counts.streams.Dec()
 	s.accessed(target)
+	if target.Failover != nil {
+		target.Failover.Stay()
+	}
 	x := &exchange{
 		s:      s,
 		c:      c,
@@ -110,7 +112,7 @@ func (s *Server) reach(c *client, req *request, at location, who Credentials,
 		return target, nil, refusal
 	}
 	target.Request = req.id
-	conn, err := s.connect(c.run.ctx, target, req.isRepeatable())
+	conn, err := s.connectAny(c.run.ctx, &target, req.isRepeatable())
 	req.timing.end("dialled")
 	if err != nil {
 		s.loads.leave(target.Instance)
@@ -160,20 +162,23 @@ type exchange struct {
 	prefix string
 	visit  authorization
 
-	bodyRead atomic.Bool    // all of the request was read from the client
-	sentAll  atomic.Bool    // and the app was given all of it
-	parted   atomic.Bool    // the server has ended the answer, which has no end of its own
-	bad      *badRequest    // what is wrong with the body; to be read when the other goroutine has ended
-	other    sync.WaitGroup // for that
-	delayed  bool           // it is started by the client's watcher, if at all
-	excess   bool           // more came from the app than it had announced
+	bodyRead    atomic.Bool    // all of the request was read from the client
+	sentAll     atomic.Bool    // and the app was given all of it
+	parted      atomic.Bool    // the server has ended the answer, which has no end of its own
+	bad         *badRequest    // what is wrong with the body; to be read when the other goroutine has ended
+	other       sync.WaitGroup // for that
+	stopPolling func()         // set by that goroutine if it checks the replica's host
+	delayed     bool           // it is started by the client's watcher, if at all
+	excess      bool           // more came from the app than it had announced
+	repeated    bool           // a replica has dropped the request, and it was sent to another
 
-	mu       sync.Mutex
-	backend  *backend // nil once it waits in the pool
-	watching bool     // the answer has a deadline
-	answered bool     // guards the deadline of the answer
-	stopping bool     // the sender is being interrupted on purpose
-	gone     bool     // the client went away
+	mu        sync.Mutex
+	backend   *backend // nil once it waits in the pool
+	watching  bool     // the answer has a deadline
+	answered  bool     // guards the deadline of the answer
+	stopping  bool     // the sender is being interrupted on purpose
+	gone      bool     // the client went away
+	abandoned bool     // backend was killed because its host is unreachable
 }
 
 // watchDelay is how long an answer may take before the client is watched.
@@ -197,7 +202,7 @@ func (x *exchange) use(b *backend) {
 	if x.backend != nil {
 		x.backend.kill()
 	}
-	x.backend = b
+	x.backend, x.abandoned = b, false
 	if x.watching {
 		_ = b.SetDeadline(time.Now().Add(x.s.answerTime()))
 	}
@@ -207,8 +212,9 @@ func (x *exchange) use(b *backend) {
 	x.c.attach(b, x.visit)
 }
 
-// end closes the connection to the app unless it waits for another request.
+// end counts the exchange out, and closes the connection to the app unless it waits for another request.
 func (x *exchange) end() {
+	x.s.loads.leave(x.target.Instance)
 	if x.backend != nil {
 		x.c.attach(nil, authorization{})
 		_ = x.backend.Close()
@@ -255,8 +261,8 @@ func (x *exchange) run() bool {
 	return reuse
 }
 
-// ask sends the request and receives the head of the response. A connection
-// that has waited may turn out to be dead; then a fresh one is tried.
+// ask sends the request and receives the head of the response. If the connection fails, it repeats the request when
+// that is safe.
 func (x *exchange) ask() (reply, error) {
 	x.s.asking.Add(1)
 	defer x.s.asking.Add(-1)
@@ -272,15 +278,12 @@ func (x *exchange) ask() (reply, error) {
 		// An app may have answered although it takes no more.
 		x.sentAll.Store(x.sendHead() == nil)
 		r, err := x.receiveHead()
-		dead := err != nil && x.backend.reused && x.backend.untouched() && !errors.Is(err, os.ErrDeadlineExceeded)
-		if !dead {
+		if err == nil {
+			return r, nil
+		}
+		if err := x.reconnect(err); err != nil {
 			return r, err
 		}
-		b, dialErr := x.s.connect(x.c.run.ctx, x.target, false)
-		if dialErr != nil {
-			return r, dialErr
-		}
-		x.use(b)
 	}
 }
 
@@ -351,6 +354,9 @@ func (x *exchange) watch() {
 		return
 	}
 	_ = x.c.SetReadDeadline(time.Time{})
+	if x.target.Failover != nil && !x.answered && x.req.isRepeatable() {
+		x.stopPolling = poll(x.abandonIfLost)
+	}
 	x.mu.Unlock()
 	x.limitAnswer()
 	x.waitForLeave()
@@ -441,6 +447,9 @@ func (x *exchange) stop(end func(*backend)) {
 		return
 	}
 	x.other.Wait()
+	if x.stopPolling != nil {
+		x.stopPolling()
+	}
 	_ = x.c.SetReadDeadline(time.Time{})
 }
 
@@ -461,6 +470,10 @@ func (x *exchange) receiveHead() (reply, error) {
 				return r, errors.New("the app changed the protocol unasked")
 			}
 			x.mu.Lock()
+			if x.abandoned {
+				x.mu.Unlock()
+				return r, ErrUnreachable
+			}
 			x.answered = true
 			if x.watching {
 				_ = x.backend.SetReadDeadline(time.Time{})

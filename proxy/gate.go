@@ -51,6 +51,8 @@ type Target struct {
 	// the app's own host, and counts for CookieLife; empty to leave it.
 	Cookie     string
 	CookieLife time.Duration
+	// Failover is nil unless the instance is a replica.
+	Failover Failover
 	// Request is the one that a Dialer connects for, for logs. Gates leave it to the Server.
 	Request RequestID
 }
@@ -85,6 +87,9 @@ type Gate interface {
 // the next request now, and Resume() bool, which says that the wait is over. It
 // answers false when bytes have come meanwhile or either side has ended it;
 // nothing but Kill and Close is called then.
+//
+// If the connection has the method Endless(), it is called when the response is an upgrade or an event stream that
+// the client can reopen.
 type Dialer interface {
 	Dial(ctx context.Context, t Target) (net.Conn, error)
 }

@@ -22,6 +22,9 @@ func (x *exchange) partEvents(r *reply) {
 		return
 	}
 	app := x.backend
+	if x.req.isRepeatable() {
+		app.endless()
+	}
 	x.c.run.enter(x.c, doing{part: func() {
 		x.parted.Store(true)
 		app.kill()

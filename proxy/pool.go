@@ -60,6 +60,13 @@ func (b *backend) canRest() bool {
 	return ok
 }
 
+// endless reports to the Dialer that the response has no end of its own.
+func (b *backend) endless() {
+	if e, ok := b.Conn.(interface{ Endless() }); ok {
+		e.Endless()
+	}
+}
+
 // kill ends the connection at once, with all that is on its way.
 func (b *backend) kill() {
 	if k, ok := b.Conn.(interface{ Kill() }); ok {
@@ -78,6 +85,9 @@ func (s *Server) connect(ctx context.Context, t Target, reuse bool) (*backend, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
+	if t.Failover != nil {
+		defer cancelIfLost(t.Failover, cancel)()
+	}
 	conn, err := s.cfg.Dialer.Dial(ctx, t)
 	if err != nil {
 		return nil, dialError{err}

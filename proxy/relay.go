@@ -291,34 +291,40 @@ func (x *exchange) switchProtocols(r *reply) bool {
 	_ = x.backend.SetDeadline(time.Time{})
 	x.s.counts.upgraded.Inc()
 	defer x.s.counts.upgraded.Dec()
-	toApp, toClient := x.ways(r.fields.get("Upgrade"))
+	x.backend.endless()
+	toApp, toClient, appGone := x.ways(r.fields.get("Upgrade"))
 	up := make(chan struct{})
 	go func() {
 		defer close(up)
-		x.splice(x.backend.Conn, counted{toApp, x.s.counts.in}, x.c.br, x.c.Conn)
+		x.splice(x.backend.Conn, counted{toApp, x.s.counts.in}, x.c.br, x.c.Conn, appGone)
 	}()
-	x.splice(x.c.Conn, counted{toClient, x.s.counts.out}, x.backend.br, x.backend.Conn)
+	x.splice(x.c.Conn, counted{toClient, x.s.counts.out}, x.backend.br, x.backend.Conn, appGone)
 	<-up
 	return false
 }
 
 // ways are those of an upgraded connection. What goes to the app counts as use,
-// and the way to the client ends in order when the server stops.
-func (x *exchange) ways(protocol string) (toApp, toClient io.Writer) {
+// and the way to the client ends in order when the server stops, or in appGone if the instance is going away.
+func (x *exchange) ways(protocol string) (toApp, toClient io.Writer, appGone func()) {
 	accessed := func() { x.s.accessed(x.target) }
 	if strings.EqualFold(protocol, "websocket") {
 		sent, back := &frames{message: accessed}, newSocket(x.c)
 		x.c.run.enter(x.c, doing{part: back.part})
+		appGone = func() {
+			if x.s.cfg.GoingAway != nil && x.s.cfg.GoingAway(x.target) {
+				back.part()
+			}
+		}
 		return writer(func(p []byte) (int, error) {
 			sent.follow(p)
 			return x.backend.Conn.Write(p)
-		}), back
+		}), back, appGone
 	}
 	x.c.run.enter(x.c, doing{part: x.c.closeWrite})
 	return writer(func(p []byte) (int, error) {
 		accessed()
 		return x.backend.Conn.Write(p)
-	}), x.c.Conn
+	}), x.c.Conn, func() {}
 }
 
 type writer func([]byte) (int, error)
@@ -328,13 +334,16 @@ func (w writer) Write(p []byte) (int, error) { return w(p) }
 // splice carries one direction by w, first what was read ahead. An orderly end
 // is passed on as such where the connection can; anything else ends both
 // directions.
-func (x *exchange) splice(to net.Conn, w io.Writer, ahead *bufio.Reader, from net.Conn) {
+func (x *exchange) splice(to net.Conn, w io.Writer, ahead *bufio.Reader, from net.Conn, appGone func()) {
 	var err error
 	if read, _ := ahead.Peek(ahead.Buffered()); len(read) > 0 {
 		_, err = w.Write(read)
 	}
 	if err == nil {
 		err = wire.Copy(w, from)
+	}
+	if err != nil || to == x.c.Conn {
+		appGone()
 	}
 	if half, ok := to.(interface{ CloseWrite() error }); ok && err == nil && half.CloseWrite() == nil {
 		return

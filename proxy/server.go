@@ -129,6 +129,9 @@ type Config struct {
 	// browsers send over an upgraded connection, but not of pings. It must not
 	// wait. nil where nobody asks.
 	Accessed func(Target)
+	// GoingAway reports whether an instance is being stopped or has lost its host. Its WebSockets then end with a
+	// close frame; otherwise they end as the app ends them. It is optional.
+	GoingAway func(Target) bool
 	// Failed is told of each request of somebody who may open the app, and who
 	// got no answer of it. It must not wait. nil where nobody asks.
 	Failed func(Target, Failure)

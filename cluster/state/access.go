@@ -27,6 +27,8 @@ type Access struct {
 	First, Last time.Time
 	// Instance is the replica of the container that has served the last one; empty where there are none.
 	Instance string `cbor:",omitempty"`
+	// From is the user's former replica, if the user was diverted because it was unreachable.
+	From string `cbor:",omitempty"`
 }
 
 // AppsAccessed notes who has used which apps, as one manager has seen it over a while: an entry for each request would
@@ -54,13 +56,16 @@ func (c *AppsAccessed) apply(tx *Tx) (any, error) {
 	return nil, nil
 }
 
-func (c *AppsAccessed) needs() FeatureLevel {
+func (c *AppsAccessed) needs() (level FeatureLevel) {
 	for _, a := range c.Accesses {
+		if a.From != "" {
+			return ReplicaFailover
+		}
 		if a.Instance != "" {
-			return spec.OwnInstances
+			level = spec.OwnInstances
 		}
 	}
-	return 0
+	return level
 }
 
 // noteReplica has a visitor stay with the replica that served the last request, as long as that lives.
@@ -79,6 +84,12 @@ func (tx *Tx) noteReplica(a Access, cont *Container) error {
 	at := key(cont.ID, user)
 	if last, _, err := get[seat](tx, bucketSeats, at); err != nil || last.Instance == one.ID {
 		return err
+	}
+	if tx.FeatureLevel() >= ReplicaFailover {
+		// Accesses are reported up to minutes late, and must not take a user back to a former replica.
+		if last, ok, err := tx.InstanceOf(cont.ID, user); err != nil || ok && last.takesRequests() && last.ID != a.From {
+			return err
+		}
 	}
 	return tx.put(bucketSeats, at, seat{Instance: one.ID, User: a.User, Since: a.Last})
 }

@@ -49,7 +49,7 @@ func (c *Container) scalePool(tx *Tx, at time.Time) error {
 	if err != nil {
 		return err
 	}
-	p := c.scaler().plan(pool)
+	p := c.scaler().plan(tx.FeatureLevel(), pool)
 	for _, in := range p.end {
 		if err := in.discard(tx, "", at); err != nil {
 			return err
@@ -126,7 +126,7 @@ func (tx *Tx) Unreconciled(at time.Time) (ids []string, err error) {
 		var all []Instance
 		all, wrong = tx.PoolOf(c.ID)
 		silent := c.Pending() && slices.ContainsFunc(all, func(one Instance) bool { return one.neverAnswers(at) })
-		if silent || c.Reason != "" && c.scaler().plan(all).start > 0 {
+		if silent || c.Reason != "" && c.scaler().plan(tx.FeatureLevel(), all).start > 0 {
 			ids = append(ids, c.ID)
 		}
 		return wrong == nil

@@ -8,6 +8,10 @@ import (
 	"kiosc/cluster/msg"
 )
 
+// ReplicaFailover is the feature level from which diverted users stay with their new replica, an update waits for each
+// replaced replica, and scaling down keeps replicas spread.
+const ReplicaFailover FeatureLevel = 6
+
 // replicas keeps a fixed number of instances for all visitors.
 type replicas struct{ pooled }
 
@@ -27,8 +31,12 @@ func (c replicas) units(tx *Tx) ([]Unit, error) {
 
 // plan replaces outdated replicas one at a time. The next leaves only when a new one responds, so a broken revision
 // stops the update while the others continue to serve.
-func (c replicas) plan(pool []Instance) plan {
+func (c replicas) plan(level FeatureLevel, pool []Instance) plan {
 	current, outdated, p := c.byRound(pool)
+	if level >= ReplicaFailover {
+		sortRedundantFirst(current, nil)
+		sortRedundantFirst(outdated, current)
+	}
 	ready := 0
 	for _, in := range current {
 		ready += boolToInt(in.answers())
@@ -41,10 +49,23 @@ func (c replicas) plan(pool []Instance) plan {
 		p.leave = append(slices.Clone(p.leave), current[:-missing]...)
 	case len(outdated) == 0:
 		p.start = missing
+	case level >= ReplicaFailover && len(current) > 0 && len(current)+len(outdated) >= c.Replicas &&
+		(surplus > 0 || slices.ContainsFunc(pool, func(in Instance) bool { return in.ending() && in.State != Failed })):
+		// The replaced replica still uses resources. A round's first replica doesn't wait, so a rollback starts promptly.
 	case ready == len(current):
 		p.start = min(missing, 1)
 	}
 	return p
+}
+
+// sortRedundantFirst orders replicas so that removing a prefix leaves the rest, with the kept ones, evenly spread.
+func sortRedundantFirst(list, kept []Instance) {
+	onHost, rank := make(map[string]int), make(map[string]int)
+	for _, in := range slices.Concat(kept, list) {
+		rank[in.ID] = onHost[in.Node]
+		onHost[in.Node] += boolToInt(in.answers())
+	}
+	slices.SortStableFunc(list, func(a, b Instance) int { return rank[b.ID] - rank[a.ID] })
 }
 
 func boolToInt(b bool) int {
@@ -114,12 +135,12 @@ func (in *Instance) neverAnswers(at time.Time) bool {
 // route returns the instance that serves a visitor of a container with replicas: the one where the visitor was
 // last, while it lives, else one that is the same on all managers. ok is false where none runs.
 func (c replicas) route(tx *Tx, user string) (best Instance, ok bool, err error) {
-	if last, there, err := tx.InstanceOf(c.ID, user); err != nil || there && last.answers() && last.ClosedSince.IsZero() {
+	if last, there, err := tx.InstanceOf(c.ID, user); err != nil || there && last.takesRequests() {
 		return last, there, err
 	}
 	all, err := tx.PoolOf(c.ID)
 	rank := func(one *Instance) (ready int, chance string) {
-		return 2*boolToInt(one.answers()) + boolToInt(!one.ending()), eventID(one.ID, user)
+		return 2*boolToInt(one.answers()) + boolToInt(!one.ending()), one.Affinity(user)
 	}
 	for i := range all {
 		if !all[i].Serves() || !all[i].ClosedSince.IsZero() {
@@ -134,8 +155,37 @@ func (c replicas) route(tx *Tx, user string) (best Instance, ok bool, err error)
 	return best, ok, err
 }
 
-// Answering returns the replicas of a container that take new visitors.
+// Affinity ranks replicas for a user, identically on all managers. The greatest is preferred.
+func (in *Instance) Affinity(user string) string { return eventID(in.ID, user) }
+
+func (in *Instance) takesRequests() bool { return in.answers() && in.ClosedSince.IsZero() }
+
+// replicasOf returns the interchangeable instances of a container. Other modes have none.
+func (tx *Tx) replicasOf(c *Container) ([]Instance, error) {
+	if !c.Replicated() {
+		return nil, nil
+	}
+	return tx.PoolOf(c.ID)
+}
+
+// Answering returns the replicas of a container that can serve a request, including those that are being replaced.
 func (tx *Tx) Answering(c *Container) ([]Instance, error) {
-	all, err := tx.PoolOf(c.ID)
-	return slices.DeleteFunc(all, func(one Instance) bool { return !one.answers() || one.ending() }), err
+	all, err := tx.replicasOf(c)
+	return slices.DeleteFunc(all, func(one Instance) bool { return !one.takesRequests() }), err
+}
+
+// Siblings counts the other replicas of an instance's round by node. Earlier rounds are about to be replaced.
+func (tx *Tx) Siblings(in *Instance) (map[string]int, error) {
+	c, _, err := tx.Container(in.Container)
+	if err != nil {
+		return nil, err
+	}
+	all, err := tx.replicasOf(&c)
+	count := make(map[string]int)
+	for _, other := range all {
+		if other.ID != in.ID && other.Round == in.Round && !other.ending() {
+			count[other.Node]++
+		}
+	}
+	return count, err
 }

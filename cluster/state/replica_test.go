@@ -126,21 +126,20 @@ func TestAnUpdateReplacesOneReplicaAfterTheOther(t *testing.T) {
 		f.runs(id)
 	}
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
-	for step := 1; step <= 3; step++ {
+	for range before {
 		c, _ := f.container("c1")
 		require.Equal(t, "restarting", c.Shown().String())
 		next := f.waiting()
 		require.Len(t, next, 1)
-		require.Len(t, f.leaving(), step-1, "none leaves before a new one answers")
+		require.Empty(t, f.leaving(), "none leaves before a new one answers")
 		f.runs(next[0])
-		require.Len(t, f.leaving(), step)
+		require.Len(t, f.instances(), 4, "the next one waits until the replaced one is gone")
+		require.Len(t, f.leaving(), 1)
+		require.Subset(t, before, f.leaving())
+		f.leave(f.leaving()[0])
 	}
-	require.ElementsMatch(t, before, f.leaving())
 	c, _ := f.container("c1")
 	require.Equal(t, "running", c.Shown().String())
-	for _, id := range before {
-		f.leave(id)
-	}
 	require.Len(t, f.instances(), 3)
 	require.Empty(t, f.waiting())
 }
@@ -172,8 +171,10 @@ func TestAnUpdateStopsAtAReplicaThatFails(t *testing.T) {
 				f.runs(id)
 			}
 		}
+		require.Subset(t, before, f.leaving())
+		f.leave(f.leaving()[0])
 	}
-	require.ElementsMatch(t, before, f.leaving())
+	require.Len(t, f.instances(), 2)
 	c, _ = f.container("c1")
 	require.Empty(t, c.Reason)
 }
@@ -223,6 +224,17 @@ func TestAVisitorStaysWithAReplica(t *testing.T) {
 	f.runs(all[1])
 	f.runs(all[2])
 	require.Equal(t, all[0], serves("u1"))
+	access := func(instance, from string) {
+		f.must(&state.AppsAccessed{Accesses: []state.Access{
+			{Container: "c1", User: "ana", First: t0, Last: t0, Instance: instance, From: from},
+		}})
+	}
+	access(all[1], all[0])
+	require.Equal(t, all[1], serves("u1"), "the user was diverted")
+	access(all[0], "")
+	access(all[2], all[0])
+	require.Equal(t, all[1], serves("u1"), "late reports move nobody")
+	access(all[0], all[1])
 	visitors := make(map[string]int)
 	for i := range 300 {
 		visitors[serves(fmt.Sprint("other", i))]++
@@ -232,13 +244,13 @@ func TestAVisitorStaysWithAReplica(t *testing.T) {
 	}
 
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
-	for len(f.leaving()) < 3 {
-		f.runs(f.waiting()[0])
+	for f.runs(f.waiting()[0]); f.leaving()[0] != all[0]; f.runs(f.waiting()[0]) {
+		f.leave(f.leaving()[0])
 	}
 	require.Equal(t, all[0], serves("u1"), "it is replaced, and the visitor still there")
-	require.NotContains(t, all, serves("new"))
+	require.NotEqual(t, all[0], serves("new"))
 	f.must(&state.InstanceClosed{Instance: all[0], At: t0})
-	require.NotContains(t, all, serves("u1"))
+	require.NotEqual(t, all[0], serves("u1"))
 }
 
 // TestAnUpdateStopsAtAReplicaThatNeverAnswers and goes on when it does after all.

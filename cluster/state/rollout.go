@@ -96,7 +96,7 @@ func (c *Container) poolRollout(pool []Instance) (r Rollout) {
 		r.Reason, r.Port = cmp.Or(r.Reason, one.Reason), cmp.Or(r.Port, one.Port)
 	}
 	// Instances that are being removed may hold the quota or the places that their replacements need.
-	blocked := c.scaler().plan(current).start > 0 &&
+	blocked := c.scaler().plan(KnownLevel, current).start > 0 &&
 		slices.ContainsFunc(pool, func(in Instance) bool { return in.ending() })
 	r.Reason = cmp.Or(msg.Stored(c.Reason, c.ReasonMsg), r.Reason)
 	switch {

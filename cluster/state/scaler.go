@@ -20,7 +20,7 @@ type scaler interface {
 	restart(tx *Tx) error
 	// adoptImage reports whether the image that an instance has just started with becomes that of the container.
 	adoptImage(in *Instance) bool
-	plan(pool []Instance) plan
+	plan(level FeatureLevel, pool []Instance) plan
 	reconcile(tx *Tx, at time.Time) error
 	route(tx *Tx, user string) (in Instance, ok bool, err error)
 	units(tx *Tx) ([]Unit, error)
@@ -113,7 +113,7 @@ func (c single) adoptImage(in *Instance) bool {
 	return true
 }
 
-func (single) plan([]Instance) plan { return plan{} }
+func (single) plan(FeatureLevel, []Instance) plan { return plan{} }
 
 func (single) reconcile(*Tx, time.Time) error { return nil }
 
@@ -183,7 +183,7 @@ func (c onDemand) endPerUser(tx *Tx) error {
 }
 
 // plan keeps MinInstances ready. A per-user instance counts only until a user takes it.
-func (c onDemand) plan(pool []Instance) plan {
+func (c onDemand) plan(_ FeatureLevel, pool []Instance) plan {
 	ready, outdated, p := c.byRound(pool)
 	p.leave = outdated
 	if c.Instances == spec.PerUser {

@@ -83,6 +83,9 @@ type PeerAgents struct {
 	Nodes []string
 	// Processes are those of their Hello, in the same order.
 	Processes []string `cbor:",omitempty"`
+	// Stopping are the nodes whose agents are shutting down, and Silent those that have stopped responding.
+	Stopping []string `cbor:",omitempty"`
+	Silent   []string `cbor:",omitempty"`
 }
 
 // Visits tells how the apps on draining hosts are used through the sender.

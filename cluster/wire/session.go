@@ -34,9 +34,12 @@ const (
 	// Prune is for what they remove of it.
 	Prune      Kind = 11
 	ImageCheck Kind = 12 // whether there is an image
+	// Shutdown announces that the agent is stopping. The manager routes around it, and closes the stream once it has
+	// no requests in progress there. An older manager kills the stream.
+	Shutdown Kind = 13
 )
 
-const lastKind = ImageCheck
+const lastKind = Shutdown
 
 const (
 	headVersion = 1

@@ -75,7 +75,8 @@ type Config struct {
 	Progress  apps.Progress
 	Usage     apps.Usage
 	Images    images.Checker
-	Visits    func(instance string) int
+	Hosts     apps.Hosts
+	Moved     func(state.Access)
 	// Screenshot is that of apps.Config.
 	Screenshot func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error)
 
@@ -194,7 +195,8 @@ func New(cfg Config) *Services {
 		Sealer:            cfg.Sealer,
 		Progress:          cfg.Progress,
 		Usage:             cfg.Usage,
-		Visits:            cfg.Visits,
+		Hosts:             cfg.Hosts,
+		Moved:             cfg.Moved,
 		Screenshot:        cfg.Screenshot,
 		MaxInactivityDays: func() int { return now().MaxInactivityDays },
 		ActionMinDelay:    func() time.Duration { return now().ActionMinDelay },

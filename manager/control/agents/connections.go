@@ -28,11 +28,18 @@ func newConnTracker() connTracker {
 }
 
 // enter counts a connection until it is closed or killed.
-func (v *connTracker) enter(container string, conn connection) *visitorConn {
+func (v *connTracker) enter(container string, requests *int, conn connection) *visitorConn {
+	c := &visitorConn{connection: conn, of: v, container: container, requests: requests}
+	c.count(true)
+	return c
+}
+
+// addRequests changes a session's number of requests and returns the result.
+func (v *connTracker) addRequests(requests *int, n int) int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.open[container]++
-	return &visitorConn{connection: conn, of: v, container: container, counted: true}
+	*requests += n
+	return *requests
 }
 
 // connection is one to an app: a *wire.Stream, or a *handoff.Conn.
@@ -53,6 +60,24 @@ type visitorConn struct {
 	of        *connTracker
 	container string
 	counted   bool // guarded by of.mu
+	requests  *int // the session's; nil without a session
+	endless   bool // excluded from requests; guarded by of.mu
+}
+
+// Endless marks the current response as a stream, which a stopping agent need not wait for.
+func (v *visitorConn) Endless() {
+	v.of.mu.Lock()
+	defer v.of.mu.Unlock()
+	if v.counted {
+		v.countRequest(-1)
+		v.endless = true
+	}
+}
+
+func (v *visitorConn) countRequest(n int) {
+	if v.requests != nil && !v.endless {
+		*v.requests += n
+	}
 }
 
 // Rest says that the connection waits to be used again.
@@ -95,9 +120,12 @@ func (v *visitorConn) count(use bool) {
 	}
 	v.counted = use
 	if use {
+		v.endless = false
+		v.countRequest(1)
 		v.of.open[v.container]++
 		return
 	}
+	v.countRequest(-1)
 	if v.of.open[v.container]--; v.of.open[v.container] == 0 {
 		delete(v.of.open, v.container)
 		v.of.ended[v.container] = time.Now()
@@ -131,9 +159,12 @@ func (v *connTracker) told(by string, open map[string]int) {
 
 // Visits counts a container's visits through all managers.
 func (h *Hub) Visits(container string) int {
-	n := h.visits.here(time.Now())[container]
 	h.visits.mu.Lock()
 	defer h.visits.mu.Unlock()
+	n := h.visits.open[container]
+	if n == 0 && time.Since(h.visits.ended[container]) <= visitLinger {
+		n = 1
+	}
 	for _, open := range h.visits.others {
 		n += open[container]
 	}

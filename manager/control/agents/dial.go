@@ -64,6 +64,12 @@ func (h *Hub) Reach(ctx context.Context, node string, kind wire.Kind, header any
 // Dial opens a connection to a port of a Docker container through its agent, by this manager's own session or through
 // another manager.
 func (h *Hub) Dial(ctx context.Context, node string, to wire.ProxyHeader) (net.Conn, error) {
+	var requests *int
+	if s := h.session(node); s != nil {
+		requests = &s.requests
+		h.visits.addRequests(requests, 1) // a stopping agent also waits for dials
+		defer h.visits.addRequests(requests, -1)
+	}
 	conn, err := tryRoutes(ctx, h, node, func(bounded context.Context, route string) (connection, error) {
 		conn, err := h.dial(bounded, route, node, to)
 		late := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
@@ -75,7 +81,7 @@ func (h *Hub) Dial(ctx context.Context, node string, to wire.ProxyHeader) (net.C
 	if err != nil {
 		return nil, err
 	}
-	return h.visits.enter(to.Container, conn), nil
+	return h.visits.enter(to.Container, requests, conn), nil
 }
 
 // tryRoutes calls open for one route to the node after the other, until one leads to an answer.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"kiosc/cluster/handoff"
@@ -65,6 +66,10 @@ type Hub struct {
 	routes    map[string]map[string]string // node id → managers that have a session with it → the agent's process
 	routed    chan struct{}                // closed and replaced when sessions or routes change
 	doubted   map[string]time.Time         // node id → until when this manager's own session with it is tried last
+	relayed   map[string]*relay            // by the ID of each manager in routes
+
+	epoch      atomic.Uint64
+	announcing sync.Mutex // keeps the announcements in order
 
 	visits connTracker
 	lines  lineCounts
@@ -85,6 +90,7 @@ func New(cfg Config) *Hub {
 		routes:    make(map[string]map[string]string),
 		routed:    make(chan struct{}),
 		doubted:   make(map[string]time.Time),
+		relayed:   make(map[string]*relay),
 		visits:    newConnTracker(),
 		lines:     newLineCounts(),
 	}
@@ -155,9 +161,10 @@ func (h *Hub) Keep(ctx context.Context) error {
 	defer stop()
 	tick := time.NewTicker(keepEvery)
 	defer tick.Stop()
-	var conflicts sync.WaitGroup
-	defer conflicts.Wait()
-	conflicts.Go(func() { h.resolveConflicts(ctx) })
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { h.resolveConflicts(ctx) })
+	running.Go(func() { h.watchSilence(ctx) })
 	var told []wire.ManagerAddress
 	for {
 		managers := h.cfg.Managers()

@@ -16,6 +16,7 @@ import (
 // for small files.
 func (s *session) accept(ctx context.Context, streams *sync.WaitGroup) {
 	logs, files := make(chan struct{}, maxLogStreams), make(chan struct{}, maxFileStreams)
+	shutdown := make(chan struct{}, 1)
 	for {
 		kind, raw, stream, err := s.tunnel.Accept(ctx)
 		if err != nil {
@@ -30,6 +31,8 @@ func (s *session) accept(ctx context.Context, streams *sync.WaitGroup) {
 			})
 		case kind == wire.File && wire.DecodeHeader(raw, &file) == nil:
 			s.serve(streams, files, stream, "file", file.File, func() error { return s.sendFile(ctx, stream, file) })
+		case kind == wire.Shutdown:
+			s.serve(streams, shutdown, stream, "shutdown", s.hello.Name, func() error { return s.drain(ctx, stream) })
 		default:
 			s.logger.Warn("an agent opened a stream that it may not open", "kind", kind)
 			stream.Kill()

@@ -56,6 +56,7 @@ func (h *Hub) doubt(node string) {
 
 // routesChanged wakes those who wait for another route to a node. h.mu is held.
 func (h *Hub) routesChanged() {
+	h.epoch.Add(1)
 	close(h.routed)
 	h.routed = make(chan struct{})
 }
@@ -68,12 +69,20 @@ func (h *Hub) Agents() *wire.PeerAgents {
 	for id, s := range h.sessions {
 		list.Nodes = append(list.Nodes, id)
 		list.Processes = append(list.Processes, s.hello.Process)
+		if s.stopping {
+			list.Stopping = append(list.Stopping, id)
+		}
+		if s.silent {
+			list.Silent = append(list.Silent, id)
+		}
 	}
 	return list
 }
 
 // announce sends the list of sessions to the other managers.
 func (h *Hub) announce() {
+	h.announcing.Lock()
+	defer h.announcing.Unlock()
 	if h.cfg.Mesh != nil {
 		h.cfg.Mesh.Tell(h.Agents())
 	}
@@ -81,6 +90,7 @@ func (h *Hub) announce() {
 
 // Told takes what another manager tells of itself.
 func (h *Hub) Told(from string, msg any) {
+	h.heardFrom(from)
 	switch m := msg.(type) {
 	case *wire.PeerAgents:
 		h.setRoutes(from, m)
@@ -103,6 +113,10 @@ func (h *Hub) setRoutes(through string, agents *wire.PeerAgents) {
 		if len(by) == 0 {
 			delete(h.routes, node)
 		}
+	}
+	delete(h.relayed, through)
+	if len(agents.Nodes) > 0 {
+		h.relayed[through] = newRelay(agents)
 	}
 	for i, node := range agents.Nodes {
 		if h.routes[node] == nil {

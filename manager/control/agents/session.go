@@ -45,6 +45,9 @@ type session struct {
 	handoff   *handoff.Invitation
 	tunnelled atomic.Pointer[string]
 
+	silent, stopping bool // guarded by hub.mu
+	requests         int  // in progress, without endless streams; guarded by hub.visits.mu
+
 	outbox  chan any   // messages that wait to be written to control
 	writing sync.Mutex // one writer on control at a time
 	control *wire.Stream

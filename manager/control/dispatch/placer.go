@@ -69,6 +69,7 @@ func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
 		}
 	}
 	want := p.want(c)
+	want.Siblings = p.siblings(c)
 	if id, reason = schedule.Pick(want, hosts); id == "" {
 		p.against = schedule.Why(want, hosts)
 	}
@@ -79,6 +80,18 @@ func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
 		reason = p.splitVolumesText(want.Homes)
 	}
 	return id, reason
+}
+
+// siblings reads the current state, which includes the placements of this pass.
+func (p *placer) siblings(c *state.Instance) (byNode map[string]int) {
+	err := p.d.store.View(func(tx *state.Tx) (err error) {
+		byNode, err = tx.Siblings(c)
+		return err
+	})
+	if err != nil {
+		p.d.logger.Error("placing an instance without regard to other replicas", "container", c.ID, "error", err)
+	}
+	return byNode
 }
 
 // wait tells people why there is no host for c, after pick has said so.

@@ -17,6 +17,8 @@ import (
 const (
 	// reportEvery is how soon the state hears of a new visit or failure.
 	reportEvery = 5 * time.Second
+	// movesEvery is shorter than an agent's restart, after which a user would return to the former replica.
+	movesEvery = 250 * time.Millisecond
 	// maxVisits bounds what is remembered, about 200 bytes each.
 	maxVisits = 50_000
 )
@@ -29,34 +31,46 @@ type Proposer interface {
 // Tracker is what this manager knows of accesses. Its methods may be called by many goroutines at once.
 type Tracker struct {
 	visits   *recorder.Recorder[visit]
+	moves    *recorder.Recorder[visit]
 	failures *recorder.Recorder[failure]
 	lobby    lobby
 }
 
-// visit is the use of an app by a user; instance is the replica, or empty.
-type visit struct{ container, user, instance string }
+// visit is the use of an app by a user; instance is the replica, or empty. from is as in state.Access.
+type visit struct{ container, user, instance, from string }
 
 // NewTracker makes a Tracker that reports to node.
 func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
+	reportVisits := func(ctx context.Context, batch []recorder.Span[visit]) error {
+		c := &state.AppsAccessed{}
+		for _, s := range batch {
+			c.Accesses = append(c.Accesses, state.Access{
+				Container: s.Key.container,
+				User:      s.Key.user,
+				First:     s.First,
+				Last:      s.Last,
+				Instance:  s.Key.instance,
+				From:      s.Key.from,
+			})
+		}
+		_, err := node.Propose(ctx, c)
+		return err
+	}
 	return &Tracker{
 		visits: recorder.New(recorder.Config[visit]{
-			Of:    "uses of apps",
-			Max:   maxVisits,
-			Every: reportEvery,
-			Report: func(ctx context.Context, batch []recorder.Span[visit]) error {
-				c := &state.AppsAccessed{}
-				for _, s := range batch {
-					c.Accesses = append(c.Accesses, state.Access{
-						Container: s.Key.container,
-						User:      s.Key.user,
-						First:     s.First,
-						Last:      s.Last,
-						Instance:  s.Key.instance,
-					})
-				}
-				_, err := node.Propose(ctx, c)
-				return err
-			},
+			Of:     "uses of apps",
+			Max:    maxVisits,
+			Every:  reportEvery,
+			Report: reportVisits,
+			Batch:  state.MaxAccesses,
+			Logger: logger,
+		}),
+		moves: recorder.New(recorder.Config[visit]{
+			Of:     "moves between replicas",
+			Max:    maxVisits,
+			Every:  movesEvery,
+			Pause:  time.Nanosecond, // a move is never deferred
+			Report: reportVisits,
 			Batch:  state.MaxAccesses,
 			Logger: logger,
 		}),
@@ -93,7 +107,14 @@ func (b *Tracker) Note(container, user, replica string) {
 	if state.CameForReview(user) {
 		return
 	}
-	b.visits.Note(visit{container, user, replica}, "")
+	b.visits.Note(visit{container, user, replica, ""}, "")
+}
+
+// Moved records that a user was diverted to another replica.
+func (b *Tracker) Moved(a state.Access) {
+	if !state.CameForReview(a.User) {
+		b.moves.Note(visit{a.Container, a.User, a.Instance, a.From}, "")
+	}
 }
 
 // Run reports what was noted until ctx ends, and then the rest.
@@ -101,5 +122,6 @@ func (b *Tracker) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { _ = b.visits.Run(ctx) })
+	running.Go(func() { _ = b.moves.Run(ctx) })
 	return b.failures.Run(ctx)
 }

@@ -38,8 +38,9 @@ type Config struct {
 	Sealer   auth.Sealer
 	Progress Progress
 	Usage    Usage // nil for none
-	// Visits counts the connections of visitors to an instance, through all managers; nil for 0.
-	Visits func(instance string) int
+	Hosts    Hosts // nil if all count as reachable
+	// Moved records that a user was diverted to another replica; optional.
+	Moved func(state.Access)
 	// Screenshot returns how an app looks, as a PNG; nil where the site has no browser for it.
 	Screenshot func(ctx context.Context, of ScreenshotTarget) ([]byte, error)
 	// MaxInactivityDays is how many days an app may be unused at most; 0 for DefaultMaxInactivity.
@@ -61,6 +62,9 @@ type Service struct {
 
 // New makes a Service.
 func New(cfg Config) *Service {
+	if cfg.Hosts == nil {
+		cfg.Hosts = idleHosts{}
+	}
 	return &Service{cfg: cfg, store: cfg.Node.Store(), searches: make(chan struct{}, maxSearches)}
 }
 

@@ -72,7 +72,7 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 			return err
 		}
 		w := c.Workload()
-		own, there, err := tx.InstanceFor(&c, a.User.ID)
+		own, _, there, err := s.instanceFor(tx, &c, a.User.ID, nil)
 		switch {
 		case err != nil:
 			return err

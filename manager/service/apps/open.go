@@ -3,7 +3,6 @@ package apps
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -44,6 +43,8 @@ type App struct {
 	// Cookie is to take the place of the app's cookie that was shown, for CookieLife; empty for none.
 	Cookie     string
 	CookieLife time.Duration
+	// Failover is nil unless the instance is a replica.
+	Failover *Failover
 }
 
 // OpenApp decides for one request to an app, from the local state alone. An API token that is shown goes before the
@@ -56,11 +57,12 @@ func (s *Service) OpenApp(session, token, container, address string) (App, error
 }
 
 func (s *Service) openApp(v accessKey) (App, error) {
-	index := s.store.AppliedIndex() // before the state is read, which may be newer
+	// Both only increase, so their sum changes with either. The decision may be based on newer data.
+	index := s.store.AppliedIndex() + s.cfg.Hosts.Epoch()
 	if app, ok := s.opened.get(v, index); ok {
 		return app, nil
 	}
-	app, until, err := s.decide(v)
+	app, until, err := s.decide(v, nil)
 	if err == nil {
 		s.opened.put(v, index, app, until)
 	}
@@ -68,7 +70,8 @@ func (s *Service) openApp(v accessKey) (App, error) {
 }
 
 // decide also returns until when that is so if the state doesn't change, or the zero time for always.
-func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
+// It skips the replicas that the request has tried.
+func (s *Service) decide(v accessKey, tried []string) (app App, until time.Time, err error) {
 	a, until, err := s.cfg.People.VisitorByHash([]byte(v.hash), v.api)
 	if err != nil {
 		return app, until, err
@@ -77,7 +80,7 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 	var in state.Instance
 	var role state.Role
 	var mayKnow, mayRestart, own bool
-	var replica string
+	var failover *Failover
 	err = s.store.View(func(tx *state.Tx) (err error) {
 		actor := a.From(v.address)
 		c, err = ContainerFor(tx, actor, v.container, auth.ProxyContainer)
@@ -88,16 +91,7 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 		mayRestart = actor.Check(tx, c.Project, auth.RightFor(state.Restart)) == nil
 		own = c.Instances == spec.PerUser
 		var there bool
-		switch {
-		case !c.Replicated():
-			in, there, err = tx.InstanceFor(&c, a.User.ID)
-		case v.api:
-			in, there, err = s.leastBusy(tx, &c, a.User.ID)
-			until = time.Now() // the next request may go elsewhere
-		default:
-			in, there, err = tx.InstanceFor(&c, a.User.ID)
-			replica = in.ID
-		}
+		in, failover, there, err = s.route(tx, &c, &a.User, v, tried)
 		if err != nil {
 			return err
 		}
@@ -116,7 +110,6 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 	app = App{
 		Container:  c.ID,
 		Instance:   in.ID,
-		Replica:    replica,
 		DockerID:   in.DockerID,
 		Node:       in.Node,
 		Port:       in.Port,
@@ -132,6 +125,12 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 		Own:        own,
 		Language:   a.User.Language,
 	}
+	if failover != nil {
+		app.Failover, app.Replica = failover, failover.sticky
+		if v.api {
+			until = time.Now() // the next request may go elsewhere
+		}
+	}
 	if !state.CameByLink(app.User) {
 		app.UserUUID = a.User.ID
 	}
@@ -145,25 +144,6 @@ func (s *Service) decide(v accessKey) (app App, until time.Time, err error) {
 		app.Email = a.User.Email
 	}
 	return app, until, nil
-}
-
-// leastBusy returns the replica with the fewest open requests.
-func (s *Service) leastBusy(tx *state.Tx, c *state.Container, user string) (state.Instance, bool, error) {
-	if s.cfg.Visits == nil {
-		return tx.InstanceFor(c, user)
-	}
-	all, err := tx.Answering(c)
-	if err != nil || len(all) == 0 {
-		return tx.InstanceFor(c, user)
-	}
-	first := rand.IntN(len(all)) // of those that have as few
-	best, least := all[first], s.cfg.Visits(all[first].ID)
-	for i := range all {
-		if n := s.cfg.Visits(all[i].ID); n < least {
-			best, least = all[i], n
-		}
-	}
-	return best, true, nil
 }
 
 // Vacancy is the refusal of a request to an app in which the visitor has no place yet, while an instance with a free
@@ -242,8 +222,8 @@ type accessKey struct {
 // maxOpened bounds the decisions that are kept. Others are made anew for each request.
 const maxOpened = 10_000
 
-// accessCache keeps what OpenApp has allowed for as long as the state doesn't change at all, so that the many requests
-// of one page are decided once. Refusals are not kept.
+// accessCache keeps what OpenApp has allowed for as long as the state and hosts are unchanged, so that the many
+// requests of one page are decided once. Refusals are not kept.
 type accessCache struct {
 	mu    sync.Mutex
 	index uint64 // of the state in which all were made

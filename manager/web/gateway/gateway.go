@@ -73,7 +73,23 @@ func targetOf(app *apps.App) proxy.Target {
 		KeepPrefix: app.KeepPrefix,
 		Cookie:     app.Cookie,
 		CookieLife: app.CookieLife,
+		Failover:   failoverOf(app),
 	}
+}
+
+// failover implements proxy.Failover.
+type failover struct{ *apps.Failover }
+
+func failoverOf(app *apps.App) proxy.Failover {
+	if app.Failover == nil {
+		return nil
+	}
+	return failover{app.Failover}
+}
+
+func (f failover) Next() (proxy.Target, bool) {
+	app, ok := f.Failover.Next()
+	return targetOf(&app), ok
 }
 
 // open decides by whatever the request shows of its sender. A login goes before a link, except one for a review: who

@@ -47,7 +47,7 @@ func Over(app net.Conn) net.Conn {
 					}
 				}
 			},
-			ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
+			ErrorHandler: fail,
 		},
 		ErrorLog: log.New(io.Discard, "", 0), // what fails is answered
 		ConnState: func(_ net.Conn, state http.ConnState) {
@@ -60,6 +60,15 @@ func Over(app net.Conn) net.Conn {
 	}
 	go server.Serve(once) // ends with the connection
 	return near
+}
+
+// fail closes the connection without a response, like an app that has failed, so that the proxy can try another
+// replica.
+func fail(w http.ResponseWriter, r *http.Request, _ error) {
+	if r.Header.Get("Upgrade") == "" {
+		panic(http.ErrAbortHandler)
+	}
+	w.WriteHeader(http.StatusBadGateway)
 }
 
 // single is a listener with one connection.

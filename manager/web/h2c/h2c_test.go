@@ -94,17 +94,15 @@ func TestOver_VisitorLeaves(t *testing.T) {
 
 func TestOver_Refusals(t *testing.T) {
 	old := server(t, func(p *http.Protocols) { p.SetHTTP1(true) }, func(http.ResponseWriter, *http.Request) {})
-	response, err := old.Get("http://app/")
-	require.NoError(t, err)
-	response.Body.Close()
-	require.Equal(t, http.StatusBadGateway, response.StatusCode, "a server that doesn't speak HTTP/2")
+	_, err := old.Get("http://app/")
+	require.ErrorIs(t, err, io.EOF, "a server that doesn't speak HTTP/2")
 
 	client := server(t, http2, func(http.ResponseWriter, *http.Request) {})
 	request, err := http.NewRequest(http.MethodGet, "http://app/", strings.NewReader(""))
 	require.NoError(t, err)
 	request.Header.Set("Connection", "Upgrade")
 	request.Header.Set("Upgrade", "websocket")
-	response, err = client.Do(request)
+	response, err := client.Do(request)
 	require.NoError(t, err)
 	response.Body.Close()
 	require.Equal(t, http.StatusBadGateway, response.StatusCode)
