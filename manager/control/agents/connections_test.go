@@ -10,7 +10,7 @@ import (
 func TestOnlyConnectionsInUseAreVisits(t *testing.T) {
 	v := newConnTracker()
 	now := time.Now()
-	first, second := v.enter("c", nil, nil), v.enter("c", nil)
+	first, second := v.enter("c", nil, nil), v.enter("c", nil, nil)
 	require.Equal(t, map[string]int{"c": 2}, v.here(now))
 	first.Rest()
 	first.Rest()
