@@ -55,7 +55,8 @@ type PlacedContainer struct {
 	Title         string  `json:"title"`
 	Project       string  `json:"project"` // title
 	State         string  `json:"state"`
-	Active        bool    `json:"active"` // running or starting; only then reservations count
+	Starting      bool    `json:"starting,omitempty"` // running, but its port is still closed
+	Active        bool    `json:"active"`             // running or starting; only then reservations count
 	ReservedCPUs  float64 `json:"reserved_cpus,omitempty"`
 	ReservedBytes int64   `json:"reserved_memory_bytes,omitempty"`
 	Note          string  `json:"note,omitempty"` // why it cannot be moved
