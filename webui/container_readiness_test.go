@@ -30,6 +30,7 @@ func eachInstanceMode(t *testing.T, test func(t *testing.T, s *testSite, id stri
 
 func TestPages_StartingUntilThePortOpens(t *testing.T) {
 	eachInstanceMode(t, func(t *testing.T, s *testSite, id string) {
+		s.post("owner", "/containers/proxy/lobby/"+id) // a tile shows its user's instance
 		instances := s.PendingInstances()
 		report := func(closed *state.ClosedPort) {
 			for _, in := range instances {
