@@ -15,14 +15,15 @@ const measureEvery = 5 * time.Second
 
 // diskSpace is how much room there is for Docker's data, as it was last measured. The leader hears it with each lease.
 type diskSpace struct {
-	last atomic.Pointer[wire.DiskSpace]
+	last atomic.Pointer[[2]wire.DiskSpace]
 }
 
-func (r *diskSpace) now() wire.DiskSpace {
+// now returns the values of wire.LeaseAck's Disk and OtherDisk.
+func (r *diskSpace) now() (disk, other wire.DiskSpace) {
 	if last := r.last.Load(); last != nil {
-		return *last
+		return last[0], last[1]
 	}
-	return wire.DiskSpace{}
+	return disk, other
 }
 
 // measureDisk measures until ctx ends, or it is clear that the room can't be told.
@@ -30,7 +31,7 @@ func (a *Agent) measureDisk(ctx context.Context) {
 	tick := time.NewTicker(measureEvery)
 	defer tick.Stop()
 	for {
-		free, total, err := a.engine.Disk(ctx)
+		disks, err := a.engine.Disks(ctx)
 		switch {
 		case errors.Is(err, engine.ErrElsewhere):
 			a.logger.Warn("how much room there is for Docker's data can't be told", "reason", err)
@@ -38,7 +39,9 @@ func (a *Agent) measureDisk(ctx context.Context) {
 		case err != nil:
 			a.logger.Debug("the room for Docker's data is not known now", "error", err)
 		default:
-			a.disk.last.Store(&wire.DiskSpace{Free: free, Total: total})
+			var last [2]wire.DiskSpace
+			copy(last[:], disks)
+			a.disk.last.Store(&last)
 		}
 		select {
 		case <-tick.C:

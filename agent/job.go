@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -220,7 +221,8 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	if err := j.report(ctx, false, state, now); err != nil {
 		return o, err
 	}
-	imageID, pulled, err := j.image(ctx, func() error { return j.report(ctx, false, state, now) })
+	want := j.wantedImage()
+	imageID, pulled, err := j.image(ctx, want, func() error { return j.report(ctx, false, state, now) })
 	if err != nil {
 		return o, err
 	}
@@ -233,7 +235,8 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	j.step("Creating the container", -1)
 	id, err := j.engine.Create(ctx, engine.Making{Container: j.order.Container, Generation: j.order.Generation,
 		Placement: j.order.Placement, Spec: j.order.Spec, ImageID: imageID,
-		ImageDigest: j.engine.Digest(ctx, j.order.Spec.Image, imageID),
+		ImageDigest: cmp.Or(want.KnownDigest(imageID), j.engine.Digest(ctx, want.Image, imageID)),
+		Warned:      func(text string) { j.line("docker", "warning", text) },
 		Recreated:   func(r wire.VolumeRef) { j.recreated = append(j.recreated, r) }})
 	if err != nil {
 		return o, err
@@ -244,18 +247,27 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 
 func isRunning(o wire.Observed) bool { return o.State == "running" }
 
+func (j *job) wantedImage() engine.Wanted {
+	spec := &j.order.Spec
+	want := engine.Wanted{
+		Image:      spec.Image,
+		PullPolicy: spec.PullPolicy,
+		Exact:      spec.Exact,
+		Replaces:   spec.Replaces,
+		Login:      spec.Registry,
+	}
+	if spec.Image == j.agent.cfg.DemoImage && spec.Exact != nil {
+		want.PullPolicy = "never" // each host builds it, whatever digest was recorded
+	}
+	return want
+}
+
 // image makes sure that the image is there, and has flush report now and then how far a pull has come.
-func (j *job) image(ctx context.Context, flush func() error) (id string, pulled bool, err error) {
+func (j *job) image(ctx context.Context, want engine.Wanted, flush func() error) (id string, pulled bool, err error) {
 	if err := j.agent.buildDemo(ctx, j.order.Spec.Image); err != nil {
 		return "", false, err
 	}
 	flushed := time.Now()
-	want := engine.Wanted{
-		Image:      j.order.Spec.Image,
-		PullPolicy: j.order.Spec.PullPolicy,
-		Exact:      j.order.Spec.Exact,
-		Login:      j.order.Spec.Registry,
-	}
 	return j.engine.EnsureImage(ctx, want, func(p engine.PullProgress) {
 		j.step(msg.New("Pulling image %s", j.order.Spec.Image), p.Percent)
 		if p.Line == "" {

@@ -164,10 +164,12 @@ func (o *orders) answerLease(l *wire.Lease) error {
 	o.alive, o.leased = time.Now(), true
 	o.writing.Unlock()
 	o.agent.lease.extend(from.Add(l.Duration))
+	disk, otherDisk := o.agent.disk.now()
 	return o.write(&wire.LeaseAck{
 		Seq:        l.Seq,
 		DockerAway: o.agent.watch.isAway(),
-		Disk:       o.agent.disk.now(),
+		Disk:       disk,
+		OtherDisk:  otherDisk,
 		Exposed:    o.agent.firewall.status(),
 		Warnings:   o.agent.engine.Warnings(),
 	})

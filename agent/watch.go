@@ -48,6 +48,9 @@ func (w *watch) run(ctx context.Context) {
 		err := w.agent.engine.Events(ctx, func() {
 			wait = firstBackoff
 			w.back(ctx)
+			if err := w.agent.engine.Refresh(ctx); err != nil && ctx.Err() == nil {
+				logger.Warn("cannot check which resource limits Docker enforces", "error", err)
+			}
 		}, w.event(ctx))
 		if ctx.Err() != nil {
 			return

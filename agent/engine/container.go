@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -176,6 +177,8 @@ type Making struct {
 	ImageDigest           string // see Engine.Digest
 	// Recreated, if set, is called for each volume that should have existed and had to be created.
 	Recreated func(wire.VolumeRef)
+	// Warned, if set, is called for each of Docker's warnings, such as a discarded limit.
+	Warned func(string)
 }
 
 func (m Making) name() string { return fmt.Sprintf("kiosc-%s-%d", m.Container, m.Generation) }
@@ -219,6 +222,11 @@ func (e *Engine) Create(ctx context.Context, m Making) (string, error) {
 		return "", e.judge(ctx, limit, err, "creating the Docker container")
 	}
 	e.owned.Store(made.ID, true)
+	if m.Warned != nil {
+		for _, warning := range made.Warnings {
+			m.Warned(warning)
+		}
+	}
 	return made.ID, nil
 }
 
@@ -238,13 +246,16 @@ func (e *Engine) clearName(ctx context.Context, limit time.Duration, name string
 	return e.Remove(ctx, info.ID)
 }
 
+// noGPU matches the errors of Docker up to 28 and from 29. Neither has a code.
+var noGPU = regexp.MustCompile(`could not select device driver|no known GPU vendor found`)
+
 // Start starts a Docker container.
 func (e *Engine) Start(ctx context.Context, dockerID string) error {
 	err := e.do(ctx, dockerID, limitOf(ctx, callTimeout), "starting the Docker container",
 		func(ctx context.Context) error {
 			return e.docker.ContainerStart(ctx, dockerID, container.StartOptions{})
 		})
-	if err != nil && strings.Contains(err.Error(), "could not select device driver") { // Docker gives no code for it
+	if err != nil && noGPU.MatchString(err.Error()) {
 		return fmt.Errorf("this Docker host has no GPU that Docker can use; choose one that has, by a condition such "+
 			"as node.labels.gpu == true (%w)", err)
 	}

@@ -44,6 +44,9 @@ func (e *Engine) dataMounts(ctx context.Context, limit time.Duration,
 		return nil, explain(err, "asking Docker where it keeps its data")
 	}
 	own := append([]datamount.Source{datamount.Source(info.DockerRootDir)}, e.cfg.OwnDirs...)
+	if root := e.containerdRoot(&info); root != "" {
+		own = append(own, datamount.Source(filepath.Clean(root)))
+	}
 	for _, d := range spec.DataMounts {
 		allowed := e.allowing(d.Source)
 		if allowed == "" {

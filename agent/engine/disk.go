@@ -1,55 +1,109 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/docker/docker/api/types/system"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/wire"
 )
 
 // ErrElsewhere says that this process can't see where Docker keeps its data.
 var ErrElsewhere = errors.New("the data of this Docker Engine is not to be seen from here")
 
-// containerFile is a file that Docker mounts into each Docker container from where it keeps its data.
-const containerFile = "/etc/hostname"
+const (
+	// containerFile is a file that Docker mounts into each Docker container from where it keeps its data.
+	containerFile = "/etc/hostname"
 
-// Disk tells how much room there is where Docker keeps images, containers and volumes, in bytes: free is what is left
-// to those without privileges. The error is ErrElsewhere where that can't be told, as of a Docker Engine on another
-// machine.
-func (e *Engine) Disk(ctx context.Context) (free, total uint64, err error) {
-	path, _ := e.dataPath.Load().(string)
-	if path == "" {
-		if path, err = e.findData(ctx); err != nil {
-			return 0, 0, err
+	containerdConfig      = "/etc/containerd/config.toml"
+	defaultContainerdRoot = "/var/lib/containerd"
+)
+
+// Disks measures the file system of Docker's data root, and that of containerd's root if the images are there. The one
+// with the least free space comes first. The error is ErrElsewhere for an engine on another machine.
+func (e *Engine) Disks(ctx context.Context) (disks []wire.DiskSpace, err error) {
+	paths := e.dataPaths.Load()
+	if paths == nil {
+		found, err := e.findData(ctx)
+		if err != nil {
+			return nil, err
 		}
-		e.dataPath.Store(path)
+		paths = &found
+		e.dataPaths.Store(paths)
 	}
-	var s syscall.Statfs_t
-	if err := syscall.Statfs(path, &s); err != nil {
-		return 0, 0, fmt.Errorf("measuring the room for Docker's data: %w", err)
+	for _, path := range *paths {
+		var s syscall.Statfs_t
+		if err := syscall.Statfs(path, &s); err != nil {
+			return nil, fmt.Errorf("measuring the free space of %s: %w", path, err)
+		}
+		disks = append(disks, wire.DiskSpace{Free: s.Bavail * uint64(s.Bsize), Total: s.Blocks * uint64(s.Bsize)})
 	}
-	return s.Bavail * uint64(s.Bsize), s.Blocks * uint64(s.Bsize), nil
+	slices.SortFunc(disks, func(a, b wire.DiskSpace) int { return cmp.Compare(a.Free, b.Free) })
+	return disks, nil
 }
 
-// findData finds a path on the file system that has Docker's data.
-func (e *Engine) findData(ctx context.Context) (string, error) {
+// findData returns a path on each file system with Docker's data.
+func (e *Engine) findData(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	info, err := e.docker.Info(ctx)
 	if err != nil {
-		return "", explain(err, "asking Docker where it keeps its data")
+		return nil, explain(err, "asking Docker where it keeps its data")
 	}
 	local, err := e.Local(ctx)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	if _, err := os.Stat(info.DockerRootDir); err == nil && local {
-		return info.DockerRootDir, nil
+	root := e.containerdRoot(&info)
+	var paths []string
+	switch _, err := os.Stat(info.DockerRootDir); {
+	case err == nil && local:
+		paths = []string{info.DockerRootDir}
+	case len(selfByMounts()) > 0 && strings.HasPrefix(e.docker.DaemonHost(), "unix://"):
+		paths = []string{containerFile} // in a Docker container of this engine
+		if root != "" {
+			root = "/" // its writable layer is in containerd's root
+		}
+	default:
+		return nil, ErrElsewhere
 	}
-	if len(selfByMounts()) > 0 && strings.HasPrefix(e.docker.DaemonHost(), "unix://") {
-		return containerFile, nil // in a Docker container of this engine
+	var warning msg.Text
+	if _, err := os.Stat(root); err == nil {
+		paths = append(paths, root)
+	} else if root != "" {
+		warning = msg.New("The disk with Docker's images is not monitored, because the agent cannot access %s. Set "+
+			"KIOSC_CONTAINERD_ROOT to containerd's root directory.", root)
 	}
-	return "", ErrElsewhere
+	e.Warn("disk", warning)
+	return paths, nil
+}
+
+// rootSetting matches the top-level key "root" of a TOML file, which precedes the first table.
+var rootSetting = regexp.MustCompile(`\A(?:[ \t]*(?:[^\[ \t\n].*)?\n)*?[ \t]*root[ \t]*=[ \t]*["']([^"'\n]+)["']`)
+
+// containerdRoot returns the directory with images and writable layers, or "" if they are in Docker's data root.
+// Docker's API does not report it.
+func (e *Engine) containerdRoot(info *system.Info) string {
+	switch {
+	case !slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}):
+		return ""
+	case e.cfg.ContainerdRoot != "":
+		return e.cfg.ContainerdRoot
+	case info.Containerd != nil && strings.HasSuffix(info.Containerd.Address, "/docker/containerd/containerd.sock"):
+		return "" // dockerd has started its own containerd
+	}
+	config, _ := os.ReadFile(containerdConfig) // optional
+	if match := rootSetting.FindSubmatch(config); match != nil {
+		return string(match[1])
+	}
+	return defaultContainerdRoot
 }

@@ -88,8 +88,12 @@ type Config struct {
 	// DataSources are what data mounts may give to apps, with all that lies below; none for nothing. OwnDirs are
 	// Kiosc's on this machine, which no app ever gets.
 	DataSources, OwnDirs []datamount.Source
-	LogCheck             time.Duration // how often a silent log is compared with what Docker has; 0 for 10 s
-	Logger               *slog.Logger
+	// StateDir keeps the list of pulled images across restarts. It is optional.
+	StateDir string
+	// ContainerdRoot overrides the root directory in containerd's configuration.
+	ContainerdRoot string
+	LogCheck       time.Duration // how often a silent log is compared with what Docker has; 0 for 10 s
+	Logger         *slog.Logger
 }
 
 // Engine is one Docker Engine. Its methods may be called from any goroutine.
@@ -104,10 +108,11 @@ type Engine struct {
 	networks  sync.Mutex // one change of networks at a time, and none while a Docker container is made in one
 	addresses addresses
 	warnings  warnings
-	owned     sync.Map     // Docker ids whose label was seen
-	id        atomic.Value // the engine's own id; none until it was asked
-	dataPath  atomic.Value // a path on the file system with Docker's data; none until it was found
-	program   fileSum      // of BuildFromBinary
+	owned     sync.Map                 // Docker ids whose label was seen
+	id        atomic.Value             // the engine's own id; none until it was asked
+	dataPaths atomic.Pointer[[]string] // cached result of findData
+	origins   origins
+	program   fileSum // of BuildFromBinary
 }
 
 func connect(host string) (*client.Client, error) {
@@ -164,6 +169,7 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 		cfg.Logger = slog.Default()
 	}
 	e := &Engine{cfg: cfg, docker: docker, mode: cfg.NetworkMode, self: findSelf(), logger: cfg.Logger}
+	e.loadOrigins()
 	if err := e.prepare(ctx); err != nil {
 		return nil, errors.Join(err, docker.Close())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/distribution/reference"
 	"github.com/docker/go-connections/nat"
@@ -40,22 +41,28 @@ func (e *Engine) FindImage(ctx context.Context, name string, login *wire.Registr
 		return "the image name \"" + name + "\" is not valid", nil
 	}
 	named = reference.TagNameOnly(named)
-	if _, err := e.imageID(ctx, named.String()); err == nil {
+	if _, err := e.inspectImage(ctx, named.String()); err == nil {
 		return "", nil
 	}
-	auth, err := encodeLogin(login)
-	if err != nil {
-		return "", err
-	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	if _, err = e.docker.DistributionInspect(ctx, named.String(), auth); err == nil {
-		return "", nil
-	}
-	err = pullError(ctx, reference.FamiliarString(named), login, err)
-	var none absent
-	if errors.As(err, &none) {
-		return none.Error(), nil
+	err = e.askRegistry(ctx, named, login, callTimeout)
+	if errors.Is(err, errNoImage) || errors.Is(err, errLoginDenied) {
+		return err.Error(), nil
 	}
 	return "", err
+}
+
+// askRegistry returns nil if the registry has an image.
+func (e *Engine) askRegistry(ctx context.Context, named reference.Named, login *wire.RegistryLogin,
+	limit time.Duration) error {
+	auth, err := encodeLogin(login)
+	if err != nil {
+		return err
+	}
+	ref := reference.FamiliarString(named)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, unreachable(ref, context.DeadlineExceeded))
+	defer cancel()
+	if _, err = e.docker.DistributionInspect(ctx, named.String(), auth); err != nil {
+		return pullError(ctx, ref, login, err)
+	}
+	return nil
 }

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,7 +22,8 @@ type registryDocker struct {
 	messages []string // of the pull, JSON each
 	login    string   // that came with it
 	pulled   bool
-	ref      string // what was pulled last
+	pause    time.Duration // before each message
+	ref      string        // what was pulled last
 }
 
 func (d *registryDocker) engine(t *testing.T) *engine.Engine {
@@ -40,12 +43,20 @@ func (d *registryDocker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	switch {
 	case strings.HasSuffix(r.URL.Path, "/_ping"):
+	case strings.HasSuffix(r.URL.Path, "/version"):
+		fmt.Fprintln(w, "{}")
 	case strings.HasSuffix(r.URL.Path, "/images/create"):
 		login, _ := base64.URLEncoding.DecodeString(r.Header.Get("X-Registry-Auth"))
 		d.login, d.pulled = string(login), true
 		d.ref = r.URL.Query().Get("fromImage") + " " + r.URL.Query().Get("tag")
 		for _, m := range d.messages {
+			select {
+			case <-time.After(d.pause):
+			case <-r.Context().Done():
+				return
+			}
 			fmt.Fprintln(w, m)
+			w.(http.Flusher).Flush()
 		}
 	case strings.Contains(r.URL.Path, "/distribution/"):
 		login, _ := base64.URLEncoding.DecodeString(r.Header.Get("X-Registry-Auth"))
@@ -138,6 +149,7 @@ func TestPullProgressOverSeveralLayers(t *testing.T) {
 }
 
 func TestPullErrorsSayWhatToDo(t *testing.T) {
+	t.Parallel()
 	login := &wire.RegistryLogin{Host: "registry.example.org", User: "ana", Password: "s3cret"}
 	for _, row := range []struct {
 		docker string
@@ -154,6 +166,12 @@ func TestPullErrorsSayWhatToDo(t *testing.T) {
 			"gives the user ana no access to the image app:1"},
 		{"dial tcp: lookup registry.example.org: no such host", login, "can't be reached from this Docker host"},
 		{"dial tcp 192.0.2.1:443: connect: connection refused", nil, "can't be reached from this Docker host"},
+		{"failed to authorize: failed to fetch oauth token: unexpected status from GET request to " +
+			"https://registry.example.org/token: 403 Forbidden", login, "check the login in the container's settings"},
+		{"error from registry: Access Denied", nil, "can be set in the project's registries"},
+		{"no matching manifest for linux/amd64 in the manifest list entries: no match for platform in manifest: not " +
+			"found", nil, "is not built for the CPU architecture"},
+		{"error from registry: You have reached your unauthenticated pull rate limit.", nil, "try again later"},
 		{"write /var/lib/docker/tmp/x: no space left on device", nil, "no space left on device"},
 	} {
 		d := &registryDocker{
@@ -219,4 +237,20 @@ func TestEnsureImage_PinnedNeverUsesTheTag(t *testing.T) {
 	_, _, err := e.EnsureImage(t.Context(), want, nil)
 	require.NoError(t, err)
 	require.Equal(t, "docker.io/library/app "+appDigest, d.ref)
+}
+
+func TestPull_TimesOutOnlyWithoutProgress(t *testing.T) {
+	t.Parallel()
+	pull := func(messages []string) error {
+		d := &registryDocker{messages: messages, pause: 100 * time.Millisecond}
+		_, _, err := d.engine(t).EnsureImage(engine.Limited(t.Context(), 2*time.Second), engine.Wanted{Image: "app"}, nil)
+		return err
+	}
+	stalled := []string{at("a", "Downloading", 3, 9), at("b", "Downloading", 5, 9), at("c", "Waiting", 0, 0)}
+	require.ErrorIs(t, pull(slices.Repeat(stalled, 100)), engine.ErrTooLong)
+	var extracting []string // Docker 28 counts time instead of bytes
+	for i := range 25 {
+		extracting = append(extracting, at("a", "Extracting", 1+i/3, 0))
+	}
+	require.NoError(t, pull(extracting))
 }

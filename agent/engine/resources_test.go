@@ -238,8 +238,18 @@ func testDockerItselfRefuses(t *testing.T) {
 	t.Cleanup(func() { docker.ImageRemove(context.Background(), child.ID, image.RemoveOptions{Force: true}) })
 	require.NoError(t, docker.ContainerRemove(t.Context(), from.ID, container.RemoveOptions{}))
 	what := wire.PruneImage{ID: parent, Tags: []string{"kiosc-test/" + parent[7:15] + ":parent"}}
-	require.Equal(t, "Other images are built on it.", e.RemoveImage(t.Context(), what).Refused)
-	require.NotNil(t, imageIn(resourcesOf(t, e, false), parent))
+	refused := e.RemoveImage(t.Context(), what).Refused
+	left := resourcesOf(t, e, false)
+	require.NotNil(t, imageIn(left, child.ID))
+	info, err := docker.Info(t.Context())
+	require.NoError(t, err)
+	if strings.Contains(fmt.Sprint(info.DriverStatus), "io.containerd.snapshotter") { // children need no parent there
+		require.Empty(t, refused)
+		require.Nil(t, imageIn(left, parent))
+		return
+	}
+	require.Equal(t, "Other images are built on it.", refused)
+	require.NotNil(t, imageIn(left, parent))
 }
 
 func testDockerIsAway(t *testing.T) {
@@ -280,11 +290,8 @@ func testAProgramHasChanged(t *testing.T) {
 // that has the label of a node.
 func testKioscKnowsItself(t *testing.T) {
 	t.Parallel()
-	const socket = "/var/run/docker.sock"
-	_, err := os.Stat(socket)
-	require.NoError(t, err, "this test gives the Docker Engine's socket to a Docker container")
-	require.True(t, strings.HasSuffix(docker.DaemonHost(), "docker.sock"), "the Docker Engine has no local socket: %s",
-		docker.DaemonHost())
+	socket, local := strings.CutPrefix(docker.DaemonHost(), "unix://")
+	require.True(t, local, "this test gives the Docker Engine's socket to a Docker container")
 	e := openEngine(t, engine.ModeHost)
 	binary := filepath.Join(t.TempDir(), "self")
 	require.NoError(t, buildBinary(binary, "./testdata/self"))
@@ -293,7 +300,8 @@ func testKioscKnowsItself(t *testing.T) {
 	t.Cleanup(func() { docker.ImageRemove(context.Background(), ref, image.RemoveOptions{Force: true}) })
 	run := func(name, host string, labels map[string]string, network container.NetworkMode) string {
 		made, err := docker.ContainerCreate(t.Context(), &container.Config{Image: ref, Hostname: host, Labels: labels},
-			&container.HostConfig{Binds: []string{socket + ":" + socket}, NetworkMode: network}, nil, nil, name)
+			&container.HostConfig{Binds: []string{socket + ":/var/run/docker.sock"}, NetworkMode: network}, nil, nil,
+			name)
 		require.NoError(t, err)
 		t.Cleanup(func() {
 			docker.ContainerRemove(context.Background(), made.ID, container.RemoveOptions{Force: true})
@@ -327,9 +335,9 @@ func testKioscKnowsItself(t *testing.T) {
 			}
 		}
 		require.ElementsMatch(t, []string{name, "kiosc-test-manager-" + mark}, marked, stdout.String())
-		_, size, err := e.Disk(t.Context())
+		disks, err := e.Disks(t.Context())
 		require.NoError(t, err)
-		require.Contains(t, strings.Fields(stdout.String()), fmt.Sprintf("disk=%d,<nil>", size))
+		require.Contains(t, strings.Fields(stdout.String()), fmt.Sprintf("disks=%d,%d", len(disks), disks[0].Total))
 	}
 	for _, c := range resourcesOf(t, e, false).Containers {
 		if strings.HasSuffix(c.Name, mark) {

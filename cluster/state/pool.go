@@ -29,8 +29,8 @@ func (c *Container) newInstance(tx *Tx, id, user string, at time.Time) Instance 
 		Round:     c.Round,
 		Status:    Status{State: Initial, Used: c.Used, Pinned: c.Pinned},
 	}
-	// After "Update image", instances pull until the first one has decided the image.
-	in.NewImage = tx.FeatureLevel() >= Revisions && c.NewImage && c.Used.ID == "" && c.Used.Digest != ""
+	// After "Update image", instances resolve the name again until the first one has decided the image.
+	in.NewImage = tx.FeatureLevel() >= Revisions && c.NewImage && c.Used.ID == "" && c.Used.Name == c.Image()
 	for _, v := range c.Volumes {
 		v.Name = strings.ReplaceAll(v.Name, spec.UserPlaceholder, user)
 		in.Volumes = append(in.Volumes, v)

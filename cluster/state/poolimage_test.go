@@ -19,6 +19,7 @@ func TestUpdateImage_PullsOnlyFromARegistry(t *testing.T) {
 			require.Len(l, starting, 1)
 			_, exact := starting[0].ExactImage()
 			require.False(l, exact)
+			require.True(l, starting[0].NewImage, "the agent checks whether a missing digest was lost")
 			require.Equal(l, pulls, starting[0].PullsNew())
 		})
 	}

@@ -61,12 +61,17 @@ func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
 	if tx.FeatureLevel() < exactImages || in.Action != Start && in.Action != Restart || r.State == Failed {
 		return nil
 	}
+	ordered, exact := in.ExactImage()
 	in.NewImage = false
 	if r.Kept || r.ImageID == "" {
 		return nil
 	}
 	before := in.Used
 	in.Used = UsedImage{Name: in.Image(), ID: r.ImageID, Digest: r.ImageDigest}
+	if tx.FeatureLevel() >= Revisions && exact && ordered.ID == r.ImageID {
+		// With the containerd store, older agents report no digest once the tag has moved.
+		in.Used.Digest = cmp.Or(r.ImageDigest, ordered.Digest)
+	}
 	if err := tx.layout().recordImage(in, r.Time); err != nil {
 		return err
 	}

@@ -166,3 +166,33 @@ func TestAnotherTagIsAnotherImage(t *testing.T) {
 	require.Equal(t, []string{"container_image: image of container App c1 changed from nginx:1 (sha256:a) to nginx:2 " +
 		"(sha256:b)"}, told)
 }
+
+func TestUsedImage_ReportWithoutDigest(t *testing.T) {
+	for _, c := range []struct {
+		level  state.FeatureLevel
+		update bool
+		want   string
+	}{
+		{state.Revisions, false, "sha256:a"},
+		{state.Revisions, true, ""},
+		{5, false, ""},
+	} {
+		l := newImageLife(t, spec.PullMissing)
+		l.must(&state.FeatureLevelReached{Level: c.level})
+		l.ask(state.Restart, c.update)
+		app, _ := l.container("c1")
+		l.must(&state.ContainerReported{
+			Container:  "c1",
+			Node:       "n1",
+			Generation: app.Generation,
+			Seq:        app.Primary.ReportSeq + 1,
+			Done:       true,
+			State:      state.Running,
+			DockerID:   "d2",
+			ImageID:    "id of sha256:a",
+			Time:       t0,
+		})
+		app, _ = l.container("c1")
+		require.Equal(t, c.want, app.Used.Digest, "%+v", c)
+	}
+}

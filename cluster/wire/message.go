@@ -119,6 +119,9 @@ type LeaseAck struct {
 	DockerAway bool
 	// Disk is the room for Docker's data.
 	Disk DiskSpace `cbor:",omitzero"`
+	// OtherDisk is set if Docker's data is in two directories. Disk then has less free space, because older managers
+	// read only that.
+	OtherDisk DiskSpace `cbor:",omitzero"`
 	// Exposed supersedes EngineInfo.Exposed, which is sent only once per session. It is nil if unknown.
 	Exposed *msg.Text `cbor:",omitempty"`
 	// Warnings are the host's other current problems, for administrators.

@@ -49,6 +49,9 @@ type Spec struct {
 	Ready string `cbor:",omitempty"`
 	// Exact is the very image to start, whatever Image stands for by now; nil where Image and PullPolicy decide.
 	Exact *ExactImage `cbor:",omitempty"`
+	// Replaces is set for "Update image" with the pull policy missing, and has what is known of the former image. The
+	// agent then pulls unless its host has a local build. Older agents follow PullPolicy instead.
+	Replaces *ExactImage `cbor:",omitempty"`
 	// Labels are people's own labels of the container.
 	Labels map[string]string `cbor:",omitempty"`
 	// Registry is the login for the image's registry; nil for none. An agent keeps it for as long as the order lasts,

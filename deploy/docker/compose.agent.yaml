@@ -16,7 +16,8 @@ services:
     userns_mode: host
     cap_drop: [ALL]
     cap_add: [NET_ADMIN]
-    security_opt: ["no-new-privileges:true"]
+    # SELinux denies labeled containers access to the Docker socket.
+    security_opt: ["no-new-privileges:true", "label=disable"]
     read_only: true
     tmpfs: [/tmp]
     volumes:

@@ -10,7 +10,7 @@ import (
 type Engine string
 
 const (
-	// Classic is this machine's Docker version with its default image store. Hosts run it by default.
+	// Classic is this machine's Docker version with the classic image store. It is the default.
 	Classic Engine = "classic"
 	// Containerd is Debian 13's Docker with the containerd image store.
 	Containerd Engine = "containerd"

@@ -88,6 +88,7 @@ func runAgent(ctx context.Context, v *settings.Values, identity pki.Identity, di
 	if err != nil {
 		return fmt.Errorf("finding the data directory: %w", err)
 	}
+	host.StateDir = dir
 	host.OwnDirs = []datamount.Source{datamount.Source(own)}
 	e, err := engine.Open(ctx, host)
 	if err != nil {

@@ -407,6 +407,10 @@ func (v *Values) table() []Section {
 		Settings: []Setting{
 			{"KIOSC_DOCKER_HOST", "docker-host", Node, text(&v.Engine.Host, "").like("unix:///var/run/docker.sock"),
 				"Address of the Docker Engine; by default that of `DOCKER_HOST`, or the local socket."},
+			{"KIOSC_CONTAINERD_ROOT", "containerd-root", Node,
+				text(&v.Engine.ContainerdRoot, "").like("/srv/containerd"),
+				"Root directory of containerd, whose disk is monitored if Docker uses the containerd image store; by " +
+					"default that in `/etc/containerd/config.toml`, or `/var/lib/containerd`."},
 			{"KIOSC_LABEL", "label", Node, labels(&v.Agent.Labels).like("gpu=true,disk=ssd"),
 				"Labels that placement can ask for, with commas between."},
 			{"KIOSC_NETWORK_MODE", "network-mode", Node,

@@ -43,8 +43,10 @@ type Host struct {
 	Away func() bool
 	// Disk is the room for Docker's data, and Fails why the host can't do an order; empty where it can. They are called
 	// from any goroutine; nil for a host that is too old to tell, and for never.
-	Disk  func() wire.DiskSpace
-	Fails func(*wire.Order) string
+	Disk func() wire.DiskSpace
+	// OtherDisk is reported along with Disk.
+	OtherDisk wire.DiskSpace
+	Fails     func(*wire.Order) string
 	// DataSources are what the host lets data mounts give to apps; nil for a host that is too old for them.
 	DataSources []datamount.Source
 	// Keeps tells whether the host doesn't remove what it is told to, from any goroutine; nil for never.
@@ -319,7 +321,7 @@ func (h *Host) obey(stream *wire.Stream) {
 		case *wire.Lease:
 			ack := &wire.LeaseAck{Seq: m.Seq, DockerAway: h.away()}
 			if h.Disk != nil {
-				ack.Disk = h.Disk()
+				ack.Disk, ack.OtherDisk = h.Disk(), h.OtherDisk
 			}
 			if h.Ack != nil {
 				h.Ack(ack)

@@ -172,7 +172,7 @@ func (s *orderStream) listen(ctx context.Context, stream *wire.Stream, reports c
 			if err := s.noteDocker(m.DockerAway); err != nil {
 				return err
 			}
-			s.setDisk(m.Disk)
+			s.setDisk(m.Disk, m.OtherDisk)
 			s.setWarnings(m)
 			passAck(acks, m.Seq)
 		default:
@@ -264,10 +264,15 @@ func (s *orderStream) setWarnings(ack *wire.LeaseAck) {
 	s.host.exposed, s.host.warnings = ack.Exposed, ack.Warnings
 }
 
-func (s *orderStream) setDisk(r wire.DiskSpace) {
+// setDisk keeps the disk in the worse condition. If the threshold is a percentage, that may have more free space.
+func (s *orderStream) setDisk(r, other wire.DiskSpace) {
 	s.mu.Lock()
 	before := s.host.disk.Level
-	s.host.disk = s.d.settings.get().HostMark.Judge(before, r.Free, r.Total)
+	mark := s.d.settings.get().HostMark
+	s.host.disk = mark.Judge(before, r.Free, r.Total)
+	if other = mark.Judge(before, other.Free, other.Total); other.Total > 0 && other.Level > s.host.disk.Level {
+		s.host.disk = other
+	}
 	changed := s.host.disk.Level != before
 	s.mu.Unlock()
 	if changed {

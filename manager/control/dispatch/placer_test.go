@@ -208,6 +208,18 @@ func TestDiskNearlyFull(t *testing.T) {
 	})
 }
 
+func TestDisk_LargerOneIsNearlyFull(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1 := f.Host("d1")
+		d1.Disk = func() wire.DiskSpace { return wire.DiskSpace{Free: gib / 4, Total: gib} }
+		d1.OtherDisk = wire.DiskSpace{Free: gib / 2, Total: 100 * gib}
+		d1.Connect(f.m1.Manager)
+		memory.Pass(10 * time.Second)
+		require.Contains(t, strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""),
+			"512 MiB of 100 GiB are free")
+	})
+}
+
 func TestVolumes_KeepAContainerOnTheirHost(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		d1, d2 := f.Host("d1"), f.Host("d2")

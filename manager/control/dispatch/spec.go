@@ -197,6 +197,7 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 		ReadOnlyRoot:   c.ReadOnlyRoot,
 		PullPolicy:     string(pull),
 		Exact:          exact,
+		Replaces:       replacedImage(c),
 		Labels:         c.Labels,
 	}, nil
 }
@@ -364,4 +365,13 @@ func imageOf(in *state.Instance) (*wire.ExactImage, spec.PullPolicy) {
 		return exact, spec.PullNever
 	}
 	return exact, in.PullPolicy
+}
+
+// replacedImage returns wire.Spec.Replaces. Only the agent can tell whether a recorded digest is really a registry's.
+func replacedImage(in *state.Instance) *wire.ExactImage {
+	if _, exact := in.ExactImage(); exact || !in.NewImage || in.PullPolicy == spec.PullAlways ||
+		in.PullPolicy == spec.PullNever {
+		return nil
+	}
+	return &wire.ExactImage{ID: in.Used.ID, Digest: in.Used.Digest}
 }

@@ -360,7 +360,8 @@ func surroundings() {
 		fmt.Println("interface", i.Name)
 	}
 	inet6, _ := os.ReadFile("/proc/net/if_inet6")
-	fmt.Println("ipv6 addresses", bytes.Count(inet6, []byte("\n")))
+	// Newer Docker versions give the loopback interface ::1, which reaches nothing outside.
+	fmt.Println("ipv6 addresses", bytes.Count(inet6, []byte("\n"))-bytes.Count(inet6, []byte(" lo\n")))
 	devices, _ := os.ReadDir("/dev")
 	for _, d := range devices {
 		if d.Type()&os.ModeDevice != 0 {

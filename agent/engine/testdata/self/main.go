@@ -19,8 +19,11 @@ func main() {
 		log.Fatal(err)
 	}
 	defer e.Close()
-	_, total, err := e.Disk(ctx)
-	fmt.Printf("disk=%d,%v\n", total, err)
+	disks, err := e.Disks(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("disks=%d,%d\n", len(disks), disks[0].Total)
 	resources, err := e.Resources(ctx, false)
 	if err != nil {
 		log.Fatal(err)

@@ -1,0 +1,94 @@
+//go:build e2e
+
+package e2e_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"kiosc/agent/engine"
+	"kiosc/deploy/testbed"
+)
+
+// TestEngine_PackageTests runs the tests of agent/engine on a Docker host of each kind.
+func TestEngine_PackageTests(t *testing.T) {
+	t.Parallel()
+	const dir = "../../../agent/engine"
+	binary := filepath.Join(t.TempDir(), "engine.test")
+	out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", binary, dir).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	testbed.EachEngine(t, func(t *testing.T, kind testbed.Engine) {
+		m := testbed.Up(t, 1, 0, kind)
+		info := m.Docker("d1", "info", "--format", "{{.ServerVersion}} {{.DriverStatus}}")
+		require.Equal(t, kind == testbed.Containerd, strings.Contains(info, "io.containerd.snapshotter"), info)
+		cmd := m.Enter("d1", binary, "-test.timeout=10m")
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", info, err, out)
+		}
+	})
+}
+
+// stallLayer sends half of a layer and then nothing.
+func stallLayer(w http.ResponseWriter, r *http.Request, registry http.Handler) {
+	whole := httptest.NewRecorder()
+	registry.ServeHTTP(whole, r)
+	if whole.Body.Len() < 1<<20 {
+		registry.ServeHTTP(w, r)
+		return
+	}
+	w.Header().Set("Content-Length", strconv.Itoa(whole.Body.Len()))
+	w.Write(whole.Body.Next(whole.Body.Len() / 2))
+	<-r.Context().Done()
+}
+
+func TestEngine_FailingRegistry(t *testing.T) {
+	t.Parallel()
+	testbed.EachEngine(t, func(t *testing.T, kind testbed.Engine) {
+		m := testbed.Up(t, 1, 0, kind)
+		r := m.MockRegistry()
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		e, err := engine.Open(ctx, engine.Config{Host: "unix://" + m.Socket("d1")})
+		require.NoError(t, err)
+		defer e.Close()
+		pull := func(ctx context.Context, repository string, progress func(engine.PullProgress)) error {
+			_, _, err := e.EnsureImage(ctx, engine.Wanted{Image: r.Addr + "/" + repository + ":1"}, progress)
+			return err
+		}
+
+		r.Push("foreign", "1", "s390x")
+		r.SetFault("private", testbed.RegistryError(http.StatusForbidden, "DENIED"))
+		r.SetFault("bare", testbed.RegistryError(http.StatusForbidden, ""))
+		for repository, advice := range map[string]string{
+			"foreign":   "is not built for the CPU architecture",
+			"private":   "can be set in the project's registries",
+			"bare":      "can be set in the project's registries",
+			"forbidden": "check repository and tag",
+		} {
+			assert.ErrorContains(t, pull(ctx, repository, nil), advice, repository)
+		}
+
+		r.Push("app", "1", runtime.GOARCH)
+		r.SetFault("app", stallLayer)
+		require.ErrorIs(t, pull(engine.Limited(ctx, 3*time.Second), "app", nil), engine.ErrTooLong)
+
+		r.SetFault("app", testbed.RegistryError(http.StatusTooManyRequests, "TOOMANYREQUESTS"))
+		require.NoError(t, pull(ctx, "app", func(p engine.PullProgress) {
+			if strings.Contains(p.Line, "rate limit") {
+				r.SetFault("app", nil)
+			}
+		}))
+	})
+}

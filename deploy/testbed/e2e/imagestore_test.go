@@ -1,0 +1,252 @@
+//go:build e2e
+
+package e2e_test
+
+import (
+	"net/http"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/deploy/testbed"
+	"kiosc/manager/client"
+)
+
+// storeSite is a cluster with a registry. Images differ by their label "build".
+type storeSite struct {
+	*testbed.Cluster
+	registry *testbed.MockRegistry
+}
+
+func startStoreSite(t *testing.T, o testbed.Options) storeSite {
+	o.Managers, o.Agents = 1, len(o.Engines)
+	c := testbed.StartCluster(t, o)
+	return storeSite{c, c.Machines.MockRegistry()}
+}
+
+func (s storeSite) push(repository, build string) (digest string) {
+	return s.registry.Push(repository, build, runtime.GOARCH)
+}
+
+func (s storeSite) build(host, repository, build string) {
+	s.Machines.Docker(host, "import", "--change", `ENTRYPOINT ["/app"]`, "--change", "LABEL build="+build,
+		s.registry.Layer, s.registry.Addr+"/"+repository+":1")
+}
+
+// app creates a container, with flags of kiosc container update.
+func (s storeSite) app(title, repository string, flags ...string) string {
+	id := s.Create(title, map[string]any{"repository": s.registry.Addr + "/" + repository})
+	if len(flags) > 0 {
+		s.CLI(append([]string{"container", "update", id}, flags...)...)
+	}
+	return id
+}
+
+func (s storeSite) do(action, id string) {
+	s.Helper()
+	s.CLI("container", action, id, "--wait=2m")
+}
+
+// requireRuns waits until an app's only Docker container runs a build on a host, and checks the recorded digest.
+func (s storeSite) requireRuns(id, host, build, digest string) {
+	s.Helper()
+	s.WaitWhile(settling, func() string {
+		var all []client.Instance
+		s.Get("/containers/api/instances/"+id, &all)
+		if len(all) != 1 || all[0].Status != "running" {
+			return "not running:\n" + strings.Join(s.Log(id), "\n")
+		}
+		got := s.Machines.Docker(host, "ps", "--filter", "label=kiosc.container="+all[0].UUID, "--format",
+			`{{.Label "build"}}`)
+		if got != build {
+			return host + " runs " + got + " instead of " + build
+		}
+		return ""
+	})
+	s.Wait(moment, "the app responds", func() bool {
+		status, _ := s.Request(http.MethodGet, "/containers/proxy/"+id+"/program", nil)
+		return status == http.StatusOK
+	})
+	require.Equal(s, digest, s.digest(id))
+}
+
+func (s storeSite) digest(id string) string {
+	var c struct {
+		Digest string `json:"image_digest"`
+	}
+	s.Get("/containers/api/detail/"+id, &c)
+	return c.Digest
+}
+
+func (s storeSite) waitLog(id, text string) {
+	s.Helper()
+	s.Wait(settling, "the log to contain "+text, func() bool { return s.LogHas(id, text) })
+}
+
+func TestImageStore_LifeCycle(t *testing.T) {
+	t.Parallel()
+	testbed.EachEngine(t, func(t *testing.T, kind testbed.Engine) {
+		s := startStoreSite(t, testbed.Options{Engines: []testbed.Engine{kind}, Disks: map[string]string{"d1": "400m"}})
+		s.localBuildStaysLocal("single")
+		s.localBuildStaysLocal("pool", "--replicas=1")
+		s.digestSurvivesMovedTag()
+		s.manualPullCounts()
+		s.discardedLimitIsReported()
+
+		require.NotContains(t, s.CLI("cluster", "status"), "nearly full")
+		fill(t, s.Machines.ImageDir("d1"), 8<<20)
+		s.Wait(moment, "a warning about the disk with the images", func() bool {
+			return strings.Contains(s.CLI("cluster", "status"), "of 400 MiB are free")
+		})
+	})
+}
+
+func (s storeSite) localBuildStaysLocal(name string, flags ...string) {
+	s.push(name, "stranger")
+	s.build("d1", name, "first")
+	id := s.app(name, name, flags...)
+	s.do("update-image", id) // no image has been recorded yet
+	s.requireRuns(id, "d1", "first", "")
+	s.build("d1", name, "second")
+	s.do("update-image", id)
+	s.requireRuns(id, "d1", "second", "")
+	s.do("rollback", id)
+	s.requireRuns(id, "d1", "first", "")
+}
+
+func (s storeSite) digestSurvivesMovedTag() {
+	first, id := s.push("moving", "first"), s.app("moving", "moving")
+	s.do("start", id)
+	s.requireRuns(id, "d1", "first", first)
+	second, other := s.push("moving", "second"), s.app("other", "moving", "--pull-policy=always")
+	s.do("start", other)
+	s.do("restart", id)
+	s.requireRuns(id, "d1", "first", first)
+
+	// Only the agent's own record now shows that the host's images are from the registry.
+	third := s.push("moving", "third")
+	s.registry.Delete("moving", first)
+	s.registry.Delete("moving", second)
+	s.Agent(1).Restart()
+	s.WaitReady()
+	s.do("update-image", id)
+	s.requireRuns(id, "d1", "third", third)
+	s.do("rollback", id)
+	s.requireRuns(id, "d1", "first", first)
+
+	for _, step := range [][2]string{{"pause", "paused"}, {"unpause", "running"}, {"stop", "exited"}} {
+		s.do(step[0], id)
+		require.Equal(s, step[1], s.State(id))
+	}
+	s.CLI("container", "rm", id)
+	s.Wait(moment, "the Docker container is removed", func() bool { return len(s.Containers(id)) == 0 })
+}
+
+func (s storeSite) manualPullCounts() {
+	digest, id := s.push("manual", "pulled"), s.app("manual", "manual")
+	s.Machines.Docker("d1", "pull", s.registry.Addr+"/manual:1")
+	s.push("manual", "newer")
+	s.do("start", id)
+	s.requireRuns(id, "d1", "pulled", digest)
+}
+
+// discardedLimitIsReported hides the memory controller in the Docker host's private mount namespace.
+func (s storeSite) discardedLimitIsReported() {
+	require.NotContains(s, s.CLI("cluster", "status"), "cgroup")
+	out, err := s.Machines.Enter("d1", "sh", "-ec", `cd /sys/fs/cgroup
+		if [ -e cgroup.controllers ]; then
+			sed s/memory// cgroup.controllers >/run/docker/controllers
+			mount --bind /run/docker/controllers cgroup.controllers
+		else umount --lazy memory; fi`).CombinedOutput()
+	require.NoError(s, err, "%s", out)
+	s.Machines.Kill("d1", testbed.DockerdOnly)
+	s.Machines.Restart("d1")
+	s.Wait(moment, "a warning about the node", func() bool {
+		return strings.Contains(s.CLI("cluster", "status"), "cgroup controllers are unavailable: memory.")
+	})
+	id := s.app("limited", "manual", "--memory-limit=64MiB")
+	s.Act("start", id)
+	s.waitLog(id, "Limitation discarded")
+}
+
+func TestImageStore_FailoverToTheOtherKind(t *testing.T) {
+	t.Parallel()
+	testbed.EachEngine(t, func(t *testing.T, from testbed.Engine) {
+		to := testbed.Classic
+		if from == to {
+			to = testbed.Containerd
+		}
+		s := startStoreSite(t, testbed.Options{Engines: []testbed.Engine{from, to}, Grace: grace})
+		s.CLI("node", "drain", "d2")
+		first := s.push("pulled", "first")
+		for _, name := range []string{"built", "lost"} {
+			s.push(name, "stranger")
+			s.build("d1", name, "on-d1")
+		}
+		s.build("d2", "built", "on-d2")
+		pulled, built, lost := s.app("pulled", "pulled"), s.app("built", "built"), s.app("lost", "lost")
+		for _, id := range []string{pulled, built, lost} {
+			s.do("start", id)
+		}
+		second := s.push("pulled", "second")
+		s.do("update-image", pulled)
+		s.push("pulled", "third")
+
+		s.CLI("node", "activate", "d2")
+		s.Machines.Kill("d1", testbed.PowerOff)
+		s.requireRuns(pulled, "d2", "second", second)
+		s.requireRuns(built, "d2", "on-d2", "")
+		s.waitLog(lost, "the registry has a different image with that name")
+		require.Empty(t, s.Containers(lost))
+		s.do("rollback", pulled) // the failover has not added a revision
+		s.requireRuns(pulled, "d2", "first", first)
+	})
+}
+
+// The release recorded digests for local builds, and lost those of images whose tag had moved.
+func TestImageStore_DigestsFromTheRelease(t *testing.T) {
+	t.Parallel()
+	s := startStoreSite(t, testbed.Options{
+		Engines: []testbed.Engine{testbed.Containerd},
+		Program: testbed.Earlier(t, "71249c1"),
+	})
+	s.push("built", "stranger")
+	s.build("d1", "built", "first")
+	s.push("pulled", "first")
+	updated, restarted, pulled := s.app("updated", "built"), s.app("restarted", "built"), s.app("pulled", "pulled")
+	for _, id := range []string{updated, restarted, pulled} {
+		s.do("start", id)
+	}
+	s.push("pulled", "second")
+	s.Machines.Docker("d1", "pull", s.registry.Addr+"/pulled:1")
+	s.do("restart", pulled)
+	firstBuild := s.digest(updated)
+	require.NotEmpty(t, firstBuild)
+	require.Empty(t, s.digest(pulled))
+
+	for _, n := range []*testbed.Node{s.Manager(1).Node, s.Agent(1).Node} {
+		n.Install("")
+		n.Restart()
+	}
+	s.WaitReady()
+	s.registry.SetFault("built", testbed.RegistryError(http.StatusServiceUnavailable, "UNAVAILABLE"))
+	s.Act("update-image", updated)
+	s.waitLog(updated, "Action failed")                                                 // the digest may be genuine
+	s.registry.SetFault("built", testbed.RegistryError(http.StatusForbidden, "DENIED")) // like Docker Hub
+	s.build("d1", "built", "second")
+	s.do("update-image", updated)
+	s.requireRuns(updated, "d1", "second", "")
+
+	s.registry.SetFault("built", nil)
+	s.do("stop", restarted)
+	s.Machines.Docker("d1", "rm", s.Containers(restarted)["d1"][0])
+	s.Machines.Docker("d1", "rmi", firstBuild)
+	s.do("start", restarted)
+	s.requireRuns(restarted, "d1", "second", "")
+
+	third := s.push("pulled", "third")
+	s.do("update-image", pulled)
+	s.requireRuns(pulled, "d1", "third", third)
+}
