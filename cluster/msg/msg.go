@@ -132,6 +132,9 @@ func Time(t time.Time, layout string) Text { return encode(kindTime, t.Format(la
 // String returns the English text.
 func (t Text) String() string { return t.Render(English{}) }
 
+// EncodedSize returns how many bytes the text takes in a record or a network message.
+func (t Text) EncodedSize() int { return len(t) }
+
 // Strings returns the English texts.
 func Strings(texts []Text) []string {
 	if texts == nil {
