@@ -65,6 +65,7 @@ type Agent struct {
 	conns     *managerConns
 	lease     *lease
 	hearts    *heartbeats
+	readiness *readiness
 	trust     trust
 	rejoined  rejoined
 	sampler   usageSampler
@@ -99,6 +100,7 @@ func New(cfg Config) *Agent {
 	a.conns = newManagerConns(a)
 	a.lease = newLease()
 	a.hearts = newHeartbeats(a)
+	a.readiness = newReadiness(a)
 	a.trust.changed = make(chan struct{}, 1)
 	a.sampler.engine, a.sampler.traffic = cfg.Engine, &a.traffic
 	a.files = content.New(content.Config{
@@ -116,6 +118,7 @@ func New(cfg Config) *Agent {
 // containers are left as they are.
 func (a *Agent) Run(stopped context.Context) error {
 	ctx, stop := context.WithCancel(context.WithoutCancel(stopped))
+	defer a.readiness.stop()
 	defer a.workers.stop()
 	defer a.followers.stop()
 	var running sync.WaitGroup

@@ -153,6 +153,7 @@ func (j *job) step(text msg.Text, percent int) {
 func (j *job) report(ctx context.Context, done bool, state string, o wire.Observed) error {
 	if o.DockerID != "" {
 		j.agent.hearts.tell(&o)
+		j.agent.readiness.annotate(&o)
 	}
 	r := &wire.Report{
 		Container:  j.order.Container,

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"hash/crc32"
 	"log/slog"
 	"os"
 	"strconv"
@@ -25,6 +26,8 @@ const (
 // with it.
 type watch struct {
 	agent *Agent
+	// observing serializes the observations of a Docker container, so that an older one is never reported last.
+	observing [256]sync.Mutex
 
 	mu      sync.Mutex
 	away    bool
@@ -164,6 +167,7 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 	}
 	for i := range seen {
 		w.agent.hearts.tell(&seen[i])
+		w.agent.readiness.annotate(&seen[i])
 	}
 	volumes, err := w.agent.engine.Volumes(ctx)
 	if err != nil {
@@ -212,6 +216,9 @@ func (w *watch) note(o *wire.Observed) {
 
 // observe tells the leader what Docker says of a Docker container now.
 func (a *Agent) observe(ctx context.Context, container, dockerID string) error {
+	lock := &a.watch.observing[byte(crc32.ChecksumIEEE([]byte(dockerID)))]
+	lock.Lock()
+	defer lock.Unlock()
 	o, err := a.engine.Inspect(ctx, dockerID)
 	switch {
 	case errors.Is(err, engine.ErrNotFound):
@@ -225,5 +232,6 @@ func (a *Agent) observe(ctx context.Context, container, dockerID string) error {
 	}
 	a.watch.note(&o)
 	a.hearts.tell(&o)
+	a.readiness.annotate(&o)
 	return a.reports.add(ctx, &wire.Report{Container: container, State: o.State, Observed: o})
 }

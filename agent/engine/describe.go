@@ -37,6 +37,7 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 		// Docker would run an image's own all the time, besides the limits of the app. Kiosc has its heartbeat URL.
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 	}
+	config.Labels[labelPort] = strconv.Itoa(spec.Port)
 	if path := cmp.Or(spec.Heartbeat, spec.Ready); path != "" {
 		beat := strconv.Itoa(spec.Port) + path
 		if spec.TLS {

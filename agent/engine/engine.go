@@ -45,6 +45,7 @@ const (
 	labelVolume     = "kiosc.volume"
 	labelData       = "kiosc.data"
 	labelHeartbeat  = "kiosc.heartbeat" // as in wire.Observed
+	labelPort       = "kiosc.port"
 	labelBinary     = "kiosc.binary"
 	labelDigest     = "kiosc.image.digest"
 	// labelOwn stands before people's own labels, so that they are never taken for those above.

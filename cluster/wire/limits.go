@@ -25,7 +25,7 @@ const (
 	MaxCommand = maxMessage - 128
 	// MaxDataSources bounds Inventory.DataSources.
 	MaxDataSources = 100
-	// MaxListening bounds ProxyAnswer.Listening.
+	// MaxListening bounds ProxyAnswer.Listening and ClosedPort.Listening.
 	MaxListening = 8
 	// MaxWarnings bounds LeaseAck.Warnings, and MaxWarning the English text of each warning in a LeaseAck.
 	MaxWarnings = 8
@@ -102,10 +102,7 @@ func check(msg any) error {
 		}
 	case *ProxyAnswer:
 		c.text("error", m.Error, maxText)
-		c.count("addresses", len(m.Listening), MaxListening)
-		for _, at := range m.Listening {
-			c.text("address", at, maxID)
-		}
+		c.listening(m.Listening)
 	case *HandoffFailed:
 		c.text("reason", m.Reason, maxText)
 	case *HandoffHello:
@@ -160,6 +157,16 @@ func (c *checker) observed(o *Observed) {
 	c.text("image id", o.ImageID, maxID)
 	c.text("image digest", o.ImageDigest, maxID)
 	c.text("state and address", o.State+o.IP, maxID)
+	if o.Closed != nil {
+		c.listening(o.Closed.Listening)
+	}
+}
+
+func (c *checker) listening(addresses []string) {
+	c.count("addresses", len(addresses), MaxListening)
+	for _, at := range addresses {
+		c.text("address", at, maxID)
+	}
 }
 
 // process refuses lines that would pass as written by somebody else than Kiosc's tasks or Docker.

@@ -184,10 +184,20 @@ type Observed struct {
 	// it speaks TLS, and behind HeartbeatOnce; empty for nowhere. Silent says that it doesn't.
 	Heartbeat string `cbor:",omitempty"`
 	Silent    bool   `cbor:",omitempty"`
+	// Port is the app's port, from the label. Closed is set until it has accepted a connection.
+	Port   int         `cbor:",omitempty"`
+	Closed *ClosedPort `cbor:",omitempty"`
 	// OutOfMemory says that the process has ended because of its memory; nil where it hasn't.
 	OutOfMemory *OutOfMemory `cbor:",omitempty"`
 	// ImageDigest is what the image's registry has it by, such as sha256:0123…; empty for one that came from none.
 	ImageDigest string `cbor:",omitempty"`
+}
+
+// ClosedPort is the result of a failed readiness probe; see state.ClosedPort.
+type ClosedPort struct {
+	Port      int
+	Listening []string `cbor:",omitempty"`
+	Overdue   bool     `cbor:",omitempty"`
 }
 
 // OutOfMemory is what is known of a process that the kernel has ended for its memory, in bytes.

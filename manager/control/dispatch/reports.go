@@ -114,6 +114,9 @@ func (s *orderStream) command(r *wire.Report) *state.ContainerReported {
 	if o.OutOfMemory != nil && s.d.hasLevel(3) {
 		c.OutOfMemory = &state.OutOfMemory{Limit: o.OutOfMemory.Limit, Peak: o.OutOfMemory.Peak}
 	}
+	if o.Closed != nil && c.State == state.Running && s.d.hasLevel(state.Readiness) {
+		c.Closed = (*state.ClosedPort)(o.Closed)
+	}
 	if !o.StartedAt.IsZero() && o.StartedAt.Before(now) {
 		c.Began = c.StartedAt
 	}

@@ -1,0 +1,112 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"kiosc/cluster/wire"
+)
+
+const (
+	// The interval between probes is a twentieth of the time waited so far, within these bounds.
+	minProbeInterval = 20 * time.Millisecond
+	maxProbeInterval = 5 * time.Second
+	// diagnoseInterval is the minimum time between searches for the ports that an app listens on instead.
+	diagnoseInterval = 2 * time.Second
+	// overdueAfter is when a closed port is worth a warning, even if the app listens nowhere else.
+	overdueAfter = time.Minute
+)
+
+// readiness probes the port of each running app until it accepts a TCP connection. It sends no data, so it works with
+// every protocol.
+type readiness struct {
+	agent  *Agent
+	ctx    context.Context
+	cancel context.CancelFunc
+	all    sync.WaitGroup
+
+	mu     sync.Mutex
+	probes map[string]*probe // by Docker ID
+}
+
+type probe struct {
+	cancel context.CancelFunc
+	closed *wire.ClosedPort // nil once the port is open; replaced, never modified
+}
+
+func newReadiness(a *Agent) *readiness {
+	r := &readiness{agent: a, probes: make(map[string]*probe)}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	return r
+}
+
+// stop cancels all probes and waits for them.
+func (r *readiness) stop() {
+	r.mu.Lock()
+	r.cancel()
+	r.mu.Unlock()
+	r.all.Wait()
+}
+
+// annotate sets o.Closed, and starts or cancels the Docker container's probe.
+func (r *readiness) annotate(o *wire.Observed) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if o.Port != 0 { // also for a process that has exited immediately, because its start is reported as running
+		o.Closed = &wire.ClosedPort{Port: o.Port}
+	}
+	switch p := r.probes[o.DockerID]; {
+	case p != nil && isRunning(*o):
+		o.Closed = p.closed
+	case p != nil:
+		p.cancel()
+		delete(r.probes, o.DockerID)
+	case isRunning(*o) && o.Port != 0 && r.ctx.Err() == nil:
+		ctx, cancel := context.WithCancel(r.ctx)
+		p, app := &probe{cancel: cancel, closed: o.Closed}, *o
+		r.probes[o.DockerID] = p
+		r.all.Go(func() {
+			defer cancel()
+			r.await(ctx, p, app)
+		})
+	}
+}
+
+func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
+	began, diagnosed, last := time.Now(), time.Now(), o.Closed
+	for !r.agent.engine.Accepts(ctx, o.DockerID, o.Port) {
+		if time.Since(diagnosed) >= diagnoseInterval {
+			diagnosed = time.Now()
+			to := wire.ProxyHeader{Container: o.Container, DockerID: o.DockerID, Port: o.Port}
+			now := &wire.ClosedPort{
+				Port:      o.Port,
+				Listening: r.agent.listening(ctx, to),
+				Overdue:   time.Since(o.StartedAt) >= overdueAfter,
+			}
+			if now.Overdue != last.Overdue || !slices.Equal(now.Listening, last.Listening) {
+				last = now
+				r.report(ctx, p, o, now)
+				// Back off, so that an app that keeps changing its ports cannot flood the Raft log.
+				diagnosed = diagnosed.Add(time.Since(began))
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(min(max(time.Since(began)/20, minProbeInterval), maxProbeInterval)):
+		}
+	}
+	r.report(ctx, p, o, nil)
+}
+
+// report sends a probe's result to the leader. If that fails, the next inventory carries it.
+func (r *readiness) report(ctx context.Context, p *probe, o wire.Observed, closed *wire.ClosedPort) {
+	r.mu.Lock()
+	p.closed = closed
+	r.mu.Unlock()
+	if err := r.agent.observe(ctx, o.Container, o.DockerID); err != nil && ctx.Err() == nil {
+		r.agent.logger.Warn("an app's readiness could not be reported", "container", o.Container, "error", err)
+	}
+}
