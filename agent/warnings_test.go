@@ -58,6 +58,11 @@ func TestPodman_IsReportedAsUnsupported(t *testing.T) {
 			fmt.Fprint(w, `{"Components": [{"Name": "Podman Engine"}, {"Name": "Conmon"}]}`)
 		case "info":
 			fmt.Fprintf(w, `{"ID": %q, "ServerVersion": "4.3.1"}`, randomHex(8))
+		case "json":
+			if !strings.Contains(r.URL.Path, "/images/localhost/lab/app:1/") {
+				w.WriteHeader(http.StatusNotFound)
+			}
+			fmt.Fprint(w, `{"Id": "sha256:local"}`)
 		case "networks": // with a local gateway, as while a container runs
 			fmt.Fprint(w, `[{"IPAM": {"Config": [{"Gateway": "127.0.0.1"}]}}]`)
 		}
@@ -75,6 +80,9 @@ func TestPodman_IsReportedAsUnsupported(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, info.ID, "a changing ID would look like another engine")
 	require.Equal(t, engine.ModeHost, info.NetworkMode)
+	id, _, err := cfg.Engine.EnsureImage(t.Context(), engine.Wanted{Image: "lab/app:1", PullPolicy: "never"}, nil)
+	require.NoError(t, err)
+	require.Equal(t, "sha256:local", id)
 }
 
 func TestWarnings_AreLoggedOnceAndSentWithLeases(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/distribution/reference"
@@ -187,7 +188,12 @@ func (r *imageRequest) pull(ctx context.Context, named reference.Named) (string,
 func (e *Engine) inspectImage(ctx context.Context, ref string) (image.InspectResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return e.docker.ImageInspect(ctx, ref)
+	found, err := e.docker.ImageInspect(ctx, ref)
+	if name, ok := strings.CutPrefix(ref, "docker.io/"); ok && e.podman && errdefs.IsNotFound(err) {
+		// Podman's name for a local image. A pull could fetch a stranger's image instead.
+		return e.docker.ImageInspect(ctx, "localhost/"+strings.TrimPrefix(name, "library/"))
+	}
+	return found, err
 }
 
 // lookupError explains an error of inspectImage. A missing image is not an error.
