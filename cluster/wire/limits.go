@@ -145,7 +145,7 @@ func (c *checker) count(what string, n, limit int) {
 
 // warning bounds both forms of a text, because the leader forwards both to the other managers.
 func (c *checker) warning(text msg.Text) {
-	c.count("bytes of an encoded warning", len(text), 4*MaxWarning)
+	c.count("bytes of an encoded warning", text.EncodedSize(), 4*MaxWarning)
 	if c.err == nil {
 		c.text("warning", text.String(), MaxWarning)
 	}
