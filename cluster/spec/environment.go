@@ -34,10 +34,6 @@ func environmentField() Value {
 		s.Environment, wrong = EnvironmentJSON(text)
 		return wrong
 	}
-	v.AsText = func(raw json.RawMessage) (string, bool) {
-		text, _ := jsonString(raw)
-		return text, strings.Contains(text, "=")
-	}
 	v.normalize, v.expanded = checkVariableNames, expandedVariables
 	v.tidy = func(s *Spec) {
 		if s.Environment = bytes.TrimSpace(s.Environment); len(s.Environment) == 0 || string(s.Environment) == "null" {

@@ -94,6 +94,7 @@ func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 		"read_only_root": "true",
 		"constraints":    "node.name == host1", "pull_policy": "always", "volumes": "data:/data", "max_lifetime": "8h",
 		"labels": "team=genomics", "data_mounts": "genomes:/genomes",
+		"memory_reservation": "16 MiB", "shared_memory": "16 MiB",
 		"memory_limit": "1 GiB", "heartbeat_url": "health", "command": "run", "protocol": "https",
 		"forward_email": "true", "shinyproxy_headers": "true", "bar": "true"}
 	for _, field := range spec.Fields {

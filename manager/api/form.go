@@ -26,7 +26,7 @@ func decodeForm(c *fiber.Ctx) (*input, error) {
 		}
 		return formInput(c, form.Value)
 	}
-	values, err := url.ParseQuery(string(c.Request().Body()))
+	values, err := incoming.URLEncoded(c)
 	if err != nil {
 		return nil, incoming.ErrBroken
 	}

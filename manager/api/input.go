@@ -11,6 +11,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/manager/web/incoming"
 )
 
@@ -38,19 +39,23 @@ func decode(c *fiber.Ctx) (*input, error) {
 	if !isJSON(c.Get(fiber.HeaderContentType)) {
 		return nil, errMediaType // before Body, which would write a multipart form anew
 	}
-	body := c.Request().Body()
+	body, err := incoming.Text(c)
+	if err != nil {
+		return nil, parseError(err.Error() + ".")
+	}
 	if nesting(body) > maxDepth {
 		return nil, parseError(fmt.Sprintf("objects and lists are nested more than %d levels deep.", maxDepth))
 	}
 	in := &input{faults: make(fault.Fields)}
-	err := json.Unmarshal(body, &in.raw)
+	err = json.Unmarshal(body, &in.raw)
 	var wrong *json.UnmarshalTypeError
 	var syntax *json.SyntaxError
 	switch {
 	case errors.As(err, &wrong), err == nil && in.raw == nil:
 		return nil, fault.Field("non_field_errors", "Invalid data. Expected a dictionary.")
 	case errors.As(err, &syntax):
-		return nil, parseError(fmt.Sprintf("the text is not JSON from character %d on.", syntax.Offset))
+		return nil, parseError(fmt.Sprintf("the text is not JSON from character %d on%s.", syntax.Offset,
+			notation.JSONHint(body, err)))
 	case err != nil:
 		return nil, parseError("the text is not JSON.")
 	}

@@ -213,8 +213,7 @@ func TestInvites_ThatNobodyCouldAccept(t *testing.T) {
 			role+`"}`, &made)
 		return made
 	}
-	for _, wrong := range []string{"ana", "ana@", "@example.org", "Ana <ana@example.org>",
-		"a@example.org, b@example.org", "a b@example.org"} {
+	for _, wrong := range []string{"ana", "ana@", "@example.org", "a b@example.org"} {
 		refused(wrong, "guest", "email", "valid e-mail address")
 	}
 	refused("guest@example.org", "contributor", "email", "guest, who is a member already")

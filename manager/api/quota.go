@@ -1,11 +1,14 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/spec"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
@@ -102,8 +105,12 @@ func (a *API) changeQuota(c *fiber.Ctx, actor auth.Actor) error {
 
 func (a *API) setQuota(c *fiber.Ctx, actor auth.Actor, project string) error {
 	change, err := read(c, func(in *input) spec.QuotaChange {
-		return spec.QuotaChange{Running: in.limit("running", 1), MilliCPUs: in.limit("cpus", 1000),
-			MemoryBytes: in.limit("memory", 1), FileBytes: in.limit("files", 1)}
+		return spec.QuotaChange{
+			Running:     in.limit("running", 1, notation.Integer[int64]),
+			MilliCPUs:   in.limit("cpus", 1000, notation.CPUs),
+			MemoryBytes: in.limit("memory", 1, notation.Memory),
+			FileBytes:   in.limit("files", 1, notation.Size),
+		}
 	})
 	if err != nil {
 		return err
@@ -116,7 +123,7 @@ func (a *API) setQuota(c *fiber.Ctx, actor auth.Actor, project string) error {
 }
 
 // limit is nil for a missing field, and a pointer to nil for null.
-func (in *input) limit(field string, unit float64) **int64 {
+func (in *input) limit(field string, unit float64, parse func(string) (int64, error)) **int64 {
 	raw, given := in.field(field)
 	if !given {
 		return nil
@@ -125,9 +132,17 @@ func (in *input) limit(field string, unit float64) **int64 {
 	if isNull(raw) {
 		return &limit
 	}
+	const expected = "A number from 0 is required, or null for no quota."
+	if text := ""; json.Unmarshal(raw, &text) == nil {
+		n, err := parse(text)
+		if err != nil || n < 0 || n > spec.MaxQuota {
+			in.fault(field, notation.Explain(cmp.Or(err, notation.ErrSyntax), msg.Verbatim(expected)).String())
+		}
+		return new(&n)
+	}
 	var n float64
 	if json.Unmarshal(raw, &n) != nil || n < 0 || n*unit > spec.MaxQuota || unit == 1 && n != math.Trunc(n) {
-		in.fault(field, "A number from 0 is required, or null for no quota.")
+		in.fault(field, expected)
 	}
 	whole := int64(math.Round(n * unit))
 	limit = &whole

@@ -63,13 +63,27 @@ func (in *input) spec(s spec.Spec) spec.Spec {
 		if !given {
 			continue
 		}
-		f.Value.SetJSON(&s, func(v any) bool {
-			if text, verbatim := v.(*json.RawMessage); verbatim && in.form {
-				*text = json.RawMessage(in.nullableText(f.Name))
-				return true
+		if text, ok := in.notation(f, raw); ok {
+			if wrong := f.Value.SetText(&s, text); wrong != "" {
+				in.faults.Add(f.Name, wrong)
 			}
+			continue
+		}
+		f.Value.SetJSON(&s, func(v any) bool {
 			return f.Value.Nullable && isNull(raw) || in.value(f.Name, v, f.Value.WrongType)
 		})
 	}
 	return s
+}
+
+// notation returns a value that is written as in a form, such as "2 GiB". A string with only a number keeps the unit of
+// the JSON field.
+func (in *input) notation(f spec.Field, raw json.RawMessage) (text string, ok bool) {
+	switch {
+	case in.form && f.Name == "environment":
+		return in.nullableText(f.Name), true
+	case f.Value.AsText == nil || in.fromText(raw, new(int64)):
+		return "", false
+	}
+	return f.Value.AsText(raw)
 }

@@ -221,7 +221,7 @@ func TestContainerFields(t *testing.T) {
 		"kiosc: --memory-limit: Enter a size such as")
 	require.Contains(t, s.refused(2, "container", "update", "App", "--env", "B"), "write KEY=VALUE")
 	require.Contains(t, s.refused(2, "container", "update", "App"), "give a flag for each field that changes")
-	require.Contains(t, s.refused(1, "container", "update", "App", "--environment", "A=1"), "environment: ")
+	require.Contains(t, s.refused(1, "container", "update", "App", "--environment", "[1]"), "environment: ")
 	require.Contains(t, s.refused(1, "container", "create", "Mice", "--title", "App"),
 		"repository: This field is required.")
 }

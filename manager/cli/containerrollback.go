@@ -4,13 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/notation"
 	"kiosc/manager/client"
 )
 
@@ -46,20 +45,17 @@ func newContainerRollback() *cobra.Command {
 }
 
 func readSecrets(cmd *cobra.Command, file string) (secrets map[string]string, err error) {
-	var text []byte
-	switch file {
-	case "":
+	if file == "" {
 		return nil, nil
-	case "-":
-		text, err = io.ReadAll(cmd.InOrStdin())
-	default:
-		text, err = os.ReadFile(file)
 	}
+	text, err := readText(cmd, file)
 	if err != nil {
 		return nil, fmt.Errorf("reading the secrets: %w", err)
 	}
-	if json.Unmarshal(text, &secrets) != nil || !human.ValidJSONText(text) { // the decoder's error could quote a secret
-		return nil, wrongUsage(`--secrets-from needs a JSON object in UTF-8, such as {"API_KEY": "value"}`)
+	// The decoder's error could quote a secret.
+	if err := json.Unmarshal(text, &secrets); err != nil || !human.ValidJSONText(text) {
+		return nil, wrongUsage(`--secrets-from needs a JSON object in UTF-8, such as {"API_KEY": "value"}` +
+			notation.JSONHint(text, err))
 	}
 	return secrets, nil
 }

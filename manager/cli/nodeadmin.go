@@ -239,7 +239,7 @@ func newNodeDrain() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().DurationVar(&deadline, "deadline", 10*time.Minute, "how long visitors may stay, at most 168h")
+	cmd.Flags().Var(duration(&deadline, 10*time.Minute), "deadline", "how long visitors may stay, at most 168h")
 	cmd.Flags().BoolVar(&now, "now", false, "don't wait for visitors, whatever --deadline says")
 	cmd.Flags().BoolVar(&detach, "detach", false, "return as soon as the drain has begun")
 	return cmd

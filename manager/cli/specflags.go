@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/human"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/spec"
+	"kiosc/cluster/textfile"
 	"kiosc/manager/client"
 )
 
@@ -62,7 +62,11 @@ func (f *specFlag) list() bool {
 func (f *specFlag) json() (any, error) {
 	text := f.String()
 	if f.Value.Input == spec.InputCheck {
-		return text != "false", nil
+		on, err := notation.Bool(text)
+		if err != nil {
+			return nil, wrongUsage("--" + flagName(f.Field) + " must be true or false")
+		}
+		return on, nil
 	}
 	if !human.ValidText(text) {
 		return nil, invalidText("--" + flagName(f.Field))
@@ -154,8 +158,8 @@ func (f *specFlags) addVariables(in *client.SpecInput, current client.Environmen
 	environment := make(client.Environment)
 	maps.Copy(environment, current)
 	for _, variable := range f.variables {
-		key, value, ok := strings.Cut(variable, "=")
-		if !ok || key == "" {
+		key, value, ok := notation.Assignment(variable)
+		if !ok {
 			return wrongUsage(fmt.Sprintf("%q is no variable; write KEY=VALUE", variable))
 		}
 		if !human.ValidText(variable) {
@@ -204,17 +208,19 @@ func invalidText(field string) error {
 }
 
 func readObject(cmd *cobra.Command, file string) (object map[string]json.RawMessage, err error) {
-	var text []byte
-	if file == "-" {
-		text, err = io.ReadAll(cmd.InOrStdin())
-	} else {
-		text, err = os.ReadFile(file)
-	}
+	text, err := readText(cmd, file)
 	if err != nil {
 		return nil, fmt.Errorf("reading the fields: %w", err)
 	}
-	if err := json.Unmarshal(text, &object); err != nil {
-		return nil, wrongUsage(fmt.Sprintf("--from %s is no JSON object: %v", file, err))
+	text, warning, err := textfile.FromLegacy(text)
+	if err != nil {
+		return nil, wrongUsage(fmt.Sprintf("--from %s: %v", file, err))
+	}
+	if warning != "" {
+		cmd.PrintErrf("WARNING: --from %s: %s.\n", file, warning)
+	}
+	if err := json.Unmarshal([]byte(notation.JSON(string(text))), &object); err != nil {
+		return nil, wrongUsage(fmt.Sprintf("--from %s is no JSON object: %v%s", file, err, notation.JSONHint(text, err)))
 	}
 	return object, nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -321,11 +322,11 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 	return c, c.Generation > before, err
 }
 
-// define gives c a definition, with the values of c's secret keys that were left masked.
-func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (err error) {
+// define gives c a definition, with the values of c's secret keys that were left masked. Values from c, its template or
+// a restored revision are not interpreted again.
+func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, restored ...spec.Spec) (err error) {
 	before := []spec.Spec{c.Spec}
 	c.Spec = in.Spec
-	c.Spec.Tidy()
 	if in.Template != "" && in.Template != c.Template {
 		err := s.store.View(func(tx *state.Tx) error {
 			from, err := TemplateFor(tx, a, in.Template)
@@ -337,7 +338,7 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput) (e
 		}
 	}
 	c.Template = in.Template
-	if err := c.Validate(state.KnownLevel); err != nil {
+	if err := c.Accept((*spec.Spec).Validate, state.KnownLevel, slices.Concat(before, restored)...); err != nil {
 		return err
 	}
 	if err := s.checkSite(&c.Spec, before...); err != nil {

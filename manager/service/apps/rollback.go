@@ -135,7 +135,7 @@ func (s *Service) Rollback(ctx context.Context, a auth.Actor, id string, in Roll
 	if err != nil {
 		return p, err
 	}
-	if err := s.define(a, &c, ContainerInput{Spec: settings, Template: c.Template}); err != nil {
+	if err := s.define(a, &c, ContainerInput{Spec: settings, Template: c.Template}, settings); err != nil {
 		return p, err
 	}
 	e := ContainerEvent(a, &c, "rollback_container",

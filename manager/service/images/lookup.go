@@ -119,7 +119,9 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 	if err := a.CheckIn(s.store, project, auth.CreateContainer); err != nil {
 		return found, err
 	}
-	image.Tidy()
+	if wrong := image.Normalize()["repository"]; len(wrong) > 0 {
+		return FoundImage{Problem: wrong[0].String()}, nil
+	}
 	name := image.Image()
 	if image.Repository == "" {
 		return found, nil

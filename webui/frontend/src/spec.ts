@@ -66,6 +66,14 @@ export function startSpec(form: HTMLFormElement): void {
     });
     afterTyping([document.getElementById("f-repository"), document.getElementById("f-tag")], ask);
   }
+  const repository = form.querySelector<HTMLInputElement>("[name=repository]");
+  const tag = form.querySelector<HTMLInputElement>("[name=tag][required]");
+  if (repository && tag) {
+    // A pasted reference includes its tag.
+    const update = () => { tag.required = !/:[^/]+$/.test(repository.value); };
+    repository.addEventListener("input", update);
+    update();
+  }
   startTry(form);
   startVariables(form);
 }

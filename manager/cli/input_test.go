@@ -1,0 +1,84 @@
+//go:build linux
+
+package cli_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
+)
+
+func inUTF16(t *testing.T, text string) string {
+	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
+	require.NoError(t, err)
+	return wide
+}
+
+func TestConfigCheck_NamesWhatSystemdSkips(t *testing.T) {
+	newFake(t)
+	dir := t.TempDir()
+	check := func(content string) (string, int) {
+		file := filepath.Join(dir, "manager.env")
+		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+		_, stderr, code := run("config", "check", "--bootstrap", "--env-file", file, "--data-dir", dir)
+		assert.NotContains(t, stderr, "hunter2")
+		return stderr, code
+	}
+	const bad = "KIOSC_SESSION_IDLE=bad\n"
+	for _, row := range [][2]string{
+		{"\ufeff" + bad, `(?s)Line 1 \(KIOSC_SESSION_IDLE\).*byte order mark.*is "bad"`},
+		{"\nexport " + bad, `(?s)Line 2 .*Remove "export".*is "bad"`},
+		{"KIOSC_ADMIN_PASSWORD=\"hunter2\n" + bad, `(?s)not closed.*is "bad"`},
+		{"KIOSC_ADMIN_PASSWORD='hunter2\n" + bad + "# it's\n", `(?s)unclosed quote.*is "bad"`},
+		{inUTF16(t, bad), `(?s)UTF-16.*is "bad"`},
+		{"KIOSC_ADMIN_PASSWORD: hunter2=\n", "NAME=value"},
+		{"KIOSC_ADMIN_PASSWORD=hunter2\xe4\n", "not UTF-8"},
+		{"\u00a0" + bad, "invisible"},
+		{"KIOSC_DOCKER_MIN_FREE_DISK=2,5%", "comma is ambiguous"},
+	} {
+		stderr, code := check(row[0])
+		assert.Equal(t, 2, code, "%q", row[0])
+		assert.Regexp(t, row[1], stderr)
+	}
+	stderr, code := check("\ufeff# Kiosc\r\nKIOSC_SESSION_IDLE=1 d\r\nKIOSC_DOCKER_MIN_FREE_DISK=1,5 GB, 5 %\r\n")
+	assert.Zero(t, code, stderr)
+}
+
+func TestFrom_WindowsEncodings(t *testing.T) {
+	s := newSite(t)
+	s.Container("App")
+	for text, want := range map[string]string{
+		"\ufeff{“description”: “Jörg”}":              "Jörg",
+		inUTF16(t, "{\"description\": \"Zoë\"}\r\n"): "Zoë",
+		"{\"description\": \"Gr\xf6\xdfe\"}":         "(?s)Größe.*read as Windows-1252",
+	} {
+		s.stdin = text
+		stdout, stderr, code := s.run("container", "update", "App", "--from", "-")
+		assert.Zero(t, code, stderr)
+		assert.Regexp(t, want, stdout+stderr)
+	}
+}
+
+func TestSpecFlags_AcceptFormNotation(t *testing.T) {
+	s := newSite(t)
+	id := s.Container("App")
+	s.ok("container", "update", "App", "--max-lifetime", "1d", "--memory-limit", "2Gi", "--keep-prefix=no",
+		"--repository", "docker pull x:2", "--environment", "A=1\r\nB=2")
+	c, _ := s.Read(id)
+	assert.Equal(t, []any{86400, int64(2 << 30), false, "x:2"}, []any{c.Lifetime, c.LimitMemory, c.KeepPrefix, c.Image()})
+	assert.JSONEq(t, `{"A": "1", "B": "<masked>"}`, string(c.Environment))
+}
+
+func TestLogin_TTLInDays(t *testing.T) {
+	s, _ := newLaptop(t)
+	expiry := func() string { return time.Now().Add(7 * 24 * time.Hour).Format(time.DateOnly) }
+	before := expiry()
+	stderr := s.mustLogin("http://"+s.Addr, "--ttl", "7d")
+	assert.Regexp(t, before+"|"+expiry(), stderr)
+	assert.Contains(t, s.refused(2, "login", "--ttl", "7"), "has no unit")
+}
