@@ -142,7 +142,7 @@ func TestOperator_CreatesProjectsForOthers(t *testing.T) {
 	t.Parallel()
 	n := bootstrapped(t)
 	in := map[string]string{"title": "Rats", "type": "PROJECT"}
-	require.ErrorContains(t, n.ask("POST /project/api/create", in, nil), "Give the user who owns the project.")
+	require.ErrorContains(t, n.ask("POST /project/api/create", in, nil), "An owner is required. Use --owner USER.")
 	var users []client.Account
 	require.NoError(t, n.ask("GET /kioscadmin/api/users/list", nil, &users))
 	in["owner"] = users[0].ID

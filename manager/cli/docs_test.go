@@ -32,6 +32,7 @@ func TestTheExamplesOfTheManual(t *testing.T) {
 	require.NoError(t, err)
 	s := newSite(t)
 	s.User("ana", false)
+	s.User("admin", true)
 	s.as("root")
 	require.Empty(t, s.ok("project", "rm", "Mice")) // the page makes one of its own
 	s.actAsHost()

@@ -145,7 +145,7 @@ func newProjectCreate() *cobra.Command {
 	cmd := overREST(&cobra.Command{
 		Use: "create TITLE", Short: "Create a project or category",
 		Long:    "Creates a project, or with --category a category, and shows it. " + projectFieldsHelp,
-		Example: "  kiosc project create Lab --category\n  kiosc project create Mice --in Lab --owner ana",
+		Example: "  kiosc project create Lab --category --owner ana\n  kiosc project create Mice --in Lab --owner ana",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		in, err := fields.body(cmd, c)
@@ -165,7 +165,7 @@ func newProjectCreate() *cobra.Command {
 	fields.add(cmd)
 	cmd.Flags().BoolVar(&category, "category", false,
 		"create a category, which has projects and other categories in it")
-	cmd.Flags().StringVar(&owner, "owner", "", "user who will own it, instead of oneself")
+	cmd.Flags().StringVar(&owner, "owner", "", "owner; defaults to the logged-in user, and is required without a login")
 	return cmd
 }
 

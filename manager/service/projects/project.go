@@ -240,7 +240,7 @@ func (s *Service) Create(ctx context.Context, a auth.Actor, in Input) (p state.P
 	}
 	owner := cmp.Or(in.Owner, a.User.ID)
 	if owner == "" { // the operator of the machine is no user
-		return p, fault.Field("owner", "Give the user who owns the project.")
+		return p, fault.Field("owner", "An owner is required. Use --owner USER.")
 	}
 	create := &state.ProjectCreated{Project: p, Owner: owner, Assignment: uuid.NewString()}
 	return timeline.Act[state.Project](ctx, s.cfg.Timeline, create,
