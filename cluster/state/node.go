@@ -55,6 +55,9 @@ const (
 // TopicNodes wakes those who look at nodes: one joined, changed, or was removed.
 const TopicNodes = "nodes"
 
+// TopicReachability wakes watchers when this manager loses or regains contact with a Docker host.
+const TopicReachability = "reachability"
+
 // Node is a manager or a Docker host with its agent.
 type Node struct {
 	ID       string

@@ -35,6 +35,9 @@ func (s *Store) Watch(topics ...string) (changed <-chan struct{}, stop func()) {
 	}
 }
 
+// Notify wakes the watchers of a topic on this node, for a change that is not stored.
+func (s *Store) Notify(topic string) { s.watches.notify(map[string]struct{}{topic: {}}) }
+
 func (w *watches) notify(topics map[string]struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

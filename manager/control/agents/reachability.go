@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
 
@@ -56,6 +57,7 @@ func (h *Hub) Epoch() uint64 { return h.epoch.Load() }
 func (h *Hub) watchSilence(ctx context.Context) {
 	tick := time.NewTicker(silenceCheck)
 	defer tick.Stop()
+	var notified uint64
 	for {
 		select {
 		case <-tick.C:
@@ -73,6 +75,10 @@ func (h *Hub) watchSilence(ctx context.Context) {
 			h.announce()
 		}
 		h.checkRelays()
+		if epoch := h.Epoch(); epoch != notified {
+			notified = epoch
+			h.store.Notify(state.TopicReachability)
+		}
 	}
 }
 
