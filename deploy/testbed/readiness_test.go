@@ -49,6 +49,12 @@ func TestReadiness_WithDocker(t *testing.T) {
 			// The Go runtime rejects this value before the app can listen.
 			require.Contains(t, fails("container", "update", id, "--tag", "readiness", "-e", "GOMEMLIMIT=x", "--wait"),
 				"exit code 2")
+
+			k.CLI("container", "update", id, "--replicas", "2", "-e", "GOMEMLIMIT=off")
+			k.Act("start", id)
+			k.CLI("container", "update", id, "--tag", "readiness", "--wait")
+			require.Regexp(t, "The update has stopped.*exit code 2",
+				fails("container", "update", id, "-e", "GOMEMLIMIT=x", "--wait"))
 		})
 	}
 }

@@ -131,6 +131,7 @@ func TestAdministration_LeavesItsEvents(t *testing.T) {
 		before = last().Number
 		_, stderr, code = bob.run(strings.Fields(line)...)
 		require.Zero(t, code, "%s: %s", line, stderr)
+		require.NotContains(t, stderr, "Ignored unknown", line)
 		events := slices.DeleteFunc(events("bob"), func(e timeline.Event) bool { return e.Number <= before })
 		if row.event == "" {
 			require.Empty(t, events, line)

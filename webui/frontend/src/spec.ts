@@ -60,7 +60,8 @@ export function startSpec(form: HTMLFormElement): void {
     const ask = asker(form, form.dataset.images, ["repository", "tag"], (answer) => {
       found.hidden = !answer.found && !answer.problem;
       found.textContent = answer.found ? `✓ ${say("This image is there.")}` : answer.problem ?? "";
-      if (answer.ports) found.append(" ", say("Exposed ports: %s", answer.ports.join(", ")));
+      const ports = answer.ports?.join(", ");
+      if (ports) found.append(" ", say("Exposed ports: %s", ports));
       fillPort(answer.ports ?? []);
       found.classList.toggle("text-warning-emphasis", !answer.found);
     });
