@@ -22,7 +22,7 @@ const settle = 10 * time.Second
 
 // TaskNames are those of all periodic tasks. Some of them exist only with certain settings.
 var TaskNames = []string{"check", "drop-uploads", "prune-timeline", "sync", "stop-expired", "stop-inactive", "orphans",
-	ldapTask, upstream.SyncTask, backupTask, acme.TaskName}
+	"release-seats", ldapTask, upstream.SyncTask, backupTask, acme.TaskName}
 
 // periodic are the tasks that the leader does now and then. Settings may give each another schedule.
 func (m *Manager) periodic() []tasks.Task {
@@ -52,6 +52,8 @@ func (m *Manager) periodic() []tasks.Task {
 			About: "Stops apps whose maximum lifetime is over, and those unused for a threshold in minutes."},
 		{Name: "stop-inactive", Schedule: "11 1 * * *", Run: m.nodes.IfClockRight(controller.StopInactive),
 			About: "Stops apps that nobody has used for as many days as they may be unused."},
+		{Name: "release-seats", Schedule: "1m", Run: m.nodes.IfClockRight(m.service.Apps.ReleaseSeats),
+			About: "Releases the seats and per-user instances of users who no longer have access."},
 		{Name: "orphans", Schedule: "30 * * * *", Timeout: 30 * time.Second, Run: m.dispatcher.RemoveOrphans,
 			About: "Removes Docker containers of this cluster that belong to no container any more."},
 	}

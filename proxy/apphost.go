@@ -185,6 +185,7 @@ func (s *Server) serveAppHost(c *client, req *request, b body, id string) bool {
 		return s.answer(c, req, b, foreign(req))
 	}
 	at := location{id: id, rest: req.target}
+	who.Query = at.query(req)
 	if req.isProbe() {
 		return s.answer(c, req, b, s.probe(c, req, at, who))
 	}

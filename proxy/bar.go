@@ -38,7 +38,18 @@ func barredTarget(rest string) (target string, ok bool) {
 	leaves := func(part string) bool { return part == ".." || strings.Contains(part, `\`) }
 	if err != nil || !isTarget(target) || strings.HasPrefix(target, "//") || strings.HasPrefix(u.Path, barPath) ||
 		slices.ContainsFunc(strings.Split(u.Path, "/"), leaves) {
-		return "/", true
+		target = "/"
+	}
+	// The rest of the query is the app's.
+	pairs := slices.DeleteFunc(strings.Split(query, "&"), func(pair string) bool {
+		return pair == "" || strings.HasPrefix(pair, "to=")
+	})
+	if len(pairs) > 0 {
+		separator := "?"
+		if strings.Contains(target, "?") {
+			separator = "&"
+		}
+		target += separator + strings.Join(pairs, "&")
 	}
 	return target, true
 }

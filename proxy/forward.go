@@ -21,6 +21,7 @@ func (s *Server) serveContainer(c *client, req *request, b body, id, rest string
 	}
 	who := s.credentials(req, id)
 	at := location{id: id, rest: rest, prefix: Prefix + id}
+	who.Query = at.query(req)
 	switch {
 	case req.isProbe():
 		return s.answer(c, req, b, s.probe(c, req, at, who))

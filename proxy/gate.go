@@ -17,6 +17,9 @@ type Credentials struct {
 	Link    string // value of the cookie of who has opened a link to this app
 	Token   string // API token, with its kiosc_ prefix
 	Address string // the client's, as trusted proxies tell it
+	// Query is the request's, followed by that of the app's page that sent it. The Gate may refuse a request that is
+	// meant for another instance than the user has.
+	Query string
 }
 
 // Target is a running app and the user on whose behalf it is opened. DockerID,
@@ -103,6 +106,7 @@ const (
 	NoAccess               // answered as if there were no such app
 	NotRunning             // browsers are sent to the lobby
 	Unavailable            // the app may run, but cannot be served now
+	Question               // the user must decide first; browsers are sent to the lobby
 )
 
 // Denial is a Gate's refusal. Message is shown to the client, as a sentence,
@@ -110,6 +114,8 @@ const (
 type Denial struct {
 	Kind    DenialKind
 	Message msg.Text
+	// Query is added to the URL of the lobby.
+	Query string
 	// Take gives the visitor a place in an app that has a free one, after which the Gate lets the request through; nil
 	// where there is none.
 	Take func(ctx context.Context) error

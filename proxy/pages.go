@@ -169,12 +169,17 @@ func (s *Server) denied(req *request, at location, err error) *answer {
 		return s.beginAppLogin(req, at.id)
 	case d.Kind == NotLoggedIn && req.isNavigation():
 		return redirect(http.StatusFound, "/login/?next="+url.QueryEscape(req.target))
-	case d.Kind == NotRunning && req.isNavigation():
+	case (d.Kind == NotRunning || d.Kind == Question) && req.isNavigation():
 		lobby := Prefix + "lobby/" + at.id + "?next=" + url.QueryEscape(Prefix+at.id+at.rest)
+		if d.Query != "" {
+			lobby += "&" + d.Query
+		}
 		if at.prefix == "" {
 			lobby = s.cfg.Apps.site + lobby
 		}
 		return redirect(http.StatusFound, lobby)
+	case d.Kind == Question:
+		return failure(req, http.StatusConflict, d.Message)
 	case d.Kind == NotLoggedIn:
 		a := failure(req, http.StatusUnauthorized, d.Message)
 		a.header.Set("Www-Authenticate", "Token")

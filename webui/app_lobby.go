@@ -1,14 +1,17 @@
 package webui
 
 import (
+	"cmp"
+	"errors"
 	"io"
-	"maps"
 	"net/url"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -29,12 +32,14 @@ type lobbyPage struct {
 	State                           liveState
 	// Values is a query with what the visitor has chosen for the app's parameters; empty for nothing.
 	Values string
-	// Next is where the app is opened, below AppPrefix.
-	Next      string
-	AppPrefix string
-	Failed    bool
-	CanLogs   bool
-	Log       string
+	// Replaces is the seat that the user has agreed to leave, or "false".
+	Replaces string
+	// Next is where the app is opened, below AppPrefix. Target is Next with the parameter values.
+	Next, Target string
+	AppPrefix    string
+	Failed       bool
+	CanLogs      bool
+	Log          string
 	// Ask says who can help; empty for those who can read the log.
 	Ask msg.Text
 }
@@ -52,22 +57,23 @@ func (ui *UI) lobby(v *request) error {
 	if !view.Rights[auth.ProxyContainer] {
 		return errNotAllowed
 	}
-	values, err := valuesFrom(v, view)
+	a, err := ui.arrivalAt(v, view)
 	if err != nil {
 		return err
 	}
-	next := withoutValues(view, nextInApp(view, v.Query("next")))
-	if asked, err := ui.askForValues(v, view, next, values); asked || err != nil {
-		return err
+	if a.Undecided || len(a.Invalid) > 0 || !a.Confirmed(v.Query("anew")) {
+		return ui.askForValues(v, view, a)
 	}
-	other := len(view.Parameters) > 0 && values != nil && !maps.Equal(values, view.Instance.Values)
-	if view.State == state.Running && !view.Pending() && !view.Silent && !view.Rollout.Starting && !other {
-		return v.Redirect(next)
+	if view.State == state.Running && !view.Pending() && !view.Silent && !view.Rollout.Starting && a.Replaces == "" {
+		return v.Redirect(a.target())
 	}
 	p := lobbyPage{frame: ui.frameAbout(v, view.Title), ID: view.Container.ID, Name: view.Title, Project: view.Project,
-		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), Next: next, AppPrefix: appURL(view.Container.ID, ""),
-		Values: queryOfValues(values),
+		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), AppPrefix: appURL(view.Container.ID, ""),
+		Next: a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"),
 		Failed: view.State == state.Failed && !view.Pending(), CanLogs: view.Rights[auth.ViewLogs]}
+	if len(a.Requested) > 0 {
+		p.Values = spec.QueryOfValues(a.Values)
+	}
 	if !p.CanLogs {
 		p.Ask = ui.svc.Apps.WhomToAsk(view.Container.ID, v.Actor.User.Name)
 	}
@@ -93,11 +99,16 @@ func (ui *UI) openApp(v *request) error {
 	if err != nil {
 		return err
 	}
-	values, err := valuesFrom(v, view)
+	a, err := ui.arrivalAt(v, view)
 	if err != nil {
 		return err
 	}
-	if _, err := ui.svc.Apps.Open(v.UserContext(), v.Actor, container, values); err != nil {
+	// The page always sends anew, because it posts automatically. Any other POST is an explicit request to switch.
+	_, err = ui.svc.Apps.Open(v.UserContext(), v.Actor, container, a.Requested, cmp.Or(v.FormValue("anew"), apps.AnySeat))
+	if errors.Is(err, apps.ErrOtherValues) || fault.CodeOf(err) == fault.Invalid && len(a.Invalid) > 0 {
+		v.Set("Kiosc-Question", "true") // the page reloads, which shows the form
+	}
+	if err != nil {
 		return err
 	}
 	if wantsJSON(v.Ctx) {
@@ -107,23 +118,25 @@ func (ui *UI) openApp(v *request) error {
 		}
 		return v.JSON(ui.liveState(view).in(languageOf(v.Ctx)))
 	}
-	return v.Redirect("/containers/proxy/lobby/" + container + "?next=" + url.QueryEscape(v.FormValue("next")))
+	return v.Redirect(lobbyPath + container + "?next=" + url.QueryEscape(a.target()))
 }
 
 // nextInApp is where an app is opened: at next if that is an address of this very app, else at the container's path.
-func nextInApp(view apps.ContainerView, next string) string {
-	prefix := appURL(view.Container.ID, "")
-	local := localPath(next, "")
-	inApp, within := strings.CutPrefix(local, prefix)
-	if !within {
-		return openURL(view, view.Container.ID)
+// If next is only a query, it is added to that path.
+func nextInApp(view apps.ContainerView, next string) appTarget {
+	prefix, home := appURL(view.Container.ID, ""), parseAppTarget(openURL(view, view.Container.ID))
+	next, query, _ := strings.Cut(next, "?")
+	// Browsers send a backslash in a query unescaped, and localPath rejects it.
+	if query = strings.ReplaceAll(query, `\`, "%5C"); localPath("/?"+query, "") == "" {
+		return home
 	}
-	path, query, asked := strings.Cut(inApp, "?")
-	if path != "" && escapePath(path) == "" {
-		return openURL(view, view.Container.ID)
+	if next == "" {
+		home.query = query
+		return home
 	}
-	if asked {
-		return prefix + escapePath(path) + "?" + query
+	path, within := strings.CutPrefix(localPath(next, ""), prefix)
+	if !within || path != "" && escapePath(path) == "" {
+		return home
 	}
-	return prefix + escapePath(path)
+	return parseAppTarget(withQuery(prefix+escapePath(path), query))
 }

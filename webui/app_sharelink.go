@@ -28,8 +28,9 @@ func (ui *UI) registerLink(app *fiber.App) {
 // the links in mails take nobody's place.
 type linkPage struct {
 	frame
-	App    sharing.Invited
-	Secret string
+	App sharing.Invited
+	// Action is the link with its query.
+	Action string
 	// Error is why the app was not opened; empty for none.
 	Error msg.Text
 }
@@ -52,13 +53,14 @@ func (ui *UI) showSharedApp(c *fiber.Ctx) error {
 		return err
 	}
 	if in, err := ui.isIn(c, &found); in || err != nil {
-		return orRedirect(c, err, lobbyPath+found.Container)
+		return orRedirect(c, err, lobbyWithQuery(c, found.Container))
 	}
 	return render(c, fiber.StatusOK, ui.linkPage(c, found, secret, ""))
 }
 
 func (ui *UI) linkPage(c *fiber.Ctx, found sharing.Invited, secret string, wrong msg.Text) linkPage {
-	p := linkPage{frame: ui.frameFor(c, auth.Actor{}, found.Title), App: found, Secret: secret, Error: wrong}
+	p := linkPage{frame: ui.frameFor(c, auth.Actor{}, found.Title), App: found, Error: wrong}
+	p.Action = withQuery(sharing.LinkPath+secret, rawQuery(c))
 	p.Neutral = found.Review
 	return p
 }
@@ -78,7 +80,7 @@ func (ui *UI) openSharedApp(c *fiber.Ctx) error {
 		return err
 	}
 	if in, err := ui.isIn(c, &found); in || err != nil {
-		return orRedirect(c, err, lobbyPath+found.Container)
+		return orRedirect(c, err, lobbyWithQuery(c, found.Container))
 	}
 	found, secret, life, err := ui.svc.Sharing.OpenLink(c.UserContext(), link, c.FormValue("password"),
 		c.FormValue("accepted") != "", clientAddress(c))
@@ -93,7 +95,7 @@ func (ui *UI) openSharedApp(c *fiber.Ctx) error {
 		return err
 	}
 	ui.setCookie(c, LinkCookie+found.Container, secret, int(life.Seconds()))
-	return c.Redirect(lobbyPath + found.Container)
+	return c.Redirect(lobbyWithQuery(c, found.Container))
 }
 
 // byLink has what leads to an app also serve those who have come by a link to it. All other pages know only who is

@@ -47,9 +47,11 @@ type ownPage struct {
 	ID, Name string
 	// There is false where the visitor has no instance at the moment.
 	There bool
-	State liveState
-	Since when
-	Trail []crumb
+	// Shared means that the instance also serves other users.
+	Shared bool
+	State  liveState
+	Since  when
+	Trail  []crumb
 }
 
 var (
@@ -174,13 +176,14 @@ func (ui *UI) own(v *request) error {
 	}
 	live := ui.liveState(view)
 	return render(v.Ctx, fiber.StatusOK, ownPage{
-		frame: ui.frame(v, msg.New("Your instance of %s", view.Title)),
-		ID:    view.Container.ID,
-		Name:  view.Title,
-		There: view.Exclusive() && (view.Action != state.Delete || !view.Pending()),
-		State: live,
-		Since: ui.date(live.since),
-		Trail: trail,
+		frame:  ui.frame(v, msg.New("Your instance of %s", view.Title)),
+		ID:     view.Container.ID,
+		Name:   view.Title,
+		There:  view.Exclusive() && (view.Action != state.Delete || !view.Pending()),
+		Shared: view.InPool() && !view.Exclusive(),
+		State:  live,
+		Since:  ui.date(live.since),
+		Trail:  trail,
 	})
 }
 

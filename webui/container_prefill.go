@@ -14,7 +14,7 @@ import (
 	"kiosc/manager/auth"
 )
 
-// choosePage asks in which project a container is to be made that a link describes.
+// choosePage asks which project a link is meant for.
 type choosePage struct {
 	frame
 	Projects []option
@@ -85,14 +85,17 @@ func (ui *UI) appByName(v *request) error {
 	if err != nil {
 		return err
 	}
-	var found []string
+	var found []option
 	for _, app := range all {
 		if shortName(app.Title) == shortName(name) {
-			found = append(found, app.ID)
+			found = append(found, option{lobbyWithQuery(v.Ctx, app.ID), msg.Verbatim(app.ProjectTitle + " / " + app.Title)})
 		}
 	}
 	if len(found) == 1 {
-		return v.Redirect(lobbyPath + found[0])
+		return v.Redirect(found[0].Value)
+	}
+	if len(found) > 1 && rawQuery(v.Ctx) != "" { // the gallery's links would drop the query
+		return render(v.Ctx, fiber.StatusOK, choosePage{ui.frame(v, "Open the app"), found})
 	}
 	return v.Redirect(galleryPath + "?find=" + url.QueryEscape(strings.ReplaceAll(name, "-", " ")))
 }

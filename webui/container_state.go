@@ -226,7 +226,7 @@ func openURL(view apps.ContainerView, container string) string {
 	if !view.Bar {
 		return appURL(container, view.Path)
 	}
-	address := appURL(container, ".kiosc/bar")
+	address := appURL(container, barPath)
 	if path := escapePath(view.Path); path != "" {
 		address += "?to=" + url.QueryEscape("/"+path)
 	}

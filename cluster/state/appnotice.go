@@ -31,6 +31,13 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 	}
 	n := in.notice(NoticeAppFailed, msg.Stored(in.Reason, in.ReasonMsg), at)
 	n.Retries = in.Retries
+	if in.SeatsPerInstance() > 0 && tx.FeatureLevel() >= Reclaiming {
+		user, err := tx.VisitorOf(in)
+		if err != nil {
+			return err
+		}
+		n.Instance, n.Visitor = in.ID, user.Name
+	}
 	if in.Hangs() {
 		reason := cmp.Or(msg.Stored(n.Reason, n.ReasonMsg), "It runs and does not answer at its heartbeat URL.")
 		n.Reason, n.ReasonMsg = reason.String(), reason

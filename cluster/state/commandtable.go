@@ -122,6 +122,8 @@ var commandTable = []commandRow{
 	row[UserRetired](151, 5),
 	row[DecisionNeededSet](152, 5),
 	row[DeviceLoginDecided](153, 6, harmless),
+	row[InstanceReclaimed](160, 6, harmless),
+	row[SeatReleased](161, 6),
 }
 
 // trait is a set of optional properties of a command.

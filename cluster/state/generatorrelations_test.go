@@ -64,6 +64,14 @@ func (g *generator) relateContainers(v any) {
 		if !g.awkward {
 			c.Values = nil
 		}
+	case *SeatReleased:
+		container, user, _ := strings.Cut(g.anyKey(bucketSeats), "\x00")
+		s, err := g.tx.SeatOf(container, user)
+		require.NoError(g.t, err)
+		c.Instance, c.User = s.Instance, user
+	case *InstanceReclaimed:
+		in := g.instanceWith(func(in *Instance) bool { return in.SeatsPerInstance() > 0 })
+		c.Instance, c.Container = in.ID, oneOf(g, "", in.Container)
 	case *InstanceClosed:
 		c.Instance = g.anyKey(bucketLeaving)
 	case *PoolReconciled:

@@ -21,8 +21,10 @@ type Instance struct {
 	// Visitor is the ID of a per-user instance's user.
 	Visitor string `cbor:",omitempty"`
 	// Values are the parameter values that the instance was started with.
-	Values    map[string]string `cbor:",omitempty"`
-	CreatedAt time.Time
+	Values map[string]string `cbor:",omitempty"`
+	// FormerValues means that Values have changed, and no start has succeeded since.
+	FormerValues bool `cbor:",omitempty"`
+	CreatedAt    time.Time
 	// Round is Container.Round when the instance was created.
 	Round uint64 `cbor:",omitempty"`
 	// An instance that is being replaced gets no new visitors from LeavingSince, and no requests from ClosedSince.
@@ -50,8 +52,11 @@ func (in *Instance) Interchangeable() bool { return in.InPool() && in.Visitor ==
 
 // Serves reports whether the instance can take requests. During a restart it can, until its Docker container is replaced.
 func (in *Instance) Serves() bool {
-	return in.State == Running && in.DockerID != "" && (!in.Pending() || in.Action == Restart)
+	return in.State == Running && in.DockerID != "" && (!in.Pending() || in.Action == Restart) && !in.FormerValues
 }
+
+// Live reports whether the instance runs with its Values, or has an action pending.
+func (in *Instance) Live() bool { return in.Pending() || in.underWay() && !in.FormerValues }
 
 // Hangs reports whether the app runs and fails its health check, with no action pending.
 func (in *Instance) Hangs() bool { return in.hangs(&in.Spec) }

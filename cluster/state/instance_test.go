@@ -301,7 +301,7 @@ func TestTheQueueForInstances(t *testing.T) {
 	turn := func(user string, after time.Duration) (turn state.Turn) {
 		c, _ := f.container("c1")
 		require.NoError(t, f.store.View(func(tx *state.Tx) (err error) {
-			turn, err = tx.TurnOf(&c, user, t0.Add(after))
+			turn, err = tx.TurnFor(&c, user, nil, t0.Add(after))
 			turn.Seen = time.Time{}
 			return err
 		}))

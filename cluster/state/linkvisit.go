@@ -2,6 +2,7 @@ package state
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -163,6 +164,13 @@ func (v *LinkVisit) User() string { return linkVisitor + v.Link + "." + strconv.
 // isLinkVisitor tells whether an id is no user's. Such a one has no role anywhere, and not what everybody has in a
 // project that is open to all users either.
 func isLinkVisitor(id string) bool { return strings.HasPrefix(id, linkVisitor) }
+
+// VisitsByLink reports whether the link visitor with this ID has a visit that has not expired.
+func (tx *Tx) VisitsByLink(id string, at time.Time) (bool, error) {
+	link, _, _ := strings.Cut(strings.TrimPrefix(id, linkVisitor), ".")
+	visits, err := tx.LinkVisitsOf(link)
+	return slices.ContainsFunc(visits, func(v LinkVisit) bool { return v.User() == id && v.ExpiresAt.After(at) }), err
+}
 
 // VisitorOf is for whom an own instance of a container is: a user, or somebody who has come by a link and has an id and
 // a name only. It is the zero User for neither.

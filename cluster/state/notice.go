@@ -64,6 +64,8 @@ type Notice struct {
 	Reason string
 	// Retries is how often a failed app was started again without avail.
 	Retries int `cbor:",omitempty"`
+	// Instance is the ID of the failed instance if the rest of the app is unaffected, and Visitor its user's name.
+	Instance, Visitor string `cbor:",omitempty"`
 	// Apps are the titles of those that leave a drained host, and MoreApps how many others do. Their visitors can go on
 	// until Until.
 	Apps     []string  `cbor:",omitempty"`

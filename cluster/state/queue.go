@@ -2,6 +2,7 @@ package state
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ var bucketQueue = bucket("queue") // container id, user id → waiting
 // waiting is a visitor for whom no instance had room yet.
 type waiting struct {
 	Since, Seen time.Time
+	Values      string `cbor:",omitempty"` // see valuesDigest
 }
 
 const (
@@ -31,29 +33,50 @@ type Turn struct {
 	Ahead int
 	// Seen is when the visitor last asked; zero for who doesn't wait.
 	Seen time.Time
+	// OtherValues means that the queue entry is for other parameter values than those passed to TurnFor.
+	OtherValues bool
 }
 
-// TurnOf tells where a visitor stands who has no seat in an instance of a container.
-func (tx *Tx) TurnOf(c *Container, user string, at time.Time) (t Turn, err error) {
-	mine, _, err := get[waiting](tx, bucketQueue, key(c.ID, user))
-	if err != nil {
-		return t, err
+// TurnOf returns a user's position in the queue. It leaves Free unset, which depends on parameter values.
+func (tx *Tx) TurnOf(c *Container, user string, at time.Time) (Turn, error) {
+	mine, ahead, err := tx.queueBefore(c.ID, user, at)
+	return Turn{Ahead: len(ahead), Seen: mine.Seen}, err
+}
+
+// TurnFor returns the turn of a user who has no seat and wants one with these parameter values.
+func (tx *Tx) TurnFor(c *Container, user string, values map[string]string, at time.Time) (Turn, error) {
+	mine, ahead, queueErr := tx.queueBefore(c.ID, user, at)
+	t := Turn{Ahead: len(ahead), Seen: mine.Seen}
+	if tx.FeatureLevel() < Reclaiming {
+		_, taken, err := tx.seatsTaken(c.ID, at)
+		t.Free = taken+t.Ahead < c.InstanceLimit()*c.SeatsPerInstance()
+		return t, errors.Join(queueErr, err)
 	}
-	if mine.waits(at) {
-		t.Seen = mine.Seen
+	r, err := tx.roomFor(c, user, at)
+	digest := valuesDigest(values)
+	t.Free, t.OtherValues = r.take(digest), !t.Seen.IsZero() && mine.Values != digest
+	return t, errors.Join(queueErr, err)
+}
+
+// queueBefore returns a user's entry, or the zero value, and the entries ahead of it in order.
+func (tx *Tx) queueBefore(container, user string, at time.Time) (mine waiting, ahead []waiting, err error) {
+	if mine, _, err = get[waiting](tx, bucketQueue, key(container, user)); err != nil {
+		return mine, nil, err
 	}
-	prefix := key(c.ID, "")
+	if !mine.waits(at) {
+		mine = waiting{}
+	}
+	prefix := key(container, "")
 	err = each(tx, bucketQueue, prefix, func(k []byte, other waiting) bool {
-		earlier := t.Seen.IsZero() || other.Since.Before(mine.Since) ||
+		earlier := mine.Seen.IsZero() || other.Since.Before(mine.Since) ||
 			other.Since.Equal(mine.Since) && string(k[len(prefix):]) < user
 		if other.waits(at) && earlier && string(k[len(prefix):]) != user {
-			t.Ahead++
+			ahead = append(ahead, other)
 		}
 		return true
 	})
-	_, taken, takenErr := tx.seatsTaken(c.ID, at)
-	t.Free = taken+t.Ahead < c.InstanceLimit()*c.SeatsPerInstance()
-	return t, errors.Join(err, takenErr)
+	slices.SortStableFunc(ahead, func(a, b waiting) int { return a.Since.Compare(b.Since) })
+	return mine, ahead, err
 }
 
 // waits compares times of several managers, whose clocks may differ by less than the patience.
@@ -65,6 +88,15 @@ type InstanceAwaited struct {
 	Container string
 	User      string // id
 	At        time.Time
+	// Values are the parameter values that the user waits for.
+	Values map[string]string `cbor:",omitempty"`
+}
+
+func (c *InstanceAwaited) needs() FeatureLevel {
+	if len(c.Values) > 0 {
+		return Reclaiming
+	}
+	return 0
 }
 
 func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
@@ -74,6 +106,10 @@ func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
 	}
 	if err := tx.dropQueue(of.ID, func(w waiting) bool { return !w.waits(c.At) }); err != nil {
 		return nil, err
+	}
+	own, seated, err := tx.InstanceOf(of.ID, c.User)
+	if err != nil || tx.FeatureLevel() >= Reclaiming && seated && own.Live() && maps.Equal(own.Values, c.Values) {
+		return nil, err // another tab has taken the seat meanwhile
 	}
 	at := key(of.ID, c.User)
 	mine, there, err := get[waiting](tx, bucketQueue, at)
@@ -87,7 +123,7 @@ func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
 		}
 		mine.Since = c.At
 	}
-	mine.Seen = c.At
+	mine.Seen, mine.Values = c.At, valuesDigest(c.Values)
 	return nil, tx.put(bucketQueue, at, mine)
 }
 

@@ -104,6 +104,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		return nil, errors.Join(in.save(tx), tx.reconcile(in.Container, c.Time))
 	}
 	if c.Done && in.Starting() && c.State == Running && !c.Kept {
+		in.FormerValues = false
 		if err := in.confirmVolumes(tx, c.Time); err != nil {
 			return nil, err
 		}

@@ -34,6 +34,36 @@ func (tx *Tx) InstanceOf(container, user string) (c Instance, ok bool, err error
 	return tx.Instance(s.Instance)
 }
 
+// Seat is a user's place in an instance.
+type Seat struct {
+	Instance, User, UserName string
+	// LastUse is accurate to within a few minutes.
+	Since, LastUse time.Time
+}
+
+// SeatOf returns a user's seat in a container, or the zero value.
+func (tx *Tx) SeatOf(container, user string) (Seat, error) {
+	s, ok, err := get[seat](tx, bucketSeats, key(container, user))
+	if err != nil || !ok {
+		return Seat{}, err
+	}
+	last, err := tx.LastAccessOf(container, s.User)
+	return Seat{s.Instance, user, s.User, s.Since, latest(s.Since, last)}, err
+}
+
+// SeatsOf returns the seats in all instances of a container, ordered by user ID.
+func (tx *Tx) SeatsOf(container string) (seats []Seat, err error) {
+	prefix := key(container, "")
+	for k := range tx.all(bucketSeats, prefix) {
+		s, err := tx.SeatOf(container, string(k[len(prefix):]))
+		if err != nil {
+			return nil, err
+		}
+		seats = append(seats, s)
+	}
+	return seats, nil
+}
+
 // VisitorsOf returns the names of those who have a seat in an instance.
 func (tx *Tx) VisitorsOf(instance *Instance) (names []string, err error) {
 	err = each(tx, bucketSeats, key(instance.Container, ""), func(_ []byte, s seat) bool {
@@ -143,7 +173,8 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	}
 	own, there, err := tx.InstanceOf(c.Container, c.User)
 	same := c.Values == nil || maps.Equal(own.Values, c.Values)
-	if err != nil || there && same && own.underWay() {
+	exact := tx.FeatureLevel() >= Reclaiming
+	if err != nil || there && (same && own.Live() || exact && own.deleting()) {
 		return own, err
 	}
 	if err := of.CheckValues(c.Values); err != nil {
@@ -162,9 +193,11 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 		}
 	}
 	if !same {
-		own.Values = c.Values
+		if own.Values = c.Values; exact {
+			own.FormerValues = true
+		}
 	}
-	if !same || !own.underWay() {
+	if !same || !own.Live() {
 		if own.Pending() {
 			if err := endAction(tx, &own, EventCancel, c.Time); err != nil {
 				return nil, err
@@ -197,7 +230,10 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 				"most on this site. End one that you don't need: the page of its container leads to yours.", c.MaxOwn)))
 		}
 	}
-	turn, err := tx.TurnOf(of, c.User, c.Time)
+	if tx.FeatureLevel() >= Reclaiming && len(c.Values) < len(of.Parameters) { // an update overtook the request
+		return own, fault.New(fault.Conflict, "The app wants other parameters by now. Open it again.")
+	}
+	turn, err := tx.TurnFor(of, c.User, c.Values, c.Time)
 	if err != nil {
 		return own, err
 	}
@@ -219,7 +255,7 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 	case of.Instances == spec.PerUser:
 		own.Visitor = c.User
 	default:
-		return own, tx.leaveIdle(&own, c.Time)
+		return own, tx.leaveIdle(&own, of.SeatsPerInstance(), c.Time)
 	}
 	return own, nil
 }
@@ -235,16 +271,21 @@ func orElse(err, other error) error {
 var ErrNoPlace = fault.New(fault.Conflict, "All places of this app are taken.")
 
 // Vacant tells whether a visitor without a seat could have one at once, in an instance that answers.
-func (tx *Tx) Vacant(c *Container, user string, at time.Time) (bool, error) {
-	if c.SeatsPerInstance() == 0 || len(c.Parameters) > 0 || c.State != Running {
+func (tx *Tx) Vacant(c *Container, user string, values map[string]string, at time.Time) (bool, error) {
+	if c.SeatsPerInstance() == 0 || len(values) < len(c.Parameters) || c.State != Running {
 		return false, nil
 	}
-	one, there, err := c.vacancy(tx, nil, at)
+	one, there, err := c.vacancy(tx, values, at)
 	if err != nil || !there || !one.answers() {
 		return false, err
 	}
-	turn, err := tx.TurnOf(c, user, at)
-	return turn.Free, err
+	turn, err := tx.TurnFor(c, user, values, at)
+	return turn.Free && !turn.OtherValues, err // a forgotten tab must not take its user out of the queue
+}
+
+// admits reports whether new users can join the instance if it has a free seat.
+func (c *Container) admits(in *Instance) bool {
+	return in.Round == c.Round && !in.ending() && (c.Instances != spec.PerUser || in.Visitor == "")
 }
 
 // vacancy is the instance with these values that has room for another visitor, if there is one: one that answers before
@@ -259,8 +300,7 @@ func (c *Container) vacancy(tx *Tx, values map[string]string, at time.Time) (bes
 		return best, false, err
 	}
 	for _, one := range all {
-		free := one.Round == c.Round && !one.ending() && taken[one.ID] < c.SeatsPerInstance() && maps.Equal(one.Values, values) &&
-			(c.Instances != spec.PerUser || one.Visitor == "")
+		free := c.admits(&one) && taken[one.ID] < c.SeatsPerInstance() && maps.Equal(one.Values, values)
 		if free && (!there || one.answers() && !best.answers() ||
 			one.answers() == best.answers() && taken[one.ID] < taken[best.ID]) {
 			best, there = one, true
@@ -269,16 +309,16 @@ func (c *Container) vacancy(tx *Tx, values map[string]string, at time.Time) (bes
 	return best, there, nil
 }
 
-// leaveIdle takes the seats of an instance from visitors who don't use them.
-func (tx *Tx) leaveIdle(instance *Instance, at time.Time) error {
-	var wrong error
-	err := tx.leaveSeats(instance.Container, func(s seat) bool {
-		if s.Instance != instance.ID {
-			return false
-		}
-		used, err := tx.inUse(instance.Container, s, at)
-		wrong = errors.Join(wrong, err)
-		return !used && err == nil
-	})
-	return errors.Join(err, wrong)
+// leaveIdle makes room for one more user in an instance with so many seats, by releasing those idle for longest.
+func (tx *Tx) leaveIdle(in *Instance, capacity int, at time.Time) error {
+	if tx.FeatureLevel() < Reclaiming {
+		return tx.leaveAllIdle(in, at)
+	}
+	seats, err := tx.SeatsOf(in.Container)
+	seats = slices.DeleteFunc(seats, func(s Seat) bool { return s.Instance != in.ID })
+	slices.SortStableFunc(seats, func(a, b Seat) int { return a.LastUse.Compare(b.LastUse) })
+	for _, s := range seats[:max(0, len(seats)+1-capacity)] {
+		err = errors.Join(err, tx.delete(bucketSeats, key(in.Container, s.User)))
+	}
+	return err
 }

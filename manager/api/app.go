@@ -11,6 +11,7 @@ import (
 )
 
 func (a *API) registerApps(api fiber.Router) {
+	a.registerSeat(api)
 	a.route(api, "/apps", containerMedia, reading(a.listApps)).
 		get(about{
 			summary: "List the apps that the caller may open: favourites first, then the last used",

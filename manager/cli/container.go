@@ -14,7 +14,8 @@ import (
 func newContainer() *cobra.Command {
 	cmd := &cobra.Command{Use: "container", Short: "Manage containers"}
 	cmd.AddCommand(newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
-		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback())
+		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
+		newContainerOpen())
 	cmd.AddCommand(newContainerActions()...)
 	cmd.AddCommand(newContainerRemove(), newRemoveStopped(), newStopAll(), newStopUnused())
 	return cmd

@@ -201,6 +201,7 @@ func New(cfg Config) *Services {
 		MaxInactivityDays: func() int { return now().MaxInactivityDays },
 		ActionMinDelay:    func() time.Duration { return now().ActionMinDelay },
 		MaxOwnInstances:   func() int { return now().MaxOwnInstances },
+		ShareLinks:        func() bool { return now().ShareLinks },
 		Logger:            cfg.Logger,
 	})
 	s.Templates = templates.New(templates.Config{Node: cfg.Node, Timeline: s.Timeline, Apps: s.Apps})

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
@@ -45,9 +46,12 @@ func valuesOf(tx *state.Tx, c *state.Instance, fileHost string) (map[string]stri
 	for _, p := range c.ParametersOf() {
 		value := c.Values[p.Name]
 		if p.Kind == spec.FileParameter {
-			file, _, err := tx.File(value)
+			file, exists, err := tx.File(value)
 			if err != nil {
 				return nil, err
+			}
+			if !exists {
+				return nil, msg.Error(msg.New("%s: the file of the parameter %s was deleted", errSpec, p.Name), errSpec)
 			}
 			value = file.ContainerURL(fileHost)
 		}

@@ -275,9 +275,10 @@ var containerOperations = []operation{
 	},
 	{name: "start by the lobby", right: auth.ProxyContainer, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Apps.Open(c.ctx, a, c.id("container"), nil)
+			_, err := c.Service.Apps.Open(c.ctx, a, c.id("container"), nil, "")
 			return err
 		},
+		rest:  []string{"GET /containers/api/open/{container}", "POST /containers/api/open/{container} {}"},
 		pages: []string{"GET /containers/proxy/lobby/{container}", "POST /containers/proxy/lobby/{container}"}},
 	{name: "see the instances of visitors", right: auth.ViewLogs, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
@@ -373,6 +374,6 @@ func openApp(c *cell, _ auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.Service.Apps.OpenAppByCookie(cookie, container, "")
+	_, err = c.Service.Apps.OpenAppByCookie(cookie, container, "", "")
 	return err
 }

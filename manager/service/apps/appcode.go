@@ -75,13 +75,13 @@ func (s *Service) UseAppCode(ctx context.Context, code, container,
 	return cookie, time.Until(until), err
 }
 
-// OpenAppByCookie decides as OpenApp does, for a request to the app's own host.
-func (s *Service) OpenAppByCookie(cookie, container, address string) (App, error) {
+// OpenAppByCookie decides as OpenAppWith does, for a request to the app's own host.
+func (s *Service) OpenAppByCookie(cookie, container, address, query string) (App, error) {
 	p, err := s.openPass(cookie, cookieContext(container))
 	if err != nil {
 		return App{}, people.ErrNotLoggedIn
 	}
-	app, err := s.openApp(accessKey{string(p.session), false, container, address})
+	app, err := s.openApp(accessKey{string(p.session), false, container, address, valuesKey(query)})
 	if err == nil && p.outdated {
 		app.CookieLife = time.Until(p.ends)
 		app.Cookie, err = s.sealPass(p.session, p.ends, cookieContext(container))

@@ -49,7 +49,9 @@ type Config struct {
 	ActionMinDelay func() time.Duration
 	// MaxOwnInstances is how many apps a user can have an own instance of at the same time; 0 for any number.
 	MaxOwnInstances func() int
-	Logger          *slog.Logger
+	// ShareLinks reports whether the site allows share links.
+	ShareLinks func() bool
+	Logger     *slog.Logger
 }
 
 // Service is safe for use by many goroutines.

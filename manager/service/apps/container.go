@@ -393,13 +393,13 @@ func (s *Service) request(ctx context.Context, a auth.Actor, c state.Workload, a
 }
 
 // Open is what the lobby does for somebody who wants to see the app: it starts or unpauses the container if that is
-// needed. Whoever may open the app may do it. A container that is on its way is left alone. values are those of the
-// container's parameters, by name; nil where the visitor goes on with the instance that there is.
-func (s *Service) Open(ctx context.Context, a auth.Actor, id string,
-	values map[string]string) (state.Workload, error) {
+// needed. Whoever may open the app may do it. A container that is on its way is left alone. values are the requested
+// parameter values, if any. If the user's instance has others, replaces must be Choice.Replaces or AnySeat.
+func (s *Service) Open(ctx context.Context, a auth.Actor, id string, values map[string]string,
+	replaces string) (state.Workload, error) {
 	container, err := s.container(a, id, auth.ProxyContainer)
 	if err == nil && container.OnDemand() {
-		return s.openOwn(ctx, a, container, values)
+		return s.takeSeat(ctx, a, container, values, replaces)
 	}
 	c := container.Workload()
 	if err != nil || c.Pending() || c.State == state.Running {

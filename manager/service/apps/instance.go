@@ -2,11 +2,6 @@ package apps
 
 import (
 	"context"
-	"errors"
-	"maps"
-	"time"
-
-	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/spec"
@@ -73,16 +68,19 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 		}
 		w := c.Workload()
 		own, _, there, err := s.instanceFor(tx, &c, a.User.ID, nil)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
+		}
+		if turn, err = tx.TurnOf(&c, a.User.ID, timeline.Now()); err != nil {
+			return err
+		}
+		switch {
 		case there:
-			w = c.WorkloadOf(&own)
+			if w = c.WorkloadOf(&own); own.State == state.Running && !own.Live() {
+				w.State = state.Failed // a failed restart has kept the Docker container with the former values
+			}
 		case c.OnDemand():
 			w.State = state.Initial
-			if turn, err = tx.TurnOf(&c, a.User.ID, timeline.Now()); err != nil {
-				return err
-			}
 		}
 		view, err = s.viewOf(tx, a, w)
 		view.Waits, view.Ahead = !turn.Seen.IsZero(), turn.Ahead
@@ -92,62 +90,6 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 		return err
 	})
 	return view, err
-}
-
-// openOwn gives a visitor a seat in an instance and has that started, unless it runs or is on its way. Where all places
-// are taken the visitor waits for one, and has to ask again every few seconds.
-func (s *Service) openOwn(ctx context.Context, a auth.Actor, c state.Container,
-	values map[string]string) (state.Workload, error) {
-	var own state.Instance
-	var there bool
-	var turn state.Turn
-	if state.CameForReview(a.User.Name) {
-		return c.WorkloadOf(&own), errNotForReview
-	}
-	now := timeline.Now()
-	err := s.store.View(func(tx *state.Tx) (err error) {
-		if own, there, err = tx.InstanceOf(c.ID, a.User.ID); err == nil && !there {
-			turn, err = tx.TurnOf(&c, a.User.ID, now)
-		}
-		if err == nil && (values != nil || !there) {
-			err = checkValues(tx, &c, values)
-		}
-		return err
-	})
-	same := values == nil || maps.Equal(values, own.Values)
-	if err != nil || there && same && (own.Pending() || own.State == state.Running) {
-		return c.WorkloadOf(&own), err
-	}
-	if !there && !turn.Free {
-		return c.Workload(), s.await(ctx, a, &c, turn, now)
-	}
-	e := ContainerEvent(a, &c, "container_task", "start an own instance of container {container}")
-	e.Status = state.EventSubmit
-	own, err = timeline.Act[state.Instance](ctx, s.cfg.Timeline, &state.InstanceWanted{
-		Container: c.ID,
-		ID:        uuid.NewString(),
-		User:      a.User.ID,
-		UserName:  a.User.Name,
-		Via:       "[Proxy lobby]",
-		Time:      e.Time,
-		Event:     e.ID,
-		Values:    values,
-		MaxOwn:    s.cfg.MaxOwnInstances(),
-	}, e)
-	if errors.Is(err, state.ErrNoPlace) { // somebody was faster
-		return c.Workload(), s.await(ctx, a, &c, turn, now)
-	}
-	return c.WorkloadOf(&own), err
-}
-
-// await keeps a visitor's place among those who wait for an own instance. What the state knows for a while yet isn't
-// repeated.
-func (s *Service) await(ctx context.Context, a auth.Actor, c *state.Container, turn state.Turn, now time.Time) error {
-	if now.Sub(turn.Seen) < state.QueuePatience/3 {
-		return nil
-	}
-	_, err := s.cfg.Node.Propose(ctx, &state.InstanceAwaited{Container: c.ID, User: a.User.ID, At: now})
-	return err
 }
 
 // Exclusive reports whether the view is a per-user instance. Replicas and instances with seats also serve other users.
@@ -161,6 +103,9 @@ func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, 
 	view, err := s.Visited(a, container)
 	if err != nil {
 		return err
+	}
+	if view.InPool() && !view.Exclusive() {
+		return fault.New(fault.Conflict, "This instance is shared with other users, so you cannot restart or end it.")
 	}
 	if !view.Exclusive() {
 		return fault.New(fault.Conflict, "You have no instance of this app at the moment. Open the app to get one.")

@@ -50,10 +50,15 @@ type App struct {
 // OpenApp decides for one request to an app, from the local state alone. An API token that is shown goes before the
 // session, and address is the visitor's. The error has code Conflict when the container doesn't run.
 func (s *Service) OpenApp(session, token, container, address string) (App, error) {
+	return s.OpenAppWith(session, token, container, address, "")
+}
+
+// OpenAppWith is OpenApp for a request with a query, which may name parameter values; see Detour.
+func (s *Service) OpenAppWith(session, token, container, address, query string) (App, error) {
 	if token != "" {
-		return s.openApp(accessKey{string(people.HashOf(token)), true, container, address})
+		return s.openApp(accessKey{string(people.HashOf(token)), true, container, address, valuesKey(query)})
 	}
-	return s.openApp(accessKey{string(people.HashOf(session)), false, container, address})
+	return s.openApp(accessKey{string(people.HashOf(session)), false, container, address, valuesKey(query)})
 }
 
 func (s *Service) openApp(v accessKey) (App, error) {
@@ -63,7 +68,7 @@ func (s *Service) openApp(v accessKey) (App, error) {
 		return app, nil
 	}
 	app, until, err := s.decide(v, nil)
-	if err == nil {
+	if err == nil && len(v.values) <= maxCachedValues {
 		s.opened.put(v, index, app, until)
 	}
 	return app, err
@@ -87,6 +92,9 @@ func (s *Service) decide(v accessKey, tried []string) (app App, until time.Time,
 		if err != nil {
 			return err
 		}
+		if err := s.checkRequested(tx, actor, c, v.values); err != nil {
+			return err
+		}
 		mayKnow = actor.Check(tx, c.Project, auth.ViewLogs) == nil
 		mayRestart = actor.Check(tx, c.Project, auth.RightFor(state.Restart)) == nil
 		own = c.Instances == spec.PerUser
@@ -104,7 +112,8 @@ func (s *Service) decide(v accessKey, tried []string) (app App, until time.Time,
 	if err != nil {
 		return app, until, err
 	}
-	if !in.Serves() {
+	// Below feature level 6, the state does not say whether a restart changes the values.
+	if !in.Serves() || own && in.Pending() && len(in.Values) > 0 {
 		return app, until, errNotRunning
 	}
 	app = App{
@@ -160,12 +169,12 @@ func (*Vacancy) Unwrap() error { return errNotRunning }
 
 // vacancy is why a visitor without a place in an instance is refused.
 func (s *Service) vacancy(tx *state.Tx, a auth.Actor, c state.Container) error {
-	vacant, err := tx.Vacant(&c, a.User.ID, timeline.Now())
+	vacant, err := tx.Vacant(&c, a.User.ID, nil, timeline.Now())
 	if err != nil || !vacant {
 		return orElse(err, errNotRunning)
 	}
 	return &Vacancy{Take: func(ctx context.Context) error {
-		_, err := s.openOwn(ctx, a, c, nil)
+		_, err := s.takeSeat(ctx, a, c, nil, "")
 		return err
 	}}
 }
@@ -217,7 +226,14 @@ type accessKey struct {
 	api       bool
 	container string
 	address   string // of the visitor
+	values    string // see valuesKey
 }
+
+// valuesKey reduces a query to the part that can affect the decision.
+func valuesKey(query string) string { return spec.QueryOfValues(spec.ValuesInQuery(query)) }
+
+// maxCachedValues bounds the size of a cached accessKey.
+const maxCachedValues = 1024
 
 // maxOpened bounds the decisions that are kept. Others are made anew for each request.
 const maxOpened = 10_000

@@ -1,7 +1,12 @@
 package apps
 
 import (
+	"path"
+	"slices"
+	"strings"
+
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -10,10 +15,14 @@ import (
 // Parameter is something that a visitor is asked for before an instance starts.
 type Parameter struct {
 	spec.Parameter
-	Files []state.File // to choose from
+	Files []FileOption
 }
 
-// Parameters are those of a container, for whoever may open the app. Files are offered to those who may see them.
+// FileOption is a value of a file parameter. Path includes the folders.
+type FileOption struct{ ID, Path string }
+
+// Parameters are those of a container, for whoever may open the app. That includes the visitors of a share link,
+// who need the names of the files to choose one.
 func (s *Service) Parameters(a auth.Actor, container string) (list []Parameter, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		c, err := ContainerFor(tx, a, container, auth.ProxyContainer)
@@ -22,12 +31,10 @@ func (s *Service) Parameters(a auth.Actor, container string) (list []Parameter, 
 		}
 		for _, p := range c.ParametersOf() {
 			one := Parameter{Parameter: p}
-			if p.Kind == spec.FileParameter && a.Check(tx, c.Project, auth.ViewFiles) == nil {
-				tree, err := tx.FilesOf(c.Project)
-				if err != nil {
+			if p.Kind == spec.FileParameter && !state.CameForReview(a.User.Name) {
+				if one.Files, err = fileOptions(tx, c.Project); err != nil {
 					return err
 				}
-				one.Files = tree.Files
 			}
 			list = append(list, one)
 		}
@@ -36,11 +43,45 @@ func (s *Service) Parameters(a auth.Actor, container string) (list []Parameter, 
 	return list, err
 }
 
-// checkValues refuses values that aren't what the container's parameters want.
-func checkValues(tx *state.Tx, c *state.Container, values map[string]string) error {
+func fileOptions(tx *state.Tx, project string) (options []FileOption, err error) {
+	tree, err := tx.FilesOf(project)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range tree.Files {
+		folders, err := tx.FolderPath(file.Folder)
+		if err != nil {
+			return nil, err
+		}
+		name := file.Name
+		for _, folder := range slices.Backward(folders) {
+			name = path.Join(folder.Name, name)
+		}
+		options = append(options, FileOption{file.ID, name})
+	}
+	slices.SortFunc(options, func(a, b FileOption) int { return strings.Compare(a.Path, b.Path) })
+	return options, nil
+}
+
+// normalized gives equal values one spelling, so that their users share an instance. It modifies the map.
+func normalized(c *state.Container, values map[string]string) map[string]string {
+	for _, p := range c.ParametersOf() {
+		if value, given := values[p.Name]; given {
+			values[p.Name] = p.Normalize(value)
+		}
+	}
+	return values
+}
+
+// checkValues returns what is wrong with the values, by parameter.
+func checkValues(tx *state.Tx, c *state.Container, values map[string]string) (fault.Fields, error) {
 	wrong := fault.Fields{}
 	for _, p := range c.ParametersOf() {
 		value := values[p.Name]
+		if !human.ValidText(value) {
+			wrong.Add(p.Name, "This field must be valid text.")
+			continue
+		}
 		if text := p.Check(value); text != "" {
 			wrong.Add(p.Name, text)
 			continue
@@ -48,12 +89,12 @@ func checkValues(tx *state.Tx, c *state.Container, values map[string]string) err
 		if p.Kind == spec.FileParameter {
 			file, there, err := tx.File(value)
 			if err != nil {
-				return err
+				return nil, err
 			}
 			if !there || file.Project != c.Project {
 				wrong.Add(p.Name, "There is no such file in the project.")
 			}
 		}
 	}
-	return wrong.Err()
+	return wrong, nil
 }

@@ -48,6 +48,12 @@ func viewOf(tx *state.Tx, n *state.Notice, address string) (View, error) {
 func words(n *state.Notice, project string) (title, text msg.Text) {
 	switch n.Kind {
 	case state.NoticeAppFailed:
+		if n.Instance != "" {
+			return msg.New("An instance of %s has failed", n.About), join(
+				msg.New("%s in %s: the instance %s has failed.", n.About, project,
+					state.InstanceName(n.Instance, n.Visitor)),
+				msg.Stored(n.Reason, n.ReasonMsg), "Opening the app starts it again. See the log for details.")
+		}
 		failed := msg.New("%s in %s has failed and is not started again.", n.About, project)
 		switch n.Retries {
 		case 0:

@@ -120,7 +120,7 @@ func TestCreateLink_ReviewersShareTheApp(t *testing.T) {
 	_, _, err = s.Service.Sharing.CreateLink(t.Context(), s.actor("owner"), own, review)
 	require.Equal(t, fault.Invalid, fault.CodeOf(err))
 	reviewer := auth.Actor{User: state.User{ID: "link-l.1", Name: l.UserName(1)}, App: own}
-	_, err = s.Service.Apps.Open(t.Context(), reviewer, own, nil)
+	_, err = s.Service.Apps.Open(t.Context(), reviewer, own, nil, "")
 	require.Equal(t, fault.Conflict, fault.CodeOf(err), "nor does an app that was changed since start one")
 }
 
@@ -141,7 +141,7 @@ func TestLinks_VisitorsChooseParameters(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, c.Parameters, view.Parameters, "the lobby asks for them")
 	values := map[string]string{"how": "fast"}
-	_, err = s.Service.Apps.Open(t.Context(), a, c.ID, values)
+	_, err = s.Service.Apps.Open(t.Context(), a, c.ID, values, "")
 	require.NoError(t, err)
 	view, err = s.Service.Apps.Visited(a, c.ID)
 	require.NoError(t, err)

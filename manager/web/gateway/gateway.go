@@ -95,21 +95,23 @@ func (f failover) Next() (proxy.Target, bool) {
 // open decides by whatever the request shows of its sender. A login goes before a link, except one for a review: who
 // has come by that stays unknown, also with a login.
 func (g *Gateway) open(who proxy.Credentials, container string) (apps.App, error) {
-	byLink := func() (apps.App, error) { return g.Services.Apps.OpenApp(who.Link, "", container, who.Address) }
+	by := func(session, token string) (apps.App, error) {
+		return g.Services.Apps.OpenAppWith(session, token, container, who.Address, who.Query)
+	}
 	if who.Token != "" || who.App == "" && who.Link == "" {
-		return g.Services.Apps.OpenApp(who.Session, who.Token, container, who.Address)
+		return by(who.Session, who.Token)
 	}
 	if who.App != "" {
-		return g.Services.Apps.OpenAppByCookie(who.App, container, who.Address)
+		return g.Services.Apps.OpenAppByCookie(who.App, container, who.Address, who.Query)
 	}
 	if sharing.ForReview(who.Link) {
-		if app, err := byLink(); !isStranger(err) {
+		if app, err := by(who.Link, ""); !isStranger(err) {
 			return app, err
 		}
 	}
-	app, err := g.Services.Apps.OpenApp(who.Session, "", container, who.Address)
+	app, err := by(who.Session, "")
 	if isStranger(err) {
-		if linked, linkErr := byLink(); !isStranger(linkErr) {
+		if linked, linkErr := by(who.Link, ""); !isStranger(linkErr) {
 			return linked, linkErr
 		}
 	}
@@ -137,6 +139,12 @@ func denial(err error) error {
 		var vacancy *apps.Vacancy
 		if errors.As(err, &vacancy) {
 			d.Take = vacancy.Take
+		}
+		var detour *apps.Detour
+		if errors.As(err, &detour) {
+			if d.Query = detour.Query; detour.Question {
+				d.Kind = proxy.Question
+			}
 		}
 		return d
 	}

@@ -29,7 +29,7 @@ class Lobby {
 
   constructor(private readonly root: HTMLElement) {
     this.container = root.dataset.container ?? "";
-    this.next = root.dataset.next ?? "/";
+    this.next = root.dataset.target ?? "/";
     this.part("again")?.addEventListener("click", () => this.start());
     addEventListener("pagehide", () => this.stream?.close());
   }
@@ -46,7 +46,12 @@ class Lobby {
       const answer = await fetch(`/containers/proxy/lobby/${this.container}?${this.root.dataset.values}`, {
         method: "POST",
         headers: { Accept: "application/json", "X-CSRF-Token": this.root.dataset.csrf ?? "" },
+        body: new URLSearchParams({ next: this.root.dataset.next ?? "", anew: this.root.dataset.replaces ?? "" }),
       });
+      if (answer.headers.has("Kiosc-Question")) { // the parameters have changed, or another tab chose other values
+        location.reload();
+        return;
+      }
       const body = await answer.json();
       if (answer.status === 429) { // somebody has just acted on the container
         const seconds = Number(answer.headers.get("Retry-After")) || 1;
