@@ -43,6 +43,7 @@ func (c *connection) actOnContainers(cmd *cobra.Command, names []string, action,
 	if err != nil {
 		return err
 	}
+	c.warnBefore(cmd, client.Action(action), ids...)
 	var failed []error
 	var begun []int
 	for i, id := range ids {
@@ -97,6 +98,7 @@ func newContainerRemove() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		c.warnBefore(cmd, client.ActionDelete, ids...)
 		return c.deleteContainers(cmd, args, ids, wait)
 	})
 	wait.add(cmd)

@@ -66,6 +66,7 @@ func (c *connection) rollback(cmd *cobra.Command, name string, in client.Rollbac
 	if err != nil {
 		return now, err
 	}
+	c.warnBefore(cmd, client.ActionRestart, ids[0])
 	now, err = c.RollbackContainer(cmd.Context(), ids[0], in)
 	var refused *client.Error
 	if errors.As(err, &refused) && refused.Fields["secrets"] != nil && in.Secrets == nil {

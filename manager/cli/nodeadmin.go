@@ -216,7 +216,8 @@ func newNodeDrain() *cobra.Command {
 			"waiting. The host stays out of use until \"kiosc node activate\".\n\n" + reachHelp,
 		Example: "  kiosc node drain host-2\n  kiosc node drain host-2 --deadline 1h --detach\n  kiosc node drain " +
 			"host-2 --now",
-		Args: cobra.ExactArgs(1),
+		PreRun: warnOfBulkDiscard,
+		Args:   cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if now {
 				deadline = 0
