@@ -9,6 +9,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
@@ -47,7 +48,7 @@ func hideLink(c *fiber.Ctx) { c.Set(fiber.HeaderReferrerPolicy, "strict-origin")
 
 func (ui *UI) showSharedApp(c *fiber.Ctx) error {
 	hideLink(c)
-	secret := c.Params("secret")
+	secret := notation.LinkSecret(c.Params("secret"))
 	found, err := ui.svc.Sharing.FindLink(secret, clientAddress(c))
 	if err != nil {
 		return err
@@ -74,7 +75,7 @@ func orRedirect(c *fiber.Ctx, err error, to string) error {
 
 func (ui *UI) openSharedApp(c *fiber.Ctx) error {
 	hideLink(c)
-	link := c.Params("secret")
+	link := notation.LinkSecret(c.Params("secret"))
 	found, err := ui.svc.Sharing.FindLink(link, clientAddress(c))
 	if err != nil {
 		return err
