@@ -2,10 +2,12 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"kiosc/agent/engine"
 	"kiosc/cluster/wire"
 )
 
@@ -76,8 +78,15 @@ func (r *readiness) annotate(o *wire.Observed) {
 
 func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
 	began, diagnosed, last := time.Now(), time.Now(), o.Closed
-	for !r.agent.engine.Accepts(ctx, o.DockerID, o.Port) {
-		if time.Since(diagnosed) >= diagnoseInterval {
+	for {
+		switch open, err := r.agent.engine.Accepts(ctx, o.DockerID, o.Port); {
+		case open:
+			r.report(ctx, p, o, nil)
+			return
+		case errors.Is(err, engine.ErrNotFound): // no event reports a removal while Docker is unavailable
+			r.annotate(&wire.Observed{DockerID: o.DockerID})
+			return
+		case time.Since(diagnosed) >= diagnoseInterval:
 			diagnosed = time.Now()
 			to := wire.ProxyHeader{Container: o.Container, DockerID: o.DockerID, Port: o.Port}
 			now := &wire.ClosedPort{
@@ -98,7 +107,6 @@ func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
 		case <-time.After(min(max(time.Since(began)/20, minProbeInterval), maxProbeInterval)):
 		}
 	}
-	r.report(ctx, p, o, nil)
 }
 
 // report sends a probe's result to the leader. If that fails, the next inventory carries it.

@@ -131,21 +131,20 @@ func (e *Engine) Dial(ctx context.Context, dockerID string, port int) (net.Conn,
 }
 
 // Accepts reports whether a port of a running Docker container accepts connections. Unlike Dial, it does not query
-// Docker after a refusal, so it can be called frequently.
-func (e *Engine) Accepts(ctx context.Context, dockerID string, port int) bool {
+// Docker after a refusal, so it can be called frequently. An error means that the port's address is unknown.
+func (e *Engine) Accepts(ctx context.Context, dockerID string, port int) (ok bool, err error) {
 	at := e.addresses.get(dockerID).to(port)
 	if at == "" {
-		var err error
 		if at, err = e.address(ctx, dockerID, port); err != nil {
-			return false
+			return false, err
 		}
 	}
 	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", at)
 	if err != nil {
-		return false
+		return false, nil
 	}
 	defer conn.Close()
-	return e.mode != ModeHost || !closedWithin(conn, probeWait)
+	return e.mode != ModeHost || !closedWithin(conn, probeWait), nil
 }
 
 func explainDial(err error, port int) error {

@@ -50,9 +50,7 @@ func TestReadiness_WithDocker(t *testing.T) {
 			require.Contains(t, fails("container", "update", id, "--tag", "readiness", "-e", "GOMEMLIMIT=x", "--wait"),
 				"exit code 2")
 
-			k.CLI("container", "update", id, "--replicas", "2", "-e", "GOMEMLIMIT=off")
-			k.Act("start", id)
-			k.CLI("container", "update", id, "--tag", "readiness", "--wait")
+			k.CLI("container", "update", id, "--replicas", "2", "-e", "GOMEMLIMIT=off", "--wait")
 			require.Regexp(t, "The update has stopped.*exit code 2",
 				fails("container", "update", id, "-e", "GOMEMLIMIT=x", "--wait"))
 		})

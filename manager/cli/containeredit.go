@@ -86,11 +86,16 @@ func newContainerCreate() *cobra.Command {
 	return cmd
 }
 
-// needsRestart reports whether an update has a setting that takes effect only after a restart.
-func needsRestart(in client.SpecInput) bool {
+// rollsOut reports whether an update has started instances, or has a setting that only new instances apply. A pending
+// action does not show that: scaling has none, and a restart may already have failed.
+func rollsOut(before, after client.Container, in client.SpecInput) bool {
+	if outcome(after) == client.OutcomePending || outcome(after) != outcome(before) {
+		return true
+	}
 	raw, _ := json.Marshal(in) // the request has already encoded it
 	given := jsonFields(raw)
-	return slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return !f.Live && given[f.Name] != nil })
+	return before.State == "running" &&
+		slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return !f.Live && given[f.Name] != nil })
 }
 
 func newContainerUpdate() *cobra.Command {
@@ -118,14 +123,17 @@ func newContainerUpdate() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		active := now.State == "running" || now.State == "paused" || now.PendingAction != nil
+		before := now
 		if mayRestart(in.SpecInput) {
 			warnOfDiscard(cmd, now)
 		}
 		now, err = c.UpdateContainer(cmd.Context(), ids[0], client.ContainerInput{SpecUpdate: in})
-		// A restart is not pending if it has already failed, or if instances start on demand.
-		if err == nil && wait.Duration > 0 && (now.PendingAction != nil || active && needsRestart(in.SpecInput)) {
-			now, err = c.awaitRollout(cmd, ids[0], wait)
+		switch {
+		case err != nil || wait.Duration == 0:
+		case rollsOut(before, now, in.SpecInput):
+			now, err = c.awaitRollout(cmd, now, wait)
+		case now.State == "failed":
+			c.warn(`The container had failed and was not restarted. Run "kiosc container start".`)
 		}
 		return output(cmd, c, showContainer)(now, err)
 	})

@@ -82,5 +82,5 @@ func (c *connection) rollback(cmd *cobra.Command, name string, in client.Rollbac
 	if wait.Duration == 0 {
 		return now, nil
 	}
-	return c.awaitRollout(cmd, now.UUID, wait)
+	return c.awaitRollout(cmd, now, wait)
 }

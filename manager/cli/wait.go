@@ -83,10 +83,14 @@ func actionError(c client.Container, what string) error {
 }
 
 // awaitRollout waits until changed settings are in effect, and returns the container.
-func (c *connection) awaitRollout(cmd *cobra.Command, id string, wait *waiting) (client.Container, error) {
+func (c *connection) awaitRollout(cmd *cobra.Command, saved client.Container, wait *waiting) (client.Container, error) {
+	id, want := saved.UUID, ""
+	if orEmpty(saved.PendingAction) == string(client.ActionRestart) {
+		want = "running"
+	}
 	ctx, cancel := wait.context(cmd)
 	defer cancel()
-	if err := c.awaitState(ctx, id, ""); err != nil {
+	if err := c.awaitState(ctx, id, want); err != nil {
 		return client.Container{}, fmt.Errorf("the settings were saved, but %w", err)
 	}
 	return c.Container(cmd.Context(), id)

@@ -80,6 +80,19 @@ func TestWait_NewProcessCrashes(t *testing.T) {
 	}
 }
 
+func TestWait_ScalingFails(t *testing.T) {
+	s := newSite(t)
+	s.createIn("replicas")
+	s.succeeds("container start App")
+	s.as("root")
+	s.ok("quota", "set", "Mice", "--running", "2")
+	require.Contains(t, s.refused(1, "container", "update", "App", "--replicas", "3", "--wait=30s"), "quota")
+	s.ok("quota", "set", "Mice", "--running", "9")
+	stderr, code := s.withHost("container update App --replicas 4", func(in state.Instance) { s.ReportCrash(in.ID) })
+	require.Equal(t, 1, code)
+	require.Contains(t, stderr, "exit code 3")
+}
+
 func TestWait_RemovalFails(t *testing.T) {
 	for mode := range instanceModes {
 		t.Run(mode, func(t *testing.T) {

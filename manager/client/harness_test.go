@@ -26,6 +26,7 @@ func must[T any](value T, err error) func(*testing.T) T {
 }
 
 func connect(t *testing.T, cfg client.Config) *client.Client {
+	cfg.OnWarning = func(text string) { t.Errorf("the manager ignores a field of the client: %s", text) }
 	c := must(client.New(cfg))(t)
 	t.Cleanup(c.Close)
 	return c
