@@ -51,7 +51,9 @@ type ownPage struct {
 	Shared bool
 	State  liveState
 	Since  when
-	Trail  []crumb
+	// Storage says which files are discarded.
+	Storage msg.Text
+	Trail   []crumb
 }
 
 var (
@@ -176,14 +178,15 @@ func (ui *UI) own(v *request) error {
 	}
 	live := ui.liveState(view)
 	return render(v.Ctx, fiber.StatusOK, ownPage{
-		frame:  ui.frame(v, msg.New("Your instance of %s", view.Title)),
-		ID:     view.Container.ID,
-		Name:   view.Title,
-		There:  view.Exclusive() && (view.Action != state.Delete || !view.Pending()),
-		Shared: view.InPool() && !view.Exclusive(),
-		State:  live,
-		Since:  ui.date(live.since),
-		Trail:  trail,
+		frame:   ui.frame(v, msg.New("Your instance of %s", view.Title)),
+		ID:      view.Container.ID,
+		Name:    view.Title,
+		There:   view.Exclusive() && (view.Action != state.Delete || !view.Pending()),
+		Shared:  view.InPool() && !view.Exclusive(),
+		State:   live,
+		Since:   ui.date(live.since),
+		Storage: storageNotice(view),
+		Trail:   trail,
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/spec"
-	"kiosc/cluster/state"
 )
 
 func TestStorageWarning_GoesToStandardError(t *testing.T) {
@@ -28,7 +27,6 @@ func TestStorageWarning_GoesToStandardError(t *testing.T) {
 	id := s.Container("Notebook")
 	s.Edit(id, func(s *spec.Spec) { s.Instances = spec.PerUser })
 	instance := s.OwnInstance(id, "guest")
-	s.Report(instance, state.Running)
 	_, stderr, code := s.run("container", "rm", instance)
 	require.Zero(t, code)
 	require.Contains(t, stderr, warning)
