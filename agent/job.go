@@ -233,6 +233,9 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	} else {
 		j.detail("The image was on the Docker host already and has the id %s.", human.ID(imageID))
 	}
+	if err := j.engine.Retain(ctx, want.Image, imageID); err != nil {
+		j.line("task", "warning", "The next build may delete this image: "+err.Error())
+	}
 	j.step("Creating the container", -1)
 	id, err := j.engine.Create(ctx, engine.Making{Container: j.order.Container, Generation: j.order.Generation,
 		Placement: j.order.Placement, Spec: j.order.Spec, ImageID: imageID,

@@ -14,6 +14,7 @@ import (
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/image"
 
+	"kiosc/cluster/human"
 	"kiosc/cluster/pki"
 )
 
@@ -125,4 +126,24 @@ func (r *imageRequest) localBuild(ctx context.Context) (id string, err error) {
 	default:
 		return info.ID, err
 	}
+}
+
+// Retain gives a local build in the containerd store a second tag. That store can delete an image when a new build
+// takes its only tag, although restarts and rollbacks still need it.
+func (e *Engine) Retain(ctx context.Context, name, id string) error {
+	named, err := reference.ParseNormalizedNamed(name)
+	if err != nil {
+		return err
+	}
+	info, err := e.inspectImage(ctx, id)
+	if err != nil || reportedDigest(named, info) != id || e.registryDigest(named, info) != "" {
+		return lookupError(err)
+	}
+	tag := reference.FamiliarName(named) + ":kiosc-" + human.ID(id)
+	if slices.Contains(info.RepoTags, tag) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return explain(e.docker.ImageTag(ctx, id, tag), "tagging the image")
 }

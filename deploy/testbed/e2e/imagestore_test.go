@@ -35,6 +35,12 @@ func (s storeSite) build(host, repository, build string) {
 		s.registry.Layer, s.registry.Addr+"/"+repository+":1")
 }
 
+// keepUntagged imitates Docker 28, which keeps a pulled image, without its digest, when the tag moves. Docker 26
+// deletes it.
+func (s storeSite) keepUntagged(repository string) {
+	s.Machines.Docker("d1", "tag", s.registry.Addr+"/"+repository+":1", "untagged")
+}
+
 // app creates a container, with flags of kiosc container update.
 func (s storeSite) app(title, repository string, flags ...string) string {
 	id := s.Create(title, map[string]any{"repository": s.registry.Addr + "/" + repository})
@@ -95,6 +101,7 @@ func TestImageStore_LifeCycle(t *testing.T) {
 		s := startStoreSite(t, testbed.Options{Engines: []testbed.Engine{kind}, Disks: map[string]string{"d1": "400m"}})
 		s.localBuildStaysLocal("single")
 		s.localBuildStaysLocal("pool", "--replicas=1")
+		s.pruneKeepsPinnedBuilds()
 		s.digestSurvivesMovedTag()
 		s.manualPullCounts()
 		s.discardedLimitIsReported()
@@ -114,16 +121,31 @@ func (s storeSite) localBuildStaysLocal(name string, flags ...string) {
 	s.do("start", id)
 	s.requireRuns(id, "d1", "first", "")
 	s.build("d1", name, "second")
+	s.do("restart", id)
+	s.requireRuns(id, "d1", "first", "")
 	s.do("update-image", id)
 	s.requireRuns(id, "d1", "second", "")
 	s.do("rollback", id)
 	s.requireRuns(id, "d1", "first", "")
+	s.do("stop", id)
+}
+
+// pruneKeepsPinnedBuilds expects the stopped apps of localBuildStaysLocal.
+func (s storeSite) pruneKeepsPinnedBuilds() {
+	s.build("d1", "single", "third")
+	s.build("d1", "pool", "third")
+	s.CLI("docker", "prune", "d1", "--remove")
+	for build, count := range map[string]int{"first": 2, "second": 0} {
+		ids := s.Machines.Docker("d1", "images", "--quiet", "--filter", "label=build="+build)
+		require.Len(s, strings.Fields(ids), count, build)
+	}
 }
 
 func (s storeSite) digestSurvivesMovedTag() {
 	first, id := s.push("moving", "first"), s.app("moving", "moving")
 	s.do("start", id)
 	s.requireRuns(id, "d1", "first", first)
+	s.keepUntagged("moving")
 	second, other := s.push("moving", "second"), s.app("other", "moving", "--pull-policy=always")
 	s.do("start", other)
 	s.do("restart", id)
@@ -223,12 +245,12 @@ func TestImageStore_DigestsFromTheRelease(t *testing.T) {
 	for _, id := range []string{updated, restarted, pulled} {
 		s.do("start", id)
 	}
+	s.keepUntagged("pulled")
 	s.push("pulled", "second")
 	s.Machines.Docker("d1", "pull", s.registry.Addr+"/pulled:1")
 	s.do("restart", pulled)
-	firstBuild := s.digest(updated)
-	require.NotEmpty(t, firstBuild)
-	t.Log("XXX", strings.ReplaceAll(strings.Join(s.Log(pulled), "\n"),"INF",""), s.Machines.Docker("d1", "images", "-a", "--digests"))
+	require.NotEmpty(t, s.digest(updated))
+	require.Empty(t, s.digest(pulled))
 
 	for _, n := range []*testbed.Node{s.Manager(1).Node, s.Agent(1).Node} {
 		n.Install("")
@@ -244,10 +266,7 @@ func TestImageStore_DigestsFromTheRelease(t *testing.T) {
 	s.requireRuns(updated, "d1", "second", "")
 
 	s.registry.SetFault("built", nil)
-	s.do("stop", restarted)
-	s.Machines.Docker("d1", "rm", s.Containers(restarted)["d1"][0])
-	s.Machines.Docker("d1", "rmi", firstBuild)
-	s.do("start", restarted)
+	s.do("restart", restarted) // Docker has deleted the first build
 	s.requireRuns(restarted, "d1", "second", "")
 
 	third := s.push("pulled", "third")
