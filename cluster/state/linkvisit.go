@@ -99,6 +99,9 @@ func (l *Link) makeRoom(tx *Tx, at time.Time) (place int, err error) {
 			continue
 		}
 		taken[v.Place] = true
+		if err := v.countComputing(tx); err != nil {
+			return 0, err
+		}
 		if idlest == nil || v.LastUse().Before(idlest.LastUse()) {
 			idlest = v
 		}
@@ -114,6 +117,17 @@ func (l *Link) makeRoom(tx *Tx, at time.Time) (place int, err error) {
 	}
 	return 0, fault.New(fault.Conflict, "As many people use this link at the moment as may do so at a time. Try again in "+
 		"a few minutes.")
+}
+
+// countComputing counts a busy per-user instance as use, so that the link's next visitor does not terminate it.
+func (v *LinkVisit) countComputing(tx *Tx) error {
+	own, seated, err := tx.InstanceOf(v.Container, v.User())
+	if err != nil || !seated || own.Interchangeable() || tx.FeatureLevel() < Reclaiming {
+		return err
+	}
+	busy, err := tx.LastBusy(own.ID)
+	v.UsedAt = latest(v.UsedAt, busy)
+	return err
 }
 
 // end takes the access from a visitor, with the own instance or the seat if there is one.

@@ -57,7 +57,8 @@ var entryPoints = []entryPoint{
 	}},
 	{"short URL", "admin", "/", func(a *arrival) witnessed { return a.browse("/apps/" + a.title + "?" + a.query) }},
 	{"bar", "admin", "/x", func(a *arrival) witnessed {
-		return a.browse(a.app() + "/.kiosc/bar?to=" + url.QueryEscape("/x?"+a.query))
+		values := strings.TrimPrefix(a.query, undeclared) // appended to a copied URL
+		return a.browse(a.app() + "/.kiosc/bar?to=" + url.QueryEscape("/x?"+undeclared) + values)
 	}},
 	{"share link", "link:Ana", "/", func(a *arrival) witnessed { return a.byLink("Ana") }},
 	{"review link", "link:reviewer", "/", func(a *arrival) witnessed { return a.byLink("Journal", "--review") }},
@@ -165,6 +166,7 @@ func TestArrivals_AppReceivesWhatWasRequested(t *testing.T) {
 	t.Run("path", func(t *testing.T) {
 		k := testbed.Start(t, "KIOSC_SHARE_LINKS=true")
 		t.Run("second tab", func(t *testing.T) { secondTab(t, k) })
+		t.Run("deleted file", func(t *testing.T) { deletedFile(t, k) })
 		runArrivals(t, k, "http://"+k.Addr, entryPoints)
 	})
 	t.Run("subdomain", func(t *testing.T) {
@@ -175,7 +177,7 @@ func TestArrivals_AppReceivesWhatWasRequested(t *testing.T) {
 }
 
 func runArrivals(t *testing.T, k *testbed.Kiosc, site string, entries []entryPoint) {
-	table := uploadTable(k)
+	table := uploadTable(k, "table.csv")
 	for _, mode := range instanceModes {
 		for _, parameters := range []bool{false, true} {
 			for volume := range arrivalVolumes {
@@ -230,12 +232,26 @@ func (c arrivalCase) run(a *arrival, entries []entryPoint, table string) {
 	}
 }
 
-func uploadTable(k *testbed.Kiosc) (id string) {
-	file := k.TempDir() + "/table.csv"
+func uploadTable(k *testbed.Kiosc, name string) (id string) {
+	file := k.TempDir() + "/" + name
 	require.NoError(k, os.WriteFile(file, []byte("counts"), 0o600))
 	var uploaded []client.File
 	require.NoError(k, json.Unmarshal([]byte(k.CLI("file", "put", "Demo", file, "--json")), &uploaded))
 	return uploaded[0].UUID
+}
+
+// deletedFile restarts an instance whose file no longer exists.
+func deletedFile(t *testing.T, k *testbed.Kiosc) {
+	admin := &testbed.Client{TB: t, Addr: k.Addr, Token: k.Token}
+	id := admin.Create("Viewer", map[string]any{"repository": witnessImage, "pull_policy": "never",
+		"instances": "per user", "parameters": map[string]string{"table": "file"}})
+	newScriptedUser(admin, "http://"+k.Addr).script("/containers/proxy/" + id + "/?p.table=" + uploadTable(k, "old.csv"))
+	k.CLI("file", "rm", "Demo", "old.csv")
+	var seat client.Seat
+	admin.Get("/containers/api/open/"+id, &seat)
+	admin.Act("restart", *seat.Instance)
+	admin.WaitState(arrivalLimit, *seat.Instance, "failed")
+	require.True(t, admin.LogHas(id, "the file of the parameter table was deleted"))
 }
 
 // secondTab runs the lobby's script in Chromium, for an app with room for one dataset.

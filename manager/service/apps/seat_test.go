@@ -266,6 +266,15 @@ func TestSeats_OneUserCannotEndSharedInstance(t *testing.T) {
 	require.NoError(t, s.request("owner", "p.d=a"))
 }
 
+func TestLink_NextVisitorSparesBusyInstance(t *testing.T) {
+	s := newAtlas(t, 0)
+	held, later := s.linkVisitor(time.Hour), time.Now().UTC().Add(2*state.LinkPatience)
+	s.Do(&state.ContainersBusy{Containers: []string{held}, At: later})
+	_, err := s.Propose(t.Context(), &state.LinkOpened{Link: []byte("link"), Hash: []byte("next"), At: later})
+	require.Equal(t, fault.Conflict, fault.CodeOf(err))
+	require.False(t, s.removing(held))
+}
+
 func TestReleaseSeats_WithoutQueue(t *testing.T) {
 	s := newAtlas(t, 0)
 	s.update(func(c *spec.Spec) { c.MaxInstances = 0 })
