@@ -100,6 +100,9 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	}
 	l.Ongoing = view.Pending() || view.State == state.Pulling || view.State == state.Restarting ||
 		view.State == state.Deleting || l.Starting
+	if l.Starting {
+		l.Step = "waiting for the app to answer"
+	}
 	if view.Waits {
 		l.Queued, l.Ongoing, l.Step = true, true, "You are the next one."
 		if view.Ahead > 0 {

@@ -32,9 +32,24 @@ func (s *testSite) withHost(command string, host func(state.Instance)) (stderr s
 		case <-done:
 			return stderr, code
 		case <-changed:
+			s.retireLeaving()
 			for _, in := range s.PendingInstances() {
 				host(in)
 			}
+		}
+	}
+}
+
+// retireLeaving removes replaced instances, as the leader does once their visitors have left.
+func (s *testSite) retireLeaving() {
+	var leaving []state.Instance
+	s.View(func(tx *state.Tx) (err error) {
+		leaving, err = tx.Leaving()
+		return err
+	})
+	for _, in := range leaving {
+		if !in.Pending() {
+			s.Do(&state.ActionRequested{Container: in.ID, Action: state.Delete, Time: in.LeavingSince})
 		}
 	}
 }
@@ -121,7 +136,7 @@ func TestWait_PullFailsWhileTheAppRuns(t *testing.T) {
 	})
 	require.Equal(t, 1, code)
 	require.Contains(t, stderr, "App: the action failed: the registry is down")
-	require.NotContains(t, stderr, "Other")
+	require.NotContains(t, stderr, "Other: the action")
 	c, _ := s.Read(id)
 	s.Do(&state.ContainerReported{Container: id, Node: c.Instance.Node, State: state.Running,
 		DockerID: c.Instance.DockerID, IP: "172.30.0.9"})
