@@ -18,14 +18,17 @@ var instanceModes = map[string][]string{
 	"seats":    {"--instances=seats", "--seats=2", "--min-instances=1"},
 }
 
-// withHost runs a command with --wait, and calls host for each instance that gets an order meanwhile.
+// withHost runs a command that waits, and calls host for each instance that gets an order meanwhile.
 func (s *testSite) withHost(command string, host func(state.Instance)) (stderr string, code int) {
 	changed, stop := s.Store().Watch(state.TopicContainers)
 	defer stop()
+	if command != "container stop-all" {
+		command += " --wait=30s"
+	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_, stderr, code = s.run(strings.Fields(command + " --wait=30s")...)
+		_, stderr, code = s.run(strings.Fields(command)...)
 	}()
 	for {
 		select {
@@ -118,6 +121,22 @@ func TestWait_RemovalFails(t *testing.T) {
 				stderr, code := s.withHost(command, func(in state.Instance) { s.Report(in.ID, state.Failed) })
 				require.Equal(t, 1, code, command)
 				require.Contains(t, stderr, "kiosc container logs", command)
+			}
+		})
+	}
+}
+
+func TestStopAll_InstanceFailsToStop(t *testing.T) {
+	for mode := range instanceModes {
+		t.Run(mode, func(t *testing.T) {
+			s := newSite(t)
+			s.createIn(mode)
+			s.succeeds("container start App")
+			s.as("root")
+			for range 2 {
+				stderr, code := s.withHost("container stop-all", func(in state.Instance) { s.Report(in.ID, state.Failed) })
+				require.Equal(t, 1, code)
+				require.Contains(t, stderr, "1 of 1 containers")
 			}
 		})
 	}

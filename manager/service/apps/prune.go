@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -76,7 +77,10 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 	if err != nil {
 		return nil, err
 	}
-	waits := func(view ContainerView) bool { return view.Pending() && view.Action == action }
+	waits := func(view ContainerView) bool { // a pool is exited before its instances are gone
+		return view.Action == action && (view.Pending() ||
+			view.State == state.Exited && view.Generation > 0 && view.Rollout.Outcome != state.OutcomeSucceeded)
+	}
 	views = slices.DeleteFunc(views, func(view ContainerView) bool { return !waits(view) && !wanted(&view.Container) })
 	var fates map[string]state.VolumeFate
 	if action == state.Delete {
@@ -150,9 +154,9 @@ func (s *Service) refreshResult(a auth.Actor, one *client.CleanupResult, last bo
 		one.Done = true
 	case err != nil:
 		return err
-	case !view.Pending() && (view.State == state.Failed || view.State == state.Dead):
-		one.Detail = "It has failed. The container's log says why."
-	case !view.Pending():
+	case view.Rollout.Outcome == state.OutcomeFailed:
+		one.Detail = "It has failed. " + cmp.Or(view.Rollout.Reason.String(), "The container's log says why.")
+	case view.Rollout.Outcome != state.OutcomePending:
 		one.Done = true
 	case last:
 		one.Detail = "It is not done yet. " + view.Step.String()
