@@ -23,7 +23,7 @@ var (
 // Command rewrites a command in POSIX shell syntax, the form in which it is stored. It accepts a JSON array as in a
 // Dockerfile, and undoes the substitutions of word processors outside straight quotes.
 func Command(text string) (string, error) {
-	text = Trim(Newlines(text))
+	text = Trim(Unfence(Newlines(text)))
 	if execForm.MatchString(strings.Map(straight, Clean(text))) {
 		return fromArray(text[strings.IndexByte(text, '['):])
 	}

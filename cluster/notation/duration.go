@@ -32,6 +32,9 @@ var (
 // Duration parses a duration such as 90m, 7d, 1 h 30 min or 1,5 hours. A number alone counts in the default unit; if
 // that is 0, a unit is required.
 func Duration(text string, defaultUnit time.Duration) (time.Duration, error) {
+	if len(text) > maxQuantity {
+		return 0, ErrSyntax
+	}
 	text = Clean(text)
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil

@@ -31,7 +31,7 @@ func JSON(text string) string {
 			opening = 0
 		}
 		return r
-	}, text)
+	}, Unfence(text))
 	if json.Valid([]byte(restored)) {
 		return restored
 	}
@@ -40,6 +40,9 @@ func JSON(text string) string {
 
 // JSONHint returns the line and likely cause of a syntax error, to append to a message. It never quotes the text.
 func JSONHint(text []byte, err error) string {
+	if len(bytes.TrimSpace(text)) == 0 {
+		return " (the text is empty)"
+	}
 	syntax, ok := errors.AsType[*json.SyntaxError](err)
 	if !ok || syntax.Offset < 1 || syntax.Offset > int64(len(text)) {
 		return ""
@@ -53,6 +56,10 @@ func JSONHint(text []byte, err error) string {
 		cause = "JSON needs straight double quotes"
 	case Invisible(r):
 		cause = fmt.Sprintf("remove the invisible character %U", r)
+	case r == '`':
+		cause = "remove the Markdown code fence"
+	case r == 'N' || r == 'I' || r == 'T' || r == 'F':
+		cause = "JSON has true, false and null in lower case, and no NaN or Infinity"
 	case r == '/' || r == '#':
 		cause = "JSON allows no comments"
 	case (r == '}' || r == ']') && bytes.HasSuffix(bytes.TrimSpace(before), []byte(",")):

@@ -8,6 +8,7 @@ package notation
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -91,6 +92,16 @@ func Bool(text string) (bool, error) {
 		return false, nil
 	}
 	return false, ErrSyntax
+}
+
+var codeFence = regexp.MustCompile("(?s)^\\s*```\\w*\r?\n(.*)\n```\\s*$")
+
+// Unfence removes a Markdown code fence around text from a README or chat.
+func Unfence(text string) string {
+	if m := codeFence.FindStringSubmatch(text); m != nil {
+		return m[1]
+	}
+	return text
 }
 
 var lineEndings = strings.NewReplacer("\r\n", "\n", "\r", "\n")

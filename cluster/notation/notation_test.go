@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/kballard/go-shellquote"
 	"github.com/stretchr/testify/assert"
@@ -88,7 +89,7 @@ func TestCommand_Variants(t *testing.T) {
 			"[“R”,\u00a0“-e”, “x(‘a b’)”]", `R –e “x(‘a b’)”`, "R \u2011e „x(‚a b‘)“",
 			"\ufeffR\u00a0-\u200be\u00a0\"x('a\u00a0b')\"", "R \\ \r\n -e ^\n \"x('a b')\"",
 		},
-		"-p|80|":                {`["-p", 80, ""]`},
+		"-p|80|":                {`["-p", 80, ""]`, "```sh\n-p 80 ''\n```"},
 		"echo|“a”\u00a0–b":      {"echo '“a”\u00a0–b'", "echo \"“a”\u00a0–b\"", "[\"echo\", \"“a”\u00a0–b\"]"},
 		"Ana’s|1–2|a b|c – d":   {`Ana’s 1–2 a\ b “c – d”`},
 		"[|$a|=|b|]":            {`[ "$a" = b ]`},
@@ -171,4 +172,29 @@ func TestToken_Wrapped(t *testing.T) {
 	}
 	assert.Equal(t, "ab-cd", notation.LinkSecret("ab-%20%3E%20cd%3E)."))
 	assert.Equal(t, "https://x.org/a b", notation.URL("<https://x.\r\n  org/a b>\u200b"))
+}
+
+// FuzzParsers checks that no parser panics, and that a plain shell command keeps its text.
+func FuzzParsers(f *testing.F) {
+	for _, seed := range []string{`a "b c" 'd'`, "[“a”, 1]", "A='1'\nB=\"\\n\"", "1,5 h", "A <mailto:a@b>", "a –b \\\n"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		_, _ = notation.Memory(text)
+		_, _ = notation.Duration(text, 0)
+		_, _ = notation.Choices(text)
+		_, _ = notation.Email(text)
+		notation.LinkSecret(text)
+		notation.Variables(text, notation.Dotenv)
+		notation.Variables(text, notation.Systemd)
+		command, err := notation.Command(text)
+		if err == nil && utf8.ValidString(text) {
+			_, invalid := shellquote.Split(command)
+			assert.NoError(t, invalid)
+		}
+		special := func(r rune) bool { return r < ' ' || r > '~' || r == '[' || r == '\\' }
+		if _, invalid := shellquote.Split(text); invalid == nil && !strings.ContainsFunc(text, special) {
+			assert.Equal(t, strings.TrimSpace(text), command)
+		}
+	})
 }

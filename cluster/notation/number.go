@@ -9,6 +9,9 @@ import (
 	"kiosc/cluster/msg"
 )
 
+// maxQuantity bounds the text of a number, size or duration, in bytes.
+const maxQuantity = 1000
+
 var (
 	decimal        = regexp.MustCompile(`^[+-]?(\d+[.,]?\d*|[.,]\d+)([eE][+-]?\d+)?$`)
 	ambiguousComma = regexp.MustCompile(`^[+-]?[1-9]\d{0,2},\d{3}$`)
@@ -18,6 +21,9 @@ var (
 // Decimal rewrites a number as programs read it: with a decimal point and without thousands separators. A single
 // point is always a decimal point.
 func Decimal(text string) (string, error) {
+	if len(text) > maxQuantity {
+		return "", ErrSyntax
+	}
 	text = Clean(text)
 	if ambiguousComma.MatchString(text) {
 		return "", msg.Error(msg.New("The comma in %s is ambiguous. Write %s or %s.", text,
@@ -63,6 +69,9 @@ var cpuUnit = regexp.MustCompile(` *(m|(?i:v?cpus?|cores?|kerne?))$`)
 
 // CPUs parses a number of CPUs, such as 1.5, 2 cores or Kubernetes' 500m, and returns thousandths.
 func CPUs(text string) (int64, error) {
+	if len(text) > maxQuantity {
+		return 0, ErrSyntax
+	}
 	text = Clean(text)
 	n, err := Number(cpuUnit.ReplaceAllString(text, ""))
 	if strings.HasSuffix(text, "m") {

@@ -13,6 +13,9 @@ var sizeForm = regexp.MustCompile(`^(.*[\d.]) *(?:([kmgtp])(?:i|ilo|ega|iga|era|
 
 // Size parses a number of bytes, such as 512m, 2Gi or 1,5 GB. As in Docker, all units are powers of 1024.
 func Size(text string) (int64, error) {
+	if len(text) > maxQuantity {
+		return 0, ErrSyntax
+	}
 	m := sizeForm.FindStringSubmatch(strings.ToLower(Clean(text)))
 	if m == nil {
 		return 0, ErrSyntax

@@ -15,11 +15,11 @@ import (
 // EnvironmentJSON converts entered variables, either JSON or NAME=value lines, to JSON in the same order. Text that is
 // neither is returned unchanged, for ParseEnvironment to reject.
 func EnvironmentJSON(text string) (object []byte, wrong msg.Text) {
-	start := notation.Trim(text)
-	switch {
-	case len(text) > maxEntered:
+	if len(text) > maxEntered {
 		return nil, validate.TooManyBytes(MaxEnvironment)
-	case !strings.ContainsAny(text, "=:") || start[0] == '{' || start[0] == '[':
+	}
+	text = notation.Unfence(text)
+	if start := notation.Trim(text); !strings.ContainsAny(text, "=:") || start[0] == '{' || start[0] == '[' {
 		return []byte(notation.JSON(start)), ""
 	}
 	var members []string

@@ -30,6 +30,9 @@ func (v Value) normalized(n normalizer) Value {
 func (s *Spec) Normalize(stored ...Spec) fault.Fields {
 	wrong := fault.Fields{}
 	s.Tidy()
+	if len(s.Environment) > MaxEnvironment {
+		return wrong // Validate rejects it, and its indented text would be far larger
+	}
 	for _, f := range Fields {
 		if f.Value.normalize == nil {
 			continue

@@ -122,7 +122,7 @@ func (s *Spec) ParametersOf() (list []Parameter) {
 
 // Check returns what is wrong with a value; empty for nothing. Whether there is such a file is left to the caller.
 func (p *Parameter) Check(value string) msg.Text {
-	n, err := notation.Number(value[:min(len(value), maxParameter)])
+	n, err := notation.Number(value)
 	switch {
 	case p.unusable != "":
 		return p.unusable

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/json"
 	"mime"
 	"net/url"
@@ -80,7 +81,8 @@ var (
 func (in *input) fromText(raw json.RawMessage, v any) bool {
 	var text string
 	if json.Unmarshal(raw, &text) != nil {
-		return false
+		whole, _ := bytes.CutSuffix(raw, []byte(".0")) // as Python writes a computed number
+		return len(whole) < len(raw) && json.Unmarshal(whole, v) == nil
 	}
 	text = strings.TrimSpace(text)
 	switch word := strings.ToLower(text); v.(type) {

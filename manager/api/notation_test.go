@@ -81,6 +81,7 @@ func TestBody_Encodings(t *testing.T) {
 		got := s.as("owner").and("Content-Type", "application/"+kind).send("PATCH", path, sent)
 		assert.Contains(t, got.body, `"description":"Jörg"`, "%q", sent)
 	}
+	assert.Contains(t, s.as("owner").send("PATCH", path, `{"timeout": 90.0}`).body, `"timeout":90,`)
 	assert.Contains(t, s.as("owner").send("PATCH", path, "{\n“tag”: 1}").body, "line 2: JSON needs straight")
 }
 

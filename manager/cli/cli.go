@@ -101,11 +101,14 @@ func uses(cmd *cobra.Command, v *settings.Values, variables ...string) {
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return readSettings(cmd, v, environ(cmd)) }
 }
 
-// readSettings reads v and warns of unknown variables, as log records if standard error is a JSON log.
+// readSettings reads v and prints warnings, as log records if standard error is a JSON log.
 func readSettings(cmd *cobra.Command, v *settings.Values, environment []string) error {
 	err := v.Read(environment)
+	warnings := v.Warnings
 	for _, name := range settings.Ignored(environment) {
-		warning := name + " is not a setting and is ignored; see docs/settings.md"
+		warnings = append(warnings, name+" is not a setting and is ignored; see docs/settings.md")
+	}
+	for _, warning := range warnings {
 		if v.LogFormat == settings.LogJSON {
 			slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil)).Warn(warning)
 		} else {

@@ -96,6 +96,8 @@ type Values struct {
 	UndecodedPassphrase string
 	// Notices are sentences for whoever has set what does nothing.
 	Notices []string
+	// Warnings are about values that were accepted but may not be the intended ones.
+	Warnings []string
 
 	of       Program
 	sections []Section
@@ -232,7 +234,12 @@ func (v *Values) read(s Setting, given map[string]string) error {
 	if value.once && !v.first() {
 		return nil
 	}
-	return value.take()
+	err := value.take()
+	if value.of != nil && value.of.untypable {
+		v.Warnings = append(v.Warnings, value.source+" is not UTF-8, or has invisible characters or surrounding "+
+			"spaces. A typed secret may not match it.")
+	}
+	return err
 }
 
 // rule is what several settings must fulfil together, and what follows from them.

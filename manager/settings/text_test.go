@@ -22,3 +22,24 @@ func TestSecretFile_IsReadAsAnEditorShowsIt(t *testing.T) {
 	_, err := read(t, settings.Dev, "KIOSC_ADMIN_PASSWORD_FILE="+file(t, "\ufeff\r\n"))
 	require.ErrorContains(t, err, "empty")
 }
+
+func TestSecretFile_WarnsIfTypingWouldDiffer(t *testing.T) {
+	for content, warnings := range map[string]int{"\ufeffp ä\r\n": 0, "p\xe4": 1, "pa \r\n": 1, "p\u00a0a": 1} {
+		v, err := read(t, settings.Dev, "KIOSC_BACKUPS_PASSPHRASE_FILE="+file(t, content))
+		require.NoError(t, err)
+		require.Len(t, v.Warnings, warnings, "%q", content)
+	}
+}
+
+func TestSettings_AcceptFormNotation(t *testing.T) {
+	hashes := func(flags ...string) map[string]uint32 {
+		v, err := read(t, settings.Dev, "", flags...)
+		require.NoError(t, err)
+		return v.Hashes()
+	}
+	require.Equal(t,
+		hashes("--timeline-days=14", "--docker-min-free-disk=1610612736,5%", "--support-url=it@example.org",
+			"--trusted-proxies=127.0.0.1,127.0.0.2"),
+		hashes("--timeline-days=2 weeks", "--docker-min-free-disk=5 %; 1,5 Gi", "--support-url=IT <it@example.org>",
+			"--trusted-proxies=127.0.0.1;\u00a0127.0.0.2"))
+}

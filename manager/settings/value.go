@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/docker/go-units"
 
@@ -40,6 +41,7 @@ type Value struct {
 
 	of         *Value  // the secret that is in the file of this name; nil for others
 	undecoded  *string // see keepUndecoded
+	untypable  bool    // the secret in its file differs from what an editor shows
 	flag, text string
 	source     string // the flag or variable that gave the text; empty for the default
 }
@@ -132,7 +134,10 @@ func text(to *string, byDefault string) *Value {
 // pasted cleans the text of a value before it is read.
 func pasted(v *Value, clean func(string) string) *Value {
 	read := v.read
-	v.read = func(text string) error { return read(clean(text)) }
+	v.read = func(text string) error {
+		v.untypable = false
+		return read(clean(text))
+	}
 	return v
 }
 
@@ -198,6 +203,8 @@ func fromFile(secret *Value) *Value {
 		if text == "" {
 			return errors.New("the file is empty")
 		}
+		secret.untypable = !utf8.ValidString(text) || text != strings.TrimSpace(text) ||
+			strings.ContainsFunc(text, notation.Invisible)
 		if secret.undecoded != nil {
 			*secret.undecoded = strings.TrimRight(string(raw), "\r\n")
 		}
