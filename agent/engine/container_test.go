@@ -26,6 +26,7 @@ func testLifeOfAContainer(t *testing.T) {
 		DockerID:   dockerID,
 		ImageID:    imageID(t, e),
 		State:      "created",
+		Port:       8080,
 	}, o)
 
 	// Each step twice: the second time it is done already.
