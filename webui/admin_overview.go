@@ -119,7 +119,8 @@ func (p *overviewPage) addApps(containers []apps.ContainerView) {
 		if c.State == state.Running {
 			running++
 		}
-		if c.State == state.Failed && !c.Pending() || c.State == state.Running && c.Rollout.Outcome == state.OutcomeFailed {
+		if (c.State == state.Failed && !c.Pending()) ||
+			c.State == state.Running && c.Rollout.Outcome == state.OutcomeFailed {
 			if failed++; failed <= shownFailures {
 				p.Concerns = append(p.Concerns, concern{failureText(c), "/containers/detail/" + c.ID})
 			}

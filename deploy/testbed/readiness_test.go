@@ -37,14 +37,16 @@ func TestReadiness_WithDocker(t *testing.T) {
 				return c.PortProblem != nil
 			})
 			require.Contains(t, *c.PortProblem, "it listens on port 8080, not 8081")
-			require.Equal(t, []any{"running", "running", false, "pending"}, []any{c.State, c.Status, *c.Ready, *c.Outcome})
+			require.Equal(t, []any{"running", "running", false, "pending"},
+				[]any{c.State, c.Status, *c.Ready, *c.Outcome})
 			require.Contains(t, k.CLI("container", "ls"), "starting (check the port)")
 
 			k.CLI("container", "update", id, "--container-port", "8080", "--wait")
 			status, _ := k.Request(http.MethodGet, "/containers/proxy/"+id+"/?n=1", nil)
 			require.Equal(t, http.StatusOK, status)
 
-			require.Regexp(t, "the action failed: .*absent", fails("container", "update", id, "--tag", "absent", "--wait"))
+			require.Regexp(t, "the action failed: .*absent",
+				fails("container", "update", id, "--tag", "absent", "--wait"))
 			require.Contains(t, k.CLI("container", "show", id), "running (rollout failed)")
 			// The Go runtime rejects this value before the app can listen.
 			require.Contains(t, fails("container", "update", id, "--tag", "readiness", "-e", "GOMEMLIMIT=x", "--wait"),

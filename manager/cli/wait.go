@@ -21,7 +21,8 @@ const defaultWait = 5 * time.Minute
 type waiting struct{ time.Duration }
 
 func (w *waiting) add(cmd *cobra.Command) {
-	cmd.Flags().Var(duration(&w.Duration, 0), "wait", "wait for the result, for five minutes or a time such as --wait=2m")
+	cmd.Flags().Var(duration(&w.Duration, 0), "wait",
+		"wait for the result, for five minutes or a time such as --wait=2m")
 	cmd.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
 }
 

@@ -134,7 +134,8 @@ func TestStopAll_InstanceFailsToStop(t *testing.T) {
 			s.succeeds("container start App")
 			s.as("root")
 			for range 2 {
-				stderr, code := s.withHost("container stop-all", func(in state.Instance) { s.Report(in.ID, state.Failed) })
+				stderr, code := s.withHost("container stop-all",
+					func(in state.Instance) { s.Report(in.ID, state.Failed) })
 				require.Equal(t, 1, code)
 				require.Contains(t, stderr, "1 of 1 containers")
 			}
@@ -182,7 +183,8 @@ func TestDrain_MovedAppFails(t *testing.T) {
 		client.PlacedContainer{ID: "broken", Title: "Shiny", Project: "Mice", Active: true}))
 	f.answer(look, host("host-2", 0))
 	f.answer("GET /containers/api/detail/fine", `{"outcome": "succeeded"}`)
-	f.answer("GET /containers/api/detail/broken", `{"outcome": "pending"}`, `{"outcome": "failed", "reason": "no image"}`)
+	f.answer("GET /containers/api/detail/broken", `{"outcome": "pending"}`,
+		`{"outcome": "failed", "reason": "no image"}`)
 	_, stderr, code := f.run("node", "drain", "host-2")
 	require.Equal(t, 1, code)
 	require.Contains(t, stderr, "elsewhere:\nShiny (Mice): the action failed: no image")

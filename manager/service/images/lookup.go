@@ -33,7 +33,7 @@ const (
 	// maxFound bounds the answers that are kept, and maxUsed the images that a form offers.
 	maxFound = 1000
 	maxUsed  = 500
-	// A search for a local image queries up to maxHosts hosts, for localPatience each, and returns up to maxPorts ports.
+	// findLocal queries up to maxHosts hosts, for localPatience each, and returns up to maxPorts ports.
 	maxHosts      = 8
 	localPatience = 2 * time.Second
 	maxPorts      = 8
