@@ -16,13 +16,10 @@ import (
 // undone doesn't belong here.
 var unasked = map[string]string{
 	"/account/logout-everywhere":                                   "a login undoes it",
-	"/containers/bulk":                                             "a deletion has a page that lists what goes",
 	"/apps/favourite/{{.ID}}":                                      "undoes itself",
 	"/containers/picture/{{.Face.ID}}":                             "another one takes its place",
 	"/containers/picture/take/{{.Face.ID}}":                        "another one takes its place",
-	"/containers/own/{{.ID}}/restart":                              "the page says beside it what is lost",
 	"/containers/proxy/lobby/{{.ID}}{{with .Values}}?{{.}}{{end}}": "starts an app",
-	"/containers/{{.Action}}/{{$c.ID}}":                            "start and stop undo each other",
 	"/kioscadmin/node/activate/{{.ID}}":                            "drain undoes it",
 	"/kioscadmin/remote/sync":                                      "happens by itself, too",
 	"/kioscadmin/task/{{.Name}}":                                   "happens by itself, too",

@@ -81,7 +81,7 @@ func (w *walk) offers() {
 
 // offered compares a button with the manual. Of several operations behind one address the least is enough.
 func (w *walk) offered(page, action, name string) {
-	if slices.Contains(forAll, action) {
+	if path, _, _ := strings.Cut(action, "?"); slices.Contains(forAll, path) {
 		return
 	}
 	like := "POST " + ids.ReplaceAllString(action, "*")
