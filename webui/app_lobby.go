@@ -104,7 +104,8 @@ func (ui *UI) openApp(v *request) error {
 		return err
 	}
 	// The page always sends anew, because it posts automatically. Any other POST is an explicit request to switch.
-	_, err = ui.svc.Apps.Open(v.UserContext(), v.Actor, container, a.Requested, cmp.Or(v.FormValue("anew"), apps.AnySeat))
+	replaces := cmp.Or(v.FormValue("anew"), apps.AnySeat)
+	_, err = ui.svc.Apps.Open(v.UserContext(), v.Actor, container, a.Requested, replaces)
 	if errors.Is(err, apps.ErrOtherValues) || fault.CodeOf(err) == fault.Invalid && len(a.Invalid) > 0 {
 		v.Set("Kiosc-Question", "true") // the page reloads, which shows the form
 	}

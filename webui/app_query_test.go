@@ -53,7 +53,8 @@ func TestLobby_FilesWithTheSameName(t *testing.T) {
 	var want []apps.FileOption
 	for _, name := range []string{"control", "tumor"} {
 		folder := state.Folder{ID: uuid.NewString(), Project: s.Project, Name: name}
-		file := state.File{ID: uuid.NewString(), Project: s.Project, Folder: folder.ID, Name: "counts.csv"}
+		file := state.File{ID: uuid.NewString(), Project: s.Project, Folder: folder.ID, Name: "counts.csv",
+			ContentType: "text/csv"}
 		s.Do(&state.FolderAdded{Folder: folder})
 		s.Do(&state.FileAdded{File: file, Content: state.UploadedContent{Upload: file.ID, Hash: sha256.New().Sum(nil)}})
 		require.Contains(t, s.get("guest", lobby).body, `<option value="`+file.ID+`">`+name+"/counts.csv<")

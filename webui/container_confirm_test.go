@@ -23,7 +23,7 @@ var unasked = map[string]string{
 	"/kioscadmin/node/activate/{{.ID}}":                            "drain undoes it",
 	"/kioscadmin/remote/sync":                                      "happens by itself, too",
 	"/kioscadmin/task/{{.Name}}":                                   "happens by itself, too",
-	"/link/{{.Secret}}":                                            "opens an app",
+	"link.html Open the app":                                       "opens an app",
 	"/login/":                                                      "changes nothing",
 	"/logout/":                                                     "a login undoes it",
 	"/notices/dismiss/{{.ID}}":                                     "administrators can say it again",

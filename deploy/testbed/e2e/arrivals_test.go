@@ -186,7 +186,8 @@ func runArrivals(t *testing.T, k *testbed.Kiosc, site string, entries []entryPoi
 					t.Parallel()
 					admin := &testbed.Client{TB: t, Addr: k.Addr, Token: k.Token}
 					if parameters && !mode.onDemand || volume >= mode.volumes {
-						status, _ := admin.Request(http.MethodPost, "/containers/api/create/"+admin.Project(), c.definition())
+						status, _ := admin.Request(http.MethodPost, "/containers/api/create/"+admin.Project(),
+							c.definition())
 						require.Equal(t, http.StatusBadRequest, status, "the combination is not supported")
 						return
 					}

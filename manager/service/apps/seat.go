@@ -49,7 +49,8 @@ func (s *Service) takeSeat(ctx context.Context, a auth.Actor, c state.Container,
 	}
 	if choice.Replaces != "" && own.Interchangeable() && level >= state.Reclaiming {
 		// Users who kept their seats in the queue would block each other, and still reach the former values.
-		if _, err := s.cfg.Node.Propose(ctx, &state.SeatReleased{Instance: own.ID, User: a.User.ID, At: now}); err != nil {
+		_, err := s.cfg.Node.Propose(ctx, &state.SeatReleased{Instance: own.ID, User: a.User.ID, At: now})
+		if err != nil {
 			return c.Workload(), err
 		}
 	}

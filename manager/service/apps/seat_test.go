@@ -159,9 +159,11 @@ func TestQueue_ReclaimsOnlyUnusedInstances(t *testing.T) {
 		"project moved": {inherited, func(s *atlas, _ string) {
 			s.Do(&state.ProjectChanged{ID: s.Project, Parent: new("")})
 		}, true},
-		"link valid":     {linked, nil, false},
-		"link expired":   {func(s *atlas) string { return s.linkVisitor(-time.Second) }, nil, true},
-		"link revoked":   {linked, func(s *atlas, _ string) { s.Do(&state.LinkRevoked{Container: s.id, ID: "l1"}) }, true},
+		"link valid":   {linked, nil, false},
+		"link expired": {func(s *atlas) string { return s.linkVisitor(-time.Second) }, nil, true},
+		"link revoked": {linked, func(s *atlas, _ string) {
+			s.Do(&state.LinkRevoked{Container: s.id, ID: "l1"})
+		}, true},
 		"links disabled": {linked, func(s *atlas, _ string) { s.settings.ShareLinks = false }, true},
 		"failed":         {active, (*atlas).crash, true},
 		"host down":      {active, func(s *atlas, _ string) { s.addHost(); s.hostDown() }, true},
