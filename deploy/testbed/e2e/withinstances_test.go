@@ -51,6 +51,7 @@ func TestInstances(t *testing.T) {
 	c := &cluster{testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 3, Grace: grace,
 		ManagerEnv: []string{"KIOSC_INSTANCE_DRAIN_TIMEOUT=" + instanceDrain.String()}}), map[string]string{}}
 	step(t, "replicas are replaced under load", func(t *testing.T) { replicasReplaced(t, c) })
+	step(t, "replicas hide restarting and unreachable hosts", func(t *testing.T) { replicasHideHosts(t, c) })
 	step(t, "visitors take instances that are ready", func(t *testing.T) { readyTaken(t, c) })
 	step(t, "visitors have an instance again after a manager and a host die", func(t *testing.T) {
 		visitorsFailOver(t, c)
@@ -58,7 +59,7 @@ func TestInstances(t *testing.T) {
 }
 
 // instanceDrain is how long visitors can go on with a replaced instance here.
-const instanceDrain = 20 * time.Second
+const instanceDrain = 4 * time.Second
 
 // replicasReplaced updates an app with four replicas while 64 connections ask it again and again, and others have
 // WebSockets open.
@@ -98,24 +99,29 @@ func replicasReplaced(t *testing.T, c *cluster) {
 			}
 		})
 	}
-	type socket struct{ opened, ended time.Time }
+	type socket struct {
+		ended time.Time
+		err   error
+	}
 	sockets := make([]socket, 8)
 	for n := range sockets {
 		conn, _, err := websocket.Dial(ctx, "ws://"+c.Manager(n%3+1).Addr+"/containers/proxy/"+id+"/ws",
 			&websocket.DialOptions{HTTPHeader: head})
 		require.NoError(t, err)
-		sockets[n].opened = time.Now()
 		load.Go(func() {
 			defer conn.CloseNow()
-			_, _, _ = conn.Read(ctx)
+			reading, cancel := context.WithTimeout(t.Context(), settling)
+			defer cancel()
+			_, _, sockets[n].err = conn.Read(reading)
 			sockets[n].ended = time.Now()
 		})
 	}
 
-	began := time.Now()
+	began, most := time.Now(), 0
 	c.CLI("container", "update", id, "--env", "VERSION=2")
 	c.Wait(settling, "all are replaced", func() bool {
 		now := instancesOf(&c.Client, id)
+		most = max(most, len(now))
 		for _, one := range now {
 			if before[one.UUID] {
 				return false
@@ -128,7 +134,9 @@ func replicasReplaced(t *testing.T, c *cluster) {
 	load.Wait()
 	for _, s := range sockets {
 		require.GreaterOrEqual(t, s.ended.Sub(began), instanceDrain, "a WebSocket was ended early")
+		require.Equal(t, websocket.StatusGoingAway, websocket.CloseStatus(s.err), s.err)
 	}
+	require.Equal(t, 5, most, "one replica is replaced at a time")
 	failed.Range(func(at, err any) bool {
 		t.Errorf("%v: %v", at, err)
 		return true
