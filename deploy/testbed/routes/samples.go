@@ -71,6 +71,7 @@ var samples = []Sample{
 	{routes: `POST /login/kept`, fields: "kept=", as: User},
 	{routes: `/social/login/`, fields: "?next=/&?there=1"},
 	{routes: `/social/complete/`, fields: "?state=a&?code=a&?iss=&?error=&?error_description=", Refusal: "login"},
+	{routes: `/social/logout/`, fields: "logout_token=a", Refusal: "logout token", Unreleased: true},
 	{routes: `GET /account/.action`, fields: ":action=password"},
 	{routes: `POST /account/[a-z-]+$`, form: "/account/"},
 	{routes: `POST /account/language`, fields: "language=de", Level: 5},
