@@ -162,3 +162,11 @@ func TestALogNamesInstances(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(answer.body), &line))
 	require.Equal(t, [2]string{"Hello", own}, [2]string{line.Text, line.Instance})
 }
+
+func TestLog_MultilineEntryKeepsWordsApart(t *testing.T) {
+	s := newSite(t)
+	id := s.Running("app")
+	s.writes(id, 0, docker(1, "one\r\ntwo\nthree\n"))
+	require.Equal(t, []string{"(Docker) one two three"},
+		s.lines("contributor", "/containers/api/logs/"+id+"?last=100&source=docker"))
+}
