@@ -70,7 +70,8 @@ func TestContainerForm_StoredValuesKeepTheirMeaning(t *testing.T) {
 	require.Contains(t, got.body, "Line 2: A already has another value")
 	require.Contains(t, got.body, "8192 means bytes")
 
-	_, err := s.Service.Apps.Rollback(t.Context(), auth.Operator(), id, apps.RollbackInput{Revision: c.Container.Revision})
+	_, err := s.Service.Apps.Rollback(t.Context(), auth.Operator(), id,
+		apps.RollbackInput{Revision: c.Container.Revision})
 	require.NoError(t, err)
 	c, _ = s.Read(id)
 	require.Empty(t, c.Spec.Changed(&old))

@@ -176,7 +176,8 @@ func TestToken_Wrapped(t *testing.T) {
 
 // FuzzParsers checks that no parser panics, and that a plain shell command keeps its text.
 func FuzzParsers(f *testing.F) {
-	for _, seed := range []string{`a "b c" 'd'`, "[“a”, 1]", "A='1'\nB=\"\\n\"", "1,5 h", "A <mailto:a@b>", "a –b \\\n"} {
+	for _, seed := range []string{`a "b c" 'd'`, "[“a”, 1]", "A='1'\nB=\"\\n\"", "1,5 h",
+		"A <mailto:a@b>", "a –b \\\n"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -37,7 +37,8 @@ func Size(text string) (int64, error) {
 func Memory(text string) (int64, error) {
 	if n, err := Number(text); err == nil && n > 0 && n < units.MiB {
 		text = Clean(text)
-		return 0, msg.Error(msg.New("Without a unit, %s means bytes. Add one, as in %s MiB or %s GiB.", text, text, text))
+		return 0, msg.Error(msg.New("Without a unit, %s means bytes. Add one, as in %s MiB or %s GiB.",
+			text, text, text))
 	}
 	return Size(text)
 }

@@ -53,7 +53,8 @@ func normalizeImage(s *Spec, stored []Spec) msg.Text {
 	entered := notation.Clean(s.Tag)
 	if tag != "" && entered != "" && entered != tag &&
 		!slices.ContainsFunc(stored, func(old Spec) bool { return old.Tag == entered }) {
-		return msg.New("The repository includes the tag %s, but the tag field has %s. Remove one of them.", tag, entered)
+		return msg.New("The repository includes the tag %s, but the tag field has %s. Remove one of them.",
+			tag, entered)
 	}
 	s.Repository, s.Tag = name, cmp.Or(tag, s.Tag)
 	return ""

@@ -90,7 +90,8 @@ func (p *Parameter) Normalize(value string) string {
 	}
 	appearance := func(text string) string { return norm.NFC.String(notation.Clean(text)) }
 	entered := appearance(value)
-	alike := slices.DeleteFunc(slices.Clone(p.Choices), func(choice string) bool { return appearance(choice) != entered })
+	alike := slices.DeleteFunc(slices.Clone(p.Choices),
+		func(choice string) bool { return appearance(choice) != entered })
 	if len(alike) == 1 {
 		return alike[0]
 	}

@@ -29,7 +29,8 @@ func TestReader_EncodingsAndLineEndings(t *testing.T) {
 			for _, ending := range []string{"\n", "\r\n", "\r"} {
 				saved, err := e.NewEncoder().String(strings.ReplaceAll(want, "\n", ending))
 				require.NoError(t, err)
-				for _, r := range []io.Reader{strings.NewReader(saved), iotest.OneByteReader(strings.NewReader(saved))} {
+				for _, r := range []io.Reader{strings.NewReader(saved),
+					iotest.OneByteReader(strings.NewReader(saved))} {
 					require.NoError(t, iotest.TestReader(textfile.NewReader(r), []byte(want)), "%v %q", e, ending)
 				}
 			}

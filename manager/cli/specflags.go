@@ -220,7 +220,8 @@ func readObject(cmd *cobra.Command, file string) (object map[string]json.RawMess
 		cmd.PrintErrf("WARNING: --from %s: %s.\n", file, warning)
 	}
 	if err := json.Unmarshal([]byte(notation.JSON(string(text))), &object); err != nil {
-		return nil, wrongUsage(fmt.Sprintf("--from %s is no JSON object: %v%s", file, err, notation.JSONHint(text, err)))
+		return nil, wrongUsage(fmt.Sprintf("--from %s is no JSON object: %v%s", file, err,
+			notation.JSONHint(text, err)))
 	}
 	return object, nil
 }

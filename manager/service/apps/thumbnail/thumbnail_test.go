@@ -107,7 +107,8 @@ func TestSmall_AppliesEXIFOrientation(t *testing.T) {
 	var photo bytes.Buffer
 	require.NoError(t, jpeg.Encode(&photo, marked, nil))
 	// Where the top left corner belongs for orientations 1 to 8, and for an invalid one.
-	for i, corner := range []image.Point{{0, 0}, {63, 0}, {63, 31}, {0, 31}, {0, 0}, {31, 0}, {31, 63}, {0, 63}, {0, 0}} {
+	corners := []image.Point{{0, 0}, {63, 0}, {63, 31}, {0, 31}, {0, 0}, {31, 0}, {31, 63}, {0, 63}, {0, 0}}
+	for i, corner := range corners {
 		value := string(rune(i + 1))
 		for _, tiff := range []string{
 			"MM\x00*\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00" + value + "\x00\x00",
