@@ -218,6 +218,7 @@ func (s *Server) unreachable(req *request, t Target, status int, f Failure) *ans
 	switch {
 	case status == http.StatusGatewayTimeout:
 		text = msg.New("%s has not answered in time.", title)
+	case errors.Is(f.Cause, ErrUnreachable):
 	case why == "" || !t.MayKnow:
 		text = msg.New("%s It may still be starting.", text)
 	}
@@ -229,7 +230,7 @@ func (s *Server) unreachable(req *request, t Target, status int, f Failure) *ans
 		a.header.Set("Retry-After", "2")
 	}
 	// An app that was asked, and ended without an answer, might do so each time.
-	if a.shown != nil && (f.Kind == Refused || f.Kind == Unconnected || f.Kind == Unreachable) {
+	if a.shown != nil && (f.Kind == Refused || f.Kind == Unconnected || errors.Is(f.Cause, ErrUnreachable)) {
 		a.shown.Script = openWhenReady
 	}
 	return a

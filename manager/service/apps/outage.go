@@ -3,6 +3,7 @@ package apps
 import (
 	"slices"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -33,4 +34,37 @@ func (s *Service) unreachable(tx *state.Tx, w *state.Workload, pool []state.Inst
 		lost = true
 	}
 	return lost, nil
+}
+
+// Outage explains to a visitor that an instance's host is unreachable. It is empty otherwise.
+func (s *Service) Outage(instance, visitor string) (text msg.Text) {
+	err := s.store.View(func(tx *state.Tx) error {
+		w, _, err := tx.Workload(instance)
+		if err != nil {
+			return err
+		}
+		if lost, err := s.unreachable(tx, &w, nil); !lost {
+			return err
+		}
+		var node state.Node
+		if !state.CameByLink(visitor) { // host names are for members
+			node, _, err = tx.Node(w.Instance.Node)
+		}
+		text = outageNotice(&w, &node)
+		return err
+	})
+	if err != nil {
+		s.cfg.Logger.Error("looking up the host of an instance failed", "instance", instance, "error", err)
+	}
+	return text
+}
+
+func outageNotice(w *state.Workload, node *state.Node) msg.Text {
+	switch {
+	case node.Health == state.Down:
+		return notice(w, node)
+	case len(w.Volumes) > 0:
+		return "The Docker host with the app's volumes is unreachable. The app resumes when the host is back."
+	}
+	return "The app's Docker host is unreachable. The app resumes when the host is back or another one takes over."
 }

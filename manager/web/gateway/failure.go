@@ -20,7 +20,11 @@ var causes = map[proxy.FailureKind]msg.Text{
 }
 
 // Explain says on error pages why an app gives no answer, to those who may read its log, and to others whom to ask.
+// Everyone learns of an unreachable host.
 func (g *Gateway) Explain(t proxy.Target, f proxy.Failure) msg.Text {
+	if text := g.Services.Apps.Outage(t.Instance, t.User); text != "" {
+		return text
+	}
 	if !t.MayKnow {
 		return g.Services.Apps.WhomToAsk(t.Container, t.User)
 	}

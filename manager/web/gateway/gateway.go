@@ -3,7 +3,7 @@
 //
 // Invariants:
 //   - The services make every access decision. This package only selects the credential and translates the result.
-//   - Only visitors who may read an app's log see why it failed.
+//   - Only visitors who may read an app's log see why it failed, unless its host is unreachable.
 //   - A screenshot's secret opens one app, through a loopback listener that exists for that screenshot only.
 package gateway
 
