@@ -141,7 +141,8 @@ func (r *imageRequest) substitute(ctx context.Context) (string, error) {
 	if id, _ := r.localBuild(ctx); id != "" {
 		return id, nil
 	}
-	if byID := r.withDigest(r.Exact.ID); byID != nil && r.engine.askRegistry(ctx, byID, r.Login, confirmTimeout) == nil {
+	byID := r.withDigest(r.Exact.ID)
+	if byID != nil && r.engine.askRegistry(ctx, byID, r.Login, confirmTimeout) == nil {
 		return r.pullIfMissing(ctx, byID)
 	}
 	id, err := r.pullIfMissing(ctx, r.named)

@@ -243,7 +243,8 @@ func TestPull_TimesOutOnlyWithoutProgress(t *testing.T) {
 	t.Parallel()
 	pull := func(messages []string) error {
 		d := &registryDocker{messages: messages, pause: 100 * time.Millisecond}
-		_, _, err := d.engine(t).EnsureImage(engine.Limited(t.Context(), 2*time.Second), engine.Wanted{Image: "app"}, nil)
+		ctx := engine.Limited(t.Context(), 2*time.Second)
+		_, _, err := d.engine(t).EnsureImage(ctx, engine.Wanted{Image: "app"}, nil)
 		return err
 	}
 	stalled := []string{at("a", "Downloading", 3, 9), at("b", "Downloading", 5, 9), at("c", "Waiting", 0, 0)}

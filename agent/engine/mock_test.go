@@ -76,6 +76,18 @@ func TestStart_NoGPUOnDocker29(t *testing.T) {
 	require.ErrorContains(t, e.Start(t.Context(), id), "this Docker host has no GPU that Docker can use")
 }
 
+func TestResources_ImageRemovedWhileListing(t *testing.T) {
+	t.Parallel()
+	var lists atomic.Int32
+	e := behindMock(t, engine.Config{}, func(endpoint string) map[string]any {
+		if endpoint != "json" || lists.Add(1) != 2 { // containers are listed first
+			return nil
+		}
+		return map[string]any{"message": "rpc error: code = NotFound desc = content digest sha256:ca75: not found"}
+	})
+	require.NotEmpty(t, resourcesOf(t, e, false).Images)
+}
+
 func TestRefresh_FollowsCgroupControllers(t *testing.T) {
 	t.Parallel()
 	var available atomic.Bool

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
@@ -21,6 +22,7 @@ const (
 	resourcesTimeout = 10 * time.Second
 	// sizesTimeout bounds Docker's look at what is in the volumes.
 	sizesTimeout = 4 * time.Second
+	listAttempts = 5
 )
 
 // labelAnonymous marks a volume that Docker has made without a name. Before Docker 23 there is only its name to tell.
@@ -83,7 +85,7 @@ func (e *Engine) everything(ctx context.Context) (*wire.Resources, error) {
 	if err != nil {
 		return nil, explain(err, "listing networks")
 	}
-	images, err := e.docker.ImageList(ctx, image.ListOptions{})
+	images, err := e.listImages(ctx)
 	if err != nil {
 		return nil, explain(err, "listing images")
 	}
@@ -139,6 +141,17 @@ func (e *Engine) everything(ctx context.Context) (*wire.Resources, error) {
 	}
 	tidyResources(resources)
 	return resources, nil
+}
+
+// listImages retries, because the containerd store fails the whole list if an image is removed concurrently.
+func (e *Engine) listImages(ctx context.Context) (images []image.Summary, err error) {
+	for range listAttempts {
+		images, err = e.docker.ImageList(ctx, image.ListOptions{})
+		if err == nil || !errdefs.IsNotFound(err) && !strings.Contains(err.Error(), "not found") {
+			break
+		}
+	}
+	return images, err
 }
 
 // anonymous tells whether Docker has made the volume's name itself.
