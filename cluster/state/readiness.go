@@ -77,4 +77,6 @@ func (in *Instance) closedAfter(r *ContainerReported) *ClosedPort {
 }
 
 // AwaitsPort reports whether the process runs, but has not opened its port yet.
-func (in *Instance) AwaitsPort() bool { return in.State == Running && !in.Pending() && in.Closed != nil }
+func (in *Instance) AwaitsPort() bool {
+	return in.State == Running && !in.Pending() && in.Closed != nil
+}
