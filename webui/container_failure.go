@@ -80,7 +80,7 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 	}
 	f.Reason, f.Outlook = cmp.Or(view.Rollout.Reason, msg.New("%s Its log may tell why.", text)),
 		outlook(&view.Workload)
-	if view.RestartFailed() && !view.IsPool() {
+	if view.Instance.RestartFailed() {
 		f.Outlook = "The restart failed. The app still runs with its previous settings and image."
 	}
 	ran := false

@@ -99,7 +99,7 @@ func (p *detailPage) describeInstance(language locale.Language, view apps.Contai
 	}
 	p.Trail = append(p.Trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + p.App},
 		crumb{"Instances", "/containers/instances/" + p.App})
-	if n := view.Revision(); n != 0 {
+	if n := view.Revision; n != 0 {
 		p.About = append(p.About, detailRow{Label: "Revision", Value: msg.Verbatim(strconv.FormatUint(n, 10)),
 			Href: "/containers/history/" + p.App})
 	}
@@ -182,7 +182,7 @@ func (ui *UI) own(v *request) error {
 		ID:      view.Container.ID,
 		Name:    view.Title,
 		There:   view.Exclusive() && (view.Action != state.Delete || !view.Pending()),
-		Shared:  view.InPool() && !view.Exclusive(),
+		Shared:  view.Instance.Interchangeable(),
 		State:   live,
 		Since:   ui.date(live.since),
 		Storage: storageNotice(view),

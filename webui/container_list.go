@@ -174,7 +174,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		Assets:       ui.assets,
 	}
 	if view.InPool() {
-		row.Revision = view.Revision()
+		row.Revision = view.Revision
 	}
 	for _, label := range view.LabelTexts() {
 		row.Labels = append(row.Labels, option{list.finding(label), msg.Verbatim(label)})

@@ -160,17 +160,11 @@ func (in *Instance) Affinity(user string) string { return eventID(in.ID, user) }
 
 func (in *Instance) takesRequests() bool { return in.answers() && in.ClosedSince.IsZero() }
 
-// replicasOf returns the interchangeable instances of a container. Other modes have none.
-func (tx *Tx) replicasOf(c *Container) ([]Instance, error) {
-	if !c.Replicated() {
-		return nil, nil
-	}
-	return tx.PoolOf(c.ID)
-}
+func (c replicas) peers(tx *Tx) ([]Instance, error) { return tx.PoolOf(c.ID) }
 
 // Answering returns the replicas of a container that can serve a request, including those that are being replaced.
 func (tx *Tx) Answering(c *Container) ([]Instance, error) {
-	all, err := tx.replicasOf(c)
+	all, err := c.scaler().peers(tx)
 	return slices.DeleteFunc(all, func(one Instance) bool { return !one.takesRequests() }), err
 }
 
@@ -180,7 +174,7 @@ func (tx *Tx) Siblings(in *Instance) (map[string]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := tx.replicasOf(&c)
+	all, err := c.scaler().peers(tx)
 	count := make(map[string]int)
 	for _, other := range all {
 		if other.ID != in.ID && other.Round == in.Round && !other.ending() {

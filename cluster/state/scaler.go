@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -23,6 +22,8 @@ type scaler interface {
 	plan(level FeatureLevel, pool []Instance) plan
 	reconcile(tx *Tx, at time.Time) error
 	route(tx *Tx, user string) (in Instance, ok bool, err error)
+	// peers returns the instances that can serve each other's requests.
+	peers(tx *Tx) ([]Instance, error)
 	units(tx *Tx) ([]Unit, error)
 }
 
@@ -34,8 +35,10 @@ func scalerOf(c *Container, s *spec.Spec) scaler {
 		return single{c}
 	case spec.Shared:
 		return replicas{pooled{c}}
+	case spec.PerUser:
+		return perUser{onDemand{pooled{c}}}
 	}
-	return onDemand{pooled{c}}
+	return seated{onDemand{pooled{c}}}
 }
 
 // InstanceFor returns the instance that a user's requests go to, if there is one. It may not be running.
@@ -119,6 +122,8 @@ func (single) reconcile(*Tx, time.Time) error { return nil }
 
 func (c single) route(*Tx, string) (Instance, bool, error) { return *c.Primary, true, nil }
 
+func (single) peers(*Tx) ([]Instance, error) { return nil, nil }
+
 func (c single) units(*Tx) ([]Unit, error) {
 	return []Unit{newUnit(c.Workload(), Stop, *c.Primary)}, nil
 }
@@ -153,67 +158,4 @@ func (c pooled) adoptImage(in *Instance) bool {
 	}
 	c.Used = in.Used
 	return true
-}
-
-// onDemand creates instances as visitors arrive: one per user, or one per number of seats.
-type onDemand struct{ pooled }
-
-// onDemandIdleTimeout is the default, because an idle instance takes a place from other visitors.
-const onDemandIdleTimeout = time.Hour
-
-func (c onDemand) update(tx *Tx, restart bool) error {
-	if err := c.pooled.update(tx, restart); err != nil || !restart {
-		return err
-	}
-	c.DoneGeneration = c.Generation
-	return c.endPerUser(tx)
-}
-
-func (c onDemand) restart(tx *Tx) error {
-	c.Round++
-	return errors.Join(c.endPerUser(tx), c.settle(tx, Running, c.ActionAt))
-}
-
-// endPerUser removes per-user instances immediately. Instances with seats stay until their visitors have left.
-func (c onDemand) endPerUser(tx *Tx) error {
-	if c.Instances != spec.PerUser {
-		return nil
-	}
-	return c.endInstances(tx, c.ActionUser, c.ActionAt)
-}
-
-// plan keeps MinInstances ready. A per-user instance counts only until a user takes it.
-func (c onDemand) plan(_ FeatureLevel, pool []Instance) plan {
-	ready, outdated, p := c.byRound(pool)
-	p.leave = outdated
-	if c.Instances == spec.PerUser {
-		ready = slices.DeleteFunc(ready, func(in Instance) bool { return in.Visitor != "" })
-		for _, in := range ready {
-			if len(p.end) < len(ready)-c.MinInstances {
-				p.end = append(p.end, in)
-			}
-		}
-	}
-	p.start = max(0, min(c.MinInstances-len(ready), c.InstanceLimit()-len(pool)))
-	return p
-}
-
-func (c onDemand) reconcile(tx *Tx, at time.Time) error {
-	return errors.Join(c.scalePool(tx, at), c.save(tx))
-}
-
-func (c onDemand) route(tx *Tx, user string) (Instance, bool, error) {
-	return tx.InstanceOf(c.ID, user)
-}
-
-func (c onDemand) units(tx *Tx) (units []Unit, err error) {
-	pool, err := tx.PoolOf(c.ID)
-	for i := range pool {
-		u := newUnit(c.WorkloadOf(&pool[i]), Delete, pool[i])
-		u.IdleTimeout = cmp.Or(u.IdleTimeout, onDemandIdleTimeout)
-		u.KeptReady = u.Instance.Visitor == "" && c.MinInstances > 0 &&
-			(c.Instances == spec.PerUser || len(pool) <= c.MinInstances)
-		units = append(units, u)
-	}
-	return units, err
 }

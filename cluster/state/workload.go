@@ -13,6 +13,8 @@ import (
 type Workload struct {
 	ID, Project string
 	CreatedAt   time.Time
+	// Revision is the number of the revision that Spec comes from, or 0 below feature level Revisions.
+	Revision uint64
 	spec.Spec
 	Status
 
@@ -23,7 +25,7 @@ type Workload struct {
 
 // Workload returns the container as a whole.
 func (c *Container) Workload() Workload {
-	w := Workload{ID: c.ID, Project: c.Project, CreatedAt: c.CreatedAt, Spec: c.Spec, Status: c.Status, Container: *c}
+	w := Workload{c.ID, c.Project, c.CreatedAt, c.Revision, c.Spec, c.Status, *c, Instance{}}
 	if c.Primary != nil {
 		w.Instance = *c.Primary
 	}
@@ -32,7 +34,7 @@ func (c *Container) Workload() Workload {
 
 // WorkloadOf returns one of the container's instances.
 func (c *Container) WorkloadOf(in *Instance) Workload {
-	return Workload{in.ID, in.Project, in.CreatedAt, in.resolvedSpec(), in.Status, *c, *in}
+	return Workload{in.ID, in.Project, in.CreatedAt, in.Revision, in.resolvedSpec(), in.Status, *c, *in}
 }
 
 // Workload returns the container or the instance with an ID.
@@ -119,12 +121,4 @@ func (tx *Tx) Visits(w *Workload) (visitors []string, last time.Time, err error)
 		}
 	}
 	return visitors, last, err
-}
-
-// Revision returns the number of the revision that Spec comes from, or 0 below feature level Revisions.
-func (w *Workload) Revision() uint64 {
-	if w.InPool() {
-		return w.Instance.Revision
-	}
-	return w.Container.Revision
 }

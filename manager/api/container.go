@@ -185,7 +185,7 @@ func asJSON(v apps.ContainerView) client.Container {
 		Status:       c.Shown().String(),
 		Retries:      c.Retries,
 		ImageDigest:  orNull(c.Used.Digest),
-		Revision:     revisionOrNull(c.Revision()),
+		Revision:     revisionOrNull(c.Revision),
 		PinnedImage:  orNull(c.Pinned.Hash()),
 		Reason:       orNull(v.Rollout.Reason.String()),
 		Readiness:    readinessOf(v),

@@ -25,7 +25,7 @@ func (a *API) listInstances(c *fiber.Ctx, actor auth.Actor) error {
 			State:       string(v.State),
 			Status:      v.Shown().String(),
 			Reason:      orNull(v.Reason),
-			Revision:    revisionOrNull(v.Revision()),
+			Revision:    revisionOrNull(v.Revision),
 			ImageID:     orNull(v.Instance.ImageID),
 			PinnedImage: orNull(v.Pinned.Hash()),
 			Readiness:   readinessOf(v),

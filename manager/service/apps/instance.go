@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -93,7 +92,7 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 }
 
 // Exclusive reports whether the view is a per-user instance. Replicas and instances with seats also serve other users.
-func (v *ContainerView) Exclusive() bool { return v.InPool() && v.Instances == spec.PerUser }
+func (v *ContainerView) Exclusive() bool { return v.Instance.Visitor != "" }
 
 // ActOnOwn has a visitor's own instance restarted or ended. Whoever may open the app may do it.
 func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, action state.Action) error {
@@ -104,7 +103,7 @@ func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, 
 	if err != nil {
 		return err
 	}
-	if view.InPool() && !view.Exclusive() {
+	if view.Instance.Interchangeable() {
 		return fault.New(fault.Conflict, "This instance is shared with other users, so you cannot restart or end it.")
 	}
 	if !view.Exclusive() {

@@ -40,7 +40,12 @@ func (v *ContainerView) forLink(review bool) {
 				Instances:  c.Instances,
 				Parameters: c.Parameters,
 			},
-			Instance: state.Instance{ID: c.Instance.ID, Visitor: c.Instance.Visitor, Values: c.Instance.Values},
+			Instance: state.Instance{
+				ID:        c.Instance.ID,
+				Container: c.Instance.Container,
+				Visitor:   c.Instance.Visitor,
+				Values:    c.Instance.Values,
+			},
 			Status: state.Status{
 				State:          c.State,
 				Silent:         c.Silent,
