@@ -63,7 +63,7 @@ func (f *firewallSync) run(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		f.resolve(ctx)
-		f.reconcile(ctx)
+		_ = f.reconcile(ctx) // retried at the next tick
 		f.once.Do(func() { close(f.first) })
 		select {
 		case <-tick.C:
@@ -101,15 +101,16 @@ func (f *firewallSync) status() *msg.Text {
 }
 
 // reconcile brings the rules up to date. It is also called before each start of a container, whose network may be new.
-func (f *firewallSync) reconcile(ctx context.Context) {
+// It fails if Docker is unavailable, because the start must then wait for its rules.
+func (f *firewallSync) reconcile(ctx context.Context) error {
 	if f.agent.cfg.Firewall == nil {
-		return
+		return nil
 	}
 	f.looking.Lock()
 	defer f.looking.Unlock()
 	err := f.apply(ctx)
 	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) {
-		return
+		return cmp.Or(ctx.Err(), err)
 	}
 	var why msg.Text
 	if err != nil {
@@ -125,6 +126,7 @@ func (f *firewallSync) reconcile(ctx context.Context) {
 		f.agent.logger.Info("the firewall protects this host again")
 	}
 	f.why = &why
+	return nil
 }
 
 var errElsewhere = msg.Error("the agent is not in the network namespace of this Docker Engine, as with rootless " +

@@ -1,19 +1,44 @@
 package agent
 
 import (
+	"log"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"kiosc/agent/firewall"
+	"kiosc/cluster/wire"
+	"kiosc/deploy/testbed"
 )
+
+// onOwnHost runs the test again in a child process on a new testbed host, and reports whether the caller is that child.
+// The host has no default route, so the test's packets and rule changes cannot affect this machine or its network.
+func onOwnHost(t *testing.T) bool {
+	t.Helper()
+	const marker = "KIOSC_TEST_ON_OWN_HOST"
+	if os.Getenv(marker) != "" {
+		return true
+	}
+	binary, err := os.Executable()
+	require.NoError(t, err)
+	child := testbed.Up(t, 1, 0).Enter("d1", binary, "-test.v", "-test.timeout=5m", "-test.run=^"+t.Name()+"$")
+	child.Env = append(child.Env, marker+"=1")
+	out, err := child.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), "--- PASS: "+t.Name())
+	return false
+}
 
 // rules lists the packet filter's rules that name a node's chains.
 func rules(t *testing.T, node string) (list []string) {
@@ -80,7 +105,9 @@ func areDenied(t *testing.T, all ...denial) {
 
 func TestContainersReachTheirProjectAndNotTheHost(t *testing.T) {
 	t.Parallel()
-	require.Zero(t, os.Geteuid(), "only root may change the packet filter: run the tests as root")
+	if !onOwnHost(t) {
+		return
+	}
 	w := newWorld(t)
 	b := w.newFakeManager("m")
 	cfg := w.config("", b.addr)
@@ -133,7 +160,7 @@ func TestContainersReachTheirProjectAndNotTheHost(t *testing.T) {
 		t.Cleanup(func() { exec.Command("iptables", append([]string{"-w", "5", "-D"}, rule...)...).Run() })
 	}
 
-	// Another project stays blocked if Docker accepts the packets. TestAHostileApp covers other machines, in namespaces.
+	// Another project stays blocked if Docker accepts the packets. TestAHostileApp covers other machines.
 	areDenied(t, denial{one, ip(other) + ":8080"})
 
 	// Somebody empties the packet filter.
@@ -202,4 +229,46 @@ func TestAgentWithoutRoot_SaysThatItCannotProtect(t *testing.T) {
 	o.inventory()
 	o.lease(1, time.Hour)
 	o.fetcher(s, "p-"+randomHex(4)) // starts all the same
+}
+
+func TestFirewall_AStartWaitsUntilDockerListsItsNetwork(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	var failing atomic.Bool
+	failing.Store(true)
+	direct := &httputil.ReverseProxy{
+		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "docker" },
+		Transport: docker.HTTPClient().Transport,
+		ErrorLog:  log.New(w.logs, "", 0),
+	}
+	flaky := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		// The listing that the firewall needs. Creating and starting a container still work.
+		filters := r.URL.Query().Get("filters")
+		if failing.Load() && strings.Contains(filters, "driver") && strings.Contains(filters, "label") {
+			panic(http.ErrAbortHandler)
+		}
+		direct.ServeHTTP(out, r)
+	}))
+	t.Cleanup(flaky.Close)
+	m := w.newFakeManager("m")
+	cfg := w.config("tcp://"+flaky.Listener.Addr().String(), m.addr)
+	node := cfg.Credentials.Identity().NodeID
+	cfg.Firewall = firewall.New(node)
+	w.start(cfg)
+	o := m.session().lead(1)
+	o.inventory()
+	o.lease(1, time.Hour)
+
+	id := randomHex(6)
+	o.send(&wire.Order{Term: 1, Container: id, Generation: 1, Placement: 1, Action: "start",
+		Spec: wire.Spec{Project: "p-" + randomHex(4), Image: appImage, Command: []string{"fetch", "8080"}}})
+	for range 2 { // the first attempt, and a retry
+		r := o.report("an attempt to start", func(r *wire.Report) bool {
+			return r.Generation == 1 && r.State != "pulling"
+		})
+		require.Equal(t, "created", r.State, "the app must not run without rules")
+	}
+	failing.Store(false)
+	require.Equal(t, "running", o.done(id, 1).State)
+	require.NotEmpty(t, rules(t, node))
 }

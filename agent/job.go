@@ -291,7 +291,9 @@ func (j *job) startDocker(ctx context.Context, o wire.Observed) (string, wire.Ob
 	if err := j.report(ctx, false, "created", o); err != nil {
 		return "", o, err
 	}
-	j.agent.firewall.reconcile(ctx)
+	if err := j.agent.firewall.reconcile(ctx); err != nil {
+		return "", o, err
+	}
 	j.serveFiles(ctx)
 	if err := j.engine.Start(ctx, o.DockerID); err != nil {
 		return "", o, err
