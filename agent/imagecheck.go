@@ -18,8 +18,9 @@ func (a *Agent) serveImageCheck(ctx context.Context, stream *wire.Stream) {
 		stream.Kill()
 		return
 	}
-	var out wire.ImageChecked
-	if out.Ports, err = a.engine.ExposedPorts(ctx, cmp.Or(req.Local, req.Image)); err != nil && req.Local == "" {
+	ports, volumes, err := a.engine.Declared(ctx, cmp.Or(req.Local, req.Image))
+	out := wire.ImageChecked{Ports: ports, Volumes: wire.NewImageVolumes(volumes).Paths}
+	if err != nil && req.Local == "" {
 		out.Missing, err = a.engine.FindImage(ctx, req.Image, req.Registry)
 	}
 	if err != nil {

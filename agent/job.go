@@ -234,7 +234,7 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 		j.detail("The image was on the Docker host already and has the id %s.", human.ID(imageID))
 	}
 	if err := j.engine.Retain(ctx, want.Image, imageID); err != nil {
-		j.line("task", "warning", "The next build may delete this image: "+err.Error())
+		j.line("task", "warning", "The next build or pull may delete this image: "+err.Error())
 	}
 	j.step("Creating the container", -1)
 	id, err := j.engine.Create(ctx, engine.Making{Container: j.order.Container, Generation: j.order.Generation,
@@ -260,8 +260,8 @@ func (j *job) wantedImage() engine.Wanted {
 		Replaces:   spec.Replaces,
 		Login:      spec.Registry,
 	}
-	if spec.Image == j.agent.cfg.DemoImage && spec.Exact != nil {
-		want.PullPolicy = "never" // each host builds it, whatever digest was recorded
+	if spec.Image == j.agent.cfg.DemoImage && (spec.Exact != nil || spec.Replaces != nil) {
+		want.PullPolicy, want.Replaces = "never", nil // each host builds it, whatever digest was recorded
 	}
 	return want
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -247,19 +246,12 @@ func (e *Engine) clearName(ctx context.Context, limit time.Duration, name string
 	return e.Remove(ctx, info.ID)
 }
 
-// noGPU matches the errors of Docker up to 28 and from 29. Neither has a code.
-var noGPU = regexp.MustCompile(`could not select device driver|no known GPU vendor found`)
-
 // Start starts a Docker container.
 func (e *Engine) Start(ctx context.Context, dockerID string) error {
 	err := e.do(ctx, dockerID, limitOf(ctx, callTimeout), "starting the Docker container",
 		func(ctx context.Context) error {
 			return e.docker.ContainerStart(ctx, dockerID, container.StartOptions{})
 		})
-	if err != nil && noGPU.MatchString(err.Error()) {
-		return fmt.Errorf("this Docker host has no GPU that Docker can use; choose one that has, by a condition such "+
-			"as node.labels.gpu == true (%w)", err)
-	}
 	return explainStart(err)
 }
 

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,6 +27,7 @@ const (
 	containerFile = "/etc/hostname"
 
 	containerdConfig      = "/etc/containerd/config.toml"
+	containerdSocket      = "/run/containerd/containerd.sock"
 	defaultContainerdRoot = "/var/lib/containerd"
 )
 
@@ -98,12 +101,23 @@ func (e *Engine) containerdRoot(info *system.Info) string {
 		return ""
 	case e.cfg.ContainerdRoot != "":
 		return e.cfg.ContainerdRoot
-	case info.Containerd != nil && strings.HasSuffix(info.Containerd.Address, "/docker/containerd/containerd.sock"):
-		return "" // dockerd has started its own containerd
+	case ownsContainerd(info):
+		return ""
 	}
 	config, _ := os.ReadFile(containerdConfig) // optional
 	if match := rootSetting.FindSubmatch(config); match != nil {
 		return string(match[1])
 	}
 	return defaultContainerdRoot
+}
+
+// ownsContainerd reports whether dockerd has started its own containerd, whose root is in Docker's data root.
+func ownsContainerd(info *system.Info) bool {
+	if info.Containerd != nil {
+		return strings.HasSuffix(info.Containerd.Address, "docker/containerd/containerd.sock")
+	}
+	// Docker 26 and older do not report the address. They prefer the system's containerd if that is running.
+	_, own := os.Stat(filepath.Join(info.DockerRootDir, "containerd", "daemon"))
+	_, shared := os.Stat(containerdSocket)
+	return own == nil && errors.Is(shared, fs.ErrNotExist)
 }

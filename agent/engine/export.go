@@ -88,14 +88,3 @@ func (e *Engine) pruneExports(ctx context.Context, had []container.MountPoint) e
 
 // unmounted finds the data mount in what Docker says where it can't mount an NFS export.
 var unmounted = regexp.MustCompile(`error while mounting volume '[^']*/kiosc-[^/]*-data-([^/]+)-[0-9a-f]{8}/_data'`)
-
-// explainStart says which data mount a start has failed for.
-func explainStart(err error) error {
-	if err == nil {
-		return nil
-	}
-	if named := unmounted.FindStringSubmatch(err.Error()); named != nil {
-		return fmt.Errorf("%w (%w)", &dataFault{named[1], "its NFS export can't be mounted"}, err)
-	}
-	return err
-}

@@ -12,17 +12,16 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// ExposedPorts returns the TCP ports that an image declares with EXPOSE. It fails if the image is not on the host.
-func (e *Engine) ExposedPorts(ctx context.Context, name string) (ports []uint16, err error) {
+// Declared returns the TCP ports and the paths that an image declares with EXPOSE and VOLUME. It fails if the image is
+// not on the host.
+func (e *Engine) Declared(ctx context.Context, name string) (ports []uint16, volumes []string, err error) {
 	named, err := reference.ParseNormalizedNamed(name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	info, err := e.docker.ImageInspect(ctx, reference.TagNameOnly(named).String())
+	info, err := e.inspectImage(ctx, reference.TagNameOnly(named).String())
 	if err != nil || info.Config == nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for exposed := range info.Config.ExposedPorts {
 		if port := nat.Port(exposed); port.Proto() == "tcp" && port.Int() > 0 {
@@ -30,7 +29,7 @@ func (e *Engine) ExposedPorts(ctx context.Context, name string) (ports []uint16,
 		}
 	}
 	slices.Sort(ports)
-	return ports, nil
+	return ports, volumePaths(info.Config.Volumes), nil
 }
 
 // FindImage looks for an image on the Docker host, and else asks its registry, in the way in which Docker would pull
@@ -44,25 +43,26 @@ func (e *Engine) FindImage(ctx context.Context, name string, login *wire.Registr
 	if _, err := e.inspectImage(ctx, named.String()); err == nil {
 		return "", nil
 	}
-	err = e.askRegistry(ctx, named, login, callTimeout)
+	_, err = e.askRegistry(ctx, named, login, callTimeout)
 	if errors.Is(err, errNoImage) || errors.Is(err, errLoginDenied) {
 		return err.Error(), nil
 	}
 	return "", err
 }
 
-// askRegistry returns nil if the registry has an image.
+// askRegistry returns the digest of an image in its registry.
 func (e *Engine) askRegistry(ctx context.Context, named reference.Named, login *wire.RegistryLogin,
-	limit time.Duration) error {
+	limit time.Duration) (digest string, err error) {
 	auth, err := encodeLogin(login)
 	if err != nil {
-		return err
+		return "", err
 	}
 	ref := reference.FamiliarString(named)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, unreachable(ref, context.DeadlineExceeded))
 	defer cancel()
-	if _, err = e.docker.DistributionInspect(ctx, named.String(), auth); err != nil {
-		return pullError(ctx, ref, login, err)
+	found, err := e.docker.DistributionInspect(ctx, named.String(), auth)
+	if err != nil {
+		return "", pullError(ctx, ref, login, err)
 	}
-	return nil
+	return found.Descriptor.Digest.String(), nil
 }

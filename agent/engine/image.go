@@ -27,7 +27,7 @@ type Wanted struct {
 	// Exact is the very image that is wanted; nil for the one that Image stands for now.
 	Exact *wire.ExactImage
 	// Replaces is as in wire.Spec.
-	Replaces *wire.ExactImage
+	Replaces *wire.FormerImage
 	Login    *wire.RegistryLogin
 }
 
@@ -89,15 +89,32 @@ func (e *Engine) EnsureImage(ctx context.Context, want Wanted,
 	return id, r.pulled, err
 }
 
-// update pulls the tag again, but never over a local build: anyone may own that name in the registry.
+// update takes the newest image from where the app's former one came. An app never changes from a local build to the
+// registry's image unless the host has pulled that already, because anyone may own the name in the registry.
 func (r *imageRequest) update(ctx context.Context) (string, error) {
+	former := r.Replaces
 	id, err := r.localBuild(ctx)
-	if id == "" && err == nil {
-		return r.pull(ctx, r.named)
-	}
-	// If the app's image may be from the registry, an outage must not look like a successful update.
-	if former := r.Replaces.Digest; err != nil && (id == "" || id == former || r.engine.origins.has(r.named, former)) {
+	switch {
+	case id == "" && err != nil:
 		return "", err
+	case id == "":
+		if former.Local && !r.onHost(ctx) && r.confirm(ctx, former.ID) != nil {
+			return "", r.missingBuild()
+		}
+		return r.pull(ctx, r.named)
+	case former.Digest == "":
+	case former.ID != "" && former.ID != former.Digest, r.engine.origins.has(r.named, former.Digest):
+		return r.pull(ctx, r.named)
+	// The remaining digests may be IDs of local builds, which earlier agents recorded with the containerd store.
+	case former.Digest == id && err != nil:
+		return "", err // an outage must not look like a successful update
+	case former.Digest != id && err == nil:
+		if err := r.confirm(ctx, former.Digest); !errors.Is(err, errNoImage) {
+			if err != nil {
+				return "", err
+			}
+			return r.pull(ctx, r.named)
+		}
 	}
 	r.progress(PullProgress{
 		Line: "Using the image on this Docker host, because it is not known to come from a registry. To pull it " +
@@ -105,6 +122,12 @@ func (r *imageRequest) update(ctx context.Context) (string, error) {
 		Percent: -1,
 	})
 	return id, nil
+}
+
+// onHost reports whether the host has an image with the requested name.
+func (r *imageRequest) onHost(ctx context.Context) bool {
+	_, err := r.engine.inspectImage(ctx, r.named.String())
+	return err == nil
 }
 
 // exact returns the image of an earlier start, which may have been on a host with another image store.
@@ -141,17 +164,26 @@ func (r *imageRequest) substitute(ctx context.Context) (string, error) {
 	if id, _ := r.localBuild(ctx); id != "" {
 		return id, nil
 	}
-	byID := r.withDigest(r.Exact.ID)
-	if byID != nil && r.engine.askRegistry(ctx, byID, r.Login, confirmTimeout) == nil {
-		return r.pullIfMissing(ctx, byID)
+	if r.confirm(ctx, r.Exact.ID) == nil {
+		return r.pullIfMissing(ctx, r.withDigest(r.Exact.ID))
 	}
-	id, err := r.pullIfMissing(ctx, r.named)
+	// The classic store's IDs can be compared only after a pull. A pull by name would give a stranger's image the name
+	// of the local build, and later starts would run it.
+	digest, err := r.engine.askRegistry(ctx, r.named, r.Login, confirmTimeout)
+	latest := r.withDigest(digest)
+	if err != nil || latest == nil {
+		return "", r.missingBuild()
+	}
+	id, err := r.pullIfMissing(ctx, latest)
 	if err == nil && id != r.Exact.ID {
-		return "", msg.Error(msg.New("the local image %s (%s) is not on this Docker host, and the registry has a "+
-			"different image with that name; build or load it on the host, or use Update image if you trust the "+
-			"registry's image", r.Image, human.ID(r.Exact.ID)))
+		return "", r.missingBuild()
 	}
 	return id, err
+}
+
+func (r *imageRequest) missingBuild() error {
+	return msg.Error(msg.New("the local image %s is not on this Docker host; build or load it there, or set the pull "+
+		"policy to always if you trust the image with that name in the registry", r.Image))
 }
 
 // withDigest returns a reference to a digest in the requested repository, or nil if the digest is empty or invalid.

@@ -111,7 +111,7 @@ func TestTheExactImage(t *testing.T) {
 		Exact: &wire.ExactImage{ID: "sha256:1"},
 	}, nil)
 	require.NoError(t, err)
-	require.Equal(t, "docker.io/library/app 1", d.ref, "by its name, where it has no digest")
+	require.Equal(t, "docker.io/library/app "+appDigest, d.ref, "without a digest, the tag's is pulled and compared")
 }
 
 func at(id, status string, current, total int) string {
@@ -254,4 +254,19 @@ func TestPull_TimesOutOnlyWithoutProgress(t *testing.T) {
 		extracting = append(extracting, at("a", "Extracting", 1+i/3, 0))
 	}
 	require.NoError(t, pull(extracting))
+}
+
+func TestPull_UnpackingMayBeSilent(t *testing.T) {
+	t.Parallel()
+	pull := func(last string) error {
+		messages := []string{at("a", "Pulling fs layer", 0, 0), at("b", "Pulling fs layer", 0, 0),
+			at("a", "Download complete", 0, 0)}
+		d := &registryDocker{messages: append(messages, slices.Repeat([]string{last}, 40)...)}
+		d.pause = 100 * time.Millisecond
+		ctx := engine.Limited(t.Context(), 2*time.Second)
+		_, _, err := d.engine(t).EnsureImage(ctx, engine.Wanted{Image: "app"}, nil)
+		return err
+	}
+	require.NoError(t, pull(at("b", "Download complete", 0, 0)))
+	require.ErrorIs(t, pull(at("b", "Waiting", 0, 0)), engine.ErrTooLong)
 }

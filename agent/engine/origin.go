@@ -117,7 +117,7 @@ func (r *imageRequest) localBuild(ctx context.Context) (id string, err error) {
 	if builtByKiosc || r.PullPolicy == pullNever || reportedDigest(r.named, info) != info.ID {
 		return info.ID, nil
 	}
-	switch err := r.engine.askRegistry(ctx, r.withDigest(info.ID), r.Login, confirmTimeout); {
+	switch err := r.confirm(ctx, info.ID); {
 	case err == nil:
 		r.engine.recordOrigin(r.named, info.ID)
 		return "", nil
@@ -128,15 +128,25 @@ func (r *imageRequest) localBuild(ctx context.Context) (id string, err error) {
 	}
 }
 
-// Retain gives a local build in the containerd store a second tag. That store can delete an image when a new build
-// takes its only tag, although restarts and rollbacks still need it.
+// confirm returns nil if the requested repository has an image with this digest.
+func (r *imageRequest) confirm(ctx context.Context, digest string) error {
+	named := r.withDigest(digest)
+	if named == nil {
+		return errNoImage
+	}
+	_, err := r.engine.askRegistry(ctx, named, r.Login, confirmTimeout)
+	return err
+}
+
+// Retain gives an image in the containerd store a second tag. That store can delete an image when a build or a pull
+// takes its only tag, although restarts and rollbacks still need it, and its registry may no longer have it.
 func (e *Engine) Retain(ctx context.Context, name, id string) error {
 	named, err := reference.ParseNormalizedNamed(name)
-	if err != nil {
+	if _, immutable := named.(reference.Digested); err != nil || immutable {
 		return err
 	}
 	info, err := e.inspectImage(ctx, id)
-	if err != nil || reportedDigest(named, info) != id || e.registryDigest(named, info) != "" {
+	if err != nil || reportedDigest(named, info) != id {
 		return lookupError(err)
 	}
 	tag := reference.FamiliarName(named) + ":kiosc-" + human.ID(id)

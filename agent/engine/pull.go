@@ -20,6 +20,10 @@ import (
 // as long as it likes.
 const pullIdle = 2 * time.Minute
 
+// unpackIdle is the least such limit once all layers are downloaded. Docker 26 reports no progress while it unpacks
+// them into the containerd store, which takes minutes for a large image.
+const unpackIdle = 15 * time.Minute
+
 // PullProgress is told while an image is pulled.
 type PullProgress struct {
 	// Line is a new line for the log; empty where only the numbers have moved.
@@ -55,9 +59,11 @@ func (e *Engine) pullOnce(ctx context.Context, ref string, login *wire.RegistryL
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	limit := limitOf(ctx, pullIdle)
-	idle := time.AfterFunc(limit, func() { cancel(e.judge(ctx, limit, context.DeadlineExceeded, "pulling "+ref)) })
-	defer idle.Stop()
+	idleAfter := func(limit time.Duration) *time.Timer {
+		return time.AfterFunc(limit, func() { cancel(e.judge(ctx, limit, context.DeadlineExceeded, "pulling "+ref)) })
+	}
+	idle := idleAfter(limitOf(ctx, pullIdle))
+	defer func() { idle.Stop() }()
 	stream, err := e.docker.ImagePull(ctx, ref, image.PullOptions{RegistryAuth: auth})
 	if err != nil {
 		return pullError(ctx, ref, login, err)
@@ -77,7 +83,12 @@ func (e *Engine) pullOnce(ctx context.Context, ref string, login *wire.RegistryL
 			return pullError(ctx, ref, login, err)
 		}
 		if p, changed := layers.take(m); changed {
-			idle.Reset(limit)
+			limit := limitOf(ctx, pullIdle)
+			if layers.unpacking() {
+				limit = max(limit, unpackIdle)
+			}
+			idle.Stop()
+			idle = idleAfter(limit)
 			progress(p)
 		}
 	}
@@ -109,11 +120,12 @@ type layers struct {
 // layer is how far one layer is.
 type layer struct {
 	there, size int64 // bytes; size is 0 as long as it isn't known
+	downloaded  bool
 	unpacked    bool
 }
 
-// unpacking is the share of the work, in percent, that comes after a layer was fetched.
-const unpacking = 10
+// unpackShare is the share of the work, in percent, that comes after a layer was fetched.
+const unpackShare = 10
 
 // take reports whether a message is progress. The containerd store repeats its messages while a pull is stalled.
 func (l *layers) take(m jsonmessage.JSONMessage) (p PullProgress, changed bool) {
@@ -144,14 +156,25 @@ func (l *layers) take(m jsonmessage.JSONMessage) (p PullProgress, changed bool) 
 func (l *layer) take(m jsonmessage.JSONMessage) {
 	switch m.Status {
 	case "Downloading":
+		l.downloaded = false
 		if m.Progress != nil && m.Progress.Total > 0 {
 			l.there, l.size = m.Progress.Current, m.Progress.Total
 		}
 	case "Already exists", "Verifying Checksum", "Download complete", "Extracting", "Pull complete":
 		l.size = max(l.size, 1) // one so small that it was never seen on its way
-		l.there = l.size
+		l.there, l.downloaded = l.size, true
 		l.unpacked = m.Status == "Pull complete"
 	}
+}
+
+// unpacking reports whether the pull no longer waits for the registry.
+func (l *layers) unpacking() bool {
+	for _, one := range l.of {
+		if !one.downloaded {
+			return false
+		}
+	}
+	return len(l.of) > 0
 }
 
 // percent counts a layer whose size isn't known yet as large as the others are on average; -1 as long as nothing is
@@ -173,9 +196,9 @@ func (l *layers) percent() int {
 			size = float64(bytes) / float64(known)
 		}
 		all += size
-		done += float64(one.there) * (100 - unpacking)
+		done += float64(one.there) * (100 - unpackShare)
 		if one.unpacked {
-			done += size * unpacking
+			done += size * unpackShare
 		}
 	}
 	return int(done / all)

@@ -349,12 +349,40 @@ func removeTag(t *testing.T, ref string) {
 	require.NoError(t, err)
 }
 
-func testEntrypointAndInit(t *testing.T) {
+func testEntrypoint(t *testing.T) {
 	t.Parallel()
 	e := openEngine(t, "")
 	spec := specOf(randomHex(4), "/kiosc", "pid")
 	spec.Entrypoint = []string{""}
 	require.Equal(t, "1\n", outputOf(t, e, spec))
-	spec.Entrypoint, spec.Command, spec.Init = spec.Command, nil, true
-	require.Regexp(t, `^([2-9]|\d\d+)\n$`, outputOf(t, e, spec))
+	spec.Entrypoint, spec.Command = spec.Command, nil
+	require.Equal(t, "1\n", outputOf(t, e, spec))
+	for _, shell := range []string{"sh", "/bin/sh"} {
+		spec.Entrypoint = []string{shell, "-c"}
+		err := e.Start(t.Context(), createFrom(t, e, imageID(t, e), spec))
+		require.ErrorContains(t, err, `the image has no program "`+shell+`"; check the entrypoint and the command`)
+	}
+}
+
+func testInitReapsAndForwardsSignals(t *testing.T) {
+	t.Parallel()
+	e := openEngine(t, "")
+	for _, c := range []struct {
+		init     bool
+		grace    time.Duration
+		output   string
+		exitCode int
+	}{
+		{false, time.Second, "zombies 50\n", 137},
+		{true, patience, "zombies 0\n", 143},
+	} {
+		spec := specOf(randomHex(4), "orphans")
+		spec.Init, spec.ReadOnlyRoot = c.init, true
+		id := createFrom(t, e, imageID(t, e), spec)
+		require.NoError(t, e.Start(t.Context(), id))
+		eventually(t, "the count", func() bool { return printed(t, id) != "" })
+		require.Equal(t, c.output, printed(t, id))
+		require.NoError(t, e.Stop(t.Context(), id, c.grace))
+		require.Equal(t, c.exitCode, awaitState(t, e, id, "exited").ExitCode)
+	}
 }

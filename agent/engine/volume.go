@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/volume"
 
 	"kiosc/cluster/wire"
@@ -120,11 +119,11 @@ func (e *Engine) ImageVolumes(ctx context.Context, dockerID string) ([]string, e
 	if err != nil {
 		return nil, err
 	}
-	return declaredVolumes(info), nil
+	return volumePaths(info.Config.Volumes), nil
 }
 
-func declaredVolumes(info container.InspectResponse) (paths []string) {
-	for dir := range info.Config.Volumes {
+func volumePaths(declared map[string]struct{}) (paths []string) {
+	for dir := range declared {
 		paths = append(paths, path.Join("/", dir))
 	}
 	slices.Sort(paths)

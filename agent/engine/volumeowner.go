@@ -64,12 +64,20 @@ func (e *Engine) chownVolumes(ctx context.Context, app container.InspectResponse
 		if err != nil {
 			return err
 		}
-		unused, err := e.neverUsed(ctx, v.Source, app.Image)
+		if dir.Uid == uid {
+			continue
+		}
+		free, err := e.neverUsed(ctx, v.Source, app.Image)
+		// While a volume is empty, Docker resets its owner to that of the image's directory for each new container.
+		if err == nil && !free && empty {
+			if free = dir.Uid == 0; !free {
+				free, err = e.unshared(ctx, v.Source, app)
+			}
+		}
 		if err != nil {
 			return err
 		}
-		// While a volume is empty, Docker resets its owner to that of the image's directory for each new container.
-		if dir.Uid == uid || !unused && (!empty || dir.Uid != 0) {
+		if !free {
 			continue
 		}
 		header := tar.Header{Typeflag: tar.TypeDir, Name: v.Source + "/", Uid: uid, Gid: gid, Mode: dir.Mode | 0o700,
@@ -90,7 +98,7 @@ func (e *Engine) createHelper(ctx context.Context, app container.InspectResponse
 	config := &container.Config{Image: app.Image, Entrypoint: []string{helperDir}, Labels: maps.Clone(app.Config.Labels)}
 	config.Labels[labelGeneration] = "0"
 	host := &container.HostConfig{NetworkMode: "none", Tmpfs: make(map[string]string)}
-	for _, dir := range declaredVolumes(app) {
+	for _, dir := range volumePaths(app.Config.Volumes) {
 		host.Tmpfs[dir] = "" // or Docker would copy it to an anonymous volume
 	}
 	for _, v := range volumes {
@@ -113,6 +121,17 @@ func (e *Engine) neverUsed(ctx context.Context, name, imageID string) (bool, err
 		return false, nil
 	}
 	return err == nil && creator.Image == imageID && creator.State.Status == container.StateCreated, err
+}
+
+// unshared reports whether no other instance mounts a volume with another image, whose user may own it.
+func (e *Engine) unshared(ctx context.Context, name string, app container.InspectResponse) (bool, error) {
+	users, err := e.docker.ContainerList(ctx, container.ListOptions{
+		All:     true,
+		Filters: filters.NewArgs(filters.Arg("volume", name)),
+	})
+	return !slices.ContainsFunc(users, func(c container.Summary) bool {
+		return c.ImageID != app.Image && c.Labels[labelContainer] != app.Config.Labels[labelContainer]
+	}), err
 }
 
 // statDirectory reads no more than the first two headers of a directory's archive.

@@ -129,3 +129,19 @@ func testAnEmptyVolumeStaysWritable(t *testing.T) {
 	createFrom(t, e, imageID, spec) // a second replica
 	require.Equal(t, "write works\n", runToExit(t, e, first))
 }
+
+func testAnEmptyVolumeFollowsItsApp(t *testing.T) {
+	t.Parallel()
+	e := openEngine(t, "")
+	spec := specOf(randomHex(4), "owner", "/work")
+	spec.Volumes = []wire.Volume{{Name: "work", Path: "/work"}}
+	m := engine.Making{Container: randomHex(6), Spec: spec}
+	for _, user := range []string{"1000:100", "1234:55"} {
+		m.Generation, m.ImageID = m.Generation+1, imageWithUser(t, user, nil)
+		id, err := e.Create(t.Context(), m)
+		require.NoError(t, err)
+		t.Cleanup(func() { e.Remove(context.Background(), id) })
+		require.NoError(t, e.ChownVolumes(t.Context(), id, spec))
+		require.Equal(t, user+" 755\n", runToExit(t, e, id))
+	}
+}

@@ -20,4 +20,6 @@ type ImageChecked struct {
 	Unknown string
 	// Ports are the TCP ports that the image exposes, in ascending order, if it is on the host.
 	Ports []uint16 `cbor:",omitempty"`
+	// Volumes are its VOLUME paths, if it is on the host.
+	Volumes []string `cbor:",omitempty"`
 }

@@ -49,9 +49,9 @@ type Spec struct {
 	Ready string `cbor:",omitempty"`
 	// Exact is the very image to start, whatever Image stands for by now; nil where Image and PullPolicy decide.
 	Exact *ExactImage `cbor:",omitempty"`
-	// Replaces is set for "Update image" with the pull policy missing, and has what is known of the former image. The
-	// agent then pulls unless its host has a local build. Older agents follow PullPolicy instead.
-	Replaces *ExactImage `cbor:",omitempty"`
+	// Replaces is set if the pull policy is missing, but the name must be resolved again, as for "Update image". The
+	// agent then decides whether to pull. Older agents follow PullPolicy instead.
+	Replaces *FormerImage `cbor:",omitempty"`
 	// Labels are people's own labels of the container.
 	Labels map[string]string `cbor:",omitempty"`
 	// Registry is the login for the image's registry; nil for none. An agent keeps it for as long as the order lasts,
@@ -76,6 +76,15 @@ type ExactImage struct {
 	Digest string `cbor:",omitempty"`
 	// Pinned forbids falling back to the image name if the image is missing.
 	Pinned bool `cbor:",omitempty"`
+}
+
+// FormerImage is the image that an app has last run under its current image name. It is zero if there is none.
+type FormerImage struct {
+	// ID is empty for a pool.
+	ID     string `cbor:",omitempty"`
+	Digest string `cbor:",omitempty"`
+	// Local is set if it had no digest.
+	Local bool `cbor:",omitempty"`
 }
 
 // Volume is a named volume of the project and its place in a container.

@@ -368,10 +368,17 @@ func imageOf(in *state.Instance) (*wire.ExactImage, spec.PullPolicy) {
 }
 
 // replacedImage returns wire.Spec.Replaces. Only the agent can tell whether a recorded digest is really a registry's.
-func replacedImage(in *state.Instance) *wire.ExactImage {
-	if _, exact := in.ExactImage(); exact || !in.NewImage || in.PullPolicy == spec.PullAlways ||
-		in.PullPolicy == spec.PullNever {
+func replacedImage(in *state.Instance) *wire.FormerImage {
+	if _, exact := in.ExactImage(); exact || in.PullPolicy == spec.PullAlways || in.PullPolicy == spec.PullNever {
 		return nil
 	}
-	return &wire.ExactImage{ID: in.Used.ID, Digest: in.Used.Digest}
+	var former wire.FormerImage
+	if in.Used.Name == in.Image() {
+		former = wire.FormerImage{ID: in.Used.ID, Digest: in.Used.Digest, Local: in.Used.Digest == ""}
+	}
+	// A pool has no exact image from "Update image" until an instance has started, even if it is restarted meanwhile.
+	if !in.NewImage && !former.Local {
+		return nil
+	}
+	return &former
 }

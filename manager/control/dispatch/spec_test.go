@@ -144,3 +144,32 @@ func TestInstancesAreToldWhatWasChosen(t *testing.T) {
 		require.Subset(t, got.Env, []string{"KIOSC_P_SET=a b; {user}", "KIOSC_P_TABLE=" + file, "KIOSC_USER=ana"})
 	})
 }
+
+func TestUpdateImage_NamesTheFormerImage(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		var ordered wire.Spec
+		d1 := f.Host("d1")
+		d1.Ordered = func(o *wire.Order) { ordered = o.Spec }
+		d1.Connect(f.m1.Manager)
+		update := func(id string) *wire.FormerImage {
+			f.Do(&state.ActionRequested{Container: id, Action: state.Restart, NewImage: true, Time: time.Now().UTC()})
+			memory.Pass(time.Second)
+			require.Nil(t, ordered.Exact)
+			return ordered.Replaces
+		}
+		for id, c := range map[string]struct {
+			change func(*spec.Spec)
+			want   *wire.FormerImage
+		}{
+			"single": {nil, &wire.FormerImage{ID: "sha256:simulated", Local: true}},
+			"pool":   {func(s *spec.Spec) { s.Replicas = 1 }, &wire.FormerImage{Local: true}},
+			"always": {func(s *spec.Spec) { s.PullPolicy = spec.PullAlways }, nil},
+			"never":  {func(s *spec.Spec) { s.PullPolicy = spec.PullNever }, nil},
+		} {
+			f.container(id, c.change)
+			memory.Pass(time.Second)
+			require.Nil(t, ordered.Replaces, id)
+			require.Equal(t, c.want, update(id), id)
+		}
+	})
+}

@@ -46,6 +46,8 @@ type FoundImage struct {
 	Problem string `json:"problem"`
 	// Ports are the TCP ports that the image exposes, if a Docker host has it.
 	Ports []uint16 `json:"ports,omitempty"`
+	// Volumes are its VOLUME paths at which a volume can be mounted.
+	Volumes []string `json:"volumes,omitempty"`
 }
 
 // cache is what is known of images, in memory.
@@ -191,7 +193,11 @@ func (s *Service) findLocal(ctx context.Context, hosts []string, name string) Fo
 		out, err := s.cfg.Checker.CheckImage(ctx, host, &wire.CheckImage{Local: name})
 		cancel()
 		if err == nil && out.Missing == "" && out.Unknown == "" {
-			return FoundImage{Found: true, Ports: slices.Clone(out.Ports[:min(len(out.Ports), maxPorts)])}
+			return FoundImage{
+				Found:   true,
+				Ports:   slices.Clone(out.Ports[:min(len(out.Ports), maxPorts)]),
+				Volumes: new(spec.Spec).Unmounted(wire.NewImageVolumes(out.Volumes).Paths),
+			}
 		}
 	}
 	return FoundImage{}

@@ -26,7 +26,7 @@ type dockerHost struct {
 
 func (h *dockerHost) CheckImage(_ context.Context, node string, what *wire.CheckImage) (*wire.ImageChecked, error) {
 	if what.Local == "local/shiny:1" {
-		return &wire.ImageChecked{Ports: []uint16{3838}}, nil
+		return &wire.ImageChecked{Ports: []uint16{3838}, Volumes: []string{"/data", "/sys/fs/cgroup"}}, nil
 	}
 	if what.Image == "" && what.Registry == nil { // the response of an older agent
 		return &wire.ImageChecked{Missing: "the image name is not valid"}, nil
@@ -36,7 +36,7 @@ func (h *dockerHost) CheckImage(_ context.Context, node string, what *wire.Check
 	return &answer, nil
 }
 
-func TestFindImage_LocalImageHasPorts(t *testing.T) {
+func TestFindImage_LocalImageHasPortsAndVolumes(t *testing.T) {
 	t.Parallel()
 	host := new(dockerHost)
 	s := managertest.New(t, service.Config{Images: host})
@@ -44,7 +44,7 @@ func TestFindImage_LocalImageHasPorts(t *testing.T) {
 	found, err := s.Service.Images.FindImage(t.Context(), auth.Operator(), s.Project,
 		spec.Spec{Repository: "local/shiny", Tag: "1"})
 	require.NoError(t, err)
-	require.Equal(t, images.FoundImage{Found: true, Ports: []uint16{3838}}, found)
+	require.Equal(t, images.FoundImage{Found: true, Ports: []uint16{3838}, Volumes: []string{"/data"}}, found)
 	require.Empty(t, host.asked, "no registry is contacted")
 }
 

@@ -62,6 +62,10 @@ export function startSpec(form: HTMLFormElement): void {
       found.textContent = answer.found ? `✓ ${say("This image is there.")}` : answer.problem ?? "";
       const ports = answer.ports?.join(", ");
       if (ports) found.append(" ", say("Exposed ports: %s", ports));
+      const volumes = answer.volumes?.join(", ");
+      if (volumes) {
+        found.append(document.createElement("br"), say("The image stores data in %s. Add a volume to keep it.", volumes));
+      }
       fillPort(answer.ports ?? []);
       found.classList.toggle("text-warning-emphasis", !answer.found);
     });

@@ -18,6 +18,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -78,6 +79,12 @@ func main() {
 		}
 	case "pid":
 		fmt.Println(os.Getpid())
+	case "orphans":
+		orphans()
+	case "parent":
+		for range orphanCount {
+			exec.Command("/kiosc", "exit", "0").Start()
+		}
 	case "read":
 		text, err := os.ReadFile(os.Args[2])
 		report(string(text), err)
@@ -99,6 +106,36 @@ func wait() {
 	signal.Notify(term, syscall.SIGTERM)
 	fmt.Println("waiting")
 	<-term
+}
+
+const orphanCount = 50
+
+// orphans leaves processes to process 1, and prints how many remain as zombies. Then it waits like a shell, without a
+// handler for SIGTERM, so that it ignores that signal as process 1.
+func orphans() {
+	exec.Command("/kiosc", "parent").Run()
+	for {
+		alive, zombies := 0, 0
+		files, _ := filepath.Glob("/proc/[0-9]*/stat")
+		for _, file := range files {
+			stat, _ := os.ReadFile(file)
+			switch fields := strings.Fields(string(stat)); {
+			case len(fields) < 3 || fields[0] == "1" || fields[0] == strconv.Itoa(os.Getpid()):
+			case fields[2] == "Z":
+				zombies++
+			default:
+				alive++
+			}
+		}
+		if alive == 0 && (zombies == 0 || os.Getpid() == 1) {
+			var defaultAction [4]uint64
+			syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGTERM),
+				uintptr(unsafe.Pointer(&defaultAction)), 0, 8, 0, 0)
+			fmt.Println("zombies", zombies)
+			time.Sleep(time.Hour)
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
 }
 
 // eat uses more and more memory.

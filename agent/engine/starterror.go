@@ -1,0 +1,33 @@
+package engine
+
+import (
+	"fmt"
+	"regexp"
+
+	"kiosc/cluster/msg"
+)
+
+// Docker has no codes for these errors.
+var (
+	noGPU     = regexp.MustCompile(`could not select device driver|no known GPU vendor found`) // up to 28, and from 29
+	noProgram = regexp.MustCompile(`exec: ("[^"]*"): (?:executable file not found|stat .*: no such file or directory)`)
+)
+
+// explainStart adds the cause and advice to the error of a start.
+func explainStart(err error) error {
+	if err == nil {
+		return nil
+	}
+	if noGPU.MatchString(err.Error()) {
+		return fmt.Errorf("this Docker host has no GPU that Docker can use; choose one that has, by a condition such "+
+			"as node.labels.gpu == true (%w)", err)
+	}
+	if named := unmounted.FindStringSubmatch(err.Error()); named != nil {
+		return fmt.Errorf("%w (%w)", &dataFault{named[1], "its NFS export can't be mounted"}, err)
+	}
+	if named := noProgram.FindStringSubmatch(err.Error()); named != nil {
+		return msg.Error(msg.New("the image has no program %s; check the entrypoint and the command (%s)", named[1],
+			err), err)
+	}
+	return err
+}
