@@ -39,6 +39,9 @@ func showContainer(w io.Writer, c client.Container) error {
 	if c.StorageWarning != nil {
 		rows = append(rows, []string{"Storage", *c.StorageWarning})
 	}
+	if offer := volumeOffer(c); offer != "" {
+		rows = append(rows, []string{"Add volumes", offer})
+	}
 	if c.Revision != nil {
 		rows = append(rows, []string{"Revision", strconv.FormatUint(*c.Revision, 10)})
 	}

@@ -3,8 +3,10 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/kballard/go-shellquote"
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/spec"
@@ -23,6 +25,28 @@ func warnOfDiscard(cmd *cobra.Command, c client.Container) {
 	}
 }
 
+// isInstance distinguishes the instances of a pool from their container, which has no Docker container of its own.
+func isInstance(c client.Container) bool {
+	return c.ContainerID != nil && (c.Instances != string(spec.Shared) || c.Replicas > 0)
+}
+
+// volumeOffer returns a command that adds volumes for the image's VOLUME paths, or "" if none is missing.
+func volumeOffer(c client.Container) string {
+	if len(c.MissingVolumes) == 0 || isInstance(c) {
+		return ""
+	}
+	s := spec.Spec{Instances: spec.Mode(c.Instances)}
+	for _, name := range slices.Sorted(maps.Keys(c.Volumes)) { // the flag replaces the list
+		s.Volumes = append(s.Volumes, spec.VolumeMount{Name: name, Path: c.Volumes[name]})
+	}
+	s.AddVolumes(c.UUID, c.MissingVolumes)
+	words := []string{"kiosc", "container", "update", c.UUID}
+	for _, v := range s.Volumes {
+		words = append(words, "--volumes", v.Name+":"+v.Path)
+	}
+	return shellquote.Join(words...)
+}
+
 // warnBefore prints the warning for an action. It leaves errors to the action itself.
 func (c *connection) warnBefore(cmd *cobra.Command, action client.Action, ids ...string) {
 	discards := slices.Contains(discardingActions, action)
@@ -31,9 +55,12 @@ func (c *connection) warnBefore(cmd *cobra.Command, action client.Action, ids ..
 	}
 	for _, id := range ids {
 		now, err := c.Container(cmd.Context(), id)
-		// Deleting a container also deletes its volumes, so the warning is true only of a visitor's instance.
-		if err == nil && (discards || now.ContainerID != nil && now.Instances != string(spec.Shared)) {
+		// Deleting a container also deletes its volumes, so the warning is true only of an instance.
+		if err == nil && (discards || isInstance(now)) {
 			warnOfDiscard(cmd, now)
+			if offer := volumeOffer(now); offer != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "To keep the image's data from now on, run:", plain(offer))
+			}
 		}
 	}
 }

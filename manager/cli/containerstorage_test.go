@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kballard/go-shellquote"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/spec"
@@ -30,4 +31,25 @@ func TestStorageWarning_GoesToStandardError(t *testing.T) {
 	_, stderr, code := s.run("container", "rm", instance)
 	require.Zero(t, code)
 	require.Contains(t, stderr, warning)
+}
+
+func TestVolumeOffer_IsACommandThatKeepsOtherVolumes(t *testing.T) {
+	s := newSite(t)
+	id := s.Running("App")
+	s.Edit(id, func(s *spec.Spec) { s.Volumes = []spec.VolumeMount{{Name: "srv", Path: "/srv"}} })
+	s.ReportImageVolumes(id, "/my data", "/srv")
+	offer := "container update " + id + " --volumes srv:/srv --volumes 'my-" + id[:8] + ":/my data'"
+	stdout, _, _ := s.run("container", "show", id)
+	require.Contains(t, stdout, "kiosc "+offer)
+	_, stderr, _ := s.run("container", "stop", id)
+	require.Contains(t, stderr, "kiosc "+offer)
+
+	args, err := shellquote.Split(offer)
+	require.NoError(t, err)
+	_, stderr, code := s.run(args...)
+	require.Zero(t, code, stderr)
+	c, _ := s.Read(id)
+	require.Equal(t, []spec.VolumeMount{{Name: "my-" + id[:8], Path: "/my data"}, {Name: "srv", Path: "/srv"}}, c.Volumes)
+	stdout, _, _ = s.run("container", "show", id)
+	require.NotContains(t, stdout, "--volumes")
 }
