@@ -110,7 +110,7 @@ e2e-needs: ## what make e2e has installed and made before: packages, two Docker 
 	GOGC=400 $(NEED_LOCKED) docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
 		/usr/share/doc/postgresql=postgresql docker-registry=docker-registry mmdebstrap=mmdebstrap \
-		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus \
+		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus nft=nftables \
 		/etc/ssl/certs/ca-certificates.crt=ca-certificates
 	$(APT_LOCK) deploy/testbed/need-engine
 	deploy/testbed/need-apps

@@ -361,6 +361,14 @@ func (c *Cluster) CLI(args ...string) string {
 	return c.ready().CLI(args...)
 }
 
+// FailingCLI runs a kiosc command that must fail, and returns its error message.
+func (c *Cluster) FailingCLI(args ...string) string {
+	c.Helper()
+	out, err := c.ready().cli(cliLimit, args...)
+	require.Error(c, err, "kiosc %v: %s", args, out)
+	return err.Error()
+}
+
 // Containers are the Docker ids of a container, running or not, by the names of the agents that have any. Engines that
 // Machines.Kill has ended are left out.
 func (c *Cluster) Containers(id string) map[string][]string { c.Helper(); return c.AllContainers()[id] }

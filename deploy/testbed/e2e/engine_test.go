@@ -4,10 +4,13 @@ package e2e_test
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -32,11 +35,15 @@ func TestEngine_PackageTests(t *testing.T) {
 		m := testbed.Up(t, 1, 0, kind)
 		info := m.Docker("d1", "info", "--format", "{{.ServerVersion}} {{.DriverStatus}}")
 		require.Equal(t, kind == testbed.Containerd, strings.Contains(info, "io.containerd.snapshotter"), info)
-		cmd := m.Enter("d1", binary, "-test.timeout=10m")
+		cmd := m.Enter("d1", binary, "-test.timeout=10m", "-test.v")
 		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
+		out, err := cmd.CombinedOutput()
+		if err != nil {
 			t.Fatalf("%s: %v\n%s", info, err, out)
 		}
+		require.Contains(t, string(out), "--- PASS: TestContainers/LifeOfAContainer")
+		t.Logf("Docker %s: %d passed, %d skipped", info, strings.Count(string(out), "--- PASS"),
+			strings.Count(string(out), "--- SKIP"))
 	})
 }
 
@@ -91,4 +98,33 @@ func TestEngine_FailingRegistry(t *testing.T) {
 			}
 		}))
 	})
+}
+
+// TestEngine_DocumentedRulesBlockANetwork runs the firewall commands of docs/docker.md on a Docker host.
+func TestEngine_DocumentedRulesBlockANetwork(t *testing.T) {
+	t.Parallel()
+	guide, err := os.ReadFile("../../../docs/docker.md")
+	require.NoError(t, err)
+	m := testbed.Up(t, 1, 0, testbed.Containerd)
+	m.Image("probe", "kiosc/deploy/testbed/apps/hostile")
+	m.Docker("d1", "network", "create", "--subnet", "10.171.1.0/24", "project")
+	listener, err := net.Listen("tcp", m.IP(testbed.Root)+":0")
+	require.NoError(t, err)
+	defer listener.Close()
+	connects := func() bool {
+		return m.Command("d1", "docker", "run", "--rm", "--network", "project", "probe", "try", "connect",
+			listener.Addr().String()).Run() == nil
+	}
+	run := func(script string) {
+		out, err := m.Command("d1", "sh", "-ec", script).CombinedOutput()
+		require.NoError(t, err, "%s: %s", script, out)
+	}
+	for tool, undo := range map[string]string{"iptables": "iptables -D DOCKER-USER 1", "nft": "nft delete table ip site"} {
+		commands := regexp.MustCompile("(?s)```sh\n(" + tool + " .*?)```").FindSubmatch(guide)
+		require.NotNil(t, commands, tool)
+		require.True(t, connects(), tool)
+		run(strings.ReplaceAll(string(commands[1]), "192.0.2.0/24", m.IP(testbed.Root)))
+		require.False(t, connects(), tool)
+		run(undo)
+	}
 }

@@ -165,6 +165,8 @@ func TestComposeRunsAManagerAndAnAgent(t *testing.T) {
 	}
 	const role = `{{index .Config.Labels "org.kiosc.role"}}`
 	require.Equal(t, "manager", docker(t, "image", "inspect", "-f", role, image))
+	require.Contains(t, docker(t, "inspect", "-f", "{{.HostConfig.SecurityOpt}}", s.id("agent")), "label=disable",
+		"SELinux would deny the agent the Docker socket")
 	for _, service := range []string{"manager", "agent"} {
 		require.Equal(t, service, docker(t, "inspect", "-f", role, s.id(service)))
 		require.Equal(t, "self", kinship[s.id(service)], "the admin page marks the %s", service)

@@ -55,6 +55,11 @@ func (s storeSite) do(action, id string) {
 	s.CLI("container", action, id, "--wait=2m")
 }
 
+func (s storeSite) requireMissingBuild(action, id string) {
+	s.Helper()
+	require.Contains(s, s.FailingCLI("container", action, id, "--wait=2m"), "is not on this Docker host; build or load")
+}
+
 // requireRuns waits until an app's only Docker container runs a build on a host, and checks the recorded digest.
 func (s storeSite) requireRuns(id, host, build, digest string) {
 	s.Helper()
@@ -102,8 +107,12 @@ func TestImageStore_LifeCycle(t *testing.T) {
 		s.localBuildStaysLocal("single")
 		s.localBuildStaysLocal("pool", "--replicas=1")
 		s.pruneKeepsPinnedBuilds()
+		s.registryImageStaysRemote("remote")
+		s.registryImageStaysRemote("remote-pool", "--replicas=1")
 		s.digestSurvivesMovedTag()
 		s.manualPullCounts()
+		s.removedBuildIsNotPulled("removed")
+		s.removedBuildIsNotPulled("removed-pool", "--replicas=1")
 		s.discardedLimitIsReported()
 
 		require.NotContains(t, s.CLI("cluster", "status"), "nearly full")
@@ -130,6 +139,21 @@ func (s storeSite) localBuildStaysLocal(name string, flags ...string) {
 	s.do("stop", id)
 }
 
+func (s storeSite) removedBuildIsNotPulled(name string, flags ...string) {
+	s.push(name, "stranger")
+	s.build("d1", name, name)
+	id := s.app(name, name, append(flags, "--max-retries=0")...)
+	s.do("start", id)
+	s.Machines.Docker("d1", "tag", s.registry.Addr+"/"+name+":1", name)
+	s.Machines.Docker("d1", "rmi", s.registry.Addr+"/"+name+":1")
+	s.requireMissingBuild("update-image", id)
+	if len(flags) > 0 { // a single instance still has its exact image
+		s.requireMissingBuild("restart", id)
+	}
+	require.Empty(s, s.Machines.Docker("d1", "images", "--quiet", "--filter", "label=build=stranger"))
+	s.do("stop", id)
+}
+
 // pruneKeepsPinnedBuilds expects the stopped apps of localBuildStaysLocal.
 func (s storeSite) pruneKeepsPinnedBuilds() {
 	s.build("d1", "single", "third")
@@ -141,19 +165,30 @@ func (s storeSite) pruneKeepsPinnedBuilds() {
 	}
 }
 
+// registryImageStaysRemote has an outdated image of the same name on the host.
+func (s storeSite) registryImageStaysRemote(name string, flags ...string) {
+	first, id := s.push(name, "first"), s.app(name, name, flags...)
+	s.do("start", id)
+	s.requireRuns(id, "d1", "first", first)
+	s.build("d1", name, "outdated")
+	second := s.push(name, "newer")
+	s.do("update-image", id)
+	s.requireRuns(id, "d1", "newer", second)
+	s.do("stop", id)
+}
+
 func (s storeSite) digestSurvivesMovedTag() {
 	first, id := s.push("moving", "first"), s.app("moving", "moving")
 	s.do("start", id)
 	s.requireRuns(id, "d1", "first", first)
-	s.keepUntagged("moving")
 	second, other := s.push("moving", "second"), s.app("other", "moving", "--pull-policy=always")
 	s.do("start", other)
+	s.registry.Delete("moving", first) // the host must have kept it
 	s.do("restart", id)
 	s.requireRuns(id, "d1", "first", first)
 
 	// Only the agent's own record now shows that the host's images are from the registry.
 	third := s.push("moving", "third")
-	s.registry.Delete("moving", first)
 	s.registry.Delete("moving", second)
 	s.Agent(1).Restart()
 	s.WaitReady()
@@ -224,8 +259,13 @@ func TestImageStore_FailoverToTheOtherKind(t *testing.T) {
 		s.Machines.Kill("d1", testbed.PowerOff)
 		s.requireRuns(pulled, "d2", "second", second)
 		s.requireRuns(built, "d2", "on-d2", "")
-		s.waitLog(lost, "the registry has a different image with that name")
+		s.waitLog(lost, "lost:1 is not on this Docker host; build or load it there")
+		require.Empty(t, s.Machines.Docker("d2", "images", "--quiet", s.registry.Addr+"/lost:1"))
+		s.requireMissingBuild("update-image", lost)
 		require.Empty(t, s.Containers(lost))
+		s.CLI("container", "update", lost, "--pull-policy=always") // the remedy that the error names
+		s.do("start", lost)
+		s.requireRuns(lost, "d2", "stranger", s.push("lost", "stranger"))
 		s.do("rollback", pulled) // the failover has not added a revision
 		s.requireRuns(pulled, "d2", "first", first)
 	})

@@ -30,6 +30,12 @@ func TestJupyter_KeepsNotebooksInTheOfferedVolume(t *testing.T) {
 	})
 	b := open(t, "http://"+k.Addr)
 	logIn(b)
+	b.visit("/containers/create/" + k.Project())
+	b.until("the form opens", `document.querySelector("#try-command:not([hidden])")`)
+	b.do(chromedp.SendKeys("#f-tag", "1"), chromedp.SendKeys("#f-repository", "kiosc-e2e/notebook"))
+	b.until("the form names the path", `document.body.innerText.includes("The image stores data in `+work+`.")`)
+	b.shot("volume-hint")
+
 	b.visit("/containers/detail/" + id)
 	k.Act("start", id)
 	k.WaitState(appPatience, id, "running")
