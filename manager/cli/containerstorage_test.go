@@ -49,7 +49,8 @@ func TestVolumeOffer_IsACommandThatKeepsOtherVolumes(t *testing.T) {
 	_, stderr, code := s.run(args...)
 	require.Zero(t, code, stderr)
 	c, _ := s.Read(id)
-	require.Equal(t, []spec.VolumeMount{{Name: "my-" + id[:8], Path: "/my data"}, {Name: "srv", Path: "/srv"}}, c.Volumes)
+	require.Equal(t, []spec.VolumeMount{{Name: "my-" + id[:8], Path: "/my data"}, {Name: "srv", Path: "/srv"}},
+		c.Volumes)
 	stdout, _, _ = s.run("container", "show", id)
 	require.NotContains(t, stdout, "--volumes")
 }

@@ -119,7 +119,8 @@ func TestEngine_DocumentedRulesBlockANetwork(t *testing.T) {
 		out, err := m.Command("d1", "sh", "-ec", script).CombinedOutput()
 		require.NoError(t, err, "%s: %s", script, out)
 	}
-	for tool, undo := range map[string]string{"iptables": "iptables -D DOCKER-USER 1", "nft": "nft delete table ip site"} {
+	for _, undo := range []string{"iptables -D DOCKER-USER 1", "nft delete table ip site"} {
+		tool := strings.Fields(undo)[0]
 		commands := regexp.MustCompile("(?s)```sh\n(" + tool + " .*?)```").FindSubmatch(guide)
 		require.NotNil(t, commands, tool)
 		require.True(t, connects(), tool)

@@ -63,9 +63,8 @@ export function startSpec(form: HTMLFormElement): void {
       const ports = answer.ports?.join(", ");
       if (ports) found.append(" ", say("Exposed ports: %s", ports));
       const volumes = answer.volumes?.join(", ");
-      if (volumes) {
-        found.append(document.createElement("br"), say("The image stores data in %s. Add a volume to keep it.", volumes));
-      }
+      const advice = volumes && say("The image stores data in %s. Add a volume to keep it.", volumes);
+      if (advice) found.append(document.createElement("br"), advice);
       fillPort(answer.ports ?? []);
       found.classList.toggle("text-warning-emphasis", !answer.found);
     });
