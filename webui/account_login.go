@@ -122,9 +122,12 @@ func isBrowser(c *fiber.Ctx) bool {
 
 // enter gives a new session to the browser, which goes on to next.
 func (ui *UI) enter(c *fiber.Ctx, secret, next string) error {
+	actor, err := ui.svc.People.BySession(secret)
+	if err != nil {
+		return err
+	}
 	// Apps at hosts of their own would go on with the earlier login for as long as that lasts.
 	if old := ui.cookie(c, SessionCookie); old != "" {
-		ui.noteFormer(c, old)
 		if _, err := ui.svc.People.BySession(old); err == nil {
 			if err := ui.svc.People.LogOut(c.UserContext(), old); err != nil {
 				ui.opts.Logger.Warn("an earlier login was not ended", "error", err)
@@ -133,7 +136,10 @@ func (ui *UI) enter(c *fiber.Ctx, secret, next string) error {
 	}
 	ui.setCookie(c, SessionCookie, secret, int(ui.svc.People.SessionLife().Seconds()))
 	ui.noteChange(c) // OpenID ends with a GET
-	if kept := ui.keptBy(c); kept != nil {
+	if err := ui.noteLogin(c, secret, actor.User.ID); err != nil {
+		return err
+	}
+	if kept := ui.keptBy(c, actor.User.ID); kept != nil {
 		return ui.resume(c, secret, next, kept)
 	}
 	return c.Redirect(next)
@@ -150,8 +156,10 @@ func (ui *UI) logout(v *request) error {
 	if err := ui.svc.People.LogOut(v.UserContext(), v.Session); err != nil {
 		return err
 	}
-	ui.noteFormer(v.Ctx, v.Session)
 	ui.setCookie(v.Ctx, SessionCookie, "", -1)
+	if err := ui.noteLogin(v.Ctx, v.Session, v.Actor.User.ID); err != nil { // it may predate an upgrade or a new key
+		return err
+	}
 	ui.setFlash(v.Ctx, flash{Text: "You are logged out."})
 	if v.Actor.User.Auth() == state.AuthOIDC && ui.svc.People.OpenIDLogoutURL() != "" {
 		return v.Redirect("/login/?logout=oidc")

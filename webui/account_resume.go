@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,20 +16,39 @@ import (
 	"kiosc/manager/auth"
 )
 
-// formerCookie has the CSRF token of the browser's login before the present one, or before none: its pages may still be
-// open, and their forms are kept, too.
+// formerCookie proves whose pages a browser may have open: those of its latest login, and of the one before. Each proof
+// is a user ID, sealed for the CSRF token of that login. Apps on Kiosc's origin can set any cookie, but cannot get a
+// proof for their visitor.
 const formerCookie = "kiosc_former"
 
-// noteFormer remembers a login that ends in this browser.
-func (ui *UI) noteFormer(c *fiber.Ctx, session string) {
-	if session != "" {
-		ui.setCookie(c, formerCookie, auth.CSRFToken(session), 0)
+// noteLogin adds the proof for a login. It outlives the session cookie, which expires with the login.
+func (ui *UI) noteLogin(c *fiber.Ctx, session, user string) error {
+	token := auth.CSRFToken(session)
+	if ui.userOfToken(c, token) != "" {
+		return nil
 	}
+	proofs, err := ui.svc.People.Keep([]byte(user), token)
+	if previous, _, _ := strings.Cut(ui.cookie(c, formerCookie), "."); previous != "" && len(previous) <= 2*len(proofs) {
+		proofs += "." + previous
+	}
+	ui.setCookie(c, formerCookie, proofs, int(2*ui.svc.People.SessionLife().Seconds()))
+	return err
+}
+
+// userOfToken returns the ID of the user whose pages have a CSRF token, or "" if the browser has no proof of that.
+func (ui *UI) userOfToken(c *fiber.Ctx, token string) string {
+	for _, proof := range strings.SplitN(ui.cookie(c, formerCookie), ".", 2) {
+		if user, ok := ui.svc.People.Kept(proof, token); ok {
+			return string(user)
+		}
+	}
+	return ""
 }
 
 // keptForm is a form that was sent after its sender's login had ended. It goes along with the next login, sealed and in
-// the browser alone, and is sent again by whoever has logged in.
+// the browser alone, and is offered only to the same user.
 type keptForm struct {
+	User   string
 	Action string
 	Fields []option // by name and value
 }
@@ -39,21 +57,17 @@ type keptForm struct {
 // have its visitor send a form of its own. Forms with passwords are not kept, nor those that have nothing to lose.
 func (ui *UI) keepForm(c *fiber.Ctx) *keptForm {
 	values, err := url.ParseQuery(string(c.Request().Body()))
-	action, token := localPath(c.OriginalURL(), ""), values.Get("csrf_token")
-	former := ui.cookie(c, formerCookie)
-	switch {
-	case err != nil, action == "", c.Method() != fiber.MethodPost,
-		!strings.HasPrefix(c.Get(fiber.HeaderContentType), fiber.MIMEApplicationForm),
-		!auth.CheckCSRF(ui.cookie(c, SessionCookie), token) &&
-			(former == "" || subtle.ConstantTimeCompare([]byte(former), []byte(token)) == 0):
+	action, user := localPath(c.OriginalURL(), ""), ui.userOfToken(c, values.Get("csrf_token"))
+	if err != nil || action == "" || user == "" || c.Method() != fiber.MethodPost ||
+		!strings.HasPrefix(c.Get(fiber.HeaderContentType), fiber.MIMEApplicationForm) {
 		return nil
 	}
-	kept := &keptForm{Action: action}
+	kept := &keptForm{User: user, Action: action}
 	for name, list := range values {
-		if strings.Contains(name, "password") {
-			return nil
-		}
 		for _, value := range list {
+			if value != "" && strings.Contains(name, "password") {
+				return nil
+			}
 			if name != "csrf_token" {
 				kept.Fields = append(kept.Fields, option{name, msg.Verbatim(value)})
 			}
@@ -76,7 +90,7 @@ func (ui *UI) afterLogin(c *fiber.Ctx, refused error) (answered bool, err error)
 	kept := ui.keepForm(c)
 	switch {
 	case kept != nil && !missing:
-		if v, err := ui.loggedIn(c); err == nil {
+		if v, err := ui.loggedIn(c); err == nil && v.Actor.User.ID == kept.User {
 			return true, ui.resume(c, v.Session, ui.returnTo(c), kept)
 		}
 	case kept != nil:
@@ -103,11 +117,11 @@ func (ui *UI) seal(kept *keptForm, browser string) (string, error) {
 // keptField is the form, sealed, that a login brings along; empty for none.
 func keptField(c *fiber.Ctx) string { return string(c.Request().PostArgs().Peek("kept")) }
 
-// keptBy is the form that a login has brought along; nil for none.
-func (ui *UI) keptBy(c *fiber.Ctx) *keptForm {
+// keptBy is the user's form that a login has brought along; nil for none.
+func (ui *UI) keptBy(c *fiber.Ctx, user string) *keptForm {
 	raw, ok := ui.svc.People.Kept(keptField(c), ui.cookie(c, loginCookie))
 	kept := new(keptForm)
-	if !ok || json.Unmarshal(raw, kept) != nil {
+	if !ok || json.Unmarshal(raw, kept) != nil || kept.User != user {
 		return nil
 	}
 	return kept
@@ -125,8 +139,7 @@ var resumeTemplate = parse("resume.html")
 // Render writes the page.
 func (p resumePage) Render(w io.Writer) error { return resumeTemplate.Execute(w, p) }
 
-// resume offers to send a kept form with the new session. Nothing is sent without a click: the form may be another
-// person's.
+// resume offers to send a kept form with the new session. Nothing is sent without a click.
 func (ui *UI) resume(c *fiber.Ctx, session, back string, kept *keptForm) error {
 	p := resumePage{frame: ui.plainFrame(c, "Continue"), Kept: kept, Back: back}
 	p.CSRF = auth.CSRFToken(session)
@@ -141,7 +154,7 @@ func (ui *UI) resumeKept(c *fiber.Ctx) error {
 	if err != nil {
 		return render(c, fiber.StatusOK, ui.loginPage(c, "", back, ""))
 	}
-	if kept := ui.keptBy(c); kept != nil {
+	if kept := ui.keptBy(c, v.Actor.User.ID); kept != nil {
 		return ui.resume(c, v.Session, back, kept)
 	}
 	return c.Redirect(back)

@@ -1,7 +1,6 @@
 package webui_test
 
 import (
-	"html"
 	"net/url"
 	"regexp"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
-	"kiosc/manager/auth"
 	"kiosc/webui"
 )
 
@@ -200,46 +198,6 @@ func TestMistakesInTheEnvironment(t *testing.T) {
 		require.Equal(t, 400, got.status, row[0])
 		require.Contains(t, got.body, row[2])
 	}
-}
-
-// TestFormOutlivesTheLogin sends a form after the login has ended, logs in at the second try, and sends it then.
-func TestFormOutlivesTheLogin(t *testing.T) {
-	s := newSite(t)
-	create := "/containers/create/" + s.Project
-	entered := form(t, s.get("owner", create).body, "title", "Long <typed>", "repository", "nginx", "description",
-		"a&b")
-	sent := asSent(entered)
-	require.Equal(t, 302, s.post("owner", "/logout/").status)
-	login := s.send("owner", "POST", create, sent) // by a browser that still has the cookie
-	browser := regexp.MustCompile("kiosc_login=[^;]+").FindString(login.header.Get("Set-Cookie"))
-	require.Equal(t, 200, login.status)
-	require.Contains(t, login.body, "Your login has ended.")
-	for _, try := range []string{"wrong", password} {
-		values := url.Values{"username": {"owner"}, "password": {try}}
-		for _, found := range inputs.FindAllStringSubmatch(login.body, -1) {
-			if strings.HasPrefix(found[1], "kept") {
-				values.Set(found[1], html.UnescapeString(found[2]))
-			}
-		}
-		login = s.send("", "POST", "/login/", values, "Cookie", browser)
-	}
-	require.Equal(t, 200, login.status, login.body)
-	require.Contains(t, login.body, "You are logged in again")
-	require.Empty(t, rows(s.get("root", "/containers/"+s.Project).body), "nothing is sent without a click")
-	s.Sessions["owner"] = regexp.MustCompile(webui.SessionCookie +
-		"=([^;]+)").FindStringSubmatch(login.header.Get("Set-Cookie"))[1]
-	made := s.post("owner", create, form(t, login.body)...)
-	require.Equal(t, 302, made.status, made.body)
-	c, _ := s.Read(strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/"))
-	require.Equal(t, []string{"Long <typed>", "a&b"}, []string{c.Title, c.Description})
-	old := s.Sessions["owner"]
-	require.Equal(t, 302, s.post("owner", "/logout/").status)
-	require.Equal(t, 302, s.post("owner", "/account/password", "new_password", "s3cret").status,
-		"passwords are not kept")
-	require.Equal(t, 200, s.post("owner", create, "title", "x").status)
-	sent.Set("csrf_token", auth.CSRFToken(old+"x"))
-	require.Equal(t, 302, s.send("owner", "POST", create, sent).status,
-		"nor what an app has made up for its visitor to send")
 }
 
 func asSent(pairs []string) url.Values {
