@@ -25,6 +25,9 @@ func (ui *UI) definitionOf(s *spec.Spec) (d definitionPart) {
 			text := f.Value.Text(s)
 			switch {
 			case f.Section != section || f.Heading:
+			case f.Name == "inactivity_threshold" && s.InactivityDays > unchanged.InactivityDays:
+				set.Rows = append(set.Rows, detailRow{Label: f.Label, Value: msg.New(
+					"%d (the site's maximum of %d applies)", s.InactivityDays, unchanged.InactivityDays)})
 			case text != "" && (text != f.Value.Text(&unchanged) || section == spec.SectionApp):
 				set.Rows = append(set.Rows, definitionRow(f, text))
 			default:

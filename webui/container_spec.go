@@ -47,6 +47,9 @@ func (ui *UI) specForm(s *spec.Spec, template bool) []field {
 		if template && f.HelpInTemplate != "" {
 			help = f.HelpInTemplate
 		}
+		if f.Name == "inactivity_threshold" {
+			help = msg.New("%s Values above %d are treated as that maximum.", help, unchanged.InactivityDays)
+		}
 		fields[i] = field{
 			Name:     f.Name,
 			Label:    f.Label,

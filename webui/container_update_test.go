@@ -95,7 +95,7 @@ func TestUpdateTellsWhatIsWrong(t *testing.T) {
 		"volumes":                 {"/var/run/docker.sock", "Write each volume as name:path"},
 		"max_lifetime":            {"forever", "Enter a time such as 8h"},
 		"shared_memory":           {"a lot", "Enter a size such as 512 MiB"},
-		"inactivity_threshold":    {"8", "may be unused for 7 days at most"},
+		"inactivity_threshold":    {"0", "Ensure this value is between 1 and"},
 		"pull_policy":             {"sometimes", "A pull policy is missing, always or never."},
 	} {
 		got := s.post("owner", "/containers/update/"+id, form(t, page, field, row[0])...)
@@ -160,4 +160,14 @@ func TestUpdateOfARunningContainerRestartsIt(t *testing.T) {
 	require.Equal(t, "A better name", c.Title)
 	require.False(t, c.Pending())
 	require.NotContains(t, s.get("guest", "/containers/detail/"+id).body, "/containers/update/")
+}
+
+func TestInactivityThreshold_PagesNameTheSitesMaximum(t *testing.T) {
+	s := newSite(t)
+	id := s.Container("App")
+	page := s.get("owner", "/containers/update/"+id).body
+	require.Contains(t, page, "Values above 7 are treated as that maximum.")
+	saved := s.post("owner", "/containers/update/"+id, form(t, page, "inactivity_threshold", "9999")...)
+	require.Equal(t, 302, saved.status, saved.body)
+	require.Contains(t, s.get("owner", "/containers/detail/"+id).body, "9999 (the site&#39;s maximum of 7 applies)")
 }

@@ -2,6 +2,7 @@ package spec
 
 import (
 	"encoding/json"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -146,8 +147,8 @@ var Fields = append([]Field{
 		Live:     true,
 		Required: true,
 		Help:     "The app is stopped when nobody has used it for so long.",
-		About:    "The site has a maximum.",
-		Value:    intField(1, MaxInactivity, func(s *Spec) *int { return &s.InactivityDays }).in(notation.Day),
+		About:    "If the value exceeds the site's maximum, that maximum applies.",
+		Value:    inactivityField(),
 	},
 
 	// The original doesn't have what follows.
@@ -369,6 +370,27 @@ var Fields = append([]Field{
 		Value:   boolField(func(s *Spec) *bool { return &s.Init }),
 	},
 }, instanceFields...)
+
+// anyInactivity is the feature level from which a threshold can exceed MaxInactivity.
+const anyInactivity validate.FeatureLevel = 6
+
+// InactivityLimit returns the highest threshold that can be stored, in days. Like the original Kiosc, it allows values
+// such as 9999, which stand for "as long as possible".
+func InactivityLimit(level validate.FeatureLevel) int {
+	if level < anyInactivity {
+		return MaxInactivity
+	}
+	return math.MaxInt32
+}
+
+func inactivityField() Value {
+	v := intField(1, math.MaxInt32, func(s *Spec) *int { return &s.InactivityDays }).in(notation.Day)
+	v.Limits = "1 or more"
+	v.check = func(f validate.Result, name string, s *Spec) {
+		checkNumber(f, name, s.InactivityDays, 1, InactivityLimit(f.Level))
+	}
+	return v
+}
 
 // durationField is a number of seconds up to limit. Forms show it without units that are zero: 8h and not 8h0m0s.
 func durationField(limit int, at func(*Spec) *int) Value {

@@ -193,6 +193,9 @@ func (s *Spec) Level() (level validate.FeatureLevel) {
 	if s.hasQuotedChoices() {
 		level = quotedChoicesLevel
 	}
+	if s.InactivityDays > MaxInactivity {
+		level = max(level, anyInactivity)
+	}
 	for _, field := range Fields {
 		if field.Since > level && field.Value.Text(s) != field.Value.Text(new(Spec)) {
 			level = field.Since

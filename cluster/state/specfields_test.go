@@ -156,3 +156,11 @@ func TestManualHasTheTableOfFields(t *testing.T) {
 	}
 	require.Equal(t, want.String(), table, "go test ./cluster/state -run Manual -update")
 }
+
+func TestInactivityThreshold_HighValuesNeedLevel6(t *testing.T) {
+	def := container("c1").Spec
+	def.InactivityDays = 3651
+	require.EqualValues(t, 6, state.LevelOf(&state.ContainerUpdated{Spec: def}))
+	require.Error(t, def.Validate(5), "as in earlier releases")
+	require.NoError(t, def.Validate(6))
+}

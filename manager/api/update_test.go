@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/spec"
@@ -88,7 +87,7 @@ func TestMaskedValues(t *testing.T) {
 		`{"environment":{"N":"<masked>","K":"x"},"environment_secret_keys":"K,N"}`:  `{"environment":["Enter a value for the secret key \"N\"."]}`,
 		`{"environment":{"K":"\u003cmasked\u003e"},"environment_secret_keys":null}`: `{"environment":["The value of \"K\" is hidden. Enter the value, or keep \"K\" among the secret keys."]}`,
 		`{"environment":{"A":1}}`:                                                   `{"environment_secret_keys":["Secret key \"K\" is not in environment!"]}`,
-		`{"inactivity_threshold":8}`:                                                `{"inactivity_threshold":["An app of this site may be unused for 7 days at most."]}`,
+		`{"inactivity_threshold":0}`:                                                `{"inactivity_threshold":["Ensure this value is between 1 and 2147483647."]}`,
 	} {
 		got := contributor.send("PATCH", path, body)
 		require.Equal(t, 400, got.status, body)
@@ -122,30 +121,21 @@ func TestUpdate_Rights(t *testing.T) {
 	require.Equal(t, 405, s.as("owner").send("POST", "/containers/api/update/"+id, `{}`).status)
 }
 
-// TestUpdate_AfterTheSitesMaximumWasLowered has a container and a template from when apps could be unused for 30 days.
-func TestUpdate_AfterTheSitesMaximumWasLowered(t *testing.T) {
+func TestInactivityThreshold_AboveTheSitesMaximumIsAccepted(t *testing.T) {
 	s := newSite(t)
-	old := spec.Spec{Title: "Old", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 30}
-	container, template := uuid.NewString(), uuid.NewString()
-	s.Do(&state.ContainerCreated{Container: state.FlatContainer{ID: container, Project: s.Project, Spec: old}})
-	s.Do(&state.TemplateCreated{Template: state.Template{ID: template, Project: s.Project, Spec: old}})
-	for _, c := range []struct {
-		method, path, body string
-		status             int
-	}{
-		{"PATCH", "/containers/api/update/" + container, `{"description":"new"}`, 200},
-		{"PATCH", "/containers/api/update/" + container, `{"inactivity_threshold":29}`, 400},
-		{"PATCH", "/containers/api/update/" + container, `{"inactivity_threshold":7}`, 200},
-		{"PATCH", "/containers/api/update/" + container, `{"inactivity_threshold":30}`, 400},
-		{"PATCH", "/containertemplates/api/update/" + template, `{"description":"new"}`, 200},
-		{"PATCH", "/containertemplates/api/update/" + template, `{"inactivity_threshold":29}`, 400},
-		{"POST", "/containers/api/create/" + s.Project,
-			`{"title":"New","repository":"nginx","inactivity_threshold":30,"containertemplateproject":"` + template +
-				`"}`, 201},
-		{"POST", "/containers/api/create/" + s.Project,
-			`{"title":"Newer","repository":"nginx","inactivity_threshold":30}`, 400},
-	} {
-		got := s.as("owner").send(c.method, c.path, c.body)
-		require.Equal(t, c.status, got.status, "%s %s: %s", c.method, c.body, got.body)
+	for kind, create := range map[string]string{"/containers": "create/", "/containertemplates": "project/create/"} {
+		var got struct {
+			ID   string `json:"sodar_uuid"`
+			Days int    `json:"inactivity_threshold"`
+		}
+		made := s.as("owner").send("POST", kind+"/api/"+create+s.Project,
+			`{"title":"New","repository":"nginx","inactivity_threshold":30}`)
+		require.Equal(t, 201, made.status, made.body)
+		require.NoError(t, json.Unmarshal([]byte(made.body), &got))
+		require.Equal(t, 30, got.Days)
+		changed := s.as("owner").send("PATCH", kind+"/api/update/"+got.ID, `{"inactivity_threshold":99999}`)
+		require.Equal(t, 200, changed.status, changed.body)
+		s.as("owner").get(kind+"/api/detail/"+got.ID, &got)
+		require.Equal(t, 99999, got.Days)
 	}
 }

@@ -341,7 +341,7 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, re
 	if err := c.Accept((*spec.Spec).Validate, state.KnownLevel, slices.Concat(before, restored)...); err != nil {
 		return err
 	}
-	if err := s.checkSite(&c.Spec, before...); err != nil {
+	if err := checkInput(&c.Spec, before...); err != nil {
 		return err
 	}
 	if err := s.store.View(func(tx *state.Tx) error {

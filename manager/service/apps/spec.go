@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 
 	"kiosc/cluster/fault"
@@ -37,15 +36,9 @@ func (s *Service) MaxInactivity() int {
 	return cmp.Or(s.cfg.MaxInactivityDays(), DefaultMaxInactivity)
 }
 
-// checkSite refuses what the site's settings forbid, and secret keys without any variable, which the state lets
-// through. A threshold that one of the definitions before has already is taken: the site may have lowered its maximum
-// since, which manager/control/lifecycle keeps to.
-func (s *Service) checkSite(def *spec.Spec, before ...spec.Spec) error {
-	known := func(b spec.Spec) bool { return b.InactivityDays == def.InactivityDays }
-	if most := s.MaxInactivity(); def.InactivityDays > most && !slices.ContainsFunc(before, known) {
-		return fault.Field("inactivity_threshold",
-			msg.New("An app of this site may be unused for %d days at most.", most))
-	}
+// checkInput refuses what the state lets through for compatibility: secret keys without any variable, and patterns
+// that exceed the limits.
+func checkInput(def *spec.Spec, before ...spec.Spec) error {
 	if def.Environment == nil && len(def.SecretKeys) > 0 {
 		return fault.Field("environment_secret_keys",
 			msg.New("Secret key %s is not in environment!", strconv.Quote(def.SecretKeys[0])))
@@ -134,7 +127,7 @@ func (s *Service) TemplateSpec(def spec.Spec, before ...spec.Spec) (spec.Spec, e
 	if err := def.Accept((*spec.Spec).ValidateTemplate, state.KnownLevel, before...); err != nil {
 		return def, err
 	}
-	if err := s.checkSite(&def, before...); err != nil || def.Environment == nil {
+	if err := checkInput(&def, before...); err != nil || def.Environment == nil {
 		return def, err
 	}
 	env, err := spec.ParseEnvironment(def.Environment)

@@ -49,13 +49,17 @@ func (m *importRun) spec(d *dump.Definition) (s spec.Spec, notes []string, held 
 		what  string
 	}{
 		{&s.Timeout, spec.MaxTimeout, "timeout"}, {&s.MaxRetries, spec.MaxRetries, "number of retries"},
-		{&s.InactivityDays, m.cfg.MaxInactivityDays(), "inactivity threshold"},
+		{&s.InactivityDays, spec.InactivityLimit(m.level), "inactivity threshold"},
 	} {
 		if *capped.value > capped.most {
 			notes = append(notes, fmt.Sprintf("Its %s was %d, and is the most that is allowed now, %d.", capped.what,
 				*capped.value, capped.most))
 			*capped.value = capped.most
 		}
+	}
+	if most := m.cfg.MaxInactivityDays(); s.InactivityDays > most {
+		notes = append(notes, fmt.Sprintf("Its inactivity threshold is %d days, but the site's maximum of %d applies.",
+			s.InactivityDays, most))
 	}
 	var text string
 	s.Environment, text = environment(d.Environment)

@@ -85,7 +85,8 @@ var edgeCases = map[string][]string{
 
 	uuid("503"): {"Its environment isn't an object, and left out: [\"LEVEL\"]"},
 	uuid("504"): {"lost the values of A, B", "The secret key \"MISSING\" isn't in the environment"},
-	uuid("505"): {"Its timeout was 7200", "Its number of retries was 1000", "Its inactivity threshold was 9999"},
+	uuid("505"): {"Its timeout was 7200", "Its number of retries was 1000",
+		"Its inactivity threshold is 9999 days, but the site's maximum of 7 applies."},
 	uuid("507"): {"Its heartbeat URL, https://elsewhere.example.org/health, isn't the app's own"},
 	uuid("508"): {"The tag \"1.4\" stood in the repository."},
 	uuid("509"): {"Container path was \"start?tab=1#top\", and is empty now"},
