@@ -395,7 +395,17 @@ func TestOpenID_LogoutAtAndFromProvider(t *testing.T) {
 		browsers = append(browsers, newBrowser(t, n))
 		browsers[i].openID(p, "/", name)
 	}
-	past := time.Now().Add(-time.Hour).Unix()
+	past, future := time.Now().Add(-time.Hour).Unix(), time.Now().Add(time.Hour).Unix()
+	valid := strings.Split(p.LogoutToken(t, map[string]any{"sub": "u1"}), ".")
+	for name, token := range map[string]string{
+		"empty":    "",
+		"unsigned": base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." + valid[1] + ".",
+		"altered":  valid[0] + "." + valid[1] + "." + strings.Split(p.LogoutToken(t, nil), ".")[2],
+	} {
+		got, _ := newBrowser(t, n).send("POST", siteURL+"/social/logout/oidc/", url.Values{"logout_token": {token}})
+		require.Equal(t, 400, got.StatusCode, name)
+	}
+	const event = "http://schemas.openid.net/event/backchannel-logout"
 	for _, step := range []struct {
 		claims map[string]any
 		status int
@@ -403,7 +413,15 @@ func TestOpenID_LogoutAtAndFromProvider(t *testing.T) {
 	}{
 		{map[string]any{}, 400, 0},
 		{map[string]any{"sub": "u1", "aud": "another client"}, 400, 0},
+		{map[string]any{"sub": "u1", "aud": []string{openid.ClientID, "another client"}}, 400, 0},
+		{map[string]any{"sub": "u1", "azp": "another client"}, 400, 0},
+		{map[string]any{"sub": "u1", "iss": "https://other.test"}, 400, 0},
+		{map[string]any{"sub": "u1", "nonce": "of an ID token"}, 400, 0},
+		{map[string]any{"sub": "u1", "events": nil}, 400, 0},
+		{map[string]any{"sub": "u1", "events": map[string]any{event: false}}, 400, 0},
+		{map[string]any{"sub": "u1", "jti": ""}, 400, 0},
 		{map[string]any{"sub": "u1", "exp": past}, 400, 0},
+		{map[string]any{"sub": "u1", "iat": future}, 400, 0},
 		{map[string]any{"sub": "u1", "iat": past}, 200, 0},
 		{map[string]any{"sub": "unknown"}, 200, 0},
 		{map[string]any{"sub": "u1", "sid": "a"}, 200, 1},

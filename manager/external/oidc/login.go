@@ -182,14 +182,7 @@ func (c *Client) verify(ctx context.Context, p *provider, a Attempt, tokens *oau
 	case token.Subject == "" || len(token.Subject) > maxSubject || damaged(token.Subject):
 		return nil, c.untrusted("the ID token doesn't say whose it is")
 	}
-	var party struct {
-		Authorized *string `json:"azp"`
-	}
-	if err := token.Claims(&party); err != nil {
-		return nil, c.untrusted("the ID token is wrong", "error", err)
-	}
-	if party.Authorized != nil && *party.Authorized != c.cfg.ClientID || party.Authorized == nil &&
-		len(token.Audience) > 1 {
+	if !c.isAddressee(token.Audience, token.Claims) {
 		return nil, c.untrusted("the ID token was made for another client", "audience", fmt.Sprint(token.Audience))
 	}
 	if token.AccessTokenHash != "" {
@@ -204,3 +197,17 @@ func (c *Client) verify(ctx context.Context, p *provider, a Attempt, tokens *oau
 const maxLogged = 300
 
 func clip(text string) string { return human.Sanitize(text[:min(len(text), maxLogged)]) }
+
+// isAddressee reports whether a token that has Kiosc in its audience was also issued for it.
+func (c *Client) isAddressee(audience []string, claims func(any) error) bool {
+	var party struct {
+		Authorized *string `json:"azp"`
+	}
+	if claims(&party) != nil {
+		return false
+	}
+	if party.Authorized == nil {
+		return len(audience) == 1
+	}
+	return *party.Authorized == c.cfg.ClientID
+}

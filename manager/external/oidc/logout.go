@@ -2,8 +2,11 @@ package oidc
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
 
 	"kiosc/cluster/fault"
 )
@@ -47,16 +50,35 @@ func (c *Client) VerifyLogout(ctx context.Context, raw string) (Logout, error) {
 	}
 	missing := false
 	token, err := p.verifier.VerifyLogout(context.WithValue(ctx, keysMissing{}, &missing), raw)
-	switch {
-	case missing:
+	if missing {
 		return Logout{}, c.unreachable()
-	case err != nil:
+	}
+	if err == nil {
+		err = c.checkLogout(token)
+	}
+	if err != nil {
 		c.logger.Warn("a logout token was rejected", "error", clip(err.Error()))
-		return Logout{}, errLogoutToken
-	case token.IssuedAt.IsZero():
 		return Logout{}, errLogoutToken
 	}
 	return Logout{p.issuer, token.Subject, token.SessionID, token.IssuedAt.Add(maxSkew)}, nil
+}
+
+// checkLogout adds the checks that the library leaves to its caller.
+func (c *Client) checkLogout(token *oidc.LogoutToken) error {
+	var claims struct {
+		Events struct {
+			Logout *struct{} `json:"http://schemas.openid.net/event/backchannel-logout"`
+		}
+	}
+	switch {
+	case token.IssuedAt.IsZero() || token.IssuedAt.After(time.Now().Add(maxSkew)):
+		return errors.New("its iat claim is missing or in the future; check the clocks")
+	case !c.isAddressee(token.Audience, token.Claims):
+		return errors.New("it was issued for another client")
+	case token.Claims(&claims) != nil || claims.Events.Logout == nil:
+		return errors.New("its logout event is not an object")
+	}
+	return nil
 }
 
 var errLogoutToken = fault.New(fault.Invalid, "The logout token is invalid or has expired.")
