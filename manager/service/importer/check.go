@@ -42,9 +42,7 @@ func (m *importRun) checkItem(in item) error {
 			"meanwhile? Import once more.", in.kind, in.id))
 	case !got.exists:
 		m.tell(in.kind, in.id, in.name, "It was deleted after an earlier import, and is not imported again.")
-		if in.kind == "container" {
-			m.containers[in.id].Start = false
-		}
+		m.skipStart(in)
 		return nil
 	case in.kind == "file":
 		switch same, err := m.checkFile(&got.file); {
@@ -59,6 +57,9 @@ func (m *importRun) checkItem(in item) error {
 	case in.earlier:
 		differences = m.compare(in, got)
 	}
+	if got.running || len(differences) > 0 {
+		m.skipStart(in)
+	}
 	if len(differences) > 0 {
 		m.tell(in.kind, in.id, in.name, "It was imported earlier and is kept, but differs from this export: "+
 			strings.Join(differences, ", ")+".")
@@ -68,12 +69,20 @@ func (m *importRun) checkItem(in item) error {
 	return nil
 }
 
+// skipStart exempts a container of an earlier run from --start. If it differs from the export, that run may have had
+// to empty a field.
+func (m *importRun) skipStart(in item) {
+	if in.kind == "container" {
+		m.containers[in.id].Start = false
+	}
+}
+
 // stored is the part of a record that check compares.
 type stored struct {
-	exists       bool
-	title, owner string
-	spec         spec.Spec
-	file         state.File
+	exists, running bool
+	title, owner    string
+	spec            spec.Spec
+	file            state.File
 }
 
 func find(tx *state.Tx, in item) (got stored, err error) {
@@ -92,7 +101,7 @@ func find(tx *state.Tx, in item) (got stored, err error) {
 		return stored{exists: ok, title: t.Title, spec: t.Spec}, err
 	case "container":
 		c, ok, err := tx.Container(in.id)
-		return stored{exists: ok, title: c.Title, spec: c.Spec}, err
+		return stored{exists: ok, running: c.State == state.Running, title: c.Title, spec: c.Spec}, err
 	case "folder":
 		_, got.exists, err = tx.Folder(in.id)
 	case "file":

@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/managertest"
 	"kiosc/manager/service/importer"
 	"kiosc/manager/service/importer/dump"
 )
@@ -53,4 +54,22 @@ func TestImport_ReportsDifferencesFromEarlierRun(t *testing.T) {
 	require.Equal(t, []string{"It was imported earlier and is kept, but differs from this export: Command."},
 		notes[uuid("510")])
 	require.Equal(t, []string{"It was deleted after an earlier import, and is not imported again."}, notes[uuid("402")])
+}
+
+func TestImport_RepeatedRunStartsOnlyWhatIsLeft(t *testing.T) {
+	s, export := newSite(t), sample(t)
+	toStart := func(export string) (ids []string) {
+		for _, c := range run(t, s, export, importer.Options{}).Containers {
+			if c.Start {
+				ids = append(ids, c.UUID)
+			}
+		}
+		return ids
+	}
+	require.Equal(t, []string{uuid("501"), uuid("505")}, toStart(export))
+	s.Do(&state.NodeRegistered{Node: state.Node{ID: managertest.Host, Name: "docker-1", Role: state.AgentNode}})
+	s.Do(&state.ActionRequested{Container: uuid("501"), Action: state.Start})
+	s.ReportImage(uuid("501"), managertest.OldDigest)
+	fixed := strings.NewReplacer(`run \"unclosed`, "run", "start?tab=1#top", "start").Replace(export)
+	require.Equal(t, []string{uuid("505")}, toStart(fixed), "one runs, and the fixed ones still lack their fields here")
 }
