@@ -111,7 +111,7 @@ func (p specPage) sendBack(v *request, err error) error {
 	}
 	p.Error = message
 	for i := range p.Fields {
-		p.Fields[i].Errors = fields[p.Fields[i].Name]
+		p.Fields[i].Errors = append(fields[p.Fields[i].Name], p.Fields[i].Errors...)
 	}
 	return render(v.Ctx, status, p)
 }

@@ -61,6 +61,9 @@ func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 		}
 	}
 	for _, f := range spec.Fields {
+		if f.Value.Input == spec.InputPassword {
+			continue
+		}
 		if text := strings.Clone(v.Query(f.Name)); text != "" && f.Value.SetText(def, text) == "" {
 			p.Filled = cmp.Or(p.Filled, "A link has filled in this form. Check it before you create the container.")
 		}

@@ -62,6 +62,9 @@ func (ui *UI) specForm(s *spec.Spec, template bool) []field {
 			Value:    f.Value.Text(s),
 			Default:  f.Value.Text(&unchanged),
 		}
+		if f.Value.Input == spec.InputPassword {
+			fields[i].Value = ""
+		}
 		if f.Name == "repository" {
 			fields[i].List = "images"
 		}
@@ -77,7 +80,7 @@ func (p specPage) read(v *request, def *spec.Spec) error {
 	wrong := make(fault.Fields)
 	for i, f := range spec.Fields {
 		text := strings.Clone(v.FormValue(f.Name))
-		p.Fields[i].Value = text
+		p.Fields[i].keep(text)
 		if text = notation.Newlines(text); unedited(f.Value, def, text) {
 			continue
 		}
@@ -86,6 +89,17 @@ func (p specPage) read(v *request, def *spec.Spec) error {
 		}
 	}
 	return wrong.Err()
+}
+
+// keep fills in what was entered, for another try. A password is never sent back, so the field asks for it again:
+// left empty, it would silently keep the stored one.
+func (f *field) keep(entered string) {
+	switch {
+	case f.Kind != string(spec.InputPassword):
+		f.Value = entered
+	case entered != "":
+		f.Errors = []msg.Text{"Enter the password again."}
+	}
 }
 
 // unedited reports whether text is what a browser submits for the stored value, which must not be parsed again.

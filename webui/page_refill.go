@@ -30,7 +30,7 @@ func (ui *UI) refill(v *request, p specPage, start *spec.Spec, kept ...string) e
 		own := !slices.ContainsFunc(untouched, func(s *spec.Spec) bool { return f.Value.Text(s) == entered })
 		p.Fields[i].Value = filled
 		if own || slices.Contains(kept, f.Name) {
-			p.Fields[i].Value = entered
+			p.Fields[i].keep(entered)
 			if entered != filled {
 				stay = append(stay, f.Label)
 			}

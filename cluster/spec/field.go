@@ -65,6 +65,8 @@ const (
 	InputNumber Input = "number"
 	InputCheck  Input = "check" // its text is "true" or empty
 	InputSelect Input = "select"
+	// InputPassword is never filled in.
+	InputPassword Input = "password"
 )
 
 // Option is a choice of an InputSelect.

@@ -369,6 +369,27 @@ var Fields = append([]Field{
 		About:   "It is the same as `docker run --init`.",
 		Value:   boolField(func(s *Spec) *bool { return &s.Init }),
 	},
+	{
+		Name:    FieldRegistryUser,
+		Label:   "Registry user",
+		Section: SectionHost,
+		Since:   RegistryLogins,
+		Live:    true,
+		Help:    "Optional user name for pulling the image, instead of the project's registry login.",
+		About:   "See [registries.md](registries.md).",
+		Value:   registryUserField(),
+	},
+	{
+		Name:           FieldRegistryPassword,
+		Label:          "Registry password",
+		Section:        SectionHost,
+		Since:          RegistryLogins,
+		Live:           true,
+		Help:           "Password or access token of the registry user; leave it empty to keep the stored one.",
+		HelpInTemplate: "A template does not store the password, so enter it in each container.",
+		About:          "It is stored encrypted and shown as `<masked>`.",
+		Value:          registryPasswordField(),
+	},
 }, instanceFields...)
 
 // anyInactivity is the feature level from which a threshold can exceed MaxInactivity.

@@ -114,6 +114,10 @@ type Spec struct {
 	Entrypoint string `cbor:",omitempty"`
 	// Init runs Docker's init as process 1.
 	Init bool `cbor:",omitempty"`
+	// RegistryUser pulls the image instead of the project's registry login; empty for none.
+	RegistryUser string `cbor:",omitempty"`
+	// RegistryPassword is Masked or empty in the state. See TakeRegistryPassword and RegistrySecret.
+	RegistryPassword string `cbor:",omitempty"`
 }
 
 // Protocol is how an app is asked.

@@ -19,7 +19,8 @@ type Container struct {
 	Revision uint64
 	// Spec is loaded from the revision. Its title is unique in the project.
 	spec.Spec `cbor:"-"`
-	// Secrets has the sealed JSON values of SecretKeys. They are stored only here, so that key rotation finds all.
+	// Secrets has the sealed JSON values of SecretKeys, and the password for RegistrySecret. They are stored only here,
+	// so that key rotation finds all.
 	Secrets map[string][]byte `cbor:",omitempty"`
 	// Template is the ID of the template that the settings came from, if any. It may have been deleted.
 	Template string `cbor:",omitempty"`

@@ -18,7 +18,7 @@ import (
 type ContainerUpdated struct {
 	Container string
 	Spec      spec.Spec
-	// Secrets has the sealed values of Spec.SecretKeys.
+	// Secrets is as in Container.
 	Secrets map[string][]byte
 	// Template is the one that the definition came from; empty for none.
 	Template string
@@ -189,7 +189,14 @@ func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool) 
 // needsRestart tells whether an app that runs as it was defined before can't go on with the new definition.
 func (c *ContainerUpdated) needsRestart(before *Container) bool {
 	return slices.ContainsFunc(c.Spec.Changed(&before.Spec), func(f spec.Field) bool { return !f.Live }) ||
-		!maps.EqualFunc(c.Secrets, before.Secrets, bytes.Equal)
+		!maps.EqualFunc(secretVariables(c.Secrets), secretVariables(before.Secrets), bytes.Equal)
+}
+
+// secretVariables omits the registry password, which only a pull needs.
+func secretVariables(secrets map[string][]byte) map[string][]byte {
+	variables := maps.Clone(secrets)
+	maps.DeleteFunc(variables, func(key string, _ []byte) bool { return spec.IsRegistrySecret(key) })
+	return variables
 }
 
 // withVia is a log line's text with the way that the wish came by, if that is worth telling.

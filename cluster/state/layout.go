@@ -81,7 +81,7 @@ func (l separateLayout) instance(id string) (Instance, bool, error) {
 		return in, false, err
 	}
 	r, err := l.revision(in.Container, in.Revision)
-	if in.Spec = r.Spec; err != nil || len(in.SecretKeys) == 0 {
+	if in.Spec = r.Spec; err != nil || len(in.SecretKeys) == 0 && in.RegistryUser == "" {
 		return in, err == nil, err
 	}
 	c, _, err := get[Container](l.tx, bucketContainers, []byte(in.Container))

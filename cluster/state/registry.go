@@ -8,6 +8,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/validate"
 )
 
@@ -26,9 +27,9 @@ type Registry struct {
 // Limits of registries, in characters unless said otherwise.
 const (
 	MaxRegistryHost     = 255
-	MaxRegistryUser     = 255
-	MaxRegistryPassword = 8 << 10 // bytes; some are signed tokens
-	maxRegistries       = 50      // of one project
+	MaxRegistryUser     = spec.MaxRegistryUser
+	MaxRegistryPassword = spec.MaxRegistryPassword
+	maxRegistries       = 50 // of one project
 	maxSealed           = MaxRegistryPassword + 1024
 )
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/store"
 )
 
@@ -142,6 +143,9 @@ func (tx *Tx) SealedPlace(context string) string {
 	switch place, id, name := splitContext(context); place {
 	case containerPlace:
 		c, _, _ := tx.Container(id)
+		if spec.IsRegistrySecret(name) {
+			return "the registry password of the container " + c.Title + " (" + id + ")"
+		}
 		return "the variable " + name + " of the container " + c.Title + " (" + id + ")"
 	case registryPlace:
 		p, _, _ := tx.Project(id)

@@ -38,6 +38,7 @@ var full = map[string]string{
 	"protocol": "https", "forward_email": "true", "shinyproxy_headers": "true", "bar": "true", "instances": "per user",
 	"max_instances": "5", "min_instances": "1", "replicas": "2", "seats": "3",
 	"end_at_logout": "true", "parameters": "k=number 1 10\ntable=file", "entrypoint": "sh -c", "init": "true",
+	"registry_user": "robot", "registry_password": "<masked>",
 }
 
 // TestFields_HaveAllOfASpec sets each field by its text, and again by its JSON. A field of Spec without a row in
@@ -163,4 +164,14 @@ func TestInactivityThreshold_HighValuesNeedLevel6(t *testing.T) {
 	require.EqualValues(t, 6, state.LevelOf(&state.ContainerUpdated{Spec: def}))
 	require.Error(t, def.Validate(5), "as in earlier releases")
 	require.NoError(t, def.Validate(6))
+}
+
+func TestRegistryPassword_NeverEntersTheStateInPlainText(t *testing.T) {
+	def := container("c1").Spec
+	def.RegistryUser, def.RegistryPassword = "robot", "s3cret"
+	require.Error(t, def.Validate(state.KnownLevel))
+	require.Error(t, def.ValidateTemplate(state.KnownLevel))
+	require.Equal(t, "s3cret", def.TakeRegistryPassword())
+	require.NoError(t, def.Validate(state.KnownLevel))
+	require.EqualValues(t, 6, state.LevelOf(&state.ContainerUpdated{Spec: def}))
 }

@@ -88,6 +88,8 @@ func TestUpdateRestartsWhatRuns(t *testing.T) {
 func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 	live := map[string]bool{"title": true, "description": true, "timeout": true, "max_retries": true,
 		"inactivity_threshold": true,
+		"registry_user":        true,
+		"registry_password":    true,
 		"inactivity_minutes":   true, "max_lifetime": true, "labels": true, "forward_email": true,
 		"shinyproxy_headers": true, "bar": true}
 	texts := map[string]string{"environment": `{"A": 1}`, "environment_secret_keys": "A", "keep_prefix": "true",
@@ -96,7 +98,7 @@ func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 		"labels": "team=genomics", "data_mounts": "genomes:/genomes",
 		"memory_reservation": "16 MiB", "shared_memory": "16 MiB",
 		"memory_limit": "1 GiB", "heartbeat_url": "health", "command": "run", "protocol": "https",
-		"forward_email": "true", "shinyproxy_headers": "true", "bar": "true"}
+		"forward_email": "true", "shinyproxy_headers": "true", "bar": "true", "registry_password": spec.Masked}
 	for _, field := range spec.Fields {
 		if field.Section == spec.SectionInstances {
 			continue // see TestAnUpdateReplacesOneReplicaAfterTheOther

@@ -137,9 +137,19 @@ func (a *API) showTemplate(c *fiber.Ctx, actor auth.Actor) error {
 	return render(c, fiber.StatusOK, asTemplate(&view.Template))
 }
 
+// withoutPassword reports a registry password as ignored, because templates do not store it.
+func (in *input) withoutPassword(s spec.Spec) spec.Spec {
+	if s.TakeRegistryPassword() != "" {
+		in.used[spec.FieldRegistryPassword] = false
+	}
+	return s
+}
+
 func (a *API) createTemplate(c *fiber.Ctx, actor auth.Actor) error {
 	project := id(c, "project") // empty for the site
-	spec, err := read(c, func(in *input) spec.Spec { return in.spec(a.service.Apps.NewSpec()) }, "title")
+	spec, err := read(c, func(in *input) spec.Spec {
+		return in.withoutPassword(in.spec(a.service.Apps.NewSpec()))
+	}, "title")
 	if err != nil {
 		return err
 	}
@@ -164,7 +174,7 @@ func (a *API) updateTemplate(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	updated, err := a.service.Templates.UpdateTemplate(c.UserContext(), actor, template, spec, seen)
+	updated, err := a.service.Templates.UpdateTemplate(c.UserContext(), actor, template, in.withoutPassword(spec), seen)
 	if err != nil {
 		return err
 	}

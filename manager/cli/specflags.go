@@ -59,7 +59,7 @@ func (f *specFlag) list() bool {
 }
 
 // json is the value that the API takes.
-func (f *specFlag) json() (any, error) {
+func (f *specFlag) json(cmd *cobra.Command) (any, error) {
 	text := f.String()
 	if f.Value.Input == spec.InputCheck {
 		on, err := notation.Bool(text)
@@ -68,8 +68,17 @@ func (f *specFlag) json() (any, error) {
 		}
 		return on, nil
 	}
+	if f.Value.Input == spec.InputPassword && text == "-" {
+		var err error
+		if text, err = firstLine(cmd.InOrStdin()); err != nil {
+			return nil, fmt.Errorf("reading the password: %w", err)
+		}
+	}
 	if !human.ValidText(text) {
 		return nil, invalidText("--" + flagName(f.Field))
+	}
+	if f.Value.Input == spec.InputPassword {
+		return text, nil // the field's own JSON is masked
 	}
 	var spec spec.Spec
 	if wrong := f.Value.SetText(&spec, text).String(); wrong != "" {
@@ -92,6 +101,9 @@ func (f *specFlags) add(cmd *cobra.Command) {
 		help := field.Help.String()
 		if help == "" {
 			help = field.About
+		}
+		if field.Value.Input == spec.InputPassword {
+			help = "Password or access token of the registry user, or - to read it from standard input."
 		}
 		flag := cmd.Flags().VarPF(one, flagName(field), "", strings.ReplaceAll(help, "`", ""))
 		if field.Value.Input == spec.InputCheck {
@@ -122,7 +134,7 @@ func (f *specFlags) apply(cmd *cobra.Command, in *client.SpecInput, current clie
 		if !cmd.Flags().Changed(flagName(one.Field)) {
 			continue
 		}
-		value, err := one.json()
+		value, err := one.json(cmd)
 		if err == nil {
 			fields[one.Name], err = json.Marshal(value)
 		}

@@ -41,6 +41,8 @@ type Spec struct {
 	Bar               bool              `json:"bar"`
 	Entrypoint        *string           `json:"entrypoint"`
 	Init              bool              `json:"init"`
+	RegistryUser      *string           `json:"registry_user"`
+	RegistryPassword  *string           `json:"registry_password"` // "<masked>" if there is one
 	Instances         string            `json:"instances"`
 	Replicas          int               `json:"replicas"`
 	Seats             int               `json:"seats"`
@@ -86,6 +88,8 @@ type SpecInput struct {
 	Bar               Optional[bool]              `json:"bar,omitzero"`
 	Entrypoint        Optional[string]            `json:"entrypoint,omitzero"`
 	Init              Optional[bool]              `json:"init,omitzero"`
+	RegistryUser      Optional[string]            `json:"registry_user,omitzero"`
+	RegistryPassword  Optional[string]            `json:"registry_password,omitzero"`
 	Instances         Optional[string]            `json:"instances,omitzero"`
 	Replicas          Optional[int]               `json:"replicas,omitzero"`
 	Seats             Optional[int]               `json:"seats,omitzero"`

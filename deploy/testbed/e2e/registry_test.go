@@ -42,6 +42,16 @@ func TestLoginsForRegistries(t *testing.T) {
 	fails("gives no access to the image " + image + ":1 without a login")
 	login("wrong-password")
 	fails("the registry " + r.Addr + " gives the user " + testbed.RegistryUser + " no access")
+	own := k.Create("Own login", map[string]any{"repository": image, "tag": "1", "pull_policy": "always",
+		"registry_user": testbed.RegistryUser, "registry_password": "mistyped"})
+	shown := k.CLI("container", "update", own, "--registry-password", testbed.RegistryPassword)
+	require.Regexp(t, `Registry password +<masked>`, shown)
+	k.CLI("cluster", "rotate-key")
+	k.Act("start", own) // while the project's login is wrong
+	k.WaitState(time.Minute, own, "running")
+	require.True(t, k.LogHas(own, "Pulling image succeeded"))
+	require.NotContains(t, k.Docker("inspect", "--format", "{{json .}}", k.Containers(own)[0])[0],
+		testbed.RegistryPassword)
 	login(testbed.RegistryPassword)
 	k.Act("start", id)
 	k.WaitState(time.Minute, id, "running")
@@ -58,7 +68,7 @@ func TestLoginsForRegistries(t *testing.T) {
 	fails("the registry of the image " + image + ":1 can't be reached")
 
 	// The password is in no log and, in plain, in no file of Kiosc's.
-	for _, line := range k.Log(id) {
+	for _, line := range append(k.Log(id), k.Log(own)...) {
 		require.NotContains(t, line, testbed.RegistryPassword)
 	}
 	k.Stop()

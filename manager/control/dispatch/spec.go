@@ -129,17 +129,26 @@ func volumes(of []spec.VolumeMount) (list []wire.Volume) {
 	return list
 }
 
-// login is what the project has for the image's registry; nil for nothing.
+// login returns the container's own registry login, or else the project's; nil for none. An instance of an earlier
+// revision may no longer have its password.
 func (d *Dispatcher) login(tx *state.Tx, c *state.Instance) (*wire.RegistryLogin, error) {
-	r, ok, err := tx.Registry(c.Project, state.RegistryOf(c.Image()))
+	host, key := state.RegistryOf(c.Image()), c.RegistrySecret()
+	if sealed := c.Secrets[key]; sealed != nil {
+		return d.openLogin(host, c.RegistryUser, sealed, state.SecretContext(c.Container, key))
+	}
+	r, ok, err := tx.Registry(c.Project, host)
 	if err != nil || !ok {
 		return nil, err
 	}
-	password, err := d.cfg.Key.Open(r.Sealed, state.RegistryContext(r.Project, r.Host))
+	return d.openLogin(host, r.User, r.Sealed, state.RegistryContext(r.Project, host))
+}
+
+func (d *Dispatcher) openLogin(host, user string, sealed []byte, context string) (*wire.RegistryLogin, error) {
+	password, err := d.cfg.Key.Open(sealed, context)
 	if err != nil {
-		return nil, fmt.Errorf("%w: opening the password for the registry %s: %w", errSpec, r.Host, err)
+		return nil, fmt.Errorf("%w: opening the password for the registry %s: %w", errSpec, host, err)
 	}
-	return &wire.RegistryLogin{Host: r.Host, User: r.User, Password: string(password)}, nil
+	return &wire.RegistryLogin{Host: host, User: user, Password: string(password)}, nil
 }
 
 // maxExpanded is Linux's default limit for a process's arguments and environment, in bytes. Placeholders can expand
@@ -222,6 +231,9 @@ func environment(c *state.Instance, v *visitor, key Opener, places *strings.Repl
 		}
 	}
 	for k, sealed := range c.Secrets {
+		if spec.IsRegistrySecret(k) {
+			continue
+		}
 		plain, err := key.Open(sealed, state.SecretContext(c.Container, k))
 		if err != nil {
 			return nil, fmt.Errorf("opening the secret value of %q: %w", k, err)

@@ -327,6 +327,7 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, restored ...spec.Spec) (err error) {
 	before := []spec.Spec{c.Spec}
 	c.Spec = in.Spec
+	password := c.TakeRegistryPassword()
 	if in.Template != "" && in.Template != c.Template {
 		err := s.store.View(func(tx *state.Tx) error {
 			from, err := TemplateFor(tx, a, in.Template)
@@ -353,8 +354,11 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, re
 	if _, ok := c.Heartbeat(); !ok && c.HeartbeatURL != "" {
 		return fault.Field("heartbeat_url", "Give a path of the app, such as /health. Other addresses are not asked.")
 	}
-	c.Secrets, err = s.seal(c.ID, &c.Spec, c.Secrets)
-	return err
+	old := c.Secrets
+	if c.Secrets, err = s.seal(c.ID, &c.Spec, old); err != nil {
+		return err
+	}
+	return s.sealRegistryPassword(c, password, old)
 }
 
 // Act asks for an action. It returns once the wish is stored; manager/control/dispatch carries it out.

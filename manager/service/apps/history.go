@@ -71,7 +71,7 @@ func (h History) Differences(from, to uint64) (list []Difference) {
 	before, _ := h.Version(from)
 	after, _ := h.Version(to)
 	for _, f := range after.Changed(&before.Spec) {
-		if f.Name != "environment" && f.Name != "environment_secret_keys" {
+		if f.Name != "environment" && f.Name != "environment_secret_keys" && f.Name != spec.FieldRegistryPassword {
 			list = append(list, Difference{Field: f.Name, Label: f.Label, Before: f.Value.Text(&before.Spec),
 				After: f.Value.Text(&after.Spec)})
 		}
@@ -79,7 +79,8 @@ func (h History) Differences(from, to uint64) (list []Difference) {
 	if was, is := before.Resolved, after.Resolved; was.ID != "" && is.ID != "" && !was.SameContent(is) {
 		list = append(list, Difference{Field: "image_digest", Label: "Image digest", Before: was.Hash(), After: is.Hash()})
 	}
-	return append(list, h.variables(&before.Revision, &after.Revision)...)
+	return slices.Concat(list, h.passwordDifference(&before.Revision, &after.Revision),
+		h.variables(&before.Revision, &after.Revision))
 }
 
 // variables tells how the environments differ.

@@ -22,7 +22,7 @@ type RollbackInput struct {
 	Revision uint64
 	// Current must still be the container's revision, unless it is 0.
 	Current uint64
-	// Secrets are values for the target's secret keys. Other secret keys keep their current values.
+	// Secrets are values for the target's secret keys and its registry password. Others keep their current values.
 	Secrets map[string]string
 }
 
@@ -69,6 +69,13 @@ func (s *Service) PlanRollback(a auth.Actor, id string, revision uint64) (p Roll
 			MissingSecrets: without(target.SecretKeys, c.Secrets),
 			DroppedSecrets: without(c.SecretKeys, target.SecretKeySet()),
 			Conflict:       rollbackConflict(&c, &h[0].Revision, &target.Revision, siblings),
+		}
+		if key := target.RegistrySecret(); key != c.RegistrySecret() {
+			if key != "" {
+				p.MissingSecrets = append(p.MissingSecrets, passwordKey(&target.Spec))
+			} else {
+				p.DroppedSecrets = append(p.DroppedSecrets, passwordKey(&c.Spec))
+			}
 		}
 		return err
 	})
@@ -158,21 +165,26 @@ func (s *Service) Rollback(ctx context.Context, a auth.Actor, id string, in Roll
 // settings returns the target's settings, with the supplied secret values in the environment.
 func (p *RollbackPlan) settings(secrets map[string]string) (spec.Spec, error) {
 	s := p.Target.Spec
-	if unknown := without(slices.Sorted(maps.Keys(secrets)), s.SecretKeySet()); len(unknown) > 0 {
+	variables := maps.Clone(secrets)
+	if password, ok := secrets[passwordKey(&s)]; ok && s.RegistryUser != "" {
+		s.RegistryPassword = password
+		delete(variables, passwordKey(&s))
+	}
+	if unknown := without(slices.Sorted(maps.Keys(variables)), s.SecretKeySet()); len(unknown) > 0 {
 		return s, fault.Field("secrets", msg.New("Revision %d has no secret variable %s.", p.Target.Number, unknown[0]))
 	}
 	if missing := without(p.MissingSecrets, secrets); len(missing) > 0 {
 		return s, fault.Field("secrets", msg.New("Revision %d needs secret values that the container no longer has. "+
 			"Enter a value for: %s.", p.Target.Number, strings.Join(missing, ", ")))
 	}
-	if len(secrets) == 0 {
+	if len(variables) == 0 {
 		return s, nil
 	}
 	env, err := spec.ParseEnvironment(s.Environment)
 	if err != nil {
 		return s, err
 	}
-	for key, value := range secrets {
+	for key, value := range variables {
 		if env[key], err = json.Marshal(value); err != nil {
 			return s, err
 		}

@@ -120,10 +120,11 @@ func (s *Service) CheckAllowed(project string, spec *spec.Spec) error {
 	})
 }
 
-// TemplateSpec checks what was entered for a template. Values of secret keys are dropped: whoever may use the template
-// could read them in an app of their own. before is the definition that it replaces, if any.
+// TemplateSpec checks what was entered for a template. Values of secret keys and the registry password are dropped:
+// whoever may use the template would get them. before is the definition that it replaces, if any.
 func (s *Service) TemplateSpec(def spec.Spec, before ...spec.Spec) (spec.Spec, error) {
 	ownHeartbeat(&def, "")
+	def.RegistryPassword = ""
 	if err := def.Accept((*spec.Spec).ValidateTemplate, state.KnownLevel, before...); err != nil {
 		return def, err
 	}

@@ -176,6 +176,7 @@ func sizeOf(s *spec.Spec) int {
 func (m *importRun) template(ctx context.Context, t *dump.Template) error {
 	id := string(t.UUID)
 	spec, notes, _ := m.spec(&t.Definition)
+	notes = append(notes, m.templateLogin(&spec, &t.Definition)...)
 	name := m.in(t.Project, spec.Title)
 	in := state.Template{ID: id, Project: string(t.Project), Spec: spec, Source: string(t.Source),
 		CreatedAt: t.Created.Time, ModifiedAt: t.Modified.Time}
@@ -200,15 +201,19 @@ func (m *importRun) container(ctx context.Context, c *dump.Container) error {
 	if err != nil {
 		return err
 	}
-	line.Notes = append(notes, more...)
 	in := state.FlatContainer{ID: id, Project: string(c.Project), Spec: spec, Secrets: secrets,
 		Template:  string(c.Template),
 		CreatedAt: c.Created.Time, ModifiedAt: c.Modified.Time}
+	login, err := m.containerLogin(&in, &c.Definition)
+	if err != nil {
+		return err
+	}
+	line.Notes = slices.Concat(notes, more, login)
 	if last := state.Action(c.Last.Action); last.Known() {
 		in.Action, in.ActionUser, in.ActionAt = last, c.Last.User, c.Last.Time.Time
 	}
-	it := newItem("container", id, line.Name, sizeOf(&spec), nil)
-	it.spec = &spec
+	it := newItem("container", id, line.Name, sizeOf(&spec)+len(c.RegistryPassword), nil)
+	it.spec = &in.Spec
 	return m.add(ctx, it, func(c *state.Imported) {
 		c.Containers = append(c.Containers, in)
 	})

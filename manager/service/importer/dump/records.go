@@ -124,22 +124,24 @@ type (
 	}
 	// Definition is what containers and templates have in common.
 	Definition struct {
-		UUID          ID              `json:"uuid"`
-		Project       ID              `json:"project"` // empty for a template of the site
-		Title         string          `json:"title"`
-		Description   string          `json:"description"`
-		Repository    string          `json:"repository"`
-		Tag           string          `json:"tag"`
-		Port          int             `json:"container_port"`
-		Path          string          `json:"container_path"`
-		HeartbeatURL  string          `json:"heartbeat_url"`
-		Timeout       int             `json:"timeout"`
-		Environment   json.RawMessage `json:"environment"` // of any kind
-		Command       string          `json:"command"`
-		MaxRetries    *int            `json:"max_retries"`
-		InactiveAfter int             `json:"inactivity_threshold"`
-		Created       Time            `json:"date_created"`
-		Modified      Time            `json:"date_modified"`
+		UUID             ID              `json:"uuid"`
+		Project          ID              `json:"project"` // empty for a template of the site
+		Title            string          `json:"title"`
+		Description      string          `json:"description"`
+		Repository       string          `json:"repository"`
+		Tag              string          `json:"tag"`
+		Port             int             `json:"container_port"`
+		Path             string          `json:"container_path"`
+		HeartbeatURL     string          `json:"heartbeat_url"`
+		Timeout          int             `json:"timeout"`
+		Environment      json.RawMessage `json:"environment"` // of any kind
+		Command          string          `json:"command"`
+		MaxRetries       *int            `json:"max_retries"`
+		InactiveAfter    int             `json:"inactivity_threshold"`
+		RegistryUser     string          `json:"registry_user"`
+		RegistryPassword string          `json:"registry_password"`
+		Created          Time            `json:"date_created"`
+		Modified         Time            `json:"date_modified"`
 	}
 	// Template is one of the site or of a project.
 	Template struct {
