@@ -39,6 +39,7 @@ const (
 var (
 	ErrNoExport = fault.New(fault.Invalid, "This is no export of an original Kiosc. Make one with export.sql, as the "+
 		"chapter \"Moving in\" of the manual says.")
+	errEmpty    = fault.New(fault.Invalid, "The export is empty. Check the output of psql, and export again.")
 	errEncoding = fault.New(fault.Invalid, "The export is damaged or truncated UTF-16 or UTF-32, so nothing was "+
 		"imported. Export again with psql -o FILE.")
 	ErrCutOff = fault.New(fault.Invalid, "The export broke off before its end, so nothing was imported. Check the "+
@@ -96,20 +97,41 @@ type Reader struct {
 func NewReader(r io.Reader) (*Reader, error) {
 	e := &Reader{lines: bufio.NewReaderSize(textfile.NewReader(r), 64<<10)}
 	text, err := e.read()
-	if errors.Is(err, io.EOF) || errors.Is(err, errTooLong) {
+	switch {
+	case errors.Is(err, io.EOF):
+		return nil, errEmpty
+	case errors.Is(err, errTooLong):
 		return nil, ErrNoExport
-	}
-	if err != nil {
+	case err != nil:
 		return nil, err
 	}
 	var first struct {
 		Header *Header `json:"kiosc"`
 	}
-	if json.Unmarshal(text, &first) != nil || first.Header == nil {
-		return nil, ErrNoExport
+	if err := json.Unmarshal(text, &first); err != nil || first.Header == nil {
+		return nil, e.noHeader(text, err)
 	}
 	e.Header = *first.Header
 	return e, e.Header.check()
+}
+
+// maxPreamble is the number of lines in which noHeader looks for a misplaced header.
+const maxPreamble = 20
+
+// noHeader explains a first line that is not a valid header. It quotes no text, which could be a secret.
+func (e *Reader) noHeader(text []byte, cause error) error {
+	header := []byte(`{"kiosc"`)
+	if cause != nil && bytes.HasPrefix(text, header) {
+		return fault.New(fault.Invalid, msg.New("The export's header in line %d is damaged: %s. Export again, and do "+
+			"not edit the file.", e.line, reasonOf(cause)))
+	}
+	for err := error(nil); err == nil && e.line <= maxPreamble; text, err = e.read() {
+		if bytes.Contains(text, header) {
+			return fault.New(fault.Invalid, msg.New("The export has other text before its header in line %d. Remove "+
+				"that text, or export again with psql -o FILE.", e.line))
+		}
+	}
+	return ErrNoExport
 }
 
 // kinds makes what a line has, by the name that it gives it.

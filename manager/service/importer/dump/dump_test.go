@@ -69,7 +69,9 @@ func TestReader(t *testing.T) {
 func TestReader_Refuses(t *testing.T) {
 	header, rest, _ := strings.Cut(sample(t), "\n")
 	for text, want := range map[string]string{
-		"":             "no export",
+		"": "is empty",
+		"Password for user kiosc:\r\nSET\n" + header:               "other text before its header in line 3",
+		strings.Replace(header, `"format": 1`, `"format": "1"`, 1): "header in line 1 is damaged: kiosc.format",
 		"psql: error":  "no export",
 		`{"user": {}}`: "no export",
 		strings.Replace(header, `"format": 1`, `"format": 2`, 1): "newer Kiosc",
