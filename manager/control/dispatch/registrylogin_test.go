@@ -13,7 +13,8 @@ import (
 
 func TestRegistryLogin_GoesOnlyToItsRepository(t *testing.T) {
 	own := spec.Spec{Repository: "registry.test/app", RegistryUser: "robot"}
-	secrets := map[string][]byte{own.RegistrySecret(): []byte(state.SecretContext("c1", own.RegistrySecret()) + "=s3cret")}
+	key := own.RegistrySecret()
+	secrets := map[string][]byte{key: []byte(state.SecretContext("c1", key) + "=s3cret")}
 	login := &wire.RegistryLogin{Host: "registry.test", User: "robot", Password: "s3cret"}
 	for _, c := range []struct {
 		repository string
