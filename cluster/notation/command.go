@@ -23,7 +23,7 @@ var (
 // Command rewrites a command in POSIX shell syntax, the form in which it is stored. It accepts a JSON array as in a
 // Dockerfile, and undoes the substitutions of word processors outside straight quotes.
 func Command(text string) (string, error) {
-	text = Trim(Unfence(Newlines(text)))
+	text = Trim(strings.TrimPrefix(Trim(Unfence(Newlines(text))), "$ ")) // a shell's prompt
 	if execForm.MatchString(strings.Map(straight, Clean(text))) {
 		return fromArray(text[strings.IndexByte(text, '['):])
 	}
@@ -94,6 +94,10 @@ func (s *commandScanner) next() (err error) {
 	}
 	original := s.take()
 	r := original
+	if r == '…' && s.opening > unicode.MaxASCII { // as in R's function(...)
+		s.out.WriteString("..")
+		r = '.'
+	}
 	if s.opening != '"' && s.opening != '\'' && r > unicode.MaxASCII {
 		if r, err = s.restore(r); err != nil || r < 0 {
 			return err

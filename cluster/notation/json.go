@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -38,6 +39,8 @@ func JSON(text string) string {
 	return text
 }
 
+var yamlKey = regexp.MustCompile(`^(?:\s|#.*\n)*(?:---|[\w-]+:)\s`)
+
 // JSONHint returns the line and likely cause of a syntax error, to append to a message. It never quotes the text.
 func JSONHint(text []byte, err error) string {
 	if len(bytes.TrimSpace(text)) == 0 {
@@ -46,6 +49,9 @@ func JSONHint(text []byte, err error) string {
 	syntax, ok := errors.AsType[*json.SyntaxError](err)
 	if !ok || syntax.Offset < 1 || syntax.Offset > int64(len(text)) {
 		return ""
+	}
+	if yamlKey.Match(text) {
+		return " (YAML is not supported; convert it to JSON)"
 	}
 	before := text[:syntax.Offset-1]
 	var cause string

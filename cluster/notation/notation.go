@@ -11,6 +11,9 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 
 	"kiosc/cluster/msg"
 )
@@ -78,6 +81,25 @@ func Clean(text string) string {
 	}, Trim(text))
 }
 
+// Appearance is equal for texts that look alike, such as a name and its copy from a document.
+func Appearance(text string) string { return norm.NFC.String(strings.Map(straight, Clean(text))) }
+
+// Untypable reports whether a secret differs from what a user types who reads it. Secrets are never corrected, because
+// they may be random.
+func Untypable(secret string) bool {
+	return !utf8.ValidString(secret) || secret != Trim(secret) || strings.ContainsFunc(secret, Invisible) ||
+		!norm.NFC.IsNormalString(secret)
+}
+
+// UntypableWarning follows the source of such a secret.
+const UntypableWarning = " is not UTF-8, or has invisible characters or surrounding spaces. A typed secret may not " +
+	"match it."
+
+// StartsWithDash reports whether a word processor may have replaced the hyphens of an option.
+func StartsWithDash(word string) bool { return dashedOption.MatchString(word) }
+
+var dashedOption = regexp.MustCompile(`^-?[` + dashes + `]-?\pL`)
+
 // List splits identifiers at commas, semicolons and whitespace.
 func List(text string) []string {
 	return strings.FieldsFunc(Clean(text), func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) })
@@ -94,12 +116,12 @@ func Bool(text string) (bool, error) {
 	return false, ErrSyntax
 }
 
-var codeFence = regexp.MustCompile("(?s)^\\s*```\\w*\r?\n(.*)\n```\\s*$")
+var codeFence = regexp.MustCompile("(?s)^\\s*(?:```\\w*\r?\n(.*)\n```|`([^`\n]+)`)\\s*$")
 
-// Unfence removes a Markdown code fence around text from a README or chat.
+// Unfence removes a Markdown code fence or code span around text from a README or chat.
 func Unfence(text string) string {
 	if m := codeFence.FindStringSubmatch(text); m != nil {
-		return m[1]
+		return m[1] + m[2]
 	}
 	return text
 }

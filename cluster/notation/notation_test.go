@@ -89,7 +89,9 @@ func TestCommand_Variants(t *testing.T) {
 			"[“R”,\u00a0“-e”, “x(‘a b’)”]", `R –e “x(‘a b’)”`, "R \u2011e „x(‚a b‘)“",
 			"\ufeffR\u00a0-\u200be\u00a0\"x('a\u00a0b')\"", "R \\ \r\n -e ^\n \"x('a b')\"",
 		},
-		"-p|80|":                {`["-p", 80, ""]`, "```sh\n-p 80 ''\n```"},
+		"-p|80|":                {`["-p", 80, ""]`, "```sh\n-p 80 ''\n```", "`-p 80 ''`", "$ -p 80 ''"},
+		"f(...)|…":              {"“f(…)” …"},
+		"`a`|`b`":               {"`a` `b`"},
 		"echo|“a”\u00a0–b":      {"echo '“a”\u00a0–b'", "echo \"“a”\u00a0–b\"", "[\"echo\", \"“a”\u00a0–b\"]"},
 		"Ana’s|1–2|a b|c – d":   {`Ana’s 1–2 a\ b “c – d”`},
 		"[|$a|=|b|]":            {`[ "$a" = b ]`},
@@ -108,17 +110,30 @@ func TestChoices_Variants(t *testing.T) {
 		choices, err := notation.Choices(text)
 		return strings.Join(choices, "|"), err
 	}, map[string][]string{
-		"fast|exact": {"fast exact", "fast, exact", "fast,exact", "fast; exact;", `fast,"exact"`, `"fast",exact`},
+		"fast|exact": {
+			"fast exact", "fast, exact", "fast,exact", "fast; exact;", `fast,"exact"`, `"fast",exact`, "fast exact,",
+			"[fast, exact]", "fast\texact", "fast | exact",
+		},
 		"T cell|B cell": {
 			`"T cell" "B cell"`, `'T cell', 'B cell'`, "“T cell” „B\u00a0cell“", "T cell, B cell", `"T cell","B cell"`,
+			`["T cell", "B cell"]`, `c('T cell','B cell')`, "T cell\tB cell", "T cell\r\nB cell", `"T cell" | "B cell"`,
 		},
+		"[0,1)|[1,2]":       {"[0,1) [1,2]"},
+		"&|||^":             {"& | ^"},
 		"0,5|1|5'UTR|3'UTR": {"0,5 1 5'UTR 3'UTR", "0,5; 1; 5'UTR; 3'UTR"},
 		"a,b|c,d":           {"a,b c,d"},
 		`a, b|c|5"`:         {`"a, b" c "5"""`},
 	}, map[string][]string{
 		"unclear":    {"T cell,B cell"},
+		"twice":      {"T cell B cell"},
 		"not closed": {`"T cell" "B cell`, `"T cell "B cell"`},
 	})
+}
+
+func TestChoices_BarsWithoutSpaces(t *testing.T) {
+	choices, err := notation.Choices("a|b")
+	assert.NoError(t, err)
+	assert.Equal(t, []string{"a", "b"}, choices)
 }
 
 func TestVariables_Variants(t *testing.T) {
@@ -127,7 +142,9 @@ func TestVariables_Variants(t *testing.T) {
 		`A=1|B=C:\a b|`: {
 			"A=1\nB=C:\\a b", "\ufeff# c\r\nexport A = 1\r\n\r\nset B='C:\\a b' # c\r\n",
 			"- A\u200b=“1”\r$env:B=\"C:\\a b\"",
+			"A=“\u200b1”\nB=C:\\a\u00a0b",
 		},
+		"A=-Dx=1 -DY=2|B=a\u00a0–b C=1|": {"A=-Dx=1 -DY=2\nB='a\u00a0–b C=1'"},
 		"K=" + key + "|A=|": {
 			"K=" + key + "\nA=", `K="` + key + "\"\nA=''", `K="` + strings.ReplaceAll(key, "\n", `\n`) + "\"\nA=",
 		},
@@ -143,6 +160,9 @@ func TestVariables_Variants(t *testing.T) {
 	for text, cause := range map[string]string{
 		"B: 2":                  "NAME=value",
 		"B=\"2\nC=\"3\"":        "not closed",
+		"ENV B=2 C=3":           "one variable per line",
+		"ENV B=2 \\\n C=3":      "one variable per line",
+		"B=-x –port":            "typographic dash",
 		"B=2 # two":             "comment",
 		`B="C:\new"`:            "line break",
 		"B=-----BEGIN KEY-----": "END",

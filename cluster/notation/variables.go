@@ -2,7 +2,9 @@ package notation
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"kiosc/cluster/msg"
@@ -27,6 +29,8 @@ var (
 	// innerAssignment in a value shows that a later quote has closed an unclosed one. Base64 has no underscores.
 	innerAssignment = regexp.MustCompile(`\n\s*(?:export +)?[A-Z][A-Z\d]*_[A-Z\d_]+ *=`)
 	inlineComment   = regexp.MustCompile(`\s#`)
+	// Shells and Dockerfiles continue with another variable here, but Docker's --env-file does not.
+	nextAssignment = regexp.MustCompile(`\s(?:[A-Z][A-Z\d_]*=|\\$)`)
 )
 
 const unclosedQuote msg.Text = "A quote is not closed."
@@ -34,7 +38,9 @@ const unclosedQuote msg.Text = "A quote is not closed."
 // Assignment splits one NAME=value argument. The value is literal, because the shell has already removed its quotes.
 func Assignment(text string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(text, "=")
-	name = Trim(name)
+	if name = Trim(name); variableName.MatchString(name) {
+		name = variableName.FindStringSubmatch(name)[1]
+	}
 	return name, value, ok && name != ""
 }
 
@@ -70,9 +76,26 @@ func Dotenv(text string) (value, rest string, problem msg.Text) {
 	case strings.HasPrefix(value, pemBegin) && !strings.Contains(value, pemEnd):
 		return dotenvPEM(value, rest)
 	case inlineComment.MatchString(line):
-		problem = "The # could start a comment. Put the value in quotes, or remove the comment."
+		return value, rest, "The # could start a comment. Put the value in quotes, or remove the comment."
+	}
+	if value, problem = asTyped(value); nextAssignment.MatchString(value) {
+		problem = "Another variable seems to follow. Write one variable per line, or put the value in quotes."
 	}
 	return value, rest, problem
+}
+
+// asTyped undoes what a word processor has done to a value outside straight quotes.
+func asTyped(text string) (value string, problem msg.Text) {
+	value = strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Join_Control, r) { // part of an emoji or of Persian text
+			return r
+		}
+		return visible(r)
+	}, text)
+	if slices.ContainsFunc(strings.Fields(value), StartsWithDash) {
+		problem = msg.OfError(errDash)
+	}
+	return value, problem
 }
 
 const pemBegin, pemEnd = "-----BEGIN ", "-----END "
@@ -112,6 +135,10 @@ func dotenvQuoted(text string, opening rune) (value, rest string, problem msg.Te
 			after, rest, _ := strings.Cut(text[i+utf8.RuneLen(r):], "\n")
 			if after = Trim(after); after != "" && after != ";" && after[0] != '#' {
 				problem = "A quote is not closed, or text follows the closing quote."
+			}
+			if problem == "" && opening != straight(opening) {
+				value, problem = asTyped(out.String())
+				return value, rest, problem
 			}
 			return out.String(), rest, problem
 		}

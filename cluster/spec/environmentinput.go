@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/notation"
@@ -19,7 +20,7 @@ func EnvironmentJSON(text string) (object []byte, wrong msg.Text) {
 		return nil, validate.TooManyBytes(MaxEnvironment)
 	}
 	text = notation.Unfence(text)
-	if start := notation.Trim(text); !strings.ContainsAny(text, "=:") || start[0] == '{' || start[0] == '[' {
+	if start := notation.Trim(text); !strings.ContainsAny(text, "=:#") || start[0] == '{' || start[0] == '[' {
 		return []byte(notation.JSON(start)), ""
 	}
 	var members []string
@@ -48,8 +49,12 @@ func checkVariableNames(s *Spec, stored []Spec) msg.Text {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(added)) {
-		if strings.ContainsFunc(name, notation.Invisible) {
+		switch {
+		case strings.ContainsFunc(name, notation.Invisible) || strings.ContainsFunc(name, unicode.IsControl) ||
+			name != strings.TrimSpace(name):
 			return msg.New("The name %s contains an invisible character. Retype it.", strconv.Quote(name))
+		case strings.ContainsAny(notation.Appearance(name), `"'`): // which the user's shell has not removed
+			return msg.New("The name %s contains a quote. Remove it, or use straight double quotes in the shell.", name)
 		}
 	}
 	return ""

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"golang.org/x/text/unicode/norm"
-
 	"kiosc/cluster/msg"
 	"kiosc/cluster/notation"
 )
@@ -36,7 +34,7 @@ func normalizeParameter(text string) (string, error) {
 	if i := strings.IndexFunc(text, unicode.IsSpace); i >= 0 {
 		kind, rest = text[:i], notation.Trim(text[i:])
 	}
-	switch kind = strings.ToLower(notation.Clean(kind)); ParameterKind(kind) {
+	switch kind = strings.ToLower(strings.TrimSuffix(notation.Clean(kind), ":")); ParameterKind(kind) {
 	case ChoiceParameter, quotedChoices:
 		choices, err := notation.Choices(rest)
 		return formatChoices(choices), err
@@ -88,10 +86,9 @@ func (p *Parameter) Normalize(value string) string {
 	if slices.Contains(p.Choices, value) {
 		return value
 	}
-	appearance := func(text string) string { return norm.NFC.String(notation.Clean(text)) }
-	entered := appearance(value)
+	entered := notation.Appearance(value)
 	alike := slices.DeleteFunc(slices.Clone(p.Choices),
-		func(choice string) bool { return appearance(choice) != entered })
+		func(choice string) bool { return notation.Appearance(choice) != entered })
 	if len(alike) == 1 {
 		return alike[0]
 	}
