@@ -5,13 +5,14 @@ import (
 	"encoding/json"
 	"mime"
 	"net/url"
-	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
+	"kiosc/cluster/notation"
 	"kiosc/manager/web/incoming"
 )
 
@@ -70,11 +71,15 @@ func isForm(c *fiber.Ctx) bool {
 	return name == fiber.MIMEApplicationForm || name == fiber.MIMEMultipartForm
 }
 
-// The texts that Django REST framework takes for a boolean, in lower case.
-var (
-	yes = []string{"true", "t", "yes", "y", "on", "1"}
-	no  = []string{"false", "f", "no", "n", "off", "0"}
-)
+// isMislabeledJSON reports whether a JSON object has the type of a form, which "curl -d" sends by default. As a form, it
+// would be one unknown field, and the request would succeed without effect.
+func isMislabeledJSON(c *fiber.Ctx) bool {
+	if incoming.IsForm(c) {
+		return false
+	}
+	text, _ := incoming.Text(c) // decoding reports the error
+	return bytes.HasPrefix(bytes.TrimSpace(text), []byte("{"))
+}
 
 // fromText reads into v what came as text: a number or a boolean, and in a form, which has nothing else, any JSON and a
 // list of one.
@@ -85,13 +90,10 @@ func (in *input) fromText(raw json.RawMessage, v any) bool {
 		return len(whole) < len(raw) && json.Unmarshal(whole, v) == nil
 	}
 	text = strings.TrimSpace(text)
-	switch word := strings.ToLower(text); v.(type) {
+	switch v.(type) {
 	case *bool, **bool:
-		switch {
-		case slices.Contains(yes, word):
-			text = "true"
-		case slices.Contains(no, word):
-			text = "false"
+		if on, err := notation.Bool(text); err == nil {
+			text = strconv.FormatBool(on)
 		}
 	case *[]string:
 		if in.form && !strings.HasPrefix(text, "[") {

@@ -33,10 +33,10 @@ func decode(c *fiber.Ctx) (*input, error) {
 	if c.Get(fiber.HeaderContentEncoding) != "" {
 		return nil, errEncoding // a compressed MiB may hold a GiB
 	}
-	if isForm(c) {
+	if isForm(c) && !isMislabeledJSON(c) {
 		return decodeForm(c)
 	}
-	if !isJSON(c.Get(fiber.HeaderContentType)) {
+	if !isForm(c) && !isJSON(c.Get(fiber.HeaderContentType)) {
 		return nil, errMediaType // before Body, which would write a multipart form anew
 	}
 	body, err := incoming.Text(c)

@@ -54,6 +54,8 @@ func TestCreate_NormalizesInput(t *testing.T) {
 		`"entrypoint": "{p.nope}"`:                             "{p.nope} refers to",
 		`"environment": {"A": "{p.nope}"}`:                     "{p.nope} refers to",
 		`"environment": {"A\u200b": "1"}`:                      "invisible",
+		`"environment": {"A\nB": "1"}`:                         "invisible",
+		`"environment": {"“A": "1”"}`:                          "contains a quote",
 		`"repository": "x:1", "tag": "2"`:                      "includes the tag 1",
 		`"instances": "shared", "volumes": {"w-{user}": "/w"}`: "requires per-user instances",
 	} {
@@ -76,6 +78,7 @@ func TestBody_Encodings(t *testing.T) {
 		"{\"description\": \"J\xf6rg\"}": "json; charset=ISO-8859-1",
 		"description=J%F6rg":             "x-www-form-urlencoded; charset=windows-1252",
 		"\ufeffdescription=Jörg\r\n":     "x-www-form-urlencoded",
+		" " + body:                       "x-www-form-urlencoded", // as from curl -d
 	} {
 		s.as("owner").send("PATCH", path, `{"description": null}`)
 		got := s.as("owner").and("Content-Type", "application/"+kind).send("PATCH", path, sent)
