@@ -37,6 +37,7 @@ func ParseEnvironmentFile(raw []byte) (f EnvironmentFile) {
 		f.Mistakes = Mistakes{"The file is in UTF-16 or contains NUL, so systemd cannot read it. Save it as UTF-8."}
 	}
 	lines := bytes.Split(raw, []byte("\n"))
+	earlier := make(map[string]notation.Variable)
 	for _, v := range notation.Variables(string(text), notation.Systemd) {
 		place := fmt.Sprintf("Line %d", v.Line)
 		named := settingName.FindStringSubmatch(v.Written)
@@ -51,8 +52,11 @@ func ParseEnvironmentFile(raw []byte) (f EnvironmentFile) {
 		case literalDecoration.MatchString(v.Value) || strings.ContainsFunc(v.Value, notation.Invisible):
 			f.Notices = append(f.Notices,
 				place+": The value includes typographic quotes, a # comment or an invisible character.")
+		case earlier[v.Name].Line > 0 && earlier[v.Name].Value != v.Value:
+			f.Notices = append(f.Notices, fmt.Sprintf("%s overrides line %d.", place, earlier[v.Name].Line))
 		}
 		if v.Problem == "" {
+			earlier[v.Name] = v
 			f.Variables = append(f.Variables, v.Name+"="+v.Value)
 		}
 	}

@@ -12,6 +12,7 @@
 package settings
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"log/slog"
@@ -22,6 +23,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 )
 
 // Program is what has settings. Sections of the table are for one or more of them.
@@ -235,9 +237,8 @@ func (v *Values) read(s Setting, given map[string]string) error {
 		return nil
 	}
 	err := value.take()
-	if value.of != nil && value.of.untypable {
-		v.Warnings = append(v.Warnings, value.source+" is not UTF-8, or has invisible characters or surrounding "+
-			"spaces. A typed secret may not match it.")
+	if secret := cmp.Or(value.of, value); secret.untypable && value.source != "" {
+		v.Warnings = append(v.Warnings, value.source+notation.UntypableWarning)
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package settings_test
 import (
 	"testing"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/settings"
@@ -28,6 +29,16 @@ func TestSecretFile_WarnsIfTypingWouldDiffer(t *testing.T) {
 		v, err := read(t, settings.Dev, "KIOSC_BACKUPS_PASSPHRASE_FILE="+file(t, content))
 		require.NoError(t, err)
 		require.Len(t, v.Warnings, warnings, "%q", content)
+	}
+}
+
+func TestSecretVariable_WarnsIfTypingWouldDiffer(t *testing.T) {
+	for secret, warnings := range map[string]int{"p ä": 0, "\ufeffpa": 1, "pa\r": 1, "pa\u0308": 1} {
+		v := settings.New(settings.Dev)
+		v.Use(pflag.NewFlagSet("", pflag.ContinueOnError))
+		require.NoError(t, v.Read([]string{"KIOSC_BACKUPS_PASSPHRASE=" + secret}))
+		require.Equal(t, secret, v.Manager.Backups.Passphrase, "earlier backups need it")
+		require.Len(t, v.Warnings, warnings, "%q", secret)
 	}
 }
 

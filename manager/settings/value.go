@@ -15,7 +15,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/docker/go-units"
 
@@ -41,7 +40,7 @@ type Value struct {
 
 	of         *Value  // the secret that is in the file of this name; nil for others
 	undecoded  *string // see keepUndecoded
-	untypable  bool    // the secret in its file differs from what an editor shows
+	untypable  bool    // see notation.Untypable
 	flag, text string
 	source     string // the flag or variable that gave the text; empty for the default
 }
@@ -134,10 +133,7 @@ func text(to *string, byDefault string) *Value {
 // pasted cleans the text of a value before it is read.
 func pasted(v *Value, clean func(string) string) *Value {
 	read := v.read
-	v.read = func(text string) error {
-		v.untypable = false
-		return read(clean(text))
-	}
+	v.read = func(text string) error { return read(clean(text)) }
 	return v
 }
 
@@ -180,8 +176,11 @@ func contact(to *string) *Value {
 
 // secret is a text that stands nowhere but in the environment, or in a file that the variable with _FILE behind its
 // name has. It may begin or end with a blank.
-func secret(to *string) *Value {
-	v := parsed(to, "text", "", asIs)
+func secret(to *string) (v *Value) {
+	v = parsed(to, "text", "", func(text string) (string, error) {
+		v.untypable = notation.Untypable(text)
+		return text, nil
+	})
 	v.secret = true
 	return v
 }
@@ -203,8 +202,6 @@ func fromFile(secret *Value) *Value {
 		if text == "" {
 			return errors.New("the file is empty")
 		}
-		secret.untypable = !utf8.ValidString(text) || text != strings.TrimSpace(text) ||
-			strings.ContainsFunc(text, notation.Invisible)
 		if secret.undecoded != nil {
 			*secret.undecoded = strings.TrimRight(string(raw), "\r\n")
 		}
