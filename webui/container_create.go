@@ -93,6 +93,8 @@ type specPage struct {
 	Data  []client.ProjectDataMount
 	// From is the id of the template that the fields were filled from; empty for none.
 	From string
+	// CopyOf is the ID of the container that the fields were filled from; empty for none.
+	CopyOf string
 	// Project is where the container is or will be; empty for a template. Images are repositories to choose from.
 	Project string
 	Images  []string
@@ -147,6 +149,7 @@ func (ui *UI) createPage(v *request) (p specPage, project string, err error) {
 		Submit:   "Create",
 		Cancel:   list,
 		From:     strings.Clone(v.FormValue("template")),
+		CopyOf:   strings.Clone(v.FormValue("from")),
 		CanStart: view.Rights[auth.StartContainer],
 	}
 	err = ui.offer(v, &p, project)
@@ -227,6 +230,9 @@ func (ui *UI) create(v *request) error {
 	p.Fields = ui.specForm(&in.Spec, false)
 	if v.FormValue("fill") != "" {
 		return ui.refill(v, p, &in.Spec)
+	}
+	if original, ok := ui.original(v, &p); ok {
+		in.Spec, in.Original = original, original
 	}
 	if err := p.read(v, &in.Spec); err != nil {
 		return p.sendBack(v, err)

@@ -15,21 +15,26 @@ import (
 	"kiosc/manager/service/apps"
 )
 
+// formFields returns the names and values that a browser submits for a definition with some fields changed.
+func formFields(def *spec.Spec, changes map[string]string) (pairs []string) {
+	for _, f := range spec.Fields {
+		text, changed := changes[f.Name]
+		if !changed {
+			text = f.Value.Text(def)
+		}
+		pairs = append(pairs, f.Name, strings.NewReplacer("\r\n", "\r\n", "\n", "\r\n").Replace(text))
+	}
+	return pairs
+}
+
 // saveForm submits a container's form with some fields changed, and returns the stored result.
 func (s *testSite) saveForm(id string, changes map[string]string) (answer, spec.Spec) {
 	s.T.Helper()
 	c, _ := s.Read(id)
 	path := "/containers/update/" + id
 	seen := regexp.MustCompile(`name="date_modified" value="([^"]*)"`).FindStringSubmatch(s.get("owner", path).body)
-	pairs := []string{"date_modified", html.UnescapeString(seen[1])}
-	for _, f := range spec.Fields {
-		text, changed := changes[f.Name]
-		if !changed {
-			text = f.Value.Text(&c.Spec)
-		}
-		pairs = append(pairs, f.Name, strings.NewReplacer("\r\n", "\r\n", "\n", "\r\n").Replace(text))
-	}
-	got := s.post("owner", path, pairs...)
+	got := s.post("owner", path,
+		append(formFields(&c.Spec, changes), "date_modified", html.UnescapeString(seen[1]))...)
 	c, _ = s.Read(id)
 	return got, c.Spec
 }
@@ -50,6 +55,25 @@ func TestContainerForm_StoredValuesKeepTheirMeaning(t *testing.T) {
 	got, now := s.saveForm(id, nil)
 	require.Less(t, got.status, 400, got.body)
 	require.Empty(t, now.Changed(&old))
+
+	for _, path := range []string{"/containers/create/", "/containertemplates/project/create/"} {
+		form := s.get("owner", path+s.Project+"?from="+id).body
+		require.Contains(t, form, `name="from" value="`+id+`"`)
+		require.Regexp(t, `name="tag"[^>]* autocapitalize="none" autocorrect="off"`, form)
+		got = s.post("owner", path+s.Project,
+			append(formFields(&old, map[string]string{"title": "Copy", "environment": "A=1\nB=2"}), "from", id)...)
+		require.Less(t, got.status, 400, got.body)
+		made := got.header.Get("Location")
+		made = made[strings.LastIndex(made, "/")+1:]
+		template, err := s.Service.Templates.Template(auth.Operator(), made)
+		copied := template.Spec
+		if err != nil {
+			c, _ := s.Read(made)
+			copied = c.Spec
+		}
+		require.Equal(t, []any{old.Command, old.Parameters, old.SharedMemory},
+			[]any{copied.Command, copied.Parameters, copied.SharedMemory}, path)
+	}
 
 	got, now = s.saveForm(id, map[string]string{
 		"parameters":  "c=choice \"a b\", c\nd=choice \"T cell\" “B cell”",

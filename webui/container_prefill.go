@@ -71,6 +71,17 @@ func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 	return nil
 }
 
+// original returns the stored definition that a submitted form was filled from, so that unedited fields are not parsed
+// again. If it has been deleted meanwhile, all values count as entered.
+func (ui *UI) original(v *request, p *specPage) (_ spec.Spec, ok bool) {
+	if c, err := ui.svc.Apps.Container(v.Actor, p.CopyOf); err == nil {
+		c.Spec.RegistryPassword = "" // its secret is not copied, and an empty field would keep the mask
+		return c.Spec, true
+	}
+	t, err := ui.svc.Templates.Template(v.Actor, p.From)
+	return t.Spec, err == nil
+}
+
 // copyOf ends the title of a copy.
 const copyOf = " (copy)"
 

@@ -229,7 +229,8 @@ func (ui *UI) templateCreatePage(v *request) (p specPage, project string, err er
 	}
 	data, err := ui.svc.Data.OfferedData(v.Actor, project)
 	p = specPage{frame: ui.frame(v, "Create template"), Submit: "Create", Cancel: templatesURL(project), Data: data,
-		Action: "/containertemplates/site/create", Trail: []crumb{{"Site templates", templatesURL("")}}}
+		Action: "/containertemplates/site/create", Trail: []crumb{{"Site templates", templatesURL("")}},
+		CopyOf: strings.Clone(v.FormValue("from"))}
 	if project != "" {
 		p.Action, p.Trail = "/containertemplates/project/create/"+project, append(trailOf(about),
 			crumb{msg.Verbatim(about.Title), "/project/" + project}, crumb{"Templates", templatesURL(project)})
@@ -258,10 +259,14 @@ func (ui *UI) templateCreate(v *request) error {
 	}
 	spec := ui.svc.Apps.NewSpec()
 	p.Fields = ui.specForm(&spec, true)
+	original, ok := ui.original(v, &p)
+	if ok {
+		spec = original
+	}
 	if err := p.read(v, &spec); err != nil {
 		return p.sendBack(v, err)
 	}
-	t, err := ui.svc.Templates.CreateTemplate(v.UserContext(), v.Actor, project, spec)
+	t, err := ui.svc.Templates.CreateTemplate(v.UserContext(), v.Actor, project, spec, original)
 	if err != nil {
 		return p.sendBack(v, err)
 	}

@@ -22,6 +22,8 @@ type ContainerInput struct {
 	spec.Spec
 	// Template is the id of the template that it came from; empty for none.
 	Template string
+	// Original is the stored definition that a new container is copied from, whose values keep their meaning.
+	Original spec.Spec
 }
 
 // ContainerView is a container, or one instance of its pool, as an actor sees it.
@@ -286,7 +288,7 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 	at := timeline.Now()
 	c = state.Container{ID: uuid.NewString(), Project: project}
 	ownHeartbeat(&in.Spec, "")
-	if err := s.define(a, &c, in); err != nil {
+	if err := s.define(a, &c, in, in.Original); err != nil {
 		return c, err
 	}
 	created := state.FlatContainer{
@@ -323,8 +325,8 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 }
 
 // define gives c a definition, with the values of c's secret keys that were left masked. Values from c, its template or
-// a restored revision are not interpreted again.
-func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, restored ...spec.Spec) (err error) {
+// another stored definition are not interpreted again.
+func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, stored ...spec.Spec) (err error) {
 	before := []spec.Spec{c.Spec}
 	c.Spec = in.Spec
 	password := c.TakeRegistryPassword()
@@ -339,7 +341,7 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, re
 		}
 	}
 	c.Template = in.Template
-	if err := c.Accept((*spec.Spec).Validate, state.KnownLevel, slices.Concat(before, restored)...); err != nil {
+	if err := c.Accept((*spec.Spec).Validate, state.KnownLevel, slices.Concat(before, stored)...); err != nil {
 		return err
 	}
 	if err := checkInput(&c.Spec, before...); err != nil {

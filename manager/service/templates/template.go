@@ -175,15 +175,16 @@ func (s *Service) MayCreateTemplate(a auth.Actor, project string) error {
 	return s.store.View(func(tx *state.Tx) error { return mayTemplates(tx, a, project, rightsOver(project).create) })
 }
 
-// CreateTemplate adds a template to a project, or to the site for an empty id.
-func (s *Service) CreateTemplate(ctx context.Context, a auth.Actor, project string,
-	in spec.Spec) (t state.Template, err error) {
+// CreateTemplate adds a template to a project, or to the site for an empty id. Values that were copied from a stored
+// original keep their meaning.
+func (s *Service) CreateTemplate(ctx context.Context, a auth.Actor, project string, in spec.Spec,
+	original ...spec.Spec) (t state.Template, err error) {
 	if err := s.MayCreateTemplate(a, project); err != nil {
 		return t, err
 	}
 	at := timeline.Now()
 	t = state.Template{ID: uuid.NewString(), Project: project, CreatedAt: at, ModifiedAt: at}
-	if t.Spec, err = s.cfg.Apps.TemplateSpec(in); err != nil {
+	if t.Spec, err = s.cfg.Apps.TemplateSpec(in, original...); err != nil {
 		return t, err
 	}
 	return timeline.Act[state.Template](ctx, s.cfg.Timeline, &state.TemplateCreated{Template: t},

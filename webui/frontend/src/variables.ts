@@ -213,6 +213,8 @@ function input(label: string, value: string, multiline = false): HTMLInputElemen
   made.setAttribute("aria-label", label);
   made.placeholder = label;
   made.spellcheck = false;
+  made.autocapitalize = "none";
+  made.setAttribute("autocorrect", "off");
   made.autocomplete = "off";
   made.value = value;
   return made;
