@@ -215,6 +215,7 @@ func readinessOf(v apps.ContainerView) client.Readiness {
 	out := client.Readiness{
 		Outcome:     orNull(string(v.Rollout.Outcome)),
 		PortProblem: orNull(v.Rollout.PortProblem().String()),
+		Step:        orNull(v.Step.String()),
 	}
 	if v.State == state.Running {
 		out.Ready = new(!v.Rollout.Starting && v.Instance.Closed == nil)

@@ -50,7 +50,7 @@ func newAnnouncementAdd() *cobra.Command {
 			return showAnnouncements(w, []client.Announcement{made})
 		})(c.CreateAnnouncement(cmd.Context(), in))
 	})
-	cmd.Flags().IntVar(&in.Days, "days", 0, "days that it is shown; 0 for no end")
+	cmd.Flags().Var(wholeDays(&in.Days, 0), "days", "days that it is shown; 0 for no end")
 	cmd.Flags().BoolVar(&in.Public, "public", false, "show it to people who aren't logged in, too")
 	cmd.Flags().BoolVar(&in.Mail, "mail", false, "send it to all users by mail, too")
 	return cmd

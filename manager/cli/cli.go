@@ -58,7 +58,7 @@ func run(args, environment []string, stdin io.Reader, stdout, stderr io.Writer) 
 	if err == nil {
 		return 0
 	}
-	fmt.Fprintln(stderr, "kiosc: "+err.Error())
+	fmt.Fprintln(stderr, "kiosc: "+err.Error()+dashHint(args))
 	if !begun {
 		return exitUsage
 	}

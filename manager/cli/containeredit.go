@@ -31,6 +31,9 @@ func showContainer(w io.Writer, c client.Container) error {
 	if c.Reason != nil {
 		rows = append(rows, []string{"Reason", *c.Reason})
 	}
+	if c.Step != nil {
+		rows = append(rows, []string{"Step", *c.Step})
+	}
 	if c.PortProblem != nil {
 		rows = append(rows, []string{"Warning", *c.PortProblem})
 	}

@@ -58,8 +58,7 @@ func (c *connection) downloadLog(cmd *cobra.Command, id string, filter client.Lo
 		return err
 	}
 	defer log.Close()
-	_, err = io.Copy(cmd.OutOrStdout(), log)
-	return err
+	return copyText(cmd.OutOrStdout(), log)
 }
 
 // printLog prints the last lines, and with follow those that come after them.

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/notation"
 	"kiosc/manager/client"
 )
 
@@ -25,7 +25,7 @@ func newContainerOpen() *cobra.Command {
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		for _, arg := range args[1:] {
-			name, value, ok := strings.Cut(arg, "=")
+			name, value, ok := notation.Assignment(arg)
 			if _, repeated := in.Parameters[name]; !ok || repeated {
 				return wrongUsage(fmt.Sprintf("%q: specify each parameter once, as NAME=VALUE", arg))
 			}

@@ -3,14 +3,18 @@
 package cli_test
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
+
+	"kiosc/cluster/state"
 )
 
 func inUTF16(t *testing.T, text string) string {
@@ -47,6 +51,66 @@ func TestConfigCheck_NamesWhatSystemdSkips(t *testing.T) {
 	}
 	stderr, code := check("\ufeff# Kiosc\r\nKIOSC_SESSION_IDLE=1 d\r\nKIOSC_DOCKER_MIN_FREE_DISK=1,5 GB, 5 %\r\n")
 	assert.Zero(t, code, stderr)
+	stderr, code = check("KIOSC_SESSION_IDLE=1h\nKIOSC_SESSION_IDLE=2h\n")
+	assert.Zero(t, code, stderr)
+	assert.Contains(t, stderr, "Line 2 (KIOSC_SESSION_IDLE) overrides line 1.")
+}
+
+func TestFrom_NamesTheWrongFormat(t *testing.T) {
+	s := newSite(t)
+	for text, cause := range map[string]string{
+		"# App\ntitle: App\n": "YAML is not supported",
+		`[{"title": "App"}]`:  "a JSON array",
+	} {
+		s.stdin = text
+		assert.Contains(t, s.refused(2, "container", "create", "Mice", "--from", "-"), cause)
+	}
+}
+
+func TestArguments_PastedFromADocument(t *testing.T) {
+	s := newSite(t)
+	id := s.Container("Jörg's app")
+	for _, name := range []string{"Jo\u0308rg’s\u00a0app", "Mice / Jörg's app\r", id + "\r"} {
+		assert.Contains(t, s.ok("container", "show", name), id)
+	}
+	other := s.Container("Jörg’s app")
+	assert.Contains(t, s.ok("container", "show", "Jörg’s app"), other, "an exact title comes first")
+	assert.Contains(t, s.refused(1, "container", "rm", "Jörg's app\r"), "more than one")
+
+	assert.Contains(t, s.refused(1, "container", "start", id, "–wait"), `"–wait" starts with a typographic dash`)
+	assert.Contains(t, s.refused(1, "container", "update", id, "--env", "'A=1'"), "contains a quote") // as in cmd.exe
+	assert.Contains(t, s.ok("container", "update", id, "--env", "export C=1", "--json"), `"C": "1"`)
+}
+
+func TestDaysFlag_AcceptsFormNotation(t *testing.T) {
+	f := newFake(t)
+	f.fallback = func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("{}")) }
+	for _, days := range []string{"14", "014", "2 weeks"} {
+		f.ok("announcement", "add", "Maintenance", "--days", days)
+		assert.Contains(t, f.requests()[len(f.requests())-1].body, `"days":14`, days)
+	}
+}
+
+func TestSecretLine_IsCompleteOrRejected(t *testing.T) {
+	f := newFake(t)
+	f.fallback = func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("{}")) }
+	send := func(stdin string) (stderr string, code int) {
+		_, stderr, code = (&terminal{stdin: stdin}).run("sync", "set", "A", "http://127.0.0.1", "--data-dir", f.dir)
+		return stderr, code
+	}
+	token := strings.Repeat("x", state.MaxRegistryPassword)
+	stderr, code := send(inUTF16(t, token+"\r\n"))
+	require.Zero(t, code, stderr)
+	assert.Empty(t, stderr)
+	assert.Contains(t, f.requests()[0].body, `"`+token+`"`)
+
+	stderr, _ = send("secret \r\n") // as from echo in cmd.exe
+	assert.Contains(t, stderr, "surrounding spaces")
+	for stdin, cause := range map[string]string{strings.Repeat(token, 9): "too long", "{\n}\n": "several lines"} {
+		stderr, code = send(stdin)
+		assert.Equal(t, 2, code)
+		assert.Contains(t, stderr, cause)
+	}
 }
 
 func TestFrom_WindowsEncodings(t *testing.T) {

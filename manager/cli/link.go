@@ -60,7 +60,7 @@ func newLinkCreate() *cobra.Command {
 			Terms:       terms,
 		}
 		if password {
-			line, err := firstLine(cmd.InOrStdin())
+			line, err := readSecretLine(cmd)
 			if err != nil {
 				return fmt.Errorf("reading the password: %w", err)
 			}
@@ -73,7 +73,7 @@ func newLinkCreate() *cobra.Command {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), made.Link)
 		return err
 	})
-	cmd.Flags().IntVar(&days, "days", 7, "days that the link is valid")
+	cmd.Flags().Var(wholeDays(&days, 7), "days", "days that the link is valid")
 	cmd.Flags().IntVar(&visitors, "visitors", 10, "how many can use it at a time")
 	cmd.Flags().BoolVar(&password, "password", false, "ask visitors for a password, the first line of standard input")
 	cmd.Flags().BoolVar(&review, "review", false, "make it for an anonymous review")

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"kiosc/cluster/notation"
 )
 
 // titleSeparator is between the titles of a path, such as "Lab / Mice".
@@ -24,17 +26,21 @@ type object interface {
 // find returns the one of all that a name stands for: its UUID or the beginning of that, its title, or as much of its
 // path as tells it from others, such as Mice/App. kind is what the objects are called.
 func find[T object](kind, name string, all []T) (found T, err error) {
-	wanted := strings.ReplaceAll(name, titleSeparator, "/")
-	byTitle := func(o T) bool {
-		for path := o.path(); len(path) > 0; path = path[1:] {
-			if strings.Join(path, "/") == wanted {
-				return true
+	byTitle := func(form func(string) string) func(T) bool {
+		wanted := strings.ReplaceAll(form(name), titleSeparator, "/")
+		return func(o T) bool {
+			for path := o.path(); len(path) > 0; path = path[1:] {
+				if form(strings.Join(path, "/")) == wanted {
+					return true
+				}
 			}
+			return false
 		}
-		return false
 	}
-	byID := func(o T) bool { return len(name) >= shortID && strings.HasPrefix(o.id(), strings.ToLower(name)) }
-	for _, fits := range []func(T) bool{byID, byTitle} {
+	id := strings.ToLower(notation.Clean(name))
+	byID := func(o T) bool { return len(id) >= shortID && strings.HasPrefix(o.id(), id) }
+	exact := func(text string) string { return text }
+	for _, fits := range []func(T) bool{byID, byTitle(exact), byTitle(notation.Appearance)} {
 		var candidates []T
 		for _, o := range all {
 			if fits(o) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/notation"
 	"kiosc/manager/client"
 )
 
@@ -311,11 +312,11 @@ func newNodeLabel() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			set := make(map[string]string)
 			for _, pair := range args[1:] {
-				k, v, ok := strings.Cut(pair, "=")
-				if !ok || k == "" {
+				k, v, ok := notation.Assignment(pair)
+				if !ok {
 					return wrongUsage(fmt.Sprintf("%q is no label; write KEY=VALUE", pair))
 				}
-				set[k] = v
+				set[k] = notation.Trim(v)
 			}
 			if len(set)+len(remove) == 0 {
 				return wrongUsage("give labels to set as KEY=VALUE, or to remove with --remove KEY")

@@ -30,7 +30,7 @@ func newRegistry() *cobra.Command {
 		Example: "  kiosc registry set Mice registry.example.org robot < password-file",
 		Args:    cobra.ExactArgs(3),
 	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
-		password, err := firstLine(cmd.InOrStdin())
+		password, err := readSecretLine(cmd)
 		if err != nil {
 			return fmt.Errorf("reading the password: %w", err)
 		}

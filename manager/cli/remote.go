@@ -94,7 +94,7 @@ func newSyncSet() *cobra.Command {
 		Example: "  kiosc sync set \"SODAR of the institute\" https://sodar.example.org < secret-file",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			line, err := firstLine(cmd.InOrStdin())
+			line, err := readSecretLine(cmd)
 			if err != nil {
 				return fmt.Errorf("reading the secret: %w", err)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/notation"
 	"kiosc/manager/client"
 	"kiosc/manager/settings"
 )
@@ -130,7 +131,7 @@ func newSettingsSet() *cobra.Command {
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		values := make(map[string]string)
 		for _, arg := range args {
-			name, value, _ := strings.Cut(arg, "=")
+			name, value, _ := notation.Assignment(arg)
 			if name == "" || value == "" {
 				return settings.Mistakes{fmt.Sprintf("%q is no VARIABLE=VALUE; \"kiosc settings reset\" brings a "+
 					"default back", arg)}

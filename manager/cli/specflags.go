@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -70,7 +71,7 @@ func (f *specFlag) json(cmd *cobra.Command) (any, error) {
 	}
 	if f.Value.Input == spec.InputPassword && text == "-" {
 		var err error
-		if text, err = firstLine(cmd.InOrStdin()); err != nil {
+		if text, err = readSecretLine(cmd); err != nil {
 			return nil, fmt.Errorf("reading the password: %w", err)
 		}
 	}
@@ -231,7 +232,10 @@ func readObject(cmd *cobra.Command, file string) (object map[string]json.RawMess
 	if warning != "" {
 		cmd.PrintErrf("WARNING: --from %s: %s.\n", file, warning)
 	}
-	if err := json.Unmarshal([]byte(notation.JSON(string(text))), &object); err != nil {
+	err = json.Unmarshal([]byte(notation.JSON(string(text))), &object)
+	if other, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return nil, wrongUsage(fmt.Sprintf("--from %s is no JSON object, but a JSON %s", file, other.Value))
+	} else if err != nil {
 		return nil, wrongUsage(fmt.Sprintf("--from %s is no JSON object: %v%s", file, err,
 			notation.JSONHint(text, err)))
 	}
@@ -248,7 +252,7 @@ func specRows(s client.Spec) (rows [][]string) {
 	var def spec.Spec
 	for _, field := range spec.Fields {
 		field.Value.SetJSON(&def, func(v any) bool { return json.Unmarshal(raw[field.Name], v) == nil })
-		if text := field.Value.Text(&def); text != "" {
+		if text := field.Value.Text(&def); text != "" && string(raw[field.Name]) != "null" {
 			rows = append(rows, []string{field.Label.String(), text})
 		}
 	}

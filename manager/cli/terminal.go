@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"regexp"
@@ -25,6 +26,30 @@ func (w textWriter) Write(text []byte) (int, error) {
 		return 0, err
 	}
 	return len(text), nil
+}
+
+// copyText is io.Copy that never splits a character, whose halves a textWriter would not recognize as a control.
+func copyText(to io.Writer, from io.Reader) error {
+	chunks := bufio.NewScanner(from)
+	chunks.Buffer(make([]byte, 32<<10), 32<<10)
+	chunks.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		n := len(data)
+		for i := max(0, n-utf8.UTFMax+1); i < n && !atEOF; i++ {
+			if !utf8.FullRune(data[i:]) {
+				n = i
+			}
+		}
+		if n == 0 {
+			return 0, nil, nil
+		}
+		return n, data[:n], nil
+	})
+	for chunks.Scan() {
+		if _, err := to.Write(chunks.Bytes()); err != nil {
+			return err
+		}
+	}
+	return chunks.Err()
 }
 
 // rawOutput returns standard output for data that must stay byte-exact, such as a file or a backup.

@@ -1,8 +1,10 @@
 package cli_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,4 +38,12 @@ func TestOutput_EscapesTerminalControls(t *testing.T) {
 	_, stderr, _ = f.run("audit", "verify")
 	require.Contains(t, stderr, "[2J")
 	require.NotRegexp(t, "[\x1b\u009b\x7f\r\u202e]", stderr)
+}
+
+func TestLogs_EscapeControlsAtAnyOffset(t *testing.T) {
+	const id, n = "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", 100_000
+	f := newFake(t)
+	f.fallback = func(w http.ResponseWriter, _ *http.Request) { w.Write(bytes.Repeat([]byte("\u009b€"), n)) }
+	stdout, _ := f.ok("container", "logs", id)
+	require.True(t, stdout == strings.Repeat(`\u009b€`, n), "a control was split between two writes")
 }

@@ -137,7 +137,7 @@ func readPassword(cmd *cobra.Command, stdin bool, in *client.AccountInput) error
 	if !stdin {
 		return nil
 	}
-	password, err := firstLine(cmd.InOrStdin())
+	password, err := readSecretLine(cmd)
 	if err != nil {
 		return fmt.Errorf("reading the password: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/notation"
 	"kiosc/manager/client"
 )
 
@@ -21,8 +22,15 @@ const defaultWait = 5 * time.Minute
 type waiting struct{ time.Duration }
 
 func (w *waiting) add(cmd *cobra.Command) {
-	cmd.Flags().Var(duration(&w.Duration, 0), "wait",
-		"wait for the result, for five minutes or a time such as --wait=2m")
+	limit := duration(&w.Duration, 0)
+	limit.parse = func(text string) (time.Duration, error) {
+		d, err := notation.Duration(text, 0)
+		if d < 0 { // the command would succeed without waiting
+			return 0, notation.ErrSyntax
+		}
+		return d, err
+	}
+	cmd.Flags().Var(limit, "wait", "wait for the result, for five minutes or a time such as --wait=2m")
 	cmd.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
 }
 
@@ -49,6 +57,8 @@ func (c *connection) awaitState(ctx context.Context, id, want string) error {
 		return outcome(now) != client.OutcomePending, nil
 	})
 	switch {
+	case err != nil && now.Step != nil:
+		return fmt.Errorf("%w: %s", err, plain(*now.Step))
 	case err != nil && isStarting(now.Status, now.Readiness):
 		return fmt.Errorf("%w. Port %d accepts no connections yet", err, now.Port)
 	case err != nil:

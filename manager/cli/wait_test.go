@@ -190,3 +190,20 @@ func TestDrain_MovedAppFails(t *testing.T) {
 	require.Contains(t, stderr, "elsewhere:\nShiny (Mice): the action failed: no image")
 	require.NotContains(t, f.names(), "GET /containers/api/detail/never-ready")
 }
+
+func TestWait_NegativeTime(t *testing.T) {
+	s := newSite(t)
+	s.Container("App")
+	s.refused(2, "container", "start", "App", "--wait=-1s")
+	require.Empty(t, s.PendingInstances())
+}
+
+func TestWait_TimeoutNamesTheStep(t *testing.T) {
+	for mode := range instanceModes {
+		t.Run(mode, func(t *testing.T) {
+			s := newSite(t)
+			s.createIn(mode)
+			require.Contains(t, s.refused(1, "container", "start", "App", "--wait=3s"), "goes on: Pulling image")
+		})
+	}
+}

@@ -41,6 +41,8 @@ type Readiness struct {
 	PortProblem *string `json:"port_problem"`
 	// Outcome is the result of the last action on all instances, or nil before the first action.
 	Outcome *string `json:"outcome"`
+	// Step is what a pending action is doing or waiting for, if that is known.
+	Step *string `json:"step"`
 }
 
 // The values of Readiness.Outcome.

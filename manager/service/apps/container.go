@@ -234,6 +234,11 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	if c.Pending() {
 		v.Step, v.Percent = s.cfg.Progress.Progress(c.ID)
 	}
+	for _, one := range pool { // progress is reported per instance
+		if v.Step == "" && one.Pending() && v.Rollout.Outcome == state.OutcomePending && v.Rights[auth.ViewLogs] {
+			v.Step, v.Percent = s.cfg.Progress.Progress(one.ID)
+		}
+	}
 	return v, nil
 }
 
