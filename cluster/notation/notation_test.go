@@ -116,7 +116,8 @@ func TestChoices_Variants(t *testing.T) {
 		},
 		"T cell|B cell": {
 			`"T cell" "B cell"`, `'T cell', 'B cell'`, "“T cell” „B\u00a0cell“", "T cell, B cell", `"T cell","B cell"`,
-			`["T cell", "B cell"]`, `c('T cell','B cell')`, "T cell\tB cell", "T cell\r\nB cell", `"T cell" | "B cell"`,
+			`["T cell", "B cell"]`, `c('T cell','B cell')`, "T cell\tB cell", "T cell\r\nB cell",
+			`"T cell" | "B cell"`,
 		},
 		"[0,1)|[1,2]":       {"[0,1) [1,2]"},
 		"&|||^":             {"& | ^"},

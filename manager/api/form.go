@@ -71,8 +71,8 @@ func isForm(c *fiber.Ctx) bool {
 	return name == fiber.MIMEApplicationForm || name == fiber.MIMEMultipartForm
 }
 
-// isMislabeledJSON reports whether a JSON object has the type of a form, which "curl -d" sends by default. As a form, it
-// would be one unknown field, and the request would succeed without effect.
+// isMislabeledJSON reports whether a JSON object has the type of a form, which "curl -d" sends by default. As a form,
+// it would be one unknown field, and the request would succeed without effect.
 func isMislabeledJSON(c *fiber.Ctx) bool {
 	if incoming.IsForm(c) {
 		return false

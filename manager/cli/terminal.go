@@ -13,8 +13,8 @@ import (
 // controls are the characters that control a terminal or reorder its text, except tab and newline.
 var controls = regexp.MustCompile(`[\x00-\x08\x0b-\x1f\x7f-\x{9f}\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 
-// textWriter escapes controls in all that a command prints, including errors and text that goes through a pager. It uses
-// the notation of JSON, so JSON output keeps its values.
+// textWriter escapes controls in all that a command prints, including errors and text that goes through a pager. It
+// uses the notation of JSON, so JSON output keeps its values.
 type textWriter struct{ raw io.Writer }
 
 func (w textWriter) Write(text []byte) (int, error) {
