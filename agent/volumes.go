@@ -24,7 +24,11 @@ func (j *job) prepareVolumes(ctx context.Context, made wire.Observed) error {
 				"or restarts. Add a volume at this path to keep it.", path))
 		}
 	}
-	err = j.engine.ChownVolumes(ctx, made.DockerID, spec)
+	readOnly, err := j.engine.ChownVolumes(ctx, made.DockerID, spec)
+	for _, path := range readOnly {
+		j.line("task", "warning", fmt.Sprintf("The app may be unable to write to %s, because the volume belongs to "+
+			"another user than the image's. An administrator can change its owner on the Docker host.", path))
+	}
 	if err == nil || ctx.Err() != nil {
 		return err
 	}

@@ -26,27 +26,29 @@ const (
 )
 
 // ChownVolumes makes the user of a created Docker container the owner of its new volumes. Only a volume's top directory
-// changes, and never if an app has stored data in it.
+// changes, and never if an app has stored data in it. It returns the paths of those that the user cannot write to.
 //
 // It uses Docker's archive API, so it needs no shell in the image and no access to the host's files.
-func (e *Engine) ChownVolumes(ctx context.Context, dockerID string, spec wire.Spec) error {
+func (e *Engine) ChownVolumes(ctx context.Context, dockerID string, spec wire.Spec) (readOnly []string, err error) {
 	if len(spec.Volumes) == 0 {
-		return nil
+		return nil, nil
 	}
 	app, err := e.inspect(ctx, dockerID)
 	if err != nil || isRoot(app.Config.User) {
-		return err
+		return nil, err
 	}
 	limit := limitOf(ctx, callTimeout)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return e.judge(ctx, limit, e.chownVolumes(ctx, app, e.mounts(spec)), "setting the owner of the volumes")
+	readOnly, err = e.chownVolumes(ctx, app, e.mounts(spec))
+	return readOnly, e.judge(ctx, limit, err, "setting the owner of the volumes")
 }
 
-func (e *Engine) chownVolumes(ctx context.Context, app container.InspectResponse, volumes []mount.Mount) (err error) {
+func (e *Engine) chownVolumes(ctx context.Context, app container.InspectResponse,
+	volumes []mount.Mount) (readOnly []string, err error) {
 	helper, err := e.createHelper(ctx, app, volumes)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), checkTimeout)
@@ -57,36 +59,43 @@ func (e *Engine) chownVolumes(ctx context.Context, app container.InspectResponse
 	}()
 	uid, gid, err := e.resolveUser(ctx, helper, app.Config.User)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, v := range volumes {
 		dir, empty, err := e.statDirectory(ctx, helper, path.Join(helperDir, v.Source))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if dir.Uid == uid {
 			continue
 		}
-		free, err := e.neverUsed(ctx, v.Source, app.Image)
-		// While a volume is empty, Docker resets its owner to that of the image's directory for each new container.
-		if err == nil && !free && empty {
-			if free = dir.Uid == 0; !free {
-				free, err = e.unshared(ctx, v.Source, app)
+		switch free, err := e.mayChown(ctx, v.Source, app, dir.Uid, empty); {
+		case err != nil:
+			return nil, err
+		case free:
+			header := tar.Header{Typeflag: tar.TypeDir, Name: v.Source + "/", Uid: uid, Gid: gid,
+				Mode: dir.Mode | 0o700, ModTime: dir.ModTime}
+			if err := e.extractHeader(ctx, helper, &header); err != nil {
+				return nil, err
 			}
-		}
-		if err != nil {
-			return err
-		}
-		if !free {
-			continue
-		}
-		header := tar.Header{Typeflag: tar.TypeDir, Name: v.Source + "/", Uid: uid, Gid: gid, Mode: dir.Mode | 0o700,
-			ModTime: dir.ModTime}
-		if err := e.extractHeader(ctx, helper, &header); err != nil {
-			return err
+		case uid != 0 && dir.Mode&0o002 == 0 && (dir.Gid != gid || dir.Mode&0o020 == 0):
+			readOnly = append(readOnly, v.Target)
 		}
 	}
-	return nil
+	return readOnly, nil
+}
+
+// mayChown reports whether a volume can get another owner without taking it from an app. An empty one may need that
+// repeatedly, because Docker resets its owner to that of the image's directory for each new container.
+func (e *Engine) mayChown(ctx context.Context, name string, app container.InspectResponse, owner int,
+	empty bool) (bool, error) {
+	if unused, err := e.neverUsed(ctx, name, app.Image); unused || err != nil || !empty {
+		return unused, err
+	}
+	if owner == 0 {
+		return true, nil
+	}
+	return e.unshared(ctx, name, app)
 }
 
 // createHelper creates a Docker container that has the app's image and volumes, and never runs. The app's own is

@@ -63,6 +63,13 @@ func createFrom(t *testing.T, e *engine.Engine, imageID string, spec wire.Spec) 
 	return id
 }
 
+func chown(t *testing.T, e *engine.Engine, id string, spec wire.Spec) (readOnly []string) {
+	t.Helper()
+	readOnly, err := e.ChownVolumes(t.Context(), id, spec)
+	require.NoError(t, err)
+	return readOnly
+}
+
 func runToExit(t *testing.T, e *engine.Engine, id string) string {
 	t.Helper()
 	require.NoError(t, e.Start(t.Context(), id))
@@ -88,14 +95,15 @@ func testANewVolumeBelongsToTheUser(t *testing.T) {
 			spec.Volumes = append(spec.Volumes, wire.Volume{Name: randomHex(4), Path: path})
 		}
 		id := createFrom(t, e, imageWithUser(t, c.user, c.files), spec)
-		require.NoError(t, e.ChownVolumes(t.Context(), id, spec))
+		require.Empty(t, chown(t, e, id, spec))
 		require.Equal(t, strings.Repeat(c.owner+" 755\n", len(spec.Volumes)), runToExit(t, e, id), c.user)
 	}
 
 	spec := specOf(project)
 	spec.Volumes = []wire.Volume{{Name: "work", Path: "/work"}}
 	id := createFrom(t, e, imageWithUser(t, "stranger", accounts), spec)
-	require.ErrorContains(t, e.ChownVolumes(t.Context(), id, spec), `/etc/passwd has no entry for "stranger"`)
+	_, err := e.ChownVolumes(t.Context(), id, spec)
+	require.ErrorContains(t, err, `/etc/passwd has no entry for "stranger"`)
 	paths, err := e.ImageVolumes(t.Context(), id)
 	require.NoError(t, err)
 	require.Equal(t, []string{"/declared"}, paths)
@@ -112,9 +120,11 @@ func testAUsedVolumeKeepsItsOwner(t *testing.T) {
 	require.Equal(t, "write works\n", runToExit(t, e, createFrom(t, e, imageID(t, e), spec)))
 
 	spec.Command = []string{"owner", "/used", "/used/file", "/unused"}
+	readOnly := []string{"/used"}
 	for _, user := range []string{"jovyan", "1234"} { // the second must not take the volume from the first
 		id := createFrom(t, e, imageWithUser(t, user, accounts), spec)
-		require.NoError(t, e.ChownVolumes(t.Context(), id, spec))
+		require.Equal(t, readOnly, chown(t, e, id, spec), user)
+		readOnly = append(readOnly, "/unused")
 		require.Equal(t, "0:0 755\n0:0 644\n1000:100 755\n", runToExit(t, e, id))
 	}
 }
@@ -125,7 +135,7 @@ func testAnEmptyVolumeStaysWritable(t *testing.T) {
 	spec := specOf(randomHex(4), "write", "/empty/file", "results")
 	spec.Volumes = []wire.Volume{{Name: "work", Path: "/empty"}}
 	first := createFrom(t, e, imageID, spec)
-	require.NoError(t, e.ChownVolumes(t.Context(), first, spec))
+	require.Empty(t, chown(t, e, first, spec))
 	createFrom(t, e, imageID, spec) // a second replica
 	require.Equal(t, "write works\n", runToExit(t, e, first))
 }
@@ -141,7 +151,7 @@ func testAnEmptyVolumeFollowsItsApp(t *testing.T) {
 		id, err := e.Create(t.Context(), m)
 		require.NoError(t, err)
 		t.Cleanup(func() { e.Remove(context.Background(), id) })
-		require.NoError(t, e.ChownVolumes(t.Context(), id, spec))
+		require.Empty(t, chown(t, e, id, spec))
 		require.Equal(t, user+" 755\n", runToExit(t, e, id))
 	}
 }
