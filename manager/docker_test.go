@@ -87,14 +87,16 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	require.Equal(t, "A Docker container uses it.", results["busy"].Detail.String())
 
 	var told []struct {
-		Name   string              `json:"event_name"`
-		Status []map[string]string `json:"status_changes"`
+		Name   string `json:"event_name"`
+		Status []struct {
+			Type string `json:"status_type"`
+		} `json:"status_changes"`
 	}
 	n.api(token, http.MethodGet, "/timeline/api/list/site", nil, &told)
 	var lines []string
 	for _, e := range told {
 		for _, status := range e.Status {
-			lines = append(lines, e.Name+" "+status["status_type"])
+			lines = append(lines, e.Name+" "+status.Type)
 		}
 	}
 	require.Subset(t, lines, []string{"docker_remove SUBMIT", "docker_remove OK", "docker_remove FAILED"})
