@@ -232,6 +232,21 @@ func (s storeSite) discardedLimitIsReported() {
 	s.waitLog(id, "Limitation discarded")
 }
 
+// Each host builds the demo image, so its ID differs and no registry has it.
+func TestImageStore_DemoIsALocalBuild(t *testing.T) {
+	t.Parallel()
+	s := startStoreSite(t, testbed.Options{Engines: []testbed.Engine{testbed.Containerd, testbed.Containerd}})
+	id := s.Create("demo", nil)
+	for _, host := range []string{"d1", "d2"} {
+		s.CLI("container", "update", id, "--constraints", "node.name == "+host)
+		for _, action := range []string{"start", "update-image", "stop"} {
+			s.do(action, id)
+		}
+		require.Len(t, s.Containers(id)[host], 1)
+		require.Empty(t, s.digest(id))
+	}
+}
+
 func TestImageStore_FailoverToTheOtherKind(t *testing.T) {
 	t.Parallel()
 	testbed.EachEngine(t, func(t *testing.T, from testbed.Engine) {
