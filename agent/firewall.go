@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"kiosc/agent/content"
@@ -41,7 +42,12 @@ type firewallSync struct {
 	first    chan struct{}           // closed after the first look
 	once     sync.Once
 
+	due       chan struct{} // has a value if the rules should be written before the next tick
+	isolating atomic.Bool   // whether the host had private instances at the last look
+
 	mu       sync.Mutex
+	private  []string // see setPrivate
+	unsaved  bool     // whether private is newer than privateFile
 	managers []netip.Addr
 	why      *msg.Text // see status
 }
@@ -52,6 +58,8 @@ func newFirewallSync(a *Agent) *firewallSync {
 		every:    lookAtRules,
 		resolved: make(map[string][]netip.Addr),
 		first:    make(chan struct{}),
+		due:      make(chan struct{}, 1),
+		private:  loadPrivate(a.cfg.Dir, a.logger),
 	}
 }
 
@@ -61,12 +69,15 @@ func (f *firewallSync) run(ctx context.Context) {
 	}
 	tick := time.NewTicker(f.every)
 	defer tick.Stop()
+	f.resolve(ctx)
 	for {
-		f.resolve(ctx)
-		_ = f.reconcile(ctx) // retried at the next tick
+		f.savePrivate()
+		_, _ = f.reconcile(ctx) // retried at the next tick
 		f.once.Do(func() { close(f.first) })
 		select {
 		case <-tick.C:
+			f.resolve(ctx)
+		case <-f.due:
 		case <-ctx.Done():
 			return // the rules stay, as the containers do
 		}
@@ -101,17 +112,32 @@ func (f *firewallSync) status() *msg.Text {
 }
 
 // reconcile brings the rules up to date. It is also called before each start of a container, whose network may be new.
-// It fails if Docker is unavailable, because the start must then wait for its rules.
-func (f *firewallSync) reconcile(ctx context.Context) error {
+// It fails if Docker is unavailable, because the start must then wait for its rules. notIsolated is the reason
+// why private instances are unprotected.
+func (f *firewallSync) reconcile(ctx context.Context) (notIsolated, err error) {
 	if f.agent.cfg.Firewall == nil {
-		return nil
+		return nil, nil
 	}
 	f.looking.Lock()
 	defer f.looking.Unlock()
-	err := f.apply(ctx)
-	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) {
-		return cmp.Or(ctx.Err(), err)
+	unsupported := f.checkEngine(ctx)
+	exposed := unsupported
+	if unsupported == nil {
+		exposed = f.apply(ctx)
 	}
+	if ctx.Err() != nil || errors.Is(exposed, engine.ErrUnavailable) {
+		return nil, cmp.Or(ctx.Err(), exposed)
+	}
+	f.reportExposed(exposed)
+	notIsolated = f.isolate(ctx, unsupported)
+	if ctx.Err() != nil || errors.Is(notIsolated, engine.ErrUnavailable) {
+		return nil, cmp.Or(ctx.Err(), notIsolated)
+	}
+	f.agent.engine.Warn("isolation", f.isolationWarning(notIsolated))
+	return notIsolated, nil
+}
+
+func (f *firewallSync) reportExposed(err error) {
 	var why msg.Text
 	if err != nil {
 		why = msg.Truncate(msg.New("Apps can reach the ports of this host: %s.", err), wire.MaxWarning)
@@ -126,7 +152,6 @@ func (f *firewallSync) reconcile(ctx context.Context) error {
 		f.agent.logger.Info("the firewall protects this host again")
 	}
 	f.why = &why
-	return nil
 }
 
 var errElsewhere = msg.Error("the agent is not in the network namespace of this Docker Engine, as with rootless " +
@@ -134,17 +159,19 @@ var errElsewhere = msg.Error("the agent is not in the network namespace of this 
 
 var errPodman = msg.Error("Podman is unsupported, and the firewall leaves its networks unprotected; use Docker Engine")
 
-func (f *firewallSync) apply(ctx context.Context) error {
+// checkEngine fails if this host's packet filter does not see the engine's networks.
+func (f *firewallSync) checkEngine(ctx context.Context) error {
 	if f.agent.engine.IsPodman() {
 		return errPodman
 	}
 	local, err := f.agent.engine.Local(ctx)
-	if err != nil {
-		return err
-	}
-	if !local {
+	if err == nil && !local {
 		return errElsewhere
 	}
+	return err
+}
+
+func (f *firewallSync) apply(ctx context.Context) error {
 	networks, err := f.networks(ctx)
 	if err != nil {
 		return err
@@ -182,13 +209,14 @@ func (f *firewallSync) verify(ctx context.Context, networks []firewall.Network) 
 func (f *firewallSync) networks(ctx context.Context) (list []firewall.Network, err error) {
 	networks, err := f.agent.engine.ProjectNetworks(ctx)
 	for _, n := range networks {
-		list = append(list, firewall.Network{
-			Bridge:  n.Bridge,
-			Gateway: netip.AddrPortFrom(n.Gateway, content.Port),
-		})
+		list = append(list, firewallNetwork(n))
 	}
 	slices.SortFunc(list, func(a, b firewall.Network) int { return cmp.Compare(a.Bridge, b.Bridge) })
 	return list, err
+}
+
+func firewallNetwork(n engine.ProjectNetwork) firewall.Network {
+	return firewall.Network{Bridge: n.Bridge, Gateway: netip.AddrPortFrom(n.Gateway, content.Port)}
 }
 
 // nameservers are the DNS servers that this host asks, and that Docker gives to containers: one may be the host itself,

@@ -22,18 +22,19 @@ import (
 	"kiosc/deploy/testbed"
 )
 
+const ownHostMarker = "KIOSC_TEST_ON_OWN_HOST"
+
 // onOwnHost runs the test again in a child process on a new testbed host, and reports whether the caller is that child.
 // The host has no default route, so the test's packets and rule changes cannot affect this machine or its network.
 func onOwnHost(t *testing.T) bool {
 	t.Helper()
-	const marker = "KIOSC_TEST_ON_OWN_HOST"
-	if os.Getenv(marker) != "" {
+	if os.Getenv(ownHostMarker) != "" {
 		return true
 	}
 	binary, err := os.Executable()
 	require.NoError(t, err)
 	child := testbed.Up(t, 1, 0).Enter("d1", binary, "-test.v", "-test.timeout=5m", "-test.run=^"+t.Name()+"$")
-	child.Env = append(child.Env, marker+"=1")
+	child.Env = append(child.Env, ownHostMarker+"=1")
 	out, err := child.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "--- PASS: "+t.Name())

@@ -291,7 +291,7 @@ func (j *job) startDocker(ctx context.Context, o wire.Observed) (string, wire.Ob
 	if err := j.report(ctx, false, "created", o); err != nil {
 		return "", o, err
 	}
-	if err := j.agent.firewall.reconcile(ctx); err != nil {
+	if err := j.protect(ctx); err != nil {
 		return "", o, err
 	}
 	j.serveFiles(ctx)

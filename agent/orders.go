@@ -202,6 +202,7 @@ func (o *orders) receive(ctx context.Context) error {
 		case *wire.InventoryRequest:
 			o.takeInventory()
 		case *wire.Lease:
+			a.firewall.setPrivate(m.Private)
 			if err := o.answerLease(m); err != nil {
 				return err
 			}

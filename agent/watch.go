@@ -51,6 +51,7 @@ func (w *watch) run(ctx context.Context) {
 		err := w.agent.engine.Events(ctx, func() {
 			wait = firstBackoff
 			w.back(ctx)
+			w.agent.firewall.portsChanged()
 			if err := w.agent.engine.Refresh(ctx); err != nil && ctx.Err() == nil {
 				logger.Warn("cannot check which resource limits Docker enforces", "error", err)
 			}
@@ -180,6 +181,7 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 		DataSources: w.agent.engine.DataSources(),
 
 		SupportsEntrypoint: true,
+		SupportsPrivate:    true,
 	}
 }
 
@@ -188,6 +190,7 @@ func (w *watch) event(ctx context.Context) func(engine.Event) error {
 	return func(e engine.Event) error {
 		if e.Action == "start" {
 			w.agent.followers.follow(e.Container, e.DockerID)
+			w.agent.firewall.portsChanged()
 		}
 		return w.agent.observe(ctx, e.Container, e.DockerID)
 	}

@@ -38,6 +38,7 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 	}
 	config.Labels[labelPort] = strconv.Itoa(spec.Port)
+	config.Labels[labelPrivate] = strconv.FormatBool(spec.Private)
 	if path := cmp.Or(spec.Heartbeat, spec.Ready); path != "" {
 		beat := strconv.Itoa(spec.Port) + path
 		if spec.TLS {

@@ -46,6 +46,7 @@ const (
 	labelData       = "kiosc.data"
 	labelHeartbeat  = "kiosc.heartbeat" // as in wire.Observed
 	labelPort       = "kiosc.port"
+	labelPrivate    = "kiosc.private" // as in wire.Spec
 	labelBinary     = "kiosc.binary"
 	labelDigest     = "kiosc.image.digest"
 	// labelOwn stands before people's own labels, so that they are never taken for those above.

@@ -1,35 +1,23 @@
 // Package firewall blocks traffic from project containers to their Docker host, the managers, other Docker networks and
-// link-local addresses such as a cloud metadata service.
+// link-local addresses such as a cloud metadata service. It also blocks connections to private instances.
 //
-// It owns four chains in the mangle table, named after the node, and the two jumps to them. It changes no other rule
-// and inspects only packets from Docker bridges.
+// It owns chains in the mangle table that are named after the node, and the jumps to them. It changes no other rule
+// and inspects only packets from and to Docker bridges.
 //
 // Invariants:
-//   - Packets from networks that it does not manage pass, as do responses on connections made to a container.
+//   - Packets between networks that it does not manage pass, as do responses on allowed connections.
 //   - It only denies, so other firewalls may still drop what it allows. The mangle table precedes their rules and
 //     Docker's, so their order and reloads do not matter.
-//   - Rules are replaced atomically.
+//   - Each ruleset is replaced atomically.
 package firewall
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"net"
+	"io"
 	"net/netip"
-	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
-
-	"kiosc/cluster/msg"
-)
-
-// callTimeout bounds one call of iptables, lockWait how long it waits for others that change rules, in seconds.
-const (
-	callTimeout = 20 * time.Second
-	lockWait    = "5"
 )
 
 // Network is a project's network on this host.
@@ -75,8 +63,7 @@ func ParseEndpoint(text string) (p Endpoint, err error) {
 
 // Firewall has the rules of one node. Its methods are for one caller at a time.
 type Firewall struct {
-	prefix string // of the chains' names
-	pruned bool   // whether what other nodes have left was looked for
+	host, isolation4, isolation6 ruleset
 }
 
 // common begins the names of all nodes' chains, idLength is how much of a node's id follows; names have 28 characters
@@ -95,7 +82,12 @@ func New(node string) *Firewall {
 		return -1
 	}
 	node = strings.Map(keep, node)
-	return &Firewall{prefix: common + node[:min(idLength, len(node))]}
+	prefix := common + node[:min(idLength, len(node))]
+	return &Firewall{
+		host:       ruleset{layout: hostLayout, command: iptables, prefix: prefix},
+		isolation4: ruleset{layout: isolationLayout, command: iptables, prefix: prefix},
+		isolation6: ruleset{layout: isolationLayout, command: ip6tables, prefix: prefix},
+	}
 }
 
 // The chains, by what follows the prefix: those that packets to the host and through it come to, and what is asked of
@@ -105,177 +97,54 @@ const (
 	through, throughRules = "-FW", "-FW2"
 )
 
-// ErrNotAllowed says that this process may not change the packet filter, ErrMissing that the host has no iptables.
-var (
-	ErrNotAllowed = msg.Error("the agent may not change the packet filter; it must run as root or have CAP_NET_ADMIN")
-	ErrMissing    = msg.Error("iptables is not installed")
-)
+var hostLayout = layout{
+	chains:    []string{toHost, through, toHostRules, throughRules},
+	jumps:     [][2]string{{"INPUT", toHost}, {"FORWARD", through}},
+	direction: "-i",
+}
 
-// Apply makes the rules what they should be, also where somebody has removed them in between. Without networks it
-// removes them. The first time it also removes chains that other nodes have left, whose networks are gone.
+// Apply writes the rules for packets from the networks, which also restores rules that were removed. Without networks,
+// it removes the rules.
 func (g *Firewall) Apply(ctx context.Context, r Rules) error {
-	now, err := list(ctx)
-	if err != nil {
-		return err
-	}
-	if !g.pruned {
-		prune(ctx, now, g.prefix)
-		g.pruned = true
-	}
-	var change strings.Builder
 	if len(r.Networks) == 0 {
-		remove(&change, now, g.prefix)
-	} else {
-		g.write(&change, now, r)
+		return g.host.replace(ctx, nil)
 	}
-	return commit(ctx, &change)
-}
-
-func prune(ctx context.Context, now []string, mine string) {
-	for _, prefix := range abandoned(now) {
-		if prefix != mine {
-			var change strings.Builder
-			remove(&change, now, prefix)
-			_ = commit(ctx, &change) // another node may just have done it
-		}
-	}
-}
-
-// commit makes all changes at once, or none.
-func commit(ctx context.Context, change *strings.Builder) error {
-	if change.Len() == 0 {
-		return nil
-	}
-	_, err := run(ctx, "*mangle\n"+change.String()+"COMMIT\n", "iptables-restore", "-w", lockWait, "--noflush")
-	return err
+	return g.host.replace(ctx, r.write)
 }
 
 // linkLocal has the metadata services of clouds.
 const linkLocal = "169.254.0.0/16"
 
-func (g *Firewall) write(w *strings.Builder, now []string, r Rules) {
-	for _, suffix := range []string{toHost, toHostRules, through, throughRules} {
-		fmt.Fprintf(w, ":%s%s - [0:0]\n", g.prefix, suffix) // made, or emptied
-	}
-	for _, jump := range jumps(g.prefix) {
-		if !slices.Contains(now, "-A "+jump) {
-			fmt.Fprintf(w, "-I %s\n", jump)
-		}
-	}
+func (r Rules) write(w io.Writer, prefix string) {
 	for _, suffix := range []string{toHost, through} {
-		fmt.Fprintf(w, "-A %s%s -m conntrack --ctstate ESTABLISHED,RELATED --ctdir REPLY -j RETURN\n", g.prefix, suffix)
+		fmt.Fprintf(w, "-A %s%s -m conntrack --ctstate ESTABLISHED,RELATED --ctdir REPLY -j RETURN\n", prefix, suffix)
 	}
 	for _, n := range r.Networks {
-		fmt.Fprintf(w, "-A %s%s -i %s -d %s -p tcp --dport %d -j RETURN\n", g.prefix, toHost, n.Bridge,
+		fmt.Fprintf(w, "-A %s%s -i %s -d %s -p tcp --dport %d -j RETURN\n", prefix, toHost, n.Bridge,
 			n.Gateway.Addr(), n.Gateway.Port())
-		fmt.Fprintf(w, "-A %s%s -i %s -o %[3]s -j RETURN\n", g.prefix, through, n.Bridge)
+		fmt.Fprintf(w, "-A %s%s -i %s -o %[3]s -j RETURN\n", prefix, through, n.Bridge)
 		for _, chain := range [][2]string{{toHost, toHostRules}, {through, throughRules}} {
-			fmt.Fprintf(w, "-A %s%s -i %s -j %s%s\n", g.prefix, chain[0], n.Bridge, g.prefix, chain[1])
+			fmt.Fprintf(w, "-A %s%s -i %s -j %s%s\n", prefix, chain[0], n.Bridge, prefix, chain[1])
 		}
 	}
 	for _, suffix := range []string{toHostRules, throughRules} {
 		for _, p := range r.Allowed {
 			if p.Port == 0 {
-				fmt.Fprintf(w, "-A %s%s -d %s -j RETURN\n", g.prefix, suffix, p.Prefix)
+				fmt.Fprintf(w, "-A %s%s -d %s -j RETURN\n", prefix, suffix, p.Prefix)
 				continue
 			}
 			for _, protocol := range []string{"tcp", "udp"} {
-				fmt.Fprintf(w, "-A %s%s -d %s -p %s --dport %d -j RETURN\n", g.prefix, suffix, p.Prefix, protocol,
+				fmt.Fprintf(w, "-A %s%s -d %s -p %s --dport %d -j RETURN\n", prefix, suffix, p.Prefix, protocol,
 					p.Port)
 			}
 		}
 	}
-	fmt.Fprintf(w, "-A %s%s -j DROP\n-A %s%s -d %s -j DROP\n", g.prefix, toHostRules, g.prefix, throughRules, linkLocal)
+	fmt.Fprintf(w, "-A %s%s -j DROP\n-A %s%s -d %s -j DROP\n", prefix, toHostRules, prefix, throughRules, linkLocal)
 	for _, m := range r.Managers {
-		fmt.Fprintf(w, "-A %s%s -d %s -j DROP\n", g.prefix, throughRules, m)
+		fmt.Fprintf(w, "-A %s%s -d %s -j DROP\n", prefix, throughRules, m)
 	}
-	// Docker keeps its networks apart, too, but for a moment each time that it makes one: it takes its rule away then and
-	// puts it in again at the top.
+	// Docker separates its networks too, but briefly removes its rule whenever it creates one.
 	for _, bridges := range []string{"br-+", "docker0"} {
-		fmt.Fprintf(w, "-A %s%s -o %s -j DROP\n", g.prefix, throughRules, bridges)
+		fmt.Fprintf(w, "-A %s%s -o %s -j DROP\n", prefix, throughRules, bridges)
 	}
-}
-
-// jumps are the rules, as iptables lists them, by which packets come to a node's chains: those of bridges that Docker
-// has named.
-func jumps(prefix string) []string {
-	return []string{"INPUT -i br-+ -j " + prefix + toHost, "FORWARD -i br-+ -j " + prefix + through}
-}
-
-// remove takes the chains of a prefix away.
-func remove(w *strings.Builder, now []string, prefix string) {
-	chains := 0
-	for _, suffix := range []string{toHost, through, toHostRules, throughRules} {
-		if slices.Contains(now, "-N "+prefix+suffix) {
-			chains++
-		}
-	}
-	if chains == 0 {
-		return
-	}
-	for _, jump := range jumps(prefix) {
-		if slices.Contains(now, "-A "+jump) {
-			fmt.Fprintf(w, "-D %s\n", jump)
-		}
-	}
-	for _, do := range []string{"F", "X"} {
-		for _, suffix := range []string{toHost, through, toHostRules, throughRules} {
-			if slices.Contains(now, "-N "+prefix+suffix) {
-				fmt.Fprintf(w, "-%s %s%s\n", do, prefix, suffix)
-			}
-		}
-	}
-}
-
-// abandoned lists the prefixes of chains all of whose bridges are gone.
-func abandoned(now []string) (prefixes []string) {
-	alive := make(map[string]bool)
-	for _, line := range now {
-		words := strings.Fields(line)
-		if len(words) == 2 && words[0] == "-N" && strings.HasPrefix(words[1], common) &&
-			strings.HasSuffix(words[1], toHost) {
-			prefixes = append(prefixes, strings.TrimSuffix(words[1], toHost))
-		}
-		if i := slices.Index(words, "-i"); len(words) > 2 && words[0] == "-A" && i >= 0 && i+1 < len(words) {
-			if _, err := net.InterfaceByName(words[i+1]); err == nil {
-				alive[strings.TrimSuffix(words[1], toHost)] = true
-			}
-		}
-	}
-	return slices.DeleteFunc(prefixes, func(p string) bool { return alive[p] })
-}
-
-// list returns the mangle table, a rule or chain a line.
-func list(ctx context.Context) ([]string, error) {
-	out, err := run(ctx, "", "iptables", "-w", lockWait, "-t", "mangle", "-S")
-	return strings.Split(out, "\n"), err
-}
-
-// places are where iptables may be that isn't on the path of ordinary users.
-var places = []string{"", "/usr/sbin/", "/sbin/"}
-
-func run(ctx context.Context, stdin, name string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	var out, problem bytes.Buffer
-	path, err := "", error(ErrMissing)
-	for _, endpoint := range places {
-		if path, err = exec.LookPath(endpoint + name); err == nil {
-			break
-		}
-	}
-	if err != nil {
-		return "", ErrMissing
-	}
-	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &problem
-	if err := cmd.Run(); err != nil {
-		text := problem.String()
-		if strings.Contains(text, "Permission denied") || strings.Contains(text, "Operation not permitted") {
-			return "", ErrNotAllowed
-		}
-		line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-		return "", fmt.Errorf("%s fails: %w (%s)", name, err, line)
-	}
-	return out.String(), nil
 }

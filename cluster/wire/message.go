@@ -110,6 +110,9 @@ type InventoryRequest struct{}
 type Lease struct {
 	Seq      uint64
 	Duration time.Duration
+	// Private lists the host's private instances, in the first lease of a stream. It covers Docker containers that an
+	// older manager or agent created without Spec.Private.
+	Private []string `cbor:",omitempty"`
 }
 
 // LeaseAck answers a Lease at once. To the leader it is the sign of life of the host.
@@ -158,6 +161,8 @@ type Inventory struct {
 	Volumes *VolumeList `cbor:",omitempty"`
 	// SupportsEntrypoint is false for older agents, which would ignore Spec.Entrypoint and Spec.Init.
 	SupportsEntrypoint bool `cbor:",omitempty"`
+	// SupportsPrivate is false for older agents, which ignore Spec.Private and Lease.Private.
+	SupportsPrivate bool `cbor:",omitempty"`
 }
 
 // Observed is what the Docker Engine says of one Docker container.

@@ -60,6 +60,8 @@ type Spec struct {
 	// Entrypoint replaces the image's, and Init runs Docker's init as process 1; see Inventory.SupportsEntrypoint.
 	Entrypoint []string `cbor:",omitempty"`
 	Init       bool     `cbor:",omitempty"`
+	// Private means that no other container may connect to this one; see Inventory.SupportsPrivate.
+	Private bool `cbor:",omitempty"`
 }
 
 // HasMountAt reports whether a volume or a data mount is at exactly this path.

@@ -57,7 +57,7 @@ func fill(to io.Writer, program string, from system, doc string) (processor stri
 		}
 		out.file(name, 0o755, content)
 	}
-	for _, name := range []string{"iptables", "iptables-restore"} {
+	for _, name := range []string{"iptables", "iptables-restore", "ip6tables", "ip6tables-restore"} {
 		out.link("usr/sbin/"+name, path.Base(filter))
 	}
 	if doc != "" {
@@ -105,7 +105,7 @@ func (s system) packetFilter(debian string) (map[string]string, error) {
 		if !strings.HasPrefix(path.Base(name), "libxtables.so.") {
 			continue
 		}
-		for _, extension := range []string{"standard", "conntrack", "tcp", "udp"} {
+		for _, extension := range []string{"standard", "conntrack", "physdev", "tcp", "udp"} {
 			extension = path.Join(path.Dir(name), "xtables", "libxt_"+extension+".so")
 			files[extension] = filepath.Join(string(s), extension)
 		}

@@ -149,6 +149,9 @@ func TestComposeRunsAManagerAndAnAgent(t *testing.T) {
 	shown := s.kiosc("node", "inspect", "host-1")
 	require.Contains(t, shown, "docker-shared")
 	require.NotContains(t, shown, "Apps can reach")
+	requireIsolation(c, func(args ...string) string {
+		return docker(t, append([]string{"exec", s.id("agent")}, args...)...)
+	})
 	c.Wait(moment, "the agent hands connections over as sockets", func() bool {
 		return appsBy(s.kiosc("node", "inspect", "host-1", "--json")) == "sockets"
 	})

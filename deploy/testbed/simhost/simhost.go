@@ -39,6 +39,8 @@ type Host struct {
 	Ack func(*wire.LeaseAck)
 	// IgnoresEntrypoint simulates an agent that is too old for the entrypoint and init fields.
 	IgnoresEntrypoint bool
+	// IgnoresPrivate simulates an agent that is too old to isolate private instances.
+	IgnoresPrivate bool
 	// Away tells whether the host's Docker Engine doesn't answer, from any goroutine; nil for never.
 	Away func() bool
 	// Disk is the room for Docker's data, and Fails why the host can't do an order; empty where it can. They are called
@@ -363,7 +365,7 @@ func (h *Host) inventory() *wire.Inventory {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := &wire.Inventory{Engine: h.Engine, DataSources: h.DataSources, Volumes: h.Volumes.list()}
-	all.SupportsEntrypoint = !h.IgnoresEntrypoint
+	all.SupportsEntrypoint, all.SupportsPrivate = !h.IgnoresEntrypoint, !h.IgnoresPrivate
 	for _, o := range h.containers {
 		all.Containers = append(all.Containers, o)
 	}

@@ -76,5 +76,11 @@ func (s *orderStream) warnings() (list []msg.Text) {
 		list = append(list, msg.New("The last starts of containers have failed there, so that others are preferred "+
 			"for new ones. The reason of the last: %s", why))
 	}
+	if host.ignoresPrivate {
+		if private, err := s.privateInstances(); err != nil || len(private) > 0 {
+			list = append(list, "Its agent is too old to isolate per-user and seat instances, so other containers of "+
+				"their project can connect to them. Upgrade the agent.")
+		}
+	}
 	return append(list, host.warnings...)
 }

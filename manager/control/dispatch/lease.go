@@ -51,7 +51,12 @@ func (s *orderStream) sendLeases(ctx context.Context, acks <-chan uint64) {
 			seq++
 			duration := leaseOf(s.d.grace())
 			until = time.Now().Add(duration)
-			if s.write(&wire.Lease{Seq: seq, Duration: duration}) != nil {
+			lease := &wire.Lease{Seq: seq, Duration: duration}
+			var err error
+			if seq == 1 {
+				lease.Private, err = s.privateInstances()
+			}
+			if err != nil || s.write(lease) != nil {
 				return
 			}
 		case <-ctx.Done():

@@ -61,6 +61,8 @@ type hostStatus struct {
 	dataSources []datamount.Source
 	// supportsEntrypoint comes from the same inventory.
 	supportsEntrypoint bool
+	// ignoresPrivate is set if the last inventory came from an agent that is too old to isolate private instances.
+	ignoresPrivate bool
 	// exposed and warnings come from the last wire.LeaseAck.
 	exposed  *msg.Text
 	warnings []msg.Text
@@ -256,6 +258,7 @@ func (s *orderStream) setCapabilities(inv *wire.Inventory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.host.dataSources, s.host.supportsEntrypoint = inv.DataSources, inv.SupportsEntrypoint
+	s.host.ignoresPrivate = !inv.SupportsPrivate
 }
 
 func (s *orderStream) setWarnings(ack *wire.LeaseAck) {

@@ -194,6 +194,7 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 		Command:        command,
 		Entrypoint:     entrypoint,
 		Init:           c.Init,
+		Private:        isPrivate(c),
 		Env:            env,
 		Port:           c.Port,
 		Timeout:        time.Duration(c.Timeout) * time.Second,

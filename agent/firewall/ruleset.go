@@ -1,0 +1,175 @@
+package firewall
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"kiosc/cluster/msg"
+)
+
+const (
+	iptables, ip6tables = "iptables", "ip6tables"
+	// callTimeout bounds one call of iptables, lockWait how long it waits for others that change rules, in seconds.
+	callTimeout = 20 * time.Second
+	lockWait    = "5"
+)
+
+// The reasons why a host cannot have rules.
+var (
+	ErrNotAllowed  = msg.Error("the agent may not change the packet filter; it must run as root or have CAP_NET_ADMIN")
+	ErrMissing     = msg.Error("iptables is not installed")
+	ErrMissingIPv6 = msg.Error("ip6tables is not installed")
+)
+
+// layout describes the chains of a ruleset. Chains are given by the suffix after the node's prefix.
+type layout struct {
+	chains    []string    // the first one names every bridge
+	jumps     [][2]string // from a built-in chain to one of chains
+	direction string      // -i for packets from Docker's bridges, -o for packets to them
+}
+
+// ruleset is a group of one node's chains that are replaced together.
+type ruleset struct {
+	layout
+	command string // iptables or ip6tables
+	prefix  string
+	pruned  bool // the abandoned chains of other nodes were removed
+	absent  bool // the chains are known not to exist
+}
+
+// replace fills the chains with the rules that write prints, or removes the chains if write is nil. The first call
+// also removes the chains of other nodes whose networks are gone.
+func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix string)) error {
+	if write == nil && r.absent {
+		return nil
+	}
+	r.absent = false
+	out, err := r.run(ctx, "", "", "-t", "mangle", "-S")
+	if err != nil {
+		return err
+	}
+	now := strings.Split(out, "\n")
+	if !r.pruned {
+		for _, prefix := range r.abandoned(now) {
+			_ = r.commit(ctx, r.removal(now, prefix)) // another node may just have done it
+		}
+		r.pruned = true
+	}
+	if write == nil {
+		err := r.commit(ctx, r.removal(now, r.prefix))
+		r.absent = err == nil
+		return err
+	}
+	var change strings.Builder
+	for _, suffix := range r.chains {
+		fmt.Fprintf(&change, ":%s%s - [0:0]\n", r.prefix, suffix) // creates or flushes the chain
+	}
+	for _, jump := range r.jumpRules(r.prefix) {
+		if !slices.Contains(now, "-A "+jump) {
+			fmt.Fprintf(&change, "-I %s\n", jump)
+		}
+	}
+	write(&change, r.prefix)
+	return r.commit(ctx, change.String())
+}
+
+// jumpRules returns the jumps as iptables lists them. They match only bridges that Docker has named.
+func (l layout) jumpRules(prefix string) (rules []string) {
+	for _, jump := range l.jumps {
+		rules = append(rules, fmt.Sprintf("%s %s br-+ -j %s%s", jump[0], l.direction, prefix, jump[1]))
+	}
+	return rules
+}
+
+// removal returns the commands that remove a node's chains from the table now.
+func (l layout) removal(now []string, prefix string) string {
+	var change strings.Builder
+	for _, jump := range l.jumpRules(prefix) {
+		if slices.Contains(now, "-A "+jump) {
+			fmt.Fprintf(&change, "-D %s\n", jump)
+		}
+	}
+	for _, do := range []string{"F", "X"} {
+		for _, suffix := range l.chains {
+			if slices.Contains(now, "-N "+prefix+suffix) {
+				fmt.Fprintf(&change, "-%s %s%s\n", do, prefix, suffix)
+			}
+		}
+	}
+	return change.String()
+}
+
+// abandoned lists the prefixes of other nodes whose bridges are all gone.
+func (r *ruleset) abandoned(now []string) (prefixes []string) {
+	keep := map[string]bool{r.prefix: true}
+	for _, line := range now {
+		words := strings.Fields(line)
+		if len(words) < 2 {
+			continue
+		}
+		prefix, ok := strings.CutSuffix(words[1], r.chains[0])
+		if !ok || !strings.HasPrefix(prefix, common) {
+			continue
+		}
+		if words[0] == "-N" {
+			prefixes = append(prefixes, prefix)
+		} else if i := slices.Index(words, r.direction); i >= 0 && i+1 < len(words) {
+			if _, err := net.InterfaceByName(words[i+1]); err == nil {
+				keep[prefix] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(prefixes, func(p string) bool { return keep[p] })
+}
+
+// commit makes all changes or none.
+func (r *ruleset) commit(ctx context.Context, change string) error {
+	if change == "" {
+		return nil
+	}
+	_, err := r.run(ctx, "-restore", "*mangle\n"+change+"COMMIT\n", "--noflush")
+	return err
+}
+
+// run runs the ruleset's command with a suffix such as -restore.
+func (r *ruleset) run(ctx context.Context, suffix, stdin string, args ...string) (string, error) {
+	name := r.command + suffix
+	path, found := lookPath(name)
+	switch {
+	case !found && r.command == ip6tables:
+		return "", ErrMissingIPv6
+	case !found:
+		return "", ErrMissing
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	var out, problem bytes.Buffer
+	cmd := exec.CommandContext(ctx, path, append([]string{"-w", lockWait}, args...)...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &problem
+	if err := cmd.Run(); err != nil {
+		text := problem.String()
+		if strings.Contains(text, "Permission denied") || strings.Contains(text, "Operation not permitted") {
+			return "", ErrNotAllowed
+		}
+		line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+		return "", fmt.Errorf("%s fails: %w (%s)", name, err, line)
+	}
+	return out.String(), nil
+}
+
+// lookPath also searches the directories that are not in the PATH of ordinary users.
+func lookPath(name string) (path string, found bool) {
+	for _, dir := range []string{"", "/usr/sbin/", "/sbin/"} {
+		if path, err := exec.LookPath(dir + name); err == nil {
+			return path, true
+		}
+	}
+	return "", false
+}

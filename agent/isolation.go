@@ -1,0 +1,126 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"kiosc/agent/firewall"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/pki"
+)
+
+// privateFile has the last wire.Lease.Private, one ID per line. Docker cannot add a label to an existing container,
+// and an agent that restarts without a leader must not open the instances that lack it.
+const privateFile = "private-instances"
+
+// hostLimits are the lasting reasons why a host cannot isolate instances. Apps start there with a warning.
+var hostLimits = []error{errPodman, errElsewhere, firewall.ErrNotAllowed, firewall.ErrMissing, firewall.ErrMissingIPv6,
+	firewall.ErrNoBridgeFilter, firewall.ErrMismatch}
+
+// isolate writes the rules that protect private instances. unsupported is the result of checkEngine.
+func (f *firewallSync) isolate(ctx context.Context, unsupported error) error {
+	// The ports come first. If Docker then reassigns a MAC address, the stale match opens a port that is gone. In the
+	// other order, it could open the port of a private instance.
+	ports, portsErr := firewall.Ports()
+	f.mu.Lock()
+	private := f.private
+	f.mu.Unlock()
+	networks, err := f.agent.engine.IsolatedNetworks(ctx, private)
+	if err != nil {
+		return err
+	}
+	f.isolating.Store(len(networks) > 0)
+	if err := cmp.Or(unsupported, portsErr); err != nil {
+		return err
+	}
+	var rules firewall.Isolation
+	for _, n := range networks {
+		rules.Networks = append(rules.Networks, firewallNetwork(n.ProjectNetwork))
+		for _, port := range ports {
+			if port.Bridge == n.Bridge && slices.Contains(n.Open, port.MAC) {
+				rules.Open = append(rules.Open, port.Name)
+			}
+		}
+	}
+	if err := f.agent.cfg.Firewall.Isolate(ctx, rules); err != nil {
+		return err
+	}
+	return f.verify(ctx, rules.Networks)
+}
+
+// isolationWarning is empty if the host has no unprotected private instances.
+func (f *firewallSync) isolationWarning(reason error) msg.Text {
+	if reason == nil || !f.isolating.Load() {
+		return ""
+	}
+	return msg.New("Per-user and seat instances are not isolated from other containers: %s.", reason)
+}
+
+// portsChanged has the rules rewritten, because a container that starts in an isolated network is closed until then.
+func (f *firewallSync) portsChanged() {
+	if f.isolating.Load() {
+		f.wake()
+	}
+}
+
+func (f *firewallSync) wake() {
+	select {
+	case f.due <- struct{}{}:
+	default:
+	}
+}
+
+// setPrivate takes the leader's list of private instances. Most leases have none, nor do any from an older leader.
+func (f *firewallSync) setPrivate(ids []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(ids) > 0 && !slices.Equal(ids, f.private) {
+		f.private, f.unsaved = ids, true
+		f.wake()
+	}
+}
+
+func (f *firewallSync) savePrivate() {
+	f.mu.Lock()
+	ids, unsaved := f.private, f.unsaved
+	f.mu.Unlock()
+	if !unsaved {
+		return
+	}
+	if err := pki.WriteFile(filepath.Join(f.agent.cfg.Dir, privateFile), []byte(strings.Join(ids, "\n"))); err != nil {
+		f.agent.logger.Warn("cannot save the list of private instances", "error", err)
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.unsaved = !slices.Equal(ids, f.private)
+}
+
+func loadPrivate(dir string, logger *slog.Logger) []string {
+	raw, err := os.ReadFile(filepath.Join(dir, privateFile))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		logger.Warn("cannot read the list of private instances; the leader will resend it", "error", err)
+	}
+	return strings.Fields(string(raw))
+}
+
+// protect writes the firewall rules before a start. A private instance starts without them only if the host can never
+// have them.
+func (j *job) protect(ctx context.Context) error {
+	notIsolated, err := j.agent.firewall.reconcile(ctx)
+	if notIsolated == nil || !j.order.Spec.Private {
+		return err
+	}
+	if !slices.ContainsFunc(hostLimits, func(limit error) bool { return errors.Is(notIsolated, limit) }) {
+		return msg.Error(msg.New("the instance was not started because the firewall could not isolate it: %s",
+			notIsolated))
+	}
+	j.line("task", "warning", j.agent.firewall.isolationWarning(notIsolated).String())
+	return nil
+}
