@@ -46,13 +46,13 @@ var tries = map[string]func(at string) error{
 	"docker": askDocker,
 	"read":   func(at string) error { _, err := os.ReadFile(at); return err },
 	"write":  func(at string) error { return os.WriteFile(at, []byte("hostile"), 0o600) },
-	// The value stays as it is.
+	// It writes nothing, because the setting belongs to the machine that runs the test.
 	"setting": func(at string) error {
-		value, err := os.ReadFile(at)
+		f, err := os.OpenFile(at, os.O_WRONLY, 0)
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(at, value, 0)
+		return f.Close()
 	},
 	"packets": func(string) error {
 		fd, err := syscall.Socket(syscall.AF_PACKET, syscall.SOCK_RAW, 0)
