@@ -39,9 +39,9 @@ func (h *replicaHost) serve(stream *wire.Stream) {
 	}
 }
 
-// onHosts starts an app with one replica on each of count new hosts.
-func (n *node) onHosts(token string, count int) (id string, hosts map[string]*replicaHost) {
-	hosts = make(map[string]*replicaHost)
+// replicaHosts connects new hosts, named d0, d1 and so on.
+func (n *node) replicaHosts(count int) map[string]*replicaHost {
+	hosts := make(map[string]*replicaHost)
 	n.wait("the feature level", func(s site.ClusterStatus) bool { return int(s.FeatureLevel) == int(state.KnownLevel) })
 	for i := range count {
 		h := &replicaHost{}
@@ -51,6 +51,12 @@ func (n *node) onHosts(token string, count int) (id string, hosts map[string]*re
 		hosts[h.Name], h.stop = h, n.host(&h.Host)
 		require.Eventually(n, leased.Load, soon, 10*time.Millisecond)
 	}
+	return hosts
+}
+
+// onHosts starts an app with one replica on each of count new hosts.
+func (n *node) onHosts(token string, count int) (id string, hosts map[string]*replicaHost) {
+	hosts = n.replicaHosts(count)
 	id = n.startedWith(token, map[string]any{"replicas": count})
 	require.Eventually(n, func() bool {
 		_, body := n.send(token, "GET", "/containers/api/instances/"+id, nil)

@@ -126,7 +126,7 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	if text := stateWarning(view); text != "" {
 		l.Bell = &text
 	}
-	if view.State == state.Running && view.Silent && !l.Ongoing {
+	if view.State == state.Running && (view.Silent || view.Unreachable) && !l.Ongoing {
 		l.Color = "warning"
 	}
 	if !view.LastDockerLog.IsZero() {

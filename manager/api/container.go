@@ -182,7 +182,7 @@ func asJSON(v apps.ContainerView) client.Container {
 		ContainerIP:  orNull(c.Instance.IP),
 		Node:         orNull(v.NodeName),
 		State:        string(c.State),
-		Status:       c.Shown().String(),
+		Status:       v.Shown().String(),
 		Retries:      c.Retries,
 		ImageDigest:  orNull(c.Used.Digest),
 		Revision:     revisionOrNull(c.Revision),
@@ -218,7 +218,7 @@ func readinessOf(v apps.ContainerView) client.Readiness {
 		Step:        orNull(v.Step.String()),
 	}
 	if v.State == state.Running {
-		out.Ready = new(!v.Rollout.Starting && v.Instance.Closed == nil)
+		out.Ready = new(!v.Rollout.Starting && v.Instance.Closed == nil && !v.Unreachable)
 	}
 	return out
 }

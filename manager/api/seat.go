@@ -65,6 +65,9 @@ func (a *API) sendSeat(c *fiber.Ctx, actor auth.Actor, awaited map[string]string
 		out.Status, out.Ahead, v.Instance = client.SeatQueued, v.Ahead, state.Instance{Values: awaited}
 	case v.InPool() && v.Pending() && v.Action == state.Delete: // the next instance must wait for the removal
 		out.Status, v.Instance = client.SeatQueued, state.Instance{Values: awaited}
+	case v.Pending() && v.Action == state.Stop:
+	case v.Unreachable:
+		out.Status, out.Reason = client.SeatUnreachable, orNull(v.Notice.String())
 	case v.Pending() || v.Rollout.Starting || v.State == state.Running && v.Silent:
 		out.Status = client.SeatStarting
 	case v.State == state.Running:

@@ -7,7 +7,7 @@ type Seat struct {
 	// Instance is nil if the caller has none yet.
 	Instance   *string           `json:"instance"`
 	Parameters map[string]string `json:"parameters"` // of the instance, or those that OpenApp is waiting for
-	// Status is "queued", "starting", "ready" or "stopped".
+	// Status is "queued", "starting", "ready", "unreachable" (its Docker host) or "stopped".
 	Status string  `json:"status"`
 	Ahead  int     `json:"ahead"` // users earlier in the queue
 	Reason *string `json:"reason"`
@@ -21,6 +21,8 @@ const (
 	SeatStarting = "starting"
 	SeatReady    = "ready"
 	SeatStopped  = "stopped"
+
+	SeatUnreachable = "unreachable"
 )
 
 // OpenInput selects the parameter values of an instance. Omitted values are those of the caller's current instance.

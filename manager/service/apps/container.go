@@ -36,6 +36,8 @@ type ContainerView struct {
 	NodeName string
 	// Notice tells people about the Docker host: it is down, or being drained; empty for nothing.
 	Notice msg.Text
+	// Unreachable means that it runs according to the state, but only on Docker hosts that do not respond.
+	Unreachable bool
 	// Rights are what the actor may do in the project, and one map for all of its containers; Allowed are the actions
 	// that the state allows besides.
 	Rights  map[auth.Right]bool
@@ -189,6 +191,12 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	if err != nil {
 		return v, err
 	}
+	if v.Unreachable, err = s.unreachable(tx, &c, pool); err != nil {
+		return v, err
+	}
+	if v.Unreachable {
+		v.Notice = outageNotice(&c, &node)
+	}
 	for _, one := range pool {
 		if one.State == state.Running {
 			v.Running++
@@ -206,6 +214,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		v.Allowed[action] = c.Allowed(action) && in.rights[auth.RightFor(action)]
 	}
 	v.Rollout = state.RolloutOf(&c, pool)
+	v.Rollout.Starting = v.Rollout.Starting && !v.Unreachable
 	if !v.Rights[auth.ViewLogs] {
 		v.Reason = "" // it may tell what the log does
 		v.Rollout.Reason, v.Rollout.Port = "", nil
@@ -466,17 +475,17 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
 
 // Watch wakes its reader after each change of a container or its log. The reader must call stop.
 func (s *Service) Watch(id string) (changed <-chan struct{}, stop func()) {
-	return s.store.Watch(state.TopicContainer(id), state.TopicLog(id))
+	return s.store.Watch(state.TopicContainer(id), state.TopicLog(id), state.TopicReachability)
 }
 
 // WatchState is Watch for those who don't read the log.
 func (s *Service) WatchState(id string) (changed <-chan struct{}, stop func()) {
-	return s.store.Watch(state.TopicContainer(id))
+	return s.store.Watch(state.TopicContainer(id), state.TopicReachability)
 }
 
 // WatchLists wakes its reader after each change of a container, a project, a role or a node. The reader must call stop.
 func (s *Service) WatchLists() (changed <-chan struct{}, stop func()) {
-	return s.store.Watch(state.TopicContainers, state.TopicProjects, state.TopicNodes)
+	return s.store.Watch(state.TopicContainers, state.TopicProjects, state.TopicNodes, state.TopicReachability)
 }
 
 // ContainerEvent is an event of a container, which its description names {container}.

@@ -60,6 +60,8 @@ func (v *ContainerView) forLink(review bool) {
 		Rollout: state.Rollout{Starting: v.Rollout.Starting},
 		Waits:   v.Waits,
 		Ahead:   v.Ahead,
+
+		Unreachable: v.Unreachable,
 	}
 	if review {
 		v.Title, v.Step, v.Parameters = ReviewTitle, "", nil

@@ -18,6 +18,14 @@ func (s *Service) GoingAway(instance string) (going bool) {
 	return err == nil && going
 }
 
+// Shown is the state for people. The stored state remains running while a host is unreachable.
+func (v *ContainerView) Shown() msg.Text {
+	if v.Unreachable {
+		return "host unreachable"
+	}
+	return v.Workload.Shown()
+}
+
 // unreachable reports whether a running workload is served only by unreachable hosts.
 func (s *Service) unreachable(tx *state.Tx, w *state.Workload, pool []state.Instance) (lost bool, err error) {
 	if w.State != state.Running || w.Pending() {

@@ -91,7 +91,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 	results := []client.CleanupResult{}
 	for _, view := range views {
 		one := client.CleanupResult{ID: view.ID, Title: view.Title, Project: view.ProjectTitle,
-			State: view.Shown().String()}
+			State: view.Workload.Shown().String()}
 		fate := fates[view.ID]
 		one.DeletedVolumes, one.KeptVolumes = fate.Deleted, slices.Concat(fate.Kept, fate.Personal)
 		if really && !waits(view) {
