@@ -17,8 +17,8 @@ type Credentials struct {
 	Link    string // value of the cookie of who has opened a link to this app
 	Token   string // API token, with its kiosc_ prefix
 	Address string // the client's, as trusted proxies tell it
-	// Query is the request's, followed by that of the app's page that sent it. The Gate may refuse a request that is
-	// meant for another instance than the user has.
+	// Query is the request's, completed with the other keys of the app's page that sent it. The Gate may refuse a
+	// request that is meant for another instance than the user has.
 	Query string
 }
 

@@ -1,6 +1,9 @@
 package proxy
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // query returns Credentials.Query for a request.
 func (at location) query(req *request) string {
@@ -16,5 +19,16 @@ func (at location) query(req *request) string {
 	if _, path, ours := req.splitURL(page); !ours || !isBelow(path, at.prefix) {
 		return query
 	}
-	return query + "&" + pageQuery
+	// The keys of the request override those of its page.
+	keys := make(map[string]bool)
+	for pair := range strings.SplitSeq(query, "&") {
+		keys[keyOf(pair)] = true
+	}
+	inherited := slices.DeleteFunc(strings.Split(pageQuery, "&"), func(pair string) bool { return keys[keyOf(pair)] })
+	return query + "&" + strings.Join(inherited, "&")
+}
+
+func keyOf(pair string) string {
+	key, _, _ := strings.Cut(pair, "=")
+	return key
 }

@@ -2,6 +2,7 @@ package webui
 
 import (
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/gofiber/fiber/v2"
@@ -39,8 +40,11 @@ type arrival struct {
 
 func (ui *UI) arrivalAt(v *request, view apps.ContainerView) (arrival, error) {
 	next, query := v.FormValue("next"), withoutKeys(rawQuery(v.Ctx), lobbyKeys...)
-	// The values in next count even if its path is rejected.
-	requested := spec.ValuesInQuery(joinQueries(query, v.Request().PostArgs().String(), parseAppTarget(next).query))
+	// The values in next count even if its path is rejected. Later sources override earlier ones.
+	requested := make(map[string]string)
+	for _, source := range []string{parseAppTarget(next).query, v.Request().PostArgs().String(), query} {
+		maps.Copy(requested, apps.RequestedValues(source))
+	}
 	choice, err := ui.svc.Apps.Choose(v.Actor, view.Container.ID, requested)
 	if err != nil {
 		return arrival{}, err

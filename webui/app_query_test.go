@@ -80,3 +80,22 @@ func TestShortURL_KeepsTheQuery(t *testing.T) {
 	s.Container("Atlas!")
 	require.Contains(t, s.get("guest", "/apps/atlas?p.d=b").body, `href="/containers/proxy/lobby/`+id+`?p.d=b"`)
 }
+
+func TestLobby_ValueAppendedToAURLThatHasOne(t *testing.T) {
+	s := newSite(t)
+	id := s.Container("Atlas")
+	lobby, app := s.declare(id, "d", "choice a b"), "/containers/proxy/"+id
+	for _, query := range []string{
+		"p.d=a&p.d=b",
+		"next=" + url.QueryEscape(app+"/?p.d=a&p.d=b"),
+		"next=" + url.QueryEscape(app+"/.kiosc/bar?to=%2F%3Fp.d%3Da&p.d=b"),
+	} {
+		page := s.get("guest", lobby+"?"+query).body
+		require.Contains(t, page, "The URL has different values for this parameter.", query)
+		require.Regexp(t, `<option value="" selected>`, page, query)
+		require.NotRegexp(t, `name="next" value="[^"]*p\.d`, page, "the answer must be the only value")
+		require.Equal(t, http.StatusBadRequest, s.post("guest", lobby+"?"+query).status, query)
+	}
+	page := s.get("guest", lobby+"?next="+url.QueryEscape(app+"/?p.d=a")+"&p.d=b").body
+	require.Contains(t, page, `data-values="p.d=b"`, "the lobby's own query overrides next")
+}

@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
+	"kiosc/manager/service/apps"
 )
 
 func (a *API) registerSeat(api fiber.Router) {
@@ -32,7 +33,7 @@ func (a *API) openApp(c *fiber.Ctx, actor auth.Actor) (err error) {
 		}
 	}
 	values := make(map[string]string)
-	maps.Copy(values, spec.ValuesInQuery(string(c.Request().URI().QueryString())))
+	maps.Copy(values, apps.RequestedValues(string(c.Request().URI().QueryString())))
 	maps.Copy(values, in.Parameters)
 	values, err = a.service.Apps.OpenExactly(c.UserContext(), actor, id(c, "container"), values, in.Replace)
 	if err != nil {

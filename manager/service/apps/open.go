@@ -230,7 +230,7 @@ type accessKey struct {
 }
 
 // valuesKey reduces a query to the part that can affect the decision.
-func valuesKey(query string) string { return spec.QueryOfValues(spec.ValuesInQuery(query)) }
+func valuesKey(query string) string { return spec.QueryOfValues(RequestedValues(query)) }
 
 // maxCachedValues bounds the size of a cached accessKey.
 const maxCachedValues = 1024

@@ -63,21 +63,45 @@ func fileOptions(tx *state.Tx, project string) (options []FileOption, err error)
 	return options, nil
 }
 
+// conflicting replaces the value of a parameter that a URL gives different values. No parameter accepts it.
+const conflicting = "\x1f"
+
+// RequestedValues returns the parameter values in a query. If a value was appended to a URL that already had another,
+// the user is asked rather than given either.
+func RequestedValues(query string) (values map[string]string) {
+	for pair := range strings.SplitSeq(query, "&") {
+		for name, value := range spec.ValuesInQuery(pair) {
+			if earlier, repeated := values[name]; repeated && earlier != value {
+				value = conflicting
+			} else if values == nil {
+				values = make(map[string]string)
+			}
+			values[name] = value
+		}
+	}
+	return values
+}
+
 // normalized gives equal values one spelling, so that their users share an instance. It modifies the map.
 func normalized(c *state.Container, values map[string]string) map[string]string {
 	for _, p := range c.ParametersOf() {
-		if value, given := values[p.Name]; given {
+		if value, given := values[p.Name]; given && value != conflicting {
 			values[p.Name] = p.Normalize(value)
 		}
 	}
 	return values
 }
 
-// checkValues returns what is wrong with the values, by parameter.
+// checkValues returns what is wrong with the values, by parameter. It clears conflicting ones.
 func checkValues(tx *state.Tx, c *state.Container, values map[string]string) (fault.Fields, error) {
 	wrong := fault.Fields{}
 	for _, p := range c.ParametersOf() {
 		value := values[p.Name]
+		if value == conflicting {
+			wrong.Add(p.Name, "The URL has different values for this parameter. Specify only one.")
+			values[p.Name] = ""
+			continue
+		}
 		if !human.ValidText(value) {
 			wrong.Add(p.Name, "This field must be valid text.")
 			continue

@@ -304,10 +304,11 @@ func TestReleaseSeats_StartWaitsForHost(t *testing.T) {
 func TestOpenApp_ComparesValues(t *testing.T) {
 	s := newAtlas(t, 0)
 	s.seat("guest", "a", 0)
-	for _, query := range []string{"", "p.d=a", "p.d=+a", "p.adj=%FF&d=b", "p.d=a&p.d=b"} {
+	for _, query := range []string{"", "p.d=a", "p.d=+a", "p.adj=%FF&d=b", "p.d=a&p.d=a", "p.x=1&p.x=2"} {
 		require.NoError(t, s.request("guest", query), query)
 	}
-	for _, query := range []string{"p.d=b", "p%2Ed=b", "x=%&y=;&p.d=b", "p.d=b;", "p.d=5%", "p.d=", "p.d=%FF"} {
+	for _, query := range []string{"p.d=b", "p%2Ed=b", "x=%&y=;&p.d=b", "p.d=b;", "p.d=5%", "p.d=", "p.d=%FF",
+		"p.d=a&p.d=b", "p.d=b&p.d=a&p.d=a"} {
 		var detour *apps.Detour
 		require.ErrorAs(t, s.request("guest", query), &detour, query)
 		require.True(t, detour.Question, query)
