@@ -81,6 +81,12 @@ func (ui *UI) askForValues(v *request, view apps.ContainerView, a arrival) error
 		if !a.Undecided {
 			f.Errors = a.Invalid[p.Name]
 		}
+		if current := a.Current(p.Name); current != "" {
+			f.Help = msg.New("Current value: %s", optionLabel(f.Options, current))
+		}
+		if p.Kind == spec.FileParameter && len(p.Files) == 0 {
+			f.Errors = []msg.Text{"The project has no small files to choose from. Ask its owner to upload one."}
+		}
 		if len(f.Errors) > 0 && len(f.Options) > 0 { // or the browser would select the first option
 			f.Options = slices.Insert(f.Options, 0, option{})
 		}
@@ -92,9 +98,8 @@ func (ui *UI) askForValues(v *request, view apps.ContainerView, a arrival) error
 func parameterField(p apps.Parameter, value string) field {
 	f := field{Name: spec.ValuePrefix + p.Name, Label: msg.Verbatim(p.Name), Named: true, Names: true, Value: value,
 		Required: true}
+	// A number is a text field, because the numeric keyboard of a phone has no decimal point or minus sign.
 	switch p.Kind {
-	case spec.NumberParameter:
-		f.Kind = "number"
 	case spec.ChoiceParameter:
 		f.Kind = "select"
 		for _, choice := range p.Choices {
@@ -107,4 +112,11 @@ func parameterField(p apps.Parameter, value string) field {
 		}
 	}
 	return f
+}
+
+func optionLabel(options []option, value string) msg.Text {
+	if i := slices.IndexFunc(options, func(o option) bool { return o.Value == value }); i >= 0 {
+		return options[i].Label
+	}
+	return msg.Verbatim(value)
 }

@@ -99,3 +99,42 @@ func TestLobby_ValueAppendedToAURLThatHasOne(t *testing.T) {
 	page := s.get("guest", lobby+"?next="+url.QueryEscape(app+"/?p.d=a")+"&p.d=b").body
 	require.Contains(t, page, `data-values="p.d=b"`, "the lobby's own query overrides next")
 }
+
+func TestLobby_FormExplainsItself(t *testing.T) {
+	s := newSite(t)
+	lobby := s.declare(s.Container("Atlas"), "k", "number -1 1")
+	require.NotContains(t, s.get("guest", lobby).body, `inputmode="numeric"`)
+	s.post("guest", lobby+"?p.k=0.5")
+	question := s.get("guest", lobby+"?p.k=-0.5").body
+	require.Contains(t, question, "Current value: 0.5")
+	require.Contains(t, question, ">Switch to these values<")
+
+	require.Contains(t, s.get("guest", s.declare(s.Container("Viewer"), "table", "file")).body, "has no small files")
+}
+
+func TestOwnPage_SharedInstance(t *testing.T) {
+	eachSharedMode := map[string]func(*spec.Spec){
+		"single":   func(*spec.Spec) {},
+		"replicas": func(c *spec.Spec) { c.Replicas = 2 },
+		"seats":    func(c *spec.Spec) { c.Instances, c.Seats = spec.Seats, 5 },
+	}
+	for mode, change := range eachSharedMode {
+		t.Run(mode, func(t *testing.T) {
+			s := newSite(t)
+			id := s.Container("Atlas")
+			s.Edit(id, change)
+			s.post("guest", "/containers/proxy/lobby/"+id)
+			for _, in := range s.PendingInstances() {
+				s.Report(in.ID, state.Running)
+			}
+			for _, action := range []string{"restart", "delete"} {
+				s.post("guest", "/containers/own/"+id+"/"+action)
+				require.Empty(t, s.PendingInstances(), action)
+			}
+			page := s.get("guest", "/containers/own/"+id).body
+			require.Contains(t, page, "shared with other users")
+			require.NotContains(t, page, "for you alone")
+			require.NotContains(t, page, `action="/containers/own/`)
+		})
+	}
+}

@@ -182,7 +182,7 @@ func (ui *UI) own(v *request) error {
 		ID:      view.Container.ID,
 		Name:    view.Title,
 		There:   view.Exclusive() && (view.Action != state.Delete || !view.Pending()),
-		Shared:  view.Instance.Interchangeable(),
+		Shared:  view.Shared(),
 		State:   live,
 		Since:   ui.date(live.since),
 		Storage: storageNotice(view),

@@ -32,6 +32,14 @@ type Choice struct {
 	keeps    bool // the instance runs or starts with these values
 }
 
+// Current returns a parameter's value in the instance that the user would leave.
+func (c *Choice) Current(name string) string {
+	if c.Replaces == "" {
+		return ""
+	}
+	return c.instance.Values[name]
+}
+
 // AnySeat confirms a switch, whichever seat the user has.
 const AnySeat = "true"
 

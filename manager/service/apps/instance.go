@@ -94,6 +94,9 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 // Exclusive reports whether the view is a per-user instance. Replicas and instances with seats also serve other users.
 func (v *ContainerView) Exclusive() bool { return v.Instance.Visitor != "" }
 
+// Shared reports whether the view is an instance that also serves other users.
+func (v *ContainerView) Shared() bool { return v.Instance.ID != "" && !v.Exclusive() }
+
 // ActOnOwn has a visitor's own instance restarted or ended. Whoever may open the app may do it.
 func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, action state.Action) error {
 	if action != state.Restart && action != state.Delete {
@@ -103,7 +106,7 @@ func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, 
 	if err != nil {
 		return err
 	}
-	if view.Instance.Interchangeable() {
+	if view.Shared() {
 		return fault.New(fault.Conflict, "This instance is shared with other users, so you cannot restart or end it.")
 	}
 	if !view.Exclusive() {
