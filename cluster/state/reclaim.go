@@ -27,7 +27,7 @@ const (
 var disuseReasons = map[disuse]msg.Text{
 	unremovable: "Its last removal failed.",
 	idle:        "Nobody has used it for ten minutes.",
-	stranded:    "Its Docker host is down.",
+	stranded:    "Its Docker host is down or being drained.",
 	abandoned:   "It has no users.",
 	broken:      "It is not running.",
 }
@@ -51,15 +51,15 @@ func (tx *Tx) NextReclaim(c *Container, at time.Time, connected func(instance st
 	if err != nil || pending {
 		return Reclaim{Pending: pending}, err
 	}
-	seats := make(map[string]map[string]time.Time) // by container
+	uses := make(map[string]*poolUse) // by container
 	best, oldest := needed, time.Time{}
 	for _, in := range blockers {
-		if seats[in.Container] == nil {
-			if seats[in.Container], err = tx.lastSeatUse(in.Container); err != nil {
+		if uses[in.Container] == nil {
+			if uses[in.Container], err = tx.poolUse(in.Container); err != nil {
 				return r, err
 			}
 		}
-		why, used, err := in.disuse(tx, seats[in.Container], at)
+		why, used, err := in.disuse(tx, uses[in.Container], at)
 		if err != nil {
 			return r, err
 		}
@@ -110,21 +110,32 @@ func (tx *Tx) quotaBlockers(c *Container) ([]Instance, error) {
 	return slices.DeleteFunc(all, func(in Instance) bool { return in.SeatsPerInstance() == 0 || !fits(in.used()) }), err
 }
 
-// lastSeatUse returns the last activity in each instance that has users.
-func (tx *Tx) lastSeatUse(container string) (map[string]time.Time, error) {
-	seats, err := tx.SeatsOf(container)
-	last := make(map[string]time.Time)
-	for _, s := range seats {
-		last[s.Instance] = latest(last[s.Instance], s.LastUse)
-	}
-	return last, err
+// poolUse is how the instances of a container are used.
+type poolUse struct {
+	last  map[string]time.Time // the last activity in each instance that has users
+	ready int                  // instances that count toward MinInstances
 }
+
+func (tx *Tx) poolUse(container string) (*poolUse, error) {
+	seats, seatErr := tx.SeatsOf(container)
+	pool, err := tx.PoolOf(container)
+	use := &poolUse{last: make(map[string]time.Time)}
+	for _, s := range seats {
+		use.last[s.Instance] = latest(use.last[s.Instance], s.LastUse)
+	}
+	for _, in := range pool {
+		use.ready += boolToInt(in.countsAsReady())
+	}
+	return use, errors.Join(seatErr, err)
+}
+
+func (in *Instance) countsAsReady() bool { return in.Visitor == "" && !in.ending() }
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
-// disuse also returns when the instance was last used. seats is the result of lastSeatUse.
-func (in *Instance) disuse(tx *Tx, seats map[string]time.Time, at time.Time) (why disuse, used time.Time, _ error) {
-	visited, occupied := seats[in.ID]
+// disuse also returns when the instance was last used.
+func (in *Instance) disuse(tx *Tx, use *poolUse, at time.Time) (why disuse, used time.Time, _ error) {
+	visited, occupied := use.last[in.ID]
 	busy, busyErr := tx.LastBusy(in.ID)
 	hostLost, hostErr := in.stranded(tx)
 	used = latest(visited, busy, in.ActionAt, in.StatusAt, in.RunningSince)
@@ -135,7 +146,7 @@ func (in *Instance) disuse(tx *Tx, seats map[string]time.Time, at time.Time) (wh
 		why = broken
 	case hostLost:
 		why = stranded
-	case in.Visitor == "" && in.MinInstances > 0 && !in.ending(): // the scaler would replace it
+	case in.countsAsReady() && use.ready <= in.MinInstances: // the scaler would replace it
 	case !occupied:
 		why = abandoned
 	case in.Pending() && !in.unplaced(): // its users may be waiting for a slow pull
@@ -145,7 +156,7 @@ func (in *Instance) disuse(tx *Tx, seats map[string]time.Time, at time.Time) (wh
 	return why, used, errors.Join(busyErr, hostErr)
 }
 
-// stranded reports whether the instance depends on a host that is down, although another user's could run.
+// stranded reports whether the instance depends on a host that is down or drained, although another user's could run.
 func (in *Instance) stranded(tx *Tx) (bool, error) {
 	if host, known, err := tx.Node(in.Node); err != nil || known && host.Health != Down {
 		return false, err
@@ -155,7 +166,7 @@ func (in *Instance) stranded(tx *Tx) (bool, error) {
 		return slices.ContainsFunc(hosts, func(n Node) bool {
 			allowed, unreadable := tx.volumesAllow(in, n.ID)
 			err = errors.Join(err, unreadable)
-			return allowed && n.Health != Down
+			return allowed && n.Health != Down && n.Availability != Draining
 		})
 	}
 	other := *in
@@ -187,9 +198,9 @@ func (in *Instance) reserves() bool {
 // Abandoned returns a container's instances that reserve part of a host and have no users.
 func (tx *Tx) Abandoned(c *Container, at time.Time) (list []Reclaim, _ error) {
 	pool, poolErr := tx.PoolOf(c.ID)
-	seats, err := tx.lastSeatUse(c.ID)
+	use, err := tx.poolUse(c.ID)
 	for _, in := range pool {
-		why, _, unreadable := in.disuse(tx, seats, at)
+		why, _, unreadable := in.disuse(tx, use, at)
 		if err = errors.Join(err, unreadable); why == abandoned && in.reserves() {
 			list = append(list, Reclaim{Instance: in, Reason: disuseReasons[why]})
 		}
@@ -211,11 +222,11 @@ func (c *InstanceReclaimed) apply(tx *Tx) (any, error) {
 	if err != nil || !ok || in.SeatsPerInstance() == 0 {
 		return false, err
 	}
-	seats, err := tx.lastSeatUse(in.Container)
+	use, err := tx.poolUse(in.Container)
 	if err != nil {
 		return false, err
 	}
-	why, _, err := in.disuse(tx, seats, c.At)
+	why, _, err := in.disuse(tx, use, c.At)
 	if err != nil || why == needed {
 		return false, err
 	}

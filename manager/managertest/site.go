@@ -32,6 +32,8 @@ type Site struct {
 	*Node
 	*server
 	Service *service.Services
+	// Level is the feature level that Bootstrap reaches.
+	Level state.FeatureLevel
 	// What Fill has made. Users have their ids by name, Sessions the secrets of their sessions.
 	Project  string
 	Users    map[string]string
@@ -46,14 +48,15 @@ func New(t *testing.T, cfg service.Config) *Site {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Site{Node: n, Service: service.New(cfg), Users: make(map[string]string), Sessions: make(map[string]string)}
+	return &Site{Node: n, Service: service.New(cfg), Level: state.KnownLevel, Users: make(map[string]string),
+		Sessions: make(map[string]string)}
 }
 
 // Bootstrap makes the cluster and its Docker host.
 func (s *Site) Bootstrap() {
 	s.T.Helper()
 	s.Do(&state.ClusterInitialized{Cluster: state.Cluster{ID: uuid.NewString(), CreatedAt: time.Now().UTC()}})
-	s.Do(&state.FeatureLevelReached{Level: state.KnownLevel})
+	s.Do(&state.FeatureLevelReached{Level: s.Level})
 	s.Do(&state.NodeRegistered{Node: state.Node{ID: Host, Name: "docker-1", Role: state.AgentNode}})
 }
 

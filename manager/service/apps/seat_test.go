@@ -1,6 +1,8 @@
 package apps_test
 
 import (
+	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -26,13 +28,16 @@ type atlas struct {
 	settings    service.Settings
 }
 
-func newAtlas(t *testing.T, seats int) *atlas {
+func newAtlas(t *testing.T, seats int) *atlas { return newAtlasAt(t, seats, state.KnownLevel) }
+
+func newAtlasAt(t *testing.T, seats int, level state.FeatureLevel) *atlas {
 	t.Parallel()
 	s := &atlas{settings: service.Settings{ShareLinks: true}}
 	s.Site = managertest.New(t, service.Config{
 		Now:   func() *service.Settings { return &s.settings },
 		Hosts: s,
 	})
+	s.Level = level
 	s.Fill()
 	s.id = s.Container("Atlas")
 	s.update(func(c *spec.Spec) {
@@ -378,4 +383,78 @@ func TestNotification_OneInstanceFailed(t *testing.T) {
 	require.Len(t, list, 1)
 	require.Equal(t, "An instance of Atlas has failed", list[0].Title)
 	require.Contains(t, list[0].Text, "Atlas in Mice: the instance of guest has failed.")
+}
+
+func TestQueue_VolumeOnDrainedHost(t *testing.T) {
+	s := newAtlas(t, 0)
+	s.update(func(c *spec.Spec) { c.Volumes = []spec.VolumeMount{{Name: "w-{user}", Path: "/w"}} })
+	running := s.seat("guest", "a", 0)
+	s.addHost()
+	s.Do(&state.NodeAvailabilitySet{Node: managertest.Host, Availability: state.Draining})
+	require.Equal(t, "queued", s.open("owner", "b"))
+	require.False(t, s.removing(running), "its user can continue on a draining host")
+
+	s.Do(&state.InstanceAwaited{Container: s.id, User: s.Users["owner"], At: time.Now().Add(-time.Hour)}) // has left
+	require.NoError(t, s.Service.Apps.ActOnOwn(t.Context(), s.actor("guest"), s.id, state.Delete))
+	s.Report(running, state.Deleted)
+	stuck, err := s.Service.Apps.Open(t.Context(), s.actor("guest"), s.id, map[string]string{"d": "a"}, "")
+	require.NoError(t, err)
+	require.Equal(t, "queued", s.open("owner", "b"))
+	_, exists := s.Read(stuck.ID)
+	require.False(t, exists, "it can start only on the drained host")
+	require.Equal(t, "b", s.open("owner", "b"))
+}
+
+func TestQueue_QuotaHeldAboveTheMinimum(t *testing.T) {
+	s := newAtlas(t, 1)
+	s.update(func(c *spec.Spec) { c.Parameters, c.MinInstances, c.MaxInstances = nil, 1, 0 })
+	var held []string
+	for _, user := range []string{"guest", "contributor"} {
+		in := s.Do(&state.InstanceWanted{Container: s.id, ID: uuid.NewString(), User: s.Users[user], UserName: user,
+			Time: time.Now().UTC().Add(-time.Hour)}).(state.Instance)
+		s.Report(in.ID, state.Running)
+		held = append(held, in.ID)
+	}
+	s.Do(&state.QuotaSet{Project: s.Project, Quota: state.Quota{Running: new(int64(2))}})
+	s.id = s.Container("Notebook")
+	s.update(func(c *spec.Spec) { c.Instances, c.Parameters = spec.PerUser, map[string]string{"d": "text"} })
+
+	require.Equal(t, "queued", s.open("owner", "b"))
+	removed := slices.DeleteFunc(held, func(id string) bool { return !s.removing(id) })
+	require.Len(t, removed, 1)
+	s.Report(removed[0], state.Deleted)
+	require.Equal(t, "b", s.open("owner", "b"))
+	_, err := s.Service.Apps.Open(t.Context(), s.actor("root"), s.id, map[string]string{"d": "b"}, "")
+	require.ErrorContains(t, err, "quota", "the minimum is kept")
+}
+
+func TestOpen_SwitchAtTheMaximum(t *testing.T) {
+	for _, level := range []state.FeatureLevel{state.Reclaiming, state.Reclaiming - 1} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			s := newAtlasAt(t, 5, level)
+			held := s.seat("guest", "a", 0)
+			_, err := s.Service.Apps.Open(t.Context(), s.actor("guest"), s.id, map[string]string{"d": "b"}, "")
+			require.ErrorIs(t, err, apps.ErrOtherValues)
+			require.Equal(t, "queued", s.open("guest", "b"))
+			require.ErrorAs(t, s.request("guest", "p.d=b"), new(*apps.Detour))
+			require.Equal(t, level >= state.Reclaiming, s.removing(held))
+			if !s.removing(held) {
+				_, err := s.Service.Apps.Act(t.Context(), s.actor("owner"), held, state.Delete)
+				require.NoError(t, err)
+			}
+			s.Report(held, state.Deleted)
+			require.Equal(t, "b", s.open("guest", "b"))
+		})
+	}
+}
+
+func TestOpenApp_RestartWithOtherValuesBelowLevel6(t *testing.T) {
+	s := newAtlasAt(t, 0, state.Reclaiming-1)
+	id := s.seat("guest", "a", 0)
+	require.Equal(t, "b", s.open("guest", "b"))
+	for _, query := range []string{"", "p.d=a", "p.d=b"} {
+		require.Error(t, s.request("guest", query), "the Docker container still has a")
+	}
+	s.Report(id, state.Running)
+	require.NoError(t, s.request("guest", "p.d=b"))
 }
