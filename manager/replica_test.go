@@ -76,9 +76,9 @@ func (n *node) startedWith(token string, fields map[string]any) (id string) {
 	return made.UUID
 }
 
-func (b *browser) enterByLink(token, app string) {
+func (b *browser) enterByLink(token, app, label string) {
 	var link shared
-	b.via.api(token, "POST", "/containers/api/links/"+app, map[string]any{"label": "Guest", "days": 1}, &link)
+	b.via.api(token, "POST", "/containers/api/links/"+app, map[string]any{"label": label, "days": 1}, &link)
 	got, body := b.send("POST", siteURL+link.Link[strings.Index(link.Link, sharing.LinkPath):], url.Values{})
 	require.Equal(b, http.StatusFound, got.StatusCode, body)
 }
@@ -104,7 +104,7 @@ func TestReplicas_HideFailingHosts(t *testing.T) {
 				b.logIn("/")
 				address = b.follow(address)
 			case "link":
-				b.enterByLink(token, app)
+				b.enterByLink(token, app, "Guest")
 				address = b.follow(address)
 			}
 			servedBy := func(not string) (host string) {
@@ -139,5 +139,35 @@ func TestReplicas_HideFailingHosts(t *testing.T) {
 			}
 			require.Equal(t, second, last, "a stopping agent is the last resort")
 		})
+	}
+}
+
+func TestReplicas_NewVisitorsAvoidADrainingHost(t *testing.T) {
+	t.Parallel()
+	n := bootstrapped(t, func(cfg *manager.Config) { cfg.Site.ShareLinks = true })
+	token := n.token()
+	app, _ := n.onHosts(token, 2)
+	address := siteURL + "/containers/proxy/" + app + "/"
+	servedBy := func(b *browser, header ...string) string {
+		got, body := b.send("GET", address, nil, header...)
+		require.Equal(t, http.StatusOK, got.StatusCode, body)
+		return body
+	}
+	user := newBrowser(t, n)
+	user.logIn("/")
+	drained := servedBy(user)
+	require.Eventually(t, func() bool {
+		servedBy(user)
+		_, body := n.send(token, "GET", "/containers/api/instances/"+app, nil)
+		return strings.Contains(string(body), `"visitors":1`)
+	}, soon, 20*time.Millisecond, "the user's replica is recorded")
+
+	n.api(token, "POST", "/kioscadmin/api/nodes/drain/"+drained, map[string]int{"deadline": 600}, &struct{}{})
+	for i := range 10 {
+		require.Equal(t, drained, servedBy(user), "a user keeps the session")
+		require.NotEqual(t, drained, servedBy(newBrowser(t, n), "Authorization", "token "+token))
+		visitor := newBrowser(t, n)
+		visitor.enterByLink(token, app, fmt.Sprint("Guest ", i))
+		require.NotEqual(t, drained, servedBy(visitor))
 	}
 }

@@ -140,7 +140,9 @@ func (c replicas) route(tx *Tx, user string) (best Instance, ok bool, err error)
 	}
 	all, err := tx.PoolOf(c.ID)
 	rank := func(one *Instance) (ready int, chance string) {
-		return 2*boolToInt(one.answers()) + boolToInt(!one.ending()), one.Affinity(user)
+		retiring, unreadable := tx.Retiring(one)
+		err = errors.Join(err, unreadable)
+		return 2*boolToInt(one.answers()) + boolToInt(!retiring), one.Affinity(user)
 	}
 	for i := range all {
 		if !all[i].Serves() || !all[i].ClosedSince.IsZero() {
@@ -153,6 +155,27 @@ func (c replicas) route(tx *Tx, user string) (best Instance, ok bool, err error)
 		}
 	}
 	return best, ok, err
+}
+
+// Retiring reports whether an instance is replaced or moved once its visitors have left, so new ones should avoid it.
+func (tx *Tx) Retiring(in *Instance) (bool, error) {
+	host, _, err := tx.Node(in.Node)
+	return in.ending() || host.Availability == Draining, err
+}
+
+// Indispensable reports whether a replica is the only one that serves while another is starting or moving.
+func (tx *Tx) Indispensable(in *Instance, at time.Time) (bool, error) {
+	c, _, err := tx.Container(in.Container)
+	if err != nil || !in.takesRequests() {
+		return false, err
+	}
+	others, err := c.scaler().peers(tx)
+	others = slices.DeleteFunc(others, func(other Instance) bool { return other.ID == in.ID })
+	starting := func(other Instance) bool {
+		return other.Active() && !other.ending() && at.Sub(other.ActionAt) < answerPatience
+	}
+	return !slices.ContainsFunc(others, func(other Instance) bool { return other.takesRequests() }) &&
+		slices.ContainsFunc(others, starting), err
 }
 
 // Affinity ranks replicas for a user, identically on all managers. The greatest is preferred.

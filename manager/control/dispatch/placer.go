@@ -242,13 +242,21 @@ func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
 	if host.Away != "" || p.lead.hasVisitors(c, &host.Node) {
 		return nil
 	}
+	var indispensable bool
+	err := p.d.store.View(func(tx *state.Tx) (err error) { // the current state includes the moves of this pass
+		indispensable, err = tx.Indispensable(c, time.Now())
+		return err
+	})
+	if err != nil || indispensable {
+		return err
+	}
 	id, reason := p.pick(c)
 	if id == "" {
 		p.wait(c, reason)
 		return nil
 	}
 	p.reserve(c, id)
-	_, err := p.d.node.Propose(ctx, &state.ContainerMoveRequested{
+	_, err = p.d.node.Propose(ctx, &state.ContainerMoveRequested{
 		Container:  c.ID,
 		Generation: c.Generation,
 		At:         time.Now().UTC(),

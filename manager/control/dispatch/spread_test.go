@@ -1,6 +1,7 @@
 package dispatch_test
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
 	"kiosc/manager/managertest/memory"
 )
 
@@ -57,5 +59,36 @@ func TestPlace_SpreadsReplicas(t *testing.T) {
 		require.Equal(t, []int{2, 2, 2}, perHost(), "scaling down")
 		last.Close()
 		require.Equal(t, []int{3, 3}, perHost(), "failover")
+	})
+}
+
+func TestDrain_KeepsOneReplicaServing(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.Do(&state.FeatureLevelReached{Level: state.KnownLevel})
+		f.Host("d1").Connect(f.m1.Manager)
+		f.container("web", func(s *spec.Spec) { s.Replicas = 3 })
+		memory.Pass(5 * time.Second)
+		pulled, finishPulls := context.WithCancel(t.Context())
+		defer finishPulls()
+		d2 := f.Host("d2")
+		d2.Ordered = func(*wire.Order) { <-pulled.Done() }
+		d2.Connect(f.m1.Manager)
+		serving := func() (hosts []string) {
+			memory.Pass(10 * time.Second)
+			f.View(func(tx *state.Tx) error {
+				c, _, _ := tx.Container("web")
+				all, err := tx.Answering(&c)
+				for _, in := range all {
+					hosts = append(hosts, in.Node)
+				}
+				return err
+			})
+			return hosts
+		}
+		require.Len(t, serving(), 3)
+		f.Do(&state.NodeAvailabilitySet{Node: "d1", Availability: state.Draining})
+		require.Equal(t, []string{"d1"}, serving())
+		finishPulls()
+		require.Equal(t, []string{"d2", "d2", "d2"}, serving())
 	})
 }

@@ -2,6 +2,7 @@ package apps
 
 import (
 	"cmp"
+	"errors"
 	"math/rand/v2"
 	"slices"
 
@@ -83,7 +84,7 @@ func (s *Service) leastBusy(tx *state.Tx, c *state.Container, user string,
 	return all[best], true, nil
 }
 
-// bestReplicas returns the untried replicas on the best hosts. Those that are being replaced are a last resort.
+// bestReplicas returns the untried replicas on the best hosts. Retiring ones are a last resort.
 func (s *Service) bestReplicas(tx *state.Tx, c *state.Container, tried []string) ([]state.Instance, hostRank, error) {
 	all, err := tx.Answering(c)
 	best, bestRank := all[:0], hostUnreachable
@@ -96,8 +97,13 @@ func (s *Service) bestReplicas(tx *state.Tx, c *state.Container, tried []string)
 			best = append(best, in)
 		}
 	}
-	if slices.ContainsFunc(best, func(in state.Instance) bool { return in.LeavingSince.IsZero() }) {
-		best = slices.DeleteFunc(best, func(in state.Instance) bool { return !in.LeavingSince.IsZero() })
+	staying := slices.DeleteFunc(slices.Clone(best), func(in state.Instance) bool {
+		retiring, unreadable := tx.Retiring(&in)
+		err = errors.Join(err, unreadable)
+		return retiring
+	})
+	if len(staying) > 0 {
+		best = staying
 	}
 	return best, bestRank, err
 }
