@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,14 +67,18 @@ var entryPoints = []entryPoint{
 	{"CLI", "admin", "/", (*arrival).byCLI},
 }
 
-var subdomainEntryPoints = []entryPoint{
-	{"login", "admin", "/genes", (*arrival).bySubdomain},
-	{"deep link", "admin", "/genes", (*arrival).bySubdomain},
-}
+// subdomainEntryPoints include the site's own URLs that redirect to the subdomain.
+var subdomainEntryPoints = slices.Concat([]entryPoint{
+	{"subdomain token", "admin", "/genes", func(a *arrival) witnessed { return a.script(a.onSubdomain()) }},
+	{"subdomain login", "admin", "/genes", func(a *arrival) witnessed { return a.browse(a.onSubdomain()) }},
+	{"subdomain", "admin", "/genes", func(a *arrival) witnessed { return a.browse(a.onSubdomain()) }},
+}, slices.DeleteFunc(slices.Clone(entryPoints), func(e entryPoint) bool {
+	return !slices.Contains([]string{"deep link", "short URL", "bar", "share link", "review link"}, e.name)
+}))
 
-func (a *arrival) bySubdomain() witnessed {
+func (a *arrival) onSubdomain() string {
 	host := strings.ReplaceAll(a.id, "-", "") + "." + testbed.AppNames
-	return a.browse(strings.Replace(a.site, testbed.SiteName, host, 1) + "/genes?" + a.query)
+	return strings.Replace(a.site, testbed.SiteName, host, 1) + "/genes?" + a.query
 }
 
 func (a *arrival) byLink(args ...string) witnessed {
@@ -171,8 +176,8 @@ func TestArrivals_AppReceivesWhatWasRequested(t *testing.T) {
 	})
 	t.Run("subdomain", func(t *testing.T) {
 		site := "http://" + net.JoinHostPort(testbed.SiteName, "8000") // a scriptedUser always dials the manager
-		runArrivals(t, testbed.Start(t, "KIOSC_URL="+site, "KIOSC_APP_DOMAIN="+testbed.AppNames), site,
-			subdomainEntryPoints)
+		k := testbed.Start(t, "KIOSC_SHARE_LINKS=true", "KIOSC_URL="+site, "KIOSC_APP_DOMAIN="+testbed.AppNames)
+		runArrivals(t, k, site, subdomainEntryPoints)
 	})
 }
 
@@ -279,4 +284,18 @@ func secondTab(t *testing.T, k *testbed.Kiosc) {
 	eval[bool](first, `location.href = "page-2", true`)
 	shows(first, "started with other values")
 	require.Equal(t, "a", eval[string](first, `document.querySelector("select[name='p.d']").value`))
+
+	// Another user waits in the queue, although the instance with b has free seats.
+	password := strings.TrimSpace(k.CLI("user", "add", "ben"))
+	k.CLI("member", "add", "Demo", "ben", "guest")
+	ben := open(t, "http://"+k.Addr)
+	ben.visit(app + "?p.d=a&gene=TP53")
+	ben.do(chromedp.WaitVisible("#username"), chromedp.SendKeys("#username", "ben"),
+		chromedp.SendKeys("#password", password), chromedp.Click("form button"))
+	shows(ben, "You are the next one.")
+	ben.shot("parameters-queue")
+	first.do(chromedp.Click("main form button")) // the only user of b leaves it
+	shows(ben, `"URL":"/?gene=TP53\u0026p.d=a"`)
+	shows(ben, `"Dataset":"a"`)
+	shows(first, `"Dataset":"a"`)
 }

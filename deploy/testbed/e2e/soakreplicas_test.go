@@ -36,6 +36,8 @@ func TestSoak_Replicas(t *testing.T) {
 				require.Contains(t, c.Agent(1).Output(), "over as sockets")
 				return // in production, the manager would lose power together with the host
 			}
+			summarize(t, "drain", l.during(interval, func() { c.CLI("node", "drain", "d3", "--deadline", "20s") }))
+			c.CLI("node", "activate", "d3")
 			c.Machines.Block("p3", "d2")
 			summarize(t, "p3 switches to a relay for d2", l.during(interval, func() { l.await(3000) }))
 			for _, host := range []string{"d1", "d2"} {
@@ -50,7 +52,8 @@ func TestSoak_Replicas(t *testing.T) {
 				var early, late []loadResult
 				for _, r := range results {
 					if r.err != nil {
-						t.Logf("failed: %s sent at %+.2f s", r.kind, r.began.Sub(off).Seconds())
+						t.Logf("failed: %s sent at %+.2f s, after %.1f s", r.kind, r.began.Sub(off).Seconds(),
+							r.took.Seconds())
 					}
 					if r.began.Sub(off) > target {
 						late = append(late, r)
