@@ -44,7 +44,9 @@ func TestReplacedInstances_WaitForTheirVisitors(t *testing.T) {
 		memory.Pass(10 * time.Second)
 		require.False(t, d1.Has(before[1]), "nobody was there")
 		require.True(t, d1.Has(before[0]))
-		memory.Pass(dispatch.DefaultInstanceDrain - 12*time.Second)
+		leaving := f.read(before[0]).LeavingSince // its turn came when the other was gone
+		require.NotZero(t, leaving)
+		memory.Pass(dispatch.DefaultInstanceDrain - time.Since(leaving) - 2*time.Second)
 		require.Contains(t, f.instances("c1"), before[0], "its visitors have time")
 		memory.Pass(5 * time.Second)
 		require.NotContains(t, f.instances("c1"), before[0], "it takes no more requests")
