@@ -28,6 +28,7 @@ func TestCreate_NormalizesInput(t *testing.T) {
 		{`"memory_limit": "2Gi", "shared_memory": "1,5 GB"`, `"memory_limit": 2147483648, "shared_memory": 1610612736`},
 		{`"cpu_limit": "1,5", "cpu_reservation": "500m"`, `"cpu_limit": 1.5, "cpu_reservation": 0.5`},
 		{`"max_lifetime": "1 h 30 min", "timeout": "2 min"`, `"max_lifetime": 5400, "timeout": 120`},
+		{`"max_lifetime": "8 h", "inactivity_minutes": "1d"`, `"max_lifetime": 28800, "inactivity_minutes": 1440`},
 		{`"max_lifetime": "60", "shared_memory": "65536"`, `"max_lifetime": 60, "shared_memory": 65536`},
 		{`"volumes": {"w-{user}": "/data/"}`, `"volumes": {"w-{user}": "/data"}`},
 		{`"command": ["R", "x()"], "entrypoint": "sh –c “a b”"`, `"command": "R 'x()'", "entrypoint": "sh -c \"a b\""`},

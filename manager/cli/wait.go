@@ -67,6 +67,9 @@ func (c *connection) awaitState(ctx context.Context, id, want string) error {
 		return actionError(now, fmt.Sprintf("it is %s instead of %s", now.State, want))
 	case outcome(now) == client.OutcomeFailed:
 		return actionError(now, "the action failed")
+	case now.State == "running" && now.ContainerID == nil && now.Replicas+now.MinInstances == 0:
+		c.warn(now.Title + ": No instance was started, so the image and settings are untested. Use " +
+			`"kiosc container open --wait" or --min-instances 1 to test them.`)
 	}
 	return nil
 }

@@ -207,3 +207,17 @@ func TestWait_TimeoutNamesTheStep(t *testing.T) {
 		})
 	}
 }
+
+func TestWait_WarnsIfNothingWasStarted(t *testing.T) {
+	s := newSite(t)
+	s.createIn("single")
+	s.ok("container", "update", "App", "--instances=per user")
+	for _, command := range []string{"start App", "update-image App", "update App --tag 2"} {
+		stderr, code := s.withHost("container "+command, s.succeed)
+		require.Zero(t, code, stderr)
+		require.Contains(t, stderr, "untested", command)
+	}
+	stderr, code := s.withHost("container update App --min-instances 1", s.succeed)
+	require.Zero(t, code, stderr)
+	require.NotContains(t, stderr, "untested")
+}

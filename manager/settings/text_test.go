@@ -20,7 +20,10 @@ func TestSecretFile_IsReadAsAnEditorShowsIt(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, v.Manager.Backups.Passphrase)
 	}
-	_, err := read(t, settings.Dev, "KIOSC_ADMIN_PASSWORD_FILE="+file(t, "\ufeff\r\n"))
+	v, err := read(t, settings.Dev, "KIOSC_ADMIN_PASSWORD_FILE="+file(t, "\ufeffseveral words\r\n"))
+	require.NoError(t, err)
+	require.Equal(t, "several words", v.Manager.AdminPassword)
+	_, err = read(t, settings.Dev, "KIOSC_ADMIN_PASSWORD_FILE="+file(t, "\ufeff\r\n"))
 	require.ErrorContains(t, err, "empty")
 }
 
