@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
@@ -35,7 +36,9 @@ func Ports() (ports []Port, err error) {
 		if peerIndex == 0 { // older kernels omit an index that equals the link's own
 			peerIndex = l.index
 		}
-		peer, err := requestLink(unix.RTM_GETLINK, peerIndex, attribute(unix.IFLA_TARGET_NETNSID, namespace))
+		inNamespace := netlink.NewAttributeEncoder()
+		inNamespace.Bytes(unix.IFLA_TARGET_NETNSID, namespace)
+		peer, err := getLink(peerIndex, inNamespace)
 		switch {
 		case errors.Is(err, unix.ENODEV), errors.Is(err, unix.EINVAL): // the container has just stopped
 		case err != nil:
@@ -52,15 +55,23 @@ func Ports() (ports []Port, err error) {
 // become 0. A missing bridge is left to Network.Verify.
 func filterBridge(name string) error {
 	on := []byte{1}
-	named := attribute(unix.IFLA_IFNAME, []byte(name+"\x00"))
-	bridge, err := requestLink(unix.RTM_GETLINK, 0, named)
+	named := netlink.NewAttributeEncoder()
+	named.String(unix.IFLA_IFNAME, name)
+	bridge, err := getLink(0, named)
 	options := bridge.nested(unix.IFLA_LINKINFO).nested(unix.IFLA_INFO_DATA)
 	if err == nil && !(slices.Equal(options[unix.IFLA_BR_NF_CALL_IPTABLES], on) &&
 		slices.Equal(options[unix.IFLA_BR_NF_CALL_IP6TABLES], on)) {
-		_, err = requestLink(unix.RTM_NEWLINK, bridge.index, attribute(unix.IFLA_LINKINFO,
-			attribute(unix.IFLA_INFO_KIND, []byte("bridge\x00")),
-			attribute(unix.IFLA_INFO_DATA,
-				attribute(unix.IFLA_BR_NF_CALL_IPTABLES, on), attribute(unix.IFLA_BR_NF_CALL_IP6TABLES, on))))
+		change := netlink.NewAttributeEncoder()
+		change.Nested(unix.IFLA_LINKINFO, func(info *netlink.AttributeEncoder) error {
+			info.String(unix.IFLA_INFO_KIND, "bridge")
+			info.Nested(unix.IFLA_INFO_DATA, func(data *netlink.AttributeEncoder) error {
+				data.Bytes(unix.IFLA_BR_NF_CALL_IPTABLES, on)
+				data.Bytes(unix.IFLA_BR_NF_CALL_IP6TABLES, on)
+				return nil
+			})
+			return nil
+		})
+		_, err = request(unix.RTM_NEWLINK, netlink.Acknowledge, bridge.index, change)
 	}
 	if err != nil && !errors.Is(err, unix.ENODEV) {
 		return fmt.Errorf("enabling netfilter on the bridge %s: %w", name, err)

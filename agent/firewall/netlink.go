@@ -3,16 +3,16 @@ package firewall
 import (
 	"encoding/binary"
 	"errors"
+	"os"
 	"slices"
-	"syscall"
+	"time"
 
+	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
 // dumpAttempts bounds how often the interfaces are listed if they keep changing.
 const dumpAttempts = 10
-
-var native = binary.NativeEndian
 
 // link is a network interface as rtnetlink describes it.
 type link struct {
@@ -31,94 +31,75 @@ func (a attributes) number(kind uint16) uint32 {
 	if len(a[kind]) != 4 {
 		return 0
 	}
-	return native.Uint32(a[kind])
+	return binary.NativeEndian.Uint32(a[kind])
 }
 
+// parseAttributes returns no attributes for malformed input.
 func parseAttributes(raw []byte) attributes {
 	all := make(attributes)
-	for len(raw) >= unix.SizeofRtAttr {
-		size := int(native.Uint16(raw))
-		if size < unix.SizeofRtAttr || size > len(raw) {
-			break
-		}
-		all[native.Uint16(raw[2:])&^unix.NLA_F_NESTED] = raw[unix.SizeofRtAttr:size]
-		raw = raw[min(size+padding(size), len(raw)):]
+	list, _ := netlink.UnmarshalAttributes(raw)
+	for _, a := range list {
+		all[a.Type&^netlink.Nested] = a.Data
 	}
 	return all
 }
 
-// attribute encodes an attribute whose value is the concatenation of parts.
-func attribute(kind uint16, parts ...[]byte) []byte {
-	value := slices.Concat(parts...)
-	header := native.AppendUint16(native.AppendUint16(nil, uint16(unix.SizeofRtAttr+len(value))), kind)
-	return slices.Concat(header, value, make([]byte, padding(len(value))))
-}
-
-func padding(size int) int { return -size & (unix.RTA_ALIGNTO - 1) }
-
-func parseLink(m syscall.NetlinkMessage) (l link, ok bool) {
-	if m.Header.Type != unix.RTM_NEWLINK || len(m.Data) < unix.SizeofIfInfomsg {
-		return l, false
-	}
-	return link{native.Uint32(m.Data[4:]), parseAttributes(m.Data[unix.SizeofIfInfomsg:])}, true
-}
-
 // allLinks lists the interfaces. The kernel flags a listing during which they changed, because it may lack some.
-func allLinks() (links []link, err error) {
+func allLinks() ([]link, error) {
+	interrupted := func(m netlink.Message) bool { return m.Header.Flags&netlink.DumpInterrupted != 0 }
 	for attempt := 1; ; attempt++ {
-		raw, err := syscall.NetlinkRIB(unix.RTM_GETLINK, unix.AF_UNSPEC)
-		if err != nil {
-			return nil, err
+		messages, err := request(unix.RTM_GETLINK, netlink.Dump, 0, netlink.NewAttributeEncoder())
+		if attempt == dumpAttempts || !slices.ContainsFunc(messages, interrupted) {
+			return parseLinks(messages), err
 		}
-		messages, err := syscall.ParseNetlinkMessage(raw)
-		if attempt < dumpAttempts && slices.ContainsFunc(messages, func(m syscall.NetlinkMessage) bool {
-			return m.Header.Flags&unix.NLM_F_DUMP_INTR != 0
-		}) {
-			continue
-		}
-		for _, m := range messages {
-			if l, ok := parseLink(m); ok {
-				links = append(links, l)
-			}
-		}
-		return links, err
 	}
 }
 
-// requestLink reads an interface with RTM_GETLINK, or changes it with RTM_NEWLINK.
-func requestLink(kind uint16, index uint32, attributes []byte) (l link, err error) {
-	// The kernel responds before the request's system call returns, so the socket never has to block.
-	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
+// getLink returns the interface that the index or the attributes select.
+func getLink(index uint32, selector *netlink.AttributeEncoder) (link, error) {
+	messages, err := request(unix.RTM_GETLINK, 0, index, selector)
+	if links := parseLinks(messages); len(links) > 0 {
+		return links[0], nil
+	}
+	if err == nil {
+		err = errors.New("the kernel's response is malformed")
+	}
+	return link{}, err
+}
+
+func parseLinks(messages []netlink.Message) (links []link) {
+	for _, m := range messages {
+		if m.Header.Type == unix.RTM_NEWLINK && len(m.Data) >= unix.SizeofIfInfomsg {
+			links = append(links,
+				link{binary.NativeEndian.Uint32(m.Data[4:]), parseAttributes(m.Data[unix.SizeofIfInfomsg:])})
+		}
+	}
+	return links
+}
+
+// request sends a message about the interface with an index, or about any if it is 0.
+func request(kind netlink.HeaderType, flags netlink.HeaderFlags, index uint32,
+	attributes *netlink.AttributeEncoder) ([]netlink.Message, error) {
+	encoded, err := attributes.Encode()
 	if err != nil {
-		return l, err
+		return nil, err
 	}
-	defer unix.Close(fd)
-	request := append(make([]byte, unix.SizeofNlMsghdr+unix.SizeofIfInfomsg), attributes...)
-	native.PutUint32(request, uint32(len(request)))
-	native.PutUint16(request[4:], kind)
-	native.PutUint16(request[6:], unix.NLM_F_REQUEST|unix.NLM_F_ACK)
-	native.PutUint32(request[unix.SizeofNlMsghdr+4:], index)
-	if err := unix.Sendto(fd, request, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
-		return l, err
-	}
-	response := make([]byte, 16<<10)
-	n, err := unix.Read(fd, response)
+	data := append(make([]byte, unix.SizeofIfInfomsg), encoded...)
+	binary.NativeEndian.PutUint32(data[4:], index)
+	conn, err := netlink.Dial(unix.NETLINK_ROUTE, nil)
 	if err != nil {
-		return l, err
+		return nil, err
 	}
-	messages, err := syscall.ParseNetlinkMessage(response[:n])
-	if err != nil || len(messages) == 0 || len(messages[0].Data) < 4 {
-		return l, errors.New("the kernel's response is malformed")
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(callTimeout)); err != nil {
+		return nil, err
 	}
-	if l, ok := parseLink(messages[0]); ok {
-		return l, nil
+	messages, err := conn.Execute(netlink.Message{
+		Header: netlink.Header{Type: kind, Flags: netlink.Request | flags},
+		Data:   data,
+	})
+	if errors.Is(err, os.ErrPermission) {
+		return nil, ErrNotAllowed
 	}
-	switch errno := unix.Errno(-int32(native.Uint32(messages[0].Data))); errno {
-	case 0:
-		return l, nil
-	case unix.EPERM, unix.EACCES:
-		return l, ErrNotAllowed
-	default:
-		return l, errno
-	}
+	return messages, err
 }
