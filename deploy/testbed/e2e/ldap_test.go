@@ -64,7 +64,7 @@ func (p *person) logIn(name, password string) (status int, body string) {
 	status, body, answer := p.request("POST", "/login/",
 		url.Values{"username": {name}, "password": {password}, "next": {"/"}})
 	for _, c := range answer.Cookies() {
-		if c.Name != "kiosc_changed" { // which says how new pages have to be
+		if c.Name == "kiosc_session" {
 			p.session = c.Name + "=" + c.Value
 		}
 	}

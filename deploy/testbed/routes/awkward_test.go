@@ -150,6 +150,13 @@ func sendable(field routes.Field, value string) bool {
 // valid checks that the unchanged request succeeds.
 func (s *sweep) valid(route routes.Route) bool {
 	got := s.Send(s.Valid(route))
+	// The image lookup is rate-limited, and its form retries as well.
+	if got.Status == http.StatusTooManyRequests {
+		assert.Eventually(s.t, func() bool {
+			got = s.Send(s.Valid(route))
+			return got.Status != http.StatusTooManyRequests
+		}, 30*time.Second, 200*time.Millisecond)
+	}
 	s.Reset(route, got.OK())
 	ok := route.Accepts(got) || route.Cluster && got.Status < http.StatusInternalServerError
 	if !ok {

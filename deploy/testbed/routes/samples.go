@@ -66,7 +66,7 @@ var samples = []Sample{
 	{routes: `^POST /(account/|logout/|tokens/|api/auth/logout)`, as: User},
 	{routes: `/(tokens/api|api/auth)/login`, as: Password},
 	{routes: ` /(login|link|social|project/invites/new)/`, as: Anonymous},
-	{routes: `GET /login/`, fields: "?next=/&?account="},
+	{routes: `GET /login/`, fields: "?next=/&?account=&?logout="},
 	{routes: `POST /login/$`, fields: "username={login}&password=" + password},
 	{routes: `POST /login/kept`, fields: "kept=", as: User},
 	{routes: `/social/login/`, fields: "?next=/&?there=1"},
@@ -115,6 +115,7 @@ var samples = []Sample{
 		fields: "plugin_name=projectroles&setting_name=ip_allow_list&value=127.0.0.1"},
 	{routes: `GET /timeline/(site$|.project)`, fields: "?format=&?before="},
 	{routes: `search`, fields: "?q=demo"},
+	{routes: `/project/search/`, fields: "?s=demo"},
 
 	// Containers and templates
 	{routes: `GET /containers/api/(start|stop)/`, unsafeGET: true},
@@ -124,7 +125,7 @@ var samples = []Sample{
 	{routes: `POST /containers/(api/)?create/`, fields: "instances=per user"},
 	{routes: `POST /containers/create/`, fields: "start=&fill=&picked=&template="},
 	{routes: `GET /containers/create/.project`, fields: "?template=&?from=&?title=&?repository=&?container_port="},
-	{routes: `GET /containers/update/`, fields: "?version="},
+	{routes: `GET /containers/update/`, fields: "?version=&?add_volumes="},
 	{routes: `GET /containers/(detail|ajax/get-dynamic-details|ajax/events)/`, fields: logFilters + "&?as=&?place="},
 	{routes: `/rollback/`, needs: "{update}", Unreleased: true, Level: 6},
 	{routes: `/containers/api/open/`, Unreleased: true},
