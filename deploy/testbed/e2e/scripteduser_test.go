@@ -96,7 +96,7 @@ func (u *scriptedUser) browse(address string) witnessed {
 		response, page := u.send(method, address, body, "Accept", "text/html")
 		method, address, body = http.MethodGet, response.Request.URL.String(), ""
 		if frame := framedApp.FindStringSubmatch(page); frame != nil {
-			address = html.UnescapeString(frame[1])
+			address = "http://" + response.Request.URL.Host + html.UnescapeString(frame[1])
 		}
 		if form := mainForm.FindStringSubmatch(page); form != nil {
 			method, address, body = strings.ToUpper(form[1]), html.UnescapeString(form[2]), prefilled(form[3])
