@@ -64,7 +64,7 @@ func (p *person) logIn(name, password string) (status int, body string) {
 	status, body, answer := p.request("POST", "/login/",
 		url.Values{"username": {name}, "password": {password}, "next": {"/"}})
 	for _, c := range answer.Cookies() {
-		if c.Name == "kiosc_session" {
+		if c.Name == "kiosc_session" || c.Name == "kiosc_login" { // the latter determines the login form's token
 			p.session = c.Name + "=" + c.Value
 		}
 	}
