@@ -51,8 +51,8 @@ func TestOutage_ShownAtEveryEntryPoint(t *testing.T) {
 			awaitSeat(client.SeatUnreachable)
 			var got client.Container
 			n.api(token, "GET", "/containers/api/detail/"+id, nil, &got)
-			require.Equal(t, []any{string(state.Running), "host unreachable", false},
-				[]any{got.State, got.Status, *got.Ready})
+			require.Equal(t, []any{string(state.Running), "running", true, false},
+				[]any{got.State, got.Status, got.HostUnreachable, *got.Ready})
 			for _, page := range []string{"/apps/", "/containers/" + got.Project, "/containers/detail/" + id,
 				"/containers/ajax/get-dynamic-details/" + id + "?as=visitor"} {
 				_, body := b.send("GET", siteURL+page, nil)

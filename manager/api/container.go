@@ -182,7 +182,7 @@ func asJSON(v apps.ContainerView) client.Container {
 		ContainerIP:  orNull(c.Instance.IP),
 		Node:         orNull(v.NodeName),
 		State:        string(c.State),
-		Status:       v.Shown().String(),
+		Status:       c.Shown().String(),
 		Retries:      c.Retries,
 		ImageDigest:  orNull(c.Used.Digest),
 		Revision:     revisionOrNull(c.Revision),
@@ -216,6 +216,8 @@ func readinessOf(v apps.ContainerView) client.Readiness {
 		Outcome:     orNull(string(v.Rollout.Outcome)),
 		PortProblem: orNull(v.Rollout.PortProblem().String()),
 		Step:        orNull(v.Step.String()),
+
+		HostUnreachable: v.Unreachable,
 	}
 	if v.State == state.Running {
 		out.Ready = new(!v.Rollout.Starting && v.Instance.Closed == nil && !v.Unreachable)

@@ -23,7 +23,7 @@ func (a *API) listInstances(c *fiber.Ctx, actor auth.Actor) error {
 			ContainerID: orNull(v.Instance.DockerID),
 			Node:        orNull(v.NodeName),
 			State:       string(v.State),
-			Status:      v.Shown().String(),
+			Status:      v.Workload.Shown().String(),
 			Reason:      orNull(v.Reason),
 			Revision:    revisionOrNull(v.Revision),
 			ImageID:     orNull(v.Instance.ImageID),

@@ -69,12 +69,14 @@ func (c *connection) findContainers(ctx context.Context, names ...string) (ids [
 }
 
 func isStarting(status string, r client.Readiness) bool {
-	return strings.HasPrefix(status, "running") && r.Ready != nil && !*r.Ready
+	return strings.HasPrefix(status, "running") && r.Ready != nil && !*r.Ready && !r.HostUnreachable
 }
 
 // statusText adds what the API's status omits for compatibility.
 func statusText(status string, r client.Readiness) string {
 	switch {
+	case r.HostUnreachable:
+		return "host unreachable"
 	case status == "running" && orEmpty(r.Outcome) == client.OutcomeFailed:
 		return "running (rollout failed)"
 	case isStarting(status, r) && r.PortProblem != nil:

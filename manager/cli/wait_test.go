@@ -4,11 +4,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
 	"kiosc/manager/client"
+	"kiosc/manager/managertest"
 )
 
 var instanceModes = map[string][]string{
@@ -220,4 +222,13 @@ func TestWait_WarnsIfNothingWasStarted(t *testing.T) {
 	stderr, code := s.withHost("container update App --min-instances 1", s.succeed)
 	require.Zero(t, code, stderr)
 	require.NotContains(t, stderr, "untested")
+}
+
+func TestStatus_HostUnreachable(t *testing.T) {
+	s := newSite(t)
+	id := s.Running("App")
+	s.Do(&state.NodeHealthChanged{Node: managertest.Host, Health: state.Down, At: time.Now()})
+	require.Contains(t, s.ok("container", "ls"), "host unreachable")
+	require.Contains(t, s.ok("container", "show", id), "host unreachable")
+	require.Contains(t, s.ok("container", "show", id, "--json"), `"status": "running"`)
 }

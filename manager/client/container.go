@@ -33,7 +33,7 @@ type Container struct {
 	Spec
 }
 
-// Readiness shows what a state of "running" hides. All fields are nil in responses of older managers.
+// Readiness shows what a state of "running" hides. All fields are zero in responses of older managers.
 type Readiness struct {
 	// Ready is false until the app's port accepts connections, and nil unless the state is running.
 	Ready *bool `json:"ready"`
@@ -43,6 +43,8 @@ type Readiness struct {
 	Outcome *string `json:"outcome"`
 	// Step is what a pending action is doing or waiting for, if that is known.
 	Step *string `json:"step"`
+	// HostUnreachable is true if the state is running, but no Docker host of the app responds.
+	HostUnreachable bool `json:"host_unreachable"`
 }
 
 // The values of Readiness.Outcome.
