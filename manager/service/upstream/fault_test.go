@@ -65,9 +65,9 @@ func TestFaultsChangeNothing(t *testing.T) {
 			w.Header().Set("Content-Length", fmt.Sprint(100<<20))
 			w.Write([]byte(`{"users":{`))
 		}},
-		{"100 MiB, without a length", "more than 64 MiB", func(w http.ResponseWriter, r *http.Request) {
+		{"200 MiB, without a length", "more than 64 MiB", func(w http.ResponseWriter, r *http.Request) {
 			piece := make([]byte, 1<<20)
-			for range 100 {
+			for range 200 {
 				if _, err := w.Write(piece); err != nil {
 					return
 				}
@@ -91,7 +91,8 @@ func TestFaultsChangeNothing(t *testing.T) {
 			require.Equal(t, before, s.tree())
 		})
 	}
-	require.Less(t, sent.Load(), int32(90), "no more is read than may be")
+	// The kernel's socket buffers take up to 36 MiB beyond the 64 MiB that are read.
+	require.Less(t, sent.Load(), int32(110), "no more is read than may be")
 	s.mustSync(good.serve(t), options)
 	require.Empty(t, s.result().Error, "and then all is well")
 }
