@@ -3,6 +3,8 @@ package consensus
 import (
 	"context"
 	"sync"
+
+	"github.com/hashicorp/raft"
 )
 
 // failure is why a node can't go on. The first one counts.
@@ -31,6 +33,19 @@ func (f *failure) err() error {
 		return f.cause
 	default:
 		return nil
+	}
+}
+
+// await returns the result of a future, or the node's failure. A failure can end Raft's goroutines (see guardedLog),
+// which leaves futures unresolved. The waiting goroutine then ends with the process.
+func (f *failure) await(future raft.Future) error {
+	done := make(chan error, 1)
+	go func() { done <- future.Error() }()
+	select {
+	case err := <-done:
+		return err
+	case <-f.known:
+		return f.cause
 	}
 }
 

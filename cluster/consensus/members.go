@@ -53,7 +53,7 @@ func (n *Node) RemoveMember(id string) error {
 }
 
 func (n *Node) changed(f raft.IndexFuture) error {
-	err := f.Error()
+	err := n.failure.await(f)
 	switch {
 	case err == nil:
 		return nil
@@ -109,7 +109,7 @@ func (n *Node) Applied() uint64 { return n.store.AppliedIndex() }
 
 // VerifyLeader returns nil if this node leads and a majority has just confirmed it.
 func (n *Node) VerifyLeader() error {
-	if err := n.raft.VerifyLeader().Error(); err != nil {
+	if err := n.failure.await(n.raft.VerifyLeader()); err != nil {
 		return errNoLeader
 	}
 	return nil

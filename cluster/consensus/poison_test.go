@@ -126,3 +126,31 @@ func TestRecover_SkipsOnlyFailingEntries(t *testing.T) {
 		require.Equal(t, []string{"ana", "ben", "cy"}, userNames(t, n))
 	}
 }
+
+// A manager waits for such calls before it exits and prints the failure.
+func TestFailedNode_CallsReturn(t *testing.T) {
+	t.Parallel()
+	dir, _ := stopped(t, "", state.KnownLevel)
+	_, err := consensus.AppendOffline(dir, []byte{1})
+	require.NoError(t, err)
+	n, err := open(t, dir, false)
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.Error(t, n.Failed(ctx))
+
+	raw, results := encoded(t, user("ben")), make(chan error, 1)
+	go func() {
+		_, _ = n.Take(nil, raw)(), n.Take(nil, raw)() // the first ends Raft's main goroutine; the outcomes are unknown
+		results <- n.AddMember("m2", "127.0.0.1:1")
+		results <- n.VerifyLeader()
+	}()
+	for range 2 {
+		select {
+		case err := <-results:
+			require.Error(t, err)
+		case <-ctx.Done():
+			t.Fatal("a call waits for Raft forever")
+		}
+	}
+}

@@ -202,7 +202,7 @@ func (n *Node) Take(origin, command []byte) (wait func() error) {
 	began := time.Now()
 	future := n.raft.ApplyLog(raft.Log{Data: command, Extensions: origin}, enqueueTimeout)
 	return func() error {
-		err := future.Error()
+		err := n.failure.await(future)
 		switch {
 		case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout),
 			errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrRaftShutdown):
