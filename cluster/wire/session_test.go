@@ -39,7 +39,8 @@ func TestSessionCarriesHeadersAndPeers(t *testing.T) {
 }
 
 func TestManyStreamsAtOnce(t *testing.T) {
-	l := newLink(t)
+	// hashicorp/yamux queues pings behind data, and the race detector can take longer than pingTimeout for that.
+	l := newLinkWith(t, func(c *muxConfig) { c.PingTimeout, c.OpenTimeout = 2*time.Minute, 2*time.Minute })
 	const streams, size = 200, 300 << 10 // more than a window of 256 KiB
 	var all sync.WaitGroup
 	all.Go(func() {
