@@ -189,6 +189,7 @@ func (l *managerConn) serve(ctx context.Context, kind wire.Kind, raw []byte, str
 	var head wire.OrdersHeader
 	var usage wire.UsageHeader
 	var resources wire.ResourcesHeader
+	var invitation wire.TransferHeader
 	switch {
 	case kind == wire.Proxy && wire.DecodeHeader(raw, &to) == nil:
 		l.agent.serveProxy(ctx, stream, to)
@@ -202,6 +203,8 @@ func (l *managerConn) serve(ctx context.Context, kind wire.Kind, raw []byte, str
 		l.agent.serveRemoval(ctx, stream)
 	case kind == wire.ImageCheck:
 		l.agent.serveImageCheck(ctx, stream)
+	case kind == wire.Transfer && wire.DecodeHeader(raw, &invitation) == nil:
+		l.agent.serveTransfer(ctx, stream, invitation)
 	default:
 		stream.Kill()
 	}

@@ -266,3 +266,13 @@ func (l *managerConns) sessions() (list []*wire.Session) {
 	}
 	return list
 }
+
+// addressOf returns the address at which a manager is connected, or "".
+func (l *managerConns) addressOf(manager string) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if conn := l.live[manager]; conn != nil {
+		return conn.address
+	}
+	return ""
+}

@@ -182,6 +182,7 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 
 		SupportsEntrypoint: true,
 		SupportsPrivate:    true,
+		SupportsTransfers:  true,
 	}
 }
 

@@ -233,6 +233,7 @@ func (m *Manager) assembleDispatch() {
 		Node:      m.node,
 		Store:     m.store,
 		Mesh:      m.peers,
+		Self:      m.node.ID(),
 		Managers:  m.managers,
 		Renew:     func(peer pki.Peer, csr []byte) ([]byte, error) { return m.nodes.Renew(peer, csr) },
 		Grace:     func() time.Duration { return max(m.now().NodeGrace, dispatch.MinGrace) },

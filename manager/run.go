@@ -91,6 +91,7 @@ func (m *Manager) Run(ctx context.Context) error {
 // runRest runs what requests need, and what goes on without any.
 func (m *Manager) runRest(rest *parts, front *proxy.Server) {
 	m.cluster.Handle(wire.ALPNAgent, m.hub.Serve)
+	m.cluster.Handle(wire.ALPNTransfer, m.hub.ServeTransfer)
 	m.cluster.Handle(wire.ALPNJoin, m.nodes.ServeJoin)
 	m.cluster.Handle(wire.ALPNPeer, m.peers.Serve)
 	for _, part := range []func(context.Context) error{

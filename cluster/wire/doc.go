@@ -11,6 +11,7 @@
 //	kiosc-peer/1    a session between two managers; the client shows a manager's certificate
 //	kiosc-raft/1    Raft between managers; the client shows a manager's certificate
 //	kiosc-join/1    one JoinRequest and one JoinAnswer; the client has no certificate yet
+//	kiosc-transfer/1  one job of cluster/transfer; the client shows an agent's certificate
 //
 // # Sessions
 //
@@ -36,6 +37,8 @@
 //	10 stock     a manager, also through another one, to learn what a host's Docker Engine has; StockHeader
 //	11 removal   a manager, likewise, to have unused images and volumes removed there; StockRemovalHeader
 //	12 image     a manager, likewise, to learn whether there is an image; ImageCheckHeader
+//	13 shutdown  the agent, to announce that it is stopping
+//	14 transfer  a manager, also through another one, to invite the agent to a transfer connection; TransferHeader
 //
 // After the head, streams carry messages. A proxy stream carries one ProxyAnswer and then the bytes of a TCP
 // connection; a relayed stream one RelayAnswer and then the bytes of the stream that it stands for. A file stream

@@ -23,14 +23,17 @@ const (
 	ALPNRaft  = "kiosc-raft/1"
 	ALPNJoin  = "kiosc-join/1"
 	ALPNPeer  = "kiosc-peer/1"
+	// ALPNTransfer carries one job of package transfer.
+	ALPNTransfer = "kiosc-transfer/1"
 )
 
 // callers tells whose certificate a protocol needs; "" for nobody's.
 var callers = map[string]pki.Role{
-	ALPNAgent: pki.RoleAgent,
-	ALPNRaft:  pki.RoleManager,
-	ALPNJoin:  "",
-	ALPNPeer:  pki.RoleManager,
+	ALPNAgent:    pki.RoleAgent,
+	ALPNRaft:     pki.RoleManager,
+	ALPNJoin:     "",
+	ALPNPeer:     pki.RoleManager,
+	ALPNTransfer: pki.RoleAgent,
 }
 
 const (
@@ -72,7 +75,7 @@ func Listen(addr string, credentials *pki.Credentials, logger *slog.Logger) (*Li
 		logger:   logger,
 		handlers: make(map[string]Handler),
 		open:     make(map[*tls.Conn]pki.Peer),
-		config:   credentials.ServerConfig([]string{ALPNAgent, ALPNRaft, ALPNJoin, ALPNPeer}),
+		config:   credentials.ServerConfig([]string{ALPNAgent, ALPNRaft, ALPNJoin, ALPNPeer, ALPNTransfer}),
 	}, nil
 }
 

@@ -163,6 +163,8 @@ type Inventory struct {
 	SupportsEntrypoint bool `cbor:",omitempty"`
 	// SupportsPrivate is false for older agents, which ignore Spec.Private and Lease.Private.
 	SupportsPrivate bool `cbor:",omitempty"`
+	// SupportsTransfers is false for older agents, which run no jobs of package transfer.
+	SupportsTransfers bool `cbor:",omitempty"`
 }
 
 // Observed is what the Docker Engine says of one Docker container.

@@ -37,9 +37,10 @@ const (
 	// Shutdown announces that the agent is stopping. The manager routes around it, and closes the stream once it has
 	// no requests in progress there. An older manager kills the stream.
 	Shutdown Kind = 13
+	Transfer Kind = 14 // an invitation to a transfer connection
 )
 
-const lastKind = Shutdown
+const lastKind = Transfer
 
 const (
 	headVersion = 1

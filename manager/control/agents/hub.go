@@ -13,6 +13,7 @@ import (
 	"kiosc/cluster/handoff"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 )
 
@@ -50,7 +51,11 @@ type Config struct {
 	// why, in a clause for people.
 	Handoff   *handoff.Listener
 	NoHandoff string
-	Logger    *slog.Logger
+	// Self is this manager's node ID.
+	Self string
+	// Limiter limits the bandwidth of transfers. It is optional.
+	Limiter *transfer.Limiter
+	Logger  *slog.Logger
 }
 
 // Hub has this manager's sessions with agents. Its methods may be called from any goroutine.
@@ -70,6 +75,8 @@ type Hub struct {
 
 	epoch      atomic.Uint64
 	announcing sync.Mutex // keeps the announcements in order
+
+	invitations sync.Map // ticket → invitation
 
 	visits connTracker
 	lines  lineCounts

@@ -59,8 +59,8 @@ type hostStatus struct {
 	// dataSources are what the host lets data mounts give to apps, by its last inventory on this very stream: another
 	// version of the agent, which may not know data mounts, comes with another one.
 	dataSources []datamount.Source
-	// supportsEntrypoint comes from the same inventory.
-	supportsEntrypoint bool
+	// These come from the same inventory.
+	supportsEntrypoint, supportsTransfers bool
 	// ignoresPrivate is set if the last inventory came from an agent that is too old to isolate private instances.
 	ignoresPrivate bool
 	// exposed and warnings come from the last wire.LeaseAck.
@@ -258,7 +258,7 @@ func (s *orderStream) setCapabilities(inv *wire.Inventory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.host.dataSources, s.host.supportsEntrypoint = inv.DataSources, inv.SupportsEntrypoint
-	s.host.ignoresPrivate = !inv.SupportsPrivate
+	s.host.ignoresPrivate, s.host.supportsTransfers = !inv.SupportsPrivate, inv.SupportsTransfers
 }
 
 func (s *orderStream) setWarnings(ack *wire.LeaseAck) {

@@ -39,7 +39,7 @@ func (l *leadership) placer(v *view) *placer {
 	for _, n := range v.agents {
 		host := l.stream(n.ID).status()
 		h := &schedule.Host{Node: n, Usage: v.usage[n.ID], DataSources: host.dataSources}
-		h.SupportsEntrypoint = host.supportsEntrypoint
+		h.SupportsEntrypoint, h.SupportsTransfers = host.supportsEntrypoint, host.supportsTransfers
 		switch {
 		case n.NeverConnected():
 			h.Away = msg.New("%s has never connected.", n.Name)

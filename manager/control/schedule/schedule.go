@@ -26,6 +26,8 @@ type Host struct {
 	DataSources []datamount.Source
 	// SupportsEntrypoint is false if its agent would ignore the entrypoint and init fields.
 	SupportsEntrypoint bool
+	// SupportsTransfers is false if its agent can neither send nor receive volumes and images.
+	SupportsTransfers bool
 	// Shaky hosts, on which other starts have failed, are taken where no other can have the container.
 	Shaky bool
 }

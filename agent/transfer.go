@@ -1,0 +1,53 @@
+package agent
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"time"
+
+	"kiosc/cluster/transfer"
+	"kiosc/cluster/wire"
+)
+
+// transferHandlers returns the jobs that managers can run on this host.
+func (a *Agent) transferHandlers() transfer.Handlers {
+	h := make(transfer.Handlers)
+	return h
+}
+
+// serveTransfer accepts a manager's invitation, and runs its job.
+func (a *Agent) serveTransfer(ctx context.Context, invitation *wire.Stream, head wire.TransferHeader) {
+	conn, err := a.dialTransfer(ctx, head)
+	if err != nil {
+		invitation.SetWriteDeadline(time.Now().Add(writeTimeout))
+		err = errors.Join(err, wire.Write(invitation, &wire.Refusal{Reason: err.Error()}))
+	}
+	invitation.Close()
+	if err == nil {
+		err = a.transferHandlers().Serve(ctx, conn)
+	}
+	if err != nil && ctx.Err() == nil {
+		a.logger.Warn("a transfer has failed", "error", err)
+	}
+}
+
+func (a *Agent) dialTransfer(ctx context.Context, head wire.TransferHeader) (net.Conn, error) {
+	address := a.conns.addressOf(head.Manager)
+	if address == "" {
+		return nil, errors.New("the agent has no direct connection to the manager")
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	dialer := tls.Dialer{Config: a.cfg.Credentials.ClientConfig(wire.ALPNTransfer)}
+	conn, err := dialer.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := io.WriteString(conn, head.Ticket); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return conn, nil
+}
