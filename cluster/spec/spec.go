@@ -114,6 +114,10 @@ type Spec struct {
 	Entrypoint string `cbor:",omitempty"`
 	// Init runs Docker's init as process 1.
 	Init bool `cbor:",omitempty"`
+	// AutoRestore restores the volumes from their latest snapshots on another Docker host if theirs is down.
+	AutoRestore bool `cbor:",omitempty"`
+	// SnapshotPause pauses the app while a snapshot of one of its volumes is taken.
+	SnapshotPause bool `cbor:",omitempty"`
 	// RegistryUser pulls the image instead of the project's registry login; empty for none.
 	RegistryUser string `cbor:",omitempty"`
 	// RegistryPassword is Masked or empty in the state. See TakeRegistryPassword and RegistrySecret.

@@ -40,6 +40,9 @@ type Volume struct {
 	Lost bool `cbor:",omitempty"`
 	// Copies are the other nodes that have a volume with this name. Copies are never mounted.
 	Copies []string `cbor:",omitempty"`
+	// Repository is the ID of the volume's SnapshotRepository, if it has one. Dropping it, or the whole record, starts the
+	// retention period of a deleted volume.
+	Repository string `cbor:",omitempty"`
 }
 
 // beginEpoch makes the data on a host the current copy.

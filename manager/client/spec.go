@@ -41,6 +41,8 @@ type Spec struct {
 	Bar               bool              `json:"bar"`
 	Entrypoint        *string           `json:"entrypoint"`
 	Init              bool              `json:"init"`
+	AutoRestore       bool              `json:"auto_restore"`
+	SnapshotPause     bool              `json:"snapshot_pause"`
 	RegistryUser      *string           `json:"registry_user"`
 	RegistryPassword  *string           `json:"registry_password"` // "<masked>" if there is one
 	Instances         string            `json:"instances"`
@@ -88,6 +90,8 @@ type SpecInput struct {
 	Bar               Optional[bool]              `json:"bar,omitzero"`
 	Entrypoint        Optional[string]            `json:"entrypoint,omitzero"`
 	Init              Optional[bool]              `json:"init,omitzero"`
+	AutoRestore       Optional[bool]              `json:"auto_restore,omitzero"`
+	SnapshotPause     Optional[bool]              `json:"snapshot_pause,omitzero"`
 	RegistryUser      Optional[string]            `json:"registry_user,omitzero"`
 	RegistryPassword  Optional[string]            `json:"registry_password,omitzero"`
 	Instances         Optional[string]            `json:"instances,omitzero"`

@@ -1,0 +1,202 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/store"
+)
+
+var (
+	bucketSnapshotRepositories = bucket("snapshot_repositories") // project id, volume name, id → SnapshotRepository
+	bucketSnapshots            = bucket("snapshots")             // repository id, snapshot id → Snapshot
+	metaSnapshotAdoption       = []byte("snapshot_adoption")     // exists from a restore until the store is searched
+)
+
+// VolumeSnapshots is the feature level at which volumes have snapshots.
+const VolumeSnapshots FeatureLevel = 6
+
+// TopicSnapshots is touched when snapshots or their repositories change.
+const TopicSnapshots = "snapshots"
+
+// SnapshotReason is the occasion of a snapshot.
+type SnapshotReason string
+
+// The occasions.
+const (
+	SnapshotScheduled SnapshotReason = "scheduled"
+	SnapshotStopped   SnapshotReason = "stopped" // an instance that mounts the volume has stopped
+	SnapshotManual    SnapshotReason = "manual"
+	SnapshotFinal     SnapshotReason = "final" // the volume is about to be deleted
+)
+
+// ShortSnapshotID is the length to which a snapshot's ID can be abbreviated, as in restic.
+const ShortSnapshotID = 8
+
+// Snapshot is a restic snapshot of a volume that a manager has accepted.
+type Snapshot struct {
+	// ID is restic's: 64 hexadecimal digits.
+	ID         string
+	Volume     VolumeRef
+	Repository string
+	// Time is the start of the snapshot on the manager's clock.
+	Time   time.Time
+	Reason SnapshotReason
+	// Node and Epoch identify the copy of the volume that was read.
+	Node  string
+	Epoch uint64
+	// Files and Bytes are the size of the content. Added is what the snapshot has added to the store.
+	Files, Bytes, Added int64 `cbor:",omitempty"`
+	// Consistent means that no app could write meanwhile, because all were stopped or paused.
+	Consistent bool `cbor:",omitempty"`
+	// ExpiredAt is set once retention has dropped the snapshot. It is then kept only for backups that refer to it.
+	ExpiredAt time.Time `cbor:",omitzero"`
+}
+
+func (s *Snapshot) key() []byte { return key(s.Repository, s.ID) }
+
+// SnapshotFailure describes the failed attempts since the last snapshot.
+type SnapshotFailure struct {
+	Count  int
+	At     time.Time // of the last attempt
+	Reason string
+	// ReasonMsg is Reason for translation; see msg.Stored.
+	ReasonMsg msg.Text `cbor:",omitempty" json:"-"`
+}
+
+// SnapshotRepository is the restic repository of one volume. It outlives the volume, and a new volume with the same
+// name gets another one.
+type SnapshotRepository struct {
+	ID     string
+	Volume VolumeRef
+	// Owner is the visitor's ID for a personal volume. The names are those at the time of the latest snapshot.
+	Owner, OwnerName, ProjectTitle string `cbor:",omitempty"`
+	// Latest has an empty ID if there is no snapshot.
+	Latest  Snapshot        `cbor:",omitzero"`
+	Failure SnapshotFailure `cbor:",omitzero"`
+	// Changed means that an instance has stopped since the latest snapshot began. Stops counts those events.
+	Changed bool   `cbor:",omitempty"`
+	Stops   uint64 `cbor:",omitempty"`
+	// DeletedAt is when the leader noticed that the volume is gone, which takes a moment.
+	DeletedAt time.Time `cbor:",omitzero"`
+	// Erased means that the repository's files have yet to be removed. It has no snapshots.
+	Erased bool `cbor:",omitempty"`
+	// Garbage means that snapshots were removed since PrunedAt.
+	Garbage  bool      `cbor:",omitempty"`
+	PrunedAt time.Time `cbor:",omitzero"`
+}
+
+func (r *SnapshotRepository) key() []byte { return key(r.Volume.Project, r.Volume.Name, r.ID) }
+
+// SnapshotRepository returns a repository by ID.
+func (tx *Tx) SnapshotRepository(v VolumeRef, id string) (SnapshotRepository, bool, error) {
+	return get[SnapshotRepository](tx, bucketSnapshotRepositories, key(v.Project, v.Name, id))
+}
+
+// CurrentRepository returns the repository of an existing or lost volume, or the zero value.
+func (tx *Tx) CurrentRepository(r VolumeRef) (SnapshotRepository, error) {
+	v, err := tx.Volume(r)
+	if err != nil || v.Repository == "" {
+		return SnapshotRepository{}, err
+	}
+	repository, _, err := tx.SnapshotRepository(r, v.Repository)
+	return repository, err
+}
+
+// SnapshotRepositories returns all repositories, including those of deleted volumes.
+func (tx *Tx) SnapshotRepositories() ([]SnapshotRepository, error) { return tx.repositories(nil) }
+
+// RepositoriesOf returns the repositories of all volumes that have had this name.
+func (tx *Tx) RepositoriesOf(r VolumeRef) ([]SnapshotRepository, error) {
+	return tx.repositories(key(r.Project, r.Name, ""))
+}
+
+func (tx *Tx) repositories(prefix []byte) (list []SnapshotRepository, err error) {
+	err = each(tx, bucketSnapshotRepositories, prefix, func(_ []byte, r SnapshotRepository) bool {
+		list = append(list, r)
+		return true
+	})
+	return list, err
+}
+
+// VolumeIsDeleted reports whether the repository's volume has been deleted.
+func (tx *Tx) VolumeIsDeleted(r *SnapshotRepository) (bool, error) {
+	v, err := tx.Volume(r.Volume)
+	return v.Repository != r.ID, err
+}
+
+// DeletedVolumes returns the repositories of the deleted volumes that can still be recovered from their Latest
+// snapshot. A name can occur more than once, and can be in use again. project is optional.
+func (tx *Tx) DeletedVolumes(project string) (list []SnapshotRepository, err error) {
+	var prefix []byte
+	if project != "" {
+		prefix = key(project, "")
+	}
+	all, err := tx.repositories(prefix)
+	for _, r := range all {
+		deleted, err := tx.VolumeIsDeleted(&r)
+		if err != nil {
+			return nil, err
+		}
+		if deleted && r.Latest.ID != "" {
+			list = append(list, r)
+		}
+	}
+	return list, err
+}
+
+// SnapshotsOf returns the snapshots of an existing or lost volume, newest first.
+func (tx *Tx) SnapshotsOf(r VolumeRef) ([]Snapshot, error) {
+	v, err := tx.Volume(r)
+	if err != nil || v.Repository == "" {
+		return nil, err
+	}
+	return tx.SnapshotsIn(v.Repository)
+}
+
+// LatestSnapshot returns the newest snapshot of an existing or lost volume.
+func (tx *Tx) LatestSnapshot(r VolumeRef) (Snapshot, bool, error) {
+	repository, err := tx.CurrentRepository(r)
+	return repository.Latest, repository.Latest.ID != "", err
+}
+
+// SnapshotsIn returns the snapshots in a repository, newest first.
+func (tx *Tx) SnapshotsIn(repository string) ([]Snapshot, error) {
+	list, err := tx.StoredSnapshots(repository)
+	return slices.DeleteFunc(list, func(s Snapshot) bool { return !s.ExpiredAt.IsZero() }), err
+}
+
+// StoredSnapshots is SnapshotsIn with the expired snapshots.
+func (tx *Tx) StoredSnapshots(repository string) (list []Snapshot, err error) {
+	err = each(tx, bucketSnapshots, key(repository, ""), func(_ []byte, s Snapshot) bool {
+		list = append(list, s)
+		return true
+	})
+	slices.SortFunc(list, func(a, b Snapshot) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.ID, b.ID)) })
+	return list, err
+}
+
+// FindSnapshot looks for a snapshot by its full or short ID, also among the deleted volumes that had this name.
+func (tx *Tx) FindSnapshot(r VolumeRef, id string) (Snapshot, bool, error) {
+	repositories, err := tx.RepositoriesOf(r)
+	if err != nil || len(id) < ShortSnapshotID {
+		return Snapshot{}, false, err
+	}
+	for _, repository := range repositories {
+		list, err := tx.SnapshotsIn(repository.ID)
+		if err != nil {
+			return Snapshot{}, false, err
+		}
+		if i := slices.IndexFunc(list, func(s Snapshot) bool { return strings.HasPrefix(s.ID, id) }); i >= 0 {
+			return list[i], true, nil
+		}
+	}
+	return Snapshot{}, false, nil
+}
+
+// SnapshotAdoptionPending reports whether the state comes from a backup, and the content store has yet to be searched
+// for newer snapshots. An automatic restore must wait for that. It stays true while the store is unavailable.
+func (tx *Tx) SnapshotAdoptionPending() bool { return tx.raw(store.Meta, metaSnapshotAdoption) != nil }
