@@ -24,12 +24,15 @@ type Quota struct {
 	MilliCPUs, MemoryBytes *int64
 	// FileBytes counts small files, uploads under way included.
 	FileBytes *int64
+	// Volume and Layer limit each volume and each writable layer, not their sum.
+	Volume, Layer SizeLimit `cbor:",omitzero"`
 }
 
 func (q Quota) validate() error {
 	f := fault.Fields{}
 	for field, n := range map[string]*int64{"running": q.Running, "cpus": q.MilliCPUs, "memory": q.MemoryBytes,
-		"files": q.FileBytes} {
+		"files": q.FileBytes, "volume_default": &q.Volume.Default, "volume_max": &q.Volume.Max,
+		"layer_default": &q.Layer.Default, "layer_max": &q.Layer.Max} {
 		if n != nil && (*n < 0 || *n > spec.MaxQuota) {
 			f.Add(field, "Give a number from 0, or nothing for no quota.")
 		}
@@ -53,6 +56,13 @@ type QuotaSet struct {
 	Quota   Quota
 	User    string // name of who has set it
 	At      time.Time
+}
+
+func (c *QuotaSet) needs() FeatureLevel {
+	if c.Quota.Volume != (SizeLimit{}) || c.Quota.Layer != (SizeLimit{}) {
+		return DiskLimits
+	}
+	return 0
 }
 
 func (c *QuotaSet) apply(tx *Tx) (any, error) {

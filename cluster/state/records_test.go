@@ -117,6 +117,7 @@ var recordTypes = map[string]any{
 	"user_names":             nil,
 	"users":                  User{},
 	"volume_deletions":       VolumeDeletion{},
+	"volume_sizes":           sizeRecord{},
 	"volumes":                Volume{},
 	"volumes_awaited":        nil,
 }

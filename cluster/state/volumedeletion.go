@@ -108,7 +108,7 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 			d := VolumeDeletion{ID: v.deletionID(v.Home()), Node: v.Home(), Volume: v.VolumeRef}
 			err = tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d)
 		}
-		if err := errors.Join(err, tx.delete(bucketVolumes, v.key())); err != nil {
+		if err := errors.Join(err, tx.deleteVolume(v.key())); err != nil {
 			return err
 		}
 	}
@@ -125,7 +125,7 @@ func (tx *Tx) forgetVolumesOf(project string) error {
 		return true
 	})
 	for _, k := range keys {
-		err = errors.Join(err, tx.delete(bucketVolumes, k))
+		err = errors.Join(err, tx.deleteVolume(k))
 	}
 	return err
 }
@@ -163,7 +163,7 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 		return nil, errVolumeInUse(&v.Containers[0])
 	}
 	if !v.Personal() && v.Home() == c.Node { // unused, so its name becomes free
-		return nil, tx.delete(bucketVolumes, v.key())
+		return nil, tx.deleteVolume(v.key())
 	}
 	return nil, volumes.missing(v.VolumeRef, c.Node, c.At)
 }

@@ -247,13 +247,13 @@ func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
 	case v.Home() != node:
 		h.Copies = slices.DeleteFunc(h.Copies, func(id string) bool { return id == node })
 	case !wanted: // the hosts of any copies report them again
-		return vs.tx.delete(bucketVolumes, r.key())
+		return vs.tx.deleteVolume(r.key())
 	case len(h.Copies) > 0:
 		h.beginEpoch(vs.tx, h.Copies[0])
 		h.Reserved, h.Lost, h.Copies = false, false, h.Copies[1:]
 		err = vs.announce(NoticeVolumeFound, &v, h.Host, at)
 	case h.Reserved && !h.Lost: // it was never created
-		return vs.tx.delete(bucketVolumes, r.key())
+		return vs.tx.deleteVolume(r.key())
 	case h.Reserved:
 		h.Reserved = false
 	default:
