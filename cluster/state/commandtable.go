@@ -124,6 +124,12 @@ var commandTable = []commandRow{
 	row[DeviceLoginDecided](153, 6, harmless),
 	row[InstanceReclaimed](160, 6, harmless),
 	row[SeatReleased](161, 6),
+	row[VolumeTransferRequested](170, 6, harmless),
+	row[VolumeTransferAdvanced](171, 6, harmless),
+	row[VolumeTransferFailed](172, 6, harmless),
+	row[VolumeTransferCanceled](173, 6, harmless),
+	row[VolumeTransferProgressed](174, 6, harmless),
+	row[VolumeTransfersPruned](175, 6, harmless),
 }
 
 // trait is a set of optional properties of a command.

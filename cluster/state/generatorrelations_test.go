@@ -112,6 +112,23 @@ func (g *generator) relateContainers(v any) {
 	case *LogAppended:
 		one := g.instance()
 		c.Container, c.Node, c.From = one.ID, one.Node, Cursor{}
+	case *VolumeTransferRequested:
+		c.ID, c.Kind = g.newID(), oneOf(g, TransferMove, TransferRestore, TransferImport)
+		c.Volume.Project, c.Volume.Name, _ = strings.Cut(g.anyKey(bucketVolumes), "\x00")
+		c.Volume = oneOf(g, c.Volume, c.Volume, VolumeRef{g.anyKey(bucketProjects), "data"})
+		c.To, c.Cause = oneOf(g, "", g.anyKey(bucketNodes)), oneOf(g, "", "", ForColocate, ForFailover)
+	case *VolumeTransferAdvanced:
+		t, _, err := g.tx.VolumeTransfer(g.anyKey(bucketActiveTransfers))
+		require.NoError(g.t, err)
+		phases := []TransferPhase{TransferCopying, TransferSwitching, TransferReplacing, TransferDone}
+		c.ID, c.To = t.ID, g.anyKey(bucketNodes)
+		c.Phase = oneOf(g, slices.DeleteFunc(phases, func(p TransferPhase) bool { return !t.precedes(p) })...)
+	case *VolumeTransferFailed:
+		c.ID = g.anyKey(bucketTransfers)
+	case *VolumeTransferCanceled:
+		c.ID = g.anyKey(bucketTransfers)
+	case *VolumeTransferProgressed:
+		c.ID = g.anyKey(bucketTransfers)
 	case *VolumeGivenUp:
 		c.Project, c.Name, _ = strings.Cut(g.anyKey(bucketVolumes), "\x00")
 		home, _, err := get[Volume](g.tx, bucketVolumes, key(c.Project, c.Name))

@@ -172,6 +172,8 @@ func (in invariants) separateRecords(containers []Container, instances []Instanc
 	}
 	for _, v := range recordsOf[Volume](in, in.tx, bucketVolumes) {
 		require.NotZero(in, v.Epoch)
+		require.NotContains(in, v.Stale, v.home())
+		require.Subset(in, v.Copies, v.Stale)
 	}
 }
 

@@ -40,9 +40,20 @@ type Volume struct {
 	Lost bool `cbor:",omitempty"`
 	// Copies are the other nodes that have a volume with this name. Copies are never mounted.
 	Copies []string `cbor:",omitempty"`
+	// Stale are those of the Copies that belong to an earlier epoch. They do not replace a lost volume either.
+	Stale []string `cbor:",omitempty"`
 	// Repository is the ID of the volume's SnapshotRepository, if it has one. Dropping it, or the whole record, starts the
 	// retention period of a deleted volume.
 	Repository string `cbor:",omitempty"`
+}
+
+// exists reports whether the volume has a current copy.
+func (h *Volume) exists() bool { return h.Host != "" && !h.Lost && !h.Reserved }
+
+// dropCopy forgets the second copy on a node.
+func (h *Volume) dropCopy(node string) {
+	on := func(id string) bool { return id == node }
+	h.Copies, h.Stale = slices.DeleteFunc(h.Copies, on), slices.DeleteFunc(h.Stale, on)
 }
 
 // beginEpoch makes the data on a host the current copy.
@@ -123,8 +134,27 @@ func (tx *Tx) volumesAllow(c *Instance, node string) (bool, error) {
 	if err != nil || slices.ContainsFunc(homes, func(home string) bool { return home != node }) {
 		return false, err
 	}
+	stale, err := tx.StaleHostsOf(c)
+	if err != nil || slices.Contains(stale, node) {
+		return false, err
+	}
+	if t, err := tx.LockingTransfer(c); err != nil || t.Locks() {
+		return false, err
+	}
 	awaited, err := tx.HostsAwaitedBy(c)
 	return len(awaited) == 0, err
+}
+
+// StaleHostsOf returns the nodes on which an instance would mount a copy of an earlier epoch.
+func (tx *Tx) StaleHostsOf(c *Instance) (nodes []string, err error) {
+	for _, v := range c.Volumes {
+		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
+		if err != nil {
+			return nil, err
+		}
+		nodes = append(nodes, h.Stale...)
+	}
+	return nodes, nil
 }
 
 // settleVolumes makes the container's node the home of those of its volumes that have none.

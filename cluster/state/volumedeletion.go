@@ -17,6 +17,19 @@ var bucketVolumeDeletions = bucket("volume_deletions") // node id, deletion id â
 type VolumeDeletion struct {
 	ID, Node string
 	Volume   VolumeRef
+	// Evict also removes the stopped Docker containers and the helper containers that mount the volume.
+	Evict bool `cbor:",omitempty"`
+}
+
+// scheduleVolumeDeletion deletes a node's copy of a volume, even if stopped Docker containers mount it. It needs
+// feature level VolumeTransfers.
+func (tx *Tx) scheduleVolumeDeletion(node string, r VolumeRef) error {
+	if tx.raw(bucketNodes, []byte(node)) == nil {
+		return nil
+	}
+	tx.touch(TopicPending)
+	d := VolumeDeletion{ID: r.deletionID(node), Node: node, Volume: r, Evict: true}
+	return tx.put(bucketVolumeDeletions, key(node, d.ID), d)
 }
 
 // deletionID includes the node, because the dispatcher tracks the orders of all hosts by their ids.

@@ -13,6 +13,7 @@ const (
 	NoticeVolumeReplaced NoticeKind = "volume_replaced" // an app started with an empty replacement
 	NoticeVolumeCopy     NoticeKind = "volume_copy"     // another host has a volume with the same name
 	NoticeVolumeFound    NoticeKind = "volume_found"    // a copy is used in place of a lost volume
+	NoticeVolumeRestored NoticeKind = "volume_restored" // Kiosc has restored a snapshot automatically
 )
 
 // announce notifies a volume's owner of an event on a node, and writes it to the logs of the volume's containers.
@@ -43,6 +44,9 @@ func volumeSentence(kind NoticeKind, volume, host string) (text msg.Text) {
 	case NoticeVolumeReplaced:
 		return msg.New("The volume %s was lost and has been replaced with an empty one on the Docker host %s.", volume,
 			host)
+	case NoticeVolumeRestored:
+		return msg.New("The volume %s was unavailable and has been restored from its latest snapshot on the Docker "+
+			"host %s. Changes since that snapshot are missing.", volume, host)
 	case NoticeVolumeCopy:
 		return msg.New("A second copy of the volume %s exists on the Docker host %s.", volume, host)
 	}

@@ -126,8 +126,12 @@ func (v *VolumeInfo) Home() string { return v.record.home() }
 
 // IsCopyOn reports whether a volume with this name on the node is a second copy.
 func (v *VolumeInfo) IsCopyOn(node string) bool {
-	return v.Home() != "" && v.Home() != node && slices.Contains(v.record.Copies, node)
+	return v.Home() != "" && v.Home() != node && slices.Contains(v.record.Copies, node) ||
+		slices.Contains(v.record.Stale, node)
 }
+
+// Conflicts returns the nodes with a second copy, such as the former host after a failover.
+func (v *VolumeInfo) Conflicts() []string { return v.record.Copies }
 
 // deleting reports whether the volume is being deleted with its containers.
 func (v *VolumeInfo) deleting() bool {
@@ -197,7 +201,7 @@ func (vs *Volumes) owner(id string, containers []Container) (User, error) {
 func (vs *Volumes) On(node string) (list []VolumeInfo, err error) {
 	records, err := vs.tx.volumeRecordsOn(node)
 	for _, one := range records {
-		if one.home() == "" {
+		if one.home() == "" && !slices.Contains(one.Stale, node) {
 			continue
 		}
 		v, err := vs.Describe(one.VolumeRef)

@@ -35,7 +35,7 @@ func (*VolumeRecordsRestored) apply(tx *Tx) (any, error) {
 		err = errors.Join(err, tx.putRaw(bucketVolumesAwaited, []byte(n.ID), []byte{1}))
 	}
 	// A volume that was to be deleted at the time of the backup may have been created again since.
-	return nil, errors.Join(err, tx.cancelVolumeDeletions())
+	return nil, errors.Join(err, tx.cancelVolumeDeletions(), tx.dropTransfers())
 }
 
 // AwaitsVolumesOf reports whether a Docker host has yet to report its volumes after a restore.
@@ -106,6 +106,8 @@ func (tx *Tx) VolumeChanges(node string, listed []VolumeRef, at time.Time) (chan
 			return nil, err
 		case exists && one.Host == node && (one.Reserved || one.Lost || visitor != one.Owner):
 			present = append(present, one.VolumeRef)
+		case !exists && slices.Contains(one.Stale, node):
+			missing = append(missing, one.VolumeRef)
 		case !exists && one.home() != "" && !(one.Reserved && starting[one.VolumeRef]):
 			v, err := volumes.Describe(one.VolumeRef)
 			if err != nil {
@@ -120,7 +122,7 @@ func (tx *Tx) VolumeChanges(node string, listed []VolumeRef, at time.Time) (chan
 	}
 	room := MaxHostVolumes - len(records)
 	for _, r := range listed {
-		if unrecorded[r] && room > 0 && r.valid() && !tx.DeletesVolume(node, r) {
+		if unrecorded[r] && room > 0 && tx.adoptable(r, node) {
 			present, unrecorded[r] = append(present, r), false
 			room--
 		}
@@ -194,9 +196,18 @@ func (in *Instance) confirmVolumes(tx *Tx, at time.Time) error {
 	return nil
 }
 
+// adoptable reports whether a volume on a node counts as a copy: it is neither being deleted nor being filled.
+func (tx *Tx) adoptable(r VolumeRef, node string) bool {
+	if !r.valid() || tx.DeletesVolume(node, r) {
+		return false
+	}
+	t, err := tx.TransferOf(r)
+	return err == nil && !t.fills(node)
+}
+
 // present records that a node has a volume.
 func (vs *Volumes) present(r VolumeRef, node string, at time.Time) error {
-	if !r.valid() || vs.tx.DeletesVolume(node, r) {
+	if !vs.tx.adoptable(r, node) {
 		return nil
 	}
 	v, err := vs.Describe(r)
@@ -236,21 +247,22 @@ func (vs *Volumes) recreated(r VolumeRef, node string, at time.Time) error {
 // missing records that a node does not have a volume. If that was its home, a second copy takes over.
 func (vs *Volumes) missing(r VolumeRef, node string, at time.Time) error {
 	v, err := vs.Describe(r)
-	if err != nil || v.Home() == "" {
+	if err != nil || v.Home() == "" && !v.IsCopyOn(node) {
 		return err
 	}
 	h := v.record
 	h.Owner = v.Owner.ID
 	// The loss is expected only if the project or all of the volume's containers are being deleted.
 	wanted := v.ProjectTitle != "" && !v.deleting()
+	successor := slices.IndexFunc(h.Copies, func(id string) bool { return !slices.Contains(h.Stale, id) })
 	switch {
 	case v.Home() != node:
-		h.Copies = slices.DeleteFunc(h.Copies, func(id string) bool { return id == node })
+		h.dropCopy(node)
 	case !wanted: // the hosts of any copies report them again
 		return vs.tx.deleteVolume(r.key())
-	case len(h.Copies) > 0:
-		h.beginEpoch(vs.tx, h.Copies[0])
-		h.Reserved, h.Lost, h.Copies = false, false, h.Copies[1:]
+	case successor >= 0:
+		h.beginEpoch(vs.tx, h.Copies[successor])
+		h.Reserved, h.Lost, h.Copies = false, false, slices.Delete(h.Copies, successor, successor+1)
 		err = vs.announce(NoticeVolumeFound, &v, h.Host, at)
 	case h.Reserved && !h.Lost: // it was never created
 		return vs.tx.deleteVolume(r.key())

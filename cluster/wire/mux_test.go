@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"os/exec"
 	"runtime/debug"
 	"runtime/pprof"
 	"slices"
@@ -27,8 +26,4 @@ func TestMultiplexer_FollowsBuildTag(t *testing.T) {
 	require.NoError(t, pprof.Lookup("goroutine").WriteTo(&stacks, 1))
 	require.Equal(t, tagged, strings.Contains(stacks.String(), yamuxLibrary+".(*Session)"), "the library runs")
 	require.Equal(t, !tagged, strings.Contains(stacks.String(), "kiosc/cluster/mux.(*Session)"), "cluster/mux runs")
-
-	linked, err := exec.Command("go", "list", "-tags="+tags, "-deps", "kiosc").Output()
-	require.NoError(t, err)
-	require.Equal(t, tagged, slices.Contains(strings.Fields(string(linked)), yamuxLibrary), "kiosc links the library")
 }

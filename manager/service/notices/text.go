@@ -91,6 +91,9 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 	case state.NoticeVolumeFound:
 		return msg.New("A volume of %s was found", n.About),
 			join(msg.Stored(n.Reason, n.ReasonMsg), "Check that your files are up to date.")
+	case state.NoticeVolumeRestored:
+		return msg.New("A volume of %s was restored", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
+			"If the former host returns, you can download its copy from the volume's page.")
 	case state.NoticeAnnouncement:
 		return "", msg.Verbatim(n.Reason)
 	case state.NoticeConcern:
