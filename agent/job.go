@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"kiosc/agent/engine"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 )
 
@@ -222,7 +222,8 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	if err := j.report(ctx, false, state, now); err != nil {
 		return o, err
 	}
-	want := j.wantedImage()
+	want := j.agent.wantedImage(transfer.ImageOf(&j.order.Spec))
+	want.Login = j.order.Spec.Registry
 	imageID, pulled, err := j.image(ctx, want, func() error { return j.report(ctx, false, state, now) })
 	if err != nil {
 		return o, err
@@ -237,11 +238,11 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 		j.line("task", "warning", "The next build or pull may delete this image: "+err.Error())
 	}
 	j.step("Creating the container", -1)
+	recordedID, digest := j.engine.Identify(ctx, want, imageID)
 	id, err := j.engine.Create(ctx, engine.Making{Container: j.order.Container, Generation: j.order.Generation,
-		Placement: j.order.Placement, Spec: j.order.Spec, ImageID: imageID,
-		ImageDigest: cmp.Or(want.KnownDigest(imageID), j.engine.Digest(ctx, want.Image, imageID)),
-		Warned:      func(text string) { j.line("docker", "warning", text) },
-		Recreated:   func(r wire.VolumeRef) { j.recreated = append(j.recreated, r) }})
+		Placement: j.order.Placement, Spec: j.order.Spec, ImageID: imageID, RecordedID: recordedID, ImageDigest: digest,
+		Warned:    func(text string) { j.line("docker", "warning", text) },
+		Recreated: func(r wire.VolumeRef) { j.recreated = append(j.recreated, r) }})
 	if err != nil {
 		return o, err
 	}
@@ -250,21 +251,6 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 }
 
 func isRunning(o wire.Observed) bool { return o.State == "running" }
-
-func (j *job) wantedImage() engine.Wanted {
-	spec := &j.order.Spec
-	want := engine.Wanted{
-		Image:      spec.Image,
-		PullPolicy: spec.PullPolicy,
-		Exact:      spec.Exact,
-		Replaces:   spec.Replaces,
-		Login:      spec.Registry,
-	}
-	if spec.Image == j.agent.cfg.DemoImage && (spec.Exact != nil || spec.Replaces != nil) {
-		want.PullPolicy, want.Replaces = "never", nil // each host builds it, whatever digest was recorded
-	}
-	return want
-}
 
 // image makes sure that the image is there, and has flush report now and then how far a pull has come.
 func (j *job) image(ctx context.Context, want engine.Wanted, flush func() error) (id string, pulled bool, err error) {

@@ -15,6 +15,7 @@ import (
 // transferHandlers returns the jobs that managers can run on this host.
 func (a *Agent) transferHandlers() transfer.Handlers {
 	h := make(transfer.Handlers)
+	a.handleImageJobs(h)
 	return h
 }
 

@@ -248,6 +248,7 @@ func (m *Manager) assembleDispatch() {
 		Self:       m.node.ID(),
 		Store:      m.store,
 		Agents:     m.hub,
+		Transfers:  m.hub,
 		Tell:       m.peers.Tell,
 		Key:        m.own.Keys,
 		LastSeen:   func(node string) dispatch.LastContact { return m.nodes.HostSeen(node) },

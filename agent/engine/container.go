@@ -82,7 +82,7 @@ func (e *Engine) Inspect(ctx context.Context, dockerID string) (wire.Observed, e
 		Generation: generation,
 		Placement:  placementOf(info.Config.Labels),
 		DockerID:   info.ID,
-		ImageID:    info.Image,
+		ImageID:    cmp.Or(info.Config.Labels[labelImageID], info.Image),
 		State:      string(info.State.Status),
 		ExitCode:   info.State.ExitCode,
 	}
@@ -170,11 +170,11 @@ func (e *Engine) reachedAt(info container.InspectResponse) (ip string, port int)
 
 // Making says what a Docker container is made of.
 type Making struct {
-	Container             string // id of the container
-	Generation, Placement uint64
-	Spec                  wire.Spec
-	ImageID               string
-	ImageDigest           string // see Engine.Digest
+	Container               string // id of the container
+	Generation, Placement   uint64
+	Spec                    wire.Spec
+	ImageID                 string
+	RecordedID, ImageDigest string // see Engine.Identify
 	// Recreated, if set, is called for each volume that should have existed and had to be created.
 	Recreated func(wire.VolumeRef)
 	// Warned, if set, is called for each of Docker's warnings, such as a discarded limit.

@@ -33,7 +33,7 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 			labelGeneration: strconv.FormatUint(m.Generation, 10), labelPlacement: strconv.FormatUint(m.Placement, 10),
 			labelProject: spec.Project,
 			// Those of an image count where there are none here, and it can't speak for Kiosc.
-			labelDigest: m.ImageDigest, labelHeartbeat: "", labelRole: ""},
+			labelDigest: m.ImageDigest, labelImageID: m.RecordedID, labelHeartbeat: "", labelRole: ""},
 		// Docker would run an image's own all the time, besides the limits of the app. Kiosc has its heartbeat URL.
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 	}

@@ -5,7 +5,7 @@
 //
 // What must always hold:
 //   - A Docker container without this cluster's label is never started, stopped, removed, read or connected to.
-//   - Every call to Docker has a deadline, but the two that follow something: events and logs.
+//   - Every call to Docker has a deadline, except streams: events, logs and image archives.
 //   - An image or a volume is removed only where no Docker container has it, and never by force; a volume of another
 //     cluster never.
 //   - A step that is done already is a success, so that each may be repeated.
@@ -49,6 +49,7 @@ const (
 	labelPrivate    = "kiosc.private" // as in wire.Spec
 	labelBinary     = "kiosc.binary"
 	labelDigest     = "kiosc.image.digest"
+	labelImageID    = "kiosc.image.id" // of the original, if the image is a copy
 	// labelOwn stands before people's own labels, so that they are never taken for those above.
 	labelOwn = "kiosc.label."
 )

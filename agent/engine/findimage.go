@@ -15,11 +15,11 @@ import (
 // Declared returns the TCP ports and the paths that an image declares with EXPOSE and VOLUME. It fails if the image is
 // not on the host.
 func (e *Engine) Declared(ctx context.Context, name string) (ports []uint16, volumes []string, err error) {
-	named, err := reference.ParseNormalizedNamed(name)
+	named, err := parseImage(name)
 	if err != nil {
 		return nil, nil, err
 	}
-	info, err := e.inspectImage(ctx, reference.TagNameOnly(named).String())
+	info, err := e.inspectImage(ctx, named.String())
 	if err != nil || info.Config == nil {
 		return nil, nil, err
 	}
@@ -35,11 +35,10 @@ func (e *Engine) Declared(ctx context.Context, name string) (ports []uint16, vol
 // FindImage looks for an image on the Docker host, and else asks its registry, in the way in which Docker would pull
 // it. missing says why it can't be had; it is empty where it can. The error is why nobody knows.
 func (e *Engine) FindImage(ctx context.Context, name string, login *wire.RegistryLogin) (missing string, err error) {
-	named, err := reference.ParseNormalizedNamed(name)
+	named, err := parseImage(name)
 	if err != nil {
 		return "the image name \"" + name + "\" is not valid", nil
 	}
-	named = reference.TagNameOnly(named)
 	if _, err := e.inspectImage(ctx, named.String()); err == nil {
 		return "", nil
 	}

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -22,6 +21,7 @@ const (
 
 // Wanted says which image, and how it is come by.
 type Wanted struct {
+	Project    string // selects the copies that it may use
 	Image      string // reference
 	PullPolicy string // missing (also where it is empty), always or never
 	// Exact is the very image that is wanted; nil for the one that Image stands for now.
@@ -65,14 +65,14 @@ type imageRequest struct {
 // EnsureImage pulls an image as its policy says, and returns its id. progress is called while it pulls.
 func (e *Engine) EnsureImage(ctx context.Context, want Wanted,
 	progress func(PullProgress)) (id string, pulled bool, err error) {
-	named, err := reference.ParseNormalizedNamed(want.Image)
+	named, err := parseImage(want.Image)
 	if err != nil {
-		return "", false, fmt.Errorf("the image name %q is not valid: %w", want.Image, err)
+		return "", false, err
 	}
 	if progress == nil {
 		progress = func(PullProgress) {}
 	}
-	r := imageRequest{Wanted: want, engine: e, named: reference.TagNameOnly(named), progress: progress}
+	r := imageRequest{Wanted: want, engine: e, named: named, progress: progress}
 	switch {
 	case want.Exact != nil:
 		id, err = r.exact(ctx)
@@ -133,10 +133,8 @@ func (r *imageRequest) onHost(ctx context.Context) bool {
 // exact returns the image of an earlier start, which may have been on a host with another image store.
 func (r *imageRequest) exact(ctx context.Context) (string, error) {
 	x := r.Exact
-	for _, id := range []string{x.ID, x.Digest} { // in the containerd store, the digest is the ID
-		if info, err := r.engine.inspectImage(ctx, id); !errdefs.IsNotFound(err) {
-			return info.ID, lookupError(err)
-		}
+	if info, err := r.engine.inspectExact(ctx, &r.Wanted, r.named); err != nil || info.ID != "" {
+		return info.ID, err
 	}
 	byDigest := r.withDigest(x.Digest)
 	switch {
@@ -151,6 +149,10 @@ func (r *imageRequest) exact(ctx context.Context) (string, error) {
 		if local, err := r.localBuild(ctx); local != "" && err == nil {
 			return local, nil
 		}
+	}
+	if _, byName := r.named.(reference.Digested); errors.Is(err, errUnknownImage) && !byName {
+		return "", msg.Error(msg.New("the registry no longer has the version of the image %s that this revision runs "+
+			"(%s); use Update image to run the tag's current version", r.Image, x.Digest), err)
 	}
 	return id, err
 }

@@ -48,6 +48,8 @@ func (e *Engine) RemoveImage(ctx context.Context, what wire.PruneImage) wire.Pru
 		if _, gone := e.docker.ImageInspect(ctx, what.ID); errdefs.IsNotFound(gone) {
 			err = gone
 		}
+	} else {
+		e.removeManifests(tags)
 	}
 	return e.removed(what.ID, err)
 }

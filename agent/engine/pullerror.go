@@ -17,9 +17,10 @@ import (
 
 var (
 	// errNoImage includes a denied anonymous request, which is how Docker Hub reports an unknown repository.
-	errNoImage     = errors.New("the registry has no such image")
-	errLoginDenied = errors.New("the registry denies access with this login")
-	errRateLimited = errors.New("the registry's rate limit is reached")
+	errNoImage      = errors.New("the registry has no such image")
+	errUnknownImage = errors.New("the registry grants access, and has no such image")
+	errLoginDenied  = errors.New("the registry denies access with this login")
+	errRateLimited  = errors.New("the registry's rate limit is reached")
 )
 
 // locations matches the URLs, paths and image names in an error, whose words say nothing about its cause.
@@ -53,7 +54,7 @@ func pullError(ctx context.Context, ref string, login *wire.RegistryLogin, err e
 		return noAccess(ref, login, err)
 	case errdefs.IsNotFound(err), has("not found", "manifest unknown", "name unknown"):
 		return msg.Error(msg.New("there is no image %s in its registry; check repository and tag (%s)", ref, err), err,
-			errNoImage)
+			errNoImage, errUnknownImage)
 	}
 	return explain(err, "pulling "+ref)
 }

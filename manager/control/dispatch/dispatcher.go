@@ -6,7 +6,9 @@ import (
 	"sync"
 
 	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
+	"kiosc/manager/control/imagecopy"
 )
 
 // Node is this manager's part in the Raft cluster; *consensus.Node is one.
@@ -34,6 +36,10 @@ type Config struct {
 	Self   string
 	Store  *state.Store
 	Agents Agents
+	// Transfers runs jobs on Docker hosts.
+	Transfers transfer.Runner
+	// ImageFallback is the last source for an image. It is optional.
+	ImageFallback imagecopy.Fallback
 	// Tell sends a message to the other managers, without waiting.
 	Tell func(msg any)
 	// Key opens what service sealed.
@@ -59,6 +65,7 @@ type Dispatcher struct {
 	progress progresses
 	changed  chan struct{} // has a value when the leader should reconcile again
 	counts   *counts
+	images   *imagecopy.Supplier
 
 	mu      sync.Mutex
 	leading *leadership            // nil while this manager doesn't lead
@@ -76,6 +83,7 @@ func New(cfg Config) *Dispatcher {
 		progress: progresses{of: make(map[string]progress)},
 		changed:  make(chan struct{}, 1),
 		counts:   newCounts(),
+		images:   imagecopy.New(cfg.Transfers, cfg.ImageFallback),
 	}
 }
 
