@@ -126,7 +126,7 @@ func (a *Agent) Run(stopped context.Context) error {
 	defer stop()
 	for _, part := range []func(context.Context){
 		a.watch.run, a.renew, a.conns.run, a.mindLease, a.hearts.run, a.files.Run, a.firewall.run,
-		a.measureDisk, a.tellHealth} {
+		a.measureDisk, a.tellHealth, a.sweepHelpers} {
 		running.Add(1)
 		go func() {
 			defer running.Done()

@@ -58,7 +58,10 @@ func (e *Engine) BuildFromBinary(ctx context.Context, ref, binary string, entryp
 	for k, v := range labels {
 		changes = append(changes, fmt.Sprintf("LABEL %s=%q", k, v))
 	}
-	return e.importFile(ctx, ref, f, size, changes)
+	return e.importLayer(ctx, ref, func(w io.Writer) error {
+		archive := tar.NewWriter(w)
+		return errors.Join(packFile(archive, "kiosc", f, size), archive.Close())
+	}, changes)
 }
 
 // fileSum is the checksum of a file that is asked for again and again.
@@ -87,11 +90,11 @@ func (s *fileSum) read(f *os.File) (sum [sha256.Size]byte, size int64, err error
 	return s.sum, info.Size(), nil
 }
 
-func (e *Engine) importFile(ctx context.Context, ref string, f io.Reader, size int64, changes []string) error {
+func (e *Engine) importLayer(ctx context.Context, ref string, pack func(io.Writer) error, changes []string) error {
 	read, write := io.Pipe()
 	packed := make(chan error, 1)
 	go func() {
-		err := pack(write, f, size)
+		err := pack(write)
 		write.CloseWithError(err)
 		packed <- err
 	}()
@@ -122,11 +125,10 @@ func readImport(out io.Reader) error {
 	}
 }
 
-func pack(w io.Writer, f io.Reader, size int64) error {
-	archive := tar.NewWriter(w)
-	err := archive.WriteHeader(&tar.Header{Name: "kiosc", Mode: 0o755, Size: size, Typeflag: tar.TypeReg})
+func packFile(archive *tar.Writer, name string, f io.Reader, size int64) error {
+	err := archive.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: size, Typeflag: tar.TypeReg})
 	if err == nil {
 		_, err = io.CopyN(archive, f, size)
 	}
-	return errors.Join(err, archive.Close())
+	return err
 }

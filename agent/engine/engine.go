@@ -5,7 +5,7 @@
 //
 // What must always hold:
 //   - A Docker container without this cluster's label is never started, stopped, removed, read or connected to.
-//   - Every call to Docker has a deadline, except streams: events, logs and image archives.
+//   - Every call to Docker has a deadline, except streams: events, logs, image archives and helper containers.
 //   - An image or a volume is removed only where no Docker container has it, and never by force; a volume of another
 //     cluster never.
 //   - A step that is done already is a success, so that each may be repeated.
@@ -116,6 +116,9 @@ type Engine struct {
 	dataPaths atomic.Pointer[[]string] // cached result of findData
 	origins   origins
 	program   fileSum // of BuildFromBinary
+
+	helpers      helpers
+	helperImages helperImages
 }
 
 func connect(host string) (*client.Client, error) {

@@ -103,7 +103,7 @@ func (e *Engine) everything(ctx context.Context) (*wire.Resources, error) {
 			State:     string(c.State),
 			Cluster:   c.Labels[labelCluster],
 			Container: c.Labels[labelContainer],
-			Self:      e.self.is(c),
+			Self:      e.self.is(c) || isHelper(c.Labels),
 		})
 	}
 	by := usersOf(containers)
@@ -126,6 +126,9 @@ func (e *Engine) everything(ctx context.Context) (*wire.Resources, error) {
 		resources.Images = append(resources.Images, one)
 	}
 	for _, v := range volumes.Volumes {
+		if v.Labels[labelStaging] != "" {
+			continue // a prune would break a restore; the agent removes stale ones
+		}
 		one := wire.DockerVolume{
 			Name:       v.Name,
 			Driver:     v.Driver,

@@ -99,6 +99,7 @@ var tests = map[string]func(*testing.T){
 	"ATagIsNoImageID":                  testATagIsNoImageID,
 	"ASetuidProgramWouldGain":          testASetuidProgramWouldGain,
 	"AForkBomb":                        testAForkBomb,
+	"Helpers":                          testHelpers,
 	"OutOfMemory":                      testOutOfMemory,
 }
 

@@ -90,10 +90,15 @@ func (e *Engine) Volumes(ctx context.Context) (*wire.VolumeList, error) {
 // RemoveVolume removes a volume of a project with its data. One that is gone already is a success; one that a Docker
 // container has is left, with ErrInUse.
 func (e *Engine) RemoveVolume(ctx context.Context, project, name string) error {
+	return e.removeVolume(ctx, e.volumeName(project, name), name)
+}
+
+func (e *Engine) removeVolume(ctx context.Context, dockerName, name string) error {
 	limit := limitOf(ctx, callTimeout)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	there, err := e.docker.VolumeInspect(ctx, e.volumeName(project, name))
+	e.evictHelpers(ctx, dockerName)
+	there, err := e.docker.VolumeInspect(ctx, dockerName)
 	if errdefs.IsNotFound(err) {
 		return nil
 	}

@@ -1,0 +1,130 @@
+package engine_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/agent/engine"
+	"kiosc/agent/helper"
+	"kiosc/cluster/transfer"
+)
+
+func init() {
+	helper.Register("test", func(conn *helper.Conn, args []string) error {
+		switch args[0] {
+		case "store":
+			data, err := io.ReadAll(conn)
+			return errors.Join(err, os.WriteFile("/volume/file", data, 0o600), conn.Report(len(data)))
+		case "cat":
+			interfaces, _ := net.Interfaces()
+			for _, i := range interfaces {
+				if i.Flags&net.FlagUp != 0 && i.Flags&net.FlagLoopback == 0 {
+					return errors.New("the helper has a network")
+				}
+			}
+			cat := exec.Command("cat", "/volume/file")
+			cat.Stdout = conn
+			return cat.Run()
+		}
+		fmt.Fprintln(os.Stderr, "last words")
+		os.Exit(3)
+		return nil
+	})
+}
+
+func testHelpers(t *testing.T) {
+	t.Parallel()
+	cfg := config(randomHex(4), "")
+	e, err := engine.Open(t.Context(), cfg)
+	require.NoError(t, err)
+	t.Cleanup(func() { e.Close() })
+	ctx := t.Context()
+	cat, err := exec.LookPath("cat")
+	require.NoError(t, err)
+	staging := transfer.Volume{Project: randomHex(4), Name: "data", Staging: randomHex(4)}
+	with := func(v transfer.Volume, write bool, arg string) engine.Helper {
+		return engine.Helper{
+			Mode:     "test",
+			Args:     []string{arg},
+			Programs: []string{cat},
+			Volumes:  []engine.HelperVolume{{Volume: v, Path: "/volume", Writable: write, Create: write}},
+		}
+	}
+	exists := func(v transfer.Volume) bool {
+		ok, err := e.HasVolume(ctx, v)
+		require.NoError(t, err)
+		return ok
+	}
+
+	require.ErrorIs(t, e.RunHelper(ctx, with(staging, false, "cat"), nil), engine.ErrNoVolume)
+	require.False(t, exists(staging))
+
+	content, stored := strings.Repeat("0123456789", 300_000), 0
+	store := with(staging, true, "store")
+	store.Report = func(r helper.Report) error { return r.Decode(&stored) }
+	require.NoError(t, e.RunHelper(ctx, store, func(s *engine.HelperStream) error {
+		require.NoError(t, e.SweepHelpers(ctx, time.Hour*24))
+		require.NoError(t, e.CheckUnmounted(ctx, staging))
+		apps, err := e.List(ctx)
+		require.NoError(t, err)
+		require.Empty(t, apps)
+		resources, err := e.Resources(ctx, false)
+		require.NoError(t, err)
+		for _, c := range resources.Containers {
+			require.True(t, c.Self || !strings.HasPrefix(c.Name, "kiosc-helper-"), "a helper is not an orphan")
+		}
+		for _, v := range resources.Volumes {
+			require.NotContains(t, v.Name, staging.Staging)
+		}
+		_, err = io.WriteString(s, content)
+		return err
+	}))
+	require.Equal(t, len(content), stored)
+	inventory, err := e.Volumes(ctx)
+	require.NoError(t, err)
+	for _, v := range inventory.Volumes {
+		require.NotEqual(t, staging.Project, v.Project)
+	}
+
+	require.NoError(t, e.RunHelper(ctx, with(staging, false, "cat"), func(s *engine.HelperStream) error {
+		read, err := io.ReadAll(s)
+		require.True(t, string(read) == content)
+		return err
+	}))
+	require.ErrorContains(t, e.RunHelper(ctx, with(staging, false, "store"), nil), "read-only file system")
+	require.ErrorContains(t, e.RunHelper(ctx, with(staging, false, "crash"), nil), "status 3: last words")
+
+	// The next process of the node removes the helper, and later the stale volume.
+	restarted, err := engine.Open(ctx, cfg)
+	require.NoError(t, err)
+	defer restarted.Close()
+	require.Error(t, e.RunHelper(ctx, with(staging, true, "store"), func(*engine.HelperStream) error {
+		require.NoError(t, restarted.SweepHelpers(ctx, 24*time.Hour))
+		return nil
+	}))
+	require.True(t, exists(staging))
+	require.NoError(t, e.RemoveStaleStaging(ctx, time.Now().Add(time.Minute)))
+	require.False(t, exists(staging))
+
+	regular := transfer.Volume{Project: staging.Project, Name: "data"}
+	idle := with(regular, true, "store")
+	idle.Evictable = true
+	removed := make(chan error, 1)
+	require.ErrorContains(t, e.RunHelper(ctx, idle, func(s *engine.HelperStream) error {
+		go func() { removed <- e.RemoveVolume(context.Background(), regular.Project, regular.Name) }()
+		_, err := io.ReadAll(s)
+		return err
+	}), "removed")
+	require.NoError(t, <-removed)
+	require.False(t, exists(regular))
+}

@@ -1,0 +1,46 @@
+// Package helper is the entry point of helper containers, in which the kiosc binary works on Docker volumes for the
+// agent, and the protocol on their standard output. engine.RunHelper starts them.
+//
+// Invariants:
+//   - Output is complete only if it ends with an exit frame.
+//   - A helper never exits before the agent has read its output, because Docker discards what remains after two seconds.
+package helper
+
+import (
+	"fmt"
+	"os"
+	"time"
+)
+
+const (
+	// Binary is the path of the kiosc binary in a helper container.
+	Binary = "/kiosc"
+	// ProgramDir has the host's programs that were requested for a helper container, by base name.
+	ProgramDir = "/bin"
+
+	modeFlag = "--helper-mode="
+	// linger is how long a finished helper waits to be removed. It expires only if the agent has crashed.
+	linger = 15 * time.Minute
+)
+
+// Command returns the command line of a mode.
+func Command(mode string, args ...string) []string {
+	return append([]string{Binary, modeFlag + mode}, args...)
+}
+
+// Register defines a mode. Call it from an init function in a package that the agent imports: in a helper container
+// for that mode, it calls run and never returns. The mode therefore also works in test binaries.
+func Register(mode string, run func(conn *Conn, args []string) error) {
+	if len(os.Args) < 2 || os.Args[0] != Binary || os.Args[1] != modeFlag+mode {
+		return
+	}
+	conn := NewConn(os.Stdin, os.Stdout)
+	result := make(chan error)
+	go func() { result <- run(conn, os.Args[2:]) }() // init is locked to the main thread, which slows channels
+	if err := conn.Exit(<-result); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	time.Sleep(linger)
+	os.Exit(0)
+}

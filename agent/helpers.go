@@ -1,0 +1,28 @@
+package agent
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	sweepEvery = 10 * time.Minute
+	// maxStagingAge is how long unused staging volumes and outdated helper images are kept.
+	maxStagingAge = 24 * time.Hour
+)
+
+// sweepHelpers removes what crashes and upgrades have left of helper containers, until ctx ends.
+func (a *Agent) sweepHelpers(ctx context.Context) {
+	for {
+		wait := sweepEvery
+		if err := a.engine.SweepHelpers(ctx, maxStagingAge); err != nil {
+			a.logger.Debug("cannot clean up after helper containers", "error", err)
+			wait = lastBackoff
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
