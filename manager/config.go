@@ -13,6 +13,7 @@ import (
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/backup"
+	"kiosc/manager/node/contentstore"
 	"kiosc/manager/node/disk"
 	"kiosc/manager/service"
 	"kiosc/manager/service/notices"
@@ -62,6 +63,8 @@ type Config struct {
 	NoticePace notices.Pace
 	// Backups are those that the leader makes by itself.
 	Backups backup.Config
+	// Store configures the content store.
+	Store contentstore.Settings
 	// Browser is a program that takes pictures of apps, such as /usr/bin/chromium; empty for none.
 	Browser string
 	// Limits are what the site allows each app.

@@ -32,6 +32,7 @@ import (
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/backup"
 	"kiosc/manager/node/bootstrap"
+	"kiosc/manager/node/contentstore"
 	"kiosc/manager/node/datadir"
 	"kiosc/manager/node/disk"
 	"kiosc/manager/node/health"
@@ -72,6 +73,7 @@ type Manager struct {
 	metrics     net.Listener // nil for none
 	disk        *disk.Monitor
 	store       *state.Store
+	content     *contentstore.Service
 	node        *consensus.Node
 	health      *health.Health
 	peers       *peers.Peers
@@ -169,6 +171,16 @@ func New(ctx context.Context, cfg Config) (_ *Manager, err error) {
 // assemble puts together what works on the state.
 func (m *Manager) assemble() error {
 	cfg := m.cfg
+	m.content = contentstore.New(contentstore.Config{
+		Node:      m.node,
+		Keys:      m.own.Keys,
+		Disk:      m.disk,
+		ClusterID: m.own.Credentials.Peer().ClusterID,
+		DataDir:   cfg.DataDir,
+		Settings:  func() contentstore.Settings { return m.now().Store },
+		Call:      m.peers.Call,
+		Logger:    cfg.Logger,
+	})
 	m.assembleDispatch()
 	m.health = health.New(m.node)
 	m.rotator = keys.New(keys.Config{
@@ -341,6 +353,9 @@ func (m *Manager) advertised() string {
 // Service is this manager's use cases.
 func (m *Manager) Service() *service.Services { return m.service }
 
+// ContentStore is this manager's access to the content store.
+func (m *Manager) ContentStore() *contentstore.Service { return m.content }
+
 // Addr is where browsers reach this manager; ClusterAddr where agents do.
 func (m *Manager) Addr() string        { return m.web.Addr().String() }
 func (m *Manager) ClusterAddr() string { return m.cluster.Addr().String() }
@@ -427,6 +442,8 @@ func (m *Manager) called(ctx context.Context, from, method string, body []byte) 
 		return m.tasks.Call(ctx, method, body)
 	case agents.Serves(method):
 		return m.hub.Call(ctx, method, body)
+	case contentstore.Serves(method):
+		return m.content.Serve(ctx, method, body)
 	case method == peers.MethodLook:
 		return m.peers.Look(ctx, body)
 	case method == keys.Method:

@@ -95,7 +95,7 @@ func (m *Manager) runRest(rest *parts, front *proxy.Server) {
 	m.cluster.Handle(wire.ALPNJoin, m.nodes.ServeJoin)
 	m.cluster.Handle(wire.ALPNPeer, m.peers.Serve)
 	for _, part := range []func(context.Context) error{
-		m.cluster.Serve, m.disk.Run, m.peers.Run, m.nodes.Run, m.nodes.Removed,
+		m.cluster.Serve, m.disk.Run, m.content.Run, m.peers.Run, m.nodes.Run, m.nodes.Removed,
 		m.nodes.Report, m.nodes.Yield, m.rotator.Run, m.hub.Keep, m.catchUp, m.followSettings, m.node.Failed} {
 		rest.run(part)
 	}

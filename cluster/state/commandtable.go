@@ -130,6 +130,9 @@ var commandTable = []commandRow{
 	row[VolumeTransferCanceled](173, 6, harmless),
 	row[VolumeTransferProgressed](174, 6, harmless),
 	row[VolumeTransfersPruned](175, 6, harmless),
+	row[ContentStoreSet](180, 6, harmless),
+	row[ContentStoreRestored](181, 6),
+	row[BackupsRecorded](182, 6, harmless),
 }
 
 // trait is a set of optional properties of a command.

@@ -59,6 +59,8 @@ var recordTypes = map[string]any{
 	"logs":                    LogChunk{},
 	"manager_secrets":         nil,
 	"members":                 nil,
+	"meta/backups":            []Backup{},
+	"meta/content_store":      ContentStore{},
 	"meta/cluster":            Cluster{},
 	"meta/event_hash":         nil,
 	"meta/event_number":       nil,

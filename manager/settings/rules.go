@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -35,6 +36,7 @@ var rules = []rule{
 	{"KIOSC_HTTP_LISTEN KIOSC_URL", (*Values).checkPlainPort},
 	{"KIOSC_ACME_* KIOSC_TLS_* KIOSC_URL KIOSC_APP_DOMAIN", (*Values).setACME},
 	{"KIOSC_BACKUPS_* AWS_* KIOSC_S3_*", (*Values).setBackups},
+	{"KIOSC_STORE AWS_* KIOSC_S3_*", (*Values).setStore},
 	{"KIOSC_SESSION_*", (*Values).checkSessions},
 	{"KIOSC_DOCKER_MAX_ULIMIT_*", (*Values).checkOpenFiles},
 	{"EMAIL_*", (*Values).setMailer},
@@ -181,6 +183,20 @@ func (v *Values) setBackups() (err error) {
 		if b.Bucket, err = v.Bucket(b.Dir); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+	}
+	return nil
+}
+
+func (v *Values) setStore() (err error) {
+	store := &v.Manager.Store
+	store.S3 = v.s3
+	if s3.Is(store.Location) {
+		_, err = v.Bucket(store.Location)
+	} else if store.Location != "" && !filepath.IsAbs(store.Location) {
+		err = errors.New("specify an absolute path or a URL such as s3://bucket/folder")
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", v.name("KIOSC_STORE"), err)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/control/usage"
+	"kiosc/manager/node/contentstore"
 	"kiosc/manager/node/disk"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/files"
@@ -390,6 +391,26 @@ func (v *Values) table() []Section {
 				"Passphrase that they can be restored with. Keep it elsewhere, too."},
 			{"KIOSC_BACKUPS_KEEP", "backups-keep", Site, number(&m.Backups.Keep, 14, 1, 10_000),
 				"How many are kept."},
+		},
+	}, {
+		Title: "Content store", Of: Manager | Dev,
+		About: "The content store holds archived images and volume snapshots; see docs/store.md.",
+		Settings: []Setting{
+			{"KIOSC_STORE", "store", Node, text(&m.Store.Location, "").like("/srv/kiosc-store"),
+				"Directory or `s3://bucket/folder` of the content store; by default `store` in the data directory. " +
+					"Several managers must share it."},
+			{contentstore.ArchiveSetting, "image-archive", Site,
+				truth(&m.Store.ImageArchive, false).titled("Image archive"),
+				"Archive the images in use in the content store. A new site starts with this turned on."},
+			{contentstore.SnapshotsSetting, "scheduled-snapshots", Site,
+				truth(&m.Store.ScheduledSnapshots, false).titled("Scheduled snapshots"),
+				"Take volume snapshots on a schedule and when an instance stops. A new site starts with this " +
+					"turned on."},
+			{"KIOSC_STORE_BACKUP_DAYS", "store-backup-days", Site,
+				count(&m.Store.BackupLife, day, int(contentstore.DefaultBackupLife/day), 0, century).
+					titled("Content retention for manual backups"),
+				"Number of days for which the content store keeps the images and snapshots that a manual backup " +
+					"refers to."},
 		},
 	}, v.store(), {
 		Title: "LDAP", Of: Manager | Dev,

@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/node/contentstore"
 	"kiosc/manager/node/datadir"
 	"kiosc/manager/node/keys"
 )
@@ -32,6 +33,9 @@ type initializer struct {
 func Initialize(ctx context.Context, node *consensus.Node, own keys.Own, ca *pki.CA, password string) error {
 	b := &initializer{own, node}
 	if err := b.initializeCluster(ctx, ca); err != nil {
+		return err
+	}
+	if err := b.initializeStore(ctx); err != nil {
 		return err
 	}
 	admin, err := b.initializeAdmin(ctx, password)
@@ -75,6 +79,19 @@ func (b *initializer) initializeCluster(ctx context.Context, ca *pki.CA) error {
 		return fmt.Errorf("setting the cluster's feature level: %w", err)
 	}
 	return nil
+}
+
+// initializeStore turns on what fills the content store. An upgraded site lacks these settings, so they are off there.
+func (b *initializer) initializeStore(ctx context.Context) error {
+	if err := contentstore.CreateSecret(ctx, b.node, b.Keys); err != nil {
+		return fmt.Errorf("creating the site secret: %w", err)
+	}
+	at := time.Now().UTC()
+	_, err := b.node.Propose(ctx, &state.SettingsSet{Settings: []state.Setting{
+		{Name: contentstore.ArchiveSetting, Value: "true", User: AdminName, At: at},
+		{Name: contentstore.SnapshotsSetting, Value: "true", User: AdminName, At: at},
+	}})
+	return err
 }
 
 // initializeAdmin makes the first user and returns its id.

@@ -29,6 +29,8 @@ const (
 	FirstStartFile = "first-start"
 	// BackupDir has a backup while it is on its way to an S3 store.
 	BackupDir = "backup"
+	// StoreDir is the default content store.
+	StoreDir = "store"
 	// backupFile has the time of the last backup.
 	backupFile = "last-backup"
 	lockFile   = "lock"

@@ -1,0 +1,75 @@
+package contentstore
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"kiosc/cluster/state"
+)
+
+const (
+	// uploadGrace is how long an upload may take from its first object to the command that refers to it.
+	uploadGrace = 24 * time.Hour
+	// backupSlack covers clock skew, the rounding of backup times, and the delay until a backup reads the state.
+	backupSlack = 5 * time.Minute
+)
+
+// Retention says which content must be kept although the state does not refer to it.
+type Retention struct {
+	// Cutoff is the simple rule: keep content that was written, or lost its last reference, after this time.
+	Cutoff time.Time
+	// Uploads is the start of the grace period: objects written after it may belong to an upload in progress.
+	Uploads time.Time
+	// Backups are the times of the retained backups, oldest first.
+	Backups []time.Time
+}
+
+// InBackup reports whether a retained backup can refer to content that the state referred to between two times. It is
+// more exact than Cutoff, but does not cover uploads.
+func (r Retention) InBackup(from, until time.Time) bool {
+	return slices.ContainsFunc(r.Backups, func(at time.Time) bool {
+		return !at.Before(from.Add(-backupSlack)) && !at.After(until.Add(backupSlack))
+	})
+}
+
+// Retention returns what must be kept now.
+func (s *Service) Retention() (Retention, error) {
+	now := time.Now()
+	r := Retention{Cutoff: now.Add(-uploadGrace), Uploads: now.Add(-uploadGrace)}
+	manualSince := now.Add(-s.cfg.Settings().BackupLife)
+	err := s.cfg.Node.Store().View(func(tx *state.Tx) error {
+		backups, err := tx.Backups()
+		for _, b := range backups {
+			if b.Scheduled || b.At.After(manualSince) {
+				r.Backups = append(r.Backups, b.At)
+			}
+		}
+		return err
+	})
+	if len(r.Backups) > 0 && r.Backups[0].Add(-backupSlack).Before(r.Cutoff) {
+		r.Cutoff = r.Backups[0].Add(-backupSlack)
+	}
+	return r, err
+}
+
+// RecordBackup protects the content of a backup that is about to be written.
+func (s *Service) RecordBackup(ctx context.Context, scheduled bool) error {
+	return s.recordBackups(ctx, state.BackupsRecorded{
+		Add: state.Backup{At: time.Now().UTC().Truncate(time.Minute), Scheduled: scheduled},
+	})
+}
+
+// ReleaseBackups releases the content of the scheduled backups before the oldest one that still exists.
+func (s *Service) ReleaseBackups(ctx context.Context, oldest time.Time) error {
+	return s.recordBackups(ctx, state.BackupsRecorded{ScheduledSince: oldest.UTC().Add(-backupSlack)})
+}
+
+func (s *Service) recordBackups(ctx context.Context, c state.BackupsRecorded) error {
+	if _, err := s.record(); err == errTooEarly { // there is no content yet
+		return nil
+	}
+	c.ManualSince = time.Now().UTC().Add(-s.cfg.Settings().BackupLife)
+	_, err := s.cfg.Node.Propose(ctx, &c)
+	return err
+}
