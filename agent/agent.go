@@ -77,7 +77,9 @@ type Agent struct {
 	stopping chan struct{} // closed when the shutdown begins
 
 	mu         sync.Mutex
-	term       uint64            // highest Raft term seen
+	term       uint64          // highest Raft term seen
+	inTerm     context.Context // ends with that term
+	endTerm    context.CancelFunc
 	orders     *orders           // the stream that orders come on; nil for none
 	placements map[string]uint64 // container → highest number of a placement seen
 }
@@ -94,6 +96,7 @@ func New(cfg Config) *Agent {
 		reports:    newOutbox(),
 		placements: make(map[string]uint64),
 	}
+	a.inTerm, a.endTerm = context.WithCancel(context.Background())
 	a.followers = newFollowers(cfg.Engine, cfg.Logger)
 	a.workers = newWorkers(a)
 	a.watch = newWatch(a)
@@ -149,8 +152,25 @@ func (a *Agent) accepts(term uint64) bool {
 	if term < a.term {
 		return false
 	}
+	if term > a.term {
+		a.endTerm()
+		a.inTerm, a.endTerm = context.WithCancel(context.Background())
+	}
 	a.term = term
 	return true
+}
+
+// during returns a context that ends once a later Raft term is seen.
+func (a *Agent) during(term uint64) context.Context {
+	a.accepts(term)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if term == a.term {
+		return a.inTerm
+	}
+	over, cancel := context.WithCancel(context.Background())
+	cancel()
+	return over
 }
 
 // current tells whether an order is of no older placement than others seen for the container, and remembers it.

@@ -388,6 +388,11 @@ func (j *job) delete(ctx context.Context) (string, wire.Observed, error) {
 		return state, o, err
 	}
 	for _, v := range j.order.Spec.Volumes {
+		if v.Evict {
+			if err := j.evict(ctx, v.Name); err != nil {
+				return "", o, err
+			}
+		}
 		err := j.engine.RemoveVolume(ctx, j.order.Spec.Project, v.Name)
 		switch {
 		case errors.Is(err, engine.ErrInUse):

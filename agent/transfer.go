@@ -21,6 +21,11 @@ func (a *Agent) transferHandlers() transfer.Handlers {
 
 // serveTransfer accepts a manager's invitation, and runs its job.
 func (a *Agent) serveTransfer(ctx context.Context, invitation *wire.Stream, head wire.TransferHeader) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if head.Term != 0 {
+		defer context.AfterFunc(a.during(head.Term), cancel)()
+	}
 	conn, err := a.dialTransfer(ctx, head)
 	if err != nil {
 		invitation.SetWriteDeadline(time.Now().Add(writeTimeout))
@@ -36,6 +41,9 @@ func (a *Agent) serveTransfer(ctx context.Context, invitation *wire.Stream, head
 }
 
 func (a *Agent) dialTransfer(ctx context.Context, head wire.TransferHeader) (net.Conn, error) {
+	if head.Term != 0 && a.during(head.Term).Err() != nil {
+		return nil, errors.New("the manager is no longer the leader")
+	}
 	address := a.conns.addressOf(head.Manager)
 	if address == "" {
 		return nil, errors.New("the agent has no direct connection to the manager")

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"kiosc/cluster/wire"
@@ -35,4 +36,14 @@ func (j *job) prepareVolumes(ctx context.Context, made wire.Observed) error {
 	// The app may not need to write, or may own its volumes already.
 	j.line("task", "warning", "The app may be unable to write to a new volume: "+err.Error())
 	return nil
+}
+
+// evict removes the Docker containers that would keep a volume from being deleted, except running apps.
+func (j *job) evict(ctx context.Context, volume string) error {
+	ids, err := j.engine.IdleUsersOf(ctx, j.order.Spec.Project, volume)
+	for _, id := range ids {
+		j.agent.followers.drain(ctx, id, drainTimeout)
+		err = errors.Join(err, j.engine.Remove(ctx, id))
+	}
+	return err
 }

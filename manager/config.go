@@ -40,7 +40,9 @@ type Config struct {
 	Token     string
 	// NodeGrace is how long a Docker host may be unseen before its containers are placed elsewhere.
 	NodeGrace time.Duration
-	Web       WebConfig
+	// TransferLimit is the bandwidth for bulk transfers, in bytes per second; 0 for no limit.
+	TransferLimit int64
+	Web           WebConfig
 	// OpenID is the provider at which people can log in; nil for none.
 	OpenID *OpenIDConfig
 	// UsageInterval is how often what containers use is read; 0 for usage.DefaultEvery.

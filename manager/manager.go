@@ -21,11 +21,13 @@ import (
 	"kiosc/cluster/handoff"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/manager/api"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/agents"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/snapshots"
 	"kiosc/manager/control/tasks"
 	"kiosc/manager/control/usage"
 	"kiosc/manager/control/visits"
@@ -79,6 +81,7 @@ type Manager struct {
 	peers       *peers.Peers
 	hub         *agents.Hub
 	dispatcher  *dispatch.Dispatcher
+	snapshots   *snapshots.Controller // must exist before the dispatcher
 	nodes       *membership.Controller
 	rotator     *keys.Rotator
 	acme        *acme.Manager // nil where no CA issues the web port's certificate
@@ -246,6 +249,7 @@ func (m *Manager) assembleDispatch() {
 		Store:     m.store,
 		Mesh:      m.peers,
 		Self:      m.node.ID(),
+		Limiter:   transfer.NewLimiter(func() int64 { return m.now().TransferLimit }),
 		Managers:  m.managers,
 		Renew:     func(peer pki.Peer, csr []byte) ([]byte, error) { return m.nodes.Renew(peer, csr) },
 		Grace:     func() time.Duration { return max(m.now().NodeGrace, dispatch.MinGrace) },
@@ -255,12 +259,14 @@ func (m *Manager) assembleDispatch() {
 		Handoff:   m.handoff,
 		NoHandoff: m.noHandoff,
 	})
+	m.snapshots = new(snapshots.Controller)
 	m.dispatcher = dispatch.New(dispatch.Config{
 		Node:       m.node,
 		Self:       m.node.ID(),
 		Store:      m.store,
 		Agents:     m.hub,
 		Transfers:  m.hub,
+		Snapshots:  m.snapshots,
 		Tell:       m.peers.Tell,
 		Key:        m.own.Keys,
 		LastSeen:   func(node string) dispatch.LastContact { return m.nodes.HostSeen(node) },

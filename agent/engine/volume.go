@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/volume"
 
 	"kiosc/cluster/wire"
@@ -133,4 +135,18 @@ func volumePaths(declared map[string]struct{}) (paths []string) {
 	}
 	slices.Sort(paths)
 	return slices.Compact(paths)
+}
+
+// IdleUsersOf returns the IDs of this cluster's Docker containers that mount a volume, except apps that run.
+func (e *Engine) IdleUsersOf(ctx context.Context, project, name string) (ids []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	users, err := e.docker.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(
+		filters.Arg("volume", e.volumeName(project, name)), filters.Arg("label", labelCluster+"="+e.cfg.ClusterID))})
+	for _, c := range users {
+		if isHelper(c.Labels) || c.State != container.StateRunning && c.State != container.StatePaused {
+			ids = append(ids, c.ID)
+		}
+	}
+	return ids, explain(err, "listing the Docker containers that mount a volume")
 }

@@ -200,3 +200,21 @@ func (tx *Tx) dropTransfers() error {
 	return errors.Join(tx.clear(bucketTransfers, nil), tx.clear(bucketActiveTransfers, nil),
 		tx.clear(bucketLastTransfers, nil))
 }
+
+// MovableVolumes returns up to limit volumes whose current copy is on a node, and whose latest transfer is accepted.
+func (tx *Tx) MovableVolumes(node string, limit int, accept func(*VolumeTransfer) bool) (list []VolumeRef, err error) {
+	records, err := tx.volumeRecordsOn(node)
+	for _, v := range records {
+		if len(list) >= limit || !v.exists() || v.Host != node {
+			continue
+		}
+		t, err := tx.TransferOf(v.VolumeRef)
+		if err != nil {
+			return nil, err
+		}
+		if accept(&t) {
+			list = append(list, v.VolumeRef)
+		}
+	}
+	return list, err
+}

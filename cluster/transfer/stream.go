@@ -25,6 +25,8 @@ const (
 	maxStreams = 32
 	// maxChunk is the unit in which the bandwidth limit is applied.
 	maxChunk = 256 << 10
+	// minLimit keeps a tiny limit from blocking a transfer for hours after the setting is corrected.
+	minLimit = 64 << 10
 )
 
 // Limiter limits the total bandwidth of a manager's transfers.
@@ -46,6 +48,7 @@ func (l *Limiter) wait(ctx context.Context, bytes int) error {
 	if limit <= 0 {
 		return nil
 	}
+	limit = max(limit, minLimit)
 	if limit != l.limiter.Limit() {
 		l.limiter.SetLimit(limit)
 	}

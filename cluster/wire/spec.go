@@ -94,6 +94,8 @@ type Volume struct {
 	Name, Path string
 	// Exists means that the host should already have the volume.
 	Exists bool `cbor:",omitempty"`
+	// Evict, in an order to delete, first removes the stopped Docker containers and the helpers that mount the volume.
+	Evict bool `cbor:",omitempty"`
 }
 
 // DataMount is data of the institute and its place in a container.

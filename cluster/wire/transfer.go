@@ -8,4 +8,6 @@ const TicketLength = 26
 type TransferHeader struct {
 	Manager string // node ID
 	Ticket  string
+	// Term is set for the jobs of a leader; see transfer.WithTerm.
+	Term uint64 `cbor:",omitempty"`
 }

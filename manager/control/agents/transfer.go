@@ -42,7 +42,8 @@ func (h *Hub) Run(ctx context.Context, node string, call transfer.Call) error {
 func (h *Hub) invite(ctx context.Context, t ticket, in invitation) (*tls.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
 	defer cancel()
-	stream, err := h.Reach(ctx, t.node, wire.Transfer, wire.TransferHeader{Manager: h.cfg.Self, Ticket: t.secret})
+	head := wire.TransferHeader{Manager: h.cfg.Self, Ticket: t.secret, Term: transfer.Term(ctx)}
+	stream, err := h.Reach(ctx, t.node, wire.Transfer, head)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/imagecopy"
+	"kiosc/manager/control/moves"
 )
 
 // Node is this manager's part in the Raft cluster; *consensus.Node is one.
@@ -38,6 +39,8 @@ type Config struct {
 	Agents Agents
 	// Transfers runs jobs on Docker hosts.
 	Transfers transfer.Runner
+	// Snapshots restores volumes. It is optional if there are none.
+	Snapshots moves.Snapshots
 	// ImageFallback is the last source for an image. It is optional.
 	ImageFallback imagecopy.Fallback
 	// Tell sends a message to the other managers, without waiting.

@@ -88,6 +88,7 @@ func (s *orderStream) handleInventory(ctx context.Context, inv *wire.Inventory) 
 	if err := s.reconcileVolumes(ctx, inv.Volumes); err != nil {
 		return err
 	}
+	s.setListed(inv.Volumes)
 	if err := s.noteOrphans(ctx, inv, &d); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
+	"kiosc/manager/control/moves"
 )
 
 // reconcileEvery is how often the leader looks at everything without being woken. Grace periods and deadlines are
@@ -23,12 +24,14 @@ type leadership struct {
 	term  uint64
 	began time.Time
 
-	draining map[string]time.Time // node id → since when this leader has seen it drain
-	failures *startFailures
+	failures      *startFailures
+	mover         *moves.Mover
+	nextDrainPass time.Time
 
-	running sync.WaitGroup // streams
-	mu      sync.Mutex
-	streams map[string]*orderStream // by node id
+	running  sync.WaitGroup // streams
+	mu       sync.Mutex
+	streams  map[string]*orderStream // by node id
+	draining map[string]time.Time    // node id → since when this leader has seen it drain
 }
 
 func newLeadership(d *Dispatcher) *leadership {
@@ -48,6 +51,7 @@ func (l *leadership) run(ctx context.Context) {
 	defer l.d.counts.setUnplaced(nil)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	l.startMover(ctx)
 	pending, stop := l.d.store.Watch(state.TopicPending)
 	defer stop()
 	tick := time.NewTicker(reconcileEvery)
@@ -100,7 +104,10 @@ func (l *leadership) reconcile(ctx context.Context) error {
 		}
 	}
 	l.d.counts.setUnplaced(p.unplaced)
-	return nil
+	if err := p.scheduleTransfers(ctx, v.transfers); err != nil {
+		return err
+	}
+	return p.drainVolumes(ctx, v.transfers)
 }
 
 // forgetDone drops what was kept of actions that are over.
@@ -133,6 +140,8 @@ type view struct {
 	data map[string][]state.DataMount
 	// deletions are the volumes that hosts have yet to delete.
 	deletions []state.VolumeDeletion
+	// transfers are the active ones.
+	transfers []state.VolumeTransfer
 }
 
 func (v *view) read(tx *state.Tx) (err error) {
@@ -143,6 +152,9 @@ func (v *view) read(tx *state.Tx) (err error) {
 		return err
 	}
 	if v.deletions, err = tx.VolumeDeletions(); err != nil {
+		return err
+	}
+	if v.transfers, err = tx.ActiveTransfers(); err != nil {
 		return err
 	}
 	if v.agents, err = tx.Agents(); err != nil {
@@ -241,6 +253,8 @@ func (l *leadership) all() (all []*orderStream) {
 }
 
 func (l *leadership) noteDraining(agents []state.Node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	for _, n := range agents {
 		if n.Availability != state.Draining {
 			delete(l.draining, n.ID)
@@ -255,7 +269,10 @@ func (l *leadership) hasVisitors(c *state.Instance, host *state.Node) bool {
 	if !time.Now().Before(host.DrainBy) {
 		return false
 	}
-	return time.Since(l.draining[host.ID]) < firstVisits || l.d.cfg.Agents.Visits(c.ID) > 0
+	l.mu.Lock()
+	since := l.draining[host.ID]
+	l.mu.Unlock()
+	return time.Since(since) < firstVisits || l.d.cfg.Agents.Visits(c.ID) > 0
 }
 
 // updateHealth makes part of the state which hosts are down and which are back. A host is down when it was unseen for

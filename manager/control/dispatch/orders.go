@@ -40,7 +40,7 @@ func (s *orderStream) sendOrder(c *state.Instance, name string) error {
 		return nil
 	}
 	spec, err := s.d.spec(c)
-	if errors.Is(err, errVolumeDeletion) {
+	if errors.Is(err, errVolumeBusy) {
 		s.d.setProgress(c, "Waiting for an earlier volume with the same name to be deleted.", -1)
 		return nil
 	}

@@ -44,8 +44,9 @@ type orderStream struct {
 	stream   *wire.Stream         // nil while there is none
 	sent     map[string]sentOrder // container → the last order sent on this stream
 	host     hostStatus
-	removals int       // how often in a row the inventory had what doesn't belong
-	removal  time.Time // when the host was last told to remove it
+	listed   map[wire.VolumeRef]bool // the volumes of the last inventory
+	removals int                     // how often in a row the inventory had what doesn't belong
+	removal  time.Time               // when the host was last told to remove it
 }
 
 // hostStatus is how a host stands, as its stream of orders shows.

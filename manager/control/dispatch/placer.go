@@ -22,19 +22,24 @@ type placer struct {
 	tried triedHosts
 	ids   []string // of hosts, to go through them always alike
 
+	transfers map[string]state.VolumeTransfer // by instance; see transferState
+	stale     map[string][]string             // by instance: the hosts with outdated copies of its volumes
+
 	against  []schedule.Obstacle // what pick has found last, where it has found no host
 	unplaced map[schedule.Obstacle]int
 }
 
 func (l *leadership) placer(v *view) *placer {
 	p := &placer{
-		d:        l.d,
-		lead:     l,
-		hosts:    make(map[string]*schedule.Host, len(v.agents)),
-		homes:    make(map[string][]string),
-		data:     v.data,
-		tried:    v.tried,
-		unplaced: make(map[schedule.Obstacle]int),
+		d:         l.d,
+		lead:      l,
+		hosts:     make(map[string]*schedule.Host, len(v.agents)),
+		homes:     make(map[string][]string),
+		data:      v.data,
+		transfers: make(map[string]state.VolumeTransfer),
+		stale:     make(map[string][]string),
+		tried:     v.tried,
+		unplaced:  make(map[schedule.Obstacle]int),
 	}
 	for _, n := range v.agents {
 		host := l.stream(n.ID).status()
@@ -64,8 +69,8 @@ func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
 	failed := p.tried.of(c.ID, c.Generation)
 	var hosts []schedule.Host
 	for _, id := range p.ids {
-		if id != c.Node && !slices.Contains(failed, id) {
-			hosts = append(hosts, *p.hosts[id])
+		if id != c.Node && !slices.Contains(failed, id) && !slices.Contains(p.stale[c.ID], id) {
+			hosts = append(hosts, p.readmit(c, *p.hosts[id]))
 		}
 	}
 	want := p.want(c)
@@ -99,6 +104,11 @@ func (p *placer) wait(c *state.Instance, reason msg.Text) {
 	for _, obstacle := range p.against {
 		p.unplaced[obstacle]++
 	}
+	if t := p.transfers[c.ID]; t.Active() {
+		reason = transferText(&t)
+	} else {
+		reason = msg.Join(" ", reason, failureText(&t))
+	}
 	p.d.setProgress(c, reason, -1)
 }
 
@@ -112,8 +122,11 @@ func (p *placer) unfit(c *state.Instance, host schedule.Host) msg.Text {
 	if c.Action == state.Restart {
 		host.Node.Availability = state.Active
 	}
+	if slices.Contains(p.stale[c.ID], c.Node) {
+		return msg.New("%s has an outdated copy of the container's volume.", host.Node.Name)
+	}
 	want := p.want(c)
-	return schedule.Against(want, schedule.Without(want, host))
+	return schedule.Against(want, schedule.Without(want, p.readmit(c, host)))
 }
 
 // reserve counts a decision.
@@ -126,7 +139,7 @@ func (p *placer) reserve(c *state.Instance, id string) {
 
 // advance brings the action of a container one step further.
 func (p *placer) advance(ctx context.Context, c *state.Instance) error {
-	if located, err := p.locateVolumes(c); !located {
+	if located, err := p.locateVolumes(ctx, c); !located {
 		return err
 	}
 	host := p.hosts[c.Node]
@@ -232,7 +245,7 @@ func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
 // evacuate moves a running container away from a host that is down, removed or drains. From a draining one it goes when
 // nobody visits it or the deadline is over, and only where another host will have it.
 func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
-	if located, err := p.locateVolumes(c); !located {
+	if located, err := p.locateVolumes(ctx, c); !located {
 		return err
 	}
 	host := p.hosts[c.Node]

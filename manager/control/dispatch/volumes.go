@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,7 +142,7 @@ func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
 // cluster could store their volumes. If a write fails, the next stream repeats both.
 func (l *leadership) sendVolumeOrders(deletions []state.VolumeDeletion) {
 	for _, d := range deletions {
-		if s := l.stream(d.Node); s != nil {
+		if s := l.stream(d.Node); s != nil && !l.mover.Writes(d.Node, d.Volume) {
 			if err := s.sendVolumeDeletion(d); err != nil {
 				l.d.logger.Warn("a volume deletion could not be sent", "node", d.Node, "error", err)
 			}
@@ -168,7 +169,7 @@ func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
 	if !due {
 		return nil
 	}
-	spec := wire.Spec{Project: d.Volume.Project, Volumes: []wire.Volume{{Name: d.Volume.Name}}}
+	spec := wire.Spec{Project: d.Volume.Project, Volumes: []wire.Volume{{Name: d.Volume.Name, Evict: d.Evict}}}
 	in := &state.Instance{ID: d.ID, Status: state.Status{Generation: 1}}
 	if err := s.write(s.order(in, state.Delete, spec)); err != nil {
 		return err
@@ -176,12 +177,13 @@ func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sent[d.ID] = order
+	delete(s.listed, wire.VolumeRef(d.Volume))
 	return nil
 }
 
 // locateVolumes reads the homes of c's volumes, which the previous placement may just have changed. It reports false if
-// c must wait for hosts to report.
-func (p *placer) locateVolumes(c *state.Instance) (located bool, err error) {
+// c must wait for hosts to report, or for a transfer.
+func (p *placer) locateVolumes(ctx context.Context, c *state.Instance) (located bool, err error) {
 	if len(c.Volumes) == 0 {
 		return true, nil
 	}
@@ -196,7 +198,14 @@ func (p *placer) locateVolumes(c *state.Instance) (located bool, err error) {
 		p.d.setProgress(c, msg.New("Waiting for these Docker hosts to report their volumes after the restore: %s.",
 			strings.Join(awaited[:min(len(awaited), shownSilent)], ", ")), -1)
 	}
-	return err == nil && len(awaited) == 0, err
+	if err != nil || len(awaited) > 0 {
+		return false, err
+	}
+	wait, err := p.transferVolumes(ctx, c)
+	if wait != "" {
+		p.d.setProgress(c, wait, -1)
+	}
+	return err == nil && wait == "", err
 }
 
 // splitVolumesText explains why a container with volumes on these hosts cannot start.
@@ -205,12 +214,12 @@ func (p *placer) splitVolumesText(homes []string) (text msg.Text) {
 	for _, id := range homes {
 		names = append(names, p.d.store.NodeName(id))
 	}
-	return msg.New("The container's volumes are on different Docker hosts: %s. Ask an administrator to move them to "+
-		"one host.", strings.Join(names, ", "))
+	return msg.New("The container's volumes are on different Docker hosts: %s. Kiosc cannot bring them "+
+		"together at the moment.", strings.Join(names, ", "))
 }
 
-// errVolumeDeletion delays a start until its host has deleted an earlier volume with the same name.
-var errVolumeDeletion = errors.New("a volume is being deleted")
+// errVolumeBusy delays a start until its host has deleted an earlier volume with the same name, or a transfer has ended.
+var errVolumeBusy = errors.New("a volume is being deleted or transferred")
 
 // mountedVolumes returns the volumes of an order to start. Every start passes through here, at any feature level.
 func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
@@ -222,11 +231,20 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 	if err != nil {
 		return nil, err
 	}
+	if t, err := tx.LockingTransfer(c); err != nil || t.Locks() {
+		return nil, cmp.Or(err, errVolumeBusy)
+	}
 	list := volumes(c.Volumes)
 	for i := range list {
 		r := state.VolumeRef{Project: c.Project, Name: list[i].Name}
-		if tx.DeletesVolume(c.Node, r) {
-			return nil, errVolumeDeletion
+		v, err := tx.Volume(r)
+		if err != nil {
+			return nil, err
+		}
+		// A transfer may have ended since the instance was read.
+		moved := tx.FeatureLevel() >= state.VolumeTransfers && v.Host != "" && !v.Lost && v.Host != c.Node
+		if tx.DeletesVolume(c.Node, r) || moved {
+			return nil, errVolumeBusy
 		}
 		if list[i].Exists, err = tx.VolumeExists(r); err != nil {
 			return nil, err

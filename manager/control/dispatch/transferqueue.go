@@ -1,0 +1,214 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/manager/control/moves"
+	"kiosc/manager/control/schedule"
+)
+
+const (
+	// maxTransfers limits the transfers that run concurrently. Drains get only half, so that they delay no user.
+	maxTransfers = 8
+	// hostPatience is how long a user's transfer waits for Docker hosts that are reconnecting.
+	hostPatience = 30 * time.Second
+)
+
+// scheduleTransfers ends the transfers that cannot succeed, and starts queued ones.
+func (p *placer) scheduleTransfers(ctx context.Context, active []state.VolumeTransfer) error {
+	running, draining := 0, 0
+	count := func(t *state.VolumeTransfer) {
+		running++
+		if t.Cause == state.ForDrain {
+			draining++
+		}
+		if h := p.hosts[t.To]; h != nil {
+			h.Usage.Active++ // spreads idle volumes, too
+		}
+	}
+	for _, t := range active {
+		if t.Phase != state.TransferQueued {
+			count(&t)
+		}
+	}
+	for _, t := range active {
+		err := p.d.store.View(func(tx *state.Tx) error { return tx.CheckTransfer(&t) })
+		room := running < maxTransfers && (t.Cause != state.ForDrain || draining < maxTransfers/2)
+		if err == nil && t.Phase == state.TransferQueued && room {
+			var started bool
+			if started, err = p.startTransfer(ctx, &t); started {
+				count(&t)
+			}
+		}
+		var refused *fault.Error
+		if errors.As(err, &refused) && refused.Code == fault.Conflict {
+			_, err = p.d.node.Propose(ctx, &state.VolumeTransferFailed{ID: t.ID, Reason: refused.Sentence(),
+				At: time.Now().UTC()})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// startTransfer starts a queued transfer if it has a target. Otherwise, an automatic one waits and a user's is refused.
+func (p *placer) startTransfer(ctx context.Context, t *state.VolumeTransfer) (started bool, err error) {
+	var to string
+	var obstacle msg.Text
+	err = p.d.store.View(func(tx *state.Tx) error {
+		affected, err := tx.InstancesAffectedBy(t)
+		from := p.hosts[t.From]
+		if err == nil && t.Cause == state.ForDrain && from != nil && p.lead.HasVisitors(&from.Node, affected) {
+			obstacle = moves.WaitingForVisitors
+		} else if err == nil {
+			to, obstacle, err = p.pickTarget(tx, t, affected)
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return false, err
+	case to != "":
+		t.To = to
+		advanced, err := p.d.node.Propose(ctx, &state.VolumeTransferAdvanced{ID: t.ID, Phase: state.TransferCopying,
+			To: to, At: time.Now().UTC()})
+		return advanced == true, err
+	case (t.Cause == "" || t.Cause == state.ForColocate) && !p.awaitsHosts(t):
+		return false, fault.New(fault.Conflict, obstacle)
+	case obstacle != t.Status:
+		_, err = p.d.node.Propose(ctx, &state.VolumeTransferProgressed{ID: t.ID, Status: obstacle})
+	}
+	return false, err
+}
+
+func (p *placer) awaitsHosts(t *state.VolumeTransfer) bool {
+	recent := time.Since(t.RequestedAt) < hostPatience || time.Since(p.lead.began) < hostPatience
+	return recent && slices.ContainsFunc(p.ids, func(id string) bool {
+		return p.hosts[id].Away != "" && p.hosts[id].Node.Health != state.Down
+	})
+}
+
+// pickTarget returns the best host on which all of the transfer's apps can run, or the reason why there is none.
+func (p *placer) pickTarget(tx *state.Tx, t *state.VolumeTransfer,
+	affected []state.Instance) (id string, reason msg.Text, err error) {
+	if from := p.hosts[t.From]; t.Kind == state.TransferMove && from != nil {
+		if why := cannotTransfer(from); why != "" {
+			return "", why, nil
+		}
+	}
+	wants, err := p.wantsOf(tx, t, affected)
+	if err != nil {
+		return "", "", err
+	}
+	var fitting []schedule.Host
+	var against []msg.Text
+	for _, id := range p.ids {
+		if t.To != "" && id != t.To || t.To == "" && id == t.From {
+			continue
+		}
+		if why := p.againstTarget(tx, t, wants, *p.hosts[id]); why != "" {
+			against = append(against, why)
+		} else {
+			fitting = append(fitting, *p.hosts[id])
+		}
+	}
+	switch {
+	case len(fitting) == 1:
+		return fitting[0].Node.ID, "", nil
+	case len(fitting)+len(against) == 0:
+		return "", "There is no other Docker host.", nil
+	case len(fitting) == 0:
+		return "", msg.New("No Docker host can take the volume. %s",
+			msg.Join(" ", against[:min(len(against), shownSilent)]...)), nil
+	}
+	neighbors, err := tx.Volumes().NeighborHosts(t.Refs()[0])
+	fitting = preferring(fitting, func(h schedule.Host) bool { return slices.Contains(neighbors, h.Node.ID) })
+	fitting = preferring(fitting, func(h schedule.Host) bool { return h.Node.ID != t.Avoid })
+	id, reason = schedule.Pick(wants[0], fitting)
+	return id, reason, err
+}
+
+// preferring narrows the hosts to the preferred ones, if there are any.
+func preferring(hosts []schedule.Host, preferred func(schedule.Host) bool) []schedule.Host {
+	some := slices.DeleteFunc(slices.Clone(hosts), func(h schedule.Host) bool { return !preferred(h) })
+	if len(some) == 0 {
+		return hosts
+	}
+	return some
+}
+
+// wantsOf returns the placement requirements of the active instances, followed by those of the containers that could
+// start one. The result is never empty.
+func (p *placer) wantsOf(tx *state.Tx, t *state.VolumeTransfer, affected []state.Instance) ([]schedule.Want, error) {
+	instances := slices.DeleteFunc(slices.Clone(affected), func(in state.Instance) bool { return !in.Active() })
+	volumes, seen := tx.Volumes(), make(map[string]bool)
+	for _, r := range t.Refs() {
+		v, err := volumes.Describe(r)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range v.Containers {
+			if !seen[c.ID] {
+				seen[c.ID] = true
+				c.ReservedMilliCPUs, c.ReservedMemory = 0, 0
+				instances = append(instances, state.Instance{Container: c.ID, Project: c.Project, Spec: c.Spec})
+			}
+		}
+	}
+	var wants []schedule.Want
+	for _, in := range append(instances, state.Instance{}) {
+		data, err := tx.DataOf(in.Project, &in.Spec)
+		if fault.CodeOf(err) == fault.Internal {
+			return nil, err
+		}
+		wants = append(wants, schedule.Want{Instance: &in, Data: data})
+	}
+	return wants, nil
+}
+
+func cannotTransfer(h *schedule.Host) msg.Text {
+	if h.Away == "" && !h.SupportsTransfers {
+		return msg.New("%s needs a newer agent to transfer volumes.", h.Node.Name)
+	}
+	return h.Away
+}
+
+func (p *placer) againstTarget(tx *state.Tx, t *state.VolumeTransfer, wants []schedule.Want, h schedule.Host) msg.Text {
+	if err := tx.CheckTransferTarget(t, h.Node.ID); err != nil {
+		return sentence(err)
+	}
+	if why := cannotTransfer(&h); why != "" {
+		return why
+	}
+	if t.Kind == state.TransferRestore {
+		if err := p.d.cfg.Snapshots.OffOn(h.Node.ID); err != nil {
+			return sentence(err)
+		}
+	}
+	if h.Node.ID == t.From || t.Kind == state.TransferImport { // the data is already there
+		return ""
+	}
+	for _, want := range wants {
+		if why := schedule.Against(want, h); why != "" {
+			return why
+		}
+		h.Usage.MilliCPUs += want.ReservedMilliCPUs
+		h.Usage.MemoryBytes += want.ReservedMemory
+	}
+	return ""
+}
+
+func sentence(err error) msg.Text {
+	var refused *fault.Error
+	if errors.As(err, &refused) {
+		return refused.Sentence()
+	}
+	return msg.OfError(err)
+}

@@ -1,0 +1,238 @@
+package dispatch
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/manager/control/schedule"
+)
+
+const (
+	// The delay before an automatic transfer is repeated doubles from the first to the last of these.
+	firstTransferRetry = 5 * time.Second
+	lastTransferRetry  = 15 * time.Minute
+	// maxDrainQueue limits a drain's active transfers, and maxDrainRequests those that one pass adds.
+	maxDrainQueue    = 200
+	maxDrainRequests = 10
+)
+
+// due reports whether an automatic transfer may follow this one.
+func due(last *state.VolumeTransfer) bool {
+	delay := min(firstTransferRetry<<min(last.Failures, 10), lastTransferRetry)
+	return !last.Active() && (last.Phase != state.TransferFailed || time.Since(last.EndedAt) >= delay)
+}
+
+// requestTransfer queues an automatic transfer unless the volume has one, or has had a failure recently. It returns the
+// reason if the state refuses it.
+func (p *placer) requestTransfer(ctx context.Context, c state.VolumeTransferRequested) (refusal msg.Text, err error) {
+	var last state.VolumeTransfer
+	err = p.d.store.View(func(tx *state.Tx) (err error) {
+		last, err = tx.TransferOf(c.Volume)
+		return err
+	})
+	if err != nil || !due(&last) {
+		return "", err
+	}
+	c.ID, c.At = uuid.NewString(), time.Now().UTC()
+	if _, err = p.d.node.Propose(ctx, &c); fault.CodeOf(err) == fault.Conflict {
+		return sentence(err), nil
+	}
+	return "", err
+}
+
+// drainVolumes requests moves for the volumes on draining hosts.
+func (p *placer) drainVolumes(ctx context.Context, active []state.VolumeTransfer) error {
+	l := p.lead
+	if time.Now().Before(l.nextDrainPass) || !p.d.hasLevel(state.VolumeTransfers) {
+		return nil
+	}
+	for _, id := range p.ids {
+		h := p.hosts[id]
+		if h.Node.Availability != state.Draining || cannotTransfer(h) != "" {
+			continue
+		}
+		room := maxDrainQueue
+		for _, t := range active {
+			if t.From == id {
+				room--
+			}
+		}
+		var waiting []state.VolumeRef
+		began := time.Now()
+		err := p.d.store.View(func(tx *state.Tx) (err error) {
+			waiting, err = tx.MovableVolumes(id, min(room, maxDrainRequests), due)
+			return err
+		})
+		l.nextDrainPass = time.Now().Add(10 * time.Since(began)) // a host can have thousands of volumes
+		for _, r := range waiting {
+			if err == nil {
+				_, err = p.requestTransfer(ctx, state.VolumeTransferRequested{Volume: r, Kind: state.TransferMove,
+					Cause: state.ForDrain})
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// colocate requests moves that bring the volumes of an instance to one of their hosts. It prefers the host of a
+// project's volume, because moving that would also move the personal volumes of all users.
+func (p *placer) colocate(ctx context.Context, c *state.Instance, volumes []state.Volume) (refusal msg.Text, err error) {
+	var candidates []schedule.Host
+	var shared []string
+	for _, v := range volumes {
+		h := p.hosts[v.Host]
+		if h == nil || v.Lost {
+			continue
+		}
+		if cannotTransfer(h) != "" {
+			return "", nil
+		}
+		if v.Owner == "" {
+			shared = append(shared, v.Host)
+		}
+		if schedule.Against(schedule.Want{Instance: c, Data: p.data[c.ID]}, schedule.Without(p.want(c), *h)) == "" {
+			candidates = append(candidates, *h)
+		}
+	}
+	candidates = preferring(candidates, func(h schedule.Host) bool { return slices.Contains(shared, h.Node.ID) })
+	candidates = preferring(candidates, func(h schedule.Host) bool { return h.Node.ID != p.transfers[c.ID].To })
+	if len(candidates) == 0 {
+		return "", nil
+	}
+	to := candidates[0].Node.ID
+	for _, v := range volumes {
+		if err == nil && refusal == "" && v.Host != "" && v.Host != to && !v.Lost {
+			refusal, err = p.requestTransfer(ctx, state.VolumeTransferRequested{Volume: v.VolumeRef,
+				Kind: state.TransferMove, Cause: state.ForColocate, To: to})
+		}
+	}
+	return refusal, err
+}
+
+// recoverVolume requests the restore of a volume that is lost, or whose host is down if the container asks for that. It
+// returns why the instance must wait, because it would otherwise start with an empty volume.
+func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.Volume) (wait msg.Text, err error) {
+	home := p.hosts[v.Host]
+	down := !v.Lost && !v.Reserved && home != nil && home.Node.Health == state.Down
+	if !v.Lost && v.Host != "" && !v.Reserved && !(down && c.AutoRestore) {
+		return "", nil
+	}
+	var latest state.Snapshot
+	var adopting bool
+	err = p.d.store.View(func(tx *state.Tx) (err error) {
+		adopting = tx.SnapshotAdoptionPending()
+		latest, _, err = tx.LatestSnapshot(v.VolumeRef)
+		return err
+	})
+	switch {
+	case err != nil:
+		return "", err
+	case p.d.cfg.Snapshots == nil:
+		return "", nil
+	case adopting && (latest.ID != "" || p.d.cfg.Snapshots.Off() == nil):
+		return "Waiting for Kiosc to search the content store for snapshots after the restore.", nil
+	case latest.ID == "":
+		return "", nil
+	}
+	refusal, err := p.requestTransfer(ctx, state.VolumeTransferRequested{Volume: v.VolumeRef,
+		Kind: state.TransferRestore, Cause: state.ForFailover, Snapshot: latest.ID})
+	if refusal != "" {
+		return refusal, err
+	}
+	return msg.New("Restoring the volume %s from its latest snapshot.", v.Name), err
+}
+
+// transferVolumes requests the transfers that an instance needs before it can start. It returns why it must wait.
+func (p *placer) transferVolumes(ctx context.Context, c *state.Instance) (wait msg.Text, err error) {
+	if c.Pending() && !c.Active() || !p.d.hasLevel(state.VolumeTransfers) {
+		return "", nil
+	}
+	host := p.hosts[c.Node]
+	if host != nil && host.Node.Health != state.Down && c.Pending() && !c.Starting() {
+		return "", nil // the order creates no Docker container
+	}
+	var volumes []state.Volume
+	err = p.d.store.View(func(tx *state.Tx) (err error) {
+		volumes, p.transfers[c.ID], err = transferState(tx, c.Project, c.Volumes)
+		if err == nil {
+			p.stale[c.ID], err = tx.StaleHostsOf(c)
+		}
+		return err
+	})
+	t := p.transfers[c.ID]
+	if err != nil || t.Locks() || t.Active() && !c.Pending() {
+		return transferText(&t), err
+	}
+	for _, v := range volumes {
+		why, err := p.recoverVolume(ctx, c, &v)
+		if err != nil {
+			return "", err
+		}
+		if wait == "" && why != "" {
+			wait = msg.Join(" ", why, failureText(&t))
+		}
+	}
+	if wait == "" && len(p.homes[c.ID]) > 1 && c.Pending() && !t.Active() {
+		return p.colocate(ctx, c, volumes)
+	}
+	return wait, nil
+}
+
+// transferState returns the records of the mounted volumes, and the transfer of theirs that matters most: one that
+// locks, is active or has failed, in this order.
+func transferState(tx *state.Tx, project string,
+	mounts []spec.VolumeMount) (volumes []state.Volume, most state.VolumeTransfer, err error) {
+	for _, m := range mounts {
+		r := state.VolumeRef{Project: project, Name: m.Name}
+		v, err := tx.Volume(r)
+		if err != nil {
+			return nil, most, err
+		}
+		t, err := tx.TransferOf(r)
+		if err != nil {
+			return nil, most, err
+		}
+		if t.Locks() || t.Active() && !most.Locks() || t.Phase == state.TransferFailed && !most.Active() {
+			most = t
+		}
+		volumes = append(volumes, v)
+	}
+	return volumes, most, nil
+}
+
+func transferText(t *state.VolumeTransfer) msg.Text {
+	if t.Kind == state.TransferMove {
+		return msg.Join(" ", "The app's volumes are moving to another Docker host.", t.Status)
+	}
+	if t.Cause == state.ForFailover && t.Phase == state.TransferQueued && t.From == "" && t.Status != "" {
+		return msg.New("The volume %s is lost and cannot be restored at the moment. %s To start with an empty volume, "+
+			"delete this one.", t.Names[0], t.Status)
+	}
+	return msg.Join(" ", "The app's volume is being restored.", t.Status)
+}
+
+func failureText(t *state.VolumeTransfer) msg.Text {
+	if t.Phase != state.TransferFailed || t.Cause == "" {
+		return ""
+	}
+	return t.Status
+}
+
+// readmit lets an app restart on a draining host after the move for which it was stopped has failed.
+func (p *placer) readmit(c *state.Instance, host schedule.Host) schedule.Host {
+	t := p.transfers[c.ID]
+	if t.From == host.Node.ID && c.Starting() && c.ActionUser == "" && (t.Phase == state.TransferFailed || t.Failures > 0) {
+		host.Node.Availability, host.Full = state.Active, ""
+	}
+	return host
+}

@@ -1,0 +1,154 @@
+// Package moves executes volume transfers on the leader: moves between hosts, restores and imports.
+//
+// Package dispatch requests transfers and chooses their targets. This package copies the data and advances the phases.
+//
+// Invariants:
+//   - Each phase can be repeated from its beginning, so a new leader resumes any transfer.
+//   - A move is committed only after both hosts have reported the same digest, with no instance running.
+//   - The current copy changes only in the phase state.TransferReplacing.
+package moves
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+)
+
+// keepEnded is how long users can see the outcome of a transfer.
+const keepEnded = 24 * time.Hour
+
+// Proposer commits commands; *consensus.Node is one.
+type Proposer interface {
+	Propose(ctx context.Context, c state.Command) (any, error)
+}
+
+// Hosts is what the leader knows about the Docker hosts.
+type Hosts interface {
+	// AwaitVolumes waits until this leader has an inventory of the node that lists the volumes.
+	AwaitVolumes(ctx context.Context, node string, volumes []state.VolumeRef) error
+	// ProvideImage makes sure that the node has the image of an instance's next start.
+	ProvideImage(ctx context.Context, node string, in *state.Instance, progress func(msg.Text, int)) error
+	// HasVisitors reports whether the drain of a host must wait for the visitors of one of the instances.
+	HasVisitors(host *state.Node, instances []state.Instance) bool
+}
+
+// Snapshots is implemented by *snapshots.Controller.
+type Snapshots interface {
+	Off() error
+	OffOn(node string) error
+	Take(ctx context.Context, v state.VolumeRef, user string, pause bool) (state.Snapshot, error)
+	Restore(ctx context.Context, s state.Snapshot, node string, into transfer.Volume,
+		progress func(transfer.Progress)) error
+}
+
+// Config is what a Mover works with.
+type Config struct {
+	Node      Proposer
+	Store     *state.Store
+	Runner    transfer.Runner
+	Hosts     Hosts
+	Snapshots Snapshots
+	Logger    *slog.Logger
+}
+
+// Mover executes transfers for one term of a leader.
+type Mover struct {
+	cfg Config
+
+	mu      sync.Mutex
+	running map[string]*execution // by transfer ID
+}
+
+// New returns a Mover that does nothing until Run.
+func New(cfg Config) *Mover { return &Mover{cfg: cfg, running: make(map[string]*execution)} }
+
+// Run executes the transfers that have left the queue, until ctx ends.
+func (m *Mover) Run(ctx context.Context) {
+	var executing sync.WaitGroup
+	defer executing.Wait()
+	changed, stop := m.cfg.Store.Watch(state.TopicTransfers)
+	defer stop()
+	tick := time.NewTicker(time.Minute)
+	defer tick.Stop()
+	for {
+		err := m.reconcile(ctx, &executing)
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		case <-tick.C:
+			if err == nil {
+				err = m.prune(ctx)
+			}
+		}
+		if err != nil && ctx.Err() == nil {
+			m.cfg.Logger.Error("volume transfers could not be reconciled", "error", err)
+		}
+	}
+}
+
+func (m *Mover) reconcile(ctx context.Context, executing *sync.WaitGroup) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var active []state.VolumeTransfer
+	err := m.cfg.Store.View(func(tx *state.Tx) (err error) {
+		active, err = tx.ActiveTransfers()
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for id, e := range m.running {
+		if !slices.ContainsFunc(active, func(t state.VolumeTransfer) bool { return t.ID == id }) {
+			e.cancel()
+		}
+	}
+	for _, t := range active {
+		if t.Phase == state.TransferQueued || m.running[t.ID] != nil {
+			continue
+		}
+		own, cancel := context.WithCancel(ctx)
+		e := &execution{Config: m.cfg, t: t, cancel: cancel}
+		m.running[t.ID] = e
+		executing.Go(func() {
+			e.run(own)
+			cancel()
+			m.mu.Lock()
+			delete(m.running, t.ID)
+			m.mu.Unlock()
+			e.removeStaging(ctx)
+		})
+	}
+	return nil
+}
+
+// Writes reports whether a job may still write to a node's copy of a volume, which a deletion must then wait for.
+func (m *Mover) Writes(node string, r state.VolumeRef) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, e := range m.running {
+		if e.t.To == node && e.t.Project == r.Project && slices.Contains(e.t.Names, r.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Mover) prune(ctx context.Context) error {
+	before := time.Now().UTC().Add(-keepEnded)
+	var expired []state.VolumeTransfer
+	err := m.cfg.Store.View(func(tx *state.Tx) (err error) {
+		expired, err = tx.ExpiredTransfers(before)
+		return err
+	})
+	if err == nil && len(expired) > 0 {
+		_, err = m.cfg.Node.Propose(ctx, &state.VolumeTransfersPruned{Before: before})
+	}
+	return err
+}
