@@ -3,7 +3,7 @@
 //	POST /append        appends the body as a line, and responds once it is on disk
 //	GET  /lines         returns the lines
 //	POST /fill?kib=N    replaces a file with N KiB of random data, and returns its checksum
-//	POST /fill?kib=N&at=stop  does so when the app is stopped, which lengthens the last pass of a move
+//	POST /fill?kib=N&at=stop  writes another file when the app is stopped, and delays its exit
 //	GET  /sum           returns the file's checksum
 package main
 
@@ -21,9 +21,13 @@ import (
 	"strconv"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 const linesFile, fillFile, stopFile = "/data/lines", "/data/fill", "/data/stop"
+
+// exitDelay lets a test inject a fault while the app is stopping.
+const exitDelay = 4 * time.Second
 
 func main() {
 	var atStop atomic.Int64
@@ -63,6 +67,7 @@ func main() {
 	err := server.Shutdown(context.Background())
 	if kib := atStop.Load(); kib > 0 {
 		err = errors.Join(err, fill(stopFile, kib))
+		time.Sleep(exitDelay)
 	}
 	if err != nil {
 		log.Print(err)
