@@ -31,6 +31,8 @@ func (m *Manager) newServices() *service.Services {
 		Usage:       m.usage,
 		Images:      m.hub,
 		Hosts:       m.hub,
+		Transfers:   m.hub,
+		Snapshots:   m.snapshots,
 		Moved:       m.visits.Moved,
 		Address:     m.siteAddress(),
 		Dir:         m.cfg.DataDir,

@@ -25,9 +25,6 @@ import (
 // maxHead limits the URL and headers of a request, in bytes.
 const maxHead = 64 << 10
 
-// filesPrefix is where bodies are read as they come, because they may have files.
-const filesPrefix = "/files/"
-
 // listenWeb opens the web port, and the one that leads there.
 func (m *Manager) listenWeb() (err error) {
 	web := m.cfg.Web
@@ -155,7 +152,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		Dialer:         gateway.Dialer{Hub: m.hub, Health: m.health},
 		App:            app.Server(),
 		Uploads:        incoming.Server(app),
-		UploadPrefix:   filesPrefix,
+		IsUpload:       incoming.IsUpload,
 		SessionCookie:  prefix + webui.SessionCookie,
 		LinkCookie:     prefix + webui.LinkCookie,
 		MovedToken:     m.service.People.HasMoved,

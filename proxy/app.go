@@ -14,7 +14,7 @@ import (
 // serves connections, so it is given one that carries this request alone.
 func (s *Server) serveApp(c *client, req *request, b body) bool {
 	app := s.cfg.App
-	if s.cfg.Uploads != nil && strings.HasPrefix(req.target, s.cfg.UploadPrefix) {
+	if s.cfg.Uploads != nil && s.cfg.IsUpload(req.target) {
 		app = s.cfg.Uploads
 	}
 	began, turn := time.Now(), func() {}

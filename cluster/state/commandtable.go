@@ -133,6 +133,8 @@ var commandTable = []commandRow{
 	row[ContentStoreSet](180, 6, harmless),
 	row[ContentStoreRestored](181, 6),
 	row[BackupsRecorded](182, 6, harmless),
+	row[VolumeDeleted](220, 6, harmless),
+	row[VolumeConflictDiscarded](221, 6, harmless),
 }
 
 // trait is a set of optional properties of a command.

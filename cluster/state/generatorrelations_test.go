@@ -129,6 +129,16 @@ func (g *generator) relateContainers(v any) {
 		c.ID = g.anyKey(bucketTransfers)
 	case *VolumeTransferProgressed:
 		c.ID = g.anyKey(bucketTransfers)
+	case *VolumeDeleted:
+		c.Volume.Project, c.Volume.Name, _ = strings.Cut(g.anyKey(bucketVolumes), "\x00")
+	case *VolumeConflictDiscarded:
+		records, err := g.tx.VolumeRecords("")
+		require.NoError(g.t, err)
+		for _, v := range records {
+			if len(v.Copies) > 0 {
+				c.Volume, c.Node = v.VolumeRef, v.Copies[0]
+			}
+		}
 	case *VolumeGivenUp:
 		c.Project, c.Name, _ = strings.Cut(g.anyKey(bucketVolumes), "\x00")
 		home, _, err := get[Volume](g.tx, bucketVolumes, key(c.Project, c.Name))

@@ -197,6 +197,12 @@ func (c *VolumeTransferFailed) apply(tx *Tx) (any, error) {
 	return nil, t.fail(tx, c.Reason, c.At)
 }
 
+// Values of VolumeTransfer.Status that are no obstacles or failures.
+const (
+	TransferCanceledText msg.Text = "The transfer was canceled."
+	TransferVisitorsText msg.Text = "Waiting for the app's visitors to leave."
+)
+
 // VolumeTransferCanceled is a user's end of a transfer. It is refused once the current copy has been changed.
 type VolumeTransferCanceled struct {
 	ID string
@@ -213,7 +219,7 @@ func (c *VolumeTransferCanceled) apply(tx *Tx) (any, error) {
 	case t.Phase == TransferReplacing:
 		return nil, fault.New(fault.Conflict, "The volume is being overwritten, so the transfer cannot be canceled.")
 	}
-	return nil, t.fail(tx, "The transfer was canceled.", c.At)
+	return nil, t.fail(tx, TransferCanceledText, c.At)
 }
 
 // VolumeTransferProgressed updates what users see of a transfer.

@@ -78,6 +78,7 @@ func (a *API) Register(app *fiber.App) {
 	}
 	a.registerContainers(app)
 	a.registerTemplates(app)
+	a.registerVolumes(app)
 	a.registerAdmin(app)
 	a.registerDescription(app)
 }

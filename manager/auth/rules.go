@@ -51,6 +51,18 @@ const (
 	UpdateOwnFiles Right = "filesfolders.update_data_own"
 	UpdateAllFiles Right = "filesfolders.update_data_all"
 
+	// These rights cover a project's own volumes. ViewPersonalVolumes lists those of other users, without their files.
+	ViewVolumes         Right = "volumes.view"
+	ViewPersonalVolumes Right = "volumes.view_personal"
+	ExportVolume        Right = "volumes.export"
+	SnapshotVolume      Right = "volumes.snapshot"
+	UpdateVolume        Right = "volumes.update" // restore, import, delete and discard conflicts
+	// These rights cover only the user's own personal volumes, even for a superuser.
+	ListOwnVolumes    Right = "volumes.list_own"
+	ExportOwnVolume   Right = "volumes.export_own"
+	SnapshotOwnVolume Right = "volumes.snapshot_own"
+	UpdateOwnVolume   Right = "volumes.update_own"
+
 	// FindProject is to see that a project or category exists, and its title.
 	FindProject     Right = "projectroles.find_project"
 	ViewProject     Right = "projectroles.view_project"
@@ -131,6 +143,16 @@ var rights = map[Right]rule{
 	AddFiles:       {roles: workers, change: true},
 	UpdateOwnFiles: {roles: workers, change: true},
 	UpdateAllFiles: {roles: managers, change: true},
+
+	ViewVolumes:         {roles: members, scope: state.ScopeRead},
+	ViewPersonalVolumes: {roles: workers, scope: state.ScopeRead},
+	ExportVolume:        {roles: workers, scope: state.ScopeOperate},
+	SnapshotVolume:      {roles: workers, change: true, scope: state.ScopeOperate},
+	UpdateVolume:        {roles: workers, change: true},
+	ListOwnVolumes:      {everybody: true, scope: state.ScopeRead},
+	ExportOwnVolume:     {roles: members, scope: state.ScopeOperate},
+	SnapshotOwnVolume:   {roles: members, scope: state.ScopeOperate},
+	UpdateOwnVolume:     {roles: members},
 
 	FindProject:     {roles: finders, scope: state.ScopeRead},
 	ViewProject:     {roles: viewers, scope: state.ScopeRead},

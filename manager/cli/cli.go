@@ -87,7 +87,7 @@ func newRoot() *cobra.Command {
 	root.AddCommand(
 		newProject(), newMember(), newContainer(), newTemplate(), newFile(), newLink(), newRegistry(), newQuota(),
 		newUser(), newToken(), newAudit(), newImageAllowList(), newDataMount(), newSettings(), newNotice(),
-		newAnnouncement(), newSync(), newRemoteSite(),
+		newVolume(), newAnnouncement(), newSync(), newRemoteSite(),
 		newCluster(), newManagerSet(), newNode(), newDocker(), newTask(), newJoinToken(), newImport(),
 		newLogin(), newLogout(), newDemo(), newDebug(), newVersion(),
 	)

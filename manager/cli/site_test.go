@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"strings"
 	"testing"
 
 	"github.com/gofiber/fiber/v2"
@@ -16,6 +15,7 @@ import (
 	"kiosc/manager/api"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
+	"kiosc/manager/web/incoming"
 )
 
 // testSite is a Kiosc with its real REST API, at which commands act for a user.
@@ -42,7 +42,7 @@ func newSiteAlone(t *testing.T) *testSite {
 	// One address for all, as a manager has it.
 	door := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		to := s.Addr
-		if strings.HasPrefix(r.In.URL.Path, "/files/") {
+		if incoming.IsUpload(r.In.URL.Path) {
 			to = s.Uploads
 		}
 		r.SetURL(&url.URL{Scheme: "http", Host: to})

@@ -98,7 +98,8 @@ func call[T any](ctx context.Context, c *Client, r *request) (out T, err error) 
 func (c *Client) exec(ctx context.Context, r *request) error { return c.exchange(ctx, r, nil) }
 
 func (c *Client) exchange(ctx context.Context, r *request, out any) error {
-	limited, cancel := context.WithTimeoutCause(ctx, c.cfg.Timeout, noResponse(c.cfg.Timeout))
+	limit := c.cfg.Timeout + r.extraTime
+	limited, cancel := context.WithTimeoutCause(ctx, limit, noResponse(limit))
 	defer cancel()
 	return c.wrap(ctx, c.decode(limited, r, out))
 }

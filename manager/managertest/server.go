@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/stretchr/testify/require"
@@ -23,7 +22,7 @@ const AtOnce = 32
 
 // server is where a site is served.
 type server struct {
-	// Addr is where all is served, Uploads where requests go to whose path begins with /files/.
+	// Addr is where all is served, Uploads where the requests go that incoming.IsUpload accepts.
 	Addr, Uploads string
 	client        *http.Client
 }
@@ -70,7 +69,7 @@ func (s *Site) Serve(app *fiber.App, stop func()) {
 // Send sends a request and reads the answer, of an event stream the head only. A redirect is an answer as any other.
 func (s *server) Send(method, path string, body io.Reader, header http.Header) (*http.Response, string, error) {
 	addr := s.Addr
-	if strings.HasPrefix(path, "/files/") {
+	if incoming.IsUpload(path) {
 		addr = s.Uploads
 	}
 	r, err := http.NewRequest(method, "http://"+addr+path, body)

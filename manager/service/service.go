@@ -15,6 +15,7 @@ import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
 	"kiosc/manager/auth"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
@@ -32,6 +33,7 @@ import (
 	"kiosc/manager/service/templates"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
+	"kiosc/manager/service/volumes"
 )
 
 // Services are those of one manager. They are safe for use by many goroutines.
@@ -50,6 +52,7 @@ type Services struct {
 	Search    *search.Service
 	Importer  *importer.Service
 	Notices   *notices.Service
+	Volumes   *volumes.Service
 }
 
 // Config is what the services work with. Tests leave out what they don't ask for.
@@ -76,6 +79,8 @@ type Config struct {
 	Usage     apps.Usage
 	Images    images.Checker
 	Hosts     apps.Hosts
+	Transfers transfer.Runner
+	Snapshots volumes.Snapshots
 	Moved     func(state.Access)
 	// Screenshot is that of apps.Config.
 	Screenshot func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error)
@@ -214,6 +219,15 @@ func New(cfg Config) *Services {
 		Logger:   cfg.Logger,
 	})
 	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})
+	s.Volumes = volumes.New(volumes.Config{
+		Node:      cfg.Node,
+		Timeline:  s.Timeline,
+		Site:      s.Site,
+		Cluster:   cfg.Cluster,
+		Runner:    cfg.Transfers,
+		Snapshots: cfg.Snapshots,
+		Logger:    cfg.Logger,
+	})
 	s.Sharing = sharing.New(sharing.Config{
 		Node:        cfg.Node,
 		Timeline:    s.Timeline,

@@ -55,7 +55,7 @@ func (p *placer) drainVolumes(ctx context.Context, active []state.VolumeTransfer
 	}
 	for _, id := range p.ids {
 		h := p.hosts[id]
-		if h.Node.Availability != state.Draining || cannotTransfer(h) != "" {
+		if h.Node.Availability != state.Draining || h.Node.Health == state.Down {
 			continue
 		}
 		room := maxDrainQueue

@@ -172,7 +172,7 @@ func (e *execution) awaitVisitors(ctx context.Context) (waited bool, err error) 
 }
 
 // WaitingForVisitors is the status of a drain's transfer whose apps are in use.
-const WaitingForVisitors msg.Text = "Waiting for the app's visitors to leave."
+const WaitingForVisitors = state.TransferVisitorsText
 
 func (e *execution) switchOver(ctx context.Context) error {
 	if err := e.Hosts.AwaitVolumes(ctx, e.t.To, e.t.Refs()); err != nil {

@@ -19,6 +19,7 @@ func TestAPIPage(t *testing.T) {
 			_, path, _ := strings.Cut(request, " ")
 			at, _, _ := strings.Cut(path, "{")
 			at, _, _ = strings.Cut(at, " ")
+			at, _, _ = strings.Cut(at, "?")
 			require.Contains(t, page, at, "%s is described", request)
 		}
 	}

@@ -56,9 +56,13 @@ var objects map[string]func(c *cell) string
 
 func init() {
 	objects = map[string]func(c *cell) string{
-		"project": func(c *cell) string { return c.place.id },
-		"above":   func(c *cell) string { return c.place.above },
-		"node":    func(*cell) string { return managertest.Host },
+		"project":        func(c *cell) string { return c.place.id },
+		"above":          func(c *cell) string { return c.place.above },
+		"node":           func(*cell) string { return managertest.Host },
+		"volume":         func(c *cell) string { return c.volume(title()) },
+		"own volume":     func(c *cell) string { return c.volume(title() + "-" + c.users[c.who.name].ID) },
+		"foreign volume": func(c *cell) string { return c.volume(title() + "-" + c.id("stranger")) },
+		"copy host":      func(*cell) string { return copyHost },
 		"manager": func(c *cell) string {
 			n := state.Node{ID: uuid.NewString(), Name: title(), Role: state.ManagerNode}
 			c.Do(&state.NodeRegistered{Node: n})

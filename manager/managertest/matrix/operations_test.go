@@ -79,7 +79,7 @@ func all() (list []operation) {
 		memberOperations,
 		fileOperations, timelineOperations, siteOperations, clusterOperations, remoteOperations,
 		noticeOperations,
-		accountOperations} {
+		accountOperations, volumeOperations} {
 		list = append(list, some...)
 	}
 	return list

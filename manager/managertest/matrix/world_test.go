@@ -109,6 +109,7 @@ func newWorld(t *testing.T) *world {
 
 func (w *world) fill() {
 	w.Bootstrap()
+	w.Do(&state.NodeRegistered{Node: state.Node{ID: copyHost, Name: "docker-2", Role: state.AgentNode}})
 	for _, name := range everybody {
 		w.users[name] = w.User(name, name == "root")
 		w.session[name] = who{name: name, secret: w.Login(w.users[name].ID)}

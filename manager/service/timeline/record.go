@@ -21,6 +21,7 @@ const (
 	AppTokens     = "tokens"
 	AppTemplates  = "containertemplates"
 	AppFiles      = "filesfolders"
+	AppVolumes    = "volumes"
 	AppAdmin      = "kioscadmin"
 )
 

@@ -12,6 +12,7 @@ import (
 	"io"
 	"mime"
 	"mime/multipart"
+	"slices"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
@@ -33,6 +34,14 @@ var (
 	ErrEncoded  = Error(fiber.StatusUnsupportedMediaType, "The request must not be compressed.")
 	ErrBroken   = Error(fiber.StatusBadRequest, "The form broke off before its end, or is not a valid one.")
 )
+
+// uploadPrefixes begin the paths whose handlers stream the request body. Server must serve them.
+var uploadPrefixes = []string{"/files/", "/volumes/import/", "/volumes/api/import/"}
+
+// IsUpload reports whether a request target belongs to Server.
+func IsUpload(target string) bool {
+	return slices.ContainsFunc(uploadPrefixes, func(prefix string) bool { return strings.HasPrefix(target, prefix) })
+}
 
 // Server is a server with the same handlers as app's, which leaves reading the body to them.
 func Server(app *fiber.App) *fasthttp.Server {

@@ -1,0 +1,136 @@
+package state
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+)
+
+// VolumeRecords returns the volumes of a project, or of all projects if it is empty, including lost ones.
+func (tx *Tx) VolumeRecords(project string) (list []Volume, err error) {
+	if project == "" {
+		return tx.volumesWhere(func([]byte) bool { return true })
+	}
+	prefix := key(project, "")
+	for k := range tx.all(bucketVolumes, prefix) {
+		v, err := tx.Volume(VolumeRef{project, string(k[len(prefix):])})
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, v)
+	}
+	return list, nil
+}
+
+// Valid reports whether a volume can have this project ID and name.
+func (r VolumeRef) Valid() bool { return r.valid() }
+
+// Yields reports whether the transfer is automatic and still queued, so that a user's request ends it.
+func (t *VolumeTransfer) Yields() bool { return t.Phase == TransferQueued && t.Cause != "" }
+
+// InstancesMounting returns the instances that mount a volume, whether they run or not.
+func (tx *Tx) InstancesMounting(r VolumeRef) ([]Instance, error) {
+	return tx.InstancesAffectedBy(&VolumeTransfer{Project: r.Project, Names: []string{r.Name}})
+}
+
+// VolumeDeleted deletes a volume that no instance uses. Its snapshots stay for the retention period.
+type VolumeDeleted struct {
+	Volume VolumeRef
+	// Erase also deletes the conflicts and ends a transfer. Otherwise, either prevents the deletion.
+	Erase bool `cbor:",omitempty"`
+	At    time.Time
+}
+
+// Check returns a *fault.Error if the deletion would be refused.
+func (c *VolumeDeleted) Check(tx *Tx) error {
+	v, err := tx.Volume(c.Volume)
+	if err != nil {
+		return err
+	}
+	t, err := tx.TransferOf(c.Volume)
+	switch {
+	case err != nil:
+		return err
+	case c.Erase:
+	case v.Host == "":
+		return fault.New(fault.Conflict, "The volume does not exist, or has already been deleted.")
+	case t.Active() && !t.Yields():
+		return fault.New(fault.Conflict, msg.New("A transfer of the volume %s is in progress. Wait for it, or "+
+			"cancel it.", v.Name))
+	case len(v.Copies) > 0:
+		return fault.New(fault.Conflict, "The volume has a conflicting copy, which no snapshot contains. Download or "+
+			"discard that copy first.")
+	}
+	mounting, err := tx.InstancesMounting(c.Volume)
+	for _, in := range mounting {
+		if in.Active() || in.Pending() {
+			return fault.New(fault.Conflict, msg.New("The container %s is running with this volume. Stop it, or end "+
+				"the instance, and try again.", in.Title))
+		}
+	}
+	return err
+}
+
+func (c *VolumeDeleted) apply(tx *Tx) (any, error) {
+	if !c.Volume.valid() {
+		return nil, fault.New(fault.Invalid, "The volume's name is not valid.")
+	}
+	if err := c.Check(tx); err != nil {
+		return nil, err
+	}
+	t, err := tx.TransferOf(c.Volume)
+	if err == nil && t.Active() {
+		err = t.fail(tx, "A volume was deleted during the transfer.", c.At)
+	}
+	v, unreadable := tx.Volume(c.Volume)
+	if err := errors.Join(err, unreadable); err != nil {
+		return nil, err
+	}
+	for _, node := range append(slices.Clone(v.Copies), v.Host) {
+		if node != "" {
+			err = errors.Join(err, tx.scheduleVolumeDeletion(node, c.Volume))
+		}
+	}
+	mounting, unreadable := tx.InstancesMounting(c.Volume)
+	for _, in := range mounting {
+		if in.Node != "" { // its stopped Docker container goes with the volume
+			in.unplace()
+			err = errors.Join(err, in.save(tx))
+		}
+	}
+	tx.touch(TopicTransfers)
+	return nil, errors.Join(err, unreadable, tx.delete(bucketLastTransfers, v.key()), tx.deleteVolume(v.key()))
+}
+
+// VolumeConflictDiscarded deletes the second copy of a volume on a node.
+type VolumeConflictDiscarded struct {
+	Volume VolumeRef
+	Node   string
+}
+
+func (c *VolumeConflictDiscarded) apply(tx *Tx) (any, error) {
+	v, err := tx.Volume(c.Volume)
+	if err != nil {
+		return nil, err
+	}
+	here, _, err := tx.Node(c.Node)
+	home, _, unreadable := tx.Node(v.home())
+	switch {
+	case err != nil || unreadable != nil:
+		return nil, errors.Join(err, unreadable)
+	case !slices.Contains(v.Copies, c.Node) || v.home() == c.Node:
+		return nil, fault.New(fault.NotFound, "The volume has no conflicting copy on that Docker host.")
+	case v.home() != "" && (home.Health == Down || tx.AwaitsVolumesOf(home.ID)):
+		return nil, fault.New(fault.Conflict, msg.New("The Docker host %s is down, so this copy may be the only one. "+
+			"Wait for the host, or restore a snapshot first.", home.Name))
+	case here.EngineID != "" && here.EngineID == home.EngineID:
+		return nil, fault.New(fault.Conflict, msg.New("%s and %s have the same Docker Engine ID, so the copy may be "+
+			"the volume itself. Ask an administrator to remove the node that is obsolete.", here.Name, home.Name))
+	}
+	v.dropCopy(c.Node)
+	tx.touch(TopicTransfers)
+	return nil, errors.Join(v.save(tx), tx.scheduleVolumeDeletion(c.Node, c.Volume), tx.settlePendingVolumes())
+}

@@ -1,0 +1,156 @@
+package matrix_test
+
+import (
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/managertest"
+	"kiosc/manager/service/volumes"
+)
+
+// members may use their own personal volumes. The rules for former members and for other users' volumes depend on more
+// than a role; see the tests of package volumes.
+var members = []string{"owner", "delegate", "contributor", "guest", "inherited", "grouped", "root"}
+
+var volumeOperations = append(append([]operation{
+	{
+		name:  "list a project's volumes",
+		right: auth.ViewVolumes,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Volumes.List(a, volumes.Filter{Project: c.place.id})
+			return err
+		},
+		only: members,
+		rest: []string{"GET /volumes/api/list?project={project}"},
+	},
+	{
+		name:  "list one's volumes",
+		right: auth.ListOwnVolumes,
+		in:    once,
+		only:  []string{"contributor", "nobody"},
+		rest:  []string{"GET /volumes/api/list?mine=true"},
+	},
+	{
+		name:  "see a volume",
+		right: auth.ViewVolumes,
+		sees:  auth.ViewVolumes,
+		call:  onVolume("volume", seeVolume),
+		rest: []string{"GET /volumes/api/detail/{project}/{volume}",
+			"GET /volumes/api/transfer/{project}/{volume}"},
+	},
+	{
+		name:  "see another user's volume",
+		right: auth.ViewPersonalVolumes,
+		sees:  auth.ViewPersonalVolumes,
+		call:  onVolume("foreign volume", seeVolume),
+		rest:  []string{"GET /volumes/api/detail/{project}/{foreign volume}"},
+	},
+	{
+		name:      "move a volume",
+		right:     auth.Administer,
+		only:      []string{"delegate", "contributor"},
+		conflicts: true,
+		call: onVolume("volume", func(c *cell, a auth.Actor, v state.VolumeRef) error {
+			_, err := c.Service.Volumes.Move(c.ctx, a, v, "")
+			return err
+		}),
+		rest: []string{"POST /volumes/api/move/{project}/{volume}"},
+	},
+	{
+		name:  "erase a user's volumes",
+		right: auth.Administer,
+		in:    once,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Volumes.Erase(c.ctx, a, c.id("former user"), true)
+			return err
+		},
+		rest: []string{`POST /volumes/api/erase/{former user} {"erase":true}`},
+	},
+}, volumeActions("volume", nil, auth.ExportVolume, auth.SnapshotVolume, auth.UpdateVolume)...),
+	volumeActions("own volume", members, auth.ExportOwnVolume, auth.SnapshotOwnVolume, auth.UpdateOwnVolume)...)
+
+// volumeActions end in a conflict if they are permitted, because this site has neither agents nor snapshots.
+func volumeActions(kind string, only []string, export, snapshot, update auth.Right) []operation {
+	path := "/{project}/{" + kind + "}"
+	list := []operation{
+		{
+			name:  "export",
+			right: export,
+			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {
+				_, err := c.Service.Volumes.Export(c.ctx, a, v, volumes.Source{})
+				return err
+			}),
+			rest: []string{"POST /volumes/api/export" + path},
+		},
+		{
+			name:  "snapshot",
+			right: snapshot,
+			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {
+				_, err := c.Service.Volumes.Snapshot(c.ctx, a, v, false)
+				return err
+			}),
+			rest: []string{"POST /volumes/api/snapshot" + path},
+		},
+		{
+			name:  "import",
+			right: update,
+			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {
+				_, err := c.Service.Volumes.Import(c.ctx, a, v, true, strings.NewReader(""))
+				return err
+			}),
+			rest: []string{"POST /volumes/api/import" + path + " file:replace=true", "POST /volumes/api/restore" + path,
+				"DELETE /volumes/api/transfer" + path},
+		},
+		{
+			name:  "delete",
+			right: update,
+			call: onVolume(kind, func(c *cell, a auth.Actor, v state.VolumeRef) error {
+				_, err := c.Service.Volumes.Delete(c.ctx, a, v)
+				return err
+			}),
+			rest: []string{"DELETE /volumes/api/delete" + path, "DELETE /volumes/api/conflict" + path + "/{copy host}"},
+		},
+	}
+	for i := range list {
+		op := &list[i]
+		op.name, op.sees, op.only, op.conflicts = op.name+": "+kind, auth.ViewVolumes, only, true
+	}
+	return list
+}
+
+func seeVolume(c *cell, a auth.Actor, v state.VolumeRef) error {
+	_, err := c.Service.Volumes.Get(a, v)
+	return err
+}
+
+func onVolume(kind string, do func(*cell, auth.Actor, state.VolumeRef) error) func(*cell, auth.Actor) error {
+	return func(c *cell, a auth.Actor) error {
+		if err := do(c, a, state.VolumeRef{Project: c.place.id, Name: c.id(kind)}); fault.CodeOf(err) != fault.Conflict {
+			return err
+		}
+		return nil
+	}
+}
+
+// volume creates a volume with a conflict and a canceled restore.
+func (c *cell) volume(name string) string {
+	v, now := state.VolumeRef{Project: c.place.id, Name: name}, time.Now().UTC()
+	transfer := uuid.NewString()
+	for _, command := range []state.Command{
+		&state.VolumesReported{Node: managertest.Host, Present: []state.VolumeRef{v}, At: now},
+		&state.VolumesReported{Node: copyHost, Present: []state.VolumeRef{v}, At: now},
+		&state.VolumeTransferRequested{ID: transfer, Volume: v, Kind: state.TransferRestore, Snapshot: "s", At: now},
+		&state.VolumeTransferCanceled{ID: transfer, At: now},
+	} {
+		c.Do(command)
+	}
+	return name
+}
+
+// copyHost is the ID of the Docker host that has the conflicts.
+const copyHost = "7d2f3a52-7d1c-4d1f-9a53-0d7a8d1f7b22"

@@ -1,0 +1,154 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync/atomic"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+	"kiosc/manager/auth"
+)
+
+// maxPadding limits what may follow the end of an archive. tar pads to its record size.
+const maxPadding = 4 << 20
+
+var errUpload = fault.New(fault.Invalid, "The upload was interrupted. The volume has not been changed.")
+
+// Import extracts a tar archive into a staging volume, and then requests the transfer that makes it the volume's
+// content. A volume that exists is replaced only with replace.
+func (s *Service) Import(ctx context.Context, a auth.Actor, ref state.VolumeRef, replace bool,
+	archive io.Reader) (*Transfer, error) {
+	v, err := s.authorize(a, ref, (*access).importInto)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkImport(&v, replace); err != nil {
+		return nil, err
+	}
+	host, err := s.stagingHost(&v)
+	if err != nil {
+		return nil, err
+	}
+	free, err := s.freeSpace(&host)
+	if err != nil {
+		return nil, err
+	}
+	end, err := s.streams.begin(a.User.ID)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	staging := transfer.Volume{Project: v.Project, Name: v.Name, Staging: uuid.NewString()}
+	// The files exist twice until the staging volume is removed.
+	err = s.upload(ctx, &host, transfer.ImportVolume{Volume: staging, MaxBytes: smallestLimit(v.Limit, free/2)}, archive)
+	if err == nil { // the upload may have taken hours
+		v, err = s.authorize(a, ref, (*access).importInto)
+	}
+	if err == nil {
+		err = s.checkImport(&v, replace)
+	}
+	if err == nil {
+		err = checkStillOn(&v, &host)
+	}
+	if err != nil {
+		s.removeStaging(ctx, host.ID, staging)
+		return nil, err
+	}
+	request := state.VolumeTransferRequested{ID: staging.Staging, Kind: state.TransferImport, To: host.ID}
+	t, err := s.request(ctx, a, &v, request, event(a, &v, "volume_import", "import an archive into the volume {volume}"))
+	// After other errors, the transfer may have been committed, and must not lose its data halfway.
+	if code := fault.CodeOf(err); code == fault.Conflict || code == fault.Invalid {
+		s.removeStaging(ctx, host.ID, staging)
+	}
+	return t, err
+}
+
+func (s *Service) checkImport(v *Volume, replace bool) error {
+	switch {
+	case v.ProjectTitle == "":
+		return errProjectDeleted
+	case v.Transfer.Pending() && !v.Transfer.yields:
+		return fault.New(fault.Conflict, msg.New("A transfer of the volume %s is in progress. Wait for it, or "+
+			"cancel it.", v.Name))
+	case v.HasData() && !replace:
+		return fault.New(fault.Conflict, "The volume exists, and an import replaces all of its files. Confirm this "+
+			"with --force (REST: replace).")
+	case v.Personal() && !v.Recorded() && len(v.Containers) == 0:
+		return fault.New(fault.Conflict, "No container of the project has a personal volume with this name.")
+	case !v.Personal() && len(v.Name) > spec.MaxVolumeName:
+		return fault.New(fault.Invalid, "The volume's name is not valid.")
+	}
+	return s.store.View(func(tx *state.Tx) error {
+		p, _, err := tx.Project(v.Project)
+		switch {
+		case err != nil:
+			return err
+		case tx.FeatureLevel() < state.VolumeTransfers:
+			return fault.New(fault.Conflict, levelText)
+		case p.Type == state.TypeCategory || p.Deleting:
+			return fault.New(fault.Conflict, "Volumes cannot be created in a category, or in a project that is being "+
+				"deleted.")
+		}
+		return nil
+	})
+}
+
+// checkStillOn prevents that an import turns a working volume into a conflict.
+func checkStillOn(v *Volume, host *state.Node) error {
+	if checkReadable(v) == nil && v.Host.ID != host.ID {
+		return fault.New(fault.Conflict, "The volume has moved to another Docker host during the upload. Import the "+
+			"archive again.")
+	}
+	return nil
+}
+
+func (s *Service) upload(ctx context.Context, host *state.Node, job transfer.ImportVolume, archive io.Reader) error {
+	source := &uploadReader{Reader: archive}
+	var opened atomic.Bool
+	err := s.cfg.Runner.Run(ctx, host.ID, transfer.Call{
+		Job: job,
+		Stream: func(_ context.Context, stream *transfer.Stream) error {
+			if opened.Swap(true) {
+				return errSecondStream
+			}
+			// The agent may stop reading at the archive's trailer, so only the job's result explains a failed write.
+			if _, _ = io.CopyBuffer(stream, source, make([]byte, chunkSize)); source.failed {
+				return errUpload
+			}
+			return nil
+		},
+	})
+	var rest int64
+	if err == nil {
+		rest, _ = io.CopyN(io.Discard, source, maxPadding+1) // source records its errors
+	}
+	failure, reported := errors.AsType[*transfer.Failure](err)
+	switch {
+	case source.failed:
+		return errUpload
+	case reported:
+		return fault.New(fault.Invalid, msg.New("The archive was not imported: %s", failure.Text()))
+	case rest > maxPadding:
+		return fault.New(fault.Invalid, "The file has data after the end of the tar archive.")
+	}
+	return hostError(host.Name, err)
+}
+
+// uploadReader distinguishes an interrupted upload from a failure of the Docker host.
+type uploadReader struct {
+	io.Reader
+	failed bool
+}
+
+func (u *uploadReader) Read(p []byte) (int, error) {
+	n, err := u.Reader.Read(p)
+	u.failed = u.failed || err != nil && err != io.EOF
+	return n, err
+}

@@ -1,0 +1,273 @@
+package volumes
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/client"
+	"kiosc/manager/service/timeline"
+)
+
+// Transfer is a move, a restore or an import.
+type Transfer struct {
+	ID   string
+	Kind state.TransferKind
+	// Outcome is that of client.VolumeTransfer.
+	Outcome string
+	// Step is a sentence, and Error the reason for a failure.
+	Step, Error msg.Text
+	// From and To are the names of hosts, if known.
+	From, To    string
+	Done, Total int64
+	Started     time.Time
+	CanCancel   bool
+
+	yields bool
+}
+
+// Pending reports whether there is a transfer that has not ended.
+func (t *Transfer) Pending() bool { return t != nil && t.Outcome == client.OutcomePending }
+
+func (r *reader) transfer(t *state.VolumeTransfer) *Transfer {
+	if t.ID == "" {
+		return nil
+	}
+	out := &Transfer{
+		ID:        t.ID,
+		Kind:      t.Kind,
+		Outcome:   client.OutcomePending,
+		From:      r.nodes[t.From].Name,
+		To:        r.nodes[t.To].Name,
+		Done:      t.Done,
+		Total:     t.Total,
+		Started:   t.RequestedAt,
+		CanCancel: t.Active() && t.Phase != state.TransferReplacing,
+		yields:    t.Yields(),
+	}
+	switch {
+	case t.Phase == state.TransferDone:
+		out.Outcome, out.Step = client.OutcomeSucceeded, doneText(t.Kind, out.To)
+	case t.Phase == state.TransferFailed && t.Status == state.TransferCanceledText:
+		out.Outcome, out.Step = client.OutcomeCanceled, t.Status
+	case t.Phase == state.TransferFailed:
+		out.Outcome, out.Step, out.Error = client.OutcomeFailed, "The transfer failed.", t.Status
+	default:
+		out.Step = cmp.Or(t.Status, phaseText(t.Phase, out.To))
+	}
+	return out
+}
+
+func phaseText(phase state.TransferPhase, host string) msg.Text {
+	switch phase {
+	case state.TransferQueued:
+		return "The transfer is waiting to start."
+	case state.TransferCopying:
+		return msg.New("Copying the files to %s.", host)
+	case state.TransferSwitching:
+		return "Stopping the apps to finish the transfer."
+	}
+	return "Replacing the files."
+}
+
+func doneText(kind state.TransferKind, host string) msg.Text {
+	switch kind {
+	case state.TransferMove:
+		return msg.New("The volume was moved to %s.", host)
+	case state.TransferRestore:
+		return msg.New("The snapshot was restored on %s.", host)
+	}
+	return msg.New("The archive was imported on %s.", host)
+}
+
+const levelText msg.Text = "Volumes cannot be transferred or deleted until all managers have been upgraded."
+
+// cannotMove returns the values of Volume.CannotMove and Volume.Stays.
+func (r *reader) cannotMove(v *Volume, t *state.VolumeTransfer) (why msg.Text, stays bool) {
+	switch {
+	case v.Host.Availability != state.Draining:
+	case r.tx.FeatureLevel() < state.VolumeTransfers:
+		return levelText, true
+	case len(r.nodes) == 1:
+		return "There is no other Docker host.", true
+	case v.Status == client.VolumeHostDown:
+		return msg.New("The Docker host %s is down. Wait for it, or restore a snapshot on another host.",
+			v.Host.Name), true
+	case t.Phase == state.TransferQueued && t.Status != state.TransferVisitorsText:
+		// Only the leader knows what the agents support.
+		return t.Status, strings.Contains(t.Status.String(), "needs a newer agent")
+	}
+	return "", false
+}
+
+// checkLevel refuses changes during an upgrade before they have any effect.
+func (s *Service) checkLevel() error {
+	return s.store.View(func(tx *state.Tx) error {
+		if tx.FeatureLevel() < state.VolumeTransfers {
+			return fault.New(fault.Conflict, levelText)
+		}
+		return nil
+	})
+}
+
+// Transfer returns the current or last transfer of a volume.
+func (s *Service) Transfer(a auth.Actor, ref state.VolumeRef) (*Transfer, error) {
+	v, err := s.find(a, ref, (*access).view)
+	if err == nil && v.Transfer == nil {
+		err = fault.New(fault.NotFound, "The volume has had no move, restore or import in the last day.")
+	}
+	return v.Transfer, err
+}
+
+// request queues a transfer of a volume.
+func (s *Service) request(ctx context.Context, a auth.Actor, v *Volume, c state.VolumeTransferRequested,
+	e state.Event) (out *Transfer, err error) {
+	c.ID, c.Volume, c.User, c.At = cmp.Or(c.ID, uuid.NewString()), v.VolumeRef, a.User.Name, timeline.Now()
+	t, err := timeline.Act[state.VolumeTransfer](ctx, s.cfg.Timeline, &c, e)
+	if err != nil {
+		return nil, err
+	}
+	err = s.read(a, func(r *reader) error {
+		out = r.transfer(&t)
+		return nil
+	})
+	return out, err
+}
+
+// target looks up the host that an administrator has chosen, if any.
+func (s *Service) target(a auth.Actor, host string) (string, error) {
+	if host == "" {
+		return "", nil
+	}
+	n, err := s.cfg.Site.DockerHost(a, host)
+	if err == nil && n.Availability == state.Draining {
+		err = fault.New(fault.Conflict, msg.New("%s is being drained.", n.Name))
+	}
+	return n.ID, err
+}
+
+// Move requests a move to a host, which is optional.
+func (s *Service) Move(ctx context.Context, a auth.Actor, ref state.VolumeRef, host string) (*Transfer, error) {
+	v, err := s.find(a, ref, (*access).move)
+	if err != nil {
+		return nil, err
+	}
+	to, err := s.target(a, host)
+	if err != nil {
+		return nil, err
+	}
+	return s.request(ctx, a, &v, state.VolumeTransferRequested{Kind: state.TransferMove, To: to},
+		event(a, &v, "volume_move", "move the volume {volume}"))
+}
+
+// snapshotOf finds one of a volume's own snapshots by its ID or a prefix. The default is the latest.
+func snapshotOf(v *Volume, id string) (state.Snapshot, error) {
+	if id == "" && v.Latest != nil {
+		return v.Latest.Snapshot, nil
+	}
+	if id == "" {
+		return state.Snapshot{}, fault.New(fault.Conflict, "The volume has no snapshot.")
+	}
+	for _, one := range v.Snapshots {
+		if len(id) >= state.ShortSnapshotID && strings.HasPrefix(one.ID, id) {
+			return one.Snapshot, nil
+		}
+	}
+	return state.Snapshot{}, fault.Field("snapshot", "The volume has no snapshot with this ID. Enter at least its "+
+		"first eight characters.")
+}
+
+var errProjectDeleted = fault.New(fault.Conflict, "The volume's project has been deleted, so no app can use it. "+
+	"Export the volume or a snapshot instead.")
+
+// Restore requests that a volume's files be replaced with a snapshot. snapshot and host are optional.
+func (s *Service) Restore(ctx context.Context, a auth.Actor, ref state.VolumeRef,
+	snapshot, host string) (*Transfer, error) {
+	v, err := s.find(a, ref, (*access).restore)
+	if err != nil {
+		return nil, err
+	}
+	to, err := s.target(a, host)
+	if err != nil {
+		return nil, err
+	}
+	chosen, err := snapshotOf(&v, snapshot)
+	switch {
+	case err != nil:
+		return nil, err
+	case v.ProjectTitle == "":
+		return nil, errProjectDeleted
+	case to != "" && to != v.Host.ID && v.HasData() && v.Status != client.VolumeHostDown:
+		return nil, fault.New(fault.Conflict, msg.New("The volume is on the Docker host %s, which is up. Restore it "+
+			"there, then move it.", v.Host.Name))
+	}
+	if err := cmp.Or(s.cfg.Snapshots.Off(), s.checkOwnerKept(&v)); err != nil {
+		return nil, err
+	}
+	return s.request(ctx, a, &v, state.VolumeTransferRequested{Kind: state.TransferRestore, To: to, Snapshot: chosen.ID},
+		event(a, &v, "volume_restore",
+			msg.New("restore the volume {volume} from the snapshot %s", chosen.ID[:state.ShortSnapshotID])))
+}
+
+// checkOwnerKept prevents that a deleted personal volume comes back as the project's, or as another visitor's.
+func (s *Service) checkOwnerKept(v *Volume) error {
+	return s.store.View(func(tx *state.Tx) error {
+		now, err := tx.Volumes().Describe(v.VolumeRef)
+		if err == nil && now.Owner.ID != v.Owner.ID {
+			err = fault.New(fault.Conflict, "The volume's user is unknown, so it cannot be restored.")
+		}
+		return err
+	})
+}
+
+// Cancel ends a volume's transfer, unless it has begun to overwrite the files.
+func (s *Service) Cancel(ctx context.Context, a auth.Actor, ref state.VolumeRef) error {
+	v, err := s.find(a, ref, (*access).cancel)
+	if err != nil {
+		return err
+	}
+	if !v.Transfer.Pending() {
+		return fault.New(fault.Conflict, "The volume has no transfer in progress.")
+	}
+	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.VolumeTransferCanceled{ID: v.Transfer.ID, At: timeline.Now()},
+		event(a, &v, "volume_cancel", "cancel the transfer of the volume {volume}"))
+	return err
+}
+
+// Snapshot takes a snapshot and waits for it.
+func (s *Service) Snapshot(ctx context.Context, a auth.Actor, ref state.VolumeRef, pause bool) (Snapshot, error) {
+	v, err := s.find(a, ref, (*access).snapshot)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	if err := checkReadable(&v); err != nil {
+		return Snapshot{}, err
+	}
+	taken, err := s.cfg.Snapshots.Take(ctx, v.VolumeRef, a.User.ID, pause)
+	if err != nil {
+		return Snapshot{}, hostError(v.Host.Name, err)
+	}
+	e := event(a, &v, "volume_snapshot",
+		msg.New("take the snapshot %s of the volume {volume}", taken.ID[:state.ShortSnapshotID]))
+	_, err = timeline.Propose[any](ctx, s.cfg.Timeline, &state.Recorded{Event: e})
+	return Snapshot{Snapshot: taken}, err
+}
+
+// checkReadable refuses a volume whose current files cannot be read.
+func checkReadable(v *Volume) error {
+	switch {
+	case v.Status == client.VolumeHostDown:
+		return fault.New(fault.Conflict, msg.New("The Docker host %s is down. Wait for it, or restore a snapshot on "+
+			"another host.", v.Host.Name))
+	case !v.HasData():
+		return fault.New(fault.Conflict, "The volume is on no Docker host. Restore or export one of its snapshots.")
+	}
+	return nil
+}

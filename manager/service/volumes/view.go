@@ -1,0 +1,284 @@
+package volumes
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/client"
+)
+
+// Volume is a volume as an actor may see it.
+type Volume struct {
+	state.VolumeInfo
+	Status client.VolumeStatus
+	// Host has the current copy. It is the zero Node if there is none.
+	Host  state.Node
+	Size  *int64 // nil until it is measured
+	Limit int64  // 0 for none
+
+	Latest *Snapshot
+	// SnapshotsOff means that none can be taken. SnapshotProblem then says why, and otherwise why the last one failed.
+	SnapshotsOff     bool
+	SnapshotProblem  msg.Text
+	RecoverableUntil time.Time
+
+	Conflicts []client.VolumeConflict
+	// Transfer is the current or last one, if any.
+	Transfer *Transfer
+	// CannotMove says why the volume cannot leave a host that is being drained. Stays means that a drain does not
+	// wait for it, because the cluster has no means to move it.
+	CannotMove msg.Text
+	Stays      bool
+
+	// Lists omit the remaining fields. Snapshots are sorted newest first.
+	Snapshots []Snapshot
+	Can       Permissions
+}
+
+// Snapshot is a snapshot of a volume, or of a deleted one with the same name and owner.
+type Snapshot struct {
+	state.Snapshot
+	OfDeleted bool
+}
+
+// Pattern returns the name as containers write it, with spec.UserPlaceholder.
+func (v *Volume) Pattern() string {
+	if !v.Personal() {
+		return v.Name
+	}
+	return strings.Replace(v.Name, v.Owner.ID, spec.UserPlaceholder, 1)
+}
+
+// HasData reports whether a Docker host has a current copy, although it may be down.
+func (v *Volume) HasData() bool { return v.Host.ID != "" }
+
+// Recorded reports whether the volume exists or is lost.
+func (v *Volume) Recorded() bool { return v.HasData() || v.Status == client.VolumeLost }
+
+// known is false for a name that no volume has, had or is about to have.
+func (v *Volume) known() bool { return v.Status != client.VolumeNotCreated || v.Transfer != nil }
+
+// reader builds views in one transaction, and caches what many volumes have in common.
+type reader struct {
+	*Service
+	tx      *state.Tx
+	actor   auth.Actor
+	volumes *state.Volumes
+	nodes   map[string]state.Node
+	access  map[string]*access         // by project
+	mounted map[string]map[string]bool // project, volume name → an active instance mounts it
+}
+
+func (s *Service) read(a auth.Actor, f func(*reader) error) error {
+	return s.store.View(func(tx *state.Tx) error {
+		r := &reader{
+			Service: s,
+			tx:      tx,
+			actor:   a,
+			volumes: tx.Volumes(),
+			nodes:   make(map[string]state.Node),
+			access:  make(map[string]*access),
+			mounted: make(map[string]map[string]bool),
+		}
+		agents, err := tx.Agents()
+		if err != nil {
+			return err
+		}
+		for _, n := range agents {
+			r.nodes[n.ID] = n
+		}
+		return f(r)
+	})
+}
+
+func (r *reader) accessTo(project string) (in *access, err error) {
+	if in = r.access[project]; in == nil {
+		in, err = accessTo(r.tx, r.actor, project)
+		r.access[project] = in
+	}
+	return in, err
+}
+
+func (r *reader) inUse(ref state.VolumeRef) (bool, error) {
+	if names, cached := r.mounted[ref.Project]; cached {
+		return names[ref.Name], nil
+	}
+	names := make(map[string]bool)
+	instances, err := r.tx.InstancesIn(ref.Project)
+	for _, in := range instances {
+		for _, m := range in.Volumes {
+			names[m.Name] = names[m.Name] || in.Active()
+		}
+	}
+	r.mounted[ref.Project] = names
+	return names[ref.Name], err
+}
+
+// current describes the volume that has a name now. Its status is VolumeNotCreated if there is none.
+func (r *reader) current(info state.VolumeInfo) (v Volume, err error) {
+	v = Volume{VolumeInfo: info, Status: client.VolumeNotCreated}
+	record, err := r.tx.Volume(v.VolumeRef)
+	if err != nil {
+		return v, err
+	}
+	switch used, err := r.inUse(v.VolumeRef); {
+	case err != nil:
+		return v, err
+	case record.Lost:
+		v.Status = client.VolumeLost
+	case record.Host == "" || record.Reserved:
+	case r.nodes[record.Host].Health == state.Down:
+		v.Status, v.Host = client.VolumeHostDown, r.nodes[record.Host]
+	case used:
+		v.Status, v.Host = client.VolumeInUse, r.nodes[record.Host]
+	default:
+		v.Status, v.Host = client.VolumeAvailable, r.nodes[record.Host]
+	}
+	for _, id := range record.Copies {
+		if n, known := r.nodes[id]; known {
+			v.Conflicts = append(v.Conflicts,
+				client.VolumeConflict{Host: n.Name, HostID: id, Reachable: n.Health != state.Down})
+		}
+	}
+	size, err := r.volumes.Size(&v.VolumeInfo)
+	if err != nil {
+		return v, err
+	}
+	if v.Limit = size.Limit; !size.MeasuredAt.IsZero() {
+		v.Size = &size.Bytes
+	}
+	repository, err := r.tx.CurrentRepository(v.VolumeRef)
+	if err != nil {
+		return v, err
+	}
+	if repository.Latest.ID != "" {
+		v.Latest = &Snapshot{Snapshot: repository.Latest}
+	}
+	if failure := repository.Failure; failure.Count > 0 {
+		v.SnapshotProblem = msg.New("The last snapshot failed: %s", msg.Stored(failure.Reason, failure.ReasonMsg))
+	}
+	t, err := r.tx.TransferOf(v.VolumeRef)
+	v.Transfer = r.transfer(&t)
+	v.CannotMove, v.Stays = r.cannotMove(&v, &t)
+	return v, err
+}
+
+// deleted describes the deleted volume of a repository. Its record is gone, so the repository knows the owner best.
+func (r *reader) deleted(info state.VolumeInfo, repository *state.SnapshotRepository) Volume {
+	if repository.Owner != "" && repository.Owner != info.Owner.ID {
+		info.Owner, info.Containers = state.User{ID: repository.Owner, Name: repository.OwnerName}, nil
+	}
+	return Volume{
+		VolumeInfo:       info,
+		Status:           client.VolumeDeleted,
+		Size:             &repository.Latest.Bytes,
+		Latest:           &Snapshot{repository.Latest, true},
+		RecoverableUntil: r.recoverableUntil(repository.DeletedAt),
+	}
+}
+
+// recoverableUntil accepts a zero time for a deletion that the leader has yet to notice.
+func (s *Service) recoverableUntil(deletedAt time.Time) time.Time {
+	return cmp.Or(deletedAt, time.Now().UTC().Truncate(time.Minute)).Add(s.cfg.Snapshots.KeepDeleted())
+}
+
+// detail describes a name with all of its snapshots. If no volume has it now, that is the latest deleted one.
+func (r *reader) detail(ref state.VolumeRef) (v Volume, err error) {
+	info, err := r.volumes.Describe(ref)
+	if err != nil {
+		return v, err
+	}
+	if v, err = r.current(info); err != nil {
+		return v, err
+	}
+	repositories, err := r.tx.RepositoriesOf(ref)
+	if err != nil {
+		return v, err
+	}
+	slices.SortFunc(repositories, func(a, b state.SnapshotRepository) int { return b.Latest.Time.Compare(a.Latest.Time) })
+	if len(repositories) > 0 && repositories[0].Latest.ID != "" && v.Status == client.VolumeNotCreated {
+		gone := r.deleted(info, &repositories[0])
+		gone.Transfer, gone.Limit = v.Transfer, v.Limit
+		v = gone
+	}
+	for _, repository := range repositories {
+		if repository.Owner != "" && repository.Owner != v.Owner.ID {
+			continue
+		}
+		deleted, err := r.tx.VolumeIsDeleted(&repository)
+		if err != nil {
+			return v, err
+		}
+		snapshots, err := r.tx.SnapshotsIn(repository.ID)
+		if err != nil {
+			return v, err
+		}
+		for _, one := range snapshots {
+			v.Snapshots = append(v.Snapshots, Snapshot{one, deleted})
+		}
+	}
+	slices.SortStableFunc(v.Snapshots, func(a, b Snapshot) int { return b.Time.Compare(a.Time) })
+	return v, nil
+}
+
+// authorize returns a volume if the actor may see it and may do something with it. The volume need not exist.
+func (s *Service) authorize(a auth.Actor, ref state.VolumeRef, allowed action) (v Volume, err error) {
+	if a.User.ID != "" {
+		ref.Name = strings.Replace(ref.Name, spec.UserPlaceholder, a.User.ID, 1)
+	}
+	if !ref.Valid() {
+		return v, errNoVolume
+	}
+	err = s.read(a, func(r *reader) error {
+		in, err := r.accessTo(ref.Project)
+		if err != nil {
+			return err
+		}
+		if v, err = r.detail(ref); err != nil {
+			return err
+		}
+		if !in.sees(v.Owner.ID) || in.deleted && !v.known() {
+			return errNoVolume
+		}
+		if v.Can = in.permissions(&v); v.Transfer != nil {
+			v.Transfer.CanCancel = v.Transfer.CanCancel && in.cancel(&v) == nil
+		}
+		return allowed(in, &v)
+	})
+	if err != nil {
+		return Volume{}, err
+	}
+	return v, nil
+}
+
+// find is authorize for a volume that exists, is lost, can be recovered or is being created.
+func (s *Service) find(a auth.Actor, ref state.VolumeRef, allowed action) (Volume, error) {
+	v, err := s.authorize(a, ref, allowed)
+	if err == nil && !v.known() {
+		return Volume{}, errNoVolume
+	}
+	return v, err
+}
+
+// Get returns a volume with its snapshots. Here and in all other methods, spec.UserPlaceholder in the name stands for
+// the actor.
+func (s *Service) Get(a auth.Actor, ref state.VolumeRef) (Volume, error) {
+	v, err := s.find(a, ref, (*access).view)
+	if err != nil {
+		return v, err
+	}
+	off := s.cfg.Snapshots.Off()
+	if off == nil && (v.Status == client.VolumeAvailable || v.Status == client.VolumeInUse) {
+		off = s.cfg.Snapshots.OffOn(v.Host.ID)
+	}
+	if off != nil {
+		v.SnapshotsOff, v.SnapshotProblem = true, msg.OfError(off)
+	}
+	return v, nil
+}

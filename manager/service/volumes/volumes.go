@@ -1,0 +1,118 @@
+// Package volumes implements the use cases for volumes: listing, snapshots, restores, moves, export, import, conflicts
+// and deletion. The leader executes the transfers that it requests.
+//
+// Invariants:
+//   - The files of a personal volume, of its snapshots and of its conflicts go only to its user, or back into the same
+//     volume. No role changes that, and neither does the admin socket.
+//   - Nothing is exported before its timeline event is stored, and a failed export never ends like a complete one.
+//   - An import changes a volume only after the whole archive is in a staging volume.
+package volumes
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/site"
+	"kiosc/manager/service/timeline"
+)
+
+// Snapshots takes and reads snapshots; *snapshots.Controller is one. Its errors are user-facing.
+type Snapshots interface {
+	Off() error
+	OffOn(node string) error
+	KeepDeleted() time.Duration
+	Take(ctx context.Context, v state.VolumeRef, user string, pause bool) (state.Snapshot, error)
+	Restore(ctx context.Context, s state.Snapshot, node string, into transfer.Volume,
+		progress func(transfer.Progress)) error
+	Erase(ctx context.Context, v state.VolumeRef) error
+}
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	Node     *consensus.Node
+	Timeline *timeline.Timeline
+	Site     *site.Service
+	// Cluster reports the free disk space of hosts. It is optional.
+	Cluster site.Cluster
+	// Runner and Snapshots are nil in tests without Docker hosts.
+	Runner    transfer.Runner
+	Snapshots Snapshots
+	Logger    *slog.Logger
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	cfg     Config
+	store   *state.Store
+	streams streams
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	if cfg.Runner == nil {
+		cfg.Runner = noHosts{}
+	}
+	if cfg.Snapshots == nil {
+		cfg.Snapshots = noHosts{}
+	}
+	return &Service{cfg: cfg, store: cfg.Node.Store()}
+}
+
+// Watch signals changes that may affect a list of volumes.
+func (s *Service) Watch() (changed <-chan struct{}, stop func()) {
+	return s.store.Watch(state.TopicTransfers, state.TopicSnapshots, state.TopicContainers, state.TopicProjects,
+		state.TopicNodes)
+}
+
+// event returns a timeline event whose description names {volume}. Guests do not see those of personal volumes.
+func event(a auth.Actor, v *Volume, name string, description msg.Text) state.Event {
+	project := v.Project
+	if v.ProjectTitle == "" {
+		project = ""
+	}
+	e := timeline.NewEvent(a, timeline.AppVolumes, project, name, description,
+		state.EventObject{Label: "volume", Name: v.Name, Model: "Volume", ID: v.Name})
+	if e.Classified = v.Personal(); e.Classified {
+		e.Extra = map[string]string{"owner": v.Owner.Name}
+	}
+	return e
+}
+
+// hostError makes the failure of a job user-facing.
+func hostError(host string, err error) error {
+	if _, known := errors.AsType[*fault.Error](err); known || err == nil {
+		return err
+	}
+	code := fault.Unavailable
+	if _, reported := errors.AsType[*transfer.Failure](err); reported || errors.Is(err, transfer.ErrUnsupported) {
+		code = fault.Conflict
+	}
+	return fault.New(code, msg.New("The transfer with the Docker host %s failed: %s", host, msg.OfError(err)))
+}
+
+// noHosts is the default for services without agents.
+type noHosts struct{}
+
+var errNoSnapshots = fault.New(fault.Conflict, "Snapshots are off.")
+
+func (noHosts) Run(context.Context, string, transfer.Call) error { return transfer.ErrUnsupported }
+func (noHosts) Off() error                                       { return errNoSnapshots }
+func (noHosts) OffOn(string) error                               { return errNoSnapshots }
+func (noHosts) KeepDeleted() time.Duration                       { return 0 }
+func (noHosts) Erase(context.Context, state.VolumeRef) error     { return nil }
+
+func (noHosts) Take(context.Context, state.VolumeRef, string, bool) (state.Snapshot, error) {
+	return state.Snapshot{}, errNoSnapshots
+}
+
+func (noHosts) Restore(context.Context, state.Snapshot, string, transfer.Volume, func(transfer.Progress)) error {
+	return errNoSnapshots
+}
