@@ -36,8 +36,9 @@ type job struct {
 	fault  bool            // the order has failed for reasons of this host
 	kept   bool            // the order has failed, and the app runs as before
 
-	recreated []wire.VolumeRef // not reported yet
-	failure   msg.Text         // why the action failed
+	recreated  []wire.VolumeRef // not reported yet
+	failure    msg.Text         // why the action failed
+	needsImage bool             // the start waits for wire.Spec.Supply
 
 	imageVolumes *wire.ImageVolumes // of a start
 }
@@ -61,7 +62,7 @@ func (j *job) run(ctx context.Context) error {
 			"version", j.order.Action))
 	}
 	state, o, err := act(j, engine.Limited(ctx, j.order.Spec.Timeout))
-	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) {
+	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) || j.needsImage {
 		return err
 	}
 	if errors.Is(err, engine.ErrTooLong) {
@@ -166,6 +167,7 @@ func (j *job) report(ctx context.Context, done bool, state string, o wire.Observ
 		Kept:       j.kept,
 		Recreated:  j.recreated,
 		FailureMsg: j.failure,
+		NeedsImage: j.needsImage,
 	}
 	if done {
 		r.ImageVolumes = j.imageVolumes
@@ -217,7 +219,14 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	if at := slices.IndexFunc(older, isRunning); at >= 0 {
 		state, now = older[at].State, older[at]
 	}
-	j.line("task", "info", "Pulling image ...")
+	switch supply := j.order.Spec.Supply; {
+	case supply == nil:
+		j.line("task", "info", "Pulling image ...")
+	case supply.Failure != "":
+		return o, msg.Error(supply.Failure)
+	case supply.Source != "":
+		j.line("task", "info", "The image could not be pulled, and was copied from "+supply.Source+".")
+	}
 	j.step(msg.New("Pulling image %s", j.order.Spec.Image), -1)
 	if err := j.report(ctx, false, state, now); err != nil {
 		return o, err
@@ -225,6 +234,12 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	want := j.agent.wantedImage(transfer.ImageOf(&j.order.Spec))
 	want.Login = j.order.Spec.Registry
 	imageID, pulled, err := j.image(ctx, want, func() error { return j.report(ctx, false, state, now) })
+	if err != nil && j.order.Spec.ImageOnRequest && ctx.Err() == nil && !errors.Is(err, engine.ErrUnavailable) &&
+		!engine.IsHostFault(err) {
+		j.needsImage, j.failure = true, msg.Truncate(msg.OfError(err), maxLine)
+		j.detail("Asking the leader for the image: %s", err)
+		return o, j.awaitImage(ctx, state, now)
+	}
 	if err != nil {
 		return o, err
 	}
@@ -248,6 +263,11 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	}
 	j.detail("The Docker container %s was made on the Docker host %s.", human.ID(id), j.agent.cfg.Name)
 	return j.engine.Inspect(ctx, id)
+}
+
+// awaitImage ends the job without a result. The leader repeats the order.
+func (j *job) awaitImage(ctx context.Context, state string, now wire.Observed) error {
+	return errors.Join(errors.New("the start waits for its image"), j.report(ctx, false, state, now))
 }
 
 func isRunning(o wire.Observed) bool { return o.State == "running" }

@@ -31,8 +31,17 @@ type workers struct {
 // work is one order being carried out.
 type work struct {
 	generation, placement uint64
+	supplied              bool
 	cancel                context.CancelFunc
 	done                  chan struct{}
+}
+
+// covers reports whether an order is this one or an older one.
+func (w *work) covers(o *wire.Order) bool {
+	if w.generation == o.Generation && w.placement == o.Placement {
+		return w.supplied || o.Spec.Supply == nil
+	}
+	return w.generation >= o.Generation && w.placement >= o.Placement
 }
 
 func newWorkers(a *Agent) *workers {
@@ -48,16 +57,17 @@ func (w *workers) stop() {
 }
 
 // take begins an order. The one being worked on, and older ones, are passed over; one of a newer generation or
-// placement ends the one before and follows it.
+// placement, or with the image that was asked for, ends the one before and follows it.
 func (w *workers) take(o *wire.Order) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	before := w.current[o.Container]
-	if before != nil && before.generation >= o.Generation && before.placement >= o.Placement || w.ctx.Err() != nil {
+	if before != nil && before.covers(o) || w.ctx.Err() != nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(w.ctx)
-	mine := &work{generation: o.Generation, placement: o.Placement, cancel: cancel, done: make(chan struct{})}
+	mine := &work{generation: o.Generation, placement: o.Placement, supplied: o.Spec.Supply != nil, cancel: cancel,
+		done: make(chan struct{})}
 	w.current[o.Container] = mine
 	if before != nil {
 		before.cancel()

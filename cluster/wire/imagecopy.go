@@ -3,6 +3,7 @@ package wire
 import (
 	"crypto/sha256"
 	"fmt"
+	"time"
 
 	"kiosc/cluster/msg"
 )
@@ -30,4 +31,15 @@ type ImageSupply struct {
 	Failure msg.Text `cbor:",omitempty"`
 	// Source names where the image came from, for the container's log.
 	Source string `cbor:",omitempty"`
+}
+
+// DrainImages is the leader's progress in copying the images that exist only on a draining host.
+type DrainImages struct {
+	// Checked is the deadline of the drain whose first pass is complete.
+	Checked time.Time `cbor:",omitzero"`
+	// Step is the current transfer. Percent is -1 if it is unknown.
+	Step    msg.Text `cbor:",omitempty"`
+	Percent int      `cbor:",omitempty"`
+	// Warning names an image that could not be copied.
+	Warning msg.Text `cbor:",omitempty"`
 }

@@ -261,6 +261,8 @@ type Report struct {
 	FailureMsg msg.Text `cbor:",omitempty"`
 	// ImageVolumes comes with the last report of a start. Older agents do not send it.
 	ImageVolumes *ImageVolumes `cbor:",omitempty"`
+	// NeedsImage means that a start waits for Spec.Supply, for the reason in FailureMsg.
+	NeedsImage bool `cbor:",omitempty"`
 }
 
 // TaskLine is one line for the container's log about what Kiosc or Docker did.

@@ -70,6 +70,8 @@ type HostStatus struct {
 	Disk DiskSpace `cbor:",omitzero"`
 	// Exposed is the latest LeaseAck.Exposed.
 	Exposed *msg.Text `cbor:",omitempty"`
+	// Images is nil if a drain could not copy images from the host now.
+	Images *DrainImages `cbor:",omitempty"`
 }
 
 // TaskRun is when a periodic task ran and how long it took.

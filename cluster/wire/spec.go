@@ -62,6 +62,10 @@ type Spec struct {
 	Init       bool     `cbor:",omitempty"`
 	// Private means that no other container may connect to this one; see Inventory.SupportsPrivate.
 	Private bool `cbor:",omitempty"`
+	// ImageOnRequest lets an agent that cannot get the image send Report.NeedsImage instead of failing. The order is then
+	// repeated with Supply.
+	ImageOnRequest bool         `cbor:",omitempty"`
+	Supply         *ImageSupply `cbor:",omitempty"`
 }
 
 // HasMountAt reports whether a volume or a data mount is at exactly this path.

@@ -232,6 +232,9 @@ func newNodeDrain() *cobra.Command {
 				if err := awaitDrain(cmd.Context(), &admin, out.ID, cmd.ErrOrStderr()); err != nil {
 					return err
 				}
+				if err := awaitImages(cmd.Context(), &admin, out.ID, cmd.ErrOrStderr()); err != nil {
+					return err
+				}
 				if err := admin.awaitMoved(cmd, out.Placed); err != nil {
 					return err
 				}

@@ -40,7 +40,9 @@ type NodeStatus struct {
 	ReservedCPUs  float64           `json:"reserved_cpus,omitempty"`
 	ReservedBytes int64             `json:"reserved_memory_bytes,omitempty"`
 	Labels        map[string]string `json:"labels,omitempty"`
-	Managers      []string          `json:"managers,omitempty"` // names of the connected managers
+	Managers      []string          `json:"managers,omitempty"`      // names of the connected managers
+	ImageStep     string            `json:"image_step,omitempty"`    // set while a drain copies images that exist only there
+	ImageWarning  string            `json:"image_warning,omitempty"` // names an image that the drain could not copy
 
 	// Only if a single Docker host is inspected.
 	AppsBy    string            `json:"apps_by,omitempty"` // sockets or tunnel

@@ -30,6 +30,7 @@ func (d *Dispatcher) Hosts() map[string]wire.HostStatus {
 		if host.ready && !host.dockerAway.IsZero() {
 			status.DockerAway = time.Since(host.dockerAway)
 		}
+		status.Images = s.drainImages()
 		hosts[s.node] = status
 	}
 	return hosts

@@ -27,6 +27,7 @@ type leadership struct {
 	failures      *startFailures
 	mover         *moves.Mover
 	nextDrainPass time.Time
+	images        imageWork
 
 	running  sync.WaitGroup // streams
 	mu       sync.Mutex
@@ -41,6 +42,7 @@ func newLeadership(d *Dispatcher) *leadership {
 		began:    time.Now(),
 		draining: make(map[string]time.Time),
 		failures: newStartFailures(),
+		images:   newImageWork(),
 		streams:  make(map[string]*orderStream),
 	}
 }
@@ -87,7 +89,9 @@ func (l *leadership) reconcile(ctx context.Context) error {
 	}
 	l.forgetDone(v.pending, v.deletions)
 	l.sendVolumeOrders(v.deletions)
+	l.images.forget(&v)
 	p := l.placer(&v)
+	p.rescueImages(ctx)
 	for _, c := range v.pending {
 		if err := p.advance(ctx, &c); err != nil {
 			return err

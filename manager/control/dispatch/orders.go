@@ -13,6 +13,7 @@ import (
 type sentOrder struct {
 	generation, placement uint64
 	action                state.Action
+	supplied              bool
 }
 
 func (o sentOrder) starts() bool { return o.action == state.Start || o.action == state.Restart }
@@ -22,7 +23,8 @@ var errSpec = msg.Error("the container's settings can't be used")
 
 // sendOrder sends the container's current order unless this stream has carried it before.
 func (s *orderStream) sendOrder(c *state.Instance, name string) error {
-	next := sentOrder{c.Generation, c.Placement, c.Action}
+	supply, _ := s.lead.images.supplyOf(c)
+	next := sentOrder{c.Generation, c.Placement, c.Action, supply.done}
 	s.mu.Lock()
 	due := s.host.ready && s.sent[c.ID] != next
 	starting := 0
@@ -46,6 +48,9 @@ func (s *orderStream) sendOrder(c *state.Instance, name string) error {
 	}
 	if err != nil {
 		return err
+	}
+	if next.starts() && s.status().supportsTransfers && s.d.hasLevel(imageTransfers) {
+		supply.addTo(&spec)
 	}
 	s.d.setProgress(c, msg.New("Waiting for the Docker host %s.", name), -1)
 	if err := s.write(s.order(c, c.Action, spec)); err != nil {

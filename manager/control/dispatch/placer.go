@@ -20,7 +20,8 @@ type placer struct {
 	homes map[string][]string          // of volumes, by container
 	data  map[string][]state.DataMount // by container
 	tried triedHosts
-	ids   []string // of hosts, to go through them always alike
+	ids   []string            // of hosts, to go through them always alike
+	only  map[string][]string // by container: the hosts to which its image restricts pick, if there is an entry
 
 	transfers map[string]state.VolumeTransfer // by instance; see transferState
 	stale     map[string][]string             // by instance: the hosts with outdated copies of its volumes
@@ -38,6 +39,7 @@ func (l *leadership) placer(v *view) *placer {
 		data:      v.data,
 		transfers: make(map[string]state.VolumeTransfer),
 		stale:     make(map[string][]string),
+		only:      make(map[string][]string),
 		tried:     v.tried,
 		unplaced:  make(map[schedule.Obstacle]int),
 	}
@@ -68,13 +70,18 @@ func (l *leadership) placer(v *view) *placer {
 func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
 	failed := p.tried.of(c.ID, c.Generation)
 	var hosts []schedule.Host
+	only, restricted := p.only[c.ID]
 	for _, id := range p.ids {
+		if restricted && !slices.Contains(only, id) {
+			continue
+		}
 		if id != c.Node && !slices.Contains(failed, id) && !slices.Contains(p.stale[c.ID], id) {
 			hosts = append(hosts, p.readmit(c, *p.hosts[id]))
 		}
 	}
 	want := p.want(c)
 	want.Siblings = p.siblings(c)
+	p.preferImage(&want)
 	if id, reason = schedule.Pick(want, hosts); id == "" {
 		p.against = schedule.Why(want, hosts)
 	}
@@ -96,6 +103,7 @@ func (p *placer) siblings(c *state.Instance) (byNode map[string]int) {
 	if err != nil {
 		p.d.logger.Error("placing an instance without regard to other replicas", "container", c.ID, "error", err)
 	}
+	p.lead.images.addMovingSiblings(c, byNode)
 	return byNode
 }
 
@@ -145,7 +153,10 @@ func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 	host := p.hosts[c.Node]
 	starts := c.Action == state.Start || c.Action == state.Restart
 	switch {
+	case c.Node == "" && !p.locateImage(ctx, c):
+		return nil
 	case c.Node == "":
+		p.followImage(c)
 		return p.place(ctx, c, "")
 	case host == nil || host.Node.Health == state.Down:
 		return p.failOver(ctx, c)
@@ -153,6 +164,8 @@ func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 		return p.retryElsewhere(ctx, c, host.Node.Name)
 	case p.hasBetterHost(c, host):
 		return p.place(ctx, c, "")
+	case starts && host.Away == "" && p.lead.images.awaitsImage(c):
+		return p.supplyImage(ctx, c, host)
 	case starts && host.Away == "":
 		// Sticky, because the image is there, as long as the host will have it.
 		if why := p.unfit(c, *host); why != "" {
@@ -226,6 +239,9 @@ func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text)
 func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
 	command := &state.ContainerLost{Container: c.ID, Generation: c.Generation, From: c.Node, At: time.Now().UTC()}
 	if !c.Pending() || c.Action != state.Delete && c.Action != state.Stop {
+		if !p.locateImage(ctx, c) {
+			return nil
+		}
 		id, reason := p.pick(c)
 		if id == "" {
 			p.wait(c, reason)
@@ -243,7 +259,7 @@ func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
 }
 
 // evacuate moves a running container away from a host that is down, removed or drains. From a draining one it goes when
-// nobody visits it or the deadline is over, and only where another host will have it.
+// nobody visits it or the deadline is over, and only to another host that has its image.
 func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
 	if located, err := p.locateVolumes(ctx, c); !located {
 		return err
@@ -263,9 +279,8 @@ func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
 	if err != nil || indispensable {
 		return err
 	}
-	id, reason := p.pick(c)
+	id := p.pickWithImage(ctx, c)
 	if id == "" {
-		p.wait(c, reason)
 		return nil
 	}
 	p.reserve(c, id)

@@ -24,8 +24,9 @@ import (
 
 const (
 	findTimeout = 15 * time.Second
-	// maxFinds and maxCopies limit the concurrent jobs of a manager.
+	// These limit the concurrent jobs of a manager.
 	maxFinds  = 64
+	maxPulls  = 16
 	maxCopies = 4
 	// maxSources is how many hosts are tried for one copy.
 	maxSources = 3
@@ -74,9 +75,9 @@ type Supplied struct {
 
 // Supplier is safe for concurrent use.
 type Supplier struct {
-	runner        transfer.Runner
-	fallback      Fallback
-	finds, copies chan struct{}
+	runner               transfer.Runner
+	fallback             Fallback
+	finds, pulls, copies chan struct{}
 
 	mu      sync.Mutex
 	loading map[[2]string]chan struct{} // by target and image; closed when the attempt ends
@@ -88,6 +89,7 @@ func New(runner transfer.Runner, fallback Fallback) *Supplier {
 		runner:   runner,
 		fallback: fallback,
 		finds:    make(chan struct{}, maxFinds),
+		pulls:    make(chan struct{}, maxPulls),
 		copies:   make(chan struct{}, maxCopies),
 		loading:  make(map[[2]string]chan struct{}),
 	}
@@ -125,12 +127,7 @@ func (s *Supplier) Find(ctx context.Context, image transfer.Image, hosts []Host)
 // Ensure makes sure that the target has the image. A host's own build replaces an exact image only if that is nowhere
 // to be had.
 func (s *Supplier) Ensure(ctx context.Context, r Request) (Supplied, error) {
-	var found transfer.ImageResult
-	r.Progress(msg.New("Pulling image %s on the Docker host %s", r.Image.Name, r.Target.Name), -1)
-	pullErr := s.runner.Run(ctx, r.Target.ID, transfer.Call{Job: r.PullImage, Result: &found,
-		Progress: func(p transfer.Progress) {
-			r.Progress(msg.New("Pulling image %s on the Docker host %s", r.Image.Name, r.Target.Name), percent(p))
-		}})
+	found, pullErr := s.pull(ctx, &r)
 	var failure *transfer.Failure
 	switch {
 	case pullErr == nil && r.Image.Exact != nil && found.ByName:
@@ -140,6 +137,19 @@ func (s *Supplier) Ensure(ctx context.Context, r Request) (Supplied, error) {
 		return Supplied{}, pullErr
 	}
 	return s.Copy(ctx, r, failure.Text())
+}
+
+func (s *Supplier) pull(ctx context.Context, r *Request) (found transfer.ImageResult, err error) {
+	text := msg.New("Pulling image %s on the Docker host %s", r.Image.Name, r.Target.Name)
+	r.Progress(text, -1)
+	release, err := acquire(ctx, s.pulls)
+	if err != nil {
+		return found, err
+	}
+	defer release()
+	err = s.runner.Run(ctx, r.Target.ID, transfer.Call{Job: r.PullImage, Result: &found,
+		Progress: func(p transfer.Progress) { r.Progress(text, percent(p)) }})
+	return found, err
 }
 
 // Copy supplies a target that has failed to get the image itself, for the given cause.

@@ -41,15 +41,18 @@ type Want struct {
 	Data []state.DataMount
 	// Siblings counts the other replicas of its app by node.
 	Siblings map[string]int
+	// ImageHosts are the nodes that have its image. LocalBuild means that others would pull its name, and may get another.
+	ImageHosts []string
+	LocalBuild bool
 }
 
 // maxReasons is how many hosts are named one by one; a longer list is of no use to people.
 const maxReasons = 10
 
-// Pick returns the best host that c may run on: that with the fewest of its siblings, then with the smallest share of
-// CPU or memory reserved, whichever is greater, then with the fewest active containers per CPU, then the one whose ID
-// sorts first, so that the decision can be repeated. A shaky one is taken only if there is no other. If there is none
-// at all, reason explains why, host by host.
+// Pick returns the best host that c may run on: that with the fewest of its siblings, then with its image unless that
+// host is much busier, then with the smallest share of CPU or memory reserved, whichever is greater, then with the
+// fewest active containers per CPU, then the one whose ID sorts first, so that the decision can be repeated. A shaky
+// one is taken only if there is no other. If there is none at all, reason explains why, host by host.
 func Pick(c Want, hosts []Host) (id string, reason msg.Text) {
 	if len(hosts) == 0 {
 		return "", "No Docker host has joined yet."
@@ -69,10 +72,12 @@ func Pick(c Want, hosts []Host) (id string, reason msg.Text) {
 		}
 		return "", msg.New("No Docker host can take the container now. %s", msg.Join(" ", against...))
 	}
+	image := imageRank(c, fitting)
 	best := slices.MinFunc(fitting, func(a, b Host) int {
 		return cmp.Or(
 			cmp.Compare(shakiness(a), shakiness(b)),
 			cmp.Compare(c.Siblings[a.Node.ID], c.Siblings[b.Node.ID]),
+			cmp.Compare(image(a), image(b)),
 			cmp.Compare(reserved(a), reserved(b)),
 			cmp.Compare(crowd(a), crowd(b)),
 			cmp.Compare(a.Node.ID, b.Node.ID),

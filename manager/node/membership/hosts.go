@@ -59,7 +59,7 @@ func (n *Controller) placed(tx *state.Tx, host *state.Node) (list []site.PlacedC
 			one.ReservedCPUs, one.ReservedBytes = float64(c.ReservedMilliCPUs)/1000, c.ReservedMemory
 		}
 		if c.Pending() || host.Health == state.Down || host.Availability == state.Draining {
-			one.Note, _ = n.cfg.Dispatcher.Progress(c.ID)
+			one.Note = withPercent(n.cfg.Dispatcher.Progress(c.ID))
 		}
 		list = append(list, one)
 	}

@@ -178,6 +178,7 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 	out.Availability = string(node.Availability)
 	if node.Availability == state.Draining {
 		out.DrainBy = &node.DrainBy
+		drainImages(&node, host.Images, out)
 	}
 	out.DiskFree, out.DiskSize = host.Disk.Free, host.Disk.Total
 	exposed := msg.Stored(node.Exposed, node.ExposedMsg)
@@ -236,6 +237,27 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 	}
 	out.LastContact = &seen
 	return err
+}
+
+// drainImages adds the progress of the images that exist only on a draining host.
+func drainImages(node *state.Node, images *wire.DrainImages, out *site.NodeStatus) {
+	switch {
+	case images == nil:
+	case images.Step != "":
+		out.ImageStep = withPercent(images.Step, images.Percent)
+	case !images.Checked.Equal(node.DrainBy):
+		out.ImageStep = "Looking for images that exist only on this host."
+	case images.Warning != "":
+		out.ImageWarning, out.Warnings = images.Warning, append(out.Warnings, images.Warning)
+	}
+}
+
+// withPercent rounds down to tens, because the CLI prints each change.
+func withPercent(step msg.Text, percent int) msg.Text {
+	if step == "" || percent < 10 {
+		return step
+	}
+	return msg.New("%s (%d %%)", step, percent/10*10)
 }
 
 // hostWarnings are the leader's about a Docker host. Only where it has none, others may know of an agent that can't

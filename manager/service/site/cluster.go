@@ -74,6 +74,9 @@ type NodeStatus struct {
 	Labels        map[string]string `json:"labels,omitempty"`
 	// Managers are the names of the managers that the agent has a session with.
 	Managers []string `json:"managers,omitempty"`
+	// ImageStep is set while a drain copies the images that exist only on the host. ImageWarning names one that remains.
+	ImageStep    msg.Text `json:"image_step,omitempty"`
+	ImageWarning msg.Text `json:"image_warning,omitempty"`
 	// AppsBy is how the answering manager reaches apps: by "sockets" that the agent hands over, or by a "tunnel" to the
 	// agent, for the reason in WhyTunnel, a clause. Only inspect gives it.
 	AppsBy    string `json:"apps_by,omitempty"`
