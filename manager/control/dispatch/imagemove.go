@@ -59,7 +59,7 @@ func (p *placer) pickWithImage(ctx context.Context, c *state.Instance) string {
 		}
 		return ""
 	}
-	id, reason := p.pickTarget(c, &m)
+	id, reason := p.pickForMove(c, &m)
 	w.update(func() { w.moves[c.ID].target = id })
 	switch {
 	case id == "":
@@ -73,8 +73,8 @@ func (p *placer) pickWithImage(ctx context.Context, c *state.Instance) string {
 	return ""
 }
 
-// pickTarget skips the hosts that have failed to get the image. One that has it wins, unless it has more replicas.
-func (p *placer) pickTarget(c *state.Instance, m *imageMove) (id string, reason msg.Text) {
+// pickForMove skips the hosts that have failed to get the image. One that has it wins, unless it has more replicas.
+func (p *placer) pickForMove(c *state.Instance, m *imageMove) (id string, reason msg.Text) {
 	defer delete(p.only, c.ID)
 	if len(m.failed) > 0 {
 		p.only[c.ID] = slices.DeleteFunc(slices.Clone(p.ids), func(id string) bool {

@@ -50,24 +50,26 @@ func readClaims(tx *state.Tx) (c claims, err error) {
 			if err != nil {
 				return c, err
 			}
-			c.claimImages(p.Title+" / "+one.Title, one.Image(), one.Used, one.Pinned, current.Resolved)
+			c.claimImages(p.ID, p.Title+" / "+one.Title, one.Image(), one.Used, one.Pinned, current.Resolved)
 		}
 		for _, one := range instances {
 			c.containers[one.ID] = true
-			c.claimImages(p.Title+" / "+one.Title, one.Image(), one.Used, one.Pinned)
+			c.claimImages(p.ID, p.Title+" / "+one.Title, one.Image(), one.Used, one.Pinned)
 		}
 	}
 	return c, nil
 }
 
-// claimImages claims an image name and the exact images behind it, which lose their tag when it moves.
-func (c *claims) claimImages(container, name string, exact ...state.UsedImage) {
+// claimImages claims an image name and the exact images behind it, which lose their tag when it moves, and the
+// copies of those.
+func (c *claims) claimImages(project, container, name string, exact ...state.UsedImage) {
 	c.images[fullName(name)] = container
 	for _, image := range exact {
 		if image.ID == "" || image.Name != name {
 			continue
 		}
 		c.hashes[image.ID], c.hashes[image.Hash()] = container, container
+		c.images[wire.CopyTag(project, image.Hash())] = container
 	}
 }
 
