@@ -151,11 +151,7 @@ func (a *imageArchive) prove(digest, config string, depth int) (proof [][]byte, 
 	if digest == config {
 		return nil, true
 	}
-	type descriptor struct{ Digest string }
-	var manifest struct {
-		Config    descriptor
-		Manifests []descriptor
-	}
+	var manifest ociDocument
 	document := a.documents[digest]
 	delete(a.documents, digest)
 	if depth == 0 || json.Unmarshal(document, &manifest) != nil {

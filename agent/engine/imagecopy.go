@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"archive/tar"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -114,21 +113,11 @@ func (e *Engine) SaveImage(ctx context.Context, want Wanted, out io.Writer) erro
 		return cmp.Or(err, msg.Error(msg.New("the image %s (%s) is not on this Docker host", want.Image,
 			human.ID(want.Exact.ID))))
 	}
-	archive, err := e.docker.ImageSave(ctx, []string{info.ID})
-	if err != nil {
-		return explain(err, "saving the image")
+	incomplete, err := e.save(ctx, info.ID, e.readManifests(wire.CopyTag(want.Project, want.Exact.Hash())), out)
+	if incomplete != nil {
+		return e.saveRepaired(ctx, info, incomplete, out)
 	}
-	defer archive.Close()
-	prefix := tar.NewWriter(out) // not closed, because Docker's archive continues it
-	for _, manifest := range e.readManifests(wire.CopyTag(want.Project, want.Exact.Hash())) {
-		if err := writeArchiveFile(prefix, "blobs/"+strings.Replace(digestOf(manifest), ":", "/", 1), manifest); err != nil {
-			return err
-		}
-	}
-	if _, err := io.CopyBuffer(out, archive, make([]byte, 256<<10)); err != nil {
-		return fmt.Errorf("saving the image: %w", err)
-	}
-	return nil
+	return err
 }
 
 // LoadImage implements transfer.LoadImage. It has no deadline of its own, and the end of ctx must interrupt reads.
@@ -137,34 +126,33 @@ func (e *Engine) LoadImage(ctx context.Context, want Wanted, in io.Reader, trust
 	body, rewritten := io.Pipe()
 	loaded := make(chan error, 1)
 	go func() {
-		err := e.load(ctx, body)
+		err := e.load(ctx, tag, body)
 		body.Close()
 		loaded <- err
 	}()
 	manifests, err := rewriteArchive(rewritten, in, want.Exact, tag, trusted)
 	rewritten.CloseWithError(err)
 	loadErr := <-loaded
-	switch {
-	case err != nil && (loadErr == nil || !errors.Is(err, io.ErrClosedPipe)):
-		return err
-	case err != nil:
-		return loadErr
-	case loadErr != nil:
-		// The containerd store keeps an image that it could not unpack.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
-		defer cancel()
-		if errors.Is(loadErr, errNotUnpacked) {
-			_, err = e.docker.ImageRemove(ctx, tag, image.RemoveOptions{})
-		}
-		return errors.Join(loadErr, err)
+	if loadErr != nil && (err == nil || errors.Is(err, io.ErrClosedPipe)) {
+		err = loadErr
 	}
-	e.writeManifests(tag, manifests)
-	return nil
+	if err == nil {
+		e.writeManifests(tag, manifests)
+	}
+	return err
 }
 
-var errNotUnpacked = errors.New("unpacking the image")
+// removeTag also runs after ctx has ended. What it leaves behind can be pruned.
+func (e *Engine) removeTag(ctx context.Context, tag string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	defer cancel()
+	if _, err := e.docker.ImageRemove(ctx, tag, image.RemoveOptions{}); err != nil {
+		e.logger.Warn("cannot remove an incomplete or temporary image", "tag", tag, "error", err)
+	}
+}
 
-func (e *Engine) load(ctx context.Context, archive io.Reader) error {
+// load loads an archive whose only image has the tag.
+func (e *Engine) load(ctx context.Context, tag string, archive io.Reader) error {
 	response, err := e.docker.ImageLoad(ctx, archive, client.ImageLoadWithQuiet(true))
 	if err != nil {
 		return explain(err, "loading the image")
@@ -180,7 +168,8 @@ func (e *Engine) load(ctx context.Context, archive io.Reader) error {
 		case m.Error != nil:
 			return fmt.Errorf("loading the image: %w", m.Error)
 		case strings.HasPrefix(m.Stream, "Error unpacking"):
-			return fmt.Errorf("%w: %s", errNotUnpacked, strings.TrimSpace(m.Stream))
+			e.removeTag(ctx, tag) // the containerd store keeps it
+			return fmt.Errorf("loading the image: %s", strings.TrimSpace(m.Stream))
 		}
 	}
 }

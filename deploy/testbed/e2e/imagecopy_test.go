@@ -30,6 +30,13 @@ func (s storeSite) requireSameImage(ids ...string) {
 	}
 }
 
+func (s storeSite) removeImage(host, build string) {
+	s.Helper()
+	ids := strings.Fields(s.Machines.Docker(host, "images", "--quiet", "--filter", "label=build="+build))
+	require.NotEmpty(s, ids)
+	s.Machines.Docker(host, "rmi", "--force", ids[0])
+}
+
 // requireOnlyCopies checks that no load has given an image a name.
 func (s storeSite) requireOnlyCopies(host string) {
 	s.Helper()
@@ -49,7 +56,8 @@ func TestImageCopy_BetweenBothKinds(t *testing.T) {
 	s.do("start", built)
 	s.requireRuns(built, "d1", "first", "")
 
-	// The registry drops the digest of one app, and a pool is stopped with a pinned build.
+	// The registry drops the digest of one app, and a pool is stopped with a pinned build. The pull skips the layer
+	// that d1 has from the build, so Docker cannot save this image as it is.
 	digest, dropped := s.push("dropped", "old"), s.app("dropped", "dropped", "--constraints=node.name == d1")
 	s.do("start", dropped)
 	s.CLI("container", "update", dropped, "--constraints=node.name != none", "--wait")
@@ -71,10 +79,8 @@ func TestImageCopy_BetweenBothKinds(t *testing.T) {
 
 	// Prune keeps the copies of stopped apps. They go back, verified by the manifests that d2 has kept.
 	s.CLI("docker", "prune", "d2", "--remove")
-	for _, build := range []string{"pinned", "old"} {
-		id := s.Machines.Docker("d1", "images", "--quiet", "--filter", "label=build="+build)
-		s.Machines.Docker("d1", "rmi", "--force", strings.Fields(id)[0])
-	}
+	s.removeImage("d1", "pinned")
+	s.Machines.Docker("d1", "rmi", "--force", digest)
 	s.drainTo("d2", "d1")
 	s.requireRuns(dropped, "d1", "old", digest)
 	s.do("start", pool)
@@ -92,7 +98,7 @@ func TestImageCopy_BetweenBothKinds(t *testing.T) {
 	s.build("d2", "classic", "two")
 	s.do("update-image", classic)
 	s.requireRuns(classic, "d1", "two", "")
-	s.Machines.Docker("d1", "rmi", s.Machines.Docker("d1", "images", "--quiet", "--filter", "label=build=one"))
+	s.removeImage("d1", "one")
 	s.do("rollback", classic)
 	s.requireRuns(classic, "d1", "one", "")
 

@@ -101,10 +101,8 @@ func TestSoak_ImageFaults(t *testing.T) {
 	newer := s.push("app", "newer")
 	s.registry.Delete("app", digest)
 	s.Machines.Docker("d3", "rm", s.Containers(app)["d3"][0])
-	for _, host := range []string{"d1", "d3"} {
-		s.Machines.Docker(host, "rmi", "--force",
-			strings.Fields(s.Machines.Docker(host, "images", "--quiet", "--filter", "label=build=app"))[0])
-	}
+	s.removeImage("d1", "app")
+	s.removeImage("d3", "app")
 	said := s.FailingCLI("container", "start", app, "--wait=2m")
 	require.Contains(t, said, "the registry no longer has")
 	require.Contains(t, said, "use Update image")

@@ -127,29 +127,34 @@ func (s *Supplier) Find(ctx context.Context, image transfer.Image, hosts []Host)
 // Ensure makes sure that the target has the image. A host's own build replaces an exact image only if that is nowhere
 // to be had.
 func (s *Supplier) Ensure(ctx context.Context, r Request) (Supplied, error) {
-	found, pullErr := s.pull(ctx, &r)
+	// No registry is known to have a local build, and a pull would fetch whatever has its name there.
+	var copyErr error
+	if x := r.Image.Exact; x != nil && x.Digest == "" {
+		var supplied Supplied
+		if supplied, copyErr = s.copy(ctx, &r, false); copyErr == nil {
+			return supplied, nil
+		}
+	}
 	var failure *transfer.Failure
-	switch {
-	case pullErr == nil && r.Image.Exact != nil && found.ByName:
-		supplied, _ := s.copy(ctx, &r, false)
-		return supplied, ctx.Err()
-	case !errors.As(pullErr, &failure):
-		return Supplied{}, pullErr
+	switch err := s.pull(ctx, &r); {
+	case !errors.As(err, &failure):
+		return Supplied{}, err
+	case copyErr != nil && !errors.Is(copyErr, ErrNotFound):
+		return Supplied{}, copyErr
 	}
 	return s.Copy(ctx, r, failure.Text())
 }
 
-func (s *Supplier) pull(ctx context.Context, r *Request) (found transfer.ImageResult, err error) {
+func (s *Supplier) pull(ctx context.Context, r *Request) error {
 	text := msg.New("Pulling image %s on the Docker host %s", r.Image.Name, r.Target.Name)
 	r.Progress(text, -1)
 	release, err := acquire(ctx, s.pulls)
 	if err != nil {
-		return found, err
+		return err
 	}
 	defer release()
-	err = s.runner.Run(ctx, r.Target.ID, transfer.Call{Job: r.PullImage, Result: &found,
+	return s.runner.Run(ctx, r.Target.ID, transfer.Call{Job: r.PullImage,
 		Progress: func(p transfer.Progress) { r.Progress(text, percent(p)) }})
-	return found, err
 }
 
 // Copy supplies a target that has failed to get the image itself, for the given cause.
@@ -224,7 +229,7 @@ func (s *Supplier) copyFrom(ctx context.Context, r *Request, holders []Holder) (
 		if err = s.pipe(ctx, r, h.Host, image); err == nil {
 			return supplied, nil
 		}
-		err = msg.Error(msg.New("copying it from the Docker host %s failed: %s", h.Host.Name, err), err)
+		err = msg.Error(msg.New("copying the image from the Docker host %s failed: %s", h.Host.Name, err), err)
 	}
 	return Supplied{}, err
 }
