@@ -89,6 +89,7 @@ e2e: build e2e-needs ## the real program in a real browser
 	GOGC=400 TESTBED_PROGRAM=$(abspath $(PROGRAM)) $(GOTEST) -tags e2e -count 1 -timeout 45m -parallel 4 \
 		./deploy/testbed/e2e ./deploy/testbed/routes \
 		./deploy/monitoring ./manager/external/ldap ./manager/service/people ./manager/web/acme ./manager/node/backup
+	$(GOTEST) -tags e2e -count 1 ./cluster/blob ./manager -run 'TestS3_|TestStore_(InS3|LeavesSpace)'
 
 SOAK ?= 30m
 SEED ?= 1

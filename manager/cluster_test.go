@@ -77,7 +77,7 @@ func config(t testing.TB, name string) manager.Config {
 // shortGrace is for tests that wait until a Docker host is given up.
 func shortGrace(cfg *manager.Config) { cfg.NodeGrace = dispatch.MinGrace }
 
-func start(t testing.TB, cfg manager.Config) *node {
+func start(t testing.TB, cfg manager.Config, beforeRun ...func(*manager.Manager)) *node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	m, err := manager.New(ctx, cfg)
@@ -85,6 +85,9 @@ func start(t testing.TB, cfg manager.Config) *node {
 		cancel()
 	}
 	require.NoError(t, err)
+	for _, prepare := range beforeRun {
+		prepare(m)
+	}
 	n := &node{TB: t, cfg: cfg, m: m, stop: cancel, done: make(chan error, 1)}
 	go func() { n.done <- m.Run(ctx) }()
 	t.Cleanup(func() { n.end() })

@@ -231,6 +231,7 @@ func (m *Manager) assemble() error {
 		Node:      m.node,
 		Keys:      m.own.Keys,
 		Disk:      m.disk,
+		Content:   m.content,
 		ClusterID: m.own.Credentials.Peer().ClusterID,
 		Version:   cfg.Version,
 		DataDir:   cfg.DataDir,

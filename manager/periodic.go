@@ -11,6 +11,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/control/tasks"
+	"kiosc/manager/node/contentstore"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
@@ -22,7 +23,8 @@ const settle = 10 * time.Second
 
 // TaskNames are those of all periodic tasks. Some of them exist only with certain settings.
 var TaskNames = []string{"check", "drop-uploads", "prune-timeline", "sync", "stop-expired", "stop-inactive", "orphans",
-	"release-seats", ldapTask, upstream.SyncTask, backupTask, acme.TaskName}
+	"release-seats", ldapTask, upstream.SyncTask, backupTask, acme.TaskName, contentstore.CollectTask,
+	contentstore.VerifyTask}
 
 // periodic are the tasks that the leader does now and then. Settings may give each another schedule.
 func (m *Manager) periodic() []tasks.Task {
@@ -56,6 +58,11 @@ func (m *Manager) periodic() []tasks.Task {
 			About: "Releases the seats and per-user instances of users who no longer have access."},
 		{Name: "orphans", Schedule: "30 * * * *", Timeout: 30 * time.Second, Run: m.dispatcher.RemoveOrphans,
 			About: "Removes Docker containers of this cluster that belong to no container any more."},
+		{Name: contentstore.CollectTask, Schedule: "17 4 * * *", Timeout: 12 * time.Hour,
+			Run:   m.nodes.IfClockRight(m.content.Collect),
+			About: "Deletes archived images and snapshots that neither the site nor a retained backup needs."},
+		{Name: contentstore.VerifyTask, Schedule: "37 5 * * 0", Timeout: 12 * time.Hour, Run: m.content.VerifyPresence,
+			About: "Checks that the content store has all archived images and snapshots."},
 	}
 }
 

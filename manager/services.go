@@ -26,6 +26,7 @@ func (m *Manager) newServices() *service.Services {
 		Tasks:       m.tasks,
 		Resources:   m.hub,
 		Rotations:   m.rotator,
+		Content:     m.content,
 		Backups:     m.backups,
 		Progress:    m.dispatcher,
 		Usage:       m.usage,

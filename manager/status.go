@@ -36,7 +36,8 @@ func (m *Manager) concerns(ctx context.Context) ([]site.Concern, error) {
 		return nil, err
 	}
 	all, err := m.tasks.Tasks(ctx)
-	return append(site.Concerns(status, all), site.AccountConcerns(undecided)...), err
+	return slices.Concat(site.Concerns(status, all), site.AccountConcerns(undecided),
+		site.StoreConcerns(m.content.Problems())), err
 }
 
 func (m *Manager) maintenanceMetrics() metrics.Maintenance {

@@ -67,6 +67,13 @@ func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus, containers int
 
 // setupGaps lists missing backups and TLS. Both can be deliberate, so they cause no notifications.
 func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, err error) {
+	unprotected, err := ui.svc.Site.StoreGaps(v.Actor)
+	if err != nil {
+		return nil, err
+	}
+	for _, gap := range unprotected {
+		gaps = append(gaps, concern{gap.Text, gap.Page})
+	}
 	backedUp, err := ui.svc.Site.BackedUp(v.Actor, tasks)
 	if !backedUp && tasks != nil { // without a leader, the schedule is unknown
 		gaps = append(gaps, concern{"No backups are scheduled, and none was created in the last 7 days.",

@@ -1,6 +1,7 @@
 package testbed
 
 import (
+	"crypto/x509"
 	"net"
 	"os"
 	"os/exec"
@@ -9,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/blob/s3"
 )
 
 const versityVersion = "v1.8.0"
@@ -62,6 +65,15 @@ func StartS3(t testing.TB, host, bucket string) *S3 {
 	})
 	s.Start()
 	return s
+}
+
+// Config returns the settings of a client.
+func (s *S3) Config() s3.Config {
+	pem, err := os.ReadFile(s.CAFile)
+	require.NoError(s, err)
+	roots := x509.NewCertPool()
+	require.True(s, roots.AppendCertsFromPEM(pem))
+	return s3.Config{Endpoint: s.Endpoint, AccessKey: s.AccessKey, SecretKey: s.SecretKey, CAs: roots}
 }
 
 // Kill ends it as a power failure would.

@@ -59,6 +59,7 @@ func (a *API) registerCluster(api fiber.Router) {
 			status:  fiber.StatusNoContent,
 			query:   []query{{"force", "boolean", "remove a Docker host with running containers or volumes, too"}},
 		})
+	a.registerStore(api)
 	post("/nodes/drain/:node", "Drain a Docker host", answer(a.drainNode), client.DrainInput{})
 	post("/nodes/activate/:node", "Bring a Docker host back into use", answer(a.activateNode), nil)
 	post("/nodes/label/:node", "Set and remove labels of a node", answer(a.labelNode), client.LabelInput{})

@@ -88,7 +88,7 @@ func newRoot() *cobra.Command {
 		newProject(), newMember(), newContainer(), newTemplate(), newFile(), newLink(), newRegistry(), newQuota(),
 		newUser(), newToken(), newAudit(), newImageAllowList(), newDataMount(), newSettings(), newNotice(),
 		newVolume(), newAnnouncement(), newSync(), newRemoteSite(),
-		newCluster(), newManagerSet(), newNode(), newDocker(), newTask(), newJoinToken(), newImport(),
+		newCluster(), newManagerSet(), newNode(), newDocker(), newTask(), newStore(), newJoinToken(), newImport(),
 		newLogin(), newLogout(), newDemo(), newDebug(), newVersion(),
 	)
 	root.AddCommand(serverCommands()...)

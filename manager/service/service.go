@@ -75,6 +75,7 @@ type Config struct {
 	Resources site.Resources
 	Rotations site.Rotations
 	Backups   site.Backups
+	Content   site.ContentStore
 	Progress  apps.Progress
 	Usage     apps.Usage
 	Images    images.Checker
@@ -158,6 +159,7 @@ func New(cfg Config) *Services {
 		Resources:     cfg.Resources,
 		Rotations:     cfg.Rotations,
 		Backups:       cfg.Backups,
+		Content:       cfg.Content,
 		Settings:      set.Shown,
 		Branding:      func() site.Branding { return now().Branding },
 		CheckSettings: cfg.Check,

@@ -213,6 +213,11 @@ var samples = []Sample{
 	{routes: `cluster/reconnect`, fields: "addresses={followerAddress}", Cluster: true},
 	{routes: `join-token`, fields: ":role=manager&rotate=true"},
 	{routes: `cluster/rotate`, fields: "of=key"},
+	{routes: `/api/store`, Unreleased: true},
+	{routes: `/api/store/jobs/`, fields: ":job=none", Refusal: "job is unknown"},
+	{routes: `/api/store/verify`, fields: "full=false", Level: 6},
+	{routes: `/api/store/migrate`, fields: "destination=relative", Level: 6, Refusal: "absolute path"},
+	{routes: `/api/store/reset`, Level: 6, Refusal: "is not lost"},
 
 	// Other sites
 	{routes: `/remote/get/`, fields: ":secret={siteSecret}"},

@@ -1,6 +1,8 @@
 package matrix_test
 
 import (
+	"errors"
+
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -233,6 +235,19 @@ var clusterOperations = []operation{
 			return err
 		},
 		rest: []string{`POST /kioscadmin/api/cluster/rotate {"of":"key"}`}},
+	{name: "manage the content store", right: auth.Administer, in: once,
+		call: func(c *cell, a auth.Actor) error {
+			_, gaps := c.Service.Site.StoreGaps(a)
+			_, status := c.Service.Site.Store(c.ctx, a)
+			_, job := c.Service.Site.StoreJob(c.ctx, a, "job")
+			_, verify := c.Service.Site.VerifyStore(c.ctx, a, false)
+			_, migrate := c.Service.Site.MigrateStore(c.ctx, a, "")
+			_, reset := c.Service.Site.ResetStore(c.ctx, a)
+			return errors.Join(gaps, status, job, verify, migrate, reset)
+		},
+		rest: []string{"GET /kioscadmin/api/store", "GET /kioscadmin/api/store/jobs/{manager}",
+			`POST /kioscadmin/api/store/verify {}`, `POST /kioscadmin/api/store/migrate {}`,
+			"POST /kioscadmin/api/store/reset"}},
 	{name: "make a backup", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Site.Backup(c.ctx, a, "a long passphrase")

@@ -81,6 +81,7 @@ func newWorld(t *testing.T) *world {
 		Cluster:     noCluster{},
 		Resources:   noResources{},
 		Backups:     noBackups{},
+		Content:     noContent{},
 		Rotations:   noRotations{},
 	})
 	w := &world{Site: site, manual: readManual(t), users: make(map[string]state.User),

@@ -86,7 +86,9 @@ func restore(ctx context.Context, h Header, c *contents, o RestoreOptions) error
 	}
 	defer store.Close()
 	var cluster state.Cluster
+	var level state.FeatureLevel
 	if err := store.View(func(tx *state.Tx) (err error) {
+		level = tx.FeatureLevel()
 		cluster, _, err = tx.Cluster()
 		return err
 	}); err != nil {
@@ -105,12 +107,20 @@ func restore(ctx context.Context, h Header, c *contents, o RestoreOptions) error
 	if err != nil {
 		return err
 	}
-	index := store.AppliedIndex() + 2
-	results, err := store.Apply([]state.Entry{{Index: index - 1, Command: &state.VolumeRecordsRestored{}}, {
-		Index: index,
-		Command: &state.ClusterRestored{At: now, Manager: state.Node{
+	index := store.AppliedIndex()
+	var entries []state.Entry
+	for _, command := range []state.Command{
+		&state.VolumeRecordsRestored{},
+		&state.ContentStoreRestored{At: now},
+		&state.ClusterRestored{At: now, Manager: state.Node{
 			ID: identity.NodeID, Name: o.Name, Role: state.ManagerNode, JoinedAt: now, Address: o.ClusterAddress}},
-	}})
+	} {
+		if _, content := command.(*state.ContentStoreRestored); !content || level >= state.LevelOf(command) {
+			index++
+			entries = append(entries, state.Entry{Index: index, Command: command})
+		}
+	}
+	results, err := store.Apply(entries)
 	if err := errors.Join(err, firstErr(results)); err != nil {
 		return fmt.Errorf("preparing the restored state: %w", err)
 	}

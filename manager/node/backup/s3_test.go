@@ -3,7 +3,6 @@
 package backup_test
 
 import (
-	"crypto/x509"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -32,16 +31,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	store := testbed.StartS3(t, "127.0.0.1", "backups")
-	pem, err := os.ReadFile(store.CAFile)
-	require.NoError(t, err)
-	roots := x509.NewCertPool()
-	require.True(t, roots.AppendCertsFromPEM(pem))
-	return &site{store, s3.Config{
-		Endpoint:  store.Endpoint,
-		AccessKey: store.AccessKey,
-		SecretKey: store.SecretKey,
-		CAs:       roots,
-	}}
+	return &site{store, store.Config()}
 }
 
 // place is where a manager keeps its backups.

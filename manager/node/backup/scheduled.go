@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"kiosc/cluster/blob/s3"
@@ -30,16 +32,33 @@ func (s *Service) RunScheduled(ctx context.Context, cfg Config) (msg.Text, error
 	if err != nil {
 		return "", asFault(err)
 	}
+	s.Content.RecordBackup(true)
 	name := NameOf(s.ClusterID, time.Now())
 	size, err := dest.Save(ctx, name, cfg.Passphrase, write)
 	if err == nil {
 		s.noteBackup()
 	}
 	removed, pruneErr := Prune(ctx, dest, s.ClusterID, cfg.Keep)
-	if err := errors.Join(err, pruneErr); err != nil {
+	if err := errors.Join(err, pruneErr, s.release(ctx, dest)); err != nil {
 		return "", asFault(err)
 	}
 	return msg.New("wrote %s with %s, removed %d", name, msg.Bytes(size), removed), nil
+}
+
+// release lets the content store drop what only removed backups refer to.
+func (s *Service) release(ctx context.Context, dest Destination) error {
+	start := startOf(s.ClusterID)
+	names, err := dest.Names(ctx, start)
+	if err != nil {
+		return nil // Prune reports it
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if at, err := time.Parse(nameForm, strings.TrimSuffix(name[len(start):], aside)); err == nil {
+			return s.Content.ReleaseBackups(ctx, at)
+		}
+	}
+	return nil
 }
 
 func (s *Service) destination(cfg Config) (Destination, error) {

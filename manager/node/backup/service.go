@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"time"
@@ -11,11 +12,19 @@ import (
 	"kiosc/manager/node/disk"
 )
 
+// Content keeps the images and snapshots that backups refer to.
+type Content interface {
+	RecordBackup(scheduled bool)
+	// ReleaseBackups is called with the time of the oldest scheduled backup that still exists.
+	ReleaseBackups(ctx context.Context, oldest time.Time) error
+}
+
 // Service backs up a running manager.
 type Service struct {
 	Node      *consensus.Node
 	Keys      *pki.Keyring
 	Disk      *disk.Monitor
+	Content   Content
 	ClusterID string
 	Version   string
 	DataDir   string
@@ -24,6 +33,7 @@ type Service struct {
 
 // Backup implements site.Backups.
 func (s *Service) Backup(w io.Writer, passphrase string) error {
+	s.Content.RecordBackup(false)
 	err := s.write(w, passphrase)
 	if err == nil {
 		s.noteBackup()

@@ -2,63 +2,50 @@ package contentstore
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
-	"kiosc/cluster/consensus"
+	"kiosc/cluster/blob/s3"
 	"kiosc/cluster/fault"
-	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 )
 
 const (
-	// checkEvery is the interval of checks, and recheckEvery that while the result is likely to change.
+	// checkEvery is the interval of checks, and recheckEvery the first one while the result is likely to change.
 	checkEvery   = 30 * time.Second
 	recheckEvery = time.Second
 	checkTimeout = 20 * time.Second
-	probeTimeout = 10 * time.Second
-	probePrefix  = "probes/"
 )
+
+var errSilent = fault.New(fault.Unavailable, "The content store does not respond. Check its server and the network.")
 
 // health is the result of a check.
 type health struct {
-	at     time.Time
-	place  *place // nil if the store was not found
-	marker marker
+	place *place // nil if the store was not found
 	// err says why this manager must not use the store.
 	err error
 	// full is set if the store can only be read and cleaned up.
-	full     bool
-	managers []ManagerStatus // the others
+	full bool
+	// free and total are known for directories.
+	free, total uint64
+	others      []client.StoreManager
 }
 
-// Sharing says whether a manager sees the same store as this one.
-type Sharing string
-
-const (
-	Shared    Sharing = "shared"
-	NotShared Sharing = "not_shared"
-	Unknown   Sharing = "unknown" // the manager is down or starting
-)
-
-// ManagerStatus is one manager's view of the store.
-type ManagerStatus struct {
-	ID, Name string
-	Sharing  Sharing
-	// Location is where the manager found the store; otherwise Problem says why it did not.
-	Location string
-	Problem  msg.Text
+// with returns the names of the other managers that have the given client.StoreManager.Sharing.
+func (h *health) with(sharing string) (names []string) {
+	for _, m := range h.others {
+		if m.Sharing == sharing {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
-// Run checks the store until ctx ends.
+// Run checks the store and runs jobs until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	defer s.jobs.stop()
 	changed, stop := s.cfg.Node.Store().Watch(state.TopicContentStore)
 	defer stop()
 	nodes, stop := s.cfg.Node.Store().Watch(state.TopicNodes)
@@ -67,22 +54,20 @@ func (s *Service) Run(ctx context.Context) error {
 		leader := s.cfg.Node.LeaderChanged()
 		h := s.check(ctx)
 		wait := checkEvery
-		switch {
-		case h.err == errUnchecked:
+		if h.err == errUnchecked {
 			wait = recheckEvery / 10
-		case h.err != nil || slices.ContainsFunc(h.managers, func(m ManagerStatus) bool { return m.Sharing != Shared }):
-			wait, delay = delay, min(delay+recheckEvery, checkEvery)
-		default:
-			delay = recheckEvery
+		} else if h.err != nil || len(h.with(client.StoreShared)) < len(h.others) {
+			wait = min(delay, checkEvery)
 		}
 		select {
 		case <-time.After(wait):
+			if delay += recheckEvery; wait == checkEvery && h.err == nil || h.err == errUnchecked {
+				delay = recheckEvery
+			}
+			continue
 		case <-changed:
-			delay = recheckEvery
 		case <-leader:
-			delay = recheckEvery
 		case <-nodes:
-			delay = recheckEvery
 			select { // nodes can change in bursts
 			case <-time.After(recheckEvery):
 			case <-ctx.Done():
@@ -90,6 +75,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+		delay = recheckEvery
 	}
 }
 
@@ -116,14 +102,12 @@ func (s *Service) check(caller context.Context) *health {
 	case <-ctx.Done():
 	}
 	if caller.Err() == nil {
-		s.setHealth(&health{err: fault.New(fault.Unavailable, "The content store does not respond. Check its "+
-			"server and the network.")})
+		s.setHealth(&health{err: errSilent})
 	}
 	return s.health.Load()
 }
 
 func (s *Service) setHealth(h *health) {
-	h.at = time.Now()
 	switch old := s.health.Swap(h); {
 	case h.err == errUnchecked || h.err == errTooEarly || fmt.Sprint(old.err) == fmt.Sprint(h.err):
 	case h.err != nil:
@@ -145,30 +129,31 @@ func (s *Service) examine(ctx context.Context) *health {
 		return &health{err: err}
 	}
 	h := &health{}
-	h.place, h.marker, h.err = s.locate(ctx, record)
+	var m marker
+	h.place, m, h.err = s.locate(ctx, record)
 	if h.err != nil && record.ID == "" {
-		h.place, h.marker, h.err = s.create(ctx)
+		h.place, m, h.err = s.create(ctx)
 	}
-	probe := ""
-	if h.err == nil {
-		probe = rand.Text()
-		if err := h.place.Put(ctx, probePrefix+probe, strings.NewReader(probe), int64(len(probe))); err == nil {
-			defer h.place.Delete(ctx, probePrefix+probe) // or else by garbage collection
-		} else if probe, h.full = "", fault.CodeOf(h.place.explain(err)) == fault.NoRoom; !h.full {
-			h.err = h.place.explain(err)
-		}
+	if h.err == nil && !s3.Is(h.place.location) {
+		h.free, h.total, _ = s.budget.Available(h.place.name) // the probe reports errors
 	}
-	if err := s.compare(ctx, h, probe); h.err == nil {
+	if err := s.compare(ctx, h); h.err == nil {
 		h.err = err
 	}
-	if h.err == nil && s.cfg.Node.Leading() {
-		h.err = s.follow(ctx, record, h)
+	if _, ok := h.elsewhere(); ok && h.place == nil && record.ID != "" && record.Location == "" {
+		h.err = errNotShared // the store is in another manager's data directory
+	}
+	if s.cfg.Node.Leader() != "" {
+		ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+		defer cancel()
+		if err := s.reconcile(ctx, record, m, h); err != nil && fault.CodeOf(err) != fault.Conflict {
+			s.cfg.Logger.Warn("the record of the content store could not be updated", "error", err)
+		}
 	}
 	return h
 }
 
-// create writes a marker to the configured place. Each manager does so until the site has content. The ID is the
-// cluster's, so that managers which race in a shared place write the same marker.
+// create writes the unused marker to the configured place. Each manager does so until the site has content.
 func (s *Service) create(ctx context.Context) (*place, marker, error) {
 	p, err := s.open(s.cfg.Settings().Location)
 	if err != nil {
@@ -180,7 +165,7 @@ func (s *Service) create(ctx context.Context) (*place, marker, error) {
 			m, err = s.newMarker()
 		}
 		if err == nil {
-			m.ID = m.Cluster
+			m.ID = unused
 			err = p.setMarker(ctx, m)
 		}
 	}
@@ -193,120 +178,26 @@ func (s *Service) create(ctx context.Context) (*place, marker, error) {
 	return p, m, nil
 }
 
-// follow updates the record if the store was found elsewhere, or is the successor of the one in a restored backup.
-func (s *Service) follow(ctx context.Context, record state.ContentStore, h *health) error {
-	if record.ID == "" || record.FrozenBy != "" || record.ID == h.marker.ID && record.Location == h.place.location {
-		return nil
-	}
-	return s.update(ctx, record, func(c *state.ContentStoreSet) { c.ID, c.Location = h.marker.ID, h.place.location })
-}
-
-// compare asks the other managers to read the probe, and fails unless a majority shares the store. Two copies of a
-// store can thus never both be written.
-func (s *Service) compare(ctx context.Context, h *health, probe string) error {
-	members, err := s.cfg.Node.Members()
-	if err != nil {
+// reconcile completes what a crash, a restore or a changed setting has left undone.
+func (s *Service) reconcile(ctx context.Context, record state.ContentStore, m marker, h *health) error {
+	if err := s.recordMissedBackup(ctx); err != nil {
 		return err
 	}
-	members = slices.DeleteFunc(members, func(m consensus.Member) bool { return m.ID == s.cfg.Node.ID() })
-	h.managers = make([]ManagerStatus, len(members))
-	var asking sync.WaitGroup
-	for i, m := range members {
-		asking.Go(func() { h.managers[i] = s.ask(ctx, m.ID, probe, h.full) })
-	}
-	asking.Wait()
-	sharing, all := 1, 1
-	var apart []string
-	for i, m := range h.managers {
-		switch {
-		case m.Sharing == Shared:
-			sharing++
-		case m.Sharing == NotShared:
-			apart = append(apart, m.Name)
-		case !members[i].Voter:
-			continue
-		}
-		all++
-	}
+	leading := s.cfg.Node.Leading()
+	abandoned := record.FrozenBy == s.cfg.Node.ID() && !s.jobs.running() ||
+		leading && record.FrozenBy != s.cfg.Node.ID() && !slices.ContainsFunc(h.others, func(m client.StoreManager) bool {
+			return m.ID == record.FrozenBy && m.Sharing != client.StoreUnknown
+		})
 	switch {
-	case 2*sharing > all:
+	case record.FrozenBy != "" && abandoned:
+		return s.update(ctx, record, func(c *state.ContentStoreSet) { c.FrozenBy = "" })
+	case record.FrozenBy != "" || !leading || h.err != nil || m.ID == unused:
 		return nil
-	case len(apart) > 0:
-		return fault.New(fault.Unavailable, "The managers do not share a content store. Set KIOSC_STORE to the same "+
-			"shared directory or S3 bucket on all of them.")
+	case m.Incomplete:
+		m.Incomplete = false
+		return h.place.setMarker(ctx, m)
+	case record.ID != m.ID || record.Location != h.place.location:
+		return s.update(ctx, record, func(c *state.ContentStoreSet) { c.ID, c.Location = m.ID, h.place.location })
 	}
-	return fault.New(fault.Unavailable, "Too few managers are reachable to confirm that they share the content store.")
-}
-
-// ask has another manager look for the probe. A full store takes no probe, so the previous result stays in effect.
-func (s *Service) ask(ctx context.Context, id, probe string, full bool) ManagerStatus {
-	status := ManagerStatus{ID: id, Name: s.nameOf(id), Sharing: Unknown}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	var response probeResponse
-	if err := s.cfg.Call(ctx, id, methodProbe, probeRequest{probe}, &response); err != nil {
-		return status
-	}
-	status.Location, status.Problem, status.Sharing = response.Location, msg.Text(response.Problem), NotShared
-	if response.Found || full && response.Location != "" && !s.wasApart(id) {
-		status.Sharing = Shared
-	}
-	return status
-}
-
-func (s *Service) wasApart(id string) bool {
-	return slices.ContainsFunc(s.health.Load().managers, func(m ManagerStatus) bool {
-		return m.ID == id && m.Sharing == NotShared
-	})
-}
-
-func (s *Service) nameOf(id string) string {
-	name := id
-	s.cfg.Node.Store().View(func(tx *state.Tx) error {
-		if n, ok, _ := tx.Node(id); ok {
-			name = n.Name
-		}
-		return nil
-	})
-	return name
-}
-
-const methodProbe = "store-probe"
-
-type probeRequest struct{ Probe string }
-
-type probeResponse struct {
-	Found    bool
-	Location string
-	Problem  []byte // a msg.Text, which JSON would render in English
-}
-
-// Serves reports whether Serve handles a method.
-func Serves(method string) bool { return strings.HasPrefix(method, "store-") }
-
-// Serve handles a call from another manager.
-func (s *Service) Serve(ctx context.Context, method string, body []byte) ([]byte, error) {
-	var request probeRequest
-	if err := json.Unmarshal(body, &request); err != nil {
-		return nil, err
-	}
-	record, err := s.record()
-	if err != nil || !s.cfg.Node.CaughtUp() {
-		return nil, errUnchecked
-	}
-	var response probeResponse
-	p, _, err := s.locate(ctx, record)
-	if err == nil {
-		response.Location = p.name
-	}
-	if err == nil && request.Probe != "" {
-		_, err = p.Stat(ctx, probePrefix+request.Probe)
-		if response.Found = err == nil; errors.Is(err, fs.ErrNotExist) {
-			err = nil
-		}
-	}
-	if err != nil {
-		response.Problem = []byte(msg.OfError(err))
-	}
-	return json.Marshal(response)
+	return nil
 }

@@ -67,8 +67,12 @@ type Service struct {
 	budget   *disk.Budget
 	sections []Section
 
-	checking chan struct{}          // holds a value during a check
-	health   atomic.Pointer[health] // the result of the last check
+	checking chan struct{}                // holds a value during a check
+	health   atomic.Pointer[health]       // the result of the last check
+	probes   atomic.Int32                 // being served
+	missed   atomic.Pointer[state.Backup] // a backup that could not be recorded yet
+	claiming sync.Mutex
+	jobs     jobs
 
 	mu     sync.Mutex
 	places map[string]*place
@@ -100,7 +104,7 @@ func (s *Service) Store() (blob.Store, error) {
 	if h.err != nil {
 		return nil, h.err
 	}
-	return &guarded{s, h.place, h.marker.ID}, nil
+	return &guarded{s, h.place}, nil
 }
 
 // Await is Store, but waits for the first check after the manager's start.

@@ -17,62 +17,76 @@ var (
 		"again in a few minutes.")
 )
 
-// guarded is the store as sections see it. It reads the marker before each change and before it reports that something
+// guarded is the store as sections see it. It reads the marker around each change and before it reports that something
 // does not exist, because a file system can be unmounted between two checks.
 type guarded struct {
 	service *Service
 	place   *place
-	id      string
 }
 
-func (g *guarded) present(ctx context.Context) error {
-	m, err := g.place.marker(ctx)
-	if err == nil && m.ID != g.id {
-		return g.place.errMissing()
-	}
-	return err
-}
-
-// current fails if the store has been replaced, or if it is frozen and the caller writes.
-func (g *guarded) current(writes bool) (state.ContentStore, error) {
+// confirm fails unless the place holds the current store, and returns the store's record.
+func (g *guarded) confirm(ctx context.Context) (state.ContentStore, error) {
 	record, err := g.service.record()
-	switch {
-	case err != nil:
-	case record.ID != "" && record.ID != g.id:
+	if err != nil {
+		return record, err
+	}
+	m, err := g.place.marker(ctx)
+	if err == nil {
+		err = g.service.match(g.place, m, record)
+	}
+	if err == nil && record.ID != "" && m.ID != record.ID {
 		err = errReplaced
-	case writes && record.FrozenBy != "":
-		err = errFrozen
 	}
 	return record, err
 }
 
-// beginWrite also records the store before its first content. Until then, KIOSC_STORE can change freely.
-func (g *guarded) beginWrite(ctx context.Context) error {
-	record, err := g.current(true)
-	if err == nil {
-		err = g.present(ctx)
+// writable fails unless the store may be changed. It records the store before its first content; until then,
+// KIOSC_STORE can change freely.
+func (g *guarded) writable(ctx context.Context) error {
+	record, err := g.confirm(ctx)
+	switch {
+	case err != nil:
+		return err
+	case record.FrozenBy != "":
+		return errFrozen
+	case record.ID == "":
+		return g.service.claim(ctx, g.place)
 	}
+	return nil
+}
+
+// claim makes a place the site's store. It gets a unique ID, because other places may have the unused marker too.
+func (s *Service) claim(ctx context.Context, p *place) error {
+	s.claiming.Lock()
+	defer s.claiming.Unlock()
+	record, err := s.record()
 	if err != nil || record.ID != "" {
 		return err
 	}
-	err = g.service.update(ctx, record, func(c *state.ContentStoreSet) { c.ID, c.Location = g.id, g.place.location })
-	if fault.CodeOf(err) == fault.Conflict {
-		_, err = g.current(true)
+	m, err := p.marker(ctx)
+	if err == nil && m.ID == unused {
+		if m, err = s.newMarker(); err == nil {
+			err = p.setMarker(ctx, m)
+		}
 	}
-	return err
-}
-
-// confirm fails unless the absence of an object can be trusted.
-func (g *guarded) confirm(ctx context.Context) error {
-	if _, err := g.current(false); err != nil {
+	if err != nil {
 		return err
 	}
-	return g.present(ctx)
+	err = s.update(ctx, record, func(c *state.ContentStoreSet) { c.ID, c.Location = m.ID, p.location })
+	if fault.CodeOf(err) != fault.Conflict {
+		return err
+	}
+	if record, err = s.record(); err != nil || record.ID == m.ID {
+		return err
+	}
+	m.ID = record.ID // another manager was first, and this one may have overwritten its marker
+	return p.setMarker(ctx, m)
 }
 
-func (g *guarded) readError(ctx context.Context, err error) error {
+// explain returns an error that matches fs.ErrNotExist only if the store is there.
+func (g *guarded) explain(ctx context.Context, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		if err := g.confirm(ctx); err != nil {
+		if _, err := g.confirm(ctx); err != nil {
 			return err
 		}
 		return err
@@ -84,7 +98,7 @@ func (g *guarded) readError(ctx context.Context, err error) error {
 }
 
 func (g *guarded) Put(ctx context.Context, key string, r io.Reader, size int64) error {
-	if err := g.beginWrite(ctx); err != nil {
+	if err := g.writable(ctx); err != nil {
 		return err
 	}
 	if err := g.place.Put(ctx, key, r, size); isFull(err) {
@@ -92,37 +106,36 @@ func (g *guarded) Put(ctx context.Context, key string, r io.Reader, size int64) 
 	} else if err != nil {
 		return err // possibly the caller's own, from r
 	}
-	_, err := g.current(true) // a migration may have missed the object
-	return err
+	return g.writable(ctx) // a migration may have missed the object
 }
 
 func (g *guarded) Delete(ctx context.Context, key string) error {
-	if err := g.beginWrite(ctx); err != nil {
+	if err := g.writable(ctx); err != nil {
 		return err
 	}
 	if err := g.place.Delete(ctx, key); err != nil {
-		return g.readError(ctx, err)
+		return g.explain(ctx, err)
 	}
-	_, err := g.current(true)
-	return err
+	return g.writable(ctx)
 }
 
 func (g *guarded) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
 	r, err := g.place.Get(ctx, key, offset, length)
-	return r, g.readError(ctx, err)
+	return r, g.explain(ctx, err)
 }
 
 func (g *guarded) Stat(ctx context.Context, key string) (blob.Info, error) {
 	info, err := g.place.Stat(ctx, key)
-	return info, g.readError(ctx, err)
+	return info, g.explain(ctx, err)
 }
 
 func (g *guarded) List(ctx context.Context, prefix string, f func(blob.Info) error) error {
-	if err := g.confirm(ctx); err != nil {
+	if _, err := g.confirm(ctx); err != nil {
 		return err
 	}
 	if err := g.place.List(ctx, prefix, f); err != nil {
 		return err
 	}
-	return g.confirm(ctx)
+	_, err := g.confirm(ctx)
+	return err
 }

@@ -97,8 +97,12 @@ func (p *place) explain(err error) error {
 
 func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
-// markerKey is the object that identifies a store.
-const markerKey = "kiosc-store.json"
+const (
+	// markerKey is the object that identifies a store.
+	markerKey = "kiosc-store.json"
+	// unused is the ID of every store that has never had content.
+	unused = "unused"
+)
 
 type marker struct {
 	ID      string `json:"id"`
@@ -107,6 +111,8 @@ type marker struct {
 	Secret string `json:"secret"`
 	// Ancestors are the IDs of the stores that this one was migrated from, to which older backups refer.
 	Ancestors []string `json:"ancestors,omitempty"`
+	// Reset is set if an ancestor was given up, and may therefore have content that this store lacks.
+	Reset bool `json:"reset,omitempty"`
 	// Incomplete is set in the destination of a migration until everything is copied.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
@@ -173,9 +179,9 @@ func (s *Service) match(p *place, m marker, record state.ContentStore) error {
 	switch err := s.checkOwner(p, m); {
 	case err != nil:
 		return err
-	case m.ID == "":
+	case m.ID == "" || m.ID == unused && record.ID != "":
 		return p.errMissing()
-	case m.Incomplete:
+	case m.Incomplete && m.ID != record.ID:
 		return fault.New(fault.Unavailable, msg.New("The migration to %s is incomplete. Run \"kiosc store migrate\" "+
 			"again.", p.name))
 	case record.ID != "" && m.ID != record.ID && !slices.Contains(m.Ancestors, record.ID):

@@ -12,7 +12,8 @@ const (
 	// uploadGrace is how long an upload may take from its first object to the command that refers to it.
 	uploadGrace = 24 * time.Hour
 	// backupSlack covers clock skew, the rounding of backup times, and the delay until a backup reads the state.
-	backupSlack = 5 * time.Minute
+	backupSlack   = 5 * time.Minute
+	recordTimeout = 5 * time.Second
 )
 
 // Retention says which content must be kept although the state does not refer to it.
@@ -53,11 +54,24 @@ func (s *Service) Retention() (Retention, error) {
 	return r, err
 }
 
-// RecordBackup protects the content of a backup that is about to be written.
-func (s *Service) RecordBackup(ctx context.Context, scheduled bool) error {
-	return s.recordBackups(ctx, state.BackupsRecorded{
-		Add: state.Backup{At: time.Now().UTC().Truncate(time.Minute), Scheduled: scheduled},
-	})
+// RecordBackup protects the content of a backup that is about to be written. Backups must work without a leader, so a
+// later check repeats a failed attempt.
+func (s *Service) RecordBackup(scheduled bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
+	defer cancel()
+	backup := state.Backup{At: time.Now().UTC().Truncate(time.Minute), Scheduled: scheduled}
+	if s.cfg.Node.Leader() == "" || s.recordBackups(ctx, state.BackupsRecorded{Add: backup}) != nil {
+		s.missed.Store(&backup)
+	}
+}
+
+func (s *Service) recordMissedBackup(ctx context.Context) (err error) {
+	if backup := s.missed.Load(); backup != nil {
+		if err = s.recordBackups(ctx, state.BackupsRecorded{Add: *backup}); err == nil {
+			s.missed.CompareAndSwap(backup, nil)
+		}
+	}
+	return err
 }
 
 // ReleaseBackups releases the content of the scheduled backups before the oldest one that still exists.

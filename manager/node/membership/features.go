@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kiosc/cluster/state"
+	"kiosc/manager/node/contentstore"
 )
 
 // raiseFeatures makes the highest feature level that all members know that of the cluster. One that isn't in contact
@@ -27,6 +28,12 @@ func (n *Controller) raiseFeatures(ctx context.Context) error {
 	reached, err := n.features()
 	if err != nil || common <= reached {
 		return err
+	}
+	// The secret comes first, so that every backup of a site with a content store has it.
+	if common >= state.LevelOf(&state.ContentStoreSet{}) && reached >= state.LevelOf(&state.ManagerSecretSet{}) {
+		if err := contentstore.CreateSecret(ctx, n.node, n.cfg.Keys); err != nil {
+			return err
+		}
 	}
 	if _, err := n.node.Propose(ctx, &state.FeatureLevelReached{Level: common}); err != nil {
 		return err

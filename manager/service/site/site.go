@@ -26,6 +26,7 @@ type Config struct {
 	Resources Resources
 	Rotations Rotations
 	Backups   Backups
+	Content   ContentStore
 	// Settings are all of this manager as it was started.
 	Settings []Setting
 	// Branding is what the institute shows on the pages; it may change at any time.

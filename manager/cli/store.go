@@ -1,0 +1,193 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"kiosc/cluster/human"
+	"kiosc/manager/client"
+)
+
+func newStore() *cobra.Command {
+	cmd := &cobra.Command{Use: "store", Short: "Manage the store of archived images and volume snapshots"}
+	cmd.AddCommand(newStoreStatus(), newStoreVerify(), newStoreMigrate(), newStoreReset())
+	return cmd
+}
+
+func newStoreStatus() *cobra.Command {
+	var admin connection
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show the location, usage and health of the content store",
+		Long:    "Checks that all managers share the content store, and shows what is unprotected.\n\n" + reachHelp,
+		Example: "  kiosc store status",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return output(cmd, &admin, printStore)(admin.Store(cmd.Context()))
+		},
+	}
+	admin.add(cmd)
+	addJSON(cmd, &admin.asJSON)
+	return cmd
+}
+
+func printStore(w io.Writer, s client.StoreStatus) error {
+	line := func(label, value string) { fmt.Fprintf(w, "%-21s%s\n", label+":", plain(value)) }
+	onOff := map[bool]string{true: "on", false: "off"}
+	line("Status", map[bool]string{true: "available", false: "unavailable"}[s.Available])
+	if s.Location != "" {
+		line("Location", s.Location)
+	}
+	if s.FreeBytes != nil {
+		line("Free space", human.Bytes(*s.FreeBytes))
+	}
+	for _, section := range s.Sections {
+		line("Used by "+section.Name, fmt.Sprintf("%s in %d objects", human.Bytes(section.Bytes), section.Objects))
+	}
+	line("Image archive", onOff[s.ImageArchive])
+	line("Scheduled snapshots", onOff[s.ScheduledSnapshots])
+	if s.OldestBackup != nil {
+		line("Keeps backups since", clock(*s.OldestBackup))
+	}
+	for _, job := range s.Jobs {
+		line("Job on "+job.Manager, job.Kind+", "+jobState(job))
+	}
+	for _, problem := range s.Problems {
+		line("Warning", problem)
+	}
+	if len(s.Managers) < 2 {
+		return nil
+	}
+	var rows [][]string
+	for _, m := range s.Managers {
+		rows = append(rows, []string{m.Name, m.Sharing, m.Location + m.Problem})
+	}
+	fmt.Fprintln(w)
+	return table(w, "MANAGER | SHARING | STORE", rows)
+}
+
+func jobState(job client.StoreJob) string {
+	progress := fmt.Sprintf("%d objects, %s", job.Objects, human.Bytes(job.Bytes))
+	switch {
+	case job.Finished == nil:
+		return "running: " + progress
+	case job.Error != "":
+		return "failed: " + job.Error
+	}
+	return "finished " + clock(*job.Finished) + ": " + progress
+}
+
+func newStoreVerify() *cobra.Command {
+	var admin connection
+	var in client.StoreVerifyInput
+	cmd := &cobra.Command{
+		Use: "verify", Short: "Check that archived images and snapshots are intact",
+		Long: "Checks that the store has every image and snapshot that the cluster refers to. The exit code is 1\n" +
+			"if any is missing or damaged. The check continues if you interrupt the command.\n\n" + reachHelp,
+		Example: "  kiosc store verify\n  kiosc store verify --full",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			job, err := admin.VerifyStore(cmd.Context(), in)
+			if err != nil {
+				return err
+			}
+			return followStoreJob(cmd, &admin, job, func(client.StoreJob) string { return "No problems found." })
+		},
+	}
+	admin.add(cmd)
+	addJSON(cmd, &admin.asJSON)
+	cmd.Flags().BoolVar(&in.Full, "full", false, "read all content and compare its checksums")
+	return cmd
+}
+
+func newStoreMigrate() *cobra.Command {
+	var admin connection
+	cmd := &cobra.Command{
+		Use: "migrate [DESTINATION]", Short: "Move the content store to another directory or to S3",
+		Long: "Copies the store to a directory on the managers or to s3://bucket/folder, verifies the copy, and\n" +
+			"switches all managers to it. The default destination is the managers' KIOSC_STORE. The old store\n" +
+			"is not deleted. The migration continues if you interrupt the command; if it fails, run the\n" +
+			"command again to resume it.\n\n" + reachHelp,
+		Example: "  kiosc store migrate /srv/kiosc-store\n  kiosc store migrate s3://kiosc/store",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var in client.StoreMigrateInput
+			if len(args) > 0 {
+				in.Destination = args[0]
+			}
+			job, err := admin.MigrateStore(cmd.Context(), in)
+			if err != nil {
+				return err
+			}
+			return followStoreJob(cmd, &admin, job, func(job client.StoreJob) string {
+				return fmt.Sprintf("The content store is now at %s (%d objects verified, %d copied).\nMake sure that "+
+					"KIOSC_STORE names it on all managers, then delete the old store.", plain(job.Destination),
+					job.Objects, job.Copied)
+			})
+		},
+	}
+	admin.add(cmd)
+	addJSON(cmd, &admin.asJSON)
+	return cmd
+}
+
+// followStoreJob reports the progress of a job until it ends, and returns its error.
+func followStoreJob(cmd *cobra.Command, admin *connection, job client.StoreJob,
+	success func(client.StoreJob) string) (err error) {
+	const pollEvery, reportEvery = 200 * time.Millisecond, 5 * time.Second
+	for reported := time.Now(); job.Finished == nil; {
+		select {
+		case <-time.After(pollEvery):
+		case <-cmd.Context().Done():
+			return cmd.Context().Err()
+		}
+		if job, err = admin.StoreJob(cmd.Context(), job.ID); err != nil {
+			return err
+		}
+		if job.Finished == nil && time.Since(reported) > reportEvery {
+			reported = time.Now()
+			fmt.Fprintln(cmd.ErrOrStderr(), jobState(job))
+		}
+	}
+	err = output(cmd, admin, func(w io.Writer, job client.StoreJob) error {
+		for _, problem := range job.Problems {
+			fmt.Fprintln(w, plain(problem))
+		}
+		if more := job.ProblemCount - len(job.Problems); more > 0 {
+			fmt.Fprintln(w, "and "+strconv.Itoa(more)+" more")
+		}
+		if job.Error == "" {
+			fmt.Fprintln(w, success(job))
+		}
+		return nil
+	})(job, nil)
+	if err == nil && job.Error != "" {
+		return errors.New(job.Error)
+	}
+	return err
+}
+
+func newStoreReset() *cobra.Command {
+	var admin connection
+	var yes bool
+	cmd := &cobra.Command{
+		Use: "reset", Short: "Replace a lost content store",
+		Long: "Gives up a store that no manager can find, and continues with the location in KIOSC_STORE.\n" +
+			"It deletes nothing.\n\n" + reachHelp,
+		Example: "  kiosc store reset --yes",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !yes {
+				return wrongUsage("this gives up the images and snapshots in the missing store; confirm with --yes")
+			}
+			return output(cmd, &admin, printStore)(admin.ResetStore(cmd.Context()))
+		},
+	}
+	admin.add(cmd)
+	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the store is lost")
+	return cmd
+}

@@ -1,0 +1,17 @@
+package matrix_test
+
+import (
+	"context"
+
+	"kiosc/cluster/msg"
+	"kiosc/manager/client"
+)
+
+type noContent struct{}
+
+func (noContent) Status(context.Context) (s client.StoreStatus, _ error)       { return s, nil }
+func (noContent) Verify(context.Context, bool) (j client.StoreJob, _ error)    { return j, nil }
+func (noContent) Migrate(context.Context, string) (j client.StoreJob, _ error) { return j, nil }
+func (noContent) Job(context.Context, string) (j client.StoreJob, _ error)     { return j, nil }
+func (noContent) Reset(context.Context) error                                  { return nil }
+func (noContent) Gaps() []msg.Text                                             { return nil }

@@ -1,0 +1,160 @@
+package contentstore
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kiosc/cluster/blob"
+	"kiosc/cluster/msg"
+	"kiosc/manager/client"
+)
+
+const (
+	usageTimeout = 5 * time.Second
+	// lowShare is the fraction of its disk below which the store is nearly full.
+	lowShare = 50
+)
+
+// Status checks the store and describes it.
+func (s *Service) Status(ctx context.Context) (client.StoreStatus, error) {
+	h := s.check(ctx)
+	self := client.StoreManager{ID: s.cfg.Node.ID(), Name: s.nameOf(s.cfg.Node.ID()), Sharing: client.StoreNotShared}
+	if h.place != nil {
+		self.Location = h.place.name
+	} else {
+		self.Problem = h.err.Error()
+	}
+	status := client.StoreStatus{
+		Location:           self.Location,
+		Available:          h.err == nil,
+		Problems:           append([]string{}, msg.Strings(s.Gaps())...),
+		ImageArchive:       s.ImageArchive(),
+		ScheduledSnapshots: s.ScheduledSnapshots(),
+		Sections:           []client.StoreSection{},
+		Jobs:               []client.StoreJob{},
+	}
+	if h.err == errUnchecked || h.err == errTooEarly {
+		status.Problems = append(status.Problems, h.err.Error())
+	}
+	if h.total > 0 {
+		status.FreeBytes = &h.free
+	}
+	if h.err == nil {
+		self.Sharing = client.StoreShared
+		listing, cancel := context.WithTimeout(ctx, usageTimeout)
+		defer cancel()
+		if sections, err := s.usage(listing, h.place); err == nil {
+			status.Sections = sections
+		}
+	}
+	status.Managers = append([]client.StoreManager{self}, h.others...)
+	keep, err := s.Retention()
+	if err != nil {
+		return status, err
+	}
+	if len(keep.Backups) > 0 {
+		status.OldestBackup = &keep.Backups[0]
+	}
+	lists, err := s.allJobs(ctx)
+	for _, list := range lists {
+		status.Jobs = append(status.Jobs, list[:min(len(list), 1)]...)
+	}
+	return status, err
+}
+
+func (s *Service) usage(ctx context.Context, store blob.Store) ([]client.StoreSection, error) {
+	list := make([]client.StoreSection, len(s.sections))
+	for i, section := range s.sections {
+		list[i].Name = strings.TrimSuffix(section.Prefix, "/")
+		if err := store.List(ctx, section.Prefix, func(object blob.Info) error {
+			list[i].Objects, list[i].Bytes = list[i].Objects+1, list[i].Bytes+object.Size
+			return nil
+		}); err != nil {
+			return nil, sectionError(section, err)
+		}
+	}
+	return list, nil
+}
+
+func size(sections []client.StoreSection) (bytes int64) {
+	for _, section := range sections {
+		bytes += section.Bytes
+	}
+	return bytes
+}
+
+// Gaps says what is unprotected as of the last check, including what an administrator has not turned on.
+func (s *Service) Gaps() []msg.Text {
+	h := s.health.Load()
+	gaps := s.problems(h)
+	if h.err == nil && !s.ScheduledSnapshots() {
+		gaps = append(gaps, "Scheduled snapshots are off, so volumes are not protected against the loss of a host. "+
+			"Turn them on in the site settings.")
+	}
+	if h.err == nil && !s.ImageArchive() {
+		gaps = append(gaps, "The image archive is off, so images are not protected against the loss of a registry. "+
+			"Turn it on in the site settings.")
+	}
+	return gaps
+}
+
+// Problems is the part of Gaps that deserves a notification: a site that does not use the store has none.
+func (s *Service) Problems() []msg.Text {
+	if !s.needed() {
+		return nil
+	}
+	return s.problems(s.health.Load())
+}
+
+func (s *Service) needed() bool {
+	record, err := s.record()
+	return err == nil && (record.ID != "" || s.ImageArchive() || s.ScheduledSnapshots())
+}
+
+func (s *Service) problems(h *health) (list []msg.Text) {
+	switch {
+	case h.err == errUnchecked || h.err == errTooEarly:
+		return nil
+	case h.err != nil:
+		return []msg.Text{msg.New("Volumes and images are not protected against the loss of a host or registry: "+
+			"snapshots and the image archive are unavailable. %s", msg.OfError(h.err))}
+	}
+	if apart := h.with(client.StoreNotShared); len(apart) > 0 {
+		list = append(list, msg.New("Some managers do not share the content store: %s. While one of them is the "+
+			"leader, volumes get no snapshots and images are not archived.", strings.Join(apart, ", ")))
+	}
+	if h.full || h.free < h.total/lowShare {
+		list = append(list, msg.New("The content store is nearly full: %s are left at %s. Snapshots and the image "+
+			"archive stop when it is full.", msg.Bytes(h.free), h.place.name))
+	}
+	if configured := s.cfg.Settings().Location; configured != "" && s.normalize(configured) != h.place.location {
+		list = append(list, msg.New("KIOSC_STORE does not name the content store: the store is at %s. Correct the "+
+			"setting, or run \"kiosc store migrate\" to move the store to %s.", h.place.name, configured))
+	}
+	return list
+}
+
+// Collectors returns the store's metrics.
+func (s *Service) Collectors() []prometheus.Collector {
+	gauge := func(name, help string, value func(*health) uint64) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			return float64(value(s.health.Load()))
+		})
+	}
+	flag := map[bool]uint64{true: 1}
+	return []prometheus.Collector{
+		gauge("kiosc_store_available", "1 if this manager can use the content store.",
+			func(h *health) uint64 { return flag[h.err == nil] }),
+		gauge("kiosc_store_needed", "1 if the content store has content, or snapshots or the image archive are on.",
+			func(*health) uint64 { return flag[s.needed()] }),
+		gauge("kiosc_store_full", "1 if the content store rejects writes for lack of space.",
+			func(h *health) uint64 { return flag[h.full || h.total > 0 && h.free == 0] }),
+		gauge("kiosc_store_free_bytes", "Space left for content in a directory store; 0 for S3.",
+			func(h *health) uint64 { return h.free }),
+		gauge("kiosc_store_size_bytes", "Size of the file system of a directory store; 0 for S3.",
+			func(h *health) uint64 { return h.total }),
+	}
+}

@@ -1,0 +1,99 @@
+package site
+
+import (
+	"context"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/manager/auth"
+	"kiosc/manager/client"
+	"kiosc/manager/service/timeline"
+)
+
+// ContentStore holds archived images and volume snapshots.
+type ContentStore interface {
+	Status(ctx context.Context) (client.StoreStatus, error)
+	Verify(ctx context.Context, full bool) (client.StoreJob, error)
+	Migrate(ctx context.Context, destination string) (client.StoreJob, error)
+	Job(ctx context.Context, id string) (client.StoreJob, error)
+	Reset(ctx context.Context) error
+	// Gaps says what is unprotected, and why. It does not block.
+	Gaps() []msg.Text
+}
+
+const (
+	// storePage is the manual's page about the content store.
+	storePage   = "/manual/store"
+	maxLocation = 512 // bytes
+)
+
+// StoreConcerns turns problems of the content store into concerns.
+func StoreConcerns(problems []msg.Text) (list []Concern) {
+	for _, text := range problems {
+		list = append(list, Concern{"store " + cause(text.String()), text, storePage, patience})
+	}
+	return list
+}
+
+// StoreGaps tells administrators what the content store does not protect.
+func (s *Service) StoreGaps(a auth.Actor) ([]Concern, error) {
+	if err := a.CheckAdmin(); err != nil || s.cfg.Content == nil {
+		return nil, err
+	}
+	return StoreConcerns(s.cfg.Content.Gaps()), nil
+}
+
+// Store checks the content store, for administrators.
+func (s *Service) Store(ctx context.Context, a auth.Actor) (client.StoreStatus, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return client.StoreStatus{}, err
+	}
+	return s.cfg.Content.Status(ctx)
+}
+
+// StoreJob returns the progress of a verification or migration, for administrators.
+func (s *Service) StoreJob(ctx context.Context, a auth.Actor, id string) (client.StoreJob, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return client.StoreJob{}, err
+	}
+	return s.cfg.Content.Job(ctx, id)
+}
+
+// VerifyStore starts a verification, for administrators.
+func (s *Service) VerifyStore(ctx context.Context, a auth.Actor, full bool) (client.StoreJob, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return client.StoreJob{}, err
+	}
+	return s.cfg.Content.Verify(ctx, full)
+}
+
+// MigrateStore starts a migration, for administrators. The event comes first, because a migration copies user data.
+func (s *Service) MigrateStore(ctx context.Context, a auth.Actor, destination string) (client.StoreJob, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return client.StoreJob{}, err
+	}
+	if len(destination) > maxLocation {
+		return client.StoreJob{}, fault.Field("destination", "The destination is too long.")
+	}
+	e := timeline.NewEvent(a, timeline.AppAdmin, "", "store_migrate", "request a migration of the content store")
+	e.Extra = map[string]string{"destination": destination}
+	if err := s.cfg.Timeline.RecordReading(ctx, e); err != nil {
+		return client.StoreJob{}, err
+	}
+	return s.cfg.Content.Migrate(ctx, destination)
+}
+
+// ResetStore replaces a lost content store, for administrators.
+func (s *Service) ResetStore(ctx context.Context, a auth.Actor) (client.StoreStatus, error) {
+	if err := a.CheckAdmin(); err != nil {
+		return client.StoreStatus{}, err
+	}
+	if err := s.cfg.Content.Reset(ctx); err != nil {
+		return client.StoreStatus{}, err
+	}
+	e := timeline.NewEvent(a, timeline.AppAdmin, "", "store_reset", "reset the content store")
+	if err := s.cfg.Timeline.RecordReading(ctx, e); err != nil {
+		return client.StoreStatus{}, err
+	}
+	return s.cfg.Content.Status(ctx)
+}
