@@ -121,6 +121,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: No backup was taken for two days
+      - alert: KioscStoreUnavailable
+        expr: kiosc_store_available == 0 and kiosc_store_needed == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The manager {{ $labels.instance }} cannot use the content store
+          description: Volumes and images may be unprotected. "kiosc store status" says why.
+      - alert: KioscStoreFull
+        expr: kiosc_store_full == 1 or kiosc_store_free_bytes / (kiosc_store_size_bytes > 0) < 0.05
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The content store of {{ $labels.instance }} is nearly full
+          description: Free disk space, or move the store with "kiosc store migrate".
       - alert: KioscWarnings
         expr: kiosc_warnings > 0 or kiosc_node_warnings > 0
         for: 15m

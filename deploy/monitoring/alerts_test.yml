@@ -154,6 +154,28 @@ tests:
       - {expr: *firing, eval_time: 118m, exp_samples: []}
       - {expr: *firing, eval_time: 122m, exp_samples: [{labels: '{alertname="KioscBackupOld"}', value: 1}]}
 
+  - name: KioscStoreUnavailable
+    interval: 1m
+    input_series: # m2 belongs to a site that does not use the store
+      - {series: 'kiosc_store_available{instance="m1"}', values: 1+0x9 0+0x30}
+      - {series: 'kiosc_store_needed{instance="m1"}', values: 1+0x40}
+      - {series: 'kiosc_store_available{instance="m2"}', values: 0+0x40}
+      - {series: 'kiosc_store_needed{instance="m2"}', values: 0+0x40}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - {expr: *firing, eval_time: 21m, exp_samples: [{labels: '{alertname="KioscStoreUnavailable"}', value: 1}]}
+
+  - name: KioscStoreFull
+    interval: 1m
+    input_series: # m2 uses S3
+      - {series: 'kiosc_store_free_bytes{instance="m1"}', values: 50+0x9 4+0x30}
+      - {series: 'kiosc_store_size_bytes{instance="m1"}', values: 100+0x40}
+      - {series: 'kiosc_store_free_bytes{instance="m2"}', values: 0+0x40}
+      - {series: 'kiosc_store_size_bytes{instance="m2"}', values: 0+0x40}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 24m, exp_samples: []}
+      - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="KioscStoreFull"}', value: 1}]}
+
   - name: KioscWarnings
     interval: 1m
     input_series:

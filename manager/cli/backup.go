@@ -33,8 +33,8 @@ func newBackup() *cobra.Command {
 			"with the passphrase. Any manager can be asked. The command succeeds once the file is verified:\n" +
 			"its checksum is right, and every secret in it opens with the key that it holds. If it fails,\n" +
 			"nothing is left and a file of that name stays as it was. Keep the passphrase elsewhere: without\n" +
-			"it the backup can't be restored. Images and what containers have written into themselves are not\n" +
-			"part of it.\n\n" +
+			"it the backup can't be restored. Images and volume snapshots are not in the backup but in the\n" +
+			"content store (\"kiosc store status\"). Files that containers wrote outside volumes are in neither.\n\n" +
 			"With - for the file the backup goes to standard output, as soon as it is verified in the\n" +
 			"directory for temporary files.\n\n" +
 			"With --verify it looks at a backup that is there, and talks to no manager. Without the\n" +
@@ -67,6 +67,8 @@ func newBackup() *cobra.Command {
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "Wrote %s, %d bytes, and verified that it can be restored.\n", args[0],
 				kept.Size)
+			fmt.Fprintln(cmd.ErrOrStderr(), "It contains no images or volumes. To recover those, you also need the "+
+				"content store; see \"kiosc store status\".")
 			warnIfUnencrypted(cmd, kept.Header)
 			return nil
 		},
@@ -233,6 +235,7 @@ func newRestore() *cobra.Command {
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "Restored cluster %s as of %s. Start it with: kiosc manager --data-dir %s\n",
 				header.ClusterID, clock(header.CreatedAt), v.DataDir)
+			fmt.Fprintln(cmd.ErrOrStderr(), "Set KIOSC_STORE to the site's content store to get images and volumes back.")
 			return nil
 		},
 	}
