@@ -31,10 +31,24 @@ type S3 struct {
 	process process
 }
 
+func s3Program(t testing.TB) string {
+	return filepath.Join(install(t, "github.com/versity/versitygw/cmd/", versityVersion, "versitygw"), "versitygw")
+}
+
+// S3Image creates a Docker image of the server, and returns the name of the published image that it stands in for.
+func S3Image(t testing.TB, name string) (published string) {
+	t.Helper()
+	link := filepath.Join(t.TempDir(), "versitygw") // the archive is written beside it
+	require.NoError(t, os.Symlink(s3Program(t), link))
+	docker(t, "import", "--change", `ENTRYPOINT ["/versitygw"]`, archive(t, link, "versitygw"), name)
+	t.Cleanup(func() { docker(t, "rmi", "-f", name) })
+	return "versity/versitygw:" + versityVersion
+}
+
 // StartS3 starts one with a bucket until the end of the test, at an address of this machine.
 func StartS3(t testing.TB, host, bucket string) *S3 {
 	t.Helper()
-	programs := install(t, "github.com/versity/versitygw/cmd/", versityVersion, "versitygw")
+	program := s3Program(t)
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	addr := net.JoinHostPort(host, strings.Split(FreeAddr(t), ":")[1])
@@ -54,7 +68,7 @@ func StartS3(t testing.TB, host, bucket string) *S3 {
 	require.NoError(t, os.MkdirAll(filepath.Join(s.Dir, bucket), 0o700))
 	require.NoError(t, os.Mkdir(at("about"), 0o700))
 	s.command = func() *exec.Cmd {
-		return exec.Command(filepath.Join(programs, "versitygw"), "--port", addr, "--access", s.AccessKey, "--secret",
+		return exec.Command(program, "--port", addr, "--access", s.AccessKey, "--secret",
 			s.SecretKey, "--cert", s.CAFile, "--key", at("key.pem"), "posix", "--sidecar", at("about"), s.Dir)
 	}
 	t.Cleanup(func() {
