@@ -100,6 +100,7 @@ var tests = map[string]func(*testing.T){
 	"ASetuidProgramWouldGain":          testASetuidProgramWouldGain,
 	"AForkBomb":                        testAForkBomb,
 	"Helpers":                          testHelpers,
+	"LoadedImagesAreVerified":          testLoadedImagesAreVerified,
 	"OutOfMemory":                      testOutOfMemory,
 }
 
