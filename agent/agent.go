@@ -11,6 +11,7 @@ import (
 	"kiosc/agent/content"
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
+	"kiosc/agent/volumejobs"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 )
@@ -73,6 +74,7 @@ type Agent struct {
 	files     *content.Server
 	firewall  *firewallSync
 	disk      diskSpace
+	volumes   *volumejobs.Jobs
 
 	stopping chan struct{} // closed when the shutdown begins
 
@@ -112,6 +114,7 @@ func New(cfg Config) *Agent {
 		Managers: a.conns.sessions,
 		Logger:   cfg.Logger,
 	})
+	a.volumes = volumejobs.New(cfg.Engine)
 	a.firewall = newFirewallSync(a)
 	return a
 }
@@ -121,6 +124,7 @@ func New(cfg Config) *Agent {
 // containers are left as they are.
 func (a *Agent) Run(stopped context.Context) error {
 	ctx, stop := context.WithCancel(context.WithoutCancel(stopped))
+	defer a.volumes.Close()
 	defer a.readiness.stop()
 	defer a.workers.stop()
 	defer a.followers.stop()

@@ -16,6 +16,7 @@ import (
 func (a *Agent) transferHandlers() transfer.Handlers {
 	h := make(transfer.Handlers)
 	a.handleImageJobs(h)
+	a.volumes.Register(h)
 	return h
 }
 

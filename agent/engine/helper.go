@@ -89,6 +89,7 @@ func (e *Engine) RunHelper(ctx context.Context, h Helper, talk func(*HelperStrea
 		return err
 	}
 	defer stream.conn.Close()
+	stream.ctx = ctx
 	context.AfterFunc(ctx, stream.conn.Close)
 	if talk != nil {
 		err = talk(stream)

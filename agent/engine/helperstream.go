@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"io"
 	"sync/atomic"
@@ -17,6 +18,7 @@ const stderrTail = 2 << 10
 
 // HelperStream is the standard input and output of a helper container. One goroutine may read while another writes.
 type HelperStream struct {
+	ctx    context.Context
 	conn   types.HijackedResponse
 	frames *attachReader
 	output *helper.Output
@@ -27,6 +29,9 @@ func newHelperStream(conn types.HijackedResponse, report func(helper.Report) err
 	frames := &attachReader{in: bufio.NewReaderSize(conn.Reader, 256<<10)}
 	return &HelperStream{conn: conn, frames: frames, output: helper.NewOutput(frames, report)}
 }
+
+// Context ends if the helper is canceled or evicted.
+func (s *HelperStream) Context() context.Context { return s.ctx }
 
 // Read returns io.EOF only after the mode has succeeded. A mode that fails may stop reading its input without closing
 // it, so read while writing.
