@@ -26,6 +26,7 @@ import (
 	"kiosc/manager/api"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/agents"
+	"kiosc/manager/control/archive"
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/control/snapshots"
 	"kiosc/manager/control/tasks"
@@ -76,6 +77,7 @@ type Manager struct {
 	disk        *disk.Monitor
 	store       *state.Store
 	content     *contentstore.Service
+	archive     *archive.Archive
 	node        *consensus.Node
 	health      *health.Health
 	peers       *peers.Peers
@@ -261,20 +263,22 @@ func (m *Manager) assembleDispatch() {
 		NoHandoff: m.noHandoff,
 	})
 	m.snapshots = new(snapshots.Controller)
+	m.assembleArchive()
 	m.dispatcher = dispatch.New(dispatch.Config{
-		Node:       m.node,
-		Self:       m.node.ID(),
-		Store:      m.store,
-		Agents:     m.hub,
-		Transfers:  m.hub,
-		Snapshots:  m.snapshots,
-		Tell:       m.peers.Tell,
-		Key:        m.own.Keys,
-		LastSeen:   func(node string) dispatch.LastContact { return m.nodes.HostSeen(node) },
-		Settings:   cfg.dispatchSettings(),
-		AppsAtRoot: cfg.Web.Apps != nil,
-		FileHost:   cfg.Site.Files.Host(),
-		Logger:     cfg.Logger,
+		Node:          m.node,
+		Self:          m.node.ID(),
+		Store:         m.store,
+		Agents:        m.hub,
+		Transfers:     m.hub,
+		ImageFallback: m.archive.Load,
+		Snapshots:     m.snapshots,
+		Tell:          m.peers.Tell,
+		Key:           m.own.Keys,
+		LastSeen:      func(node string) dispatch.LastContact { return m.nodes.HostSeen(node) },
+		Settings:      cfg.dispatchSettings(),
+		AppsAtRoot:    cfg.Web.Apps != nil,
+		FileHost:      cfg.Site.Files.Host(),
+		Logger:        cfg.Logger,
 	})
 }
 

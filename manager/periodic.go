@@ -23,7 +23,7 @@ const settle = 10 * time.Second
 
 // TaskNames are those of all periodic tasks. Some of them exist only with certain settings.
 var TaskNames = []string{"check", "drop-uploads", "prune-timeline", "sync", "stop-expired", "stop-inactive", "orphans",
-	"release-seats", ldapTask, upstream.SyncTask, backupTask, acme.TaskName, contentstore.CollectTask,
+	"release-seats", archiveTask, ldapTask, upstream.SyncTask, backupTask, acme.TaskName, contentstore.CollectTask,
 	contentstore.VerifyTask}
 
 // periodic are the tasks that the leader does now and then. Settings may give each another schedule.
@@ -69,7 +69,7 @@ func (m *Manager) periodic() []tasks.Task {
 // registerTasks has the leader run the periodic tasks.
 func (m *Manager) registerTasks() error {
 	for _, t := range slices.Concat(m.periodic(), m.directoryTask(), m.upstreamTask(), m.backupTask(),
-		m.certificatesTask()) {
+		m.archiveTask(), m.certificatesTask()) {
 		if err := m.tasks.Register(t); err != nil {
 			return err
 		}

@@ -31,6 +31,7 @@ func (m *Manager) newServices() *service.Services {
 		Progress:    m.dispatcher,
 		Usage:       m.usage,
 		Images:      m.hub,
+		ImageStore:  m.content.Await,
 		Hosts:       m.hub,
 		Transfers:   m.hub,
 		Snapshots:   m.snapshots,

@@ -44,7 +44,7 @@ func sharesOf(v projects.QuotaView) []shareView {
 	cpus := func(milli int64) msg.Text { return msg.Number(human.CPUs(milli)) }
 	return []shareView{one("Running containers", v.Running, count), one("CPUs", v.CPUs, cpus),
 		one("Memory", v.Memory, msg.Bytes),
-		one("Small files", v.Files, msg.Bytes)}
+		one("Small files", v.Files, msg.Bytes), one("Pushed images", v.Images, msg.Bytes)}
 }
 
 // limited are the shares that have a limit.
@@ -135,6 +135,7 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 			"one without a limit. One that has neither can't be started then."),
 		limit("memory", "Memory", shares[2], "Likewise for memory, such as 32 GiB."),
 		limit("files", "Small files", shares[3], "All small files together, such as 100 MiB."),
+		limit("images", "Pushed images", shares[4], "The uncompressed size of all pushed images, such as 20 GiB."),
 	}
 	return p, project, nil
 }
@@ -152,14 +153,15 @@ func (ui *UI) setQuota(v *request) error {
 	if err != nil {
 		return err
 	}
-	var texts [4]string
+	var texts [5]string
 	for i := range p.Fields {
 		p.Fields[i].Value = strings.Clone(v.FormValue(p.Fields[i].Name))
 		if texts[i] = strings.TrimSpace(p.Fields[i].Value); texts[i] == "" {
 			texts[i] = spec.NoQuota
 		}
 	}
-	change, err := spec.QuotaText{Running: texts[0], CPUs: texts[1], Memory: texts[2], Files: texts[3]}.Parse()
+	change, err := spec.QuotaText{Running: texts[0], CPUs: texts[1], Memory: texts[2], Files: texts[3],
+		Images: texts[4]}.Parse()
 	if err == nil {
 		_, err = ui.svc.Projects.SetQuota(v.UserContext(), v.Actor, project, change)
 	}

@@ -70,6 +70,7 @@ var projectTabs = []struct {
 	{"Overview", "/project/", auth.FindProject, true},
 	{"Containers", "/containers/", auth.ViewContainer, false},
 	{"Templates", "/containertemplates/project/", auth.ViewTemplate, false},
+	{"Images", "/containers/images/", auth.ManageImages, false},
 	{"Registries", "/containers/registries/", auth.ManageCredentials, false},
 	{"Small files", "/files/", auth.ViewFiles, false},
 	{"Members", "/project/members/", auth.ViewMembers, true},

@@ -124,6 +124,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerTyping(app)
 	ui.registerTemplates(app)
 	ui.registerRegistries(app)
+	ui.registerImages(app)
 	ui.registerActions(app)
 	ui.registerBulk(app)
 	ui.registerList(app)

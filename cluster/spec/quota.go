@@ -10,7 +10,7 @@ import (
 
 // QuotaChange says what becomes of a quota: nil leaves a number as it is, a pointer to nil ends that quota.
 type QuotaChange struct {
-	Running, MilliCPUs, MemoryBytes, FileBytes **int64
+	Running, MilliCPUs, MemoryBytes, FileBytes, ImageBytes **int64
 }
 
 // NoQuota is how people write that there is no quota.
@@ -22,6 +22,7 @@ type QuotaText struct {
 	CPUs    string // such as 2.5
 	Memory  string // such as 8 GiB
 	Files   string // such as 100 MiB
+	Images  string // such as 20 GiB
 }
 
 // Parse reads the text. The error names the fields that are wrong.
@@ -48,6 +49,7 @@ func (t QuotaText) Parse() (change QuotaChange, err error) {
 	change.MilliCPUs = read("cpus", t.CPUs, "Enter a number of CPUs such as 2 or 0.5, or none.", notation.CPUs)
 	change.MemoryBytes = read("memory", t.Memory, "Enter a size such as 8 GiB, or none.", notation.Memory)
 	change.FileBytes = read("files", t.Files, "Enter a size such as 100 MiB, or none.", notation.Size)
+	change.ImageBytes = read("images", t.Images, "Enter a size such as 8 GiB, or none.", notation.Size)
 	return change, wrong.Err()
 }
 

@@ -135,6 +135,12 @@ var commandTable = []commandRow{
 	row[BackupsRecorded](182, 6, harmless),
 	row[VolumeDeleted](220, 6, harmless),
 	row[VolumeConflictDiscarded](221, 6, harmless),
+	row[ImageUploadStarted](200, 6, harmless),
+	row[ImageBlobStored](201, 6, harmless),
+	row[ImageArchived](202, 6, harmless),
+	row[ImageRemoved](203, 6),
+	row[ImagesExpired](204, 6, harmless),
+	row[ImageBlobsCondemned](205, 6),
 }
 
 // trait is a set of optional properties of a command.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/oci"
 )
 
 // relate sets the fields that a manager derives from the state or from other fields, and that no user can choose.
@@ -220,6 +222,20 @@ func (g *generator) relateContent(v any) {
 		c.Sealed = g.sealed()
 	case *RegistryRemoved:
 		c.Project = anyRecord[Registry](g, bucketRegistries).Project
+	case *oci.Blob:
+		*c = oci.BlobOf([]byte{byte(g.IntN(2))})
+	case *ImageUploadStarted:
+		c.Blobs = append(c.Blobs, oci.BlobOf([]byte{0}), oci.BlobOf([]byte{1}))
+	case *ImageBlobStored:
+		c.Project, _, _ = strings.Cut(g.anyKey(bucketBlobUploads), "\x00")
+	case *ArchivedImage:
+		c.Project, _, _ = strings.Cut(g.anyKey(bucketBlobUploads), "\x00")
+		if g.oneIn(2) {
+			c.Pushed, c.Config, c.Layers = true, c.Manifest, nil
+		}
+	case *ImageRemoved:
+		image := anyRecord[ArchivedImage](g, bucketArchivedImages)
+		c.Project, c.Manifest = image.Project, image.Manifest.Digest
 	}
 }
 

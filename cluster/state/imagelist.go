@@ -60,6 +60,9 @@ func (tx *Tx) ImageAllowList() (patterns []string, err error) {
 
 // ImageAllowed tells whether the site allows an image, as Spec.Image gives it.
 func (tx *Tx) ImageAllowed(image string) (bool, error) {
+	if tx.FeatureLevel() >= ImageArchive && RegistryOf(image) == reservedRegistry {
+		return false, nil
+	}
 	patterns, err := tx.ImageAllowList()
 	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { return MatchImage(p, image) }), err
 }
@@ -70,9 +73,13 @@ func (tx *Tx) CheckImage(s *spec.Spec) error {
 	if err != nil || allowed {
 		return err
 	}
-	text := msg.New("The image %s is not allowed on this site. Choose another one, or ask the people who run this "+
-		"site to allow it.", fullImage(s.Image()))
+	text := notAllowed(s.Image())
 	return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"repository": {text}}}
+}
+
+func notAllowed(image string) msg.Text {
+	return msg.New("The image %s is not allowed on this site. Choose another one, or ask the people who run this "+
+		"site to allow it.", fullImage(image))
 }
 
 // checkStart refuses an action that starts a container whose image the site doesn't allow any more, or whose project

@@ -24,6 +24,8 @@ type Quota struct {
 	MilliCPUs, MemoryBytes *int64
 	// FileBytes counts small files, uploads under way included.
 	FileBytes *int64
+	// ImageBytes counts pushed images.
+	ImageBytes *int64 `cbor:",omitempty"`
 	// Volume and Layer limit each volume and each writable layer, not their sum.
 	Volume, Layer SizeLimit `cbor:",omitzero"`
 }
@@ -32,7 +34,7 @@ func (q Quota) validate() error {
 	f := fault.Fields{}
 	for field, n := range map[string]*int64{"running": q.Running, "cpus": q.MilliCPUs, "memory": q.MemoryBytes,
 		"files": q.FileBytes, "volume_default": &q.Volume.Default, "volume_max": &q.Volume.Max,
-		"layer_default": &q.Layer.Default, "layer_max": &q.Layer.Max} {
+		"layer_default": &q.Layer.Default, "layer_max": &q.Layer.Max, "images": q.ImageBytes} {
 		if n != nil && (*n < 0 || *n > spec.MaxQuota) {
 			f.Add(field, "Give a number from 0, or nothing for no quota.")
 		}
@@ -59,6 +61,9 @@ type QuotaSet struct {
 }
 
 func (c *QuotaSet) needs() FeatureLevel {
+	if c.Quota.ImageBytes != nil {
+		return ImageArchive
+	}
 	if c.Quota.Volume != (SizeLimit{}) || c.Quota.Layer != (SizeLimit{}) {
 		return DiskLimits
 	}

@@ -73,6 +73,7 @@ func (a *API) Register(app *fiber.App) {
 	a.registerProjects(app)
 	a.registerTimeline(app)
 	a.registerNotices(app)
+	a.registerImages(app)
 	if !a.service.Files.Off() {
 		a.registerFiles(app)
 	}

@@ -67,6 +67,7 @@ func asQuota(v projects.QuotaView) client.Quota {
 		CPUs:    share(v.CPUs, 1000),
 		Memory:  share(v.Memory, 1),
 		Files:   share(v.Files, 1),
+		Images:  share(v.Images, 1),
 	}
 }
 
@@ -110,6 +111,7 @@ func (a *API) setQuota(c *fiber.Ctx, actor auth.Actor, project string) error {
 			MilliCPUs:   in.limit("cpus", 1000, notation.CPUs),
 			MemoryBytes: in.limit("memory", 1, notation.Memory),
 			FileBytes:   in.limit("files", 1, notation.Size),
+			ImageBytes:  in.limit("images", 1, notation.Size),
 		}
 	})
 	if err != nil {

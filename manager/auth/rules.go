@@ -31,6 +31,8 @@ const (
 	UnpauseContainer Right = "containers.unpause_container"
 	// ManageCredentials is to see which registries a project has passwords for, and to change them.
 	ManageCredentials Right = "containers.manage_credentials"
+	// ManageImages is to push images to a project, and to remove them.
+	ManageImages Right = "containers.manage_images"
 	// ShareApp is to let people without an account open an app by a link, to see such links and to revoke them.
 	ShareApp Right = "containers.share"
 
@@ -125,6 +127,7 @@ var rights = map[Right]rule{
 	PauseContainer:    {roles: workers, change: true, scope: state.ScopeOperate},
 	UnpauseContainer:  {roles: workers, change: true, scope: state.ScopeOperate},
 	ManageCredentials: {roles: managers, change: true},
+	ManageImages:      {roles: workers, change: true},
 	ShareApp:          {roles: managers},
 
 	ViewTemplate:      {roles: members, scope: state.ScopeRead},

@@ -86,6 +86,7 @@ func newRoot() *cobra.Command {
 	}
 	root.AddCommand(
 		newProject(), newMember(), newContainer(), newTemplate(), newFile(), newLink(), newRegistry(), newQuota(),
+		newImage(),
 		newUser(), newToken(), newAudit(), newImageAllowList(), newDataMount(), newSettings(), newNotice(),
 		newVolume(), newAnnouncement(), newSync(), newRemoteSite(),
 		newCluster(), newManagerSet(), newNode(), newDocker(), newTask(), newStore(), newJoinToken(), newImport(),

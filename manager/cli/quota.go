@@ -23,15 +23,15 @@ func newQuota() *cobra.Command {
 	return cmd
 }
 
-const quotaHead = "PROJECT | UUID | RUNNING | CPUS | MEMORY | SMALL FILES"
+const quotaHead = "PROJECT | UUID | RUNNING | CPUS | MEMORY | SMALL FILES | IMAGES"
 
 func newQuotaList() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List the quotas with what is used of them",
 		Long: "Lists the quotas of the whole site and of each project, with what is used of them: containers\n" +
-			"that run or start, their CPU and memory limits, and small files. With --json sizes are " +
-			"bytes.\n\n" + reachHelp,
+			"that run or start, their CPU and memory limits, small files and pushed images. With --json sizes\n" +
+			"are bytes.\n\n" + reachHelp,
 		Example: "  kiosc quota ls --data-dir /var/lib/kiosc",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -62,6 +62,7 @@ func showQuotas(w io.Writer, all []client.Quota) error {
 			usageText(q.CPUs, number),
 			usageText(q.Memory, human.Bytes[float64]),
 			usageText(q.Files, human.Bytes[float64]),
+			usageText(q.Images, human.Bytes[float64]),
 		})
 	}
 	return table(w, quotaHead, rows)
@@ -103,7 +104,8 @@ func newQuotaSet() *cobra.Command {
 	cmd.Flags().StringVar(&in.CPUs, "cpus", "", "CPUs that they may use, such as 2.5, or none")
 	cmd.Flags().StringVar(&in.Memory, "memory", "", "memory that they may use, such as 8g, or none")
 	cmd.Flags().StringVar(&in.Files, "files", "", "bytes of small files, such as 100m, or none")
-	cmd.MarkFlagsOneRequired("running", "cpus", "memory", "files")
+	cmd.Flags().StringVar(&in.Images, "images", "", "bytes of pushed images, such as 20g, or none")
+	cmd.MarkFlagsOneRequired("running", "cpus", "memory", "files", "images")
 	return cmd
 }
 
@@ -127,6 +129,7 @@ func limits(change spec.QuotaChange) client.QuotaInput {
 		CPUs:    limit(change.MilliCPUs, 1000.0),
 		Memory:  limit(change.MemoryBytes, int64(1)),
 		Files:   limit(change.FileBytes, int64(1)),
+		Images:  limit(change.ImageBytes, int64(1)),
 	}
 }
 

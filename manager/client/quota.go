@@ -10,6 +10,7 @@ type Quota struct {
 	CPUs    QuotaUsage `json:"cpus"`
 	Memory  QuotaUsage `json:"memory"` // bytes
 	Files   QuotaUsage `json:"files"`  // bytes
+	Images  QuotaUsage `json:"images"` // bytes of pushed images
 }
 
 // QuotaUsage is the usage and limit of one resource.
@@ -24,6 +25,7 @@ type QuotaInput struct {
 	CPUs    Optional[*float64] `json:"cpus,omitzero"`
 	Memory  Optional[*int64]   `json:"memory,omitzero"` // bytes
 	Files   Optional[*int64]   `json:"files,omitzero"`  // bytes
+	Images  Optional[*int64]   `json:"images,omitzero"` // bytes
 }
 
 // Quotas lists the quotas of the site and all projects.

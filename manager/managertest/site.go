@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/blob/dir"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/spec"
@@ -32,6 +33,8 @@ type Site struct {
 	*Node
 	*server
 	Service *service.Services
+	// Content is the content store for images.
+	Content dir.Store
 	// Level is the feature level that Bootstrap reaches.
 	Level state.FeatureLevel
 	// What Fill has made. Users have their ids by name, Sessions the secrets of their sessions.
@@ -48,8 +51,11 @@ func New(t *testing.T, cfg service.Config) *Site {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Site{Node: n, Service: service.New(cfg), Level: state.KnownLevel, Users: make(map[string]string),
+	s := &Site{Node: n, Content: dir.Store{Root: Dir(t)}, Level: state.KnownLevel, Users: make(map[string]string),
 		Sessions: make(map[string]string)}
+	cfg.ImageStore = s.ContentStore
+	s.Service = service.New(cfg)
+	return s
 }
 
 // Bootstrap makes the cluster and its Docker host.

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"time"
 
+	"kiosc/cluster/blob"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -70,19 +71,20 @@ type Config struct {
 	OpenID      *oidc.Client // nil for none
 	OpenIDRules people.GroupRules
 
-	Cluster   site.Cluster
-	Tasks     site.Tasks
-	Resources site.Resources
-	Rotations site.Rotations
-	Backups   site.Backups
-	Content   site.ContentStore
-	Progress  apps.Progress
-	Usage     apps.Usage
-	Images    images.Checker
-	Hosts     apps.Hosts
-	Transfers transfer.Runner
-	Snapshots volumes.Snapshots
-	Moved     func(state.Access)
+	Cluster    site.Cluster
+	Tasks      site.Tasks
+	Resources  site.Resources
+	Rotations  site.Rotations
+	Backups    site.Backups
+	Content    site.ContentStore
+	Progress   apps.Progress
+	Usage      apps.Usage
+	Images     images.Checker
+	ImageStore func(context.Context) (blob.Store, error)
+	Hosts      apps.Hosts
+	Transfers  transfer.Runner
+	Snapshots  volumes.Snapshots
+	Moved      func(state.Access)
 	// Screenshot is that of apps.Config.
 	Screenshot func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error)
 
@@ -218,6 +220,7 @@ func New(cfg Config) *Services {
 		Apps:     s.Apps,
 		Sealer:   cfg.Sealer,
 		Checker:  cfg.Images,
+		Content:  cfg.ImageStore,
 		Logger:   cfg.Logger,
 	})
 	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})

@@ -87,7 +87,9 @@ func (s *Site) jsonFields(name string, schema *openapi3.Schema) []Field {
 	switch {
 	case schema == nil:
 	case schema.Type.Includes("array"):
-		return []Field{shaped("[%s]")}
+		list := shaped("[%s]")
+		list.literal = schema.Items != nil && schema.Items.Value.Type.Includes("object")
+		return []Field{list}
 	case schema.Type.Includes("object"):
 		fields := []Field{whole, shaped(`{%s:"text"}`), shaped(`{"a":%s}`)}
 		if name == "settings" {
@@ -105,6 +107,8 @@ func (s *Site) attach(r *Request, field string) {
 	r.content = picture
 	if r.Path == adminAPI+"import" {
 		r.content = s.expand("{export}")
+	} else if strings.Contains(r.Path, "/image-blob/") {
+		r.content = imageConfig
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/oci"
 	"kiosc/deploy/testbed"
 	"kiosc/deploy/testbed/simhost"
 	"kiosc/webui"
@@ -54,6 +55,9 @@ var restFixtures = map[string]struct{ request, key string }{
 	"parameters": {"PATCH /containers/api/update/{container} " +
 		`{"instances":"per user","parameters":{"t":"text","n":"number 0 10"}}`, ""},
 
+	"imageUpload": {`POST /containers/api/images/upload/{project} {"name":"app","blobs":[` + imageBlob + `]}`, ""},
+	"image":       {`POST /containers/api/images/{project} {"name":"{unique}","config":"{imageConfig}"}`, "name"},
+
 	"node":              {"GET " + adminAPI + "nodes/retrieve/simulated", "id"},
 	"mount":             {"PUT " + adminAPI + `data-mounts/set/{unique} {"source":"/srv/data"}`, "name"},
 	"grant":             {"POST " + adminAPI + `data-mounts/give/{mount} {"project":"{project}"}`, ""},
@@ -63,6 +67,14 @@ var restFixtures = map[string]struct{ request, key string }{
 	"siteSecret":        {newSite, "secret"},
 	"upstream":          {"PUT " + adminAPI + `upstream {"name":"upstream","url":"{upstreamURL}","secret":"s"}`, ""},
 }
+
+// imageConfig is an image without layers.
+const imageConfig = `{"os":"linux","architecture":"amd64","rootfs":{"type":"layers"}}`
+
+var (
+	imageDigest = oci.BlobOf([]byte(imageConfig)).Digest
+	imageBlob   = fmt.Sprintf(`{"digest":%q,"size":%d}`, imageDigest, len(imageConfig))
+)
 
 // picture is a PNG, whose bytes include NUL and invalid UTF-8.
 var picture = func() string {
@@ -128,6 +140,12 @@ func (s *Site) create(fixture string) string {
 		s.attach(&r, "file")
 		r.set(InBody, "name", s.expand("{unique}"))
 		return s.valueOf(s.must(s.Send(r)), uuidKey)
+	case "imageConfig":
+		path := s.expand("{imageUpload}/files/api/image-blob/{project}/") + imageDigest
+		r := Request{Route: Route{Method: http.MethodPost, Path: path}}
+		s.attach(&r, "file")
+		s.must(s.Send(r))
+		return imageDigest
 	case "export":
 		export, err := os.ReadFile("../../../manager/service/importer/dump/testdata/export.json")
 		require.NoError(s.t, err)

@@ -44,11 +44,15 @@ func nextImage(in *state.Instance) transfer.Image {
 
 func (l *leadership) imageRequest(in *state.Instance, node string,
 	progress func(msg.Text, int)) (r imagecopy.Request, err error) {
-	r.Image, r.Timeout, r.Progress = nextImage(in), time.Duration(in.Timeout)*time.Second, progress
+	r.Timeout, r.Progress = time.Duration(in.Timeout)*time.Second, progress
 	r.Target = imagecopy.Host{ID: node, Name: l.d.store.NodeName(node), Trusted: true}
 	project := in.Project
 	r.HasRun = func(digest string) bool { return l.d.hasRun(project, digest) }
 	err = l.d.store.View(func(tx *state.Tx) (err error) {
+		if in, err = tx.WithPushedImage(in); err != nil {
+			return err
+		}
+		r.Image = nextImage(in)
 		if r.Login, err = l.d.login(tx, in); err != nil {
 			return err
 		}

@@ -29,13 +29,22 @@ type survey struct {
 	running bool
 }
 
+// surveyedImage is nextImage with pushed images, so that a host's own image of the same name attracts no start.
+func (d *Dispatcher) surveyedImage(in *state.Instance) transfer.Image {
+	_ = d.store.View(func(tx *state.Tx) (err error) { // the order reports an error
+		in, err = tx.WithPushedImage(in)
+		return err
+	})
+	return nextImage(in)
+}
+
 func surveyKey(image transfer.Image) string {
 	return fmt.Sprint(image.Project, " ", image.Name, " ", image.PullPolicy, " ", image.Exact, image.Replaces)
 }
 
 // locateImage starts a survey if one is due, and reports whether the placement of c can proceed.
 func (p *placer) locateImage(ctx context.Context, c *state.Instance) bool {
-	image := nextImage(c)
+	image := p.d.surveyedImage(c)
 	if !p.copiesImages() || len(p.homes[c.ID]) > 0 || len(p.ids) < 2 ||
 		image.Exact == nil && !imagecopy.Substitutes(image, imagecopy.Holder{}) {
 		return true
@@ -114,7 +123,7 @@ func (d *Dispatcher) mayBePrivate(image transfer.Image) (private bool) {
 
 // preferImage adds the result of the latest survey to a placement.
 func (p *placer) preferImage(want *schedule.Want) {
-	image := nextImage(want.Instance)
+	image := p.d.surveyedImage(want.Instance)
 	var holders []imagecopy.Holder
 	p.lead.images.update(func() {
 		if s := p.lead.images.surveys[surveyKey(image)]; s != nil {

@@ -76,7 +76,9 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 	}
 	var v *visitor
 	err = d.store.View(func(tx *state.Tx) (err error) {
-		v, err = visitorOf(tx, c, d.cfg.FileHost)
+		if c, err = tx.WithPushedImage(c); err == nil {
+			v, err = visitorOf(tx, c, d.cfg.FileHost)
+		}
 		return err
 	})
 	if err != nil {

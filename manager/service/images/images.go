@@ -1,13 +1,17 @@
-// Package images implements the use cases for images: the site's allowlist, registry credentials, and image lookup.
+// Package images implements the use cases for images: the site's allowlist, registry credentials, image lookup, and
+// pushed images.
 //
 // Invariants:
 //   - A registry password never appears in a response, and is stored only sealed.
 //   - A lookup contacts only registries that a Docker host has pulled from before.
+//   - A push names only blobs that its project has sent, and its responses do not depend on other projects' blobs.
 package images
 
 import (
+	"context"
 	"log/slog"
 
+	"kiosc/cluster/blob"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -22,14 +26,17 @@ type Config struct {
 	Apps     *apps.Service
 	Sealer   auth.Sealer
 	Checker  Checker // nil disables lookups on Docker hosts
-	Logger   *slog.Logger
+	// Content returns the content store, or a user-facing error. Nil disables pushes.
+	Content func(context.Context) (blob.Store, error)
+	Logger  *slog.Logger
 }
 
 // Service is safe for concurrent use.
 type Service struct {
-	cfg   Config
-	store *state.Store
-	cache cache
+	cfg     Config
+	store   *state.Store
+	cache   cache
+	uploads uploadCounter
 }
 
 // New returns a Service.

@@ -78,11 +78,16 @@ func (s *Service) UsedImages(a auth.Actor) ([]string, error) {
 		return nil, err
 	}
 	seen := make(map[string]bool)
-	err = s.cfg.Apps.EachProject(a, auth.ViewContainer, func(_ *state.Tx, p state.Project) error {
+	err = s.cfg.Apps.EachProject(a, auth.ViewContainer, func(tx *state.Tx, p state.Project) error {
 		for _, repository := range used.repositories[p.ID] {
 			seen[repository] = true
 		}
-		return nil
+		tags, err := tx.ImageTagsOf(p.ID)
+		for _, tag := range tags {
+			name := state.ShortImage(tag.Name)
+			seen[name[:max(0, strings.LastIndexByte(name, ':'))]] = true
+		}
+		return err
 	})
 	all := slices.Sorted(maps.Keys(seen))
 	return all[:min(len(all), maxUsed)], err
@@ -131,6 +136,9 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 	if why := s.imageProblem(project, &image); why != "" {
 		return FoundImage{Problem: why}, nil
 	}
+	if found, err = s.findPushed(project, name); err != nil || found.Found {
+		return found, err
+	}
 	used, err := s.usedImages()
 	if err != nil || s.cfg.Checker == nil {
 		return found, err
@@ -154,6 +162,15 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 	if err == nil && known {
 		s.cache.put(key, found)
 	}
+	return found, err
+}
+
+func (s *Service) findPushed(project, name string) (found FoundImage, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		image, ok, err := tx.PushedImage(project, name)
+		found = FoundImage{Found: ok, Ports: image.Ports, Volumes: new(spec.Spec).Unmounted(image.Volumes)}
+		return err
+	})
 	return found, err
 }
 

@@ -21,6 +21,7 @@ type QuotaView struct {
 	CPUs    Share    `json:"cpus"`    // thousandths
 	Memory  Share    `json:"memory"`  // bytes
 	Files   Share    `json:"files"`   // bytes
+	Images  Share    `json:"images"`  // bytes
 }
 
 // Share is how much of something is used, and how much there is: nil for no quota.
@@ -31,7 +32,8 @@ type Share struct {
 
 // Any tells whether there is a quota of anything.
 func (v QuotaView) Any() bool {
-	return v.Running.Limit != nil || v.CPUs.Limit != nil || v.Memory.Limit != nil || v.Files.Limit != nil
+	return v.Running.Limit != nil || v.CPUs.Limit != nil || v.Memory.Limit != nil || v.Files.Limit != nil ||
+		v.Images.Limit != nil
 }
 
 // SiteTitle stands for the whole site where projects have their titles.
@@ -51,6 +53,9 @@ func quotaView(tx *state.Tx, project string, title msg.Text) (v QuotaView, err e
 	}
 	v.Running, v.CPUs = Share{used.Running, q.Running}, Share{used.MilliCPUs, q.MilliCPUs}
 	v.Memory, v.Files = Share{used.MemoryBytes, q.MemoryBytes}, Share{files.Bytes, q.FileBytes}
+	if v.Images.Limit = q.ImageBytes; err == nil {
+		v.Images.Used, err = tx.PushedBytes(project)
+	}
 	return v, err
 }
 
@@ -133,7 +138,7 @@ func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
 		now *(*int64)
 		to  **int64
 	}{{&q.Running, change.Running}, {&q.MilliCPUs, change.MilliCPUs}, {&q.MemoryBytes, change.MemoryBytes},
-		{&q.FileBytes, change.FileBytes}} {
+		{&q.FileBytes, change.FileBytes}, {&q.ImageBytes, change.ImageBytes}} {
 		if one.to != nil {
 			*one.now = *one.to
 		}

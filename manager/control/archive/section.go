@@ -1,0 +1,118 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"slices"
+	"time"
+
+	"kiosc/cluster/blob"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/oci"
+	"kiosc/cluster/state"
+)
+
+const (
+	// deleteBatch is how many blobs are condemned at a time.
+	deleteBatch = 100
+	// deleteTimeout leaves a margin for the clocks of other managers.
+	deleteTimeout = state.CondemnedLife / 5
+	// maxGarbage bounds the memory of one collection. The next one continues.
+	maxGarbage = 100_000
+)
+
+// Verify reports each image that has a missing or damaged blob. Unless full is set, it compares only sizes.
+func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, report func(msg.Text)) error {
+	var images []state.ArchivedImage
+	titles := make(map[string]string)
+	err := a.state.View(func(tx *state.Tx) error {
+		projects, err := tx.Projects()
+		for _, p := range projects {
+			titles[p.ID] = p.Title
+		}
+		return errors.Join(err, tx.EachArchivedImage(func(i state.ArchivedImage) bool {
+			images = append(images, i)
+			return true
+		}))
+	})
+	if err != nil {
+		return err
+	}
+	intact := make(map[oci.Blob]bool)
+	for _, image := range images {
+		for _, b := range image.Blobs() {
+			if _, known := intact[b]; !known {
+				if intact[b], err = isIntact(ctx, store, b, full); err != nil {
+					return err
+				}
+			}
+			if !intact[b] {
+				report(msg.New("The object %s of the image %s in the project %s is missing or damaged.",
+					oci.Key(b.Digest), state.ShortImage(image.Name), titles[image.Project]))
+			}
+		}
+	}
+	return nil
+}
+
+func isIntact(ctx context.Context, store blob.Store, b oci.Blob, full bool) (bool, error) {
+	if !full {
+		return oci.Has(ctx, store, b)
+	}
+	err := oci.Copy(ctx, io.Discard, store, b)
+	if errors.Is(err, oci.ErrMismatch) || errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// Collect deletes the blobs that no image or upload needs, unless they were written or released after keepSince. Calls
+// must not overlap.
+func (a *Archive) Collect(ctx context.Context, store blob.Store, keepSince time.Time) error {
+	sweep := state.ImageBlobsCondemned{KeepSince: keepSince.UTC(), At: time.Now().UTC()}
+	var needed map[string]bool
+	var due bool
+	err := a.state.View(func(tx *state.Tx) (err error) {
+		if needed, err = sweep.NeededBlobs(tx); err == nil {
+			due, err = sweep.Due(tx)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	var garbage []string
+	err = store.List(ctx, oci.Prefix, func(info blob.Info) error {
+		// After a restore, only the age protects the blobs that later backups refer to.
+		if digest, ok := oci.DigestOf(info.Key); ok && !needed[digest] && info.Modified.Before(keepSince) &&
+			len(garbage) < maxGarbage {
+			garbage = append(garbage, digest)
+		}
+		return nil
+	})
+	if err != nil || len(garbage) == 0 && !due {
+		return err
+	}
+	for batch := range slices.Chunk(garbage, deleteBatch) {
+		// A deletion that has failed may still arrive, so its blob stays condemned until that expires.
+		if err := a.delete(ctx, store, keepSince, batch); err != nil {
+			return err
+		}
+	}
+	return a.delete(ctx, store, keepSince, nil)
+}
+
+// delete deletes those blobs that are still garbage, and ends the condemnation of the previous ones.
+func (a *Archive) delete(ctx context.Context, store blob.Store, keepSince time.Time, digests []string) error {
+	ctx, cancel := context.WithTimeout(ctx, deleteTimeout)
+	defer cancel()
+	condemned, err := a.cfg.Node.Propose(ctx,
+		&state.ImageBlobsCondemned{Digests: digests, KeepSince: keepSince.UTC(), At: time.Now().UTC()})
+	digests, _ = condemned.([]string)
+	for i := 0; i < len(digests) && err == nil; i++ {
+		err = store.Delete(ctx, oci.Key(digests[i]))
+	}
+	return err
+}

@@ -1,0 +1,254 @@
+package images
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"kiosc/cluster/blob"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/oci"
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/timeline"
+)
+
+const (
+	// These limit the concurrent uploads of a manager, each of which holds a buffer of the store.
+	maxUploads        = 16
+	maxProjectUploads = 4
+	// A push waits up to collectPatience for garbage collection to release a blob.
+	collectPatience = 15 * time.Second
+	collectPoll     = 500 * time.Millisecond
+)
+
+// StartPush reserves the configuration and the layers of an image, and returns the digests that must be uploaded. What
+// other projects have makes no difference.
+func (s *Service) StartPush(ctx context.Context, a auth.Actor, project, name string,
+	blobs []oci.Blob) (missing []string, err error) {
+	store, err := s.pushTarget(ctx, a, project)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := state.PushedName(name); err != nil {
+		return nil, err
+	}
+	if len(blobs) == 0 || len(blobs) > oci.MaxLayers+1 {
+		return nil, fault.Field("blobs", msg.New("List the configuration and up to %d layers.", oci.MaxLayers))
+	}
+	uploads, err := s.reserve(ctx, project, name, blobs)
+	for _, u := range uploads {
+		if u.Stored {
+			if u.Stored, err = oci.Has(ctx, store, u.Blob); err != nil {
+				return nil, s.storeError(err)
+			}
+		}
+		if !u.Stored && !slices.Contains(missing, u.Digest) {
+			missing = append(missing, u.Digest)
+		}
+	}
+	return missing, err
+}
+
+func (s *Service) pushTarget(ctx context.Context, a auth.Actor, project string) (blob.Store, error) {
+	if err := a.CheckIn(s.store, project, auth.ManageImages); err != nil {
+		return nil, err
+	}
+	if s.cfg.Content == nil {
+		return nil, fault.New(fault.Unavailable, "This site has no content store.")
+	}
+	return s.cfg.Content(ctx)
+}
+
+func (s *Service) reserve(ctx context.Context, project, name string, blobs []oci.Blob) ([]state.BlobUpload, error) {
+	for deadline := time.Now().Add(collectPatience); ; {
+		result, err := s.cfg.Node.Propose(ctx,
+			&state.ImageUploadStarted{Project: project, Name: name, Blobs: blobs, Pushed: true, At: timeline.Now()})
+		if !errors.Is(err, state.ErrCollecting) || time.Now().After(deadline) {
+			uploads, _ := result.([]state.BlobUpload)
+			return uploads, err
+		}
+		select {
+		case <-time.After(collectPoll):
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
+}
+
+// PushBlob stores a blob that StartPush has reserved. The content may be compressed. It is written even if the store has
+// it, so that the response time reveals nothing.
+func (s *Service) PushBlob(ctx context.Context, a auth.Actor, project, digest string, content io.Reader) error {
+	store, err := s.pushTarget(ctx, a, project)
+	if err != nil {
+		return err
+	}
+	uploads, err := s.reserved(ctx, project, digest)
+	if err != nil {
+		return err
+	}
+	if !s.uploads.enter(project) {
+		return fault.New(fault.TooMany, "Too many images are being uploaded. Try again in a minute.")
+	}
+	defer s.uploads.leave(project)
+	plain, err := oci.Decompress(content)
+	if err == nil {
+		defer plain.Close()
+		if err = oci.Put(ctx, store, uploads[0].Blob, plain); err != nil && !errors.As(err, new(oci.InputError)) {
+			return s.storeError(err)
+		}
+	}
+	if err != nil {
+		return fault.Field("file", msg.New("The upload is incomplete or damaged: %s.", err))
+	}
+	_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: project, Blob: uploads[0].Blob, At: timeline.Now()})
+	return err
+}
+
+func (s *Service) reserved(ctx context.Context, project string, digests ...string) (list []state.BlobUpload, err error) {
+	// Another manager may have served the previous request of the push.
+	if err := s.cfg.Node.Sync(ctx); err != nil {
+		return nil, err
+	}
+	err = s.store.View(func(tx *state.Tx) (err error) {
+		list, err = tx.BlobUploads(project, digests)
+		return err
+	})
+	return list, err
+}
+
+// storeError keeps paths and server responses from users.
+func (s *Service) storeError(err error) error {
+	if errors.As(err, new(*fault.Error)) {
+		return err
+	}
+	s.cfg.Logger.Error("the content store has failed during a push", "error", err)
+	return fault.New(fault.Unavailable, "The content store cannot be used. Try again later, or ask an administrator.")
+}
+
+// FinishPush gives a name to the image with a configuration, whose blobs the project must have uploaded.
+func (s *Service) FinishPush(ctx context.Context, a auth.Actor, project, name, configDigest string) (Image, error) {
+	store, err := s.pushTarget(ctx, a, project)
+	if err != nil {
+		return Image{}, err
+	}
+	if name, err = state.PushedName(name); err != nil {
+		return Image{}, err
+	}
+	blobs, err := s.uploaded(ctx, store, project, configDigest)
+	if err != nil {
+		return Image{}, err
+	}
+	config, err := s.readConfig(ctx, store, blobs[0])
+	if err != nil {
+		return Image{}, err
+	}
+	layers, err := s.uploaded(ctx, store, project, config.Layers...)
+	if err != nil {
+		return Image{}, err
+	}
+	stored, manifest := oci.NewStored(blobs[0], layers)
+	if _, err := s.reserve(ctx, project, name, stored.Blobs()); err != nil {
+		return Image{}, err
+	}
+	if err := oci.Put(ctx, store, stored.Manifest, bytes.NewReader(manifest)); err != nil {
+		return Image{}, s.storeError(err)
+	}
+	e := timeline.NewEvent(a, timeline.AppContainers, project, "image_push", "push the image {image}", imageObject(name))
+	e.Extra = map[string]string{"image_id": configDigest}
+	image, err := timeline.Act[state.ArchivedImage](ctx, s.cfg.Timeline, &state.ImageArchived{Image: state.ArchivedImage{
+		Project:  project,
+		Stored:   stored,
+		Name:     name,
+		Pushed:   true,
+		Platform: config.Platform(),
+		Ports:    tcpPorts(config.Ports),
+		Volumes:  wire.NewImageVolumes(slices.Sorted(maps.Keys(config.Volumes))).Paths,
+		User:     a.User.Name,
+		At:       timeline.Now(),
+	}}, e)
+	if err != nil {
+		return Image{}, err
+	}
+	// This frees the quota of a previous version that has never run. If it fails, the periodic task repeats it.
+	_, _ = s.cfg.Node.Propose(ctx, &state.ImagesExpired{Project: project, At: timeline.Now()})
+	return Image{ArchivedImage: image, Current: true}, nil
+}
+
+// uploaded returns blobs that the project has sent, and that the store still has.
+func (s *Service) uploaded(ctx context.Context, store blob.Store, project string,
+	digests ...string) (blobs []oci.Blob, err error) {
+	uploads, err := s.reserved(ctx, project, digests...)
+	for _, u := range uploads {
+		if u.Stored {
+			if u.Stored, err = oci.Has(ctx, store, u.Blob); err != nil {
+				return nil, s.storeError(err)
+			}
+		}
+		if !u.Stored {
+			return nil, fault.New(fault.Conflict, msg.New("The blob %s was not uploaded. Push the image again.", u.Digest))
+		}
+		blobs = append(blobs, u.Blob)
+	}
+	return blobs, err
+}
+
+func (s *Service) readConfig(ctx context.Context, store blob.Store, b oci.Blob) (config oci.Config, err error) {
+	if b.Size > oci.MaxConfig {
+		return config, fault.Field("config", "This blob is too large for an image configuration.")
+	}
+	var content bytes.Buffer
+	if err := oci.Copy(ctx, &content, store, b); err != nil {
+		return config, s.storeError(err)
+	}
+	if config, err = oci.ParseConfig(content.Bytes()); err != nil {
+		return config, fault.Field("config", msg.OfError(err))
+	}
+	if config.OS != "linux" {
+		return config, fault.Field("config", msg.New("This image is for %s. Kiosc runs only Linux images.", config.Platform()))
+	}
+	return config, nil
+}
+
+func tcpPorts(exposed map[string]struct{}) (ports []uint16) {
+	for text := range exposed {
+		if port, err := strconv.ParseUint(strings.TrimSuffix(text, "/tcp"), 10, 16); err == nil && port > 0 {
+			ports = append(ports, uint16(port))
+		}
+	}
+	slices.Sort(ports)
+	return ports[:min(len(ports), maxPorts)]
+}
+
+// uploadCounter counts the uploads in progress, by project.
+type uploadCounter struct {
+	mu       sync.Mutex
+	projects []string
+}
+
+func (c *uploadCounter) enter(project string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	others := slices.DeleteFunc(slices.Clone(c.projects), func(p string) bool { return p == project })
+	if len(c.projects) >= maxUploads || len(c.projects)-len(others) >= maxProjectUploads {
+		return false
+	}
+	c.projects = append(c.projects, project)
+	return true
+}
+
+func (c *uploadCounter) leave(project string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at := slices.Index(c.projects, project)
+	c.projects = slices.Delete(c.projects, at, at+1)
+}
