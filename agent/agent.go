@@ -67,6 +67,7 @@ type Agent struct {
 	lease     *lease
 	hearts    *heartbeats
 	readiness *readiness
+	pauses    *pauses
 	trust     trust
 	rejoined  rejoined
 	sampler   usageSampler
@@ -106,6 +107,7 @@ func New(cfg Config) *Agent {
 	a.lease = newLease()
 	a.hearts = newHeartbeats(a)
 	a.readiness = newReadiness(a)
+	a.pauses = newPauses(a)
 	a.trust.changed = make(chan struct{}, 1)
 	a.sampler.engine, a.sampler.traffic = cfg.Engine, &a.traffic
 	a.files = content.New(content.Config{
@@ -133,7 +135,7 @@ func (a *Agent) Run(stopped context.Context) error {
 	defer stop()
 	for _, part := range []func(context.Context){
 		a.watch.run, a.renew, a.conns.run, a.mindLease, a.hearts.run, a.files.Run, a.firewall.run,
-		a.measureDisk, a.tellHealth, a.sweepHelpers} {
+		a.measureDisk, a.tellHealth, a.sweepHelpers, a.pauses.run, a.watchRestic} {
 		running.Add(1)
 		go func() {
 			defer running.Done()

@@ -114,7 +114,7 @@ func (h *heartbeats) askDue(ctx context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for id, one := range h.of {
-		if one.asking || one.once && !one.silent || time.Now().Before(one.due) {
+		if one.asking || one.once && !one.silent || time.Now().Before(one.due) || h.agent.engine.Frozen(id) {
 			continue
 		}
 		select {
@@ -167,8 +167,9 @@ func (h *heartbeats) settle(ctx context.Context, dockerID string, one *heartbeat
 	one.asking = false
 	if answered {
 		one.missed, one.silent = 0, false
-	} else if one.missed++; one.missed >= missedBeats {
-		one.silent = true
+	} else if !h.agent.engine.Frozen(dockerID) {
+		one.missed++
+		one.silent = one.silent || one.missed >= missedBeats
 	}
 	wait := h.every
 	switch {

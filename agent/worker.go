@@ -96,6 +96,7 @@ func (w *workers) do(ctx context.Context, o *wire.Order) {
 	case <-ctx.Done():
 		return
 	}
+	defer w.agent.pauses.yield(o.Container)()
 	j := &job{agent: w.agent, engine: w.agent.engine, order: o}
 	for wait := firstBackoff; ; wait = min(2*wait, lastBackoff) {
 		err := j.run(ctx)

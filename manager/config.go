@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/snapshots"
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/backup"
@@ -67,6 +68,8 @@ type Config struct {
 	Backups backup.Config
 	// Store configures the content store.
 	Store contentstore.Settings
+	// Snapshots are the schedule and retention of volume snapshots; the zero value for the defaults.
+	Snapshots snapshots.Settings
 	// Browser is a program that takes pictures of apps, such as /usr/bin/chromium; empty for none.
 	Browser string
 	// Limits are what the site allows each app.

@@ -19,6 +19,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/handoff"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
@@ -262,8 +263,17 @@ func (m *Manager) assembleDispatch() {
 		Handoff:   m.handoff,
 		NoHandoff: m.noHandoff,
 	})
-	m.snapshots = new(snapshots.Controller)
 	m.assembleArchive()
+	m.snapshots = snapshots.New(snapshots.Config{
+		Node:         m.node,
+		Content:      m.content,
+		Hosts:        m.hub,
+		HostWarnings: func(node string) []msg.Text { return m.nodes.HostWarnings(node) },
+		Settings:     func() snapshots.Settings { return m.now().Snapshots },
+		ClockRight:   func() bool { return m.nodes.ClockRight() },
+		Call:         m.peers.Call,
+		Logger:       cfg.Logger,
+	})
 	m.dispatcher = dispatch.New(dispatch.Config{
 		Node:          m.node,
 		Self:          m.node.ID(),
@@ -394,6 +404,7 @@ func (m *Manager) lead(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, part := range []func(context.Context){
+		m.snapshots.Lead,
 		m.nodes.Supervise, m.rotator.Lead, m.tasks.Lead, m.usage.Run, m.keepLogLimits, m.notices.Lead} {
 		running.Add(1)
 		go func() {
@@ -459,6 +470,8 @@ func (m *Manager) called(ctx context.Context, from, method string, body []byte) 
 		return m.peers.Look(ctx, body)
 	case method == keys.Method:
 		return m.rotator.Serve(from, body)
+	case method == snapshots.Method:
+		return m.snapshots.Serve(ctx, body)
 	case method == usage.Method:
 		return m.usage.Serve(body)
 	}

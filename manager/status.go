@@ -22,6 +22,7 @@ func (m *Manager) warnings() []msg.Text {
 		m.certificate.Warnings(time.Now()),
 		m.acme.Warnings(time.Now()),
 		m.rotator.Warnings(time.Now()),
+		m.snapshots.Warnings(),
 	)
 }
 
@@ -35,8 +36,12 @@ func (m *Manager) concerns(ctx context.Context) ([]site.Concern, error) {
 	if err != nil {
 		return nil, err
 	}
+	failing, err := m.snapshots.Concerns()
+	if err != nil {
+		return nil, err
+	}
 	all, err := m.tasks.Tasks(ctx)
-	return slices.Concat(site.Concerns(status, all), site.AccountConcerns(undecided),
+	return slices.Concat(site.Concerns(status, all), site.AccountConcerns(undecided), failing,
 		site.StoreConcerns(m.content.Problems())), err
 }
 

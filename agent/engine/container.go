@@ -122,7 +122,7 @@ func placementOf(labels map[string]string) uint64 {
 // inspect fails with ErrNotFound also for a Docker container of somebody else. It remembers where the Docker container
 // is reached.
 func (e *Engine) inspect(ctx context.Context, dockerID string) (container.InspectResponse, error) {
-	before := e.addresses.before()
+	before, frozen := e.addresses.before(), e.Frozen(dockerID)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	info, err := e.docker.ContainerInspect(ctx, dockerID)
@@ -135,6 +135,9 @@ func (e *Engine) inspect(ctx context.Context, dockerID string) (container.Inspec
 	}
 	if info.Config == nil || info.State == nil || info.Config.Labels[labelCluster] != e.cfg.ClusterID {
 		return info, ErrNotFound
+	}
+	if info.State.Paused && (frozen || e.Frozen(info.ID)) {
+		info.State.Paused, info.State.Status = false, container.StateRunning
 	}
 	e.owned.Store(info.ID, true)
 	e.addresses.put(info.ID, e.reachOf(info), before)

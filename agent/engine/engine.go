@@ -119,6 +119,7 @@ type Engine struct {
 
 	helpers      helpers
 	helperImages helperImages
+	frozen       sync.Map // Docker ids; see Freeze
 }
 
 func connect(host string) (*client.Client, error) {

@@ -18,6 +18,7 @@ func (g *generator) relate(v any) {
 	g.relateAccounts(v)
 	g.relateContent(v)
 	g.relateCluster(v)
+	g.relateSnapshots(v)
 }
 
 // instance prefers instances with a pending action, and sometimes returns a stale generation.

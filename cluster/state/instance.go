@@ -134,7 +134,8 @@ func (tx *Tx) reindexInstance(id string, in *Instance) error {
 			err = tx.delete(bucketPending, []byte(id))
 		}
 	}
-	return errors.Join(err, indexPlacement(tx, &old, in), countUse(tx, in.Project, old.used(), in.used()))
+	return errors.Join(err, indexPlacement(tx, &old, in), countUse(tx, in.Project, old.used(), in.used()),
+		tx.noteStop(&old, in))
 }
 
 // remove deletes the instance with its log and seats. The last instance of a container that is being deleted takes the

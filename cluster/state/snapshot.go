@@ -87,6 +87,8 @@ type SnapshotRepository struct {
 	// Garbage means that snapshots were removed since PrunedAt.
 	Garbage  bool      `cbor:",omitempty"`
 	PrunedAt time.Time `cbor:",omitzero"`
+	// Damage is what the check before that prune has found.
+	Damage msg.Text `cbor:",omitempty"`
 }
 
 func (r *SnapshotRepository) key() []byte { return key(r.Volume.Project, r.Volume.Name, r.ID) }

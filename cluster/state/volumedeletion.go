@@ -19,6 +19,9 @@ type VolumeDeletion struct {
 	Volume   VolumeRef
 	// Evict also removes the stopped Docker containers and the helper containers that mount the volume.
 	Evict bool `cbor:",omitempty"`
+	// Repository is set while the deletion waits for a final snapshot of the copy with this Epoch.
+	Repository string `cbor:",omitempty"`
+	Epoch      uint64 `cbor:",omitempty"`
 }
 
 // scheduleVolumeDeletion deletes a node's copy of a volume, even if stopped Docker containers mount it. It needs
@@ -35,10 +38,12 @@ func (tx *Tx) scheduleVolumeDeletion(node string, r VolumeRef) error {
 // deletionID includes the node, because the dispatcher tracks the orders of all hosts by their ids.
 func (r VolumeRef) deletionID(node string) string { return eventID("volume", node, r.Project, r.Name) }
 
-// VolumeDeletions returns the pending deletions.
+// VolumeDeletions returns the pending deletions, except for HeldVolumeDeletions.
 func (tx *Tx) VolumeDeletions() (list []VolumeDeletion, err error) {
 	err = each(tx, bucketVolumeDeletions, nil, func(_ []byte, d VolumeDeletion) bool {
-		list = append(list, d)
+		if d.Repository == "" {
+			list = append(list, d)
+		}
 		return true
 	})
 	return list, err
@@ -84,6 +89,7 @@ func (tx *Tx) cancelVolumeDeletions() error {
 }
 
 // OwnVolumes returns the volumes that an instance's host deletes with it. Only a primary instance has any.
+// Volumes with snapshots are deleted separately, after a final one.
 func (tx *Tx) OwnVolumes(in *Instance) (own []spec.VolumeMount, err error) {
 	c, ok, err := tx.Container(in.ID)
 	if err != nil || !ok {
@@ -95,7 +101,7 @@ func (tx *Tx) OwnVolumes(in *Instance) (own []spec.VolumeMount, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(fate.Deleted, v.Name) && !slices.Contains(h.Copies, in.Node) {
+		if slices.Contains(fate.Deleted, v.Name) && !slices.Contains(h.Copies, in.Node) && h.Repository == "" {
 			own = append(own, v)
 		}
 	}
@@ -119,7 +125,7 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 		}
 		if v.Home() != "" {
 			d := VolumeDeletion{ID: v.deletionID(v.Home()), Node: v.Home(), Volume: v.VolumeRef}
-			err = tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d)
+			err = errors.Join(tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d), tx.holdVolumeDeletion(&v.record))
 		}
 		if err := errors.Join(err, tx.deleteVolume(v.key())); err != nil {
 			return err
@@ -178,7 +184,12 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 	if !v.Personal() && v.Home() == c.Node { // unused, so its name becomes free
 		return nil, tx.deleteVolume(v.key())
 	}
-	return nil, volumes.missing(v.VolumeRef, c.Node, c.At)
+	if v.Home() == c.Node && len(v.record.Copies) == 0 && v.record.Repository != "" {
+		v.record.Repository = "" // the record stays as that of a lost volume, whose snapshots would never expire
+		tx.touch(TopicSnapshots)
+		err = v.record.save(tx)
+	}
+	return nil, errors.Join(err, volumes.missing(v.VolumeRef, c.Node, c.At))
 }
 
 func errVolumeInUse(by *Container) error {

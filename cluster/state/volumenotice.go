@@ -19,10 +19,16 @@ const (
 // announce notifies a volume's owner of an event on a node, and writes it to the logs of the volume's containers.
 func (vs *Volumes) announce(kind NoticeKind, v *VolumeInfo, node string, at time.Time) error {
 	host, _, err := vs.tx.Node(node)
-	if err != nil || v.ProjectTitle == "" {
+	if err != nil {
 		return err
 	}
-	reason := volumeSentence(kind, v.label(), host.Name)
+	return vs.notify(kind, v, volumeSentence(kind, v.label(), host.Name), at)
+}
+
+func (vs *Volumes) notify(kind NoticeKind, v *VolumeInfo, reason msg.Text, at time.Time) (err error) {
+	if v.ProjectTitle == "" {
+		return nil
+	}
 	n := Notice{At: at, Kind: kind, About: v.ProjectTitle, Reason: reason.String(), ReasonMsg: reason}
 	for i := range v.Containers {
 		c := &v.Containers[i]

@@ -94,6 +94,9 @@ func (c *VolumeDeleted) apply(tx *Tx) (any, error) {
 			err = errors.Join(err, tx.scheduleVolumeDeletion(node, c.Volume))
 		}
 	}
+	if !c.Erase {
+		err = errors.Join(err, tx.holdVolumeDeletion(&v))
+	}
 	mounting, unreadable := tx.InstancesMounting(c.Volume)
 	for _, in := range mounting {
 		if in.Node != "" { // its stopped Docker container goes with the volume

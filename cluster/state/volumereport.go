@@ -35,7 +35,7 @@ func (*VolumeRecordsRestored) apply(tx *Tx) (any, error) {
 		err = errors.Join(err, tx.putRaw(bucketVolumesAwaited, []byte(n.ID), []byte{1}))
 	}
 	// A volume that was to be deleted at the time of the backup may have been created again since.
-	return nil, errors.Join(err, tx.cancelVolumeDeletions(), tx.dropTransfers())
+	return nil, errors.Join(err, tx.cancelVolumeDeletions(), tx.dropTransfers(), tx.awaitSnapshotAdoption())
 }
 
 // AwaitsVolumesOf reports whether a Docker host has yet to report its volumes after a restore.

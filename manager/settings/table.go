@@ -16,6 +16,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/control/lifecycle"
+	"kiosc/manager/control/snapshots"
 	"kiosc/manager/control/usage"
 	"kiosc/manager/node/contentstore"
 	"kiosc/manager/node/disk"
@@ -414,6 +415,30 @@ func (v *Values) table() []Section {
 					titled("Content retention for manual backups"),
 				"Number of days for which the content store keeps the images and snapshots that a manual backup " +
 					"refers to."},
+		},
+	}, {
+		Title: "Volume snapshots", Of: Manager | Dev,
+		About: "A snapshot is kept if any rule keeps it; see docs/snapshots.md.",
+		Settings: []Setting{
+			{"KIOSC_SNAPSHOT_INTERVAL", "snapshot-interval", Site,
+				span(&m.Snapshots.Interval, snapshots.Defaults.Interval, time.Minute, forever).titled("Snapshot interval"),
+				"Time between the scheduled snapshots of a volume that is in use."},
+			{"KIOSC_SNAPSHOT_KEEP_LAST", "snapshot-keep-last", Site,
+				number(&m.Snapshots.KeepLast, snapshots.Defaults.KeepLast, 1, 1000).titled("Recent snapshots"),
+				"Number of the newest automatic snapshots to keep, and of the newest manual ones."},
+			{"KIOSC_SNAPSHOT_KEEP_HOURLY", "snapshot-keep-hourly", Site,
+				number(&m.Snapshots.KeepHourly, snapshots.Defaults.KeepHourly, 0, 1000).titled("Hourly snapshots"),
+				"Number of hours for which to keep the last snapshot."},
+			{"KIOSC_SNAPSHOT_KEEP_DAILY", "snapshot-keep-daily", Site,
+				number(&m.Snapshots.KeepDaily, snapshots.Defaults.KeepDaily, 0, 1000).titled("Daily snapshots"),
+				"Number of days for which to keep the last snapshot."},
+			{"KIOSC_SNAPSHOT_KEEP_WEEKLY", "snapshot-keep-weekly", Site,
+				number(&m.Snapshots.KeepWeekly, snapshots.Defaults.KeepWeekly, 0, 1000).titled("Weekly snapshots"),
+				"Number of weeks for which to keep the last snapshot."},
+			{"KIOSC_DELETED_VOLUME_DAYS", "deleted-volume-days", Site,
+				count(&m.Snapshots.KeepDeleted, day, int(snapshots.Defaults.KeepDeleted/day), 0, century).
+					titled("Retention of deleted volumes"),
+				"Number of days for which a deleted volume can be recovered from its snapshots."},
 		},
 	}, v.store(), {
 		Title: "LDAP", Of: Manager | Dev,

@@ -1,43 +1,123 @@
-// Package snapshots takes, restores and expires the restic snapshots of volumes.
 package snapshots
 
 import (
+	"cmp"
 	"context"
+	"encoding/hex"
+	"log/slog"
+	"os/exec"
+	"slices"
+	"sync/atomic"
 	"time"
 
+	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
+	"kiosc/manager/node/contentstore"
 )
+
+// Settings are the site's schedule and retention. All can change at run time.
+type Settings struct {
+	// Interval is the time between the snapshots of a volume that is in use.
+	Interval time.Duration
+	// KeepLast applies to automatic and manual snapshots separately.
+	KeepLast, KeepHourly, KeepDaily, KeepWeekly int
+	// KeepDeleted is how long a deleted volume can be recovered.
+	KeepDeleted time.Duration
+}
+
+// Defaults are the default settings.
+var Defaults = Settings{
+	Interval:    time.Hour,
+	KeepLast:    10,
+	KeepHourly:  24,
+	KeepDaily:   7,
+	KeepWeekly:  4,
+	KeepDeleted: 30 * 24 * time.Hour,
+}
+
+// Hosts runs jobs on Docker hosts; *agents.Hub is one.
+type Hosts interface {
+	transfer.Runner
+	Reachable(node string) (reachable, shuttingDown bool)
+}
+
+// Config holds the dependencies of a Controller.
+type Config struct {
+	Node    *consensus.Node
+	Content *contentstore.Service
+	Hosts   Hosts
+	// HostWarnings returns the current warnings about a Docker host.
+	HostWarnings func(node string) []msg.Text
+	// Settings may return the zero value for Defaults.
+	Settings func() Settings
+	// ClockRight reports whether this manager's clock can be trusted to expire snapshots.
+	ClockRight func() bool
+	// Call calls another manager.
+	Call   func(ctx context.Context, manager, method string, in, out any) error
+	Logger *slog.Logger
+}
 
 // Controller is a manager's access to snapshots. Its methods work on any manager, and return user-facing errors. They
 // neither authorize nor record timeline events.
-type Controller struct{}
+type Controller struct {
+	cfg     Config
+	store   *state.Store
+	current atomic.Pointer[leadership] // nil unless this manager leads
+}
+
+// New returns a Controller, and registers its section of the content store.
+func New(cfg Config) *Controller {
+	c := &Controller{cfg: cfg, store: cfg.Node.Store()}
+	cfg.Content.Register(contentstore.Section{Prefix: Prefix, Verify: c.verify, Collect: c.collect})
+	return c
+}
+
+func (c *Controller) settings() Settings { return cmp.Or(c.cfg.Settings(), Defaults) }
+
+var errNoRestic = fault.New(fault.Unavailable, "Snapshots are off, because restic is not installed on the manager. "+
+	"Install the package restic.")
+
+func findRestic() (string, error) {
+	path, err := exec.LookPath("restic")
+	if err != nil {
+		return "", errNoRestic
+	}
+	return path, nil
+}
 
 // Off returns the reason why the site cannot take or restore snapshots, or nil.
 func (c *Controller) Off() error {
-	return fault.New(fault.Unavailable, "Snapshots are off.")
+	if _, err := findRestic(); err != nil {
+		return err
+	}
+	_, err := c.cfg.Content.Store()
+	return err
 }
 
 // OffOn is Off for the volumes of one Docker host.
-func (c *Controller) OffOn(node string) error { return c.Off() }
-
-// KeepDeleted returns how long a deleted volume stays recoverable.
-func (c *Controller) KeepDeleted() time.Duration { return 0 }
-
-// Take takes a snapshot on demand, and waits for it. The volume's apps are paused meanwhile if pause is set or their
-// containers ask for it. user is the ID of the requester, whose requests are limited; it is empty for an operator.
-func (c *Controller) Take(ctx context.Context, v state.VolumeRef, user string, pause bool) (state.Snapshot, error) {
-	return state.Snapshot{}, c.Off()
-}
-
-// Restore fills a staging volume on a node with a snapshot, as from state.Tx.FindSnapshot. It first removes what an
-// earlier attempt has left there. progress is optional and must not block.
-func (c *Controller) Restore(ctx context.Context, s state.Snapshot, node string, into transfer.Volume,
-	progress func(transfer.Progress)) error {
+func (c *Controller) OffOn(node string) error {
+	if slices.Contains(msg.Strings(c.cfg.HostWarnings(node)), transfer.ErrNoRestic.Error()) {
+		return fault.New(fault.Unavailable, msg.OfError(transfer.ErrNoRestic))
+	}
 	return c.Off()
 }
 
-// Erase permanently removes the snapshots of all volumes that have had this name, regardless of retention and backups.
-// Delete the volume first, or it gets new snapshots. If the store is unavailable, the files are removed later.
-func (c *Controller) Erase(ctx context.Context, v state.VolumeRef) error { return c.Off() }
+// KeepDeleted returns how long a deleted volume stays recoverable.
+func (c *Controller) KeepDeleted() time.Duration { return c.settings().KeepDeleted }
+
+// Warnings are this manager's, for administrators. The content store reports its own.
+func (c *Controller) Warnings() []msg.Text {
+	if _, err := findRestic(); err != nil {
+		return []msg.Text{msg.OfError(err)}
+	}
+	return nil
+}
+
+// Password returns the restic password of a repository. derive is contentstore.Service.Key or its equivalent.
+func Password(repository string, derive func(purpose string) ([]byte, error)) (string, error) {
+	key, err := derive("restic repository " + repository)
+	return hex.EncodeToString(key), err
+}

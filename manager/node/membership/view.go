@@ -260,6 +260,12 @@ func withPercent(step msg.Text, percent int) msg.Text {
 	return msg.New("%s (%d %%)", step, percent/10*10)
 }
 
+// HostWarnings returns the warnings about a Docker host that managers have reported. It does not read the state.
+func (n *Controller) HostWarnings(id string) []msg.Text {
+	leader, _ := n.last(n.node.Leader())
+	return n.hostWarnings(id, leader)
+}
+
 // hostWarnings are the leader's about a Docker host. Only where it has none, others may know of an agent that can't
 // reach the leader.
 func (n *Controller) hostWarnings(id string, leader heard) []msg.Text {

@@ -94,6 +94,9 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 	case state.NoticeVolumeRestored:
 		return msg.New("A volume of %s was restored", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"If the former host returns, you can download its copy from the volume's page.")
+	case state.NoticeSnapshotsFailing:
+		return msg.New("Snapshots of a volume of %s are failing", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
+			"Recent changes would be lost with the Docker host. Contact an administrator if this continues.")
 	case state.NoticeAnnouncement:
 		return "", msg.Verbatim(n.Reason)
 	case state.NoticeConcern:

@@ -1,0 +1,44 @@
+package state
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"time"
+)
+
+func (g *generator) relateSnapshots(v any) {
+	repository := func() SnapshotRepository { return anyRecord[SnapshotRepository](g, bucketSnapshotRepositories) }
+	volume := func() (r VolumeRef) {
+		r.Project, r.Name, _ = strings.Cut(g.anyKey(bucketVolumes), "\x00")
+		return r
+	}
+	switch c := v.(type) {
+	case *Snapshot:
+		c.ID, c.ExpiredAt = fmt.Sprintf("%x", sha256.Sum256([]byte(g.newID()))), time.Time{}
+	case *SnapshotRepositoryCreated:
+		c.Volume = volume()
+	case *SnapshotTaken:
+		r, s := repository(), &c.Snapshot
+		source, _ := g.tx.SnapshotSource(&r)
+		s.Volume, s.Repository, s.Node, s.Epoch = r.Volume, r.ID, source.Node, source.Epoch
+	case *SnapshotFailed:
+		r := repository()
+		c.Volume, c.Repository = r.Volume, r.ID
+	case *SnapshotsMaintained:
+		s := anyRecord[Snapshot](g, bucketSnapshots)
+		c.Volume, c.Repository = s.Volume, s.Repository
+		c.Expired, c.Removed = append(c.Expired, oneOf(g, s.ID, "")), append(c.Removed, oneOf(g, s.ID, "", ""))
+	case *SnapshotsErased:
+		r := repository()
+		c.Volume, c.Repository = r.Volume, oneOf(g, "", r.ID)
+	case *SnapshotRepositoryRemoved:
+		r := repository()
+		c.Volume, c.Repository = r.Volume, r.ID
+	case *SnapshotsAdopted:
+		c.Repository.Volume = oneOf(g, volume(), VolumeRef{g.anyKey(bucketProjects), "data"})
+	case *VolumeDeletionReleased:
+		d := anyRecord[VolumeDeletion](g, bucketVolumeDeletions)
+		c.Node, c.ID, c.Repository = d.Node, d.ID, d.Repository
+	}
+}

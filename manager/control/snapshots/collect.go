@@ -1,0 +1,198 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"kiosc/cluster/blob"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/manager/node/contentstore"
+)
+
+// pruneEvery is how long garbage may wait unless there is much of it, because a prune reads the whole repository.
+const pruneEvery = 7 * 24 * time.Hour
+
+// awaitLeadership bridges the moment between an election and the start of Lead.
+func (c *Controller) awaitLeadership(ctx context.Context) (*leadership, error) {
+	for deadline := time.Now().Add(leaderPatience); c.cfg.Node.Leading() && time.Now().Before(deadline); {
+		if l := c.current.Load(); l != nil {
+			return l, nil
+		}
+		select {
+		case <-time.After(pollEvery / 10):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, errNotLeading
+}
+
+// collect is the section's garbage collection. One repository's failure does not stop the others.
+func (c *Controller) collect(ctx context.Context, _ blob.Store, keep contentstore.Retention) (first error) {
+	l, err := c.awaitLeadership(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := l.allRepositories(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range all {
+		err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error {
+			return l.collectIn(ctx, repo, keep)
+		})
+		if ctx.Err() != nil || errors.Is(err, errNotLeading) {
+			return err
+		}
+		if err != nil && first == nil {
+			first = userError(err)
+		}
+		if err != nil {
+			c.cfg.Logger.Warn("a volume's snapshots were not cleaned up", "volume", r.Volume.Name, "error", err)
+		}
+	}
+	return first
+}
+
+func (l *leadership) collectIn(ctx context.Context, repo *repository, keep contentstore.Retention) error {
+	began := time.Now()
+	strays, err := l.reconcile(ctx, repo)
+	if err == nil {
+		err = l.expire(ctx, repo)
+	}
+	if err != nil {
+		return err
+	}
+	r, stored, err := l.recordOf(repo)
+	switch {
+	case err != nil || r.Erased:
+		return err
+	case r.ID == "":
+		return removeAbandoned(ctx, repo, keep)
+	}
+	// Collection can take hours, and a backup may have been written meanwhile.
+	if keep, err = l.cfg.Content.Retention(); err != nil {
+		return err
+	}
+	c := state.SnapshotsMaintained{Volume: r.Volume, Repository: r.ID, Removed: strays, At: began.UTC()}
+	var freed int64
+	stored = slices.DeleteFunc(stored, func(s state.Snapshot) bool {
+		if s.ExpiredAt.IsZero() || keep.InBackup(s.Time, s.ExpiredAt) {
+			return false
+		}
+		c.Removed, freed = append(c.Removed, s.ID), freed+s.Added
+		return true
+	})
+	if len(stored) == 0 && !r.DeletedAt.IsZero() && began.Sub(r.DeletedAt) >= l.KeepDeleted() {
+		if _, err := l.cfg.Node.Propose(ctx, &state.SnapshotsErased{Volume: r.Volume, Repository: r.ID}); err != nil {
+			return err
+		}
+		return repo.remove(ctx) // housekeeping completes it otherwise
+	}
+	for _, id := range c.Removed {
+		for _, key := range []string{repo.receiptKey(id), repo.key(snapshotFiles, id)} {
+			if err := repo.store.Delete(ctx, key); err != nil {
+				return err
+			}
+		}
+	}
+	if len(c.Removed) > 0 {
+		if _, err := l.cfg.Node.Propose(ctx, &c); err != nil {
+			return err
+		}
+	}
+	urgent := freed > r.Latest.Bytes/4 || r.Failure.Count > 0 || r.Damage != ""
+	if (r.Garbage || len(c.Removed) > 0) && (urgent || began.Sub(r.PrunedAt) >= pruneEvery) {
+		err = l.prune(ctx, repo)
+	}
+	return errors.Join(err, l.describe(ctx, repo))
+}
+
+// removeAbandoned removes an unknown repository that has no snapshots, such as what an interrupted erasure has left.
+func removeAbandoned(ctx context.Context, repo *repository, keep contentstore.Retention) error {
+	snapshots, err := repo.ids(ctx, snapshotFiles)
+	if err != nil || len(snapshots) > 0 {
+		return err
+	}
+	files, err := repo.list(ctx, "")
+	if err != nil || slices.ContainsFunc(files, func(f blob.Info) bool { return f.Modified.After(keep.Uploads) }) {
+		return err
+	}
+	return repo.remove(ctx)
+}
+
+// prune frees the space of removed snapshots. It reads all data first: of two blobs with the same ID, restic keeps
+// either, so a host could otherwise replace a good one with a forgery.
+func (l *leadership) prune(ctx context.Context, repo *repository) error {
+	if exists, err := repo.has(ctx, repo.key("", configFile)); err != nil || !exists {
+		return err
+	}
+	c := state.SnapshotsMaintained{Volume: repo.volume, Repository: repo.id, Pruned: true, At: time.Now().UTC()}
+	err := repo.restic(ctx, readOnly, "check", "--read-data")
+	if errors.As(err, new(*resticError)) {
+		// Without the entries of lost packs, the next snapshot uploads their content again.
+		if err = repo.restic(ctx, fullAccess, "rebuild-index"); err == nil {
+			err = repo.restic(ctx, readOnly, "check", "--read-data")
+		}
+	}
+	if errors.As(err, new(*resticError)) {
+		c.Damage, err = msg.OfError(userError(err)), nil
+	} else if err == nil {
+		if err = repo.restic(ctx, fullAccess, "prune"); fault.CodeOf(err) == fault.NoRoom {
+			err = repo.restic(ctx, fullAccess, "prune", "--max-repack-size", "0")
+		}
+	}
+	if err == nil {
+		_, err = l.cfg.Node.Propose(ctx, &c)
+	}
+	return err
+}
+
+// verify is the section's verification.
+func (c *Controller) verify(ctx context.Context, _ blob.Store, full bool, report func(msg.Text)) error {
+	l, err := c.awaitLeadership(ctx)
+	if err != nil {
+		return err
+	}
+	var all []state.SnapshotRepository
+	if err := c.store.View(func(tx *state.Tx) (err error) {
+		all, err = tx.SnapshotRepositories()
+		return err
+	}); err != nil {
+		return err
+	}
+	for _, r := range all {
+		err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error { return l.check(ctx, repo, full) })
+		if errors.As(err, new(*resticError)) {
+			report(msg.New("The snapshots of the volume %s are damaged. %s", label(&r), msg.OfError(userError(err))))
+		} else if err != nil {
+			return userError(err)
+		}
+	}
+	return nil
+}
+
+func (l *leadership) check(ctx context.Context, repo *repository, full bool) error {
+	_, recorded, err := l.recordOf(repo)
+	if err != nil || len(recorded) == 0 {
+		return err
+	}
+	files, err := repo.ids(ctx, snapshotFiles)
+	if err != nil {
+		return err
+	}
+	for _, s := range recorded {
+		if !files[s.ID] && s.ExpiredAt.IsZero() {
+			return &resticError{"check", fmt.Sprintf("%s does not exist", repo.key(snapshotFiles, s.ID))}
+		}
+	}
+	if full {
+		return repo.restic(ctx, readOnly, "check", "--read-data")
+	}
+	return repo.restic(ctx, readOnly, "check")
+}

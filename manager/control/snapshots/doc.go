@@ -1,0 +1,13 @@
+// Package snapshots takes, restores and expires the restic snapshots of volumes.
+//
+// Each volume has one restic repository in the content store. restic runs on the volume's Docker host, and reaches that
+// repository only through the job's stream. Pruning and checking run restic on the leader.
+//
+// Invariants:
+//   - A Docker host can read and add to the repository of its job. It can neither overwrite nor delete anything.
+//   - A snapshot counts only if Raft has its record, or the store has the receipt that the leader writes afterwards.
+//     Retention never uses the times or snapshots that a host reports.
+//   - The leader runs all operations, one at a time per repository, and confirms its leadership before each deletion.
+//     restic's locks therefore live in memory, and none can become stale.
+//   - A snapshot with a receipt and without a record is adopted, never deleted.
+package snapshots

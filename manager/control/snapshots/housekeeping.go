@@ -1,0 +1,254 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"kiosc/cluster/blob"
+	"kiosc/cluster/state"
+)
+
+const (
+	// houseGap separates two rounds of housekeeping, and houseRetry follows one that has failed.
+	houseGap   = time.Second
+	houseRetry = 2 * time.Second
+	// houseTimeout limits a round. The next one continues it.
+	houseTimeout = time.Hour
+	// maxAdopted limits the snapshots in one command.
+	maxAdopted = 1000
+)
+
+// keepHouse does what cannot wait for garbage collection: adoption after a restore, erasure, and noting deletions.
+func (l *leadership) keepHouse() {
+	changed, stop := l.store.Watch(state.TopicSnapshots, state.TopicContainers)
+	defer stop()
+	for delay := houseRetry; l.ctx.Err() == nil; {
+		began, gap, wait := time.Now(), houseGap, scanEvery
+		if err := l.houseRound(); err == nil {
+			delay = houseRetry
+		} else if l.ctx.Err() == nil {
+			if delay == houseRetry {
+				l.cfg.Logger.Warn("the snapshots in the content store cannot be updated; retrying", "error", err)
+			}
+			gap, wait, delay = delay, 0, min(delay+houseRetry, scanEvery)
+		}
+		select {
+		case <-time.After(max(gap, min(20*time.Since(began), scanEvery/3))):
+		case <-l.ctx.Done():
+		}
+		select {
+		case <-time.After(wait):
+		case <-changed:
+		case <-l.ctx.Done():
+		}
+	}
+}
+
+func (l *leadership) houseRound() error {
+	ctx, cancel := context.WithTimeout(l.ctx, houseTimeout)
+	defer cancel()
+	var adopting bool
+	var erased, deleted []state.SnapshotRepository
+	err := l.store.View(func(tx *state.Tx) error {
+		adopting = tx.SnapshotAdoptionPending()
+		all, err := tx.SnapshotRepositories()
+		for _, r := range all {
+			gone, unreadable := tx.VolumeIsDeleted(&r)
+			if err = errors.Join(err, unreadable); r.Erased {
+				erased = append(erased, r)
+			} else if gone && r.DeletedAt.IsZero() {
+				deleted = append(deleted, r)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, r := range erased {
+		err = errors.Join(err, l.erase(ctx, &r))
+	}
+	if adopting {
+		err = errors.Join(err, l.adoptAll(ctx))
+	}
+	for _, r := range deleted {
+		err = errors.Join(err, l.noteDeletion(ctx, &r))
+	}
+	return err
+}
+
+func (l *leadership) erase(ctx context.Context, r *state.SnapshotRepository) error {
+	return l.with(ctx, claim{purpose: forErasure, repository: r.ID}, func(ctx context.Context) error {
+		repo, err := l.open(r)
+		if err == nil {
+			err = repo.remove(ctx)
+		}
+		if err == nil {
+			_, err = l.cfg.Node.Propose(ctx, &state.SnapshotRepositoryRemoved{Volume: r.Volume, Repository: r.ID})
+		}
+		return err
+	})
+}
+
+// noteDeletion starts the retention period of a deleted volume. If the repository is busy, the descriptor is updated by
+// its final snapshot or by garbage collection.
+func (l *leadership) noteDeletion(ctx context.Context, r *state.SnapshotRepository) error {
+	if !l.cfg.ClockRight() {
+		return nil
+	}
+	_, err := l.cfg.Node.Propose(ctx, &state.SnapshotsMaintained{Volume: r.Volume, Repository: r.ID, Deleted: true,
+		At: time.Now().UTC()})
+	if err != nil {
+		return err
+	}
+	repo, err := l.open(r)
+	if err != nil {
+		return err
+	}
+	if run, _ := l.try(ctx, claim{purpose: forMaintenance, repository: r.ID}); run != nil {
+		return run(func(ctx context.Context) error { return l.describe(ctx, repo) })
+	}
+	return nil
+}
+
+// adoptAll compares all repositories with the records of a restored backup.
+func (l *leadership) adoptAll(ctx context.Context) error {
+	all, err := l.allRepositories(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range all {
+		if err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error {
+			_, err := l.reconcile(ctx, repo)
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	_, err = l.cfg.Node.Propose(ctx, &state.SnapshotAdoptionEnded{})
+	return err
+}
+
+// allRepositories returns the recorded repositories and those in the store, least recently pruned first.
+func (l *leadership) allRepositories(ctx context.Context) ([]state.SnapshotRepository, error) {
+	store, err := l.cfg.Content.Await(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[string]state.SnapshotRepository)
+	err = store.List(ctx, Prefix, func(info blob.Info) error {
+		parts := strings.SplitN(strings.TrimPrefix(info.Key, Prefix), "/", 4)
+		if len(parts) == 4 && found[parts[2]].ID == "" {
+			r := state.SnapshotRepository{ID: parts[2], Volume: state.VolumeRef{Project: parts[0], Name: parts[1]}}
+			if r.Valid() {
+				found[r.ID] = r
+			}
+		}
+		return nil
+	})
+	err = errors.Join(err, l.store.View(func(tx *state.Tx) error {
+		recorded, err := tx.SnapshotRepositories()
+		for _, r := range recorded {
+			found[r.ID] = r
+		}
+		return err
+	}))
+	return slices.SortedFunc(maps.Values(found), func(a, b state.SnapshotRepository) int {
+		return a.PrunedAt.Compare(b.PrunedAt)
+	}), err
+}
+
+// maintain runs f with a claim on the repository, and repeats it after a preemption.
+func (l *leadership) maintain(ctx context.Context, r *state.SnapshotRepository,
+	f func(context.Context, *repository) error) error {
+	for {
+		err := l.with(ctx, claim{purpose: forMaintenance, repository: r.ID}, func(ctx context.Context) error {
+			repo, err := l.open(r)
+			if err != nil {
+				return err
+			}
+			return f(ctx, repo)
+		})
+		if errors.Is(err, errErased) {
+			return nil
+		}
+		if !errors.Is(err, errPreempted) {
+			return err
+		}
+		select { // lets the other claim go first
+		case <-time.After(houseGap):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// reconcile adopts the snapshots that only the store knows, and drops the records of those that were removed after a
+// restored backup was written. It returns the snapshot files that no manager has accepted.
+func (l *leadership) reconcile(ctx context.Context, repo *repository) (strays []string, err error) {
+	record, recorded, err := l.recordOf(repo)
+	if err != nil || record.Erased {
+		return nil, err
+	}
+	files, err := repo.ids(ctx, snapshotFiles)
+	if err != nil {
+		return nil, err
+	}
+	receipts, err := repo.ids(ctx, receiptFiles)
+	if err != nil {
+		return nil, err
+	}
+	gone := state.SnapshotsMaintained{Volume: repo.volume, Repository: repo.id}
+	for _, s := range recorded {
+		if !receipts[s.ID] && !files[s.ID] {
+			gone.Removed = append(gone.Removed, s.ID)
+		} else if !receipts[s.ID] && repo.putReceipt(ctx, s) != nil {
+			l.cfg.Logger.Warn("the receipt of a snapshot cannot be written", "volume", repo.volume.Name)
+		}
+		delete(files, s.ID)
+	}
+	var found []state.Snapshot
+	for id := range files {
+		var s state.Snapshot
+		switch ok, err := repo.getJSON(ctx, repo.receiptKey(id), &s); {
+		case err != nil:
+			return nil, err
+		case ok && s.ID == id:
+			found = append(found, s)
+		case !receipts[id]:
+			strays = append(strays, id)
+		}
+	}
+	if err := l.adopt(ctx, repo, found); err != nil || len(gone.Removed) == 0 {
+		return strays, err
+	}
+	l.cfg.Logger.Info("snapshots are no longer in the content store", "volume", repo.volume.Name,
+		"snapshots", len(gone.Removed))
+	_, err = l.cfg.Node.Propose(ctx, &gone)
+	return strays, err
+}
+
+func (l *leadership) adopt(ctx context.Context, repo *repository, found []state.Snapshot) error {
+	if len(found) == 0 {
+		return nil
+	}
+	var d descriptor
+	if _, err := repo.getJSON(ctx, repo.key(receiptFiles, descriptorFile), &d); err != nil {
+		return err
+	}
+	// The first command decides about the volume, so it needs the newest snapshot.
+	slices.SortFunc(found, func(a, b state.Snapshot) int { return b.Time.Compare(a.Time) })
+	for part := range slices.Chunk(found, maxAdopted) {
+		if _, err := l.cfg.Node.Propose(ctx, &state.SnapshotsAdopted{
+			Repository: state.SnapshotRepository{ID: repo.id, Volume: repo.volume, Owner: d.Owner, OwnerName: d.OwnerName,
+				ProjectTitle: d.ProjectTitle, DeletedAt: d.DeletedAt},
+			Snapshots: part,
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

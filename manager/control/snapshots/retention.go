@@ -1,0 +1,77 @@
+package snapshots
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"kiosc/cluster/state"
+)
+
+// maxEpochs limits the snapshots that are kept because the volume was replaced after them.
+const maxEpochs = 10
+
+// Expired returns the IDs of the snapshots that retention drops. list is ordered newest first.
+//
+// As in restic, the rules count the hours, days and weeks that have a snapshot, so an idle volume loses none. The last
+// snapshot before a restore, import or replacement is kept as long as a deleted volume's.
+func (s Settings) Expired(list []state.Snapshot, now time.Time) (ids []string) {
+	periods := []struct {
+		length time.Duration
+		left   int
+		last   time.Time
+	}{
+		{length: time.Hour, left: s.KeepHourly},
+		{length: 24 * time.Hour, left: s.KeepDaily},
+		{length: 7 * 24 * time.Hour, left: s.KeepWeekly},
+	}
+	recent, epochs := make(map[bool]int), 0
+	for i, one := range list {
+		manual := one.Reason == state.SnapshotManual
+		recent[manual]++
+		keep := i == 0 || recent[manual] <= s.KeepLast
+		for j := range periods {
+			if p := &periods[j]; p.left > 0 && !p.last.Equal(one.Time.Truncate(p.length)) {
+				p.left, p.last, keep = p.left-1, one.Time.Truncate(p.length), true
+			}
+		}
+		if i > 0 && list[i-1].Epoch != one.Epoch && now.Sub(list[i-1].Time) < s.KeepDeleted && epochs < maxEpochs {
+			epochs, keep = epochs+1, true
+		}
+		if !keep {
+			ids = append(ids, one.ID)
+		}
+	}
+	return ids
+}
+
+// expire applies retention to the records of a repository.
+func (l *leadership) expire(ctx context.Context, repo *repository) error {
+	if !l.cfg.ClockRight() {
+		return nil
+	}
+	c := state.SnapshotsMaintained{Volume: repo.volume, Repository: repo.id, At: time.Now().UTC()}
+	settings := l.settings()
+	err := l.store.View(func(tx *state.Tx) error {
+		if t, err := tx.TransferOf(repo.volume); err != nil || t.Active() && t.Kind == state.TransferRestore {
+			return err
+		}
+		r, _, err := tx.SnapshotRepository(repo.volume, repo.id)
+		if err != nil {
+			return err
+		}
+		list, err := tx.SnapshotsIn(repo.id)
+		if r.DeletedAt.IsZero() || c.At.Sub(r.DeletedAt) < settings.KeepDeleted {
+			c.Expired = slices.DeleteFunc(settings.Expired(list, c.At), func(id string) bool { return id == r.Latest.ID })
+			return err
+		}
+		for _, s := range list {
+			c.Expired = append(c.Expired, s.ID)
+		}
+		return err
+	})
+	if err == nil && len(c.Expired) > 0 {
+		_, err = l.cfg.Node.Propose(ctx, &c)
+	}
+	return err
+}

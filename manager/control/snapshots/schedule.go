@@ -1,0 +1,247 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+)
+
+const (
+	// scanEvery is the longest time between two scans, and minScanGap the shortest.
+	scanEvery  = 30 * time.Second
+	minScanGap = 500 * time.Millisecond
+	// stopDelay lets a restart, move or deletion follow a stop before the volume is read.
+	stopDelay = 5 * time.Second
+	// minGap separates the snapshots of an app that keeps stopping, and is the first delay after a failure.
+	minGap = time.Minute
+	// firstDelay is how long a new or replaced volume is in use before its first snapshot.
+	firstDelay = 5 * time.Minute
+)
+
+// candidate is a volume that may have changed since its latest snapshot.
+type candidate struct {
+	record state.SnapshotRepository // without an ID if the volume has none
+	source state.SnapshotSource
+	inUse  bool
+	due    time.Time
+}
+
+// sighting is the condition in which the scheduler has seen a candidate since some time.
+type sighting struct {
+	volume state.VolumeRef
+	epoch  uint64
+	inUse  bool
+}
+
+// schedule starts the automatic snapshots until the leadership ends.
+func (l *leadership) schedule() {
+	changed, stop := l.store.Watch(state.TopicSnapshots, state.TopicContainers, state.TopicTransfers)
+	defer stop()
+	var seen map[sighting]time.Time
+	for l.ctx.Err() == nil {
+		began := time.Now()
+		next := began.Add(scanEvery)
+		err := l.startFinalSnapshots()
+		if l.cfg.Content.ScheduledSnapshots() && err == nil {
+			var candidates []candidate
+			candidates, err = l.candidates()
+			seen = l.setDue(candidates, seen)
+			next = l.startDue(candidates, next)
+		}
+		if err != nil && l.ctx.Err() == nil {
+			l.cfg.Logger.Warn("snapshots cannot be scheduled", "error", err)
+		}
+		select { // scanning takes at most a twentieth of the time
+		case <-time.After(max(minScanGap, min(20*time.Since(began), scanEvery))):
+		case <-l.ctx.Done():
+		}
+		select {
+		case <-time.After(time.Until(next)):
+		case <-changed:
+		case <-l.wake:
+		case <-l.ctx.Done():
+		}
+	}
+}
+
+// unchanged reports whether the latest snapshot still has the content of a volume that is not in use.
+func unchanged(r *state.SnapshotRepository, source state.SnapshotSource) bool {
+	return r.Latest.ID != "" && !r.Changed && r.Latest.Epoch == source.Epoch
+}
+
+func (l *leadership) candidates() (list []candidate, err error) {
+	err = l.store.View(func(tx *state.Tx) error {
+		volumes, err := tx.ExistingVolumes()
+		if err != nil || len(volumes) == 0 || tx.FeatureLevel() < state.VolumeSnapshots {
+			return err
+		}
+		inUse := make(map[state.VolumeRef]bool)
+		if err := tx.EachInstance(func(in state.Instance) bool {
+			for _, v := range in.Volumes {
+				r := state.VolumeRef{Project: in.Project, Name: v.Name}
+				inUse[r] = inUse[r] || in.MayWrite()
+			}
+			return true
+		}); err != nil {
+			return err
+		}
+		for _, v := range volumes {
+			c := candidate{inUse: inUse[v.VolumeRef]}
+			if c.record, _, err = tx.SnapshotRepository(v.VolumeRef, v.Repository); err != nil {
+				return err
+			}
+			c.record.Volume = v.VolumeRef
+			if c.source, err = tx.SnapshotSource(&c.record); errors.As(err, new(*fault.Error)) {
+				continue
+			} else if err != nil {
+				return err
+			}
+			if c.inUse || !unchanged(&c.record, c.source) {
+				list = append(list, c)
+			}
+		}
+		return nil
+	})
+	return list, err
+}
+
+// setDue sets the due times, and returns the sightings for the next scan.
+func (l *leadership) setDue(candidates []candidate, before map[sighting]time.Time) map[sighting]time.Time {
+	now, interval := time.Now(), l.settings().Interval
+	seen := make(map[sighting]time.Time, len(candidates))
+	for i := range candidates {
+		c := &candidates[i]
+		at := sighting{c.record.Volume, c.source.Epoch, c.inUse}
+		since, known := before[at]
+		if !known {
+			since = now
+		}
+		seen[at] = since
+		c.due = c.dueAt(since, now, interval)
+	}
+	return seen
+}
+
+// dueAt returns the time of the next snapshot, given since when the volume has been in use or idle.
+func (c *candidate) dueAt(since, now time.Time, interval time.Duration) time.Time {
+	latest, failure := c.record.Latest, c.record.Failure
+	due := since.Add(min(stopDelay, interval))
+	notBefore := func(from time.Time, wait time.Duration) {
+		if at := from.Add(min(wait, interval)); at.After(due) && !from.After(now) { // the clock may have been set back
+			due = at
+		}
+	}
+	switch {
+	case !c.inUse && latest.Reason == state.SnapshotStopped:
+		notBefore(latest.Time, minGap)
+	case !c.inUse:
+	case latest.Epoch != c.source.Epoch || unchanged(&c.record, c.source) && latest.Time.Add(interval).Before(since):
+		notBefore(since, firstDelay)
+	default:
+		notBefore(latest.Time, interval)
+	}
+	if failure.Count > 0 {
+		notBefore(failure.At, minGap<<min(2*(failure.Count-1), 10))
+	}
+	return due
+}
+
+// startDue starts the snapshots that have waited longest. It returns the next due time, or next if that is earlier.
+func (l *leadership) startDue(candidates []candidate, next time.Time) time.Time {
+	slices.SortFunc(candidates, func(a, b candidate) int { return a.due.Compare(b.due) })
+	usable := make(map[string]bool)
+	for _, c := range candidates {
+		if time.Now().Before(c.due) {
+			if c.due.Before(next) {
+				next = c.due
+			}
+			break
+		}
+		node := c.source.Node
+		if _, known := usable[node]; !known {
+			usable[node] = l.reachable(node) && l.OffOn(node) == nil
+		}
+		if !usable[node] || !l.mayStart(&c) || l.ensureRecord(l.ctx, &c.record) != nil {
+			continue
+		}
+		reason := state.SnapshotScheduled
+		if !c.inUse && (c.record.Latest.Epoch == c.source.Epoch || c.record.Latest.ID == "") {
+			reason = state.SnapshotStopped
+		}
+		l.start(&c, func(ctx context.Context) {
+			if now, err := l.usageOf(&c.record); err == nil && now.record.Latest.ID == c.record.Latest.ID &&
+				now.record.Failure.Count == c.record.Failure.Count { // or else another attempt has ended since the scan
+				_, err := l.take(ctx, c.record, reason, false)
+				l.backOff(c.record.ID, err)
+			}
+		})
+	}
+	return next
+}
+
+func (l *leadership) reachable(node string) bool {
+	reachable, shuttingDown := l.cfg.Hosts.Reachable(node)
+	return reachable && !shuttingDown
+}
+
+// backOff delays the next attempt after a failure, even if Raft could not record it.
+func (l *leadership) backOff(repository string, failure error) {
+	now, delay := time.Now(), min(minGap, l.settings().Interval)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.retryAt, func(_ string, at time.Time) bool { return now.After(at) })
+	if failure != nil {
+		l.retryAt[repository] = now.Add(delay)
+	}
+}
+
+// mayStart is checked before a volume gets a repository, so that one scan does not create thousands.
+func (l *leadership) mayStart(c *candidate) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Now().After(l.retryAt[c.record.ID]) && l.hasRoom(new(snapshotClaim(forSchedule, &c.record, c.source)))
+}
+
+// start runs f in the background if its claim is available.
+func (l *leadership) start(c *candidate, f func(context.Context)) {
+	if run, _ := l.try(l.ctx, snapshotClaim(forSchedule, &c.record, c.source)); run != nil {
+		go run(func(ctx context.Context) error { // Lead waits for the claim
+			f(ctx)
+			return nil
+		})
+	}
+}
+
+// startFinalSnapshots handles the deletions that wait for a snapshot. Each gets one attempt while its host is up, so
+// that a deletion never depends on snapshots that work.
+func (l *leadership) startFinalSnapshots() error {
+	var held []state.VolumeDeletion
+	err := l.store.View(func(tx *state.Tx) (err error) {
+		held, err = tx.HeldVolumeDeletions()
+		return err
+	})
+	for _, d := range held {
+		release := func() error {
+			_, err := l.cfg.Node.Propose(l.ctx, &state.VolumeDeletionReleased{Node: d.Node, ID: d.ID, Repository: d.Repository})
+			return err
+		}
+		u, gone := l.usageOf(&state.SnapshotRepository{ID: d.Repository, Volume: d.Volume})
+		switch {
+		case gone != nil || unchanged(&u.record, u.source) || l.KeepDeleted() == 0:
+			err = errors.Join(err, release())
+		case l.reachable(d.Node):
+			l.start(&candidate{record: u.record, source: u.source}, func(ctx context.Context) {
+				if _, _ = l.cfg.Content.Await(ctx); l.OffOn(d.Node) == nil {
+					_, _ = l.take(ctx, u.record, state.SnapshotFinal, false) // it logs its failure
+				}
+				_ = release() // or else after the next attempt
+			})
+		}
+	}
+	return err
+}

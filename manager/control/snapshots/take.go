@@ -1,0 +1,210 @@
+package snapshots
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+)
+
+const (
+	// jobTimeout ends a snapshot or restore that still makes progress. Stalled ones end much earlier.
+	jobTimeout = 24 * time.Hour
+	// maxPause is how long an app may be paused. The snapshot then continues while the app runs.
+	maxPause = 2 * time.Minute
+	// cleanupTimeout limits the removal of a failed snapshot's files.
+	cleanupTimeout = 5 * time.Minute
+)
+
+func snapshotClaim(p purpose, r *state.SnapshotRepository, source state.SnapshotSource) claim {
+	return claim{purpose: p, repository: r.ID, node: source.Node, owner: cmp.Or(r.Owner, r.Volume.Project)}
+}
+
+// ensureRecord gives the volume a repository if it has none.
+func (l *leadership) ensureRecord(ctx context.Context, r *state.SnapshotRepository) error {
+	if r.ID != "" {
+		return nil
+	}
+	created, err := l.cfg.Node.Propose(ctx, &state.SnapshotRepositoryCreated{ID: uuid.NewString(), Volume: r.Volume})
+	if err == nil {
+		*r = created.(state.SnapshotRepository)
+	}
+	return err
+}
+
+// userError turns the failure of a job into a sentence.
+func userError(err error) error {
+	if err == nil || errors.As(err, new(*fault.Error)) || errors.Is(err, context.Canceled) {
+		return err
+	}
+	text := msg.Capitalize(msg.OfError(err))
+	if !strings.HasSuffix(text.String(), ".") {
+		text = msg.New("%s.", text)
+	}
+	return fault.New(fault.Unavailable, text)
+}
+
+// usage is what the state says about a volume that is about to be read.
+type usage struct {
+	record  state.SnapshotRepository
+	source  state.SnapshotSource
+	inUse   bool
+	pausing bool // a container asks for it
+}
+
+func (l *leadership) usageOf(r *state.SnapshotRepository) (u usage, err error) {
+	err = l.store.View(func(tx *state.Tx) error {
+		var known bool
+		if u.record, known, err = tx.SnapshotRepository(r.Volume, r.ID); err != nil || !known || u.record.Erased {
+			return cmp.Or(err, errErased)
+		}
+		if u.source, err = tx.SnapshotSource(&u.record); err != nil || u.source.Final {
+			return err
+		}
+		instances, err := tx.InstancesIn(r.Volume.Project)
+		for _, in := range instances {
+			if in.MayWrite() && slices.ContainsFunc(in.Volumes, func(v spec.VolumeMount) bool {
+				return v.Name == r.Volume.Name
+			}) {
+				c, _, unreadable := tx.Container(in.Container) // an instance can run an earlier revision
+				u.inUse, u.pausing, err = true, u.pausing || c.SnapshotPause, errors.Join(err, unreadable)
+			}
+		}
+		return err
+	})
+	return u, err
+}
+
+// take takes and records a snapshot, or records why it has failed. The caller holds the claim.
+func (l *leadership) take(ctx context.Context, r state.SnapshotRepository, reason state.SnapshotReason,
+	pause bool) (state.Snapshot, error) {
+	before, err := l.usageOf(&r)
+	if err != nil {
+		return state.Snapshot{}, err
+	}
+	repo, err := l.open(&r)
+	if err != nil {
+		return state.Snapshot{}, err
+	}
+	s := state.Snapshot{Volume: r.Volume, Repository: r.ID, Reason: reason, Node: before.source.Node,
+		Epoch: before.source.Epoch}
+	server := newServer(repo, appendOnly)
+	if err := l.backUp(ctx, server, &s, before, before.inUse && (pause || before.pausing)); err != nil {
+		l.discard(server, &r)
+		return state.Snapshot{}, l.noteFailure(ctx, &r, before.source, userError(err))
+	}
+	after, _ := l.usageOf(&r) // the command repeats the checks
+	s.Consistent = s.Consistent || !before.inUse && !after.inUse && after.record.Stops == before.record.Stops
+	// The upload is complete, so a requester who leaves now does not waste it.
+	if _, err := l.cfg.Node.Propose(l.ctx, &state.SnapshotTaken{Snapshot: s, Stops: before.record.Stops}); err != nil {
+		if fault.CodeOf(err) == fault.Conflict { // otherwise, the command may still be applied
+			l.discard(server, &r)
+		}
+		return state.Snapshot{}, err
+	}
+	if err := errors.Join(repo.putReceipt(l.ctx, s), l.describe(l.ctx, repo), l.expire(l.ctx, repo)); err != nil {
+		l.cfg.Logger.Warn("garbage collection must complete a snapshot", "volume", r.Volume.Name, "error", err)
+	}
+	return s, nil
+}
+
+// backUp runs restic on the host, and completes s. A first pass keeps a pause short, because the second one reads only
+// the files that have changed since.
+func (l *leadership) backUp(ctx context.Context, server *server, s *state.Snapshot, u usage, pause bool) error {
+	ctx, cancel := context.WithTimeout(ctx, jobTimeout)
+	defer cancel()
+	repo := server.repo
+	if reachable, _ := l.cfg.Hosts.Reachable(s.Node); !reachable {
+		return msg.Error(msg.New("the Docker host %s cannot be reached", l.store.NodeName(s.Node)))
+	}
+	if err := repo.initialize(ctx); err != nil {
+		return err
+	}
+	job := transfer.TakeSnapshot{Volume: transfer.Volume{Project: s.Volume.Project, Name: s.Volume.Name},
+		Password: repo.password}
+	if _, err := repo.store.Stat(ctx, repo.key(snapshotFiles, u.record.Latest.ID)); err == nil && u.record.Damage == "" {
+		job.Parent = u.record.Latest.ID
+	}
+	pass := func() (err error) {
+		var result transfer.SnapshotResult
+		job.Time = time.Now().UTC()
+		if err := server.run(ctx, l.cfg.Hosts, s.Node, transfer.Call{Job: job, Result: &result}); err != nil {
+			return err
+		}
+		s.Time, s.Files, s.Bytes, s.Added = job.Time, max(0, result.Files), max(0, result.Bytes), server.added
+		s.Consistent = job.Pause > 0 && result.Paused
+		s.ID, err = server.takeSnapshotID()
+		return err
+	}
+	if err := pass(); err != nil || !pause {
+		return err
+	}
+	job.Parent, job.Pause = s.ID, maxPause
+	if err := pass(); err != nil {
+		return err
+	}
+	return repo.store.Delete(ctx, repo.key(snapshotFiles, job.Parent))
+}
+
+// discard removes what a job has uploaded for a snapshot that does not count. That frees a full store, and keeps a
+// host's unaccepted files from affecting other snapshots.
+func (l *leadership) discard(server *server, r *state.SnapshotRepository) {
+	ctx, cancel := context.WithTimeout(l.ctx, cleanupTimeout)
+	defer cancel()
+	if err := server.undo(ctx); err != nil && l.ctx.Err() == nil {
+		_, noted := l.cfg.Node.Propose(l.ctx, &state.SnapshotsMaintained{Volume: r.Volume, Repository: r.ID, Garbage: true})
+		l.cfg.Logger.Warn("the files of a failed snapshot are left for garbage collection", "volume", r.Volume.Name,
+			"error", errors.Join(err, noted))
+	}
+}
+
+// noteFailure records a failure, unless the snapshot was canceled or its volume has moved or is gone.
+func (l *leadership) noteFailure(ctx context.Context, r *state.SnapshotRepository, source state.SnapshotSource,
+	cause error) error {
+	if ctx.Err() != nil {
+		return cause
+	}
+	if now, err := l.usageOf(r); err != nil || now.source != source {
+		return cmp.Or(err, cause)
+	}
+	l.cfg.Logger.Warn("a snapshot has failed", "project", r.Volume.Project, "volume", r.Volume.Name, "error", cause)
+	_, _ = l.cfg.Node.Propose(ctx, &state.SnapshotFailed{ // the cause matters more to the caller
+		Volume:     r.Volume,
+		Repository: r.ID,
+		Reason:     msg.OfError(cause),
+		At:         time.Now().UTC(),
+	})
+	return cause
+}
+
+func (l *leadership) restore(ctx context.Context, r request, progress func(transfer.Progress)) error {
+	s := r.Snapshot
+	return userError(l.with(ctx, claim{purpose: forRestore, repository: s.Repository}, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, jobTimeout)
+		defer cancel()
+		_, _ = l.cfg.Content.Await(ctx) // open reports the error
+		repo, err := l.open(&state.SnapshotRepository{ID: s.Repository, Volume: s.Volume})
+		if err != nil {
+			return err
+		}
+		if exists, err := repo.has(ctx, repo.key(snapshotFiles, s.ID)); err != nil || !exists {
+			return cmp.Or[error](err, fault.New(fault.NotFound, "The snapshot no longer exists."))
+		}
+		// restic 0.14 reports no progress, so the compressed bytes stand in for it.
+		server := newServer(repo, readOnly)
+		server.sent = func(total int64) { progress(transfer.Progress{Done: min(total, s.Bytes), Total: s.Bytes}) }
+		return server.run(ctx, l.cfg.Hosts, r.Node, transfer.Call{
+			Job: transfer.RestoreSnapshot{Volume: r.Into, Password: repo.password, Snapshot: s.ID, Bytes: s.Bytes},
+		})
+	}))
+}
