@@ -11,6 +11,7 @@ import (
 	"kiosc/agent/content"
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
+	"kiosc/agent/sizes"
 	"kiosc/agent/volumejobs"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
@@ -76,6 +77,7 @@ type Agent struct {
 	firewall  *firewallSync
 	disk      diskSpace
 	volumes   *volumejobs.Jobs
+	sizes     *sizes.Meter
 
 	stopping chan struct{} // closed when the shutdown begins
 
@@ -105,6 +107,7 @@ func New(cfg Config) *Agent {
 	a.watch = newWatch(a)
 	a.conns = newManagerConns(a)
 	a.lease = newLease()
+	a.sizes = sizes.New(cfg.Engine, cfg.Logger)
 	a.hearts = newHeartbeats(a)
 	a.readiness = newReadiness(a)
 	a.pauses = newPauses(a)
@@ -135,7 +138,7 @@ func (a *Agent) Run(stopped context.Context) error {
 	defer stop()
 	for _, part := range []func(context.Context){
 		a.watch.run, a.renew, a.conns.run, a.mindLease, a.hearts.run, a.files.Run, a.firewall.run,
-		a.measureDisk, a.tellHealth, a.sweepHelpers, a.pauses.run, a.watchRestic} {
+		a.measureDisk, a.tellHealth, a.sweepHelpers, a.pauses.run, a.watchRestic, a.sizes.Run} {
 		running.Add(1)
 		go func() {
 			defer running.Done()

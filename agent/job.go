@@ -62,6 +62,7 @@ func (j *job) run(ctx context.Context) error {
 			"version", j.order.Action))
 	}
 	state, o, err := act(j, engine.Limited(ctx, j.order.Spec.Timeout))
+	j.touchSizes()
 	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) || j.needsImage {
 		return err
 	}
@@ -227,6 +228,7 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	case supply.Source != "":
 		j.line("task", "info", "The image could not be pulled, and was copied from "+supply.Source+".")
 	}
+	j.prepareDisk(ctx)
 	j.step(msg.New("Pulling image %s", j.order.Spec.Image), -1)
 	if err := j.report(ctx, false, state, now); err != nil {
 		return o, err
@@ -329,6 +331,9 @@ func (j *job) serveFiles(ctx context.Context) {
 }
 
 func (j *job) stop(ctx context.Context) (string, wire.Observed, error) {
+	if j.order.Spec.Discard {
+		return j.discard(ctx)
+	}
 	found, err := j.engine.Find(ctx, j.order.Container)
 	if err != nil {
 		return "", wire.Observed{}, err
@@ -453,6 +458,9 @@ func (j *job) remove(ctx context.Context, o wire.Observed, keepLog bool) error {
 	j.line("task", "info", "Deleting ...")
 	if err := j.report(ctx, false, "deleting", o); err != nil {
 		return err
+	}
+	if j.order.Spec.Discard {
+		j.agent.sizes.MakeRoom(ctx) // Docker writes before it removes
 	}
 	if err := j.engine.Remove(ctx, o.DockerID); err != nil {
 		return err

@@ -199,6 +199,8 @@ func (l *managerConn) serve(ctx context.Context, kind wire.Kind, raw []byte, str
 		l.agent.serveUsage(ctx, stream, usage)
 	case kind == wire.DockerResources && wire.DecodeHeader(raw, &resources) == nil:
 		l.agent.serveResources(ctx, stream, resources)
+	case kind == wire.Sizes:
+		l.agent.serveSizes(ctx, stream)
 	case kind == wire.Prune:
 		l.agent.serveRemoval(ctx, stream)
 	case kind == wire.ImageCheck:

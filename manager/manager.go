@@ -28,6 +28,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/control/agents"
 	"kiosc/manager/control/archive"
+	"kiosc/manager/control/diskusage"
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/control/snapshots"
 	"kiosc/manager/control/tasks"
@@ -94,6 +95,7 @@ type Manager struct {
 	tasks       *tasks.Runner
 	visits      *visits.Tracker
 	usage       *usage.Collector
+	diskUsage   *diskusage.Collector
 	openID      *oidc.Client // nil for none
 	api         *api.API
 	directories []people.DirectoryWithRules
@@ -219,6 +221,7 @@ func (m *Manager) assemble() error {
 	m.openACME()
 	m.usage = usage.New(usage.Config{Store: m.store, Reach: m.hub.Reach, Leader: m.node.Leader, Self: m.node.ID(),
 		Call: m.peers.Call, Every: cfg.UsageInterval, Logger: cfg.Logger})
+	m.diskUsage = &diskusage.Collector{Node: m.node, Reach: m.hub.Reach, Logger: cfg.Logger}
 	m.peers.Handle(peers.Handlers{Take: m.node.Take, Call: m.called, Open: m.hub.Open,
 		Told: func(from string, msg any) {
 			m.nodes.Told(from, msg)
@@ -404,7 +407,7 @@ func (m *Manager) lead(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, part := range []func(context.Context){
-		m.snapshots.Lead,
+		m.snapshots.Lead, m.diskUsage.Lead,
 		m.nodes.Supervise, m.rotator.Lead, m.tasks.Lead, m.usage.Run, m.keepLogLimits, m.notices.Lead} {
 		running.Add(1)
 		go func() {

@@ -36,6 +36,7 @@ type hostPart struct {
 	Networks []networkRow
 	Images   []imageRow
 	Volumes  []volumeRow
+	Layers   []layerRow
 	// ImagesSize and VolumesSize are what all of them take.
 	ImagesSize, VolumesSize msg.Text
 	// PruneImages and PruneVolumes say that there are unused ones to be removed at once.
@@ -65,6 +66,11 @@ type volumeRow struct {
 	Name, Mountpoint string
 	Ours             bool
 	removableRow
+}
+
+type layerRow struct {
+	client.NodeLayer
+	Usage msg.Text
 }
 
 type adminDockerPage struct {
@@ -177,6 +183,13 @@ func hostPartOf(host *site.DockerHost, names dockerNames) hostPart {
 		if w.Size != nil {
 			volumes += *w.Size
 		}
+	}
+	for _, layer := range host.Layers {
+		row := layerRow{layer, msg.Bytes(layer.Size)}
+		if layer.Limit > 0 {
+			row.Usage = msg.New("%s of %s", row.Usage, msg.Bytes(layer.Limit))
+		}
+		part.Layers = append(part.Layers, row)
 	}
 	part.ImagesSize, part.VolumesSize = msg.Bytes(images), msg.Bytes(volumes)
 	return part

@@ -11,6 +11,7 @@ import (
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
 	"kiosc/manager/service/projects"
 )
 
@@ -62,6 +63,20 @@ type quotaRow struct {
 	Name   string // part of its address
 	Title  msg.Text
 	Shares []shareView
+	// Volume and Layer describe the size limits.
+	Volume, Layer msg.Text
+}
+
+func sizeLimitText(l state.SizeLimit) msg.Text {
+	switch {
+	case l.Default > 0 && l.Max > 0:
+		return msg.New("%s, at most %s", msg.Bytes(l.Default), msg.Bytes(l.Max))
+	case l.Max > 0:
+		return msg.New("at most %s", msg.Bytes(l.Max))
+	case l.Default > 0:
+		return msg.Bytes(l.Default)
+	}
+	return msg.Verbatim("–")
 }
 
 type adminQuotasPage struct {
@@ -96,6 +111,7 @@ func (ui *UI) adminQuotas(v *request) error {
 	p := adminQuotasPage{adminFrame: ui.adminFrame(v, "quotas")}
 	for _, q := range all {
 		row := quotaRow{Name: q.Project, Title: q.Title, Shares: sharesOf(q)}
+		row.Volume, row.Layer = sizeLimitText(q.Volume), sizeLimitText(q.Layer)
 		if q.Project == "" {
 			row.Name, row.Title = projects.SiteName, q.Title
 		}
@@ -127,6 +143,18 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 		return field{Name: name, Label: label, Value: s.Limit.String(), Max: 32,
 			Help: msg.New("%s Used: %s.", help, s.Used)}
 	}
+	size := func(name string, label msg.Text, bytes int64, help msg.Text) field {
+		f := field{Name: name, Label: label, Max: 32, Help: help}
+		if project != "" {
+			f.Help = msg.Join(" ", help, "If it is empty, the site's value applies.")
+		}
+		if bytes > 0 {
+			f.Value = spec.FormatSize(bytes)
+		}
+		return f
+	}
+	const byDefault, most msg.Text = "Optional size, such as 10 GiB, for containers that set no limit.",
+		"Optional size that no container's limit can exceed."
 	shares := sharesOf(q)
 	p.Fields = []field{
 		limit("running", "Running containers", shares[0], "Counted from the start request until the container stops. "+
@@ -136,6 +164,10 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 		limit("memory", "Memory", shares[2], "Likewise for memory, such as 32 GiB."),
 		limit("files", "Small files", shares[3], "All small files together, such as 100 MiB."),
 		limit("images", "Pushed images", shares[4], "The uncompressed size of all pushed images, such as 20 GiB."),
+		size("volume_default", "Default limit of a volume", q.Volume.Default, byDefault),
+		size("volume_max", "Maximum limit of a volume", q.Volume.Max, most),
+		size("layer_default", "Default limit of a writable layer", q.Layer.Default, byDefault),
+		size("layer_max", "Maximum limit of a writable layer", q.Layer.Max, most),
 	}
 	return p, project, nil
 }
@@ -153,15 +185,24 @@ func (ui *UI) setQuota(v *request) error {
 	if err != nil {
 		return err
 	}
-	var texts [5]string
+	var texts [9]string
 	for i := range p.Fields {
 		p.Fields[i].Value = strings.Clone(v.FormValue(p.Fields[i].Name))
 		if texts[i] = strings.TrimSpace(p.Fields[i].Value); texts[i] == "" {
 			texts[i] = spec.NoQuota
 		}
 	}
-	change, err := spec.QuotaText{Running: texts[0], CPUs: texts[1], Memory: texts[2], Files: texts[3],
-		Images: texts[4]}.Parse()
+	change, err := spec.QuotaText{
+		Running:       texts[0],
+		CPUs:          texts[1],
+		Memory:        texts[2],
+		Files:         texts[3],
+		Images:        texts[4],
+		VolumeDefault: texts[5],
+		VolumeMax:     texts[6],
+		LayerDefault:  texts[7],
+		LayerMax:      texts[8],
+	}.Parse()
 	if err == nil {
 		_, err = ui.svc.Projects.SetQuota(v.UserContext(), v.Actor, project, change)
 	}

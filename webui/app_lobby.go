@@ -38,8 +38,10 @@ type lobbyPage struct {
 	Next, Target string
 	AppPrefix    string
 	Failed       bool
-	CanLogs      bool
-	Log          string
+	// Held keeps the page from starting an app that was stopped for disk space, until its user has read why.
+	Held    bool
+	CanLogs bool
+	Log     string
 	// Ask says who can help; empty for those who can read the log.
 	Ask msg.Text
 }
@@ -71,6 +73,7 @@ func (ui *UI) lobby(v *request) error {
 		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), AppPrefix: appURL(view.Container.ID, ""),
 		Next: a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"),
 		Failed: view.State == state.Failed && !view.Pending(), CanLogs: view.Rights[auth.ViewLogs]}
+	p.Held = view.Instance.ShowsDiskStop()
 	if len(a.Requested) > 0 {
 		p.Values = spec.QueryOfValues(a.Values)
 	}

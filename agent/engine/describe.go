@@ -96,6 +96,9 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 		}
 		host.Ulimits = []*units.Ulimit{{Name: "nofile", Soft: soft, Hard: hard}}
 	}
+	if size := spec.MaxFileSize; size != nil {
+		host.Ulimits = append(host.Ulimits, &units.Ulimit{Name: "fsize", Soft: *size, Hard: *size})
+	}
 	if spec.Port > 0 {
 		port := nat.Port(strconv.Itoa(spec.Port) + "/tcp")
 		config.ExposedPorts = nat.PortSet{port: {}}

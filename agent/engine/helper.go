@@ -18,11 +18,15 @@ import (
 
 	"kiosc/agent/helper"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/wire"
 )
 
 // LabelHelper marks a helper container, and has the ID of its node. Helpers have no node label, so the inventory, events
 // and resource usage omit them.
 const LabelHelper = "kiosc.helper"
+
+// HelperScratch is the path of Helper.Scratch.
+const HelperScratch = "/scratch"
 
 const (
 	defaultHelperMemory = 1 << 30
@@ -41,6 +45,10 @@ type Helper struct {
 	// Programs are paths of further ELF programs on this host. They appear in helper.ProgramDir.
 	Programs []string
 	Volumes  []HelperVolume
+	// HostDirs are mounted read-only and without their submounts. The keys are the paths in the container.
+	HostDirs map[string]string
+	// Scratch adds an anonymous volume at HelperScratch.
+	Scratch bool
 	// Memory is the limit in bytes; 0 for 1 GiB.
 	Memory int64
 	// Report, if set, is called by HelperStream.Read for each report of the mode. Read returns its error.
@@ -54,6 +62,7 @@ type helpers struct {
 	mu      sync.Mutex
 	running map[string]*runningHelper // by container name
 	swept   bool                      // those of earlier processes are gone
+	written func(...wire.VolumeRef)   // see OnHelperWrite
 }
 
 type runningHelper struct {
@@ -84,6 +93,7 @@ func (e *Engine) RunHelper(ctx context.Context, h Helper, talk func(*HelperStrea
 		}
 	}
 	defer e.removeHelper(ctx, name)
+	defer e.announceWrites(h)
 	stream, err := e.startHelper(ctx, name, h)
 	if err != nil {
 		return err
@@ -249,6 +259,18 @@ func (e *Engine) describeHelper(h Helper) (*container.Config, *container.HostCon
 			ReadOnly:      !v.Writable,
 			VolumeOptions: &mount.VolumeOptions{NoCopy: true},
 		})
+	}
+	for target, source := range h.HostDirs {
+		host.Mounts = append(host.Mounts, mount.Mount{
+			Type:        mount.TypeBind,
+			Source:      source,
+			Target:      target,
+			ReadOnly:    true,
+			BindOptions: &mount.BindOptions{NonRecursive: true},
+		})
+	}
+	if h.Scratch {
+		host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeVolume, Target: HelperScratch})
 	}
 	return config, host
 }

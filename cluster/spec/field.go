@@ -326,7 +326,7 @@ func cpuField(at func(*Spec) *int64) Value {
 
 // sizeField is a number of bytes.
 func sizeField(at func(*Spec) *int64) Value {
-	v := orEmpty(plain(notNumber, at), at, func(s *Spec) string { return exactSize(*at(s)) }, notation.Memory,
+	v := orEmpty(plain(notNumber, at), at, func(s *Spec) string { return FormatSize(*at(s)) }, notation.Memory,
 		"Enter a size such as 512 MiB or 2 GiB.")
 	v.MaxText, v.Limits = 32, "bytes"
 	v.check = func(f validate.Result, name string, s *Spec) {
@@ -337,9 +337,9 @@ func sizeField(at func(*Spec) *int64) Value {
 	return v
 }
 
-// exactSize is a number of bytes in the largest unit that gives it exactly, so that a form gives back what it was
+// FormatSize is a number of bytes in the largest unit that gives it exactly, so that a form gives back what it was
 // given.
-func exactSize(n int64) string {
+func FormatSize(n int64) string {
 	for shift, unit := range []string{" TiB", " GiB", " MiB", " KiB"} {
 		if step := int64(1) << (40 - 10*shift); n%step == 0 {
 			return strconv.FormatInt(n/step, 10) + unit

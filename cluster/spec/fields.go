@@ -390,6 +390,27 @@ var Fields = append([]Field{
 		Value:   boolField(func(s *Spec) *bool { return &s.SnapshotPause }),
 	},
 	{
+		Name:    "volume_limit",
+		Label:   "Volume size limit",
+		Section: SectionResources,
+		Since:   6,
+		Live:    true,
+		Help:    "Optional limit for each volume, such as 10 GiB, up to the maximum that administrators have set.",
+		About:   "See [disk-limits.md](disk-limits.md).",
+		Value:   diskLimitField(func(s *Spec) *int64 { return &s.VolumeLimit }),
+	},
+	{
+		Name:    "layer_limit",
+		Label:   "Writable layer size limit",
+		Section: SectionResources,
+		Since:   6,
+		Live:    true,
+		Help: "Optional limit for files outside volumes, such as 2 GiB, up to the maximum that administrators " +
+			"have set.",
+		About: "See [disk-limits.md](disk-limits.md).",
+		Value: diskLimitField(func(s *Spec) *int64 { return &s.LayerLimit }),
+	},
+	{
 		Name:    FieldRegistryUser,
 		Label:   "Registry user",
 		Section: SectionHost,
@@ -411,6 +432,17 @@ var Fields = append([]Field{
 		Value:          registryPasswordField(),
 	},
 }, instanceFields...)
+
+// MinDiskLimit is the smallest size limit of a volume or a writable layer.
+const MinDiskLimit = 1 << 20
+
+func diskLimitField(at func(*Spec) *int64) Value {
+	return sizeField(at).also(func(f validate.Result, name string, s *Spec) {
+		if *at(s) > 0 && *at(s) < MinDiskLimit {
+			f.Add(name, "A size limit must be at least 1 MiB.")
+		}
+	})
+}
 
 // anyInactivity is the feature level from which a threshold can exceed MaxInactivity.
 const anyInactivity validate.FeatureLevel = 6

@@ -11,6 +11,8 @@ import (
 // QuotaChange says what becomes of a quota: nil leaves a number as it is, a pointer to nil ends that quota.
 type QuotaChange struct {
 	Running, MilliCPUs, MemoryBytes, FileBytes, ImageBytes **int64
+	// The size limits of each volume and each writable layer.
+	VolumeDefault, VolumeMax, LayerDefault, LayerMax **int64
 }
 
 // NoQuota is how people write that there is no quota.
@@ -23,6 +25,8 @@ type QuotaText struct {
 	Memory  string // such as 8 GiB
 	Files   string // such as 100 MiB
 	Images  string // such as 20 GiB
+
+	VolumeDefault, VolumeMax, LayerDefault, LayerMax string // such as 10 GiB
 }
 
 // Parse reads the text. The error names the fields that are wrong.
@@ -50,6 +54,11 @@ func (t QuotaText) Parse() (change QuotaChange, err error) {
 	change.MemoryBytes = read("memory", t.Memory, "Enter a size such as 8 GiB, or none.", notation.Memory)
 	change.FileBytes = read("files", t.Files, "Enter a size such as 100 MiB, or none.", notation.Size)
 	change.ImageBytes = read("images", t.Images, "Enter a size such as 8 GiB, or none.", notation.Size)
+	const size msg.Text = "Enter a size such as 10 GiB, or none."
+	change.VolumeDefault = read("volume_default", t.VolumeDefault, size, notation.Memory)
+	change.VolumeMax = read("volume_max", t.VolumeMax, size, notation.Memory)
+	change.LayerDefault = read("layer_default", t.LayerDefault, size, notation.Memory)
+	change.LayerMax = read("layer_max", t.LayerMax, size, notation.Memory)
 	return change, wrong.Err()
 }
 

@@ -150,6 +150,7 @@ var commandTable = []commandRow{
 	row[ImageRemoved](203, 6),
 	row[ImagesExpired](204, 6, harmless),
 	row[ImageBlobsCondemned](205, 6),
+	row[SizesMeasured](230, 6, harmless),
 }
 
 // trait is a set of optional properties of a command.

@@ -142,6 +142,16 @@ func (g *generator) relateContainers(v any) {
 				c.Volume, c.Node = v.VolumeRef, v.Copies[0]
 			}
 		}
+	case *SizesMeasured:
+		one := g.instanceWith(func(in *Instance) bool { return in.DockerID != "" })
+		c.Node = cmp.Or(one.Node, "missing")
+		for i := range c.Samples {
+			s := &c.Samples[i]
+			s.Volume, s.Users, s.Bytes = VolumeRef{}, []DiskUser{{one.ID, one.DockerID}}, int64(g.IntN(1<<30))
+			if g.oneIn(2) {
+				s.Volume = VolumeRef{one.Project, oneOf(g, one.Volumes...).Name}
+			}
+		}
 	case *VolumeGivenUp:
 		c.Project, c.Name, _ = strings.Cut(g.anyKey(bucketVolumes), "\x00")
 		home, _, err := get[Volume](g.tx, bucketVolumes, key(c.Project, c.Name))

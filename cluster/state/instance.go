@@ -42,6 +42,8 @@ type Instance struct {
 	HostPort, ExitCode    int    `cbor:",omitempty"`
 	// Closed is set until the running process has opened its port.
 	Closed *ClosedPort `cbor:",omitempty"`
+	// DiskStop is the last stop because of disk usage; see StoppedForDisk.
+	DiskStop *DiskStop `cbor:",omitempty"`
 }
 
 // InPool reports whether the instance is not its container's primary one.
@@ -107,7 +109,8 @@ func (in *Instance) save(tx *Tx) error {
 
 // deleteInstance deletes the record of an instance, if it exists, with its share of the indexes and totals.
 func (tx *Tx) deleteInstance(id string) error {
-	return errors.Join(tx.reindexInstance(id, nil), tx.delete(tx.layout().instances(), []byte(id)))
+	return errors.Join(tx.reindexInstance(id, nil), tx.delete(tx.layout().instances(), []byte(id)),
+		tx.delete(bucketLayerSizes, []byte(id)))
 }
 
 // reindexInstance replaces the stored instance with in, or with nothing, in the indexes and totals.

@@ -212,6 +212,12 @@ func (in invariants) noOrphans() {
 			}
 		}
 	}
+	for k := range in.tx.all(bucketVolumeSizes, nil) {
+		in.exists(bucketVolumes, string(k), "a size")
+	}
+	for id := range in.tx.all(bucketLayerSizes, nil) {
+		in.exists(bucketInstances, string(id), "a size")
+	}
 	for id := range in.tx.all(bucketLogMeta, nil) {
 		if in.tx.raw(in.tx.layout().instances(), id) == nil {
 			in.exists(in.tx.layout().containers(), string(id), "a log")

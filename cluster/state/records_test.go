@@ -53,6 +53,7 @@ var recordTypes = map[string]any{
 	"invite_hashes":           nil,
 	"invites":                 Invite{},
 	"join_tokens":             nil,
+	"layer_sizes":             sizeRecord{},
 	"leaving":                 nil,
 	"link_hashes":             nil,
 	"link_visits":             LinkVisit{},

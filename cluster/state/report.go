@@ -118,6 +118,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if c.State == Failed || c.Kept && tx.FeatureLevel() >= Revisions {
 			in.explain(tx, msg.Stored(lastError(c.Lines), c.ReasonMsg))
 		}
+		in.endDiskStop(tx)
 		if err := errors.Join(in.noteImage(tx, c), in.noteImageVolumes(tx, c)); err != nil {
 			return nil, err
 		}

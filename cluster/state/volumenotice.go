@@ -26,21 +26,27 @@ func (vs *Volumes) announce(kind NoticeKind, v *VolumeInfo, node string, at time
 }
 
 func (vs *Volumes) notify(kind NoticeKind, v *VolumeInfo, reason msg.Text, at time.Time) (err error) {
+	line := LogEntry{Time: at, Level: Warning, Process: ProcessTask, Text: reason.String()}
+	for i := range v.Containers {
+		err = errors.Join(err, v.Containers[i].log(vs.tx, line))
+	}
+	return errors.Join(err, vs.tx.notifyVolumeOwner(kind, v, reason, at))
+}
+
+func (tx *Tx) notifyVolumeOwner(kind NoticeKind, v *VolumeInfo, reason msg.Text, at time.Time) error {
 	if v.ProjectTitle == "" {
 		return nil
 	}
 	n := Notice{At: at, Kind: kind, About: v.ProjectTitle, Reason: reason.String(), ReasonMsg: reason}
-	for i := range v.Containers {
-		c := &v.Containers[i]
-		n.Container, n.About = c.ID, c.Title
-		err = errors.Join(err, c.log(vs.tx, LogEntry{Time: at, Level: Warning, Process: ProcessTask, Text: n.Reason}))
+	if last := len(v.Containers) - 1; last >= 0 {
+		n.Container, n.About = v.Containers[last].ID, v.Containers[last].Title
 	}
-	if v.Personal() && vs.tx.raw(bucketUsers, []byte(v.Owner.ID)) != nil {
+	if v.Personal() && tx.raw(bucketUsers, []byte(v.Owner.ID)) != nil {
 		// Without a project, it also reaches guests and users who have muted the project.
-		return errors.Join(err, vs.tx.notify(n, []string{v.Owner.ID}))
+		return tx.notify(n, []string{v.Owner.ID})
 	}
 	n.Project = v.Project // also for the visitors of links, who have no account
-	return errors.Join(err, vs.tx.notifyProject(n))
+	return tx.notifyProject(n)
 }
 
 func volumeSentence(kind NoticeKind, volume, host string) (text msg.Text) {

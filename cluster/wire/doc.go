@@ -39,6 +39,7 @@
 //	12 image     a manager, likewise, to learn whether there is an image; ImageCheckHeader
 //	13 shutdown  the agent, to announce that it is stopping
 //	14 transfer  a manager, also through another one, to invite the agent to a transfer connection; TransferHeader
+//	15 sizes     the leader, also through another manager, for the sizes of volumes and layers; SizesHeader
 //
 // After the head, streams carry messages. A proxy stream carries one ProxyAnswer and then the bytes of a TCP
 // connection; a relayed stream one RelayAnswer and then the bytes of the stream that it stands for. A file stream

@@ -54,6 +54,7 @@ var types = map[byte]func() any{
 	26: func() any { return new(PruneResult) },
 	27: func() any { return new(CheckImage) },
 	28: func() any { return new(ImageChecked) },
+	29: func() any { return new(SizeReport) },
 	30: func() any { return new(ProxyAnswer) },
 	31: func() any { return new(FileAnswer) },
 	32: func() any { return new(FileWanted) },

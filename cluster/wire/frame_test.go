@@ -139,6 +139,13 @@ func samples() []any {
 		&PruneResult{ID: "i1", Refused: "no", Gone: true},
 		&CheckImage{Image: "nginx:1", Registry: &RegistryLogin{Host: "docker.io", User: "ana", Password: "p"}},
 		&ImageChecked{Missing: "no", Unknown: "no"},
+		&SizeReport{LowDisk: true, Samples: []SizeSample{{
+			Volume:  VolumeRef{Project: "p", Name: "data"},
+			Users:   []DiskUser{{Instance: "i", DockerID: "d"}},
+			Bytes:   1 << 30,
+			Filling: true,
+			Age:     time.Second,
+		}}},
 		&ProxyAnswer{Error: "connection refused", Refused: true},
 		&FileAnswer{Error: "no such file", Missing: true, Hash: []byte{1, 2}, Size: 3, ContentType: "text/csv"},
 		&FileWanted{},

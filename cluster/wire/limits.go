@@ -100,6 +100,8 @@ func check(msg any) error {
 			c.text("container", m.Containers[i].Container, maxID)
 			c.text("Docker id", m.Containers[i].DockerID, maxID)
 		}
+	case *SizeReport:
+		c.sizes(m)
 	case *ProxyAnswer:
 		c.text("error", m.Error, maxText)
 		c.listening(m.Listening)

@@ -38,9 +38,10 @@ const (
 	// no requests in progress there. An older manager kills the stream.
 	Shutdown Kind = 13
 	Transfer Kind = 14 // an invitation to a transfer connection
+	Sizes    Kind = 15 // the sizes of volumes and writable layers
 )
 
-const lastKind = Transfer
+const lastKind = Sizes
 
 const (
 	headVersion = 1

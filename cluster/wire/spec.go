@@ -66,6 +66,10 @@ type Spec struct {
 	// repeated with Supply.
 	ImageOnRequest bool         `cbor:",omitempty"`
 	Supply         *ImageSupply `cbor:",omitempty"`
+	// MaxFileSize is the fsize ulimit in bytes; nil for none.
+	MaxFileSize *int64 `cbor:",omitempty"`
+	// Discard makes a stop remove the Docker container, too.
+	Discard bool `cbor:",omitempty"`
 }
 
 // HasMountAt reports whether a volume or a data mount is at exactly this path.

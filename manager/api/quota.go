@@ -60,6 +60,12 @@ func asQuota(v projects.QuotaView) client.Quota {
 		}
 		return out
 	}
+	size := func(bytes int64) *int64 {
+		if bytes == 0 {
+			return nil
+		}
+		return &bytes
+	}
 	return client.Quota{
 		Project: orNull(v.Project),
 		Title:   v.Title.String(),
@@ -68,6 +74,11 @@ func asQuota(v projects.QuotaView) client.Quota {
 		Memory:  share(v.Memory, 1),
 		Files:   share(v.Files, 1),
 		Images:  share(v.Images, 1),
+
+		VolumeDefault: size(v.Volume.Default),
+		VolumeMax:     size(v.Volume.Max),
+		LayerDefault:  size(v.Layer.Default),
+		LayerMax:      size(v.Layer.Max),
 	}
 }
 
@@ -112,6 +123,11 @@ func (a *API) setQuota(c *fiber.Ctx, actor auth.Actor, project string) error {
 			MemoryBytes: in.limit("memory", 1, notation.Memory),
 			FileBytes:   in.limit("files", 1, notation.Size),
 			ImageBytes:  in.limit("images", 1, notation.Size),
+
+			VolumeDefault: in.limit("volume_default", 1, notation.Memory),
+			VolumeMax:     in.limit("volume_max", 1, notation.Memory),
+			LayerDefault:  in.limit("layer_default", 1, notation.Memory),
+			LayerMax:      in.limit("layer_max", 1, notation.Memory),
 		}
 	})
 	if err != nil {

@@ -42,6 +42,21 @@ func TestQuotas(t *testing.T) {
 	require.Contains(t, got.body, "The quota of this site is used up: 0 of 0 containers run or start.")
 }
 
+func TestQuotas_SizeLimits(t *testing.T) {
+	s := newSite(t)
+	address := "/containers/api/quota/" + s.Project
+	got := s.as("root").send("PATCH", address, `{"volume_default": "1g", "volume_max": "2g", "layer_max": 1048576}`)
+	require.Contains(t, got.body, `"volume_default":1073741824,"volume_max":2147483648,"layer_max":1048576}`)
+	for _, body := range []string{`{"volume_default": "3g"}`, `{"layer_max": 0}`, `{"layer_default": "10"}`} {
+		require.Equal(t, 400, s.as("root").send("PATCH", address, body).status, body)
+	}
+	got = s.as("root").send("PATCH", address, `{"volume_default": null}`)
+	require.Contains(t, got.body, `null},"volume_max":2147483648,"layer_max":1048576}`)
+	got = s.as("owner").send("POST", "/containers/api/create/"+s.Project,
+		`{"title": "App", "repository": "nginx", "tag": "1", "volume_limit": 10}`)
+	require.Contains(t, got.body, "A size limit must be at least 1 MiB.")
+}
+
 func field(t *testing.T, body, name string) string {
 	var object map[string]any
 	require.NoError(t, json.Unmarshal([]byte(body), &object))

@@ -24,8 +24,8 @@ func newDockerList() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use: "ls [NODE]", Short: "List the images and volumes of the Docker hosts",
-		Long: "Lists the images and volumes of one Docker host, or of all, with their sizes and the Docker\n" +
-			"containers that use them. With --json also Docker containers and networks.\n\n" + reachHelp,
+		Long: "Lists the images, volumes and writable layers of one Docker host, or of all, with their sizes\n" +
+			"and users. With --json also Docker containers and networks.\n\n" + reachHelp,
 		Example: "  kiosc docker ls\n  kiosc docker ls docker1 --json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,6 +55,10 @@ func showDocker(w io.Writer, all []client.DockerHost) error {
 		for _, v := range host.Volumes {
 			rows = append(rows, []string{host.Name, "volume", v.Name, sizeText(v.Size),
 				users(v.UsedBy, v.Used), orDash(v.Note)})
+		}
+		for _, l := range host.Layers {
+			rows = append(rows, []string{host.Name, "layer", l.Instance, sizeText(&l.Size), orDash(l.Owner),
+				"Files outside volumes of the container " + l.Project + " / " + l.Container + "."})
 		}
 	}
 	return table(w, dockerHead, rows)

@@ -102,10 +102,33 @@ func showVolumes(w io.Writer, volumes []client.NodeVolume) error {
 		if v.SecondCopy {
 			note = "second copy"
 		}
-		rows = append(rows, []string{v.Name, v.Project, orDash(v.Owner), orDash(strings.Join(v.Containers, ", ")), note})
+		rows = append(rows, []string{v.Name, v.Project, orDash(v.Owner), orDash(strings.Join(v.Containers, ", ")),
+			sizeOfLimit(v.Size, v.Limit), note})
 	}
 	fmt.Fprintln(w)
-	return table(w, "VOLUME | PROJECT | OWNER | CONTAINERS | NOTE", rows)
+	return table(w, "VOLUME | PROJECT | OWNER | CONTAINERS | SIZE | NOTE", rows)
+}
+
+func showLayers(w io.Writer, layers []client.NodeLayer) error {
+	if len(layers) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, l := range layers {
+		rows = append(rows, []string{l.Instance, l.Project, orDash(l.Owner), l.Container, sizeOfLimit(&l.Size, l.Limit)})
+	}
+	fmt.Fprintln(w)
+	return table(w, "WRITABLE LAYER | PROJECT | OWNER | CONTAINER | SIZE", rows)
+}
+
+func sizeOfLimit(size *int64, limit int64) string {
+	switch {
+	case size == nil:
+		return "-"
+	case limit == 0:
+		return sizeText(size)
+	}
+	return sizeText(size) + " of " + sizeText(&limit)
 }
 
 func newNodeList() *cobra.Command {
@@ -152,7 +175,7 @@ func newNodeInspect() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return output(cmd, &admin, func(w io.Writer, n client.NodeStatus) error {
-				return errors.Join(showDetails(w, n, time.Now()), showVolumes(w, n.Volumes))
+				return errors.Join(showDetails(w, n, time.Now()), showVolumes(w, n.Volumes), showLayers(w, n.Layers))
 			})(admin.Node(cmd.Context(), args[0]))
 		},
 	}

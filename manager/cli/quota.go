@@ -23,7 +23,7 @@ func newQuota() *cobra.Command {
 	return cmd
 }
 
-const quotaHead = "PROJECT | UUID | RUNNING | CPUS | MEMORY | SMALL FILES | IMAGES"
+const quotaHead = "PROJECT | UUID | RUNNING | CPUS | MEMORY | SMALL FILES | IMAGES | EACH VOLUME | EACH LAYER"
 
 func newQuotaList() *cobra.Command {
 	var admin connection
@@ -51,6 +51,17 @@ func usageText(s client.QuotaUsage, of func(float64) string) string {
 	return of(s.Used) + " of " + of(*s.Limit)
 }
 
+func sizeLimitText(byDefault, most *int64) string {
+	var parts []string
+	if byDefault != nil {
+		parts = append(parts, human.Bytes(*byDefault))
+	}
+	if most != nil {
+		parts = append(parts, "max. "+human.Bytes(*most))
+	}
+	return orDash(strings.Join(parts, ", "))
+}
+
 func showQuotas(w io.Writer, all []client.Quota) error {
 	number := func(n float64) string { return fmt.Sprint(n) }
 	var rows [][]string
@@ -63,6 +74,8 @@ func showQuotas(w io.Writer, all []client.Quota) error {
 			usageText(q.Memory, human.Bytes[float64]),
 			usageText(q.Files, human.Bytes[float64]),
 			usageText(q.Images, human.Bytes[float64]),
+			sizeLimitText(q.VolumeDefault, q.VolumeMax),
+			sizeLimitText(q.LayerDefault, q.LayerMax),
 		})
 	}
 	return table(w, quotaHead, rows)
@@ -76,9 +89,10 @@ func newQuotaSet() *cobra.Command {
 		Long: "Sets quotas of a project, given by its title or UUID, or of the whole site. What isn't given\n" +
 			"stays as it is; \"none\" ends a quota. Containers count from the wish to start one until it is\n" +
 			"stopped; CPUs and memory count their limits, or where there is none their reservations. What\n" +
-			"runs already goes on, also beyond a quota.\n\n" + reachHelp,
+			"runs already goes on, also beyond a quota.\n\n" +
+			"Size limits apply to each volume and each writable layer. A project's replace the site's.\n\n" + reachHelp,
 		Example: "  kiosc quota set Mice --running 10 --memory 32g\n  kiosc quota set site --cpus 64 --files 500m\n  " +
-			"kiosc quota set Mice --running none",
+			"kiosc quota set Mice --running none\n  kiosc quota set site --volume-default 10g --volume-max 100g",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			change, err := in.Parse()
@@ -105,7 +119,12 @@ func newQuotaSet() *cobra.Command {
 	cmd.Flags().StringVar(&in.Memory, "memory", "", "memory that they may use, such as 8g, or none")
 	cmd.Flags().StringVar(&in.Files, "files", "", "bytes of small files, such as 100m, or none")
 	cmd.Flags().StringVar(&in.Images, "images", "", "bytes of pushed images, such as 20g, or none")
-	cmd.MarkFlagsOneRequired("running", "cpus", "memory", "files", "images")
+	cmd.Flags().StringVar(&in.VolumeDefault, "volume-default", "", "default size limit of a volume, or none")
+	cmd.Flags().StringVar(&in.VolumeMax, "volume-max", "", "maximum size limit of a volume, or none")
+	cmd.Flags().StringVar(&in.LayerDefault, "layer-default", "", "default size limit of a writable layer, or none")
+	cmd.Flags().StringVar(&in.LayerMax, "layer-max", "", "maximum size limit of a writable layer, or none")
+	cmd.MarkFlagsOneRequired("running", "cpus", "memory", "files", "images", "volume-default", "volume-max",
+		"layer-default", "layer-max")
 	return cmd
 }
 
@@ -117,7 +136,8 @@ func inOneLine(err error) error {
 	}
 	var all []string
 	for _, field := range slices.Sorted(maps.Keys(wrong.Fields)) {
-		all = append(all, "--"+field+": "+strings.Join(msg.Strings(wrong.Fields[field]), " "))
+		all = append(all, "--"+strings.ReplaceAll(field, "_", "-")+": "+
+			strings.Join(msg.Strings(wrong.Fields[field]), " "))
 	}
 	return wrongUsage(strings.Join(all, " "))
 }
@@ -130,6 +150,11 @@ func limits(change spec.QuotaChange) client.QuotaInput {
 		Memory:  limit(change.MemoryBytes, int64(1)),
 		Files:   limit(change.FileBytes, int64(1)),
 		Images:  limit(change.ImageBytes, int64(1)),
+
+		VolumeDefault: limit(change.VolumeDefault, int64(1)),
+		VolumeMax:     limit(change.VolumeMax, int64(1)),
+		LayerDefault:  limit(change.LayerDefault, int64(1)),
+		LayerMax:      limit(change.LayerMax, int64(1)),
 	}
 }
 

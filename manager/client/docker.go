@@ -16,6 +16,7 @@ type DockerHost struct {
 	Networks   []DockerNetwork   `json:"networks"`
 	Images     []DockerImage     `json:"images"`
 	Volumes    []DockerVolume    `json:"volumes"`
+	Layers     []NodeLayer       `json:"layers,omitempty"`
 }
 
 // Ownership relates a Docker container to this cluster.

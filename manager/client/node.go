@@ -49,6 +49,7 @@ type NodeStatus struct {
 	WhyTunnel string            `json:"why_tunnel,omitempty"`
 	Placed    []PlacedContainer `json:"placed,omitempty"`
 	Volumes   []NodeVolume      `json:"volumes,omitempty"`
+	Layers    []NodeLayer       `json:"layers,omitempty"`
 }
 
 // PlacedContainer is a container on a Docker host.
@@ -71,6 +72,19 @@ type NodeVolume struct {
 	Owner      string   `json:"owner"`       // user name, for a personal volume
 	Containers []string `json:"containers"`  // titles
 	SecondCopy bool     `json:"second_copy"` // the containers use a volume with this name on another host
+	Size       *int64   `json:"size"`        // bytes; nil if unknown
+	Limit      int64    `json:"limit"`       // bytes; 0 for none
+}
+
+// NodeLayer is the writable layer of an instance, with its anonymous volumes.
+type NodeLayer struct {
+	Instance    string `json:"instance"`
+	Container   string `json:"container"` // title
+	ContainerID string `json:"container_uuid"`
+	Project     string `json:"project"` // title
+	Owner       string `json:"owner"`   // user name, for a per-user instance
+	Size        int64  `json:"size"`    // bytes
+	Limit       int64  `json:"limit"`   // bytes; 0 for none
 }
 
 // DrainInput starts a drain.

@@ -11,6 +11,11 @@ type Quota struct {
 	Memory  QuotaUsage `json:"memory"` // bytes
 	Files   QuotaUsage `json:"files"`  // bytes
 	Images  QuotaUsage `json:"images"` // bytes of pushed images
+	// The size limits of each volume and each writable layer, in bytes. If a project's is nil, the site's applies.
+	VolumeDefault *int64 `json:"volume_default,omitempty"`
+	VolumeMax     *int64 `json:"volume_max,omitempty"`
+	LayerDefault  *int64 `json:"layer_default,omitempty"`
+	LayerMax      *int64 `json:"layer_max,omitempty"`
 }
 
 // QuotaUsage is the usage and limit of one resource.
@@ -26,6 +31,11 @@ type QuotaInput struct {
 	Memory  Optional[*int64]   `json:"memory,omitzero"` // bytes
 	Files   Optional[*int64]   `json:"files,omitzero"`  // bytes
 	Images  Optional[*int64]   `json:"images,omitzero"` // bytes
+
+	VolumeDefault Optional[*int64] `json:"volume_default,omitzero"` // bytes
+	VolumeMax     Optional[*int64] `json:"volume_max,omitzero"`     // bytes
+	LayerDefault  Optional[*int64] `json:"layer_default,omitzero"`  // bytes
+	LayerMax      Optional[*int64] `json:"layer_max,omitzero"`      // bytes
 }
 
 // Quotas lists the quotas of the site and all projects.

@@ -43,6 +43,8 @@ type Spec struct {
 	Init              bool              `json:"init"`
 	AutoRestore       bool              `json:"auto_restore"`
 	SnapshotPause     bool              `json:"snapshot_pause"`
+	VolumeLimit       int64             `json:"volume_limit"` // bytes
+	LayerLimit        int64             `json:"layer_limit"`  // bytes
 	RegistryUser      *string           `json:"registry_user"`
 	RegistryPassword  *string           `json:"registry_password"` // "<masked>" if there is one
 	Instances         string            `json:"instances"`
@@ -92,6 +94,8 @@ type SpecInput struct {
 	Init              Optional[bool]              `json:"init,omitzero"`
 	AutoRestore       Optional[bool]              `json:"auto_restore,omitzero"`
 	SnapshotPause     Optional[bool]              `json:"snapshot_pause,omitzero"`
+	VolumeLimit       Optional[int64]             `json:"volume_limit,omitzero"`
+	LayerLimit        Optional[int64]             `json:"layer_limit,omitzero"`
 	RegistryUser      Optional[string]            `json:"registry_user,omitzero"`
 	RegistryPassword  Optional[string]            `json:"registry_password,omitzero"`
 	Instances         Optional[string]            `json:"instances,omitzero"`

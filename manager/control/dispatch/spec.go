@@ -64,6 +64,7 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 			Image:   c.Image(),
 			Port:    c.Port,
 			Timeout: time.Duration(c.Timeout) * time.Second,
+			Discard: c.DiscardsLayer(),
 		}
 		if c.Action == state.Delete {
 			err = d.store.View(func(tx *state.Tx) error {
@@ -95,6 +96,12 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 			return err
 		}
 		if spec.Volumes, err = mountedVolumes(tx, c); err != nil {
+			return err
+		}
+		if spec.MaxFileSize, err = tx.MaxFileSize(c); err != nil {
+			if refused := new(fault.Error); errors.As(err, &refused) {
+				return msg.Error(refused.Sentence(), errSpec)
+			}
 			return err
 		}
 		spec.DataMounts, err = dataMounts(tx, c)

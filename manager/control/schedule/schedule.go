@@ -135,7 +135,7 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 		return Down, msg.New("%s is down.", n.Name)
 	case h.Away != "":
 		return Away, h.Away
-	case h.Full != "" && c.Node != n.ID:
+	case h.Full != "" && c.Node != n.ID && len(c.Homes) == 0: // only an app on this host can free its volumes
 		return Full, h.Full
 	case n.Availability == state.Draining:
 		return Drained, msg.New("%s is being drained.", n.Name)

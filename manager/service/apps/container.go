@@ -215,7 +215,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	}
 	v.Rollout = state.RolloutOf(&c, pool)
 	v.Rollout.Starting = v.Rollout.Starting && !v.Unreachable
-	if !v.Rights[auth.ViewLogs] {
+	if !v.Rights[auth.ViewLogs] && !c.Instance.ShowsDiskStop() {
 		v.Reason = "" // it may tell what the log does
 		v.Rollout.Reason, v.Rollout.Port = "", nil
 	}

@@ -97,6 +97,10 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 	case state.NoticeSnapshotsFailing:
 		return msg.New("Snapshots of a volume of %s are failing", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"Recent changes would be lost with the Docker host. Contact an administrator if this continues.")
+	case state.NoticeDiskWarning:
+		return msg.New("%s is running out of disk space", n.About), msg.Stored(n.Reason, n.ReasonMsg)
+	case state.NoticeDiskStop:
+		return msg.New("%s was stopped because of its disk usage", n.About), msg.Stored(n.Reason, n.ReasonMsg)
 	case state.NoticeAnnouncement:
 		return "", msg.Verbatim(n.Reason)
 	case state.NoticeConcern:

@@ -22,6 +22,8 @@ type QuotaView struct {
 	Memory  Share    `json:"memory"`  // bytes
 	Files   Share    `json:"files"`   // bytes
 	Images  Share    `json:"images"`  // bytes
+	// Volume and Layer are the own size limits, without those that a project inherits from the site.
+	Volume, Layer state.SizeLimit `json:"-"`
 }
 
 // Share is how much of something is used, and how much there is: nil for no quota.
@@ -56,6 +58,7 @@ func quotaView(tx *state.Tx, project string, title msg.Text) (v QuotaView, err e
 	if v.Images.Limit = q.ImageBytes; err == nil {
 		v.Images.Used, err = tx.PushedBytes(project)
 	}
+	v.Volume, v.Layer = q.Volume, q.Layer
 	return v, err
 }
 
@@ -143,6 +146,9 @@ func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
 			*one.now = *one.to
 		}
 	}
+	if err := changeSizeLimits(&q, change); err != nil {
+		return v, err
+	}
 	e := timeline.NewEvent(a, timeline.AppAdmin, project, "quota_set",
 		msg.New("set the quota of the %s", quotaOf(project)))
 	if _, err = timeline.Act[state.Quota](ctx, s.cfg.Timeline,
@@ -153,6 +159,31 @@ func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
 		return s.SiteQuota(a)
 	}
 	return s.Quota(a, project)
+}
+
+func changeSizeLimits(q *state.Quota, change spec.QuotaChange) error {
+	wrong := make(fault.Fields)
+	set := func(field string, limit *int64, to **int64) {
+		switch {
+		case to == nil:
+		case *to == nil:
+			*limit = 0
+		case **to < spec.MinDiskLimit:
+			wrong.Add(field, "A size limit must be at least 1 MiB.")
+		default:
+			*limit = **to
+		}
+	}
+	set("volume_default", &q.Volume.Default, change.VolumeDefault)
+	set("volume_max", &q.Volume.Max, change.VolumeMax)
+	set("layer_default", &q.Layer.Default, change.LayerDefault)
+	set("layer_max", &q.Layer.Max, change.LayerMax)
+	for field, limit := range map[string]state.SizeLimit{"volume_default": q.Volume, "layer_default": q.Layer} {
+		if limit.Max > 0 && limit.Default > limit.Max {
+			wrong.Add(field, "The default cannot exceed the maximum.")
+		}
+	}
+	return wrong.Err()
 }
 
 // Named finds a project by its id or its title, for administrators. It is empty for the name of the site.

@@ -85,6 +85,7 @@ type NodeStatus struct {
 	Placed []PlacedContainer `json:"placed,omitempty"`
 	// Volumes are listed only if a single Docker host is inspected.
 	Volumes []client.NodeVolume `json:"volumes,omitempty"`
+	Layers  []client.NodeLayer  `json:"layers,omitempty"`
 }
 
 // PlacedContainer is a container on a node.

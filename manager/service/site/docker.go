@@ -37,6 +37,7 @@ type DockerHost struct {
 	Networks   []client.DockerNetwork   `json:"networks"`
 	Images     []DockerImage            `json:"images"`
 	Volumes    []DockerVolume           `json:"volumes"`
+	Layers     []client.NodeLayer       `json:"layers,omitempty"`
 }
 
 // Removal says whether administrators can remove something that no Docker container uses.
@@ -145,7 +146,12 @@ func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, s
 		host.Error = msg.Stored(resources.Error, "")
 	default:
 		claims.fill(&host, resources)
-		describe := func(tx *state.Tx) error { return describeVolumes(tx, &host, resources.Volumes) }
+		describe := func(tx *state.Tx) (err error) {
+			if host.Layers, err = nodeLayers(tx, n.ID); err != nil {
+				return err
+			}
+			return describeVolumes(tx, &host, resources.Volumes)
+		}
 		if err := s.store.View(describe); err != nil {
 			s.cfg.Logger.Error("the owners of volumes could not be read", "node", n.Name, "error", err)
 		}

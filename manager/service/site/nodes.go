@@ -57,7 +57,9 @@ func (s *Service) Node(a auth.Actor, name string) (NodeStatus, error) {
 		return status, err
 	}
 	err = s.store.View(func(tx *state.Tx) (err error) {
-		status.Volumes, err = nodeVolumes(tx, node.ID)
+		if status.Volumes, err = nodeVolumes(tx, node.ID); err == nil {
+			status.Layers, err = nodeLayers(tx, node.ID)
+		}
 		return err
 	})
 	return status, err

@@ -10,14 +10,18 @@ import (
 )
 
 func nodeVolumes(tx *state.Tx, node string) (list []client.NodeVolume, err error) {
-	volumes, err := tx.Volumes().On(node)
-	for _, v := range volumes {
+	volumes := tx.Volumes()
+	all, err := volumes.On(node)
+	for _, v := range all {
 		one := client.NodeVolume{
 			Name:       v.Name,
 			Project:    cmp.Or(v.ProjectTitle, v.Project),
 			Owner:      v.Owner.Name,
 			Containers: []string{},
 			SecondCopy: v.IsCopyOn(node),
+		}
+		if one.Size, one.Limit, err = recordedSize(volumes, &v, node); err != nil {
+			return nil, err
 		}
 		for _, c := range v.Containers {
 			one.Containers = append(one.Containers, c.Title)
@@ -44,6 +48,11 @@ func describeVolumes(tx *state.Tx, host *DockerHost, resources []wire.DockerVolu
 		}
 		out := &host.Volumes[i]
 		out.Owner, out.Removal = v.Owner.Name, Removal{Can: removable && listed.Used == 0, Note: ownerNote(&v)}
+		size, _, err := recordedSize(volumes, &v, host.ID)
+		if err != nil {
+			return err
+		}
+		out.Size = cmp.Or(out.Size, size) // Docker's is newer, but missing on a host with many files
 		if v.IsCopyOn(host.ID) {
 			home, _, err := tx.Node(v.Home())
 			if err != nil {

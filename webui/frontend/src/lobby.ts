@@ -12,7 +12,8 @@ const askAgain = 5000; // who doesn't ask for 30 s has left the queue
 const notReady = [502, 503, 504];
 
 export function startLobby(root: HTMLElement): void {
-  new Lobby(root).start();
+  const lobby = new Lobby(root);
+  if (root.dataset.held === undefined) void lobby.start();
 }
 
 class Lobby {
@@ -97,7 +98,7 @@ class Lobby {
       if (!s.starting) this.probeNow();
       void this.probe();
     } else if (s.state === "failed") {
-      this.stopped(say("Container failed to start."));
+      this.stopped(s.last_action.startsWith("stop") ? say("The app was stopped.") : say("Container failed to start."));
       this.explain(s.reason);
       void this.showLog();
     } else if ((s.state === "initial" || s.state === "exited" && s.last_action.startsWith("stop")) &&
