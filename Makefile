@@ -21,6 +21,7 @@ NEED_LOCKED := $(APT_LOCK) deploy/need
 
 run: build ## build kiosc and start it on the local Docker Engine
 	@deploy/need docker
+	@deploy/need restic=restic || echo 'Continuing without restic, so volume snapshots are off.' >&2
 	exec bin/kiosc dev
 
 GO_LDFLAGS = -s -w -X kiosc/manager/cli.Version=$(VERSION) $$(TZ=UTC git log -1 --date=format-local:%FT%TZ \
@@ -35,7 +36,7 @@ cli: ## the CLI for macOS and Windows, in $(CLI_DIR)
 		go build -ldflags "$(GO_LDFLAGS)" -o $(CLI_DIR)/kiosc-$(VERSION)-$$os-$$arch$$(go env GOEXE) .; done; done
 
 image: build ## the Docker image kiosc:$(VERSION), for deploy/docker/compose.yaml
-	@deploy/need docker iptables=iptables /etc/ssl/certs/ca-certificates.crt=ca-certificates
+	@deploy/need docker iptables=iptables restic=restic /etc/ssl/certs/ca-certificates.crt=ca-certificates
 	go run ./deploy/docker kiosc:$(VERSION) $(PROGRAM) | docker load
 
 dist: ## the files of the release VERSION, in dist/: programs, Debian packages and images for amd64 and arm64
@@ -76,7 +77,7 @@ GOTEST := go run ./deploy/testbed/gotest -vet=off
 # race detector would look for a second whether something else runs on in each package. GOGC spares the garbage collector
 # a part of its work, dockerd's too where it isn't running yet.
 test: ## unit and integration tests, with a real Docker Engine; never from the cache
-	@GOGC=400 deploy/need docker gcc=gcc /usr/include/stdlib.h=libc6-dev
+	@GOGC=400 deploy/need docker gcc=gcc restic=restic /usr/include/stdlib.h=libc6-dev
 	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -p 4 -count 1 -timeout 20m \
 		./manager ./agent/engine ./agent ./manager/cli ./deploy/testbed ./proxy ./webui ./manager/managertest/matrix ./...
 	CGO_ENABLED=1 GORACE="$(GORACE)" $(GOTEST) $(RACE) -tags yamux -count 1 ./cluster/wire
@@ -111,7 +112,7 @@ e2e-needs: ## what make e2e has installed and made before: packages, two Docker 
 	GOGC=400 $(NEED_LOCKED) docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
 		/usr/share/doc/postgresql=postgresql docker-registry=docker-registry mmdebstrap=mmdebstrap \
-		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus nft=nftables \
+		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus nft=nftables restic=restic \
 		/etc/ssl/certs/ca-certificates.crt=ca-certificates
 	$(APT_LOCK) deploy/testbed/need-engine
 	deploy/testbed/need-apps

@@ -57,10 +57,12 @@ func (tx *Tx) noteStop(old, in *Instance) error {
 		if in.MayWrite() && slices.Contains(in.Volumes, v) {
 			continue
 		}
-		r, err := tx.CurrentRepository(VolumeRef{old.Project, v.Name})
-		if err == nil && r.ID != "" {
-			r.Changed, r.Stops = true, r.Stops+1
-			err = r.save(tx)
+		list, err := tx.RepositoriesOf(VolumeRef{old.Project, v.Name})
+		for _, r := range list {
+			if r.DeletedAt.IsZero() { // includes that of a volume which this command has deleted
+				r.Changed, r.Stops = true, r.Stops+1
+				err = errors.Join(err, r.save(tx))
+			}
 		}
 		if err != nil {
 			return err

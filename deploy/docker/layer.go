@@ -35,6 +35,9 @@ func fill(to io.Writer, program string, from system, doc string) (processor stri
 	if err != nil {
 		return "", err
 	}
+	if err := from.addRestic(known.debian, programs); err != nil {
+		return "", err
+	}
 	programs["usr/local/bin/kiosc"] = program
 	authorities, err := from.authorities()
 	if err != nil {
@@ -114,6 +117,18 @@ func (s system) packetFilter(debian string) (map[string]string, error) {
 	return nil, errors.New("iptables doesn't use libxtables")
 }
 
+// addRestic adds restic and its libraries to files.
+func (s system) addRestic(debian string, files map[string]string) error {
+	for _, name := range []string{"usr/bin/restic", "usr/local/bin/restic"} {
+		program := filepath.Join(string(s), name)
+		if _, err := os.Stat(program); err == nil {
+			files[name] = program
+			return s.libraries(program, debian, files)
+		}
+	}
+	return errors.New("restic is missing: install restic")
+}
+
 // libraries adds to files what a program or library needs to be loaded, and what that needs.
 func (s system) libraries(program, debian string, files map[string]string) error {
 	binary, err := elf.Open(program)
@@ -162,5 +177,5 @@ func (s system) library(name, debian string) (place, file string, err error) {
 			return place, file, nil
 		}
 	}
-	return "", "", fmt.Errorf("iptables needs %s, which is missing", name)
+	return "", "", fmt.Errorf("the library %s is missing", name)
 }

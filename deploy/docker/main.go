@@ -3,8 +3,8 @@
 //	go run ./deploy/docker kiosc:dev bin/kiosc | docker load
 //
 // It has the static program, and what that uses of a system: CA certificates, by which servers are checked, and
-// iptables with its libraries. They come from this machine, or from the files of another system, also for another
-// processor. Nothing is fetched, and the same files make the same archive.
+// iptables and restic with their libraries. They come from this machine, or from the files of another system, also for
+// another processor. Nothing is fetched, and the same files make the same archive.
 package main
 
 import (

@@ -164,7 +164,8 @@ func TestHost_CanOnlyAppend(t *testing.T) {
 	require.Len(t, concerns, 1)
 	require.Contains(t, concerns[0].Text.String(), "Mice / data")
 	notices := query(f, (*state.Tx).NoticesOf, f.Users["owner"])
-	require.Len(t, slices.DeleteFunc(notices, func(n state.Notice) bool { return n.Kind != state.NoticeSnapshotsFailing }), 1)
+	notices = slices.DeleteFunc(notices, func(n state.Notice) bool { return n.Kind != state.NoticeSnapshotsFailing })
+	require.Len(t, notices, 1)
 
 	f.behave(uploadJunk)
 	f.take(v)
@@ -411,6 +412,8 @@ func TestAdoption_AfterARestore(t *testing.T) {
 
 	restored := &fixture{Site: managertest.New(t, service.Config{}), dir: f.dir}
 	restored.Bootstrap()
+	restored.Do(&state.ProjectCreated{Owner: restored.User("owner", false).ID,
+		Project: state.Project{ID: f.Project, Title: "Mice", Type: state.TypeProject}})
 	f.View(func(tx *state.Tx) error {
 		restored.Do(&state.ManagerSecretSet{Name: "content-store", Sealed: tx.ManagerSecret("content-store")})
 		return nil
