@@ -131,7 +131,7 @@ func TestComposeRunsAManagerAndAnAgent(t *testing.T) {
 			"max-size:10m")
 	}
 
-	id := c.Create("app", nil)
+	id := c.Create("app", map[string]any{"volumes": map[string]string{"data": "/data"}})
 	t.Cleanup(func() {
 		clusters := docker(t, "ps", "-a", "--filter", "label=kiosc.container="+id, "--format",
 			`{{.Label "kiosc.cluster"}}`)
@@ -155,6 +155,8 @@ func TestComposeRunsAManagerAndAnAgent(t *testing.T) {
 	c.Wait(moment, "the agent hands connections over as sockets", func() bool {
 		return appsBy(s.kiosc("node", "inspect", "host-1", "--json")) == "sockets"
 	})
+
+	s.kiosc("volume", "snapshot", "Demo", "data") // needs the image's restic on both sides
 
 	s.allowsNothingElse()
 	var hosts []struct {
