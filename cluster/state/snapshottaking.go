@@ -102,7 +102,7 @@ func (tx *Tx) SnapshotSource(r *SnapshotRepository) (SnapshotSource, error) {
 	t, err := tx.TransferOf(r.Volume)
 	switch {
 	case err != nil:
-	case t.Locks():
+	case t.Locks() && !(t.InPlace() && t.Phase == TransferSwitching): // which saves the files that it will overwrite
 		err = fault.New(fault.Conflict, msg.New("The volume %s is being transferred. Try again afterwards.", v.Name))
 	case tx.AwaitsVolumesOf(v.Host) || tx.SnapshotAdoptionPending():
 		err = fault.New(fault.Unavailable, "Kiosc is still checking volumes and snapshots after a restore. Try again later.")

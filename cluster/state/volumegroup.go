@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 )
 
@@ -76,4 +78,48 @@ func (vs *Volumes) namesOf(c *Container, visitor string) (names []string) {
 		}
 	}
 	return names
+}
+
+// CheckSharedHost refuses a container that shares volumes with others, if each could run somewhere but no Docker host
+// suits them all.
+func (vs *Volumes) CheckSharedHost(c *Container) error {
+	others, err := vs.containersOf(c.Project)
+	if err != nil {
+		return err
+	}
+	agents, err := vs.tx.Agents()
+	if err != nil {
+		return err
+	}
+	hosts := vs.tx.suiting(agents, c)
+	group, seen := []Container{*c}, map[string]bool{c.ID: true}
+	for i := 0; i < len(group) && len(hosts) > 0; i++ {
+		for _, other := range others {
+			shared := slices.IndexFunc(other.Volumes, func(v spec.VolumeMount) bool {
+				return slices.ContainsFunc(group[i].Volumes, func(own spec.VolumeMount) bool { return own.Name == v.Name })
+			})
+			if shared < 0 || seen[other.ID] || len(vs.tx.suiting(agents, &other)) == 0 {
+				continue
+			}
+			group, seen[other.ID] = append(group, other), true
+			if hosts = vs.tx.suiting(hosts, &other); len(hosts) == 0 {
+				return fault.Field("volumes", msg.New("This container must run on the same Docker host as %s, which "+
+					"mounts the volume %s. No host meets the placement constraints and has the data mounts of both.",
+					other.Title, other.Volumes[shared].Name))
+			}
+		}
+	}
+	return nil
+}
+
+// suiting returns the hosts that meet a container's placement constraints and have its data mounts.
+func (tx *Tx) suiting(hosts []Node, c *Container) []Node {
+	data, _ := tx.DataOf(c.Project, &c.Spec) // unknown data mounts are reported elsewhere
+	return slices.DeleteFunc(slices.Clone(hosts), func(n Node) bool {
+		return slices.ContainsFunc(data, func(m DataMount) bool { return !m.On(&n) }) ||
+			slices.ContainsFunc(c.Constraints, func(text string) bool {
+				constraint, err := spec.ParseConstraint(text)
+				return err != nil || !n.Meets(constraint)
+			})
+	})
 }

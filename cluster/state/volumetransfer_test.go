@@ -195,3 +195,21 @@ func TestMountedTogether_FollowsContainersAndOwners(t *testing.T) {
 	f.must(f.updated(func(s *spec.Spec) { s.Volumes = append(s.Volumes, spec.VolumeMount{Name: "course", Path: "/c"}) }))
 	require.ElementsMatch(t, []string{"w-" + volumeUser, "x-" + volumeUser, "w-" + other, "course"}, together("w-"+other))
 }
+
+func TestCheckSharedHost_RejectsIncompatibleConstraints(t *testing.T) {
+	f := newVolumeFixture(t)
+	pinned := withVolumes("c1", "data", "/data")
+	pinned.Constraints = []string{"node.name==host2"}
+	f.must(&state.ContainerCreated{Container: pinned})
+	check := func(volume, constraint string) error {
+		c := state.Container{ID: "c2", Project: "p1"}
+		c.Volumes, c.Constraints = []spec.VolumeMount{{Name: volume, Path: "/data"}}, []string{constraint}
+		return f.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckSharedHost(&c) })
+	}
+	var refused *fault.Error
+	require.ErrorAs(t, check("data", "node.name!=host2"), &refused)
+	require.Contains(t, refused.Sentence().String(), "must run on the same Docker host")
+	require.NoError(t, check("data", "node.name==host2"))
+	require.NoError(t, check("other", "node.name!=host2"))
+	require.NoError(t, check("data", "node.name==future"), "a host may still join")
+}

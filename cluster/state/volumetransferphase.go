@@ -39,7 +39,7 @@ func (c *VolumeTransferAdvanced) apply(tx *Tx) (any, error) {
 			return false, nil
 		}
 	case TransferSwitching:
-		err = errors.Join(t.checkNotPaused(tx), t.evict(tx, c.At))
+		err = errors.Join(t.CheckNotPaused(tx), t.evict(tx, c.At))
 	default:
 		if writing, err := tx.HasWriters(&t); err != nil || writing {
 			return false, err

@@ -62,7 +62,7 @@ func (c *VolumeTransferRequested) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if t.Cause == "" {
-		if err := t.checkNotPaused(tx); err != nil {
+		if err := t.CheckNotPaused(tx); err != nil {
 			return nil, err
 		}
 	}
@@ -162,8 +162,8 @@ func (tx *Tx) CheckTransferTarget(t *VolumeTransfer, node string) error {
 	return nil
 }
 
-// checkNotPaused protects the memory of paused apps, which a restart would discard.
-func (t *VolumeTransfer) checkNotPaused(tx *Tx) error {
+// CheckNotPaused protects the memory of paused apps, which a restart would discard.
+func (t *VolumeTransfer) CheckNotPaused(tx *Tx) error {
 	affected, err := tx.InstancesAffectedBy(t)
 	for _, in := range affected {
 		if in.State == Paused && tx.hostIsUp(in.Node) {

@@ -163,4 +163,11 @@ func TestMoves_DrainLosesNoAcknowledgedLine(t *testing.T) {
 	c.WaitState(settling, both, "running")
 	host := a.audit(sum)
 	c.Wait(moment, "both volumes are on one host", func() bool { return slices.Equal(a.hostsWith("idle"), []string{host}) })
+
+	t.Log("volumes follow a placement constraint, unless it contradicts that of another app")
+	other := map[string]string{"d1": "d2", "d2": "d1"}[host]
+	c.CLI("container", "update", both, "--constraints", "node.name=="+other, "--wait")
+	require.Equal(t, other, a.audit(sum))
+	require.Contains(t, c.FailingCLI("container", "update", idle, "--constraints", "node.name=="+host),
+		"must run on the same Docker host")
 }

@@ -103,6 +103,9 @@ func (p *placer) pickTarget(tx *state.Tx, t *state.VolumeTransfer,
 			return "", why, nil
 		}
 	}
+	if err := t.CheckNotPaused(tx); err != nil {
+		return "", sentence(err), nil
+	}
 	wants, err := p.wantsOf(tx, t, affected)
 	if err != nil {
 		return "", "", err

@@ -84,39 +84,62 @@ func (p *placer) drainVolumes(ctx context.Context, active []state.VolumeTransfer
 	return nil
 }
 
-// colocate requests moves that bring the volumes of an instance to one of their hosts. It prefers the host of a
-// project's volume, because moving that would also move the personal volumes of all users.
-func (p *placer) colocate(ctx context.Context, c *state.Instance, volumes []state.Volume) (refusal msg.Text, err error) {
-	var candidates []schedule.Host
-	var shared []string
+// colocate requests moves that bring the volumes of an instance to one host on which it can run.
+func (p *placer) colocate(ctx context.Context, c *state.Instance, volumes []state.Volume) (msg.Text, error) {
+	volumes = slices.DeleteFunc(volumes, func(v state.Volume) bool { return v.Lost || p.hosts[v.Host] == nil })
+	to := p.commonHost(c, volumes)
 	for _, v := range volumes {
-		h := p.hosts[v.Host]
-		if h == nil || v.Lost {
+		if to == "" || v.Host == to {
 			continue
 		}
-		if cannotTransfer(h) != "" {
-			return "", nil
-		}
-		if v.Owner == "" {
-			shared = append(shared, v.Host)
-		}
-		if schedule.Against(schedule.Want{Instance: c, Data: p.data[c.ID]}, schedule.Without(p.want(c), *h)) == "" {
-			candidates = append(candidates, *h)
+		refusal, err := p.requestTransfer(ctx, state.VolumeTransferRequested{Volume: v.VolumeRef,
+			Kind: state.TransferMove, Cause: state.ForColocate, To: to})
+		if refusal != "" || err != nil {
+			return refusal, err
 		}
 	}
-	candidates = preferring(candidates, func(h schedule.Host) bool { return slices.Contains(shared, h.Node.ID) })
-	candidates = preferring(candidates, func(h schedule.Host) bool { return h.Node.ID != p.transfers[c.ID].To })
-	if len(candidates) == 0 {
-		return "", nil
-	}
-	to := candidates[0].Node.ID
+	return "", nil
+}
+
+// commonHost returns where an instance's volumes should be, or "" if none should move. It prefers the host of a
+// project's volume, because moving that would also move the personal volumes of all users. A host without any of them
+// is chosen only if the instance's definition rules out theirs.
+func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
+	want := schedule.Want{Instance: c, Data: p.data[c.ID]}
+	var homes, shared []schedule.Host
 	for _, v := range volumes {
-		if err == nil && refusal == "" && v.Host != "" && v.Host != to && !v.Lost {
-			refusal, err = p.requestTransfer(ctx, state.VolumeTransferRequested{Volume: v.VolumeRef,
-				Kind: state.TransferMove, Cause: state.ForColocate, To: to})
+		h := schedule.Without(want, *p.hosts[v.Host])
+		if cannotTransfer(&h) != "" {
+			return ""
+		}
+		if homes = append(homes, h); v.Owner == "" {
+			shared = append(shared, h)
 		}
 	}
-	return refusal, err
+	// Pick would balance the load, and so choose differently each time.
+	for _, h := range slices.Concat(shared, homes) {
+		if schedule.Against(want, h) == "" {
+			return h.Node.ID
+		}
+	}
+	temporary := func(o schedule.Obstacle) bool { return o != schedule.Constraint && o != schedule.Data }
+	if slices.ContainsFunc(schedule.Why(want, homes), temporary) {
+		return ""
+	}
+	var others []schedule.Host
+	for _, id := range p.ids {
+		if cannotTransfer(p.hosts[id]) == "" {
+			others = append(others, *p.hosts[id])
+		}
+	}
+	failed := p.transfers[c.ID].To
+	id, _ := schedule.Pick(want, slices.DeleteFunc(slices.Clone(others), func(h schedule.Host) bool {
+		return h.Node.ID == failed
+	}))
+	if id == "" {
+		id, _ = schedule.Pick(want, others)
+	}
+	return id
 }
 
 // recoverVolume requests the restore of a volume that is lost, or whose host is down if the container asks for that. It
@@ -182,7 +205,7 @@ func (p *placer) transferVolumes(ctx context.Context, c *state.Instance) (wait m
 			wait = msg.Join(" ", why, failureText(&t))
 		}
 	}
-	if wait == "" && len(p.homes[c.ID]) > 1 && c.Pending() && !t.Active() {
+	if wait == "" && c.Pending() && !t.Active() {
 		return p.colocate(ctx, c, volumes)
 	}
 	return wait, nil

@@ -362,8 +362,14 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, st
 		return err
 	}
 	if err := s.store.View(func(tx *state.Tx) error {
-		return tx.Volumes().CheckMounts(c.Project, c.Volumes,
-			"")
+		volumes, was := tx.Volumes(), &before[0]
+		err := volumes.CheckMounts(c.Project, c.Volumes, "")
+		same := slices.Equal(was.Volumes, c.Volumes) && slices.Equal(was.Constraints, c.Constraints) &&
+			slices.Equal(was.DataMounts, c.DataMounts)
+		if err != nil || same {
+			return err
+		}
+		return volumes.CheckSharedHost(c)
 	}); err != nil {
 		return err
 	}
