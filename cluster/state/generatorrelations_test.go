@@ -241,9 +241,11 @@ func (g *generator) relateContent(v any) {
 		c.Project, _, _ = strings.Cut(g.anyKey(bucketBlobUploads), "\x00")
 	case *ArchivedImage:
 		c.Project, _, _ = strings.Cut(g.anyKey(bucketBlobUploads), "\x00")
-		if g.oneIn(2) {
-			c.Pushed, c.Config, c.Layers = true, c.Manifest, nil
+		if c.Pushed = g.oneIn(2); c.Pushed {
+			c.Config, c.Layers = c.Manifest, nil // the manifest needs no upload
 		}
+	case *ImagesExpired:
+		c.Project = anyRecord[ArchivedImage](g, bucketArchivedImages).Project
 	case *ImageRemoved:
 		image := anyRecord[ArchivedImage](g, bucketArchivedImages)
 		c.Project, c.Manifest = image.Project, image.Manifest.Digest

@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/fault"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/oci/ocitest"
 	"kiosc/cluster/spec"
@@ -22,6 +23,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/managertest"
+	"kiosc/manager/service"
 	"kiosc/manager/service/timeline"
 )
 
@@ -212,4 +214,13 @@ func TestImageRemove_KeepsWhatContainersUse(t *testing.T) {
 	}
 	require.NotContains(t, s.ok("image", "rm", "Mice", firstBuild.ID()[7:19]), "earlier push")
 	require.Contains(t, s.refused(1, "image", "rm", "Mice", ""), "no such image")
+}
+
+func TestImagePush_WaitsForTheEndOfAnUpgrade(t *testing.T) {
+	t.Parallel()
+	s := managertest.New(t, service.Config{})
+	s.Level = state.ImageArchive - 1
+	s.Fill()
+	_, err := s.Service.Images.StartPush(t.Context(), auth.Operator(), s.Project, "app", []oci.Blob{oci.BlobOf(nil)})
+	require.Equal(t, fault.Unavailable, fault.CodeOf(err), err)
 }

@@ -4,7 +4,8 @@ package e2e_test
 
 import (
 	"net/http"
-	"path/filepath"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -64,14 +65,18 @@ func TestImageArchive_ReplacesTheRegistry(t *testing.T) {
 		require.False(t, s.LogHas(a.id, "The image has changed"))
 	}
 
+	s.CLI("settings", "set", "KIOSC_IMAGE_ARCHIVE=false") // as on an upgraded site
+
 	// A pushed name wins over the registry and over the host's image, but only in its project.
 	name := s.registry.Addr + "/pushed:1"
 	push := func(host, build string) {
-		file := filepath.Join(t.TempDir(), "image.tar")
 		s.build(host, "pushed", build)
-		s.Machines.Docker(host, "save", "--output", file, name)
+		cmd := exec.Command(s.Binary(), "image", "push", s.Project(), name)
+		cmd.Env = append(os.Environ(), "DOCKER_HOST=unix://"+s.Machines.Socket(host),
+			"KIOSC_ADDR=http://"+s.Manager(1).Addr, "KIOSC_TOKEN="+s.Token)
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, string(out))
 		s.Machines.Docker(host, "rmi", name)
-		s.CLI("image", "push", s.Project(), file)
 	}
 	s.push("pushed", "registry")
 	push("d2", "first")
@@ -90,9 +95,9 @@ func TestImageArchive_ReplacesTheRegistry(t *testing.T) {
 	s.requireRuns(id, "d2", "second", "")
 
 	s.CLI("project", "create", "Other", "--owner", "admin")
-	other := strings.TrimSpace(s.CLI("container", "create", "Other", "--title", "other", "--repository",
-		s.registry.Addr+"/pushed", "--tag", "1", "--pull-policy", "never", on("d2"), "--quiet"))
-	require.Contains(t, s.FailingCLI("container", "start", other, "--wait=2m"), "is not on this Docker host")
+	s.CLI("container", "create", "Other", "--title", "App", "--repository", s.registry.Addr+"/pushed", "--tag", "1",
+		"--pull-policy", "never", on("d2"))
+	require.Contains(t, s.FailingCLI("container", "start", "Other/App", "--wait=2m"), "is not on this Docker host")
 
 	s.CLI("container", "rollback", id, "--wait=2m")
 	s.requireRuns(id, "d2", "first", "")

@@ -30,12 +30,13 @@ type survey struct {
 }
 
 // surveyedImage is nextImage with pushed images, so that a host's own image of the same name attracts no start.
-func (d *Dispatcher) surveyedImage(in *state.Instance) transfer.Image {
+func (d *Dispatcher) surveyedImage(in *state.Instance) (image transfer.Image, pushed bool) {
+	next := in
 	_ = d.store.View(func(tx *state.Tx) (err error) { // the order reports an error
-		in, err = tx.WithPushedImage(in)
+		next, err = tx.WithPushedImage(in)
 		return err
 	})
-	return nextImage(in)
+	return nextImage(next), next != in
 }
 
 func surveyKey(image transfer.Image) string {
@@ -44,7 +45,7 @@ func surveyKey(image transfer.Image) string {
 
 // locateImage starts a survey if one is due, and reports whether the placement of c can proceed.
 func (p *placer) locateImage(ctx context.Context, c *state.Instance) bool {
-	image := p.d.surveyedImage(c)
+	image, _ := p.d.surveyedImage(c)
 	if !p.copiesImages() || len(p.homes[c.ID]) > 0 || len(p.ids) < 2 ||
 		image.Exact == nil && !imagecopy.Substitutes(image, imagecopy.Holder{}) {
 		return true
@@ -123,7 +124,8 @@ func (d *Dispatcher) mayBePrivate(image transfer.Image) (private bool) {
 
 // preferImage adds the result of the latest survey to a placement.
 func (p *placer) preferImage(want *schedule.Want) {
-	image := p.d.surveyedImage(want.Instance)
+	image, pushed := p.d.surveyedImage(want.Instance)
+	want.Pushed = pushed
 	var holders []imagecopy.Holder
 	p.lead.images.update(func() {
 		if s := p.lead.images.surveys[surveyKey(image)]; s != nil {

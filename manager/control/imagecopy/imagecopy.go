@@ -163,6 +163,9 @@ func (s *Supplier) Copy(ctx context.Context, r Request, cause msg.Text) (Supplie
 	switch {
 	case err == nil:
 		return supplied, nil
+	case !errors.Is(err, ErrNotFound) && r.Image.Exact != nil && r.Image.Exact.Pinned &&
+		r.Image.PullPolicy == string(spec.PullNever): // as for a pushed image, which the host cannot pull
+		cause = msg.New("the image %s is not on this Docker host; %s", r.Image.Name, err)
 	case !errors.Is(err, ErrNotFound):
 		cause = msg.New("%s; %s", cause, err)
 	case r.Image.Exact != nil && len(r.Sources) > 0:

@@ -44,6 +44,8 @@ type Want struct {
 	// ImageHosts are the nodes that have its image. LocalBuild means that others would pull its name, and may get another.
 	ImageHosts []string
 	LocalBuild bool
+	// Pushed means that its image can come only through a transfer.
+	Pushed bool
 }
 
 // maxReasons is how many hosts are named one by one; a longer list is of no use to people.
@@ -141,6 +143,8 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 		return Drained, msg.New("%s is being drained.", n.Name)
 	case (c.Entrypoint != "" || c.Init) && !h.SupportsEntrypoint:
 		return OldAgent, msg.New("%s needs a newer agent for the entrypoint and init settings.", n.Name)
+	case c.Pushed && !h.SupportsTransfers:
+		return OldAgent, msg.New("%s needs a newer agent for pushed images.", n.Name)
 	}
 	for _, text := range c.Constraints {
 		constraint, err := spec.ParseConstraint(text)

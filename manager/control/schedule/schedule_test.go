@@ -149,3 +149,12 @@ func TestAContainerMayStayWhereItsOwnShareFillsTheHost(t *testing.T) {
 	require.NotEmpty(t, schedule.Against(c, full))
 	require.Empty(t, schedule.Against(c, schedule.Without(c, full)))
 }
+
+func TestPick_PushedImageNeedsTransfers(t *testing.T) {
+	want := schedule.Want{Instance: &state.Instance{}, Pushed: true}
+	_, reason := schedule.Pick(want, []schedule.Host{host("a", nil)})
+	require.Contains(t, reason.String(), "host-a needs a newer agent for pushed images.")
+	id, _ := schedule.Pick(want, []schedule.Host{host("a", nil),
+		host("b", func(h *schedule.Host) { h.SupportsTransfers, h.Usage.Active = true, 9 })})
+	require.Equal(t, "b", id)
+}
