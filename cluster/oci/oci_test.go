@@ -48,7 +48,7 @@ func TestScan_ReadsEveryForm(t *testing.T) {
 		"index first":     ocitest.Tar(reversed),
 		"dot":             ocitest.Tar(renamed(classic, func(n string) string { return "./" + n })),
 		"in a directory":  ocitest.Tar(renamed(classic, func(n string) string { return "app/" + n })),
-		"backslashes":     ocitest.Tar(renamed(classic, func(n string) string { return strings.ReplaceAll(n, "/", `\`) })),
+		"backslashes":     ocitest.Tar(renamed(classic, strings.NewReplacer("/", `\`).Replace)),
 		"macOS metadata":  ocitest.Tar(append(slices.Clone(classic), ocitest.File{Name: "._manifest.json"})),
 		"repeated layer":  ocitest.Tar(slices.Delete(slices.Clone(classic), 2, 3)), // Docker writes a link instead
 		"without trailer": bytes.TrimSuffix(ocitest.Tar(classic), make([]byte, 1024)),
@@ -78,16 +78,17 @@ func TestScan_ExplainsBadFiles(t *testing.T) {
 	good := ocitest.Tar(ocitest.Classic(app))
 	replaced := func(old, new string) []byte { return bytes.Replace(good, []byte(old), []byte(new), 1) }
 	for want, file := range map[string][]byte{
-		"not docker export":        ocitest.Tar([]ocitest.File{{Name: "etc/passwd", Content: []byte("root")}}),
-		"contains no image":        nil,
-		"incomplete":               good[:len(good)/2+100],
-		"incomplete, damaged":      ocitest.Gzip(good)[:200],
-		"not a tar file":           []byte("FROM scratch\n"),
-		"docker save -o":           append([]byte("\xff\xfe"), good...),
-		"extract the tar file":     []byte("PK\x03\x04 and so on"),
-		"the layer sha256:":        replaced("code", "c0de"),
-		"configuration is missing": replaced("8080/tcp", "8081/tcp"),
-		"more than 128 layers":     ocitest.Tar(ocitest.Classic(ocitest.Image{Layers: make([]string, 129)})),
+		"not docker export":          ocitest.Tar([]ocitest.File{{Name: "etc/passwd", Content: []byte("root")}}),
+		"contains no image":          nil,
+		"incomplete":                 good[:len(good)/2+100],
+		"incomplete, damaged":        ocitest.Gzip(good)[:200],
+		"not a tar file":             []byte("FROM scratch\n"),
+		"docker save -o":             append([]byte("\xff\xfe"), good...),
+		"extract the tar file":       []byte("PK\x03\x04 and so on"),
+		"manifest.json is not valid": replaced(`[{"Config"`, `[,"Config"`),
+		"the layer sha256:":          replaced("code", "c0de"),
+		"configuration is missing":   replaced("8080/tcp", "8081/tcp"),
+		"more than 128 layers":       ocitest.Tar(ocitest.Classic(ocitest.Image{Layers: make([]string, 129)})),
 	} {
 		_, err := oci.Scan(bytes.NewReader(file))
 		require.ErrorContains(t, err, want)
@@ -134,9 +135,10 @@ func TestStored_IsAValidOCIImage(t *testing.T) {
 		require.NoError(t, oci.Put(t.Context(), store, oci.BlobOf(b), bytes.NewReader(b)))
 	}
 	root := filepath.Join(store.Root, oci.Prefix)
-	require.NoError(t, os.WriteFile(filepath.Join(root, "index.json"), fmt.Appendf(nil, `{"schemaVersion":2,"manifests":`+
-		`[{"mediaType":"application/vnd.oci.image.manifest.v1+json","digest":%q,"size":%d}]}`, stored.Manifest.Digest,
-		stored.Manifest.Size), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(root, "index.json"),
+		fmt.Appendf(nil, `{"schemaVersion":2,"manifests":`+
+			`[{"mediaType":"application/vnd.oci.image.manifest.v1+json","digest":%q,"size":%d}]}`, stored.Manifest.Digest,
+			stored.Manifest.Size), 0o600))
 	index, err := layout.ImageIndexFromPath(root)
 	require.NoError(t, err)
 	require.NoError(t, validate.Index(index, validate.Fast))

@@ -95,7 +95,7 @@ func Scan(r io.Reader) ([]*Image, error) {
 		s.found(digest, m.RepoTags)
 	}
 	if len(s.images) == 0 {
-		return nil, cmp.Or(s.incomplete, errNoImage)
+		return nil, cmp.Or(s.incomplete, s.badIndex, errNoImage)
 	}
 	return s.images, nil
 }

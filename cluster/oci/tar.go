@@ -92,6 +92,7 @@ type files struct {
 	documents map[string][]byte // JSON files by digest
 	digests   map[string]string // of JSON files, by path
 	kept      int
+	badIndex  error // the error if there is an index, but no image
 }
 
 type file struct {
@@ -100,6 +101,10 @@ type file struct {
 }
 
 func (f *files) add(position int, name string, content io.Reader) (bool, error) {
+	if name == "/"+classicIndex || name == "/"+ociIndex {
+		f.badIndex = msg.Error(msg.New("the file's %s is not valid JSON or lists no image; run docker save again",
+			name[1:]))
+	}
 	plain, err := Decompress(content)
 	if err != nil {
 		return true, nil // see below

@@ -187,8 +187,8 @@ func (tx *Tx) PushedBytes(project string) (int64, error) {
 	return used, err
 }
 
-// pushedBytes also returns how much some blobs of a project would add. Between projects, a blob counts for each, so that
-// the site's quota does not reveal what others have.
+// pushedBytes also returns how much some blobs of a project would add. Between projects, a blob counts for each, so
+// that the site's quota does not reveal what others have.
 func (tx *Tx) pushedBytes(scope, project string, blobs []oci.Blob) (used, more int64, err error) {
 	type owned struct{ project, digest string }
 	seen := make(map[owned]bool)

@@ -34,7 +34,8 @@ func (a *API) registerImages(app *fiber.App) {
 			query:   []query{{"image", "string", "its name or ID"}},
 			status:  fiber.StatusNoContent,
 		})
-	a.route(api, "/images/upload/:project<guid>", containerMedia, methods{fiber.MethodPost: answer(a.startImageUpload)}).
+	a.route(api, "/images/upload/:project<guid>", containerMedia,
+		methods{fiber.MethodPost: answer(a.startImageUpload)}).
 		post(about{
 			summary: "Begin or resume the push of an image",
 			right:   auth.ManageImages,

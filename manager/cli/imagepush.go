@@ -74,7 +74,8 @@ func (p *imagePush) open(cmd *cobra.Command, source string) (*os.File, func(), e
 	case err != nil && fileName.MatchString(source):
 		return nil, nil, fmt.Errorf("%s: %w", source, errors.Unwrap(err))
 	case err == nil && info.IsDir() && fileName.MatchString(source):
-		return nil, nil, fmt.Errorf("%s is a directory; build the image with docker build, then push it by name", source)
+		return nil, nil, fmt.Errorf("%s is a directory; build the image with docker build, then push it by name",
+			source)
 	case err != nil || !fileName.MatchString(source) && (info.IsDir() || info.Mode()&0o111 != 0):
 		// An image is often named after the directory or the binary that it is built from.
 		return p.save(cmd, source)
@@ -92,7 +93,8 @@ func (p *imagePush) save(cmd *cobra.Command, image string) (*os.File, func(), er
 	program, err := exec.LookPath("docker")
 	if err != nil {
 		if program, err = exec.LookPath("podman"); err != nil {
-			return nil, nil, fmt.Errorf("there is no file %s, and no docker command to save an image of that name", image)
+			return nil, nil, fmt.Errorf("there is no file %s, and no docker command to save an image of that name",
+				image)
 		}
 	}
 	// Without a tag, docker save would take all tags of the repository.
@@ -162,7 +164,8 @@ func (p *imagePush) push(ctx context.Context, c *connection, project, source str
 	if err != nil {
 		return pushed, err
 	}
-	missing := slices.DeleteFunc(image.Blobs(), func(b oci.Blob) bool { return !slices.Contains(upload.Missing, b.Digest) })
+	missing := slices.DeleteFunc(image.Blobs(),
+		func(b oci.Blob) bool { return !slices.Contains(upload.Missing, b.Digest) })
 	layers := len(missing)
 	if slices.Contains(missing, image.Config) {
 		layers--
@@ -197,7 +200,8 @@ func (p *imagePush) choose(all []*oci.Image) (*oci.Image, string, error) {
 	}
 	var contents []string
 	for _, i := range all {
-		contents = append(contents, cmp.Or(strings.Join(namesOf(i), " and "), human.ID(i.Config.Digest))+" for "+i.Platform)
+		label := cmp.Or(strings.Join(namesOf(i), " and "), human.ID(i.Config.Digest))
+		contents = append(contents, label+" for "+i.Platform)
 	}
 	fitting := slices.DeleteFunc(slices.Clone(all), func(i *oci.Image) bool {
 		return p.platform != "" && !strings.HasPrefix(p.platform+"/", i.Platform+"/")
@@ -210,7 +214,8 @@ func (p *imagePush) choose(all []*oci.Image) (*oci.Image, string, error) {
 	}
 	switch {
 	case len(fitting) != 1:
-		return nil, "", wrongUsage("select an image with --name or --platform; there is " + strings.Join(contents, ", "))
+		return nil, "", wrongUsage("select an image with --name or --platform; there is " +
+			strings.Join(contents, ", "))
 	case p.name != "":
 		return fitting[0], p.name, nil
 	case len(namesOf(fitting[0])) == 0:

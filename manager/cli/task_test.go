@@ -60,7 +60,8 @@ func TestQuotasOnTheCommandLine(t *testing.T) {
 	s := newSite(t)
 	s.as("root")
 	set := s.ok("quota", "set", "Mice", "--running", "10", "--cpus", "2.5", "--memory", "8g")
-	require.Equal(t, "PROJECT  UUID                                  RUNNING  CPUS      MEMORY        SMALL FILES  IMAGES\n"+
+	require.Equal(t, "PROJECT  UUID                                  RUNNING  CPUS      MEMORY        SMALL FILES"+
+		"  IMAGES\n"+
 		"Mice     "+s.Project+"  0 of 10  0 of 2.5  0 B of 8 GiB  0 B          0 B\n", set)
 	require.Contains(t, s.ok("quota", "set", "Mice", "--memory", "none"), "  0 of 10  0 of 2.5  0 B     0 B  ")
 	require.Contains(t, s.ok("quota", "set", "site", "--files", "100m"), "0 B of 100 MiB")

@@ -27,7 +27,8 @@ func (s *Site) UploadImage(project string, image ocitest.Image) {
 	require.NoError(s.T, err)
 	for i, content := range contents {
 		require.NoError(s.T,
-			s.Service.Images.PushBlob(s.T.Context(), auth.Operator(), project, blobs[i].Digest, bytes.NewReader(content)))
+			s.Service.Images.PushBlob(s.T.Context(), auth.Operator(), project, blobs[i].Digest,
+				bytes.NewReader(content)))
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package ocitest builds the files of docker save for tests. Their layers are arbitrary bytes, so Docker cannot run them.
+// Package ocitest builds the files of docker save for tests. Their layers are arbitrary bytes.
 package ocitest
 
 import (
@@ -43,7 +43,8 @@ func (i Image) Config() []byte {
 	if !ok {
 		os, architecture = "linux", "amd64"
 	}
-	return encode(object{"os": os, "architecture": architecture, "rootfs": object{"type": "layers", "diff_ids": digests},
+	return encode(object{"os": os, "architecture": architecture,
+		"rootfs": object{"type": "layers", "diff_ids": digests},
 		"config": object{"ExposedPorts": object{"8080/tcp": object{}, "53/udp": object{}}}})
 }
 

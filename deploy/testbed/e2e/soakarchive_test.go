@@ -32,7 +32,8 @@ func TestSoakImageArchive_LargeImage(t *testing.T) {
 		for i, pid := range []int{s.Manager(1).PID(), s.Agent(1).PID()} {
 			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 			require.NoError(t, err)
-			kib, err := strconv.ParseInt(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindStringSubmatch(string(status))[1], 10, 64)
+			kib, err := strconv.ParseInt(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindStringSubmatch(string(status))[1],
+				10, 64)
 			require.NoError(t, err)
 			bytes[i] = kib << 10
 		}

@@ -60,12 +60,13 @@ func New(cfg Config) *Archive {
 func (a *Archive) stream(ctx context.Context, node string, job transfer.Job,
 	serve func(context.Context, *transfer.Stream) error) error {
 	var opened atomic.Bool
-	err := a.cfg.Hosts.Run(ctx, node, transfer.Call{Job: job, Stream: func(ctx context.Context, s *transfer.Stream) error {
+	once := func(ctx context.Context, s *transfer.Stream) error {
 		if opened.Swap(true) {
 			return errors.New("the agent has opened a second stream")
 		}
 		return serve(ctx, s)
-	}})
+	}
+	err := a.cfg.Hosts.Run(ctx, node, transfer.Call{Job: job, Stream: once})
 	if err == nil && !opened.Load() {
 		return errors.New("the agent has opened no stream")
 	}

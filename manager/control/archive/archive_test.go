@@ -57,7 +57,8 @@ func newSite(t *testing.T) *site {
 
 func (s *site) Run(ctx context.Context, _ string, call transfer.Call) error {
 	h := make(transfer.Handlers)
-	transfer.Handle(h, func(_ context.Context, _ *transfer.Task, j transfer.FindImage) (r transfer.ImageResult, _ error) {
+	transfer.Handle(h, func(_ context.Context, _ *transfer.Task,
+		j transfer.FindImage) (r transfer.ImageResult, _ error) {
 		if s.saves[j.Image.Exact.ID] != nil {
 			r.ID = j.Image.Exact.ID
 		}

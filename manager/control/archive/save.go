@@ -77,7 +77,8 @@ func (a *Archive) findOn(ctx context.Context, node string, image transfer.Image)
 
 // saveFrom reads the image twice, so that it needs no space for a temporary copy. The first pass verifies the image and
 // proves that the host has all of it. The second one stores the blobs that are missing.
-func (a *Archive) saveFrom(ctx context.Context, store blob.Store, node string, job transfer.SaveImage, w *wanted) error {
+func (a *Archive) saveFrom(ctx context.Context, store blob.Store, node string, job transfer.SaveImage,
+	w *wanted) error {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	read := func(f func(context.Context, io.Reader) error) error {

@@ -75,7 +75,8 @@ func (a *Archive) Run(ctx context.Context, now bool) (msg.Text, error) {
 				continue
 			default:
 				a.cfg.Logger.Warn("cannot archive an image", "image", w.Name, "project", w.project, "error", err)
-				f.reason = msg.New("%s in the project %s: %s", w.Name, w.projectTitle, msg.Truncate(msg.OfError(err), 400))
+				f.reason = msg.New("%s in the project %s: %s", w.Name, w.projectTitle,
+					msg.Truncate(msg.OfError(err), 400))
 				f.delay = min(max(2*f.delay, firstRetry), lastRetry)
 				f.retry = time.Now().Add(f.delay)
 			}
@@ -147,7 +148,8 @@ func (a *Archive) inUseBy(tx *state.Tx, p *state.Project) (list []*wanted, err e
 			} else if !allowed || image.Name == a.cfg.Skip && !found {
 				continue
 			}
-			at, list = len(list), append(list, &wanted{UsedImage: image.UsedImage, project: p.ID, projectTitle: p.Title})
+			at, list = len(list), append(list, &wanted{UsedImage: image.UsedImage, project: p.ID,
+				projectTitle: p.Title})
 			if found {
 				list[at].archived = &archived
 			}

@@ -145,9 +145,18 @@ func init() {
 		"site template":          func(c *cell) string { return c.template("") },
 		"template modified":      func(c *cell) string { return c.templateModified(c.id("template")) },
 		"site template modified": func(c *cell) string { return c.templateModified(c.id("site template")) },
-		"layer":                  func(c *cell) string { c.UploadImage(c.place.id, helloImage); return helloLayer.Digest },
-		"image config":           func(c *cell) string { c.UploadImage(c.place.id, helloImage); return helloImage.ID() },
-		"image":                  func(c *cell) string { c.PushImage(c.place.id, helloImage); return helloImage.Name },
+		"layer": func(c *cell) string {
+			c.UploadImage(c.place.id, helloImage)
+			return helloLayer.Digest
+		},
+		"image config": func(c *cell) string {
+			c.UploadImage(c.place.id, helloImage)
+			return helloImage.ID()
+		},
+		"image": func(c *cell) string {
+			c.PushImage(c.place.id, helloImage)
+			return helloImage.Name
+		},
 		"registry": func(c *cell) string {
 			host := title() + ".example.org"
 			_, err := c.Service.Images.SetRegistry(c.ctx, auth.Operator(), c.place.id,

@@ -76,7 +76,8 @@ func (s *Service) RemoveImage(ctx context.Context, a auth.Actor, project, nameOr
 	case len(all) == 0:
 		return fault.New(fault.NotFound, "There is no such image in this project.")
 	case at < 0:
-		return fault.New(fault.Conflict, "This image was archived automatically, and expires when it is no longer used.")
+		return fault.New(fault.Conflict,
+			"This image was archived automatically, and expires when it is no longer used.")
 	case all[at].HasName(nameOrID):
 		c.Name = all[at].Name
 	default:

@@ -85,8 +85,8 @@ func (s *Service) reserve(ctx context.Context, project, name string, blobs []oci
 	}
 }
 
-// PushBlob stores a blob that StartPush has reserved. The content may be compressed. It is written even if the store has
-// it, so that the response time reveals nothing.
+// PushBlob stores a blob that StartPush has reserved. The content may be compressed. It is written even if the store
+// has it, so that the response time reveals nothing.
 func (s *Service) PushBlob(ctx context.Context, a auth.Actor, project, digest string, content io.Reader) error {
 	store, err := s.pushTarget(ctx, a, project)
 	if err != nil {
@@ -110,11 +110,13 @@ func (s *Service) PushBlob(ctx context.Context, a auth.Actor, project, digest st
 	if err != nil {
 		return fault.Field("file", msg.New("The upload is incomplete or damaged: %s.", err))
 	}
-	_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: project, Blob: uploads[0].Blob, At: timeline.Now()})
+	_, err = s.cfg.Node.Propose(ctx,
+		&state.ImageBlobStored{Project: project, Blob: uploads[0].Blob, At: timeline.Now()})
 	return err
 }
 
-func (s *Service) reserved(ctx context.Context, project string, digests ...string) (list []state.BlobUpload, err error) {
+func (s *Service) reserved(ctx context.Context, project string,
+	digests ...string) (list []state.BlobUpload, err error) {
 	// Another manager may have served the previous request of the push.
 	if err := s.cfg.Node.Sync(ctx); err != nil {
 		return nil, err
@@ -163,9 +165,10 @@ func (s *Service) FinishPush(ctx context.Context, a auth.Actor, project, name, c
 	if err := oci.Put(ctx, store, stored.Manifest, bytes.NewReader(manifest)); err != nil {
 		return Image{}, s.storeError(err)
 	}
-	e := timeline.NewEvent(a, timeline.AppContainers, project, "image_push", "push the image {image}", imageObject(name))
+	e := timeline.NewEvent(a, timeline.AppContainers, project, "image_push", "push the image {image}",
+		imageObject(name))
 	e.Extra = map[string]string{"image_id": configDigest}
-	image, err := timeline.Act[state.ArchivedImage](ctx, s.cfg.Timeline, &state.ImageArchived{Image: state.ArchivedImage{
+	c := &state.ImageArchived{Image: state.ArchivedImage{
 		Project:  project,
 		Stored:   stored,
 		Name:     name,
@@ -175,7 +178,8 @@ func (s *Service) FinishPush(ctx context.Context, a auth.Actor, project, name, c
 		Volumes:  wire.NewImageVolumes(slices.Sorted(maps.Keys(config.Volumes))).Paths,
 		User:     a.User.Name,
 		At:       timeline.Now(),
-	}}, e)
+	}}
+	image, err := timeline.Act[state.ArchivedImage](ctx, s.cfg.Timeline, c, e)
 	if err != nil {
 		return Image{}, err
 	}
@@ -195,7 +199,8 @@ func (s *Service) uploaded(ctx context.Context, store blob.Store, project string
 			}
 		}
 		if !u.Stored {
-			return nil, fault.New(fault.Conflict, msg.New("The blob %s was not uploaded. Push the image again.", u.Digest))
+			return nil, fault.New(fault.Conflict,
+				msg.New("The blob %s was not uploaded. Push the image again.", u.Digest))
 		}
 		blobs = append(blobs, u.Blob)
 	}
@@ -214,7 +219,8 @@ func (s *Service) readConfig(ctx context.Context, store blob.Store, b oci.Blob) 
 		return config, fault.Field("config", msg.OfError(err))
 	}
 	if config.OS != "linux" {
-		return config, fault.Field("config", msg.New("This image is for %s. Kiosc runs only Linux images.", config.Platform()))
+		return config, fault.Field("config",
+			msg.New("This image is for %s. Kiosc runs only Linux images.", config.Platform()))
 	}
 	return config, nil
 }
