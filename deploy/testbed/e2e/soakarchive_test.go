@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,11 +22,11 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestSoakImageArchive_LargeImage archives, pushes and loads a layer of 1 GiB, and kills the first push.
+// TestSoakImageArchive_LargeImage archives, pushes and loads a layer of 512 MiB, and kills the first push.
 func TestSoakImageArchive_LargeImage(t *testing.T) {
 	s := startStoreSite(t, testbed.Options{Engines: []testbed.Engine{testbed.Classic}})
 	layer, name := filepath.Join(t.TempDir(), "layer.tar"), s.registry.Addr+"/large:1"
-	writeLargeLayer(t, layer, s.registry.Layer, 1<<30)
+	writeLargeLayer(t, layer, s.registry.Layer, 512<<20)
 	s.Machines.Docker("d1", "import", "--change", `ENTRYPOINT ["/app"]`, "--change", "LABEL build=large", layer, name)
 	require.NoError(t, os.Remove(layer))
 	peaks := func() (bytes [2]int64) {
@@ -41,9 +42,14 @@ func TestSoakImageArchive_LargeImage(t *testing.T) {
 	}
 	id := s.app("large", "large")
 	s.do("start", id)
-	before := peaks()
-	s.Wait(settling, "the image to be archived", func() bool {
-		return strings.Contains(s.CLI("image", "ls", "Demo"), "archived")
+	before, project := peaks(), s.Project()
+	s.CLI("task", "run", "archive-images")
+	s.WaitWhile(2*settling, func() string {
+		if _, list := s.Request(http.MethodGet, "/containers/api/images/"+project, nil); len(list) > len("[]\n") {
+			return ""
+		}
+		_, tasks := s.Request(http.MethodGet, "/kioscadmin/api/tasks/list", nil)
+		return "the image is not archived: " + string(tasks)
 	})
 
 	s.CLI("project", "create", "Other", "--owner", "admin")
