@@ -168,6 +168,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		GoingAway:      func(t proxy.Target) bool { return m.service.Apps.GoingAway(t.Instance) },
 		Failed:         gate.Failed,
 		Explain:        gate.Explain,
+		Remedy:         gate.Remedy(options.Site),
 		Language:       func(accept string) proxy.Language { return locale.Choose("", accept) },
 		Bar:            bar(ui),
 		Traced:         m.traced,

@@ -229,6 +229,11 @@ func (s *Server) unreachable(req *request, t Target, status int, f Failure) *ans
 	if status == http.StatusBadGateway {
 		a.header.Set("Retry-After", "2")
 	}
+	if a.shown != nil && s.cfg.Remedy != nil {
+		if link, label := s.cfg.Remedy(t); link != "" {
+			a.shown.Link, a.shown.Label = link, label
+		}
+	}
 	// An app that was asked, and ended without an answer, might do so each time.
 	if a.shown != nil && (f.Kind == Refused || f.Kind == Unconnected || errors.Is(f.Cause, ErrUnreachable)) {
 		a.shown.Script = openWhenReady

@@ -121,6 +121,8 @@ type Config struct {
 	// Explain says in sentences on the page that a visitor gets instead of an app's answer why there is none, or what
 	// to do; empty for nothing. nil where nobody does.
 	Explain func(Target, Failure) msg.Text
+	// Remedy returns a link that replaces "Retry" on that page, or an empty URL. It is optional.
+	Remedy func(Target) (link string, label msg.Text)
 	// Language is the one that a visitor's Accept-Language asks for; nil for English.
 	Language func(accept string) Language
 	// Bar makes the page that has an app below a bar. nil where apps have none.

@@ -47,6 +47,7 @@ var adminTabs = []adminTab{
 	{Path: "overview", Label: "Overview", Href: overviewPath},
 	{Path: "users", Label: "Users"},
 	{Path: "containers", Label: "Containers"},
+	{Path: "volumes", Label: "Volumes"},
 	{Path: "not-in-kiosc", Label: "Unmanaged containers"},
 	{Path: "docker", Label: "Networks, images, volumes"},
 	{Path: "nodes", Label: "Nodes"},

@@ -18,6 +18,7 @@ import (
 
 func (ui *UI) registerNodes(app *fiber.App) {
 	app.Get("/kioscadmin/overview/nodes", ui.page(ui.adminNodes))
+	ui.registerFollowed(app, "/kioscadmin/overview/nodes", ui.drainProgress)
 	app.Post("/kioscadmin/node/drain/:node", ui.page(ui.drainNode))
 	app.Post("/kioscadmin/node/activate/:node", ui.page(ui.activateNode))
 }
@@ -48,11 +49,13 @@ type adminNodesPage struct {
 	Managers, Agents []nodeRow
 	// Shown is the Docker host whose figures are on the page: the one that was asked for, or else the first; empty
 	// where there is none.
-	Shown string
-	Usage usagePart
+	Shown  string
+	Usage  usagePart
+	Drain  drainProgress
+	Follow followed
 }
 
-var adminNodesTemplate = parse("admin_nodes.html", "admin.html", "usage.html")
+var adminNodesTemplate = parse("admin_nodes.html", "admin.html", "usage.html", "volume_parts.html")
 
 // Render writes the page.
 func (p adminNodesPage) Render(w io.Writer) error { return adminNodesTemplate.Execute(w, p) }
@@ -63,6 +66,9 @@ func (ui *UI) adminNodes(v *request) error {
 		return err
 	}
 	p := adminNodesPage{adminFrame: ui.adminFrame(v, "nodes")}
+	if p.Drain, p.Follow, err = shown[drainProgress](v, ui.drainProgress); err != nil {
+		return err
+	}
 	for _, n := range status.Nodes {
 		row := ui.nodeRow(n)
 		if n.Role == string(state.ManagerNode) {

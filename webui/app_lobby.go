@@ -44,6 +44,8 @@ type lobbyPage struct {
 	Log     string
 	// Ask says who can help; empty for those who can read the log.
 	Ask msg.Text
+	// Outages link to the app's volumes that are unavailable.
+	Outages []option
 }
 
 var lobbyTemplate = parse("lobby.html")
@@ -66,12 +68,17 @@ func (ui *UI) lobby(v *request) error {
 	if a.Undecided || len(a.Invalid) > 0 || !a.Confirmed(v.Query("anew")) {
 		return ui.askForValues(v, view, a)
 	}
-	if view.State == state.Running && !view.Pending() && !view.Silent && !view.Rollout.Starting && a.Replaces == "" {
+	_, outages, err := ui.appVolumes(v.Actor, view)
+	if err != nil {
+		return err
+	}
+	if view.State == state.Running && !view.Pending() && !view.Silent && !view.Rollout.Starting && a.Replaces == "" &&
+		len(outages) == 0 {
 		return v.Redirect(a.target())
 	}
 	p := lobbyPage{frame: ui.frameAbout(v, view.Title), ID: view.Container.ID, Name: view.Title, Project: view.Project,
 		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), AppPrefix: appURL(view.Container.ID, ""),
-		Next: a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"),
+		Next: a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"), Outages: outages,
 		Failed: view.State == state.Failed && !view.Pending(), CanLogs: view.Rights[auth.ViewLogs]}
 	p.Held = view.Instance.ShowsDiskStop()
 	if len(a.Requested) > 0 {

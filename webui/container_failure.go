@@ -24,6 +24,8 @@ type failure struct {
 	Pin msg.Text
 	// VolumeOffer is in that region too, so it appears after the first start.
 	VolumeOffer *option
+	// Volumes link to the app's volumes, and Outages to those that are unavailable.
+	Volumes, Outages []option
 	// Port explains why a running app accepts no connections. PortForm is the URL for changing the port, if permitted.
 	Port     msg.Text
 	PortForm string
@@ -71,6 +73,9 @@ func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err e
 		text = "The app has ended by itself."
 	}
 	f.Pin, f.VolumeOffer = pinNotice(view), volumeOffer(view)
+	if f.Volumes, f.Outages, err = ui.appVolumes(a, view); err != nil {
+		return f, err
+	}
 	if f.Port = view.Rollout.PortProblem(); f.Port != "" && view.Rights[auth.EditContainer] {
 		f.PortForm = "/containers/update/" + view.Container.ID + "#f-container_port"
 	}

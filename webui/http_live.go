@@ -37,6 +37,9 @@ type moving interface {
 	moves() bool
 }
 
+// aboutVolumes marks content that follows volumes, their transfers and their snapshots.
+type aboutVolumes interface{ showsVolumes() }
+
 // lister makes the content of a page for an actor. It keeps nothing of the request that named the page.
 type lister func(a auth.Actor) (liveContent, error)
 
@@ -113,14 +116,16 @@ func (ui *UI) registerFollowed(app *fiber.App, path string, list func(v *request
 		if err != nil {
 			return err
 		}
-		if _, err := make(v.Actor); err != nil {
+		content, err := make(v.Actor)
+		if err != nil {
 			return err
 		}
+		_, ofVolumes := content.(aboutVolumes)
 		seen := v.Get("Last-Event-ID")
 		if seen == "" {
 			seen = v.Query("seen")
 		}
-		return ui.follow(v, &pageSource{ui: ui, make: make, seen: strings.Clone(seen)})
+		return ui.follow(v, &pageSource{ui: ui, make: make, seen: strings.Clone(seen), ofVolumes: ofVolumes})
 	}))
 }
 
@@ -131,15 +136,21 @@ type pageSource struct {
 	seen string // what the page has, as drawn.all
 	sums map[string]uint64
 	last time.Time
+
+	ofVolumes bool
 }
 
 const (
 	// gatherPage and everyPage bound how often a page is made again, which costs more the more it shows.
-	gatherPage = 50 * time.Millisecond
-	everyPage  = time.Second
+	gatherPage      = 50 * time.Millisecond
+	everyPage       = time.Second
+	everyVolumePage = 15 * time.Second
 )
 
 func (s *pageSource) watch() (changed <-chan struct{}, stop func()) {
+	if s.ofVolumes {
+		return s.ui.svc.Volumes.Watch()
+	}
 	return s.ui.svc.Apps.WatchLists()
 }
 
@@ -174,6 +185,9 @@ func (s *pageSource) send(f *feed) (again time.Duration, err error) {
 	s.seen, s.sums = d.all, d.sums
 	if m, ok := c.(moving); ok && m.moves() {
 		return everyPage, nil
+	}
+	if s.ofVolumes { // sizes, conflicts and the age of snapshots change without a signal
+		return everyVolumePage, nil
 	}
 	return time.Hour, nil
 }

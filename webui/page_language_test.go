@@ -98,6 +98,7 @@ func sameInGerman(t *testing.T) (same []string) {
 		"root|owner|contributor|guest|outsider|docker-1|m1|gpu=true|nginx:latest|app/|B|d0c4e7|sha256:1234|"+
 		"CPU|HTTP|HTTPS|ID|English|Deutsch|OK|INFO|LOCAL|0 B|50 MiB|"+
 		"postgres|kiosc-known|kiosc-orphan|kiosc-other|kiosc-agent|kiosc-net|bridge|a, b|data|check|sync|"+
+		"data – Kiosc|Mice /|Images – Kiosc|Volumes – Administration – Kiosc|"+
 		"Compares <all>.|3 of 3 Docker hosts|The other site does not answer.|Apps can reach the ports of this host.|"+
 		"The Docker host docker-1: Apps can reach the ports of this host.", "|")...)
 }
@@ -108,6 +109,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 	fresh, running, failed := s.Container("1"), s.Container("2"), s.Container("3")
 	s.Report(running, state.Running)
 	s.Report(failed, state.Failed)
+	s.Volume("data")
 	same := sameInGerman(t)
 	for _, path := range []string{"/project/", "/apps/", "/project/PROJECT", "/project/members/PROJECT",
 		"/project/members/transfer/PROJECT", "/project/update/PROJECT", "/project/delete/PROJECT", "/project/create",
@@ -125,6 +127,8 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/kioscadmin/overview/topology", "/kioscadmin/overview/quotas", "/kioscadmin/overview/images",
 		"/kioscadmin/overview/data-mounts", "/kioscadmin/overview/announcements", "/kioscadmin/overview/settings",
 		"/kioscadmin/overview/tasks", "/kioscadmin/overview/remote", "/timeline/site",
+		"/volumes/", "/volumes/project/PROJECT", "/volumes/detail/PROJECT/data", "/volumes/import/PROJECT/data",
+		"/kioscadmin/overview/volumes",
 		"/kioscadmin/data-mounts/create", "/kioscadmin/users/create", "/kioscadmin/quota/site"} {
 		path = strings.Replace(path, "PROJECT", s.Project, 1)
 		english := textsOn(t, s.get("root", path).body)

@@ -22,10 +22,11 @@ var navPlaces = []struct {
 }{
 	{"Apps", galleryPath, false, nil},
 	{"Projects", projectsPath, false, []string{"/project/", "/containers/", "/containertemplates/project", "/files/",
-		"/timeline/"}},
+		"/timeline/", myVolumesPath}},
 	{"Templates", "/containertemplates/site", false, []string{"/containertemplates/site"}},
 	{"API tokens", "/tokens/", false, []string{"/tokens/", "/api/"}},
 	{"Containers", "/containerlist/", false, []string{"/containerlist/"}},
+	{"My volumes", myVolumesPath, false, nil},
 	{"Admin", overviewPath, true, []string{"/kioscadmin/", "/timeline/site"}},
 }
 

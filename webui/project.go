@@ -73,6 +73,7 @@ var projectTabs = []struct {
 	{"Images", "/containers/images/", auth.ManageImages, false},
 	{"Registries", "/containers/registries/", auth.ManageCredentials, false},
 	{"Small files", "/files/", auth.ViewFiles, false},
+	{"Volumes", projectVolumesPath, auth.ViewVolumes, false},
 	{"Members", "/project/members/", auth.ViewMembers, true},
 	{"Timeline", "/timeline/", auth.ViewTimeline, true},
 }

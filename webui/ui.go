@@ -125,6 +125,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerTemplates(app)
 	ui.registerRegistries(app)
 	ui.registerImages(app)
+	ui.registerVolumes(app)
 	ui.registerActions(app)
 	ui.registerBulk(app)
 	ui.registerList(app)

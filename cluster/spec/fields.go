@@ -254,8 +254,8 @@ var Fields = append([]Field{
 		Label:   "Volumes",
 		Section: SectionHost,
 		Help: "Data of the project that outlives restarts and updates, as name:path, one a line, such as " +
-			"`notebooks:/home/jovyan/work`. Containers that name the same volume share it. It stays on one Docker " +
-			"host, and so do they. It is deleted with the last container that names it.",
+			"`notebooks:/home/jovyan/work`. Containers that name the same volume share it. It is on one Docker " +
+			"host at a time, and they run there. It is deleted with the last container that names it.",
 		Value: volumesField().area(2),
 	},
 	{

@@ -71,6 +71,8 @@ type Notice struct {
 	Apps     []string  `cbor:",omitempty"`
 	MoreApps int       `cbor:",omitempty"`
 	Until    time.Time `cbor:",omitzero"`
+	// Volume is the volume that the notice is about, from feature level VolumeTransfers.
+	Volume VolumeRef `cbor:",omitzero" json:"-"`
 	// Read says that the user has seen it.
 	Read bool
 	// ReasonMsg is Reason for translation; see msg.Stored.

@@ -224,8 +224,8 @@ func (tx *Tx) CheckNoVolumes(n *Node) error {
 		names = append(names, "… (+"+strconv.Itoa(len(list)-len(names))+")")
 	}
 	return fault.New(fault.Conflict, msg.New("Removing the node %s would abandon these volumes: %s. Their apps would "+
-		"start with empty volumes on other hosts. Drain the node and save the data, then use --force. For details, "+
-		"run: kiosc node inspect %s", n.Name, strings.Join(names, ", "), n.Name))
+		"start on other hosts with the latest snapshots, or with empty volumes. Drain the node to move the volumes, "+
+		"or use --force. For details, run: kiosc node inspect %s", n.Name, strings.Join(names, ", "), n.Name))
 }
 
 // abandonVolumes gives up the volumes of a Docker host that is being removed.

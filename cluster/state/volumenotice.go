@@ -41,6 +41,9 @@ func (tx *Tx) notifyVolumeOwner(kind NoticeKind, v *VolumeInfo, reason msg.Text,
 	if last := len(v.Containers) - 1; last >= 0 {
 		n.Container, n.About = v.Containers[last].ID, v.Containers[last].Title
 	}
+	if tx.FeatureLevel() >= VolumeTransfers {
+		n.Volume = v.VolumeRef
+	}
 	if v.Personal() && tx.raw(bucketUsers, []byte(v.Owner.ID)) != nil {
 		// Without a project, it also reaches guests and users who have muted the project.
 		return tx.notify(n, []string{v.Owner.ID})

@@ -44,8 +44,7 @@ type VolumeDeleted struct {
 	At    time.Time
 }
 
-// Check returns a *fault.Error if the deletion would be refused.
-func (c *VolumeDeleted) Check(tx *Tx) error {
+func (c *VolumeDeleted) check(tx *Tx) error {
 	v, err := tx.Volume(c.Volume)
 	if err != nil {
 		return err
@@ -78,7 +77,7 @@ func (c *VolumeDeleted) apply(tx *Tx) (any, error) {
 	if !c.Volume.valid() {
 		return nil, fault.New(fault.Invalid, "The volume's name is not valid.")
 	}
-	if err := c.Check(tx); err != nil {
+	if err := c.check(tx); err != nil {
 		return nil, err
 	}
 	t, err := tx.TransferOf(c.Volume)

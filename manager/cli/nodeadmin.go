@@ -52,8 +52,9 @@ func newNodeRemove() *cobra.Command {
 			"data directory. A Docker host with running containers is refused; drain it first, or give\n" +
 			"--force to have them started elsewhere. A manager is refused if too few of the others are in\n" +
 			"contact; one that leads hands over first.\n\n" +
-			"A Docker host with volumes needs --force, too. The command lists the volumes. Their data stays\n" +
-			"on the host, their owners are notified, and their apps start with empty volumes elsewhere.\n\n" + reachHelp,
+			"A drain also moves the volumes. If any remain, the command lists them and needs --force. Their\n" +
+			"data stays on the host and their owners are notified. Their apps start elsewhere with the latest\n" +
+			"snapshot, or with an empty volume if there is none.\n\n" + reachHelp,
 		Example: "  kiosc node rm host-2\n  kiosc node rm m3",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -235,9 +236,10 @@ func newNodeDrain() *cobra.Command {
 		Use: "drain NODE", Short: "Drain a Docker host",
 		Long: "Places nothing new on a Docker host, and moves what runs there to others. A container moves as\n" +
 			"soon as nobody visits its app, and at the deadline in any case. One that no other host can take\n" +
-			"goes on where it is; the command says why. The command waits until nothing runs there any more,\n" +
-			"and exits with 1 if a moved app does not start within five minutes. Ctrl-C ends only the\n" +
-			"waiting. The host stays out of use until \"kiosc node activate\".\n\n" + reachHelp,
+			"goes on where it is; the command says why. Volumes move too, including idle ones. The command\n" +
+			"waits until no container runs there and the volumes have moved, and exits with 1 if a moved app\n" +
+			"does not start within five minutes. Ctrl-C ends only the waiting. The host stays out of use\n" +
+			"until \"kiosc node activate\".\n\n" + reachHelp,
 		Example: "  kiosc node drain host-2\n  kiosc node drain host-2 --deadline 1h --detach\n  kiosc node drain " +
 			"host-2 --now",
 		PreRun: warnOfBulkDiscard,
@@ -273,11 +275,15 @@ func newNodeDrain() *cobra.Command {
 	return cmd
 }
 
-// awaitDrain waits until nothing runs on the node, and tells what still does whenever that changes.
+// awaitDrain waits until the node has neither active containers nor volumes that can move, and reports changes.
 func awaitDrain(ctx context.Context, admin *connection, node string, progress io.Writer) error {
-	said := ""
+	said, saidOfVolumes := "", ""
 	for pause := new(pauses); ; pause.wait(ctx) {
 		n, err := admin.Node(ctx, node)
+		var volumes drainVolumes
+		if err == nil {
+			volumes, err = admin.drainVolumes(ctx, n)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return errors.New("no longer waiting; the drain goes on")
@@ -285,12 +291,17 @@ func awaitDrain(ctx context.Context, admin *connection, node string, progress io
 			return fmt.Errorf("the drain has begun but can't be followed: %w", err)
 		case n.Availability != "drain":
 			return errors.New("somebody else has ended the drain")
-		case n.Active == 0:
+		case n.Active == 0 && !volumes.pending():
+			fmt.Fprint(progress, volumes.remainder())
 			return nil
 		}
-		if text := stillRuns(n, time.Now()); text != said {
+		if text := stillRuns(n, time.Now()); text != said && n.Active > 0 {
 			fmt.Fprint(progress, text)
 			said = text
+		}
+		if text := volumes.progress(); text != saidOfVolumes {
+			fmt.Fprint(progress, text)
+			saidOfVolumes = text
 		}
 	}
 }

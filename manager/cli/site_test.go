@@ -22,7 +22,8 @@ import (
 type testSite struct {
 	*managertest.Site
 	terminal
-	addr string
+	addr  string
+	hosts *managertest.VolumeHosts
 }
 
 // newSite makes one for a test that runs beside others.
@@ -33,7 +34,13 @@ func newSite(t *testing.T) *testSite {
 
 // newSiteAlone makes one for a test that changes something of the whole process.
 func newSiteAlone(t *testing.T) *testSite {
-	s := &testSite{Site: managertest.New(t, service.Config{Site: service.Settings{ShareLinks: true}})}
+	s := &testSite{hosts: new(managertest.VolumeHosts)}
+	s.Site = managertest.New(t, service.Config{
+		Site:      service.Settings{ShareLinks: true},
+		Transfers: s.hosts,
+		Snapshots: s.hosts,
+	})
+	s.hosts.Site = s.Site
 	s.Fill()
 	rest := api.New(s.Service, api.Options{Version: "1.2.3", Logger: slog.New(slog.DiscardHandler)})
 	app := managertest.NewApp(rest.ErrorHandler(fiber.DefaultErrorHandler))

@@ -53,8 +53,8 @@ func showRemoval(w io.Writer, r client.VolumeRemoval) (err error) {
 		_, err = fmt.Fprintln(w, "The volume was deleted. It cannot be recovered.")
 		return err
 	}
-	_, err = fmt.Fprintf(w, "The volume was deleted. Until %s, \"kiosc volume restore\" can recover it from the "+
-		"snapshot of %s.\n", clock(*r.RecoverableUntil), clock(r.Snapshot.Time))
+	_, err = fmt.Fprintf(w, "The volume was deleted. Until %s, \"kiosc volume restore\" can recover it from its "+
+		"last snapshot.\n", clock(*r.RecoverableUntil))
 	return err
 }
 

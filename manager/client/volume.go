@@ -122,7 +122,7 @@ type ImportVolumeInput struct {
 
 // VolumeRemoval is the result of deleting a volume. Both fields are nil if it cannot be recovered.
 type VolumeRemoval struct {
-	Snapshot         *VolumeSnapshot `json:"snapshot"`
+	Snapshot         *VolumeSnapshot `json:"snapshot"` // the latest so far; a final one follows
 	RecoverableUntil *time.Time      `json:"recoverable_until"`
 }
 

@@ -105,6 +105,10 @@ func (s *Site) create(fixture string) string {
 		return s.act("pause", "{running}", fixture)
 	case "exited":
 		return s.act("stop", "{running}", fixture)
+	case "volume":
+		s.rest(`PATCH /containers/api/update/{container} {"volumes":{"data":"/data"}}`, "")
+		s.expand("{exited}")
+		return "data"
 	case "instance":
 		s.must(s.Submit(Admin, "{parameters}/containers/proxy/lobby/{container}?p.t=a&p.n=1", ""))
 		s.await("GET /containers/api/instances/{container}", "status", "running")

@@ -174,6 +174,26 @@ var samples = []Sample{
 	{routes: `POST /files/upload/`, form: "/files/{project}"},
 	{routes: `POST /files/upload/in/`, form: "/files/folder/{folder}"},
 
+	// Volumes. The simulated host has no snapshots, and supports no transfers.
+	{routes: ` /volumes/|/users/erase/`, Unreleased: true},
+	{routes: `POST /volumes/(snapshot|restore|move|cancel|discard|delete|export)/`,
+		form: "/volumes/detail/{project}/{volume}"},
+	{routes: `POST /volumes/(api/)?export/`, Refusal: "too old"},
+	{routes: `POST /volumes/export/`, fields: "snapshot=&conflict="},
+	{routes: `POST /volumes/(api/)?import/`, fields: "replace=true", Refusal: "too old", Level: 6},
+	{routes: `POST /volumes/(api/)?(snapshot|restore)/`, Refusal: "napshot"},
+	{routes: `POST /volumes/snapshot/`, fields: "pause="},
+	{routes: `POST /volumes/restore/`, fields: "snapshot="},
+	{routes: `POST /volumes/move/`, fields: "host="},
+	{routes: `^(POST|DELETE) /volumes/(api/)?(move|delete)/`, Level: 6},
+	{routes: `GET /volumes/api/transfer/`, Refusal: "no move"},
+	{routes: `DELETE /volumes/api/transfer/|POST /volumes/cancel/`, Refusal: "no transfer"},
+	{routes: `/volumes/api/conflict/`, fields: ":host=simulated", Refusal: "no conflicting copy"},
+	{routes: `POST /volumes/discard/`, fields: "conflict=simulated", Refusal: "no conflicting copy"},
+	{routes: `/(volumes/api|users)/erase/`, fields: ":user={formerUser}"},
+	{routes: `POST .*/(volumes/api|users)/erase/`, Level: 6},
+	{routes: `/volumes/api/erase/`, fields: "erase=true"},
+
 	// Notifications
 	{routes: `POST /notices/read`, fields: "notice={notice}"},
 	{routes: `/notices/api/read`, fields: "notices={notice}"},

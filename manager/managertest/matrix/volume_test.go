@@ -25,8 +25,9 @@ var volumeOperations = append(append([]operation{
 			_, err := c.Service.Volumes.List(a, volumes.Filter{Project: c.place.id})
 			return err
 		},
-		only: members,
-		rest: []string{"GET /volumes/api/list?project={project}"},
+		only:  members,
+		rest:  []string{"GET /volumes/api/list?project={project}"},
+		pages: []string{"GET /volumes/project/{project}", "GET /follow/volumes/project/{project}"},
 	},
 	{
 		name:  "list one's volumes",
@@ -34,6 +35,15 @@ var volumeOperations = append(append([]operation{
 		in:    once,
 		only:  []string{"contributor", "nobody"},
 		rest:  []string{"GET /volumes/api/list?mine=true"},
+		pages: []string{"GET /volumes/", "GET /follow/volumes/"},
+	},
+	{
+		name:  "list all volumes and drains",
+		right: auth.Administer,
+		in:    once,
+		call:  func(c *cell, a auth.Actor) error { _, err := c.Service.Volumes.Drains(a); return err },
+		pages: []string{"GET /kioscadmin/overview/volumes", "GET /follow/kioscadmin/overview/volumes",
+			"GET /follow/kioscadmin/overview/nodes"},
 	},
 	{
 		name:  "see a volume",
@@ -42,6 +52,7 @@ var volumeOperations = append(append([]operation{
 		call:  onVolume("volume", seeVolume),
 		rest: []string{"GET /volumes/api/detail/{project}/{volume}",
 			"GET /volumes/api/transfer/{project}/{volume}"},
+		pages: []string{"GET /volumes/detail/{project}/{volume}", "GET /follow/volumes/detail/{project}/{volume}"},
 	},
 	{
 		name:  "see another user's volume",
@@ -59,7 +70,8 @@ var volumeOperations = append(append([]operation{
 			_, err := c.Service.Volumes.Move(c.ctx, a, v, "")
 			return err
 		}),
-		rest: []string{"POST /volumes/api/move/{project}/{volume}"},
+		rest:  []string{"POST /volumes/api/move/{project}/{volume}"},
+		pages: []string{"POST /volumes/move/{project}/{volume}"},
 	},
 	{
 		name:  "erase a user's volumes",
@@ -69,7 +81,8 @@ var volumeOperations = append(append([]operation{
 			_, err := c.Service.Volumes.Erase(c.ctx, a, c.id("former user"), true)
 			return err
 		},
-		rest: []string{`POST /volumes/api/erase/{former user} {"erase":true}`},
+		rest:  []string{`POST /volumes/api/erase/{former user} {"erase":true}`},
+		pages: []string{"GET /kioscadmin/users/erase/{former user}", "POST /kioscadmin/users/erase/{former user}"},
 	},
 }, volumeActions("volume", nil, auth.ExportVolume, auth.SnapshotVolume, auth.UpdateVolume)...),
 	volumeActions("own volume", members, auth.ExportOwnVolume, auth.SnapshotOwnVolume, auth.UpdateOwnVolume)...)
@@ -85,7 +98,8 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 				_, err := c.Service.Volumes.Export(c.ctx, a, v, volumes.Source{})
 				return err
 			}),
-			rest: []string{"POST /volumes/api/export" + path},
+			rest:  []string{"POST /volumes/api/export" + path},
+			pages: []string{"POST /volumes/export" + path},
 		},
 		{
 			name:  "snapshot",
@@ -94,7 +108,8 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 				_, err := c.Service.Volumes.Snapshot(c.ctx, a, v, false)
 				return err
 			}),
-			rest: []string{"POST /volumes/api/snapshot" + path},
+			rest:  []string{"POST /volumes/api/snapshot" + path},
+			pages: []string{"POST /volumes/snapshot" + path},
 		},
 		{
 			name:  "import",
@@ -105,6 +120,8 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 			}),
 			rest: []string{"POST /volumes/api/import" + path + " file:replace=true", "POST /volumes/api/restore" + path,
 				"DELETE /volumes/api/transfer" + path},
+			pages: []string{"GET /volumes/import" + path, "POST /volumes/import" + path + " file:replace=true",
+				"POST /volumes/restore" + path, "POST /volumes/cancel" + path},
 		},
 		{
 			name:  "delete",
@@ -113,7 +130,8 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 				_, err := c.Service.Volumes.Delete(c.ctx, a, v)
 				return err
 			}),
-			rest: []string{"DELETE /volumes/api/delete" + path, "DELETE /volumes/api/conflict" + path + "/{copy host}"},
+			rest:  []string{"DELETE /volumes/api/delete" + path, "DELETE /volumes/api/conflict" + path + "/{copy host}"},
+			pages: []string{"POST /volumes/delete" + path, "POST /volumes/discard" + path + " conflict={copy host}"},
 		},
 	}
 	for i := range list {

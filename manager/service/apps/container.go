@@ -274,11 +274,8 @@ func notice(c *state.Workload, node *state.Node) msg.Text {
 	case c.State != state.Running || c.Pending():
 		return ""
 	case node.Health == state.Down && len(c.Volumes) > 0:
-		return msg.New("The Docker host %s is down, and the app's volumes are there. The app goes on when the host "+
-			"is back.", node.Name)
-	case node.Availability == state.Draining && len(c.Volumes) > 0:
-		return msg.New("The Docker host %s is being taken out of use, and the app's volumes are there. The app stays "+
-			"on it; save what you need elsewhere.", node.Name)
+		return msg.New("The Docker host %s is down, and the app's volumes are there. The app resumes when the host "+
+			"is back, or when they are restored from snapshots.", node.Name)
 	case node.Health == state.Down:
 		return msg.New("The Docker host %s is down. The app starts on another one as soon as one can take it.",
 			node.Name)

@@ -67,6 +67,18 @@ func (s *Service) Outage(instance, visitor string) (text msg.Text) {
 	return text
 }
 
+// VolumesUnreachable reports whether an instance has volumes, and its host is unreachable.
+func (s *Service) VolumesUnreachable(instance string) (lost bool) {
+	err := s.store.View(func(tx *state.Tx) error {
+		w, _, err := tx.Workload(instance)
+		if err == nil && len(w.Volumes) > 0 {
+			lost, err = s.unreachable(tx, &w, nil)
+		}
+		return err
+	})
+	return err == nil && lost
+}
+
 func outageNotice(w *state.Workload, node *state.Node) msg.Text {
 	switch {
 	case node.Health == state.Down:

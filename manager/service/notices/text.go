@@ -74,20 +74,20 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 		if n.MoreApps > 0 {
 			more = msg.New("So do %d more.", n.MoreApps)
 		}
-		return msg.New("Apps of %s move to another Docker host", project), join(msg.New("The Docker host %s is taken "+
-			"out of use. These apps move to another one: %s.", n.About, strings.Join(n.Apps, ", ")), more,
+		return msg.New("Apps of %s move to another Docker host", project), join(msg.New("The Docker host %s is being "+
+			"drained. These apps move to another host with their volumes, if one can take them: %s.", n.About, strings.Join(n.Apps, ", ")), more,
 			msg.New("Each is away for a moment, once nobody uses it, or on %s UTC at the latest.",
 				msg.Time(n.Until.UTC(), "2006-01-02 15:04")))
 	case state.NoticeVolumeLost:
 		return msg.New("A volume of %s was lost", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
-			"The app will start with an empty volume. If you need the data, contact an administrator before you "+
-				"start the app.")
+			"The next start restores its latest snapshot. If it has none, the app gets an empty volume; if you need the "+
+				"data, contact an administrator first.")
 	case state.NoticeVolumeReplaced:
 		return msg.New("A volume of %s was replaced", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
-			"If you need the earlier data, contact an administrator.")
+			"If you need the earlier data, restore a snapshot on the volume's page, or contact an administrator.")
 	case state.NoticeVolumeCopy:
 		return msg.New("A volume of %s has a second copy", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
-			"The app does not use this copy. If files are missing, ask an administrator to recover them from it.")
+			"The app does not use this copy. You can download or discard it on the volume's page.")
 	case state.NoticeVolumeFound:
 		return msg.New("A volume of %s was found", n.About),
 			join(msg.Stored(n.Reason, n.ReasonMsg), "Check that your files are up to date.")
@@ -142,6 +142,11 @@ func headOf(text string) string {
 
 // pageOf is the page about what a notice tells of.
 func pageOf(tx *state.Tx, n *state.Notice) (string, error) {
+	if n.Volume.Name != "" {
+		if v, err := tx.Volume(n.Volume); err != nil || v.Host != "" {
+			return "/volumes/detail/" + v.Project + "/" + v.Name, err
+		}
+	}
 	_, there, err := tx.Container(n.Container)
 	switch {
 	case there:

@@ -16,13 +16,14 @@ import (
 // stopTimeout limits the wait for the instances of a user whose volumes are erased.
 const stopTimeout = 2 * time.Minute
 
-// Removal says from which snapshot, and until when, a deleted volume can be recovered. It is zero if it cannot.
+// Removal has the latest snapshot so far, and says until when a deleted volume can be recovered.
+// It is zero if the volume cannot.
 type Removal struct {
 	Snapshot         *Snapshot
 	RecoverableUntil time.Time
 }
 
-// Delete deletes a volume that no instance uses.
+// Delete deletes a volume that no instance uses. If it has snapshots, its host keeps the files for a final one.
 func (s *Service) Delete(ctx context.Context, a auth.Actor, ref state.VolumeRef) (Removal, error) {
 	v, err := s.find(a, ref, (*access).delete)
 	if err != nil {

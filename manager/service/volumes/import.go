@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
@@ -74,7 +75,7 @@ func (s *Service) checkImport(v *Volume, replace bool) error {
 	switch {
 	case v.ProjectTitle == "":
 		return errProjectDeleted
-	case v.Transfer.Pending() && !v.Transfer.yields:
+	case v.Transfer.Pending() && !v.Transfer.Yields:
 		return fault.New(fault.Conflict, msg.New("A transfer of the volume %s is in progress. Wait for it, or "+
 			"cancel it.", v.Name))
 	case v.HasData() && !replace:
@@ -91,7 +92,7 @@ func (s *Service) checkImport(v *Volume, replace bool) error {
 		case err != nil:
 			return err
 		case tx.FeatureLevel() < state.VolumeTransfers:
-			return fault.New(fault.Conflict, levelText)
+			return consensus.ErrTooEarly
 		case p.Type == state.TypeCategory || p.Deleting:
 			return fault.New(fault.Conflict, "Volumes cannot be created in a category, or in a project that is being "+
 				"deleted.")

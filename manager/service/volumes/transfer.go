@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -29,8 +30,8 @@ type Transfer struct {
 	Done, Total int64
 	Started     time.Time
 	CanCancel   bool
-
-	yields bool
+	// Yields means that the transfer is automatic and queued, so a user's request replaces it.
+	Yields bool
 }
 
 // Pending reports whether there is a transfer that has not ended.
@@ -50,7 +51,7 @@ func (r *reader) transfer(t *state.VolumeTransfer) *Transfer {
 		Total:     t.Total,
 		Started:   t.RequestedAt,
 		CanCancel: t.Active() && t.Phase != state.TransferReplacing,
-		yields:    t.Yields(),
+		Yields:    t.Yields(),
 	}
 	switch {
 	case t.Phase == state.TransferDone:
@@ -87,14 +88,12 @@ func doneText(kind state.TransferKind, host string) msg.Text {
 	return msg.New("The archive was imported on %s.", host)
 }
 
-const levelText msg.Text = "Volumes cannot be transferred or deleted until all managers have been upgraded."
-
 // cannotMove returns the values of Volume.CannotMove and Volume.Stays.
 func (r *reader) cannotMove(v *Volume, t *state.VolumeTransfer) (why msg.Text, stays bool) {
 	switch {
 	case v.Host.Availability != state.Draining:
 	case r.tx.FeatureLevel() < state.VolumeTransfers:
-		return levelText, true
+		return "Volumes cannot move until all managers have been upgraded.", true
 	case len(r.nodes) == 1:
 		return "There is no other Docker host.", true
 	case v.Status == client.VolumeHostDown:
@@ -111,7 +110,7 @@ func (r *reader) cannotMove(v *Volume, t *state.VolumeTransfer) (why msg.Text, s
 func (s *Service) checkLevel() error {
 	return s.store.View(func(tx *state.Tx) error {
 		if tx.FeatureLevel() < state.VolumeTransfers {
-			return fault.New(fault.Conflict, levelText)
+			return consensus.ErrTooEarly
 		}
 		return nil
 	})
@@ -191,6 +190,9 @@ var errProjectDeleted = fault.New(fault.Conflict, "The volume's project has been
 func (s *Service) Restore(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	snapshot, host string) (*Transfer, error) {
 	v, err := s.find(a, ref, (*access).restore)
+	if err == nil && snapshot == "" && v.FinalPending {
+		v, err = s.awaitFinalSnapshot(ctx, a, ref)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -214,6 +216,28 @@ func (s *Service) Restore(ctx context.Context, a auth.Actor, ref state.VolumeRef
 	return s.request(ctx, a, &v, state.VolumeTransferRequested{Kind: state.TransferRestore, To: to, Snapshot: chosen.ID},
 		event(a, &v, "volume_restore",
 			msg.New("restore the volume {volume} from the snapshot %s", chosen.ID[:state.ShortSnapshotID])))
+}
+
+// finalTimeout limits the wait for the final snapshot of a deleted volume.
+const finalTimeout = 20 * time.Second
+
+// awaitFinalSnapshot keeps a restore that directly follows a deletion from losing the last changes.
+func (s *Service) awaitFinalSnapshot(ctx context.Context, a auth.Actor, ref state.VolumeRef) (Volume, error) {
+	changed, stop := s.Watch()
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, finalTimeout)
+	defer cancel()
+	for {
+		if v, err := s.find(a, ref, (*access).restore); err != nil || !v.FinalPending {
+			return v, err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return Volume{}, fault.New(fault.Conflict, "The deleted volume's final snapshot is not complete yet. Try "+
+				"again later, or select an earlier snapshot.")
+		}
+	}
 }
 
 // checkOwnerKept prevents that a deleted personal volume comes back as the project's, or as another visitor's.

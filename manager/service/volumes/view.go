@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
@@ -38,7 +39,13 @@ type Volume struct {
 
 	// Lists omit the remaining fields. Snapshots are sorted newest first.
 	Snapshots []Snapshot
-	Can       Permissions
+	// FinalPending means that a deleted volume is about to get a snapshot that is newer than Latest.
+	FinalPending bool
+	Can          Permissions
+	// Member means that the actor may see the project's containers.
+	Member bool
+	// Targets are the other hosts that are up and active, for those who may move the volume.
+	Targets []state.Node
 }
 
 // Snapshot is a snapshot of a volume, or of a deleted one with the same name and owner.
@@ -206,6 +213,13 @@ func (r *reader) detail(ref state.VolumeRef) (v Volume, err error) {
 		gone := r.deleted(info, &repositories[0])
 		gone.Transfer, gone.Limit = v.Transfer, v.Limit
 		v = gone
+		held, err := r.tx.HeldVolumeDeletions()
+		if err != nil {
+			return v, err
+		}
+		v.FinalPending = repositories[0].Failure.Count == 0 && slices.ContainsFunc(held, func(d state.VolumeDeletion) bool {
+			return d.Repository == repositories[0].ID && r.nodes[d.Node].Health != state.Down
+		})
 	}
 	for _, repository := range repositories {
 		if repository.Owner != "" && repository.Owner != v.Owner.ID {
@@ -249,6 +263,13 @@ func (s *Service) authorize(a auth.Actor, ref state.VolumeRef, allowed action) (
 		if v.Can = in.permissions(&v); v.Transfer != nil {
 			v.Transfer.CanCancel = v.Transfer.CanCancel && in.cancel(&v) == nil
 		}
+		v.Member = in.can(auth.ViewContainer)
+		for _, n := range r.nodes {
+			if v.Can.Move && n.ID != v.Host.ID && n.Health != state.Down && n.Availability != state.Draining {
+				v.Targets = append(v.Targets, n)
+			}
+		}
+		slices.SortFunc(v.Targets, func(a, b state.Node) int { return human.Compare(a.Name+a.ID, b.Name+b.ID) })
 		return allowed(in, &v)
 	})
 	if err != nil {

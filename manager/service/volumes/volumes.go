@@ -66,7 +66,7 @@ func New(cfg Config) *Service {
 	return &Service{cfg: cfg, store: cfg.Node.Store()}
 }
 
-// Watch signals changes that may affect a list of volumes.
+// Watch signals changes that may affect a view of volumes.
 func (s *Service) Watch() (changed <-chan struct{}, stop func()) {
 	return s.store.Watch(state.TopicTransfers, state.TopicSnapshots, state.TopicContainers, state.TopicProjects,
 		state.TopicNodes)

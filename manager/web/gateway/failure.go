@@ -40,6 +40,17 @@ func (g *Gateway) Explain(t proxy.Target, f proxy.Failure) msg.Text {
 	return causes[f.Kind]
 }
 
+// Remedy leads the visitors of an app whose volumes are on an unreachable host to the lobby, which lists them with
+// their snapshots. site is the site's URL, if it is known.
+func (g *Gateway) Remedy(site string) func(proxy.Target) (link string, label msg.Text) {
+	return func(t proxy.Target) (link string, label msg.Text) {
+		if state.CameByLink(t.User) || !g.Services.Apps.VolumesUnreachable(t.Instance) {
+			return "", ""
+		}
+		return site + "/containers/proxy/lobby/" + t.Container, "Show the app's volumes and snapshots"
+	}
+}
+
 // failures maps what the proxy finds out to what the logs of containers tell.
 var failures = map[proxy.FailureKind]state.AccessFailure{
 	proxy.Refused:     state.AppRefused,

@@ -24,6 +24,7 @@ function show(change: Change): void {
   const list = document.querySelector("[data-rows]");
   if (!list || !change.order.length) { // a page with nothing to show is another one
     if (list || change.order.length) location.reload();
+    else document.dispatchEvent(new Event(changed));
     return;
   }
   const focused = document.activeElement as HTMLElement | null;

@@ -1,0 +1,123 @@
+package cli_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/state"
+	"kiosc/manager/client"
+	"kiosc/manager/managertest"
+)
+
+func TestVolume_ListsSnapshotsAndRemoves(t *testing.T) {
+	s := newSite(t)
+	s.hosts.Put(managertest.Host, s.Volume("data"), make([]byte, 2048))
+	s.Volume("work-" + s.Users["guest"])
+	require.Regexp(t, `Mice +work-\{user\} +guest +- +- +docker-1 +none +available`, s.ok("volume", "ls", "Mice"))
+	require.Contains(t, s.ok("volume", "show", "Mice", "work-{user}", "--user", "guest"), s.Users["guest"])
+	require.Contains(t, s.refused(1, "volume", "rm", "Mice", "data"), "no snapshot to recover it from")
+
+	var taken client.VolumeSnapshot
+	require.NoError(t, json.Unmarshal([]byte(s.ok("volume", "snapshot", "Mice", "data", "--pause", "--json")), &taken))
+	require.True(t, taken.Consistent)
+	require.Contains(t, s.ok("volume", "show", "Mice", "data"), taken.ID[:8])
+	require.Contains(t, s.refused(1, "volume", "restore", "Mice", "data", taken.ID[:8]), "add --force")
+	require.Contains(t, s.ok("volume", "rm", "Mice", "data", "--force"), "can recover it")
+	s.hosts.FinishDeletions()
+	require.NotContains(t, s.ok("volume", "ls"), "data")
+	require.Contains(t, s.ok("volume", "ls", "--deleted"), "deleted, recoverable until")
+	require.Contains(t, s.ok("volume", "restore", "Mice", "data", "--detach"), "waiting to start")
+	s.ok("volume", "cancel", "Mice", "data")
+
+	s.Do(&state.RoleRemoved{Project: s.Project, User: s.Users["guest"]})
+	s.as("guest")
+	require.Contains(t, s.ok("volume", "show", "Mice", "work-{user}"), "docker-1")
+	s.as("root")
+	s.Do(&state.UserChanged{ID: s.Users["guest"], Active: new(false)})
+	require.Contains(t, s.refused(1, "volume", "erase", "guest"), "nothing was erased")
+	require.Contains(t, s.ok("volume", "erase", "guest", "--force"), "work-{user}")
+	require.Equal(t, "[]\n", s.ok("volume", "ls", "--json"))
+}
+
+func TestVolumeExport_LeavesNoFileAfterAFailure(t *testing.T) {
+	s := newSite(t)
+	content := bytes.Repeat([]byte("\x00\x1b\xff"), 3<<20)
+	s.hosts.Put(managertest.Host, s.Volume("data"), content)
+	dir := t.TempDir()
+	file := filepath.Join(dir, "data.tar")
+	s.ok("volume", "export", "Mice", "data", file)
+	require.True(t, string(content) == s.ok("volume", "export", "Mice", "data", "-"))
+
+	s.hosts.BreakExports()
+	require.Contains(t, s.refused(1, "volume", "export", "Mice", "data", file), "incomplete")
+	s.refused(1, "volume", "export", "Mice", "data", "-")
+	kept, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(content, kept))
+	left, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Len(t, left, 1)
+}
+
+// follow runs a command, calls lead once its transfer exists, and returns the command's result.
+func (s *testSite) follow(v state.VolumeRef, lead func(id string), args ...string) (stdout, stderr string, code int) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		stdout, stderr, code = s.run(args...)
+	}()
+	require.Eventually(s.T, func() bool { t := s.TransferOf(v); return t.Active() }, managertest.Patience,
+		time.Millisecond)
+	lead(s.TransferOf(v).ID)
+	<-done
+	return stdout, stderr, code
+}
+
+func TestVolumeTransfers_ExitWithTheirOutcome(t *testing.T) {
+	s := newSite(t)
+	s.as("root")
+	v, other := s.Volume("data"), s.AddHost("docker-2")
+	stdout, stderr, code := s.follow(v, func(string) { s.CompleteTransfer(v, other) }, "volume", "move", "Mice", "data")
+	require.Zero(t, code, stderr)
+	require.Equal(t, "The volume was moved to docker-2.\n", stdout)
+
+	s.stdin = string(make([]byte, 2*managertest.MaxBody))
+	require.Contains(t, s.refused(1, "volume", "import", "Mice", "data", "-"), "--force")
+	_, stderr, code = s.follow(v, func(id string) {
+		require.Len(t, s.hosts.Staged()[id], len(s.stdin))
+		s.Do(&state.VolumeTransferFailed{ID: id, Reason: "The disk is full.", At: time.Now().UTC()})
+	}, "volume", "import", "Mice", "data", "-", "--force")
+	require.Equal(t, 1, code)
+	require.Contains(t, stderr, "The disk is full.")
+}
+
+func TestNodeDrain_WaitsForIdleVolumes(t *testing.T) {
+	f := newFake(t)
+	node := host("host-2", 0)
+	node.Volumes = []client.NodeVolume{{Name: "data"}}
+	f.answer("POST /kioscadmin/api/nodes/drain/host-2", node)
+	f.answer("GET /kioscadmin/api/nodes/retrieve/"+node.ID, node)
+	idle := client.Volume{Name: "data", ProjectTitle: "Mice"}
+	blocked, copying, staying := idle, idle, idle
+	blocked.CannotMove = "host-3 has 1 MiB of disk left."
+	copying.Transfer = &client.VolumeTransfer{Outcome: client.OutcomePending, Step: "Copying.", To: "host-3", Done: 1,
+		Total: 4}
+	conflict := client.Volume{Name: "old", ProjectTitle: "Mice", Conflicts: []client.VolumeConflict{{HostID: node.ID}}}
+	f.answer("GET /volumes/api/list", []client.Volume{idle}, []client.Volume{blocked}, []client.Volume{copying},
+		[]client.Volume{conflict})
+	_, stderr := f.ok("node", "drain", "host-2")
+	require.Contains(t, stderr, "Mice / data: cannot move: host-3 has 1 MiB of disk left.")
+	require.Contains(t, stderr, "Mice / data: to host-3: Copying. 1 B of 4 B (25%)")
+	require.Contains(t, stderr, "Mice / old: a conflicting copy")
+
+	staying.CannotMove, staying.Stays = "There is no other Docker host.", true
+	f.answer("GET /volumes/api/list", []client.Volume{staying})
+	_, stderr = f.ok("node", "drain", "host-2")
+	require.Contains(t, stderr, "Warning: these volumes stay on host-2:\n  Mice / data: cannot move: There is no other")
+}

@@ -1,0 +1,234 @@
+package managertest
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+)
+
+// Volume records that Host has a volume of the project.
+func (s *Site) Volume(name string) state.VolumeRef { return s.VolumeOn(Host, name) }
+
+// VolumeOn records that a node has a volume of the project. It is a conflict if another node had it first.
+func (s *Site) VolumeOn(node, name string) state.VolumeRef {
+	s.T.Helper()
+	v := state.VolumeRef{Project: s.Project, Name: name}
+	s.Do(&state.VolumesReported{Node: node, Present: []state.VolumeRef{v}, At: time.Now().UTC()})
+	return v
+}
+
+// AddHost registers a Docker host that is ready, and returns its ID.
+func (s *Site) AddHost(name string) string {
+	s.T.Helper()
+	id := uuid.NewString()
+	s.Do(&state.NodeRegistered{Node: state.Node{ID: id, Name: name, Role: state.AgentNode, Version: "test"}})
+	s.SetHealth(id, state.Ready)
+	return id
+}
+
+// SetHealth marks a Docker host as ready or down.
+func (s *Site) SetHealth(node string, health state.Health) {
+	s.T.Helper()
+	s.Do(&state.NodeHealthChanged{Node: node, Health: health, At: time.Now().UTC()})
+}
+
+// TransferOf returns a volume's latest transfer.
+func (s *Site) TransferOf(v state.VolumeRef) (t state.VolumeTransfer) {
+	s.T.Helper()
+	s.View(func(tx *state.Tx) (err error) {
+		t, err = tx.TransferOf(v)
+		return err
+	})
+	return t
+}
+
+// CompleteTransfer advances a volume's transfer to its end, as the leader does. to is used if it has no target yet.
+func (s *Site) CompleteTransfer(v state.VolumeRef, to string) {
+	s.T.Helper()
+	id := s.TransferOf(v).ID
+	for _, phase := range []state.TransferPhase{state.TransferCopying, state.TransferSwitching, state.TransferReplacing,
+		state.TransferDone} {
+		s.Do(&state.VolumeTransferAdvanced{ID: id, Phase: phase, To: to, At: time.Now().UTC()})
+	}
+}
+
+// VolumeHosts stands in for the agents and for restic. Jobs run over real transfer connections, and a volume's content
+// is its archive. Set Site before the first use.
+type VolumeHosts struct {
+	Site *Site
+
+	mu        sync.Mutex
+	archives  map[hostVolume][]byte
+	snapshots map[string][]byte
+	broken    bool
+}
+
+type hostVolume struct {
+	node string
+	transfer.Volume
+}
+
+// KeepDeleted is the retention period of VolumeHosts.
+const KeepDeleted = 30 * 24 * time.Hour
+
+// Put sets the content of a volume on a node.
+func (h *VolumeHosts) Put(node string, v state.VolumeRef, archive []byte) {
+	h.put(hostVolume{node, transfer.Volume{Project: v.Project, Name: v.Name}}, archive)
+}
+
+func (h *VolumeHosts) put(v hostVolume, archive []byte) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.archives == nil {
+		h.archives, h.snapshots = make(map[hostVolume][]byte), make(map[string][]byte)
+	}
+	h.archives[v] = archive
+}
+
+// Staged returns the content of all staging volumes by ID.
+func (h *VolumeHosts) Staged() map[string][]byte {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	staged := make(map[string][]byte)
+	for v, archive := range h.archives {
+		if v.Staging != "" {
+			staged[v.Staging] = archive
+		}
+	}
+	return staged
+}
+
+// BreakExports has all later exports fail after they have sent their last byte.
+func (h *VolumeHosts) BreakExports() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.broken = true
+}
+
+// Run implements transfer.Runner.
+func (h *VolumeHosts) Run(ctx context.Context, node string, call transfer.Call) error {
+	jobs := make(transfer.Handlers)
+	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task, job transfer.ExportVolume) (int, error) {
+		h.mu.Lock()
+		archive, broken := h.archives[hostVolume{node, job.Volume}], h.broken
+		h.mu.Unlock()
+		stream, err := t.Open(ctx)
+		if err == nil {
+			_, err = stream.Write(archive)
+		}
+		if err == nil && (broken || archive == nil) {
+			err = errors.New("the disk is unreadable")
+		}
+		return 0, err
+	})
+	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task, job transfer.ImportVolume) (int, error) {
+		stream, err := t.Open(ctx)
+		if err != nil {
+			return 0, err
+		}
+		h.put(hostVolume{node, job.Volume}, nil)
+		archive, err := io.ReadAll(stream)
+		if job.MaxBytes > 0 && int64(len(archive)) > job.MaxBytes {
+			return 0, errors.New("the files exceed the limit")
+		}
+		if err == nil {
+			h.put(hostVolume{node, job.Volume}, archive)
+		}
+		return 0, err
+	})
+	transfer.Handle(jobs, func(_ context.Context, _ *transfer.Task, job transfer.RemoveStaging) (int, error) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.archives, hostVolume{node, job.Volume})
+		return 0, nil
+	})
+	manager, agent := net.Pipe()
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	serving.Go(func() { _ = jobs.Serve(context.WithoutCancel(ctx), agent) }) // the manager gets the error
+	return call.Run(ctx, manager, nil)
+}
+
+// Off implements volumes.Snapshots.
+func (*VolumeHosts) Off() error { return nil }
+
+// OffOn implements volumes.Snapshots.
+func (*VolumeHosts) OffOn(string) error { return nil }
+
+// KeepDeleted implements volumes.Snapshots.
+func (*VolumeHosts) KeepDeleted() time.Duration { return KeepDeleted }
+
+// Take implements volumes.Snapshots.
+func (h *VolumeHosts) Take(ctx context.Context, v state.VolumeRef, _ string, pause bool) (s state.Snapshot, _ error) {
+	if _, err := h.Site.Node.Propose(ctx, &state.SnapshotRepositoryCreated{ID: uuid.NewString(), Volume: v}); err != nil {
+		return s, err
+	}
+	var record state.Volume
+	h.Site.View(func(tx *state.Tx) (err error) {
+		record, err = tx.Volume(v)
+		return err
+	})
+	taken := h.snapshot(state.Snapshot{
+		Volume:     v,
+		Repository: record.Repository,
+		Reason:     state.SnapshotManual,
+		Node:       record.Host,
+		Epoch:      record.Epoch,
+		Consistent: pause,
+	})
+	_, err := h.Site.Node.Propose(ctx, taken)
+	return taken.Snapshot, err
+}
+
+// FinishDeletions takes the final snapshots of deleted volumes, as the leader does.
+func (h *VolumeHosts) FinishDeletions() {
+	var held []state.VolumeDeletion
+	h.Site.View(func(tx *state.Tx) (err error) {
+		held, err = tx.HeldVolumeDeletions()
+		return err
+	})
+	for _, d := range held {
+		h.Site.Do(h.snapshot(state.Snapshot{
+			Volume:     d.Volume,
+			Repository: d.Repository,
+			Reason:     state.SnapshotFinal,
+			Node:       d.Node,
+			Epoch:      d.Epoch,
+		}))
+		h.Site.Do(&state.VolumeDeletionReleased{Node: d.Node, ID: d.ID, Repository: d.Repository})
+	}
+}
+
+func (h *VolumeHosts) snapshot(s state.Snapshot) *state.SnapshotTaken {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	archive := h.archives[hostVolume{s.Node, transfer.Volume{Project: s.Volume.Project, Name: s.Volume.Name}}]
+	s.ID, s.Time = fmt.Sprintf("%x", sha256.Sum256([]byte(uuid.NewString()))), time.Now().UTC()
+	s.Bytes, h.snapshots[s.ID] = int64(len(archive)), archive
+	return &state.SnapshotTaken{Snapshot: s}
+}
+
+// Restore implements volumes.Snapshots.
+func (h *VolumeHosts) Restore(_ context.Context, s state.Snapshot, node string, into transfer.Volume,
+	_ func(transfer.Progress)) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.archives[hostVolume{node, into}] = h.snapshots[s.ID]
+	return nil
+}
+
+// Erase implements volumes.Snapshots.
+func (h *VolumeHosts) Erase(ctx context.Context, v state.VolumeRef) error {
+	_, err := h.Site.Node.Propose(ctx, &state.SnapshotsErased{Volume: v})
+	return err
+}

@@ -1,0 +1,61 @@
+package webui
+
+import (
+	"kiosc/cluster/msg"
+	"kiosc/manager/auth"
+)
+
+// maxDrainRows limits the volumes that are listed for one host.
+const maxDrainRows = 20
+
+// drainProgress shows the volumes that have yet to leave the hosts that are being drained.
+type drainProgress struct {
+	Hosts []drainHost
+}
+
+type drainHost struct {
+	Name    string
+	Summary msg.Text
+	Volumes []drainVolume
+	More    int
+}
+
+type drainVolume struct {
+	volumeEntry
+	// Note says why the volume cannot move, or why its last move failed.
+	Note msg.Text
+}
+
+func (d drainProgress) pieces() (from localized, rows, parts []piece) {
+	return adminNodesTemplate, nil, []piece{{"drain", "drain", d}}
+}
+
+func (drainProgress) showsVolumes() {}
+
+func (ui *UI) drainProgress(*request) (lister, error) {
+	return func(a auth.Actor) (liveContent, error) {
+		drains, err := ui.svc.Volumes.Drains(a)
+		var d drainProgress
+		for _, drain := range drains {
+			host := drainHost{Name: drain.Host.Name, Summary: "No volume is in use on this host any more."}
+			if n := len(drain.Volumes); n > 0 {
+				host.Summary = msg.Plural(n, "%d volume is still on this host.", "%d volumes are still on this host.")
+				host.More = max(0, n-maxDrainRows)
+			}
+			if drain.Conflicts > 0 {
+				host.Summary = msg.Join(" ", host.Summary, msg.Plural(drain.Conflicts,
+					"%d conflicting copy stays until its owner discards it.",
+					"%d conflicting copies stay until their owners discard them."))
+			}
+			for _, v := range drain.Volumes[:len(drain.Volumes)-host.More] {
+				row := drainVolume{ui.volumeEntry(&v), v.CannotMove}
+				if row.Note == "" && v.Transfer != nil {
+					row.Note = v.Transfer.Error
+				}
+				host.Volumes = append(host.Volumes, row)
+			}
+			d.Hosts = append(d.Hosts, host)
+		}
+		return d, err
+	}, nil
+}

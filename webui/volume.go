@@ -1,0 +1,270 @@
+package webui
+
+import (
+	"io"
+	"strings"
+	"time"
+
+	"github.com/gofiber/fiber/v2"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/client"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/volumes"
+)
+
+const volumeParams = "/:project/:volume"
+
+func (ui *UI) registerVolumes(app *fiber.App) {
+	ui.registerVolumeLists(app)
+	ui.registerVolumeActions(app)
+	app.Get("/volumes/detail"+volumeParams, ui.page(ui.volume))
+	ui.registerFollowed(app, "/volumes/detail"+volumeParams, ui.volumeContent)
+}
+
+// volumeContent is all that follows the state on a volume's page.
+type volumeContent struct {
+	volumeEntry
+	// Offer holds the actions that are permitted and possible now.
+	Offer volumes.Permissions
+	// Outage explains a volume that is unavailable. Recover is the snapshot that is offered for it, if any.
+	Outage   msg.Text
+	Recover  *snapshotRow
+	Warnings []msg.Text
+	// CanRead covers snapshots and conflicts, which can be read without the volume. CanDiscard is for conflicts.
+	CanRead, CanDiscard bool
+	// Member means that the visitor may open the project's pages.
+	Private, InUse, Member bool
+	About                  []detailRow
+	Containers             []option
+	Conflicts              []client.VolumeConflict
+	Snapshots              []snapshotRow
+	// Targets are the hosts to which an administrator can move the volume.
+	Targets  []option
+	Deletion msg.Text
+}
+
+type snapshotRow struct {
+	ID, Short  string
+	Time       when
+	Size       msg.Text
+	Files      int64
+	Reason     msg.Text
+	Consistent bool
+	OfDeleted  bool
+	// Question confirms a restore.
+	Question msg.Text
+}
+
+func (c volumeContent) pieces() (from localized, rows, parts []piece) {
+	for _, name := range []string{"status", "transfer", "actions", "about", "conflicts", "snapshots", "move"} {
+		parts = append(parts, piece{name, "volume-" + name, c})
+	}
+	return volumeTemplate, nil, parts
+}
+
+func (volumeContent) showsVolumes() {}
+
+type volumePage struct {
+	frame
+	Volume volumeContent
+	Follow followed
+	Trail  []crumb
+}
+
+var volumeTemplate = parse("volume.html", "volume_parts.html")
+
+// Render writes the page.
+func (p volumePage) Render(w io.Writer) error { return volumeTemplate.Execute(w, p) }
+
+func volumeRef(v *request) (state.VolumeRef, error) {
+	project, err := id(v.Ctx, "project")
+	return state.VolumeRef{Project: project, Name: strings.Clone(v.Params("volume"))}, err
+}
+
+func (ui *UI) volume(v *request) (err error) {
+	var p volumePage
+	if p.Volume, p.Follow, err = shown[volumeContent](v, ui.volumeContent); err != nil {
+		return err
+	}
+	p.frame, p.Trail = ui.frameAbout(v, p.Volume.Name), ui.volumeTrail(v)
+	return render(v.Ctx, fiber.StatusOK, p)
+}
+
+// volumeTrail leads to the project's volumes, or to another list if the visitor has no access to the project.
+func (ui *UI) volumeTrail(v *request) []crumb {
+	about, err := ui.viewed(v)
+	switch {
+	case err == nil && about.Rights[auth.ViewVolumes]:
+		return append(trailOf(about), crumb{msg.Verbatim(about.Title), "/project/" + about.ID},
+			crumb{"Volumes", projectVolumesPath + about.ID})
+	case v.Actor.Administers():
+		return []crumb{{"Volumes", adminVolumesPath}}
+	}
+	return []crumb{{"My volumes", myVolumesPath}}
+}
+
+func (ui *UI) volumeContent(v *request) (lister, error) {
+	ref, err := volumeRef(v)
+	return func(a auth.Actor) (liveContent, error) {
+		view, err := ui.svc.Volumes.Get(a, ref)
+		if err != nil {
+			return nil, err
+		}
+		return ui.describeVolume(&view), nil
+	}, err
+}
+
+func (ui *UI) describeVolume(v *volumes.Volume) volumeContent {
+	c := volumeContent{
+		volumeEntry: ui.volumeEntry(v),
+		Offer:       offered(v),
+		Outage:      outageText(v),
+		CanRead:     v.Can.Export,
+		CanDiscard:  v.Can.Delete,
+		Private:     v.Personal(),
+		InUse:       v.Status == client.VolumeInUse,
+		Member:      v.Member,
+		Conflicts:   v.Conflicts,
+		Deletion:    msg.New("Delete the volume %s? It has no snapshot, so its files cannot be recovered.", v.Pattern()),
+	}
+	if v.Latest != nil {
+		c.Deletion = msg.New("Delete the volume %s? It can be recovered from a snapshot for a limited time.", c.Name)
+	}
+	for _, warning := range []msg.Text{v.SnapshotProblem, v.CannotMove} {
+		if warning != "" {
+			c.Warnings = append(c.Warnings, warning)
+		}
+	}
+	owner := msg.Text("The project")
+	if v.Personal() {
+		owner = msg.Verbatim(v.Owner.Name)
+	}
+	c.About = []detailRow{
+		{Label: "Owner", Value: owner},
+		{Label: "Project", Value: c.Project},
+		{Label: "Size", Value: c.Size},
+		{Label: "Docker host", Value: msg.Verbatim(c.Host)},
+		{Label: "Latest snapshot", Time: c.Snapshot},
+		{Label: "Full name", Value: msg.Verbatim(v.Name)},
+	}
+	for _, container := range v.Containers {
+		c.Containers = append(c.Containers, option{"/containers/detail/" + container.ID, msg.Verbatim(container.Title)})
+	}
+	if v.FinalPending {
+		c.Warnings = append(c.Warnings, "Kiosc is taking a final snapshot of the deleted volume.")
+	}
+	offer := c.Outage != "" && v.Latest != nil && !v.FinalPending
+	for _, s := range v.Snapshots {
+		row := ui.snapshotRow(v, &s)
+		if c.Snapshots = append(c.Snapshots, row); offer && s.ID == v.Latest.ID {
+			c.Recover = &row
+		}
+	}
+	for _, n := range v.Targets {
+		c.Targets = append(c.Targets, option{n.ID, msg.Verbatim(n.Name)})
+	}
+	return c
+}
+
+// offered limits the permissions to what the volume's state allows.
+func offered(v *volumes.Volume) volumes.Permissions {
+	readable := v.Status == client.VolumeAvailable || v.Status == client.VolumeInUse
+	idle := !v.Transfer.Pending() || v.Transfer.Yields
+	return volumes.Permissions{
+		Export:   v.Can.Export && readable,
+		Import:   v.Can.Import && idle && v.ProjectTitle != "",
+		Snapshot: v.Can.Snapshot && readable && !v.SnapshotsOff,
+		Restore:  v.Can.Restore && idle && v.ProjectTitle != "",
+		Move:     v.Can.Move && readable && idle && len(v.Targets) > 0,
+		Delete:   v.Can.Delete && idle && v.Recorded(),
+	}
+}
+
+func (ui *UI) snapshotRow(v *volumes.Volume, s *volumes.Snapshot) snapshotRow {
+	taken := msg.Time(s.Time.In(ui.opts.Zone), "2006-01-02 15:04 MST")
+	row := snapshotRow{
+		ID:         s.ID,
+		Short:      s.ID[:state.ShortSnapshotID],
+		Time:       ui.date(s.Time),
+		Size:       msg.Bytes(s.Bytes),
+		Files:      s.Files,
+		Reason:     snapshotReason(s.Reason),
+		Consistent: s.Consistent,
+		OfDeleted:  s.OfDeleted && v.Status != client.VolumeDeleted,
+	}
+	switch {
+	case v.Status == client.VolumeHostDown:
+		row.Question = msg.New("Restore the snapshot of %s on another Docker host? Later changes stay on %s. If that "+
+			"host returns, you can download them as a conflict.", taken, v.Host.Name)
+	case v.HasData():
+		row.Question = msg.New("Replace all files in %s with the snapshot of %s? Apps that use the volume are "+
+			"restarted. Kiosc first takes a snapshot of the current files.", v.Pattern(), taken)
+	}
+	return row
+}
+
+func snapshotReason(reason state.SnapshotReason) msg.Text {
+	switch reason {
+	case state.SnapshotScheduled:
+		return "Scheduled"
+	case state.SnapshotStopped:
+		return "App stopped"
+	case state.SnapshotFinal:
+		return "Before deletion"
+	}
+	return "On demand"
+}
+
+// outageText says why a volume is unavailable, and how old its latest snapshot is. It is empty for an available one.
+func outageText(v *volumes.Volume) msg.Text {
+	switch v.Status {
+	case client.VolumeHostDown:
+		return msg.Join(" ", msg.New("The volume %s is on the Docker host %s, which is down.", v.Pattern(), v.Host.Name),
+			snapshotAgeText(v))
+	case client.VolumeLost:
+		return msg.Join(" ", msg.New("The volume %s is on no Docker host any more.", v.Pattern()), snapshotAgeText(v))
+	case client.VolumeDeleted:
+		return msg.Join(" ", msg.New("The volume %s has been deleted.", v.Pattern()), snapshotAgeText(v))
+	}
+	return ""
+}
+
+func snapshotAgeText(v *volumes.Volume) msg.Text {
+	if v.Latest == nil {
+		return "It has no snapshot."
+	}
+	age := time.Since(v.Latest.Time).Truncate(time.Minute)
+	if age <= 0 {
+		return "Its latest snapshot is less than a minute old."
+	}
+	return msg.New("Its latest snapshot is %s old.", msg.Duration(age))
+}
+
+// appVolumes links to the volumes of an app. For a container, personal volumes are the actor's. outages explain those
+// that are unavailable.
+func (ui *UI) appVolumes(a auth.Actor, view apps.ContainerView) (links, outages []option, err error) {
+	if len(view.Container.Volumes) == 0 {
+		return nil, nil, nil
+	}
+	visitor := view.Instance.Visitor
+	if visitor == "" {
+		visitor = a.User.ID
+	}
+	mounted, err := ui.svc.Volumes.MountedBy(a, view.Project, view.Container.Volumes, visitor)
+	for i := range mounted {
+		v := &mounted[i]
+		links = append(links, option{volumeURL(v.VolumeRef), msg.Verbatim(v.Pattern())})
+		text := outageText(v)
+		if text == "" && view.Unreachable { // the host is not marked as down until its grace period ends
+			text = msg.Join(" ", msg.New("The Docker host of the volume %s does not respond.", v.Pattern()),
+				snapshotAgeText(v))
+		}
+		if text != "" {
+			outages = append(outages, option{volumeURL(v.VolumeRef), text})
+		}
+	}
+	return links, outages, err
+}
