@@ -94,6 +94,7 @@ func sameInGerman(t *testing.T) (same []string) {
 			}
 		}
 	}
+	same = append(same, "Images – Kiosc")
 	return append(same, strings.Split("Kiosc test|Apps – Kiosc|Mice|Mice – Kiosc|in Mice|About <i>mice</i>|3 – Kiosc|"+
 		"root|owner|contributor|guest|outsider|docker-1|m1|gpu=true|nginx:latest|app/|B|d0c4e7|sha256:1234|"+
 		"CPU|HTTP|HTTPS|ID|English|Deutsch|OK|INFO|LOCAL|0 B|50 MiB|"+

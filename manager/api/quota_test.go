@@ -11,7 +11,7 @@ import (
 func TestQuotas(t *testing.T) {
 	s := newSite(t)
 	address := "/containers/api/quota/" + s.Project
-	const none = `{"project":"PROJECT","title":"Mice","running":{"used":0,"limit":null},"cpus":{"used":0,"limit":null},"memory":{"used":0,"limit":null},"files":{"used":0,"limit":null}}`
+	const none = `{"project":"PROJECT","title":"Mice","running":{"used":0,"limit":null},"cpus":{"used":0,"limit":null},"memory":{"used":0,"limit":null},"files":{"used":0,"limit":null},"images":{"used":0,"limit":null}}`
 	got := s.as("guest").send("GET", address, "")
 	require.Equal(t, 200, got.status)
 	require.JSONEq(t, strings.ReplaceAll(none, "PROJECT", s.Project), got.body)

@@ -88,7 +88,7 @@ func (s *Site) jsonFields(name string, schema *openapi3.Schema) []Field {
 	case schema == nil:
 	case schema.Type.Includes("array"):
 		list := shaped("[%s]")
-		list.literal = schema.Items != nil && schema.Items.Value.Type.Includes("object")
+		list.literal = schema.Items != nil && schema.Items.Ref != "" // of objects
 		return []Field{list}
 	case schema.Type.Includes("object"):
 		fields := []Field{whole, shaped(`{%s:"text"}`), shaped(`{"a":%s}`)}
