@@ -43,6 +43,8 @@ func (s *ContentStore) save(tx *Tx) error {
 type ContentStoreSet struct {
 	WasID, WasFrozenBy     string
 	ID, Location, FrozenBy string
+	// Reset means that the new store may have other content than the old one.
+	Reset bool `cbor:",omitempty"`
 }
 
 func (c *ContentStoreSet) apply(tx *Tx) (any, error) {
@@ -54,6 +56,11 @@ func (c *ContentStoreSet) apply(tx *Tx) (any, error) {
 		return nil, fault.New(fault.Conflict, "The content store has changed in the meantime. Try again.")
 	}
 	s.ID, s.Location, s.FrozenBy = c.ID, c.Location, c.FrozenBy
+	if c.Reset {
+		if err := tx.awaitSnapshotAdoption(); err != nil {
+			return nil, err
+		}
+	}
 	return nil, s.save(tx)
 }
 

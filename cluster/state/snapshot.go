@@ -199,6 +199,6 @@ func (tx *Tx) FindSnapshot(r VolumeRef, id string) (Snapshot, bool, error) {
 	return Snapshot{}, false, nil
 }
 
-// SnapshotAdoptionPending reports whether the state comes from a backup, and the content store has yet to be searched
-// for newer snapshots. An automatic restore must wait for that. It stays true while the store is unavailable.
+// SnapshotAdoptionPending reports whether the content store has yet to be searched for snapshots, after a restore or a
+// reset of the store. An automatic restore must wait for that. It stays true while the store is unavailable.
 func (tx *Tx) SnapshotAdoptionPending() bool { return tx.raw(store.Meta, metaSnapshotAdoption) != nil }

@@ -6,11 +6,12 @@ import (
 	"kiosc/cluster/store"
 )
 
-// awaitSnapshotAdoption is part of a restore.
+// awaitSnapshotAdoption has the leader compare the records with the store, after a restore or a reset of the store.
 func (tx *Tx) awaitSnapshotAdoption() error {
 	if tx.FeatureLevel() < VolumeSnapshots {
 		return nil
 	}
+	tx.touch(TopicSnapshots)
 	return tx.putRaw(store.Meta, metaSnapshotAdoption, []byte{1})
 }
 

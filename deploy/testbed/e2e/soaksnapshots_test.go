@@ -20,7 +20,7 @@ import (
 
 // TestSoak_SnapshotFaults interrupts snapshots of a paused app, and fills the store.
 func TestSoak_SnapshotFaults(t *testing.T) {
-	disk := t.TempDir()
+	disk := filepath.Join(t.TempDir(), "store")
 	testbed.MountDisk(t, disk, "200m")
 	s := snapshotSite{testbed.StartCluster(t, testbed.Options{
 		Managers:   3,

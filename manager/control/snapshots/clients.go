@@ -76,13 +76,14 @@ func (s *server) run(ctx context.Context, hosts transfer.Runner, node string, ca
 	return err
 }
 
-// resticError means that restic itself has reported a failure, and the store has not.
-type resticError struct{ command, output string }
+// repositoryError is a failure that is due to the content of a repository, and not to the store.
+type repositoryError struct{ text msg.Text }
 
-func (e *resticError) Error() string { return e.Text().String() }
+func (e *repositoryError) Error() string  { return e.text.String() }
+func (e *repositoryError) Text() msg.Text { return e.text }
 
-func (e *resticError) Text() msg.Text {
-	return msg.New("restic %s has failed: %s", e.command, e.output)
+func errMissing(key string) error {
+	return &repositoryError{msg.New("the file %s is missing from the content store", key)}
 }
 
 // restic runs restic on this manager. It reaches the repository on a loopback port, with a one-time password.
@@ -125,7 +126,8 @@ func (r *repository) restic(ctx context.Context, a access, args ...string) error
 	case err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.As(err, &exit) && exit.Exited():
-		return &resticError{args[0], strings.Join(strings.Fields(human.Sanitize(string(output))), " ")}
+		said := strings.Join(strings.Fields(human.Sanitize(string(output))), " ")
+		return &repositoryError{msg.New("restic %s has failed: %s", args[0], said)}
 	default:
 		return err
 	}

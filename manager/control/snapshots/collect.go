@@ -3,7 +3,6 @@ package snapshots
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -134,13 +133,16 @@ func (l *leadership) prune(ctx context.Context, repo *repository) error {
 	}
 	c := state.SnapshotsMaintained{Volume: repo.volume, Repository: repo.id, Pruned: true, At: time.Now().UTC()}
 	err := repo.restic(ctx, readOnly, "check", "--read-data")
-	if errors.As(err, new(*resticError)) {
+	if errors.As(err, new(*repositoryError)) {
 		// Without the entries of lost packs, the next snapshot uploads their content again.
-		if err = repo.restic(ctx, fullAccess, "rebuild-index"); err == nil {
+		if err = repo.restic(ctx, fullAccess, "rebuild-index"); errors.As(err, new(*repositoryError)) {
+			err = repo.restic(ctx, fullAccess, "repair", "index") // its name since restic 0.16
+		}
+		if err == nil {
 			err = repo.restic(ctx, readOnly, "check", "--read-data")
 		}
 	}
-	if errors.As(err, new(*resticError)) {
+	if errors.As(err, new(*repositoryError)) {
 		c.Damage, err = msg.OfError(userError(err)), nil
 	} else if err == nil {
 		if err = repo.restic(ctx, fullAccess, "prune"); fault.CodeOf(err) == fault.NoRoom {
@@ -168,7 +170,7 @@ func (c *Controller) verify(ctx context.Context, _ blob.Store, full bool, report
 	}
 	for _, r := range all {
 		err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error { return l.check(ctx, repo, full) })
-		if errors.As(err, new(*resticError)) {
+		if errors.As(err, new(*repositoryError)) {
 			report(msg.New("The snapshots of the volume %s are damaged. %s", label(&r), msg.OfError(userError(err))))
 		} else if err != nil {
 			return userError(err)
@@ -188,7 +190,7 @@ func (l *leadership) check(ctx context.Context, repo *repository, full bool) err
 	}
 	for _, s := range recorded {
 		if !files[s.ID] && s.ExpiredAt.IsZero() {
-			return &resticError{"check", fmt.Sprintf("%s does not exist", repo.key(snapshotFiles, s.ID))}
+			return errMissing(repo.key(snapshotFiles, s.ID))
 		}
 	}
 	if full {

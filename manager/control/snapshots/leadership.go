@@ -117,7 +117,10 @@ func (l *leadership) try(ctx context.Context, c claim) (run func(func(context.Co
 		defer l.release(&c)
 		defer stop()
 		err := f(ctx)
-		if err != nil && ctx.Err() != nil {
+		switch {
+		case err != nil && l.ctx.Err() != nil:
+			return errNotLeading
+		case err != nil && ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
 		return err

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"kiosc/cluster/blob"
-	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -130,7 +129,7 @@ func (r *repository) initialize(ctx context.Context) error {
 		return err
 	}
 	if slices.ContainsFunc(files, func(f blob.Info) bool { return strings.HasPrefix(f.Key, r.prefix()+dataFiles) }) {
-		return msg.Error(msg.New("the file %s is missing from the content store", r.key("", configFile)))
+		return errMissing(r.key("", configFile))
 	}
 	if err := r.remove(ctx); err != nil { // an interrupted attempt has left a key
 		return err

@@ -98,6 +98,26 @@ func TestRestic_SnapshotPruneRestoreAndDamage(t *testing.T) {
 		now, _ := f.content.Job(t.Context(), job.ID)
 		return strings.Contains(fmt.Sprint(now), "The snapshots of the volume Mice / data are damaged")
 	})
+	f.Do(&state.SnapshotsMaintained{Volume: v, Repository: second.Repository, Garbage: true})
+	f.Do(&state.SnapshotFailed{Volume: v, Repository: second.Repository}) // makes the prune urgent
+	f.collect()
+	concerns, err := f.Concerns()
+	require.NoError(t, err)
+	require.Len(t, concerns, 1)
+	require.Contains(t, concerns[0].Text.String(), "damaged snapshots")
+}
+
+func TestReset_DropsTheSnapshotsOfALostStore(t *testing.T) {
+	f := newFixture(t)
+	id, v := f.app("data")
+	f.junkRepository(v)
+	f.act(id, state.Stop, state.Exited)
+	f.take(v)
+	require.False(t, f.record(v).Changed)
+	require.NoError(t, os.RemoveAll(f.dir+"/store"))
+	require.NoError(t, f.content.Reset(t.Context()))
+	f.wait("the snapshot is dropped", func() bool { return len(f.ids(v)) == 0 })
+	require.True(t, f.record(v).Changed, "the idle volume is due again")
 }
 
 func TestHost_CanOnlyAppend(t *testing.T) {

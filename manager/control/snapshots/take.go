@@ -171,7 +171,7 @@ func (l *leadership) discard(server *server, r *state.SnapshotRepository) {
 // noteFailure records a failure, unless the snapshot was canceled or its volume has moved or is gone.
 func (l *leadership) noteFailure(ctx context.Context, r *state.SnapshotRepository, source state.SnapshotSource,
 	cause error) error {
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || errors.Is(cause, errNotLeading) {
 		return cause
 	}
 	if now, err := l.usageOf(r); err != nil || now.source != source {

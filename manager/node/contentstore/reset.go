@@ -42,5 +42,7 @@ func (s *Service) Reset(ctx context.Context) error {
 	if err := p.setMarker(ctx, m); err != nil {
 		return err
 	}
-	return s.update(ctx, record, func(c *state.ContentStoreSet) { c.ID, c.Location, c.FrozenBy = m.ID, p.location, "" })
+	return s.update(ctx, record, func(c *state.ContentStoreSet) {
+		c.ID, c.Location, c.FrozenBy, c.Reset = m.ID, p.location, "", true
+	})
 }
