@@ -72,9 +72,13 @@ func TestSoakMoves_FaultsLeaveOneCompleteCopy(t *testing.T) {
 			sum := a.mustSend(http.MethodPost, "fill?kib=12288")
 			a.mustSend(http.MethodPost, "fill?kib=12288&at=stop")
 			began := time.Now()
-			status, body := c.Request(http.MethodPost, "/volumes/api/move/"+project+"/data", client.MoveVolumeInput{})
-			require.Less(t, status, 300, string(body))
-			at := await(phase, func(now client.VolumeTransfer) bool { return strings.Contains(now.Step, phase) || ended(now) })
+			var at client.VolumeTransfer
+			c.Wait(settling, "the leader knows that the target has disk space again", func() bool {
+				status, body := c.Request(http.MethodPost, "/volumes/api/move/"+project+"/data", client.MoveVolumeInput{})
+				require.Less(t, status, 300, string(body))
+				at = await(phase, func(now client.VolumeTransfer) bool { return strings.Contains(now.Step, phase) || ended(now) })
+				return !strings.Contains(at.Error, "of disk left")
+			})
 			require.Equal(t, phase == "committed", at.Outcome == "succeeded", "%s, %s: %+v", fault.name, phase, at)
 			require.NotEqual(t, "failed", at.Outcome, at.Error)
 			fault.inject()
@@ -85,7 +89,6 @@ func TestSoakMoves_FaultsLeaveOneCompleteCopy(t *testing.T) {
 			t.Logf("%s, %s: %s to %s %s after %s. %s", fault.name, phase, from, other[from], end.Outcome,
 				time.Since(began).Round(time.Second), end.Error)
 			from = host
-			c.Wait(moment, "the disks have space", func() bool { return !strings.Contains(c.CLI("node", "ls"), "nearly full") })
 		}
 	}
 }
