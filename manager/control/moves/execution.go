@@ -3,12 +3,14 @@ package moves
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
 )
 
 const (
@@ -59,7 +61,7 @@ func (e *execution) run(ctx context.Context) {
 		failures[t.Phase]++
 		e.Logger.Warn("a volume transfer has failed", "transfer", t.ID, "phase", t.Phase, "attempt", failures[t.Phase],
 			"error", err)
-		reason := reasonOf(err)
+		reason := e.reasonOf(err)
 		if fault.CodeOf(err) == fault.Conflict || failures[t.Phase] >= attempts[t.Phase] {
 			_, err = e.Node.Propose(ctx, &state.VolumeTransferFailed{ID: t.ID, Reason: reason, At: time.Now().UTC()})
 			if err == nil {
@@ -71,12 +73,18 @@ func (e *execution) run(ctx context.Context) {
 	}
 }
 
-func reasonOf(err error) msg.Text {
-	var refused *fault.Error
-	if errors.As(err, &refused) {
+func (e *execution) reasonOf(err error) msg.Text {
+	if refused, ok := errors.AsType[*fault.Error](err); ok {
 		return refused.Sentence()
 	}
-	return msg.New("The transfer failed: %s.", msg.OfError(err))
+	host := e.Store.NodeName(e.t.To)
+	if failed, ok := errors.AsType[*transfer.PipeError](err); ok {
+		host = e.Store.NodeName(failed.Node)
+	}
+	if strings.Contains(err.Error(), "no space left on device") { // Docker reports it only as text
+		return msg.New("The disk of the Docker host %s is full. Free disk space there, and try again.", host)
+	}
+	return msg.New("Error on the Docker host %s: %s.", host, msg.OfError(err))
 }
 
 func sleep(ctx context.Context, d time.Duration) {

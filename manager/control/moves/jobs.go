@@ -2,7 +2,6 @@ package moves
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -62,11 +61,7 @@ func (e *execution) copyVolume(ctx context.Context, name string, final bool) err
 			Job:    transfer.ReceiveVolume{Volume: volume, Move: e.t.ID, Final: final},
 			Result: &received,
 		}})
-	var failed *transfer.PipeError
-	switch {
-	case errors.As(err, &failed):
-		return msg.Error(msg.New("%s: %s", e.Store.NodeName(failed.Node), msg.OfError(failed.Err)), err)
-	case err == nil && final && (sent.Digest == "" || sent.Digest != received.Digest):
+	if err == nil && final && (sent.Digest == "" || sent.Digest != received.Digest) {
 		return msg.Error(msg.New("the copy of the volume %s differs from the original", name))
 	}
 	return err
