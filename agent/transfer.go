@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -52,13 +51,12 @@ func (a *Agent) dialTransfer(ctx context.Context, head wire.TransferHeader) (net
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	dialer := tls.Dialer{Config: a.cfg.Credentials.ClientConfig(wire.ALPNTransfer)}
-	conn, err := dialer.DialContext(ctx, "tcp", address)
+	conn, err := wire.DialTLS(ctx, address, a.cfg.Credentials, wire.ALPNTransfer)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := io.WriteString(conn, head.Ticket); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	return conn, nil
+	return wire.Gathering(conn), nil
 }

@@ -91,7 +91,7 @@ type Config struct {
 	// DataSources are what data mounts may give to apps, with all that lies below; none for nothing. OwnDirs are
 	// Kiosc's on this machine, which no app ever gets.
 	DataSources, OwnDirs []datamount.Source
-	// StateDir keeps the list of pulled images across restarts. It is optional.
+	// StateDir keeps the list of pulled images across restarts, and the sockets of helpers. It is optional.
 	StateDir string
 	// ContainerdRoot overrides the root directory in containerd's configuration.
 	ContainerdRoot string

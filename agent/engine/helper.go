@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -59,10 +60,11 @@ type Helper struct {
 
 // helpers are the helper containers of this process.
 type helpers struct {
-	mu      sync.Mutex
-	running map[string]*runningHelper // by container name
-	swept   bool                      // those of earlier processes are gone
-	written func(...wire.VolumeRef)   // see OnHelperWrite
+	mu       sync.Mutex
+	running  map[string]*runningHelper // by container name
+	swept    bool                      // those of earlier processes are gone
+	noSocket atomic.Bool               // Docker cannot mount a helperSocket
+	written  func(...wire.VolumeRef)   // see OnHelperWrite
 }
 
 type runningHelper struct {
@@ -76,7 +78,7 @@ func isHelper(labels map[string]string) bool {
 	return labels[LabelHelper] != "" && labels[labelContainer] == ""
 }
 
-// RunHelper starts a helper container and calls talk with its standard input and output. If talk is nil or succeeds, it
+// RunHelper starts a helper container and calls talk with its input and output. If talk is nil or succeeds, it
 // closes the input, discards the remaining output and waits for the mode to return. A failure of the helper takes
 // precedence over the error of talk. The container is removed before RunHelper returns.
 //
@@ -98,9 +100,9 @@ func (e *Engine) RunHelper(ctx context.Context, h Helper, talk func(*HelperStrea
 	if err != nil {
 		return err
 	}
-	defer stream.conn.Close()
+	defer stream.release()
 	stream.ctx = ctx
-	context.AfterFunc(ctx, stream.conn.Close)
+	context.AfterFunc(ctx, stream.release)
 	if talk != nil {
 		err = talk(stream)
 	}
@@ -108,7 +110,7 @@ func (e *Engine) RunHelper(ctx context.Context, h Helper, talk func(*HelperStrea
 		_ = stream.CloseWrite()
 		_, err = io.Copy(io.Discard, stream)
 	} else if stream.broken.Load() {
-		_ = stream.conn.Conn.SetReadDeadline(time.Now().Add(exitTimeout))
+		_ = stream.conn.SetReadDeadline(time.Now().Add(exitTimeout))
 		_, _ = io.Copy(io.Discard, stream)
 	}
 	var failure *helper.Failure
@@ -118,7 +120,7 @@ func (e *Engine) RunHelper(ctx context.Context, h Helper, talk func(*HelperStrea
 	case err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(end, helper.ErrCutOff):
-		return e.explainExit(ctx, name, stream.frames.stderr)
+		return e.explainExit(ctx, name, stream.stderr())
 	}
 	return err
 }
@@ -164,7 +166,27 @@ func (e *Engine) evictHelpers(ctx context.Context, volume string) {
 }
 
 func (e *Engine) startHelper(ctx context.Context, name string, h Helper) (*HelperStream, error) {
-	if err := e.createHelperContainer(ctx, name, h); err != nil {
+	socket := e.listenForHelper(name)
+	stream, err := e.startHelperWith(ctx, name, h, socket)
+	if socket == nil {
+		return stream, err
+	}
+	socket.close()
+	if err == nil || ctx.Err() != nil || errors.Is(err, ErrNoVolume) || errors.Is(err, ErrUnavailable) {
+		return stream, err
+	}
+	e.removeHelper(ctx, name)
+	stream, again := e.startHelperWith(ctx, name, h, nil)
+	if again == nil {
+		e.logger.Info("helper containers cannot mount the agent's socket, so transfers are slower", "reason", err)
+		e.helpers.noSocket.Store(true)
+	}
+	return stream, again
+}
+
+func (e *Engine) startHelperWith(ctx context.Context, name string, h Helper,
+	socket *helperSocket) (*HelperStream, error) {
+	if err := e.createHelperContainer(ctx, name, h, socket); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -190,11 +212,20 @@ func (e *Engine) startHelper(ctx context.Context, name string, h Helper) (*Helpe
 		conn.Close()
 		return nil, explain(err, "starting a helper container")
 	}
-	return newHelperStream(conn, h.Report), nil
+	interrupt := context.AfterFunc(ctx, conn.Close)
+	defer interrupt()
+	stream, err := newHelperStream(conn, socket, h.Report)
+	if err != nil {
+		conn.Close()
+	}
+	return stream, explain(err, "connecting to a helper container")
 }
 
-func (e *Engine) createHelperContainer(ctx context.Context, name string, h Helper) error {
+func (e *Engine) createHelperContainer(ctx context.Context, name string, h Helper, socket *helperSocket) error {
 	config, host := e.describeHelper(h)
+	if socket != nil {
+		host.Mounts = append(host.Mounts, socket.mount())
+	}
 	for retried := false; ; retried = true {
 		var err error
 		if config.Image, err = e.helperImage(ctx, h.Programs); err != nil {
@@ -329,6 +360,7 @@ func (e *Engine) removeLeftoverHelpers(ctx context.Context) error {
 	}
 	e.helpers.mu.Lock()
 	defer e.helpers.mu.Unlock()
+	e.removeLeftoverSockets()
 	e.helpers.swept = true
 	return nil
 }

@@ -25,6 +25,9 @@ func init() {
 		case "store":
 			data, err := io.ReadAll(conn)
 			return errors.Join(err, os.WriteFile("/volume/file", data, 0o600), conn.Report(len(data)))
+		case "transport":
+			_, socket := conn.Reader.(*net.UnixConn)
+			return fmt.Errorf("socket: %t", socket)
 		case "cat":
 			interfaces, _ := net.Interfaces()
 			for _, i := range interfaces {
@@ -45,6 +48,7 @@ func init() {
 func testHelpers(t *testing.T) {
 	t.Parallel()
 	cfg := config(randomHex(4), "")
+	cfg.StateDir = t.TempDir()
 	e, err := engine.Open(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { e.Close() })
@@ -103,6 +107,20 @@ func testHelpers(t *testing.T) {
 	}))
 	require.ErrorContains(t, e.RunHelper(ctx, with(staging, false, "store"), nil), "read-only file system")
 	require.ErrorContains(t, e.RunHelper(ctx, with(staging, false, "crash"), nil), "status 3: last words")
+
+	require.ErrorContains(t, e.RunHelper(ctx, with(staging, false, "transport"), nil), "socket: true")
+
+	// For Docker, as for an agent in a container, this path does not exist.
+	dir, err := os.Open(t.TempDir())
+	require.NoError(t, err)
+	defer dir.Close()
+	hidden := config(randomHex(4), "")
+	hidden.StateDir = fmt.Sprint("/proc/self/fd/", dir.Fd())
+	contained, err := engine.Open(ctx, hidden)
+	require.NoError(t, err)
+	defer contained.Close()
+	require.ErrorContains(t, contained.RunHelper(ctx, with(staging, false, "transport"), nil), "socket: false")
+	require.ErrorContains(t, contained.RunHelper(ctx, with(staging, false, "crash"), nil), "status 3: last words")
 
 	// The next process of the node removes the helper, and later the stale volume.
 	restarted, err := engine.Open(ctx, cfg)

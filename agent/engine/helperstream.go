@@ -4,8 +4,12 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
+	"net"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/pkg/stdcopy"
@@ -16,18 +20,36 @@ import (
 // stderrTail is how much of a helper's standard error is kept.
 const stderrTail = 2 << 10
 
-// HelperStream is the standard input and output of a helper container. One goroutine may read while another writes.
+// HelperStream is the input and output of a helper's mode. One goroutine may read while another writes.
 type HelperStream struct {
-	ctx    context.Context
-	conn   types.HijackedResponse
-	frames *attachReader
-	output *helper.Output
-	broken atomic.Bool // a write has failed
+	ctx      context.Context
+	attached types.HijackedResponse
+	frames   *attachReader
+	draining sync.WaitGroup // reads frames if conn is a socket
+	conn     net.Conn
+	output   *helper.Output
+	broken   atomic.Bool // a write has failed
 }
 
-func newHelperStream(conn types.HijackedResponse, report func(helper.Report) error) *HelperStream {
-	frames := &attachReader{in: bufio.NewReaderSize(conn.Reader, 256<<10)}
-	return &HelperStream{conn: conn, frames: frames, output: helper.NewOutput(frames, report)}
+// newHelperStream waits until the helper has chosen its connection. socket is optional.
+func newHelperStream(attached types.HijackedResponse, socket *helperSocket,
+	report func(helper.Report) error) (*HelperStream, error) {
+	frames := &attachReader{in: bufio.NewReaderSize(attached.Reader, 64<<10)}
+	s := &HelperStream{attached: attached, frames: frames, conn: attached.Conn, output: helper.NewOutput(frames, report)}
+	// If the helper has already exited, Read finds that out.
+	var choice [1]byte
+	if _, _ = io.ReadFull(frames, choice[:]); choice[0] != helper.UsesSocket || socket == nil {
+		return s, nil
+	}
+	_ = socket.listener.SetDeadline(time.Now().Add(exitTimeout))
+	conn, err := socket.listener.AcceptUnix()
+	if err != nil {
+		return nil, err
+	}
+	_ = conn.SetWriteBuffer(helper.SocketBuffer)
+	s.conn, s.output = conn, helper.NewOutput(conn, report)
+	s.draining.Go(func() { _, _ = io.Copy(io.Discard, frames) })
+	return s, nil
 }
 
 // Context ends if the helper is canceled or evicted.
@@ -38,18 +60,33 @@ func (s *HelperStream) Context() context.Context { return s.ctx }
 func (s *HelperStream) Read(p []byte) (int, error) { return s.output.Read(p) }
 
 func (s *HelperStream) Write(p []byte) (int, error) {
-	n, err := s.conn.Conn.Write(p)
-	if err != nil {
+	n, err := s.conn.Write(p)
+	if err != nil && !errors.Is(err, net.ErrClosed) {
 		s.broken.Store(true)
 	}
 	return n, err
 }
 
 // CloseWrite ends the helper's input. That also happens if the agent crashes, so it does not prove completeness.
-func (s *HelperStream) CloseWrite() error { return s.conn.CloseWrite() }
+func (s *HelperStream) CloseWrite() error {
+	return (&types.HijackedResponse{Conn: s.conn}).CloseWrite()
+}
 
 // Close interrupts reads and writes.
-func (s *HelperStream) Close() error { return s.conn.Conn.Close() }
+func (s *HelperStream) Close() error { return s.conn.Close() }
+
+func (s *HelperStream) release() {
+	s.conn.Close()
+	s.attached.Close()
+	s.draining.Wait()
+}
+
+// stderr returns the last output of a helper that is exiting.
+func (s *HelperStream) stderr() []byte {
+	_ = s.attached.Conn.SetReadDeadline(time.Now().Add(exitTimeout))
+	s.draining.Wait()
+	return s.frames.stderr
+}
 
 // attachReader extracts standard output from Docker's multiplexed stream. Unlike stdcopy, it needs no goroutine.
 type attachReader struct {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"sync"
 
 	"github.com/fxamacker/cbor/v2"
@@ -65,10 +66,8 @@ func (c *Conn) Exit(cause error) error {
 func (c *Conn) send(kind byte, payload []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, err := c.out.Write(binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(payload))))
-	if err == nil && len(payload) > 0 {
-		_, err = c.out.Write(payload)
-	}
+	frame := net.Buffers{binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(payload))), payload}
+	_, err := frame.WriteTo(c.out)
 	return err
 }
 

@@ -8,6 +8,7 @@ package helper
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"time"
 )
@@ -17,6 +18,12 @@ const (
 	Binary = "/kiosc"
 	// ProgramDir has the host's programs that were requested for a helper container, by base name.
 	ProgramDir = "/bin"
+	// Socket, if it is mounted and works, replaces standard input and output. The first byte on standard output is
+	// UsesSocket or UsesStdio.
+	Socket                = "/agent.sock"
+	UsesSocket, UsesStdio = 'S', 'P'
+	// SocketBuffer is the requested size of the socket's buffers.
+	SocketBuffer = 1 << 20
 
 	modeFlag = "--helper-mode="
 	// linger is how long a finished helper waits to be removed. It expires only if the agent has crashed.
@@ -34,7 +41,7 @@ func Register(mode string, run func(conn *Conn, args []string) error) {
 	if len(os.Args) < 2 || os.Args[0] != Binary || os.Args[1] != modeFlag+mode {
 		return
 	}
-	conn := NewConn(os.Stdin, os.Stdout)
+	conn := connect()
 	result := make(chan error)
 	go func() { result <- run(conn, os.Args[2:]) }() // init is locked to the main thread, which slows channels
 	if err := conn.Exit(<-result); err != nil {
@@ -43,4 +50,15 @@ func Register(mode string, run func(conn *Conn, args []string) error) {
 	}
 	time.Sleep(linger)
 	os.Exit(0)
+}
+
+func connect() *Conn {
+	socket, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: Socket})
+	if err != nil {
+		os.Stdout.Write([]byte{UsesStdio})
+		return NewConn(os.Stdin, os.Stdout)
+	}
+	os.Stdout.Write([]byte{UsesSocket})
+	_ = socket.SetWriteBuffer(SocketBuffer)
+	return NewConn(socket, socket)
 }

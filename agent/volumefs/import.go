@@ -77,6 +77,7 @@ func Import(dir string, r io.Reader, options ImportOptions, progress *Progress) 
 		open:       []openDirectory{{node: root, fd: root.dir}},
 	}
 	defer func() {
+		_ = im.space.wait()
 		for _, d := range im.open {
 			unix.Close(d.fd)
 		}
@@ -339,7 +340,6 @@ func (im *importer) writeFile(n *node, h *tar.Header) error {
 	if h.Size > maxHoles-im.holes {
 		return msg.Error(msg.New("the archive is larger than the limit of %s", msg.Bytes(min(im.maxBytes, maxHoles))))
 	}
-	var dirty writeback
 	for offset := int64(0); offset < h.Size; offset += readSize {
 		chunk, before := im.buffer[:min(readSize, h.Size-offset)], im.archive.in.read
 		if err := im.archive.fill(chunk); err != nil {
@@ -356,7 +356,6 @@ func (im *importer) writeFile(n *node, h *tar.Header) error {
 		if im.bytes += max(stored, written); im.bytes > im.maxBytes {
 			return msg.Error(msg.New("the archive is larger than the limit of %s", msg.Bytes(im.maxBytes)))
 		}
-		dirty.wrote(fd, written)
 		if err := im.space.use(written); err != nil {
 			return err
 		}

@@ -46,7 +46,7 @@ func NewReceiver(dir string, progress *Progress) (*Receiver, error) {
 }
 
 // Close closes the directory.
-func (r *Receiver) Close() error { return unix.Close(r.root.dir) }
+func (r *Receiver) Close() error { return errors.Join(r.space.wait(), unix.Close(r.root.dir)) }
 
 // Receive runs a pass, and writes the files to the disk. A final pass also compares them with the sender's digest.
 func (r *Receiver) Receive(conn io.ReadWriter, final bool) (result transfer.VolumeResult, err error) {

@@ -52,10 +52,9 @@ func (r *Receiver) keep(n *node, e *entry) (content digest, err error) {
 
 // incoming is a file that is being written.
 type incoming struct {
-	blocks           // the existing ones
-	patch     bool   // existing blocks are kept
-	content   digest // of the blocks that were listed or written
-	writeback writeback
+	blocks         // the existing ones
+	patch   bool   // existing blocks are kept
+	content digest // of the blocks that were listed or written
 }
 
 // write handles the messages of a file's content, starting with the current one.
@@ -156,7 +155,6 @@ func (r *Receiver) writeBlock(f *incoming, kind byte) error {
 	if err != nil {
 		return err
 	}
-	f.writeback.wrote(f.fd, written)
 	r.progress.Done.Store(r.counts.Bytes + offset)
 	return r.space.use(written)
 }

@@ -1,7 +1,9 @@
 package volumefs
 
 import (
+	"cmp"
 	"fmt"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -11,15 +13,18 @@ import (
 // ErrDiskFull means that the files do not fit, or would leave too little disk space for the host's other apps.
 var ErrDiskFull = msg.Error("the Docker host does not have enough free disk space")
 
-// checkEvery is how many bytes are written between two checks of the free space.
-const checkEvery = 4 << 20
+// The bytes that are written between two checks of the free space, and between two syncs.
+const checkEvery, syncEvery = 4 << 20, 64 << 20
 
 // space keeps a reserve free: the default of KIOSC_DOCKER_MIN_FREE_DISK.
 type space struct {
 	root int
 	// useReserve is for work that must not stop halfway.
-	useReserve bool
-	unchecked  int64
+	useReserve          bool
+	unchecked, unsynced int64
+
+	syncing sync.Mutex
+	syncErr error
 }
 
 // available returns how much can be written.
@@ -49,6 +54,9 @@ func (s *space) require(bytes int64) error {
 
 // use accounts for written bytes.
 func (s *space) use(bytes int64) error {
+	if s.unsynced += bytes; s.unsynced >= syncEvery {
+		s.syncEarly()
+	}
 	if s.unchecked += bytes; s.unchecked < checkEvery {
 		return nil
 	}
@@ -60,19 +68,29 @@ func (s *space) use(bytes int64) error {
 	return err
 }
 
+// syncEarly writes to the disk in the background, so that little is left for sync.
+func (s *space) syncEarly() {
+	if !s.syncing.TryLock() {
+		return
+	}
+	s.unsynced = 0
+	go func() {
+		defer s.syncing.Unlock()
+		s.syncErr = cmp.Or(s.syncErr, unix.Syncfs(s.root)) // the kernel reports an error only once
+	}()
+}
+
 func (s *space) sync() error {
-	if err := unix.Syncfs(s.root); err != nil {
+	err := unix.Syncfs(s.root)
+	if err = cmp.Or(s.wait(), err); err != nil {
 		return at([]byte("."), fmt.Errorf("writing to the disk: %w", err))
 	}
 	return nil
 }
 
-// writeback starts writing a large file to the disk early, so that dirty pages neither pile up nor delay the last sync.
-type writeback struct{ dirty int64 }
-
-func (w *writeback) wrote(fd int, bytes int64) {
-	if w.dirty += bytes; w.dirty >= 16<<20 {
-		w.dirty = 0
-		_ = unix.SyncFileRange(fd, 0, 0, unix.SYNC_FILE_RANGE_WRITE) // sync reports errors
-	}
+// wait returns the result of syncEarly.
+func (s *space) wait() error {
+	s.syncing.Lock()
+	defer s.syncing.Unlock()
+	return s.syncErr
 }

@@ -30,10 +30,11 @@ type host struct {
 	handlers transfer.Handlers
 }
 
-func newHost(t *testing.T) *host {
+// newHost uses Docker's attach stream if stateDir is empty.
+func newHost(t *testing.T, stateDir string) *host {
 	h := &host{T: t, cluster: strings.ToLower(rand.Text()), handlers: make(transfer.Handlers)}
 	var err error
-	h.engine, err = engine.Open(t.Context(), engine.Config{ClusterID: h.cluster, NodeID: "node"})
+	h.engine, err = engine.Open(t.Context(), engine.Config{ClusterID: h.cluster, NodeID: "node", StateDir: stateDir})
 	require.NoError(t, err)
 	jobs := volumejobs.New(h.engine)
 	jobs.Register(h.handlers)
@@ -181,7 +182,7 @@ var (
 
 func TestImport_ReplacesAVolume(t *testing.T) {
 	t.Parallel()
-	h, files := newHost(t), sample()
+	h, files := newHost(t, t.TempDir()), sample()
 	_, err := h.export(data)
 	require.ErrorContains(t, err, "does not exist")
 	require.ErrorContains(t, h.run(transfer.ApplyStaging{Volume: staging}), "does not exist")
@@ -211,7 +212,7 @@ func init() {
 
 func TestMove(t *testing.T) {
 	t.Parallel()
-	h, files := newHost(t), sample()
+	h, files := newHost(t, ""), sample()
 	require.ErrorContains(t, h.pass(staging, transfer.Volume{Staging: "unused"}, false), "does not exist")
 	require.NoError(t, h.load(staging, pack(t, files)))
 	require.NoError(t, h.pass(staging, data, false))

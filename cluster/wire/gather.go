@@ -74,6 +74,14 @@ type gatheringConn struct {
 	below *gatherConn
 }
 
+// Gathering returns a connection that writes several TLS records with one system call. It allows one writer at a time.
+func Gathering(conn *tls.Conn) net.Conn {
+	if below, ok := conn.NetConn().(*gatherConn); ok {
+		return &gatheringConn{conn, below}
+	}
+	return conn
+}
+
 // Write is for the one goroutine that writes.
 func (c *gatheringConn) Write(p []byte) (int, error) {
 	c.below.cork()

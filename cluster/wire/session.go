@@ -101,6 +101,15 @@ type incoming struct {
 
 // Dial begins a session with a manager. ctx bounds connecting and the handshake.
 func Dial(ctx context.Context, address string, credentials *pki.Credentials, protocol string) (*Session, error) {
+	conn, err := DialTLS(ctx, address, credentials, protocol)
+	if err != nil {
+		return nil, err
+	}
+	return NewClientSession(conn)
+}
+
+// DialTLS connects to a manager without beginning a session.
+func DialTLS(ctx context.Context, address string, credentials *pki.Credentials, protocol string) (*tls.Conn, error) {
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -111,7 +120,7 @@ func Dial(ctx context.Context, address string, credentials *pki.Credentials, pro
 		conn.Close()
 		return nil, fmt.Errorf("TLS handshake: %w", credentials.Explain(err))
 	}
-	return NewClientSession(secure)
+	return secure, nil
 }
 
 // NewClientSession begins a session on a connection that this side dialled. The session owns the connection from here
@@ -143,12 +152,8 @@ func newSession(conn *tls.Conn, begin func(net.Conn, muxConfig) *muxSession, con
 		conn.Close()
 		return nil, err
 	}
-	var on net.Conn = conn
-	if below, ok := conn.NetConn().(*gatherConn); ok {
-		on = &gatheringConn{conn, below}
-	}
 	s := &Session{
-		mux:      begin(on, config),
+		mux:      begin(Gathering(conn), config),
 		conn:     conn,
 		peer:     peer,
 		incoming: make(chan incoming),

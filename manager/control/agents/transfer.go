@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"net"
 	"time"
 
 	"kiosc/cluster/msg"
@@ -21,14 +22,14 @@ type ticket struct{ node, secret string }
 
 // invitation passes an agent's transfer connection to the caller that waits for it.
 type invitation struct {
-	conn chan *tls.Conn
+	conn chan net.Conn
 	done chan struct{}
 }
 
 // Run runs a job on a Docker host, over a connection of its own.
 func (h *Hub) Run(ctx context.Context, node string, call transfer.Call) error {
 	t := ticket{node, rand.Text()[:wire.TicketLength]}
-	in := invitation{make(chan *tls.Conn, 1), make(chan struct{})}
+	in := invitation{make(chan net.Conn, 1), make(chan struct{})}
 	h.invitations.Store(t, in)
 	defer close(in.done)
 	defer h.invitations.Delete(t)
@@ -39,7 +40,7 @@ func (h *Hub) Run(ctx context.Context, node string, call transfer.Call) error {
 	return call.Run(ctx, conn, h.cfg.Limiter)
 }
 
-func (h *Hub) invite(ctx context.Context, t ticket, in invitation) (*tls.Conn, error) {
+func (h *Hub) invite(ctx context.Context, t ticket, in invitation) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
 	defer cancel()
 	head := wire.TransferHeader{Manager: h.cfg.Self, Ticket: t.secret, Term: transfer.Term(ctx)}
@@ -80,7 +81,7 @@ func (h *Hub) ServeTransfer(ctx context.Context, conn *tls.Conn, peer pki.Peer) 
 		return
 	}
 	in := found.(invitation)
-	in.conn <- conn
+	in.conn <- wire.Gathering(conn)
 	select {
 	case <-in.done:
 	case <-ctx.Done():
