@@ -22,8 +22,8 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// LabelHelper marks a helper container, and has the ID of its node. Helpers have no node label, so the inventory, events
-// and resource usage omit them.
+// LabelHelper marks a helper container, and has the ID of its node. Helpers have no node label, so the inventory,
+// events and resource usage omit them.
 const LabelHelper = "kiosc.helper"
 
 // HelperScratch is the path of Helper.Scratch.

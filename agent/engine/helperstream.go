@@ -35,7 +35,8 @@ type HelperStream struct {
 func newHelperStream(attached types.HijackedResponse, socket *helperSocket,
 	report func(helper.Report) error) (*HelperStream, error) {
 	frames := &attachReader{in: bufio.NewReaderSize(attached.Reader, 64<<10)}
-	s := &HelperStream{attached: attached, frames: frames, conn: attached.Conn, output: helper.NewOutput(frames, report)}
+	s := &HelperStream{attached: attached, frames: frames, conn: attached.Conn}
+	s.output = helper.NewOutput(frames, report)
 	// If the helper has already exited, Read finds that out.
 	var choice [1]byte
 	if _, _ = io.ReadFull(frames, choice[:]); choice[0] != helper.UsesSocket || socket == nil {

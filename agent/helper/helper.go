@@ -3,7 +3,7 @@
 //
 // Invariants:
 //   - Output is complete only if it ends with an exit frame.
-//   - A helper never exits before the agent has read its output, because Docker discards what remains after two seconds.
+//   - A helper exits only after the agent has read its output, because Docker discards the rest after two seconds.
 package helper
 
 import (

@@ -92,8 +92,8 @@ func (a *archive) next() (*tar.Header, error) {
 	case a.entries == 0 && a.in.read <= tarBlock && (errors.Is(err, tar.ErrHeader) || err == io.ErrUnexpectedEOF):
 		for magic, format := range otherArchives {
 			if bytes.HasPrefix(a.start, []byte(magic)) {
-				return nil, msg.Error(msg.New("the file is in %s format, but only tar and tar.gz are supported; create "+
-					"an archive with: tar -czf data.tar.gz -C DIRECTORY .", format))
+				return nil, msg.Error(msg.New("the file is in %s format, but only tar and tar.gz are supported; "+
+					"create an archive with: tar -czf data.tar.gz -C DIRECTORY .", format))
 			}
 		}
 		return nil, errNotTar

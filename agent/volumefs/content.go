@@ -22,8 +22,8 @@ var zeros [blockSize]byte
 
 func isZero(block []byte) bool { return bytes.Equal(block, zeros[:len(block)]) }
 
-// digest is the XOR of the hashes of a file's blocks, so it can be updated in place. Blocks of zeros count as holes. The
-// hash detects faults, not forgery: whoever controls the input can write to the volume anyway.
+// digest is the XOR of the hashes of a file's blocks, so it can be updated in place. Blocks of zeros count as holes.
+// The hash detects faults, not forgery: whoever controls the input can write to the volume anyway.
 type digest struct {
 	_      struct{} `cbor:",toarray"`
 	Hi, Lo uint64

@@ -6,8 +6,8 @@
 // Invariants:
 //   - Every path is resolved one component at a time from an open directory, and never through a symbolic link.
 //   - A Receiver and Import do not trust their input.
-//   - A Sender skips a file only if its path, inode, ctime, mtime and size prove that it is unchanged. That knowledge is
-//     only in memory, so a new process reads everything.
+//   - A Sender skips a file only if its path, inode, ctime, mtime and size prove that it is unchanged. That knowledge
+//     is only in memory, so a new process reads everything.
 //   - Memory does not depend on the size of files. It grows by about 100 bytes for each file, and by the path of each
 //     file with several links.
 //

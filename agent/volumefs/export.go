@@ -49,8 +49,8 @@ type exporter struct {
 	progress *Progress
 }
 
-// Export writes a directory as a PAX archive. An app can write meanwhile; each file has the size that it had when it was
-// opened. After a failure, the archive lacks its end marker.
+// Export writes a directory as a PAX archive. An app can write meanwhile; each file has the size that it had when it
+// was opened. After a failure, the archive lacks its end marker.
 func Export(w io.Writer, dir string, progress *Progress) (transfer.VolumeResult, error) {
 	x := exporter{out: bufio.NewWriterSize(w, 256<<10), buffer: make([]byte, readSize), progress: progress}
 	root, err := openRoot(dir)

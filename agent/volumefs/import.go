@@ -226,7 +226,7 @@ func (im *importer) entryOf(h *tar.Header) (entry, error) {
 		return entry{}, nil
 	case tar.TypeReg, tar.TypeCont, tar.TypeGNUSparse:
 		e.Mode |= unix.S_IFREG
-	case tar.TypeDir:
+	case tar.TypeDir, 'D': // GNU tar's incremental format
 		e.Mode |= unix.S_IFDIR
 	case tar.TypeSymlink:
 		e.Mode |= unix.S_IFLNK

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// SettleTime is how old a file's ctime must be to prove anything. Timestamps are coarse, so a later write could leave
-	// a more recent one unchanged.
+	// SettleTime is how old a file's ctime must be to prove anything. Timestamps are coarse, so a later write could
+	// leave a more recent one unchanged.
 	SettleTime = 2 * time.Second
 	// minDelta is the size below which sending a file is faster than a round trip.
 	minDelta = 256 << 10
@@ -141,7 +141,8 @@ func (s *Sender) sendFile(n *node) (err error) {
 	last := msgKeep
 	if !unchanged {
 		// Writes to a mapped page update ctime only if the page is clean, so write dirty pages back before reading.
-		const writeAndWait = unix.SYNC_FILE_RANGE_WAIT_BEFORE | unix.SYNC_FILE_RANGE_WRITE | unix.SYNC_FILE_RANGE_WAIT_AFTER
+		const writeAndWait = unix.SYNC_FILE_RANGE_WAIT_BEFORE | unix.SYNC_FILE_RANGE_WRITE |
+			unix.SYNC_FILE_RANGE_WAIT_AFTER
 		provable := s.walker.live && s.trustCtime && time.Unix(n.stat.Ctim.Unix()).Before(settled) &&
 			unix.SyncFileRange(fd, 0, 0, writeAndWait) == nil
 		if content, err = s.sendContent(fd, e.Size); err != nil {

@@ -183,7 +183,8 @@ func TestSync_MissesNoChange(t *testing.T) {
 			source.must(unix.Munmap(mapped))
 			source.writeAt("mtime", "same size", 0)
 			source.must(os.Chtimes(source.path("mtime"), past, past))
-			source.must(unix.Renameat2(unix.AT_FDCWD, source.path("x"), unix.AT_FDCWD, source.path("y"), unix.RENAME_EXCHANGE))
+			source.must(unix.Renameat2(unix.AT_FDCWD, source.path("x"), unix.AT_FDCWD, source.path("y"),
+				unix.RENAME_EXCHANGE))
 			source.must(os.Link(source.path("linked"), source.path("a-new-link")))
 			source.must(os.Remove(source.path("unlinked2")))
 			source.write("unlinked2", random(4096))

@@ -101,7 +101,7 @@ func (d tree) fillAwkward() {
 	d.must(os.Symlink("/etc/passwd", d.path("absolute")))
 	d.must(os.Symlink("../..\xff", d.path("a/dangling")))
 	d.must(unix.Mkfifo(d.path("fifo"), 0o620))
-	for link, first := range map[string]string{"a/link": "large", "z": "large", "fifo2": "fifo", "absolute2": "absolute"} {
+	for link, first := range map[string]string{"a/link": "large", "z": "large", "f2": "fifo", "s2": "absolute"} {
 		d.must(os.Link(d.path(first), d.path(link)))
 	}
 	for i, name := range []string{".", "a", "setuid", "capable", "absolute", "fifo"} {
@@ -114,7 +114,8 @@ func (d tree) fillAwkward() {
 	d.must(unix.Setxattr(d.path("plain"), "user.a=%3D", nil, 0))
 	d.must(unix.Setxattr(d.path("a.b"), "system.posix_acl_access", acl(7), 0))
 	d.must(unix.Setxattr(d.path("shared"), "system.posix_acl_default", acl(8), 0))
-	d.must(unix.Setxattr(d.path("capable"), "security.capability", append([]byte{1, 0, 0, 2, 0, 4}, make([]byte, 14)...), 0))
+	bindService := [20]byte{1, 0, 0, 2, 0, 4}
+	d.must(unix.Setxattr(d.path("capable"), "security.capability", bindService[:], 0))
 	for i, name := range []string{".", "a", "plain", "absolute", "fifo"} {
 		at := unix.Timespec{Sec: int64(i-1) * 1e9, Nsec: 123456789}
 		d.must(unix.UtimesNanoAt(unix.AT_FDCWD, d.path(name), []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW))
@@ -145,7 +146,8 @@ func (d tree) describe() (lines []string) {
 			firstLinks[s.Ino] = len(lines) + 1
 		}
 		target, _ := os.Readlink(path)
-		line := fmt.Sprintf("%d %q %o %d:%d %v #%d %q", depth, name, s.Mode, s.Uid, s.Gid, s.Mtim, firstLinks[s.Ino], target)
+		line := fmt.Sprintf("%d %q %o %d:%d %v #%d %q", depth, name, s.Mode, s.Uid, s.Gid, s.Mtim,
+			firstLinks[s.Ino], target)
 		buffer := make([]byte, 1024)
 		size, _ := unix.Llistxattr(path, buffer)
 		for _, attribute := range slices.Sorted(strings.SplitSeq(string(buffer[:max(0, size)]), "\x00")) {

@@ -126,7 +126,10 @@ func (h *host) requireFiles(v transfer.Volume, want map[string]file) {
 func (h *host) pass(from, to transfer.Volume, final bool) error {
 	var sent, received transfer.VolumeResult
 	err := transfer.Pipe(h.Context(), h,
-		transfer.End{Call: transfer.Call{Job: transfer.SendVolume{Volume: from, Move: "1", Final: final}, Result: &sent}},
+		transfer.End{Call: transfer.Call{
+			Job:    transfer.SendVolume{Volume: from, Move: "1", Final: final},
+			Result: &sent,
+		}},
 		transfer.End{Call: transfer.Call{
 			Job:    transfer.ReceiveVolume{Volume: to, Move: "1", Final: final},
 			Result: &received,

@@ -58,14 +58,18 @@ func BenchmarkMove(b *testing.B) {
 	})
 	c.Machines.Image("appender:1", "kiosc/deploy/testbed/apps/appender")
 	m := &bench{B: b, cluster: c, files: int(gib * filesPerGiB), samples: make(map[string][]float64)}
-	m.app = c.Create("Appender", map[string]any{"repository": "appender", "volumes": map[string]string{"data": "/data"}})
+	m.app = c.Create("Appender", map[string]any{
+		"repository": "appender",
+		"volumes":    map[string]string{"data": "/data"},
+	})
 	c.Act("start", m.app)
 	c.WaitState(patience, m.app, "running")
 	nodes := map[string]*testbed.Node{"manager": c.Manager(1).Node, "d1": c.Agent(1).Node, "d2": c.Agent(2).Node}
 	before := make(map[string]float64)
 	for name, node := range nodes {
 		before[name] = m.memory(node, "VmRSS:")
-		require.NoError(b, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", node.PID()), []byte("5"), 0)) // resets the peak
+		// This resets the peak.
+		require.NoError(b, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", node.PID()), []byte("5"), 0))
 	}
 	m.move() // builds the helper images
 	m.fill()
@@ -106,8 +110,8 @@ func (m *bench) memory(node *testbed.Node, field string) (mib float64) {
 func (m *bench) cpu() time.Duration {
 	stat, err := os.ReadFile("/proc/stat")
 	require.NoError(m, err)
-	var user, nice, system, idle, waiting, irq, softIRQ time.Duration
-	_, err = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &waiting, &irq, &softIRQ)
+	var user, nice, system, idle, wait, irq, softIRQ time.Duration
+	_, err = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &wait, &irq, &softIRQ)
 	require.NoError(m, err)
 	return (user + nice + system + irq + softIRQ) * 10 * time.Millisecond
 }
