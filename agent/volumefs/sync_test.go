@@ -153,7 +153,7 @@ func TestSync_MissesNoChange(t *testing.T) {
 	t.Parallel()
 	// tmpfs never updates the times for a page that is already mapped.
 	for name, newSource := range map[string]func(*testing.T) tree{
-		"disk":  newTree,
+		"ext4":  newExt4,
 		"tmpfs": func(t *testing.T) tree { return newDisk(t, "size=8m") },
 	} {
 		t.Run(name, func(t *testing.T) {

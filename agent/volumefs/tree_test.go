@@ -4,9 +4,11 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,7 +32,19 @@ func newDisk(t *testing.T, options string) tree {
 	needRoot(t)
 	d := newTree(t)
 	d.must(unix.Mount("tmpfs", d.dir, "tmpfs", 0, options))
-	t.Cleanup(func() { d.must(unix.Unmount(d.dir, 0)) })
+	t.Cleanup(func() { d.must(unix.Unmount(d.dir, unix.MNT_DETACH)) })
+	return d
+}
+
+// newExt4 returns a tree whose dirty pages no other test flushes.
+func newExt4(t *testing.T) tree {
+	d, image := newTree(t), filepath.Join(t.TempDir(), "image")
+	if err := errors.Join(exec.Command("mkfs.ext4", "-q", "-I", "256", image, "8M").Run(),
+		exec.Command("mount", "-o", "loop", image, d.dir).Run()); err != nil {
+		t.Log("using the temporary directory instead of a loop device:", err)
+		return d
+	}
+	t.Cleanup(func() { d.must(unix.Unmount(d.dir, unix.MNT_DETACH)) })
 	return d
 }
 
