@@ -73,6 +73,11 @@ func (m *Machines) MockRegistry() *MockRegistry {
 	return r
 }
 
+// UseProgram makes later images run another Go program of this module.
+func (r *MockRegistry) UseProgram(program string) {
+	r.Layer = archive(r.t, Program(r.t, program), "app")
+}
+
 // Push points a repository's tag to a new image with the label "build", and returns the image's digest.
 func (r *MockRegistry) Push(repository, build, architecture string) string {
 	r.t.Helper()

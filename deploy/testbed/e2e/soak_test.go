@@ -61,6 +61,7 @@ func TestSoak(t *testing.T) {
 	s.cluster = &cluster{testbed.StartCluster(t, testbed.Options{
 		Managers: 3,
 		Agents:   3,
+		Engines:  []testbed.Engine{testbed.Classic, testbed.Containerd, testbed.Classic},
 		Grace:    grace,
 		// A failed start is tried again soon, and certificates end all the time.
 		ManagerEnv: []string{"KIOSC_METRICS_LISTEN=0.0.0.0:" + metricsPort, tasksOften, "KIOSC_SYNC_GRACE=2",
@@ -83,6 +84,7 @@ func TestSoak(t *testing.T) {
 	apps := s.start("app", 6, tried)
 	printing := s.start("printing", 3, map[string]any{"max_retries": 100, "command": "--every " + printEvery.String(),
 		"constraints": []string{"node.name != " + smallHost}})
+	data := s.startData()
 	s.othersLead()
 	before := s.usage()
 
@@ -92,11 +94,13 @@ func TestSoak(t *testing.T) {
 	acted := s.restless(apps[3:])
 	visited := s.visitors(apps[:3])
 	talked := s.talkers(apps[0])
+	worked := data.work()
 	watched := s.watchUsage()
 	s.fail(time.Now().Add(*soakFor))
 
 	ended := time.Now()
 	s.WaitReady()
+	worked()
 	acted()
 	served, refused := visited()
 	t.Logf("%d visits were served and %d not; %d messages came back over WebSockets", served, refused, talked())
@@ -106,6 +110,7 @@ func TestSoak(t *testing.T) {
 
 	s.kept(containers, 3)
 	s.filesKept(files)
+	data.audit()
 	s.linearizable(registers)
 	for _, id := range printing {
 		s.printed(id)
