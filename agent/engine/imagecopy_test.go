@@ -21,8 +21,8 @@ func tarOf(t *testing.T, namesAndContents ...string) string {
 	var archive bytes.Buffer
 	out := tar.NewWriter(&archive)
 	for i := 0; i < len(namesAndContents); i += 2 {
-		content := namesAndContents[i+1]
-		require.NoError(t, out.WriteHeader(&tar.Header{Name: namesAndContents[i], Mode: 0o644, Size: int64(len(content))}))
+		name, content := namesAndContents[i], namesAndContents[i+1]
+		require.NoError(t, out.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(content))}))
 		_, err := io.WriteString(out, content)
 		require.NoError(t, err)
 	}

@@ -70,7 +70,8 @@ func (s *soak) startData() *soakData {
 		s.Act("start", id)
 		s.wished[id] = "running"
 	}
-	d.ledgers = []*ledger{{name: "pulled", app: d.pulled[1], token: s.Token}, {name: "built", app: built, token: s.Token}}
+	d.ledgers = []*ledger{{name: "pulled", app: d.pulled[1], token: s.Token},
+		{name: "built", app: built, token: s.Token}}
 	d.perUser = app("per user", map[string]any{"volumes": mount("w-{user}"), "instances": "per user"})
 	for _, user := range []string{"ana", "bob"} {
 		s.CLI("user", "add", user)

@@ -9,8 +9,13 @@ import (
 	"kiosc/cluster/state"
 )
 
-// imageRetry is the delay before a drain asks again for an image that no host could get.
+// imageRetry is the least delay before a drain asks again for an image that no host could get.
 const imageRetry = 30 * time.Second
+
+// retryTime waits longer after a long attempt, which has probably copied much.
+func retryTime(began time.Time) time.Time {
+	return time.Now().Add(max(imageRetry, 2*time.Since(began)))
+}
 
 // imageMove brings the image of a running instance to the target of its drain.
 type imageMove struct {
@@ -22,7 +27,7 @@ type imageMove struct {
 	running       bool
 	ready, failed []string // hosts
 	failure       msg.Text // the latest
-	failedAt      time.Time
+	retryAt       time.Time
 }
 
 // concerns is true until the instance is placed again. The move and the start after it are a generation each.
@@ -48,7 +53,7 @@ func (p *placer) pickWithImage(ctx context.Context, c *state.Instance) string {
 			own = &imageMove{container: c.Container, from: c.Node, generation: c.Generation}
 			w.moves[c.ID] = own
 		}
-		if !own.running && time.Since(own.failedAt) > imageRetry {
+		if own.target == "" && time.Now().After(own.retryAt) { // all hosts have been tried
 			own.failed = nil
 		}
 		m = *own
@@ -102,6 +107,7 @@ func (l *leadership) startImageMove(ctx context.Context, c state.Instance, targe
 	m := w.moves[c.ID]
 	m.running = true
 	m.start(ctx, l, func(ctx context.Context) {
+		began := time.Now()
 		r, err := l.requestFor(ctx, &c, target)
 		if err == nil {
 			_, err = l.d.images.Ensure(ctx, r)
@@ -111,7 +117,7 @@ func (l *leadership) startImageMove(ctx context.Context, c state.Instance, targe
 				m.ready = append(m.ready, target)
 				return
 			}
-			m.failed, m.failedAt = append(m.failed, target), time.Now()
+			m.failed, m.retryAt = append(m.failed, target), retryTime(began)
 			m.failure = msg.New("The app keeps running here, because no other Docker host can get its image. Kiosc "+
 				"keeps trying. The last attempt was on %s: %s", r.Target.Name, err)
 		})

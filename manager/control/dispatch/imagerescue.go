@@ -60,13 +60,14 @@ func (p *placer) rescueImages(ctx context.Context) {
 			}
 		}
 		r.start(ctx, p.lead, func(ctx context.Context) {
+			began := time.Now()
 			warning := p.lead.rescueFrom(ctx, id, targets, func(text msg.Text, percent int) {
 				w.update(func() { r.status.Step, r.status.Percent = text, percent })
 			})
 			w.update(func() {
 				r.status = wire.DrainImages{Checked: r.drain, Warning: warning}
 				if r.next = time.Now().Add(rescueEvery); warning != "" {
-					r.next = time.Now().Add(imageRetry)
+					r.next = retryTime(began)
 				}
 			})
 		})
@@ -110,16 +111,25 @@ func (l *leadership) rescueFrom(ctx context.Context, node string, targets []sche
 	return warning
 }
 
-// rescueImage tries the hosts that could run the container first. Any other can pass the image on.
+// rescueImage tries the hosts that could run the container first. Any other can pass the image on, but does not
+// pull it, because it should not get the registry login.
 func (l *leadership) rescueImage(ctx context.Context, in *state.Instance, targets []schedule.Host,
 	progress func(msg.Text, int)) error {
 	err := msg.Error("no other Docker host is available")
 	targets = slices.DeleteFunc(slices.Clone(targets), func(h schedule.Host) bool { return h.Full != "" })
 	for range min(len(targets), startTries) {
 		id, _ := schedule.Pick(schedule.Want{Instance: in}, targets)
+		fits := id != ""
 		id = cmp.Or(id, targets[0].Node.ID)
 		targets = slices.DeleteFunc(targets, func(h schedule.Host) bool { return h.Node.ID == id })
-		if err = l.d.EnsureImage(ctx, in, id, progress); err == nil {
+		var r imagecopy.Request
+		switch r, err = l.imageRequest(in, id, progress); {
+		case err == nil && fits:
+			_, err = l.d.images.Ensure(ctx, r)
+		case err == nil:
+			_, err = l.d.images.Copy(ctx, r, "no Docker host can run the container")
+		}
+		if err == nil {
 			break
 		}
 	}

@@ -50,7 +50,8 @@ func (w *imageWork) forget(v *view) {
 	for id, s := range w.supplies {
 		// The view can be older than a request, which has therefore no cancel function yet.
 		c := current[id]
-		if c != nil && c.Generation == s.generation && c.Pending() || s.cancel == nil && time.Since(s.at) < time.Minute {
+		awaited := c != nil && c.Generation == s.generation && c.Pending()
+		if awaited || s.cancel == nil && time.Since(s.at) < time.Minute {
 			continue
 		}
 		s.stop()

@@ -182,7 +182,9 @@ func (s *Supplier) copy(ctx context.Context, r *Request, byName bool) (Supplied,
 	}
 	defer release()
 	holders := s.Find(ctx, r.Image, append([]Host{r.Target}, r.Sources...))
-	exact := slices.DeleteFunc(slices.Clone(holders), func(h Holder) bool { return h.ByName || h.Foreign && !h.Host.Trusted })
+	exact := slices.DeleteFunc(slices.Clone(holders), func(h Holder) bool {
+		return h.ByName || h.Foreign && !h.Host.Trusted
+	})
 	supplied, err := s.copyFrom(ctx, r, exact)
 	if err != nil && s.fallback != nil {
 		var fallbackErr error
@@ -251,8 +253,15 @@ func (s *Supplier) pipe(ctx context.Context, r *Request, source Host, image tran
 			Progress: func(p transfer.Progress) { r.Progress(text, percent(p)) },
 		}},
 		transfer.End{Node: r.Target.ID, Call: transfer.Call{
-			Job: transfer.LoadImage{Image: image, Trusted: source.Trusted},
+			Job: transfer.LoadImage{Image: image, Trusted: source.Trusted && !verifiable(image)},
 		}})
+}
+
+// verifiable is false if only a registry digest is recorded, because the classic store discards the manifests. A pinned
+// local build has its ID in place of a digest.
+func verifiable(image transfer.Image) bool {
+	x := image.Exact
+	return x.ID != x.Digest || x.Pinned && image.PullPolicy == string(spec.PullNever)
 }
 
 // lock serializes requests for one image name on one host, so that concurrent starts share one copy.
