@@ -92,6 +92,9 @@ func (d *soakData) ask(l *ledger, turn int, method, path string, body any) (stri
 	if err == nil && status != http.StatusOK {
 		err = fmt.Errorf("status %d: %.300s", status, raw)
 	}
+	if status == http.StatusServiceUnavailable && l.app == d.perUser { // start it, as the lobby does
+		_, _, _ = c.Try(5*time.Second, http.MethodPost, "/containers/api/open/"+l.app, nil)
+	}
 	return string(raw), err
 }
 
@@ -232,7 +235,6 @@ func (d *soakData) audit() {
 			require.Positive(d.t, d.counts[what], what)
 		}
 	}
-	d.CLI("container", "start", d.perUser)
 	for _, l := range d.ledgers {
 		d.auditFiles(l)
 	}
