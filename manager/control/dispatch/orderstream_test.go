@@ -191,3 +191,21 @@ func TestStateThatCanNotBeChanged(t *testing.T) {
 		f.requireOn(d1, "c1")
 	})
 }
+
+func TestReports_AStartThatWasStoppedEarlyStaysExited(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.Host("d1")
+		stream := f.orders("d1", f.m1)
+		require.NoError(t, wire.Write(stream, &wire.Inventory{}))
+		f.container("c1", nil)
+		memory.Pass(time.Second)
+		f.act("c1", state.Stop)
+		created := wire.Observed{Container: "c1", DockerID: "docker", State: "created"}
+		for _, r := range []wire.Report{{Seq: 1, Generation: 2, Done: true}, {Seq: 2}} {
+			r.Container, r.State, r.Observed = "c1", created.State, created
+			require.NoError(t, wire.Write(stream, &r))
+			memory.Pass(time.Second)
+			require.Equal(t, state.Exited, f.read("c1").State)
+		}
+	})
+}

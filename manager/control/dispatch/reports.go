@@ -146,7 +146,9 @@ func (d *Dispatcher) hasLevel(level state.FeatureLevel) (reached bool) {
 func (s *orderStream) isNews(r *state.ContainerReported) (news bool, err error) {
 	err = s.d.store.View(func(tx *state.Tx) error {
 		c, ok, err := tx.Instance(r.Container)
-		news = ok && c.Node == s.node && c.News(r)
+		// A start that was stopped early leaves a Docker container that has never run. It counts as exited.
+		neverRan := c.State == state.Exited && r.State == state.Created
+		news = ok && c.Node == s.node && c.News(r) && !neverRan
 		return err
 	})
 	return news, err
