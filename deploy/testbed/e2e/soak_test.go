@@ -108,9 +108,9 @@ func TestSoak(t *testing.T) {
 	s.recovered(ended)
 	watched()
 
+	data.audit()
 	s.kept(containers, 3)
 	s.filesKept(files)
-	data.audit()
 	s.linearizable(registers)
 	for _, id := range printing {
 		s.printed(id)
