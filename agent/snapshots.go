@@ -79,10 +79,11 @@ func (a *Agent) restoreSnapshot(ctx context.Context, task *transfer.Task,
 	if err := a.engine.RemoveStaging(ctx, job.Volume); err != nil {
 		return struct{}{}, err
 	}
+	staging := engine.HelperVolume{Volume: job.Volume, Path: transfer.SnapshotPath, Writable: true, Create: true}
 	err := a.runRestic(ctx, task, engine.Helper{
 		Mode:      restic.RestoreMode,
 		Args:      []string{job.Snapshot, strconv.FormatInt(job.Bytes, 10)},
-		Volumes:   []engine.HelperVolume{{Volume: job.Volume, Path: transfer.SnapshotPath, Writable: true, Create: true}},
+		Volumes:   []engine.HelperVolume{staging},
 		Evictable: true,
 	}, job.Password, func(relay func() error) error { return relay() })
 	if err != nil && ctx.Err() == nil { // otherwise, the next attempt may already be using it

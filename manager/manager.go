@@ -19,7 +19,6 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/handoff"
-	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
@@ -267,16 +266,7 @@ func (m *Manager) assembleDispatch() {
 		NoHandoff: m.noHandoff,
 	})
 	m.assembleArchive()
-	m.snapshots = snapshots.New(snapshots.Config{
-		Node:         m.node,
-		Content:      m.content,
-		Hosts:        m.hub,
-		HostWarnings: func(node string) []msg.Text { return m.nodes.HostWarnings(node) },
-		Settings:     func() snapshots.Settings { return m.now().Snapshots },
-		ClockRight:   func() bool { return m.nodes.ClockRight() },
-		Call:         m.peers.Call,
-		Logger:       cfg.Logger,
-	})
+	m.assembleSnapshots()
 	m.dispatcher = dispatch.New(dispatch.Config{
 		Node:          m.node,
 		Self:          m.node.ID(),

@@ -68,7 +68,8 @@ func run(ctx context.Context, conn *helper.Conn, line func(string), args ...stri
 
 	cmd := exec.CommandContext(ctx, "restic", args...)
 	cmd.Env = append(os.Environ(), "RESTIC_REPOSITORY=rest:http://"+listener.Addr().String()+"/",
-		"RESTIC_CACHE_DIR=/tmp/cache", "RESTIC_PROGRESS_FPS=1", fmt.Sprint("GOMAXPROCS=", min(runtime.NumCPU(), maxThreads)))
+		"RESTIC_CACHE_DIR=/tmp/cache", "RESTIC_PROGRESS_FPS=1",
+		fmt.Sprint("GOMAXPROCS=", min(runtime.NumCPU(), maxThreads)))
 	output, err := cmd.StdoutPipe()
 	if err != nil {
 		return err

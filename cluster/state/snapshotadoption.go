@@ -46,7 +46,8 @@ func (c *SnapshotsAdopted) apply(tx *Tx) (any, error) {
 			ProjectTitle: found.ProjectTitle, DeletedAt: found.DeletedAt}
 	}
 	for _, s := range c.Snapshots {
-		if s.Volume, s.Repository = r.Volume, r.ID; snapshotID.MatchString(s.ID) && tx.raw(bucketSnapshots, s.key()) == nil {
+		s.Volume, s.Repository = r.Volume, r.ID
+		if snapshotID.MatchString(s.ID) && tx.raw(bucketSnapshots, s.key()) == nil {
 			err = errors.Join(err, tx.put(bucketSnapshots, s.key(), s))
 		}
 	}

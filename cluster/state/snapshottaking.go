@@ -94,8 +94,8 @@ func (tx *Tx) SnapshotSource(r *SnapshotRepository) (SnapshotSource, error) {
 			}
 		}
 		if err == nil {
-			err = fault.New(fault.Conflict, msg.New("The volume %s is on no Docker host, so it has no data for a snapshot.",
-				v.Name))
+			err = fault.New(fault.Conflict,
+				msg.New("The volume %s is on no Docker host, so it has no data for a snapshot.", v.Name))
 		}
 		return SnapshotSource{}, err
 	}
@@ -105,7 +105,8 @@ func (tx *Tx) SnapshotSource(r *SnapshotRepository) (SnapshotSource, error) {
 	case t.Locks() && !(t.InPlace() && t.Phase == TransferSwitching): // which saves the files that it will overwrite
 		err = fault.New(fault.Conflict, msg.New("The volume %s is being transferred. Try again afterwards.", v.Name))
 	case tx.AwaitsVolumesOf(v.Host) || tx.SnapshotAdoptionPending():
-		err = fault.New(fault.Unavailable, "Kiosc is still checking volumes and snapshots after a restore. Try again later.")
+		err = fault.New(fault.Unavailable,
+			"Kiosc is still checking volumes and snapshots after a restore. Try again later.")
 	}
 	return SnapshotSource{Node: v.Host, Epoch: v.Epoch}, err
 }
@@ -166,8 +167,8 @@ func (c *SnapshotTaken) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if source.Node != s.Node || source.Epoch != s.Epoch {
-		return nil, fault.New(fault.Conflict, msg.New("The volume %s was moved or replaced during the snapshot. Try again.",
-			s.Volume.Name))
+		return nil, fault.New(fault.Conflict,
+			msg.New("The volume %s was moved or replaced during the snapshot. Try again.", s.Volume.Name))
 	}
 	r.Latest, r.Failure, r.Changed = s, SnapshotFailure{}, r.Stops != c.Stops
 	err = r.describeOwner(tx)
@@ -192,8 +193,8 @@ func (c *SnapshotFailed) apply(tx *Tx) (any, error) {
 	if r.Failure.Count == FailingSnapshots {
 		volumes := tx.Volumes()
 		v, unreadable := volumes.Describe(c.Volume)
-		err = errors.Join(unreadable, volumes.notify(NoticeSnapshotsFailing, &v, msg.New("The last %d snapshots of the "+
-			"volume %s have failed. %s", FailingSnapshots, v.label(), reason), c.At))
+		text := msg.New("The last %d snapshots of the volume %s have failed. %s", FailingSnapshots, v.label(), reason)
+		err = errors.Join(unreadable, volumes.notify(NoticeSnapshotsFailing, &v, text, c.At))
 	}
 	return nil, errors.Join(err, r.save(tx))
 }

@@ -42,8 +42,8 @@ type Volume struct {
 	Copies []string `cbor:",omitempty"`
 	// Stale are those of the Copies that belong to an earlier epoch. They do not replace a lost volume either.
 	Stale []string `cbor:",omitempty"`
-	// Repository is the ID of the volume's SnapshotRepository, if it has one. Dropping it, or the whole record, starts the
-	// retention period of a deleted volume.
+	// Repository is the ID of the volume's SnapshotRepository, if it has one. Dropping it, or the whole record, starts
+	// the retention period of a deleted volume.
 	Repository string `cbor:",omitempty"`
 }
 

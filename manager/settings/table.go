@@ -421,7 +421,8 @@ func (v *Values) table() []Section {
 		About: "A snapshot is kept if any rule keeps it; see docs/snapshots.md.",
 		Settings: []Setting{
 			{"KIOSC_SNAPSHOT_INTERVAL", "snapshot-interval", Site,
-				span(&m.Snapshots.Interval, snapshots.Defaults.Interval, time.Minute, forever).titled("Snapshot interval"),
+				span(&m.Snapshots.Interval, snapshots.Defaults.Interval, time.Minute, forever).
+					titled("Snapshot interval"),
 				"Time between the scheduled snapshots of a volume that is in use."},
 			{"KIOSC_SNAPSHOT_KEEP_LAST", "snapshot-keep-last", Site,
 				number(&m.Snapshots.KeepLast, snapshots.Defaults.KeepLast, 1, 1000).titled("Recent snapshots"),

@@ -57,8 +57,10 @@ func (s snapshotSite) runsOnlyOn(host, id string) bool {
 const (
 	fillVolume = `mkdir -p sub/empty; echo one >sub/file; ln sub/file hard; ln -s /etc/passwd soft; mkfifo fifo
 		truncate -s 4M sparse; chown -hR 1234:4321 .; chmod 4750 sub/file; chmod 2710 .; chmod 0 sparse
-		python3 -c 'import os; os.setxattr("hard", "user.note", b"kept")'; touch -hd 2020-02-02 sub/* soft; mknod null c 1 3`
-	listVolume = `find . ! -name null -printf '%p %y %m %U:%G %l\n' | sort; find . -type f -printf '%p %n %s %T@\n' | sort
+		python3 -c 'import os; os.setxattr("hard", "user.note", b"kept")'; touch -hd 2020-02-02 sub/* soft
+		mknod null c 1 3`
+	listVolume = `find . ! -name null -printf '%p %y %m %U:%G %l\n' | sort
+		find . -type f -printf '%p %n %s %T@\n' | sort
 		cat hard; python3 -c 'import os; print(os.getxattr("sub/file", "user.note"))'`
 )
 
@@ -85,8 +87,9 @@ func TestSnapshots_FailoverWithData(t *testing.T) {
 	began := time.Now().Format(time.RFC3339Nano)
 	var taking sync.WaitGroup
 	for _, name := range []string{"manual", "auto"} {
+		path := "/volumes/api/snapshot/" + s.Project() + "/" + name
 		taking.Go(func() {
-			_, _, _ = s.Try(settling, http.MethodPost, "/volumes/api/snapshot/"+s.Project()+"/"+name, client.SnapshotInput{})
+			_, _, _ = s.Try(settling, http.MethodPost, path, client.SnapshotInput{})
 		})
 	}
 	s.Wait(settling, "both volumes have a snapshot", func() bool {

@@ -32,7 +32,7 @@ func TestSoak_SnapshotFaults(t *testing.T) {
 	s.Wait(moment, "snapshots are on", func() bool { return s.volume("data").SnapshotProblem == "" })
 	s.shell("d1", "data", "echo one >notes")
 	docker, path := s.Containers(app)["d1"][0], "/volumes/api/snapshot/"+s.Project()+"/data"
-	paused := func() bool { return s.Machines.Docker("d1", "inspect", "--format", "{{.State.Paused}}", docker) == "true" }
+	paused := func() bool { return s.Machines.Docker("d1", "inspect", "-f", "{{.State.Paused}}", docker) == "true" }
 	// interrupted requests a snapshot from a follower, and calls fault as soon as the app is paused.
 	interrupted := func(fault func(leader *testbed.Manager)) (status int, body []byte) {
 		leader := s.Leader()
@@ -44,10 +44,10 @@ func TestSoak_SnapshotFaults(t *testing.T) {
 		require.NoError(t, events.Start())
 		defer events.Wait()
 		defer events.Process.Kill()
-		responded := make(chan struct{})
+		follower, responded := s.Others(leader)[0], make(chan struct{})
 		go func() {
 			defer close(responded)
-			status, body, _ = s.Others(leader)[0].Try(settling, http.MethodPost, path, client.SnapshotInput{Pause: true})
+			status, body, _ = follower.Try(settling, http.MethodPost, path, client.SnapshotInput{Pause: true})
 		}()
 		require.True(t, bufio.NewScanner(out).Scan(), "the app is paused")
 		fault(leader)
@@ -94,7 +94,9 @@ func TestSoak_SnapshotFaults(t *testing.T) {
 	s.shell("d1", "data", "rm large; echo two >notes")
 	s.CLI("volume", "snapshot", "Demo", "data")
 	s.CLI("container", "stop", app, "--wait")
-	s.Wait(settling, "the stop has its snapshot", func() bool { return s.volume("data").LatestSnapshot.Reason == "stopped" })
+	s.Wait(settling, "the stop has its snapshot", func() bool {
+		return s.volume("data").LatestSnapshot.Reason == "stopped"
+	})
 	s.CLI("task", "run", "store-gc")
 	s.CLI("store", "verify", "--full")
 	s.CLI("volume", "restore", "Demo", "data", first.ID, "--force")

@@ -10,7 +10,6 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
-	"kiosc/manager/node/contentstore"
 )
 
 // pruneEvery is how long garbage may wait unless there is much of it, because a prune reads the whole repository.
@@ -31,8 +30,8 @@ func (c *Controller) awaitLeadership(ctx context.Context) (*leadership, error) {
 	return nil, errNotLeading
 }
 
-// collect is the section's garbage collection. One repository's failure does not stop the others.
-func (c *Controller) collect(ctx context.Context, _ blob.Store, keep contentstore.Retention) (first error) {
+// Collect is the garbage collection below Prefix. One repository's failure does not stop the others.
+func (c *Controller) Collect(ctx context.Context) (first error) {
 	l, err := c.awaitLeadership(ctx)
 	if err != nil {
 		return err
@@ -42,9 +41,7 @@ func (c *Controller) collect(ctx context.Context, _ blob.Store, keep contentstor
 		return err
 	}
 	for _, r := range all {
-		err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error {
-			return l.collectIn(ctx, repo, keep)
-		})
+		err := l.maintain(ctx, &r, l.collectIn)
 		if ctx.Err() != nil || errors.Is(err, errNotLeading) {
 			return err
 		}
@@ -58,12 +55,17 @@ func (c *Controller) collect(ctx context.Context, _ blob.Store, keep contentstor
 	return first
 }
 
-func (l *leadership) collectIn(ctx context.Context, repo *repository, keep contentstore.Retention) error {
+func (l *leadership) collectIn(ctx context.Context, repo *repository) error {
 	began := time.Now()
 	strays, err := l.reconcile(ctx, repo)
 	if err == nil {
 		err = l.expire(ctx, repo)
 	}
+	if err != nil {
+		return err
+	}
+	// Collection can take hours, and a backup may have been written meanwhile.
+	keep, err := l.cfg.Retention()
 	if err != nil {
 		return err
 	}
@@ -73,10 +75,6 @@ func (l *leadership) collectIn(ctx context.Context, repo *repository, keep conte
 		return err
 	case r.ID == "":
 		return removeAbandoned(ctx, repo, keep)
-	}
-	// Collection can take hours, and a backup may have been written meanwhile.
-	if keep, err = l.cfg.Content.Retention(); err != nil {
-		return err
 	}
 	c := state.SnapshotsMaintained{Volume: r.Volume, Repository: r.ID, Removed: strays, At: began.UTC()}
 	var freed int64
@@ -113,7 +111,7 @@ func (l *leadership) collectIn(ctx context.Context, repo *repository, keep conte
 }
 
 // removeAbandoned removes an unknown repository that has no snapshots, such as what an interrupted erasure has left.
-func removeAbandoned(ctx context.Context, repo *repository, keep contentstore.Retention) error {
+func removeAbandoned(ctx context.Context, repo *repository, keep Retention) error {
 	snapshots, err := repo.ids(ctx, snapshotFiles)
 	if err != nil || len(snapshots) > 0 {
 		return err
@@ -155,8 +153,8 @@ func (l *leadership) prune(ctx context.Context, repo *repository) error {
 	return err
 }
 
-// verify is the section's verification.
-func (c *Controller) verify(ctx context.Context, _ blob.Store, full bool, report func(msg.Text)) error {
+// Verify checks the repositories, and reads all of their data if full is set.
+func (c *Controller) Verify(ctx context.Context, _ blob.Store, full bool, report func(msg.Text)) error {
 	l, err := c.awaitLeadership(ctx)
 	if err != nil {
 		return err
@@ -169,7 +167,9 @@ func (c *Controller) verify(ctx context.Context, _ blob.Store, full bool, report
 		return err
 	}
 	for _, r := range all {
-		err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error { return l.check(ctx, repo, full) })
+		err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error {
+			return l.check(ctx, repo, full)
+		})
 		if errors.As(err, new(*repositoryError)) {
 			report(msg.New("The snapshots of the volume %s are damaged. %s", label(&r), msg.OfError(userError(err))))
 		} else if err != nil {

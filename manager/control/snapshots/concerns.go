@@ -29,13 +29,14 @@ func (c *Controller) Concerns() (list []site.Concern, err error) {
 		return err
 	})
 	if failing > 0 {
-		list = append(list, site.Concern{Key: "snapshots failing", Page: nodesPage, Text: msg.New("Volumes whose snapshots keep "+
-			"failing: %d. The last one was %s. %s", failing, label(&failure),
-			msg.Stored(failure.Failure.Reason, failure.Failure.ReasonMsg))})
+		text := msg.New("Volumes whose snapshots keep failing: %d. The last one was %s. %s", failing, label(&failure),
+			msg.Stored(failure.Failure.Reason, failure.Failure.ReasonMsg))
+		list = append(list, site.Concern{Key: "snapshots failing", Text: text, Page: nodesPage})
 	}
 	if damaged > 0 {
-		list = append(list, site.Concern{Key: "snapshots damaged", Page: nodesPage, Text: msg.New("Volumes with damaged snapshots: "+
-			"%d. The last one was %s. %s", damaged, label(&damage), damage.Damage)})
+		text := msg.New("Volumes with damaged snapshots: %d. The last one was %s. %s", damaged, label(&damage),
+			damage.Damage)
+		list = append(list, site.Concern{Key: "snapshots damaged", Text: text, Page: nodesPage})
 	}
 	return list, err
 }

@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kiosc/cluster/blob"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
-	"kiosc/manager/node/contentstore"
 )
 
 // Settings are the site's schedule and retention. All can change at run time.
@@ -44,11 +44,29 @@ type Hosts interface {
 	Reachable(node string) (reachable, shuttingDown bool)
 }
 
+// Content is the content store; *contentstore.Service is one.
+type Content interface {
+	Store() (blob.Store, error)
+	Await(ctx context.Context) (blob.Store, error)
+	Key(purpose string) ([]byte, error)
+	ScheduledSnapshots() bool
+}
+
+// Retention says what must be kept although the state does not refer to it.
+type Retention struct {
+	// Uploads is the time after which a file may belong to an upload in progress.
+	Uploads time.Time
+	// InBackup reports whether a retained backup can refer to a snapshot that existed between two times.
+	InBackup func(from, until time.Time) bool
+}
+
 // Config holds the dependencies of a Controller.
 type Config struct {
 	Node    *consensus.Node
-	Content *contentstore.Service
+	Content Content
 	Hosts   Hosts
+	// Retention returns what garbage collection must keep now.
+	Retention func() (Retention, error)
 	// HostWarnings returns the current warnings about a Docker host.
 	HostWarnings func(node string) []msg.Text
 	// Settings may return the zero value for Defaults.
@@ -68,12 +86,8 @@ type Controller struct {
 	current atomic.Pointer[leadership] // nil unless this manager leads
 }
 
-// New returns a Controller, and registers its section of the content store.
-func New(cfg Config) *Controller {
-	c := &Controller{cfg: cfg, store: cfg.Node.Store()}
-	cfg.Content.Register(contentstore.Section{Prefix: Prefix, Verify: c.verify, Collect: c.collect})
-	return c
-}
+// New returns a Controller. Its Verify and Collect must be registered with the content store.
+func New(cfg Config) *Controller { return &Controller{cfg: cfg, store: cfg.Node.Store()} }
 
 func (c *Controller) settings() Settings { return cmp.Or(c.cfg.Settings(), Defaults) }
 
@@ -116,7 +130,7 @@ func (c *Controller) Warnings() []msg.Text {
 	return nil
 }
 
-// Password returns the restic password of a repository. derive is contentstore.Service.Key or its equivalent.
+// Password returns the restic password of a repository. derive is Content.Key or its equivalent.
 func Password(repository string, derive func(purpose string) ([]byte, error)) (string, error) {
 	key, err := derive("restic repository " + repository)
 	return hex.EncodeToString(key), err

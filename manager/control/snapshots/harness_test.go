@@ -74,9 +74,13 @@ func (f *fixture) start() {
 		Logger: logger,
 	})
 	f.Controller = snapshots.New(snapshots.Config{
-		Node:         f.Node.Node,
-		Content:      f.content,
-		Hosts:        f,
+		Node:    f.Node.Node,
+		Content: f.content,
+		Hosts:   f,
+		Retention: func() (snapshots.Retention, error) {
+			keep, err := f.content.Retention()
+			return snapshots.Retention{Uploads: keep.Uploads, InBackup: keep.InBackup}, err
+		},
 		HostWarnings: func(string) []msg.Text { return *f.warnings.Load() },
 		Settings:     func() snapshots.Settings { return *f.settings.Load() },
 		ClockRight:   func() bool { return true },
@@ -225,8 +229,7 @@ func (f *fixture) take(v state.VolumeRef) state.Snapshot {
 
 func (f *fixture) collect() {
 	f.T.Helper()
-	_, err := f.content.Collect(f.T.Context())
-	require.NoError(f.T, err)
+	require.NoError(f.T, f.Collect(f.T.Context()))
 }
 
 // query runs a query of the state.

@@ -243,8 +243,8 @@ func (l *leadership) adopt(ctx context.Context, repo *repository, found []state.
 	slices.SortFunc(found, func(a, b state.Snapshot) int { return b.Time.Compare(a.Time) })
 	for part := range slices.Chunk(found, maxAdopted) {
 		if _, err := l.cfg.Node.Propose(ctx, &state.SnapshotsAdopted{
-			Repository: state.SnapshotRepository{ID: repo.id, Volume: repo.volume, Owner: d.Owner, OwnerName: d.OwnerName,
-				ProjectTitle: d.ProjectTitle, DeletedAt: d.DeletedAt},
+			Repository: state.SnapshotRepository{ID: repo.id, Volume: repo.volume, Owner: d.Owner,
+				OwnerName: d.OwnerName, ProjectTitle: d.ProjectTitle, DeletedAt: d.DeletedAt},
 			Snapshots: part,
 		}); err != nil {
 			return err

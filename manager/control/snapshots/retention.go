@@ -62,7 +62,8 @@ func (l *leadership) expire(ctx context.Context, repo *repository) error {
 		}
 		list, err := tx.SnapshotsIn(repo.id)
 		if r.DeletedAt.IsZero() || c.At.Sub(r.DeletedAt) < settings.KeepDeleted {
-			c.Expired = slices.DeleteFunc(settings.Expired(list, c.At), func(id string) bool { return id == r.Latest.ID })
+			latest := func(id string) bool { return id == r.Latest.ID }
+			c.Expired = slices.DeleteFunc(settings.Expired(list, c.At), latest)
 			return err
 		}
 		for _, s := range list {

@@ -227,7 +227,8 @@ func (l *leadership) startFinalSnapshots() error {
 	})
 	for _, d := range held {
 		release := func() error {
-			_, err := l.cfg.Node.Propose(l.ctx, &state.VolumeDeletionReleased{Node: d.Node, ID: d.ID, Repository: d.Repository})
+			_, err := l.cfg.Node.Propose(l.ctx,
+				&state.VolumeDeletionReleased{Node: d.Node, ID: d.ID, Repository: d.Repository})
 			return err
 		}
 		u, gone := l.usageOf(&state.SnapshotRepository{ID: d.Repository, Volume: d.Volume})

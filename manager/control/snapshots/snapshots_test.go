@@ -92,12 +92,9 @@ func TestRestic_SnapshotPruneRestoreAndDamage(t *testing.T) {
 	for pack := range files(filepath.Join(dir, "data")) {
 		require.NoError(t, os.Remove(pack))
 	}
-	job, err := f.content.Verify(t.Context(), false)
-	require.NoError(t, err)
-	f.wait("the verification reports the damage", func() bool {
-		now, _ := f.content.Job(t.Context(), job.ID)
-		return strings.Contains(fmt.Sprint(now), "The snapshots of the volume Mice / data are damaged")
-	})
+	var problems msg.Text
+	require.NoError(t, f.Verify(t.Context(), nil, false, func(problem msg.Text) { problems = problem }))
+	require.Contains(t, problems.String(), "The snapshots of the volume Mice / data are damaged")
 	f.Do(&state.SnapshotsMaintained{Volume: v, Repository: second.Repository, Garbage: true})
 	f.Do(&state.SnapshotFailed{Volume: v, Repository: second.Repository}) // makes the prune urgent
 	f.collect()

@@ -132,7 +132,7 @@ func (l *leadership) backUp(ctx context.Context, server *server, s *state.Snapsh
 	}
 	job := transfer.TakeSnapshot{Volume: transfer.Volume{Project: s.Volume.Project, Name: s.Volume.Name},
 		Password: repo.password}
-	if _, err := repo.store.Stat(ctx, repo.key(snapshotFiles, u.record.Latest.ID)); err == nil && u.record.Damage == "" {
+	if ok, _ := repo.has(ctx, repo.key(snapshotFiles, u.record.Latest.ID)); ok && u.record.Damage == "" {
 		job.Parent = u.record.Latest.ID
 	}
 	pass := func() (err error) {
@@ -162,7 +162,8 @@ func (l *leadership) discard(server *server, r *state.SnapshotRepository) {
 	ctx, cancel := context.WithTimeout(l.ctx, cleanupTimeout)
 	defer cancel()
 	if err := server.undo(ctx); err != nil && l.ctx.Err() == nil {
-		_, noted := l.cfg.Node.Propose(l.ctx, &state.SnapshotsMaintained{Volume: r.Volume, Repository: r.ID, Garbage: true})
+		_, noted := l.cfg.Node.Propose(l.ctx,
+			&state.SnapshotsMaintained{Volume: r.Volume, Repository: r.ID, Garbage: true})
 		l.cfg.Logger.Warn("the files of a failed snapshot are left for garbage collection", "volume", r.Volume.Name,
 			"error", errors.Join(err, noted))
 	}

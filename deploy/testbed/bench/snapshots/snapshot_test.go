@@ -71,7 +71,8 @@ func BenchmarkSnapshot(b *testing.B) {
 	nodes, before := []*testbed.Node{c.Manager(1).Node, c.Agent(1).Node}, make(map[string]float64)
 	for _, node := range nodes {
 		before[node.Name] = memory(b, node, "VmRSS:")
-		require.NoError(b, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", node.PID()), []byte("5"), 0)) // resets the peak
+		// This resets the peak.
+		require.NoError(b, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", node.PID()), []byte("5"), 0))
 	}
 	random := rand.NewChaCha8([32]byte{})
 	for b.Loop() {
