@@ -62,7 +62,7 @@ func (j *job) run(ctx context.Context) error {
 			"version", j.order.Action))
 	}
 	state, o, err := act(j, engine.Limited(ctx, j.order.Spec.Timeout))
-	j.touchSizes()
+	j.touchSizes(ctx)
 	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) || j.needsImage {
 		return err
 	}

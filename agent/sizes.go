@@ -54,12 +54,15 @@ func (j *job) prepareDisk(ctx context.Context) {
 }
 
 // touchSizes has the meter look at what the order has changed.
-func (j *job) touchSizes() {
+func (j *job) touchSizes(ctx context.Context) {
 	var volumes []wire.VolumeRef
 	for _, v := range j.order.Spec.Volumes {
 		volumes = append(volumes, wire.VolumeRef{Project: j.order.Spec.Project, Name: v.Name})
 	}
 	j.agent.sizes.Touch(volumes...)
+	if j.order.Spec.Measure {
+		j.agent.sizes.AwaitRound(ctx)
+	}
 }
 
 // discard stops an app and frees its writable layer.

@@ -34,6 +34,7 @@ func (a *Agent) serveTransfer(ctx context.Context, invitation *wire.Stream, head
 	}
 	invitation.Close()
 	if err == nil {
+		a.sizes.MakeRoom(ctx) // an export or a move may be the only way to free a full disk
 		err = a.transferHandlers().Serve(ctx, conn)
 	}
 	if err != nil && ctx.Err() == nil {

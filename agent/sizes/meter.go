@@ -57,6 +57,8 @@ type Meter struct {
 	layers  map[string]*target // by Docker ID
 	low     bool
 	version uint64
+	// next is closed at the end of the next round that begins.
+	next chan struct{}
 }
 
 // New returns a Meter that is idle until the first call of Reports, so an older leader causes no work.
@@ -66,6 +68,7 @@ func New(e *engine.Engine, logger *slog.Logger) *Meter {
 		logger:  logger,
 		wanted:  make(chan struct{}),
 		poked:   make(chan struct{}, 1),
+		next:    make(chan struct{}),
 		volumes: make(map[wire.VolumeRef]*target),
 		layers:  make(map[string]*target),
 	}
@@ -89,8 +92,13 @@ func (m *Meter) Run(ctx context.Context) {
 			}
 			continue
 		}
-		err := withProbe(ctx, m.engine, m.measureWith)
-		if err != nil && ctx.Err() == nil && !errors.Is(err, engine.ErrUnavailable) {
+		worked := false // a restart of Docker ends a working helper container, too
+		err := withProbe(ctx, m.engine, func(ctx context.Context, p probe) {
+			if worked = p.reserve(ctx, 0) == nil; worked {
+				m.measureWith(ctx, p)
+			}
+		})
+		if err != nil && !worked && ctx.Err() == nil && !errors.Is(err, engine.ErrUnavailable) {
 			m.logger.Warn("measuring volumes and writable layers", "error", err)
 			m.engine.Warn("sizes",
 				"Disk limits are not enforced, because the agent cannot measure volumes. See its log.")
@@ -133,6 +141,19 @@ func (m *Meter) Touch(volumes ...wire.VolumeRef) {
 	select {
 	case m.poked <- struct{}{}:
 	default:
+	}
+}
+
+// AwaitRound waits briefly until what has changed so far is measured.
+func (m *Meter) AwaitRound(ctx context.Context) {
+	m.mu.Lock()
+	next := m.next
+	m.mu.Unlock()
+	m.Touch()
+	select {
+	case <-next:
+	case <-time.After(2 * roundWait):
+	case <-ctx.Done():
 	}
 }
 

@@ -79,6 +79,10 @@ func (r *rounds) changed(spaces []engine.Space) bool {
 
 // round reports whether all measurements are current.
 func (r *rounds) round(ctx context.Context, before []engine.Space) (complete bool) {
+	r.mu.Lock()
+	defer close(r.next)
+	r.next = make(chan struct{})
+	r.mu.Unlock()
 	if err := r.follow(ctx); err != nil {
 		r.logger.Debug("listing Docker containers for measuring", "error", err)
 		return true

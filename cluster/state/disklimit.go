@@ -85,7 +85,7 @@ func (tx *Tx) MaxFileSize(in *Instance) (*int64, error) {
 		if err != nil {
 			return nil, err
 		}
-		if size.MeasuredAt.IsZero() || !r.Filled && !exceeds(size.Bytes, size.Limit) {
+		if size.MeasuredAt.IsZero() || r.Epoch != v.record.Epoch || !r.Filled && !exceeds(size.Bytes, size.Limit) {
 			continue
 		}
 		if strikes = max(strikes, r.Strikes); strikes >= strikesForNoStart {

@@ -121,7 +121,7 @@ func (c *SizesMeasured) volumeChange(vs *Volumes, s SizeSample) (*sizeChange, er
 	old, _, recordErr := get[sizeRecord](vs.tx, change.bucket, change.key)
 	change.limit, err = vs.Limit(&v)
 	r := sizeRecord{Bytes: s.Bytes, At: s.At, sizeVerdict: old.sizeVerdict}
-	change.news = r.judge(s.Bytes, change.limit)
+	change.news, r.Epoch = r.judge(s.Bytes, change.limit), v.record.Epoch
 	r.Settling = r.Settling && len(change.writers) < len(s.Users)
 	r.Filled = r.Filled && c.LowDisk
 	switch {
@@ -153,6 +153,8 @@ func (c *SizesMeasured) layerChange(tx *Tx, s SizeSample) (*sizeChange, error) {
 	r := sizeRecord{Bytes: s.Bytes, At: s.At, DockerID: in.DockerID, sizeVerdict: old.sizeVerdict}
 	if change.news = r.judge(s.Bytes, change.limit); s.Filling {
 		change.news = sizeFillsDisk
+	} else if change.news == sizeGrown && !in.Active() {
+		change.news = sizeUnremarkable // it has stopped anyway
 	}
 	if change.news >= sizeGrown && (in.DiscardsLayer() || in.vacates()) {
 		return nil, errors.Join(err, recordErr)

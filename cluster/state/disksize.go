@@ -42,6 +42,8 @@ type sizeVerdict struct {
 	Settling bool `cbor:",omitempty"`
 	// Filled is set from the time a volume fills its host's disk until the host has enough space again.
 	Filled bool `cbor:",omitempty"`
+	// Epoch is that of the measured volume. A restore or an import may have freed the space since.
+	Epoch uint64 `cbor:",omitempty"`
 }
 
 // Size returns a volume's last recorded size and its limit.

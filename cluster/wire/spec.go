@@ -70,6 +70,8 @@ type Spec struct {
 	MaxFileSize *int64 `cbor:",omitempty"`
 	// Discard makes a stop remove the Docker container, too.
 	Discard bool `cbor:",omitempty"`
+	// Measure makes a stop wait briefly for the final sizes, so that they are known before the next start.
+	Measure bool `cbor:",omitempty"`
 }
 
 // HasMountAt reports whether a volume or a data mount is at exactly this path.

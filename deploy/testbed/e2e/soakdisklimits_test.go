@@ -34,7 +34,7 @@ func TestSoakDiskLimits_RepeatedStarts(t *testing.T) {
 			for _, file := range []string{"1", "2", "3"} {
 				ana.try("append", "/work/"+round+file, 1) // the stop may interrupt it
 			}
-			s.Wait(settling, "the stop", func() bool { return ana.own().Status == "failed" })
+			s.Wait(moment, "the stop", func() bool { return ana.own().Status == "failed" })
 		}
 		ana.awaitStop("it cannot write to files")
 		ana.open()

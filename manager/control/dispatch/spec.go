@@ -65,6 +65,7 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 			Port:    c.Port,
 			Timeout: time.Duration(c.Timeout) * time.Second,
 			Discard: c.DiscardsLayer(),
+			Measure: c.StoppedForDisk(),
 		}
 		if c.Action == state.Delete {
 			err = d.store.View(func(tx *state.Tx) error {
