@@ -29,6 +29,10 @@ func newClusterRecover() *cobra.Command {
 	return needsLinux("recover", "Recover the cluster from its last manager")
 }
 
+func newStoreRepositories() *cobra.Command {
+	return needsLinux("repositories", "List the restic repository and password of each volume")
+}
+
 // needsLinux accepts any flags and arguments, so that users see the explanation rather than a syntax error.
 func needsLinux(name, short string) *cobra.Command {
 	return &cobra.Command{

@@ -15,7 +15,7 @@ import (
 
 func newStore() *cobra.Command {
 	cmd := &cobra.Command{Use: "store", Short: "Manage the store of archived images and volume snapshots"}
-	cmd.AddCommand(newStoreStatus(), newStoreVerify(), newStoreMigrate(), newStoreReset())
+	cmd.AddCommand(newStoreStatus(), newStoreVerify(), newStoreMigrate(), newStoreReset(), newStoreRepositories())
 	return cmd
 }
 

@@ -104,6 +104,9 @@ func New(address string, c Config) (*Client, error) {
 	}, nil
 }
 
+// URL returns the path-style URL of the folder, with a trailing slash.
+func (b *Client) URL() string { return b.store + "/" + b.name + "/" + b.prefix }
+
 func (c Config) transport() http.RoundTripper {
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	return &http.Transport{

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -20,6 +21,7 @@ import (
 	"kiosc/cluster/blob/s3"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/manager/node/datadir"
 )
@@ -100,6 +102,7 @@ func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is
 const (
 	// markerKey is the object that identifies a store.
 	markerKey = "kiosc-store.json"
+	markerPurpose = "store marker"
 	// unused is the ID of every store that has never had content.
 	unused = "unused"
 )
@@ -119,7 +122,7 @@ type marker struct {
 
 // newMarker returns the marker of a new store of this site.
 func (s *Service) newMarker() (marker, error) {
-	fingerprint, err := s.Key("store marker")
+	fingerprint, err := s.Key(markerPurpose)
 	return marker{ID: rand.Text(), Cluster: s.cfg.ClusterID, Secret: hex.EncodeToString(fingerprint)}, err
 }
 
@@ -171,6 +174,24 @@ func (s *Service) checkOwner(p *place, m marker) error {
 			"directory or S3 prefix for each site.", p.name))
 	}
 	return err
+}
+
+// CheckOffline fails if a store does not belong to the site of a backup. It accepts a partial copy without a marker.
+func CheckOffline(ctx context.Context, store blob.Store, location string, tx *state.Tx, keys pki.Keys) error {
+	p := &place{Store: store, location: location, name: location}
+	m, err := p.marker(ctx)
+	if err != nil || m.ID == "" {
+		return err
+	}
+	fingerprint, err := DeriveKey(tx, keys, markerPurpose)
+	if err != nil && err != errTooEarly {
+		return err
+	}
+	if m.Secret != hex.EncodeToString(fingerprint) {
+		return fmt.Errorf("the backup has no key for the store at %s: it is of another site, or older than the store",
+			location)
+	}
+	return nil
 }
 
 // match fails unless the marker is that of the recorded store or of a successor. If no store is recorded, any store of
