@@ -135,6 +135,20 @@ groups:
         annotations:
           summary: The content store of {{ $labels.instance }} is nearly full
           description: Free disk space, or move the store with "kiosc store migrate".
+      - alert: KioscSnapshotOld
+        expr: max(kiosc_snapshot_age_seconds) > 2 * max(kiosc_snapshot_interval_seconds > 0)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A volume that is changing has missed its scheduled snapshots
+          description: '"kiosc volume ls" shows the latest snapshot of each volume.'
+      - alert: KioscSnapshotMissing
+        expr: max(kiosc_volumes_without_snapshot) > 0 and max(kiosc_snapshot_interval_seconds) > 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: Some volumes have no snapshot
+          description: '"kiosc volume ls" lists them, and "kiosc volume show" says why.'
       - alert: KioscWarnings
         expr: kiosc_warnings > 0 or kiosc_node_warnings > 0
         for: 15m

@@ -176,6 +176,25 @@ tests:
       - {expr: *firing, eval_time: 24m, exp_samples: []}
       - {expr: *firing, eval_time: 26m, exp_samples: [{labels: '{alertname="KioscStoreFull"}', value: 1}]}
 
+  - name: KioscSnapshotOld
+    interval: 1m
+    input_series: # the schedule is turned off after 200 minutes
+      - {series: 'kiosc_snapshot_age_seconds{instance="m1"}', values: 0+60x250}
+      - {series: 'kiosc_snapshot_interval_seconds{instance="m1"}', values: 3600+0x199 0+0x50}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 179m, exp_samples: []}
+      - {expr: *firing, eval_time: 182m, exp_samples: [{labels: '{alertname="KioscSnapshotOld"}', value: 1}]}
+      - {expr: *firing, eval_time: 210m, exp_samples: []}
+
+  - name: KioscSnapshotMissing
+    interval: 1m
+    input_series:
+      - {series: 'kiosc_volumes_without_snapshot{instance="m1"}', values: 0+0x9 1+0x150}
+      - {series: 'kiosc_snapshot_interval_seconds{instance="m1"}', values: 3600+0x160}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 129m, exp_samples: []}
+      - {expr: *firing, eval_time: 131m, exp_samples: [{labels: '{alertname="KioscSnapshotMissing"}', value: 1}]}
+
   - name: KioscWarnings
     interval: 1m
     input_series:

@@ -1,0 +1,65 @@
+package snapshots
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"kiosc/cluster/state"
+)
+
+var (
+	ageMetric = prometheus.NewDesc("kiosc_snapshot_age_seconds",
+		"Age of the oldest latest snapshot among the volumes that may have changed since; 0 if there is none.", nil, nil)
+	missingMetric = prometheus.NewDesc("kiosc_volumes_without_snapshot", "Volumes that have no snapshot.", nil, nil)
+	intervalMetric = prometheus.NewDesc("kiosc_snapshot_interval_seconds",
+		"Time between scheduled snapshots; 0 if they are off.", nil, nil)
+)
+
+// Collectors returns the metrics about the age of snapshots. They name no volume, because names can identify users.
+func (c *Controller) Collectors() []prometheus.Collector { return []prometheus.Collector{collector{c}} }
+
+type collector struct{ *Controller }
+
+func (collector) Describe(to chan<- *prometheus.Desc) {
+	to <- ageMetric
+	to <- missingMetric
+	to <- intervalMetric
+}
+
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	var age, interval time.Duration
+	missing := 0
+	err := c.store.View(func(tx *state.Tx) error {
+		volumes, err := tx.ExistingVolumes()
+		if err != nil || len(volumes) == 0 {
+			return err
+		}
+		inUse, err := volumesInUse(tx)
+		if err != nil {
+			return err
+		}
+		for _, v := range volumes {
+			r, _, err := tx.SnapshotRepository(v.VolumeRef, v.Repository)
+			switch {
+			case err != nil:
+				return err
+			case r.Latest.ID == "":
+				missing++
+			case inUse[v.VolumeRef] || !unchanged(&r, state.SnapshotSource{Epoch: v.Epoch}):
+				age = max(age, time.Since(r.Latest.Time))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		c.cfg.Logger.Error("the age of snapshots could not be read", "error", err)
+		return
+	}
+	if c.cfg.Content.ScheduledSnapshots() {
+		interval = c.settings().Interval
+	}
+	to <- prometheus.MustNewConstMetric(ageMetric, prometheus.GaugeValue, age.Seconds())
+	to <- prometheus.MustNewConstMetric(missingMetric, prometheus.GaugeValue, float64(missing))
+	to <- prometheus.MustNewConstMetric(intervalMetric, prometheus.GaugeValue, interval.Seconds())
+}
