@@ -108,7 +108,7 @@ func TestDisasterRecovery_RebuildsTheSite(t *testing.T) {
 		for _, args := range restic[1:] {
 			offline("restic", append(env, "RESTIC_CACHE_DIR="+t.TempDir()), args...)
 		}
-		lines, err := fs.ReadFile(os.DirFS(recovered), "lines")
+		lines, err := fs.ReadFile(os.DirFS(recovered), "volume/lines")
 		require.NoError(t, err)
 		require.Equal(t, want[fields[1]], string(lines))
 		require.NoError(t, os.RemoveAll(recovered))

@@ -133,14 +133,10 @@ func (l *leadership) adoptAll(ctx context.Context) error {
 	return err
 }
 
-// allRepositories returns the recorded repositories and those in the store, least recently pruned first.
-func (l *leadership) allRepositories(ctx context.Context) ([]state.SnapshotRepository, error) {
-	store, err := l.cfg.Content.Await(ctx)
-	if err != nil {
-		return nil, err
-	}
+// storedRepositories returns the repositories in the store by ID, with only their IDs and volumes.
+func storedRepositories(ctx context.Context, store blob.Store) (map[string]state.SnapshotRepository, error) {
 	found := make(map[string]state.SnapshotRepository)
-	err = store.List(ctx, Prefix, func(info blob.Info) error {
+	return found, store.List(ctx, Prefix, func(info blob.Info) error {
 		parts := strings.SplitN(strings.TrimPrefix(info.Key, Prefix), "/", 4)
 		if len(parts) == 4 && found[parts[2]].ID == "" {
 			r := state.SnapshotRepository{ID: parts[2], Volume: state.VolumeRef{Project: parts[0], Name: parts[1]}}
@@ -150,6 +146,15 @@ func (l *leadership) allRepositories(ctx context.Context) ([]state.SnapshotRepos
 		}
 		return nil
 	})
+}
+
+// allRepositories returns the recorded repositories and those in the store, least recently pruned first.
+func (l *leadership) allRepositories(ctx context.Context) ([]state.SnapshotRepository, error) {
+	store, err := l.cfg.Content.Await(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found, err := storedRepositories(ctx, store)
 	err = errors.Join(err, l.store.View(func(tx *state.Tx) error {
 		recorded, err := tx.SnapshotRepositories()
 		for _, r := range recorded {

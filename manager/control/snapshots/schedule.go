@@ -74,20 +74,25 @@ func unchanged(r *state.SnapshotRepository, source state.SnapshotSource) bool {
 	return r.Latest.ID != "" && !r.Changed && r.Latest.Epoch == source.Epoch
 }
 
+func volumesInUse(tx *state.Tx) (map[state.VolumeRef]bool, error) {
+	inUse := make(map[state.VolumeRef]bool)
+	return inUse, tx.EachInstance(func(in state.Instance) bool {
+		for _, v := range in.Volumes {
+			r := state.VolumeRef{Project: in.Project, Name: v.Name}
+			inUse[r] = inUse[r] || in.MayWrite()
+		}
+		return true
+	})
+}
+
 func (l *leadership) candidates() (list []candidate, err error) {
 	err = l.store.View(func(tx *state.Tx) error {
 		volumes, err := tx.ExistingVolumes()
 		if err != nil || len(volumes) == 0 || tx.FeatureLevel() < state.VolumeSnapshots {
 			return err
 		}
-		inUse := make(map[state.VolumeRef]bool)
-		if err := tx.EachInstance(func(in state.Instance) bool {
-			for _, v := range in.Volumes {
-				r := state.VolumeRef{Project: in.Project, Name: v.Name}
-				inUse[r] = inUse[r] || in.MayWrite()
-			}
-			return true
-		}); err != nil {
+		inUse, err := volumesInUse(tx)
+		if err != nil {
 			return err
 		}
 		for _, v := range volumes {
