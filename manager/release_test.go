@@ -91,6 +91,8 @@ func restoreReleaseData(t *testing.T, file string) {
 	require.NoError(t, err)
 	n := start(t, cfg)
 	n.wait("it is upgraded", func(s site.ClusterStatus) bool { return s.FeatureLevel == uint16(state.KnownLevel) })
+	_, err = n.m.ContentStore().Key("test")
+	require.NoError(t, err, "the site secret exists as soon as the level is reached")
 	for _, phase := range releasePhases {
 		paths, err := os.ReadFile(filepath.Join(filepath.Dir(file), phase+".json"))
 		require.NoError(t, err)

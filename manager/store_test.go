@@ -252,6 +252,7 @@ func TestStore_GrowsToThreeManagers(t *testing.T) {
 		filepath.Join(m1.cfg.DataDir, "raft"):  "must not overlap",
 		filepath.Join(m1.cfg.DataDir, "store"): "already at",
 		copied:                                 "already contains a content store",
+		filepath.Join(shared, "not/mounted"):   "does not exist",
 		"s3://bucket":                          "no credentials",
 	} {
 		in := client.StoreMigrateInput{Destination: destination}

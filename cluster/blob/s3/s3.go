@@ -121,6 +121,7 @@ func (c Config) transport() http.RoundTripper {
 		TLSClientConfig:     &tls.Config{RootCAs: c.CAs},
 		TLSHandshakeTimeout: dialTimeout,
 		DisableCompression:  true,
+		MaxIdleConnsPerHost: 16,
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -96,6 +97,16 @@ func (s *Service) newMigration(ctx context.Context, from *place, j *job) (*migra
 	case within(to.name, from.name) || within(from.name, to.name) ||
 		to.location != "" && within(to.name, filepath.Dir(s.defaultDir())):
 		return nil, errDestination("The destination must not overlap the current store or the data directory.")
+	}
+	if !s3.Is(to.location) {
+		// A directory is created only inside an existing one. At the top level, it is a typo or a missing mount.
+		parent := filepath.Dir(to.name)
+		if parent == "/" {
+			parent = to.name
+		}
+		if info, err := os.Stat(parent); err != nil || !info.IsDir() {
+			return nil, errDestination(msg.New("The directory %s does not exist. Create or mount it.", parent))
+		}
 	}
 	m := &migration{Service: s, job: j, from: &guarded{s, from}, to: to, verified: make(map[string]blob.Info)}
 	source, err := from.marker(ctx)
