@@ -46,7 +46,7 @@ func (h *health) with(sharing string) (names []string) {
 // Run checks the store and runs jobs until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	defer s.jobs.stop()
-	changed, stop := s.cfg.Node.Store().Watch(state.TopicContentStore)
+	changed, stop := s.cfg.Node.Store().Watch(state.TopicContentStore, state.TopicManagerSecrets)
 	defer stop()
 	nodes, stop := s.cfg.Node.Store().Watch(state.TopicNodes)
 	defer stop()

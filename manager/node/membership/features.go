@@ -30,7 +30,13 @@ func (n *Controller) raiseFeatures(ctx context.Context) error {
 		return err
 	}
 	// The secret comes first, so that every backup of a site with a content store has it.
-	if common >= state.LevelOf(&state.ContentStoreSet{}) && reached >= state.LevelOf(&state.ManagerSecretSet{}) {
+	if common >= state.LevelOf(&state.ContentStoreSet{}) {
+		secrets := &state.FeatureLevelReached{Level: state.LevelOf(&state.ManagerSecretSet{})}
+		if reached < secrets.Level {
+			if _, err := n.node.Propose(ctx, secrets); err != nil {
+				return err
+			}
+		}
 		if err := contentstore.CreateSecret(ctx, n.node, n.cfg.Keys); err != nil {
 			return err
 		}
