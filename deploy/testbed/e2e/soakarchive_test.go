@@ -75,7 +75,8 @@ func TestSoakImageArchive_LargeImage(t *testing.T) {
 
 	s.do("stop", id)
 	s.Machines.Docker("d1", "system", "prune", "--all", "--force")
-	s.CLI("container", "create", "Other", "--title", "App", "--repository", s.registry.Addr+"/large", "--tag", "1")
+	s.CLI("container", "create", "Other", "--title", "App", "--repository", s.registry.Addr+"/large", "--tag", "1",
+		"--container-port", "8080")
 	s.CLI("container", "start", "Other/App", "--wait=3m")
 	for i, after := range peaks() {
 		t.Logf("the %s has grown by %d MiB", []string{"manager", "agent"}[i], (after-before[i])>>20)

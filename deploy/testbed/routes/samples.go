@@ -210,7 +210,7 @@ var samples = []Sample{
 	{routes: write + `/quota/.*`, fields: "running=1000"},
 	{routes: `PATCH .*/quota/site`,
 		undo: `PATCH /containers/api/quota/site {"running":null,"cpus":null,"memory":null,"files":null,` +
-			`"volume_default":null,"volume_max":null,"layer_default":null,"layer_max":null}`},
+			`"images":null,"volume_default":null,"volume_max":null,"layer_default":null,"layer_max":null}`},
 	{routes: write + `image-allow-list`, fields: "patterns=localhost/*",
 		undo: `PUT /containers/api/image-allow-list {"patterns":[]}`},
 	{routes: `/data-mounts/.*.name`, fields: ":name={mount}"},

@@ -4,6 +4,8 @@ package routes_test
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -32,6 +34,10 @@ func TestUpgrade_EveryWriteRoute(t *testing.T) {
 			})
 			s := routes.Start(t, 3, released, target)
 			c := s.Cluster
+			store := t.TempDir() // shared through links, because the release rejects KIOSC_STORE
+			for _, m := range c.Managers() {
+				require.NoError(t, os.Symlink(store, filepath.Join(m.Dir, "store")))
+			}
 			level, last := c.Status().FeatureLevel, c.Leader()
 			first, second := c.Others(last)[0], c.Others(last)[1]
 

@@ -26,7 +26,7 @@ type Config struct {
 	Apps     *apps.Service
 	Sealer   auth.Sealer
 	Checker  Checker // nil disables lookups on Docker hosts
-	// Content returns the content store, or a user-facing error. Nil disables pushes.
+	// Content returns the content store, or a user-facing error.
 	Content func(context.Context) (blob.Store, error)
 	Logger  *slog.Logger
 }

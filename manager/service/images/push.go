@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"kiosc/cluster/blob"
+	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
@@ -63,8 +64,14 @@ func (s *Service) pushTarget(ctx context.Context, a auth.Actor, project string) 
 	if err := a.CheckIn(s.store, project, auth.ManageImages); err != nil {
 		return nil, err
 	}
-	if s.cfg.Content == nil {
-		return nil, fault.New(fault.Unavailable, "This site has no content store.")
+	err := s.store.View(func(tx *state.Tx) error {
+		if tx.FeatureLevel() < state.ImageArchive {
+			return consensus.ErrTooEarly
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return s.cfg.Content(ctx)
 }
