@@ -61,11 +61,13 @@ func TestQuotasOnTheCommandLine(t *testing.T) {
 	s.as("root")
 	set := s.ok("quota", "set", "Mice", "--running", "10", "--cpus", "2.5", "--memory", "8g")
 	require.Equal(t, "PROJECT  UUID                                  RUNNING  CPUS      MEMORY        SMALL FILES"+
-		"  IMAGES\n"+
-		"Mice     "+s.Project+"  0 of 10  0 of 2.5  0 B of 8 GiB  0 B          0 B\n", set)
+		"  IMAGES  EACH VOLUME  EACH LAYER\n"+
+		"Mice     "+s.Project+"  0 of 10  0 of 2.5  0 B of 8 GiB  0 B          0 B     -            -\n", set)
+	require.Contains(t, s.ok("quota", "set", "Mice", "--volume-default", "1g", "--volume-max", "2g"), "1 GiB, max. 2 GiB")
+	require.Contains(t, s.refused(2, "quota", "set", "Mice", "--layer-max", "big"), "--layer-max: Enter a size")
 	require.Contains(t, s.ok("quota", "set", "Mice", "--memory", "none"), "  0 of 10  0 of 2.5  0 B     0 B  ")
 	require.Contains(t, s.ok("quota", "set", "site", "--files", "100m"), "0 B of 100 MiB")
-	require.Regexp(t, `^PROJECT .+\nWhole site  - .+ 0 B of 100 MiB +0 B\nMice  .+ 0 of 10 `, s.ok("quota", "ls"))
+	require.Regexp(t, `^PROJECT .+\nWhole site  - .+ 0 B of 100 MiB +0 B +- +-\nMice  .+ 0 of 10 `, s.ok("quota", "ls"))
 	require.Contains(t, s.ok("quota", "ls", "--json"), `"title": "Whole site"`)
 	require.Contains(t, s.refused(2, "quota", "set", "Mice"), "at least one of the flags")
 	require.Contains(t, s.refused(2, "quota", "set", "Mice", "--running", "many"), "Enter a whole number, or none.")
