@@ -14,6 +14,9 @@ func (g *generator) relateSnapshots(v any) {
 		return r
 	}
 	switch c := v.(type) {
+	case *ContentStoreSet:
+		was, _ := g.tx.ContentStore()
+		c.WasID, c.WasFrozenBy = was.ID, was.FrozenBy
 	case *Snapshot:
 		c.ID, c.ExpiredAt = fmt.Sprintf("%x", sha256.Sum256([]byte(g.newID()))), time.Time{}
 	case *SnapshotRepositoryCreated:
