@@ -17,6 +17,11 @@ func (g *generator) relateSnapshots(v any) {
 	case *ContentStoreSet:
 		was, _ := g.tx.ContentStore()
 		c.WasID, c.WasFrozenBy = was.ID, was.FrozenBy
+	case *VolumesReported: // creates volumes, and second copies of them
+		if agents, _ := g.tx.Agents(); !g.awkward {
+			c.Node = oneOf(g, agents...).ID
+			c.Present = append(c.Present, volume(), VolumeRef{g.anyKey(bucketProjects), "data"})
+		}
 	case *Snapshot:
 		c.ID, c.ExpiredAt = fmt.Sprintf("%x", sha256.Sum256([]byte(g.newID()))), time.Time{}
 	case *SnapshotRepositoryCreated:
