@@ -25,6 +25,7 @@ type generator struct {
 	now     time.Time
 	ids     int
 	awkward bool // the current command has extreme values
+	favored []commandRow
 }
 
 func newGenerator(t testing.TB, seed uint64) *generator {
@@ -89,6 +90,9 @@ func (g *generator) command() (Command, []byte) {
 	row := oneOf(g, commandTable...)
 	if g.oneIn(2) {
 		row, _ = rowOf(oneOf(g, frequentCommands...))
+	}
+	if len(g.favored) > 0 && g.oneIn(4) {
+		row = oneOf(g, g.favored...)
 	}
 	c := row.new()
 	g.awkward = g.oneIn(5)

@@ -26,10 +26,10 @@ const sequenceLength = 1000
 
 func TestApply_RandomSequences_Whole(t *testing.T) {
 	effective, seeds := make(map[Kind]bool), 0
-	run := func() {
+	run := func(favored ...commandRow) {
 		seed := *firstSeed + uint64(seeds)
 		seeds++
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { runSequence(t, seed, effective) })
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { runSequence(t, seed, effective, favored) })
 	}
 	for end := time.Now().Add(*soak); seeds < testamount.Of(t, 16, 1) || time.Now().Before(end); {
 		run()
@@ -38,19 +38,21 @@ func TestApply_RandomSequences_Whole(t *testing.T) {
 	if seeds == 1 || *trace {
 		return
 	}
-	// A command that is always rejected is not tested. Some need rare states, and therefore more seeds.
+	// A command that is always rejected is not tested. Some need rare states, and therefore more seeds, in
+	// which they are favored.
 	for _, row := range commandTable {
 		for !effective[row.kind] && !row.is(skippable) {
 			require.Less(t, seeds, 100, "no %s changed the state; extend references, samples or relate", row.typ)
-			run()
+			run(row)
 		}
 	}
 }
 
 // runSequence applies one random sequence and marks the commands that changed the state. Every other sequence starts
 // at an earlier feature level and is upgraded halfway.
-func runSequence(t *testing.T, seed uint64, effective map[Kind]bool) {
+func runSequence(t *testing.T, seed uint64, effective map[Kind]bool, favored []commandRow) {
 	g, leader := newGenerator(t, seed), newReplica(t)
+	g.favored = favored
 	levels := map[int]FeatureLevel{0: KnownLevel}
 	if seed%2 == 0 {
 		levels = map[int]FeatureLevel{0: oneOf(g, 0, 4, KnownLevel-1), sequenceLength / 2: KnownLevel}
