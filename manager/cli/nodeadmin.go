@@ -257,9 +257,6 @@ func newNodeDrain() *cobra.Command {
 				if err := awaitDrain(cmd.Context(), &admin, out.ID, cmd.ErrOrStderr()); err != nil {
 					return err
 				}
-				if err := awaitImages(cmd.Context(), &admin, out.ID, cmd.ErrOrStderr()); err != nil {
-					return err
-				}
 				if err := admin.awaitMoved(cmd, out.Placed); err != nil {
 					return err
 				}
@@ -277,7 +274,7 @@ func newNodeDrain() *cobra.Command {
 
 // awaitDrain waits until the node has neither active containers nor volumes that can move, and reports changes.
 func awaitDrain(ctx context.Context, admin *connection, node string, progress io.Writer) error {
-	said, saidOfVolumes := "", ""
+	said, saidOfVolumes, saidOfImages := "", "", ""
 	for pause := new(pauses); ; pause.wait(ctx) {
 		n, err := admin.Node(ctx, node)
 		var volumes drainVolumes
@@ -291,8 +288,11 @@ func awaitDrain(ctx context.Context, admin *connection, node string, progress io
 			return fmt.Errorf("the drain has begun but can't be followed: %w", err)
 		case n.Availability != "drain":
 			return errors.New("somebody else has ended the drain")
-		case n.Active == 0 && !volumes.pending():
+		case n.Active == 0 && !volumes.pending() && n.ImageStep == "":
 			fmt.Fprint(progress, volumes.remainder())
+			if n.ImageWarning != "" { // no failure, because the host may be drained only for maintenance
+				fmt.Fprintln(progress, "Warning:", plain(n.ImageWarning))
+			}
 			return nil
 		}
 		if text := stillRuns(n, time.Now()); text != said && n.Active > 0 {
@@ -302,6 +302,10 @@ func awaitDrain(ctx context.Context, admin *connection, node string, progress io
 		if text := volumes.progress(); text != saidOfVolumes {
 			fmt.Fprint(progress, text)
 			saidOfVolumes = text
+		}
+		if n.ImageStep != saidOfImages && n.ImageStep != "" {
+			fmt.Fprintln(progress, plain(n.ImageStep))
+			saidOfImages = n.ImageStep
 		}
 	}
 }
