@@ -29,7 +29,8 @@ var manualPages = []struct {
 	{"manual", "Manual"}, {"cookbook", "Cookbook"}, {"visitors", "Visitors and instances"}, {"volumes", "Volumes"},
 	{"access", "Rights"}, {"operations", "Operations"}, {"settings", "Settings"}, {"cluster", "Clusters"},
 	{"upgrading", "Upgrading"}, {"web", "The web port"}, {"security", "Security"}, {"monitoring", "Monitoring"},
-	{"store", "Content store"}, {"disaster-recovery", "Disaster recovery"}, {"cli", "Commands"}, {"CHANGELOG", "Changes"},
+	{"store", "Content store"}, {"disaster-recovery", "Disaster recovery"},
+	{"cli", "Commands"}, {"CHANGELOG", "Changes"},
 }
 
 func (ui *UI) registerManual(app *fiber.App) {

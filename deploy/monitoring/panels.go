@@ -121,7 +121,8 @@ var rows = []row{
 			`time() - (max(kiosc_backup_last_timestamp_seconds) > 0)`)},
 		{title: "Snapshot age", unit: "s", queries: one(`max(kiosc_snapshot_age_seconds)`)},
 		{title: "Volumes without a snapshot", queries: one(`max(kiosc_volumes_without_snapshot)`)},
-		{title: "Content store available", queries: each(`kiosc_store_available{instance=~"$managers"}`, "{{instance}}")},
+		{title: "Content store available", queries: each(
+			`kiosc_store_available{instance=~"$managers"}`, "{{instance}}")},
 		{title: "Periodic tasks that fail", queries: each(`max by (task) (kiosc_task_last_failed) > 0`, "{{task}}")},
 		{title: "How long tasks take", unit: "s", queries: each(
 			`max by (task) (kiosc_task_last_duration_seconds)`, "{{task}}")},

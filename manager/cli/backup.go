@@ -235,7 +235,7 @@ func newRestore() *cobra.Command {
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "Restored cluster %s as of %s. Start it with: kiosc manager --data-dir %s\n",
 				header.ClusterID, clock(header.CreatedAt), v.DataDir)
-			fmt.Fprintln(cmd.ErrOrStderr(), "Set KIOSC_STORE to the site's content store to get images and volumes back.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "Set KIOSC_STORE to the content store to get images and volumes back.")
 			return nil
 		},
 	}

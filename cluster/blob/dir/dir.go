@@ -257,7 +257,8 @@ func (s Store) RemoveAbandoned(ctx context.Context, before time.Time) error {
 		return nil
 	}
 	for _, entry := range entries {
-		if info, statErr := stat(root, path.Join(tempDir, entry.Name())); statErr == nil && info.Modified.Before(before) {
+		info, statErr := stat(root, path.Join(tempDir, entry.Name()))
+		if statErr == nil && info.Modified.Before(before) {
 			err = errors.Join(err, root.Remove(info.Key))
 		}
 	}

@@ -10,7 +10,8 @@ import (
 
 var (
 	ageMetric = prometheus.NewDesc("kiosc_snapshot_age_seconds",
-		"Age of the oldest latest snapshot among the volumes that may have changed since; 0 if there is none.", nil, nil)
+		"Age of the oldest latest snapshot among the volumes that may have changed since; 0 if there is none.",
+		nil, nil)
 	missingMetric  = prometheus.NewDesc("kiosc_volumes_without_snapshot", "Volumes that have no snapshot.", nil, nil)
 	intervalMetric = prometheus.NewDesc("kiosc_snapshot_interval_seconds",
 		"Time between scheduled snapshots; 0 if they are off.", nil, nil)

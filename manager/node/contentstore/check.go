@@ -184,8 +184,9 @@ func (s *Service) reconcile(ctx context.Context, record state.ContentStore, m ma
 		return err
 	}
 	leading := s.cfg.Node.Leading()
-	abandoned := record.FrozenBy == s.cfg.Node.ID() && !s.jobs.running() ||
-		leading && record.FrozenBy != s.cfg.Node.ID() && !slices.ContainsFunc(h.others, func(m client.StoreManager) bool {
+	own := record.FrozenBy == s.cfg.Node.ID()
+	abandoned := own && !s.jobs.running() ||
+		leading && !own && !slices.ContainsFunc(h.others, func(m client.StoreManager) bool {
 			return m.ID == record.FrozenBy && m.Sharing != client.StoreUnknown
 		})
 	switch {

@@ -101,7 +101,7 @@ func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is
 
 const (
 	// markerKey is the object that identifies a store.
-	markerKey = "kiosc-store.json"
+	markerKey     = "kiosc-store.json"
 	markerPurpose = "store marker"
 	// unused is the ID of every store that has never had content.
 	unused = "unused"

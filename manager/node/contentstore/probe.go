@@ -94,7 +94,8 @@ func (s *Service) compare(ctx context.Context, h *health) (err error) {
 // others returns the other managers.
 func (s *Service) others() ([]consensus.Member, error) {
 	members, err := s.cfg.Node.Members()
-	return slices.DeleteFunc(slices.Clone(members), func(m consensus.Member) bool { return m.ID == s.cfg.Node.ID() }), err
+	self := func(m consensus.Member) bool { return m.ID == s.cfg.Node.ID() }
+	return slices.DeleteFunc(slices.Clone(members), self), err
 }
 
 func (s *Service) ask(ctx context.Context, members []consensus.Member, request probeRequest) []client.StoreManager {
