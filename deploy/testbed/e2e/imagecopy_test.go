@@ -105,6 +105,8 @@ func TestImageCopy_BetweenBothKinds(t *testing.T) {
 	// Nobody can start a copy by its tag.
 	names := s.Machines.Docker("d1", "images", "--format", "{{.Repository}}:{{.Tag}}", "kiosc.invalid/copy")
 	repository, tag, _ := strings.Cut(strings.Fields(names)[0], ":")
-	thief := s.Create("thief", map[string]any{"repository": repository, "tag": tag, "max_retries": 0})
-	require.Contains(t, s.FailingCLI("container", "start", thief, "--wait=2m"), "is reserved")
+	status, body := s.Request(http.MethodPost, "/containers/api/create/"+s.Project(),
+		map[string]any{"title": "thief", "repository": repository, "tag": tag, "container_port": 8080})
+	require.Equal(t, http.StatusBadRequest, status)
+	require.Contains(t, string(body), "is not allowed on this site")
 }
