@@ -188,7 +188,7 @@ func (ui *UI) snapshotRow(v *volumes.Volume, s *volumes.Snapshot) snapshotRow {
 	row := snapshotRow{
 		ID:         s.ID,
 		Short:      s.ID[:state.ShortSnapshotID],
-		Time:       ui.date(s.Time),
+		Time:       ui.moment(s.Time),
 		Size:       msg.Bytes(s.Bytes),
 		Files:      s.Files,
 		Reason:     snapshotReason(s.Reason),

@@ -186,6 +186,8 @@ func (ui *UI) volumeEntry(v *volumes.Volume) volumeEntry {
 		row.Size = msg.Bytes(*v.Size)
 	case !v.HasData():
 		row.Size = msg.Verbatim("–")
+	case v.Limit > 0:
+		row.Size = msg.New("%s of %s", "?", msg.Bytes(v.Limit))
 	}
 	if v.Latest != nil {
 		row.Snapshot = ui.date(v.Latest.Time)
