@@ -70,7 +70,7 @@ func volumeFateText(fate state.VolumeFate) (text msg.Text) {
 		text = msg.Join(" ", text, msg.New("These volumes are kept: %s.", strings.Join(fate.Kept, ", ")))
 	}
 	if len(fate.Personal) > 0 {
-		text = msg.Join(" ", text, msg.New("Personal volumes are kept until an administrator removes them: %s.",
+		text = msg.Join(" ", text, msg.New("Personal volumes are kept until their users delete them: %s.",
 			strings.Join(fate.Personal, ", ")))
 	}
 	return text
@@ -80,8 +80,8 @@ func volumeFateText(fate state.VolumeFate) (text msg.Text) {
 func keptVolumesText(fate state.VolumeFate) msg.Text {
 	text := volumeFateText(state.VolumeFate{Kept: fate.Kept})
 	if n := len(fate.Personal); n > 0 {
-		text = msg.Join(" ", text, msg.Plural(n, "%d personal volume is kept until an administrator removes it.",
-			"%d personal volumes are kept until an administrator removes them."))
+		text = msg.Join(" ", text, msg.Plural(n, "%d personal volume is kept until its user deletes it.",
+			"%d personal volumes are kept until their users delete them."))
 	}
 	return text
 }

@@ -34,7 +34,7 @@ func TestVolumes_ConfirmationsNameWhatIsDeleted(t *testing.T) {
 	s.OwnInstance(notebook, "guest")
 
 	require.Contains(t, s.get("owner", "/containers/delete/"+notebook).body, "These volumes are deleted with their "+
-		"data: course. These volumes are kept: both. Personal volumes are kept until an administrator removes them: "+
+		"data: course. These volumes are kept: both. Personal volumes are kept until their users delete them: "+
 		"w-{user}.")
 	require.Contains(t, s.choose("owner", "delete", []string{notebook, viewer}).body,
 		"These volumes are deleted with their data: both, course.")

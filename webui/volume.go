@@ -128,8 +128,8 @@ func (ui *UI) describeVolume(v *volumes.Volume) volumeContent {
 		InUse:       v.Status == client.VolumeInUse,
 		Member:      v.Member,
 		Conflicts:   v.Conflicts,
-		Deletion:    msg.New("Delete the volume %s? It has no snapshot, so its files cannot be recovered.", v.Pattern()),
 	}
+	c.Deletion = msg.New("Delete the volume %s? It has no snapshot, so its files cannot be recovered.", c.Name)
 	if v.Latest != nil {
 		c.Deletion = msg.New("Delete the volume %s? It can be recovered from a snapshot for a limited time.", c.Name)
 	}
@@ -222,8 +222,8 @@ func snapshotReason(reason state.SnapshotReason) msg.Text {
 func outageText(v *volumes.Volume) msg.Text {
 	switch v.Status {
 	case client.VolumeHostDown:
-		return msg.Join(" ", msg.New("The volume %s is on the Docker host %s, which is down.", v.Pattern(), v.Host.Name),
-			snapshotAgeText(v))
+		return msg.Join(" ", msg.New("The volume %s is on the Docker host %s, which is down.", v.Pattern(),
+			v.Host.Name), snapshotAgeText(v))
 	case client.VolumeLost:
 		return msg.Join(" ", msg.New("The volume %s is on no Docker host any more.", v.Pattern()), snapshotAgeText(v))
 	case client.VolumeDeleted:

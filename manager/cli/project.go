@@ -203,7 +203,7 @@ func newProjectRemove() *cobra.Command {
 			"undone. A project that has containers or small files is deleted with --force only. It is gone\n" +
 			"once the Docker hosts have removed its containers; with --wait the command waits for that.\n" +
 			"The volumes that its containers name are deleted, too. Personal and unused volumes stay on their\n" +
-			"Docker hosts until an administrator removes them.",
+			"Docker hosts until their users or an administrator delete them.",
 		Example: "  kiosc project rm \"Lab / Old mice\" --force --wait",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {

@@ -210,9 +210,10 @@ func listSnapshots(w io.Writer, all ...client.VolumeSnapshot) error {
 func newVolumeSnapshot() *cobra.Command {
 	var in client.SnapshotInput
 	cmd := volumeCommand(&cobra.Command{
-		Use:     "snapshot PROJECT VOLUME",
-		Short:   "Take a snapshot of a volume",
-		Long:    "Takes a snapshot and waits for it. Apps keep running unless --pause or their container says otherwise.",
+		Use:   "snapshot PROJECT VOLUME",
+		Short: "Take a snapshot of a volume",
+		Long: "Takes a snapshot and waits for it. Apps keep running unless --pause or their container\n" +
+			"says otherwise.",
 		Example: "  kiosc volume snapshot Mice course --pause",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, v volumeRef, _ []string) error {

@@ -15,8 +15,8 @@ import (
 	"kiosc/manager/client"
 )
 
-const transferHelp = "The command waits, shows the progress on standard error, and exits with 1 if the transfer fails\n" +
-	"or is canceled. Ctrl-C ends only the waiting; \"kiosc volume cancel\" cancels the transfer."
+const transferHelp = "The command waits, shows the progress on standard error, and exits with 1 if the transfer\n" +
+	"fails or is canceled. Ctrl-C ends only the waiting; \"kiosc volume cancel\" cancels the transfer."
 
 // transferCommand completes a command that starts a transfer and follows it.
 func transferCommand(cmd *cobra.Command,

@@ -170,7 +170,8 @@ func (*VolumeHosts) KeepDeleted() time.Duration { return KeepDeleted }
 
 // Take implements volumes.Snapshots.
 func (h *VolumeHosts) Take(ctx context.Context, v state.VolumeRef, _ string, pause bool) (s state.Snapshot, _ error) {
-	if _, err := h.Site.Node.Propose(ctx, &state.SnapshotRepositoryCreated{ID: uuid.NewString(), Volume: v}); err != nil {
+	created := &state.SnapshotRepositoryCreated{ID: uuid.NewString(), Volume: v}
+	if _, err := h.Site.Node.Propose(ctx, created); err != nil {
 		return s, err
 	}
 	var record state.Volume

@@ -24,7 +24,8 @@ func TestSoakVolumePages_FromAnOutageToErasure(t *testing.T) {
 	c.CLI("member", "add", "Demo", "ana", "guest")
 	ana, lobby := open(t, "http://"+c.Manager(1).Addr), "/containers/proxy/lobby/"+app
 	ana.visit("/")
-	ana.do(chromedp.SendKeys("#username", "ana"), chromedp.SendKeys("#password", password), chromedp.Click("form button"))
+	ana.do(chromedp.SendKeys("#username", "ana"), chromedp.SendKeys("#password", password),
+		chromedp.Click("form button"))
 	ana.shows("Demo")
 	ana.visit(lobby)
 	ana.until("the app opens", `!location.pathname.includes("/lobby/")`)

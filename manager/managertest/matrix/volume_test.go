@@ -130,8 +130,9 @@ func volumeActions(kind string, only []string, export, snapshot, update auth.Rig
 				_, err := c.Service.Volumes.Delete(c.ctx, a, v)
 				return err
 			}),
-			rest:  []string{"DELETE /volumes/api/delete" + path, "DELETE /volumes/api/conflict" + path + "/{copy host}"},
-			pages: []string{"POST /volumes/delete" + path, "POST /volumes/discard" + path + " conflict={copy host}"},
+			rest: []string{"DELETE /volumes/api/delete" + path, "DELETE /volumes/api/conflict" + path + "/{copy host}"},
+			pages: []string{"POST /volumes/delete" + path,
+				"POST /volumes/discard" + path + " conflict={copy host}"},
 		},
 	}
 	for i := range list {
@@ -148,7 +149,8 @@ func seeVolume(c *cell, a auth.Actor, v state.VolumeRef) error {
 
 func onVolume(kind string, do func(*cell, auth.Actor, state.VolumeRef) error) func(*cell, auth.Actor) error {
 	return func(c *cell, a auth.Actor) error {
-		if err := do(c, a, state.VolumeRef{Project: c.place.id, Name: c.id(kind)}); fault.CodeOf(err) != fault.Conflict {
+		err := do(c, a, state.VolumeRef{Project: c.place.id, Name: c.id(kind)})
+		if fault.CodeOf(err) != fault.Conflict {
 			return err
 		}
 		return nil

@@ -75,13 +75,14 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 			more = msg.New("So do %d more.", n.MoreApps)
 		}
 		return msg.New("Apps of %s move to another Docker host", project), join(msg.New("The Docker host %s is being "+
-			"drained. These apps move to another host with their volumes, if one can take them: %s.", n.About, strings.Join(n.Apps, ", ")), more,
+			"drained. These apps move to another host with their volumes, if one can take them: %s.", n.About,
+			strings.Join(n.Apps, ", ")), more,
 			msg.New("Each is away for a moment, once nobody uses it, or on %s UTC at the latest.",
 				msg.Time(n.Until.UTC(), "2006-01-02 15:04")))
 	case state.NoticeVolumeLost:
 		return msg.New("A volume of %s was lost", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
-			"The next start restores its latest snapshot. If it has none, the app gets an empty volume; if you need the "+
-				"data, contact an administrator first.")
+			"The next start restores its latest snapshot. If it has none, the app gets an empty volume; if you need "+
+				"the data, contact an administrator first.")
 	case state.NoticeVolumeReplaced:
 		return msg.New("A volume of %s was replaced", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"If you need the earlier data, restore a snapshot on the volume's page, or contact an administrator.")

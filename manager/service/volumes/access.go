@@ -113,7 +113,8 @@ func (in *access) snapshot(v *Volume) error {
 
 // restore lets administrators recover a personal volume, but not roll back one that works.
 func (in *access) restore(v *Volume) error {
-	unavailable := v.Status == client.VolumeHostDown || v.Status == client.VolumeLost || v.Status == client.VolumeDeleted
+	unavailable := v.Status == client.VolumeHostDown || v.Status == client.VolumeLost ||
+		v.Status == client.VolumeDeleted
 	if unavailable && in.actor.Administers() {
 		return nil
 	}

@@ -48,7 +48,8 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	defer end()
 	staging := transfer.Volume{Project: v.Project, Name: v.Name, Staging: uuid.NewString()}
 	// The files exist twice until the staging volume is removed.
-	err = s.upload(ctx, &host, transfer.ImportVolume{Volume: staging, MaxBytes: smallestLimit(v.Limit, free/2)}, archive)
+	job := transfer.ImportVolume{Volume: staging, MaxBytes: smallestLimit(v.Limit, free/2)}
+	err = s.upload(ctx, &host, job, archive)
 	if err == nil { // the upload may have taken hours
 		v, err = s.authorize(a, ref, (*access).importInto)
 	}
@@ -63,7 +64,8 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 		return nil, err
 	}
 	request := state.VolumeTransferRequested{ID: staging.Staging, Kind: state.TransferImport, To: host.ID}
-	t, err := s.request(ctx, a, &v, request, event(a, &v, "volume_import", "import an archive into the volume {volume}"))
+	t, err := s.request(ctx, a, &v, request,
+		event(a, &v, "volume_import", "import an archive into the volume {volume}"))
 	// After other errors, the transfer may have been committed, and must not lose its data halfway.
 	if code := fault.CodeOf(err); code == fault.Conflict || code == fault.Invalid {
 		s.removeStaging(ctx, host.ID, staging)

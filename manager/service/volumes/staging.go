@@ -36,7 +36,8 @@ func (s *streams) begin(user string) (end func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.total >= maxStreams || s.byUser[user] >= maxUserStreams {
-		return nil, fault.New(fault.TooMany, "Too many exports and imports are in progress. Try again when one has ended.")
+		return nil, fault.New(fault.TooMany, "Too many exports and imports are in progress. Try again "+
+			"when one has ended.")
 	}
 	if s.byUser == nil {
 		s.byUser = make(map[string]int)

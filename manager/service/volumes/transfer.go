@@ -213,9 +213,9 @@ func (s *Service) Restore(ctx context.Context, a auth.Actor, ref state.VolumeRef
 	if err := cmp.Or(s.cfg.Snapshots.Off(), s.checkOwnerKept(&v)); err != nil {
 		return nil, err
 	}
-	return s.request(ctx, a, &v, state.VolumeTransferRequested{Kind: state.TransferRestore, To: to, Snapshot: chosen.ID},
-		event(a, &v, "volume_restore",
-			msg.New("restore the volume {volume} from the snapshot %s", chosen.ID[:state.ShortSnapshotID])))
+	request := state.VolumeTransferRequested{Kind: state.TransferRestore, To: to, Snapshot: chosen.ID}
+	return s.request(ctx, a, &v, request, event(a, &v, "volume_restore",
+		msg.New("restore the volume {volume} from the snapshot %s", chosen.ID[:state.ShortSnapshotID])))
 }
 
 // finalTimeout limits the wait for the final snapshot of a deleted volume.
@@ -260,7 +260,8 @@ func (s *Service) Cancel(ctx context.Context, a auth.Actor, ref state.VolumeRef)
 	if !v.Transfer.Pending() {
 		return fault.New(fault.Conflict, "The volume has no transfer in progress.")
 	}
-	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.VolumeTransferCanceled{ID: v.Transfer.ID, At: timeline.Now()},
+	c := &state.VolumeTransferCanceled{ID: v.Transfer.ID, At: timeline.Now()}
+	_, err = timeline.Act[any](ctx, s.cfg.Timeline, c,
 		event(a, &v, "volume_cancel", "cancel the transfer of the volume {volume}"))
 	return err
 }

@@ -208,7 +208,9 @@ func (r *reader) detail(ref state.VolumeRef) (v Volume, err error) {
 	if err != nil {
 		return v, err
 	}
-	slices.SortFunc(repositories, func(a, b state.SnapshotRepository) int { return b.Latest.Time.Compare(a.Latest.Time) })
+	slices.SortFunc(repositories, func(a, b state.SnapshotRepository) int {
+		return b.Latest.Time.Compare(a.Latest.Time)
+	})
 	if len(repositories) > 0 && repositories[0].Latest.ID != "" && v.Status == client.VolumeNotCreated {
 		gone := r.deleted(info, &repositories[0])
 		gone.Transfer, gone.Limit = v.Transfer, v.Limit
@@ -217,7 +219,7 @@ func (r *reader) detail(ref state.VolumeRef) (v Volume, err error) {
 		if err != nil {
 			return v, err
 		}
-		v.FinalPending = repositories[0].Failure.Count == 0 && slices.ContainsFunc(held, func(d state.VolumeDeletion) bool {
+		v.FinalPending = slices.ContainsFunc(held, func(d state.VolumeDeletion) bool {
 			return d.Repository == repositories[0].ID && r.nodes[d.Node].Health != state.Down
 		})
 	}

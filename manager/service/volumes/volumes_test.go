@@ -316,7 +316,8 @@ func TestImport_LeavesNoStagingVolumeAfterAFailure(t *testing.T) {
 	}
 	require.ErrorContains(t, second(s.Import(ctx, owner, s.data, false, strings.NewReader(""))), "--force")
 	for _, name := range []string{"../etc", "a/b", "", strings.Repeat("a", 300)} {
-		refused(t, fault.NotFound, second(s.Import(ctx, owner, state.VolumeRef{Project: s.Project, Name: name}, true, nil)))
+		invalid := state.VolumeRef{Project: s.Project, Name: name}
+		refused(t, fault.NotFound, second(s.Import(ctx, owner, invalid, true, nil)))
 	}
 	unused := state.VolumeRef{Project: s.Project, Name: "unused-{user}"}
 	refused(t, fault.Conflict, second(s.Import(ctx, s.as("guest"), unused, false, nil)))
