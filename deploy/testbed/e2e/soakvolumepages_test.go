@@ -22,7 +22,7 @@ func TestSoakVolumePages_FromAnOutageToErasure(t *testing.T) {
 	app := c.Create("Notebook", map[string]any{"instances": "per user", "volumes": map[string]string{"w-{user}": "/w"}})
 	password := strings.TrimSpace(c.CLI("user", "add", "ana"))
 	c.CLI("member", "add", "Demo", "ana", "guest")
-	ana, lobby := open(t, "http://"+c.Manager(1).Addr), "/containers/proxy/lobby/"+app
+	ana, lobby := open(t, balance(t, c.Managers())), "/containers/proxy/lobby/"+app
 	ana.visit("/")
 	ana.do(chromedp.SendKeys("#username", "ana"), chromedp.SendKeys("#password", password),
 		chromedp.Click("form button"))
