@@ -2,6 +2,7 @@ package webui
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 
@@ -60,6 +61,9 @@ func (ui *UI) actOnVolume(act volumeAction) handler {
 
 // volumeRefused shows the reason on the volume's page, unless the visitor lacks a permission.
 func (ui *UI) volumeRefused(v *request, ref state.VolumeRef, err error) error {
+	if refused, ok := errors.AsType[*fault.Error](err); ok && len(refused.Fields) > 0 {
+		return err // the page's own forms send no invalid field
+	}
 	var text msg.Text
 	switch fault.CodeOf(err) {
 	case fault.Conflict, fault.Invalid, fault.NoRoom, fault.TooMany, fault.Unavailable:

@@ -185,7 +185,7 @@ var samples = []Sample{
 	{routes: `POST /volumes/snapshot/`, fields: "pause="},
 	{routes: `POST /volumes/restore/`, fields: "snapshot="},
 	{routes: `POST /volumes/move/`, fields: "host="},
-	{routes: `^(POST|DELETE) /volumes/(api/)?(move|delete)/`, Level: 6},
+	{routes: `^(POST|DELETE) /volumes/(api/)?(move|delete|snapshot)/`, Level: 6},
 	{routes: `GET /volumes/api/transfer/`, Refusal: "no move"},
 	{routes: `DELETE /volumes/api/transfer/|POST /volumes/cancel/`, Refusal: "no transfer"},
 	{routes: `/volumes/api/conflict/`, fields: ":host=simulated", Refusal: "no conflicting copy"},

@@ -51,6 +51,9 @@ func userError(err error) error {
 	if !strings.HasSuffix(text.String(), ".") {
 		text = msg.New("%s.", text)
 	}
+	if errors.Is(err, transfer.ErrUnsupported) { // retrying does not help
+		return fault.New(fault.Conflict, text)
+	}
 	return fault.New(fault.Unavailable, text)
 }
 

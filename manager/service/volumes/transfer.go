@@ -272,10 +272,18 @@ func (s *Service) Snapshot(ctx context.Context, a auth.Actor, ref state.VolumeRe
 	if err != nil {
 		return Snapshot{}, err
 	}
-	if err := checkReadable(&v); err != nil {
+	if err := cmp.Or(s.checkLevel(), checkReadable(&v)); err != nil {
 		return Snapshot{}, err
 	}
-	taken, err := s.cfg.Snapshots.Take(ctx, v.VolumeRef, a.User.ID, pause)
+	var taken state.Snapshot
+	off := s.cfg.Snapshots.OffOn(v.Host.ID)
+	if off == nil {
+		taken, err = s.cfg.Snapshots.Take(ctx, v.VolumeRef, a.User.ID, pause)
+	}
+	if off != nil || fault.CodeOf(err) == fault.Conflict {
+		why := msg.OfError(cmp.Or(off, err))
+		return Snapshot{}, fault.New(fault.Conflict, msg.New("No snapshot was taken. %s", why))
+	}
 	if err != nil {
 		return Snapshot{}, hostError(v.Host.Name, err)
 	}
