@@ -93,7 +93,7 @@ var administration = []struct{ command, event string }{
 // of projects, or that need an upstream site, a directory, a Docker host that answers, or a cluster that is new.
 var others = []string{"login", "logout",
 	"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "version",
-	"cluster recover",
+	"cluster recover", "volume", "image",
 	"project", "member", "file", "template", "link", "registry", "container", "sync run", "sync set", "docker prune",
 	"backup verify", "import", "debug", "notice ls", "notice read", "health", "user retire"}
 
