@@ -9,7 +9,6 @@
 package oci
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -76,8 +75,13 @@ func (c Config) Platform() string { return fmt.Sprintf("%.20s/%.20s", c.OS, c.Ar
 
 // ParseConfig reads an image's configuration.
 func ParseConfig(content []byte) (Config, error) {
-	file, err := v1.ParseConfigFile(bytes.NewReader(content))
-	switch {
+	// Decoded as a v1.ConfigFile, a long history would take a hundred times its size.
+	var file struct {
+		OS, Architecture string
+		RootFS           v1.RootFS
+		Config           struct{ ExposedPorts, Volumes map[string]struct{} }
+	}
+	switch err := json.Unmarshal(content, &file); {
 	case err != nil:
 		return Config{}, msg.Error(msg.New("the image's configuration is not valid: %s", err))
 	case file.RootFS.Type != "layers":

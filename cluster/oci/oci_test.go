@@ -161,3 +161,13 @@ func TestScan_MemoryIsIndependentOfTheLayers(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(size*3/4))
 }
+
+func TestParseConfig_HistoryTakesNoMemory(t *testing.T) {
+	config := []byte(`{"rootfs":{"type":"layers"},"history":[` + strings.Repeat("{},", oci.MaxConfig/4) + `{}]}`)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := oci.ParseConfig(config)
+	require.NoError(t, err)
+	runtime.ReadMemStats(&after)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(oci.MaxConfig))
+}

@@ -37,7 +37,11 @@ type Service struct {
 	store   *state.Store
 	cache   cache
 	uploads uploadCounter
+	// finishing is a semaphore for FinishPush.
+	finishing chan struct{}
 }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg: cfg, store: cfg.Node.Store()} }
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, store: cfg.Node.Store(), finishing: make(chan struct{}, maxFinishing)}
+}

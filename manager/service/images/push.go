@@ -27,6 +27,8 @@ const (
 	// These limit the concurrent uploads of a manager, each of which holds a buffer of the store.
 	maxUploads        = 16
 	maxProjectUploads = 4
+	// maxFinishing limits the configurations in memory. Further requests wait.
+	maxFinishing = 4
 	// A push waits up to collectPatience for garbage collection to release a blob.
 	collectPatience = 15 * time.Second
 	collectPoll     = 500 * time.Millisecond
@@ -45,6 +47,10 @@ func (s *Service) StartPush(ctx context.Context, a auth.Actor, project, name str
 	}
 	if len(blobs) == 0 || len(blobs) > oci.MaxLayers+1 {
 		return nil, fault.Field("blobs", msg.New("List the configuration and up to %d layers.", oci.MaxLayers))
+	}
+	// The command checks this too, but the Raft log would keep digests of any length.
+	if slices.ContainsFunc(blobs, func(b oci.Blob) bool { return !b.Valid() }) {
+		return nil, fault.Field("blobs", "Each blob needs a SHA-256 digest and its uncompressed size.")
 	}
 	uploads, err := s.reserve(ctx, project, name, blobs)
 	for _, u := range uploads {
@@ -152,6 +158,12 @@ func (s *Service) FinishPush(ctx context.Context, a auth.Actor, project, name, c
 	}
 	if name, err = state.PushedName(name); err != nil {
 		return Image{}, err
+	}
+	select {
+	case s.finishing <- struct{}{}:
+		defer func() { <-s.finishing }()
+	case <-ctx.Done():
+		return Image{}, ctx.Err()
 	}
 	blobs, err := s.uploaded(ctx, store, project, configDigest)
 	if err != nil {
