@@ -245,7 +245,9 @@ func (l *leadership) startFinalSnapshots() error {
 				if _, _ = l.cfg.Content.Await(ctx); l.OffOn(d.Node) == nil {
 					_, _ = l.take(ctx, u.record, state.SnapshotFinal, false) // it logs its failure
 				}
-				_ = release() // or else after the next attempt
+				if l.ctx.Err() == nil && l.cfg.Node.Leading() { // otherwise, the next leader repeats the attempt
+					_ = release() // or else after the next attempt
+				}
 			})
 		}
 	}

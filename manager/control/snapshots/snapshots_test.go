@@ -406,6 +406,34 @@ func TestDeletion_IsRecoverableUntilExpiryOrErasure(t *testing.T) {
 	require.Empty(t, query(f, (*state.Tx).RepositoriesOf, v))
 }
 
+func TestDeletion_FinalSnapshotSurvivesALeaderChange(t *testing.T) {
+	f := newFixture(t)
+	id, v := f.app("data")
+	f.junkRepository(v)
+	f.take(v)
+	reading := make(chan struct{})
+	f.behave(func(ctx context.Context, _ string, _ transfer.Job) error {
+		close(reading)
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	f.act(id, state.Delete, state.Deleted)
+	<-reading
+	f.resign()
+	require.NoError(t, f.Node.Sync(t.Context()))
+	f.View(func(tx *state.Tx) error {
+		released, err := tx.VolumeDeletions()
+		require.Empty(t, released)
+		return err
+	})
+
+	f.behave(uploadJunk)
+	f.lead()
+	f.wait("the next leader takes it", func() bool {
+		return query(f, (*state.Tx).DeletedVolumes, f.Project)[0].Latest.Reason == state.SnapshotFinal
+	})
+}
+
 func TestAdoption_AfterARestore(t *testing.T) {
 	f := newFixture(t)
 	volumes := make(map[string]state.VolumeRef)
