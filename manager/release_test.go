@@ -93,6 +93,8 @@ func restoreReleaseData(t *testing.T, file string) {
 	n.wait("it is upgraded", func(s site.ClusterStatus) bool { return s.FeatureLevel == uint16(state.KnownLevel) })
 	_, err = n.m.ContentStore().Key("test")
 	require.NoError(t, err, "the site secret exists as soon as the level is reached")
+	require.False(t, n.m.ContentStore().ImageArchive(), "an upgraded site must opt in")
+	require.False(t, n.m.ContentStore().ScheduledSnapshots(), "an upgraded site must opt in")
 	for _, phase := range releasePhases {
 		paths, err := os.ReadFile(filepath.Join(filepath.Dir(file), phase+".json"))
 		require.NoError(t, err)
