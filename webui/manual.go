@@ -27,6 +27,7 @@ var manualPages = []struct {
 	label msg.Text
 }{
 	{"manual", "Manual"}, {"cookbook", "Cookbook"}, {"visitors", "Visitors and instances"}, {"volumes", "Volumes"},
+	{"snapshots", "Snapshots"}, {"disk-limits", "Disk limits"}, {"image-archive", "Image archive"},
 	{"access", "Rights"}, {"operations", "Operations"}, {"settings", "Settings"}, {"cluster", "Clusters"},
 	{"upgrading", "Upgrading"}, {"web", "The web port"}, {"security", "Security"}, {"monitoring", "Monitoring"},
 	{"store", "Content store"}, {"disaster-recovery", "Disaster recovery"},
