@@ -102,6 +102,8 @@ func (tx *Tx) SnapshotSource(r *SnapshotRepository) (SnapshotSource, error) {
 	t, err := tx.TransferOf(r.Volume)
 	switch {
 	case err != nil:
+	case v.Partial:
+		err = v.CheckComplete()
 	case t.Locks() && !(t.InPlace() && t.Phase == TransferSwitching): // which saves the files that it will overwrite
 		err = fault.New(fault.Conflict, msg.New("The volume %s is being transferred. Try again afterwards.", v.Name))
 	case tx.AwaitsVolumesOf(v.Host) || tx.SnapshotAdoptionPending():
@@ -215,7 +217,7 @@ func (tx *Tx) HeldVolumeDeletions() (list []VolumeDeletion, err error) {
 func (tx *Tx) holdVolumeDeletion(v *Volume) error {
 	at := key(v.Host, v.deletionID(v.Host))
 	d, pending, err := get[VolumeDeletion](tx, bucketVolumeDeletions, at)
-	if err != nil || !pending || v.Repository == "" || !v.exists() {
+	if err != nil || !pending || v.Repository == "" || !v.exists() || v.Partial {
 		return err
 	}
 	tx.touch(TopicSnapshots)

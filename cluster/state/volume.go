@@ -38,6 +38,9 @@ type Volume struct {
 	Reserved bool `cbor:",omitempty"`
 	// Lost means that the data is gone, so the next volume with this name is a replacement.
 	Lost bool `cbor:",omitempty"`
+	// Partial means that a restore or an import has failed while overwriting the current copy. That copy is not mounted
+	// and gets no snapshots.
+	Partial bool `cbor:",omitempty"`
 	// Copies are the other nodes that have a volume with this name. Copies are never mounted.
 	Copies []string `cbor:",omitempty"`
 	// Stale are those of the Copies that belong to an earlier epoch. They do not replace a lost volume either.
@@ -50,6 +53,15 @@ type Volume struct {
 // exists reports whether the volume has a current copy.
 func (h *Volume) exists() bool { return h.Host != "" && !h.Lost && !h.Reserved }
 
+// CheckComplete returns a *fault.Error if the current copy is Partial.
+func (h *Volume) CheckComplete() error {
+	if !h.Partial || !h.exists() {
+		return nil
+	}
+	return fault.New(fault.Conflict, msg.New("The volume %s may be partly overwritten, because a restore or an import "+
+		"has failed. Restore, import or delete it.", h.Name))
+}
+
 // dropCopy forgets the second copy on a node.
 func (h *Volume) dropCopy(node string) {
 	on := func(id string) bool { return id == node }
@@ -58,7 +70,7 @@ func (h *Volume) dropCopy(node string) {
 
 // beginEpoch makes the data on a host the current copy.
 func (h *Volume) beginEpoch(tx *Tx, host string) {
-	h.Host = host
+	h.Host, h.Partial = host, false
 	if tx.FeatureLevel() >= Revisions {
 		h.Epoch++
 	}

@@ -27,7 +27,7 @@ type VolumeDeletion struct {
 // scheduleVolumeDeletion deletes a node's copy of a volume, even if stopped Docker containers mount it. It needs
 // feature level VolumeTransfers.
 func (tx *Tx) scheduleVolumeDeletion(node string, r VolumeRef) error {
-	if tx.raw(bucketNodes, []byte(node)) == nil {
+	if tx.raw(bucketNodes, []byte(node)) == nil || tx.holdsVolume(node, r) {
 		return nil
 	}
 	tx.touch(TopicPending)
@@ -52,6 +52,13 @@ func (tx *Tx) VolumeDeletions() (list []VolumeDeletion, err error) {
 // DeletesVolume reports whether a node has yet to delete a volume with this name.
 func (tx *Tx) DeletesVolume(node string, r VolumeRef) bool {
 	return tx.raw(bucketVolumeDeletions, key(node, r.deletionID(node))) != nil
+}
+
+// holdsVolume reports whether a node keeps a deleted volume with this name for its final snapshot. The deletion of a
+// successor, which cannot exist there yet, must not bypass that.
+func (tx *Tx) holdsVolume(node string, r VolumeRef) bool {
+	d, _, _ := get[VolumeDeletion](tx, bucketVolumeDeletions, key(node, r.deletionID(node)))
+	return d.Repository != ""
 }
 
 // endVolumeDeletion handles a report that belongs to no container. If the host could not delete the volume, its next
@@ -101,7 +108,8 @@ func (tx *Tx) OwnVolumes(in *Instance) (own []spec.VolumeMount, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(fate.Deleted, v.Name) && !slices.Contains(h.Copies, in.Node) && h.Repository == "" {
+		if slices.Contains(fate.Deleted, v.Name) && !slices.Contains(h.Copies, in.Node) && h.Repository == "" &&
+			!tx.holdsVolume(in.Node, h.VolumeRef) {
 			own = append(own, v)
 		}
 	}
@@ -123,7 +131,7 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 		if len(v.Containers) > 1 {
 			continue // the deletion of the others may still fail
 		}
-		if v.Home() != "" {
+		if v.Home() != "" && !tx.holdsVolume(v.Home(), v.VolumeRef) {
 			d := VolumeDeletion{ID: v.deletionID(v.Home()), Node: v.Home(), Volume: v.VolumeRef}
 			err = errors.Join(tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d), tx.holdVolumeDeletion(&v.record))
 		}

@@ -130,6 +130,63 @@ func TestVolumeTransfer_RestoreInPlaceCannotBeCanceledHalfway(t *testing.T) {
 	require.Empty(t, deletedOn)
 }
 
+func TestVolumeTransfer_PartlyOverwrittenGetsNoSnapshot(t *testing.T) {
+	f := newTransferFixture(t)
+	create := &state.SnapshotRepositoryCreated{ID: volumeUser, Volume: transferred}
+	f.requestTransfer("t1", state.TransferRestore, "")
+	f.advanceTransfer("t1", state.TransferCopying, state.TransferSwitching)
+	f.evicted()
+	require.True(t, f.advanceTransfer("t1", state.TransferReplacing))
+	f.must(&state.VolumeTransferFailed{ID: "t1", At: t0})
+	f.refused(fault.Conflict, create)
+
+	f.requestTransfer("t2", state.TransferMove, "n2")
+	require.True(t, f.advanceTransfer("t2", state.TransferCopying, state.TransferSwitching, state.TransferDone))
+	f.refused(fault.Conflict, create)
+
+	f.requestTransfer("t3", state.TransferRestore, "")
+	require.True(t, f.advanceTransfer("t3", state.TransferCopying, state.TransferSwitching, state.TransferReplacing,
+		state.TransferDone))
+	f.must(create)
+}
+
+func TestVolumeDeleted_AgainKeepsTheFinalSnapshot(t *testing.T) {
+	for name, again := range map[string]func(*fixture){
+		"alone": func(f *fixture) {
+			f.completeAction(state.Stop, state.Exited)
+			f.must(&state.VolumeDeleted{Volume: transferred, At: t0})
+		},
+		"with its container": func(f *fixture) {
+			require.Empty(f, f.own("c1"))
+			f.completeAction(state.Delete, state.Deleted)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newTransferFixture(t)
+			f.must(&state.SnapshotRepositoryCreated{ID: volumeUser, Volume: transferred})
+			f.completeAction(state.Stop, state.Exited)
+			f.must(&state.VolumeDeleted{Volume: transferred, At: t0})
+			f.must(&state.ActionRequested{Container: "c1", Action: state.Start, Time: t0})
+			require.True(t, f.placeable("n1"), "the start reserves the name, and waits for the deletion")
+			again(f)
+			f.view(func(tx *state.Tx) error {
+				held, err := tx.HeldVolumeDeletions()
+				require.Len(t, held, 1)
+				return err
+			})
+		})
+	}
+}
+
+// completeAction requests an action for c1, and reports its result from n1.
+func (f *fixture) completeAction(action state.Action, result state.State) {
+	f.Helper()
+	f.must(&state.ActionRequested{Container: "c1", Action: action, Time: t0})
+	in, _ := f.instance("c1")
+	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: in.Generation, Seq: 100, Done: true,
+		State: result, Time: t0})
+}
+
 func TestVolumeTransfer_FailoverKeepsAConflictThatIsNeverMounted(t *testing.T) {
 	f := newTransferFixture(t)
 	f.must(&state.NodeHealthChanged{Node: "n1", Health: state.Down, At: t0})

@@ -104,7 +104,7 @@ func (t *VolumeTransfer) commit(tx *Tx, at time.Time) error {
 		h := v.record
 		h.beginEpoch(tx, t.To)
 		h.Owner, h.Reserved, h.Lost = v.Owner.ID, false, false
-		h.Stale = slices.Clone(h.Copies)
+		h.Stale, h.Partial = slices.Clone(h.Copies), v.record.Partial && t.Kind == TransferMove
 		switch {
 		case t.Kind == TransferMove:
 			err = errors.Join(err, tx.scheduleVolumeDeletion(t.From, r))
@@ -170,6 +170,10 @@ func (t *VolumeTransfer) fail(tx *Tx, reason msg.Text, at time.Time) (err error)
 		v, unreadable := tx.Volume(r)
 		if err = errors.Join(err, unreadable); t.fills(t.To) && !(v.exists() && v.Host == t.To) {
 			err = errors.Join(err, tx.scheduleVolumeDeletion(t.To, r))
+		}
+		if t.Phase == TransferReplacing && v.exists() && v.Host == t.To {
+			v.Partial = true
+			err = errors.Join(err, v.save(tx))
 		}
 	}
 	if t.Phase == TransferReplacing {

@@ -246,6 +246,9 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 		if tx.DeletesVolume(c.Node, r) || moved {
 			return nil, errVolumeBusy
 		}
+		if err := v.CheckComplete(); err != nil {
+			return nil, msg.Error(sentence(err), errSpec)
+		}
 		if list[i].Exists, err = tx.VolumeExists(r); err != nil {
 			return nil, err
 		}

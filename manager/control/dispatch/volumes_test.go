@@ -8,8 +8,10 @@ import (
 
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
+	"kiosc/manager/control/dispatch"
 	"kiosc/manager/managertest/memory"
 )
 
@@ -169,6 +171,33 @@ func TestVolumes_RemovedOutsideKiosc(t *testing.T) {
 		f.actAndWait("c1", state.Start)
 		f.inventories()
 		f.requireNotified(state.NoticeVolumeReplaced, state.NoticeVolumeLost, state.NoticeVolumeReplaced)
+	})
+}
+
+func TestVolumes_PartlyOverwrittenIsNotMounted(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.m1.stop()
+		f.m1 = f.manager("m2", func(cfg *dispatch.Config) { cfg.Transfers = cfg.Agents.(transfer.Runner) })
+		f.m1.lead()
+		d1 := f.volumeHost("d1")
+		session := f.connect(d1)
+		f.made("c1", mounting("data"))
+		f.actAndWait("c1", state.Start, state.Stop)
+		session.Close()
+		memory.Pass(time.Second)
+		f.Do(&state.VolumeTransferRequested{ID: "t1", Volume: state.VolumeRef(dataVolume), Kind: state.TransferImport,
+			To: "d1", At: time.Now()})
+		for _, phase := range []state.TransferPhase{state.TransferCopying, state.TransferSwitching,
+			state.TransferReplacing} {
+			require.Equal(t, true, f.Do(&state.VolumeTransferAdvanced{ID: "t1", Phase: phase, At: time.Now()}))
+			memory.Pass(time.Millisecond)
+		}
+		f.actAndWait("c1", state.Start)
+		memory.Pass(3 * memory.Grace) // the transfer fails with its host
+		f.connect(d1)
+		memory.Pass(5 * time.Second)
+		require.Contains(t, f.log("c1"), "The volume data may be partly overwritten, because a restore or an import has "+
+			"failed. Restore, import or delete it.")
 	})
 }
 

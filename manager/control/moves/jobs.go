@@ -89,11 +89,16 @@ func (e *execution) restore(ctx context.Context) error {
 
 // saveCurrent takes a snapshot of the data that is about to be overwritten, so that a mistake can be undone.
 func (e *execution) saveCurrent(ctx context.Context) error {
-	if e.Snapshots.OffOn(e.t.From) != nil {
-		return nil
+	var current state.Volume
+	err := e.Store.View(func(tx *state.Tx) (err error) {
+		current, err = tx.Volume(e.t.Refs()[0])
+		return err
+	})
+	if err != nil || current.Partial || e.Snapshots.OffOn(e.t.From) != nil {
+		return err
 	}
 	e.progress.begin("Taking a snapshot of the current files.")
-	_, err := e.Snapshots.Take(ctx, e.t.Refs()[0], "", false)
+	_, err = e.Snapshots.Take(ctx, e.t.Refs()[0], "", false)
 	return err
 }
 
