@@ -25,6 +25,8 @@ const (
 	// CondemnedLife is how long condemned blobs cannot be uploaded, if their collector dies.
 	CondemnedLife  = 10 * time.Minute
 	maxBlobUploads = 1024 // of a project
+	// maxUnfinishedBytes limits the unfinished pushes of a project that has no image quota.
+	maxUnfinishedBytes = 50 << 30
 )
 
 // BlobUpload reserves a blob of an image that is not recorded yet, so that garbage collection keeps it.
@@ -41,7 +43,8 @@ var ErrCollecting = fault.New(fault.Unavailable, "The content store is being cle
 // ErrNoUpload rejects a blob that no upload has announced.
 var ErrNoUpload = fault.New(fault.Conflict, "The upload has expired or was never started. Push the image again.")
 
-// ImageUploadStarted reserves the blobs of an image. If other uploads of the project exhaust its quota, it drops them.
+// ImageUploadStarted reserves the blobs of an image. If other uploads of the project exhaust its quota, it drops the
+// reservations of blobs that were not sent. The others take space in the store, so they count until they expire.
 // Applied, it returns a BlobUpload for each blob, which reveals nothing about other projects.
 type ImageUploadStarted struct {
 	Project, Name string
@@ -60,14 +63,8 @@ func (c *ImageUploadStarted) apply(tx *Tx) (any, error) {
 	if err := errors.Join(doomedErr, ownedErr, uploadsErr); err != nil {
 		return nil, err
 	}
-	all := slices.Clone(c.Blobs)
-	for _, u := range uploads {
-		all = append(all, u.Blob)
-	}
-	if len(all) > maxBlobUploads || c.Pushed && tx.checkImageQuota(c.Project, all) != nil {
-		if err := tx.clear(bucketBlobUploads, key(c.Project, "")); err != nil {
-			return nil, err
-		}
+	if err := c.makeRoom(tx, uploads); err != nil {
+		return nil, err
 	}
 	var list []BlobUpload
 	for _, b := range c.Blobs {
@@ -83,7 +80,32 @@ func (c *ImageUploadStarted) apply(tx *Tx) (any, error) {
 	return list, nil
 }
 
-// ImageBlobStored records that a project has sent the content of a reserved blob.
+func (c *ImageUploadStarted) makeRoom(tx *Tx, uploads []BlobUpload) (err error) {
+	all := slices.Clone(c.Blobs)
+	var unsent []string
+	for _, u := range uploads {
+		switch at := slices.IndexFunc(c.Blobs, func(b oci.Blob) bool { return b.Digest == u.Digest }); {
+		case at < 0:
+			if all = append(all, u.Blob); !u.Stored {
+				unsent = append(unsent, u.Digest)
+			}
+		case u.Stored && u.Blob != c.Blobs[at]:
+			return fault.Field("blobs", "Each blob needs a SHA-256 digest and its uncompressed size.")
+		}
+	}
+	if c.Pushed && len(all)-len(unsent) > maxBlobUploads {
+		return fault.New(fault.Conflict, "This project has too many unfinished pushes. They expire within two days.")
+	}
+	if len(all) > maxBlobUploads || c.Pushed && tx.checkImageQuota(c.Project, all) != nil {
+		for _, digest := range unsent {
+			err = errors.Join(err, tx.delete(bucketBlobUploads, key(c.Project, digest)))
+		}
+	}
+	return err
+}
+
+// ImageBlobStored records that a project has sent the content of a blob, even if another push has dropped its
+// reservation meanwhile.
 type ImageBlobStored struct {
 	Project string
 	Blob    oci.Blob
@@ -91,8 +113,7 @@ type ImageBlobStored struct {
 }
 
 func (c *ImageBlobStored) apply(tx *Tx) (any, error) {
-	reserved, err := tx.BlobUploads(c.Project, []string{c.Blob.Digest})
-	if err != nil || reserved[0].Blob != c.Blob {
+	if _, ok, err := tx.Project(c.Project); err != nil || !ok || !c.Blob.Valid() {
 		return nil, cmp.Or[error](err, ErrNoUpload)
 	}
 	return nil, tx.put(bucketBlobUploads, key(c.Project, c.Blob.Digest), BlobUpload{c.Blob, true, c.At})
@@ -181,17 +202,18 @@ func (tx *Tx) checkImageUpload(project, name string, blobs []oci.Blob, pushed bo
 	return tx.checkImageQuota(project, blobs)
 }
 
-// PushedBytes returns the size of a project's pushed images, or of all if project is empty. Each blob counts once.
+// PushedBytes returns the size of a project's pushed images and unfinished pushes, or of all if project is empty. Each
+// blob counts once.
 func (tx *Tx) PushedBytes(project string) (int64, error) {
-	used, _, err := tx.pushedBytes(project, "", nil)
+	used, _, _, err := tx.pushedBytes(project, "", nil)
 	return used, err
 }
 
-// pushedBytes also returns how much some blobs of a project would add. Between projects, a blob counts for each, so
-// that the site's quota does not reveal what others have.
-func (tx *Tx) pushedBytes(scope, project string, blobs []oci.Blob) (used, more int64, err error) {
+// pushedBytes also returns the share of unfinished pushes, and how much some blobs of a project would add. Between
+// projects, a blob counts for each, so that the site's quota does not reveal what others have.
+func (tx *Tx) pushedBytes(scope, project string, blobs []oci.Blob) (used, unfinished, more int64, err error) {
 	type owned struct{ project, digest string }
-	seen := make(map[owned]bool)
+	seen, archived := make(map[owned]bool), make(map[owned]bool)
 	count := func(project string, blobs []oci.Blob) (size int64) {
 		for _, b := range blobs {
 			if !seen[owned{project, b.Digest}] {
@@ -207,10 +229,20 @@ func (tx *Tx) pushedBytes(scope, project string, blobs []oci.Blob) (used, more i
 	err = each(tx, bucketArchivedImages, prefix, func(_ []byte, i ArchivedImage) bool {
 		if i.Pushed {
 			used += count(i.Project, i.Blobs())
+			return true
+		}
+		for _, b := range i.Blobs() {
+			archived[owned{i.Project, b.Digest}] = true
 		}
 		return true
 	})
-	return used, count(project, blobs), err
+	err = errors.Join(err, each(tx, bucketBlobUploads, prefix, func(k []byte, u BlobUpload) bool {
+		if of, _, _ := bytes.Cut(k, []byte{0}); u.Stored && !archived[owned{string(of), u.Digest}] {
+			unfinished += count(string(of), []oci.Blob{u.Blob})
+		}
+		return true
+	}))
+	return used + unfinished, unfinished, count(project, blobs), err
 }
 
 func (tx *Tx) checkImageQuota(project string, blobs []oci.Blob) error {
@@ -221,17 +253,29 @@ func (tx *Tx) checkImageQuota(project string, blobs []oci.Blob) error {
 		q, _, err := tx.QuotaOf(of.key)
 		if err != nil {
 			return err
-		} else if q.ImageBytes == nil {
+		} else if q.ImageBytes == nil && of.scope == "" {
 			continue
 		}
-		used, more, err := tx.pushedBytes(of.scope, project, blobs)
-		if err != nil {
+		used, unfinished, more, err := tx.pushedBytes(of.scope, project, blobs)
+		var why msg.Text
+		switch {
+		case err != nil:
 			return err
-		} else if more > 0 && used+more > *q.ImageBytes {
-			return fault.New(fault.Conflict, msg.New("The image quota of %s is exceeded: this image adds %s, and %s "+
-				"of %s are used. Remove an image, or ask an administrator for more.", of.whose, msg.Bytes(more),
-				msg.Bytes(used), msg.Bytes(*q.ImageBytes)))
+		case more > 0 && q.ImageBytes == nil && unfinished+more > maxUnfinishedBytes:
+			why = msg.New("A push can add up to %s, unless an administrator sets an image quota for the project.",
+				msg.Bytes(int64(maxUnfinishedBytes)))
+		case more > 0 && q.ImageBytes != nil && used+more > *q.ImageBytes:
+			why = msg.New("The image quota of %s is exceeded: this image adds %s, and %s of %s are used. Remove an "+
+				"image, or ask an administrator for more.", of.whose, msg.Bytes(more), msg.Bytes(used),
+				msg.Bytes(*q.ImageBytes))
+		default:
+			continue
 		}
+		if unfinished > 0 {
+			why = msg.Join(" ", why, msg.New("Unfinished pushes use %s of that, and expire within two days.",
+				msg.Bytes(unfinished)))
+		}
+		return fault.New(fault.Conflict, why)
 	}
 	return nil
 }

@@ -160,7 +160,8 @@ func TestImagePush_KeepsToTheAllowListAndQuotas(t *testing.T) {
 	require.Contains(t, s.refused(1, "image", "push", "Mice", sized("kiosc.invalid/copy:1", "a")), "is not allowed")
 
 	s.ok("quota", "set", "Mice", "--images", "10k")
-	s.UploadImage(s.Project, ocitest.Image{Name: "abandoned", Layers: []string{strings.Repeat("x", 6<<10)}})
+	s.UploadImage(s.Project, ocitest.Image{Name: "resumed", Layers: []string{strings.Repeat("a", 6<<10)}})
+	require.Contains(t, s.refused(1, "image", "push", "Mice", sized("lab/b:1", "b")), "Unfinished pushes use")
 	s.push("Mice", sized("lab/a:1", "a"))
 	s.push("Mice", sized("lab/same:1", "a"))
 	require.Contains(t, s.refused(1, "image", "push", "Mice", sized("lab/b:1", "b")), "image quota of this project")

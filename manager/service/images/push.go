@@ -32,6 +32,8 @@ const (
 	// A push waits up to collectPatience for garbage collection to release a blob.
 	collectPatience = 15 * time.Second
 	collectPoll     = 500 * time.Millisecond
+	// recordTimeout limits the commit of a stored blob.
+	recordTimeout = 30 * time.Second
 )
 
 // StartPush reserves the configuration and the layers of an image, and returns the digests that must be uploaded. What
@@ -123,6 +125,9 @@ func (s *Service) PushBlob(ctx context.Context, a auth.Actor, project, digest st
 	if err != nil {
 		return fault.Field("file", msg.New("The upload is incomplete or damaged: %s.", err))
 	}
+	// The blob counts towards the quota even if the client has left.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
 	_, err = s.cfg.Node.Propose(ctx,
 		&state.ImageBlobStored{Project: project, Blob: uploads[0].Blob, At: timeline.Now()})
 	return err

@@ -16,6 +16,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/oci/ocitest"
+	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
@@ -73,4 +74,42 @@ func TestFinishPush_LimitsConfigurationsInMemory(t *testing.T) {
 	defer cancel()
 	require.Error(t, finish(ctx))
 	require.Empty(t, store.reading, "a further request waits before it reads")
+}
+
+func TestStartPush_CountsAbandonedPushes(t *testing.T) {
+	t.Parallel()
+	s := managertest.New(t, service.Config{})
+	s.Fill()
+	start := func(blobs ...oci.Blob) error {
+		_, err := s.Service.Images.StartPush(t.Context(), auth.Operator(), s.Project, "app:1", blobs)
+		return err
+	}
+	sized := func(name string, size int64) oci.Blob {
+		return oci.Blob{Digest: oci.BlobOf([]byte(name)).Digest, Size: size}
+	}
+	stored := func(b oci.Blob) { s.Do(&state.ImageBlobStored{Project: s.Project, Blob: b, At: time.Now().UTC()}) }
+	expire := func() { s.Do(&state.ImageBlobsCondemned{At: time.Now().UTC().Add(2 * state.BlobUploadLife)}) }
+
+	a, b := sized("a", 30<<30), sized("b", 30<<30)
+	require.NoError(t, start(a))
+	require.NoError(t, start(b), "a was only announced")
+	stored(b)
+	require.ErrorContains(t, start(a), "Unfinished pushes", "without a quota")
+	require.Error(t, start(sized("b", 1)), "another size does not replace the record")
+	require.NoError(t, start(b), "the push can be resumed")
+	expire()
+	require.ErrorContains(t, start(a, b), "A push can add", "a single push")
+
+	a, b = sized("a", 6<<10), sized("b", 6<<10)
+	for _, scope := range []string{"", s.Project} {
+		s.Do(&state.QuotaSet{Project: scope, Quota: state.Quota{ImageBytes: new(int64(10 << 10))}})
+		require.NoError(t, start(a))
+		require.NoError(t, start(b))
+		stored(a) // its upload was in progress
+		require.ErrorContains(t, start(b), "image quota")
+		require.ErrorContains(t, start(b), "Unfinished pushes")
+		expire()
+		require.NoError(t, start(b))
+		s.Do(&state.QuotaSet{Project: scope})
+	}
 }
