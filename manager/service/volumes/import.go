@@ -20,6 +20,9 @@ import (
 // maxPadding limits what may follow the end of an archive. tar pads to its record size.
 const maxPadding = 4 << 20
 
+// maxUnused limits the volumes that imports can create without a container, because each gets the full size limit.
+const maxUnused = 10
+
 var errUpload = fault.New(fault.Invalid, "The upload was interrupted. The volume has not been changed.")
 
 // Import extracts a tar archive into a staging volume, and then requests the transfer that makes it the volume's
@@ -98,9 +101,44 @@ func (s *Service) checkImport(v *Volume, replace bool) error {
 		case p.Type == state.TypeCategory || p.Deleting:
 			return fault.New(fault.Conflict, "Volumes cannot be created in a category, or in a project that is being "+
 				"deleted.")
+		case !v.HasData() && !v.Personal() && len(v.Containers) == 0:
+			return checkUnused(tx, v.Project)
 		}
 		return nil
 	})
+}
+
+// checkUnused counts the project volumes that no container names, including those that are being created.
+func checkUnused(tx *state.Tx, project string) error {
+	records, recordsErr := tx.VolumeRecords(project)
+	transfers, transfersErr := tx.ActiveTransfers()
+	if err := errors.Join(recordsErr, transfersErr); err != nil {
+		return err
+	}
+	var refs []state.VolumeRef
+	for _, record := range records {
+		if record.Host != "" && !record.Lost && record.Owner == "" {
+			refs = append(refs, record.VolumeRef)
+		}
+	}
+	for _, t := range transfers {
+		if t.Project == project {
+			refs = append(refs, t.Refs()...)
+		}
+	}
+	volumes, unused := tx.Volumes(), make(map[string]bool)
+	for _, ref := range refs {
+		if v, err := volumes.Describe(ref); err != nil {
+			return err
+		} else if !v.Personal() && len(v.Containers) == 0 {
+			unused[ref.Name] = true
+		}
+	}
+	if len(unused) >= maxUnused {
+		return fault.New(fault.Conflict, msg.New("This project has %d volumes that no container uses. Delete some, "+
+			"or add the new volume to a container first.", len(unused)))
+	}
+	return nil
 }
 
 // checkStillOn prevents that an import turns a working volume into a conflict.

@@ -360,3 +360,19 @@ func TestExport_LimitsTheStreamsOfAUser(t *testing.T) {
 	}
 	require.NoError(t, second(s.export(s.as("owner"), s.data, volumes.Source{})))
 }
+
+func TestImport_LimitsVolumesThatNoContainerNames(t *testing.T) {
+	s := newSite(t)
+	load := func(name string) error {
+		ref := state.VolumeRef{Project: s.Project, Name: name}
+		return second(s.Import(t.Context(), s.as("owner"), ref, true, bytes.NewReader(archive("x"))))
+	}
+	for _, name := range strings.Split("abcdefghi", "") { // "data" is the tenth
+		require.NoError(t, load(name))
+	}
+	s.CompleteTransfer(state.VolumeRef{Project: s.Project, Name: "a"}, managertest.Host)
+	require.ErrorContains(t, load("more"), "that no container uses")
+	require.NoError(t, load("data"), "it exists")
+	s.Edit(s.Container("Other"), func(c *spec.Spec) { c.Volumes = []spec.VolumeMount{{Name: "more", Path: "/more"}} })
+	require.NoError(t, load("more"))
+}
