@@ -182,6 +182,16 @@ func (vs *Volumes) Describe(r VolumeRef) (v VolumeInfo, err error) {
 	return v, err
 }
 
+// MayBePersonal reports whether a volume is personal, or cannot be read from the state.
+func (s *Store) MayBePersonal(r VolumeRef) bool {
+	var v VolumeInfo
+	err := s.View(func(tx *Tx) (err error) {
+		v, err = tx.Volumes().Describe(r)
+		return err
+	})
+	return err != nil || v.Personal()
+}
+
 // owner looks up a user, or the visitor of a link to one of the containers. An unknown one is named by its id.
 func (vs *Volumes) owner(id string, containers []Container) (User, error) {
 	if u, known, err := vs.tx.User(id); err != nil || known {

@@ -39,6 +39,8 @@ type Call struct {
 	Progress func(Progress)
 	// Stream is called concurrently for each data stream that the agent opens. An error fails the job.
 	Stream func(context.Context, *Stream) error
+	// Private keeps file names out of a Failure, for a personal volume whose errors others can see.
+	Private bool
 	// unlimited exempts one half of a Pipe, whose bytes would otherwise count twice.
 	unlimited bool
 }
@@ -108,6 +110,8 @@ func (r *runningCall) follow(ctx context.Context) (streams int, err error) {
 		return 0, msg.Error("the connection to the Docker host was lost", err)
 	case u.Unsupported:
 		return 0, ErrUnsupported
+	case u.Failure != "" && r.Private && mayNameFiles(u.Failure):
+		return 0, &Failure{withoutFileNames(u.Failure)}
 	case u.Failure != "":
 		return 0, &Failure{msg.Truncate(msg.Stored(human.Sanitize(u.Failure), u.FailureMsg), maxFailure)}
 	case r.Result != nil:

@@ -50,16 +50,19 @@ func (e *execution) copyVolumes(ctx context.Context, final bool) error {
 
 func (e *execution) copyVolume(ctx context.Context, name string, final bool) error {
 	volume := transfer.Volume{Project: e.t.Project, Name: name}
+	private := e.Store.MayBePersonal(state.VolumeRef{Project: e.t.Project, Name: name})
 	var sent, received transfer.VolumeResult
 	err := transfer.Pipe(ctx, e.Runner,
 		transfer.End{Node: e.t.From, Call: transfer.Call{
 			Job:      transfer.SendVolume{Volume: volume, Move: e.t.ID, Final: final},
 			Result:   &sent,
 			Progress: e.progress.of(name),
+			Private:  private,
 		}},
 		transfer.End{Node: e.t.To, Call: transfer.Call{
-			Job:    transfer.ReceiveVolume{Volume: volume, Move: e.t.ID, Final: final},
-			Result: &received,
+			Job:     transfer.ReceiveVolume{Volume: volume, Move: e.t.ID, Final: final},
+			Result:  &received,
+			Private: private,
 		}})
 	if err == nil && final && (sent.Digest == "" || sent.Digest != received.Digest) {
 		return msg.Error(msg.New("the copy of the volume %s differs from the original", name))
@@ -107,6 +110,7 @@ func (e *execution) applyStaging(ctx context.Context) error {
 	return e.Runner.Run(ctx, e.t.To, transfer.Call{
 		Job:      transfer.ApplyStaging{Volume: e.staging()},
 		Progress: e.progress.of(""),
+		Private:  e.Store.MayBePersonal(e.t.Refs()[0]),
 	})
 }
 

@@ -515,3 +515,20 @@ func TestExpired(t *testing.T) {
 	require.Equal(t, []string{"x1", "x2", "x3", "x4", "x5"}, s.Expired(list, now))
 	require.Equal(t, []string{"x1", "x2", "replaced", "x3", "x4", "x5"}, s.Expired(list, now.Add(1000*day)))
 }
+
+func TestTake_HidesFileNamesOfPersonalVolumes(t *testing.T) {
+	f := newFixture(t)
+	f.behave(func(context.Context, string, transfer.Job) error {
+		return errors.New("restic backup has failed: open /volume/diagnosis.txt: input/output error")
+	})
+	for name, shown := range map[string]bool{"data": true, "work-" + f.Users["guest"]: false} {
+		v := f.Volume(name)
+		f.junkRepository(v)
+		_, err := f.Take(t.Context(), v, "", false)
+		require.Error(t, err)
+		for _, text := range []string{err.Error(), f.record(v).Failure.Reason} {
+			require.Contains(t, text, "input/output error")
+			require.Equal(t, shown, strings.Contains(text, "diagnosis"), text)
+		}
+	}
+}

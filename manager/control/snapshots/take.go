@@ -141,7 +141,8 @@ func (l *leadership) backUp(ctx context.Context, server *server, s *state.Snapsh
 	pass := func() (err error) {
 		var result transfer.SnapshotResult
 		job.Time = time.Now().UTC()
-		if err := server.run(ctx, l.cfg.Hosts, s.Node, transfer.Call{Job: job, Result: &result}); err != nil {
+		call := transfer.Call{Job: job, Result: &result, Private: u.record.Owner != "" || l.store.MayBePersonal(s.Volume)}
+		if err := server.run(ctx, l.cfg.Hosts, s.Node, call); err != nil {
 			return err
 		}
 		s.Time, s.Files, s.Bytes, s.Added = job.Time, max(0, result.Files), max(0, result.Bytes), server.added
@@ -209,6 +210,8 @@ func (l *leadership) restore(ctx context.Context, r request, progress func(trans
 		server.sent = func(total int64) { progress(transfer.Progress{Done: min(total, s.Bytes), Total: s.Bytes}) }
 		return server.run(ctx, l.cfg.Hosts, r.Node, transfer.Call{
 			Job: transfer.RestoreSnapshot{Volume: r.Into, Password: repo.password, Snapshot: s.ID, Bytes: s.Bytes},
+			// A restore for another user, such as an administrator, shows its errors to them.
+			Private: l.store.MayBePersonal(s.Volume),
 		})
 	}))
 }
