@@ -24,10 +24,17 @@ const (
 	maxDocuments  = 24 << 20 // bytes of all JSON files
 	maxName       = 1024
 	maxZstdWindow = 32 << 20
+	// maxUploadWindow is enough for zstd's levels up to 19.
+	maxUploadWindow = 8 << 20
 )
 
 // Decompress returns the content of r, which may be compressed with gzip, zstd or bzip2.
-func Decompress(r io.Reader) (io.ReadCloser, error) {
+func Decompress(r io.Reader) (io.ReadCloser, error) { return decompress(r, maxZstdWindow) }
+
+// DecompressUpload is Decompress with less memory, because a manager reads many uploads concurrently.
+func DecompressUpload(r io.Reader) (io.ReadCloser, error) { return decompress(r, maxUploadWindow) }
+
+func decompress(r io.Reader, zstdWindow uint64) (io.ReadCloser, error) {
 	buffered := bufio.NewReaderSize(r, 64<<10)
 	magic, err := buffered.Peek(10)
 	switch {
@@ -36,7 +43,7 @@ func Decompress(r io.Reader) (io.ReadCloser, error) {
 	case bytes.HasPrefix(magic, []byte("\x1f\x8b\x08")):
 		return gzip.NewReader(buffered)
 	case bytes.HasPrefix(magic, []byte("\x28\xb5\x2f\xfd")):
-		d, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxZstdWindow))
+		d, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindow))
 		if err != nil {
 			return nil, err
 		}

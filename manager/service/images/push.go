@@ -115,7 +115,7 @@ func (s *Service) PushBlob(ctx context.Context, a auth.Actor, project, digest st
 		return fault.New(fault.TooMany, "Too many images are being uploaded. Try again in a minute.")
 	}
 	defer s.uploads.leave(project)
-	plain, err := oci.Decompress(content)
+	plain, err := oci.DecompressUpload(content)
 	if err == nil {
 		defer plain.Close()
 		if err = oci.Put(ctx, store, uploads[0].Blob, plain); err != nil && !errors.As(err, new(oci.InputError)) {

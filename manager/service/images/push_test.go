@@ -1,6 +1,7 @@
 package images_test
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"log/slog"
@@ -112,4 +113,19 @@ func TestStartPush_CountsAbandonedPushes(t *testing.T) {
 		require.NoError(t, start(b))
 		s.Do(&state.QuotaSet{Project: scope})
 	}
+}
+
+func TestPushBlob_LimitsTheZstdWindow(t *testing.T) {
+	t.Parallel()
+	s := managertest.New(t, service.Config{})
+	s.Fill()
+	b := oci.BlobOf([]byte("x"))
+	_, err := s.Service.Images.StartPush(t.Context(), auth.Operator(), s.Project, "app:1", []oci.Blob{b})
+	require.NoError(t, err)
+	push := func(windowLog byte) error {
+		frame := []byte{0x28, 0xb5, 0x2f, 0xfd, 0, (windowLog - 10) << 3, 9, 0, 0, 'x'} // one raw block
+		return s.Service.Images.PushBlob(t.Context(), auth.Operator(), s.Project, b.Digest, bytes.NewReader(frame))
+	}
+	require.Equal(t, fault.Invalid, fault.CodeOf(push(24)))
+	require.NoError(t, push(23))
 }
