@@ -141,7 +141,8 @@ func (l *leadership) backUp(ctx context.Context, server *server, s *state.Snapsh
 	pass := func() (err error) {
 		var result transfer.SnapshotResult
 		job.Time = time.Now().UTC()
-		call := transfer.Call{Job: job, Result: &result, Private: u.record.Owner != "" || l.store.MayBePersonal(s.Volume)}
+		call := transfer.Call{Job: job, Result: &result,
+			Private: u.record.Owner != "" || l.store.MayBePersonal(s.Volume)}
 		if err := server.run(ctx, l.cfg.Hosts, s.Node, call); err != nil {
 			return err
 		}
