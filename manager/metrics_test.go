@@ -102,7 +102,9 @@ func (n *node) hasDocumentedMetrics() {
 	maps.Copy(wanted, metricsIn(n, "../deploy/monitoring/dashboard.json"))
 	delete(wanted, "kiosc_settings_differing") // it is there where something is wrong
 	delete(wanted, "kiosc_timing")             // a cookie
-	n.run("check")                             // for those of tasks
+	delete(wanted, "kiosc_disk_usage_bytes")   // these need a Docker host; see TestDiskLimits_FullDisk
+	delete(wanted, "kiosc_disk_over_limit")
+	n.run("check") // for those of tasks
 	var missing []string
 	complete := func() bool {
 		told := make(map[string]bool)

@@ -270,3 +270,12 @@ func TestCheckSharedHost_RejectsIncompatibleConstraints(t *testing.T) {
 	require.NoError(t, check("other", "node.name!=host2"))
 	require.NoError(t, check("data", "node.name==future"), "a host may still join")
 }
+
+func TestVolumeTransfer_RefusesATargetWithTheSameDockerEngine(t *testing.T) {
+	f := newTransferFixture(t)
+	for _, id := range []string{"n1", "n2"} {
+		f.must(&state.NodeRegistered{Node: state.Node{ID: id, Name: "on-" + id, Role: state.AgentNode, EngineID: "e"}})
+	}
+	f.refused(fault.Conflict, &state.VolumeTransferRequested{ID: "t1", Volume: transferred, Kind: state.TransferMove,
+		To: "n2", At: t0})
+}

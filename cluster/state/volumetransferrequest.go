@@ -75,8 +75,12 @@ func (c *VolumeTransferRequested) apply(tx *Tx) (any, error) {
 
 // claimVolumes makes t the latest transfer of its volumes. A user's request replaces an automatic one that is queued.
 func (t *VolumeTransfer) claimVolumes(tx *Tx) error {
+	var last VolumeTransfer
 	for _, r := range t.Refs() {
-		last, err := tx.TransferOf(r)
+		var err error
+		if id := string(tx.raw(bucketLastTransfers, r.key())); id != last.ID { // a record can have thousands of names
+			last, _, err = tx.VolumeTransfer(id)
+		}
 		switch {
 		case err != nil:
 			return err
@@ -148,6 +152,14 @@ func (tx *Tx) CheckTransferTarget(t *VolumeTransfer, node string) error {
 		return fault.New(fault.Conflict, "The target is not a Docker host of this cluster.")
 	case n.Health == Down || tx.AwaitsVolumesOf(node):
 		return fault.New(fault.Conflict, msg.New("%s is down.", n.Name))
+	}
+	from, _, err := tx.Node(t.From)
+	if err != nil {
+		return err
+	}
+	// The copy would be the volume itself, and be deleted with the source or after a failure.
+	if t.Kind == TransferMove && n.EngineID != "" && n.EngineID == from.EngineID {
+		return fault.New(fault.Conflict, msg.New("%s has the same Docker Engine ID as %s.", n.Name, from.Name))
 	}
 	for _, r := range t.Refs() {
 		v, err := tx.Volume(r)

@@ -150,6 +150,11 @@ func newVolumeImport() *cobra.Command {
 			"  tar -C notebooks -c . | kiosc volume import Mice 'work-{user}' - --force",
 		Args: cobra.ExactArgs(3),
 	}, func(cmd *cobra.Command, c *connection, v volumeRef, args []string) (t client.VolumeTransfer, err error) {
+		// The manager checks this too, but a reverse proxy can turn its early response into 502.
+		if now, err := c.Volume(cmd.Context(), v.project, v.name); err == nil && !in.Replace &&
+			(now.Status == client.VolumeAvailable || now.Status == client.VolumeInUse) {
+			return t, fmt.Errorf("this would replace the files in %s; add --force to continue", plain(v.name))
+		}
 		archive := cmd.InOrStdin()
 		if args[0] != "-" {
 			f, err := os.Open(args[0])

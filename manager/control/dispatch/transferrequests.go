@@ -118,7 +118,8 @@ func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
 	}
 	// Pick would balance the load, and so choose differently each time.
 	for _, h := range slices.Concat(shared, homes) {
-		if schedule.Against(want, h) == "" {
+		conflict := func(v state.Volume) bool { return slices.Contains(v.Copies, h.Node.ID) }
+		if schedule.Against(want, h) == "" && !slices.ContainsFunc(volumes, conflict) {
 			return h.Node.ID
 		}
 	}

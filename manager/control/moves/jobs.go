@@ -97,8 +97,13 @@ func (e *execution) saveCurrent(ctx context.Context) error {
 		current, err = tx.Volume(e.t.Refs()[0])
 		return err
 	})
-	if err != nil || current.Partial || e.Snapshots.OffOn(e.t.From) != nil {
+	if err != nil || current.Partial {
 		return err
+	}
+	if off := e.Snapshots.OffOn(e.t.From); off != nil && current.Repository != "" {
+		return off // its owner relies on snapshots
+	} else if off != nil {
+		return nil
 	}
 	e.progress.begin("Taking a snapshot of the current files.")
 	_, err = e.Snapshots.Take(ctx, e.t.Refs()[0], "", false)
