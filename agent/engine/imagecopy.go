@@ -152,7 +152,12 @@ func (e *Engine) removeTag(ctx context.Context, tag string) {
 }
 
 // load loads an archive whose only image has the tag.
-func (e *Engine) load(ctx context.Context, tag string, archive io.Reader) error {
+func (e *Engine) load(ctx context.Context, tag string, archive io.Reader) (err error) {
+	defer func() {
+		if err != nil && strings.Contains(err.Error(), "unpack") {
+			e.removeTag(ctx, tag) // the containerd store keeps an image with a damaged layer
+		}
+	}()
 	response, err := e.docker.ImageLoad(ctx, archive, client.ImageLoadWithQuiet(true))
 	if err != nil {
 		return explain(err, "loading the image")
@@ -168,7 +173,6 @@ func (e *Engine) load(ctx context.Context, tag string, archive io.Reader) error 
 		case m.Error != nil:
 			return fmt.Errorf("loading the image: %w", m.Error)
 		case strings.HasPrefix(m.Stream, "Error unpacking"):
-			e.removeTag(ctx, tag) // the containerd store keeps it
 			return fmt.Errorf("loading the image: %s", strings.TrimSpace(m.Stream))
 		}
 	}

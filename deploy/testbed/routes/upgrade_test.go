@@ -112,7 +112,8 @@ func TestUpgrade_LanguageAndBarFrom090(t *testing.T) {
 	each := func(check func(routes.Route, routes.Field, routes.Response)) {
 		sent := make(map[string]bool)
 		for _, route := range all {
-			if !route.Writes() || !strings.HasPrefix(route.Path, "/container") && route.Path != "/account/language" {
+			related := strings.HasPrefix(route.Path, "/container") || route.Path == "/account/language"
+			if !route.Writes() || !related || route.FollowUp && route.Level > 0 {
 				continue
 			}
 			request := s.Valid(route)

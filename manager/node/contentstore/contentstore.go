@@ -93,7 +93,7 @@ func New(cfg Config) *Service {
 var (
 	errUnchecked = fault.New(fault.Unavailable, "The content store has not been checked yet. Try again in a few "+
 		"seconds.")
-	errTooEarly = fault.New(fault.Unavailable, "The content store is available once all managers run the new "+
+	errTooEarly = fault.New(fault.Unavailable, "The content store is available once all managers have the new "+
 		"version of Kiosc.")
 )
 
