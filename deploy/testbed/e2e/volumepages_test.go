@@ -82,6 +82,9 @@ func (b *browser) inspect(name, page string) {
 func TestVolumePages_ImportRestoreAndDownload(t *testing.T) {
 	t.Parallel()
 	k := testbed.Start(t)
+	first := k.Create("First", nil) // it runs once the agent has connected, which an import needs
+	k.Act("start", first)
+	k.WaitState(stepTimeout, first, "running")
 	k.CLI("volume", "import", "Demo", "course", tarFile(t, "notes.txt", "first version"))
 	b := open(t, "http://"+k.Addr)
 	logIn(b)
