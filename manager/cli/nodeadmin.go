@@ -236,7 +236,7 @@ func newNodeDrain() *cobra.Command {
 		Use: "drain NODE", Short: "Drain a Docker host",
 		Long: "Places nothing new on a Docker host, and moves what runs there to others. A container moves as\n" +
 			"soon as nobody visits its app, and at the deadline in any case. One that no other host can take\n" +
-			"goes on where it is; the command says why. Volumes move too, including idle ones. The command\n" +
+			"keeps running; the command says why. Volumes move too, including idle ones. The command\n" +
 			"waits until no container runs there and the volumes have moved, and exits with 1 if a moved app\n" +
 			"does not start within five minutes. Ctrl-C ends only the waiting. The host stays out of use\n" +
 			"until \"kiosc node activate\".\n\n" + reachHelp,

@@ -88,8 +88,8 @@ func newQuotaSet() *cobra.Command {
 		Use: "set PROJECT|site", Short: "Set the quota of a project or of the whole site",
 		Long: "Sets quotas of a project, given by its title or UUID, or of the whole site. What isn't given\n" +
 			"stays as it is; \"none\" ends a quota. Containers count from the wish to start one until it is\n" +
-			"stopped; CPUs and memory count their limits, or where there is none their reservations. What\n" +
-			"runs already goes on, also beyond a quota.\n\n" +
+			"stopped; CPUs and memory count their limits, or where there is none their reservations.\n" +
+			"Running containers continue, even beyond a quota.\n\n" +
 			"Size limits apply to each volume and each writable layer. A project's replace the site's.\n\n" + reachHelp,
 		Example: "  kiosc quota set Mice --running 10 --memory 32g\n  kiosc quota set site --cpus 64 --files 500m\n  " +
 			"kiosc quota set Mice --running none\n  kiosc quota set site --volume-default 10g --volume-max 100g",

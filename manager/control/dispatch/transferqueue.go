@@ -9,7 +9,6 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
-	"kiosc/manager/control/moves"
 	"kiosc/manager/control/schedule"
 )
 
@@ -66,7 +65,7 @@ func (p *placer) startTransfer(ctx context.Context, t *state.VolumeTransfer) (st
 		affected, err := tx.InstancesAffectedBy(t)
 		from := p.hosts[t.From]
 		if err == nil && t.Cause == state.ForDrain && from != nil && p.lead.HasVisitors(&from.Node, affected) {
-			obstacle = moves.WaitingForVisitors
+			obstacle = state.TransferVisitorsText
 		} else if err == nil {
 			to, obstacle, err = p.pickTarget(tx, t, affected)
 		}

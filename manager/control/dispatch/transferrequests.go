@@ -129,17 +129,12 @@ func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
 	}
 	var others []schedule.Host
 	for _, id := range p.ids {
-		if cannotTransfer(p.hosts[id]) == "" {
-			others = append(others, *p.hosts[id])
+		if h := p.hosts[id]; cannotTransfer(h) == "" && schedule.Against(want, *h) == "" {
+			others = append(others, *h)
 		}
 	}
-	failed := p.transfers[c.ID].To
-	id, _ := schedule.Pick(want, slices.DeleteFunc(slices.Clone(others), func(h schedule.Host) bool {
-		return h.Node.ID == failed
-	}))
-	if id == "" {
-		id, _ = schedule.Pick(want, others)
-	}
+	others = preferring(others, func(h schedule.Host) bool { return h.Node.ID != p.transfers[c.ID].To })
+	id, _ := schedule.Pick(want, others)
 	return id
 }
 

@@ -173,14 +173,11 @@ func (e *execution) awaitVisitors(ctx context.Context) (waited bool, err error) 
 		if err != nil || !e.Hosts.HasVisitors(&host, affected) {
 			return waited, err
 		}
-		e.progress.begin(WaitingForVisitors)
+		e.progress.begin(state.TransferVisitorsText)
 		sleep(ctx, pollEvery)
 	}
 	return waited, ctx.Err()
 }
-
-// WaitingForVisitors is the status of a drain's transfer whose apps are in use.
-const WaitingForVisitors = state.TransferVisitorsText
 
 func (e *execution) switchOver(ctx context.Context) error {
 	if err := e.Hosts.AwaitVolumes(ctx, e.t.To, e.t.Refs()); err != nil {
