@@ -40,10 +40,10 @@ func TestAdministratorsChangeSettings(t *testing.T) {
 	require.NotContains(t, body, "hidden@")
 	require.NotContains(t, body, "EMAIL_URL_FILE")
 
-	require.Contains(t, s.get("root", idle).body, "Empty for the default, 72h. From ")
+	require.Contains(t, s.get("root", idle).body, "Empty for the default, 72h. At least 30m.")
 	got := s.post("root", idle, "value", "soon")
 	require.Equal(t, http.StatusBadRequest, got.status)
-	require.Contains(t, got.body, "Give a time such as 90s or 12h")
+	require.Contains(t, got.body, "Enter a duration of at least 30m.")
 	require.Contains(t, got.body, `value="soon"`, "what was entered stays")
 	require.Equal(t, http.StatusFound, s.post("root", idle, "value", " 12h ").status)
 	body = s.get("root", list).body
@@ -81,9 +81,9 @@ func TestSettingForm_TranslatesErrors(t *testing.T) {
 	})
 	require.Equal(t, http.StatusFound, s.post("root", "/account/language", "language", "de").status)
 	for name, want := range map[string]string{
-		"KIOSC_SESSION_IDLE":  "Geben Sie eine Zeit wie 90s oder 12h ein, ab 30m.",
-		"KIOSC_TIMELINE_DAYS": "Geben Sie eine Zahl ein, von 0 bis 36500.",
-		"KIOSC_SUPPORT_URL":   "Geben Sie eine Adresse wie",
+		"KIOSC_SESSION_IDLE":  "Geben Sie eine Dauer von mindestens 30m ein.",
+		"KIOSC_TIMELINE_DAYS": "Geben Sie eine Zahl zwischen 0 und 36500 ein.",
+		"KIOSC_SUPPORT_URL":   "Geben Sie eine URL oder E-Mail-Adresse ein",
 	} {
 		require.Contains(t, s.post("root", "/kioscadmin/settings/"+name, "value", "soon").body, want)
 	}

@@ -51,7 +51,7 @@ func TestTheManualsLinksLeadSomewhere(t *testing.T) {
 func TestTheSiteHasALookOfItsOwn(t *testing.T) {
 	s := newSiteWith(t, service.Config{Site: service.Settings{Branding: site.Branding{
 		Name:      "Apps of <Institute>",
-		LoginText: "Use your account of the hospital.",
+		LoginText: "Log in with your hospital account.",
 		Support:   "mailto:help@example.org",
 		Privacy:   "https://example.org/privacy",
 	}}})
@@ -63,6 +63,6 @@ func TestTheSiteHasALookOfItsOwn(t *testing.T) {
 		}
 		require.NotContains(t, body, "Imprint")
 	}
-	require.Contains(t, login, "Use your account of the hospital.")
-	require.NotContains(t, home, "Use your account of the hospital.")
+	require.Contains(t, login, "Log in with your hospital account.")
+	require.NotContains(t, home, "Log in with your hospital account.")
 }

@@ -37,9 +37,10 @@ func TestSettings_CountWhileManagersRun(t *testing.T) {
 	require.Equal(t, "48h\n", ok("get", "KIOSC_SESSION_LIFE"))
 
 	require.Contains(t, refused("set", "KIOSC_SESSION_LIFE=long", "KIOSC_SESSION_IDLE=13h"),
-		"KIOSC_SESSION_LIFE: Give a time such as 90s or 12h")
+		"KIOSC_SESSION_LIFE: Enter a duration of at least 30m.")
 	require.Equal(t, "12h\n", ok("get", "KIOSC_SESSION_IDLE"), "all or none")
-	require.Contains(t, refused("reset", "KIOSC_SESSION_IDLE"), "KIOSC_SESSION_IDLE is 72h, but a login ends after 48h",
+	require.Contains(t, refused("reset", "KIOSC_SESSION_IDLE"),
+		"KIOSC_SESSION_IDLE is 72h, which exceeds the maximum session length of 48h",
 		"a default can be wrong beside what is set")
 	require.Contains(t, refused("set", "KIOSC_LISTEN=:80"), "This is no setting that can be changed here.")
 	require.Contains(t, refused("set", "KIOSC_SESSION_IDLE"), "is no VARIABLE=VALUE")

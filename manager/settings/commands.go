@@ -9,37 +9,35 @@ import (
 
 func (v *Values) dataDir() Setting {
 	byDefault, help := "/var/lib/kiosc",
-		msg.Text("Directory of this node's data, with its keys. By default that of agents is "+
-			"`/var/lib/kiosc-agent`, and that of `kiosc dev` is `data`. The systemd units make these; any other has "+
-			"to "+
-			"be named in `ReadWritePaths=`.")
+		msg.Text("Directory for this node's data and keys. Defaults to `/var/lib/kiosc-agent` for agents and `data` "+
+			"for `kiosc dev`. The systemd units create the default directories; add any other to `ReadWritePaths=`.")
 	switch v.of {
 	case Agent:
 		byDefault = "/var/lib/kiosc-agent"
 	case Dev:
 		byDefault = "data"
 	case Command:
-		byDefault, help = "", "Data directory of the running manager; by default `/var/lib/kiosc` where one is "+
-			"installed, else `data`."
+		byDefault, help = "", "Data directory of the local manager (default `/var/lib/kiosc` if installed, otherwise "+
+			"`data`)."
 	}
 	return Setting{"KIOSC_DATA_DIR", "data-dir", Node, text(&v.DataDir, byDefault), help}
 }
 
 func (v *Values) commands() Section {
 	return Section{
-		Title: "Commands", Of: Command,
-		About: "These are for people who run commands, and don't belong into the environment of a manager or an agent.",
+		Title: "CLI", Of: Command,
+		About: "Set these in the shell that runs [`kiosc` commands](cli.md), not in the environment of a manager or " +
+			"agent.",
 		Settings: []Setting{
 			{"KIOSC_ADDR", "", Node, pasted(text(&v.Addr, ""), notation.URL).like("https://kiosc.example.org"),
-				"Address of the manager that commands talk to, instead of the one on this machine."},
+				"URL of the site to connect to, instead of the local manager."},
 			{"KIOSC_TOKEN", "", Node, pasted(secret(&v.Token), notation.Token).like("kiosc_…"),
-				"API token for commands with `KIOSC_ADDR`, which may do what its user may."},
+				"API token for `KIOSC_ADDR`. It has the permissions of its user."},
 			{"KIOSC_CA_FILE", "", Node, authorities(&v.CAs).like("/etc/kiosc/ca.pem"),
-				"PEM file of the CAs that may have signed the certificate at `KIOSC_ADDR`; by default those of the " +
-					"system."},
+				"PEM file of CAs to trust for `KIOSC_ADDR`. Defaults to the system's CAs."},
 			{"KIOSC_BACKUP_PASSPHRASE", "passphrase-file", Node,
 				secret(&v.Passphrase).keepUndecoded(&v.UndecodedPassphrase).like("a-long-passphrase"),
-				"Passphrase of `kiosc backup` and `kiosc restore`; by default `KIOSC_BACKUPS_PASSPHRASE`."},
+				"Passphrase for `kiosc backup` and `kiosc restore`. Defaults to `KIOSC_BACKUPS_PASSPHRASE`."},
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,7 +13,7 @@ import (
 	"kiosc/manager/settings"
 )
 
-var update = flag.Bool("update", false, "write deploy/env.example and docs/settings.md anew")
+var update = flag.Bool("update", false, "regenerate deploy/env.example and docs/settings.md")
 
 // programs are how the documentation calls who has a section's settings.
 var programs = map[settings.Program]string{
@@ -20,44 +21,53 @@ var programs = map[settings.Program]string{
 	settings.Manager | settings.Agent:                "managers and agents",
 	settings.Manager | settings.Dev:                  "managers",
 	settings.Agent | settings.Dev:                    "agents",
-	settings.Command:                                 "commands",
+	settings.Command:                                 "the CLI",
 }
 
-const exampleHead = `# The settings of Kiosc. For the systemd units copy this file to /etc/kiosc/manager.env and
-# /etc/kiosc/agent.env, for Compose to manager.env and agent.env beside compose.yaml. Nobody else may read the copies
-# (chmod 600). Take the # away before what you set, then run "kiosc config check manager --env-file FILE", or the same
-# with agent.
+const exampleHead = `# Kiosc settings. For systemd, copy this file to /etc/kiosc/manager.env or /etc/kiosc/agent.env.
+# For Compose, copy it to manager.env or agent.env next to compose.yaml. Restrict the copy with chmod 600, uncomment the
+# settings you need, and run "kiosc config check manager --env-file FILE" (or "agent").
 #
-# Each value is the default, or an example where there is no default. Write values without quotes. What is marked with
-# [all] must be the same on all managers. What is marked with [site] is better set for all of them at once, at Admin >
-# Settings or by "kiosc settings set"; a variable goes before that. A secret can also be in a file:
-# KIOSC_ADMIN_PASSWORD_FILE=/etc/kiosc/password.
+# Each value is the default, or an example if there is no default. Don't quote values. To read a secret from a file,
+# append _FILE to its name: KIOSC_ADMIN_PASSWORD_FILE=/etc/kiosc/password.
 #
-# This file is made from the table in manager/settings, as docs/settings.md is.
+# [all]  The value must be the same on all managers.
+# [site] Prefer Admin > Settings or "kiosc settings set", which apply to all managers. A variable overrides them.
+#
+# Generated from manager/settings.
 `
 
+// documentHead has ´ for backticks.
 const documentHead = `# Settings
 
-Each setting is a variable of the environment, and most are also flags: ` + "`kiosc manager --help`" + ` and
-` + "`kiosc agent --help`" + ` have them. A flag goes before its variable. [deploy/env.example](../deploy/env.example)
-has all of them to copy from.
+Configure managers and agents with environment variables, then check the file before you restart:
 
-- **All** in the second column marks settings that must be the same on all managers. Managers compare them, and name
-  a difference in ` + "`kiosc cluster status`" + `, at *Admin → Nodes*, in their logs and as the metric
-  ` + "`kiosc_settings_differing`" + `. Change them on one manager after the other; the difference is expected until the
-  last one was restarted.
-- **Site** marks those that administrators can set for all managers at once, while they run: at *Admin → Settings*, or
-  by ` + "`kiosc settings set`" + `. A variable or flag goes before that, on its manager alone: set none, or the same on
-  all.
-- A time is written as ` + "`90s`, `5m` or `12h`, a size as `10MiB`" + `, and lists have commas between.
-- Secrets have no flags, because others see those. Each can be in a file: add ` + "`_FILE`" + ` to the variable's name.
-- An unknown variable with one of Kiosc's prefixes is ignored with a warning, unless it is a misspelled setting: another
-  case, one typo (two in names of 16 characters or more), or ` + "`_FILE`" + ` after a setting that is not a secret.
-- A setting that is misspelled or can't be read keeps a node from starting, with exit code 2 and all mistakes at once.
-  ` + "`kiosc config check manager` and `kiosc config check agent`" + ` look for them without starting anything, with
-  ` + "`--env-file`" + ` in a file of variables as systemd reads it.
+´´´sh
+kiosc config check manager --env-file /etc/kiosc/manager.env
+´´´
 
-This page is made from the table in ` + "`manager/settings`" + `.
+[deploy/env.example](../deploy/env.example) lists every variable. Most also have a flag (´kiosc manager --help´,
+´kiosc agent --help´), which takes precedence.
+
+## Scope
+
+| Scope | Meaning |
+|---|---|
+| node | Each node can have a different value. |
+| all | The value must be the same on all managers. Change it with a rolling restart. |
+| site | Administrators can change it without a restart, under *Admin → Settings* or with ´kiosc settings set´. A variable or flag overrides that value on its manager only, so set it on all managers or none. |
+
+If managers disagree, the setting appears in ´kiosc cluster status´, in the administration pages, in their logs and in
+the metric ´kiosc_settings_differing´. This is expected during a rolling restart.
+
+## Values
+
+- Write durations as ´90s´, ´5m´ or ´12h´, sizes as ´10MiB´, and lists with commas.
+- Secrets have no flags, because other users can see a command line. To read a secret from a file, append ´_FILE´ to the
+  variable's name.
+- If a setting is invalid or misspelled, the node reports all errors and does not start. A name counts as misspelled if
+  it differs from a setting in case, by one typo (two in names of 16 characters or more), or by ´_FILE´ after a setting
+  that is not a secret. Other unknown variables with a Kiosc prefix only cause a warning.
 `
 
 // scope says in a word where a setting has to be the same.
@@ -68,7 +78,7 @@ func scope(s *settings.Setting) string {
 	case s.Scope == settings.Site:
 		return "all"
 	}
-	return ""
+	return "node"
 }
 
 // wrap breaks a text into lines of up to 120 letters, which all begin with start.
@@ -84,7 +94,11 @@ func wrap(out *strings.Builder, start, text string) {
 	fmt.Fprintln(out, strings.TrimSuffix(line, " "))
 }
 
-func comment(out *strings.Builder, text string) { wrap(out, "# ", strings.ReplaceAll(text, "`", "")) }
+var link = regexp.MustCompile(`\[(.*?)\]\((.*?)\)`)
+
+func comment(out *strings.Builder, text string) {
+	wrap(out, "# ", link.ReplaceAllString(strings.ReplaceAll(text, "`", ""), "$1 (docs/$2)"))
+}
 
 func example(sections []settings.Section) string {
 	var out strings.Builder
@@ -100,7 +114,7 @@ func example(sections []settings.Section) string {
 		for _, s := range section.Settings {
 			if s.Help != "" {
 				mark := ""
-				if of := scope(&s); of != "" {
+				if of := scope(&s); of != "node" {
 					mark = " [" + of + "]"
 				}
 				comment(&out, s.Help.String()+mark)
@@ -113,21 +127,21 @@ func example(sections []settings.Section) string {
 
 func document(sections []settings.Section) string {
 	var out strings.Builder
-	out.WriteString(documentHead)
+	out.WriteString(strings.ReplaceAll(documentHead, "´", "`"))
 	for _, section := range sections {
 		fmt.Fprintf(&out, "\n## %s\n\n", section.Title)
-		wrap(&out, "", "For "+programs[section.Of]+". "+section.About)
+		wrap(&out, "", "Read by "+programs[section.Of]+". "+section.About)
 		if section.Settings[0].Help == "" {
 			continue
 		}
-		out.WriteString("\n| Setting | | Default | |\n|---|---|---|---|\n")
+		out.WriteString("\n| Variable | Scope | Default | Description |\n|---|---|---|---|\n")
 		for _, s := range section.Settings {
 			byDefault := strings.ReplaceAll(s.Value.Default(), "|", `\|`)
 			if byDefault != "" {
 				byDefault = "`" + byDefault + "`"
 			}
 			if s.Value.Limits() != "" {
-				byDefault += ", " + s.Value.Limits()
+				byDefault += " (" + s.Value.Limits() + ")"
 			}
 			fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", s.Variable, scope(&s), byDefault, s.Help)
 		}

@@ -19,7 +19,7 @@ import (
 
 func logLevel(text string) (level slog.Level, err error) {
 	if level.UnmarshalText([]byte(text)) != nil {
-		return 0, errors.New("give debug, info, warn or error")
+		return 0, errors.New("enter debug, info, warn or error")
 	}
 	return level, nil
 }
@@ -29,7 +29,7 @@ var capabilityForm = regexp.MustCompile(`^[A-Z][A-Z_]*$`)
 func capability(text string) (string, error) {
 	name := strings.TrimPrefix(strings.ToUpper(text), "CAP_")
 	if !capabilityForm.MatchString(name) || name == "ALL" {
-		return "", errors.New("give names of Linux capabilities such as SYS_PTRACE")
+		return "", errors.New("enter Linux capability names, such as SYS_PTRACE")
 	}
 	return name, nil
 }
@@ -39,7 +39,7 @@ var hostForm = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$`)
 
 func hostName(text string) (string, error) {
 	if !hostForm.MatchString(text) {
-		return "", errors.New("give a host name of lower-case letters, digits and hyphens")
+		return "", errors.New("enter a hostname of lowercase letters, digits and hyphens")
 	}
 	return text, nil
 }
@@ -47,7 +47,7 @@ func hostName(text string) (string, error) {
 func prefix(text string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(text)
 	if err != nil {
-		return p, errors.New("give a prefix such as 10.171.0.0/16")
+		return p, errors.New("enter a CIDR range, such as 10.171.0.0/16")
 	}
 	return p, nil
 }
@@ -60,7 +60,7 @@ func pairs(to *map[string]string, form, separator string, check func(name, value
 			name, value, ok := notation.Assignment(part)
 			value = notation.Trim(value)
 			if !ok {
-				return nil, fmt.Errorf("%q is not of the form %s", part, form)
+				return nil, fmt.Errorf("%q does not have the format %s", part, form)
 			}
 			if err := check(name, value); err != nil {
 				return nil, err
@@ -76,7 +76,7 @@ func pairs(to *map[string]string, form, separator string, check func(name, value
 func schedules(to *map[string]string) *Value {
 	return pairs(to, "name=schedule", ";", func(name, schedule string) error {
 		if !slices.Contains(manager.TaskNames, name) {
-			return fmt.Errorf("there is no task %q; the tasks are %s", name, strings.Join(manager.TaskNames, ", "))
+			return fmt.Errorf("unknown task %q; the tasks are %s", name, strings.Join(manager.TaskNames, ", "))
 		}
 		_, err := tasks.ParseSchedule(schedule)
 		return err

@@ -16,24 +16,25 @@ var others = []string{"KIOSC_NO_INSTALL", "KIOSC_IMAGE", "KIOSC_ETC", "KIOSC_TES
 
 // original has the settings of the original Kiosc that do nothing here, with what takes their place.
 var original = []struct{ names, instead string }{
-	{"KIOSC_DOCKER_NETWORK", "each project has a network of its own, with addresses of KIOSC_SUBNET_POOL"},
-	{"KIOSC_CONTAINER_DEFAULT_LOG_LINES", "the number of lines is chosen on each container's page"},
-	{"KIOSC_SERVER_VERSION", "KIOSC_IMAGE is the version that the compose files start"},
-	{"kIOSC_DOCKER_ACTION_MIN_DELAY", "KIOSC_DOCKER_ACTION_MIN_DELAY, with a capital K"},
-	{"PROJECTROLES_SEND_EMAIL", "mails are sent if EMAIL_URL is set"},
+	{"KIOSC_DOCKER_NETWORK", "each project has a dedicated network from KIOSC_SUBNET_POOL"},
+	{"KIOSC_CONTAINER_DEFAULT_LOG_LINES", "choose the number of lines on the container's page"},
+	{"KIOSC_SERVER_VERSION", "KIOSC_IMAGE sets the version in the Compose files"},
+	{"kIOSC_DOCKER_ACTION_MIN_DELAY", "use KIOSC_DOCKER_ACTION_MIN_DELAY, with a capital K"},
+	{"PROJECTROLES_SEND_EMAIL", "email is enabled if EMAIL_URL is set"},
 	{"PROJECTROLES_EMAIL_SENDER_REPLY PROJECTROLES_DISABLE_CATEGORIES PROJECTROLES_*_PAGINATION " +
 		"PROJECTROLES_*_INCLUDE* PROJECTROLES_TEMPLATE_INCLUDE_PATH PROJECTROLES_API_USER_DETAIL_RESTRICT " +
 		"PROJECTROLES_BROWSER_WARNING PROJECTROLES_ENABLE_PROFILING PROJECTROLES_HIDE_PROJECT_APPS " +
-		"PROJECTROLES_READ_ONLY_MSG PROJECTROLES_SIDEBAR_ICON_SIZE PROJECTROLES_SUPPORT_CONTACT", "nothing takes its place"},
+		"PROJECTROLES_READ_ONLY_MSG PROJECTROLES_SIDEBAR_ICON_SIZE PROJECTROLES_SUPPORT_CONTACT", "it has no " +
+		"replacement"},
 	{"FILESFOLDERS_MAX_ARCHIVE_SIZE FILESFOLDERS_SERVE_AS_ATTACHMENT FILESFOLDERS_LINK_BAD_REQUEST_MSG " +
-		"FILESFOLDERS_SHOW_LIST_COLUMNS", "nothing takes its place"},
+		"FILESFOLDERS_SHOW_LIST_COLUMNS", "it has no replacement"},
 	{"LDAP_ALT_DOMAINS LDAP_DEBUG", "see AUTH_LDAP_USERNAME_DOMAIN and KIOSC_LOG_LEVEL"},
-	{"AXES_*", "wrong passwords are always slowed down"},
-	{"DJANGO_ALLOWED_HOSTS DJANGO_SECURE_*", "KIOSC_URL and KIOSC_TLS_CERT"},
-	{"DJANGO_DEBUG LOGGING_*", "KIOSC_LOG_LEVEL"},
-	{"DJANGO_*", "nothing takes its place; there is no Django"},
-	{"DATABASE_URL POSTGRES_* REDIS_URL CELERY_*", "nothing takes its place; managers keep the state themselves"},
-	{"UVICORN_WORKERS", "nothing takes its place"},
+	{"AXES_*", "failed logins are always rate limited"},
+	{"DJANGO_ALLOWED_HOSTS DJANGO_SECURE_*", "use KIOSC_URL and KIOSC_TLS_CERT"},
+	{"DJANGO_DEBUG LOGGING_*", "use KIOSC_LOG_LEVEL"},
+	{"DJANGO_*", "Kiosc no longer uses Django"},
+	{"DATABASE_URL POSTGRES_* REDIS_URL CELERY_*", "managers store the state without an external database"},
+	{"UVICORN_WORKERS", "it has no replacement"},
 }
 
 // variableNames returns the variables of all settings, and those that only commands read.
@@ -72,13 +73,13 @@ func (v *Values) checkNames(given []string) (mistakes Mistakes) {
 		instead, replaced := replacement(name)
 		switch {
 		case command[name] && v.of != Command:
-			v.Notices = append(v.Notices, name+" is for commands; take it out of this environment")
+			v.Notices = append(v.Notices, name+" applies only to CLI commands; remove it from this environment")
 		case known[name] || anyFits(others, []string{name}):
 		case replaced:
-			v.Notices = append(v.Notices, fmt.Sprintf("%s of the original Kiosc does nothing here: %s", name, instead))
+			v.Notices = append(v.Notices, fmt.Sprintf("%s from Kiosc 0.5 is ignored: %s", name, instead))
 		case isOurs(name):
 			if meant := nearMiss(name, known); meant != "" {
-				mistakes = append(mistakes, name+" is no setting; did you mean "+meant+"?")
+				mistakes = append(mistakes, name+" is not a setting; did you mean "+meant+"?")
 			}
 		}
 	}

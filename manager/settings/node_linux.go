@@ -46,25 +46,25 @@ func (v *Values) tableOfCommands() []Section {
 
 func (v *Values) store() Section {
 	return Section{
-		Title: "An S3 store", Of: Manager | Dev,
-		About: "The store for backups in `s3://…`. `kiosc restore` and `kiosc backup verify` read these settings, " +
-			"too, which have the names that other programs for S3 know.",
+		Title: "S3 storage", Of: Manager | Dev,
+		About: "These apply to backups and a content store at an `s3://` URL. `kiosc restore` and `kiosc backup " +
+			"verify` also read them.",
 		Settings: []Setting{
 			{"AWS_ENDPOINT_URL", "s3-endpoint", Node, text(&v.s3.Endpoint, "").like("https://s3.example.org"),
-				"Address of the S3 store; by default Amazon's."},
+				"S3 endpoint URL. Defaults to Amazon S3."},
 			{"AWS_REGION", "s3-region", Node, text(&v.s3.Region, "").like("eu-central-1"),
-				"Region of the bucket, for S3 stores that don't tell it."},
+				"Region of the bucket, if the S3 service doesn't report it."},
 			{"AWS_ACCESS_KEY_ID", "s3-access-key", Node, text(&v.s3.AccessKey, "").like("kiosc"),
-				"Access key for the S3 store. It may list, read, write and remove files in the bucket."},
+				"S3 access key ID. It needs permission to list, read, write and delete objects in the bucket."},
 			{"AWS_SECRET_ACCESS_KEY", "s3-secret-key-file", Node,
-				secret(&v.s3.SecretKey).like("as-the-store-shows-it"), "Secret key that belongs to it."},
+				secret(&v.s3.SecretKey).like("as-the-store-shows-it"), "S3 secret access key."},
 			{"AWS_SESSION_TOKEN", "s3-session-token-file", Node, secret(&v.s3.SessionToken).like("token"),
-				"Session token of a temporary access key."},
+				"Session token for temporary S3 credentials."},
 			{"KIOSC_S3_ROLE_ENDPOINT", "s3-role-endpoint", Node,
 				text(&v.s3.RoleEndpoint, "").like("http://127.0.0.1:9911"),
-				"URL of an EC2-compatible metadata service, to use the machine's IAM role instead of an access key."},
+				"URL of an EC2-compatible metadata service, to use an IAM role instead of an access key."},
 			{"AWS_CA_BUNDLE", "s3-ca-file", Node, authorities(&v.s3.CAs).like("/etc/kiosc/s3-ca.pem"),
-				"PEM file of the CAs that may have signed the S3 store's certificate; by default those of the system."},
+				"PEM file of CAs to trust for the S3 endpoint. Defaults to the system's CAs."},
 		},
 	}
 }

@@ -72,20 +72,20 @@ func (v *Values) checkFirstStart() error {
 	}
 	switch {
 	case first && len(v.Join) > 0:
-		return fmt.Errorf("%s makes a cluster and %s enters one; give one of them", v.name("KIOSC_BOOTSTRAP"),
+		return fmt.Errorf("%s creates a cluster and %s joins one; set only one of them", v.name("KIOSC_BOOTSTRAP"),
 			v.name("KIOSC_JOIN"))
 	case first || !v.first():
 		return nil
 	case role == pki.RoleManager && len(v.Join) == 0:
 		return bootstrap.ErrNoCluster
 	case len(v.Join) == 0 || v.JoinToken == "":
-		return fmt.Errorf("%s has no valid certificate of a cluster; give --join and --token (KIOSC_JOIN, "+
-			"KIOSC_JOIN_TOKEN), from: kiosc join-token %s. An agent that had one keeps its place and its "+
+		return fmt.Errorf("%s has no valid cluster certificate. Run \"kiosc join-token %s\" on a manager, then set "+
+			"--join and --token (KIOSC_JOIN, KIOSC_JOIN_TOKEN). An agent that rejoins keeps its identity and its "+
 			"containers", v.DataDir, role)
 	}
 	token, err := pki.ParseJoinToken(v.JoinToken)
 	if err == nil && token.Role != role {
-		err = fmt.Errorf("the token is not for an %s; print one with: kiosc join-token %[1]s", role)
+		err = fmt.Errorf("the token is not for the %s role; get the right one with \"kiosc join-token %[1]s\"", role)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", v.name("KIOSC_JOIN_TOKEN"), err)
@@ -99,7 +99,7 @@ func (v *Values) checkPassword() error {
 		return nil
 	}
 	if err := auth.CheckPassword(bootstrap.AdminName, password); err != nil {
-		return fmt.Errorf("KIOSC_ADMIN_PASSWORD is refused: %w", err)
+		return fmt.Errorf("KIOSC_ADMIN_PASSWORD is not valid: %w", err)
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (v *Values) setAppHosts() (err error) {
 	case v.appDomain == "":
 		return nil
 	case web.Site == nil:
-		return fmt.Errorf("%s needs %s, the address at which people open Kiosc", v.name("KIOSC_APP_DOMAIN"),
+		return fmt.Errorf("%s needs %s, the public URL of the site", v.name("KIOSC_APP_DOMAIN"),
 			v.name("KIOSC_URL"))
 	}
 	if web.Apps, err = proxy.NewAppHosts(web.Site, v.appDomain); err != nil {
@@ -136,7 +136,7 @@ func (v *Values) setAppHosts() (err error) {
 
 func (v *Values) checkPlainPort() error {
 	if site := v.Manager.Web.Site; v.Manager.HTTPListen != "" && (site == nil || site.Scheme != "https") {
-		return fmt.Errorf("%s leads people to an address with https, which %s has to give",
+		return fmt.Errorf("%s redirects to HTTPS, so %s must be an https URL",
 			v.name("KIOSC_HTTP_LISTEN"), v.name("KIOSC_URL"))
 	}
 	return nil
@@ -154,30 +154,30 @@ func (v *Values) setACME() (err error) {
 			mistakes = append(mistakes, fmt.Errorf(format, args...))
 		}
 	}
-	refuse(!strings.HasPrefix(web.ACME.Directory, "https://"), "%s is none such as "+
+	refuse(!strings.HasPrefix(web.ACME.Directory, "https://"), "%s must be an https URL, such as "+
 		"https://acme-v02.api.letsencrypt.org/directory", name)
-	refuse(web.CertFile != "", "%s and %s both give the web port's certificate; set one of them", name,
+	refuse(web.CertFile != "", "%s and %s both provide the TLS certificate; set only one of them", name,
 		v.name("KIOSC_TLS_CERT"))
 	refuse(web.Site == nil || web.Site.Scheme != "https" || net.ParseIP(web.Site.Hostname()) != nil,
-		"%s needs %s, an address with https and a name, for which the certificate is", name, v.name("KIOSC_URL"))
-	refuse(v.appDomain != "" && web.ACME.Hook == "", "%s with %s needs %s: a certificate for all hosts below a "+
-		"domain is given for a DNS record only", name, v.name("KIOSC_APP_DOMAIN"), v.name("KIOSC_ACME_DNS_HOOK"))
+		"%s needs %s to be an https URL with a DNS name", name, v.name("KIOSC_URL"))
+	refuse(v.appDomain != "" && web.ACME.Hook == "", "%s with %s needs %s, because wildcard certificates require a "+
+		"DNS-01 challenge", name, v.name("KIOSC_APP_DOMAIN"), v.name("KIOSC_ACME_DNS_HOOK"))
 	if web.ACME.Hook != "" {
 		_, err := exec.LookPath(web.ACME.Hook)
 		refuse(err != nil, "%s can't be run: %w", v.name("KIOSC_ACME_DNS_HOOK"), err)
 	}
-	refuse((web.ACME.KeyID == "") != (v.acmeKey == ""), "%s and %s go together", v.name("KIOSC_ACME_EAB_KEY_ID"),
+	refuse((web.ACME.KeyID == "") != (v.acmeKey == ""), "%s and %s must be set together", v.name("KIOSC_ACME_EAB_KEY_ID"),
 		v.name("KIOSC_ACME_EAB_KEY"))
 	web.ACME.MACKey, err = base64.RawURLEncoding.DecodeString(strings.TrimRight(v.acmeKey, "="))
-	refuse(err != nil, "%s is not in Base64 for URLs, as CAs show it", v.name("KIOSC_ACME_EAB_KEY"))
+	refuse(err != nil, "%s is not valid Base64url; copy it from the CA unchanged", v.name("KIOSC_ACME_EAB_KEY"))
 	return errors.Join(mistakes...)
 }
 
 func (v *Values) setBackups() (err error) {
 	b, name := &v.Manager.Backups, v.name("KIOSC_BACKUPS_DIR")
 	if b.Dir != "" && len(b.Passphrase) < site.MinPassphrase {
-		return fmt.Errorf("%s needs %s, a passphrase of at least %d characters: a backup holds the key that opens all "+
-			"secrets, wrapped by it", name, v.name("KIOSC_BACKUPS_PASSPHRASE"), site.MinPassphrase)
+		return fmt.Errorf("%s needs %s, a passphrase of at least %d characters that protects the encryption key in "+
+			"each backup", name, v.name("KIOSC_BACKUPS_PASSPHRASE"), site.MinPassphrase)
 	}
 	if s3.Is(b.Dir) {
 		if b.Bucket, err = v.Bucket(b.Dir); err != nil {
@@ -209,7 +209,7 @@ var ForS3 = []string{"AWS_ENDPOINT_URL", "AWS_REGION", "AWS_ACCESS_KEY_ID", "AWS
 func (v *Values) Bucket(address string) (*s3.Client, error) {
 	switch c := v.s3; {
 	case c.RoleEndpoint == "" && (c.AccessKey == "" || c.SecretKey == ""):
-		return nil, errors.New("an S3 store needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or " +
+		return nil, errors.New("S3 storage needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or " +
 			"KIOSC_S3_ROLE_ENDPOINT")
 	case c.RoleEndpoint != "" && c.AccessKey != "":
 		return nil, errors.New("set either AWS_ACCESS_KEY_ID or KIOSC_S3_ROLE_ENDPOINT, not both")
@@ -219,7 +219,7 @@ func (v *Values) Bucket(address string) (*s3.Client, error) {
 
 func (v *Values) checkSessions() error {
 	if site := v.Manager.Site; site.SessionIdle > site.SessionLife {
-		return fmt.Errorf("%s is %s, but a login ends after %s (%s)", v.name("KIOSC_SESSION_IDLE"),
+		return fmt.Errorf("%s is %s, which exceeds the maximum session length of %s (%s)", v.name("KIOSC_SESSION_IDLE"),
 			brief(site.SessionIdle),
 			brief(site.SessionLife), v.name("KIOSC_SESSION_LIFE"))
 	}
@@ -228,7 +228,7 @@ func (v *Values) checkSessions() error {
 
 func (v *Values) checkOpenFiles() error {
 	if limits := v.Manager.Limits; limits.NoFileSoft > limits.NoFileHard {
-		return fmt.Errorf("%s is %d, which is above the %d of %s", v.name("KIOSC_DOCKER_MAX_ULIMIT_NOFILE_SOFT"),
+		return fmt.Errorf("%s is %d, which exceeds the hard limit of %d (%s)", v.name("KIOSC_DOCKER_MAX_ULIMIT_NOFILE_SOFT"),
 			limits.NoFileSoft,
 			limits.NoFileHard, v.name("KIOSC_DOCKER_MAX_ULIMIT_NOFILE_HARD"))
 	}
@@ -258,7 +258,7 @@ func (v *Values) setWebhook() (err error) {
 	case hook.URL == "":
 		return nil
 	case hook.Secret == nil:
-		return errors.New("KIOSC_WEBHOOK_URL needs KIOSC_WEBHOOK_SECRET, so that the receiver knows who posts")
+		return errors.New("KIOSC_WEBHOOK_URL needs KIOSC_WEBHOOK_SECRET to sign its requests")
 	}
 	if hook.URL, err = notices.ParseWebhookURL(hook.URL); err != nil {
 		return fmt.Errorf("KIOSC_WEBHOOK_URL is not valid: %w", err)
@@ -271,8 +271,8 @@ func (v *Values) setUpstream() error {
 	up.Target, up.URL, up.Secret = v.siteMode == modeTarget, strings.TrimRight(up.URL, "/"),
 		strings.TrimSpace(up.Secret)
 	if (up.URL == "") != (up.Secret == "") {
-		return errors.New("KIOSC_UPSTREAM_URL and KIOSC_UPSTREAM_SECRET go together; set both, or set neither and " +
-			"use the admin page")
+		return errors.New("KIOSC_UPSTREAM_URL and KIOSC_UPSTREAM_SECRET must be set together; set both, or neither " +
+			"to use the administration pages")
 	}
 	if up.URL != "" {
 		if _, err := upstream.CheckURL(up.URL, up.AllowPlain); err != nil {
@@ -285,7 +285,7 @@ func (v *Values) setUpstream() error {
 func (v *Values) setDirectories() error {
 	first, second := &v.directories[0], &v.directories[1]
 	if second.on && !first.on {
-		return errors.New("ENABLE_LDAP_SECONDARY needs ENABLE_LDAP; a single directory is the first")
+		return errors.New("ENABLE_LDAP_SECONDARY needs ENABLE_LDAP; configure a single directory as the first one")
 	}
 	var mistakes []error
 	domains := make(map[string]bool)
@@ -300,15 +300,15 @@ func (v *Values) setDirectories() error {
 		}
 		opened.Close()
 		if domains[opened.Domain()] {
-			mistakes = append(mistakes, errors.New("AUTH_LDAP2_USERNAME_DOMAIN is that of the first directory; each "+
-				"needs its own"))
+			mistakes = append(mistakes, errors.New("AUTH_LDAP2_USERNAME_DOMAIN must differ from the first "+
+				"directory's domain"))
 		}
 		domains[opened.Domain()] = true
 		v.Manager.Directories = append(v.Manager.Directories, d.DirectoryConfig)
 	}
 	if second.on && second.LDAP.Domain == "" {
-		mistakes = append(mistakes, errors.New("AUTH_LDAP2_USERNAME_DOMAIN is missing: people of the second "+
-			"directory log in as name@DOMAIN"))
+		mistakes = append(mistakes, errors.New("AUTH_LDAP2_USERNAME_DOMAIN is missing; users of the second directory "+
+			"log in as name@DOMAIN"))
 	}
 	return errors.Join(mistakes...)
 }
@@ -320,16 +320,15 @@ func (v *Values) setProvider() error {
 	}
 	var mistakes []error
 	if p.Provider.Issuer == "" {
-		mistakes = append(mistakes, errors.New("SOCIAL_AUTH_OIDC_OIDC_ENDPOINT is missing, the address of the "+
-			"provider"))
+		mistakes = append(mistakes, errors.New("SOCIAL_AUTH_OIDC_OIDC_ENDPOINT is missing; set it to the provider's "+
+			"issuer URL"))
 	}
 	if p.Provider.ClientID == "" {
-		mistakes = append(mistakes, errors.New("SOCIAL_AUTH_OIDC_KEY is missing, the client id by which the provider "+
-			"knows Kiosc"))
+		mistakes = append(mistakes, errors.New("SOCIAL_AUTH_OIDC_KEY is missing; set it to the client ID"))
 	}
 	if (len(p.Rules.Roles) > 0 || p.Rules.Superuser != "") && p.Provider.GroupsClaim == "" {
 		mistakes = append(mistakes, errors.New("KIOSC_OIDC_GROUP_ROLES and KIOSC_OIDC_SUPERUSER_GROUP need "+
-			"KIOSC_OIDC_GROUPS_CLAIM, the name of the claim that has the groups"))
+			"KIOSC_OIDC_GROUPS_CLAIM, the claim that contains the groups"))
 	}
 	if len(mistakes) == 0 {
 		if _, err := oidc.New(p.Provider); err != nil {

@@ -137,9 +137,6 @@ func (v *Values) Use(flags *pflag.FlagSet, variables ...string) {
 
 func (s Setting) addTo(flags *pflag.FlagSet) {
 	help, _, _ := strings.Cut(strings.TrimSuffix(s.Help.String(), "."), ". ")
-	if s.Scope == Site {
-		help += "; the same on all managers"
-	}
 	s.Value.flag = "--" + s.Flag
 	f := flags.VarPF(s.Value, s.Flag, "", fmt.Sprintf("%s (%s)", strings.ReplaceAll(help, "`", ""), s.Variable))
 	if s.Value.form == "bool" {
@@ -163,7 +160,7 @@ func (s Setting) split() []Setting {
 		Variable: s.Variable + inFile,
 		Scope:    s.Scope,
 		Value:    fromFile(s.Value),
-		Help:     msg.New("File with the value of %s.", s.Variable),
+		Help:     msg.New("File that contains the value of %s.", s.Variable),
 	}
 	if strings.HasSuffix(s.Flag, fileFlag) {
 		file.Flag, s.Flag = s.Flag, ""
@@ -179,7 +176,7 @@ func (m Mistakes) Error() string {
 	if len(m) == 1 {
 		return m[0]
 	}
-	return fmt.Sprintf("%d settings are wrong:\n  %s", len(m), strings.Join(m, "\n  "))
+	return fmt.Sprintf("%d settings are invalid:\n  %s", len(m), strings.Join(m, "\n  "))
 }
 
 // Read reads the settings from the flags that were given, else from the environment, which has lines variable=value,

@@ -79,7 +79,7 @@ func TestExamples(t *testing.T) {
 				// Paths and tokens of the examples are none of this machine's.
 				if err := v.Read([]string{s.Variable + "=" + s.Value.Example()}); err != nil {
 					require.NotRegexp(t, `^`+s.Variable+` is .*: give `, err.Error())
-					require.NotContains(t, err.Error(), "is no setting")
+					require.NotContains(t, err.Error(), "is not a setting")
 				}
 			}
 		}
@@ -91,52 +91,52 @@ func TestAllMistakesAreReportedByTheNamesThatWereGiven(t *testing.T) {
 		"KIOSC_NODE_GRACE=1s\nKIOSC_LISTN=:80\nKIOSC_LOG_LEVEL=loud\nKIOSC_SESSION_IDLE=500h",
 		"--listen", "1.2.3.4", "--figures-every", "1ms", "--session-life", "100h")
 	require.Equal(t, settings.Mistakes{
-		"KIOSC_LISTN is no setting; did you mean KIOSC_LISTEN?",
-		`KIOSC_LOG_LEVEL is "loud": give debug, info, warn or error`,
-		`--listen is "1.2.3.4": give an address with a port, such as 127.0.0.1:8080`,
-		`KIOSC_NODE_GRACE is "1s": give a time such as 90s or 12h, from 5s`,
-		`--figures-every is "1ms": give a time such as 90s or 12h, from 1s to 10m`,
+		"KIOSC_LISTN is not a setting; did you mean KIOSC_LISTEN?",
+		`KIOSC_LOG_LEVEL is "loud": enter debug, info, warn or error`,
+		`--listen is "1.2.3.4": enter an address with a port, such as 127.0.0.1:8080`,
+		`KIOSC_NODE_GRACE is "1s": enter a duration of at least 5s`,
+		`--figures-every is "1ms": enter a duration between 1s and 10m`,
 		bootstrap.ErrNoCluster.Error(),
-		"KIOSC_SESSION_IDLE is 500h, but a login ends after 100h (--session-life)",
+		"KIOSC_SESSION_IDLE is 500h, which exceeds the maximum session length of 100h (--session-life)",
 	}, err)
-	require.True(t, strings.HasPrefix(err.Error(), "7 settings are wrong:\n  KIOSC_LISTN"))
+	require.True(t, strings.HasPrefix(err.Error(), "7 settings are invalid:\n  KIOSC_LISTN"))
 }
 
 func TestMistakes(t *testing.T) {
 	secret := file(t, "the-secret\n")
 	for given, want := range map[string]string{
-		"KIOSC_CERT_LIFE=30s":                                    "from 1m",
-		"KIOSC_RAFT_LOG=foo":                                     "give one of boltdb, wal",
+		"KIOSC_CERT_LIFE=30s":                                    "at least 1m",
+		"KIOSC_RAFT_LOG=foo":                                     "enter one of boltdb, wal",
 		"KIOSC_URL=kiosc.test":                                   "is none such as https:",
 		"KIOSC_APP_DOMAIN=apps.test":                             "KIOSC_APP_DOMAIN needs KIOSC_URL",
 		"KIOSC_URL=x\nKIOSC_APP_DOMAIN=apps.test":                `KIOSC_URL is "x"`,
-		"KIOSC_URL=http://kiosc.test\nKIOSC_HTTP_LISTEN=:80":     "an address with https",
+		"KIOSC_URL=http://kiosc.test\nKIOSC_HTTP_LISTEN=:80":     "must be an https URL",
 		"KIOSC_URL=http://apps.test\nKIOSC_APP_DOMAIN=apps.test": "must not be at or below",
 		"KIOSC_TRUSTED_PROXIES=127.0.0.1,10.0.0.0/40":            `"10.0.0.0/40" is no address`,
-		"KIOSC_TASK_SCHEDULE=check":                              "not of the form name=schedule",
+		"KIOSC_TASK_SCHEDULE=check":                              "does not have the format name=schedule",
 		"KIOSC_TASK_SCHEDULE=check=now and then":                 "neither an interval",
-		"KIOSC_TASK_SCHEDULE=unheard-of=1m":                      `no task "unheard-of"; the tasks are check, `,
+		"KIOSC_TASK_SCHEDULE=unheard-of=1m":                      `unknown task "unheard-of"; the tasks are check, `,
 		"KIOSC_BACKUPS_DIR=/srv\nKIOSC_BACKUPS_PASSPHRASE=short": "at least 12 characters",
 		"KIOSC_WEBHOOK_URL=https://chat.example.org":             "needs KIOSC_WEBHOOK_SECRET",
 		"KIOSC_WEBHOOK_SECRET=hidden":                            "openssl rand",
 		"KIOSC_TLS_CERT=/none.pem":                               "needs both KIOSC_TLS_CERT and KIOSC_TLS_KEY",
 		"KIOSC_TLS_CERT=/none.pem\nKIOSC_TLS_KEY=/none":          "KIOSC_TLS_CERT and KIOSC_TLS_KEY: reading",
-		"KIOSC_DOCKER_MAX_ULIMIT_NOFILE_HARD=1000": "which is above the 1000 of " +
-			"KIOSC_DOCKER_MAX_ULIMIT_NOFILE_HARD",
+		"KIOSC_DOCKER_MAX_ULIMIT_NOFILE_HARD=1000": "exceeds the hard limit of 1000 " +
+			"(KIOSC_DOCKER_MAX_ULIMIT_NOFILE_HARD)",
 		"KIOSC_DOCKER_ADD_CAPABILITIES=cap_sys_ptrace,all":                     "SYS_PTRACE",
 		"KIOSC_DOCKER_ACTION_MIN_DELAY=soon":                                   "a number of seconds",
-		"FILESFOLDERS_MAX_UPLOAD_SIZE=1GiB":                                    "from 1B to 128MiB",
-		"KIOSC_DOCKER_WEB_SERVER=Kiosc Web":                                    "lower-case",
-		"KIOSC_ADMIN_PASSWORD=short":                                           "KIOSC_ADMIN_PASSWORD is refused: ",
+		"FILESFOLDERS_MAX_UPLOAD_SIZE=1GiB":                                    "between 1B and 128MiB",
+		"KIOSC_DOCKER_WEB_SERVER=Kiosc Web":                                    "lowercase",
+		"KIOSC_ADMIN_PASSWORD=short":                                           "KIOSC_ADMIN_PASSWORD is not valid: ",
 		"EMAIL_URL=smtp://mail.example.org":                                    "EMAIL_URL and EMAIL_SENDER: ",
-		"PROJECTROLES_SITE_MODE=BOTH":                                          "give one of SOURCE, TARGET",
-		"PROJECTROLES_TARGET_SYNC_INTERVAL=0":                                  "from 1 to 10080",
-		"KIOSC_UPSTREAM_URL=https://sodar.example.org":                         "go together",
-		"KIOSC_UPSTREAM_CA_FILE=" + secret:                                     "PEM file with certificates",
+		"PROJECTROLES_SITE_MODE=BOTH":                                          "enter one of SOURCE, TARGET",
+		"PROJECTROLES_TARGET_SYNC_INTERVAL=0":                                  "between 1 and 10080",
+		"KIOSC_UPSTREAM_URL=https://sodar.example.org":                         "must be set together",
+		"KIOSC_UPSTREAM_CA_FILE=" + secret:                                     "no CA certificates",
 		"KIOSC_UPSTREAM_SECRET=s\nKIOSC_UPSTREAM_URL=http://sodar.example.org": "without TLS",
-		"KIOSC_UPSTREAM_SECRET=s\nKIOSC_UPSTREAM_SECRET_FILE=" + secret:        "both give the same secret",
-		"KIOSC_LABEL=bad":                                                      "not of the form name=value",
-		"KIOSC_SUBNET_POOL=10.0.0":                                             "a prefix such as",
+		"KIOSC_UPSTREAM_SECRET=s\nKIOSC_UPSTREAM_SECRET_FILE=" + secret:        "both set the same secret",
+		"KIOSC_LABEL=bad":                                                      "does not have the format name=value",
+		"KIOSC_SUBNET_POOL=10.0.0":                                             "a CIDR range",
 		"KIOSC_APP_ACCESS=db:5432":                                             "is not an IPv4 address",
 	} {
 		_, err := read(t, settings.Dev, given)
@@ -150,7 +150,7 @@ func TestMistakes(t *testing.T) {
 func TestBackups_InAnS3StoreNeedAKey(t *testing.T) {
 	given := "KIOSC_BACKUPS_DIR=s3://backups\nKIOSC_BACKUPS_PASSPHRASE=long enough it is\nAWS_ENDPOINT_URL="
 	_, err := read(t, settings.Dev, given+"https://s3.test")
-	require.ErrorContains(t, err, "KIOSC_BACKUPS_DIR: an S3 store needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	require.ErrorContains(t, err, "KIOSC_BACKUPS_DIR: S3 storage needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	const keys = "\nAWS_ACCESS_KEY_ID=kiosc\nAWS_SECRET_ACCESS_KEY=the-secret"
 	_, err = read(t, settings.Dev, given+"s3.test"+keys)
 	require.ErrorContains(t, err, "none such as https://s3.example.org")
@@ -173,14 +173,14 @@ func TestACME_NeedsWhatGoesWithIt(t *testing.T) {
 	for more, want := range map[string]string{
 		"":                               "",
 		"KIOSC_TLS_SELF_SIGNED=1":        "",
-		"KIOSC_ACME_DIRECTORY=acme.test": "is none such as https://acme-v02",
-		"KIOSC_URL=":                     "needs KIOSC_URL, an address with https",
-		"KIOSC_URL=https://127.0.0.1":    "needs KIOSC_URL, an address with https",
+		"KIOSC_ACME_DIRECTORY=acme.test": "must be an https URL, such as https://acme-v02",
+		"KIOSC_URL=":                     "needs KIOSC_URL to be an https URL",
+		"KIOSC_URL=https://127.0.0.1":    "needs KIOSC_URL to be an https URL",
 		"KIOSC_APP_DOMAIN=apps.test":     "KIOSC_APP_DOMAIN needs KIOSC_ACME_DNS_HOOK",
 		"KIOSC_ACME_DNS_HOOK=/none":      "KIOSC_ACME_DNS_HOOK can't be run",
-		"KIOSC_ACME_EAB_KEY_ID=1":        "go together",
-		"KIOSC_ACME_EAB_KEY_ID=1\nKIOSC_ACME_EAB_KEY=a-secret.": "KIOSC_ACME_EAB_KEY is not in Base64",
-		files: "set one of them",
+		"KIOSC_ACME_EAB_KEY_ID=1":        "must be set together",
+		"KIOSC_ACME_EAB_KEY_ID=1\nKIOSC_ACME_EAB_KEY=a-secret.": "KIOSC_ACME_EAB_KEY is not valid Base64url",
+		files: "set only one of them",
 	} {
 		_, err := read(t, settings.Dev, "KIOSC_ACME_DIRECTORY=https://acme.test\nKIOSC_URL=https://kiosc.test\n"+more)
 		if want == "" {
@@ -201,10 +201,10 @@ func TestNames(t *testing.T) {
 		"PROJECTROLES_DELEGATES_LIMIT": "did you mean PROJECTROLES_DELEGATE_LIMIT?",
 		"AUTH_LDAP_SERVER_URL":         "did you mean AUTH_LDAP_SERVER_URI?",
 		"SOCIAL_AUTH_OIDC_SECRTE":      "did you mean SOCIAL_AUTH_OIDC_SECRET?",
-		"KIOSC_LISTEN_FILE":            "is no setting", // no secret
+		"KIOSC_LISTEN_FILE":            "is not a setting", // no secret
 	} {
 		_, err := read(t, settings.Dev, name+"=1")
-		require.ErrorContains(t, err, name+" is no setting")
+		require.ErrorContains(t, err, name+" is not a setting")
 		require.ErrorContains(t, err, want)
 	}
 	// Other programs' names, those of the Makefile, the compose files and tests, and what an agent's file shares with a
@@ -236,11 +236,11 @@ PROJECTROLES_SEND_EMAIL=1`)
 	require.Equal(t, 7*time.Second, v.Manager.Site.ActionMinDelay)
 	notices := strings.Join(v.Notices, "\n")
 	require.Len(t, v.Notices, 11)
-	require.Contains(t, notices, "PROJECTROLES_SEND_EMAIL of the original Kiosc does nothing here: mails are sent if "+
+	require.Contains(t, notices, "PROJECTROLES_SEND_EMAIL from Kiosc 0.5 is ignored: email is enabled if "+
 		"EMAIL_URL is set")
-	require.Contains(t, notices, "KIOSC_DOCKER_NETWORK of the original Kiosc does nothing here: each project has a "+
-		"network of its own")
-	require.Contains(t, notices, "KIOSC_TOKEN is for commands; take it out of this environment")
+	require.Contains(t, notices, "KIOSC_DOCKER_NETWORK from Kiosc 0.5 is ignored: each project has a "+
+		"dedicated network")
+	require.Contains(t, notices, "KIOSC_TOKEN applies only to CLI commands; remove it from this environment")
 	require.NotContains(t, notices, "secret\n")
 }
 
@@ -309,7 +309,7 @@ func TestTheFirstStart(t *testing.T) {
 	}{
 		"manager with nothing": {settings.Manager, nil, "holds no cluster yet"},
 		"manager with both": {settings.Manager, []string{"--bootstrap", "--join", "m1:7443"},
-			"give one of them"},
+			"set only one of them"},
 		"manager without token": {settings.Manager, []string{"--join", "m1:7443"}, "kiosc join-token manager"},
 		"manager with agents' token": {settings.Manager, []string{"--join", "m1:7443", "--token", agents + rest},
 			"kiosc join-token manager"},
@@ -378,11 +378,11 @@ func TestDirectories(t *testing.T) {
 
 	const roles = "KIOSC_LDAP_GROUP_ROLES="
 	for line, want := range map[string]string{
-		"ENABLE_LDAP=maybe":                  "give true or false",
+		"ENABLE_LDAP=maybe":                  "enter true or false",
 		"ENABLE_LDAP=false":                  "ENABLE_LDAP_SECONDARY needs ENABLE_LDAP",
-		"AUTH_LDAP2_START_TLS=2":             "give true or false",
+		"AUTH_LDAP2_START_TLS=2":             "enter true or false",
 		"AUTH_LDAP2_USERNAME_DOMAIN=":        "AUTH_LDAP2_USERNAME_DOMAIN is missing",
-		"AUTH_LDAP2_USERNAME_DOMAIN=acme":    "each needs its own",
+		"AUTH_LDAP2_USERNAME_DOMAIN=acme":    "must differ",
 		"AUTH_LDAP2_CA_CERT_FILE=/none":      "AUTH_LDAP2_CA_CERT_FILE can't be read",
 		"AUTH_LDAP_TIMEOUT=5":                "has no unit",
 		"AUTH_LDAP_USER_FILTER=(uid=%s)":     "AUTH_LDAP_USER_FILTER has a %",
@@ -526,7 +526,7 @@ func TestWith_HasWhatIsSetForTheSite(t *testing.T) {
 		"KIOSC_UNHEARD_OF":                  "1",
 	})
 	require.Len(t, mistakes, 1)
-	require.Equal(t, "Give a number, from 1 to 3650.", mistakes["KIOSC_DOCKER_MAX_INACTIVITY"].String())
+	require.Equal(t, "Enter a number between 1 and 3650.", mistakes["KIOSC_DOCKER_MAX_INACTIVITY"].String())
 	require.Equal(t, 2*time.Minute, now.Manager.NodeGrace, "the variable goes before")
 	require.Equal(t, time.Hour, now.Manager.Site.SessionIdle)
 	require.Equal(t, 100*time.Hour, now.Manager.Site.SessionLife, "the flag goes on")
@@ -543,9 +543,9 @@ func TestWith_HasWhatIsSetForTheSite(t *testing.T) {
 
 	now, mistakes = v.With(map[string]string{"KIOSC_SESSION_IDLE": "101h"})
 	require.Len(t, mistakes, 1)
-	require.Equal(t, "KIOSC_SESSION_IDLE is 101h, but a login ends after "+
+	require.Equal(t, "KIOSC_SESSION_IDLE is 101h, which exceeds the maximum session length of "+
 		"100h (--session-life).", mistakes["KIOSC_SESSION_IDLE"].String())
-	require.Equal(t, people.DefaultSessionIdle, now.Manager.Site.SessionIdle, "what doesn't go together isn't used")
+	require.Equal(t, people.DefaultSessionIdle, now.Manager.Site.SessionIdle, "what doesn't must be set together isn't used")
 	now, mistakes = now.With(nil)
 	require.Empty(t, mistakes)
 	require.Equal(t, people.DefaultSessionIdle, now.Manager.Site.SessionIdle, "it is as by default again")

@@ -83,7 +83,7 @@ func (v *Value) take() error {
 	if v.of != nil && v.of.source != "" {
 		switch {
 		case v.byFlag() == v.of.byFlag():
-			return fmt.Errorf("%s and %s both give the same secret; set one of them", v.of.source, v.source)
+			return fmt.Errorf("%s and %s both set the same secret; remove one of them", v.of.source, v.source)
 		case v.of.byFlag():
 			return nil
 		}
@@ -152,7 +152,7 @@ func line(to *string, byDefault string) *Value {
 	return parsed(to, "text", byDefault, func(text string) (string, error) {
 		text = strings.TrimSpace(text)
 		if len(text) > maxLine || strings.ContainsFunc(text, unicode.IsControl) {
-			return "", fmt.Errorf("give a text of one line and at most %d characters", maxLine)
+			return "", fmt.Errorf("enter a single line of at most %d characters", maxLine)
 		}
 		return text, nil
 	})
@@ -168,7 +168,8 @@ func contact(to *string) *Value {
 		}
 		u, err := url.Parse(text)
 		if text != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http") {
-			return "", msg.Error("give an address such as https://example.org/help or help@example.org")
+			return "", msg.Error("enter a URL or an email address, such as https://example.org/help or " +
+				"help@example.org")
 		}
 		return text, nil
 	})
@@ -215,7 +216,7 @@ func truth(to *bool, byDefault bool) *Value {
 		if on, err := notation.Bool(text); err == nil {
 			return on, nil
 		}
-		return false, errors.New("give true or false")
+		return false, errors.New("enter true or false")
 	})
 	return v.like("true")
 }
@@ -258,7 +259,7 @@ func count(to *time.Duration, unit time.Duration, byDefault, from, upTo int) *Va
 const forever = time.Duration(math.MaxInt64)
 
 func span(to *time.Duration, byDefault, from, upTo time.Duration) *Value {
-	form := limits{"a time such as 90s or 12h", brief(from), brief(upTo), upTo == forever}
+	form := limits{"a duration", brief(from), brief(upTo), upTo == forever}
 	return form.bound(parsed(to, "time", brief(byDefault), func(text string) (time.Duration, error) {
 		d, err := notation.Duration(text, 0)
 		return d, form.check(err, d >= from && d <= upTo)
@@ -267,7 +268,7 @@ func span(to *time.Duration, byDefault, from, upTo time.Duration) *Value {
 
 // seconds is a number of seconds, as the original has it, or a time such as 500ms.
 func seconds(to *time.Duration, byDefault, from, upTo time.Duration) *Value {
-	form := limits{"a number of seconds, or a time such as 500ms", brief(from), brief(upTo), false}
+	form := limits{"a number of seconds or a duration", brief(from), brief(upTo), false}
 	return form.bound(parsed(to, "seconds", fmt.Sprint(int(byDefault.Seconds())),
 		func(text string) (time.Duration, error) {
 			d, err := notation.Duration(text, time.Second)
@@ -277,7 +278,7 @@ func seconds(to *time.Duration, byDefault, from, upTo time.Duration) *Value {
 
 func size[T ~int | ~int64](to *T, byDefault, from, upTo T) *Value {
 	written := func(n T) string { return units.BytesSize(float64(n)) }
-	form := limits{"a size such as 10MiB", written(from), written(upTo), false}
+	form := limits{"a size", written(from), written(upTo), false}
 	return form.bound(parsed(to, "size", written(byDefault), func(text string) (T, error) {
 		n, err := notation.Size(text)
 		return T(n), form.check(err, T(n) >= from && T(n) <= upTo)
@@ -293,7 +294,7 @@ type limits struct {
 
 func (l limits) text() msg.Text {
 	if l.open {
-		return msg.New("from %s", l.from)
+		return msg.New("at least %s", l.from)
 	}
 	return msg.New("from %s to %s", l.from, l.upTo)
 }
@@ -307,9 +308,9 @@ func (l limits) check(err error, inRange bool) error {
 	if err == nil && inRange {
 		return nil
 	}
-	advice := msg.New("give %s, from %s to %s", l.form, l.from, l.upTo)
+	advice := msg.New("enter %s between %s and %s", l.form, l.from, l.upTo)
 	if l.open {
-		advice = msg.New("give %s, from %s", l.form, l.from)
+		advice = msg.New("enter %s of at least %s", l.form, l.from)
 	}
 	if err != nil && err != notation.ErrSyntax {
 		advice = msg.Join(" ", msg.OfError(err), msg.Capitalize(advice))
@@ -337,7 +338,7 @@ func oneOf[T ~string](to *T, byDefault T, all ...T) *Value {
 			for _, one := range all {
 				names = append(names, string(one))
 			}
-			return "", fmt.Errorf("give one of %s", strings.Join(names, ", "))
+			return "", fmt.Errorf("enter one of %s", strings.Join(names, ", "))
 		}
 		return all[at], nil
 	})
@@ -351,7 +352,7 @@ func address(to *string, byDefault string) *Value {
 			_, err = net.LookupPort("tcp", port)
 		}
 		if err != nil || port == "" {
-			return "", errors.New("give an address with a port, such as 127.0.0.1:8080")
+			return "", errors.New("enter an address with a port, such as 127.0.0.1:8080")
 		}
 		return text, nil
 	})
@@ -363,7 +364,7 @@ func reachable(to *string) *Value {
 		host, port, err := net.SplitHostPort(text)
 		ip, _ := netip.ParseAddr(host) // the zero Addr for a name
 		if err != nil || host == "" || port == "" || ip.IsUnspecified() {
-			return "", errors.New("give the address at which other nodes reach this one, such as m1.example.org:7443")
+			return "", errors.New("enter a host and port that other nodes can reach, such as m1.example.org:7443")
 		}
 		return text, nil
 	})
@@ -430,7 +431,7 @@ func ReadCAs(file string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, errors.New("give a PEM file with certificates of CAs")
+		return nil, errors.New("the file has no CA certificates in PEM format")
 	}
 	return pool, nil
 }
