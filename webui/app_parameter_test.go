@@ -26,7 +26,7 @@ func TestTheLobbyAsksForParameters(t *testing.T) {
 	require.Contains(t, form, `<option value="exact">`)
 	wrong := s.get("guest", lobby+"?p.set=nothing&p.how=fast").body
 	require.Contains(t, wrong, `value="nothing"`)
-	require.Contains(t, wrong, "the app wants: GSE[0-9]")
+	require.Contains(t, wrong, "required pattern: GSE[0-9]")
 	waits := s.get("guest", lobby+"?next=%2Fcontainers%2Fproxy%2F"+id+"%2Fx%3Fp.set%3DGSE1%26a%3Db&p.how=fast").body
 	require.Contains(t, waits, `data-values="p.how=fast&amp;p.set=GSE1"`)
 	require.Contains(t, waits, `data-next="/containers/proxy/`+id+`/x?a=b"`)

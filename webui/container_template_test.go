@@ -188,7 +188,7 @@ func TestMistakesInTheEnvironment(t *testing.T) {
 	for _, row := range [][3]string{
 		{`{"A": 1, }`, "", "unexpected &#34;}&#34; in line 1 at character 10."},
 		{"{\n  \"ä\": é\n}", "", "unexpected &#34;é&#34; in line 2 at character 8."},
-		{`{"A": 1`, "", "its end is missing."},
+		{`{"A": 1`, "", "the text is incomplete."},
 		{`[1]`, "", "Environment must be a dictionary!"},
 		{`{"A": 1}`, "NOPE", "Secret key &#34;NOPE&#34; is not in environment!"},
 		{"", "NOPE", "Secret key &#34;NOPE&#34; is not in environment!"},

@@ -92,11 +92,11 @@ func TestUpdateTellsWhatIsWrong(t *testing.T) {
 	for field, row := range map[string][2]string{
 		"environment_secret_keys": {"", "The value of &#34;B&#34; is hidden."},
 		"gpus":                    {"many", "Enter a number of GPUs, or all."},
-		"volumes":                 {"/var/run/docker.sock", "Write each volume as name:path"},
+		"volumes":                 {"/var/run/docker.sock", "Enter each volume as name:path"},
 		"max_lifetime":            {"forever", "Enter a time such as 8h"},
 		"shared_memory":           {"a lot", "Enter a size such as 512 MiB"},
 		"inactivity_threshold":    {"0", "Ensure this value is between 1 and"},
-		"pull_policy":             {"sometimes", "A pull policy is missing, always or never."},
+		"pull_policy":             {"sometimes", "The pull policy must be missing, always or never."},
 	} {
 		got := s.post("owner", "/containers/update/"+id, form(t, page, field, row[0])...)
 		require.Equal(t, 400, got.status, field)

@@ -44,7 +44,7 @@ func TestPagesSpeakTheVisitorsLanguage(t *testing.T) {
 	require.Contains(t, page, `<a href="/project/">Projekte</a>`)
 
 	// So does what Go code makes.
-	require.Contains(t, page, "für alle Besucher")
+	require.Contains(t, page, "Gemeinsam für alle Benutzer")
 	require.Contains(t, s.get("owner", "/project/members/"+s.Project).body, "Eigentümer")
 	refused := s.post("owner", "/containers/create/"+s.Project, "title", "")
 	require.Equal(t, 400, refused.status)

@@ -18,7 +18,7 @@ type Constraint struct {
 	Value string
 }
 
-var errConstraint = msg.Error("write a constraint as node.labels.gpu == true, node.name != host-1 or node.id == …")
+var errConstraint = msg.Error("use the form node.labels.gpu == true, node.name != host-1 or node.id == …")
 
 // ParseConstraint reads a constraint's text.
 func ParseConstraint(text string) (c Constraint, err error) {

@@ -63,7 +63,7 @@ func dataMountsField() Value {
 		s.DataMounts = nil
 		list, ok := pairs(text, ":")
 		if !ok {
-			return "Write each data mount as name:path, such as genomes:/data/genomes."
+			return "Enter each data mount as name:path, such as genomes:/data/genomes."
 		}
 		for _, data := range list {
 			s.DataMounts = append(s.DataMounts, mounted(data[0], data[1]))
@@ -91,7 +91,7 @@ var ownPlaces = append([]string{"/etc"}, systemPaths...)
 
 func checkMountedData(f validate.Result, field string, s *Spec) {
 	if len(s.DataMounts) > MaxVolumes {
-		f.Add(field, msg.New("A container can have %d data mounts at most.", MaxVolumes))
+		f.Add(field, msg.New("A container can have at most %d data mounts.", MaxVolumes))
 		return
 	}
 	if len(s.Volumes) > MaxVolumes {
@@ -101,13 +101,13 @@ func checkMountedData(f validate.Result, field string, s *Spec) {
 	for i, d := range s.DataMounts {
 		switch {
 		case len(d.Mount) > MaxVolumeName || !VolumeName.MatchString(d.Mount):
-			f.Add(field, msg.New(`"%s" is no name of a data mount.`, d.Mount))
+			f.Add(field, msg.New("\"%s\" is not a valid data mount name.", d.Mount))
 		case d.Folder != "" && (!fs.ValidPath(d.Folder) || d.Folder == "." || len(d.Folder) > MaxPath ||
 			strings.ContainsAny(d.Folder, ":\x00\r\n")):
-			f.Add(field, msg.New(`The folder "%s" can't be used: write it as lies within the data mount, such as `+
-				`%s/2024/images.`, d.Folder, d.Mount))
+			f.Add(field, msg.New("The folder \"%s\" is not valid. Enter a relative path inside the data mount, such "+
+				"as %s/2024/images.", d.Folder, d.Mount))
 		case named[d.what()]:
-			f.Add(field, msg.New("The data mount %s is there twice.", d.what()))
+			f.Add(field, msg.New("The data mount %s is listed twice. Remove one entry.", d.what()))
 		}
 		named[d.what()] = true
 		checkPlace(f, field, "data mount", d.Path, ownPlaces)
@@ -115,7 +115,8 @@ func checkMountedData(f validate.Result, field string, s *Spec) {
 		for _, other := range s.placesBeside(i) {
 			if below(other, d.Path) {
 				f.Add(field,
-					msg.New("Nothing else can be at %s, because the data mount %s is at %s.", other, d.what(), d.Path))
+					msg.New("Cannot mount at %s, because the data mount %s is mounted at %s. Choose a path outside "+
+						"it.", other, d.what(), d.Path))
 			}
 		}
 	}

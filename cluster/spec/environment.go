@@ -125,10 +125,10 @@ func checkEnvironment(f validate.Result, field string, s *Spec) {
 	}
 	for k, value := range env {
 		if k == "" || strings.ContainsAny(k, "=\x00") {
-			f.Add(field, "A variable's name can't be empty or contain =.")
+			f.Add(field, "A variable name cannot be empty or contain =.")
 		}
 		if hasZero(value, f.Level) {
-			f.Add(field, "A variable's value can't contain a zero character.")
+			f.Add(field, "A variable value cannot contain a null character.")
 		}
 	}
 }
@@ -214,7 +214,7 @@ func ParseEnvironment(text []byte) (map[string]json.RawMessage, error) {
 func misplaced(text []byte, err error) msg.Text {
 	var syntax *json.SyntaxError
 	if !errors.As(err, &syntax) || syntax.Offset < 1 || syntax.Error() == "unexpected end of JSON input" {
-		return "its end is missing"
+		return "the text is incomplete"
 	}
 	before := text[:min(int(syntax.Offset)-1, len(text)-1)]
 	found, _ := utf8.DecodeRune(text[len(before):])

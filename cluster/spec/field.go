@@ -45,15 +45,17 @@ const (
 	SectionApp       Section = "App"
 	SectionInstances Section = "Instances"
 	SectionProgram   Section = "Environment and command"
-	SectionAddress   Section = "Address and health check"
+	SectionAddress   Section = "Proxy and health check"
 	SectionResources Section = "Resources"
-	SectionHost      Section = "Storage and Docker host"
+	SectionStorage   Section = "Storage"
+	SectionHost      Section = "Registry and placement"
+	SectionAbout     Section = "Description and labels"
 	SectionLife      Section = "Retries and time limits"
 )
 
 // Sections lists the sections in the order of the form.
-var Sections = []Section{SectionApp, SectionInstances, SectionProgram,
-	SectionAddress, SectionResources, SectionHost, SectionLife}
+var Sections = []Section{SectionApp, SectionAbout, SectionStorage, SectionProgram, SectionInstances,
+	SectionResources, SectionAddress, SectionHost, SectionLife}
 
 // Input is the control with which a form asks for a value.
 type Input string
@@ -318,7 +320,7 @@ func cpuField(at func(*Spec) *int64) Value {
 	v.MaxText, v.Limits = 16, "CPUs, such as 0.5"
 	v.check = func(f validate.Result, name string, s *Spec) {
 		if *at(s) < 0 || *at(s) > maxMilliCPUs {
-			f.Add(name, "Give a number of CPUs such as 0.5 or 2, or 0 for none.")
+			f.Add(name, "Enter a number of CPUs such as 0.5 or 2, or 0 for none.")
 		}
 	}
 	return v
@@ -331,7 +333,7 @@ func sizeField(at func(*Spec) *int64) Value {
 	v.MaxText, v.Limits = 32, "bytes"
 	v.check = func(f validate.Result, name string, s *Spec) {
 		if *at(s) < 0 || *at(s) > maxMemory {
-			f.Add(name, "Give a number of bytes, or 0 for none.")
+			f.Add(name, "Enter a number of bytes, or 0 for none.")
 		}
 	}
 	return v

@@ -21,28 +21,27 @@ var Fields = append([]Field{
 		Live:     true,
 		Heading:  true,
 		Required: true,
-		About:    "Unique in the project.",
+		About:    "Must be unique in the project.",
 		Value:    textField(MaxTitle, func(s *Spec) *string { return &s.Title }),
 	},
 	{
 		Name:    "description",
 		Label:   "Description",
-		Section: SectionApp,
+		Section: SectionAbout,
 		Live:    true,
 		Heading: true,
-		About:   "For the people who open the app.",
+		About:   "Shown to users of the app.",
 		Value:   longTextField(MaxDescription, func(s *Spec) *string { return &s.Description }).asEntered(),
 	},
 	{
 		Name:           "repository",
-		Label:          "Repository",
+		Label:          "Image",
 		Section:        SectionApp,
 		Heading:        true,
 		Required:       true,
 		OpenInTemplate: true,
-		Help: "Name of the Docker image, with its registry where that isn't Docker Hub, such as " +
-			"`registry.example.org/group/app`.",
-		Value: textField(MaxRepository, func(s *Spec) *string { return &s.Repository }).normalized(normalizeImage),
+		Help:           "Docker image name, such as `rocker/shiny` or `registry.example.org/group/app`.",
+		Value:          textField(MaxRepository, func(s *Spec) *string { return &s.Repository }).normalized(normalizeImage),
 	},
 	{
 		Name:           "tag",
@@ -51,7 +50,7 @@ var Fields = append([]Field{
 		Heading:        true,
 		Required:       true,
 		OpenInTemplate: true,
-		Help:           "Version of the image, such as `latest` or `1.4`, or a digest, `sha256:…`.",
+		Help:           "Image version, such as `1.4`, or a digest.",
 		Value:          textField(MaxTag, func(s *Spec) *string { return &s.Tag }).then(tidyTag).cleaned(notation.Clean),
 	},
 	{
@@ -59,19 +58,19 @@ var Fields = append([]Field{
 		Label:    "Container port",
 		Section:  SectionApp,
 		Required: true,
-		Help:     "Where the web server in the image listens.",
+		Help:     "Port on which the app listens inside the container.",
 		Value:    intField(1, 65535, func(s *Spec) *int { return &s.Port }),
 	},
 	{
 		Name:    "container_path",
 		Label:   "Container path",
 		Section: SectionAddress,
-		Help:    "Added to the app's address when it is opened. May be empty.",
+		Help:    "Optional path that is appended to the app's URL when a user opens it.",
 		Value: textField(MaxPath, func(s *Spec) *string { return &s.Path }).then(func(s *Spec) {
 			s.Path = strings.TrimPrefix(s.Path, "/")
 		}).also(func(f validate.Result, name string, s *Spec) {
 			if strings.ContainsAny(s.Path, "?#\r\n") {
-				f.Add(name, "A path can't contain ? or # or line ends.")
+				f.Add(name, "The path cannot contain ?, # or line breaks.")
 			}
 		}).cleaned(notation.Trim),
 	},
@@ -79,74 +78,75 @@ var Fields = append([]Field{
 		Name:    "heartbeat_url",
 		Label:   "Heartbeat URL",
 		Section: SectionAddress,
-		Help:    "A path of the app, such as `health`, that answers once the app can be used. May be empty.",
-		About:   "It is asked all the time. Addresses elsewhere are refused.",
+		Help:    "Optional health check path, such as `health`, that responds when the app is ready.",
+		About:   "Kiosc polls it while the app runs. URLs outside the app are rejected.",
 		Value:   nullTextField(MaxPath, func(s *Spec) *string { return &s.HeartbeatURL }).cleaned(notation.URL),
 	},
 	{
 		Name:     "timeout",
-		Label:    "Timeout [seconds]",
+		Label:    "Docker timeout (seconds)",
 		Section:  SectionLife,
 		Live:     true,
 		Required: true,
-		Help:     "How long Docker may take for an action.",
-		About: "That is for each step, such as making, starting or removing the Docker container; a stop has ten " +
-			"more. A pull may take as long as it likes, but ends when nothing has come for so long. Then the action " +
-			"has failed and the log says `not done by Docker in time`; what was half made is removed. While Docker " +
-			"doesn't answer at all, actions wait for it.",
+		Help:     "Time limit for each Docker operation.",
+		About: "It applies separately to creating, starting and removing the Docker container; stopping gets 10 more " +
+			"seconds. A pull times out only if it makes no progress for this long. After a timeout, the action fails " +
+			"and Kiosc removes any partly created container. If Docker does not respond at all, actions wait for it.",
 		Value: intField(1, MaxTimeout, func(s *Spec) *int { return &s.Timeout }).in(time.Second),
 	},
 	{
 		Name:    "environment",
-		Label:   "Environment",
+		Label:   "Environment variables",
 		Section: SectionProgram,
-		Help: "Variables for the app, as `NAME=value` lines or a JSON object. `__KIOSC_BASE_URL__` in a " +
-			"value becomes the path at which visitors reach the app.",
-		About: "There are [more such placeholders](cookbook.md#base-urls). They are replaced in texts only. Lists " +
-			"and objects reach the app in Python's notation. `TITLE`, `DESCRIPTION` and `CONTAINER_PORT` are added.",
+		Help: "Enter `NAME=value` lines or a JSON object; `__KIOSC_BASE_URL__` in a value is replaced with the app's " +
+			"URL path.",
+		About: "[Placeholders](cookbook.md#base-urls) are replaced only in strings. Lists and objects are passed in " +
+			"Python notation. Kiosc adds `TITLE`, `DESCRIPTION` and `CONTAINER_PORT`.",
 		Value: environmentField().area(6),
 	},
 	{
 		Name:    "environment_secret_keys",
-		Label:   "Environment secret keys",
+		Label:   "Secret variables",
 		Section: SectionProgram,
-		Help: "Names of the variables whose values are kept secret, separated by commas. A value that reads " +
-			"`<masked>` stays as it is.",
-		HelpInTemplate: "Names of the variables that are secret, separated by commas. A template keeps no values of " +
-			"them: who makes a container of it enters them.",
-		About: "Such values are stored encrypted. A key can be taken out of the list only together with a new value.",
+		Help:    "Comma-separated names of the variables whose values are secret; leave a value as `<masked>` to keep it.",
+		HelpInTemplate: "Comma-separated names of secret variables, whose values are entered in each container and " +
+			"not stored in the template.",
+		About: "Secret values are stored encrypted. To remove a name from the list, also enter a new value for the " +
+			"variable.",
 		Value: secretKeysField(),
 	},
 	{
 		Name:    "command",
 		Label:   "Command",
 		Section: SectionProgram,
-		Help:    "Instead of the image's own command, with the same placeholders as the environment. May be empty.",
-		About:   "It has the arguments for the image's entrypoint and is split as a shell would; no shell runs.",
+		Help: "Optional replacement for the image's default command, with the same placeholders as environment " +
+			"variables.",
+		About: "It is split into arguments like a shell command line and passed to the image's entrypoint. No " +
+			"shell runs it.",
 		Value: longTextField(MaxCommand, func(s *Spec) *string {
 			return &s.Command
 		}).area(2).command().also(func(f validate.Result, name string, s *Spec) {
 			if _, err := s.Arguments(); err != nil {
-				f.Add(name, "A quote in the command isn't closed.")
+				f.Add(name, "The command has an unclosed quote.")
 			}
 		}),
 	},
 	{
 		Name:     "max_retries",
-		Label:    "Max retries",
+		Label:    "Maximum retries",
 		Section:  SectionLife,
 		Live:     true,
 		Required: true,
-		Help:     "How often the app is started again after it has failed.",
+		Help:     "Number of automatic restarts after the app fails.",
 		Value:    intField(0, MaxRetries, func(s *Spec) *int { return &s.MaxRetries }),
 	},
 	{
 		Name:     "inactivity_threshold",
-		Label:    "Inactivity threshold [days]",
+		Label:    "Idle timeout (days)",
 		Section:  SectionLife,
 		Live:     true,
 		Required: true,
-		Help:     "The app is stopped when nobody has used it for so long.",
+		Help:     "The app stops after this many days without use.",
 		About:    "If the value exceeds the site's maximum, that maximum applies.",
 		Value:    inactivityField(),
 	},
@@ -154,11 +154,10 @@ var Fields = append([]Field{
 	// The original doesn't have what follows.
 	{
 		Name:    "inactivity_minutes",
-		Label:   "Inactivity threshold [minutes]",
+		Label:   "Idle timeout (minutes)",
 		Section: SectionLife,
 		Live:    true,
-		Help: "The app is stopped within a few minutes when nobody has used it for so long and it isn't busy; at " +
-			"least 15. Empty for days only.",
+		Help:    "Optional shorter timeout, at least 15 minutes, that stops the app if it is neither used nor busy.",
 		Value: optionalIntField(MinInactivityMinutes, MaxInactivity*24*60, func(s *Spec) *int {
 			return &s.InactivityMinutes
 		}).in(time.Minute),
@@ -167,24 +166,24 @@ var Fields = append([]Field{
 		Name:    "keep_prefix",
 		Label:   "Keep the path prefix",
 		Section: SectionAddress,
-		Help: "The app is asked for the path that visitors see, with `/containers/proxy/…` in front. For apps such " +
-			"as Jupyter that are told their base URL by `__KIOSC_BASE_URL__`.",
+		Help: "Forwards the full path, including `/containers/proxy/…`, for apps such as Jupyter that use " +
+			"`__KIOSC_BASE_URL__` as their base URL.",
 		Value: boolField(func(s *Spec) *bool { return &s.KeepPrefix }),
 	},
 	{
 		Name:    "constraints",
-		Label:   "Docker host conditions",
+		Label:   "Placement constraints",
 		Section: SectionHost,
-		Help:    "Conditions on the Docker host, one a line, such as `node.labels.gpu == true`. May be empty.",
+		Help:    "Optional requirements for the Docker host, one per line, such as `node.labels.gpu == true`.",
 		Value: listField("\n", func(s *Spec) *[]string {
 			return &s.Constraints
 		}).area(2).normalized(normalizeConstraints).also(func(f validate.Result, name string, s *Spec) {
 			if len(s.Constraints) > MaxConstraints {
-				f.Add(name, msg.New("A container can have %d constraints at most.", MaxConstraints))
+				f.Add(name, msg.New("A container can have at most %d placement constraints.", MaxConstraints))
 			}
 			for _, text := range s.Constraints {
 				if _, err := ParseConstraint(text); err != nil {
-					f.Add(name, msg.New(`"%s" can't be used: %s.`, text, err))
+					f.Add(name, msg.New("\"%s\" is not a valid constraint: %s.", text, err))
 				}
 			}
 		}),
@@ -193,28 +192,28 @@ var Fields = append([]Field{
 		Name:    "cpu_reservation",
 		Label:   "Reserved CPUs",
 		Section: SectionResources,
-		Help:    "Kept free for the app on its Docker host, such as 0.5. May be empty.",
+		Help:    "Optional number of CPUs reserved on the Docker host, such as 0.5.",
 		Value:   cpuField(func(s *Spec) *int64 { return &s.ReservedMilliCPUs }),
 	},
 	{
 		Name:    "cpu_limit",
 		Label:   "CPU limit",
 		Section: SectionResources,
-		Help:    "The most that the app can use, such as 2. Empty for no limit.",
+		Help:    "Optional maximum number of CPUs, such as 2.",
 		Value:   cpuField(func(s *Spec) *int64 { return &s.LimitMilliCPUs }).normalized(usableCPULimit),
 	},
 	{
 		Name:    "memory_reservation",
 		Label:   "Reserved memory",
 		Section: SectionResources,
-		Help:    "Kept free for the app on its Docker host, such as 512 MiB. May be empty.",
+		Help:    "Optional memory reserved on the Docker host, such as 512 MiB.",
 		Value:   sizeField(func(s *Spec) *int64 { return &s.ReservedMemory }).normalized(usableReservation),
 	},
 	{
 		Name:    "memory_limit",
 		Label:   "Memory limit",
 		Section: SectionResources,
-		Help:    "The most that the app can use, such as 2 GiB; beyond it Docker ends the app. Empty for no limit.",
+		Help:    "Optional maximum, such as 2 GiB, above which Docker terminates the app.",
 		Value: sizeField(func(s *Spec) *int64 { return &s.LimitMemory }).also(func(f validate.Result, name string, s *Spec) {
 			if s.LimitMemory > 0 && s.LimitMemory < minLimitMemory {
 				f.Add(name, "Docker needs a limit of at least 6 MiB.")
@@ -223,48 +222,49 @@ var Fields = append([]Field{
 	},
 	{
 		Name:    "pull_policy",
-		Label:   "Pull the image",
+		Label:   "Pull policy",
 		Section: SectionHost,
-		Help:    "At each start, for a tag such as `latest` that moves.",
-		About: "That is each start that a person asks for. What Kiosc starts by itself, again or on another Docker " +
-			"host, has the very image of the last start. *Update image* takes a new one at any time.",
-		Value: choiceField("A pull policy is missing, always or never.", []Option{
-			{string(PullMissing), "if the Docker host doesn't have it"},
-			{string(PullAlways), "at each start"},
-			{string(PullNever), "never"},
+		Help:    "Determines when Kiosc pulls the image; tags such as `latest` can change between starts.",
+		About: "`always` applies to starts that a user requests. Automatic restarts and moves to another Docker host " +
+			"use the same image as the last start. *Update image* pulls the tag again at any time.",
+		Value: choiceField("The pull policy must be missing, always or never.", []Option{
+			{string(PullMissing), "If missing on the Docker host"},
+			{string(PullAlways), "On every start"},
+			{string(PullNever), "Never"},
 		}, func(s *Spec) *PullPolicy { return &s.PullPolicy }),
 	},
 	{
 		Name:    "shared_memory",
 		Label:   "Shared memory",
 		Section: SectionResources,
-		Help:    "Size of `/dev/shm`, such as 1 GiB. Empty for Docker's 64 MiB.",
+		Help:    "Size of `/dev/shm`, such as 1 GiB (default: 64 MiB).",
 		Value:   sizeField(func(s *Spec) *int64 { return &s.SharedMemory }).normalized(usableSharedMemory),
 	},
 	{
 		Name:    "gpus",
 		Label:   "GPUs",
 		Section: SectionResources,
-		Help: "How many GPUs the app needs, or `all`. A condition such as `node.labels.gpu == true` finds a Docker " +
-			"host that has them. May be empty.",
+		Help: "Optional number of GPUs, or `all`; add a placement constraint such as `node.labels.gpu == true` to " +
+			"select a host that has them.",
 		Value: gpuField(),
 	},
 	{
 		Name:    "volumes",
 		Label:   "Volumes",
-		Section: SectionHost,
-		Help: "Data of the project that outlives restarts and updates, as name:path, one a line, such as " +
-			"`notebooks:/home/jovyan/work`. Containers that name the same volume share it. It is on one Docker " +
-			"host at a time, and they run there. It is deleted with the last container that names it.",
+		Section: SectionStorage,
+		Help: "Persistent storage that survives stops and restarts, one name:path per line, such as " +
+			"`notebooks:/home/jovyan/work`.",
+		About: "Containers that use the same volume name share the volume and run on its Docker host. It is deleted " +
+			"with the last container that uses it.",
 		Value: volumesField().area(2),
 	},
 	{
 		Name:    FieldDataMounts,
 		Label:   "Data mounts",
-		Section: SectionHost,
+		Section: SectionStorage,
 		Since:   4,
-		Help: "Data of the institute, as name:path, one a line, such as `genomes:/data`, or `genomes/hg38:/data` for " +
-			"one folder of it. May be empty.",
+		Help: "Optional shared directories, one name:path per line, such as `genomes:/data`, or `genomes/hg38:/data` " +
+			"for a subfolder.",
 		About: "See [access.md](access.md#data-of-the-institute).",
 		Value: dataMountsField().area(2),
 	},
@@ -273,27 +273,26 @@ var Fields = append([]Field{
 		Label:   "Maximum lifetime",
 		Section: SectionLife,
 		Live:    true,
-		Help: "The app is stopped when it has run for so long since its start, such as 8h or 90m. Empty for no " +
-			"limit.",
-		Value: durationField(MaxLifetime, func(s *Spec) *int { return &s.Lifetime }),
+		Help:    "Optional running time after which the app stops, such as 8h or 90m.",
+		Value:   durationField(MaxLifetime, func(s *Spec) *int { return &s.Lifetime }),
 	},
 	{
 		Name:    "read_only_root",
 		Label:   "Read-only file system",
-		Section: SectionHost,
-		Help:    "The app can write to `/tmp` and its volumes only.",
-		About:   "`/tmp` is then in memory, and has 1 GiB at most.",
+		Section: SectionStorage,
+		Help:    "The app can write only to `/tmp` and its volumes.",
+		About:   "`/tmp` is then kept in memory and limited to 1 GiB.",
 		Value:   boolField(func(s *Spec) *bool { return &s.ReadOnlyRoot }),
 	},
 	{
 		Name:    "labels",
 		Label:   "Labels",
-		Section: SectionApp,
+		Section: SectionAbout,
 		Live:    true,
 		Since:   2,
-		Help:    "To find containers by, as name=value, one a line, such as `team=genomics`. May be empty.",
-		About: "The Docker container has them as `kiosc.label.team` and so on, from its next start on. Conditions on " +
-			"the Docker host go by the labels of nodes and not by these.",
+		Help:    "Optional labels for searching and filtering, one name=value per line, such as `team=genomics`.",
+		About: "From its next start, the Docker container has them as `kiosc.label.team` and so on. Placement " +
+			"constraints use node labels, not these.",
 		Value: labelsField().area(2),
 	},
 	{
@@ -301,11 +300,11 @@ var Fields = append([]Field{
 		Label:   "Protocol",
 		Section: SectionAddress,
 		Since:   3,
-		Help:    "What the web server in the image speaks at the container port.",
-		About: "With `https` any certificate is accepted, also one that the app has signed itself: the connection " +
-			"doesn't leave the Docker host. Visitors see Kiosc's certificate in either case. `h2c` is for servers " +
-			"that speak HTTP/2 without TLS and nothing else, such as those of gRPC; WebSockets don't reach them.",
-		Value: choiceField("A protocol is http, https or h2c.", []Option{
+		Help:    "Protocol that the app uses on the container port.",
+		About: "With `https`, Kiosc accepts any certificate, including a self-signed one, because the connection " +
+			"stays on the Docker host. Users always see Kiosc's certificate. `h2c` is for servers that support only " +
+			"HTTP/2 without TLS, such as gRPC servers; it does not support WebSockets.",
+		Value: choiceField("The protocol must be http, https or h2c.", []Option{
 			{string(HTTP), "HTTP"},
 			{string(HTTPS), "HTTPS"},
 			{string(H2C), "HTTP/2 only, without TLS"},
@@ -317,31 +316,31 @@ var Fields = append([]Field{
 	},
 	{
 		Name:    "forward_email",
-		Label:   "Tell the app its visitors' mail addresses",
+		Label:   "Forward user email addresses",
 		Section: SectionAddress,
 		Since:   3,
 		Live:    true,
-		Help:    "In the header `X-Forwarded-Email` of each request.",
-		About:   "Names and roles are always told; see [visitors.md](visitors.md).",
+		Help:    "Adds the `X-Forwarded-Email` header to each request.",
+		About:   "User names and roles are always forwarded. See [visitors.md](visitors.md).",
 		Value:   boolField(func(s *Spec) *bool { return &s.ForwardEmail }),
 	},
 	{
 		Name:    "shinyproxy_headers",
-		Label:   "Headers of ShinyProxy",
+		Label:   "ShinyProxy headers",
 		Section: SectionAddress,
 		Since:   3,
 		Live:    true,
-		Help: "For apps that were made for ShinyProxy: `X-SP-UserId` has the visitor's name, `X-SP-UserGroups` " +
-			"the role in the project.",
+		Help: "Sends the user name in `X-SP-UserId` and the project role in `X-SP-UserGroups`, for apps written for " +
+			"ShinyProxy.",
 		Value: boolField(func(s *Spec) *bool { return &s.ShinyProxyHeaders }),
 	},
 	{
 		Name:    "bar",
-		Label:   "Bar above the app",
+		Label:   "Toolbar above the app",
 		Section: SectionAddress,
 		Since:   5, // release 71249c1 writes it at level 4, but a snapshot by 0.9.0 would drop it
 		Live:    true,
-		Help:    "A thin bar with the app's title, the way back, a restart for those who may, and help.",
+		Help:    "Shows the app's title, a link back to Kiosc, help and, for users with permission, a restart button.",
 		About:   "See [visitors.md](visitors.md#a-bar-above-the-app).",
 		Value:   boolField(func(s *Spec) *bool { return &s.Bar }),
 	},
@@ -356,7 +355,7 @@ var Fields = append([]Field{
 			return &s.Entrypoint
 		}).area(2).command().also(func(f validate.Result, name string, s *Spec) {
 			if _, err := s.EntrypointArguments(); err != nil {
-				f.Add(name, "A quote in the command isn't closed.")
+				f.Add(name, "The command has an unclosed quote.")
 			}
 		}),
 	},
@@ -372,7 +371,7 @@ var Fields = append([]Field{
 	{
 		Name:    "auto_restore",
 		Label:   "Restore volumes automatically",
-		Section: SectionHost,
+		Section: SectionStorage,
 		Since:   6,
 		Live:    true,
 		Help:    "If a volume's Docker host is down, the app starts on another host with the latest snapshot.",
@@ -382,7 +381,7 @@ var Fields = append([]Field{
 	{
 		Name:    "snapshot_pause",
 		Label:   "Pause during snapshots",
-		Section: SectionHost,
+		Section: SectionStorage,
 		Since:   6,
 		Live:    true,
 		Help:    "Pauses the app while a snapshot of its volumes is taken, so that databases are consistent.",
@@ -392,7 +391,7 @@ var Fields = append([]Field{
 	{
 		Name:    "volume_limit",
 		Label:   "Volume size limit",
-		Section: SectionResources,
+		Section: SectionStorage,
 		Since:   6,
 		Live:    true,
 		Help:    "Optional limit for each volume, such as 10 GiB, up to the maximum that administrators have set.",
@@ -402,7 +401,7 @@ var Fields = append([]Field{
 	{
 		Name:    "layer_limit",
 		Label:   "Writable layer size limit",
-		Section: SectionResources,
+		Section: SectionStorage,
 		Since:   6,
 		Live:    true,
 		Help: "Optional limit for files outside volumes, such as 2 GiB, up to the maximum that administrators " +
@@ -482,7 +481,7 @@ func durationField(limit int, at func(*Spec) *int) Value {
 			err = notation.ErrSyntax
 		}
 		return int(d.Seconds()), err
-	}, "Enter a time such as 8h, 90m or 1h30m, of a year at most.")
+	}, "Enter a duration of up to one year, such as 8h, 90m or 1h30m.")
 	v.MaxText, v.Limits = 32, "seconds"
 	v.check = func(f validate.Result, name string, s *Spec) { checkNumber(f, name, *at(s), 0, limit) }
 	return v
@@ -533,7 +532,7 @@ func gpuField() Value {
 	v.MaxText, v.Limits = 16, "0 to "+strconv.Itoa(MaxGPUs)+", or `\"all\"`"
 	v.check = func(f validate.Result, name string, s *Spec) {
 		if s.GPUs < AllGPUs || s.GPUs > MaxGPUs {
-			f.Add(name, "Give a number of GPUs, or all.")
+			f.Add(name, "Enter a number of GPUs, or all.")
 		}
 	}
 	return v

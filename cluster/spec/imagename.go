@@ -53,7 +53,7 @@ func normalizeImage(s *Spec, stored []Spec) msg.Text {
 	entered := notation.Clean(s.Tag)
 	if tag != "" && entered != "" && entered != tag &&
 		!slices.ContainsFunc(stored, func(old Spec) bool { return old.Tag == entered }) {
-		return msg.New("The repository includes the tag %s, but the tag field has %s. Remove one of them.",
+		return msg.New("The image name includes the tag %s, but the tag field has %s. Remove one of them.",
 			tag, entered)
 	}
 	s.Repository, s.Tag = name, cmp.Or(tag, s.Tag)
@@ -99,7 +99,7 @@ func isWebPage(repository string) bool {
 	return false
 }
 
-const noImageName = "This is not an image name that Docker knows, such as nginx or registry.example.org/group/app."
+const noImageName = "This is not a valid image name. Enter a name such as nginx or registry.example.org/group/app."
 
 // betterImageName says what to write for an image whose name can't be used.
 func betterImageName(s *Spec) msg.Text {
@@ -112,11 +112,11 @@ func betterImageName(s *Spec) msg.Text {
 	tag := strings.TrimLeft(strings.TrimPrefix(strings.TrimPrefix(name, familiar), named.Name()), ":@")
 	switch {
 	case tag != "":
-		return msg.New("Write %s as the repository, and %s as the tag.", familiar, tag)
+		return msg.New("Enter %s as the image and %s as the tag.", familiar, tag)
 	case familiar == s.Repository:
-		return msg.New(`"%s" is no tag or digest that Docker knows. Write one such as latest or 1.4.`, s.Tag)
+		return msg.New("\"%s\" is not a valid tag or digest. Enter a tag such as latest or 1.4.", s.Tag)
 	}
-	return msg.New("Write %s as the repository.", familiar)
+	return msg.New("Enter %s as the image.", familiar)
 }
 
 // guessImageName finds the name in what people copy: the address of a page, a command, or a name in capitals.

@@ -62,18 +62,17 @@ func (s *Spec) SeatsPerInstance() int {
 var instanceFields = []Field{
 	{
 		Name:    "instances",
-		Label:   "Instances",
+		Label:   "Instance mode",
 		Section: SectionInstances,
 		Since:   OwnInstances,
-		Help: "Whether all visitors share the running app, each has an own instance that starts when it is opened, or " +
-			"a few have one together.",
-		About: "Own ones are for apps that compute for one person at a time, such as R Shiny, or have one session, " +
-			"such as Jupyter; see [visitors.md](visitors.md#instances). It can be changed while the container is " +
-			"stopped.",
-		Value: choiceField("Instances are shared, per user or seats.", []Option{
-			{string(Shared), "for all visitors"},
-			{string(PerUser), "one for each visitor"},
-			{string(Seats), "one for some visitors each"},
+		Help:    "Determines whether all users share the app, each user gets an instance, or small groups share one.",
+		About: "Use per-user instances for apps that serve one user at a time, such as R Shiny, or that have a " +
+			"single session, such as Jupyter. See [visitors.md](visitors.md#instances). Stop the container to change " +
+			"the mode.",
+		Value: choiceField("The instance mode must be shared, per user or seats.", []Option{
+			{string(Shared), "Shared by all users"},
+			{string(PerUser), "One instance per user"},
+			{string(Seats), "Several users per instance"},
 		}, func(s *Spec) *Mode { return &s.Instances }).then(func(s *Spec) {
 			if s.Instances == Shared {
 				s.Instances = "" // as in containers from before there was a choice
@@ -86,60 +85,56 @@ var instanceFields = []Field{
 		Section: SectionInstances,
 		Since:   OwnInstances,
 		Live:    true,
-		Help: "For an app that all visitors share: how many instances run side by side, over several Docker hosts. An " +
-			"update replaces one after the other, so that the app can be used all the time. Empty for a single " +
-			"container that stops for updates.",
-		About: "With 1 there are two for the time of an update. See [visitors.md](visitors.md#replicas).",
+		Help: "Optional number of identical instances, spread across Docker hosts, for rolling updates without " +
+			"downtime.",
+		About: "With 1 replica, two instances run during an update. See [visitors.md](visitors.md#replicas).",
 		Value: optionalIntField(1, MaxReplicas, func(s *Spec) *int { return &s.Replicas }),
 	},
 	{
 		Name:    "seats",
-		Label:   "Seats",
+		Label:   "Users per instance",
 		Section: SectionInstances,
 		Since:   OwnInstances,
 		Live:    true,
-		Help:    "Where some visitors have an instance together: how many.",
+		Help:    "Maximum number of users that share one instance.",
 		Value:   optionalIntField(1, MaxInstances, func(s *Spec) *int { return &s.Seats }),
 	},
 	{
 		Name:    "min_instances",
-		Label:   "Minimum of instances",
+		Label:   "Minimum instances",
 		Section: SectionInstances,
 		Since:   OwnInstances,
 		Live:    true,
-		Help: "How many instances are ready before anybody comes, for visitors who want an own one or a seat. Empty " +
-			"for none.",
-		Value: optionalIntField(1, MaxReplicas, func(s *Spec) *int { return &s.MinInstances }),
+		Help:    "Optional number of instances that are started in advance, so that users do not wait.",
+		Value:   optionalIntField(1, MaxReplicas, func(s *Spec) *int { return &s.MinInstances }),
 	},
 	{
 		Name:    "max_instances",
-		Label:   "Maximum of instances",
+		Label:   "Maximum instances",
 		Section: SectionInstances,
 		Since:   OwnInstances,
 		Live:    true,
-		Help: "How many instances there can be at a time for visitors who want an own one or a seat. Others wait for " +
-			"a place. Empty for as many as quotas and Docker hosts allow.",
-		Value: optionalIntField(1, MaxInstances, func(s *Spec) *int { return &s.MaxInstances }),
+		Help:    "Optional limit on concurrent instances, above which users wait in a queue.",
+		Value:   optionalIntField(1, MaxInstances, func(s *Spec) *int { return &s.MaxInstances }),
 	},
 	{
 		Name:    "parameters",
 		Label:   "Parameters",
 		Section: SectionInstances,
 		Since:   OwnInstances,
-		Help: "What visitors choose before their instance starts, as name=kind, one a line, such as " +
-			"`dataset=text GSE[0-9]+`, `method=choice fast exact`, `k=number 1 10` or `table=file`. May be empty.",
+		Help: "Optional values that users enter before their instance starts, one name=type per line, such as " +
+			"`dataset=text GSE[0-9]+`, `method=choice fast exact`, `k=number 1 10` or `table=file`.",
 		About: "See [visitors.md](visitors.md#parameters).",
 		Value: parametersField().area(2),
 	},
 	{
 		Name:    "end_at_logout",
-		Label:   "End at logout",
+		Label:   "Stop at logout",
 		Section: SectionInstances,
 		Since:   OwnInstances,
 		Live:    true,
-		Help: "An own instance ends when its visitor logs out. Otherwise it stays as long as it may be unused, and the " +
-			"visitor finds it as it was.",
-		Value: boolField(func(s *Spec) *bool { return &s.EndAtLogout }),
+		Help:    "Stops a per-user instance when its user logs out, instead of at the idle timeout.",
+		Value:   boolField(func(s *Spec) *bool { return &s.EndAtLogout }),
 	},
 }
 
@@ -149,31 +144,36 @@ func (s *Spec) validateInstances(f validate.Result) {
 	visits := mode == PerUser || mode == Seats
 	switch {
 	case mode == Seats && s.Seats == 0:
-		f.Add("seats", "Give how many visitors have an instance together.")
+		f.Add("seats", "Enter the number of users per instance.")
 	case mode != Seats && s.Seats > 0:
-		f.Add("seats", "Seats are for apps of which some visitors have an instance together. Leave this empty.")
+		f.Add("seats", "This applies only if several users share each instance. Clear this field, or change the "+
+			"instance mode.")
 	}
 	if visits && s.Replicas > 0 {
-		f.Add("replicas", "Replicas are for apps that all visitors share. Leave this empty.")
+		f.Add("replicas", "Replicas apply only to apps that all users share. Clear this field, or change the "+
+			"instance mode.")
 	}
 	if !visits && s.MinInstances > 0 {
-		f.Add("min_instances", "All visitors share the app. Give a number of replicas instead, and leave this empty.")
+		f.Add("min_instances", "A shared app has no minimum number of instances. Clear this field and set replicas "+
+			"instead.")
 	}
 	if s.MaxInstances > 0 && s.MinInstances > s.MaxInstances {
-		f.Add("min_instances", "The minimum can't be more than the maximum.")
+		f.Add("min_instances", "The minimum cannot exceed the maximum.")
 	}
 	if len(s.Volumes) > 0 && (mode == Seats || mode == Shared) {
-		f.Add("volumes", "Instances for several visitors can't have volumes: each Docker host would have its own.")
+		f.Add("volumes", "Volumes cannot be used with replicas or with several users per instance, because a volume "+
+			"is on one Docker host. Remove the volumes, or change the instance settings.")
 	}
 	if !visits && len(s.Parameters) > 0 {
-		f.Add("parameters", "All visitors share the app, so that none can choose. Leave this empty.")
+		f.Add("parameters", "A shared app cannot have parameters. Remove them, or change the instance mode.")
 	}
 	if s.MinInstances > 0 && len(s.Parameters) > 0 {
-		f.Add("min_instances", "Instances that are ready before anybody comes can't have parameters. Leave this empty.")
+		f.Add("min_instances", "Instances that start in advance cannot have parameters. Clear this field, or remove "+
+			"the parameters.")
 	}
 	if s.MinInstances > 0 && s.namesVisitor() {
-		f.Add("min_instances", "Instances that are ready before anybody comes can't have "+UserPlaceholder+" in "+
-			"variables, command or volumes. Leave this empty, or take it out there.")
+		f.Add("min_instances", "Instances that start in advance cannot use {user} in variables, the command or "+
+			"volumes. Clear this field, or remove {user}.")
 	}
 }
 

@@ -31,7 +31,7 @@ func textsField(form, what msg.Text, at func(*Spec) *map[string]string) Value {
 		}
 		for _, one := range list {
 			if _, twice := (*at(s))[one[0]]; twice {
-				return msg.New("The %s %s is there twice.", what, one[0])
+				return msg.New("The %s %s is listed twice. Remove one entry.", what, one[0])
 			}
 			(*at(s))[one[0]] = one[1]
 		}
@@ -58,14 +58,14 @@ func texts(of map[string]string) (list []string) {
 }
 
 func labelsField() Value {
-	v := textsField("Write each label as name=value, such as team=genomics.", "label",
+	v := textsField("Enter each label as name=value, such as team=genomics.", "label",
 		func(s *Spec) *map[string]string { return &s.Labels })
 	v.MaxText = MaxLabels * 2 * (validate.MaxLabel + 1)
 	v.check = func(f validate.Result, field string, s *Spec) {
 		validate.Labels(f, "A container", MaxLabels, s.Labels)
 		for _, name := range slices.Sorted(maps.Keys(s.Labels)) {
 			if strings.ContainsAny(s.Labels[name], "\r\n") {
-				f.Add(field, msg.New("The value of the label %s can't have line ends.", name))
+				f.Add(field, msg.New("The value of the label %s cannot contain line breaks.", name))
 			}
 		}
 	}

@@ -77,9 +77,10 @@ func parseParameter(name, text string, level validate.FeatureLevel) (p Parameter
 	switch {
 	case !parameterName.MatchString(name):
 		return p, msg.New(
-			"A parameter's name has up to 32 small letters, digits and underscores, and begins with a letter: %s", name)
+			"A parameter name must start with a letter and have up to 32 lowercase letters, digits and underscores: "+
+				"%s", name)
 	case len(text) > maxParameter:
-		return p, msg.New("What is said of the parameter %s is too long.", name)
+		return p, msg.New("The definition of the parameter %s is too long.", name)
 	case p.Kind == TextParameter && rest != "":
 		p.pattern = rest
 	case p.Kind == ChoiceParameter && rest != "":
@@ -96,12 +97,12 @@ func parseParameter(name, text string, level validate.FeatureLevel) (p Parameter
 		p.Max, errs[1] = strconv.ParseFloat(strings.TrimSpace(most), 64)
 		if errs[0] != nil || errs[1] != nil || !(p.Min <= p.Max) {
 			return p,
-				msg.New("Say from which number to which the parameter %s can be, such as %s=number 1 10.", name, name)
+				msg.New("The parameter %s needs a minimum and a maximum, such as %s=number 1 10.", name, name)
 		}
 	case p.Kind == TextParameter, p.Kind == FileParameter && rest == "":
 	default:
-		return p, msg.New("Say of the parameter %s what it is: text, with a pattern if you like, choice with the "+
-			"choices, number with the smallest and the largest, or file.", name)
+		return p, msg.New("The parameter %s needs a type: text with an optional pattern, choice with its options, "+
+			"number with a minimum and a maximum, or file.", name)
 	}
 	return p, ""
 }
@@ -127,15 +128,15 @@ func (p *Parameter) Check(value string) msg.Text {
 	case p.unusable != "":
 		return p.unusable
 	case len(value) > maxParameter || strings.ContainsFunc(value, unicode.IsControl):
-		return "This text is too long, or has characters that can't be in it."
+		return "This value is too long or contains control characters."
 	case p.Kind == ChoiceParameter && !slices.Contains(p.Choices, value):
 		return msg.New("Choose one of %s.", strings.Join(p.Choices, ", "))
 	case p.Kind == NumberParameter && err != nil && err != notation.ErrSyntax:
 		return msg.OfError(err)
 	case p.Kind == NumberParameter && (err != nil || !(n >= p.Min && n <= p.Max)):
-		return msg.New("Give a number from %s to %s.", number(p.Min), number(p.Max))
+		return msg.New("Enter a number from %s to %s.", number(p.Min), number(p.Max))
 	case p.pattern != "" && !p.matches(value):
-		return msg.New("This isn't in the form that the app wants: %s", p.pattern)
+		return msg.New("This value does not match the required pattern: %s", p.pattern)
 	case value == "" && p.pattern == "":
 		return "This field may not be blank."
 	}
@@ -146,13 +147,13 @@ func number(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 
 // parametersField is an object of texts in JSON, and name=text, one a line, in forms.
 func parametersField() Value {
-	v := textsField("Write each parameter as name=kind, such as dataset=text GSE[0-9]+.", "parameter",
+	v := textsField("Enter each parameter as name=type, such as dataset=text GSE[0-9]+.", "parameter",
 		func(s *Spec) *map[string]string { return &s.Parameters })
 	v.MaxText = MaxParameters * 2 * maxParameter
 	v.normalize = normalizeParameters
 	v.check = func(f validate.Result, field string, s *Spec) {
 		if len(s.Parameters) > MaxParameters {
-			f.Add(field, msg.New("A container can have %d parameters at most.", MaxParameters))
+			f.Add(field, msg.New("A container can have at most %d parameters.", MaxParameters))
 			return
 		}
 		for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
@@ -172,7 +173,7 @@ func parametersField() Value {
 func (s *Spec) CheckValues(values map[string]string) error {
 	for name, value := range values {
 		if _, known := s.Parameters[name]; !known || len(value) > maxParameter {
-			return fault.New(fault.Conflict, "The app wants other parameters by now. Open it again.")
+			return fault.New(fault.Conflict, "The app's parameters have changed. Open the app again.")
 		}
 	}
 	return nil

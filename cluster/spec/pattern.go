@@ -75,7 +75,7 @@ func (p *Parameter) anchored() string { return "^(?:" + p.pattern + ")$" }
 func (p *Parameter) parsePattern() (tree *syntax.Regexp, wrong msg.Text) {
 	tree, err := syntax.Parse(p.anchored(), syntax.Perl)
 	if err != nil {
-		return nil, msg.New("The pattern of the parameter %s is no regular expression.", p.Name)
+		return nil, msg.New("The pattern of the parameter %s is not a valid regular expression.", p.Name)
 	}
 	return tree, ""
 }

@@ -175,14 +175,15 @@ func (s *Spec) validate(f validate.Result) {
 		checkImageName(f, s)
 	}
 	if s.Protocol == H2C && s.HeartbeatURL != "" {
-		f.Add("heartbeat_url", "An app that speaks HTTP/2 only can't be asked whether it answers. Leave this empty.")
+		f.Add("heartbeat_url", "Health checks are not supported for apps that use only HTTP/2. Clear this field, or "+
+			"change the protocol.")
 	}
 	s.validateInstances(f)
 	if s.LimitMilliCPUs > 0 && s.ReservedMilliCPUs > s.LimitMilliCPUs {
-		f.Add("cpu_reservation", "The reservation can't be more than the limit.")
+		f.Add("cpu_reservation", "The reservation cannot exceed the limit.")
 	}
 	if s.LimitMemory > 0 && s.ReservedMemory > s.LimitMemory {
-		f.Add("memory_reservation", "The reservation can't be more than the limit.")
+		f.Add("memory_reservation", "The reservation cannot exceed the limit.")
 	}
 }
 

@@ -64,7 +64,7 @@ func volumesField() Value {
 		s.Volumes = nil
 		list, ok := pairs(text, ":")
 		if !ok {
-			return "Write each volume as name:path, such as notebooks:/home/jovyan/work."
+			return "Enter each volume as name:path, such as notebooks:/home/jovyan/work."
 		}
 		for _, volume := range list {
 			s.Volumes = append(s.Volumes, VolumeMount{Name: volume[0], Path: volume[1]})
@@ -91,7 +91,7 @@ var systemPaths = []string{"/proc", "/sys", "/dev"}
 
 func checkVolumes(f validate.Result, field string, s *Spec) {
 	if len(s.Volumes) > MaxVolumes {
-		f.Add(field, msg.New("A container can have %d volumes at most.", MaxVolumes))
+		f.Add(field, msg.New("A container can have at most %d volumes.", MaxVolumes))
 	}
 	names, paths := make(map[string]bool), make(map[string]bool)
 	for _, v := range s.Volumes {
@@ -101,13 +101,13 @@ func checkVolumes(f validate.Result, field string, s *Spec) {
 		}
 		switch {
 		case len(name) > MaxVolumeName || !VolumeName.MatchString(name):
-			f.Add(field, msg.New("A volume's name has letters, digits, dots, dashes and underscores, and at most %d "+
-				"of them.", MaxVolumeName))
+			f.Add(field, msg.New("A volume name can have up to %d letters, digits, dots, dashes and "+
+				"underscores.", MaxVolumeName))
 		case names[v.Name]:
-			f.Add(field, msg.New("The volume %s is there twice.", v.Name))
+			f.Add(field, msg.New("The volume %s is listed twice. Remove one entry.", v.Name))
 		}
 		if checkPlace(f, field, "volume", v.Path, systemPaths); paths[v.Path] {
-			f.Add(field, msg.New("Two volumes can't be at %s.", v.Path))
+			f.Add(field, msg.New("Two volumes use the path %s. Change one of them.", v.Path))
 		}
 		names[v.Name], paths[v.Path] = true, true
 	}
@@ -119,9 +119,9 @@ func checkPlace(f validate.Result, field string, thing msg.Text, at string, rese
 	inside := func(dir string) bool { return below(at, dir) }
 	switch {
 	case !strings.HasPrefix(at, "/"), path.Clean(at) != at, len(at) > MaxPath, strings.ContainsAny(at, ":\x00\r\n"):
-		f.Add(field, msg.New("A %s's place in the container is a path such as /home/user/data.", thing))
+		f.Add(field, msg.New("A %s needs an absolute path in the container, such as /home/user/data.", thing))
 	case at == "/" || slices.ContainsFunc(reserved, inside):
-		f.Add(field, msg.New("A %s can't be at %s.", thing, at))
+		f.Add(field, msg.New("A %s cannot be mounted at %s. Choose another path.", thing, at))
 	}
 }
 

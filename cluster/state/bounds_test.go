@@ -61,7 +61,7 @@ func TestPatterns_AreNotParsedByCommandsFromLevel5(t *testing.T) {
 	f.refused(fault.Invalid, create)
 	f.must(&state.FeatureLevelReached{Level: 5})
 	c := f.must(create).(state.Container)
-	require.Contains(t, c.ParametersOf()[0].Check("(").String(), "no regular expression")
+	require.Contains(t, c.ParametersOf()[0].Check("(").String(), "not a valid regular expression")
 }
 
 func TestEnvironment_NestedBehindAHugeNumber(t *testing.T) {

@@ -190,16 +190,16 @@ func TestDataMounts_AreOnHostsByNamesAndConditions(t *testing.T) {
 
 func TestDataMounts_InADefinition(t *testing.T) {
 	for text, wrong := range map[string]string{
-		"genomes":                 "Write each data mount as name:path, such as genomes:/data/genomes.",
-		"genomes:data":            "A data mount's place in the container is a path such as /home/user/data.",
-		"genomes:/etc":            "A data mount can't be at /etc.",
-		"genomes:/proc/1":         "A data mount can't be at /proc/1.",
+		"genomes":                 "Enter each data mount as name:path, such as genomes:/data/genomes.",
+		"genomes:data":            "A data mount needs an absolute path in the container, such as /home/user/data.",
+		"genomes:/etc":            "A data mount cannot be mounted at /etc. Choose another path.",
+		"genomes:/proc/1":         "A data mount cannot be mounted at /proc/1. Choose another path.",
 		"genomes/../etc:/data":    `The folder "../etc" can't be used`,
 		"genomes/a//b:/data":      `The folder "a//b" can't be used`,
 		"ge nomes:/data":          `"ge nomes" is no name of a data mount.`,
 		"a:/data\na:/more":        "The data mount a is there twice.",
-		"a:/data\nb:/data/b":      "Nothing else can be at /data/b, because the data mount a is at /data.",
-		"a:/cache\nb:/x":          "Nothing else can be at /cache/own, because the data mount a is at /cache.",
+		"a:/data\nb:/data/b":      "Cannot mount at /data/b, because the data mount a is mounted at /data. Choose a path outside it.",
+		"a:/cache\nb:/x":          "Cannot mount at /cache/own, because the data mount a is mounted at /cache. Choose a path outside it.",
 		"a/x/:/data\na/y/z:/more": "",
 	} {
 		def := container("c1").Spec

@@ -73,7 +73,7 @@ func TestFields_HaveAllOfASpec(t *testing.T) {
 }
 
 func TestLabels(t *testing.T) {
-	for text, wrong := range map[string]string{"team": "Write each label as name=value, such as team=genomics.",
+	for text, wrong := range map[string]string{"team": "Enter each label as name=value, such as team=genomics.",
 		"a=1\n\n a = 2": "The label a is there twice."} {
 		require.Equal(t, wrong, labels.Value.SetText(new(spec.Spec), text).String())
 	}
@@ -86,7 +86,7 @@ func TestLabels(t *testing.T) {
 		"A label's name has up to 256 letters, digits, dots, hyphens and underscores: my team": {"my team": "x"},
 		"A label's name has up to 256 letters, digits, dots, hyphens and underscores: ":        {"": "x"},
 		"The value of the label team has more than 256 characters.":                            {"team": strings.Repeat("x", validate.MaxLabel+1)},
-		"The value of the label team can't have line ends.":                                    {"team": "a\nb=c"},
+		"The value of the label team cannot contain line breaks.":                                    {"team": "a\nb=c"},
 	} {
 		def := container("c1").Spec
 		def.Labels = set

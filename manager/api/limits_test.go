@@ -32,7 +32,7 @@ func TestReadme_BeyondTheLimitsIsRejected(t *testing.T) {
 func TestPatterns_AreCheckedBeforeTheyAreProposed(t *testing.T) {
 	s := newSite(t)
 	id, huge := s.Container("App"), strings.Repeat(".{1,1000}", 100)
-	for pattern, reason := range map[string]string{huge: "too complex", "(": "no regular expression"} {
+	for pattern, reason := range map[string]string{huge: "too complex", "(": "not a valid regular expression"} {
 		body := `{"title":"New","repository":"nginx","tag":"1","instances":"` + string(spec.PerUser) +
 			`","parameters":{"p":"text ` + pattern + `"}}`
 		for path, method := range map[string]string{

@@ -107,7 +107,7 @@ var workflows = []workflow{
 		address: "/containers/create/{project}",
 		how: func(p *somebody) {
 			p.press("Create container")
-			p.fill("Title", "Kidney atlas", "Repository", "kiosc/demo", "Tag", "1", "Container port", "8080",
+			p.fill("Title", "Kidney atlas", "Image", "kiosc/demo", "Tag", "1", "Container port", "8080",
 				"Command", "--lines 3")
 			p.press("Create and start")
 			p.sees("Container created. It is being started.", "running")
@@ -225,7 +225,7 @@ var workflows = []workflow{
 		address: "/containertemplates/site/create",
 		how: func(p *somebody) {
 			p.press("Create template")
-			p.fill("Title", "Notebook", "Repository", "jupyter/minimal-notebook")
+			p.fill("Title", "Notebook", "Image", "jupyter/minimal-notebook")
 			p.press("Create")
 			p.sees("Template created.")
 			p.of["guest"].visit("/containertemplates/site")

@@ -80,7 +80,7 @@ func TestFindImage(t *testing.T) {
 	require.Equal(t, images.FoundImage{}, found, "nobody learns what is at other addresses")
 	found, err = find("Nginx", "1")
 	require.NoError(t, err)
-	require.Contains(t, found.Problem, "Write nginx as the repository")
+	require.Contains(t, found.Problem, "Enter nginx as the image")
 	found, err = find("nginx", "1")
 	require.NoError(t, err)
 	require.Contains(t, found.Problem, "is not allowed on this site")

@@ -55,7 +55,7 @@ func rightsOver(project string) templateRights {
 	return projectTemplates
 }
 
-var errSiteTemplate = fault.New(fault.Forbidden, "Templates of the site are made and changed by the people who run it.")
+var errSiteTemplate = fault.New(fault.Forbidden, "Only administrators can create or change site templates.")
 
 // mayTemplates checks a right over the templates of a project, or of the site for an empty id.
 func mayTemplates(tx *state.Tx, a auth.Actor, project string, right auth.Right) error {
