@@ -28,5 +28,5 @@ func TestTheFormOffersImagesThatAreUsed(t *testing.T) {
 	require.Contains(t, body, `<datalist id="images"><option value="nginx"></option></datalist>`)
 	form := url.Values{"csrf_token": {auth.CSRFToken(s.Sessions["contributor"])}, "repository": {"No Image"}}
 	found := s.send("contributor", http.MethodPost, "/containers/image/"+s.Project, form, "Accept", "application/json")
-	require.Contains(t, found.body, `"found":false,"problem":"This is not an image name`)
+	require.Contains(t, found.body, `"found":false,"problem":"This is not a valid image name`)
 }

@@ -93,7 +93,7 @@ func TestUpdateTellsWhatIsWrong(t *testing.T) {
 		"environment_secret_keys": {"", "The value of &#34;B&#34; is hidden."},
 		"gpus":                    {"many", "Enter a number of GPUs, or all."},
 		"volumes":                 {"/var/run/docker.sock", "Enter each volume as name:path"},
-		"max_lifetime":            {"forever", "Enter a time such as 8h"},
+		"max_lifetime":            {"forever", "such as 8h"},
 		"shared_memory":           {"a lot", "Enter a size such as 512 MiB"},
 		"inactivity_threshold":    {"0", "Ensure this value is between 1 and"},
 		"pull_policy":             {"sometimes", "The pull policy must be missing, always or never."},
@@ -126,7 +126,7 @@ func TestFormOpensSectionsWithValues(t *testing.T) {
 	s := newSite(t)
 	fields := []string{"environment", "container_path", "cpu_limit", "volumes", "timeout"}
 	form := s.get("owner", "/containers/create/"+s.Project).body
-	require.Len(t, sections.FindAllString(form, -1), 6)
+	require.Len(t, sections.FindAllString(form, -1), 8)
 	require.Empty(t, openSections(form, fields...))
 	require.NotRegexp(t, `(?s)<details class="mb-3 more".*name="(title|repository|tag|container_port)"`, form)
 	made := s.post("owner", "/containers/create/"+s.Project, "title", "App", "repository", "nginx", "cpu_limit", "2",

@@ -231,7 +231,7 @@ func TestCreateContainer(t *testing.T) {
 		"[1]",
 		"environment_secret_keys", "K", "command", `"open`)
 	require.Equal(t, 400, bad.status)
-	for _, text := range []string{"This field may not be blank.", "not an image name", "between 1 and 65535",
+	for _, text := range []string{"This field may not be blank.", "not a valid image name", "between 1 and 65535",
 		"Environment must be a dictionary!", "A quote in the command"} {
 		require.Contains(t, bad.body, text)
 	}

@@ -74,7 +74,7 @@ func TestFields_HaveAllOfASpec(t *testing.T) {
 
 func TestLabels(t *testing.T) {
 	for text, wrong := range map[string]string{"team": "Enter each label as name=value, such as team=genomics.",
-		"a=1\n\n a = 2": "The label a is there twice."} {
+		"a=1\n\n a = 2": "The label a is listed twice. Remove one entry."} {
 		require.Equal(t, wrong, labels.Value.SetText(new(spec.Spec), text).String())
 	}
 	many := make(map[string]string)

@@ -240,9 +240,9 @@ func TestFieldsFromAFile(t *testing.T) {
 	s.Container("App")
 	file := filepath.Join(t.TempDir(), "app.json")
 	require.NoError(t, os.WriteFile(file, []byte(s.ok("container", "show", "App", "--json")), 0o600))
-	require.Regexp(t, `(?s)Title +Copy\n.*Max retries +5\n`,
+	require.Regexp(t, `(?s)Title +Copy\n.*Maximum retries +5\n`,
 		s.ok("template", "create", "Mice", "--from", file, "--title", "Copy"))
-	require.Regexp(t, `(?s)Title +Made of it\n.*Tag +1\n.*Max retries +5\n`,
+	require.Regexp(t, `(?s)Title +Made of it\n.*Tag +1\n.*Maximum retries +5\n`,
 		s.ok("container", "create", "Mice", "--template", "Mice/Copy", "--title", "Made of it", "--tag", "1", "-e",
 			"B=secret"))
 	require.Contains(t, s.refused(1, "container", "create", "Mice", "--template", "Other"),
