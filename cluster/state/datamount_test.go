@@ -196,7 +196,7 @@ func TestDataMounts_InADefinition(t *testing.T) {
 		"genomes:/proc/1":         "A data mount cannot be mounted at /proc/1. Choose another path.",
 		"genomes/../etc:/data":    `The folder "../etc" is not valid`,
 		"genomes/a//b:/data":      `The folder "a//b" is not valid`,
-		"ge nomes:/data":          `"ge nomes" is no name of a data mount.`,
+		"ge nomes:/data":          `"ge nomes" is not a valid data mount name.`,
 		"a:/data\na:/more":        "The data mount a is listed twice. Remove one entry.",
 		"a:/data\nb:/data/b":      "Cannot mount at /data/b, because the data mount a is mounted at /data. Choose a path outside it.",
 		"a:/cache\nb:/x":          "Cannot mount at /cache/own, because the data mount a is mounted at /cache. Choose a path outside it.",
