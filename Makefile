@@ -51,7 +51,7 @@ assets: webui/assets/dist/manifest.json ## the web pages' scripts and styles, fr
 
 webui/assets/dist/manifest.json: webui/frontend/node_modules/.package-lock.json manager/locale/de/browser.json \
 		$(shell find webui/frontend/src webui/templates -type f 2>/dev/null) \
-		$(wildcard webui/*.go webui/frontend/*.mjs webui/frontend/package.json)
+		$(wildcard webui/*.go webui/frontend/*.mjs webui/frontend/icons.txt webui/frontend/package.json)
 	cd webui/frontend && npm run build
 
 %/node_modules/.package-lock.json: %/package-lock.json

@@ -23,8 +23,8 @@ func TestNotices(t *testing.T) {
 	s := newSite(t)
 	s.Running("App & <more>")
 	s.drain()
-	require.Contains(t, s.get("owner", "/project/").body, `aria-label="Notices, 1 unread"`)
-	require.Contains(t, s.get("contributor", "/project/").body, `aria-label="Notices"`)
+	require.Contains(t, s.get("owner", "/project/").body, `aria-label="Notifications, 1 unread"`)
+	require.Contains(t, s.get("contributor", "/project/").body, `aria-label="Notifications"`)
 	page := s.get("owner", "/notices/").body
 	require.Contains(t, page, "Apps of Mice move to another Docker host")
 	require.Contains(t, page, "App &amp; &lt;more&gt;")
@@ -33,7 +33,7 @@ func TestNotices(t *testing.T) {
 
 	s.drain()
 	require.Equal(t, http.StatusFound, s.post("owner", "/notices/read", "notice", seen[1]).status)
-	require.Contains(t, s.get("owner", "/notices/").body, `aria-label="Notices, 1 unread"`, "one has come since")
+	require.Contains(t, s.get("owner", "/notices/").body, `aria-label="Notifications, 1 unread"`, "one has come since")
 
 	mails := "/notices/mails/" + s.Project
 	require.Equal(t, http.StatusFound, s.post("contributor", mails, "mails", "never").status)
@@ -41,7 +41,7 @@ func TestNotices(t *testing.T) {
 	require.Equal(t, http.StatusFound, s.post("owner", mails, "mails", "off").status)
 	s.drain()
 	require.Contains(t, s.get("contributor", "/notices/").body, "Apps of Mice")
-	require.Contains(t, s.get("owner", "/notices/").body, `aria-label="Notices, 1 unread"`, "no more than before")
+	require.Contains(t, s.get("owner", "/notices/").body, `aria-label="Notifications, 1 unread"`, "no more than before")
 	require.Contains(t, s.get("contributor", "/project/"+s.Project).body, `href="`+mails+`"`)
 	require.NotContains(t, s.get("guest", "/project/"+s.Project).body, `href="`+mails+`"`)
 

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"io"
 
 	"github.com/gofiber/fiber/v2"
@@ -28,50 +29,57 @@ func (ui *UI) registerAdmin(app *fiber.App) {
 	ui.registerTimeline(app)
 }
 
-// adminTab is one of the admin page's tabs.
+// adminTab is a section of the administration.
 type adminTab struct {
+	Group msg.Text
 	Path  string
 	Label msg.Text
-	Href  string
-	Here  bool
+	Icon  string
+	Href  string // by default, Path below the overview
 }
 
-// adminFrame is what all tabs of the admin page have around their content.
+// adminFrame is the frame of the administration's pages.
 type adminFrame struct {
 	frame
-	Tabs []adminTab
+	// Heading is the page's title. If it is empty, the page renders its own.
+	Heading msg.Text
 }
 
-// adminTabs are in the order in which they are shown.
+// adminTabs are in the order of the sidebar.
 var adminTabs = []adminTab{
-	{Path: "overview", Label: "Overview", Href: overviewPath},
-	{Path: "users", Label: "Users"},
-	{Path: "containers", Label: "Containers"},
-	{Path: "volumes", Label: "Volumes"},
-	{Path: "not-in-kiosc", Label: "Unmanaged containers"},
-	{Path: "docker", Label: "Networks, images, volumes"},
-	{Path: "nodes", Label: "Nodes"},
-	{Path: "topology", Label: "Topology"},
-	{Path: "quotas", Label: "Quotas"},
-	{Path: "images", Label: "Allowed images"},
-	{Path: "data-mounts", Label: "Data mounts"},
-	{Path: "announcements", Label: "Announcements"},
-	{Path: "settings", Label: "Settings"},
-	{Path: "tasks", Label: "Periodic tasks"},
-	{Path: "remote", Label: "Remote sites"},
-	{Path: "timeline", Label: "Timeline", Href: "/timeline/site"},
+	{Path: "overview", Label: "Overview", Icon: "speedometer2", Href: overviewPath},
+	{Group: "Access", Path: "users", Label: "Users", Icon: "people"},
+	{Group: "Access", Path: "remote", Label: "Remote sites", Icon: "globe"},
+	{Group: "Access", Path: "timeline", Label: "Timeline", Icon: "clock-history", Href: "/timeline/site"},
+	{Group: "Workloads", Path: "containers", Label: "Containers", Icon: "box"},
+	{Group: "Workloads", Path: "volumes", Label: "Volumes", Icon: "database"},
+	{Group: "Workloads", Path: "not-in-kiosc", Label: "Unmanaged containers", Icon: "question-square"},
+	{Group: "Cluster", Path: "nodes", Label: "Nodes", Icon: "hdd-rack"},
+	{Group: "Cluster", Path: "topology", Label: "Topology", Icon: "diagram-3"},
+	{Group: "Cluster", Path: "docker", Label: "Docker resources", Icon: "boxes"},
+	{Group: "Cluster", Path: "tasks", Label: "Periodic tasks", Icon: "calendar-check"},
+	{Group: "Policies", Path: "quotas", Label: "Quotas", Icon: "pie-chart"},
+	{Group: "Policies", Path: "images", Label: "Allowed images", Icon: "shield-check"},
+	{Group: "Policies", Path: "data-mounts", Label: "Data mounts", Icon: "folder-symlink"},
+	{Group: "Site", Path: "announcements", Label: "Announcements", Icon: "megaphone"},
+	{Group: "Site", Path: "settings", Label: "Settings", Icon: "gear"},
+}
+
+func adminSidebar(tab string) *sidebar {
+	bar := &sidebar{Label: "Administration", Title: "Administration"}
+	for _, t := range adminTabs {
+		bar.add(t.Group, navLink{t.Label, cmp.Or(t.Href, "/kioscadmin/overview/"+t.Path), t.Icon, t.Path == tab})
+	}
+	return bar
 }
 
 func (ui *UI) adminFrame(v *request, tab string) adminFrame {
 	f := adminFrame{frame: ui.frame(v, "")}
+	f.Sidebar = adminSidebar(tab)
 	for _, t := range adminTabs {
-		if t.Here = t.Path == tab; t.Here {
-			f.Title = f.Language.Text(t.Label) + " – " + f.Language.Text("Administration")
+		if t.Path == tab {
+			f.Heading, f.Title = t.Label, f.Language.Text(t.Label)+" – "+f.Language.Text("Administration")
 		}
-		if t.Href == "" {
-			t.Href = "/kioscadmin/overview/" + t.Path
-		}
-		f.Tabs = append(f.Tabs, t)
 	}
 	return f
 }

@@ -153,7 +153,7 @@ func (ui *UI) containers(v *request) error {
 		frame:             ui.frame(v, msg.New("Containers of %s", about.Title)),
 		projectContainers: list,
 		Follow:            follow,
-		Head:              headOf(about, "Containers"),
+		Head:              headOf(about),
 		Project:           about.ID,
 		CanCreate:         about.Rights[auth.CreateContainer],
 	}

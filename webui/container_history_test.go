@@ -47,7 +47,7 @@ func TestAnOlderDefinitionIsTakenBack(t *testing.T) {
 	require.Equal(t, http.StatusNotFound, s.get("contributor", update+"?version=9").status)
 
 	require.Equal(t, http.StatusForbidden, s.get("guest", history).status)
-	require.NotContains(t, s.get("guest", detail).body, "history")
+	require.NotContains(t, s.get("guest", detail).body, "/history/")
 }
 
 // TestAFailureSaysWhatToDo has an app that ends with an error, and one whose image isn't there.

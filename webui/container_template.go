@@ -156,7 +156,7 @@ func (ui *UI) templates(v *request) error {
 	}
 	p := templatesPage{frame: ui.frame(v, "Site templates")}
 	if project != "" {
-		head := headOf(about, "Templates")
+		head := headOf(about)
 		p.Title, p.Head = p.Language.Text(msg.New("Templates of %s", about.Title)), &head
 	}
 	for _, t := range views {

@@ -105,7 +105,9 @@ func (ui *UI) fail(c *fiber.Ctx, err error) error {
 	// No script of an app may read the token from an error page either.
 	if session := ui.cookie(c, SessionCookie); session != "" && !p.Neutral && refuseScripts(c) == nil {
 		if a, err := ui.svc.People.BySession(session); err == nil {
-			p.UserName, p.CSRF, p.Nav = a.User.Name, auth.CSRFToken(session), navFor("", a.Administers())
+			viewer := ui.audienceOf(a)
+			p.UserName, p.CSRF = a.User.Name, auth.CSRFToken(session)
+			p.Nav, p.Contributes = navFor("", viewer), viewer >= contributors
 		}
 	}
 	if err := render(c, status, p); err != nil {

@@ -112,6 +112,10 @@ type frame struct {
 	// UserName and CSRF are empty where nobody is logged in.
 	UserName, CSRF string
 	Nav            []navLink
+	// Sidebar is optional.
+	Sidebar *sidebar
+	// Contributes is false for users who can only open apps.
+	Contributes bool
 	// Unread is how many notices the user hasn't read.
 	Unread  int
 	Version string
@@ -143,7 +147,8 @@ func (ui *UI) frameAbout(v *request, name string) frame {
 	}
 	f := ui.frameFor(v.Ctx, v.Actor, name)
 	f.UserName, f.CSRF, f.Flash = v.Actor.User.Name, auth.CSRFToken(v.Session), ui.takeFlash(v.Ctx)
-	f.Nav = navFor(v.Path(), v.Actor.Administers())
+	viewer := ui.audienceOf(v.Actor)
+	f.Nav, f.Sidebar, f.Contributes = navFor(v.Path(), viewer), ui.sidebarFor(v), viewer >= contributors
 	unread, err := ui.svc.Notices.Unread(v.Actor)
 	if err != nil {
 		ui.opts.Logger.Error("notices can't be counted", "error", err)

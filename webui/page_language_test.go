@@ -37,7 +37,7 @@ func TestPagesSpeakTheVisitorsLanguage(t *testing.T) {
 	// Names stay, also where they are words of Kiosc's.
 	id := s.Container("Containers")
 	list := s.get("owner", "/containers/"+s.Project).body
-	require.Contains(t, list, `<h2 class="h5 me-auto mb-0">Container</h2>`)
+	require.Contains(t, list, `<h1>Container</h1>`)
 	require.Contains(t, list, `href="/containers/detail/`+id+`">Containers</a>`)
 	page := s.get("owner", "/containers/detail/"+id).body
 	require.Contains(t, page, `<h1 class="h3 mb-0">Containers</h1>`)

@@ -4,40 +4,49 @@ import (
 	"strings"
 
 	"kiosc/cluster/msg"
+	"kiosc/manager/auth"
 )
 
-// navLink is an address in the bar at the top of every page.
+// navLink is a link in the top bar or the sidebar.
 type navLink struct {
 	Label msg.Text
 	Href  string
+	Icon  string
 	Here  bool // the page belongs there
 }
 
-// navPlaces are these addresses. Pages are how the addresses of the pages begin that belong to each.
+// audience is who sees a link. Each includes those that follow.
+type audience int
+
+const (
+	everyone audience = iota
+	contributors
+	administrators
+)
+
+// navPlaces are the links of the top bar. Pages are the path prefixes that belong to each.
 var navPlaces = []struct {
-	label msg.Text
-	href  string
-	admin bool
-	pages []string
+	label    msg.Text
+	href     string
+	audience audience
+	pages    []string
 }{
-	{"Apps", galleryPath, false, nil},
-	{"Projects", projectsPath, false, []string{"/project/", "/containers/", "/containertemplates/project", "/files/",
-		"/timeline/", myVolumesPath}},
-	{"Templates", "/containertemplates/site", false, []string{"/containertemplates/site"}},
-	{"API tokens", "/tokens/", false, []string{"/tokens/", "/api/"}},
-	{"Containers", "/containerlist/", false, []string{"/containerlist/"}},
-	{"My volumes", myVolumesPath, false, nil},
-	{"Admin", overviewPath, true, []string{"/kioscadmin/", "/timeline/site"}},
+	{"Apps", galleryPath, everyone, nil},
+	{"Projects", projectsPath, everyone, []string{"/project/", "/containers/", "/containertemplates/project", "/files/",
+		"/timeline/", projectVolumesPath}},
+	{"Containers", "/containerlist/", contributors, []string{"/containerlist/"}},
+	{"Templates", "/containertemplates/site", contributors, []string{"/containertemplates/site"}},
+	{"Administration", overviewPath, administrators, []string{"/kioscadmin/", "/timeline/site"}},
 }
 
-// navFor is the bar on the page at a path. The longest beginning that fits says where the page belongs.
-func navFor(path string, admin bool) (links []navLink) {
+// navFor returns the top bar of the page at a path. The longest matching prefix selects the current link.
+func navFor(path string, viewer audience) (links []navLink) {
 	if path == "/" {
 		path = projectsPath
 	}
 	best, at := 0, -1
 	for _, place := range navPlaces {
-		if place.admin && !admin {
+		if place.audience > viewer {
 			continue
 		}
 		if path == place.href {
@@ -54,4 +63,18 @@ func navFor(path string, admin bool) (links []navLink) {
 		links[at].Here = true
 	}
 	return links
+}
+
+func (ui *UI) audienceOf(a auth.Actor) audience {
+	if a.Administers() {
+		return administrators
+	}
+	contributes, err := ui.svc.Projects.Contributes(a)
+	if err != nil {
+		ui.opts.Logger.Error("cannot read the user's roles", "error", err)
+	}
+	if contributes {
+		return contributors
+	}
+	return everyone
 }

@@ -19,11 +19,11 @@ func TestTheBarSaysWhereOneIs(t *testing.T) {
 		"/containertemplates/project/" + s.Project:  "Projects",
 		"/files/" + s.Project:                       "Projects",
 		"/timeline/" + s.Project:                    "Projects",
-		"/timeline/site":                            "Admin",
-		"/kioscadmin/overview/quotas":               "Admin",
+		"/timeline/site":                            "Administration",
+		"/kioscadmin/overview/quotas":               "Administration",
 		"/containertemplates/site":                  "Templates",
 		"/containerlist/?sort=title":                "Containers",
-		"/tokens/create":                            "API tokens",
+		"/tokens/create":                            "",
 		"/account/":                                 "",
 		"/project/00000000-0000-0000-0000-00000000": "", // there is no such page
 	} {

@@ -45,7 +45,6 @@ type projectHead struct {
 	ID, Title  string
 	Category   bool
 	Trail      []crumb
-	Tabs       []projectTab
 	Archived   bool
 	Upstream   bool
 	Deleting   bool
@@ -60,27 +59,8 @@ type projectTab struct {
 	Here  bool
 }
 
-// projectTabs are the pages of a project, each for those with a right.
-var projectTabs = []struct {
-	label      msg.Text
-	path       string
-	right      auth.Right
-	categories bool // have it, too
-}{
-	{"Overview", "/project/", auth.FindProject, true},
-	{"Containers", "/containers/", auth.ViewContainer, false},
-	{"Templates", "/containertemplates/project/", auth.ViewTemplate, false},
-	{"Images", "/containers/images/", auth.ManageImages, false},
-	{"Registries", "/containers/registries/", auth.ManageCredentials, false},
-	{"Small files", "/files/", auth.ViewFiles, false},
-	{"Volumes", projectVolumesPath, auth.ViewVolumes, false},
-	{"Members", "/project/members/", auth.ViewMembers, true},
-	{"Timeline", "/timeline/", auth.ViewTimeline, true},
-}
-
-// headOf makes the head for the page with this label among the tabs.
-func headOf(view projects.View, here string) projectHead {
-	h := projectHead{
+func headOf(view projects.View) projectHead {
+	return projectHead{
 		ID:         view.ID,
 		Title:      view.Title,
 		Category:   view.Type == state.TypeCategory,
@@ -91,12 +71,6 @@ func headOf(view projects.View, here string) projectHead {
 		Public:     msg.Enum(view.PublicAccess),
 		Background: view.Description,
 	}
-	for _, tab := range projectTabs {
-		if (tab.categories || !h.Category) && view.Rights[tab.right] {
-			h.Tabs = append(h.Tabs, projectTab{tab.label, tab.path + view.ID, tab.label.String() == here})
-		}
-	}
-	return h
 }
 
 // trailOf leads to a project, and not to itself.
@@ -287,7 +261,7 @@ func (ui *UI) project(v *request) error {
 		return err
 	}
 	return render(v.Ctx, fiber.StatusOK, projectPage{frame: ui.frameAbout(v, view.Title), projectList: list,
-		Follow: follow, Project: headOf(view, "Overview"), Readme: readmeOf(view.Readme), Role: roleIn(view, v.Actor),
+		Follow: follow, Project: headOf(view), Readme: readmeOf(view.Readme), Role: roleIn(view, v.Actor),
 		CanCreate: view.Type == state.TypeCategory && view.Rights[auth.CreateProject],
 		CanUpdate: view.Rights[auth.UpdateProject], CanDelete: view.Rights[auth.DeleteProject],
 		CanNotice: view.Type == state.TypeProject && view.Rights[auth.ViewLogs],

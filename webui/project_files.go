@@ -75,7 +75,7 @@ func (ui *UI) files(v *request) error {
 	}
 	p := filesPage{
 		frame:   ui.frame(v, msg.New("Small files of %s", view.Project.Title)),
-		Head:    headOf(view.Project, "Small files"),
+		Head:    headOf(view.Project),
 		Here:    "Small files",
 		About:   view.Folder.Description,
 		Max:     ui.svc.Files.Limits().File,

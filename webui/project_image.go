@@ -54,7 +54,7 @@ func (ui *UI) images(v *request) error {
 	}
 	p := imagesPage{
 		frame:   ui.frame(v, "Images"),
-		Head:    headOf(about, "Images"),
+		Head:    headOf(about),
 		Project: project,
 		CanPush: about.Rights[auth.ManageImages],
 	}

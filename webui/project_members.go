@@ -86,7 +86,7 @@ func (ui *UI) membersPage(v *request) (p membersPage, view projects.View, err er
 	}
 	p = membersPage{
 		frame:       ui.frame(v, msg.New("Members of %s", view.Title)),
-		Project:     headOf(view, "Members"),
+		Project:     headOf(view),
 		CanUpdate:   view.Rights[auth.UpdateMembers],
 		CanTransfer: view.Rights[auth.UpdateOwner],
 		CanInvite:   view.Rights[auth.Invite],

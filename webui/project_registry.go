@@ -54,7 +54,7 @@ func (ui *UI) registriesPage(v *request) (p registriesPage, err error) {
 	}
 	p = registriesPage{
 		frame:   ui.frame(v, "Registries"),
-		Head:    headOf(about, "Registries"),
+		Head:    headOf(about),
 		Project: project,
 		Fields: []field{
 			{Name: "host", Label: "Registry", Required: true, Max: state.MaxRegistryHost,

@@ -57,8 +57,8 @@ func TestAProjectFromBeginningToEnd(t *testing.T) {
 	got = s.post("outsider", "/project/update/"+project, "title", "Mice and rats", "public_access", string(state.Guest),
 		"parent", category)
 	require.Equal(t, http.StatusFound, got.status, got.body)
-	require.Contains(t, s.get("guest", "/project/").body, "Mice and rats", "open to everybody")
-	require.Contains(t, s.get("guest", "/project/"+project).body, "open to everybody as project guest")
+	require.Contains(t, s.get("guest", "/project/").body, "Mice and rats", "open to all users")
+	require.Contains(t, s.get("guest", "/project/"+project).body, "open to all users as project guest")
 	require.Equal(t, http.StatusFound, s.post("outsider", "/project/archive/"+project, "archive", "true").status)
 	require.NotContains(t, s.get("outsider", "/containers/"+project).body, "/containers/create/", "archived")
 	require.NotContains(t, s.get("outsider", "/project/"+project).body, "/containers/create/")

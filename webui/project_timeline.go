@@ -49,7 +49,6 @@ type eventPart struct{ Text, Href string }
 type timelinePage struct {
 	frame
 	Project *projectHead // nil for the whole site
-	Tabs    []adminTab   // of the whole site
 	Rows    []eventRow
 	Filter  []field
 	Action  string
@@ -75,7 +74,7 @@ func (ui *UI) timeline(v *request) error {
 	if err != nil {
 		return err
 	}
-	head := headOf(view, "Timeline")
+	head := headOf(view)
 	return ui.showTimeline(v, view.ID, timelinePage{
 		frame:   ui.frame(v, msg.New("Timeline of %s", view.Title)),
 		Project: &head,
@@ -84,8 +83,7 @@ func (ui *UI) timeline(v *request) error {
 }
 
 func (ui *UI) siteTimeline(v *request) error {
-	admin := ui.adminFrame(v, "timeline")
-	return ui.showTimeline(v, "", timelinePage{frame: admin.frame, Tabs: admin.Tabs, Action: "/timeline/site"})
+	return ui.showTimeline(v, "", timelinePage{frame: ui.adminFrame(v, "timeline").frame, Action: "/timeline/site"})
 }
 
 func (ui *UI) showTimeline(v *request, project string, p timelinePage) error {

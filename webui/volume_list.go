@@ -121,7 +121,7 @@ func (ui *UI) projectVolumes(v *request) error {
 		return err
 	}
 	return render(v.Ctx, fiber.StatusOK, volumesPage{ui.frame(v, msg.New("Volumes of %s", about.Title)), table, follow,
-		new(headOf(about, "Volumes"))})
+		new(headOf(about))})
 }
 
 func (ui *UI) listMyVolumes(v *request) (lister, error) {

@@ -11,10 +11,8 @@ import { PurgeCSS } from "purgecss";
 const here = dirname(fileURLToPath(import.meta.url));
 const dist = join(here, "..", "assets", "dist");
 
-// The pictures that the templates use, from bootstrap-icons.
-const icons = ["arrow-clockwise", "arrow-down", "bell", "clipboard", "download", "eye", "file-earmark", "folder",
-  "pause-fill", "person", "play-fill", "plus-lg", "pencil", "search", "star", "star-fill", "stop-fill",
-  "three-dots", "trash", "upload"];
+// The icons that the templates use, from bootstrap-icons.
+const icons = [...new Set((await readFile(join(here, "icons.txt"), "utf8")).split(/\s+/).filter(Boolean))];
 
 // What pages may have although no template shows it: the elements of Markdown, and what theme.ts sets.
 const unseen = `data-bs-theme a abbr b blockquote br button caption code dd del details dl dt em fieldset figcaption

@@ -20,7 +20,7 @@ func TestPagesHelpTheirReaders(t *testing.T) {
 	k := testbed.Start(t, "KIOSC_BROWSER=/usr/bin/chromium")
 	b := open(t, "http://"+k.Addr)
 	logIn(b)
-	t.Run("messages move nothing", func(t *testing.T) { messagesMoveNothing(t, k, b) })
+	t.Run("messages cover nothing", func(t *testing.T) { messagesCoverNothing(t, k, b) })
 	t.Run("questions in one dialog", func(t *testing.T) { asksInADialog(t, k, b) })
 	t.Run("readmes while they are written", func(t *testing.T) { previewsReadmes(k, b) })
 	t.Run("forms that help", func(t *testing.T) { formsThatHelp(k, b) })
@@ -230,14 +230,12 @@ func previewsReadmes(k *testbed.Kiosc, b *browser) {
 	b.shot("preview")
 }
 
-func messagesMoveNothing(t *testing.T, k *testbed.Kiosc, b *browser) {
-	const top = `document.querySelector("h1").getBoundingClientRect().top`
-	b.visit("/project/" + k.Project())
-	before := eval[float64](b, top)
+func messagesCoverNothing(t *testing.T, k *testbed.Kiosc, b *browser) {
 	b.visit("/project/archive/" + k.Project()) // which a link can't do
 	b.until("the message is in sight", `document.querySelector("#notices .alert-danger")?.getBoundingClientRect().bottom
 		<= innerHeight`)
-	require.Equal(t, before, eval[float64](b, top))
+	require.LessOrEqual(t, eval[float64](b, `document.querySelector("#notices").getBoundingClientRect().bottom`),
+		eval[float64](b, `document.querySelector("#notices + *").getBoundingClientRect().top`))
 	b.do(chromedp.Click("#notices .btn-close"))
 	b.until("it is closed", `!document.querySelector("#notices *")`)
 }

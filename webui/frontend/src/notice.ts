@@ -1,22 +1,9 @@
-// Messages at the foot of the window: what came of an action, and why a page is no longer kept up to date.
+// Messages above the content: what came of an action, and why a page is no longer kept up to date.
 
 import { say } from "./words";
 
-const shownFor = 15_000; // ms that good news stay
-
 export function startNotices(): void {
-  for (const notice of document.querySelectorAll<HTMLElement>("#notices > *")) {
-    addClose(notice);
-    if (notice.classList.contains("alert-success")) leaveUnread(notice);
-  }
-}
-
-/** leaveUnread takes a message away after a while in which its reader had the page before them and didn't point at it. */
-function leaveUnread(notice: HTMLElement): void {
-  setTimeout(() => {
-    if (document.hidden || notice.matches(":hover, :focus-within")) leaveUnread(notice);
-    else notice.remove();
-  }, shownFor);
+  for (const notice of document.querySelectorAll<HTMLElement>("#notices > *")) addClose(notice);
 }
 
 function addClose(notice: HTMLElement): void {
@@ -47,4 +34,5 @@ export function sayEnded(status: number): void {
   notice.append(text);
   addClose(notice);
   document.getElementById("notices")?.append(notice);
+  notice.scrollIntoView({ block: "nearest" });
 }
