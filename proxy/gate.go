@@ -37,7 +37,7 @@ type Target struct {
 	UserUUID  string // X-Forwarded-User-Uuid; empty for visitors without an account
 	Role      string // of the user, X-Forwarded-Role
 	Email     string // of the user, X-Forwarded-Email; empty where the app isn't told
-	Anonymous bool   // the app isn't told the user's address, as X-Forwarded-For
+	Anonymous bool   // the app gets neither X-Forwarded-For nor fields that describe the browser
 	Title     string // names the app on pages
 	MayKnow   bool   // the user may be told why the app doesn't answer; for Config.Explain
 	// MayRestart says that the user may restart the app, and Own that it runs for the user alone; for Config.Bar.

@@ -80,7 +80,7 @@ func (x *exchange) appHead(b []byte) []byte {
 	named := r.fields.connectionNames()
 	for _, f := range r.fields {
 		if isHopByHop(f.name) || isUntrusted(f.name) || hasCGIPrefix(f.name, "kiosc-") ||
-			slices.Contains(named, f.name) {
+			slices.Contains(named, f.name) || x.target.Anonymous && r.reveals(f) {
 			continue
 		}
 		switch f.name {
@@ -125,7 +125,9 @@ func (x *exchange) appHead(b []byte) []byte {
 	if r.host != "" {
 		b = appendField(b, "X-Forwarded-Host", r.host)
 	}
-	if !x.target.Anonymous {
+	if x.target.Anonymous {
+		b = append(b, genericFields...)
+	} else {
 		b = appendField(b, "X-Forwarded-For", r.address)
 	}
 	return append(r.id.appendTo(b), "\r\n"...)

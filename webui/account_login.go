@@ -58,15 +58,23 @@ func (p loginPage) Render(w io.Writer) error { return loginTemplate.Execute(w, p
 func (p logoutPage) Render(w io.Writer) error { return logoutTemplate.Execute(w, p) }
 
 func (ui *UI) loginPage(c *fiber.Ctx, name, next string, wrong msg.Text) loginPage {
-	f := ui.plainFrame(c, "Log in")
+	p := loginPage{frame: ui.plainFrame(c, "Log in"), Name: name, Next: next, Provider: ui.svc.People.OpenIDName(),
+		Error: wrong, Kept: keptField(c), browser: ui.loginSecret(c)}
+	p.CSRF = auth.CSRFToken(p.browser)
+	if p.Neutral = ui.reviews(c) || ui.underReview(next); !p.Neutral {
+		p.Domains = ui.svc.People.Domains()
+	}
+	return p
+}
+
+// loginSecret returns the secret in loginCookie, which it sets if necessary.
+func (ui *UI) loginSecret(c *fiber.Ctx) string {
 	secret := ui.cookie(c, loginCookie)
 	if secret == "" {
 		secret = rand.Text()
 		ui.setCookie(c, loginCookie, secret, 0)
 	}
-	f.CSRF = auth.CSRFToken(secret)
-	return loginPage{frame: f, Name: name, Next: next, Domains: ui.svc.People.Domains(),
-		Provider: ui.svc.People.OpenIDName(), Error: wrong, Kept: keptField(c), browser: secret}
+	return secret
 }
 
 func (ui *UI) showLogin(c *fiber.Ctx) error {
@@ -112,7 +120,7 @@ func (ui *UI) refuseLogin(c *fiber.Ctx, err error, name, next string) error {
 	return render(c, status, ui.loginPage(c, name, next, message))
 }
 
-const errOldForm = "This form was out of date, or your browser keeps no cookies of this site. Please try again."
+const errOldForm = "The login form has expired, or your browser blocks cookies for this site. Try again."
 
 // isBrowser tells whether a page has sent the request, which browsers say over TLS and on localhost; elsewhere the
 // pages of apps are known by their address. A program that logs in needs no form, and no page can make it log in.

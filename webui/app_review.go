@@ -13,8 +13,8 @@ import (
 )
 
 // errKnown is for people whom the app, and those who manage it, would know by name.
-var errKnown = fault.New(fault.Conflict, "You are logged in here with an account that can open this app anyway. To "+
-	"stay unknown to the people who run it, open the link in a private window of your browser, or log out first.")
+var errKnown = fault.New(fault.Conflict, "You are logged in with an account that has access to this app. To stay "+
+	"anonymous, open the link in a private browser window, or log out first.")
 
 // reviewEndedPage is what reviewers see in place of the login, which tells whose site this is.
 type reviewEndedPage struct {
@@ -29,12 +29,13 @@ var reviewEndedTemplate = parse("review_ended.html")
 func (p reviewEndedPage) Render(w io.Writer) error { return reviewEndedTemplate.Execute(w, p) }
 
 func (ui *UI) reviewEnded(c *fiber.Ctx, next string) reviewEndedPage {
-	p := reviewEndedPage{frame: ui.plainFrame(c, "Not open to you")}
+	p := reviewEndedPage{frame: ui.plainFrame(c, "Link required")}
 	p.Neutral, p.Login = true, "/login/?account=true&next="+url.QueryEscape(next)
 	return p
 }
 
-// reviews tells whether a page goes to somebody who has a link for a review, or has come by one, and isn't logged in.
+// reviews reports whether a page may go to a reviewer who is not logged in: one with a review link or its cookie, or
+// anyone who asks for an app under review.
 func (ui *UI) reviews(c *fiber.Ctx) (found bool) {
 	secret, ok := strings.CutPrefix(c.Path(), sharing.LinkPath)
 	if ok && sharing.ForReview(notation.LinkSecret(secret)) {
@@ -44,9 +45,18 @@ func (ui *UI) reviews(c *fiber.Ctx) (found bool) {
 		found = found ||
 			strings.HasPrefix(string(name), ui.opts.CookiePrefix+LinkCookie) && sharing.ForReview(string(value))
 	})
+	for _, target := range []string{c.Path(), c.Query("next")} {
+		found = found || ui.underReview(target)
+	}
 	if !found {
 		return false
 	}
 	_, err := ui.svc.People.BySession(ui.cookie(c, SessionCookie))
 	return err != nil
+}
+
+// underReview reports whether a URL belongs to an app that reviewers may have bookmarked.
+func (ui *UI) underReview(target string) bool {
+	app := proxied.FindStringSubmatch(target)
+	return app != nil && ui.svc.Sharing.ExpectsReviewers(app[1])
 }

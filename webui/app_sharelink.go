@@ -156,6 +156,6 @@ func (ui *UI) linkEnded(c *fiber.Ctx, next string) msg.Text {
 	if app == nil || ui.cookie(c, LinkCookie+app[1]) == "" {
 		return ""
 	}
-	return "Your visit has ended. Open the link again by which you came, or ask whoever gave it to you for a new one. " +
-		"If you have an account here, log in."
+	return "Your session has ended. Open your link again, or ask the sender for a new one. If you have an account, " +
+		"log in."
 }

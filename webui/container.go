@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"html/template"
 	"io"
-	"net/url"
 	"strings"
 	"time"
 
@@ -263,7 +262,7 @@ func (ui *UI) detail(v *request) error {
 	if p.Controls.CanOpen {
 		site := cmp.Or(ui.opts.Site, v.BaseURL())
 		p.Address = site + appURL(view.ID, view.Path)
-		p.ShortAddress = site + galleryPath + url.PathEscape(shortName(view.Title))
+		p.ShortAddress = site + shortPath(view.ID, view.Title)
 	}
 	p.Usage = ui.usage(v, "container", view.ID, (*apps.Service).ContainerUsage)
 	if err := ui.addLog(v, &p, view); err != nil {

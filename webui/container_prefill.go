@@ -3,7 +3,6 @@ package webui
 import (
 	"cmp"
 	"io"
-	"net/url"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
@@ -87,35 +86,3 @@ const copyOf = " (copy)"
 
 // cut is the beginning of a text, of at most so many bytes.
 func cut(text string, most int) string { return strings.ToValidUTF8(text[:min(len(text), most)], "") }
-
-// appByName leads to the app whose title makes the name in the address, such as kidney-atlas. Where there are several,
-// or none any more, it shows those that come near.
-func (ui *UI) appByName(v *request) error {
-	name, err := url.PathUnescape(v.Params("name"))
-	if err != nil {
-		return errNoPage
-	}
-	all, err := ui.svc.Apps.Openable(v.Actor)
-	if err != nil {
-		return err
-	}
-	var found []option
-	for _, app := range all {
-		if shortName(app.Title) == shortName(name) {
-			found = append(found, option{lobbyWithQuery(v.Ctx, app.ID), msg.Verbatim(app.ProjectTitle + " / " + app.Title)})
-		}
-	}
-	if len(found) == 1 {
-		return v.Redirect(found[0].Value)
-	}
-	if len(found) > 1 && rawQuery(v.Ctx) != "" { // the gallery's links would drop the query
-		return render(v.Ctx, fiber.StatusOK, choosePage{ui.frame(v, "Open the app"), found})
-	}
-	return v.Redirect(galleryPath + "?find=" + url.QueryEscape(strings.ReplaceAll(name, "-", " ")))
-}
-
-// shortName is a title as a part of an address.
-func shortName(title string) string {
-	between := func(r rune) bool { return strings.ContainsRune(" -_.,:;/\\()[]{}'\"&+?!#%", r) }
-	return strings.Join(strings.FieldsFunc(strings.ToLower(title), between), "-")
-}

@@ -57,7 +57,7 @@ func TestAppsHaveShortNames(t *testing.T) {
 	leads := func(name string) string { return s.get("guest", "/apps/"+name).header.Get("Location") }
 	require.Equal(t, "/containers/proxy/lobby/"+atlas, leads("kidney-atlas-2026"))
 	require.Equal(t, "/containers/proxy/lobby/"+umlaut, leads(url.PathEscape("mäuse")))
-	require.Contains(t, s.get("guest", "/containers/detail/"+atlas).body, "/apps/kidney-atlas-2026\"")
+	require.Contains(t, s.get("guest", "/containers/share/"+atlas).body, "/apps/kidney-atlas-2026-"+atlas[:8]+`"`)
 	require.Equal(t, "/apps/?find=kidney", leads("kidney"), "no such name")
 	s.Container("kidney atlas 2026")
 	require.Equal(t, "/apps/?find=kidney+atlas+2026", leads("kidney-atlas-2026"), "two of them")

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -16,15 +17,57 @@ import (
 	"kiosc/manager/service/sharing"
 )
 
+const sharePath = "/containers/share/"
+
 func (ui *UI) registerLinks(app *fiber.App) {
-	app.Get("/containers/links/:container", ui.page(ui.links))
-	app.Get("/containers/links/create/:container", ui.page(ui.showNewLink))
-	app.Post("/containers/links/create/:container", ui.page(ui.newLink))
-	app.Post("/containers/links/revoke/:container/:link", ui.page(ui.revokeLink))
-	app.Get("/containers/links/revoke/:container/:link", ui.page(ui.buttonOn("/containers/links/:container")))
+	app.Get(sharePath+":container", ui.page(ui.showShare))
+	// The dialog loads its content with a POST, because that needs the CSRF token, which the scripts of apps lack.
+	app.Post(sharePath+":container", ui.page(ui.showShare))
+	app.Get("/containers/links/:container", ui.page(ui.showLinks(false)))
+	app.Get("/containers/links/create/:container", ui.page(ui.showLinks(true)))
+	app.Post("/containers/links/create/:container", ui.page(ui.createLink))
+	for action, h := range map[string]handler{"extend": ui.extendLink, "revoke": ui.revokeLink} {
+		path := "/containers/links/" + action + "/:container/:link"
+		app.Post(path, ui.page(h))
+		app.Get(path, ui.page(ui.buttonOn("/containers/links/:container")))
+	}
 }
 
-// linkRow is a link that is valid.
+// sharePage shows who has access to an app, its URLs and its links. The Share dialog has the same content.
+type sharePage struct {
+	frame
+	ID, Name, Project, ProjectTitle string
+	Trail                           []crumb
+	ShortURL, URL                   string
+	Access                          appAccess
+	// CanShare is the permission to manage links. MaxDays is 0 if the site has disabled them.
+	CanShare, Admin bool
+	MaxDays         int
+	Links           []linkRow
+	Form            formPage
+	FormOpen        bool
+	// Stopped means that reviewers cannot open the app.
+	Stopped bool
+	// Created is the new link. No other response contains its URL.
+	Created *createdLink
+	// Done is the result of an action in the dialog. The page uses a flash message instead.
+	Done msg.Text
+}
+
+// appAccess lists who can open an app with an account.
+type appAccess struct {
+	Members []memberRow
+	// More is the number of members that are not listed.
+	More                int
+	Public              bool
+	Blocked, Restricted bool
+	CanView, CanManage  bool
+}
+
+// listedMembers is how many members the Share page names.
+const listedMembers = 5
+
+// linkRow is an active link.
 type linkRow struct {
 	ID, Label, Issuer string
 	Password, Review  bool
@@ -34,65 +77,99 @@ type linkRow struct {
 	// Days are the visits of a review, the newest first, and Visits their sum.
 	Days   []state.DayVisits
 	Visits int
+	// Extension is the number of days in the form that extends the link, and Error why it was rejected.
+	Extension string
+	Error     msg.Text
 }
 
-// linksPage lists the links to an app.
-type linksPage struct {
-	frame
-	ID, Name string
-	Trail    []crumb
-	Links    []linkRow
-	// CanCreate is false where the site has no links any more, and those that there are lead nowhere.
-	CanCreate bool
+type createdLink struct {
+	URL, Label       string
+	Password, Review bool
 }
 
-// newLinkPage is the only page that ever has a link.
-type newLinkPage struct {
-	frame
-	ID, Link, Label string
-	Password        bool
-	Expires         when
-}
-
-var (
-	linksTemplate   = parse("links.html")
-	newLinkTemplate = parse("link_shown.html")
-)
+var shareTemplate = parse("share.html")
 
 // Render writes the page.
-func (p linksPage) Render(w io.Writer) error { return linksTemplate.Execute(w, p) }
+func (p sharePage) Render(w io.Writer) error { return shareTemplate.Execute(w, p) }
 
-// Render writes the page.
-func (p newLinkPage) Render(w io.Writer) error { return newLinkTemplate.Execute(w, p) }
+// IsReview reports whether the form is set to a review link.
+func (p sharePage) IsReview() bool { return p.Form.value("review") != "" }
 
-// shared looks up the container of the address for somebody who may share its app.
-func (ui *UI) shared(v *request) (view apps.ContainerView, trail []crumb, err error) {
-	if view, err = ui.container(v); err != nil {
-		return view, nil, err
+// Field returns a field of the form for a new link.
+func (p sharePage) Field(name string) (f field) {
+	if at := slices.IndexFunc(p.Form.Fields, func(f field) bool { return f.Name == name }); at >= 0 {
+		f = p.Form.Fields[at]
 	}
-	if !view.Rights[auth.ShareApp] {
-		return view, nil, errNotAllowed
-	}
-	trail, err = ui.instanceTrail(v, view)
-	return view, trail, err
+	return f
 }
 
-func (ui *UI) links(v *request) error {
-	view, trail, err := ui.shared(v)
+// sharePage builds the page, without its frame, for a user who has the given permission.
+func (ui *UI) sharePage(v *request, right auth.Right) (p sharePage, err error) {
+	view, err := ui.container(v)
+	if err == nil && view.InPool() { // an instance is shared through its container
+		view, err = ui.svc.Apps.Container(v.Actor, view.Container.ID)
+	}
 	if err != nil {
-		return err
+		return p, err
 	}
-	links, err := ui.svc.Sharing.Links(v.Actor, view.ID)
+	if !view.Rights[right] {
+		return p, errNotAllowed
+	}
+	site := cmp.Or(ui.opts.Site, v.BaseURL())
+	p = sharePage{
+		ID:           view.ID,
+		Name:         view.Title,
+		Project:      view.Project,
+		ProjectTitle: view.ProjectTitle,
+		ShortURL:     site + shortPath(view.ID, view.Title),
+		URL:          site + appURL(view.ID, view.Path),
+		CanShare:     view.Rights[auth.ShareApp],
+		Admin:        v.Actor.Administers(),
+		MaxDays:      ui.svc.Sharing.LinkDays(),
+		Stopped:      view.State != state.Running,
+	}
+	p.Form.Fields = linkFields(p.MaxDays)
+	if p.Trail, err = ui.instanceTrail(v, view); err != nil {
+		return p, err
+	}
+	if p.Access, err = ui.accessTo(v, view); err != nil || !p.CanShare {
+		return p, err
+	}
+	p.Links, err = ui.linkRows(v, view.ID)
+	return p, err
+}
+
+func (ui *UI) accessTo(v *request, view apps.ContainerView) (a appAccess, err error) {
+	project, err := ui.svc.Projects.Get(v.Actor, view.Project)
 	if err != nil {
-		return err
+		return a, err
 	}
-	p := linksPage{
-		frame:     ui.frame(v, msg.New("Links to %s", view.Title)),
-		ID:        view.ID,
-		Name:      view.Title,
-		Trail:     trail,
-		CanCreate: ui.svc.Sharing.LinkDays() > 0,
+	opens := func(role state.Role) bool { return auth.Can(state.User{Active: true}, role, auth.ProxyContainer) }
+	a = appAccess{
+		Public:     opens(project.PublicAccess),
+		Blocked:    project.Access != nil && project.Access.Blocked,
+		Restricted: project.Access != nil && project.Access.Restricted,
+		CanView:    view.Rights[auth.ViewMembers],
+		CanManage:  view.Rights[auth.UpdateMembers],
 	}
+	if !a.CanView {
+		return a, nil
+	}
+	members, err := ui.svc.Projects.Members(v.Actor, view.Project)
+	for _, m := range members {
+		switch {
+		case !m.User.Active || !opens(m.Role):
+		case len(a.Members) < listedMembers:
+			a.Members = append(a.Members, rowOfMember(m, v.Actor, false, nil))
+		default:
+			a.More++
+		}
+	}
+	return a, err
+}
+
+func (ui *UI) linkRows(v *request, container string) (rows []linkRow, err error) {
+	links, err := ui.svc.Sharing.Links(v.Actor, container)
 	for _, l := range links {
 		row := linkRow{
 			ID:          l.ID,
@@ -104,129 +181,177 @@ func (ui *UI) links(v *request) error {
 			MaxVisitors: l.MaxVisitors,
 			Used:        ui.date(l.UsedAt),
 			Expires:     ui.date(l.ExpiresAt),
+			Extension:   strconv.Itoa(min(ui.svc.Sharing.LinkDays(), 365)),
 		}
 		for _, day := range slices.Backward(l.Visits) {
 			row.Days, row.Visits = append(row.Days, day), row.Visits+day.Visits
 		}
-		p.Links = append(p.Links, row)
+		rows = append(rows, row)
 	}
-	return render(v.Ctx, fiber.StatusOK, p)
-}
-
-func (ui *UI) linkForm(v *request) (p formPage, view apps.ContainerView, err error) {
-	view, trail, err := ui.shared(v)
-	if err != nil {
-		return p, view, err
-	}
-	days := ui.svc.Sharing.LinkDays()
-	if days == 0 {
-		return p, view, errNoPage
-	}
-	list := "/containers/links/" + view.ID
-	return formPage{
-		frame:  ui.frame(v, "New link"),
-		Trail:  append(trail, crumb{"Links", list}),
-		Fields: linkFields(days),
-		Action: "/containers/links/create/" + view.ID,
-		Submit: "Make the link",
-		Cancel: list,
-		Text:   "Whoever has the link can open this app without an account, and start it, and sees nothing else of Kiosc.",
-	}, view, nil
+	return rows, err
 }
 
 func linkFields(days int) []field {
 	return []field{{
+		Name: "review",
+	}, {
 		Name:     "label",
-		Label:    "For whom",
+		Label:    "Label",
 		Required: true,
 		Max:      state.MaxLinkLabel,
-		Help:     "Visitors see it, and the app and its log know them by it; not with a link for an anonymous review.",
-	}, {
-		Name:  "review",
-		Label: "For an anonymous review",
-		Kind:  "check",
-		Help: "Visitors don't learn from Kiosc whose the app is, and you learn only how many came on which day. They " +
-			"can't start the app, so leave it running.",
+		Help:     "Names the recipient; visitors and the app see it, except with a review link.",
 	}, {
 		Name:     "days",
-		Label:    "Valid for days",
+		Label:    "Expires after (days)",
 		Kind:     "number",
 		Required: true,
-		Value:    strconv.Itoa(min(days, 7)),
-		Help:     msg.New("At most %d.", days),
-	}, {
-		Name:     "max_visitors",
-		Label:    "Visitors at a time",
-		Kind:     "number",
-		Required: true,
-		Value:    strconv.Itoa(sharing.DefaultLinkVisitors),
-		Help:     msg.New("At most %d, which is also what a link for an anonymous review has.", state.MaxLinkVisitors),
-	}, {
-		Name:  "terms",
-		Label: "Text to accept",
-		Kind:  "area",
-		Rows:  4,
-		Max:   state.MaxLinkTerms,
-		Help:  "Visitors have to accept it before they come in. Empty for none.",
+		Value:    strconv.Itoa(min(days, sharing.DefaultLinkDays)),
+		Help:     msg.New("Up to %d; you can extend the link later.", days),
 	}, {
 		Name:  "password",
 		Label: "Password",
 		Kind:  "password",
-		Help:  "Asked for besides the link. Empty for none. Send it by other means than the link.",
+		Help:  "Optional; send it separately from the link.",
+	}, {
+		Name:     "max_visitors",
+		Label:    "Maximum concurrent visitors",
+		Kind:     "number",
+		Required: true,
+		Value:    strconv.Itoa(sharing.DefaultLinkVisitors),
+		Help:     msg.New("Up to %d.", state.MaxLinkVisitors),
+	}, {
+		Name:  "terms",
+		Label: "Terms of use",
+		Kind:  "area",
+		Rows:  2,
+		Max:   state.MaxLinkTerms,
+		Help:  "Optional text that visitors must accept before they open the app.",
 	}}
 }
 
-func (ui *UI) showNewLink(v *request) error {
-	p, _, err := ui.linkForm(v)
-	if err != nil {
+// sendShare responds with the page, or with the dialog's content. That has no CSRF token: the script adds its page's.
+func (ui *UI) sendShare(v *request, status int, p sharePage) error {
+	if v.Method() != fiber.MethodPost || !wantsJSON(v.Ctx) {
+		p.frame = ui.frame(v, msg.New("Share %s", p.Name))
+		return render(v.Ctx, status, p)
+	}
+	p.frame = frame{Language: languageOf(v.Ctx), Assets: ui.assets}
+	var html strings.Builder
+	if err := shareTemplate.part(&html, p.Language, "dialog", p); err != nil {
 		return err
 	}
-	return render(v.Ctx, fiber.StatusOK, p)
+	return v.Status(status).JSON(fiber.Map{"html": html.String()})
 }
 
-func (ui *UI) newLink(v *request) error {
-	p, view, err := ui.linkForm(v)
+func (ui *UI) showShare(v *request) error {
+	p, err := ui.sharePage(v, auth.ProxyContainer)
 	if err != nil {
 		return err
 	}
-	p.read(v.Ctx)
+	return ui.sendShare(v, fiber.StatusOK, p)
+}
+
+func (ui *UI) showLinks(formOpen bool) handler {
+	return func(v *request) error {
+		p, err := ui.sharePage(v, auth.ShareApp)
+		if err != nil {
+			return err
+		}
+		p.FormOpen = formOpen
+		return ui.sendShare(v, fiber.StatusOK, p)
+	}
+}
+
+func (ui *UI) createLink(v *request) error {
+	p, err := ui.sharePage(v, auth.ShareApp)
+	if err != nil {
+		return err
+	}
+	form := &p.Form
+	form.read(v.Ctx)
 	// The service rejects the 0 that invalid text yields.
-	days, _ := notation.Count(p.value("days"), notation.Day)
-	visitors, _ := notation.Integer[int](p.value("max_visitors"))
-	l, secret, err := ui.svc.Sharing.CreateLink(v.UserContext(), v.Actor, view.ID, sharing.LinkInput{
-		Label:       p.value("label"),
-		Review:      p.value("review") != "",
-		Terms:       p.value("terms"),
+	days, _ := notation.Count(form.value("days"), notation.Day)
+	visitors, _ := notation.Integer[int](form.value("max_visitors"))
+	l, secret, refused := ui.svc.Sharing.CreateLink(v.UserContext(), v.Actor, p.ID, sharing.LinkInput{
+		Label:       form.value("label"),
+		Review:      p.IsReview(),
+		Terms:       form.value("terms"),
 		Days:        days,
 		MaxVisitors: visitors,
 		Password:    v.FormValue("password"),
 	})
-	if err != nil {
-		p.Fields[len(p.Fields)-1].Value = ""
-		return p.refused(v.Ctx, err)
+	if refused != nil {
+		status, fields, message, show := formError(v.Ctx, refused)
+		if !show || p.MaxDays == 0 {
+			return refused
+		}
+		for i := range form.Fields {
+			f := &form.Fields[i]
+			if f.Errors = fields[f.Name]; f.Kind == "password" {
+				f.Value = ""
+			}
+		}
+		form.Error, p.FormOpen = message, true
+		return ui.sendShare(v, status, p)
 	}
-	return render(v.Ctx, fiber.StatusOK, newLinkPage{
-		frame:    ui.frame(v, "The link"),
-		ID:       view.ID,
-		Link:     cmp.Or(ui.opts.Site, v.BaseURL()) + sharing.LinkPath + secret,
+	form.Fields = linkFields(p.MaxDays)
+	p.Created = &createdLink{
+		URL:      cmp.Or(ui.opts.Site, v.BaseURL()) + sharing.LinkPath + secret,
 		Label:    l.Label,
 		Password: l.PasswordHash != "",
-		Expires:  ui.date(l.ExpiresAt),
-	})
+		Review:   l.Review,
+	}
+	if p.Links, err = ui.linkRows(v, p.ID); err != nil {
+		return err
+	}
+	return ui.sendShare(v, fiber.StatusOK, p)
+}
+
+func (ui *UI) extendLink(v *request) error {
+	p, link, err := ui.linkOnPage(v)
+	if err != nil {
+		return err
+	}
+	days, _ := notation.Count(v.FormValue("days"), notation.Day) // as in createLink
+	l, err := ui.svc.Sharing.ExtendLink(v.UserContext(), v.Actor, p.ID, link, days)
+	if err == nil {
+		return ui.linksChanged(v, p, msg.New("The link for %s was extended. Its URL is unchanged.", l.Label))
+	}
+	status, fields, message, show := formError(v.Ctx, err)
+	at := slices.IndexFunc(p.Links, func(row linkRow) bool { return row.ID == link })
+	if !show || at < 0 || p.MaxDays == 0 {
+		return err
+	}
+	p.Links[at].Extension, p.Links[at].Error = v.FormValue("days"), cmp.Or(msg.Join(" ", fields["days"]...), message)
+	return ui.sendShare(v, status, p)
 }
 
 func (ui *UI) revokeLink(v *request) error {
-	container, err := id(v.Ctx, "container")
+	p, link, err := ui.linkOnPage(v)
 	if err != nil {
 		return err
 	}
-	link, err := id(v.Ctx, "link")
-	if err != nil {
+	if err := ui.svc.Sharing.RevokeLink(v.UserContext(), v.Actor, p.ID, link); err != nil {
 		return err
 	}
-	if err := ui.svc.Sharing.RevokeLink(v.UserContext(), v.Actor, container, link); err != nil {
+	return ui.linksChanged(v, p, "The link was revoked, and its visitors were disconnected.")
+}
+
+func (ui *UI) linkOnPage(v *request) (p sharePage, link string, err error) {
+	if link, err = id(v.Ctx, "link"); err == nil {
+		p, err = ui.sharePage(v, auth.ShareApp)
+	}
+	return p, link, err
+}
+
+func (ui *UI) linksChanged(v *request, p sharePage, done msg.Text) (err error) {
+	if !wantsJSON(v.Ctx) {
+		ui.setFlash(v.Ctx, flash{Text: done})
+		return v.Redirect(sharePath + p.ID)
+	}
+	if p.Links, err = ui.linkRows(v, p.ID); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The link no longer works, and nobody uses the app by it any more."})
-	return v.Redirect("/containers/links/" + container)
+	p.Done = done
+	return ui.sendShare(v, fiber.StatusOK, p)
 }

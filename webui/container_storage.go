@@ -22,7 +22,11 @@ func discardQuestion(view apps.ContainerView, action state.Action) msg.Text {
 	default:
 		return ""
 	}
-	if warning := view.StorageWarning(); warning != "" {
+	warning := view.StorageWarning()
+	if action == state.Stop {
+		warning = msg.Join(" ", view.LinkWarning, warning)
+	}
+	if warning != "" {
 		return msg.Join(" ", question, warning)
 	}
 	return ""

@@ -117,7 +117,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/project/invites/create/PROJECT", "/containers/PROJECT", "/containers/create/PROJECT",
 		"/containers/update/" + fresh, "/containers/detail/" + fresh, "/containers/detail/" + running,
 		"/containers/detail/" + failed, "/containers/history/" + fresh, "/containers/delete/" + fresh,
-		"/containers/proxy/lobby/" + failed, "/containers/links/" + fresh, "/containers/links/create/" + fresh,
+		"/containers/proxy/lobby/" + failed, "/containers/share/" + fresh, "/containers/links/create/" + fresh,
 		"/containers/picture/" + fresh, "/containers/registries/PROJECT", "/containers/images/PROJECT",
 		"/containertemplates/site",
 		"/containertemplates/project/PROJECT", "/containertemplates/site/create", "/files/PROJECT",

@@ -3,6 +3,7 @@ package webui
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
@@ -11,7 +12,7 @@ import (
 	"kiosc/manager/auth"
 )
 
-// qrCode draws the address of an app as a QR code, for talks and posters.
+// qrCode draws the short URL of an app as a QR code, for talks and posters.
 func (ui *UI) qrCode(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
@@ -20,7 +21,8 @@ func (ui *UI) qrCode(v *request) error {
 	if !view.Rights[auth.ProxyContainer] {
 		return errNotAllowed
 	}
-	code, err := qr.Encode(cmp.Or(ui.opts.Site, v.BaseURL())+appURL(view.ID, view.Path), qr.M)
+	short := url.URL{Path: shortPath(view.Container.ID, view.Title)} // not all scanners read UTF-8
+	code, err := qr.Encode(cmp.Or(ui.opts.Site, v.BaseURL())+short.EscapedPath(), qr.M)
 	if err != nil {
 		return fmt.Errorf("making a QR code: %w", err)
 	}

@@ -12,7 +12,7 @@ func TestTheAddressOfAnAppIsAQRCode(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("App")
 	address := "/containers/qr/" + id
-	require.Contains(t, s.get("guest", "/containers/detail/"+id).body, `<img src="`+address+`"`)
+	require.Contains(t, s.get("guest", "/containers/share/"+id).body, `<img src="`+address+`"`)
 	got := s.get("guest", address, "Sec-Fetch-Dest", "image")
 	require.Equal(t, http.StatusOK, got.status)
 	require.Equal(t, "image/svg+xml", got.header.Get("Content-Type"))

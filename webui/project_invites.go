@@ -200,7 +200,7 @@ func (ui *UI) acceptPage(c *fiber.Ctx) (p acceptPage, err error) {
 	}
 	if v, err := ui.visit(c); err == nil {
 		p.frame, p.LoggedIn = ui.frameAbout(v, p.Title), true
-	} else if ui.svc.Projects.LocalUsers() {
+	} else if ui.svc.Projects.AllowsSignUp(i.Invite) {
 		p.Fields = accountFields()
 	}
 	return p, nil

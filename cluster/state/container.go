@@ -25,9 +25,11 @@ type Container struct {
 	// Template is the ID of the template that the settings came from, if any. It may have been deleted.
 	Template string `cbor:",omitempty"`
 	// Picture is a hash of the thumbnail, if there is one.
-	Picture    string `cbor:",omitempty"`
-	CreatedAt  time.Time
-	ModifiedAt time.Time // when a user last saved the settings
+	Picture string `cbor:",omitempty"`
+	// FormerTitles are the most recent earlier titles, oldest first.
+	FormerTitles []string `cbor:",omitempty"`
+	CreatedAt    time.Time
+	ModifiedAt   time.Time // when a user last saved the settings
 
 	// Status summarizes the pool, or is loaded from the primary instance.
 	Status `cbor:"Status,omitzero"`

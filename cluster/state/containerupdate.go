@@ -61,6 +61,7 @@ func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 		}
 	}
 	cont.Pinned = pinned
+	cont.rememberTitle(tx, before.Title)
 	restart := c.restarts(tx, &before, pinned)
 	if restart {
 		if !cont.Pending() && tx.PendingCount() >= MaxPending {

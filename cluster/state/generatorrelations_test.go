@@ -193,6 +193,9 @@ func (g *generator) relateAccounts(v any) {
 	case *LinkRevoked:
 		l := anyRecord[Link](g, bucketLinks)
 		c.Container, c.ID = l.Container, l.ID
+	case *LinkExtended:
+		l := anyRecord[Link](g, bucketLinks)
+		c.Container, c.ID, c.At, c.ExpiresAt = l.Container, l.ID, l.CreatedAt, l.ExpiresAt.AddDate(0, 0, 1)
 	case *LinkOpened:
 		c.Link = []byte(g.anyKey(bucketLinkHashes))
 	case *UpstreamUser:

@@ -26,7 +26,12 @@ type Invite struct {
 	Issuer    string // user name
 	CreatedAt time.Time
 	ExpiresAt time.Time
+	// SignUp means that an administrator has allowed the recipient to create an account.
+	SignUp bool `cbor:",omitempty"`
 }
+
+// SignUpInvites is the feature level that Invite.SignUp needs.
+const SignUpInvites FeatureLevel = 6
 
 // Limits of invites.
 const (
@@ -39,6 +44,13 @@ type InviteCreated struct {
 	Invite Invite
 	// DelegateLimit is how many delegates a project may have, with those who are invited; 0 for any number.
 	DelegateLimit int
+}
+
+func (c *InviteCreated) needs() FeatureLevel {
+	if c.Invite.SignUp {
+		return SignUpInvites
+	}
+	return 0
 }
 
 func (c *InviteCreated) apply(tx *Tx) (any, error) {

@@ -162,7 +162,8 @@ func (l *Link) remove(tx *Tx, user string, at time.Time) error {
 	for i := range visits {
 		err = errors.Join(err, visits[i].end(tx, user, at))
 	}
-	return errors.Join(err, tx.delete(bucketLinks, key(l.Container, l.ID)), tx.delete(bucketLinkHashes, l.Hash))
+	return errors.Join(err, l.rememberReview(tx), tx.delete(bucketLinks, key(l.Container, l.ID)),
+		tx.delete(bucketLinkHashes, l.Hash))
 }
 
 // removeLinks forgets all links of a container that is removed.

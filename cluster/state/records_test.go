@@ -45,6 +45,7 @@ var recordTypes = map[string]any{
 	"files":                   File{},
 	"folders":                 Folder{},
 	"former_names":            nil,
+	"former_reviews":          time.Time{},
 	"group_roles":             Role(""),
 	"group_roles_of":          nil,
 	"image_tags":              ImageTag{},

@@ -55,6 +55,9 @@ func (c *connection) warnBefore(cmd *cobra.Command, action client.Action, ids ..
 	}
 	for _, id := range ids {
 		now, err := c.Container(cmd.Context(), id)
+		if err == nil && action == client.ActionStop && now.LinkWarning != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s: %s\n", plain(now.Title), plain(now.LinkWarning))
+		}
 		// Deleting a container also deletes its volumes, so the warning is true only of an instance.
 		if err == nil && (discards || isInstance(now)) {
 			warnOfDiscard(cmd, now)

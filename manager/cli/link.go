@@ -24,18 +24,13 @@ func newLink() *cobra.Command {
 		Example: `  kiosc link revoke Mice/App "Reviewer 2"`,
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
-		all, err := c.ShareLinks(cmd.Context(), id)
+		link, err := c.findLink(cmd.Context(), id, args[0])
 		if err != nil {
 			return err
 		}
-		for _, l := range all {
-			if l.Label == args[0] || l.UUID == args[0] {
-				return c.RevokeShareLink(cmd.Context(), id, l.UUID)
-			}
-		}
-		return fmt.Errorf("there is no link for %q; \"kiosc link ls\" lists them", args[0])
+		return c.RevokeShareLink(cmd.Context(), id, link)
 	})
-	cmd.AddCommand(newLinkCreate(), list, revoke)
+	cmd.AddCommand(newLinkCreate(), list, newLinkExtend(), revoke)
 	return cmd
 }
 

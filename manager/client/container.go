@@ -27,6 +27,8 @@ type Container struct {
 	PinnedImage      *string `json:"pinned_image"` // digest or ID of the image that a rollback has pinned
 	// StorageWarning says which files a stop or restart discards; nil for none.
 	StorageWarning *string `json:"storage_warning"`
+	// LinkWarning says how a stop affects the visitors of active links.
+	LinkWarning string `json:"link_warning,omitempty"`
 	// MissingVolumes are the image's VOLUME paths that have no volume. They are known from its first start.
 	MissingVolumes []string `json:"missing_volumes"`
 	Readiness

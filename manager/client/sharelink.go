@@ -46,6 +46,17 @@ func (c *Client) CreateShareLink(ctx context.Context, container string, in Share
 	return call[ShareLink](ctx, c, post("/containers/api/links/{container}", container).json(in))
 }
 
+// ShareLinkExtension sets a link's new expiry.
+type ShareLinkExtension struct {
+	Days int `json:"days"` // from now
+}
+
+// ExtendShareLink postpones a link's expiry.
+func (c *Client) ExtendShareLink(ctx context.Context, container, link string,
+	in ShareLinkExtension) (ShareLink, error) {
+	return call[ShareLink](ctx, c, post("/containers/api/links/{container}/{link}/extend", container, link).json(in))
+}
+
 // RevokeShareLink revokes a share link and disconnects its visitors.
 func (c *Client) RevokeShareLink(ctx context.Context, container, link string) error {
 	return c.exec(ctx, del("/containers/api/links/{container}/{link}", container, link))

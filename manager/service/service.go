@@ -185,6 +185,7 @@ func New(cfg Config) *Services {
 		DelegateLimit: func() int { return now().DelegateLimit },
 		InviteLife:    func() time.Duration { return now().InviteLife },
 		LocalUsers:    func() bool { return now().LocalUsers },
+		AdminSignUp:   cfg.adminSignUp,
 		Mail:          set.Mail,
 		Logger:        cfg.Logger,
 	})

@@ -165,6 +165,8 @@ var samples = []Sample{
 	{routes: `/containers/(api/)?own/`, needs: "{instance}"},
 	{routes: `/proxy/open/`, fields: "?next=/&?browser=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"},
 	{routes: ` /link/`, fields: ":secret={linkSecret}"},
+	{routes: `/containers/share/`, Unreleased: true},
+	{routes: `POST .*/links/.*extend`, fields: "days=7", Unreleased: true, Level: 6},
 	{routes: `POST /link/`, fields: "password=&accepted=true"},
 
 	// Small files

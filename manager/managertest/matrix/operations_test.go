@@ -305,6 +305,13 @@ var containerOperations = []operation{
 			`POST /containers/api/links/{container} {"label":"{n}","days":7}`},
 		pages: []string{"GET /containers/links/{container}", "GET /containers/links/create/{container}",
 			"POST /containers/links/create/{container} label={n}&days=7&max_visitors=5"}},
+	{name: "extend a link", right: auth.ShareApp, sees: auth.ViewContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Sharing.ExtendLink(c.ctx, a, c.id("container"), c.id("link"), 7)
+			return err
+		},
+		rest:  []string{`POST /containers/api/links/{container}/{link}/extend {"days":7}`},
+		pages: []string{"POST /containers/links/extend/{container}/{link} days=7"}},
 	{name: "revoke a link", right: auth.ShareApp, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
 			return c.Service.Sharing.RevokeLink(c.ctx, a, c.id("container"), c.id("link"))
@@ -336,6 +343,7 @@ var containerOperations = []operation{
 		pages: []string{"POST /containers/picture/remove/{pictured}"}},
 	{name: "open an app", right: auth.ProxyContainer, sees: auth.ViewContainer,
 		call: openApp, pages: []string{"GET /containers/qr/{running}",
+			"GET /containers/share/{running}", "POST /containers/share/{running}",
 			"GET /containers/proxy/open/{running}?browser=" + strings.Repeat("A", 43)}},
 }
 

@@ -66,6 +66,8 @@ type ContainerView struct {
 	Ahead int
 	// VolumeFate is what deleting the container would do to its volumes.
 	VolumeFate state.VolumeFate
+	// LinkWarning says how a stop affects the visitors of active links. Only users who may stop the app get it.
+	LinkWarning msg.Text
 }
 
 // Containers lists a project's containers, newest first.
@@ -222,6 +224,11 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	v.Allowed[state.UpdateImage] = v.Allowed[state.Restart]
 	if v.VolumeFate, err = in.volumes.Fate(&c.Container); err != nil {
 		return v, err
+	}
+	if v.Rights[auth.StopContainer] {
+		if v.LinkWarning, err = linkWarning(tx, c.ID); err != nil {
+			return v, err
+		}
 	}
 	var refused *fault.Error
 	if errors.As(in.volumes.CheckMounts(c.Project, c.Volumes, c.Instance.Visitor), &refused) {

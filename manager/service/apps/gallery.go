@@ -17,6 +17,7 @@ type Openable struct {
 	ID, Title, Description string
 	Project, ProjectTitle  string
 	Favourite              bool
+	FormerTitles           []string
 	// Picture stands for the very picture that the app has; empty for none.
 	Picture string
 	// UsedAt is when the actor last used the app, to within a few minutes; zero for never.
@@ -37,6 +38,7 @@ func (s *Service) Openable(a auth.Actor) (list []Openable, err error) {
 			list = append(list, Openable{
 				ID:           c.ID,
 				Title:        c.Title,
+				FormerTitles: c.FormerTitles,
 				Description:  c.Description,
 				Project:      p.ID,
 				ProjectTitle: p.Title,

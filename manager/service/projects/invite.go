@@ -74,6 +74,7 @@ func (s *Service) invite(ctx context.Context, a auth.Actor, project string, i st
 	}
 	secret, hash := auth.NewSecret("")
 	i.Project, i.Hash, i.Issuer, i.CreatedAt = project, hash, a.User.Name, timeline.Now()
+	i.SignUp = s.vouches(a) // also of a renewal, whose link goes to whoever renews it
 	i.ExpiresAt = i.CreatedAt.Add(cmp.Or(s.cfg.InviteLife(), DefaultInviteLife))
 	e := projectEvent(a, p, name, description)
 	e.Extra, e.Classified = map[string]string{"email": i.Email, "role": string(i.Role)}, true
@@ -204,9 +205,13 @@ func (s *Service) AcceptInvite(ctx context.Context, a auth.Actor, secret string)
 
 // AcceptInviteAsNew makes an account with a password for somebody who has none, and gives it the role of an invite.
 func (s *Service) AcceptInviteAsNew(ctx context.Context, secret string, in client.AccountInput) (state.Invite, error) {
-	if !s.cfg.LocalUsers() {
-		return state.Invite{}, fault.New(fault.Forbidden, "This site has no accounts of its own. Log in with that of "+
-			"your organisation.")
+	invite, err := s.FindInvite(secret)
+	if err != nil {
+		return state.Invite{}, err
+	}
+	if !s.AllowsSignUp(invite.Invite) {
+		return state.Invite{}, fault.New(fault.Forbidden, "You cannot create an account with this invitation. Log in "+
+			"with an existing account, or ask an administrator to create one.")
 	}
 	in.Superuser, in.Active = nil, nil
 	user, _, err := people.NewUser(in)
@@ -215,9 +220,6 @@ func (s *Service) AcceptInviteAsNew(ctx context.Context, secret string, in clien
 	}
 	return s.accept(ctx, auth.Actor{User: user}, secret, &user)
 }
-
-// LocalUsers tells whether the invited may make an account of Kiosc's own.
-func (s *Service) LocalUsers() bool { return s.cfg.LocalUsers() }
 
 func (s *Service) accept(ctx context.Context, a auth.Actor, secret string,
 	made *state.User) (i state.Invite, err error) {

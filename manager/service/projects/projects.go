@@ -26,6 +26,8 @@ type Config struct {
 	InviteLife func() time.Duration
 	// LocalUsers says that the invited may make an account with a password of Kiosc's own.
 	LocalUsers func() bool
+	// AdminSignUp says that those invited by an administrator may do so even without LocalUsers.
+	AdminSignUp func() bool
 	// Mail sends the links of invites; nil where the site has no mail server.
 	Mail   Mailer
 	Logger *slog.Logger

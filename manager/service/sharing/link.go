@@ -49,7 +49,8 @@ type LinkView struct {
 	Visitors int
 }
 
-var errNoLinks = fault.New(fault.Forbidden, "This site does not share apps by links. Ask its administrators.")
+var errNoLinks = fault.New(fault.Forbidden, "Share links are disabled on this site. An administrator can enable them "+
+	"with the setting KIOSC_SHARE_LINKS.")
 
 // LinkDays is how long a link can be valid; 0 where the site has no links.
 func (s *Service) LinkDays() int {
@@ -70,12 +71,8 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 	if err != nil {
 		return l, "", err
 	}
-	most := s.LinkDays()
-	if most == 0 {
-		return l, "", errNoLinks
-	}
-	if in.Days < 1 || in.Days > most {
-		return l, "", fault.Field("days", msg.New("Enter a number from 1 to %d.", most))
+	if err := s.checkDays(in.Days); err != nil {
+		return l, "", err
 	}
 	if in.Review {
 		if c.OnDemand() {
@@ -101,7 +98,7 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 		return l, "", err
 	}
 	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.LinkCreated{Link: l},
-		linkEvent(a, &c, &l, "link_create", "make the link {link} to {container}"))
+		linkEvent(a, &c, &l, "link_create", "create the link {link} to {container}"))
 	return l, secret, err
 }
 
@@ -126,20 +123,9 @@ func (s *Service) Links(a auth.Actor, container string) (views []LinkView, err e
 			if !l.ExpiresAt.After(now) {
 				continue
 			}
-			if l.Review {
-				l.Visits = l.VisitsBefore(now)
-				views = append(views, LinkView{Link: l})
-				continue
-			}
-			visits, err := tx.LinkVisitsOf(l.ID)
+			v, err := viewOf(tx, l, now)
 			if err != nil {
 				return err
-			}
-			v := LinkView{Link: l}
-			for _, visit := range visits {
-				if visit.ExpiresAt.After(now) {
-					v.Visitors++
-				}
 			}
 			views = append(views, v)
 		}
@@ -148,20 +134,24 @@ func (s *Service) Links(a auth.Actor, container string) (views []LinkView, err e
 	return views, err
 }
 
+func viewOf(tx *state.Tx, l state.Link, now time.Time) (LinkView, error) {
+	v := LinkView{Link: l}
+	if l.Review {
+		v.Visits = l.VisitsBefore(now)
+		return v, nil
+	}
+	visits, err := tx.LinkVisitsOf(l.ID)
+	for _, visit := range visits {
+		if visit.ExpiresAt.After(now) {
+			v.Visitors++
+		}
+	}
+	return v, err
+}
+
 // RevokeLink makes a link worthless. Whoever has come by it loses the access at once.
 func (s *Service) RevokeLink(ctx context.Context, a auth.Actor, container, id string) error {
-	var c state.Container
-	var l state.Link
-	err := s.store.View(func(tx *state.Tx) (err error) {
-		if c, err = apps.ContainerFor(tx, a, container, auth.ShareApp); err != nil {
-			return err
-		}
-		var ok bool
-		if l, ok, err = tx.LinkOf(container, id); err == nil && !ok {
-			err = fault.New(fault.NotFound, "There is no such link.")
-		}
-		return err
-	})
+	c, l, err := s.managedLink(a, container, id)
 	if err != nil {
 		return err
 	}
@@ -197,8 +187,8 @@ func (s *Service) FindLink(secret, address string) (found Invited, err error) {
 	hash := auth.HashSecret(secret)
 	account := "link\x00" + string(hash)
 	if wait := s.cfg.Attempts.Begin(account, address, time.Now()); wait > 0 {
-		return found, fault.New(fault.TooMany, msg.New("Too many links that are not valid were opened from where you "+
-			"are. Try again in %d seconds.", int(wait.Seconds())+1))
+		return found, fault.New(fault.TooMany, msg.New("Too many invalid links were opened from your IP address. "+
+			"Try again in %d seconds.", int(wait.Seconds())+1))
 	}
 	var refused error // of a link that there is
 	err = s.store.View(func(tx *state.Tx) error {
@@ -256,7 +246,7 @@ func (s *Service) OpenLink(ctx context.Context, link, password string, accepted 
 		ExpiresAt: at.Add(s.cfg.People.SessionLife()),
 	})
 	if found.Review {
-		return found, secret, found.link.ExpiresAt.Add(reviewMemory).Sub(at), err
+		return found, secret, found.link.ExpiresAt.Add(state.ReviewMemory).Sub(at), err
 	}
 	return found, secret, v.ExpiresAt.Sub(at), err
 }

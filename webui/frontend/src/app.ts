@@ -15,6 +15,7 @@ import { startPreview } from "./preview";
 import { startQuiet } from "./quiet";
 import { startSearch } from "./search";
 import { startSelection } from "./selection";
+import { startShare } from "./share";
 import { startSort } from "./sort";
 import { startSpec } from "./spec";
 import { startTimes } from "./time";
@@ -76,6 +77,7 @@ const spec = document.querySelector<HTMLTextAreaElement>("textarea[name=environm
 if (spec) startSpec(spec);
 
 startAsking();
+startShare();
 const search = document.querySelector<HTMLAnchorElement>("a[data-search]");
 if (search) startSearch(search);
 startQuiet();

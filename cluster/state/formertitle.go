@@ -1,0 +1,17 @@
+package state
+
+import "slices"
+
+// formerTitles is the feature level from which containers remember their earlier titles.
+const formerTitles FeatureLevel = 6
+
+const maxFormerTitles = 10
+
+// rememberTitle keeps the title that a rename replaces, so that URLs with that title still find the app.
+func (c *Container) rememberTitle(tx *Tx, before string) {
+	if before == c.Title || tx.FeatureLevel() < formerTitles {
+		return
+	}
+	others := slices.DeleteFunc(slices.Clone(c.FormerTitles), func(t string) bool { return t == before || t == c.Title })
+	c.FormerTitles = append(others[max(0, len(others)+1-maxFormerTitles):], before)
+}

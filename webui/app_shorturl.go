@@ -1,0 +1,103 @@
+package webui
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/gofiber/fiber/v2"
+	"golang.org/x/text/unicode/norm"
+
+	"kiosc/cluster/msg"
+	"kiosc/manager/service/apps"
+)
+
+const (
+	shortIDLength = 8  // hex digits of the container's ID
+	maxSlugLength = 40 // characters
+)
+
+// shortPath is an app's short URL without the site, such as /apps/kidney-atlas-3f2a9c1e. Only the ID at its end
+// identifies the app, so it still works after a rename or a move.
+func shortPath(container, title string) string {
+	words := []rune(slug(title))
+	name := string(words[:min(len(words), maxSlugLength)])
+	return galleryPath + strings.TrimPrefix(strings.TrimSuffix(name, "-")+"-"+shortID(container), "-")
+}
+
+func shortID(container string) string { return container[:min(len(container), shortIDLength)] }
+
+// spelledOut are the Latin letters whose ASCII form is not just the letter without its accent.
+var spelledOut = strings.NewReplacer("ä", "ae", "ö", "oe", "ü", "ue", "ß", "ss", "æ", "ae", "œ", "oe", "ø", "o",
+	"ł", "l", "đ", "d", "ð", "d", "þ", "th", "ı", "i")
+
+// slug reduces a title to words joined by dashes. Latin letters become ASCII, and other scripts are kept.
+func slug(title string) string {
+	var kept []rune
+	for _, r := range norm.NFD.String(spelledOut.Replace(strings.ToLower(norm.NFKC.String(title)))) {
+		mark := unicode.IsMark(r)
+		switch {
+		case mark && (len(kept) == 0 || kept[len(kept)-1] <= unicode.MaxASCII):
+		case mark, unicode.IsLetter(r), unicode.IsDigit(r):
+			kept = append(kept, r)
+		default:
+			kept = append(kept, ' ')
+		}
+	}
+	return norm.NFC.String(strings.Join(strings.Fields(string(kept)), "-"))
+}
+
+// titleName is a title as it appears in short URLs without an ID.
+func titleName(title string) string {
+	between := func(r rune) bool { return strings.ContainsRune(" -_.,:;/\\()[]{}'\"&+?!#%", r) }
+	return strings.Join(strings.FieldsFunc(strings.ToLower(title), between), "-")
+}
+
+// appsNamed returns the apps that a short URL stands for: by ID, else by title, else by an earlier title.
+func appsNamed(all []apps.Openable, name string) (found []apps.Openable) {
+	exact, plain := titleName(name), slug(name)
+	id := plain[strings.LastIndexByte(plain, '-')+1:]
+	matches := func(title string) bool { return titleName(title) == exact || plain != "" && slug(title) == plain }
+	for _, fits := range []func(*apps.Openable) bool{
+		func(app *apps.Openable) bool { return shortID(app.ID) == id },
+		func(app *apps.Openable) bool { return titleName(app.Title) == exact },
+		func(app *apps.Openable) bool { return slices.ContainsFunc(app.FormerTitles, matches) },
+		func(app *apps.Openable) bool { return matches(app.Title) },
+	} {
+		for i := range all {
+			if fits(&all[i]) {
+				found = append(found, all[i])
+			}
+		}
+		if len(found) > 0 {
+			break
+		}
+	}
+	return found
+}
+
+// appByName opens the app of a short URL. If there are several or none, it shows similar apps.
+func (ui *UI) appByName(v *request) error {
+	name, err := url.PathUnescape(v.Params("name"))
+	if err != nil {
+		return errNoPage
+	}
+	all, err := ui.svc.Apps.Openable(v.Actor)
+	if err != nil {
+		return err
+	}
+	named := appsNamed(all, name)
+	var found []option
+	for _, app := range named {
+		found = append(found, option{lobbyWithQuery(v.Ctx, app.ID), msg.Verbatim(app.ProjectTitle + " / " + app.Title)})
+	}
+	switch {
+	case len(found) == 1:
+		return v.Redirect(found[0].Value)
+	case len(found) > 1 && (rawQuery(v.Ctx) != "" || titleName(named[0].Title) != titleName(name)):
+		// The gallery's links would drop the query, and its search knows only current titles.
+		return render(v.Ctx, fiber.StatusOK, choosePage{frame: ui.frame(v, "Open the app"), Projects: found})
+	}
+	return v.Redirect(galleryPath + "?find=" + url.QueryEscape(strings.ReplaceAll(name, "-", " ")))
+}
