@@ -50,7 +50,9 @@ func (r *reviewer) get(method, to string, form url.Values) (int, string) {
 	if strings.HasPrefix(to, "/") {
 		to = siteURL + to
 	}
-	got, body := r.send(method, to, form, "X-Forwarded-For", reviewerAddress)
+	got, body := r.send(method, to, form, "X-Forwarded-For", reviewerAddress, "User-Agent", "Telltale/1.0",
+		"Sec-Ch-Ua-Platform", "Telltale", "Accept-Language", "en-Telltale", "Referer", "https://journal.test/Telltale",
+		"Via", "1.1 Telltale", "Cf-Ipcountry", "Telltale", "X-Xsrftoken", "needed")
 	fmt.Fprintln(&r.seen, method, to, got.StatusCode)
 	for _, name := range slices.Sorted(maps.Keys(got.Header)) {
 		for _, value := range got.Header[name] {
@@ -112,13 +114,24 @@ func TestReview_NeitherSideLearnsWhoTheOtherIs(t *testing.T) {
 			require.Contains(t, body, "Tell nobody.")
 			status, body = r.get("POST", at, url.Values{})
 			require.Equal(t, 400, status)
-			require.Contains(t, body, "Accept the text")
+			require.Contains(t, body, "Accept the terms")
 			status, lobby := r.get("POST", at, url.Values{"accepted": {"true"}})
 			require.Equal(t, 302, status)
 			status, body = r.until(lobby)
 			require.Equal(t, 200, status)
 			require.Contains(t, body, "X-Forwarded-User:[link:reviewer]")
 			require.NotContains(t, body, reviewerAddress)
+			require.NotContains(t, body, "Telltale")
+			require.Contains(t, body, "User-Agent:[Mozilla/5.0 (compatible)]")
+			require.Contains(t, body, "X-Xsrftoken:[needed]", "the app's own headers pass")
+			bookmark := func() {
+				fresh := &reviewer{browser: newBrowser(t, n)}
+				status, body := fresh.until("/containers/proxy/" + app + "/")
+				require.Equal(t, 401, status)
+				require.Contains(t, body, "Link required")
+				r.seen.WriteString(fresh.seen.String())
+			}
+			bookmark()
 			status, body = r.until("/containers/proxy/" + app + "/broken")
 			require.Equal(t, 502, status)
 			require.Contains(t, body, "App for review")
@@ -168,7 +181,8 @@ func TestReview_NeitherSideLearnsWhoTheOtherIs(t *testing.T) {
 			require.NoError(t, n.ask("DELETE /containers/api/links/"+app+"/"+link.UUID, nil, nil))
 			status, body = r.until(lobby)
 			require.Equal(t, 401, status)
-			require.Contains(t, body, "Your visit has ended")
+			require.Contains(t, body, "Link required")
+			bookmark()
 			status, _ = r.get("GET", at, nil)
 			require.Equal(t, 404, status)
 			for _, name := range []string{"Curie", "admin", "Journal", "Kiosc ", "Kiosc<"} {

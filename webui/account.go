@@ -41,13 +41,13 @@ func (ui *UI) accountPage(v *request) accountPage {
 		Speaks: languageField(v.Actor.User.Language),
 		Old:    field{Name: "old_password", Label: "Current password", Kind: "password", Required: true},
 		New: field{Name: "new_password", Label: "New password", Kind: "password", Required: true,
-			Help: "At least eight characters. You will be logged out everywhere else."},
+			Help: "At least 8 characters; changing it logs you out everywhere else."},
 		Repeat: field{Name: "repeat_password", Label: "Repeat new password", Kind: "password", Required: true}}
 }
 
 func languageField(setting string) field {
 	f := field{Name: "language", Label: "Language", Kind: "select", Names: true, Value: setting,
-		Options: []option{{"", "as the browser asks for"}}}
+		Options: []option{{"", "Browser default"}}}
 	for _, l := range locale.Languages {
 		f.Options = append(f.Options, option{string(l.Language), msg.Verbatim(l.Name)})
 	}
@@ -75,7 +75,7 @@ func (ui *UI) account(v *request) error { return render(v.Ctx, fiber.StatusOK, u
 func (ui *UI) changePassword(v *request) error {
 	p := ui.accountPage(v)
 	if v.FormValue("new_password") != v.FormValue("repeat_password") {
-		p.Repeat.Errors, p.Error = []msg.Text{"The two new passwords differ."}, fault.CorrectFields
+		p.Repeat.Errors, p.Error = []msg.Text{"The passwords do not match."}, fault.CorrectFields
 		return render(v.Ctx, fiber.StatusBadRequest, p)
 	}
 	err := ui.svc.People.ChangePassword(v.UserContext(), v.Actor, v.Session, clientAddress(v.Ctx),
@@ -88,7 +88,7 @@ func (ui *UI) changePassword(v *request) error {
 		p.Old.Errors, p.New.Errors, p.Error = fields["old_password"], fields["new_password"], message
 		return render(v.Ctx, status, p)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "Your password is changed. Other browsers have to log in again."})
+	ui.setFlash(v.Ctx, flash{Text: "Your password was changed, and your other sessions were logged out."})
 	return v.Redirect("/account/")
 }
 
@@ -96,6 +96,6 @@ func (ui *UI) logoutEverywhere(v *request) error {
 	if err := ui.svc.People.LogOutElsewhere(v.UserContext(), v.Actor, v.Session); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "You are logged out everywhere else."})
+	ui.setFlash(v.Ctx, flash{Text: "Your other sessions were logged out."})
 	return v.Redirect("/account/")
 }

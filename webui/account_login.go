@@ -87,7 +87,7 @@ func (ui *UI) showLogin(c *fiber.Ctx) error {
 	}
 	p := ui.loginPage(c, "", next, ui.linkEnded(c, next))
 	p.Flash = ui.takeFlash(c)
-	if c.Query("logout") == "oidc" {
+	if c.Query("logout") == "oidc" && !p.Neutral {
 		p.ProviderLogout = ui.svc.People.OpenIDLogoutURL()
 	}
 	return render(c, fiber.StatusOK, p)

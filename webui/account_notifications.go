@@ -53,7 +53,7 @@ func (ui *UI) notices(v *request) error {
 	if err != nil {
 		return err
 	}
-	p := noticesPage{frame: ui.frame(v, "Notices"), Mails: mailWays[0].Label, CanTest: v.Actor.Administers()}
+	p := noticesPage{frame: ui.frame(v, "Notifications"), Mails: mailWays[0].Label, CanTest: v.Actor.Administers()}
 	for _, way := range mailWays {
 		if way.Value == string(mails) {
 			p.Mails = way.Label
@@ -84,25 +84,25 @@ func (ui *UI) testNotice(v *request) error {
 	if err := ui.svc.Notices.Test(v.UserContext(), v.Actor); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "A test notice is on its way: to this page, by mail within a few minutes, and to " +
-		"the webhook if there is one."})
+	ui.setFlash(v.Ctx, flash{Text: "A test notification was created. It is also sent by email and to the webhook, " +
+		"if they are configured."})
 	return v.Redirect(notices.Page)
 }
 
 // mailWays are the ways to be sent notices; the first is the default.
 var mailWays = []option{
-	{string(state.MailsSoon), "within minutes"},
-	{string(state.MailsDaily), "once a day"},
-	{string(state.MailsNever), "none"},
+	{string(state.MailsSoon), "immediately"},
+	{string(state.MailsDaily), "daily digest"},
+	{string(state.MailsNever), "off"},
 }
 
 // mailsForm is the form for notices of all projects, or of that in the address.
 func (ui *UI) mailsForm(v *request) (p formPage, project string, err error) {
-	choice := field{Name: "mails", Label: "Mails", Kind: "select", Options: mailWays}
+	choice := field{Name: "mails", Label: "Email", Kind: "select", Options: mailWays}
 	p = formPage{
-		frame:  ui.frame(v, "Mails with notices"),
-		Trail:  []crumb{{"Notices", notices.Page}},
-		Text:   "Notices always come to this site, too. Single projects can have a choice of their own.",
+		frame:  ui.frame(v, "Notification settings"),
+		Trail:  []crumb{{"Notifications", notices.Page}},
+		Text:   "Choose how often notifications are emailed to you. Each project can override this setting.",
 		Action: mailsPath,
 		Submit: "Save",
 		Cancel: notices.Page,
@@ -113,13 +113,13 @@ func (ui *UI) mailsForm(v *request) (p formPage, project string, err error) {
 			return p, "", err
 		}
 		project = view.ID
-		p.Title = p.Language.Text(msg.New("Notices of %s", view.Title))
+		p.Title = p.Language.Text(msg.New("Notifications for %s", view.Title))
 		p.Action, p.Cancel = mailsPath+"/"+project, "/project/"+project
 		p.Trail = append(trailOf(view), crumb{msg.Verbatim(view.Title), p.Cancel})
-		p.Text = "You are notified when an app fails for good, is stopped because nobody uses it, or moves. Without " +
-			"a choice here, only owners and delegates are."
-		choice.Options = append([]option{{"", "as for all projects"}}, choice.Options...)
-		choice.Options = append(choice.Options, option{string(state.MailsOff), "no notices at all"})
+		p.Text = "Owners and delegates are notified when an app fails permanently, is stopped for inactivity, or " +
+			"moves to another Docker host. Other members can subscribe by choosing an option."
+		choice.Options = append([]option{{"", "use my default"}}, choice.Options...)
+		choice.Options = append(choice.Options, option{string(state.MailsOff), "mute this project"})
 	}
 	mails, err := ui.svc.Notices.Mails(v.Actor, project)
 	choice.Value = string(mails)
@@ -144,6 +144,6 @@ func (ui *UI) setMails(v *request) error {
 	if err := ui.svc.Notices.SetMails(v.UserContext(), v.Actor, project, state.Mails(p.value("mails"))); err != nil {
 		return p.refused(v.Ctx, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "Your choice was saved."})
+	ui.setFlash(v.Ctx, flash{Text: "Your notification settings were saved."})
 	return v.Redirect(p.Cancel)
 }

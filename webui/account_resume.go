@@ -94,8 +94,8 @@ func (ui *UI) afterLogin(c *fiber.Ctx, refused error) (answered bool, err error)
 			return true, ui.resume(c, v.Session, ui.returnTo(c), kept)
 		}
 	case kept != nil:
-		p := ui.loginPage(c, "", ui.returnTo(c), "Your login has ended. Log in again to go on; what you "+
-			"entered is kept.")
+		p := ui.loginPage(c, "", ui.returnTo(c), "Your session has expired. Log in again to continue. "+
+			"Your input was kept.")
 		if p.Kept, err = ui.seal(kept, p.browser); err != nil {
 			return true, err
 		}

@@ -109,7 +109,7 @@ func scopeText(t state.Token, titles map[string]string) msg.Text {
 	case t.Project == "":
 		return scope
 	case title == "":
-		return msg.New("%s, in a project that you have no access to", scope)
+		return msg.New("%s, in a project that you cannot access", scope)
 	default:
 		return msg.New("%s, in %s", scope, title)
 	}
@@ -117,9 +117,9 @@ func scopeText(t state.Token, titles map[string]string) msg.Text {
 
 // scopeLabels are the choices of a token's scope.
 var scopeLabels = []option{
-	{string(state.ScopeAll), "all: everything that you may do"},
-	{string(state.ScopeOperate), "operate: open apps, start and stop containers, and what read has"},
-	{string(state.ScopeRead), "read: look at containers and logs"},
+	{string(state.ScopeAll), "all: all of your permissions"},
+	{string(state.ScopeOperate), "operate: read access, plus opening apps and starting and stopping containers"},
+	{string(state.ScopeRead), "read: view containers and logs"},
 }
 
 // tokenForm has what was entered.
@@ -138,17 +138,17 @@ func (ui *UI) tokenForm(v *request, entered func(name, otherwise string) string)
 			Name:  "label",
 			Label: "Label",
 			Value: entered("label", ""),
-			Help:  "A name to recognise the token by.",
+			Help:  "Optional name that identifies the token.",
 		},
-		TTL: field{Name: "ttl", Label: "Expires after [hours]", Value: entered("ttl", "0"), Kind: "number",
-			Help: "0 for a token that never expires."},
+		TTL: field{Name: "ttl", Label: "Expires after (hours)", Value: entered("ttl", "0"), Kind: "number",
+			Help: "Enter 0 for a token that never expires."},
 		Scope: field{
 			Name:    "scope",
 			Label:   "Scope",
 			Value:   entered("scope", string(state.ScopeAll)),
 			Kind:    "select",
 			Options: scopeLabels,
-			Help:    "Choose no more than the program needs.",
+			Help:    "Choose the smallest scope that your script needs.",
 		},
 		Project: field{Name: "project", Label: "Project", Value: entered("project", ""), Kind: "select", Names: true,
 			Options: of},

@@ -50,6 +50,7 @@ type inviteShownPage struct {
 	// server.
 	Sent    bool
 	Problem msg.Text
+	SignUp  signUp
 }
 
 type acceptPage struct {
@@ -59,6 +60,9 @@ type acceptPage struct {
 	Issuer  string
 	Secret  string
 	Next    string // of the login
+	Expires when
+	// External is as in signUp.
+	External bool
 	// LoggedIn says that the visitor has an account already. Fields make one, where the site has accounts of its own.
 	LoggedIn bool
 	Fields   []field
@@ -66,7 +70,8 @@ type acceptPage struct {
 }
 
 var (
-	inviteShownTemplate = parse("invite_shown.html")
+	inviteTemplate      = parse("invite.html", "invite_parts.html")
+	inviteShownTemplate = parse("invite_shown.html", "invite_parts.html")
 	acceptTemplate      = parse("accept.html")
 )
 
@@ -76,31 +81,53 @@ func (p inviteShownPage) Render(w io.Writer) error { return inviteShownTemplate.
 // Render writes the page.
 func (p acceptPage) Render(w io.Writer) error { return acceptTemplate.Execute(w, p) }
 
-func (ui *UI) invitePage(v *request) (p formPage, view projects.View, err error) {
+// Render writes the page.
+func (p invitePage) Render(w io.Writer) error { return inviteTemplate.Execute(w, p) }
+
+// signUp says how the recipient of an invitation gets an account.
+type signUp struct {
+	// Allowed means that the link creates one. External means that the site has a directory or single sign-on.
+	Allowed, External bool
+	// Admin means that the user who invites can create accounts.
+	Admin bool
+}
+
+func (ui *UI) signUp(v *request, allowed bool) signUp {
+	return signUp{Allowed: allowed, External: ui.hasExternalLogin(), Admin: v.Actor.Administers()}
+}
+
+func (ui *UI) hasExternalLogin() bool {
+	return len(ui.svc.People.Domains()) > 0 || ui.svc.People.OpenIDName() != ""
+}
+
+type invitePage struct {
+	formPage
+	SignUp signUp
+}
+
+func (ui *UI) invitePage(v *request) (p invitePage, view projects.View, err error) {
 	view, err = ui.viewedFor(v, auth.Invite)
 	if err != nil {
 		return p, view, err
 	}
-	role := field{Name: "role", Label: "Role", Kind: "select", Value: string(state.Guest)}
+	role := field{Name: "role", Label: "Role", Kind: "select", Value: v.Query("role", string(state.Guest)),
+		Help: "Guests can open apps, contributors can also create them, and delegates can also manage members."}
 	for _, r := range givable(view) {
 		role.Options = append(role.Options, option{string(r), msg.Enum(r)})
 	}
 	members := "/project/members/" + view.ID
-	p = formPage{
-		frame: ui.frame(v, "Invite"),
+	p.SignUp = ui.signUp(v, ui.svc.Projects.OffersSignUp(v.Actor))
+	p.formPage = formPage{
+		frame: ui.frame(v, "Invite a member"),
 		Trail: append(trailOf(view), crumb{msg.Verbatim(view.Title), "/project/" + view.ID}, crumb{"Members", members}),
-		Fields: []field{{
-			Name:     "email",
-			Label:    "E-mail address",
-			Required: true,
-			Max:      254,
-			Help:     "Of the person whom you invite.",
-		}, role,
-			{Name: "message", Label: "Message", Kind: "area", Rows: 3, Max: state.MaxInviteMessage}},
+		Fields: []field{
+			{Name: "email", Label: "Email", Required: true, Max: 254, Value: v.Query("email")},
+			role,
+			{Name: "message", Label: "Message", Kind: "area", Rows: 3, Max: state.MaxInviteMessage,
+				Help: "Optional text for the invitation email."},
+		},
 		Action: "/project/invites/create/" + view.ID,
-		Submit: "Invite",
 		Cancel: members,
-		Text:   "Whoever opens the link of an invite and logs in gets the role. A link works once.",
 	}
 	return p, view, nil
 }
@@ -122,7 +149,15 @@ func (ui *UI) invite(v *request) error {
 	i, secret, err := ui.svc.Projects.Invite(v.UserContext(), v.Actor, view.ID,
 		projects.InviteInput{Email: p.value("email"), Role: state.Role(p.value("role")), Message: p.value("message")})
 	if err != nil {
-		return p.refused(v.Ctx, err)
+		status, fields, message, show := formError(v.Ctx, err)
+		if !show {
+			return err
+		}
+		for i := range p.Fields {
+			p.Fields[i].Errors = fields[p.Fields[i].Name]
+		}
+		p.Error = message
+		return render(v.Ctx, status, p)
 	}
 	return ui.showLink(v, i, secret)
 }
@@ -138,13 +173,14 @@ func (ui *UI) showLink(v *request, i state.Invite, secret string) error {
 		link = ""
 	}
 	return render(v.Ctx, fiber.StatusOK, inviteShownPage{
-		frame:   ui.frame(v, "Invite"),
+		frame:   ui.frame(v, "Invitation created"),
 		Project: i.Project,
 		Link:    link,
 		Email:   i.Email,
 		Expires: ui.date(i.ExpiresAt),
 		Sent:    sent,
 		Problem: problem,
+		SignUp:  ui.signUp(v, ui.svc.Projects.AllowsSignUp(i)),
 	})
 }
 
@@ -160,7 +196,7 @@ func (ui *UI) revokeInvite(v *request) error {
 	if err := ui.svc.Projects.RevokeInvite(v.UserContext(), v.Actor, invite); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The invite's link no longer works."})
+	ui.setFlash(v.Ctx, flash{Text: "The invitation was revoked."})
 	return v.Redirect("/project/members/" + i.Project)
 }
 
@@ -178,9 +214,9 @@ func (ui *UI) resendInvite(v *request) error {
 
 // accountFields make an account of Kiosc's own.
 func accountFields() []field {
-	return []field{{Name: "username", Label: "User name", Required: true, Max: 150},
-		{Name: "name", Label: "Your name", Max: 255},
-		{Name: "password", Label: "Password", Kind: "password", Required: true, Help: "At least eight characters."}}
+	return []field{{Name: "username", Label: "Username", Required: true, Max: 150},
+		{Name: "name", Label: "Full name", Max: 255},
+		{Name: "password", Label: "Password", Kind: "password", Required: true, Help: "At least 8 characters."}}
 }
 
 // acceptPage is shown to everybody with the link, who has to log in or to make an account to use it.
@@ -191,17 +227,19 @@ func (ui *UI) acceptPage(c *fiber.Ctx) (p acceptPage, err error) {
 		return p, err
 	}
 	p = acceptPage{
-		frame:   ui.plainFrame(c, msg.New("Invite to %s", i.ProjectTitle)),
-		Project: i.ProjectTitle,
-		Role:    i.Role,
-		Issuer:  i.Issuer,
-		Secret:  secret,
-		Next:    projects.InvitePath + secret,
+		frame:    ui.plainFrame(c, msg.New("Invitation to %s", i.ProjectTitle)),
+		Project:  i.ProjectTitle,
+		Role:     i.Role,
+		Issuer:   i.Issuer,
+		Secret:   secret,
+		Expires:  ui.date(i.ExpiresAt),
+		External: ui.hasExternalLogin(),
+		Next:     projects.InvitePath + secret,
 	}
 	if v, err := ui.visit(c); err == nil {
 		p.frame, p.LoggedIn = ui.frameAbout(v, p.Title), true
 	} else if ui.svc.Projects.AllowsSignUp(i.Invite) {
-		p.Fields = accountFields()
+		p.Fields, p.CSRF = accountFields(), auth.CSRFToken(ui.loginSecret(c))
 	}
 	return p, nil
 }
@@ -245,6 +283,15 @@ func (ui *UI) acceptAsNew(c *fiber.Ctx) error {
 		p.Fields, p.Error = form.Fields, message
 		return render(c, status, p)
 	}
-	ui.setFlash(c, flash{Text: "Your account is made. Log in with it."})
-	return c.Redirect("/login/?next=/project/" + accepted.Project)
+	next := "/project/" + accepted.Project
+	// Without the login form's token, an app's script could log its visitor in to an account of its own.
+	if auth.CheckCSRF(ui.cookie(c, loginCookie), c.FormValue("csrf_token")) {
+		if secret, err := ui.svc.People.LogIn(c.UserContext(), form.value("username"), password,
+			clientAddress(c)); err == nil {
+			ui.setFlash(c, flash{Text: "Your account was created. Welcome to the project."})
+			return ui.enter(c, secret, next)
+		}
+	}
+	ui.setFlash(c, flash{Text: "Your account was created. Log in to continue."})
+	return c.Redirect("/login/?next=" + next)
 }

@@ -9,6 +9,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/people"
@@ -53,8 +54,10 @@ type membersPage struct {
 	CanLeave    bool
 	User        field // of the form for a new member
 	Role        field
-	Invites     []inviteRow
-	Error       msg.Text
+	// Unknown is an email address that was entered and belongs to no user, who can be invited instead.
+	Unknown string
+	Invites []inviteRow
+	Error   msg.Text
 }
 
 var membersTemplate = parse("members.html")
@@ -122,7 +125,7 @@ func rowOfMember(m state.Member, a auth.Actor, canUpdate bool, roles []state.Rol
 	case m.Inherited:
 		row.Why = msg.New("inherited from %s", m.From.Title)
 	case m.ByGroup:
-		row.Why = "by a group of the directory"
+		row.Why = "from a directory group"
 	}
 	if m.Own == nil || m.Own.Role == m.Role {
 		if m.Own != nil {
@@ -145,7 +148,7 @@ func (ui *UI) newMember(v *request, members []state.Member, roles []state.Role) 
 	for _, m := range members {
 		had[m.User.ID] = m.Own != nil
 	}
-	user = field{Name: "user", Label: "User name or e-mail", Kind: "user", Required: true}
+	user = field{Name: "user", Label: "Username or email", Kind: "user", Required: true}
 	role = field{Name: "role", Label: "Role", Kind: "select", Value: string(state.Contributor)}
 	known, err := ui.svc.Projects.Known(v.Actor)
 	for _, u := range known {
@@ -186,6 +189,11 @@ func (ui *UI) refusedMember(v *request, refused error) error {
 	}
 	if p.User.Errors = fields["user"]; p.User.Errors != nil {
 		p.User.Value, p.Role.Value = v.FormValue("user"), v.FormValue("role")
+		if email, err := notation.Email(p.User.Value); err == nil && p.CanInvite && strings.Contains(email, "@") {
+			if _, unknown := ui.svc.People.Named(v.Actor, email); unknown != nil {
+				p.Unknown = email
+			}
+		}
 		delete(fields, "user")
 		message = ""
 	}
@@ -212,7 +220,7 @@ func (ui *UI) setRole(v *request) error {
 		return ui.refusedMember(v, err)
 	}
 	ui.setFlash(v.Ctx,
-		flash{Text: msg.New("Saved: %s has the role %s.", cmp.Or(nameOf(user), text), msg.Enum(given.Role))})
+		flash{Text: msg.New("%s now has the role %s.", cmp.Or(nameOf(user), text), msg.Enum(given.Role))})
 	return v.Redirect("/project/members/" + project)
 }
 
@@ -224,7 +232,7 @@ func (ui *UI) removeRole(v *request) error {
 	if err := ui.svc.Projects.RemoveRole(v.UserContext(), v.Actor, project, v.FormValue("user")); err != nil {
 		return ui.refusedMember(v, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "Removed. What was open in apps of the project ends within seconds."})
+	ui.setFlash(v.Ctx, flash{Text: "The member was removed and will be disconnected from the project's apps."})
 	return v.Redirect("/project/members/" + project)
 }
 
@@ -250,7 +258,7 @@ func (ui *UI) transferPage(v *request) (p formPage, view projects.View, err erro
 		return p, view, err
 	}
 	next := field{Name: "new_owner", Label: "New owner", Kind: "select", Names: true,
-		Options: []option{{"", "choose a member"}}}
+		Options: []option{{"", "Select a member"}}}
 	var old field
 	for _, m := range all {
 		switch {
@@ -269,8 +277,8 @@ func (ui *UI) transferPage(v *request) (p formPage, view projects.View, err erro
 		Action: "/project/members/transfer/" + view.ID,
 		Submit: "Transfer ownership",
 		Cancel: members,
-		Text:   "A project has exactly one owner. Add a user as a member first to make them the owner.",
-		Ask:    msg.New("Transfer the ownership of %s? Only the new owner can give it back.", view.Title),
+		Text:   "A project has exactly one owner. The new owner must already be a member.",
+		Ask:    msg.New("Transfer ownership of %s? Only the new owner or an administrator can undo this.", view.Title),
 	}
 	return p, view, nil
 }
@@ -280,7 +288,7 @@ func (ui *UI) transferPage(v *request) (p formPage, view projects.View, err erro
 func formerOwner(m state.Member) field {
 	f := field{
 		Name:    "old_owner_role",
-		Label:   "New role of the present owner",
+		Label:   "New role for the current owner",
 		Kind:    "select",
 		Value:   string(state.Contributor),
 		Options: []option{{"", "none"}},
@@ -291,7 +299,7 @@ func formerOwner(m state.Member) field {
 		}
 	}
 	if m.Inherited != "" {
-		f.Help = msg.New("The role %s from %s stays in any case.", msg.Enum(m.Inherited), m.From.Title)
+		f.Help = msg.New("The role %s, inherited from %s, still applies.", msg.Enum(m.Inherited), m.From.Title)
 	}
 	return f
 }

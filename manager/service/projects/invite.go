@@ -42,7 +42,7 @@ func (s *Service) Invite(ctx context.Context, a auth.Actor, project string,
 		Email:   strings.TrimSpace(in.Email),
 		Message: in.Message,
 	},
-		"invite_create", msg.New("invite somebody as %s to {project}", msg.Enum(in.Role)))
+		"invite_create", msg.New("invite a user to {project} as %s", msg.Enum(in.Role)))
 }
 
 // ResendInvite gives an invite a new link and a new end; the old link no longer counts.
@@ -52,7 +52,7 @@ func (s *Service) ResendInvite(ctx context.Context, a auth.Actor,
 	if err != nil {
 		return i, "", err
 	}
-	return s.invite(ctx, a, old.Project, old, "invite_resend", "send an invite to {project} again")
+	return s.invite(ctx, a, old.Project, old, "invite_resend", "renew an invitation to {project}")
 }
 
 func (s *Service) invite(ctx context.Context, a auth.Actor, project string, i state.Invite, name string,
@@ -70,7 +70,7 @@ func (s *Service) invite(ctx context.Context, a auth.Actor, project string, i st
 		return i, "", fault.Field("email", msg.OfError(err))
 	}
 	if i.Email != "" && mail.CheckAddress(i.Email) != nil {
-		return i, "", fault.Field("email", "Enter a valid e-mail address, such as ana@example.org.")
+		return i, "", fault.Field("email", "Enter a valid email address, such as ana@example.org.")
 	}
 	secret, hash := auth.NewSecret("")
 	i.Project, i.Hash, i.Issuer, i.CreatedAt = project, hash, a.User.Name, timeline.Now()
@@ -101,25 +101,30 @@ func (s *Service) MailInvite(ctx context.Context, a auth.Actor, i state.Invite,
 	in := locale.Choose(a.User.Language, "")
 	if err := s.cfg.Mail.Send(ctx, mail.Message{
 		To:      i.Email,
-		Subject: in.Text(msg.New("Invite to %s", p.Title)),
-		Text:    inviteText(in, a, p, i, link),
+		Subject: in.Text(msg.New("Invitation to %s", p.Title)),
+		Text:    inviteText(in, a, p, i, link, s.AllowsSignUp(i)),
 	}); err != nil {
 		s.cfg.Logger.Warn("the link of an invite was not sent", "project", p.ID, "error", err)
-		return false, "The mail server did not take the mail.", nil
+		return false, "The mail server did not accept the email.", nil
 	}
 	return true, "", nil
 }
 
 // inviteText is the mail in the language of who invites: nobody knows that of the invited.
-func inviteText(in locale.Language, a auth.Actor, p state.Project, i state.Invite, link string) string {
+func inviteText(in locale.Language, a auth.Actor, p state.Project, i state.Invite, link string, signUp bool) string {
 	until := msg.Time(i.ExpiresAt.UTC(), "2006-01-02 15:04")
-	text := in.Text(msg.New(`%s invites you to "%s" on Kiosc, with the role %s.`, cmp.Or(a.User.FullName, a.User.Name),
+	text := in.Text(msg.New(`%s invited you to join "%s" on Kiosc with the role %s.`, cmp.Or(a.User.FullName, a.User.Name),
 		p.Title, msg.Enum(i.Role))) + "\n\n" +
-		in.Text(msg.New("Open this link to accept. It works once, until %s UTC:", until)) + "\n\n" + link + "\n"
+		in.Text(msg.New("Open this link to accept. It can be used once and expires on %s UTC:", until)) + "\n\n" + link + "\n"
+	if signUp {
+		text += "\n" + in.Text("If you have no account yet, you can create one there.") + "\n"
+	} else {
+		text += "\n" + in.Text("You need to log in to accept. If you cannot, ask the sender for an account.") + "\n"
+	}
 	if i.Message != "" {
 		text += "\n" + i.Message + "\n"
 	}
-	return text + "\n" + in.Text("If you don't know what this is about, do nothing.") + "\n"
+	return text + "\n" + in.Text("If you did not expect this invitation, you can ignore this email.") + "\n"
 }
 
 // Invites lists a project's open invites, the newest first.
@@ -139,7 +144,7 @@ func (s *Service) Invites(a auth.Actor, project string) (open []state.Invite, er
 	return open, err
 }
 
-var errNoInvite = fault.New(fault.NotFound, "There is no such invite, or you have no access to it.")
+var errNoInvite = fault.New(fault.NotFound, "The invitation does not exist, or you do not have access to it.")
 
 // InviteByID returns an open invite to a project to which the actor may invite.
 func (s *Service) InviteByID(a auth.Actor, id string) (i state.Invite, err error) {
@@ -166,7 +171,7 @@ func (s *Service) RevokeInvite(ctx context.Context, a auth.Actor, id string) err
 	if err != nil {
 		return err
 	}
-	e := projectEvent(a, p, "invite_revoke", "revoke an invite to {project}")
+	e := projectEvent(a, p, "invite_revoke", "revoke an invitation to {project}")
 	e.Extra, e.Classified = map[string]string{"email": i.Email}, true
 	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.InviteRevoked{Project: i.Project, ID: id}, e)
 	return err
@@ -186,7 +191,8 @@ func (s *Service) FindInvite(secret string) (v InviteView, err error) {
 			return err
 		}
 		if !ok || !i.ExpiresAt.After(time.Now()) {
-			return fault.New(fault.NotFound, "This invite is not valid any more. Ask for a new one.")
+			return fault.New(fault.NotFound, "This invitation has expired, was revoked or has already been used. "+
+				"Ask the sender for a new one.")
 		}
 		title, err := tx.FullTitle(i.Project)
 		v = InviteView{i, title}
@@ -235,7 +241,7 @@ func (s *Service) accept(ctx context.Context, a auth.Actor, secret string,
 	if err != nil {
 		return i, err
 	}
-	e := projectEvent(a, p, "invite_accept", "{user} accepts an invite to {project}", timeline.UserObject(a.User))
+	e := projectEvent(a, p, "invite_accept", "{user} accepts an invitation to {project}", timeline.UserObject(a.User))
 	return timeline.Act[state.Invite](ctx, s.cfg.Timeline, &state.InviteAccepted{
 		Hash:          view.Hash,
 		User:          a.User.ID,
