@@ -68,7 +68,7 @@ func TestFirstRun_AdministratorGetsAColleagueIntoAnApp(t *testing.T) {
 func TestInvitation_CreatesNoAccountAgainstThePolicy(t *testing.T) {
 	invite := func(s *testSite, user string) (page, link string) {
 		page = s.post(user, "/project/invites/create/"+s.Project, "email", "x@example.org", "role", "project guest").body
-		return page, pathIn(s.T.(*testing.T), page, "secret")
+		return page, pathIn(s.T, page, "secret")
 	}
 	refused := func(t *testing.T, s *testSite, link string) {
 		require.Contains(t, s.get("", link).body, "to have an administrator create an account for you")
