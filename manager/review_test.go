@@ -143,7 +143,7 @@ func TestReview_NeitherSideLearnsWhoTheOtherIs(t *testing.T) {
 
 			got, body := owner.send("GET", siteURL+at, nil)
 			require.Equal(t, 409, got.StatusCode)
-			require.Contains(t, body, "private window")
+			require.Contains(t, body, "private browser window")
 			member := &reviewer{browser: newBrowser(t, n)}
 			_, _ = member.get("POST", at, url.Values{"accepted": {"true"}})
 			member.logIn("/")

@@ -113,7 +113,7 @@ func TestLinks_ThroughTheFrontDoor(t *testing.T) {
 			login := b.follow(address)
 			require.Contains(t, login, "/login/")
 			_, body = b.send("GET", login, nil)
-			require.Contains(t, body, "Your visit has ended.")
+			require.Contains(t, body, "Your session has ended.")
 			got, _ = b.send("GET", at, nil)
 			require.Equal(t, 404, got.StatusCode)
 		})

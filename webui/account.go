@@ -36,7 +36,7 @@ var accountTemplate = parse("account.html")
 func (p accountPage) Render(w io.Writer) error { return accountTemplate.Execute(w, p) }
 
 func (ui *UI) accountPage(v *request) accountPage {
-	return accountPage{frame: ui.frame(v, "Your account"), FullName: v.Actor.User.FullName, Email: v.Actor.User.Email,
+	return accountPage{frame: ui.frame(v, "Account"), FullName: v.Actor.User.FullName, Email: v.Actor.User.Email,
 		Superuser: v.Actor.User.Superuser, Elsewhere: ui.svc.People.PasswordElsewhere(v.Actor.User),
 		Speaks: languageField(v.Actor.User.Language),
 		Old:    field{Name: "old_password", Label: "Current password", Kind: "password", Required: true},

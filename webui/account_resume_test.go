@@ -94,7 +94,7 @@ func TestFormOutlivesTheLogin(t *testing.T) {
 	withPassword := url.Values{"csrf_token": sent["csrf_token"], "new_password": {"s3cret"}}
 	require.Equal(t, 302, s.submit(jar, "/account/password", withPassword).status, "passwords are not kept")
 	login := s.submit(jar, create, sent)
-	require.Contains(t, login.body, "Your login has ended.")
+	require.Contains(t, login.body, "Your session has expired.")
 	login = s.logInAt(jar, s.logInAt(jar, login.body, "mistyped").body, "owner")
 	require.Contains(t, login.body, "You are logged in again")
 	require.Contains(t, s.submit(jar, create, sent).body, "You are logged in again", "as in a second window")

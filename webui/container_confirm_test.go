@@ -43,7 +43,7 @@ var unasked = map[string]string{
 	"ask.html Continue":                               "is the answer to a question",
 	"files.html Upload":                               "a deletion undoes it",
 	"folder_delete.html Delete":                       "is the answer to a question",
-	"resume.html Send it now":                         "is the answer to a question",
+	"resume.html Submit the form":                         "is the answer to a question",
 	"template.html Duplicate":                         "a deletion undoes it",
 	"templates.html Duplicate":                        "a deletion undoes it",
 }

@@ -151,7 +151,7 @@ func TestGermanPages_KeepUserValues(t *testing.T) {
 		require.Contains(t, textsOn(t, s.get("owner", "/containers/detail/"+id).body), title)
 		require.Contains(t, s.get("owner", "/containers/history/"+id).body, " von "+title+" – ")
 
-		text := msg.New("Invite to %s", title)
+		text := msg.New("Invitation to %s", title)
 		s.Do(&state.Recorded{Event: state.Event{ID: uuid.NewString(), Project: s.Project, Status: state.EventOK,
 			Description: text.String(), DescriptionMsg: text}})
 		require.Contains(t, s.get("owner", "/timeline/"+s.Project).body, "Einladung zu "+title)
@@ -162,7 +162,7 @@ func TestGermanTimeline_ShowsEventsWithoutAKey(t *testing.T) {
 	s := newSite(t)
 	for stored, want := range map[string]string{
 		"There is no such page.": "Diese Seite gibt es nicht.",
-		"Invite to 2.5 h":        "Invite to 2.5 h",
+		"Invitation to 2.5 h":        "Invitation to 2.5 h",
 	} {
 		s.Do(&state.Recorded{Event: state.Event{ID: uuid.NewString(), Project: s.Project, Description: stored}})
 		require.Contains(t, s.get("owner", "/timeline/"+s.Project, "Accept-Language", "de").body, want)

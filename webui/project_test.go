@@ -132,7 +132,7 @@ func TestWhoOwnsTheCategory_HandsAProjectOver(t *testing.T) {
 		string(state.Guest)).status)
 	address := "/project/members/transfer/" + project
 	form := s.get("owner", address).body
-	require.Contains(t, form, "The role project owner from Lab stays in any case.")
+	require.Contains(t, form, "The role project owner, inherited from Lab, still applies.")
 	require.NotContains(t, form, `value="project contributor"`, "it would be refused")
 	require.Equal(t, http.StatusFound, s.post("owner", address, "new_owner", s.Users["guest"]).status)
 }

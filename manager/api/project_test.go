@@ -214,7 +214,7 @@ func TestInvites_ThatNobodyCouldAccept(t *testing.T) {
 		return made
 	}
 	for _, wrong := range []string{"ana", "ana@", "@example.org", "a b@example.org"} {
-		refused(wrong, "guest", "email", "valid e-mail address")
+		refused(wrong, "guest", "email", "valid email address")
 	}
 	refused("guest@example.org", "contributor", "email", "guest, who is a member already")
 	link := invite("ana@example.org", "delegate").Link

@@ -3,6 +3,7 @@ package cli_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"kiosc/manager/service/sharing"
 
@@ -22,7 +23,10 @@ func TestLinksOnTheCommandLine(t *testing.T) {
 	require.Regexp(t, `^FOR +VISITORS +LAST USED +MADE BY +VALID UNTIL\nReviewer 2 +0/10 +never +owner +20`,
 		s.ok("link", "ls", "Mice/Notebook"))
 	require.Contains(t, s.refused(1, "link", "create", "Notebook", "Ana", "--days", "31"), "from 1 to 30")
-	require.Contains(t, s.refused(1, "link", "revoke", "Notebook", "Reviewer 1"), "there is no link for")
+	require.Contains(t, s.refused(1, "link", "revoke", "Notebook", "Reviewer 1"), "no active link has the label")
+	require.Contains(t, s.refused(1, "link", "extend", "Notebook", "Reviewer 2", "--days", "31"), "from 1 to 30")
+	require.Contains(t, s.ok("link", "extend", "Notebook", "Reviewer 2", "--days", "4w", "--json"),
+		time.Now().UTC().AddDate(0, 0, 28).Format(`"2006-01-`))
 	require.Empty(t, s.ok("link", "revoke", "Notebook", "Reviewer 2"))
 	_, err = s.Service.Sharing.FindLink(secret, "192.0.2.1")
 	require.Error(t, err)

@@ -249,7 +249,7 @@ func TestANewcomersVisit(t *testing.T) {
 	b.shot("9-account")
 	b.do(chromedp.SendKeys("#f-old_password", testbed.Password), chromedp.SendKeys("#f-new_password", "a new password"),
 		chromedp.SendKeys("#f-repeat_password", "a new password"), submit("#f-old_password"))
-	b.until("the password is changed", `document.body.innerText.includes("Your password is changed.")`)
+	b.until("the password is changed", `document.body.innerText.includes("Your password was changed")`)
 }
 
 // restartUnderAPage stops and starts the app that the page shows. The page goes on by itself.

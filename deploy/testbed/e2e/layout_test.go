@@ -231,7 +231,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/kioscadmin/users/create", "/logout/", "/nowhere", "/apps/", "/search/?q=atlas", "/manual/",
 		"/notices/", "/notices/mails", "/kioscadmin/announcement/create",
 		"/containers/create/", "/containers/detail/" + running, "/containers/detail/" + last,
-		"/containers/update/" + last,
+		"/containers/update/" + last, "/containers/share/" + last,
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
 		"/kioscadmin/data-mounts/update/reference-genomes"}
 	for _, page := range []string{"/project/", "/project/update/", "/project/delete/", "/project/members/",

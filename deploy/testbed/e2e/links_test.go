@@ -21,9 +21,8 @@ func TestAReviewersVisit(t *testing.T) {
 	admin := open(t, "http://"+k.Addr)
 	logIn(admin)
 	admin.visit("/containers/detail/" + id)
-	admin.do(chromedp.Click("main details.menu summary"), chromedp.Click(`a[href="/containers/links/`+id+`"]`))
-	admin.until("there are none", `document.querySelector("main").innerText.includes("There are no links")`)
-	admin.visit("/containers/links/create/" + id)
+	admin.do(chromedp.Click("a[data-share]"), chromedp.Click("dialog .share-create summary"))
+	admin.until("there are none", `document.querySelector("dialog").innerText.includes("no active links")`)
 	admin.shot("link-form")
 	admin.do(chromedp.SendKeys("#f-label", "Reviewer 2"), chromedp.SendKeys("#f-password", "correct horse"),
 		submit("#f-label"))
@@ -42,13 +41,17 @@ func TestAReviewersVisit(t *testing.T) {
 
 	admin.visit("/containers/instances/" + id)
 	admin.until("the instance is listed", `document.querySelector("[data-row]").innerText.includes("link:Reviewer 2")`)
-	admin.visit("/containers/links/" + id)
+	admin.visit("/containers/detail/" + id)
+	admin.do(chromedp.Click("a[data-share]"), chromedp.Click(".share-links summary"),
+		chromedp.Click(`form[action*="/extend/"] button`))
+	admin.until("the link is extended", `document.querySelector("dialog").innerText.includes("was extended")`)
 	admin.shot("links")
 	guest.until("the WebSocket is open", `document.getElementById("ws").textContent === "open"`)
 	admin.do(chromedp.Click(`form[action*="/revoke/"] button`), chromedp.Click("dialog.ask .btn-danger"))
+	admin.until("the dialog stays open", `document.querySelector(".share-box")?.innerText.includes("was revoked")`)
 	guest.until("it ends with the link", `document.getElementById("ws").textContent.startsWith("closed")`)
 	guest.visit("/containers/proxy/" + id + "/")
-	guest.until("who comes back is told", `document.querySelector("main").innerText.includes("Your visit has ended")`)
+	guest.until("who comes back is told", `document.body.innerText.includes("Your session has ended")`)
 	guest.shot("link-ended")
 }
 
@@ -76,6 +79,6 @@ func TestAnAnonymousReview(t *testing.T) {
 	admin.visit("/containers/links/create/" + id)
 	admin.shot("review-form")
 	admin.visit("/containers/links/" + id)
-	admin.until("no visit is told", `document.querySelector("[data-row]").innerText.includes("none until yesterday")`)
+	admin.until("no visit is told", `/before today\s+0/.test(document.querySelector("[data-row]").innerText)`)
 	admin.shot("review-links")
 }

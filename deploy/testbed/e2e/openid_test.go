@@ -71,7 +71,7 @@ func formOutlivesTheLogin(t *testing.T, k *testbed.Cluster, b *browser, site str
 		then(() => true)`)
 	b.do(submit("#f-title"))
 	b.until("the login keeps the form",
-		`document.querySelector(".alert")?.innerText.includes("what you entered is kept")`)
+		`document.querySelector(".alert")?.innerText.includes("Your input was kept")`)
 	b.do(chromedp.Click("#openid"), chromedp.WaitVisible("#username"),
 		chromedp.SendKeys("#username", "ana@example.org"),
 		chromedp.SendKeys("#password", openid.Password), chromedp.Click("#login"))

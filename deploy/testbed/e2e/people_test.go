@@ -17,11 +17,7 @@ import (
 // another browser at another manager, and shares one login between two browsers at two managers until it ends at both.
 func TestAProjectWithItsPeople(t *testing.T) {
 	t.Parallel()
-	k := testbed.StartCluster(t, testbed.Options{
-		Managers:   2,
-		Shared:     true,
-		ManagerEnv: []string{"PROJECTROLES_ALLOW_LOCAL_USERS=true"},
-	})
+	k := testbed.StartCluster(t, testbed.Options{Managers: 2, Shared: true})
 	one, two := "http://"+k.Manager(1).Addr, "http://"+k.Manager(2).Addr
 
 	admin := open(t, one)
@@ -53,10 +49,8 @@ func TestAProjectWithItsPeople(t *testing.T) {
 		chromedp.SendKeys("#f-password", "a long password"))
 	ana.shot("accept")
 	ana.do(chromedp.Click("main form button"))
-	ana.until("the login is shown", `location.pathname === "/login/"`)
-	ana.do(chromedp.SendKeys("#username", "ana"), chromedp.SendKeys("#password", "a long password"),
-		chromedp.Click("main form button"))
-	ana.until("the project is there", `document.querySelector("h1").textContent.includes("Rats")`)
+	ana.until("the project is there", `!location.pathname.includes("/invites/") &&
+		document.querySelector("h1").textContent.includes("Rats")`)
 	ana.shot("project-of-ana")
 	require.False(t, eval[bool](ana, `!!document.querySelector('a[href="/project/create"], a[href^="/kioscadmin"]')`),
 		"a page offers what ana may not do")
@@ -77,7 +71,7 @@ func TestAProjectWithItsPeople(t *testing.T) {
 
 	admin.visit("/timeline/site")
 	admin.until("the timeline tells of it",
-		`document.querySelector("main").innerText.includes("accepts an invite to Rats")`)
+		`document.querySelector("main").innerText.includes("accepts an invitation to Rats")`)
 	admin.shot("timeline")
 	admin.visit("/kioscadmin/overview/users")
 	admin.until("the user is listed", `document.querySelector("main").innerText.includes("Ana Beispiel")`)

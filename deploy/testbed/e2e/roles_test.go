@@ -110,7 +110,7 @@ func (p *somebody) logIn(password string) {
 	p.Helper()
 	p.password = password
 	p.visit("/login/")
-	p.fill("User name", p.name, "Password", password)
+	p.fill("Username", p.name, "Password", password)
 	p.press("Log in")
 	p.until(p.name+" is logged in", `document.querySelector("header summary")?.innerText.trim() === `+
 		strconv.Quote(p.name))

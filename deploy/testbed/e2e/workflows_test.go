@@ -67,9 +67,9 @@ var workflows = []workflow{
 		address: "POST /project/members/create/{project}",
 		how: func(p *somebody) {
 			for _, name := range []string{"delegate", "contributor", "guest"} {
-				p.fill("User name or e-mail", name, "Role", "project "+name)
+				p.fill("Username or email", name, "Role", "project "+name)
 				p.press("Add")
-				p.sees("Saved: " + name + " has the role project " + name + ".")
+				p.sees(name + " now has the role project " + name + ".")
 			}
 		},
 	},
@@ -82,17 +82,15 @@ var workflows = []workflow{
 		address: "/project/invites/create/{project}",
 		how: func(p *somebody) {
 			p.press("Invite")
-			p.fill("E-mail address", "newcomer@example.org", "Role", "project viewer")
+			p.fill("Email", "newcomer@example.org", "Role", "project viewer")
 			p.press("Invite")
 			p.sees("Send this link to newcomer@example.org.")
 			newcomer := *p.of["stranger"]
 			newcomer.name = "newcomer"
 			newcomer.to(eval[string](p.browser, `document.getElementById("secret").value`))
-			newcomer.fill("User name", "newcomer", "Password", "a long password")
-			newcomer.press("Make an account and accept")
-			newcomer.sees("Your account is made. Log in with it.")
-			newcomer.fill("User name", "newcomer", "Password", "a long password")
-			newcomer.press("Log in")
+			newcomer.fill("Username", "newcomer", "Password", "a long password")
+			newcomer.press("Create account and accept")
+			newcomer.sees("Your account was created.")
 			newcomer.sees("Your role: project viewer")
 			newcomer.press("newcomer", "Log out")
 			newcomer.sees("Password")
@@ -270,23 +268,23 @@ var workflows = []workflow{
 	{
 		does:    "shares the app by a link, and revokes it",
 		by:      "owner",
-		at:      "/containers/detail/{app}",
+		at:      "/containers/share/{app}",
 		closed:  "contributor guest stranger",
-		offer:   "Links for people without an account",
+		offer:   "New link",
 		address: "/containers/links/{app}",
 		how: func(p *somebody) {
-			p.press("More", "Links for people without an account", "New link")
-			p.fill("For whom", "Reviewer 2")
-			p.press("Make the link")
-			p.sees("Send this link to Reviewer 2.")
+			p.press("New link")
+			p.fill("Label", "Reviewer 2")
+			p.press("Create link")
+			p.sees("Copy the link for Reviewer 2 now.")
 			reviewer := p.of["stranger"]
 			reviewer.to(eval[string](p.browser, `document.getElementById("secret").value`))
 			reviewer.press("Open the app")
 			reviewer.sees("for link:Reviewer 2")
-			p.press("Back to the links", "Revoke the link for Reviewer 2", "Revoke")
-			p.sees("The link no longer works")
+			p.press("Revoke the link for Reviewer 2", "Revoke")
+			p.sees("The link was revoked")
 			reviewer.visit(p.path("/containers/proxy/{app}/"))
-			reviewer.sees("Your visit has ended.")
+			reviewer.sees("Your session has ended.")
 		},
 	},
 	{
@@ -318,9 +316,9 @@ var workflows = []workflow{
 			p.press("Save")
 			p.sees("Saved.", "Apps about mice and their organs")
 			p.press("Notices")
-			p.fill("Mails", "once a day")
+			p.fill("Email", "daily digest")
 			p.press("Save")
-			p.sees("Your choice was saved.")
+			p.sees("Your notification settings were saved.")
 		},
 	},
 	{
@@ -351,7 +349,7 @@ var workflows = []workflow{
 		how: func(p *somebody) {
 			p.press("Transfer ownership")
 			p.fill("New owner", "delegate")
-			p.sees("The role project owner from Lab stays in any case.")
+			p.sees("The role project owner, inherited from Lab, still applies.")
 			p.press("Transfer ownership", "Transfer ownership")
 			p.sees("The project has a new owner.")
 		},
@@ -385,13 +383,13 @@ var workflows = []workflow{
 		how: func(p *somebody) {
 			p.fill("Language", "Deutsch")
 			p.press("Save")
-			p.sees("Ihr Konto")
+			p.sees("Passwort ändern")
 			p.fill("Sprache", "English")
 			p.press("Speichern")
 			p.fill("Current password", p.password, "New password", "a new password", "Repeat new password",
 				"a new password")
 			p.press("Change password")
-			p.sees("Your password is changed.")
+			p.sees("Your password was changed")
 		},
 	},
 	{
