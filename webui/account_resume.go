@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -21,6 +22,9 @@ import (
 // proof for their visitor.
 const formerCookie = "kiosc_former"
 
+// draftLife is how long after the end of its session an open form can still be submitted.
+const draftLife = 30 * 24 * time.Hour
+
 // noteLogin adds the proof for a login. It outlives the session cookie, which expires with the login.
 func (ui *UI) noteLogin(c *fiber.Ctx, session, user string) error {
 	token := auth.CSRFToken(session)
@@ -31,7 +35,7 @@ func (ui *UI) noteLogin(c *fiber.Ctx, session, user string) error {
 	if previous, _, _ := strings.Cut(ui.cookie(c, formerCookie), "."); previous != "" && len(previous) <= 2*len(proofs) {
 		proofs += "." + previous
 	}
-	ui.setCookie(c, formerCookie, proofs, int(2*ui.svc.People.SessionLife().Seconds()))
+	ui.setCookie(c, formerCookie, proofs, int((ui.svc.People.SessionLife() + draftLife).Seconds()))
 	return err
 }
 

@@ -7,10 +7,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager/auth"
+	"kiosc/manager/service"
 	"kiosc/webui"
 )
 
@@ -104,4 +106,21 @@ func TestFormOutlivesTheLogin(t *testing.T) {
 	require.Equal(t, 302, made.status, made.body)
 	c, _ := s.Read(strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/"))
 	require.Equal(t, []string{"Long <typed>", "a&b"}, []string{c.Title, c.Description})
+}
+
+// TestDraft_OutlivesTheSessionCookie submits a form with the cookies that a browser still has after a weekend.
+func TestDraft_OutlivesTheSessionCookie(t *testing.T) {
+	s := newSiteWith(t, service.Config{Site: service.Settings{SessionLife: time.Hour}})
+	jar, token := cookieJar{}, ""
+	for _, c := range (&http.Response{Header: s.logInAt(cookieJar{}, "", "owner").header}).Cookies() {
+		if c.Name == webui.SessionCookie {
+			token = auth.CSRFToken(c.Value)
+		}
+		if time.Duration(c.MaxAge)*time.Second > 72*time.Hour {
+			jar[c.Name] = c.Value
+		}
+	}
+	require.NotContains(t, jar, webui.SessionCookie)
+	login := s.submit(jar, "/containers/create/"+s.Project, url.Values{"csrf_token": {token}, "title": {"My draft"}})
+	require.Contains(t, s.logInAt(jar, login.body, "owner").body, "My draft")
 }

@@ -16,7 +16,7 @@ func TestChangingOnesPassword(t *testing.T) {
 	}
 	for text, entered := range map[string][3]string{
 		"This is not your password.":                   {"wrong", "another one", "another one"},
-		"The passwords do not match.":                {password, "another one", "another 0ne"},
+		"The passwords do not match.":                  {password, "another one", "another 0ne"},
 		"A password needs at least 8 characters.":      {password, "short", "short"},
 		"A password needs at least 4 different charac": {password, "abababababab", "abababababab"},
 	} {

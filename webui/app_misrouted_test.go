@@ -23,7 +23,7 @@ func TestLogin_TakesItsOwnFormOnly(t *testing.T) {
 
 	old := s.send("", "POST", "/login/", form, page...)
 	require.Equal(t, 403, old.status)
-	require.Contains(t, old.body, "Please try again.")
+	require.Contains(t, old.body, "The login form has expired")
 	require.Contains(t, old.body, `value="owner"`)
 
 	fromApp := []string{"Host", host, "Origin", "http://" + host, "Referer", "http://" + host + "/containers/proxy/" +

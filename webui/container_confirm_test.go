@@ -19,6 +19,7 @@ var unasked = map[string]string{
 	"/containers/bulk":                                "a deletion has a page that lists what goes",
 	"/apps/favourite/{{.ID}}":                         "undoes itself",
 	"/containers/picture/{{.Face.ID}}":                "another one takes its place",
+	"/containers/links/extend/{{$.ID}}/{{.ID}}":       "the link can still be revoked",
 	"/containers/picture/take/{{.Face.ID}}":           "another one takes its place",
 	"/containers/proxy/lobby/{{.ID}}":                 "starts an app",
 	"/kioscadmin/node/activate/{{.ID}}":               "drain undoes it",
@@ -43,7 +44,7 @@ var unasked = map[string]string{
 	"ask.html Continue":                               "is the answer to a question",
 	"files.html Upload":                               "a deletion undoes it",
 	"folder_delete.html Delete":                       "is the answer to a question",
-	"resume.html Submit the form":                         "is the answer to a question",
+	"resume.html Submit the form":                     "is the answer to a question",
 	"template.html Duplicate":                         "a deletion undoes it",
 	"templates.html Duplicate":                        "a deletion undoes it",
 }

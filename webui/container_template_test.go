@@ -217,7 +217,7 @@ func TestFormOutlivesALoginInAnotherWindow(t *testing.T) {
 	out := s.post("owner", "/logout/")
 	former := regexp.MustCompile("kiosc_former=[^;]+").FindString(strings.Join(out.header.Values("Set-Cookie"), "\n"))
 	login := s.send("", "POST", create, sent, "Cookie", former)
-	require.Contains(t, login.body, "what you entered is kept")
+	require.Contains(t, login.body, "Your input was kept")
 
 	session := webui.SessionCookie + "=" + s.Login(s.Users["owner"])
 	again := s.send("", "POST", create, sent, "Cookie", session+"; "+former)

@@ -23,7 +23,7 @@ func TestPagesSpeakTheVisitorsLanguage(t *testing.T) {
 
 	login := s.get("", "/login/", german...).body
 	require.Contains(t, login, `<html lang="de">`)
-	require.Contains(t, login, `<h1 class="h4 mb-3">Anmelden</h1>`)
+	require.Contains(t, login, `<h1>Anmelden</h1>`)
 	require.Contains(t, s.get("", "/login/").body, `<html lang="en">`)
 	require.Contains(t, s.get("owner", "/nowhere/", german...).body, "Nicht gefunden")
 
@@ -162,7 +162,7 @@ func TestGermanTimeline_ShowsEventsWithoutAKey(t *testing.T) {
 	s := newSite(t)
 	for stored, want := range map[string]string{
 		"There is no such page.": "Diese Seite gibt es nicht.",
-		"Invitation to 2.5 h":        "Invitation to 2.5 h",
+		"Invitation to 2.5 h":    "Invitation to 2.5 h",
 	} {
 		s.Do(&state.Recorded{Event: state.Event{ID: uuid.NewString(), Project: s.Project, Description: stored}})
 		require.Contains(t, s.get("owner", "/timeline/"+s.Project, "Accept-Language", "de").body, want)
