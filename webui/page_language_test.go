@@ -31,7 +31,7 @@ func TestPagesSpeakTheVisitorsLanguage(t *testing.T) {
 	require.Equal(t, 302, s.post("owner", "/account/language", "language", "en").status)
 	require.Contains(t, s.get("owner", "/account/", german...).body, `<html lang="en">`)
 	require.Equal(t, 302, s.post("owner", "/account/language", "language", "de").status)
-	require.Contains(t, s.get("owner", "/account/").body, `<h1 class="h3 mb-3">Ihr Konto</h1>`)
+	require.Contains(t, s.get("owner", "/account/").body, `<h1>Konto</h1>`)
 	require.Equal(t, 400, s.post("owner", "/account/language", "language", "xx").status)
 
 	// Names stay, also where they are words of Kiosc's.
