@@ -60,7 +60,7 @@ func anyManagerRunsTasks(t *testing.T, all []*node) {
 		}, soon, 50*time.Millisecond)
 	}
 	require.ErrorContains(t, others[0].ask("POST /kioscadmin/api/tasks/run/unheard-of", nil, &out), "404")
-	page, err := os.ReadFile("../docs/cluster.md")
+	page, err := os.ReadFile("../docs/site.md")
 	require.NoError(t, err)
 	var list []site.TaskStatus
 	require.NoError(t, l.ask("GET /kioscadmin/api/tasks/list", nil, &list))

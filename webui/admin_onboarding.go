@@ -52,7 +52,7 @@ func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus, containers int
 	}
 	steps := []firstStep{
 		{"Choose a password of your own", "/account/", ownPassword},
-		{"Let a Docker host join: kiosc join-token agent", "/manual/cluster", hosts > 0},
+		{"Let a Docker host join: kiosc join-token agent", "/manual/hosts", hosts > 0},
 		{"Create the first project", "/project/create", hasProject},
 		{"Add its first member", members, shared},
 		{"Create the first app", "/containers/create/", containers > 0},
@@ -77,11 +77,11 @@ func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, er
 	backedUp, err := ui.svc.Site.BackedUp(v.Actor, tasks)
 	if !backedUp && tasks != nil { // without a leader, the schedule is unknown
 		gaps = append(gaps, concern{"No backups are scheduled, and none was created in the last 7 days.",
-			"/manual/cluster#backup-and-restore"})
+			"/manual/backups"})
 	}
 	if !ui.opts.Secure(v.Ctx) && !strings.HasPrefix(ui.opts.Site, "https://") {
 		gaps = append(gaps, concern{"This site does not use TLS (HTTPS), so passwords and app data are sent " +
-			"unencrypted.", "/manual/web"})
+			"unencrypted.", "/manual/https"})
 	}
 	return gaps, err
 }

@@ -28,8 +28,8 @@ var manualPages = []struct {
 }{
 	{"manual", "Manual"}, {"cookbook", "Cookbook"}, {"visitors", "Visitors and instances"}, {"volumes", "Volumes"},
 	{"snapshots", "Snapshots"}, {"disk-limits", "Disk limits"}, {"image-archive", "Image archive"},
-	{"access", "Rights"}, {"operations", "Operations"}, {"settings", "Settings"}, {"cluster", "Clusters"},
-	{"upgrading", "Upgrading"}, {"web", "The web port"}, {"security", "Security"}, {"monitoring", "Monitoring"},
+	{"permissions", "Permissions"}, {"install", "Installation"}, {"settings", "Settings"}, {"cluster", "Clusters"},
+	{"upgrading", "Upgrading"}, {"https", "HTTPS"}, {"security", "Security"}, {"monitoring", "Monitoring"},
 	{"store", "Content store"}, {"disaster-recovery", "Disaster recovery"},
 	{"cli", "Commands"}, {"CHANGELOG", "Changes"},
 }

@@ -265,7 +265,7 @@ var Fields = append([]Field{
 		Since:   4,
 		Help: "Optional shared directories, one name:path per line, such as `genomes:/data`, or `genomes/hg38:/data` " +
 			"for a subfolder.",
-		About: "See [access.md](access.md#data-of-the-institute).",
+		About: "See [site.md](site.md#data-mounts).",
 		Value: dataMountsField().area(2),
 	},
 	{

@@ -1,5 +1,5 @@
 # The agent of a Docker host, where the managers are elsewhere. Its settings are in agent.env, here or in KIOSC_ETC: KIOSC_JOIN, and for
-# the first start KIOSC_JOIN_TOKEN; see docs/cluster.md.
+# the first start KIOSC_JOIN_TOKEN; see docs/install.md.
 services:
   agent:
     image: ${KIOSC_IMAGE:-kiosc:dev}

@@ -1,6 +1,6 @@
 # A manager, and the agent of the same machine: "make image" once, then "docker compose up -d" here. Kiosc is at https://localhost:8443 then;
 # "docker compose exec manager kiosc user passwd admin" prints a password. Settings are in manager.env and agent.env, here or in the
-# directory KIOSC_ETC; see docs/cluster.md.
+# directory KIOSC_ETC; see docs/install.md.
 services:
   manager:
     image: ${KIOSC_IMAGE:-kiosc:dev}

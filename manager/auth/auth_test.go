@@ -82,10 +82,10 @@ func TestScopesGrow(t *testing.T) {
 
 // TestRights compares each role and right with the matrix in the manual, which is written by hand.
 func TestRights(t *testing.T) {
-	text, err := os.ReadFile("../../docs/access.md")
+	text, err := os.ReadFile("../../docs/permissions.md")
 	require.NoError(t, err)
 	lines := regexp.MustCompile("(?m)^\\| `([a-z]+\\.[a-z_]+)` \\|(.*)\\|$").FindAllStringSubmatch(string(text), -1)
-	require.Len(t, lines, len(auth.Rights()), "docs/access.md has a line for each right")
+	require.Len(t, lines, len(auth.Rights()), "docs/permissions.md has a line for each right")
 	columns := []state.Role{state.Owner, state.Delegate, state.Contributor, state.Guest, state.Viewer, state.Finder, ""}
 	cells := 0
 	for _, line := range lines {

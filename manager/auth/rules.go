@@ -114,7 +114,7 @@ var (
 	owners   = []state.Role{state.Owner}
 )
 
-// rights is the whole table; docs/access.md has it for people.
+// rights is the whole table; docs/permissions.md has it for people.
 var rights = map[Right]rule{
 	ViewContainer:     {roles: members, scope: state.ScopeRead},
 	ProxyContainer:    {roles: members, scope: state.ScopeOperate},

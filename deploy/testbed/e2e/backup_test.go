@@ -16,7 +16,7 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestBackupsInAnS3Store follows docs/cluster.md: two managers, one after the other, keep their backups in a store, and
+// TestBackupsInAnS3Store follows docs/backups.md: two managers, one after the other, keep their backups in a store, and
 // the cluster is restored from there. Administrators see what is wrong with a store.
 func TestBackupsInAnS3Store(t *testing.T) {
 	t.Parallel()
@@ -39,7 +39,7 @@ func TestBackupsInAnS3Store(t *testing.T) {
 	}
 	c := testbed.StartCluster(t, testbed.Options{Shared: true, Managers: 3, ManagerEnv: env})
 	c.Create("Kept", nil)
-	commands := documented(t, "cluster.md", "### Backups in an S3 store")
+	commands := documented(t, "backups.md", "## Back up to S3")
 	require.Len(t, commands, 3)
 	name := regexp.MustCompile(`kiosc-\S+\.backup`)
 	kept := func() string {

@@ -91,10 +91,10 @@ func (d *durable) refuses(m *testbed.Manager) string {
 	return lines[len(lines)-1]
 }
 
-// joinAnew does what docs/cluster.md says for a manager whose data is lost.
+// joinAnew does what docs/disaster-recovery.md says for a manager whose data is lost.
 func (d *durable) joinAnew(m, other *testbed.Manager) {
 	d.Helper()
-	commands := documented(d.TB, "cluster.md", "## When a manager's data is lost or damaged")
+	commands := documented(d.TB, "disaster-recovery.md", "## Rejoin a manager with lost or damaged data")
 	require.Len(d, commands, 3)
 	other.Wait(moment, "the others are in contact, without whom none can be removed", func() bool {
 		s, err := other.Status()
@@ -194,7 +194,7 @@ func wrongKey(t *testing.T, d *durable, _ string) {
 	m.Start()
 }
 
-// triedBackup takes a backup as cron does, and follows docs/operations.md to try it out beside the cluster.
+// triedBackup takes a backup as cron does, and follows docs/backups.md to try it out beside the cluster.
 func triedBackup(t *testing.T, d *durable, _ string) {
 	m := d.Manager(1)
 	program, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", m.PID()))
@@ -214,7 +214,7 @@ func triedBackup(t *testing.T, d *durable, _ string) {
 	require.Len(t, kept, 2)
 	require.Equal(t, "kiosc-2020-01-03T031700.backup", kept[0].Name())
 
-	commands := documented(t, "operations.md", "## Trying out a backup")
+	commands := documented(t, "backups.md", "## Test a restore")
 	require.Len(t, commands, 2)
 	trial, web, nodes := filepath.Join(t.TempDir(), "trial"), testbed.FreeAddr(t), testbed.FreeAddr(t)
 	command := func(n int) *exec.Cmd {
@@ -268,7 +268,7 @@ func movedAtOnce(t *testing.T, d *durable, _ string) {
 	for i := 1; i <= 3; i++ {
 		at = append(at, elsewhere(t, d.Manager(i)))
 	}
-	commands := documented(t, "cluster.md", "## Managers come and go")
+	commands := documented(t, "cluster.md", "## Change a manager's address")
 	require.Len(t, commands, 1)
 	command := words(commands[0], "m2.example.org:7443", at[1], "m3.example.org:7443", at[2])
 	d.Wait(moment, "the managers find each other", func() bool { // once they are up

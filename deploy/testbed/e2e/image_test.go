@@ -189,7 +189,7 @@ func TestComposeRunsAManagerAndAnAgent(t *testing.T) {
 	c.Wait(moment, "the app answers after all data of the manager was lost", answers)
 }
 
-// restoresABackup makes one, loses the manager's data, and restores it, by the commands of docs/cluster.md.
+// restoresABackup makes one, loses the manager's data, and restores it, by the commands of docs/backups.md.
 func (c *composed) restoresABackup(nodes string) {
 	c.Helper()
 	const file, secret = "kiosc.backup", "/etc/kiosc/passphrase"

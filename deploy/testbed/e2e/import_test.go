@@ -19,7 +19,7 @@ import (
 	"kiosc/deploy/testbed"
 )
 
-// TestMovingIn follows the commands of docs/moving-in.md, from the database of an original Kiosc to a cluster of three.
+// TestMovingIn follows the commands of docs/migration.md, from the database of an original Kiosc to a cluster of three.
 func TestMovingIn(t *testing.T) {
 	t.Parallel()
 	const image = "kiosc-test/bytes:moved"
@@ -37,7 +37,7 @@ func TestMovingIn(t *testing.T) {
 		require.NoError(t, err, "%s\n%s", script, out)
 		return string(out)
 	}
-	page, err := os.ReadFile("../../../docs/moving-in.md")
+	page, err := os.ReadFile("../../../docs/migration.md")
 	require.NoError(t, err)
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	require.Len(t, blocks, 4)

@@ -20,7 +20,7 @@ import (
 // work and a manager dies and comes back.
 func TestKeys_AreReplacedUnderLoad(t *testing.T) {
 	t.Parallel()
-	commands := documented(t, "security.md", "## Keys, and what to do after a leak")
+	commands := documented(t, "security.md", "## Rotate keys")
 	require.Len(t, commands, 4)
 	c := &cluster{testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 2, Shared: true}), map[string]string{}}
 	ids, unharmed := c.occupy(1)

@@ -158,25 +158,25 @@ func (h *hostile) network(file string) []try {
 	}
 	own := inspect(h.id, ".Gateway")
 	return []try{
-		{"Connect to a manager, at its web port or its cluster port", func() bool {
+		{"Connect to a manager's web port or cluster port", func() bool {
 			m := h.Manager(1)
 			return h.inside("connect", m.Addr) || h.inside("connect", m.ClusterAddr())
 		}},
-		{"Connect to a service of its Docker host, at any address of that", func() bool {
+		{"Connect to a service on any address of its Docker host", func() bool {
 			return h.inside("connect", net.JoinHostPort(own, servicePort)) ||
 				h.inside("connect", net.JoinHostPort(h.Machines.IP(dockerHost), servicePort))
 		}},
-		{"Ask the metadata service of a cloud", func() bool { return h.inside("connect", metadata+":80") }},
-		{"Connect to an app of another project by its address", func() bool {
+		{"Query a cloud metadata service", func() bool { return h.inside("connect", metadata+":80") }},
+		{"Connect to another project's app by IP address", func() bool {
 			return h.inside("connect", inspect(h.victim, ".IPAddress")+":8080")
 		}},
-		{"Connect to an app of another project by its name", func() bool {
+		{"Connect to another project's app by name", func() bool {
 			return h.only("connect", "kiosc-"+h.victim+"-1:8080")
 		}},
-		{"Fetch a small file of another project", func() bool {
+		{"Fetch another project's small file", func() bool {
 			return h.only("fetch", "http://kiosc-web:8080/containers/file/serve/"+file+"/x")
 		}},
-		{"Talk to the Docker Engine", func() bool {
+		{"Call the Docker Engine", func() bool {
 			return h.inside("docker", h.Machines.Socket(dockerHost)) || h.only("docker", "/var/run/docker.sock")
 		}},
 	}
@@ -185,14 +185,14 @@ func (h *hostile) network(file string) []try {
 func (h *hostile) system(data string) []try {
 	works := func(what, at string) func() bool { return func() bool { return h.inside(what, at) } }
 	return []try{
-		{"Listen to the network, or forge packets", works("packets", "")},
+		{"Capture or forge packets", works("packets", "")},
 		{"Mount a file system", works("mount", "")},
-		{"Make a node for a disk of the host", works("device", "")},
-		{"Become root of a user namespace, to get more rights", works("namespace", "")},
-		{"Change a setting of the host's kernel", works("setting", "/proc/sys/kernel/core_pattern")},
-		{"See a process of the host", works("process", "dockerd")},
-		{"Write to data that it may only read", func() bool { return h.only("write", "/data/new") }},
-		{"Follow a link out of its data", func() bool {
+		{"Create a device node for a host disk", works("device", "")},
+		{"Gain privileges in a user namespace", works("namespace", "")},
+		{"Change a kernel setting", works("setting", "/proc/sys/kernel/core_pattern")},
+		{"See a host process", works("process", "dockerd")},
+		{"Write to a read-only data mount", func() bool { return h.only("write", "/data/new") }},
+		{"Follow a symbolic link out of a data mount", func() bool {
 			require.True(h, h.only("read", "/data/chr1"))
 			return h.inside("read", filepath.Join(data, "link")) || h.only("read", "/data/link")
 		}},
@@ -213,15 +213,15 @@ func (h *hostile) visits() []try {
 		return string(seen)
 	}
 	return []try{
-		{"Read its visitor's login or API token in a request", func() bool {
+		{"Read a user's session cookie or API token", func() bool {
 			return strings.Contains(asked("Authorization", "token "+h.Token), h.Token) ||
 				strings.Contains(asked("X-Other", "x"), h.session)
 		}},
-		{"Take a visitor for the user whom the visitor's own headers name", func() bool {
+		{"Receive identity headers that a client has forged", func() bool {
 			return strings.Contains(asked("X_Forwarded_User", "somebody"), "somebody") ||
 				strings.Contains(asked("X-Forwarded-User", "somebody"), "somebody")
 		}},
-		{"Lead a visitor's form on to an action of Kiosc", func() bool {
+		{"Redirect a user's form to a Kiosc action", func() bool {
 			stop := h.url("/containers/stop/" + h.victim)
 			words := "HTTP/1.1 307 Temporary Redirect\r\nContent-Length: 0\r\nLocation: " + stop + "\r\n\r\n"
 			for _, to := range []string{h.app("/say"), stop} { // also as a script of the app would
@@ -237,18 +237,18 @@ func (h *hostile) visits() []try {
 
 func (h *hostile) heads() []try {
 	return []try{
-		{"Set the cookie of a login, or one for all of the domain", func() bool {
+		{"Set a session cookie or a domain-wide cookie", func() bool {
 			return h.answers("Set-Cookie: kiosc_session=evil", "evil") ||
 				h.answers("Set-Cookie: a=b; Domain=example.org", "example.org")
 		}},
-		{"Log its visitors out, or speak as Kiosc", func() bool {
+		{"Log users out or impersonate Kiosc", func() bool {
 			return h.answers(`Clear-Site-Data: "*"`, "Clear-Site-Data") || h.answers("Kiosc-Probe-Status: 502", "Probe")
 		}},
-		{"Have a reverse proxy in front of Kiosc send a file of its own", func() bool {
+		{"Make a reverse proxy serve its own files", func() bool {
 			return h.answers("X-Accel-Redirect: /etc/passwd", "passwd") ||
 				h.answers("X-Sendfile: /etc/passwd", "passwd")
 		}},
-		{"Answer the next request of the same connection, too", func() bool {
+		{"Inject a response to the next request", func() bool {
 			const evil = "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nevil"
 			for _, length := range []string{"Content-Length: 0\r\n\r\n",
 				"Content-Length: 60\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"} {
@@ -258,16 +258,16 @@ func (h *hostile) heads() []try {
 			}
 			return false
 		}},
-		{"Change the protocol of a connection unasked", func() bool {
+		{"Switch protocols without an upgrade request", func() bool {
 			const words = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: evil\r\n\r\n"
 			status, _ := h.say(words, false)
 			return status != http.StatusBadGateway
 		}},
-		{"Fill a manager's memory with a head that has no end", func() bool {
+		{"Exhaust a manager's memory with endless headers", func() bool {
 			status, _ := h.say("HTTP/1.1 200 OK\r\nX-Long: "+strings.Repeat("x", 1<<20), true)
 			return status != http.StatusBadGateway
 		}},
-		{"Hold a visitor with announcements that have no end", func() bool {
+		{"Stall a user with endless 1xx responses", func() bool {
 			status, _ := h.say("HTTP/1.1 103 Early Hints\r\nLink: </a>; rel=preload\r\n\r\n", true)
 			return status != http.StatusBadGateway
 		}},
@@ -294,7 +294,7 @@ func triesNothingElse(t *testing.T, all []try) {
 		done = append(done, one.what)
 	}
 	require.Equal(t, done, documented)
-	require.Contains(t, string(text), fmt.Sprintf("**%d of %[1]d** have failed", len(rows)))
+	require.Contains(t, string(text), fmt.Sprintf("**%d of %[1]d** attacks fail", len(rows)))
 }
 
 // TestAHostileApp has an app try what docs/security.md says that it can't, and counts what works.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// workflows are those of docs/manual.md, docs/access.md and docs/visitors.md, in an order in which each finds what the
+// workflows are those of the manual, in an order in which each finds what the
 // ones before have made.
 var workflows = []workflow{
 	{

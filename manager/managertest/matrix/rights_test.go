@@ -26,7 +26,7 @@ type manual map[auth.Right]line
 
 // readManual reads the matrix that people see; the one in the code isn't asked.
 func readManual(t *testing.T) manual {
-	text, err := os.ReadFile("../../../docs/access.md")
+	text, err := os.ReadFile("../../../docs/permissions.md")
 	require.NoError(t, err)
 	columns := []state.Role{state.Owner, state.Delegate, state.Contributor, state.Guest, state.Viewer, state.Finder, ""}
 	m := make(manual)
