@@ -99,7 +99,7 @@ func TestRenew_AnAgentThatMissedTheRotationSaysWhatToDo(t *testing.T) {
 	cfg.Managers = []string{w.newFakeManager("a").addr}
 	w.start(cfg)
 	eventually(t, "a word about it", func() bool {
-		return w.logs.count("has replaced its certificate authority") > 0 && w.logs.count("kiosc join-token agent") > 0
+		return w.logs.count("rotated its certificate authority") > 0 && w.logs.count("kiosc join-token agent") > 0
 	})
 }
 

@@ -261,10 +261,10 @@ func TestJoiningIsRefusedInASentence(t *testing.T) {
 	rotated := m.joinToken("manager", true)
 	for name, c := range map[string]struct{ token, name, text string }{
 		"a token that was rotated":   {token, "m2", "join token is not valid"},
-		"a token of another cluster": {foreign, "m2", "no manager of the cluster that the join token is for"},
+		"a token of another cluster": {foreign, "m2", "not a manager of the join token's cluster"},
 		"a token for agents":         {m.joinToken("agent", false), "m2", "not for managers"},
-		"no token":                   {"", "m2", "no join token"},
-		"a name that is taken":       {rotated, "m1", "a node of the name m1 already"},
+		"no token":                   {"", "m2", "invalid join token"},
+		"a name that is taken":       {rotated, "m1", "A node named m1 already exists"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := config(t, c.name)
@@ -429,7 +429,7 @@ func TestWithoutQuorumReadsGoOnAndWritesAreRefused(t *testing.T) {
 	require.Equal(t, token, survivor.joinToken("agent", false), "what is known can be read")
 	err := survivor.ask("POST /kioscadmin/api/cluster/join-token/agent", map[string]bool{"rotate": true}, &secret{})
 	require.ErrorContains(t, err, "503")
-	require.ErrorContains(t, err, "nothing was changed")
+	require.ErrorContains(t, err, "Nothing was changed")
 
 	said := func() string { return strings.Join(log.of(survivor.cfg.Name)[before:], "") }
 	require.Eventually(t, func() bool {
@@ -477,7 +477,7 @@ func TestAManagerAlone(t *testing.T) {
 	began := time.Now()
 	for ; answer.StatusCode != 200; answer, body = in.send("GET", "http://kiosc.test/", nil) {
 		require.Equal(t, 503, answer.StatusCode)
-		require.Contains(t, body, "has been started and has not caught up")
+		require.Contains(t, body, "has just started and has not caught up")
 		require.Less(t, time.Since(began), soon)
 		time.Sleep(50 * time.Millisecond)
 	}
@@ -490,7 +490,7 @@ func TestAManagerAlone(t *testing.T) {
 	require.Equal(t, 503, answer.StatusCode, body)
 	require.Contains(t, body, "Nobody can log in")
 	require.ErrorContains(t, survivor.ask("POST /kioscadmin/api/users/create",
-		client.AccountInput{Name: "ben", Password: new(password)}, &client.Account{}), "nothing was changed")
+		client.AccountInput{Name: "ben", Password: new(password)}, &client.Account{}), "Nothing was changed")
 
 	// Without the mark it can't know whether it has everything.
 	require.NoError(t, survivor.end())
@@ -499,7 +499,7 @@ func TestAManagerAlone(t *testing.T) {
 	in.via = survivor
 	require.Eventually(t, func() bool {
 		answer, body = in.send("GET", "http://kiosc.test/", nil)
-		return strings.Contains(body, "may lack changes")
+		return strings.Contains(body, "may be missing committed changes")
 	}, soon, 50*time.Millisecond)
 	require.Equal(t, 503, answer.StatusCode)
 

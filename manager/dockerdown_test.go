@@ -85,7 +85,7 @@ func TestAHostThatNeverConnects(t *testing.T) {
 	n.host(&simhost.Host{Name: "d2", Ordered: func(*wire.Order) {}})
 	id := n.begun(n.token(), "app")
 	n.running(n.token(), id)
-	require.ErrorContains(t, join(), "or remove the old one with: kiosc node rm d1")
+	require.ErrorContains(t, join(), "or remove the old node with: kiosc node rm d1")
 	require.Never(t, func() bool { return n.hostStatus("d1").Health != "new" }, 7*time.Second, 200*time.Millisecond,
 		"longer than the grace period")
 	require.Nil(t, n.hostStatus("d1").LastContact)

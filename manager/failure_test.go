@@ -25,7 +25,7 @@ func (n *node) proxyLines(token, id, level string) (lines []string) {
 	return lines
 }
 
-const unreachable = "ERROR admin] (Proxy) Access to the app failed: its Docker host d1 can't be reached."
+const unreachable = "ERROR admin] (Proxy) Access to the app failed: its Docker host d1 is unreachable."
 
 // TestALogTellsWhoGotNoAnswer has a Docker host that takes orders and no visitors.
 func TestALogTellsWhoGotNoAnswer(t *testing.T) {

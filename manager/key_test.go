@@ -32,7 +32,7 @@ func TestNew_RefusesWhatDoesNotBelongTogether(t *testing.T) {
 			"not the key of this cluster"},
 		"a shorter key": {"cluster.key", func(raw []byte) []byte { return raw[:31] }, pki.ErrKeys, "has 31 bytes"},
 		"a line end": {"cluster.key", func(raw []byte) []byte { return append(bytes.Clone(raw), '\n') },
-			pki.ErrKeys, "a line end was added"},
+			pki.ErrKeys, "trailing newline"},
 		"an empty key": {"cluster.key", func([]byte) []byte { return nil }, pki.ErrKeys, "has 0 bytes"},
 		"half a node":  {"node/node.pem", half, pki.ErrIdentity, "node.pem is damaged"},
 		"an empty node": {"node/node.pem", func([]byte) []byte { return nil }, pki.ErrIdentity,

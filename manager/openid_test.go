@@ -194,7 +194,7 @@ func TestOpenIDTakesNobodysAccount(t *testing.T) {
 	n := one(t, p, people.GroupRules{})
 	b := newBrowser(t, n)
 	p.Set(openid.User{ID: "u2", Name: "admin"})
-	b.refused(b.atProvider(p, "/", "admin"), 409, "There is a user admin already who logs in another way.")
+	b.refused(b.atProvider(p, "/", "admin"), 409, "A user named admin already exists with a different login method.")
 	local := user(n, "admin")
 	require.Equal(t, state.AuthLocal, local.Auth())
 
@@ -214,7 +214,7 @@ func TestOpenIDTakesNobodysAccount(t *testing.T) {
 	// The provider has given the name to somebody else.
 	p.Set(openid.User{ID: "u1", Name: "gone"})
 	p.Set(openid.User{ID: "u3", Name: "ana@EXAMPLE"})
-	b.refused(b.atProvider(p, "/", "ana@EXAMPLE"), 409, "belonged to somebody else")
+	b.refused(b.atProvider(p, "/", "ana@EXAMPLE"), 409, "belongs to a different person")
 
 	var relinked client.RelinkResult
 	require.NoError(t, n.ask("POST /kioscadmin/api/users/relink", client.RelinkInput{Name: "ana@EXAMPLE"}, &relinked))

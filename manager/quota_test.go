@@ -70,7 +70,8 @@ func aQuotaHolds(t *testing.T, all []*node) {
 			continue
 		}
 		require.Equal(t, fault.Conflict, fault.CodeOf(err), "%v", err)
-		require.ErrorContains(t, err, "The quota of this project is used up: 10 of 10 containers run or start.")
+		require.ErrorContains(t, err, "The container quota of this project is reached: 10 of 10 containers are "+
+			"running or starting.")
 	}
 	require.Equal(t, quota, started)
 	for _, n := range all {

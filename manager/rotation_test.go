@@ -153,7 +153,7 @@ func TestRotation_OfTheCA(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, r.ID, again.ID, "it follows the one that is under way")
 	_, err = all[0].rotate("key")
-	require.ErrorContains(t, err, "A rotation of the CA is under way")
+	require.ErrorContains(t, err, "A rotation of the CA is in progress")
 	all[0].wait("it waits for the manager that is away", func(s site.ClusterStatus) bool {
 		return connected(s) == 2 && len(s.Rotation.Awaited) == 1
 	})

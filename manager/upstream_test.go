@@ -125,7 +125,7 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	require.Equal(t, 200, n.call(mine, "GET", "/project/api/retrieve/"+mice, nil, &out), out)
 	require.Equal(t, "Lab / Mice", out["full_title"])
 	require.Equal(t, 403, n.call(mine, "PATCH", "/project/api/update/"+mice, map[string]any{"title": "x"}, &out), out)
-	require.Contains(t, out["body"], "comes from the upstream SODAR site")
+	require.Contains(t, out["body"], "is synchronized from the upstream SODAR site")
 	require.Equal(t, 403, n.call(mine, "POST", "/project/api/create",
 		map[string]any{"title": "x", "type": "PROJECT", "parent": lab}, &out), out)
 	require.Equal(t, 201, n.call(mine, "POST", "/project/api/create",
@@ -289,7 +289,7 @@ func TestRemoteSitesOnTheAdminPage(t *testing.T) {
 	require.Contains(t, body, "No site takes projects over from this one.")
 	answer, body := post("/kioscadmin/remote/add", url.Values{"name": {"clinic"}, "url": {"not an address"}})
 	require.Equal(t, 400, answer.StatusCode)
-	require.Contains(t, body, "This is an address such as")
+	require.Contains(t, body, "Enter a URL such as")
 	answer, body = post("/kioscadmin/remote/add", url.Values{"name": {"clinic"}, "url": {"https://clinic.example.org"}})
 	require.Equal(t, 200, answer.StatusCode, body)
 	require.Contains(t, body, "shown only this once")

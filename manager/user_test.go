@@ -43,9 +43,9 @@ func TestUsers(t *testing.T) {
 	b, status := logIn("ana", made.Password)
 	require.Equal(t, 302, status)
 	require.Equal(t, 200, home(b))
-	refused("There is a user of this name already.", "POST /kioscadmin/api/users/create",
+	refused("A user with this name already exists.", "POST /kioscadmin/api/users/create",
 		client.AccountInput{Name: "ana"})
-	refused("A user name has", "POST /kioscadmin/api/users/create", client.AccountInput{Name: "a b"})
+	refused("A user name must have", "POST /kioscadmin/api/users/create", client.AccountInput{Name: "a b"})
 	refused("at least 8 characters", "POST /kioscadmin/api/users/create",
 		client.AccountInput{Name: "ben", Password: new("short")})
 	refused("There is no user of this name.", "PATCH /kioscadmin/api/users/update/ben",
@@ -66,7 +66,7 @@ func TestUsers(t *testing.T) {
 	require.Equal(t, 302, status)
 
 	// Superusers come and go, but one stays.
-	refused("last superuser", "PATCH /kioscadmin/api/users/update/admin",
+	refused("last active superuser", "PATCH /kioscadmin/api/users/update/admin",
 		client.AccountInput{Name: "admin", Active: new(false)})
 	require.True(t, user("PATCH /kioscadmin/api/users/update/ana",
 		client.AccountInput{Name: "ana", Superuser: new(true)}).Superuser)
@@ -107,7 +107,7 @@ func TestAdministration_NeedsAWholeToken(t *testing.T) {
 		require.Equal(t, want, answer.StatusCode, "%s: %s", scope, body)
 	}
 	require.ErrorContains(t, n.ask("POST /kioscadmin/api/tokens/create/admin", map[string]any{"scope": "write"},
-		&secret{}), "A scope is read, operate or all.")
+		&secret{}), "The scope must be read, operate or all.")
 }
 
 // TestALoginFloodLeavesOthersAlone guesses a password again and again while another user logs in.

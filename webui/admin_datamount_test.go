@@ -39,8 +39,8 @@ func TestAdministratorsGiveProjectsData(t *testing.T) {
 	require.Contains(t, page, "Atlas</a> (not started)")
 	s.post("root", at+"take/genomes", "project", s.Project)
 	require.Contains(t, html.UnescapeString(s.get("contributor", made.header.Get("Location")).body),
-		`This project has no data mount "genomes". Leave it out, or ask the people who run this site for it. The app `+
-			"can't be started")
+		"The data mount \"genomes\" is not available to this project. Remove it, or ask an administrator for access. "+
+			"The app can't be started")
 	require.Equal(t, list, s.post("root", at+"remove/genomes").header.Get("Location"))
 	require.NotContains(t, s.get("root", list).body, "genomes")
 }
@@ -53,5 +53,6 @@ func TestATemplateWithDataThatTheProjectLacks(t *testing.T) {
 	template.DataMounts = []spec.MountedData{{Mount: "genomes", Path: "/data"}}
 	s.Do(&state.TemplateCreated{Template: template})
 	require.Contains(t, html.UnescapeString(s.get("contributor",
-		"/containers/create/"+s.Project+"?template="+template.ID).body), `This project has no data mount "genomes".`)
+		"/containers/create/"+s.Project+"?template="+template.ID).body), "The data mount \"genomes\" is not "+
+		"available to this project.")
 }

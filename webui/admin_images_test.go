@@ -21,7 +21,7 @@ func TestAdministratorsSayWhichImagesAreAllowed(t *testing.T) {
 	require.Contains(t, s.get("root", page).body, "All images are allowed.")
 	got := s.post("root", address, "patterns", "rocker/*\r\nno image")
 	require.Equal(t, http.StatusBadRequest, got.status)
-	require.Contains(t, got.body, "&#34;no image&#34; is not an image name")
+	require.Contains(t, got.body, "&#34;no image&#34; is not a valid image pattern")
 	require.Contains(t, got.body, "rocker/*\nno image</textarea>", "what was entered stays")
 
 	require.Equal(t, http.StatusFound,
@@ -31,11 +31,11 @@ func TestAdministratorsSayWhichImagesAreAllowed(t *testing.T) {
 	require.Contains(t, body, "No longer allowed")
 	require.Contains(t, body, `href="/containers/detail/`+c)
 	detail := s.get("owner", "/containers/detail/"+c).body
-	require.Contains(t, detail, "is not allowed on this site any more")
+	require.Contains(t, detail, "is no longer allowed on this site")
 	require.Contains(t, detail, `data-action="restart" hidden`)
 
 	// A form that is filled from a template says so at once, and so does the attempt, also to an administrator.
-	refusal := "is not allowed on this site. Choose another one"
+	refusal := "is not allowed on this site. Choose another image"
 	good, bad := s.template("", "Good", `{"K":1}`), s.template("", "Bad", `{"K":1}`)
 	require.NotContains(t, s.get("owner", "/containers/create/"+s.Project+"?template="+good).body, refusal)
 	require.NotContains(t, s.get("owner", "/containers/create/"+s.Project).body, refusal)
@@ -48,5 +48,5 @@ func TestAdministratorsSayWhichImagesAreAllowed(t *testing.T) {
 	require.Contains(t, got.body, "The image docker.io/rocker/shiny:4 "+refusal)
 
 	require.Equal(t, http.StatusFound, s.post("root", address, "patterns", "").status)
-	require.NotContains(t, s.get("owner", "/containers/detail/"+c).body, "is not allowed")
+	require.NotContains(t, s.get("owner", "/containers/detail/"+c).body, "allowed on this site")
 }

@@ -68,7 +68,7 @@ func TestAFailureSaysWhatToDo(t *testing.T) {
 	s.Do(end)
 	f.until("state", "exit code 3")
 	body := s.get("contributor", "/containers/detail/"+id).body
-	for _, part := range []string{"The process in the container ended with exit code 3.",
+	for _, part := range []string{"The app terminated with exit code 3.",
 		"loading\nno such table: &lt;genes&gt;</pre>", "Kiosc starts it again by itself: 5 of 5 tries are left.",
 		`href="/containers/update/` + id + `#f-command"`} {
 		require.Contains(t, body, part)

@@ -48,7 +48,7 @@ func TestPages_StartingUntilThePortOpens(t *testing.T) {
 		require.Equal(t, http.StatusOK, s.get("guest", "/containers/proxy/lobby/"+id).status)
 
 		report(&state.ClosedPort{Port: 80, Overdue: true})
-		require.Contains(t, s.get("owner", pages[0]).body, "nothing listens on port 80 in the container.")
+		require.Contains(t, s.get("owner", pages[0]).body, "nothing is listening on port 80 in the container.")
 		report(&state.ClosedPort{Port: 80, Listening: []string{"0.0.0.0:3838", "[::]:3838"}})
 		for _, page := range pages {
 			require.Contains(t, s.get("owner", page).body, "Listens on port 3838, not 80<", page)

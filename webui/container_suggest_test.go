@@ -17,7 +17,7 @@ func TestWhoTypesACommandSeesItsArguments(t *testing.T) {
 		return s.send("owner", http.MethodPost, "/containers/command", form, "Accept", "application/json").body
 	}
 	require.JSONEq(t, `{"arguments": ["--name", "a b", "it's", "$HOME"]}`, try(`--name "a b" it\'s '$HOME'`))
-	require.JSONEq(t, `{"problem": "A quote in the command isn't closed."}`, try(`"open`))
+	require.JSONEq(t, `{"problem": "The command has an unclosed quote."}`, try(`"open`))
 }
 
 func TestTheFormOffersImagesThatAreUsed(t *testing.T) {

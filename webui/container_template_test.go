@@ -238,7 +238,7 @@ func TestRegistryPasswordsAreNotShown(t *testing.T) {
 	path := "/containers/registries/" + s.Project
 	bad := s.post("owner", path, "host", "not a host", "user", "<u>", "password", "s3cret")
 	require.Equal(t, 400, bad.status)
-	require.Contains(t, bad.body, "Write the registry as images name it")
+	require.Contains(t, bad.body, "Enter the registry as it appears in image names")
 	require.NotContains(t, bad.body, "s3cret")
 	good := s.post("owner", path, "host", "registry.example.org", "user", "robot", "password", "s3cret")
 	require.Equal(t, 302, good.status, good.body)

@@ -81,7 +81,7 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 
 	again := s.post("contributor", "/containers/update/"+id, form(t, page.body, "tag", "2")...)
 	require.Equal(t, 409, again.status, "the form is of an older version")
-	require.Contains(t, again.body, "Somebody else has changed this container")
+	require.Contains(t, again.body, "Someone else has changed this container")
 	require.Contains(t, s.get("contributor", "/containers/detail/"+id).body, "1h30m")
 }
 

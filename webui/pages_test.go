@@ -232,7 +232,7 @@ func TestCreateContainer(t *testing.T) {
 		"environment_secret_keys", "K", "command", `"open`)
 	require.Equal(t, 400, bad.status)
 	for _, text := range []string{"This field may not be blank.", "not a valid image name", "between 1 and 65535",
-		"Environment must be a dictionary!", "A quote in the command"} {
+		"Environment must be a dictionary!", "The command has an unclosed quote"} {
 		require.Contains(t, bad.body, text)
 	}
 	require.Contains(t, s.post("contributor", path, "title", strings.Repeat("x", 600), "repository", "r").body,
@@ -338,10 +338,10 @@ func TestReason(t *testing.T) {
 		ExitCode:  3,
 		Time:      time.Now().UTC(),
 	})
-	const shown = `<p class="mb-0 prose">The process in the container ended with exit code 3.</p>`
+	const shown = `<p class="mb-0 prose">The app terminated with exit code 3.</p>`
 	require.Contains(t, s.get("contributor", "/containers/detail/"+id).body, shown)
 	require.NotContains(t, s.get("guest", "/containers/detail/"+id).body, "exit code 3")
-	const why = `data-live="why" aria-live="polite">The process in the container ended with exit code 3.</p>`
+	const why = `data-live="why" aria-live="polite">The app terminated with exit code 3.</p>`
 	require.Contains(t, s.get("contributor", "/containers/proxy/lobby/"+id).body, why)
 	require.NotContains(t, s.get("guest", "/containers/proxy/lobby/"+id).body, "exit code 3")
 }

@@ -132,7 +132,7 @@ func TestUploadsOnThePage(t *testing.T) {
 	again := s.sendForm("owner", "/files/upload/"+s.Project, nil, [][3]string{{"file", "empty", "x"}}, "Accept",
 		"application/json")
 	require.Equal(t, 400, again.status)
-	require.JSONEq(t, `{"message": "empty: There is one of this name in this folder already."}`, again.body)
+	require.JSONEq(t, `{"message": "empty: A file or folder with this name already exists in this folder."}`, again.body)
 	require.JSONEq(t, `{"stored": 1}`,
 		s.sendForm("owner", "/files/upload/"+s.Project, nil, [][3]string{{"file", "n", "x"}}, "Accept",
 			"application/json").body)

@@ -31,7 +31,7 @@ func TestAProjectFromBeginningToEnd(t *testing.T) {
 	category := s.post("root", "/project/create", "type", "CATEGORY", "title", "Lab").made(t)
 	got := s.post("root", "/project/create/"+category, "type", "PROJECT", "title", "Lab")
 	require.Equal(t, http.StatusBadRequest, got.status)
-	require.Contains(t, got.body, "The title can&#39;t be that of the category.")
+	require.Contains(t, got.body, "The title must differ from that of the parent category.")
 	project := s.post("root", "/project/create/"+category, "type", "PROJECT", "title", "Rats", "description",
 		"All about <b>",
 		"readme", "# Rats\n<script>alert(1)</script>\n[x](javascript:alert(1)) **bold**\n\n| Sample | n "+
@@ -105,7 +105,7 @@ func TestMembersOnTheirPage(t *testing.T) {
 	require.NotContains(t, owner, "Leave", "the owner hands over first")
 	got := s.post("owner", "/project/members/update/"+s.Project, "user", s.Users["owner"], "role", string(state.Guest))
 	require.Equal(t, http.StatusConflict, got.status)
-	require.Contains(t, got.body, "Transfer the ownership instead")
+	require.Contains(t, got.body, "Transfer ownership instead")
 	require.Equal(t, http.StatusFound, s.post("owner", "/project/members/update/"+s.Project, "user", s.Users["guest"],
 		"role", string(state.Contributor)).status)
 	require.Equal(t, http.StatusFound,
@@ -171,7 +171,7 @@ func TestAdministratorsManageUsers(t *testing.T) {
 		"true", "is_active", "true").status)
 	got := s.post("root", "/kioscadmin/users/create", "username", "new one", "is_active", "true")
 	require.Equal(t, http.StatusBadRequest, got.status)
-	require.Contains(t, got.body, "A user name has 1 to 150 letters")
+	require.Contains(t, got.body, "A user name must have 1 to 150 letters")
 	got = s.post("root", "/kioscadmin/users/create", "username", "new", "name", "New One", "is_active", "true")
 	require.Equal(t, http.StatusOK, got.status, got.body)
 	password := regexp.MustCompile(`id="secret" value="([^"]+)"`).FindStringSubmatch(got.body)[1]
@@ -182,7 +182,7 @@ func TestAdministratorsManageUsers(t *testing.T) {
 		"Gone").status)
 	require.Equal(t, http.StatusFound, s.get("guest", "/").status, "deactivated: to the login")
 	require.Equal(t, http.StatusConflict, s.post("root", "/kioscadmin/users/update/"+s.Users["root"], "is_active",
-		"true").status, "the last superuser")
+		"true").status, "the last active superuser")
 	got = s.post("root", "/kioscadmin/users/password/"+s.Users["contributor"])
 	require.Equal(t, http.StatusOK, got.status)
 	require.Equal(t, http.StatusFound, s.get("contributor", "/").status, "logins end")

@@ -25,18 +25,18 @@ func TestTheTimelineOnItsPage(t *testing.T) {
 	got := s.get("guest", address)
 	require.Equal(t, http.StatusOK, got.status)
 	require.Contains(t, got.body, `start container <a href="/containers/detail/`+c+`">One &lt;1&gt;</a>`)
-	require.Contains(t, got.body, "start container One &lt;1&gt; has failed")
+	require.Contains(t, got.body, "start container One &lt;1&gt; failed")
 	require.Contains(t, got.body, `text-bg-danger">FAILED`)
-	require.Contains(t, s.get("guest", address+"?status=FAILED").body, "has failed")
-	require.NotContains(t, s.get("guest", address+"?find=owner").body, "has failed")
+	require.Contains(t, s.get("guest", address+"?status=FAILED").body, "&gt; failed")
+	require.NotContains(t, s.get("guest", address+"?find=owner").body, "&gt; failed")
 	for _, find := range []string{"START one", "contributor container", "container_"} {
-		require.Contains(t, s.get("guest", address+"?find="+url.QueryEscape(find)).body, "has failed", find)
+		require.Contains(t, s.get("guest", address+"?find="+url.QueryEscape(find)).body, "&gt; failed", find)
 	}
 	for range 15 {
 		require.Equal(t, http.StatusFound, s.post("owner", "/project/update/"+s.Project, "title", "Mice").status)
 	}
 	first := s.get("guest", address).body
-	require.NotContains(t, first, "has failed")
+	require.NotContains(t, first, "&gt; failed")
 	require.Contains(t, first, `href="`+address+`?before=`)
 	require.Equal(t, http.StatusNotFound, s.get("outsider", address).status)
 	require.Equal(t, http.StatusForbidden, s.get("owner", "/timeline/site").status)
@@ -69,11 +69,11 @@ func TestTheTimelineFindsWhatFailed(t *testing.T) {
 	}
 	failed := s.get("guest", address).body
 	require.Contains(t, failed, `start container <a href="/containers/detail/`+early)
-	require.Contains(t, failed, "container Early has failed. The process in the container ended with exit code 3 "+
-		"right after its start.")
+	require.Contains(t, failed, "container Early has failed. The app terminated with exit code 3 immediately after "+
+		"it started.")
 	require.Contains(t, failed, `container <a href="/containers/detail/`+late)
 	require.NotContains(t, failed, "start container Late")
-	require.Contains(t, failed, " has failed. The process in the container ended with exit code 3.")
+	require.Contains(t, failed, " has failed. The app terminated with exit code 3.")
 	require.NotContains(t, failed, well)
 	require.NotContains(t, s.get("guest", "/timeline/"+s.Project+"?status=OK").body, early)
 }

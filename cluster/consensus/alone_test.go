@@ -70,7 +70,7 @@ func TestServiceable_OfANodeThatStartsAlone(t *testing.T) {
 		require.NoError(t, os.WriteFile(mark, content, 0o600))
 		startAlone()
 		require.Eventually(t, func() bool { return l.LeaderlessFor() > time.Second }, patience, 10*time.Millisecond)
-		require.ErrorContains(t, l.Serviceable(), "may lack changes", name)
+		require.ErrorContains(t, l.Serviceable(), "may be missing committed changes", name)
 		l.end()
 	}
 	require.NoError(t, os.WriteFile(mark, whole, 0o600))

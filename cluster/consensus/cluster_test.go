@@ -422,7 +422,7 @@ func TestWithoutAMajorityReadsGoOnAndWritesAreRefused(t *testing.T) {
 	began := time.Now()
 	_, err = alone.Propose(context.Background(), node("n2", "n2"))
 	require.Equal(t, fault.Unavailable, fault.CodeOf(err))
-	require.ErrorContains(t, err, "nothing was changed")
+	require.ErrorContains(t, err, "Nothing was changed")
 	require.Less(t, time.Since(began), 7*time.Second)
 	require.NoError(t, alone.store.View(func(tx *state.Tx) error {
 		_, there, err := tx.Node("n1")
@@ -532,7 +532,7 @@ func TestEachCommandCountsOnce(t *testing.T) {
 }
 
 // unsure503 is the one answer after which a change may have been made or not.
-const unsure503 = "The change was not confirmed in time. Look whether it was made before you try again."
+const unsure503 = "The change was not confirmed in time. Check whether it was applied before you try again."
 
 func TestLeadershipIsHandedOver(t *testing.T) {
 	t.Parallel()

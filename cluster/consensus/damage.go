@@ -14,9 +14,9 @@ import (
 
 // ErrLost says that a node has lost what it had confirmed to others, or can't read it any more. It must not vote: with
 // its vote the others could elect a leader that has never heard of confirmed changes.
-var ErrLost = errors.New("this manager can't go on with its data, and deleting single files of it could undo " +
-	"confirmed changes. If other managers are left, remove this one with \"kiosc node rm NAME\" on one of them, " +
-	"empty its data directory, and join it anew; if it was the only one, restore a backup into an empty directory")
+var ErrLost = errors.New("this manager's data is unusable, and deleting individual files could undo committed " +
+	"changes. If other managers remain, run \"kiosc node rm NAME\" on one of them, empty this manager's data " +
+	"directory, and join it again. If it was the only manager, restore a backup into an empty directory")
 
 // damaged is ErrLost with the file that can't be read.
 func damaged(file string, cause any) error {
@@ -64,7 +64,7 @@ func passing(err error) bool {
 	return errors.As(err, &errno) && errno != syscall.EIO && errno != syscall.ENOENT
 }
 
-var errPages = errors.New("its pages don't belong together")
+var errPages = errors.New("its pages are inconsistent")
 
 // checkPages goes to every key, by the way that a search takes.
 func checkPages(tx *bolt.Tx) error {

@@ -83,8 +83,8 @@ func TestOpen_RefusesWhatHasLostEntries(t *testing.T) {
 		says   string
 	}{
 		"all gone":              {boltdb, gone(""), "raft has no Raft log"},
-		"log gone":              {boltdb, gone("raft.db"), "is gone"},
-		"log emptied":           {boltdb, cut(0, "raft.db"), "is gone"},
+		"log gone":              {boltdb, gone("raft.db"), "is missing"},
+		"log emptied":           {boltdb, cut(0, "raft.db"), "is missing"},
 		"log without its end":   {boltdb, cut(0.1, "raft.db"), "raft.db is damaged"},
 		"log without its begin": {boltdb, scratch("raft.db", 0, 2), "raft.db is damaged"},
 		"pages 2 to 40":         {boltdb, scratch("raft.db", 2, 39), "raft.db is damaged"}, // of which some are in use
@@ -92,7 +92,7 @@ func TestOpen_RefusesWhatHasLostEntries(t *testing.T) {
 		"snapshot cut":          {boltdb, cut(0.5, "snapshots/*/state.bin"), "snapshots/"},
 		"snapshot scratched":    {boltdb, scratch("snapshots/*/state.bin", 3, 1), "snapshots/"},
 		"snapshot's head cut":   {boltdb, cut(0.5, "snapshots/*/meta.json"), "snapshots is damaged"},
-		"wal gone":              {wal, gone("wal"), "is gone"},
+		"wal gone":              {wal, gone("wal"), "is missing"},
 		"segment gone":          {wal, gone("wal/*.wal"), "wal is damaged"},
 		"segment emptied":       {wal, cut(0, "wal/*.wal"), "wal is damaged"},
 		"segment cut":           {wal, cut(0.0005, "wal/*.wal"), "wal is damaged"},
@@ -126,7 +126,7 @@ func TestOpen_RefusesAnOlderLog(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "raft.db"), older, 0o600))
 	_, err = open(t, dir, false)
 	require.ErrorIs(t, err, consensus.ErrLost)
-	require.ErrorContains(t, err, "was confirmed")
+	require.ErrorContains(t, err, "was committed")
 }
 
 // TestOpen_OfANodeThatJoins has one start again before it has heard of a leader, and lose its log afterwards.

@@ -27,7 +27,7 @@ type disk struct {
 
 func openDisk(dir string, kind LogKind, store *state.Store, failure *failure, logger Logger) (*disk, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("making the Raft directory: %w", err)
+		return nil, fmt.Errorf("creating the Raft directory: %w", err)
 	}
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, keptSnapshots, newLogger(logger))
 	if err != nil {
@@ -70,9 +70,9 @@ func (d *disk) check() (fresh bool, err error) {
 	case term == 0 && end == 0 && d.mark.index == 0:
 		return true, nil
 	case term == 0:
-		return false, fmt.Errorf("the Raft log in %s is gone; %w", d.dir, ErrLost)
+		return false, fmt.Errorf("the Raft log in %s is missing; %w", d.dir, ErrLost)
 	case end < d.mark.index:
-		return false, damaged(d.log.path, fmt.Sprintf("it ends with entry %d, although entry %d was confirmed", end,
+		return false, damaged(d.log.path, fmt.Sprintf("it ends at entry %d, but entry %d was committed", end,
 			d.mark.index))
 	}
 	return false, nil
@@ -97,7 +97,7 @@ func (d *disk) resume(f *fsm, self string) (sure bool, err error) {
 	}
 	if first, err := d.log.FirstIndex(); err != nil || first > d.from()+1 {
 		return false, cmp.Or(err, damaged(d.snapshotDir(),
-			fmt.Sprintf("there is none of entry %d, and the log begins behind it", first-1)))
+			fmt.Sprintf("the snapshot at entry %d is missing, and the log starts after it", first-1)))
 	}
 	sure = d.mark.known && d.mark.index >= d.from()
 	var batch []*raft.Log
@@ -108,7 +108,7 @@ func (d *disk) resume(f *fsm, self string) (sure bool, err error) {
 		case err != nil:
 			return false, err
 		case entry.Index != i:
-			return false, damaged(d.log.path, fmt.Sprintf("entry %d says that it is entry %d", i, entry.Index))
+			return false, damaged(d.log.path, fmt.Sprintf("entry %d has the index %d", i, entry.Index))
 		case i > d.mark.index:
 			// An older kiosc keeps no mark. Where one has run since, it has described itself in the log.
 			sure = sure && !describes(entry, self)

@@ -12,10 +12,10 @@ import (
 const applyAgain = time.Second
 
 var (
-	errFull = fault.New(fault.Unavailable, "The disk of this manager is full; nothing was changed. Make room "+
-		"on it, or use another manager.")
-	errFullUnsure = fault.New(fault.Unavailable, "The disk of this manager is full, so that the change was not "+
-		"confirmed here. Look at another manager whether it was made before you try again.")
+	errFull = fault.New(fault.Unavailable, "Nothing was changed, because this manager's disk is full. Free up disk "+
+		"space, or use another manager.")
+	errFullUnsure = fault.New(fault.Unavailable, "The change could not be confirmed, because this manager's disk is "+
+		"full. Check on another manager whether it was applied before you try again.")
 )
 
 // writes is how the last write to the node's disk has ended.

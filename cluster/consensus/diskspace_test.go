@@ -20,11 +20,11 @@ func TestFullDisk_OfALeader(t *testing.T) {
 	began := time.Now()
 	_, err := full.Propose(t.Context(), node("n1", "n1"))
 	require.Equal(t, fault.Unavailable, fault.CodeOf(err))
-	require.ErrorContains(t, err, "The disk of this manager is full")
+	require.ErrorContains(t, err, "this manager's disk is full")
 	_, err = full.Propose(t.Context(), node("n2", "n2"))
-	require.ErrorContains(t, err, "nothing was changed")
+	require.ErrorContains(t, err, "Nothing was changed")
 	require.Less(t, time.Since(began), patience/10, "it is said at once")
-	require.ErrorContains(t, full.Snapshot(), "no room for a snapshot")
+	require.ErrorContains(t, full.Snapshot(), "not enough disk space for a snapshot")
 
 	var others []*member
 	for _, m := range all {
@@ -58,7 +58,7 @@ func TestFullDisk_OfTheOnlyNode(t *testing.T) {
 	for range 3 {
 		began := time.Now()
 		_, err := full.Propose(t.Context(), node("n1", "n1"))
-		require.ErrorContains(t, err, "The disk of this manager is full")
+		require.ErrorContains(t, err, "this manager's disk is full")
 		require.Less(t, time.Since(began), patience/10)
 	}
 	full.full.Store(false)

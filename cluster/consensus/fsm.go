@@ -92,7 +92,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, err
 	}
 	if err := f.room(snap.Size()); err != nil {
-		return nil, errors.Join(fmt.Errorf("there is no room for a snapshot of %d MiB: %w", snap.Size()>>20, err),
+		return nil, errors.Join(fmt.Errorf("not enough disk space for a snapshot of %d MiB: %w", snap.Size()>>20, err),
 			snap.Close())
 	}
 	return snapshot{snap}, nil

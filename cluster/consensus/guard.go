@@ -133,7 +133,7 @@ func (l *guardedLog) Set(key, value []byte) error {
 }
 
 // errNoTerm says that a node can't take part in an election, nor follow a new leader.
-var errNoTerm = errors.New("the Raft term could not be stored")
+var errNoTerm = errors.New("cannot store the Raft term")
 
 func (l *guardedLog) SetUint64(key []byte, value uint64) error {
 	return l.guard(func() error {

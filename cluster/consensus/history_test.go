@@ -97,7 +97,7 @@ func (h *history) client(ctx context.Context, number int, m *member, write write
 			switch {
 			case err == nil:
 				mine = map[string]bool{value: true}
-			case !strings.Contains(err.Error(), "nothing was changed"):
+			case !strings.Contains(err.Error(), "Nothing was changed"):
 				mine[value] = true // it may come yet
 			}
 			h.local(m, own, mine)
@@ -128,7 +128,7 @@ func (h *history) write(number int, m *member, key, value string, write writer) 
 	switch {
 	case err == nil:
 		h.acked++
-	case strings.Contains(err.Error(), "nothing was changed"):
+	case strings.Contains(err.Error(), "Nothing was changed"):
 		h.refusals++
 		return // the checker proves it: were it there, a read would see a value that nobody has written
 	default:

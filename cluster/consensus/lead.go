@@ -168,7 +168,7 @@ func (n *Node) lead(ctx context.Context, f func(ctx context.Context)) (stop func
 		wait, cancel := context.WithTimeout(ctx, barrierTimeout)
 		defer cancel()
 		if err := n.Sync(wait); err != nil {
-			n.logger.Warn("leadership was lost before it began", "error", err)
+			n.logger.Warn("lost leadership before catching up", "error", err)
 			return
 		}
 		if ctx.Err() == nil {

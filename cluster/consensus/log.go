@@ -57,10 +57,10 @@ func HasLog(dir string) bool {
 // empty log: it may have had one, and have lost it.
 func PrepareJoin(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("making the Raft directory: %w", err)
+		return fmt.Errorf("creating the Raft directory: %w", err)
 	}
 	if HasLog(dir) {
-		return fmt.Errorf("the directory %s has a Raft log already", dir)
+		return fmt.Errorf("the directory %s already contains a Raft log", dir)
 	}
 	if err := errors.Join(os.WriteFile(filepath.Join(dir, joiningFile), nil, 0o600), syncDir(dir)); err != nil {
 		return fmt.Errorf("preparing the Raft directory: %w", err)
@@ -90,7 +90,8 @@ func syncDir(path string) error {
 func openLog(dir string, kind LogKind, failure *failure) (*guardedLog, error) {
 	switch bolt, wal := exists(filepath.Join(dir, boltFile)), exists(filepath.Join(dir, walDir)); {
 	case bolt && wal:
-		return nil, fmt.Errorf("%s has two Raft logs, %s and %s; move away the one that this manager did not use last",
+		return nil, fmt.Errorf("%s contains two Raft logs, %s and %s; move the one that this manager did not use "+
+			"last out of the directory",
 			dir, boltFile, walDir)
 	case bolt:
 		kind = LogBolt
@@ -103,7 +104,7 @@ func openLog(dir string, kind LogKind, failure *failure) (*guardedLog, error) {
 		open, path = openWAL, filepath.Join(dir, walDir)
 	case LogBolt, "":
 	default:
-		return nil, fmt.Errorf("the Raft log %q is neither %s nor %s", kind, LogBolt, LogWAL)
+		return nil, fmt.Errorf("unknown Raft log type %q; use %s or %s", kind, LogBolt, LogWAL)
 	}
 	log := &guardedLog{
 		dir:     dir,
@@ -141,7 +142,7 @@ func openBolt(path string) (logStore, error) {
 
 func openWAL(dir string) (logStore, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("making the directory of the Raft log: %w", err)
+		return nil, fmt.Errorf("creating the Raft log directory: %w", err)
 	}
 	if err := checkBolt(filepath.Join(dir, metadb.FileName)); err != nil {
 		return nil, err

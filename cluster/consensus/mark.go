@@ -44,10 +44,10 @@ type mark struct {
 func openMark(dir string, logger *slog.Logger) (*mark, error) {
 	file, err := os.OpenFile(filepath.Join(dir, markFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("opening the mark of the Raft log: %w", err)
+		return nil, fmt.Errorf("opening the Raft applied-index file: %w", err)
 	}
 	if err := syncDir(dir); err != nil {
-		return nil, errors.Join(fmt.Errorf("making the mark of the Raft log: %w", err), file.Close())
+		return nil, errors.Join(fmt.Errorf("creating the Raft applied-index file: %w", err), file.Close())
 	}
 	m := &mark{
 		file:   file,
@@ -102,8 +102,8 @@ func (m *mark) write(forGood bool) {
 	if err != nil {
 		// An old mark would bring back rights that were taken away since.
 		m.known = false
-		m.logger.Error("how far the Raft log is applied could not be noted; after a start without a majority this "+
-			"manager won't serve",
+		m.logger.Error("cannot save the applied Raft index; after a restart, this manager will not serve requests "+
+			"without a quorum",
 			"error", errors.Join(err, os.Remove(m.file.Name())))
 		return
 	}
@@ -124,7 +124,7 @@ func (m *mark) run() {
 			return
 		}
 		if err := m.sync(); err != nil {
-			m.logger.Warn("how far the Raft log is applied could not be synced", "error", err)
+			m.logger.Warn("cannot sync the applied Raft index to disk", "error", err)
 		}
 		select {
 		case <-time.After(syncEvery):

@@ -83,7 +83,7 @@ func awaitTransfer(ctx context.Context, future raft.Future) error {
 	select {
 	case err := <-done:
 		if err != nil {
-			return fmt.Errorf("handing the leadership over: %w", err)
+			return fmt.Errorf("transferring leadership: %w", err)
 		}
 		return nil
 	case <-ctx.Done():

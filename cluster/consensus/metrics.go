@@ -13,8 +13,8 @@ import (
 
 func newProposed() *prometheus.HistogramVec {
 	proposed := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "kiosc_raft_proposal_seconds",
-		Help: "Time from a change's proposal on this manager until it was applied here, or failed; refused are " +
-			"those that a rule forbade.",
+		Help: "Time from proposing a change on this manager until it is applied locally or fails. The result " +
+			"\"refused\" means that validation rejected the change.",
 		Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 15}}, []string{"result"})
 	for _, result := range []string{"applied", "refused", "failed"} {
 		proposed.WithLabelValues(result)
@@ -24,14 +24,13 @@ func newProposed() *prometheus.HistogramVec {
 
 func newCommitted() prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{Name: "kiosc_raft_commit_seconds",
-		Help: "On the leader: time from a change's way into the log until a majority had stored it, and it was " +
-			"applied there.",
+		Help:    "Time on the leader from appending a change to the log until it is committed and applied.",
 		Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 15}})
 }
 
 func newLeaderChanges() prometheus.Counter {
 	return prometheus.NewCounter(prometheus.CounterOpts{Name: "kiosc_raft_leader_changes_total",
-		Help: "How often this manager has come to know another leader."})
+		Help: "Number of leader changes seen by this manager."})
 }
 
 // note counts a proposal that has ended.
@@ -59,30 +58,32 @@ func (n *Node) Collectors() []prometheus.Collector {
 		return 0
 	}
 	return []prometheus.Collector{n.proposed, n.committed, n.leaders.changes, kept{n},
-		gauge("kiosc_raft_leading", "1 where this manager leads.", func() float64 { return flag(n.Leading()) }),
-		gauge("kiosc_raft_leader_known", "1 where this manager knows of a leader; without one nothing can be "+
-			"changed.", func() float64 { return flag(n.Leader() != "") }),
-		gauge("kiosc_raft_term", "The Raft term that this manager is in.", func() float64 { return float64(n.Term()) }),
-		gauge("kiosc_raft_applied_index", "The last entry of the Raft log that is part of this manager's "+
-			"state.", func() float64 { return float64(n.Status().Applied) }),
-		gauge("kiosc_raft_last_index", "The last entry of this manager's Raft log.", func() float64 {
+		gauge("kiosc_raft_leading", "1 if this manager is the leader.", func() float64 { return flag(n.Leading()) }),
+		gauge("kiosc_raft_leader_known", "1 if this manager knows the leader. Writes require a "+
+			"leader.", func() float64 { return flag(n.Leader() != "") }),
+		gauge("kiosc_raft_term", "Current Raft term of this manager.", func() float64 { return float64(n.Term()) }),
+		gauge("kiosc_raft_applied_index", "Index of the last Raft log entry that this manager has "+
+			"applied.", func() float64 { return float64(n.Status().Applied) }),
+		gauge("kiosc_raft_last_index", "Index of the last entry in this manager's Raft log.", func() float64 {
 			return float64(n.Status().Last)
 		}),
-		gauge("kiosc_raft_proposals", "Changes that wait on this manager to be applied.", func() float64 {
+		gauge("kiosc_raft_proposals", "Number of proposals on this manager that are waiting to be "+
+			"applied.", func() float64 {
 			return float64(len(n.proposals))
 		}),
-		gauge("kiosc_raft_proposals_limit", "How many changes may wait on this manager; further ones are refused.",
+		gauge("kiosc_raft_proposals_limit", "Maximum number of pending proposals on this manager. Further proposals "+
+			"are rejected.",
 			func() float64 { return maxProposals }),
 	}
 }
 
 var (
-	snapshotAt = prometheus.NewDesc("kiosc_raft_snapshot_timestamp_seconds", "When the newest snapshot of the state "+
-		"was taken or received; 0 for never.", nil, nil)
-	snapshotIndex = prometheus.NewDesc("kiosc_raft_snapshot_index", "The last entry of the Raft log that is part of "+
-		"the newest snapshot.", nil, nil)
-	snapshotSize = prometheus.NewDesc("kiosc_raft_snapshot_size_bytes", "Size of the newest snapshot.", nil, nil)
-	logSize      = prometheus.NewDesc("kiosc_raft_log_size_bytes", "Size of the Raft log's files.", nil, nil)
+	snapshotAt = prometheus.NewDesc("kiosc_raft_snapshot_timestamp_seconds", "Time when the latest state snapshot "+
+		"was taken or received; 0 if there is none.", nil, nil)
+	snapshotIndex = prometheus.NewDesc("kiosc_raft_snapshot_index", "Index of the last Raft log entry in the latest "+
+		"snapshot.", nil, nil)
+	snapshotSize = prometheus.NewDesc("kiosc_raft_snapshot_size_bytes", "Size of the latest snapshot.", nil, nil)
+	logSize      = prometheus.NewDesc("kiosc_raft_log_size_bytes", "Size of the Raft log on disk.", nil, nil)
 )
 
 // kept are metrics of what the node has on disk.
@@ -100,7 +101,7 @@ func (k kept) Collect(to chan<- prometheus.Metric) {
 	newest, at, err := k.snapshots.newest()
 	size, sizeErr := sizeOf(k.log.path)
 	if err := errors.Join(err, sizeErr); err != nil {
-		k.logger.Warn("the Raft directory can't be read for the metrics", "error", err)
+		k.logger.Warn("cannot read the Raft directory for metrics", "error", err)
 		return
 	}
 	for d, v := range map[*prometheus.Desc]float64{

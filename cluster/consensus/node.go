@@ -147,7 +147,7 @@ func (n *Node) start(cfg Config, rc *raft.Config, d *disk) error {
 	if fresh && cfg.Bootstrap {
 		servers := raft.Configuration{Servers: []raft.Server{{ID: rc.LocalID, Address: n.transport.LocalAddr()}}}
 		if err := raft.BootstrapCluster(rc, d.log, d.log, d.snapshots, n.transport, servers); err != nil {
-			return fmt.Errorf("making a cluster of one: %w", err)
+			return fmt.Errorf("bootstrapping a single-node cluster: %w", err)
 		}
 	} else if fresh && !exists(filepath.Join(cfg.Dir, joiningFile)) {
 		return fmt.Errorf("%s has no Raft log, although this manager is part of a cluster; %w", cfg.Dir, ErrLost)
@@ -178,7 +178,7 @@ func (n *Node) start(cfg Config, rc *raft.Config, d *disk) error {
 	n.transport.started(n.raft)
 	n.leaders.observe(n.raft)
 	if err := n.leadAlone(rc); err != nil {
-		n.logger.Warn("this manager leads a moment later than it could", "error", err)
+		n.logger.Warn("cannot speed up the single-node election", "error", err)
 	}
 	if cfg.NoCommitHints {
 		close(n.commits.done)

@@ -37,18 +37,18 @@ type Forwarder interface {
 }
 
 // ErrNotTaken says that a command is not in the log and won't be.
-var ErrNotTaken = errors.New("the command was not taken by a leader")
+var ErrNotTaken = errors.New("no leader accepted the command")
 
 // ErrTooEarly refuses a command of a feature level that the cluster has not reached.
-var ErrTooEarly = fault.New(fault.Unavailable, "This is possible once all managers have the new version of Kiosc; "+
-	"nothing was changed. \"kiosc cluster status\" shows their versions.")
+var ErrTooEarly = fault.New(fault.Unavailable, "Nothing was changed, because this feature requires the new version "+
+	"of Kiosc on all managers. \"kiosc cluster status\" shows their versions.")
 
 var (
-	errBusy = fault.New(fault.Unavailable, "Kiosc has too much to write at the moment; nothing was changed. Try "+
-		"again in a few seconds.")
-	errNoLeader = fault.New(fault.Unavailable, "No leader is elected at the moment; nothing was changed. Try again "+
-		"in a few seconds.")
-	errUnsure = fault.New(fault.Unavailable, "The change was not confirmed in time. Look whether it was made "+
+	errBusy = fault.New(fault.Unavailable, "Nothing was changed, because too many writes are pending. Try again in a "+
+		"few seconds.")
+	errNoLeader = fault.New(fault.Unavailable, "Nothing was changed, because the cluster has no leader. Try again in "+
+		"a few seconds.")
+	errUnsure = fault.New(fault.Unavailable, "The change was not confirmed in time. Check whether it was applied "+
 		"before you try again.")
 )
 
@@ -124,10 +124,10 @@ func (n *Node) Sync(ctx context.Context) error {
 func (n *Node) CaughtUp() bool { return n.caughtUp.Load() }
 
 var (
-	errStarting = fault.New(fault.Unavailable, "This manager has been started and has not caught up with its cluster "+
+	errStarting = fault.New(fault.Unavailable, "This manager has just started and has not caught up with the cluster "+
 		"yet. Try again in a few seconds.")
-	errDoubtful = fault.New(fault.Unavailable, "This manager has been started without a majority of the managers. "+
-		"Its disk may lack changes that were confirmed, so it serves nothing before it is in touch with a leader.")
+	errDoubtful = fault.New(fault.Unavailable, "This manager started without a quorum, and its data may be missing "+
+		"committed changes. It will serve requests after it connects to a leader.")
 )
 
 // Serviceable is nil where apps and pages can be served from this node's state, to those who have access already.

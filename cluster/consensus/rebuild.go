@@ -28,13 +28,13 @@ func Seed(dir string, store *state.Store, member Member, index, term uint64) (er
 	}
 	defer func() { err = errors.Join(err, d.close()) }()
 	if fresh, err := d.check(); err != nil || !fresh {
-		return errors.Join(err, errors.New("the directory has a Raft log already"))
+		return errors.Join(err, errors.New("the directory already contains a Raft log"))
 	}
 	_, transport := raft.NewInmemTransport(raft.ServerAddress(member.Address))
 	defer transport.Close()
 	sink, err := d.snapshots.Create(raft.SnapshotVersionMax, index, term, onlyMember(member), index, transport)
 	if err != nil {
-		return fmt.Errorf("making the first snapshot: %w", err)
+		return fmt.Errorf("creating the initial snapshot: %w", err)
 	}
 	snap, err := store.Snapshot()
 	if err != nil {

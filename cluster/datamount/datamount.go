@@ -20,7 +20,8 @@ type Source string
 // MaxSource is how long a source may be, in bytes.
 const MaxSource = 1024
 
-var errSource = errors.New("write a directory as /srv/data, and an NFS export as nfs.example.org:/export/data")
+var errSource = errors.New("specify a directory such as /srv/data, or an NFS export such as " +
+	"nfs.example.org:/export/data")
 
 // export matches a server, and a path on it.
 var export = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9.-]*|\[[0-9A-Fa-f:.]+\]):(/.*)$`)
@@ -45,7 +46,7 @@ func ParseAllowed(text string) (Source, error) {
 		return "", err
 	}
 	if dir := s.System(); dir != "" {
-		return "", fmt.Errorf("apps can't have %s, because %s is the system's", s, dir)
+		return "", fmt.Errorf("%s cannot be mounted in apps, because %s is a system directory", s, dir)
 	}
 	return s, nil
 }
@@ -95,7 +96,7 @@ func CheckOptions(text string) error {
 	for option := range strings.SplitSeq(text, ",") {
 		name, value, _ := strings.Cut(option, "=")
 		if !slices.Contains(options, name) || !optionValue.MatchString(value) {
-			return fmt.Errorf("%q is no option for speaking with an NFS server; write them as vers=4.2,hard", option)
+			return fmt.Errorf("%q is not a supported NFS mount option; use options such as vers=4.2,hard", option)
 		}
 	}
 	return nil

@@ -53,7 +53,7 @@ func TestAppsNeverGetTheSystem(t *testing.T) {
 	for _, dir := range []string{"/", "/proc", "/sys/fs", "/dev/shm", "/run/docker.sock", "/var/run", "/var",
 		"/var/lib", "/var/lib/docker/volumes", "/etc", "/boot", "/var/lib/kiosc", "/usr/bin", "/srv/../etc"} {
 		_, err := datamount.ParseAllowed(dir)
-		require.ErrorContains(t, err, "is the system's", dir)
+		require.ErrorContains(t, err, "is a system directory", dir)
 	}
 	for _, dir := range []string{"/srv", "/data", "/var/data", "/home/ana/data", "/etcetera", "nfs:/etc", "nfs:/"} {
 		_, err := datamount.ParseAllowed(dir)

@@ -72,7 +72,7 @@ func CodeOf(err error) Code {
 type Fields map[string][]msg.Text
 
 // CorrectFields is the message of an error that says the rest by its Fields.
-const CorrectFields = "Please correct the marked fields."
+const CorrectFields = "Correct the highlighted fields."
 
 // Field is an error of what was entered in one field.
 func Field(name string, text msg.Text) error { return Fields{name: {text}}.Err() }

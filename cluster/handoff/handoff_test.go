@@ -229,7 +229,7 @@ func TestAnInvitationThatIsOver(t *testing.T) {
 	require.NotErrorIs(t, err, io.EOF)
 	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 	_, err = handoff.Connect(t.Context(), p.invitation.Offer)
-	require.ErrorContains(t, err, "doesn't answer")
+	require.ErrorContains(t, err, "does not respond")
 }
 
 // TestADialThatIsGivenUp leaves nothing behind, at whatever moment that is.
@@ -306,12 +306,12 @@ func TestAnAgentTrustsNoPath(t *testing.T) {
 		"nothing is there": {func(_ *testing.T, o *wire.HandoffOffer) { o.Path += "x" }, "share its directory"},
 		"another user's": {func(t *testing.T, o *wire.HandoffOffer) {
 			require.NoError(t, os.Lchown(o.Path, 12345, -1))
-		}, "belongs to user 12345"},
+		}, "is owned by user 12345"},
 		"a directory for all": {func(t *testing.T, o *wire.HandoffOffer) {
 			require.NoError(t, os.Chmod(filepath.Dir(o.Path), 0o777))
-		}, "can write to"},
+		}, "is writable by"},
 		"another user listens": {func(_ *testing.T, o *wire.HandoffOffer) { o.User = 12345 },
-			"user 0 listens on the manager's socket"},
+			"socket runs as user 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			offer := listen(t).Invite().Offer

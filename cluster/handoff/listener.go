@@ -46,7 +46,7 @@ type Listener struct {
 func Listen(path string) (*Listener, error) {
 	id, err := boot()
 	if err != nil {
-		return nil, fmt.Errorf("finding out which machine this is: %w", err)
+		return nil, fmt.Errorf("identifying this machine: %w", err)
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

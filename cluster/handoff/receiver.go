@@ -20,7 +20,7 @@ import (
 const maxPacket = 32 << 10
 
 // ErrEnded says that no connection can be handed over at the moment. Another way may lead to the app.
-var ErrEnded = errors.New("no socket was handed over")
+var ErrEnded = errors.New("no socket was received")
 
 // receive reads a message that comes without a socket.
 func receive[T any](conn *net.UnixConn) (msg T, err error) {

@@ -35,7 +35,7 @@ type Sender struct {
 // Connect goes to the manager that has made an offer. The error is a clause for people.
 func Connect(ctx context.Context, offer *wire.HandoffOffer) (*Sender, error) {
 	if here, err := boot(); err != nil {
-		return nil, fmt.Errorf("the agent can't tell which machine it runs on: %w", err)
+		return nil, fmt.Errorf("the agent cannot identify its machine: %w", err)
 	} else if here != offer.Boot {
 		return nil, ErrElsewhere
 	}
@@ -45,7 +45,7 @@ func Connect(ctx context.Context, offer *wire.HandoffOffer) (*Sender, error) {
 	dialer := net.Dialer{Timeout: helloTimeout}
 	conn, err := dialer.DialContext(ctx, network, offer.Path)
 	if err != nil {
-		return nil, fmt.Errorf("the agent can't connect to the manager's socket: %w", err)
+		return nil, fmt.Errorf("the agent cannot connect to the manager's socket: %w", err)
 	}
 	socket := conn.(*net.UnixConn)
 	if err := hello(socket, offer); err != nil {
@@ -61,17 +61,17 @@ func checkPath(offer *wire.HandoffOffer) error {
 	for _, path := range []string{dir, offer.Path} {
 		info, err := os.Lstat(path)
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
-			return fmt.Errorf("the agent doesn't see the manager's socket %s; share its directory with the agent",
+			return fmt.Errorf("the agent cannot find the manager's socket %s; share its directory with the agent",
 				offer.Path)
 		} else if err != nil {
-			return fmt.Errorf("looking for the manager's socket: %w", err)
+			return fmt.Errorf("checking the manager's socket: %w", err)
 		}
 		owner := int(info.Sys().(*syscall.Stat_t).Uid)
 		if owner != offer.User && owner != 0 {
-			return fmt.Errorf("%s belongs to user %d and not to the manager's, %d", path, owner, offer.User)
+			return fmt.Errorf("%s is owned by user %d instead of the manager's user %d", path, owner, offer.User)
 		}
 		if path == dir && info.Mode().Perm()&0o022 != 0 {
-			return fmt.Errorf("others than the manager's user can write to %s", dir)
+			return fmt.Errorf("%s is writable by users other than the manager's", dir)
 		}
 	}
 	return nil
@@ -89,24 +89,25 @@ func hello(conn *net.UnixConn, offer *wire.HandoffOffer) error {
 		peer, credErr = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
 	})
 	if err = errors.Join(err, credErr); err != nil {
-		return fmt.Errorf("finding out who has the manager's socket: %w", err)
+		return fmt.Errorf("reading the credentials of the manager's socket: %w", err)
 	}
 	if int(peer.Uid) != offer.User {
-		return fmt.Errorf("user %d listens on the manager's socket, and not the manager's, %d", peer.Uid, offer.User)
+		return fmt.Errorf("the process listening on the manager's socket runs as user %d instead of the manager's "+
+			"user %d", peer.Uid, offer.User)
 	}
 	conn.SetDeadline(time.Now().Add(helloTimeout))
 	if err := wire.Write(conn, &wire.HandoffHello{Secret: offer.Secret}); err != nil {
 		return err
 	}
 	if _, err := receive[*wire.HandoffHello](conn); err != nil {
-		return fmt.Errorf("the manager doesn't answer on its socket: %w", err)
+		return fmt.Errorf("the manager does not respond on its socket: %w", err)
 	}
 	conn.SetDeadline(time.Time{})
 	return nil
 }
 
 // errDone is why a manager's request ends in order.
-var errDone = errors.New("the manager is done with the connection")
+var errDone = errors.New("the manager closed the connection")
 
 // SendFunc hands over what a request has led to: a connection, which it takes, or none and what is wrong. The socket is
 // nil where the manager didn't get any.

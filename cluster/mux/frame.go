@@ -42,7 +42,7 @@ func (h head) append(b []byte) []byte {
 // parseHead reads a head from exactly headSize bytes.
 func parseHead(b []byte) (head, error) {
 	if b[0] != 0 || b[1] > typeGoAway {
-		return head{}, fmt.Errorf("%w: a frame begins with %x", ErrProtocol, b[:headSize])
+		return head{}, fmt.Errorf("%w: invalid frame header %x", ErrProtocol, b[:headSize])
 	}
 	return head{
 		kind:   b[1],

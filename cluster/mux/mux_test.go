@@ -313,7 +313,7 @@ func TestSilentPeerIsNoticed(t *testing.T) {
 	select {
 	case err := <-st:
 		require.ErrorIs(t, err, ErrClosed)
-		require.ErrorContains(t, err, "no sign of life")
+		require.ErrorContains(t, err, "keepalive timeout")
 	case <-time.After(patience):
 		t.Fatal("nobody notices")
 	}

@@ -43,7 +43,7 @@ func (s *Session) pinged(h head) {
 
 func (s *Session) leaves(h head) error {
 	if h.length != 0 {
-		return fmt.Errorf("the other side leaves for the reason %d", h.length)
+		return fmt.Errorf("the peer closed the session with error code %d", h.length)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,7 +97,7 @@ func (s *Session) streamOf(h head) (*Stream, error) {
 		return st, nil
 	}
 	if st != nil || h.stream == 0 || h.stream&1 == s.odd {
-		return nil, fmt.Errorf("%w: it opens stream %d", ErrProtocol, h.stream)
+		return nil, fmt.Errorf("%w: unexpected stream ID %d", ErrProtocol, h.stream)
 	}
 	st = newStream(s, h.stream)
 	select {

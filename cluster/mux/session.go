@@ -16,9 +16,9 @@ var (
 	// ErrClosed says that the session has ended, by either side or because the connection failed.
 	ErrClosed = errors.New("the session is closed")
 	// ErrReset says that the other side has reset the stream, or refused it.
-	ErrReset = errors.New("the other side has aborted the stream")
+	ErrReset = errors.New("the peer reset the stream")
 	// ErrProtocol says that the other side has broken the protocol.
-	ErrProtocol = errors.New("the other side breaks the protocol")
+	ErrProtocol = errors.New("the peer violated the protocol")
 )
 
 // Config has the limits of a session. All must be set.
@@ -93,7 +93,7 @@ func begin(conn net.Conn, config Config, odd uint32) *Session {
 		defer close(s.received)
 		err := s.receive()
 		if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
-			err = errors.New("by the other side")
+			err = errors.New("the peer disconnected")
 		}
 		s.fail(fmt.Errorf("%w: %w", ErrClosed, err))
 	})
@@ -117,10 +117,10 @@ func (s *Session) Open(ctx context.Context) (*Stream, error) {
 		return nil, s.err
 	case s.goneAway:
 		<-s.slots
-		return nil, fmt.Errorf("%w: the other side takes no more streams", ErrClosed)
+		return nil, fmt.Errorf("%w: the peer accepts no more streams", ErrClosed)
 	case s.next > math.MaxUint32-2:
 		<-s.slots
-		return nil, fmt.Errorf("%w: its streams are used up", ErrClosed)
+		return nil, fmt.Errorf("%w: stream IDs are exhausted", ErrClosed)
 	}
 	st := newStream(s, s.next)
 	s.next += 2
@@ -230,7 +230,7 @@ func (s *Session) keepAlive() {
 		err := s.Ping(ctx)
 		cancel()
 		if errors.Is(err, context.DeadlineExceeded) {
-			s.fail(fmt.Errorf("%w: no sign of life from the other side", ErrClosed))
+			s.fail(fmt.Errorf("%w: keepalive timeout", ErrClosed))
 		}
 		if err != nil {
 			return
@@ -240,7 +240,7 @@ func (s *Session) keepAlive() {
 			s.far.Store(false)
 		}
 		if s.ignored() {
-			s.fail(fmt.Errorf("%w: the other side accepts no streams", ErrClosed))
+			s.fail(fmt.Errorf("%w: the peer accepts no streams", ErrClosed))
 			return
 		}
 		select {

@@ -353,7 +353,7 @@ func (st *Stream) use(n int) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if n > st.window {
-		return fmt.Errorf("%w: %d bytes more than may come on stream %d", ErrProtocol, n-st.window, st.id)
+		return fmt.Errorf("%w: %d bytes exceed the window of stream %d", ErrProtocol, n-st.window, st.id)
 	}
 	st.window -= n
 	return nil
@@ -378,7 +378,7 @@ func (st *Stream) widened(more uint32) error {
 	defer st.mu.Unlock()
 	st.credit += int64(more)
 	if st.credit > 1<<31 {
-		return fmt.Errorf("%w: a window of %d bytes", ErrProtocol, st.credit)
+		return fmt.Errorf("%w: invalid window of %d bytes", ErrProtocol, st.credit)
 	}
 	st.writable.Signal()
 	return nil
@@ -389,7 +389,7 @@ func (st *Stream) hasEnded() error {
 	st.mu.Lock()
 	if st.otherEnded {
 		st.mu.Unlock()
-		return fmt.Errorf("%w: stream %d ends twice", ErrProtocol, st.id)
+		return fmt.Errorf("%w: stream %d was closed twice", ErrProtocol, st.id)
 	}
 	st.otherEnded = true
 	both := st.ended

@@ -551,7 +551,7 @@ func TestYamux_GoAway(t *testing.T) {
 			_, err = theirs.Ping() // comes behind it
 			require.NoError(t, err)
 			_, err = ours.Open(within(t))
-			require.ErrorContains(t, err, "takes no more streams")
+			require.ErrorContains(t, err, "accepts no more streams")
 			go func() {
 				_, _ = io.Copy(struct{ io.Writer }{far}, struct{ io.Reader }{far})
 				far.Close()

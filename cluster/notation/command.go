@@ -37,7 +37,7 @@ func Command(text string) (string, error) {
 	case s.opening != 0 && strings.ContainsAny(text, doubleQuotes+singleQuotes):
 		return "", msg.Error("A quote is not closed, and the command has typographic quotes. Use straight quotes.")
 	case s.opening != 0:
-		return "", msg.Error("A quote in the command isn't closed.")
+		return "", msg.Error("The command has an unclosed quote.")
 	case s.spacesReplaced: // then those in quotes have been replaced too
 		return strings.ReplaceAll(s.out.String(), "\u00a0", " "), nil
 	}

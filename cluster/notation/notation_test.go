@@ -100,7 +100,7 @@ func TestCommand_Variants(t *testing.T) {
 		"JSON array":         {`['R', '-e']`, `[R, -e]`, `["R", "-e"`, `["R", null]`, `["R",]`},
 		"typographic dash":   {"app –port 80", "app —port", "app -–port", "[“app”, “–port”]"},
 		"typographic quotes": {`echo "a”`, "echo “a"},
-		"isn't closed":       {`echo "a`, `echo "a\`},
+		"unclosed quote":     {`echo "a`, `echo "a\`},
 		"backslash":          {`app \ --port`, `app \`},
 	})
 }

@@ -56,7 +56,7 @@ func Generation(ca *x509.Certificate) int {
 func newCA(name pkix.Name, now time.Time) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("making the CA's key: %w", err)
+		return nil, fmt.Errorf("generating the CA key: %w", err)
 	}
 	serial, err := newSerial()
 	if err != nil {
@@ -74,7 +74,7 @@ func newCA(name pkix.Name, now time.Time) (*CA, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("making the CA's certificate: %w", err)
+		return nil, fmt.Errorf("creating the CA certificate: %w", err)
 	}
 	certificate, err := x509.ParseCertificate(der)
 	if err != nil {
@@ -94,7 +94,7 @@ func ParseCA(certificate, key []byte) (*CA, error) {
 		return nil, fmt.Errorf("reading the CA's key: %w", err)
 	}
 	if !k.PublicKey.Equal(c.PublicKey) {
-		return nil, errors.New("the CA's key doesn't belong to its certificate")
+		return nil, errors.New("the CA key does not match its certificate")
 	}
 	return &CA{Certificate: c, key: k}, nil
 }
@@ -117,7 +117,7 @@ func (ca *CA) Issue(csr []byte, role Role, nodeID, clusterID string, now time.Ti
 		return nil, err
 	}
 	if life < 0 {
-		return nil, fmt.Errorf("a certificate can't be valid for %s", life)
+		return nil, fmt.Errorf("invalid certificate lifetime %s", life)
 	}
 	if life == 0 {
 		life = DefaultLife
@@ -169,14 +169,14 @@ func parseRequest(csr []byte) (*x509.CertificateRequest, error) {
 func (ca *CA) Former(certificate, csr []byte, known func(nodeID string) []byte) (Peer, error) {
 	leaf, err := x509.ParseCertificate(certificate)
 	if err != nil {
-		return Peer{}, fmt.Errorf("reading the former certificate: %w", err)
+		return Peer{}, fmt.Errorf("reading the previous certificate: %w", err)
 	}
 	request, err := parseRequest(csr)
 	if err != nil {
 		return Peer{}, err
 	}
 	if key, ok := request.PublicKey.(*ecdsa.PublicKey); !ok || !key.Equal(leaf.PublicKey) {
-		return Peer{}, errors.New("the request is of another key than the former certificate")
+		return Peer{}, errors.New("the key in the request does not match the previous certificate")
 	}
 	peer, err := PeerFromCertificate(leaf)
 	if err != nil {
@@ -185,10 +185,10 @@ func (ca *CA) Former(certificate, csr []byte, known func(nodeID string) []byte) 
 	if sum := known(peer.NodeID); sum == nil {
 		err = leaf.CheckSignatureFrom(ca.Certificate)
 	} else if !bytes.Equal(sum, KeySum(leaf)) {
-		err = errors.New("the node has another key")
+		err = errors.New("the key does not match the node's registered key")
 	}
 	if err != nil {
-		return Peer{}, fmt.Errorf("checking the former certificate: %w", err)
+		return Peer{}, fmt.Errorf("checking the previous certificate: %w", err)
 	}
 	return peer, nil
 }
@@ -203,7 +203,7 @@ func KeySum(certificate *x509.Certificate) []byte {
 func NewKey() (key crypto.Signer, csr []byte, err error) {
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("making a node's key: %w", err)
+		return nil, nil, fmt.Errorf("generating the node key: %w", err)
 	}
 	csr, err = newRequest(k)
 	return k, csr, err
@@ -212,7 +212,7 @@ func NewKey() (key crypto.Signer, csr []byte, err error) {
 func newRequest(key crypto.Signer) ([]byte, error) {
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 	if err != nil {
-		return nil, fmt.Errorf("making a certificate request: %w", err)
+		return nil, fmt.Errorf("creating a certificate request: %w", err)
 	}
 	return csr, nil
 }
@@ -220,7 +220,7 @@ func newRequest(key crypto.Signer) ([]byte, error) {
 func newSerial() (*big.Int, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {
-		return nil, fmt.Errorf("making a serial number: %w", err)
+		return nil, fmt.Errorf("generating a serial number: %w", err)
 	}
 	return serial, nil
 }

@@ -33,7 +33,7 @@ func (c *Credentials) Peer() Peer { return c.identity.Load().Peer }
 func (c *Credentials) Replace(id Identity) error {
 	old := c.Identity()
 	if id.Peer != old.Peer || len(id.CAs) == 0 || !old.Trusts(id.CAs[0]) {
-		return errors.New("the new identity is another node's or of another CA")
+		return errors.New("the new identity belongs to a different node or CA")
 	}
 	c.identity.Store(&id)
 	return nil
@@ -42,7 +42,7 @@ func (c *Credentials) Replace(id Identity) error {
 // Rejoin takes the identity with which the same node has joined again. A join token has proven its CA.
 func (c *Credentials) Rejoin(id Identity) error {
 	if id.Peer != c.Peer() {
-		return errors.New("the new identity is another node's")
+		return errors.New("the new identity belongs to a different node")
 	}
 	c.identity.Store(&id)
 	return nil
@@ -68,7 +68,7 @@ func (c *Credentials) ServerConfig(protocols []string) *tls.Config {
 
 // ErrReplaced says that the cluster has replaced its CA, and no longer knows the one that a node's certificate is of,
 // or that the node trusts: it was away for all of the time in which both counted.
-var ErrReplaced = errors.New("the cluster has replaced its certificate authority while this node was away")
+var ErrReplaced = errors.New("the cluster rotated its certificate authority while this node was offline")
 
 // ClientConfig is for one connection of a node to a manager of its own cluster.
 func (c *Credentials) ClientConfig(protocol string) *tls.Config {
@@ -91,7 +91,7 @@ func (c *Credentials) ClientConfig(protocol string) *tls.Config {
 				return err
 			}
 			if peer.Role != RoleManager || peer.ClusterID != id.ClusterID {
-				return fmt.Errorf("the other side is a %s of cluster %s, not a manager of this cluster", peer.Role,
+				return fmt.Errorf("the peer is a %s of cluster %s, not a manager of this cluster", peer.Role,
 					peer.ClusterID)
 			}
 			return nil

@@ -47,7 +47,7 @@ func createFile(path string, data []byte) error { return putFile(path, data, os.
 func putFile(path string, data []byte, place func(from, to string) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), ".new-*") // made with mode 0600
 	if err != nil {
-		return fmt.Errorf("making %s: %w", filepath.Base(path), err)
+		return fmt.Errorf("creating %s: %w", filepath.Base(path), err)
 	}
 	defer os.Remove(f.Name()) // after a renaming there is nothing left to remove
 	_, err = f.Write(data)
@@ -55,7 +55,7 @@ func putFile(path string, data []byte, place func(from, to string) error) error 
 		return fmt.Errorf("writing %s: %w", filepath.Base(path), err)
 	}
 	if err := place(f.Name(), path); err != nil {
-		return fmt.Errorf("putting %s in place: %w", filepath.Base(path), err)
+		return fmt.Errorf("replacing %s: %w", filepath.Base(path), err)
 	}
 	return syncDir(filepath.Dir(path))
 }

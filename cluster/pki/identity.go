@@ -44,7 +44,7 @@ func JoinIdentity(key crypto.Signer, certificate []byte, cas ...[]byte) (Identit
 		return Identity{}, fmt.Errorf("reading the node's certificate: %w", err)
 	}
 	if public, ok := key.Public().(*ecdsa.PublicKey); !ok || !public.Equal(leaf.PublicKey) {
-		return Identity{}, errors.New("the node's certificate is for another key")
+		return Identity{}, errors.New("the node's certificate does not match its key")
 	}
 	peer, err := PeerFromCertificate(leaf)
 	if err != nil {
@@ -72,7 +72,7 @@ func (id Identity) Trusting(cas ...[]byte) (Identity, error) {
 		}
 	}
 	if !issued {
-		return Identity{}, errors.New("the node's certificate is of none of the cluster's authorities")
+		return Identity{}, errors.New("the node's certificate is not signed by the cluster's certificate authority")
 	}
 	id.Certificate.Certificate = [][]byte{leaf.Raw, id.CAs[0].Raw}
 	return id, nil
@@ -131,12 +131,12 @@ func (id Identity) Renewed(certificate []byte) (Identity, error) {
 		return Identity{}, err
 	}
 	if renewed.Peer != id.Peer {
-		return Identity{}, errors.New("the new certificate is another node's")
+		return Identity{}, errors.New("the new certificate belongs to a different node")
 	}
 	return renewed, nil
 }
 
-var errNoSigner = errors.New("the node's key can't sign")
+var errNoSigner = errors.New("the node's key is not a signing key")
 
 // identityFile has the private key, the node's certificate and those of the CAs, in PEM.
 const identityFile = "node.pem"
@@ -152,7 +152,7 @@ func (id Identity) Save(dir string) error {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("making the directory of the node's certificate: %w", err)
+		return fmt.Errorf("creating the directory for the node's certificate: %w", err)
 	}
 	return WriteFile(filepath.Join(dir, identityFile), text)
 }
@@ -163,7 +163,7 @@ const identityRoom = 64 << 10
 // CheckRoom makes sure that Save can write in the directory.
 func CheckRoom(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("making the directory of the node's certificate: %w", err)
+		return fmt.Errorf("creating the directory for the node's certificate: %w", err)
 	}
 	path := filepath.Join(dir, identityFile+".room")
 	if err := WriteFile(path, make([]byte, identityRoom)); err != nil {
@@ -173,8 +173,8 @@ func CheckRoom(dir string) error {
 }
 
 // ErrIdentity says that a node can't prove any more who it is.
-var ErrIdentity = errors.New("put back a copy of the file, or remove this node with \"kiosc node rm NAME\", empty " +
-	"its data directory, and join it anew")
+var ErrIdentity = errors.New("restore the file from a copy, or remove this node with \"kiosc node rm NAME\", empty " +
+	"its data directory, and join it again")
 
 // LoadIdentity reads what Save wrote. The error is os.ErrNotExist where there is none, and ErrIdentity where it is
 // damaged.
@@ -197,7 +197,7 @@ func parseIdentity(text []byte) (Identity, error) {
 		blocks = append(blocks, block.Bytes)
 	}
 	if len(blocks) < 3 {
-		return Identity{}, errors.New("something is missing")
+		return Identity{}, errors.New("the key or a certificate is missing")
 	}
 	key, err := x509.ParsePKCS8PrivateKey(blocks[0])
 	if err != nil {

@@ -20,7 +20,7 @@ type Keys []Key
 // Seal is Seal with the first key.
 func (k Keys) Seal(plain []byte, context string) ([]byte, error) {
 	if len(k) == 0 {
-		return nil, errors.New("sealing: there is no cluster key")
+		return nil, errors.New("cannot encrypt without a cluster key")
 	}
 	return k[0].Seal(plain, context)
 }
@@ -75,7 +75,7 @@ func ParseKeys(raw []byte) (keys Keys, err error) {
 	for text := bytes.TrimSpace(raw); len(text) > 0; {
 		block, rest := pem.Decode(text)
 		if block == nil || block.Type != keyBlock || checkKey(block.Bytes) != nil {
-			return nil, errors.New("it is damaged, or no cluster key")
+			return nil, errors.New("the file is damaged or has an unknown format")
 		}
 		keys, text = append(keys, block.Bytes), bytes.TrimSpace(rest)
 	}
@@ -85,14 +85,14 @@ func ParseKeys(raw []byte) (keys Keys, err error) {
 func wrongLength(raw []byte) error {
 	why := ""
 	if len(bytes.TrimRight(raw, "\r\n")) == chacha20poly1305.KeySize {
-		why = "; a line end was added to it"
+		why = "; it has a trailing newline"
 	}
-	return fmt.Errorf("it has %d bytes and a cluster key %d%s", len(raw), chacha20poly1305.KeySize, why)
+	return fmt.Errorf("it has %d bytes instead of %d%s", len(raw), chacha20poly1305.KeySize, why)
 }
 
 func checkKey(key Key) error {
 	if len(key) != chacha20poly1305.KeySize && len(key) != numberedBytes {
-		return fmt.Errorf("a cluster key has %d or %d bytes, this one has %d", chacha20poly1305.KeySize, numberedBytes,
+		return fmt.Errorf("a cluster key must have %d or %d bytes, not %d", chacha20poly1305.KeySize, numberedBytes,
 			len(key))
 	}
 	return nil
@@ -118,8 +118,8 @@ func LoadOrCreateKeys(path string) (Keys, error) {
 }
 
 // ErrKeys says that a manager doesn't have the key of its cluster.
-var ErrKeys = errors.New("take the file from the data directory of another manager of this cluster, or from a copy " +
-	"that you have")
+var ErrKeys = errors.New("copy the file from the data directory of another manager in this cluster, or from your own " +
+	"backup")
 
 // LoadKeys reads the cluster keys. The error is os.ErrNotExist where there are none, and ErrKeys where the file has
 // something else.
@@ -130,7 +130,7 @@ func LoadKeys(path string) (Keys, error) {
 	}
 	keys, err := ParseKeys(raw)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not the cluster key: %w; %w", path, err, ErrKeys)
+		return nil, fmt.Errorf("%s is not a valid cluster key: %w; %w", path, err, ErrKeys)
 	}
 	return keys, nil
 }
@@ -139,7 +139,7 @@ func LoadKeys(path string) (Keys, error) {
 // that are there.
 func SaveKeys(path string, keys Keys) error {
 	if len(keys) == 0 {
-		return errors.New("there is no cluster key to be saved")
+		return errors.New("there is no cluster key to save")
 	}
 	for _, key := range keys {
 		if err := checkKey(key); err != nil {

@@ -152,7 +152,7 @@ func TestAForgedWrappedKeyCostsNothing(t *testing.T) {
 		forged := bytes.Clone(wrapped)
 		copy(forged[1:], costs)
 		_, err := pki.UnwrapKeys(forged, "a passphrase")
-		require.ErrorContains(t, err, "damaged: it asks for", name)
+		require.ErrorContains(t, err, "damaged: invalid argon2id parameters", name)
 	}
 }
 

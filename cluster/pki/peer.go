@@ -37,13 +37,14 @@ type Peer struct {
 // configurations of this package do.
 func PeerFromCertificate(certificate *x509.Certificate) (Peer, error) {
 	if len(certificate.URIs) != 1 {
-		return Peer{}, fmt.Errorf("the certificate has %d URI names where a node's has one", len(certificate.URIs))
+		return Peer{}, fmt.Errorf("the certificate has %d URI names, but a node certificate must have exactly "+
+			"one", len(certificate.URIs))
 	}
 	uri := certificate.URIs[0]
 	role, node, ok := strings.Cut(strings.TrimPrefix(uri.Path, "/"), "/")
 	peer := Peer{Role: Role(role), NodeID: node, ClusterID: uri.Host}
 	if !ok || peer.validate() != nil || *uri != *peer.uri() {
-		return Peer{}, fmt.Errorf("the certificate's name %q is not that of a node", uri)
+		return Peer{}, fmt.Errorf("the certificate name %q does not identify a node", uri)
 	}
 	return peer, nil
 }
@@ -57,17 +58,17 @@ func (p Peer) validate() error {
 		return err
 	}
 	if err := checkID(p.NodeID); err != nil {
-		return fmt.Errorf("node id: %w", err)
+		return fmt.Errorf("node ID: %w", err)
 	}
 	if err := checkID(p.ClusterID); err != nil {
-		return fmt.Errorf("cluster id: %w", err)
+		return fmt.Errorf("cluster ID: %w", err)
 	}
 	return nil
 }
 
 func (r Role) validate() error {
 	if r != RoleManager && r != RoleAgent {
-		return fmt.Errorf("unknown role %q; it is manager or agent", string(r))
+		return fmt.Errorf("unknown role %q; use manager or agent", string(r))
 	}
 	return nil
 }
@@ -75,11 +76,11 @@ func (r Role) validate() error {
 // checkID takes only what reads the same in a URI, a file name and a log.
 func checkID(id string) error {
 	if id == "" || len(id) > maxID {
-		return fmt.Errorf("an id has 1 to %d characters, this one has %d", maxID, len(id))
+		return fmt.Errorf("an ID must have 1 to %d characters, not %d", maxID, len(id))
 	}
 	for _, c := range []byte(id) {
 		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' {
-			return errors.New("an id has only small letters, digits and hyphens")
+			return errors.New("an ID can contain only lowercase letters, digits and hyphens")
 		}
 	}
 	return nil

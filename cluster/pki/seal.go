@@ -75,11 +75,11 @@ func Open(key, sealed []byte, context string) ([]byte, error) {
 	head, secret := headOf(key)
 	aead, err := chacha20poly1305.NewX(secret)
 	if err != nil {
-		return nil, fmt.Errorf("opening a sealed value: %w", err)
+		return nil, fmt.Errorf("decrypting a secret: %w", err)
 	}
 	begin := len(head) + aead.NonceSize()
 	if len(sealed) == 0 || sealed[0] != sealFormat && sealed[0] != sealNumbered {
-		return nil, errors.New("opening a sealed value: it has an unknown form")
+		return nil, errors.New("decrypting a secret: unknown format")
 	}
 	if len(sealed) < begin || !bytes.HasPrefix(sealed, head) {
 		return nil, errOtherKey
@@ -91,7 +91,7 @@ func Open(key, sealed []byte, context string) ([]byte, error) {
 	return plain, nil
 }
 
-var errOtherKey = errors.New("opening a sealed value: it was sealed with another key or for another place")
+var errOtherKey = errors.New("decrypting a secret: it was encrypted with a different key or context")
 
 // headOf is what values begin with that a key has sealed, and the key without its number.
 func headOf(key Key) (head, secret []byte) {

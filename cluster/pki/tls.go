@@ -9,7 +9,7 @@ import (
 )
 
 // ErrClock says that a certificate is not valid now, by this machine's clock.
-var ErrClock = errors.New("the clocks of this machine and of the manager differ; set this machine's, then join again")
+var ErrClock = errors.New("this machine's clock differs from the manager's; correct it, then join again")
 
 // JoinConfig is for a node that has no certificate yet. It trusts the CA whose fingerprint is in the join token, and no
 // other.
@@ -33,7 +33,7 @@ func JoinConfig(protocol string, fingerprint [sha256.Size]byte) *tls.Config {
 				}
 				return nil
 			}
-			return errors.New("the manager is not of the cluster that the join token is for")
+			return errors.New("the manager does not belong to the join token's cluster")
 		},
 	}
 }
@@ -44,11 +44,11 @@ func Fingerprint(c *x509.Certificate) [sha256.Size]byte { return sha256.Sum256(c
 // Verified returns who is at the other end of a connection on which a certificate was shown and verified.
 func Verified(state tls.ConnectionState, clusterID string) (Peer, error) {
 	if len(state.VerifiedChains) == 0 {
-		return Peer{}, errors.New("the other side showed no certificate")
+		return Peer{}, errors.New("the peer presented no certificate")
 	}
 	peer, err := PeerFromCertificate(state.PeerCertificates[0])
 	if err == nil && peer.ClusterID != clusterID {
-		err = fmt.Errorf("the other side belongs to cluster %s", peer.ClusterID)
+		err = fmt.Errorf("the peer belongs to cluster %s", peer.ClusterID)
 	}
 	return peer, err
 }

@@ -38,7 +38,7 @@ func (t JoinToken) String() string {
 	return tokenBegin + string(t.Role) + "-" + hex.EncodeToString(t.Fingerprint[:]) + "-" + t.Secret
 }
 
-var errToken = errors.New("this is no join token; it begins with " + tokenBegin + " and is printed by \"kiosc " +
+var errToken = errors.New("invalid join token; a token starts with " + tokenBegin + " and is printed by \"kiosc " +
 	"join-token agent\" or \"kiosc join-token manager\"")
 
 // ParseJoinToken reads a token's text.

@@ -52,15 +52,15 @@ func WrapKeys(keys Keys, passphrase string) ([]byte, error) {
 // told from most kinds of damage.
 func UnwrapKeys(wrapped []byte, passphrase string) (Keys, error) {
 	if len(wrapped) > 0 && wrapped[0] != wrapForm {
-		return nil, fmt.Errorf("the wrapped key has the unknown form %d; use a newer kiosc", wrapped[0])
+		return nil, fmt.Errorf("the wrapped key has the unknown format %d; upgrade Kiosc", wrapped[0])
 	}
 	if len(wrapped) < wrapHead {
-		return nil, errors.New("the wrapped key is cut off")
+		return nil, errors.New("the wrapped key is truncated")
 	}
 	memory, passes, lanes := binary.BigEndian.Uint32(wrapped[1:]), wrapped[5], wrapped[6]
 	if memory > maxWrapMemory || passes < 1 || passes > maxWrapPasses || lanes < 1 || lanes > maxWrapLanes {
-		return nil, fmt.Errorf("the wrapped key is damaged: it asks for %d KiB, %d passes and %d lanes of "+
-			"argon2id", memory, passes, lanes)
+		return nil, fmt.Errorf("the wrapped key is damaged: invalid argon2id parameters (%d KiB, %d passes, %d "+
+			"lanes)", memory, passes, lanes)
 	}
 	raw, err := Open(stretch(passphrase, wrapped[:wrapHead]), wrapped[wrapHead:], wrapContext)
 	if err != nil {

@@ -39,7 +39,7 @@ type AppsAccessed struct {
 
 func (c *AppsAccessed) apply(tx *Tx) (any, error) {
 	if len(c.Accesses) > MaxAccesses {
-		return nil, fault.New(fault.Invalid, msg.New("More than %d accesses in one command.", MaxAccesses))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d accesses.", MaxAccesses))
 	}
 	for _, a := range c.Accesses {
 		cont, known, err := tx.Container(a.Container)

@@ -2,7 +2,6 @@ package state
 
 import (
 	"slices"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -72,13 +71,13 @@ type failing struct {
 
 func (c *AccessesFailed) apply(tx *Tx) (any, error) {
 	if len(c.Failures) > MaxAccesses {
-		return nil, fault.New(fault.Invalid, msg.New("More than %d failed accesses in one command.", MaxAccesses))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d failed accesses.", MaxAccesses))
 	}
 	for i := range c.Failures {
 		f := &c.Failures[i]
 		if len(f.Cause) > MaxFailureCause {
 			return nil, fault.New(fault.Invalid,
-				msg.New("The cause of a failed access has more than %d bytes.", MaxFailureCause))
+				msg.New("The cause of a failed access exceeds %d bytes.", MaxFailureCause))
 		}
 		cont, known, err := tx.Container(f.Container)
 		if err != nil {
@@ -138,17 +137,17 @@ func (f *FailedAccess) text(tx *Tx, cont *Container) (string, error) {
 		if f.Cause != "" {
 			return failed + ": " + f.Cause, nil
 		}
-		return failed + ": nothing listens on port " + strconv.Itoa(cont.Port) + " in the container.", nil
+		return failed + tx.logText(": nothing is listening on port %d in the container.", cont.Port), nil
 	case AppLate:
-		return failed + ": there was no answer in time.", nil
+		return failed + tx.logText(": the request timed out."), nil
 	case AppNoAnswer:
-		return failed + ": it gave no proper answer in HTTP.", nil
+		return failed + tx.logText(": the app did not send a valid HTTP response."), nil
 	case AppMisrouted:
-		return "A page of the app asked for " + f.Cause + ", which is outside of the app's address. Tell the app its " +
-			"base URL, or ask administrators for hosts of their own for apps (KIOSC_APP_DOMAIN).", nil
+		return tx.logText("A page of the app requested %s, which is outside the app's base URL. Configure the base "+
+			"URL in the app, or ask an administrator to enable app subdomains (KIOSC_APP_DOMAIN).", f.Cause), nil
 	case AppLimited:
-		return "More came at once than an app is allowed to get, so visitors had to wait or were refused. " +
-			"Administrators can raise the limits (KIOSC_APP_REQUESTS, KIOSC_APP_STREAMS).", nil
+		return tx.logText("The app reached its limit of concurrent requests, so some were delayed or rejected. An " +
+			"administrator can raise the limits (KIOSC_APP_REQUESTS, KIOSC_APP_STREAMS)."), nil
 	}
 	node, known, err := tx.Node(cont.Workload().Instance.Node)
 	if err != nil {
@@ -162,7 +161,7 @@ func (f *FailedAccess) text(tx *Tx, cont *Container) (string, error) {
 	case AppUnconnected:
 		return failed + ": " + host + " could not connect to it.", nil
 	case HostUnreachable:
-		return failed + ": " + host + " can't be reached.", nil
+		return failed + tx.logText(": %s is unreachable.", host), nil
 	}
 	return failed + ".", nil
 }

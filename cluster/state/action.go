@@ -58,7 +58,7 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 	t, s := w.target()
 	switch {
 	case !c.Action.Known():
-		return nil, fault.New(fault.Invalid, "There is no such action.")
+		return nil, fault.New(fault.Invalid, "Unknown action.")
 	case c.Action == Delete && s.deleting():
 		if w.IsPool() {
 			err = t.discard(tx, c.User, c.Time)
@@ -125,9 +125,9 @@ func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), '
 
 // actionEnds is how the timeline tells of the end of an action.
 var actionEnds = map[EventStatus]msg.Text{
-	EventOK:     "is done",
-	EventFailed: "has failed",
-	EventCancel: "was overtaken by another action",
+	EventOK:     "succeeded",
+	EventFailed: "failed",
+	EventCancel: "was superseded by another action",
 }
 
 // endAction records the outcome of the pending action in the timeline.
@@ -137,7 +137,7 @@ func endAction(tx *Tx, t target, outcome EventStatus, at time.Time) error {
 		return nil
 	}
 	e := t.Event(eventID("end", s.ActionEvent), "container_task",
-		msg.New("%s container {container} %s", msg.Enum(s.Action), actionEnds[outcome]), at)
+		msg.New("%s container {container} %s", msg.Enum(s.Action), tx.storedText(actionEnds[outcome])), at)
 	e.User, e.Status, e.Of = s.ActionUser, outcome, s.ActionEvent
 	if tx.FeatureLevel() >= failureDetails {
 		s.DoneEvent = s.ActionEvent

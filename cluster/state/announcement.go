@@ -71,7 +71,7 @@ func (c *AnnouncementSet) apply(tx *Tx) (any, error) {
 	}
 	if err == nil && count >= MaxAnnouncements {
 		err = fault.New(fault.Conflict,
-			msg.New("There can be %d announcements at a time. Remove one first.", MaxAnnouncements))
+			msg.New("The limit of %d announcements is reached. Remove one first.", MaxAnnouncements))
 	}
 	if err == nil && old.Text != c.Announcement.Text {
 		err = tx.clear(bucketDismissed, key(c.Announcement.ID, ""))

@@ -29,7 +29,7 @@ func (c *AppCodeUsed) apply(tx *Tx) (any, error) {
 		return nil, fault.New(fault.Conflict, "This link has expired.")
 	}
 	if tx.CodeUsed(c.ID, c.ExpiresAt) {
-		return nil, fault.New(fault.Conflict, "This link was used before.")
+		return nil, fault.New(fault.Conflict, "This link has already been used.")
 	}
 	if err := tx.forgetAppCodes(c.At.Add(-codeMargin)); err != nil {
 		return nil, err

@@ -39,7 +39,8 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 		n.Instance, n.Visitor = in.ID, user.Name
 	}
 	if in.Hangs() {
-		reason := cmp.Or(msg.Stored(n.Reason, n.ReasonMsg), "It runs and does not answer at its heartbeat URL.")
+		reason := cmp.Or(msg.Stored(n.Reason, n.ReasonMsg),
+			tx.storedText("The app is running but does not respond at its heartbeat URL."))
 		n.Reason, n.ReasonMsg = reason.String(), reason
 	}
 	return tx.notifyProject(n)

@@ -137,7 +137,7 @@ func (tx *Tx) tagImage(i *ArchivedImage) error {
 	}
 	if isFull(bucketImageTags, i.Name) || isFull(bucketArchivedImages, i.Manifest.Digest) {
 		return fault.New(fault.Conflict,
-			msg.New("This project has %d images. Remove one that is no longer used first.", MaxProjectImages))
+			msg.New("This project has reached the limit of %d images. Remove an unused image first.", MaxProjectImages))
 	}
 	return tx.put(bucketImageTags, key(i.Project, i.Name), ImageTag{i.Name, i.Manifest.Digest, i.User, i.At})
 }

@@ -31,7 +31,7 @@ type ClusterInitialized struct {
 
 func (c *ClusterInitialized) apply(tx *Tx) (any, error) {
 	if _, ok, err := get[Cluster](tx, store.Meta, metaCluster); err != nil || ok {
-		return nil, orConflict(err, "This cluster has been initialized before.")
+		return nil, orConflict(err, "This cluster is already initialized.")
 	}
 	return nil, tx.put(store.Meta, metaCluster, c.Cluster)
 }
@@ -85,7 +85,7 @@ type JoinTokenSet struct {
 
 func (c *JoinTokenSet) apply(tx *Tx) (any, error) {
 	if c.IfNone && tx.raw(bucketJoinTokens, []byte(c.Role)) != nil {
-		return nil, fault.New(fault.Conflict, "There is a join token for this role already.")
+		return nil, fault.New(fault.Conflict, "A join token for this role already exists.")
 	}
 	if err := tx.checkSealed(c.Sealed); err != nil {
 		return nil, err

@@ -67,7 +67,7 @@ func Encode(c Command) ([]byte, error) {
 // that this kiosc doesn't know.
 func Decode(raw []byte) (Command, error) {
 	if len(raw) < 3 {
-		return nil, fmt.Errorf("a command of %d bytes", len(raw))
+		return nil, fmt.Errorf("the command is truncated (%d bytes)", len(raw))
 	}
 	r, ok := rowByKind[Kind(raw[1])]
 	if raw[0] != commandFormat || !ok {

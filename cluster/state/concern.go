@@ -38,7 +38,7 @@ type ConcernsChanged struct {
 
 func (c *ConcernsChanged) apply(tx *Tx) (any, error) {
 	if len(c.Found) > MaxConcerns {
-		return nil, fault.New(fault.Invalid, msg.New("More than %d concerns in one command.", MaxConcerns))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d warnings.", MaxConcerns))
 	}
 	for _, k := range c.Over {
 		old, known, err := get[Concern](tx, bucketConcerns, []byte(k))
@@ -58,7 +58,7 @@ func (c *ConcernsChanged) apply(tx *Tx) (any, error) {
 	}
 	for _, one := range c.Found {
 		if one.Key == "" || len(one.Key) > MaxConcernKey || len(one.Text) > MaxConcernText {
-			return nil, fault.New(fault.Invalid, "This is too long for a concern.")
+			return nil, fault.New(fault.Invalid, "The warning is too long.")
 		}
 		if tx.raw(bucketConcerns, []byte(one.Key)) != nil || tx.count(bucketConcerns, nil, MaxConcerns) == MaxConcerns {
 			continue

@@ -91,8 +91,8 @@ func (c *ContainerUpdated) check(tx *Tx, before *Container) error {
 	}
 	switch {
 	case !before.ModifiedAt.Equal(c.Seen):
-		return fault.New(fault.Conflict, "Somebody else has changed this container in the meantime. Look at it "+
-			"as it is now, and make your changes again.")
+		return fault.New(fault.Conflict, "Someone else has changed this container since you opened it. Reload it and "+
+			"make your changes again.")
 	case before.deleting():
 		return fault.New(fault.Conflict, "This container is being deleted.")
 	}
@@ -147,7 +147,7 @@ func (c *ContainerUpdated) changeMode(tx *Tx, before, cont *Container) error {
 		if before.Instances == cont.Instances {
 			field = "replicas"
 		}
-		return fault.Field(field, "Stop the container first. Then you can change for whom its instances are.")
+		return fault.Field(field, "Stop the container before you change its instance mode.")
 	}
 	return errors.Join(scalerOf(cont, &before.Spec).leave(tx, c.User, c.Time), cont.scaler().enter(tx))
 }

@@ -53,7 +53,7 @@ func (c *ContentStoreSet) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if s.ID != c.WasID || s.FrozenBy != c.WasFrozenBy {
-		return nil, fault.New(fault.Conflict, "The content store has changed in the meantime. Try again.")
+		return nil, fault.New(fault.Conflict, "The content store was changed concurrently. Try again.")
 	}
 	s.ID, s.Location, s.FrozenBy = c.ID, c.Location, c.FrozenBy
 	if c.Reset {

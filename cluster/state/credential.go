@@ -197,7 +197,8 @@ type CredentialsUsed struct {
 
 func (c *CredentialsUsed) apply(tx *Tx) (any, error) {
 	if len(c.Sessions)+len(c.Tokens) > MaxCredentialUses {
-		return nil, fault.New(fault.Invalid, msg.New("More than %d uses in one command.", MaxCredentialUses))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d credential "+
+			"uses.", MaxCredentialUses))
 	}
 	for _, use := range c.Sessions {
 		s, ok, err := tx.Session(use.Hash)
@@ -266,7 +267,7 @@ func (c *TokenCreated) apply(tx *Tx) (any, error) {
 	f := validate.New(tx.FeatureLevel())
 	validate.Text(f, "label", c.Token.Name, MaxTokenName)
 	if !c.Token.Scope.Valid() {
-		f.Add("scope", "A scope is read, operate or all.")
+		f.Add("scope", "The scope must be read, operate or all.")
 	}
 	if c.Token.Project != "" {
 		_, ok, err := tx.Project(c.Token.Project)
@@ -285,7 +286,8 @@ func (c *TokenCreated) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if len(mine) >= maxTokensPerUser {
-		return nil, fault.New(fault.TooMany, "You have 200 API tokens. Delete one that is no longer used first.")
+		return nil, fault.New(fault.TooMany, "You have reached the limit of 200 API tokens. Delete an unused token "+
+			"first.")
 	}
 	return nil, errors.Join(tx.put(bucketTokens, c.Token.Hash, c.Token),
 		tx.putRaw(bucketTokensOf, owned(c.Token.User, c.Token.Hash), nil))

@@ -61,26 +61,26 @@ func (m *DataMount) On(n *Node) bool {
 func (m *DataMount) Validate(level FeatureLevel) error {
 	f := validate.New(level)
 	if len(m.Name) > spec.MaxVolumeName || !spec.VolumeName.MatchString(m.Name) {
-		f.Add("name", msg.New("A data mount's name has letters, digits, dots, dashes and underscores, and at most %d "+
-			"of them.", spec.MaxVolumeName))
+		f.Add("name", msg.New("A data mount name can contain only letters, digits, dots, hyphens and underscores, up "+
+			"to %d characters.", spec.MaxVolumeName))
 	}
 	validate.Text(f, "description", m.Description, MaxDataMountDescription)
 	source, err := datamount.Parse(string(m.Source))
 	if err != nil || source != m.Source {
-		f.Add("source", "Write a directory as /srv/data, and an NFS export as nfs.example.org:/export/data.")
+		f.Add("source", "Enter a directory such as /srv/data, or an NFS export such as nfs.example.org:/export/data.")
 	}
 	validate.Text(f, "options", m.Options, MaxDataMountOptions)
 	if server, _ := m.Source.Export(); server == "" && m.Options != "" {
-		f.Add("options", "Only NFS exports have options.")
+		f.Add("options", "Mount options apply only to NFS exports.")
 	}
 	if len(m.Hosts) > MaxDataMountHosts {
-		f.Add("hosts", msg.New("Give %d names and conditions at most.", MaxDataMountHosts))
+		f.Add("hosts", msg.New("Enter at most %d host names and placement constraints.", MaxDataMountHosts))
 	}
 	for _, text := range m.Hosts {
 		_, err := spec.ParseConstraint(text)
 		if err != nil && (strings.ContainsAny(text, "=!\r\n") || text == "" || len(text) > MaxNodeName) {
-			f.Add("hosts", msg.New(`"%s" can't be used: give the name of a Docker host, or a condition such as `+
-				`node.labels.storage == isilon.`, text))
+			f.Add("hosts", msg.New("\"%s\" is not valid. Enter the name of a Docker host, or a placement constraint "+
+				"such as node.labels.storage == isilon.", text))
 		}
 	}
 	return f.Err()
@@ -114,7 +114,7 @@ func (c *DataMountSet) apply(tx *Tx) (any, error) {
 	}
 	if !known && len(all) >= MaxDataMounts {
 		return nil, fault.New(fault.TooMany,
-			msg.New("There are %d data mounts already. Remove one that nobody needs first.", MaxDataMounts))
+			msg.New("The limit of %d data mounts is reached. Remove an unused data mount first.", MaxDataMounts))
 	}
 	return m, tx.put(bucketDataMounts, []byte(m.Name), m)
 }
@@ -129,8 +129,8 @@ func (m *DataMount) checkBeside(other *DataMount) error {
 	if !outer.Writable || inner.Source == outer.Source || !inner.Source.Within(outer.Source) {
 		return nil
 	}
-	return fault.Field("source", msg.New(`"%s" lies in "%s", where apps can write, and so could put something else `+
-		`in its place. Let apps only read "%s", or give it another directory.`, inner.Name, outer.Name, outer.Name))
+	return fault.Field("source", msg.New("\"%s\" is inside the writable data mount \"%s\", so an app could replace "+
+		"it. Make \"%s\" read-only, or use a different directory.", inner.Name, outer.Name, outer.Name))
 }
 
 // DataMountRemoved removes a data mount. Containers that name it can't be started any more; what runs goes on. It is
@@ -190,7 +190,7 @@ func (c *DataMountTaken) apply(tx *Tx) (any, error) {
 		loses = func(project string) bool { return project == c.Project && !m.All }
 	}
 	if !given {
-		return nil, fault.New(fault.NotFound, msg.New(`The data mount "%s" was not given in this way.`, m.Name))
+		return nil, fault.New(fault.NotFound, msg.New("There is no such grant of the data mount \"%s\".", m.Name))
 	}
 	if err := tx.checkUnnamed(m.Name, c.Force, loses); err != nil {
 		return nil, err
@@ -233,8 +233,9 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 	if more := len(namers) - shownNamers; more > 0 {
 		titles = append(titles, msg.New("and %d more", more))
 	}
-	return fault.New(fault.Conflict, msg.New(`Containers name the data mount "%s": %s. Take it out of them first. `+
-		`With force they lose it all the same: what runs goes on, and isn't started again.`, name,
+	return fault.New(fault.Conflict, msg.New("The data mount \"%s\" is used by these containers: %s. Remove it from "+
+		"them first, or force the removal. If you force it, running containers keep running but cannot be started "+
+		"again.", name,
 		msg.Join(", ", titles...)))
 }
 
@@ -257,7 +258,7 @@ func (tx *Tx) ContainersByDataMount() (map[string][]Container, error) {
 func (tx *Tx) DataMount(name string) (DataMount, error) {
 	m, ok, err := get[DataMount](tx, bucketDataMounts, []byte(name))
 	if err != nil || !ok {
-		return m, orNotFound(err, "There is no data mount of this name.")
+		return m, orNotFound(err, "There is no such data mount.")
 	}
 	return m, nil
 }
@@ -301,13 +302,13 @@ func (tx *Tx) DataOf(project string, s *spec.Spec) (data []DataMount, err error)
 	for _, d := range s.DataMounts {
 		at := slices.IndexFunc(all, func(m DataMount) bool { return m.Name == d.Mount })
 		if at < 0 || !all[at].All && !tx.dataGiven(d.Mount, project) {
-			f.Add(spec.FieldDataMounts, msg.New(`This project has no data mount "%s". Leave it out, or ask the `+
-				`people who run this site for it.`, d.Mount))
+			f.Add(spec.FieldDataMounts, msg.New("The data mount \"%s\" is not available to this project. Remove it, "+
+				"or ask an administrator for access.", d.Mount))
 			continue
 		}
 		if why := whole(&all[at], d.Folder, all); why != "" {
-			f.Add(spec.FieldDataMounts, msg.New(`The folder "%s" of the data mount "%s" can't be had by itself, `+
-				`because %s. Leave out the folder.`, d.Folder, d.Mount, why))
+			f.Add(spec.FieldDataMounts, msg.New("The folder \"%s\" of the data mount \"%s\" cannot be mounted "+
+				"separately, because %s. Mount the whole data mount instead.", d.Folder, d.Mount, why))
 		}
 		data = append(data, all[at])
 	}
@@ -321,11 +322,11 @@ func whole(m *DataMount, folder string, all []DataMount) msg.Text {
 		return ""
 	}
 	if server, _ := m.Source.Export(); server != "" {
-		return "that is an NFS export"
+		return "it is on an NFS export"
 	}
 	at := m.Source + datamount.Source("/"+folder)
 	if slices.ContainsFunc(all, func(o DataMount) bool { return o.Writable && at != o.Source && at.Within(o.Source) }) {
-		return "apps can write above it"
+		return "apps can write to a parent directory"
 	}
 	return ""
 }

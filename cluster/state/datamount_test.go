@@ -37,9 +37,10 @@ func TestDataMounts_AreForThoseWhoWereGivenThem(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.ProjectCreated{Project: state.Project{ID: "p2", Title: "Rats", Type: state.TypeProject}, Owner: "u1"})
 	f.must(data("genomes", "/srv/genomes"))
-	const lacks = `This project has no data mount "genomes". Leave it out, or ask the people who run this site for it.`
+	const lacks = "The data mount \"genomes\" is not available to this project. Remove it, or ask an administrator " +
+		"for access."
 	require.Equal(t, lacks, f.sentence(naming("c1", "genomes:/data")))
-	require.Contains(t, f.sentence(naming("c1", "images:/data")), `has no data mount "images"`)
+	require.Contains(t, f.sentence(naming("c1", "images:/data")), `"images" is not available`)
 
 	f.must(&state.DataMountGiven{Name: "genomes", Project: "p2"})
 	require.Equal(t, lacks, f.sentence(naming("c1", "genomes:/data")), "it is another project's")
@@ -52,7 +53,7 @@ func TestDataMounts_AreForThoseWhoWereGivenThem(t *testing.T) {
 	changed.Mount.Writable = true
 	f.must(changed)
 	require.Contains(t, f.sentence(&state.ActionRequested{Container: "c1", Action: state.Restart, Time: t0}),
-		"can't be had by itself, because apps can write above it")
+		"cannot be mounted separately, because apps can write to a parent directory")
 	f.must(data("genomes", "/srv/genomes"))
 
 	f.refused(fault.NotFound, &state.DataMountTaken{Name: "genomes"})
@@ -61,12 +62,12 @@ func TestDataMounts_AreForThoseWhoWereGivenThem(t *testing.T) {
 	for _, taking := range []state.Command{&state.DataMountTaken{Name: "genomes", Project: "p1"},
 		&state.DataMountRemoved{Name: "genomes"}} {
 		require.Equal(t, fault.Conflict, fault.CodeOf(f.apply(taking).Err))
-		require.Contains(t, f.sentence(taking), `Containers name the data mount "genomes": Mice / App c1. Take it `+
-			"out of them first.")
+		require.Contains(t, f.sentence(taking), "The data mount \"genomes\" is used by these containers: Mice / App "+
+			"c1. Remove it from them first")
 	}
 	f.must(&state.DataMountTaken{Name: "genomes", Project: "p1", Force: true})
 	c, _ := f.container("c1")
-	require.Equal(t, state.Running, c.State, "what runs goes on")
+	require.Equal(t, state.Running, c.State, "running containers keep running")
 	for _, start := range []state.Command{
 		&state.ActionRequested{Container: "c1", Action: state.Restart, User: "ana", Time: t0},
 		&state.ActionScheduled{
@@ -134,24 +135,26 @@ func TestDataMounts_LieNotWhereAppsWrite(t *testing.T) {
 	all := data("all", "/srv")
 	all.Mount.Writable = true
 	f.must(data("mice", "/srv/mice"))
-	require.Contains(t, f.sentence(all), `"mice" lies in "all", where apps can write`)
+	require.Contains(t, f.sentence(all), `"mice" is inside the writable data mount "all"`)
 	all.Mount.Writable = false
 	f.must(all)
 	mice := data("mice", "/srv/mice")
 	mice.Mount.Writable = true
 	f.must(mice)
-	require.Contains(t, f.sentence(data("ears", "/srv/mice/ears")), `"ears" lies in "mice", where apps can write`)
+	require.Contains(t, f.sentence(data("ears", "/srv/mice/ears")), "\"ears\" is inside the writable data mount "+
+		"\"mice\"")
 	f.must(data("mice-to-read", "/srv/mice"))
 	f.must(&state.DataMountGiven{Name: "mice-to-read"})
 	f.must(naming("c1", "mice-to-read:/data"))
-	require.Contains(t, f.sentence(naming("c2", "mice-to-read/ears:/data")), "because apps can write above it")
+	require.Contains(t, f.sentence(naming("c2", "mice-to-read/ears:/data")), "because apps can write to a parent "+
+		"directory")
 	f.must(&state.DataMountGiven{Name: "all"})
 	f.must(naming("c5", "all/mice:/data"))
-	require.Contains(t, f.sentence(naming("c6", "all/mice/ears:/data")), "because apps can write above it")
+	require.Contains(t, f.sentence(naming("c6", "all/mice/ears:/data")), "because apps can write to a parent directory")
 	f.must(data("nfs", "nfs.example.org:/export"))
 	f.must(&state.DataMountGiven{Name: "nfs"})
 	f.must(naming("c3", "nfs:/data"))
-	require.Contains(t, f.sentence(naming("c4", "nfs/ears:/data")), "because that is an NFS export")
+	require.Contains(t, f.sentence(naming("c4", "nfs/ears:/data")), "because it is on an NFS export")
 }
 
 func TestDataMounts_ThatCantBe(t *testing.T) {

@@ -204,12 +204,12 @@ func (tx *Tx) VerifyEvents() (events uint64, err error) {
 	for k, raw := range tx.all(bucketEvents, nil) {
 		var e Event
 		if err := store.Unmarshal(raw, &e); err != nil {
-			return events, fmt.Errorf("event %d can't be read: it was altered", binary.BigEndian.Uint64(k))
+			return events, fmt.Errorf("event %d cannot be decoded: it was altered", binary.BigEndian.Uint64(k))
 		}
 		at := binary.BigEndian.Uint64(k)
 		switch {
 		case e.Number != at:
-			return events, fmt.Errorf("event %d says that it is number %d: it was altered", at, e.Number)
+			return events, fmt.Errorf("event %d has the number %d: it was altered", at, e.Number)
 		case number != 0 && at != number+1:
 			return events, fmt.Errorf("event %d is missing", number+1)
 		case !bytes.Equal(e.Previous, previous):

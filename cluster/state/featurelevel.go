@@ -40,8 +40,8 @@ func LevelOf(c Command) FeatureLevel {
 
 // ErrNewer says that the cluster uses what this kiosc doesn't know. Going on would make its state differ from the
 // others'.
-var ErrNewer = errors.New("the other managers of this cluster have a newer kiosc, and use what this one does not " +
-	"know; install their version on this machine and start it again")
+var ErrNewer = errors.New("the cluster uses features that this version of Kiosc does not support; install the same " +
+	"version as on the other managers and restart this one")
 
 // FeatureLevelReached says that all managers know a feature level. It is proposed by the leader, which has heard so
 // from each.

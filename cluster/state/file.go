@@ -265,8 +265,8 @@ func (tx *Tx) roomForFiles(project string, limits FileLimits, more int64) error 
 		return err
 	}
 	if site.Bytes+more > limits.Site {
-		return fileError(msg.New("There is no room for this file: all small files of this site together may have %s. "+
-			"Delete some that nobody needs, or ask the people who run this site.", sizeText(limits.Site)))
+		return fileError(msg.New("The file exceeds the site's quota of %s for small files. Delete unused files, or "+
+			"ask an administrator to raise the quota.", sizeText(limits.Site)))
 	}
 	return nil
 }
@@ -280,7 +280,7 @@ func (tx *Tx) useFiles(project string, bytes int64, objects int) error {
 	u.Bytes, u.Objects = u.Bytes+bytes, u.Objects+objects
 	if objects > 0 && u.Objects > MaxFileObjects {
 		return fault.New(fault.Conflict,
-			msg.New("A project can have %d files and folders at most. Delete some that nobody needs.", MaxFileObjects))
+			msg.New("A project can have at most %d files and folders. Delete unused ones first.", MaxFileObjects))
 	}
 	return tx.put(bucketFileUsage, []byte(project), u)
 }

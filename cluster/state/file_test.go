@@ -257,15 +257,15 @@ func TestLimitsOfSize(t *testing.T) {
 	f.must(chunk)
 	chunk.Number = 1
 	result := f.apply(chunk)
-	require.EqualError(t, result.Err, fmt.Sprintf("The file is too large. A small file may have %d bytes at "+
-		"most.", state.FileChunk+1))
+	require.EqualError(t, result.Err, fmt.Sprintf("The file is too large. The maximum size of a small file is %d "+
+		"bytes.", state.FileChunk+1))
 	chunk.Data = []byte("x")
 	f.must(chunk)
 
 	chunk.Upload, chunk.Number, chunk.Data = "up2", 0, pattern(state.FileChunk, 1)
 	f.must(chunk)
 	chunk.Number, chunk.Data = 1, []byte("x")
-	require.ErrorContains(t, f.apply(chunk).Err, "There is no room for this file")
+	require.ErrorContains(t, f.apply(chunk).Err, "The file exceeds the site's quota")
 	f.must(&state.UploadsDropped{IDs: []string{"up"}})
 	f.must(chunk)
 }

@@ -47,11 +47,11 @@ func validFileMeta(name, description string, level FeatureLevel) error {
 	validate.Required(f, "name", name, MaxFileName)
 	switch {
 	case name == "." || name == "..":
-		f.Add("name", "A name must not be . or ..")
+		f.Add("name", "A name cannot be \".\" or \"..\".")
 	case strings.ContainsAny(name, `/\`):
-		f.Add("name", `A name can't contain / or \.`)
+		f.Add("name", "A name cannot contain / or \\.")
 	case strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f }):
-		f.Add("name", "A name can't contain line breaks or other control characters.")
+		f.Add("name", "A name cannot contain line breaks or other control characters.")
 	}
 	validate.Text(f, "description", description, MaxFileDescription)
 	return f.Err()
@@ -141,11 +141,11 @@ func (c *FolderRemoved) apply(tx *Tx) (any, error) {
 	switch {
 	case tree.Empty():
 	case len(c.Seen) == 0:
-		return nil, fault.New(fault.Conflict, "The folder is not empty. Delete what is in it first, or agree to "+
-			"delete all of it.")
+		return nil, fault.New(fault.Conflict, "The folder is not empty. Delete its contents first, or confirm that "+
+			"you want to delete them too.")
 	case string(c.Seen) != string(tree.Digest()):
-		return nil, fault.New(fault.Conflict, "What is in the folder has changed, so nothing was deleted. Look at "+
-			"the list again.")
+		return nil, fault.New(fault.Conflict, "The folder's contents have changed, so nothing was deleted. Review "+
+			"them and try again.")
 	}
 	for i := range tree.Files {
 		if err := tx.removeFile(&tree.Files[i]); err != nil {
@@ -254,7 +254,7 @@ func (tx *Tx) filesProject(id string) error {
 		return orNotFound(err, "There is no such project.")
 	}
 	if p.Type != TypeProject {
-		return fault.New(fault.Invalid, "A category can't have small files. Put them into a project.")
+		return fault.New(fault.Invalid, "A category cannot contain small files. Upload them to a project instead.")
 	}
 	return nil
 }
@@ -270,7 +270,7 @@ func (tx *Tx) folderFor(project, id string, height int) error {
 		return err
 	}
 	if len(path)+height > MaxFolderDepth {
-		text := msg.New("Folders can be nested %d levels deep at most.", MaxFolderDepth)
+		text := msg.New("Folders can be nested at most %d levels deep.", MaxFolderDepth)
 		return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"folder": {text}}}
 	}
 	return nil
@@ -301,7 +301,7 @@ func (tx *Tx) notBelow(id, folder string) error {
 	}
 	for _, d := range path {
 		if d.ID == folder {
-			const text = "A folder can't be moved into itself."
+			const text = "A folder cannot be moved into itself."
 			return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"folder": {text}}}
 		}
 	}
@@ -311,7 +311,7 @@ func (tx *Tx) notBelow(id, folder string) error {
 // freeName refuses a name that something else has.
 func (tx *Tx) freeName(name []byte, id string) error {
 	if has := tx.raw(bucketFileNames, name); has != nil && string(has) != id {
-		const text = "There is one of this name in this folder already."
+		const text = "A file or folder with this name already exists in this folder."
 		return &fault.Error{Code: fault.Invalid, Message: text, Fields: fault.Fields{"name": {text}}}
 	}
 	return nil

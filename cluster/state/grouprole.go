@@ -55,7 +55,7 @@ func (c *GroupRolesSet) apply(tx *Tx) (any, error) {
 // putGroupRole adds a role; of two in one project the higher counts. Projects that aren't there are passed over.
 func (tx *Tx) putGroupRole(user string, r GroupRole) error {
 	if r.Role == Owner || !slices.Contains(Roles, r.Role) {
-		return fault.New(fault.Invalid, msg.New("A group can't give the role %s.", msg.Enum(r.Role)))
+		return fault.New(fault.Invalid, msg.New("A group cannot grant the role %s.", msg.Enum(r.Role)))
 	}
 	_, known, err := tx.Project(r.Project)
 	if err != nil || !known {

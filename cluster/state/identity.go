@@ -48,7 +48,7 @@ func (c *IdentityTaken) apply(tx *Tx) (any, error) {
 	o := &c.Outside
 	if o.AuthType != AuthLDAP && o.AuthType != AuthOIDC ||
 		o.DirectoryID != "" && (o.AuthType != AuthLDAP || o.Subject != "") {
-		return nil, fault.New(fault.Invalid, "There is no such way to log in.")
+		return nil, fault.New(fault.Invalid, "Unknown login method.")
 	}
 	u, known, err := tx.userOf(o)
 	if err != nil {
@@ -91,13 +91,14 @@ func (c *IdentityTaken) apply(tx *Tx) (any, error) {
 func (u *User) admits(o *Outside) error {
 	switch {
 	case u.Auth() != o.AuthType:
-		return fault.New(fault.Conflict, msg.New("There is a user %s already who logs in another way. An admin has "+
-			"to rename or remove one of the two.", u.Name))
+		return fault.New(fault.Conflict, msg.New("A user named %s already exists with a different login method. Ask "+
+			"an administrator to rename or remove one of the accounts.", u.Name))
 	case u.Subject != "" && o.Subject != "" && u.Subject != o.Subject:
 		return fault.New(fault.Conflict,
-			msg.New("The name %s belonged to somebody else when it was first used here. Ask an admin.", u.Name))
+			msg.New("The user name %s belongs to a different person's account on this site. Contact an "+
+				"administrator.", u.Name))
 	case !u.Active && !u.Gone:
-		return fault.New(fault.Forbidden, "Your account has been deactivated. Ask an admin.")
+		return fault.New(fault.Forbidden, "Your account has been deactivated. Contact an administrator.")
 	case o.DirectoryID == "" && u.NamedByDirectory(), o.DirectoryID != "" && u.DirectoryID == "" && u.Gone:
 		return ErrDecisionNeeded
 	}

@@ -29,18 +29,18 @@ type ImageAllowListSet struct {
 func (c *ImageAllowListSet) apply(tx *Tx) (any, error) {
 	f := fault.Fields{}
 	if len(c.Patterns) > MaxImagePatterns {
-		return nil, fault.Field("patterns", msg.New("The list can have %d patterns at most.", MaxImagePatterns))
+		return nil, fault.Field("patterns", msg.New("The list can have at most %d patterns.", MaxImagePatterns))
 	}
 	for i, p := range c.Patterns {
 		switch {
 		case len(p) > MaxImagePattern:
-			f.Add("patterns", msg.New(`A pattern can have %d characters at most, and "%s…" has more.`, MaxImagePattern,
+			f.Add("patterns", msg.New(`A pattern can have at most %d characters. "%s…" is too long.`, MaxImagePattern,
 				strings.ToValidUTF8(p[:32], "")))
 		case !validImagePattern(p):
-			f.Add("patterns", msg.New(`"%s" is not an image name, with * for what may differ, such as nginx, `+
-				`registry.example.org/** or group/app:1.*.`, p))
+			f.Add("patterns", msg.New("\"%s\" is not a valid image pattern. Enter an image name with * as a "+
+				"wildcard, such as nginx, registry.example.org/** or group/app:1.*.", p))
 		case slices.Contains(c.Patterns[:i], p):
-			f.Add("patterns", msg.New(`"%s" is there twice.`, p))
+			f.Add("patterns", msg.New("\"%s\" is listed twice.", p))
 		}
 	}
 	if err := f.Err(); err != nil {
@@ -78,8 +78,8 @@ func (tx *Tx) CheckImage(s *spec.Spec) error {
 }
 
 func notAllowed(image string) msg.Text {
-	return msg.New("The image %s is not allowed on this site. Choose another one, or ask the people who run this "+
-		"site to allow it.", fullImage(image))
+	return msg.New("The image %s is not allowed on this site. Choose another image, or ask an administrator to allow "+
+		"it.", fullImage(image))
 }
 
 // checkStart refuses an action that starts a container whose image the site doesn't allow any more, or whose project
@@ -92,8 +92,8 @@ func (tx *Tx) checkStart(project string, s *spec.Spec, visitor string) error {
 	if err != nil || allowed {
 		return err
 	}
-	return fault.New(fault.Conflict, msg.New("The image %s is not allowed on this site any more, so the container is "+
-		"not started. Choose another image, or ask the people who run this site to allow it.", fullImage(s.Image())))
+	return fault.New(fault.Conflict, msg.New("The container cannot start, because the image %s is no longer allowed "+
+		"on this site. Choose another image, or ask an administrator to allow it.", fullImage(s.Image())))
 }
 
 // fullImage is the form of an image's name in which patterns are compared with it: with registry, and with a tag or

@@ -139,7 +139,7 @@ func TestOnlyAllowedImagesAreTakenAndStarted(t *testing.T) {
 
 	err = f.act("idle", state.Start).Err
 	require.Equal(t, fault.Conflict, fault.CodeOf(err))
-	require.ErrorContains(t, err, "not allowed on this site any more")
+	require.ErrorContains(t, err, "no longer allowed on this site")
 	idle, _ := f.container("idle")
 	require.False(t, idle.Pending())
 	require.Error(t, update("good", "nginx", "Good").Err, "no other image that isn't allowed")
@@ -193,7 +193,7 @@ func TestTheAllowListIsPartOfTheState(t *testing.T) {
 	require.NoError(t, other.store.Restore(&copied))
 	other.index = other.store.AppliedIndex()
 	require.Equal(t, []string{"rstudio", "group/**"}, other.allowList())
-	require.ErrorContains(t, f.act("c1", state.Start).Err, "not allowed")
+	require.ErrorContains(t, f.act("c1", state.Start).Err, "no longer allowed")
 	require.EqualError(t, other.act("c1", state.Start).Err, f.act("c1", state.Start).Err.Error(),
 		"every node comes to the same")
 

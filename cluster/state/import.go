@@ -146,12 +146,12 @@ func (tx *Tx) CanImport(site string) error {
 	case from == site:
 		return nil
 	case from != "":
-		return fault.New(fault.Conflict, "Another original Kiosc has moved in here already. Start a new cluster for "+
-			"this one.")
+		return fault.New(fault.Conflict, "This cluster already contains data imported from a different Kiosc "+
+			"installation. Import into a new cluster instead.")
 	}
 	if tx.count(bucketUsers, nil, 2) > 1 || tx.count(bucketProjects, nil, 2) > 1 {
-		return fault.New(fault.Conflict, "This cluster is in use: it has more than its first user and the project "+
-			"Demo. An original Kiosc can only move into a new one.")
+		return fault.New(fault.Conflict, "This cluster is already in use: it contains more than the initial user and "+
+			"the Demo project. Import into a new cluster instead.")
 	}
 	return nil
 }
@@ -180,7 +180,7 @@ type importRun struct {
 }
 
 // errHere says that a thing is here already.
-var errHere = errors.New("it is here already")
+var errHere = errors.New("already exists")
 
 // bring takes the things of one kind, each by a function that returns errHere for one that didn't have to come.
 func bring[T any](r *importRun, kind string, list []T, id func(*T) string, take func(*T) error) {

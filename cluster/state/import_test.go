@@ -179,19 +179,19 @@ func TestWhatCantMoveIn(t *testing.T) {
 	f := newCluster(t)
 	f.must(household())
 	for text, c := range map[string]state.Imported{
-		"There is a user": {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: "ANA"}}}},
-		"A user name has": {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: ""}}}},
-		"Another user is": {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: "eve", Subject: "i#1"}}}},
-		"category is not": {Projects: []state.ProjectCreated{{Project: state.Project{ID: "x", Title: "x",
+		"already exists":                  {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: "ANA"}}}},
+		"A user name must have":           {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: ""}}}},
+		"the same OpenID Connect subject": {Users: []state.ImportedUser{{User: state.User{ID: "x", Name: "eve", Subject: "i#1"}}}},
+		"category does not exist": {Projects: []state.ProjectCreated{{Project: state.Project{ID: "x", Title: "x",
 			Parent: "p1"}}}},
-		"owner is not": {Projects: []state.ProjectCreated{{Project: state.Project{ID: "x", Title: "x",
+		"owner does not exist": {Projects: []state.ProjectCreated{{Project: state.Project{ID: "x", Title: "x",
 			Type: "PROJECT"}}}},
-		"user is not":         {Roles: []state.RoleAssignment{{ID: "x", Project: "p1", User: "x", Role: state.Guest}}},
-		"for categories only": {Roles: []state.RoleAssignment{{ID: "x", Project: "p1", User: "a", Role: state.Finder}}},
-		"given the role":      {Roles: []state.RoleAssignment{{ID: "x", Project: "p1", User: "a", Role: state.Owner}}},
+		"user does not exist": {Roles: []state.RoleAssignment{{ID: "x", Project: "p1", User: "x", Role: state.Guest}}},
+		"only to categories":  {Roles: []state.RoleAssignment{{ID: "x", Project: "p1", User: "a", Role: state.Finder}}},
+		"cannot be assigned":  {Roles: []state.RoleAssignment{{ID: "x", Project: "p1", User: "a", Role: state.Owner}}},
 		"no such folder": {Folders: []state.Folder{{ID: "x", Project: "p1", Name: "x", Parent: "x"}},
 			Containers: []state.FlatContainer{{ID: "c0"}}},
-		"project is not": {Containers: []state.FlatContainer{{ID: "x", Project: "k1"}}},
+		"project does not exist": {Containers: []state.FlatContainer{{ID: "x", Project: "k1"}}},
 	} {
 		before := f.told()
 		result := f.must(moved(c)).(state.ImportResult)

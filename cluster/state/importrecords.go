@@ -38,7 +38,7 @@ func (r *importRun) user(in *ImportedUser) error {
 	}
 	if u.Subject != "" {
 		if tx.raw(bucketSubjects, []byte(u.Subject)) != nil {
-			return fault.New(fault.Conflict, "Another user is this person at the OpenID provider.")
+			return fault.New(fault.Conflict, "Another user has the same OpenID Connect subject.")
 		}
 		if err := tx.putRaw(bucketSubjects, []byte(u.Subject), []byte(u.ID)); err != nil {
 			return err
@@ -114,7 +114,7 @@ func (r *importRun) project(in *ProjectCreated) error {
 		return err
 	}
 	if p.Parent != "" && (!ok || parent.Type != TypeCategory || parent.Deleting) {
-		return fault.New(fault.NotFound, "Its category is not here.")
+		return fault.New(fault.NotFound, "The parent category does not exist.")
 	}
 	p.Title = r.freeTitle(p.ID, p.Title, MaxProjectTitle, func(title string) bool {
 		return tx.raw(bucketChildren, key(p.Parent, title)) == nil && (p.Parent == "" || title != parent.Title)
@@ -123,7 +123,7 @@ func (r *importRun) project(in *ProjectCreated) error {
 		return err
 	}
 	if _, ok, err := tx.User(in.Owner); err != nil || !ok {
-		return orNotFound(err, "Its owner is not here.")
+		return orNotFound(err, "The owner does not exist.")
 	}
 	if err := tx.checkTree(&p); err != nil {
 		return err
@@ -161,16 +161,16 @@ func (r *importRun) role(in *RoleAssignment) error {
 	}
 	p, ok, err := tx.Project(in.Project)
 	if err != nil || !ok {
-		return orNotFound(err, "Its project is not here.")
+		return orNotFound(err, "The project does not exist.")
 	}
 	if _, ok, err := tx.User(in.User); err != nil || !ok {
-		return orNotFound(err, "The user is not here.")
+		return orNotFound(err, "The user does not exist.")
 	}
 	switch {
 	case in.Role == Owner || !slices.Contains(Roles, in.Role):
-		return fault.New(fault.Invalid, msg.New(`Nobody can be given the role "%s".`, msg.Enum(in.Role)))
+		return fault.New(fault.Invalid, msg.New("The role \"%s\" cannot be assigned.", msg.Enum(in.Role)))
 	case in.Role == Finder && p.Type != TypeCategory:
-		return fault.New(fault.Invalid, "Finders are for categories only.")
+		return fault.New(fault.Invalid, "The finder role applies only to categories.")
 	}
 	return in.save(tx)
 }
@@ -228,7 +228,7 @@ func (r *importRun) container(in *FlatContainer) error {
 	}
 	p, ok, err := tx.Project(c.Project)
 	if err != nil || !ok || p.Type != TypeProject || p.Deleting {
-		return orNotFound(err, "Its project is not here.")
+		return orNotFound(err, "The project does not exist.")
 	}
 	c.Title = r.freeTitle(c.ID, c.Title, spec.MaxTitle, func(title string) bool {
 		return tx.raw(bucketTitles, key(c.Project, title)) == nil
@@ -269,7 +269,7 @@ func (r *importRun) token(in *Token) error {
 		return err
 	}
 	if _, ok, err := r.tx.User(in.User); err != nil || !ok {
-		return orNotFound(err, "Its user is not here.")
+		return orNotFound(err, "The user does not exist.")
 	}
 	_, err = (&TokenCreated{Token: *in}).apply(r.tx)
 	return err
@@ -277,7 +277,7 @@ func (r *importRun) token(in *Token) error {
 
 func (r *importRun) log(in *ImportedLog) error {
 	if _, ok, err := r.tx.Container(in.Container); err != nil || !ok {
-		return orNotFound(err, "Its container is not here.")
+		return orNotFound(err, "The container does not exist.")
 	}
 	meta, err := r.tx.LogMeta(in.Container)
 	if err != nil {

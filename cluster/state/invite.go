@@ -67,9 +67,9 @@ func (c *InviteCreated) apply(tx *Tx) (any, error) {
 	validate.Text(f, "message", c.Invite.Message, MaxInviteMessage)
 	switch {
 	case c.Invite.Role == Owner || !slices.Contains(Roles, c.Invite.Role):
-		f.Add("role", "Nobody can be invited with this role.")
+		f.Add("role", "This role cannot be assigned by invitation.")
 	case c.Invite.Role == Finder && p.Type != TypeCategory:
-		f.Add("role", "Finders are for categories only.")
+		f.Add("role", "The finder role applies only to categories.")
 	}
 	if f.Level >= checksInvited {
 		if err := c.checkInvited(tx, f, others); err != nil {
@@ -87,7 +87,8 @@ func (c *InviteCreated) apply(tx *Tx) (any, error) {
 		}
 	}
 	if len(others) >= maxInvites {
-		return nil, fault.New(fault.TooMany, msg.New("The project has %d open invites. Revoke some first.", maxInvites))
+		return nil, fault.New(fault.TooMany, msg.New("The project has reached the limit of %d pending invitations. "+
+			"Revoke some first.", maxInvites))
 	}
 	return nil, errors.Join(tx.put(bucketInvites, key(p.ID, c.Invite.ID), c.Invite),
 		tx.putRaw(bucketInviteHashes, c.Invite.Hash, key(p.ID, c.Invite.ID)))
@@ -104,7 +105,7 @@ func (c *InviteCreated) checkInvited(tx *Tx, f validate.Result, others []Invite)
 			continue
 		}
 		if sameAddress(other.Email, c.Invite.Email) {
-			f.Add("email", "This address has an open invite already. Send that one again, or revoke it first.")
+			f.Add("email", "This email address already has a pending invitation. Resend or revoke that invitation.")
 		}
 		if other.Role == Delegate {
 			invited++
@@ -120,7 +121,7 @@ func (c *InviteCreated) checkInvited(tx *Tx, f validate.Result, others []Invite)
 	members, err := tx.Members(c.Invite.Project)
 	for _, m := range members {
 		if m.User.Active && m.User.hasEmail(c.Invite.Email) {
-			f.Add("email", msg.New("This is the address of %s, who is a member already.", m.User.Name))
+			f.Add("email", msg.New("This email address belongs to %s, who is already a member.", m.User.Name))
 			return err
 		}
 	}
@@ -147,7 +148,7 @@ type InviteRevoked struct {
 func (c *InviteRevoked) apply(tx *Tx) (any, error) {
 	i, ok, err := get[Invite](tx, bucketInvites, key(c.Project, c.ID))
 	if err != nil || !ok {
-		return nil, orNotFound(err, "There is no such invite.")
+		return nil, orNotFound(err, "There is no such invitation.")
 	}
 	return nil, i.remove(tx)
 }
@@ -169,7 +170,7 @@ func (c *InviteAccepted) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if !ok || !i.ExpiresAt.After(c.At) {
-		return nil, fault.New(fault.NotFound, "This invite is not valid any more. Ask for a new one.")
+		return nil, fault.New(fault.NotFound, "This invitation is no longer valid. Ask for a new one.")
 	}
 	if c.NewUser != nil {
 		if _, err := (&UserCreated{User: *c.NewUser}).apply(tx); err != nil {

@@ -17,7 +17,7 @@ var languageTag = regexp.MustCompile(`^([a-z]{2,3}(-[A-Za-z0-9]{2,8})?)?$`)
 
 func (c *LanguageSet) apply(tx *Tx) (any, error) {
 	if !languageTag.MatchString(c.Language) {
-		return nil, fault.Field("language", "A language is named as de or en.")
+		return nil, fault.Field("language", "Enter a language code such as de or en.")
 	}
 	u, known, err := tx.User(c.User)
 	if err != nil || !known {

@@ -2,7 +2,6 @@ package state
 
 import (
 	"errors"
-	"strconv"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -117,7 +116,8 @@ func (c *RetriesGivenUp) apply(tx *Tx) (any, error) {
 		Time:    c.At,
 		Level:   Severe,
 		Process: ProcessTask,
-		Text:    "Given up after " + strconv.Itoa(in.Retries) + " of " + strconv.Itoa(in.MaxRetries) + " retries. " + remedy + " the container to have it tried again.",
+		Text: tx.logText("Kiosc gave up after %d of %d retries. %s the container to try again.",
+			in.Retries, in.MaxRetries, remedy),
 	}
 	return true, errors.Join(in.log(tx, line), in.save(tx), in.noticeFailure(tx, c.At))
 }
@@ -134,7 +134,7 @@ type ContainersBusy struct {
 
 func (c *ContainersBusy) apply(tx *Tx) (any, error) {
 	if len(c.Containers) > MaxBusy {
-		return nil, fault.New(fault.Invalid, msg.New("More than %d containers in one command.", MaxBusy))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d containers.", MaxBusy))
 	}
 	for _, id := range c.Containers {
 		_, known, err := tx.Workload(id)

@@ -105,14 +105,15 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 		living++
 		if others[i].Label == l.Label {
 			f.Add("label",
-				msg.New("There is a link for %s already. Revoke that one first, or name this one otherwise.", l.Label))
+				msg.New("A link for %s already exists. Revoke it first, or enter a different name.", l.Label))
 		}
 	}
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
 	if living >= MaxLinks {
-		return nil, fault.New(fault.TooMany, msg.New("The container has %d links. Revoke some first.", MaxLinks))
+		return nil, fault.New(fault.TooMany, msg.New("The container has reached the limit of %d links. Revoke some "+
+			"first.", MaxLinks))
 	}
 	return nil, errors.Join(tx.put(bucketLinks, key(of.ID, l.ID), l),
 		tx.putRaw(bucketLinkHashes, l.Hash, key(of.ID, l.ID)))
@@ -125,10 +126,10 @@ func (l *Link) validate(f validate.Result) {
 	case f.TooLong(l.Label, MaxLinkLabel):
 		f.Add("label", msg.New("Ensure this field has no more than %d characters.", MaxLinkLabel))
 	case !ValidName(l.Label, AuthLDAP, f.Level): // apps get it in a header
-		f.Add("label", "Enter letters, digits, blanks and . _ @ + - ' only, and begin with a letter or a digit.")
+		f.Add("label", "Use only letters, digits, spaces and . _ @ + - ' and start with a letter or digit.")
 	}
 	if l.Label == reviewer && !l.Review {
-		f.Add("label", "This name is kept for people who review an app. Enter another one.")
+		f.Add("label", "This name is reserved for review links. Enter a different name.")
 	}
 	if f.TooLong(l.Terms, MaxLinkTerms) {
 		f.Add("terms", msg.New("Ensure this field has no more than %d characters.", MaxLinkTerms))

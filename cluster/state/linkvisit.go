@@ -50,7 +50,7 @@ type LinkOpened struct {
 }
 
 // ErrNoLink says that a link leads nowhere, or no longer.
-var ErrNoLink = fault.New(fault.NotFound, "This link is not valid any more. Ask whoever gave it to you for a new one.")
+var ErrNoLink = fault.New(fault.NotFound, "This link is no longer valid. Ask the person who sent it for a new one.")
 
 func (c *LinkOpened) apply(tx *Tx) (any, error) {
 	l, ok, err := tx.Link(c.Link)
@@ -115,8 +115,8 @@ func (l *Link) makeRoom(tx *Tx, at time.Time) (place int, err error) {
 	if l.Review || at.Sub(idlest.LastUse()) >= LinkPatience {
 		return idlest.Place, idlest.end(tx, "", at)
 	}
-	return 0, fault.New(fault.Conflict, "As many people use this link at the moment as may do so at a time. Try again in "+
-		"a few minutes.")
+	return 0, fault.New(fault.Conflict, "This link has reached its limit of concurrent visitors. Try again in a few "+
+		"minutes.")
 }
 
 // countComputing counts a busy per-user instance as use, so that the link's next visitor does not terminate it.

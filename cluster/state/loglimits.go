@@ -36,10 +36,10 @@ func (l LogLimits) Validate() error {
 	switch {
 	case l.Lines < MinLogLines || l.Lines > MaxLogLines:
 		return fault.New(fault.Invalid,
-			msg.New("A container's log can keep %d to %d lines, not %d.", MinLogLines, MaxLogLines, l.Lines))
+			msg.New("The log limit must be between %d and %d lines, not %d.", MinLogLines, MaxLogLines, l.Lines))
 	case l.Bytes < MinLogBytes || l.Bytes > MaxLogBytes:
 		return fault.New(fault.Invalid,
-			msg.New("A container's log can keep %d to %d bytes, not %d.", MinLogBytes, MaxLogBytes, l.Bytes))
+			msg.New("The log limit must be between %d and %d bytes, not %d.", MinLogBytes, MaxLogBytes, l.Bytes))
 	}
 	return nil
 }

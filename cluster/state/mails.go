@@ -32,10 +32,10 @@ func (c *MailsSet) apply(tx *Tx) (any, error) {
 	case "", MailsSoon, MailsDaily, MailsNever:
 	case MailsOff:
 		if c.Project == "" {
-			return nil, fault.Field("mails", "Notices can be turned off for single projects only.")
+			return nil, fault.Field("mails", "Notifications can only be turned off per project.")
 		}
 	default:
-		return nil, fault.Field("mails", "Choose soon, daily or never, or off for a project.")
+		return nil, fault.Field("mails", "Choose soon, daily or never. For a project, you can also choose off.")
 	}
 	if _, known, err := tx.User(c.User); err != nil || !known {
 		return nil, orNotFound(err, "There is no such user.")

@@ -30,13 +30,13 @@ type ManagerSecretSet struct {
 
 func (c *ManagerSecretSet) apply(tx *Tx) (any, error) {
 	if c.Name == "" || len(c.Name) > maxManagerSecretName || len(c.Sealed) == 0 || len(c.Sealed) > maxManagerSecret {
-		return nil, fault.New(fault.Invalid, "This is too long, or empty, for a secret of the managers.")
+		return nil, fault.New(fault.Invalid, "The manager secret is empty or too long.")
 	}
 	if err := tx.checkSealed(c.Sealed); err != nil {
 		return nil, err
 	}
 	if !bytes.Equal(c.Was, SealedSum(tx.ManagerSecret(c.Name))) {
-		return nil, fault.New(fault.Conflict, "Another manager has changed this secret in the meantime.")
+		return nil, fault.New(fault.Conflict, "Another manager changed this secret concurrently.")
 	}
 	tx.touch(TopicManagerSecrets)
 	return nil, tx.putRaw(bucketManagerSecrets, []byte(c.Name), c.Sealed)

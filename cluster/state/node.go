@@ -109,7 +109,7 @@ func (n *Node) Schedulable() bool {
 // NeverConnected tells whether an agent has joined and has not been heard of since: each says its version first.
 func (n *Node) NeverConnected() bool { return n.Role == AgentNode && n.Version == "" }
 
-var errNoNode = fault.New(fault.NotFound, "There is no such node. \"kiosc node ls\" lists them.")
+var errNoNode = fault.New(fault.NotFound, "There is no such node. Run \"kiosc node ls\" to list the nodes.")
 
 // NodeRegistered adds a node or brings its description up to date: name, role, version, address, engine and labels.
 // What operators and the leader have said of the node stays.
@@ -130,8 +130,8 @@ func (c *NodeRegistered) apply(tx *Tx) (any, error) {
 		node.Role = AgentNode
 	}
 	if tx.Revoked(node.ID) {
-		return nil, fault.New(fault.Forbidden, "This node was removed from the cluster. Give it an empty data "+
-			"directory to join again.")
+		return nil, fault.New(fault.Forbidden, "This node was removed from the cluster. To rejoin, start it with an "+
+			"empty data directory.")
 	}
 	if err := node.validate(tx.FeatureLevel()); err != nil {
 		return nil, err
@@ -141,8 +141,8 @@ func (c *NodeRegistered) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if other := tx.raw(bucketNodeNames, node.nameKey()); other != nil && string(other) != node.ID {
-		return nil, fault.New(fault.Conflict, msg.New("There is a node of the name %s already. Choose another name, "+
-			"or remove the old one with: kiosc node rm %s", node.Name, node.Name))
+		return nil, fault.New(fault.Conflict, msg.New("A node named %s already exists. Choose another name, or "+
+			"remove the old node with: kiosc node rm %s", node.Name, node.Name))
 	}
 	node.Health, node.Availability = Ready, Active
 	node.HealthAt = node.JoinedAt
@@ -175,7 +175,7 @@ func (n *Node) validate(level FeatureLevel) error {
 	validate.Required(f, "name", n.Name, MaxNodeName)
 	validate.Text(f, "address", n.Address, validate.MaxLabel)
 	if n.Role != ManagerNode && n.Role != AgentNode {
-		f.Add("role", "A node is a manager or an agent.")
+		f.Add("role", "The node role must be manager or agent.")
 	}
 	validate.Labels(f, "A node", MaxNodeLabels, n.Labels)
 	return f.Err()
@@ -223,10 +223,10 @@ func (c *NodeAvailabilitySet) apply(tx *Tx) (any, error) {
 	}
 	if n.Role != AgentNode {
 		return nil,
-			fault.New(fault.Conflict, msg.New("Only Docker hosts have containers to drain; %s is a manager.", n.Name))
+			fault.New(fault.Conflict, msg.New("%s is a manager. Only Docker hosts can be drained.", n.Name))
 	}
 	if c.Availability != Active && c.Availability != Draining {
-		return nil, fault.New(fault.Invalid, "A node is active or drains.")
+		return nil, fault.New(fault.Invalid, "The availability must be active or drain.")
 	}
 	begins := c.Availability == Draining && n.Availability != Draining
 	n.Availability, n.DrainBy = c.Availability, c.DrainBy
@@ -251,7 +251,7 @@ func (c *ManagerVoteSet) apply(tx *Tx) (any, error) {
 		return nil, orError(err, errNoNode)
 	}
 	if n.Role != ManagerNode {
-		return nil, fault.New(fault.Conflict, msg.New("%s is a Docker host; only managers vote.", n.Name))
+		return nil, fault.New(fault.Conflict, msg.New("%s is a Docker host. Only managers can vote.", n.Name))
 	}
 	n.NoVote = !c.Vote
 	return n, n.save(tx)
@@ -275,7 +275,7 @@ func (c *NodeLabelled) apply(tx *Tx) (any, error) {
 	for _, k := range c.Remove {
 		if _, own := n.Labels[k]; own && n.SetLabels[k] == "" {
 			return nil, fault.New(fault.Conflict,
-				msg.New("The label %s comes from the agent's own settings; change it there.", k))
+				msg.New("The label %s is set in the agent's configuration. Change it there.", k))
 		}
 		delete(n.SetLabels, k)
 	}
@@ -379,11 +379,11 @@ func (c *NodeRemoved) release(tx *Tx, n Node) error {
 	}
 	if usage.Active > 0 && !c.Force && n.Availability == Draining {
 		return fault.New(fault.Conflict, msg.New("The node %s is still draining: %d of its containers have not moved "+
-			"yet. Wait for them with: kiosc node drain %s, or remove it with --force", n.Name, usage.Active, n.Name))
+			"yet. Run \"kiosc node drain %s\" to wait for them, or use --force.", n.Name, usage.Active, n.Name))
 	}
 	if usage.Active > 0 && !c.Force {
-		return fault.New(fault.Conflict, msg.New("The node %s has running containers. Drain it first with: kiosc "+
-			"node drain %s, or remove it with --force", n.Name, n.Name))
+		return fault.New(fault.Conflict, msg.New("The node %s has running containers. Run \"kiosc node drain %s\" "+
+			"first, or use --force.", n.Name, n.Name))
 	}
 	mine, err := tx.InstancesOn(n.ID)
 	if err != nil {

@@ -187,7 +187,7 @@ type NoticesRead struct {
 
 func (c *NoticesRead) apply(tx *Tx) (any, error) {
 	if len(c.Numbers) > MaxNotices {
-		return nil, fault.New(fault.Invalid, msg.New("More than %d notices at once.", MaxNotices))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d notifications.", MaxNotices))
 	}
 	for _, number := range c.Numbers {
 		at := slices.Concat(key(c.User, ""), be64(number))
@@ -218,7 +218,8 @@ type NoticesSent struct {
 
 func (c *NoticesSent) apply(tx *Tx) (any, error) {
 	if len(c.Numbers) > MaxWebhookNotices {
-		return nil, fault.New(fault.Invalid, msg.New("More than %d notices at once.", MaxWebhookNotices))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d "+
+			"notifications.", MaxWebhookNotices))
 	}
 	for _, number := range c.Numbers {
 		at := slices.Concat(key(c.User, ""), be64(number))

@@ -75,7 +75,7 @@ func TestNotices_OfApps(t *testing.T) {
 	f.ends("c1", "d1", 3)
 	f.must(&state.ContainerReported{Container: "c1", Node: "n1", DockerID: "d1", Time: t0.Add(2 * time.Hour)})
 	f.ends("c2", "d2", 4)
-	failed := []string{"app_failed App c1[]: The process in the container ended with exit code 3."}
+	failed := []string{"app_failed App c1[]: The app terminated with exit code 3."}
 	require.Equal(t, failed, f.notices("u1"), "once, and not of what is started again")
 
 	for range c2Retries {

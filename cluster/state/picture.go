@@ -45,11 +45,11 @@ func (c *PictureSet) apply(tx *Tx) (any, error) {
 		return cont, errors.Join(tx.delete(bucketPictures, at), cont.save(tx))
 	}
 	if len(data) > MaxPicture || !slices.Contains(pictureTypes, c.Picture.Type) {
-		return nil, fault.Field("picture", "This is no picture that can be shown.")
+		return nil, fault.Field("picture", "The thumbnail is too large or has an unsupported format.")
 	}
 	if cont.Picture == "" && tx.count(bucketPictures, nil, MaxPictures) >= MaxPictures {
-		return nil, fault.New(fault.TooMany, msg.New("%d apps of this site have a picture, and no more can. Remove "+
-			"one that is no longer needed first.", MaxPictures))
+		return nil, fault.New(fault.TooMany, msg.New("This site has reached the limit of %d thumbnails. Remove an "+
+			"unused thumbnail first.", MaxPictures))
 	}
 	sum := sha256.Sum256(data)
 	cont.Picture = hex.EncodeToString(sum[:8])

@@ -122,7 +122,7 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 	if !known {
 		from.Name = "(removed)"
 	}
-	lost := "The Docker host " + from.Name + " is down. Lines of the log that it had not sent are lost."
+	lost := tx.logText("The Docker host %s is down. Log lines that it had not sent yet are lost.", from.Name)
 	switch {
 	case in.Pending() && in.Action == Delete:
 		return nil, errors.Join(in.remove(tx), tx.reconcile(in.Container, c.At))
@@ -138,7 +138,7 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 		if allowed, err := tx.volumesAllow(&in, c.To); err != nil || !allowed {
 			return nil, err
 		}
-		lost += " The container is started on " + to.Name + "."
+		lost += tx.logText(" The container is restarting on %s.", to.Name)
 		in.unplace()
 		in.Node = c.To
 		in.Placement++
@@ -178,7 +178,7 @@ func (c *ContainerMoveRequested) apply(tx *Tx) (any, error) {
 	}
 	in.goal(Move, "", c.At)
 	err = in.log(tx, LogEntry{Time: c.At, Process: ProcessTask,
-		Text: "The Docker host " + node.Name + " is being drained. The container moves to another one."})
+		Text: tx.logText("The Docker host %s is being drained. The container is moving to another host.", node.Name)})
 	if err != nil {
 		return nil, err
 	}

@@ -65,22 +65,22 @@ func (p *Project) Validate(level FeatureLevel) error {
 	f := validate.New(level)
 	validate.Required(f, "title", p.Title, MaxProjectTitle)
 	if strings.Contains(p.Title, TitleSeparator) {
-		f.Add("title", "A title can't contain \" / \", which separates titles in a path.")
+		f.Add("title", "A title cannot contain \" / \", which separates titles in a path.")
 	}
 	if p.Title != strings.TrimSpace(p.Title) {
-		f.Add("title", "A title can't begin or end with a blank.")
+		f.Add("title", "A title cannot start or end with a space.")
 	}
 	if p.Type != TypeProject && p.Type != TypeCategory {
-		f.Add("type", "The type is PROJECT or CATEGORY.")
+		f.Add("type", "The type must be PROJECT or CATEGORY.")
 	}
 	validate.Bytes(f, "description", p.Description, MaxProjectDescription)
 	validate.Bytes(f, "readme", p.Readme, MaxReadme)
 	switch {
 	case p.PublicAccess == "":
 	case p.PublicAccess != Guest && p.PublicAccess != Viewer:
-		f.Add("public_access", "Everybody can be given the role project guest or project viewer only.")
+		f.Add("public_access", "Public access can only grant the role project guest or project viewer.")
 	case p.Type == TypeCategory:
-		f.Add("public_access", "A category can't be opened to everybody.")
+		f.Add("public_access", "Public access is not available for categories.")
 	}
 	if p.Archived && p.Type == TypeCategory {
 		f.Add("archive", "Only projects can be archived, not categories.")
@@ -104,7 +104,7 @@ func (c *ProjectCreated) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if _, known, err := tx.Project(c.Project.ID); err != nil || known {
-		return nil, orConflict(err, "There is a project of this id already.")
+		return nil, orConflict(err, "A project with this ID already exists.")
 	}
 	owner, ok, err := tx.User(c.Owner)
 	if err != nil || !ok {
@@ -134,7 +134,7 @@ func (tx *Tx) checkPlace(p *Project, entering bool) error {
 			return err
 		}
 		if parent.Title == p.Title {
-			return wrongField("title", "The title can't be that of the category.")
+			return wrongField("title", "The title must differ from that of the parent category.")
 		}
 	}
 	return tx.checkTree(p)
@@ -148,14 +148,14 @@ func (tx *Tx) checkTree(p *Project) error {
 			return err
 		}
 		if slices.ContainsFunc(above, func(a Project) bool { return a.ID == p.ID }) {
-			return wrongField("parent", "A category can't be moved into itself.")
+			return wrongField("parent", "A category cannot be moved into itself.")
 		}
 		if len(above) > MaxDepth {
-			return wrongField("parent", msg.New("Categories can't be nested more than %d levels deep.", MaxDepth))
+			return wrongField("parent", msg.New("Categories can be nested at most %d levels deep.", MaxDepth))
 		}
 	}
 	if id := tx.raw(bucketChildren, key(p.Parent, p.Title)); id != nil && string(id) != p.ID {
-		return wrongField("title", "There is a project or category of this title already.")
+		return wrongField("title", "A project or category with this title already exists.")
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (p *Project) takesChanges() error {
 		return fault.New(fault.Conflict, msg.New(`"%s" is being deleted.`, p.Title))
 	case p.Upstream:
 		return fault.New(fault.Conflict,
-			msg.New(`"%s" comes from the upstream SODAR site and can only be changed there.`, p.Title))
+			msg.New("\"%s\" is synchronized from the upstream SODAR site and can only be changed there.", p.Title))
 	}
 	return nil
 }
@@ -263,7 +263,7 @@ func (c *ProjectChanged) apply(tx *Tx) (any, error) {
 // titleOfChildren refuses a title that one of the project's children has.
 func (tx *Tx) titleOfChildren(p *Project) error {
 	if tx.raw(bucketChildren, key(p.ID, p.Title)) != nil {
-		return wrongField("title", "The title can't be that of a project in the category.")
+		return wrongField("title", "The title must differ from the titles of the projects in this category.")
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func (tx *Tx) depthBelow(p *Project, moved bool) error {
 	}
 	height, err := tx.height(p.ID, MaxDepth+1)
 	if err == nil && len(above)+1+height > MaxDepth+1 {
-		err = wrongField("parent", msg.New("Categories can't be nested more than %d levels deep.", MaxDepth))
+		err = wrongField("parent", msg.New("Categories can be nested at most %d levels deep.", MaxDepth))
 	}
 	return err
 }
@@ -322,7 +322,7 @@ func (c *ProjectDeleted) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if len(children) > 0 {
-		return nil, fault.New(fault.Conflict, "The category is not empty. Delete or move what is in it first.")
+		return nil, fault.New(fault.Conflict, "The category is not empty. Delete or move its contents first.")
 	}
 	p.Deleting, p.ModifiedAt = true, c.At
 	if err := p.save(tx); err != nil {

@@ -66,12 +66,12 @@ func (a *ProjectAccess) validate(f validate.Result) {
 		return
 	}
 	if len(a.AllowList) > MaxAllowed {
-		f.Add("ip_allow_list", msg.New("Enter at most %d addresses and networks.", MaxAllowed))
+		f.Add("ip_allow_list", msg.New("Enter at most %d IP addresses and networks.", MaxAllowed))
 		return
 	}
 	for _, text := range a.AllowList {
 		if _, ok := parseAllowed(text); !ok {
-			f.Add("ip_allow_list", "Enter addresses and networks such as 10.1.2.3 or 10.1.0.0/16.")
+			f.Add("ip_allow_list", "Enter IP addresses and networks such as 10.1.2.3 or 10.1.0.0/16.")
 			return
 		}
 	}

@@ -102,7 +102,7 @@ func (c *InstanceAwaited) needs() FeatureLevel {
 func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
 	if err != nil || !ok || of.SeatsPerInstance() == 0 {
-		return nil, orNotFound(err, "There is no such container, or its visitors have no seats in instances.")
+		return nil, orNotFound(err, "The container does not exist, or does not assign users to instances.")
 	}
 	if err := tx.dropQueue(of.ID, func(w waiting) bool { return !w.waits(c.At) }); err != nil {
 		return nil, err
@@ -118,8 +118,7 @@ func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
 	}
 	if !there {
 		if tx.count(bucketQueue, key(of.ID, ""), maxQueue) >= maxQueue {
-			return nil, fault.New(fault.Conflict, "All places of this app are taken, and too many people wait for one. "+
-				"Try again later.")
+			return nil, fault.New(fault.Conflict, "This app is at capacity and its queue is full. Try again later.")
 		}
 		mine.Since = c.At
 	}

@@ -36,7 +36,7 @@ func (q Quota) validate() error {
 		"files": q.FileBytes, "volume_default": &q.Volume.Default, "volume_max": &q.Volume.Max,
 		"layer_default": &q.Layer.Default, "layer_max": &q.Layer.Max, "images": q.ImageBytes} {
 		if n != nil && (*n < 0 || *n > spec.MaxQuota) {
-			f.Add(field, "Give a number from 0, or nothing for no quota.")
+			f.Add(field, "Enter 0 or a positive number, or leave the field empty for no quota.")
 		}
 	}
 	return f.Err()
@@ -82,7 +82,8 @@ func (c *QuotaSet) apply(tx *Tx) (any, error) {
 		return nil, orNotFound(err, "There is no such project.")
 	}
 	if p.Type != TypeProject {
-		return nil, fault.New(fault.Invalid, "A category has no containers and no files, so it has no quota either.")
+		return nil, fault.New(fault.Invalid, "Quotas apply only to projects, because categories have no containers "+
+			"or files.")
 	}
 	return c.Quota, tx.put(bucketQuotas, []byte(c.Project), c.Quota)
 }
@@ -176,23 +177,26 @@ func (tx *Tx) checkQuota(project string, before, after Used) error {
 
 // check refuses more where used is up. whole is what the container has then.
 func (q Quota) check(used, more, whole Used, whose msg.Text) error {
-	const remedy = "Stop a container that nobody needs, or ask the people who run this site for more."
+	const remedy = "Stop an unused container, or ask an administrator to raise the quota."
 	switch {
 	case q.Running != nil && more.Running > 0 && used.Running+more.Running > *q.Running:
-		return fault.New(fault.Conflict, msg.New("The quota of %s is used up: %s of %s containers run or start. %s",
+		return fault.New(fault.Conflict, msg.New("The container quota of %s is reached: %s of %s containers are "+
+			"running or starting. %s",
 			whose, amount(used.Running), amount(*q.Running), msg.Text(remedy)))
 	case q.MilliCPUs != nil && whole.MilliCPUs == 0:
 		return fault.New(fault.Conflict, msg.New(
-			"There is a quota of CPUs for %s. Give the container a CPU limit or reservation, then start it.", whose))
+			"A CPU quota applies to %s. Set a CPU limit or reservation for the container, then start it.", whose))
 	case q.MilliCPUs != nil && more.MilliCPUs > 0 && used.MilliCPUs+more.MilliCPUs > *q.MilliCPUs:
-		return fault.New(fault.Conflict, msg.New("The quota of %s has no room for %s CPUs: %s of %s are used. %s",
+		return fault.New(fault.Conflict, msg.New("The CPU quota of %s does not allow %s more CPUs: %s of %s are in "+
+			"use. %s",
 			whose, spec.FormatCPUs(more.MilliCPUs), spec.FormatCPUs(used.MilliCPUs), spec.FormatCPUs(*q.MilliCPUs),
 			msg.Text(remedy)))
 	case q.MemoryBytes != nil && whole.MemoryBytes == 0:
-		return fault.New(fault.Conflict, msg.New("There is a quota of memory for %s. Give the container a memory "+
-			"limit or reservation, then start it.", whose))
+		return fault.New(fault.Conflict, msg.New("A memory quota applies to %s. Set a memory limit or reservation "+
+			"for the container, then start it.", whose))
 	case q.MemoryBytes != nil && more.MemoryBytes > 0 && used.MemoryBytes+more.MemoryBytes > *q.MemoryBytes:
-		return fault.New(fault.Conflict, msg.New("The quota of %s has no room for %s of memory: %s of %s are used. %s",
+		return fault.New(fault.Conflict, msg.New("The memory quota of %s does not allow another %s: %s of %s are in "+
+			"use. %s",
 			whose, roughSize(more.MemoryBytes), roughSize(used.MemoryBytes), roughSize(*q.MemoryBytes),
 			msg.Text(remedy)))
 	}
@@ -231,8 +235,8 @@ func (tx *Tx) checkFileQuota(project string, more int64) error {
 			return err
 		}
 		if q.FileBytes != nil && used.Bytes+more > *q.FileBytes {
-			return fileError(msg.New("There is no room for this file: the small files of %s may have %s together. "+
-				"Delete some that nobody needs, or ask the people who run this site.", of.whose,
+			return fileError(msg.New("The file exceeds the quota for small files: %s can store at most %s. Delete "+
+				"unused files, or ask an administrator to raise the quota.", of.whose,
 				roughSize(*q.FileBytes)))
 		}
 	}

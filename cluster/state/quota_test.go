@@ -73,7 +73,7 @@ func TestQuota_CountsPendingStarts(t *testing.T) {
 	require.NoError(t, f.act("c1", state.Start).Err) // both wait for a host
 	refused := f.act("c2", state.Start).Err
 	require.Equal(t, fault.Conflict, fault.CodeOf(refused))
-	require.ErrorContains(t, refused, "2 of 2 containers run or start")
+	require.ErrorContains(t, refused, "2 of 2 containers are running or starting")
 	c, _ := f.container("c2")
 	require.False(t, c.Pending())
 	require.Len(t, f.log("c2"), 1, "the refused wish has left nothing")
@@ -103,9 +103,9 @@ func TestAQuotaOfCPUsAndMemory(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{MilliCPUs: count(2000), MemoryBytes: count(3 << 30)}})
 	f.made("none", nil)
-	require.ErrorContains(t, f.act("none", state.Start).Err, "Give the container a CPU limit or reservation")
+	require.ErrorContains(t, f.act("none", state.Start).Err, "Set a CPU limit or reservation")
 	f.made("cpu", func(c *state.FlatContainer) { c.LimitMilliCPUs = 500 })
-	require.ErrorContains(t, f.act("cpu", state.Start).Err, "Give the container a memory limit or reservation")
+	require.ErrorContains(t, f.act("cpu", state.Start).Err, "Set a memory limit or reservation")
 	f.made("limited", func(c *state.FlatContainer) {
 		c.ReservedMilliCPUs, c.LimitMilliCPUs, c.ReservedMemory, c.LimitMemory = 100, 1500, 1<<20, 1<<30
 	})
@@ -114,9 +114,10 @@ func TestAQuotaOfCPUsAndMemory(t *testing.T) {
 	require.NoError(t, f.act("reserved", state.Start).Err)
 	require.Equal(t, state.Used{Running: 2, MilliCPUs: 2000, MemoryBytes: 2 << 30}, f.used("p1"))
 	f.made("more", func(c *state.FlatContainer) { c.LimitMilliCPUs, c.LimitMemory = 10, 1536<<20 })
-	require.ErrorContains(t, f.act("more", state.Start).Err, "no room for 0.01 CPUs: 2 of 2 are used")
+	require.ErrorContains(t, f.act("more", state.Start).Err, "does not allow 0.01 more CPUs: 2 of 2 are in use")
 	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{MemoryBytes: count(3 << 30)}})
-	require.ErrorContains(t, f.act("more", state.Start).Err, "no room for 1.5 GiB of memory: 2 GiB of 3 GiB are used")
+	require.ErrorContains(t, f.act("more", state.Start).Err, "does not allow another 1.5 GiB: 2 GiB of 3 GiB are in "+
+		"use")
 	f.must(&state.QuotaSet{Project: "p1"})
 	require.NoError(t, f.act("more", state.Start).Err)
 }
@@ -128,7 +129,7 @@ func TestTheSiteHasAQuotaToo(t *testing.T) {
 	f.made("c1", nil)
 	f.made("c2", func(c *state.FlatContainer) { c.Project = "p2" })
 	require.NoError(t, f.act("c1", state.Start).Err)
-	require.ErrorContains(t, f.act("c2", state.Start).Err, "The quota of this site is used up")
+	require.ErrorContains(t, f.act("c2", state.Start).Err, "The container quota of this site is reached")
 	// Less than what runs ends nothing and hinders no action but more of it.
 	f.must(&state.QuotaSet{Quota: state.Quota{Running: count(0)}})
 	f.done("c1", state.Running)
@@ -155,11 +156,11 @@ func TestAQuotaOfSmallFiles(t *testing.T) {
 	f.must(&state.ProjectCreated{Project: state.Project{ID: "p2", Title: "Rats", Type: state.TypeProject}, Owner: "u1"})
 	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{FileBytes: count(1000)}})
 	require.NoError(t, upload("a", "p1", 600).Err)
-	require.ErrorContains(t, upload("b", "p1", 401).Err, "the small files of this project may have 1000 bytes together")
+	require.ErrorContains(t, upload("b", "p1", 401).Err, "this project can store at most 1000 bytes")
 	require.NoError(t, upload("b", "p1", 400).Err)
 	require.NoError(t, upload("c", "p2", 400).Err, "another project has none")
 	f.must(&state.QuotaSet{Quota: state.Quota{FileBytes: count(1500)}})
-	require.ErrorContains(t, upload("d", "p2", 101).Err, "the small files of this site")
+	require.ErrorContains(t, upload("d", "p2", 101).Err, "this site can store at most")
 }
 
 // TestAnOlderStateIsCountedOnce opens a state from before there were quotas.

@@ -49,17 +49,17 @@ func (p *ClosedPort) Diagnosis() (label, cause msg.Text) {
 	label = msg.New("Port %s is closed", port)
 	switch {
 	case len(here) > 0:
-		return label, msg.New("it listens on %s only, which can't be reached from outside of the container. Have it "+
-			"listen on 0.0.0.0.", strings.Join(here, ", "))
+		return label, msg.New("it listens only on %s, which is unreachable from outside the container. Configure it "+
+			"to listen on 0.0.0.0.", strings.Join(here, ", "))
 	case len(open) > 0:
 		ports := strings.Join(open, ", ")
 		return msg.New("Listens on port %s, not %s", ports, port),
 			msg.New("it listens on port %s, not %s. Change the container port, or the port in the app.", ports, port)
 	case len(hidden) > 0:
-		return label, msg.New("it listens on %s only, not on port %s of all addresses (0.0.0.0).",
+		return label, msg.New("it listens only on %s. Configure it to listen on port %s of all interfaces (0.0.0.0).",
 			strings.Join(hidden, ", "), port)
 	}
-	return label, msg.New("nothing listens on port %s in the container.", port)
+	return label, msg.New("nothing is listening on port %s in the container.", port)
 }
 
 // continues reports whether a report is about the process that already runs.

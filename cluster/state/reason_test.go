@@ -1,6 +1,7 @@
 package state_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -30,30 +31,43 @@ func TestWhyAContainerFailed(t *testing.T) {
 	early.Time = t0.Add(time.Second)
 	for name, c := range map[string]struct {
 		report *state.ContainerReported
-		want   string
+		// released is stored below feature level 6.
+		want, released string
 	}{
-		"by itself": {&ended, "The process in the container ended with exit code 137."},
-		"at once": {&early, "The app ran out of memory and was ended: its limit is 64 MiB. Raise the memory limit " +
-			"of the container, or have the app use less."},
-		"at its limit": {of(64*mib, 61*mib+mib/2), "The app ran out of memory and was ended: its limit is 64 MiB; it " +
-			"was last seen to use up to 61.5 MiB. Raise the memory limit of the container, or have the app use less."},
-		"on a full host": {of(0, 0), "The app ran out of memory and was ended: it has no limit, and its Docker host " +
-			"had no memory left. Reserve memory for the container, or have the app use less."},
+		"by itself": {&ended, "The app terminated with exit code 137.",
+			"The process in the container ended with exit code 137."},
+		"at once": {&early,
+			"The app ran out of memory and was killed. Its limit is 64 MiB. Raise the container's memory limit, or " +
+				"reduce the app's memory usage.",
+			"The app ran out of memory and was ended: its limit is 64 MiB. Raise the memory limit of the container, " +
+				"or have the app use less."},
+		"at its limit": {of(64*mib, 61*mib+mib/2),
+			"The app ran out of memory and was killed. Its limit is 64 MiB, and its last measured peak was 61.5 MiB. " +
+				"Raise the container's memory limit, or reduce the app's memory usage.",
+			"The app ran out of memory and was ended: its limit is 64 MiB; it was last seen to use up to 61.5 MiB. " +
+				"Raise the memory limit of the container, or have the app use less."},
+		"on a full host": {of(0, 0),
+			"The app ran out of memory and was killed. It has no limit, but its Docker host had no free memory. Set " +
+				"a memory reservation for the container, or reduce the app's memory usage.",
+			"The app ran out of memory and was ended: it has no limit, and its Docker host had no memory left. " +
+				"Reserve memory for the container, or have the app use less."},
 	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			f.must(&state.FeatureLevelReached{Level: 3})
-			f.made("c1", nil)
-			f.start("c1", "d1")
-			f.must(c.report)
-			one, _ := f.container("c1")
-			require.Equal(t, c.want, one.Reason)
-			lines := f.log("c1")
-			require.Contains(t, lines[len(lines)-1], c.want)
-			require.NoError(t, f.act("c1", state.Start).Err)
-			one, _ = f.container("c1")
-			require.Empty(t, one.Reason)
-		})
+		for level, want := range map[state.FeatureLevel]string{3: c.released, 6: c.want} {
+			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {
+				f := newFixture(t)
+				f.must(&state.FeatureLevelReached{Level: level})
+				f.made("c1", nil)
+				f.start("c1", "d1")
+				f.must(c.report)
+				one, _ := f.container("c1")
+				require.Equal(t, want, one.Reason)
+				lines := f.log("c1")
+				require.Contains(t, lines[len(lines)-1], want)
+				require.NoError(t, f.act("c1", state.Start).Err)
+				one, _ = f.container("c1")
+				require.Empty(t, one.Reason)
+			})
+		}
 	}
 }
 

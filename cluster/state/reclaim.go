@@ -26,7 +26,7 @@ const (
 
 var disuseReasons = map[disuse]msg.Text{
 	unremovable: "Its last removal failed.",
-	idle:        "Nobody has used it for ten minutes.",
+	idle:        "It has been idle for ten minutes.",
 	stranded:    "Its Docker host is down or being drained.",
 	abandoned:   "It has no users.",
 	broken:      "It is not running.",
@@ -235,7 +235,7 @@ func (c *InstanceReclaimed) apply(tx *Tx) (any, error) {
 	}
 	// A per-user seat stays until the removal, so that two instances never mount the same user's volumes.
 	err = tx.leaveSeats(in.Container, func(s seat) bool { return s.Instance == in.ID && !s.Own })
-	text := "The instance is removed because other users are waiting. " + disuseReasons[why].String()
+	text := "The instance is being removed because other users are waiting. " + disuseReasons[why].String()
 	return true, errors.Join(err, in.terminate(tx, text, c.At))
 }
 
@@ -273,7 +273,7 @@ func (c *SeatReleased) apply(tx *Tx) (any, error) {
 		return false, err
 	}
 	if s.Own {
-		return true, in.terminate(tx, "The instance is removed because its user no longer has access.", c.At)
+		return true, in.terminate(tx, "The instance is being removed because its user no longer has access.", c.At)
 	}
 	tx.touch(TopicContainer(in.Container))
 	return true, tx.delete(bucketSeats, at)

@@ -67,7 +67,8 @@ func (c *Container) scalePool(tx *Tx, at time.Time) error {
 		err := in.startInPool(tx, c.ActionUser, "", at)
 		var refused *fault.Error
 		if errors.As(err, &refused) { // Tx.Unreconciled causes a retry
-			c.Reason, c.ReasonMsg = refused.Message.String(), refused.Message
+			reason := tx.storedText(refused.Message)
+			c.Reason, c.ReasonMsg = reason.String(), reason
 			break
 		}
 		if err != nil {
@@ -81,7 +82,7 @@ func (c *Container) scalePool(tx *Tx, at time.Time) error {
 func (in *Instance) leave(tx *Tx, at time.Time) error {
 	in.LeavingSince = at
 	line := LogEntry{Time: at, Level: Info, Process: ProcessTask,
-		Text: "The instance is replaced. It ends when its visitors have left it."}
+		Text: tx.logText("The instance is being replaced. It will be removed after its users have left.")}
 	return errors.Join(tx.putRaw(bucketLeaving, []byte(in.ID), []byte{}), in.log(tx, line), in.save(tx))
 }
 

@@ -63,8 +63,8 @@ func (r *Registry) Validate(level FeatureLevel) error {
 	f := validate.New(level)
 	validate.Required(f, "host", r.Host, MaxRegistryHost)
 	if len(f.Fields["host"]) == 0 && RegistryOf(r.Host+"/image") != r.Host {
-		f.Add("host", "Write the registry as images name it, such as registry.example.org or "+
-			"registry.example.org:5000, or docker.io.")
+		f.Add("host", "Enter the registry as it appears in image names, such as registry.example.org, "+
+			"registry.example.org:5000 or docker.io.")
 	}
 	validate.Required(f, "user", r.User, MaxRegistryUser)
 	if len(r.Sealed) == 0 {
@@ -101,7 +101,8 @@ func (c *RegistrySet) apply(tx *Tx) (any, error) {
 		}
 		if len(all) >= maxRegistries {
 			return nil, fault.New(fault.TooMany,
-				msg.New("This project has %d registries. Remove one that is no longer used first.", maxRegistries))
+				msg.New("This project has reached the limit of %d registries. Remove an unused registry "+
+					"first.", maxRegistries))
 		}
 	}
 	return r, tx.put(bucketRegistries, key(r.Project, r.Host), r)

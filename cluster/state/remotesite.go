@@ -70,7 +70,7 @@ func (s *RemoteSite) Validate(level FeatureLevel) error {
 	if u, err := url.Parse(s.URL); len(f.Fields) == 0 &&
 		(err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" ||
 			u.User != nil || u.RawQuery != "" || u.Fragment != "") {
-		f.Add("url", "This is an address such as https://sodar.example.org.")
+		f.Add("url", "Enter a URL such as https://sodar.example.org.")
 	}
 	return f.Err()
 }
@@ -98,13 +98,13 @@ func (c *RemoteSiteSet) apply(tx *Tx) (any, error) {
 		case other.ID == s.ID:
 			old = other
 		case other.Name == s.Name:
-			return nil, wrongField("name", "There is a remote site of this name already.")
+			return nil, wrongField("name", "A remote site with this name already exists.")
 		case other.Upstream && s.Upstream:
-			return nil, fault.New(fault.Conflict, "There is an upstream site already.")
+			return nil, fault.New(fault.Conflict, "An upstream site is already configured.")
 		}
 	}
 	if old.ID == "" && len(sites) >= MaxRemoteSites {
-		return nil, fault.New(fault.TooMany, msg.New("There can be %d remote sites at most.", MaxRemoteSites))
+		return nil, fault.New(fault.TooMany, msg.New("The limit of %d remote sites is reached.", MaxRemoteSites))
 	}
 	if len(old.Hash) > 0 && !bytes.Equal(old.Hash, s.Hash) {
 		if err := tx.delete(bucketRemoteHashes, old.Hash); err != nil {
@@ -159,7 +159,7 @@ func (c *RemoteProjectsGiven) apply(tx *Tx) (any, error) {
 		return nil, orNotFound(err, "There is no such target site.")
 	}
 	if len(c.Projects) > maxRemoteProjects {
-		return nil, fault.New(fault.Invalid, msg.New("Give %d projects at most at a time.", maxRemoteProjects))
+		return nil, fault.New(fault.Invalid, msg.New("Specify at most %d projects at a time.", maxRemoteProjects))
 	}
 	for _, given := range c.Projects {
 		p, ok, err := tx.Project(given.Project)
@@ -170,12 +170,13 @@ func (c *RemoteProjectsGiven) apply(tx *Tx) (any, error) {
 			return nil, fault.New(fault.NotFound, "There is no such project.")
 		case p.Type != TypeProject:
 			return nil, fault.New(fault.Invalid,
-				msg.New(`"%s" is a category. Categories are given along with the projects in them.`, p.Title))
+				msg.New("\"%s\" is a category. Categories are shared automatically with the projects that they "+
+					"contain.", p.Title))
 		}
 		switch given.Level {
 		case LevelNone, LevelReadRoles, LevelRevoked:
 		default:
-			return nil, fault.New(fault.Invalid, "A level is NONE, READ_ROLES or REVOKED.")
+			return nil, fault.New(fault.Invalid, "The access level must be NONE, READ_ROLES or REVOKED.")
 		}
 	}
 	for _, given := range c.Projects {

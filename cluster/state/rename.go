@@ -30,7 +30,7 @@ func (tx *Tx) claimName(u *User, name string) error {
 	for _, id := range holders {
 		holder, _, err := tx.User(id)
 		if err != nil || holder.Auth() != AuthLDAP {
-			return orConflict(err, "There is a user of this name already.")
+			return orConflict(err, "A user with this name already exists.")
 		}
 		if err := tx.releaseName(&holder); err != nil {
 			return err

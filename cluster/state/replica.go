@@ -94,7 +94,8 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 			c.Reason, c.ReasonMsg = one.Reason, one.ReasonMsg
 		case one.neverAnswers(at):
 			failed++
-			reason := msg.New("An instance runs and has not answered for %d minutes.", int(answerPatience.Minutes()))
+			reason := tx.storedText(msg.New("An instance is running but has not responded for %d minutes.",
+				int(answerPatience.Minutes())))
 			c.Reason, c.ReasonMsg = reason.String(), reason
 		}
 	}
@@ -110,8 +111,8 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 	}
 	if before > 0 && failed > 0 {
 		status = EventFailed
-		reason := msg.New("The update has stopped, because a new instance has failed; those from before go on. %s",
-			msg.Stored(c.Reason, c.ReasonMsg))
+		reason := msg.New("%s %s", tx.storedText("The rolling update was stopped because a new instance failed. "+
+			"The previous instances keep running."), msg.Stored(c.Reason, c.ReasonMsg))
 		c.Reason, c.ReasonMsg = reason.String(), reason
 	}
 	if c.Pending() && (status == EventFailed || answering > 0 && before == 0) {

@@ -159,7 +159,7 @@ func TestAnUpdateStopsAtAReplicaThatFails(t *testing.T) {
 	require.Empty(t, f.waiting())
 	c, _ := f.container("c1")
 	require.Equal(t, "running", c.Shown().String())
-	require.Contains(t, c.Reason, "The update has stopped")
+	require.Contains(t, c.Reason, "The rolling update was stopped")
 
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
 	for range before {
@@ -279,7 +279,7 @@ func TestAnUpdateStopsAtAReplicaThatNeverAnswers(t *testing.T) {
 	c, _ := f.container("c1")
 	require.False(t, c.Pending())
 	require.Equal(t, state.Running, c.State)
-	require.Contains(t, c.Reason, "not answered for 5 minutes")
+	require.Contains(t, c.Reason, "not responded for 5 minutes")
 	require.Empty(t, untended(time.Hour), "it is told once")
 	require.Empty(t, f.leaving())
 

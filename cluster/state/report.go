@@ -140,7 +140,7 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	next := c.State
 	line := LogEntry{Time: c.Time, Level: Warning, Process: ProcessTask}
 	if c.Interrupted && next == Exited && in.wasRunning(c.Time) {
-		line.Text = "Docker or its host was restarted, which ended the container. It is started again."
+		line.Text = tx.logText("The container exited because Docker or its host was restarted. Restarting it.")
 		in.again(c.Time)
 		return errors.Join(in.log(tx, line), in.save(tx))
 	}
@@ -150,13 +150,14 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 		reason = msg.New("The Docker container %s was found again on its Docker host.", short(c.DockerID))
 	case next == "":
 		next, line.Level = Failed, Severe
-		reason = msg.New("The Docker container %s is gone from its Docker host.", short(in.DockerID))
+		reason = msg.New("The Docker container %s no longer exists on its Docker host.", short(in.DockerID))
 	case next == Exited && c.Time.Sub(c.StartedAt) < earlyExit:
 		next, line.Level = Failed, Severe
 		reason = c.ended(true)
 	case next == Exited:
 		reason = c.ended(false)
 	}
+	reason = tx.storedText(reason)
 	differed := in.Differs()
 	in.observe(tx, c, next)
 	if line.Text = reason.String(); line.Text != "" {
@@ -184,9 +185,9 @@ func (c *ContainerReported) ended(early bool) msg.Text {
 	case c.OutOfMemory != nil:
 		return c.OutOfMemory.text()
 	case early:
-		return msg.New("The process in the container ended with exit code %d right after its start.", c.ExitCode)
+		return msg.New("The app terminated with exit code %d immediately after it started.", c.ExitCode)
 	}
-	return msg.New("The process in the container ended with exit code %d.", c.ExitCode)
+	return msg.New("The app terminated with exit code %d.", c.ExitCode)
 }
 
 // tellFailure tells the timeline of an app that has ended without anybody's wish. Where that was right after its start,

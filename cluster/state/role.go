@@ -149,21 +149,21 @@ func (c *RoleAssigned) apply(tx *Tx) (any, error) {
 func (tx *Tx) checkRole(p *Project, u *User, role, old Role, delegateLimit int) error {
 	switch {
 	case old == Owner:
-		return fault.New(fault.Conflict, "The owner's role can't be changed. Transfer the ownership instead.")
+		return fault.New(fault.Conflict, "The owner's role cannot be changed. Transfer ownership instead.")
 	case role == Owner:
-		return wrongField("role", "There is exactly one owner. Transfer the ownership instead.")
+		return wrongField("role", "A project can have only one owner. Transfer ownership instead.")
 	case !slices.Contains(Roles, role):
-		return wrongField("role", "There is no such role.")
+		return wrongField("role", "Unknown role.")
 	case role == Finder && p.Type != TypeCategory:
-		return wrongField("role", "Finders are for categories only.")
+		return wrongField("role", "The finder role applies only to categories.")
 	}
 	inherited, err := tx.inherited(p, u.ID)
 	if err != nil {
 		return err
 	}
 	if inherited.Rank() <= role.Rank() && inherited != "" {
-		return wrongField("role", msg.New("%s has the role %s from a category above. A role here can only be a "+
-			"higher one.", u.Name, msg.Enum(inherited)))
+		return wrongField("role", msg.New("%s inherits the role %s from a parent category. You can only assign a "+
+			"higher role here.", u.Name, msg.Enum(inherited)))
 	}
 	if role != Delegate || old == Delegate {
 		return nil
@@ -190,10 +190,11 @@ func (tx *Tx) roomForDelegate(project string, limit, invited int) error {
 	case delegates < limit:
 	case invited > 0:
 		return wrongField("role",
-			msg.New("There can be %d delegates at most, with those who are invited. Revoke an invite first.", limit))
+			msg.New("The delegate limit (%d) is reached, including pending invitations. Revoke an invitation "+
+				"first.", limit))
 	default:
 		return wrongField("role",
-			msg.New("There can be %d delegates at most. Give the present one another role first.", limit))
+			msg.New("The delegate limit (%d) is reached. Change the role of an existing delegate first.", limit))
 	}
 	return nil
 }
@@ -209,10 +210,10 @@ func (c *RoleRemoved) apply(tx *Tx) (any, error) {
 	}
 	r, ok, err := tx.Assignment(c.Project, c.User)
 	if err != nil || !ok {
-		return nil, orNotFound(err, "This user has no role of their own here.")
+		return nil, orNotFound(err, "This user has no directly assigned role here.")
 	}
 	if r.Role == Owner {
-		return nil, fault.New(fault.Conflict, "The owner can't be removed. Transfer the ownership first.")
+		return nil, fault.New(fault.Conflict, "The owner cannot be removed. Transfer ownership first.")
 	}
 	return nil, r.remove(tx)
 }
@@ -245,7 +246,7 @@ func (c *OwnershipTransferred) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if !ok || old.User == c.NewOwner {
-		return nil, wrongField("new_owner", msg.New("%s is the owner already.", user.Name))
+		return nil, wrongField("new_owner", msg.New("%s is already the owner.", user.Name))
 	}
 	next, had, err := tx.Assignment(c.Project, c.NewOwner)
 	if err != nil {

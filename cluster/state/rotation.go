@@ -142,7 +142,7 @@ func (c *RotationStarted) apply(tx *Tx) (any, error) {
 	}
 	if r.Of == RotateCA && (len(r.OtherCA) == 0 || len(r.NextCAKey) == 0) || r.Of == RotateKey && r.OtherKey == 0 ||
 		r.Of.name() == "" {
-		return nil, fault.New(fault.Invalid, "A rotation is of the CA or of the cluster key, and brings the next one.")
+		return nil, fault.New(fault.Invalid, "A rotation requires a new CA or a new cluster key.")
 	}
 	r.Step, r.Followed, r.LeftBehind = Spreading, nil, nil
 	if old.ID == r.ID {
@@ -156,7 +156,8 @@ func (c *RotationStarted) apply(tx *Tx) (any, error) {
 // Refusal is what who wants to begin another rotation is told while this one is under way.
 func (r *Rotation) Refusal() *fault.Error {
 	return fault.New(fault.Conflict, msg.New(
-		`A rotation of %s is under way. Wait for its end; "kiosc cluster status" shows how far it is.`, r.Of.name()))
+		"A rotation of %s is in progress. Wait for it to finish. \"kiosc cluster status\" shows its "+
+			"progress.", r.Of.name()))
 }
 
 func (of RotationOf) name() msg.Text {
@@ -191,7 +192,7 @@ func (c *NodesLeftBehind) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if r.ID != c.Rotation || !r.UnderWay() {
-		return nil, fault.New(fault.Conflict, "The rotation has come to its end in the meantime.")
+		return nil, fault.New(fault.Conflict, "The rotation has already finished.")
 	}
 	r.LeftBehind = merge(r.LeftBehind, c.Nodes)
 	return r, r.save(tx)
@@ -218,7 +219,7 @@ func (c *RotationAdvanced) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if slices.ContainsFunc(nodes, func(n Node) bool { return r.Awaits(&n) }) {
-		return nil, fault.New(fault.Conflict, "Some nodes have not followed yet.")
+		return nil, fault.New(fault.Conflict, "Some nodes have not completed this step of the rotation yet.")
 	}
 	switch r.Step {
 	case Spreading:
@@ -248,7 +249,7 @@ func (r *Rotation) Event() Event {
 func (r *Rotation) recordEnd(tx *Tx) error {
 	e := r.Event()
 	e.ID, e.Of, e.Time, e.Status = uuid.NewSHA1(uuid.Nil, []byte("end "+r.ID)).String(), r.ID, r.StepAt, EventOK
-	description := msg.New("rotate %s is done", r.Of.name())
+	description := tx.storedText(msg.New("rotate %s succeeded", r.Of.name()))
 	e.Description, e.DescriptionMsg = description.String(), description
 	return tx.record(e)
 }
@@ -272,7 +273,7 @@ func (r *Rotation) swap(tx *Tx) error {
 // settled refuses to go on before the old key, or CA, can be forgotten.
 func (r *Rotation) settled(tx *Tx, at time.Time) error {
 	if at.Before(r.StepAt.Add(r.Overlap)) {
-		return fault.New(fault.Conflict, "Both count for some time more.")
+		return fault.New(fault.Conflict, "The overlap period of the rotation has not ended yet.")
 	}
 	if r.Of != RotateKey {
 		return nil
@@ -283,7 +284,7 @@ func (r *Rotation) settled(tx *Tx, at time.Time) error {
 		return !left
 	})
 	if left {
-		return orConflict(err, "Some values are still to be sealed anew.")
+		return orConflict(err, "Some secrets have not been re-encrypted yet.")
 	}
 	return err
 }

@@ -155,7 +155,7 @@ func (tx *Tx) SealedPlace(context string) string {
 	case upstreamPlace:
 		return "the secret of the upstream site"
 	case managerPlace:
-		return "what the managers keep as " + id
+		return "the manager secret " + id
 	}
 	return "the key of the certificate authority"
 }
@@ -171,7 +171,8 @@ func (tx *Tx) checkSealed(sealed []byte) error {
 	if err != nil || r.Of == RotateKey && r.Step == Switching && number == r.OtherKey {
 		return err
 	}
-	return fault.New(fault.Unavailable, "The cluster key has just been replaced; nothing was changed. Try again.")
+	return fault.New(fault.Unavailable, "Nothing was changed, because the cluster key has just been rotated. Try "+
+		"again.")
 }
 
 // checkSecrets is checkSealed for the secrets of a container.

@@ -166,7 +166,7 @@ type InstanceWanted struct {
 func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
 	if err != nil || !ok || of.SeatsPerInstance() == 0 {
-		return nil, orNotFound(err, "There is no such container, or its visitors have no seats in instances.")
+		return nil, orNotFound(err, "The container does not exist, or does not assign users to instances.")
 	}
 	if of.Pending() {
 		return nil, fault.New(fault.Conflict, "The container is being deleted.")
@@ -226,12 +226,13 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 	if of.Instances == spec.PerUser && c.MaxOwn > 0 {
 		if n, err := tx.ownInstances(c.User); err != nil || n >= c.MaxOwn {
-			return own, orElse(err, fault.New(fault.Conflict, msg.New("You have an instance of %d apps, which is the "+
-				"most on this site. End one that you don't need: the page of its container leads to yours.", c.MaxOwn)))
+			return own, orElse(err, fault.New(fault.Conflict, msg.New("You have reached this site's limit of %d "+
+				"per-user instances. Stop one that you no longer need. You can find it on its container's "+
+				"page.", c.MaxOwn)))
 		}
 	}
 	if tx.FeatureLevel() >= Reclaiming && len(c.Values) < len(of.Parameters) { // an update overtook the request
-		return own, fault.New(fault.Conflict, "The app wants other parameters by now. Open it again.")
+		return own, fault.New(fault.Conflict, "The app's parameters have changed. Open the app again.")
 	}
 	turn, err := tx.TurnFor(of, c.User, c.Values, c.Time)
 	if err != nil {
@@ -268,7 +269,7 @@ func orElse(err, other error) error {
 }
 
 // ErrNoPlace says that all places of a container are taken, or that others wait for the next one.
-var ErrNoPlace = fault.New(fault.Conflict, "All places of this app are taken.")
+var ErrNoPlace = fault.New(fault.Conflict, "This app is at capacity.")
 
 // Vacant tells whether a visitor without a seat could have one at once, in an instance that answers.
 func (tx *Tx) Vacant(c *Container, user string, values map[string]string, at time.Time) (bool, error) {

@@ -44,7 +44,7 @@ func (c *SettingsSet) apply(tx *Tx) (any, error) {
 	f := fault.Fields{}
 	for _, s := range c.Settings {
 		if s.Name == "" || len(s.Name) > MaxSettingName || len(s.Value) > MaxSettingValue {
-			f.Add(s.Name, "This is too long for a setting.")
+			f.Add(s.Name, "The setting's name or value is too long.")
 		}
 		at, found := slices.BinarySearchFunc(list, s, func(a, b Setting) int { return cmp.Compare(a.Name, b.Name) })
 		if found {
@@ -55,7 +55,7 @@ func (c *SettingsSet) apply(tx *Tx) (any, error) {
 		}
 	}
 	if len(list) > MaxSettings {
-		return nil, fault.New(fault.Invalid, msg.New("The site can have %d settings of its own at most.", MaxSettings))
+		return nil, fault.New(fault.Invalid, msg.New("The site can override at most %d settings.", MaxSettings))
 	}
 	if err := f.Err(); err != nil {
 		return nil, err

@@ -95,7 +95,7 @@ func (tx *Tx) SnapshotSource(r *SnapshotRepository) (SnapshotSource, error) {
 		}
 		if err == nil {
 			err = fault.New(fault.Conflict,
-				msg.New("The volume %s is on no Docker host, so it has no data for a snapshot.", v.Name))
+				msg.New("The volume %s does not exist on any Docker host, so there is no data to snapshot.", v.Name))
 		}
 		return SnapshotSource{}, err
 	}

@@ -81,12 +81,14 @@ func TestLabels(t *testing.T) {
 	for i := range spec.MaxLabels + 1 {
 		many[fmt.Sprint("n", i)] = ""
 	}
+	const badName = "A label name can contain only letters, digits, dots, hyphens and underscores, up to 256 " +
+		"characters: "
 	for wrong, set := range map[string]map[string]string{
-		"A container can have 32 labels at most.":                                              many,
-		"A label's name has up to 256 letters, digits, dots, hyphens and underscores: my team": {"my team": "x"},
-		"A label's name has up to 256 letters, digits, dots, hyphens and underscores: ":        {"": "x"},
-		"The value of the label team has more than 256 characters.":                            {"team": strings.Repeat("x", validate.MaxLabel+1)},
-		"The value of the label team cannot contain line breaks.":                                    {"team": "a\nb=c"},
+		"A container can have at most 32 labels.": many,
+		badName + "my team":                       {"my team": "x"},
+		badName:                                   {"": "x"},
+		"The value of the label team exceeds 256 characters.":     {"team": strings.Repeat("x", validate.MaxLabel+1)},
+		"The value of the label team cannot contain line breaks.": {"team": "a\nb=c"},
 	} {
 		def := container("c1").Spec
 		def.Labels = set

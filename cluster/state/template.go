@@ -41,7 +41,7 @@ func (t *Template) titleTaken(tx *Tx) error {
 	if id := tx.raw(bucketTemplateTitles, t.titleKey()); id == nil || string(id) == t.ID {
 		return nil
 	}
-	return &fault.Error{Code: fault.Invalid, Message: "There is a template of this title here already.",
+	return &fault.Error{Code: fault.Invalid, Message: "A template with this title already exists.",
 		Fields: fault.Fields{"title": {"Container Template with this Title already exists."}}}
 }
 
@@ -94,7 +94,7 @@ func (t *Template) room(tx *Tx) error {
 	}
 	if len(there) >= maxTemplates {
 		return fault.New(fault.TooMany,
-			msg.New("There are %d templates here. Delete one that nobody needs first.", maxTemplates))
+			msg.New("The limit of %d templates is reached. Delete an unused template first.", maxTemplates))
 	}
 	return nil
 }
@@ -117,8 +117,8 @@ func (c *TemplateUpdated) apply(tx *Tx) (any, error) {
 		return nil, orNotFound(err, "There is no such template.")
 	}
 	if !t.ModifiedAt.Equal(c.Seen) {
-		return nil, fault.New(fault.Conflict, "Somebody else has changed this template in the meantime. Look at it "+
-			"as it is now, and make your changes again.")
+		return nil, fault.New(fault.Conflict, "Someone else has changed this template since you opened it. Reload it "+
+			"and make your changes again.")
 	}
 	if err := c.Spec.ValidateTemplate(tx.FeatureLevel()); err != nil {
 		return nil, err

@@ -88,7 +88,7 @@ func (c *ChunkUploaded) apply(tx *Tx) (any, error) {
 
 // TooLargeText tells people that a file is larger than limit bytes.
 func TooLargeText(limit int64) msg.Text {
-	return msg.New("The file is too large. A small file may have %s at most.", sizeText(min(limit, MaxFileSize)))
+	return msg.New("The file is too large. The maximum size of a small file is %s.", sizeText(min(limit, MaxFileSize)))
 }
 
 var errUploadGone = fault.New(fault.Conflict, "The upload was interrupted and nothing was stored. Upload the file "+
@@ -99,7 +99,7 @@ func (tx *Tx) beginUpload(c *ChunkUploaded) (u Upload, err error) {
 		return u, err
 	}
 	if tx.count(bucketUploads, nil, MaxUploads) >= MaxUploads {
-		return u, fault.New(fault.TooMany, "Too many files are being uploaded at the moment. Try again in a minute.")
+		return u, fault.New(fault.TooMany, "Too many uploads are in progress. Try again in a minute.")
 	}
 	return Upload{ID: c.Upload, Project: c.Project, User: c.User}, nil
 }
@@ -154,7 +154,7 @@ func (tx *Tx) takeUpload(project string, c *UploadedContent) error {
 		hash.Write(tx.raw(bucketFileChunks, chunkKey(u.ID, n)))
 	}
 	if !bytes.Equal(hash.Sum(nil), c.Hash) {
-		return fault.New(fault.Conflict, "The file did not arrive as it was sent, and nothing was stored. Upload it "+
+		return fault.New(fault.Conflict, "The file was corrupted during the upload and was not stored. Upload it "+
 			"again.")
 	}
 	if err := tx.delete(bucketUploads, []byte(u.ID)); err != nil {
@@ -221,7 +221,7 @@ type UploadsDropped struct {
 
 func (c *UploadsDropped) apply(tx *Tx) (any, error) {
 	if len(c.IDs) > maxDropped {
-		return nil, fault.New(fault.Invalid, msg.New("More than %d uploads in one command.", maxDropped))
+		return nil, fault.New(fault.Invalid, msg.New("A command can contain at most %d uploads.", maxDropped))
 	}
 	for _, id := range c.IDs {
 		u, ok, err := get[Upload](tx, bucketUploads, []byte(id))
@@ -261,7 +261,7 @@ func (tx *Tx) IdleUploads(before time.Time) (ids []string, err error) {
 }
 
 // ErrFileGone says that content was removed or replaced while it was read.
-var ErrFileGone = fault.New(fault.Conflict, "The file was changed or deleted while it was read. Try again.")
+var ErrFileGone = fault.New(fault.Conflict, "The file was changed or deleted while it was being read. Try again.")
 
 // FileContent reads content of the state, a chunk at a time. It is for one goroutine.
 type FileContent struct {
@@ -314,7 +314,7 @@ func (r *FileContent) Seek(offset int64, whence int) (int64, error) {
 		offset += r.size
 	}
 	if offset < 0 || offset > r.size {
-		return r.at, fmt.Errorf("a place %d in a file of %d bytes", offset, r.size)
+		return r.at, fmt.Errorf("offset %d is outside the file of %d bytes", offset, r.size)
 	}
 	r.at = offset
 	return r.at, nil

@@ -189,8 +189,8 @@ func (r *upstreamRun) user(in *UpstreamUser) (change, error) {
 		return unchanged, err
 	}
 	if !known && in.AuthType == "" {
-		return unchanged, fault.New(fault.NotFound, "There is no such user here, and users with a password of the "+
-			"upstream site's own are not created.")
+		return unchanged, fault.New(fault.NotFound, "The user does not exist on this site, and local accounts of the "+
+			"upstream site are not created automatically.")
 	}
 	if !known {
 		old = User{ID: in.ID, Active: true, CreatedAt: r.At}
@@ -257,7 +257,7 @@ func (u User) withUpstream(in *UpstreamUser, level FeatureLevel) (User, error) {
 		u.Active, u.UpstreamInactive = true, false
 	}
 	if len(u.UpstreamGroups) > maxUserGroups || len(u.AdditionalEmails) > MaxAdditionalEmails {
-		return u, fault.New(fault.Invalid, "The user has too many groups or e-mail addresses.")
+		return u, fault.New(fault.Invalid, "The user has too many groups or email addresses.")
 	}
 	return u, u.Validate(level)
 }
@@ -287,8 +287,8 @@ func (r *upstreamRun) release() error {
 			continue
 		}
 		p.Upstream, p.ModifiedAt = false, r.At
-		if err := errors.Join(p.save(r.tx), r.record(p, "remote_project_release", "change {project} here from now "+
-			"on, and not at the upstream site")); err != nil {
+		if err := errors.Join(p.save(r.tx), r.record(p, "remote_project_release", "detach {project} from the "+
+			"upstream site")); err != nil {
 			return err
 		}
 		r.tally.Projects.Changed++
@@ -313,6 +313,7 @@ func (r *upstreamRun) release() error {
 // record adds an event on a project to the timeline.
 func (r *upstreamRun) record(p Project, name string, description msg.Text) error {
 	r.events++
+	description = r.tx.storedText(description)
 	return r.tx.record(Event{
 		ID:             r.eventID(),
 		Time:           r.At,

@@ -32,10 +32,10 @@ func (r *upstreamRun) project(in *UpstreamProject) (change, error) {
 	}
 	if known {
 		return changed, errors.Join(p.save(tx),
-			r.record(p, "remote_project_update", "update {project} as it is at the upstream site"))
+			r.record(p, "remote_project_update", "update {project} from the upstream site"))
 	}
 	if _, ok, err := tx.User(in.Owner); err != nil || !ok {
-		return unchanged, orNotFound(err, "There is no such user as its owner.")
+		return unchanged, orNotFound(err, "The owner does not exist.")
 	}
 	owner := RoleAssignment{ID: in.Assignment, Project: p.ID, User: in.Owner, Role: Owner}
 	if owner.ID, err = tx.FreeAssignment(owner); err != nil {
@@ -50,10 +50,10 @@ func (r *upstreamRun) project(in *UpstreamProject) (change, error) {
 func (in *UpstreamProject) On(p Project, level FeatureLevel) (Project, error) {
 	switch {
 	case p.Type != in.Type:
-		return p, fault.New(fault.Conflict, msg.New("There is a %s of this UUID here already, and at the upstream "+
-			"site it is a %s.", string(p.Type), string(in.Type)))
+		return p, fault.New(fault.Conflict, msg.New("This UUID belongs to a %s on this site, but to a %s on the "+
+			"upstream site.", string(p.Type), string(in.Type)))
 	case p.Deleting:
-		return p, fault.New(fault.Conflict, "It is being deleted here.")
+		return p, fault.New(fault.Conflict, "It is being deleted on this site.")
 	}
 	p.Title, p.Parent, p.Description, p.Readme, p.Upstream = in.Title, in.Parent, in.Description, in.Readme, true
 	set(&p.PublicAccess, in.PublicAccess)
@@ -71,7 +71,7 @@ func (tx *Tx) checkUpstreamPlace(p *Project, moved bool) error {
 			return err
 		}
 		if !ok || parent.Type != TypeCategory || parent.Deleting || !parent.Upstream {
-			return fault.New(fault.Conflict, "Its category could not be taken over.")
+			return fault.New(fault.Conflict, "The parent category could not be synchronized.")
 		}
 	}
 	if err := tx.checkTree(p); err != nil {
@@ -108,14 +108,15 @@ func (r *upstreamRun) role(in *UpstreamRole) (change, error) {
 		return unchanged, err
 	}
 	if !ok || !p.Upstream || p.Deleting {
-		return unchanged, fault.New(fault.Conflict, "The project could not be taken over.")
+		return unchanged, fault.New(fault.Conflict, "The project could not be synchronized.")
 	}
 	old, had, err := tx.Assignment(in.Project, in.User)
 	if err != nil {
 		return unchanged, err
 	}
 	if had && old.Role == Owner && in.Role != Owner {
-		return unchanged, fault.New(fault.Conflict, "A project needs an owner, and no other one could be taken over.")
+		return unchanged, fault.New(fault.Conflict, "A project needs an owner, and the new owner could not be "+
+			"synchronized.")
 	}
 	if in.Role == "" {
 		if !had {
@@ -145,10 +146,10 @@ func (r *upstreamRun) role(in *UpstreamRole) (change, error) {
 // checkUpstreamRole refuses a role that can't be, and settles the assignment's id.
 func (tx *Tx) checkUpstreamRole(p *Project, next *RoleAssignment) error {
 	if !slices.Contains(Roles, next.Role) {
-		return fault.New(fault.Invalid, msg.New(`There is no role "%s".`, msg.Enum(next.Role)))
+		return fault.New(fault.Invalid, msg.New("Unknown role \"%s\".", msg.Enum(next.Role)))
 	}
 	if next.Role == Finder && p.Type != TypeCategory {
-		return fault.New(fault.Invalid, "Finders are for categories only.")
+		return fault.New(fault.Invalid, "The finder role applies only to categories.")
 	}
 	if _, ok, err := tx.User(next.User); err != nil || !ok {
 		return orNotFound(err, "There is no such user.")
@@ -160,7 +161,7 @@ func (tx *Tx) checkUpstreamRole(p *Project, next *RoleAssignment) error {
 	next.ID = id
 	other, taken, err := tx.AssignmentByID(id)
 	if taken && other.User != next.User && other.Role == Owner && next.Role != Owner {
-		return fault.New(fault.Conflict, "The owner's role has the same id.")
+		return fault.New(fault.Conflict, "The owner's role assignment has the same ID.")
 	}
 	return err
 }
@@ -205,8 +206,8 @@ func (r *upstreamRun) tell() error {
 			return err
 		}
 		n := r.byTheir[id]
-		err = r.record(p, "remote_role_update", msg.New("take over the members of {project} from the upstream site: "+
-			"%d new, %d changed, %d removed", n.Created, n.Changed, n.Removed))
+		err = r.record(p, "remote_role_update", msg.New("synchronize the members of {project} from the upstream "+
+			"site: %d added, %d changed, %d removed", n.Created, n.Changed, n.Removed))
 		if err != nil {
 			return err
 		}

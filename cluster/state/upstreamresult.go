@@ -38,7 +38,7 @@ func (c *UpstreamSynced) apply(tx *Tx) (any, error) {
 	f := validate.New(tx.FeatureLevel())
 	validate.Text(f, "error", c.Result.Error, MaxTaskSummary)
 	if len(c.Result.Skips) > MaxUpstreamSkips {
-		f.Add("skips", "Too many things are named that could not be taken over.")
+		f.Add("skips", "The list of skipped items is too long.")
 	}
 	if err := f.Err(); err != nil {
 		return nil, err

@@ -88,8 +88,8 @@ func (u *User) Auth() AuthType { return cmp.Or(u.AuthType, AuthLocal) }
 func (u *User) Validate(level FeatureLevel) error {
 	f := validate.New(level)
 	if !ValidName(u.Name, u.Auth(), level) {
-		f.Add("username", "A user name has 1 to 150 letters, digits or the characters . _ @ + - and begins with a "+
-			"letter or digit.")
+		f.Add("username", "A user name must have 1 to 150 letters, digits or the characters . _ @ + - and start with "+
+			"a letter or digit.")
 	}
 	validate.Text(f, "name", u.FullName, 255)
 	validate.Text(f, "first_name", u.FirstName, 150)
@@ -176,7 +176,7 @@ func (tx *Tx) keepASuperuser(old, u *User) error {
 		return true
 	})
 	if err == nil && others == 0 {
-		err = fault.New(fault.Conflict, "This is the last superuser who is active. Make another one first.")
+		err = fault.New(fault.Conflict, "This is the last active superuser. Make another user a superuser first.")
 	}
 	return err
 }

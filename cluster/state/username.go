@@ -86,12 +86,12 @@ func (tx *Tx) namesakes(name string) (ids []string) {
 // freeUserName refuses a name that somebody else has.
 func (tx *Tx) freeUserName(u *User) error {
 	if id := tx.raw(bucketUserNames, []byte(u.Name)); id != nil && string(id) != u.ID {
-		return fault.New(fault.Conflict, "There is a user of this name already.")
+		return fault.New(fault.Conflict, "A user with this name already exists.")
 	}
 	for _, id := range tx.namesakes(u.Name) {
 		if other, _, err := tx.User(id); err != nil || id != u.ID {
 			return orConflict(err, msg.New(
-				"There is a user %s already. Names that differ in case only stand for the same person.", other.Name))
+				"A user named %s already exists. User names are not case-sensitive.", other.Name))
 		}
 	}
 	return nil

@@ -201,5 +201,5 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 }
 
 func errVolumeInUse(by *Container) error {
-	return fault.New(fault.Conflict, msg.New("It is of the container %s.", by.Title))
+	return fault.New(fault.Conflict, msg.New("The volume is used by the container %s.", by.Title))
 }

@@ -66,8 +66,8 @@ func (c *VolumeDeleted) check(tx *Tx) error {
 	mounting, err := tx.InstancesMounting(c.Volume)
 	for _, in := range mounting {
 		if in.Active() || in.Pending() {
-			return fault.New(fault.Conflict, msg.New("The container %s is running with this volume. Stop it, or end "+
-				"the instance, and try again.", in.Title))
+			return fault.New(fault.Conflict, msg.New("The container %s is running with this volume. Stop the "+
+				"container or the instance, and try again.", in.Title))
 		}
 	}
 	return err

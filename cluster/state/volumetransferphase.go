@@ -204,7 +204,7 @@ func (c *VolumeTransferFailed) apply(tx *Tx) (any, error) {
 // Values of VolumeTransfer.Status that are no obstacles or failures.
 const (
 	TransferCanceledText msg.Text = "The transfer was canceled."
-	TransferVisitorsText msg.Text = "Waiting for the app's visitors to leave."
+	TransferVisitorsText msg.Text = "Waiting for the app's users to leave."
 )
 
 // VolumeTransferCanceled is a user's end of a transfer. It is refused once the current copy has been changed.
@@ -219,7 +219,7 @@ func (c *VolumeTransferCanceled) apply(tx *Tx) (any, error) {
 	case err != nil:
 		return nil, err
 	case !t.Active():
-		return nil, fault.New(fault.Conflict, "The transfer has already ended.")
+		return nil, fault.New(fault.Conflict, "The transfer has already finished.")
 	case t.Phase == TransferReplacing:
 		return nil, fault.New(fault.Conflict, "The volume is being overwritten, so the transfer cannot be canceled.")
 	}

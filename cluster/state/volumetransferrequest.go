@@ -49,7 +49,8 @@ func (c *VolumeTransferRequested) apply(tx *Tx) (any, error) {
 	}
 	switch {
 	case c.Kind == TransferMove && t.From == "":
-		return nil, fault.New(fault.Conflict, msg.New("The volume %s is on no Docker host, so it cannot be moved.", v.Name))
+		return nil, fault.New(fault.Conflict, msg.New("The volume %s does not exist on any Docker host, so it cannot "+
+			"be moved.", v.Name))
 	case c.Kind == TransferMove:
 		t.Names, err = tx.Volumes().MountedTogether(v.VolumeRef)
 	case c.Kind == TransferRestore && t.To == "" && tx.hostIsUp(t.From):

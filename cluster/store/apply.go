@@ -35,7 +35,7 @@ func (s *Store) Apply(changes []Change) error {
 }
 
 // errRefused undoes a transaction because of a change that was refused half-way.
-var errRefused = errors.New("a change was refused half-way")
+var errRefused = errors.New("a change was rejected after a partial write")
 
 func (s *Store) applyAll(changes []Change) (touched map[string]struct{}, err error) {
 	s.mu.RLock()

@@ -22,7 +22,7 @@ func (s *Store) Snapshot() (*Snapshot, error) {
 	defer s.mu.RUnlock()
 	btx, err := s.db.Begin(false)
 	if err != nil {
-		return nil, fmt.Errorf("beginning a snapshot: %w", err)
+		return nil, fmt.Errorf("starting a snapshot: %w", err)
 	}
 	return &Snapshot{Index: (&Tx{btx: btx}).index(), btx: btx}, nil
 }
@@ -83,7 +83,7 @@ func (s *Store) Restore(r io.Reader) error {
 func writeFile(path string, r io.Reader) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("making a file for the snapshot: %w", err)
+		return fmt.Errorf("creating the snapshot file: %w", err)
 	}
 	_, err = io.Copy(f, r)
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
@@ -123,7 +123,7 @@ func compact(path string) error {
 	}
 	err = bolt.Compact(to, from, compactBytes)
 	if err := errors.Join(err, to.Sync(), to.Close()); err != nil {
-		return fmt.Errorf("copying the state without its gaps: %w", err)
+		return fmt.Errorf("compacting the state: %w", err)
 	}
 	return os.Rename(copied, path)
 }

@@ -90,7 +90,7 @@ func openFile(path string) (*bolt.DB, error) {
 
 func openDB(path string, schema Schema) (*bolt.DB, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, fmt.Errorf("making the state's directory: %w", err)
+		return nil, fmt.Errorf("creating the state directory: %w", err)
 	}
 	db, err := openFile(path)
 	if errors.Is(err, bolterrors.ErrTimeout) {
@@ -122,7 +122,7 @@ func (s *Schema) prepare(btx *bolt.Tx) error {
 	}
 	for ; at < s.Format; at++ {
 		if err := s.Migrate(tx, at); err != nil {
-			return fmt.Errorf("bringing the state from format %d to the next: %w", at, err)
+			return fmt.Errorf("migrating the state from format %d: %w", at, err)
 		}
 	}
 	return tx.PutRaw(Meta, metaFormat, binary.BigEndian.AppendUint64(nil, s.Format))

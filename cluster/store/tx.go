@@ -172,7 +172,7 @@ func (tx *Tx) Try(f func() error) error {
 			again = b.Put(w.key, w.before)
 		}
 		if again != nil {
-			return fmt.Errorf("undoing a change: %w", again)
+			return fmt.Errorf("rolling back a change: %w", again)
 		}
 	}
 	return err

@@ -13,8 +13,8 @@ import (
 const SnapshotPath = "/volume"
 
 // ErrNoRestic is also the node's warning, by which managers know that a Docker host cannot take snapshots.
-var ErrNoRestic = msg.Error("Snapshots are off, because restic is not installed on the Docker host. Install the " +
-	"package restic.")
+var ErrNoRestic = msg.Error("Snapshots are disabled, because restic is not installed on the Docker host. Install the " +
+	"restic package.")
 
 // TakeSnapshot runs restic's backup command on a volume. Its data stream is a RepositorySession. The result is a
 // SnapshotResult.

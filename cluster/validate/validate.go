@@ -85,16 +85,17 @@ const MaxLabel = 256
 // Labels checks the labels of an owner, such as "A node", which can have so many at most.
 func Labels(f Result, owner msg.Text, most int, labels map[string]string) {
 	if len(labels) > most {
-		f.Add("labels", msg.New("%s can have %d labels at most.", owner, most))
+		f.Add("labels", msg.New("%s can have at most %d labels.", owner, most))
 	}
 	for _, k := range slices.Sorted(maps.Keys(labels)) {
 		if !LabelKey(k) {
-			f.Add("labels", msg.New("A label's name has up to %d letters, digits, dots, hyphens and underscores: %s",
+			f.Add("labels", msg.New("A label name can contain only letters, digits, dots, hyphens and underscores, "+
+				"up to %d characters: %s",
 				MaxLabel, Truncate(k, MaxLabel)))
 		}
 		if f.TooLong(labels[k], MaxLabel) {
 			f.Add("labels",
-				msg.New("The value of the label %s has more than %d characters.", Truncate(k, MaxLabel), MaxLabel))
+				msg.New("The value of the label %s exceeds %d characters.", Truncate(k, MaxLabel), MaxLabel))
 			continue
 		}
 		Text(f, "labels", labels[k], MaxLabel)

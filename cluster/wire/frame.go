@@ -107,7 +107,7 @@ func must[T any](v T, err error) T {
 }
 
 // ErrUnknownType says that the other side sent a message that this version doesn't know.
-var ErrUnknownType = errors.New("a message of an unknown type")
+var ErrUnknownType = errors.New("unknown message type")
 
 // frameHead is the length and the type.
 const frameHead = 5
@@ -116,7 +116,7 @@ const frameHead = 5
 func Write(w io.Writer, msg any) error {
 	number, ok := typeNumbers[reflect.TypeOf(msg)]
 	if !ok {
-		return fmt.Errorf("%T is no message", msg)
+		return fmt.Errorf("%T is not a message", msg)
 	}
 	body, err := encMode.Marshal(msg)
 	if err != nil {
@@ -143,7 +143,7 @@ func Read(r io.Reader) (any, error) {
 	}
 	length := binary.BigEndian.Uint32(head[:])
 	if length < 1 || length > maxMessage {
-		return nil, fmt.Errorf("a message of %d bytes, where 1 to %d may come", length, maxMessage)
+		return nil, fmt.Errorf("invalid message size of %d bytes; expected 1 to %d", length, maxMessage)
 	}
 	newMessage, ok := types[head[4]]
 	if !ok {
@@ -164,7 +164,7 @@ func Read(r io.Reader) (any, error) {
 		return nil, fmt.Errorf("decoding %T: %w", msg, err)
 	}
 	if err := check(msg); err != nil {
-		return nil, fmt.Errorf("%T breaks a limit: %w", msg, err)
+		return nil, fmt.Errorf("%T exceeds a limit: %w", msg, err)
 	}
 	if invalidText {
 		human.SanitizeAll(msg) // after the check: replacements may be longer than what the sender counted
@@ -180,7 +180,7 @@ func ReadAs[T any](r io.Reader) (v T, err error) {
 	}
 	v, ok := msg.(T)
 	if !ok {
-		return v, fmt.Errorf("got %T where %T belongs", msg, v)
+		return v, fmt.Errorf("received %T, expected %T", msg, v)
 	}
 	return v, nil
 }

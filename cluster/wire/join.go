@@ -18,7 +18,7 @@ const joinTimeout = 20 * time.Second
 // operator can do about it.
 func AskToJoin(ctx context.Context, addresses []string, token pki.JoinToken,
 	request *JoinRequest) (*JoinAnswer, error) {
-	err := errors.New("give the address of a manager with --join, such as --join manager.example.org:7443")
+	err := errors.New("a manager's address is required; use --join, for example --join manager.example.org:7443")
 	for _, address := range addresses {
 		var answer *JoinAnswer
 		if answer, err = askToJoin(ctx, address, token, request); err == nil {
@@ -38,7 +38,7 @@ type refusedError struct {
 	elsewhere bool
 }
 
-func (e *refusedError) Error() string { return "the cluster refuses this node: " + e.reason }
+func (e *refusedError) Error() string { return "the cluster rejected this node: " + e.reason }
 
 func askToJoin(ctx context.Context, address string, token pki.JoinToken, request *JoinRequest) (*JoinAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
@@ -54,21 +54,21 @@ func askToJoin(ctx context.Context, address string, token pki.JoinToken, request
 	if err := secure.HandshakeContext(ctx); errors.Is(err, pki.ErrClock) {
 		return nil, err
 	} else if err != nil {
-		return nil, fmt.Errorf("%s is no manager of the cluster that the join token is for; is it the cluster port? "+
-			"If the cluster has replaced its certificate authority since the token was printed, print it anew with: "+
-			"kiosc join-token %s (%w)", address, token.Role, err)
+		return nil, fmt.Errorf("%s is not a manager of the join token's cluster; check that this is the cluster "+
+			"port. If the certificate authority was rotated after you got the token, get a new one with: kiosc "+
+			"join-token %s (%w)", address, token.Role, err)
 	}
 	if err := Write(secure, request); err != nil {
-		return nil, fmt.Errorf("asking the manager %s to join: %w", address, err)
+		return nil, fmt.Errorf("sending the join request to the manager %s: %w", address, err)
 	}
 	msg, err := Read(secure)
 	if err != nil {
-		return nil, fmt.Errorf("waiting for the manager %s to answer: %w", address, err)
+		return nil, fmt.Errorf("waiting for a response from the manager %s: %w", address, err)
 	}
 	answer, ok := msg.(*JoinAnswer)
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("the manager %s answered with %T", address, msg)
+		return nil, fmt.Errorf("the manager %s sent the unexpected response %T", address, msg)
 	case answer.Refused != "":
 		return nil, &refusedError{answer.Refused, answer.Elsewhere}
 	}

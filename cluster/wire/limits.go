@@ -135,13 +135,13 @@ type checker struct{ err error }
 
 func (c *checker) text(what, text string, limit int) {
 	if c.err == nil && len(text) > limit {
-		c.err = fmt.Errorf("%s has %d bytes, at most %d may come", what, len(text), limit)
+		c.err = fmt.Errorf("%s has %d bytes, but the limit is %d", what, len(text), limit)
 	}
 }
 
 func (c *checker) count(what string, n, limit int) {
 	if c.err == nil && n > limit {
-		c.err = fmt.Errorf("%d %s, at most %d may come", n, what, limit)
+		c.err = fmt.Errorf("%d %s exceed the limit of %d", n, what, limit)
 	}
 }
 
@@ -174,6 +174,6 @@ func (c *checker) listening(addresses []string) {
 // process refuses lines that would pass as written by somebody else than Kiosc's tasks or Docker.
 func (c *checker) process(line TaskLine) {
 	if c.err == nil && line.Process != "task" && line.Process != "docker" {
-		c.err = fmt.Errorf("process %q may not come from an agent", line.Process)
+		c.err = fmt.Errorf("an agent cannot send log lines of the process %q", line.Process)
 	}
 }

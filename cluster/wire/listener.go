@@ -80,7 +80,7 @@ func Listen(addr string, credentials *pki.Credentials, logger *slog.Logger) (*Li
 }
 
 // ErrRemoved is a Refuser's reason for a node that is no longer part of the cluster. It ends the node for good.
-var ErrRemoved = errors.New("this node was removed from the cluster; give it an empty data directory to join again")
+var ErrRemoved = errors.New("this node was removed from the cluster; to rejoin, start it with an empty data directory")
 
 // Refuse lets f keep out nodes whose certificate is good otherwise, such as removed ones.
 func (l *Listener) Refuse(f Refuser) {
@@ -100,7 +100,7 @@ func (l *Listener) Recheck() {
 			continue
 		}
 		if err := refuses(peer, certificates[0]); err != nil {
-			l.logger.Warn("ending the connection of a node", "node", peer.NodeID, "from", conn.RemoteAddr().String(),
+			l.logger.Warn("closing a node's connection", "node", peer.NodeID, "from", conn.RemoteAddr().String(),
 				"reason", err)
 			conn.NetConn().Close() // the clean end of TLS could be held up by the other side
 		}
@@ -129,10 +129,10 @@ func (l *Listener) Serve(ctx context.Context) error {
 			return nil
 		}
 		if errors.Is(err, net.ErrClosed) {
-			return fmt.Errorf("accepting connections of nodes: %w", err)
+			return fmt.Errorf("accepting node connections: %w", err)
 		}
 		if err != nil { // such as too many open files; it passes
-			l.logger.Warn("a connection of a node could not be accepted", "error", err)
+			l.logger.Warn("cannot accept a node connection", "error", err)
 			select {
 			case <-time.After(acceptPause):
 			case <-ctx.Done():
@@ -161,7 +161,7 @@ func (l *Listener) serve(ctx context.Context, conn *tls.Conn, known func()) {
 	}
 	known()
 	if err != nil {
-		l.logger.Debug("a connection to the cluster port was refused", "from", conn.RemoteAddr().String(), "error", err)
+		l.logger.Debug("rejected a connection to the cluster port", "from", conn.RemoteAddr().String(), "error", err)
 		conn.Close()
 		return
 	}
@@ -181,14 +181,14 @@ func (l *Listener) meet(ctx context.Context, conn *tls.Conn) (peer pki.Peer, h H
 	state := conn.ConnectionState()
 	role, ok := callers[state.NegotiatedProtocol]
 	if !ok {
-		return peer, nil, errors.New("the client asks for no protocol of Kiosc's")
+		return peer, nil, errors.New("the client requested no Kiosc protocol")
 	}
 	if role != "" {
 		if peer, err = pki.Verified(state, l.cluster); err != nil {
 			return peer, nil, err
 		}
 		if peer.Role != role {
-			return peer, nil, fmt.Errorf("a node of role %s may not use %s", peer.Role, state.NegotiatedProtocol)
+			return peer, nil, fmt.Errorf("a node with the role %s is not allowed to use %s", peer.Role, state.NegotiatedProtocol)
 		}
 	}
 	l.mu.Lock()
@@ -200,7 +200,7 @@ func (l *Listener) meet(ctx context.Context, conn *tls.Conn) (peer pki.Peer, h H
 		}
 	}
 	if !ok {
-		return peer, nil, fmt.Errorf("nobody serves %s here", state.NegotiatedProtocol)
+		return peer, nil, fmt.Errorf("no handler for the protocol %s", state.NegotiatedProtocol)
 	}
 	l.open[conn] = peer
 	return peer, h, nil

@@ -188,7 +188,7 @@ func TestRaftLayer(t *testing.T) {
 	require.Equal(t, "m1.example.org:7443", layer.Addr().String(), "what the others dial")
 	other := &RaftLayer{credentials: identity(t, ca, pki.RoleManager, "m2")}
 	_, err := other.Dial("m3", l.Addr().String(), patience)
-	require.ErrorContains(t, err, "is the manager m1, not m3", "its answers would count as those of m3")
+	require.ErrorContains(t, err, "is m1, not m3", "its answers would count as those of m3")
 	out, err := other.Dial("m1", l.Addr().String(), patience)
 	require.NoError(t, err)
 	defer out.Close()

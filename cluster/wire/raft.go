@@ -84,7 +84,7 @@ func (r *RaftLayer) Dial(manager, to string, timeout time.Duration) (net.Conn, e
 			return err
 		}
 		if peer, err := pki.PeerFromCertificate(state.PeerCertificates[0]); err != nil || peer.NodeID != manager {
-			return fmt.Errorf("at %s is the manager %s, not %s", to, peer.NodeID, manager)
+			return fmt.Errorf("the manager at %s is %s, not %s", to, peer.NodeID, manager)
 		}
 		return nil
 	}

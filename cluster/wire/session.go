@@ -175,7 +175,7 @@ func handshake(conn *tls.Conn) (pki.Peer, error) {
 	}
 	certificates := conn.ConnectionState().PeerCertificates
 	if len(certificates) == 0 {
-		return pki.Peer{}, errors.New("the other side has no certificate")
+		return pki.Peer{}, errors.New("the peer presented no certificate")
 	}
 	return pki.PeerFromCertificate(certificates[0])
 }
@@ -244,7 +244,7 @@ func encodeHead(kind Kind, header any) ([]byte, error) {
 		}
 	}
 	if len(raw) > maxHeader {
-		return nil, fmt.Errorf("the header of a stream has %d bytes, at most %d", len(raw), maxHeader)
+		return nil, fmt.Errorf("the stream header has %d bytes, but the limit is %d", len(raw), maxHeader)
 	}
 	binary.BigEndian.PutUint16(head[2:], uint16(len(raw)))
 	return append(head, raw...), nil
@@ -257,7 +257,7 @@ type RawHeader []byte
 func EncodeHeader(header any) (RawHeader, error) {
 	raw, err := encMode.Marshal(header)
 	if err != nil {
-		return nil, fmt.Errorf("encoding the header of a stream: %w", err)
+		return nil, fmt.Errorf("encoding the stream header: %w", err)
 	}
 	return raw, nil
 }
@@ -265,10 +265,10 @@ func EncodeHeader(header any) (RawHeader, error) {
 // DecodeHeader reads the header of a stream, as Accept returns it, into a pointer to its type.
 func DecodeHeader(raw []byte, header any) error {
 	if err := decMode.Unmarshal(raw, header); err != nil {
-		return fmt.Errorf("decoding the header of a stream: %w", err)
+		return fmt.Errorf("decoding the stream header: %w", err)
 	}
 	if err := check(header); err != nil {
-		return fmt.Errorf("%T breaks a limit: %w", header, err)
+		return fmt.Errorf("%T exceeds a limit: %w", header, err)
 	}
 	return nil
 }
@@ -361,7 +361,7 @@ func readHead(r io.Reader) (Kind, []byte, error) {
 	}
 	kind, size := Kind(head[1]), binary.BigEndian.Uint16(head[2:])
 	if head[0] != headVersion || kind < Control || kind > lastKind || size > maxHeader {
-		return 0, nil, fmt.Errorf("a stream of an unknown kind begins with %x", head)
+		return 0, nil, fmt.Errorf("unknown stream type %x", head)
 	}
 	header := make([]byte, size)
 	if _, err := io.ReadFull(r, header); err != nil {

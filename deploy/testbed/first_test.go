@@ -92,7 +92,7 @@ func TestWhatCannotStartFailsWithTheReason(t *testing.T) {
 	}{
 		"no such image": {map[string]any{"repository": "127.0.0.1:1/nothing", "tag": "1"},
 			"can't be reached from this Docker host"},
-		"ends at once": {map[string]any{"command": "--fail"}, "right after its start"},
+		"ends at once": {map[string]any{"command": "--fail"}, "immediately after it started"},
 		"no such file": {map[string]any{"command": "--no-such-flag"}, "unknown flag"},
 		"no such data": {map[string]any{"data_mounts": map[string]string{"genomes": "/data"}, "max_retries": 0},
 			"the data mount genomes can't be had on this Docker host: there is no directory " + data + "/genomes"},

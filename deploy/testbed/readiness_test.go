@@ -53,7 +53,7 @@ func TestReadiness_WithDocker(t *testing.T) {
 				"exit code 2")
 
 			k.CLI("container", "update", id, "--replicas", "2", "-e", "GOMEMLIMIT=off", "--wait")
-			require.Regexp(t, "The update has stopped.*exit code 2",
+			require.Regexp(t, "The rolling update was stopped.*exit code 2",
 				fails("container", "update", id, "-e", "GOMEMLIMIT=x", "--wait"))
 		})
 	}

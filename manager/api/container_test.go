@@ -412,7 +412,7 @@ func TestReason(t *testing.T) {
 		ExitCode:  3,
 		Time:      time.Now().UTC(),
 	})
-	for user, want := range map[string]any{"contributor": "The process in the container ended with exit code 3.",
+	for user, want := range map[string]any{"contributor": "The app terminated with exit code 3.",
 		"guest": nil} {
 		var got map[string]any
 		s.as(user).get("/containers/api/detail/"+id, &got)

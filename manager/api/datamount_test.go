@@ -15,9 +15,9 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 	offers := "/containers/api/data-mounts/" + s.Project
 	for body, wrong := range map[string]string{
 		`{}`:                                          `"source":["This field is required."]`,
-		`{"source":"srv"}`:                            `"source":["Write a directory as /srv/data`,
+		`{"source":"srv"}`:                            `"source":["Enter a directory such as /srv/data`,
 		`{"source":"/var"}`:                           `"source":["Apps never get /var, because`,
-		`{"source":"/srv","options":"vers=4"}`:        `"options":["Only NFS exports have options."]`,
+		`{"source":"/srv","options":"vers=4"}`:        `"options":["Mount options apply only to NFS exports."]`,
 		`{"source":"nfs:/srv","options":"bind"}`:      `"options":["These can't be used`,
 		`{"source":"/srv","hosts":["node.name = a"]}`: `"hosts":[`,
 	} {
@@ -37,7 +37,7 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 	}
 	status, body := create(`{"genomes/hg38":"/data"}`)
 	require.Equal(t, 400, status)
-	require.Contains(t, body, `{"data_mounts":["This project has no data mount \"genomes\".`)
+	require.Contains(t, body, `{"data_mounts":["This project is not available to this project \"genomes\".`)
 	for _, slip := range []string{`{}`, `{"projects":["` + s.Project + `"]}`,
 		`{"all_projects":true,"project":"` + s.Project + `"}`} {
 		require.Equal(t, 400, root.send("POST", admin+"give/genomes", slip).status, slip)
@@ -75,7 +75,7 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 	require.Equal(t, 200, root.send("POST", admin+"take/genomes", `{"project":"`+s.Project+`","force":true}`).status)
 	got = member.send("POST", "/containers/api/start/"+view.Containers[0].ID, "")
 	require.Equal(t, 409, got.status)
-	require.Contains(t, got.body, "has no data mount")
+	require.Contains(t, got.body, "is not available to this project")
 	require.Equal(t, 204, root.send("DELETE", admin+"delete/genomes?force=true", "").status)
 
 	timeline := member.send("GET", "/timeline/api/list/"+s.Project, "").body

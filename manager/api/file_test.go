@@ -212,7 +212,7 @@ func TestUploadsThatAreNotTaken(t *testing.T) {
 		"gzip").send("POST", files, "x").status)
 	large := strings.Repeat("x", largest+1)
 	got := c.sendForm("POST", files, part{"name", "", "large"}, part{"file", "large", large})
-	require.JSONEq(t, `{"file": ["The file is too large. A small file may have 1 MiB at most."]}`, got.body)
+	require.JSONEq(t, `{"file": ["The file is too large. The maximum size of a small file is 1 MiB."]}`, got.body)
 	require.Equal(t, 201, c.sendForm("POST", files, part{"name", "", "largest"},
 		part{"file", "largest", large[1:]}).status)
 	require.Zero(t, s.begun())

@@ -47,7 +47,7 @@ func TestTheImageAllowListBindsEverybody(t *testing.T) {
 		require.Contains(t, body, `{"repository":["The image docker.io/library/alpine:1 is not allowed on this site.`)
 		got = s.as(user).send("POST", "/containers/api/start/"+list.NotAllowed[0].ID, "")
 		require.Equal(t, 409, got.status, got.body)
-		require.Contains(t, got.body, "not allowed on this site any more")
+		require.Contains(t, got.body, "no longer allowed on this site")
 	}
 	status, body = create("contributor", "rocker/shiny")
 	require.Equal(t, 201, status, body)

@@ -56,7 +56,8 @@ func TestLabelsThatAreRefused(t *testing.T) {
 		`["team=genomics"]`: "Expected an object of strings.",
 		`{"n":1}`:           "Expected an object of strings.",
 		`null`:              "This field may not be null.",
-		`{"my team":"x"}`:   "A label's name has up to 256 letters, digits, dots, hyphens and underscores: my team",
+		`{"my team":"x"}`: "A label name can contain only letters, digits, dots, hyphens and underscores, up to " +
+			"256 characters: my team",
 	} {
 		got := s.as("owner").send("POST", "/containers/api/create/"+s.Project,
 			`{"title":"App","repository":"nginx","labels":`+labels+`}`)

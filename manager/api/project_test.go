@@ -216,10 +216,10 @@ func TestInvites_ThatNobodyCouldAccept(t *testing.T) {
 	for _, wrong := range []string{"ana", "ana@", "@example.org", "a b@example.org"} {
 		refused(wrong, "guest", "email", "valid email address")
 	}
-	refused("guest@example.org", "contributor", "email", "guest, who is a member already")
+	refused("guest@example.org", "contributor", "email", "guest, who is already a member")
 	link := invite("ana@example.org", "delegate").Link
-	refused("ANA@example.org", "guest", "email", "open invite already")
-	refused("bo@example.org", "delegate", "role", "1 delegates at most, with those who are invited")
+	refused("ANA@example.org", "guest", "email", "already has a pending invitation")
+	refused("bo@example.org", "delegate", "role", "limit (1) is reached, including pending invitations")
 	invite("bo@example.org", "guest")
 
 	var project shown
@@ -229,13 +229,13 @@ func TestInvites_ThatNobodyCouldAccept(t *testing.T) {
 			s.as("owner").do(200, "PATCH", "/project/api/roles/update/"+id, `{"role":"project delegate"}`, nil)
 		}
 	}
-	refused("zoe@example.org", "delegate", "role", "1 delegates at most")
+	refused("zoe@example.org", "delegate", "role", "delegate limit (1) is reached")
 	_, err := s.Service.Projects.AcceptInvite(context.Background(), actor(s, "outsider"),
 		link[strings.LastIndex(link, "/")+1:])
-	require.ErrorContains(t, err, "marked fields")
+	require.ErrorContains(t, err, "highlighted fields")
 	var wrong *fault.Error
 	require.ErrorAs(t, err, &wrong)
-	require.Contains(t, wrong.Sentence().String(), "1 delegates at most")
+	require.Contains(t, wrong.Sentence().String(), "delegate limit (1) is reached")
 }
 
 func TestUsers(t *testing.T) {

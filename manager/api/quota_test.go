@@ -39,7 +39,8 @@ func TestQuotas(t *testing.T) {
 	require.Equal(t, 201, got.status, got.body)
 	got = s.as("owner").send("POST", "/containers/api/start/"+field(t, got.body, "sodar_uuid"), "")
 	require.Equal(t, 409, got.status)
-	require.Contains(t, got.body, "The quota of this site is used up: 0 of 0 containers run or start.")
+	require.Contains(t, got.body, "The container quota of this site is reached: 0 of 0 containers are running or "+
+		"starting.")
 }
 
 func TestQuotas_SizeLimits(t *testing.T) {

@@ -150,7 +150,8 @@ func TestRegistries(t *testing.T) {
 		return err
 	})
 	for body, answer := range map[string]string{
-		`{"host":"a b","user":"u","password":"p"}`:     `{"host":["Write the registry as images name it, such as registry.example.org or registry.example.org:5000, or docker.io."]}`,
+		`{"host":"a b","user":"u","password":"p"}`: "{\"host\":[\"Enter the registry as it appears in image " +
+			"names, such as registry.example.org, registry.example.org:5000 or docker.io.\"]}",
 		`{"host":"docker.io","user":"","password":""}`: `{"user":["This field may not be blank."],"password":["This field may not be blank."]}`,
 		`{"host":"docker.io"}`:                         `{"user":["This field is required."],"password":["This field is required."]}`,
 	} {

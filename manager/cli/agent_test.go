@@ -29,7 +29,7 @@ func TestAgent_ThatCantWork_DoesNotJoin(t *testing.T) {
 	for text, args := range map[string][]string{
 		"the Docker Engine does not answer at unix:///nonexistent": {"--docker-host", "unix:///nonexistent",
 			"--data-dir", t.TempDir()},
-		"making the directory of the node's certificate": {"--data-dir", "/proc/none"},
+		"creating the directory for the node's certificate": {"--data-dir", "/proc/none"},
 	} {
 		_, stderr, code := run(append(join, args...)...)
 		require.Equal(t, 1, code)

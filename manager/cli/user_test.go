@@ -36,10 +36,10 @@ func TestUserCommands(t *testing.T) {
 		`PATCH /kioscadmin/api/users/update/ana {"username":"ana","generate_password":true}`,
 	}, bodies)
 	f.serve("PATCH /kioscadmin/api/users/update/ana",
-		refuse(http.StatusConflict, "This is the last superuser who is active."))
+		refuse(http.StatusConflict, "This is the last active superuser."))
 	_, stderr, code := f.run("user", "deactivate", "ana")
 	require.NotZero(t, code)
-	require.Contains(t, stderr, "This is the last superuser")
+	require.Contains(t, stderr, "This is the last active superuser")
 }
 
 func TestAPasswordFromStandardInput(t *testing.T) {

@@ -170,10 +170,10 @@ func TestWait_OlderManager(t *testing.T) {
 	f := newFake(t)
 	f.fallback = func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("[]")) }
 	f.answer("GET /containers/api/detail/"+id, `{"state": "running", "pending_action": "restart"}`,
-		`{"state": "running", "reason": "The update has stopped."}`)
+		`{"state": "running", "reason": "The rolling update was stopped."}`)
 	_, stderr, code := f.run("container", "restart", id, "--wait")
 	require.Equal(t, 1, code)
-	require.Contains(t, stderr, "The update has stopped.")
+	require.Contains(t, stderr, "The rolling update was stopped.")
 }
 
 func TestDrain_MovedAppFails(t *testing.T) {

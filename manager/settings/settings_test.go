@@ -153,7 +153,7 @@ func TestBackups_InAnS3StoreNeedAKey(t *testing.T) {
 	require.ErrorContains(t, err, "KIOSC_BACKUPS_DIR: S3 storage needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	const keys = "\nAWS_ACCESS_KEY_ID=kiosc\nAWS_SECRET_ACCESS_KEY=the-secret"
 	_, err = read(t, settings.Dev, given+"s3.test"+keys)
-	require.ErrorContains(t, err, "none such as https://s3.example.org")
+	require.ErrorContains(t, err, "must be a URL such as https://s3.example.org")
 	const role = "https://s3.test\nKIOSC_S3_ROLE_ENDPOINT="
 	_, err = read(t, settings.Dev, given+role+"http://127.0.0.1:1") // reading settings opens no connection
 	require.NoError(t, err)

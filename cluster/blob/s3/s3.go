@@ -74,12 +74,12 @@ func New(address string, c Config) (*Client, error) {
 		folder += "/"
 	}
 	if name == "" {
-		return nil, errors.New("the address of a bucket is one such as s3://bucket/folder")
+		return nil, errors.New("the bucket URL must have the form s3://bucket/folder")
 	}
 	endpoint, err := url.Parse(cmp.Or(c.Endpoint, amazon))
 	if err != nil || endpoint.Host == "" || endpoint.Scheme != "https" && endpoint.Scheme != "http" ||
 		strings.Trim(endpoint.Path, "/") != "" {
-		return nil, errors.New("the address of the S3 store is none such as https://s3.example.org")
+		return nil, errors.New("the S3 endpoint must be a URL such as https://s3.example.org")
 	}
 	creds, err := c.credentials()
 	if err != nil {

@@ -40,14 +40,14 @@ func upload(t *testing.T, b *s3.Client) error {
 // TestRefusals has what stores answer; what a real one does is in manager/node/backup.
 func TestRefusals(t *testing.T) {
 	for code, want := range map[string]string{
-		"NoSuchBucket":          "has no bucket backups. Make it there, or name another one.",
-		"InvalidAccessKeyId":    "doesn't know the access key kiosc.",
-		"SignatureDoesNotMatch": "refuses the secret key that was given with the access key kiosc.",
-		"AccessDenied":          "doesn't allow the access key kiosc what is needed",
-		"RequestTimeTooSkewed":  "has another time than this machine. Keep the clocks of both in step.",
+		"NoSuchBucket":          "has no bucket backups. Create it, or specify another bucket.",
+		"InvalidAccessKeyId":    "does not recognize the access key kiosc.",
+		"SignatureDoesNotMatch": "rejected the secret key for the access key kiosc.",
+		"AccessDenied":          "denies the access key kiosc access to the bucket",
+		"RequestTimeTooSkewed":  "has a clock that differs from this machine's. Synchronize both with NTP.",
 		"ExpiredToken":          "rejects the session token.",
-		"QuotaExceeded":         "has no room left for the bucket backups.",
-		"MalformedACLError":     "has refused a request: why (MalformedACLError).",
+		"QuotaExceeded":         "has no space left for the bucket backups.",
+		"MalformedACLError":     "rejected a request: why (MalformedACLError).",
 	} {
 		store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			io.Copy(io.Discard, r.Body)
@@ -68,17 +68,17 @@ func TestASilentStoreIsGivenUp(t *testing.T) {
 	require.NoError(t, err)
 	defer store.Close() // it takes connections, and nothing more
 	err = put(t, s3.Config{Endpoint: "http://" + store.Addr().String(), Silence: 50 * time.Millisecond})
-	require.ErrorContains(t, err, "can't be used: ")
+	require.ErrorContains(t, err, "cannot be used: ")
 	require.ErrorContains(t, err, "i/o timeout")
 }
 
 func TestNew_RefusesAddresses(t *testing.T) {
 	for _, address := range []string{"s3://", "s3:///folder"} {
 		_, err := s3.New(address, s3.Config{})
-		require.ErrorContains(t, err, "one such as s3://bucket/folder")
+		require.ErrorContains(t, err, "the form s3://bucket/folder")
 	}
 	for _, endpoint := range []string{"s3.example.org", "https://s3.example.org/path", "ftp://s3.example.org"} {
 		_, err := s3.New("s3://backups", s3.Config{Endpoint: endpoint})
-		require.Equal(t, errors.New("the address of the S3 store is none such as https://s3.example.org"), err)
+		require.Equal(t, errors.New("the S3 endpoint must be a URL such as https://s3.example.org"), err)
 	}
 }

@@ -60,7 +60,7 @@ func begin(
 		Logger:                 log.New(io.Discard, "", 0), // it reports each reset; what matters is an error, too
 	})
 	if err != nil {
-		panic(fmt.Sprintf("limits of a session: %v", err))
+		panic(fmt.Sprintf("invalid session limits: %v", err))
 	}
 	return s
 }

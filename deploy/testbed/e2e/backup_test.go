@@ -82,6 +82,6 @@ func TestBackupsInAnS3Store(t *testing.T) {
 	store.Kill()
 	status, body := c.Request(http.MethodPost, "/kioscadmin/api/tasks/run/backup", nil)
 	require.Equal(t, http.StatusOK, status)
-	require.Contains(t, string(body), "The S3 store at "+store.Endpoint+" can't be used: ")
+	require.Contains(t, string(body), "The S3 store at "+store.Endpoint+" cannot be used: ")
 	require.Contains(t, pageAt(c.Leader(), "/kioscadmin/overview"), "The S3 store at ")
 }

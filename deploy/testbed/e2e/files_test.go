@@ -50,7 +50,8 @@ func TestSmallFilesOnThePages(t *testing.T) {
 		`document.body.innerText.includes("genes.tsv") && !document.body.innerText.includes("too large")`)
 	b.do(chromedp.SetUploadFiles("#files", []string{picture}), chromedp.Click(".drop button"))
 	b.until("one of the same name is refused",
-		`document.querySelector(".uploads .text-danger")?.textContent === "There is one of this name in this folder already."`)
+		"document.querySelector(\".uploads .text-danger\")?.textContent === \"A file or folder with this name "+
+			"already exists in this folder.\"")
 	b.visit("/files/" + project)
 	b.do(chromedp.Click("tbody tr:last-child summary"))
 	b.shot("files-2-list")

@@ -28,21 +28,21 @@ func TestPeopleSeeThatAnAppCrashesAgainAndAgain(t *testing.T) {
 	b.until("the second retry is shown", `document.body.innerText.includes("start (2/2)")`)
 	b.until("the bell says what it should be", `document.body.innerText.includes("Should be running")`)
 	b.until("the log says that it is given up",
-		`document.querySelector("#log").innerText.includes("Given up after 2 of 2 retries.")`)
+		`document.querySelector("#log").innerText.includes("Kiosc gave up after 2 of 2 retries.")`)
 	b.shot("crashing")
 	var steps []string
 	for _, line := range k.Log(id) {
 		for _, step := range []string{"(Action) Start", "Syncing last registered container state (running) with " +
 			"current Docker state (failed)",
-			"right after its start.", "Given up"} {
+			"immediately after it started.", "Kiosc gave up"} {
 			if strings.Contains(line, step) {
 				steps = append(steps, step)
 			}
 		}
 	}
-	ends, again := "right after its start.", "Syncing last registered container state (running) with current Docker "+
+	ends, again := "immediately after it started.", "Syncing last registered container state (running) with current Docker "+
 		"state (failed)"
-	require.Equal(t, []string{"(Action) Start", ends, again, ends, again, ends, "Given up"}, steps)
+	require.Equal(t, []string{"(Action) Start", ends, again, ends, again, ends, "Kiosc gave up"}, steps)
 	b.visit("/timeline/" + k.Project())
 	for _, text := range []string{"retry 1 of 2: it is failed and should be running", "retry 2 of 2",
 		"give up container Crashing after 2 retries"} {

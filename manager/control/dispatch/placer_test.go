@@ -291,7 +291,7 @@ func TestDataMounts_GoToHostsThatKnowThem(t *testing.T) {
 		memory.Pass(time.Second)
 		require.Equal(t, state.Failed, f.read("c1").State)
 		lines := f.log("c1")
-		require.Contains(t, lines[len(lines)-1], `This project has no data mount "genomes".`)
+		require.Contains(t, lines[len(lines)-1], `The data mount "genomes" is not available to this project.`)
 	})
 }
 

@@ -288,7 +288,7 @@ func TestTake_IsLimited(t *testing.T) {
 
 	f.warnings.Store(&[]msg.Text{msg.OfError(transfer.ErrNoRestic)})
 	_, err = f.Take(t.Context(), volumes[0], "ben", false)
-	require.ErrorContains(t, err, "Snapshots are off, because restic is not installed on the Docker host")
+	require.ErrorContains(t, err, "Snapshots are disabled, because restic is not installed on the Docker host")
 }
 
 func TestOff_WithoutRestic(t *testing.T) {

@@ -53,8 +53,8 @@ func TestRemote_SaysWhatIsWrong(t *testing.T) {
 	nobody := "http://" + testbed.FreeAddr(t)
 	for want, change := range map[string]func(*s3.Config){
 		"No user exists with the provided access key ID": func(c *s3.Config) { c.AccessKey = "somebody" },
-		"refuses the secret key that was given with":     func(c *s3.Config) { c.SecretKey = "x" },
-		"certificate of an authority that is not known":  func(c *s3.Config) { c.CAs = nil },
+		"rejected the secret key for":                    func(c *s3.Config) { c.SecretKey = "x" },
+		"is signed by an unknown authority":              func(c *s3.Config) { c.CAs = nil },
 		"connection refused":                             func(c *s3.Config) { c.Endpoint = nobody },
 	} {
 		config := s.config
@@ -66,8 +66,8 @@ func TestRemote_SaysWhatIsWrong(t *testing.T) {
 		require.NoDirExists(t, place.Through)
 	}
 	_, err := s.place(t, "s3://nowhere", s.config).Save(t.Context(), "x", passphrase, write)
-	require.EqualError(t, err, "The S3 store at "+s.Endpoint+" has no bucket nowhere. Make it there, or name another "+
-		"one.")
+	require.EqualError(t, err, "The S3 store at "+s.Endpoint+" has no bucket nowhere. Create it, or specify another "+
+		"bucket.")
 	names, err := s.place(t, "s3://backups", s.config).Names(t.Context(), "")
 	require.NoError(t, err)
 	require.Empty(t, names)
@@ -107,7 +107,7 @@ func TestRemote_WithAStoreThatDies(t *testing.T) {
 	config := s.config
 	config.Endpoint = "https://" + line.Addr().String()
 	_, err = s.place(t, "s3://backups", config).Save(t.Context(), "first", passphrase, write)
-	require.ErrorContains(t, err, "The S3 store at "+config.Endpoint+" can't be used")
+	require.ErrorContains(t, err, "The S3 store at "+config.Endpoint+" cannot be used")
 	s.Start()
 	place := s.place(t, "s3://backups", s.config)
 	names, err := place.Names(t.Context(), "")
@@ -145,5 +145,5 @@ func TestRemote_WithAFullStore(t *testing.T) {
 	s := newSite(t)
 	testbed.MountDisk(t, filepath.Join(s.Dir, "small"), "1m")
 	_, err := s.place(t, "s3://small", s.config).Save(t.Context(), "x", passphrase, large(t))
-	require.ErrorContains(t, err, "has no room left for the bucket small")
+	require.ErrorContains(t, err, "has no space left for the bucket small")
 }

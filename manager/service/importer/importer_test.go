@@ -64,9 +64,9 @@ func about(r *importer.Report) map[string][]string {
 var edgeCases = map[string][]string{
 	uuid("001"): {"They take the place of this cluster's admin, with the password of the original."},
 	uuid("004"): {"The export doesn't say that the OpenID provider"},
-	uuid("006"): {"A user name has 1 to 150 letters"},
+	uuid("006"): {"A user name must have 1 to 150 letters"},
 	uuid("007"): {"Their password has a hash that Kiosc doesn't know. Give them one with \"kiosc user passwd weak\"."},
-	uuid("008"): {"There is a user eve already."},
+	uuid("008"): {"A user named eve already exists."},
 
 	uuid("102"): {"\"nonsense\" in its list of addresses is none", "It can only be used from 127.0.0.0/8",
 		"It has more delegates than this site allows (1, PROJECTROLES_DELEGATE_LIMIT)"},
@@ -75,9 +75,9 @@ var edgeCases = map[string][]string{
 	uuid("106"): {"Its title was taken; it is \"Category (2)\" now."},
 	uuid("107"): {"It has 0 owners"},
 	uuid("108"): {"It has 2 owners"},
-	uuid("214"): {"The user is not here."},
-	uuid("216"): {"Finders are for categories only."},
-	uuid("302"): {"Nobody can be invited with this role."},
+	uuid("214"): {"The user does not exist."},
+	uuid("216"): {"The finder role applies only to categories."},
+	uuid("302"): {"This role cannot be assigned by invitation."},
 	uuid("311"): {"without TLS"},
 	uuid("313"): {"Sites beside this one are not taken over."},
 	"":          {"Settings of this name are left out: 2."},
@@ -92,15 +92,15 @@ var edgeCases = map[string][]string{
 	uuid("509"): {"Container path was \"start?tab=1#top\", and is empty now"},
 	uuid("510"): {"Command was \"run \\\"unclosed\", and is empty now"},
 	uuid("511"): {"Its title was taken; it is \"App (2)\" now."},
-	uuid("512"): {"Its project is not here."},
+	uuid("512"): {"The project does not exist."},
 
 	uuid("601"): {"Its public link is gone"},
 	uuid("603"): {"Its content is missing"},
 	uuid("604"): {"Its content type was \"no type\", and is application/octet-stream now."},
-	uuid("605"): {"A name can't contain line breaks"},
+	uuid("605"): {"A name cannot contain line breaks"},
 	uuid("606"): {"Its content in the database of the original is damaged."},
 	uuid("607"): {"There is no such folder."},
-	uuid("653"): {"A name can't contain / or \\."},
+	uuid("653"): {"A name cannot contain / or \\."},
 	uuid("661"): {"Links are not taken over: https://paper.example"},
 }
 
@@ -202,7 +202,7 @@ func TestImport_Refuses(t *testing.T) {
 		return err
 	}
 	require.ErrorIs(t, try(s, auth.Actor{User: s.User("mona", false)}, export), auth.ErrNotAdmin)
-	require.ErrorContains(t, try(s, auth.Operator(), export), "This cluster is in use")
+	require.ErrorContains(t, try(s, auth.Operator(), export), "This cluster is already in use")
 	require.ErrorContains(t, try(s, auth.Operator(), "nonsense"), "no export")
 
 	s = newSite(t)
@@ -210,7 +210,7 @@ func TestImport_Refuses(t *testing.T) {
 	require.ErrorContains(t, try(s, auth.Operator(), cut), "broke off")
 	run(t, s, export, importer.Options{})
 	other := strings.Replace(export, "2021-06-30", "2022-06-30", 1)
-	require.ErrorContains(t, try(s, auth.Operator(), other), "Another original Kiosc has moved in")
+	require.ErrorContains(t, try(s, auth.Operator(), other), "imported from a different Kiosc installation")
 
 	old := managertest.New(t, service.Config{})
 	require.ErrorContains(t, try(old, auth.Operator(), export), "Upgrade")

@@ -421,6 +421,6 @@ func TestTheLastSuperuserStaysAndTheSyncSaysSo(t *testing.T) {
 	s.acme.set(func() { delete(s.acme.people, "ana@ACME") })
 	summary, problems := s.sync()
 	require.Contains(t, summary.String(), "1 people, 0 changed, 0 gone")
-	require.Equal(t, "ana@ACME stays as before: This is the last superuser who is active. Make another one "+
+	require.Equal(t, "ana@ACME stays as before: This is the last active superuser. Make another user a superuser "+
 		"first.", problems)
 }

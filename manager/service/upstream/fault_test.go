@@ -143,7 +143,7 @@ func TestOddEntries_AreLeftOut(t *testing.T) {
 		{"two users of one name", "user", "mona@ACME", "same name", func(a *answer) {
 			a.user("mona 2", "acme")["username"] = "mona@ACME"
 		}},
-		{"two users whose names differ in case", "user", "MONA@ACME", "in case only", func(a *answer) {
+		{"two users whose names differ in case", "user", "MONA@ACME", "not case-sensitive", func(a *answer) {
 			a.user("MONA@ACME", "acme")
 		}},
 		{"a user with two UUIDs", "user", "ida", "two UUIDs", func(a *answer) {
@@ -206,7 +206,7 @@ func TestAsDeepAsAKioscGoes(t *testing.T) {
 	require.Zero(t, s.result().Skipped)
 	require.Len(t, s.tree(), state.MaxDepth+1)
 	s.mustSync(deep(state.MaxDepth+1).serve(t), options)
-	require.Contains(t, s.result().Skips[0].Reason, "nested more than 32 levels")
+	require.Contains(t, s.result().Skips[0].Reason, "nested at most 32 levels")
 	require.Len(t, s.tree(), state.MaxDepth+2, "the project stays where it was")
 }
 

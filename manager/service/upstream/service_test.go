@@ -103,7 +103,7 @@ func TestTheUpstreamSite_KeepsItsSecret(t *testing.T) {
 		return sites.SetSource(t.Context(), root, client.UpstreamInput{Name: "SODAR", URL: url, Secret: secret})
 	}
 	const address = "https://sodar.example.org"
-	require.ErrorContains(t, set("http://sodar.example.org", "a secret"), "marked fields", "it would be read on its way")
+	require.ErrorContains(t, set("http://sodar.example.org", "a secret"), "highlighted fields", "it would be read on its way")
 	require.Error(t, set(address, ""), "there is none to keep")
 	require.Error(t, set(address, strings.Repeat("x", 2000)))
 	require.NoError(t, set(address+"/", "a secret"))

@@ -461,7 +461,7 @@ func TestProjects(t *testing.T) {
 		},
 	} {
 		_, err := s.node.Propose(context.Background(), c)
-		require.ErrorContains(t, err, "comes from the upstream SODAR site", "%T", c)
+		require.ErrorContains(t, err, "is synchronized from the upstream SODAR site", "%T", c)
 	}
 
 	t.Log("a title that is taken here keeps one out, and what is below")
@@ -475,7 +475,7 @@ func TestProjects(t *testing.T) {
 	require.Equal(t, []state.UpstreamSkip{
 		{Kind: "project", Name: "Mine", Reason: "There is one of this site's own of this title already. Rename one " +
 			"of the two."},
-		{Kind: "project", Name: "Below", Reason: "Its category could not be taken over."}}, only(s.result().Skips,
+		{Kind: "project", Name: "Below", Reason: "The parent category could not be synchronized."}}, only(s.result().Skips,
 		"project"))
 
 	t.Log("a category of this site's own at the place of one of theirs keeps that one out")
