@@ -1,4 +1,4 @@
-# What a newcomer needs: make run. What a developer needs: make test lint e2e bench.
+# To try Kiosc: make run. To check a change: make test lint e2e.
 
 # Without -buildvcs=false, Go finds test results of another checkout's files in its cache. The rest is as in make build,
 # so that everything but the tests with the race detector is compiled once.
@@ -27,27 +27,27 @@ run: build ## build kiosc and start it on the local Docker Engine
 GO_LDFLAGS = -s -w -X kiosc/manager/cli.Version=$(VERSION) $$(TZ=UTC git log -1 --date=format-local:%FT%TZ \
 	--format='-X kiosc/manager/cli.Commit=%H -X kiosc/manager/cli.Date=%cd' 2>/dev/null)
 
-build: assets ## leaves $(PROGRAM), which needs no file of the system's
+build: assets ## build the static binary $(PROGRAM)
 	go build -tags "$(TAGS)" -ldflags "$(GO_LDFLAGS)" -o $(PROGRAM) .
 
 CLI_DIR := bin
-cli: ## the CLI for macOS and Windows, in $(CLI_DIR)
+cli: ## build the CLI for macOS and Windows in $(CLI_DIR)
 	set -e; for os in darwin windows; do for arch in amd64 arm64; do export GOOS=$$os GOARCH=$$arch; \
 		go build -ldflags "$(GO_LDFLAGS)" -o $(CLI_DIR)/kiosc-$(VERSION)-$$os-$$arch$$(go env GOEXE) .; done; done
 
-image: build ## the Docker image kiosc:$(VERSION), for deploy/docker/compose.yaml
+image: build ## build the Docker image kiosc:$(VERSION) for deploy/docker/compose.yaml
 	@deploy/need docker iptables=iptables restic=restic /etc/ssl/certs/ca-certificates.crt=ca-certificates
 	go run ./deploy/docker kiosc:$(VERSION) $(PROGRAM) | docker load
 
-dist: ## the files of the release VERSION, in dist/: programs, Debian packages and images for amd64 and arm64
+dist: ## build release VERSION in dist/: binaries, Debian packages and images for amd64 and arm64
 	@deploy/need mmdebstrap=mmdebstrap
 	deploy/release/build $(VERSION)
 
-dist-check: ## makes such files twice, from nothing, and compares them; takes long
+dist-check: ## build a release twice to verify that it is reproducible (slow)
 	@deploy/need mmdebstrap=mmdebstrap
 	deploy/release/check
 
-assets: webui/assets/dist/manifest.json ## the web pages' scripts and styles, from npm
+assets: webui/assets/dist/manifest.json ## build the web UI's scripts and styles
 
 webui/assets/dist/manifest.json: webui/frontend/node_modules/.package-lock.json manager/locale/de/browser.json \
 		$(shell find webui/frontend/src webui/templates -type f 2>/dev/null) \
@@ -55,7 +55,7 @@ webui/assets/dist/manifest.json: webui/frontend/node_modules/.package-lock.json 
 	cd webui/frontend && npm run build
 
 %/node_modules/.package-lock.json: %/package-lock.json
-	@command -v npm >/dev/null || { echo 'npm is missing: install Node.js 18 or newer to build the web pages' >&2; exit 1; }
+	@command -v npm >/dev/null || { echo 'npm is missing: install Node.js 18 or newer to build the web UI' >&2; exit 1; }
 	cd $* && npm ci --no-audit --no-fund
 	@touch $@
 
@@ -76,17 +76,17 @@ GOTEST := go run ./deploy/testbed/gotest -vet=off
 # The longest packages begin first, four at a time: they wait for Docker and for timers half of it. After its tests, the
 # race detector would look for a second whether something else runs on in each package. GOGC spares the garbage collector
 # a part of its work, dockerd's too where it isn't running yet.
-test: ## unit and integration tests, with a real Docker Engine; never from the cache
+test: ## run unit and integration tests with a real Docker Engine, uncached
 	@GOGC=400 deploy/need docker gcc=gcc restic=restic /usr/include/stdlib.h=libc6-dev
 	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -p 4 -count 1 -timeout 20m \
 		./manager ./agent/engine ./agent ./manager/cli ./deploy/testbed ./proxy ./webui ./manager/managertest/matrix ./...
 	CGO_ENABLED=1 GORACE="$(GORACE)" $(GOTEST) $(RACE) -tags yamux -count 1 ./cluster/wire
 	GOGC=400 $(GOTEST) -count 1 -timeout 10m -run '_Whole$$' $(WHOLE)
 
-test-fast: ## for the loop while developing: no Docker, race detector, clusters, agents or matrix of rights; cached where nothing changed
+test-fast: ## run cached tests, without Docker, clusters, the permission matrix or the race detector
 	$(GOTEST) $(FAST)
 
-e2e: build e2e-needs ## the real program in a real browser
+e2e: build e2e-needs ## run end-to-end tests with the real binary and a browser
 	GOGC=400 TESTBED_PROGRAM=$(abspath $(PROGRAM)) $(GOTEST) -tags e2e -count 1 -timeout 45m -parallel 4 \
 		./deploy/testbed/e2e ./deploy/testbed/routes \
 		./deploy/monitoring ./manager/external/ldap ./manager/service/people ./manager/web/acme ./manager/node/backup
@@ -94,21 +94,21 @@ e2e: build e2e-needs ## the real program in a real browser
 
 SOAK ?= 30m
 SEED ?= 1
-soak: build e2e-needs ## a cluster at work while all that may fail does, for SOAK=30m by the schedule of SEED=1
+soak: build e2e-needs ## run a cluster under load with fault injection (SOAK=30m SEED=1)
 	$(GOTEST) -tags e2e,soak -count 1 -timeout 24h ./deploy/testbed/e2e -run TestSoak -soak $(SOAK) -seed $(SEED)
 	$(MAKE) fuzz
 
 FUZZ ?= 5m
-fuzz: build e2e-needs ## random commands, encodings and requests, each for FUZZ=5m from SEED=1
+fuzz: build e2e-needs ## fuzz commands, encodings and requests (FUZZ=5m each, SEED=1)
 	go test -vet=off -timeout 24h ./cluster/state -run RandomSequences -soak $(FUZZ) -seed $(SEED)
 	go test -vet=off ./cluster/state -run '^$$' -fuzz FuzzCommand -fuzztime $(FUZZ) -fuzzminimizetime 50x
 	go test -vet=off -tags e2e -timeout 24h ./deploy/testbed/routes -run Awkward -soak $(FUZZ) -seed $(SEED)
 
-screenshots: build e2e-needs ## each page in light and dark, wide and on a phone, in e2e-artifacts/pages
+screenshots: build e2e-needs ## capture every page (light, dark, desktop, phone) in e2e-artifacts/pages
 	go test -vet=off -tags e2e -count 1 ./deploy/testbed/e2e -run TestPagesFitAndCanBeRead \
 		-pictures $(CURDIR)/e2e-artifacts/pages
 
-e2e-needs: ## what make e2e has installed and made before: packages, two Docker Engines, an image
+e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engines and an image
 	GOGC=400 $(NEED_LOCKED) docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
 		/usr/share/doc/postgresql=postgresql docker-registry=docker-registry mmdebstrap=mmdebstrap \
@@ -117,8 +117,8 @@ e2e-needs: ## what make e2e has installed and made before: packages, two Docker 
 	$(APT_LOCK) deploy/testbed/need-engine
 	deploy/testbed/need-apps
 
-lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.package-lock.json ## static checks
-	@! gofmt -l . | grep -v /node_modules/ >&2 || { echo 'gofmt these files' >&2; exit 1; }
+lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.package-lock.json ## run static checks
+	@! gofmt -l . | grep -v /node_modules/ >&2 || { echo 'Run gofmt on these files.' >&2; exit 1; }
 	go vet -tags e2e,soak,lint ./...
 	$(MAKE) cli
 	go run $(STATICCHECK) -tags e2e,soak,lint ./...
@@ -127,12 +127,12 @@ lint: webui/frontend/node_modules/.package-lock.json .ci/lint/node_modules/.pack
 	go run ./deploy/lint scripts
 	$(GOTEST) -tags lint -count 1 ./deploy/lint -govulncheck $(GOVULNCHECK)
 
-bench: ## benchmarks; they measure and assert nothing. With etcd installed, its writes are measured beside ours
+bench: ## run benchmarks, and compare Raft writes with etcd if it is installed
 	go test -run '^$$' -bench . -benchmem -timeout 30m ./...
 	go run ./deploy/testbed/bench/consensus writes logs failover snapshot
 	go run ./deploy/testbed/bench/consensus --log wal writes logs
 
-bench-proxy: ## the proxy beside nginx, HAProxy and Caddy; takes under four minutes
+bench-proxy: ## compare the proxy with nginx, HAProxy and Caddy (under four minutes)
 	@deploy/need docker nginx=nginx haproxy=haproxy caddy=caddy wrk=wrk
 	go build -o bin/bench-proxy ./deploy/testbed/bench/proxy
 	bin/bench-proxy

@@ -1,5 +1,5 @@
-# The agent of a Docker host, where the managers are elsewhere. Its settings are in agent.env, here or in KIOSC_ETC: KIOSC_JOIN, and for
-# the first start KIOSC_JOIN_TOKEN; see docs/install.md.
+# An agent for a Docker host without a manager. In agent.env (in this directory or in KIOSC_ETC), set KIOSC_JOIN and, for
+# the first start, KIOSC_JOIN_TOKEN. See docs/install.md.
 services:
   agent:
     image: ${KIOSC_IMAGE:-kiosc:dev}
@@ -9,9 +9,9 @@ services:
     labels:
       org.kiosc.role: agent
     env_file: ${KIOSC_ETC:-.}/agent.env
-    # The host's network: there are the projects' networks, in which it serves small files, and the packet filter.
+    # The agent needs the host's network to reach project networks and to manage the firewall.
     network_mode: host
-    # Root without root's rights: the socket is root's, and NET_ADMIN is for the packet filter.
+    # Root for the Docker socket, with only the NET_ADMIN capability for the firewall.
     user: "0:0"
     userns_mode: host
     cap_drop: [ALL]

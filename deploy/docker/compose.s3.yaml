@@ -3,7 +3,7 @@
 #
 #   S3_SECRET_KEY=... docker compose -f compose.s3.yaml up -d
 #
-# Settings of the managers:
+# Manager settings:
 #
 #   KIOSC_STORE=s3://kiosc/store
 #   AWS_ENDPOINT_URL=https://s3.example.org:7070

@@ -1,6 +1,10 @@
-# A manager, and the agent of the same machine: "make image" once, then "docker compose up -d" here. Kiosc is at https://localhost:8443 then;
-# "docker compose exec manager kiosc user passwd admin" prints a password. Settings are in manager.env and agent.env, here or in the
-# directory KIOSC_ETC; see docs/install.md.
+# A manager and an agent on one machine. Run "make image" once, then in this directory:
+#
+#   docker compose up -d
+#   docker compose exec manager kiosc user passwd admin
+#
+# Log in at https://localhost:8443 with the printed password. Settings are in manager.env and agent.env, in this
+# directory or in KIOSC_ETC. See docs/install.md.
 services:
   manager:
     image: ${KIOSC_IMAGE:-kiosc:dev}
@@ -9,9 +13,9 @@ services:
       org.kiosc.role: manager
     env_file: ${KIOSC_ETC:-.}/manager.env
     environment:
-      KIOSC_DATA_DIR: /var/lib/kiosc # for commands, too
-    # The host's network: visitors come with their own addresses, and apps are kept from its ports as from all of the host's. With ports below
-    # 1024 it needs user: "0:0" and cap_add: [NET_BIND_SERVICE].
+      KIOSC_DATA_DIR: /var/lib/kiosc # also used by CLI commands
+    # Host networking preserves client IP addresses and lets the firewall isolate apps from the manager's ports.
+    # For ports below 1024, add user: "0:0" and cap_add: [NET_BIND_SERVICE].
     network_mode: host
     userns_mode: host
     cap_drop: [ALL]
@@ -20,7 +24,7 @@ services:
     tmpfs: [/tmp]
     volumes:
       - manager:/var/lib/kiosc
-      # Here the agent hands over its connections to apps.
+      # Holds the socket over which the agent hands off app connections.
       - token:/run/kiosc
       # Certificates, which user 10001 must be able to read.
       - ${KIOSC_ETC:-.}:/etc/kiosc:ro
@@ -29,7 +33,7 @@ services:
       options: {max-size: 10m, max-file: "5"}
     stop_grace_period: 60s
     restart: unless-stopped
-  # Leaves the agent the token for its first start, once the manager answers, and ends.
+  # Waits for the manager, writes the agent's join token, and exits.
   token:
     image: ${KIOSC_IMAGE:-kiosc:dev}
     command: [join-token, agent, --file, /run/kiosc/token]

@@ -1,9 +1,9 @@
--- Reads the database of an original Kiosc (0.5) and writes lines of JSON for "kiosc import". It changes nothing.
+-- Exports a Kiosc 0.5 database as JSON Lines for "kiosc import". It does not modify the database.
 --
 --   psql -qAtX -f export.sql "$DATABASE_URL" >kiosc.jsonl
 --
--- The file has password hashes, and secret values in plain text: keep it as safe as the database.
--- -v log_lines=1000 takes the newest 1000 lines of each container's log instead of 100000.
+-- The output contains password hashes and plaintext secrets, so protect it like the database.
+-- Use -v log_lines=1000 to limit each container's log to the newest 1000 lines (default 100000).
 
 \set ON_ERROR_STOP on
 \encoding UTF8

@@ -1,6 +1,5 @@
-# Alerts for Prometheus. Load this file with rule_files, and have Prometheus ask every manager (KIOSC_METRICS_LISTEN) as
-# the job kiosc. What to do is in the annotations; "kiosc cluster status" says more. docs/monitoring.md has all metrics,
-# and alerts_test.yml for each alert what sets it off.
+# Prometheus alerting rules. Load this file with rule_files, and scrape every manager (KIOSC_METRICS_LISTEN) as the job
+# "kiosc". docs/monitoring.md lists the metrics, and alerts_test.yml shows what triggers each alert.
 groups:
   - name: kiosc-cluster
     rules:
@@ -9,53 +8,53 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No manager leads, so nothing can be changed
-          description: Apps go on. Bring back as many managers as are needed for a majority.
+          summary: The cluster has no leader and is read-only
+          description: Apps keep running. Restart enough managers to restore a majority.
       - alert: KioscManagerAway
         expr: up{job="kiosc"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: The manager {{ $labels.instance }} does not answer
+          summary: The manager {{ $labels.instance }} is not responding
       - alert: KioscManagerNotReady
         expr: kiosc_ready == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: The manager {{ $labels.instance }} runs and can't serve
-          description: Its page /readyz says why.
+          summary: The manager {{ $labels.instance }} is running but not ready
+          description: Check /readyz on this manager for the reason.
       - alert: KioscStale
         expr: kiosc_stale == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: What {{ $labels.instance }} shows may be out of date
+          summary: The manager {{ $labels.instance }} is serving stale data
       - alert: KioscManagerLags
         expr: scalar(max(kiosc_raft_applied_index)) - kiosc_raft_applied_index > 10000
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: The manager {{ $labels.instance }} is {{ $value }} changes behind the others
+          summary: The manager {{ $labels.instance }} is {{ $value }} Raft entries behind the others
       - alert: KioscSlowChanges
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(kiosc_raft_proposal_seconds_bucket[5m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Changes through {{ $labels.instance }} take longer than a second
-          description: The disks of the managers or the network between them are slow.
+          summary: Write latency (p99) on {{ $labels.instance }} is above 1 second
+          description: Check the managers' disks and the network between them.
       - alert: KioscLeaderChanges
         expr: max(increase(kiosc_raft_leader_changes_total[30m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: The leader has changed {{ printf "%.0f" $value }} times within half an hour
-          description: Machines stand still now and then, or the network between them is bad. See KIOSC_RAFT_MULTIPLIER.
+          summary: The leader changed {{ printf "%.0f" $value }} times in 30 minutes
+          description: Check for stalled machines or an unreliable network, or raise KIOSC_RAFT_MULTIPLIER.
       - alert: KioscNoSnapshots
         expr: kiosc_raft_last_index - kiosc_raft_snapshot_index > 40000
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: The manager {{ $labels.instance }} takes no snapshots, so that its Raft log grows
-          description: Its log says why; mostly there is no room on its disk.
+          summary: The manager {{ $labels.instance }} is not taking Raft snapshots, so its log is growing
+          description: Check its log. The usual cause is a full disk.
       - alert: KioscQueueFills
         expr: |
           kiosc_raft_proposals / kiosc_raft_proposals_limit > 0.8
@@ -64,8 +63,8 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: More wants to be done at {{ $labels.instance }} than can be
-          description: Changes, actions of containers or connections of visitors are soon refused, or wait.
+          summary: A queue on {{ $labels.instance }} is more than 80% full
+          description: Writes, container actions or client connections will soon be delayed or rejected.
       - alert: KioscErrors
         expr: |
           sum by (instance) (rate(kiosc_http_requests_total{kind!="app", code=~"5.."}[5m]))
@@ -73,8 +72,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests for pages and API of {{ $labels.instance }} fail"
-          description: Its log names each with the reason.
+          summary: "{{ $value | humanizePercentage }} of web UI and API requests on {{ $labels.instance }} are failing"
+          description: The manager's log has the reason for each failure.
 
   - name: kiosc-upkeep
     rules:
@@ -84,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The disk of the manager {{ $labels.instance }} is nearly full
-          description: Until there is more room, no manager takes uploads or lines of containers.
+          description: Uploads are rejected and container log lines are dropped until you free disk space.
       - alert: KioscDiskFull
         expr: kiosc_disk_level == 2
         for: 1m
@@ -102,32 +101,32 @@ groups:
         for: 1h
         labels: {severity: critical}
         annotations:
-          summary: The manager {{ $labels.instance }} does not renew its own certificate
-          description: Its log says why. With a KIOSC_CERT_LIFE below four days give a shorter time here.
+          summary: The manager {{ $labels.instance }} is not renewing its node certificate
+          description: Check its log. If KIOSC_CERT_LIFE is below four days, lower this rule's threshold.
       - alert: KioscWebCertificate
         expr: kiosc_certificate_expiry_timestamp_seconds{certificate="web"} - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: The certificate of the web port of {{ $labels.instance }} expires within two weeks
+          summary: The TLS certificate of {{ $labels.instance }} expires within two weeks
       - alert: KioscCACertificate
         expr: kiosc_certificate_expiry_timestamp_seconds{certificate="ca"} - time() < 180 * 86400
         labels: {severity: warning}
         annotations:
-          summary: The certificate of the cluster's CA expires within half a year
+          summary: The cluster CA certificate expires within 180 days
           description: Replace it with "kiosc cluster rotate-ca".
       - alert: KioscBackupOld
         expr: time() - max(kiosc_backup_last_timestamp_seconds) > 2 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: No backup was taken for two days
+          summary: The last backup is more than two days old
       - alert: KioscStoreUnavailable
         expr: kiosc_store_available == 0 and kiosc_store_needed == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The manager {{ $labels.instance }} cannot use the content store
-          description: Volumes and images may be unprotected. "kiosc store status" says why.
+          description: Volumes and images may be unprotected. Run "kiosc store status" for details.
       - alert: KioscStoreFull
         expr: kiosc_store_full == 1 or kiosc_store_free_bytes / (kiosc_store_size_bytes > 0) < 0.05
         for: 15m
@@ -140,7 +139,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: A volume that is changing has missed its scheduled snapshots
+          summary: An active volume has missed its scheduled snapshots
           description: '"kiosc volume ls" shows the latest snapshot of each volume.'
       - alert: KioscSnapshotMissing
         expr: max(kiosc_volumes_without_snapshot) > 0 and max(kiosc_snapshot_interval_seconds) > 0
@@ -148,21 +147,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Some volumes have no snapshot
-          description: '"kiosc volume ls" lists them, and "kiosc volume show" says why.'
+          description: '"kiosc volume ls" lists them, and "kiosc volume show" reports the reason.'
       - alert: KioscWarnings
         expr: kiosc_warnings > 0 or kiosc_node_warnings > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Kiosc warns of {{ or $labels.node $labels.instance }}
+          summary: Kiosc has warnings for {{ or $labels.node $labels.instance }}
           description: '"kiosc cluster status" shows the warnings.'
       - alert: KioscTaskFails
         expr: max by (task) (kiosc_task_last_failed) == 1
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: The periodic task {{ $labels.task }} fails
-          description: '"kiosc task ls" says why.'
+          summary: The periodic task {{ $labels.task }} is failing
+          description: '"kiosc task ls" shows the error.'
 
   - name: kiosc-apps
     rules:
@@ -177,8 +176,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} containers find no Docker host, for the reason {{ $labels.reason }}"
-          description: Their pages say why, host by host.
+          summary: "{{ $value }} containers cannot be scheduled ({{ $labels.reason }})"
+          description: Each container's page lists the reason for every host.
       - alert: KioscNoFigures
         expr: |
           time() - max by (node) (kiosc_node_figures_timestamp_seconds) > 600
@@ -186,12 +185,12 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The Docker host {{ $labels.node }} does not tell what its containers use
-          description: Apps that are busy may be taken for unused, and stopped. The log of its agent says why.
+          summary: The Docker host {{ $labels.node }} is not reporting resource usage
+          description: Busy apps may be considered idle and stopped. Check the agent's log.
       - alert: KioscPasswordsGuessed
         expr: sum(rate(kiosc_login_attempts_total{result=~"wrong|slowed"}[5m])) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Somebody guesses passwords
-          description: The managers' logs have the addresses.
+          summary: High rate of failed logins (possible password guessing)
+          description: The managers' logs contain the client IP addresses.

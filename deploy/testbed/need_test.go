@@ -41,7 +41,7 @@ func TestNeedInstallsOnlyWhereItMay(t *testing.T) {
 
 	out, did, err = need("", "no-such-program=one", "/no/such/file=two")
 	require.NoError(t, err, out)
-	require.Equal(t, "need: going to install Debian's one two\n", out)
+	require.Equal(t, "need: going to install one two\n", out)
 	require.Contains(t, did, "install -y -qq --no-install-recommends one two")
 
 	for answer, installs := range map[string]bool{"n": false, "": true} {
@@ -49,16 +49,15 @@ func TestNeedInstallsOnlyWhereItMay(t *testing.T) {
 			"/dev/null")
 		terminal.Stdin = strings.NewReader(answer + "\n")
 		out, did, err = run(terminal, "")
-		require.Contains(t, out, "May I install Debian's one? [Y/n]")
+		require.Contains(t, out, "Kiosc needs to install one. Continue? [Y/n]")
 		require.Equal(t, installs, err == nil, out)
 		require.Equal(t, installs, did != "")
 	}
 
 	for env, want := range map[string]string{
-		"KIOSC_NO_INSTALL=1": "KIOSC_NO_INSTALL forbids to install Debian's one and start the Docker " +
-			"Engine, as none answers",
+		"KIOSC_NO_INSTALL=1":          "KIOSC_NO_INSTALL is set; install one and start the Docker Engine manually",
 		"USER_ID=1000":                `run "sudo `,
-		"DOCKER_HOST=unix:///nowhere": "no Docker Engine answers at unix:///nowhere",
+		"DOCKER_HOST=unix:///nowhere": "cannot connect to Docker at unix:///nowhere",
 	} {
 		out, did, err = need(env, "docker", "no-such-program=one")
 		require.Error(t, err, env)

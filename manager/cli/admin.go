@@ -17,11 +17,11 @@ func newToken() *cobra.Command {
 	var life time.Duration
 	create := &cobra.Command{
 		Use:   "create --user NAME",
-		Short: "Make an API token and print it",
-		Long: "Makes an API token for a user and prints it alone on standard output. It can't be printed again.\n" +
-			"Clients send it as \"Authorization: token kiosc_…\".\n\n" + reachHelp,
-		Example: "  kiosc token create --user admin\n  kiosc token create --user ana --name nightly --ttl 720h " +
-			"--data-dir /var/lib/kiosc",
+		Short: "Create an API token",
+		Long: "Creates an API token for a user and prints it to standard output. It can't be shown again. Clients " +
+			"send it as \"Authorization: token kiosc_…\".",
+		Example: "  kiosc token create --user admin\n" +
+			"  kiosc token create --user ana --name nightly --ttl 30d --scope read",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			in := client.TokenInput{Name: name, TTL: int64(life.Seconds()), Scope: scope, Project: project}
@@ -34,12 +34,12 @@ func newToken() *cobra.Command {
 		},
 	}
 	admin.add(create)
-	create.Flags().StringVar(&user, "user", "", "name of the user whom the token stands for")
-	create.Flags().StringVar(&name, "name", "command line", "what the token is for")
-	create.Flags().Var(duration(&life, 0), "ttl", "how long the token is valid, such as 720h; 0 for ever")
-	create.Flags().StringVar(&scope, "scope", "all", "what the token may do of what the user may: "+
-		"read, operate (open apps, start and stop) or all")
-	create.Flags().StringVar(&project, "project", "", "UUID of the only project that the token is for")
+	create.Flags().StringVar(&user, "user", "", "user who owns the token")
+	create.Flags().StringVar(&name, "name", "command line", "name that describes the token's purpose")
+	create.Flags().Var(duration(&life, 0), "ttl", "lifetime of the token, such as 30d; 0 for no expiry")
+	create.Flags().StringVar(&scope, "scope", "all", "scope of the token: read, operate (open, start and stop apps) "+
+		"or all")
+	create.Flags().StringVar(&project, "project", "", "restrict the token to the project with this `UUID`")
 	create.MarkFlagRequired("user")
 	cmd.AddCommand(create, newTokenLs(), newTokenRm())
 	return cmd
@@ -51,12 +51,12 @@ func newJoinToken() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "join-token manager|agent",
-		Short: "Print the token with which managers or agents join",
-		Long: "Prints the join token for managers or for agents alone on standard output. Whoever has it can\n" +
-			"add nodes; a manager sees everything. It is the same one each time. --rotate makes a new one,\n" +
-			"and ends those before; nodes that have joined stay. With --file the token goes into a file that\n" +
-			"the user and the group can read. The command then waits up to five minutes for the manager to\n" +
-			"answer, for scripts that start both.\n\n" + reachHelp,
+		Short: "Print the join token for managers or agents",
+		Long: "Prints the join token to standard output. Keep it secret: anyone who has it can add nodes, and a " +
+			"manager has access to all data.\n\n" +
+			"The token stays the same until you use --rotate, which does not affect nodes that have already joined. " +
+			"With --file, the command waits up to 5 minutes for the manager, then writes the token to a file that " +
+			"its owner and group can read.",
 		Example:   "  kiosc join-token agent\n  kiosc join-token manager --rotate",
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		ValidArgs: []string{"manager", "agent"},
@@ -80,8 +80,8 @@ func newJoinToken() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().BoolVar(&rotate, "rotate", false, "make a new token, which ends those before")
-	cmd.Flags().StringVar(&file, "file", "", "file to write the token to, once the manager answers")
+	cmd.Flags().BoolVar(&rotate, "rotate", false, "create a new token and invalidate the old ones")
+	cmd.Flags().StringVar(&file, "file", "", "wait for the manager, then write the token to this file")
 	return cmd
 }
 

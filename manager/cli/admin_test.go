@@ -93,7 +93,7 @@ func TestNoManager(t *testing.T) {
 	stdout, stderr, code := run("node", "ls", "--data-dir", dir)
 	require.Equal(t, 1, code)
 	require.Empty(t, stdout)
-	require.Contains(t, stderr, "no manager answers in the data directory "+dir)
+	require.Contains(t, stderr, "cannot connect to a manager in the data directory "+dir)
 }
 
 func TestOverTheNetwork(t *testing.T) {

@@ -11,15 +11,15 @@ import (
 )
 
 func newAnnouncement() *cobra.Command {
-	cmd := &cobra.Command{Use: "announcement", Short: "Say something to everybody, on all pages"}
+	cmd := &cobra.Command{Use: "announcement", Short: "Manage site-wide announcements"}
 	list := overREST(&cobra.Command{
-		Use: "ls", Short: "List the announcements that are not over", Args: cobra.NoArgs,
+		Use: "ls", Short: "List active announcements", Args: cobra.NoArgs,
 	}, func(cmd *cobra.Command, c *connection, _ []string) error {
 		return output(cmd, c, showAnnouncements)(c.Announcements(cmd.Context()))
 	})
 	remove := overREST(&cobra.Command{
 		Use: "rm MESSAGE|UUID", Short: "Remove an announcement",
-		Example: `  kiosc announcement rm "Kiosc is updated tonight at 20:00."`,
+		Example: "  kiosc announcement rm \"Maintenance tonight at 20:00.\"",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		all, err := c.Announcements(cmd.Context())
@@ -31,7 +31,7 @@ func newAnnouncement() *cobra.Command {
 				return c.DeleteAnnouncement(cmd.Context(), a.ID)
 			}
 		}
-		return fmt.Errorf("there is no announcement %q; \"kiosc announcement ls\" lists them", args[0])
+		return fmt.Errorf("announcement %q not found; see \"kiosc announcement ls\"", args[0])
 	})
 	cmd.AddCommand(newAnnouncementAdd(), list, remove)
 	return cmd
@@ -40,9 +40,9 @@ func newAnnouncement() *cobra.Command {
 func newAnnouncementAdd() *cobra.Command {
 	var in client.AnnouncementInput
 	cmd := overREST(&cobra.Command{
-		Use: "add MESSAGE", Short: "Announce something",
-		Long:    "Announces something on all pages, for as long as you say, and to each user until they dismiss it.",
-		Example: `  kiosc announcement add "Kiosc is updated tonight at 20:00." --days 1 --public`,
+		Use: "add MESSAGE", Short: "Add an announcement",
+		Long:    "Shows a message on every page until it expires or the user dismisses it.",
+		Example: "  kiosc announcement add \"Maintenance tonight at 20:00.\" --days 1 --public",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		in.Message = args[0]
@@ -50,9 +50,9 @@ func newAnnouncementAdd() *cobra.Command {
 			return showAnnouncements(w, []client.Announcement{made})
 		})(c.CreateAnnouncement(cmd.Context(), in))
 	})
-	cmd.Flags().Var(wholeDays(&in.Days, 0), "days", "days that it is shown; 0 for no end")
-	cmd.Flags().BoolVar(&in.Public, "public", false, "show it to people who aren't logged in, too")
-	cmd.Flags().BoolVar(&in.Mail, "mail", false, "send it to all users by mail, too")
+	cmd.Flags().Var(wholeDays(&in.Days, 0), "days", "number of days to show it; 0 for no expiry")
+	cmd.Flags().BoolVar(&in.Public, "public", false, "also show it to people who are not logged in")
+	cmd.Flags().BoolVar(&in.Mail, "mail", false, "also email it to all users")
 	return cmd
 }
 

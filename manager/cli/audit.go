@@ -14,26 +14,25 @@ import (
 )
 
 func newAudit() *cobra.Command {
-	cmd := &cobra.Command{Use: "audit", Short: "Export and verify the timeline"}
+	cmd := &cobra.Command{Use: "audit", Short: "Export and verify the timeline (audit log)"}
 	cmd.AddCommand(newAuditVerify(), newAuditExport())
 	return cmd
 }
 
 func newAuditVerify() *cobra.Command {
 	var admin connection
-	cmd := &cobra.Command{Use: "verify", Short: "Check that no event of the timeline was altered or removed",
-		Long: "Reads the whole timeline of one manager and compares each event with the hash that the next one\n" +
-			"has of it. It prints how many events there are, and fails where one was altered, is missing or\n" +
-			"doesn't fit.\n\n" + reachHelp, Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "verify", Short: "Verify the integrity of the timeline",
+		Long: "Verifies the hash chain of one manager's timeline and prints the number of events. It fails if an " +
+			"event was altered or removed.", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			out, err := admin.VerifyTimeline(cmd.Context())
 			if err != nil {
 				return err
 			}
 			if out.Fault != "" {
-				return fmt.Errorf("after %d good events: %s", out.Events, out.Fault)
+				return fmt.Errorf("verification failed after %d valid events: %s", out.Events, out.Fault)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%d events, all as they were stored\n", out.Events)
+			fmt.Fprintf(cmd.OutOrStdout(), "%d events verified\n", out.Events)
 			return nil
 		}}
 	admin.add(cmd)
@@ -45,10 +44,10 @@ const maxEventLine = 4 << 20
 
 func newAuditExport() *cobra.Command {
 	var admin connection
-	cmd := &cobra.Command{Use: "export", Short: "Print the timeline as JSON lines",
-		Long: "Prints all events of the timeline, the oldest first, one JSON object a line, with the hash of\n" +
-			"the event before. It fails where the export breaks off.\n\n" + reachHelp,
-		Example: "  kiosc audit export --data-dir /var/lib/kiosc >timeline.jsonl", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "export", Short: "Export the timeline as JSON Lines",
+		Long: "Prints all timeline events, oldest first, as one JSON object per line. Each includes the hash of the " +
+			"previous event. The command fails if the export is incomplete.",
+		Example: "  kiosc audit export >timeline.jsonl", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			body, err := admin.ExportTimeline(cmd.Context())
 			if err != nil {
@@ -72,14 +71,14 @@ func copyLines(to io.Writer, from io.Reader) error {
 			return fmt.Errorf("writing the export: %w", err)
 		}
 	}
-	return errors.Join(errors.New("the export broke off before its end"), lines.Err())
+	return errors.Join(errors.New("the export is incomplete; run the command again"), lines.Err())
 }
 
 func newTokenLs() *cobra.Command {
 	var admin connection
 	var user string
 	cmd := &cobra.Command{Use: "ls --user NAME", Short: "List a user's API tokens", Long: "Lists a user's API " +
-		"tokens. The tokens themselves can't be had again.\n\n" + reachHelp,
+		"tokens, without their secret values.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return output(cmd, &admin, func(w io.Writer, tokens []client.Token) error {
@@ -92,8 +91,8 @@ func newTokenLs() *cobra.Command {
 			})(admin.UserTokens(cmd.Context(), user))
 		}}
 	admin.add(cmd)
-	cmd.Flags().StringVar(&user, "user", "", "name of the user")
-	cmd.Flags().BoolVar(&admin.asJSON, "json", false, "print JSON")
+	cmd.Flags().StringVar(&user, "user", "", "user who owns the tokens")
+	addJSON(cmd, &admin.asJSON)
 	cmd.MarkFlagRequired("user")
 	return cmd
 }
@@ -108,14 +107,14 @@ func day(t *time.Time) string {
 func newTokenRm() *cobra.Command {
 	var admin connection
 	var user string
-	cmd := &cobra.Command{Use: "rm ID --user NAME", Short: "Delete an API token", Long: "Deletes an API token of a " +
-		"user. Programs that use it lose their access at once.\n\n" + reachHelp,
+	cmd := &cobra.Command{Use: "rm ID --user NAME", Short: "Revoke an API token", Long: "Revokes a user's API token. " +
+		"Clients that use it lose access immediately.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return admin.DeleteUserToken(cmd.Context(), user, args[0])
 		}}
 	admin.add(cmd)
-	cmd.Flags().StringVar(&user, "user", "", "name of the user")
+	cmd.Flags().StringVar(&user, "user", "", "user who owns the tokens")
 	cmd.MarkFlagRequired("user")
 	return cmd
 }

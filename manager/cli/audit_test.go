@@ -14,11 +14,11 @@ func TestAuditCommands(t *testing.T) {
 	f := newFake(t)
 	f.answer("GET /timeline/api/verify", client.TimelineCheck{Events: 12})
 	stdout, _ := f.ok("audit", "verify")
-	require.Equal(t, "12 events, all as they were stored\n", stdout)
+	require.Equal(t, "12 events verified\n", stdout)
 	f.answer("GET /timeline/api/verify", client.TimelineCheck{Events: 7, Fault: "event 8 was altered"})
 	_, stderr, code := f.run("audit", "verify")
 	require.NotZero(t, code)
-	require.Contains(t, stderr, "after 7 good events: event 8 was altered")
+	require.Contains(t, stderr, "verification failed after 7 valid events: event 8 was altered")
 
 	whole := "{\"number\":1}\n{\"number\":2}\n"
 	f.serve("POST /timeline/api/export", func(w http.ResponseWriter, _ *http.Request) {
@@ -29,7 +29,7 @@ func TestAuditCommands(t *testing.T) {
 	f.serve("POST /timeline/api/export", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(whole)) })
 	_, stderr, code = f.run("audit", "export")
 	require.NotZero(t, code)
-	require.Contains(t, stderr, "broke off")
+	require.Contains(t, stderr, "is incomplete")
 }
 
 func TestTokenCommandsListAndDelete(t *testing.T) {

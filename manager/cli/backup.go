@@ -21,29 +21,23 @@ import (
 
 const passphraseVariable = "KIOSC_BACKUP_PASSPHRASE"
 
-var errNoPassphrase = settings.Mistakes{"give a passphrase with --passphrase-file or " + passphraseVariable +
-	": a backup holds the key that opens all secrets, wrapped by it"}
+var errNoPassphrase = settings.Mistakes{"a passphrase is required. Use --passphrase-file or " + passphraseVariable +
+	". It protects the encryption key in the backup"}
 
 func newBackup() *cobra.Command {
 	var admin connection
 	var verify bool
 	cmd := &cobra.Command{
-		Use: "backup FILE", Short: "Back up the state of the cluster",
-		Long: "Writes a consistent copy of the running cluster's state into a file encrypted\n" +
-			"with the passphrase. Any manager can be asked. The command succeeds once the file is verified:\n" +
-			"its checksum is right, and every secret in it opens with the key that it holds. If it fails,\n" +
-			"nothing is left and a file of that name stays as it was. Keep the passphrase elsewhere: without\n" +
-			"it the backup can't be restored. Images and volume snapshots are not in the backup but in the\n" +
-			"content store (\"kiosc store status\"). Files that containers wrote outside volumes are in neither.\n\n" +
-			"With - for the file the backup goes to standard output, as soon as it is verified in the\n" +
-			"directory for temporary files.\n\n" +
-			"With --verify it looks at a backup that is there, and talks to no manager. Without the\n" +
-			"passphrase it verifies only the checksum.\n\n" +
-			reachHelp,
-		Example: "  kiosc backup kiosc-2026-11-24.backup --passphrase-file /root/passphrase --data-dir " +
-			"/var/lib/kiosc\n" +
+		Use: "backup FILE", Short: "Back up the cluster state",
+		Long: "Writes a consistent, encrypted backup of the running cluster, through any manager. The command " +
+			"verifies the checksum and decrypts every secret before it succeeds. If it fails, an existing FILE is " +
+			"left unchanged. Use - as FILE to stream the verified backup from a temporary file to standard output.\n" +
+			"\nKeep the passphrase in a safe place: you can't restore the backup without it.\n\n" +
+			"Images and volume snapshots are in the content store (\"kiosc store status\"), not in the backup. Files " +
+			"that containers write outside volumes are in neither.",
+		Example: "  kiosc backup kiosc.backup --passphrase-file /root/passphrase\n" +
 			"  kiosc backup - --passphrase-file /root/passphrase | ssh vault 'cat >kiosc.backup'\n" +
-			"  kiosc backup --verify kiosc-2026-11-24.backup --passphrase-file /root/passphrase",
+			"  kiosc backup verify kiosc.backup --passphrase-file /root/passphrase",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if verify {
@@ -74,7 +68,7 @@ func newBackup() *cobra.Command {
 		},
 	}
 	admin.add(cmd, append([]string{passphraseVariable}, settings.ForS3...)...)
-	cmd.Flags().BoolVar(&verify, "verify", false, "verify a backup that is there instead of writing one")
+	cmd.Flags().BoolVar(&verify, "verify", false, "verify an existing backup, like \"kiosc backup verify\"")
 	cmd.AddCommand(newBackupVerify())
 	return cmd
 }
@@ -83,7 +77,8 @@ func newBackupVerify() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use: "verify FILE", Short: "Verify that a backup can be restored",
-		Long: "Does what --verify does: it looks at a backup that is there, and talks to no manager.\n\n" +
+		Long: "Verifies an existing backup without contacting a manager. Without the passphrase, only the checksum " +
+			"is verified.\n\n" +
 			s3Help,
 		Example: "  kiosc backup verify kiosc-2026-11-24.backup --passphrase-file /root/passphrase",
 		Args:    cobra.ExactArgs(1),
@@ -95,8 +90,8 @@ func newBackupVerify() *cobra.Command {
 	return cmd
 }
 
-const s3Help = "A file named s3://bucket/folder/name is taken from the S3 store that the variables AWS_…\n" +
-	"or the flags --s3-… name. It lies in the directory for temporary files meanwhile."
+const s3Help = "The backup can also be an s3://bucket/folder/name URL. It is downloaded to a temporary file, using " +
+	"the S3 flags or AWS_* variables."
 
 // openBackup opens a backup on this machine, or downloads one from an S3 store to a temporary file.
 func openBackup(ctx context.Context, v *settings.Values, file string) (*os.File, error) {
@@ -131,11 +126,11 @@ func verifyBackup(cmd *cobra.Command, v *settings.Values, path string) error {
 	defer f.Close()
 	h, err := backup.VerifyFile(f, backup.Passphrase{Text: v.Passphrase, Undecoded: v.UndecodedPassphrase})
 	if err != nil {
-		return fmt.Errorf("%s is not verified: %w", path, err)
+		return fmt.Errorf("verification of %s failed: %w", path, err)
 	}
 	w := cmd.ErrOrStderr()
 	if v.Passphrase == "" {
-		fmt.Fprintf(w, "%s is whole: cluster %s as of %s. Whether its secrets open was not checked; that needs the "+
+		fmt.Fprintf(w, "%s has a valid checksum: cluster %s as of %s. To also verify its secrets, provide the "+
 			"passphrase.\n", path, h.ClusterID, clock(h.CreatedAt))
 	} else {
 		fmt.Fprintf(w, "%s can be restored: cluster %s as of %s.\n", path, h.ClusterID, clock(h.CreatedAt))
@@ -156,7 +151,7 @@ func warnIfUnencrypted(cmd *cobra.Command, h backup.Header) {
 // keep writes a backup into a file, whole or not at all.
 func keep(path, passphrase string, from func() (io.ReadCloser, error)) (backup.Saved, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return backup.Saved{}, wrongUsage(path + " is no regular file; give the name of a file")
+		return backup.Saved{}, wrongUsage(path + " is not a regular file; specify a file name")
 	}
 	return backup.Save(path, passphrase, copied(from))
 }
@@ -186,7 +181,7 @@ func printBackup(cmd *cobra.Command, passphrase string, from func() (io.ReadClos
 	}
 	h, err := backup.VerifyFile(f, backup.Passphrase{Text: passphrase})
 	if err != nil {
-		return fmt.Errorf("no backup was written: it can't be restored: %w", err)
+		return fmt.Errorf("no backup was written: verification failed: %w", err)
 	}
 	warnIfUnencrypted(cmd, h)
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
@@ -202,11 +197,11 @@ func newRestore() *cobra.Command {
 	v := settings.New(settings.Manager)
 	cmd := &cobra.Command{
 		Use: "restore FILE", Short: "Restore a cluster from a backup",
-		Long: "Fills an empty data directory from a backup. \"kiosc manager\" on it then goes on with the\n" +
-			"cluster as its only manager; others join it anew. The managers of the time of the backup no\n" +
-			"longer belong to the cluster and must not be started again. Agents come back by themselves where\n" +
-			"they reach the new manager, or after a start with --join. A directory that isn't empty is\n" +
-			"refused. Run the command as the user that the manager will run as; it talks to no manager.\n\n" +
+		Long: "Restores a backup into an empty data directory. Run it as the user that will run the manager, then " +
+			"start \"kiosc manager\" on that directory. It becomes the cluster's only manager; join the others " +
+			"again.\n\n" +
+			"Never restart the old managers with their old data. Agents reconnect automatically if they can reach " +
+			"the new manager; otherwise restart them with --join.\n\n" +
 			s3Help,
 		Example: "  kiosc restore kiosc-2026-11-24.backup --data-dir /var/lib/kiosc --advertise m1.example.org:7443 " +
 			"--passphrase-file /root/passphrase",
@@ -235,7 +230,7 @@ func newRestore() *cobra.Command {
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "Restored cluster %s as of %s. Start it with: kiosc manager --data-dir %s\n",
 				header.ClusterID, clock(header.CreatedAt), v.DataDir)
-			fmt.Fprintln(cmd.ErrOrStderr(), "Set KIOSC_STORE to the content store to get images and volumes back.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "To recover images and volumes, set KIOSC_STORE to the content store.")
 			return nil
 		},
 	}

@@ -85,7 +85,7 @@ func TestBackup(t *testing.T) {
 	_, stderr = f.ok("backup", "--verify", file, "--passphrase-file", secret)
 	require.Contains(t, stderr, "can be restored: cluster c1")
 	_, stderr = f.ok("backup", "--verify", file)
-	require.Contains(t, stderr, "Whether its secrets open was not checked")
+	require.Contains(t, stderr, "To also verify its secrets, provide the passphrase.")
 	t.Setenv("KIOSC_BACKUP_PASSPHRASE", "another passphrase")
 	_, stderr, code := f.run("backup", "--verify", file)
 	require.Equal(t, 1, code)
@@ -93,7 +93,7 @@ func TestBackup(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, raw[:len(raw)-1], 0o600))
 	_, stderr, code = f.run("backup", "--verify", file)
 	require.Equal(t, 1, code)
-	require.Contains(t, stderr, "is not verified")
+	require.Contains(t, stderr, "verification of")
 	require.Len(t, f.requests(), 2, "no manager is asked")
 	holds(t, dir, "kiosc.backup")
 }
@@ -205,8 +205,8 @@ func TestBackupAsksForNothing(t *testing.T) {
 	file := filepath.Join(dir, "kiosc.backup")
 	_, stderr, code := f.run("backup", file)
 	require.Equal(t, 2, code)
-	require.Contains(t, stderr, "give a passphrase with --passphrase-file or KIOSC_BACKUP_PASSPHRASE: a backup holds "+
-		"the key that opens all secrets")
+	require.Contains(t, stderr, "a passphrase is required. Use --passphrase-file or KIOSC_BACKUP_PASSPHRASE. "+
+		"It protects the encryption key")
 	empty := filepath.Join(t.TempDir(), "passphrase")
 	require.NoError(t, os.WriteFile(empty, []byte("\n"), 0o600))
 	_, stderr, code = f.run("backup", file, "--passphrase-file", empty)
@@ -217,7 +217,7 @@ func TestBackupAsksForNothing(t *testing.T) {
 	t.Setenv("KIOSC_BACKUP_PASSPHRASE", passphrase)
 	_, stderr, code = f.run("backup", dir)
 	require.Equal(t, 2, code)
-	require.Contains(t, stderr, "is no regular file")
+	require.Contains(t, stderr, "is not a regular file")
 	_, _, code = f.run("backup", filepath.Join(dir, "nowhere", "file"))
 	require.Equal(t, 1, code)
 	holds(t, dir)
@@ -237,7 +237,7 @@ func TestRestoreRefuses(t *testing.T) {
 		require.Empty(t, stdout)
 		return stderr
 	}
-	require.Contains(t, restore(2), "give a passphrase")
+	require.Contains(t, restore(2), "a passphrase is required")
 	t.Setenv("KIOSC_BACKUP_PASSPHRASE", "another passphrase")
 	restore(1)
 	t.Setenv("KIOSC_BACKUP_PASSPHRASE", passphrase)

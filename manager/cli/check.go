@@ -9,7 +9,7 @@ import (
 // unwell are the reasons why a cluster is not as it should be.
 type unwell []string
 
-func (u unwell) Error() string { return "the cluster needs care: " + strings.Join(u, ", ") }
+func (u unwell) Error() string { return "the cluster is unhealthy: " + strings.Join(u, ", ") }
 
 // check returns an unwell where something in the cluster doesn't work. Hosts that drain may be away, and warnings are
 // for people.
@@ -19,7 +19,7 @@ func check(s client.ClusterStatus) error {
 		wrong = append(wrong, "no quorum")
 	}
 	if s.Stale && s.Quorum {
-		wrong = append(wrong, "the manager that answers is out of date")
+		wrong = append(wrong, "this manager's state is stale")
 	}
 	for _, n := range s.Nodes {
 		if n.Health != "ready" && n.Availability != "drain" {

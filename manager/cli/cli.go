@@ -77,22 +77,24 @@ func environ(cmd *cobra.Command) []string {
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "kiosc",
-		Short: "Web apps in Docker containers for the members of a project",
-		Long: "Kiosc starts Docker images with a web server in them on any of an institute's Docker hosts,\nand " +
-			"gives the members of a project access to those apps through one authenticated address.\n\n" +
-			exitHelp,
+		Short: "Run Docker web apps for the members of a project",
+		Long: "Kiosc runs web apps from Docker images on your own hosts, and serves them to project members behind " +
+			"one login.\n\n" +
+			"To use an existing site, run \"kiosc login URL\". To try Kiosc on this machine, run \"kiosc dev\". For " +
+			"examples and exit codes, see docs/cli.md or /manual/cli on your site.",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(
-		newProject(), newMember(), newContainer(), newTemplate(), newFile(), newLink(), newRegistry(), newQuota(),
-		newImage(),
-		newUser(), newToken(), newAudit(), newImageAllowList(), newDataMount(), newSettings(), newNotice(),
-		newVolume(), newAnnouncement(), newSync(), newRemoteSite(),
-		newCluster(), newManagerSet(), newNode(), newDocker(), newTask(), newStore(), newJoinToken(), newImport(),
-		newLogin(), newLogout(), newDemo(), newDebug(), newVersion(),
-	)
-	root.AddCommand(serverCommands()...)
+	addCommands(root, userGroup, newLogin(), newLogout(), newProject(), newMember(), newContainer(), newTemplate(),
+		newFile(), newLink(), newRegistry(), newImage(), newVolume(), newNotice())
+	addCommands(root, adminGroup, newUser(), newToken(), newQuota(), newAudit(), newImageAllowList(), newDataMount(),
+		newSettings(), newAnnouncement(), newSync(), newRemoteSite(), newCluster(), newManagerSet(), newNode(),
+		newDocker(), newTask(), newStore(), newJoinToken())
+	addCommands(root, serverGroup, append(serverCommands(), newImport(), newDebug(), newDemo())...)
+	addCommands(root, otherGroup, newVersion())
+	root.SetHelpCommandGroupID(otherGroup.ID)
+	root.SetCompletionCommandGroupID(otherGroup.ID)
+	root.SetHelpFunc(printHelp)
 	return root
 }
 
@@ -138,7 +140,8 @@ func newVersion() *cobra.Command {
 			}{Version, Commit, Date, runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, featureLevel})
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print an object with what else tells programs apart")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the version and build details as JSON")
+	groupFlags(cmd, outputFlags, "json")
 	return cmd
 }
 

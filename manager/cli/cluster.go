@@ -25,14 +25,13 @@ func newClusterStatus() *cobra.Command {
 	var admin connection
 	var checked bool
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show the status of the cluster",
-		Long: "Shows the leader, the managers and the Docker hosts, as the manager that is asked sees them. It\n" +
-			"answers also while there is no quorum, that is no leader that a majority of the voting managers\n" +
-			"follows; nothing can be changed then. LAG is how many entries of the Raft log a manager is\n" +
-			"behind; a few are normal. CONTAINERS are the active and all those placed on a Docker host.\n\n" +
-			"With --check the exit code is 4 where there is no quorum, where the manager that answers is out\n" +
-			"of date, or where a manager or a Docker host that doesn't drain is not ready. The last line says\n" +
-			"which. Warnings don't count.\n\n" + reachHelp,
+		Use: "status", Short: "Show cluster status",
+		Long: "Shows the leader, the managers and the Docker hosts as one manager sees them. It also works without a " +
+			"quorum, when the cluster is read-only.\n\n" +
+			"LAG is the number of Raft log entries that a manager is behind; a few are normal. CONTAINERS shows " +
+			"active/placed containers.\n\n" +
+			"With --check, the command exits with 4 if there is no quorum, the responding manager's state is stale, " +
+			"or a node that isn't drained is not ready. Warnings don't affect the exit code.",
 		Example: "  kiosc cluster status\n  kiosc cluster status --json\n  until kiosc cluster status --check; do " +
 			"sleep 1; done",
 		Args: cobra.NoArgs,
@@ -47,7 +46,7 @@ func newClusterStatus() *cobra.Command {
 	}
 	admin.add(cmd)
 	addJSON(cmd, &admin.asJSON)
-	cmd.Flags().BoolVar(&checked, "check", false, "end with exit code 4 where something does not work")
+	cmd.Flags().BoolVar(&checked, "check", false, "exit with 4 if the cluster is unhealthy")
 	return cmd
 }
 
@@ -66,25 +65,26 @@ func features(s client.ClusterStatus) string {
 			older = append(older, n.Name)
 		}
 	}
-	return fmt.Sprintf("%d; %d once all managers know it (not yet: %s)", s.FeatureLevel, newest,
+	return fmt.Sprintf("%d; %d once all managers are upgraded (pending: %s)", s.FeatureLevel, newest,
 		strings.Join(older, ", "))
 }
 
 func addJSON(cmd *cobra.Command, asJSON *bool) {
-	cmd.Flags().BoolVar(asJSON, "json", false, "print the manager's answer as JSON")
+	cmd.Flags().BoolVar(asJSON, "json", false, "print JSON")
+	groupFlags(cmd, outputFlags, "json")
 }
 
 // doubts say why what a manager shows of the cluster is not the whole truth.
 func doubts(w io.Writer, s client.ClusterStatus) {
 	if !s.Quorum {
-		fmt.Fprintln(w, "WARNING: no quorum. This manager is in touch with no leader. Apps go on, and nothing can be "+
-			"changed.")
+		fmt.Fprintln(w, "WARNING: no quorum. This manager can't reach a leader. Apps keep running, but no changes "+
+			"are possible.")
 	}
 	if s.Unready != "" {
 		fmt.Fprintln(w, "WARNING: "+plain(s.Unready))
 	}
 	if s.Stale {
-		fmt.Fprintln(w, "WARNING: what is shown may be out of date.")
+		fmt.Fprintln(w, "WARNING: this information may be out of date.")
 	}
 }
 
@@ -120,9 +120,9 @@ func showCluster(w io.Writer, s client.ClusterStatus, now time.Time) error {
 	}
 	fmt.Fprintln(w, "\nDocker hosts")
 	if len(agents) == 0 && s.Stale {
-		fmt.Fprintln(w, "None is known yet.")
+		fmt.Fprintln(w, "None known yet.")
 	} else if len(agents) == 0 {
-		fmt.Fprintln(w, "None has joined yet. Print the token for them with: kiosc join-token agent")
+		fmt.Fprintln(w, "No hosts have joined yet. To get a join token, run: kiosc join-token agent")
 	} else if err := table(w, agentHead, agents); err != nil {
 		return err
 	}
@@ -147,18 +147,18 @@ func showWarnings(w io.Writer, nodes []client.NodeStatus) error {
 func newClusterReconnect() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "reconnect HOST:PORT...", Short: "Reconnect managers whose addresses have all changed",
-		Long: "Tells a running manager where the others are now. Managers that move one after the other need no\n" +
-			"command: those that stay hear of it. When a majority has moved at once, none finds another, and\n" +
-			"there is no leader. Start each with its new --advertise, then run this command on one of them,\n" +
-			"with the cluster ports of the others. Each shows its certificate, so that a wrong address does\n" +
-			"no harm.\n\n" + reachHelp,
-		Example: "  kiosc cluster reconnect m2.example.org:7443 m3.example.org:7443 --data-dir /var/lib/kiosc",
+		Use: "reconnect HOST:PORT...", Short: "Reconnect managers after their addresses have changed",
+		Long: "Gives a running manager the new addresses of the others. You need this only if a majority changed " +
+			"address at the same time, so that no leader can be elected.\n\n" +
+			"Start each manager with its new --advertise address. Then run this command on one of them, with the " +
+			"cluster addresses of the others. Their certificates are verified, so a wrong address is " +
+			"harmless.",
+		Example: "  kiosc cluster reconnect m2.example.org:7443 m3.example.org:7443",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, address := range args {
 				if host, port, err := net.SplitHostPort(address); err != nil || host == "" || port == "" {
-					return settings.Mistakes{fmt.Sprintf("%q is no host:port of a manager's cluster port, such as "+
+					return settings.Mistakes{fmt.Sprintf("invalid address %q; use HOST:PORT, such as "+
 						"m2.example.org:7443", address)}
 				}
 			}

@@ -94,7 +94,7 @@ Leader         m1
 Term           7
 Quorum         yes
 Index          1204
-Feature level  1; 2 once all managers know it (not yet: m2, manager-three)
+Feature level  1; 2 once all managers are upgraded (pending: m2, manager-three)
 
 Managers
 NAME           ID        ROLE       HEALTH  LAST CONTACT  INDEX  LAG  DISK FREE     ADDRESS        VERSION
@@ -118,9 +118,9 @@ m2  The disk is full.
 	require.Contains(t, out.String(), "Leader         -\n")
 	require.Contains(t, out.String(), "Quorum         no\n")
 	require.Contains(t, out.String(), "\nWARNING: no quorum. ")
-	require.Contains(t, out.String(), "\nWARNING: This manager has been started.\nWARNING: what is shown may be out "+
+	require.Contains(t, out.String(), "\nWARNING: This manager has been started.\nWARNING: this information may be out "+
 		"of date.\n")
-	require.Contains(t, out.String(), "None is known yet.", "one may have joined")
+	require.Contains(t, out.String(), "None known yet.", "one may have joined")
 }
 
 func TestAgo(t *testing.T) {
@@ -201,7 +201,7 @@ func TestRecoverAndRestoreWantAnAddress(t *testing.T) {
 		for _, args := range [][]string{{"cluster", "recover", "--i-know-the-others-are-lost"}, {"restore", "file"}} {
 			_, stderr, code := run(append(args, "--data-dir", t.TempDir(), "--advertise", address)...)
 			require.Equal(t, 2, code)
-			require.Regexp(t, "give .*(address|host:port) at which other nodes reach", stderr, address)
+			require.Regexp(t, "host and port (at which|that) other nodes (can )?reach", stderr, address)
 		}
 	}
 }
@@ -228,6 +228,6 @@ func TestClusterStatus_Check(t *testing.T) {
 		stdout, stderr, code := f.run(append([]string{"cluster", "status"}, flags...)...)
 		require.Equal(t, 4, code)
 		require.Contains(t, stdout, "m1")
-		require.Equal(t, "kiosc: the cluster needs care: no quorum, m1 is down, host-1 is down\n", stderr)
+		require.Equal(t, "kiosc: the cluster is unhealthy: no quorum, m1 is down, host-1 is down\n", stderr)
 	}
 }

@@ -14,14 +14,14 @@ import (
 
 func newConfig() *cobra.Command {
 	check := newConfigCheck("check", "a manager", settings.Manager)
-	check.Long = "Reads all settings as the node would, from flags, the environment and the files that they name,\n" +
-		"and reports every mistake. Nothing is started or changed. Run it as the user of the node, who\n" +
-		"may read those files."
+	check.Long = "Reads the settings from flags, the environment and referenced files, as the node would, and " +
+		"reports all errors. It starts and changes nothing. Run it as the node's user, so that file permissions are " +
+		"checked too."
 	check.Example = "  kiosc config check --env-file /etc/kiosc/manager.env\n  kiosc config check agent --label " +
 		"gpu=true"
 	check.AddCommand(newConfigCheck("manager", "a manager", settings.Manager),
 		newConfigCheck("agent", "an agent", settings.Agent))
-	cmd := &cobra.Command{Use: "config", Short: "Check and reload settings of nodes"}
+	cmd := &cobra.Command{Use: "config", Short: "Check and reload node settings"}
 	cmd.AddCommand(check, newConfigReload())
 	return cmd
 }
@@ -51,13 +51,13 @@ func newConfigCheck(use, whose string, of settings.Program) *cobra.Command {
 				fmt.Fprintln(cmd.ErrOrStderr(), notice)
 			}
 			if err == nil {
-				fmt.Fprintln(cmd.ErrOrStderr(), "These settings of "+whose+" can be used.")
+				fmt.Fprintln(cmd.ErrOrStderr(), "The settings are valid for "+whose+".")
 			}
 			return err
 		},
 	}
 	v.Use(cmd.Flags())
-	cmd.Flags().StringVar(&file, "env-file", "", "file of variables that are read instead of the environment, as "+
-		"systemd does")
+	cmd.Flags().StringVar(&file, "env-file", "", "read variables from this systemd environment file instead of the "+
+		"environment")
 	return cmd
 }

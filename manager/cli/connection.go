@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -32,14 +30,11 @@ type connection struct {
 	warn     func(text string)
 }
 
-const reachHelp = "The command talks to the manager on this machine, as the user that runs it or as root, and may\n" +
-	"do everything. After \"kiosc login\", or with KIOSC_ADDR and KIOSC_TOKEN, it talks to that site\n" +
-	"instead, and may do what the user of that API token may do."
-
 // add has the command read the settings that say which manager it talks to, and further variables of its own.
 func (c *connection) add(cmd *cobra.Command, variables ...string) {
 	c.Values = settings.New(settings.Command)
 	uses(cmd, c.Values, append(variables, "KIOSC_DATA_DIR", "KIOSC_ADDR", "KIOSC_TOKEN", "KIOSC_CA_FILE")...)
+	groupFlags(cmd, connectionFlags, "data-dir")
 	read := cmd.PreRunE
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if err := read(cmd, args); err != nil {
@@ -71,7 +66,7 @@ func (c *connection) connect(cmd *cobra.Command) (err error) {
 		OnWarning:  c.warn,
 	})
 	if err != nil {
-		return wrongUsage("KIOSC_ADDR is no address such as https://kiosc.example.org: " + err.Error())
+		return wrongUsage("KIOSC_ADDR must be a URL such as https://kiosc.example.org: " + err.Error())
 	}
 	return nil
 }
@@ -99,14 +94,14 @@ func (c *connection) explain(ctx context.Context, err error) error {
 	switch e := err.(type) {
 	case *client.Error:
 		if to := e.Location; to != nil {
-			return reworded{e, fmt.Sprintf("the manager is at another address: set KIOSC_ADDR to %s://%s", to.Scheme,
+			return reworded{e, fmt.Sprintf("the site redirects to another URL; set KIOSC_ADDR to %s://%s", to.Scheme,
 				to.Host)}
 		}
 		if e.StatusCode == http.StatusUnauthorized && c.savedToken {
 			return reworded{e, "the saved login has expired or was revoked. Run: kiosc login " + c.Addr}
 		}
 		if e.StatusCode == http.StatusUnauthorized {
-			return reworded{e, e.Message + " Set KIOSC_TOKEN to an API token of yours."}
+			return reworded{e, e.Message + " Set KIOSC_TOKEN to a valid API token."}
 		}
 		return c.explainSkew(ctx, e)
 	case *client.ConnectionError:
@@ -115,8 +110,8 @@ func (c *connection) explain(ctx context.Context, err error) error {
 				errors.Unwrap(e.Err))}
 		}
 		if c.Addr == "" {
-			return reworded{e, fmt.Sprintf("no manager answers in the data directory %s; is it running, and is "+
-				"--data-dir right? (%s)\n  To use a remote site, run: kiosc login URL",
+			return reworded{e, fmt.Sprintf("cannot connect to a manager in the data directory %s (%s). Check that it "+
+				"is running and that --data-dir is correct.\n  To use a remote site, run: kiosc login URL",
 				c.dataDir(), errors.Unwrap(e.Err))}
 		}
 	case *client.InvalidTextError:
@@ -146,7 +141,6 @@ func (r reworded) Unwrap() error { return r.cause }
 // overREST completes a command that uses the REST API, with --json.
 func overREST(cmd *cobra.Command, run func(*cobra.Command, *connection, []string) error) *cobra.Command {
 	c := new(connection)
-	cmd.Long = strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + reachHelp)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, c, args) }
 	c.add(cmd)
 	addJSON(cmd, &c.asJSON)

@@ -62,5 +62,5 @@ func TestARedirectIsNotFollowed(t *testing.T) {
 	})
 	_, stderr, code := run("project", "ls")
 	require.Equal(t, 1, code)
-	require.Equal(t, "kiosc: the manager is at another address: set KIOSC_ADDR to https://kiosc.example.org\n", stderr)
+	require.Equal(t, "kiosc: the site redirects to another URL; set KIOSC_ADDR to https://kiosc.example.org\n", stderr)
 }

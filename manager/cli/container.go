@@ -13,11 +13,12 @@ import (
 
 func newContainer() *cobra.Command {
 	cmd := &cobra.Command{Use: "container", Short: "Manage containers"}
-	cmd.AddCommand(newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
+	addCommands(cmd, userGroup, newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
 		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
 		newContainerOpen())
-	cmd.AddCommand(newContainerActions()...)
-	cmd.AddCommand(newContainerRemove(), newRemoveStopped(), newStopAll(), newStopUnused())
+	addCommands(cmd, userGroup, newContainerActions()...)
+	addCommands(cmd, userGroup, newContainerRemove())
+	addCommands(cmd, adminGroup, newRemoveStopped(), newStopAll(), newStopUnused())
 	return cmd
 }
 
@@ -45,8 +46,8 @@ func sweepCommand(cmd *cobra.Command, run func(*connection, context.Context) ([]
 			err = showSwept(cmd.OutOrStdout(), all, done, would, none)
 		}
 		if err == nil && refused > 0 {
-			err = fmt.Errorf("%d of %d containers were refused or are still waited for; run the command again for "+
-				"those", refused, len(all))
+			err = fmt.Errorf("%d of %d containers failed or are still pending; run the command again to "+
+				"retry", refused, len(all))
 		}
 		return err
 	}
@@ -80,44 +81,46 @@ func showSwept(w io.Writer, all []client.CleanupResult, done, would, none string
 	return table(w, sweptHead, rows)
 }
 
-const sweepHelp = "It waits 20 seconds for the Docker hosts, and tells of each container whether it is done; those\n" +
-	"of a host that is away are done when it is back. It can be repeated safely. The exit code is 1\n" +
-	"where something isn't done. With --json it prints a list of objects: sodar_uuid, title, project,\n" +
-	"state (before), done, and detail, which says why not.\n\n" + reachHelp
+const sweepHelp = "\n" +
+	"The command waits up to 20 seconds and reports the result for each container. Containers on an unreachable host " +
+	"are handled when it returns. It exits with 1 if any container failed or is still pending, and is safe to " +
+	"repeat.\n\n" +
+	"With --json, each result has sodar_uuid, title, project, state (before the command), done, and detail (the " +
+	"reason if not done)."
 
 func newRemoveStopped() *cobra.Command {
 	var remove bool
 	cmd := &cobra.Command{
-		Use: "remove-stopped", Aliases: []string{"remove_stopped"}, Short: "Delete the stopped containers of all projects",
-		Long: "Lists the containers of all projects in the state exited. With --remove they are deleted, with\n" +
-			"their Docker containers and logs, and the volumes that no remaining container names. This can't\n" +
-			"be undone. Personal volumes are kept. The list names both (deleted_volumes, kept_volumes).\n" + sweepHelp,
+		Use: "remove-stopped", Aliases: []string{"remove_stopped"}, Short: "Delete stopped containers in all projects",
+		Long: "Lists the exited containers of all projects. With --remove, it permanently deletes them, with their " +
+			"logs and the volumes that no remaining container uses. Personal volumes are kept. The output lists both " +
+			"kinds (deleted_volumes, kept_volumes).\n" + sweepHelp,
 		Example: "  kiosc container remove-stopped\n  kiosc container remove-stopped --remove",
 	}
-	cmd.Flags().BoolVar(&remove, "remove", false, "delete them; without it they are only listed")
+	cmd.Flags().BoolVar(&remove, "remove", false, "delete the containers instead of only listing them")
 	run := func(c *connection, ctx context.Context) ([]client.CleanupResult, error) {
 		return c.RemoveStopped(ctx, client.RemoveStoppedInput{Remove: remove})
 	}
 	return sweepCommand(cmd, run, "removed", "would be removed",
-		"No container has exited; there is nothing to remove.")
+		"No stopped containers to remove.")
 }
 
 func newStopAll() *cobra.Command {
 	return sweepCommand(&cobra.Command{
 		Use: "stop-all", Aliases: []string{"stop_all"}, Short: "Stop all containers",
-		Long:    "Stops the containers of all projects that run, are paused, or are about to run.\n" + sweepHelp,
+		Long:    "Stops all running, paused and starting containers in all projects.\n" + sweepHelp,
 		Example: "  kiosc container stop-all",
 		PreRun:  warnOfBulkDiscard,
-	}, (*connection).StopAll, "stopped", "", "No container is running; there is nothing to stop.")
+	}, (*connection).StopAll, "stopped", "", "No running containers to stop.")
 }
 
 func newStopUnused() *cobra.Command {
 	cmd := newTaskRun()
-	cmd.Use, cmd.Aliases, cmd.Short = "stop-unused", []string{"stop_unused"}, "Stop the apps that nobody has used "+
-		"for as long as they may be unused"
-	cmd.Long = "Has the leader look for apps that nobody has used for as many days as they may be unused, and\n" +
-		"that aren't busy, and stop them. It does so by itself once a day; this is \"kiosc task run\n" +
-		"stop-inactive\". It can be repeated safely.\n\n" + reachHelp
+	cmd.Use, cmd.Aliases, cmd.Short = "stop-unused", []string{"stop_unused"}, "Stop apps that have exceeded their "+
+		"idle limit"
+	cmd.Long = "Stops apps that have been idle for longer than their limit and are not busy. Kiosc also does this " +
+		"automatically once a day. The command is the same as \"kiosc task run stop-inactive\", and is safe to " +
+		"repeat."
 	cmd.Example = "  kiosc container stop-unused"
 	cmd.PreRun = warnOfBulkDiscard
 	cmd.Args = cobra.NoArgs

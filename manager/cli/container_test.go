@@ -67,10 +67,10 @@ func TestContainerList(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(s.ok("container", "ls", "--json")), &all))
 	require.Equal(t, "Other", all[0]["title"])
 	require.Contains(t, all[0], "max_retries", "the API's JSON has all fields")
-	require.Contains(t, s.refused(1, "container", "ls", "Rats"), `no project "Rats"`)
+	require.Contains(t, s.refused(1, "container", "ls", "Rats"), `project "Rats" not found`)
 	s.as("outsider")
 	require.Equal(t, "[]\n", s.ok("container", "ls", "--json"))
-	require.Contains(t, s.refused(1, "container", "stop", "App"), `no container "App"`)
+	require.Contains(t, s.refused(1, "container", "stop", "App"), `container "App" not found`)
 }
 
 func TestContainerList_ByLabels(t *testing.T) {
@@ -122,14 +122,14 @@ func TestContainerActions(t *testing.T) {
 	}
 	s.host(app, state.Failed)
 	stderr := s.refused(1, "container", "restart", "App", "--wait")
-	require.Contains(t, stderr, "kiosc: App: it is failed instead of running")
+	require.Contains(t, stderr, "kiosc: App: the state is failed instead of running")
 	require.Contains(t, stderr, "kiosc container logs "+app)
 
 	s.ok("container", "start", "App")
 	other := s.Running("Other")
 	stdout, stderr, code := s.run("container", "stop", "Other", "App", "--wait=10ms")
 	require.Equal(t, 1, code)
-	require.Contains(t, stderr, "Other: it isn't over yet after 10ms, and goes on")
+	require.Contains(t, stderr, "Other: timed out after 10ms; the action continues in the background")
 	require.Contains(t, stdout, other[:8]+"  stopping")
 	require.Contains(t, s.refused(1, "container", "pause", "App"), "kiosc: App: ")
 	s.refused(2, "container", "start")
@@ -146,7 +146,7 @@ func TestContainerRemove(t *testing.T) {
 
 	app = s.Running("App")
 	done = s.host(app, state.Failed)
-	require.Contains(t, s.refused(1, "container", "rm", "App", "--wait"), "App: it could not be removed")
+	require.Contains(t, s.refused(1, "container", "rm", "App", "--wait"), "App: the container could not be removed")
 	done()
 	s.as("guest")
 	require.Contains(t, s.refused(1, "container", "rm", app), "Your role in this project does not allow this.")
@@ -204,9 +204,9 @@ func TestContainerFields(t *testing.T) {
 		"--memory-limit", "2g", "--keep-prefix",
 		"--volumes", "a:/a", "--volumes", "b:/b", "--environment", `{"N": 1.50, "A": "x"}`, "-e", "A=y=z",
 		"--environment-secret-keys", "A", "--gpus", "all")
-	for _, row := range []string{`Status +initial`, `Repository +nginx`, `Memory limit +2 GiB`,
+	for _, row := range []string{`Status +initial`, `Image +nginx`, `Memory limit +2 GiB`,
 		`Keep the path prefix +true`, `Volumes +a:/a b:/b`,
-		`Environment +\{   "A": "<masked>",   "N": 1.50 \}`, `GPUs +all`} {
+		`Environment variables +\{   "A": "<masked>",   "N": 1.50 \}`, `GPUs +all`} {
 		require.Regexp(t, `\n`+row+`\n`, shown)
 	}
 	require.NotContains(t, shown, "Command", "what is empty is left out")
@@ -219,8 +219,9 @@ func TestContainerFields(t *testing.T) {
 
 	require.Contains(t, s.refused(2, "container", "update", "App", "--memory-limit", "much"),
 		"kiosc: --memory-limit: Enter a size such as")
-	require.Contains(t, s.refused(2, "container", "update", "App", "--env", "B"), "write KEY=VALUE")
-	require.Contains(t, s.refused(2, "container", "update", "App"), "give a flag for each field that changes")
+	require.Contains(t, s.refused(2, "container", "update", "App", "--env", "B"), "use KEY=VALUE")
+	require.Contains(t, s.refused(2, "container", "update", "App"), "nothing to update; specify at least one field "+
+		"flag")
 	require.Contains(t, s.refused(1, "container", "update", "App", "--environment", "[1]"), "environment: ")
 	require.Contains(t, s.refused(1, "container", "create", "Mice", "--title", "App"),
 		"repository: This field is required.")
@@ -246,7 +247,7 @@ func TestFieldsFromAFile(t *testing.T) {
 		s.ok("container", "create", "Mice", "--template", "Mice/Copy", "--title", "Made of it", "--tag", "1", "-e",
 			"B=secret"))
 	require.Contains(t, s.refused(1, "container", "create", "Mice", "--template", "Other"),
-		`there is no template "Other"`)
+		`template "Other" not found`)
 	require.Contains(t, s.refused(1, "container", "create", "Mice", "--from", "nowhere"), "no such file")
 }
 
@@ -292,5 +293,5 @@ func TestContainerHistory(t *testing.T) {
 	require.Regexp(t, `^VERSION +DATE +USER +CHANGED +IMAGE\n2 +\S+ +owner +tag +-\n1 +\S+ +owner +- +-\n$`,
 		s.ok("container", "history", "App"))
 	require.Regexp(t, `Tag +latest\n`, s.ok("container", "history", "App", "--version", "1"))
-	require.Contains(t, s.refused(1, "container", "history", "App", "--version", "7"), "version 7 of App is not kept")
+	require.Contains(t, s.refused(1, "container", "history", "App", "--version", "7"), "revision 7 of App not found")
 }

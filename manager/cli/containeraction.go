@@ -14,9 +14,9 @@ var containerActions = []struct{ name, short, status string }{
 	{"start", "Start containers", "running"},
 	{"stop", "Stop containers", "exited"},
 	{"restart", "Restart containers", "running"},
-	{"update-image", "Restart containers with the image that their name stands for now", "running"},
+	{"update-image", "Restart containers with the latest image for their tag", "running"},
 	{"pause", "Pause containers", "paused"},
-	{"unpause", "Let paused containers go on", "running"},
+	{"unpause", "Resume paused containers", "running"},
 }
 
 func newContainerActions() (all []*cobra.Command) {
@@ -24,7 +24,7 @@ func newContainerActions() (all []*cobra.Command) {
 		wait := new(waiting)
 		cmd := overREST(&cobra.Command{
 			Use: a.name + " CONTAINER…", Short: a.short,
-			Long:    a.short + ", and show them.\n" + waitHelp,
+			Long:    a.short + ".\n\n" + waitHelp,
 			Example: "  kiosc container " + a.name + " Mice/App\n  kiosc container " + a.name + " Mice/App --wait=2m",
 			Args:    cobra.MinimumNArgs(1),
 		}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -88,9 +88,9 @@ func (c *connection) printSome(cmd *cobra.Command, ids []string, some []int) err
 func newContainerRemove() *cobra.Command {
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "rm CONTAINER…", Short: "Delete containers with their logs and volumes",
-		Long: "Deletes containers with their Docker containers and logs, and the volumes that no other\n" +
-			"container of the project names. Personal volumes are kept. This can't be undone.\n" + waitHelp,
+		Use: "rm CONTAINER…", Short: "Delete containers, including logs and volumes",
+		Long: "Permanently deletes containers, with their logs and the volumes that no other container in the " +
+			"project uses. Personal volumes are kept.\n\n" + waitHelp,
 		Example: "  kiosc container rm Mice/App --wait",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {

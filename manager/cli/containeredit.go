@@ -14,7 +14,7 @@ import (
 
 func newContainerShow() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "show CONTAINER", Short: "Show a container with all its fields",
+		Use: "show CONTAINER", Short: "Show a container's status and settings",
 		Example: "  kiosc container show Mice/App\n  kiosc container show Mice/App --json",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -59,9 +59,9 @@ func newContainerCreate() *cobra.Command {
 	var template string
 	cmd := overREST(&cobra.Command{
 		Use: "create PROJECT", Short: "Create a container in a project",
-		Long: "Creates a container in a project, and shows it. It doesn't run before \"kiosc container start\",\n" +
-			"or somebody opens the app.\n" +
-			specFlagsHelp + " With --template what isn't given has the values of a template.",
+		Long: "Creates a container in a project. It starts when you run \"kiosc container start\" or a user opens " +
+			"the app.\n\n" +
+			specFlagsHelp + " With --template, the template provides the defaults.",
 		Example: "  kiosc container create Mice --title App --repository nginx --tag 1.27 --container-port 80\n" +
 			"  kiosc container create Mice --template Jupyter --title Notebook --env LEVEL=info",
 		Args: cobra.ExactArgs(1),
@@ -88,7 +88,7 @@ func newContainerCreate() *cobra.Command {
 		return output(cmd, c, showContainer)(c.CreateContainer(cmd.Context(), p.UUID, in))
 	})
 	fields.add(cmd)
-	cmd.Flags().StringVar(&template, "template", "", "template to begin with")
+	cmd.Flags().StringVar(&template, "template", "", "template to take default values from")
 	return cmd
 }
 
@@ -108,10 +108,9 @@ func newContainerUpdate() *cobra.Command {
 	var fields specFlags
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "update CONTAINER", Short: "Change fields of a container",
-		Long: "Changes the fields that are given, and shows the container. One that runs or is paused is\n" +
-			"restarted, for which --wait waits, unless only title, description, labels, retries or time\n" +
-			"limits have changed.\n" +
+		Use: "update CONTAINER", Short: "Edit a container's settings",
+		Long: "Changes the specified fields. A running or paused container restarts, unless only fields such as the " +
+			"title, description, labels, retries or time limits change. Use --wait to wait for the restart.\n\n" +
 			specFlagsHelp,
 		Example: "  kiosc container update Mice/App --tag 1.28 --wait\n  kiosc container update Mice/App --env " +
 			"LEVEL=debug --memory-limit 2g",

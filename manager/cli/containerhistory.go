@@ -38,9 +38,9 @@ func newContainerHistory() *cobra.Command {
 				})
 			}
 		}
-		return fmt.Errorf("version %d of %s is not kept", number, args[0])
+		return fmt.Errorf("revision %d of %s not found; see \"kiosc container history\"", number, args[0])
 	})
-	cmd.Flags().Uint64Var(&number, "version", 0, "show the fields of this version")
+	cmd.Flags().Uint64Var(&number, "version", 0, "show the settings of this revision")
 	return cmd
 }
 

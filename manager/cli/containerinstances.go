@@ -12,8 +12,8 @@ import (
 func newContainerInstances() *cobra.Command {
 	return overREST(&cobra.Command{
 		Use: "instances CONTAINER", Short: "List the instances of a container",
-		Long: "Lists the instances of a container that has replicas, or of which visitors have an own one or a seat.\n" +
-			"Their UUIDs can stand for a container where logs are read, and where something is restarted or deleted.",
+		Long: "Lists a container's replicas, per-user instances or pooled instances. You can use an instance's UUID " +
+			"in place of the container with \"logs\", \"restart\" and \"rm\".",
 		Example: "  kiosc container instances Mice/Notebook",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {

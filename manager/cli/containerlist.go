@@ -102,7 +102,7 @@ func newContainerList() *cobra.Command {
 	var labels []string
 	cmd := overREST(&cobra.Command{
 		Use: "ls [PROJECT]", Short: "List containers",
-		Long: "Lists the containers of a project, of all projects in a category, or of all projects.",
+		Long: "Lists the containers of a project, a category, or all projects.",
 		Example: "  kiosc container ls\n  kiosc container ls Mice --label team=genomics\n  kiosc container stop " +
 			"$(kiosc container ls Mice --quiet)",
 		Args: cobra.MaximumNArgs(1),
@@ -121,8 +121,7 @@ func newContainerList() *cobra.Command {
 		return c.printContainers(cmd.OutOrStdout(), all)
 	})
 	addQuiet(cmd, &quiet)
-	cmd.Flags().StringArrayVar(&labels, "label", nil, "only containers with this label, as name=value or name; may be "+
-		"given several times")
+	cmd.Flags().StringArrayVar(&labels, "label", nil, "filter by label, as NAME=VALUE or NAME (repeatable)")
 	return cmd
 }
 

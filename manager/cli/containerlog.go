@@ -17,11 +17,10 @@ func newContainerLogs() *cobra.Command {
 	var last int
 	var source, level, text string
 	cmd := overREST(&cobra.Command{
-		Use: "logs CONTAINER", Short: "Print the log of a container",
-		Long: "Prints the log of a container: all of it, or the last lines. With --follow it goes on with new\n" +
-			"lines, also when the container is restarted or moved, until the container is deleted or the\n" +
-			"command interrupted; it begins with the last 10,000 lines at most. With --json each line is an\n" +
-			"object.",
+		Use: "logs CONTAINER", Short: "Print a container's logs",
+		Long: "Prints a container's logs. With --follow, it starts with up to 10,000 recent lines and keeps " +
+			"streaming across restarts and moves, until the container is deleted or you press Ctrl-C. With --json, " +
+			"each line is a JSON object.",
 		Example: "  kiosc container logs Mice/App\n  kiosc container logs Mice/App --follow --tail 20\n" +
 			"  kiosc container logs Mice/App --source docker,task --level warning",
 		Args: cobra.ExactArgs(1),
@@ -37,11 +36,11 @@ func newContainerLogs() *cobra.Command {
 		return c.printLog(cmd, ids[0], filter, last, follow)
 	})
 	flags := cmd.Flags()
-	flags.BoolVarP(&follow, "follow", "f", false, "go on with new lines")
-	flags.IntVarP(&last, "tail", "n", maxFollowed, "how many of the last lines to begin with")
-	flags.StringVar(&source, "source", "", "only lines of these sources: docker, task, action, proxy, object")
-	flags.StringVar(&level, "level", "", "only lines of this level or a graver one: debug, info, warning or error")
-	flags.StringVar(&text, "text", "", "only lines that contain a text")
+	flags.BoolVarP(&follow, "follow", "f", false, "stream new lines")
+	flags.IntVarP(&last, "tail", "n", maxFollowed, "show only this many recent lines")
+	flags.StringVar(&source, "source", "", "filter by comma-separated sources: docker, task, action, proxy, object")
+	flags.StringVar(&level, "level", "", "minimum level: debug, info, warning or error")
+	flags.StringVar(&text, "text", "", "show only lines that contain this text")
 	cmd.MarkFlagsMutuallyExclusive("json", "follow")
 	cmd.MarkFlagsMutuallyExclusive("json", "tail")
 	return cmd

@@ -18,9 +18,9 @@ func newContainerOpen() *cobra.Command {
 	in := client.OpenInput{Parameters: make(map[string]string)}
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "open CONTAINER [NAME=VALUE...]", Short: "Start an app for yourself, with parameter values",
-		Long: "Gives you an instance with these parameter values, and shows its status and URL path.\n" +
-			"If the app is full, --wait keeps your place in the queue.",
+		Use: "open CONTAINER [NAME=VALUE...]", Short: "Open an app, optionally with parameters",
+		Long: "Assigns you an instance with these parameter values, starts it if necessary, and prints its status " +
+			"and URL path. If the app is at capacity, --wait keeps your place in the queue.",
 		Example: "  kiosc container open Mice/Atlas dataset=GSE123 --wait",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -48,7 +48,7 @@ func newContainerOpen() *cobra.Command {
 			return table(w, "STATUS | PATH", [][]string{{s.Status, s.Path}})
 		})(seat, err)
 	})
-	cmd.Flags().BoolVar(&in.Replace, "replace", false, "leave or restart your instance if it has other values")
+	cmd.Flags().BoolVar(&in.Replace, "replace", false, "leave or restart your instance if its parameters differ")
 	wait.add(cmd)
 	return cmd
 }
@@ -68,7 +68,7 @@ func (c *connection) awaitSeat(ctx context.Context, id string, in client.OpenInp
 		case err != nil:
 			return false, err
 		case now.Status == client.SeatStopped:
-			return true, fmt.Errorf("the app did not start: %s", cmp.Or(orEmpty(now.Reason), "see its log"))
+			return true, fmt.Errorf("the app did not start: %s", cmp.Or(orEmpty(now.Reason), "check its logs"))
 		case !maps.Equal(now.Parameters, seat.Parameters):
 			return true, errors.New("the instance was replaced while it was starting; open the app again")
 		}

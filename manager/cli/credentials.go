@@ -89,7 +89,8 @@ func loadCredentials(cmd *cobra.Command) (*credentials, error) {
 // prepare creates the file's directory.
 func (c *credentials) prepare() error {
 	if c.path == "" {
-		return errors.New("there is no directory for the saved login. Set XDG_CONFIG_HOME to an absolute path")
+		return errors.New("no configuration directory was found for the saved login. Set XDG_CONFIG_HOME to an " +
+			"absolute path")
 	}
 	if err := os.MkdirAll(filepath.Dir(c.path), 0o700); err != nil {
 		return fmt.Errorf("creating the directory for the saved login: %w", err)

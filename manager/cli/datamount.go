@@ -11,15 +11,16 @@ import (
 )
 
 func newDataMount() *cobra.Command {
-	cmd := &cobra.Command{Use: "data-mount", Short: "Manage data mounts, by which apps have data of the institute"}
+	cmd := &cobra.Command{Use: "data-mount", Short: "Manage data mounts (host directories and NFS exports)"}
 	cmd.AddCommand(newDataMountLs(), newDataMountSet(), newDataMountGive(), newDataMountTake(), newDataMountRm())
 	return cmd
 }
 
 func newDataMountLs() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "ls [PROJECT]", Short: "List the data mounts of the site, or of a project",
-		Long: "Lists all data mounts, for administrators, or those that the containers of a project can name.",
+		Use: "ls [PROJECT]", Short: "List data mounts",
+		Long: "Lists the data mounts that are available to a project. Without PROJECT, it lists all data mounts " +
+			"(administrators only).",
 		Args: cobra.MaximumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		if len(args) == 0 {
@@ -68,10 +69,10 @@ func showDataMount(w io.Writer, m client.DataMount) error {
 func newDataMountSet() *cobra.Command {
 	var in client.DataMountInput
 	cmd := overREST(&cobra.Command{
-		Use: "set NAME SOURCE", Short: "Define a data mount",
-		Long: "Defines a data mount, in place of the one of this name, whose projects it keeps. SOURCE is a\n" +
-			"directory of Docker hosts, or an NFS export. The agents of these hosts have to allow it by\n" +
-			"KIOSC_DATA_SOURCES. No project has a new one until \"kiosc data-mount give\" says so.",
+		Use: "set NAME SOURCE", Short: "Create or update a data mount",
+		Long: "Creates a data mount, or replaces the one with this name and keeps its project access. SOURCE is a " +
+			"directory on the Docker hosts or an NFS export, and their agents must allow it in KIOSC_DATA_SOURCES. " +
+			"Use \"kiosc data-mount give\" to grant projects access.",
 		Example: "  kiosc data-mount set genomes /srv/data/genomes\n  kiosc data-mount set scans " +
 			"nfs.example.org:/export/scans --writable --host host-1 --host host-2\n  kiosc data-mount set images " +
 			"/data/images --host 'node.labels.storage == isilon'",
@@ -80,28 +81,29 @@ func newDataMountSet() *cobra.Command {
 		in.Source = args[1]
 		return output(cmd, c, showDataMount)(c.SetDataMount(cmd.Context(), args[0], in))
 	})
-	cmd.Flags().StringVar(&in.Description, "description", "", "what the data is, for those who make containers")
-	cmd.Flags().BoolVar(&in.Writable, "writable", false, "let apps change the data")
-	cmd.Flags().StringArrayVar(&in.Hosts, "host", nil, "name of a Docker host that has it, or a condition that such "+
-		"hosts meet; may be given several times, and all hosts have it without")
-	cmd.Flags().StringVar(&in.Options, "options", "", "options of an NFS export, such as vers=4.2,hard")
+	cmd.Flags().StringVar(&in.Description, "description", "", "description shown to users who create containers")
+	cmd.Flags().BoolVar(&in.Writable, "writable", false, "allow apps to write to the data")
+	cmd.Flags().StringArrayVar(&in.Hosts, "host", nil, "Docker host that has the data, by name or placement "+
+		"constraint (repeatable; default all hosts)")
+	cmd.Flags().StringVar(&in.Options, "options", "", "NFS mount options, such as vers=4.2,hard")
 	return cmd
 }
 
 func newDataMountGive() *cobra.Command {
 	return dataMountGift(&cobra.Command{
-		Use: "give NAME [PROJECT]", Short: "Let a project have a data mount",
-		Long:    "Lets the containers of a project name a data mount, or those of all projects with --all.",
+		Use: "give NAME [PROJECT]", Short: "Grant a project access to a data mount",
+		Long:    "Lets a project's containers use a data mount. With --all, every project can use it.",
 		Example: "  kiosc data-mount give genomes Mice\n  kiosc data-mount give genomes --all",
 	}, false)
 }
 
 func newDataMountTake() *cobra.Command {
 	return dataMountGift(&cobra.Command{
-		Use: "take NAME [PROJECT]", Short: "Take a data mount from a project",
-		Long: "Takes a data mount from a project, or with --all from all that it was not given to by themselves.\n" +
-			"That is refused while their containers name it. With --force what runs goes on with the data\n" +
-			"until it is stopped, and can't be started again.",
+		Use: "take NAME [PROJECT]", Short: "Revoke a project's access to a data mount",
+		Long: "Revokes a project's access to a data mount. --all revokes site-wide access, but keeps grants to " +
+			"individual projects.\n\n" +
+			"The command fails if affected containers use the mount. With --force, running containers keep the data " +
+			"until they stop, and can't be started again.",
 		Example: "  kiosc data-mount take genomes Mice --force",
 	}, true)
 }
@@ -112,7 +114,7 @@ func dataMountGift(cmd *cobra.Command, revoke bool) *cobra.Command {
 	cmd.Args = cobra.RangeArgs(1, 2)
 	cmd = overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
 		if in.AllProjects == (len(args) == 2) {
-			return wrongUsage("name a project, or give --all")
+			return wrongUsage("specify either a project or --all")
 		}
 		if len(args) == 2 {
 			p, err := c.findProject(cmd.Context(), args[1])
@@ -127,21 +129,21 @@ func dataMountGift(cmd *cobra.Command, revoke bool) *cobra.Command {
 		}
 		return output(cmd, c, showDataMount)(change(cmd.Context(), args[0], in))
 	})
-	cmd.Flags().BoolVar(&in.AllProjects, "all", false, "all projects, those of later, too")
+	cmd.Flags().BoolVar(&in.AllProjects, "all", false, "apply to all projects, including future ones")
 	if revoke {
 		cmd.Flags().BoolVar(&in.Force, "force", false, forceHelp)
 	}
 	return cmd
 }
 
-const forceHelp = "also while containers name it; they can't be started any more"
+const forceHelp = "proceed even if containers use the mount; they can't be started afterward"
 
 func newDataMountRm() *cobra.Command {
 	var force bool
 	cmd := overREST(&cobra.Command{
 		Use: "rm NAME", Short: "Remove a data mount",
-		Long: "Removes a data mount; the data stays where it is. That is refused while containers name it. With\n" +
-			"--force what runs goes on with the data until it is stopped, and can't be started again.",
+		Long: "Removes a data mount without deleting its data. The command fails if containers use the mount. With " +
+			"--force, running containers keep the data until they stop, and can't be started again.",
 		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		return c.DeleteDataMount(cmd.Context(), args[0], force)

@@ -14,7 +14,7 @@ import (
 )
 
 func newDebug() *cobra.Command {
-	cmd := &cobra.Command{Use: "debug", Short: "Find faults of Kiosc itself"}
+	cmd := &cobra.Command{Use: "debug", Short: "Collect diagnostics"}
 	cmd.AddCommand(newDebugBundle())
 	return cmd
 }
@@ -46,19 +46,19 @@ func newDebugBundle() *cobra.Command {
 	var admin connection
 	var cpu int
 	cmd := &cobra.Command{
-		Use: "bundle FILE", Short: "Gather what helps to find a fault",
-		Long: "Writes a tar.gz file that only its owner can read, for whoever helps with a fault: the status of\n" +
-			"the cluster, the settings without secrets, the periodic tasks, and what the manager does at the\n" +
-			"moment. There are names of nodes and addresses in it, but no secrets, logs or data of projects.\n" +
-			"What can't be had is left out, and errors.txt says why. Add the manager's own log yourself.\n\n" +
-			"The command has to run on the manager's machine.",
+		Use: "bundle FILE", Short: "Create a support bundle",
+		Long: "Writes a tar.gz file with the cluster status, settings, periodic tasks and runtime profiles of the " +
+			"manager. Run it on the manager's machine.\n\n" +
+			"The bundle contains node names and addresses, but no secrets, logs or project data, so attach the " +
+			"manager's log separately. Parts that can't be collected are listed in errors.txt. Only you can read the " +
+			"file.",
 		Example: "  kiosc debug bundle kiosc.tar.gz\n  kiosc debug bundle kiosc.tar.gz --cpu 10",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			parts := admin.bundleParts(cmd.Context(), cpu)
 			f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 			if err != nil {
-				return fmt.Errorf("making the file: %w", err)
+				return fmt.Errorf("creating the file: %w", err)
 			}
 			missing, err := bundle(f, parts)
 			if err := errors.Join(err, f.Close()); err != nil {
@@ -69,7 +69,7 @@ func newDebugBundle() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().IntVar(&cpu, "cpu", 0, "also profile the CPU for so many `seconds`")
+	cmd.Flags().IntVar(&cpu, "cpu", 0, "also record a CPU profile for this many `seconds`")
 	return cmd
 }
 

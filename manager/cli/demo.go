@@ -32,7 +32,7 @@ func newDemo() *cobra.Command {
 				return fmt.Errorf("printing lines: %w", err)
 			}
 			if fail {
-				return errors.New("ending at once, as asked with --fail")
+				return errors.New("exiting immediately because of --fail")
 			}
 			select {
 			case <-time.After(late):
@@ -49,10 +49,10 @@ func newDemo() *cobra.Command {
 			return demo.Serve(cmd.Context(), ":"+port, rawOutput(cmd))
 		},
 	}
-	cmd.Flags().IntVar(&lines, "lines", 0, "print so many numbered lines first")
-	cmd.Flags().IntVar(&flood, "flood", 0, "print so many MB of numbered lines each second")
-	cmd.Flags().Var(duration(&every, 0), "every", "print a numbered line each time so much has passed")
-	cmd.Flags().Var(duration(&late, 0), "late", "listen only after so much time, as apps do that load data first")
-	cmd.Flags().BoolVar(&fail, "fail", false, "end at once with an error")
+	cmd.Flags().IntVar(&lines, "lines", 0, "print this many numbered lines at startup")
+	cmd.Flags().IntVar(&flood, "flood", 0, "print this many MB of numbered lines per second")
+	cmd.Flags().Var(duration(&every, 0), "every", "print a numbered line at this interval")
+	cmd.Flags().Var(duration(&late, 0), "late", "delay before listening, to simulate a slow start")
+	cmd.Flags().BoolVar(&fail, "fail", false, "exit immediately with an error")
 	return cmd
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func newDocker() *cobra.Command {
-	cmd := &cobra.Command{Use: "docker", Short: "Manage images and volumes of Docker hosts"}
+	cmd := &cobra.Command{Use: "docker", Short: "Manage images and volumes on Docker hosts"}
 	cmd.AddCommand(newDockerList(), newDockerPrune())
 	return cmd
 }
@@ -23,9 +23,9 @@ const dockerHead = "NODE | KIND | NAME | SIZE | USED BY | NOTE"
 func newDockerList() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "ls [NODE]", Short: "List the images and volumes of the Docker hosts",
-		Long: "Lists the images, volumes and writable layers of one Docker host, or of all, with their sizes\n" +
-			"and users. With --json also Docker containers and networks.\n\n" + reachHelp,
+		Use: "ls [NODE]", Short: "List images and volumes on Docker hosts",
+		Long: "Lists the images, volumes and writable layers on one or all Docker hosts, with their size and what " +
+			"uses them. --json also includes Docker containers and networks.",
 		Example: "  kiosc docker ls\n  kiosc docker ls docker1 --json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -84,12 +84,11 @@ func newDockerPrune() *cobra.Command {
 	var remove bool
 	cmd := &cobra.Command{
 		Use:   "prune NODE",
-		Short: "Remove the unused images and volumes of a Docker host",
-		Long: "Lists the images of a Docker host that no Docker container uses and no container of Kiosc names,\n" +
-			"and the volumes that Docker has made without a name and no Docker container has. With --remove\n" +
-			"they are removed, which can't be undone, at most " + fmt.Sprint(client.MaxPrune) + "\n" +
-			"at a time. Volumes with names may hold somebody's data: remove those one by one on the admin page.\n" +
-			"The exit code is 1 if an image or volume could not be removed.\n\n" + reachHelp,
+		Short: "Remove unused images and volumes from a Docker host",
+		Long: "Lists the images that no Docker or Kiosc container uses, and the unused anonymous volumes. With " +
+			"--remove, it permanently removes up to " + fmt.Sprint(client.MaxPrune) + " of them per run. Named " +
+			"volumes may contain user data, so remove those individually in the administration pages.\n\n" +
+			"The exit code is 1 if an image or volume could not be removed.",
 		Example: "  kiosc docker prune docker1\n  kiosc docker prune docker1 --remove",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -102,7 +101,7 @@ func newDockerPrune() *cobra.Command {
 	}
 	admin.add(cmd)
 	addJSON(cmd, &admin.asJSON)
-	cmd.Flags().BoolVar(&remove, "remove", false, "remove them; without it they are only listed")
+	cmd.Flags().BoolVar(&remove, "remove", false, "remove them instead of only listing them")
 	return cmd
 }
 
@@ -126,12 +125,12 @@ func showPruned(w io.Writer, raw json.RawMessage, out client.PruneResult, asJSON
 	case asJSON:
 		err = printJSON(w, raw)
 	case len(rows) == 0:
-		_, err = fmt.Fprintln(w, "There is nothing to be removed.")
+		_, err = fmt.Fprintln(w, "Nothing to remove.")
 	default:
 		err = table(w, prunedHead, rows)
 	}
 	if err == nil && refused > 0 {
-		err = fmt.Errorf("%d of %d were refused", refused, len(rows))
+		err = fmt.Errorf("%d of %d items could not be removed", refused, len(rows))
 	}
 	return err
 }

@@ -53,9 +53,9 @@ func TestPruningADockerHost(t *testing.T) {
 	require.Equal(t, 1, code)
 	require.Contains(t, stdout, "removed\n")
 	require.Contains(t, stdout, "REFUSED: A Docker container uses it.")
-	require.Contains(t, stderr, "1 of 2 were refused")
+	require.Contains(t, stderr, "1 of 2 items could not be removed")
 	require.JSONEq(t, `{"unused":true,"dry_run":false}`, f.requests()[1].body)
 	f.answer("POST /containers/api/docker/d1/remove", client.PruneResult{Results: []client.PruneOutcome{}})
 	stdout, _ = f.ok("docker", "prune", "d1", "--remove")
-	require.Equal(t, "There is nothing to be removed.\n", stdout)
+	require.Equal(t, "Nothing to remove.\n", stdout)
 }

@@ -18,11 +18,6 @@ const (
 	exitUnwell = 4
 )
 
-const exitHelp = "The exit code is 0 if all went well, 2 if an argument, a flag or a setting is missing,\n" +
-	"unknown or can't be read, so that nothing was begun, 3 if a node can't go on until somebody\n" +
-	"has done what its last line says, 4 if a check has found something or an import has skipped\n" +
-	"records, and else 1."
-
 // wrongUsage says what is wrong with the arguments of a command that has not begun anything.
 type wrongUsage string
 

@@ -16,17 +16,17 @@ func TestWrongUsage_EndsWith2(t *testing.T) {
 	list := filepath.Join(t.TempDir(), "list.json")
 	require.NoError(t, os.WriteFile(list, []byte("[]"), 0o600))
 	for command, says := range map[string]string{
-		"user relink":                        "the name of a user, or --all",
-		"user relink ben --all":              "the name of a user, or --all",
-		"node label d1":                      "give labels to set",
-		"node label d1 gpu":                  `"gpu" is no label`,
-		"image-allow-list set":               "give the patterns",
-		"sync release":                       "name projects",
-		"remote-site give clinic":            "name projects",
-		"remote-site give clinic --level no": "give read-roles, revoked or none",
+		"user relink":                        "either a username or --all",
+		"user relink ben --all":              "either a username or --all",
+		"node label d1":                      "KEY=VALUE to set a label",
+		"node label d1 gpu":                  `invalid label "gpu"`,
+		"image-allow-list set":               "specify either patterns",
+		"sync release":                       "specify projects",
+		"remote-site give clinic":            "specify projects",
+		"remote-site give clinic --level no": "use read-roles, revoked or none",
 		"quota set site --running many":      "--running",
 		"cluster recover":                    "--i-know-the-others-are-lost",
-		"template create --from " + list:     "is no JSON object",
+		"template create --from " + list:     "must be a JSON object",
 	} {
 		_, stderr, code := f.run(strings.Fields(command)...)
 		require.Equal(t, 2, code, "%s: %s", command, stderr)

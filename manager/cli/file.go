@@ -32,7 +32,7 @@ type file struct {
 func (f *file) id() string { return f.UUID }
 
 func newFile() *cobra.Command {
-	cmd := &cobra.Command{Use: "file", Short: "Manage the small files of projects"}
+	cmd := &cobra.Command{Use: "file", Short: "Manage a project's small files"}
 	cmd.AddCommand(newFileList(), newFilePut(), newFileGet(), newFileRemove(), newFileMkdir())
 	return cmd
 }
@@ -76,7 +76,7 @@ func findFile(all []*file, name string, folder bool) (*file, error) {
 			return f, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no %s %q in this project", map[bool]string{true: "folder", false: "file"}[folder],
+	return nil, fmt.Errorf("%s %q not found in this project", map[bool]string{true: "folder", false: "file"}[folder],
 		name)
 }
 
@@ -92,7 +92,7 @@ func newFileList() *cobra.Command {
 	var quiet bool
 	cmd := overREST(&cobra.Command{
 		Use: "ls PROJECT [FOLDER]", Short: "List small files and folders",
-		Long:    "Lists the small files and folders of a project, or of one of its folders, with all that is in them.",
+		Long:    "Recursively lists the small files and folders of a project or folder.",
 		Example: "  kiosc file ls Mice\n  kiosc file ls Mice tables",
 		Args:    cobra.RangeArgs(1, 2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -138,9 +138,8 @@ func newFileGet() *cobra.Command {
 	var output string
 	cmd := overREST(&cobra.Command{
 		Use: "get PROJECT PATH", Short: "Download a small file",
-		Long: "Downloads a small file into the current directory, under its name, or to --output, which is -\n" +
-			"for standard output. A file that is there is replaced once the whole content has come and is\n" +
-			"what the manager has.",
+		Long: "Downloads a small file to the current directory, or to --output. An existing file is replaced only " +
+			"after the download is complete and its checksum is verified.",
 		Example: "  kiosc file get Mice tables/genes.tsv\n  kiosc file get Mice tables/genes.tsv -o - | head",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -157,7 +156,7 @@ func newFileGet() *cobra.Command {
 		}
 		return c.downloadTo(cmd.Context(), f, cmp.Or(output, filepath.Base(f.Name)))
 	})
-	cmd.Flags().StringVarP(&output, "output", "o", "", "file to write, or - for standard output")
+	cmd.Flags().StringVarP(&output, "output", "o", "", "destination file, or - for standard output")
 	return cmd
 }
 
@@ -173,7 +172,7 @@ func (c *connection) download(ctx context.Context, f *file, w io.Writer) error {
 		return err
 	}
 	if hex.EncodeToString(hash.Sum(nil)) != f.Hash {
-		return errors.New("what has come is not the file's content; it may have been changed just now")
+		return errors.New("checksum mismatch: the file may have changed during the download; try again")
 	}
 	return nil
 }
@@ -200,7 +199,7 @@ func newFileRemove() *cobra.Command {
 	return overREST(&cobra.Command{
 		Use: "rm PROJECT PATH…", Short: "Delete small files and empty folders",
 		Example: "  kiosc file rm Mice tables/genes.tsv\n  kiosc file rm Mice tables/",
-		Long:    "Deletes small files, and folders that are empty, whose paths end with a slash.",
+		Long:    "Deletes small files and empty folders. End a folder's path with a slash.",
 		Args:    cobra.MinimumNArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		_, all, err := c.filesOf(cmd.Context(), args[0])
@@ -226,8 +225,8 @@ func newFileRemove() *cobra.Command {
 
 func newFileMkdir() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "mkdir PROJECT FOLDER", Short: "Make a folder for small files",
-		Long:    "Makes a folder, with the folders above it that aren't there yet, and lists those that it has made.",
+		Use: "mkdir PROJECT FOLDER", Short: "Create a folder",
+		Long:    "Creates a folder and any missing parent folders.",
 		Example: "  kiosc file mkdir Mice tables/2026",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {

@@ -32,9 +32,9 @@ func TestFiles(t *testing.T) {
 	require.Equal(t, "new content", s.ok("file", "get", "Mice", "tables/2026/genes.tsv", "-o", "-"))
 
 	require.Contains(t, s.refused(1, "file", "get", "Mice", "genes.tsv"),
-		`there is no file "genes.tsv" in this project`)
+		`file "genes.tsv" not found in this project`)
 	require.Contains(t, s.refused(1, "file", "put", "Mice", "nowhere"), "kiosc: nowhere: no such file")
-	require.Contains(t, s.refused(1, "file", "put", "Mice", "genes.tsv", "--to", "other"), `there is no folder "other"`)
+	require.Contains(t, s.refused(1, "file", "put", "Mice", "genes.tsv", "--to", "other"), `folder "other" not found`)
 	s.refused(2, "file", "put", "Mice", "-")
 	s.refused(2, "file", "put", "Mice", "genes.tsv", "samples.tsv", "--name", "x")
 	require.Contains(t, s.refused(1, "file", "rm", "Mice", "tables/"), "kiosc: tables/: ")

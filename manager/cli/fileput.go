@@ -28,7 +28,7 @@ func newFilePut() *cobra.Command {
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		sources := args[1:]
 		if name != "" && len(sources) > 1 || name == "" && slices.Contains(sources, "-") {
-			return wrongUsage("--name is for a single file, and needed for standard input")
+			return wrongUsage("--name works with a single file only, and is required for standard input")
 		}
 		var plan uploadPlan
 		for _, source := range sources {

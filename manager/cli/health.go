@@ -17,14 +17,14 @@ import (
 // healthTimeout bounds a health check. Docker and others wait for 30 seconds by default.
 const healthTimeout = 10 * time.Second
 
-const errSilent = overdue("the manager does not answer")
+const errSilent = overdue("the manager is not responding")
 
 func newHealth() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "health", Short: "Tell whether a node on this machine is alive",
-		Long: "Asks a manager or agent, for health checks of Docker and others. The exit code is 0 where it\n" +
-			"answers, with --ready only where it can do its work, too. Don't restart a node because it isn't\n" +
-			"ready: it may be waiting for others.",
+		Use: "health", Short: "Check the health of a local node",
+		Long: "Checks the manager or agent on this machine, for example from a Docker health check. It exits with 0 " +
+			"if the node responds (liveness). With --ready, the node must also be ready to serve (readiness).\n\n" +
+			"Don't restart a node only because it isn't ready: it may be waiting for other nodes.",
 	}
 	cmd.AddCommand(newManagerHealth(), newAgentHealth())
 	return cmd
@@ -34,7 +34,7 @@ func newManagerHealth() *cobra.Command {
 	c := connection{ignoreLogin: true}
 	var ready bool
 	cmd := &cobra.Command{
-		Use: "manager", Short: "Tell whether the manager is alive", Args: cobra.NoArgs,
+		Use: "manager", Short: "Check the health of the local manager", Args: cobra.NoArgs,
 		Example: "  kiosc health manager\n  kiosc health manager --ready",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeoutCause(cmd.Context(), healthTimeout, errSilent)
@@ -60,7 +60,7 @@ func newAgentHealth() *cobra.Command {
 	v := settings.New(settings.Agent)
 	var ready bool
 	cmd := &cobra.Command{
-		Use: "agent", Short: "Tell whether the agent is alive", Args: cobra.NoArgs,
+		Use: "agent", Short: "Check the health of the local agent", Args: cobra.NoArgs,
 		Example: "  kiosc health agent\n  kiosc health agent --ready",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			unready, err := agent.Health(cmd.Context(), v.DataDir)
@@ -76,5 +76,5 @@ func newAgentHealth() *cobra.Command {
 }
 
 func addReady(cmd *cobra.Command, ready *bool) {
-	cmd.Flags().BoolVar(ready, "ready", false, "fail also where the node can't do its work at the moment")
+	cmd.Flags().BoolVar(ready, "ready", false, "also fail if the node is not ready")
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func newImage() *cobra.Command {
-	cmd := &cobra.Command{Use: "image", Short: "Push images to projects, and list archived ones"}
+	cmd := &cobra.Command{Use: "image", Short: "Push and manage a project's images"}
 	list := overREST(&cobra.Command{
 		Use:   "ls PROJECT",
 		Short: "List the pushed and archived images of a project",

@@ -10,7 +10,7 @@ import (
 )
 
 func newImageAllowList() *cobra.Command {
-	cmd := &cobra.Command{Use: "image-allow-list", Short: "Manage the list of allowed images"}
+	cmd := &cobra.Command{Use: "image-allow-list", Short: "Restrict which images can run"}
 	cmd.AddCommand(newImageAllowListShow(), newImageAllowListSet())
 	return cmd
 }
@@ -18,11 +18,10 @@ func newImageAllowList() *cobra.Command {
 func newImageAllowListShow() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "ls", Short: "List the patterns, and containers whose image is no longer allowed",
-		Long: "Lists the patterns of which each container's image must fit one; without any all images are\n" +
-			"allowed. Below them are containers whose image was allowed once: those that run go on, but none\n" +
-			"can be started.\n\n" + reachHelp,
-		Example: "  kiosc image-allow-list ls --data-dir /var/lib/kiosc",
+		Use: "ls", Short: "List allowed image patterns",
+		Long: "Lists the patterns of allowed images. If there are none, all images are allowed. It also lists " +
+			"containers whose image is no longer allowed: they keep running, but can't be started again.",
+		Example: "  kiosc image-allow-list ls",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return output(cmd, &admin, showImageAllowList)(admin.ImageAllowList(cmd.Context()))
@@ -59,16 +58,16 @@ func newImageAllowListSet() *cobra.Command {
 	var admin connection
 	var all bool
 	cmd := &cobra.Command{
-		Use: "set PATTERN... | --all", Short: "Replace the patterns",
-		Long: "Replaces the patterns of which each container's image must fit one. In a pattern * stands for\n" +
-			"any characters but /, and ** for any. Names without a registry are Docker Hub's, as for Docker.\n" +
-			"A pattern without a tag lets all tags through. With --all the list becomes empty, and all images\n" +
-			"are allowed. What runs already goes on.\n\n" + reachHelp,
+		Use: "set PATTERN... | --all", Short: "Replace the allowed image patterns",
+		Long: "Replaces the allow list. Each container's image must match one pattern. Running containers are not " +
+			"affected.\n\n" +
+			"* matches any characters except /, and ** matches any characters. A name without a registry refers to " +
+			"Docker Hub, and a pattern without a tag matches all tags.",
 		Example: "  kiosc image-allow-list set 'registry.example.org/**' 'rocker/*' 'nginx:1.*'\n  kiosc " +
 			"image-allow-list set --all",
 		RunE: func(cmd *cobra.Command, patterns []string) error {
 			if all == (len(patterns) > 0) {
-				return wrongUsage("give the patterns, or --all to allow all images")
+				return wrongUsage("specify either patterns or --all to allow all images")
 			}
 			in := client.ImageAllowListInput{Patterns: append([]string{}, patterns...)}
 			return output(cmd, &admin, showImageAllowList)(admin.SetImageAllowList(cmd.Context(), in))
@@ -76,6 +75,6 @@ func newImageAllowListSet() *cobra.Command {
 	}
 	admin.add(cmd)
 	addJSON(cmd, &admin.asJSON)
-	cmd.Flags().BoolVar(&all, "all", false, "allow all images")
+	cmd.Flags().BoolVar(&all, "all", false, "clear the list and allow all images")
 	return cmd
 }

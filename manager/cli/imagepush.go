@@ -57,7 +57,7 @@ func newImagePush() *cobra.Command {
 			return showImages(w, []client.Image{i})
 		})(p.push(cmd.Context(), c, project.UUID, args[1], file))
 	})
-	cmd.Flags().StringVar(&p.name, "name", "", "name in the project; by default the image's own")
+	cmd.Flags().StringVar(&p.name, "name", "", "image name in the project (default the local name)")
 	cmd.Flags().StringVar(&p.platform, "platform", "", "platform to push if the image has several, such as linux/amd64")
 	return cmd
 }
@@ -93,7 +93,8 @@ func (p *imagePush) save(cmd *cobra.Command, image string) (*os.File, func(), er
 	program, err := exec.LookPath("docker")
 	if err != nil {
 		if program, err = exec.LookPath("podman"); err != nil {
-			return nil, nil, fmt.Errorf("there is no file %s, and no docker command to save an image of that name",
+			return nil, nil, fmt.Errorf("%s is not a file, and docker is not installed to export an image with that "+
+				"name",
 				image)
 		}
 	}
@@ -214,7 +215,7 @@ func (p *imagePush) choose(all []*oci.Image) (*oci.Image, string, error) {
 	}
 	switch {
 	case len(fitting) != 1:
-		return nil, "", wrongUsage("select an image with --name or --platform; there is " +
+		return nil, "", wrongUsage("select an image with --name or --platform; available: " +
 			strings.Join(contents, ", "))
 	case p.name != "":
 		return fitting[0], p.name, nil

@@ -20,15 +20,13 @@ func newImport() *cobra.Command {
 	var o client.ImportInput
 	var start, script bool
 	cmd := overREST(&cobra.Command{
-		Use: "import [FILE]", Short: "Take over what an original Kiosc had",
-		Long: "Takes over users, projects, containers, small files and all else from an export of the database\n" +
-			"of an original Kiosc into a new cluster, and tells what is left out, what has changed and what is\n" +
-			"to be done. The chapter \"Moving in\" of the manual leads through it. The file - stands for\n" +
-			"standard input.\n\n" +
-			"The command runs on the machine of a manager only. It can be repeated: what is here already\n" +
-			"stays as it is, also where people have changed or deleted it since. One that was interrupted is\n" +
-			"completed so.\n\n" +
-			"The exit code is 4 if anything but expired tokens was skipped, except in a dry run.",
+		Use: "import [FILE]", Short: "Import data from Kiosc 0.5 (Python)",
+		Long: "Imports users, projects, containers, small files and other data from a Kiosc 0.5 database export into " +
+			"a new cluster. It reports what was skipped or changed, and what you still need to do. Use - as FILE for " +
+			"standard input. See docs/migration.md.\n\n" +
+			"Run it on a manager's machine. It is safe to repeat, for example after an interruption: records that " +
+			"were already imported are left alone, even if users have since changed or deleted them.\n\n" +
+			"It exits with 4 if anything other than expired tokens was skipped, except in a dry run.",
 		Example: "  kiosc import --script >export.sql\n  kiosc import kiosc.jsonl --dry-run\n" +
 			"  kiosc import kiosc.jsonl --start",
 		Args: cobra.MaximumNArgs(1),
@@ -40,9 +38,10 @@ func newImport() *cobra.Command {
 			_, err := io.WriteString(cmd.OutOrStdout(), exporting.Export)
 			return err
 		case len(args) == 0:
-			return wrongUsage("give the file with the export, or --script for the script that makes one")
+			return wrongUsage("an export file is required. Use --script to print the script that creates one")
 		case c.Addr != "":
-			return wrongUsage("an export is taken on the machine of a manager only: run this there, without KIOSC_ADDR")
+			return wrongUsage("import works only on a manager's machine. Run it there with --data-dir and without " +
+				"KIOSC_ADDR")
 		}
 		export, err := openExport(cmd, args[0])
 		if err != nil {
@@ -60,11 +59,11 @@ func newImport() *cobra.Command {
 		}
 		return checkComplete(report)
 	})
-	cmd.Flags().BoolVar(&script, "script", false, "print the script for psql that makes an export, and do nothing else")
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only tell what would become of everything")
-	cmd.Flags().BoolVar(&start, "start", false, "start the apps that ran, ten at a time")
-	cmd.Flags().BoolVar(&o.WithoutLogs, "without-logs", false, "leave out the logs of containers")
-	cmd.Flags().BoolVar(&o.DropIPLimits, "drop-ip-limits", false, "let people use all projects from anywhere")
+	cmd.Flags().BoolVar(&script, "script", false, "print the psql script that creates an export, and exit")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "report what would be imported without changing anything")
+	cmd.Flags().BoolVar(&start, "start", false, "start the apps that were running, ten at a time")
+	cmd.Flags().BoolVar(&o.WithoutLogs, "without-logs", false, "skip container logs")
+	cmd.Flags().BoolVar(&o.DropIPLimits, "drop-ip-limits", false, "remove the IP address restrictions of all projects")
 	return cmd
 }
 
@@ -113,7 +112,7 @@ func (p *progress) Read(b []byte) (int, error) {
 	n, err := p.ReadCloser.Read(b)
 	if p.read += int64(n); time.Since(p.told) > tellEvery {
 		p.told = time.Now()
-		fmt.Fprintln(p.to, human.Bytes(p.read)+" of the export were read.")
+		fmt.Fprintln(p.to, human.Bytes(p.read)+" of the export read.")
 	}
 	return n, err
 }
@@ -133,14 +132,15 @@ func printReport(w io.Writer, r client.ImportReport) error {
 			}
 		}
 	}
-	notes("\nLeft out:\n", true)
-	notes("\nNot as it was:\n", false)
+	notes("\nSkipped:\n", true)
+	notes("\nChanged:\n", false)
 	if r.MoreNotes > 0 {
 		fmt.Fprintf(w, "  and %d more\n", r.MoreNotes)
 	}
 	printMoved(w, r.Containers)
-	fmt.Fprintf(w, "\nRead back: %d things, and %d files with %s, are as in the export; the timeline is unbroken, "+
-		"with %d events.\n", r.Checked.Things, r.Checked.Files, human.Bytes(r.Checked.Bytes), r.Checked.Events)
+	fmt.Fprintf(w, "\n"+
+		"Verified: %d records and %d files (%s) match the export, and the timeline is intact with %d "+
+		"events.\n", r.Checked.Things, r.Checked.Files, human.Bytes(r.Checked.Bytes), r.Checked.Events)
 	if r.DryRun {
 		fmt.Fprintln(w, "This was a dry run: nothing was changed.")
 	}
@@ -154,11 +154,11 @@ func printMoved(w io.Writer, containers []*client.ImportedContainer) {
 		what := "was " + c.Was
 		switch {
 		case c.LeftOut:
-			what += ", and is left out"
+			what += ", skipped"
 		case c.Here:
-			what += ", and is here already"
+			what += ", already imported"
 		case c.Start:
-			what += ", and is started with --start"
+			what += ", starts with --start"
 		}
 		fmt.Fprint(w, head+"  "+plain(c.Name)+" "+what+"\n")
 		head = ""
@@ -170,8 +170,9 @@ func printMoved(w io.Writer, containers []*client.ImportedContainer) {
 		}
 	}
 	if len(old) > 0 {
-		fmt.Fprintln(w, "\nKiosc doesn't touch the Docker containers of the original. Once you won't go back, remove "+
-			"them on its machine:\n"+strings.Join(old, "\n"))
+		fmt.Fprintln(w, "\n"+
+			"The Docker containers of Kiosc 0.5 are left untouched. When you no longer need to roll back, remove "+
+			"them on its host:\n"+strings.Join(old, "\n"))
 	}
 }
 
@@ -203,7 +204,7 @@ func (c *connection) startMoved(cmd *cobra.Command, containers []*client.Importe
 				failed = append(failed, fmt.Errorf("%s: %w", plain(names[one.Container]), err))
 				continue
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), plain(names[one.Container])+" runs.")
+			fmt.Fprintln(cmd.ErrOrStderr(), plain(names[one.Container])+" is running.")
 		}
 		cancel()
 	}

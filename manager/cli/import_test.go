@@ -33,12 +33,12 @@ func TestImport(t *testing.T) {
 
 	out, errs, status := f.run("import", export, "--start", "--without-logs")
 	require.Equal(t, 1, status, "one could not be started")
-	require.Contains(t, errs, "Mice / App runs.")
+	require.Contains(t, errs, "Mice / App is running.")
 	require.Contains(t, errs, "Mice / Busy: The quota is used up.")
-	for _, text := range []string{"user  2    0            1", "Left out:\n  user old hash: No name.\n",
-		"Not as it was:\n  user weak: No password.\n", "  Mice / App was running, and is started with --start\n",
+	for _, text := range []string{"user  2    0            1", "Skipped:\n  user old hash: No name.\n",
+		"Changed:\n  user weak: No password.\n", "  Mice / App was running, starts with --start\n",
 		"  Mice / Path was running\n    Mend it.\n", "  docker rm -f 4f1d\n  docker rm -f ffe4\n",
-		"1 files with 2 KiB"} {
+		"1 files (2 KiB)"} {
 		require.Contains(t, out, text)
 	}
 	sent := f.requests()[0].body

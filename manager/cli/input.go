@@ -41,7 +41,7 @@ func readSecretLine(cmd *cobra.Command) (string, error) {
 	}
 	secret := strings.TrimSuffix(string(line), "\n")
 	if secret == "{" { // as in the key of a Google service account
-		return "", wrongUsage("standard input is JSON with several lines; join them, for example with jq -c")
+		return "", wrongUsage("standard input is multiline JSON; convert it to one line, for example with jq -c")
 	}
 	if notation.Untypable(secret) {
 		printWarning(cmd, "Standard input"+notation.UntypableWarning)

@@ -106,7 +106,7 @@ func TestSecretLine_IsCompleteOrRejected(t *testing.T) {
 
 	stderr, _ = send("secret \r\n") // as from echo in cmd.exe
 	assert.Contains(t, stderr, "surrounding spaces")
-	for stdin, cause := range map[string]string{strings.Repeat(token, 9): "too long", "{\n}\n": "several lines"} {
+	for stdin, cause := range map[string]string{strings.Repeat(token, 9): "too long", "{\n}\n": "multiline JSON"} {
 		stderr, code = send(stdin)
 		assert.Equal(t, 2, code)
 		assert.Contains(t, stderr, cause)

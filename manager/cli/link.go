@@ -11,16 +11,16 @@ import (
 )
 
 func newLink() *cobra.Command {
-	cmd := &cobra.Command{Use: "link", Short: "Manage links by which people without an account open an app"}
+	cmd := &cobra.Command{Use: "link", Short: "Manage share links for people without an account"}
 	list := linkCommand(&cobra.Command{
 		Use:   "ls CONTAINER",
-		Short: "List the links to a container's app",
+		Short: "List an app's share links",
 		Args:  cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, id string, _ []string) error {
 		return output(cmd, c, showLinks)(c.ShareLinks(cmd.Context(), id))
 	})
 	revoke := linkCommand(&cobra.Command{
-		Use: "revoke CONTAINER LABEL", Short: "Revoke a link, and disconnect whoever uses the app by it",
+		Use: "revoke CONTAINER LABEL", Short: "Revoke a share link and disconnect its visitors",
 		Example: `  kiosc link revoke Mice/App "Reviewer 2"`,
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
@@ -39,11 +39,11 @@ func newLinkCreate() *cobra.Command {
 	var password, review bool
 	var terms string
 	cmd := linkCommand(&cobra.Command{
-		Use: "create CONTAINER LABEL", Short: "Make a link to a container's app, and print it",
-		Long: "Makes a link by which people without an account can open a container's app, and nothing else. The\n" +
-			"label says for whom it is. The link is printed once and can't be had again.\n\n" +
-			"With --review, visitors don't learn from Kiosc whose the app is, and you learn only how many came on which\n" +
-			"day. They can't start the app, so leave it running.",
+		Use: "create CONTAINER LABEL", Short: "Create a share link",
+		Long: "Creates a link that opens one app without an account. Use LABEL to note who it is for. The link is " +
+			"printed only once.\n\n" +
+			"With --review, Kiosc's pages don't identify the app's owner, and you see only the number of visits per " +
+			"day. Reviewers can't start the app, so keep it running.",
 		Example: "  kiosc link create Mice/App \"Reviewer 2\" --days 30 --password < password-file",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
@@ -68,11 +68,11 @@ func newLinkCreate() *cobra.Command {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), made.Link)
 		return err
 	})
-	cmd.Flags().Var(wholeDays(&days, 7), "days", "days that the link is valid")
-	cmd.Flags().IntVar(&visitors, "visitors", 10, "how many can use it at a time")
-	cmd.Flags().BoolVar(&password, "password", false, "ask visitors for a password, the first line of standard input")
-	cmd.Flags().BoolVar(&review, "review", false, "make it for an anonymous review")
-	cmd.Flags().StringVar(&terms, "terms", "", "a text that visitors have to accept")
+	cmd.Flags().Var(wholeDays(&days, 7), "days", "number of days until the link expires")
+	cmd.Flags().IntVar(&visitors, "visitors", 10, "maximum number of concurrent visitors")
+	cmd.Flags().BoolVar(&password, "password", false, "require a password, read from the first line of standard input")
+	cmd.Flags().BoolVar(&review, "review", false, "create a review link for anonymous peer review")
+	cmd.Flags().StringVar(&terms, "terms", "", "terms that visitors must accept")
 	return cmd
 }
 
@@ -101,7 +101,7 @@ func showLinks(w io.Writer, all []client.ShareLink) error {
 			for _, day := range l.Visits {
 				visits += day.Visits
 			}
-			visitors, used = fmt.Sprintf("%d before today", visits), "not told"
+			visitors, used = fmt.Sprintf("%d before today", visits), "hidden"
 		}
 		rows = append(rows, []string{l.Label, visitors, used, l.Issuer, clock(l.DateExpire.Time)})
 	}

@@ -32,7 +32,7 @@ func TestLinksOnTheCommandLine(t *testing.T) {
 	require.Error(t, err)
 	link = s.ok("link", "create", "Notebook", "Journal", "--review", "--terms", "Tell nobody.")
 	require.Contains(t, link, "/link/review.")
-	require.Regexp(t, `Journal +0 before today +not told +owner`, s.ok("link", "ls", "Notebook"))
+	require.Regexp(t, `Journal +0 before today +hidden +owner`, s.ok("link", "ls", "Notebook"))
 	s.as("contributor")
 	require.Contains(t, s.refused(1, "link", "ls", "Notebook"), "Your role in this project does not allow this.")
 }

@@ -180,7 +180,7 @@ func explainLoginError(site string, err error) error {
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("%s does not use HTTPS. If that is intended, start the URL with http://", site)
 	case rejected && response.Location != nil:
-		return fmt.Errorf("%s redirects to %s://%s. Log in with the URL of Kiosc's own pages", site,
+		return fmt.Errorf("%s redirects to %s://%s. Log in with the site's main URL", site,
 			response.Location.Scheme, plain(response.Location.Host))
 	case rejected && response.StatusCode == http.StatusBadRequest && len(response.Fields) > 0:
 		return wrongUsage(err.Error())

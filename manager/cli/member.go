@@ -18,10 +18,10 @@ func fullRole(role string) string {
 	return rolePrefix + strings.TrimPrefix(strings.ToLower(role), rolePrefix)
 }
 
-const roleHelp = "A role is owner, delegate, contributor, guest, viewer, or for categories finder."
+const roleHelp = "ROLE is owner, delegate, contributor, guest, viewer or finder (categories only)."
 
 func newMember() *cobra.Command {
-	cmd := &cobra.Command{Use: "member", Short: "Manage the members of projects"}
+	cmd := &cobra.Command{Use: "member", Short: "Manage project members"}
 	cmd.AddCommand(newMemberList(), newMemberAdd(), newMemberUpdate(), newMemberRemove())
 	return cmd
 }
@@ -66,7 +66,7 @@ func roleSource(m client.Member) []string {
 	case m.Assignment != nil:
 		return nil
 	case m.ByGroup != nil:
-		return []string{"by a group"}
+		return []string{"from a group"}
 	}
 	return []string{"from a category"}
 }
@@ -74,7 +74,7 @@ func roleSource(m client.Member) []string {
 func newMemberAdd() *cobra.Command {
 	return overREST(&cobra.Command{
 		Use: "add PROJECT USER ROLE", Short: "Add a member to a project or category",
-		Long:    "Gives a user, by user name, a role in a project or category, and lists the members. " + roleHelp,
+		Long:    "Gives an existing user a role in a project or category. " + roleHelp,
 		Example: "  kiosc member add Mice ana contributor",
 		Args:    cobra.ExactArgs(3),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -104,16 +104,16 @@ func (c *connection) findUser(ctx context.Context, name string) (u client.User, 
 			return u, nil
 		}
 	}
-	return u, fmt.Errorf("there is no user %q who can log in", name)
+	return u, fmt.Errorf("user %q not found or deactivated", name)
 }
 
 func newMemberUpdate() *cobra.Command {
 	var before string
 	cmd := overREST(&cobra.Command{
-		Use: "update PROJECT USER ROLE", Short: "Give a member another role",
-		Long: "Gives a member another role, and lists the members. " + roleHelp + "\n" +
-			"The role owner hands the project over: a project has exactly one, and who has been it gets the role " +
-			"--old-owner.",
+		Use: "update PROJECT USER ROLE", Short: "Change a member's role",
+		Long: "Changes a member's role. " + roleHelp + "\n\n" +
+			"A project has exactly one owner, so the role owner transfers ownership. The previous owner gets the " +
+			"role in --old-owner.",
 		Example: "  kiosc member update Mice ana guest\n  kiosc member update Mice ana owner --old-owner delegate",
 		Args:    cobra.ExactArgs(3),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -133,14 +133,14 @@ func newMemberUpdate() *cobra.Command {
 		}
 		return c.printMembers(cmd, p)
 	})
-	cmd.Flags().StringVar(&before, "old-owner", "contributor", "role of the present owner after a new one is chosen")
+	cmd.Flags().StringVar(&before, "old-owner", "contributor", "role of the previous owner after an ownership transfer")
 	return cmd
 }
 
 func newMemberRemove() *cobra.Command {
 	return overREST(&cobra.Command{
 		Use: "rm PROJECT USER", Short: "Remove a member from a project or category",
-		Long:    "Takes the role of a member away. One's own ends, too: to leave a project.",
+		Long:    "Removes a member's role. To leave a project, remove yourself.",
 		Example: "  kiosc member rm Mice ana",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -178,6 +178,6 @@ func hasOwnRole(m client.Member) error {
 	if m.Assignment != nil {
 		return nil
 	}
-	return fmt.Errorf("the role of %s is %s; change it there, or give another one with \"kiosc member add\"",
+	return fmt.Errorf("the role of %s is inherited %s; change it there, or assign another with \"kiosc member add\"",
 		m.User.Username, roleSource(m)[0])
 }

@@ -24,7 +24,7 @@ func TestMembers(t *testing.T) {
 	require.Empty(t, s.ok("member", "rm", "Mice", "outsider"))
 	require.Contains(t, s.refused(1, "member", "rm", "Mice", "outsider"), "outsider is not a member of Mice")
 	require.Contains(t, s.refused(1, "member", "add", "Mice", "nobody", "guest"),
-		`there is no user "nobody" who can log in`)
+		`user "nobody" not found or deactivated`)
 	require.Contains(t, s.refused(1, "member", "add", "Mice", "outsider", "king"), "role")
 	require.Contains(t, s.refused(1, "member", "add", "Mice", "guest", "viewer"),
 		"The user has a role in the project already")
@@ -48,6 +48,6 @@ func TestInheritedMembers(t *testing.T) {
 	s.ok("member", "add", "Lab", "guest", "contributor")
 	require.Contains(t, s.ok("member", "ls", "Rats"), "guest  -     -       contributor  from a category\n")
 	require.Contains(t, s.refused(1, "member", "rm", "Rats", "guest"),
-		"the role of guest is from a category; change it there")
+		"the role of guest is inherited from a category; change it there")
 	require.Contains(t, s.ok("member", "ls", "Rats", "--json"), `"inherited_from": "`+lab+`"`)
 }

@@ -55,7 +55,7 @@ func find[T object](kind, name string, all []T) (found T, err error) {
 			return found, ambiguous(kind, name, candidates)
 		}
 	}
-	return found, fmt.Errorf("there is no %s %q that you may see", kind, name)
+	return found, fmt.Errorf("%s %q not found, or you don't have access to it", kind, name)
 }
 
 // maxCandidates is how many an error names.
@@ -70,12 +70,13 @@ func ambiguous[T object](kind, name string, candidates []T) error {
 	if more := len(candidates) - len(lines); more > 0 {
 		lines = append(lines, fmt.Sprintf("\n  and %d more", more))
 	}
-	return fmt.Errorf("%q names more than one %s; give more of the path, or the UUID:%s", name, kind,
+	return fmt.Errorf("%q matches more than one %s; use a longer path or the UUID:%s", name, kind,
 		strings.Join(lines, ""))
 }
 
 func addQuiet(cmd *cobra.Command, quiet *bool) {
-	cmd.Flags().BoolVarP(quiet, "quiet", "q", false, "print the UUIDs only")
+	cmd.Flags().BoolVarP(quiet, "quiet", "q", false, "print only UUIDs")
+	groupFlags(cmd, outputFlags, "quiet")
 	cmd.MarkFlagsMutuallyExclusive("quiet", "json")
 }
 

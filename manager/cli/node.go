@@ -97,7 +97,7 @@ func runAgent(ctx context.Context, v *settings.Values, identity pki.Identity, di
 	defer e.Close()
 	binary, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("finding this program's file: %w", err)
+		return fmt.Errorf("finding the kiosc binary: %w", err)
 	}
 	cfg := v.Agent
 	cfg.Credentials, cfg.Firewall = pki.NewCredentials(identity), firewall.New(identity.NodeID)
@@ -111,11 +111,10 @@ func newDev() *cobra.Command {
 	v := settings.New(settings.Dev)
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a manager and an agent in one process on the local Docker",
-		Long: "Runs a whole Kiosc on this machine: a manager, in a cluster of one, and an agent on the local\n" +
-			"Docker Engine. At the first start it makes the user admin, prints the password and adds a\n" +
-			"project \"Demo\". Ctrl-C stops Kiosc; the containers go on and are found again at the next\n" +
-			"start.",
+		Short: "Run a single-node site on the local Docker Engine",
+		Long: "Runs a manager and an agent in one process, using the local Docker Engine. On the first start, it " +
+			"creates the user admin and a \"Demo\" project, and prints the password.\n\n" +
+			"Ctrl-C stops Kiosc. Its containers keep running, and Kiosc finds them again on the next start.",
 		Example: "  kiosc dev\n  kiosc dev --listen 127.0.0.1:9000 --data-dir /var/lib/kiosc\n  " +
 			"KIOSC_ADMIN_PASSWORD=secret-words kiosc dev",
 		Args: cobra.NoArgs,
@@ -191,7 +190,7 @@ func runDevAgent(ctx context.Context, m *manager.Manager, v *settings.Values, lo
 		err = runAgent(ctx, v, identity, dir, managers, logger)
 	}
 	if errors.Is(err, wire.ErrRemoved) { // somebody tries that out; pages go on
-		logger.Error("the agent has ended", "data_dir", dir, "error", err)
+		logger.Error("the agent has stopped", "data_dir", dir, "error", err)
 		return nil
 	}
 	return quiet(ctx, err)
@@ -211,9 +210,9 @@ func greet(w io.Writer, m *manager.Manager, dataDir string) {
 	case m.FirstPassword != "":
 		fmt.Fprintf(w, "  Password: %s   (shown only now)\n", m.FirstPassword)
 	default:
-		fmt.Fprintf(w, "  Password: as set at the first start\n")
+		fmt.Fprintf(w, "  Password: unchanged\n")
 	}
-	fmt.Fprintf(w, "  Data:     %s\n  Press Ctrl-C to stop; containers go on.\n\n", dataDir)
+	fmt.Fprintf(w, "  Data:     %s\n  Press Ctrl-C to stop. Containers keep running.\n\n", dataDir)
 }
 
 func newManager() *cobra.Command {
@@ -221,12 +220,11 @@ func newManager() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "manager",
 		Short: "Run a manager",
-		Long: "Runs a manager: it keeps the state, serves the web pages, the API and the proxy, and gives\n" +
-			"agents their orders. The first start needs --bootstrap, which makes a new cluster in the data\n" +
-			"directory, or --join and --token, which enter a cluster; `kiosc join-token manager` prints the\n" +
-			"token. Later starts need neither. A manager that enters a cluster votes as soon as it has caught\n" +
-			"up. Have three or five of them. Secrets, LDAP directories and OpenID providers are set up by\n" +
-			"variables without flags; see docs/settings.md.",
+		Long: "Runs a manager, which stores the cluster state, serves the web UI, API and apps, and schedules " +
+			"containers. For high availability, run three or five.\n\n" +
+			"On the first start, use --bootstrap to create a cluster, or --join and --token (from \"kiosc join-token " +
+			"manager\") to join one. A new manager becomes a voter once it has caught up.\n\n" +
+			"Secrets, LDAP and OpenID Connect are configured only with environment variables; see docs/settings.md.",
 		Example: "  kiosc manager --bootstrap --data-dir /var/lib/kiosc\n  kiosc manager --join m1.example.org:7443 " +
 			"--token kioscjoin-1-manager-…\n  kiosc manager --data-dir /var/lib/kiosc --listen 0.0.0.0:8080 " +
 			"--cluster-listen 0.0.0.0:7443",
@@ -241,8 +239,8 @@ func newManager() *cobra.Command {
 			}
 			logger.Info("Kiosc is running", "url", m.URL(), "cluster_port", m.ClusterAddr())
 			if m.FirstPassword != "" { // which a log would keep for ever
-				logger.Warn("the user " + bootstrap.AdminName + " has no password that anybody knows yet; this makes " +
-					"one: kiosc user passwd " + bootstrap.AdminName)
+				logger.Warn("the user " + bootstrap.AdminName + " has no password yet; to generate one, run: kiosc " +
+					"user passwd " + bootstrap.AdminName)
 			}
 			defer onHangUp(m.ReloadCertificate)()
 			return m.Run(cmd.Context())
@@ -256,11 +254,11 @@ func newAgent() *cobra.Command {
 	v := settings.New(settings.Agent)
 	cmd := &cobra.Command{
 		Use:   "agent",
-		Short: "Run the agent of a Docker host",
-		Long: "Connects this machine's Docker Engine with a cluster. The agent dials out to the managers'\n" +
-			"cluster ports and listens on none itself. The first start needs --join and --token, from `kiosc\n" +
-			"join-token agent`; afterwards the data directory has the certificate and knows the managers, and\n" +
-			"learns of new ones.",
+		Short: "Run an agent on a Docker host",
+		Long: "Runs an agent, which connects this machine's Docker Engine to a cluster. It dials the managers' " +
+			"cluster ports and needs no inbound port.\n\n" +
+			"On the first start, use --join and --token (from \"kiosc join-token agent\"). The agent then stores its " +
+			"certificate and the managers' addresses in its data directory, and discovers new managers automatically.",
 		Example: "  kiosc agent --join m1.example.org:7443,m2.example.org:7443 --token kioscjoin-1-agent-…\n  kiosc " +
 			"agent --label gpu=true",
 		Args: cobra.NoArgs,

@@ -21,7 +21,7 @@ func nodeCommand(use, short, long, example string,
 	action func(*connection, context.Context, string) (client.NodeStatus, error)) *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: use, Short: short, Long: long + "\n\n" + reachHelp, Example: example, Args: cobra.ExactArgs(1),
+		Use: use, Short: short, Long: long, Example: example, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return output(cmd, &admin, func(w io.Writer, n client.NodeStatus) error {
 				return table(w, nodeHead, [][]string{nodeRow(n, time.Now())})
@@ -34,11 +34,11 @@ func nodeCommand(use, short, long, example string,
 }
 
 func newNode() *cobra.Command {
-	cmd := &cobra.Command{Use: "node", Short: "Manage nodes: managers and Docker hosts"}
+	cmd := &cobra.Command{Use: "node", Short: "Manage nodes (managers and Docker hosts)"}
 	cmd.AddCommand(newNodeList(), newNodeInspect(), newNodeDrain(), newNodeLabel(), newNodeRemove(),
-		nodeCommand("activate NODE", "Bring a Docker host back into use",
-			"Ends a drain: containers may be placed on the Docker host again. Those that have moved away stay where "+
-				"they are.",
+		nodeCommand("activate NODE", "Return a drained Docker host to service",
+			"Allows containers to be scheduled on a drained Docker host again. Containers that moved away don't move "+
+				"back.",
 			"  kiosc node activate host-2", (*connection).ActivateNode))
 	return cmd
 }
@@ -47,14 +47,14 @@ func newNodeRemove() *cobra.Command {
 	var admin connection
 	var force bool
 	cmd := &cobra.Command{
-		Use: "rm NODE", Short: "Remove a node from the cluster for good",
-		Long: "Removes a node: its certificate is refused from then on, and it can only come back with an empty\n" +
-			"data directory. A Docker host with running containers is refused; drain it first, or give\n" +
-			"--force to have them started elsewhere. A manager is refused if too few of the others are in\n" +
-			"contact; one that leads hands over first.\n\n" +
-			"A drain also moves the volumes. If any remain, the command lists them and needs --force. Their\n" +
-			"data stays on the host and their owners are notified. Their apps start elsewhere with the latest\n" +
-			"snapshot, or with an empty volume if there is none.\n\n" + reachHelp,
+		Use: "rm NODE", Short: "Permanently remove a node from the cluster",
+		Long: "Removes a node and revokes its certificate. It can rejoin only with an empty data directory.\n\n" +
+			"A manager can be removed only if enough of the others are reachable. If it is the leader, it transfers " +
+			"leadership first.\n\n" +
+			"Drain a Docker host before you remove it. If it still has running containers or volumes, the command " +
+			"requires --force. The containers then start elsewhere, with the latest snapshot of each volume, or an " +
+			"empty volume if there is none. The volumes' data stays on the host, and their owners are " +
+			"notified.",
 		Example: "  kiosc node rm host-2\n  kiosc node rm m3",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -79,8 +79,8 @@ func newNodeRemove() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().BoolVar(&admin.asJSON, "json", false, "print the removed node as JSON")
-	cmd.Flags().BoolVar(&force, "force", false, "remove a Docker host with running containers or volumes")
+	addJSON(cmd, &admin.asJSON)
+	cmd.Flags().BoolVar(&force, "force", false, "remove a Docker host even if it has running containers or volumes")
 	return cmd
 }
 
@@ -135,12 +135,11 @@ func sizeOfLimit(size *int64, limit int64) string {
 func newNodeList() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "ls", Short: "List the nodes",
-		Long: "Lists all nodes, the managers first. DISK FREE is of the disk with a manager's data, or with\n" +
-			"Docker's. CONTAINERS are the active and all those placed on a Docker host. Warnings go to\n" +
-			"standard error.\n" +
-			"\"kiosc cluster status\" and \"kiosc node inspect\" tell more.\n\n" + reachHelp,
-		Example: "  kiosc node ls --data-dir /var/lib/kiosc\n  kiosc node ls --json",
+		Use: "ls", Short: "List nodes",
+		Long: "Lists all nodes, managers first. DISK FREE refers to a manager's data directory or to Docker's data. " +
+			"CONTAINERS shows active/placed containers. Warnings go to standard error. For details, use \"kiosc node " +
+			"inspect\".",
+		Example: "  kiosc node ls\n  kiosc node ls --json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			out, err := admin.ClusterStatus(cmd.Context())
@@ -170,8 +169,8 @@ func newNodeInspect() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use: "inspect NODE", Short: "Show a node with its containers and volumes",
-		Long: "Shows a node, with what keeps containers from being where they should be. NODE is a name, an id,\n" +
-			"or its first characters as \"kiosc node ls\" shows them.\n\n" + reachHelp,
+		Long: "Shows a node's details, containers and volumes, including why a container can't be placed or moved. " +
+			"NODE is a name, an ID, or the short ID from \"kiosc node ls\".",
 		Example: "  kiosc node inspect host-2\n  kiosc node inspect host-2 --json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -197,14 +196,14 @@ func showDetails(w io.Writer, n client.NodeStatus, now time.Time) error {
 			{"CPUs", fmt.Sprintf("%d (%.3g reserved)", n.CPUs, n.ReservedCPUs)},
 			{"Memory", fmt.Sprintf("%s (%s reserved)", gib(n.MemoryBytes), gib(n.ReservedBytes))},
 			{"Network mode", orDash(n.NetworkMode)}, {"Labels", labels(n.Labels)},
-			{"Managers", orDash(strings.Join(n.Managers, ", "))}, {"Apps by", way(n)},
+			{"Managers", orDash(strings.Join(n.Managers, ", "))}, {"App traffic", way(n)},
 			{"Containers", fmt.Sprintf("%d active of %d placed", n.Active, n.Containers)}}...)
 	}
 	for _, w := range n.Warnings {
 		rows = append(rows, []string{"Warning", w})
 	}
 	if n.DrainBy != nil {
-		rows = append(rows, []string{"Visitors until", clock(*n.DrainBy)})
+		rows = append(rows, []string{"Drain deadline", clock(*n.DrainBy)})
 	}
 	if err := table(w, "FIELD | VALUE", rows); err != nil || len(n.Placed) == 0 {
 		return err
@@ -234,12 +233,12 @@ func newNodeDrain() *cobra.Command {
 	var now, detach bool
 	cmd := &cobra.Command{
 		Use: "drain NODE", Short: "Drain a Docker host",
-		Long: "Places nothing new on a Docker host, and moves what runs there to others. A container moves as\n" +
-			"soon as nobody visits its app, and at the deadline in any case. One that no other host can take\n" +
-			"keeps running; the command says why. Volumes move too, including idle ones. The command\n" +
-			"waits until no container runs there and the volumes have moved, and exits with 1 if a moved app\n" +
-			"does not start within five minutes. Ctrl-C ends only the waiting. The host stays out of use\n" +
-			"until \"kiosc node activate\".\n\n" + reachHelp,
+		Long: "Stops scheduling on a Docker host and moves its containers and volumes, including idle volumes, to " +
+			"other hosts. A container moves when its app has no users, or at the deadline. If no other host can run " +
+			"it, it keeps running and the command reports why.\n\n" +
+			"The command waits until everything has moved, and exits with 1 if a moved app does not start within 5 " +
+			"minutes. Ctrl-C stops waiting, but the drain continues. Use \"kiosc node activate\" to return the host " +
+			"to service.",
 		Example: "  kiosc node drain host-2\n  kiosc node drain host-2 --deadline 1h --detach\n  kiosc node drain " +
 			"host-2 --now",
 		PreRun: warnOfBulkDiscard,
@@ -266,9 +265,10 @@ func newNodeDrain() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().Var(duration(&deadline, 10*time.Minute), "deadline", "how long visitors may stay, at most 168h")
-	cmd.Flags().BoolVar(&now, "now", false, "don't wait for visitors, whatever --deadline says")
-	cmd.Flags().BoolVar(&detach, "detach", false, "return as soon as the drain has begun")
+	cmd.Flags().Var(duration(&deadline, 10*time.Minute), "deadline", "how long to wait for users to leave, at most "+
+		"168h")
+	cmd.Flags().BoolVar(&now, "now", false, "move containers immediately, ignoring --deadline")
+	cmd.Flags().BoolVar(&detach, "detach", false, "start the drain without waiting for it")
 	return cmd
 }
 
@@ -283,11 +283,11 @@ func awaitDrain(ctx context.Context, admin *connection, node string, progress io
 		}
 		switch {
 		case ctx.Err() != nil:
-			return errors.New("no longer waiting; the drain goes on")
+			return errors.New("stopped waiting; the drain continues")
 		case err != nil:
-			return fmt.Errorf("the drain has begun but can't be followed: %w", err)
+			return fmt.Errorf("the drain has started, but its progress is unavailable: %w", err)
 		case n.Availability != "drain":
-			return errors.New("somebody else has ended the drain")
+			return errors.New("the drain was canceled by another administrator")
 		case n.Active == 0 && !volumes.pending() && n.ImageStep == "":
 			fmt.Fprint(progress, volumes.remainder())
 			if n.ImageWarning != "" { // no failure, because the host may be drained only for maintenance
@@ -316,15 +316,15 @@ var idle = []string{"initial", "created", "exited", "failed", "dead", "deleted",
 // stillRuns tells what is active on a node that drains, and why.
 func stillRuns(n client.NodeStatus, now time.Time) string {
 	var text strings.Builder
-	count := fmt.Sprintf("%d containers still run", n.Active)
+	count := fmt.Sprintf("%d containers are still running", n.Active)
 	if n.Active == 1 {
-		count = "1 container still runs"
+		count = "1 container is still running"
 	}
 	fmt.Fprintf(&text, "%s on %s", count, plain(n.Name))
 	waits := ""
 	if n.DrainBy != nil && n.DrainBy.After(now) {
-		waits = "moves once nobody visits it"
-		fmt.Fprintf(&text, "; visitors may stay until %s", clock(*n.DrainBy))
+		waits = "moves when its last user leaves"
+		fmt.Fprintf(&text, "; users can stay until %s", clock(*n.DrainBy))
 	}
 	text.WriteString(":\n")
 	for _, c := range n.Placed {
@@ -344,10 +344,9 @@ func newNodeLabel() *cobra.Command {
 	var admin connection
 	var remove []string
 	cmd := &cobra.Command{
-		Use: "label NODE [KEY=VALUE …]", Short: "Set and remove labels of a node",
-		Long: "Sets labels that containers' constraints can ask for, such as node.labels.gpu == true. They go\n" +
-			"before the labels that the agent was started with. Prints all labels that the node has " +
-			"then.\n\n" + reachHelp,
+		Use: "label NODE [KEY=VALUE …]", Short: "Set or remove node labels",
+		Long: "Sets labels for placement constraints, such as node.labels.gpu == true, and prints the node's " +
+			"resulting labels. They override the labels that the agent was started with.",
 		Example: "  kiosc node label host-2 gpu=true rack=7\n  kiosc node label host-2 --remove gpu",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -355,12 +354,12 @@ func newNodeLabel() *cobra.Command {
 			for _, pair := range args[1:] {
 				k, v, ok := notation.Assignment(pair)
 				if !ok {
-					return wrongUsage(fmt.Sprintf("%q is no label; write KEY=VALUE", pair))
+					return wrongUsage(fmt.Sprintf("invalid label %q; use KEY=VALUE", pair))
 				}
 				set[k] = notation.Trim(v)
 			}
 			if len(set)+len(remove) == 0 {
-				return wrongUsage("give labels to set as KEY=VALUE, or to remove with --remove KEY")
+				return wrongUsage("specify KEY=VALUE to set a label, or --remove KEY to remove one")
 			}
 			out, err := admin.LabelNode(cmd.Context(), args[0], client.LabelInput{Set: set, Remove: remove})
 			if err != nil {
@@ -371,21 +370,21 @@ func newNodeLabel() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().StringSliceVar(&remove, "remove", nil, "label to remove; may be given several times")
+	cmd.Flags().StringSliceVar(&remove, "remove", nil, "label to remove (repeatable)")
 	return cmd
 }
 
 func newManagerSet() *cobra.Command {
 	cmd := &cobra.Command{Use: "manager-set", Short: "Promote and demote managers"}
-	const about = "A change is confirmed when a majority of the voting managers has stored it. With three of them\n" +
-		"one may fail, with five two; have an odd number of them. A manager without a vote has everything\n" +
-		"and serves everything, but doesn't count. A manager that has joined votes by itself once it has\n" +
-		"caught up."
+	const about = "A change commits when a majority of the voting managers has stored it. Keep an odd number of " +
+		"voters: three tolerate one failure, and five tolerate two. A non-voter replicates all data and serves " +
+		"requests, but doesn't count toward the quorum. A new manager is promoted automatically once it has caught up."
 	cmd.AddCommand(
-		nodeCommand("promote NODE", "Give a manager a vote", about, "  kiosc manager-set promote m4",
+		nodeCommand("promote NODE", "Make a manager a voter", about, "  kiosc manager-set promote m4",
 			(*connection).PromoteManager),
-		nodeCommand("demote NODE", "Take a manager's vote", about+"\nA demotion is refused if too few of the others "+
-			"are in contact; a manager that leads hands over first.",
+		nodeCommand("demote NODE", "Make a manager a non-voter", about+"\n\n"+
+			"A manager can be demoted only if enough of the others are reachable. If it is the leader, it transfers "+
+			"leadership first.",
 			"  kiosc manager-set demote m4", (*connection).DemoteManager))
 	return cmd
 }

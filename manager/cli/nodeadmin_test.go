@@ -49,9 +49,9 @@ Memory          16.0 GiB (1.0 GiB reserved)
 Network mode    -
 Labels          -
 Managers        m1, m2
-Apps by         -
+App traffic     -
 Containers      1 active of 2 placed
-Visitors until  `+local(by)+`
+Drain deadline  `+local(by)+`
 
 CONTAINER  PROJECT  TITLE  STATE    NOTE
 1a         Demo     Shiny  running  No other host has the label gpu.
@@ -87,11 +87,11 @@ func TestDrainWaits(t *testing.T) {
 	f.answer(look, two, one, host("host-2", 0))
 	stdout, stderr := f.ok("node", "drain", "host-2")
 	require.Equal(t, "host-2\n", stdout)
-	until := "; visitors may stay until " + by.Local().Format("2006-01-02 15:04:05 MST") + ":\n"
+	until := "; users can stay until " + by.Local().Format("2006-01-02 15:04:05 MST") + ":\n"
 	const jupyter = "  Jupyter (Demo), running: No other Docker host has the label gpu.\n"
-	require.Equal(t, "2 containers still run on host-2"+until+
-		"  Shiny [2J (Demo), running: moves once nobody visits it\n"+jupyter+
-		"1 container still runs on host-2"+until+jupyter, stderr)
+	require.Equal(t, "2 containers are still running on host-2"+until+
+		"  Shiny [2J (Demo), running: moves when its last user leaves\n"+jupyter+
+		"1 container is still running on host-2"+until+jupyter, stderr)
 	require.Equal(t, []string{"POST /kioscadmin/api/nodes/drain/host-2", look, look, look}, f.names())
 }
 
@@ -101,7 +101,7 @@ func TestDrainSaysNothingTwice(t *testing.T) {
 	busy := host("host-2", 1, client.PlacedContainer{Title: "Shiny", Project: "Demo", State: "moving"})
 	f.answer(look, busy, busy, host("host-2", 0))
 	_, stderr := f.ok("node", "drain", "host-2", "--now")
-	require.Equal(t, "1 container still runs on host-2:\n  Shiny (Demo), moving\n", stderr)
+	require.Equal(t, "1 container is still running on host-2:\n  Shiny (Demo), moving\n", stderr)
 }
 
 func TestDrainDetached(t *testing.T) {
@@ -122,12 +122,12 @@ func TestDrainIsEndedByOthers(t *testing.T) {
 	stdout, stderr, code := f.run("node", "drain", "host-2")
 	require.Equal(t, 1, code)
 	require.Empty(t, stdout)
-	require.Equal(t, "kiosc: somebody else has ended the drain\n", stderr)
+	require.Equal(t, "kiosc: the drain was canceled by another administrator\n", stderr)
 
 	f.serve(look, refuse(http.StatusNotFound, "There is no node host-2."))
 	_, stderr, code = f.run("node", "drain", "host-2")
 	require.Equal(t, 1, code)
-	require.Equal(t, "kiosc: the drain has begun but can't be followed: There is no node host-2.\n", stderr)
+	require.Equal(t, "kiosc: the drain has started, but its progress is unavailable: There is no node host-2.\n", stderr)
 }
 
 // Ctrl-C comes once while the command sleeps, once while it waits for an answer.
@@ -149,7 +149,7 @@ func TestDrainInterrupted(t *testing.T) {
 			stdout, stderr, code := f.run("node", "drain", "host-2")
 			require.Equal(t, 1, code)
 			require.Empty(t, stdout)
-			require.True(t, strings.HasSuffix(stderr, "kiosc: no longer waiting; the drain goes on\n"), stderr)
+			require.True(t, strings.HasSuffix(stderr, "kiosc: stopped waiting; the drain continues\n"), stderr)
 			require.Equal(t, []string{"POST /kioscadmin/api/nodes/drain/host-2", look}, slices.Compact(f.names()))
 		})
 	}
@@ -181,6 +181,6 @@ func TestHowANodesAppsAreReached(t *testing.T) {
 	} {
 		f.answer("GET /kioscadmin/api/nodes/retrieve/host-2", node)
 		stdout, _ := f.ok("node", "inspect", "host-2")
-		require.Contains(t, stdout, "Apps by       "+says+"\n")
+		require.Contains(t, stdout, "App traffic   "+says+"\n")
 	}
 }

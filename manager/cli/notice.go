@@ -11,18 +11,18 @@ import (
 )
 
 func newNotice() *cobra.Command {
-	cmd := &cobra.Command{Use: "notice", Short: "Read your notices, and see whether they arrive"}
+	cmd := &cobra.Command{Use: "notice", Short: "Read and test notifications"}
 	cmd.AddCommand(
 		overREST(&cobra.Command{
-			Use: "ls", Short: "List your notices, the newest first",
-			Long: "Lists what has happened to your apps, and for administrators to the site. It needs KIOSC_TOKEN:\n" +
-				"operators on a manager's machine are no users and have none.",
+			Use: "ls", Short: "List your notifications, newest first",
+			Long: "Lists notifications about your apps and, for administrators, about the site. It requires \"kiosc " +
+				"login\" or KIOSC_TOKEN, because the admin socket has no user.",
 			Args: cobra.NoArgs,
 		}, func(cmd *cobra.Command, c *connection, _ []string) error {
 			return output(cmd, c, showNotices)(c.Notifications(cmd.Context()))
 		}),
 		overREST(&cobra.Command{
-			Use: "read", Short: "Mark all your notices as read", Args: cobra.NoArgs,
+			Use: "read", Short: "Mark all your notifications as read", Args: cobra.NoArgs,
 		}, func(cmd *cobra.Command, c *connection, _ []string) error {
 			all, err := c.Notifications(cmd.Context())
 			if err != nil {
@@ -36,7 +36,7 @@ func newNotice() *cobra.Command {
 			return err
 		}),
 		overREST(&cobra.Command{
-			Use: "test", Short: "Send a test notice to yourself and to the webhook", Args: cobra.NoArgs,
+			Use: "test", Short: "Send a test notification to yourself and the webhook", Args: cobra.NoArgs,
 		}, func(cmd *cobra.Command, c *connection, _ []string) error {
 			return c.SendTestNotification(cmd.Context())
 		}),

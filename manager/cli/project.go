@@ -99,14 +99,14 @@ type projectFields struct {
 	archive                                      bool
 }
 
-const projectFieldsHelp = "--public-access is a role that everybody who can log in has there: guest, viewer or none."
+const projectFieldsHelp = "--public-access gives every logged-in user a role in the project."
 
 func (f *projectFields) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.category, "in", "", "category that the project is in; empty for the top")
-	flags.StringVar(&f.description, "description", "", "a sentence about the project")
-	flags.StringVar(&f.readme, "readme", "", "text of the project's page, in Markdown")
-	flags.StringVar(&f.access, "public-access", "none", "role of everybody who can log in")
+	flags.StringVar(&f.category, "in", "", "parent category; empty for the top level")
+	flags.StringVar(&f.description, "description", "", "short description")
+	flags.StringVar(&f.readme, "readme", "", "readme for the project's page, in Markdown")
+	flags.StringVar(&f.access, "public-access", "none", "role of all logged-in users: guest, viewer or none")
 }
 
 // body has the fields of those flags that were given.
@@ -144,9 +144,10 @@ func newProjectCreate() *cobra.Command {
 	var owner string
 	cmd := overREST(&cobra.Command{
 		Use: "create TITLE", Short: "Create a project or category",
-		Long:    "Creates a project, or with --category a category, and shows it. " + projectFieldsHelp,
-		Example: "  kiosc project create Lab --category --owner ana\n  kiosc project create Mice --in Lab --owner ana",
-		Args:    cobra.ExactArgs(1),
+		Long: "Creates a project, or a category with --category. " + projectFieldsHelp,
+		Example: "  kiosc project create Lab --category --owner admin\n" +
+			"  kiosc project create Mice --in Lab --owner admin",
+		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		in, err := fields.body(cmd, c)
 		if err != nil {
@@ -164,16 +165,16 @@ func newProjectCreate() *cobra.Command {
 	})
 	fields.add(cmd)
 	cmd.Flags().BoolVar(&category, "category", false,
-		"create a category, which has projects and other categories in it")
-	cmd.Flags().StringVar(&owner, "owner", "", "owner; defaults to the logged-in user, and is required without a login")
+		"create a category, which contains projects and other categories")
+	cmd.Flags().StringVar(&owner, "owner", "", "user who owns it (default you; required over the admin socket)")
 	return cmd
 }
 
 func newProjectUpdate() *cobra.Command {
 	var fields projectFields
 	cmd := overREST(&cobra.Command{
-		Use: "update PROJECT", Short: "Change, move or archive a project or category",
-		Long:    "Changes what flags are given for, and shows the project. " + projectFieldsHelp,
+		Use: "update PROJECT", Short: "Edit, move or archive a project or category",
+		Long:    "Changes the specified fields of a project or category. " + projectFieldsHelp,
 		Example: "  kiosc project update Mice --title \"Old mice\" --archive\n  kiosc project update Mice --in Lab",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -189,7 +190,7 @@ func newProjectUpdate() *cobra.Command {
 	})
 	fields.add(cmd)
 	cmd.Flags().StringVar(&fields.title, "title", "", "new title")
-	cmd.Flags().BoolVar(&fields.archive, "archive", false, "archive the project; --archive=false ends that")
+	cmd.Flags().BoolVar(&fields.archive, "archive", false, "archive the project; use --archive=false to unarchive it")
 	cmd.MarkFlagsOneRequired("title", "in", "description", "readme", "public-access", "archive")
 	return cmd
 }
@@ -198,12 +199,12 @@ func newProjectRemove() *cobra.Command {
 	var force bool
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "rm PROJECT", Short: "Delete a project with its content, or an empty category",
-		Long: "Deletes a project with its members, templates and timeline, or an empty category. This can't be\n" +
-			"undone. A project that has containers or small files is deleted with --force only. It is gone\n" +
-			"once the Docker hosts have removed its containers; with --wait the command waits for that.\n" +
-			"The volumes that its containers name are deleted, too. Personal and unused volumes stay on their\n" +
-			"Docker hosts until their users or an administrator delete them.",
+		Use: "rm PROJECT", Short: "Delete a project or an empty category",
+		Long: "Permanently deletes a project with its members, templates and timeline, or an empty category. If the " +
+			"project has containers or small files, --force is required. Deletion finishes when the Docker hosts " +
+			"have removed its containers; use --wait to wait for that.\n\n" +
+			"The volumes that its containers use are also deleted. Personal and unused volumes stay on their Docker " +
+			"hosts until their owners or an administrator delete them.",
 		Example: "  kiosc project rm \"Lab / Old mice\" --force --wait",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -221,7 +222,7 @@ func newProjectRemove() *cobra.Command {
 		defer cancel()
 		return c.awaitProjectGone(ctx, p.UUID)
 	})
-	cmd.Flags().BoolVar(&force, "force", false, "delete its containers and small files, too")
+	cmd.Flags().BoolVar(&force, "force", false, "also delete its containers and small files")
 	wait.add(cmd)
 	return cmd
 }
@@ -239,6 +240,6 @@ func (c *connection) isEmpty(ctx context.Context, p project) error {
 	if containers.Count+len(files) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s isn't empty (containers: %d, small files: %d); --force deletes all of it, including the "+
-		"containers' volumes except personal ones", p.FullTitle, containers.Count, len(files))
+	return fmt.Errorf("%s isn't empty (containers: %d, small files: %d); use --force to delete everything, including "+
+		"the containers' volumes except personal ones", p.FullTitle, containers.Count, len(files))
 }

@@ -28,10 +28,10 @@ func TestProjectNames(t *testing.T) {
 		require.Contains(t, s.ok("project", "show", name), twin, name)
 	}
 	stderr := s.refused(1, "project", "show", "Mice")
-	require.Contains(t, stderr, `kiosc: "Mice" names more than one project`)
+	require.Contains(t, stderr, `kiosc: "Mice" matches more than one project`)
 	require.Contains(t, stderr, "\n  "+twin+"  Lab / Mice")
 	require.Contains(t, stderr, "\n  "+s.Project+"  Mice")
-	require.Contains(t, s.refused(1, "project", "show", "Rats"), `there is no project "Rats" that you may see`)
+	require.Contains(t, s.refused(1, "project", "show", "Rats"), `project "Rats" not found`)
 	require.Contains(t, s.ok("project", "show", twin, "--json"), `"full_title": "Lab / Mice"`)
 	s.as("outsider")
 	require.Equal(t, "[]\n", s.ok("project", "ls", "--json"))
@@ -58,7 +58,7 @@ func TestProjectsAreChanged(t *testing.T) {
 
 	s.Container("App")
 	require.Contains(t, s.refused(1, "project", "rm", "Mice"), "Mice isn't empty (containers: 1, small files: 0); "+
-		"--force deletes all of it")
+		"use --force to delete everything")
 	require.Empty(t, s.ok("project", "rm", "Old rats"))
 	s.ok("project", "rm", "Mice", "--force", "--wait")
 	require.NotContains(t, s.ok("project", "ls"), "Mice")

@@ -18,7 +18,7 @@ import (
 )
 
 func newQuota() *cobra.Command {
-	cmd := &cobra.Command{Use: "quota", Short: "Manage quotas of projects and of the site"}
+	cmd := &cobra.Command{Use: "quota", Short: "Manage project and site quotas"}
 	cmd.AddCommand(newQuotaList(), newQuotaSet())
 	return cmd
 }
@@ -28,11 +28,10 @@ const quotaHead = "PROJECT | UUID | RUNNING | CPUS | MEMORY | SMALL FILES | IMAG
 func newQuotaList() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "ls", Short: "List the quotas with what is used of them",
-		Long: "Lists the quotas of the whole site and of each project, with what is used of them: containers\n" +
-			"that run or start, their CPU and memory limits, small files and pushed images. With --json sizes\n" +
-			"are bytes.\n\n" + reachHelp,
-		Example: "  kiosc quota ls --data-dir /var/lib/kiosc",
+		Use: "ls", Short: "List quotas and their usage",
+		Long: "Lists the quotas and usage of the site and each project: running or starting containers, their CPU " +
+			"and memory limits, small files and pushed images. With --json, sizes are in bytes.",
+		Example: "  kiosc quota ls",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return output(cmd, &admin, showQuotas)(admin.Quotas(cmd.Context()))
@@ -85,12 +84,12 @@ func newQuotaSet() *cobra.Command {
 	var admin connection
 	var in spec.QuotaText
 	cmd := &cobra.Command{
-		Use: "set PROJECT|site", Short: "Set the quota of a project or of the whole site",
-		Long: "Sets quotas of a project, given by its title or UUID, or of the whole site. What isn't given\n" +
-			"stays as it is; \"none\" ends a quota. Containers count from the wish to start one until it is\n" +
-			"stopped; CPUs and memory count their limits, or where there is none their reservations.\n" +
-			"Running containers continue, even beyond a quota.\n\n" +
-			"Size limits apply to each volume and each writable layer. A project's replace the site's.\n\n" + reachHelp,
+		Use: "set PROJECT|site", Short: "Set the quotas of a project or the site",
+		Long: "Changes the specified quotas of a project or the whole site. Use \"none\" to remove a quota. " +
+			"Containers that are already running are not stopped.\n\n" +
+			"A container counts from its start request until it has stopped. CPU and memory quotas count its limits, " +
+			"or its reservations if it has no limits. Size limits apply to each volume and each writable layer, and " +
+			"a project's override the site's.",
 		Example: "  kiosc quota set Mice --running 10 --memory 32g\n  kiosc quota set site --cpus 64 --files 500m\n  " +
 			"kiosc quota set Mice --running none\n  kiosc quota set site --volume-default 10g --volume-max 100g",
 		Args: cobra.ExactArgs(1),
@@ -114,11 +113,11 @@ func newQuotaSet() *cobra.Command {
 	}
 	admin.add(cmd)
 	addJSON(cmd, &admin.asJSON)
-	cmd.Flags().StringVar(&in.Running, "running", "", "containers that may run at a time, or none")
-	cmd.Flags().StringVar(&in.CPUs, "cpus", "", "CPUs that they may use, such as 2.5, or none")
-	cmd.Flags().StringVar(&in.Memory, "memory", "", "memory that they may use, such as 8g, or none")
-	cmd.Flags().StringVar(&in.Files, "files", "", "bytes of small files, such as 100m, or none")
-	cmd.Flags().StringVar(&in.Images, "images", "", "bytes of pushed images, such as 20g, or none")
+	cmd.Flags().StringVar(&in.Running, "running", "", "maximum number of running containers, or none")
+	cmd.Flags().StringVar(&in.CPUs, "cpus", "", "maximum total CPUs, such as 2.5, or none")
+	cmd.Flags().StringVar(&in.Memory, "memory", "", "maximum total memory, such as 8g, or none")
+	cmd.Flags().StringVar(&in.Files, "files", "", "maximum total size of small files, such as 100m, or none")
+	cmd.Flags().StringVar(&in.Images, "images", "", "maximum total size of pushed images, such as 20g, or none")
 	cmd.Flags().StringVar(&in.VolumeDefault, "volume-default", "", "default size limit of a volume, or none")
 	cmd.Flags().StringVar(&in.VolumeMax, "volume-max", "", "maximum size limit of a volume, or none")
 	cmd.Flags().StringVar(&in.LayerDefault, "layer-default", "", "default size limit of a writable layer, or none")

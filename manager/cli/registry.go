@@ -10,23 +10,23 @@ import (
 )
 
 func newRegistry() *cobra.Command {
-	cmd := &cobra.Command{Use: "registry", Short: "Manage registry logins of projects"}
+	cmd := &cobra.Command{Use: "registry", Short: "Manage credentials for private registries"}
 	list := registryCommand(&cobra.Command{
 		Use:   "ls PROJECT",
-		Short: "List the registry logins of a project",
+		Short: "List a project's registry credentials",
 		Args:  cobra.ExactArgs(1),
 	}, nil)
 	remove := registryCommand(&cobra.Command{
-		Use: "rm PROJECT HOST", Short: "Remove a registry login from a project",
+		Use: "rm PROJECT HOST", Short: "Remove registry credentials from a project",
 		Example: "  kiosc registry rm Mice registry.example.org",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
 		return c.DeleteRegistry(cmd.Context(), id, args[0])
 	})
 	set := registryCommand(&cobra.Command{
-		Use: "set PROJECT HOST USER", Short: "Add a registry login to a project",
-		Long: "Gives a project a login for a registry, in place of the one that it has. The password is the\n" +
-			"first line of standard input; it is stored encrypted and never shown again.",
+		Use: "set PROJECT HOST USER", Short: "Add or replace a project's registry credentials",
+		Long: "Saves a project's credentials for a private registry, replacing any existing ones. The password is " +
+			"read from the first line of standard input. It is stored encrypted and never shown again.",
 		Example: "  kiosc registry set Mice registry.example.org robot < password-file",
 		Args:    cobra.ExactArgs(3),
 	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {

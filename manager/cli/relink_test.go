@@ -12,7 +12,7 @@ func TestRelink(t *testing.T) {
 	f := newFake(t)
 	f.answer("POST /kioscadmin/api/users/relink", client.RelinkResult{Users: 3})
 	_, stderr := f.ok("user", "relink", "ana")
-	require.Contains(t, stderr, "Forgotten for 3 users.")
+	require.Contains(t, stderr, "Users unlinked: 3.")
 	f.ok("user", "relink", "--all")
 	var bodies []string
 	for _, a := range f.requests() {

@@ -46,19 +46,19 @@ func reloadLevel(v *settings.Values, level *slog.LevelVar, logger *slog.Logger) 
 		err = next.UnmarshalText([]byte(strings.TrimSpace(string(text))))
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		logger.Error("the new level of the log can't be read", "error", err)
+		logger.Error("cannot read the new log level", "error", err)
 		return
 	}
-	logger.Info("the log has another level from now on", "level", next)
+	logger.Info("log level changed", "level", next)
 	level.Set(next)
 }
 
 func newConfigReload() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "reload", Short: "Reload the settings of a running node",
-		Long: "Has a running manager or agent log at the level of --log-level or KIOSC_LOG_LEVEL, and a manager\n" +
-			"read the files of its TLS certificate at once. All other settings count from the next start. The\n" +
-			"systemd units run this at \"systemctl reload\", with the settings as they are in the file then.",
+		Long: "Applies --log-level or KIOSC_LOG_LEVEL to a running manager or agent. A manager also reloads its TLS " +
+			"certificate. All other settings need a restart. With the systemd units, \"systemctl reload\" runs this " +
+			"command with the current environment file.",
 	}
 	cmd.AddCommand(newNodeReload("manager", settings.Manager), newNodeReload("agent", settings.Agent))
 	return cmd
@@ -78,12 +78,12 @@ func newNodeReload(use string, of settings.Program) *cobra.Command {
 		RunE: func(*cobra.Command, []string) error {
 			if pid == 0 {
 				if _, err := fmt.Sscan(os.Getenv(mainPID), &pid); err != nil {
-					return settings.Mistakes{"give the id of the node's process with --pid"}
+					return settings.Mistakes{"--pid is required. Specify the node's process ID"}
 				}
 			}
 			file := filepath.Join(v.DataDir, levelFile)
 			if err := os.WriteFile(file, []byte(v.LogLevel.String()), 0o600); err != nil {
-				return fmt.Errorf("leaving the level of the log for the node: %w", err)
+				return fmt.Errorf("writing the log level for the node: %w", err)
 			}
 			if err := syscall.Kill(pid, syscall.SIGHUP); err != nil {
 				return fmt.Errorf("sending SIGHUP to the node, process %d: %w", pid, err)
@@ -92,6 +92,6 @@ func newNodeReload(use string, of settings.Program) *cobra.Command {
 		},
 	}
 	uses(cmd, v, "KIOSC_DATA_DIR", "KIOSC_LOG_LEVEL")
-	cmd.Flags().IntVar(&pid, "pid", 0, "process id of the node; "+mainPID+" by default, which systemd sets")
+	cmd.Flags().IntVar(&pid, "pid", 0, "process ID of the node (default $"+mainPID+", which systemd sets)")
 	return cmd
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func newSync() *cobra.Command {
-	cmd := &cobra.Command{Use: "sync", Short: "Sync with the upstream site"}
+	cmd := &cobra.Command{Use: "sync", Short: "Sync projects from an upstream site"}
 	cmd.AddCommand(newSyncRun(), newSyncStatus(), newSyncSet(), newSyncRelease())
 	return cmd
 }
@@ -21,8 +21,8 @@ func newSyncRun() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use: "run", Short: "Sync with the upstream site now",
-		Long: "Has the leader take over now what the upstream site has, and waits for the end for some 20\n" +
-			"seconds; a sync that takes longer goes on. The exit code is 1 where it has failed.\n\n" + reachHelp,
+		Long: "Syncs from the upstream site now and waits about 20 seconds for the result. A longer sync continues " +
+			"in the background. It exits with 1 if the sync fails.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t, err := admin.SyncUpstream(cmd.Context())
@@ -40,9 +40,9 @@ func newSyncRun() *cobra.Command {
 func newSyncStatus() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show the status of the sync",
-		Long: "Shows which site projects are taken over from, how many there are, and what could not be taken\n" +
-			"over.\n\n" + reachHelp,
+		Use: "status", Short: "Show sync status",
+		Long: "Shows the upstream site, the number of synced projects and users, and the records that were " +
+			"skipped.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return output(cmd, &admin, func(w io.Writer, v client.Upstream) error {
@@ -57,15 +57,15 @@ func newSyncStatus() *cobra.Command {
 
 func syncRows(v client.Upstream) [][]string {
 	if !v.Target {
-		return [][]string{{"Site mode", "SOURCE: this site takes nothing over"}}
+		return [][]string{{"Site mode", "SOURCE (no upstream site)"}}
 	}
-	by := "only when asked to"
+	by := "manually"
 	if v.Enabled {
 		by = "every " + v.Interval.String()
 	}
 	rows := [][]string{{"Site mode", "TARGET"}, {"Upstream site", orDash(strings.TrimSpace(v.Name + " " + v.URL))},
 		{"Syncs", by},
-		{"Taken over", fmt.Sprintf("projects: %d, categories: %d, users: %d", v.Projects, v.Categories, v.Users)}}
+		{"Synced", fmt.Sprintf("projects: %d, categories: %d, users: %d", v.Projects, v.Categories, v.Users)}}
 	if v.Task != nil && v.Task.Last != nil {
 		rows = append(rows, []string{"Last sync", ago(&v.Task.Last.At, time.Now()) + ": " +
 			v.Task.Last.Summary + v.Task.Last.Error})
@@ -88,10 +88,10 @@ func syncRows(v client.Upstream) [][]string {
 func newSyncSet() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "set NAME URL", Short: "Set the upstream site, with its secret from standard input",
-		Long: "Sets which site projects are taken over from, as the admin page does. The secret that the\n" +
-			"upstream site has for this one is read from standard input, and stored encrypted.\n\n" + reachHelp,
-		Example: "  kiosc sync set \"SODAR of the institute\" https://sodar.example.org < secret-file",
+		Use: "set NAME URL", Short: "Configure the upstream site",
+		Long: "Sets the site to sync projects from. The secret that the upstream site issued for this site is read " +
+			"from standard input and stored encrypted.",
+		Example: "  kiosc sync set SODAR https://sodar.example.org < secret-file",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			line, err := readSecretLine(cmd)
@@ -111,14 +111,14 @@ func newSyncRelease() *cobra.Command {
 	var admin connection
 	var in client.ReleaseInput
 	cmd := &cobra.Command{
-		Use: "release [PROJECT...]", Short: "Release synced projects, to change them here",
-		Long: "Makes projects and categories, named by UUID or by their titles such as \"Lab / Mice\", be\n" +
-			"changed and deleted here from now on. What the upstream site still gives to this one is taken\n" +
-			"over again by the next sync.\n\n" + reachHelp,
+		Use: "release [PROJECT...]", Short: "Convert synced projects to local ones",
+		Long: "Lets you edit and delete synced projects and categories on this site. Specify them by UUID or by " +
+			"path, such as \"Lab / Mice\". If the upstream site still shares them, the next sync takes control of " +
+			"them again.",
 		Example: "  kiosc sync release \"Lab / Old mice\"\n  kiosc sync release --all",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if in.Projects = args; in.All == (len(args) > 0) {
-				return wrongUsage("name projects, or give --all")
+				return wrongUsage("specify projects or --all")
 			}
 			out, err := admin.ReleaseUpstream(cmd.Context(), in)
 			if err != nil {
@@ -130,12 +130,12 @@ func newSyncRelease() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().BoolVar(&in.All, "all", false, "all projects, categories and users that were taken over")
+	cmd.Flags().BoolVar(&in.All, "all", false, "release all synced projects, categories and users")
 	return cmd
 }
 
 func newRemoteSite() *cobra.Command {
-	cmd := &cobra.Command{Use: "remote-site", Short: "Manage target sites, which sync projects from this one"}
+	cmd := &cobra.Command{Use: "remote-site", Short: "Manage target sites that sync projects from this site"}
 	cmd.AddCommand(newRemoteSiteAdd(), newRemoteSiteLs(), newRemoteSiteRm(), newRemoteSiteGive(),
 		newRemoteSiteProjects())
 	return cmd
@@ -146,10 +146,9 @@ func newRemoteSiteAdd() *cobra.Command {
 	var in client.RemoteSiteInput
 	cmd := &cobra.Command{
 		Use: "add NAME URL", Short: "Add a target site and print its secret",
-		Long: "Adds a site that may ask this one for projects, and prints its secret alone on standard output;\n" +
-			"it can't be printed again. The site is given no project until \"kiosc remote-site give\" says\n" +
-			"so.\n\n" + reachHelp,
-		Example: "  kiosc remote-site add \"Kiosc of the clinic\" https://kiosc.clinic.example.org",
+		Long: "Adds a target site and prints its secret to standard output. The secret can't be shown again. Use " +
+			"\"kiosc remote-site give\" to grant the site access to projects.",
+		Example: "  kiosc remote-site add clinic https://kiosc.clinic.example.org",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in.Name, in.URL = args[0], args[1]
@@ -162,8 +161,8 @@ func newRemoteSiteAdd() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().StringVar(&in.Description, "description", "", "what the site is")
-	cmd.Flags().BoolVar(&in.All, "all", false, "give the site all projects with their members, those of later, too")
+	cmd.Flags().StringVar(&in.Description, "description", "", "description of the site")
+	cmd.Flags().BoolVar(&in.All, "all", false, "share all current and future projects, including their members")
 	return cmd
 }
 
@@ -171,8 +170,8 @@ func newRemoteSiteLs() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use:   "ls",
-		Short: "List the target sites",
-		Long:  "Lists the sites that may ask this one for projects.\n\n" + reachHelp,
+		Short: "List target sites",
+		Long:  "Lists the sites that can sync projects from this site.",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return output(cmd, &admin, func(w io.Writer, sites []client.RemoteSite) error {
@@ -195,7 +194,7 @@ func newRemoteSiteProjects() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "projects SITE",
 		Short: "List a target site's access to projects",
-		Long:  "Lists all projects, and how much of each a target site is given.\n\n" + reachHelp,
+		Long:  "Lists all projects with a target site's access level for each.",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return output(cmd, &admin, func(w io.Writer, out client.RemoteSiteDetail) error {
@@ -215,8 +214,8 @@ func newRemoteSiteProjects() *cobra.Command {
 func newRemoteSiteRm() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{Use: "rm SITE", Short: "Remove a target site and revoke its secret",
-		Long: "Removes a target site. What it has taken over stays there; to have it take roles away first,\n" +
-			"give it the projects with --level revoked and wait for its next sync.\n\n" + reachHelp,
+		Long: "Removes a target site. The data that it has synced stays there. To remove its synced roles first, run " +
+			"\"kiosc remote-site give\" with --level revoked, and wait for its next sync.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return admin.DeleteRemoteSite(cmd.Context(), args[0])
@@ -234,10 +233,10 @@ func newRemoteSiteGive() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "give SITE [PROJECT...]", Short: "Set a target site's access to projects",
-		Long: "Says how much of some projects, named by UUID or by their titles such as \"Lab / Mice\", a\n" +
-			"target site is given: read-roles, the project with its members; revoked, by which the site takes\n" +
-			"the roles away that it has from here but for owners and delegates; or none. Categories are given\n" +
-			"along with the projects in them.\n\n" + reachHelp,
+		Long: "Sets a target site's access level for projects, specified by UUID or by path, such as \"Lab / Mice\". " +
+			"Parent categories are included automatically.\n\n  read-roles  Sync the project and its members\n" +
+			"  revoked     Remove the synced roles, except owners and delegates\n" +
+			"  none        Don't sync the project",
 		Example: "  kiosc remote-site give clinic \"Lab / Mice\" \"Lab / Rats\"\n  kiosc remote-site give clinic " +
 			"--all\n" +
 			"  kiosc remote-site give clinic \"Lab / Rats\" --level revoked",
@@ -245,25 +244,25 @@ func newRemoteSiteGive() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, known := levels[level]
 			if !known {
-				return wrongUsage(fmt.Sprintf("--level is %q; give read-roles, revoked or none", level))
+				return wrongUsage(fmt.Sprintf("invalid --level %q; use read-roles, revoked or none", level))
 			}
 			in := client.RemoteAccessInput{Projects: args[1:], Level: at}
 			if cmd.Flags().Changed("all") {
 				in.All = &all
 			} else if len(in.Projects) == 0 {
-				return wrongUsage("name projects, or give --all")
+				return wrongUsage("specify projects or --all")
 			}
 			out, err := admin.SetRemoteAccess(cmd.Context(), args[0], in)
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "projects that %s is given: %d\n", plain(out.Name), out.Given)
+			fmt.Fprintf(cmd.OutOrStdout(), "projects shared with %s: %d\n", plain(out.Name), out.Given)
 			return nil
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().StringVar(&level, "level", "read-roles", "read-roles, revoked or none")
-	cmd.Flags().BoolVar(&all, "all", false, "give all projects that have no level of their own, those of later, too; "+
-		"--all=false ends that")
+	cmd.Flags().StringVar(&level, "level", "read-roles", "access level: read-roles, revoked or none")
+	cmd.Flags().BoolVar(&all, "all", false, "share all current and future projects that have no level set; use "+
+		"--all=false to stop")
 	return cmd
 }

@@ -39,7 +39,7 @@ func TestSyncingWithTheUpstreamSite(t *testing.T) {
 	stdout, _ = f.ok("sync", "status")
 	require.Equal(t, "Site mode      TARGET\nUpstream site  SODAR https://sodar.example.org\nSyncs          every "+
 		"5m0s\n"+
-		"Taken over     projects: 2, categories: 0, users: 0\nSkipped        user ana [1m: No.\n               and 2 "+
+		"Synced         projects: 2, categories: 0, users: 0\nSkipped        user ana [1m: No.\n               and 2 "+
 		"more\n", stdout)
 
 	f.answer("POST /kioscadmin/api/upstream/release", client.UpstreamTally{Projects: client.UpstreamCounts{Changed: 2}})
@@ -48,7 +48,7 @@ func TestSyncingWithTheUpstreamSite(t *testing.T) {
 	for _, args := range [][]string{{"sync", "release"}, {"sync", "release", "--all", "Lab"}} {
 		_, stderr, code := f.run(args...)
 		require.Equal(t, 2, code)
-		require.Contains(t, stderr, "name projects, or give --all")
+		require.Contains(t, stderr, "specify projects or --all")
 	}
 }
 
@@ -82,8 +82,8 @@ func TestTargetSites(t *testing.T) {
 	f.ok("remote-site", "give", "clinic", "--all=false")
 	asked = f.requests()
 	require.JSONEq(t, `{"projects":[],"level":"READ_ROLES","all":false}`, asked[len(asked)-1].body)
-	for want, args := range map[string][]string{"give read-roles, revoked or none": {"clinic", "p", "--level", "king"},
-		"name projects": {"clinic"}} {
+	for want, args := range map[string][]string{"use read-roles, revoked or none": {"clinic", "p", "--level", "king"},
+		"specify projects": {"clinic"}} {
 		_, stderr, code := f.run(append([]string{"remote-site", "give"}, args...)...)
 		require.Equal(t, 2, code)
 		require.Contains(t, stderr, want)

@@ -14,35 +14,29 @@ import (
 	"kiosc/manager/client"
 )
 
-const rotateHelp = "The command tells how far it is; Ctrl-C ends only the waiting. Given again while a rotation is\n" +
-	"under way, it follows that one.\n" +
-	"\"kiosc cluster status\" shows it, too.\n\n" +
-	"A rotation waits for nodes that are away. Go on without them by --leave-behind, or remove them\n" +
-	"with \"kiosc node rm\".\n"
+const rotateHelp = "The command reports progress, which \"kiosc cluster status\" also shows. Ctrl-C stops waiting, " +
+	"but the rotation continues; run the command again to follow it.\n\n" +
+	"A rotation waits for unreachable nodes. Skip them with --leave-behind, or remove them with \"kiosc node rm\".\n"
 
 func newClusterRotateCA() *cobra.Command {
 	return rotateCommand("ca", &cobra.Command{
-		Use: "rotate-ca", Short: "Replace the cluster's certificate authority",
-		Long: "Replaces the certificate authority (CA) whose certificates the nodes of the cluster show each\n" +
-			"other. Managers and agents follow by themselves, and no connection is refused: for a time both\n" +
-			"count. At the end the old one counts nowhere. Print join tokens anew afterwards; those from\n" +
-			"before are no longer taken.\n\n" + rotateHelp +
-			"A Docker host that was left behind is started with --join and --token once more and keeps its " +
-			"containers; a manager is\n" +
-			"removed, its data directory emptied, and joined anew.\n\n" + reachHelp,
-		Example: "  kiosc cluster rotate-ca --data-dir /var/lib/kiosc\n  kiosc cluster rotate-ca --leave-behind host-3",
+		Use: "rotate-ca", Short: "Rotate the cluster's certificate authority",
+		Long: "Replaces the certificate authority (CA) that nodes use to authenticate each other. Nodes switch " +
+			"automatically and without downtime, because both CAs are trusted until the rotation finishes. Existing " +
+			"join tokens become invalid.\n\n" + rotateHelp +
+			"Restart a skipped Docker host with --join and --token; it keeps its containers. Remove a skipped " +
+			"manager, empty its data directory, and join it again.",
+		Example: "  kiosc cluster rotate-ca\n  kiosc cluster rotate-ca --leave-behind host-3",
 	})
 }
 
 func newClusterRotateKey() *cobra.Command {
 	return rotateCommand("key", &cobra.Command{
-		Use: "rotate-key", Short: "Replace the cluster key, which seals all secrets",
-		Long: "Replaces the cluster key, which lies in each manager's data directory, and seals everything anew\n" +
-			"that it has sealed. At the end no manager has the old one any more. Backups from before open\n" +
-			"with their own passphrases.\n\n" + rotateHelp +
-			"A manager that was left behind gets the key from the others when it is back.\n\n" + reachHelp,
-		Example: "  kiosc cluster rotate-key --data-dir /var/lib/kiosc\n  kiosc cluster rotate-key --overlap 1h " +
-			"--detach",
+		Use: "rotate-key", Short: "Rotate the key that encrypts secrets",
+		Long: "Replaces the cluster key, re-encrypts all secrets, and deletes the old key from each manager's data " +
+			"directory. You can still restore earlier backups with their passphrases.\n\n" + rotateHelp +
+			"A skipped manager receives the new key when it reconnects.",
+		Example: "  kiosc cluster rotate-key\n  kiosc cluster rotate-key --overlap 1h --detach",
 	})
 }
 
@@ -68,12 +62,11 @@ func rotateCommand(of string, cmd *cobra.Command) *cobra.Command {
 		return nil
 	}
 	admin.add(cmd)
-	cmd.Flags().StringSliceVar(&leave, "leave-behind", nil, "node that the rotation doesn't wait for; may be given "+
-		"several times")
-	cmd.Flags().BoolVar(&detach, "detach", false, "return as soon as the rotation has begun")
+	cmd.Flags().StringSliceVar(&leave, "leave-behind", nil, "don't wait for this node (repeatable)")
+	cmd.Flags().BoolVar(&detach, "detach", false, "start the rotation without waiting for it")
 	if of == "key" {
 		cmd.Flags().Var(duration(&overlap, 30*time.Second), "overlap",
-			"how long both keys count at least, so that what people have begun comes to its end; at most 24h")
+			"minimum time that both keys are valid, so that operations in progress can finish; at most 24h")
 	}
 	return cmd
 }
@@ -83,9 +76,9 @@ var rotated = map[string]string{"ca": "certificate authority", "key": "cluster k
 
 // rotationSteps says what each step of a rotation does.
 var rotationSteps = map[string][3]string{
-	"ca": {"all nodes get to know the next one", "all nodes get certificates of the next one",
-		"all nodes forget the old one"},
-	"key": {"all managers get the next one", "everything is sealed anew", "all managers forget the old one"},
+	"ca": {"distributing the new CA", "issuing new node certificates",
+		"removing the old CA"},
+	"key": {"distributing the new key", "re-encrypting secrets", "removing the old key"},
 }
 
 // awaitRotation waits until a rotation is complete, and tells how far it is whenever that changes.
@@ -95,9 +88,9 @@ func awaitRotation(ctx context.Context, admin *connection, id string, progress i
 		s, err := admin.ClusterStatus(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return errors.New("no longer waiting; the rotation goes on")
+			return errors.New("stopped waiting; the rotation continues")
 		case err != nil:
-			return fmt.Errorf("the rotation goes on but can't be followed: %w", err)
+			return fmt.Errorf("the rotation continues, but its progress is unavailable: %w", err)
 		case s.Rotation != nil && (s.Rotation.ID != id || s.Rotation.Done):
 			return nil
 		}
@@ -115,7 +108,7 @@ func rotationText(s client.ClusterStatus) string {
 		return ""
 	}
 	if r.Done {
-		return fmt.Sprintf("%s, complete since %s, begun by %s", rotated[r.Of], clock(r.StepAt), plain(r.StartedBy))
+		return fmt.Sprintf("%s, completed at %s, started by %s", rotated[r.Of], clock(r.StepAt), plain(r.StartedBy))
 	}
 	text := fmt.Sprintf("%s, step %d of 3: %s", rotated[r.Of], r.Step, rotationSteps[r.Of][r.Step-1])
 	var awaited []string
@@ -133,7 +126,7 @@ func rotationText(s client.ClusterStatus) string {
 	case len(awaited) > 0:
 		text += "; waiting for " + strings.Join(awaited, ", ")
 	case !r.Until.IsZero():
-		text += "; both count until " + clock(r.Until)
+		text += "; both are valid until " + clock(r.Until)
 	}
 	return text
 }

@@ -16,17 +16,17 @@ var stuck []error
 func serverCommands() []*cobra.Command {
 	return []*cobra.Command{
 		needsLinux("manager", "Run a manager"),
-		needsLinux("agent", "Run the agent of a Docker host"),
-		needsLinux("dev", "Run a manager and an agent in one process"),
-		needsLinux("config", "Check and reload settings of nodes"),
-		needsLinux("health", "Check a node on this machine"),
-		needsLinux("backup", "Back up the state of the cluster"),
+		needsLinux("agent", "Run an agent on a Docker host"),
+		needsLinux("dev", "Run a single-node site on the local Docker Engine"),
+		needsLinux("config", "Check and reload node settings"),
+		needsLinux("health", "Check the health of a local node"),
+		needsLinux("backup", "Back up the cluster state"),
 		needsLinux("restore", "Restore a cluster from a backup"),
 	}
 }
 
 func newClusterRecover() *cobra.Command {
-	return needsLinux("recover", "Recover the cluster from its last manager")
+	return needsLinux("recover", "Recover a cluster that has lost its quorum")
 }
 
 func newStoreRepositories() *cobra.Command {

@@ -18,7 +18,7 @@ import (
 )
 
 func newSettings() *cobra.Command {
-	cmd := &cobra.Command{Use: "settings", Short: "Manage the settings of the site"}
+	cmd := &cobra.Command{Use: "settings", Short: "Manage site settings"}
 	cmd.AddCommand(newSettingsList(), newSettingsGet(), newSettingsSet(), newSettingsReset())
 	return cmd
 }
@@ -26,10 +26,9 @@ func newSettings() *cobra.Command {
 func newSettingsList() *cobra.Command {
 	var all bool
 	cmd := overREST(&cobra.Command{
-		Use: "ls", Short: "List the settings of the site",
-		Long: "Lists the settings that can be changed while the managers run, with who has changed them. A\n" +
-			"variable or flag of a manager goes before them. With --all those are listed too that only a\n" +
-			"start of the manager can change.",
+		Use: "ls", Short: "List site settings",
+		Long: "Lists the settings that can be changed without a restart, and who changed them. A manager's " +
+			"environment variable or flag overrides them.",
 		Example: "  kiosc settings ls\n  kiosc settings ls --all --json",
 		Args:    cobra.NoArgs,
 	}, func(cmd *cobra.Command, c *connection, _ []string) error {
@@ -46,7 +45,7 @@ func newSettingsList() *cobra.Command {
 		}
 		return printList(cmd.OutOrStdout(), objects)
 	})
-	cmd.Flags().BoolVar(&all, "all", false, "also those that only a start of the manager can change")
+	cmd.Flags().BoolVar(&all, "all", false, "include settings that require a restart")
 	return cmd
 }
 
@@ -85,7 +84,7 @@ func showSettings(w io.Writer, all []setting) error {
 func changedBy(s setting) string {
 	var parts []string
 	for _, manager := range slices.Sorted(maps.Keys(s.Fixed)) {
-		parts = append(parts, "fixed by "+manager+" ("+s.Fixed[manager]+")")
+		parts = append(parts, "overridden on "+manager+" ("+s.Fixed[manager]+")")
 	}
 	switch {
 	case s.SetAt != nil:
@@ -111,7 +110,7 @@ func newSettingsGet() *cobra.Command {
 		}
 		at := slices.IndexFunc(list, func(s setting) bool { return s.Variable == args[0] })
 		if at < 0 {
-			return wrongUsage("there is no setting " + args[0] + "; \"kiosc settings ls --all\" lists them")
+			return wrongUsage("unknown setting " + args[0] + "; see \"kiosc settings ls --all\"")
 		}
 		return show(cmd, c, list[at], list[at].raw, func(w io.Writer, s setting) error {
 			_, err := fmt.Fprintln(w, plain(s.Value))
@@ -122,10 +121,9 @@ func newSettingsGet() *cobra.Command {
 
 func newSettingsSet() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "set VARIABLE=VALUE…", Short: "Change settings of the site",
-		Long: "Changes settings for all managers at once, while they run: all that are given or, if one of them\n" +
-			"can't be used, none. docs/settings.md tells what each means. One that a variable or flag of a\n" +
-			"manager gives can't be changed here.",
+		Use: "set VARIABLE=VALUE…", Short: "Change site settings",
+		Long: "Changes settings on all managers without a restart. If any value is invalid, nothing is changed. You " +
+			"can't change a setting that a manager's environment variable or flag overrides. See docs/settings.md.",
 		Example: "  kiosc settings set KIOSC_SESSION_IDLE=12h KIOSC_SESSION_LIFE=48h",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -133,8 +131,8 @@ func newSettingsSet() *cobra.Command {
 		for _, arg := range args {
 			name, value, _ := notation.Assignment(arg)
 			if name == "" || value == "" {
-				return settings.Mistakes{fmt.Sprintf("%q is no VARIABLE=VALUE; \"kiosc settings reset\" brings a "+
-					"default back", arg)}
+				return settings.Mistakes{fmt.Sprintf("%q must have the format VARIABLE=VALUE; to restore a default, "+
+					"use \"kiosc settings reset\"", arg)}
 			}
 			values[name] = value
 		}
@@ -144,7 +142,7 @@ func newSettingsSet() *cobra.Command {
 
 func newSettingsReset() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "reset VARIABLE…", Short: "Reset settings of the site to their defaults",
+		Use: "reset VARIABLE…", Short: "Reset site settings to their defaults",
 		Example: "  kiosc settings reset KIOSC_SESSION_IDLE",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {

@@ -43,12 +43,12 @@ func TestSettings_CountWhileManagersRun(t *testing.T) {
 		"KIOSC_SESSION_IDLE is 72h, which exceeds the maximum session length of 48h",
 		"a default can be wrong beside what is set")
 	require.Contains(t, refused("set", "KIOSC_LISTEN=:80"), "This is no setting that can be changed here.")
-	require.Contains(t, refused("set", "KIOSC_SESSION_IDLE"), "is no VARIABLE=VALUE")
-	require.Contains(t, refused("get", "KIOSC_LISTN"), "there is no setting KIOSC_LISTN")
+	require.Contains(t, refused("set", "KIOSC_SESSION_IDLE"), "must have the format VARIABLE=VALUE")
+	require.Contains(t, refused("get", "KIOSC_LISTN"), "unknown setting KIOSC_LISTN")
 
 	// Both have KIOSC_NODE_GRACE=5s.
 	require.Eventually(t, func() bool {
-		return strings.Contains(ok("ls"), "fixed by m1 (5s); fixed by m2 (5s)")
+		return strings.Contains(ok("ls"), "overridden on m1 (5s); overridden on m2 (5s)")
 	}, 30*time.Second, 50*time.Millisecond)
 	require.Contains(t, refused("set", "KIOSC_NODE_GRACE=1m"),
 		"A variable or flag of m1 (5s) and m2 (5s) goes before this.")

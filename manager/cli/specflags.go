@@ -92,33 +92,51 @@ func (f *specFlag) json(cmd *cobra.Command) (any, error) {
 	return value, nil
 }
 
+// usage adapts the form's label and help to a flag.
+func (f *specFlag) usage() string {
+	if f.Value.Input == spec.InputPassword {
+		return "Registry password or access token, or - to read it from standard input"
+	}
+	text := strings.TrimSpace(f.Label.String() + ". " + strings.ReplaceAll(f.Help.String(), "`", ""))
+	if f.list() {
+		text = strings.ReplaceAll(text, " per line", " per flag")
+	}
+	var choices []string
+	for _, option := range f.Value.Options {
+		choices = append(choices, option.Value)
+	}
+	if len(choices) > 0 {
+		text += " Values: " + strings.Join(choices, ", ")
+	}
+	return text
+}
+
 // flagName is the field's name in the API as a flag.
 func flagName(f spec.Field) string { return strings.ReplaceAll(f.Name, "_", "-") }
 
 func (f *specFlags) add(cmd *cobra.Command) {
-	for _, field := range spec.Fields {
+	bySection := func(a, b spec.Field) int {
+		return slices.Index(spec.Sections, a.Section) - slices.Index(spec.Sections, b.Section)
+	}
+	for _, field := range slices.SortedStableFunc(slices.Values(spec.Fields), bySection) {
 		one := &specFlag{Field: field}
 		f.fields = append(f.fields, one)
-		help := field.Help.String()
-		if help == "" {
-			help = field.About
-		}
-		if field.Value.Input == spec.InputPassword {
-			help = "Password or access token of the registry user, or - to read it from standard input."
-		}
-		flag := cmd.Flags().VarPF(one, flagName(field), "", strings.ReplaceAll(help, "`", ""))
+		flag := cmd.Flags().VarPF(one, flagName(field), "", one.usage())
 		if field.Value.Input == spec.InputCheck {
 			flag.NoOptDefVal = "true"
 		}
+		groupFlags(cmd, string(field.Section), flag.Name)
+		if field.Name == environmentName {
+			cmd.Flags().StringArrayVarP(&f.variables, "env", "e", nil, "environment variable as KEY=VALUE (repeatable)")
+			groupFlags(cmd, string(field.Section), "env")
+		}
 	}
-	cmd.Flags().StringArrayVarP(&f.variables, "env", "e", nil, "variable of the environment as KEY=VALUE; may be "+
-		"given several times")
-	cmd.Flags().StringVar(&f.file, "from", "", "file with the fields as JSON, as show --json prints them, or - for "+
-		"standard input; flags go before it")
+	cmd.Flags().StringVar(&f.file, "from", "", "read fields from a JSON `file` in the format of \"show --json\", or "+
+		"- for standard input; flags take precedence")
 }
 
-const specFlagsHelp = "Each field of the form on the page has a flag, which takes the same values; docs/manual.md " +
-	"has all of them."
+const specFlagsHelp = "Each field of the web form has a flag that accepts the same values; see " +
+	"docs/container-fields.md."
 
 // apply sets the fields from the file, then those from flags. If neither has an environment, --env adds to current.
 func (f *specFlags) apply(cmd *cobra.Command, in *client.SpecInput, current client.Environment) error {
@@ -148,7 +166,7 @@ func (f *specFlags) apply(cmd *cobra.Command, in *client.SpecInput, current clie
 	}
 	if raw, given := fields[environmentName]; given {
 		if current = nil; json.Unmarshal(raw, &current) != nil {
-			return wrongUsage("--environment is no JSON object")
+			return wrongUsage("--environment must be a JSON object")
 		}
 	}
 	return f.addVariables(in, current)
@@ -159,7 +177,7 @@ func (f *specFlags) update(cmd *cobra.Command, current client.Spec, modified cli
 	in := client.SpecUpdate{DateModified: modified}
 	err := f.apply(cmd, &in.SpecInput, current.Environment)
 	if err == nil && reflect.ValueOf(in.SpecInput).IsZero() {
-		err = wrongUsage("give a flag for each field that changes")
+		err = wrongUsage("nothing to update; specify at least one field flag")
 	}
 	return in, err
 }
@@ -173,7 +191,7 @@ func (f *specFlags) addVariables(in *client.SpecInput, current client.Environmen
 	for _, variable := range f.variables {
 		key, value, ok := notation.Assignment(variable)
 		if !ok {
-			return wrongUsage(fmt.Sprintf("%q is no variable; write KEY=VALUE", variable))
+			return wrongUsage(fmt.Sprintf("invalid variable %q; use KEY=VALUE", variable))
 		}
 		if !human.ValidText(variable) {
 			return invalidText(environmentName)
@@ -234,9 +252,9 @@ func readObject(cmd *cobra.Command, file string) (object map[string]json.RawMess
 	}
 	err = json.Unmarshal([]byte(notation.JSON(string(text))), &object)
 	if other, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return nil, wrongUsage(fmt.Sprintf("--from %s is no JSON object, but a JSON %s", file, other.Value))
+		return nil, wrongUsage(fmt.Sprintf("--from %s must be a JSON object, not a JSON %s", file, other.Value))
 	} else if err != nil {
-		return nil, wrongUsage(fmt.Sprintf("--from %s is no JSON object: %v%s", file, err,
+		return nil, wrongUsage(fmt.Sprintf("--from %s is not a valid JSON object: %v%s", file, err,
 			notation.JSONHint(text, err)))
 	}
 	return object, nil

@@ -14,7 +14,7 @@ import (
 )
 
 func newStore() *cobra.Command {
-	cmd := &cobra.Command{Use: "store", Short: "Manage the store of archived images and volume snapshots"}
+	cmd := &cobra.Command{Use: "store", Short: "Manage the content store (images and snapshots)"}
 	cmd.AddCommand(newStoreStatus(), newStoreVerify(), newStoreMigrate(), newStoreReset(), newStoreRepositories())
 	return cmd
 }
@@ -23,7 +23,7 @@ func newStoreStatus() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the location, usage and health of the content store",
-		Long:    "Checks that all managers share the content store, and shows what is unprotected.\n\n" + reachHelp,
+		Long:    "Checks that all managers share the content store, and shows what is unprotected.",
 		Example: "  kiosc store status",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -51,7 +51,7 @@ func printStore(w io.Writer, s client.StoreStatus) error {
 	line("Image archive", onOff[s.ImageArchive])
 	line("Scheduled snapshots", onOff[s.ScheduledSnapshots])
 	if s.OldestBackup != nil {
-		line("Keeps backups since", clock(*s.OldestBackup))
+		line("Oldest backup", clock(*s.OldestBackup))
 	}
 	for _, job := range s.Jobs {
 		line("Job on "+job.Manager, job.Kind+", "+jobState(job))
@@ -87,7 +87,7 @@ func newStoreVerify() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify", Short: "Check that archived images and snapshots are intact",
 		Long: "Checks that the store has every image and snapshot that the cluster refers to. The exit code is 1\n" +
-			"if any is missing or damaged. The check continues if you interrupt the command.\n\n" + reachHelp,
+			"if any is missing or damaged. The check continues if you interrupt the command.",
 		Example: "  kiosc store verify\n  kiosc store verify --full",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -111,7 +111,7 @@ func newStoreMigrate() *cobra.Command {
 		Long: "Copies the store to a directory on the managers or to s3://bucket/folder, verifies the copy, and\n" +
 			"switches all managers to it. The default destination is the managers' KIOSC_STORE. The old store\n" +
 			"is not deleted. The migration continues if you interrupt the command; if it fails, run the\n" +
-			"command again to resume it.\n\n" + reachHelp,
+			"command again to resume it.",
 		Example: "  kiosc store migrate /srv/kiosc-store\n  kiosc store migrate s3://kiosc/store",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -124,9 +124,9 @@ func newStoreMigrate() *cobra.Command {
 				return err
 			}
 			return followStoreJob(cmd, &admin, job, func(job client.StoreJob) string {
-				return fmt.Sprintf("The content store is now at %s (%d objects verified, %d copied).\nMake sure that "+
-					"KIOSC_STORE names it on all managers, then delete the old store.", plain(job.Destination),
-					job.Objects, job.Copied)
+				return fmt.Sprintf("The content store is now at %s (%d objects verified, %d copied).\n"+
+					"Set KIOSC_STORE to this location on all managers, then delete the old store.",
+					plain(job.Destination), job.Objects, job.Copied)
 			})
 		},
 	}
@@ -176,13 +176,13 @@ func newStoreReset() *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use: "reset", Short: "Replace a lost content store",
-		Long: "Gives up a store that no manager can find, and continues with the location in KIOSC_STORE.\n" +
-			"It deletes nothing.\n\n" + reachHelp,
+		Long: "Abandons a store that no manager can find, and switches to the location in KIOSC_STORE. It deletes " +
+			"nothing.",
 		Example: "  kiosc store reset --yes",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !yes {
-				return wrongUsage("this gives up the images and snapshots in the missing store; confirm with --yes")
+				return wrongUsage("this abandons the images and snapshots in the missing store; confirm with --yes")
 			}
 			return output(cmd, &admin, printStore)(admin.ResetStore(cmd.Context()))
 		},

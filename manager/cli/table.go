@@ -50,7 +50,7 @@ func plain(text string) string {
 func printJSON(w io.Writer, raw json.RawMessage) error {
 	var out bytes.Buffer
 	if err := json.Indent(&out, raw, "", "  "); err != nil {
-		return fmt.Errorf("reading the manager's answer: %w", err)
+		return fmt.Errorf("reading the manager's response: %w", err)
 	}
 	out.WriteByte('\n')
 	_, err := out.WriteTo(w)

@@ -23,10 +23,10 @@ const taskHead = "NAME | SCHEDULE | LAST RUN | TOOK | RESULT | NEXT RUN"
 func newTaskList() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
-		Use: "ls", Short: "List the periodic tasks with their last runs",
-		Long: "Lists the tasks that the leader does now and then, with how their last runs went. Any manager\n" +
-			"can be asked. Schedules are set with --task-schedule of the managers.\n\n" + reachHelp,
-		Example: "  kiosc task ls --data-dir /var/lib/kiosc\n  kiosc task ls --json",
+		Use: "ls", Short: "List periodic tasks and their last results",
+		Long: "Lists the tasks that the leader runs periodically, with the result of each one's last run. To change " +
+			"a schedule, set KIOSC_TASK_SCHEDULE on the managers.",
+		Example: "  kiosc task ls\n  kiosc task ls --json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return output(cmd, &admin, func(w io.Writer, all []client.TaskStatus) error {
@@ -64,9 +64,8 @@ func newTaskRun() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use: "run TASK", Short: "Run a periodic task now",
-		Long: "Has the leader run a task now, and waits for its end for some 20 seconds; a run that takes\n" +
-			"longer goes on. A task that is running already is refused. The exit code is 1 where the run has\n" +
-			"failed.\n\n" + reachHelp,
+		Long: "Runs a task on the leader and waits about 20 seconds for the result. A longer run continues in the " +
+			"background. It exits with 1 if the task fails or is already running.",
 		Example: "  kiosc task run check",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -91,7 +90,8 @@ func showTaskRun(cmd *cobra.Command, admin *connection, t client.TaskStatus) err
 	}
 	switch {
 	case t.Last == nil:
-		fmt.Fprintf(cmd.ErrOrStderr(), "The task %s is still running. \"kiosc task ls\" shows how it went.\n", t.Name)
+		fmt.Fprintf(cmd.ErrOrStderr(), "The task %s is still running. Check its result with \"kiosc task "+
+			"ls\".\n", t.Name)
 	case t.Last.Error != "":
 		return errors.New(t.Last.Error)
 	case !admin.asJSON:

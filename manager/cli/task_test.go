@@ -88,10 +88,9 @@ func TestSweepingContainers(t *testing.T) {
 	require.Equal(t, 1, code)
 	require.Equal(t, "PROJECT  TITLE  UUID  STATE   RESULT\nMice     App    c-1   exited  removed\nMice     Other  "+
 		"c-2   exited  NOT REMOVED: Too many.\n", stdout)
-	require.Equal(t, "kiosc: 1 of 2 containers were refused or are still waited for; run the command again for "+
-		"those\n", stderr)
+	require.Equal(t, "kiosc: 1 of 2 containers failed or are still pending; run the command again to retry\n", stderr)
 	stdout, _ = f.ok("container", "remove-stopped", "--remove")
-	require.Equal(t, "No container has exited; there is nothing to remove.\n", stdout)
+	require.Equal(t, "No stopped containers to remove.\n", stdout)
 	require.JSONEq(t, `{"remove":false}`, f.requests()[0].body)
 	require.JSONEq(t, `{"remove":true}`, f.requests()[1].body)
 
@@ -167,6 +166,6 @@ func TestTheImageAllowListOnTheCommandLine(t *testing.T) {
 	for _, args := range [][]string{{"set"}, {"set", "nginx", "--all"}} {
 		_, stderr, code := f.run(append([]string{"image-allow-list"}, args...)...)
 		require.Equal(t, 2, code)
-		require.Contains(t, stderr, "give the patterns, or --all")
+		require.Contains(t, stderr, "specify either patterns or --all")
 	}
 }

@@ -59,7 +59,7 @@ func (c *connection) findTemplate(ctx context.Context, name string) (*template, 
 
 func newTemplateList() *cobra.Command {
 	return overREST(&cobra.Command{
-		Use: "ls", Short: "List the templates of the site and of projects",
+		Use: "ls", Short: "List site and project templates",
 		Example: "  kiosc template ls",
 		Args:    cobra.NoArgs,
 	}, func(cmd *cobra.Command, c *connection, _ []string) error {
@@ -98,7 +98,7 @@ func onTemplate(cmd *cobra.Command, run func(*cobra.Command, *connection, *templ
 
 func newTemplateShow() *cobra.Command {
 	return onTemplate(&cobra.Command{
-		Use: "show TEMPLATE", Short: "Show a template with all its fields",
+		Use: "show TEMPLATE", Short: "Show a template's settings",
 		Example: "  kiosc template show Jupyter",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, t *template, _ []string) error {
@@ -109,9 +109,9 @@ func newTemplateShow() *cobra.Command {
 func newTemplateCreate() *cobra.Command {
 	var fields specFlags
 	cmd := overREST(&cobra.Command{
-		Use: "create [PROJECT]", Short: "Create a template in a project or for the whole site",
-		Long: "Creates a template in a project, or without one a template of the site, which superusers may do,\n" +
-			"and shows it.\n" + specFlagsHelp,
+		Use: "create [PROJECT]", Short: "Create a project or site template",
+		Long: "Creates a template in a project. Without PROJECT, it creates a site template (administrators only).\n" +
+			"\n" + specFlagsHelp,
 		Example: "  kiosc template create Mice --title Jupyter --repository jupyter/base-notebook --container-port " +
 			"8888\n" +
 			"  kiosc container show Mice/App --json | kiosc template create Mice --from - --title \"Like App\"",
@@ -137,9 +137,9 @@ func newTemplateCreate() *cobra.Command {
 func newTemplateUpdate() *cobra.Command {
 	var fields specFlags
 	cmd := onTemplate(&cobra.Command{
-		Use: "update TEMPLATE", Short: "Change fields of a template",
-		Long: "Changes the fields that are given, and shows the template. Containers that were made of it stay\n" +
-			"as they are.\n" + specFlagsHelp,
+		Use: "update TEMPLATE", Short: "Edit a template",
+		Long: "Changes the specified fields. Containers that were created from the template are not affected.\n" +
+			"\n" + specFlagsHelp,
 		Example: "  kiosc template update Jupyter --tag 2026-11",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, t *template, _ []string) error {
@@ -155,8 +155,8 @@ func newTemplateUpdate() *cobra.Command {
 
 func newTemplateCopy() *cobra.Command {
 	return onTemplate(&cobra.Command{
-		Use: "copy TEMPLATE [PROJECT]", Short: "Copy a template into a project, or beside itself",
-		Long:    "Copies a template into a project, or without one into the place where it is, and shows the copy.",
+		Use: "copy TEMPLATE [PROJECT]", Short: "Copy a template",
+		Long:    "Copies a template to a project. Without PROJECT, it duplicates the template in place.",
 		Example: "  kiosc template copy Jupyter Mice",
 		Args:    cobra.RangeArgs(1, 2),
 	}, func(cmd *cobra.Command, c *connection, t *template, args []string) error {
@@ -175,7 +175,7 @@ func newTemplateCopy() *cobra.Command {
 func newTemplateRemove() *cobra.Command {
 	return onTemplate(&cobra.Command{
 		Use: "rm TEMPLATE", Short: "Delete a template",
-		Long:    "Deletes a template. Containers that were made of it stay as they are.",
+		Long:    "Deletes a template. Containers that were created from it are not affected.",
 		Example: "  kiosc template rm Mice/Jupyter",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, t *template, _ []string) error {

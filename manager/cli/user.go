@@ -13,36 +13,37 @@ import (
 func newUser() *cobra.Command {
 	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
 	cmd.AddCommand(newUserAdd(), newUserLs(), newUserPasswd(),
-		newUserSet("admin NAME", "Make a user a superuser, who may do everything", func(in *client.AccountInput) {
+		newUserSet("admin NAME", "Make a user an administrator (superuser)", func(in *client.AccountInput) {
 			in.Superuser = new(true)
 		}),
-		newUserSet("no-admin NAME", "Make a superuser an ordinary user", func(in *client.AccountInput) {
+		newUserSet("no-admin NAME", "Revoke a user's administrator permissions", func(in *client.AccountInput) {
 			in.Superuser = new(false)
 		}),
-		newUserSet("deactivate NAME", "Take all access from a user, at once", func(in *client.AccountInput) {
-			in.Active = new(false)
-		}),
-		newUserSet("activate NAME", "Give a deactivated user the access back", func(in *client.AccountInput) {
+		newUserSet("deactivate NAME", "Deactivate a user and block all access immediately",
+			func(in *client.AccountInput) {
+				in.Active = new(false)
+			}),
+		newUserSet("activate NAME", "Reactivate a user", func(in *client.AccountInput) {
 			in.Active = new(true)
 		}),
 		newUserRelink(), newUserBind(), newUserRetire())
 	return cmd
 }
 
-const passwordHelp = "The password is read from standard input with --password-stdin. Otherwise one is generated " +
-	"and\n" +
-	"printed alone on standard output; it can't be printed again."
+const passwordHelp = "By default, a password is generated and printed once to standard output. To choose one, use " +
+	"--password-stdin."
 
 func newUserAdd() *cobra.Command {
 	var admin connection
 	var fullName, email string
 	var superuser, stdin bool
 	cmd := &cobra.Command{
-		Use:     "add NAME",
-		Short:   "Add a user",
-		Long:    "Adds a user who can log in with a password. " + passwordHelp + "\n\n" + reachHelp,
-		Example: "  kiosc user add ana --full-name \"Ana Beispiel\" --email ana@example.org",
-		Args:    cobra.ExactArgs(1),
+		Use:   "add NAME",
+		Short: "Create a local user",
+		Long:  "Creates a user who logs in with a password. " + passwordHelp,
+		Example: "  kiosc user add ana --email ana@example.org\n" +
+			"  kiosc user add ops --superuser --password-stdin < password-file",
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in := client.AccountInput{Name: args[0], FullName: &fullName, Email: &email, Superuser: &superuser}
 			if err := readPassword(cmd, stdin, &in); err != nil {
@@ -52,9 +53,9 @@ func newUserAdd() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().StringVar(&fullName, "full-name", "", "the person's name")
-	cmd.Flags().StringVar(&email, "email", "", "the person's e-mail address")
-	cmd.Flags().BoolVar(&superuser, "superuser", false, "the user may do everything")
+	cmd.Flags().StringVar(&fullName, "full-name", "", "full name")
+	cmd.Flags().StringVar(&email, "email", "", "email address")
+	cmd.Flags().BoolVar(&superuser, "superuser", false, "make the user an administrator")
 	cmd.Flags().BoolVar(&stdin, "password-stdin", false, "read the password from standard input")
 	return cmd
 }
@@ -64,8 +65,8 @@ func newUserPasswd() *cobra.Command {
 	var stdin bool
 	cmd := &cobra.Command{
 		Use:   "passwd NAME",
-		Short: "Give a user a new password",
-		Long:  "Gives a user a new password and ends all of the user's logins. API tokens stay. " + passwordHelp + "\n\n" + reachHelp,
+		Short: "Reset a user's password",
+		Long:  "Resets a user's password and terminates all their sessions. API tokens stay valid. " + passwordHelp,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in := client.AccountInput{Name: args[0], GeneratePassword: !stdin}
@@ -82,7 +83,7 @@ func newUserPasswd() *cobra.Command {
 
 func newUserSet(use, short string, change func(*client.AccountInput)) *cobra.Command {
 	var admin connection
-	cmd := &cobra.Command{Use: use, Short: short, Long: short + ".\n\n" + reachHelp, Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in := client.AccountInput{Name: args[0]}
 			change(&in)
@@ -97,16 +98,15 @@ func newUserRelink() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "relink [NAME]",
-		Short: "Unlink users from the OpenID provider",
-		Long: "Forgets the number that the OpenID provider has given to a user, or to all users with --all. Who\n" +
-			"logs in there next with the user's name is the user from then on. It is for a move to another\n" +
-			"provider, and for people whose account at the provider was made anew. Logins that are open go\n" +
-			"on.\n\n" + reachHelp,
+		Short: "Unlink users from their OpenID Connect identity",
+		Long: "Clears a user's stored OpenID Connect subject ID. The next login with that username is linked to the " +
+			"account. Use it after you switch providers, or if the user's account at the provider was recreated. " +
+			"Existing sessions stay valid.",
 		Example: "  kiosc user relink ana@example.org\n  kiosc user relink --all",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if all == (len(args) == 1) {
-				return wrongUsage("give the name of a user, or --all")
+				return wrongUsage("specify either a username or --all")
 			}
 			in := client.RelinkInput{All: all}
 			if !all {
@@ -116,12 +116,12 @@ func newUserRelink() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "Forgotten for %d users.\n", out.Users)
+			fmt.Fprintf(cmd.ErrOrStderr(), "Users unlinked: %d.\n", out.Users)
 			return nil
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().BoolVar(&all, "all", false, "forget it for all users")
+	cmd.Flags().BoolVar(&all, "all", false, "unlink all users")
 	return cmd
 }
 
@@ -149,8 +149,8 @@ func newUserLs() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use:   "ls",
-		Short: "List the users",
-		Long:  "Lists the users.\n\n" + reachHelp,
+		Short: "List users",
+		Long:  "Lists all users.",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return output(cmd, &admin, func(w io.Writer, users []client.Account) error {
@@ -165,7 +165,7 @@ func newUserLs() *cobra.Command {
 		},
 	}
 	admin.add(cmd)
-	cmd.Flags().BoolVar(&admin.asJSON, "json", false, "print JSON")
+	addJSON(cmd, &admin.asJSON)
 	return cmd
 }
 

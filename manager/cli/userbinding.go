@@ -15,10 +15,10 @@ func newUserBind() *cobra.Command {
 	var in client.BindInput
 	cmd := &cobra.Command{
 		Use:   "bind [NAME]",
-		Short: "Confirm that an LDAP user and a directory entry are the same person",
+		Short: "Link an LDAP user to a directory entry",
 		Long: "Binds an account to the directory entry with its user name. That person gets the account with its\n" +
 			"roles, API tokens and personal volumes. If the entry already has another account, that one is\n" +
-			"retired. For a different person, use \"kiosc user retire\".\n\n" + reachHelp,
+			"retired. For a different person, use \"kiosc user retire\".",
 		Example: "  kiosc user bind meier@ACME --dry-run\n  kiosc user bind meier@ACME --to schulz@ACME\n" +
 			"  kiosc user bind --all",
 		Args: cobra.MaximumNArgs(1),
@@ -36,7 +36,7 @@ func newUserBind() *cobra.Command {
 	cmd.Flags().StringVar(&in.To, "to", "", "user name of the entry, if it differs from the account's")
 	cmd.Flags().BoolVar(&in.All, "all", false, "bind all active users who need a decision, after a directory rebuild")
 	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "compare accounts and entries without changing anything")
-	cmd.Flags().BoolVar(&admin.asJSON, "json", false, "print JSON")
+	addJSON(cmd, &admin.asJSON)
 	return cmd
 }
 
@@ -69,9 +69,9 @@ func newUserRetire() *cobra.Command {
 	var admin connection
 	cmd := &cobra.Command{
 		Use:   "retire NAME",
-		Short: "Free an LDAP user's name for a different person",
+		Short: "Retire an LDAP user so that the name can be reused",
 		Long: "Deactivates and renames an account, which keeps its data. The next login with the user name\n" +
-			"creates an empty account. To undo this, use \"kiosc user bind\".\n\n" + reachHelp,
+			"creates an empty account. To undo this, use \"kiosc user bind\".",
 		Example: "  kiosc user retire meier@ACME",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -18,8 +18,9 @@ import (
 
 func newVolume() *cobra.Command {
 	cmd := &cobra.Command{Use: "volume", Short: "Manage volumes and their snapshots"}
-	cmd.AddCommand(newVolumeList(), newVolumeShow(), newVolumeSnapshot(), newVolumeRestore(), newVolumeExport(),
-		newVolumeImport(), newVolumeMove(), newVolumeCancel(), newVolumeRemove(), newVolumeErase())
+	addCommands(cmd, userGroup, newVolumeList(), newVolumeShow(), newVolumeSnapshot(), newVolumeRestore(),
+		newVolumeExport(), newVolumeImport(), newVolumeCancel(), newVolumeRemove())
+	addCommands(cmd, adminGroup, newVolumeMove(), newVolumeErase())
 	return cmd
 }
 
@@ -30,8 +31,8 @@ type volumeRef struct{ project, name string }
 func volumeCommand(cmd *cobra.Command,
 	run func(cmd *cobra.Command, c *connection, v volumeRef, args []string) error) *cobra.Command {
 	var user string
-	cmd.Long += "\n\nIn VOLUME, {user} stands for your ID, or for that of --user."
-	cmd.Flags().StringVar(&user, "user", "", "owner of a personal volume whose name is given with {user}")
+	cmd.Long += "\n\nIn VOLUME, {user} is replaced with your user ID, or that of --user."
+	cmd.Flags().StringVar(&user, "user", "", "owner of the personal volume, if VOLUME contains {user}")
 	return overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
 		v, err := c.findVolume(cmd.Context(), args[0], args[1], user)
 		if err != nil {
@@ -54,7 +55,7 @@ func (c *connection) findVolume(ctx context.Context, project, name, user string)
 			return volumeRef{v.project, one.Name}, nil
 		}
 	}
-	return v, cmp.Or(err, fmt.Errorf("there is no volume %q of %q that you may see", name, user))
+	return v, cmp.Or(err, fmt.Errorf("volume %q of %q not found, or you don't have access to it", name, user))
 }
 
 // findVolumeProject also finds the projects that the user has left, and deleted ones, if they have volumes.
@@ -92,7 +93,7 @@ func newVolumeList() *cobra.Command {
 	cmd := overREST(&cobra.Command{
 		Use:     "ls [PROJECT]",
 		Short:   "List volumes",
-		Long:    "Lists the volumes that you may see, with owner, size, limit, host and latest snapshot.",
+		Long:    "Lists the volumes that you have access to, with owner, size, limit, host and latest snapshot.",
 		Example: "  kiosc volume ls Mice\n  kiosc volume ls --mine --deleted\n  kiosc volume ls --host host-2",
 		Args:    cobra.MaximumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) (err error) {
@@ -212,8 +213,8 @@ func newVolumeSnapshot() *cobra.Command {
 	cmd := volumeCommand(&cobra.Command{
 		Use:   "snapshot PROJECT VOLUME",
 		Short: "Take a snapshot of a volume",
-		Long: "Takes a snapshot and waits for it. Apps keep running unless --pause or their container\n" +
-			"says otherwise.",
+		Long: "Takes a snapshot and waits for it. Apps keep running, unless you use --pause or their container is " +
+			"set to pause for snapshots.",
 		Example: "  kiosc volume snapshot Mice course --pause",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, v volumeRef, _ []string) error {

@@ -16,9 +16,9 @@ func newVolumeRemove() *cobra.Command {
 	cmd := volumeCommand(&cobra.Command{
 		Use:   "rm PROJECT VOLUME",
 		Short: "Delete a volume or a conflict",
-		Long: "Deletes a volume that no instance runs with. Containers that name it get an empty one at their\n" +
-			"next start. If the volume has snapshots, it can be recovered with \"kiosc volume restore\" for a\n" +
-			"limited time. Without --force, the command only says what would happen.\n\n" +
+		Long: "Deletes a volume that no running instance uses. Containers that mount it get an empty volume at their " +
+			"next start. If it has snapshots, you can recover it for a limited time with \"kiosc volume restore\". " +
+			"Without --force, the command only reports what would happen.\n\n" +
 			"With --conflict, it permanently discards the copy on that host and keeps the volume.",
 		Example: "  kiosc volume rm Mice course --force\n  kiosc volume rm Mice course --conflict host-2 --force",
 		Args:    cobra.ExactArgs(2),

@@ -15,15 +15,15 @@ import (
 	"kiosc/manager/client"
 )
 
-const transferHelp = "The command waits, shows the progress on standard error, and exits with 1 if the transfer\n" +
-	"fails or is canceled. Ctrl-C ends only the waiting; \"kiosc volume cancel\" cancels the transfer."
+const transferHelp = "The command waits, shows progress on standard error, and exits with 1 if the transfer fails or " +
+	"is canceled. Ctrl-C only stops waiting; to cancel the transfer, use \"kiosc volume cancel\"."
 
 // transferCommand completes a command that starts a transfer and follows it.
 func transferCommand(cmd *cobra.Command,
 	start func(*cobra.Command, *connection, volumeRef, []string) (client.VolumeTransfer, error)) *cobra.Command {
 	var detach bool
 	cmd.Long += "\n\n" + transferHelp
-	cmd.Flags().BoolVar(&detach, "detach", false, "return as soon as the transfer has been requested")
+	cmd.Flags().BoolVar(&detach, "detach", false, "start the transfer without waiting for it")
 	return volumeCommand(cmd, func(cmd *cobra.Command, c *connection, v volumeRef, args []string) error {
 		t, err := start(cmd, c, v, args)
 		if err == nil && !detach {
@@ -47,7 +47,7 @@ func (c *connection) awaitTransfer(ctx context.Context, v volumeRef, t client.Vo
 		case now.ID != t.ID && now.Started.Before(t.Started): // from a manager that lags behind
 			return false, nil
 		case now.ID != t.ID:
-			return true, errors.New(`another transfer has followed this one; see "kiosc volume show"`)
+			return true, errors.New("a newer transfer has replaced this one; see \"kiosc volume show\"")
 		}
 		t = now
 		if text := plain(transferProgress(t)); text != shown && t.Outcome == client.OutcomePending {
@@ -58,7 +58,7 @@ func (c *connection) awaitTransfer(ctx context.Context, v volumeRef, t client.Vo
 	})
 	switch {
 	case errors.Is(err, errEnded):
-		return t, fmt.Errorf("no longer waiting; the %s continues", t.Kind)
+		return t, fmt.Errorf("stopped waiting; the %s continues", t.Kind)
 	case err != nil:
 		return t, fmt.Errorf("following the %s: %w", t.Kind, err)
 	case t.Outcome != client.OutcomeSucceeded:
@@ -84,9 +84,8 @@ func newVolumeMove() *cobra.Command {
 	return transferCommand(&cobra.Command{
 		Use:   "move PROJECT VOLUME [HOST]",
 		Short: "Move a volume to another Docker host",
-		Long: "Moves a volume, the volumes that are mounted with it, and their apps. The files are copied while\n" +
-			"the apps run; the apps then stop for the last changes and start on the new host. Without HOST,\n" +
-			"Kiosc chooses one. This is for administrators.",
+		Long: "Moves a volume, the volumes that are mounted with it, and their apps. The files are copied while the " +
+			"apps run. The apps then stop for a final sync and start on the new host. Without HOST, Kiosc chooses one.",
 		Example: "  kiosc volume move Mice course\n  kiosc volume move Mice course host-3",
 		Args:    cobra.RangeArgs(2, 3),
 	}, func(cmd *cobra.Command, c *connection, v volumeRef, args []string) (client.VolumeTransfer, error) {
@@ -132,7 +131,7 @@ func (c *connection) confirmRestore(ctx context.Context, ref volumeRef, snapshot
 		}
 	}
 	if chosen == nil || !strings.HasPrefix(chosen.ID, snapshot) {
-		return errors.New(`there is no such snapshot; "kiosc volume show" lists them`)
+		return errors.New("snapshot not found; see \"kiosc volume show\"")
 	}
 	return fmt.Errorf("this would replace the files in %s with the snapshot of %s (%s); add --force to continue",
 		plain(v.Name), clock(chosen.Time), snapshotAge(chosen))
@@ -142,7 +141,7 @@ func newVolumeImport() *cobra.Command {
 	var in client.ImportVolumeInput
 	cmd := transferCommand(&cobra.Command{
 		Use:   "import PROJECT VOLUME FILE",
-		Short: "Fill a volume from a tar archive",
+		Short: "Import a tar archive into a volume",
 		Long: "Creates a volume from a tar archive, or with --force replaces all files of an existing one and\n" +
 			"restarts its apps. FILE is - for standard input. The volume does not change until the whole\n" +
 			"archive has been uploaded and extracted.",

@@ -13,8 +13,8 @@ import (
 	"kiosc/manager/client"
 )
 
-const waitHelp = "The action continues in the background. With --wait, the command waits for it, and after a start\n" +
-	"until the app accepts connections. It exits with 1 if the action fails or the time runs out."
+const waitHelp = "The action runs in the background. With --wait, the command waits until it finishes and a started " +
+	"app accepts connections. It exits with 1 if the action fails or times out."
 
 const defaultWait = 5 * time.Minute
 
@@ -30,14 +30,14 @@ func (w *waiting) add(cmd *cobra.Command) {
 		}
 		return d, err
 	}
-	cmd.Flags().Var(limit, "wait", "wait for the result, for five minutes or a time such as --wait=2m")
+	cmd.Flags().Var(limit, "wait", "wait for the result, for up to 5 minutes or a duration such as --wait=2m")
 	cmd.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
 }
 
 // context expires when the command has waited long enough.
 func (w *waiting) context(cmd *cobra.Command) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(cmd.Context(), w.Duration,
-		overdue("it isn't over yet after "+w.String()+", and goes on"))
+		overdue("timed out after "+w.String()+"; the action continues in the background"))
 }
 
 // awaitState waits for the outcome of a container's last action. If want is set, the container must then be in that
@@ -64,7 +64,7 @@ func (c *connection) awaitState(ctx context.Context, id, want string) error {
 	case err != nil:
 		return err
 	case want != "" && now.State != want:
-		return actionError(now, fmt.Sprintf("it is %s instead of %s", now.State, want))
+		return actionError(now, fmt.Sprintf("the state is %s instead of %s", now.State, want))
 	case outcome(now) == client.OutcomeFailed:
 		return actionError(now, "the action failed")
 	case now.State == "running" && now.ContainerID == nil && now.Replicas+now.MinInstances == 0:
@@ -105,7 +105,7 @@ func (c *connection) awaitRollout(cmd *cobra.Command, saved client.Container, wa
 	ctx, cancel := wait.context(cmd)
 	defer cancel()
 	if err := c.awaitState(ctx, id, want); err != nil {
-		return client.Container{}, fmt.Errorf("the settings were saved, but %w", err)
+		return client.Container{}, fmt.Errorf("the settings were saved, but the rollout did not succeed: %w", err)
 	}
 	return c.Container(cmd.Context(), id)
 }
@@ -118,7 +118,7 @@ func (c *connection) awaitGone(ctx context.Context, id string) error {
 		case client.IsNotFound(err):
 			return true, nil
 		case err == nil && outcome(now) != client.OutcomePending:
-			return false, actionError(now, "it could not be removed")
+			return false, actionError(now, "the container could not be removed")
 		}
 		return false, err
 	})

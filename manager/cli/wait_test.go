@@ -205,7 +205,8 @@ func TestWait_TimeoutNamesTheStep(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			s := newSite(t)
 			s.createIn(mode)
-			require.Contains(t, s.refused(1, "container", "start", "App", "--wait=3s"), "goes on: Pulling image")
+			require.Contains(t, s.refused(1, "container", "start", "App", "--wait=3s"),
+				"in the background: Pulling image")
 		})
 	}
 }

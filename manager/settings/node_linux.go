@@ -46,7 +46,7 @@ func (v *Values) tableOfCommands() []Section {
 
 func (v *Values) store() Section {
 	return Section{
-		Title: "S3 storage", Of: Manager | Dev,
+		Title: s3Title, Of: Manager | Dev,
 		About: "These apply to backups and a content store at an `s3://` URL. `kiosc restore` and `kiosc backup " +
 			"verify` also read them.",
 		Settings: []Setting{

@@ -166,8 +166,8 @@ func (v *Values) setACME() (err error) {
 		_, err := exec.LookPath(web.ACME.Hook)
 		refuse(err != nil, "%s can't be run: %w", v.name("KIOSC_ACME_DNS_HOOK"), err)
 	}
-	refuse((web.ACME.KeyID == "") != (v.acmeKey == ""), "%s and %s must be set together", v.name("KIOSC_ACME_EAB_KEY_ID"),
-		v.name("KIOSC_ACME_EAB_KEY"))
+	refuse((web.ACME.KeyID == "") != (v.acmeKey == ""), "%s and %s must be set together",
+		v.name("KIOSC_ACME_EAB_KEY_ID"), v.name("KIOSC_ACME_EAB_KEY"))
 	web.ACME.MACKey, err = base64.RawURLEncoding.DecodeString(strings.TrimRight(v.acmeKey, "="))
 	refuse(err != nil, "%s is not valid Base64url; copy it from the CA unchanged", v.name("KIOSC_ACME_EAB_KEY"))
 	return errors.Join(mistakes...)
@@ -228,8 +228,8 @@ func (v *Values) checkSessions() error {
 
 func (v *Values) checkOpenFiles() error {
 	if limits := v.Manager.Limits; limits.NoFileSoft > limits.NoFileHard {
-		return fmt.Errorf("%s is %d, which exceeds the hard limit of %d (%s)", v.name("KIOSC_DOCKER_MAX_ULIMIT_NOFILE_SOFT"),
-			limits.NoFileSoft,
+		return fmt.Errorf("%s is %d, which exceeds the hard limit of %d (%s)",
+			v.name("KIOSC_DOCKER_MAX_ULIMIT_NOFILE_SOFT"), limits.NoFileSoft,
 			limits.NoFileHard, v.name("KIOSC_DOCKER_MAX_ULIMIT_NOFILE_HARD"))
 	}
 	return nil

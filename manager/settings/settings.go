@@ -71,6 +71,8 @@ type Section struct {
 	Settings []Setting
 }
 
+const s3Title msg.Text = "S3 storage"
+
 // LogFormat is the form of a node's log.
 type LogFormat string
 
@@ -125,22 +127,41 @@ func (v *Values) Use(flags *pflag.FlagSet, variables ...string) {
 				!slices.Contains(variables, s.Variable) {
 				continue
 			}
-			v.used = append(v.used, s.split()...)
-		}
-	}
-	for _, s := range v.used {
-		if s.Flag != "" {
-			s.addTo(flags)
+			for _, row := range s.split() {
+				if v.used = append(v.used, row); row.Flag != "" {
+					row.Help = s.Help // which says more about a secret's file
+					row.addTo(flags, section, len(variables) == 0)
+				}
+			}
 		}
 	}
 }
 
-func (s Setting) addTo(flags *pflag.FlagSet) {
+// Annotations of flags, for a command's help.
+const (
+	// SectionAnnotation holds the heading under which the flag is listed.
+	SectionAnnotation = "section"
+	// SiteAnnotation marks a flag that must be the same on all managers.
+	SiteAnnotation = "site"
+)
+
+// addTo adds the flag. whole reports whether the command takes all settings of its program.
+func (s Setting) addTo(flags *pflag.FlagSet, section Section, whole bool) {
 	help, _, _ := strings.Cut(strings.TrimSuffix(s.Help.String(), "."), ". ")
+	if s.Value.of != nil {
+		help += ", read from this file"
+	}
 	s.Value.flag = "--" + s.Flag
 	f := flags.VarPF(s.Value, s.Flag, "", fmt.Sprintf("%s (%s)", strings.ReplaceAll(help, "`", ""), s.Variable))
 	if s.Value.form == "bool" {
 		f.NoOptDefVal = "true"
+	}
+	f.Annotations = make(map[string][]string)
+	if whole || section.Title == s3Title { // other sections would have one flag each
+		f.Annotations[SectionAnnotation] = []string{section.Title.String()}
+	}
+	if s.Scope == Site {
+		f.Annotations[SiteAnnotation] = []string{}
 	}
 }
 

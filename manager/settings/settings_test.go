@@ -545,7 +545,7 @@ func TestWith_HasWhatIsSetForTheSite(t *testing.T) {
 	require.Len(t, mistakes, 1)
 	require.Equal(t, "KIOSC_SESSION_IDLE is 101h, which exceeds the maximum session length of "+
 		"100h (--session-life).", mistakes["KIOSC_SESSION_IDLE"].String())
-	require.Equal(t, people.DefaultSessionIdle, now.Manager.Site.SessionIdle, "what doesn't must be set together isn't used")
+	require.Equal(t, people.DefaultSessionIdle, now.Manager.Site.SessionIdle, "what doesn't go together isn't used")
 	now, mistakes = now.With(nil)
 	require.Empty(t, mistakes)
 	require.Equal(t, people.DefaultSessionIdle, now.Manager.Site.SessionIdle, "it is as by default again")

@@ -49,8 +49,8 @@ func TestMovingIn(t *testing.T) {
 	}
 	require.Contains(t, said[1], "nothing was changed")
 	require.Contains(t, said[2], "docker rm -f 4f1d6cf9f1f1")
-	require.Contains(t, said[2], "Category / Mice / App runs.")
-	require.Contains(t, said[2], "and 3 files with ")
+	require.Contains(t, said[2], "Category / Mice / App is running.")
+	require.Contains(t, said[2], "and 3 files (")
 
 	t.Log("the tests of the reader have what the script exports")
 	shell(`psql -qAtX -v piece=100 -f export.sql "$DATABASE_URL" >sample.jsonl`)
