@@ -143,7 +143,7 @@ func TestTheListOfAllContainers(t *testing.T) {
 	page := s.get("guest", "/containerlist/").body
 	require.Contains(t, page, "beta")
 	require.NotContains(t, page, `name="container"`, "a guest has nothing to select for")
-	require.Contains(t, s.get("outsider", "/containerlist/").body, "No containers to show.")
+	require.Contains(t, s.get("outsider", "/containerlist/").body, "No containers yet")
 	before := func(body, first, second string) bool {
 		return strings.Index(body, ">"+first+"<") < strings.Index(body, ">"+second+"<")
 	}

@@ -2,6 +2,7 @@ package webui
 
 import (
 	"io"
+	"slices"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -28,7 +29,9 @@ type appTile struct {
 	State    liveState
 	// Details says that the visitor may see the page of the container.
 	Details bool
-	Assets  *assets
+	// InProject hides the project, whose own page this is.
+	InProject bool
+	Assets    *assets
 }
 
 // Face is how people recognise the app.
@@ -42,7 +45,11 @@ type tiles struct {
 
 func (t tiles) pieces() (from localized, rows, parts []piece) {
 	for _, tile := range t.Tiles {
-		rows = append(rows, piece{tile.ID, "tile", tile})
+		if t.Pager.View == tableView {
+			rows = append(rows, piece{tile.ID, "approw", tile})
+		} else {
+			rows = append(rows, piece{tile.ID, "tile", tile})
+		}
 	}
 	return galleryTemplate, rows, []piece{{"pages", "pages", t.Pager}}
 }
@@ -63,12 +70,13 @@ type galleryPage struct {
 	Follow followed
 }
 
-var galleryTemplate = parse("gallery.html")
+var galleryTemplate = parse("gallery.html", "tiles.html")
 
 // Render writes the page.
 func (p galleryPage) Render(w io.Writer) error { return galleryTemplate.Execute(w, p) }
 
 func (ui *UI) gallery(v *request) error {
+	ui.recallView(v)
 	list, follow, err := shown[tiles](v, ui.openable)
 	if err != nil {
 		return err
@@ -84,24 +92,29 @@ func (ui *UI) openable(v *request) (lister, error) {
 		if err != nil {
 			return nil, err
 		}
-		var t tiles
-		all, t.Pager = pageOf(q, galleryPath, all, func(o apps.Openable) []string {
-			return []string{o.Title, o.Description, o.ProjectTitle}
-		})
-		for _, app := range all {
-			view, err := ui.svc.Apps.Visited(a, app.ID)
-			if fault.CodeOf(err) == fault.NotFound {
-				continue // deleted since
-			}
-			if err != nil {
-				return nil, err
-			}
-			view.ID = app.ID // an own instance is opened by its container
-			t.Tiles = append(t.Tiles, appTile{app, controlsOf(view, ""), ui.liveState(view),
-				view.Rights[auth.ViewContainer], ui.assets})
-		}
-		return t, nil
+		return ui.tilesOf(a, all, galleryPath, q)
 	}, nil
+}
+
+// tilesOf returns the page of apps that a query selects.
+func (ui *UI) tilesOf(a auth.Actor, all []apps.Openable, address string, q listQuery) (t tiles, err error) {
+	all = slices.DeleteFunc(all, func(o apps.Openable) bool { return q.excludes(o.State) })
+	all, t.Pager = pageOf(q, address, all, func(o apps.Openable) []string {
+		return []string{o.Title, o.Description, o.ProjectTitle}
+	})
+	for _, app := range all {
+		view, err := ui.svc.Apps.Visited(a, app.ID)
+		if fault.CodeOf(err) == fault.NotFound {
+			continue // deleted since
+		}
+		if err != nil {
+			return t, err
+		}
+		view.ID = app.ID // a per-user instance is opened through its container
+		t.Tiles = append(t.Tiles, appTile{app, controlsOf(view, ""), ui.liveState(view),
+			view.Rights[auth.ViewContainer], address != galleryPath, ui.assets})
+	}
+	return t, nil
 }
 
 func (ui *UI) setFavourite(v *request) error {

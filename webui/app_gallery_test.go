@@ -81,5 +81,5 @@ func TestALongGalleryHasPages(t *testing.T) {
 	require.Len(t, second, 5)
 	found, _ := tilesOn(s.get("guest", "/apps/?find=20+app").body)
 	require.Len(t, found, 7) // 020, 120 and 200 to 204
-	require.Contains(t, s.get("guest", "/apps/?find=nothing").body, "No app fits.")
+	require.Contains(t, s.get("guest", "/apps/?find=nothing").body, "Nothing matches the filter.")
 }

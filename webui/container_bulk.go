@@ -138,7 +138,7 @@ func bulkFlash(action state.Action, outcomes []apps.Outcome) flash {
 	if len(refused) == 0 {
 		return flash{Text: text}
 	}
-	text = msg.New("%s %d refused: %s", text, len(refused),
+	text = msg.New("%s %d rejected: %s", text, len(refused),
 		msg.Join(" ", refused[:min(len(refused), shownRefusals)]...))
 	if len(refused) > shownRefusals {
 		text = msg.New("%s …", text)

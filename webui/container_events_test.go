@@ -138,7 +138,7 @@ func TestEventsEnd(t *testing.T) {
 	full := s.get("owner", path)
 	require.Equal(t, 503, full.status)
 	require.NotEmpty(t, full.header.Get("Retry-After"))
-	require.Contains(t, full.body, "Too many pages")
+	require.Contains(t, full.body, "its limit of open pages")
 
 	s.post("guest", "/logout/")
 	f.until("ended", "401")

@@ -152,7 +152,7 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	page := s.post("contributor", create, form(t, s.get("contributor", create).body, "title", "Mine", "command", "run",
 		"fill", "true", "picked", first)...)
 	require.Equal(t, 200, page.status, page.body)
-	require.Contains(t, page.body, "Filled in from the template First. Nothing is saved yet. Not replaced: Title, "+
+	require.Contains(t, page.body, "The template First was applied. Your changes are not saved yet. Not replaced: Title, "+
 		"Command.")
 	page = s.post("contributor", create, form(t, page.body, "fill", "true", "picked", second)...)
 	made := s.post("contributor", create, form(t, page.body)...)
@@ -170,7 +170,7 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	c, _ = s.Read(id)
 	require.Equal(t, []any{"Mine", "mine", `{"A":1}`}, []any{c.Title, c.Tag, string(c.Environment)})
 	require.Contains(t, s.post("contributor", update, form(t, page.body, "fill", "true", "picked", "")...).body,
-		"Choose a template first.")
+		"Select a template first.")
 }
 
 func TestCreateAndStart(t *testing.T) {

@@ -72,7 +72,7 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 	require.NotContains(t, page.body, "s3cret")
 	require.Contains(t, page.body, "&lt;masked&gt;")
 	outOfRange := form(t, page.body, "date_modified", "9999-12-31T23:59:59-23:59")
-	require.Contains(t, s.post("contributor", "/containers/update/"+id, outOfRange...).body, "page is out of date")
+	require.Contains(t, s.post("contributor", "/containers/update/"+id, outOfRange...).body, "page has expired")
 	got := s.post("contributor", "/containers/update/"+id, form(t, page.body)...)
 	require.Equal(t, 302, got.status, got.body)
 	after, _ := s.Read(id)

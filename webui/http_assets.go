@@ -58,7 +58,7 @@ func loadAssets(from fs.FS) (*assets, error) {
 	for _, name := range names {
 		body, err := fs.ReadFile(from, dir+"/"+name)
 		if err != nil {
-			return nil, fmt.Errorf("the assets are not complete, build them again with make assets: %w", err)
+			return nil, fmt.Errorf("the assets are incomplete; rebuild them with make assets: %w", err)
 		}
 		file := asset{kind: mime.TypeByExtension(path.Ext(name)), body: body, packed: make(map[string][]byte)}
 		for form, ending := range map[string]string{compress.Brotli: ".br", compress.Gzip: ".gz"} {

@@ -15,22 +15,21 @@ import (
 )
 
 // generalError is all that people see of a fault of Kiosc; the log has the cause.
-const generalError = "Something went wrong here. Please try again; if it happens again, tell the people who run this " +
-	"site."
+const generalError = "An internal error occurred. Try again, and contact an administrator if it persists."
 
 // errorTitles are the headings of error pages.
 var errorTitles = map[int]msg.Text{
-	400: "This is not possible",
-	401: "Please log in",
-	403: "Not allowed",
+	400: "Invalid request",
+	401: "Login required",
+	403: "Access denied",
 	404: "Not found",
-	405: "Not possible this way",
-	409: "Not possible now",
-	413: "Too long",
-	429: "Too much at once",
-	500: "Something went wrong",
-	503: "Not available at the moment",
-	507: "No room left",
+	405: "Method not allowed",
+	409: "Conflict",
+	413: "Request too large",
+	429: "Too many requests",
+	500: "Internal error",
+	503: "Temporarily unavailable",
+	507: "Insufficient disk space",
 }
 
 type errorPage struct {
@@ -74,7 +73,7 @@ func pathForLog(c *fiber.Ctx) string {
 func (ui *UI) fail(c *fiber.Ctx, err error) error {
 	status, message := answer(err)
 	if status == fiber.StatusInternalServerError {
-		ui.opts.Logger.Error("a page failed", "method", c.Method(), "path", pathForLog(c), "request",
+		ui.opts.Logger.Error("cannot render a page", "method", c.Method(), "path", pathForLog(c), "request",
 			c.Get(fiber.HeaderXRequestID), "error", err)
 	}
 	if status == fiber.StatusTooManyRequests || status == fiber.StatusServiceUnavailable {
@@ -111,7 +110,7 @@ func (ui *UI) fail(c *fiber.Ctx, err error) error {
 		}
 	}
 	if err := render(c, status, p); err != nil {
-		ui.opts.Logger.Error("an error page failed", "error", err)
+		ui.opts.Logger.Error("cannot render an error page", "error", err)
 		return c.Status(status).SendString(template.HTMLEscapeString(strings.TrimSpace(translated)))
 	}
 	return nil

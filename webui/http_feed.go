@@ -40,7 +40,7 @@ func (s *streams) enter(user string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.total >= s.limit {
-		return fault.New(fault.Unavailable, "Too many pages are open on this Kiosc at the moment. Try again later.")
+		return fault.New(fault.Unavailable, "The site has reached its limit of open pages. Try again later.")
 	}
 	if s.users[user] >= maxUserStreams {
 		return errTooManyPages

@@ -202,15 +202,16 @@ func (ui *UI) visit(c *fiber.Ctx) (*request, error) {
 }
 
 var (
-	errStalePage = fault.New(fault.Forbidden, "This page is out of date, so nothing was changed. Go back, reload the "+
+	errStalePage = fault.New(fault.Forbidden, "This page has expired, so nothing was changed. Go back, reload the "+
 		"page and try again.")
 	errCrossSite = fault.New(fault.Forbidden, "This request came from another site, so nothing was changed.")
-	errScript    = fault.New(fault.Forbidden, "This page can only be opened in a window of its own.")
-	errTooLong   = fiber.NewError(fiber.StatusRequestEntityTooLarge, tooLongText)
-	errNoPage    = fault.New(fault.NotFound, "There is no such page.")
+	errScript    = fault.New(fault.Forbidden, "This page cannot be embedded or loaded by a script. Open it in a new "+
+		"tab.")
+	errTooLong = fiber.NewError(fiber.StatusRequestEntityTooLarge, tooLongText)
+	errNoPage  = fault.New(fault.NotFound, "This page does not exist.")
 )
 
-const tooLongText = "What you sent is too long. A form may have 1 MiB at most."
+const tooLongText = "The form exceeds the limit of 1 MiB. Shorten your input and try again."
 
 // refuse turns away what no page answers: invalid text, a form from another site or of any length, and a script that
 // wants a page. A script may send a form if it takes JSON for an answer, which never has a token in it.
@@ -255,10 +256,10 @@ func (ui *UI) refuseCrossSite(c *fiber.Ctx) error {
 	case origin == "null":
 		return errCrossSite
 	}
-	ui.opts.Logger.Warn("a form was refused, because the browser names another host than the request does; a reverse "+
-		"proxy in front must pass on the host that visitors use", "origin", origin, "host", c.Hostname())
-	return fault.New(fault.Forbidden, msg.New("This request came from a page of %s, but for Kiosc it went to %s, so "+
-		"nothing was changed. If both are this site, its reverse proxy does not pass on the right host.", origin,
+	ui.opts.Logger.Warn("rejected a form whose origin differs from the Host header; a reverse proxy must forward the "+
+		"original host", "origin", origin, "host", c.Hostname())
+	return fault.New(fault.Forbidden, msg.New("The request came from %s but was addressed to %s, so nothing was "+
+		"changed. If both are this site, its reverse proxy does not forward the Host header correctly.", origin,
 		c.Hostname()))
 }
 

@@ -28,8 +28,8 @@ func (ui *UI) registerMoved(app *fiber.App) {
 // the page that has the button for it.
 func (ui *UI) buttonOn(page string) handler {
 	return func(v *request) error {
-		ui.setFlash(v.Ctx, flash{Bad: true, Text: "Nothing was changed: a link cannot do that. Use the button on " +
-			"this page."})
+		ui.setFlash(v.Ctx, flash{Bad: true, Text: "Nothing was changed, because a link cannot trigger this action. " +
+			"Use the button on this page."})
 		return v.Redirect(pathWith(v, page))
 	}
 }

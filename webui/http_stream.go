@@ -118,4 +118,4 @@ func (ui *UI) feedOf(c *fiber.Ctx, address string) (f *feed, status int) {
 	return f, ask.Response.StatusCode()
 }
 
-var errTooManyPages = fault.New(fault.TooMany, "You have too many pages of Kiosc open. Close some first.")
+var errTooManyPages = fault.New(fault.TooMany, "You have too many Kiosc pages open. Close some tabs and try again.")

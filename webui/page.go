@@ -151,7 +151,7 @@ func (ui *UI) frameAbout(v *request, name string) frame {
 	f.Nav, f.Sidebar, f.Contributes = navFor(v.Path(), viewer), ui.sidebarFor(v), viewer >= contributors
 	unread, err := ui.svc.Notices.Unread(v.Actor)
 	if err != nil {
-		ui.opts.Logger.Error("notices can't be counted", "error", err)
+		ui.opts.Logger.Error("cannot count notifications", "error", err)
 	}
 	f.Unread = unread
 	return f
@@ -166,7 +166,7 @@ func (ui *UI) plainFrame(c *fiber.Ctx, title msg.Text) frame {
 func (ui *UI) frameFor(c *fiber.Ctx, a auth.Actor, title string) frame {
 	announced, err := ui.svc.Notices.Announced(a)
 	if err != nil {
-		ui.opts.Logger.Error("announcements can't be read", "error", err)
+		ui.opts.Logger.Error("cannot read announcements", "error", err)
 	}
 	return frame{Language: languageOf(c), Title: title, Version: ui.opts.Version, Assets: ui.assets,
 		Branding: ui.svc.Site.Branding(), Announcements: announced, Stale: ui.svc.Site.Stale()}

@@ -161,8 +161,8 @@ func TestGermanPages_KeepUserValues(t *testing.T) {
 func TestGermanTimeline_ShowsEventsWithoutAKey(t *testing.T) {
 	s := newSite(t)
 	for stored, want := range map[string]string{
-		"There is no such page.": "Diese Seite gibt es nicht.",
-		"Invitation to 2.5 h":    "Invitation to 2.5 h",
+		"This page does not exist.": "Diese Seite gibt es nicht.",
+		"Invitation to 2.5 h":       "Invitation to 2.5 h",
 	} {
 		s.Do(&state.Recorded{Event: state.Event{ID: uuid.NewString(), Project: s.Project, Description: stored}})
 		require.Contains(t, s.get("owner", "/timeline/"+s.Project, "Accept-Language", "de").body, want)

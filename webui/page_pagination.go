@@ -16,6 +16,8 @@ const perPage = 200
 type pager struct {
 	Action     string // the list's address
 	Find, Sort string // what was looked for, and how the list is sorted; empty for neither
+	// State and View are as in listQuery.
+	State, View string
 	// Needed says that there is more than one page, or something was looked for. CanFind offers to look for something.
 	Needed, CanFind bool
 	From, To, All   int    // counted from 1
@@ -29,12 +31,26 @@ const findFrom = 8
 // listQuery is which part of a list an address asks for.
 type listQuery struct {
 	find, sort string
-	page       int
+	// state is a key of stateFilters, or empty for all. view is tableView, or empty for tiles.
+	state, view string
+	page        int
 }
 
 func queryOf(v *request) listQuery {
-	return listQuery{strings.Clone(strings.TrimSpace(v.Query("find"))), strings.Clone(v.Query("sort")),
-		v.QueryInt("page", 1)}
+	q := listQuery{
+		find: strings.Clone(strings.TrimSpace(v.Query("find"))),
+		sort: strings.Clone(v.Query("sort")),
+		page: v.QueryInt("page", 1),
+	}
+	for _, filter := range stateFilters {
+		if string(filter.group) == v.Query("state") {
+			q.state = string(filter.group)
+		}
+	}
+	if v.Query("view") == tableView {
+		q.view = tableView
+	}
+	return q
 }
 
 // textsOf are the texts of a container by which it is found.
@@ -71,7 +87,8 @@ const maxFindWords = 100
 // pageOf finds what a query asks for in the texts of each, and cuts it to the page that it asks for; to the last one
 // where there are fewer.
 func pageOf[T any](q listQuery, address string, views []T, texts func(T) []string) ([]T, pager) {
-	p := pager{Action: address, Find: q.find, Sort: q.sort, Needed: len(views) > perPage || q.find != ""}
+	p := pager{Action: address, Find: q.find, Sort: q.sort, State: q.state, View: q.view}
+	p.Needed = len(views) > perPage || q.find != ""
 	p.CanFind = p.Needed || len(views) >= findFrom
 	if p.Find != "" {
 		views = found(views, p.Find, texts)
@@ -99,7 +116,7 @@ func (p pager) finding(text string) string {
 // address is that of a page of what was looked for, sorted in some way.
 func (p *pager) address(sort string, page int) string {
 	query := url.Values{}
-	for name, value := range map[string]string{"find": p.Find, "sort": sort} {
+	for name, value := range map[string]string{"find": p.Find, "sort": sort, "state": p.State, "view": p.View} {
 		if value != "" {
 			query.Set(name, value)
 		}

@@ -17,7 +17,7 @@ import (
 func (ui *UI) refill(v *request, p specPage, start *spec.Spec, kept ...string) error {
 	chosen, err := ui.svc.Templates.Template(v.Actor, strings.Clone(v.FormValue("picked")))
 	if err != nil {
-		return p.sendBackAs(v, start, "Choose a template first.")
+		return p.sendBackAs(v, start, "Select a template first.")
 	}
 	untouched := []*spec.Spec{start}
 	if before, err := ui.svc.Templates.Template(v.Actor, p.From); err == nil {
@@ -37,7 +37,7 @@ func (ui *UI) refill(v *request, p specPage, start *spec.Spec, kept ...string) e
 		}
 	}
 	p.From, p.Picker.Value = chosen.ID, chosen.ID
-	p.Filled = msg.New("Filled in from the template %s. Nothing is saved yet.", chosen.Title)
+	p.Filled = msg.New("The template %s was applied. Your changes are not saved yet.", chosen.Title)
 	if len(stay) > 0 {
 		p.Filled = msg.New("%s Not replaced: %s.", p.Filled, msg.Join(", ", stay...))
 	}

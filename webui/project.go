@@ -116,9 +116,6 @@ func rowsOf(views []projects.View, below int) (rows []projectRow) {
 			Counted:  isCounted(v),
 			Href:     "/project/" + v.ID,
 		}
-		if row.Counted {
-			row.Href = "/containers/" + v.ID
-		}
 		rows = append(rows, row)
 	}
 	return rows
@@ -139,22 +136,24 @@ func roleIn(view projects.View, a auth.Actor) msg.Text {
 	return "none"
 }
 
-// projectList is a list of projects, or a single one with its counts.
+// projectList is a list of projects, or of the apps in one.
 type projectList struct {
-	Rows    []projectRow
-	Counts  projects.Counts
-	Counted bool // there are counts, and the visitor may know them
+	Rows []projectRow
+	// Apps are those of a project, if the user may open them.
+	Apps *tiles
 }
 
 func (l projectList) pieces() (from localized, rows, parts []piece) {
+	if l.Apps != nil {
+		return l.Apps.pieces()
+	}
 	for _, row := range l.Rows {
 		rows = append(rows, piece{row.ID, "projectrow", row})
 	}
-	if l.Counted {
-		parts = append(parts, piece{"counts", "counts", l.Counts})
-	}
-	return homeTemplate, rows, parts
+	return homeTemplate, rows, nil
 }
+
+func (l projectList) moves() bool { return l.Apps != nil && l.Apps.moves() }
 
 type homePage struct {
 	frame
@@ -175,17 +174,20 @@ type projectPage struct {
 	CanDelete   bool
 	// CanNotice says that the visitor can have notices of the project.
 	CanNotice bool
-	// CanBegin says that the project has no containers yet, and that the visitor can make the first.
-	CanBegin bool
+	// CanCreateApp and CanAddMembers offer the next steps in an empty project.
+	CanCreateApp, CanAddMembers bool
 }
 
 var (
 	homeTemplate    = parse("home.html")
-	projectTemplate = parse("project.html")
+	projectTemplate = parse("project.html", "tiles.html")
 )
 
 // Render writes the page.
 func (p homePage) Render(w io.Writer) error { return homeTemplate.Execute(w, p) }
+
+// Pager is that of the project's apps.
+func (p projectPage) Pager() pager { return p.Apps.Pager }
 
 // Render writes the page.
 func (p projectPage) Render(w io.Writer) error { return projectTemplate.Execute(w, p) }
@@ -216,13 +218,17 @@ func (ui *UI) allProjects(*request) (lister, error) {
 	}, nil
 }
 
-// inProject lists what is in the category of the address, or counts the containers of the project.
+// inProject lists what is in the category of the address, or the apps of the project.
 func (ui *UI) inProject(v *request) (lister, error) {
 	project, err := id(v.Ctx, "project")
+	q := queryOf(v)
 	return func(a auth.Actor) (liveContent, error) {
 		view, err := ui.svc.Projects.Get(a, project)
-		if err != nil || view.Type != state.TypeCategory {
-			return projectList{Counts: view.Counts, Counted: isCounted(view)}, err
+		if err != nil {
+			return nil, err
+		}
+		if view.Type != state.TypeCategory {
+			return ui.appsOf(a, view, q)
 		}
 		all, err := ui.svc.Projects.List(a)
 		depth := len(view.Above) + 1
@@ -231,6 +237,18 @@ func (ui *UI) inProject(v *request) (lister, error) {
 		})
 		return projectList{Rows: rowsOf(all, depth)}, err
 	}, err
+}
+
+func (ui *UI) appsOf(a auth.Actor, project projects.View, q listQuery) (projectList, error) {
+	if !project.Rights[auth.ProxyContainer] {
+		return projectList{}, nil
+	}
+	all, err := ui.svc.Apps.OpenableIn(a, project.ID)
+	if err != nil {
+		return projectList{}, err
+	}
+	t, err := ui.tilesOf(a, all, "/project/"+project.ID, q)
+	return projectList{Apps: &t}, err
 }
 
 // viewed is the project of the address.
@@ -256,6 +274,7 @@ func (ui *UI) project(v *request) error {
 	if err != nil {
 		return err
 	}
+	ui.recallView(v)
 	list, follow, err := shown[projectList](v, ui.inProject)
 	if err != nil {
 		return err
@@ -264,6 +283,6 @@ func (ui *UI) project(v *request) error {
 		Follow: follow, Project: headOf(view), Readme: readmeOf(view.Readme), Role: roleIn(view, v.Actor),
 		CanCreate: view.Type == state.TypeCategory && view.Rights[auth.CreateProject],
 		CanUpdate: view.Rights[auth.UpdateProject], CanDelete: view.Rights[auth.DeleteProject],
-		CanNotice: view.Type == state.TypeProject && view.Rights[auth.ViewLogs],
-		CanBegin:  list.Counted && list.Counts == projects.Counts{} && view.Rights[auth.CreateContainer]})
+		CanNotice:    view.Type == state.TypeProject && view.Rights[auth.ViewLogs],
+		CanCreateApp: view.Rights[auth.CreateContainer], CanAddMembers: view.Rights[auth.UpdateMembers]})
 }

@@ -96,7 +96,7 @@ func (ui *UI) addFolderForm(v *request) (fileForm, files.View, error) {
 		return fileForm{}, view, err
 	}
 	return fileForm{
-		frame:  ui.frame(v, "Add folder"),
+		frame:  ui.frame(v, "Create folder"),
 		Trail:  filesTrail(&view.Project, view.Path),
 		Fields: metaFields(files.Input{}),
 		Action: v.Path(),
@@ -140,7 +140,7 @@ func (ui *UI) changeFolderForm(v *request) (p fileForm, d files.FolderView, err 
 	}
 	d = view.Folder
 	p = fileForm{
-		frame:  ui.frame(v, "Change folder"),
+		frame:  ui.frame(v, "Edit folder"),
 		Trail:  filesTrail(&view.Project, view.Path),
 		Action: v.Path(),
 		Submit: "Save",
@@ -169,7 +169,7 @@ func (ui *UI) changeFolder(v *request) error {
 	if _, err := ui.svc.Files.ChangeFolder(v.UserContext(), v.Actor, d.ID, in); err != nil {
 		return p.sendBack(v, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "Folder changed."})
+	ui.setFlash(v.Ctx, flash{Text: "Folder saved."})
 	return v.Redirect(folderURL(d.Project, in.Folder))
 }
 
@@ -183,7 +183,7 @@ func (ui *UI) changeFileForm(v *request) (p fileForm, f files.FileView, err erro
 		return p, f, err
 	}
 	p = fileForm{
-		frame:   ui.frame(v, "Change file"),
+		frame:   ui.frame(v, "Edit file"),
 		Trail:   filesTrail(&view.Project, view.Path),
 		Action:  v.Path(),
 		Submit:  "Save",
@@ -246,14 +246,15 @@ func (ui *UI) changeFile(v *request) error {
 	if err != nil {
 		return p.sendBack(v, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "File changed."})
+	ui.setFlash(v.Ctx, flash{Text: "File saved."})
 	return v.Redirect(folderURL(f.Project, in.Folder))
 }
 
 // replacement reads the form, and new content for the file if there is any. The upload is the caller's to close.
 func (ui *UI) replacement(v *request, file string) (up *files.Upload, fields map[string]string, err error) {
 	if !incoming.IsForm(v.Ctx) {
-		return nil, nil, incoming.Error(fiber.StatusUnsupportedMediaType, "The form can't be read.")
+		return nil, nil, incoming.Error(fiber.StatusUnsupportedMediaType, "The form data is invalid. Reload the page "+
+			"and try again.")
 	}
 	var before map[string]string
 	fields, err = incoming.Form(v.Ctx, func(sofar map[string]string, f incoming.File) error {
@@ -310,8 +311,8 @@ func (ui *UI) showDeleteFile(v *request) error {
 }
 
 func fileQuestion(name string) msg.Text {
-	return msg.New("Delete the file %s? This can't be undone. A container whose command fetches it won't find it at "+
-		"its next start.", name)
+	return msg.New("Delete the file %s? This cannot be undone. Containers that download it will no longer find "+
+		"it.", name)
 }
 
 func (ui *UI) deleteFile(v *request) error {

@@ -14,14 +14,14 @@ import (
 )
 
 // publicChoices are the roles that all users can have in a project.
-var publicChoices = []option{{"", "none"}, {string(state.Guest), "guest: can see containers and open their apps"},
-	{string(state.Viewer), "viewer: can see the project and its members only"}}
+var publicChoices = []option{{"", "none"}, {string(state.Guest), "guest: can view containers and open their apps"},
+	{string(state.Viewer), "viewer: can view only the project and its members"}}
 
 // projectFields are the fields of a project's form. Categories are those that the visitor may put it into.
 func projectFields(kind state.Type, categories []option, existing, superuser, links bool) []field {
 	fields := []field{
 		{Name: "title", Label: "Title", Required: true, Max: state.MaxProjectTitle},
-		{Name: "description", Label: "Description", Max: state.MaxProjectDescription, Help: "In one sentence."},
+		{Name: "description", Label: "Description", Max: state.MaxProjectDescription, Help: "A one-sentence summary."},
 		{
 			Name:     "readme",
 			Label:    "Readme",
@@ -29,7 +29,7 @@ func projectFields(kind state.Type, categories []option, existing, superuser, li
 			Rows:     8,
 			Max:      state.MaxReadme,
 			Markdown: true,
-			Help:     "Shown on the project's page. Markdown.",
+			Help:     "Markdown text for the project's overview page.",
 		},
 	}
 	if kind == state.TypeProject {
@@ -42,11 +42,11 @@ func projectFields(kind state.Type, categories []option, existing, superuser, li
 	}
 	if kind == state.TypeProject && existing && links {
 		fields = append(fields, field{Name: "contributor_links", Label: "Contributors can share apps", Kind: "check",
-			Help: "They can make links by which people without an account open an app, as the owner and delegates can."})
+			Help: "Contributors can create share links for people without an account, as the owner and delegates can."})
 	}
 	if kind == state.TypeProject && existing {
 		fields = append(fields,
-			field{Name: "ip_restrict", Label: "Restrict access by address", Kind: "check",
+			field{Name: "ip_restrict", Label: "Restrict access by IP address", Kind: "check",
 				Help: "Members other than the owner and delegates can use the project and its apps only from the " +
 					"networks below."},
 			field{
@@ -54,7 +54,7 @@ func projectFields(kind state.Type, categories []option, existing, superuser, li
 				Label: "Allowed networks",
 				Kind:  "area",
 				Rows:  3,
-				Help:  "Addresses and networks such as 10.1.2.3 or 10.1.0.0/16, one per line.",
+				Help:  "IP addresses or networks such as 10.1.2.3 or 10.1.0.0/16, one per line.",
 			})
 		if superuser {
 			fields = append(fields, field{
@@ -73,8 +73,8 @@ func projectFields(kind state.Type, categories []option, existing, superuser, li
 }
 
 // kinds are the choices of what to create.
-var kinds = []option{{string(state.TypeProject), "project: has containers"},
-	{string(state.TypeCategory), "category: has projects and other categories"}}
+var kinds = []option{{string(state.TypeProject), "project: contains apps"},
+	{string(state.TypeCategory), "category: groups projects and other categories"}}
 
 func (ui *UI) createProjectPage(v *request) (p formPage, parent string, err error) {
 	p = formPage{
@@ -96,8 +96,8 @@ func (ui *UI) createProjectPage(v *request) (p formPage, parent string, err erro
 		p.Trail = append(trailOf(view), crumb{msg.Verbatim(view.Title), "/project/" + view.ID})
 		p.Action, p.Cancel = "/project/create/"+view.ID, "/project/"+view.ID
 	} else if !ui.svc.Projects.CreatesAtTop(v.Actor) {
-		return p, "", fault.New(fault.Forbidden, "Only superusers may create projects and categories at the top. "+
-			"Choose a category.")
+		return p, "", fault.New(fault.Forbidden, "Only superusers can create top-level projects and categories. "+
+			"Select a category.")
 	}
 	p.Fields = append([]field{{
 		Name:    "type",
@@ -112,7 +112,7 @@ func (ui *UI) createProjectPage(v *request) (p formPage, parent string, err erro
 			Name:  "owner",
 			Label: "Owner",
 			Kind:  "user",
-			Help:  "User name or e-mail address. Leave empty to own it yourself.",
+			Help:  "Username or email address; leave it empty to be the owner yourself.",
 		}
 		known, err := ui.svc.Projects.Known(v.Actor)
 		if err != nil {
@@ -208,7 +208,7 @@ func (ui *UI) categoriesFor(v *request, view projects.View) (choices []option, e
 		return nil, err
 	}
 	if ui.svc.Projects.CreatesAtTop(v.Actor) || view.Parent == "" {
-		choices = append(choices, option{"", "none, at the top"})
+		choices = append(choices, option{"", "none (top level)"})
 	}
 	for _, c := range all {
 		inside := c.ID == view.ID
@@ -272,7 +272,7 @@ func (ui *UI) archiveProject(v *request) error {
 		projects.Input{Archived: &archive}); err != nil {
 		return err
 	}
-	text := msg.Text("The project is archived. Nothing in it can be changed; running apps stay available.")
+	text := msg.Text("The project is archived and read-only. Running apps stay available.")
 	if !archive {
 		text = "The project is no longer archived."
 	}
@@ -298,7 +298,7 @@ func (ui *UI) deleteProjectPage(v *request) (p formPage, view projects.View, err
 		Cancel: "/project/" + view.ID,
 	}
 	if len(d.Children) > 0 {
-		p.Text, p.NoSubmit = "The category is not empty. Delete or move first what is in it:", true
+		p.Text, p.NoSubmit = "The category is not empty. Delete or move its contents first:", true
 		for _, title := range d.Children {
 			p.Lost = append(p.Lost, msg.Verbatim(title))
 		}
@@ -313,11 +313,11 @@ func (ui *UI) deleteProjectPage(v *request) (p formPage, view projects.View, err
 	}
 	p.Warning = keptVolumesText(d.Volumes)
 	if d.Files > 0 {
-		p.Lost = append(p.Lost, msg.New("small files and folders: %d, with %s", d.Files, msg.Bytes(d.FileBytes)))
+		p.Lost = append(p.Lost, msg.New("small files and folders: %d (%s)", d.Files, msg.Bytes(d.FileBytes)))
 	}
-	p.Lost = append(p.Lost, msg.New("roles of members: %d", d.Members))
+	p.Lost = append(p.Lost, msg.New("member roles: %d", d.Members))
 	if d.Invites > 0 {
-		p.Lost = append(p.Lost, msg.New("open invites: %d", d.Invites))
+		p.Lost = append(p.Lost, msg.New("pending invitations: %d", d.Invites))
 	}
 	p.Fields = []field{{Name: "title", Label: "Type the title to confirm", Required: true}}
 	return p, view, nil
@@ -338,12 +338,12 @@ func (ui *UI) deleteProject(v *request) error {
 	}
 	p.read(v.Ctx)
 	if !p.NoSubmit && p.value("title") != view.Title {
-		return p.refused(v.Ctx, fault.Field("title", "This is not the title."))
+		return p.refused(v.Ctx, fault.Field("title", "The title does not match."))
 	}
 	if err := ui.svc.Projects.Delete(v.UserContext(), v.Actor, view.ID); err != nil {
 		return p.refused(v.Ctx, err)
 	}
 	ui.setFlash(v.Ctx,
-		flash{Text: msg.New("%s is deleted. Its apps end once their Docker hosts have removed them.", view.Title)})
+		flash{Text: msg.New("%s was deleted. Its Docker hosts will stop and remove its apps.", view.Title)})
 	return v.Redirect("/")
 }

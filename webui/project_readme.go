@@ -31,7 +31,7 @@ func readmeOf(text string) readmeView {
 func (ui *UI) previewReadme(v *request) error {
 	text := v.FormValue("readme")
 	if len(text) > state.MaxReadme {
-		return fault.New(fault.Invalid, msg.New("The readme is too long: it may have %s.", msg.Bytes(state.MaxReadme)))
+		return fault.New(fault.Invalid, msg.New("The readme exceeds the limit of %s.", msg.Bytes(state.MaxReadme)))
 	}
 	html, err := markdown.Render(text)
 	if err != nil {

@@ -58,7 +58,8 @@ func (ui *UI) registriesPage(v *request) (p registriesPage, err error) {
 		Project: project,
 		Fields: []field{
 			{Name: "host", Label: "Registry", Required: true, Max: state.MaxRegistryHost,
-				Help: "As images name it, such as registry.example.org:5000; docker.io for Docker Hub."},
+				Help: "The host as it appears in image names, such as registry.example.org:5000, or docker.io for " +
+					"Docker Hub."},
 			{Name: "user", Label: "User", Required: true, Max: state.MaxRegistryUser},
 			{
 				Name:     "password",
@@ -66,7 +67,7 @@ func (ui *UI) registriesPage(v *request) (p registriesPage, err error) {
 				Kind:     "password",
 				Required: true,
 				Max:      state.MaxRegistryPassword,
-				Help:     "Kept encrypted, and never shown again. A token that may only read is best.",
+				Help:     "Stored encrypted and never shown again; a read-only token is sufficient.",
 			}},
 	}
 	for _, r := range list {
@@ -105,7 +106,7 @@ func (ui *UI) setRegistry(v *request) error {
 		}
 		return render(v.Ctx, status, p)
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("The login for %s is used from the next pull on.", set.Host)})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("The credentials for %s were saved and apply to the next pull.", set.Host)})
 	return v.Redirect("/containers/registries/" + p.Project)
 }
 
@@ -118,6 +119,6 @@ func (ui *UI) removeRegistry(v *request) error {
 	if err := ui.svc.Images.RemoveRegistry(v.UserContext(), v.Actor, project, host); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("The login for %s is removed.", host)})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("The credentials for %s were removed.", host)})
 	return v.Redirect("/containers/registries/" + project)
 }

@@ -71,7 +71,7 @@ func TestAProjectFromBeginningToEnd(t *testing.T) {
 
 	require.Contains(t, s.get("root", "/project/delete/"+category).body, "Mice and rats")
 	require.NotContains(t, s.get("root", "/project/delete/"+category).body, "Type the title")
-	require.Contains(t, s.get("outsider", "/project/delete/"+project).body, "<li>roles of members: ")
+	require.Contains(t, s.get("outsider", "/project/delete/"+project).body, "<li>member roles: ")
 	require.NotContains(t, s.get("outsider", "/project/delete/"+project).body, "open invites", "there are none")
 	require.Equal(t, http.StatusForbidden, s.get("guest", "/project/delete/"+project).status)
 	require.Equal(t, http.StatusBadRequest, s.post("outsider", "/project/delete/"+project, "title", "Rats").status)

@@ -87,7 +87,7 @@ func (ui *UI) siteTimeline(v *request) error {
 }
 
 func (ui *UI) showTimeline(v *request, project string, p timelinePage) error {
-	p.Filter = []field{{Name: "find", Label: "Person, app or action", Value: v.Query("find")},
+	p.Filter = []field{{Name: "find", Label: "User, app or action", Value: v.Query("find")},
 		{
 			Name:  "status",
 			Label: "Status",
@@ -145,7 +145,7 @@ func (ui *UI) timelineFilter(v *request) (f timeline.Filter, zone *time.Location
 	for name, at := range map[string]*time.Time{"from": &f.From, "to": &f.Until} {
 		if day := v.Query(name); day != "" {
 			if *at, err = time.ParseInLocation(time.DateOnly, day, zone); err != nil {
-				return f, zone, fault.New(fault.Invalid, "Enter days such as 2026-01-31.")
+				return f, zone, fault.New(fault.Invalid, "Enter a date such as 2026-01-31.")
 			}
 		}
 	}

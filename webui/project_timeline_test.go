@@ -18,7 +18,7 @@ import (
 func TestTheTimelineOnItsPage(t *testing.T) {
 	s := newSite(t)
 	address := "/timeline/" + s.Project
-	require.Contains(t, s.get("guest", address).body, "No events to show.")
+	require.Contains(t, s.get("guest", address).body, "No events match the filter.")
 	c := s.Container("One <1>")
 	require.Equal(t, http.StatusFound, s.post("contributor", "/containers/start/"+c).status)
 	s.Report(c, state.Failed)
@@ -54,7 +54,7 @@ func TestTheTimelineFindsWhatFailed(t *testing.T) {
 	}
 	early, late, well := start("Early"), start("Late"), start("Well")
 	address := "/timeline/" + s.Project + "?status=FAILED"
-	require.Contains(t, s.get("guest", address).body, "No events to show.")
+	require.Contains(t, s.get("guest", address).body, "No events match the filter.")
 	at := time.Now().UTC()
 	for id, began := range map[string]time.Time{early: at.Add(-time.Second), late: at.Add(-time.Hour)} {
 		s.Do(&state.ContainerReported{

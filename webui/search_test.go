@@ -14,7 +14,7 @@ func TestSearch(t *testing.T) {
 	page := s.get("guest", "/search/?q=kidney").body
 	require.Contains(t, page, `href="/containers/detail/`+id+`">Kidney &lt;atlas&gt;</a>`)
 	require.Contains(t, page, "in Mice")
-	require.Contains(t, s.get("guest", "/search/?q=liver").body, "Nothing fits all words.")
+	require.Contains(t, s.get("guest", "/search/?q=liver").body, "No results match all search terms.")
 	require.Contains(t, s.get("guest", "/search/?q=type:planet").body, "There is no type planet.")
 	require.NotContains(t, s.get("outsider", "/search/?q=kidney").body, id)
 

@@ -90,7 +90,7 @@ func New(svc *service.Services, opts Options) (*UI, error) {
 		return nil, err
 	}
 	if !built.Built {
-		opts.Logger.Warn("the web UI's assets were not built, so its pages are plain; run: make assets")
+		opts.Logger.Warn("the web assets were not built, so pages have no styles; run: make assets")
 	}
 	ui := &UI{svc: svc, opts: opts, assets: built, pace: pace{heartbeat: heartbeat, recheck: recheck},
 		streams: streams{limit: maxStreams, users: make(map[string]int)}}
@@ -128,6 +128,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerVolumes(app)
 	ui.registerActions(app)
 	ui.registerBulk(app)
+	ui.registerMove(app)
 	ui.registerList(app)
 	ui.registerInstances(app)
 	ui.registerHistory(app)

@@ -225,7 +225,7 @@ func outageText(v *volumes.Volume) msg.Text {
 		return msg.Join(" ", msg.New("The volume %s is on the Docker host %s, which is down.", v.Pattern(),
 			v.Host.Name), snapshotAgeText(v))
 	case client.VolumeLost:
-		return msg.Join(" ", msg.New("The volume %s is on no Docker host any more.", v.Pattern()), snapshotAgeText(v))
+		return msg.Join(" ", msg.New("The volume %s is no longer on any Docker host.", v.Pattern()), snapshotAgeText(v))
 	case client.VolumeDeleted:
 		return msg.Join(" ", msg.New("The volume %s has been deleted.", v.Pattern()), snapshotAgeText(v))
 	}

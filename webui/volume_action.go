@@ -154,7 +154,7 @@ func (ui *UI) importForm(v *request) error {
 		Replaces: view.HasData(),
 	}
 	if view.Limit > 0 {
-		p.Limit = msg.New("The files may total %s at most.", msg.Bytes(view.Limit))
+		p.Limit = msg.New("The total size of the files is limited to %s.", msg.Bytes(view.Limit))
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }

@@ -151,6 +151,7 @@ var commandTable = []commandRow{
 	row[ImagesExpired](204, 6, harmless),
 	row[ImageBlobsCondemned](205, 6),
 	row[SizesMeasured](230, 6, harmless),
+	row[ContainerMoved](231, 6),
 	row[LinkExtended](250, 6),
 }
 

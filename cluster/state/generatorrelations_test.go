@@ -61,6 +61,9 @@ func (g *generator) relateContainers(v any) {
 			r := oneOf(g, all...)
 			c.Restores, c.Spec = r.Number, r.Spec
 		}
+	case *ContainerMoved:
+		old := oneOf(g, allOf(g.t, g.tx.EachContainer)...)
+		c.Container, c.From, c.To = old.ID, old.Project, g.anyKey(bucketProjects)
 	case *ActionRequested:
 		c.Container = oneOf(g, c.Container, c.Container, g.instance().ID)
 	case *InstanceWanted:

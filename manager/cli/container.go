@@ -15,7 +15,7 @@ func newContainer() *cobra.Command {
 	cmd := &cobra.Command{Use: "container", Short: "Manage containers"}
 	addCommands(cmd, userGroup, newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
 		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
-		newContainerOpen())
+		newContainerOpen(), newContainerMove())
 	addCommands(cmd, userGroup, newContainerActions()...)
 	addCommands(cmd, userGroup, newContainerRemove())
 	addCommands(cmd, adminGroup, newRemoveStopped(), newStopAll(), newStopUnused())

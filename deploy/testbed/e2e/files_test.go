@@ -26,7 +26,7 @@ func TestSmallFilesOnThePages(t *testing.T) {
 	project := k.Project()
 	b.visit("/containers/" + project)
 	b.do(chromedp.Click(`a[href="/files/` + project + `"]`))
-	b.until("there are no files yet", `document.body.innerText.includes("No files here yet.")`)
+	b.until("there are no files yet", `document.body.innerText.includes("No files yet.")`)
 	b.do(chromedp.Click(`a[href^="/files/folder/add/"]`), chromedp.WaitVisible("#f-name"),
 		chromedp.SendKeys("#f-name", "reference <data>"),
 		chromedp.SendKeys("#f-description", "Tables that all apps of the project read"), submit("#f-name"))
@@ -39,15 +39,15 @@ func TestSmallFilesOnThePages(t *testing.T) {
 		return path
 	}
 	table, picture, large := name("cells of all mice.csv", 3<<20), name("genes.tsv", 4096),
-		name("too large.h5ad", 11<<20)
+		name("exceeds the limit.h5ad", 11<<20)
 	b.do(chromedp.SetUploadFiles("#files", []string{table, large, picture}), chromedp.Click(".drop button"))
 	b.until("the large one is refused, the others are stored", `document.querySelectorAll(".uploads .text-success").length === 2 &&
 		document.querySelector(".uploads .text-danger")?.textContent ===
-			"is too large: a file may have 10 MiB at most"`)
+			"exceeds the limit of 10 MiB per file"`)
 	b.shot("files-1-uploads")
 	b.do(chromedp.Click(".uploads a"))
 	b.until("the files are listed",
-		`document.body.innerText.includes("genes.tsv") && !document.body.innerText.includes("too large")`)
+		`document.body.innerText.includes("genes.tsv") && !document.body.innerText.includes("exceeds the limit")`)
 	b.do(chromedp.SetUploadFiles("#files", []string{picture}), chromedp.Click(".drop button"))
 	b.until("one of the same name is refused",
 		"document.querySelector(\".uploads .text-danger\")?.textContent === \"A file or folder with this name "+

@@ -161,7 +161,7 @@ func takesPicture(k *testbed.Kiosc, b *browser) {
 	k.WaitState(stepTimeout, app, "running")
 	b.visit("/containers/picture/" + app)
 	b.do(chromedp.Click(`form[action^="/containers/picture/take/"] button`))
-	b.until("the picture is there", `document.querySelector(".face img")?.naturalWidth === 192 ||
+	b.until("the picture is there", `document.querySelector(".face img")?.naturalWidth === 640 ||
 		document.querySelector(".alert-danger")`)
 	b.shot("picture")
 	require.Empty(k, eval[string](b, `document.querySelector(".alert-danger")?.innerText ?? ""`))

@@ -207,7 +207,7 @@ var workflows = []workflow{
 			p.press("Create container")
 			p.fill("Template", "Atlas")
 			p.press("Get")
-			p.sees("Filled in from the template Atlas.")
+			p.sees("The template Atlas was applied.")
 			p.fill("Title", "Liver atlas")
 			p.press("Create")
 			p.sees("Container created.", "Liver atlas")
@@ -240,7 +240,7 @@ var workflows = []workflow{
 		how: func(p *somebody) {
 			p.fill("Registry", "registry.example.org", "User", "robot", "Password or access token", "a secret")
 			p.press("Save")
-			p.sees("The login for registry.example.org is used from the next pull on.")
+			p.sees("The credentials for registry.example.org were saved")
 		},
 	},
 	{
@@ -260,7 +260,7 @@ var workflows = []workflow{
 			p.of["owner"].press("Actions for genes.tsv", "Change")
 			p.of["owner"].fill("Description", "Marker genes")
 			p.of["owner"].press("Save")
-			p.of["owner"].sees("File changed.")
+			p.of["owner"].sees("File saved.")
 			p.of["guest"].visit(p.path("/files/{project}"))
 			p.of["guest"].sees("genes.tsv", "Marker genes")
 		},

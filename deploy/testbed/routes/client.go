@@ -54,7 +54,7 @@ func (r Response) String() string {
 	return fmt.Sprintf("%d %.100s %s %.400q", r.Status, r.Location, r.refusal, text)
 }
 
-const tooManyStreams = "You have too many pages of Kiosc open."
+const tooManyStreams = "You have too many Kiosc pages open."
 
 // Send sends a request. Call Reset before the next one if it has succeeded.
 func (s *Site) Send(r Request) Response {

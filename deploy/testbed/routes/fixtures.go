@@ -31,6 +31,7 @@ const (
 // restFixtures are the fixtures that one REST request creates. Their value is the key's in the response.
 var restFixtures = map[string]struct{ request, key string }{
 	"project":      {`POST /project/api/create {"title":"{unique}","type":"PROJECT"}`, uuidKey},
+	"emptyProject": {`POST /project/api/create {"title":"{unique}","type":"PROJECT"}`, uuidKey},
 	"category":     {`POST /project/api/create {"title":"{unique}","type":"CATEGORY"}`, uuidKey},
 	"projectTitle": {"GET /project/api/retrieve/{project}", "title"},
 	"event":        {"GET /timeline/api/list/{project}", uuidKey},

@@ -128,6 +128,7 @@ var samples = []Sample{
 	{routes: `GET /containers/update/`, fields: "?version=&?add_volumes="},
 	{routes: `GET /containers/(detail|ajax/get-dynamic-details|ajax/events)/`, fields: logFilters + "&?as=&?place="},
 	{routes: `/rollback/`, needs: "{update}", Unreleased: true, Level: 6},
+	{routes: `/containers/(api/)?move/`, fields: "project={emptyProject}", Unreleased: true, Level: 6},
 	{routes: `/containers/api/open/`, Unreleased: true},
 	{routes: `GET /containers/rollback/`, fields: "?revision=1"},
 	{routes: `POST .*/rollback/`, fields: "revision=1&current_revision=2"},

@@ -201,6 +201,19 @@ var containerOperations = []operation{
 		},
 		rest:  []string{`POST /containers/api/rollback/{revised} {"revision":1}`},
 		pages: []string{"POST /containers/rollback/{revised} revision=1&current_revision=2"}},
+	{name: "preview a move", right: auth.DeleteContainer, sees: auth.ViewContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Apps.PlanMove(a, c.id("container"))
+			return err
+		},
+		pages: []string{"GET /containers/move/{container}"}},
+	{name: "move a container", right: auth.DeleteContainer, sees: auth.ViewContainer, conflicts: true,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Apps.Move(c.ctx, a, c.id("container"), c.place.id)
+			return err
+		},
+		rest:  []string{`POST /containers/api/move/{container} {"project":"{project}"}`},
+		pages: []string{"POST /containers/move/{container} project={project}"}},
 	{name: "delete a container", right: auth.DeleteContainer, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error { return c.Service.Apps.Delete(c.ctx, a, c.id("doomed")) },
 		rest: []string{"DELETE /containers/api/delete/{doomed}"}, pages: []string{"GET /containers/delete/{container}",

@@ -18,6 +18,7 @@ type Openable struct {
 	Project, ProjectTitle  string
 	Favourite              bool
 	FormerTitles           []string
+	State                  state.State
 	// Picture stands for the very picture that the app has; empty for none.
 	Picture string
 	// UsedAt is when the actor last used the app, to within a few minutes; zero for never.
@@ -27,7 +28,27 @@ type Openable struct {
 // Openable lists the apps of all projects that the actor may open: favourites first, then by when the actor last used
 // them, then by title. Visited tells the state of each.
 func (s *Service) Openable(a auth.Actor) (list []Openable, err error) {
-	err = s.EachProject(a, auth.ProxyContainer, func(tx *state.Tx, p state.Project) error {
+	return s.openable(a, func(f func(*state.Tx, state.Project) error) error {
+		return s.EachProject(a, auth.ProxyContainer, f)
+	})
+}
+
+// OpenableIn is Openable for one project.
+func (s *Service) OpenableIn(a auth.Actor, project string) ([]Openable, error) {
+	return s.openable(a, func(f func(*state.Tx, state.Project) error) error {
+		return s.store.View(func(tx *state.Tx) error {
+			p, _, err := tx.Project(project)
+			if err := cmp.Or(err, a.Check(tx, project, auth.ProxyContainer)); err != nil {
+				return err
+			}
+			return f(tx, p)
+		})
+	})
+}
+
+func (s *Service) openable(a auth.Actor,
+	eachProject func(func(*state.Tx, state.Project) error) error) (list []Openable, err error) {
+	err = eachProject(func(tx *state.Tx, p state.Project) error {
 		containers, err := tx.ContainersOf(p.ID)
 		for i := range containers {
 			c := &containers[i]
@@ -42,6 +63,7 @@ func (s *Service) Openable(a auth.Actor) (list []Openable, err error) {
 				Description:  c.Description,
 				Project:      p.ID,
 				ProjectTitle: p.Title,
+				State:        c.State,
 				Picture:      c.Picture,
 				Favourite:    tx.Favourite(c.ID, a.User.ID),
 				UsedAt:       used,

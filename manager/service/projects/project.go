@@ -21,19 +21,25 @@ type Counts struct {
 	Running, Stopped, Failed int
 }
 
-// countAs groups the states as Kiosc's project list shows them.
-var countAs = map[state.State]func(*Counts){
-	state.Running:    func(c *Counts) { c.Running++ },
-	state.Restarting: func(c *Counts) { c.Running++ },
-	state.Pulling:    func(c *Counts) { c.Running++ },
-	state.Paused:     func(c *Counts) { c.Stopped++ },
-	state.Created:    func(c *Counts) { c.Stopped++ },
-	state.Initial:    func(c *Counts) { c.Stopped++ },
-	state.Deleting:   func(c *Counts) { c.Stopped++ },
-	state.Deleted:    func(c *Counts) { c.Stopped++ },
-	state.Failed:     func(c *Counts) { c.Failed++ },
-	state.Exited:     func(c *Counts) { c.Failed++ },
-	state.Dead:       func(c *Counts) { c.Failed++ },
+// StateGroup is a summary of container states, for counts and filters.
+type StateGroup string
+
+// The groups of states.
+const (
+	GroupRunning StateGroup = "running"
+	GroupStopped StateGroup = "stopped"
+	GroupFailed  StateGroup = "failed"
+)
+
+// GroupOf returns the group of a state.
+func GroupOf(s state.State) StateGroup {
+	switch s {
+	case state.Running, state.Restarting, state.Pulling:
+		return GroupRunning
+	case state.Failed, state.Dead:
+		return GroupFailed
+	}
+	return GroupStopped
 }
 
 // Ref is a project or category, by its id and title.
@@ -190,8 +196,13 @@ func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 		return View{}, err
 	}
 	for _, c := range containers {
-		if count := countAs[c.State]; count != nil {
-			count(&view.Counts)
+		switch GroupOf(c.State) {
+		case GroupRunning:
+			view.Counts.Running++
+		case GroupStopped:
+			view.Counts.Stopped++
+		case GroupFailed:
+			view.Counts.Failed++
 		}
 	}
 	return view, nil

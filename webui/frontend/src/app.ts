@@ -41,7 +41,6 @@ if (!document.querySelector("[role=search]")) {
     startFind(table);
     if (table.tBodies[0].rows.length >= least && !table.querySelector("tbody[data-rows]")) startSort(table);
   }
-  for (const tiles of document.querySelectorAll<HTMLElement>("main .tiles")) startFind(tiles);
 }
 const projects = document.querySelector<HTMLTableSectionElement>("tbody[data-folds]");
 if (projects) startFold(projects);

@@ -19,9 +19,9 @@ export function startUpload(form: HTMLFormElement): void {
     const waiting = files.map((file) => ({ file, line: addLine(list, file.name) }));
     let failed = false;
     for (const { file, line } of waiting) {
-      const wrong = file.size > max ? say("is too large: a file may have %s at most", form.dataset.maxText ?? "") :
+      const wrong = file.size > max ? say("exceeds the limit of %s per file", form.dataset.maxText ?? "") :
         await upload(form, file, line);
-      line.tell(wrong ?? say("stored"), wrong !== undefined);
+      line.tell(wrong ?? say("uploaded"), wrong !== undefined);
       failed ||= wrong !== undefined;
     }
     busy = button.disabled = false;
@@ -94,9 +94,9 @@ function upload(form: HTMLFormElement, file: File, line: Line): Promise<string |
     request.upload.addEventListener("progress", (e) => { if (e.lengthComputable) line.progress.value = e.loaded / e.total; });
     request.addEventListener("load", () => {
       if (request.status === 200) resolve(undefined);
-      else resolve(message(request.response, file.name) ?? say("was not stored (%s)", request.status));
+      else resolve(message(request.response, file.name) ?? say("could not be uploaded (%s)", request.status));
     });
-    request.addEventListener("error", () => resolve(say("was not stored: the connection broke off")));
+    request.addEventListener("error", () => resolve(say("could not be uploaded: the connection was lost")));
     request.send(data);
   });
 }

@@ -13,8 +13,8 @@ export function startFind(list: HTMLElement): void {
   const box = document.createElement("input");
   box.type = "search";
   box.className = "form-control mb-3";
-  box.placeholder = say("Find");
-  box.setAttribute("aria-label", say("Find in this list"));
+  box.placeholder = say("Filter");
+  box.setAttribute("aria-label", say("Filter this list"));
   const show = () => {
     const words = box.value.toLowerCase().split(/\s+/);
     list.classList.toggle("finding", box.value.trim() !== ""); // also in what is folded up

@@ -16,8 +16,8 @@ function addClose(notice: HTMLElement): void {
 }
 
 const reasons: Record<number, string> = {
-  401: say("Your login has ended."),
-  429: say("You have too many pages of Kiosc open, so this one is not kept up to date."),
+  401: say("Your session has expired."),
+  429: say("You have too many Kiosc pages open, so this one does not update automatically."),
 };
 
 export function sayEnded(status: number): void {

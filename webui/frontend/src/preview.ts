@@ -18,7 +18,7 @@ export function startPreview(button: HTMLButtonElement): void {
       headers: { Accept: "application/json" },
       body: new URLSearchParams({ csrf_token: token, readme: field.value }),
     }).then(async (got) => ({ ok: got.ok, ...await got.json() }))
-      .catch(() => ({ ok: false, message: say("Kiosc can't be reached at the moment.") }));
+      .catch(() => ({ ok: false, message: say("The server is not responding.") }));
     if (at !== latest) return; // a later one was faster
     if (answer.ok) shown.innerHTML = answer.html;
     else shown.textContent = answer.message;

@@ -34,7 +34,7 @@ function open(page: string): void {
   dialog.innerHTML = `<input class="form-control" type="search" maxlength="200" role="combobox" aria-expanded="false"
     aria-controls="hits" aria-autocomplete="list" aria-label="${say("Search")}"
     placeholder="${say("Projects, apps, templates, files")}">
-    <ul class="hits" id="hits" role="listbox" aria-label="${say("Found")}"></ul><p class="small" role="status"></p>`;
+    <ul class="hits" id="hits" role="listbox" aria-label="${say("Results")}"></ul><p class="small" role="status"></p>`;
   const box = dialog.querySelector("input")!;
   const list = dialog.querySelector("ul")!;
   const status = dialog.querySelector("p")!;
@@ -88,11 +88,11 @@ async function ask(query: string, signal: AbortSignal, show: (hits: Hit[], text:
   try {
     const answer = await fetch(`/search/ajax?q=${encodeURIComponent(query)}`, { signal });
     const got = await answer.json();
-    if (!answer.ok) return show([], answer.status === 401 ? say("Your login has ended. Reload the page.") :
+    if (!answer.ok) return show([], answer.status === 401 ? say("Your session has expired. Reload the page.") :
       got.error ?? "");
-    show(got.hits, got.hits.length ? "" : say("Nothing fits all words."));
+    show(got.hits, got.hits.length ? "" : say("No results match all search terms."));
   } catch {
-    if (!signal.aborted) show([], say("Kiosc does not answer at the moment."));
+    if (!signal.aborted) show([], say("The server is not responding."));
   }
 }
 

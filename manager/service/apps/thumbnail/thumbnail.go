@@ -28,8 +28,10 @@ const (
 	maxPhoto, maxOther = 65, 25
 	// maxScans limits a progressive JPEG, where a few bytes cause another pass over all pixels. Encoders write about 10.
 	maxScans = 64
-	// side is how many pixels wide or high a small picture is: three for each point that it has on a page.
-	side = 192
+	// side is the maximum width and height of a thumbnail, in pixels: about twice its size on a tile.
+	side = 640
+	// minSide is the size down to which an image is reduced so that it can keep its transparency.
+	minSide = 192
 	// maxSmall is how many bytes a small picture has at most.
 	maxSmall = 64 << 10
 	quality  = 85 // of JPEG, in percent
@@ -76,15 +78,20 @@ func Small(upload io.Reader) (data []byte, kind string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	small := image.NewNRGBA(fitted(large.Bounds(), side))
-	if reduced := fitted(large.Bounds(), 8*side); reduced.Size() != large.Bounds().Size() {
+	if reduced := fitted(large.Bounds(), 3*side); reduced.Size() != large.Bounds().Size() {
 		// The precise filter would take seconds for all pixels of a photo.
 		medium := image.NewRGBA(reduced)
 		draw.ApproxBiLinear.Scale(medium, reduced, large, large.Bounds(), draw.Src, nil)
 		large = medium
 	}
-	draw.CatmullRom.Scale(small, small.Bounds(), large, large.Bounds(), draw.Src, nil)
-	return encode(upright(small, orientation(exif(raw))))
+	for limit := side; ; limit = limit * 3 / 4 { // an image with much detail fits only at a lower resolution
+		small := image.NewNRGBA(fitted(large.Bounds(), limit))
+		draw.CatmullRom.Scale(small, small.Bounds(), large, large.Bounds(), draw.Src, nil)
+		if data, kind, err = encode(upright(small, orientation(exif(raw)))); err != nil || len(data) <= maxSmall {
+			return data, kind, err
+		}
+		large = small
+	}
 }
 
 func refusal(text msg.Text) error { return fault.Field("picture", text) }
@@ -151,7 +158,7 @@ func encode(small *image.NRGBA) (data []byte, kind string, err error) {
 	if err := (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&asPNG, small); err != nil {
 		return nil, "", fmt.Errorf("encoding a picture: %w", err)
 	}
-	if !small.Opaque() && asPNG.Len() <= maxSmall {
+	if !small.Opaque() && (asPNG.Len() <= maxSmall || max(small.Rect.Dx(), small.Rect.Dy()) > minSide) {
 		return asPNG.Bytes(), PNG, nil
 	}
 	onWhite := image.NewRGBA(small.Bounds())

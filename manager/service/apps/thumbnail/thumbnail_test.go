@@ -48,8 +48,8 @@ func TestSmall_KeepsProportionsAndTransparency(t *testing.T) {
 	require.Equal(t, thumbnail.PNG, kind)
 	small, err := png.Decode(bytes.NewReader(data))
 	require.NoError(t, err)
-	require.Equal(t, image.Rect(0, 0, 192, 96), small.Bounds())
-	_, _, _, alpha := small.At(190, 50).RGBA()
+	require.Equal(t, image.Rect(0, 0, 640, 320), small.Bounds())
+	_, _, _, alpha := small.At(630, 50).RGBA()
 	require.Zero(t, alpha)
 	red, _, _, _ := small.At(1, 50).RGBA()
 	require.InDelta(t, 200<<8, red, 1<<10)
@@ -139,5 +139,5 @@ func TestSmall_LargePhoto_Whole(t *testing.T) {
 	require.NoError(t, err)
 	small, _, err := image.DecodeConfig(bytes.NewReader(data))
 	require.NoError(t, err)
-	require.Equal(t, [2]int{192, size.Dy() * 192 / 6000}, [2]int{small.Width, small.Height})
+	require.Equal(t, [2]int{640, size.Dy() * 640 / 6000}, [2]int{small.Width, small.Height})
 }

@@ -1,0 +1,67 @@
+package apps
+
+import (
+	"context"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/timeline"
+)
+
+// MovePlan describes a container's move to another project.
+type MovePlan struct {
+	Container state.Container
+	// Targets are the other projects in which the actor may create containers.
+	Targets []state.Project
+	// Links is how many share and review links the move would revoke.
+	Links int
+}
+
+// PlanMove returns where a container can move to.
+func (s *Service) PlanMove(a auth.Actor, id string) (p MovePlan, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		if p.Container, err = ContainerFor(tx, a, id, auth.DeleteContainer); err != nil {
+			return err
+		}
+		links, err := tx.LinksOf(id)
+		p.Links = len(links)
+		return err
+	})
+	if err != nil {
+		return p, err
+	}
+	err = s.EachProject(a, auth.CreateContainer, func(_ *state.Tx, project state.Project) error {
+		if project.ID != p.Container.Project && project.Type == state.TypeProject && !project.Deleting {
+			p.Targets = append(p.Targets, project)
+		}
+		return nil
+	})
+	return p, err
+}
+
+// Move moves a stopped container; see state.ContainerMoved. The actor must be allowed to delete it in its project and
+// to create containers in the other.
+func (s *Service) Move(ctx context.Context, a auth.Actor, id, project string) (state.Container, error) {
+	c, err := s.container(a, id, auth.DeleteContainer)
+	if err != nil {
+		return c, err
+	}
+	if err := a.CheckIn(s.store, project, auth.CreateContainer); fault.CodeOf(err) == fault.NotFound {
+		return c, fault.Field("project", "Select a project.")
+	} else if err != nil {
+		return c, err
+	}
+	// Neither event names the other project, whose existence may be confidential.
+	left := ContainerEvent(a, &c, "move_container", "move container {container} to another project")
+	arrived := ContainerEvent(a, &c, "move_container", "move container {container} from another project")
+	arrived.Project = project
+	return timeline.Act[state.Container](ctx, s.cfg.Timeline, &state.ContainerMoved{
+		Container: id,
+		From:      c.Project,
+		To:        project,
+		Arrival:   arrived,
+		User:      a.User.Name,
+		Time:      left.Time,
+	}, left)
+}
