@@ -27,10 +27,13 @@ func allCommands(cmd *cobra.Command) []*cobra.Command {
 var helpEntry = regexp.MustCompile(`^(?:  -\w, | {6})(--[\w-]+)|^  ([a-z-]+)  `)
 
 // help returns a command's help, and the heading under which it lists each subcommand and flag.
-func help(t *testing.T, path ...string) (text string, headings map[string]string) {
+func help(t *testing.T, root *cobra.Command, path ...string) (text string, headings map[string]string) {
 	t.Helper()
-	text, stderr, code := new(terminal).run(append(path, "--help")...)
-	require.Zero(t, code, stderr)
+	var out strings.Builder
+	root.SetOut(&out)
+	root.SetArgs(append(path, "--help"))
+	require.NoError(t, root.Execute())
+	text = out.String()
 	heading, headings := "", make(map[string]string)
 	for line := range strings.Lines(text) {
 		if title, ok := strings.CutSuffix(line, ":\n"); ok && line[0] != ' ' {
@@ -46,8 +49,9 @@ func TestHelp_GroupsEveryCommandAndFlag(t *testing.T) {
 	t.Parallel()
 	const maxOwnFlags = 10
 	groups := []string{"User Commands", "Administration Commands", "Server Commands", "Other Commands"}
-	for _, cmd := range allCommands(cli.NewRoot()) {
-		_, headings := help(t, strings.Fields(cmd.CommandPath())[1:]...)
+	root := cli.NewRoot()
+	for _, cmd := range allCommands(root) {
+		_, headings := help(t, root, strings.Fields(cmd.CommandPath())[1:]...)
 		for _, sub := range cmd.Commands() {
 			if !cmd.HasParent() || len(cmd.Groups()) > 0 {
 				assert.True(t, sub.Hidden || slices.Contains(groups, headings[sub.Name()]),
@@ -71,20 +75,21 @@ func TestHelp_GroupsEveryCommandAndFlag(t *testing.T) {
 
 func TestHelp_GroupsFlagsBySection(t *testing.T) {
 	t.Parallel()
+	root := cli.NewRoot()
 	for _, server := range []string{"manager", "agent", "dev"} {
-		_, headings := help(t, server)
+		_, headings := help(t, root, server)
 		for flag, heading := range headings {
 			assert.Equal(t, flag == "--help", heading == "Flags", "%s %s", server, flag)
 		}
 	}
-	text, headings := help(t, "dev")
+	text, headings := help(t, root, "dev")
 	assert.Equal(t, "TLS", headings["--tls-cert"])
 	assert.Equal(t, "Scheduled backups", headings["--backups-keep"])
 	assert.Equal(t, 1, strings.Count(text, "same on all managers"))
 	assert.Contains(t, text, "(KIOSC_URL)*")
 	assert.NotContains(t, text, "(KIOSC_LISTEN)*")
 
-	_, headings = help(t, "container", "create")
+	_, headings = help(t, root, "container", "create")
 	for _, field := range spec.Fields {
 		assert.EqualValues(t, field.Section, headings["--"+strings.ReplaceAll(field.Name, "_", "-")], field.Name)
 	}
@@ -99,14 +104,15 @@ var (
 
 func TestHelp_ExamplesHaveValidArguments(t *testing.T) {
 	t.Parallel()
-	checked := 0
-	for _, documented := range allCommands(cli.NewRoot()) {
+	root, checked := cli.NewRoot(), 0
+	for _, documented := range allCommands(root) {
 		examples := substitution.ReplaceAllString(documented.Example, "ID")
 		for _, call := range exampleCall.FindAllStringSubmatch(examples, -1) {
 			args, err := shellquote.Split(call[1])
 			require.NoError(t, err, call[0])
-			cmd, args, err := cli.NewRoot().Find(args)
+			cmd, args, err := root.Find(args)
 			require.NoError(t, err, call[0])
+			cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Changed = false }) // by earlier examples
 			require.NoError(t, cmd.ParseFlags(args), call[0])
 			assert.True(t, cmd.Runnable(), call[0])
 			assert.NoError(t, cmd.ValidateArgs(cmd.Flags().Args()), call[0])

@@ -55,7 +55,7 @@ func reloadLevel(v *settings.Values, level *slog.LevelVar, logger *slog.Logger) 
 
 func newConfigReload() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "reload", Short: "Reload the settings of a running node",
+		Use: "reload", Short: "Reload the log level and TLS certificate of a node",
 		Long: "Applies --log-level or KIOSC_LOG_LEVEL to a running manager or agent. A manager also reloads its TLS " +
 			"certificate. All other settings need a restart. With the systemd units, \"systemctl reload\" runs this " +
 			"command with the current environment file.",
