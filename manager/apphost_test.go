@@ -151,7 +151,7 @@ func anAppsOwnHost(t *testing.T, all []*node) {
 	thief := newBrowser(t, all[1])
 	got, body := thief.send("GET", code, nil)
 	require.Equal(t, 403, got.StatusCode)
-	require.Contains(t, body, "has not kept the cookie")
+	require.Contains(t, body, "did not store the app&#39;s cookie")
 	thief.led(host + "/")
 	got, _ = thief.send("GET", code, nil)
 	require.Equal(t, 403, got.StatusCode)

@@ -422,7 +422,7 @@ func TestWithoutQuorumReadsGoOnAndWritesAreRefused(t *testing.T) {
 	require.Equal(t, "true", answer.Header.Get(service.StaleHeader))
 	answer, body = b.send("GET", "http://kiosc.test/readyz?leader", nil)
 	require.Equal(t, 503, answer.StatusCode)
-	require.Contains(t, body, "in touch with no leader")
+	require.Contains(t, body, "cannot reach a leader")
 	answer, body = b.send("GET", "http://kiosc.test/login/", nil)
 	require.Equal(t, "true", answer.Header.Get(service.StaleHeader))
 	require.Contains(t, body, "may be out of date")
@@ -488,7 +488,7 @@ func TestAManagerAlone(t *testing.T) {
 		"what was taken away doesn't come back")
 	answer, body = logIn(newBrowser(t, survivor))
 	require.Equal(t, 503, answer.StatusCode, body)
-	require.Contains(t, body, "Nobody can log in")
+	require.Contains(t, body, "Login is unavailable")
 	require.ErrorContains(t, survivor.ask("POST /kioscadmin/api/users/create",
 		client.AccountInput{Name: "ben", Password: new(password)}, &client.Account{}), "Nothing was changed")
 

@@ -55,7 +55,7 @@ func TestALogTellsWhoGotNoAnswer(t *testing.T) {
 	all := n.proxyLines(token, id, "debug")
 	require.Len(t, all, 2)
 	require.Equal(t, unreachable, all[0])
-	require.True(t, strings.HasPrefix(all[1], "DEBUG admin] (Proxy) the container's node can't be reached: waiting "+
+	require.True(t, strings.HasPrefix(all[1], "DEBUG admin] (Proxy) the container's node is unreachable: waiting "+
 		"for the Docker host"), all[1])
 
 	b := newBrowser(t, n)

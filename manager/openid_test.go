@@ -122,7 +122,7 @@ func anOpenIDLoginGoesOn(t *testing.T, all []*node, p *openid.Provider) {
 	require.Equal(t, siteURL+"/", b.led(siteURL+openIDBegin), "who is logged in need not go there")
 	first := b.session()
 	b.logOut()
-	b.refused(back, 401, "was used before")
+	b.refused(back, 401, "was already used")
 	require.Equal(t, siteURL+"/", b.openID(p, "/", "ana@EXAMPLE"))
 	require.NotEqual(t, first, b.session())
 	require.Equal(t, u.ID, user(all[2], "ana@EXAMPLE").ID)
@@ -163,7 +163,7 @@ func TestOpenIDLoginsOfOthers(t *testing.T) {
 			change(all[0])
 			all[0].Path = "/"
 			b.jar.SetCookies(at, all)
-			b.refused(back, 401, "This login has expired")
+			b.refused(back, 401, "This login attempt has expired")
 		})
 	}
 }
@@ -227,7 +227,7 @@ func TestOpenIDTakesNobodysAccount(t *testing.T) {
 
 	p.Set(openid.User{ID: "u4", Name: "<b>"})
 	b = newBrowser(t, n)
-	b.refused(b.atProvider(p, "/", "<b>"), 400, "can&#39;t be in Kiosc")
+	b.refused(b.atProvider(p, "/", "<b>"), 400, "is not valid. User names can have")
 	require.Empty(t, b.session())
 
 	// Another name for the same person.
@@ -290,9 +290,9 @@ func TestOpenIDIsCancelled(t *testing.T) {
 	back := b.atProvider(p, "/tokens/", "")
 	got, body := b.send("GET", back, nil)
 	require.Equal(t, 403, got.StatusCode)
-	require.Contains(t, body, "or you have cancelled the login")
+	require.Contains(t, body, "or you canceled the login")
 	require.Contains(t, body, `name="next" value="/tokens/"`, "the next attempt leads on to where this one should have")
-	b.refused(back, 401, "This login has expired")
+	b.refused(back, 401, "This login attempt has expired")
 }
 
 // TestOpenIDLeadsNowhereElse than to pages of this Kiosc.
@@ -361,7 +361,7 @@ func TestWithoutOpenID(t *testing.T) {
 	cfg.Bootstrap = true
 	withOpenID(&openid.Provider{Issuer: "http://login.example"}, people.GroupRules{})(&cfg)
 	_, err := manager.New(t.Context(), cfg)
-	require.ErrorContains(t, err, "is not https")
+	require.ErrorContains(t, err, "must use https")
 	cfg.OpenID = nil
 	b := newBrowser(t, start(t, cfg))
 	_, body := b.send("GET", siteURL+"/login/", nil)

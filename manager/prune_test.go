@@ -65,7 +65,7 @@ func TestASweepTellsWhatItWaitsFor(t *testing.T) {
 	stop()
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/stop-all", nil, &swept))
 	require.Equal(t, []client.CleanupResult{{ID: id, Title: "app", Project: "Demo", State: "running",
-		Detail: "It is not done yet. Waiting for its Docker host. d1 is not connected."}}, swept)
+		Detail: "The action is still in progress. Waiting for its Docker host. d1 is not connected."}}, swept)
 	require.NoError(t, n.ask("POST /kioscadmin/api/containers/remove-stopped", map[string]bool{"remove": true}, &swept))
 	require.Empty(t, swept, "it isn't stopped")
 }

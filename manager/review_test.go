@@ -134,7 +134,8 @@ func TestReview_NeitherSideLearnsWhoTheOtherIs(t *testing.T) {
 			bookmark()
 			status, body = r.until("/containers/proxy/" + app + "/broken")
 			require.Equal(t, 502, status)
-			require.Contains(t, body, "App for review")
+			require.Contains(t, body, "The app is not responding.")
+			require.Equal(t, 1, strings.Count(body, "<a "), "the only link reloads the page")
 			for path, want := range map[string]int{"/": 401, "/nowhere": 404, "/static/style.css": 404,
 				"/containers/detail/" + app: 401, "/containers/proxy/lobby/" + n.demo(): 401, "/link/review.wrong": 404} {
 				status, _ = r.until(path)

@@ -74,7 +74,7 @@ func TestLinks_ThroughTheFrontDoor(t *testing.T) {
 			require.Empty(t, got.Cookies(), "to look takes no place")
 			got, body = b.send("POST", at, url.Values{"password": {"wrong"}})
 			require.Equal(t, 401, got.StatusCode)
-			require.Contains(t, body, "The password is wrong.")
+			require.Contains(t, body, "The password is incorrect.")
 			got, _ = b.send("POST", at, url.Values{"password": {"correct horse"}})
 			require.Equal(t, 302, got.StatusCode)
 			address := b.follow(got.Header.Get("Location"))

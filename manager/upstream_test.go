@@ -101,7 +101,7 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	require.Empty(t, given.Secret)
 
 	t.Log("the target has no site yet, then a wrong secret, then the right one")
-	require.Equal(t, "No upstream site is set. Set its address and secret on the admin page, or by "+
+	require.Equal(t, "No upstream site is configured. Enter its URL and secret in the administration area, or set "+
 		"KIOSC_UPSTREAM_URL and KIOSC_UPSTREAM_SECRET.", n.syncNow().Last.Error.String())
 	set := func(secret string) {
 		t.Helper()
@@ -109,7 +109,7 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 			client.UpstreamInput{Name: "SODAR", URL: "http://" + source.m.Addr() + "/", Secret: secret}, &struct{}{}))
 	}
 	set("wrong")
-	require.Contains(t, n.syncNow().Last.Error.String(), "does not know the secret")
+	require.Contains(t, n.syncNow().Last.Error.String(), "rejected the secret")
 	set(site.Secret)
 	set("")
 	require.Equal(t, "users: 0 created, 1 changed, 0 unchanged; projects: 2 created, 0 changed, 0 unchanged; "+
@@ -125,13 +125,13 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 	require.Equal(t, 200, n.call(mine, "GET", "/project/api/retrieve/"+mice, nil, &out), out)
 	require.Equal(t, "Lab / Mice", out["full_title"])
 	require.Equal(t, 403, n.call(mine, "PATCH", "/project/api/update/"+mice, map[string]any{"title": "x"}, &out), out)
-	require.Contains(t, out["body"], "is synchronized from the upstream SODAR site")
+	require.Contains(t, out["body"], "is managed by the upstream SODAR site")
 	require.Equal(t, 403, n.call(mine, "POST", "/project/api/create",
 		map[string]any{"title": "x", "type": "PROJECT", "parent": lab}, &out), out)
 	require.Equal(t, 201, n.call(mine, "POST", "/project/api/create",
 		map[string]any{"title": "Own", "type": "CATEGORY", "parent": ""}, &out), out)
 	require.ErrorContains(t, n.ask("PATCH /kioscadmin/api/users/update/ana",
-		client.AccountInput{Name: "ana", FullName: new("x")}, &ana), "changed there")
+		client.AccountInput{Name: "ana", FullName: new("x")}, &ana), "email address there")
 	require.ErrorContains(t, n.ask("POST /kioscadmin/api/remote-sites/create",
 		client.RemoteSiteInput{Name: "x", URL: "https://x.example.org"}, &site), "SITE_MODE=TARGET")
 
@@ -147,7 +147,7 @@ func TestAKioscTakesOverFromAKiosc(t *testing.T) {
 
 	t.Log("without a source, things go on as they are, and can be released")
 	require.NoError(t, source.ask("DELETE /kioscadmin/api/remote-sites/delete/target", nil, nil))
-	require.Contains(t, n.syncNow().Last.Error.String(), "does not know the secret")
+	require.Contains(t, n.syncNow().Last.Error.String(), "rejected the secret")
 	var released state.UpstreamTally
 	require.NoError(t, n.ask("POST /kioscadmin/api/upstream/release",
 		client.ReleaseInput{Projects: []string{"Lab / Mice"}}, &released))
@@ -209,7 +209,7 @@ func TestInTargetModePeopleMayBeKeptFromCreatingProjects(t *testing.T) {
 	out := map[string]any{}
 	require.Equal(t, 403, n.call(n.token(), "POST", "/project/api/create",
 		map[string]any{"title": "x", "type": "CATEGORY", "parent": ""}, &out))
-	require.Contains(t, out["body"], "created at the upstream SODAR site")
+	require.Contains(t, out["body"], "created on the upstream SODAR site")
 	admin := n.actor("admin")
 	require.False(t, n.m.Service().Projects.CreatesAtTop(admin))
 	projects, err := n.m.Service().Projects.List(admin)
@@ -318,7 +318,7 @@ func TestRemoteSitesOnTheAdminPage(t *testing.T) {
 	answer, _ = post("/kioscadmin/remote/sync", url.Values{})
 	require.Equal(t, 302, answer.StatusCode)
 	_, body = b.send("GET", page, nil)
-	require.Contains(t, body, "takes nothing over from another one")
+	require.Contains(t, body, "is not a target site")
 }
 
 func TestTheUpstreamSiteOnTheAdminPage(t *testing.T) {
@@ -361,5 +361,5 @@ func TestTheUpstreamSiteOnTheAdminPage(t *testing.T) {
 	require.Contains(t, body, "Enter the secret", "the secret isn't given to another address")
 	answer, _ = post("/kioscadmin/remote/upstream/remove", url.Values{})
 	require.Equal(t, 302, answer.StatusCode)
-	require.Contains(t, n.syncNow().Last.Error.String(), "No upstream site is set")
+	require.Contains(t, n.syncNow().Last.Error.String(), "No upstream site is configured")
 }

@@ -48,7 +48,7 @@ func TestUsers(t *testing.T) {
 	refused("A user name must have", "POST /kioscadmin/api/users/create", client.AccountInput{Name: "a b"})
 	refused("at least 8 characters", "POST /kioscadmin/api/users/create",
 		client.AccountInput{Name: "ben", Password: new("short")})
-	refused("There is no user of this name.", "PATCH /kioscadmin/api/users/update/ben",
+	refused("No user has this name.", "PATCH /kioscadmin/api/users/update/ben",
 		client.AccountInput{Name: "ben", Active: new(false)})
 	var users []client.Account
 	require.NoError(t, n.ask("GET /kioscadmin/api/users/list", nil, &users))

@@ -169,7 +169,8 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		Failed:         gate.Failed,
 		Explain:        gate.Explain,
 		Remedy:         gate.Remedy(options.Site),
-		Language:       func(accept string) proxy.Language { return locale.Choose("", accept) },
+		Identify:       gate.Identify(options.Site),
+		Language:       func(setting, accept string) proxy.Language { return locale.Choose(setting, accept) },
 		Bar:            bar(ui),
 		Traced:         m.traced,
 	}), nil

@@ -43,7 +43,7 @@ func TestCookiesUnderTLS(t *testing.T) {
 		}, soon, 20*time.Millisecond)
 		s := n.wait("it has described itself", func(s site.ClusterStatus) bool { return len(s.Nodes) == 1 })
 		require.Contains(t, strings.Join(msg.Strings(s.Nodes[0].Warnings), ""),
-			"The certificate of the web port expires on ")
+			"The TLS certificate expires on ")
 		got := logInOverTLS(b)
 		require.Equal(t, want, got.Name)
 		require.True(t, got.Secure && got.HttpOnly)

@@ -132,7 +132,7 @@ func (a *appConn) Write(p []byte) (int, error) {
 		end := bytes.Index(a.sniff, []byte("\r\n\r\n"))
 		if end < 0 {
 			if len(a.sniff) > maxAnswerHead {
-				a.writeErr = errors.New("proxy: the head of the response is too large")
+				a.writeErr = errors.New("proxy: the response headers are too large")
 				return 0, a.writeErr
 			}
 			return len(p), nil

@@ -61,7 +61,7 @@ func ParseSite(text string) (*url.URL, error) {
 	site, err := url.Parse(text)
 	if err != nil || site.Scheme != "http" && site.Scheme != "https" || site.Hostname() == "" || site.User != nil ||
 		strings.Trim(site.Path, "/") != "" || site.RawQuery != "" || site.Fragment != "" {
-		return nil, fmt.Errorf("the address %q is none such as https://kiosc.example.org", text)
+		return nil, fmt.Errorf("the site URL %q is invalid; specify a URL such as https://kiosc.example.org", text)
 	}
 	return &url.URL{Scheme: site.Scheme, Host: strings.ToLower(site.Host)}, nil
 }
@@ -80,15 +80,15 @@ func CookiePrefix(site *url.URL) string {
 func NewAppHosts(site *url.URL, domain string) (*AppHosts, error) {
 	domain = strings.ToLower(strings.TrimSuffix(domain, "."))
 	if !isDomain(domain) {
-		return nil, fmt.Errorf("the domain of apps %q is no name such as apps.example.org", domain)
+		return nil, fmt.Errorf("the app domain %q is invalid; specify a domain such as apps.example.org", domain)
 	}
 	a := &AppHosts{site: site.String(), scheme: site.Scheme, domain: domain, prefix: CookiePrefix(site)}
 	if site.Port() != "" {
 		a.port = ":" + site.Port()
 	}
 	if _, ours := a.lookUp(site.Host); ours {
-		return nil, fmt.Errorf("the address %s of Kiosc itself must not be at or below the domain of apps %s, which "+
-			"could then set its cookies", a.site, domain)
+		return nil, fmt.Errorf("the site URL %s must not be within the app domain %s, or apps could set the site's "+
+			"cookies", a.site, domain)
 	}
 	return a, nil
 }
@@ -168,13 +168,14 @@ func (a *AppHosts) cookie(name, value string, life time.Duration) string {
 // app's.
 func (s *Server) serveAppHost(c *client, req *request, b body, id string) bool {
 	if id == "" {
-		return s.answer(c, req, b, failure(req, http.StatusNotFound, "There is no app at this address."))
+		return s.answer(c, req, b, failure(req, http.StatusNotFound, "No app exists at this URL."))
 	}
 	who := Credentials{
 		App:     cookieValue(req.fields, s.cfg.Apps.prefix+appCookie),
 		Token:   token(req.fields),
 		Address: req.address,
 	}
+	req.visit = authorization{who, id}
 	if path, query, _ := strings.Cut(req.target, "?"); path == appLoginPath {
 		return s.answer(c, req, b, s.finishAppLogin(c, req, id, who, query))
 	}
@@ -228,7 +229,7 @@ func browserHash(browser string) string {
 // without the code.
 func (s *Server) finishAppLogin(c *client, req *request, id string, who Credentials, query string) *answer {
 	if req.method != http.MethodGet {
-		return failure(req, http.StatusMethodNotAllowed, "This address only opens an app.")
+		return failure(req, http.StatusMethodNotAllowed, "This URL only supports GET requests.")
 	}
 	values, _ := url.ParseQuery(query)
 	next := values.Get("next")
@@ -263,20 +264,20 @@ func (s *Server) appLoginFailed(ctx context.Context, id string, who Credentials,
 	var d *Denial
 	switch {
 	case !errors.As(err, &d):
-		s.log.Error("handing a visitor over to an app failed", "container", id, "error", err)
-		status, text = http.StatusInternalServerError, "Something went wrong here. Please try again later."
+		s.log.Error("logging a user in to an app subdomain failed", "container", id, "error", err)
+		status, text = http.StatusInternalServerError, "An internal error occurred. Try again later."
 	case d.Kind == NotLoggedIn:
 		return redirect(http.StatusFound, next)
 	case browser == "":
-		text = "Your browser has not kept the cookie of this address. Allow cookies here, then open the app again."
+		text = "Your browser did not store the app's cookie. Allow cookies for this site, then open the app again."
 	case d.Kind == Unavailable:
 		status, text = http.StatusServiceUnavailable, d.Message
 	case d.Kind == NoAccess:
-		status, text = http.StatusNotFound, "There is no such app, or you have no access to it."
+		status, text = http.StatusNotFound, "The app does not exist, or you do not have access to it."
 	default:
 		text = d.Message
 	}
 	a := newAnswer(status)
-	a.page("The app was not opened", text, next)
+	a.page("The app could not be opened", text, next)
 	return a
 }

@@ -107,10 +107,10 @@ func TestHostsOfApps(t *testing.T) {
 		{appHost, "/containers/proxy/" + id + "/", 200, "app /containers/proxy/" + id + "/[]", []string{cookie}},
 		{appHost, "/", 401, "", []string{"Cookie: kiosc_app=c"}},
 		{appHost, "/", 401, "", []string{"Cookie: __Host-kiosc_session=c"}},
-		{"apps.kiosc.test", "/", 404, "no app at this address", []string{cookie}},
-		{"x.apps.kiosc.test", "/", 404, "no app at this address", []string{cookie}},
-		{"x." + appHost, "/login/", 404, "no app at this address", []string{cookie}},
-		{id + ".apps.kiosc.test", "/", 404, "no app at this address", []string{cookie}},
+		{"apps.kiosc.test", "/", 404, "No app exists at this URL", []string{cookie}},
+		{"x.apps.kiosc.test", "/", 404, "No app exists at this URL", []string{cookie}},
+		{"x." + appHost, "/login/", 404, "No app exists at this URL", []string{cookie}},
+		{id + ".apps.kiosc.test", "/", 404, "No app exists at this URL", []string{cookie}},
 		{"kiosc.test", "/x", 200, "fiber /x", nil},
 		{"xapps.kiosc.test", "/x", 200, "fiber /x", nil},
 		{"127.0.0.1:80", "/x", 200, "fiber /x", nil},
@@ -307,18 +307,18 @@ func TestMistakesInTheDomainOfApps(t *testing.T) {
 	for _, text := range []string{"kiosc.test", "ftp://kiosc.test", "https://", "https://kiosc.test/kiosc",
 		"https://u@kiosc.test", "https://kiosc.test?x"} {
 		_, err := proxy.ParseSite(text)
-		require.ErrorContains(t, err, "is none such as https://", text)
+		require.ErrorContains(t, err, "specify a URL such as https://", text)
 	}
 	site, err := proxy.ParseSite("https://Kiosc.Test:8443/")
 	require.NoError(t, err)
 	require.Equal(t, "https://kiosc.test:8443", site.String())
 	for _, domain := range []string{"", "*.apps.test", "apps_1.test", "-a.test", "a..test", "https://apps.test"} {
 		_, err := proxy.NewAppHosts(site, domain)
-		require.ErrorContains(t, err, "is no name such as", domain)
+		require.ErrorContains(t, err, "is invalid; specify a domain such as", domain)
 	}
 	for _, domain := range []string{"kiosc.test", "test", "KIOSC.test."} {
 		_, err := proxy.NewAppHosts(site, domain)
-		require.ErrorContains(t, err, "must not be at or below", domain)
+		require.ErrorContains(t, err, "must not be within the app domain", domain)
 	}
 	hosts := appHosts(t, "https://kiosc.test:8443", "Apps.Kiosc.test.")
 	require.Equal(t, "https://"+appHost+":8443/x", hosts.URL(id, "/x"))

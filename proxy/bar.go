@@ -57,7 +57,7 @@ func barredTarget(rest string) (target string, ok bool) {
 // serveBar answers with the page that has an app below a bar.
 func (s *Server) serveBar(c *client, req *request, b body, at location, target string, who Credentials) bool {
 	if req.method != http.MethodGet && req.method != http.MethodHead {
-		return s.answer(c, req, b, failure(req, http.StatusMethodNotAllowed, "This address only opens an app."))
+		return s.answer(c, req, b, failure(req, http.StatusMethodNotAllowed, "This URL only supports GET requests."))
 	}
 	t, err := s.cfg.Gate.Authorize(c.run.ctx, who, at.id)
 	if s.takePlace(c.run.ctx, err) {

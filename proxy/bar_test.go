@@ -56,7 +56,7 @@ func TestAnAppBelowABar(t *testing.T) {
 	}
 	c.send(get(base+"/.kiosc/bar?to=/plots", "Cookie: kiosc_session=s", "Kiosc-Probe: 1"))
 	_, body := c.response("GET")
-	require.Contains(t, body, "The app answers.")
+	require.Contains(t, body, "The app is responding.")
 	c.send(get(base+"/.kiosc/bar?to=/plots", "Accept: text/html"))
 	resp, _ := c.response("GET")
 	require.Equal(t, "/login/?next="+url.QueryEscape(base+"/.kiosc/bar?to=/plots"), resp.Header.Get("Location"))
@@ -72,5 +72,5 @@ func TestAnAppBelowABarAtItsOwnHost(t *testing.T) {
 	require.Equal(t, "App|/plots|/|http://kiosc.test", body)
 	c.send(at("GET", appHost, "/", "Cookie: kiosc_app=c", "Kiosc-Probe: 1"))
 	_, body = c.response("GET")
-	require.Contains(t, body, "The app answers.")
+	require.Contains(t, body, "The app is responding.")
 }

@@ -124,7 +124,7 @@ func (b *chunkBody) line() error {
 		return b.size(text)
 	case chunkEnd:
 		if text != "" {
-			return malformed("a chunk is longer than it says")
+			return malformed("a chunk is longer than its declared size")
 		}
 		b.pending, b.state = []byte("\r\n"), chunkSize
 		return nil
@@ -137,7 +137,7 @@ func (b *chunkBody) size(text string) error {
 	digits = strings.TrimRight(digits, " \t")
 	n, err := strconv.ParseUint(digits, 16, 60)
 	if err != nil || len(digits) > 16 || len(ext) > 4<<10 || strings.ContainsAny(ext, "\r\x00") {
-		return malformed("the size of a chunk is not a number")
+		return malformed("a chunk size is not a number")
 	}
 	b.pending = fmt.Appendf(nil, "%x\r\n", n)
 	b.left, b.state = int64(n), chunkData

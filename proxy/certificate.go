@@ -58,7 +58,7 @@ func LoadCertificate(certFile, keyFile string, log *slog.Logger) (*Certificate, 
 			err)
 	}
 	if err := inForce(&cert); err != nil {
-		log.Warn("browsers will refuse the TLS certificate", "file", certFile, "error", err)
+		log.Warn("browsers will reject the TLS certificate", "file", certFile, "error", err)
 	}
 	c.current.Store(&cert)
 	c.tried = pair
@@ -89,10 +89,10 @@ func (c *Certificate) Warnings(now time.Time) []msg.Text {
 	}
 	switch end := c.Ends(); {
 	case now.After(end):
-		return []msg.Text{msg.New("The certificate of the web port has expired on %s. Browsers refuse it. Replace "+
-			"its file.", msg.Time(end, time.DateOnly))}
+		return []msg.Text{msg.New("The TLS certificate expired on %s, and browsers reject it. Replace the "+
+			"certificate file.", msg.Time(end, time.DateOnly))}
 	case now.After(end.Add(-lastDays)):
-		return []msg.Text{msg.New("The certificate of the web port expires on %s. Replace its file before.",
+		return []msg.Text{msg.New("The TLS certificate expires on %s. Replace the certificate file before then.",
 			msg.Time(end, time.DateOnly))}
 	}
 	return nil
@@ -164,7 +164,7 @@ func (c *Certificate) watch(ctx context.Context, ticks <-chan time.Time) {
 			last, complaint = now, ""
 		} else if err.Error() != complaint {
 			complaint = err.Error()
-			c.log.Error("the new TLS certificate is not used, the old one stays in use", "error", err)
+			c.log.Error("loading the new TLS certificate failed; the previous one remains in use", "error", err)
 		}
 	}
 }
@@ -188,14 +188,14 @@ func (c *Certificate) take(p pemPair) error {
 		return fmt.Errorf("the certificate in %s with the key in %s: %w", c.certFile, c.keyFile, err)
 	}
 	c.current.Store(&cert)
-	c.log.Info("a new TLS certificate is in use", "file", c.certFile, "until", cert.Leaf.NotAfter)
+	c.log.Info("new TLS certificate loaded", "file", c.certFile, "until", cert.Leaf.NotAfter)
 	return nil
 }
 
 func inForce(cert *tls.Certificate) error {
 	switch now := time.Now(); {
 	case now.After(cert.Leaf.NotAfter):
-		return fmt.Errorf("it has expired on %s", cert.Leaf.NotAfter.Format(time.DateOnly))
+		return fmt.Errorf("it expired on %s", cert.Leaf.NotAfter.Format(time.DateOnly))
 	case now.Before(cert.Leaf.NotBefore):
 		return fmt.Errorf("it is not valid before %s", cert.Leaf.NotBefore.Format(time.DateTime))
 	}

@@ -151,7 +151,7 @@ func TestCertificatesAreTakenAnewWhenTheirFilesChange(t *testing.T) {
 	d.refuses(cert2, key1, "private key does not match public key")
 	d.becomes("first")
 	d.refuses([]byte("no certificate"), key1, "failed to find any PEM data")
-	d.refuses(old, oldKey, "it has expired on")
+	d.refuses(old, oldKey, "it expired on")
 	require.NoError(t, os.Remove(d.key))
 	d.notices()
 	require.Equal(t, 1, d.log.count("reading the key of the TLS certificate"))
@@ -161,7 +161,7 @@ func TestCertificatesAreTakenAnewWhenTheirFilesChange(t *testing.T) {
 	d.notices()
 	d.becomes("second")
 	require.Equal(t, 1, d.log.count("does not match"), "each bad file is told of once")
-	require.Equal(t, 4, d.log.count("the old one stays in use"))
+	require.Equal(t, 4, d.log.count("the previous one remains in use"))
 }
 
 func TestTLSVersionsAndProtocols(t *testing.T) {
@@ -211,7 +211,7 @@ func TestInvalidCertificates(t *testing.T) {
 	require.ErrorContains(t, load("cert", "none"), "reading the key")
 	require.ErrorContains(t, load("cert", "empty"), "cannot be used")
 	require.NoError(t, load("cert", "key"))
-	require.Equal(t, 1, log.count("it has expired on"))
+	require.Equal(t, 1, log.count("it expired on"))
 }
 
 func TestReload_TakesFilesAtOnce(t *testing.T) {

@@ -35,8 +35,8 @@ func (s *Server) withoutCookies(c *client, head []byte) *answer {
 		return nil
 	}
 	a := newAnswer(http.StatusRequestHeaderFieldsTooLarge)
-	a.page("Too many cookies", "Apps have stored more cookies in your browser than it can send. "+
-		"The largest ones were deleted now, and an app may ask you to log in to it again.", req.target)
+	a.page("Too many cookies", "Apps stored more cookies than your browser can send. The largest ones have been "+
+		"deleted, so you may need to log in to an app again.", req.target)
 	s.speak(a, req)
 	size := 0
 	for _, name := range names {

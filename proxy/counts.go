@@ -54,19 +54,19 @@ func newCounts() *counts {
 	buckets := []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 60}
 	c := &counts{
 		answers: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_http_requests_total",
-			Help: "Requests by who answers them (an app, a page or the API) and by status; 101 are upgrades, such as " +
-				"to WebSockets."}, []string{"kind", "code"}),
+			Help: "Requests by handler (app, page or API) and status; 101 counts upgrades, such as " +
+				"WebSockets."}, []string{"kind", "code"}),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "kiosc_http_answer_seconds",
-			Help:    "Time from a request, to an app from an authorised one, to the head of the answer.",
+			Help:    "Time from a request (for apps, from its authorization) to the response header.",
 			Buckets: buckets}, []string{"kind"}),
 		streams: prometheus.NewGauge(prometheus.GaugeOpts{Name: "kiosc_proxy_streams",
-			Help: "Exchanges with apps under way: requests, event streams and WebSockets."}),
+			Help: "Number of active requests, event streams and WebSockets to apps."}),
 		upgraded: prometheus.NewGauge(prometheus.GaugeOpts{Name: "kiosc_proxy_upgraded_streams",
-			Help: "Upgraded connections with apps under way, such as WebSockets."}),
+			Help: "Number of open upgraded connections to apps, such as WebSockets."}),
 		in: prometheus.NewCounter(prometheus.CounterOpts{Name: "kiosc_proxy_received_bytes_total",
-			Help: "Bytes of request bodies and upgraded connections that went to apps."}),
+			Help: "Bytes sent to apps in request bodies and upgraded connections."}),
 		out: prometheus.NewCounter(prometheus.CounterOpts{Name: "kiosc_proxy_sent_bytes_total",
-			Help: "Bytes of answers' bodies and upgraded connections that came from apps."}),
+			Help: "Bytes received from apps in response bodies and upgraded connections."}),
 		appRequests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_proxy_requests_total",
 			Help: "Requests to apps by status class; 1xx are upgrades, such as to WebSockets."}, []string{"class"}),
 		appLatency: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "kiosc_proxy_answer_seconds",
@@ -117,8 +117,8 @@ func (s *Server) Collectors() []prometheus.Collector {
 			func() float64 { return float64(of()) })
 	}
 	return []prometheus.Collector{c.answers, c.latency, c.streams, c.upgraded, c.in, c.out, c.appRequests, c.appLatency,
-		gauge("kiosc_http_connections", "Connections of clients.", func() int { return len(s.slots) }),
-		gauge("kiosc_http_connections_limit", "How many connections of clients there may be; further ones wait.",
+		gauge("kiosc_http_connections", "Number of open client connections.", func() int { return len(s.slots) }),
+		gauge("kiosc_http_connections_limit", "Maximum number of client connections; further connections wait.",
 			func() int { return cap(s.slots) })}
 }
 

@@ -10,7 +10,7 @@ var (
 	// ErrRefused says that nothing listens on the app's port (yet).
 	ErrRefused = errors.New("proxy: the app does not accept connections")
 	// ErrUnreachable says that the container's node can't be reached.
-	ErrUnreachable = errors.New("the container's node can't be reached")
+	ErrUnreachable = errors.New("the container's node is unreachable")
 )
 
 // FailureKind says why an app gave no answer.

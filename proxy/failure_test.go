@@ -63,7 +63,7 @@ func TestWhoGetsNoAnswerOfAnAppIsTold(t *testing.T) {
 		"late": {fails(fmt.Errorf("waiting: %w", context.DeadlineExceeded)), proxy.Late,
 			"waiting: context deadline"},
 		"unreachable": {fails(fmt.Errorf("%w: gone", proxy.ErrUnreachable)), proxy.Unreachable,
-			"can't be reached: gone"},
+			"is unreachable: gone"},
 		"unconnected": {fails(errors.New("no address")), proxy.Unconnected, "no address"},
 		"silent":      {says(""), proxy.NoAnswer, "EOF"},
 		"not HTTP":    {says("SSH-2.0-x\r\n\r\n"), proxy.NoAnswer, "malformed HTTP"},
@@ -146,9 +146,9 @@ func TestPagesSayWhyThereIsNoAnswer(t *testing.T) {
 		mayKnow    bool
 		why, shown string
 	}{
-		"nothing is known": {true, "", "App does not answer at the moment. It may still be starting."},
-		"the cause":        {true, "It listens on port 1.", "App does not answer at the moment. It listens on port 1."},
-		"whom to ask": {false, "Ask Ana.", "App does not answer at the moment. It may still be starting. Ask " +
+		"nothing is known": {true, "", "App is not responding. It may still be starting."},
+		"the cause":        {true, "It listens on port 1.", "App is not responding. It listens on port 1."},
+		"whom to ask": {false, "Ask Ana.", "App is not responding. It may still be starting. Ask " +
 			"Ana."},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -200,7 +200,7 @@ func TestPagesSpeakTheLanguageThatABrowserAsksFor(t *testing.T) {
 		Gate: gate(func(proxy.Credentials) (proxy.Target, error) {
 			return proxy.Target{}, &proxy.Denial{Kind: proxy.NoAccess}
 		}),
-		Language: func(accept string) proxy.Language {
+		Language: func(_, accept string) proxy.Language {
 			require.Equal(t, "rev, en;q=0.5", accept)
 			return reversed{}
 		},
@@ -214,6 +214,6 @@ func TestPagesSpeakTheLanguageThatABrowserAsksFor(t *testing.T) {
 		resp, body := client.response("GET")
 		require.Equal(t, 404, statusOf(t, resp))
 		require.Contains(t, body, want)
-		require.Contains(t, body, "ppa hcus on si erehT")
+		require.Contains(t, body, "tsixe ton seod ppa ehT")
 	}
 }

@@ -37,10 +37,10 @@ func parseField(line string) (field, error) {
 	name, value, ok := strings.Cut(line, ":")
 	if !ok || !isToken(name) {
 		// Covers folded lines and spaces before the colon as well.
-		return field{}, malformed("a header field has no valid name")
+		return field{}, malformed("a header name is invalid")
 	}
 	if !httpguts.ValidHeaderFieldValue(value) {
-		return field{}, malformed("a header field contains a control character")
+		return field{}, malformed("a header contains a control character")
 	}
 	return field{textproto.CanonicalMIMEHeaderKey(name), trim(value)}, nil
 }

@@ -20,6 +20,7 @@ func (s *Server) serveContainer(c *client, req *request, b body, id, rest string
 		return s.answer(c, req, b, redirect(http.StatusPermanentRedirect, Prefix+id+"/"+rest))
 	}
 	who := s.credentials(req, id)
+	req.visit = authorization{who, id}
 	at := location{id: id, rest: rest, prefix: Prefix + id}
 	who.Query = at.query(req)
 	switch {
@@ -90,7 +91,7 @@ func (s *Server) takePlace(ctx context.Context, refusal error) bool {
 	defer cancel()
 	err := d.Take(ctx)
 	if err != nil {
-		s.log.Debug("a free place in an app could not be taken", "error", err)
+		s.log.Debug("reserving a seat in an app failed", "error", err)
 	}
 	return err == nil
 }
@@ -118,7 +119,7 @@ func (s *Server) reach(c *client, req *request, at location, who Credentials,
 	if err != nil {
 		s.loads.leave(target.Instance)
 		if !errors.Is(err, ErrRefused) {
-			s.log.Warn("an app cannot be reached", "container", at.id, "node", target.Node, "request", req.id, "error",
+			s.log.Warn("app is unreachable", "container", at.id, "node", target.Node, "request", req.id, "error",
 				err)
 		}
 		s.failed(c, target, authorization{who, at.id}, err, waiting)
@@ -319,7 +320,7 @@ func (x *exchange) fail(err error) bool {
 		status = http.StatusGatewayTimeout
 	}
 	x.s.counts.status(byApp, status)
-	x.s.log.Info("an app gave no answer", "container", x.target.Container, "request", x.req.id, "error", err)
+	x.s.log.Info("app did not respond", "container", x.target.Container, "request", x.req.id, "error", err)
 	x.s.failed(x.c, x.target, x.visit, err, false)
 	return x.s.answer(x.c, x.req, x.body, x.s.unreachable(x.req, x.target, status, Failure{kindOf(err), err, false}))
 }
@@ -464,11 +465,11 @@ func (x *exchange) receiveHead() (reply, error) {
 			return r, err
 		}
 		if r.status < 100 {
-			return r, errors.New("the app's status is not valid")
+			return r, errors.New("the app sent an invalid status")
 		}
 		if r.status >= 200 || r.status == http.StatusSwitchingProtocols {
 			if r.status == http.StatusSwitchingProtocols && x.req.upgrade() == "" {
-				return r, errors.New("the app changed the protocol unasked")
+				return r, errors.New("the app switched protocols without an upgrade request")
 			}
 			x.mu.Lock()
 			if x.abandoned {

@@ -194,7 +194,7 @@ func TestWrongAnswersAreNotPassedOn(t *testing.T) {
 		c.send(get(base + "/"))
 		resp, body := c.response("GET")
 		require.Equal(t, 502, resp.StatusCode)
-		require.JSONEq(t, `{"detail":"App does not answer at the moment. It may still be starting."}`, body)
+		require.JSONEq(t, `{"detail":"App is not responding. It may still be starting."}`, body)
 	}
 }
 

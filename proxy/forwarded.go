@@ -15,7 +15,7 @@ func ParseProxy(text string) (netip.Prefix, error) {
 	}
 	prefix, err := netip.ParsePrefix(text)
 	if err != nil {
-		return prefix, fmt.Errorf("%q is no address such as 10.1.2.3 and no prefix such as 10.0.0.0/8", text)
+		return prefix, fmt.Errorf("%q is not an IP address such as 10.1.2.3 or a CIDR range such as 10.0.0.0/8", text)
 	}
 	return prefix.Masked(), nil
 }

@@ -93,7 +93,7 @@ func TestOnlyTrustedProxiesSayWhereARequestCameFrom(t *testing.T) {
 func TestProxiesThatAreNoAddresses(t *testing.T) {
 	for _, text := range []string{"", "10.0.0.0/33", "example.org", "10.0.0.0-10.0.0.9"} {
 		_, err := proxy.ParseProxy(text)
-		require.ErrorContains(t, err, fmt.Sprintf("%q is no address", text))
+		require.ErrorContains(t, err, fmt.Sprintf("%q is not an IP address", text))
 	}
 }
 

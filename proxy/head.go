@@ -24,7 +24,7 @@ func malformed(reason string) error {
 
 // tooLarge is the error for a head of which some was read.
 func tooLarge(head []byte) error {
-	return &badRequest{http.StatusRequestHeaderFieldsTooLarge, "the head of the request is too large", head}
+	return &badRequest{http.StatusRequestHeaderFieldsTooLarge, "the request headers are too large", head}
 }
 
 // chunked is the length of a body whose length its chunks tell.
@@ -48,6 +48,8 @@ type request struct {
 	timing  *timing
 	// container is that of the app that the sender may open; empty for none.
 	container string
+	// visit is the requested app and the credentials for it, whether they are valid or not.
+	visit authorization
 }
 
 var headEnd = []byte("\r\n\r\n")
@@ -89,7 +91,7 @@ func readHead(br *bufio.Reader) (string, error) {
 		case start > 0:
 			return string(raw), nil
 		case skipped:
-			return "", malformed("the head of the request is empty")
+			return "", malformed("the request line is missing")
 		default:
 			// One empty line before a request is tolerated: old clients send
 			// it after a body.
@@ -153,7 +155,7 @@ func (r *request) parseLine(line string) (authority string, err error) {
 	}
 	switch {
 	case !isToken(method) || method == http.MethodConnect:
-		return "", malformed("the method is not served")
+		return "", malformed("the method is not supported")
 	case absolute && !isHost(authority):
 		return "", malformed("the host in the target is not valid")
 	case !isTarget(target) && (target != "*" || method != http.MethodOptions):
@@ -191,17 +193,17 @@ func isTarget(t string) bool {
 func (r *request) parseHost(authority string) error {
 	host, hosts := r.fields.take("Host")
 	if hosts > 1 || hosts == 0 && r.minor == 1 {
-		return malformed("the request needs exactly one Host")
+		return malformed("the request must have exactly one Host header")
 	}
 	if hosts == 0 {
 		r.host = authority
 		return nil
 	}
 	if !isHost(host) {
-		return malformed("the Host is not valid")
+		return malformed("the Host header is invalid")
 	}
 	if authority != "" && !strings.EqualFold(authority, host) {
-		return malformed("the Host is not the one of the target")
+		return malformed("the Host header does not match the request target")
 	}
 	r.host = host
 	return nil

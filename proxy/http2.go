@@ -145,7 +145,7 @@ func fromHTTP2(r *http.Request) (*request, error) {
 	}
 	req, err := parseHead(string(head))
 	if err == nil && req.length != r.ContentLength {
-		err = malformed("the Content-Length is not that of the body")
+		err = malformed("the Content-Length does not match the body")
 	}
 	return req, err
 }

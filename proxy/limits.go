@@ -102,9 +102,9 @@ func (s *Server) admit(c *client, req *request, t Target, v authorization) *answ
 
 // errTooMany says why a request waits, or is refused with a status.
 var errTooMany = map[int]error{
-	0:                             tooMany("more requests than its limit a second: they wait for their turn"),
-	http.StatusTooManyRequests:    tooMany("more requests than its limit a second, for so long that some were refused"),
-	http.StatusServiceUnavailable: tooMany("more open requests and streams than its limit"),
+	0:                             tooMany("request rate limit exceeded; requests are delayed"),
+	http.StatusTooManyRequests:    tooMany("request rate limit exceeded for too long; some requests were rejected"),
+	http.StatusServiceUnavailable: tooMany("limit of concurrent requests and streams exceeded"),
 }
 
 type tooMany string
@@ -135,18 +135,15 @@ func (l *loads) forget(now time.Time) {
 
 // busyApp is the answer to a request that is one too many.
 func busyApp(req *request, t Target, status int) *answer {
-	title := oneLine(t.Title)
-	if title == "" {
-		title = "The app"
-	}
+	title := titleOf(t)
 	if status == http.StatusTooManyRequests {
 		a := failure(req, status,
-			msg.New("%s gets more requests than it is allowed to. Please try again in a moment.", title))
+			msg.New("%s has exceeded its request rate limit. Try again in a moment.", title))
 		a.header.Set("Retry-After", "1")
 		return a
 	}
-	a := failure(req, status, msg.New("%s has as many open connections as it is allowed to. Please try again in a "+
-		"moment, or close other windows of it.", title))
+	a := failure(req, status, msg.New("%s has reached its connection limit. Try again in a moment, or close other "+
+		"tabs that have it open.", title))
 	a.header.Set("Retry-After", "5")
 	return a
 }

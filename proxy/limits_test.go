@@ -92,7 +92,7 @@ func TestOpenStreamsAreLimitedForEachApp(t *testing.T) {
 	resp, body := fetch(t, at+id+"/", "application/json")
 	require.Equal(t, 503, resp.StatusCode)
 	require.Equal(t, "5", resp.Header.Get("Retry-After"))
-	require.Contains(t, body, `as many open connections as it is allowed to`)
+	require.Contains(t, body, `has reached its connection limit`)
 	resp, body = fetch(t, at+id+"/", "text/html")
 	require.Equal(t, 503, resp.StatusCode)
 	require.Contains(t, body, "App &lt;1&gt;", "people get a page")
@@ -169,7 +169,7 @@ func TestAnApp_MayThinkForSoLong(t *testing.T) {
 	}, proxy.Limits{Answer: 300 * time.Millisecond}, nil)
 	resp, body := fetch(t, at+id+"/late", "application/json")
 	require.Equal(t, 504, resp.StatusCode)
-	require.Contains(t, body, "has not answered in time")
+	require.Contains(t, body, "did not respond in time")
 	resp, _ = fetch(t, at+id+"/", "")
 	require.Equal(t, 200, resp.StatusCode)
 }

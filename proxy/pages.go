@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,38 +40,43 @@ type Language interface {
 	Text(english msg.Text) string
 }
 
-// speak translates an answer into the language that a request asks for: also the one sentence for programs, which pages
-// show. Other bodies stay as they are.
+// speak translates a page or a JSON error into the user's language, and links an error page back to the site.
+// Other bodies stay as they are.
 func (s *Server) speak(a *answer, req *request) {
+	sender, p := s.sender(a, req), a.shown
+	if p != nil && a.status >= http.StatusBadRequest {
+		p.Back, p.BackLabel = sender.Back, sender.BackLabel
+	}
 	if s.cfg.Language == nil {
 		return
 	}
-	l := s.cfg.Language(req.fields.get("Accept-Language"))
-	if p := a.shown; p != nil {
-		p.Language, p.Title, p.Text, p.Label = l.String(), msg.Verbatim(l.Text(p.Title)), msg.Verbatim(l.Text(p.Text)),
-			msg.Verbatim(l.Text(p.Label))
-		p.About = msg.Verbatim(l.Text(p.About))
+	l := s.cfg.Language(sender.Language, req.fields.get("Accept-Language"))
+	if p != nil {
+		p.Language = l.String()
+		for _, text := range []*msg.Text{&p.Title, &p.Text, &p.Label, &p.BackLabel, &p.About} {
+			*text = msg.Verbatim(l.Text(*text))
+		}
 	}
 	a.detail = msg.Verbatim(l.Text(a.detail))
 }
 
-var pageTemplate = template.Must(template.New("page").Parse(`<!doctype html>
-<html lang="{{.Language}}"><head><meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<title>{{.Title}}</title>
-<style>body{font:16px/1.5 system-ui,sans-serif;max-width:34rem;margin:15vh auto 0;padding:0 1rem;color:#222;background:#fff}
-a{color:#0b57d0}@media(prefers-color-scheme:dark){body{color:#eee;background:#1b1b1b}a{color:#8ab4f8}}</style>
-</head><body><h1>{{.Title}}</h1><p>{{.Text}}</p>{{if .Link}}<p><a href="{{.Link}}">{{.Label}}</a></p>{{end}}
-{{- with .Request}}
-<p><small>{{$.About}} <code>{{.}}</code></small></p>{{end}}
-{{- if .Script}}<script>{{.Script}}</script>{{end}}</body></html>
-`))
+// pageSource has neither the site's name nor its colors, and loads nothing, because reviewers see it too.
+//
+//go:embed page.html
+var pageSource string
+
+var pageTemplate = template.Must(template.New("page").Parse(pageSource))
 
 type page struct {
 	Language    string
 	Title, Text msg.Text
 	Link        string
 	Label       msg.Text
+	// Leaves is set if Link leads away from the app, and so out of the frame below a bar.
+	Leaves bool
+	// Back and BackLabel are as in Sender.
+	Back      string
+	BackLabel msg.Text
 	// Request is a request's id, where it helps to find out what went wrong; else empty. About says what it is.
 	Request string
 	About   msg.Text
@@ -88,7 +94,7 @@ func (a *answer) script(code template.JS, title msg.Text, link string) {
 }
 
 func (a *answer) render(p page) {
-	p.Language, p.About = "en", "Number of the request, for the people who run this site:"
+	p.Language, p.About = "en", "Request ID:"
 	a.shown = &p
 	a.header.Set("Content-Type", "text/html; charset=utf-8")
 }
@@ -161,8 +167,8 @@ func (r *request) isNavigation() bool {
 func (s *Server) denied(req *request, at location, err error) *answer {
 	var d *Denial
 	if !errors.As(err, &d) {
-		s.log.Error("deciding on a request failed", "container", at.id, "request", req.id, "error", err)
-		return failure(req, http.StatusInternalServerError, "Something went wrong here. Please try again later.")
+		s.log.Error("authorizing a request failed", "container", at.id, "request", req.id, "error", err)
+		return failure(req, http.StatusInternalServerError, "An internal error occurred. Try again later.")
 	}
 	switch {
 	case d.Kind == NotLoggedIn && req.isNavigation() && at.prefix == "":
@@ -190,7 +196,7 @@ func (s *Server) denied(req *request, at location, err error) *answer {
 		return a
 	}
 	// One text for both, or it would tell that a hidden app exists.
-	return failure(req, http.StatusNotFound, "There is no such app, or you have no access to it.")
+	return failure(req, http.StatusNotFound, "The app does not exist, or you do not have access to it.")
 }
 
 func redirect(status int, location string) *answer {
@@ -201,23 +207,20 @@ func redirect(status int, location string) *answer {
 
 // foreign is the answer to what another origin's page makes a browser send.
 func foreign(req *request) *answer {
-	return failure(req, http.StatusForbidden, "This request was sent by a page of another site.")
+	return failure(req, http.StatusForbidden, "This request was blocked because it came from another site.")
 }
 
 // unreachable is the answer when the app cannot be talked to.
 func (s *Server) unreachable(req *request, t Target, status int, f Failure) *answer {
-	title := oneLine(t.Title)
-	if title == "" {
-		title = "The app"
-	}
+	title := titleOf(t)
 	var why msg.Text
 	if s.cfg.Explain != nil {
 		why = s.cfg.Explain(t, f)
 	}
-	text := msg.New("%s does not answer at the moment.", title)
+	text := msg.New("%s is not responding.", title)
 	switch {
 	case status == http.StatusGatewayTimeout:
-		text = msg.New("%s has not answered in time.", title)
+		text = msg.New("%s did not respond in time.", title)
 	case errors.Is(f.Cause, ErrUnreachable):
 	case why == "" || !t.MayKnow:
 		text = msg.New("%s It may still be starting.", text)
@@ -231,7 +234,7 @@ func (s *Server) unreachable(req *request, t Target, status int, f Failure) *ans
 	}
 	if a.shown != nil && s.cfg.Remedy != nil {
 		if link, label := s.cfg.Remedy(t); link != "" {
-			a.shown.Link, a.shown.Label = link, label
+			a.shown.Link, a.shown.Label, a.shown.Leaves = link, label, true
 		}
 	}
 	// An app that was asked, and ended without an answer, might do so each time.
@@ -254,10 +257,10 @@ setTimeout(again, 1000)`
 
 // cutOff is the answer to a request that took too long for a server that stops.
 func cutOff(req *request) *answer {
-	text := msg.Text("The site is being restarted, and the app has not answered in time. Please try again.")
+	text := msg.Text("The site is restarting, and the app did not respond in time. Try again.")
 	if !req.isRepeatable() {
-		text = "The site is being restarted, and the app has not answered in time. Look whether it has done what you " +
-			"wanted before you try again."
+		text = "The site is restarting, and the app did not respond in time. Check whether your request was " +
+			"processed before you try again."
 	}
 	a := failure(req, http.StatusServiceUnavailable, text)
 	a.header.Set("Retry-After", "2")
@@ -297,14 +300,14 @@ func failure(req *request, status int, text msg.Text) *answer {
 	case http.StatusNotFound:
 		a.page("Not found", text, "")
 	case http.StatusForbidden:
-		a.page("Not allowed", text, "")
+		a.page("Access denied", text, "")
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
-		a.page("Not available right now", text, req.target)
+		a.page("Temporarily unavailable", text, req.target)
 	case http.StatusInternalServerError:
 		a.render(page{Title: "Something went wrong", Text: text, Link: req.target, Label: "Retry",
 			Request: req.id.String()})
 	default:
-		a.render(page{Title: "The app does not answer", Text: text, Link: req.target, Label: "Retry",
+		a.render(page{Title: "App unavailable", Text: text, Link: req.target, Label: "Retry",
 			Request: req.id.String()})
 	}
 	return a

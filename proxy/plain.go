@@ -77,7 +77,7 @@ func (p *Plain) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, answer)
 			return
 		}
-		http.Error(w, "There is no such challenge.", http.StatusNotFound)
+		http.Error(w, "Unknown ACME challenge.", http.StatusNotFound)
 	default:
 		p.lead(w, r)
 	}
@@ -88,11 +88,11 @@ func (p *Plain) lead(w http.ResponseWriter, r *http.Request) {
 	to := p.address(r)
 	switch {
 	case to == "":
-		http.Error(w, "There is no app at this address.", http.StatusNotFound)
+		http.Error(w, "No app exists at this URL.", http.StatusNotFound)
 	case r.Header.Get("Authorization") != "":
 		// A client that is led on works, and nobody learns that its login can be read on the way, each time.
-		http.Error(w, "This request has sent a login without encryption. Use "+p.Site.String()+
-			", and replace the token or password: others may have read it.", http.StatusForbidden)
+		http.Error(w, "This request sent credentials over an unencrypted connection. Use "+p.Site.String()+
+			", and replace the token or password, because it may have been intercepted.", http.StatusForbidden)
 	default:
 		status := http.StatusMovedPermanently
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {

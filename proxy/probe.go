@@ -67,6 +67,6 @@ func (s *Server) ask(c *client, req *request, at location, who Credentials) *ans
 		return s.unreachable(req, target, r.status, Failure{Kind: Unready, Waiting: true})
 	}
 	a := newAnswer(http.StatusOK)
-	a.json("The app answers.")
+	a.json("The app is responding.")
 	return a
 }

@@ -48,7 +48,7 @@ func (s *Server) recheckClient(ctx context.Context, c *client) {
 	if !errors.As(err, &d) || d.Kind != NotLoggedIn && d.Kind != NoAccess {
 		return
 	}
-	s.log.Info("a visitor has lost the access to an app", "container", c.visit.container, "client", c.address)
+	s.log.Info("user lost access to an app", "container", c.visit.container, "client", c.address)
 	c.app.kill()
 	c.reset()
 }

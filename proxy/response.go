@@ -118,7 +118,7 @@ func (r *response) begin() (err error) {
 	default:
 		r.at = atBody
 		if r.left, err = strconv.ParseInt(length, 10, 64); err != nil {
-			return fmt.Errorf("an answer without a length: %w", err)
+			return fmt.Errorf("response without a length: %w", err)
 		}
 	}
 	return nil

@@ -37,16 +37,16 @@ func SelfSigned(dir, name string, site *url.URL, apps *AppHosts) (certFile, keyF
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return "", "", fmt.Errorf("making a key for the web port: %w", err)
+		return "", "", fmt.Errorf("generating the TLS key: %w", err)
 	}
 	template := ownTemplate(time.Now(), name, site, apps)
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return "", "", fmt.Errorf("making a certificate for the web port: %w", err)
+		return "", "", fmt.Errorf("creating a self-signed TLS certificate: %w", err)
 	}
 	secret, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return "", "", fmt.Errorf("encoding the web port's key: %w", err)
+		return "", "", fmt.Errorf("encoding the TLS key: %w", err)
 	}
 	// A start that is cut off in between leaves a pair that doesn't fit, which the next one replaces.
 	for file, block := range map[string]*pem.Block{
@@ -54,7 +54,7 @@ func SelfSigned(dir, name string, site *url.URL, apps *AppHosts) (certFile, keyF
 		certFile: {Type: "CERTIFICATE", Bytes: cert},
 	} {
 		if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
-			return "", "", fmt.Errorf("keeping the web port's certificate: %w", err)
+			return "", "", fmt.Errorf("saving the self-signed TLS certificate: %w", err)
 		}
 	}
 	return certFile, keyFile, nil

@@ -123,8 +123,10 @@ type Config struct {
 	Explain func(Target, Failure) msg.Text
 	// Remedy returns a link that replaces "Retry" on that page, or an empty URL. It is optional.
 	Remedy func(Target) (link string, label msg.Text)
-	// Language is the one that a visitor's Accept-Language asks for; nil for English.
-	Language func(accept string) Language
+	// Identify describes the user who gets a page of the proxy instead of a container's app. It is optional.
+	Identify func(who Credentials, container string) Sender
+	// Language selects a language from the user's setting, which may be empty, and Accept-Language; nil for English.
+	Language func(setting, accept string) Language
 	// Bar makes the page that has an app below a bar. nil where apps have none.
 	Bar Bar
 	// Accessed is told of each request that is let to an app, and of what
@@ -459,7 +461,7 @@ func (s *Server) serve(c *client, req *request) bool {
 
 // refuse answers a request that was not understood.
 func (s *Server) refuse(c *client, bad *badRequest) {
-	s.log.Debug("request refused", "reason", bad.reason, "remote", c.RemoteAddr().String())
+	s.log.Debug("request rejected", "reason", bad.reason, "remote", c.RemoteAddr().String())
 	a := s.withoutCookies(c, bad.head)
 	if a == nil {
 		a = newAnswer(bad.status)

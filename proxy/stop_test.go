@@ -273,7 +273,7 @@ func TestStop_CutsOffWhatTakesTooLong(t *testing.T) {
 	s.stop()
 	got, body := reading.response("GET")
 	require.Equal(t, http.StatusServiceUnavailable, got.StatusCode)
-	require.Contains(t, body, "Please try again")
+	require.Contains(t, body, "Try again")
 	require.NotEmpty(t, got.Header.Get("Retry-After"))
 	got, body = writing.response("POST")
 	require.Equal(t, http.StatusServiceUnavailable, got.StatusCode)

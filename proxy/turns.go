@@ -67,8 +67,7 @@ func (r *request) takesTurn(b body) bool {
 
 // overloaded is the answer to a request whose turn didn't come.
 func overloaded(req *request) *answer {
-	a := failure(req, http.StatusServiceUnavailable, "Kiosc has too much to do at the moment. Please try again in a "+
-		"few seconds.")
+	a := failure(req, http.StatusServiceUnavailable, "The server is overloaded. Try again in a few seconds.")
 	a.header.Set("Retry-After", "5")
 	return a
 }

@@ -58,8 +58,8 @@ func TestLoginWithADirectory(t *testing.T) {
 	s.Sessions["ana"] = cookie.Value
 	account := s.get("ana", "/account/")
 	require.Equal(t, 200, account.status)
-	require.Contains(t, account.body, "You log in with your password of the directory of &lt;Acme&gt; Institute, and "+
-		"change it there.")
+	require.Contains(t, account.body, "Your password is managed in the directory of &lt;Acme&gt; Institute. "+
+		"Change it there.")
 	require.NotContains(t, account.body, `action="/account/password"`)
 	change := s.post("ana", "/account/password", "old_password", "secret", "new_password", "another one",
 		"repeat_password", "another one")
@@ -69,7 +69,7 @@ func TestLoginWithADirectory(t *testing.T) {
 	down := s.post("", "/login/", "username", "ana@ACME", "password", "secret")
 	require.Equal(t, 503, down.status)
 	require.NotEmpty(t, down.header.Get("Retry-After"))
-	require.Contains(t, down.body, "The directory of &lt;Acme&gt; Institute does not answer;")
+	require.Contains(t, down.body, "The directory of &lt;Acme&gt; Institute is not responding,")
 	require.NotContains(t, down.body, "secret")
 	require.Equal(t, 302, s.post("", "/login/", "username", "owner", "password", password).status)
 	require.Equal(t, 200, s.get("ana", "/account/").status, "sessions go on")

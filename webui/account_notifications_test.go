@@ -26,7 +26,7 @@ func TestNotices(t *testing.T) {
 	require.Contains(t, s.get("owner", "/project/").body, `aria-label="Notifications, 1 unread"`)
 	require.Contains(t, s.get("contributor", "/project/").body, `aria-label="Notifications"`)
 	page := s.get("owner", "/notices/").body
-	require.Contains(t, page, "Apps of Mice move to another Docker host")
+	require.Contains(t, page, "Apps in Mice are moving to another Docker host")
 	require.Contains(t, page, "App &amp; &lt;more&gt;")
 	seen := regexp.MustCompile(`name="notice" value="([^"]+)"`).FindStringSubmatch(page)
 	require.NotNil(t, seen)
@@ -40,19 +40,19 @@ func TestNotices(t *testing.T) {
 	require.Contains(t, s.get("contributor", mails).body, `<option value="never" selected>`)
 	require.Equal(t, http.StatusFound, s.post("owner", mails, "mails", "off").status)
 	s.drain()
-	require.Contains(t, s.get("contributor", "/notices/").body, "Apps of Mice")
+	require.Contains(t, s.get("contributor", "/notices/").body, "Apps in Mice")
 	require.Contains(t, s.get("owner", "/notices/").body, `aria-label="Notifications, 1 unread"`, "no more than before")
 	require.Contains(t, s.get("contributor", "/project/"+s.Project).body, `href="`+mails+`"`)
 	require.NotContains(t, s.get("guest", "/project/"+s.Project).body, `href="`+mails+`"`)
 
 	s.Do(&state.RoleRemoved{Project: s.Project, User: s.Users["contributor"]})
-	require.NotContains(t, s.get("contributor", "/notices/").body, "Apps of Mice", "who has left sees nothing of it")
+	require.NotContains(t, s.get("contributor", "/notices/").body, "Apps in Mice", "who has left sees nothing of it")
 
 	require.Equal(t, http.StatusBadRequest, s.post("owner", "/notices/mails", "mails", "hourly").status)
 	require.Equal(t, http.StatusFound, s.post("owner", "/notices/mails", "mails", "daily").status)
 	require.Contains(t, s.get("owner", "/notices/").body, "Email: daily digest")
 	require.Equal(t, http.StatusFound, s.post("root", "/notices/test").status)
-	require.Contains(t, s.get("root", "/notices/").body, "An administrator sent this notice")
+	require.Contains(t, s.get("root", "/notices/").body, "An administrator sent this notification")
 }
 
 func TestAnnouncements(t *testing.T) {

@@ -15,10 +15,10 @@ func TestChangingOnesPassword(t *testing.T) {
 			again)
 	}
 	for text, entered := range map[string][3]string{
-		"This is not your password.":                   {"wrong", "another one", "another one"},
-		"The passwords do not match.":                  {password, "another one", "another 0ne"},
-		"A password needs at least 8 characters.":      {password, "short", "short"},
-		"A password needs at least 4 different charac": {password, "abababababab", "abababababab"},
+		"Your current password is incorrect.":                {"wrong", "another one", "another one"},
+		"The passwords do not match.":                        {password, "another one", "another 0ne"},
+		"The password must have at least 8 characters.":      {password, "short", "short"},
+		"The password must have at least 4 different charac": {password, "abababababab", "abababababab"},
 	} {
 		got := change(entered[0], entered[1], entered[2])
 		require.Equal(t, 400, got.status, text)
@@ -56,7 +56,7 @@ func TestGuessingPasswordsIsRefusedAfterAWhile(t *testing.T) {
 		got := s.post("", "/login/", "username", name, "password", password)
 		require.Equal(t, 429, got.status, "known and unknown users alike")
 		require.NotEmpty(t, got.header.Get("Retry-After"))
-		require.Contains(t, got.body, "Too many wrong passwords.")
+		require.Contains(t, got.body, "Too many failed login attempts.")
 	}
 	require.Equal(t, 302, s.post("", "/login/", "username", "owner", "password", password).status)
 }

@@ -18,7 +18,7 @@ func TestAdministratorsGiveProjectsData(t *testing.T) {
 	require.Contains(t, s.get("root", list).body, "No data mounts.")
 	wrong := s.post("root", at+"create", "name", "genomes", "source", "/etc", "hosts", "docker-1")
 	require.Equal(t, http.StatusBadRequest, wrong.status)
-	require.Contains(t, wrong.body, "Apps never get /etc")
+	require.Contains(t, wrong.body, "/etc cannot be mounted")
 	require.Contains(t, wrong.body, "docker-1</textarea>", "what was entered stays")
 	made := s.post("root", at+"create", "name", "genomes", "source", "/srv/genomes", "description", "hg38 & <hg19>")
 	require.Equal(t, at+"update/genomes", made.header.Get("Location"))
@@ -40,7 +40,7 @@ func TestAdministratorsGiveProjectsData(t *testing.T) {
 	s.post("root", at+"take/genomes", "project", s.Project)
 	require.Contains(t, html.UnescapeString(s.get("contributor", made.header.Get("Location")).body),
 		"The data mount \"genomes\" is not available to this project. Remove it, or ask an administrator for access. "+
-			"The app can't be started")
+			"The app cannot be started")
 	require.Equal(t, list, s.post("root", at+"remove/genomes").header.Get("Location"))
 	require.NotContains(t, s.get("root", list).body, "genomes")
 }

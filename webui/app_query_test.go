@@ -63,7 +63,7 @@ func TestLobby_FilesWithTheSameName(t *testing.T) {
 	byLink, err := s.Service.Apps.Parameters(auth.Actor{User: state.User{Name: "link:Ana"}, App: id}, id)
 	require.NoError(t, err)
 	require.Equal(t, want, byLink[0].Files)
-	require.Contains(t, s.get("guest", lobby+"?p.table="+uuid.NewString()).body, "There is no such file")
+	require.Contains(t, s.get("guest", lobby+"?p.table="+uuid.NewString()).body, "This file does not exist")
 }
 
 func TestShortURL_KeepsTheQuery(t *testing.T) {

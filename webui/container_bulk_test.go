@@ -60,7 +60,7 @@ func TestActionsOnASelection(t *testing.T) {
 	require.False(t, there)
 
 	require.Contains(t, s.flash("contributor", s.choose("contributor", "start", nil)), "Select at least one")
-	require.Contains(t, s.flash("contributor", s.choose("contributor", "fly", []string{a})), "can be started")
+	require.Contains(t, s.flash("contributor", s.choose("contributor", "fly", []string{a})), "must be start, stop")
 	require.Equal(t, "/", s.choose("contributor", "start", []string{a}, "back",
 		"https://evil.example/").header.Get("Location"))
 	require.Equal(t, http.StatusForbidden, s.choose("contributor", "start", []string{a}, "csrf_token", "").status)

@@ -84,6 +84,6 @@ func TestAFailureSaysWhatToDo(t *testing.T) {
 	page := "/containers/detail/" + missing
 	require.Contains(t, s.get("contributor", page).body, `#f-repository">Change the image</a>`)
 	guest := s.get("guest", page).body
-	require.Contains(t, guest, "The app has failed. If it stays like this, ask owner, who owns its project.")
+	require.Contains(t, guest, "The app has failed. If the problem persists, contact the project owner, owner.")
 	require.NotContains(t, guest, "no image")
 }

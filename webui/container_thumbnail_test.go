@@ -43,7 +43,7 @@ func TestAppsHavePictures(t *testing.T) {
 	wrong := s.uploadPicture("contributor", id, []byte("<svg/>"))
 	require.Equal(t, "/containers/picture/"+id, wrong.header.Get("Location"))
 	require.Contains(t, s.get("contributor", "/containers/picture/"+id, "Cookie", wrong.header.Get("Set-Cookie")).body,
-		"Choose a picture in PNG, JPEG or WebP format.")
+		"Choose a PNG, JPEG or WebP image.")
 	done := s.uploadPicture("contributor", id, icon.Bytes())
 	require.Equal(t, "/containers/detail/"+id, done.header.Get("Location"), done.body)
 

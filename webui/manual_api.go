@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -84,8 +85,11 @@ type content map[string]struct{ Schema schema }
 
 // openAPI is as much of a description as the page shows.
 type openAPI struct {
-	Info  struct{ Description string }
-	Tags  []struct{ Name string }
+	Info struct{ Description string }
+	Tags []struct {
+		Name  string
+		Title string `json:"x-displayName"`
+	}
 	Paths map[string]map[string]struct {
 		OperationID          string
 		Summary, Description string
@@ -132,7 +136,7 @@ func readOpenAPI(text []byte) (p apiPage, err error) {
 	}
 	for _, tag := range doc.Tags {
 		if len(groups[tag.Name]) > 0 {
-			p.Groups = append(p.Groups, apiGroup{tag.Name, groups[tag.Name]})
+			p.Groups = append(p.Groups, apiGroup{cmp.Or(tag.Title, tag.Name), groups[tag.Name]})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(doc.Components.Schemas)) {

@@ -180,7 +180,7 @@ func TestLogin(t *testing.T) {
 	s := newSite(t)
 	bad := s.post("", "/login/", "username", "<owner>", "password", "wrong", "next", "/tokens/")
 	require.Equal(t, 401, bad.status)
-	require.Contains(t, bad.body, "The user name or the password is wrong.")
+	require.Contains(t, bad.body, "The user name or password is incorrect.")
 	require.Contains(t, bad.body, `value="&lt;owner&gt;"`)
 	require.Contains(t, bad.body, `value="/tokens/"`)
 	require.NotContains(t, bad.body, "wrong\"")
@@ -370,9 +370,9 @@ func TestLobby(t *testing.T) {
 	s.post("contributor", "/containers/stop/"+c)
 	s.Report(c, state.Failed)
 	require.NotContains(t, s.get("guest", lobby).body, "] (")
-	require.Contains(t, s.get("guest", lobby).body, "If it stays like this, ask owner, who owns its project.")
+	require.Contains(t, s.get("guest", lobby).body, "If the problem persists, contact the project owner, owner.")
 	require.Contains(t, s.get("contributor", lobby).body, "] (")
-	require.NotContains(t, s.get("contributor", lobby).body, "If it stays like this")
+	require.NotContains(t, s.get("contributor", lobby).body, "If the problem persists")
 }
 
 func TestTokens(t *testing.T) {

@@ -243,7 +243,7 @@ func TestUsersAreChosenByName(t *testing.T) {
 	for _, text := range []string{"nobody", "outside", "example.org", ""} {
 		got := s.post("owner", add, "user", text, "role", string(state.Guest))
 		require.Equal(t, http.StatusBadRequest, got.status)
-		require.Contains(t, got.body, "Nobody has this user name or mail address.")
+		require.Contains(t, got.body, "No user has this user name or email address.")
 		require.Contains(t, got.body, `list="l-user" value="`+text+`"`, "what was typed is kept")
 	}
 	for _, text := range []string{" OutSider ", "out@EXAMPLE.org"} {

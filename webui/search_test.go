@@ -15,7 +15,7 @@ func TestSearch(t *testing.T) {
 	require.Contains(t, page, `href="/containers/detail/`+id+`">Kidney &lt;atlas&gt;</a>`)
 	require.Contains(t, page, "in Mice")
 	require.Contains(t, s.get("guest", "/search/?q=liver").body, "No results match all search terms.")
-	require.Contains(t, s.get("guest", "/search/?q=type:planet").body, "There is no type planet.")
+	require.Contains(t, s.get("guest", "/search/?q=type:planet").body, "Unknown type planet.")
 	require.NotContains(t, s.get("outsider", "/search/?q=kidney").body, id)
 
 	var got struct {

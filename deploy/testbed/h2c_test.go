@@ -36,5 +36,5 @@ func TestAnAppThatSpeaksHTTP2Only(t *testing.T) {
 	k.CLI("container", "update", id, "--protocol", "http", "--wait")
 	status, body = k.Request(http.MethodGet, path, nil)
 	require.Equal(t, http.StatusBadGateway, status)
-	require.Contains(t, string(body), "HTTP/2 only as gRPC servers do")
+	require.Contains(t, string(body), "only HTTP/2 as gRPC servers do")
 }

@@ -43,7 +43,8 @@ type either struct{ one, other any }
 // listOf is the answer of list: everything, or a page of it.
 func listOf[T any]() either { return either{[]T{}, client.Page[T]{}} }
 
-var pageQuery = query{"page", "integer", "a page of 100, from 1 on, instead of the whole list"}
+var pageQuery = query{"page", "integer", "Page number, starting at 1. If set, the response has 100 items per page " +
+	"instead of the whole list."}
 
 // address is one that was added, for describing it.
 type address struct {

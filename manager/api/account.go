@@ -13,14 +13,14 @@ import (
 // the user name or the UUID.
 func (a *API) registerAccounts(api fiber.Router) {
 	a.route(api, "/users/list", adminMedia, reading(answer(a.listAccounts))).
-		get(about{summary: "List all users, also deactivated ones", right: auth.Administer, out: []client.Account{}})
+		get(about{summary: "List all users, including deactivated ones",
+			right: auth.Administer, out: []client.Account{}})
 	a.route(api, "/users/create", adminMedia, methods{fiber.MethodPost: a.createAccount}).
-		post(about{summary: "Add a user who can log in with a password, which is generated where none is " +
-			"given", right: auth.Administer,
+		post(about{summary: "Create a local user; if no password is specified, one is generated", right: auth.Administer,
 			in: client.AccountInput{}, needs: []string{"username"}, out: client.Account{}, status: fiber.StatusCreated})
 	a.route(api, "/users/update/:user", adminMedia, methods{fiber.MethodPatch: answer(a.changeAccount)}).
 		patch(about{
-			summary: "Change a user, or give a new password",
+			summary: "Update a user or reset the password",
 			right:   auth.Administer,
 			in:      client.AccountInput{},
 			out:     client.Account{},
@@ -46,17 +46,17 @@ func (a *API) registerAccounts(api fiber.Router) {
 			out:     client.Account{},
 		})
 	a.route(api, "/tokens/list/:user", adminMedia, reading(answer(a.listTokens))).
-		get(about{summary: "List the API tokens of a user", right: auth.Administer, out: []client.Token{}})
+		get(about{summary: "List a user's API tokens", right: auth.Administer, out: []client.Token{}})
 	a.route(api, "/tokens/create/:user", adminMedia, methods{fiber.MethodPost: a.createToken}).
 		post(about{
-			summary: "Make an API token for a user; it can't be read again",
+			summary: "Create an API token for a user; the secret is returned only once",
 			right:   auth.Administer,
 			in:      client.TokenInput{},
 			out:     client.Secret{},
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/tokens/delete/:user/:token<guid>", adminMedia, methods{fiber.MethodDelete: a.deleteToken}).
-		del(about{summary: "Delete an API token of a user", right: auth.Administer, status: fiber.StatusNoContent})
+		del(about{summary: "Revoke a user's API token", right: auth.Administer, status: fiber.StatusNoContent})
 }
 
 func (a *API) listAccounts(_ *fiber.Ctx, actor auth.Actor) ([]client.Account, error) {

@@ -29,39 +29,39 @@ func (a *API) registerAdmin(app *fiber.App) {
 	}
 	a.route(api, "/tasks/list", adminMedia, reading(answer(a.listTasks))).
 		get(about{
-			summary: "List the periodic tasks of the leader with their last runs",
+			summary: "List the periodic tasks and their last runs",
 			right:   auth.Administer,
 			out:     []client.TaskStatus{},
 		})
 	a.route(api, "/tasks/run/:task", adminMedia, methods{fiber.MethodPost: answer(a.runTask)}).
 		post(about{
-			summary: "Run a periodic task now; last is null where it takes more than 20 seconds, and goes on",
+			summary: "Run a periodic task now; after 20 seconds it continues in the background, and last is null",
 			right:   auth.Administer,
 			out:     client.TaskStatus{},
 		})
 	a.route(api, "/settings/list", adminMedia, reading(answer(a.listSettings))).
 		get(about{
-			summary: "List the settings of the manager that answers, without secrets",
+			summary: "List this manager's settings, without secrets",
 			right:   auth.Administer,
 			out:     []client.Setting{},
 		})
 	a.route(api, "/settings/update", adminMedia, methods{fiber.MethodPatch: answer(a.updateSettings)}).
-		patch(about{summary: "Set settings of the whole site by their variables, all or none; an empty value or null " +
-			"is the default",
+		patch(about{summary: "Update site settings atomically, by variable name; an empty value or null restores the " +
+			"default",
 			right: auth.Administer, in: client.SettingsInput{}, needs: []string{"settings"}, out: []client.Setting{}})
 	a.route(api, "/notices/test", adminMedia, methods{fiber.MethodPost: a.testNotice}).
 		post(about{
-			summary: "Send a test notice to yourself and to the webhook",
+			summary: "Send a test notification to yourself and to the webhook",
 			right:   auth.Administer,
 			status:  fiber.StatusNoContent,
 		})
 	a.route(api, "/containers/remove-stopped", adminMedia, methods{fiber.MethodPost: answer(a.removeStopped)}).
-		post(about{summary: "Delete the containers of all projects that have exited; without remove they are only " +
-			"listed", right: auth.Administer,
+		post(about{summary: "Delete the exited containers of all projects; without remove, only list " +
+			"them", right: auth.Administer,
 			in: client.RemoveStoppedInput{}, out: []client.CleanupResult{}})
 	a.route(api, "/containers/stop-all", adminMedia, methods{fiber.MethodPost: answer(a.stopAll)}).
 		post(about{
-			summary: "Stop the containers of all projects",
+			summary: "Stop all containers in all projects",
 			right:   auth.Administer,
 			out:     []client.CleanupResult{},
 		})

@@ -34,12 +34,12 @@ func TestAdministrators_ManageAccounts(t *testing.T) {
 	ask("PATCH", "/users/update/"+zoe, `{"name": "Zoé Dupont", "password": null}`, 200, "Zoé Dupont")
 	ask("PATCH", "/users/update/nobody", `{"name": "x"}`, 404, "")
 	ask("GET", "/users/list", "", 200, "Zoé Dupont")
-	ask("POST", "/users/relink", `{}`, 400, "Give the name of a user, or all.")
+	ask("POST", "/users/relink", `{}`, 400, "Specify either one user or all.")
 	ask("POST", "/users/relink", `{"username": "zoé"}`, 200, `{"users":0}`)
 
 	ask("POST", "/tokens/create/"+zoe, `{"ttl": -1}`, 400, "greater than or equal to 0")
 	ask("POST", "/tokens/create/"+zoe, `{"scope": "everything"}`, 400, "scope")
-	ask("POST", "/tokens/create/"+zoe, `{"project": "`+s.Project+`"}`, 404, "no access")
+	ask("POST", "/tokens/create/"+zoe, `{"project": "`+s.Project+`"}`, 404, "do not have access")
 	var secret struct{ Token string }
 	require.NoError(t, json.Unmarshal([]byte(
 		ask("POST", "/tokens/create/"+zoe, `{"name": "ci", "scope": "read", "ttl": 60}`, 201, "").body), &secret))

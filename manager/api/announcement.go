@@ -11,13 +11,13 @@ import (
 func (a *API) registerAnnouncements(api fiber.Router) {
 	a.route(api, "/announcements/list", adminMedia, reading(answer(a.listAnnouncements))).
 		get(about{
-			summary: "List the announcements that are not over",
+			summary: "List the announcements that have not expired",
 			right:   auth.Administer,
 			out:     []client.Announcement{},
 		})
 	a.route(api, "/announcements/create", adminMedia, methods{fiber.MethodPost: a.createAnnouncement}).
 		post(about{
-			summary: "Announce something to everybody, on all pages",
+			summary: "Create an announcement, which all users see on every page",
 			right:   auth.Administer,
 			in:      client.AnnouncementInput{},
 			needs:   []string{"message"},
@@ -27,7 +27,7 @@ func (a *API) registerAnnouncements(api fiber.Router) {
 	a.route(api, "/announcements/update/:announcement<guid>", adminMedia,
 		methods{fiber.MethodPut: answer(a.changeAnnouncement)}).
 		put(about{
-			summary: "Change an announcement; with another message all see it again",
+			summary: "Update an announcement; a changed message reappears for users who dismissed it",
 			right:   auth.Administer,
 			in:      client.AnnouncementInput{},
 			needs:   []string{"message"},
@@ -35,7 +35,7 @@ func (a *API) registerAnnouncements(api fiber.Router) {
 		})
 	a.route(api, "/announcements/delete/:announcement<guid>", adminMedia,
 		methods{fiber.MethodDelete: a.removeAnnouncement}).
-		del(about{summary: "Remove an announcement", right: auth.Administer, status: fiber.StatusNoContent})
+		del(about{summary: "Delete an announcement", right: auth.Administer, status: fiber.StatusNoContent})
 }
 
 func (a *API) listAnnouncements(_ *fiber.Ctx, actor auth.Actor) ([]client.Announcement, error) {

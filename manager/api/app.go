@@ -14,7 +14,7 @@ func (a *API) registerApps(api fiber.Router) {
 	a.registerSeat(api)
 	a.route(api, "/apps", containerMedia, reading(a.listApps)).
 		get(about{
-			summary: "List the apps that the caller may open: favourites first, then the last used",
+			summary: "List the apps that you can open, favorites first, then by last use",
 			right:   auth.ListContainers,
 			query:   []query{pageQuery},
 			out:     listOf[client.App](),
@@ -22,26 +22,26 @@ func (a *API) registerApps(api fiber.Router) {
 	a.route(api, "/favourite/:container<guid>", containerMedia,
 		methods{fiber.MethodPut: a.setFavourite(true), fiber.MethodDelete: a.setFavourite(false)}).
 		put(about{
-			summary: "Make an app one of the caller's favourites",
+			summary: "Add an app to your favorites",
 			right:   auth.ProxyContainer,
 			status:  fiber.StatusNoContent,
 		}).
 		del(about{
-			summary: "Take an app from the caller's favourites",
+			summary: "Remove an app from your favorites",
 			right:   auth.ProxyContainer,
 			status:  fiber.StatusNoContent,
 		})
 	a.route(api, "/picture/:container<guid>", anyMedia, methods{fiber.MethodGet: a.showPicture,
 		fiber.MethodHead: a.showPicture, fiber.MethodPut: a.setPicture, fiber.MethodDelete: a.removePicture}).
-		get(about{summary: "Show the picture of an app", right: auth.ProxyContainer, text: "image/*"}).
+		get(about{summary: "Download an app's thumbnail", right: auth.ProxyContainer, text: "image/*"}).
 		put(about{
-			summary: "Give an app a picture: a PNG, JPEG or WebP of 15 MiB at most, of which a small one is kept",
+			summary: "Set an app's thumbnail from a PNG, JPEG or WebP image of up to 15 MiB, which is scaled down",
 			right:   auth.EditContainer,
 			body:    "image/*",
 			status:  fiber.StatusNoContent,
 		}).
 		del(about{
-			summary: "Take the picture from an app",
+			summary: "Remove an app's thumbnail",
 			right:   auth.EditContainer,
 			status:  fiber.StatusNoContent,
 		})

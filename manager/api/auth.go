@@ -17,7 +17,8 @@ var (
 	errBadToken      = fault.New(fault.Unauthenticated, "Invalid token.")
 	// errBasic is of its own because clients of the original may use Basic and should learn what to do instead.
 	errBasic = fault.New(fault.Unauthenticated,
-		`User name and password are not accepted here. Create an API token, on your page of API tokens or by "POST /tokens/api/login", and send it as "Authorization: token <key>".`)
+		"Basic authentication is not supported here. Create an API token on the API tokens page or with \"POST "+
+			"/tokens/api/login\", and send it as \"Authorization: token <key>\".")
 	errCSRF = fault.New(fault.Forbidden, "CSRF Failed: CSRF token missing or incorrect.")
 )
 

@@ -35,7 +35,7 @@ func (a *API) actOnSelection(c *fiber.Ctx, actor auth.Actor) error {
 	for i, id := range ids {
 		parsed, err := uuid.Parse(id)
 		if err != nil {
-			in.fault("containers", "Must be UUIDs of containers.")
+			in.fault("containers", "Expected a list of container UUIDs.")
 			break
 		}
 		ids[i] = parsed.String()
@@ -68,7 +68,7 @@ func (a *API) detailOf(err error) *string {
 	if errors.As(err, &refused) && refused.Code != fault.Internal {
 		return new(refused.Message.String())
 	}
-	a.opts.Logger.Error("an action on a selection failed", "error", err)
+	a.opts.Logger.Error("bulk action failed", "error", err)
 	text := generalText
 	return &text
 }

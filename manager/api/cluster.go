@@ -20,51 +20,52 @@ func (a *API) registerCluster(api fiber.Router) {
 	}
 	a.route(api, "/cluster", adminMedia, reading(answer(a.showCluster))).
 		get(about{
-			summary: "Show how the cluster and its nodes stand",
+			summary: "Show the status of the cluster and its nodes",
 			right:   auth.Administer,
 			out:     client.ClusterStatus{},
 		})
 	a.route(api, "/cluster/reconnect", adminMedia, methods{fiber.MethodPost: answer(a.reconnect)}).
 		post(about{
-			summary: "Look for the other managers at new addresses, after all have moved",
+			summary: "Reconnect to the other managers after all their addresses have changed",
 			right:   auth.Administer,
 			in:      client.ReconnectInput{},
 			needs:   []string{"addresses"},
 			out:     client.ReconnectResult{},
 		})
 	a.route(api, "/cluster/rotate", adminMedia, methods{fiber.MethodPost: answer(a.rotate)}).
-		post(about{summary: "Replace the certificate authority or the key of the cluster, or follow the rotation " +
-			"under way", right: auth.Administer,
+		post(about{summary: "Rotate the cluster's certificate authority or key, or show the rotation in " +
+			"progress", right: auth.Administer,
 			in: client.RotateInput{}, needs: []string{"of"}, out: client.RotationStatus{}})
 	a.route(api, "/cluster/join-token/:role", adminMedia, methods{fiber.MethodPost: answer(a.joinToken)}).
 		post(about{
-			summary: "Read the token with which managers or agents join, or make a new one",
+			summary: "Show or rotate the join token for managers or agents",
 			right:   auth.Administer,
 			in:      client.JoinTokenInput{},
 			out:     client.Secret{},
 		})
 	a.route(api, "/backup", adminMedia, methods{fiber.MethodPost: a.backup}).
-		post(about{summary: "Make a backup of the whole state, as a file for kiosc restore", right: auth.Administer,
+		post(about{summary: "Create a backup of the cluster state, for use with kiosc restore", right: auth.Administer,
 			in: client.BackupInput{}, needs: []string{"passphrase"}, text: fiber.MIMEOctetStream})
 	a.route(api, "/nodes/retrieve/:node", adminMedia, reading(answer(a.showNode))).
 		get(about{
-			summary: "Show a node with the containers that are placed on it",
+			summary: "Show a node and its containers",
 			right:   auth.Administer,
 			out:     client.NodeStatus{},
 		})
 	a.route(api, "/nodes/delete/:node", adminMedia, methods{fiber.MethodDelete: a.removeNode}).
 		del(about{
-			summary: "Remove a node from the cluster for good",
+			summary: "Permanently remove a node from the cluster",
 			right:   auth.Administer,
 			status:  fiber.StatusNoContent,
-			query:   []query{{"force", "boolean", "remove a Docker host with running containers or volumes, too"}},
+			query: []query{{"force", "boolean", "Remove the Docker host even if it has running containers or " +
+				"volumes."}},
 		})
 	a.registerStore(api)
 	post("/nodes/drain/:node", "Drain a Docker host", answer(a.drainNode), client.DrainInput{})
-	post("/nodes/activate/:node", "Bring a Docker host back into use", answer(a.activateNode), nil)
-	post("/nodes/label/:node", "Set and remove labels of a node", answer(a.labelNode), client.LabelInput{})
-	post("/nodes/promote/:node", "Give a manager a vote", answer(a.promoteManager), nil)
-	post("/nodes/demote/:node", "Take the vote of a manager", answer(a.demoteManager), nil)
+	post("/nodes/activate/:node", "Reactivate a drained Docker host", answer(a.activateNode), nil)
+	post("/nodes/label/:node", "Set or remove node labels", answer(a.labelNode), client.LabelInput{})
+	post("/nodes/promote/:node", "Promote a manager to voter", answer(a.promoteManager), nil)
+	post("/nodes/demote/:node", "Demote a manager to non-voter", answer(a.demoteManager), nil)
 }
 
 func (a *API) showCluster(_ *fiber.Ctx, actor auth.Actor) (client.ClusterStatus, error) {

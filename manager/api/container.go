@@ -29,7 +29,7 @@ func (a *API) registerContainers(app *fiber.App) {
 	a.registerContainerMove(api)
 	a.route(api, "/list", containerMedia, reading(a.listAllContainers)).
 		get(about{
-			summary: "List the containers that the caller may see in all projects, the newest first",
+			summary: "List the containers that you can view in all projects, newest first",
 			right:   auth.ListContainers,
 			query:   []query{pageQuery},
 			out:     listOf[client.Container](),
@@ -38,35 +38,36 @@ func (a *API) registerContainers(app *fiber.App) {
 		get(about{summary: "Show a container", right: auth.ViewContainer, out: client.Container{}})
 	a.route(api, "/instances/:container<guid>", containerMedia, reading(a.listInstances)).
 		get(about{
-			summary: "List the own instances of a container's visitors; their ids can stand for a container's in other " +
-				"addresses",
-			right: auth.ViewLogs,
-			query: []query{pageQuery},
-			out:   listOf[client.Instance](),
+			summary: "List a container's per-user instances; other routes accept their IDs in place of the container's",
+			right:   auth.ViewLogs,
+			query:   []query{pageQuery},
+			out:     listOf[client.Instance](),
 		})
 	a.route(api, "/logs/:container<guid>", containerMedia, reading(a.showLog)).
 		get(about{
-			summary: "Read a part of a container's log, with the lines of its instances",
+			summary: "Read a page of a container's log, including the lines of its instances",
 			right:   auth.ViewLogs,
 			out:     client.LogPage{},
 			query: append([]query{
-				{"after", "integer", "the place after which to begin; next of the part before"},
-				{"last", "integer", "so many of the last lines instead"}}, logQueries...),
+				{"after", "integer", "Return the lines after this cursor, which is the next field of the previous " +
+					"response."},
+				{"last", "integer", "Return this number of lines from the end of the log instead."}}, logQueries...),
 		})
 	a.route(api, "/logs/:container<guid>/download", anyMedia, reading(a.downloadLog)).
-		get(about{summary: "Download a container's whole log", right: auth.ViewLogs, text: "text/plain",
-			query: append([]query{{"format", "string", "text, or jsonl for a JSON object each line"}}, logQueries...)})
+		get(about{summary: "Download a container's complete log", right: auth.ViewLogs, text: "text/plain",
+			query: append([]query{{"format", "string", "Output format: text, or jsonl for one JSON object per " +
+				"line."}}, logQueries...)})
 	a.route(api, "/stats/:container<guid>", containerMedia, reading(a.showUsage)).
-		get(about{summary: "Show what a container uses", right: auth.ViewContainer, out: client.UsageReport{}})
+		get(about{summary: "Show a container's resource usage", right: auth.ViewContainer, out: client.UsageReport{}})
 	a.route(api, "/stats/project/:project<guid>", containerMedia, reading(a.showProjectUsage)).
 		get(about{
-			summary: "Show what the containers of a project use",
+			summary: "Show the resource usage of a project's containers",
 			right:   auth.ViewContainer,
 			out:     client.UsageReport{},
 		})
 	a.route(api, "/stats/node/:node<guid>", containerMedia, reading(a.showNodeUsage)).
 		get(about{
-			summary: "Show what the containers of a Docker host use",
+			summary: "Show the resource usage of a Docker host's containers",
 			right:   auth.Administer,
 			out:     client.UsageReport{},
 		})
@@ -82,14 +83,14 @@ func (a *API) registerContainers(app *fiber.App) {
 	a.route(api, "/update/:container<guid>", containerMedia,
 		methods{fiber.MethodPut: a.updateContainer, fiber.MethodPatch: a.updateContainer}).
 		put(about{
-			summary: "Give a container a new definition; what is left out gets its default",
+			summary: "Replace a container's settings; omitted fields are reset to their defaults",
 			right:   auth.EditContainer,
 			in:      client.SpecUpdate{},
 			needs:   []string{"title", "repository"},
 			out:     client.Container{},
 		}).
 		patch(about{
-			summary: "Change a container",
+			summary: "Update a container",
 			right:   auth.EditContainer,
 			in:      client.SpecUpdate{},
 			out:     client.Container{},
@@ -98,46 +99,46 @@ func (a *API) registerContainers(app *fiber.App) {
 		methods{fiber.MethodGet: a.listRegistries, fiber.MethodHead: a.listRegistries,
 			fiber.MethodPost: a.setRegistry}).
 		get(about{
-			summary: "List a project's logins for registries",
+			summary: "List a project's registry credentials",
 			right:   auth.ManageCredentials,
 			out:     []client.Registry{},
 		}).
-		post(about{summary: "Set a project's login for a registry", right: auth.ManageCredentials,
+		post(about{summary: "Set a project's credentials for a registry", right: auth.ManageCredentials,
 			in:    client.RegistryInput{},
 			needs: []string{"host", "user", "password"}, out: client.Registry{}})
 	a.route(api, "/registries/:project<guid>/:host", containerMedia, methods{fiber.MethodDelete: a.removeRegistry}).
 		del(about{
-			summary: "Remove a project's login for a registry",
+			summary: "Remove a project's credentials for a registry",
 			right:   auth.ManageCredentials,
 			status:  fiber.StatusNoContent,
 		})
 	a.route(api, "/data-mounts/:project<guid>", containerMedia, reading(answer(a.offeredData))).
 		get(about{
-			summary: "List the data mounts that a project's containers can name",
+			summary: "List the data mounts that are available to a project",
 			right:   auth.ViewContainer,
 			out:     []client.ProjectDataMount{},
 		})
 	a.route(api, "/delete/:container<guid>", containerMedia, methods{fiber.MethodDelete: a.deleteContainer}).
 		del(about{
-			summary: "Delete a container, and wait until it is gone",
+			summary: "Delete a container and wait for its removal",
 			right:   auth.DeleteContainer,
 			status:  fiber.StatusNoContent,
-			also: map[int]string{fiber.StatusAccepted: "It takes longer, and goes on",
-				fiber.StatusBadRequest: "Docker could not remove it"},
+			also: map[int]string{fiber.StatusAccepted: "The deletion continues in the background",
+				fiber.StatusBadRequest: "Docker could not remove the container"},
 		})
 	// The original starts and stops by GET, and its clients do. HEAD is left out: nobody expects it to do anything.
 	a.route(api, "/start/:container<guid>", containerMedia,
 		methods{fiber.MethodGet: tokenOnly(a.startContainer), fiber.MethodPost: a.startContainer}).
-		get(about{summary: "Start a container; by API token only", right: auth.StartContainer, out: client.Message{}}).
+		get(about{summary: "Start a container (API token only)", right: auth.StartContainer, out: client.Message{}}).
 		post(about{summary: "Start a container", right: auth.StartContainer, out: client.Message{}})
 	a.route(api, "/stop/:container<guid>", containerMedia,
 		methods{fiber.MethodGet: tokenOnly(a.stopContainer), fiber.MethodPost: a.stopContainer}).
-		get(about{summary: "Stop a container; by API token only", right: auth.StopContainer, out: client.Message{}}).
+		get(about{summary: "Stop a container (API token only)", right: auth.StopContainer, out: client.Message{}}).
 		post(about{summary: "Stop a container", right: auth.StopContainer, out: client.Message{}})
 	a.route(api, "/"+string(state.UpdateImage)+"/:container<guid>", containerMedia,
 		methods{fiber.MethodPost: a.acting(state.UpdateImage, "container image update job submitted")}).
 		post(about{
-			summary: "Restart a container with the image that its name stands for now",
+			summary: "Update a container to the latest image for its tag, and restart it",
 			right:   auth.StartContainer,
 			out:     client.Message{},
 		})
@@ -152,7 +153,7 @@ func (a *API) registerContainers(app *fiber.App) {
 	}
 	a.route(api, "/bulk", containerMedia, methods{fiber.MethodPost: a.actOnSelection}).
 		post(about{
-			summary: "Do something with several containers; the answer says for each what came of it",
+			summary: "Run an action on several containers and return the result for each",
 			in:      client.BulkInput{},
 			needs:   []string{"action", "containers"},
 			out:     client.BulkResult{},
@@ -162,7 +163,7 @@ func (a *API) registerContainers(app *fiber.App) {
 	a.registerDocker(api)
 	a.route(api, "/:project<guid>", containerMedia, reading(a.listContainers)).
 		get(about{
-			summary: "List the containers of a project",
+			summary: "List a project's containers",
 			right:   auth.ViewContainer,
 			query:   []query{pageQuery, labelQuery},
 			out:     client.Page[client.Container]{},

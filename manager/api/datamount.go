@@ -16,7 +16,7 @@ func (a *API) registerDataMounts(api fiber.Router) {
 		get(about{summary: "Show a data mount", right: auth.Administer, out: client.DataMount{}})
 	a.route(api, "/data-mounts/set/:name", adminMedia, methods{fiber.MethodPut: answer(a.setDataMount)}).
 		put(about{
-			summary: "Define a data mount, in place of the one of this name; its projects stay",
+			summary: "Create or replace a data mount; projects keep their access",
 			right:   auth.Administer,
 			in:      client.DataMountInput{},
 			needs:   []string{"source"},
@@ -24,24 +24,24 @@ func (a *API) registerDataMounts(api fiber.Router) {
 		})
 	a.route(api, "/data-mounts/give/:name", adminMedia, methods{fiber.MethodPost: answer(a.giveDataMount)}).
 		post(about{
-			summary: "Let a project, or all_projects, have a data mount",
+			summary: "Grant a project, or all_projects, access to a data mount",
 			right:   auth.Administer,
 			in:      client.DataMountGrant{},
 			out:     client.DataMount{},
 		})
 	a.route(api, "/data-mounts/take/:name", adminMedia, methods{fiber.MethodPost: answer(a.takeDataMount)}).
 		post(about{
-			summary: "Take a data mount from a project, or from all_projects; 409 while their containers name it, " +
-				"unless force is set",
+			summary: "Revoke a project's access to a data mount, or that of all_projects; returns 409 if containers " +
+				"use it, unless force is set",
 			right: auth.Administer,
 			in:    client.DataMountGrant{},
 			out:   client.DataMount{},
 		})
 	a.route(api, "/data-mounts/delete/:name", adminMedia, methods{fiber.MethodDelete: a.removeDataMount}).
 		del(about{
-			summary: "Remove a data mount; 409 while containers name it, unless force is set",
+			summary: "Remove a data mount; returns 409 if containers use it, unless force is set",
 			right:   auth.Administer,
-			query:   []query{{"force", "boolean", "remove it all the same"}},
+			query:   []query{{"force", "boolean", "Remove the data mount even if containers use it."}},
 			status:  fiber.StatusNoContent,
 		})
 }
@@ -50,7 +50,7 @@ func (a *API) registerDataMounts(api fiber.Router) {
 func gift(c *fiber.Ctx) (client.DataMountGrant, error) {
 	in, err := body[client.DataMountGrant](c)
 	if err == nil && in.AllProjects == (in.Project != "") {
-		err = fault.Field("project", "Give the UUID of a project, or set all_projects.")
+		err = fault.Field("project", "Specify a project UUID, or set all_projects.")
 	}
 	return in, err
 }

@@ -16,9 +16,9 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 	for body, wrong := range map[string]string{
 		`{}`:                                          `"source":["This field is required."]`,
 		`{"source":"srv"}`:                            `"source":["Enter a directory such as /srv/data`,
-		`{"source":"/var"}`:                           `"source":["Apps never get /var, because`,
+		`{"source":"/var"}`:                           `"source":["/var cannot be mounted, because`,
 		`{"source":"/srv","options":"vers=4"}`:        `"options":["Mount options apply only to NFS exports."]`,
-		`{"source":"nfs:/srv","options":"bind"}`:      `"options":["These can't be used`,
+		`{"source":"nfs:/srv","options":"bind"}`:      `"options":["The mount options are invalid`,
 		`{"source":"/srv","hosts":["node.name = a"]}`: `"hosts":[`,
 	} {
 		got := root.send("PUT", admin+"set/genomes", body)
@@ -37,7 +37,7 @@ func TestDataMounts_FromTheirDefinitionToAContainer(t *testing.T) {
 	}
 	status, body := create(`{"genomes/hg38":"/data"}`)
 	require.Equal(t, 400, status)
-	require.Contains(t, body, `{"data_mounts":["This project is not available to this project \"genomes\".`)
+	require.Contains(t, body, `{"data_mounts":["The data mount \"genomes\" is not available to this project.`)
 	for _, slip := range []string{`{}`, `{"projects":["` + s.Project + `"]}`,
 		`{"all_projects":true,"project":"` + s.Project + `"}`} {
 		require.Equal(t, 400, root.send("POST", admin+"give/genomes", slip).status, slip)

@@ -12,19 +12,19 @@ import (
 func (a *API) registerDocker(api fiber.Router) {
 	a.route(api, "/docker", containerMedia, reading(a.showDocker)).
 		get(about{
-			summary: "List what the Docker hosts have, of Kiosc and of others",
+			summary: "List the Docker objects on all hosts, including those that Kiosc does not manage",
 			right:   auth.Administer,
 			out:     []client.DockerHost{},
 		})
 	a.route(api, "/docker/:node", containerMedia, reading(answer(a.showDockerOf))).
 		get(about{
-			summary: "Show what one Docker host has; it is named by its id or its name",
+			summary: "List the Docker objects on one host, specified by ID or name",
 			right:   auth.Administer,
 			out:     client.DockerHost{},
 		})
 	a.route(api, "/docker/:node/remove", containerMedia, methods{fiber.MethodPost: a.removeFromDocker}).
-		post(about{summary: "Remove images and volumes that no Docker container uses from a Docker host; those that " +
-			"are refused stay",
+		post(about{summary: "Prune unused images and volumes from a Docker host; those that cannot be removed are " +
+			"skipped",
 			right: auth.Administer, in: client.PruneInput{}, out: client.PruneResult{}})
 }
 

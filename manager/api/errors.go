@@ -15,10 +15,10 @@ import (
 var errForbidden = fault.New(fault.Forbidden, "You do not have permission to perform this action.")
 
 // errOwnID refuses another id for an object.
-const errOwnID = "The UUID of an object can't be changed."
+const errOwnID = "The UUID of an object cannot be changed."
 
 const (
-	generalText  = "Kiosc could not do this because of a fault of its own. The operators find the cause in its log."
+	generalText  = "An internal error occurred. An administrator can find the cause in the manager's log."
 	notFoundText = "Not found."
 )
 
@@ -38,7 +38,7 @@ func (a *API) fail(c *fiber.Ctx, err error) error {
 	}
 	var known *fault.Error
 	if !errors.As(err, &known) || known.Code == fault.Internal || service.Status(err) == 0 {
-		a.opts.Logger.Error("an API request failed", "method", c.Method(), "path", c.Path(), "request",
+		a.opts.Logger.Error("API request failed", "method", c.Method(), "path", c.Path(), "request",
 			c.Get(fiber.HeaderXRequestID), "error", err)
 		return detail(c, fiber.StatusInternalServerError, generalText)
 	}
@@ -78,9 +78,9 @@ var prefixes = []string{"/api/auth/", "/api/openapi", "/containers/api/", "/cont
 // unread says why a request never reached a handler.
 var unread = map[int]string{
 	fiber.StatusNotFound:                    notFoundText,
-	fiber.StatusRequestTimeout:              "The request did not arrive in time.",
+	fiber.StatusRequestTimeout:              "The request timed out.",
 	fiber.StatusRequestEntityTooLarge:       "The request is too large.",
-	fiber.StatusRequestHeaderFieldsTooLarge: "The request's headers are too large.",
+	fiber.StatusRequestHeaderFieldsTooLarge: "The request headers are too large.",
 }
 
 // ErrorHandler is for fiber.Config: it answers in JSON what fails at the API's addresses before a handler has it, such
@@ -104,7 +104,7 @@ func (a *API) ErrorHandler(next fiber.ErrorHandler) fiber.ErrorHandler {
 func sentence(err error) error {
 	var f *fiber.Error
 	if !errors.As(err, &f) || f.Code >= fiber.StatusInternalServerError {
-		return fmt.Errorf("before a handler: %s", err)
+		return fmt.Errorf("reading the request: %s", err)
 	}
 	if text, ok := unread[f.Code]; ok {
 		return fiber.NewError(f.Code, text)

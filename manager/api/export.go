@@ -45,7 +45,7 @@ func (a *API) exportTimeline(c *fiber.Ctx, actor auth.Actor) error {
 			})
 		})
 		if err != nil {
-			a.opts.Logger.Warn("an export of the timeline broke off", "error", err)
+			a.opts.Logger.Warn("timeline export interrupted", "error", err)
 			return err
 		}
 		return out.Encode(json.RawMessage(client.ExportEnd))

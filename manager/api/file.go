@@ -25,13 +25,13 @@ func (a *API) registerFiles(app *fiber.App) {
 	a.route(api, "/folder/list-create/:project<guid>", filesMedia,
 		methods{fiber.MethodGet: a.listFolders, fiber.MethodHead: a.listFolders, fiber.MethodPost: a.createFolder}).
 		get(about{
-			summary: "List all folders of a project",
+			summary: "List a project's folders",
 			right:   auth.ViewFiles,
 			query:   []query{pageQuery},
 			out:     listOf[client.Folder](),
 		}).
 		post(about{
-			summary: "Add a folder",
+			summary: "Create a folder",
 			right:   auth.AddFiles,
 			in:      client.FileInput{},
 			needs:   []string{"name"},
@@ -43,14 +43,14 @@ func (a *API) registerFiles(app *fiber.App) {
 		fiber.MethodDelete: a.deleteFolder}).
 		get(about{summary: "Show a folder", right: auth.ViewFiles, out: client.Folder{}}).
 		put(about{
-			summary: "Change a folder",
+			summary: "Update a folder",
 			right:   auth.UpdateOwnFiles,
 			in:      client.FileInput{},
 			needs:   []string{"name"},
 			out:     client.Folder{},
 		}).
 		patch(about{
-			summary: "Change a folder",
+			summary: "Update a folder",
 			right:   auth.UpdateOwnFiles,
 			in:      client.FileInput{},
 			out:     client.Folder{},
@@ -59,7 +59,7 @@ func (a *API) registerFiles(app *fiber.App) {
 	a.route(api, "/file/list-create/:project<guid>", filesMedia,
 		methods{fiber.MethodGet: a.listFiles, fiber.MethodHead: a.listFiles, fiber.MethodPost: a.createFile}).
 		get(about{
-			summary: "List all files of a project",
+			summary: "List a project's files",
 			right:   auth.ViewFiles,
 			query:   []query{pageQuery},
 			out:     listOf[client.File](),
@@ -78,7 +78,7 @@ func (a *API) registerFiles(app *fiber.App) {
 		fiber.MethodDelete: a.deleteFile}).
 		get(about{summary: "Show a file", right: auth.ViewFiles, out: client.File{}}).
 		put(about{
-			summary: "Change a file",
+			summary: "Update a file",
 			right:   auth.UpdateOwnFiles,
 			in:      client.FileInput{},
 			needs:   []string{"name"},
@@ -86,7 +86,7 @@ func (a *API) registerFiles(app *fiber.App) {
 			out:     client.File{},
 		}).
 		patch(about{
-			summary: "Change a file",
+			summary: "Update a file",
 			right:   auth.UpdateOwnFiles,
 			in:      client.FileInput{},
 			file:    true,
@@ -309,7 +309,7 @@ func fileForm(c *fiber.Ctx, begin func() (*files.Upload, error)) (in *input, up 
 	}
 	fields, err := incoming.Form(c, func(_ map[string]string, f incoming.File) error {
 		if begin == nil || f.Field != "file" {
-			return fault.Field(f.Field, "No file is expected here.")
+			return fault.Field(f.Field, "This field does not accept a file.")
 		}
 		if up == nil {
 			if up, err = begin(); err != nil {

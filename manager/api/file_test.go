@@ -240,7 +240,7 @@ func TestAnUploadThatBreaksOffLeavesNothing(t *testing.T) {
 		require.NoError(t, conn.(*net.TCPConn).CloseWrite())
 		got, err := io.ReadAll(conn)
 		require.NoError(t, err)
-		require.Contains(t, string(got), "broke off", name)
+		require.Contains(t, string(got), "interrupted", name)
 		conn.Close()
 		require.Zero(t, s.begun())
 		require.Zero(t, s.fileBytes())

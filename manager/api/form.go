@@ -24,7 +24,7 @@ func decodeForm(c *fiber.Ctx) (*input, error) {
 			return nil, incoming.ErrBroken
 		}
 		for field := range form.File {
-			return nil, fault.Field(field, "No file is expected here.")
+			return nil, fault.Field(field, "This field does not accept a file.")
 		}
 		return formInput(c, form.Value)
 	}

@@ -26,7 +26,7 @@ func (a *API) ready(c *fiber.Ctx) error {
 	unasked(c)
 	why := a.service.Site.Unready()
 	if why == "" && c.Context().QueryArgs().Has(withLeader) && !a.service.Site.CanChange(c.UserContext()) {
-		why = "This manager is in touch with no leader, so that nothing can be changed."
+		why = "This manager cannot reach a leader, so it cannot accept changes."
 	}
 	if why != "" {
 		c.Set(fiber.HeaderRetryAfter, service.RetryAfter)

@@ -20,7 +20,7 @@ func (a *API) registerHistory(api fiber.Router) {
 		})
 	a.route(api, "/rollback/:container<guid>", containerMedia, methods{fiber.MethodPost: a.rollback}).
 		post(about{
-			summary: "Restore the settings and the image of a revision, by default the previous one",
+			summary: "Roll back to the settings and image of a revision, by default the previous one",
 			right:   auth.EditContainer,
 			in:      client.RollbackInput{},
 			out:     client.Container{},

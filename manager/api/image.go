@@ -22,7 +22,7 @@ func (a *API) registerImages(app *fiber.App) {
 			out:     []client.Image{},
 		}).
 		post(about{
-			summary: "Complete the push of an image",
+			summary: "Complete an image push",
 			right:   auth.ManageImages,
 			in:      client.ImageInput{},
 			needs:   []string{"name", "config"},
@@ -31,13 +31,13 @@ func (a *API) registerImages(app *fiber.App) {
 		del(about{
 			summary: "Remove a pushed image",
 			right:   auth.ManageImages,
-			query:   []query{{"image", "string", "its name or ID"}},
+			query:   []query{{"image", "string", "Name or ID of the image."}},
 			status:  fiber.StatusNoContent,
 		})
 	a.route(api, "/images/upload/:project<guid>", containerMedia,
 		methods{fiber.MethodPost: answer(a.startImageUpload)}).
 		post(about{
-			summary: "Begin or resume the push of an image",
+			summary: "Start or resume an image push",
 			right:   auth.ManageImages,
 			in:      client.ImageUploadInput{},
 			needs:   []string{"name", "blobs"},
@@ -96,7 +96,7 @@ func (a *API) uploadImageBlob(c *fiber.Ctx, actor auth.Actor) error {
 	received := false
 	fields, err := incoming.Form(c, func(_ map[string]string, f incoming.File) error {
 		if received || f.Field != "file" {
-			return fault.Field("file", "Send one file.")
+			return fault.Field("file", "Upload exactly one file.")
 		}
 		received = true
 		return a.service.Images.PushBlob(c.UserContext(), actor, id(c, "project"), named(c, "digest"), f)

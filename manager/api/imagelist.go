@@ -11,10 +11,10 @@ import (
 func (a *API) registerImageAllowList(api fiber.Router) {
 	a.route(api, "/image-allow-list", containerMedia,
 		methods{fiber.MethodGet: a.showImageAllowList, fiber.MethodPut: a.setImageAllowList}).
-		get(about{summary: "Show which images are allowed, and which containers have one that isn't any " +
-			"more", right: auth.Administer, out: client.ImageAllowList{}}).
+		get(about{summary: "Show the image allowlist and the containers whose image is no longer " +
+			"allowed", right: auth.Administer, out: client.ImageAllowList{}}).
 		put(about{
-			summary: "Set which images are allowed, as patterns with * and **; none for all images",
+			summary: "Set the image allowlist, as patterns with * and **; an empty list allows all images",
 			right:   auth.Administer,
 			in:      client.ImageAllowListInput{},
 			needs:   []string{"patterns"},

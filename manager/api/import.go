@@ -15,14 +15,14 @@ import (
 func (a *API) registerImport(api fiber.Router) {
 	a.route(api, "/import", adminMedia, methods{fiber.MethodPost: a.importOriginal}).
 		post(about{
-			summary: "Take over what an original Kiosc had, from an export of its database",
+			summary: "Import data from a database export of Kiosc 0.5 (Python)",
 			right:   auth.Administer,
 			in:      client.ImportInput{},
 			file:    true,
 			out:     client.ImportReport{},
 		})
 	a.route(api, "/import/start", adminMedia, methods{fiber.MethodPost: answer(a.startMoved)}).
-		post(about{summary: "Start up to ten apps that were taken over, as the owners of their projects",
+		post(about{summary: "Start up to ten imported apps on behalf of their project owners",
 			right: auth.Administer, in: client.StartImportedInput{}, needs: []string{"containers"},
 			out: []client.ImportStart{}})
 }
@@ -33,7 +33,7 @@ func (a *API) importOriginal(c *fiber.Ctx, actor auth.Actor) error {
 	used := make(map[string]bool) // options count only if they precede the file
 	fields, err := incoming.Form(c, func(fields map[string]string, f incoming.File) (err error) {
 		if report != nil {
-			return fault.Field("file", "Send one file.")
+			return fault.Field("file", "Upload exactly one file.")
 		}
 		set := func(name string) bool {
 			used[name] = fields[name] == "true" || fields[name] == "false"

@@ -54,10 +54,10 @@ func decode(c *fiber.Ctx) (*input, error) {
 	case errors.As(err, &wrong), err == nil && in.raw == nil:
 		return nil, fault.Field("non_field_errors", "Invalid data. Expected a dictionary.")
 	case errors.As(err, &syntax):
-		return nil, parseError(fmt.Sprintf("the text is not JSON from character %d on%s.", syntax.Offset,
+		return nil, parseError(fmt.Sprintf("invalid JSON at character %d%s.", syntax.Offset,
 			notation.JSONHint(body, err)))
 	case err != nil:
-		return nil, parseError("the text is not JSON.")
+		return nil, parseError("the request body is not valid JSON.")
 	}
 	return in.track(c), incoming.CheckJSON(body)
 }

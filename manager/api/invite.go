@@ -14,14 +14,14 @@ import (
 func (a *API) registerInvites(api fiber.Router) {
 	a.route(api, "/invites/list/:project<guid>", projectMedia, reading(a.listInvites)).
 		get(about{
-			summary: "List the open invites of a project",
+			summary: "List a project's pending invitations",
 			right:   auth.Invite,
 			query:   []query{pageQuery},
 			out:     listOf[client.Invite](),
 		})
 	a.route(api, "/invites/create/:project<guid>", projectMedia, methods{fiber.MethodPost: a.createInvite}).
 		post(about{
-			summary: "Invite somebody",
+			summary: "Invite a person to a project",
 			right:   auth.Invite,
 			in:      client.InviteInput{},
 			needs:   []string{"email", "role"},
@@ -29,11 +29,12 @@ func (a *API) registerInvites(api fiber.Router) {
 			status:  fiber.StatusCreated,
 		})
 	a.route(api, "/invites/retrieve/:invite<guid>", projectMedia, reading(a.showInvite)).
-		get(about{summary: "Show an open invite", right: auth.Invite, out: client.Invite{}})
+		get(about{summary: "Show a pending invitation", right: auth.Invite, out: client.Invite{}})
 	a.route(api, "/invites/revoke/:invite<guid>", projectMedia, methods{fiber.MethodPost: a.revokeInvite}).
-		post(about{summary: "Make an invite's link worthless", right: auth.Invite, out: client.Message{}})
+		post(about{summary: "Revoke an invitation", right: auth.Invite, out: client.Message{}})
 	a.route(api, "/invites/resend/:invite<guid>", projectMedia, methods{fiber.MethodPost: a.resendInvite}).
-		post(about{summary: "Give an invite a new link and a new end", right: auth.Invite, out: client.Invite{}})
+		post(about{summary: "Reissue an invitation with a new link and expiration date",
+			right: auth.Invite, out: client.Invite{}})
 }
 
 func inviteOf(i state.Invite) client.Invite {

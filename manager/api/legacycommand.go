@@ -13,6 +13,6 @@ const legacyCommandPrefix = "/admin/api/"
 
 // rejectLegacyCommand names both versions in the field that the old CLI prints.
 func (a *API) rejectLegacyCommand(c *fiber.Ctx, _ auth.Actor) error {
-	return detail(c, fiber.StatusNotFound, fmt.Sprintf("This command is older than version 0.9.0 and the manager is "+
+	return detail(c, fiber.StatusNotFound, fmt.Sprintf("This CLI is older than version 0.9.0, and the manager is "+
 		"version %s. Use the manager's kiosc binary.", a.opts.Version))
 }

@@ -15,12 +15,12 @@ func (a *API) registerLinks(api fiber.Router) {
 	a.route(api, "/links/:container<guid>", containerMedia,
 		methods{fiber.MethodGet: a.listLinks, fiber.MethodHead: a.listLinks, fiber.MethodPost: a.createLink}).
 		get(about{
-			summary: "List the links by which people without an account can open a container's app",
+			summary: "List a container's share links",
 			right:   auth.ShareApp,
 			out:     []client.ShareLink{},
 		}).
 		post(about{
-			summary: "Make a link by which people without an account can open a container's app",
+			summary: "Create a share link, which gives people without an account access to the app",
 			right:   auth.ShareApp,
 			in:      client.ShareLinkInput{},
 			needs:   []string{"label", "days"},
@@ -29,7 +29,7 @@ func (a *API) registerLinks(api fiber.Router) {
 		})
 	a.route(api, "/links/:container<guid>/:link<guid>", containerMedia, methods{fiber.MethodDelete: a.revokeLink}).
 		del(about{
-			summary: "Revoke a link, and disconnect whoever uses the app by it",
+			summary: "Revoke a share link and disconnect its visitors",
 			right:   auth.ShareApp,
 			status:  fiber.StatusNoContent,
 		})

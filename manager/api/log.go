@@ -16,9 +16,9 @@ import (
 	"kiosc/manager/service/apps"
 )
 
-var logQueries = []query{{"text", "string", "what the lines contain"},
-	{"source", "string", "task, docker, action, proxy, object; several with commas"},
-	{"level", "string", "the least level: debug, info, warning or error"}}
+var logQueries = []query{{"text", "string", "Return only lines that contain this text."},
+	{"source", "string", "Comma-separated list of sources: task, docker, action, proxy, object."},
+	{"level", "string", "Minimum level: debug, info, warning or error."}}
 
 // logFilter reads which lines are wanted.
 func logFilter(c *fiber.Ctx) apps.LogFilter {
@@ -74,14 +74,14 @@ const (
 	downloadWait = time.Minute
 )
 
-var errDownloads = fault.New(fault.TooMany, "Too many logs are being downloaded at the moment. Try again later.")
+var errDownloads = fault.New(fault.TooMany, "Too many log downloads are in progress. Try again later.")
 
 // downloadLog sends the whole log as a file, piece by piece.
 func (a *API) downloadLog(c *fiber.Ctx, actor auth.Actor) error {
 	container := id(c, "container")
 	format := c.Query("format", "text")
 	if format != "text" && format != "jsonl" {
-		return fault.Field("format", "A format is one of text and jsonl.")
+		return fault.Field("format", "The format must be text or jsonl.")
 	}
 	filter := logFilter(c)
 	if err := filter.Validate(); err != nil {

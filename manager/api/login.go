@@ -27,21 +27,21 @@ const maxHours = 100 * 365 * 24
 // and return it.
 func (a *API) registerLogins(app *fiber.App) {
 	a.routeFor(a.byPassword, app, "/tokens/api/login", tokensMedia, methods{fiber.MethodPost: a.renewToken}).
-		post(about{summary: "Get an API token for user name and password (HTTP Basic); all other API tokens of the " +
-			"user are deleted",
+		post(about{summary: "Log in with HTTP Basic authentication to get an API token; revokes the user's other API " +
+			"tokens",
 			right: auth.ManageTokens, in: client.RenewTokenInput{}, out: client.RenewedToken{},
 			status: fiber.StatusCreated})
 	a.routeFor(a.byPassword, app, "/api/auth/login/", anyMedia, methods{fiber.MethodPost: a.addToken}).
 		post(about{
-			summary: "Get an API token for user name and password (HTTP Basic), valid for ten hours",
+			summary: "Log in with HTTP Basic authentication to get an API token that is valid for ten hours",
 			right:   auth.ManageTokens,
 			out:     client.LoginToken{},
 		})
 	a.route(app, "/api/auth/logout/", anyMedia, methods{fiber.MethodPost: a.returnToken}).
-		post(about{summary: "Delete the API token with which this is requested", status: fiber.StatusNoContent})
+		post(about{summary: "Revoke the API token that authenticates this request", status: fiber.StatusNoContent})
 	a.route(app, "/api/auth/logoutall/", anyMedia, methods{fiber.MethodPost: a.returnTokens}).
 		post(about{
-			summary: "Delete all API tokens of the caller",
+			summary: "Revoke all of your API tokens",
 			right:   auth.ManageTokens,
 			status:  fiber.StatusNoContent,
 		})

@@ -15,13 +15,13 @@ func (a *API) registerNotices(app *fiber.App) {
 	api := app.Group("/notices/api")
 	a.route(api, "/list", noticesMedia, reading(answer(a.listNotices))).
 		get(about{
-			summary: "List your notices, the newest first",
+			summary: "List your notifications, newest first",
 			right:   auth.ViewNotices,
 			out:     []client.Notification{},
 		})
 	a.route(api, "/read", noticesMedia, methods{fiber.MethodPost: answer(a.readNotices)}).
 		post(about{
-			summary: "Mark notices as read, and list all",
+			summary: "Mark notifications as read and return the updated list",
 			right:   auth.UpdateNotices,
 			in:      client.MarkReadInput{},
 			needs:   []string{"notices"},
@@ -31,12 +31,12 @@ func (a *API) registerNotices(app *fiber.App) {
 		a.route(api, path, noticesMedia,
 			methods{fiber.MethodGet: answer(a.showMails), fiber.MethodPut: answer(a.setMails)}).
 			get(about{
-				summary: "Show how you are sent notices of " + of,
+				summary: "Show your email preference for " + of,
 				right:   auth.ViewNotices,
 				out:     client.EmailPreference{},
 			}).
 			put(about{
-				summary: "Choose how you are sent notices of " + of,
+				summary: "Set your email preference for " + of,
 				right:   auth.UpdateNotices,
 				in:      client.EmailPreference{},
 				needs:   []string{"mails"},

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -26,7 +27,7 @@ func (a *API) registerDescription(app *fiber.App) {
 	a.route(api, "/openapi.json", anyMedia, reading(func(c *fiber.Ctx, _ auth.Actor) error {
 		c.Set(fiber.HeaderContentType, fiber.MIMEApplicationJSON)
 		return c.Send(a.Description())
-	})).get(about{summary: "Show this description", out: object{}})
+	})).get(about{summary: "Get this OpenAPI document", out: object{}})
 }
 
 // describe makes the API's description, as JSON.
@@ -34,7 +35,7 @@ func (a *API) describe() []byte {
 	text, err := json.Marshal(a.openAPI())
 	if err != nil {
 		// it is made of plain values, so this is a fault of ours
-		a.opts.Logger.Error("the API could not be described", "error", err)
+		a.opts.Logger.Error("generating the OpenAPI document failed", "error", err)
 	}
 	return text
 }
@@ -53,6 +54,17 @@ var tags = []struct{ prefix, name string }{
 	{"/kioscadmin/api/", "Cluster and site"}, {"/api/", "This description"},
 }
 
+// tagTitles replace the names of some tags in documentation. The names stay, because generated clients derive their
+// class names from them.
+var tagTitles = map[string]string{
+	"Cluster and site":      "Administration",
+	"Invites":               "Invitations",
+	"Logins for registries": "Registry credentials",
+	"Notices":               "Notifications",
+	"Other sites":           "Remote sites",
+	"This description":      "OpenAPI document",
+}
+
 func tagOf(path string) string {
 	for _, tag := range tags {
 		if strings.HasPrefix(path, tag.prefix) {
@@ -62,11 +74,10 @@ func tagOf(path string) string {
 	return "Others"
 }
 
-const aboutAPI = "What programs can do with Kiosc. Each request shows who it is from by an API token, which people " +
-	"make on the page API tokens, in the header `Authorization: token …` or `Authorization: Bearer …`. Pages of " +
-	"Kiosc itself use the session's cookie, with its CSRF token in the header `X-CSRF-Token` for what changes " +
-	"something. An answer of 404 also stands for what the caller may not see. GET has HEAD with it, unless it " +
-	"changes something."
+const aboutAPI = "The REST API of Kiosc. Create a token on the API tokens page, and send it in the header " +
+	"`Authorization: token …` or `Authorization: Bearer …`. The web UI uses the session cookie instead, and sends " +
+	"its CSRF token in the header `X-CSRF-Token` with requests that change data. Objects that you do not have " +
+	"permission to view return 404. Read-only GET routes also accept HEAD."
 
 // openAPI makes the description.
 func (a *API) openAPI() object {
@@ -86,7 +97,7 @@ func (a *API) openAPI() object {
 		if i == slices.IndexFunc(tags, func(other struct{ prefix, name string }) bool {
 			return other.name == tag.name
 		}) {
-			tagged = append(tagged, object{"name": tag.name})
+			tagged = append(tagged, object{"name": tag.name, "x-displayName": cmp.Or(tagTitles[tag.name], tag.name)})
 		}
 	}
 	version := a.opts.Version
@@ -95,7 +106,7 @@ func (a *API) openAPI() object {
 	}
 	s.named["Error"] = object{"type": "object", "properties": object{"detail": object{"type": "string"}},
 		"required": []string{"detail"}}
-	s.named["FieldErrors"] = object{"type": "object", "description": "What is wrong with the fields of the request.",
+	s.named["FieldErrors"] = object{"type": "object", "description": "Validation errors by field.",
 		"additionalProperties": object{"type": "array", "items": object{"type": "string"}}}
 	return object{
 		"openapi": "3.1.0",
@@ -104,7 +115,7 @@ func (a *API) openAPI() object {
 		"security": []object{{"token": []string{}}, {"bearer": []string{}}, {"session": []string{}}},
 		"components": object{"schemas": s.named, "securitySchemes": object{
 			"token": object{"type": "apiKey", "in": "header", "name": "Authorization",
-				"description": "The word token, a blank, and an API token."},
+				"description": "An API token with the prefix \"token \"."},
 			"bearer":  object{"type": "http", "scheme": "bearer", "description": "An API token."},
 			"session": object{"type": "apiKey", "in": "cookie", "name": a.opts.SessionCookie},
 		}},
@@ -124,8 +135,8 @@ func (s *schemas) operation(path string, d described) object {
 		op["security"] = []object{}
 	}
 	if d.right != "" {
-		op["description"] = "Needs the right `" + string(d.right) + "`, and of an API token the scope " +
-			leastScope(d.right) + " or a wider one."
+		op["description"] = "Requires the permission `" + string(d.right) + "`. An API token needs the scope " +
+			leastScope(d.right) + " or wider."
 		op["x-kiosc-right"] = d.right
 	}
 	var parameters []object
@@ -204,8 +215,8 @@ func (s *schemas) responses(path string, d described) object {
 		out[strconv.Itoa(status)] = object{"description": d.also[status],
 			"content": object{fiber.MIMEApplicationJSON: object{"schema": s.of(client.Message{})}}}
 	}
-	out["default"] = object{"description": "Another error, such as 406 for a version that isn't served, 409, 429, " +
-		"503, or 507 for a file that there is no room for",
+	out["default"] = object{"description": "Other errors, such as 406 (unsupported API version), 409, 429, 503 or " +
+		"507 (not enough disk space)",
 		"content": object{fiber.MIMEApplicationJSON: object{"schema": ref}}}
 	return out
 }

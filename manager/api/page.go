@@ -73,8 +73,8 @@ func listQuery(c *fiber.Ctx) url.Values {
 }
 
 // labelQuery chooses from a list of containers or templates.
-var labelQuery = query{"label", "string", "only those with this label: name=value, or name for any value. Given " +
-	"several times, all must fit"}
+var labelQuery = query{"label", "string", "Filter by label: name=value, or name for any value. If repeated, all " +
+	"labels must match."}
 
 // labelled leaves out of a list what lacks a label that the request names.
 func labelled[T any](c *fiber.Ctx, list []T, spec func(*T) *spec.Spec) []T {

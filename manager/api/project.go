@@ -18,7 +18,7 @@ func (a *API) registerProjects(app *fiber.App) {
 	a.registerSearch(api)
 	a.route(api, "/list", projectMedia, reading(a.listProjects)).
 		get(about{
-			summary: "List the projects and categories that the caller may find",
+			summary: "List the projects and categories that are visible to you",
 			query:   []query{pageQuery},
 			out:     listOf[client.Project](),
 		})
@@ -36,25 +36,25 @@ func (a *API) registerProjects(app *fiber.App) {
 	a.route(api, "/update/:project<guid>", projectMedia,
 		methods{fiber.MethodPut: a.updateProject, fiber.MethodPatch: a.updateProject}).
 		put(about{
-			summary: "Change a project or category",
+			summary: "Update a project or category",
 			right:   auth.UpdateProject,
 			in:      client.ProjectInput{},
 			needs:   []string{"title"},
 			out:     client.Project{},
 		}).
 		patch(about{
-			summary: "Change a project or category",
+			summary: "Update a project or category",
 			right:   auth.UpdateProject,
 			in:      client.ProjectInput{},
 			out:     client.Project{},
 		})
 	a.route(api, "/destroy/:project<guid>", projectMedia, methods{fiber.MethodDelete: a.deleteProject}).
 		del(about{
-			summary: "Delete a project with its content, or an empty category",
+			summary: "Delete a project and its contents, or an empty category",
 			right:   auth.DeleteProject,
 			status:  fiber.StatusNoContent,
-			also: map[int]string{fiber.StatusAccepted: "It will be gone once Docker hosts have removed its " +
-				"containers"},
+			also: map[int]string{fiber.StatusAccepted: "The deletion completes when the Docker hosts have removed " +
+				"the project's containers"},
 		})
 	a.registerRoles(api)
 	a.registerInvites(api)
@@ -186,14 +186,14 @@ func (a *API) updateProject(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	in.fixed("type", string(view.Type), "The type of a project can't be changed.")
+	in.fixed("type", string(view.Type), "The type of a project cannot be changed.")
 	in.fixed("sodar_uuid", project, errOwnID)
 	if _, given := in.raw["owner"]; given {
 		owner, err := a.owner(actor, project)
 		if err != nil {
 			return err
 		}
-		in.fixed("owner", owner, "The owner can't be changed here. Transfer the ownership instead: POST "+
+		in.fixed("owner", owner, "The owner cannot be changed here. Transfer ownership instead: POST "+
 			"/project/api/roles/owner-transfer/"+project)
 	}
 	if err := in.err(); err != nil {
@@ -232,8 +232,8 @@ func (a *API) deleteProject(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return message(c, fiber.StatusAccepted, "The project is being deleted; it will be gone once Docker hosts have "+
-		"removed its containers.")
+	return message(c, fiber.StatusAccepted, "The project is being deleted. The deletion completes when the Docker "+
+		"hosts have removed its containers.")
 }
 
 // orNull is nil for an empty text.

@@ -19,9 +19,9 @@ import (
 func (a *API) registerQuotas(api fiber.Router) {
 	a.route(api, "/quota/site", containerMedia,
 		methods{fiber.MethodGet: a.showSiteQuota, fiber.MethodPatch: a.changeSiteQuota}).
-		get(about{summary: "Show the quota of the whole site", right: auth.Administer, out: client.Quota{}}).
+		get(about{summary: "Show the site quota", right: auth.Administer, out: client.Quota{}}).
 		patch(about{
-			summary: "Change the quota of the whole site",
+			summary: "Update the site quota",
 			right:   auth.Administer,
 			in:      client.QuotaInput{},
 			out:     client.Quota{},
@@ -35,12 +35,12 @@ func (a *API) registerQuotas(api fiber.Router) {
 	a.route(api, "/quota/:project<guid>", containerMedia,
 		methods{fiber.MethodGet: a.showQuota, fiber.MethodPatch: a.changeQuota}).
 		get(about{
-			summary: "Show a project's quota, and what is used of it",
+			summary: "Show a project's quota and usage",
 			right:   auth.ViewContainer,
 			out:     client.Quota{},
 		}).
 		patch(about{
-			summary: "Change a project's quota",
+			summary: "Update a project's quota",
 			right:   auth.Administer,
 			in:      client.QuotaInput{},
 			out:     client.Quota{},
@@ -150,7 +150,7 @@ func (in *input) limit(field string, unit float64, parse func(string) (int64, er
 	if isNull(raw) {
 		return &limit
 	}
-	const expected = "A number from 0 is required, or null for no quota."
+	const expected = "Enter a number of 0 or higher, or null for no quota."
 	if text := ""; json.Unmarshal(raw, &text) == nil {
 		n, err := parse(text)
 		if err != nil || n < 0 || n > spec.MaxQuota {

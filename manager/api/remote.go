@@ -39,7 +39,7 @@ func (a *API) remoteAnswer(c *fiber.Ctx) error {
 	case errors.As(err, &known):
 		return a.fail(c, err)
 	case err != nil:
-		a.opts.Logger.Error("a remote site could not be answered", "error", err)
+		a.opts.Logger.Error("responding to a remote site failed", "error", err)
 		return detail(c, fiber.StatusInternalServerError, generalText)
 	}
 	c.Set(fiber.HeaderContentType, upstream.ContentType(wants.Version))

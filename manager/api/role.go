@@ -13,14 +13,14 @@ import (
 func (a *API) registerRoles(api fiber.Router) {
 	a.route(api, "/roles/list/:project<guid>", projectMedia, reading(a.listMembers)).
 		get(about{
-			summary: "List the members of a project, the highest role first",
+			summary: "List a project's members, highest role first",
 			right:   auth.ViewMembers,
 			query:   []query{pageQuery},
 			out:     listOf[client.Member](),
 		})
 	a.route(api, "/roles/create/:project<guid>", projectMedia, methods{fiber.MethodPost: a.createRole}).
 		post(about{
-			summary: "Add a member; a delegate needs the right to choose delegates",
+			summary: "Add a member; only owners can add delegates",
 			right:   auth.UpdateMembers,
 			in:      client.RoleInput{},
 			needs:   []string{"role", "user"},
@@ -30,24 +30,25 @@ func (a *API) registerRoles(api fiber.Router) {
 	a.route(api, "/roles/update/:assignment<guid>", projectMedia,
 		methods{fiber.MethodPut: a.updateRole, fiber.MethodPatch: a.updateRole}).
 		put(about{
-			summary: "Give a member another role",
+			summary: "Change a member's role",
 			right:   auth.UpdateMembers,
 			in:      client.RoleInput{},
 			needs:   []string{"role"},
 			out:     client.RoleAssignment{},
 		}).
 		patch(about{
-			summary: "Give a member another role",
+			summary: "Change a member's role",
 			right:   auth.UpdateMembers,
 			in:      client.RoleInput{},
 			needs:   []string{"role"},
 			out:     client.RoleAssignment{},
 		})
 	a.route(api, "/roles/destroy/:assignment<guid>", projectMedia, methods{fiber.MethodDelete: a.deleteRole}).
-		del(about{summary: "Remove a member, or leave", right: auth.UpdateMembers, status: fiber.StatusNoContent})
+		del(about{summary: "Remove a member, or leave a project",
+			right: auth.UpdateMembers, status: fiber.StatusNoContent})
 	a.route(api, "/roles/owner-transfer/:project<guid>", projectMedia, methods{fiber.MethodPost: a.transferOwnership}).
 		post(about{
-			summary: "Transfer the ownership",
+			summary: "Transfer ownership of a project",
 			right:   auth.UpdateOwner,
 			in:      client.TransferInput{},
 			needs:   []string{"new_owner"},
@@ -94,7 +95,7 @@ func (a *API) createRole(c *fiber.Ctx, actor auth.Actor) error {
 	}
 	for _, m := range members {
 		if m.User.ID == in.User && m.Own != nil {
-			return fault.Field("user", "The user has a role in the project already. Update it instead.")
+			return fault.Field("user", "The user already has a role in this project. Update that role instead.")
 		}
 	}
 	made, err := a.service.Projects.SetRole(c.UserContext(), actor, project, in.User, state.Role(in.Role))
@@ -115,8 +116,9 @@ func (a *API) updateRole(c *fiber.Ctx, actor auth.Actor) error {
 		return err
 	}
 	role, err := read(c, func(in *input) state.Role {
-		in.fixed("user", r.User, "A role can't be given to another user. Remove it, and add a role for the other one.")
-		in.fixed("project", r.Project, "A role can't be moved to another project.")
+		in.fixed("user", r.User, "A role assignment cannot be moved to another user. Remove it, and create one for "+
+			"the other user.")
+		in.fixed("project", r.Project, "A role assignment cannot be moved to another project.")
 		in.fixed("sodar_uuid", r.ID, errOwnID)
 		return state.Role(in.text("role"))
 	}, "role")

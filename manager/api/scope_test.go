@@ -52,7 +52,7 @@ func TestScopes(t *testing.T) {
 			got := s.with("Authorization", "token "+secret).send(row.method, path, body)
 			require.Equal(t, row.statuses[i], got.status, "%s %s with token %d: %s", row.method, path, i, got.body)
 			if got.status == 403 {
-				require.Contains(t, got.body, "The scope of this API token does not allow this.")
+				require.Contains(t, got.body, "The scope of this API token does not allow this action.")
 			}
 		}
 	}

@@ -10,9 +10,9 @@ import (
 func (a *API) registerSearch(api fiber.Router) {
 	a.route(api, "/search", projectMedia, reading(a.search)).
 		get(about{
-			summary: "Find projects, containers, templates, small files and, for administrators, users",
-			query: []query{{"q", "string", "words that all have to be there, in any order; type:container and the " +
-				"like for one type only"}},
+			summary: "Search projects, containers, templates, small files and, for administrators, users",
+			query: []query{{"q", "string", "Search terms, all of which must match. Add a filter such as " +
+				"type:container to search only one type."}},
 			out: client.SearchResult{},
 		})
 }

@@ -16,9 +16,9 @@ import (
 func (a *API) registerSeat(api fiber.Router) {
 	a.route(api, "/open/:container<guid>", containerMedia,
 		methods{fiber.MethodGet: a.showSeat, fiber.MethodHead: a.showSeat, fiber.MethodPost: a.openApp}).
-		get(about{summary: "Show the caller's instance of an app", right: auth.ProxyContainer, out: client.Seat{}}).
+		get(about{summary: "Show your instance of an app", right: auth.ProxyContainer, out: client.Seat{}}).
 		post(about{
-			summary: "Start an app for the caller with parameter values, or join its queue",
+			summary: "Start your instance of an app with parameter values, or join its queue",
 			right:   auth.ProxyContainer,
 			in:      client.OpenInput{},
 			out:     client.Seat{},

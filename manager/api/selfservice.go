@@ -20,12 +20,12 @@ func (a *API) registerSelfService(app *fiber.App) {
 	a.registerOwnAccount(app.Group("/account/api"))
 	a.route(app, "/project/api/invites/accept", projectMedia, methods{fiber.MethodPost: answer(a.acceptInvite)}).
 		post(about{
-			summary: "Accept an invite",
+			summary: "Accept an invitation",
 			right:   auth.ManageAccount,
 			in:      client.AcceptInviteInput{},
 			needs:   []string{"secret"},
 			out:     client.AcceptedInvite{},
-			also:    map[int]string{fiber.StatusNotFound: "This invite is not valid any more. Ask for a new one."},
+			also:    map[int]string{fiber.StatusNotFound: "This invitation is no longer valid. Ask for a new one."},
 		})
 	a.route(app, "/notices/api/announcements", noticesMedia, reading(answer(a.listOwnAnnouncements))).
 		get(about{
@@ -60,7 +60,7 @@ func (a *API) registerOwnTokens(api fiber.Router) {
 func (a *API) registerOwnAccount(api fiber.Router) {
 	a.route(api, "/password", anyMedia, methods{fiber.MethodPost: a.changePassword}).
 		post(about{
-			summary: "Change your password and end your other sessions",
+			summary: "Change your password and log out of your other sessions",
 			right:   auth.ManageAccount,
 			in:      client.PasswordInput{},
 			needs:   []string{"old_password", "new_password"},
@@ -80,9 +80,9 @@ func (a *API) registerOwnAccount(api fiber.Router) {
 	a.route(api, "/sessions", anyMedia, reading(answer(a.listSessions))).
 		get(about{summary: "List your browser sessions", right: auth.ManageAccount, out: []client.Session{}})
 	a.route(api, "/sessions/:session<guid>", anyMedia, methods{fiber.MethodDelete: a.endSession}).
-		del(about{summary: "End one of your sessions", right: auth.ManageAccount, status: fiber.StatusNoContent})
+		del(about{summary: "Log out of one of your sessions", right: auth.ManageAccount, status: fiber.StatusNoContent})
 	a.route(api, "/logout-everywhere", anyMedia, methods{fiber.MethodPost: a.endOtherSessions}).
-		post(about{summary: "End your other sessions", right: auth.ManageAccount, status: fiber.StatusNoContent})
+		post(about{summary: "Log out of your other sessions", right: auth.ManageAccount, status: fiber.StatusNoContent})
 	api.All("/*", notFound)
 }
 

@@ -16,12 +16,13 @@ import (
 
 func (a *API) registerSettings(api fiber.Router) {
 	a.route(api, "/settings/retrieve/:project<guid>", projectMedia, reading(a.showSetting)).
-		get(about{summary: "Show a setting of a project", right: auth.UpdateProject, out: client.ProjectSetting{},
+		get(about{summary: "Show a project setting", right: auth.UpdateProject, out: client.ProjectSetting{},
 			query: []query{
 				{"plugin_name", "string", client.ProjectSettingsPlugin},
-				{"setting_name", "string", "ip_restrict, ip_allow_list or project_access_block"}}})
+				{"setting_name", "string", "Name of the setting: ip_restrict, ip_allow_list or " +
+					"project_access_block."}}})
 	a.route(api, "/settings/set/:project<guid>", projectMedia, methods{fiber.MethodPost: a.setSetting}).
-		post(about{summary: "Change a setting of a project", right: auth.UpdateProject,
+		post(about{summary: "Update a project setting", right: auth.UpdateProject,
 			in:    client.ProjectSettingInput{},
 			needs: []string{"plugin_name", "setting_name", "value"}, out: client.Detail{}})
 }

@@ -13,7 +13,7 @@ func (a *API) registerSites(api fiber.Router) {
 	a.route(api, "/upstream", adminMedia,
 		methods{fiber.MethodGet: answer(a.showUpstream), fiber.MethodPut: answer(a.setUpstream)}).
 		get(about{
-			summary: "Show the status of the sync",
+			summary: "Show the status of the upstream sync",
 			right:   auth.Administer,
 			out:     client.Upstream{},
 		}).
@@ -28,7 +28,7 @@ func (a *API) registerSites(api fiber.Router) {
 		post(about{summary: "Sync with the upstream site now", right: auth.Administer, out: client.TaskStatus{}})
 	a.route(api, "/upstream/release", adminMedia, methods{fiber.MethodPost: answer(a.releaseUpstream)}).
 		post(about{
-			summary: "Have projects of the upstream site changed here from now on",
+			summary: "Release projects from the upstream site, so that they can be edited locally",
 			right:   auth.Administer,
 			in:      client.ReleaseInput{},
 			out:     client.UpstreamTally{},
@@ -37,7 +37,7 @@ func (a *API) registerSites(api fiber.Router) {
 		get(about{summary: "List the target sites", right: auth.Administer, out: []client.RemoteSite{}})
 	a.route(api, "/remote-sites/create", adminMedia, methods{fiber.MethodPost: a.addRemoteSite}).
 		post(about{
-			summary: "Add a target site; its secret can't be read again",
+			summary: "Add a target site; the secret is returned only once",
 			right:   auth.Administer,
 			in:      client.RemoteSiteInput{},
 			needs:   []string{"name", "url"},
@@ -46,13 +46,13 @@ func (a *API) registerSites(api fiber.Router) {
 		})
 	a.route(api, "/remote-sites/retrieve/:site", adminMedia, reading(answer(a.showRemoteSite))).
 		get(about{
-			summary: "Show a target site and how much it is given of each project",
+			summary: "Show a target site and its access level for each project",
 			right:   auth.Administer,
 			out:     client.RemoteSiteDetail{},
 		})
 	a.route(api, "/remote-sites/give/:site", adminMedia, methods{fiber.MethodPost: answer(a.giveProjects)}).
 		post(about{
-			summary: "Set how much a target site is given of some projects",
+			summary: "Set a target site's access level for projects",
 			right:   auth.Administer,
 			in:      client.RemoteAccessInput{},
 			out:     client.RemoteSite{},

@@ -16,10 +16,11 @@ func (a *API) registerStore(api fiber.Router) {
 	a.route(api, "/store", adminMedia, reading(answer(a.showStore))).
 		get(about{summary: "Check the content store", right: auth.Administer, out: client.StoreStatus{}})
 	a.route(api, "/store/jobs/:job", adminMedia, reading(answer(a.showStoreJob))).
-		get(about{summary: "Show a verification or migration", right: auth.Administer, out: client.StoreJob{}})
+		get(about{summary: "Show the progress of a content store verification or migration",
+			right: auth.Administer, out: client.StoreJob{}})
 	post("/store/verify", "Start verifying the content store", answer(a.verifyStore), client.StoreVerifyInput{},
 		client.StoreJob{})
-	post("/store/migrate", "Start moving the content store", answer(a.migrateStore), client.StoreMigrateInput{},
+	post("/store/migrate", "Start migrating the content store", answer(a.migrateStore), client.StoreMigrateInput{},
 		client.StoreJob{})
 	post("/store/reset", "Replace a lost content store", answer(a.resetStore), nil, client.StoreStatus{})
 }

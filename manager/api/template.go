@@ -19,20 +19,20 @@ func (a *API) registerTemplates(app *fiber.App) {
 	api := app.Group("/containertemplates/api")
 	a.route(api, "/list", templateMedia, reading(a.listUsableTemplates)).
 		get(about{
-			summary: "List the templates that the caller may see, the site's first",
+			summary: "List the templates that you can view, site templates first",
 			right:   auth.ViewSiteTemplate,
 			out:     []client.Template{},
 		})
 	a.route(api, "/site", templateMedia, reading(a.listTemplates)).
 		get(about{
-			summary: "List the site's templates",
+			summary: "List the site templates",
 			right:   auth.ViewSiteTemplate,
 			query:   []query{labelQuery},
 			out:     []client.Template{},
 		})
 	a.route(api, "/site/create", templateMedia, methods{fiber.MethodPost: a.createTemplate}).
 		post(about{
-			summary: "Create a template of the site",
+			summary: "Create a site template",
 			right:   auth.CreateSiteTemplate,
 			in:      client.SpecInput{},
 			needs:   []string{"title"},
@@ -48,7 +48,7 @@ func (a *API) registerTemplates(app *fiber.App) {
 		})
 	a.route(api, "/project/create/:project<guid>", templateMedia, methods{fiber.MethodPost: a.createTemplate}).
 		post(about{
-			summary: "Create a template of a project",
+			summary: "Create a project template",
 			right:   auth.CreateTemplate,
 			in:      client.SpecInput{},
 			needs:   []string{"title"},
@@ -69,14 +69,14 @@ func (a *API) registerTemplates(app *fiber.App) {
 	a.route(api, "/update/:template<guid>", templateMedia,
 		methods{fiber.MethodPut: a.updateTemplate, fiber.MethodPatch: a.updateTemplate}).
 		put(about{
-			summary: "Give a template a new definition; what is left out gets its default",
+			summary: "Replace a template's settings; omitted fields are reset to their defaults",
 			right:   auth.EditTemplate,
 			in:      client.SpecUpdate{},
 			needs:   []string{"title"},
 			out:     client.Template{},
 		}).
 		patch(about{
-			summary: "Change a template",
+			summary: "Update a template",
 			right:   auth.EditTemplate,
 			in:      client.SpecUpdate{},
 			out:     client.Template{},
@@ -85,7 +85,7 @@ func (a *API) registerTemplates(app *fiber.App) {
 		del(about{summary: "Delete a template", right: auth.DeleteTemplate, status: fiber.StatusNoContent})
 	a.route(api, "/duplicate/:template<guid>", templateMedia, methods{fiber.MethodPost: a.duplicateTemplate}).
 		post(about{
-			summary: "Make a second template of one, in the same place",
+			summary: "Duplicate a template",
 			right:   auth.DuplicateTemplate,
 			out:     client.Template{},
 			status:  fiber.StatusCreated,

@@ -126,7 +126,7 @@ func TestTemplatesKeepNoSecrets(t *testing.T) {
 	refused := s.as("contributor").send("PATCH", "/containertemplates/api/update/"+made.UUID,
 		`{"environment_secret_keys":null}`)
 	require.Equal(t, 400, refused.status)
-	require.Contains(t, refused.body, "is hidden")
+	require.Contains(t, refused.body, "is masked")
 }
 
 func TestRegistries(t *testing.T) {

@@ -16,24 +16,25 @@ import (
 
 var timelineMedia = media{"application/vnd.bihealth.sodar-core.timeline+json", []string{"2.0"}}
 
-var eventQueries = []query{pageQuery, {"limit", "integer", "how many, 10000 otherwise; the header Link leads to the " +
-	"older ones"},
-	{"before", "integer", "the number of the event before which to go on"}, {"user", "string", "a user name or UUID"},
-	{"app", "string", "what it is of, such as containers"}, {"event_name", "string", "its name"},
-	{"object", "string", "UUID of something that it is about"}, {"status", "string", "its status"}}
+var eventQueries = []query{pageQuery, {"limit", "integer", "Maximum number of events. The default is 10000. The Link " +
+	"header points to older events."},
+	{"before", "integer", "Return only events before this event number."}, {"user", "string", "Filter by user name " +
+		"or UUID."},
+	{"app", "string", "Filter by component, such as containers."}, {"event_name", "string", "Filter by event name."},
+	{"object", "string", "Filter by the UUID of an affected object."}, {"status", "string", "Filter by status."}}
 
 func (a *API) registerTimeline(app *fiber.App) {
 	api := app.Group("/timeline/api")
 	a.route(api, "/list/site", timelineMedia, reading(a.listSiteEvents)).
 		get(about{
-			summary: "List events of the whole site, the newest first",
+			summary: "List all events on the site, newest first",
 			right:   auth.Administer,
 			query:   eventQueries,
 			out:     listOf[client.Event](),
 		})
 	a.route(api, "/list/:project<guid>", timelineMedia, reading(a.listEvents)).
 		get(about{
-			summary: "List events of a project, the newest first",
+			summary: "List a project's events, newest first",
 			right:   auth.ViewTimeline,
 			query:   eventQueries,
 			out:     listOf[client.Event](),
@@ -41,12 +42,12 @@ func (a *API) registerTimeline(app *fiber.App) {
 	a.route(api, "/retrieve/:event<guid>", timelineMedia, reading(a.showEvent)).
 		get(about{summary: "Show an event", right: auth.ViewTimeline, out: client.Event{}})
 	a.route(api, "/export", timelineMedia, methods{fiber.MethodPost: a.exportTimeline}).
-		post(about{summary: "Export all events, one JSON object a line; the last line {\"end\":true} says that none " +
-			"is missing", right: auth.Administer,
+		post(about{summary: "Export all events as JSON Lines; a final line {\"end\":true} marks a complete " +
+			"export", right: auth.Administer,
 			text: "application/x-ndjson"})
 	a.route(api, "/verify", timelineMedia, reading(answer(a.verifyTimeline))).
 		get(about{
-			summary: "Check that no event was altered or removed",
+			summary: "Verify that no event was altered or removed",
 			right:   auth.Administer,
 			out:     client.TimelineCheck{},
 		})

@@ -82,10 +82,10 @@ func TestMaskedValues(t *testing.T) {
 	before, _ := s.Read(m.UUID)
 	contributor, path := s.as("contributor"), "/containers/api/update/"+m.UUID
 	for body, answer := range map[string]string{
-		`{"environment_secret_keys":""}`:                                            `{"environment":["The value of \"K\" is hidden. Enter the value, or keep \"K\" among the secret keys."]}`,
-		`{"environment":{"K":"<masked>","A":"<masked>"}}`:                           `{"environment":["The value of \"A\" is hidden. Enter the value, or keep \"A\" among the secret keys."]}`,
+		`{"environment_secret_keys":""}`:                                            `{"environment":["The value of \"K\" is masked. Enter the value, or keep \"K\" in the secret keys."]}`,
+		`{"environment":{"K":"<masked>","A":"<masked>"}}`:                           `{"environment":["The value of \"A\" is masked. Enter the value, or keep \"A\" in the secret keys."]}`,
 		`{"environment":{"N":"<masked>","K":"x"},"environment_secret_keys":"K,N"}`:  `{"environment":["Enter a value for the secret key \"N\"."]}`,
-		`{"environment":{"K":"\u003cmasked\u003e"},"environment_secret_keys":null}`: `{"environment":["The value of \"K\" is hidden. Enter the value, or keep \"K\" among the secret keys."]}`,
+		`{"environment":{"K":"\u003cmasked\u003e"},"environment_secret_keys":null}`: `{"environment":["The value of \"K\" is masked. Enter the value, or keep \"K\" in the secret keys."]}`,
 		`{"environment":{"A":1}}`:                                                   `{"environment_secret_keys":["Secret key \"K\" is not in environment!"]}`,
 		`{"inactivity_threshold":0}`:                                                `{"inactivity_threshold":["Ensure this value is between 1 and 2147483647."]}`,
 	} {

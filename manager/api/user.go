@@ -18,7 +18,7 @@ func (a *API) registerUsers(api fiber.Router) {
 			out:     listOf[client.User](),
 		})
 	a.route(api, "/users/current", projectMedia, reading(a.showSelf)).
-		get(about{summary: "Show the caller", out: client.User{}})
+		get(about{summary: "Show the current user", out: client.User{}})
 	a.route(api, "/users/:user<guid>", projectMedia, reading(a.showUser)).
 		get(about{summary: "Show an active user", right: auth.ListContainers, out: client.User{}})
 }

@@ -25,13 +25,13 @@ func (a *API) registerVolumes(app *fiber.App) {
 	}
 	a.route(api, "/list", volumeMedia, reading(a.listVolumes)).
 		get(about{
-			summary: "List the volumes that the caller may see",
+			summary: "List the volumes that you can view",
 			right:   auth.ListOwnVolumes,
 			query: []query{
-				{"project", "string", "only those of the project with this UUID"},
-				{"host", "string", "only those on this Docker host; for administrators"},
-				{"mine", "boolean", "only the caller's personal volumes"},
-				{"deleted", "boolean", "include deleted volumes that can be recovered"},
+				{"project", "string", "Filter by project UUID."},
+				{"host", "string", "Filter by Docker host (administrators only)."},
+				{"mine", "boolean", "Return only your personal volumes."},
+				{"deleted", "boolean", "Include deleted volumes that can be recovered."},
 				pageQuery,
 			},
 			out: listOf[client.Volume](),
@@ -89,7 +89,7 @@ func (a *API) registerVolumes(app *fiber.App) {
 	a.route(api, "/conflict"+volume+"/:host", volumeMedia, methods{fiber.MethodDelete: a.discardVolumeConflict}).
 		del(about{summary: "Discard a conflicting copy", right: auth.UpdateVolume, status: fiber.StatusNoContent})
 	post("/erase/:user", a.eraseVolumes, about{
-		summary: "Permanently erase a deactivated user's volumes and snapshots; without erase they are only listed",
+		summary: "Permanently erase a deactivated user's volumes and snapshots; without erase, only list them",
 		right:   auth.Administer,
 		in:      client.EraseVolumesInput{},
 		out:     []client.Volume{},

@@ -64,22 +64,22 @@ func (a Actor) Via() string {
 // Errors of the checks.
 var (
 	// ErrNotAdmin refuses those who may not administer the site.
-	ErrNotAdmin = fault.New(fault.Forbidden, "This is for Kiosc's administrators only.")
+	ErrNotAdmin = fault.New(fault.Forbidden, "Only administrators can do this.")
 	// ErrScope refuses an API token whose scope is too narrow.
-	ErrScope = fault.New(fault.Forbidden, "The scope of this API token does not allow this. Make one with a wider "+
-		"scope.")
+	ErrScope = fault.New(fault.Forbidden, "The scope of this API token does not allow this action. Create a token "+
+		"with a wider scope.")
 	// ErrBlocked and ErrAddress refuse those whose role would allow it, and whom the project lets do nothing at all.
-	ErrBlocked = fault.New(fault.Forbidden, "Access to this project is blocked. Ask the administrators of this site.")
-	ErrAddress = fault.New(fault.Forbidden, "This project can only be used from certain networks, and you are in "+
-		"none of them.")
+	ErrBlocked = fault.New(fault.Forbidden, "Access to this project is blocked. Contact an administrator.")
+	ErrAddress = fault.New(fault.Forbidden, "Access to this project is restricted to certain networks, and your IP "+
+		"address is not in any of them.")
 
-	errUpstream = fault.New(fault.Forbidden, "This project comes from the upstream SODAR site and can only be "+
+	errUpstream = fault.New(fault.Forbidden, "This project is managed by the upstream SODAR site and can only be "+
 		"changed there.")
 	errArchived = fault.New(fault.Forbidden, "This project is archived. An owner or delegate can unarchive it.")
-	errRole     = fault.New(fault.Forbidden, "Your role in this project does not allow this. Ask an owner of the "+
-		"project.")
+	errRole     = fault.New(fault.Forbidden, "Your role in this project does not allow this action. Ask a project "+
+		"owner for a higher role.")
 	errNoAccount = fault.New(fault.Forbidden, "The admin socket has no user account. Use an API token.")
-	errNoProject = fault.New(fault.NotFound, "There is no such project, or you have no access to it.")
+	errNoProject = fault.New(fault.NotFound, "The project does not exist, or you do not have access to it.")
 )
 
 // Can tells whether the actor, with this role in the project, has the right there. The project is the zero one for

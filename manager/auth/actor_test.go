@@ -74,7 +74,7 @@ func TestActor_IsRefusedWithTheReason(t *testing.T) {
 	}
 	inactive := actor("owner")
 	inactive.User.Active = false
-	const hidden, role = "There is no such project", "Your role in this project"
+	const hidden, role = "The project does not exist", "Your role in this project"
 	for _, c := range []struct {
 		who     auth.Actor
 		project string
@@ -102,16 +102,16 @@ func TestActor_IsRefusedWithTheReason(t *testing.T) {
 		{actor("root"), "archived", auth.StartContainer, ""},
 
 		{actor("owner"), "upstream", auth.StartContainer, ""},
-		{actor("owner"), "upstream", auth.UpdateMembers, "This project comes from the upstream"},
-		{actor("root"), "upstream", auth.UpdateMembers, "This project comes from the upstream"},
+		{actor("owner"), "upstream", auth.UpdateMembers, "This project is managed by the upstream"},
+		{actor("root"), "upstream", auth.UpdateMembers, "This project is managed by the upstream"},
 
 		{actor("owner"), "blocked", auth.FindProject, ""},
 		{actor("owner"), "blocked", auth.ViewProject, "Access to this project is blocked"},
 		{actor("root"), "blocked", auth.ViewProject, ""},
 
 		{actor("worker").From("10.1.2.3"), "restricted", auth.ViewProject, ""},
-		{actor("worker").From("10.2.2.3"), "restricted", auth.ViewProject, "This project can only be used from"},
-		{actor("worker").From("nonsense"), "restricted", auth.ViewProject, "This project can only be used from"},
+		{actor("worker").From("10.2.2.3"), "restricted", auth.ViewProject, "Access to this project is restricted to"},
+		{actor("worker").From("nonsense"), "restricted", auth.ViewProject, "Access to this project is restricted to"},
 		{actor("worker").Anywhere(), "restricted", auth.ViewProject, ""},
 		{actor("owner").From("10.2.2.3"), "restricted", auth.ViewProject, ""},
 	} {

@@ -48,7 +48,7 @@ type guesses struct {
 func (a *Attempts) Try(account, address string, check func() (right bool, err error)) (bool, error) {
 	if wait := a.Begin(account, address, time.Now()); wait > 0 {
 		return false, fault.New(fault.TooMany,
-			msg.New("Too many wrong passwords. Try again in %d seconds.", int(wait.Seconds())+1))
+			msg.New("Too many failed login attempts. Try again in %d seconds.", int(wait.Seconds())+1))
 	}
 	right, err := check()
 	if right || err != nil {

@@ -92,5 +92,5 @@ func TestTry_CountsWrongPasswordsOnly(t *testing.T) {
 		return true, nil
 	})
 	require.Equal(t, fault.TooMany, fault.CodeOf(err))
-	require.Regexp(t, `^Too many wrong passwords\. Try again in \d+ seconds\.$`, err.Error())
+	require.Regexp(t, `^Too many failed login attempts\. Try again in \d+ seconds\.$`, err.Error())
 }

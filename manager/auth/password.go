@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/crypto/argon2"
+
+	"kiosc/cluster/msg"
 )
 
 const (
@@ -39,13 +41,13 @@ func CheckPassword(user, password string) error {
 	}
 	switch {
 	case utf8.RuneCountInString(password) < MinPassword:
-		return fmt.Errorf("a password needs at least %d characters", MinPassword)
+		return msg.Error(msg.New("the password must have at least %d characters", MinPassword))
 	case len(password) > MaxPassword:
-		return fmt.Errorf("a password has at most %d bytes", MaxPassword)
+		return msg.Error(msg.New("the password must not be longer than %d bytes", MaxPassword))
 	case strings.EqualFold(user, password):
-		return errors.New("a password can't be the user's name")
+		return msg.Error("the password must not be the user name")
 	case len(different) < minDifferent:
-		return fmt.Errorf("a password needs at least %d different characters", minDifferent)
+		return msg.Error(msg.New("the password must have at least %d different characters", minDifferent))
 	}
 	return nil
 }
@@ -54,7 +56,7 @@ func CheckPassword(user, password string) error {
 func HashPassword(password string) (string, error) {
 	salt := make([]byte, saltBytes)
 	if _, err := rand.Read(salt); err != nil {
-		return "", fmt.Errorf("making a salt: %w", err)
+		return "", fmt.Errorf("generating a salt: %w", err)
 	}
 	sum := argon2.IDKey([]byte(password), salt, argonTime, argonMemory, argonThreads, hashBytes)
 	return phc(salt, sum), nil
@@ -88,7 +90,7 @@ func VerifyPassword(ctx context.Context, hash, password string) (bool, error) {
 	return same && exists, err
 }
 
-var errHashForm = errors.New("the stored password hash has an unknown form")
+var errHashForm = errors.New("the stored password hash has an unknown format")
 
 // fits tells whether a password fits a hash that was read.
 type fits func(password string) (bool, error)

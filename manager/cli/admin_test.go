@@ -84,7 +84,7 @@ func TestRefusals(t *testing.T) {
 	f.answer("GET /kioscadmin/api/nodes/retrieve/a", "no JSON")
 	_, stderr, code = f.run("node", "inspect", "a")
 	require.Equal(t, 1, code)
-	require.Contains(t, stderr, "reading the manager's answer")
+	require.Contains(t, stderr, "reading the manager's response")
 }
 
 func TestNoManager(t *testing.T) {
@@ -111,6 +111,6 @@ func TestOverTheNetwork(t *testing.T) {
 	server.Close()
 	_, stderr, code = run("join-token", "agent")
 	require.Equal(t, 1, code)
-	require.Contains(t, stderr, "does not answer")
+	require.Contains(t, stderr, "cannot connect to the manager")
 	require.NotContains(t, stderr, "secret")
 }

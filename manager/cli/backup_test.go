@@ -153,7 +153,7 @@ func TestBackupIsWholeOrNothing(t *testing.T) {
 		says  string
 	}{
 		"cut off": {func(w http.ResponseWriter, _ *http.Request) { half(w); panic(http.ErrAbortHandler) },
-			"the manager's answer broke off"},
+			"the manager's response was interrupted"},
 		"ends too early": {func(w http.ResponseWriter, _ *http.Request) { w.Write(raw[:len(raw)-1]) }, "not whole"},
 		"no trailer":     {func(w http.ResponseWriter, _ *http.Request) { w.Write(raw[:len(raw)-32]) }, "not whole"},
 		"altered": {func(w http.ResponseWriter, _ *http.Request) {

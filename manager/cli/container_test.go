@@ -149,7 +149,7 @@ func TestContainerRemove(t *testing.T) {
 	require.Contains(t, s.refused(1, "container", "rm", "App", "--wait"), "App: the container could not be removed")
 	done()
 	s.as("guest")
-	require.Contains(t, s.refused(1, "container", "rm", app), "Your role in this project does not allow this.")
+	require.Contains(t, s.refused(1, "container", "rm", app), "Your role in this project does not allow this action.")
 }
 
 func TestContainerLogs(t *testing.T) {
@@ -162,7 +162,7 @@ func TestContainerLogs(t *testing.T) {
 	require.Equal(t, 1, strings.Count(only, "\n"), only)
 	var line map[string]any
 	require.NoError(t, json.Unmarshal([]byte(s.ok("container", "logs", "App", "--source", "action", "--json")), &line))
-	require.Contains(t, s.refused(1, "container", "logs", "App", "--level", "loud"), "A level is one of")
+	require.Contains(t, s.refused(1, "container", "logs", "App", "--level", "loud"), "The level must be")
 	s.refused(2, "container", "logs", "App", "--json", "--follow")
 
 	out := &lineWriter{lines: make(chan string, 100)}

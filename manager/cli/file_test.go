@@ -43,5 +43,5 @@ func TestFiles(t *testing.T) {
 	require.Equal(t, "PATH  SIZE  MODIFIED  UUID\n", s.ok("file", "ls", "Mice", "tables"))
 	s.as("guest")
 	require.Contains(t, s.refused(1, "file", "put", "Mice", "genes.tsv"),
-		"Your role in this project does not allow this.")
+		"Your role in this project does not allow this action.")
 }

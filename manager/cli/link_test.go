@@ -34,5 +34,5 @@ func TestLinksOnTheCommandLine(t *testing.T) {
 	require.Contains(t, link, "/link/review.")
 	require.Regexp(t, `Journal +0 before today +hidden +owner`, s.ok("link", "ls", "Notebook"))
 	s.as("contributor")
-	require.Contains(t, s.refused(1, "link", "ls", "Notebook"), "Your role in this project does not allow this.")
+	require.Contains(t, s.refused(1, "link", "ls", "Notebook"), "Your role in this project does not allow this action.")
 }

@@ -27,7 +27,7 @@ func TestMembers(t *testing.T) {
 		`user "nobody" not found or deactivated`)
 	require.Contains(t, s.refused(1, "member", "add", "Mice", "outsider", "king"), "role")
 	require.Contains(t, s.refused(1, "member", "add", "Mice", "guest", "viewer"),
-		"The user has a role in the project already")
+		"The user already has a role in this project")
 
 	require.Equal(t, members("guest        -     -       owner        -\nowner        -     -       delegate     "+
 		"-\n"+others),

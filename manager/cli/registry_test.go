@@ -18,5 +18,5 @@ func TestRegistriesOnTheCommandLine(t *testing.T) {
 	s.refused(1, "registry", "rm", "Mice", "registry.example.org")
 	s.refused(2, "registry", "set", "Mice", "registry.example.org", "robot", "password-as-an-argument")
 	s.as("guest")
-	require.Contains(t, s.refused(1, "registry", "ls", "Mice"), "Your role in this project does not allow this.")
+	require.Contains(t, s.refused(1, "registry", "ls", "Mice"), "Your role in this project does not allow this action.")
 }

@@ -72,7 +72,7 @@ func TestQuotasOnTheCommandLine(t *testing.T) {
 	require.Contains(t, s.refused(2, "quota", "set", "Mice"), "at least one of the flags")
 	require.Contains(t, s.refused(2, "quota", "set", "Mice", "--running", "many"), "Enter a whole number, or none.")
 	s.as("owner")
-	require.Contains(t, s.refused(1, "quota", "set", "Mice", "--running", "99"), "for Kiosc's administrators only")
+	require.Contains(t, s.refused(1, "quota", "set", "Mice", "--running", "99"), "Only administrators can do this")
 }
 
 func TestSweepingContainers(t *testing.T) {
@@ -118,7 +118,7 @@ func TestSweepingContainers(t *testing.T) {
 		Title:   "App",
 		Project: "Mice",
 		State:   "running",
-		Detail:  "It is not done yet. Waiting for its Docker host. d1 is not connected.",
+		Detail:  "The action is still in progress. Waiting for its Docker host. d1 is not connected.",
 	}
 	f.answer("POST /kioscadmin/api/containers/stop-all", []client.CleanupResult{away})
 	stdout, _, code = f.run("container", "stop-all", "--json")

@@ -36,7 +36,7 @@ type ConnectionError struct {
 }
 
 func (e *ConnectionError) Error() string {
-	return fmt.Sprintf("the manager at %s does not answer: %s", e.URL, e.Err)
+	return fmt.Sprintf("cannot connect to the manager at %s: %s", e.URL, e.Err)
 }
 
 func (e *ConnectionError) Unwrap() error { return e.Err }
@@ -47,7 +47,8 @@ type TimeoutError struct{ message string }
 func (e *TimeoutError) Error() string { return e.message }
 
 func noResponse(limit time.Duration) error {
-	return &TimeoutError{fmt.Sprintf("the manager has not answered within %s; whether it has done this is not known",
+	return &TimeoutError{fmt.Sprintf("the manager did not respond within %s; the request may or may not have been "+
+		"processed",
 		limit)}
 }
 
@@ -72,7 +73,7 @@ const maxErrorBody = 64 << 10
 func parseError(response *http.Response) *Error {
 	e := &Error{
 		StatusCode:     response.StatusCode,
-		Message:        "the manager answered with " + response.Status,
+		Message:        "the manager responded with " + response.Status,
 		ManagerVersion: response.Header.Get(VersionHeader),
 	}
 	e.Location, _ = response.Location()

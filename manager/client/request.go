@@ -119,7 +119,7 @@ func (c *Client) decode(ctx context.Context, r *request, out any) error {
 		err = json.Unmarshal(body, out)
 	}
 	if err != nil {
-		return cmp.Or(context.Cause(ctx), fmt.Errorf("reading the manager's answer: %w", err))
+		return cmp.Or(context.Cause(ctx), fmt.Errorf("reading the manager's response: %w", err))
 	}
 	if c.cfg.OnResponse != nil {
 		c.cfg.OnResponse(body)

@@ -36,13 +36,14 @@ type downloadBody struct {
 func (d *downloadBody) Read(p []byte) (int, error) {
 	idle := d.client.cfg.IdleTimeout
 	defer time.AfterFunc(idle, func() {
-		d.cancel(&TimeoutError{fmt.Sprintf("nothing has come from the manager for %s", idle)})
+		d.cancel(&TimeoutError{fmt.Sprintf("no data received from the manager for %s", idle)})
 	}).Stop()
 	n, err := d.body.Read(p)
 	if err == nil || err == io.EOF {
 		return n, err
 	}
-	return n, d.client.wrap(d.ctx, cmp.Or(context.Cause(d.ctx), fmt.Errorf("the manager's answer broke off: %w", err)))
+	return n, d.client.wrap(d.ctx, cmp.Or(context.Cause(d.ctx), fmt.Errorf("the manager's response was interrupted: "+
+		"%w", err)))
 }
 
 func (d *downloadBody) Close() error {

@@ -69,7 +69,7 @@ func TestDownload_Stalls(t *testing.T) {
 	}
 	rest, err := io.ReadAll(body)
 	require.Equal(t, "x", string(rest))
-	require.EqualError(t, err, "nothing has come from the manager for 500ms")
+	require.EqualError(t, err, "no data received from the manager for 500ms")
 }
 
 func TestDownload_Truncated(t *testing.T) {

@@ -245,7 +245,7 @@ func TestANewcomersVisit(t *testing.T) {
 	b.do(chromedp.SendKeys("#f-old_password", "wrong"), chromedp.SendKeys("#f-new_password", "a new password"),
 		chromedp.SendKeys("#f-repeat_password", "a new password"), submit("#f-old_password"))
 	b.until("a wrong password is marked",
-		`document.getElementById("e-old_password")?.textContent.includes("This is not your password.")`)
+		`document.getElementById("e-old_password")?.textContent.includes("Your current password is incorrect.")`)
 	b.shot("9-account")
 	b.do(chromedp.SendKeys("#f-old_password", testbed.Password), chromedp.SendKeys("#f-new_password", "a new password"),
 		chromedp.SendKeys("#f-repeat_password", "a new password"), submit("#f-old_password"))

@@ -64,7 +64,7 @@ func TestCertificates_OfACA(t *testing.T) {
 	leader := c.Leader()
 	stay := c.Others(leader)
 	c.Wait(moment, "the leader warns", func() bool {
-		return strings.Contains(stay[0].CLI("cluster", "status"), "no certificate for "+site+" yet")
+		return strings.Contains(stay[0].CLI("cluster", "status"), "No TLS certificate has been issued for "+site+" yet")
 	})
 	ca.Lead(site, c.Machines.IP(stay[0].Name))
 	go leader.Try(moment, http.MethodPost, "/kioscadmin/api/tasks/run/certificates", nil)

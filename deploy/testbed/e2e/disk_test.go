@@ -56,7 +56,7 @@ func TestFullDisk(t *testing.T) {
 	for _, m := range []*testbed.Manager{first, second} {
 		_, err := m.TryUpload(project, "a.txt", []byte("a"))
 		require.ErrorContains(t, err, "status 507: ")
-		require.ErrorContains(t, err, "too little room on its disks")
+		require.ErrorContains(t, err, "low on disk space")
 		require.Contains(t, pageAt(m, nodesPage), "is nearly full: ", "people can log in")
 	}
 	require.Equal(t, "p1", c.Leader().Name)

@@ -232,6 +232,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/notices/", "/notices/mails", "/kioscadmin/announcement/create",
 		"/containers/create/", "/containers/detail/" + running, "/containers/detail/" + last,
 		"/containers/update/" + last, "/containers/share/" + last,
+		"/containers/proxy/" + project + "/", // the proxy's own error page
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
 		"/kioscadmin/data-mounts/update/reference-genomes"}
 	for _, page := range []string{"/project/", "/project/update/", "/project/delete/", "/project/members/",

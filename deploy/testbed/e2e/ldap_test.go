@@ -160,7 +160,7 @@ func whileAcmeIsDown(acme *testbed.Slapd, a, b *person) {
 	acme.Stop()
 	status, page := (&person{Kiosc: a.Kiosc}).logIn("alice_k@ACME", "any")
 	require.Equal(a, http.StatusServiceUnavailable, status)
-	require.Contains(a, page, "The directory of Acme Institute does not answer")
+	require.Contains(a, page, "The directory of Acme Institute is not responding")
 	status, _ = (&person{Kiosc: a.Kiosc}).logIn("admin", testbed.Password)
 	require.Equal(a, http.StatusFound, status)
 	status, _ = b.logIn("alice_k@OTHER", "another")

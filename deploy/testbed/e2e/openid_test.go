@@ -38,7 +38,8 @@ func TestOpenIDLogin(t *testing.T) {
 	b.do(chromedp.WaitVisible("#openid"))
 	b.shot("openid-login")
 	b.do(chromedp.Click("#openid"), chromedp.WaitVisible("#cancel"), chromedp.Click("#cancel"))
-	b.until("the page says so", `document.querySelector('.alert-danger')?.textContent.includes("you have cancelled the login")`)
+	b.until("the page says so",
+		`document.querySelector('.alert-danger')?.textContent.includes("you canceled the login")`)
 	b.shot("openid-cancelled")
 	b.do(chromedp.Click("#openid"), chromedp.WaitVisible("#username"),
 		chromedp.SendKeys("#username", "ana@example.org"),

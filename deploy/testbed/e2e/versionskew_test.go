@@ -25,7 +25,7 @@ func TestVersionSkew_FirstRelease(t *testing.T) {
 		require.EqualError(t, err, "exit status 1", "%s", out)
 		return string(out)
 	}
-	const fromOld = `This command is older than version 0\.9\.0 and the manager is version \w+`
+	const fromOld = `This CLI is older than version 0\.9\.0, and the manager is version \w+`
 	require.Regexp(t, fromOld, failure(first))
 	require.Regexp(t, fromOld, failure(first, "KIOSC_ADDR="+k.Addr, "KIOSC_TOKEN="+k.Token))
 	require.NotContains(t, failure(first, "KIOSC_ADDR="+k.Addr), "version", "only users may learn the version")

@@ -81,14 +81,13 @@ func (d *Directory) configure() error {
 	if strings.ContainsFunc(c.Domain, func(r rune) bool {
 		return r == '@' || unicode.IsSpace(r) || unicode.IsControl(r)
 	}) {
-		bad("USERNAME_DOMAIN", "is what stands behind the @ in a user name, such as EXAMPLE, and can hold neither an "+
-			"@ nor a space")
+		bad("USERNAME_DOMAIN", "must be the part of a user name after the @, such as EXAMPLE, without an @ or spaces")
 	}
 	if (c.BindDN == "") != (c.BindPassword == "") {
-		bad("BIND_DN", "and %sBIND_PASSWORD go together; set both, or neither to search anonymously", c.Prefix)
+		bad("BIND_DN", "and %sBIND_PASSWORD must be set together; unset both to search anonymously", c.Prefix)
 	}
 	if c.SearchBase == "" {
-		bad("USER_SEARCH_BASE", "is missing: the DN below which people are, such as ou=people,dc=example,dc=org")
+		bad("USER_SEARCH_BASE", "is required: set it to the base DN of the users, such as ou=people,dc=example,dc=org")
 	} else if _, err := NormalDN(c.SearchBase); err != nil {
 		bad("USER_SEARCH_BASE", "is not valid: %w", err)
 	}
@@ -134,7 +133,7 @@ func (d *Directory) configureIdentity(bad func(name, format string, args ...any)
 func (d *Directory) configureServers(bad func(name, format string, args ...any)) {
 	c := d.cfg
 	if len(c.URIs) == 0 {
-		bad("SERVER_URI", "is missing: the directory's address, such as ldaps://ldap.example.org")
+		bad("SERVER_URI", "is required: set it to the URL of the directory, such as ldaps://ldap.example.org")
 	}
 	cas, err := loadCAs(c.CAFile)
 	if err != nil {
@@ -145,19 +144,19 @@ func (d *Directory) configureServers(bad func(name, format string, args ...any))
 		u, err := url.Parse(uri)
 		if err != nil || u.Hostname() == "" || u.Scheme != "ldap" && u.Scheme != "ldaps" || u.User != nil ||
 			strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-			bad("SERVER_URI", "is an address such as ldaps://ldap.example.org or ldap://ldap.example.org:389, or "+
-				"several with spaces between them")
+			bad("SERVER_URI", "must be one or more URLs separated by spaces, such as ldaps://ldap.example.org or "+
+				"ldap://ldap.example.org:389")
 			return
 		}
 		s := server{direct: u.Scheme == "ldaps", startTLS: c.StartTLS,
 			tls: &tls.Config{ServerName: u.Hostname(), RootCAs: cas, MinVersion: tls.VersionTLS12}}
 		switch {
 		case s.direct && s.startTLS:
-			bad("START_TLS", "does not go with ldaps://, which speaks TLS anyway; unset it, or use ldap://")
+			bad("START_TLS", "cannot be combined with ldaps://, which already uses TLS; unset it, or use ldap://")
 			return
 		case !s.direct && !s.startTLS && !c.AllowPlain && !loopback(u.Hostname()):
-			bad("SERVER_URI", "would send passwords over the network without TLS; use ldaps://, or set "+
-				"%[1]sSTART_TLS=true, or, if that is what you want, %[1]sALLOW_PLAIN=true", c.Prefix)
+			bad("SERVER_URI", "would send passwords unencrypted; use ldaps://, set %[1]sSTART_TLS=true, or set "+
+				"%[1]sALLOW_PLAIN=true to allow this", c.Prefix)
 			return
 		}
 		port := u.Port()
@@ -182,11 +181,11 @@ func loadCAs(file string) (*x509.CertPool, error) {
 	}
 	pem, err := textfile.ReadPEM(file)
 	if err != nil {
-		return nil, fmt.Errorf("can't be read: %w", err)
+		return nil, fmt.Errorf("cannot be read: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("has no certificate in it: %s is no PEM file of CAs", file)
+		return nil, fmt.Errorf("must be a PEM file of CA certificates, but %s contains none", file)
 	}
 	return pool, nil
 }

@@ -30,28 +30,28 @@ func TestSettings(t *testing.T) {
 	pem := filepath.Join(t.TempDir(), "ca.pem")
 	require.NoError(t, os.WriteFile(pem, []byte("no certificate"), 0o600))
 	for why, change := range map[string]func(c *kioscldap.Config){
-		"AUTH_LDAP_SERVER_URI is missing": func(c *kioscldap.Config) { c.URIs = nil },
-		"AUTH_LDAP_SERVER_URI is an address": func(c *kioscldap.Config) {
+		"AUTH_LDAP_SERVER_URI is required": func(c *kioscldap.Config) { c.URIs = nil },
+		"AUTH_LDAP_SERVER_URI must be one or more": func(c *kioscldap.Config) {
 			c.URIs = []string{"https://ldap.example.org"}
 		},
 		"AUTH_LDAP_SERVER_URI would send": func(c *kioscldap.Config) {
 			c.URIs = []string{"ldap://ldap.example.org"}
 		},
-		"AUTH_LDAP_START_TLS does not go":       func(c *kioscldap.Config) { c.StartTLS = true },
-		"AUTH_LDAP_USER_SEARCH_BASE is missing": func(c *kioscldap.Config) { c.SearchBase = "" },
-		"AUTH_LDAP_USER_SEARCH_BASE is not":     func(c *kioscldap.Config) { c.SearchBase = "people" },
-		"AUTH_LDAP_GROUP_SEARCH_BASE is not":    func(c *kioscldap.Config) { c.GroupSearchBase = "groups" },
-		"AUTH_LDAP_USER_FILTER has no %(user)s": func(c *kioscldap.Config) { c.UserFilter = "(uid=alice)" },
+		"AUTH_LDAP_START_TLS cannot be combined":             func(c *kioscldap.Config) { c.StartTLS = true },
+		"AUTH_LDAP_USER_SEARCH_BASE is required":             func(c *kioscldap.Config) { c.SearchBase = "" },
+		"AUTH_LDAP_USER_SEARCH_BASE is not":                  func(c *kioscldap.Config) { c.SearchBase = "people" },
+		"AUTH_LDAP_GROUP_SEARCH_BASE is not":                 func(c *kioscldap.Config) { c.GroupSearchBase = "groups" },
+		"AUTH_LDAP_USER_FILTER must contain the placeholder": func(c *kioscldap.Config) { c.UserFilter = "(uid=alice)" },
 		"AUTH_LDAP_USER_FILTER must name": func(c *kioscldap.Config) {
 			c.UserFilter = "(:caseExactMatch:=%(user)s)"
 		},
 		"AUTH_LDAP_GROUP_FILTER has a %": func(c *kioscldap.Config) {
 			c.GroupSearchBase, c.GroupFilter = "dc=x", "(member=%(who)s)"
 		},
-		"AUTH_LDAP_BIND_DN and AUTH_LDAP_BIND_P": func(c *kioscldap.Config) { c.BindDN = "cn=kiosc" },
-		"AUTH_LDAP_USERNAME_DOMAIN is what":      func(c *kioscldap.Config) { c.Domain = "@ACME" },
-		"AUTH_LDAP_CA_CERT_FILE can't be read":   func(c *kioscldap.Config) { c.CAFile = pem + "x" },
-		"AUTH_LDAP_CA_CERT_FILE has no":          func(c *kioscldap.Config) { c.CAFile = pem },
+		"AUTH_LDAP_BIND_DN and AUTH_LDAP_BIND_P":    func(c *kioscldap.Config) { c.BindDN = "cn=kiosc" },
+		"AUTH_LDAP_USERNAME_DOMAIN must be":         func(c *kioscldap.Config) { c.Domain = "@ACME" },
+		"AUTH_LDAP_CA_CERT_FILE cannot be read":     func(c *kioscldap.Config) { c.CAFile = pem + "x" },
+		"AUTH_LDAP_CA_CERT_FILE must be a PEM file": func(c *kioscldap.Config) { c.CAFile = pem },
 	} {
 		cfg := testConfig("ACME")
 		change(&cfg)

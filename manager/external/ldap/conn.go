@@ -55,7 +55,7 @@ func (c *conn) do(ctx context.Context, f func(*ldap.Conn) error) error {
 		return ctx.Err()
 	}
 	if err != nil && c.broken && !time.Now().Before(deadline) {
-		return fmt.Errorf("no answer within %s: %w", c.timeout, err)
+		return fmt.Errorf("no response within %s: %w", c.timeout, err)
 	}
 	return err
 }

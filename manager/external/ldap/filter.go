@@ -47,19 +47,19 @@ func parseFilter(text string, words ...string) (f filter, err error) {
 		}
 	}
 	if count == 0 {
-		return f, fmt.Errorf("has no %%(%s)s, for which the name is filled in", words[0])
+		return f, fmt.Errorf("must contain the placeholder %%(%s)s", words[0])
 	}
 	if strings.Count(sample, mark) != count {
 		return f, fmt.Errorf("must not contain %q", mark)
 	}
 	compiled, err := ldap.CompileFilter(sample)
 	if err != nil {
-		return f, fmt.Errorf("is no LDAP filter: %w", err)
+		return f, fmt.Errorf("is not a valid LDAP filter: %w", err)
 	}
 	inValues := 0
 	f.compare(compiled, words, &inValues)
 	if inValues != count {
-		return f, fmt.Errorf("may have %%(…)s only in what an attribute is compared with by = or :=")
+		return f, fmt.Errorf("may use %%(…)s only in the value of an = or := comparison")
 	}
 	return f, nil
 }

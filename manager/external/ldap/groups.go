@@ -90,7 +90,7 @@ func (d *Directory) groupDNs(ctx context.Context, base, filter string) (dns []st
 func NormalDN(dn string) (string, error) {
 	parsed, err := ldap.ParseDN(dn)
 	if err != nil || len(parsed.RDNs) == 0 || !utf8.ValidString(dn) {
-		return "", fmt.Errorf("%q is no DN such as cn=staff,ou=groups,dc=example,dc=org", dn)
+		return "", fmt.Errorf("%q is not a valid DN, such as cn=staff,ou=groups,dc=example,dc=org", dn)
 	}
 	for _, rdn := range parsed.RDNs {
 		for _, a := range rdn.Attributes {

@@ -43,13 +43,13 @@ type Person struct {
 
 var (
 	// ErrRefused is the answer of Login for a user that the directory doesn't have and for a wrong password alike.
-	ErrRefused = errors.New("the directory has no such user, or the password is wrong")
+	ErrRefused = errors.New("the user is not in the directory, or the password is incorrect")
 	// ErrNoSuchUser says that the directory works and has no such user.
-	ErrNoSuchUser = errors.New("the directory has no such user")
+	ErrNoSuchUser = errors.New("the user is not in the directory")
 	// ErrUnclear says that the directory works, and that what it says of this user is of no use.
-	ErrUnclear = errors.New("the directory's answer is of no use")
+	ErrUnclear = errors.New("the directory's response is unusable")
 	// errNotOne says that what the filter finds isn't the one entry of the name.
-	errNotOne = fmt.Errorf("%w: the filter finds", ErrUnclear)
+	errNotOne = fmt.Errorf("%w: the filter matches", ErrUnclear)
 )
 
 // steps is how often Config.Timeout a whole method may take.
@@ -102,7 +102,7 @@ func (d *Directory) Login(ctx context.Context, account, password string) (Person
 	defer cancel()
 	m, err := d.searchLogin(ctx, account)
 	if errors.Is(err, errNotOne) {
-		d.logger.Warn("a login is refused", "directory", d.label(), "user", account, "reason", err)
+		d.logger.Warn("LDAP login rejected", "directory", d.label(), "user", account, "reason", err)
 	} else if err != nil && !errors.Is(err, ErrNoSuchUser) {
 		return Person{}, err
 	}
@@ -126,7 +126,8 @@ func (d *Directory) Login(ctx context.Context, account, password string) (Person
 func (d *Directory) Find(ctx context.Context, account string) (Person, error) {
 	name, ok := d.name(account)
 	if !ok {
-		return Person{}, fmt.Errorf("%w: %s is no name of the directory %s", ErrUnclear, account, d.label())
+		return Person{}, fmt.Errorf("%w: %s is not a valid user name for the directory %s",
+			ErrUnclear, account, d.label())
 	}
 	return d.lookUp(ctx, func(ctx context.Context) (match, error) { return d.search(ctx, name) })
 }
@@ -166,7 +167,7 @@ func (d *Directory) search(ctx context.Context, name string) (match, error) {
 	e, err := d.entry(ctx, d.user.expand(map[string]string{wordUser: name}))
 	// A directory treats more names as equal than Kiosc does, such as those with other spaces or forms of a letter.
 	if err == nil && !slices.Contains(d.names(e), strings.ToLower(name)) {
-		err = fmt.Errorf("%w the entry %q, which does not show the name %q in what the filter compares", errNotOne,
+		err = fmt.Errorf("%w the entry %q, whose filtered attributes do not contain the name %q", errNotOne,
 			e.DN, name)
 	}
 	return match{e, name}, err
@@ -237,7 +238,7 @@ func (d *Directory) person(ctx context.Context, m match) (p Person, err error) {
 	}
 	for _, a := range m.Attributes {
 		if strings.HasPrefix(strings.ToLower(a.Name), strings.ToLower(attrMemberOf)+";range=") {
-			return Person{}, fmt.Errorf("%w: %s gives only a part of the groups of %q", ErrUnclear, d.label(), m.DN)
+			return Person{}, fmt.Errorf("%w: %s returned an incomplete group list for %q", ErrUnclear, d.label(), m.DN)
 		}
 	}
 	if p.Groups, err = d.groupsOf(ctx, m); err != nil {
@@ -252,7 +253,7 @@ func (d *Directory) showsBase(ctx context.Context) error {
 	entries, err := d.find(ctx, &ldap.SearchRequest{BaseDN: d.cfg.SearchBase, Scope: ldap.ScopeBaseObject, SizeLimit: 1,
 		Filter: "(objectClass=*)", Attributes: []string{"1.1"}})
 	if err == nil && len(entries) != 1 {
-		err = fmt.Errorf("the directory %s does not show the entry %q of %sUSER_SEARCH_BASE", d.label(),
+		err = fmt.Errorf("the directory %s did not return the entry %q (%sUSER_SEARCH_BASE)", d.label(),
 			d.cfg.SearchBase, d.cfg.Prefix)
 	}
 	return err
@@ -271,7 +272,7 @@ func (d *Directory) find(ctx context.Context, r *ldap.SearchRequest) (entries []
 		})
 	})
 	if err != nil {
-		return entries, fmt.Errorf("asking the directory %s: %w", d.label(), err)
+		return entries, fmt.Errorf("querying the directory %s: %w", d.label(), err)
 	}
 	return entries, nil
 }
@@ -288,17 +289,17 @@ func (d *Directory) bind(ctx context.Context, dn, password string) error {
 	case d.binding <- struct{}{}:
 		defer func() { <-d.binding }()
 	case <-ctx.Done():
-		return fmt.Errorf("waiting to ask the directory %s: %w", d.label(), ctx.Err())
+		return fmt.Errorf("waiting to query the directory %s: %w", d.label(), ctx.Err())
 	}
 	c, err := d.servers.dial(ctx)
 	if err != nil {
-		return fmt.Errorf("reaching the directory %s: %w", d.label(), err)
+		return fmt.Errorf("connecting to the directory %s: %w", d.label(), err)
 	}
 	defer c.close()
 	err = c.do(ctx, func(l *ldap.Conn) error { return l.Bind(dn, password) })
 	for _, code := range refusals {
 		if ldap.IsErrorWithCode(err, code) {
-			d.logger.Info("the directory refuses a login", "directory", d.label(), "dn", dn, "reason", err)
+			d.logger.Info("LDAP directory rejected a login", "directory", d.label(), "dn", dn, "reason", err)
 			return ErrRefused
 		}
 	}
@@ -316,7 +317,7 @@ func (d *Directory) open(ctx context.Context) (*conn, error) {
 	}
 	if err := c.do(ctx, func(l *ldap.Conn) error { return l.Bind(d.cfg.BindDN, d.cfg.BindPassword) }); err != nil {
 		c.close()
-		return nil, fmt.Errorf("the directory refuses %sBIND_DN with its password: %w", d.cfg.Prefix, err)
+		return nil, fmt.Errorf("the directory rejected %sBIND_DN or its password: %w", d.cfg.Prefix, err)
 	}
 	return c, nil
 }

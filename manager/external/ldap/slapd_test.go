@@ -105,7 +105,7 @@ func TestLogin(t *testing.T) {
 				_, err := d.login(account, password)
 				require.ErrorIs(t, err, kioscldap.ErrRefused, account)
 			}
-			require.Contains(t, d.log.String(), "does not show the name", "what is equal to a directory isn't to Kiosc")
+			require.Contains(t, d.log.String(), "do not contain the name", "what is equal to a directory isn't to Kiosc")
 			for _, password := range []string{"", "\x00", aliceSecret + "\x00", strings.Repeat("x", 1<<10)} {
 				_, err := d.login("alice_k@ACME", password)
 				require.ErrorIs(t, err, kioscldap.ErrRefused, "%q", password)
@@ -221,7 +221,7 @@ func TestDeletedAccounts(t *testing.T) {
 	blind := cfg
 	blind.BindDN = s.BlindDN
 	_, err = open(t, blind).find("alice@ACME")
-	down(t, err, "does not show the entry")
+	down(t, err, "did not return the entry")
 	blind.BindDN, blind.BindPassword = "", ""
 	_, err = open(t, blind).find("alice@ACME")
 	down(t, err, "")
@@ -280,7 +280,7 @@ func TestTrustedCertificateAuthorities(t *testing.T) {
 			d := open(t, cfg)
 			_, err := d.login("alice@ACME", "alice")
 			down(t, err, c.why)
-			require.NotContains(t, err.Error(), "wrong")
+			require.NotContains(t, err.Error(), "incorrect")
 		})
 	}
 	both := configFor(s)

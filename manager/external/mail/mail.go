@@ -61,19 +61,18 @@ func New(c Config) (*Mailer, error) {
 	at, err := url.Parse(strings.TrimSpace(c.URL))
 	if err != nil || at.Hostname() == "" || at.Scheme != "smtp" && at.Scheme != "smtps" ||
 		strings.Trim(at.Path, "/") != "" {
-		return nil, errors.New("the mail server's address is not of the form smtp://user:password@host:port or " +
-			"smtps://…")
+		return nil, errors.New("the mail server URL must have the format smtp://user:password@host:port or smtps://…")
 	}
 	m := &Mailer{host: at.Hostname(), tls: at.Scheme == "smtps", near: isLoopback}
 	port := cmp.Or(at.Port(), map[bool]string{false: "25", true: "465"}[m.tls])
 	if m.port, err = strconv.Atoi(port); err != nil || m.port < 1 || m.port > 65535 {
-		return nil, fmt.Errorf("the mail server's port %s is not from 1 to 65535", port)
+		return nil, fmt.Errorf("the mail server port %s must be between 1 and 65535", port)
 	}
 	if m.sender, err = netmail.ParseAddress(c.Sender); err != nil {
-		return nil, fmt.Errorf("the sender of mails %q is no mail address", c.Sender)
+		return nil, fmt.Errorf("the sender %q is not a valid email address", c.Sender)
 	}
 	if m.prefix = strings.TrimSpace(c.SubjectPrefix); strings.ContainsAny(m.prefix, "\r\n") {
-		return nil, errors.New("the prefix of subjects has more than one line")
+		return nil, errors.New("the subject prefix must be a single line")
 	}
 	m.config = &tls.Config{ServerName: m.host, RootCAs: c.CAs, MinVersion: tls.VersionTLS12}
 	m.options = []mail.Option{
@@ -93,7 +92,7 @@ func New(c Config) (*Mailer, error) {
 }
 
 // ErrAddress says that somebody can't be sent a mail.
-var ErrAddress = errors.New("this is no mail address")
+var ErrAddress = errors.New("invalid email address")
 
 // CheckAddress returns ErrAddress for what no mail can be sent to.
 func CheckAddress(to string) error {
@@ -134,7 +133,7 @@ func (m *Mailer) Send(ctx context.Context, message Message) error {
 		err = fmt.Errorf("%w; set KIOSC_EMAIL_CA_FILE to the certificate of the server's CA", err)
 	}
 	if err != nil {
-		return fmt.Errorf("sending a mail through the server %s: %w", m.host, err)
+		return fmt.Errorf("sending email through %s: %w", m.host, err)
 	}
 	return nil
 }

@@ -27,18 +27,18 @@ func (m Maintenance) Collectors() []prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}, of)
 	}
 	ends := func(which string, of func() time.Time) prometheus.Collector {
-		return gauge("kiosc_certificate_expiry_timestamp_seconds", "When a certificate expires: this manager's own, "+
-			"that of its web port, or that of the cluster's CA.",
+		return gauge("kiosc_certificate_expiry_timestamp_seconds", "Expiration time of a certificate: this manager's "+
+			"node certificate, its web certificate, or the cluster CA.",
 			prometheus.Labels{"certificate": which}, func() float64 { return float64(of().Unix()) })
 	}
 	all := []prometheus.Collector{
-		gauge("kiosc_warnings", "Warnings about this manager; \"kiosc cluster status\" shows them.", nil,
+		gauge("kiosc_warnings", "Number of warnings about this manager; \"kiosc cluster status\" lists them.", nil,
 			func() float64 { return float64(len(m.Warnings())) }),
-		gauge("kiosc_backup_last_timestamp_seconds", "When the last backup was taken through this manager; 0 for "+
-			"never.", nil, func() float64 {
+		gauge("kiosc_backup_last_timestamp_seconds", "Time of the last backup taken through this manager, or 0 if "+
+			"there is none.", nil, func() float64 {
 			last, err := m.LastBackup()
 			if err != nil {
-				m.Logger.Warn("when the last backup was taken is not known", "error", err)
+				m.Logger.Warn("reading the time of the last backup failed", "error", err)
 			}
 			return float64(max(0, last.Unix()))
 		}),

@@ -43,7 +43,7 @@ func New(store *state.Store, version string, logger *slog.Logger, sources ...Sou
 	m := &Metrics{registry: prometheus.NewRegistry(), logger: logger}
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name:        "kiosc_build_info",
-		Help:        "Always 1; the label is Kiosc's version.",
+		Help:        "Always 1, labeled with the Kiosc version.",
 		ConstLabels: prometheus.Labels{"version": version},
 	})
 	info.Set(1)
@@ -88,13 +88,15 @@ type fromState struct {
 
 var (
 	containers = prometheus.NewDesc("kiosc_containers", "Containers by state.", []string{"state"}, nil)
-	pending    = prometheus.NewDesc("kiosc_actions_pending", "Actions that are under way or wait for a Docker host.",
+	pending    = prometheus.NewDesc("kiosc_actions_pending", "Number of actions that are in progress or waiting for "+
+		"a Docker host.",
 		nil, nil)
-	pendingLimit = prometheus.NewDesc("kiosc_actions_pending_limit", "How many actions there may be; further ones are "+
-		"refused.", nil, nil)
-	lastEvent = prometheus.NewDesc("kiosc_timeline_last_event", "Number of the timeline's last event, as far as this "+
-		"manager has it.", nil, nil)
-	lastEventAt = prometheus.NewDesc("kiosc_timeline_last_event_timestamp_seconds", "When that was.", nil, nil)
+	pendingLimit = prometheus.NewDesc("kiosc_actions_pending_limit", "Maximum number of pending actions; further "+
+		"actions are rejected.", nil, nil)
+	lastEvent = prometheus.NewDesc("kiosc_timeline_last_event", "Sequence number of the last timeline event on this "+
+		"manager.", nil, nil)
+	lastEventAt = prometheus.NewDesc("kiosc_timeline_last_event_timestamp_seconds", "Time of the last timeline event "+
+		"on this manager.", nil, nil)
 )
 
 // Describe tells what Collect gives.
@@ -115,7 +117,7 @@ func (f *fromState) Collect(to chan<- prometheus.Metric) {
 			return err
 		})
 		if err != nil {
-			f.logger.Error("the state can't be read for the metrics", "error", err)
+			f.logger.Error("reading the state for metrics failed", "error", err)
 			return
 		}
 		f.at, f.last = time.Now(), list

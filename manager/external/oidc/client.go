@@ -102,15 +102,15 @@ func New(cfg Config) (*Client, error) {
 	switch {
 	case err != nil || at.Host == "" || at.User != nil || at.RawQuery != "" || at.Fragment != "" ||
 		at.Scheme != "https" && at.Scheme != "http":
-		return nil, fmt.Errorf("the address of the OpenID provider %q is none such as "+
+		return nil, fmt.Errorf("the OpenID provider URL %q is invalid; specify a URL such as "+
 			"https://login.example.org/realms/main", cfg.Issuer)
 	case at.Scheme == "http" && !isLocal(at.Hostname()):
-		return nil, fmt.Errorf("the address of the OpenID provider %s is not https, so that others could log in as "+
-			"anybody", cfg.Issuer)
+		return nil, fmt.Errorf("the OpenID provider URL %s must use https, or an attacker could log in as any "+
+			"user", cfg.Issuer)
 	case cfg.ClientID == "":
-		return nil, errors.New("the OpenID provider needs a client id, by which it knows Kiosc")
+		return nil, errors.New("OpenID Connect requires a client ID")
 	case cfg.UserNameClaim == "":
-		return nil, errors.New("the OpenID provider needs the name of the claim that has the user's name")
+		return nil, errors.New("OpenID Connect requires the name of the claim that contains the user name")
 	}
 	roots, err := trusted(cfg.CAFile)
 	if err != nil {
@@ -137,14 +137,14 @@ func trusted(file string) (*x509.CertPool, error) {
 	}
 	pem, err := textfile.ReadPEM(file)
 	if err != nil {
-		return nil, fmt.Errorf("reading the certificates that the OpenID provider's may come from: %w", err)
+		return nil, fmt.Errorf("reading the CA certificates for the OpenID provider: %w", err)
 	}
 	pool, err := x509.SystemCertPool()
 	if err != nil {
 		pool = x509.NewCertPool()
 	}
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("the file %s has no certificate in PEM form", file)
+		return nil, fmt.Errorf("the file %s contains no PEM certificate", file)
 	}
 	return pool, nil
 }
@@ -159,7 +159,7 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	if answer.StatusCode >= 500 {
 		answer.Body.Close()
-		return nil, fmt.Errorf("it answers %s", answer.Status)
+		return nil, fmt.Errorf("the provider responded with %s", answer.Status)
 	}
 	answer.Body = struct {
 		io.Reader
@@ -190,11 +190,11 @@ func (c *Client) Run(ctx context.Context) error {
 		case err != nil && ctx.Err() == nil:
 			wait = retryEvery
 			if !down {
-				c.logger.Warn("the OpenID provider can't be asked what it is; logins there fail until it "+
-					"can", "error", clip(err.Error()))
+				c.logger.Warn("OpenID discovery failed; logins with the provider will fail until it "+
+					"succeeds", "error", clip(err.Error()))
 			}
 		case down:
-			c.logger.Info("the OpenID provider answers again")
+			c.logger.Info("OpenID provider is reachable again")
 		}
 		down = err != nil
 		select {
@@ -236,7 +236,7 @@ func (c *Client) provider(ctx context.Context) (*provider, error) {
 		return nil, c.unreachable()
 	}
 	if err := c.refresh(ctx); err != nil {
-		c.logger.Warn("a login has failed: the OpenID provider can't be asked what it is", "error", clip(err.Error()))
+		c.logger.Warn("login failed: OpenID discovery failed", "error", clip(err.Error()))
 		return nil, c.unreachable()
 	}
 	c.mu.Lock()
@@ -270,7 +270,7 @@ func (c *Client) discover(ctx context.Context) (*provider, error) {
 	for _, address := range []string{found.Endpoint().AuthURL, found.Endpoint().TokenURL, more.Keys} {
 		at, err := url.Parse(address)
 		if err != nil || at.Host == "" || at.Scheme != "https" && (secure || at.Scheme != "http") {
-			return nil, fmt.Errorf("its description has the address %q, which is of no use", address)
+			return nil, fmt.Errorf("the discovery document contains the invalid URL %q", address)
 		}
 	}
 	style := oauth2.AuthStyleInHeader
@@ -318,6 +318,6 @@ func unanswered(ctx context.Context, err error) bool {
 }
 
 func (c *Client) unreachable() error {
-	return fault.New(fault.Unavailable, msg.New("%s can't be reached at the moment. Try again later. People with a "+
-		"password in Kiosc itself can log in with that.", c.cfg.Name))
+	return fault.New(fault.Unavailable, msg.New("%s is currently unreachable. Try again later, or log in with a "+
+		"local account if you have one.", c.cfg.Name))
 }

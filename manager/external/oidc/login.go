@@ -61,8 +61,8 @@ type Return struct {
 }
 
 // ErrStale is the answer to a login that isn't under way in this browser.
-var ErrStale = fault.New(fault.Unauthenticated, "This login has expired, was used before, or was begun in another "+
-	"browser or window. Log in again.")
+var ErrStale = fault.New(fault.Unauthenticated, "This login attempt has expired, was already used, or was started in "+
+	"another browser or window. Log in again.")
 
 // Finish finds out who has come back from the provider.
 func (c *Client) Finish(ctx context.Context, a Attempt, r Return) (Person, error) {
@@ -79,8 +79,7 @@ func (c *Client) Finish(ctx context.Context, a Attempt, r Return) (Person, error
 	case c.slots <- struct{}{}:
 		defer func() { <-c.slots }()
 	default:
-		return Person{}, fault.New(fault.TooMany, "Too many people are logging in at the moment. Try again in a few "+
-			"seconds.")
+		return Person{}, fault.New(fault.TooMany, "Too many logins are in progress. Try again in a few seconds.")
 	}
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.http), exchangeTimeout)
 	defer cancel()
@@ -89,7 +88,7 @@ func (c *Client) Finish(ctx context.Context, a Attempt, r Return) (Person, error
 		return Person{}, err
 	}
 	if r.Issuer != "" && r.Issuer != p.issuer || r.Issuer == "" && p.saysIss {
-		return Person{}, c.untrusted("somebody was sent back in the name of another provider", "issuer", r.Issuer)
+		return Person{}, c.untrusted("the callback names a different issuer", "issuer", r.Issuer)
 	}
 	tokens, err := c.oauth(p, a.Redirect).Exchange(ctx, r.Code, oauth2.VerifierOption(a.Verifier))
 	if err != nil {
@@ -104,14 +103,14 @@ func (c *Client) Finish(ctx context.Context, a Attempt, r Return) (Person, error
 
 // denied is why the provider has let nobody in.
 func (c *Client) denied(r Return) error {
-	c.logger.Warn("the OpenID provider has refused a login", "code", clip(r.Error), "description", clip(r.Description))
+	c.logger.Warn("OpenID provider rejected a login", "code", clip(r.Error), "description", clip(r.Description))
 	switch r.Error {
 	case "access_denied":
-		return fault.New(fault.Forbidden, msg.New("%s did not let you in, or you have cancelled the login. If you "+
-			"should have access, ask those who run it.", c.cfg.Name))
+		return fault.New(fault.Forbidden, msg.New("%s denied access, or you canceled the login. If you should have "+
+			"access, contact its administrators.", c.cfg.Name))
 	case "login_required", "interaction_required", "consent_required", "account_selection_required":
 		return fault.New(fault.Unauthenticated,
-			msg.New("%s wants you to log in there first. Log in again.", c.cfg.Name))
+			msg.New("%s requires you to log in there first. Log in again.", c.cfg.Name))
 	case "server_error", "temporarily_unavailable":
 		return c.unreachable()
 	}
@@ -122,11 +121,11 @@ func (c *Client) denied(r Return) error {
 func (c *Client) notExchanged(err error) error {
 	var refused *oauth2.RetrieveError
 	if !errors.As(err, &refused) {
-		c.logger.Warn("a login has failed: the OpenID provider did not answer", "error", err)
+		c.logger.Warn("login failed: the OpenID provider did not respond", "error", err)
 		return c.unreachable()
 	}
 	// What else is in the answer isn't for the log.
-	c.logger.Warn("a login has failed: the OpenID provider gave no token", "status", refused.Response.StatusCode,
+	c.logger.Warn("login failed: the OpenID provider returned no token", "status", refused.Response.StatusCode,
 		"code", clip(refused.ErrorCode), "description", clip(refused.ErrorDescription))
 	switch {
 	case refused.ErrorCode == "invalid_grant":
@@ -139,29 +138,29 @@ func (c *Client) notExchanged(err error) error {
 
 // misconfigured is the answer where the provider doesn't take Kiosc for one of its own.
 func (c *Client) misconfigured() error {
-	return fault.New(fault.Unavailable, msg.New("%s does not accept logins for this Kiosc. Tell the people who run "+
-		"this site; their log says more.", c.cfg.Name))
+	return fault.New(fault.Unavailable, msg.New("%s does not accept logins for this site. Contact an administrator, "+
+		"who can find details in the manager's log.", c.cfg.Name))
 }
 
 // untrusted is the answer to what the provider should never have said.
 func (c *Client) untrusted(cause string, details ...any) error {
-	c.logger.Error("a login has failed: "+cause, details...)
-	return fault.New(fault.Unavailable, msg.New("The answer of %s can't be trusted, so nobody is logged in. Tell the "+
-		"people who run this site; their log says more.", c.cfg.Name))
+	c.logger.Error("login failed: "+cause, details...)
+	return fault.New(fault.Unavailable, msg.New("The response from %s could not be verified, so you were not logged "+
+		"in. Contact an administrator, who can find details in the manager's log.", c.cfg.Name))
 }
 
 func (c *Client) wrongClock(token, here time.Time) error {
-	c.logger.Error("a login has failed: the clocks of the OpenID provider and of this machine differ, or its tokens "+
-		"live too short", "token", token.UTC(), "here", here.UTC())
-	return fault.New(fault.Unavailable, msg.New("The clocks of %s and of this Kiosc differ by too much, so nobody "+
-		"can be logged in. Tell the people who run this site.", c.cfg.Name))
+	c.logger.Error("login failed: clock skew between the OpenID provider and this machine, or the token lifetime is "+
+		"too short", "token", token.UTC(), "here", here.UTC())
+	return fault.New(fault.Unavailable, msg.New("Login failed because the clocks of %s and this site are out of "+
+		"sync. Contact an administrator.", c.cfg.Name))
 }
 
 // verify checks the ID token that came for a code of this attempt.
 func (c *Client) verify(ctx context.Context, p *provider, a Attempt, tokens *oauth2.Token) (*oidc.IDToken, error) {
 	raw, ok := tokens.Extra("id_token").(string)
 	if !ok {
-		return nil, c.untrusted("the OpenID provider gave no ID token")
+		return nil, c.untrusted("the OpenID provider returned no ID token")
 	}
 	missing := false
 	token, err := p.verifier.Verify(context.WithValue(ctx, keysMissing{}, &missing), raw)
@@ -171,23 +170,23 @@ func (c *Client) verify(ctx context.Context, p *provider, a Attempt, tokens *oau
 	case errors.As(err, &expired):
 		return nil, c.wrongClock(expired.Expiry, here)
 	case missing:
-		c.logger.Warn("a login has failed: the OpenID provider's keys can't be had", "error", err)
+		c.logger.Warn("login failed: the OpenID provider's signing keys could not be fetched", "error", err)
 		return nil, c.unreachable()
 	case err != nil:
-		return nil, c.untrusted("the ID token is wrong", "error", err)
+		return nil, c.untrusted("the ID token is invalid", "error", err)
 	case token.IssuedAt.After(here.Add(maxSkew)):
 		return nil, c.wrongClock(token.IssuedAt, here)
 	case subtle.ConstantTimeCompare([]byte(token.Nonce), []byte(a.Nonce)) != 1:
-		return nil, c.untrusted("the ID token is another login's")
+		return nil, c.untrusted("the ID token's nonce does not match this login")
 	case token.Subject == "" || len(token.Subject) > maxSubject || damaged(token.Subject):
-		return nil, c.untrusted("the ID token doesn't say whose it is")
+		return nil, c.untrusted("the ID token has no subject")
 	}
 	if !c.isAddressee(token.Audience, token.Claims) {
-		return nil, c.untrusted("the ID token was made for another client", "audience", fmt.Sprint(token.Audience))
+		return nil, c.untrusted("the ID token was issued for another client", "audience", fmt.Sprint(token.Audience))
 	}
 	if token.AccessTokenHash != "" {
 		if err := token.VerifyAccessToken(tokens.AccessToken); err != nil {
-			return nil, c.untrusted("the access token doesn't belong to the ID token", "error", err)
+			return nil, c.untrusted("the access token does not match the ID token", "error", err)
 		}
 	}
 	return token, nil

@@ -57,7 +57,7 @@ func (c *Client) VerifyLogout(ctx context.Context, raw string) (Logout, error) {
 		err = c.checkLogout(token)
 	}
 	if err != nil {
-		c.logger.Warn("a logout token was rejected", "error", clip(err.Error()))
+		c.logger.Warn("logout token rejected", "error", clip(err.Error()))
 		return Logout{}, errLogoutToken
 	}
 	return Logout{p.issuer, token.Subject, token.SessionID, token.IssuedAt.Add(maxSkew)}, nil

@@ -79,7 +79,7 @@ func TestLogin(t *testing.T) {
 			a, to, err = c.Begin(ctx, redirect)
 			require.NoError(t, err)
 			_, err = c.Finish(ctx, a, returned(p.LogIn(t, to, "")))
-			refused(t, err, fault.Forbidden, "Institute login did not let you in, or you have cancelled the login.")
+			refused(t, err, fault.Forbidden, "Institute login denied access, or you canceled the login.")
 			require.NotContains(t, log.String(), openid.Secret)
 		})
 	}
@@ -101,12 +101,12 @@ func TestAWrongSecretIsTheOperatorsMatter(t *testing.T) {
 	a, to, err := c.Begin(context.Background(), redirect)
 	require.NoError(t, err)
 	_, err = c.Finish(context.Background(), a, returned(p.LogIn(t, to, "ana")))
-	refused(t, err, fault.Unavailable, "does not accept logins for this Kiosc")
+	refused(t, err, fault.Unavailable, "does not accept logins for this site")
 	require.Contains(t, log.String(), "invalid_client")
 	require.NotContains(t, log.String(), "another")
 }
 
-const mistrust = "can't be trusted"
+const mistrust = "could not be verified"
 
 // TestForgedAnswersAreRefused has each check of an answer refuse it.
 func TestForgedAnswersAreRefused(t *testing.T) {
@@ -129,8 +129,8 @@ func TestForgedAnswersAreRefused(t *testing.T) {
 		"access token":         {claim("at_hash", "AAAAAAAAAAAAAAAAAAAAAA"), mistrust},
 		"expired":              {claim("exp", at(-5*time.Minute)), "clocks"},
 		"of the future":        {claim("iat", at(5*time.Minute)), "clocks"},
-		"no name":              {claim("preferred_username", nil), "does not tell your user name"},
-		"name that is no text": {claim("preferred_username", 7), "does not tell your user name"},
+		"no name":              {claim("preferred_username", nil), "did not provide your user name"},
+		"name that is no text": {claim("preferred_username", 7), "did not provide your user name"},
 		"groups of no form":    {claim("groups", 7), mistrust},
 		"groups within groups": {claim("groups", []any{map[string]any{"name": "mice"}}), mistrust},
 		"groups elsewhere": {func(f *faulty) {
@@ -139,7 +139,7 @@ func TestForgedAnswersAreRefused(t *testing.T) {
 				said["_claim_names"] = map[string]any{"groups": "s"}
 				said["_claim_sources"] = map[string]any{"s": map[string]any{"endpoint": f.URL}}
 			}
-		}, "has left out your groups"},
+		}, "did not provide your groups"},
 		"another's signature": {func(f *faulty) {
 			f.sign = func(_ map[string]any, signed []byte) []byte { return f.rs256(otherKey(), signed) }
 		}, mistrust},
@@ -167,7 +167,7 @@ func TestForgedAnswersAreRefused(t *testing.T) {
 		}, mistrust},
 		"no JSON": {func(f *faulty) {
 			f.answer = func(w http.ResponseWriter, _ map[string]any) { w.Write([]byte("<html>")) }
-		}, "can't be reached"},
+		}, "is currently unreachable"},
 		"unknown refusal": {func(f *faulty) {
 			f.answer = func(w http.ResponseWriter, _ map[string]any) {
 				reply(w, 400, map[string]any{"error": "unauthorized_client"})
@@ -175,10 +175,10 @@ func TestForgedAnswersAreRefused(t *testing.T) {
 		}, "does not accept logins"},
 		"failure": {func(f *faulty) {
 			f.answer = func(w http.ResponseWriter, _ map[string]any) { reply(w, 502, "") }
-		}, "can't be reached"},
+		}, "is currently unreachable"},
 		"failure of the keys": {func(f *faulty) {
 			f.keys = func(w http.ResponseWriter, _ *http.Request) { reply(w, 500, "") }
-		}, "can't be reached"},
+		}, "is currently unreachable"},
 		"redirected code": {func(f *faulty) {
 			f.answer = func(w http.ResponseWriter, _ map[string]any) {
 				w.Header().Set("Location", f.URL+"/token")
@@ -196,7 +196,7 @@ func TestForgedAnswersAreRefused(t *testing.T) {
 			f.change(func() { wrong.how(f) })
 			_, err = f.logIn(c, nil)
 			require.ErrorContains(t, err, wrong.text)
-			require.Contains(t, log.String(), "a login has failed")
+			require.Contains(t, log.String(), "login failed")
 			require.NotContains(t, log.String(), "code=code")
 		})
 	}
@@ -228,17 +228,17 @@ func TestCallbackWithForeignState(t *testing.T) {
 		text   string
 	}{
 		"another state": {func(r *oidc.Return) { r.State = "AAAA" }, fault.Unauthenticated,
-			"This login has expired"},
-		"no state": {func(r *oidc.Return) { r.State = "" }, fault.Unauthenticated, "This login has expired"},
-		"no code":  {func(r *oidc.Return) { r.Code = "" }, fault.Unauthenticated, "This login has expired"},
+			"This login attempt has expired"},
+		"no state": {func(r *oidc.Return) { r.State = "" }, fault.Unauthenticated, "This login attempt has expired"},
+		"no code":  {func(r *oidc.Return) { r.Code = "" }, fault.Unauthenticated, "This login attempt has expired"},
 		"another provider": {func(r *oidc.Return) { r.Issuer = "https://elsewhere.example" }, fault.Unavailable,
 			mistrust},
 		"denied": {func(r *oidc.Return) { r.Error = "access_denied" }, fault.Forbidden,
-			"did not let you in"},
+			"denied access"},
 		"without a login": {func(r *oidc.Return) { r.Error = "login_required" }, fault.Unauthenticated,
 			"log in there first"},
 		"provider is broken": {func(r *oidc.Return) { r.Error = "server_error" }, fault.Unavailable,
-			"can't be reached"},
+			"is currently unreachable"},
 		"unknown client": {func(r *oidc.Return) { r.Error = "unauthorized_client" }, fault.Unavailable,
 			"does not accept logins"},
 	} {
@@ -344,7 +344,7 @@ func TestUserInformation(t *testing.T) {
 	refused(t, err, fault.Unavailable, mistrust)
 	f.change(func() { status = 503 })
 	_, err = f.logIn(c, nil)
-	refused(t, err, fault.Unavailable, "can't be reached")
+	refused(t, err, fault.Unavailable, "is currently unreachable")
 }
 
 // TestAProviderThatIsDown is one at the start of Kiosc, which then comes up.
@@ -354,7 +354,7 @@ func TestAProviderThatIsDown(t *testing.T) {
 	c, log := client(t, f.URL, nil)
 	for range 20 {
 		_, err := f.logIn(c, nil)
-		refused(t, err, fault.Unavailable, "Institute login can't be reached at the moment.")
+		refused(t, err, fault.Unavailable, "Institute login is currently unreachable.")
 	}
 	require.Equal(t, 1, f.count("/.well-known/openid-configuration"), "a flood of logins isn't one of questions")
 	require.Contains(t, log.String(), "did not match the issuer")
@@ -365,7 +365,7 @@ func TestAProviderThatIsDown(t *testing.T) {
 	}, 10*time.Second, 50*time.Millisecond)
 	f.Close()
 	_, err := f.logIn(c, nil)
-	refused(t, err, fault.Unavailable, "can't be reached")
+	refused(t, err, fault.Unavailable, "is currently unreachable")
 }
 
 // TestASlowProviderKeepsNobodyForLong hangs in each of its answers.
@@ -388,7 +388,7 @@ func TestASlowProviderKeepsNobodyForLong(t *testing.T) {
 			c, _ := client(t, f.URL, nil)
 			c.HurryUp(300 * time.Millisecond)
 			_, err := f.logIn(c, nil)
-			refused(t, err, fault.Unavailable, "can't be reached")
+			refused(t, err, fault.Unavailable, "is currently unreachable")
 			<-gone
 		})
 	}
@@ -444,7 +444,7 @@ func TestCertificates(t *testing.T) {
 	f.claim = func(said map[string]any) { said["iss"] = server.URL }
 	c, log := client(t, server.URL, nil)
 	_, err := f.logIn(c, nil)
-	refused(t, err, fault.Unavailable, "can't be reached")
+	refused(t, err, fault.Unavailable, "is currently unreachable")
 	require.Contains(t, log.String(), "certificate")
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	require.NoError(t, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{
@@ -458,8 +458,8 @@ func TestCertificates(t *testing.T) {
 	f.change(func() { f.describe = func(said map[string]any) { said["issuer"] = server.URL } })
 	c, log = client(t, server.URL, func(cfg *oidc.Config) { cfg.CAFile = file })
 	_, err = f.logIn(c, nil)
-	refused(t, err, fault.Unavailable, "can't be reached")
-	require.Contains(t, log.String(), "of no use", "codes don't leave TLS")
+	refused(t, err, fault.Unavailable, "is currently unreachable")
+	require.Contains(t, log.String(), "invalid URL", "codes don't leave TLS")
 }
 
 // TestWrongSettings are told at the start.
@@ -467,23 +467,23 @@ func TestWrongSettings(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty.pem")
 	require.NoError(t, os.WriteFile(empty, nil, 0o600))
 	for text, cfg := range map[string]oidc.Config{
-		"is none such as":   {Issuer: "login.example.org", ClientID: "kiosc", UserNameClaim: "name"},
-		"is not https":      {Issuer: "http://login.example.org", ClientID: "kiosc", UserNameClaim: "name"},
-		"needs a client id": {Issuer: "https://login.example.org", UserNameClaim: "name"},
-		"name of the claim": {Issuer: "https://login.example.org", ClientID: "kiosc"},
+		"specify a URL":        {Issuer: "login.example.org", ClientID: "kiosc", UserNameClaim: "name"},
+		"must use https":       {Issuer: "http://login.example.org", ClientID: "kiosc", UserNameClaim: "name"},
+		"requires a client ID": {Issuer: "https://login.example.org", UserNameClaim: "name"},
+		"name of the claim":    {Issuer: "https://login.example.org", ClientID: "kiosc"},
 		"no such file": {
 			Issuer:        "https://login.example.org",
 			ClientID:      "kiosc",
 			UserNameClaim: "name",
 			CAFile:        "/nowhere.pem",
 		},
-		"no certificate in PEM": {
+		"no PEM certificate": {
 			Issuer:        "https://login.example.org",
 			ClientID:      "kiosc",
 			UserNameClaim: "name",
 			CAFile:        empty,
 		},
-		"none such as https://l": {Issuer: "https://login.example.org?a", ClientID: "kiosc", UserNameClaim: "name"},
+		"such as https://l": {Issuer: "https://login.example.org?a", ClientID: "kiosc", UserNameClaim: "name"},
 	} {
 		_, err := oidc.New(cfg)
 		require.ErrorContains(t, err, text)

@@ -42,7 +42,7 @@ type claims map[string]any
 func (c *Client) person(ctx context.Context, p *provider, token *oidc.IDToken, tokens *oauth2.Token) (Person, error) {
 	said := claims{}
 	if err := token.Claims(&said); err != nil {
-		return Person{}, c.untrusted("the ID token is wrong", "error", err)
+		return Person{}, c.untrusted("the ID token is invalid", "error", err)
 	}
 	session, _ := said["sid"].(string)
 	missing := func(name string) bool { return name != "" && said.at(name) == nil }
@@ -61,11 +61,12 @@ func (c *Client) person(ctx context.Context, p *provider, token *oidc.IDToken, t
 	who := Person{Issuer: p.issuer, Subject: token.Subject, Name: name, Session: session, Partial: partial,
 		FullName: said.fullName(), FirstName: said.text("given_name"), LastName: said.text("family_name")}
 	if strings.TrimSpace(name) == "" {
-		c.logger.Error("a login has failed: the claim of the user's name is missing or no text", "claim",
+		c.logger.Error("login failed: the user name claim is missing or not a string", "claim",
 			c.cfg.UserNameClaim,
 			"claims", slices.Sorted(maps.Keys(said)))
 		return Person{}, fault.New(fault.Unavailable, msg.New(
-			"%s does not tell your user name. Tell the people who run this site; their log says more.", c.cfg.Name))
+			"%s did not provide your user name. Contact an administrator, who can find details in the manager's "+
+				"log.", c.cfg.Name))
 	}
 	if verified, known := said["email_verified"]; !known || verified == true || verified == "true" {
 		who.Email = said.text("email")
@@ -74,14 +75,14 @@ func (c *Client) person(ctx context.Context, p *provider, token *oidc.IDToken, t
 		return who, nil
 	}
 	if elsewhere, _ := said["_claim_names"].(map[string]any); elsewhere[c.cfg.GroupsClaim] != nil {
-		c.logger.Error("a login has failed: the provider has left out the groups because there are too many; have it "+
-			"tell fewer", "user", clip(who.Name))
-		return Person{}, fault.New(fault.Unavailable, msg.New("%s has left out your groups, so your roles are not "+
-			"known. Tell the people who run this site; their log says more.", c.cfg.Name))
+		c.logger.Error("login failed: the provider omitted the groups claim because the user has too many groups; "+
+			"configure it to send fewer", "user", clip(who.Name))
+		return Person{}, fault.New(fault.Unavailable, msg.New("%s did not provide your groups, so your roles cannot "+
+			"be determined. Contact an administrator, who can find details in the manager's log.", c.cfg.Name))
 	}
 	var ok bool
 	if who.Groups, ok = said.groups(c.cfg.GroupsClaim); !ok {
-		return Person{}, c.untrusted("the claim of groups has a form that is not known", "claim", c.cfg.GroupsClaim)
+		return Person{}, c.untrusted("the groups claim has an unsupported format", "claim", c.cfg.GroupsClaim)
 	}
 	return who, nil
 }
@@ -95,18 +96,18 @@ func (c *Client) userInfo(ctx context.Context, p *provider, token *oidc.IDToken,
 		return nil, nil
 	}
 	if unanswered(ctx, err) {
-		c.logger.Warn("a login has failed: the OpenID provider did not tell more of the user", "error", err)
+		c.logger.Warn("login failed: the UserInfo request failed", "error", err)
 		return nil, c.unreachable()
 	}
 	if err != nil {
-		return nil, c.untrusted("the OpenID provider did not tell more of the user", "error", clip(err.Error()))
+		return nil, c.untrusted("the UserInfo request failed", "error", clip(err.Error()))
 	}
 	if info.Subject != token.Subject {
-		return nil, c.untrusted("the user information is of another user than the ID token")
+		return nil, c.untrusted("the UserInfo subject does not match the ID token")
 	}
 	said := claims{}
 	if err := info.Claims(&said); err != nil {
-		return nil, c.untrusted("the user information is wrong", "error", err)
+		return nil, c.untrusted("the UserInfo response is invalid", "error", err)
 	}
 	return said, nil
 }

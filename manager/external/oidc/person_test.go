@@ -16,7 +16,7 @@ func TestPerson_IdentifiersAreNeverRepaired(t *testing.T) {
 	for _, raw := range []string{"\"j\xf6rg\"", "\"j\xfcrg\"", `"j\ud800rg"`, `"j\u0000rg"`} {
 		claim("sub", raw)
 		_, err := f.logIn(c, nil)
-		require.ErrorContains(t, err, "can't be trusted", "%q", raw)
+		require.ErrorContains(t, err, "could not be verified", "%q", raw)
 
 		claim("groups", `["mice", `+raw+`]`)
 		p, err := f.logIn(c, nil)

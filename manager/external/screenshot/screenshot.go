@@ -57,13 +57,13 @@ func (b *Browser) Take(ctx context.Context, page, door string) (png []byte, err 
 	case b.one <- struct{}{}:
 		defer func() { <-b.one }()
 	default:
-		return nil, fault.New(fault.TooMany, "Another picture is being taken at the moment. Try again in a minute.")
+		return nil, fault.New(fault.TooMany, "Another screenshot is in progress. Try again in a minute.")
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
 	dir, err := os.MkdirTemp("", "kiosc-browser-")
 	if err != nil {
-		return nil, fmt.Errorf("making a directory for the browser: %w", err)
+		return nil, fmt.Errorf("creating a directory for the browser: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	var said bytes.Buffer
@@ -72,16 +72,16 @@ func (b *Browser) Take(ctx context.Context, page, door string) (png []byte, err 
 	case err == nil:
 		return png, nil
 	case errors.Is(err, os.ErrNotExist):
-		return nil, fault.New(fault.Unavailable, msg.New("There is no browser at %s on this manager's machine. Ask "+
-			"the site's administrators to install it.", b.program))
+		return nil, fault.New(fault.Unavailable, msg.New("The browser %s is not installed on this manager. Ask an "+
+			"administrator to install it.", b.program))
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	}
-	b.log.Warn("no picture could be taken", "browser", b.program, "error", err, "output", lastLines(said.String()))
+	b.log.Warn("taking a screenshot failed", "browser", b.program, "error", err, "output", lastLines(said.String()))
 	if errors.Is(err, context.DeadlineExceeded) {
-		return nil, fault.New(fault.Unavailable, "The browser took too long to show the app. Try again later.")
+		return nil, fault.New(fault.Unavailable, "The screenshot timed out while loading the app. Try again later.")
 	}
-	return nil, fault.New(fault.Unavailable, "The browser could not show the app. The manager's log says why.")
+	return nil, fault.New(fault.Unavailable, "The browser could not load the app. See the manager's log for details.")
 }
 
 // lastLines is the end of what the browser has written, which names what it died of.

@@ -30,9 +30,9 @@ func TestWithoutAPicture(t *testing.T) {
 		_, err := screenshot.New(program, slog.New(slog.DiscardHandler)).Take(ctx, "http://app.test/", "127.0.0.1:9")
 		return err
 	}
-	require.ErrorContains(t, take(t.Context(), "/nowhere/chromium"), "There is no browser at /nowhere/chromium")
-	require.ErrorContains(t, take(t.Context(), program(t, "echo no display >&2")), "The manager's log says why.")
+	require.ErrorContains(t, take(t.Context(), "/nowhere/chromium"), "The browser /nowhere/chromium is not installed")
+	require.ErrorContains(t, take(t.Context(), program(t, "echo no display >&2")), "See the manager's log for details.")
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	require.ErrorContains(t, take(ctx, program(t, "sleep 600")), "The browser took too long")
+	require.ErrorContains(t, take(ctx, program(t, "sleep 600")), "The screenshot timed out")
 }

@@ -30,7 +30,7 @@ type exporter struct {
 // ExportSpans sends spans once. Those that can't be sent are lost.
 func (e *exporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) error {
 	if err := e.send(ctx, spans); err != nil {
-		e.logger.Warn("traces could not be sent", "number", len(spans), "error", err)
+		e.logger.Warn("exporting traces failed", "number", len(spans), "error", err)
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (e *exporter) send(ctx context.Context, spans []sdk.ReadOnlySpan) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("the collector answered with %s", response.Status)
+		return fmt.Errorf("the collector responded with %s", response.Status)
 	}
 	_, err = io.Copy(io.Discard, response.Body) // for the connection to be used again
 	return err

@@ -59,7 +59,7 @@ func Open(version, manager string, logger *slog.Logger) (*Tracer, error) {
 		headers: headers,
 		logger:  logger,
 	}))
-	logger.Info("requests are traced", "collector", address)
+	logger.Info("request tracing enabled", "collector", address)
 	return &Tracer{provider, provider.Tracer("kiosc/proxy")}, nil
 }
 
@@ -73,7 +73,7 @@ func collector() (string, error) {
 		return "", nil
 	}
 	if at, err := url.Parse(address); err != nil || at.Scheme != "http" && at.Scheme != "https" || at.Host == "" {
-		return "", errors.New("OTEL_EXPORTER_OTLP_ENDPOINT is no address such as http://localhost:4318")
+		return "", errors.New("OTEL_EXPORTER_OTLP_ENDPOINT must be a URL such as http://localhost:4318")
 	}
 	return address, nil
 }
@@ -88,7 +88,7 @@ func headersOf(text string) (map[string]string, error) {
 		name, escaped, found := strings.Cut(pair, "=")
 		value, err := url.PathUnescape(escaped)
 		if !found || err != nil { // it may be a secret
-			return nil, errors.New("OTEL_EXPORTER_OTLP_HEADERS can't be read: it has to be like name=value,name=value")
+			return nil, errors.New("OTEL_EXPORTER_OTLP_HEADERS must have the format name=value,name=value")
 		}
 		headers[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}

@@ -115,11 +115,11 @@ func TestOpen(t *testing.T) {
 			endpoint:            "http://[::1]:1",
 			"OTEL_SDK_DISABLED": "true",
 		}},
-		"no address": {environment: map[string]string{endpoint: "localhost:4317"}, fails: "is no address"},
+		"no address": {environment: map[string]string{endpoint: "localhost:4317"}, fails: "must be a URL"},
 		"headers that can't be read": {environment: map[string]string{
 			endpoint:                     "http://[::1]:1",
 			"OTEL_EXPORTER_OTLP_HEADERS": "secret",
-		}, fails: "has to be like name=value"},
+		}, fails: "must have the format name=value"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for key, value := range c.environment {

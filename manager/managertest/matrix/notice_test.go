@@ -56,7 +56,7 @@ var noticeOperations = []operation{
 		call:  func(c *cell, a auth.Actor) error { return c.Service.Notices.Dismiss(c.ctx, a, c.id("announcement")) },
 		rest:  []string{"POST /notices/api/dismiss/{announcement}"},
 		pages: []string{"POST /notices/dismiss/{announcement}"}},
-	{name: "send a test notice", right: auth.Administer, in: once,
+	{name: "send a test notification", right: auth.Administer, in: once,
 		call:  func(c *cell, a auth.Actor) error { return c.Service.Notices.Test(c.ctx, a) },
 		rest:  []string{"POST /kioscadmin/api/notices/test"},
 		pages: []string{"POST /notices/test"}},

@@ -85,7 +85,7 @@ var siteOperations = []operation{
 	{name: "see which images are allowed", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Images.ImageAllowList(a); return err },
 		rest: []string{"GET /containers/api/image-allow-list"}, pages: []string{"GET /kioscadmin/overview/images"}},
-	{name: "set which images are allowed", right: auth.Administer, in: once,
+	{name: "update the image allowlist", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Images.SetImageAllowList(c.ctx, a, nil)
 			return err

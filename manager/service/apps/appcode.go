@@ -27,8 +27,8 @@ const passSize = 8 + sha256.Size
 // differ.
 const appCodeLife = time.Minute
 
-var errBadCode = fault.New(fault.Conflict, "This link to the app has expired, was used before, or is another "+
-	"browser's.")
+var errBadCode = fault.New(fault.Conflict, "This app link has expired, has already been used, or belongs to another "+
+	"browser.")
 
 func codeContext(container, browser string) string {
 	return "app-code\x00" + container + "\x00" + browser

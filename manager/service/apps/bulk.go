@@ -37,11 +37,11 @@ func (s *Service) ActAll(ctx context.Context, a auth.Actor, ids []string, action
 	}
 	switch {
 	case !known:
-		return nil, fault.New(fault.Invalid, "A selection can be started, stopped, restarted or deleted.")
+		return nil, fault.New(fault.Invalid, "The bulk action must be start, stop, restart or delete.")
 	case len(ids) == 0:
 		return nil, fault.New(fault.Invalid, "Select at least one container.")
 	case len(ids) > MaxSelection:
-		return nil, fault.New(fault.Invalid, msg.New("Select %d containers at most.", MaxSelection))
+		return nil, fault.New(fault.Invalid, msg.New("Select at most %d containers.", MaxSelection))
 	}
 	var outcomes []Outcome
 	seen := make(map[string]bool, len(ids))

@@ -242,7 +242,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	if why != "" {
 		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
 		v.Notice = cmp.Or(v.Notice,
-			msg.New("%s The app can't be started; one that runs goes on until it is stopped.", why))
+			msg.New("%s The app cannot be started. If it is running, it continues until it is stopped.", why))
 	}
 	if from, err := TemplateFor(tx, in.Actor, c.Container.Template); err == nil {
 		v.From = &from
@@ -265,7 +265,7 @@ func unstartable(tx *state.Tx, c *state.Workload) (why msg.Text, err error) {
 		return "", err
 	}
 	if !allowed {
-		return msg.New("The image %s is not allowed on this site any more.", c.Image()), nil
+		return msg.New("The image %s is no longer allowed on this site.", c.Image()), nil
 	}
 	err = tx.CheckData(c.Project, &c.Spec)
 	var refused *fault.Error
@@ -281,17 +281,16 @@ func notice(c *state.Workload, node *state.Node) msg.Text {
 	case c.State != state.Running || c.Pending():
 		return ""
 	case node.Health == state.Down && len(c.Volumes) > 0:
-		return msg.New("The Docker host %s is down, and the app's volumes are there. The app resumes when the host "+
-			"is back, or when they are restored from snapshots.", node.Name)
+		return msg.New("The Docker host %s, which holds the app's volumes, is down. The app resumes when the host is "+
+			"back or the volumes are restored from snapshots.", node.Name)
 	case node.Health == state.Down:
-		return msg.New("The Docker host %s is down. The app starts on another one as soon as one can take it.",
+		return msg.New("The Docker host %s is down. The app will start on another host as soon as one is available.",
 			node.Name)
 	case node.Availability == state.Draining && !node.DrainBy.After(time.Now()):
-		return msg.New("The Docker host %s is being taken out of use. The app moves to another one, and starts anew "+
-			"there.", node.Name)
+		return msg.New("The Docker host %s is being drained. The app will restart on another host.", node.Name)
 	case node.Availability == state.Draining:
-		return msg.New("The Docker host %s is being taken out of use. The app moves to another one, and starts anew "+
-			"there, once nobody uses it, or on %s. Save your work before.", node.Name,
+		return msg.New("The Docker host %s is being drained. The app will restart on another host when it is idle, "+
+			"or on %s at the latest. Save your work before then.", node.Name,
 			msg.Time(node.DrainBy.Local(), "2006-01-02 15:04"))
 	}
 	return ""
@@ -378,7 +377,8 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, st
 		return err
 	}
 	if _, ok := c.Heartbeat(); !ok && c.HeartbeatURL != "" {
-		return fault.Field("heartbeat_url", "Give a path of the app, such as /health. Other addresses are not asked.")
+		return fault.Field("heartbeat_url", "Enter a path within the app, such as /health. External URLs are not "+
+			"supported.")
 	}
 	old := c.Secrets
 	if c.Secrets, err = s.seal(c.ID, &c.Spec, old); err != nil {
@@ -416,7 +416,7 @@ func (s *Service) request(ctx context.Context, a auth.Actor, c state.Workload, a
 	}
 	if cooling, ok := got.(state.CoolingDown); ok {
 		return c, fault.New(fault.TooMany, msg.New("Someone changed this container less than %s ago, so your action "+
-			"was not carried out. Check its current state and try again.", msg.Duration(cooling.MinDelay)))
+			"was not performed. Check its current state and try again.", msg.Duration(cooling.MinDelay)))
 	}
 	c, _ = got.(state.Workload)
 	return c, nil
@@ -446,8 +446,8 @@ func (s *Service) Open(ctx context.Context, a auth.Actor, id string, values map[
 }
 
 // ErrStillDeleting says that a deletion takes longer than its caller waited.
-var ErrStillDeleting = fault.New(fault.Unavailable, "The container is still being deleted; it will be gone once its "+
-	"Docker host answers.")
+var ErrStillDeleting = fault.New(fault.Unavailable, "The container is still being deleted. It will be removed when "+
+	"its Docker host responds.")
 
 // Delete asks for a container's removal and waits until it is gone, but not longer than the container's timeout: then
 // the error is ErrStillDeleting. It has code Conflict where Docker failed to remove it.

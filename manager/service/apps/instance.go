@@ -100,17 +100,17 @@ func (v *ContainerView) Shared() bool { return v.Instance.ID != "" && !v.Exclusi
 // ActOnOwn has a visitor's own instance restarted or ended. Whoever may open the app may do it.
 func (s *Service) ActOnOwn(ctx context.Context, a auth.Actor, container string, action state.Action) error {
 	if action != state.Restart && action != state.Delete {
-		return fault.New(fault.Invalid, "You can restart or end your own instance, and no more.")
+		return fault.New(fault.Invalid, "The only actions for your instance are restart and delete.")
 	}
 	view, err := s.Visited(a, container)
 	if err != nil {
 		return err
 	}
 	if view.Shared() {
-		return fault.New(fault.Conflict, "This instance is shared with other users, so you cannot restart or end it.")
+		return fault.New(fault.Conflict, "This instance is shared with other users, so you cannot restart or stop it.")
 	}
 	if !view.Exclusive() {
-		return fault.New(fault.Conflict, "You have no instance of this app at the moment. Open the app to get one.")
+		return fault.New(fault.Conflict, "You do not have an instance of this app. Open the app to start one.")
 	}
 	_, err = s.request(ctx, a, view.Workload, action, "[Visitor]")
 	return err

@@ -11,7 +11,7 @@ import (
 const ReviewTitle = "App for review"
 
 // errNotForReview refuses reviewers a start, which the app's log would tell of.
-var errNotForReview = fault.New(fault.Conflict, "The app can't be opened at the moment. Try again later.")
+var errNotForReview = fault.New(fault.Conflict, "The app is currently unavailable. Try again later.")
 
 // linked is ContainerFor for somebody who has come by a link: the app that it is to can be opened, and nothing else.
 func linked(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Container, error) {

@@ -53,11 +53,11 @@ func (f *LogFilter) Validate() error {
 	}
 	for _, s := range f.Sources {
 		if !slices.Contains(LogSources, s) {
-			return fault.Field("source", "A source is one of task, docker, action, proxy and object.")
+			return fault.Field("source", "The source must be task, docker, action, proxy or object.")
 		}
 	}
 	if f.Least != "" && !slices.Contains(LogLevels, f.Least) {
-		return fault.Field("level", "A level is one of debug, info, warning and error.")
+		return fault.Field("level", "The level must be debug, info, warning or error.")
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func (p *picker) around(lines []state.LogEntry, n int) (kept []state.LogEntry, e
 // maxSearches bounds the searches of logs under way on this manager: one can take a second of a CPU.
 const maxSearches = 4
 
-var errSearching = fault.New(fault.TooMany, "Several people search logs at the moment. Try again in a few seconds.")
+var errSearching = fault.New(fault.TooMany, "Too many log searches are in progress. Try again in a few seconds.")
 
 // maxShownText ends a search, in bytes of text.
 const maxShownText = 8 << 20

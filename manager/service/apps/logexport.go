@@ -140,8 +140,8 @@ func (s *Service) WriteLog(w io.Writer, a auth.Actor, id string, filter LogFilte
 	if err == nil || failed != nil {
 		return err
 	}
-	s.cfg.Logger.Warn("a download of a log broke off", "container", id, "error", err)
-	const text = "The rest of the log can't be read."
+	s.cfg.Logger.Warn("log download interrupted", "container", id, "error", err)
+	const text = "The rest of the log could not be read."
 	if asJSON {
 		return to.Encode(map[string]string{"error": text})
 	}

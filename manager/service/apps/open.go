@@ -192,7 +192,7 @@ var errNotRunning = fault.New(fault.Conflict, "The container is not running.")
 // known. visitor is the name of who asks.
 func (s *Service) WhomToAsk(container, visitor string) (text msg.Text) {
 	if state.CameByLink(visitor) {
-		return "If it stays like this, ask whoever gave you the link."
+		return "If the problem persists, contact the person who sent you the link."
 	}
 	err := s.store.View(func(tx *state.Tx) error {
 		c, ok, err := tx.Container(container)
@@ -203,7 +203,7 @@ func (s *Service) WhomToAsk(container, visitor string) (text msg.Text) {
 		return err
 	})
 	if err != nil {
-		s.cfg.Logger.Error("the owner of an app could not be looked up", "container", container, "error", err)
+		s.cfg.Logger.Error("looking up the owner of an app failed", "container", container, "error", err)
 	}
 	return text
 }
@@ -217,7 +217,7 @@ func whomToAsk(tx *state.Tx, project string) (msg.Text, error) {
 	if err != nil || !ok {
 		return "", err
 	}
-	return msg.New("If it stays like this, ask %s, who owns its project.", cmp.Or(user.FullName, user.Name)), nil
+	return msg.New("If the problem persists, contact the project owner, %s.", cmp.Or(user.FullName, user.Name)), nil
 }
 
 // accessKey is what is decided about.

@@ -116,7 +116,7 @@ func checkValues(tx *state.Tx, c *state.Container, values map[string]string) (fa
 				return nil, err
 			}
 			if !there || file.Project != c.Project {
-				wrong.Add(p.Name, "There is no such file in the project.")
+				wrong.Add(p.Name, "This file does not exist in the project.")
 			}
 		}
 	}

@@ -155,11 +155,12 @@ func (s *Service) refreshResult(a auth.Actor, one *client.CleanupResult, last bo
 	case err != nil:
 		return err
 	case view.Rollout.Outcome == state.OutcomeFailed:
-		one.Detail = "It has failed. " + cmp.Or(view.Rollout.Reason.String(), "The container's log says why.")
+		one.Detail = "The action failed. " + cmp.Or(view.Rollout.Reason.String(), "See the container's log for "+
+			"details.")
 	case view.Rollout.Outcome != state.OutcomePending:
 		one.Done = true
 	case last:
-		one.Detail = "It is not done yet. " + view.Step.String()
+		one.Detail = "The action is still in progress. " + view.Step.String()
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func (s *Service) sealRegistryPassword(c *state.Container, password string, old 
 		return fault.Field(spec.FieldRegistryPassword, validate.TooManyBytes(spec.MaxRegistryPassword))
 	case password != "":
 		if sealed, err = s.cfg.Sealer.Seal([]byte(password), state.SecretContext(c.ID, key)); err != nil {
-			return fmt.Errorf("sealing a registry password: %w", err)
+			return fmt.Errorf("encrypting the registry password: %w", err)
 		}
 	case sealed == nil || c.RegistryPassword == "":
 		return fault.Field(spec.FieldRegistryPassword,

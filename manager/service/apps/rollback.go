@@ -94,7 +94,7 @@ func (h History) rollbackTarget(number uint64) (Version, error) {
 		return target, state.ErrNoRevision
 	case number > 0:
 		return target, fault.New(fault.NotFound,
-			msg.New("Revision %d is no longer kept. Choose one from the container's history.", number))
+			msg.New("Revision %d is no longer available. Choose one from the container's history.", number))
 	case len(h) == 1:
 		return target, fault.New(fault.Conflict, "This container has no earlier revision.")
 	}

@@ -110,7 +110,7 @@ func TestRollback_RefusesInvalidRevisions(t *testing.T) {
 	for range state.MaxRevisions {
 		s.Edit(id, func(s *spec.Spec) { s.Port++ })
 	}
-	s.requireRefused(id, apps.RollbackInput{Revision: 1}, fault.NotFound, "no longer kept")
+	s.requireRefused(id, apps.RollbackInput{Revision: 1}, fault.NotFound, "no longer available")
 	s.requireRefused(id, apps.RollbackInput{Current: 7}, fault.Conflict, "is now at revision 51")
 }
 
@@ -127,7 +127,7 @@ func TestRollback_FollowsTheRulesOfAnUpdate(t *testing.T) {
 
 	own := s.OwnInstance(id, "guest")
 	s.requireRefused(id, apps.RollbackInput{}, fault.Conflict, "Stop the container, then roll back.")
-	s.requireRefused(own, apps.RollbackInput{}, fault.NotFound, "no such container")
+	s.requireRefused(own, apps.RollbackInput{}, fault.NotFound, "The container does not exist")
 }
 
 func TestRollback_AppliesConcurrentRequestsOnce(t *testing.T) {

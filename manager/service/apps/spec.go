@@ -75,7 +75,7 @@ func (s *Service) seal(container string, def *spec.Spec, old map[string][]byte) 
 		switch {
 		case !isMasked(value):
 			if secrets[k], err = s.cfg.Sealer.Seal(value, state.SecretContext(container, k)); err != nil {
-				return nil, fmt.Errorf("sealing a secret value: %w", err)
+				return nil, fmt.Errorf("encrypting a secret value: %w", err)
 			}
 		case old[k] != nil:
 			secrets[k] = old[k]
@@ -97,8 +97,8 @@ func noneMasked(spec *spec.Spec, env map[string]json.RawMessage) error {
 	secret := spec.SecretKeySet()
 	for k, value := range env {
 		if isMasked(value) && !secret[k] {
-			return fault.Field("environment", msg.New("The value of %s is hidden. Enter the value, or keep %s among "+
-				"the secret keys.", strconv.Quote(k), strconv.Quote(k)))
+			return fault.Field("environment", msg.New("The value of %s is masked. Enter the value, or keep %s in the "+
+				"secret keys.", strconv.Quote(k), strconv.Quote(k)))
 		}
 	}
 	return nil
@@ -148,7 +148,7 @@ func (s *Service) TemplateSpec(def spec.Spec, before ...spec.Spec) (spec.Spec, e
 }
 
 // ErrNoTemplate is returned for a template that does not exist or that the actor may not view.
-var ErrNoTemplate = fault.New(fault.NotFound, "There is no such template, or you have no access to it.")
+var ErrNoTemplate = fault.New(fault.NotFound, "The template does not exist, or you do not have access to it.")
 
 // TemplateFor looks up a template that the actor may view.
 func TemplateFor(tx *state.Tx, a auth.Actor, id string) (state.Template, error) {

@@ -46,13 +46,13 @@ func (s *Service) TakePicture(ctx context.Context, a auth.Actor, container, sess
 		return err
 	}
 	if !s.TakesPictures() {
-		return fault.New(fault.Unavailable, "This site has no browser that takes pictures. Upload one instead.")
+		return fault.New(fault.Unavailable, "Screenshots are not enabled on this site. Upload an image instead.")
 	}
 	of := ScreenshotTarget{Container: c.ID, Path: c.Path, Open: func() (App, error) {
 		return s.OpenApp(session, "", c.ID, a.Address.String())
 	}}
 	if _, err := of.Open(); fault.CodeOf(err) == fault.Conflict {
-		return fault.New(fault.Conflict, "The app isn't running for you. Open it first, then take its picture.")
+		return fault.New(fault.Conflict, "The app is not running. Open it first, then take the screenshot.")
 	} else if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (s *Service) RemovePicture(ctx context.Context, a auth.Actor, container str
 func (s *Service) changePicture(ctx context.Context, a auth.Actor, c *state.Container, p state.Picture,
 	doing msg.Text) error {
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.PictureSet{Container: c.ID, Picture: p},
-		ContainerEvent(a, c, "container_picture", msg.New("%s the picture of container {container}", doing)))
+		ContainerEvent(a, c, "container_picture", msg.New("%s the thumbnail of container {container}", doing)))
 	return err
 }
 
@@ -88,7 +88,7 @@ func (s *Service) Picture(a auth.Actor, container string) (p state.Picture, err 
 		}
 		var there bool
 		if p, there, err = tx.Picture(c.ID); err == nil && !there {
-			err = fault.New(fault.NotFound, "This app has no picture.")
+			err = fault.New(fault.NotFound, "This app has no thumbnail.")
 		}
 		return err
 	})

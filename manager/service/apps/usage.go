@@ -49,11 +49,11 @@ func (s *Service) NodeUsage(ctx context.Context, a auth.Actor, node string) (cli
 	return s.report(ctx, usage.Query{Node: node})
 }
 
-var errNoNode = fault.New(fault.NotFound, "There is no such Docker host, or you have no access to it.")
+var errNoNode = fault.New(fault.NotFound, "The Docker host does not exist, or you do not have access to it.")
 
 func (s *Service) report(ctx context.Context, of usage.Query) (client.UsageReport, error) {
 	if s.cfg.Usage == nil {
-		return client.UsageReport{}, fault.New(fault.Unavailable, "This Kiosc has no figures of containers.")
+		return client.UsageReport{}, fault.New(fault.Unavailable, "Container usage is not available on this site.")
 	}
 	return s.cfg.Usage.Report(ctx, of)
 }

@@ -178,11 +178,12 @@ func (s *Service) SetDataMount(ctx context.Context, a auth.Actor, name string,
 	}
 	wrong := make(fault.Fields)
 	if dir := m.Source.System(); dir != "" {
-		wrong.Add("source", msg.New("Apps never get %s, because %s is the system's.", string(m.Source), string(dir)))
+		wrong.Add("source", msg.New("%s cannot be mounted, because %s is a system directory.",
+			string(m.Source), string(dir)))
 	}
 	if m.Options != "" {
 		if err := datamount.CheckOptions(m.Options); err != nil {
-			wrong.Add("options", msg.New("These can't be used: %s.", err))
+			wrong.Add("options", msg.New("The mount options are invalid: %s.", err))
 		}
 	}
 	if err := wrong.Err(); err != nil {
@@ -213,7 +214,8 @@ func (s *Service) GiveDataMount(ctx context.Context, a auth.Actor, name, project
 	if err := a.CheckAdmin(); err != nil {
 		return err
 	}
-	e := dataEvent(a, name, project, "data_mount_give", msg.New("give %s the data mount {mount}", whom(project)))
+	e := dataEvent(a, name, project, "data_mount_give", msg.New("grant %s access to the data mount "+
+		"{mount}", whom(project)))
 	_, err := timeline.Act[state.DataMount](ctx, s.cfg.Timeline, &state.DataMountGiven{Name: name, Project: project}, e)
 	return err
 }
@@ -223,7 +225,8 @@ func (s *Service) TakeDataMount(ctx context.Context, a auth.Actor, name, project
 	if err := a.CheckAdmin(); err != nil {
 		return err
 	}
-	e := dataEvent(a, name, project, "data_mount_take", msg.New("take the data mount {mount} from %s", whom(project)))
+	e := dataEvent(a, name, project, "data_mount_take", msg.New("revoke access to the data mount {mount} from "+
+		"%s", whom(project)))
 	_, err := timeline.Act[state.DataMount](ctx, s.cfg.Timeline,
 		&state.DataMountTaken{Name: name, Project: project, Force: force}, e)
 	return err

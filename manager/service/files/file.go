@@ -79,8 +79,8 @@ type View struct {
 }
 
 var (
-	errNoFolder = fault.New(fault.NotFound, "There is no such folder, or you have no access to it.")
-	errNoFile   = fault.New(fault.NotFound, "There is no such file, or you have no access to it.")
+	errNoFolder = fault.New(fault.NotFound, "The folder does not exist, or you do not have access to it.")
+	errNoFile   = fault.New(fault.NotFound, "The file does not exist, or you do not have access to it.")
 )
 
 // List lists what is at the top of a project.
@@ -355,8 +355,7 @@ func treePaths(top string, tree *state.FolderTree) (paths []string) {
 }
 
 var errForeign = fault.New(fault.Forbidden,
-	"The folder has files or folders of others in it. Only an owner or delegate of the project can delete it with "+
-		"them.")
+	"The folder contains files or folders of other users. Only a project owner or delegate can delete it.")
 
 // RemoveFolder deletes a folder: an empty one, or one with what FolderContents has shown and called seen.
 func (s *Service) RemoveFolder(ctx context.Context, a auth.Actor, id, seen string) error {
@@ -366,7 +365,8 @@ func (s *Service) RemoveFolder(ctx context.Context, a auth.Actor, id, seen strin
 	}
 	digest, err := hex.DecodeString(seen)
 	if err != nil {
-		return fault.New(fault.Invalid, "What is to be deleted is not clear. Look at the list again.")
+		return fault.New(fault.Invalid, "The confirmation is invalid. Reload the page and review the folder's "+
+			"contents again.")
 	}
 	err = s.store.View(func(tx *state.Tx) error {
 		tree, err := tx.FolderTree(&d)
@@ -379,7 +379,7 @@ func (s *Service) RemoveFolder(ctx context.Context, a auth.Actor, id, seen strin
 		return err
 	}
 	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.FolderRemoved{ID: id, Seen: digest},
-		fileEvent(a, "folder", d.Project, d.ID, d.Name, "folder_delete", "delete folder {folder} with all in it"))
+		fileEvent(a, "folder", d.Project, d.ID, d.Name, "folder_delete", "delete folder {folder} and its contents"))
 	return err
 }
 
@@ -476,7 +476,7 @@ func (s *Service) DropIdleUploads(ctx context.Context) (summary msg.Text, err er
 			return err
 		})
 		if err != nil || len(ids) == 0 {
-			return msg.New("%d uploads dropped", dropped), err
+			return msg.New("%d abandoned uploads removed", dropped), err
 		}
 		if _, err := s.cfg.Node.Propose(ctx, &state.UploadsDropped{IDs: ids, Idle: at}); err != nil {
 			return "", err

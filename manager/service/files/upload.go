@@ -41,11 +41,10 @@ const (
 )
 
 var (
-	errUploadsFull = fault.New(fault.TooMany, "Too many files are being uploaded at the moment. Try again in a minute.")
-	errNoRoom      = fault.New(fault.NoRoom, "Kiosc has too little room on its disks and takes no files at the "+
-		"moment. Tell the people who run this site.")
-	errCutOff = fault.New(fault.Invalid, "The upload broke off before its end, and nothing was stored. Upload "+
-		"the file again.")
+	errUploadsFull = fault.New(fault.TooMany, "Too many uploads are in progress. Try again in a minute.")
+	errNoRoom      = fault.New(fault.NoRoom, "Uploads are disabled because the server is low on disk space. Contact "+
+		"an administrator.")
+	errCutOff = fault.New(fault.Invalid, "The upload was interrupted, and nothing was stored. Upload the file again.")
 )
 
 // uploads are those that a manager takes at the moment.
@@ -142,7 +141,7 @@ func (u *Upload) Close() {
 		ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
 		defer cancel()
 		if _, err := u.service.cfg.Node.Propose(ctx, &state.UploadsDropped{IDs: []string{u.id}}); err != nil {
-			u.service.cfg.Logger.Debug("an upload is dropped later", "error", err)
+			u.service.cfg.Logger.Debug("removing an upload failed; it will expire later", "error", err)
 		}
 	}
 	u.service.uploads.leave(u.actor.User.ID)
@@ -155,8 +154,8 @@ func (u *Upload) Take(ctx context.Context, content io.Reader, name, contentType 
 	if u.taken {
 		return &fault.Error{
 			Code:    fault.Invalid,
-			Message: "Send one file.",
-			Fields:  fault.Fields{"file": {"Send one file."}},
+			Message: "Upload exactly one file.",
+			Fields:  fault.Fields{"file": {"Upload exactly one file."}},
 		}
 	}
 	u.taken, u.contentType = true, typeOf(name, contentType)
@@ -165,7 +164,7 @@ func (u *Upload) Take(ctx context.Context, content io.Reader, name, contentType 
 	for {
 		n, err := fill(content, chunk, end)
 		if err != nil && !errors.Is(err, io.EOF) {
-			u.service.cfg.Logger.Debug("an upload broke off", "error", err)
+			u.service.cfg.Logger.Debug("upload interrupted", "error", err)
 			return errCutOff
 		}
 		if u.content.Size+int64(n) > limit {

@@ -86,7 +86,7 @@ func (s *Service) SetImageAllowList(ctx context.Context, a auth.Actor,
 			c.Patterns = append(c.Patterns, p)
 		}
 	}
-	e := timeline.NewEvent(a, timeline.AppAdmin, "", "image_allow_list_set", "set which images are allowed")
+	e := timeline.NewEvent(a, timeline.AppAdmin, "", "image_allow_list_set", "update the image allowlist")
 	e.Extra = map[string]string{"patterns": strings.Join(c.Patterns, " ")}
 	if _, err = timeline.Act[any](ctx, s.cfg.Timeline, c, e); err != nil {
 		return list, err

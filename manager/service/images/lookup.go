@@ -148,7 +148,7 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 		return known, nil
 	}
 	if !s.cache.mayAsk(a.User.ID) {
-		return found, fault.New(fault.TooMany, "Wait a moment before you look for another image.")
+		return found, fault.New(fault.TooMany, "Too many image lookups. Try again in a few seconds.")
 	}
 	hosts, err := s.usableHosts()
 	if err != nil || len(hosts) == 0 {
@@ -231,7 +231,7 @@ func (s *Service) askForImage(ctx context.Context, host, project,
 		}
 		password, err := s.cfg.Sealer.Open(r.Sealed, state.RegistryContext(r.Project, r.Host))
 		if err != nil {
-			return fmt.Errorf("opening the password for a registry: %w", err)
+			return fmt.Errorf("decrypting the registry password: %w", err)
 		}
 		ask.Registry = &wire.RegistryLogin{Host: r.Host, User: r.User, Password: string(password)}
 		return nil
@@ -243,7 +243,7 @@ func (s *Service) askForImage(ctx context.Context, host, project,
 	defer cancel()
 	told, err := s.cfg.Checker.CheckImage(ctx, host, ask)
 	if err != nil || told.Unknown != "" {
-		s.cfg.Logger.Debug("a Docker host can't tell whether there is an image", "image", name, "error", err)
+		s.cfg.Logger.Debug("image lookup on a Docker host failed", "image", name, "error", err)
 		return found, false, nil
 	}
 	why, _, _ := strings.Cut(told.Missing, " (") // what Docker says is for the log of a start

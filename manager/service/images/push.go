@@ -151,8 +151,9 @@ func (s *Service) storeError(err error) error {
 	if errors.As(err, new(*fault.Error)) {
 		return err
 	}
-	s.cfg.Logger.Error("the content store has failed during a push", "error", err)
-	return fault.New(fault.Unavailable, "The content store cannot be used. Try again later, or ask an administrator.")
+	s.cfg.Logger.Error("content store failed during an image push", "error", err)
+	return fault.New(fault.Unavailable, "The content store is unavailable. Try again later, or contact an "+
+		"administrator.")
 }
 
 // FinishPush gives a name to the image with a configuration, whose blobs the project must have uploaded.

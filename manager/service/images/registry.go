@@ -51,14 +51,14 @@ func (s *Service) SetRegistry(ctx context.Context, a auth.Actor, project string,
 			msg.New("Ensure this field has no more than %d bytes.", state.MaxRegistryPassword))
 	case in.Password != "":
 		if r.Sealed, err = s.cfg.Sealer.Seal([]byte(in.Password), state.RegistryContext(project, r.Host)); err != nil {
-			return r, fmt.Errorf("sealing a registry's password: %w", err)
+			return r, fmt.Errorf("encrypting the registry password: %w", err)
 		}
 	}
 	if err := r.Validate(state.KnownLevel); err != nil {
 		return r, err
 	}
 	e := timeline.NewEvent(a, timeline.AppContainers, project, "registry_set",
-		"set the login for the registry {registry}", registryObject(r.Host))
+		"set the credentials for the registry {registry}", registryObject(r.Host))
 	set, err := timeline.Act[state.Registry](ctx, s.cfg.Timeline, &state.RegistrySet{Registry: r}, e)
 	set.Sealed = nil
 	return set, err
@@ -70,7 +70,7 @@ func (s *Service) RemoveRegistry(ctx context.Context, a auth.Actor, project, hos
 		return err
 	}
 	e := timeline.NewEvent(a, timeline.AppContainers, project, "registry_remove",
-		"remove the login for the registry {registry}", registryObject(host))
+		"remove the credentials for the registry {registry}", registryObject(host))
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.RegistryRemoved{Project: project, Host: host}, e)
 	return err
 }

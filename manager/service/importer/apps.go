@@ -52,13 +52,13 @@ func (m *importRun) spec(d *dump.Definition) (s spec.Spec, notes []string, held 
 		{&s.InactivityDays, spec.InactivityLimit(m.level), "inactivity threshold"},
 	} {
 		if *capped.value > capped.most {
-			notes = append(notes, fmt.Sprintf("Its %s was %d, and is the most that is allowed now, %d.", capped.what,
+			notes = append(notes, fmt.Sprintf("The %s was reduced from %d to the maximum of %d.", capped.what,
 				*capped.value, capped.most))
 			*capped.value = capped.most
 		}
 	}
 	if most := m.cfg.MaxInactivityDays(); s.InactivityDays > most {
-		notes = append(notes, fmt.Sprintf("Its inactivity threshold is %d days, but the site's maximum of %d applies.",
+		notes = append(notes, fmt.Sprintf("The inactivity threshold is %d days, but the site's maximum of %d applies.",
 			s.InactivityDays, most))
 	}
 	var text string
@@ -69,13 +69,15 @@ func (m *importRun) spec(d *dump.Definition) (s spec.Spec, notes []string, held 
 	if s.HeartbeatURL != "" {
 		path, own := s.Heartbeat()
 		if !own {
-			notes = append(notes, "Its heartbeat URL, "+s.HeartbeatURL+", isn't the app's own, and left out.")
+			notes = append(notes, "The heartbeat URL "+s.HeartbeatURL+" was dropped, because it points outside the "+
+				"app.")
 		}
 		s.HeartbeatURL = path
 	}
 	if name, tag, found := tagInside(s.Repository); found {
 		s.Repository, s.Tag, held = name, "", true
-		notes = append(notes, "The tag \""+tag+"\" stood in the repository. Enter it as the tag, then start the app.")
+		notes = append(notes, "The tag \""+tag+"\" was part of the image name. Enter it as the tag, then start the "+
+			"app.")
 	}
 	s.Tidy()
 	more, broken := m.repair(&s)
@@ -120,7 +122,8 @@ func (m *importRun) repair(s *spec.Spec) (notes []string, broken bool) {
 		if len(texts) == 0 || reset == nil {
 			continue
 		}
-		notes = append(notes, fmt.Sprintf("%s was %q, and is empty now: %s Mend it, then start the app.", field.Label,
+		notes = append(notes, fmt.Sprintf("%s was cleared, because %q is invalid: %s Fix it, then start the "+
+			"app.", field.Label,
 			shortened(field.Value.Text(s)), texts[0]))
 		reset(s)
 	}
@@ -165,7 +168,7 @@ func environment(raw json.RawMessage) (env []byte, note string) {
 			return env, ""
 		}
 	}
-	return nil, "Its environment isn't an object, and left out: " + shortened(string(raw))
+	return nil, "The environment was dropped, because it is not a JSON object: " + shortened(string(raw))
 }
 
 // sizeOf is roughly how much room a definition takes, with its sealed values.
@@ -237,9 +240,9 @@ func (m *importRun) seal(id string, s *spec.Spec, keys string) (secrets map[stri
 		}
 	}
 	if slices.Sort(hidden); len(hidden) > 0 {
-		notes = append(notes, "The original has lost the values of "+strings.Join(hidden,
-			", ")+": they read "+spec.Masked+
-			". Enter them again.")
+		notes = append(notes, "The original Kiosc lost the values of "+strings.Join(hidden,
+			", ")+" and stored "+spec.Masked+
+			" instead. Enter them again.")
 	}
 	secrets = make(map[string][]byte)
 	for _, key := range strings.Split(keys, ",") {
@@ -249,11 +252,11 @@ func (m *importRun) seal(id string, s *spec.Spec, keys string) (secrets map[stri
 		case key == "" || secrets[key] != nil:
 			continue
 		case !known:
-			notes = append(notes, "The secret key \""+key+"\" isn't in the environment, and left out.")
+			notes = append(notes, "The secret key \""+key+"\" was dropped, because it is not in the environment.")
 			continue
 		}
 		if secrets[key], err = m.cfg.Sealer.Seal(value, state.SecretContext(id, key)); err != nil {
-			return nil, nil, fmt.Errorf("sealing a secret value: %w", err)
+			return nil, nil, fmt.Errorf("encrypting a secret value: %w", err)
 		}
 		env[key], s.SecretKeys = masked, append(s.SecretKeys, key)
 	}

@@ -91,7 +91,7 @@ func (m *importRun) flushThings(ctx context.Context) error {
 	if m.batch = (batch{}); len(b.order) == 0 {
 		return nil
 	}
-	result, err := m.propose(ctx, &b.command, msg.New("%d of the kind %s", len(b.order), b.kind))
+	result, err := m.propose(ctx, &b.command, msg.New("%d records of type %s", len(b.order), b.kind))
 	if err != nil {
 		return err
 	}
@@ -127,14 +127,16 @@ func (m *importRun) flushThings(ctx context.Context) error {
 	return err
 }
 
-func renamedNote(title string) string { return "Its title was taken; it is \"" + title + "\" now." }
+func renamedNote(title string) string {
+	return "It was renamed to \"" + title + "\", because its title was already in use."
+}
 
 // propose has the timeline tell what comes; empty for what was told before.
 func (m *importRun) propose(ctx context.Context, c *state.Imported, what msg.Text) (r state.ImportResult, err error) {
 	c.Site = m.from.Header.Site
 	if what != "" {
 		c.Event = timeline.NewEvent(m.actor, timeline.AppAdmin, "", "import",
-			msg.New("take over from an original Kiosc: %s", what))
+			msg.New("import from Kiosc 0.5: %s", what))
 	}
 	got, err := m.into.propose(ctx, c)
 	r, _ = got.(state.ImportResult)

@@ -38,8 +38,8 @@ func (m *importRun) checkItem(in item) error {
 	var differences []string
 	switch {
 	case !got.exists && !in.earlier:
-		return fault.New(fault.Conflict, msg.New("The %s %s was taken over and is gone again. Did somebody delete it "+
-			"meanwhile? Import once more.", in.kind, in.id))
+		return fault.New(fault.Conflict, msg.New("The %s %s was imported but no longer exists. It may have been "+
+			"deleted during the import. Run the import again.", in.kind, in.id))
 	case !got.exists:
 		m.tell(in.kind, in.id, in.name, "It was deleted after an earlier import, and is not imported again.")
 		m.skipStart(in)
@@ -49,8 +49,8 @@ func (m *importRun) checkItem(in item) error {
 		case err != nil:
 			return err
 		case !same && !in.earlier:
-			return fault.New(fault.Conflict, msg.New("The file %s (%s) isn't as it was in the export. Did somebody "+
-				"change it meanwhile? Import once more.", got.file.Name, in.id))
+			return fault.New(fault.Conflict, msg.New("The file %s (%s) differs from the export. It may have been "+
+				"changed during the import. Run the import again.", got.file.Name, in.id))
 		case !same:
 			differences = []string{"Content"}
 		}
@@ -140,7 +140,7 @@ func (m *importRun) checkFile(f *state.File) (same bool, err error) {
 	sum := sha256.New()
 	n, err := io.Copy(sum, m.into.FileContent(f))
 	if err != nil {
-		return false, fmt.Errorf("reading the file %s again: %w", f.Name, err)
+		return false, fmt.Errorf("verifying the file %s: %w", f.Name, err)
 	}
 	if same = [sha256.Size]byte(sum.Sum(nil)) == m.hashes[f.ID]; same {
 		m.report.Checked.Files++

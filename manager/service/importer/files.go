@@ -35,16 +35,17 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 		Description: f.Description, Owner: string(f.Owner), CreatedAt: f.Modified.Time, ModifiedAt: f.Modified.Time}
 	var notes []string
 	if f.ContentType == nil {
-		m.report.leftOut("file", id, name, "Its content is missing in the database of the original.")
+		m.report.leftOut("file", id, name, "Its content is missing from the original database.")
 		return nil
 	}
 	in.ContentType = *f.ContentType
 	if _, _, err := mime.ParseMediaType(in.ContentType); err != nil || len(in.ContentType) > state.MaxContentType {
-		notes = append(notes, "Its content type was \""+in.ContentType+"\", and is "+unknownType+" now.")
+		notes = append(notes, "The invalid content type \""+in.ContentType+"\" was replaced with "+unknownType+".")
 		in.ContentType = unknownType
 	}
 	if f.Public {
-		notes = append(notes, "Its public link is gone: files are for the project's members and containers.")
+		notes = append(notes, "Its public link was dropped. Files are only available to project members and "+
+			"containers.")
 	}
 	if known, err := m.known(newItem("file", id, name, 0, notes)); err != nil {
 		return err
@@ -70,7 +71,7 @@ func (m *importRun) file(ctx context.Context, f *dump.File) error {
 			c.Files = append(c.Files, state.FileAdded{File: in, Content: content})
 		})
 	}
-	why := "Its content in the database of the original is damaged."
+	why := "Its content in the original database is corrupt."
 	if errors.As(err, &refused) && refused.Code != fault.Unavailable {
 		why = refused.Sentence().String() + " " + fileLimits
 	} else if !errors.Is(err, dump.ErrContent) {

@@ -65,9 +65,9 @@ type Options struct {
 }
 
 var (
-	errBusy = fault.New(fault.Conflict, "Another import is under way at this manager. Wait until it has ended.")
-	errOld  = fault.New(fault.Conflict, "Not all managers of this cluster have the version that is needed. Upgrade "+
-		"them first; \"kiosc node ls\" shows which.")
+	errBusy = fault.New(fault.Conflict, "Another import is in progress on this manager. Wait for it to finish.")
+	errOld  = fault.New(fault.Conflict, "Some managers are too old for this import. Run \"kiosc node ls\" to find "+
+		"them, and upgrade them first.")
 )
 
 // Import takes over what an export has, for administrators. Where it is cut off, the next one goes on. The report tells
@@ -104,10 +104,10 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, export io.Reader, o 
 		err = closed
 	}
 	if err != nil {
-		s.cfg.Logger.Error("an import broke off; the next one goes on", "dry_run", o.DryRun, "error", err)
+		s.cfg.Logger.Error("import interrupted; the next import will resume it", "dry_run", o.DryRun, "error", err)
 		return nil, err
 	}
-	s.cfg.Logger.Info("an import has ended", "dry_run", o.DryRun, "things", m.report.Checked.Things)
+	s.cfg.Logger.Info("import finished", "dry_run", o.DryRun, "things", m.report.Checked.Things)
 	return m.report, nil
 }
 
@@ -202,7 +202,7 @@ func (m *importRun) take(ctx context.Context, thing any) error {
 	case *dump.Invite:
 		return m.invite(ctx, t)
 	case *dump.Setting:
-		m.report.note("setting", "", t.Name, "Settings of this name are left out: "+itoa(t.Count)+".")
+		m.report.note("setting", "", t.Name, "This setting is not imported. Values skipped: "+itoa(t.Count)+".")
 	case *dump.Template:
 		return m.template(ctx, t)
 	case *dump.Container:
@@ -212,7 +212,7 @@ func (m *importRun) take(ctx context.Context, thing any) error {
 	case *dump.File:
 		return m.file(ctx, t)
 	case *dump.Hyperlink:
-		m.report.leftOut("hyperlink", string(t.UUID), m.in(t.Project, t.Name), "Links are not taken over: "+t.URL)
+		m.report.leftOut("hyperlink", string(t.UUID), m.in(t.Project, t.Name), "Hyperlinks are not imported: "+t.URL)
 	case *dump.LogLine:
 		return m.logLine(ctx, t)
 	case *dump.Event:

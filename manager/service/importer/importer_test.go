@@ -62,46 +62,46 @@ func about(r *importer.Report) map[string][]string {
 
 // edgeCases has for each odd thing of the sample what the report must say of it.
 var edgeCases = map[string][]string{
-	uuid("001"): {"They take the place of this cluster's admin, with the password of the original."},
-	uuid("004"): {"The export doesn't say that the OpenID provider"},
+	uuid("001"): {"The user replaces this cluster's admin and keeps the password from the original Kiosc."},
+	uuid("004"): {"The export does not identify the OpenID provider"},
 	uuid("006"): {"A user name must have 1 to 150 letters"},
-	uuid("007"): {"Their password has a hash that Kiosc doesn't know. Give them one with \"kiosc user passwd weak\"."},
+	uuid("007"): {"The password hash has an unsupported format. Set a password with \"kiosc user passwd weak\"."},
 	uuid("008"): {"A user named eve already exists."},
 
-	uuid("102"): {"\"nonsense\" in its list of addresses is none", "It can only be used from 127.0.0.0/8",
+	uuid("102"): {"\"nonsense\" was dropped from the IP allowlist", "Access is restricted to 127.0.0.0/8",
 		"It has more delegates than this site allows (1, PROJECTROLES_DELEGATE_LIMIT)"},
-	uuid("104"): {"Its title was \" Mice \".", "Its title was taken; it is \"Mice (2)\" now."},
-	uuid("105"): {"Its title was \"Mice / Rats\"."},
-	uuid("106"): {"Its title was taken; it is \"Category (2)\" now."},
+	uuid("104"): {"It was renamed from \" Mice \".", "It was renamed to \"Mice (2)\""},
+	uuid("105"): {"It was renamed from \"Mice / Rats\"."},
+	uuid("106"): {"It was renamed to \"Category (2)\""},
 	uuid("107"): {"It has 0 owners"},
 	uuid("108"): {"It has 2 owners"},
 	uuid("214"): {"The user does not exist."},
 	uuid("216"): {"The finder role applies only to categories."},
 	uuid("302"): {"This role cannot be assigned by invitation."},
-	uuid("311"): {"without TLS"},
-	uuid("313"): {"Sites beside this one are not taken over."},
-	"":          {"Settings of this name are left out: 2."},
-	uuid("403"): {"Its environment isn't an object, and left out: LEVEL=info"},
+	uuid("311"): {"does not use TLS"},
+	uuid("313"): {"Peer sites are not imported."},
+	"":          {"This setting is not imported. Values skipped: 2."},
+	uuid("403"): {"The environment was dropped, because it is not a JSON object: LEVEL=info"},
 
-	uuid("503"): {"Its environment isn't an object, and left out: [\"LEVEL\"]"},
-	uuid("504"): {"lost the values of A, B", "The secret key \"MISSING\" isn't in the environment"},
-	uuid("505"): {"Its timeout was 7200", "Its number of retries was 1000",
-		"Its inactivity threshold is 9999 days, but the site's maximum of 7 applies."},
-	uuid("507"): {"Its heartbeat URL, https://elsewhere.example.org/health, isn't the app's own"},
-	uuid("508"): {"The tag \"1.4\" stood in the repository."},
-	uuid("509"): {"Container path was \"start?tab=1#top\", and is empty now"},
-	uuid("510"): {"Command was \"run \\\"unclosed\", and is empty now"},
-	uuid("511"): {"Its title was taken; it is \"App (2)\" now."},
+	uuid("503"): {"The environment was dropped, because it is not a JSON object: [\"LEVEL\"]"},
+	uuid("504"): {"lost the values of A, B", "The secret key \"MISSING\" was dropped"},
+	uuid("505"): {"The timeout was reduced from 7200", "The number of retries was reduced from 1000",
+		"The inactivity threshold is 9999 days, but the site's maximum of 7 applies."},
+	uuid("507"): {"The heartbeat URL https://elsewhere.example.org/health was dropped"},
+	uuid("508"): {"The tag \"1.4\" was part of the image name."},
+	uuid("509"): {"Container path was cleared, because \"start?tab=1#top\" is invalid"},
+	uuid("510"): {"Command was cleared, because \"run \\\"unclosed\" is invalid"},
+	uuid("511"): {"It was renamed to \"App (2)\""},
 	uuid("512"): {"The project does not exist."},
 
-	uuid("601"): {"Its public link is gone"},
+	uuid("601"): {"Its public link was dropped"},
 	uuid("603"): {"Its content is missing"},
-	uuid("604"): {"Its content type was \"no type\", and is application/octet-stream now."},
+	uuid("604"): {"The invalid content type \"no type\" was replaced with application/octet-stream."},
 	uuid("605"): {"A name cannot contain line breaks"},
-	uuid("606"): {"Its content in the database of the original is damaged."},
+	uuid("606"): {"Its content in the original database is corrupt."},
 	uuid("607"): {"There is no such folder."},
 	uuid("653"): {"A name cannot contain / or \\."},
-	uuid("661"): {"Links are not taken over: https://paper.example"},
+	uuid("661"): {"Hyperlinks are not imported: https://paper.example"},
 }
 
 func TestImport(t *testing.T) {
@@ -203,17 +203,17 @@ func TestImport_Refuses(t *testing.T) {
 	}
 	require.ErrorIs(t, try(s, auth.Actor{User: s.User("mona", false)}, export), auth.ErrNotAdmin)
 	require.ErrorContains(t, try(s, auth.Operator(), export), "This cluster is already in use")
-	require.ErrorContains(t, try(s, auth.Operator(), "nonsense"), "no export")
+	require.ErrorContains(t, try(s, auth.Operator(), "nonsense"), "not an export")
 
 	s = newSite(t)
 	cut := export[:strings.LastIndex(export, `{"end"`)]
-	require.ErrorContains(t, try(s, auth.Operator(), cut), "broke off")
+	require.ErrorContains(t, try(s, auth.Operator(), cut), "is truncated")
 	run(t, s, export, importer.Options{})
 	other := strings.Replace(export, "2021-06-30", "2022-06-30", 1)
 	require.ErrorContains(t, try(s, auth.Operator(), other), "imported from a different Kiosc installation")
 
 	old := managertest.New(t, service.Config{})
-	require.ErrorContains(t, try(old, auth.Operator(), export), "Upgrade")
+	require.ErrorContains(t, try(old, auth.Operator(), export), "upgrade them first")
 }
 
 func TestImport_Options(t *testing.T) {
@@ -237,7 +237,7 @@ func TestStart(t *testing.T) {
 	for range 2 {
 		started, err := moving.Start(ctx, auth.Operator(), []string{uuid("501"), uuid("599")})
 		require.NoError(t, err)
-		require.Contains(t, started[1].Refused, "no such container")
+		require.Contains(t, started[1].Refused, "No imported container")
 		c, _ := s.Read(uuid("501"))
 		require.True(t, c.Pending())
 		require.Equal(t, "mona", c.ActionUser, "as the owner of the project")

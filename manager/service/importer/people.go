@@ -45,12 +45,12 @@ func (m *importRun) user(ctx context.Context, u *dump.User) error {
 	}
 	if len(in.AdditionalEmails) > state.MaxAdditionalEmails {
 		in.AdditionalEmails = in.AdditionalEmails[:state.MaxAdditionalEmails]
-		notes = append(notes, "Only the first "+itoa(state.MaxAdditionalEmails)+" further mail addresses are kept.")
+		notes = append(notes, "Only the first "+itoa(state.MaxAdditionalEmails)+" additional email addresses are kept.")
 	}
 	if len(u.OpenID) > 0 {
 		if in.Subject = m.subject(u.OpenID); in.Subject == "" {
-			notes = append(notes, "The export doesn't say that the OpenID provider is the one of this Kiosc. Whoever "+
-				"next logs in there with this name will be this user.")
+			notes = append(notes, "The export does not identify the OpenID provider as the one that this site uses. "+
+				"The account will be linked to the next person who logs in there with this user name.")
 		}
 	}
 	return m.add(ctx, newItem("user", id, u.Name, 1000, notes), func(c *state.Imported) {
@@ -71,20 +71,21 @@ func authType(groups []string) state.AuthType {
 
 // password is the hash of a user with a password of Kiosc's own, who may take the place of the first one.
 func password(u *dump.User, first bool) (hash string, notes []string) {
-	remedy := "Give them one with \"kiosc user passwd " + u.Name + "\"."
+	remedy := "Set a password with \"kiosc user passwd " + u.Name + "\"."
 	if first {
-		remedy = "The password is that which " + firstUser + " has in this cluster."
+		remedy = "The current password of " + firstUser + " in this cluster is kept."
 	}
 	switch {
 	case u.Password == "" || strings.HasPrefix(u.Password, "!"):
 		if u.Active {
-			notes = append(notes, "They have no password. "+remedy)
+			notes = append(notes, "The user has no password. "+remedy)
 		}
 		return "", notes
 	case auth.CheckHash(u.Password) != nil:
-		return "", append(notes, "Their password has a hash that Kiosc doesn't know. "+remedy)
+		return "", append(notes, "The password hash has an unsupported format. "+remedy)
 	case first:
-		notes = append(notes, "They take the place of this cluster's "+firstUser+", with the password of the original.")
+		notes = append(notes, "The user replaces this cluster's "+firstUser+" and keeps the password from the "+
+			"original Kiosc.")
 	}
 	return u.Password, notes
 }
@@ -113,7 +114,7 @@ func (m *importRun) token(ctx context.Context, t *dump.Token) error {
 	id := uuid.NewSHA1(uuid.Nil, []byte(t.SHA512)).String()
 	switch {
 	case err != nil || len(hash) != sha512.Size:
-		m.report.leftOut("token", id, name, "Its hash can't be read.")
+		m.report.leftOut("token", id, name, "Its hash is invalid.")
 		return nil
 	case !t.Expires.IsZero() && t.Expires.Before(m.now):
 		m.report.leftOut("token", id, name, "It has expired.")

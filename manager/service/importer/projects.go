@@ -18,8 +18,8 @@ func (m *importRun) project(ctx context.Context, p *dump.Project) error {
 	title, notes := projectTitle(p.Title)
 	name := m.in(p.Parent, title)
 	if len(p.Owners) != 1 {
-		m.report.leftOut("project", id, name, "It has "+itoa(len(p.Owners))+" owners and needs exactly one, so that "+
-			"nothing in it is taken over either. Mend that in the original, and import a new export.")
+		m.report.leftOut("project", id, name, "It has "+itoa(len(p.Owners))+" owners instead of exactly one, so its "+
+			"contents are skipped too. Fix this in the original Kiosc, then export and import again.")
 		return nil
 	}
 	owner, note, err := m.owner(ctx, p.Owners[0].User)
@@ -43,7 +43,7 @@ func (m *importRun) project(ctx context.Context, p *dump.Project) error {
 	}
 	if len(p.Readme) > state.MaxReadme {
 		in.Project.Readme = ""
-		notes = append(notes, "Its readme is too long, and left out.")
+		notes = append(notes, "The readme was dropped, because it is too long.")
 	}
 	if p.Type == string(state.TypeCategory) {
 		in.Project.PublicAccess, in.Project.Archived = "", false
@@ -98,7 +98,7 @@ func projectTitle(old string) (title string, notes []string) {
 		title = "Untitled"
 	}
 	if title != old {
-		notes = append(notes, "Its title was \""+old+"\".")
+		notes = append(notes, "It was renamed from \""+old+"\".")
 	}
 	return title, notes
 }
@@ -115,21 +115,22 @@ func (m *importRun) access(settings map[string]string) (*state.ProjectAccess, []
 		switch {
 		case text == "":
 		case err1 != nil && err2 != nil:
-			notes = append(notes, "\""+text+"\" in its list of addresses is none, and left out.")
+			notes = append(notes, "\""+text+"\" was dropped from the IP allowlist, because it is not an IP address "+
+				"or range.")
 		case len(a.AllowList) < state.MaxAllowed:
 			a.AllowList = append(a.AllowList, text)
 		default:
-			notes = append(notes,
-				"\""+text+"\" is beyond the "+itoa(state.MaxAllowed)+" addresses that a project can have.")
+			notes = append(notes, "\""+text+"\" was dropped from the IP allowlist, which is limited to "+
+				itoa(state.MaxAllowed)+" entries.")
 		}
 	}
 	if m.opts.DropIPLimits && a.Restricted {
 		a.Restricted, a.AllowList = false, nil
-		notes = append(notes, "It can be used from anywhere now.")
+		notes = append(notes, "Its IP restriction was removed.")
 	} else if a.Restricted {
-		notes = append(notes, "It can only be used from "+strings.Join(a.AllowList,
-			", ")+". See that proxies in front "+
-			"of this Kiosc are trusted, or everybody seems to come from there.")
+		notes = append(notes, "Access is restricted to "+strings.Join(a.AllowList,
+			", ")+". If Kiosc is behind a reverse proxy, set KIOSC_TRUSTED_PROXIES so that it sees the clients' IP "+
+			"addresses.")
 	}
 	if a.Equal(nil) {
 		return nil, notes
@@ -145,7 +146,7 @@ func (m *importRun) role(ctx context.Context, r *dump.Role) error {
 		p.delegates++
 		if most := m.cfg.DelegateLimit(); most > 0 && p.delegates == most+1 {
 			m.report.note("project", in.Project, p.title, "It has more delegates than this site allows ("+itoa(most)+
-				", PROJECTROLES_DELEGATE_LIMIT). All are taken over.")
+				", PROJECTROLES_DELEGATE_LIMIT). All of them are imported.")
 		}
 	}
 	return m.add(ctx, newItem("role", id, name, 200, nil), func(c *state.Imported) {
@@ -165,11 +166,11 @@ func (m *importRun) site(ctx context.Context, s *dump.Site) error {
 		if in.Sealed, err = m.cfg.Sealer.Seal([]byte(s.Secret), state.UpstreamContext(id)); err != nil {
 			return err
 		}
-		text := "Projects come from there. Look whether it answers this Kiosc, too; one with a certificate of a " +
-			"private CA needs KIOSC_UPSTREAM_CA_FILE."
+		text := "This is the upstream site. Check that this Kiosc can sync with it. If it uses a private CA, set " +
+			"KIOSC_UPSTREAM_CA_FILE."
 		if strings.HasPrefix(s.URL, "http://") {
-			text = "Projects come from there without TLS, which needs KIOSC_UPSTREAM_ALLOW_PLAIN: others can read " +
-				"the secret and the members on the way."
+			text = "This upstream site does not use TLS, so the secret and the member lists are sent unencrypted. " +
+				"Syncing requires KIOSC_UPSTREAM_ALLOW_PLAIN."
 		}
 		notes = append(notes, text)
 	case "TARGET":
@@ -180,11 +181,12 @@ func (m *importRun) site(ctx context.Context, s *dump.Site) error {
 			case state.LevelReadRoles, state.LevelRevoked, state.LevelNone:
 				in.Given = append(in.Given, given)
 			default:
-				notes = append(notes, "It was given "+level+" of the project "+project+", and gets nothing now.")
+				notes = append(notes, "Its access level "+level+" for the project "+project+" is not supported, so "+
+					"it has no access to that project.")
 			}
 		}
 	default:
-		m.report.leftOut("site", id, s.Name, "Sites beside this one are not taken over.")
+		m.report.leftOut("site", id, s.Name, "Peer sites are not imported.")
 		return nil
 	}
 	return m.add(ctx, newItem("site", id, s.Name, 1000+100*len(in.Given), notes), func(c *state.Imported) {

@@ -15,9 +15,11 @@ func (m *importRun) registryLogin(d *dump.Definition) (user, password, note stri
 	switch {
 	case user == "" && password == "":
 	case m.level < spec.RegistryLogins:
-		note = "Its registry login is skipped, because not all managers have been upgraded. Enter it afterwards."
+		note = "Its registry credentials are skipped, because not all managers have been upgraded. Enter them after " +
+			"the upgrade."
 	case user == "" || len(user) > spec.MaxRegistryUser || len(password) > spec.MaxRegistryPassword:
-		note = "Its registry login is skipped, because the user is missing or a value is too long. Enter it again."
+		note = "Its registry credentials are skipped, because the user name is missing or a value is too long. Enter " +
+			"them again."
 	default:
 		return user, password, ""
 	}
@@ -43,7 +45,7 @@ func (m *importRun) containerLogin(c *state.FlatContainer, d *dump.Definition) (
 	case user == "":
 		return nil, nil
 	case password == "" || password == spec.Masked:
-		return []string{"Its registry login is skipped, because it has no password. Enter it again."}, nil
+		return []string{"Its registry credentials are skipped, because the password is missing. Enter them again."}, nil
 	}
 	c.RegistryUser, c.RegistryPassword = user, spec.Masked
 	if c.Secrets == nil {
@@ -51,7 +53,7 @@ func (m *importRun) containerLogin(c *state.FlatContainer, d *dump.Definition) (
 	}
 	key := c.RegistrySecret()
 	if c.Secrets[key], err = m.cfg.Sealer.Seal([]byte(password), state.SecretContext(c.ID, key)); err != nil {
-		return nil, fmt.Errorf("sealing a registry password: %w", err)
+		return nil, fmt.Errorf("encrypting the registry password: %w", err)
 	}
 	return nil, nil
 }

@@ -29,7 +29,8 @@ func TestImport_RegistryLogins(t *testing.T) {
 		require.Equal(t, "robot:s3cret", s.RegistryLogin(uuid("501")))
 		notes := about(report)
 		require.Empty(t, notes[uuid("501")])
-		require.Equal(t, []string{"Its registry login is skipped, because it has no password. Enter it again."},
+		require.Equal(t, []string{"Its registry credentials are skipped, because the password is missing. Enter them " +
+			"again."},
 			notes[uuid("502")])
 		require.Len(t, notes[uuid("402")], 1)
 		require.Contains(t, notes[uuid("402")][0], "templates do not store one")

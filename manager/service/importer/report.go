@@ -66,7 +66,7 @@ func (r *Report) unreadable(u *dump.Unreadable) {
 	if kind == "" {
 		kind = "line"
 	}
-	r.leftOut(kind, "", "line "+itoa(u.Line), "It can't be read: "+u.Why+".")
+	r.leftOut(kind, "", "line "+itoa(u.Line), "The record is invalid: "+u.Why+".")
 }
 
 // noteChangedText summarizes changes that may affect too many records to list.
@@ -85,7 +85,7 @@ func (r *Report) compare(total map[string]int) {
 	for _, kind := range []string{"user", "project", "container", "token"} {
 		c := r.count(kind)
 		if missing := total[kind] - c.New - c.Here - c.LeftOut; missing != 0 {
-			r.leftOut(kind, "", itoa(missing), "The database had more than the export has. Make the export again.")
+			r.leftOut(kind, "", itoa(missing), "The export has fewer records than the database had. Export again.")
 		}
 	}
 	slices.SortStableFunc(r.Notes, func(a, b client.ImportNote) int {

@@ -18,7 +18,7 @@ func (s *Service) Start(ctx context.Context, a auth.Actor, containers []string) 
 		return nil, err
 	}
 	if len(containers) > client.MaxImportStarts {
-		return nil, fault.New(fault.Invalid, msg.New("Start %d apps at most at a time.", client.MaxImportStarts))
+		return nil, fault.New(fault.Invalid, msg.New("Start at most %d apps at a time.", client.MaxImportStarts))
 	}
 	started := make([]client.ImportStart, 0, len(containers))
 	for _, id := range containers {
@@ -42,9 +42,9 @@ func (s *Service) start(ctx context.Context, id string) error {
 		case err != nil:
 			return err
 		case !ok || !tx.IsImported("container", id):
-			return fault.New(fault.NotFound, "There is no such container that has moved in.")
+			return fault.New(fault.NotFound, "No imported container has this UUID.")
 		case c.Generation > 0:
-			return fault.New(fault.Conflict, "Somebody has started or stopped it here already.")
+			return fault.New(fault.Conflict, "It has already been started or stopped on this site.")
 		}
 		role, ok, err := tx.OwnerOf(c.Project)
 		if err != nil || !ok {
@@ -57,7 +57,7 @@ func (s *Service) start(ctx context.Context, id string) error {
 		return err
 	}
 	if !owner.Active {
-		return fault.New(fault.Conflict, msg.New("The owner of its project, %s, isn't active.", owner.Name))
+		return fault.New(fault.Conflict, msg.New("The project owner, %s, is deactivated.", owner.Name))
 	}
 	return s.cfg.Start(ctx, auth.Actor{User: owner}.Anywhere(), id)
 }

@@ -59,7 +59,7 @@ type trial struct {
 func newTrial(dir string, of *state.Store) (*trial, error) {
 	dir, err := os.MkdirTemp(dir, "import-trial-")
 	if err != nil {
-		return nil, fmt.Errorf("making room for a dry run: %w", err)
+		return nil, fmt.Errorf("creating a directory for the dry run: %w", err)
 	}
 	t := &trial{dir: dir}
 	path := filepath.Join(dir, "state.db")

@@ -76,17 +76,17 @@ func (s *Service) Announcement(a auth.Actor, id string) (client.Announcement, er
 // Announce adds an announcement, or changes that of an id, for administrators.
 func (s *Service) Announce(ctx context.Context, a auth.Actor, id string,
 	in client.AnnouncementInput) (client.Announcement, error) {
-	err, event := a.CheckAdmin(), announcementEvent(a, "announcement_create", "announce something to everybody",
+	err, event := a.CheckAdmin(), announcementEvent(a, "announcement_create", "create an announcement",
 		in.Message)
 	if id != "" {
 		_, err = s.Announcement(a, id)
-		event = announcementEvent(a, "announcement_update", "change an announcement", in.Message)
+		event = announcementEvent(a, "announcement_update", "update an announcement", in.Message)
 	}
 	if err != nil {
 		return client.Announcement{}, err
 	}
 	if in.Days < 0 || in.Days > MaxAnnouncementDays {
-		return client.Announcement{}, fault.Field("days", "Give 1 to 365 days, or 0 for no end.")
+		return client.Announcement{}, fault.Field("days", "Enter 1 to 365 days, or 0 for no expiration.")
 	}
 	now := timeline.Now()
 	c := &state.AnnouncementSet{Mail: in.Mail, Announcement: state.Announcement{

@@ -96,7 +96,7 @@ func (m *mails) deliver(ctx context.Context, l *letter) (taken bool, err error) 
 		r := m.retries[user]
 		r.fail(m.cfg.Pace.Retry)
 		m.retries[user], l.again = r, r.at
-		m.cfg.Logger.Warn("a mail with notices was not sent, which is tried again", "user", l.user.Name, "error", err)
+		m.cfg.Logger.Warn("sending a notification email failed; will retry", "user", l.user.Name, "error", err)
 		return false, nil
 	}
 	m.note(byMail, nil)
@@ -207,9 +207,10 @@ func (l *letter) compose(address string) mail.Message {
 	}
 	if more := count - min(len(l.notices), maxInMail); more > 0 {
 		text.WriteString(in.Text(msg.New(
-			"There are %d more, on the page Notices and in the timelines of your projects.", more)) + "\n\n")
+			"%d more notifications are not shown. See the Notifications page and your projects' "+
+				"timelines.", more)) + "\n\n")
 	}
-	text.WriteString(in.Text("You choose which of these mails you get on the page Notices"))
+	text.WriteString(in.Text("Manage your email preferences on the Notifications page"))
 	if address != "" {
 		text.WriteString(": " + address + Page)
 	}

@@ -158,7 +158,7 @@ func (s *Service) Test(ctx context.Context, a auth.Actor) error {
 	if err := a.CheckAdmin(); err != nil {
 		return err
 	}
-	e := timeline.NewEvent(a, timeline.AppAdmin, "", "notice_test", "send a test notice")
+	e := timeline.NewEvent(a, timeline.AppAdmin, "", "notice_test", "send a test notification")
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.TestNoticeGiven{User: a.User.ID, At: timeline.Now()}, e)
 	return err
 }

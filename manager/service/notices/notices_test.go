@@ -117,10 +117,10 @@ func TestManyNotices_AreOneMail(t *testing.T) {
 	}
 	require.Equal(t, "owner@example.org", got.To, "neither who has left nor who may not read logs gets anything")
 	require.Equal(t, "App 0 was stopped, and 59 more", got.Subject)
-	require.Contains(t, got.Text, "App 49 in Mice no longer runs. Nobody has used it. Start it when it is needed "+
-		"again.\n"+address+"/containers/detail/")
+	require.Contains(t, got.Text, "App 49 in Mice is no longer running. Nobody has used it. You can start it again "+
+		"at any time.\n"+address+"/containers/detail/")
 	require.NotContains(t, got.Text, "App 50 ")
-	require.Contains(t, got.Text, "There are 10 more")
+	require.Contains(t, got.Text, "10 more notifications")
 
 	stop()
 	f.lead()
@@ -205,7 +205,7 @@ func TestAdministratorsAreToldWhatCannotBeSent(t *testing.T) {
 	f.lead()
 	got := f.mail()
 	require.Equal(t, "root@example.org", got.To)
-	require.Contains(t, got.Subject, "Notices can't be sent to the webhook: ")
+	require.Contains(t, got.Subject, "Notifications cannot be sent to the webhook: ")
 	require.NotContains(t, got.Text, "hidden", "the address may have a secret in it")
 }
 

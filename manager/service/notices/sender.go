@@ -110,7 +110,7 @@ func (s *Sender) repeat(ctx context.Context, work func(context.Context) (again t
 			if ctx.Err() != nil {
 				return
 			}
-			s.cfg.Logger.Warn("notices can't be worked on", "error", err)
+			s.cfg.Logger.Warn("processing notifications failed", "error", err)
 			again = longestRetry / 10
 		}
 		timer := time.NewTimer(again)
@@ -140,7 +140,7 @@ func (r *retry) fail(first time.Duration) {
 
 // The ways to send notices, as administrators are told of them.
 const (
-	byMail    = "by mail"
+	byMail    = "by email"
 	byWebhook = "to the webhook"
 )
 
@@ -149,7 +149,7 @@ func (s *Sender) note(way msg.Text, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.trouble[way.String()] = ""; err != nil {
-		s.trouble[way.String()] = msg.New("Notices can't be sent %s: %s.", way, err)
+		s.trouble[way.String()] = msg.New("Notifications cannot be sent %s: %s.", way, err)
 	}
 }
 

@@ -52,32 +52,32 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 			return msg.New("An instance of %s has failed", n.About), join(
 				msg.New("%s in %s: the instance %s has failed.", n.About, project,
 					state.InstanceName(n.Instance, n.Visitor)),
-				msg.Stored(n.Reason, n.ReasonMsg), "Opening the app starts it again. See the log for details.")
+				msg.Stored(n.Reason, n.ReasonMsg), "Open the app to start it again. See the log for details.")
 		}
-		failed := msg.New("%s in %s has failed and is not started again.", n.About, project)
+		failed := msg.New("%s in %s has failed and will not be restarted automatically.", n.About, project)
 		switch n.Retries {
 		case 0:
 		case 1:
-			failed = msg.New("%s in %s has failed. Kiosc started it again once, without success.", n.About, project)
+			failed = msg.New("%s in %s has failed. Kiosc retried once without success.", n.About, project)
 		default:
-			failed = msg.New("%s in %s has failed. Kiosc started it again %d times, without success.", n.About, project,
+			failed = msg.New("%s in %s has failed. Kiosc retried %d times without success.", n.About, project,
 				n.Retries)
 		}
 		return msg.New("%s is down", n.About),
-			join(failed, msg.Stored(n.Reason, n.ReasonMsg), "Start it once the cause is fixed. Its log may say more.")
+			join(failed, msg.Stored(n.Reason, n.ReasonMsg), "Check the log, fix the cause, and start the app again.")
 	case state.NoticeAppStopped:
 		return msg.New("%s was stopped", n.About),
-			join(msg.New("%s in %s no longer runs.", n.About, project), msg.Stored(n.Reason, n.ReasonMsg),
-				"Start it when it is needed again.")
+			join(msg.New("%s in %s is no longer running.", n.About, project), msg.Stored(n.Reason, n.ReasonMsg),
+				"You can start it again at any time.")
 	case state.NoticeHostDrained:
 		var more msg.Text
 		if n.MoreApps > 0 {
-			more = msg.New("So do %d more.", n.MoreApps)
+			more = msg.New("Other affected apps: %d.", n.MoreApps)
 		}
-		return msg.New("Apps of %s move to another Docker host", project), join(msg.New("The Docker host %s is being "+
-			"drained. These apps move to another host with their volumes, if one can take them: %s.", n.About,
+		return msg.New("Apps in %s are moving to another Docker host", project), join(msg.New("The Docker host %s is "+
+			"being drained. These apps will move to another host with their volumes, if one has capacity: %s.", n.About,
 			strings.Join(n.Apps, ", ")), more,
-			msg.New("Each is away for a moment, once nobody uses it, or on %s UTC at the latest.",
+			msg.New("Each app restarts when it is idle, or on %s UTC at the latest, and is briefly unavailable.",
 				msg.Time(n.Until.UTC(), "2006-01-02 15:04")))
 	case state.NoticeVolumeLost:
 		return msg.New("A volume of %s was lost", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
@@ -97,7 +97,7 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 			"If the former host returns, you can download its copy from the volume's page.")
 	case state.NoticeSnapshotsFailing:
 		return msg.New("Snapshots of a volume of %s are failing", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
-			"Recent changes would be lost with the Docker host. Contact an administrator if this continues.")
+			"If the Docker host fails, recent changes will be lost. Contact an administrator if the problem persists.")
 	case state.NoticeDiskWarning:
 		return msg.New("%s is running out of disk space", n.About), msg.Stored(n.Reason, n.ReasonMsg)
 	case state.NoticeDiskStop:
@@ -109,7 +109,7 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 	case state.NoticeConcernOver:
 		return "", msg.New("Resolved: %s", msg.Stored(n.Reason, n.ReasonMsg))
 	}
-	return "Test notice", "An administrator sent this notice to test that notices arrive. There is nothing to do."
+	return "Test notification", "An administrator sent this notification to test delivery. No action is required."
 }
 
 // In puts the notice into a language, without what an administrator has written.

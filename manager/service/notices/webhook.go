@@ -40,8 +40,8 @@ func ParseWebhookSecret(text string) ([]byte, error) {
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), secretPrefix)
 	secret, err := base64.StdEncoding.DecodeString(encoded)
 	if !ok || err != nil || len(secret) < minSecret || len(secret) > maxSecret {
-		return nil, errors.New(`give whsec_ and 24 to 64 random bytes in Base64, as this prints: ` +
-			`echo "whsec_$(openssl rand -base64 32)"`)
+		return nil, errors.New("the secret must be whsec_ followed by 24 to 64 random bytes in Base64; generate one " +
+			"with: echo \"whsec_$(openssl rand -base64 32)\"")
 	}
 	return secret, nil
 }
@@ -51,7 +51,7 @@ func ParseWebhookSecret(text string) ([]byte, error) {
 func ParseWebhookURL(text string) (string, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil {
-		return "", errors.New("give an address such as https://chat.example.org/hooks/abc")
+		return "", errors.New("specify a URL such as https://chat.example.org/hooks/abc")
 	}
 	return u.String(), nil
 }
@@ -114,7 +114,8 @@ func (h *hook) post(ctx context.Context) (again time.Duration, err error) {
 		h.note(byWebhook, err)
 		if err != nil {
 			h.retry.fail(h.cfg.Pace.Retry)
-			h.cfg.Logger.Warn("a notice was not posted, which is tried again", "notice", unsent[i].ID, "error", err)
+			h.cfg.Logger.Warn("posting a notification to the webhook failed; will retry",
+				"notice", unsent[i].ID, "error", err)
 			return time.Until(h.retry.at), nil
 		}
 		h.retry = retry{}
@@ -177,7 +178,7 @@ func (h *hook) send(ctx context.Context, to *WebhookConfig, n *posted) error {
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, to.URL, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("the address can't be read")
+		return errors.New("invalid webhook URL")
 	}
 	now := time.Now()
 	for name, value := range map[string]string{
@@ -202,8 +203,8 @@ func (h *hook) send(ctx context.Context, to *WebhookConfig, n *posted) error {
 	case answer.StatusCode/100 == 2:
 		return nil
 	case slices.Contains(refusals, answer.StatusCode):
-		h.cfg.Logger.Warn("the receiver of the webhook refuses a notice", "notice", n.ID, "status", answer.StatusCode)
+		h.cfg.Logger.Warn("webhook rejected a notification", "notice", n.ID, "status", answer.StatusCode)
 		return nil
 	}
-	return fmt.Errorf("the receiver answers %s", answer.Status)
+	return fmt.Errorf("the webhook responded with %s", answer.Status)
 }

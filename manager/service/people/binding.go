@@ -226,10 +226,10 @@ func (s *Service) directoryError(d *DirectoryWithRules, err error) error {
 	if err == nil {
 		return nil
 	}
-	s.cfg.Logger.Warn("a directory lookup failed", "directory", directoryName(d).String(), "error", err)
+	s.cfg.Logger.Warn("LDAP lookup failed", "directory", directoryName(d).String(), "error", err)
 	code := fault.Unavailable
 	if errors.Is(err, ldap.ErrUnclear) {
 		code = fault.Conflict
 	}
-	return fault.New(code, msg.New("The lookup in the directory%s failed. The manager's log has the cause.", of(d)))
+	return fault.New(code, msg.New("The lookup in the directory%s failed. See the manager's log for details.", of(d)))
 }

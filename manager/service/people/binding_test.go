@@ -71,7 +71,7 @@ func TestBinding_RenamedUsersKeepEverything(t *testing.T) {
 			s := newInstitute(t)
 			notice := func(login string) {
 				if by == "sync" {
-					require.Contains(t, s.mustSync(), "0 gone")
+					require.Contains(t, s.mustSync(), "0 missing")
 				} else {
 					s.idOf(login)
 				}
@@ -271,7 +271,7 @@ func TestDecision_RebuiltDirectory(t *testing.T) {
 	for i, m := range all[:5] {
 		s.requireOwns(m, fmt.Sprintf("u%d@ACME", i))
 	}
-	require.Contains(t, s.mustSync(), "1 gone")
+	require.Contains(t, s.mustSync(), "1 missing")
 	require.False(t, s.view(all[5]).DecisionNeeded)
 }
 
@@ -290,7 +290,7 @@ func TestBinding_DirectoryWithoutIDs(t *testing.T) {
 	s.slapd.Set(m.dn, "employeeNumber", "17")
 	s.mustSync()
 	s.slapd.Set(m.dn, "employeeNumber")
-	require.Contains(t, s.mustSync(), "1 awaiting a decision, 0 gone")
+	require.Contains(t, s.mustSync(), "1 awaiting a decision, 0 missing")
 	s.requireUndecided(m)
 	s.slapd.Set(m.dn, "employeeNumber", "17")
 	s.mustSync()

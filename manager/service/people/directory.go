@@ -49,9 +49,9 @@ func (s *Service) Domains() (domains []Domain) {
 func (s *Service) PasswordElsewhere(u state.User) msg.Text {
 	switch u.Auth() {
 	case state.AuthLDAP:
-		return msg.New("You log in with your password of the directory%s, and change it there.", of(s.directoryOf(u)))
+		return msg.New("Your password is managed in the directory%s. Change it there.", of(s.directoryOf(u)))
 	case state.AuthOIDC:
-		return "You log in at another site, which keeps your password."
+		return "Your password is managed by an external identity provider."
 	}
 	return ""
 }
@@ -135,7 +135,7 @@ func (s *Service) askDirectory(ctx context.Context, d *DirectoryWithRules, accou
 	case errors.Is(err, ldap.ErrRefused):
 		return false, user, nil
 	case err != nil:
-		s.cfg.Logger.Warn("a directory does not answer a login", "user", account, "error", err)
+		s.cfg.Logger.Warn("LDAP directory did not respond to a login", "user", account, "error", err)
 		return false, user, errDirectory(d)
 	}
 	user, err = s.admitLogin(ctx, d, p)
@@ -155,6 +155,6 @@ func identity(p ldap.Person) Identity {
 
 // errDirectory is the answer where nobody could be asked.
 func errDirectory(d *DirectoryWithRules) error {
-	return fault.New(fault.Unavailable, msg.New("The directory%s does not answer; your password was not checked. Try "+
-		"again in a few minutes. Local accounts of this Kiosc still work.", of(d)))
+	return fault.New(fault.Unavailable, msg.New("The directory%s is not responding, so your password could not be "+
+		"checked. Try again in a few minutes. Local accounts can still log in.", of(d)))
 }

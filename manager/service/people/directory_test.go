@@ -219,7 +219,7 @@ func TestADirectorysUserLogsIn(t *testing.T) {
 	s.acme.add("ana@ACME", "secret", "mice", "others", "all")
 	secret, err := s.login("Ana@acme", "secret")
 	require.NoError(t, err)
-	require.Contains(t, s.log.String(), `msg="a user has logged in" user=ana@ACME from=10.0.0.1`)
+	require.Contains(t, s.log.String(), `msg="user logged in" user=ana@ACME from=10.0.0.1`)
 	a, err := s.BySession(secret)
 	require.NoError(t, err)
 	require.Equal(t, "ana@ACME", a.User.Name)
@@ -261,11 +261,11 @@ func TestRefusedLoginsAreAlike(t *testing.T) {
 		began := time.Now()
 		_, err := s.login(name, password)
 		require.Equal(t, fault.Unauthenticated, fault.CodeOf(err), name)
-		require.EqualError(t, err, "The user name or the password is wrong.")
+		require.EqualError(t, err, "The user name or password is incorrect.")
 		require.GreaterOrEqual(t, time.Since(began), 699*time.Millisecond, "%s: none is quicker", name)
 	}
-	require.Contains(t, s.log.String(), `msg="a login was refused" user=ana@ACME from=10.0.0.1`)
-	require.Contains(t, s.log.String(), `msg="a login was refused" user=(unknown) from=10.0.0.1`)
+	require.Contains(t, s.log.String(), `msg="login rejected" user=ana@ACME from=10.0.0.1`)
+	require.Contains(t, s.log.String(), `msg="login rejected" user=(unknown) from=10.0.0.1`)
 	require.NotContains(t, s.log.String(), "nobody", "it may be a password")
 }
 
@@ -294,10 +294,10 @@ func TestADirectoryThatIsDown(t *testing.T) {
 	for range 10 {
 		_, err := s.login("ana@ACME", "secret")
 		require.Equal(t, fault.Unavailable, fault.CodeOf(err))
-		require.Contains(t, err.Error(), "The directory of Acme Institute does not answer;")
+		require.Contains(t, err.Error(), "The directory of Acme Institute is not responding,")
 	}
 	_, err := s.login("nobody", "secret")
-	require.Contains(t, err.Error(), "The directory does not answer;")
+	require.Contains(t, err.Error(), "The directory is not responding,")
 	_, err = s.login("root", rootPassword)
 	require.NoError(t, err, "local accounts still work")
 	s.acme.set(func() { s.acme.down = false })
@@ -320,7 +320,7 @@ func TestLocalAccountsAreTheirOwn(t *testing.T) {
 	ana, err := s.BySession(secret)
 	require.NoError(t, err)
 	err = s.ChangePassword(context.Background(), ana, secret, "10.0.0.1", "secret", "another password")
-	require.EqualError(t, err, "You log in with your password of the directory of Acme Institute, and change it there.")
+	require.EqualError(t, err, "Your password is managed in the directory of Acme Institute. Change it there.")
 	_, err = s.ChangeUser(context.Background(), auth.Operator(),
 		client.AccountInput{Name: "ana@ACME", GeneratePassword: true})
 	require.Equal(t, fault.Conflict, fault.CodeOf(err), "a second password would outlive the first")
@@ -344,7 +344,7 @@ func TestSync(t *testing.T) {
 	}
 	before := s.node.Store().AppliedIndex()
 	summary, problems := s.sync()
-	require.Equal(t, "plain names: 0 people, 0 changed, 0 gone; Acme Institute: 3 people, 0 changed, 0 gone",
+	require.Equal(t, "(default): 0 users, 0 changed, 0 missing; Acme Institute: 3 users, 0 changed, 0 missing",
 		summary.String())
 	require.Empty(t, problems)
 	require.Equal(t, before, s.node.Store().AppliedIndex(), "nothing is written where nothing has changed")
@@ -362,13 +362,13 @@ func TestSync(t *testing.T) {
 		s.acme.down = true
 	})
 	_, problems = s.sync()
-	require.Equal(t, "The directory Acme Institute does not answer; nobody was deactivated.", problems)
+	require.Equal(t, "The directory Acme Institute is not responding. No users were deactivated.", problems)
 	_, err = s.BySession(secret)
 	require.NoError(t, err, "a directory that is down says nothing")
 
 	s.acme.set(func() { s.acme.down = false })
 	summary, problems = s.sync()
-	require.Contains(t, summary.String(), "Acme Institute: 3 people, 1 changed, 1 not clear, 1 gone")
+	require.Contains(t, summary.String(), "Acme Institute: 3 users, 1 changed, 1 ambiguous, 1 missing")
 	require.Empty(t, problems)
 	_, err = s.BySession(secret)
 	require.Error(t, err)
@@ -379,12 +379,12 @@ func TestSync(t *testing.T) {
 
 	s.acme.add("ana@ACME", "secret", "mice")
 	summary, _ = s.sync()
-	require.Contains(t, summary.String(), "3 people, 1 changed, 1 not clear, 0 gone")
+	require.Contains(t, summary.String(), "3 users, 1 changed, 1 ambiguous, 0 missing")
 	_, err = s.ByToken(token)
 	require.NoError(t, err, "who is back has the tokens again")
 	s.acme.set(func() { s.acme.people["ana@ACME"].Disabled = true })
 	summary, _ = s.sync()
-	require.Contains(t, summary.String(), "1 gone")
+	require.Contains(t, summary.String(), "1 missing")
 	s.acme.set(func() { s.acme.people["ana@ACME"].Disabled = false })
 	_, err = s.login("ana@ACME", "secret")
 	require.NoError(t, err)
@@ -401,13 +401,13 @@ func TestADirectoryThatHasLostEverybody(t *testing.T) {
 	}
 	s.acme.set(func() { clear(s.acme.people) })
 	_, problems := s.sync()
-	require.Contains(t, problems, "does not have 6 of its 6 people any more")
+	require.Contains(t, problems, "is missing 6 of its 6 users")
 	for _, name := range names[:3] {
 		s.acme.add(name, "secret")
 	}
 	summary, problems := s.sync()
 	require.Empty(t, problems)
-	require.Contains(t, summary.String(), "6 people, 0 changed, 3 gone")
+	require.Contains(t, summary.String(), "6 users, 0 changed, 3 missing")
 }
 
 func TestTheLastSuperuserStaysAndTheSyncSaysSo(t *testing.T) {
@@ -420,7 +420,7 @@ func TestTheLastSuperuserStaysAndTheSyncSaysSo(t *testing.T) {
 	require.NoError(t, err)
 	s.acme.set(func() { delete(s.acme.people, "ana@ACME") })
 	summary, problems := s.sync()
-	require.Contains(t, summary.String(), "1 people, 0 changed, 0 gone")
-	require.Equal(t, "ana@ACME stays as before: This is the last active superuser. Make another user a superuser "+
+	require.Contains(t, summary.String(), "1 users, 0 changed, 0 missing")
+	require.Equal(t, "ana@ACME was not updated: This is the last active superuser. Make another user a superuser "+
 		"first.", problems)
 }

@@ -92,7 +92,7 @@ func directoryName(d *DirectoryWithRules) msg.Text {
 	if d.Printable() != "" {
 		return msg.Verbatim(d.Printable())
 	}
-	return "plain names"
+	return "(default)"
 }
 
 // syncDirectory returns what was done, and sentences on what couldn't be.
@@ -100,10 +100,11 @@ func (s *Service) syncDirectory(ctx context.Context, d *DirectoryWithRules,
 	people []state.User) (summary msg.Text, problems []msg.Text) {
 	run := &directoryRun{service: s, directory: d}
 	if err := run.askAll(ctx, people); err != nil {
-		s.cfg.Logger.Warn("the sync with a directory has ended early", "directory", directoryName(d).String(), "error",
+		s.cfg.Logger.Warn("LDAP sync aborted", "directory", directoryName(d).String(), "error",
 			err)
-		return msg.New("%s: %d changed, then no answer", directoryName(d), run.changed),
-			append(run.problems, msg.New("The directory %s does not answer; nobody was deactivated.", directoryName(d)))
+		return msg.New("%s: %d changed, then no response", directoryName(d), run.changed),
+			append(run.problems, msg.New("The directory %s is not responding. No users were "+
+				"deactivated.", directoryName(d)))
 	}
 	active := 0
 	for _, u := range people {
@@ -111,9 +112,9 @@ func (s *Service) syncDirectory(ctx context.Context, d *DirectoryWithRules,
 			active++
 		}
 	}
-	summary = msg.New("%s: %d people, %d changed", directoryName(d), len(people), run.changed)
+	summary = msg.New("%s: %d users, %d changed", directoryName(d), len(people), run.changed)
 	if run.unclear > 0 {
-		summary = msg.New("%s, %d not clear", summary, run.unclear)
+		summary = msg.New("%s, %d ambiguous", summary, run.unclear)
 	}
 	if run.withoutID > 0 {
 		summary = msg.New("%s, %d without an ID", summary, run.withoutID)
@@ -130,23 +131,23 @@ func (s *Service) syncDirectory(ctx context.Context, d *DirectoryWithRules,
 	gone := 0
 	for _, u := range leaving {
 		e := timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", "user_update",
-			msg.New("deactivate {user}, whom the directory %s does not have any more", directoryName(d)),
+			msg.New("deactivate {user}, who is no longer in the directory %s", directoryName(d)),
 			timeline.UserObject(u))
 		if _, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.UserGone{ID: u.ID}, e); err != nil {
 			run.problem(u, err)
 			continue
 		}
 		gone++
-		s.cfg.Logger.Info("a user is deactivated whom the directory does not have any more", "user", u.Name)
+		s.cfg.Logger.Info("deactivated a user who is no longer in the LDAP directory", "user", u.Name)
 	}
-	return msg.New("%s, %d gone", summary, gone), run.problems
+	return msg.New("%s, %d missing", summary, gone), run.problems
 }
 
 // holdBack reports that too many users are missing to deactivate them.
 func (run *directoryRun) holdBack(ctx context.Context, active int) {
-	run.problems = append(run.problems, msg.New("The directory %s does not have %d of its %d people any more. As a "+
-		"precaution, they were not deactivated. Check the search base and the bind account's permissions, or "+
-		"deactivate them yourself.", directoryName(run.directory), len(run.missing), active))
+	run.problems = append(run.problems, msg.New("The directory %s is missing %d of its %d users. As a precaution, "+
+		"they were not deactivated. Check the search base and the bind account's permissions, or deactivate them "+
+		"manually.", directoryName(run.directory), len(run.missing), active))
 	if len(run.replaced) > 0 {
 		run.problems = append(run.problems, "If the directory was rebuilt, run \"kiosc user bind --all\".")
 	}
@@ -160,12 +161,12 @@ func (run *directoryRun) holdBack(ctx context.Context, active int) {
 
 // problem notes that something couldn't be done for a user, and why.
 func (run *directoryRun) problem(u state.User, err error) {
-	why := "the manager's log says why."
+	why := "see the manager's log for details."
 	if fault.CodeOf(err) != fault.Internal {
 		why = err.Error()
 	}
-	run.service.cfg.Logger.Warn("a user could not be brought to what the directory says", "user", u.Name, "error", err)
-	run.problems = append(run.problems, msg.New("%s stays as before: %s", u.Name, why))
+	run.service.cfg.Logger.Warn("updating a user from the LDAP directory failed", "user", u.Name, "error", err)
+	run.problems = append(run.problems, msg.New("%s was not updated: %s", u.Name, why))
 }
 
 // askAll looks up everybody. It ends early with an error where the directory doesn't answer.
@@ -213,7 +214,7 @@ func (run *directoryRun) ask(ctx context.Context, u state.User) error {
 	case errors.Is(err, state.ErrDecisionNeeded):
 		run.undecided++
 	case errors.Is(err, ldap.ErrUnclear):
-		run.service.cfg.Logger.Warn("what a directory says of a user is of no use", "user", u.Name, "error", err)
+		run.service.cfg.Logger.Warn("LDAP directory returned unusable data for a user", "user", u.Name, "error", err)
 		run.unclear++
 	case errors.As(err, &refused) && refused.Code != fault.Unavailable:
 		run.problem(u, err)

@@ -58,14 +58,14 @@ func (s *Service) Named(a auth.Actor, text string) (FoundUser, error) {
 		case len(named) == 1:
 			return named[0], nil
 		case len(named) > 1:
-			return FoundUser{}, fault.Field("user", "This stands for several users. Enter the user name as it is written.")
+			return FoundUser{}, fault.Field("user", "More than one user matches. Enter the exact user name.")
 		}
 	}
 	if invalid == notation.ErrSeveralEmails {
 		return FoundUser{}, fault.Field("user", msg.OfError(invalid))
 	}
-	return FoundUser{}, fault.Field("user", "Nobody has this user name or mail address. Enter it in full, or invite "+
-		"the person if they have no account yet.")
+	return FoundUser{}, fault.Field("user", "No user has this user name or email address. Check that it is complete, "+
+		"or invite the person if they do not have an account.")
 }
 
 // Found is what everybody who is logged in may know of a user.

@@ -35,15 +35,15 @@ func ParseGroupRules(text string, normal func(string) (string, error)) (rules []
 	read := json.NewDecoder(strings.NewReader(text))
 	read.DisallowUnknownFields()
 	if err := read.Decode(&rules); err != nil {
-		return nil, fmt.Errorf("it is not of the form %s: %w", rolesForm, err)
+		return nil, fmt.Errorf("it must have the format %s: %w", rolesForm, err)
 	}
 	if _, err := read.Token(); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("it has something behind its end; it is of the form %s", rolesForm)
+		return nil, fmt.Errorf("it has trailing data; the format is %s", rolesForm)
 	}
 	for i := range rules {
 		r := &rules[i]
 		if r.Group == "" || r.Project == "" {
-			return nil, fmt.Errorf("it has an entry without a group or without a project; it is of the form %s",
+			return nil, fmt.Errorf("it has an entry without a group or project; the format is %s",
 				rolesForm)
 		}
 		if r.Group, err = normal(r.Group); err != nil {
@@ -53,7 +53,7 @@ func ParseGroupRules(text string, normal func(string) (string, error)) (rules []
 			r.Role = "project " + r.Role
 		}
 		if r.Role == state.Owner || !slices.Contains(state.Roles, r.Role) {
-			return nil, fmt.Errorf("it has the role %q; a group can give delegate, contributor, guest, viewer or "+
+			return nil, fmt.Errorf("it has the invalid role %q; use delegate, contributor, guest, viewer or "+
 				"finder", r.Role)
 		}
 	}

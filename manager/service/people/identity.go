@@ -58,8 +58,8 @@ func (s *Service) takeOver(ctx context.Context, id Identity,
 		id.Name = strings.TrimSpace(id.Name)
 	}
 	if !state.ValidName(id.Name, id.AuthType, state.KnownLevel) {
-		return user, false, fault.New(fault.Invalid, msg.New(`A user of the name "%s" can't be in Kiosc: a name has `+
-			`up to 150 letters, digits and the characters . _ @ + - ' and blank. Ask an admin.`,
+		return user, false, fault.New(fault.Invalid, msg.New("The user name \"%s\" is not valid. User names can have "+
+			"up to 150 letters, digits, spaces and the characters . _ @ + - '. Contact an administrator.",
 			oneLine(id.Name, maxOutsideName)))
 	}
 	outside := state.Outside{AuthType: id.AuthType, Name: id.Name, Subject: id.Subject, DirectoryID: id.DirectoryID,
@@ -75,8 +75,8 @@ func (s *Service) takeOver(ctx context.Context, id Identity,
 			return err
 		}
 		for _, project := range given.unknown {
-			s.cfg.Logger.Warn("a group gives no role in a project that is not there, comes from upstream, or is no "+
-				"category for a finder", "project", project, "user", id.Name)
+			s.cfg.Logger.Warn("skipped a group role: the project does not exist, comes from the upstream site, or is "+
+				"not a category (required for finder)", "project", project, "user", id.Name)
 		}
 		outside.Groups, outside.Roles, outside.Superuser = given.groups, given.roles, given.superuser
 		user, same, err = tx.IdentityKnown(outside)
@@ -94,10 +94,10 @@ func (s *Service) takeOver(ctx context.Context, id Identity,
 	if claimed != id.Name && user.ID != "" && user.Subject != id.Subject {
 		return state.User{}, false, errNameTaken // trimming must not lead to another person's account
 	}
-	name, what := "user_update", msg.New("take over what %s says of {user}", string(id.AuthType))
+	name, what := "user_update", msg.New("sync the %s profile of {user}", string(id.AuthType))
 	if user.ID == "" {
 		user = state.User{ID: uuid.NewString(), Name: id.Name}
-		name, what = "user_create", msg.New("make {user} a user, who logs in by %s", string(id.AuthType))
+		name, what = "user_create", msg.New("create {user} from a login with %s", string(id.AuthType))
 	}
 	e := timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", name, what, timeline.UserObject(user))
 	if id.DirectoryID != "" {
@@ -138,7 +138,7 @@ func (s *Service) openSession(ctx context.Context, user state.User, method strin
 	}
 	secret, hash := auth.NewSecret("")
 	at := timeline.Now()
-	e := timeline.NewEvent(auth.Actor{User: user}, timeline.AppUsers, "", "login", "{user} logs in",
+	e := timeline.NewEvent(auth.Actor{User: user}, timeline.AppUsers, "", "login", "{user} logged in",
 		timeline.UserObject(user))
 	e.Extra = map[string]string{"auth_type": method}
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.SessionOpened{Session: state.Session{

@@ -36,7 +36,7 @@ type credential struct {
 // newUses remembers when sessions and API tokens were used through this manager.
 func newUses(cfg Config) *recorder.Recorder[credential] {
 	return recorder.New(recorder.Config[credential]{
-		Of:    "uses of logins and API tokens",
+		Of:    "last use of sessions and API tokens",
 		Max:   maxUses,
 		Every: reportUses,
 		Report: func(ctx context.Context, batch []recorder.Span[credential]) error {

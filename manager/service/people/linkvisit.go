@@ -34,7 +34,7 @@ func (s *Service) CheckLinkPassword(ctx context.Context, l *state.Link, address,
 	}
 	right, err := s.rightPassword(ctx, l.PasswordHash, "link "+l.ID, address, password)
 	if err == nil && !right {
-		err = fault.New(fault.Unauthenticated, "The password is wrong.")
+		err = fault.New(fault.Unauthenticated, "The password is incorrect.")
 	}
 	return err
 }

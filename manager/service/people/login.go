@@ -14,8 +14,8 @@ import (
 // loginTimeout bounds how long a login waits for its turn to be checked.
 const loginTimeout = 10 * time.Second
 
-var errAlone = fault.New(fault.Unavailable, "Most of Kiosc's managers can't be reached. Nobody can log in until they "+
-	"are back; those who are logged in can go on.")
+var errAlone = fault.New(fault.Unavailable, "Login is unavailable because a majority of Kiosc's managers is "+
+	"unreachable. Existing sessions still work. Try again later.")
 
 // admits is nil where somebody may be let in. A manager that has not caught up may know neither a new user nor that an
 // old one has lost the access.
@@ -26,7 +26,7 @@ func (s *Service) admits() error {
 	return cmp.Or(s.cfg.Node.Serviceable(), error(errAlone))
 }
 
-var errWrongLogin = fault.New(fault.Unauthenticated, "The user name or the password is wrong.")
+var errWrongLogin = fault.New(fault.Unauthenticated, "The user name or password is incorrect.")
 
 // LogIn checks a password, here or with the directory whose user it is, and opens a session. The answer for an unknown
 // user is that for a wrong password, and takes as long. Who guesses has to wait, by the account and by the address that
@@ -99,7 +99,7 @@ func (s *Service) rehash(ctx context.Context, user state.User, password string) 
 			&state.PasswordRehashed{User: user.ID, Was: user.PasswordHash, Now: hash})
 	}
 	if err != nil {
-		s.cfg.Logger.Warn("a password's hash was not replaced; the next login tries again", "user", user.Name,
+		s.cfg.Logger.Warn("upgrading a password hash failed; will retry at the next login", "user", user.Name,
 			"error", err)
 	}
 }
@@ -163,7 +163,7 @@ func tokenGrant(tx *state.Tx, hash []byte) (grant, bool, error) {
 	return grant{user: t.User, until: t.ExpiresAt, scope: t.Scope, project: t.Project}, ok, err
 }
 
-var ErrNotLoggedIn = fault.New(fault.Unauthenticated, "You are not logged in, or your login has expired.")
+var ErrNotLoggedIn = fault.New(fault.Unauthenticated, "You are not logged in, or your session has expired.")
 
 // ByHash also returns until when the actor may act, or the zero time for always.
 func (s *Service) ByHash(hash []byte, api bool) (a auth.Actor, until time.Time, err error) {

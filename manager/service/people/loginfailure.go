@@ -46,12 +46,12 @@ func (s *Service) noteFailure(ctx context.Context, name, address string) {
 	if !s.failures.first(name) {
 		return
 	}
-	e := timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", "login_failed", "wrong login as {name}",
+	e := timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", "login_failed", "failed login as {name}",
 		state.EventObject{Label: "name", Name: name, Model: "User"})
 	e.Status, e.Extra, e.Classified = state.EventFailed, map[string]string{"address": address}, true
 	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
 	if _, err := s.cfg.Node.Propose(ctx, &state.Recorded{Event: e}); err != nil {
-		s.cfg.Logger.Debug("a wrong login was not told to the timeline", "error", err)
+		s.cfg.Logger.Debug("recording a failed login in the timeline failed", "error", err)
 	}
 }

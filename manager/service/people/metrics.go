@@ -10,8 +10,8 @@ import (
 
 func newLogins() *prometheus.CounterVec {
 	logins := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_login_attempts_total",
-		Help: "Logins with a password at this manager: right, wrong, slowed because there were too many wrong ones, " +
-			"or failed."}, []string{"result"})
+		Help: "Password logins on this manager by result: right, wrong, slowed (rate-limited) or failed (internal " +
+			"error)."}, []string{"result"})
 	for _, result := range []string{"right", "wrong", "slowed", "failed"} {
 		logins.WithLabelValues(result) // a rate needs the 0 before the first
 	}
@@ -41,11 +41,11 @@ func (s *Service) logLogin(name, address string, err error) {
 	user.Name = cmp.Or(user.Name, "(unknown)")
 	switch fault.CodeOf(err) {
 	case "":
-		s.cfg.Logger.Info("a user has logged in", "user", user.Name, "from", address)
+		s.cfg.Logger.Info("user logged in", "user", user.Name, "from", address)
 	case fault.Internal:
-		s.cfg.Logger.Error("a login has failed", "user", user.Name, "from", address, "error", err)
+		s.cfg.Logger.Error("login failed", "user", user.Name, "from", address, "error", err)
 	default:
-		s.cfg.Logger.Warn("a login was refused", "user", user.Name, "from", address, "reason", err)
+		s.cfg.Logger.Warn("login rejected", "user", user.Name, "from", address, "reason", err)
 	}
 }
 

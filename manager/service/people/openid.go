@@ -37,7 +37,7 @@ func (s *Service) OpenIDName() string {
 	return s.cfg.OpenID.Name()
 }
 
-var errNoOpenID = fault.New(fault.NotFound, "This Kiosc has no OpenID provider to log in with.")
+var errNoOpenID = fault.New(fault.NotFound, "OpenID Connect login is not configured on this site.")
 
 // BeginOpenID returns the address at the provider to which a browser has to go, and what it has to keep meanwhile, for
 // OpenIDLife. redirect is where the provider sends it back to, next where it goes in the end.
@@ -89,11 +89,11 @@ func (s *Service) FinishOpenID(ctx context.Context, kept string, r oidc.Return,
 		ProviderSession: providerSession(p.Issuer, p.Session),
 	}, s.cfg.OpenIDRules)
 	if err != nil {
-		s.cfg.Logger.Warn("a login was refused: who comes from the OpenID provider is not let in", "user", p.Name,
+		s.cfg.Logger.Warn("login rejected: the OpenID Connect user is not allowed to log in", "user", p.Name,
 			"subject", p.Subject, "from", address, "error", err)
 		return "", a.Next, err
 	}
-	s.cfg.Logger.Info("a user has logged in", "user", user.Name, "from", address, "by", "OpenID provider")
+	s.cfg.Logger.Info("user logged in", "user", user.Name, "from", address, "by", "OpenID provider")
 	return secret, a.Next, nil
 }
 
@@ -116,17 +116,17 @@ func (s *Service) RelinkUsers(ctx context.Context, a auth.Actor,
 		return out, err
 	}
 	if in.All == (in.Name != "") {
-		return out, fault.New(fault.Invalid, "Give the name of a user, or all.")
+		return out, fault.New(fault.Invalid, "Specify either one user or all.")
 	}
 	forget, e := &state.SubjectForgotten{},
-		timeline.NewEvent(a, timeline.AppUsers, "", "user_relink", "forget who all users are at the OpenID provider")
+		timeline.NewEvent(a, timeline.AppUsers, "", "user_relink", "unlink all users from the OpenID provider")
 	if !in.All {
 		u, err := s.userNamed(in.Name)
 		if err != nil {
 			return out, err
 		}
 		forget.User = u.ID
-		e = timeline.NewEvent(a, timeline.AppUsers, "", "user_relink", "forget who {user} is at the OpenID provider",
+		e = timeline.NewEvent(a, timeline.AppUsers, "", "user_relink", "unlink {user} from the OpenID provider",
 			timeline.UserObject(u))
 	}
 	out.Users, err = timeline.Act[int](ctx, s.cfg.Timeline, forget, e)

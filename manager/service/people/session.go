@@ -59,7 +59,7 @@ func (s *Service) EndSession(ctx context.Context, a auth.Actor, id string) error
 	}
 	at := slices.IndexFunc(list, func(one Session) bool { return one.ID == id })
 	if at < 0 {
-		return fault.New(fault.NotFound, "There is no such session.")
+		return fault.New(fault.NotFound, "The session does not exist.")
 	}
 	return s.closeSession(ctx, a, list[at].hash)
 }
@@ -75,7 +75,7 @@ func (s *Service) LogOut(ctx context.Context, secret string) error {
 
 func (s *Service) closeSession(ctx context.Context, a auth.Actor, hash []byte) error {
 	closed := &state.SessionClosed{Hash: hash}
-	e := timeline.NewEvent(a, timeline.AppUsers, "", "logout", "{user} logs out", timeline.UserObject(a.User))
+	e := timeline.NewEvent(a, timeline.AppUsers, "", "logout", "{user} logged out", timeline.UserObject(a.User))
 	if err := s.store.View(func(tx *state.Tx) error {
 		if tx.FeatureLevel() >= spec.OwnInstances {
 			closed.At = e.Time
@@ -94,7 +94,7 @@ func (s *Service) LogOutElsewhere(ctx context.Context, a auth.Actor, session str
 		return err
 	}
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.SessionsClosed{User: a.User.ID, Keep: HashOf(session)},
-		timeline.NewEvent(a, timeline.AppUsers, "", "logout_everywhere", "{user} logs out everywhere else",
+		timeline.NewEvent(a, timeline.AppUsers, "", "logout_everywhere", "{user} logged out of all other sessions",
 			timeline.UserObject(a.User)))
 	return err
 }

@@ -29,7 +29,7 @@ func (in TokenInput) check() error {
 	case in.Life < 0:
 		return fault.Field("ttl", "Ensure this value is greater than or equal to 0.")
 	case !in.Scope.Valid():
-		return fault.Field("scope", "A scope is read, operate or all.")
+		return fault.Field("scope", "The scope must be read, operate or all.")
 	}
 	return nil
 }
@@ -63,7 +63,7 @@ func (s *Service) CreateTokenOf(ctx context.Context, a auth.Actor, user string,
 		return "", err
 	}
 	if !u.Active {
-		return "", fault.New(fault.Conflict, msg.New("%s is deactivated and can't use any API token.", u.Name))
+		return "", fault.New(fault.Conflict, msg.New("%s is deactivated and cannot use API tokens.", u.Name))
 	}
 	secret, _, err = s.createToken(ctx, a, auth.Actor{User: u}.Anywhere(), in)
 	return secret, err

@@ -156,7 +156,7 @@ func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in client.Accoun
 	}
 	if u.Upstream && (in.FullName != nil || in.Email != nil) {
 		return client.Account{}, fault.New(fault.Conflict,
-			msg.New("%s comes from the upstream SODAR site; name and e-mail address are changed there.", u.Name))
+			msg.New("%s is managed by the upstream SODAR site. Change the name and email address there.", u.Name))
 	}
 	if in.Email, err = enteredEmail(in.Email, u.Email); err != nil {
 		return client.Account{}, err
@@ -167,9 +167,10 @@ func (s *Service) ChangeUser(ctx context.Context, a auth.Actor, in client.Accoun
 	}
 	if hash != nil && u.Auth() != state.AuthLocal {
 		return client.Account{},
-			fault.New(fault.Conflict, msg.New("The password of %s is kept elsewhere and can't be set here.", u.Name))
+			fault.New(fault.Conflict, msg.New("The password of %s is managed externally and cannot be set "+
+				"here.", u.Name))
 	}
-	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_update", "change {user}", timeline.UserObject(u))
+	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_update", "update {user}", timeline.UserObject(u))
 	e.Extra = accountChanges(in)
 	u, err = timeline.Act[state.User](ctx, s.cfg.Timeline, &state.UserChanged{
 		ID:           u.ID,
@@ -210,7 +211,7 @@ func (s *Service) userNamed(name string) (u state.User, err error) {
 			u, ok, err = tx.User(name)
 		}
 		if err == nil && !ok {
-			err = fault.New(fault.NotFound, "There is no user of this name.")
+			err = fault.New(fault.NotFound, "No user has this name.")
 		}
 		return err
 	})
@@ -252,8 +253,7 @@ func checkPassword(field, user, password string) error {
 	if err == nil {
 		return nil
 	}
-	text := err.Error()
-	return fault.Field(field, msg.New("%s%s.", strings.ToUpper(text[:1]), text[1:]))
+	return fault.Field(field, msg.New("%s.", msg.Capitalize(msg.OfError(err))))
 }
 
 // ChangePassword gives the actor a new password. It ends all other logins of the actor's, and needs the old password,
@@ -270,7 +270,7 @@ func (s *Service) ChangePassword(ctx context.Context, a auth.Actor, session, add
 		return err
 	}
 	if !right {
-		return fault.Field("old_password", "This is not your password.")
+		return fault.Field("old_password", "Your current password is incorrect.")
 	}
 	if err := checkPassword("new_password", a.User.Name, password); err != nil {
 		return err
@@ -284,7 +284,7 @@ func (s *Service) ChangePassword(ctx context.Context, a auth.Actor, session, add
 		PasswordHash: &hash,
 		Keep:         HashOf(session),
 	},
-		timeline.NewEvent(a, timeline.AppUsers, "", "password_change", "{user} changes the password",
+		timeline.NewEvent(a, timeline.AppUsers, "", "password_change", "{user} changed their password",
 			timeline.UserObject(a.User)))
 	return err
 }
@@ -295,7 +295,7 @@ func (s *Service) SetLanguage(ctx context.Context, a auth.Actor, language locale
 		return err
 	}
 	if language != "" && !language.Known() {
-		return fault.Field("language", "Choose one of the languages.")
+		return fault.Field("language", "Choose one of the available languages.")
 	}
 	_, err := timeline.Propose[any](ctx, s.cfg.Timeline,
 		&state.LanguageSet{User: a.User.ID, Language: string(language)})
@@ -310,8 +310,7 @@ func (s *Service) rightPassword(ctx context.Context, hash, account, address, pas
 		defer cancel()
 		right, err := auth.VerifyPassword(check, hash, password)
 		if check.Err() != nil {
-			return false, fault.New(fault.TooMany, "Too many people are logging in at the moment. Try again in a few "+
-				"seconds.")
+			return false, fault.New(fault.TooMany, "Too many logins are in progress. Try again in a few seconds.")
 		}
 		return right, err
 	})

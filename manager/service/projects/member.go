@@ -105,7 +105,7 @@ func (s *Service) Assignment(a auth.Actor, id string) (r state.RoleAssignment, e
 			return err
 		}
 		if !ok || a.Check(tx, r.Project, auth.ViewMembers) != nil {
-			return fault.New(fault.NotFound, "There is no such role assignment, or you have no access to it.")
+			return fault.New(fault.NotFound, "The role assignment does not exist, or you do not have access to it.")
 		}
 		return nil
 	})
@@ -148,7 +148,7 @@ func (s *Service) SetRole(ctx context.Context, a auth.Actor, project, user strin
 	if err != nil {
 		return r, err
 	}
-	e := projectEvent(a, p, "role_update", msg.New("give {user} the role %s in {project}", msg.Enum(role)),
+	e := projectEvent(a, p, "role_update", msg.New("assign {user} the role %s in {project}", msg.Enum(role)),
 		timeline.UserObject(u))
 	return timeline.Act[state.RoleAssignment](ctx, s.cfg.Timeline,
 		&state.RoleAssigned{ID: uuid.NewString(), Project: project, User: user, Role: role,
@@ -178,7 +178,7 @@ func (s *Service) Leave(ctx context.Context, a auth.Actor, project string) error
 	if err := a.Hindrance(p, "", auth.UpdateMembers); err != nil && !errors.Is(err, auth.ErrAddress) {
 		return err
 	}
-	e := projectEvent(a, p, "role_delete_own", "{user} leaves {project}", timeline.UserObject(a.User))
+	e := projectEvent(a, p, "role_delete_own", "{user} left {project}", timeline.UserObject(a.User))
 	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.RoleRemoved{Project: project, User: a.User.ID}, e)
 	return err
 }

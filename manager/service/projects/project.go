@@ -271,7 +271,7 @@ func checkReadme(readme *string, stored string) error {
 	return nil
 }
 
-var errCreateUp = fault.New(fault.Forbidden, "Projects are created at the upstream SODAR site, and not here.")
+var errCreateUp = fault.New(fault.Forbidden, "Projects can only be created on the upstream SODAR site.")
 
 // mayCreateIn refuses a category in which the actor may not create anything.
 func (s *Service) mayCreateIn(a auth.Actor, category string) error {
@@ -280,8 +280,8 @@ func (s *Service) mayCreateIn(a auth.Actor, category string) error {
 	}
 	if category == "" {
 		if !s.CreatesAtTop(a) {
-			return fault.New(fault.Forbidden, "Only superusers may create projects and categories at the top. Choose "+
-				"a category.")
+			return fault.New(fault.Forbidden, "Only administrators can create top-level projects and categories. "+
+				"Choose a parent category.")
 		}
 		return nil
 	}
@@ -301,7 +301,7 @@ func (s *Service) Update(ctx context.Context, a auth.Actor, id string, in Input)
 		}
 	}
 	if in.Access != nil && !a.User.Superuser && in.Access.Blocked != (p.Access != nil && p.Access.Blocked) {
-		return p, fault.New(fault.Forbidden, "Only superusers can block the access to a project, or end that.")
+		return p, fault.New(fault.Forbidden, "Only administrators can block or unblock access to a project.")
 	}
 	if err := checkReadme(in.Readme, p.Readme); err != nil {
 		return p, err

@@ -205,9 +205,10 @@ func (s *Service) Named(a auth.Actor, name string) (project string, err error) {
 	case err != nil:
 		return "", err
 	case len(found) == 0:
-		return "", fault.New(fault.NotFound, msg.New("There is no project %s.", name))
+		return "", fault.New(fault.NotFound, msg.New("The project %s does not exist.", name))
 	case len(found) > 1:
-		return "", fault.New(fault.Conflict, msg.New("Several projects are called %s. Give the UUID of one.", name))
+		return "", fault.New(fault.Conflict, msg.New("More than one project is named %s. Specify the UUID "+
+			"instead.", name))
 	}
 	return found[0], nil
 }

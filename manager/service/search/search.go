@@ -88,7 +88,7 @@ func parse(text string) (q query, err error) {
 		}
 		if q.kind = kinds[name]; q.kind == "" {
 			return q, fault.New(fault.Invalid,
-				msg.New("There is no type %s. Types are project, container, template, file and user.", name))
+				msg.New("Unknown type %s. Use project, container, template, file or user.", name))
 		}
 	}
 	return q, nil

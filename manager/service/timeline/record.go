@@ -83,8 +83,8 @@ func (t *Timeline) RecordReading(ctx context.Context, e state.Event) error {
 	defer cancel()
 	_, err := Propose[any](ctx, t, &state.Recorded{Event: e})
 	if err != nil && e.Via == auth.ViaConsole {
-		t.cfg.Logger.Warn("read without a leader; the timeline doesn't have it, and the latest changes may be "+
-			"missing", "event", e.Sentence(), "error", err)
+		t.cfg.Logger.Warn("data was read without a leader; the timeline has no event for it, and recent changes may "+
+			"be missing", "event", e.Sentence(), "error", err)
 		return nil
 	}
 	return err

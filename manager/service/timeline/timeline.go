@@ -211,7 +211,7 @@ func (t *Timeline) Get(a auth.Actor, id string) (e Event, err error) {
 		if err != nil {
 			return err
 		}
-		none := fault.New(fault.NotFound, "There is no such event, or you have no access to it.")
+		none := fault.New(fault.NotFound, "The event does not exist, or you do not have access to it.")
 		if len(found) == 0 {
 			return none
 		}

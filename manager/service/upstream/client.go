@@ -44,12 +44,11 @@ func CheckURL(text string, allowPlain bool) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil ||
 		u.RawQuery != "" || u.Fragment != "" {
-		return nil, fault.New(fault.Invalid, "The address of the upstream site is one such as "+
-			"https://sodar.example.org.")
+		return nil, fault.New(fault.Invalid, "Enter the URL of the upstream site, such as https://sodar.example.org.")
 	}
 	if u.Scheme == "http" && !allowPlain && !loopback(u.Hostname()) {
-		return nil, fault.New(fault.Invalid, "The secret would go over the network without TLS. Give the upstream "+
-			"site's https:// address, or, if that is what you want, set KIOSC_UPSTREAM_ALLOW_PLAIN=true.")
+		return nil, fault.New(fault.Invalid, "The secret would be sent unencrypted. Use the upstream site's https:// "+
+			"URL, or set KIOSC_UPSTREAM_ALLOW_PLAIN=true to allow plain HTTP.")
 	}
 	return u, nil
 }
@@ -60,7 +59,7 @@ func loopback(host string) bool {
 }
 
 // errVersion says that the site doesn't answer in the version asked for.
-var errVersion = errors.New("the version is not spoken")
+var errVersion = errors.New("unsupported API version")
 
 // Fetch asks for an answer, in the newest version that the site speaks. The error is a sentence for people; log is
 // called with its cause, which has no secret in it.
@@ -92,7 +91,8 @@ func (s Source) Fetch(ctx context.Context, log func(cause string)) ([]byte, erro
 		return nil, explain(base.Hostname(), err)
 	}
 	return nil, fault.New(fault.Conflict, msg.New(
-		"The upstream site speaks none of the versions %s of the remote project API.", strings.Join(Versions, ", ")))
+		"The upstream site does not support any of the versions %s of the remote project API.",
+		strings.Join(Versions, ", ")))
 }
 
 func (s Source) client() *http.Client {
@@ -110,8 +110,8 @@ func (s Source) client() *http.Client {
 }
 
 // errElsewhere refuses to hand the secret to whom it isn't for.
-var errElsewhere = fault.New(fault.Conflict, "The upstream site redirects to another address, which is not given the "+
-	"secret. Set the address that it redirects to if that is right.")
+var errElsewhere = fault.New(fault.Conflict, "The upstream site redirects to another URL, and Kiosc does not forward "+
+	"the secret. If the redirect is expected, set that URL instead.")
 
 // sameSite lets a redirect through to the same host, and from HTTP to HTTPS.
 func sameSite(next *http.Request, before []*http.Request) error {
@@ -142,16 +142,16 @@ func (s Source) ask(ctx context.Context, client *http.Client, base *url.URL, ver
 		return nil, err
 	}
 	if response.ContentLength > MaxAnswer {
-		return nil, errBroken("it has more than %d MiB", MaxAnswer>>20)
+		return nil, errBroken("it is larger than %d MiB", MaxAnswer>>20)
 	}
 	raw, err := io.ReadAll(io.LimitReader(response.Body, MaxAnswer+1))
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, errBroken("it is cut off")
+		return nil, errBroken("it is truncated")
 	case err != nil:
 		return nil, err
 	case len(raw) > MaxAnswer:
-		return nil, errBroken("it has more than %d MiB", MaxAnswer>>20)
+		return nil, errBroken("it is larger than %d MiB", MaxAnswer>>20)
 	}
 	return raw, nil
 }
@@ -163,14 +163,14 @@ func statusFault(status int) error {
 	case status == http.StatusNotAcceptable:
 		return errVersion
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
-		return fault.New(fault.Conflict, "The upstream site does not know the secret. Set the one that it has for "+
-			"this site.")
+		return fault.New(fault.Conflict, "The upstream site rejected the secret. Enter the secret that it has "+
+			"configured for this site.")
 	case status == http.StatusNotFound:
-		return fault.New(fault.Conflict, "Nothing answers at the upstream site's address with SODAR's remote project "+
-			"API. Set the site's address, without a path behind it.")
+		return fault.New(fault.Conflict, "SODAR's remote project API was not found at the upstream URL. Enter the "+
+			"site's base URL, without a path.")
 	}
 	return fault.New(fault.Unavailable, msg.New(
-		"The upstream site answered with the status %d. Nothing was changed; the next sync tries again.", status))
+		"The upstream site responded with status %d. Nothing was changed. The next sync will retry.", status))
 }
 
 // cause takes off what has the whole address, and the secret with it.
@@ -197,15 +197,15 @@ func explain(host string, err error) error {
 	var timeout net.Error
 	var certificate *tls.CertificateVerificationError
 	var name *net.DNSError
-	what := msg.Text("can't be reached")
+	what := msg.Text("is unreachable")
 	switch {
 	case errors.As(err, &certificate):
-		what = "shows a TLS certificate that can't be trusted; set KIOSC_UPSTREAM_CA_FILE if it is of a CA of its own"
+		what = "has an untrusted TLS certificate (for a private CA, set KIOSC_UPSTREAM_CA_FILE)"
 	case errors.As(err, &name):
-		what = "is not found: its name can't be resolved"
+		what = "could not be resolved in DNS"
 	case errors.As(err, &timeout) && timeout.Timeout(), errors.Is(err, context.DeadlineExceeded):
-		what = "did not answer in time"
+		what = "did not respond in time"
 	}
 	return fault.New(fault.Unavailable, msg.New(
-		"The upstream site %s %s. Nothing was changed; the next sync tries again.", human.Truncate(host, 253), what))
+		"The upstream site %s %s. Nothing was changed. The next sync will retry.", human.Truncate(host, 253), what))
 }

@@ -43,29 +43,29 @@ func TestFaultsChangeNothing(t *testing.T) {
 		handler    http.HandlerFunc
 	}{
 		{"500", "status 500", status(500)},
-		{"401", "does not know the secret", status(401)},
-		{"404", "Nothing answers", status(404)},
-		{"406", "none of the versions", status(406)},
-		{"cut off", "cut off", func(w http.ResponseWriter, _ *http.Request) {
+		{"401", "rejected the secret", status(401)},
+		{"404", "API was not found", status(404)},
+		{"406", "does not support any of the versions", status(406)},
+		{"cut off", "truncated", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", fmt.Sprint(len(raw)))
 			w.Write(raw[:len(raw)/2])
 		}},
-		{"cut off, without a length", "cut off", reply(string(raw[:len(raw)-3]))},
-		{"hung up", "can't be reached", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }},
-		{"not JSON", "not the JSON", reply("<html>Welcome</html>")},
-		{"a list", "can't be a array", reply("[]")},
-		{"nothing", "cut off", reply("")},
-		{"null", "lacks the users or the projects", reply("null")},
-		{"no users", "lacks the users or the projects", reply(`{"projects":{}}`)},
-		{"no projects", "lacks the users or the projects", reply(`{"users":{}}`)},
-		{"two answers", "behind its end", reply(string(raw) + string(raw))},
-		{"a stray first byte", "not the JSON", reply("\xff" + string(raw))},
-		{"a wrong type", `can't be a number`, changed(`"title":"Mice"`, `"title":7`)},
-		{"100 MiB", "more than 64 MiB", func(w http.ResponseWriter, r *http.Request) {
+		{"cut off, without a length", "truncated", reply(string(raw[:len(raw)-3]))},
+		{"hung up", "is unreachable", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }},
+		{"not JSON", "not in SODAR's JSON format", reply("<html>Welcome</html>")},
+		{"a list", "must not be of type array", reply("[]")},
+		{"nothing", "truncated", reply("")},
+		{"null", "the users or the projects are missing", reply("null")},
+		{"no users", "the users or the projects are missing", reply(`{"projects":{}}`)},
+		{"no projects", "the users or the projects are missing", reply(`{"users":{}}`)},
+		{"two answers", "trailing data", reply(string(raw) + string(raw))},
+		{"a stray first byte", "not in SODAR's JSON format", reply("\xff" + string(raw))},
+		{"a wrong type", `must not be of type number`, changed(`"title":"Mice"`, `"title":7`)},
+		{"100 MiB", "larger than 64 MiB", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Length", fmt.Sprint(100<<20))
 			w.Write([]byte(`{"users":{`))
 		}},
-		{"200 MiB, without a length", "more than 64 MiB", func(w http.ResponseWriter, r *http.Request) {
+		{"200 MiB, without a length", "larger than 64 MiB", func(w http.ResponseWriter, r *http.Request) {
 			piece := make([]byte, 1<<20)
 			for range 200 {
 				if _, err := w.Write(piece); err != nil {
@@ -74,10 +74,10 @@ func TestFaultsChangeNothing(t *testing.T) {
 				sent.Add(1)
 			}
 		}},
-		{"elsewhere", "redirects to another address", func(w http.ResponseWriter, r *http.Request) {
+		{"elsewhere", "redirects to another URL", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "http://localhost:1"+r.URL.Path, http.StatusFound)
 		}},
-		{"in a circle", "redirects to another address", func(w http.ResponseWriter, r *http.Request) {
+		{"in a circle", "redirects to another URL", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, r.URL.String(), http.StatusFound)
 		}},
 	}
@@ -114,27 +114,27 @@ func TestOddEntries_AreLeftOut(t *testing.T) {
 			a.projects["odd"] = odd(a)
 			delete(a.projects, id("Odd"))
 		}},
-		{"a category that isn't there", "project", "Odd", "does not tell of its category", func(a *answer) {
+		{"a category that isn't there", "project", "Odd", "Its category is missing", func(a *answer) {
 			odd(a)["parent_uuid"] = id("ghost")
 		}},
-		{"a project in a project", "project", "Odd", "not in a category", func(a *answer) {
+		{"a project in a project", "project", "Odd", "parent is not a category", func(a *answer) {
 			odd(a)["parent_uuid"] = id("Mice")
 		}},
-		{"a category in itself", "project", "Odd", "in themselves", func(a *answer) {
+		{"a category in itself", "project", "Odd", "form a cycle", func(a *answer) {
 			a.project("Round/", "Round/", "mona@ACME=owner")
 			odd(a)["parent_uuid"] = id("Round/")
 		}},
-		{"no roles", "project", "Odd", "has none", func(a *answer) { odd(a)["roles"] = m{} }},
+		{"no roles", "project", "Odd", "has no roles", func(a *answer) { odd(a)["roles"] = m{} }},
 		{"two owners", "role", "otto@ACME in Odd", "one owner", func(a *answer) {
 			setRoles(odd(a), "odd", "mona@ACME=owner", "otto@ACME=owner")
 		}},
-		{"a user twice", "role", "otto@ACME in Odd", "another role", func(a *answer) {
+		{"a user twice", "role", "otto@ACME in Odd", "a lower role", func(a *answer) {
 			odd(a)["roles"].(m)[id("again")] = m{"user": "otto@ACME", "role": "project contributor"}
 		}},
-		{"a role without a user", "role", " in Odd", "lacks its user", func(a *answer) {
+		{"a role without a user", "role", " in Odd", "The user or the role is missing", func(a *answer) {
 			odd(a)["roles"].(m)[id("again")] = m{"user": "", "role": "project contributor"}
 		}},
-		{"public access", "public access", "Odd", "neither a role nor null", func(a *answer) {
+		{"public access", "public access", "Odd", "must be a role or null", func(a *answer) {
 			odd(a)["public_access"] = m{}
 		}},
 		{"a user without a name", "user", id("nobody"), "no name", func(a *answer) {
@@ -143,13 +143,13 @@ func TestOddEntries_AreLeftOut(t *testing.T) {
 		{"two users of one name", "user", "mona@ACME", "same name", func(a *answer) {
 			a.user("mona 2", "acme")["username"] = "mona@ACME"
 		}},
-		{"two users whose names differ in case", "user", "MONA@ACME", "not case-sensitive", func(a *answer) {
+		{"two users whose names differ in case", "user", "MONA@ACME", "only in case", func(a *answer) {
 			a.user("MONA@ACME", "acme")
 		}},
 		{"a user with two UUIDs", "user", "ida", "two UUIDs", func(a *answer) {
 			a.user("ida", "acme")["sodar_uuid"] = id("other")
 		}},
-		{"a category of this site's own", "project", "Clash", "of this site's own", func(a *answer) {
+		{"a local category", "project", "Clash", "A local category has the same path", func(a *answer) {
 			a.project("Clash/", "", "mona@ACME=owner")
 			a.project("Below", "Clash/", "mona@ACME=owner")
 		}},
@@ -256,7 +256,7 @@ func TestASlowSiteIsGivenUp(t *testing.T) {
 	})
 	_, err := upstream.Source{URL: url, Secret: secret, Timeout: 100 * time.Millisecond}.Fetch(context.Background(),
 		func(string) {})
-	require.ErrorContains(t, err, "did not answer in time")
+	require.ErrorContains(t, err, "did not respond in time")
 }
 
 func TestTLS(t *testing.T) {
@@ -275,7 +275,7 @@ func TestTLS(t *testing.T) {
 		_, err := s.Fetch(context.Background(), func(cause string) { require.NotContains(t, cause, "the-secret") })
 		return err
 	}
-	require.ErrorContains(t, fetch(upstream.Source{URL: server.URL}), "certificate that can't be trusted")
+	require.ErrorContains(t, fetch(upstream.Source{URL: server.URL}), "untrusted TLS certificate")
 	require.Zero(t, reached.Load(), "the secret wasn't given to it")
 	ca := x509.NewCertPool()
 	ca.AddCert(server.Certificate())
@@ -283,12 +283,12 @@ func TestTLS(t *testing.T) {
 	require.ErrorContains(t, fetch(upstream.Source{
 		URL: strings.Replace(server.URL, "127.0.0.1", "localhost", 1),
 		CAs: ca,
-	}), "certificate that can't be trusted",
+	}), "untrusted TLS certificate",
 		"of another name")
-	require.ErrorContains(t, fetch(upstream.Source{URL: "http://sodar.example.org"}), "without TLS")
+	require.ErrorContains(t, fetch(upstream.Source{URL: "http://sodar.example.org"}), "unencrypted")
 	require.ErrorContains(t, fetch(upstream.Source{URL: "https://user:pw@sodar.example.org"}),
-		"address of the upstream site")
-	require.ErrorContains(t, fetch(upstream.Source{URL: "http://127.0.0.1:1"}), "can't be reached")
+		"URL of the upstream site")
+	require.ErrorContains(t, fetch(upstream.Source{URL: "http://127.0.0.1:1"}), "is unreachable")
 }
 
 func FuzzParse(f *testing.F) {

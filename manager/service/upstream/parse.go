@@ -74,13 +74,13 @@ type role struct {
 // answer that is longer than a uuid.
 func errBroken(format string, args ...any) error {
 	return fault.New(fault.Conflict, msg.New(
-		"The answer of the upstream site can't be used, and nothing was changed: %s.", fmt.Sprintf(format, args...)))
+		"The upstream site's response is invalid, so nothing was changed: %s.", fmt.Sprintf(format, args...)))
 }
 
 // Parse reads an answer. Fields that it doesn't know are passed over.
 func Parse(raw []byte) (*Answer, error) {
 	if len(raw) > MaxAnswer {
-		return nil, errBroken("it has more than %d MiB", MaxAnswer>>20)
+		return nil, errBroken("it is larger than %d MiB", MaxAnswer>>20)
 	}
 	var p payload
 	read := json.NewDecoder(bytes.NewReader(raw))
@@ -88,10 +88,10 @@ func Parse(raw []byte) (*Answer, error) {
 		return nil, errBroken("%s", jsonFault(err))
 	}
 	if _, err := read.Token(); !errors.Is(err, io.EOF) {
-		return nil, errBroken("something stands behind its end")
+		return nil, errBroken("it has trailing data")
 	}
 	if p.Users == nil || p.Projects == nil {
-		return nil, errBroken("it lacks the users or the projects")
+		return nil, errBroken("the users or the projects are missing")
 	}
 	if len(p.Users) > maxUsers || len(p.Projects) > maxProjects {
 		return nil, errBroken("it has more than %d users or %d projects", maxUsers, maxProjects)
@@ -115,12 +115,12 @@ func Parse(raw []byte) (*Answer, error) {
 func jsonFault(err error) string {
 	var kind *json.UnmarshalTypeError
 	if errors.As(err, &kind) {
-		return fmt.Sprintf("%q can't be a %s", kind.Field, kind.Value)
+		return fmt.Sprintf("%q must not be of type %s", kind.Field, kind.Value)
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		return "it is cut off"
+		return "it is truncated"
 	}
-	return "it is not the JSON that SODAR answers with"
+	return "it is not in SODAR's JSON format"
 }
 
 // canonical gives a uuid the one form in which the state has it; ok is false for what is none.
@@ -142,7 +142,7 @@ func (a *Answer) readUsers(all map[string]userJSON) {
 		case !ok:
 			reason = noUUID
 		case in.UUID != "" && !strings.EqualFold(in.UUID, id), seen[id]:
-			reason = "The user is there twice, or has two UUIDs."
+			reason = "The user is listed twice, or has two UUIDs."
 		case name == "":
 			name, reason = id, "The user has no name."
 		}
@@ -215,7 +215,7 @@ func (a *Answer) readProjects(all map[string]projectJSON) error {
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		id, ok := canonical(key)
 		if _, twice := r.all[id]; !ok || twice {
-			a.skip("project", all[key].Title, map[bool]msg.Text{true: "It is there twice.", false: noUUID}[ok])
+			a.skip("project", all[key].Title, map[bool]msg.Text{true: "It is listed twice.", false: noUUID}[ok])
 			continue
 		}
 		r.all[id] = all[key]
@@ -267,12 +267,12 @@ func (r *projectReader) misplaced(id string) error {
 		category, there := r.all[above]
 		switch {
 		case !there:
-			return fault.New(fault.Invalid, "The upstream site does not tell of its category.")
+			return fault.New(fault.Invalid, "Its category is missing from the upstream site's response.")
 		case category.Type != string(state.TypeCategory):
-			return fault.New(fault.Invalid, "It is not in a category, but in something else.")
+			return fault.New(fault.Invalid, "Its parent is not a category.")
 		case depth >= state.MaxDepth:
 			return fault.New(fault.Invalid,
-				msg.New("Its categories are in themselves, or nested more than %d levels deep.", state.MaxDepth))
+				msg.New("Its categories form a cycle, or are nested more than %d levels deep.", state.MaxDepth))
 		}
 		above = r.parent(above)
 	}
@@ -301,12 +301,12 @@ func (r *projectReader) take(id string) {
 	}
 	var err error
 	if p.PublicAccess, err = publicAccess(in); err != nil {
-		r.answer.skip("public access", in.Title, "It is neither a role nor null.")
+		r.answer.skip("public access", in.Title, "The value must be a role or null.")
 	}
 	if in.Level == levelReadRoles {
 		p.roles = r.readRoles(in)
 		if len(p.roles) == 0 && p.fault == nil {
-			p.roles, p.fault = nil, fault.New(fault.Invalid, "It is to be given with its roles, and has none.")
+			p.roles, p.fault = nil, fault.New(fault.Invalid, "Its access level is \"read roles\", but it has no roles.")
 		}
 	}
 	r.answer.projects = append(r.answer.projects, p)
@@ -348,9 +348,9 @@ func (r *projectReader) readRoles(in projectJSON) []role {
 		case !ok:
 			reason = noUUID
 		case r.roles[id]:
-			reason = "The role is there twice."
+			reason = "The role is listed twice."
 		case given.User == "" || given.Role == "":
-			reason = "It lacks its user or the role."
+			reason = "The user or the role is missing."
 		}
 		if reason != "" {
 			r.answer.skip("role", given.User+" in "+title, reason)
@@ -364,7 +364,8 @@ func (r *projectReader) readRoles(in projectJSON) []role {
 	})
 	return slices.CompactFunc(roles, func(x, y role) bool {
 		if x.user == y.user {
-			r.answer.skip("role", y.user+" in "+title, "The user has another role there as well, which is lower.")
+			r.answer.skip("role", y.user+" in "+title, "The user also has a lower role in this project, which is "+
+				"used instead.")
 		}
 		return x.user == y.user
 	})

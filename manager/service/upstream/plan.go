@@ -63,8 +63,9 @@ func makePlan(tx *state.Tx, a *Answer, o Options) (plan, error) {
 	}
 	admin, ok, err := tx.UserByName(o.DefaultAdmin)
 	if err == nil && !ok {
-		err = fault.New(fault.Conflict, msg.New(`There is no user "%s" here, who is to own what a user owns that `+
-			`can't be taken over. Create one, or set PROJECTROLES_DEFAULT_ADMIN to another.`, o.DefaultAdmin))
+		err = fault.New(fault.Conflict, msg.New("The user \"%s\", who becomes the owner of projects whose owner "+
+			"cannot be synced, does not exist. Create this user, or set PROJECTROLES_DEFAULT_ADMIN to an existing "+
+			"one.", o.DefaultAdmin))
 	}
 	p.admin = admin.ID
 	p.tally.Skipped = slices.Clone(a.skipped)
@@ -120,15 +121,15 @@ func (p *planner) foreignCategories() error {
 			return err
 		}
 		if ok && here.Type == state.TypeCategory && !here.Upstream && here.ID != c.ID {
-			p.skipProject(c, fault.New(fault.Conflict, "There is a category of this site's own at its place. Rename "+
-				"or delete the one here."))
+			p.skipProject(c, fault.New(fault.Conflict, "A local category has the same path. Rename or delete the "+
+				"local category."))
 		}
 	}
 	return nil
 }
 
 func (p *planner) skip(kind, name string, err error) {
-	reason := msg.Text("A fault kept it from being taken over.")
+	reason := msg.Text("It could not be synced because of an internal error.")
 	var refused *fault.Error
 	if errors.As(err, &refused) {
 		reason = refused.Sentence()
@@ -138,13 +139,13 @@ func (p *planner) skip(kind, name string, err error) {
 }
 
 var (
-	errLocalUser = fault.New(fault.Forbidden, "Users with a password of the upstream site's own are taken over only "+
-		"with PROJECTROLES_ALLOW_LOCAL_USERS.")
-	errNoLocal = fault.New(fault.NotFound, "There is no such user here, and users with a password of the upstream "+
-		"site's own are not created.")
-	errCategory = fault.New(fault.Conflict, "Its category could not be taken over.")
-	errUnlisted = fault.New(fault.NotFound, "The upstream site does not tell who this user is.")
-	errNoUser   = fault.New(fault.Conflict, "The user could not be taken over.")
+	errLocalUser = fault.New(fault.Forbidden, "Local users of the upstream site are synced only if "+
+		"PROJECTROLES_ALLOW_LOCAL_USERS is set.")
+	errNoLocal = fault.New(fault.NotFound, "The user does not exist on this site, and local accounts of the upstream "+
+		"site are not created automatically.")
+	errCategory = fault.New(fault.Conflict, "The parent category could not be synchronized.")
+	errUnlisted = fault.New(fault.NotFound, "The user is missing from the upstream site's response.")
+	errNoUser   = fault.New(fault.Conflict, "The user could not be synced.")
 )
 
 func (p *planner) readUsers() error {
@@ -211,7 +212,7 @@ func (p *planner) match(u *user, here *usersHere) (*state.User, error) {
 		return named, nil
 	case alike != nil && p.answer.byName[alike.Name] != nil:
 		return nil, fault.New(fault.Conflict,
-			msg.New("The name differs from that of %s in case only. Both would be taken for one person.", alike.Name))
+			msg.New("The name differs from %s only in case, so both would be treated as the same user.", alike.Name))
 	case alike != nil:
 		return alike, nil
 	case u.local:
@@ -221,7 +222,7 @@ func (p *planner) match(u *user, here *usersHere) (*state.User, error) {
 	case same.Upstream && p.answer.byName[same.Name] == nil:
 		return same, nil
 	}
-	return nil, fault.New(fault.Conflict, msg.New("Another user here, %s, has the same UUID.", same.Name))
+	return nil, fault.New(fault.Conflict, msg.New("The local user %s has the same UUID.", same.Name))
 }
 
 // placeProjects finds out which projects and categories are new or change, each behind its category, and behind those
@@ -272,11 +273,10 @@ func (p *planner) place(in *project) error {
 		return errCategory
 	}
 	if other, taken := p.nodes[p.holder(in)]; taken && other.Upstream {
-		return fault.New(fault.Conflict, "There is another one of this title here already, which the upstream site "+
-			"doesn't list any more. Release it with \"kiosc sync release\", then rename or delete it.")
+		return fault.New(fault.Conflict, "Another project has this title, and the upstream site no longer lists it. "+
+			"Release it with \"kiosc sync release\", then rename or delete it.")
 	} else if taken {
-		return fault.New(fault.Conflict, "There is one of this site's own of this title already. Rename one of the "+
-			"two.")
+		return fault.New(fault.Conflict, "A local project or category already has this title. Rename one of them.")
 	}
 	old, known := p.nodes[in.ID]
 	if !known {

@@ -90,7 +90,7 @@ func (p *planner) wanted(in *project) map[string]state.UpstreamRole {
 		if r.role == state.Owner {
 			if r.id != owner.ID {
 				p.skip("role", r.user+" in "+in.Title,
-					fault.New(fault.Invalid, "A project has one owner, and this is a second one."))
+					fault.New(fault.Invalid, "A project can have only one owner."))
 			}
 			continue
 		}
@@ -98,9 +98,9 @@ func (p *planner) wanted(in *project) map[string]state.UpstreamRole {
 		switch {
 		case err != nil:
 		case !slices.Contains(state.Roles, r.role):
-			err = fault.New(fault.Invalid, msg.New(`There is no role "%s" here.`, msg.Truncate(msg.Enum(r.role), 100)))
+			err = fault.New(fault.Invalid, msg.New("The role \"%s\" is unknown.", msg.Truncate(msg.Enum(r.role), 100)))
 		case r.role == state.Finder && in.Type != state.TypeCategory:
-			err = fault.New(fault.Invalid, "Finders are for categories only.")
+			err = fault.New(fault.Invalid, "The finder role applies only to categories.")
 		}
 		if err != nil {
 			p.skip("role", r.user+" in "+in.Title, err)

@@ -96,7 +96,7 @@ func TestTheUpstreamSite_KeepsItsSecret(t *testing.T) {
 	_, err := sites.AddTarget(t.Context(), root, client.RemoteSiteInput{Name: "clinic", URL: "https://c.example.org"})
 	require.Equal(t, fault.Conflict, fault.CodeOf(err), "a target site gives nothing to others")
 	_, err = sites.Source()
-	require.ErrorContains(t, err, "No upstream site is set.")
+	require.ErrorContains(t, err, "No upstream site is configured.")
 	require.Equal(t, fault.NotFound, fault.CodeOf(sites.RemoveSource(t.Context(), root)))
 
 	set := func(url, secret string) error {

@@ -50,10 +50,10 @@ const (
 const SyncTask = "upstream-sync"
 
 var (
-	errNoTarget = fault.New(fault.Conflict, "This site takes nothing over from another one. Set "+
-		"PROJECTROLES_SITE_MODE=TARGET on all managers for that.")
-	errNoSource = fault.New(fault.Conflict, "No upstream site is set. Set its address and secret on the admin page, "+
-		"or by KIOSC_UPSTREAM_URL and KIOSC_UPSTREAM_SECRET.")
+	errNoTarget = fault.New(fault.Conflict, "This site is not a target site. To sync with an upstream site, set "+
+		"PROJECTROLES_SITE_MODE=TARGET on all managers.")
+	errNoSource = fault.New(fault.Conflict, "No upstream site is configured. Enter its URL and secret in the "+
+		"administration area, or set KIOSC_UPSTREAM_URL and KIOSC_UPSTREAM_SECRET.")
 )
 
 // CreatesHere tells whether people may create projects here at all.
@@ -207,7 +207,7 @@ func (s *Service) SetSource(ctx context.Context, a auth.Actor, in client.Upstrea
 		return err
 	}
 	if s.cfg.URL != "" {
-		return fault.New(fault.Conflict, "The operator's settings say which site it is (KIOSC_UPSTREAM_URL).")
+		return fault.New(fault.Conflict, "The upstream site is set by KIOSC_UPSTREAM_URL and cannot be changed here.")
 	}
 	in.Name, in.URL, in.Secret = strings.TrimSpace(in.Name), strings.TrimRight(notation.URL(in.URL), "/"),
 		notation.Trim(in.Secret)
@@ -228,9 +228,9 @@ func (s *Service) SetSource(ctx context.Context, a auth.Actor, in client.Upstrea
 	}
 	switch keep := in.Secret == "" || in.Secret == spec.Masked; {
 	case len(in.Secret) > maxSecret:
-		return fault.Field("secret", "This is no secret of a remote site.")
+		return fault.Field("secret", "The secret is too long.")
 	case keep && (!known || site.URL != in.URL):
-		return fault.Field("secret", "Enter the secret that the upstream site has for this one.")
+		return fault.Field("secret", "Enter the secret that the upstream site has configured for this site.")
 	case !keep:
 		if site.Sealed, err = s.cfg.Sealer.Seal([]byte(in.Secret), state.UpstreamContext(site.ID)); err != nil {
 			return err
@@ -285,7 +285,7 @@ func (s *Service) Release(ctx context.Context, a auth.Actor,
 		c.Released, projects = cutAt(projects, maxReleased)
 		c.ReleasedUsers, users = cutAt(users, maxReleased)
 		e := timeline.NewEvent(a, timeline.AppProjects, "", "remote_release",
-			"change projects from the upstream site here")
+			"release projects from the upstream site")
 		e.Extra = map[string]string{"projects": timeline.ShortList(c.Released)}
 		var part state.UpstreamTally
 		part, err = timeline.Act[state.UpstreamTally](ctx, s.cfg.Timeline, c, e)

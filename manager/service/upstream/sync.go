@@ -49,7 +49,7 @@ func (s *Syncer) Run(ctx context.Context) (summary msg.Text, err error) {
 		return "", noted
 	}
 	if err != nil {
-		s.cfg.Logger.Warn("the sync with the upstream site failed", "reason", s.sentence(err))
+		s.cfg.Logger.Warn("upstream sync failed", "reason", s.sentence(err))
 		return "", err
 	}
 	for _, counts := range []struct{ done, plan *state.UpstreamCounts }{{&done.Users, &p.tally.Users},
@@ -81,7 +81,7 @@ func (s *Syncer) sync(ctx context.Context) (p plan, done state.UpstreamTally, er
 	for _, batch := range p.batches() {
 		got, err := s.cfg.Node.Propose(ctx, batch)
 		if err != nil {
-			return p, done, fmt.Errorf("taking a part of the answer over: %w", err)
+			return p, done, fmt.Errorf("applying a batch of the response: %w", err)
 		}
 		tally, _ := got.(state.UpstreamTally)
 		add(&done, tally)
@@ -96,15 +96,15 @@ func (s *Syncer) fetch(ctx context.Context) (*Answer, error) {
 		return nil, err
 	}
 	raw, err := source.Fetch(ctx, func(cause string) {
-		s.cfg.Logger.Warn("the upstream site was not reached", "cause", cause)
+		s.cfg.Logger.Warn("upstream site is unreachable", "cause", cause)
 	})
 	if err != nil {
 		return nil, err
 	}
 	answer, err := Parse(raw)
 	if err == nil && len(answer.projects) == 0 && len(answer.revoked) == 0 {
-		return nil, fault.New(fault.Conflict, "The upstream site gives this site no project with its members; "+
-			"nothing was changed. Give it some there, at the level \"read roles\".")
+		return nil, fault.New(fault.Conflict, "The upstream site shares no projects with this site, so nothing was "+
+			"changed. On the upstream site, set the access level of at least one project to \"read roles\".")
 	}
 	return answer, err
 }
@@ -178,8 +178,8 @@ func (s *Syncer) sentence(err error) string {
 	if errors.As(err, &refused) {
 		return refused.Sentence().String()
 	}
-	s.cfg.Logger.Error("a sync with the upstream site ended by a fault", "error", err)
-	return "The sync has ended by a fault of Kiosc's own. The leader's log says why."
+	s.cfg.Logger.Error("upstream sync failed with an internal error", "error", err)
+	return "The sync failed because of an internal error. See the leader's log for details."
 }
 
 // note keeps what there is to tell, where it is something else than before.

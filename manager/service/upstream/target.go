@@ -18,8 +18,8 @@ import (
 
 var (
 	errNoSite     = fault.New(fault.NotFound, "There is no such remote site.")
-	errTargetMode = fault.New(fault.Conflict, "This site takes its projects over from another one "+
-		"(PROJECTROLES_SITE_MODE=TARGET), and gives none to others.")
+	errTargetMode = fault.New(fault.Conflict, "This is a target site (PROJECTROLES_SITE_MODE=TARGET), so it cannot "+
+		"share projects with other sites.")
 )
 
 // Targets lists the target sites by name, for superusers.
@@ -203,7 +203,7 @@ func (s *Service) GiveProjects(ctx context.Context, a auth.Actor, target string,
 	if err != nil {
 		return view, err
 	}
-	e := timeline.NewEvent(a, timeline.AppProjects, "", "remote_access_update", "change which projects {site} is given",
+	e := timeline.NewEvent(a, timeline.AppProjects, "", "remote_access_update", "update the project access of {site}",
 		siteObject(site))
 	e.Extra = map[string]string{"level": in.Level, "projects": timeline.ShortList(in.Projects)}
 	if _, err := timeline.Act[any](ctx, s.cfg.Timeline, give, e); err != nil {
@@ -221,7 +221,8 @@ func projectNamed(tx *state.Tx, name string) (state.Project, error) {
 	}
 	if err == nil && !ok {
 		err = fault.New(fault.NotFound,
-			msg.New(`There is no project "%s". Name it by its UUID, or by its titles such as "Lab / Mice".`, name))
+			msg.New("The project \"%s\" does not exist. Specify its UUID or its full path, such as \"Lab / "+
+				"Mice\".", name))
 	}
 	return p, err
 }
@@ -265,7 +266,7 @@ func (s *Service) Answer(ctx context.Context, secret, address string, wants Want
 	case s.answers <- struct{}{}:
 		defer func() { <-s.answers }()
 	case <-wait.Done():
-		return nil, fault.New(fault.TooMany, "Too many sites ask at the moment. Try again in a minute.")
+		return nil, fault.New(fault.TooMany, "Too many sync requests are in progress. Try again in a minute.")
 	}
 	err = s.store.View(func(tx *state.Tx) error {
 		raw, err = Encode(tx, site, wants)

@@ -349,7 +349,7 @@ func TestUsers(t *testing.T) {
 	a.users[id("admin")] = u
 	s.mustSync(url, options)
 	require.Len(t, s.result().Skips, 4)
-	require.Equal(t, "Another user here, admin, has the same UUID.", s.result().Skips[len(s.result().Skips)-1].Reason)
+	require.Equal(t, "The local user admin has the same UUID.", s.result().Skips[len(s.result().Skips)-1].Reason)
 	_, ok = s.user("long@ACME")
 	require.False(t, ok)
 }
@@ -473,15 +473,15 @@ func TestProjects(t *testing.T) {
 	_, ok = s.project("Mine / Below")
 	require.False(t, ok)
 	require.Equal(t, []state.UpstreamSkip{
-		{Kind: "project", Name: "Mine", Reason: "There is one of this site's own of this title already. Rename one " +
-			"of the two."},
+		{Kind: "project", Name: "Mine", Reason: "A local project or category already has this title. Rename one " +
+			"of them."},
 		{Kind: "project", Name: "Below", Reason: "The parent category could not be synchronized."}}, only(s.result().Skips,
 		"project"))
 
 	t.Log("a category of this site's own at the place of one of theirs keeps that one out")
 	a.projects[id("Own/")].(m)["title"] = "Own"
 	s.mustSync(url, options)
-	require.Contains(t, only(s.result().Skips, "project")[0].Reason, "There is a category of this site's own")
+	require.Contains(t, only(s.result().Skips, "project")[0].Reason, "A local category has the same path")
 	delete(a.projects, id("Own/"))
 	delete(a.projects, id("Below"))
 	s.mustSync(url, options)

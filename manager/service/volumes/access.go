@@ -16,7 +16,7 @@ type Permissions struct {
 type action func(*access, *Volume) error
 
 var (
-	errNoVolume = fault.New(fault.NotFound, "There is no such volume, or you have no access to it.")
+	errNoVolume = fault.New(fault.NotFound, "The volume does not exist, or you do not have access to it.")
 	errPersonal = fault.New(fault.Forbidden, "This is a personal volume, so only its user can do this.")
 	errLeft     = fault.New(fault.Forbidden, "You no longer have access to this volume's project. Ask an owner of "+
 		"the project.")

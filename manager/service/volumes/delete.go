@@ -170,8 +170,8 @@ func (s *Service) endInstances(ctx context.Context, a auth.Actor, ref state.Volu
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-timeout:
-			return fault.New(fault.Unavailable, msg.New("The user's instance of %s has not ended yet. Try again in a "+
-				"few minutes.", busy[0].Title))
+			return fault.New(fault.Unavailable, msg.New("The user's instance of %s has not stopped yet. Try again in "+
+				"a few minutes.", busy[0].Title))
 		}
 	}
 }

@@ -170,7 +170,7 @@ func (s *Service) export(ctx context.Context, p exportPlan, w io.Writer) error {
 		return err
 	}
 	if len(trailer) < trailerSize {
-		return errors.New("the agent has sent no archive")
+		return errors.New("the agent sent no archive")
 	}
 	_, err = w.Write(trailer)
 	return err

@@ -144,7 +144,7 @@ func checkUnused(tx *state.Tx, project string) error {
 // checkStillOn prevents that an import turns a working volume into a conflict.
 func checkStillOn(v *Volume, host *state.Node) error {
 	if checkReadable(v) == nil && v.Host.ID != host.ID {
-		return fault.New(fault.Conflict, "The volume has moved to another Docker host during the upload. Import the "+
+		return fault.New(fault.Conflict, "The volume moved to another Docker host during the upload. Import the "+
 			"archive again.")
 	}
 	return nil

@@ -36,8 +36,8 @@ func (s *streams) begin(user string) (end func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.total >= maxStreams || s.byUser[user] >= maxUserStreams {
-		return nil, fault.New(fault.TooMany, "Too many exports and imports are in progress. Try again "+
-			"when one has ended.")
+		return nil, fault.New(fault.TooMany, "Too many exports and imports are in progress. Try again when one has "+
+			"finished.")
 	}
 	if s.byUser == nil {
 		s.byUser = make(map[string]int)
@@ -133,7 +133,7 @@ func (s *Service) freeSpace(host *state.Node) (int64, error) {
 }
 
 func errNoSpace(host *state.Node) error {
-	return fault.New(fault.NoRoom, msg.New("The Docker host %s has too little disk space for this. Ask an "+
+	return fault.New(fault.NoRoom, msg.New("The Docker host %s does not have enough disk space. Contact an "+
 		"administrator.", host.Name))
 }
 

@@ -300,7 +300,8 @@ func checkReadable(v *Volume) error {
 		return fault.New(fault.Conflict, msg.New("The Docker host %s is down. Wait for it, or restore a snapshot on "+
 			"another host.", v.Host.Name))
 	case !v.HasData():
-		return fault.New(fault.Conflict, "The volume is on no Docker host. Restore or export one of its snapshots.")
+		return fault.New(fault.Conflict, "The volume is not on any Docker host. Restore or export one of its "+
+			"snapshots.")
 	}
 	return nil
 }

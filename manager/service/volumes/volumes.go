@@ -101,7 +101,7 @@ func hostError(host string, err error) error {
 // noHosts is the default for services without agents.
 type noHosts struct{}
 
-var errNoSnapshots = fault.New(fault.Conflict, "Snapshots are off.")
+var errNoSnapshots = fault.New(fault.Conflict, "Snapshots are disabled.")
 
 func (noHosts) Run(context.Context, string, transfer.Call) error { return transfer.ErrUnsupported }
 func (noHosts) Off() error                                       { return errNoSnapshots }

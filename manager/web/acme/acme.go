@@ -100,7 +100,7 @@ type view struct {
 func (c *Manager) now() *view {
 	v, err := c.read()
 	if err != nil {
-		c.cfg.Logger.Warn("the web port's certificates in the state can't be used; the last ones go on", "error", err)
+		c.cfg.Logger.Warn("loading the stored TLS certificates failed; the previous ones remain in use", "error", err)
 	}
 	return v
 }
@@ -123,14 +123,14 @@ func (c *Manager) read() (*view, error) {
 	}
 	next := &view{sealed: sealed, shown: make(map[string]*tls.Certificate)}
 	if err := next.open(c.cfg.Keys); err != nil && len(sealed) > 0 {
-		c.cfg.Logger.Error("what the managers keep of the web port's certificates is damaged; new ones take its place",
+		c.cfg.Logger.Error("the stored TLS certificates are corrupt and will be replaced",
 			"error", err)
 	}
 	c.last.Store(next)
 	return next, nil
 }
 
-var errNoKey = errors.New("this manager does not have the cluster key with which they are sealed")
+var errNoKey = errors.New("this manager does not have the cluster key that encrypts the certificates")
 
 func (v *view) open(keys *pki.Keyring) error {
 	plain, err := keys.Open(v.sealed, state.ManagerSecretContext(secretName))
@@ -185,10 +185,10 @@ func (c *Manager) Warnings(now time.Time) (list []msg.Text) {
 	for _, name := range c.cfg.Names {
 		switch shown, one := v.shown[name], v.Certificates[name]; {
 		case shown == nil:
-			list = append(list, msg.New("The web port has no certificate for %s yet, and browsers warn of the one "+
-				"that it shows. %s", name, whyNot))
+			list = append(list, msg.New("No TLS certificate has been issued for %s yet, so browsers show a warning. "+
+				"%s", name, whyNot))
 		case now.After(shown.Leaf.NotAfter):
-			list = append(list, msg.New("The certificate for %s has expired on %s. Browsers refuse it. %s", name,
+			list = append(list, msg.New("The certificate for %s expired on %s, and browsers reject it. %s", name,
 				msg.Time(shown.Leaf.NotAfter, time.DateOnly), whyNot))
 		case one.Failures > 0 || now.After(late(shown.Leaf)):
 			list = append(list, msg.New("The certificate for %s could not be renewed. It expires on %s. %s", name,
@@ -199,7 +199,7 @@ func (c *Manager) Warnings(now time.Time) (list []msg.Text) {
 }
 
 // whyNot leads to what the CA has said.
-const whyNot msg.Text = "\"kiosc task run " + TaskName + "\" tries again and says why not."
+const whyNot msg.Text = "Run \"kiosc task run " + TaskName + "\" to retry and see the error."
 
 // renewAt is when two thirds of a certificate's life are over, as CAs ask for.
 func renewAt(c *x509.Certificate) time.Time {

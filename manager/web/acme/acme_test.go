@@ -70,14 +70,14 @@ func TestACAThatIsAskedTooOftenIsLeftAlone(t *testing.T) {
 	s := newSite(t)
 
 	c := s.open(settings)
-	s.refused(c, false, "There is no new certificate for kiosc.test: Five is enough. It is tried again after ")
+	s.refused(c, false, "A certificate for kiosc.test could not be obtained: Five is enough. Kiosc will retry after ")
 	require.EqualValues(t, 1, asked.Load())
 	s.refused(c, false, "Five is enough.")
 	c = s.open(settings)
 	s.refused(c, false, "Five is enough.")
 	require.EqualValues(t, 1, asked.Load())
 	require.Len(t, c.Warnings(time.Now()), 1)
-	require.Contains(t, c.Warnings(time.Now())[0].String(), "The web port has no certificate for kiosc.test yet")
+	require.Contains(t, c.Warnings(time.Now())[0].String(), "No TLS certificate has been issued for kiosc.test yet")
 	s.refused(c, true, "Five is enough.")
 	require.EqualValues(t, 2, asked.Load(), "somebody wants it")
 
@@ -95,7 +95,7 @@ func TestADamagedSecretIsReplaced(t *testing.T) {
 	s.Do(&state.ManagerSecretSet{Name: "certificates", Sealed: sealed})
 	c := s.open(acme.Settings{Directory: "https://127.0.0.1:1/"})
 	s.refused(c, false, "connection refused")
-	s.refused(c, false, "It is tried again after ")
+	s.refused(c, false, "Kiosc will retry after ")
 }
 
 func TestRenew_HonorsRetryAfterOf503(t *testing.T) {
@@ -108,6 +108,6 @@ func TestRenew_HonorsRetryAfterOf503(t *testing.T) {
 	}))
 	defer ca.Close()
 	s := newSite(t)
-	s.refused(s.open(acme.Settings{Directory: ca.URL}), false, "again after "+until.Format("2006-01-02 15:04"))
+	s.refused(s.open(acme.Settings{Directory: ca.URL}), false, "retry after "+until.Format("2006-01-02 15:04"))
 	require.EqualValues(t, 1, asked.Load())
 }

@@ -40,8 +40,8 @@ func (c *Manager) prove(ctx context.Context, client *acme.Client, name, orderURL
 	}
 	one := choose(z.Challenges, c.kinds(failures))
 	if one == nil {
-		return errors.New("the CA wants to find an answer in the DNS; set KIOSC_ACME_DNS_HOOK to a program that puts " +
-			"it there")
+		return errors.New("the CA requires a DNS challenge; set KIOSC_ACME_DNS_HOOK to a script that creates the TXT " +
+			"record")
 	}
 	if err := c.change(ctx, nil, func(r *record) error {
 		if !r.has(name, orderURL) {
@@ -87,7 +87,7 @@ func (c *Manager) runHook(ctx context.Context, action, at, value string) error {
 
 func (c *Manager) cleanUp(ctx context.Context, at, value string) {
 	if err := c.runHook(ctx, "cleanup", at, value); err != nil && ctx.Err() == nil {
-		c.cfg.Logger.Warn("a DNS record for a CA could not be removed", "name", at, "error", err)
+		c.cfg.Logger.Warn("removing a DNS challenge record failed", "name", at, "error", err)
 	}
 }
 
@@ -105,7 +105,7 @@ func (c *Manager) HTTPAnswer(ctx context.Context, token string) (answer string, 
 func (c *Manager) tlsAnswer(ctx context.Context, name string) (*tls.Certificate, error) {
 	client, token, ok := c.challenged(ctx, func(of string, o *order) bool { return o.Type == overTLS && of == name })
 	if !ok {
-		return nil, errors.New("no certificate authority was asked for this name")
+		return nil, errors.New("no ACME challenge is pending for this name")
 	}
 	answer, err := client.TLSALPN01ChallengeCert(token, name)
 	return &answer, err

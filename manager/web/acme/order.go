@@ -25,7 +25,7 @@ const (
 	maxRepeatDelay = 10 * time.Second
 )
 
-var errElsewhere = fault.New(fault.Conflict, "Another manager goes on with the certificates.")
+var errElsewhere = fault.New(fault.Conflict, "Another manager has taken over the certificate renewal.")
 
 // newClient speaks to the CA as an account that may be yet to be made.
 func (c *Manager) newClient(a account) (*acme.Client, error) {
@@ -90,8 +90,7 @@ func (c *Manager) mayRegister(ctx context.Context, client *acme.Client) error {
 		return errors.New("the CA has terms of service at " + directory.Terms + "; read them and set " +
 			"KIOSC_ACME_ACCEPT_TERMS")
 	case directory.ExternalAccountRequired && c.cfg.KeyID == "":
-		return errors.New("the CA asks for an account that you have there; set KIOSC_ACME_EAB_KEY_ID and " +
-			"KIOSC_ACME_EAB_KEY")
+		return errors.New("the CA requires external account binding; set KIOSC_ACME_EAB_KEY_ID and KIOSC_ACME_EAB_KEY")
 	}
 	return nil
 }
@@ -167,7 +166,7 @@ func finish(ctx context.Context, client *acme.Client, at *acme.Order, name strin
 	template := &x509.CertificateRequest{DNSNames: []string{name}}
 	request, err := x509.CreateCertificateRequest(rand.Reader, template, private)
 	if err != nil {
-		return nil, fmt.Errorf("asking for a certificate: %w", err)
+		return nil, fmt.Errorf("requesting a certificate: %w", err)
 	}
 	chain, _, err := client.CreateCertFromOrder(ctx, at, request, true)
 	return chain, err
@@ -187,7 +186,7 @@ func (c *Manager) take(ctx context.Context, name string, mine *order, chain [][]
 		err = shown.Leaf.VerifyHostname(name)
 	}
 	if err != nil {
-		return end, fmt.Errorf("the CA has issued a certificate that is of no use: %w", err)
+		return end, fmt.Errorf("the CA issued an unusable certificate: %w", err)
 	}
 	end = shown.Leaf.NotAfter
 	err = c.change(ctx, obtained(name, end), func(r *record) error {
@@ -200,7 +199,7 @@ func (c *Manager) take(ctx context.Context, name string, mine *order, chain [][]
 	if err == nil {
 		// A CA that declares every certificate due must not cause an order at each run of the task.
 		c.remember(name, suggestion{id: certificateID(shown.Leaf), nextPoll: time.Now().Add(defaultPoll)})
-		c.cfg.Logger.Info("there is a new certificate for the web port", "name", name, "until", end)
+		c.cfg.Logger.Info("new TLS certificate obtained", "name", name, "until", end)
 	}
 	return end, err
 }

@@ -62,7 +62,7 @@ type order struct {
 
 func (c *certificate) parse() (*tls.Certificate, error) {
 	if len(c.Chain) == 0 {
-		return nil, errors.New("there is no certificate")
+		return nil, errors.New("no certificate found")
 	}
 	leaf, err := x509.ParseCertificate(c.Chain[0])
 	if err != nil {
@@ -73,7 +73,7 @@ func (c *certificate) parse() (*tls.Certificate, error) {
 		return nil, err
 	}
 	if !key.PublicKey.Equal(leaf.PublicKey) {
-		return nil, errors.New("the certificate is for another key")
+		return nil, errors.New("the certificate does not match the key")
 	}
 	return &tls.Certificate{Certificate: c.Chain, PrivateKey: key, Leaf: leaf}, nil
 }
@@ -81,7 +81,7 @@ func (c *certificate) parse() (*tls.Certificate, error) {
 func newKey() ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("making a key: %w", err)
+		return nil, fmt.Errorf("generating a key: %w", err)
 	}
 	return x509.MarshalPKCS8PrivateKey(key)
 }
@@ -93,7 +93,7 @@ func parseKey(raw []byte) (*ecdsa.PrivateKey, error) {
 	}
 	private, ok := key.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, errors.New("a key is of another kind than all are")
+		return nil, errors.New("unsupported key type")
 	}
 	return private, nil
 }

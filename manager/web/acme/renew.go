@@ -134,7 +134,7 @@ func (c *Manager) outdated(one *certificate, leaf *x509.Certificate) bool {
 }
 
 func (c *certificate) refusal() *fault.Error {
-	return fault.New(fault.Unavailable, msg.New("%s It is tried again after %s.",
+	return fault.New(fault.Unavailable, msg.New("%s Kiosc will retry after %s.",
 		msg.Stored(c.Reason, msg.Decode(c.ReasonMsg)), msg.Time(c.Next.UTC(), "2006-01-02 15:04 MST")))
 }
 
@@ -147,7 +147,7 @@ func (c *Manager) note(ctx context.Context, name string, failure error) error {
 			return errElsewhere
 		}
 		one.Failures++
-		text := msg.New("There is no new certificate for %s: %s.", name, reason(failure))
+		text := msg.New("A certificate for %s could not be obtained: %s.", name, reason(failure))
 		one.Reason, one.ReasonMsg = text.String(), text.Encode()
 		one.Next = timeline.Now().Add(pause(one.Failures, failure))
 		if isOver(failure) {
@@ -162,7 +162,7 @@ func (c *Manager) note(ctx context.Context, name string, failure error) error {
 	if err != nil {
 		return errors.Join(failure, err)
 	}
-	c.cfg.Logger.Warn("a certificate of the web port could not be had", "name", name, "failures", now.Failures,
+	c.cfg.Logger.Warn("obtaining a TLS certificate failed", "name", name, "failures", now.Failures,
 		"again", now.Next, "error", failure)
 	return now.refusal()
 }
@@ -229,7 +229,7 @@ func reason(err error) string {
 			text += "; " + sub.Detail
 		}
 	case errors.Is(err, context.DeadlineExceeded):
-		text = "it took longer than " + human.Took(Timeout)
+		text = "timed out after " + human.Took(Timeout)
 	}
 	text = strings.TrimRight(strings.Join(strings.Fields(text), " "), ".")
 	return human.Truncate(text, maxReason)
@@ -238,6 +238,6 @@ func reason(err error) string {
 // obtained is the event of a new certificate.
 func obtained(name string, end time.Time) *state.Event {
 	e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "certificate_obtain",
-		msg.New("get a certificate for %s, valid until %s", name, msg.Time(end, time.DateOnly)))
+		msg.New("obtain a certificate for %s, valid until %s", name, msg.Time(end, time.DateOnly)))
 	return &e
 }

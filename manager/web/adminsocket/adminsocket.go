@@ -23,14 +23,14 @@ import (
 // Listen opens the admin socket. Only the owner of the data directory may connect.
 func Listen(path string) (net.Listener, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("clearing the admin socket: %w", err)
+		return nil, fmt.Errorf("removing the old admin socket: %w", err)
 	}
 	l, err := net.Listen("unix", path)
 	if err != nil {
 		return nil, fmt.Errorf("opening the admin socket: %w", err)
 	}
 	if err := os.Chmod(path, 0o600); err != nil {
-		return nil, errors.Join(fmt.Errorf("protecting the admin socket: %w", err), l.Close())
+		return nil, errors.Join(fmt.Errorf("setting the permissions of the admin socket: %w", err), l.Close())
 	}
 	return peerListener{l}, nil
 }

@@ -12,11 +12,11 @@ import (
 
 // causes say to the people who run an app why it gives no answer.
 var causes = map[proxy.FailureKind]msg.Text{
-	proxy.NoAnswer: "It has taken the request and gave no proper answer in HTTP/1.1. If it speaks HTTPS, or " +
-		"HTTP/2 only as gRPC servers do, say so in the container's protocol.",
-	proxy.Unready:     "It says itself that it isn't ready.",
+	proxy.NoAnswer: "It accepted the connection but did not send a valid HTTP/1.1 response. If it uses HTTPS, or " +
+		"only HTTP/2 as gRPC servers do, change the container's protocol.",
+	proxy.Unready:     "It reports that it is not ready.",
 	proxy.Unconnected: "Its Docker host could not connect to it.",
-	proxy.Unreachable: "Its Docker host can't be reached.",
+	proxy.Unreachable: "Its Docker host is unreachable.",
 }
 
 // Explain says on error pages why an app gives no answer, to those who may read its log, and to others whom to ask.

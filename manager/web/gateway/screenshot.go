@@ -46,7 +46,7 @@ func (s *Screenshots) Take(ctx context.Context, of apps.ScreenshotTarget) ([]byt
 	defer p.close()
 	png, err := s.Browser.Take(ctx, p.first, p.address)
 	if err == nil && p.failed.Load() {
-		err = fault.New(fault.Conflict, "The app did not answer. Open it yourself first, then take its picture.")
+		err = fault.New(fault.Conflict, "The app did not respond. Open it first, then take the screenshot.")
 	}
 	return png, err
 }
@@ -66,7 +66,7 @@ type tempProxy struct {
 func (s *Screenshots) startProxy(ctx context.Context, of apps.ScreenshotTarget) (*tempProxy, error) {
 	site, err := url.Parse(s.URL)
 	if err != nil {
-		return nil, fmt.Errorf("reading the site's own address: %w", err)
+		return nil, fmt.Errorf("parsing the site URL: %w", err)
 	}
 	p := &tempProxy{target: of, secret: rand.Text()}
 	p.first = site.String() + "/" + p.secret
@@ -99,7 +99,7 @@ func (s *Screenshots) startProxy(ctx context.Context, of apps.ScreenshotTarget) 
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		if err := server.Serve(ctx, ln); err != nil {
-			s.Logger.Warn("the browser was not served to the end", "error", err)
+			s.Logger.Warn("serving the screenshot browser failed", "error", err)
 		}
 	})
 	p.close = func() { stop(); serving.Wait() }
@@ -110,7 +110,7 @@ func (s *Screenshots) startProxy(ctx context.Context, of apps.ScreenshotTarget) 
 func withOwnCertificate(ln net.Listener, site *url.URL) (net.Listener, error) {
 	dir, err := os.MkdirTemp("", "kiosc-door-")
 	if err != nil {
-		return nil, fmt.Errorf("making a directory for a certificate: %w", err)
+		return nil, fmt.Errorf("creating a directory for a certificate: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	certFile, keyFile, err := proxy.SelfSigned(dir, "door", site, nil)

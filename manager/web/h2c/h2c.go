@@ -30,7 +30,7 @@ func Over(app net.Conn) net.Conn {
 		DisableCompression: true,
 		DialContext: func(context.Context, string, string) (net.Conn, error) {
 			if dialled.Swap(true) {
-				return nil, errors.New("the app has ended its connection")
+				return nil, errors.New("the app closed the connection")
 			}
 			return app, nil
 		},

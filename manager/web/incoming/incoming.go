@@ -32,7 +32,7 @@ const (
 var (
 	ErrTooLarge = fiber.NewError(fiber.StatusRequestEntityTooLarge, "The request is too large.")
 	ErrEncoded  = Error(fiber.StatusUnsupportedMediaType, "The request must not be compressed.")
-	ErrBroken   = Error(fiber.StatusBadRequest, "The form broke off before its end, or is not a valid one.")
+	ErrBroken   = Error(fiber.StatusBadRequest, "The form data is incomplete or invalid. Submit the form again.")
 )
 
 // uploadPrefixes begin the paths whose handlers stream the request body. Server must serve them.
@@ -148,7 +148,7 @@ func Form(c *fiber.Ctx, take func(fields map[string]string, f File) error) (map[
 			continue
 		}
 		if files++; files > maxFiles {
-			return nil, Error(fiber.StatusBadRequest, msg.New("Send at most %d files at once.", maxFiles))
+			return nil, Error(fiber.StatusBadRequest, msg.New("Upload at most %d files at a time.", maxFiles))
 		}
 		f := File{
 			Field:       part.FormName(),

@@ -67,7 +67,7 @@ var decoders = []struct {
 func Small(upload io.Reader) (data []byte, kind string, err error) {
 	raw, err := io.ReadAll(io.LimitReader(upload, MaxUpload+1))
 	if err != nil {
-		return nil, "", fmt.Errorf("reading a picture: %w", err)
+		return nil, "", fmt.Errorf("reading the thumbnail: %w", err)
 	}
 	if len(raw) > MaxUpload {
 		return nil, "", refusal("The image is larger than 15 MiB. Reduce its size.")
@@ -111,7 +111,8 @@ func decode(raw []byte) (image.Image, error) {
 			break
 		}
 		if size.Width > maxSide || size.Height > maxSide {
-			return nil, refusal(msg.New("A picture may be %d pixels wide and high at most.", maxSide))
+			return nil, refusal(msg.New("The image is more than %d pixels wide or high. Reduce its "+
+				"resolution.", maxSide))
 		}
 		limit := maxOther
 		if size.ColorModel == color.YCbCrModel && isBaselineJPEG(raw) {
@@ -128,7 +129,7 @@ func decode(raw []byte) (image.Image, error) {
 	if begins(raw, "????ftyphe") || begins(raw, "????ftypmif1") || begins(raw, "????ftypavi") {
 		return nil, refusal("HEIC and AVIF images are not supported. Export the photo as a JPEG.")
 	}
-	return nil, refusal("Choose a picture in PNG, JPEG or WebP format.")
+	return nil, refusal("Choose a PNG, JPEG or WebP image.")
 }
 
 func begins(raw []byte, magic string) bool {
@@ -156,7 +157,7 @@ func fitted(b image.Rectangle, side int) image.Rectangle {
 func encode(small *image.NRGBA) (data []byte, kind string, err error) {
 	var asPNG, asJPEG bytes.Buffer
 	if err := (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&asPNG, small); err != nil {
-		return nil, "", fmt.Errorf("encoding a picture: %w", err)
+		return nil, "", fmt.Errorf("encoding the thumbnail: %w", err)
 	}
 	if !small.Opaque() && (asPNG.Len() <= maxSmall || max(small.Rect.Dx(), small.Rect.Dy()) > minSide) {
 		return asPNG.Bytes(), PNG, nil
@@ -165,7 +166,7 @@ func encode(small *image.NRGBA) (data []byte, kind string, err error) {
 	draw.Draw(onWhite, onWhite.Bounds(), image.NewUniform(color.White), image.Point{}, draw.Src)
 	draw.Draw(onWhite, onWhite.Bounds(), small, image.Point{}, draw.Over)
 	if err := jpeg.Encode(&asJPEG, onWhite, &jpeg.Options{Quality: quality}); err != nil {
-		return nil, "", fmt.Errorf("encoding a picture: %w", err)
+		return nil, "", fmt.Errorf("encoding the thumbnail: %w", err)
 	}
 	if small.Opaque() && asPNG.Len() <= asJPEG.Len() {
 		return asPNG.Bytes(), PNG, nil

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrContent says that the content of a file isn't what the database should have.
-var ErrContent = errors.New("its content in the database is damaged")
+var ErrContent = errors.New("the file content in the database is corrupt")
 
 // content reads the pieces of a file's content, of which each has a part of one long base64 text.
 type content struct {

@@ -37,13 +37,13 @@ const (
 
 // Errors of an export as a whole.
 var (
-	ErrNoExport = fault.New(fault.Invalid, "This is no export of an original Kiosc. Make one with export.sql, as the "+
-		"chapter \"Moving in\" of the manual says.")
+	ErrNoExport = fault.New(fault.Invalid, "This file is not an export from Kiosc 0.5. Create one with export.sql, "+
+		"as described in the manual's import guide.")
 	errEmpty    = fault.New(fault.Invalid, "The export is empty. Check the output of psql, and export again.")
-	errEncoding = fault.New(fault.Invalid, "The export is damaged or truncated UTF-16 or UTF-32, so nothing was "+
+	errEncoding = fault.New(fault.Invalid, "The export is corrupt or truncated UTF-16 or UTF-32, so nothing was "+
 		"imported. Export again with psql -o FILE.")
-	ErrCutOff = fault.New(fault.Invalid, "The export broke off before its end, so nothing was imported. Check the "+
-		"output of psql, and export again.")
+	ErrCutOff = fault.New(fault.Invalid, "The export is truncated, so nothing was imported. Check the output of "+
+		"psql, and export again.")
 )
 
 // Header says what was exported.
@@ -62,11 +62,11 @@ func (h *Header) check() error {
 	case h.Site == "" || h.Format < 1:
 		return ErrNoExport
 	case h.Format > format:
-		return fault.New(fault.Invalid, "This export was made with the export.sql of a newer Kiosc. Use the one that "+
-			"belongs to this Kiosc.")
+		return fault.New(fault.Invalid, "This export was created with the export.sql of a newer Kiosc version. Use "+
+			"the export.sql that ships with this version.")
 	case h.Containers < firstContainers || h.Projectroles < firstProjectroles:
-		return fault.New(fault.Invalid, msg.New("This is the export of a Kiosc before 0.5 (containers %s, "+
-			"projectroles %s). Upgrade it to 0.5.2 first, start it once, and export it again.",
+		return fault.New(fault.Invalid, msg.New("This export is from a Kiosc version older than 0.5 (containers %s, "+
+			"projectroles %s). Upgrade it to 0.5.2, start it once, and export again.",
 			fmt.Sprintf("%.4s", h.Containers), fmt.Sprintf("%.4s", h.Projectroles)))
 	}
 	return nil
@@ -122,7 +122,7 @@ const maxPreamble = 20
 func (e *Reader) noHeader(text []byte, cause error) error {
 	header := []byte(`{"kiosc"`)
 	if cause != nil && bytes.HasPrefix(text, header) {
-		return fault.New(fault.Invalid, msg.New("The export's header in line %d is damaged: %s. Export again, and do "+
+		return fault.New(fault.Invalid, msg.New("The export's header in line %d is corrupt: %s. Export again, and do "+
 			"not edit the file.", e.line, reasonOf(cause)))
 	}
 	for err := error(nil); err == nil && e.line <= maxPreamble; text, err = e.read() {
@@ -163,7 +163,7 @@ func (e *Reader) Next() (any, error) {
 		text, err := e.read()
 		switch {
 		case errors.Is(err, errTooLong):
-			return &Unreadable{e.line, kindOf(text), fmt.Sprintf("it has more than %d bytes", maxLine)}, nil
+			return &Unreadable{e.line, kindOf(text), fmt.Sprintf("it is longer than %d bytes", maxLine)}, nil
 		case errors.Is(err, io.EOF) && e.Total == nil:
 			return nil, ErrCutOff
 		case err != nil:
@@ -179,7 +179,7 @@ func (e *Reader) Next() (any, error) {
 func (e *Reader) decode(text []byte) any {
 	var line map[string]json.RawMessage
 	if err := json.Unmarshal(text, &line); err != nil || len(line) != 1 {
-		return &Unreadable{e.line, kindOf(text), "it is no JSON of an export"}
+		return &Unreadable{e.line, kindOf(text), "it is not a valid JSON record"}
 	}
 	var kind string
 	var raw json.RawMessage
@@ -190,7 +190,7 @@ func (e *Reader) decode(text []byte) any {
 	}
 	known, ok := kinds[kind]
 	if !ok {
-		return &Unreadable{e.line, kind, "this Kiosc knows no such thing"}
+		return &Unreadable{e.line, kind, "the record type is unknown"}
 	}
 	thing := known()
 	// Fields that stay raw JSON would keep invalid UTF-8.
@@ -222,7 +222,7 @@ func (e *Reader) toUTF8(text []byte) []byte {
 func reasonOf(err error) string {
 	var wrong *json.UnmarshalTypeError
 	if errors.As(err, &wrong) {
-		return wrong.Field + " can't be a " + wrong.Value
+		return wrong.Field + " must not be of type " + wrong.Value
 	}
 	return err.Error()
 }
@@ -236,7 +236,7 @@ func kindOf(text []byte) string {
 	return string(parts[1])
 }
 
-var errTooLong = errors.New("a line is too long")
+var errTooLong = errors.New("line too long")
 
 // read returns the next line that isn't empty. With errTooLong it returns the beginning of one that was passed over.
 func (e *Reader) read() ([]byte, error) {

@@ -71,13 +71,13 @@ func TestReader_Refuses(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "is empty",
 		"Password for user kiosc:\r\nSET\n" + header:               "other text before its header in line 3",
-		strings.Replace(header, `"format": 1`, `"format": "1"`, 1): "header in line 1 is damaged: kiosc.format",
-		"psql: error":  "no export",
-		`{"user": {}}`: "no export",
+		strings.Replace(header, `"format": 1`, `"format": "1"`, 1): "header in line 1 is corrupt: kiosc.format",
+		"psql: error":  "not an export",
+		`{"user": {}}`: "not an export",
 		strings.Replace(header, `"format": 1`, `"format": 2`, 1): "newer Kiosc",
 		strings.Replace(header, `"0013_`, `"0012_`, 1):           "Upgrade it to 0.5.2",
 		strings.Replace(header, `"0039_`, `"0038_`, 1):           "Upgrade it to 0.5.2",
-		header + "\n" + rest[:strings.LastIndex(rest, `{"end"`)]: "broke off",
+		header + "\n" + rest[:strings.LastIndex(rest, `{"end"`)]: "is truncated",
 	} {
 		_, _, err := all(text)
 		require.ErrorContains(t, err, want, "%.60s", text)

@@ -22,7 +22,7 @@ func (id *ID) UnmarshalJSON(text []byte) error {
 	}
 	parsed, err := uuid.Parse(*given)
 	if err != nil {
-		return errors.New("it has an id that is no UUID")
+		return errors.New("it contains an invalid UUID")
 	}
 	*id = ID(parsed.String())
 	return nil
@@ -37,10 +37,10 @@ func (t *Time) UnmarshalJSON(text []byte) error {
 		return nil
 	}
 	if err := json.Unmarshal(text, &t.Time); err != nil {
-		return errors.New("it has a time that can't be read")
+		return errors.New("it contains an invalid timestamp")
 	}
 	if t.Time = t.UTC(); t.Year() < 0 || t.Year() > 9999 {
-		return errors.New("it has a time outside the years 0 to 9999")
+		return errors.New("it contains a timestamp outside the years 0 to 9999")
 	}
 	return nil
 }
