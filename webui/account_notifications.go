@@ -91,7 +91,7 @@ func (ui *UI) testNotice(v *request) error {
 
 // mailWays are the ways to be sent notices; the first is the default.
 var mailWays = []option{
-	{string(state.MailsSoon), "immediately"},
+	{string(state.MailsSoon), "within minutes"},
 	{string(state.MailsDaily), "daily digest"},
 	{string(state.MailsNever), "off"},
 }

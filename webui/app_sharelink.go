@@ -13,6 +13,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/sharing"
 )
 
@@ -60,6 +61,9 @@ func (ui *UI) showSharedApp(c *fiber.Ctx) error {
 }
 
 func (ui *UI) linkPage(c *fiber.Ctx, found sharing.Invited, secret string, wrong msg.Text) linkPage {
+	if found.Review {
+		found.Title = languageOf(c).Text(apps.ReviewTitle)
+	}
 	p := linkPage{frame: ui.frameFor(c, auth.Actor{}, found.Title), App: found, Error: wrong}
 	p.Action = withQuery(sharing.LinkPath+secret, rawQuery(c))
 	p.Neutral = found.Review

@@ -33,6 +33,11 @@ var bulkButtons = []control{
 func bulkFor(views []apps.ContainerView) (some []control) {
 	for _, b := range bulkButtons {
 		if slices.ContainsFunc(views, func(v apps.ContainerView) bool { return v.Rights[auth.RightFor(b.Action)] }) {
+			if b.Action == state.Stop &&
+				slices.ContainsFunc(views, func(v apps.ContainerView) bool { return v.LinkWarning != "" }) {
+				b.Question = msg.Join(" ", b.Question,
+					"Some apps in this list have active links. Reviewers cannot start a stopped app.")
+			}
 			some = append(some, b)
 		}
 	}

@@ -108,6 +108,7 @@ func TestLinks_CreateExtendAndRevoke(t *testing.T) {
 	require.Contains(t, refused.body, "Tell nobody.")
 	link := pathIn(t, create("7").body, "secret")
 	require.Contains(t, s.get("contributor", "/containers/detail/"+id).body, "Reviewers cannot start a stopped app")
+	require.Contains(t, s.get("contributor", "/containers/"+s.Project).body, "Some apps in this list have active links")
 
 	of := id + "/" + s.activeLinks(id)[0].ID
 	for days, why := range map[string]string{"3": "already valid for longer", "366": "from 1 to 365", "x": "from 1 to"} {

@@ -225,7 +225,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	if v.VolumeFate, err = in.volumes.Fate(&c.Container); err != nil {
 		return v, err
 	}
-	if v.Rights[auth.StopContainer] {
+	if v.Rights[auth.StopContainer] && s.cfg.ShareLinks() {
 		if v.LinkWarning, err = linkWarning(tx, c.ID); err != nil {
 			return v, err
 		}

@@ -94,6 +94,8 @@ function fill(box: HTMLDialogElement, html: string): void {
   for (const field of box.querySelectorAll<HTMLInputElement>("input[name=csrf_token]")) field.value = csrf;
   for (const button of box.querySelectorAll<HTMLElement>("[data-copy]")) startCopy(button);
   box.querySelector("[data-close]")?.addEventListener("click", () => { box.close(); });
+  const create = box.querySelector(".share-create");
+  create?.addEventListener("toggle", () => { create.scrollIntoView({ block: "nearest" }); });
   document.dispatchEvent(new Event(changed)); // shows the times in the user's zone
 }
 
