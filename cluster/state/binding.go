@@ -189,6 +189,9 @@ func (c *Imported) needs() (level FeatureLevel) {
 	for i := range c.Users {
 		level = max(level, c.Users[i].needs())
 	}
+	for i := range c.Invites {
+		level = max(level, c.Invites[i].needs())
+	}
 	settings := FeatureLevel(0)
 	for i := range c.Templates {
 		settings = max(settings, c.Templates[i].Spec.Level())

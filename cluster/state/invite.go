@@ -46,8 +46,10 @@ type InviteCreated struct {
 	DelegateLimit int
 }
 
-func (c *InviteCreated) needs() FeatureLevel {
-	if c.Invite.SignUp {
+func (c *InviteCreated) needs() FeatureLevel { return c.Invite.needs() }
+
+func (i *Invite) needs() FeatureLevel {
+	if i.SignUp {
 		return SignUpInvites
 	}
 	return 0

@@ -33,6 +33,8 @@ func TestLinksOnTheCommandLine(t *testing.T) {
 	link = s.ok("link", "create", "Notebook", "Journal", "--review", "--terms", "Tell nobody.")
 	require.Contains(t, link, "/link/review.")
 	require.Regexp(t, `Journal +0 before today +hidden +owner`, s.ok("link", "ls", "Notebook"))
+	_, stderr, code := s.run("container", "stop", "--json", "Notebook")
+	require.Contains(t, stderr, "1 active review link", code)
 	s.as("contributor")
 	require.Contains(t, s.refused(1, "link", "ls", "Notebook"), "Your role in this project does not allow this action.")
 }
