@@ -34,10 +34,10 @@ func (a *Agent) measureDisk(ctx context.Context) {
 		disks, err := a.engine.Disks(ctx)
 		switch {
 		case errors.Is(err, engine.ErrElsewhere):
-			a.logger.Warn("how much room there is for Docker's data can't be told", "reason", err)
+			a.logger.Warn("cannot determine the free disk space for Docker's data", "reason", err)
 			return
 		case err != nil:
-			a.logger.Debug("the room for Docker's data is not known now", "error", err)
+			a.logger.Debug("cannot measure the free disk space for Docker's data", "error", err)
 		default:
 			var last [2]wire.DiskSpace
 			copy(last[:], disks)

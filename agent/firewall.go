@@ -147,7 +147,7 @@ func (f *firewallSync) reportExposed(err error) {
 	switch {
 	case f.why != nil && *f.why == why:
 	case why != "":
-		f.agent.logger.Warn("containers are not kept from this host's ports", "reason", err)
+		f.agent.logger.Warn("the firewall does not block containers from this host's ports", "reason", err)
 	case f.why != nil:
 		f.agent.logger.Info("the firewall protects this host again")
 	}

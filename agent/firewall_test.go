@@ -222,10 +222,10 @@ func TestAgentWithoutRoot_SaysThatItCannotProtect(t *testing.T) {
 	cfg.Firewall = firewall.New(cfg.Credentials.Identity().NodeID)
 	w.start(cfg)
 	s := b.session()
-	require.Equal(t, "Apps can reach the ports of this host: the agent may not change the packet filter; it must run "+
-		"as root or have CAP_NET_ADMIN.",
+	require.Equal(t, "Apps can reach the ports of this host: the agent has no permission to change firewall rules; "+
+		"run it as root or with CAP_NET_ADMIN.",
 		s.hello.Engine.Exposed)
-	require.Equal(t, 1, w.logs.count("containers are not kept from this host's ports"))
+	require.Equal(t, 1, w.logs.count("the firewall does not block containers from this host's ports"))
 	o := s.lead(1)
 	o.inventory()
 	o.lease(1, time.Hour)

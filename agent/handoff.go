@@ -23,7 +23,7 @@ func (l *managerConn) serveHandoff(ctx context.Context) {
 		sender, err := handoff.Connect(ctx, l.offer)
 		if err == nil {
 			said = ""
-			l.agent.logger.Info("handing connections to apps over as sockets", "manager", l.address)
+			l.agent.logger.Info("app connections use local socket handoff", "manager", l.address)
 			err = sender.Serve(ctx, maxProxied, l.agent.serveSocket)
 		}
 		if ctx.Err() != nil {
@@ -31,7 +31,7 @@ func (l *managerConn) serveHandoff(ctx context.Context) {
 		}
 		if reason := err.Error(); reason != said {
 			said = reason
-			l.agent.logger.Info("connections to apps go through the tunnel", "manager", l.address, "reason", reason)
+			l.agent.logger.Info("app connections use the tunnel", "manager", l.address, "reason", reason)
 			if l.write(&wire.HandoffFailed{Reason: reason}) != nil {
 				return
 			}

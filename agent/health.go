@@ -30,7 +30,7 @@ func (a *Agent) tellHealth(ctx context.Context) {
 		ln, err = net.Listen("unix", path)
 	}
 	if err != nil {
-		a.logger.Warn("\"kiosc health agent\" can't ask this agent", "error", err)
+		a.logger.Warn("cannot open the socket for \"kiosc health agent\"", "error", err)
 		return
 	}
 	defer context.AfterFunc(ctx, func() { ln.Close() })()
@@ -50,9 +50,9 @@ func (a *Agent) tellHealth(ctx context.Context) {
 func (a *Agent) unready() string {
 	switch {
 	case !a.conns.any():
-		return "This agent is connected with no manager."
+		return "This agent is not connected to any manager."
 	case a.watch.isAway():
-		return "The Docker Engine does not answer."
+		return "The Docker Engine does not respond."
 	}
 	return ""
 }
@@ -65,13 +65,13 @@ func Health(ctx context.Context, dir string) (unready string, err error) {
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, "unix", filepath.Join(dir, healthSocket))
 	if err != nil {
-		return "", fmt.Errorf("no agent answers in the data directory %s: %w", dir, err)
+		return "", fmt.Errorf("no agent is running in the data directory %s: %w", dir, err)
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(healthTimeout))
 	text, err := io.ReadAll(conn)
 	if err != nil {
-		return "", fmt.Errorf("the agent in the data directory %s does not answer: %w", dir, err)
+		return "", fmt.Errorf("the agent in the data directory %s does not respond: %w", dir, err)
 	}
 	return string(text), nil
 }

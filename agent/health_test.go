@@ -12,7 +12,7 @@ func TestHealth(t *testing.T) {
 	a := w.newFakeManager("a")
 	cfg := w.config("", a.addr)
 	_, err := Health(t.Context(), cfg.Dir)
-	require.ErrorContains(t, err, "no agent answers")
+	require.ErrorContains(t, err, "no agent is running")
 	w.start(cfg)
 	says := func(want string) {
 		t.Helper()
@@ -23,5 +23,5 @@ func TestHealth(t *testing.T) {
 	}
 	says("")
 	a.stop()
-	says("This agent is connected with no manager.")
+	says("This agent is not connected to any manager.")
 }

@@ -185,6 +185,6 @@ func (h *heartbeats) settle(ctx context.Context, dockerID string, one *heartbeat
 		return
 	}
 	if err := h.agent.observe(ctx, one.container, dockerID); err != nil && ctx.Err() == nil {
-		h.agent.logger.Debug("whether an app answers could not be told", "container", one.container, "error", err)
+		h.agent.logger.Debug("cannot report an app's heartbeat status", "container", one.container, "error", err)
 	}
 }

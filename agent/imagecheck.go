@@ -14,7 +14,7 @@ func (a *Agent) serveImageCheck(ctx context.Context, stream *wire.Stream) {
 	stream.SetReadDeadline(time.Now().Add(writeTimeout))
 	req, err := wire.ReadAs[*wire.CheckImage](stream)
 	if err != nil {
-		a.logger.Warn("a question for an image can't be read", "error", err)
+		a.logger.Warn("cannot decode an image lookup request", "error", err)
 		stream.Kill()
 		return
 	}
@@ -28,6 +28,6 @@ func (a *Agent) serveImageCheck(ctx context.Context, stream *wire.Stream) {
 	}
 	stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if err := wire.Write(stream, &out); err != nil {
-		a.logger.Debug("whether there is an image could not be told", "error", err)
+		a.logger.Debug("cannot send the result of an image lookup", "error", err)
 	}
 }

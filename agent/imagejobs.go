@@ -9,7 +9,7 @@ import (
 	"kiosc/cluster/transfer"
 )
 
-var errNoExactImage = errors.New("the job names no exact image")
+var errNoExactImage = errors.New("the job does not specify an exact image")
 
 func (a *Agent) handleImageJobs(h transfer.Handlers) {
 	transfer.Handle(h, a.findImage)
@@ -87,7 +87,7 @@ func (a *Agent) loadImage(ctx context.Context, t *transfer.Task, job transfer.Lo
 	}
 	found, err := a.engine.LocalImage(ctx, want)
 	if err == nil && (found.ID == "" || found.ByName) {
-		err = errors.New("the image is missing after its load")
+		err = errors.New("the image is missing after it was loaded")
 	}
 	return found, err
 }

@@ -76,7 +76,7 @@ func TestIsolation_Failures(t *testing.T) {
 	}{
 		"without permission": {
 			spoil:  func(t *testing.T) func() { return breakCommand(t, "iptables", "Permission denied") },
-			reason: "the agent may not change the packet filter; it must run as root or have CAP_NET_ADMIN",
+			reason: "the agent has no permission to change firewall rules; run it as root or with CAP_NET_ADMIN",
 			state:  "running",
 		},
 		"without bridge netfilter": {

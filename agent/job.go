@@ -58,7 +58,7 @@ var actions = map[string]func(*job, context.Context) (state string, o wire.Obser
 func (j *job) run(ctx context.Context) error {
 	act, ok := actions[j.order.Action]
 	if !ok {
-		return j.fail(ctx, fmt.Errorf("this agent does not know the action %q; bring it to the manager's "+
+		return j.fail(ctx, fmt.Errorf("this agent does not support the action %q; upgrade it to the manager's "+
 			"version", j.order.Action))
 	}
 	state, o, err := act(j, engine.Limited(ctx, j.order.Spec.Timeout))
@@ -98,7 +98,7 @@ func (j *job) dropHalfMade(ctx context.Context) {
 		}
 	}
 	if err != nil {
-		j.agent.logger.Warn("a Docker container that was not made in time could not be removed", "container",
+		j.agent.logger.Warn("cannot remove a Docker container whose creation timed out", "container",
 			j.order.Container, "error", err)
 	}
 }
@@ -117,7 +117,7 @@ func (j *job) fail(ctx context.Context, cause error) error {
 	}
 	older := func(o wire.Observed) bool { return isRunning(o) && o.Generation < j.order.Generation }
 	if at := slices.IndexFunc(found, older); j.starts() && at >= 0 {
-		j.line("task", "warning", "The app goes on as it was before.")
+		j.line("task", "warning", "The app keeps running unchanged.")
 		j.fault, j.kept = false, true
 		return j.report(ctx, true, found[at].State, found[at])
 	}
@@ -226,7 +226,7 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	case supply.Failure != "":
 		return o, msg.Error(supply.Failure)
 	case supply.Source != "":
-		j.line("task", "info", "The image could not be pulled, and was copied from "+supply.Source+".")
+		j.line("task", "info", "The image could not be pulled, so it was copied from "+supply.Source+".")
 	}
 	j.prepareDisk(ctx)
 	j.step(msg.New("Pulling image %s", j.order.Spec.Image), -1)
@@ -239,7 +239,7 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	if err != nil && j.order.Spec.ImageOnRequest && ctx.Err() == nil && !errors.Is(err, engine.ErrUnavailable) &&
 		!engine.IsHostFault(err) {
 		j.needsImage, j.failure = true, msg.Truncate(msg.OfError(err), maxLine)
-		j.detail("Asking the leader for the image: %s", err)
+		j.detail("Requesting the image from the leader: %s", err)
 		return o, j.awaitImage(ctx, state, now)
 	}
 	if err != nil {
@@ -247,9 +247,9 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	}
 	j.line("task", "info", "Pulling image succeeded")
 	if pulled {
-		j.detail("The image was pulled and has the id %s.", human.ID(imageID))
+		j.detail("Pulled the image with ID %s.", human.ID(imageID))
 	} else {
-		j.detail("The image was on the Docker host already and has the id %s.", human.ID(imageID))
+		j.detail("The image with ID %s already exists on the Docker host.", human.ID(imageID))
 	}
 	if err := j.engine.Retain(ctx, want.Image, imageID); err != nil {
 		j.line("task", "warning", "The next build or pull may delete this image: "+err.Error())
@@ -263,13 +263,13 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	if err != nil {
 		return o, err
 	}
-	j.detail("The Docker container %s was made on the Docker host %s.", human.ID(id), j.agent.cfg.Name)
+	j.detail("Created the Docker container %s on the Docker host %s.", human.ID(id), j.agent.cfg.Name)
 	return j.engine.Inspect(ctx, id)
 }
 
 // awaitImage ends the job without a result. The leader repeats the order.
 func (j *job) awaitImage(ctx context.Context, state string, now wire.Observed) error {
-	return errors.Join(errors.New("the start waits for its image"), j.report(ctx, false, state, now))
+	return errors.Join(errors.New("the start is waiting for its image"), j.report(ctx, false, state, now))
 }
 
 func isRunning(o wire.Observed) bool { return o.State == "running" }
@@ -311,9 +311,9 @@ func (j *job) startDocker(ctx context.Context, o wire.Observed) (string, wire.Ob
 	o, err := j.engine.Inspect(ctx, o.DockerID)
 	switch {
 	case o.IP != "":
-		j.detail("The app is reached at the address %s in its project's network.", o.IP)
+		j.detail("The app's IP address in the project network is %s.", o.IP)
 	case o.HostPort != 0:
-		j.detail("The app is reached at port %d of the Docker host.", o.HostPort)
+		j.detail("The app is published on port %d of the Docker host.", o.HostPort)
 	}
 	return "running", o, err
 }
@@ -326,7 +326,7 @@ func (j *job) serveFiles(ctx context.Context) {
 	asks := func(text string) bool { return strings.Contains(text, "://"+spec.FileHost+":") }
 	if why != "" && spec.FileHost != "" &&
 		slices.ContainsFunc(slices.Concat(spec.Entrypoint, spec.Command, spec.Env), asks) {
-		j.line("task", "warning", "Small files can't be fetched on this Docker host. "+why)
+		j.line("task", "warning", "The app cannot download small files on this Docker host. "+why)
 	}
 }
 
@@ -369,7 +369,7 @@ func (j *job) stopDocker(ctx context.Context, o wire.Observed) (wire.Observed, e
 	j.line("task", "info", "Stopping succeeded")
 	o, err := j.engine.Inspect(ctx, o.DockerID)
 	if err == nil {
-		j.detail("The process ended with exit code %d.", o.ExitCode)
+		j.detail("The process terminated with exit code %d.", o.ExitCode)
 	}
 	return o, err
 }
@@ -390,7 +390,7 @@ func (j *job) change(ctx context.Context, name, from string,
 		return "", wire.Observed{}, err
 	}
 	if len(found) == 0 {
-		return "", wire.Observed{}, errors.New("the Docker container is gone from its Docker host; start the " +
+		return "", wire.Observed{}, errors.New("the Docker container no longer exists on its Docker host; start the " +
 			"container again")
 	}
 	o := found[0]

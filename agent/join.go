@@ -21,7 +21,7 @@ func Join(ctx context.Context, addresses []string, token, name, dir string) (pki
 		return pki.Identity{}, err
 	}
 	if join.Role != pki.RoleAgent {
-		return pki.Identity{}, errors.New("this join token is not for agents; print one with: kiosc join-token agent")
+		return pki.Identity{}, errors.New("this is not an agent join token; get one with: kiosc join-token agent")
 	}
 	request := &wire.JoinRequest{
 		Versions: []uint16{wire.Version},
@@ -73,18 +73,18 @@ type rejoined struct {
 func (a *Agent) rejoin(ctx context.Context, cause error) error {
 	a.rejoined.Lock()
 	defer a.rejoined.Unlock()
-	advice := fmt.Errorf("%w; start this agent with --join and --token, from: kiosc join-token agent. It keeps its "+
-		"place and its containers", cause)
+	advice := fmt.Errorf("%w; get a token with \"kiosc join-token agent\", and start this agent with --join and "+
+		"--token. It keeps its identity and its containers", cause)
 	if a.cfg.Token == "" || time.Since(a.rejoined.at) < rejoinEvery {
 		return advice
 	}
 	a.rejoined.at = time.Now()
 	identity, err := Join(ctx, a.conns.addresses(), a.cfg.Token, a.cfg.Name, a.cfg.Dir)
 	if err != nil {
-		return fmt.Errorf("%w (the present token: %w)", advice, err)
+		return fmt.Errorf("%w (the configured token failed: %w)", advice, err)
 	}
 	if err := a.cfg.Credentials.Rejoin(identity); err != nil {
 		return err
 	}
-	return errors.New("the cluster has given this agent a new certificate")
+	return errors.New("the cluster issued a new certificate to this agent")
 }

@@ -74,8 +74,8 @@ func (a *Agent) mindLease(ctx context.Context) {
 		select {
 		case now := <-tick.C:
 			if !a.conns.any() && a.lease.lapse(now) {
-				a.logger.Warn("cut off from all managers for longer than the lease: serving no visitors until a " +
-					"leader confirms what this host has; the containers go on")
+				a.logger.Warn("the lease expired without contact to any manager; containers keep running, but are " +
+					"not served until a leader confirms this host's inventory")
 			}
 		case <-ctx.Done():
 			a.lease.mu.Lock()

@@ -55,7 +55,7 @@ func visitorsAreServedWhileTheHostIsConfirmed(w *world) {
 	a.stop()
 	require.Error(t, echo(t, visitor))
 	eventually(t, "the host to see that it is cut off", func() bool {
-		return w.logs.count("cut off from all managers") == 1
+		return w.logs.count("without contact to any manager") == 1
 	})
 
 	a.listen(a.addr)
@@ -80,7 +80,7 @@ func visitorsAreServedWhileTheHostIsConfirmed(w *world) {
 	a.restart()
 	withA = a.session()
 	served(withA)
-	require.Equal(t, 1, w.logs.count("cut off from all managers"))
+	require.Equal(t, 1, w.logs.count("without contact to any manager"))
 }
 
 func TestTheLeaseCountsFromTheLastSignOfLife(t *testing.T) {

@@ -35,7 +35,7 @@ const (
 )
 
 // errUnwanted says that the manager has no place for the log, now or later.
-var errUnwanted = errors.New("the log is not wanted any more")
+var errUnwanted = errors.New("the log is no longer needed")
 
 // followers reads the log of each Docker container and sends it, as long as there is a session.
 type followers struct {
@@ -152,7 +152,7 @@ func (f *followers) drain(ctx context.Context, dockerID string, timeout time.Dur
 	select {
 	case <-now.done:
 	case <-timer.C:
-		f.logger.Warn("a Docker container is removed before its log was sent whole", "id", dockerID)
+		f.logger.Warn("removing a Docker container before its log was sent completely", "id", dockerID)
 	case <-ctx.Done():
 	}
 }
@@ -205,7 +205,7 @@ func (f *followers) send(ctx context.Context, tunnel *wire.Session, container, d
 	stream.SetDeadline(time.Now().Add(ackTimeout))
 	start, err := logStart(stream)
 	if err != nil {
-		return fmt.Errorf("asking for the place in the log: %w", err)
+		return fmt.Errorf("requesting the log position: %w", err)
 	}
 
 	lines := make(chan entry, queuedLines)
@@ -246,7 +246,7 @@ func logStart(stream *wire.Stream) (*wire.LogsCursor, error) {
 		}
 		return nil, errors.New(m.Reason)
 	}
-	return nil, fmt.Errorf("a manager may not send %T", answer)
+	return nil, fmt.Errorf("unexpected message %T from a manager", answer)
 }
 
 // sendLines cuts the lines into batches and sends them one after the other.
@@ -266,7 +266,7 @@ func (f *followers) sendLines(stream *wire.Stream, at wire.Cursor, lines <-chan 
 			return fmt.Errorf("waiting for log lines to be stored: %w", err)
 		}
 		if !ack.Stored {
-			return errors.New("the stored log ends at another place")
+			return errors.New("the stored log ends at a different position")
 		}
 		at = batch.To
 	}

@@ -24,10 +24,10 @@ type refusal struct {
 	final  bool
 }
 
-func (r *refusal) Error() string { return "the manager refuses this agent: " + r.reason }
+func (r *refusal) Error() string { return "the manager rejected this agent: " + r.reason }
 
 // errTwice says that there is a session with the manager already, by another address.
-var errTwice = errors.New("there is a session with this manager already")
+var errTwice = errors.New("a session with this manager already exists")
 
 // managerConn is one session with one manager.
 type managerConn struct {
@@ -68,7 +68,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 		return err
 	}
 	a.conns.up(id, l)
-	a.logger.Info("connected with a manager", "manager", address)
+	a.logger.Info("connected to a manager", "manager", address)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -88,7 +88,7 @@ func (a *Agent) connect(ctx context.Context, address string) (*wire.Session, err
 	defer cancel()
 	session, err := wire.Dial(ctx, address, a.cfg.Credentials, wire.ALPNAgent)
 	if err != nil {
-		return nil, fmt.Errorf("beginning a session with the manager %s: %w", address, err)
+		return nil, fmt.Errorf("starting a session with the manager %s: %w", address, err)
 	}
 	return session, nil
 }
@@ -118,23 +118,23 @@ func (l *managerConn) hello(ctx context.Context) error {
 		HandsOver: true,
 	})
 	if err != nil {
-		return fmt.Errorf("saying hello: %w", err)
+		return fmt.Errorf("sending the hello message: %w", err)
 	}
 	answer, err := wire.Read(control)
 	if err != nil {
-		return fmt.Errorf("waiting for the manager's welcome: %w", err)
+		return fmt.Errorf("waiting for the manager's welcome message: %w", err)
 	}
 	switch m := answer.(type) {
 	case *wire.Welcome:
 		if own := a.cfg.Credentials.Peer().ClusterID; m.ClusterID != own {
-			return fmt.Errorf("the manager belongs to cluster %s, this agent to %s", m.ClusterID, own)
+			return fmt.Errorf("the manager belongs to cluster %s, but this agent belongs to %s", m.ClusterID, own)
 		}
 		l.offer = m.Handover
 		a.conns.learn(l.session.Peer().NodeID, m.Managers)
 	case *wire.Refusal:
 		return &refusal{m.Reason, m.Final}
 	default:
-		return fmt.Errorf("the manager answered hello with %T", answer)
+		return fmt.Errorf("the manager sent the unexpected response %T to the hello message", answer)
 	}
 	control.SetDeadline(time.Time{})
 	return nil
@@ -146,7 +146,7 @@ func (l *managerConn) engineInfo(ctx context.Context) wire.EngineInfo {
 	defer cancel()
 	info, err := l.agent.engine.Info(ctx)
 	if err != nil {
-		l.agent.logger.Debug("Docker does not tell what it is", "error", err)
+		l.agent.logger.Debug("cannot read Docker's system information", "error", err)
 	}
 	return info
 }
@@ -172,7 +172,7 @@ func (l *managerConn) listen() error {
 			default: // nobody has asked
 			}
 		default:
-			return fmt.Errorf("a manager may not send %T", msg)
+			return fmt.Errorf("unexpected message %T from a manager", msg)
 		}
 	}
 }

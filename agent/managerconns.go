@@ -20,8 +20,8 @@ const lookAgain = time.Second
 
 var (
 	errExpired = errors.New("this agent's certificate has expired")
-	errEarly   = errors.New("this agent's certificate is not valid yet: this machine's clock is behind, or that of a " +
-		"manager was ahead")
+	errEarly   = errors.New("this agent's certificate is not valid yet: this machine's clock is behind, or a " +
+		"manager's clock was ahead")
 )
 
 // jitter spreads waits over half of their length.
@@ -172,7 +172,7 @@ func (l *managerConns) keep(ctx context.Context, address string) {
 			if said = err.Error(); refused != nil {
 				said, level = refused.reason, slog.LevelError
 			}
-			l.agent.logger.Log(ctx, level, "no session with a manager; trying again", "manager", address, "error", err)
+			l.agent.logger.Log(ctx, level, "cannot connect to a manager; retrying", "manager", address, "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -251,7 +251,7 @@ func (l *managerConns) learn(from string, managers []wire.ManagerAddress) {
 		return
 	}
 	if err := saveManagers(l.agent.cfg.Dir, known); err != nil {
-		l.agent.logger.Warn("the list of managers could not be kept", "error", err)
+		l.agent.logger.Warn("cannot save the list of managers", "error", err)
 	}
 	select {
 	case l.changed <- struct{}{}:

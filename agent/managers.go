@@ -34,10 +34,10 @@ func loadManagers(dir string, logger *slog.Logger) []wire.ManagerAddress {
 		err = json.Unmarshal(raw, &file)
 	}
 	if err == nil && file.Version != managersVersion {
-		err = fmt.Errorf("it has version %d", file.Version)
+		err = fmt.Errorf("unsupported version %d", file.Version)
 	}
 	if err != nil {
-		logger.Warn("the list of managers is passed over", "file", managersFile, "error", err)
+		logger.Warn("ignoring the saved list of managers", "file", managersFile, "error", err)
 		return nil
 	}
 	return file.Managers
@@ -52,8 +52,8 @@ func saveManagers(dir string, managers []wire.ManagerAddress) error {
 }
 
 // ErrNoManagers says that an agent doesn't know where any manager is.
-var ErrNoManagers = errors.New("this agent knows of no manager: its list of them is missing or damaged. Start it " +
-	"with --join and the host:port of a manager's cluster port; it keeps its place and its containers")
+var ErrNoManagers = errors.New("this agent's list of managers is missing or damaged. Start it with --join and the " +
+	"host:port of a manager's cluster port; it keeps its identity and its containers")
 
 // CheckManagers fails with ErrNoManagers where neither the settings nor the data directory name a manager.
 func CheckManagers(dir string, settings []string, logger *slog.Logger) error {

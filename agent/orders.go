@@ -29,7 +29,7 @@ type orders struct {
 func (a *Agent) serveOrders(ctx context.Context, tunnel *wire.Session, stream *wire.Stream, head wire.OrdersHeader) {
 	defer stream.Kill()
 	if !a.accepts(head.Term) {
-		a.logger.Warn("orders of an older leader are refused", "leader", head.Leader, "term", head.Term)
+		a.logger.Warn("rejected orders from a previous leader", "leader", head.Leader, "term", head.Term)
 		return
 	}
 	o := &orders{
@@ -60,11 +60,11 @@ func (a *Agent) serveOrders(ctx context.Context, tunnel *wire.Session, stream *w
 		defer running.Done()
 		defer stream.Kill()
 		if err := o.send(ctx); err != nil {
-			a.logger.Debug("nothing more can be sent to the leader", "error", err)
+			a.logger.Debug("cannot send to the leader", "error", err)
 		}
 	}()
 	err := o.receive(ctx)
-	a.logger.Info("the leader's stream has ended", "leader", head.Leader, "term", head.Term, "reason", err)
+	a.logger.Info("the leader's stream was closed", "leader", head.Leader, "term", head.Term, "reason", err)
 }
 
 // replaceOrders makes o the current stream once the one before has ended. It doesn't, where a newer one was faster.
@@ -184,14 +184,14 @@ func (o *orders) receive(ctx context.Context) error {
 			return fmt.Errorf("reading orders: %w", err)
 		}
 		if !a.accepts(o.term) {
-			return fmt.Errorf("a leader of a later term than %d was seen", o.term)
+			return fmt.Errorf("a leader with a term later than %d exists", o.term)
 		}
 		switch m := msg.(type) {
 		case *wire.Ack:
 			a.reports.ack(m.Seq)
 		case *wire.Order:
 			if !a.current(m) {
-				a.logger.Warn("an order of an older placement is refused", "container", m.Container, "placement",
+				a.logger.Warn("rejected an order for an outdated placement", "container", m.Container, "placement",
 					m.Placement)
 				continue
 			}
@@ -207,7 +207,7 @@ func (o *orders) receive(ctx context.Context) error {
 				return err
 			}
 		default:
-			return fmt.Errorf("a manager may not send %T", msg)
+			return fmt.Errorf("unexpected message %T from a manager", msg)
 		}
 	}
 }

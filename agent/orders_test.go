@@ -71,13 +71,14 @@ func TestLinesForSuperusers(t *testing.T) {
 	leader.order(id, 1, 1, "start", "wait")
 	last, lines := leader.told(id, 1)
 	made := last.Observed
-	require.Contains(t, lines, "debug The image was on the Docker host already and has the id "+
-		made.ImageID[len("sha256:"):][:12]+".")
-	require.Contains(t, lines, "debug The Docker container "+made.DockerID[:12]+" was made on the Docker host host.")
-	require.Regexp(t, `debug The app is reached at (the address [0-9.]+ in its project's network|port \d+ of the Docker host)\.`, strings.Join(lines, "\n"))
+	require.Contains(t, lines, "debug The image with ID "+made.ImageID[len("sha256:"):][:12]+
+		" already exists on the Docker host.")
+	require.Contains(t, lines, "debug Created the Docker container "+made.DockerID[:12]+" on the Docker host host.")
+	require.Regexp(t, `debug The app('s IP address in the project network is [0-9.]+| is published on port \d+ of `+
+		`the Docker host)\.`, strings.Join(lines, "\n"))
 	leader.order(id, 2, 1, "stop")
 	_, lines = leader.told(id, 2)
-	require.Regexp(t, `info Stopping succeeded\ndebug The process ended with exit code \d+\.$`,
+	require.Regexp(t, `info Stopping succeeded\ndebug The process terminated with exit code \d+\.$`,
 		strings.Join(lines, "\n"))
 	leader.order(id, 3, 1, "delete")
 	_, lines = leader.told(id, 3)

@@ -23,7 +23,7 @@ const (
 )
 
 // unconfirmed is what visitors' managers hear while the host may not serve.
-const unconfirmed = "This Docker host was cut off and waits for the leader to confirm what it has."
+const unconfirmed = "This Docker host lost its connection and is waiting for the leader to confirm its containers."
 
 // reach connects with a container for as long as the host may serve it, which ends ctx. The caller must call cancel.
 func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.Context, cancel func(), conn net.Conn,
@@ -43,7 +43,7 @@ func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.
 		if answer.Refused { // as by each app that has just been started
 			level = slog.LevelDebug
 		}
-		a.logger.Log(ctx, level, "a visitor can't be connected with an app", "container", to.Container, "request",
+		a.logger.Log(ctx, level, "cannot connect a user to an app", "container", to.Container, "request",
 			to.Request, "error", answer.Error)
 	}
 	return ctx, cancel, conn, answer
@@ -108,7 +108,7 @@ func (a *Agent) dialContainer(ctx context.Context, to wire.ProxyHeader) (net.Con
 func (a *Agent) listening(ctx context.Context, to wire.ProxyHeader) (all []string) {
 	found, err := a.engine.Listening(ctx, to.DockerID)
 	if err != nil {
-		a.logger.Debug("where an app listens could not be found out", "container", to.Container, "error", err)
+		a.logger.Debug("cannot determine an app's listening ports", "container", to.Container, "error", err)
 	}
 	for _, at := range found {
 		if at.Addr().IsUnspecified() && int(at.Port()) == to.Port {
@@ -136,7 +136,7 @@ func speakTLS(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	secure := tls.Client(conn, appTLS)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("speaking TLS with the app: %w", err)
+		return nil, fmt.Errorf("TLS handshake with the app: %w", err)
 	}
 	return tlsConn{secure}, nil
 }

@@ -38,11 +38,11 @@ type trust struct {
 // its word may have been on its way for longer.
 func (t *trust) tell(cas *wire.CAs) error {
 	if len(cas.Certificates) == 0 {
-		return errors.New("a manager has told of no CA")
+		return errors.New("the manager sent no CA certificate")
 	}
 	first, err := x509.ParseCertificate(cas.Certificates[0])
 	if err != nil {
-		return fmt.Errorf("reading the CA that a manager has told: %w", err)
+		return fmt.Errorf("reading the manager's CA certificate: %w", err)
 	}
 	t.mu.Lock()
 	if generation := pki.Generation(first); generation >= t.generation {
@@ -78,7 +78,7 @@ func (a *Agent) renew(ctx context.Context) {
 		if err := a.keepCertificate(ctx); err == nil {
 			wait = max(time.Until(a.cfg.Credentials.Identity().RenewAt()), wait)
 		} else if ctx.Err() == nil {
-			a.logger.Warn("the certificate could not be renewed; trying again", "error", err)
+			a.logger.Warn("cannot renew the certificate; retrying", "error", err)
 		}
 		timer.Reset(min(wait, renewLook))
 	}
@@ -181,14 +181,14 @@ func (l *managerConn) renew(ctx context.Context, ca []byte) error {
 			return err
 		}
 		if !bytes.Equal(renewed.CAs[0].Raw, ca) {
-			return errors.New("the manager is behind: it issues by the old certificate authority")
+			return errors.New("the manager has not caught up and still signs with the old certificate authority")
 		}
 		if !renewed.Valid(time.Now()) { // no other manager would let this agent in
-			return errors.New("the clocks of the manager and of this machine differ")
+			return errors.New("this machine's clock differs from the manager's")
 		}
 		return l.agent.use(renewed)
 	case <-timer.C:
-		return errors.New("the manager did not answer in time")
+		return errors.New("the manager did not respond in time")
 	case <-l.session.Done():
 		return l.session.Err()
 	case <-ctx.Done():

@@ -83,7 +83,7 @@ func TestRenew_TakesNoCertificateOfAWrongClock(t *testing.T) {
 	cfg := w.config("", a.addr)
 	cfg.Credentials = pki.NewCredentials(w.identity(pki.RoleAgent, "due", time.Now().Add(-pki.DefaultLife*3/4)))
 	w.start(cfg)
-	eventually(t, "a word about it", func() bool { return w.logs.count("the clocks of the manager") > 0 })
+	eventually(t, "a word about it", func() bool { return w.logs.count("clock differs from the manager's") > 0 })
 	require.True(t, cfg.Credentials.Identity().Valid(time.Now()))
 	a.set(func() { a.ahead = 0 })
 	eventually(t, "a new certificate", func() bool { return cfg.Credentials.Identity().RenewAt().After(time.Now()) })

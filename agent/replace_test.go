@@ -51,7 +51,7 @@ func TestRestart_KeepsTheAppWhereItsImageIsMissing(t *testing.T) {
 		lines = append(lines, line.Text)
 	}
 	require.Contains(t, lines, "Action failed: restart")
-	require.Contains(t, lines, "The app goes on as it was before.")
+	require.Contains(t, lines, "The app keeps running unchanged.")
 	leader.send(&wire.InventoryRequest{})
 	leader.has(first.Observed.DockerID)
 

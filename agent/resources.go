@@ -13,12 +13,12 @@ func (a *Agent) serveResources(ctx context.Context, stream *wire.Stream, header 
 	defer stream.Close()
 	resources, err := a.engine.Resources(ctx, header.Sizes)
 	if err != nil {
-		a.logger.Warn("Docker does not tell what it has", "error", err)
-		resources = &wire.Resources{Error: msg.Key("Its Docker Engine does not answer.")}
+		a.logger.Warn("cannot list Docker's resources", "error", err)
+		resources = &wire.Resources{Error: msg.Key("Its Docker Engine does not respond.")}
 	}
 	stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if err := wire.Write(stream, resources); err != nil {
-		a.logger.Debug("what Docker has could not be told", "error", err)
+		a.logger.Debug("cannot send the list of Docker's resources", "error", err)
 	}
 }
 
@@ -32,21 +32,21 @@ func (a *Agent) serveRemoval(ctx context.Context, stream *wire.Stream) {
 	stream.SetReadDeadline(time.Now().Add(writeTimeout))
 	req, err := wire.ReadAs[*wire.PruneRequest](stream)
 	if err != nil || len(req.Images)+len(req.Volumes) > wire.MaxPrune {
-		a.logger.Warn("a wish for removals can't be read", "error", err)
+		a.logger.Warn("cannot decode a prune request", "error", err)
 		stream.Kill()
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, removalTime)
 	defer cancel()
 	tell := func(id string, remove func() wire.PruneResult) (heard bool) {
-		out := wire.PruneResult{ID: id, Refused: msg.Key("There was no time for it. Ask for it once more.")}
+		out := wire.PruneResult{ID: id, Refused: msg.Key("The request timed out. Try again.")}
 		if ctx.Err() == nil {
 			out = remove()
 		}
-		a.logger.Info("a removal was asked for", "id", id, "refused", out.Refused, "gone", out.Gone)
+		a.logger.Info("processed a prune request", "id", id, "refused", out.Refused, "gone", out.Gone)
 		stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if err := wire.Write(stream, &out); err != nil {
-			a.logger.Warn("what became of a removal could not be told", "id", id, "error", err)
+			a.logger.Warn("cannot send the result of a prune request", "id", id, "error", err)
 			return false
 		}
 		return true

@@ -10,7 +10,7 @@ import (
 // drain has the managers route requests to other replicas, and waits for the requests in progress. The agent still
 // accepts connections meanwhile, because an app may have no other instance.
 func (a *Agent) drain() {
-	a.logger.Info("stopping once no visitor waits for an app", "timeout", a.cfg.ShutdownTimeout)
+	a.logger.Info("stopping after pending app requests have finished", "timeout", a.cfg.ShutdownTimeout)
 	deadline := time.Now().Add(a.cfg.ShutdownTimeout)
 	close(a.stopping)
 	for _, conn := range a.conns.all() {
@@ -22,7 +22,7 @@ func (a *Agent) drain() {
 	// This covers streams, relayed requests and older managers.
 	a.traffic.settle(time.Until(deadline))
 	if waiting := a.traffic.waited.Load() + a.traffic.poll(); waiting > 0 {
-		a.logger.Warn("visitors' connections to apps are cut off", "waiting", waiting)
+		a.logger.Warn("closing the remaining connections to apps", "waiting", waiting)
 	}
 }
 

@@ -43,7 +43,7 @@ func anAgentThatStops_LetsVisitorsHaveTheRest(w *world) {
 		stop()
 	}()
 	eventually(t, "the agent to know that it is to stop", func() bool {
-		return w.logs.count("stopping once no visitor waits") == 1
+		return w.logs.count("stopping after pending app requests") == 1
 	})
 	require.NoError(t, echo(t, reached(t, talk, dockerID)), "others are served meanwhile")
 	slow.SetReadDeadline(time.Now().Add(patience))
@@ -81,7 +81,7 @@ func anAgentThatStops_WaitsForSoLongOnly(w *world) {
 	})
 	stop()
 	require.Error(t, <-asked)
-	require.Equal(t, 1, w.logs.count("connections to apps are cut off"))
+	require.Equal(t, 1, w.logs.count("closing the remaining connections to apps"))
 }
 
 // echoing starts an app that says what it hears.

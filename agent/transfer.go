@@ -38,7 +38,7 @@ func (a *Agent) serveTransfer(ctx context.Context, invitation *wire.Stream, head
 		err = a.transferHandlers().Serve(ctx, conn)
 	}
 	if err != nil && ctx.Err() == nil {
-		a.logger.Warn("a transfer has failed", "error", err)
+		a.logger.Warn("a transfer failed", "error", err)
 	}
 }
 

@@ -86,7 +86,7 @@ func (a *Agent) serveUsage(ctx context.Context, stream *wire.Stream, head wire.U
 	for {
 		msg, err := a.sampler.read(ctx)
 		if err != nil {
-			a.logger.Debug("no figures of containers can be read", "error", err)
+			a.logger.Debug("cannot read the resource usage of containers", "error", err)
 			msg = &wire.UsageReport{}
 		}
 		stream.SetWriteDeadline(time.Now().Add(writeTimeout))

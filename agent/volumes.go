@@ -27,8 +27,8 @@ func (j *job) prepareVolumes(ctx context.Context, made wire.Observed) error {
 	}
 	readOnly, err := j.engine.ChownVolumes(ctx, made.DockerID, spec)
 	for _, path := range readOnly {
-		j.line("task", "warning", fmt.Sprintf("The app may be unable to write to %s, because the volume belongs to "+
-			"another user than the image's. An administrator can change its owner on the Docker host.", path))
+		j.line("task", "warning", fmt.Sprintf("The app may be unable to write to %s, because the volume is not owned "+
+			"by the image's user. An administrator can change its owner on the Docker host.", path))
 	}
 	if err == nil || ctx.Err() != nil {
 		return err

@@ -60,7 +60,8 @@ func (w *watch) run(ctx context.Context) {
 			return
 		}
 		if w.leave() {
-			logger.Log(ctx, slog.LevelError, "Docker does not answer; what runs goes on, and orders wait", "error", err)
+			logger.Log(ctx, slog.LevelError, "Docker does not respond; running containers are unaffected, and orders "+
+				"are queued", "error", err)
 			w.agent.sendInventory()
 		}
 		select {
@@ -92,7 +93,7 @@ func (w *watch) isAway() bool {
 func (w *watch) back(ctx context.Context) {
 	seen, err := w.agent.engine.List(ctx)
 	if err != nil {
-		w.agent.logger.Warn("Docker has come back but does not list its containers", "error", err)
+		w.agent.logger.Warn("Docker responds again, but listing its containers failed", "error", err)
 		return
 	}
 	for i := range seen {
@@ -163,7 +164,7 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 	}
 	seen, err := w.agent.engine.List(ctx)
 	if err != nil {
-		w.agent.logger.Warn("Docker does not list its containers", "error", err)
+		w.agent.logger.Warn("cannot list Docker containers", "error", err)
 		return &wire.Inventory{Away: true}
 	}
 	for i := range seen {
@@ -172,7 +173,7 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 	}
 	volumes, err := w.agent.engine.Volumes(ctx)
 	if err != nil {
-		w.agent.logger.Warn("the volumes are not reported", "error", err)
+		w.agent.logger.Warn("cannot report the volumes", "error", err)
 	}
 	return &wire.Inventory{
 		Volumes:     volumes,

@@ -55,7 +55,7 @@ func TestDockerGoesAway(t *testing.T) {
 	kill(t, killed.DockerID)
 	fresh := randomHex(6)
 	leader.order(fresh, 1, 1, "start", "wait") // waits for Docker
-	leader.step("Docker does not answer on this Docker host")
+	leader.step("Waiting for Docker to respond on this Docker host")
 	require.Equal(t, 1, a.connected(), "sessions outlast Docker")
 	for _, what := range []string{"a first visitor is served although nobody can ask Docker where the app is",
 		"and the next"} {
@@ -74,7 +74,7 @@ func TestDockerGoesAway(t *testing.T) {
 		reported[o.DockerID] = true
 	}
 	require.Equal(t, map[string]bool{killed.DockerID: true, dies.DockerID: true}, reported)
-	const waited = "warning Docker does not answer on the Docker host host. The action waits for it."
+	const waited = "warning Docker does not respond on the Docker host host. The action will continue when it does."
 	_, lines := leader.told(fresh, 1)
 	require.Contains(t, lines, "info Starting succeeded")
 	require.Len(t, slices.DeleteFunc(lines, func(line string) bool { return line != waited }), 1)

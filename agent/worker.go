@@ -109,10 +109,10 @@ func (w *workers) do(ctx context.Context, o *wire.Order) {
 		// Docker is away. That says nothing about the container, so the action isn't failed but waits. The log tells of
 		// it with the next report, once.
 		if wait == firstBackoff {
-			j.line("task", "warning", "Docker does not answer on the Docker host "+w.agent.cfg.Name+
-				". The action waits for it.")
+			j.line("task", "warning", "Docker does not respond on the Docker host "+w.agent.cfg.Name+
+				". The action will continue when it does.")
 		}
-		j.step("Docker does not answer on this Docker host; waiting for it.", -1)
+		j.step("Waiting for Docker to respond on this Docker host.", -1)
 		select {
 		case <-ctx.Done():
 			return
@@ -135,7 +135,7 @@ func (w *workers) removeOrphans(dockerIDs []string) {
 		defer cancel()
 		for _, id := range dockerIDs {
 			if err := w.agent.engine.Remove(ctx, id); err != nil {
-				w.agent.logger.Warn("a Docker container that doesn't belong here could not be removed", "id", id,
+				w.agent.logger.Warn("cannot remove an orphaned Docker container", "id", id,
 					"error", err)
 			}
 		}

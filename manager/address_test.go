@@ -66,8 +66,8 @@ func TestAManagerComesBackAtAnotherAddress(t *testing.T) {
 	var out client.ReconnectResult
 	err := all[0].ask("POST /kioscadmin/api/cluster/reconnect",
 		map[string][]string{"addresses": []string{testbed.FreeAddr(t), all[0].cfg.ClusterListen}}, &out)
-	require.ErrorContains(t, err, "there is no other manager of this cluster")
-	require.ErrorContains(t, err, "it is the one that looks")
+	require.ErrorContains(t, err, "No other manager of this cluster was found")
+	require.ErrorContains(t, err, "this is the manager's own address")
 	require.NoError(t, all[0].ask("POST /kioscadmin/api/cluster/reconnect",
 		map[string][]string{"addresses": []string{at["m2"], at["m3"]}}, &out))
 	require.ElementsMatch(t, []string{"m2", "m3"}, out.Found)

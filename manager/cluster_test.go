@@ -262,7 +262,7 @@ func TestJoiningIsRefusedInASentence(t *testing.T) {
 	for name, c := range map[string]struct{ token, name, text string }{
 		"a token that was rotated":   {token, "m2", "join token is not valid"},
 		"a token of another cluster": {foreign, "m2", "not a manager of the join token's cluster"},
-		"a token for agents":         {m.joinToken("agent", false), "m2", "not for managers"},
+		"a token for agents":         {m.joinToken("agent", false), "m2", "not a manager join token"},
 		"no token":                   {"", "m2", "invalid join token"},
 		"a name that is taken":       {rotated, "m1", "A node named m1 already exists"},
 	} {
@@ -404,8 +404,8 @@ func TestWithoutQuorumReadsGoOnAndWritesAreRefused(t *testing.T) {
 	})
 	l, others := leader(all)
 	survivor := others[0]
-	require.Contains(t, strings.Join(log.of(l.cfg.Name), ""), `msg="this manager leads now"`)
-	require.Contains(t, strings.Join(log.of("m1"), ""), `msg="a node has joined"`)
+	require.Contains(t, strings.Join(log.of(l.cfg.Name), ""), `msg="this manager is now the leader"`)
+	require.Contains(t, strings.Join(log.of("m1"), ""), `msg="a node joined"`)
 	app := survivor.unreachableApp()
 	token := survivor.joinToken("agent", false) // which it has applied itself when it answers
 	before := len(log.of(survivor.cfg.Name))
@@ -433,10 +433,10 @@ func TestWithoutQuorumReadsGoOnAndWritesAreRefused(t *testing.T) {
 
 	said := func() string { return strings.Join(log.of(survivor.cfg.Name)[before:], "") }
 	require.Eventually(t, func() bool {
-		return strings.Contains(said(), "no manager leads") &&
-			strings.Count(said(), "another manager does not answer") == 2
+		return strings.Contains(said(), "the cluster has no leader;") &&
+			strings.Count(said(), "another manager is unreachable") == 2
 	}, soon, 100*time.Millisecond)
-	require.Equal(t, 1, strings.Count(said(), "no manager leads"), said())
+	require.Equal(t, 1, strings.Count(said(), "the cluster has no leader;"), said())
 	require.NotContains(t, said(), "raft:", "its elections fail several times a second")
 
 	start(t, l.cfg)
@@ -543,7 +543,7 @@ func TestADeadManagerGetsNoVote(t *testing.T) {
 	l, dead := withoutVote(t)
 	require.NoError(t, dead.end())
 	require.ErrorContains(t, l.ask("POST /kioscadmin/api/nodes/promote/m2", nil, &site.NodeStatus{}),
-		"It votes as soon as it has")
+		"It becomes a voter when it has")
 	require.True(t, l.status().Quorum)
 	start(t, dead.cfg)
 	l.wait("it votes once it is back", func(s site.ClusterStatus) bool { return s.Quorum && voters(s) == 2 })
@@ -587,7 +587,7 @@ func (p *pausing) Handle(_ context.Context, r slog.Record) error {
 // TestAManagerIsRemovedAsItGetsItsVote removes it when the leader has just decided to give it one.
 func TestAManagerIsRemovedAsItGetsItsVote(t *testing.T) {
 	t.Parallel()
-	p := &pausing{"a manager has caught up and votes from now on", make(chan struct{}, 1), make(chan struct{})}
+	p := &pausing{"promoted a manager to voter after it caught up", make(chan struct{}, 1), make(chan struct{})}
 	cfg := config(t, "m1")
 	cfg.Bootstrap, cfg.Logger = true, slog.New(p)
 	l := start(t, cfg)

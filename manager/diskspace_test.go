@@ -47,12 +47,12 @@ func TestScarceRoom_OfAnotherManager(t *testing.T) {
 		return len(s.Nodes) == 3 && len(s.Nodes[1].Warnings) > 0 && s.Nodes[1].DiskSize > 0
 	})
 	_, err = n.upload(token, projects[0].UUID, "a", []byte("aa"), func() {})
-	require.ErrorContains(t, err, `507: {"detail":"Kiosc has too little room on its disks`)
-	require.NoError(t, log.Write("left out 1", "left out 2"))
-	require.NoError(t, log.Write("left out 3"))
+	require.ErrorContains(t, err, `507: {"detail":"Kiosc has the managers were low on disk space`)
+	require.NoError(t, log.Write("dropped 1", "dropped 2"))
+	require.NoError(t, log.Write("dropped 3"))
 	lines := n.log(token, app)
 	require.Contains(t, lines, "before")
-	require.NotContains(t, lines, "left out")
+	require.NotContains(t, lines, "dropped")
 
 	require.Eventually(t, func() bool { // once it votes
 		err = n.ask("DELETE /kioscadmin/api/nodes/delete/m2", nil, nil)
@@ -66,8 +66,8 @@ func TestScarceRoom_OfAnotherManager(t *testing.T) {
 	}, soon, 200*time.Millisecond, "%v", err)
 	require.NoError(t, log.Write("after"))
 	lines = n.log(token, app)
-	require.Contains(t, lines, "3 lines were left out here because Kiosc had too little room on its disks.")
-	require.NotContains(t, lines, "left out 1")
+	require.Contains(t, lines, "3 lines were dropped here because the managers were low on disk space.")
+	require.NotContains(t, lines, "dropped 1")
 	require.Less(t, strings.Index(lines, "3 lines"), strings.Index(lines, "after"))
 }
 
@@ -87,6 +87,6 @@ func TestScarceRoom_WhenALogEnds(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, log.Write("x"))
 	log.Close()
-	require.Eventually(t, func() bool { return strings.Contains(n.log(token, app), "1 line was left out") }, soon,
+	require.Eventually(t, func() bool { return strings.Contains(n.log(token, app), "1 line was dropped") }, soon,
 		50*time.Millisecond)
 }

@@ -32,7 +32,7 @@ func (d *simulatedDocker) remove(id string) (wire.PruneResult, bool) {
 	defer d.mu.Unlock()
 	d.asked = append(d.asked, id)
 	if id == "busy" {
-		return wire.PruneResult{ID: id, Refused: "A Docker container uses it."}, true
+		return wire.PruneResult{ID: id, Refused: "It is used by a Docker container."}, true
 	}
 	return wire.PruneResult{ID: id, Gone: id == "gone"}, id != d.lost
 }
@@ -84,7 +84,7 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	require.Equal(t, []string{"i1", "busy", "v1"}, d.took(), "what a container or somebody needs is left")
 	require.True(t, results["i1"].Removed)
 	require.True(t, results["v1"].Removed)
-	require.Equal(t, "A Docker container uses it.", results["busy"].Detail.String())
+	require.Equal(t, "It is used by a Docker container.", results["busy"].Detail.String())
 
 	var told []struct {
 		Name   string `json:"event_name"`

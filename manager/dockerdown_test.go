@@ -42,8 +42,8 @@ func TestADeadDockerEngine_IsSeen(t *testing.T) {
 
 	away.Store(true)
 	n.wait("it is seen", func(site.ClusterStatus) bool { return n.hostStatus("d1").Health == "no-docker" })
-	require.Contains(t, n.hostStatus("d1").Warnings[0].String(), "Docker Engine does not answer")
-	require.Equal(t, "1 of 2 Docker hosts, 1 Docker containers; no answer from Docker on d1",
+	require.Contains(t, n.hostStatus("d1").Warnings[0].String(), "Docker Engine does not respond")
+	require.Equal(t, "1 of 2 Docker hosts checked, 1 Docker containers; no response from Docker on d1",
 		n.run("check").Last.Summary.String())
 	all := n.metrics()
 	for _, line := range []string{`kiosc_nodes{availability="active",health="no-docker"} 1`,

@@ -157,7 +157,7 @@ func agentsAskForTheirContainersOnly(t *testing.T, all []*node) {
 	}
 	for _, n := range all {
 		for range 10 {
-			require.Equal(t, &wire.Refusal{Reason: "The container is not on this Docker host any more.", Final: true},
+			require.Equal(t, &wire.Refusal{Reason: "The container is no longer on this Docker host.", Final: true},
 				place(other, n, "gone"))
 		}
 		require.Equal(t, &wire.LogsCursor{MaxLine: wire.MaxLine}, place(home, n, "new"))

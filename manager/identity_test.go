@@ -85,8 +85,8 @@ func TestTwoAgentsWithOneIdentity(t *testing.T) {
 		Ordered: func(*wire.Order) { t.Error("the copy got an order") },
 	}
 	n.turnedAway(copied, "two")
-	require.Eventually(t, warned("Two agents use this identity: d1 (127.0.0.1), which is served, and d2 (127.0.0.1), "+
-		"which is refused."), soon, 50*time.Millisecond)
+	require.Eventually(t, warned("Two agents use this identity: d1 (127.0.0.1) is connected, and d2 (127.0.0.1) is "+
+		"rejected."), soon, 50*time.Millisecond)
 
 	// The copy tries again while the agent is restarted.
 	a.stop()
@@ -104,7 +104,7 @@ func TestTwoAgentsWithOneIdentity(t *testing.T) {
 		b = n.process(copied, "two")
 		return len(n.hostStatus("d1").Managers) > 0
 	}, soon, 200*time.Millisecond)
-	require.Eventually(t, warned("It has come with another Docker Engine than before"), soon, 50*time.Millisecond)
+	require.Eventually(t, warned("It reconnected with a different Docker Engine"), soon, 50*time.Millisecond)
 	require.Equal(t, "running", state())
 	a = n.process(first, "one at last")
 	require.Error(t, b.end(), "the agent with the known Docker Engine goes first")

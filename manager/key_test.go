@@ -29,7 +29,7 @@ func TestNew_RefusesWhatDoesNotBelongTogether(t *testing.T) {
 		says  string
 	}{
 		"another key": {"cluster.key", func([]byte) []byte { return key }, pki.ErrKeys,
-			"not the key of this cluster"},
+			"not this cluster's key"},
 		"a shorter key": {"cluster.key", func(raw []byte) []byte { return raw[:31] }, pki.ErrKeys, "has 31 bytes"},
 		"a line end": {"cluster.key", func(raw []byte) []byte { return append(bytes.Clone(raw), '\n') },
 			pki.ErrKeys, "trailing newline"},

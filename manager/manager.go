@@ -304,14 +304,14 @@ func (m *Manager) managers() []wire.ManagerAddress { return membership.Addresses
 func (m *Manager) path(name string) string { return filepath.Join(m.cfg.DataDir, name) }
 
 func listenError(addr string, err error) error {
-	return fmt.Errorf("cannot listen on %s: %w; choose another address or stop the program that uses it", addr, err)
+	return fmt.Errorf("cannot listen on %s: %w; choose another address or stop the process that uses it", addr, err)
 }
 
 // openState begins Raft with an empty state, which it fills from its snapshot and log. Only the first manager of a new
 // cluster makes a Raft cluster; any other without a log waits for the leader to send it one.
 func (m *Manager) openState(first bool) (err error) {
 	if err := os.Remove(m.path(datadir.StateFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("clearing the state's file: %w", err)
+		return fmt.Errorf("clearing the state file: %w", err)
 	}
 	if m.store, err = state.Open(m.path(datadir.StateFile)); err != nil {
 		return err

@@ -41,23 +41,23 @@ func (m *Manager) periodic() []tasks.Task {
 	}
 	return []tasks.Task{
 		{Name: "check", Schedule: "30s", Timeout: 30 * time.Second, Run: m.dispatcher.Check,
-			About: "Compares what each Docker host has with what is known of it, in case an event was missed."},
+			About: "Compares the containers on each Docker host with the stored state, in case an event was missed."},
 		{Name: "drop-uploads", Schedule: "1m", Timeout: 30 * time.Second,
 			Run:   m.nodes.IfClockRight(m.service.Files.DropIdleUploads),
-			About: "Drops small files whose upload was begun and has stopped."},
+			About: "Deletes incomplete uploads of small files."},
 		{Name: "prune-timeline", Schedule: "23 2 * * *", Timeout: 10 * time.Minute, Run: m.nodes.IfClockRight(prune),
-			About: "Removes events of the timeline that are older than the site keeps them."},
+			About: "Deletes timeline events that are older than the retention period."},
 		{Name: "sync", Schedule: "1m", Run: controller.Sync,
-			About: "Repeats the last action of containers that are not what they should be, such as apps that have " +
-				"ended."},
+			About: "Retries the last action of containers that are not in their desired state, such as apps that " +
+				"have exited."},
 		{Name: "stop-expired", Schedule: "1m", Run: m.nodes.IfClockRight(controller.StopExpired),
-			About: "Stops apps whose maximum lifetime is over, and those unused for a threshold in minutes."},
+			About: "Stops apps that have reached their maximum lifetime or an idle timeout set in minutes."},
 		{Name: "stop-inactive", Schedule: "11 1 * * *", Run: m.nodes.IfClockRight(controller.StopInactive),
-			About: "Stops apps that nobody has used for as many days as they may be unused."},
+			About: "Stops apps that have reached an idle timeout set in days."},
 		{Name: "release-seats", Schedule: "1m", Run: m.nodes.IfClockRight(m.service.Apps.ReleaseSeats),
 			About: "Releases the seats and per-user instances of users who no longer have access."},
 		{Name: "orphans", Schedule: "30 * * * *", Timeout: 30 * time.Second, Run: m.dispatcher.RemoveOrphans,
-			About: "Removes Docker containers of this cluster that belong to no container any more."},
+			About: "Removes this cluster's orphaned Docker containers."},
 		{Name: contentstore.CollectTask, Schedule: "17 4 * * *", Timeout: 12 * time.Hour,
 			Run:   m.nodes.IfClockRight(m.content.Collect),
 			About: "Deletes archived images and snapshots that neither the site nor a retained backup needs."},
@@ -84,14 +84,15 @@ func (m *Manager) backupTask() []tasks.Task {
 		return nil
 	}
 	run := func(ctx context.Context) (msg.Text, error) {
-		e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "backup_create", "make a backup of the whole state")
+		e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "backup_create", "create a backup of the cluster "+
+			"state")
 		if err := m.service.Timeline.RecordReading(ctx, e); err != nil {
 			return "", err
 		}
 		return m.backups.RunScheduled(ctx, m.cfg.Backups)
 	}
 	return []tasks.Task{{Name: backupTask, Schedule: "47 3 * * *", Timeout: time.Hour, Run: run,
-		About: "Writes a backup to where they are kept, verifies it, and removes the oldest."}}
+		About: "Creates and verifies a backup, and deletes the oldest ones."}}
 }
 
 // ldapTask is the name of the periodic task that syncs with the directories.
@@ -106,13 +107,13 @@ func (m *Manager) directoryTask() []tasks.Task {
 		return nil
 	}
 	return []tasks.Task{{Name: ldapTask, Schedule: "15m", Timeout: syncTimeout, Run: m.syncDirectories,
-		About: "Brings names, groups and roles of people from LDAP directories up to date, and deactivates who has " +
-			"left."}}
+		About: "Synchronizes users' names, groups and roles from LDAP directories, and deactivates users who were " +
+			"removed there."}}
 }
 
 func (m *Manager) syncDirectories(ctx context.Context) (msg.Text, error) {
 	if !m.node.CaughtUp() {
-		return "", fault.New(fault.Unavailable, "This manager has just begun to lead and waits for the state.")
+		return "", fault.New(fault.Unavailable, "This manager has just become the leader and is still catching up.")
 	}
 	return m.service.People.SyncDirectories(ctx)
 }
@@ -136,7 +137,7 @@ func (m *Manager) upstreamTask() []tasks.Task {
 		Logger:  m.cfg.Logger,
 	})
 	return []tasks.Task{{Name: upstream.SyncTask, Schedule: schedule, Timeout: upstreamTimeout, Run: sync.Run,
-		About: "Takes projects, users and roles over from the upstream site."}}
+		About: "Synchronizes projects, users and roles from the upstream site."}}
 }
 
 func (m *Manager) certificatesTask() []tasks.Task {
@@ -144,7 +145,8 @@ func (m *Manager) certificatesTask() []tasks.Task {
 		return nil
 	}
 	return []tasks.Task{{Name: acme.TaskName, Schedule: "30s", Timeout: 3 * acme.Timeout,
-		About: "Gets the web port's certificates from the certificate authority, and renews them in time.",
+		About: "Obtains the web port's TLS certificates from the certificate authority, and renews them before they " +
+			"expire.",
 		Run: func(ctx context.Context) (msg.Text, error) {
 			return m.acme.Renew(ctx, tasks.Asked(ctx))
 		}}}

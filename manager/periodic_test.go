@@ -89,7 +89,7 @@ func TestNothingEndsForItsAgeWhileClocksDiffer(t *testing.T) {
 		require.Empty(t, n.run(task).Last.Error, task)
 		require.Eventually(t, func() bool { // a word of long ago doesn't count
 			n.m.Told("m2", &wire.PeerStatus{Time: time.Now().Add(time.Hour)})
-			return strings.Contains(n.run(task).Last.Error.String(), "the clocks of the managers differ")
+			return strings.Contains(n.run(task).Last.Error.String(), "the managers' clocks differ")
 		}, soon, 50*time.Millisecond, task)
 		n.m.Told("m2", &wire.PeerStatus{Time: time.Now()})
 	}
@@ -131,7 +131,7 @@ func orphanToRemove(t *testing.T, l *node, key string) (removed func(next *node)
 		next.run("orphans")
 		once := events(next)
 		require.Len(t, once, 1)
-		require.Equal(t, "remove the Docker container {docker} of container {container}, which did not belong on the "+
-			"Docker host {node}", once[0].Description)
+		require.Equal(t, "remove the orphaned Docker container {docker} of container {container} from the Docker "+
+			"host {node}", once[0].Description)
 	}
 }

@@ -82,7 +82,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	}
 	if errors.Is(err, wire.ErrRemoved) {
 		if err := os.WriteFile(m.path(datadir.RemovedFile), nil, 0o600); err != nil {
-			m.cfg.Logger.Error("the removal of this manager could not be noted", "error", err)
+			m.cfg.Logger.Error("cannot record the removal of this manager", "error", err)
 		}
 	}
 	return err

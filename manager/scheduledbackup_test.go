@@ -39,5 +39,5 @@ func TestTheLeaderKeepsBackups(t *testing.T) {
 
 	require.NoError(t, os.RemoveAll(dir))
 	require.Contains(t, n.run("backup").Last.Error.String(),
-		"The backup has failed: making the file of the backup: open "+dir)
+		"The backup failed: creating the backup file: open "+dir)
 }

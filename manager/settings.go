@@ -13,7 +13,7 @@ func (m *Manager) now() *Config { return m.settings.Current() }
 func (m *Manager) followSettings(ctx context.Context) error {
 	m.settings.Watch(ctx, func(config *Config, mistakes map[string]msg.Text) error {
 		for name, text := range mistakes {
-			m.cfg.Logger.Warn("a setting of the site can't be used; its default counts", "setting", name, "reason",
+			m.cfg.Logger.Warn("a site setting is not valid; using its default", "setting", name, "reason",
 				text.String())
 		}
 		m.dispatcher.Change(config.dispatchSettings())

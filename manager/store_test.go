@@ -136,7 +136,7 @@ func TestStore_OfASingleManager(t *testing.T) {
 	n := startStore(t, func(*manager.Config) {})
 	dir, store := filepath.Join(n.cfg.DataDir, "store"), n.content()
 	require.Equal(t, dir, n.storeStatus().Location)
-	require.Contains(t, n.storeStatus().Problems[0], "Scheduled snapshots are off")
+	require.Contains(t, n.storeStatus().Problems[0], "Scheduled snapshots are disabled")
 	require.Equal(t, []string{"the note is missing"}, n.storeJob("verify", struct{}{}).Problems)
 	for _, name := range []string{"kept", "old", "uploading"} {
 		require.NoError(t, putNote(store, name))

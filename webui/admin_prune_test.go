@@ -204,14 +204,14 @@ func TestAllUnusedAreNamedBeforeTheyGo(t *testing.T) {
 	require.Contains(t, page, "which frees 3 MiB")
 
 	// What is confirmed goes, whatever has come to be unused since.
-	s.cluster.removed = map[string]wire.PruneResult{"sha256:old": {Refused: "A Docker container uses it."},
+	s.cluster.removed = map[string]wire.PruneResult{"sha256:old": {Refused: "It is used by a Docker container."},
 		"nameless": {Gone: true}}
 	got := s.post("root", removePath, "image", "sha256:old", "image", "sha256:0123456789abcdef", "volume", "nameless",
 		"volume", "gone")
 	require.Equal(t, http.StatusOK, got.status)
 	require.ElementsMatch(t, []string{"remove sha256:0123456789abcdef", "remove sha256:old", "remove nameless"},
 		s.cluster.done)
-	for _, text := range []string{"Removed.", "A Docker container uses it.", "It was not there any more."} {
+	for _, text := range []string{"Removed.", "It is used by a Docker container.", "It was not there any more."} {
 		require.Contains(t, got.body, text)
 	}
 	var told []string
@@ -223,7 +223,7 @@ func TestAllUnusedAreNamedBeforeTheyGo(t *testing.T) {
 		told = append(told, e.Name+" "+string(e.Status)+" "+e.Extra["detail"])
 	}
 	require.ElementsMatch(t, []string{"docker_remove_image OK ",
-		"docker_remove_image FAILED A Docker container uses it."}, told,
+		"docker_remove_image FAILED It is used by a Docker container."}, told,
 		"what was gone before isn't told twice")
 
 	s.cluster.done = nil
@@ -252,12 +252,12 @@ func TestADockerHostThatIsLostBeforeARemoval(t *testing.T) {
 	got := s.post("root", removePath, "image", "sha256:old")
 	require.Equal(t, http.StatusOK, got.status)
 	require.Contains(t, got.body, "has not told what became of it")
-	s.cluster.stock = &wire.Resources{Error: "Its Docker Engine does not answer."}
+	s.cluster.stock = &wire.Resources{Error: "Its Docker Engine does not respond."}
 	for _, got := range []answer{s.get("root", removePath+"?image=sha256:old"),
 		s.post("root", removePath, "image", "sha256:old")} {
 		require.Equal(t, http.StatusFound, got.status)
 	}
-	require.Contains(t, s.get("root", "/kioscadmin/overview/docker").body, "Its Docker Engine does not answer.")
+	require.Contains(t, s.get("root", "/kioscadmin/overview/docker").body, "Its Docker Engine does not respond.")
 }
 
 func TestRemovalsAreForAdministrators(t *testing.T) {

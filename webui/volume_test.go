@@ -94,8 +94,8 @@ func TestNodesPage_FollowsTheVolumesOfADrain(t *testing.T) {
 	_, next := s.followPage("root", "/kioscadmin/overview/nodes")
 	other := s.AddHost("docker-2")
 	s.Do(&state.VolumeTransferRequested{ID: id, Volume: v, Kind: state.TransferMove, Cause: state.ForDrain})
-	s.Do(&state.VolumeTransferProgressed{ID: id, Status: "docker-2 has 1 MiB of disk left."})
-	next("drain", "1 MiB of disk left")
+	s.Do(&state.VolumeTransferProgressed{ID: id, Status: "docker-2 has only 1 MiB of free disk space."})
+	next("drain", "1 MiB of free disk space")
 	s.CompleteTransfer(v, other)
 	next("drain", "No volume is in use on this host")
 }

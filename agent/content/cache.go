@@ -54,10 +54,10 @@ func newFileCache(dir string, limit int64) *fileCache {
 // clear makes the directory anew, and empty.
 func (c *fileCache) clear() error {
 	if err := os.RemoveAll(c.dir); err != nil {
-		return fmt.Errorf("clearing the cache of small files: %w", err)
+		return fmt.Errorf("clearing the small file cache: %w", err)
 	}
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
-		return fmt.Errorf("making the cache of small files: %w", err)
+		return fmt.Errorf("creating the small file cache: %w", err)
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (c *fileCache) fetch(ctx context.Context, name string, size int64, fill fun
 	}
 	f, err := os.CreateTemp(c.dir, "incoming-")
 	if err != nil {
-		return nil, fmt.Errorf("making room for a small file: %w", err)
+		return nil, fmt.Errorf("freeing cache space for a small file: %w", err)
 	}
 	if err = fillFile(f, name, size, fill); err == nil {
 		err = os.Rename(f.Name(), filepath.Join(c.dir, name))
@@ -144,7 +144,7 @@ func fillFile(f *os.File, name string, size int64, fill func(io.Writer) error) e
 		return err
 	}
 	if counted.n != size || hex.EncodeToString(sum.Sum(nil)) != name {
-		return errors.New("a small file did not arrive as it is in the cluster's state")
+		return errors.New("the downloaded small file does not match the cluster's record")
 	}
 	_, err := f.Seek(0, io.SeekStart)
 	return err

@@ -29,7 +29,7 @@ var filePath = regexp.MustCompile(`^/containers/file/serve/([0-9a-f]{8}(?:-[0-9a
 
 var (
 	errNoSuchFile = errors.New("no such file for this container")
-	errNoManager  = errors.New("no manager answers")
+	errNoManager  = errors.New("no manager is reachable")
 )
 
 // ServeHTTP gives a container a small file of its project. No header says who asks.
@@ -37,23 +37,24 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	path := filePath.FindStringSubmatch(r.URL.Path)
 	if path == nil {
-		http.Error(w, "There is nothing at this address.", http.StatusNotFound)
+		http.Error(w, "Not found.", http.StatusNotFound)
 		return
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "Only GET and HEAD are possible here.", http.StatusMethodNotAllowed)
+		http.Error(w, "Only GET and HEAD are allowed.", http.StatusMethodNotAllowed)
 		return
 	}
 	err := s.serve(w, r, path[1])
 	switch {
 	case err == nil || r.Context().Err() != nil:
 	case errors.Is(err, errNoSuchFile):
-		http.Error(w, "There is no such file in the project of this container.", http.StatusNotFound)
+		http.Error(w, "There is no such file in this container's project.", http.StatusNotFound)
 	default:
-		s.cfg.Logger.Warn("a container could not get a small file", "file", path[1], "from", r.RemoteAddr, "error", err)
+		s.cfg.Logger.Warn("cannot serve a small file to a container", "file", path[1], "from", r.RemoteAddr,
+			"error", err)
 		w.Header().Set("Retry-After", "2")
-		http.Error(w, "The file can't be had at the moment. Try again in a few seconds.", http.StatusServiceUnavailable)
+		http.Error(w, "The file is temporarily unavailable. Try again in a few seconds.", http.StatusServiceUnavailable)
 	}
 }
 
@@ -132,15 +133,15 @@ func askOne(ctx context.Context, session *wire.Session, head wire.FileHeader) (*
 	answer, ok := msg.(*wire.FileAnswer)
 	switch {
 	case err != nil:
-		err = fmt.Errorf("asking a manager for a small file: %w", err)
+		err = fmt.Errorf("requesting a small file from a manager: %w", err)
 	case !ok:
-		err = fmt.Errorf("a manager answered with %T", msg)
+		err = fmt.Errorf("a manager sent the unexpected response %T", msg)
 	case answer.Missing:
 		err = errNoSuchFile
 	case answer.Error != "":
 		err = errors.New(answer.Error)
 	case answer.Size < 0 || answer.Size > maxFileSize || len(answer.Hash) != 32:
-		err = fmt.Errorf("a manager told of a small file of %d bytes", answer.Size)
+		err = fmt.Errorf("a manager reported an invalid file size of %d bytes", answer.Size)
 	}
 	if err != nil {
 		stream.Kill()

@@ -94,7 +94,7 @@ type networkKey struct{}
 // Run listens in the projects' networks until ctx ends, and returns after all requests have.
 func (s *Server) Run(ctx context.Context) {
 	if err := s.cache.clear(); err != nil {
-		s.cfg.Logger.Error("containers can't fetch small files", "error", err)
+		s.cfg.Logger.Error("containers cannot download small files", "error", err)
 	}
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
@@ -128,7 +128,7 @@ func (s *Server) reconcile(ctx context.Context) {
 	networks, err := s.cfg.Engine.ProjectNetworks(ctx)
 	if err != nil {
 		if ctx.Err() == nil {
-			s.cfg.Logger.Debug("the projects' networks can't be looked at", "error", err)
+			s.cfg.Logger.Debug("cannot list the project networks", "error", err)
 		}
 		return
 	}
@@ -164,12 +164,13 @@ func (s *Server) listen(n engine.ProjectNetwork) {
 	} else {
 		var err error
 		if ln, err = wire.ListenShared(net.JoinHostPort(n.Gateway.String(), strconv.Itoa(Port))); err != nil {
-			why = "The agent can't listen at the gateway of the project's network: " + err.Error() + "."
+			why = "The agent cannot listen on the gateway of the project network: " + err.Error() + "."
 		}
 	}
 	if why != "" {
 		if s.failed[n.ID] != why {
-			s.cfg.Logger.Warn("containers of a project can't fetch small files on this Docker host", "project", n.Project,
+			s.cfg.Logger.Warn("a project's containers cannot download small files on this Docker "+
+				"host", "project", n.Project,
 				"reason", why)
 		}
 		s.failed[n.ID] = why
@@ -186,7 +187,8 @@ func (s *Server) listen(n engine.ProjectNetwork) {
 	s.listening[n.ID] = l
 	s.running.Go(func() {
 		if err := s.server.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-			s.cfg.Logger.Warn("the agent no longer answers in a project's network", "project", n.Project, "error", err)
+			s.cfg.Logger.Warn("the small file server in a project network has stopped", "project", n.Project,
+				"error", err)
 			s.forget(n.ID, l)
 		}
 	})
@@ -216,7 +218,7 @@ func (s *Server) Problem(ctx context.Context, project string) string {
 	for _, why := range s.failed {
 		return why // the same for all
 	}
-	return "Its project's network is not known to the agent."
+	return "The agent does not know the project network."
 }
 
 // fileListener accepts connections from one project's network, as many at once as there are slots.

@@ -31,12 +31,12 @@ func (e *Engine) BuildFromBinary(ctx context.Context, ref, binary string, entryp
 	defer cancel()
 	f, err := os.Open(binary)
 	if err != nil {
-		return fmt.Errorf("opening the program for the image: %w", err)
+		return fmt.Errorf("opening the binary for the image: %w", err)
 	}
 	defer f.Close()
 	program, size, err := e.program.read(f)
 	if err != nil {
-		return fmt.Errorf("reading the program for the image: %w", err)
+		return fmt.Errorf("reading the binary for the image: %w", err)
 	}
 	command, err := json.Marshal(entrypoint)
 	if err != nil {
@@ -46,13 +46,13 @@ func (e *Engine) BuildFromBinary(ctx context.Context, ref, binary string, entryp
 	want := hex.EncodeToString(sum[:])
 	there, err := e.docker.ImageInspect(ctx, ref)
 	if err != nil && !errdefs.IsNotFound(err) {
-		return explain(err, "looking for the image")
+		return explain(err, "inspecting the image")
 	}
 	if err == nil && there.Config != nil && there.Config.Labels[labelBinary] == want {
 		return nil
 	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return fmt.Errorf("reading the program for the image: %w", err)
+		return fmt.Errorf("reading the binary for the image: %w", err)
 	}
 	changes := []string{"ENTRYPOINT " + string(command), "LABEL " + labelBinary + "=" + want}
 	for k, v := range labels {
@@ -103,7 +103,7 @@ func (e *Engine) importLayer(ctx context.Context, ref string, pack func(io.Write
 	if err == nil {
 		err = errors.Join(readImport(out), out.Close())
 	}
-	read.CloseWithError(errors.New("the reader has gone"))
+	read.CloseWithError(errors.New("the import has stopped reading"))
 	if packErr := <-packed; err == nil {
 		err = packErr
 	}

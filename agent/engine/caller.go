@@ -39,7 +39,7 @@ func (e *Engine) ProjectNetworks(ctx context.Context) (list []ProjectNetwork, er
 	args := filters.NewArgs(filters.Arg("label", labelCluster+"="+e.cfg.ClusterID), filters.Arg("driver", "bridge"))
 	all, err := e.docker.NetworkList(ctx, network.ListOptions{Filters: args})
 	if err != nil {
-		return nil, explain(err, "listing the projects' networks")
+		return nil, explain(err, "listing the project networks")
 	}
 	containers, err := e.docker.ContainerList(ctx, container.ListOptions{All: true, Filters: e.mine()})
 	if err != nil {
@@ -73,7 +73,7 @@ func (e *Engine) Caller(ctx context.Context, n ProjectNetwork, from netip.Addr) 
 		return "", ErrNotFound
 	}
 	if err != nil {
-		return "", explain(err, "looking at a project's network")
+		return "", explain(err, "inspecting a project network")
 	}
 	if info.Labels[labelCluster] != e.cfg.ClusterID || info.Labels[labelProject] != n.Project {
 		return "", ErrNotFound

@@ -45,7 +45,7 @@ func (e *Engine) list(ctx context.Context, label string) ([]wire.Observed, error
 	var all []wire.Observed
 	for _, c := range found {
 		if _, err := generationOf(c.Labels); err != nil {
-			e.logger.Warn("a Docker container with this cluster's label is passed over", "id", c.ID, "error", err)
+			e.logger.Warn("skipping a Docker container with invalid cluster labels", "id", c.ID, "error", err)
 			continue
 		}
 		o, err := e.Inspect(ctx, c.ID)
@@ -108,7 +108,7 @@ func (e *Engine) Inspect(ctx context.Context, dockerID string) (wire.Observed, e
 func generationOf(labels map[string]string) (uint64, error) {
 	n, err := strconv.ParseUint(labels[labelGeneration], 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("the label %s has no generation but %q", labelGeneration, labels[labelGeneration])
+		return 0, fmt.Errorf("the label %s has the invalid generation %q", labelGeneration, labels[labelGeneration])
 	}
 	return n, nil
 }
@@ -131,7 +131,7 @@ func (e *Engine) inspect(ctx context.Context, dockerID string) (container.Inspec
 		return info, ErrNotFound
 	}
 	if err != nil {
-		return info, explain(err, "looking at a Docker container")
+		return info, explain(err, "inspecting a Docker container")
 	}
 	if info.Config == nil || info.State == nil || info.Config.Labels[labelCluster] != e.cfg.ClusterID {
 		return info, ErrNotFound
@@ -242,9 +242,9 @@ func (e *Engine) clearName(ctx context.Context, limit time.Duration, name string
 	case errdefs.IsNotFound(err):
 		return nil
 	case err != nil:
-		return explain(err, "looking for a Docker container of the same name")
+		return explain(err, "checking for a Docker container with the same name")
 	case info.Config == nil || info.Config.Labels[labelCluster] != e.cfg.ClusterID:
-		return fmt.Errorf("there is a Docker container with the name %s that isn't Kiosc's; remove or rename it", name)
+		return fmt.Errorf("a Docker container named %s exists but is not managed by Kiosc; remove or rename it", name)
 	}
 	return e.Remove(ctx, info.ID)
 }
@@ -321,10 +321,10 @@ func (e *Engine) Remove(ctx context.Context, dockerID string) error {
 	}
 	e.owned.Delete(info.ID)
 	if err := e.pruneExports(ctx, info.Mounts); err != nil {
-		e.logger.Warn("a data mount's volume could not be removed", "error", err)
+		e.logger.Warn("cannot remove a data mount's volume", "error", err)
 	}
 	if err := e.pruneNetwork(ctx, info.Config.Labels[labelProject]); err != nil {
-		e.logger.Warn("a project's network could not be removed; it is tried again with the next container", "error",
+		e.logger.Warn("cannot remove a project network; will retry after the next container is removed", "error",
 			err)
 	}
 	return nil

@@ -149,7 +149,7 @@ func testStrangersAreLeftAlone(t *testing.T) {
 		Spec:       specOf("stranger", "wait"),
 		ImageID:    imageID(t, e),
 	})
-	require.ErrorContains(t, err, "isn't Kiosc's")
+	require.ErrorContains(t, err, "not managed by Kiosc")
 
 	info, err := docker.ContainerInspect(ctx, stranger.ID)
 	require.NoError(t, err)

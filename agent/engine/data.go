@@ -24,7 +24,7 @@ import (
 type dataFault struct{ name, why string }
 
 func (f *dataFault) Error() string {
-	return "the data mount " + f.name + " can't be had on this Docker host: " + f.why
+	return "the data mount " + f.name + " is unavailable on this Docker host: " + f.why
 }
 
 // DataSources are what data mounts may give to apps here.
@@ -41,7 +41,7 @@ func (e *Engine) dataMounts(ctx context.Context, limit time.Duration,
 	defer cancel()
 	info, err := e.docker.Info(ctx)
 	if err != nil {
-		return nil, explain(err, "asking Docker where it keeps its data")
+		return nil, explain(err, "reading Docker's data root")
 	}
 	own := append([]datamount.Source{datamount.Source(info.DockerRootDir)}, e.cfg.OwnDirs...)
 	if root := e.containerdRoot(&info); root != "" {
@@ -50,7 +50,7 @@ func (e *Engine) dataMounts(ctx context.Context, limit time.Duration,
 	for _, d := range spec.DataMounts {
 		allowed := e.allowing(d.Source)
 		if allowed == "" {
-			return nil, &dataFault{d.Name, "KIOSC_DATA_SOURCES of its agent doesn't have " + string(d.Source)}
+			return nil, &dataFault{d.Name, "the agent's KIOSC_DATA_SOURCES does not include " + string(d.Source)}
 		}
 		m := mount.Mount{Target: d.Path, ReadOnly: !d.Writable}
 		if server, _ := d.Source.Export(); server != "" {
@@ -119,7 +119,7 @@ func findDirectory(ctx context.Context, d wire.DataMount, allowed datamount.Sour
 	case f := <-looked:
 		return f.dir, f.err
 	case <-ctx.Done():
-		return "", &dataFault{d.Name, "the file system with " + string(d.Source) + " doesn't answer"}
+		return "", &dataFault{d.Name, "the file system of " + string(d.Source) + " does not respond"}
 	}
 }
 
@@ -131,12 +131,14 @@ func directory(d wire.DataMount, allowed datamount.Source, own []datamount.Sourc
 	fault := func(format string, args ...any) error { return &dataFault{d.Name, fmt.Sprintf(format, args...)} }
 	unseen := func(dir string, err error) error {
 		if errors.Is(err, fs.ErrPermission) {
-			return fault("the agent's user may not look at %s; let it pass the directories above (x)", dir)
+			return fault("the agent's user cannot access %s; grant it execute permission on the parent "+
+				"directories", dir)
 		}
-		return fault("there is no directory %s; mount or make it there, or take the host out of the data mount", dir)
+		return fault("the directory %s does not exist; mount or create it, or remove this host from the data "+
+			"mount", dir)
 	}
 	if d.Folder != "" && !fs.ValidPath(d.Folder) {
-		return "", fault("%q is no folder of it", d.Folder)
+		return "", fault("%q is not a valid folder path", d.Folder)
 	}
 	at, err := filepath.EvalSymlinks(string(allowed))
 	if err != nil {
@@ -151,17 +153,17 @@ func directory(d wire.DataMount, allowed datamount.Source, own []datamount.Sourc
 		case err != nil:
 			return "", unseen(at, err)
 		case info.Mode().Type() == fs.ModeSymlink:
-			return "", fault("%s is a symbolic link; name the directory that it leads to", at)
+			return "", fault("%s is a symbolic link; specify its target instead", at)
 		case !onlyRootWrites(above):
-			return "", fault("others than root can write to %s, and could put a link in the place of %s; take that "+
-				"right away, or have KIOSC_DATA_SOURCES name the directory itself", above, name)
+			return "", fault("users other than root can write to %s and could replace %s with a link; remove that "+
+				"permission, or list the directory itself in KIOSC_DATA_SOURCES", above, name)
 		}
 	}
 	if info, err := os.Stat(at); err != nil || !info.IsDir() {
-		return "", fault("%s is no directory", at)
+		return "", fault("%s is not a directory", at)
 	}
 	if dir := datamount.Source(at).System(own...); dir != "" {
-		return "", fault("%s is never for apps, because of %s", at, dir)
+		return "", fault("%s cannot be mounted in apps, because it overlaps the system directory %s", at, dir)
 	}
 	return at, nil
 }

@@ -78,19 +78,19 @@ func testDataMountsThatCantBeHad(t *testing.T) {
 	require.NoError(t, os.Symlink("genomes", dir+"/current"))
 	require.NoError(t, os.Chmod(dir+"/open", 0o777))
 	for _, c := range []struct{ source, folder, why string }{
-		{dir + "/none", "", "there is no directory " + dir + "/none"},
-		{dir + "/genomes", "none/deeper", "there is no directory " + dir + "/genomes/none"},
-		{dir + "/genomes/chr1", "", dir + "/genomes/chr1 is no directory"},
+		{dir + "/none", "", "the directory " + dir + "/none"},
+		{dir + "/genomes", "none/deeper", "the directory " + dir + "/genomes/none"},
+		{dir + "/genomes/chr1", "", dir + "/genomes/chr1 is not a directory"},
 		{dir + "/genomes", "link", dir + "/genomes/link is a symbolic link"},
 		{dir + "/genomes", "link/ssh", dir + "/genomes/link is a symbolic link"},
-		{dir + "/genomes", "../kiosc", `"../kiosc" is no folder of it`},
-		{dir + "/kiosc", "", "is never for apps"},
+		{dir + "/genomes", "../kiosc", `"../kiosc" is not a valid folder path`},
+		{dir + "/kiosc", "", "cannot be mounted in apps"},
 		{dir + "/current", "", dir + "/current is a symbolic link"},
-		{dir + "/open/mine", "", "others than root can write to " + dir + "/open"},
-		{dir, "", "is never for apps, because of " + dir + "/kiosc"},
-		{"/srv", "", "KIOSC_DATA_SOURCES of its agent doesn't have /srv"},
-		{dir + "2", "", "KIOSC_DATA_SOURCES of its agent doesn't have"},
-		{"192.0.2.1:/export", "", "KIOSC_DATA_SOURCES of its agent doesn't have"},
+		{dir + "/open/mine", "", "users other than root can write to " + dir + "/open"},
+		{dir, "", "cannot be mounted in apps, because it overlaps the system directory " + dir + "/kiosc"},
+		{"/srv", "", "the agent's KIOSC_DATA_SOURCES does not include /srv"},
+		{dir + "2", "", "the agent's KIOSC_DATA_SOURCES does not include"},
+		{"192.0.2.1:/export", "", "the agent's KIOSC_DATA_SOURCES does not include"},
 	} {
 		d := wire.DataMount{Source: datamount.Source(c.source), Folder: c.folder}
 		_, err := e.Create(t.Context(), engine.Making{
@@ -99,7 +99,7 @@ func testDataMountsThatCantBeHad(t *testing.T) {
 			Spec:       reading(d, "wait"),
 			ImageID:    imageID(t, e),
 		})
-		require.ErrorContains(t, err, "the data mount genomes can't be had on this Docker host: ")
+		require.ErrorContains(t, err, "the data mount genomes is unavailable on this Docker host: ")
 		require.ErrorContains(t, err, c.why)
 		require.True(t, engine.IsHostFault(err), "another host may have it")
 	}
@@ -141,8 +141,8 @@ func testNFSExports(t *testing.T) {
 	require.Equal(t, "addr=127.0.0.1,rw,vers=4.2,hard", volume.Options["o"])
 
 	err = e.Start(t.Context(), first)
-	require.ErrorContains(t, err, "the data mount genomes can't be had on this Docker host: its NFS export can't be "+
-		"mounted")
+	require.ErrorContains(t, err, "the data mount genomes is unavailable on this Docker host: its NFS export cannot "+
+		"be mounted")
 	require.True(t, engine.IsHostFault(err))
 	require.NoError(t, e.Remove(t.Context(), first))
 	_, err = docker.VolumeInspect(t.Context(), mounted.Source)

@@ -210,11 +210,11 @@ func (e *Engine) address(ctx context.Context, dockerID string, port int) (string
 	case !info.State.Running || info.State.Paused:
 		return "", ErrNotRunning
 	case at == "" && e.mode == ModeDockerShared:
-		return "", fmt.Errorf("the Docker container has no address in the network %s",
+		return "", fmt.Errorf("the Docker container has no IP address in the network %s",
 			e.networkName(info.Config.Labels[labelProject]))
 	case at == "":
-		return "", fmt.Errorf("port %d of the container is not published on its Docker host; start the container "+
-			"again", port)
+		return "", fmt.Errorf("port %d of the container is not published on its Docker host; restart the "+
+			"container", port)
 	}
 	return at, nil
 }

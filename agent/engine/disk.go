@@ -20,7 +20,7 @@ import (
 )
 
 // ErrElsewhere says that this process can't see where Docker keeps its data.
-var ErrElsewhere = errors.New("the data of this Docker Engine is not to be seen from here")
+var ErrElsewhere = errors.New("the agent cannot access this Docker Engine's data directory")
 
 const (
 	// containerFile is a file that Docker mounts into each Docker container from where it keeps its data.
@@ -60,7 +60,7 @@ func (e *Engine) findData(ctx context.Context) ([]string, error) {
 	defer cancel()
 	info, err := e.docker.Info(ctx)
 	if err != nil {
-		return nil, explain(err, "asking Docker where it keeps its data")
+		return nil, explain(err, "reading Docker's data root")
 	}
 	local, err := e.Local(ctx)
 	if err != nil {

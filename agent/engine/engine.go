@@ -73,13 +73,13 @@ const (
 
 var (
 	// ErrUnavailable says that Docker doesn't answer.
-	ErrUnavailable = errors.New("the Docker Engine does not answer")
+	ErrUnavailable = errors.New("the Docker Engine does not respond")
 	// ErrNotFound says that there is no such Docker container of this cluster.
 	ErrNotFound = errors.New("there is no such Docker container")
 	// ErrNotRunning says that the Docker container doesn't run.
 	ErrNotRunning = errors.New("the Docker container is not running")
 	// ErrRefused says that nothing listens on the port.
-	ErrRefused = errors.New("nothing listens on the port")
+	ErrRefused = errors.New("nothing is listening on the port")
 )
 
 // Config says which Docker Engine, and on whose behalf.
@@ -152,10 +152,10 @@ func check(ctx context.Context, docker *client.Client) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("%w: no permission to use %s; add this user to the group docker or run as root",
+		return fmt.Errorf("%w: permission denied for %s; add this user to the docker group or run as root",
 			ErrUnavailable, docker.DaemonHost())
 	default:
-		return fmt.Errorf("%w at %s; start Docker, or set DOCKER_HOST to where it runs", ErrUnavailable,
+		return fmt.Errorf("%w at %s; start Docker, or set DOCKER_HOST to its address", ErrUnavailable,
 			docker.DaemonHost())
 	}
 }
@@ -188,11 +188,12 @@ func (e *Engine) prepare(ctx context.Context) error {
 		return err
 	}
 	if len(e.cfg.DataSources) > wire.MaxDataSources {
-		return fmt.Errorf("there are %d data sources, and can be %d; name directories that have several of them",
+		return fmt.Errorf("%d data sources exceed the limit of %d; specify their parent directories instead",
 			len(e.cfg.DataSources), wire.MaxDataSources)
 	}
 	if e.cfg.SubnetPool.Bits() > subnetBits || !e.cfg.SubnetPool.Addr().Is4() {
-		return fmt.Errorf("the subnet pool %s is too small; give an IPv4 prefix of at most /%d", e.cfg.SubnetPool,
+		return fmt.Errorf("the subnet pool %s is too small; specify an IPv4 prefix with a length of at most "+
+			"/%d", e.cfg.SubnetPool,
 			subnetBits)
 	}
 	if err := e.detectPodman(ctx); err != nil {
@@ -204,7 +205,7 @@ func (e *Engine) prepare(ctx context.Context) error {
 	case "", ModeAuto:
 		return e.detect(ctx)
 	default:
-		return fmt.Errorf("the network mode %q is none of %s, %s and %s", e.mode, ModeAuto, ModeDockerShared, ModeHost)
+		return fmt.Errorf("unknown network mode %q; use %s, %s or %s", e.mode, ModeAuto, ModeDockerShared, ModeHost)
 	}
 }
 
@@ -228,7 +229,7 @@ func (e *Engine) Local(ctx context.Context) (bool, error) {
 		Filters: filters.NewArgs(filters.Arg("driver", "bridge")),
 	})
 	if err != nil {
-		return false, explain(err, "looking at Docker's bridge networks")
+		return false, explain(err, "inspecting Docker's bridge networks")
 	}
 	local := localAddresses()
 	for _, bridge := range bridges {
@@ -268,7 +269,7 @@ func (e *Engine) Info(ctx context.Context) (wire.EngineInfo, error) {
 	defer cancel()
 	info, err := e.docker.Info(ctx)
 	if err != nil {
-		return wire.EngineInfo{}, explain(err, "asking Docker what it is")
+		return wire.EngineInfo{}, explain(err, "reading Docker's system information")
 	}
 	if e.podman {
 		info.ID = "" // random for each request

@@ -304,7 +304,7 @@ func TestAnExhaustedPoolSaysSo(t *testing.T) {
 	})
 	require.NoError(t, err)
 	_, err = e.Create(ctx, engine.Making{Container: uuid.NewString(), Generation: 1, Spec: spec("two"), ImageID: image})
-	require.ErrorContains(t, err, "has no free subnet left")
+	require.ErrorContains(t, err, "has no free subnets")
 	require.NoError(t, e.Remove(ctx, id))
 	_, err = engine.Open(ctx, engine.Config{SubnetPool: netip.MustParsePrefix("10.0.0.0/30")})
 	require.ErrorContains(t, err, "too small")
@@ -313,7 +313,7 @@ func TestAnExhaustedPoolSaysSo(t *testing.T) {
 func TestMissingImagesSaySo(t *testing.T) {
 	e, ctx := open(t, "auto")
 	_, _, err := e.EnsureImage(ctx, engine.Wanted{Image: "127.0.0.1:1/no/such:1"}, func(engine.PullProgress) {})
-	require.ErrorContains(t, err, "can't be reached from this Docker host")
+	require.ErrorContains(t, err, "is unreachable from this Docker host")
 	_, _, err = e.EnsureImage(ctx, engine.Wanted{Image: "NOT VALID"}, nil)
 	require.ErrorContains(t, err, "is not valid")
 }

@@ -50,7 +50,8 @@ func (e *Engine) Events(ctx context.Context, ready func(), f func(Event) error) 
 	for {
 		select {
 		case <-hung:
-			return fmt.Errorf("watching Docker's events: %w (it takes connections and says nothing)", ErrUnavailable)
+			return fmt.Errorf("watching Docker's events: %w (it accepts connections but sends no "+
+				"response)", ErrUnavailable)
 		case m := <-messages:
 			if m.Action == events.ActionDestroy {
 				e.owned.Delete(m.Actor.ID)
@@ -103,12 +104,12 @@ func (e *Engine) now(ctx context.Context) (time.Time, error) {
 	defer cancel()
 	info, err := e.docker.Info(ctx)
 	if err != nil {
-		return time.Time{}, explain(err, "asking Docker for its time")
+		return time.Time{}, explain(err, "reading Docker's time")
 	}
 	e.id.Store(info.ID)
 	at, err := time.Parse(time.RFC3339Nano, info.SystemTime)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("reading Docker's time %s: %w", strconv.Quote(info.SystemTime), err)
+		return time.Time{}, fmt.Errorf("parsing Docker's time %s: %w", strconv.Quote(info.SystemTime), err)
 	}
 	return at, nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // errNoSubnet says that the pool for the projects' networks is used up on this Docker host.
-var errNoSubnet = errors.New("has no free subnet left")
+var errNoSubnet = errors.New("has no free subnets")
 
 // hostFaults are parts of what Docker says where its host can't start a container, whatever the image and the app are.
 // Docker has no codes for them.

@@ -32,10 +32,10 @@ func TestIsHostFault(t *testing.T) {
 	for _, text := range []string{
 		"failed to create shim task: OCI runtime create failed: runc create failed: unable to start container " +
 			"process: exec: \"nope\": executable file not found in $PATH: unknown",
-		"there is no image kiosc/nope:1 in its registry; check repository and tag (manifest unknown)",
-		"the registry of the image x/y:1 can't be reached from this Docker host (dial tcp: lookup x: no such host)",
+		"the image kiosc/nope:1 was not found in its registry; check the image name and tag (manifest unknown)",
+		"the registry of the image x/y:1 is unreachable from this Docker host (dial tcp: lookup x: no such host)",
 		"unable to find user nobody9: no matching entries in passwd file",
-		"this Docker host has no GPU that Docker can use; choose one that has, by a condition such as " +
+		"this Docker host has no GPU that Docker can use; select a GPU host with a placement constraint such as " +
 			"node.labels.gpu == true",
 	} {
 		require.False(t, engine.IsHostFault(errors.New(text)), text)

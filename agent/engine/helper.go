@@ -327,7 +327,7 @@ func (e *Engine) removeHelper(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 	defer cancel()
 	if err := e.removeDocker(ctx, name); err != nil && !errdefs.IsNotFound(err) {
-		e.logger.Warn("a helper container is left for the next cleanup", "name", name, "error", err)
+		e.logger.Warn("cannot remove a helper container; the next cleanup will retry", "name", name, "error", err)
 		e.helpers.mu.Lock()
 		defer e.helpers.mu.Unlock()
 		e.helpers.swept = false

@@ -76,7 +76,7 @@ func (e *Engine) helperImage(ctx context.Context, programs []string) (string, er
 	}
 	id, err := e.findHelperImage(ctx, layer)
 	if id == "" && err == nil {
-		err = errors.New("the helper image has changed while it was built")
+		err = errors.New("the helper image changed while it was being built")
 	}
 	return id, err
 }

@@ -68,7 +68,7 @@ func (e *Engine) findVolume(ctx context.Context, v transfer.Volume) error {
 	if errdefs.IsNotFound(err) || err == nil && found.Labels[labelCluster] != e.cfg.ClusterID {
 		return ErrNoVolume
 	}
-	return explain(err, "looking for the volume "+v.Name)
+	return explain(err, "inspecting the volume "+v.Name)
 }
 
 // removeUnlabeled removes a volume that Docker has just created implicitly, whose name would otherwise stay blocked.

@@ -217,7 +217,7 @@ func (r *imageRequest) pull(ctx context.Context, named reference.Named) (string,
 	if err == nil && reportedDigest(named, info) == info.ID {
 		r.engine.recordOrigin(named, info.ID)
 	}
-	return info.ID, explain(err, "looking for the pulled image")
+	return info.ID, explain(err, "inspecting the pulled image")
 }
 
 func (e *Engine) inspectImage(ctx context.Context, ref string) (image.InspectResponse, error) {
@@ -236,5 +236,5 @@ func lookupError(err error) error {
 	if errdefs.IsNotFound(err) {
 		return nil
 	}
-	return explain(err, "looking for the image")
+	return explain(err, "inspecting the image")
 }

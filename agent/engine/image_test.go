@@ -156,19 +156,20 @@ func TestPullErrorsSayWhatToDo(t *testing.T) {
 		login  *wire.RegistryLogin
 		want   string
 	}{
-		{"manifest for app:1 not found: manifest unknown: manifest unknown", nil, "there is no image app:1 in its " +
-			"registry; check repository and tag"},
+		{"manifest for app:1 not found: manifest unknown: manifest unknown", nil, "the image app:1 was not found in " +
+			"its registry; check the image name and tag"},
 		{"pull access denied for app, repository does not exist or may require 'docker login'", nil,
-			"no access to the image app:1 without a login"},
+			"anonymous users have no access to the image app:1"},
 		{`Head "https://registry.example.org/v2/app/manifests/1": no basic auth credentials`, nil,
-			"can be set in the project's registries"},
+			"if it is private, add credentials to the project's registries"},
 		{`Get "https://registry.example.org/v2/": unauthorized: authentication required`, login,
-			"gives the user ana no access to the image app:1"},
-		{"dial tcp: lookup registry.example.org: no such host", login, "can't be reached from this Docker host"},
-		{"dial tcp 192.0.2.1:443: connect: connection refused", nil, "can't be reached from this Docker host"},
+			"grants the user ana no access to the image app:1"},
+		{"dial tcp: lookup registry.example.org: no such host", login, "is unreachable from this Docker host"},
+		{"dial tcp 192.0.2.1:443: connect: connection refused", nil, "is unreachable from this Docker host"},
 		{"failed to authorize: failed to fetch oauth token: unexpected status from GET request to " +
-			"https://registry.example.org/token: 403 Forbidden", login, "check the login in the container's settings"},
-		{"error from registry: Access Denied", nil, "can be set in the project's registries"},
+			"https://registry.example.org/token: 403 Forbidden", login, "check the credentials in the container's " +
+			"settings"},
+		{"error from registry: Access Denied", nil, "if it is private, add credentials to the project's registries"},
 		{"no matching manifest for linux/amd64 in the manifest list entries: no match for platform in manifest: not " +
 			"found", nil, "is not built for the CPU architecture"},
 		{"error from registry: You have reached your unauthenticated pull rate limit.", nil, "try again later"},
@@ -212,9 +213,9 @@ func TestFindImage(t *testing.T) {
 	require.Contains(t, d.login, "s3cret")
 	missing, err = find("registry.example.org/none:1")
 	require.NoError(t, err)
-	require.Contains(t, missing, "there is no image registry.example.org/none:1 in its registry")
+	require.Contains(t, missing, "the image registry.example.org/none:1 was not found in its registry")
 	_, err = find("registry.example.org/away:1")
-	require.ErrorContains(t, err, "can't be reached from this Docker host")
+	require.ErrorContains(t, err, "is unreachable from this Docker host")
 	missing, err = find("No Image")
 	require.NoError(t, err)
 	require.Contains(t, missing, "not valid")

@@ -47,7 +47,7 @@ func (e *Engine) IsolatedNetworks(ctx context.Context, private []string) (list [
 			continue
 		}
 		if err != nil {
-			return nil, explain(err, "looking at a project's network")
+			return nil, explain(err, "inspecting a project network")
 		}
 		n := IsolatedNetwork{ProjectNetwork: projectNetwork(&info)}
 		for id, endpoint := range info.Containers {

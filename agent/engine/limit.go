@@ -8,7 +8,7 @@ import (
 )
 
 // ErrTooLong says that Docker answers, and has not done something in the time that it may take.
-var ErrTooLong = errors.New("not done by Docker in time")
+var ErrTooLong = errors.New("the Docker operation timed out")
 
 type limitKey struct{}
 
@@ -31,7 +31,7 @@ func limitOf(ctx context.Context, other time.Duration) time.Duration {
 
 // tooLong tells people what they can do.
 func tooLong(limit time.Duration) error {
-	return fmt.Errorf("%w, which is %s; try again, or give the container a longer timeout", ErrTooLong, limit)
+	return fmt.Errorf("%w after %s; try again, or increase the container's timeout", ErrTooLong, limit)
 }
 
 // judge is explain for a call that has a deadline of limit. Where that has passed while Docker answers something else,

@@ -46,7 +46,7 @@ func (e *Engine) Listening(ctx context.Context, dockerID string) ([]netip.AddrPo
 		found, err := listening(file)
 		file.Close()
 		if err != nil {
-			return nil, fmt.Errorf("reading where the Docker container listens: %w", err)
+			return nil, fmt.Errorf("reading the Docker container's listening ports: %w", err)
 		}
 		all = append(all, found...)
 	}
@@ -80,7 +80,7 @@ func socketAddress(text string) (netip.AddrPort, error) {
 	words, err := hex.DecodeString(address)
 	port, portErr := strconv.ParseUint(portText, 16, 16)
 	if err != nil || portErr != nil || len(words)%4 != 0 {
-		return netip.AddrPort{}, fmt.Errorf("%q is no address of a socket", text)
+		return netip.AddrPort{}, fmt.Errorf("invalid socket address %q", text)
 	}
 	bytes := make([]byte, 0, len(words))
 	for ; len(words) > 0; words = words[4:] {
@@ -88,7 +88,7 @@ func socketAddress(text string) (netip.AddrPort, error) {
 	}
 	addr, ok := netip.AddrFromSlice(bytes)
 	if !ok {
-		return netip.AddrPort{}, fmt.Errorf("%q is no address of a socket", text)
+		return netip.AddrPort{}, fmt.Errorf("invalid socket address %q", text)
 	}
 	return netip.AddrPortFrom(addr.Unmap(), uint16(port)), nil
 }

@@ -16,7 +16,7 @@ import (
 const logCheck = 10 * time.Second
 
 // errStalled says that Docker has lines which it doesn't send to the one who follows.
-var errStalled = errors.New("reading a log: Docker doesn't send the newest lines")
+var errStalled = errors.New("reading a log: Docker does not send the latest lines")
 
 // progress is how far the reader of a log has come, for the one who checks it.
 type progress struct {

@@ -53,7 +53,7 @@ func (e *Engine) Logs(ctx context.Context, dockerID string, from wire.Cursor, ma
 	}
 	at, err := e.readLog(ctx, dockerID, from, true, maxLine, f)
 	for errors.Is(err, errStalled) {
-		e.logger.Debug("a log is followed anew", "id", dockerID, "reason", err)
+		e.logger.Debug("reopening a log stream", "id", dockerID, "reason", err)
 		at, err = e.readLog(ctx, dockerID, at, true, maxLine, f)
 	}
 	if err == nil {
@@ -90,7 +90,7 @@ func (e *Engine) readLog(ctx context.Context, dockerID string, from wire.Cursor,
 		at:      from,
 		maxLine: maxLine,
 		f:       f,
-		warn:    func(text string) { e.logger.Warn("a line of a log has no time", "id", dockerID, "line", text) },
+		warn:    func(text string) { e.logger.Warn("a log line has no timestamp", "id", dockerID, "line", text) },
 	}
 	r.progress.newest = max(from.Stdout.Time, from.Stderr.Time)
 	var check sync.WaitGroup
@@ -159,7 +159,7 @@ func (r *logReader) readAll(in io.Reader) error {
 		}
 		size := binary.BigEndian.Uint32(head[4:])
 		if size > maxFrame {
-			return fmt.Errorf("reading a log: a frame of %d bytes", size)
+			return fmt.Errorf("reading a log: invalid frame size of %d bytes", size)
 		}
 		frame := make([]byte, size)
 		if _, err := io.ReadFull(in, frame); err != nil {

@@ -131,7 +131,7 @@ func TestDisks_ContainerdRoot(t *testing.T) {
 	e := withRoot(root)
 	require.Equal(t, wire.DiskSpace{Free: 1 << 20, Total: 1 << 20}, measure(e, 2))
 	_, err := e.Create(t.Context(), engine.Making{Spec: reading(wire.DataMount{Source: datamount.Source(root)})})
-	require.ErrorContains(t, err, "is never for apps", "it has the files of all containers")
+	require.ErrorContains(t, err, "cannot be mounted in apps", "it has the files of all containers")
 
 	e = withRoot("")
 	measure(e, 1)

@@ -60,10 +60,10 @@ func (e *Engine) ensureNetwork(ctx context.Context, limit time.Duration, project
 			return ProjectNetwork{ID: made.ID, Project: project, Subnet: subnet, Gateway: subnet.Addr().Next()}, nil
 		}
 		if !strings.Contains(err.Error(), "overlap") { // Docker gives no code for it
-			return ProjectNetwork{}, e.judge(ctx, limit, err, "making the project's network")
+			return ProjectNetwork{}, e.judge(ctx, limit, err, "creating the project network")
 		}
 	}
-	return ProjectNetwork{}, fmt.Errorf("the subnet pool %s %w; give a larger one with KIOSC_SUBNET_POOL",
+	return ProjectNetwork{}, fmt.Errorf("the subnet pool %s %w; set KIOSC_SUBNET_POOL to a larger range",
 		e.cfg.SubnetPool, errNoSubnet)
 }
 
@@ -136,7 +136,7 @@ func (e *Engine) pruneNetwork(ctx context.Context, project string) error {
 	}
 	for _, n := range empty {
 		if err := e.docker.NetworkRemove(ctx, n.ID); err != nil && !errdefs.IsNotFound(err) {
-			return explain(err, "removing the project's network")
+			return explain(err, "removing the project network")
 		}
 	}
 	return nil

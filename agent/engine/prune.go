@@ -24,12 +24,12 @@ func (e *Engine) RemoveImage(ctx context.Context, what wire.PruneImage) wire.Pru
 		return e.removed(what.ID, err)
 	}
 	if there.ID != what.ID {
-		return wire.PruneResult{ID: what.ID, Refused: msg.Key("It is not named by its whole id.")}
+		return wire.PruneResult{ID: what.ID, Refused: msg.Key("The request does not specify its full ID.")}
 	}
 	tags := named(there.RepoTags)
 	for _, tag := range tags {
 		if !slices.Contains(what.Tags, tag) {
-			refused := msg.New("It has got another name meanwhile: %s.", tag)
+			refused := msg.New("It has since been tagged as %s.", tag)
 			return wire.PruneResult{ID: what.ID, Refused: refused.String(), RefusedMsg: refused}
 		}
 	}
@@ -64,7 +64,7 @@ func (e *Engine) RemoveUnusedVolume(ctx context.Context, name string) wire.Prune
 		return e.removed(name, err)
 	}
 	if of := there.Labels[labelCluster]; of != "" && of != e.cfg.ClusterID {
-		return wire.PruneResult{ID: name, Refused: msg.Key("It is of another Kiosc.")}
+		return wire.PruneResult{ID: name, Refused: msg.Key("It belongs to another Kiosc cluster.")}
 	}
 	if refused := e.unused(ctx, name, func(by used) users { return by.volumes }); refused != nil {
 		return *refused
@@ -94,18 +94,18 @@ func (e *Engine) removed(id string, err error) wire.PruneResult {
 	case errdefs.IsNotFound(err):
 		out.Gone = true
 	case errors.Is(explain(err, ""), ErrUnavailable):
-		out.Refused = msg.Key("The Docker Engine does not answer.")
+		out.Refused = msg.Key("The Docker Engine does not respond.")
 	case strings.Contains(err.Error(), "dependent child images"):
-		out.Refused = msg.Key("Other images are built on it.")
+		out.Refused = msg.Key("Other images depend on it.")
 	case strings.Contains(err.Error(), "multiple repositories"):
-		out.Refused = msg.Key("It has names in several repositories, and Docker removes it only by force.")
+		out.Refused = msg.Key("It is tagged in multiple repositories, so Docker can remove it only by force.")
 	case errdefs.IsConflict(err):
-		out.Refused = msg.Key("A Docker container uses it.")
+		out.Refused = msg.Key("It is used by a Docker container.")
 	default:
-		out.Refused = msg.Key("Docker has not removed it; the agent's log says why.")
+		out.Refused = msg.Key("Docker could not remove it. See the agent's log for details.")
 	}
 	if out.Refused != "" {
-		e.logger.Info("Docker keeps what was to be removed", "id", id, "error", err)
+		e.logger.Info("Docker rejected a removal", "id", id, "error", err)
 	}
 	return out
 }

@@ -105,7 +105,7 @@ func encodeLogin(login *wire.RegistryLogin) (string, error) {
 		ServerAddress: login.Host,
 	})
 	if err != nil {
-		return "", fmt.Errorf("encoding the login for the registry %s: %w", login.Host, err)
+		return "", fmt.Errorf("encoding the credentials for the registry %s: %w", login.Host, err)
 	}
 	return auth, nil
 }

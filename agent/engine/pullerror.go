@@ -18,8 +18,8 @@ import (
 var (
 	// errNoImage includes a denied anonymous request, which is how Docker Hub reports an unknown repository.
 	errNoImage      = errors.New("the registry has no such image")
-	errUnknownImage = errors.New("the registry grants access, and has no such image")
-	errLoginDenied  = errors.New("the registry denies access with this login")
+	errUnknownImage = errors.New("the registry grants access but has no such image")
+	errLoginDenied  = errors.New("the registry denies access with these credentials")
 	errRateLimited  = errors.New("the registry's rate limit is reached")
 )
 
@@ -40,8 +40,8 @@ func pullError(ctx context.Context, ref string, login *wire.RegistryLogin, err e
 		return explain(err, "pulling "+ref)
 	case errdefs.IsResourceExhausted(err), has("toomanyrequests", "too many requests", "rate limit", "rate exceeded",
 		" 429 "):
-		return msg.Error(msg.New("the registry's rate limit prevents pulling the image %s; try again later, or add a "+
-			"login to the project's registries for a higher limit (%s)", ref, err), err, errRateLimited)
+		return msg.Error(msg.New("the registry's rate limit prevents pulling the image %s; try again later, or add "+
+			"credentials to the project's registries for a higher limit (%s)", ref, err), err, errRateLimited)
 	case has("no matching manifest", "no match for platform"):
 		return msg.Error(msg.New("the image %s is not built for the CPU architecture of this Docker host; use another "+
 			"tag, or rebuild it with docker build --platform (%s)", ref, err), err)
@@ -53,23 +53,24 @@ func pullError(ctx context.Context, ref string, login *wire.RegistryLogin, err e
 		" 403 ", "authentication required", "no basic auth credentials"):
 		return noAccess(ref, login, err)
 	case errdefs.IsNotFound(err), has("not found", "manifest unknown", "name unknown"):
-		return msg.Error(msg.New("there is no image %s in its registry; check repository and tag (%s)", ref, err), err,
+		return msg.Error(msg.New("the image %s was not found in its registry; check the image name and tag "+
+			"(%s)", ref, err), err,
 			errNoImage, errUnknownImage)
 	}
 	return explain(err, "pulling "+ref)
 }
 
 func unreachable(ref string, err error) error {
-	return msg.Error(msg.New("the registry of the image %s can't be reached from this Docker host (%s)", ref, err), err)
+	return msg.Error(msg.New("the registry of the image %s is unreachable from this Docker host (%s)", ref, err), err)
 }
 
 func noAccess(ref string, login *wire.RegistryLogin, err error) error {
 	if login == nil {
 		return msg.Error(msg.New(
-			"the registry gives no access to the image %s without a login, or has none of this name; a "+
-				"user and password for it can be set in the project's registries (%s)", ref, err), err, errNoImage)
+			"anonymous users have no access to the image %s, or it does not exist; if it is private, add credentials "+
+				"to the project's registries (%s)", ref, err), err, errNoImage)
 	}
-	return msg.Error(msg.New("the registry %s gives the user %s no access to the image %s, or has none of this name; "+
-		"check the login in the container's settings or the project's registries (%s)",
+	return msg.Error(msg.New("the registry %s grants the user %s no access to the image %s, or the image does not "+
+		"exist; check the credentials in the container's settings or the project's registries (%s)",
 		login.Host, login.User, ref, err), err, errLoginDenied)
 }

@@ -63,7 +63,7 @@ func (e *Engine) volumeSizes(ctx context.Context) map[string]int64 {
 	defer cancel()
 	usage, err := e.docker.DiskUsage(ctx, types.DiskUsageOptions{Types: []types.DiskUsageObject{types.VolumeObject}})
 	if err != nil {
-		e.logger.Debug("Docker does not tell how large volumes are", "error", err)
+		e.logger.Debug("cannot read volume sizes from Docker", "error", err)
 		return nil
 	}
 	sizes := make(map[string]int64)

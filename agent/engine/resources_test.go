@@ -142,7 +142,7 @@ func testUnusedVolumesAreRemoved(t *testing.T) {
 	require.Equal(t, wire.PruneResult{ID: name, Gone: true}, e.RemoveUnusedVolume(t.Context(), name), "gone is gone")
 
 	sibling := plainVolume(t, "kiosc-test-"+randomHex(4), map[string]string{"kiosc.cluster": "another"})
-	require.Equal(t, "It is of another Kiosc.", e.RemoveUnusedVolume(t.Context(), sibling).Refused)
+	require.Equal(t, "It belongs to another Kiosc cluster.", e.RemoveUnusedVolume(t.Context(), sibling).Refused)
 	require.NotNil(t, volumeIn(resourcesOf(t, e, false), sibling))
 }
 
@@ -203,7 +203,7 @@ func testUnusedImagesAreRemoved(t *testing.T) {
 	require.Positive(t, got.Size)
 
 	require.Contains(t, e.RemoveImage(t.Context(), wire.PruneImage{ID: id, Tags: tags[:1]}).Refused,
-		"It has got another name meanwhile: "+tags[1])
+		"It has since been tagged as "+tags[1])
 	require.NotEmpty(t, e.RemoveImage(t.Context(), wire.PruneImage{ID: tags[0], Tags: tags}).Refused,
 		"names may come to mean something else")
 	user, err := docker.ContainerCreate(t.Context(), &container.Config{Image: id}, nil, nil, nil, "kiosc-test-user-"+
@@ -248,7 +248,7 @@ func testDockerItselfRefuses(t *testing.T) {
 		require.Nil(t, imageIn(left, parent))
 		return
 	}
-	require.Equal(t, "Other images are built on it.", refused)
+	require.Equal(t, "Other images depend on it.", refused)
 	require.NotNil(t, imageIn(left, parent))
 }
 
@@ -258,8 +258,8 @@ func testDockerIsAway(t *testing.T) {
 	name, id := plainVolume(t, "", nil), copyOfApp(t, e)
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
 	defer cancel()
-	require.Equal(t, "The Docker Engine does not answer.", e.RemoveUnusedVolume(ctx, name).Refused)
-	require.Equal(t, "The Docker Engine does not answer.", e.RemoveImage(ctx, wire.PruneImage{ID: id}).Refused)
+	require.Equal(t, "The Docker Engine does not respond.", e.RemoveUnusedVolume(ctx, name).Refused)
+	require.Equal(t, "The Docker Engine does not respond.", e.RemoveImage(ctx, wire.PruneImage{ID: id}).Refused)
 	_, err := e.Resources(ctx, true)
 	require.ErrorIs(t, err, engine.ErrUnavailable)
 }

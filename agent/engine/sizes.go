@@ -34,7 +34,7 @@ func (e *Engine) DataRoot(ctx context.Context) (DataRoot, error) {
 	defer cancel()
 	info, err := e.docker.Info(ctx)
 	if err != nil {
-		return DataRoot{}, explain(err, "asking Docker where it keeps its data")
+		return DataRoot{}, explain(err, "reading Docker's data root")
 	}
 	root := DataRoot{Path: info.DockerRootDir, Dirs: []string{volumesDir}}
 	if info.Driver == overlayDriver {

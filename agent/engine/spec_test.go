@@ -255,7 +255,7 @@ func testAVolumeOfStrangers(t *testing.T) {
 		Spec:       spec,
 		ImageID:    imageID(t, e),
 	})
-	require.ErrorContains(t, err, "that isn't Kiosc's")
+	require.ErrorContains(t, err, "is not managed by Kiosc")
 	require.NoError(t, e.RemoveVolume(t.Context(), "strange", "data"))
 	require.NoError(t, docker.VolumeRemove(t.Context(), name, false), "it was left alone")
 }
@@ -339,7 +339,7 @@ func testPullPolicies(t *testing.T) {
 	require.NoError(t, err)
 	_, _, err = e.EnsureImage(t.Context(), engine.Wanted{Image: local, PullPolicy: "always", Login: &wire.RegistryLogin{
 		Host: "localhost:1", User: "ana", Password: "s3cret"}}, nil)
-	require.ErrorContains(t, err, "can't be reached")
+	require.ErrorContains(t, err, "is unreachable")
 	require.False(t, strings.Contains(err.Error(), "s3cret"))
 	removeTag(t, local)
 }

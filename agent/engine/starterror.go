@@ -19,11 +19,11 @@ func explainStart(err error) error {
 		return nil
 	}
 	if noGPU.MatchString(err.Error()) {
-		return fmt.Errorf("this Docker host has no GPU that Docker can use; choose one that has, by a condition such "+
-			"as node.labels.gpu == true (%w)", err)
+		return fmt.Errorf("this Docker host has no GPU that Docker can use; select a GPU host with a placement "+
+			"constraint such as node.labels.gpu == true (%w)", err)
 	}
 	if named := unmounted.FindStringSubmatch(err.Error()); named != nil {
-		return fmt.Errorf("%w (%w)", &dataFault{named[1], "its NFS export can't be mounted"}, err)
+		return fmt.Errorf("%w (%w)", &dataFault{named[1], "its NFS export cannot be mounted"}, err)
 	}
 	if named := noProgram.FindStringSubmatch(err.Error()); named != nil {
 		return msg.Error(msg.New("the image has no program %s; check the entrypoint and the command (%s)", named[1],

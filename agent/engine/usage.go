@@ -46,7 +46,7 @@ func (e *Engine) Usage(ctx context.Context) ([]wire.UsageSample, error) {
 			defer func() { <-room }()
 			f, err := e.sample(ctx, c.ID)
 			if err != nil {
-				e.logger.Debug("a Docker container has no figures", "id", c.ID, "error", err)
+				e.logger.Debug("no resource usage is available for a Docker container", "id", c.ID, "error", err)
 				return
 			}
 			f.Container = c.Labels[labelContainer]
@@ -67,12 +67,12 @@ func (e *Engine) sample(ctx context.Context, dockerID string) (f wire.UsageSampl
 	defer cancel()
 	answer, err := e.docker.ContainerStatsOneShot(ctx, dockerID)
 	if err != nil {
-		return f, explain(err, "asking for a Docker container's figures")
+		return f, explain(err, "requesting a Docker container's resource usage")
 	}
 	defer answer.Body.Close()
 	var s container.StatsResponse
 	if err := json.NewDecoder(answer.Body).Decode(&s); err != nil {
-		return f, fmt.Errorf("reading a Docker container's figures: %w", err)
+		return f, fmt.Errorf("reading a Docker container's resource usage: %w", err)
 	}
 	if s.Read.IsZero() {
 		return f, ErrNotRunning

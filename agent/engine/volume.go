@@ -61,8 +61,8 @@ func (e *Engine) ensureVolume(ctx context.Context, limit time.Duration, what str
 		return false, e.judge(ctx, limit, err, "making "+what)
 	}
 	if v.Labels[labelCluster] != e.cfg.ClusterID {
-		return false, fmt.Errorf("there is a Docker volume with the name %s that isn't Kiosc's, so it is not mounted; "+
-			"its data is untouched; use another name, or ask an administrator to check its labels", v.Name)
+		return false, fmt.Errorf("a Docker volume named %s exists but is not managed by Kiosc, so it was not mounted "+
+			"and its data is unchanged; use another name, or ask an administrator to check its labels", v.Name)
 	}
 	return created, nil
 }
@@ -105,7 +105,7 @@ func (e *Engine) removeVolume(ctx context.Context, dockerName, name string) erro
 		return nil
 	}
 	if err != nil {
-		return explain(err, "looking for the volume "+name)
+		return explain(err, "inspecting the volume "+name)
 	}
 	if there.Labels[labelCluster] != e.cfg.ClusterID {
 		return nil // somebody else's, whatever it is called

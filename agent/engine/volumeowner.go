@@ -54,7 +54,7 @@ func (e *Engine) chownVolumes(ctx context.Context, app container.InspectResponse
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), checkTimeout)
 		defer cancel()
 		if err := e.removeDocker(ctx, helper); err != nil {
-			e.logger.Warn("a helper container is left for the next inventory to remove", "id", helper, "error", err)
+			e.logger.Warn("cannot remove a helper container; the next inventory will retry", "id", helper, "error", err)
 		}
 	}()
 	uid, gid, err := e.resolveUser(ctx, helper, app.Config.User)

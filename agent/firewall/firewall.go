@@ -47,7 +47,7 @@ func ParseEndpoint(text string) (p Endpoint, err error) {
 	if found {
 		n, err := strconv.ParseUint(port, 10, 16)
 		if err != nil || n == 0 {
-			return p, fmt.Errorf("%q has no port from 1 to 65535", text)
+			return p, fmt.Errorf("the port in %q must be between 1 and 65535", text)
 		}
 		p.Port = uint16(n)
 	}

@@ -23,7 +23,8 @@ const (
 
 // The reasons why a host cannot have rules.
 var (
-	ErrNotAllowed  = msg.Error("the agent may not change the packet filter; it must run as root or have CAP_NET_ADMIN")
+	ErrNotAllowed = msg.Error("the agent has no permission to change firewall rules; run it as root or with " +
+		"CAP_NET_ADMIN")
 	ErrMissing     = msg.Error("iptables is not installed")
 	ErrMissingIPv6 = msg.Error("ip6tables is not installed")
 )
@@ -159,7 +160,7 @@ func (r *ruleset) run(ctx context.Context, suffix, stdin string, args ...string)
 			return "", ErrNotAllowed
 		}
 		line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-		return "", fmt.Errorf("%s fails: %w (%s)", name, err, line)
+		return "", fmt.Errorf("%s failed: %w (%s)", name, err, line)
 	}
 	return out.String(), nil
 }

@@ -138,7 +138,7 @@ func (m *messages) explain(command string, err error) error {
 	if !errors.As(err, new(*exec.ExitError)) {
 		return err
 	}
-	return msg.Error(msg.New("restic %s has failed: %s", command, human.Sanitize(m.text+" ("+err.Error()+")")))
+	return msg.Error(msg.New("restic %s failed: %s", command, human.Sanitize(m.text+" ("+err.Error()+")")))
 }
 
 func exitCode(err error) int {

@@ -91,11 +91,11 @@ func TestWhatCannotStartFailsWithTheReason(t *testing.T) {
 		reason string
 	}{
 		"no such image": {map[string]any{"repository": "127.0.0.1:1/nothing", "tag": "1"},
-			"can't be reached from this Docker host"},
+			"is unreachable from this Docker host"},
 		"ends at once": {map[string]any{"command": "--fail"}, "immediately after it started"},
 		"no such file": {map[string]any{"command": "--no-such-flag"}, "unknown flag"},
 		"no such data": {map[string]any{"data_mounts": map[string]string{"genomes": "/data"}, "max_retries": 0},
-			"the data mount genomes can't be had on this Docker host: there is no directory " + data + "/genomes"},
+			"the data mount genomes is unavailable on this Docker host: the directory " + data + "/genomes"},
 	} {
 		id := k.Create(title, c.fields)
 		k.Act("start", id)
@@ -123,7 +123,7 @@ func TestMistakesInOneSentence(t *testing.T) {
 		"port taken": {nil, []string{"--data-dir", t.TempDir(), "--listen", k.Addr}, "cannot listen on " +
 			k.Addr},
 		"no Docker": {[]string{"DOCKER_HOST=unix:///nowhere.sock"}, []string{"--data-dir", t.TempDir()},
-			"does not answer at unix:///nowhere.sock"},
+			"does not respond at unix:///nowhere.sock"},
 		"short password": {[]string{"KIOSC_ADMIN_PASSWORD=x"},
 			[]string{"--data-dir", t.TempDir(), "--listen", "127.0.0.1:0"}, "at least 8 characters"},
 	} {
@@ -151,7 +151,7 @@ func TestSecrets_NeedTheClusterKey(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, make([]byte, 32), 0o600))
 	out, err := exec.Command(k.Binary, "dev", "--data-dir", k.Dir, "--listen", k.Addr).CombinedOutput()
 	require.Error(t, err)
-	require.Contains(t, string(out), "is not the key of this cluster")
+	require.Contains(t, string(out), "is not this cluster's key")
 	require.NoError(t, os.WriteFile(file, key, 0o600))
 	k.Run()
 	k.WaitState(soon, id, "running")

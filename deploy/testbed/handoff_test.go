@@ -53,7 +53,7 @@ func TestAnAgentDiesWhoseSocketsManagersHave(t *testing.T) {
 		return c.Manager(1).Ready() && len(inspect().Managers) > 0
 	})
 	require.Equal(t, "tunnel", inspect().AppsBy)
-	require.Equal(t, "it is turned off by KIOSC_HANDOVER", inspect().WhyTunnel)
+	require.Equal(t, "it is disabled by KIOSC_HANDOVER", inspect().WhyTunnel)
 	c.Wait(patience, "the app answers through the tunnel", func() bool {
 		status, _ := c.Request(http.MethodGet, path+"?n=1", nil)
 		return status == http.StatusOK

@@ -77,7 +77,7 @@ func TestKillInTheMiddleOfAPull(t *testing.T) {
 	require.Equal(t, "pulling", k.State(id))
 	close(answer)
 	k.WaitState(soon, id, "failed")
-	require.True(t, k.LogHas(id, "there is no image"))
+	require.True(t, k.LogHas(id, "was not found in its registry"))
 }
 
 func TestKillInTheMiddleOfALogBurst(t *testing.T) {

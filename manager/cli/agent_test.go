@@ -27,7 +27,7 @@ func TestAgent_ThatCantWork_DoesNotJoin(t *testing.T) {
 	join := []string{"agent", "--join", l.Addr().String(), "--token",
 		pki.NewJoinToken(pki.RoleAgent, ca.Certificate).String()}
 	for text, args := range map[string][]string{
-		"the Docker Engine does not answer at unix:///nonexistent": {"--docker-host", "unix:///nonexistent",
+		"the Docker Engine does not respond at unix:///nonexistent": {"--docker-host", "unix:///nonexistent",
 			"--data-dir", t.TempDir()},
 		"creating the directory for the node's certificate": {"--data-dir", "/proc/none"},
 	} {

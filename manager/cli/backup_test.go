@@ -128,8 +128,8 @@ func TestBackup_WithASecretThatNothingOpens(t *testing.T) {
 	for range 2 {
 		_, stderr, code := f.run("backup", file)
 		require.Equal(t, 1, code)
-		require.Contains(t, stderr, "kept as "+file+".unverified: its key doesn't open 1 of its secrets: join-token "+
-			"agent")
+		require.Contains(t, stderr, "saved as "+file+".unverified, but failed verification: its key cannot decrypt 1 "+
+			"of its secrets: join-token agent")
 		holds(t, dir, "kiosc.backup", "kiosc.backup.unverified")
 	}
 	kept, err := os.ReadFile(file)
@@ -171,7 +171,7 @@ func TestBackupIsWholeOrNothing(t *testing.T) {
 		"ended at once": {func(w http.ResponseWriter, r *http.Request) { interrupt(t); <-r.Context().Done() },
 			"interrupted"},
 		"another service": {func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "<html>") },
-			"no backup of Kiosc's"},
+			"not a Kiosc backup"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f.serve("POST /kioscadmin/api/backup", c.serve)

@@ -11,7 +11,7 @@ func TestHealth(t *testing.T) {
 	f := newFake(t)
 	f.answer("GET /healthz", "ok\n")
 	f.serve("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "The disk of this manager is full.", http.StatusServiceUnavailable)
+		http.Error(w, "This manager's disk is full.", http.StatusServiceUnavailable)
 	})
 	f.ok("health", "manager")
 	_, stderr, code := f.run("health", "manager", "--ready")
@@ -22,5 +22,5 @@ func TestHealth(t *testing.T) {
 
 	_, stderr, code = f.run("health", "agent")
 	require.Equal(t, 1, code)
-	require.Contains(t, stderr, "no agent answers in the data directory "+f.dir)
+	require.Contains(t, stderr, "no agent is running in the data directory "+f.dir)
 }

@@ -105,14 +105,14 @@ func TestNodeDrain_WaitsForIdleVolumes(t *testing.T) {
 	f.answer("GET /kioscadmin/api/nodes/retrieve/"+node.ID, node)
 	idle := client.Volume{Name: "data", ProjectTitle: "Mice"}
 	blocked, copying, staying := idle, idle, idle
-	blocked.CannotMove = "host-3 has 1 MiB of disk left."
+	blocked.CannotMove = "host-3 has only 1 MiB of free disk space."
 	copying.Transfer = &client.VolumeTransfer{Outcome: client.OutcomePending, Step: "Copying.", To: "host-3", Done: 1,
 		Total: 4}
 	conflict := client.Volume{Name: "old", ProjectTitle: "Mice", Conflicts: []client.VolumeConflict{{HostID: node.ID}}}
 	f.answer("GET /volumes/api/list", []client.Volume{idle}, []client.Volume{blocked}, []client.Volume{copying},
 		[]client.Volume{conflict})
 	_, stderr := f.ok("node", "drain", "host-2")
-	require.Contains(t, stderr, "Mice / data: cannot move: host-3 has 1 MiB of disk left.")
+	require.Contains(t, stderr, "Mice / data: cannot move: host-3 has only 1 MiB of free disk space.")
 	require.Contains(t, stderr, "Mice / data: to host-3: Copying. 1 B of 4 B (25%)")
 	require.Contains(t, stderr, "Mice / old: a conflicting copy")
 

@@ -82,7 +82,7 @@ func TestFullDisk(t *testing.T) {
 	require.Contains(t, said, "this manager's disk is full")
 	code, body := first.Request(http.MethodGet, "/readyz", nil)
 	require.Equal(t, http.StatusServiceUnavailable, code)
-	require.Contains(t, string(body), "The disk of this manager is full")
+	require.Contains(t, string(body), "This manager's disk is full")
 	second.Wait(moment, "the others say so", func() bool { return strings.Contains(status(second), "is full: ") })
 	require.Contains(t, first.Output(), "is full: ")
 	require.NotEqual(t, "p1", c.Leader().Name)

@@ -189,7 +189,7 @@ func wrongKey(t *testing.T, d *durable, _ string) {
 	other := make([]byte, len(key))
 	rand.Read(other)
 	require.NoError(t, os.WriteFile(file, other, 0o600))
-	require.Contains(t, d.refuses(m), "not the key of this cluster")
+	require.Contains(t, d.refuses(m), "not this cluster's key")
 	require.NoError(t, os.WriteFile(file, key, 0o600))
 	m.Start()
 }
@@ -288,9 +288,9 @@ func aloneAfterPowerCut(t *testing.T, d *durable, app string) {
 	for i := 1; i <= 3; i++ {
 		d.Manager(i).Kill()
 	}
-	before := strings.Count(d.Agent(1).Output(), "cut off from all managers")
+	before := strings.Count(d.Agent(1).Output(), "without contact to any manager")
 	d.Wait(moment, "the lease runs out", func() bool {
-		return strings.Count(d.Agent(1).Output(), "cut off from all managers") > before
+		return strings.Count(d.Agent(1).Output(), "without contact to any manager") > before
 	})
 	m := d.Manager(2)
 	m.Start()

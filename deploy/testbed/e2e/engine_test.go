@@ -80,9 +80,9 @@ func TestEngine_FailingRegistry(t *testing.T) {
 		r.SetFault("bare", testbed.RegistryError(http.StatusForbidden, ""))
 		for repository, advice := range map[string]string{
 			"foreign":   "is not built for the CPU architecture",
-			"private":   "can be set in the project's registries",
-			"bare":      "can be set in the project's registries",
-			"forbidden": "check repository and tag",
+			"private":   "if it is private, add credentials to the project's registries",
+			"bare":      "if it is private, add credentials to the project's registries",
+			"forbidden": "check the image name and tag",
 		} {
 			assert.ErrorContains(t, pull(ctx, repository, nil), advice, repository)
 		}

@@ -89,9 +89,9 @@ func dockerKilled(t *testing.T, c *cluster, ids []string) {
 	for _, m := range c.Managers() {
 		m.Wait(moment, "what runs is served through "+m.Name, func() bool { return answers(m, id) })
 	}
-	c.warned("Docker Engine does not answer")
+	c.warned("Docker Engine does not respond")
 	require.Contains(t, c.metrics(), "\n"+`kiosc_nodes{availability="active",health="no-docker"} 1`)
-	require.Contains(t, c.CLI("task", "run", "check"), "no answer from Docker on "+host)
+	require.Contains(t, c.CLI("task", "run", "check"), "no response from Docker on "+host)
 	c.Machines.Restart(host)
 	c.WaitReady()
 }
@@ -116,7 +116,7 @@ func hostFull(t *testing.T, c *cluster, _ []string) {
 	require.ErrorContains(t, err, "no space left on device")
 	moved := c.start("moved", 1, nil)[0]
 	require.True(t, c.LogHas(moved, "The Docker host "+full+
-		" can't start the container at the moment. It is tried on "))
+		" cannot start the container. Retrying on "))
 	require.NotEqual(t, full, c.host(moved))
 	require.NoError(t, os.RemoveAll(empty))
 
@@ -126,7 +126,7 @@ func hostFull(t *testing.T, c *cluster, _ []string) {
 	c.discard(moved)
 	other := c.start("other", 1, nil)[0]
 	require.NotEqual(t, full, c.host(other))
-	require.False(t, c.LogHas(other, "can't start the container"), "it isn't even tried there")
+	require.False(t, c.LogHas(other, "cannot start the container"), "it isn't even tried there")
 	c.discard(append(busy, other)...)
 	require.Contains(t, c.metrics(), `kiosc_node_disk_size_bytes{node="`+full+`"} 4.194304e+08`)
 	before := c.on(full)
@@ -156,7 +156,7 @@ func hostCloned(t *testing.T, c *cluster, ids []string) {
 	clone := c.Clone(c.agentOf(host))
 	c.warned("Two agents use this identity: " + host)
 	c.Wait(moment, "it says what to do", func() bool {
-		return strings.Contains(clone.Output(), "empty it and join anew")
+		return strings.Contains(clone.Output(), "empty it and join again")
 	})
 	time.Sleep(2 * grace) // the fault itself, for longer than a host may be unseen
 	require.Equal(t, "ready", c.Status().Node(host).Health)

@@ -44,7 +44,7 @@ func TestPeopleSeeThatAnAppCrashesAgainAndAgain(t *testing.T) {
 		"state (failed)"
 	require.Equal(t, []string{"(Action) Start", ends, again, ends, again, ends, "Kiosc gave up"}, steps)
 	b.visit("/timeline/" + k.Project())
-	for _, text := range []string{"retry 1 of 2: it is failed and should be running", "retry 2 of 2",
+	for _, text := range []string{"retry 1 of 2: its state is failed instead of running", "retry 2 of 2",
 		"give up container Crashing after 2 retries"} {
 		b.until("the timeline tells: "+text, `document.body.innerText.includes("`+text+`")`)
 	}
@@ -110,6 +110,6 @@ func TestALifetimeEndsAnAppThatIsInUse(t *testing.T) {
 	began := time.Now()
 	k.WaitState(moment, id, "exited")
 	require.Greater(t, time.Since(began), 12*time.Second)
-	require.True(t, k.LogHas(id, "The container is stopped: its maximum lifetime of 15 s is over."))
+	require.True(t, k.LogHas(id, "The container was stopped because it reached its maximum lifetime of 15 s."))
 	require.NotEmpty(t, k.Containers(id), "its Docker container is kept")
 }

@@ -39,9 +39,9 @@ func TestLoginsForRegistries(t *testing.T) {
 		require.Equal(t, http.StatusOK, status, string(body))
 		require.NotContains(t, string(body), password)
 	}
-	fails("gives no access to the image " + image + ":1 without a login")
+	fails("anonymous users have no access to the image " + image + ":1, or it does not exist")
 	login("wrong-password")
-	fails("the registry " + r.Addr + " gives the user " + testbed.RegistryUser + " no access")
+	fails("the registry " + r.Addr + " grants the user " + testbed.RegistryUser + " no access")
 	own := k.Create("Own login", map[string]any{"repository": image, "tag": "1", "pull_policy": "always",
 		"registry_user": testbed.RegistryUser, "registry_password": "mistyped"})
 	shown := k.CLI("container", "update", own, "--registry-password", testbed.RegistryPassword)
@@ -60,12 +60,12 @@ func TestLoginsForRegistries(t *testing.T) {
 	missing := k.Create("Missing", map[string]any{"repository": image, "tag": "2"})
 	k.Act("start", missing)
 	k.Wait(time.Minute, "a tag that isn't there to fail", func() bool { return k.State(missing) == "failed" })
-	require.True(t, k.LogHas(missing, "there is no image "+image+":2 in its registry"))
+	require.True(t, k.LogHas(missing, "the image "+image+":2 was not found in its registry"))
 
 	k.Act("stop", id)
 	k.WaitState(time.Minute, id, "exited")
 	r.Stop()
-	fails("the registry of the image " + image + ":1 can't be reached")
+	fails("the registry of the image " + image + ":1 is unreachable")
 
 	// The password is in no log and, in plain, in no file of Kiosc's.
 	for _, line := range append(k.Log(id), k.Log(own)...) {

@@ -90,7 +90,7 @@ func TestAFloodedLogLeavesOthersLive(t *testing.T) {
 	for line := range strings.Lines(string(log)) {
 		_, text, _ := strings.Cut(line, "(Docker) ")
 		var n int
-		if _, err := fmt.Sscanf(text, "%d lines were left out here", &n); err == nil {
+		if _, err := fmt.Sscanf(text, "%d lines were dropped here", &n); err == nil {
 			left += n
 			cuts++
 		} else if strings.HasPrefix(text, "0000") {

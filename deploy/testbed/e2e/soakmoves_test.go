@@ -77,7 +77,7 @@ func TestSoakMoves_FaultsLeaveOneCompleteCopy(t *testing.T) {
 				status, body := c.Request(http.MethodPost, "/volumes/api/move/"+project+"/data", client.MoveVolumeInput{})
 				require.Less(t, status, 300, string(body))
 				at = await(phase, func(now client.VolumeTransfer) bool { return strings.Contains(now.Step, phase) || ended(now) })
-				return !strings.Contains(at.Error, "of disk left")
+				return !strings.Contains(at.Error, "of free disk space")
 			})
 			require.Equal(t, phase == "committed", at.Outcome == "succeeded", "%s, %s: %+v", fault.name, phase, at)
 			require.NotEqual(t, "failed", at.Outcome, at.Error)

@@ -33,7 +33,7 @@ func TestSoak_Replicas(t *testing.T) {
 				require.NoError(t, syscall.Kill(c.Agent(1).PID(), syscall.SIGCONT))
 			})
 			if handoff {
-				require.Contains(t, c.Agent(1).Output(), "over as sockets")
+				require.Contains(t, c.Agent(1).Output(), "use local socket handoff")
 				return // in production, the manager would lose power together with the host
 			}
 			summarize(t, "drain", l.during(interval, func() { c.CLI("node", "drain", "d3", "--deadline", "20s") }))

@@ -89,6 +89,6 @@ func tooOld(t *testing.T, c *cluster, earlier string) {
 		"--data-dir", filepath.Join(t.TempDir(), "late"), "--join", c.Manager(1).ClusterAddr(), "--token",
 		token).CombinedOutput()
 	require.Error(t, err)
-	require.Contains(t, string(out), "older kiosc than the cluster")
+	require.Contains(t, string(out), "older version of Kiosc than the cluster")
 	require.NotContains(t, string(out), "panic:")
 }

@@ -249,7 +249,7 @@ func constraints(t *testing.T, c *cluster, _ []string) {
 	c.Wait(moment, "it says why, node by node", func() bool {
 		page := c.page("/containers/detail/" + nowhere)
 		for _, host := range []string{"d1", "d2", "d3"} {
-			if !strings.Contains(page, host+" does not meet node.labels.zone == moon") {
+			if !strings.Contains(page, host+" does not meet the constraint node.labels.zone == moon") {
 				return false
 			}
 		}

@@ -26,8 +26,8 @@ func (h *Hub) Call(ctx context.Context, method string, body []byte) ([]byte, err
 	if method == methodClaim {
 		var node string
 		if err := json.Unmarshal(body, &node); err != nil {
-			return nil, fault.New(fault.Invalid, "The request of the other manager can't be read. Bring all managers "+
-				"to one version.")
+			return nil, fault.New(fault.Invalid, "Cannot decode the other manager's request. Upgrade all managers to "+
+				"the same version.")
 		}
 		c, err := h.claimOf(ctx, node)
 		if err != nil {
@@ -36,7 +36,7 @@ func (h *Hub) Call(ctx context.Context, method string, body []byte) ([]byte, err
 		return json.Marshal(c)
 	}
 	if !h.node.Leading() {
-		return nil, fault.New(fault.Unavailable, "This manager does not lead any more.")
+		return nil, fault.New(fault.Unavailable, "This manager is no longer the leader.")
 	}
 	return json.Marshal(h.store.AppliedIndex())
 }

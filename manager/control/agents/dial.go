@@ -19,7 +19,7 @@ var (
 	ErrNotConnected = errors.New("the Docker host is not connected")
 	// ErrRefused says that the Docker host answered and nothing listens on the container's port. Dial's errors are a
 	// *Refusal.
-	ErrRefused = errors.New("nothing listens on the container's port")
+	ErrRefused = errors.New("nothing is listening on the container's port")
 )
 
 // answeredError is what the agent itself has said.
@@ -149,7 +149,7 @@ func refused(answer *wire.ProxyAnswer, to wire.ProxyHeader) error {
 	case answer.Refused:
 		return refusal(to.Port, answer.Listening)
 	case answer.Error == "" && to.TLS && !answer.TLS:
-		return &answeredError{"its agent is of an earlier version that can't speak HTTPS to apps; update it"}
+		return &answeredError{"its agent is too old to connect to apps with HTTPS; upgrade it"}
 	case answer.Error != "":
 		return &answeredError{answer.Error}
 	}

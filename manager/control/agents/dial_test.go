@@ -194,7 +194,7 @@ func TestDial_AnAppThatSpeaksTLS(t *testing.T) {
 		err   string
 	}{
 		"of this version":       {knows: true},
-		"of the version before": {err: "its agent is of an earlier version that can't speak HTTPS to apps; update it"},
+		"of the version before": {err: "its agent is too old to connect to apps with HTTPS; upgrade it"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, nil, func(t *testing.T, f *fixture) {

@@ -17,7 +17,7 @@ const (
 )
 
 // errMoved says that the stored log doesn't end where the agent goes on.
-var errMoved = errors.New("the stored log ends at another place")
+var errMoved = errors.New("the stored log ends at a different position")
 
 // droppedLines are the lines of one Docker container that are taken from the agent and not stored, because managers
 // have too little room. One line in their place says how many: once there is room again, when the log has ended, and
@@ -47,7 +47,7 @@ func (l *droppedLines) count(ctx context.Context, s *session, head wire.LogsHead
 	if l.number == 1 {
 		lines = "line was"
 	}
-	text := fmt.Sprintf("%d %s left out here because Kiosc had too little room on its disks.", l.number, lines)
+	text := fmt.Sprintf("%d %s dropped here because the managers were low on disk space.", l.number, lines)
 	outcome, err := s.storeLines(ctx, head, &wire.LogBatch{From: l.from, To: l.to, LeftOut: l.number,
 		Lines: []wire.LogLine{{Time: l.newest, Text: text}}})
 	if err == nil && !outcome.Stored {
@@ -62,7 +62,7 @@ func (l *droppedLines) countLast(ctx context.Context, s *session, head wire.Logs
 	ctx, cancel := context.WithTimeout(ctx, lastCount)
 	defer cancel()
 	if err := l.count(ctx, s, head); err != nil {
-		s.logger.Debug("a log does not tell how many of its last lines were left out", "container", head.Container,
+		s.logger.Debug("cannot record the number of dropped log lines", "container", head.Container,
 			"error", err)
 	}
 }

@@ -19,7 +19,7 @@ const fileTimeout = 10 * time.Minute
 var alive = []state.State{state.Running, state.Restarting, state.Paused}
 
 // errNotFor says that the container can't have the file.
-var errNotFor = errors.New("there is no such file in the project of a container that runs on this node")
+var errNotFor = errors.New("no such file in the projects of this node's containers")
 
 // sendFile gives the agent a small file for one of its containers.
 func (s *session) sendFile(ctx context.Context, stream *wire.Stream, head wire.FileHeader) (err error) {
@@ -33,13 +33,13 @@ func (s *session) sendFile(ctx context.Context, stream *wire.Stream, head wire.F
 	stream.SetDeadline(time.Now().Add(fileTimeout))
 	f, err := s.fileFor(ctx, head)
 	if err != nil {
-		s.logger.Debug("an agent's container gets no small file", "container", head.Container, "file", head.File,
+		s.logger.Debug("cannot send a small file to an agent", "container", head.Container, "file", head.File,
 			"reason", err)
 		return wire.Write(stream, &wire.FileAnswer{Error: err.Error(), Missing: errors.Is(err, errNotFor)})
 	}
 	err = wire.Write(stream, &wire.FileAnswer{Hash: f.Hash, Size: f.Size, ContentType: f.ContentType})
 	if err != nil {
-		return fmt.Errorf("telling what the file is: %w", err)
+		return fmt.Errorf("sending the file's metadata: %w", err)
 	}
 	if _, err := wire.ReadAs[*wire.FileWanted](stream); err != nil {
 		if errors.Is(err, io.EOF) {

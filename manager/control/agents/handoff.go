@@ -23,10 +23,10 @@ func (h *Hub) Tunnelled(node string) string {
 	case s.handoff == nil:
 		return h.cfg.NoHandoff
 	case !s.hello.HandsOver:
-		return "the agent is of an earlier version"
+		return "the agent is too old"
 	}
 	if reason := s.tunnelled.Load(); reason != nil {
 		return *reason
 	}
-	return "the agent has yet to connect to this manager's socket"
+	return "the agent has not connected to this manager's socket yet"
 }

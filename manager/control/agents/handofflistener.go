@@ -18,15 +18,15 @@ const runtimeDir = "/run/kiosc"
 // fatal, because connections then use the tunnel.
 func ListenHandoff(enabled bool, path, node string, logger *slog.Logger) (_ *handoff.Listener, reason string) {
 	if !enabled {
-		return nil, "it is turned off by KIOSC_HANDOVER"
+		return nil, "it is disabled by KIOSC_HANDOVER"
 	}
 	if unix.Access(runtimeDir, unix.W_OK) == nil {
 		path = filepath.Join(runtimeDir, node+".sock")
 	}
 	l, err := handoff.Listen(path)
 	if err != nil {
-		logger.Warn("agents on this machine can't hand connections over", "error", err)
-		return nil, "the manager can't listen on " + path + ": " + err.Error()
+		logger.Warn("local socket handoff is unavailable for agents on this machine", "error", err)
+		return nil, "the manager cannot listen on " + path + ": " + err.Error()
 	}
 	return l, ""
 }

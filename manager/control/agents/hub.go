@@ -109,7 +109,7 @@ func (h *Hub) Serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 	logger := h.logger.With("node", peer.NodeID)
 	tunnel, err := wire.NewServerSession(conn)
 	if err != nil {
-		logger.Warn("an agent's session could not begin", "error", err)
+		logger.Warn("cannot start an agent session", "error", err)
 		return
 	}
 	defer tunnel.Close()
@@ -128,7 +128,7 @@ func (h *Hub) Serve(ctx context.Context, conn *tls.Conn, peer pki.Peer) {
 	}
 	defer h.remove(s)
 	if err := s.admit(ctx); err != nil {
-		logger.Warn("an agent was not let in", "error", err)
+		logger.Warn("rejected an agent", "error", err)
 		return
 	}
 	logger.Info("agent connected", "name", s.hello.Name)
@@ -204,7 +204,7 @@ func (h *Hub) keepSessions(managers []wire.ManagerAddress, news bool) {
 		return nil
 	})
 	for _, s := range removed {
-		s.logger.Info("ending the session of a removed node", "name", s.hello.Name)
+		s.logger.Info("closing the session of a removed node", "name", s.hello.Name)
 		s.tunnel.Close()
 	}
 	if news && len(managers) > 0 {

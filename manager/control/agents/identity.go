@@ -71,7 +71,7 @@ type takenError struct{ holder claim }
 
 func (c *takenError) Error() string {
 	return "Another agent uses this node's identity: " + c.holder.String() + ". If this data directory is a copy, " +
-		"empty it and join anew with a token from: kiosc join-token agent"
+		"empty it and join again with a token from: kiosc join-token agent"
 }
 
 // claimNode makes s the session of its node. Where another agent has the same identity and is alive, that is the node,
@@ -134,7 +134,7 @@ func (h *Hub) reject(node string, holder, refused claim, held time.Time) error {
 	h.conflicts[node] = conflict{holder, refused, held, time.Now()}
 	h.mu.Unlock()
 	if !known || before.refused.Process != refused.Process {
-		h.logger.Error("two agents use one identity; the second is refused", "node", node, "first", holder.String(),
+		h.logger.Error("two agents use the same identity; rejected the second", "node", node, "first", holder.String(),
 			"second", refused.String())
 	}
 	return &takenError{holder}
@@ -225,8 +225,8 @@ func (h *Hub) Warnings() map[string]msg.Text {
 			delete(h.conflicts, node)
 			continue
 		}
-		warnings[node] = msg.New("Two agents use this identity: %s, which is served, and %s, which is refused. "+
-			"Remove the data directory of the copy and join it anew.", c.holder.String(), c.refused.String())
+		warnings[node] = msg.New("Two agents use this identity: %s is connected, and %s is rejected. Delete the "+
+			"copy's data directory and join it again.", c.holder.String(), c.refused.String())
 	}
 	return warnings
 }

@@ -27,7 +27,7 @@ func TestTwoAgentsWithOneIdentity(t *testing.T) {
 		require.ErrorContains(t, refused.Err(), "Another agent uses this node's identity: d1 (pipe). If this data "+
 			"directory is a copy, empty it")
 		require.Contains(t, f.m1.Warnings()["d1"].String(),
-			"d1 (pipe), which is served, and copy (pipe), which is refused")
+			"d1 (pipe) is connected, and copy (pipe) is rejected")
 
 		first.Close() // the node's agent may just be starting again
 		require.ErrorContains(t, second.Connect(f.m1).Err(), "Another agent")

@@ -34,7 +34,7 @@ func (s *session) accept(ctx context.Context, streams *sync.WaitGroup) {
 		case kind == wire.Shutdown:
 			s.serve(streams, shutdown, stream, "shutdown", s.hello.Name, func() error { return s.drain(ctx, stream) })
 		default:
-			s.logger.Warn("an agent opened a stream that it may not open", "kind", kind)
+			s.logger.Warn("an agent opened a stream of a forbidden type", "kind", kind)
 			stream.Kill()
 		}
 	}
@@ -46,7 +46,7 @@ func (s *session) serve(streams *sync.WaitGroup, room chan struct{}, stream *wir
 	select {
 	case room <- struct{}{}:
 	default:
-		s.logger.Warn("an agent has opened too many streams at once", "for", what, "limit", cap(room))
+		s.logger.Warn("an agent opened too many concurrent streams", "for", what, "limit", cap(room))
 		stream.Kill()
 		return
 	}
@@ -55,7 +55,7 @@ func (s *session) serve(streams *sync.WaitGroup, room chan struct{}, stream *wir
 		defer streams.Done()
 		defer func() { <-room }()
 		err := f()
-		s.logger.Debug("a stream of an agent's ended", what, id, "reason", err)
+		s.logger.Debug("an agent stream was closed", what, id, "reason", err)
 	}()
 }
 
@@ -72,7 +72,7 @@ func (s *session) receiveLogs(ctx context.Context, stream *wire.Stream, head wir
 		defer stream.Close() // a kill could overtake the answer
 		stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 		err = wire.Write(stream, &wire.Refusal{
-			Reason: "The container is not on this Docker host any more.",
+			Reason: "The container is no longer on this Docker host.",
 			Final:  true,
 		})
 		return cmp.Or(err, errors.New("the container is not on this node"))
@@ -92,7 +92,7 @@ func (s *session) receiveLogs(ctx context.Context, stream *wire.Stream, head wir
 			return err
 		}
 		if len(batch.Lines) == 0 {
-			return errors.New("a batch without lines")
+			return errors.New("the log batch is empty")
 		}
 		ack, err := s.storeOrSkip(ctx, head, batch, &left)
 		if err != nil {

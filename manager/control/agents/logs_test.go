@@ -57,7 +57,7 @@ func TestLogs_AreHandedOver(t *testing.T) {
 		require.Error(t, again.Write("too late"), "it is another host's")
 		answer, err := d1.Log(t.Context(), "m1", wire.LogsHeader{Container: "c1", DockerID: "c1 on d1"})
 		require.NoError(t, err)
-		require.Equal(t, &wire.Refusal{Reason: "The container is not on this Docker host any more.", Final: true},
+		require.Equal(t, &wire.Refusal{Reason: "The container is no longer on this Docker host.", Final: true},
 			answer)
 		there, err := d2.OpenLog(t.Context(), "m1", "c1")
 		require.NoError(t, err)
@@ -81,14 +81,14 @@ func TestLogs_WithoutRoom(t *testing.T) {
 		require.Equal(t, []string{"one"}, f.lines("c1"))
 		scarce.Store(false)
 		require.NoError(t, log.Write("two"))
-		require.Equal(t, []string{"one", "3 lines were left out here because Kiosc had too little room on its " +
-			"disks.", "two"}, f.lines("c1"))
+		require.Equal(t, []string{"one", "3 lines were dropped here because the managers were low on disk " +
+			"space.", "two"}, f.lines("c1"))
 
 		scarce.Store(true)
 		require.NoError(t, log.Write("lost"))
 		memory.Pass(11 * time.Minute)
 		require.NoError(t, log.Write("lost"))
-		require.Contains(t, f.lines("c1")[3], "2 lines were left out")
+		require.Contains(t, f.lines("c1")[3], "2 lines were dropped")
 		require.NoError(t, log.Write("lost"))
 		log.Close()
 		memory.Pass(time.Second)

@@ -10,10 +10,9 @@ func newLineCounts() lineCounts {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
 	return lineCounts{
-		stored: counter("kiosc_log_lines_stored_total", "Lines of containers' logs that were stored through this "+
-			"manager."),
-		leftOut: counter("kiosc_log_lines_left_out_total", "Lines of containers' logs that were left out because "+
-			"there were too many at once."),
+		stored: counter("kiosc_log_lines_stored_total", "Number of container log lines stored through this manager."),
+		leftOut: counter("kiosc_log_lines_left_out_total", "Number of container log lines dropped because of the "+
+			"rate limit or low disk space."),
 	}
 }
 
@@ -22,7 +21,7 @@ func (h *Hub) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{h.lines.stored, h.lines.leftOut,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "kiosc_agent_sessions",
-			Help: "Agents that have a session with this manager.",
+			Help: "Number of agents connected to this manager.",
 		},
 			func() float64 { return float64(len(h.Agents().Nodes)) })}
 }

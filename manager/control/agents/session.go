@@ -85,8 +85,8 @@ func (s *session) admit(ctx context.Context) error {
 	control.SetReadDeadline(time.Time{})
 	version, ok := wire.Negotiate(s.hello.Versions)
 	if !ok {
-		return s.refuse(fmt.Sprintf("This manager speaks protocol version %d and the agent %v; bring both to "+
-			"neighbouring kiosc versions.", wire.Version, s.hello.Versions))
+		return s.refuse(fmt.Sprintf("This manager uses protocol version %d, but the agent uses %v. Upgrade the older "+
+			"one to a compatible version of Kiosc.", wire.Version, s.hello.Versions))
 	}
 	if err := s.awaitNode(ctx); err != nil {
 		return err
@@ -133,7 +133,7 @@ func (s *session) awaitNode(ctx context.Context) error {
 		select {
 		case <-nodes:
 		case <-ctx.Done():
-			return s.refuse("This manager does not know the node. If it has joined, try again in a few seconds.")
+			return s.refuse("This manager does not know the node. If it has just joined, try again in a few seconds.")
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (s *session) listen() error {
 		case *wire.HandoffFailed:
 			s.tunnelled.Store(&m.Reason)
 		default:
-			return fmt.Errorf("an agent may not send %T here", msg)
+			return fmt.Errorf("unexpected message %T from an agent", msg)
 		}
 	}
 }
@@ -202,8 +202,8 @@ func (s *session) listen() error {
 func (s *session) renew(request *wire.RenewRequest) (err error) {
 	answer := &wire.RenewAnswer{}
 	if answer.Certificate, err = s.hub.cfg.Renew(s.peer, request.CSR); err != nil {
-		s.logger.Error("an agent's certificate could not be renewed", "error", err)
-		answer.Refused = "The manager could not renew the certificate. Its log says why."
+		s.logger.Error("cannot renew an agent's certificate", "error", err)
+		answer.Refused = "The manager could not renew the certificate. See its log for details."
 	} else {
 		s.logger.Info("renewed an agent's certificate", "name", s.hello.Name)
 	}
@@ -224,7 +224,7 @@ func (s *session) register(ctx context.Context) {
 			return
 		}
 		if fault.CodeOf(err) != fault.Unavailable {
-			s.logger.Warn("an agent's description is not taken", "error", err)
+			s.logger.Warn("cannot store an agent's node description", "error", err)
 			return
 		}
 		select {
@@ -236,7 +236,8 @@ func (s *session) register(ctx context.Context) {
 
 // errOtherEngine says that an agent has another Docker Engine than its node is known to have. Its description counts
 // once the leader has made that engine the node's.
-var errOtherEngine = fault.New(fault.Unavailable, "The agent has another Docker Engine than the node is known to have.")
+var errOtherEngine = fault.New(fault.Unavailable, "The agent's Docker Engine differs from the one registered for "+
+	"this node.")
 
 // description is the node as its agent describes it, nil where the state says the same.
 func (s *session) description() (*state.Node, error) {

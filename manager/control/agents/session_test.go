@@ -26,15 +26,15 @@ func TestAdmission(t *testing.T) {
 		"of a node that this manager hears of in a moment": {prepare: func(f *fixture) {
 			time.AfterFunc(5*time.Second, func() { f.Host("d1") })
 		}},
-		"of an unknown node": {refused: "This manager does not know the node. If it has joined, try again in a few " +
-			"seconds."},
+		"of an unknown node": {refused: "This manager does not know the node. If it has just joined, try again in a " +
+			"few seconds."},
 		"of a removed node": {prepare: func(f *fixture) {
 			f.Host("d1")
 			f.Do(&state.NodeRemoved{Node: "d1", At: time.Now().UTC()})
 		}, refused: wire.ErrRemoved.Error()},
 		"of a version that nobody here speaks": {hello: func(h *wire.Hello) { h.Versions = []uint16{999} },
-			refused: "This manager speaks protocol version 1 and the agent [999]; bring both to neighbouring kiosc " +
-				"versions."},
+			refused: "This manager uses protocol version 1, but the agent uses [999]. Upgrade the older one to a " +
+				"compatible version of Kiosc."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, nil, func(t *testing.T, f *fixture) {
@@ -113,7 +113,7 @@ func TestCertificateRenewal(t *testing.T) {
 		}
 		require.Equal(t, "d1 csr", string(ask().Certificate))
 		fail.Store(true)
-		require.Equal(t, "The manager could not renew the certificate. Its log says why.", ask().Refused)
+		require.Equal(t, "The manager could not renew the certificate. See its log for details.", ask().Refused)
 		require.NoError(t, wire.Write(control, &wire.Ack{}))
 		_, err := wire.Read(control)
 		require.Error(t, err, "what an agent may not say ends its session")

@@ -77,7 +77,7 @@ func (h *Hub) ServeTransfer(ctx context.Context, conn *tls.Conn, peer pki.Peer) 
 	conn.SetReadDeadline(time.Time{})
 	found, invited := h.invitations.LoadAndDelete(ticket{peer.NodeID, string(secret)})
 	if !invited {
-		h.logger.Warn("an agent has opened a transfer connection without an invitation", "node", peer.NodeID)
+		h.logger.Warn("an agent opened an unsolicited transfer connection", "node", peer.NodeID)
 		return
 	}
 	in := found.(invitation)

@@ -137,7 +137,7 @@ func TestRun_StoresEachLayerOnce(t *testing.T) {
 	s.start(first.ID(), managertest.OldDigest, ocitest.Classic(first))
 	s.start(index, index, layout)
 	s.off = true
-	require.Equal(t, "Automatic archiving is off.", s.run())
+	require.Equal(t, "Automatic archiving is disabled.", s.run())
 	require.Zero(t, s.objects())
 	s.off = false
 	require.Equal(t, "2 of 2 images in use are archived.", s.run())

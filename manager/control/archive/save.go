@@ -24,7 +24,7 @@ const (
 )
 
 // errNoHost is no failure of the archive: hosts that are down or outdated are reported as such.
-var errNoHost = errors.New("no Docker host can be asked")
+var errNoHost = errors.New("no Docker host is available")
 
 // save archives an image from a host that has it, preferably one that has run it for the project.
 func (a *Archive) save(ctx context.Context, store blob.Store, w *wanted) error {

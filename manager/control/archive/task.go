@@ -48,7 +48,7 @@ func (a *Archive) Run(ctx context.Context, now bool) (msg.Text, error) {
 		return "", err
 	}
 	if !a.cfg.Enabled() {
-		return "Automatic archiving is off.", nil
+		return "Automatic archiving is disabled.", nil
 	}
 	all, err := a.inUse()
 	if err != nil || len(all) == 0 {

@@ -78,7 +78,7 @@ func (d *Dispatcher) RemoveOrphans(ctx context.Context) (summary msg.Text, err e
 		}
 	}
 	r, err := d.check(ctx)
-	return r.unanswered(msg.New("%d of %d Docker hosts, %d Docker containers removed", r.inventories, r.hosts,
+	return r.unanswered(msg.New("%d of %d Docker hosts checked, %d Docker containers removed", r.inventories, r.hosts,
 		r.removed)), err
 }
 
@@ -92,7 +92,7 @@ type checkResult struct {
 func (d *Dispatcher) check(ctx context.Context) (r checkResult, err error) {
 	l := d.leadership()
 	if l == nil {
-		return r, fault.New(fault.Unavailable, "This manager does not lead any more.")
+		return r, fault.New(fault.Unavailable, "This manager is no longer the leader.")
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -140,12 +140,12 @@ func (s *orderStream) awaitInventory(ctx context.Context, before checkCounts) (c
 }
 
 func (r checkResult) text() (summary msg.Text) {
-	summary = msg.New("%d of %d Docker hosts, %d Docker containers", r.inventories, r.hosts, r.seen)
+	summary = msg.New("%d of %d Docker hosts checked, %d Docker containers", r.inventories, r.hosts, r.seen)
 	if r.corrected > 0 {
 		summary = msg.New("%s, %d states corrected", summary, r.corrected)
 	}
 	if r.removed > 0 {
-		summary = msg.New("%s, %d removed that belong nowhere", summary, r.removed)
+		summary = msg.New("%s, %d orphans removed", summary, r.removed)
 	}
 	return r.unanswered(summary)
 }
@@ -162,5 +162,5 @@ func (r checkResult) unanswered(before msg.Text) (summary msg.Text) {
 	if len(names) > shownSilent {
 		names = append(names[:shownSilent:shownSilent], "…")
 	}
-	return msg.New("%s; no answer from Docker on %s", before, strings.Join(names, ", "))
+	return msg.New("%s; no response from Docker on %s", before, strings.Join(names, ", "))
 }

@@ -89,7 +89,7 @@ func TestDrain_LeavesWhatFitsNowhereElse(t *testing.T) {
 		memory.Pass(time.Minute)
 		f.requireOn(d1, "c1")
 		text, _ := f.m1.Progress("c1")
-		require.Contains(t, text.String(), "d2 does not meet node.labels.gpu == true")
+		require.Contains(t, text.String(), "d2 does not meet the constraint node.labels.gpu == true")
 		f.Do(&state.NodeLabelled{Node: "d2", Set: map[string]string{"gpu": "true"}})
 		memory.Pass(2 * time.Second)
 		f.requireOn(d2, "c1")

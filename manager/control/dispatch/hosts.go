@@ -62,20 +62,21 @@ func (d *Dispatcher) Warnings() map[string][]msg.Text {
 func (s *orderStream) warnings() (list []msg.Text) {
 	host := s.status()
 	if host.ready && !host.dockerAway.IsZero() {
-		list = append(list, "Its Docker Engine does not answer. What runs goes on and is served; nothing new is "+
-			"started there.")
+		list = append(list, "Its Docker Engine does not respond. Running apps are still served, but no new "+
+			"containers start on this host.")
 	}
 	if !host.otherEngine.IsZero() {
-		list = append(list, msg.New("It has come with another Docker Engine than before, without its containers. "+
-			"They count as lost if that lasts for %s.", msg.Duration(s.d.grace())))
+		list = append(list, msg.New("It reconnected with a different Docker Engine that does not have its "+
+			"containers. They are considered lost if this lasts for %s.", msg.Duration(s.d.grace())))
 	}
 	if host.disk.Level > disk.Enough {
-		list = append(list, msg.New("The disk with Docker's data is nearly full: %s of %s are free. It gets no new "+
-			"containers until there is more room.", msg.Bytes(host.disk.Free), msg.Bytes(host.disk.Total)))
+		list = append(list, msg.New("The disk with Docker's data is nearly full: %s of %s are free. No new "+
+			"containers are placed on this host until you free up disk space.", msg.Bytes(host.disk.Free),
+			msg.Bytes(host.disk.Total)))
 	}
 	if why, avoided := s.lead.failures.avoided(s.node); avoided {
-		list = append(list, msg.New("The last starts of containers have failed there, so that others are preferred "+
-			"for new ones. The reason of the last: %s", why))
+		list = append(list, msg.New("Recent container starts failed on this host, so other hosts are preferred for "+
+			"new containers. Last error: %s", why))
 	}
 	if host.ignoresPrivate {
 		if private, err := s.privateInstances(); err != nil || len(private) > 0 {

@@ -119,7 +119,7 @@ func (l *leadership) startImageMove(ctx context.Context, c state.Instance, targe
 			}
 			m.failed, m.retryAt = append(m.failed, target), retryTime(began)
 			m.failure = msg.New("The app keeps running here, because no other Docker host can get its image. Kiosc "+
-				"keeps trying. The last attempt was on %s: %s", r.Target.Name, err)
+				"will retry automatically. The last attempt was on %s: %s", r.Target.Name, err)
 		})
 	})
 }

@@ -129,13 +129,13 @@ func (s *orderStream) removeOrphans(orphans []state.Orphan) error {
 		s.setReady()
 	}
 	if givesUp {
-		s.d.logger.Error("the host does not remove Docker containers that don't belong there; remove them by "+
-			"hand", "node", s.node, "ids", ids)
+		s.d.logger.Error("the host did not remove its orphaned Docker containers; remove them "+
+			"manually", "node", s.node, "ids", ids)
 	}
 	if gaveUp && !again {
 		return nil
 	}
-	s.d.logger.Info("removing Docker containers that don't belong on the host", "node", s.node, "ids", ids)
+	s.d.logger.Info("removing orphaned Docker containers", "node", s.node, "ids", ids)
 	return s.write(&wire.Remove{Term: s.lead.term, DockerIDs: ids})
 }
 
@@ -195,7 +195,7 @@ func (s *orderStream) hasOtherEngine(ctx context.Context, inv *wire.Inventory, l
 	if lacks && !s.isReady() && time.Since(s.setOtherEngine(true)) < s.d.grace() {
 		return true, nil
 	}
-	s.d.logger.Warn("a Docker host has another Docker Engine from now on", "name", node.Name, "node", s.node)
+	s.d.logger.Warn("registered a different Docker Engine for a Docker host", "name", node.Name, "node", s.node)
 	node.EngineID = engine
 	if _, err := s.d.node.Propose(ctx, &state.NodeRegistered{Node: node}); err != nil {
 		return false, err

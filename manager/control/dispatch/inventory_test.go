@@ -69,15 +69,15 @@ func TestInventory_AgainstTheState(t *testing.T) {
 			has: wire.Observed{Container: "c1", DockerID: "c1-1", State: "exited", ExitCode: 3, Placement: 1},
 			then: func(f *fixture) {
 				require.Equal(f, state.Exited, f.read("c1").State)
-				require.Contains(f, strings.Join(f.log("c1"), "\n"), "ended with exit code 3.")
+				require.Contains(f, strings.Join(f.log("c1"), "\n"), "terminated with exit code 3.")
 			},
 		},
 		"out of memory": {
 			has: wire.Observed{Container: "c1", DockerID: "c1-1", State: "exited", ExitCode: 137, Placement: 1,
 				OutOfMemory: &wire.OutOfMemory{Limit: 1 << 30, Peak: 1 << 29}},
 			then: func(f *fixture) {
-				require.Contains(f, f.read("c1").Reason, "ran out of memory and was ended: its limit is 1 GiB; it was "+
-					"last seen to use up to 512 MiB.")
+				require.Contains(f, f.read("c1").Reason, "ran out of memory and was killed. Its limit is 1 GiB, and "+
+					"its last measured peak was 512 MiB.")
 			},
 		},
 		"with another address": {
@@ -122,9 +122,9 @@ func TestInventory_AgainstTheState(t *testing.T) {
 				require.NoError(t, err)
 				memory.Pass(time.Second)
 				if c.removed {
-					require.Contains(t, summary.String(), "1 removed that belong nowhere")
+					require.Contains(t, summary.String(), "1 orphans removed")
 					require.Len(t, f.events("orphan_removed"), 1)
-					require.Contains(t, f.events("orphan_removed")[0], "which did not belong on the Docker host d1")
+					require.Contains(t, f.events("orphan_removed")[0], "from the Docker host d1")
 					f.requireOn(d1, "c1")
 				} else {
 					require.Contains(t, summary.String(), "1 states corrected")
@@ -175,7 +175,7 @@ func TestInventory_OfALostContainer(t *testing.T) {
 		require.NoError(t, d1.TakeInventory())
 		memory.Pass(time.Second)
 		require.Equal(t, state.Failed, f.read("c1").State)
-		require.Contains(t, f.log("c1")[2], "is gone from its Docker host")
+		require.Contains(t, f.log("c1")[2], "no longer exists on its Docker host")
 
 		d1.Have(wire.Observed{Container: "c1", DockerID: docker, State: "running", Placement: 1, StartedAt: time.Now()})
 		require.NoError(t, d1.TakeInventory())
@@ -348,8 +348,8 @@ func TestOrphans_AreToldOfOnce(t *testing.T) {
 		keeps.Store(false)
 		m2.lead()
 		memory.Pass(5 * time.Second)
-		require.Equal(t, []string{"remove the Docker container 0123456789ab of container unknown, which did not " +
-			"belong on the Docker host d1"}, f.events("orphan_removed"))
+		require.Equal(t, []string{"remove the orphaned Docker container 0123456789ab of container unknown from the " +
+			"Docker host d1"}, f.events("orphan_removed"))
 	})
 }
 
@@ -368,10 +368,9 @@ func TestOtherEngine(t *testing.T) {
 		memory.Pass(memory.Grace / 2)
 		require.Equal(t, state.Running, f.read("c1").State, "it may be a copy of the agent")
 		require.Contains(t, strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""),
-			"It has come with another Docker "+
-				"Engine than before, without its containers.")
+			"It reconnected with a different Docker Engine that does not have its containers.")
 		text, _ := f.m1.Progress("c2")
-		require.Contains(t, text.String(), "d1 has come with another Docker Engine than before")
+		require.Contains(t, text.String(), "d1 reconnected with a different Docker Engine")
 		memory.Pass(memory.Grace)
 		require.Equal(t, state.Failed, f.read("c1").State)
 		f.requireOn(d1, "c2")

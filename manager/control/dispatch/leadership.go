@@ -60,7 +60,7 @@ func (l *leadership) run(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		if err := l.reconcile(ctx); err != nil && ctx.Err() == nil {
-			l.d.logger.Error("the leader could not do its work; it tries again", "error", err)
+			l.d.logger.Error("the leader's dispatcher failed; retrying", "error", err)
 		}
 		select {
 		case <-ctx.Done():

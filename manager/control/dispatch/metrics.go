@@ -20,10 +20,10 @@ type counts struct {
 func newCounts() *counts {
 	c := &counts{
 		orders: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_orders_total",
-			Help: "Orders that this manager has given to Docker hosts."}, []string{"action"}),
+			Help: "Number of orders that this manager has sent to Docker hosts."}, []string{"action"}),
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_actions_total",
-			Help: "Actions of containers that ended while this manager led: done, failed, or host for a start that " +
-				"failed for reasons of its Docker host, and that another one is tried for."},
+			Help: "Number of container actions that finished while this manager was the leader: done, failed, or " +
+				"host (a start that failed because of its Docker host and is retried on another)."},
 			[]string{"action", "result"}),
 	}
 	for _, action := range []state.Action{state.Start, state.Stop, state.Restart, state.Pause, state.Unpause,
@@ -46,8 +46,8 @@ func (c *counts) setUnplaced(now map[schedule.Obstacle]int) {
 	c.unplaced = now
 }
 
-var unplaced = prometheus.NewDesc("kiosc_containers_unplaced", "Containers that wait because no Docker host can take "+
-	"them, by what is against the hosts: one can count for several reasons. Only the leader has any.",
+var unplaced = prometheus.NewDesc("kiosc_containers_unplaced", "Number of containers that no Docker host can run, by "+
+	"reason. A container can count for several reasons. Only the leader reports them.",
 	[]string{"reason"}, nil)
 
 // Collectors are the dispatcher's metrics, for a registry of Prometheus.

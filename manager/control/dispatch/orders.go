@@ -19,7 +19,7 @@ type sentOrder struct {
 func (o sentOrder) starts() bool { return o.action == state.Start || o.action == state.Restart }
 
 // errSpec says that no order can be made of the container as it is, now or later.
-var errSpec = msg.Error("the container's settings can't be used")
+var errSpec = msg.Error("the container's settings are not valid")
 
 // sendOrder sends the container's current order unless this stream has carried it before.
 func (s *orderStream) sendOrder(c *state.Instance, name string) error {
@@ -82,7 +82,7 @@ func (s *orderStream) withdraw(c *state.Instance) {
 		return
 	}
 	if err := s.write(s.order(c, state.Move, wire.Spec{})); err != nil {
-		s.d.logger.Debug("an order could not be withdrawn", "container", c.ID, "node", s.node, "error", err)
+		s.d.logger.Debug("cannot cancel an order", "container", c.ID, "node", s.node, "error", err)
 	}
 }
 

@@ -81,7 +81,7 @@ func (s *orderStream) run(ctx context.Context) {
 		if len(routes) > 0 {
 			route := routes[attempt%len(routes)]
 			err := s.serve(ctx, route)
-			s.d.logger.Debug("a stream of orders ended", "node", s.node, "through", route, "reason", err)
+			s.d.logger.Debug("an order stream was closed", "node", s.node, "through", route, "reason", err)
 		}
 		if time.Since(began) > lastRetry {
 			wait = firstRetry
@@ -179,12 +179,12 @@ func (s *orderStream) listen(ctx context.Context, stream *wire.Stream, reports c
 			s.setWarnings(m)
 			passAck(acks, m.Seq)
 		default:
-			return fmt.Errorf("an agent may not send %T", msg)
+			return fmt.Errorf("unexpected message %T from an agent", msg)
 		}
 	}
 }
 
-var errNoStream = errors.New("there is no stream of orders with the host")
+var errNoStream = errors.New("the host has no order stream")
 
 func (s *orderStream) write(msg any) error {
 	s.mu.Lock()

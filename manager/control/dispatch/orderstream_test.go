@@ -114,7 +114,7 @@ func TestSilentHost(t *testing.T) {
 				f.nextOrders(link) // another stream is opened
 				summary, err := f.m1.Check(t.Context())
 				require.NoError(t, err)
-				require.Equal(t, "1 of 2 Docker hosts, 3 Docker containers", summary.String())
+				require.Equal(t, "1 of 2 Docker hosts checked, 3 Docker containers", summary.String())
 			})
 		})
 	}
@@ -133,8 +133,8 @@ func TestCheck_NamesHostsWhereDockerDoesNotAnswer(t *testing.T) {
 		memory.Pass(time.Second)
 		summary, err := f.m1.RemoveOrphans(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, "1 of 13 Docker hosts, 0 Docker containers removed; "+
-			"no answer from Docker on d01, d02, d03, d04, d05, d06, d07, d08, d09, d10, …", summary.String())
+		require.Equal(t, "1 of 13 Docker hosts checked, 0 Docker containers removed; no response from Docker on d01, "+
+			"d02, d03, d04, d05, d06, d07, d08, d09, d10, …", summary.String())
 	})
 }
 

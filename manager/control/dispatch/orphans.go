@@ -21,7 +21,7 @@ func (s *orderStream) noteOrphans(ctx context.Context, inv *wire.Inventory, d *d
 			continue
 		}
 		if _, err := s.d.node.Propose(ctx, &state.OrphanNoted{Orphan: o}); err != nil {
-			return fmt.Errorf("noting a Docker container that doesn't belong on its host: %w", err)
+			return fmt.Errorf("recording an orphaned Docker container: %w", err)
 		}
 	}
 	for _, o := range d.noted {
@@ -29,7 +29,7 @@ func (s *orderStream) noteOrphans(ctx context.Context, inv *wire.Inventory, d *d
 			continue
 		}
 		if err := s.orphanGone(ctx, o, inv); err != nil {
-			return fmt.Errorf("noting that a Docker container is removed: %w", err)
+			return fmt.Errorf("recording the removal of a Docker container: %w", err)
 		}
 	}
 	return nil
@@ -61,7 +61,7 @@ func (s *orderStream) orphanRemoved(o state.Orphan, command state.Command) (stat
 			c.ID, c.Title = o.Container, o.Container
 		}
 		e = c.Event(uuid.NewString(), "orphan_removed",
-			"remove the Docker container {docker} of container {container}, which did not belong on the Docker host "+
+			"remove the orphaned Docker container {docker} of container {container} from the Docker host "+
 				"{node}", time.Now().UTC())
 		n, _, err := tx.Node(s.node)
 		e.Objects = append(e.Objects, state.EventObject{

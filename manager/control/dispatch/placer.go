@@ -51,13 +51,13 @@ func (l *leadership) placer(v *view) *placer {
 		case n.NeverConnected():
 			h.Away = msg.New("%s has never connected.", n.Name)
 		case !host.otherEngine.IsZero():
-			h.Away = msg.New("%s has come with another Docker Engine than before.", n.Name)
+			h.Away = msg.New("%s reconnected with a different Docker Engine.", n.Name)
 		case !host.ready:
 			h.Away = msg.New("%s is not connected.", n.Name)
 		case !host.dockerAway.IsZero():
-			h.Away = msg.New("%s has a Docker Engine that does not answer.", n.Name)
+			h.Away = msg.New("The Docker Engine on %s does not respond.", n.Name)
 		case host.disk.Level > disk.Enough:
-			h.Full = msg.New("%s has %s of disk left.", n.Name, msg.Bytes(host.disk.Free))
+			h.Full = msg.New("%s has only %s of free disk space.", n.Name, msg.Bytes(host.disk.Free))
 		}
 		_, h.Shaky = l.failures.avoided(n.ID)
 		p.hosts[n.ID] = h
@@ -195,7 +195,7 @@ func (p *placer) retryElsewhere(ctx context.Context, c *state.Instance, from str
 			reason))
 	}
 	at := time.Now().UTC()
-	text := "The Docker host " + from + " can't start the container at the moment. It is tried on " +
+	text := "The Docker host " + from + " cannot start the container. Retrying on " +
 		p.hosts[id].Node.Name + "."
 	_, err := p.d.node.Propose(ctx, &state.ContainerReported{
 		Container:  c.ID,
@@ -304,7 +304,7 @@ func (p *placer) order(ctx context.Context, c *state.Instance, host *schedule.Ho
 		return p.fail(ctx, c, msg.OfError(err))
 	}
 	if err != nil {
-		p.d.logger.Warn("an order could not be given", "container", c.ID, "node", c.Node, "error", err)
+		p.d.logger.Warn("cannot send an order", "container", c.ID, "node", c.Node, "error", err)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func TestPlace_CountsWhatWasDecidedBefore(t *testing.T) {
 		require.Equal(t, []string{"d0", "d1", "d2"}, on)
 		require.Empty(t, f.read("c3").Node)
 		text, _ = f.m1.Progress("c3")
-		require.Contains(t, text.String(), "d0 has 7 of 16 CPUs left, and 9 are wanted.")
+		require.Contains(t, text.String(), "d0 has 7 of 16 CPUs available, but 9 are required.")
 
 		f.act("c0", state.Delete)
 		memory.Pass(2 * time.Second)
@@ -88,8 +88,9 @@ func TestRestart_LeavesAHostThatDoesNotFit(t *testing.T) {
 		f.act("c1", state.Restart)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("c1")
-		require.Contains(t, text.String(), "d2 does not meet node.labels.gpu == true.")
-		require.Contains(t, text.String(), "d1 does not meet node.labels.gpu == true", "its own host, too")
+		require.Contains(t, text.String(), "d2 does not meet the constraint node.labels.gpu == true.")
+		require.Contains(t, text.String(), "d1 does not meet the constraint node.labels.gpu == true",
+			"its own host, too")
 		f.Do(&state.NodeLabelled{Node: "d2", Set: map[string]string{"gpu": "true"}})
 		memory.Pass(time.Second)
 		f.requireOn(d2, "c1")
@@ -145,8 +146,8 @@ func TestDockerAway(t *testing.T) {
 		memory.Pass(time.Second)
 		away.Store(true)
 		memory.Pass(10 * time.Second)
-		require.Equal(t, "Its Docker Engine does not answer. What runs goes on and is served; nothing new is started "+
-			"there.",
+		require.Equal(t, "Its Docker Engine does not respond. Running apps are still served, but no new containers "+
+			"start on this host.",
 			strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""))
 		require.Positive(t, f.m1.Hosts()["d1"].DockerAway)
 
@@ -155,9 +156,9 @@ func TestDockerAway(t *testing.T) {
 		f.act("stopped", state.Start)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("runs")
-		require.Equal(t, "Waiting for its Docker host. d1 has a Docker Engine that does not answer.", text.String())
+		require.Equal(t, "Waiting for its Docker host. The Docker Engine on d1 does not respond.", text.String())
 		text, _ = f.m1.Progress("new")
-		require.Contains(t, text.String(), "d1 has a Docker Engine that does not answer")
+		require.Contains(t, text.String(), "The Docker Engine on d1 does not respond")
 
 		d2.Connect(f.m1.Manager)
 		memory.Pass(time.Second)
@@ -193,7 +194,7 @@ func TestDiskNearlyFull(t *testing.T) {
 		f.container("c3", nil)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("c3")
-		require.Contains(t, text.String(), "d1 has 512 MiB of disk left")
+		require.Contains(t, text.String(), "d1 has only 512 MiB of free disk space")
 		f.act("c2", state.Start)
 		memory.Pass(time.Second)
 		f.requireOn(d1, "c2") // the image is there, and no other host has room
@@ -261,7 +262,7 @@ func TestDataMounts_GoToHostsThatKnowThem(t *testing.T) {
 		f.container("c1", named)
 		memory.Pass(time.Second)
 		text, _ := f.m1.Progress("c1")
-		require.Contains(t, text.String(), "old doesn't let apps have the data mount genomes")
+		require.Contains(t, text.String(), "old does not allow the data mount genomes")
 
 		d2.DataSources = []datamount.Source{"/srv"}
 		orders := make(chan *wire.Order, 10)
@@ -284,7 +285,7 @@ func TestDataMounts_GoToHostsThatKnowThem(t *testing.T) {
 		memory.Pass(time.Second)
 		require.True(t, f.read("c1").Pending())
 		text, _ = f.m1.Progress("c1")
-		require.Contains(t, text.String(), "d2 doesn't let apps have the data mount genomes")
+		require.Contains(t, text.String(), "d2 does not allow the data mount genomes")
 
 		// The project loses the data while the start waits.
 		f.Do(&state.DataMountTaken{Name: "genomes", Project: "p1", Force: true})
@@ -308,7 +309,7 @@ func TestAnOrderThatCanNotBeMade(t *testing.T) {
 		f.requireOn(d1, "b")
 		require.Equal(t, state.Failed, f.read("a").State)
 		require.False(t, f.read("a").Pending())
-		require.Contains(t, f.log("a")[3], "the container's settings can't be used: ")
+		require.Contains(t, f.log("a")[3], "the container's settings are not valid: ")
 		f.act("a", state.Delete)
 		memory.Pass(time.Second)
 		require.Empty(t, f.read("a").ID, "it can be deleted all the same")

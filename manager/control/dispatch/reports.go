@@ -21,7 +21,7 @@ func (s *orderStream) storeReports(ctx context.Context, reports <-chan *wire.Rep
 		select {
 		case r := <-reports:
 			if _, err := s.store(ctx, r); err != nil {
-				s.d.logger.Warn("a report could not be stored", "node", s.node, "error", err)
+				s.d.logger.Warn("cannot store a report", "node", s.node, "error", err)
 				return
 			}
 			if r.Done {

@@ -40,7 +40,7 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 		Generation: one.Generation,
 		Seen:       one.State,
 		Action:     state.Delete,
-		Why:        msg.Key("The instance has been replaced and is removed."),
+		Why:        msg.Key("The instance has been replaced and is being removed."),
 		At:         now,
 	})
 	return err

@@ -156,7 +156,7 @@ func (d *Dispatcher) login(tx *state.Tx, c *state.Instance) (*wire.RegistryLogin
 func (d *Dispatcher) openLogin(host, user string, sealed []byte, context string) (*wire.RegistryLogin, error) {
 	password, err := d.cfg.Key.Open(sealed, context)
 	if err != nil {
-		return nil, fmt.Errorf("%w: opening the password for the registry %s: %w", errSpec, host, err)
+		return nil, fmt.Errorf("%w: decrypting the password for the registry %s: %w", errSpec, host, err)
 	}
 	return &wire.RegistryLogin{Host: host, User: user, Password: string(password)}, nil
 }
@@ -247,7 +247,7 @@ func environment(c *state.Instance, v *visitor, key Opener, places *strings.Repl
 		}
 		plain, err := key.Open(sealed, state.SecretContext(c.Container, k))
 		if err != nil {
-			return nil, fmt.Errorf("opening the secret value of %q: %w", k, err)
+			return nil, fmt.Errorf("decrypting the secret value of %q: %w", k, err)
 		}
 		values[k] = plain
 	}

@@ -106,7 +106,7 @@ func TestASecretOfAnotherContainerIsNotOpened(t *testing.T) {
 		},
 			map[string][]byte{"KEY": []byte("container-env\x00c1\x00KEY=\"s3cret\"")})
 		require.Equal(t, state.Failed, f.read("c2").State)
-		require.Contains(t, strings.Join(f.log("c2"), "\n"), `opening the secret value of "KEY"`)
+		require.Contains(t, strings.Join(f.log("c2"), "\n"), `decrypting the secret value of "KEY"`)
 	})
 }
 

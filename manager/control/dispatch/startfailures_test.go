@@ -43,8 +43,8 @@ func TestStart_IsTriedOnAnotherHost(t *testing.T) {
 		memory.Pass(time.Second)
 		f.requireOn(hosts[2], "c1")
 		require.Equal(t, []string{"Created", "Start",
-			"no space left on device", "The Docker host d0 can't start the container at the moment. It is tried on d1.",
-			"no space left on device", "The Docker host d1 can't start the container at the moment. It is tried on d2.",
+			"no space left on device", "The Docker host d0 cannot start the container. Retrying on d1.",
+			"no space left on device", "The Docker host d1 cannot start the container. Retrying on d2.",
 		}, f.log("c1"))
 	})
 }
@@ -81,7 +81,7 @@ func TestAHostWhereStartsFail(t *testing.T) {
 			memory.Pass(time.Second)
 		}
 		require.Contains(t, strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d0"]), ""),
-			"The reason of the last: no space left on device")
+			"Last error: no space left on device")
 		f.mended.Store(true)
 		f.container("c3", nil)
 		memory.Pass(time.Second)
@@ -128,8 +128,7 @@ func TestStart_FailsWhileTheLeaderDecides(t *testing.T) {
 		memory.Pass(5 * time.Second)
 		require.True(t, reported)
 		f.requireOn(d2, "b")
-		require.Contains(t, f.log("b"), "The Docker host d1 can't start the container at the moment. It is tried on "+
-			"d2.")
+		require.Contains(t, f.log("b"), "The Docker host d1 cannot start the container. Retrying on d2.")
 	})
 }
 

@@ -127,7 +127,7 @@ func (p *placer) pickTarget(tx *state.Tx, t *state.VolumeTransfer,
 	case len(fitting)+len(against) == 0:
 		return "", "There is no other Docker host.", nil
 	case len(fitting) == 0:
-		return "", msg.New("No Docker host can take the volume. %s",
+		return "", msg.New("No Docker host is available for the volume. %s",
 			msg.Join(" ", against[:min(len(against), shownSilent)]...)), nil
 	}
 	neighbors, err := tx.Volumes().NeighborHosts(t.Refs()[0])

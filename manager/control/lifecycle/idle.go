@@ -61,10 +61,11 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 		life := msg.Duration(time.Duration(over[i].Lifetime) * time.Second)
 		done, _, err := c.request(ctx, ofUnit(&over[i]), actionRequest{
 			action: over[i].End,
-			why: msg.Join(" ", msg.New("The container is stopped: its maximum lifetime of %s is over.", life),
+			why: msg.Join(" ", msg.New("The container was stopped because it reached its maximum lifetime of "+
+				"%s.", life),
 				over[i].StorageWarning()),
 			event: "container_expired",
-			tale:  msg.New("stop container {container}, whose maximum lifetime of %s is over", life),
+			tale:  msg.New("stop container {container} after its maximum lifetime of %s", life),
 		})
 		if err != nil {
 			return "", err
@@ -73,9 +74,9 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 			old++
 		}
 	}
-	return sentence(msg.New("%d running containers with a threshold in minutes", looked),
+	return sentence(msg.New("%d running containers with an idle timeout in minutes", looked),
 		count{len(unused), msg.New("%d stopped", len(unused))},
-		count{old, msg.New("%d stopped after their lifetime", old)}), nil
+		count{old, msg.New("%d stopped at their maximum lifetime", old)}), nil
 }
 
 // runs tells whether a container runs or is paused, and nothing is under way. An own instance of a visitor takes a
@@ -113,10 +114,10 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit)
 		one := &unused[i]
 		done, _, err := c.request(ctx, ofUnit(one), actionRequest{
 			action: one.End,
-			why: msg.Join(" ", msg.New("The container is stopped: nobody has used the app for %s, and it wasn't busy.",
+			why: msg.Join(" ", msg.New("The container was stopped because the app was idle for %s.",
 				span(threshold(one))), one.StorageWarning()),
 			event: "container_inactive",
-			tale:  msg.New("stop container {container}, which nobody has used for %s", span(threshold(one))),
+			tale:  msg.New("stop container {container} because it was idle for %s", span(threshold(one))),
 		})
 		if err != nil {
 			return stopped, looked, err

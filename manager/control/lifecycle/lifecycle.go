@@ -148,12 +148,12 @@ func (c *Controller) giveUp(ctx context.Context, one *state.Instance) error {
 	if one.MaxRetries == 0 || one.GivenUp == one.Generation {
 		return nil
 	}
-	why := msg.New("it is %s and should be %s", msg.Enum(one.State), msg.Enum(one.Expected()))
+	why := msg.New("its state is %s instead of %s", msg.Enum(one.State), msg.Enum(one.Expected()))
 	if one.Hangs() {
-		why = "it does not answer at its heartbeat URL"
+		why = "it does not respond at its heartbeat URL"
 	}
 	e := one.Event(uuid.NewString(), "container_given_up",
-		msg.New("give up container {container} after %d retries: %s", one.Retries, why), c.now())
+		msg.New("stop retrying container {container} after %d retries: %s", one.Retries, why), c.now())
 	e.Status = state.EventFailed
 	_, err := c.propose(ctx, &state.RetriesGivenUp{Container: one.ID, Generation: one.Generation, At: e.Time}, e)
 	return err
@@ -206,8 +206,8 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 		done, refused, err := c.request(ctx, ofInstance(one), actionRequest{action: action, retry: true,
 			why: msg.New("Syncing last registered container state (%s) with current Docker state (%s)",
 				msg.Enum(one.Expected()), msg.Enum(one.State)),
-			event: "container_retry", tale: msg.New("%s container {container}, retry %d of %d: it is %s and should "+
-				"be %s", msg.Enum(action), one.Retries+1, one.MaxRetries, msg.Enum(one.State),
+			event: "container_retry", tale: msg.New("%s container {container}, retry %d of %d: its state is %s "+
+				"instead of %s", msg.Enum(action), one.Retries+1, one.MaxRetries, msg.Enum(one.State),
 				msg.Enum(one.Expected()))})
 		switch {
 		case err != nil:
@@ -219,11 +219,11 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 		}
 	}
 	silent, err := c.restartUnresponsive(ctx)
-	return sentence(msg.New("%d containers differ from their last action", differ),
-		count{repeated, msg.New("%d repeated", repeated)},
+	return sentence(msg.New("%d containers are not in their desired state", differ),
+		count{repeated, msg.New("%d retried", repeated)},
 		count{waiting, msg.New("%d waiting", waiting)},
-		count{given, msg.New("%d given up", given)},
-		count{silent, msg.New("%d restarted that did not answer", silent)}), err
+		count{given, msg.New("%d out of retries", given)},
+		count{silent, msg.New("%d restarted because they did not respond", silent)}), err
 }
 
 // reconcile has the containers asked again for their instances that have fewer than they should.

@@ -202,9 +202,9 @@ func (f *fixture) sync() string {
 func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
 	f := newFixture(t)
 	f.container("c1", state.Start, state.Exited, 170*time.Second, nil)
-	require.Equal(t, "1 containers differ from their last action, 1 waiting", f.sync())
+	require.Equal(t, "1 containers are not in their desired state, 1 waiting", f.sync())
 	f.container("c2", state.Start, state.Exited, 190*time.Second, nil)
-	require.Equal(t, "2 containers differ from their last action, 1 repeated, 1 waiting", f.sync())
+	require.Equal(t, "2 containers are not in their desired state, 1 retried, 1 waiting", f.sync())
 	c := f.read("c2")
 	require.True(t, c.Pending())
 	require.Equal(t, 1, c.Retries)
@@ -242,38 +242,39 @@ func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
 func TestALeaderWithAWrongClock_HoldsUpNoRetry(t *testing.T) {
 	f := newFixture(t)
 	f.container("c1", state.Start, state.Exited, -10*day, nil)
-	require.Equal(t, "1 containers differ from their last action, 1 repeated", f.sync())
+	require.Equal(t, "1 containers are not in their desired state, 1 retried", f.sync())
 	f.container("c2", state.Start, state.Exited, -10*time.Second, nil)
-	require.Equal(t, "1 containers differ from their last action, 1 waiting", f.sync(), "clocks differ a little")
+	require.Equal(t, "1 containers are not in their desired state, 1 waiting", f.sync(), "clocks differ a little")
 }
 
 func TestThereIsAnEndToRetries(t *testing.T) {
 	f := newFixture(t)
 	f.container("c1", state.Start, state.Exited, day, nil)
 	for i := range 3 {
-		require.Equal(t, "1 containers differ from their last action, 1 repeated", f.sync())
+		require.Equal(t, "1 containers are not in their desired state, 1 retried", f.sync())
 		require.Equal(t, i+1, f.read("c1").Retries)
 		f.done("c1", state.Failed, day)
 	}
 	for range 2 {
-		require.Equal(t, "1 containers differ from their last action, 1 given up", f.sync())
+		require.Equal(t, "1 containers are not in their desired state, 1 out of retries", f.sync())
 	}
 	require.False(t, f.read("c1").Pending())
 	require.Equal(t, "Given up after 3 of 3 retries. Start the container to have it tried again.", f.lastLine("c1"))
 	require.Equal(t, []string{
-		"container_retry SUBMIT: start container App c1, retry 1 of 3: it is exited and should be running",
-		"container_retry SUBMIT: start container App c1, retry 2 of 3: it is failed and should be running",
-		"container_retry SUBMIT: start container App c1, retry 3 of 3: it is failed and should be running",
-		"container_given_up FAILED: give up container App c1 after 3 retries: it is failed and should be running",
+		"container_retry SUBMIT: start container App c1, retry 1 of 3: its state is exited instead of running",
+		"container_retry SUBMIT: start container App c1, retry 2 of 3: its state is failed instead of running",
+		"container_retry SUBMIT: start container App c1, retry 3 of 3: its state is failed instead of running",
+		"container_given_up FAILED: stop retrying container App c1 after 3 retries: its state is failed instead of " +
+			"running",
 	}, f.told())
 	require.Equal(t, []state.EventStatus{state.EventFailed, state.EventFailed, state.EventFailed}, f.ends())
 
 	// Once somebody has acted it begins anew.
 	f.act("c1", state.Start, state.Failed, day)
-	require.Equal(t, "1 containers differ from their last action, 1 repeated", f.sync())
+	require.Equal(t, "1 containers are not in their desired state, 1 retried", f.sync())
 
 	f.container("never", state.Start, state.Exited, day, func(s *spec.Spec) { s.MaxRetries = 0 })
-	require.Equal(t, "1 containers differ from their last action, 1 given up", f.sync())
+	require.Equal(t, "1 containers are not in their desired state, 1 out of retries", f.sync())
 	require.NotContains(t, f.lastLine("never"), "Given up")
 }
 
@@ -382,12 +383,12 @@ func TestUnusedAppsAreStopped(t *testing.T) {
 		"paused": true, "stopped": false, "computing": false, "loading": false, "tab": true} {
 		require.Equal(t, stopped, f.read(id).Pending(), id)
 	}
-	require.Equal(t, "The container is stopped: nobody has used the app for 7 days, and it wasn't busy."+noVolume,
+	require.Equal(t, "The container was stopped because the app was idle for 7 days."+noVolume,
 		f.lastLine("abandoned"))
 	require.Equal(t, state.Stop, f.read("abandoned").Action)
 	require.Len(t, f.told(), 4)
-	require.Contains(t, f.told(), "container_inactive SUBMIT: stop container App abandoned, which nobody has used "+
-		"for 7 days")
+	require.Contains(t, f.told(), "container_inactive SUBMIT: stop container App abandoned because it was idle for 7 "+
+		"days")
 
 	// What is known of a computation outlives the leader's memory of it.
 	clear(f.used)
@@ -415,9 +416,9 @@ func TestAThresholdInMinutes(t *testing.T) {
 	f.container("computing", state.Start, state.Running, time.Hour, half)
 	f.used["computing"] = 300
 	f.container("days", state.Start, state.Running, 6*day, nil)
-	require.Equal(t, "3 running containers with a threshold in minutes, 1 stopped", f.expired())
+	require.Equal(t, "3 running containers with an idle timeout in minutes, 1 stopped", f.expired())
 	require.True(t, f.read("unused").Pending())
-	require.Equal(t, "The container is stopped: nobody has used the app for 30 minutes, and it wasn't busy."+noVolume,
+	require.Equal(t, "The container was stopped because the app was idle for 30 minutes."+noVolume,
 		f.lastLine("unused"))
 }
 
@@ -428,11 +429,13 @@ func TestALifetimeEnds(t *testing.T) {
 	f.visit("old", 0)
 	f.used["old"] = 300
 	f.container("young", state.Start, state.Running, 59*time.Minute, hour)
-	require.Equal(t, "0 running containers with a threshold in minutes, 1 stopped after their lifetime", f.expired())
+	require.Equal(t, "0 running containers with an idle timeout in minutes, 1 stopped at their maximum "+
+		"lifetime", f.expired())
 	require.True(t, f.read("old").Pending())
-	require.Equal(t, "The container is stopped: its maximum lifetime of 1 h is over."+noVolume, f.lastLine("old"))
-	require.Equal(t, []string{"container_expired SUBMIT: stop container App old, whose maximum lifetime of 1 h is " +
-		"over"}, f.told())
+	require.Equal(t, "The container was stopped because it reached its maximum lifetime of 1 h."+noVolume,
+		f.lastLine("old"))
+	require.Equal(t, []string{"container_expired SUBMIT: stop container App old after its maximum lifetime of 1 " +
+		"h"}, f.told())
 	f.done("old", state.Exited, 0)
 	require.Equal(t, []state.EventStatus{state.EventOK}, f.ends())
 }

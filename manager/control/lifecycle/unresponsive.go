@@ -34,10 +34,10 @@ func (c *Controller) restartUnresponsive(ctx context.Context) (restarted int, er
 			continue
 		}
 		done, _, err := c.request(ctx, ofInstance(one), actionRequest{action: state.Restart, retry: true, silent: true,
-			why: msg.New("The app has not answered at its heartbeat URL for %s. It is restarted.",
+			why: msg.New("The app has not responded at its heartbeat URL for %s. Restarting it.",
 				msg.Duration(now.Sub(one.SilentSince).Round(time.Minute))),
 			event: "container_retry", tale: msg.New("restart container {container}, retry %d of %d: it does not "+
-				"answer at its heartbeat URL", one.Retries+1, one.MaxRetries)})
+				"respond at its heartbeat URL", one.Retries+1, one.MaxRetries)})
 		if err != nil {
 			return restarted, err
 		}

@@ -59,7 +59,7 @@ func (e *execution) run(ctx context.Context) {
 			continue
 		}
 		failures[t.Phase]++
-		e.Logger.Warn("a volume transfer has failed", "transfer", t.ID, "phase", t.Phase, "attempt", failures[t.Phase],
+		e.Logger.Warn("a volume transfer failed", "transfer", t.ID, "phase", t.Phase, "attempt", failures[t.Phase],
 			"error", err)
 		reason := e.reasonOf(err)
 		if fault.CodeOf(err) == fault.Conflict || failures[t.Phase] >= attempts[t.Phase] {

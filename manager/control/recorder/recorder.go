@@ -118,7 +118,8 @@ func (r *Recorder[K]) report(ctx context.Context, repeat time.Duration) {
 	defer cancel()
 	for batch := range slices.Chunk(r.due(repeat), r.cfg.Batch) {
 		if err := r.cfg.Report(ctx, batch); err != nil {
-			r.cfg.Logger.Debug("a report to the state has to wait", "of", r.cfg.Of, "number", len(batch), "error", err)
+			r.cfg.Logger.Debug("cannot store a report yet; will retry", "of", r.cfg.Of, "number", len(batch),
+				"error", err)
 			return
 		}
 		r.settle(batch)
@@ -138,7 +139,7 @@ func (r *Recorder[K]) due(repeat time.Duration) (list []Span[K]) {
 		}
 	}
 	if r.dropped > 0 {
-		r.cfg.Logger.Warn("too much at once: some was not noted", "of", r.cfg.Of, "number", r.dropped)
+		r.cfg.Logger.Warn("the report buffer is full; dropped some entries", "of", r.cfg.Of, "number", r.dropped)
 		r.dropped = 0
 	}
 	slices.SortFunc(list, func(a, b Span[K]) int { return a.First.Compare(b.First) })

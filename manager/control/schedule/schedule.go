@@ -70,9 +70,9 @@ func Pick(c Want, hosts []Host) (id string, reason msg.Text) {
 	}
 	if len(fitting) == 0 {
 		if n := len(against) - maxReasons; n > 0 {
-			against = append(against[:maxReasons], msg.New("Neither can %d others.", n))
+			against = append(against[:maxReasons], msg.New("%d more hosts are also unsuitable.", n))
 		}
-		return "", msg.New("No Docker host can take the container now. %s", msg.Join(" ", against...))
+		return "", msg.New("No Docker host can run the container at the moment. %s", msg.Join(" ", against...))
 	}
 	image := imageRank(c, fitting)
 	best := slices.MinFunc(fitting, func(a, b Host) int {
@@ -132,7 +132,7 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 	elsewhere := func(home string) bool { return home != n.ID }
 	switch {
 	case slices.ContainsFunc(c.Homes, elsewhere):
-		return Volumes, msg.New("%s doesn't have the container's volumes.", n.Name)
+		return Volumes, msg.New("%s does not have the container's volumes.", n.Name)
 	case n.Health == state.Down:
 		return Down, msg.New("%s is down.", n.Name)
 	case h.Away != "":
@@ -149,24 +149,25 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 	for _, text := range c.Constraints {
 		constraint, err := spec.ParseConstraint(text)
 		if err != nil || !n.Meets(constraint) {
-			return Constraint, msg.New("%s does not meet %s.", n.Name, text)
+			return Constraint, msg.New("%s does not meet the constraint %s.", n.Name, text)
 		}
 	}
 	for _, m := range c.Data {
 		allows := func(s datamount.Source) bool { return m.Source.Within(s) }
 		switch {
 		case !m.On(&n):
-			return Data, msg.New("%s doesn't have the data mount %s.", n.Name, m.Name)
+			return Data, msg.New("%s does not have the data mount %s.", n.Name, m.Name)
 		case !slices.ContainsFunc(h.DataSources, allows):
-			return Data, msg.New("%s doesn't let apps have the data mount %s.", n.Name, m.Name)
+			return Data, msg.New("%s does not allow the data mount %s.", n.Name, m.Name)
 		}
 	}
 	if total := int64(n.CPUs) * 1000; c.ReservedMilliCPUs > 0 && h.Usage.MilliCPUs+c.ReservedMilliCPUs > total {
-		return CPUs, msg.New("%s has %s of %d CPUs left, and %s are wanted.", n.Name, msg.Number(human.CPUs(max(0,
-			total-h.Usage.MilliCPUs))), n.CPUs, msg.Number(human.CPUs(c.ReservedMilliCPUs)))
+		return CPUs, msg.New("%s has %s of %d CPUs available, but %s are required.", n.Name,
+			msg.Number(human.CPUs(max(0,
+				total-h.Usage.MilliCPUs))), n.CPUs, msg.Number(human.CPUs(c.ReservedMilliCPUs)))
 	}
 	if c.ReservedMemory > 0 && h.Usage.MemoryBytes+c.ReservedMemory > n.MemoryBytes {
-		return Memory, msg.New("%s has %s of %s memory left, and %s are wanted.", n.Name,
+		return Memory, msg.New("%s has %s of %s of memory available, but %s are required.", n.Name,
 			gib(max(0, n.MemoryBytes-h.Usage.MemoryBytes)), gib(n.MemoryBytes), gib(c.ReservedMemory))
 	}
 	return "", ""

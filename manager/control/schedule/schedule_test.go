@@ -92,9 +92,9 @@ func TestPick(t *testing.T) {
 			data: []state.DataMount{genomes},
 			hosts: []schedule.Host{host("a", allows("/")), host("b", allows("/srv/images", "/srv/genomes/hg38")),
 				host("c", nil)},
-			reasons: []string{"host-a doesn't have the data mount genomes",
-				"host-b doesn't let apps have the data mount genomes",
-				"host-c doesn't let apps have the data mount genomes"},
+			reasons: []string{"host-a does not have the data mount genomes",
+				"host-b does not allow the data mount genomes",
+				"host-c does not allow the data mount genomes"},
 		},
 		"not where there is no room": {hosts: []schedule.Host{host("a", full), host("b", active(9))}, id: "b"},
 		"but what is there stays": {
@@ -105,21 +105,21 @@ func TestPick(t *testing.T) {
 		"last where starts fail":    {hosts: []schedule.Host{host("a", shaky), host("b", active(9))}, id: "b"},
 		"rather there than nowhere": {hosts: []schedule.Host{host("a", shaky), host("b", full)}, id: "a"},
 		"volumes on two hosts": {homes: []string{"a", "b"}, hosts: []schedule.Host{host("a", nil), host("b", nil)},
-			reasons: []string{"host-a doesn't have the container's volumes",
-				"host-b doesn't have the container's volumes"}},
+			reasons: []string{"host-a does not have the container's volumes",
+				"host-b does not have the container's volumes"}},
 		"none that has ever been": {reasons: []string{"No Docker host has joined yet."}},
 		"none, host by host": {
 			want:  state.Instance{Spec: spec.Spec{Constraints: []string{"node.labels.gpu == true"}}},
 			hosts: []schedule.Host{host("a", away), host("b", drained), host("c", down), host("d", nil)},
 			reasons: []string{"host-a is not connected", "host-b is being drained", "host-c is down",
-				"host-d does not meet node.labels.gpu == true"},
+				"host-d does not meet the constraint node.labels.gpu == true"},
 		},
 		"no room": {
 			want: state.Instance{Spec: spec.Spec{ReservedMilliCPUs: 1500, ReservedMemory: 3 * gib}},
 			hosts: []schedule.Host{host("a", busy),
 				host("b", func(h *schedule.Host) { h.Usage.MemoryBytes = 6 * gib })},
-			reasons: []string{"host-a has 0.5 of 4 CPUs left, and 1.5 are wanted.",
-				"host-b has 2.0 GiB of 8.0 GiB memory left, and 3.0 GiB are wanted."},
+			reasons: []string{"host-a has 0.5 of 4 CPUs available, but 1.5 are required.",
+				"host-b has 2.0 GiB of 8.0 GiB of memory available, but 3.0 GiB are required."},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -140,7 +140,7 @@ func TestALongListOfReasonsIsCut(t *testing.T) {
 	}
 	_, reason := schedule.Pick(schedule.Want{Instance: &state.Instance{}}, hosts)
 	require.Equal(t, 10, strings.Count(reason.String(), "is down"))
-	require.Contains(t, reason.String(), "Neither can 90 others.")
+	require.Contains(t, reason.String(), "90 more hosts are also unsuitable.")
 }
 
 func TestAContainerMayStayWhereItsOwnShareFillsTheHost(t *testing.T) {

@@ -127,7 +127,7 @@ func (r *repository) restic(ctx context.Context, a access, args ...string) error
 		return context.Cause(ctx)
 	case errors.As(err, &exit) && exit.Exited():
 		said := strings.Join(strings.Fields(human.Sanitize(string(output))), " ")
-		return &repositoryError{msg.New("restic %s has failed: %s", args[0], said)}
+		return &repositoryError{msg.New("restic %s failed: %s", args[0], said)}
 	default:
 		return err
 	}

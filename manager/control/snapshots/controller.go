@@ -91,8 +91,8 @@ func New(cfg Config) *Controller { return &Controller{cfg: cfg, store: cfg.Node.
 
 func (c *Controller) settings() Settings { return cmp.Or(c.cfg.Settings(), Defaults) }
 
-var errNoRestic = fault.New(fault.Unavailable, "Snapshots are off, because restic is not installed on the manager. "+
-	"Install the package restic.")
+var errNoRestic = fault.New(fault.Unavailable, "Snapshots are disabled, because restic is not installed on the "+
+	"manager. Install the restic package.")
 
 func findRestic() (string, error) {
 	path, err := exec.LookPath("restic")

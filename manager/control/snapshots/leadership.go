@@ -36,7 +36,7 @@ type claim struct {
 }
 
 var (
-	errPreempted = errors.New("the repository is needed for something else")
+	errPreempted = errors.New("another operation needs the repository")
 	errErased    = msg.Error("the snapshots of the volume have been erased")
 )
 

@@ -14,7 +14,7 @@ var (
 		nil, nil)
 	missingMetric  = prometheus.NewDesc("kiosc_volumes_without_snapshot", "Volumes that have no snapshot.", nil, nil)
 	intervalMetric = prometheus.NewDesc("kiosc_snapshot_interval_seconds",
-		"Time between scheduled snapshots; 0 if they are off.", nil, nil)
+		"Time between scheduled snapshots; 0 if they are disabled.", nil, nil)
 )
 
 // Collectors returns the metrics about the age of snapshots. They name no volume, because names can identify users.

@@ -93,7 +93,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if r.Context().Err() == nil {
 			s.fail(err)
 		}
-		http.Error(w, "the content store has failed", http.StatusInternalServerError)
+		http.Error(w, "a content store operation failed", http.StatusInternalServerError)
 	}
 }
 

@@ -299,7 +299,7 @@ func TestOff_WithoutRestic(t *testing.T) {
 	_, v := f.app("data")
 	t.Setenv("PATH", t.TempDir())
 	_, err := f.Take(t.Context(), v, "", false)
-	require.ErrorContains(t, err, "Snapshots are off, because restic is not installed on the manager")
+	require.ErrorContains(t, err, "Snapshots are disabled, because restic is not installed on the manager")
 	require.Equal(t, []string{err.Error()}, msg.Strings(f.Warnings()))
 }
 
@@ -519,7 +519,7 @@ func TestExpired(t *testing.T) {
 func TestTake_HidesFileNamesOfPersonalVolumes(t *testing.T) {
 	f := newFixture(t)
 	f.behave(func(context.Context, string, transfer.Job) error {
-		return errors.New("restic backup has failed: open /volume/diagnosis.txt: input/output error")
+		return errors.New("restic backup failed: open /volume/diagnosis.txt: input/output error")
 	})
 	for name, shown := range map[string]bool{"data": true, "work-" + f.Users["guest"]: false} {
 		v := f.Volume(name)

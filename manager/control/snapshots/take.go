@@ -183,7 +183,7 @@ func (l *leadership) noteFailure(ctx context.Context, r *state.SnapshotRepositor
 	if now, err := l.usageOf(r); err != nil || now.source != source {
 		return cmp.Or(err, cause)
 	}
-	l.cfg.Logger.Warn("a snapshot has failed", "project", r.Volume.Project, "volume", r.Volume.Name, "error", cause)
+	l.cfg.Logger.Warn("a snapshot failed", "project", r.Volume.Project, "volume", r.Volume.Name, "error", cause)
 	_, _ = l.cfg.Node.Propose(ctx, &state.SnapshotFailed{ // the cause matters more to the caller
 		Volume:     r.Volume,
 		Repository: r.ID,

@@ -58,11 +58,11 @@ func (r *Runner) Told(from string, msg any) {
 }
 
 var (
-	lastAt = prometheus.NewDesc("kiosc_task_last_run_timestamp_seconds", "When a periodic task began last.",
+	lastAt = prometheus.NewDesc("kiosc_task_last_run_timestamp_seconds", "Start time of a periodic task's last run.",
 		[]string{"task"}, nil)
-	lastTook = prometheus.NewDesc("kiosc_task_last_duration_seconds", "How long a periodic task's last run took.",
+	lastTook = prometheus.NewDesc("kiosc_task_last_duration_seconds", "Duration of a periodic task's last run.",
 		[]string{"task"}, nil)
-	lastFailed = prometheus.NewDesc("kiosc_task_last_failed", "1 where a periodic task's last run failed.",
+	lastFailed = prometheus.NewDesc("kiosc_task_last_failed", "1 if a periodic task's last run failed.",
 		[]string{"task"}, nil)
 )
 
@@ -84,7 +84,7 @@ func (r lastRuns) Collect(to chan<- prometheus.Metric) {
 	for _, w := range r.tasks {
 		run, err := r.last(w.Name)
 		if err != nil {
-			r.cfg.Logger.Error("the last run of a task can't be read for the metrics", "error", err)
+			r.cfg.Logger.Error("cannot read a task's last run for metrics", "error", err)
 			return
 		}
 		if run.At.IsZero() {

@@ -117,7 +117,7 @@ func ParseSchedule(text string) (cron.Schedule, error) {
 	}
 	if every, err := notation.Duration(text, 0); err == nil {
 		if every < shortest {
-			return nil, fmt.Errorf("%s is less than %s", text, shortest)
+			return nil, fmt.Errorf("%s is shorter than the minimum of %s", text, shortest)
 		}
 		return cron.Every(every), nil
 	}
@@ -127,12 +127,12 @@ func ParseSchedule(text string) (cron.Schedule, error) {
 	}
 	when, err := cron.ParseStandard(fields)
 	if err != nil {
-		return nil, fmt.Errorf("%q is neither an interval such as 30s, nor %q, nor five fields such as \"11 1 * * "+
-			"*\"", text, Off)
+		return nil, fmt.Errorf("%q is not a valid schedule; use an interval such as 30s, %q, or a cron expression "+
+			"such as \"11 1 * * *\"", text, Off)
 	}
 	if when.Next(beforeLeapDay).IsZero() {
-		return nil, fmt.Errorf("%q never comes: none of its months has such a day; give %q for a task that shall not "+
-			"run by itself", text, Off)
+		return nil, fmt.Errorf("%q never matches, because its months have no such day; use %q to disable automatic "+
+			"runs", text, Off)
 	}
 	return when, nil
 }
@@ -254,8 +254,8 @@ func (r *Runner) Call(ctx context.Context, method string, body []byte) ([]byte, 
 	}
 	var in runRequest
 	if err := json.Unmarshal(body, &in); err != nil {
-		return nil, fault.New(fault.Invalid, "The request of the other manager can't be read. Bring all managers to "+
-			"one version.")
+		return nil, fault.New(fault.Invalid, "Cannot decode the other manager's request. Upgrade all managers to the "+
+			"same version.")
 	}
 	out, err := r.runHere(ctx, in)
 	if err != nil {
@@ -277,7 +277,7 @@ func (r *Runner) running(ctx context.Context) map[string]time.Time {
 	defer cancel()
 	var out map[string]time.Time
 	if err := r.cfg.Peers.Call(ctx, leader, methodRunning, struct{}{}, &out); err != nil {
-		r.cfg.Logger.Debug("the leader does not tell what runs", "error", err)
+		r.cfg.Logger.Debug("cannot get the running tasks from the leader", "error", err)
 		return nil
 	}
 	return out
@@ -294,8 +294,8 @@ func (r *Runner) runningHere() map[string]time.Time {
 }
 
 var (
-	errNoTask   = fault.New(fault.NotFound, "There is no such task. \"kiosc task ls\" lists them.")
-	errNoLeader = fault.New(fault.Unavailable, "No leader is elected at the moment; the task was not run. Try again "+
+	errNoTask   = fault.New(fault.NotFound, "There is no such task. Run \"kiosc task ls\" to list the tasks.")
+	errNoLeader = fault.New(fault.Unavailable, "The task was not run, because the cluster has no leader. Try again "+
 		"in a few seconds.")
 )
 
@@ -365,6 +365,6 @@ func (r *Runner) sentence(name string, err error) msg.Text {
 	if errors.As(err, &refused) {
 		return refused.Message
 	}
-	r.cfg.Logger.Error("a task has failed", "task", name, "error", err)
-	return "The task has failed. The leader's log says why."
+	r.cfg.Logger.Error("a task failed", "task", name, "error", err)
+	return "The task failed. See the leader's log for details."
 }

@@ -230,9 +230,9 @@ func TestAFailedRunIsTold(t *testing.T) {
 	})
 	for name, text := range map[string]string{
 		"refused": "The other site does not answer.",
-		"broken":  "The task has failed. The leader's log says why.",
-		"faulty":  "The task has failed. The leader's log says why.",
-		"late":    "The run was ended because it took longer than 20 ms.",
+		"broken":  "The task failed. See the leader's log for details.",
+		"faulty":  "The task failed. See the leader's log for details.",
+		"late":    "The run was canceled because it took longer than 20 ms.",
 	} {
 		out, err := f.runner.RunNow(context.Background(), name, state.Event{User: "ana"})
 		require.NoError(t, err)
@@ -339,7 +339,7 @@ func TestSchedulesThatCantBe(t *testing.T) {
 	for _, text := range []string{"0 0 31 2 *", "0 0 30 2 *", "0 0 30,31 2 *", "0 0 31 4 *", "0 0 31 9,11 *",
 		"CRON_TZ=Asia/Tokyo 0 0 31 6 *"} {
 		_, err := tasks.ParseSchedule(text)
-		require.ErrorContains(t, err, "never comes", text)
+		require.ErrorContains(t, err, "never matches", text)
 	}
 	for _, text := range []string{"30s", "1h30m", "11 1 * * *", "*/5 * * * 1,2", "@hourly", tasks.Off,
 		"0 0 29 2 *", "0 0 31 * *", "0 0 31 9-12 *", "0 0 29-31 2 *", "0 0 31 2 1"} { // the last on Mondays of February

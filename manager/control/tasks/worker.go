@@ -137,7 +137,7 @@ func (w *worker) ask(user string) (answer <-chan state.TaskRun, err error) {
 	case !w.awake:
 		return nil, errNoLeader
 	case !w.since.IsZero():
-		return nil, fault.New(fault.Conflict, msg.New("The task %s is running already.", w.Name))
+		return nil, fault.New(fault.Conflict, msg.New("The task %s is already running.", w.Name))
 	}
 	w.since = time.Now()
 	r := request{user, make(chan state.TaskRun, 1)}
@@ -159,7 +159,7 @@ func (w *worker) run(ctx context.Context, user string) state.TaskRun {
 	}
 	switch {
 	case err != nil && bounded.Err() != nil:
-		failure := msg.New("The run was ended because it took longer than %s.", msg.Duration(w.Timeout))
+		failure := msg.New("The run was canceled because it took longer than %s.", msg.Duration(w.Timeout))
 		run.Error, run.ErrorMsg = failure.String(), failure
 	case err != nil:
 		failure := kept(w.runner.sentence(w.Name, err))
@@ -172,7 +172,7 @@ func (w *worker) run(ctx context.Context, user string) state.TaskRun {
 		return run
 	}
 	if _, err := w.runner.cfg.Node.Propose(ctx, &state.TaskRan{Run: run}); err != nil && ctx.Err() == nil {
-		w.runner.cfg.Logger.Warn("a task's run could not be noted", "task", w.Name, "error", err)
+		w.runner.cfg.Logger.Warn("cannot record a task's run", "task", w.Name, "error", err)
 	}
 	return run
 }
@@ -186,7 +186,7 @@ func kept(text msg.Text) msg.Text {
 func (w *worker) safely(ctx context.Context) (summary msg.Text, err error) {
 	defer func() {
 		if fault := recover(); fault != nil {
-			err = fmt.Errorf("a fault: %v\n%s", fault, debug.Stack())
+			err = fmt.Errorf("panic: %v\n%s", fault, debug.Stack())
 		}
 	}()
 	return w.Run(ctx)

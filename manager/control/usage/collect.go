@@ -46,7 +46,7 @@ func (b *Collector) Run(ctx context.Context) {
 			return err
 		})
 		if err != nil {
-			b.cfg.Logger.Error("the list of Docker hosts can't be read", "error", err)
+			b.cfg.Logger.Error("cannot list the Docker hosts", "error", err)
 		}
 		for id, cancel := range asked {
 			if err == nil && !slices.Contains(want, id) {
@@ -80,7 +80,7 @@ func (b *Collector) ask(ctx context.Context, node string) {
 		if time.Since(began) > 2*b.cfg.Every {
 			wait = firstRetry
 		}
-		b.cfg.Logger.Debug("a Docker host's figures ended", "node", node, "reason", err)
+		b.cfg.Logger.Debug("a Docker host's usage stream was closed", "node", node, "reason", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(wait/2 + rand.N(wait/2)):
@@ -109,7 +109,7 @@ func (b *Collector) listen(ctx context.Context, node string) error {
 		}
 		f, ok := msg.(*wire.UsageReport)
 		if !ok {
-			return fmt.Errorf("an agent sent %T where figures belong", msg)
+			return fmt.Errorf("unexpected message %T in an agent's usage stream", msg)
 		}
 		if err := b.take(node, f, time.Now()); err != nil {
 			return err

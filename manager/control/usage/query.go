@@ -31,7 +31,7 @@ func (b *Collector) Report(ctx context.Context, of Query) (r client.UsageReport,
 	case b.cfg.Self:
 		return b.here(of)
 	case "":
-		return r, fault.New(fault.Unavailable, "No leader is elected at the moment, so that no figures are known. "+
+		return r, fault.New(fault.Unavailable, "Resource usage is unavailable, because the cluster has no leader. "+
 			"Try again in a few seconds.")
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -44,8 +44,8 @@ func (b *Collector) Report(ctx context.Context, of Query) (r client.UsageReport,
 func (b *Collector) Serve(body []byte) ([]byte, error) {
 	var of Query
 	if err := json.Unmarshal(body, &of); err != nil {
-		return nil, fault.New(fault.Invalid, "The request of the other manager can't be read. Bring all managers to "+
-			"one version.")
+		return nil, fault.New(fault.Invalid, "Cannot decode the other manager's request. Upgrade all managers to the "+
+			"same version.")
 	}
 	r, err := b.here(of)
 	if err != nil {

@@ -58,7 +58,7 @@ func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
 	}
 	return &Tracker{
 		visits: recorder.New(recorder.Config[visit]{
-			Of:     "uses of apps",
+			Of:     "app accesses",
 			Max:    maxVisits,
 			Every:  reportEvery,
 			Report: reportVisits,
@@ -75,7 +75,7 @@ func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
 			Logger: logger,
 		}),
 		failures: recorder.New(recorder.Config[failure]{
-			Of:    "requests that apps did not answer",
+			Of:    "failed app requests",
 			Max:   maxFailures,
 			Every: reportEvery,
 			Pause: pause,

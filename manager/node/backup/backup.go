@@ -89,7 +89,7 @@ func Write(w io.Writer, from *state.Store, h Header, keys pki.Keys, passphrase s
 	return nil
 }
 
-var errDamaged = errors.New("the backup is damaged or was cut off: its checksum is wrong. Use another one")
+var errDamaged = errors.New("the backup is damaged or truncated: its checksum does not match. Use another backup")
 
 // file is a backup whose checksum is correct.
 type file struct {
@@ -106,11 +106,12 @@ func read(f *os.File) (*file, error) {
 	}
 	head := make([]byte, headBytes)
 	if _, err := f.ReadAt(head, 0); err != nil || !bytes.HasPrefix(head, []byte(magic)) {
-		return nil, errors.New("the file is no backup of Kiosc's")
+		return nil, errors.New("the file is not a Kiosc backup")
 	}
 	v := binary.BigEndian.Uint16(head[len(magic):])
 	if v < 1 || v > version {
-		return nil, fmt.Errorf("the backup has format version %d and this kiosc reads 1 to %d; use a newer kiosc", v,
+		return nil, fmt.Errorf("the backup has format version %d, but this version of Kiosc reads only 1 to %d; "+
+			"upgrade Kiosc", v,
 			version)
 	}
 	length := int64(binary.BigEndian.Uint32(head[len(magic)+2:]))
@@ -139,8 +140,8 @@ func read(f *os.File) (*file, error) {
 		return nil, fmt.Errorf("reading the backup's header: %w", err)
 	}
 	if b.StateFormat > state.Format {
-		return nil, fmt.Errorf("the backup is of kiosc %s, whose state this kiosc doesn't know; use a newer "+
-			"kiosc", b.Kiosc)
+		return nil, fmt.Errorf("the backup was created by Kiosc %s, whose data this version cannot read; upgrade "+
+			"Kiosc", b.Kiosc)
 	}
 	return b, nil
 }

@@ -15,10 +15,10 @@ import (
 type Unopened []string
 
 func (u Unopened) Error() string {
-	return fmt.Sprintf("its key doesn't open %d of its secrets: %s", len(u), strings.Join(u, "; "))
+	return fmt.Sprintf("its key cannot decrypt %d of its secrets: %s", len(u), strings.Join(u, "; "))
 }
 
-var errNoCA = errors.New("its key doesn't open that of the cluster's certificate authority, so that it can't be " +
+var errNoCA = errors.New("its key cannot decrypt the key of the cluster's certificate authority, so it cannot be " +
 	"restored")
 
 // Verify checks a backup's checksum and, with its passphrase, that everything in it can be restored. The error is
@@ -63,7 +63,7 @@ func (c *contents) check(clusterID string) error {
 	case err != nil:
 		return err
 	case inspection.ClusterID != clusterID:
-		return errors.New("its state is not that of the cluster that it names")
+		return errors.New("its state belongs to a different cluster than its header names")
 	case slices.Contains(unopened, state.CAContext):
 		return errNoCA
 	case len(unopened) > 0:

@@ -64,7 +64,7 @@ type Remote struct {
 func (r Remote) Save(ctx context.Context, name, passphrase string, write func(io.Writer) error) (int64, error) {
 	// A manager that died here has left its backup.
 	if err := errors.Join(os.RemoveAll(r.Through), os.Mkdir(r.Through, 0o700)); err != nil {
-		return 0, fmt.Errorf("making room for the backup: %w", err)
+		return 0, fmt.Errorf("preparing the temporary backup directory: %w", err)
 	}
 	defer os.RemoveAll(r.Through)
 	draft, kept, err := draft(filepath.Join(r.Through, name), passphrase, write)
@@ -98,7 +98,7 @@ func Prune(ctx context.Context, dest Destination, cluster string, keep int) (rem
 	start := startOf(cluster)
 	names, err := dest.Names(ctx, start)
 	if err != nil {
-		return 0, fmt.Errorf("looking for old backups: %w", err)
+		return 0, fmt.Errorf("listing old backups: %w", err)
 	}
 	slices.Sort(names)
 	for _, end := range []string{"", aside} {

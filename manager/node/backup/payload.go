@@ -121,7 +121,7 @@ func recordsOf(r io.Reader) store.Records {
 }
 
 func altered(cause error) error {
-	return fmt.Errorf("the backup is damaged or was modified: %w. Use another one", cause)
+	return fmt.Errorf("the backup is damaged or was modified: %w. Use another backup", cause)
 }
 
 // writeFields writes each field behind its length.

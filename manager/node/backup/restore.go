@@ -49,7 +49,7 @@ func RestoreFile(ctx context.Context, f *os.File, o RestoreOptions) (Header, err
 		return b.Header, err
 	}
 	if entries, err := os.ReadDir(o.DataDir); err == nil && len(entries) > 0 {
-		return b.Header, fmt.Errorf("the data directory %s is not empty; give another one", o.DataDir)
+		return b.Header, fmt.Errorf("the data directory %s is not empty; specify another one", o.DataDir)
 	}
 	lock, err := datadir.Lock(o.DataDir)
 	if err != nil {
@@ -158,11 +158,11 @@ func Recover(dataDir, clusterAddress string, logger consensus.Logger, skip ...ui
 	defer lock.Close()
 	identity, err := pki.LoadIdentity(filepath.Join(dataDir, datadir.NodeDir))
 	if err != nil {
-		return fmt.Errorf("the directory is not that of a manager: %w", err)
+		return fmt.Errorf("the directory is not a manager's data directory: %w", err)
 	}
 	path := filepath.Join(dataDir, datadir.StateFile)
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("clearing the state's file: %w", err)
+		return fmt.Errorf("clearing the state file: %w", err)
 	}
 	store, err := state.Open(path)
 	if err != nil {

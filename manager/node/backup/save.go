@@ -29,10 +29,10 @@ func Save(path, passphrase string, write func(io.Writer) error) (Saved, error) {
 		return Saved{}, errors.Join(unverified(path+aside, err), os.Rename(draft, path+aside))
 	}
 	if err := os.Rename(draft, path); err != nil {
-		return Saved{}, fmt.Errorf("putting the backup in place: %w", err)
+		return Saved{}, fmt.Errorf("renaming the backup file: %w", err)
 	}
 	if err := syncDir(filepath.Dir(path)); err != nil {
-		return Saved{}, fmt.Errorf("the backup is in place, but may not outlast a power failure: %w", err)
+		return Saved{}, fmt.Errorf("the backup was written, but may not survive a power failure: %w", err)
 	}
 	return kept, nil
 }
@@ -42,7 +42,7 @@ func Save(path, passphrase string, write func(io.Writer) error) (Saved, error) {
 func draft(path, passphrase string, write func(io.Writer) error) (name string, kept Saved, err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp") // with mode 0600
 	if err != nil {
-		return "", Saved{}, fmt.Errorf("making the file of the backup: %w", err)
+		return "", Saved{}, fmt.Errorf("creating the backup file: %w", err)
 	}
 	defer func() {
 		if name == "" {
@@ -55,14 +55,15 @@ func draft(path, passphrase string, write func(io.Writer) error) (name string, k
 	}
 	kept.Header, err = Verify(f.Name(), passphrase)
 	if err != nil && !errors.As(err, new(Unopened)) {
-		return "", Saved{}, fmt.Errorf("no backup was written: what the manager sent is not whole: %w", err)
+		return "", Saved{}, fmt.Errorf("no backup was written: the data from the manager is incomplete: "+
+			"%w", err)
 	}
 	return f.Name(), kept, err
 }
 
 // unverified is for a backup that is the best that there is of today, while a former one may still open everything.
 func unverified(where string, err error) error {
-	return fmt.Errorf("the backup is not verified, and kept as %s: %w. Set these secrets anew", where, err)
+	return fmt.Errorf("the backup was saved as %s, but failed verification: %w. Set these secrets again", where, err)
 }
 
 // Fill has all of a backup written into a file, and on disk then. It returns the size in bytes.

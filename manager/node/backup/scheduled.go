@@ -42,7 +42,7 @@ func (s *Service) RunScheduled(ctx context.Context, cfg Config) (msg.Text, error
 	if err := errors.Join(err, pruneErr, s.release(ctx, dest)); err != nil {
 		return "", asFault(err)
 	}
-	return msg.New("wrote %s with %s, removed %d", name, msg.Bytes(size), removed), nil
+	return msg.New("wrote %s (%s), removed %d old backups", name, msg.Bytes(size), removed), nil
 }
 
 // release lets the content store drop what only removed backups refer to.
@@ -70,7 +70,7 @@ func (s *Service) destination(cfg Config) (Destination, error) {
 		err = s.Disk.Check(size)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("a backup is verified here before it is sent: %w", err)
+		return nil, fmt.Errorf("preparing the directory for verifying the backup before its upload: %w", err)
 	}
 	return Remote{Client: cfg.Bucket, Through: filepath.Join(s.DataDir, datadir.BackupDir)}, nil
 }
@@ -80,5 +80,5 @@ func asFault(err error) error {
 	if errors.As(err, new(*fault.Error)) {
 		return err
 	}
-	return fault.New(fault.Unavailable, msg.New("The backup has failed: %s.", err))
+	return fault.New(fault.Unavailable, msg.New("The backup failed: %s.", err))
 }

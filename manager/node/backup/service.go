@@ -56,8 +56,8 @@ func (s *Service) write(w io.Writer, passphrase string) error {
 
 // noteBackup notes that there is a backup of now, for the metrics.
 func (s *Service) noteBackup() {
-	s.Logger.Info("a backup was taken")
+	s.Logger.Info("created a backup")
 	if err := datadir.NoteBackup(s.DataDir); err != nil {
-		s.Logger.Warn("a backup has left no note", "error", err)
+		s.Logger.Warn("cannot record the time of the backup", "error", err)
 	}
 }

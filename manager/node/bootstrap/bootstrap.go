@@ -16,8 +16,8 @@ import (
 )
 
 // ErrNoCluster says that a start needs more settings.
-var ErrNoCluster = errors.New("this data directory holds no cluster yet; start the first manager with --bootstrap " +
-	"(KIOSC_BOOTSTRAP), or enter a cluster with --join and --token (KIOSC_JOIN, KIOSC_JOIN_TOKEN)")
+var ErrNoCluster = errors.New("this data directory contains no cluster yet; start the first manager with --bootstrap " +
+	"(KIOSC_BOOTSTRAP), or join a cluster with --join and --token (KIOSC_JOIN, KIOSC_JOIN_TOKEN)")
 
 // Config says which manager begins, and where it belongs.
 type Config struct {

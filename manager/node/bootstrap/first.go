@@ -97,7 +97,7 @@ func (b *initializer) initializeStore(ctx context.Context) error {
 // initializeAdmin makes the first user and returns its id.
 func (b *initializer) initializeAdmin(ctx context.Context, password string) (id string, err error) {
 	if err := auth.CheckPassword(AdminName, password); err != nil {
-		return "", fmt.Errorf("the admin's first password (KIOSC_ADMIN_PASSWORD) is refused: %w", err)
+		return "", fmt.Errorf("the initial administrator password (KIOSC_ADMIN_PASSWORD) is not valid: %w", err)
 	}
 	hash, err := auth.HashPassword(password)
 	if err != nil {
@@ -118,15 +118,15 @@ const (
 )
 
 // demoDescription is what people read about the demo container.
-const demoDescription = "A small page with live data over WebSocket and server-sent events. Its image is made of the " +
-	"kiosc program itself."
+const demoDescription = "A small page with live data over WebSocket and server-sent events. Its image is built from " +
+	"the kiosc binary."
 
 func (b *initializer) initializeDemo(ctx context.Context, owner string) error {
 	at := time.Now().UTC()
 	project := state.Project{ID: uuid.NewString(), Title: "Demo", Type: state.TypeProject, CreatedAt: at,
-		Description: "A first project to try Kiosc."}
+		Description: "A sample project for trying out Kiosc."}
 	if _, err := b.node.Propose(ctx, &state.ProjectCreated{Project: project, Owner: owner}); err != nil {
-		return fmt.Errorf("making the demo project: %w", err)
+		return fmt.Errorf("creating the demo project: %w", err)
 	}
 	_, err := b.node.Propose(ctx, &state.ContainerCreated{User: AdminName, Container: state.FlatContainer{
 		ID: uuid.NewString(), Project: project.ID, CreatedAt: at, ModifiedAt: at, Spec: spec.Spec{
@@ -141,7 +141,7 @@ func (b *initializer) initializeDemo(ctx context.Context, owner string) error {
 		},
 	}})
 	if err != nil {
-		return fmt.Errorf("making the demo container: %w", err)
+		return fmt.Errorf("creating the demo container: %w", err)
 	}
 	return nil
 }

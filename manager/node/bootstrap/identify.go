@@ -41,10 +41,10 @@ func (b *starter) identify(ctx context.Context) (first *pki.CA, err error) {
 	case keyErr != nil && !errors.Is(keyErr, os.ErrNotExist):
 		return nil, keyErr
 	case b.inhabited() && err != nil:
-		return nil, fmt.Errorf("the data directory %s is that of a manager, but has no %s; %w", b.Dir, datadir.NodeDir,
+		return nil, fmt.Errorf("the data directory %s belongs to a manager, but has no %s; %w", b.Dir, datadir.NodeDir,
 			pki.ErrIdentity)
 	case b.inhabited():
-		return nil, fmt.Errorf("the data directory %s is that of a manager, but has no %s; %w", b.Dir, datadir.KeyFile,
+		return nil, fmt.Errorf("the data directory %s belongs to a manager, but has no %s; %w", b.Dir, datadir.KeyFile,
 			pki.ErrKeys)
 	case len(b.cfg.Join) > 0:
 		if err := b.enter(ctx); err != nil {
@@ -118,7 +118,7 @@ func (b *starter) clearCutOffStart() error {
 		return nil
 	}
 	if err := errors.Join(os.RemoveAll(b.path(datadir.RaftDir)), os.RemoveAll(b.path(datadir.NodeDir))); err != nil {
-		return fmt.Errorf("clearing a first start that was cut off: %w", err)
+		return fmt.Errorf("cleaning up an interrupted first start: %w", err)
 	}
 	return nil
 }

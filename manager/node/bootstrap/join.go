@@ -54,8 +54,7 @@ func (b *starter) askToJoin(ctx context.Context) (identity pki.Identity, answer 
 		return identity, nil, err
 	}
 	if token.Role != pki.RoleManager {
-		return identity, nil, errors.New("this join token is not for managers; print one with: kiosc join-token " +
-			"manager")
+		return identity, nil, errors.New("this is not a manager join token; get one with: kiosc join-token manager")
 	}
 	key, csr, err := pki.NewKey()
 	if err != nil {
@@ -89,7 +88,7 @@ func joined(key crypto.Signer, answer *wire.JoinAnswer) (pki.Identity, error) {
 // askToBeAdmitted tries one manager after the other until one has made this one a member.
 func (b *starter) askToBeAdmitted(ctx context.Context, addresses []string) error {
 	if len(addresses) == 0 {
-		return errors.New("this manager has not completed joining; give the address of another manager with --join")
+		return errors.New("this manager has not finished joining; specify the address of another manager with --join")
 	}
 	ctx, cancel := context.WithTimeout(ctx, admitPatience)
 	defer cancel()
@@ -101,7 +100,7 @@ func (b *starter) askToBeAdmitted(ctx context.Context, addresses []string) error
 		if code := fault.CodeOf(err); code != fault.Unavailable && code != fault.Internal && code != fault.NotFound {
 			return err
 		}
-		b.cfg.Logger.Warn("the cluster has not admitted this manager yet; trying again", "address",
+		b.cfg.Logger.Warn("the cluster has not admitted this manager yet; retrying", "address",
 			addresses[i%len(addresses)], "error", err)
 		select {
 		case <-time.After(admitPause):

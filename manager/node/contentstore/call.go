@@ -32,8 +32,8 @@ func (s *Service) Serve(ctx context.Context, method string, body []byte) ([]byte
 	case methodJobs:
 		return json.Marshal(s.jobs.list())
 	}
-	return nil, fault.New(fault.Invalid, "The request of the other manager can't be read. Bring all managers to "+
-		"one version.")
+	return nil, fault.New(fault.Invalid, "Cannot decode the other manager's request. Upgrade all managers to the "+
+		"same version.")
 }
 
 func serve[In, Out any](ctx context.Context, body []byte, f func(context.Context, In) (Out, error)) ([]byte, error) {

@@ -93,8 +93,7 @@ func New(cfg Config) *Service {
 var (
 	errUnchecked = fault.New(fault.Unavailable, "The content store has not been checked yet. Try again in a few "+
 		"seconds.")
-	errTooEarly = fault.New(fault.Unavailable, "The content store is available once all managers have the new "+
-		"version of Kiosc.")
+	errTooEarly = fault.New(fault.Unavailable, "The content store requires the new version of Kiosc on all managers.")
 )
 
 // Store returns the content store, or a *fault.Error that says why there is none. It does not block. Call it for each

@@ -188,7 +188,8 @@ func CheckOffline(ctx context.Context, store blob.Store, location string, tx *st
 		return err
 	}
 	if m.Secret != hex.EncodeToString(fingerprint) {
-		return fmt.Errorf("the backup has no key for the store at %s: it is of another site, or older than the store",
+		return fmt.Errorf("the backup has no key for the store at %s: it belongs to another site, or is older than "+
+			"the store",
 			location)
 	}
 	return nil

@@ -91,12 +91,12 @@ func (s *Service) Gaps() []msg.Text {
 	h := s.health.Load()
 	gaps := s.problems(h)
 	if h.err == nil && !s.ScheduledSnapshots() {
-		gaps = append(gaps, "Scheduled snapshots are off, so volumes are not protected against the loss of a host. "+
-			"Turn them on in the site settings.")
+		gaps = append(gaps, "Scheduled snapshots are disabled, so volumes are not protected against the loss of a "+
+			"host. Enable them in the site settings.")
 	}
 	if h.err == nil && !s.ImageArchive() {
-		gaps = append(gaps, "The image archive is off, so images are not protected against the loss of a registry. "+
-			"Turn it on in the site settings.")
+		gaps = append(gaps, "The image archive is disabled, so images are not protected against the loss of a "+
+			"registry. Enable it in the site settings.")
 	}
 	return gaps
 }
@@ -131,7 +131,7 @@ func (s *Service) problems(h *health) (list []msg.Text) {
 			"archive stop when it is full.", msg.Bytes(h.free), h.place.name))
 	}
 	if configured := s.cfg.Settings().Location; configured != "" && s.normalize(configured) != h.place.location {
-		list = append(list, msg.New("KIOSC_STORE does not name the content store: the store is at %s. Correct the "+
+		list = append(list, msg.New("KIOSC_STORE does not match the content store, which is at %s. Correct the "+
 			"setting, or run \"kiosc store migrate\" to move the store to %s.", h.place.name, configured))
 	}
 	return list
@@ -148,7 +148,8 @@ func (s *Service) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{
 		gauge("kiosc_store_available", "1 if this manager can use the content store.",
 			func(h *health) uint64 { return flag[h.err == nil] }),
-		gauge("kiosc_store_needed", "1 if the content store has content, or snapshots or the image archive are on.",
+		gauge("kiosc_store_needed", "1 if the content store has content, or snapshots or the image archive are "+
+			"enabled.",
 			func(*health) uint64 { return flag[s.needed()] }),
 		gauge("kiosc_store_full", "1 if the content store rejects writes for lack of space.",
 			func(h *health) uint64 { return flag[h.full || h.total > 0 && h.free == 0] }),

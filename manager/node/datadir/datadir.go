@@ -49,7 +49,7 @@ func Started(dir string) bool {
 // kernel's, so that it never outlives its process.
 func Lock(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("making the data directory: %w", err)
+		return nil, fmt.Errorf("creating the data directory: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -68,7 +68,7 @@ func Lock(dir string) (*os.File, error) {
 // NoteBackup notes that a manager has given somebody a backup now.
 func NoteBackup(dir string) error {
 	if err := os.WriteFile(filepath.Join(dir, backupFile), nil, 0o600); err != nil {
-		return fmt.Errorf("noting when the last backup was taken: %w", err)
+		return fmt.Errorf("recording the time of the last backup: %w", err)
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func LastBackup(dir string) (time.Time, error) {
 	case errors.Is(err, os.ErrNotExist):
 		return time.Time{}, nil
 	case err != nil:
-		return time.Time{}, fmt.Errorf("finding out when the last backup was taken: %w", err)
+		return time.Time{}, fmt.Errorf("reading the time of the last backup: %w", err)
 	}
 	return info.ModTime(), nil
 }

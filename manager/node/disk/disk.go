@@ -46,7 +46,7 @@ const (
 func Measure(path string) (free, total uint64, err error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(path, &s); err != nil {
-		return 0, 0, fmt.Errorf("measuring the room at %s: %w", path, err)
+		return 0, 0, fmt.Errorf("measuring the free disk space at %s: %w", path, err)
 	}
 	return s.Bavail * uint64(s.Bsize), s.Blocks * uint64(s.Bsize), nil
 }
@@ -104,7 +104,7 @@ func (w *Monitor) measure() {
 	free, total, err := Measure(w.dir)
 	needed, sizeErr := w.needed()
 	if err = errors.Join(err, sizeErr); err != nil {
-		w.logger.Error("the room for this manager's data is not known", "error", err)
+		w.logger.Error("cannot measure the free disk space for this manager's data", "error", err)
 		return
 	}
 	before := w.Space().Level
@@ -117,7 +117,7 @@ func (w *Monitor) measure() {
 	case now.Level > before:
 		w.logger.Error(w.Warnings()[0].String())
 	case now.Level < before && now.Level == Enough:
-		w.logger.Info("there is enough room for this manager's data again", "free", human.Bytes(free))
+		w.logger.Info("this manager has enough free disk space again", "free", human.Bytes(free))
 	}
 }
 
@@ -140,12 +140,12 @@ func (w *Monitor) Warnings() []msg.Text {
 	switch room.Level {
 	case Low:
 		return []msg.Text{msg.New(
-			"The disk with %s is nearly full: %s of %s are free. Make room on it: until then all managers refuse "+
-				"uploads and leave out lines of containers.", w.dir, free, total)}
+			"The disk with %s is nearly full: %s of %s are free. Free up disk space. Until then, all managers reject "+
+				"uploads and drop container log lines.", w.dir, free, total)}
 	case Full:
 		return []msg.Text{msg.New(
-			"The disk with %s is full: %s of %s are free. Make room on it: changes fail here, and this manager "+
-				"falls behind.", w.dir, free, total)}
+			"The disk with %s is full: %s of %s are free. Free up disk space. Until then, changes fail on this "+
+				"manager, and it falls behind the others.", w.dir, free, total)}
 	}
 	return nil
 }
@@ -158,14 +158,14 @@ func (w *Monitor) Collectors() []prometheus.Collector {
 		})
 	}
 	return []prometheus.Collector{
-		gauge("kiosc_disk_free_bytes", "Free room for this manager's data.", func(r wire.DiskSpace) uint64 {
+		gauge("kiosc_disk_free_bytes", "Free disk space for this manager's data.", func(r wire.DiskSpace) uint64 {
 			return r.Free
 		}),
 		gauge("kiosc_disk_size_bytes", "Size of the disk with this manager's data.", func(r wire.DiskSpace) uint64 {
 			return r.Total
 		}),
-		gauge("kiosc_disk_level", "0 where there is enough room for this manager's data, 1 where the disk is nearly "+
-			"full, 2 where it is full.",
+		gauge("kiosc_disk_level", "Level of this manager's data disk: 0 if it has enough free space, 1 if it is "+
+			"nearly full, 2 if it is full.",
 			func(r wire.DiskSpace) uint64 { return uint64(r.Level) }),
 	}
 }

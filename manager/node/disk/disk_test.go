@@ -63,7 +63,7 @@ func TestWatch_OfAMissingDirectory(t *testing.T) {
 	var log strings.Builder
 	w := New(t.TempDir()+"/none", DefaultMark, func() (int64, error) { return 0, nil },
 		slog.New(slog.NewTextHandler(&log, nil)))
-	require.Contains(t, log.String(), "is not known")
+	require.Contains(t, log.String(), "cannot measure the free disk space")
 	require.Empty(t, w.Warnings())
 }
 

@@ -59,11 +59,11 @@ func ParseMark(text string) (m Threshold, err error) {
 			if m.Percent, err = notation.Number(share); err == nil && m.Percent > 0 && m.Percent <= maxPercent {
 				continue
 			}
-			return Threshold{}, fmt.Errorf("%q is no share between 0%% and %d%%", part, maxPercent)
+			return Threshold{}, fmt.Errorf("%q is not a percentage between 0%% and %d%%", part, maxPercent)
 		}
 		size, err := notation.Size(part)
 		if err != nil || size <= 0 || m.Bytes > 0 {
-			return Threshold{}, fmt.Errorf("%q is neither a share such as 10%% nor a size such as 1GiB", text)
+			return Threshold{}, fmt.Errorf("%q is neither a percentage such as 10%% nor a size such as 1GiB", text)
 		}
 		m.Bytes = uint64(size)
 	}

@@ -29,11 +29,11 @@ const (
 
 // Why a manager is not ready.
 const (
-	stopping = "This manager is being stopped."
-	noDisk   = "This manager can't write to its disk."
-	fullDisk = "The disk of this manager is full."
+	stopping = "This manager is shutting down."
+	noDisk   = "This manager cannot write to its disk."
+	fullDisk = "This manager's disk is full."
 	behind   = "This manager has fallen behind the others."
-	cutOff   = "The other managers have a leader, and this one can't reach it."
+	cutOff   = "The other managers have a leader, but this manager cannot reach it."
 )
 
 // Node is this manager's part in the Raft cluster.
@@ -143,9 +143,9 @@ func (h *Health) Collectors() []prometheus.Collector {
 		})
 	}
 	return []prometheus.Collector{
-		gauge("kiosc_ready", "1 where requests should be sent to this manager, as /readyz says.", func() bool {
+		gauge("kiosc_ready", "1 if this manager is ready for requests, as reported by /readyz.", func() bool {
 			return h.Unready() == ""
 		}),
-		gauge("kiosc_stale", "1 where what this manager shows may be out of date.", h.Stale),
+		gauge("kiosc_stale", "1 if this manager's data may be stale.", h.Stale),
 	}
 }

@@ -22,7 +22,7 @@ type keyRequest struct{ Number uint64 }
 
 type keyAnswer struct{ Key pki.Key }
 
-var errNoKey = fault.New(fault.NotFound, "This manager does not have the cluster key that is asked for.")
+var errNoKey = fault.New(fault.NotFound, "This manager does not have the requested cluster key.")
 
 // Serve gives a cluster key to another manager, which has shown its certificate.
 func (k *Rotator) Serve(from string, body []byte) ([]byte, error) {
@@ -33,7 +33,7 @@ func (k *Rotator) Serve(from string, body []byte) ([]byte, error) {
 	err := k.store.View(func(tx *state.Tx) error {
 		n, _, err := tx.Node(from)
 		if err == nil && n.Role != state.ManagerNode {
-			err = fault.New(fault.Forbidden, "Only managers of the cluster get its key.")
+			err = fault.New(fault.Forbidden, "Only the cluster's managers can request its key.")
 		}
 		return err
 	})
@@ -71,7 +71,7 @@ func (k *Rotator) fetch(ctx context.Context, number uint64) (pki.Key, error) {
 		case failed == nil && answer.Key.Number() == number:
 			return answer.Key, nil
 		case fault.CodeOf(failed) != fault.NotFound:
-			err = fmt.Errorf("asking %s: %w", m.Name, failed)
+			err = fmt.Errorf("requesting it from %s: %w", m.Name, failed)
 		}
 	}
 	return nil, fmt.Errorf("getting the cluster key from another manager: %w", err)

@@ -17,7 +17,7 @@ func (o *Own) Check(sealed []byte, alone bool) error {
 		return nil
 	}
 	if _, err := o.Keys.Open(sealed, state.CAContext); err != nil {
-		return fmt.Errorf("%s is not the key of this cluster, and opens nothing that the cluster has sealed; %w",
+		return fmt.Errorf("%s is not this cluster's key and cannot decrypt its secrets; %w",
 			filepath.Join(o.Dir, datadir.KeyFile), pki.ErrKeys)
 	}
 	return nil

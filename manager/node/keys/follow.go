@@ -177,7 +177,7 @@ func (k *Rotator) saveCA(certificate, sealedKey []byte) error {
 		return nil
 	}
 	if err := pki.SaveCA(k.cfg.Dir, certificate, sealedKey); err != nil {
-		return fmt.Errorf("keeping the certificate authority: %w", err)
+		return fmt.Errorf("saving the certificate authority: %w", err)
 	}
 	k.ca = [2][]byte{certificate, sealedKey}
 	return nil

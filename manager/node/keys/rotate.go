@@ -27,7 +27,7 @@ func (k *Rotator) Begin(ctx context.Context, r state.Rotation, e state.Event) er
 	defer k.mu.Unlock()
 	next := map[state.RotationOf]func(*state.Rotation) error{state.RotateCA: k.nextCA, state.RotateKey: k.nextKey}[r.Of]
 	if next == nil {
-		return fault.New(fault.Invalid, "Either the CA or the cluster key can be rotated.")
+		return fault.New(fault.Invalid, "Specify whether to rotate the CA or the cluster key.")
 	}
 	if err := k.free(); err != nil {
 		return err
@@ -61,7 +61,7 @@ func (k *Rotator) free() error {
 
 func (k *Rotator) nextCA(r *state.Rotation) error {
 	if older := k.cfg.Agents.WithoutCAs(); len(older) > 0 {
-		return fault.New(fault.Conflict, msg.New("These Docker hosts have an older kiosc that can't follow: %s. "+
+		return fault.New(fault.Conflict, msg.New("The agents on these Docker hosts are too old for a rotation: %s. "+
 			"Upgrade them first.", strings.Join(older, ", ")))
 	}
 	present, err := k.CA()
@@ -96,7 +96,7 @@ func (k *Rotator) Lead(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		if err := k.lead(ctx); err != nil && ctx.Err() == nil {
-			k.logger.Warn("the rotation could not go on; trying again", "error", err)
+			k.logger.Warn("cannot continue the rotation; retrying", "error", err)
 		}
 		select {
 		case <-changed:

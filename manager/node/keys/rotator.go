@@ -91,7 +91,7 @@ func (k *Rotator) Run(ctx context.Context) error {
 			trouble = err.Error()
 		}
 		if trouble != "" && trouble != said {
-			k.logger.Error("this manager's keys or certificate are not what they should be; trying again", "error",
+			k.logger.Error("cannot update this manager's keys or certificate; retrying", "error",
 				trouble)
 		}
 		said = trouble
@@ -175,7 +175,8 @@ func (o *Own) use(id pki.Identity) error {
 func openCA(keys *pki.Keyring, certificate, sealed []byte) (*pki.CA, error) {
 	key, err := keys.Open(sealed, state.CAContext)
 	if err != nil {
-		return nil, fmt.Errorf("opening the certificate authority's key; is cluster.key that of this cluster?: %w", err)
+		return nil, fmt.Errorf("decrypting the certificate authority's key (check that cluster.key belongs to this "+
+			"cluster): %w", err)
 	}
 	return pki.ParseCA(certificate, key)
 }

@@ -83,7 +83,7 @@ func (c *Config[C]) reload() (*C, map[string]msg.Text) {
 		return err
 	})
 	if err != nil {
-		c.opts.Logger.Error("the site's settings could not be read", "error", err)
+		c.opts.Logger.Error("cannot read the site settings", "error", err)
 		return c.config, c.mistakes
 	}
 	next, mistakes := c.opts.With(values)
@@ -114,7 +114,7 @@ func (c *Config[C]) Watch(ctx context.Context, use func(config *C, mistakes map[
 	for {
 		var retry <-chan time.Time
 		if err := use(c.reload()); err != nil && ctx.Err() == nil {
-			c.opts.Logger.Warn("the site's settings could not be used; trying again", "error", err)
+			c.opts.Logger.Warn("cannot apply the site settings; retrying", "error", err)
 			retry = time.After(settingsRetry)
 		}
 		select {

@@ -68,15 +68,15 @@ func (n *Controller) ClockRight() bool { return n.clock().right() }
 
 // ClockWarnings are sentences for operators about this manager's clock.
 func (n *Controller) ClockWarnings() []msg.Text {
-	const remedy = "Set it right, and keep clocks in step with NTP."
+	const remedy = "Correct it, and synchronize all clocks with NTP."
 	c := n.clock()
 	by := msg.Duration(c.ahead.Abs().Round(time.Second))
 	switch {
 	case c.right():
 		return nil
 	case !c.known:
-		return []msg.Text{"The clocks of the managers differ. Set them right, and keep them in step with NTP. Until " +
-			"then no app is stopped for its age or because nobody uses it."}
+		return []msg.Text{"The managers' clocks differ. Synchronize them with NTP. Until then, idle timeouts and " +
+			"maximum lifetimes are not enforced."}
 	case c.ahead > 0:
 		return []msg.Text{msg.New("The clock of this manager is %s ahead. %s", by, msg.Text(remedy))}
 	default:
@@ -88,7 +88,7 @@ func (n *Controller) ClockWarnings() []msg.Text {
 func (n *Controller) IfClockRight(run func(context.Context) (msg.Text, error)) func(context.Context) (msg.Text, error) {
 	return func(ctx context.Context) (msg.Text, error) {
 		if !n.ClockRight() {
-			return "", fault.New(fault.Unavailable, "Nothing was done, because the clocks of the managers differ.")
+			return "", fault.New(fault.Unavailable, "The task was skipped, because the managers' clocks differ.")
 		}
 		return run(ctx)
 	}

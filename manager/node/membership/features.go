@@ -44,7 +44,7 @@ func (n *Controller) raiseFeatures(ctx context.Context) error {
 	if _, err := n.node.Propose(ctx, &state.FeatureLevelReached{Level: common}); err != nil {
 		return err
 	}
-	n.logger.Info("all managers know the features of this version; they are in use from now on", "feature_level",
+	n.logger.Info("all managers support this version's features; enabled them", "feature_level",
 		common)
 	return nil
 }

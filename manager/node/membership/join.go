@@ -29,10 +29,10 @@ const joinTimeout = 15 * time.Second
 const maxJoining = 16
 
 // refusedJoin is the one answer to every wrong token, so that it tells nothing about the right one.
-const refusedJoin = "The join token is not valid for this cluster. Print the present one with: kiosc join-token "
+const refusedJoin = "The join token is not valid for this cluster. Get the current one with: kiosc join-token "
 
-var errOlder = fault.New(fault.Conflict, "This manager has an older kiosc than the cluster. Install the version that "+
-	"\"kiosc cluster status\" shows for the others, then join.")
+var errOlder = fault.New(fault.Conflict, "This manager runs an older version of Kiosc than the cluster. Install the "+
+	"version that \"kiosc cluster status\" shows for the other managers, then join.")
 
 // ServeJoin gives a certificate to a node that shows the secret of a join token.
 func (n *Controller) ServeJoin(ctx context.Context, conn *tls.Conn, _ pki.Peer) {
@@ -56,12 +56,12 @@ func (n *Controller) ServeJoin(ctx context.Context, conn *tls.Conn, _ pki.Peer) 
 	switch {
 	case errors.As(err, &refused):
 		answer = &wire.JoinAnswer{Refused: refused.Message.String(), Elsewhere: refused.Code == fault.Unavailable}
-		logger.Warn("a node was not let in", "reason", refused.Message.String())
+		logger.Warn("rejected a join request", "reason", refused.Message.String())
 	case err != nil:
-		answer = &wire.JoinAnswer{Refused: "The manager could not issue a certificate. Its log says why."}
+		answer = &wire.JoinAnswer{Refused: "The manager could not issue a certificate. See its log for details."}
 		logger.Error("a node could not join", "error", err)
 	default:
-		logger.Info("a node has joined", "node", answer.NodeID)
+		logger.Info("a node joined", "node", answer.NodeID)
 	}
 	wire.Write(conn, answer)
 }
@@ -69,12 +69,12 @@ func (n *Controller) ServeJoin(ctx context.Context, conn *tls.Conn, _ pki.Peer) 
 // admits tells whether the node may join: what it speaks, and whether its token is that of its role.
 func (n *Controller) admits(request *wire.JoinRequest) error {
 	if _, ok := wire.Negotiate(request.Versions); !ok {
-		return fault.New(fault.Conflict, msg.New("This manager speaks protocol version %d and the node %s; bring "+
-			"both to neighbouring kiosc versions.", wire.Version, request.Versions))
+		return fault.New(fault.Conflict, msg.New("This manager uses protocol version %d, but the node uses %s. "+
+			"Upgrade the older one to a compatible version of Kiosc.", wire.Version, request.Versions))
 	}
 	role := pki.Role(request.Role)
 	if role != pki.RoleAgent && role != pki.RoleManager {
-		return fault.New(fault.Invalid, "A node joins as manager or as agent.")
+		return fault.New(fault.Invalid, "A node must join as a manager or an agent.")
 	}
 	var want []byte
 	var level state.FeatureLevel
@@ -107,8 +107,8 @@ func (n *Controller) join(ctx context.Context, request *wire.JoinRequest) (*wire
 	if len(request.Former) > 0 {
 		former, err := ca.Former(request.Former, request.CSR, n.nodeKey)
 		if err != nil || former.Role != role || former.ClusterID != own.ClusterID {
-			return nil, fault.New(fault.Forbidden, "The certificate in the node's data directory is not of this "+
-				"cluster. Give it an empty data directory to join.")
+			return nil, fault.New(fault.Forbidden, "The certificate in the node's data directory does not belong to "+
+				"this cluster. To join, start the node with an empty data directory.")
 		}
 		peer = former
 	}

@@ -85,7 +85,7 @@ func (n *Controller) Call(ctx context.Context, from, method string, body []byte)
 	f, ok := n.changes()[method]
 	if !ok {
 		return nil, fault.New(fault.Invalid,
-			msg.New("This manager does not know the method %s. Bring all managers to one version.", method))
+			msg.New("This manager does not support the method %s. Upgrade all managers to the same version.", method))
 	}
 	return serve(body, func(in memberRequest) (struct{}, error) { return struct{}{}, f(ctx, in) })
 }
@@ -100,8 +100,8 @@ func (n *Controller) changes() map[string]func(context.Context, memberRequest) e
 func serve[In, Out any](body []byte, f func(In) (Out, error)) ([]byte, error) {
 	var in In
 	if err := json.Unmarshal(body, &in); err != nil {
-		return nil, fault.New(fault.Invalid, "The request of the other manager can't be read. Bring all managers to "+
-			"one version.")
+		return nil, fault.New(fault.Invalid, "Cannot decode the other manager's request. Upgrade all managers to the "+
+			"same version.")
 	}
 	out, err := f(in)
 	if err != nil {
@@ -181,8 +181,8 @@ func (n *Controller) vote(ctx context.Context, in memberRequest) error {
 		return votes || err != nil
 	})
 	if !decided {
-		return fault.New(fault.Unavailable, "The manager has not caught up yet. It votes as soon as it has; "+
-			"\"kiosc cluster status\" shows how far it is.")
+		return fault.New(fault.Unavailable, "The manager has not caught up yet. It becomes a voter when it has. "+
+			"\"kiosc cluster status\" shows its progress.")
 	}
 	return err
 }
@@ -259,7 +259,7 @@ func (n *Controller) checkQuorumWithout(ctx context.Context, id string, doing ms
 	}
 	if len(left) == 0 {
 		return fault.New(fault.Conflict,
-			msg.New("%s the only voting manager would end the cluster. Add another manager first.", doing))
+			msg.New("%s the only voting manager would make the cluster unusable. Add another manager first.", doing))
 	}
 	need, inContact, began := len(left)/2+1, 0, time.Now()
 	enough := func() bool { return n.heardSince(left, began) >= need }
@@ -270,8 +270,9 @@ func (n *Controller) checkQuorumWithout(ctx context.Context, id string, doing ms
 	if enough() || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return fault.New(fault.Conflict, msg.New("%s this manager would leave %d of %d voting managers in contact where "+
-		"%d are needed. Bring the others back, or add managers, first.", doing, inContact, len(left), need))
+	return fault.New(fault.Conflict, msg.New("%s this manager would leave %d of %d voting managers reachable, but a "+
+		"quorum requires %d. First bring the other managers back online, or add managers.", doing, inContact, len(left),
+		need))
 }
 
 // votersWithout are the voting managers but one, and tells whether that one votes.
@@ -305,7 +306,7 @@ func (n *Controller) Supervise(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		if err := n.superviseOnce(ctx); err != nil && ctx.Err() == nil {
-			n.logger.Warn("the managers could not be looked after; trying again", "error", err)
+			n.logger.Warn("cannot reconcile the Raft membership; retrying", "error", err)
 		}
 		select {
 		case <-tick.C:
@@ -347,7 +348,7 @@ func (n *Controller) keepMembers(ctx context.Context) error {
 		case m.Voter && moved:
 			err = n.node.SetVoter(m.ID, record.Address)
 		case !m.Voter && !record.NoVote && n.caughtUp(m) && n.speaks(ctx, m.ID): // a dead voter may cost the majority
-			n.logger.Info("a manager has caught up and votes from now on", "manager", record.Name)
+			n.logger.Info("promoted a manager to voter after it caught up", "manager", record.Name)
 			err = n.node.SetVoter(m.ID, cmp.Or(record.Address, m.Address))
 		case !m.Voter && moved:
 			err = n.node.AddMember(m.ID, record.Address)
@@ -369,7 +370,7 @@ func (n *Controller) finishRemoval(id string) error {
 	if h, heard := n.last(id); heard && time.Since(h.at) < contact {
 		return nil // it may still have to hear of it
 	}
-	n.logger.Info("a manager that was removed leaves Raft, too", "node", id)
+	n.logger.Info("removing a deleted manager from the Raft configuration", "node", id)
 	return n.node.RemoveMember(id)
 }
 

@@ -247,7 +247,7 @@ func (n *Controller) register(ctx context.Context) bool {
 	}
 	self.ID, self.Role, self.JoinedAt = n.self, state.ManagerNode, time.Now().UTC()
 	if _, err = n.node.Propose(ctx, &state.NodeRegistered{Node: self}); err != nil && ctx.Err() == nil {
-		n.logger.Warn("this manager's description could not be stored", "error", err)
+		n.logger.Warn("cannot store this manager's node description", "error", err)
 	}
 	return err == nil
 }
@@ -269,7 +269,7 @@ func (n *Controller) Removed(ctx context.Context) error {
 }
 
 // errOtherKey refuses a certificate that was not issued for the node that it names, by whoever has the CA's key.
-var errOtherKey = errors.New("the node is known by another key than this certificate's")
+var errOtherKey = errors.New("the certificate's key does not match the node's registered key")
 
 // Refuse keeps nodes out of the cluster port that were removed, or that aren't who their certificate says. It also
 // judges connections from before the cluster has replaced its CA.

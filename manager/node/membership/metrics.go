@@ -10,10 +10,11 @@ import (
 )
 
 var (
-	hosts = prometheus.NewDesc("kiosc_nodes", "Docker hosts by health, and whether they take new containers.",
+	hosts = prometheus.NewDesc("kiosc_nodes", "Number of Docker hosts, by health and availability.",
 		[]string{"health", "availability"}, nil)
 	differing = prometheus.NewDesc("kiosc_settings_differing",
-		"How many other managers have another value of a setting that should be the same on all.", []string{"setting"},
+		"Number of other managers with a different value for a setting that must be the same on all "+
+			"managers.", []string{"setting"},
 		nil)
 )
 
@@ -25,40 +26,40 @@ var ofHosts = []struct {
 	known func(*site.NodeStatus) bool
 }{
 	{
-		desc: ofHost("warnings", "Warnings about a Docker host; \"kiosc cluster status\" shows them."),
+		desc: ofHost("warnings", "Number of warnings about a Docker host; \"kiosc cluster status\" shows them."),
 		of:   func(n *site.NodeStatus) float64 { return float64(len(n.Warnings)) },
 	},
 	{
-		desc:  ofHost("last_contact_timestamp_seconds", "When a Docker host was heard of last."),
+		desc:  ofHost("last_contact_timestamp_seconds", "Time of the last contact with a Docker host."),
 		of:    func(n *site.NodeStatus) float64 { return seconds(*n.LastContact) },
 		known: func(n *site.NodeStatus) bool { return n.LastContact != nil },
 	},
 	{
-		desc: ofHost("containers", "Containers that have their place on a Docker host."),
+		desc: ofHost("containers", "Number of containers placed on a Docker host."),
 		of:   func(n *site.NodeStatus) float64 { return float64(n.Containers) },
 	},
 	{
-		desc: ofHost("active_containers", "Containers that run on a Docker host, or are about to."),
+		desc: ofHost("active_containers", "Number of containers that are running or starting on a Docker host."),
 		of:   func(n *site.NodeStatus) float64 { return float64(n.Active) },
 	},
 	{
-		desc: ofHost("cpus", "CPUs of a Docker host."),
+		desc: ofHost("cpus", "Number of CPUs of a Docker host."),
 		of:   func(n *site.NodeStatus) float64 { return float64(n.CPUs) },
 	},
 	{
-		desc: ofHost("reserved_cpus", "CPUs that containers on a Docker host have reserved."),
+		desc: ofHost("reserved_cpus", "CPUs reserved by containers on a Docker host."),
 		of:   func(n *site.NodeStatus) float64 { return n.ReservedCPUs },
 	},
 	{
-		desc: ofHost("memory_bytes", "Memory of a Docker host."),
+		desc: ofHost("memory_bytes", "Total memory of a Docker host."),
 		of:   func(n *site.NodeStatus) float64 { return float64(n.MemoryBytes) },
 	},
 	{
-		desc: ofHost("reserved_memory_bytes", "Memory that containers on a Docker host have reserved."),
+		desc: ofHost("reserved_memory_bytes", "Memory reserved by containers on a Docker host."),
 		of:   func(n *site.NodeStatus) float64 { return float64(n.ReservedBytes) },
 	},
 	{
-		desc:  ofHost("disk_free_bytes", "Free room for a Docker host's images and containers."),
+		desc:  ofHost("disk_free_bytes", "Free disk space for a Docker host's images and containers."),
 		of:    func(n *site.NodeStatus) float64 { return float64(n.DiskFree) },
 		known: func(n *site.NodeStatus) bool { return n.DiskSize > 0 },
 	},
@@ -71,9 +72,9 @@ var ofHosts = []struct {
 
 // Of Docker hosts only the leader knows these.
 var (
-	leases = ofHost("lease_expiry_timestamp_seconds", "Until when a Docker host may serve visitors if it hears of no "+
-		"manager any more.")
-	lastUsage = ofHost("figures_timestamp_seconds", "When a Docker host told last what its containers use.")
+	leases = ofHost("lease_expiry_timestamp_seconds", "Expiry time of a Docker host's lease, after which it stops "+
+		"serving apps unless a manager renews it.")
+	lastUsage = ofHost("figures_timestamp_seconds", "Time of a Docker host's last resource usage report.")
 )
 
 func ofHost(name, help string) *prometheus.Desc {
@@ -101,7 +102,7 @@ func (c collector) Describe(to chan<- *prometheus.Desc) {
 func (c collector) Collect(to chan<- prometheus.Metric) {
 	cluster, err := c.Cluster()
 	if err != nil {
-		c.logger.Error("the nodes can't be read for the metrics", "error", err)
+		c.logger.Error("cannot read the nodes for metrics", "error", err)
 		return
 	}
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {

@@ -25,8 +25,8 @@ func (n *Controller) Reconnect(ctx context.Context, addresses []string) (out cli
 	wait, cancel := context.WithTimeout(ctx, electionPatience)
 	defer cancel()
 	if n.node.WaitLeader(wait) != nil {
-		return out, fault.New(fault.Unavailable, msg.New("The managers have found each other, but elect no leader: a "+
-			"majority of all is needed. Give the addresses of more of them. %s", out.Missing))
+		return out, fault.New(fault.Unavailable, msg.New("The managers are connected, but cannot elect a leader "+
+			"without a quorum. Specify the addresses of more managers. %s", out.Missing))
 	}
 	err = n.store.View(func(tx *state.Tx) error {
 		managers, err := tx.Managers()

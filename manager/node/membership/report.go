@@ -42,17 +42,18 @@ func (r *report) leaders() {
 	s := r.node.Status()
 	switch {
 	case s.Leader == "" && !r.leaderless && r.node.LeaderlessFor() > patience:
-		r.logger.Error("no manager leads: apps go on, and nothing can be changed until a majority of the managers is " +
-			"in contact")
+		r.logger.Error("the cluster has no leader; apps keep running, but changes fail until a quorum of managers is " +
+			"reachable")
 	case s.Leader == "" || s.Leader == r.leader && !r.leaderless || !r.node.CaughtUp():
 		return
 	case s.Leader == r.self:
-		r.logger.Info("this manager leads now", "term", s.Term)
+		r.logger.Info("this manager is now the leader", "term", s.Term)
 	case r.leader == r.self:
-		r.logger.Info("this manager leads no longer; another one does", "leader", r.store.NodeName(s.Leader), "term",
+		r.logger.Info("this manager is no longer the leader; another manager took over",
+			"leader", r.store.NodeName(s.Leader), "term",
 			s.Term)
 	default:
-		r.logger.Info("another manager leads now", "leader", r.store.NodeName(s.Leader), "term", s.Term)
+		r.logger.Info("another manager is now the leader", "leader", r.store.NodeName(s.Leader), "term", s.Term)
 	}
 	r.leader, r.leaderless = s.Leader, s.Leader == ""
 }
@@ -78,9 +79,9 @@ func (r *report) contact(m consensus.Member) {
 	away := time.Since(since) > contact
 	switch {
 	case away && !r.away[m.ID]:
-		r.logger.Warn("another manager does not answer", "manager", r.store.NodeName(m.ID), "address", m.Address)
+		r.logger.Warn("another manager is unreachable", "manager", r.store.NodeName(m.ID), "address", m.Address)
 	case !away && ok && r.away[m.ID]:
-		r.logger.Info("another manager answers again", "manager", r.store.NodeName(m.ID), "address", m.Address)
+		r.logger.Info("another manager is reachable again", "manager", r.store.NodeName(m.ID), "address", m.Address)
 	case !away:
 		return
 	}

@@ -70,8 +70,8 @@ func (n *Controller) Different() (warnings []msg.Text) {
 		}
 	}
 	for _, others := range slices.Sorted(maps.Keys(settings)) {
-		warnings = append(warnings, msg.New("%s should be the same as on %s. This is expected while you change "+
-			"settings on one manager after the other.", strings.Join(settings[others], ", "), others))
+		warnings = append(warnings, msg.New("%s should have the same value as on %s. This is expected while you "+
+			"change settings one manager at a time.", strings.Join(settings[others], ", "), others))
 	}
 	return warnings
 }

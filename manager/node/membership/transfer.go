@@ -21,9 +21,9 @@ func (n *Controller) Yield(ctx context.Context) error {
 		if to, why := n.fitter(); why != "" {
 			name := n.store.NodeName(to.ID)
 			if err := n.node.TransferLeadershipTo(ctx, to); err == nil {
-				n.logger.Warn("this manager has handed the leadership over", "reason", why, "to", name)
+				n.logger.Warn("this manager transferred leadership", "reason", why, "to", name)
 			} else {
-				n.logger.Warn("this manager could not hand the leadership over; trying again", "reason", why, "to",
+				n.logger.Warn("cannot transfer leadership; retrying", "reason", why, "to",
 					name, "error", err)
 			}
 			wait = time.After(yieldAgain)

@@ -192,8 +192,8 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 	out.Warnings = append(out.Warnings, n.hostWarnings(node.ID, leader)...)
 	if says, ok := n.cfg.Hub.Trusting()[node.ID]; ok &&
 		time.Until(says.Until) < cmp.Or(n.cfg.CertLife, pki.DefaultLife)/4 {
-		out.Warnings = append(out.Warnings, msg.New("Its certificate expires on %s and could not be renewed. The log "+
-			"of its agent says why.", msg.Time(says.Until, time.DateTime)))
+		out.Warnings = append(out.Warnings, msg.New("Its certificate expires on %s and could not be renewed. See its "+
+			"agent's log for details.", msg.Time(says.Until, time.DateTime)))
 	}
 	out.CPUs, out.MemoryBytes, out.Labels = node.CPUs, node.MemoryBytes, node.AllLabels()
 	var names map[string]string
@@ -221,8 +221,8 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 	slices.Sort(out.Managers)
 	if node.NeverConnected() {
 		if time.Since(node.JoinedAt) > expected {
-			out.Warnings = append(out.Warnings, msg.New("It has joined and never connected. Its agent's log says "+
-				"why. If it isn't to come, remove it with: kiosc node rm %s", node.Name))
+			out.Warnings = append(out.Warnings, msg.New("It has joined but never connected. See its agent's log for "+
+				"details. If you no longer need it, remove it with: kiosc node rm %s", node.Name))
 		}
 		return err
 	}
@@ -297,7 +297,7 @@ func (n *Controller) Inspect(id string) (out site.NodeStatus, err error) {
 	err = n.store.View(func(tx *state.Tx) error {
 		var ok bool
 		if node, ok, err = tx.Node(id); err == nil && !ok {
-			err = fault.New(fault.NotFound, "The node was removed in the meantime.")
+			err = fault.New(fault.NotFound, "The node has since been removed.")
 		}
 		return err
 	})
@@ -352,8 +352,8 @@ func (n *Controller) yield(ctx context.Context, leader string) error {
 		return err
 	}
 	if err := n.atLeader(ctx, methodYield, memberRequest{}); err != nil {
-		return fault.New(fault.Conflict, "The manager leads, and no other manager can take over at the moment. "+
-			"Nothing was changed.")
+		return fault.New(fault.Conflict, "Nothing was changed, because this manager is the leader and no other "+
+			"manager can take over at the moment.")
 	}
 	ctx, cancel := context.WithTimeout(ctx, yieldPatience)
 	defer cancel()
@@ -365,8 +365,8 @@ func (n *Controller) yield(ctx context.Context, leader string) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fault.New(fault.Unavailable, "The manager leads, and no other manager has taken over in time. Try "+
-				"again.")
+			return fault.New(fault.Unavailable, "This manager is the leader, and the leadership transfer timed out. "+
+				"Try again.")
 		}
 	}
 }

@@ -84,7 +84,8 @@ func (p *Peers) look(ctx context.Context, addresses, next []string) (ids []strin
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				missing = append(missing, msg.New("At %s there is no other manager of this cluster: %s.", address, err))
+				missing = append(missing, msg.New("No other manager of this cluster was found at %s: "+
+					"%s.", address, err))
 			} else {
 				ids = append(ids, id)
 			}
@@ -104,10 +105,10 @@ func (p *Peers) lookAt(ctx context.Context, address string, next []string) (id s
 	defer tunnel.Close()
 	id = tunnel.Peer().NodeID
 	if id == p.self {
-		return "", errors.New("it is the one that looks")
+		return "", errors.New("this is the manager's own address")
 	}
 	if !p.found(id, address) {
-		return "", errors.New("the manager there was removed, or has not joined")
+		return "", errors.New("the manager at this address was removed or has not joined")
 	}
 	if len(next) > 0 {
 		return id, CallOn(ctx, tunnel, MethodLook, next, &struct{}{})

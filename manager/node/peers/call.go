@@ -25,7 +25,7 @@ func (p *Peers) Call(ctx context.Context, id, method string, in, out any) error 
 	return CallOn(ctx, tunnel, method, in, out)
 }
 
-var errUnreachable = fault.New(fault.Unavailable, "The manager that must do this can't be reached at the moment. Try "+
+var errUnreachable = fault.New(fault.Unavailable, "The manager responsible for this request is unreachable. Try "+
 	"again in a few seconds.")
 
 // CallOn is Call on a session that the caller has.
@@ -54,13 +54,13 @@ func CallOn(ctx context.Context, tunnel *wire.Session, method string, in, out an
 	}
 	answer, ok := reply.(*wire.CallAnswer)
 	if !ok {
-		return fmt.Errorf("a call was answered with %T", reply)
+		return fmt.Errorf("unexpected response %T to a call", reply)
 	}
 	if answer.Code != "" {
 		return fault.New(fault.Code(answer.Code), msg.Stored(answer.Message, answer.MessageMsg))
 	}
 	if err := json.Unmarshal(answer.Body, out); err != nil {
-		return fmt.Errorf("decoding the answer to a call: %w", err)
+		return fmt.Errorf("decoding the response to a call: %w", err)
 	}
 	return nil
 }
@@ -77,13 +77,12 @@ func (p *Peers) serveCall(ctx context.Context, from string, stream *wire.Stream)
 	answer.Body, err = p.handlers.Call(ctx, from, request.Method, request.Body)
 	if err != nil {
 		answer.Code, answer.Message = string(fault.CodeOf(err)),
-			msg.Key("The manager that was asked could not do this. Its "+
-				"log says why.")
+			msg.Key("The request failed on another manager. See that manager's log for details.")
 		var refused *fault.Error
 		if errors.As(err, &refused) {
 			answer.Message, answer.MessageMsg = refused.Message.String(), refused.Message
 		} else {
-			p.cfg.Logger.Error("a call of another manager failed", "method", request.Method, "error", err)
+			p.cfg.Logger.Error("a call from another manager failed", "method", request.Method, "error", err)
 		}
 	}
 	return wire.Write(stream, answer)

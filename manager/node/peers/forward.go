@@ -165,7 +165,7 @@ func (p *Peers) serveForward(ctx context.Context, stream *wire.Stream) error {
 			}
 			request, ok := msg.(*wire.ForwardRequest)
 			if !ok {
-				return fmt.Errorf("%T on a stream for commands", msg)
+				return fmt.Errorf("unexpected message %T on a command stream", msg)
 			}
 			under <- taken{request.ID, p.handlers.Take(request.Origin, request.Command)}
 		}

@@ -176,11 +176,11 @@ func (p *Peers) keep(ctx context.Context, one *peer) {
 		}
 		if errors.Is(err, pki.ErrReplaced) && !said {
 			said = true
-			p.cfg.Logger.Error("this manager was away while the cluster has replaced its certificate authority, and "+
-				"can't come back; remove it at another one with \"kiosc node rm\", empty its data directory, and "+
-				"join it anew", "manager", one.id, "address", one.address)
+			p.cfg.Logger.Error("this manager was offline while the cluster rotated its certificate authority, so it "+
+				"cannot reconnect; run \"kiosc node rm\" on another manager, empty this manager's data directory, "+
+				"and join it again", "manager", one.id, "address", one.address)
 		}
-		p.cfg.Logger.Debug("the session with another manager ended", "manager", one.id, "address", one.address,
+		p.cfg.Logger.Debug("the session with another manager was closed", "manager", one.id, "address", one.address,
 			"reason", err)
 		select {
 		case <-ctx.Done():
@@ -210,7 +210,7 @@ func (p *Peers) session(ctx context.Context, one *peer) error {
 	}()
 	one.set(tunnel, forwarder)
 	defer one.set(nil, nil)
-	p.cfg.Logger.Debug("connected with another manager", "manager", one.id, "address", one.address)
+	p.cfg.Logger.Debug("connected to another manager", "manager", one.id, "address", one.address)
 	for _, msg := range p.cfg.First() {
 		if err := write(control, msg); err != nil {
 			return err
@@ -244,7 +244,7 @@ func (p *Peers) connect(ctx context.Context, one *peer) (*wire.Session, *wire.St
 	}
 	if id := tunnel.Peer().NodeID; id != one.id {
 		tunnel.Close()
-		return nil, nil, fmt.Errorf("at %s is the manager %s", one.address, id)
+		return nil, nil, fmt.Errorf("the address %s belongs to the manager %s", one.address, id)
 	}
 	control, err := Greet(ctx, tunnel, p.cfg.Build, p.cfg.Address)
 	if err != nil {
@@ -258,7 +258,7 @@ func (p *Peers) connect(ctx context.Context, one *peer) (*wire.Session, *wire.St
 func Dial(ctx context.Context, credentials *pki.Credentials, address string) (*wire.Session, error) {
 	tunnel, err := wire.Dial(ctx, address, credentials, wire.ALPNPeer)
 	if err != nil {
-		return nil, fmt.Errorf("beginning a session with the manager at %s: %w", address, err)
+		return nil, fmt.Errorf("starting a session with the manager at %s: %w", address, err)
 	}
 	return tunnel, nil
 }
@@ -280,7 +280,7 @@ func Greet(ctx context.Context, tunnel *wire.Session, build, address string) (*w
 	}
 	answer, err := wire.Read(control)
 	if err != nil {
-		return nil, fmt.Errorf("waiting for the other manager's welcome: %w", err)
+		return nil, fmt.Errorf("waiting for the other manager's welcome message: %w", err)
 	}
 	switch m := answer.(type) {
 	case *wire.Welcome:
@@ -290,9 +290,9 @@ func Greet(ctx context.Context, tunnel *wire.Session, build, address string) (*w
 		if m.Final {
 			return nil, wire.ErrRemoved
 		}
-		return nil, fmt.Errorf("the other manager refuses this one: %s", m.Reason)
+		return nil, fmt.Errorf("the other manager rejected this one: %s", m.Reason)
 	}
-	return nil, fmt.Errorf("the other manager answered with %T", answer)
+	return nil, fmt.Errorf("the other manager sent the unexpected response %T", answer)
 }
 
 func (o *peer) set(tunnel *wire.Session, f *forwarder) {

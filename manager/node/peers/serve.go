@@ -22,7 +22,7 @@ const (
 func (p *Peers) Serve(ctx context.Context, conn *tls.Conn, from pki.Peer) {
 	tunnel, err := wire.NewServerSession(conn)
 	if err != nil {
-		p.cfg.Logger.Warn("another manager's session could not begin", "manager", from.NodeID, "error", err)
+		p.cfg.Logger.Warn("cannot start a session with another manager", "manager", from.NodeID, "error", err)
 		return
 	}
 	defer tunnel.Close()
@@ -31,10 +31,11 @@ func (p *Peers) Serve(ctx context.Context, conn *tls.Conn, from pki.Peer) {
 	err = tunnel.ServeStreams(ctx, maxStreams, func(ctx context.Context, kind wire.Kind, header []byte,
 		stream *wire.Stream) {
 		if err := p.serveStream(ctx, from.NodeID, kind, header, stream); err != nil {
-			p.cfg.Logger.Debug("a stream of another manager ended", "manager", from.NodeID, "kind", kind, "reason", err)
+			p.cfg.Logger.Debug("a stream from another manager was closed", "manager", from.NodeID, "kind", kind,
+				"reason", err)
 		}
 	})
-	p.cfg.Logger.Debug("another manager's session ended", "manager", from.NodeID, "reason", err)
+	p.cfg.Logger.Debug("a session from another manager was closed", "manager", from.NodeID, "reason", err)
 }
 
 func (p *Peers) serveStream(ctx context.Context, from string, kind wire.Kind, header []byte,
@@ -51,7 +52,7 @@ func (p *Peers) serveStream(ctx context.Context, from string, kind wire.Kind, he
 		return p.serveRelay(ctx, header, stream)
 	}
 	stream.Kill()
-	return fmt.Errorf("a stream of kind %d is not for managers", kind)
+	return fmt.Errorf("managers cannot open streams of kind %d", kind)
 }
 
 // listen hears what the other manager tells of itself.
@@ -63,8 +64,8 @@ func (p *Peers) listen(from string, stream *wire.Stream) error {
 	}
 	version, ok := wire.Negotiate(hello.Versions)
 	if !ok {
-		reason := fmt.Sprintf("This manager speaks protocol version %d and the other %v; bring both to neighbouring "+
-			"kiosc versions.", wire.Version, hello.Versions)
+		reason := fmt.Sprintf("This manager uses protocol version %d, but the other uses %v. Upgrade the older one "+
+			"to a compatible version of Kiosc.", wire.Version, hello.Versions)
 		return errors.Join(errors.New(reason), write(stream, &wire.Refusal{Reason: reason}))
 	}
 	own := p.cfg.Credentials.Peer()
@@ -151,7 +152,7 @@ func (p *Peers) Relay(ctx context.Context, through, node string, kind wire.Kind,
 		answer, ok := msg.(*wire.RelayAnswer)
 		switch {
 		case !ok:
-			err = fmt.Errorf("a relayed stream was answered with %T", msg)
+			err = fmt.Errorf("unexpected response %T on a relayed stream", msg)
 		case answer.Error != "":
 			err = errors.New(answer.Error)
 		}
