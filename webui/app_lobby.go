@@ -22,9 +22,6 @@ func (ui *UI) registerLobby(app *fiber.App) {
 	app.Post(lobbyPath+":container", byLink(ui.page(ui.openApp)))
 }
 
-// lobbyLines is how many log lines the lobby shows of an app that failed to start.
-const lobbyLines = 20
-
 // lobbyPage is shown while an app starts.
 type lobbyPage struct {
 	frame
@@ -40,15 +37,14 @@ type lobbyPage struct {
 	Failed       bool
 	// Held keeps the page from starting an app that was stopped for disk space, until its user has read why.
 	Held    bool
-	CanLogs bool
-	Log     string
+	Problem *problem
 	// Ask says who can help; empty for those who can read the log.
 	Ask msg.Text
 	// Outages link to the app's volumes that are unavailable.
 	Outages []option
 }
 
-var lobbyTemplate = parse("lobby.html")
+var lobbyTemplate = parse("lobby.html", "problem.html")
 
 // Render writes the page.
 func (p lobbyPage) Render(w io.Writer) error { return lobbyTemplate.Execute(w, p) }
@@ -68,34 +64,30 @@ func (ui *UI) lobby(v *request) error {
 	if a.Undecided || len(a.Invalid) > 0 || !a.Confirmed(v.Query("anew")) {
 		return ui.askForValues(v, view, a)
 	}
-	_, outages, err := ui.appVolumes(v.Actor, view)
+	alerts, err := ui.alertsOf(v.Actor, view)
 	if err != nil {
 		return err
 	}
 	if view.State == state.Running && !view.Pending() && !view.Silent && !view.Rollout.Starting && a.Replaces == "" &&
-		len(outages) == 0 {
+		len(alerts.Outages) == 0 {
 		return v.Redirect(a.target())
 	}
 	p := lobbyPage{frame: ui.frameAbout(v, view.Title), ID: view.Container.ID, Name: view.Title, Project: view.Project,
 		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), AppPrefix: appURL(view.Container.ID, ""),
-		Next: a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"), Outages: outages,
-		Failed: view.State == state.Failed && !view.Pending(), CanLogs: view.Rights[auth.ViewLogs]}
+		Next: a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"), Outages: alerts.Outages,
+		Failed: view.State == state.Failed && !view.Pending()}
+	if view.State != state.Running {
+		p.Problem = loadingProblem(view, alerts)
+	}
 	p.Held = view.Instance.ShowsDiskStop()
 	if len(a.Requested) > 0 {
 		p.Values = spec.QueryOfValues(a.Values)
 	}
-	if !p.CanLogs {
+	if !view.Rights[auth.ViewLogs] {
 		p.Ask = ui.svc.Apps.WhomToAsk(view.Container.ID, v.Actor.User.Name)
 	}
 	if view.State == state.Running && (view.Silent || view.Rollout.Starting) && !view.Pending() {
-		p.State.Ongoing, p.State.Step = true, "waiting for the app to answer"
-	}
-	if p.Failed && p.CanLogs {
-		entries, _, err := ui.svc.Apps.Logs(v.Actor, view.ID, apps.LogFilter{}, lobbyLines)
-		if err != nil {
-			return err
-		}
-		p.Log = strings.Join(ui.format(entries), "\n")
+		p.State.Ongoing, p.State.Step = true, "Waiting for the app to respond"
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }

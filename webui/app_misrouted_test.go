@@ -32,7 +32,7 @@ func TestLogin_TakesItsOwnFormOnly(t *testing.T) {
 	require.Equal(t, 403, s.send("", "POST", "/login/", form, fromApp...).status)
 	answer := s.send("guest", "POST", "/login/", form, fromApp...)
 	require.Equal(t, 403, answer.status)
-	require.Contains(t, answer.body, "outside of its own address")
+	require.Contains(t, answer.body, "outside its URL")
 	require.Equal(t, []string{app + " guest POST /login/"}, s.strayed)
 }
 
@@ -42,7 +42,7 @@ func TestAnAppThatStrays_IsNamed(t *testing.T) {
 	from := []string{"Host", "kiosc.test", "Referer", "http://kiosc.test/containers/proxy/" + app + "/"}
 	answer := s.send("guest", "GET", "/assets/index.js", nil, from...)
 	require.Equal(t, 404, answer.status)
-	require.Contains(t, answer.body, "/containers/proxy/"+app+"/, by whoever set it up")
+	require.Contains(t, answer.body, "/containers/proxy/"+app+"/.")
 	require.Equal(t, []string{app + " guest GET /assets/index.js"}, s.strayed)
 	for _, user := range []string{"", "outsider"} {
 		require.NotContains(t, s.send(user, "GET", "/assets/index.js", nil, from...).body, "base URL",

@@ -85,7 +85,7 @@ func (ui *UI) askForValues(v *request, view apps.ContainerView, a arrival) error
 			f.Help = msg.New("Current value: %s", optionLabel(f.Options, current))
 		}
 		if p.Kind == spec.FileParameter && len(p.Files) == 0 {
-			f.Errors = []msg.Text{"The project has no small files to choose from. Ask its owner to upload one."}
+			f.Errors = []msg.Text{"The project has no files to select. Ask its owner to upload one."}
 		}
 		if len(f.Errors) > 0 && len(f.Options) > 0 { // or the browser would select the first option
 			f.Options = slices.Insert(f.Options, 0, option{})

@@ -35,6 +35,6 @@ func TestTheLobbyAsksForParameters(t *testing.T) {
 	require.Equal(t, http.StatusFound, s.post("guest", lobby+"?p.how=fast&p.set=GSE1").status)
 	require.Contains(t, s.get("guest", lobby).body, `data-values=""`, "the visitor goes on with the instance")
 	other := s.get("guest", lobby+"?p.how=fast&p.set=GSE2").body
-	require.Contains(t, other, "started with other values")
+	require.Contains(t, other, "started with different values")
 	require.Contains(t, s.get("guest", lobby+"?p.how=fast&p.set=GSE2&anew=true").body, `data-values="p.how=fast`)
 }

@@ -36,7 +36,7 @@ func TestLobby_ConfirmationIsForOneSeat(t *testing.T) {
 
 	seat := regexp.MustCompile(`name="anew" value="(\w+)"`).FindStringSubmatch(s.get("guest", lobby+"?p.d=b").body)[1]
 	require.Equal(t, http.StatusFound, s.post("guest", lobby+"?p.d=b", "anew", seat).status)
-	require.Contains(t, s.get("guest", lobby+"?p.d=c&anew="+seat).body, "started with other values")
+	require.Contains(t, s.get("guest", lobby+"?p.d=c&anew="+seat).body, "started with different values")
 }
 
 func TestLobby_ChoiceRemovedWhileWaiting(t *testing.T) {
@@ -109,7 +109,7 @@ func TestLobby_FormExplainsItself(t *testing.T) {
 	require.Contains(t, question, "Current value: 0.5")
 	require.Contains(t, question, ">Switch to these values<")
 
-	require.Contains(t, s.get("guest", s.declare(s.Container("Viewer"), "table", "file")).body, "has no small files")
+	require.Contains(t, s.get("guest", s.declare(s.Container("Viewer"), "table", "file")).body, "has no files")
 }
 
 func TestOwnPage_SharedInstance(t *testing.T) {
@@ -133,7 +133,7 @@ func TestOwnPage_SharedInstance(t *testing.T) {
 			}
 			page := s.get("guest", "/containers/own/"+id).body
 			require.Contains(t, page, "shared with other users")
-			require.NotContains(t, page, "for you alone")
+			require.NotContains(t, page, "Only you use")
 			require.NotContains(t, page, `action="/containers/own/`)
 		})
 	}

@@ -59,7 +59,7 @@ func (ui *UI) showRestart(v *request) error {
 		return ui.notAllowed(v, view.Project, right)
 	}
 	back := lobbyPath + view.Container.ID
-	question := msg.New("Restart %s? Whoever uses it is interrupted.", view.Title)
+	question := msg.New("Restart %s? Its users are disconnected.", view.Title)
 	return render(v.Ctx, fiber.StatusOK, askPage{
 		frame:    ui.frame(v, "Are you sure?"),
 		Question: languageOf(v.Ctx).Text(msg.Join(" ", question, view.StorageWarning())),

@@ -116,7 +116,7 @@ func TestAnAppThatDoesntAnswer(t *testing.T) {
 	}
 	lobby := s.get("guest", "/containers/proxy/lobby/"+c)
 	require.Equal(t, http.StatusOK, lobby.status)
-	require.Contains(t, lobby.body, "waiting for the app to answer")
+	require.Contains(t, lobby.body, "Waiting for the app to respond")
 	live := s.get("guest", "/containers/ajax/get-dynamic-details/"+c).body
 	require.Contains(t, live, `"state":"running"`)
 	require.Contains(t, live, `"answering":false`)

@@ -52,11 +52,15 @@ func (ui *UI) ask(v *request, question msg.Text, back string) error {
 // deletionQuestion names a container and what goes with it.
 func deletionQuestion(view apps.ContainerView) msg.Text {
 	if view.InPool() { // the volumes of a visitor stay
-		text := msg.New("Delete the instance of %s with its log? This can't be undone, and cuts off its visitors.",
-			view.VisitorName)
+		text := msg.New("Delete the instance %s and its logs? Its users are disconnected. This cannot be undone.",
+			state.InstanceName(view.ID, ""))
+		if view.VisitorName != "" {
+			text = msg.New("Delete the instance of %s and its logs? The user is disconnected. This cannot be undone.",
+				view.VisitorName)
+		}
 		return msg.Join(" ", text, view.StorageWarning())
 	}
-	text := msg.New("Delete %s with its log? This can't be undone, and cuts off its visitors.", view.Title)
+	text := msg.New("Delete %s and its logs? Its users are disconnected. This cannot be undone.", view.Title)
 	return msg.Join(" ", text, volumeFateText(view.VolumeFate))
 }
 
@@ -64,7 +68,7 @@ func deletionQuestion(view apps.ContainerView) msg.Text {
 func volumeFateText(fate state.VolumeFate) (text msg.Text) {
 	if len(fate.Deleted) > 0 {
 		text = msg.Join(" ", text,
-			msg.New("These volumes are deleted with their data: %s.", strings.Join(fate.Deleted, ", ")))
+			msg.New("These volumes and their data will be deleted: %s.", strings.Join(fate.Deleted, ", ")))
 	}
 	if len(fate.Kept) > 0 {
 		text = msg.Join(" ", text, msg.New("These volumes are kept: %s.", strings.Join(fate.Kept, ", ")))

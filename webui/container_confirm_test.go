@@ -107,7 +107,7 @@ func TestTheServerAsksWhereNoScriptDoes(t *testing.T) {
 	question := regexp.MustCompile(`formaction="/containers/delete/` + c + `" name="ask" value="([^"]*)"`).
 		FindStringSubmatch(list)
 	require.NotNil(t, question)
-	require.Contains(t, html.UnescapeString(question[1]), "Delete My & <app> with its log?")
+	require.Contains(t, html.UnescapeString(question[1]), "Delete My & <app> and its logs?")
 
 	members := "/project/members/" + s.Project
 	page := s.get("owner", members).body

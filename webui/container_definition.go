@@ -1,7 +1,10 @@
 package webui
 
 import (
+	"encoding/json"
+	"maps"
 	"slices"
+	"strings"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
@@ -46,7 +49,25 @@ func (ui *UI) definitionOf(s *spec.Spec) (d definitionPart) {
 
 // definitionRow shows a field with its text in words.
 func definitionRow(f spec.Field, text string) detailRow {
+	if f.Name == "environment" {
+		text = variableLines(text)
+	}
 	return detailRow{Label: f.Label, Value: inWords(f, text), Block: f.Value.Input == spec.InputArea}
+}
+
+// variableLines converts an environment from JSON to NAME=value lines.
+func variableLines(environment string) string {
+	var variables map[string]json.RawMessage
+	if json.Unmarshal([]byte(environment), &variables) != nil {
+		return environment
+	}
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		value := string(variables[name])
+		_ = json.Unmarshal(variables[name], &value) // a value that is no string stays JSON
+		lines = append(lines, name+"="+value)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // inWords is the text of a field as people read it who don't edit it.

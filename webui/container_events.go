@@ -72,6 +72,9 @@ func (ui *UI) events(v *request) error {
 		s.container, s.show = view.Container.ID, ui.svc.Apps.Visited
 		return ui.follow(v, s)
 	}
+	if s.noLog = v.Query("log") == "false"; s.noLog {
+		return ui.follow(v, s)
+	}
 	var known bool
 	if s.place, known = parseLogCursor(v.Get("Last-Event-ID")); !known {
 		s.place, known = parseLogCursor(v.Query("place"))
@@ -92,14 +95,14 @@ type containerSource struct {
 	filter    apps.LogFilter
 	// show is how the container is looked at.
 	show func(auth.Actor, string) (apps.ContainerView, error)
-	// stateOnly leaves the log out.
-	stateOnly bool
-	place     logCursor
-	state     []byte // the last sent one
+	// stateOnly is for the loading page, and noLog for the tabs without a log. Both leave the log out.
+	stateOnly, noLog bool
+	place            logCursor
+	state            []byte // the last sent one
 }
 
 func (s *containerSource) watch() (changed <-chan struct{}, stop func()) {
-	if s.stateOnly {
+	if s.stateOnly || s.noLog {
 		return s.ui.svc.Apps.WatchState(s.container)
 	}
 	return s.ui.svc.Apps.Watch(s.container)
@@ -113,12 +116,12 @@ func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 		return 0, err
 	}
 	more := false
-	if view.Rights[auth.ViewLogs] && !s.stateOnly {
+	if view.Rights[auth.ViewLogs] && !s.stateOnly && !s.noLog {
 		if more, err = s.sendLog(f); err != nil {
 			return 0, err
 		}
 	}
-	shown, err := s.ui.detailState(f.language, f.actor, view)
+	shown, err := s.ui.detailState(f.language, f.actor, view, s.stateOnly)
 	if err != nil {
 		return 0, err
 	}

@@ -1,64 +1,54 @@
 package webui
 
 import (
-	"cmp"
+	"slices"
 	"strings"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
 )
 
-// failure is what people see of an app that has ended without anybody's wish.
-type failure struct {
-	Reason msg.Text // empty for no failure
-	// Last are the last lines that the app has written; empty where it hasn't run, or the visitor may not read them.
+// problem is a failure as cause and remedy.
+type problem struct {
+	state.Diagnosis
+	// Last has the app's last output, if it has run and the user may read the log.
 	Last string
-	// Outlook says whether Kiosc goes on to try; empty where it never does.
+	// Outlook reports on automatic retries.
 	Outlook msg.Text
-	// Remedies lead to where the cause can be removed.
-	Remedies []option
-	// Pin explains a pinned image. It shares the failure's live region, so it disappears with "Update image".
-	Pin msg.Text
-	// VolumeOffer is in that region too, so it appears after the first start.
+	// Links lead to where the cause can be removed.
+	Links []option
+}
+
+// alerts are the messages at the top of the overview. They follow live updates.
+type alerts struct {
+	Problem *problem
+	// Fixed replaces Problem if the settings have changed since the failure.
+	Fixed bool
+	// Notice is about the Docker host, or says why the app cannot be started.
+	Notice msg.Text
+	// Pin explains a pinned image.
+	Pin         msg.Text
 	VolumeOffer *option
-	// Volumes link to the app's volumes, and Outages to those that are unavailable.
-	Volumes, Outages []option
+	// Outages link to the app's volumes that are unavailable.
+	Outages []option
 	// Port explains why a running app accepts no connections. PortForm is the URL for changing the port, if permitted.
 	Port     msg.Text
 	PortForm string
 }
 
-// remedy is what helps against failures whose reason has a part in it.
-type remedy struct {
-	part string
-	// ran says that the app has run, so that its last lines may tell more.
-	ran   bool
-	right auth.Right
-	label msg.Text
-	page  string // with the id of the container or project
-}
-
-// remedies are by what the agents, and package state, give as reasons.
-var remedies = []remedy{
-	{"there is no image ", false, auth.EditContainer, "Change the image",
-		"/containers/update/{container}#f-repository"},
-	{"project's registries", false, auth.ManageCredentials, "Set the login for the registry",
-		"/containers/registries/{project}"},
-	{"no access to the image ", false, auth.EditContainer, "Change the image",
-		"/containers/update/{container}#f-repository"},
-	{"ran out of memory", true, auth.EditContainer, "Change the memory limit",
-		"/containers/update/{container}#f-memory_limit"},
-	{"past its limit", false, auth.EditContainer, "Change the volume size limit",
-		"/containers/update/{container}#f-volume_limit"},
-	{"past their limit", false, auth.EditContainer, "Change the writable layer size limit",
-		"/containers/update/{container}#f-layer_limit"},
-	{"ended with exit code", true, auth.EditContainer, "Change command or environment",
-		"/containers/update/{container}#f-command"},
-	{"executable file not found", false, auth.EditContainer, "Change the command",
-		"/containers/update/{container}#f-command"},
+// fieldLinks are the labels of the links for Diagnosis.Field.
+var fieldLinks = map[string]msg.Text{
+	"repository":   "Change image",
+	"command":      "Change command",
+	"memory_limit": "Change memory limit",
+	"volume_limit": "Change volume size limit",
+	"layer_limit":  "Change writable layer size limit",
+	"constraints":  "Change placement constraints",
+	"data_mounts":  "Change data mounts",
 }
 
 // lastLines is how many lines of a failed app are shown, and lookedAt among how many of the log they are looked for.
@@ -67,46 +57,94 @@ const (
 	lookedAt  = 50
 )
 
-func (ui *UI) failureOf(a auth.Actor, view apps.ContainerView) (f failure, err error) {
-	text := msg.Text("The app has failed.")
-	if view.State != state.Failed {
-		text = "The app has ended by itself."
+func (ui *UI) alertsOf(a auth.Actor, view apps.ContainerView) (all alerts, err error) {
+	all = alerts{Notice: view.Notice, Pin: pinNotice(view), VolumeOffer: volumeOffer(view)}
+	if _, all.Outages, err = ui.appVolumes(a, view); err != nil {
+		return all, err
 	}
-	f.Pin, f.VolumeOffer = pinNotice(view), volumeOffer(view)
-	if f.Volumes, f.Outages, err = ui.appVolumes(a, view); err != nil {
-		return f, err
+	if all.Port = view.Rollout.PortProblem(); all.Port != "" && view.Rights[auth.EditContainer] {
+		all.PortForm = "/containers/update/" + view.Container.ID + "#f-container_port"
 	}
-	if f.Port = view.Rollout.PortProblem(); f.Port != "" && view.Rights[auth.EditContainer] {
-		f.PortForm = "/containers/update/" + view.Container.ID + "#f-container_port"
+	if !hasFailed(view) {
+		return all, nil
+	}
+	if all.Fixed, err = ui.editedSinceFailure(a, view); err != nil || all.Fixed {
+		return all, err
+	}
+	all.Problem, err = ui.problemOf(a, view)
+	return all, err
+}
+
+// hasFailed reports whether a start or rollout has failed, or the app has exited unexpectedly.
+func hasFailed(view apps.ContainerView) bool {
+	if view.Rollout.Outcome == state.OutcomeFailed && view.Rollout.Reason != "" { // even if other instances run
+		return true
+	}
+	return !view.Pending() && (view.State == state.Failed || view.State == state.Exited && view.Differs())
+}
+
+// editedSinceFailure reports whether a failed app would now start with other settings. An active app needs no such
+// check: the edit restarts it, which clears the failure.
+func (ui *UI) editedSinceFailure(a auth.Actor, view apps.ContainerView) (bool, error) {
+	failedAt := view.StatusAt
+	if view.ActionAt.After(failedAt) { // a repeated failure does not change the state
+		failedAt = view.ActionAt
+	}
+	if view.Active() || view.InPool() || !view.Rights[auth.ViewLogs] || !view.Container.ModifiedAt.After(failedAt) {
+		return false, nil
+	}
+	history, err := ui.svc.Apps.History(a, view.ID)
+	if err != nil {
+		return false, err
+	}
+	tried := slices.IndexFunc(history, func(v apps.Version) bool { return !v.Time.After(failedAt) })
+	if tried < 0 { // pruned
+		tried = len(history) - 1
+	}
+	diskStop := view.Instance.StoppedForDisk()
+	return slices.ContainsFunc(history.Differences(history[tried].Number, history[0].Number),
+		func(d apps.Difference) bool {
+			if diskStop { // size limits change without a restart
+				return d.Field == "volume_limit" || d.Field == "layer_limit" || d.Field == "volumes"
+			}
+			return !slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field && f.Live })
+		}), nil
+}
+
+// problemOf explains an app for which hasFailed is true.
+func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err error) {
+	p = &problem{Diagnosis: state.Diagnose(view.Rollout.Reason, "")}
+	if p.Ran && view.Rights[auth.ViewLogs] {
+		if p.Last, err = ui.lastWords(a, view.ID); err != nil {
+			return nil, err
+		}
+		p.Diagnosis = state.Diagnose(view.Rollout.Reason, p.Last[strings.LastIndexByte(p.Last, '\n')+1:])
 	}
 	switch {
-	case view.Rollout.Outcome == state.OutcomeFailed && view.Rollout.Reason != "": // even if other instances run
-	case view.Pending() || view.State != state.Failed && (view.State != state.Exited || !view.Differs()):
-		return f, nil
-	case !view.Rights[auth.ViewLogs]:
-		f.Reason = msg.Join(" ", text, ui.svc.Apps.WhomToAsk(view.Container.ID, a.User.Name))
-		return f, nil
+	case p.Cause != "":
+	case view.State == state.Running:
+		p.Cause = "Rollout failed"
+	case view.State == state.Exited:
+		p.Cause = "The app exited"
+	default:
+		p.Cause = "The app failed"
 	}
-	f.Reason, f.Outlook = cmp.Or(view.Rollout.Reason, msg.New("%s Its log may tell why.", text)),
-		outlook(&view.Workload)
+	if !view.Rights[auth.ViewLogs] {
+		p.Outlook = ui.svc.Apps.WhomToAsk(view.Container.ID, a.User.Name)
+		return p, nil
+	}
+	p.Outlook = outlook(&view.Workload)
 	if view.Instance.RestartFailed() {
-		f.Outlook = "The restart failed. The app still runs with its previous settings and image."
+		p.Outlook = "The restart failed. The app is still running with its previous settings and image."
 	}
-	ran := false
-	for _, r := range remedies {
-		if !strings.Contains(f.Reason.String(), r.part) {
-			continue
-		}
-		ran = ran || r.ran
-		if view.Rights[r.right] {
-			page := strings.NewReplacer("{container}", view.Container.ID, "{project}", view.Project).Replace(r.page)
-			f.Remedies = append(f.Remedies, option{page, r.label})
-		}
+	if label := fieldLinks[p.Field]; label != "" && view.Rights[auth.EditContainer] {
+		p.Links = append(p.Links, option{"/containers/update/" + view.Container.ID + "#f-" + p.Field, label})
 	}
-	if ran {
-		f.Last, err = ui.lastWords(a, view.ID)
+	if p.Login && view.Rights[auth.ManageCredentials] {
+		p.Links = append(p.Links, option{"/containers/registries/" + view.Project, "Add registry login"})
 	}
-	return f, err
+	p.Links = append(p.Links, option{logsPath + view.ID, "View logs"})
+	return p, nil
 }
 
 // outlook tells whether an app that isn't there is started again.
@@ -115,10 +153,13 @@ func outlook(c *state.Workload) msg.Text {
 	case !c.Differs() || c.Expected() != state.Running || c.MaxRetries == 0:
 		return ""
 	case c.GivenUp == c.Generation:
-		return msg.Plural(c.Retries, "Kiosc has started it again %d time, and has given up.",
-			"Kiosc has started it again %d times, and has given up.")
+		return msg.Plural(c.Retries, "Kiosc stopped retrying after %d attempt.",
+			"Kiosc stopped retrying after %d attempts.")
+	case c.Retries >= c.MaxRetries:
+		return "No automatic retries are left."
 	}
-	return msg.New("Kiosc starts it again by itself: %d of %d tries are left.", c.MaxRetries-c.Retries, c.MaxRetries)
+	return msg.Plural(c.MaxRetries-c.Retries, "Kiosc will retry automatically (%d attempt left).",
+		"Kiosc will retry automatically (%d attempts left).")
 }
 
 // lastWords are the last lines that a container's app has written.
@@ -129,7 +170,7 @@ func (ui *UI) lastWords(a auth.Actor, container string) (string, error) {
 	}
 	var lines []string
 	for _, e := range entries {
-		if e.Process == state.ProcessDocker {
+		if e.Process == state.ProcessDocker && e.Level != state.Severe { // errors are from earlier starts, not output
 			lines = append(lines, e.Message())
 		}
 	}
@@ -140,17 +181,36 @@ func (ui *UI) lastWords(a auth.Actor, container string) (string, error) {
 type detailState struct {
 	liveState
 	// Failure is a piece of HTML.
-	Failure string `json:"failure"`
+	Failure string       `json:"failure"`
+	Primary state.Action `json:"primary"`
 }
 
-func (ui *UI) detailState(l locale.Language, a auth.Actor, view apps.ContainerView) (s detailState, err error) {
-	s.liveState = ui.liveState(view).in(l)
-	f, err := ui.failureOf(a, view)
+// detailState has the overview's alerts as its Failure, or only the problem for the loading page.
+func (ui *UI) detailState(l locale.Language, a auth.Actor, view apps.ContainerView,
+	loading bool) (s detailState, err error) {
+	s = detailState{liveState: ui.liveState(view).in(l), Primary: primaryAction(view)}
+	all, err := ui.alertsOf(a, view)
 	if err != nil {
 		return s, err
 	}
 	var html strings.Builder
-	err = detailTemplate.part(&html, l, "failure", f)
+	if loading {
+		err = detailTemplate.part(&html, l, "problem", loadingProblem(view, all))
+	} else {
+		err = detailTemplate.part(&html, l, "alerts", all)
+	}
 	s.Failure = html.String()
 	return s, err
+}
+
+// loadingProblem is the problem for the loading page, which has its own headline and says whom to ask.
+func loadingProblem(view apps.ContainerView, all alerts) *problem {
+	if all.Problem == nil || view.Rollout.Reason == "" && !view.Rights[auth.ViewLogs] {
+		return nil
+	}
+	p := *all.Problem
+	if !view.Rights[auth.ViewLogs] {
+		p.Outlook = ""
+	}
+	return &p
 }

@@ -17,7 +17,7 @@ import (
 )
 
 func (ui *UI) registerHistory(app *fiber.App) {
-	app.Get("/containers/history/:container", ui.page(ui.history))
+	app.Get(revisionsPath+":container", ui.page(ui.history))
 	app.Get("/containers/rollback/:container", ui.page(ui.showRollback))
 	app.Post("/containers/rollback/:container", ui.page(ui.rollback))
 }
@@ -54,18 +54,17 @@ func compare(from, to uint64, differences []apps.Difference) comparison {
 // differenceRow is something in which two versions differ.
 type differenceRow struct {
 	Label         msg.Text
-	Before, After msg.Text
+	Before, After []diffSpan
 }
 
+// historyPage is the Revisions tab.
 type historyPage struct {
-	frame
-	ID, Name string
-	Trail    []crumb
+	appFrame
 	Versions []versionRow
 	comparison
 }
 
-var historyTemplate = parse("history.html", "versions.html")
+var historyTemplate = parse("history.html", "detail_frame.html", "versions.html")
 
 // Render writes the page.
 func (p historyPage) Render(w io.Writer) error { return historyTemplate.Execute(w, p) }
@@ -79,16 +78,9 @@ func (ui *UI) history(v *request) error {
 	if err != nil {
 		return err
 	}
-	trail, err := ui.containerTrail(v, view.Project)
-	if err != nil {
+	p := historyPage{Versions: ui.versionRows(view, all)}
+	if p.appFrame, err = ui.appFrame(v, view, revisionsPath); err != nil {
 		return err
-	}
-	p := historyPage{
-		frame:    ui.frame(v, msg.New("History of %s", view.Title)),
-		ID:       view.Container.ID,
-		Name:     view.Title,
-		Trail:    append(trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + view.Container.ID}),
-		Versions: ui.versionRows(view, all),
 	}
 	if len(all) > 1 {
 		from, to := versionIn(v, "from", all, 1), versionIn(v, "to", all, 0)
@@ -150,21 +142,21 @@ func changesOf(h apps.History) msg.Text {
 }
 
 func differenceOf(d apps.Difference) differenceRow {
-	if d.Secret && d.Before == "" {
-		return differenceRow{d.Label, "", "a value (secret)"}
-	}
-	if d.Secret {
-		return differenceRow{d.Label, "a value (secret)", secretInWords(d.After, "another value (secret)")}
-	}
-	if d.Field == "image_digest" {
-		d.Before, d.After = human.ID(d.Before), human.ID(d.After)
-	}
+	row := differenceRow{Label: d.Label}
 	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field })
-	if d.Variable != "" || at < 0 {
-		return differenceRow{d.Label, msg.Verbatim(d.Before), msg.Verbatim(d.After)}
+	switch {
+	case d.Secret && d.Before == "":
+		row.After = wholeValue("secret value")
+	case d.Secret:
+		row.Before, row.After = wholeValue("secret value"), wholeValue(secretInWords(d.After, "new secret value"))
+	case d.Field == "image_digest":
+		row.Before, row.After = diffWords(human.ID(d.Before), human.ID(d.After))
+	case at >= 0 && (spec.Fields[at].Value.Input == spec.InputCheck || spec.Fields[at].Value.Input == spec.InputSelect):
+		row.Before, row.After = wholeValue(inWords(spec.Fields[at], d.Before)), wholeValue(inWords(spec.Fields[at], d.After))
+	default:
+		row.Before, row.After = diffWords(d.Before, d.After)
 	}
-	f := spec.Fields[at]
-	return differenceRow{d.Label, inWords(f, d.Before), inWords(f, d.After)}
+	return row
 }
 
 // secretInWords tells of a secret value whether there is one.
@@ -191,9 +183,10 @@ func (ui *UI) takeBack(v *request, p *specPage, view *apps.ContainerView) error 
 		return state.ErrNoRevision
 	}
 	view.Spec = version.Spec
-	p.Filled = msg.New("Filled in from revision %d. Nothing is saved yet.", number)
+	p.Filled = msg.New("The form shows the settings of revision %d. Save to apply them.", number)
 	if version.By != "" {
-		p.Filled = msg.New("Filled in from revision %d, made by %s. Nothing is saved yet.", number, version.By)
+		p.Filled = msg.New("The form shows the settings of revision %d by %s. Save to apply them.", number,
+			version.By)
 	}
 	var missing []string
 	for _, name := range version.SecretKeys {
@@ -205,7 +198,7 @@ func (ui *UI) takeBack(v *request, p *specPage, view *apps.ContainerView) error 
 	case len(missing) > 0:
 		p.Filled = msg.New("%s Enter the secret values again: %s.", p.Filled, strings.Join(missing, ", "))
 	case len(version.SecretKeys) > 0:
-		p.Filled = msg.New("%s Secret values stay as they are now.", p.Filled)
+		p.Filled = msg.New("%s Secret values remain unchanged.", p.Filled)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ func TestAnOlderDefinitionIsTakenBack(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("Atlas")
 	update, history, detail := "/containers/update/"+id, "/containers/history/"+id, "/containers/detail/"+id
-	require.Contains(t, s.get("contributor", detail).body, `<td data-label="Changed">Created</td>`)
+	require.Contains(t, s.get("contributor", history).body, `<td data-label="Changes">Created</td>`)
 	changed := form(t, s.get("contributor", update).body, "tag", "2", "command", "run",
 		"environment", `{"B": "<masked>", "LEVEL": "debug"}`)
 	require.Equal(t, http.StatusFound, s.post("contributor", update, changed...).status)
@@ -27,15 +27,15 @@ func TestAnOlderDefinitionIsTakenBack(t *testing.T) {
 	page := s.get("contributor", history).body
 	require.Regexp(t, `(?s)data-label="Revision">3 <.*owner.*Variable B.*data-label="Revision">2<.*contributor.*`+
 		`Tag, Command, Variable A, Variable LEVEL.*data-label="Revision">1<`, page)
-	require.Contains(t, page, "From revision 2 to 3")
+	require.Contains(t, page, "Changes from revision 2 to 3")
 	compared := s.get("contributor", history+"?from=1&to=3").body
-	require.Regexp(t, `(?s)Tag</td>.*>latest<.*>2<.*Variable A</td>.*>1<.*>–<.*Variable B</td>.*>a value \(secret\)<`,
-		strings.Split(compared, "From revision 1 to 3")[1])
+	require.Regexp(t, `(?s)Tag</td>.*>latest<.*>2<.*Variable A</td>.*>1<.*>–<.*Variable B</td>.*>secret value<`,
+		strings.Split(compared, "Changes from revision 1 to 3")[1])
 	require.Contains(t, s.get("contributor", history).body, update+"?version=1")
 
 	back := s.get("contributor", update+"?version=1").body
-	require.Contains(t, back, "Filled in from revision 1, made by owner. Nothing is saved yet. Enter the secret values "+
-		"again: B.")
+	require.Contains(t, back, "The form shows the settings of revision 1 by owner. Save to apply them. Enter the "+
+		"secret values again: B.")
 	require.Contains(t, back, `value="latest"`)
 	refused := s.post("contributor", update, form(t, back)...)
 	require.Equal(t, http.StatusBadRequest, refused.status)
@@ -69,7 +69,7 @@ func TestAFailureSaysWhatToDo(t *testing.T) {
 	f.until("state", "exit code 3")
 	body := s.get("contributor", "/containers/detail/"+id).body
 	for _, part := range []string{"The app terminated with exit code 3.",
-		"loading\nno such table: &lt;genes&gt;</pre>", "Kiosc starts it again by itself: 5 of 5 tries are left.",
+		"loading\nno such table: &lt;genes&gt;</pre>", "Kiosc will retry automatically (5 attempts left).",
 		`href="/containers/update/` + id + `#f-command"`} {
 		require.Contains(t, body, part)
 	}
@@ -82,8 +82,8 @@ func TestAFailureSaysWhatToDo(t *testing.T) {
 	s.Do(&state.ContainerReported{Container: missing, Node: managertest.Host, Generation: 1, Seq: 1, Done: true,
 		State: state.Failed, Time: time.Now().UTC(), Lines: []state.LogEntry{why}})
 	page := "/containers/detail/" + missing
-	require.Contains(t, s.get("contributor", page).body, `#f-repository">Change the image</a>`)
+	require.Contains(t, s.get("contributor", page).body, `#f-repository">Change image</a>`)
 	guest := s.get("guest", page).body
-	require.Contains(t, guest, "The app has failed. If the problem persists, contact the project owner, owner.")
+	require.Contains(t, guest, "The app failed</h2>\n<p>If the problem persists, contact the project owner, owner.")
 	require.NotContains(t, guest, "no image")
 }

@@ -2,8 +2,6 @@ package webui
 
 import (
 	"io"
-	"slices"
-	"strconv"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -12,7 +10,6 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
 )
 
@@ -32,13 +29,13 @@ func (t instanceTable) pieces() (from localized, rows, parts []piece) {
 	return instancesTemplate, t.rowPieces(), []piece{{"pages", "pages", t.Pager}}
 }
 
+// instancesPage is the Instances tab. It lists a pool, or describes the only instance in Single.
 type instancesPage struct {
-	frame
+	appFrame
 	instanceTable
-	Follow   followed
-	ID, Name string
-	About    msg.Text
-	Trail    []crumb
+	Follow followed
+	About  msg.Text
+	Single []detailRow
 }
 
 // ownPage is where visitors look after their own instance.
@@ -57,7 +54,7 @@ type ownPage struct {
 }
 
 var (
-	instancesTemplate = parse("instances.html")
+	instancesTemplate = parse("instances.html", "detail_frame.html")
 	ownTemplate       = parse("own.html")
 )
 
@@ -76,56 +73,37 @@ func (ui *UI) instances(v *request) error {
 	if err != nil {
 		return err
 	}
-	trail, err := ui.instanceTrail(v, view)
-	if err != nil {
+	p := instancesPage{instanceTable: table, Follow: follow, About: aboutInstances(&view.Spec)}
+	if p.appFrame, err = ui.appFrame(v, view, instancesPath); err != nil {
 		return err
 	}
-	return render(v.Ctx, fiber.StatusOK, instancesPage{
-		frame:         ui.frame(v, msg.New("Instances of %s", view.Title)),
-		instanceTable: table,
-		Follow:        follow,
-		ID:            view.ID,
-		Name:          view.Title,
-		About:         aboutInstances(&view.Spec),
-		Trail:         trail,
-	})
+	if !view.IsPool() && len(table.Rows) == 0 { // after a change of the mode, the pool is removed gradually
+		p.Single = ui.dockerRows(view)
+	}
+	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-// describeInstance adapts a container's page to one instance of its pool.
-func (p *detailPage) describeInstance(language locale.Language, view apps.ContainerView) {
-	p.Name = language.Text(msg.New("Instance %s", instanceName(view)))
+// instanceTitle is the heading of an instance's page.
+func instanceTitle(view apps.ContainerView) msg.Text {
 	if view.VisitorName != "" {
-		p.Name = language.Text(msg.New("Instance of %s", view.VisitorName))
+		return msg.New("Instance of %s", view.VisitorName)
 	}
-	p.Trail = append(p.Trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + p.App},
-		crumb{"Instances", "/containers/instances/" + p.App})
-	if n := view.Revision; n != 0 {
-		p.About = append(p.About, detailRow{Label: "Revision", Value: msg.Verbatim(strconv.FormatUint(n, 10)),
-			Href: "/containers/history/" + p.App})
-	}
-}
-
-// describePool shows a container's instances in place of a host.
-func (p *detailPage) describePool(view apps.ContainerView) {
-	p.Instances, p.Own = aboutInstances(&view.Spec), view.Instances == spec.PerUser
-	host := &p.About[slices.IndexFunc(p.About, func(row detailRow) bool { return row.Key == "node" })]
-	host.Key, host.Value = "", whereabouts(view)
-	if p.CanViewLogs {
-		host.Href = "/containers/instances/" + p.App
-	}
+	return msg.New("Instance %s", instanceName(view))
 }
 
 // aboutInstances says what instances a container has.
 func aboutInstances(s *spec.Spec) msg.Text {
 	switch {
 	case s.Replicated() && s.Replicas == 1:
-		return "An update starts a new instance before the old one ends."
+		return "One replica. An update starts a new instance before it stops the old one."
 	case s.Replicated():
-		return msg.New("The app runs in %d instances side by side. Visitors are spread over them.", s.Replicas)
+		return msg.New("Users are distributed across %d replicas.", s.Replicas)
 	case s.Instances == spec.Seats:
-		return msg.New("Up to %d visitors have an instance together; the next one begins where all are full.", s.Seats)
+		return msg.New("Up to %d users share an instance. A new one starts when all are full.", s.Seats)
+	case s.Instances == spec.PerUser:
+		return "Each user gets a separate instance."
 	}
-	return "Each visitor has an instance of this app."
+	return "All users share one instance."
 }
 
 // instanceName tells one instance from others, as logs do, and how many visitors share it.
@@ -135,9 +113,9 @@ func instanceName(view apps.ContainerView) msg.Text {
 	case view.VisitorName != "" || view.Visitors == 0:
 		return name
 	case view.Visitors == 1:
-		return msg.New("%s, 1 visitor", name)
+		return msg.New("%s, 1 user", name)
 	}
-	return msg.New("%s, %d visitors", name, view.Visitors)
+	return msg.New("%s, %d users", name, view.Visitors)
 }
 
 // instanceTrail are the pages above those about a container's instances.
@@ -197,7 +175,7 @@ func (ui *UI) actOnOwn(action state.Action) handler {
 			return err
 		}
 		err = ui.svc.Apps.ActOnOwn(v.UserContext(), v.Actor, container, action)
-		told := flash{Text: "Your instance is ended."}
+		told := flash{Text: "Your instance was stopped."}
 		if code := fault.CodeOf(err); code == fault.Conflict || code == fault.TooMany {
 			told.Bad = true // most often it has ended in the meantime
 			_, told.Text = answer(err)

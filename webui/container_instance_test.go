@@ -35,7 +35,7 @@ func TestInstancesAreCounted(t *testing.T) {
 		require.Contains(t, s.get(user, address).body, "1 instance<", address)
 	}
 	list := s.get("contributor", "/containers/instances/"+id).body
-	require.Contains(t, list, "The app runs in 2 instances side by side.")
+	require.Contains(t, list, "Users are distributed across 2 replicas.")
 	require.Contains(t, list, one.ID[:8])
 	require.Contains(t, s.get("owner", "/containers/detail/"+one.ID).body, "Instance "+one.ID[:8])
 }

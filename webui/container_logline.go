@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"kiosc/cluster/state"
+	"kiosc/manager/service/apps"
 )
 
 // logLines are lines of a log as HTML, each an element of its own. What was searched for is marked; else the lines have
@@ -26,6 +27,11 @@ func (ui *UI) logLines(entries []state.LogEntry, found string, at time.Time) []s
 		lines[i] = ui.logLine(e, marked, here)
 	}
 	return lines
+}
+
+// logHTML is the content of a log box.
+func (ui *UI) logHTML(entries []state.LogEntry, f apps.LogFilter) template.HTML {
+	return template.HTML(strings.Join(ui.logLines(entries, f.Text, f.At), ""))
 }
 
 // jsonOfHTML leaves < and > as they are, which encoding/json would write with six bytes each.
@@ -48,6 +54,7 @@ func (ui *UI) logLine(e state.LogEntry, marked string, here bool) string {
 	}
 	message := e.Message()
 	head := strings.TrimSuffix(ui.format([]state.LogEntry{e})[0], message)
+	// log.ts rewrites this time in the user's zone, from the value in the link.
 	shown := e.Time.In(ui.opts.Zone).Format(time.DateTime)
 	out.WriteString(`><span class="log-about">[<a tabindex="-1" href="?at=` + strconv.FormatInt(e.Time.UnixNano(), 10) +
 		`#line">` + shown + `</a>` + template.HTMLEscapeString(strings.TrimPrefix(head, "["+shown)) + `</span>`)

@@ -1,6 +1,8 @@
 package webui
 
 import (
+	"html/template"
+	"io"
 	"net/url"
 	"strconv"
 	"time"
@@ -31,6 +33,48 @@ type logSearch struct {
 	LeftOut msg.Text
 	// At is the time around which the lines are, as a form has it; empty for the end of the log.
 	At string
+	// Instant is At in RFC 3339, from which the script fills the field in the user's zone.
+	Instant string
+}
+
+// logsPage is the Logs tab.
+type logsPage struct {
+	appFrame
+	Log     template.HTML
+	Zone    string // of the times, until the script replaces them
+	Search  logSearch
+	Lines   int
+	Choices []int
+}
+
+var logsTemplate = parse("log.html", "detail_frame.html")
+
+// Render writes the page.
+func (p logsPage) Render(w io.Writer) error { return logsTemplate.Execute(w, p) }
+
+// lineChoices are how many log lines the tab may show.
+var lineChoices = []int{100, 500, apps.DefaultShownLines, 5000, apps.MaxShownLines}
+
+func (ui *UI) logs(v *request) error {
+	view, err := ui.container(v)
+	if err != nil {
+		return err
+	}
+	p := logsPage{
+		Zone:    time.Now().In(ui.opts.Zone).Format("MST"),
+		Search:  ui.searchOf(v, view),
+		Lines:   shownLines(v.Ctx),
+		Choices: lineChoices,
+	}
+	entries, cursor, err := ui.svc.Apps.Logs(v.Actor, view.ID, p.Search.filter, p.Lines)
+	if err != nil {
+		return err
+	}
+	if p.appFrame, err = ui.appFrame(v, view, logsPath); err != nil {
+		return err
+	}
+	p.Log, p.LogCursor, p.Feed = ui.logHTML(entries, p.Search.filter), cursor, p.Search.Query
+	return render(v.Ctx, fiber.StatusOK, p)
 }
 
 // logFilter reads which lines somebody wants. A choice that isn't offered is refused by the service.
@@ -46,7 +90,7 @@ func logFilter(c *fiber.Ctx) (f apps.LogFilter) {
 // inputTime is how browsers send a day and time that was entered, which may be without seconds.
 const inputTime = "2006-01-02T15:04:05"
 
-// logTime reads the time around which lines are wanted: as somebody has entered it, in the zone of the log's times, or
+// logTime reads the time around which lines are wanted: as somebody has entered it, in the zone of the form, or
 // the exact one of a line, in nanoseconds. It is zero for none.
 func logTime(text string, zone *time.Location) time.Time {
 	if exact, err := strconv.ParseInt(text, 10, 64); err == nil {
@@ -65,13 +109,13 @@ var sourceLabels = []choice{{"", "All sources", false}, {"task", "Task", false},
 
 func (ui *UI) searchOf(v *request, view apps.ContainerView) logSearch {
 	s := logSearch{filter: logFilter(v.Ctx)}
-	if at := logTime(v.Query("at"), ui.opts.Zone); !at.IsZero() {
-		s.filter.At, s.At = at, at.In(ui.opts.Zone).Format(inputTime)
+	if at := logTime(v.Query("at"), ui.formZone(v)); !at.IsZero() {
+		s.filter.At, s.At, s.Instant = at, at.In(ui.opts.Zone).Format(inputTime), at.UTC().Format(time.RFC3339)
 	}
 	s.Text = s.filter.Text
 	levels := []choice{{"", "All levels", false}, {"warning", "Warnings and errors", false}, {"error", "Errors", false}}
 	if v.Actor.User.Superuser {
-		levels = []choice{{"", "All levels", false}, {"info", "Without debug", false},
+		levels = []choice{{"", "All levels", false}, {"info", "Info and above", false},
 			{"warning", "Warnings and errors", false}, {"error", "Errors", false}}
 	}
 	source := ""
@@ -86,12 +130,9 @@ func (ui *UI) searchOf(v *request, view apps.ContainerView) logSearch {
 		}
 	}
 	s.Query = query.Encode()
-	switch n := view.LeftOutLines; n {
-	case 0:
-	case 1:
-		s.LeftOut = "One line was left out, because the container wrote too much at once."
-	default:
-		s.LeftOut = msg.New("%d lines were left out, because the container wrote too much at once.", n)
+	if n := view.LeftOutLines; n > 0 {
+		s.LeftOut = msg.Plural(int(n), "%d line was dropped because the container exceeded the log rate limit.",
+			"%d lines were dropped because the container exceeded the log rate limit.")
 	}
 	return s
 }

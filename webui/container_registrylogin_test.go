@@ -29,7 +29,7 @@ func TestRegistryLogin_Form(t *testing.T) {
 	}
 	require.Equal(t, 302, save("registry_password", "s3cret-2").status)
 	require.Equal(t, "robot:s3cret-2", s.RegistryLogin(id))
-	for _, path := range []string{update, "/containers/detail/" + id, "/containers/history/" + id,
+	for _, path := range []string{update, "/containers/settings/" + id, "/containers/history/" + id,
 		create + "?from=" + id, update + "?version=1"} {
 		page := s.get("owner", path)
 		require.Equal(t, 200, page.status, path)

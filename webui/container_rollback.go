@@ -71,7 +71,7 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 		ID:         c.ID,
 		Name:       c.Title,
 		Trail: append(trail, crumb{msg.Verbatim(c.Title), "/containers/detail/" + c.ID},
-			crumb{"History", "/containers/history/" + c.ID}),
+			crumb{"Revisions", "/containers/history/" + c.ID}),
 		Image:          target.Image(),
 		Hash:           target.Resolved.Hash(),
 		Local:          target.Resolved.Digest == "",
@@ -143,6 +143,6 @@ func pinNotice(view apps.ContainerView) msg.Text {
 	if view.Pinned.ID == "" || view.InPool() || !view.Rights[auth.ViewLogs] {
 		return ""
 	}
-	return msg.New("A rollback pinned the image to %s, regardless of the pull policy. To release it, use Update image, "+
-		"or change the repository, tag or pull policy.", human.ID(view.Pinned.Hash()))
+	return msg.New("A rollback pinned the image to %s, regardless of the pull policy. To unpin it, select Update "+
+		"image, or change the image, tag or pull policy.", human.ID(view.Pinned.Hash()))
 }

@@ -18,7 +18,7 @@ func TestRollbackPage_PinsTheImage(t *testing.T) {
 	id := s.WithUpdatedImage("App")
 	rollback, history, detail := "/containers/rollback/"+id, "/containers/history/"+id, "/containers/detail/"+id
 	page := s.get("contributor", history).body
-	require.Regexp(t, `(?s)>bbbbbbbbbbbb<.*"Changed">Image digest<.*>aaaaaaaaaaaa<.*`+rollback+`\?revision=1`, page)
+	require.Regexp(t, `(?s)>bbbbbbbbbbbb<.*"Changes">Image digest<.*>aaaaaaaaaaaa<.*`+rollback+`\?revision=1`, page)
 	require.NotContains(t, page, "?revision=2")
 	page = s.get("contributor", rollback+"?revision=1").body
 	for _, part := range []string{managertest.OldDigest, ">bbbbbbbbbbbb<", "The app restarts.",

@@ -101,12 +101,13 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	l.Ongoing = view.Pending() || view.State == state.Pulling || view.State == state.Restarting ||
 		view.State == state.Deleting || l.Starting
 	if l.Starting {
-		l.Step = "waiting for the app to answer"
+		l.Step = "Waiting for the app to respond"
 	}
 	if view.Waits {
-		l.Queued, l.Ongoing, l.Step = true, true, "You are the next one."
+		l.Queued, l.Ongoing, l.Step = true, true, "You are next in the queue."
 		if view.Ahead > 0 {
-			l.Step = msg.Plural(view.Ahead, "%d person waits before you.", "%d people wait before you.")
+			l.Step = msg.Plural(view.Ahead, "%d user is ahead of you in the queue.",
+				"%d users are ahead of you in the queue.")
 		}
 	}
 	if color := stateColors[view.State]; color != "" && !l.Ongoing {
@@ -145,6 +146,8 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 // stateWarning is the label beside a state that is not what the last action intended.
 func stateWarning(view apps.ContainerView) (label msg.Text) {
 	switch {
+	case view.Differs() && view.Expected() == state.Running: // a key of its own, for the grammar of other languages
+		label = "Should be running"
 	case view.Differs():
 		label = msg.New("Should be %s", msg.Enum(view.Expected()))
 	case view.Rollout.Port != nil:

@@ -57,7 +57,7 @@ func volumeOffer(view apps.ContainerView) *option {
 func addOfferedVolumes(v *request, p *specPage, view *apps.ContainerView) {
 	if missing := view.MissingVolumes(); v.Query("add_volumes") != "" && len(missing) > 0 {
 		view.AddVolumes(view.ID, missing)
-		p.Filled = msg.New("The form now has volumes for %s. Download any files that you need from the app before you "+
-			"save: they are not copied.", strings.Join(missing, ", "))
+		p.Filled = msg.New("Volumes for %s were added to the form. Existing files are not copied into them, so "+
+			"download any that you need before you save.", strings.Join(missing, ", "))
 	}
 }

@@ -72,7 +72,7 @@ func TestVolumeOffer_IsPersonalForPerUserInstances(t *testing.T) {
 	s.ReportImageVolumes(instance, "/home/.AVeryLongDirectoryNameForNotebooks")
 	page := s.get("guest", "/containers/own/"+id).body
 	require.Contains(t, page, noVolume)
-	for _, verb := range []string{"Restart", "End"} {
+	for _, verb := range []string{"Restart", "Stop"} {
 		require.Contains(t, page, verb+" your instance of App? Unsaved work and files outside volumes are discarded.")
 	}
 	require.Contains(t, s.get("owner", "/containers/delete/"+instance).body, noVolume)

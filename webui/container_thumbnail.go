@@ -101,10 +101,10 @@ func (ui *UI) showPictureForm(v *request) error {
 	if err != nil {
 		return err
 	}
-	back := "/containers/detail/" + view.ID
+	back := appSettingsPath + view.ID
 	return render(v.Ctx, fiber.StatusOK, picturePage{
-		frame: ui.frame(v, "Picture"),
-		Trail: append(trail, crumb{msg.Verbatim(view.Title), back}),
+		frame: ui.frame(v, "Thumbnail"),
+		Trail: append(trail, crumb{msg.Verbatim(view.Title), detailPath + view.ID}, crumb{"Settings", back}),
 		Face:  face{view.ID, view.Title, view.Container.Picture},
 		Back:  back,
 
@@ -133,7 +133,7 @@ func (ui *UI) setPicture(v *request) error {
 	}
 	upload, err := v.FormFile("file")
 	if err != nil {
-		return ui.pictureRefused(v, container, fault.New(fault.Invalid, "Choose a picture."))
+		return ui.pictureRefused(v, container, fault.New(fault.Invalid, "Select an image file to upload."))
 	}
 	file, err := upload.Open()
 	if err != nil {
@@ -168,7 +168,7 @@ func (ui *UI) takePicture(v *request) error {
 	if err := ui.svc.Apps.TakePicture(v.UserContext(), v.Actor, container, v.Session); err != nil {
 		return ui.pictureRefused(v, container, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The picture is taken."})
+	ui.setFlash(v.Ctx, flash{Text: "The screenshot is now the thumbnail."})
 	return v.Redirect("/containers/picture/" + container)
 }
 

@@ -82,7 +82,7 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 	again := s.post("contributor", "/containers/update/"+id, form(t, page.body, "tag", "2")...)
 	require.Equal(t, 409, again.status, "the form is of an older version")
 	require.Contains(t, again.body, "Someone else has changed this container")
-	require.Contains(t, s.get("contributor", "/containers/detail/"+id).body, "1h30m")
+	require.Contains(t, s.get("contributor", "/containers/settings/"+id).body, "1h30m")
 }
 
 func TestUpdateTellsWhatIsWrong(t *testing.T) {
@@ -169,5 +169,5 @@ func TestInactivityThreshold_PagesNameTheSitesMaximum(t *testing.T) {
 	require.Contains(t, page, "Values above 7 are treated as that maximum.")
 	saved := s.post("owner", "/containers/update/"+id, form(t, page, "inactivity_threshold", "9999")...)
 	require.Equal(t, 302, saved.status, saved.body)
-	require.Contains(t, s.get("owner", "/containers/detail/"+id).body, "9999 (the site&#39;s maximum of 7 applies)")
+	require.Contains(t, s.get("owner", "/containers/settings/"+id).body, "9999 (the site&#39;s maximum of 7 applies)")
 }

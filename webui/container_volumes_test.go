@@ -33,13 +33,13 @@ func TestVolumes_ConfirmationsNameWhatIsDeleted(t *testing.T) {
 	require.NoError(t, s.mount(viewer, "", "both"))
 	s.OwnInstance(notebook, "guest")
 
-	require.Contains(t, s.get("owner", "/containers/delete/"+notebook).body, "These volumes are deleted with their "+
-		"data: course. These volumes are kept: both. Personal volumes are kept until their users delete them: "+
+	require.Contains(t, s.get("owner", "/containers/delete/"+notebook).body, "These volumes and their data will be "+
+		"deleted: course. These volumes are kept: both. Personal volumes are kept until their users delete them: "+
 		"w-{user}.")
 	require.Contains(t, s.choose("owner", "delete", []string{notebook, viewer}).body,
-		"These volumes are deleted with their data: both, course.")
+		"These volumes and their data will be deleted: both, course.")
 	require.Contains(t, s.get("owner", "/containers/delete/"+notebook, "Accept-Language", "de").body,
-		"mit ihren Daten gelöscht: course. Diese Volumes bleiben erhalten: both. Persönliche Volumes")
+		"samt Daten gelöscht: course. Diese Volumes bleiben erhalten: both. Persönliche Volumes")
 	page := s.get("owner", "/project/delete/"+s.Project).body
 	require.Contains(t, page, "the volume course with its data")
 	require.Contains(t, page, "1 personal volume is kept")

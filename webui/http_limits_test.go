@@ -51,6 +51,6 @@ func TestLogSearch_MarksTextWhoseLowerCaseHasAnotherLength(t *testing.T) {
 	s := newSite(t)
 	c := s.Running("App")
 	s.print(c, 0, "Ⱥ İzmir <izmir>")
-	require.Contains(t, s.get("contributor", "/containers/detail/"+c+"?text=izmir").body,
+	require.Contains(t, s.get("contributor", "/containers/logs/"+c+"?text=izmir").body,
 		"Ⱥ <mark>İzmir</mark> &lt;<mark>izmir</mark>&gt;")
 }

@@ -91,18 +91,12 @@ func icon(a *assets, name string) string {
 
 // controlsPart is a container's buttons as one place of a page shows them.
 type controlsPart struct {
-	Controls           controls
-	Assets             *assets
-	Class, DeleteClass string
+	Controls controls
+	Assets   *assets
+	Class    string
 }
 
-func part(c controls, a *assets, class string) controlsPart {
-	danger := "text-danger"
-	if strings.HasPrefix(class, "btn ") {
-		return controlsPart{c, a, class, strings.ReplaceAll(class, "secondary", "danger")}
-	}
-	return controlsPart{c, a, class, class + " " + danger}
-}
+func part(c controls, a *assets, class string) controlsPart { return controlsPart{c, a, class} }
 
 // frame is what every page has around its content.
 type frame struct {

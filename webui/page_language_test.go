@@ -40,11 +40,11 @@ func TestPagesSpeakTheVisitorsLanguage(t *testing.T) {
 	require.Contains(t, list, `<h1>Container</h1>`)
 	require.Contains(t, list, `href="/containers/detail/`+id+`">Containers</a>`)
 	page := s.get("owner", "/containers/detail/"+id).body
-	require.Contains(t, page, `<h1 class="h3 mb-0">Containers</h1>`)
+	require.Contains(t, page, `<h1>Containers</h1>`)
 	require.Contains(t, page, `<a href="/project/">Projekte</a>`)
 
 	// So does what Go code makes.
-	require.Contains(t, page, "Gemeinsam für alle Benutzer")
+	require.Contains(t, s.get("owner", "/containers/settings/"+id).body, "Gemeinsam für alle Benutzer")
 	require.Contains(t, s.get("owner", "/project/members/"+s.Project).body, "Eigentümer")
 	refused := s.post("owner", "/containers/create/"+s.Project, "title", "")
 	require.Equal(t, 400, refused.status)
@@ -97,7 +97,7 @@ func sameInGerman(t *testing.T) (same []string) {
 	same = append(same, "Images – Kiosc")
 	return append(same, strings.Split("Kiosc test|Apps – Kiosc|Mice|Mice – Kiosc|in Mice|About <i>mice</i>|3 – Kiosc|"+
 		"root|owner|contributor|guest|outsider|docker-1|m1|gpu=true|nginx:latest|app/|B|d0c4e7|sha256:1234|"+
-		"CPU|HTTP|HTTPS|ID|English|Deutsch|OK|INFO|LOCAL|0 B|50 MiB|"+
+		"UTC|CPU|HTTP|HTTPS|ID|English|Deutsch|OK|INFO|LOCAL|0 B|50 MiB|"+
 		"postgres|kiosc-known|kiosc-orphan|kiosc-other|kiosc-agent|kiosc-net|bridge|a, b|data|check|sync|"+
 		"data – Kiosc|Mice /|Images – Kiosc|Volumes – Administration – Kiosc|"+
 		"Compares <all>.|3 of 3 Docker hosts|The other site does not answer.|Apps can reach the ports of this host.|"+
@@ -116,6 +116,8 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/project/members/transfer/PROJECT", "/project/update/PROJECT", "/project/delete/PROJECT", "/project/create",
 		"/project/invites/create/PROJECT", "/containers/PROJECT", "/containers/create/PROJECT",
 		"/containers/update/" + fresh, "/containers/detail/" + fresh, "/containers/detail/" + running,
+		"/containers/logs/" + fresh, "/containers/settings/" + fresh, "/containers/volumes/" + fresh,
+		"/containers/instances/" + fresh,
 		"/containers/detail/" + failed, "/containers/history/" + fresh, "/containers/delete/" + fresh,
 		"/containers/proxy/lobby/" + failed, "/containers/share/" + fresh, "/containers/links/create/" + fresh,
 		"/containers/picture/" + fresh, "/containers/registries/PROJECT", "/containers/images/PROJECT",
@@ -135,6 +137,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		english := textsOn(t, s.get("root", path).body)
 		for _, text := range textsOn(t, s.get("root", path, "Accept-Language", "de").body) {
 			if uuid.Validate(text) != nil && strings.ContainsFunc(text, unicode.IsLetter) &&
+				!strings.HasPrefix(text, "http://") &&
 				slices.Contains(english, text) && !slices.Contains(same, text) {
 				t.Errorf("%s is English on %s", text, path)
 			}
@@ -149,7 +152,7 @@ func TestGermanPages_KeepUserValues(t *testing.T) {
 		id := s.Container(title)
 		require.Contains(t, textsOn(t, s.get("owner", "/containers/"+s.Project).body), title)
 		require.Contains(t, textsOn(t, s.get("owner", "/containers/detail/"+id).body), title)
-		require.Contains(t, s.get("owner", "/containers/history/"+id).body, " von "+title+" – ")
+		require.Contains(t, s.get("owner", "/containers/history/"+id).body, "Revisionen · "+title+" (")
 
 		text := msg.New("Invitation to %s", title)
 		s.Do(&state.Recorded{Event: state.Event{ID: uuid.NewString(), Project: s.Project, Status: state.EventOK,

@@ -119,10 +119,10 @@ func TestNothingIsOfferedThatIsNotAllowed(t *testing.T) {
 			require.NotContains(t, body, no, path)
 		}
 	}
-	body := s.get("contributor", "/containers/detail/"+c).body
-	for _, yes := range []string{`data-action="stop">`, `data-action="pause">`, `data-action="start" hidden>`,
+	body := s.get("contributor", "/containers/detail/"+c).body + s.get("contributor", "/containers/settings/"+c).body
+	for _, yes := range []string{`data-primary="stop">`, `data-action="pause">`, `data-primary="start" hidden>`,
 		`id="log"`,
-		"/containers/proxy/" + c + "/app/", "docker-1", "172.30.0.2", "&#34;B&#34;: &#34;&lt;masked&gt;&#34;"} {
+		"/containers/proxy/" + c + "/app/", "docker-1", "172.30.0.2", "A=1\nB=&lt;masked&gt;"} {
 		require.Contains(t, body, yes)
 	}
 	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "/containers/proxy/"+c+"/app/")
@@ -275,7 +275,7 @@ func TestTextsAreEscaped(t *testing.T) {
 	}
 	require.Contains(t, s.get("owner", "/containers/detail/"+c).body,
 		`2023-11-14 22:13:20</a> INFO anonymous] (Docker) </span>&lt;img`)
-	require.Contains(t, s.get("owner", "/containers/proxy/lobby/"+c).body, "Container failed to start.")
+	require.Contains(t, s.get("owner", "/containers/proxy/lobby/"+c).body, "The app failed to start.")
 }
 
 func TestActions(t *testing.T) {
@@ -296,7 +296,7 @@ func TestActions(t *testing.T) {
 	require.Equal(t, "/containers/detail/"+c, s.get("contributor", "/containers/stop/"+c).header.Get("Location"))
 
 	fresh := s.Container("fresh")
-	require.Contains(t, s.get("contributor", "/containers/delete/"+fresh).body, "Delete fresh with its log?")
+	require.Contains(t, s.get("contributor", "/containers/delete/"+fresh).body, "Delete fresh and its logs?")
 	gone := s.post("contributor", "/containers/delete/"+fresh)
 	require.Equal(t, "/containers/"+s.Project, gone.header.Get("Location"))
 	list := s.get("contributor", "/containers/"+s.Project, "Cookie",
@@ -338,11 +338,10 @@ func TestReason(t *testing.T) {
 		ExitCode:  3,
 		Time:      time.Now().UTC(),
 	})
-	const shown = `<p class="mb-0 prose">The app terminated with exit code 3.</p>`
+	const shown = `exit code 3. Check the logs, the command and the environment variables.</p>`
 	require.Contains(t, s.get("contributor", "/containers/detail/"+id).body, shown)
 	require.NotContains(t, s.get("guest", "/containers/detail/"+id).body, "exit code 3")
-	const why = `data-live="why" aria-live="polite">The app terminated with exit code 3.</p>`
-	require.Contains(t, s.get("contributor", "/containers/proxy/lobby/"+id).body, why)
+	require.Contains(t, s.get("contributor", "/containers/proxy/lobby/"+id).body, shown)
 	require.NotContains(t, s.get("guest", "/containers/proxy/lobby/"+id).body, "exit code 3")
 }
 
@@ -350,7 +349,7 @@ func TestLobby(t *testing.T) {
 	s := newSite(t)
 	c := s.Container("app")
 	lobby, app := "/containers/proxy/lobby/"+c, "/containers/proxy/"+c+"/"
-	require.Contains(t, s.get("guest", lobby).body, "Container is loading ...")
+	require.Contains(t, s.get("guest", lobby).body, "Starting the app…")
 	now, _ := s.Read(c)
 	require.Zero(t, now.Generation, "a GET must not start anything")
 	back := s.post("guest", lobby, "next", app+"x?y=1")
@@ -369,9 +368,9 @@ func TestLobby(t *testing.T) {
 	}
 	s.post("contributor", "/containers/stop/"+c)
 	s.Report(c, state.Failed)
-	require.NotContains(t, s.get("guest", lobby).body, "] (")
+	require.NotContains(t, s.get("guest", lobby).body, "/containers/logs/")
 	require.Contains(t, s.get("guest", lobby).body, "If the problem persists, contact the project owner, owner.")
-	require.Contains(t, s.get("contributor", lobby).body, "] (")
+	require.Contains(t, s.get("contributor", lobby).body, "/containers/logs/")
 	require.NotContains(t, s.get("contributor", lobby).body, "If the problem persists")
 }
 

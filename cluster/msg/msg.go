@@ -129,6 +129,9 @@ func Duration(d time.Duration) Text { return Number(human.Took(d)) }
 // Time is a time in a layout that starts with time.DateOnly. Other languages reformat that part.
 func Time(t time.Time, layout string) Text { return encode(kindTime, t.Format(layout)) }
 
+// Moment is a time of day in a message. It is in UTC, and web pages convert it to the user's zone.
+func Moment(t time.Time) Text { return Time(t.UTC(), "2006-01-02 15:04 MST") }
+
 // String returns the English text.
 func (t Text) String() string { return t.Render(English{}) }
 

@@ -275,14 +275,14 @@ func secondTab(t *testing.T, k *testbed.Kiosc) {
 	shows(first, `"Dataset":"a"`)
 
 	second.visit(app + "?p.d=b")
-	shows(second, "started with other values")
+	shows(second, "started with different values")
 	second.shot("parameters-switch")
 	second.do(chromedp.Click("main form button"))
 	shows(second, `"Dataset":"b"`)
 
 	// The first tab's URLs name no dataset. Its Referer does.
 	eval[bool](first, `location.href = "page-2", true`)
-	shows(first, "started with other values")
+	shows(first, "started with different values")
 	require.Equal(t, "a", eval[string](first, `document.querySelector("select[name='p.d']").value`))
 
 	// Another user waits in the queue, although the instance with b has free seats.
@@ -292,7 +292,7 @@ func secondTab(t *testing.T, k *testbed.Kiosc) {
 	ben.visit(app + "?p.d=a&gene=TP53")
 	ben.do(chromedp.WaitVisible("#username"), chromedp.SendKeys("#username", "ben"),
 		chromedp.SendKeys("#password", password), chromedp.Click("form button"))
-	shows(ben, "You are the next one.")
+	shows(ben, "You are next in the queue.")
 	ben.shot("parameters-queue")
 	first.do(chromedp.Click("main form button")) // the only user of b leaves it
 	shows(ben, `"URL":"/?gene=TP53\u0026p.d=a"`)

@@ -246,7 +246,7 @@ func (l *life) restarts() {
 	l.Helper()
 	first := l.k.Containers(l.id)
 	l.visit("/containers/detail/" + l.id)
-	l.do(chromedp.Click(`form[action="/containers/restart/`+l.id+`"] button`),
+	l.do(chromedp.Click(".app-menu summary"), chromedp.Click(`form[action="/containers/restart/`+l.id+`"] button`),
 		chromedp.Click("dialog.ask .btn-danger"))
 	l.again(first)
 	l.has("(Action) Restart", "(Task) Stopping succeeded", "(Task) Deleting succeeded", "(Task) Starting succeeded")
@@ -280,7 +280,7 @@ func (l *life) pauses() {
 func (l *life) stopsAndStarts() {
 	l.Helper()
 	l.visit("/containers/detail/" + l.id)
-	l.do(chromedp.Click(`form[action="/containers/stop/`+l.id+`"] button`), chromedp.Click("dialog.ask .btn-danger"))
+	l.do(chromedp.Click(`[data-primary=stop] button`), chromedp.Click("dialog.ask .btn-danger"))
 	l.as.WaitState(appPatience, l.id, "exited")
 	l.has("(Task) Unpausing succeeded", "(Action) Stop", "(Task) Stopping succeeded")
 	status, _ := l.as.Request(http.MethodGet, "/containers/proxy/"+l.id+"/", nil)

@@ -44,7 +44,7 @@ func TestVisitorsHaveInstancesOfTheirOwn(t *testing.T) {
 	require.Equal(t, atAna, where(ana), "a visitor stays with the own instance")
 
 	eve := visit("eve")
-	eve.until("eve is told that the app is full", `document.body.innerText.includes("You are the next one.")`)
+	eve.until("eve is told that the app is full", `document.body.innerText.includes("You are next in the queue.")`)
 	eve.shot("instances-full")
 
 	admin := open(t, "http://"+k.Addr)
@@ -58,7 +58,7 @@ func TestVisitorsHaveInstancesOfTheirOwn(t *testing.T) {
 	admin.until("its log, too", `document.getElementById("log").textContent.includes("Accessing") === false`)
 	admin.shot("instance")
 	const log = `document.getElementById("log").textContent`
-	admin.visit("/containers/detail/" + id)
+	admin.visit("/containers/logs/" + id)
 	admin.until("the container's log names both", log+`.includes("(Docker) of ana | ") && `+
 		log+`.includes("(Docker) of ben | ")`)
 	admin.shot("instances-log")
@@ -66,7 +66,7 @@ func TestVisitorsHaveInstancesOfTheirOwn(t *testing.T) {
 	ben.visit("/containers/own/" + id)
 	ben.shot("own-instance")
 	ben.do(chromedp.Click(`form[action$="/delete"] button`), chromedp.Click("dialog.ask .btn-danger"))
-	ben.until("ben has none", `document.querySelector("main").innerText.includes("You have none")`)
+	ben.until("ben has none", `document.querySelector("main").innerText.includes("You have no instance")`)
 	k.Wait(moment, "ben's place is free", func() bool { return len(k.Docker("ps", "-q", "--filter", "id="+atBen)) == 0 })
 	require.NotEqual(t, atAna, where(eve), "who waits gets in without doing anything")
 	admin.until("the log goes on with an instance that is new", log+`.includes("(Docker) of eve | ")`)

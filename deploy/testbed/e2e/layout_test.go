@@ -231,7 +231,8 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/kioscadmin/users/create", "/logout/", "/nowhere", "/apps/", "/search/?q=atlas", "/manual/",
 		"/notices/", "/notices/mails", "/kioscadmin/announcement/create",
 		"/containers/create/", "/containers/detail/" + running, "/containers/detail/" + last,
-		"/containers/update/" + last, "/containers/share/" + last,
+		"/containers/update/" + last, "/containers/share/" + last, "/containers/logs/" + running,
+		"/containers/settings/" + last, "/containers/instances/" + running, "/containers/volumes/" + last,
 		"/containers/proxy/" + project + "/", // the proxy's own error page
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
 		"/kioscadmin/data-mounts/update/reference-genomes"}

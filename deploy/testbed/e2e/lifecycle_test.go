@@ -24,8 +24,8 @@ func TestPeopleSeeThatAnAppCrashesAgainAndAgain(t *testing.T) {
 	id := k.Create("Crashing", map[string]any{"command": "--fail", "max_retries": 2})
 	b.visit("/containers/detail/" + id)
 	k.Act("start", id)
-	b.until("the first retry is shown", `document.body.innerText.includes("start (1/2)")`)
-	b.until("the second retry is shown", `document.body.innerText.includes("start (2/2)")`)
+	b.until("the last retry is announced", `document.body.innerText.includes("retry automatically (1 attempt left)")`)
+	b.until("the retries end", `document.body.innerText.includes("stopped retrying after 2 attempts")`)
 	b.until("the bell says what it should be", `document.body.innerText.includes("Should be running")`)
 	b.until("the log says that it is given up",
 		`document.querySelector("#log").innerText.includes("Kiosc gave up after 2 of 2 retries.")`)
@@ -68,7 +68,7 @@ class App(http.server.BaseHTTPRequestHandler):
 http.server.HTTPServer(('', 8080), App).serve_forever()"`})
 	b.visit("/containers/proxy/lobby/" + id)
 	k.WaitState(appPatience, id, "running")
-	b.until("the lobby waits", `document.body.innerText.includes("waiting for the app to answer")`)
+	b.until("the lobby waits", `document.body.innerText.includes("Waiting for the app to respond")`)
 	k.Wait(appPatience, "the app's pages answer", func() bool {
 		status, _, err := k.Try(stepTimeout, "GET", "/containers/proxy/"+id+"/", nil)
 		return err == nil && status == 200

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -161,14 +162,14 @@ func takesPicture(k *testbed.Kiosc, b *browser) {
 	k.WaitState(stepTimeout, app, "running")
 	b.visit("/containers/picture/" + app)
 	b.do(chromedp.Click(`form[action^="/containers/picture/take/"] button`))
-	b.until("the picture is there", `document.querySelector(".face img")?.naturalWidth === 640 ||
+	b.until("the picture is there", `document.querySelector(".app-thumbnail")?.naturalWidth === 640 ||
 		document.querySelector(".alert-danger")`)
 	b.shot("picture")
 	require.Empty(k, eval[string](b, `document.querySelector(".alert-danger")?.innerText ?? ""`))
 	require.Greater(k, eval[int](b, `(() => {
 		const canvas = Object.assign(document.createElement("canvas"), {width: 192, height: 192});
 		const drawing = canvas.getContext("2d");
-		drawing.drawImage(document.querySelector(".face img"), 0, 0);
+		drawing.drawImage(document.querySelector(".app-thumbnail"), 0, 0);
 		return new Set(new Uint32Array(drawing.getImageData(0, 0, 192, 192).data.buffer)).size;
 	})()`), 20, "the picture has colours")
 }
@@ -240,6 +241,32 @@ func messagesCoverNothing(t *testing.T, k *testbed.Kiosc, b *browser) {
 	b.until("it is closed", `!document.querySelector("#notices *")`)
 }
 
+// logTimesAreLocal checks lines that come with the page, lines that are streamed, and the time filter.
+func logTimesAreLocal(t *testing.T, k *testbed.Kiosc, b *browser, app string) {
+	const zone = "Asia/Kathmandu"
+	ctx, closeWindow := chromedp.NewContext(b.ctx)
+	defer closeWindow()
+	w := &browser{t, ctx, b.base}
+	w.do(chromedp.Navigate("about:blank"))
+	_, err := chromedp.Call(ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: zone})
+	require.NoError(t, err)
+	w.do(chromedp.Navigate(b.base + "/containers/logs/" + app))
+	lines := eval[int](w, `document.getElementById("log").childElementCount`)
+	require.NotZero(t, lines)
+	k.Act("restart", app)
+	w.until("more lines arrive", fmt.Sprint(`document.getElementById("log").childElementCount > `, lines))
+	require.True(t, eval[bool](w, `[...document.querySelectorAll(".log-about a")].every((a) => a.textContent ===
+		new Date(Number(a.search.slice(4, -6))).toLocaleString("sv", {timeZone: "`+zone+`"}))`))
+
+	link := eval[[]string](w, `[...document.querySelectorAll(".log-about a")].slice(-1).
+		flatMap((a) => [a.search, a.textContent])`)
+	w.do(chromedp.Navigate(b.base + "/containers/detail/" + app + link[0] + "#line"))
+	eval[bool](w, `document.getElementById("lines").requestSubmit() === undefined`)
+	w.until("the filter finds the same time", `location.search.includes("zone=Asia") &&
+		document.querySelector("#line a")?.textContent === "`+link[1]+`"`)
+	k.WaitState(stepTimeout, app, "running")
+}
+
 func logAsWanted(t *testing.T, k *testbed.Kiosc, b *browser) {
 	demo := k.List()[0].UUID
 	k.Act("start", demo)
@@ -257,8 +284,10 @@ func logAsWanted(t *testing.T, k *testbed.Kiosc, b *browser) {
 	b.until("they are copied as they are shown",
 		`document.querySelector('[data-copy="log"]').innerText.includes("Copied") &&
 		getSelection().toString().startsWith("Starting")`)
-	b.visit("/containers/detail/" + demo)
+	b.visit("/containers/logs/" + demo)
 	b.until("the browser remembers it", plain)
+
+	logTimesAreLocal(t, k, b, demo)
 
 	loud := k.Create("Loud", map[string]any{"repository": "kiosc-e2e/apps", "tag": "1",
 		"command": `sh -c 'printf "\033[1mLoud\033[0m\n"; sleep 600'`})

@@ -46,7 +46,7 @@ func TestPort_PrefilledAndDiagnosed(t *testing.T) {
 	b.glance("port-overview")
 
 	b.visit("/containers/proxy/lobby/" + id)
-	b.until("the lobby waits", `document.body.innerText.includes("waiting for the app")`)
+	b.until("the lobby waits", `document.body.innerText.includes("Waiting for the app")`)
 	k.CLI("container", "update", id, "--container-port", "8080")
 	b.until("the app opens", `location.pathname === "/containers/proxy/`+id+`/"`)
 }

@@ -55,7 +55,7 @@ func TestTemplatesInABrowser(t *testing.T) {
 	b.do(chromedp.SetValue("#f-environment", `{"LEVEL": "info", "KEY": "mine"}`), submit("#f-title"))
 	b.until("the container is shown", `location.pathname.startsWith("/containers/detail/")`)
 	b.until("with its template", `document.querySelector('dd a[href^="/containertemplates/site/detail/"]')?.textContent === "Demo template"`)
-	b.do(chromedp.Click(`a[href^="/containers/update/"]`))
+	b.do(chromedp.Click(".app-menu summary"), chromedp.Click(`.app-menu a[href^="/containers/update/"]`))
 	b.until("the form is there", `document.getElementById("f-environment")?.value.includes("<masked>")`)
 	b.do(chromedp.SetValue("#f-tag", "2"), submit("#f-title"))
 	b.until("it is updated", `document.body.innerText.includes("Container updated.") && document.body.innerText.includes("kiosc/demo:2")`)

@@ -141,9 +141,11 @@ var workflows = []workflow{
 		by:      "contributor delegate owner admin",
 		at:      "/containers/detail/{app}",
 		closed:  "guest stranger",
-		offer:   "Wrap lines",
-		address: "/containers/history/{app}",
+		offer:   "Logs",
+		address: "/containers/logs/{app}",
 		how: func(p *somebody) {
+			p.press("Logs")
+			p.sees("Wrap lines")
 			p.sees("(Action) Start", "(Docker) line 3")
 			require.NotContains(p, eval[string](p.browser, `document.getElementById("log").textContent`), " ERROR ")
 		},
@@ -153,18 +155,18 @@ var workflows = []workflow{
 		by:      "contributor",
 		at:      "/containers/detail/{app}",
 		closed:  "guest stranger",
-		offer:   "Update",
+		offer:   "Edit",
 		address: "/containers/update/{app}",
 		how: func(p *somebody) {
-			p.press("Update")
+			p.press("More actions", "Edit")
 			p.fill("Description", "Which genes mark which cells")
 			p.press("Update")
 			p.sees("Container updated.", "Which genes mark which cells")
-			p.press("Roll back to revision 1")
+			p.press("Revisions", "Roll back to revision 1")
 			p.sees("The app does not need a restart.")
 			p.press("Roll back")
 			p.sees("Rolled back to revision 1.")
-			require.NotContains(p, eval[string](p.browser, `document.querySelector("main > div").innerText`),
+			require.NotContains(p, eval[string](p.browser, `document.getElementById("detail").innerText`),
 				"Which genes mark which cells")
 		},
 	},
@@ -193,7 +195,7 @@ var workflows = []workflow{
 		offer:   "Save as template",
 		address: "/containertemplates/project/create/{project}",
 		how: func(p *somebody) {
-			p.press("More", "Save as template")
+			p.press("More actions", "Save as template")
 			p.fill("Title", "Atlas")
 			p.press("Create")
 			p.sees("Template created.")
@@ -411,7 +413,7 @@ var workflows = []workflow{
 		offer:   "Delete",
 		address: "/containers/delete/{second}",
 		how: func(p *somebody) {
-			p.press("Delete", "Delete")
+			p.press("More actions", "Delete", "Delete")
 			p.sees("Container deleted.")
 		},
 	},

@@ -22,7 +22,7 @@ var shownPages = []string{"/project/", "/project/{project}", "/project/members/{
 // projectPages are those that categories don't have.
 var projectPages = []string{"/containers/{project}", "/containers/detail/{container}", "/containers/detail/{running}",
 	"/files/{project}", "/files/folder/{folder}", "/timeline/{project}", "/containers/registries/{project}",
-	"/containers/images/{project}", "/containers/share/{container}",
+	"/containers/images/{project}", "/containers/share/{container}", "/containers/settings/{container}",
 	"/containertemplates/project/{project}", "/containertemplates/project/detail/{template}",
 	"/containers/proxy/lobby/{container}"}
 

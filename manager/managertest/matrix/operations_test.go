@@ -112,7 +112,8 @@ var containerOperations = []operation{
 		},
 		rest: []string{"GET /containers/api/detail/{container}"},
 		pages: []string{"GET /containers/detail/{container}", "GET /containers/ajax/get-dynamic-details/{container}",
-			"GET /containers/ajax/events/{container}"}},
+			"GET /containers/ajax/events/{container}", "GET /containers/volumes/{container}",
+			"GET /containers/settings/{container}"}},
 	{
 		name:  "see what a container uses",
 		right: auth.ViewContainer,
@@ -145,7 +146,8 @@ var containerOperations = []operation{
 			_, _, err := c.Service.Apps.Logs(a, c.id("container"), apps.LogFilter{}, 10)
 			return err
 		},
-		rest: []string{"GET /containers/api/logs/{container}", "GET /containers/api/logs/{container}/download"}},
+		rest:  []string{"GET /containers/api/logs/{container}", "GET /containers/api/logs/{container}/download"},
+		pages: []string{"GET /containers/logs/{container}"}},
 	{name: "follow a log", right: auth.ViewLogs, sees: auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
 			_, _, _, err := c.Service.Apps.LogsSince(a, c.id("container"), apps.LogFilter{}, 0)

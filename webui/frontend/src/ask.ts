@@ -1,6 +1,7 @@
 // One dialog asks before an action that hurts others or can't be undone. The form has the question in its field "ask",
 // or its button has that name; without this script the server asks, on a page.
 
+import { localTimes } from "./time";
 import { say } from "./words";
 
 export function startAsking(): void {
@@ -25,7 +26,7 @@ function ask(question: string, button: HTMLButtonElement | null, go: () => void)
   dialog.setAttribute("aria-labelledby", "question");
   const text = document.createElement("p");
   text.id = "question";
-  text.textContent = question;
+  text.textContent = localTimes(question);
   const answers = document.createElement("div");
   const add = (label: string, look: string, then?: () => void) => {
     const answer = document.createElement("button");

@@ -1,21 +1,24 @@
-// The details page: state, buttons and log as they change.
+// The app page: state, buttons and log as they change.
 
 import { LogBox } from "./log";
 import { sayEnded } from "./notice";
 import { apply, live, setText, showProgress, type LiveState } from "./state";
 import { Stream } from "./stream";
-import { putTime } from "./time";
+import { localizeMessages, putTime } from "./time";
 
 export function startDetail(root: HTMLElement): void {
-  const { container = "", place = "", project = "", lines = "1000", filter = "" } = root.dataset;
+  const { container = "", place = "", project = "", filter = "" } = root.dataset;
   const pre = document.getElementById("log");
-  const box = pre && new LogBox(pre, Math.max(Number(lines), 1), new URLSearchParams(filter).has("text"));
+  const box = pre && new LogBox(pre, Math.max(Number(pre.dataset.lines), 1), new URLSearchParams(filter).has("text"));
 
   let failure = live(root, "failure")?.innerHTML;
-  const show = (s: LiveState & { failure: string }) => {
-    apply(root, s);
+  const show = (s: LiveState) => {
+    apply(live(root, "header") ?? root, s);
     const why = live(root, "failure");
-    if (why && failure !== s.failure) why.innerHTML = failure = s.failure;
+    if (why && failure !== s.failure) {
+      why.innerHTML = failure = s.failure ?? "";
+      localizeMessages(why);
+    }
     document.title = document.title.replace(/^(.*)\([^()]*\) – /, `$1(${s.state_shown}) – `);
     for (const field of root.querySelectorAll<HTMLElement>("[data-field]")) {
       const value = s[field.dataset.field as keyof LiveState];

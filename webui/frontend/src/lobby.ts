@@ -27,6 +27,7 @@ class Lobby {
   private restarts = 0;
   private queued = false;
   private turn = 0;
+  private problem: string | undefined;
 
   constructor(private readonly root: HTMLElement) {
     this.container = root.dataset.container ?? "";
@@ -40,7 +41,7 @@ class Lobby {
   async start(): Promise<void> {
     this.stream?.close();
     clearTimeout(this.turn);
-    if (!this.queued) this.waiting(say("Container is loading ..."), "");
+    if (!this.queued) this.waiting(say("Starting the app…"), "");
     clearTimeout(this.slow);
     this.slow = window.setTimeout(() => this.toggle("slow", true), slowAfter);
     try {
@@ -60,19 +61,19 @@ class Lobby {
         return;
       }
       if (!answer.ok) {
-        this.stopped(body.message ?? say("Container failed to start."));
+        this.stopped(body.message ?? say("The app failed to start."));
         return;
       }
       this.show(body);
     } catch {
-      this.stopped(say("The site can't be reached at the moment."));
+      this.stopped(say("The server cannot be reached. Check your connection and try again."));
       return;
     }
     this.stream = new Stream(`/containers/ajax/events/${this.container}?as=visitor`, "place", "", {
       state: (s: LiveState) => this.show(s),
-      deleted: () => this.stopped(say("The container was deleted."), false),
-    }, (status) => this.stopped(say(status === 401 ? "Your login has ended. Reload the page to log in again." :
-      "You no longer have access to this container.")));
+      deleted: () => this.stopped(say("The app was deleted."), false),
+    }, (status) => this.stopped(say(status === 401 ? "Your session has expired. Reload the page to log in again." :
+      "You no longer have access to this app.")));
     this.stream.open();
   }
 
@@ -80,14 +81,14 @@ class Lobby {
     setText(this.part("node"), s.node ? say("Docker host: %s", s.node) : "");
     this.queued = s.queued;
     if (s.queued) {
-      this.waiting(say("All places of this app are taken."),
-        `${s.step} ${say("Leave this page open: the app opens by itself.")}`);
+      this.waiting(say("The app is at capacity."),
+        `${s.step} ${say("Keep this page open, and the app will open automatically.")}`);
       clearTimeout(this.turn);
       this.turn = window.setTimeout(() => void this.start(), askAgain);
     } else if (s.ongoing && !s.starting) {
       this.probing = false;
       const percent = s.percent >= 0 ? ` (${s.percent} %)` : "";
-      this.waiting(say("Container is loading ..."), s.step ? s.step + percent : `${s.state_shown} …`);
+      this.waiting(say("Starting the app…"), s.step ? s.step + percent : `${s.state_shown} …`);
       showProgress(this.part("bar") as HTMLProgressElement | null, s.percent);
       this.toggle("bar", s.percent >= 0);
     } else if (s.state === "running" && !s.answering) {
@@ -98,18 +99,16 @@ class Lobby {
       if (!s.starting) this.probeNow();
       void this.probe();
     } else if (s.state === "failed") {
-      this.stopped(s.last_action.startsWith("stop") ? say("The app was stopped.") : say("Container failed to start."));
-      this.explain(s.reason);
-      void this.showLog();
+      this.stopped(s.last_action.startsWith("stop") ? say("The app was stopped.") : say("The app failed to start."));
+      this.showProblem(s.failure ?? "");
     } else if ((s.state === "initial" || s.state === "exited" && s.last_action.startsWith("stop")) &&
       this.restarts < maxRestarts) {
       this.restarts++; // it was being stopped, or the visitor's own instance ended, when its visitor came
       void this.start();
     } else {
       this.stopped(s.state === "exited" ? say("The app was stopped.") :
-        say("The container is %s.", s.state_shown));
-      this.explain(s.reason);
-      void this.showLog();
+        say("The app is not running. Status: %s.", s.state_shown));
+      this.showProblem(s.failure ?? "");
     }
   }
 
@@ -117,7 +116,7 @@ class Lobby {
   private async probe(): Promise<void> {
     if (this.probing) return;
     this.probing = true;
-    this.waiting(say("Container is loading ..."), say("waiting for the app to answer"));
+    this.waiting(say("Starting the app…"), say("Waiting for the app to respond"));
     this.toggle("bar", false);
     const began = Date.now();
     while (this.probing) {
@@ -132,7 +131,7 @@ class Lobby {
         if (!missing) this.explain("");
         if (this.probing && this.ready && !missing) {
           this.stream?.close();
-          setText(this.part("headline"), say("Container successfully started. Redirecting ..."));
+          setText(this.part("headline"), say("The app is ready. Opening…"));
           location.replace(this.next + location.hash);
           return;
         }
@@ -157,7 +156,7 @@ class Lobby {
     setText(this.part("step"), step);
     this.toggle("spinner", true);
     this.toggle("again", false);
-    this.toggle("log", false);
+    this.showProblem("");
     this.toggle("ask", false);
   }
 
@@ -173,18 +172,10 @@ class Lobby {
     this.toggle("ask", true);
   }
 
-  private async showLog(): Promise<void> {
-    const box = this.part("log");
-    if (!box) return;
-    try {
-      const answer = await fetch(`/containers/ajax/get-dynamic-details/${this.container}?as=visitor&log_lines=20`);
-      if (!answer.ok) return;
-      setText(box, (await answer.json()).logs);
-      box.hidden = false;
-      box.scrollTop = box.scrollHeight;
-    } catch {
-      // The headline says enough.
-    }
+  /** showProblem shows the server's HTML with the cause and remedy of a failure. */
+  private showProblem(html: string): void {
+    const part = this.part("problem");
+    if (part && html !== this.problem) part.innerHTML = this.problem = html;
   }
 
   private toggle(name: string, shown: boolean): void {

@@ -1,12 +1,21 @@
 // The box with a container's log. The server makes the lines, each an element.
 
 import { setText } from "./state";
+import { clockTime } from "./time";
 import { say } from "./words";
 
 /** hitsText says how many lines have what was searched for. The log may have more than are shown. */
 function hitsText(lines: number, limit: number): string {
   if (lines >= limit) return say("%s or more lines found", lines);
   return lines === 1 ? say("1 line found") : say("%s lines found", lines);
+}
+
+/** localize rewrites the times of lines in the user's zone. Their links have the time in nanoseconds. */
+function localize(lines: ParentNode): void {
+  for (const link of lines.querySelectorAll(".log-about > a")) {
+    const millis = /at=(\d+)\d{6}#/.exec(link.getAttribute("href") ?? "");
+    if (millis) setText(link, clockTime(new Date(Number(millis[1]))));
+  }
 }
 
 /** LogBox shows the last lines and stays at the end while its reader is there, or those around a time. */
@@ -17,6 +26,7 @@ export class LogBox {
 
   constructor(private readonly box: HTMLElement, private readonly limit: number, private readonly searched: boolean) {
     this.past = box.dataset.past !== undefined;
+    localize(box);
     this.startView();
     this.count();
     if (this.past) {
@@ -57,6 +67,7 @@ export class LogBox {
     const stay = this.atEnd() && !this.selecting();
     const added = document.createElement("template");
     added.innerHTML = lines.slice(-this.limit).join("");
+    localize(added.content);
     this.box.append(added.content);
     while (this.box.childElementCount > this.limit) this.box.firstElementChild?.remove();
     this.count();

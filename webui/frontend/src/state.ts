@@ -21,6 +21,9 @@ export interface LiveState {
   answering: boolean;
   starting: boolean;
   allowed: string[];
+  // Only events have these: the HTML that explains a failure, and the action that has a button.
+  failure?: string;
+  primary?: string;
 }
 
 /** live finds a part of the page that changes. */
@@ -62,7 +65,10 @@ export function apply(root: HTMLElement, s: LiveState): void {
     setText(bell, s.state_bell ?? "");
   }
   for (const button of root.querySelectorAll<HTMLElement>("[data-action]")) {
-    button.hidden = !s.allowed.includes(button.dataset.action ?? "");
+    button.hidden = !s.allowed.includes(button.dataset.action ?? "") || button.dataset.action === s.primary;
+  }
+  for (const button of root.querySelectorAll<HTMLElement>("[data-primary]")) {
+    button.hidden = button.dataset.primary !== s.primary;
   }
   const open = root.querySelector<HTMLAnchorElement>("[data-open]");
   const ready = s.state === "running" && s.answering && !s.starting;
