@@ -63,10 +63,10 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	var hosts []site.DockerHost
 	n.api(token, http.MethodGet, "/containers/api/docker", nil, &hosts)
 	require.Len(t, hosts, 2)
-	require.Equal(t, "The Docker host does not answer.", hosts[1].Error.String())
+	require.Equal(t, "The Docker host is not responding.", hosts[1].Error.String())
 	require.Equal(t, &size, hosts[0].Volumes[0].Size)
 	require.True(t, hosts[0].Images[0].Prunable)
-	require.Contains(t, hosts[0].Images[1].Note.String(), "which needs it to start")
+	require.Contains(t, hosts[0].Images[1].Note.String(), "needs this image to start")
 
 	prune := func(remove bool) (out site.DockerRemoval) {
 		require.NoError(t, n.ask("POST /containers/api/docker/d1/remove",
@@ -113,12 +113,12 @@ func TestUnusedThingsOfADockerHostAreRemoved(t *testing.T) {
 	require.Equal(t, "never", out.Results[1].ID)
 	require.True(t, out.Results[1].Removed, "what isn't there is as good as removed")
 	require.False(t, out.Results[2].Removed)
-	require.Contains(t, out.Results[2].Detail.String(), "has not told what became of it")
+	require.Contains(t, out.Results[2].Detail.String(), "did not report a result")
 
 	require.ErrorContains(t, n.ask("POST /containers/api/docker/m1/remove",
-		map[string]bool{"unused": true, "dry_run": false}, &out), "Nothing can be removed from m1.")
+		map[string]bool{"unused": true, "dry_run": false}, &out), "Cannot remove anything from m1.")
 	require.ErrorContains(t, n.ask("POST /containers/api/docker/m2/remove",
-		map[string]bool{"unused": true, "dry_run": true}, &out), "There is no node m2.")
+		map[string]bool{"unused": true, "dry_run": true}, &out), "Node m2 not found.")
 	var one site.DockerHost
 	require.NoError(t, n.ask("GET /containers/api/docker/d1", nil, &one))
 	require.Equal(t, hosts[0], one)

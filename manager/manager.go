@@ -241,6 +241,7 @@ func (m *Manager) assemble() error {
 		Version:   cfg.Version,
 		DataDir:   cfg.DataDir,
 		Logger:    cfg.Logger,
+		Scheduled: cfg.Backups,
 	}
 	m.service = m.newServices()
 	m.notices = m.newNotices()

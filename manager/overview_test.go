@@ -1,6 +1,7 @@
 package manager_test
 
 import (
+	"net/netip"
 	"net/url"
 	"testing"
 
@@ -18,7 +19,7 @@ func TestOverview_MissingBackupsAndTLS(t *testing.T) {
 		b.send("POST", siteURL+"/login/", url.Values{"username": {"admin"}, "password": {password}})
 		_, body := b.send("GET", siteURL+"/kioscadmin/overview", nil)
 		require.Contains(t, body, "This site does not use TLS")
-		require.NotContains(t, body, "All is well")
+		require.NotContains(t, body, "No problems found")
 		return body
 	}
 	const missing, passphrase = "No backups are scheduled", "a long passphrase"
@@ -31,4 +32,22 @@ func TestOverview_MissingBackupsAndTLS(t *testing.T) {
 	require.NotContains(t, overview(bootstrapped(t, func(cfg *manager.Config) {
 		cfg.Backups = backup.Config{Dir: t.TempDir(), Passphrase: passphrase, Keep: 1}
 	})), missing)
+}
+
+func TestOverview_NewSiteBehindATLSProxy(t *testing.T) {
+	t.Parallel()
+	b := newBrowser(t, bootstrapped(t, func(cfg *manager.Config) {
+		cfg.Web.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	}))
+	b.send("POST", siteURL+"/login/", url.Values{"username": {"admin"}, "password": {password}})
+	_, body := b.send("GET", siteURL+"/kioscadmin/overview", nil, "X-Forwarded-Proto", "https")
+	require.NotContains(t, body, "does not use TLS")
+	require.Contains(t, body, `href="/kioscadmin/overview/backups">No backups are scheduled`)
+	_, body = b.send("GET", siteURL+"/kioscadmin/overview/backups", nil)
+	require.Contains(t, body, "KIOSC_BACKUPS_DIR=")
+	require.NotContains(t, body, "Back up now")
+
+	_, body = b.send("GET", siteURL+"/", nil)
+	require.Contains(t, body, `">Create a project</a>`, "the demo project does not count")
+	require.Contains(t, body, `">Create an app</a>`, "the demo app does not count")
 }

@@ -286,13 +286,13 @@ func TestRemoteSitesOnTheAdminPage(t *testing.T) {
 		return b.send("POST", siteURL+to, form)
 	}
 	_, body := b.send("GET", page, nil)
-	require.Contains(t, body, "No site takes projects over from this one.")
+	require.Contains(t, body, "No target sites.")
 	answer, body := post("/kioscadmin/remote/add", url.Values{"name": {"clinic"}, "url": {"not an address"}})
 	require.Equal(t, 400, answer.StatusCode)
 	require.Contains(t, body, "Enter a URL such as")
 	answer, body = post("/kioscadmin/remote/add", url.Values{"name": {"clinic"}, "url": {"https://clinic.example.org"}})
 	require.Equal(t, 200, answer.StatusCode, body)
-	require.Contains(t, body, "shown only this once")
+	require.Contains(t, body, "it is not shown again")
 	var sites []client.RemoteSite
 	require.NoError(t, n.ask("GET /kioscadmin/api/remote-sites/list", nil, &sites))
 	var inspected struct {
@@ -314,7 +314,7 @@ func TestRemoteSitesOnTheAdminPage(t *testing.T) {
 	answer, _ = post("/kioscadmin/remote/remove/"+sites[0].ID, url.Values{})
 	require.Equal(t, 302, answer.StatusCode)
 	_, body = b.send("GET", page, nil)
-	require.Contains(t, body, "No site takes projects over from this one.")
+	require.Contains(t, body, "No target sites.")
 	answer, _ = post("/kioscadmin/remote/sync", url.Values{})
 	require.Equal(t, 302, answer.StatusCode)
 	_, body = b.send("GET", page, nil)

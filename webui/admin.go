@@ -22,6 +22,7 @@ func (ui *UI) registerAdmin(app *fiber.App) {
 	ui.registerSettings(app)
 	ui.registerAnnouncements(app)
 	ui.registerNodes(app)
+	ui.registerBackups(app)
 	ui.registerTopology(app)
 	ui.registerDocker(app)
 	ui.registerUsers(app)
@@ -43,6 +44,8 @@ type adminFrame struct {
 	frame
 	// Heading is the page's title. If it is empty, the page renders its own.
 	Heading msg.Text
+	// Subject is the translated title of a subpage.
+	Subject string
 }
 
 // adminTabs are in the order of the sidebar.
@@ -57,6 +60,7 @@ var adminTabs = []adminTab{
 	{Group: "Cluster", Path: "nodes", Label: "Nodes", Icon: "hdd-rack"},
 	{Group: "Cluster", Path: "topology", Label: "Topology", Icon: "diagram-3"},
 	{Group: "Cluster", Path: "docker", Label: "Docker resources", Icon: "boxes"},
+	{Group: "Cluster", Path: "backups", Label: "Backups", Icon: "archive"},
 	{Group: "Cluster", Path: "tasks", Label: "Periodic tasks", Icon: "calendar-check"},
 	{Group: "Policies", Path: "quotas", Label: "Quotas", Icon: "pie-chart"},
 	{Group: "Policies", Path: "images", Label: "Allowed images", Icon: "shield-check"},
@@ -81,6 +85,14 @@ func (ui *UI) adminFrame(v *request, tab string) adminFrame {
 			f.Heading, f.Title = t.Label, f.Language.Text(t.Label)+" – "+f.Language.Text("Administration")
 		}
 	}
+	return f
+}
+
+// adminSubpage is the frame of a page below a section. The page renders its own heading.
+func (ui *UI) adminSubpage(v *request, tab string, title msg.Text) adminFrame {
+	f := ui.adminFrame(v, tab)
+	f.Heading, f.Subject = "", f.Language.Text(title)
+	f.Title = f.Subject + " – " + f.Language.Text("Administration")
 	return f
 }
 
@@ -135,7 +147,7 @@ func (ui *UI) taskRow(t site.TaskStatus) taskRow {
 		row.Result, row.Failed = t.Last.Error, true
 	}
 	if t.Last.User != "" {
-		row.Who = msg.New("%s, for %s", t.Last.Manager, t.Last.User)
+		row.Who = msg.New("%s, started by %s", t.Last.Manager, t.Last.User)
 	}
 	return row
 }
@@ -144,7 +156,7 @@ func (ui *UI) taskRow(t site.TaskStatus) taskRow {
 func (ui *UI) runTask(v *request) error {
 	name := v.Params("task")
 	out, err := ui.svc.Site.RunTask(v.UserContext(), v.Actor, name)
-	message := flash{Text: msg.New("The task %s is running. This page shows how it went once it has ended.", name)}
+	message := flash{Text: msg.New("The task %s is running. Reload this page to see the result.", name)}
 	switch {
 	case fault.CodeOf(err) == fault.Conflict || fault.CodeOf(err) == fault.Unavailable:
 		_, text := answer(err)
@@ -152,9 +164,9 @@ func (ui *UI) runTask(v *request) error {
 	case err != nil:
 		return err
 	case out.Last != nil && out.Last.Error != "":
-		message = flash{Bad: true, Text: msg.New("The task %s has failed: %s", name, out.Last.Error)}
+		message = flash{Bad: true, Text: msg.New("The task %s failed: %s", name, out.Last.Error)}
 	case out.Last != nil:
-		message.Text = msg.New("The task %s has run: %s", name, out.Last.Summary)
+		message.Text = msg.New("The task %s finished: %s", name, out.Last.Summary)
 	}
 	ui.setFlash(v.Ctx, message)
 	return v.Redirect("/kioscadmin/overview/tasks")

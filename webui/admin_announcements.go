@@ -68,10 +68,10 @@ func (ui *UI) announcementForm(v *request) (p formPage, id string, err error) {
 		return p, "", auth.ErrNotAdmin
 	}
 	id = v.Params("announcement")
-	old, days, title, submit := client.Announcement{}, "", msg.Text("Announce something"), msg.Text("Announce")
+	old, days, title, submit := client.Announcement{}, "", msg.Text("Create announcement"), msg.Text("Publish")
 	if id != "" {
 		old, err = ui.svc.Notices.Announcement(v.Actor, id)
-		title, submit = "Change an announcement", "Save"
+		title, submit = "Edit announcement", "Save"
 	}
 	if old.Expires != nil {
 		days = strconv.Itoa(int(math.Ceil(time.Until(*old.Expires).Hours() / 24)))
@@ -84,14 +84,15 @@ func (ui *UI) announcementForm(v *request) (p formPage, id string, err error) {
 		Cancel: announcementsPath,
 		Fields: []field{
 			{Name: "message", Label: "Message", Kind: "area", Value: old.Message, Required: true, Rows: 3,
-				Help: "Everybody sees it on all pages, until they dismiss it."},
-			{Name: "days", Label: "Days", Kind: "number", Value: days,
-				Help: "How long it is shown from now on. Empty for no end."},
-			{Name: "public", Label: "Also for people who are not logged in", Kind: "check",
+				Help: "Shown on every page until the user dismisses it."},
+			{Name: "days", Label: "Duration, in days", Kind: "number", Value: days,
+				Help: "Leave empty to show it until you remove it."},
+			{Name: "public", Label: "Also show it to users who are not logged in", Kind: "check",
 				Value: map[bool]string{true: "true"}[old.Public]},
-			{Name: "mail", Label: "Also by mail, to all users", Kind: "check"},
+			{Name: "mail", Label: "Also send it to all users by email", Kind: "check"},
 		},
 	}
+	p.Sidebar = adminSidebar("announcements")
 	return p, id, err
 }
 

@@ -42,7 +42,6 @@ type dataMountsPage struct {
 // dataMountPage is the form for a data mount. One that there is also has its projects and containers.
 type dataMountPage struct {
 	adminFrame
-	Heading  msg.Text
 	Action   string
 	Fields   []field
 	Error    msg.Text
@@ -86,27 +85,26 @@ func dataMountFields(in client.DataMountInput) []field {
 	}
 	return []field{
 		{Name: "source", Label: "Source", Required: true, Max: datamount.MaxSource, Value: in.Source,
-			Help: "A directory of Docker hosts, such as /srv/data, or an NFS export, such as " +
-				"nfs.example.org:/export/data. The agents of these hosts have to allow it by KIOSC_DATA_SOURCES."},
+			Help: "A directory on the Docker hosts (/srv/data) or an NFS export (nfs.example.org:/export/data) that " +
+				"their agents allow in KIOSC_DATA_SOURCES."},
 		{Name: "description", Label: "Description", Max: state.MaxDataMountDescription, Value: in.Description,
-			Help: "For those who make containers."},
-		{Name: "writable", Label: "Apps can change the data", Kind: "check", Value: writable},
+			Help: "Shown to users who create containers."},
+		{Name: "writable", Label: "Allow write access", Kind: "check", Value: writable},
 		{Name: "hosts", Label: "Docker hosts", Kind: "area", Rows: 3, Value: strings.Join(in.Hosts, "\n"),
-			Help: "Names of those that have it, and conditions that they meet, such as node.labels.storage == " +
-				"isilon, one a line. Empty for all."},
+			Help: "One host name or placement constraint per line, such as node.labels.storage == isilon; leave " +
+				"empty for all hosts."},
 		{Name: "options", Label: "Options", Max: state.MaxDataMountOptions, Value: in.Options,
-			Help: "Of an NFS export, such as vers=4.2,hard. May be empty."},
+			Help: "Optional NFS mount options, such as vers=4.2,hard."},
 	}
 }
 
 // newDataMountPage makes the form for a data mount that there isn't yet.
 func (ui *UI) newDataMountPage(v *request) (dataMountPage, error) {
 	return dataMountPage{
-		adminFrame: ui.adminFrame(v, "data-mounts"),
-		Heading:    "Add data mount",
+		adminFrame: ui.adminSubpage(v, "data-mounts", "Add data mount"),
 		Action:     dataMountPath + "create",
 		Fields: append([]field{{Name: "name", Label: "Name", Required: true, Max: spec.MaxVolumeName,
-			Help: "By which containers name it, such as genomes. It can't be changed later."}},
+			Help: "The permanent name by which containers refer to it, such as genomes."}},
 			dataMountFields(client.DataMountInput{})...),
 	}, v.Actor.CheckAdmin()
 }
@@ -118,14 +116,13 @@ func (ui *UI) dataMountPage(v *request) (p dataMountPage, err error) {
 		return p, err
 	}
 	p = dataMountPage{
-		adminFrame: ui.adminFrame(v, "data-mounts"),
-		Heading:    msg.Verbatim(m.Name),
+		adminFrame: ui.adminSubpage(v, "data-mounts", msg.Verbatim(m.Name)),
 		Action:     dataMountPath + "update/" + m.Name,
 		Fields:     dataMountFields(m.DataMountInput),
 		Mount:      &m,
 		Others:     field{Name: "project", Label: "Project", Kind: "select", Names: true},
-		TakingAll:  msg.New("Take %s from all projects that it was not given to by themselves?", m.Name),
-		Removal:    msg.New("Remove the data mount %s? The data stays where it is.", m.Name),
+		TakingAll:  msg.New("Revoke access to %s for all projects without an individual grant?", m.Name),
+		Removal:    msg.New("Remove the data mount %s? Its data is not deleted.", m.Name),
 	}
 	for i := range m.Containers {
 		m.Containers[i].State = stateWords(m.Containers[i].State)
@@ -133,7 +130,7 @@ func (ui *UI) dataMountPage(v *request) (p dataMountPage, err error) {
 	given := make(map[string]bool) // projects by their ids and titles
 	for _, project := range m.Projects {
 		given[project.ID], given[project.FullTitle] = true, true
-		row := dataProjectRow{project, msg.New("Take %s from %s?", m.Name, project.FullTitle)}
+		row := dataProjectRow{project, msg.New("Revoke access to %s for %s?", m.Name, project.FullTitle)}
 		if !m.AllProjects {
 			row.Taking = msg.New("%s%s", row.Taking,
 				losing(m.Containers, func(title string) bool { return title == project.FullTitle }))
@@ -162,8 +159,7 @@ func losing(containers []data.DataUser, in func(project string) bool) msg.Text {
 	if len(titles) == 0 {
 		return ""
 	}
-	return msg.New(" These containers name it, and can't be started any more without it; what runs goes on until it "+
-		"is stopped: %s.", strings.Join(titles, ", "))
+	return msg.New(" These containers use it. They keep running, but cannot be started again: %s.", strings.Join(titles, ", "))
 }
 
 func (ui *UI) showNewDataMount(v *request) error {
@@ -188,7 +184,7 @@ func (ui *UI) createDataMount(v *request) error {
 		return err
 	}
 	return ui.saveDataMount(v, p, strings.TrimSpace(strings.Clone(v.FormValue("name"))),
-		"The data mount is defined. Now say which projects have it.")
+		"The data mount was added. Next, grant projects access to it.")
 }
 
 func (ui *UI) updateDataMount(v *request) error {
@@ -196,7 +192,7 @@ func (ui *UI) updateDataMount(v *request) error {
 	if err != nil {
 		return err
 	}
-	return ui.saveDataMount(v, p, p.Mount.Name, "Saved. It applies to apps from their next start.")
+	return ui.saveDataMount(v, p, p.Mount.Name, "Saved. The changes apply when an app next starts.")
 }
 
 // saveDataMount takes over what was entered, and leads to the page of the data mount.
@@ -248,7 +244,7 @@ func (ui *UI) giveDataMount(v *request) error {
 	if err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("Containers can name %s there from now on.", name)})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("Access to %s was granted.", name)})
 	return v.Redirect(dataMountPath + "update/" + name)
 }
 
@@ -262,7 +258,7 @@ func (ui *UI) takeDataMount(v *request) error {
 	if err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("%s was taken away.", name)})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("Access to %s was revoked.", name)})
 	return v.Redirect(dataMountPath + "update/" + name)
 }
 
@@ -271,6 +267,6 @@ func (ui *UI) removeDataMount(v *request) error {
 	if err := ui.svc.Data.RemoveDataMount(v.UserContext(), v.Actor, name, true); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("The data mount %s is removed.", name)})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("The data mount %s was removed.", name)})
 	return v.Redirect(dataMountsPath)
 }

@@ -30,6 +30,7 @@ type foreignRow struct {
 
 // hostPart is what one Docker host has; Error says why nothing is known of it.
 type hostPart struct {
+	Assets   *assets
 	ID, Node string
 	Error    msg.Text
 	Foreign  []foreignRow
@@ -80,7 +81,7 @@ type adminDockerPage struct {
 
 var (
 	adminForeignTemplate = parse("admin_foreign.html", "admin.html")
-	adminDockerTemplate  = parse("admin_docker.html", "admin.html")
+	adminDockerTemplate  = parse("admin_docker.html", "admin_parts.html", "admin.html")
 )
 
 type adminForeignPage adminDockerPage
@@ -93,9 +94,9 @@ func (p adminDockerPage) Render(w io.Writer) error { return adminDockerTemplate.
 
 // notes tell what a Docker container is that isn't a container of this Kiosc.
 var notes = map[client.Ownership]msg.Text{
-	client.OwnershipOrphan:  "left over from this Kiosc: it is removed soon",
-	client.OwnershipSibling: "of another Kiosc",
-	client.OwnershipSelf:    "a manager or an agent runs in it",
+	client.OwnershipOrphan:  "Orphaned; will be removed automatically",
+	client.OwnershipSibling: "Belongs to another Kiosc cluster",
+	client.OwnershipSelf:    "Runs a manager or an agent",
 }
 
 // imageText is an image's name, or what Docker shows where its name has gone to another one.
@@ -113,7 +114,7 @@ func (ui *UI) adminForeign(v *request) error {
 	}
 	p := adminForeignPage{adminFrame: ui.adminFrame(v, "not-in-kiosc")}
 	for _, host := range all {
-		part := hostPart{Node: host.Name, Error: host.Error}
+		part := hostPart{ID: host.ID, Node: host.Name, Error: host.Error}
 		for _, c := range host.Containers {
 			if c.Ownership != client.OwnershipKnown {
 				part.Foreign = append(part.Foreign, foreignRow{
@@ -143,13 +144,13 @@ func (ui *UI) adminDocker(v *request) error {
 	names := namesOf(containers)
 	p := adminDockerPage{adminFrame: ui.adminFrame(v, "docker")}
 	for _, host := range all {
-		p.Hosts = append(p.Hosts, hostPartOf(&host, names))
+		p.Hosts = append(p.Hosts, hostPartOf(&host, names, ui.assets))
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func hostPartOf(host *site.DockerHost, names dockerNames) hostPart {
-	part := hostPart{ID: host.ID, Node: host.Name, Error: host.Error}
+func hostPartOf(host *site.DockerHost, names dockerNames, assets *assets) hostPart {
+	part := hostPart{Assets: assets, ID: host.ID, Node: host.Name, Error: host.Error}
 	for _, n := range host.Networks {
 		row := networkRow{
 			ID:      site.ShortDockerID(n.ID),

@@ -12,13 +12,19 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
-	"kiosc/manager/service/apps"
 	"kiosc/manager/service/site"
 )
 
+const (
+	nodesPath   = "/kioscadmin/overview/nodes"
+	managerRole = string(state.ManagerNode)
+)
+
 func (ui *UI) registerNodes(app *fiber.App) {
-	app.Get("/kioscadmin/overview/nodes", ui.page(ui.adminNodes))
-	ui.registerFollowed(app, "/kioscadmin/overview/nodes", ui.drainProgress)
+	app.Get(nodesPath, ui.page(ui.adminNodes))
+	ui.registerFollowed(app, nodesPath, ui.drainProgress)
+	app.Get(site.NodePage+":node", ui.page(ui.showNode))
+	ui.registerFollowed(app, site.NodePage+":node", ui.nodeDetail)
 	app.Post("/kioscadmin/node/drain/:node", ui.page(ui.drainNode))
 	app.Post("/kioscadmin/node/activate/:node", ui.page(ui.activateNode))
 }
@@ -36,26 +42,22 @@ type nodeRow struct {
 	Role         msg.Text
 	Address, Lag string
 	// Of Docker hosts.
-	Availability             msg.Text
 	Docker                   string
 	CPUs, Memory, Containers msg.Text
-	Labels                   string
-	Draining, Shown          bool
+	Labels                   []string
+	Draining                 bool
+	// DrainBy is when a drain disconnects the remaining users.
+	DrainBy when
 }
 
 type adminNodesPage struct {
 	adminFrame
-	Leader           string
 	Managers, Agents []nodeRow
-	// Shown is the Docker host whose figures are on the page: the one that was asked for, or else the first; empty
-	// where there is none.
-	Shown  string
-	Usage  usagePart
-	Drain  drainProgress
-	Follow followed
+	Drain            drainProgress
+	Follow           followed
 }
 
-var adminNodesTemplate = parse("admin_nodes.html", "admin.html", "usage.html", "volume_parts.html")
+var adminNodesTemplate = parse("admin_nodes.html", "admin_parts.html", "admin.html", "volume_parts.html")
 
 // Render writes the page.
 func (p adminNodesPage) Render(w io.Writer) error { return adminNodesTemplate.Execute(w, p) }
@@ -65,46 +67,40 @@ func (ui *UI) adminNodes(v *request) error {
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(status.Nodes, func(n site.NodeStatus) bool { return n.ID == v.Query("node") }) {
+		return v.Redirect(site.NodePage + v.Query("node"))
+	}
 	p := adminNodesPage{adminFrame: ui.adminFrame(v, "nodes")}
 	if p.Drain, p.Follow, err = shown[drainProgress](v, ui.drainProgress); err != nil {
 		return err
 	}
 	for _, n := range status.Nodes {
-		row := ui.nodeRow(n)
-		if n.Role == string(state.ManagerNode) {
-			if n.Leader {
-				p.Leader = n.Name
-			}
-			p.Managers = append(p.Managers, row)
+		if n.Role == managerRole {
+			p.Managers = append(p.Managers, ui.nodeRow(n))
 		} else {
-			p.Agents = append(p.Agents, row)
+			p.Agents = append(p.Agents, ui.nodeRow(n))
 		}
-	}
-	if len(p.Agents) > 0 {
-		at := max(0, slices.IndexFunc(p.Agents, func(n nodeRow) bool { return n.ID == v.Query("node") }))
-		p.Agents[at].Shown = true
-		p.Shown = p.Agents[at].Name
-		p.Usage = ui.usage(v, "node", p.Agents[at].ID, (*apps.Service).NodeUsage)
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
 func (ui *UI) nodeRow(n site.NodeStatus) nodeRow {
 	row := nodeRow{
-		ID:           n.ID,
-		Name:         n.Name,
-		Health:       healthLabel(n.Health),
-		Version:      n.Version,
-		Bad:          n.Health != string(state.Ready),
-		Address:      n.Address,
-		Lag:          fmt.Sprint(n.Lag),
-		Role:         "no vote",
-		Availability: msg.Enum(state.Availability(n.Availability)),
-		Docker:       n.DockerVersion,
-		Warnings:     n.Warnings,
-		CPUs:         msg.New("%s of %d reserved", cpuNumber(n.ReservedCPUs), n.CPUs),
-		Containers:   msg.New("%d of %d active", n.Active, n.Containers),
-		Memory:       msg.New("%s of %s reserved", msg.Bytes(n.ReservedBytes), msg.Bytes(n.MemoryBytes)),
+		ID:         n.ID,
+		Name:       n.Name,
+		Health:     healthLabel(n.Health),
+		Version:    n.Version,
+		Bad:        n.Health != string(state.Ready),
+		Address:    n.Address,
+		Lag:        fmt.Sprint(n.Lag),
+		Role:       "Non-voter",
+		Draining:   n.Availability == string(state.Draining),
+		DrainBy:    ui.optionalDate(n.DrainBy),
+		Docker:     n.DockerVersion,
+		Warnings:   n.Warnings,
+		CPUs:       msg.New("%s of %d reserved", cpuNumber(n.ReservedCPUs), n.CPUs),
+		Containers: msg.New("%d of %d active", n.Active, n.Containers),
+		Memory:     msg.New("%s of %s reserved", msg.Bytes(n.ReservedBytes), msg.Bytes(n.MemoryBytes)),
 	}
 	if n.DiskSize > 0 {
 		row.Disk, row.DiskSize = msg.Bytes(n.DiskFree), msg.Bytes(n.DiskSize)
@@ -114,16 +110,15 @@ func (ui *UI) nodeRow(n site.NodeStatus) nodeRow {
 	}
 	switch {
 	case n.Leader:
-		row.Role = "leader"
+		row.Role = "Leader"
 	case n.Voter:
-		row.Role = "votes"
+		row.Role = "Voter"
 	}
-	if row.Draining = n.Availability == string(state.Draining); row.Draining && n.DrainBy != nil {
-		row.Availability = msg.New("drains, with visitors until %s",
-			msg.Time(n.DrainBy.In(ui.opts.Zone), time.DateTime+" MST"))
+	if row.Bad && n.Active > 0 {
+		row.Containers = msg.New("%d (state unknown)", n.Containers)
 	}
 	for _, k := range slices.Sorted(maps.Keys(n.Labels)) {
-		row.Labels += k + "=" + n.Labels[k] + " "
+		row.Labels = append(row.Labels, k+"="+n.Labels[k])
 	}
 	return row
 }
@@ -138,7 +133,7 @@ func (ui *UI) drainNode(v *request) error {
 	return ui.changeNode(v, func(node string) (site.NodeStatus, error) {
 		return ui.svc.Site.DrainNode(v.UserContext(), v.Actor, node, drainVisitors)
 	}, func(name string) msg.Text {
-		return msg.New("The Docker host %s is being drained.", name)
+		return msg.New("Draining the Docker host %s.", name)
 	})
 }
 
@@ -146,7 +141,7 @@ func (ui *UI) activateNode(v *request) error {
 	return ui.changeNode(v, func(node string) (site.NodeStatus, error) {
 		return ui.svc.Site.ActivateNode(v.UserContext(), v.Actor, node)
 	}, func(name string) msg.Text {
-		return msg.New("The Docker host %s is in use again.", name)
+		return msg.New("The Docker host %s is active again.", name)
 	})
 }
 
@@ -166,10 +161,19 @@ func (ui *UI) changeNode(v *request, change func(node string) (site.NodeStatus, 
 	default:
 		return err
 	}
-	return v.Redirect("/kioscadmin/overview/nodes")
+	if page := site.NodePage + node; ui.returnTo(v.Ctx) == page {
+		return v.Redirect(page)
+	}
+	return v.Redirect(nodesPath)
 }
 
 // healthLabel returns the health in a site.NodeStatus for translation.
 func healthLabel(health string) msg.Text {
 	return msg.OneOf(health, msg.Text(state.Ready), msg.Text(state.Down), "unready", "new", "no-docker")
+}
+
+// DrainQuestion is the confirmation before a drain.
+func (n nodeRow) DrainQuestion() msg.Text {
+	return msg.New("Drain %s? Its containers and volumes move to other Docker hosts. Connected users have one hour to "+
+		"finish. Files saved outside volumes are lost.", n.Name)
 }

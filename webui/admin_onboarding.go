@@ -1,11 +1,13 @@
 package webui
 
 import (
+	"slices"
 	"strings"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/projects"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/timeline"
@@ -21,9 +23,35 @@ type firstStep struct {
 // grown is how many containers a site has that needs no such advice.
 const grown = 10
 
+// Every new site has a demo project with a demo app. They do not count as the administrator's own.
+func isDemoProject(p projects.View) bool { return p.Title == "Demo" && p.Parent == "" }
+
+func isDemoApp(c apps.ContainerView) bool { return c.ProjectTitle == "Demo" && c.Title == "Demo app" }
+
+// homeSteps returns the first steps for an administrator's home page, while the site has nothing but the demo.
+func (ui *UI) homeSteps(a auth.Actor) ([]firstStep, error) {
+	if !a.Administers() {
+		return nil, nil
+	}
+	all, err := ui.svc.Projects.List(a)
+	if err != nil || len(all) != 1 || !isDemoProject(all[0]) {
+		return nil, err
+	}
+	status, err := ui.svc.Site.ClusterStatus(a)
+	if err != nil {
+		return nil, err
+	}
+	containers, err := ui.svc.Apps.AllContainers(a)
+	if err != nil {
+		return nil, err
+	}
+	return ui.firstSteps(a, status, containers)
+}
+
 // firstSteps are those of a new site; nil once all are done.
-func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus, containers int) ([]firstStep, error) {
-	if containers >= grown {
+func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus,
+	containers []apps.ContainerView) ([]firstStep, error) {
+	if len(containers) >= grown {
 		return nil, nil
 	}
 	all, err := ui.svc.Projects.List(a)
@@ -34,35 +62,33 @@ func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus, containers int
 	if err != nil {
 		return nil, err
 	}
-	hosts, hasProject, shared := 0, false, false
-	for _, n := range status.Nodes {
-		if n.Role == string(state.AgentNode) {
-			hosts++
-		}
-	}
-	members := projectsPath
+	hasProject, shared, members := false, false, projectsPath
 	for _, p := range all {
 		if p.Type != state.TypeProject {
 			continue
 		}
-		hasProject, members = true, "/project/members/"+p.ID
-		if shared, err = ui.isShared(a, p); err != nil || shared {
-			break
+		if !hasProject {
+			hasProject, members = !isDemoProject(p), "/project/members/"+p.ID
+		}
+		if !shared {
+			if shared, err = ui.isShared(a, p); err != nil {
+				return nil, err
+			}
 		}
 	}
+	hasHost := slices.ContainsFunc(status.Nodes, func(n site.NodeStatus) bool { return n.Role != managerRole })
+	hasApp := slices.ContainsFunc(containers, func(c apps.ContainerView) bool { return !isDemoApp(c) })
 	steps := []firstStep{
-		{"Choose a password of your own", "/account/", ownPassword},
-		{"Let a Docker host join: kiosc join-token agent", "/manual/hosts", hosts > 0},
-		{"Create the first project", "/project/create", hasProject},
-		{"Add its first member", members, shared},
-		{"Create the first app", "/containers/create/", containers > 0},
+		{"Change your password", "/account/", ownPassword},
+		{"Add a Docker host", "/manual/hosts", hasHost},
+		{"Create a project", "/project/create", hasProject},
+		{"Create an app", "/containers/create/", hasApp},
+		{"Add a colleague to a project", members, shared},
 	}
-	for _, step := range steps {
-		if !step.Done {
-			return steps, err
-		}
+	if !slices.ContainsFunc(steps, func(s firstStep) bool { return !s.Done }) {
+		return nil, nil
 	}
-	return nil, err
+	return steps, nil
 }
 
 // setupGaps lists missing backups and TLS. Both can be deliberate, so they cause no notifications.
@@ -76,12 +102,13 @@ func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, er
 	}
 	backedUp, err := ui.svc.Site.BackedUp(v.Actor, tasks)
 	if !backedUp && tasks != nil { // without a leader, the schedule is unknown
-		gaps = append(gaps, concern{"No backups are scheduled, and none was created in the last 7 days.",
-			"/manual/backups"})
+		gaps = append(gaps, concern{"No backups are scheduled, and none was created in the last 7 days. Set up " +
+			"scheduled backups.", site.BackupsPage})
 	}
 	if !ui.opts.Secure(v.Ctx) && !strings.HasPrefix(ui.opts.Site, "https://") {
 		gaps = append(gaps, concern{"This site does not use TLS (HTTPS), so passwords and app data are sent " +
-			"unencrypted.", "/manual/https"})
+			"unencrypted. Configure TLS. If a reverse proxy already provides it, set KIOSC_URL to the https:// URL.",
+			"/manual/https"})
 	}
 	return gaps, err
 }

@@ -33,9 +33,11 @@ type overviewPage struct {
 	Stats    []stat
 	// Steps lead through what a new site needs.
 	Steps []firstStep
+	// Nodes are the Docker hosts.
+	Nodes []nodeRow
 }
 
-var overviewTemplate = parse("admin_overview.html", "admin.html")
+var overviewTemplate = parse("admin_overview.html", "admin_steps.html", "admin_parts.html", "admin.html")
 
 // Render writes the page.
 func (p overviewPage) Render(w io.Writer) error { return overviewTemplate.Execute(w, p) }
@@ -55,11 +57,16 @@ func (ui *UI) overview(v *request) error {
 	}
 	p := overviewPage{adminFrame: ui.adminFrame(v, "overview")}
 	p.addNodes(status)
+	for _, n := range status.Nodes {
+		if n.Role != managerRole {
+			p.Nodes = append(p.Nodes, ui.nodeRow(n))
+		}
+	}
 	tasks, err := ui.svc.Site.Tasks(v.UserContext(), v.Actor)
 	switch {
 	case fault.CodeOf(err) == fault.Unavailable:
-		p.Concerns = append(p.Concerns, concern{"No manager leads the cluster at the moment, so nothing can be " +
-			"changed.", "/kioscadmin/overview/nodes"})
+		p.Concerns = append(p.Concerns, concern{"The cluster has no leader, so no changes can be made. Check that " +
+			"a majority of the managers is running.", nodesPath})
 	case err != nil:
 		return err
 	}
@@ -76,7 +83,7 @@ func (ui *UI) overview(v *request) error {
 		return err
 	}
 	p.Concerns = append(p.Concerns, gaps...)
-	if p.Steps, err = ui.firstSteps(v.Actor, status, len(containers)); err != nil {
+	if p.Steps, err = ui.firstSteps(v.Actor, status, containers); err != nil {
 		return err
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
@@ -84,7 +91,7 @@ func (ui *UI) overview(v *request) error {
 
 // addNodes adds the managers and Docker hosts.
 func (p *overviewPage) addNodes(status site.ClusterStatus) {
-	const href = "/kioscadmin/overview/nodes"
+	const href = nodesPath
 	all, ready := make(map[string]int), make(map[string]int)
 	var cpus, reservedCPUs float64
 	var memory, reserved int64
@@ -98,17 +105,17 @@ func (p *overviewPage) addNodes(status site.ClusterStatus) {
 	}
 	managers, hosts := string(state.ManagerNode), string(state.AgentNode)
 	p.Stats = append(p.Stats,
-		stat{"Managers", msg.Verbatim(fmt.Sprint(ready[managers])), msg.New("ready, of %d", all[managers]), href},
-		stat{"Docker hosts", msg.Verbatim(fmt.Sprint(ready[hosts])), msg.New("ready, of %d", all[hosts]), href},
+		stat{"Managers", msg.Verbatim(fmt.Sprint(ready[managers])), msg.New("of %d ready", all[managers]), href},
+		stat{"Docker hosts", msg.Verbatim(fmt.Sprint(ready[hosts])), msg.New("of %d ready", all[hosts]), href},
 		stat{"CPUs reserved", cpuNumber(reservedCPUs), msg.New("of %s", cpuNumber(cpus)), href},
 		stat{"Memory reserved", msg.Bytes(reserved), msg.New("of %s", msg.Bytes(memory)), href})
 }
 
 func failureText(c *apps.ContainerView) msg.Text {
 	if c.State == state.Running {
-		return msg.New("The rollout of %s / %s has failed. %s", c.ProjectTitle, c.Title, c.Rollout.Reason)
+		return msg.New("The rollout of %s / %s failed. %s", c.ProjectTitle, c.Title, c.Rollout.Reason)
 	}
-	return msg.New("%s / %s has failed. %s", c.ProjectTitle, c.Title, c.Rollout.Reason)
+	return msg.New("%s / %s failed. %s", c.ProjectTitle, c.Title, c.Rollout.Reason)
 }
 
 // addApps adds the containers, and names those that have failed.
@@ -116,7 +123,7 @@ func (p *overviewPage) addApps(containers []apps.ContainerView) {
 	running, failed := 0, 0
 	for i := range containers {
 		c := &containers[i]
-		if c.State == state.Running {
+		if c.State == state.Running && !c.Unreachable {
 			running++
 		}
 		if (c.State == state.Failed && !c.Pending()) ||
@@ -128,10 +135,10 @@ func (p *overviewPage) addApps(containers []apps.ContainerView) {
 	}
 	const href = "/kioscadmin/overview/containers"
 	if more := failed - shownFailures; more > 0 {
-		p.Concerns = append(p.Concerns, concern{msg.Plural(more, "%d more app has failed.",
-			"%d more apps have failed."), href + "?sort=state"})
+		p.Concerns = append(p.Concerns, concern{msg.Plural(more, "%d more app failed.",
+			"%d more apps failed."), href + "?sort=state"})
 	}
 	p.Stats = append(p.Stats,
-		stat{"Apps", msg.Verbatim(fmt.Sprint(running)), msg.New("running, of %d", len(containers)), href},
-		stat{"Failed apps", msg.Verbatim(fmt.Sprint(failed)), "now", href + "?sort=state"})
+		stat{"Apps", msg.Verbatim(fmt.Sprint(running)), msg.New("of %d running", len(containers)), href},
+		stat{"Failed apps", msg.Verbatim(fmt.Sprint(failed)), "", href + "?sort=state"})
 }

@@ -38,7 +38,7 @@ func (ui *UI) showPrune(v *request) error {
 	}
 	p := formPage{
 		frame:  ui.frame(v, msg.New("Remove from %s", plan.Name)),
-		Trail:  []crumb{{"Administration", overviewPath}, {"Networks, images, volumes", dockerTab}},
+		Trail:  []crumb{{"Docker resources", dockerTab}},
 		Action: "/kioscadmin/docker/remove/" + plan.Node,
 		Submit: "Remove",
 		Danger: true,
@@ -65,12 +65,12 @@ func (ui *UI) showPrune(v *request) error {
 	}
 	p.Error = msg.Join(" ", refused...)
 	if len(going) == 0 {
-		p.Text, p.NoSubmit = "There is nothing to be removed.", true
+		p.Text, p.NoSubmit = "There is nothing to remove.", true
 		return render(v.Ctx, fiber.StatusOK, p)
 	}
-	p.Text = msg.New("This is removed from the Docker host %s, %s:", plan.Name, freed(going))
+	p.Text = msg.New("The following will be removed from the Docker host %s, %s:", plan.Name, freed(going))
 	if len(notes) > 0 {
-		p.Warning = msg.New("%s This can't be undone.", msg.Join(" ", notes...))
+		p.Warning = msg.New("%s This cannot be undone.", msg.Join(" ", notes...))
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
@@ -90,13 +90,13 @@ func freed(all []site.DockerRemoved) msg.Text {
 	text := msg.Bytes(sum)
 	switch {
 	case unknown && sum == 0:
-		return "which frees an unknown size"
+		return "freeing an unknown amount of disk space"
 	case unknown:
-		return msg.New("which frees %s and what is not known", text)
+		return msg.New("freeing %s plus an unknown amount", text)
 	case images:
-		return msg.New("which frees up to %s", text)
+		return msg.New("freeing up to %s", text)
 	}
-	return msg.New("which frees %s", text)
+	return msg.New("freeing %s", text)
 }
 
 // removedRow is what became of an image or a volume.
@@ -147,9 +147,9 @@ func (ui *UI) prune(v *request) error {
 	if bad {
 		return render(v.Ctx, fiber.StatusOK, p)
 	}
-	text := msg.New("%s is removed from %s.", out.Results[0].Name, out.Name)
+	text := msg.New("%s was removed from %s.", out.Results[0].Name, out.Name)
 	if n := len(out.Results); n > 1 {
-		text = msg.New("%d images and volumes are removed from %s.", n, out.Name)
+		text = msg.New("%d images and volumes were removed from %s.", n, out.Name)
 	}
 	ui.setFlash(v.Ctx, flash{Text: text})
 	return v.Redirect(dockerTab)

@@ -118,22 +118,23 @@ func TestRemovalFromDocker(t *testing.T) {
 		kind, id, note, refused string
 		swept                   bool
 	}{
-		{"image", "sha256:used", "", "It is used by the Docker container db.", false},
-		{"image", "sha256:named", "Named by the container Mice / App, which needs it to start.", "", false},
-		{"image", "sha256:digest", "Named by the container Mice / Pinned, which needs it to start.", "", false},
+		{"image", "sha256:used", "", "In use by the Docker container db.", false},
+		{"image", "sha256:named", "The container Mice / App needs this image to start.", "", false},
+		{"image", "sha256:digest", "The container Mice / Pinned needs this image to start.", "", false},
 		{"image", "sha256:old", "", "", true},
 		{"image", "sha256:0123456789abcdef", "", "", true},
 		{"volume", "nameless", "", "", true},
-		{"volume", "nameless-used", "", "It is used by the Docker container db.", false},
-		{"volume", "somebodys", "Not made by Kiosc. It may hold somebody's data.", "", false},
-		{"volume", "other-kiosc", "Of another Kiosc, which removes it itself.",
-			"Of another Kiosc, which removes it itself.", false},
-		{"volume", "old-agents", "Of this Kiosc. The agent there is too old to tell of which container.",
-			"Of this Kiosc. The agent there is too old to tell of which container.", false},
-		{"volume", "kiosc-data", "Of the container Mice / App.", "Of the container Mice / App.", false},
-		{"volume", "kiosc-forgotten", "Of the project Mice, where no container names it any more. It may hold data " +
-			"of theirs.", "", false},
-		{"volume", "kiosc-lost", "Of a project that is gone. It may hold data of theirs.", "", false},
+		{"volume", "nameless-used", "", "In use by the Docker container db.", false},
+		{"volume", "somebodys", "Not created by Kiosc. It may contain user data.", "", false},
+		{"volume", "other-kiosc", "Managed by another Kiosc cluster.",
+			"Managed by another Kiosc cluster.", false},
+		{"volume", "old-agents", "Created by Kiosc. Upgrade the host's agent to see which container uses it.",
+			"Created by Kiosc. Upgrade the host's agent to see which container uses it.", false},
+		{"volume", "kiosc-data", "Belongs to the container Mice / App.",
+			"Belongs to the container Mice / App.", false},
+		{"volume", "kiosc-forgotten", "Belongs to the project Mice, but no container uses it. It may contain " +
+			"user data.", "", false},
+		{"volume", "kiosc-lost", "Belongs to a deleted project. It may contain user data.", "", false},
 	} {
 		got := s.removal(one.kind, one.id, false)
 		require.Equal(t, one.refused, got.Detail.String(), one.id)
@@ -148,14 +149,15 @@ func TestRemovalFromDocker(t *testing.T) {
 	require.Empty(t, s.cluster.done, "the host was asked for nothing")
 	got := s.removal("volume", "never", true)
 	require.True(t, got.Removed)
-	require.Equal(t, "It was not there any more.", got.Detail.String())
+	require.Equal(t, "Already removed.", got.Detail.String())
 	require.Empty(t, s.cluster.done)
 }
 
 func TestAnUnusedImageIsRemovedAfterAConfirmation(t *testing.T) {
 	s := newDocker(t)
 	list := s.get("root", "/kioscadmin/overview/docker").body
-	for _, text := range []string{"db, db2 and 10 more", "5 MiB", "3 MiB", "unknown", "Of the container Mice / App.",
+	for _, text := range []string{"db, db2 and 10 more", "5 MiB", "3 MiB", "unknown",
+		"Belongs to the container Mice / App.",
 		removePath + "?image=sha256%3aold",
 		removePath + "?volume=somebodys", removePath + "?unused=images", removePath + "?unused=volumes"} {
 		require.Contains(t, list, text)
@@ -166,9 +168,9 @@ func TestAnUnusedImageIsRemovedAfterAConfirmation(t *testing.T) {
 	}
 	page := s.get("root", removePath+"?image=sha256:old").body
 	require.Contains(t, page, "the image old:1, old:2 (5 MiB)")
-	require.Contains(t, page, "which frees up to 5 MiB")
+	require.Contains(t, page, "freeing up to 5 MiB")
 	require.Contains(t, page, `name="image" value="sha256:old"`)
-	require.NotContains(t, page, "can&#39;t be undone", "nobody misses it")
+	require.NotContains(t, page, "cannot be undone", "nobody misses it")
 	require.Empty(t, s.cluster.done, "a look removes nothing")
 
 	require.Equal(t, http.StatusForbidden,
@@ -194,14 +196,14 @@ func TestAllUnusedAreNamedBeforeTheyGo(t *testing.T) {
 	page := s.get("root", removePath+"?unused=images").body
 	require.Contains(t, page, "the image old:1, old:2 (5 MiB)")
 	require.Contains(t, page, "the image 0123456789ab (2 MiB)")
-	require.Contains(t, page, "which frees up to 7 MiB")
+	require.Contains(t, page, "freeing up to 7 MiB")
 	for _, kept := range []string{"sha256:named", "sha256:used", "sha256:digest"} {
 		require.NotContains(t, page, kept)
 	}
 	page = s.get("root", removePath+"?unused=volumes").body
 	require.Equal(t, 1, strings.Count(page, `name="volume"`))
 	require.Contains(t, page, `value="nameless"`)
-	require.Contains(t, page, "which frees 3 MiB")
+	require.Contains(t, page, "freeing 3 MiB")
 
 	// What is confirmed goes, whatever has come to be unused since.
 	s.cluster.removed = map[string]wire.PruneResult{"sha256:old": {Refused: "It is used by a Docker container."},
@@ -211,7 +213,7 @@ func TestAllUnusedAreNamedBeforeTheyGo(t *testing.T) {
 	require.Equal(t, http.StatusOK, got.status)
 	require.ElementsMatch(t, []string{"remove sha256:0123456789abcdef", "remove sha256:old", "remove nameless"},
 		s.cluster.done)
-	for _, text := range []string{"Removed.", "It is used by a Docker container.", "It was not there any more."} {
+	for _, text := range []string{"Removed.", "It is used by a Docker container.", "Already removed."} {
 		require.Contains(t, got.body, text)
 	}
 	var told []string
@@ -228,7 +230,7 @@ func TestAllUnusedAreNamedBeforeTheyGo(t *testing.T) {
 
 	s.cluster.done = nil
 	s.cluster.stock = &wire.Resources{}
-	require.Contains(t, s.get("root", removePath+"?unused=images").body, "There is nothing to be removed.")
+	require.Contains(t, s.get("root", removePath+"?unused=images").body, "There is nothing to remove.")
 	require.Equal(t, http.StatusFound, s.post("root", removePath).status)
 	require.Empty(t, s.cluster.done)
 }
@@ -236,11 +238,11 @@ func TestAllUnusedAreNamedBeforeTheyGo(t *testing.T) {
 func TestAVolumeThatMayHoldDataHasAWarning(t *testing.T) {
 	s := newDocker(t)
 	page := s.get("root", removePath+"?volume=somebodys").body
-	require.Contains(t, page, "The volume somebodys: Not made by Kiosc. It may hold somebody&#39;s data. This "+
-		"can&#39;t be undone.")
-	require.Contains(t, page, "which frees an unknown size")
+	require.Contains(t, page, "The volume somebodys: Not created by Kiosc. It may contain user data. This "+
+		"cannot be undone.")
+	require.Contains(t, page, "freeing an unknown amount of disk space")
 	page = s.get("root", removePath+"?volume=kiosc-data").body
-	require.Contains(t, page, "The volume kiosc-data: Of the container Mice / App.")
+	require.Contains(t, page, "The volume kiosc-data: Belongs to the container Mice / App.")
 	require.NotContains(t, page, ">Remove</button>")
 	require.Equal(t, http.StatusFound, s.post("root", removePath, "volume", "kiosc-forgotten").status)
 	require.Equal(t, []string{"remove kiosc-forgotten"}, s.cluster.done)
@@ -251,7 +253,7 @@ func TestADockerHostThatIsLostBeforeARemoval(t *testing.T) {
 	s.cluster.lost = true
 	got := s.post("root", removePath, "image", "sha256:old")
 	require.Equal(t, http.StatusOK, got.status)
-	require.Contains(t, got.body, "has not told what became of it")
+	require.Contains(t, got.body, "did not report a result")
 	s.cluster.stock = &wire.Resources{Error: "Its Docker Engine does not respond."}
 	for _, got := range []answer{s.get("root", removePath+"?image=sha256:old"),
 		s.post("root", removePath, "image", "sha256:old")} {

@@ -86,10 +86,9 @@ type adminQuotasPage struct {
 
 type quotaPage struct {
 	adminFrame
-	Name    string
-	Heading msg.Text
-	Fields  []field
-	Error   msg.Text
+	Name   string
+	Fields []field
+	Error  msg.Text
 }
 
 var (
@@ -122,7 +121,7 @@ func (ui *UI) adminQuotas(v *request) error {
 
 // quotaPage makes the form for the project, or site, of the address.
 func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
-	p = quotaPage{adminFrame: ui.adminFrame(v, "quotas"), Name: projects.SiteName}
+	p = quotaPage{Name: projects.SiteName}
 	var q projects.QuotaView
 	if v.Params("project") == projects.SiteName {
 		q, err = ui.svc.Projects.SiteQuota(v.Actor)
@@ -135,10 +134,11 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 	if err != nil {
 		return p, project, err
 	}
-	p.Heading = msg.New("Quota of %s", q.Title)
+	title := msg.New("Quota of %s", q.Title)
 	if project == "" {
-		p.Heading = "Quota of the whole site"
+		title = "Quota of the whole site"
 	}
+	p.adminFrame = ui.adminSubpage(v, "quotas", title)
 	limit := func(name string, label msg.Text, s shareView, help msg.Text) field {
 		return field{Name: name, Label: label, Value: s.Limit.String(), Max: 32,
 			Help: msg.New("%s Used: %s.", help, s.Used)}
@@ -146,7 +146,7 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 	size := func(name string, label msg.Text, bytes int64, help msg.Text) field {
 		f := field{Name: name, Label: label, Max: 32, Help: help}
 		if project != "" {
-			f.Help = msg.Join(" ", help, "If it is empty, the site's value applies.")
+			f.Help = msg.Join(" ", help, "Leave empty to use the site's value.")
 		}
 		if bytes > 0 {
 			f.Value = spec.FormatSize(bytes)
@@ -157,17 +157,17 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 		"Optional size that no container's limit can exceed."
 	shares := sharesOf(q)
 	p.Fields = []field{
-		limit("running", "Running containers", shares[0], "Counted from the start request until the container stops. "+
-			"Empty for no quota."),
-		limit("cpus", "CPUs", shares[1], "The sum of the CPU limits of these containers, or of the reservation of "+
-			"one without a limit. One that has neither can't be started then."),
-		limit("memory", "Memory", shares[2], "Likewise for memory, such as 32 GiB."),
-		limit("files", "Small files", shares[3], "All small files together, such as 100 MiB."),
+		limit("running", "Running containers", shares[0], "Includes containers that are starting; leave empty for no "+
+			"quota."),
+		limit("cpus", "CPUs", shares[1], "Total CPU limit of running containers. A container without a limit counts "+
+			"with its reservation, and one with neither cannot start."),
+		limit("memory", "Memory", shares[2], "Total memory, counted like CPUs, such as 32 GiB."),
+		limit("files", "Small files", shares[3], "Total size of all small files, such as 100 MiB."),
 		limit("images", "Pushed images", shares[4], "The uncompressed size of all pushed images, such as 20 GiB."),
-		size("volume_default", "Default limit of a volume", q.Volume.Default, byDefault),
-		size("volume_max", "Maximum limit of a volume", q.Volume.Max, most),
-		size("layer_default", "Default limit of a writable layer", q.Layer.Default, byDefault),
-		size("layer_max", "Maximum limit of a writable layer", q.Layer.Max, most),
+		size("volume_default", "Default volume limit", q.Volume.Default, byDefault),
+		size("volume_max", "Maximum volume limit", q.Volume.Max, most),
+		size("layer_default", "Default writable layer limit", q.Layer.Default, byDefault),
+		size("layer_max", "Maximum writable layer limit", q.Layer.Max, most),
 	}
 	return p, project, nil
 }
@@ -217,6 +217,6 @@ func (ui *UI) setQuota(v *request) error {
 		}
 		return render(v.Ctx, status, p)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The quota was set."})
+	ui.setFlash(v.Ctx, flash{Text: "The quota was saved."})
 	return v.Redirect("/kioscadmin/overview/quotas")
 }

@@ -123,10 +123,10 @@ func (ui *UI) remotePage(v *request, entered func(name, otherwise string) string
 		Name:       field{Name: "name", Label: "Name", Required: true, Max: 255},
 		URL: field{
 			Name:     "url",
-			Label:    "Address",
+			Label:    "URL",
 			Required: true,
 			Max:      2000,
-			Help:     "Such as https://sodar.example.org.",
+			Help:     "For example, https://sodar.example.org.",
 		},
 	}
 	if up.Target {
@@ -141,17 +141,17 @@ func (ui *UI) remotePage(v *request, entered func(name, otherwise string) string
 			Kind:     "password",
 			Required: true,
 			Value:    secret,
-			Help: "The one that the upstream site has made for this site. It is stored encrypted, and not shown " +
+			Help: "The secret that the upstream site generated for this site; it is stored encrypted and not shown " +
 				"again.",
 		}
 		p.Name.Value, p.URL.Value = entered("name", up.Name), entered("url", up.URL)
 		return p, nil
 	}
 	p.Name.Value, p.URL.Value = entered("name", ""), entered("url", "")
-	p.URL.Help = "Where people open that site, such as https://kiosc.example.org."
+	p.URL.Help = "The target site's URL, such as https://kiosc.example.org."
 	p.All = field{
 		Name:  "all",
-		Label: "Give it all projects, also future ones",
+		Label: "Share all current and future projects",
 		Kind:  "check",
 		Value: entered("all", ""),
 	}
@@ -165,7 +165,7 @@ func (ui *UI) remotePage(v *request, entered func(name, otherwise string) string
 func (ui *UI) remoteRow(s client.RemoteSite) remoteRow {
 	given := msg.Plural(s.Given, "%d project", "%d projects")
 	if s.All {
-		given = msg.New("all projects, at present %d", s.Given)
+		given = msg.New("all projects (currently %d)", s.Given)
 	}
 	if s.Revoked > 0 {
 		given = msg.New("%s, %d revoked", given, s.Revoked)
@@ -181,20 +181,20 @@ func (ui *UI) remoteRow(s client.RemoteSite) remoteRow {
 }
 
 func (ui *UI) upstreamPart(up upstream.View) *upstreamPart {
-	p := &upstreamPart{Name: up.Name, URL: up.URL, BySettings: up.BySettings, Syncs: "only when somebody asks for it",
+	p := &upstreamPart{Name: up.Name, URL: up.URL, BySettings: up.BySettings, Syncs: "manual only",
 		Has: msg.New("%s, %s and %s", msg.Plural(up.Projects, "%d project", "%d projects"),
 			msg.Plural(up.Categories, "%d category", "%d categories"), msg.Plural(up.Users, "%d user", "%d users"))}
 	if up.Enabled {
 		p.Syncs = msg.New("every %s", msg.Duration(up.Interval))
 	}
-	p.Options = []msg.Text{"Users with a password of the upstream site's own are not taken over.",
-		"People create no projects here.",
-		msg.New("What can't keep its owner belongs to the user %s.", up.DefaultAdmin)}
+	p.Options = []msg.Text{"Local users of the upstream site are not synced.",
+		"Users cannot create projects on this site.",
+		msg.New("If an owner cannot be synced, %s becomes the owner.", up.DefaultAdmin)}
 	if up.LocalUsers {
-		p.Options[0] = "Users with a password of the upstream site's own are taken over who are here already."
+		p.Options[0] = "Local users of the upstream site are synced if they already exist here."
 	}
 	if up.CreatesHere {
-		p.Options[1] = "People may create projects here, too, outside of the categories of the upstream site."
+		p.Options[1] = "Users can create projects on this site, outside the synced categories."
 	}
 	if up.Task != nil {
 		row := ui.taskRow(*up.Task)
@@ -264,7 +264,7 @@ func (ui *UI) setUpstream(v *request) error {
 	if err != nil {
 		return ui.remoteForm(v, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The upstream site is set."})
+	ui.setFlash(v.Ctx, flash{Text: "The upstream site was saved."})
 	return v.Redirect(remotePath)
 }
 
@@ -285,31 +285,31 @@ func (ui *UI) remoteDone(v *request, err error, text msg.Text) error {
 
 func (ui *UI) removeUpstream(v *request) error {
 	return ui.remoteDone(v, ui.svc.Upstream.RemoveSource(v.UserContext(), v.Actor),
-		"The upstream site is removed. What was taken over stays.")
+		"The upstream site was removed. Synced projects and users were kept.")
 }
 
 func (ui *UI) removeRemoteSite(v *request) error {
 	return ui.remoteDone(v, ui.svc.Upstream.RemoveTarget(v.UserContext(), v.Actor, v.Params("site")),
-		"The site is removed. Its secret no longer works.")
+		"The site was removed, and its secret is no longer valid.")
 }
 
 // syncUpstream has the leader sync and says how it went.
 func (ui *UI) syncUpstream(v *request) error {
 	out, err := ui.svc.Upstream.Sync(v.UserContext(), v.Actor)
-	text := msg.Text("The sync is under way. This page shows how it went once it has ended.")
+	text := msg.Text("The sync is running. Reload this page to see the result.")
 	if err == nil && out.Last != nil && out.Last.Error != "" {
-		err = fault.New(fault.Conflict, msg.New("The sync has failed: %s", out.Last.Error))
+		err = fault.New(fault.Conflict, msg.New("The sync failed: %s", out.Last.Error))
 	} else if err == nil && out.Last != nil {
-		text = msg.New("The sync is done: %s", out.Last.Summary)
+		text = msg.New("The sync finished: %s", out.Last.Summary)
 	}
 	return ui.remoteDone(v, err, text)
 }
 
 // levelLabels are the choices of a project's level.
 var levelLabels = []option{
-	{string(state.LevelNone), "not given"},
-	{string(state.LevelReadRoles), "given with its members"},
-	{string(state.LevelRevoked), "revoked: roles there are taken away"},
+	{string(state.LevelNone), "Not shared"},
+	{string(state.LevelReadRoles), "Shared, with members"},
+	{string(state.LevelRevoked), "Revoked (removes roles on the target site)"},
 }
 
 func (ui *UI) remoteSitePage(v *request) (p remoteSitePage, projects []client.RemoteProject, err error) {
@@ -317,9 +317,10 @@ func (ui *UI) remoteSitePage(v *request) (p remoteSitePage, projects []client.Re
 	if err != nil {
 		return p, nil, err
 	}
-	p = remoteSitePage{adminFrame: ui.adminFrame(v, "remote"), Site: ui.remoteRow(site),
+	p = remoteSitePage{adminFrame: ui.adminSubpage(v, "remote", msg.Verbatim(site.Name)),
+		Site: ui.remoteRow(site),
 		All: field{Name: "all", Kind: "check",
-			Label: "Give it all projects without a choice of their own, also future ones"}}
+			Label: "Share all current and future projects by default"}}
 	if site.All {
 		p.All.Value = "true"
 	}
@@ -363,7 +364,7 @@ func (ui *UI) giveProjects(v *request) error {
 		delete(changes, level)
 	}
 	if len(changes) > 0 {
-		p.Error = "Choose one of the levels that are offered."
+		p.Error = "Select an access level from the list."
 		return render(v.Ctx, fiber.StatusBadRequest, p)
 	}
 	for _, give := range gives {
@@ -376,6 +377,6 @@ func (ui *UI) giveProjects(v *request) error {
 			return render(v.Ctx, status, p)
 		}
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("Saved. %s gets the change with its next sync.", p.Site.Name)})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("Saved. The change reaches %s at its next sync.", p.Site.Name)})
 	return v.Redirect("/kioscadmin/remote/site/" + p.Site.ID)
 }

@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"errors"
 	"io"
 	"maps"
 	"slices"
@@ -9,38 +8,42 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/state"
 	"kiosc/manager/service/site"
 )
 
-const (
-	settingsPath = "/kioscadmin/overview/settings"
-	settingPath  = "/kioscadmin/settings/"
-)
+const settingsPath = "/kioscadmin/overview/settings"
 
 func (ui *UI) registerSettings(app *fiber.App) {
 	app.Get(settingsPath, ui.page(ui.adminSettings))
+	app.Post(settingsPath, ui.page(ui.saveSettings))
 	app.Get(settingPath+":variable", ui.page(ui.showSetting))
 	app.Post(settingPath+":variable", ui.page(ui.setSetting))
 }
 
-// settingRow is a setting that can be changed here.
+// settingRow is a setting in the form of its section.
 type settingRow struct {
 	site.Setting
-	Value msg.Text
-	SetAt when
-	// FixedBy are the managers that have another value by themselves.
-	FixedBy msg.Text
+	Field field
+	// Was is the stored value when the form was first shown. Only fields that differ from it are saved, so that a form
+	// does not undo another administrator's changes.
+	Was     string
+	Changed when
+	// Locked is the reason why the setting cannot be changed here; empty if it can.
+	Locked  msg.Text
+	InForce msg.Text
 }
 
-// settingsSection are settings that belong together.
+// settingsSection is a group of settings that are saved together.
 type settingsSection struct {
+	ID    string
 	Title msg.Text
 	Rows  []settingRow
-	// Fixed are those that only a start of the managers can change.
-	Fixed []site.Setting
+	// Editable means that at least one row is not locked.
+	Editable bool
+	// Startup are the settings that managers read only at startup.
+	Startup []site.Setting
+	Result  *flash
 }
 
 type settingsPage struct {
@@ -53,129 +56,118 @@ var settingsTemplate = parse("admin_settings.html", "admin.html")
 // Render writes the page.
 func (p settingsPage) Render(w io.Writer) error { return settingsTemplate.Execute(w, p) }
 
-func (ui *UI) adminSettings(v *request) error {
+func (ui *UI) settingsSections(v *request) (sections []settingsSection, err error) {
 	all, err := ui.svc.Site.Settings(v.Actor)
-	if err != nil {
-		return err
-	}
-	p := settingsPage{adminFrame: ui.adminFrame(v, "settings")}
 	for _, s := range all {
 		if s.Form == "file" && s.Source == "" {
 			continue // the secret that could be in it has a row of its own
 		}
-		if last := len(p.Sections) - 1; last < 0 || p.Sections[last].Title != s.Section {
-			p.Sections = append(p.Sections, settingsSection{Title: s.Section})
+		if last := len(sections) - 1; last < 0 || sections[last].Title != s.Section {
+			id := "section-" + strings.Join(strings.Fields(strings.ToLower(s.Section.String())), "-")
+			sections = append(sections, settingsSection{ID: id, Title: s.Section})
 		}
-		section := &p.Sections[len(p.Sections)-1]
+		section := &sections[len(sections)-1]
 		if s.Title == "" {
-			section.Fixed = append(section.Fixed, s)
-		} else {
-			section.Rows = append(section.Rows, ui.settingRow(s))
+			section.Startup = append(section.Startup, s)
+			continue
 		}
+		row := settingRow{
+			Setting: s,
+			Field:   settingField(s, s.Variable),
+			Was:     s.SetTo,
+			Changed: ui.optionalDate(s.SetAt),
+			Locked:  lockReason(s),
+			InForce: settingText(s, s.Value),
+		}
+		section.Rows, section.Editable = append(section.Rows, row), section.Editable || row.Locked == ""
 	}
-	return render(v.Ctx, fiber.StatusOK, p)
+	return sections, err
 }
 
-func (ui *UI) settingRow(s site.Setting) settingRow {
-	row := settingRow{Setting: s, Value: settingText(s, s.Value)}
-	if s.SetAt != nil {
-		row.SetAt = ui.moment(*s.SetAt)
-	}
+// lockReason names the managers whose own variable or flag overrides a setting.
+func lockReason(s site.Setting) msg.Text {
 	var managers []msg.Text
 	for _, name := range slices.Sorted(maps.Keys(s.Fixed)) {
 		managers = append(managers, msg.New("%s: %s", name, settingText(s, s.Fixed[name])))
 	}
-	row.FixedBy = msg.Join(", ", managers...)
-	return row
+	if managers == nil {
+		return ""
+	}
+	return msg.New("Locked by a variable or flag on a manager (%s). To edit it here, remove %s or its flag there and "+
+		"restart the manager.", msg.Join(", ", managers...), s.Variable)
 }
 
-// settingText is a value for people, who have no true and false.
-func settingText(s site.Setting, value string) msg.Text {
-	switch {
-	case s.Form == "bool" && value == "true":
-		return "yes"
-	case s.Form == "bool" && value == "false":
-		return "no"
-	}
-	return msg.Verbatim(value)
-}
-
-// settingForm is the form of a setting that can be changed here.
-func (ui *UI) settingForm(v *request) (p formPage, variable string, err error) {
-	all, err := ui.svc.Site.Settings(v.Actor)
-	if err != nil {
-		return p, "", err
-	}
-	at := slices.IndexFunc(all, func(s site.Setting) bool {
-		return s.Variable == v.Params("variable") && s.Title != ""
-	})
-	if at < 0 {
-		return p, "", fault.New(fault.NotFound, "There is no such setting.")
-	}
-	s := all[at]
-	p = formPage{
-		frame:  ui.frame(v, s.Title),
-		Trail:  []crumb{{"Settings", settingsPath}},
-		Fields: []field{settingField(s)},
-		Text:   s.Help,
-		Action: settingPath + s.Variable,
-		Submit: "Save",
-		Cancel: settingsPath,
-	}
-	if by := ui.settingRow(s).FixedBy; by != "" {
-		p.Fields, p.NoSubmit, p.Warning = nil, true, msg.New("This is fixed by a variable or flag of managers (%s). "+
-			"Take %s out there and restart them to change it here.", by, s.Variable)
-	}
-	return p, s.Variable, nil
-}
-
-// writtenAs says how people write values, by their forms.
-var writtenAs = map[string]msg.Text{
-	"time":    "Written as 90s, 5m or 12h.",
-	"seconds": "Seconds, or a time such as 500ms.",
-}
-
-func settingField(s site.Setting) field {
-	f := field{Name: "value", Label: "Value", Value: s.SetTo, Max: state.MaxSettingValue}
-	if s.Form == "bool" {
-		f.Kind = "select"
-		f.Options = []option{{"", msg.New("Default (%s)", settingText(s, s.Default))}, {"true", "Yes"}, {"false", "No"}}
-		if !slices.ContainsFunc(f.Options, func(o option) bool { return o.Value == s.SetTo }) {
-			f.Options = append(f.Options, option{s.SetTo, msg.Verbatim(s.SetTo)}) // such as on, from a command
-		}
-		return f
-	}
-	help := []msg.Text{msg.New("Empty for the default, %s.", s.Default)}
-	if s.Limits != "" {
-		help = append(help, msg.New("%s.", msg.Capitalize(s.Limits)))
-	}
-	f.Help = msg.Join(" ", append(help, writtenAs[s.Form])...)
-	return f
-}
-
-func (ui *UI) showSetting(v *request) error {
-	p, _, err := ui.settingForm(v)
+func (ui *UI) adminSettings(v *request) error {
+	sections, err := ui.settingsSections(v)
 	if err != nil {
 		return err
+	}
+	p := settingsPage{ui.adminFrame(v, "settings"), sections}
+	for i := range sections {
+		if sections[i].ID == v.Query("saved") { // the browser scrolls there, past the top of the page
+			sections[i].Result, p.Flash = p.Flash, nil
+		}
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-func (ui *UI) setSetting(v *request) error {
-	p, variable, err := ui.settingForm(v)
+// saveSettings saves all changed fields of a section, or none.
+func (ui *UI) saveSettings(v *request) error {
+	sections, err := ui.settingsSections(v)
 	if err != nil {
 		return err
 	}
-	p.read(v.Ctx)
-	values := map[string]string{variable: strings.Clone(v.FormValue("value"))}
-	if _, err = ui.svc.Site.SetSettings(v.UserContext(), v.Actor, values); err != nil {
-		var wrong *fault.Error
-		if errors.As(err, &wrong) && wrong.Fields[variable] != nil { // the form calls it by another name
-			wrong.Fields["value"] = wrong.Fields[variable]
-			delete(wrong.Fields, variable)
+	changed := make(map[string]string)
+	var posted *settingsSection
+	for i := range sections {
+		if sections[i].read(v, changed) {
+			posted = &sections[i]
 		}
-		return p.refused(v.Ctx, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("%s was saved. All managers use it within a few seconds.", p.Title)})
-	return v.Redirect(settingsPath)
+	if posted == nil {
+		return v.Redirect(settingsPath)
+	}
+	if _, err := ui.svc.Site.SetSettings(v.UserContext(), v.Actor, changed); err != nil {
+		status, fields, message, show := formError(v.Ctx, err)
+		if !show {
+			return err
+		}
+		posted.Result = &flash{Bad: true, Text: msg.Join(" ", "No settings were changed.", message)}
+		for i := range sections {
+			for j := range sections[i].Rows {
+				row := &sections[i].Rows[j]
+				if row.Field.Errors = fields[row.Variable]; row.Field.Errors != nil && &sections[i] != posted {
+					posted.Result.Text = msg.Join(" ", posted.Result.Text,
+						msg.New("%s: %s", row.Title, msg.Join(" ", row.Field.Errors...)))
+				}
+			}
+		}
+		return render(v.Ctx, status, settingsPage{ui.adminFrame(v, "settings"), sections})
+	}
+	ui.setFlash(v.Ctx, flash{Text: "Saved. All managers apply the changes within a few seconds."})
+	return v.Redirect(settingsPath + "?saved=" + posted.ID + "#" + posted.ID)
+}
+
+// read copies the posted values into the rows, and the changed ones into changed. It reports whether there were any.
+func (s *settingsSection) read(v *request, changed map[string]string) (posted bool) {
+	args := v.Request().PostArgs()
+	text := func(name string) string { return strings.ReplaceAll(string(args.Peek(name)), "\r\n", "\n") }
+	for i := range s.Rows {
+		row := &s.Rows[i]
+		if !args.Has(row.Variable) {
+			continue
+		}
+		posted, row.Field.Value = true, text(row.Variable)
+		if args.Has("was-" + row.Variable) {
+			row.Was = text("was-" + row.Variable)
+		}
+		reset := text("reset") == row.Variable
+		if reset {
+			row.Field.Value = ""
+		}
+		if reset || row.Field.Value != row.Was {
+			changed[row.Variable] = row.Field.Value
+		}
+	}
+	return posted
 }

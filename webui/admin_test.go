@@ -55,7 +55,7 @@ func TestAdministratorsSeeAndRunTasks(t *testing.T) {
 	got := s.get("root", "/kioscadmin/overview/tasks")
 	require.Equal(t, http.StatusOK, got.status)
 	for _, text := range []string{"3 of 3 Docker hosts", "Compares &lt;all&gt;.", "2026-01-02 03:04:05", "15 ms",
-		"on m2", "The other site does not answer.", ", for ana"} {
+		"on m2", "The other site does not answer.", ", started by ana"} {
 		require.Contains(t, got.body, text)
 	}
 	require.Contains(t, s.get("root", "/").body, "/kioscadmin/overview")
@@ -109,18 +109,18 @@ func TestAdministratorsSetQuotas(t *testing.T) {
 func TestTheOverviewSaysWhatNeedsAttention(t *testing.T) {
 	s := newSite(t)
 	body := s.get("root", "/kioscadmin/overview").body
-	require.Contains(t, body, `<a href="/containers/create/">Create the first app</a>`)
-	require.Contains(t, body, `Create the first project <span class="badge text-bg-success">done`)
+	require.Contains(t, body, `<a href="/containers/create/">Create an app</a>`)
+	require.Contains(t, body, `Create a project <span class="badge text-bg-success">done`)
 	for i := range 7 {
 		s.Report(s.Container(fmt.Sprint("Broken ", i)), state.Failed)
 	}
 	s.Running("Fine")
 	body = s.get("root", "/kioscadmin/overview").body
-	for _, text := range []string{"The Docker host docker-1: Apps can reach the ports of this host.", "Mice / Broken ",
-		"2 more apps have failed.", "running, of 8", "The task sync has failed: The other site does not answer."} {
+	for _, text := range []string{"Docker host docker-1: Apps can reach the ports of this host.", "Mice / Broken ",
+		"2 more apps failed.", "of 8 running", "The task sync failed: The other site does not answer."} {
 		require.Contains(t, body, text)
 	}
-	require.NotContains(t, body, "All is well")
+	require.NotContains(t, body, "No problems found")
 	require.Contains(t, body, "First steps")
 	require.Equal(t, http.StatusFound, s.post("root", "/account/password", "old_password", password, "new_password",
 		"another password", "repeat_password", "another password").status)
@@ -164,13 +164,12 @@ func TestAdministratorsSeeAndDrainNodes(t *testing.T) {
 	s := newSite(t)
 	page := s.get("root", "/kioscadmin/overview/nodes")
 	require.Equal(t, http.StatusOK, page.status)
-	for _, text := range []string{"m1", "leader", "docker-1", "1.5 of 4 reserved", "2 of 3 active", "gpu=true",
+	for _, text := range []string{"m1", "Leader", "docker-1", "1.5 of 4 reserved", "2 of 3 active",
 		"Apps can reach the ports of this host.", "/kioscadmin/node/drain/" + hostID} {
 		require.Contains(t, page.body, text)
 	}
-	require.Contains(t, page.body, `data-figures="/containers/ajax/figures/node/`+hostID+`"`)
-	for _, query := range []string{hostID, "unheard-of", "%3Cscript%3E"} {
-		require.Contains(t, s.get("root", "/kioscadmin/overview/nodes?node="+query).body, "Resource usage on docker-1")
+	for _, query := range []string{"unheard-of", "%3Cscript%3E"} {
+		require.Equal(t, http.StatusOK, s.get("root", "/kioscadmin/overview/nodes?node="+query).status)
 	}
 	require.Equal(t, http.StatusForbidden, s.get("owner", "/kioscadmin/overview/nodes").status)
 	require.Equal(t, http.StatusForbidden, s.post("owner", "/kioscadmin/node/drain/"+hostID).status)
@@ -230,6 +229,9 @@ func (f *fakeCluster) Cluster() (site.ClusterStatus, error) {
 func (f *fakeCluster) Scarce() bool { return f.scarce }
 
 func (f *fakeCluster) Inspect(node string) (site.NodeStatus, error) {
+	if at := slices.IndexFunc(f.hosts, func(n site.NodeStatus) bool { return n.ID == node }); at >= 0 {
+		return f.hosts[at], nil
+	}
 	return site.NodeStatus{ID: node}, nil
 }
 
@@ -293,14 +295,14 @@ func TestAdministratorsSeeWhatDockerHas(t *testing.T) {
 	page := s.get("root", "/kioscadmin/overview/not-in-kiosc")
 	require.Equal(t, http.StatusOK, page.status)
 	require.NotContains(t, page.body, "kiosc-known")
-	for _, text := range []string{"postgres:17", "0123456789ab<", "kiosc-orphan", "it is removed soon",
-		"of another Kiosc", "Kiosc itself", "docker-2", "The Docker host does not answer."} {
+	for _, text := range []string{"postgres:17", "0123456789ab<", "kiosc-orphan", "will be removed automatically",
+		"Belongs to another Kiosc cluster", "Kiosc node", "docker-2", "The Docker host is not responding."} {
 		require.Contains(t, page.body, text)
 	}
 	page = s.get("root", "/kioscadmin/overview/docker")
 	require.Equal(t, http.StatusOK, page.status)
 	for _, text := range []string{"kiosc-net", "10.171.0.0/26", "a, b", "fedcba987654<", "50 MiB",
-		"/var/lib/docker/volumes/data", "The Docker host does not answer."} {
+		"/var/lib/docker/volumes/data", "The Docker host is not responding."} {
 		require.Contains(t, page.body, text)
 	}
 	for _, tab := range []string{"docker", "not-in-kiosc"} {

@@ -45,7 +45,7 @@ type hostPicture struct {
 type containerBox struct {
 	ID, Title string
 	About     msg.Text
-	Moving    bool // its state is about to change
+	Moving    bool // its state is about to change, or unknown
 	// X and Width are percent of the host.
 	X, Width float64
 }
@@ -152,9 +152,9 @@ func (r resource) totals(hosts []site.NodeStatus) msg.Text {
 		text = msg.New("%s %d not ready.", text, away)
 	}
 	if drained > 0 {
-		text = msg.New("%s %d drained.", text, drained)
+		text = msg.New("%s %d draining.", text, drained)
 	}
-	text = msg.New("%s %s of %s free on those in use.", text, r.text(max(0, capacity-taken)), r.text(capacity))
+	text = msg.New("%s %s of %s free on active hosts.", text, r.text(max(0, capacity-taken)), r.text(capacity))
 	return text
 }
 
@@ -181,14 +181,12 @@ func (r resource) picture(n *site.NodeStatus) hostPicture {
 	})
 	for i := range placed {
 		c := &placed[i]
-		if c.Starting && c.State.String() == string(state.Running) {
-			c.State = "starting"
-		}
+		words, color := placedState(n, c)
 		box := containerBox{
 			ID:     c.ID,
 			Title:  c.Title,
-			About:  msg.New("%s / %s, %s", c.Project, c.Title, stateWords(c.State)),
-			Moving: c.Active && c.State.String() != string(state.Running) && c.State.String() != string(state.Paused),
+			About:  msg.New("%s / %s, %s", c.Project, c.Title, words),
+			Moving: c.Active && color != "success" && words.String() != string(state.Paused),
 		}
 		switch part := r.part(c); {
 		case !c.Active:
@@ -196,7 +194,7 @@ func (r resource) picture(n *site.NodeStatus) hostPicture {
 		case part == 0 || capacity == 0:
 			h.Others = append(h.Others, box)
 		default:
-			box.About = msg.New("%s / %s, %s, %s reserved", c.Project, c.Title, stateWords(c.State), r.text(part))
+			box.About = msg.New("%s / %s, %s, %s reserved", c.Project, c.Title, words, r.text(part))
 			box.Width = max(leastBox, part/capacity*100)
 			h.Boxes = append(h.Boxes, box)
 		}

@@ -61,9 +61,9 @@ func TestTopologyShowsWhatIsReserved(t *testing.T) {
 	page := s.get("root", "/kioscadmin/overview/topology")
 	require.Equal(t, http.StatusOK, page.status)
 	require.Equal(t, map[string]float64{"large": 50, "small": 25}, boxes(t, page.body))
-	for _, text := range []string{"3 Docker hosts. 1 not ready. 1 drained. 4 GiB of 16 GiB free on those in use.",
+	for _, text := range []string{"3 Docker hosts. 1 not ready. 1 draining. 4 GiB of 16 GiB free on active hosts.",
 		"12 GiB of 16 GiB reserved", "Mice / App &lt;large&gt;, running, 8 GiB reserved", "/containers/detail/none",
-		"1 not running", "/containers/detail/stopped", "nodes?node=h2#in-use", ">down<", ">drained<"} {
+		"1 not running", "/containers/detail/stopped", "/node/detail/h2", ">down<", ">draining<"} {
 		require.Contains(t, page.body, text)
 	}
 	require.Less(t, strings.Index(page.body, ">host-2<"), strings.Index(page.body, ">host-10<"))

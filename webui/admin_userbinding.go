@@ -98,6 +98,6 @@ func (ui *UI) retireUser(v *request) error {
 	if _, err := ui.svc.People.RetireUser(v.UserContext(), v.Actor, u.Name); err != nil {
 		return err
 	}
-	ui.setFlash(v.Ctx, flash{Text: "The account is retired, and its user name is free."})
+	ui.setFlash(v.Ctx, flash{Text: "The account was retired, and its username is available again."})
 	return v.Redirect(usersList)
 }

@@ -18,17 +18,32 @@ func (ui *UI) registerUsers(app *fiber.App) {
 	app.Get("/kioscadmin/users/update/:user", ui.page(ui.showUpdateUser))
 	app.Post("/kioscadmin/users/update/:user", ui.page(ui.updateUser))
 	app.Post("/kioscadmin/users/password/:user", ui.page(ui.resetPassword))
-	app.Get("/kioscadmin/users/password/:user", ui.page(ui.buttonOn("/kioscadmin/users/update/:user")))
+	app.Get("/kioscadmin/users/password/:user", ui.page(ui.buttonOn(userPath+":user")))
+	ui.registerUser(app)
 	ui.registerBindings(app)
 }
 
 // userRow is a user in the list.
 type userRow struct {
 	client.Account
-	Created when
+	Created, LoggedIn when
+	Method            msg.Text
 	// Local says that Kiosc itself knows the password.
 	Local bool
 	LDAP  bool
+}
+
+func (ui *UI) userRow(u client.Account) userRow {
+	row := userRow{Account: u, Created: ui.date(u.CreatedAt), LoggedIn: ui.optionalDate(u.LastLogin)}
+	switch state.AuthType(u.AuthType) {
+	case state.AuthLocal:
+		row.Local, row.Method = true, "Password"
+	case state.AuthLDAP:
+		row.LDAP, row.Method = true, msg.Verbatim("LDAP")
+	default:
+		row.Method = msg.Verbatim("OpenID Connect")
+	}
+	return row
 }
 
 type adminUsersPage struct {
@@ -48,7 +63,7 @@ type passwordPage struct {
 }
 
 var (
-	adminUsersTemplate = parse("admin_users.html", "admin.html")
+	adminUsersTemplate = parse("admin_users.html", "admin_parts.html", "admin.html")
 	passwordTemplate   = parse("password.html")
 )
 
@@ -65,8 +80,7 @@ func (ui *UI) adminUsers(v *request) error {
 	}
 	p := adminUsersPage{adminFrame: ui.adminFrame(v, "users"), Alike: people.Alike(users)}
 	for _, u := range users {
-		p.Rows = append(p.Rows, userRow{u, ui.date(u.CreatedAt), u.AuthType == string(state.AuthLocal),
-			u.AuthType == string(state.AuthLDAP)})
+		p.Rows = append(p.Rows, ui.userRow(u))
 		if u.DecisionNeeded {
 			p.Undecided = append(p.Undecided, u)
 			if u.Active {
@@ -79,14 +93,17 @@ func (ui *UI) adminUsers(v *request) error {
 
 const usersList = "/kioscadmin/overview/users"
 
-var usersTrail = []crumb{{"Admin", overviewPath}, {"Users", usersList}}
+var usersTrail = []crumb{{"Users", usersList}}
 
 // userFields are the fields of the form for a user.
 func userFields() []field {
-	return []field{{Name: "name", Label: "Name", Max: 255}, {Name: "email", Label: "E-mail address", Max: 254},
-		{Name: "is_superuser", Label: "Superuser", Kind: "check", Help: "May do everything, everywhere."},
-		{Name: "is_active", Label: "Active", Kind: "check", Help: "Deactivated users can neither log in nor use " +
-			"API tokens."}}
+	return []field{
+		{Name: "name", Label: "Full name", Max: 255},
+		{Name: "email", Label: "Email", Max: 254},
+		{Name: "is_superuser", Label: "Superuser", Kind: "check",
+			Help: "Can administer the site and has all permissions in every project."},
+		{Name: "is_active", Label: "Active", Kind: "check", Help: "Deactivated users cannot log in or use API tokens."},
+	}
 }
 
 func (p *formPage) userInput(name string) client.AccountInput {
@@ -100,11 +117,11 @@ func (ui *UI) createUserPage(v *request) (formPage, error) {
 		frame:  ui.frame(v, "Create user"),
 		Trail:  usersTrail,
 		Action: "/kioscadmin/users/create",
-		Submit: "Create",
+		Submit: "Create user",
 		Cancel: usersList,
-		Text: "The user logs in with a password that Kiosc generates and shows once. Users of a directory need not " +
-			"be created: they are at their first login.",
-		Fields: append([]field{{Name: "username", Label: "User name", Required: true, Max: 150}}, userFields()...),
+		Text: "Kiosc generates a password and shows it on the next page. LDAP and OpenID Connect users are created " +
+			"automatically at their first login.",
+		Fields: append([]field{{Name: "username", Label: "Username", Required: true, Max: 150}}, userFields()...),
 	}
 	p.Fields[len(p.Fields)-1].Value = "true"
 	_, err := ui.svc.People.Users(v.Actor) // refuses who is no superuser
@@ -129,7 +146,7 @@ func (ui *UI) createUser(v *request) error {
 	if err != nil {
 		return p.refused(v.Ctx, err)
 	}
-	return render(v.Ctx, fiber.StatusOK, passwordPage{ui.frame(v, "The new user's password"), made.Name, made.Password})
+	return render(v.Ctx, fiber.StatusOK, passwordPage{ui.frame(v, "User created"), made.Name, made.Password})
 }
 
 func (ui *UI) userInPath(v *request) (client.Account, error) {
@@ -145,15 +162,15 @@ func (ui *UI) updateUserPage(v *request) (p formPage, u client.Account, err erro
 		return p, u, err
 	}
 	p = formPage{
-		frame:  ui.frame(v, msg.New("Update %s", u.Name)),
-		Trail:  usersTrail,
+		frame:  ui.frame(v, msg.New("Edit %s", u.Name)),
+		Trail:  []crumb{{"Users", usersList}, {msg.Verbatim(u.Name), userPath + u.ID}},
 		Action: "/kioscadmin/users/update/" + u.ID,
 		Submit: "Save",
-		Cancel: usersList,
+		Cancel: userPath + u.ID,
 		Fields: userFields(),
 	}
 	if u.AuthType == string(state.AuthLDAP) && !u.Active && u.DirectoryID == "" && u.FormerName == "" {
-		p.Warning = "If you activate this account, it goes to the person who now has its user name in the directory."
+		p.Warning = "If you activate this account, the person who now has its username in the directory gets it."
 	}
 	values := map[string]string{"name": u.FullName, "email": u.Email,
 		"is_superuser": map[bool]string{true: "true"}[u.Superuser],
@@ -186,7 +203,7 @@ func (ui *UI) updateUser(v *request) error {
 		return p.refused(v.Ctx, err)
 	}
 	ui.setFlash(v.Ctx, flash{Text: "Saved."})
-	return v.Redirect(usersList)
+	return v.Redirect(userPath + u.ID)
 }
 
 func (ui *UI) resetPassword(v *request) error {
@@ -199,5 +216,5 @@ func (ui *UI) resetPassword(v *request) error {
 	if err != nil {
 		return err
 	}
-	return render(v.Ctx, fiber.StatusOK, passwordPage{ui.frame(v, "The new password"), u.Name, changed.Password})
+	return render(v.Ctx, fiber.StatusOK, passwordPage{ui.frame(v, "Password reset"), u.Name, changed.Password})
 }

@@ -23,6 +23,7 @@ var unasked = map[string]string{
 	"/containers/picture/take/{{.Face.ID}}":           "another one takes its place",
 	"/containers/proxy/lobby/{{.ID}}":                 "starts an app",
 	"/kioscadmin/node/activate/{{.ID}}":               "drain undoes it",
+	"/kioscadmin/overview/settings#{{.ID}}":           "has fields",
 	"/kioscadmin/remote/sync":                         "happens by itself, too",
 	"/kioscadmin/task/{{.Name}}":                      "happens by itself, too",
 	"link.html Open the app":                          "opens an app",

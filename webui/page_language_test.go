@@ -15,6 +15,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/manager/service/site"
 )
 
 func TestPagesSpeakTheVisitorsLanguage(t *testing.T) {
@@ -101,7 +102,7 @@ func sameInGerman(t *testing.T) (same []string) {
 		"postgres|kiosc-known|kiosc-orphan|kiosc-other|kiosc-agent|kiosc-net|bridge|a, b|data|check|sync|"+
 		"data – Kiosc|Mice /|Images – Kiosc|Volumes – Administration – Kiosc|"+
 		"Compares <all>.|3 of 3 Docker hosts|The other site does not answer.|Apps can reach the ports of this host.|"+
-		"The Docker host docker-1: Apps can reach the ports of this host.", "|")...)
+		"Docker host docker-1: Apps can reach the ports of this host.", "|")...)
 }
 
 // TestGermanPagesHaveNoEnglish compares what pages say in both languages: what is the same has to be known as that.
@@ -111,6 +112,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 	s.Report(running, state.Running)
 	s.Report(failed, state.Failed)
 	s.Volume("data")
+	s.cluster.hosts = []site.NodeStatus{{ID: hostID, Name: "docker-1", Role: "agent", Health: "ready"}}
 	same := sameInGerman(t)
 	for _, path := range []string{"/project/", "/apps/", "/project/PROJECT", "/project/members/PROJECT",
 		"/project/members/transfer/PROJECT", "/project/update/PROJECT", "/project/delete/PROJECT", "/project/create",
@@ -131,7 +133,8 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/kioscadmin/overview/data-mounts", "/kioscadmin/overview/announcements", "/kioscadmin/overview/settings",
 		"/kioscadmin/overview/tasks", "/kioscadmin/overview/remote", "/timeline/site",
 		"/volumes/", "/volumes/project/PROJECT", "/volumes/detail/PROJECT/data", "/volumes/import/PROJECT/data",
-		"/kioscadmin/overview/volumes",
+		"/kioscadmin/overview/volumes", "/kioscadmin/overview/backups", hostPage,
+		"/kioscadmin/users/detail/" + s.Users["guest"],
 		"/kioscadmin/data-mounts/create", "/kioscadmin/users/create", "/kioscadmin/quota/site"} {
 		path = strings.Replace(path, "PROJECT", s.Project, 1)
 		english := textsOn(t, s.get("root", path).body)

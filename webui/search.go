@@ -67,7 +67,7 @@ func hitOf(h search.Hit) hit {
 			shown.Href = "/files/folder/" + h.Folder
 		}
 	case search.User:
-		shown.Href = "/kioscadmin/users/update/" + h.ID
+		shown.Href = userPath + h.ID
 	}
 	return shown
 }

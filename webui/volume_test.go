@@ -97,7 +97,7 @@ func TestNodesPage_FollowsTheVolumesOfADrain(t *testing.T) {
 	s.Do(&state.VolumeTransferProgressed{ID: id, Status: "docker-2 has only 1 MiB of free disk space."})
 	next("drain", "1 MiB of free disk space")
 	s.CompleteTransfer(v, other)
-	next("drain", "No volume is in use on this host")
+	next("drain", "No volumes remain on this host")
 }
 
 func TestVolumeNotification_LinksToTheVolume(t *testing.T) {

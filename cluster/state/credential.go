@@ -81,7 +81,8 @@ func (c *SessionOpened) apply(tx *Tx) (any, error) {
 		}
 	}
 	return nil, errors.Join(tx.put(bucketSessions, c.Session.Hash, c.Session),
-		tx.putRaw(bucketSessionsOf, owned(c.Session.User, c.Session.Hash), nil))
+		tx.putRaw(bucketSessionsOf, owned(c.Session.User, c.Session.Hash), nil),
+		tx.setLastLogin(c.Session.User, c.Session.CreatedAt))
 }
 
 func (s *Session) forget(tx *Tx) error {
@@ -119,9 +120,26 @@ func (c *SessionClosed) apply(tx *Tx) (any, error) {
 type SessionsClosed struct {
 	User string
 	Keep []byte // hash; nil for none
+	// At is the time of the logout. If it is set, the per-user instances that end at logout are removed.
+	At time.Time `cbor:",omitzero"`
 }
 
-func (c *SessionsClosed) apply(tx *Tx) (any, error) { return nil, tx.forgetSessions(c.User, c.Keep) }
+// TimedLogouts is the feature level from which SessionsClosed can have a time.
+const TimedLogouts FeatureLevel = 6
+
+func (c *SessionsClosed) needs() FeatureLevel {
+	if c.At.IsZero() {
+		return 0
+	}
+	return TimedLogouts
+}
+
+func (c *SessionsClosed) apply(tx *Tx) (any, error) {
+	if err := tx.forgetSessions(c.User, c.Keep); err != nil || c.At.IsZero() {
+		return nil, err
+	}
+	return nil, tx.endAtLogout(c.User, c.At)
+}
 
 func (tx *Tx) forgetSessions(user string, keep []byte) error {
 	mine, err := tx.SessionsOf(user)

@@ -71,7 +71,8 @@ func (tx *Tx) replaceUser(id string, by *User) error {
 	for _, p := range projects {
 		err = errors.Join(err, tx.transferOwnership(p.ID, id, by.ID))
 	}
-	return errors.Join(err, err2, tx.forgetSessions(id, nil), tx.unnameUser(&old), tx.delete(bucketUsers, []byte(id)))
+	return errors.Join(err, err2, tx.forgetSessions(id, nil), tx.unnameUser(&old), tx.delete(bucketUsers, []byte(id)),
+		tx.delete(bucketLastLogins, []byte(id)))
 }
 
 // transferOwnership makes a user's role and files in a project another user's.

@@ -56,6 +56,7 @@ var recordTypes = map[string]any{
 	"join_tokens":             nil,
 	"layer_sizes":             sizeRecord{},
 	"leaving":                 nil,
+	"last_logins":             time.Time{},
 	"link_hashes":             nil,
 	"link_visits":             LinkVisit{},
 	"link_visits_of":          nil,

@@ -113,7 +113,8 @@ func (c *UserCreated) apply(tx *Tx) (any, error) {
 	if err := tx.freeUserName(&c.User); err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(tx.nameUser(&c.User), tx.put(bucketUsers, []byte(c.User.ID), c.User.unbound()))
+	return nil, errors.Join(tx.nameUser(&c.User), tx.put(bucketUsers, []byte(c.User.ID), c.User.unbound()),
+		tx.setLastLogin(c.User.ID, time.Time{}))
 }
 
 // UserChanged changes of a user what isn't nil. A new password, and deactivation, end the user's sessions.

@@ -12,6 +12,7 @@ import (
 // registerAccounts adds the addresses of users as administrators see them, and of their API tokens. A user is named by
 // the user name or the UUID.
 func (a *API) registerAccounts(api fiber.Router) {
+	a.registerAccountLogout(api)
 	a.route(api, "/users/list", adminMedia, reading(answer(a.listAccounts))).
 		get(about{summary: "List all users, including deactivated ones",
 			right: auth.Administer, out: []client.Account{}})

@@ -33,7 +33,7 @@ func (a *API) showDockerOf(c *fiber.Ctx, actor auth.Actor) (out client.DockerHos
 	if err != nil {
 		return out, err
 	}
-	return english[client.DockerHost](a.service.Site.DockerOf(c.UserContext(), actor, node.ID))
+	return english[client.DockerHost](a.service.Site.DockerOf(c.UserContext(), actor, node.ID, true))
 }
 
 func (a *API) showDocker(c *fiber.Ctx, actor auth.Actor) error {

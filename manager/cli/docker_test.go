@@ -23,14 +23,15 @@ func TestDockerList(t *testing.T) {
 			Volumes: []client.DockerVolume{{Name: "data\x1b[1m", Removal: client.Removal{Note: "Of another Kiosc."}},
 				{Name: "v", Size: &size}},
 		},
-		{Name: "d2", Error: "The Docker host does not answer."}})
+		{Name: "d2", Error: "The Docker host is not responding."}})
 	stdout, _ := f.ok("docker", "ls")
 	require.Equal(t, "NODE  KIND    NAME          SIZE          USED BY   NOTE\n"+
 		"d1    image   0123456789ab  1 MiB         a, b +10  -\n"+
 		"d1    volume  data [1m      size unknown  -         Of another Kiosc.\n"+
 		"d1    volume  v             2 KiB         -         -\n"+
 		"d2    -       -             -             -         The Docker host does not answer.\n", stdout)
-	f.answer("GET /containers/api/docker/d2", client.DockerHost{Name: "d2", Error: "The Docker host does not answer."})
+	f.answer("GET /containers/api/docker/d2", client.DockerHost{Name: "d2", Error: "The Docker host is not " +
+		"responding."})
 	stdout, _ = f.ok("docker", "ls", "d2")
 	require.Contains(t, stdout, "d2    -     -     -     -        The Docker host does not answer.\n")
 }
@@ -47,7 +48,7 @@ func TestPruningADockerHost(t *testing.T) {
 	gone := image
 	gone.Removed = true
 	f.answer("POST /containers/api/docker/d1/remove", client.PruneResult{
-		Results: []client.PruneOutcome{gone, {Kind: "volume", Name: "v", Detail: "A Docker container uses it."}},
+		Results: []client.PruneOutcome{gone, {Kind: "volume", Name: "v", Detail: "In use by a Docker container."}},
 	})
 	stdout, stderr, code := f.run("docker", "prune", "d1", "--remove")
 	require.Equal(t, 1, code)

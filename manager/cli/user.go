@@ -12,7 +12,7 @@ import (
 
 func newUser() *cobra.Command {
 	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
-	cmd.AddCommand(newUserAdd(), newUserLs(), newUserPasswd(),
+	cmd.AddCommand(newUserAdd(), newUserLs(), newUserPasswd(), newUserLogout(),
 		newUserSet("admin NAME", "Make a user an administrator (superuser)", func(in *client.AccountInput) {
 			in.Superuser = new(true)
 		}),
@@ -157,10 +157,10 @@ func newUserLs() *cobra.Command {
 				var rows [][]string
 				for _, u := range users {
 					rows = append(rows, []string{u.Name, u.FullName, u.Email, yes(u.Superuser), yes(u.Active),
-						u.CreatedAt.Local().Format(time.DateOnly)})
+						u.CreatedAt.Local().Format(time.DateOnly), lastLogin(u)})
 				}
 				defer printDecisions(cmd.ErrOrStderr(), users)
-				return table(w, "NAME | FULL NAME | E-MAIL | SUPERUSER | ACTIVE | CREATED", rows)
+				return table(w, "NAME | FULL NAME | E-MAIL | SUPERUSER | ACTIVE | CREATED | LAST LOGIN", rows)
 			})(admin.Accounts(cmd.Context()))
 		},
 	}

@@ -60,11 +60,12 @@ func TestUsersInATable(t *testing.T) {
 		Superuser: true,
 		Active:    true,
 		CreatedAt: at,
+		LastLogin: &at,
 	}, {Name: "ana", FullName: "Ana\x1b[1m", CreatedAt: at}})
 	stdout, _ := f.ok("user", "ls")
-	require.Equal(t, "NAME   FULL NAME  E-MAIL  SUPERUSER  ACTIVE  CREATED\n"+
-		"admin                     yes        yes     2026-01-02\n"+
-		"ana    Ana [1m            no         no      2026-01-02\n", stdout)
+	require.Equal(t, "NAME   FULL NAME  E-MAIL  SUPERUSER  ACTIVE  CREATED     LAST LOGIN\n"+
+		"admin                     yes        yes     2026-01-02  2026-01-02\n"+
+		"ana    Ana [1m            no         no      2026-01-02  unknown\n", stdout)
 	stdout, _ = f.ok("user", "ls", "--json")
 	require.Contains(t, stdout, `"username": "ana"`)
 }

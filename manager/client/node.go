@@ -58,6 +58,7 @@ type PlacedContainer struct {
 	Title         string  `json:"title"`
 	Project       string  `json:"project"` // title
 	State         string  `json:"state"`
+	Owner         string  `json:"owner,omitempty"`    // user name, for a per-user instance
 	Starting      bool    `json:"starting,omitempty"` // running, but its port is still closed
 	Active        bool    `json:"active"`             // running or starting; only then reservations count
 	ReservedCPUs  float64 `json:"reserved_cpus,omitempty"`

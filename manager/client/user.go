@@ -30,6 +30,10 @@ type Account struct {
 	DecisionNeeded bool      `json:"decision_needed,omitempty"` // an administrator must bind or retire the user
 	FormerName     string    `json:"former_username,omitempty"` // of a retired user
 	Password       string    `json:"password,omitempty"`        // only returned when it is generated
+
+	// LastLogin is the last login in a browser. If it is nil and NeverLoggedIn is false, it is unknown.
+	LastLogin     *time.Time `json:"last_login,omitempty"`
+	NeverLoggedIn bool       `json:"never_logged_in,omitempty"`
 }
 
 // AccountInput creates or updates an account. Nil fields are not changed.

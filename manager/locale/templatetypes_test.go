@@ -54,8 +54,8 @@ func (w *templateWalker) walkPages(dir string, files []*ast.File) error {
 				return err
 			}
 			for name, tree := range defined {
-				set[name] = tree
-				if !parse.IsEmptyTree(tree.Root) {
+				if !parse.IsEmptyTree(tree.Root) { // an empty block does not replace a definition
+					set[name] = tree
 					w.unreached[tree.ParseName+": "+name] = true
 				}
 			}

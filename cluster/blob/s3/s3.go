@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"kiosc/cluster/blob"
 )
 
 const (
@@ -174,13 +176,23 @@ func (b *Client) Get(ctx context.Context, name string, to io.Writer) error {
 
 // Names are those of the files that begin so, in their order.
 func (b *Client) Names(ctx context.Context, start string) (names []string, err error) {
+	files, err := b.Files(ctx, start)
+	for _, f := range files {
+		names = append(names, f.Key)
+	}
+	return names, err
+}
+
+// Files lists the files whose names have a prefix.
+func (b *Client) Files(ctx context.Context, start string) (files []blob.Info, err error) {
 	for file := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + start}) {
 		if file.Err != nil {
 			return nil, b.explain(file.Err)
 		}
-		names = append(names, strings.TrimPrefix(file.Key, b.prefix))
+		name := strings.TrimPrefix(file.Key, b.prefix)
+		files = append(files, blob.Info{Key: name, Size: file.Size, Modified: file.LastModified})
 	}
-	return names, ctx.Err()
+	return files, ctx.Err()
 }
 
 // Remove removes a file. It may be gone already.

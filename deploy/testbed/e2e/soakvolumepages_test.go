@@ -78,6 +78,7 @@ func TestSoakVolumePages_FromAnOutageToErasure(t *testing.T) {
 	c.Agent(1).Kill()
 	c.CLI("user", "deactivate", "ana")
 	admin.visit("/kioscadmin/overview/users")
+	admin.visit(admin.href(`tr:has(.text-bg-danger) a[href*="/users/detail/"]`))
 	admin.inspect("erase", admin.href(`a[href*="/erase/"]`))
 	admin.do(chromedp.Click("main .btn-danger"))
 	admin.shows("were erased")

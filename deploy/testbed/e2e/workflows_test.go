@@ -20,8 +20,8 @@ var workflows = []workflow{
 		how: func(p *somebody) {
 			for _, name := range []string{"owner", "delegate", "contributor", "guest"} {
 				p.press("Create user")
-				p.fill("User name", name, "E-mail address", name+"@example.org")
-				p.press("Create")
+				p.fill("Username", name, "Email", name+"@example.org")
+				p.press("Create user")
 				p.sees("The password of " + name)
 				p.of[name].logIn(eval[string](p.browser, `document.getElementById("secret").value`))
 				p.press("Back to users")
@@ -328,13 +328,13 @@ var workflows = []workflow{
 		by:      "admin",
 		at:      "/kioscadmin/overview/announcements",
 		closed:  "owner guest stranger",
-		offer:   "Announce something",
+		offer:   "Create announcement",
 		address: "/kioscadmin/announcement/create",
 		how: func(p *somebody) {
-			p.press("Announce something")
-			p.fill("Message", "Kiosc is updated tonight.", "Days", "1")
-			p.press("Announce")
-			p.sees("Written")
+			p.press("Create announcement")
+			p.fill("Message", "Kiosc is updated tonight.", "Duration, in days", "1")
+			p.press("Publish")
+			p.sees("Audience")
 			p.of["guest"].visit("/apps/")
 			p.of["guest"].sees("Kiosc is updated tonight.")
 			p.of["guest"].press("Dismiss")

@@ -40,6 +40,29 @@ var siteOperations = []operation{
 		},
 		rest:  []string{"GET /kioscadmin/api/users/list"},
 		pages: []string{"GET /kioscadmin/overview/users"}},
+	{name: "see a user's roles", right: auth.Administer, in: once,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Projects.RolesOf(a, c.id("root"))
+			return err
+		},
+		pages: []string{"GET /kioscadmin/users/detail/{root}"}},
+	{name: "see a user's sessions", right: auth.Administer, in: once,
+		call: func(c *cell, a auth.Actor) error { _, err := c.Service.People.SessionsOf(a, c.id("root")); return err }},
+	{name: "log a user out everywhere", right: auth.Administer, in: once,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.People.LogOutUser(c.ctx, a, c.id("stranger"))
+			return err
+		},
+		rest:  []string{"POST /kioscadmin/api/users/logout/{stranger}"},
+		pages: []string{"POST /kioscadmin/users/logout/{stranger}"}},
+	{name: "revoke a user's API token", right: auth.Administer, in: once,
+		call: func(c *cell, a auth.Actor) error {
+			return c.Service.People.DeleteTokenOf(c.ctx, a, c.id("stranger"), c.id("stranger token"))
+		},
+		pages: []string{"POST /kioscadmin/users/revoke/{stranger}/{stranger token}"}},
+	{name: "see the backups", right: auth.Administer, in: once,
+		call:  func(c *cell, a auth.Actor) error { _, err := c.Service.Site.BackupStatus(c.ctx, a); return err },
+		pages: []string{"GET /kioscadmin/overview/backups"}},
 	{name: "create a user", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.People.CreateUser(c.ctx, a, client.AccountInput{Name: title()})
@@ -132,9 +155,10 @@ var siteOperations = []operation{
 		rest:  []string{"GET /kioscadmin/api/settings/list"},
 		pages: []string{"GET /kioscadmin/overview/settings", "GET /kioscadmin/settings/KIOSC_SESSION_IDLE"}},
 	{name: "set the site's settings", right: auth.Administer, in: once,
-		call:  func(c *cell, a auth.Actor) error { _, err := c.Service.Site.SetSettings(c.ctx, a, nil); return err },
-		rest:  []string{`PATCH /kioscadmin/api/settings/update {"settings":{}}`},
-		pages: []string{"POST /kioscadmin/settings/KIOSC_SESSION_IDLE value=1h"}},
+		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Site.SetSettings(c.ctx, a, nil); return err },
+		rest: []string{`PATCH /kioscadmin/api/settings/update {"settings":{}}`},
+		pages: []string{"POST /kioscadmin/settings/KIOSC_SESSION_IDLE value=1h",
+			"POST /kioscadmin/overview/settings KIOSC_SESSION_IDLE=1h"}},
 	{name: "see periodic tasks", right: auth.Administer, in: once,
 		call:  func(c *cell, a auth.Actor) error { _, err := c.Service.Site.Tasks(c.ctx, a); return err },
 		rest:  []string{"GET /kioscadmin/api/tasks/list"},
@@ -142,7 +166,7 @@ var siteOperations = []operation{
 	{name: "run a task", right: auth.Administer, in: once,
 		call:  func(c *cell, a auth.Actor) error { _, err := c.Service.Site.RunTask(c.ctx, a, "check"); return err },
 		rest:  []string{"POST /kioscadmin/api/tasks/run/{task}"},
-		pages: []string{"POST /kioscadmin/task/check"}},
+		pages: []string{"POST /kioscadmin/task/check", "POST /kioscadmin/backups/create"}},
 	{
 		name:  "see the containers of one's projects",
 		right: auth.ListContainers,
@@ -161,6 +185,7 @@ var siteOperations = []operation{
 		pages: []string{"GET /kioscadmin/overview", "GET /kioscadmin/overview/containers",
 			"GET /follow/kioscadmin/overview/containers",
 			"GET /kioscadmin/overview/topology", "GET /follow/kioscadmin/overview/topology",
+			"GET /kioscadmin/node/detail/{node}", "GET /follow/kioscadmin/node/detail/{node}",
 			"GET /kioscadmin/overview/nodes", "GET /kioscadmin/overview/docker",
 			"GET /kioscadmin/overview/not-in-kiosc"}},
 	{name: "see what Docker hosts have", right: auth.Administer, in: once,

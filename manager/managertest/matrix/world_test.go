@@ -246,6 +246,10 @@ type noBackups struct{}
 
 func (noBackups) Backup(io.Writer, string) error { return nil }
 
+func (noBackups) Stored(context.Context) (site.StoredBackups, error) {
+	return site.StoredBackups{}, nil
+}
+
 type noRotations struct{}
 
 func (noRotations) Begin(context.Context, state.Rotation, state.Event) error { return nil }

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/pki"
 	"kiosc/manager/node/datadir"
@@ -29,6 +31,10 @@ type Service struct {
 	Version   string
 	DataDir   string
 	Logger    *slog.Logger
+	// Scheduled locates the backups that Stored lists.
+	Scheduled Config
+
+	listing singleflight.Group
 }
 
 // Backup implements site.Backups.

@@ -37,6 +37,11 @@ func userView(tx *state.Tx, u state.User) client.Account {
 	if u.Retired {
 		view.FormerName = u.FormerName
 	}
+	if at, known, err := tx.LastLogin(u.ID); known && err == nil { // an unreadable record counts as unknown
+		if view.NeverLoggedIn = at.IsZero(); !view.NeverLoggedIn {
+			view.LastLogin = &at
+		}
+	}
 	return view
 }
 

@@ -16,6 +16,8 @@ import (
 type Backups interface {
 	// Backup writes the current state, encrypted with the passphrase.
 	Backup(w io.Writer, passphrase string) error
+	// Stored lists the scheduled backups. If that fails, the result still has their location.
+	Stored(ctx context.Context) (StoredBackups, error)
 }
 
 // BackupTask is the name of the periodic task that creates scheduled backups.
@@ -46,10 +48,10 @@ func (s *Service) Backup(ctx context.Context, a auth.Actor,
 		return nil, err
 	}
 	if len(passphrase) < MinPassphrase {
-		return nil, fault.New(fault.Invalid, msg.New("Give a passphrase of at least %d characters. The backup holds "+
-			"the key that opens all secrets, wrapped by it.", MinPassphrase))
+		return nil, fault.New(fault.Invalid, msg.New("Enter a passphrase of at least %d characters. It protects the "+
+			"key that decrypts all secrets in the backup.", MinPassphrase))
 	}
 	write = func(w io.Writer) error { return s.cfg.Backups.Backup(w, passphrase) }
 	return write, s.cfg.Timeline.RecordReading(ctx,
-		timeline.NewEvent(a, timeline.AppAdmin, "", "backup_create", "make a backup of the whole state"))
+		timeline.NewEvent(a, timeline.AppAdmin, "", "backup_create", "create a backup"))
 }

@@ -94,6 +94,8 @@ type PlacedContainer struct {
 	Title   string   `json:"title"`
 	Project string   `json:"project"` // title
 	State   msg.Text `json:"state"`
+	// Owner is the user of a per-user instance. It is only set if a single Docker host is inspected.
+	Owner string `json:"owner,omitempty"`
 	// Starting means that it runs, but its port accepts no connections yet.
 	Starting bool `json:"starting,omitempty"`
 	// Active says that it runs, or shall. Only then it takes what it has reserved.

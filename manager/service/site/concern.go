@@ -26,7 +26,11 @@ const (
 	downPatience = time.Minute
 	patience     = 10 * time.Minute
 
-	nodesPage = "/kioscadmin/overview/nodes"
+	// NodePage is the page of a node, without its ID.
+	NodePage = "/kioscadmin/node/detail/"
+	// BackupsPage shows the state of the backups.
+	BackupsPage = "/kioscadmin/overview/backups"
+
 	tasksPage = "/kioscadmin/overview/tasks"
 	usersPage = "/kioscadmin/overview/users"
 )
@@ -34,24 +38,28 @@ const (
 // Concerns finds what administrators should look at.
 func Concerns(status ClusterStatus, tasks []TaskStatus) (list []Concern) {
 	for _, n := range status.Nodes {
-		down, says := msg.New("The Docker host %s is down.", n.Name), msg.New("The Docker host %s: ", n.Name)
+		down, says := msg.New("The Docker host %s is down.", n.Name), msg.New("Docker host %s: ", n.Name)
 		if n.Role == string(state.ManagerNode) {
-			down, says = msg.New("The manager %s is down.", n.Name), msg.New("The manager %s: ", n.Name)
+			down, says = msg.New("The manager %s is down.", n.Name), msg.New("Manager %s: ", n.Name)
 		}
 		if n.Health == string(state.Down) {
-			list = append(list, Concern{n.ID + " down", down, nodesPage, downPatience})
+			list = append(list, Concern{n.ID + " down", down, NodePage + n.ID, downPatience})
 			continue // what it has said before is out of date
 		}
 		for _, warning := range n.Warnings {
-			list = append(list,
-				Concern{n.ID + " " + cause(warning.String()), msg.New("%s%s", says, warning), nodesPage, patience})
+			text := msg.New("%s%s", says, warning)
+			list = append(list, Concern{n.ID + " " + cause(warning.String()), text, NodePage + n.ID, patience})
 		}
 	}
 	for _, task := range tasks {
-		if task.Last != nil && task.Last.Error != "" {
-			text := msg.New("The task %s has failed: %s", task.Name, task.Last.Error)
-			list = append(list, Concern{"task " + task.Name, text, tasksPage, patience})
+		if task.Last == nil || task.Last.Error == "" {
+			continue
 		}
+		text, page := msg.New("The task %s failed: %s", task.Name, task.Last.Error), tasksPage
+		if task.Name == BackupTask {
+			text, page = msg.New("Scheduled backups need attention. %s", task.Last.Error), BackupsPage
+		}
+		list = append(list, Concern{"task " + task.Name, text, page, patience})
 	}
 	return list
 }

@@ -103,7 +103,7 @@ func (s *Service) Docker(ctx context.Context, a auth.Actor, sizes bool) ([]Docke
 }
 
 // DockerOf is Docker for one host.
-func (s *Service) DockerOf(ctx context.Context, a auth.Actor, node string) (host DockerHost, err error) {
+func (s *Service) DockerOf(ctx context.Context, a auth.Actor, node string, sizes bool) (host DockerHost, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return host, err
 	}
@@ -115,7 +115,7 @@ func (s *Service) DockerOf(ctx context.Context, a auth.Actor, node string) (host
 			return err
 		}
 		if !known || n.Role == state.ManagerNode {
-			return fault.New(fault.NotFound, "There is no such Docker host.")
+			return fault.New(fault.NotFound, "Docker host not found.")
 		}
 		claims, err = readClaims(tx)
 		return err
@@ -123,7 +123,7 @@ func (s *Service) DockerOf(ctx context.Context, a auth.Actor, node string) (host
 	if err != nil {
 		return host, err
 	}
-	return s.askDocker(ctx, n, &claims, true), nil
+	return s.askDocker(ctx, n, &claims, sizes), nil
 }
 
 func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, sizes bool) DockerHost {
@@ -140,8 +140,8 @@ func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, s
 	resources, err := s.cfg.Resources.Resources(ctx, n.ID, sizes)
 	switch {
 	case err != nil:
-		s.cfg.Logger.Debug("a Docker host does not tell what it has", "node", n.Name, "error", err)
-		host.Error = "The Docker host does not answer."
+		s.cfg.Logger.Debug("failed to list a Docker host's resources", "node", n.Name, "error", err)
+		host.Error = "The Docker host is not responding."
 	case resources.Error != "":
 		host.Error = msg.Stored(resources.Error, "")
 	default:
@@ -153,7 +153,7 @@ func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, s
 			return describeVolumes(tx, &host, resources.Volumes)
 		}
 		if err := s.store.View(describe); err != nil {
-			s.cfg.Logger.Error("the owners of volumes could not be read", "node", n.Name, "error", err)
+			s.cfg.Logger.Error("failed to read volume owners", "node", n.Name, "error", err)
 		}
 	}
 	return host

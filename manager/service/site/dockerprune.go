@@ -65,19 +65,19 @@ type DockerRemoval struct {
 // really is set, it only tells what would become of them.
 func (s *Service) RemoveFromDocker(ctx context.Context, a auth.Actor, node string, things PruneSelection,
 	really bool) (out DockerRemoval, err error) {
-	host, err := s.DockerOf(ctx, a, node)
+	host, err := s.DockerOf(ctx, a, node, true)
 	if err != nil {
 		return out, err
 	}
 	if host.Error != "" {
-		return out, fault.New(fault.Unavailable, msg.New("Nothing can be removed from %s. %s", host.Name, host.Error))
+		return out, fault.New(fault.Unavailable, msg.New("Cannot remove anything from %s. %s", host.Name, host.Error))
 	}
 	host.name(&things)
 	switch n := len(things.Images) + len(things.Volumes); {
 	case n == 0 && !things.UnusedImages && !things.UnusedVolumes:
-		return out, fault.New(fault.Invalid, "Name at least one image or volume.")
+		return out, fault.New(fault.Invalid, "Specify at least one image or volume.")
 	case n > MaxDockerRemoval:
-		return out, fault.New(fault.Invalid, msg.New("Name %d images and volumes at most.", MaxDockerRemoval))
+		return out, fault.New(fault.Invalid, msg.New("Specify at most %d images and volumes.", MaxDockerRemoval))
 	}
 	r := s.newRemoval(a, host, things)
 	if really && len(r.asked) > 0 {
@@ -172,9 +172,9 @@ func (r *removal) take(kind, id string) {
 	case !there:
 		out.Removed, out.Detail = true, goneBefore
 	case len(t.users) > 0:
-		out.Detail = msg.New("It is used by the Docker container %s.", t.users[0])
+		out.Detail = msg.New("In use by the Docker container %s.", t.users[0])
 	case !t.may.Can:
-		out.Detail = cmp.Or(t.may.Note, "A Docker container uses it.")
+		out.Detail = cmp.Or(t.may.Note, "In use by a Docker container.")
 	default:
 		r.at[kind+id] = len(r.all)
 		r.asked = append(r.asked, t)
@@ -182,7 +182,7 @@ func (r *removal) take(kind, id string) {
 	r.all = append(r.all, out)
 }
 
-const goneBefore = "It was not there any more."
+const goneBefore = "Already removed."
 
 // begin makes the wish part of the timeline before anything is removed, and takes Kiosc's own volumes out of the state.
 // One that a container has come to name meanwhile is left.
@@ -250,7 +250,7 @@ func (r *removal) carryOut(ctx context.Context) {
 	}
 	var req wire.PruneRequest
 	for _, t := range r.asked {
-		r.all[r.at[t.kind+t.id]].Detail = "The Docker host has not told what became of it. Look at the list again."
+		r.all[r.at[t.kind+t.id]].Detail = "The Docker host did not report a result. Reload the list to check."
 		if t.kind == KindImage {
 			req.Images = append(req.Images, wire.PruneImage{ID: t.id, Tags: t.tags})
 		} else {
@@ -262,7 +262,7 @@ func (r *removal) carryOut(ctx context.Context) {
 	next := r.asked // images come first here, too
 	err := r.cfg.Resources.Prune(ctx, r.host.ID, &req, func(told wire.PruneResult) {
 		if len(next) == 0 || next[0].id != told.ID {
-			r.cfg.Logger.Warn("a Docker host tells of a removal that it wasn't asked for", "node", r.host.Name, "id",
+			r.cfg.Logger.Warn("a Docker host reported a removal that was not requested", "node", r.host.Name, "id",
 				told.ID)
 			return
 		}
@@ -274,7 +274,7 @@ func (r *removal) carryOut(ctx context.Context) {
 		}
 	})
 	if err != nil {
-		r.cfg.Logger.Warn("a Docker host has not told all of what it was to remove", "node", r.host.Name, "error", err)
+		r.cfg.Logger.Warn("a Docker host did not report all removal results", "node", r.host.Name, "error", err)
 	}
 }
 
@@ -296,7 +296,7 @@ func (r *removal) tell(ctx context.Context) {
 			e.DetailMsg = one.Detail
 		}
 		if _, err := r.cfg.Node.Propose(ctx, &state.Recorded{Event: e}); err != nil {
-			r.cfg.Logger.Error("a removal was not told to the timeline", "node", r.host.Name, "kind", t.kind, "id",
+			r.cfg.Logger.Error("failed to record a removal in the timeline", "node", r.host.Name, "kind", t.kind, "id",
 				t.id, "removed", one.Removed, "error", err)
 		}
 	}

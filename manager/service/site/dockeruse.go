@@ -161,7 +161,7 @@ func (c *claims) image(i wire.DockerImage) Removal {
 		title = cmp.Or(title, c.images[fullName(name)], c.hashes[digest])
 	}
 	if title != "" {
-		return Removal{Can: true, Note: msg.New("Named by the container %s, which needs it to start.", title)}
+		return Removal{Can: true, Note: msg.New("The container %s needs this image to start.", title)}
 	}
 	return Removal{Can: true, Prunable: true}
 }
@@ -173,13 +173,13 @@ func (c *claims) volume(v wire.DockerVolume) Removal {
 	case v.Used > 0:
 		return Removal{}
 	case v.Cluster != "" && v.Cluster != c.cluster:
-		return Removal{Note: "Of another Kiosc, which removes it itself."}
+		return Removal{Note: "Managed by another Kiosc cluster."}
 	case v.Cluster == "" && v.Ours: // an agent of before there were removals
-		return Removal{Note: "Of this Kiosc. The agent there is too old to tell of which container."}
+		return Removal{Note: "Created by Kiosc. Upgrade the host's agent to see which container uses it."}
 	case v.Cluster == "" && v.Anonymous:
 		return Removal{Can: true, Prunable: true}
 	case v.Cluster == "":
-		return Removal{Can: true, Note: "Not made by Kiosc. It may hold somebody's data."}
+		return Removal{Can: true, Note: "Not created by Kiosc. It may contain user data."}
 	case v.Project == "": // an NFS export of a data mount
 		return Removal{Can: true, Prunable: true}
 	}

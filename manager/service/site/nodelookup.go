@@ -49,7 +49,7 @@ func (s *Service) findNode(a auth.Actor, name string,
 		return state.Node{}, err
 	case len(matches) == 0:
 		return state.Node{}, fault.New(fault.NotFound,
-			msg.New(`There is no node %s. "kiosc node ls" lists them.`, name))
+			msg.New("Node %s not found. Run \"kiosc node ls\" to list the nodes.", name))
 	case len(matches) == 1:
 		return matches[0], nil
 	}
@@ -58,7 +58,7 @@ func (s *Service) findNode(a auth.Actor, name string,
 		choices = append(choices, n.ID+" ("+string(n.Role)+")")
 	}
 	return state.Node{}, fault.New(fault.Conflict,
-		msg.New("Several nodes are called %s. Specify one of these IDs: %s.", name, strings.Join(choices, ", ")))
+		msg.New("Several nodes are named %s. Specify one of these IDs: %s.", name, strings.Join(choices, ", ")))
 }
 
 // dispensable returns the nodes that a cluster can do without: all except a sole manager.

@@ -57,12 +57,30 @@ func (s *Service) Node(a auth.Actor, name string) (NodeStatus, error) {
 		return status, err
 	}
 	err = s.store.View(func(tx *state.Tx) (err error) {
+		if err := addOwners(tx, status.Placed); err != nil {
+			return err
+		}
 		if status.Volumes, err = nodeVolumes(tx, node.ID); err == nil {
 			status.Layers, err = nodeLayers(tx, node.ID)
 		}
 		return err
 	})
 	return status, err
+}
+
+func addOwners(tx *state.Tx, placed []PlacedContainer) error {
+	for i := range placed {
+		in, ok, err := tx.Instance(placed[i].ID)
+		if ok && in.Visitor != "" {
+			var user state.User
+			user, err = tx.VisitorOf(&in)
+			placed[i].Owner = user.Name
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Topology tells of all Docker hosts with the containers that are placed on them, to administrators.
@@ -87,7 +105,7 @@ const maxDrain = 7 * 24 * time.Hour
 func (s *Service) DrainNode(ctx context.Context, a auth.Actor, name string,
 	deadline time.Duration) (NodeStatus, error) {
 	if deadline < 0 || deadline > maxDrain {
-		return NodeStatus{}, fault.New(fault.Invalid, "Give a deadline between 0 and 168 hours.")
+		return NodeStatus{}, fault.New(fault.Invalid, "Specify a deadline between 0 and 168 hours.")
 	}
 	return s.changeNode(ctx, a, name, func(n state.Node) (state.Command, state.Event) {
 		e := nodeEvent(a, n, "node_drain", "drain the Docker host {node}")
@@ -106,7 +124,7 @@ func (s *Service) DrainNode(ctx context.Context, a auth.Actor, name string,
 func (s *Service) ActivateNode(ctx context.Context, a auth.Actor, name string) (NodeStatus, error) {
 	return s.changeNode(ctx, a, name, func(n state.Node) (state.Command, state.Event) {
 		return &state.NodeAvailabilitySet{Node: n.ID, Availability: state.Active},
-			nodeEvent(a, n, "node_activate", "bring the Docker host {node} back into use")
+			nodeEvent(a, n, "node_activate", "activate the Docker host {node}")
 	})
 }
 
@@ -142,12 +160,12 @@ func (s *Service) changeNode(ctx context.Context, a auth.Actor, name string,
 
 // PromoteManager gives a manager a vote, DemoteManager takes it, for administrators.
 func (s *Service) PromoteManager(ctx context.Context, a auth.Actor, name string) (NodeStatus, error) {
-	return s.changeVote(ctx, a, name, "manager_promote", "give the manager {node} a vote", s.cfg.Cluster.Promote)
+	return s.changeVote(ctx, a, name, "manager_promote", "promote the manager {node} to voter", s.cfg.Cluster.Promote)
 }
 
 // DemoteManager is PromoteManager's reverse.
 func (s *Service) DemoteManager(ctx context.Context, a auth.Actor, name string) (NodeStatus, error) {
-	return s.changeVote(ctx, a, name, "manager_demote", "take the vote of the manager {node}", s.cfg.Cluster.Demote)
+	return s.changeVote(ctx, a, name, "manager_demote", "demote the manager {node} to non-voter", s.cfg.Cluster.Demote)
 }
 
 func (s *Service) changeVote(ctx context.Context, a auth.Actor, name, event string, description msg.Text,
@@ -157,7 +175,8 @@ func (s *Service) changeVote(ctx context.Context, a auth.Actor, name, event stri
 		return NodeStatus{}, err
 	}
 	if node.Role != state.ManagerNode {
-		return NodeStatus{}, fault.New(fault.Conflict, msg.New("%s is a Docker host; only managers vote.", node.Name))
+		return NodeStatus{}, fault.New(fault.Conflict, msg.New("%s is a Docker host. Only managers can be promoted "+
+			"or demoted.", node.Name))
 	}
 	if err := change(ctx, node, nodeEvent(a, node, event, description)); err != nil {
 		return NodeStatus{}, err
@@ -200,7 +219,7 @@ func (s *Service) JoinToken(ctx context.Context, a auth.Actor, role string, rota
 		return "", err
 	}
 	if role != string(state.AgentNode) && role != string(state.ManagerNode) {
-		return "", fault.New(fault.Invalid, "Join tokens are for managers or agents.")
+		return "", fault.New(fault.Invalid, "The role must be manager or agent.")
 	}
 	if !rotate {
 		token, err := s.cfg.Cluster.JoinToken(role)
@@ -214,7 +233,7 @@ func (s *Service) JoinToken(ctx context.Context, a auth.Actor, role string, rota
 		}
 	}
 	return s.cfg.Cluster.NewJoinToken(ctx, role, rotate,
-		timeline.NewEvent(a, timeline.AppAdmin, "", "join_token_create", msg.New("make a join token for %ss", role)))
+		timeline.NewEvent(a, timeline.AppAdmin, "", "join_token_create", msg.New("create a join token for %ss", role)))
 }
 
 // Reconnect has this manager look for the others at new addresses, for administrators, after all of them have moved.

@@ -38,7 +38,7 @@ func (s *Service) Rotate(ctx context.Context, a auth.Actor, in RotateInput) (out
 		return out, err
 	}
 	if in.Overlap < 0 || in.Overlap > MaxOverlap {
-		return out, fault.New(fault.Invalid, "Give an overlap between 0 and 24 hours.")
+		return out, fault.New(fault.Invalid, "Specify an overlap between 0 and 24 hours.")
 	}
 	var left []string
 	for _, name := range in.LeftBehind {
@@ -80,12 +80,12 @@ func (s *Service) rotate(ctx context.Context, a auth.Actor, in RotateInput, left
 		if err := s.cfg.Rotations.Begin(ctx, r, e); err != nil {
 			return err
 		}
-		s.cfg.Logger.Info("a rotation has begun", "of", r.Of, "by", r.StartedBy)
+		s.cfg.Logger.Info("rotation started", "of", r.Of, "by", r.StartedBy)
 	}
 	if len(left) == 0 {
 		return nil
 	}
-	e := timeline.NewEvent(a, timeline.AppAdmin, "", "rotate_leave_behind", "don't wait for some nodes in the rotation")
+	e := timeline.NewEvent(a, timeline.AppAdmin, "", "rotate_leave_behind", "skip nodes in the rotation")
 	e.Extra = map[string]string{"nodes": timeline.ShortList(in.LeftBehind)}
 	_, err = timeline.Act[state.Rotation](ctx, s.cfg.Timeline, &state.NodesLeftBehind{Rotation: r.ID, Nodes: left}, e)
 	return err

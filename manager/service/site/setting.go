@@ -171,7 +171,8 @@ func (s *Service) checkSettings(list []Setting, given map[string]string) error {
 	}
 	for name := range given {
 		if !known[name] {
-			wrong.Add(name, "This is no setting that can be changed here. \"kiosc settings ls\" lists those that can.")
+			wrong.Add(name, "This setting does not exist or cannot be changed at run time. Run \"kiosc settings ls\" "+
+				"to list the editable settings.")
 		}
 	}
 	for name, text := range s.cfg.CheckSettings(after) {
@@ -194,6 +195,6 @@ func (s *Setting) overruled(value string) msg.Text {
 	if len(managers) == 0 {
 		return ""
 	}
-	return msg.New("A variable or flag of %s goes before this. Take %s out there and restart the manager.",
+	return msg.New("A variable or flag on %s overrides this setting. Remove %s there and restart the manager.",
 		strings.Join(managers, " and "), s.Variable)
 }

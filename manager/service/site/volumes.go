@@ -70,18 +70,18 @@ func ownerNote(v *state.VolumeInfo) (text msg.Text) {
 	case v.ProjectTitle == "" && v.Personal():
 		return msg.New("Personal volume of %s from a deleted project.", v.Owner.Name)
 	case v.ProjectTitle == "":
-		return "Of a project that is gone. It may hold data of theirs."
+		return "Belongs to a deleted project. It may contain user data."
 	case len(v.Containers) == 0 && v.Personal():
 		return msg.New("Personal volume of %s in the project %s, not used by any container.", v.Owner.Name,
 			v.ProjectTitle)
 	case len(v.Containers) == 0:
-		return msg.New("Of the project %s, where no container names it any more. It may hold data of theirs.",
+		return msg.New("Belongs to the project %s, but no container uses it. It may contain user data.",
 			v.ProjectTitle)
 	}
 	container := v.ProjectTitle + " / " + v.Containers[0].Title
 	switch {
 	case !v.Personal():
-		return msg.New("Of the container %s.", container)
+		return msg.New("Belongs to the container %s.", container)
 	case v.Owner.Active:
 		return msg.New("Personal volume of %s for the container %s.", v.Owner.Name, container)
 	}
