@@ -59,7 +59,7 @@ func TestAnnouncements(t *testing.T) {
 	s := newSite(t)
 	const text, shown = "Updated <tonight>.", "Updated &lt;tonight&gt;."
 	form := s.get("root", "/kioscadmin/announcement/create").body
-	require.Contains(t, form, "Announce something")
+	require.Contains(t, form, "Create announcement")
 	got := s.post("root", "/kioscadmin/announcement/create", "message", " ")
 	require.Equal(t, http.StatusBadRequest, got.status)
 	require.Contains(t, got.body, "This field may not be blank.")

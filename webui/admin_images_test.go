@@ -28,7 +28,7 @@ func TestAdministratorsSayWhichImagesAreAllowed(t *testing.T) {
 		s.post("root", address, "patterns", " rocker/* \r\n\r\nregistry.example.org/**\r\n").status)
 	body := s.get("root", page).body
 	require.Contains(t, body, "rocker/*\nregistry.example.org/**</textarea>")
-	require.Contains(t, body, "No longer allowed")
+	require.Contains(t, body, "Containers with disallowed images")
 	require.Contains(t, body, `href="/containers/detail/`+c)
 	detail := s.get("owner", "/containers/detail/"+c).body
 	require.Contains(t, detail, "is no longer allowed on this site")

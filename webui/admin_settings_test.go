@@ -41,23 +41,23 @@ func TestSettings_SectionIsSavedCompletelyOrNotAtAll(t *testing.T) {
 		}
 		return values
 	}
-	got := s.post("root", page, life, "48h", idle, "soon")
+	got := s.post("root", page, life, "96h", idle, "soon")
 	require.Equal(t, http.StatusBadRequest, got.status)
 	require.Empty(t, stored())
-	for _, text := range []string{"No settings were changed.", `value="48h"`, `value="soon"`, `id="e-` + idle} {
+	for _, text := range []string{"No settings were changed.", `value="96h"`, `value="soon"`, `id="e-` + idle} {
 		require.Contains(t, got.body, text)
 	}
 	require.NotContains(t, got.body, `id="e-`+life)
 
-	got = s.post("root", page, life, "48h", idle, "12h")
+	got = s.post("root", page, life, "96h", idle, "12h")
 	require.Equal(t, page+"?saved=section-sessions#section-sessions", got.header.Get("Location"))
-	require.Equal(t, []string{life + "=48h", idle + "=12h"}, stored())
+	require.Equal(t, []string{life + "=96h", idle + "=12h"}, stored())
 
 	s.post("root", page, life, "", "was-"+life, "", idle, "6h", "was-"+idle, "")
-	require.Equal(t, []string{life + "=48h", idle + "=6h"}, stored(), "an old form keeps the changes of others")
+	require.Equal(t, []string{life + "=96h", idle + "=6h"}, stored(), "an old form keeps the changes of others")
 
 	require.Contains(t, s.get("root", page).body, `name="reset" value="`+life+`"`)
-	s.post("root", page, life, "48h", idle, "6h", "reset", life)
+	s.post("root", page, life, "96h", idle, "6h", "reset", life)
 	require.Equal(t, []string{idle + "=6h"}, stored())
 
 	require.Equal(t, http.StatusBadRequest, s.post("root", page, "KIOSC_NODE_GRACE", "5m").status, "locked")

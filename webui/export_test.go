@@ -146,6 +146,7 @@ func FullPages() map[string]interface{ Render(io.Writer) error } {
 			adminFrame: adminFrame{frame: f},
 			Hosts: []hostPart{{Error: "e"}, {
 				ID:           "i",
+				Assets:       f.Assets,
 				PruneImages:  true,
 				PruneVolumes: true,
 				Networks: []networkRow{{Ours: true, Project: option{"v", "l"},
