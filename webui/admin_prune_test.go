@@ -293,7 +293,7 @@ func TestDockerTabLeadsToContainersAndProjects(t *testing.T) {
 	for _, text := range []string{
 		`<a href="/containers/detail/` + app + `">Mice / App</a>, db and 2 more`,
 		`<a href="/containers/` + s.Project + `">Mice</a>`,
-		"(up to 6 MiB in total)", "(3 MiB together)", ">2 Docker containers<", ">unused<",
+		"(up to 6 MiB in total)", "(3 MiB in total)", ">2 Docker containers<", ">unused<",
 	} {
 		require.Contains(t, page, text)
 	}
