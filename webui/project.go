@@ -160,6 +160,7 @@ type homePage struct {
 	projectList
 	Follow    followed
 	CanCreate bool
+	Steps     []firstStep
 }
 
 type projectPage struct {
@@ -179,7 +180,7 @@ type projectPage struct {
 }
 
 var (
-	homeTemplate    = parse("home.html")
+	homeTemplate    = parse("home.html", "admin_steps.html")
 	projectTemplate = parse("project.html", "tiles.html")
 )
 
@@ -206,8 +207,12 @@ func (ui *UI) projects(v *request) error {
 	case onlyOpens(list.Rows):
 		return v.Redirect(galleryPath)
 	}
+	steps, err := ui.homeSteps(v.Actor)
+	if err != nil {
+		return err
+	}
 	return render(v.Ctx, fiber.StatusOK,
-		homePage{ui.frame(v, "Projects"), list, follow, ui.svc.Projects.CreatesAtTop(v.Actor)})
+		homePage{ui.frame(v, "Projects"), list, follow, ui.svc.Projects.CreatesAtTop(v.Actor), steps})
 }
 
 // allProjects lists the projects that an actor may see.

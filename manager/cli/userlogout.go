@@ -15,8 +15,8 @@ func newUserLogout() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logout NAME",
 		Short: "Log a user out everywhere",
-		Long: "End all browser sessions of a user and close their app connections. The user can log in\n" +
-			"again, and API tokens remain valid. To block all access, use \"kiosc user deactivate\".\n\n" + reachHelp,
+		Long: "Terminates a user's browser sessions and closes their app connections. The user can log in again, " +
+			"and API tokens stay valid. To block all access, use \"kiosc user deactivate\".",
 		Example: "  kiosc user logout ana",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
