@@ -69,6 +69,8 @@ type usedImages struct {
 	// repositories are those of each project, and registries those that a Docker host has pulled from.
 	repositories map[string][]string
 	registries   map[string]bool
+	// private has, for each repository, the projects that pull it with a login.
+	private map[string][]string
 }
 
 // UsedImages are the repositories of the images that an actor can see on this site, by name.
@@ -101,16 +103,20 @@ func (s *Service) usedImages() (usedImages, error) {
 		return s.cache.used, nil
 	}
 	u := usedImages{at: time.Now(), repositories: make(map[string][]string), registries: make(map[string]bool)}
+	u.private = make(map[string][]string)
 	err := s.store.View(func(tx *state.Tx) error {
-		return tx.EachContainer(func(c state.Container) bool {
+		var failed error
+		err := tx.EachContainer(func(c state.Container) bool {
 			if !slices.Contains(u.repositories[c.Project], c.Repository) {
 				u.repositories[c.Project] = append(u.repositories[c.Project], c.Repository)
 			}
 			if c.Used.Digest != "" {
 				u.registries[state.RegistryOf(c.Used.Name)] = true
 			}
-			return true
+			failed = u.noteLogin(tx, &c)
+			return failed == nil
 		})
+		return errors.Join(err, failed)
 	})
 	if err == nil {
 		s.cache.used = u
@@ -140,7 +146,7 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 		return found, err
 	}
 	used, err := s.usedImages()
-	if err != nil || s.cfg.Checker == nil {
+	if err != nil || s.cfg.Checker == nil || s.concealed(a, used, image.Repository) {
 		return found, err
 	}
 	key := project + " " + name

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/fault"
@@ -15,6 +16,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/images"
 )
 
@@ -108,4 +110,31 @@ func TestFindImage(t *testing.T) {
 	repositories, err = s.Service.Images.UsedImages(outsider)
 	require.NoError(t, err)
 	require.Empty(t, repositories)
+}
+
+func TestFindImage_ConcealsPrivateImagesOfOtherProjects(t *testing.T) {
+	t.Parallel()
+	s := managertest.New(t, service.Config{Images: new(dockerHost)})
+	s.Fill()
+	secret := state.Project{ID: uuid.NewString(), Title: "Secret", Type: state.TypeProject}
+	s.Do(&state.ProjectCreated{Owner: s.Users["owner"], Project: secret})
+	owner, err := s.Service.People.BySession(s.Sessions["owner"])
+	require.NoError(t, err)
+	_, err = s.Service.Images.SetRegistry(t.Context(), owner, secret.ID,
+		images.RegistryInput{Host: "docker.io", User: "robot", Password: "p"})
+	require.NoError(t, err)
+	in := apps.ContainerInput{Spec: s.Service.Apps.NewSpec()}
+	in.Title, in.Repository, in.Tag = "App", "docker.io/local/shiny", "1"
+	_, err = s.Service.Apps.CreateContainer(t.Context(), owner, secret.ID, in)
+	require.NoError(t, err)
+
+	image := spec.Spec{Repository: "local/shiny", Tag: "1"}
+	found, err := s.Service.Images.FindImage(t.Context(), owner, s.Project, image)
+	require.NoError(t, err)
+	require.Equal(t, []uint16{3838}, found.Ports)
+	contributor, err := s.Service.People.BySession(s.Sessions["contributor"])
+	require.NoError(t, err)
+	found, err = s.Service.Images.FindImage(t.Context(), contributor, s.Project, image)
+	require.NoError(t, err)
+	require.Zero(t, found, "not even from the cache")
 }
