@@ -90,6 +90,7 @@ func (a *API) registerTemplates(app *fiber.App) {
 			out:     client.Template{},
 			status:  fiber.StatusCreated,
 		})
+	a.registerBuiltInTemplates(api)
 	api.All("/*", notFound)
 }
 

@@ -24,7 +24,8 @@ var completers = map[string]func(context.Context, *connection) ([]cobra.Completi
 	},
 	"TEMPLATE": func(ctx context.Context, c *connection) ([]cobra.Completion, error) {
 		all, err := c.listTemplates(ctx)
-		return completions(all, func(t *template) string { return t.Repository }), err
+		builtIn, _ := c.listBuiltIns(ctx, "") // an older manager has none
+		return completions(append(all, builtIn...), func(t *template) string { return t.Repository }), err
 	},
 	"USER": func(ctx context.Context, c *connection) (names []cobra.Completion, err error) {
 		all, err := c.Users(ctx)

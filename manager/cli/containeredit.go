@@ -73,7 +73,7 @@ func newContainerCreate() *cobra.Command {
 		var in client.ContainerInput
 		var environment client.Environment
 		if template != "" {
-			t, err := c.findTemplate(cmd.Context(), template)
+			t, err := c.findTemplate(cmd.Context(), template, p.UUID)
 			if err != nil {
 				return err
 			}

@@ -49,21 +49,18 @@ func (c *connection) listTemplates(ctx context.Context) ([]*template, error) {
 	return all, nil
 }
 
-func (c *connection) findTemplate(ctx context.Context, name string) (*template, error) {
-	all, err := c.listTemplates(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return find("template", name, all)
-}
-
 func newTemplateList() *cobra.Command {
-	return overREST(&cobra.Command{
+	var builtIn bool
+	cmd := overREST(&cobra.Command{
 		Use: "ls", Short: "List site and project templates",
-		Example: "  kiosc template ls",
+		Example: "  kiosc template ls\n  kiosc template ls --built-in",
 		Args:    cobra.NoArgs,
 	}, func(cmd *cobra.Command, c *connection, _ []string) error {
-		all, err := c.listTemplates(cmd.Context())
+		list := c.listTemplates
+		if builtIn {
+			list = func(ctx context.Context) ([]*template, error) { return c.listBuiltIns(ctx, "") }
+		}
+		all, err := list(cmd.Context())
 		if err != nil {
 			return err
 		}
@@ -79,6 +76,8 @@ func newTemplateList() *cobra.Command {
 		}
 		return table(cmd.OutOrStdout(), "TEMPLATE | UUID | IMAGE", rows)
 	})
+	cmd.Flags().BoolVar(&builtIn, "built-in", false, "list the built-in templates instead")
+	return cmd
 }
 
 func showTemplate(w io.Writer, t client.Template) error {
@@ -88,7 +87,7 @@ func showTemplate(w io.Writer, t client.Template) error {
 // onTemplate makes a command on the template that its first argument names.
 func onTemplate(cmd *cobra.Command, run func(*cobra.Command, *connection, *template, []string) error) *cobra.Command {
 	return overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
-		t, err := c.findTemplate(cmd.Context(), args[0])
+		t, err := c.findTemplate(cmd.Context(), args[0], "")
 		if err != nil {
 			return err
 		}

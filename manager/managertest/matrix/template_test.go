@@ -41,6 +41,15 @@ var templateOperations = append(append(templatesOf("project", onlyProjects, "tem
 	auth.DeleteTemplate, auth.DuplicateTemplate), templatesOf("site", once, "site template", auth.ViewSiteTemplate,
 	auth.CreateSiteTemplate,
 	auth.EditSiteTemplate, auth.DeleteSiteTemplate, auth.DuplicateSiteTemplate)...),
+	operation{name: "list built-in templates", right: auth.ViewSiteTemplate, sees: auth.ViewSiteTemplate, in: once,
+		call: func(c *cell, a auth.Actor) error { _, err := c.Service.Templates.BuiltIns(a); return err },
+		rest: []string{"GET /containertemplates/api/builtin"}},
+	operation{name: "list built-in templates for a project", right: auth.CreateContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Templates.BuiltInsFor(a, c.place.id)
+			return err
+		},
+		rest: []string{"GET /containertemplates/api/builtin/{project}"}},
 	operation{name: "copy a template", right: auth.DuplicateTemplate,
 		call: func(c *cell, a auth.Actor) error {
 			_, _, err := c.Service.Templates.CopyTemplate(c.ctx, a, c.id("template"), c.place.id)

@@ -152,6 +152,9 @@ var ErrNoTemplate = fault.New(fault.NotFound, "The template does not exist, or y
 
 // TemplateFor looks up a template that the actor may view.
 func TemplateFor(tx *state.Tx, a auth.Actor, id string) (state.Template, error) {
+	if b, ok := FindBuiltIn(id); ok {
+		return b.Template, nil
+	}
 	t, ok, err := tx.Template(id)
 	if err == nil && (!ok || !a.CanViewTemplates(tx, t.Project)) {
 		return state.Template{}, ErrNoTemplate

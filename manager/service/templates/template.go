@@ -21,6 +21,9 @@ import (
 type TemplateView struct {
 	state.Template
 	ProjectTitle string // empty for one of the site
+	// BuiltIn marks a template that is part of Kiosc. Only those have a Summary.
+	BuiltIn bool
+	Summary msg.Text
 	// CanEdit, CanDelete and CanDuplicate are what the actor may do with it where it is.
 	CanEdit, CanDelete, CanDuplicate bool
 }
@@ -163,6 +166,10 @@ func (s *Service) Template(a auth.Actor, id string) (v TemplateView, err error) 
 		if err != nil {
 			return err
 		}
+		if b, ok := apps.FindBuiltIn(id); ok {
+			v = s.builtInView(a, b)
+			return nil
+		}
 		v, err = templateView(tx, a, t)
 		return err
 	})
@@ -195,6 +202,9 @@ func (s *Service) CreateTemplate(ctx context.Context, a auth.Actor, project stri
 // template's any more the error has code Conflict.
 func (s *Service) UpdateTemplate(ctx context.Context, a auth.Actor, id string, in spec.Spec,
 	seen time.Time) (t state.Template, err error) {
+	if _, ok := apps.FindBuiltIn(id); ok {
+		return t, errBuiltIn
+	}
 	if t, err = s.templateTo(a, id, func(r templateRights) auth.Right { return r.edit }); err != nil {
 		return t, err
 	}
@@ -208,6 +218,9 @@ func (s *Service) UpdateTemplate(ctx context.Context, a auth.Actor, id string, i
 
 // DeleteTemplate deletes a template. What was made of it stays.
 func (s *Service) DeleteTemplate(ctx context.Context, a auth.Actor, id string) (t state.Template, err error) {
+	if _, ok := apps.FindBuiltIn(id); ok {
+		return t, errBuiltIn
+	}
 	if t, err = s.templateTo(a, id, func(r templateRights) auth.Right { return r.delete }); err != nil {
 		return t, err
 	}
@@ -215,10 +228,15 @@ func (s *Service) DeleteTemplate(ctx context.Context, a auth.Actor, id string) (
 		templateEvent(a, t, "delete"))
 }
 
-// DuplicateTemplate makes a second template of one in the same place. It returns both.
+// DuplicateTemplate makes a second template of one in the same place, or a site template of a built-in one. It
+// returns both.
 func (s *Service) DuplicateTemplate(ctx context.Context, a auth.Actor,
 	id string) (from, made state.Template, err error) {
 	if from, err = s.templateTo(a, id, func(r templateRights) auth.Right { return r.duplicate }); err != nil {
+		return from, made, err
+	}
+	if b, ok := apps.FindBuiltIn(id); ok {
+		made, err = s.copyBuiltIn(ctx, a, b, "")
 		return from, made, err
 	}
 	made, err = timeline.Act[state.Template](ctx, s.cfg.Timeline,
@@ -245,6 +263,10 @@ func (s *Service) CopyTemplate(ctx context.Context, a auth.Actor, id,
 		return err
 	})
 	if err != nil {
+		return from, made, err
+	}
+	if b, ok := apps.FindBuiltIn(id); ok {
+		made, err = s.copyBuiltIn(ctx, a, b, project)
 		return from, made, err
 	}
 	e := templateEvent(a, from, "copy")
