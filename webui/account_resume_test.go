@@ -88,7 +88,7 @@ func TestFormOutlivesTheLogin(t *testing.T) {
 	create := "/containers/create/" + s.Project
 	s.logInAt(jar, "", "owner")
 	s.Sessions["owner"] = jar[webui.SessionCookie]
-	sent := asSent(form(t, s.get("owner", create).body, "title", "Long <typed>", "repository", "nginx", "description",
+	sent := asSent(form(t, s.get("owner", create+"?blank=true").body, "title", "Long <typed>", "repository", "nginx", "description",
 		"a&b"))
 	require.NoError(t, s.Service.People.LogOut(t.Context(), s.Sessions["owner"]))
 	delete(jar, webui.SessionCookie)

@@ -25,9 +25,9 @@ func TestAdministratorsGiveProjectsData(t *testing.T) {
 	require.Contains(t, s.get("root", list).body, "hg38 &amp; &lt;hg19&gt;")
 
 	form := "/containers/create/" + s.Project
-	require.Contains(t, s.get("contributor", form).body, "There are none here yet.")
+	require.Contains(t, s.get("contributor", form+"?blank=true").body, "No data mounts are available.")
 	s.post("root", at+"give/genomes", "project", s.Project)
-	require.Contains(t, s.get("contributor", form).body, `value="genomes:/data/genomes"`)
+	require.Contains(t, s.get("contributor", form+"?blank=true").body, `data-mount="genomes"`)
 	made = s.post("contributor", form, "title", "Atlas", "repository", "nginx", "tag", "1", "container_port", "80",
 		"timeout", "60", "data_mounts", "genomes:/data\r\n")
 	require.Equal(t, http.StatusFound, made.status, made.body)

@@ -38,7 +38,7 @@ func TestAdministratorsSayWhichImagesAreAllowed(t *testing.T) {
 	refusal := "is not allowed on this site. Choose another image"
 	good, bad := s.template("", "Good", `{"K":1}`), s.template("", "Bad", `{"K":1}`)
 	require.NotContains(t, s.get("owner", "/containers/create/"+s.Project+"?template="+good).body, refusal)
-	require.NotContains(t, s.get("owner", "/containers/create/"+s.Project).body, refusal)
+	require.NotContains(t, s.get("owner", "/containers/create/"+s.Project+"?blank=true").body, refusal)
 	require.Equal(t, http.StatusFound, s.post("root", address, "patterns", "nginx:0").status)
 	require.Contains(t, s.get("owner", "/containers/create/"+s.Project+"?template="+bad).body, refusal)
 	got = s.post("root", "/containers/create/"+s.Project, "title", "New", "repository", "rocker/shiny", "tag", "4",

@@ -46,6 +46,7 @@ var unasked = map[string]string{
 	"files.html Upload":                               "a deletion undoes it",
 	"folder_delete.html Delete":                       "is the answer to a question",
 	"resume.html Submit the form":                     "is the answer to a question",
+	"template.html Copy to site templates":            "a deletion undoes it",
 	"template.html Duplicate":                         "a deletion undoes it",
 	"templates.html Duplicate":                        "a deletion undoes it",
 }

@@ -72,10 +72,8 @@ type specPage struct {
 	frame
 	Trail  []crumb
 	Fields []field
-	// Action is where the form goes, Submit the button's text, and Cancel the page that leads away from it.
-	Action string
-	Submit msg.Text
-	Cancel string
+	// Action is where the form goes, and Cancel the page that leads away from it.
+	Action, Cancel string
 	// Hint tells what sending the form brings about besides; empty for nothing.
 	Hint msg.Text
 	// Error is why the form came back; empty for none.
@@ -86,8 +84,12 @@ type specPage struct {
 	Picker field
 	// Filled tells what a template has filled in; empty for nothing.
 	Filled msg.Text
-	// CanStart offers to start what is made at once.
+	// CanStart offers "Save and start".
 	CanStart bool
+	// Folded opens only the sections with errors.
+	Folded bool
+	// SuggestPort means that a link has named the image, but no port.
+	SuggestPort bool
 	// Links are what the command may fetch files of the project by, and Data the data mounts that it can name.
 	Links []option
 	Data  []client.ProjectDataMount
@@ -118,8 +120,8 @@ func (p specPage) sendBack(v *request, err error) error {
 	return render(v.Ctx, status, p)
 }
 
-var errNotAllowed = fault.New(fault.Forbidden, "Your role in this project does not allow this. Ask an owner of the "+
-	"project.")
+var errNotAllowed = fault.New(fault.Forbidden, "Your role in this project does not allow this action. Ask the "+
+	"project's owner for access.")
 
 // notAllowed says why the visitor has no such right in a project: it may be archived.
 func (ui *UI) notAllowed(v *request, project string, right auth.Right) error {
@@ -146,7 +148,6 @@ func (ui *UI) createPage(v *request) (p specPage, project string, err error) {
 		frame:    ui.frame(v, "Create container"),
 		Trail:    append(trailOf(view), crumb{msg.Verbatim(view.Title), list}),
 		Action:   "/containers/create/" + project,
-		Submit:   "Create",
 		Cancel:   list,
 		From:     strings.Clone(v.FormValue("template")),
 		CopyOf:   strings.Clone(v.FormValue("from")),
@@ -171,10 +172,16 @@ func (ui *UI) showCreate(v *request) error {
 	if err != nil {
 		return err
 	}
+	if len(v.Request().URI().QueryString()) == 0 {
+		return ui.showStart(v, p)
+	}
 	spec := ui.svc.Apps.NewSpec()
 	if err := errors.Join(ui.fill(v, &p, &spec), ui.prefill(v, &p, &spec)); err != nil {
 		return err
 	}
+	// A template needs no review, unless it lacks secret values. Values from a link do.
+	p.Folded = p.Filled == "" && len(spec.SecretKeys) == 0
+	p.SuggestPort = v.Query("repository") != "" && v.Query("container_port")+p.From+p.CopyOf == ""
 	return ui.showFilled(v, p, &spec)
 }
 
@@ -184,7 +191,7 @@ func (ui *UI) fill(v *request, p *specPage, spec *spec.Spec) error {
 	if from == "" {
 		return nil
 	}
-	template, err := ui.svc.Templates.Template(v.Actor, strings.Clone(from))
+	template, err := ui.svc.Templates.TemplateFor(v.Actor, strings.Clone(from), p.Project, nil)
 	if err != nil {
 		return err
 	}
@@ -206,8 +213,8 @@ func (ui *UI) showFilled(v *request, p specPage, spec *spec.Spec) error {
 
 // picker offers the templates that the visitor may see, from which refill fills in the form.
 func (ui *UI) picker(v *request, p *specPage) error {
-	templates, err := ui.svc.Templates.UsableTemplates(v.Actor)
-	if err != nil || len(templates) == 0 {
+	templates, err := ui.offeredTemplates(v)
+	if err != nil {
 		return err
 	}
 	p.Picker = field{
@@ -243,14 +250,19 @@ func (ui *UI) create(v *request) error {
 	}
 	done := flash{Text: "Container created."}
 	if v.FormValue("start") != "" {
-		done.Text = "Container created. It is being started."
-		if _, err := ui.svc.Apps.Act(v.UserContext(), v.Actor, c.ID, state.Start); err != nil {
-			_, why := answer(err)
-			done = flash{Bad: true, Text: msg.New("Container created, but not started: %s", why)}
-		}
+		done = ui.startSaved(v, c.ID)
 	}
 	ui.setFlash(v.Ctx, done)
 	return v.Redirect("/containers/detail/" + c.ID)
+}
+
+// startSaved starts a container for "Save and start", and reports the outcome.
+func (ui *UI) startSaved(v *request, id string) flash {
+	if _, err := ui.svc.Apps.Act(v.UserContext(), v.Actor, id, state.Start); err != nil {
+		_, why := answer(err)
+		return flash{Bad: true, Text: msg.New("The container was saved, but could not be started: %s", why)}
+	}
+	return flash{Text: "Container saved and starting."}
 }
 
 // updatePage makes the page for somebody who may change the container of the address.
@@ -267,17 +279,18 @@ func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err e
 	}
 	detail := "/containers/detail/" + view.ID
 	p = specPage{
-		frame:  ui.frame(v, "Update container"),
+		frame:  ui.frame(v, "Edit container"),
 		Action: "/containers/update/" + view.ID,
-		Submit: "Update",
 		Cancel: detail,
 		Trail:  append(trail, crumb{msg.Verbatim(view.Title), detail}),
 		Seen:   view.Container.ModifiedAt.Format(time.RFC3339Nano),
 		From:   cmp.Or(strings.Clone(v.FormValue("template")), view.Container.Template),
 	}
+	p.CanStart = view.Rights[auth.StartContainer] && view.Workload.Allowed(state.Start)
 	if view.State == state.Running || view.State == state.Paused {
-		p.Hint = "The app is restarted with what you change here. Who uses it now may lose unsaved work. " +
-			"Title, description, labels, retries and time limits can be changed without a restart."
+		p.CanStart = false
+		p.Hint = "Saving restarts the app, and its users may lose unsaved work. Changes to the title, description, " +
+			"labels, retries and time limits need no restart."
 		p.Hint = msg.Join(" ", p.Hint, view.StorageWarning())
 	}
 	err = ui.offer(v, &p, view.Project)
@@ -319,8 +332,11 @@ func (ui *UI) update(v *request) error {
 		return p.sendBack(v, err)
 	}
 	done := flash{Text: "Container updated."}
-	if restarted {
+	switch {
+	case restarted:
 		done.Text = "Container updated and restarted."
+	case p.CanStart && v.FormValue("start") != "":
+		done = ui.startSaved(v, c.ID)
 	}
 	ui.setFlash(v.Ctx, done)
 	return v.Redirect("/containers/detail/" + c.ID)

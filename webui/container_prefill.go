@@ -64,7 +64,7 @@ func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 			continue
 		}
 		if text := strings.Clone(v.Query(f.Name)); text != "" && f.Value.SetText(def, text) == "" {
-			p.Filled = cmp.Or(p.Filled, "A link has filled in this form. Check it before you create the container.")
+			p.Filled = cmp.Or(p.Filled, "This form was filled in from a link. Review the settings before you save.")
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ func TestALinkFillsInTheForm(t *testing.T) {
 	body := s.get("contributor", form).body
 	for _, field := range []string{`name="repository" type="text" value="registry.example.org/group/app"`,
 		`name="tag" type="text" value="1.4"`, `value="8501"`, `<option value="per user" selected>`,
-		"Check it before you create the container."} {
+		"Review the settings before you save."} {
 		require.Contains(t, body, field)
 	}
 	require.Contains(t, s.get("contributor", "/containers/create/"+s.Project+"?container_port=many").body,

@@ -10,7 +10,7 @@ import (
 func TestRegistryLogin_Form(t *testing.T) {
 	s := newSite(t)
 	create := "/containers/create/" + s.Project
-	made := s.post("owner", create, form(t, s.get("owner", create).body, "title", "App", "repository", "lab/app",
+	made := s.post("owner", create, form(t, s.get("owner", create+"?blank=true").body, "title", "App", "repository", "lab/app",
 		"registry_user", "robot", "registry_password", "s3cret")...)
 	require.Equal(t, 302, made.status, made.body)
 	id := strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/")

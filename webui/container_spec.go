@@ -28,7 +28,7 @@ func (p specPage) Sections() (sections []formSection) {
 			}
 		}
 		section.Open = slices.ContainsFunc(section.Fields, func(f field) bool {
-			return len(f.Errors) > 0 || f.Value != f.Default
+			return len(f.Errors) > 0 || !p.Folded && f.Value != f.Default
 		})
 		if i == 0 {
 			section.Title = ""
@@ -48,7 +48,7 @@ func (ui *UI) specForm(s *spec.Spec, template bool) []field {
 			help = f.HelpInTemplate
 		}
 		if f.Name == "inactivity_threshold" {
-			help = msg.New("%s Values above %d are treated as that maximum.", help, unchanged.InactivityDays)
+			help = msg.New("%s The site's maximum is %d.", help, unchanged.InactivityDays)
 		}
 		fields[i] = field{
 			Name:     f.Name,

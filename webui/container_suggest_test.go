@@ -23,7 +23,7 @@ func TestWhoTypesACommandSeesItsArguments(t *testing.T) {
 func TestTheFormOffersImagesThatAreUsed(t *testing.T) {
 	s := newSite(t)
 	s.Container("App")
-	body := s.get("contributor", "/containers/create/"+s.Project).body
+	body := s.get("contributor", "/containers/create/"+s.Project+"?blank=true").body
 	require.Regexp(t, `name="repository"[^>]* list="images"`, body)
 	require.Contains(t, body, `<datalist id="images"><option value="nginx"></option></datalist>`)
 	form := url.Values{"csrf_token": {auth.CSRFToken(s.Sessions["contributor"])}, "repository": {"No Image"}}

@@ -1,6 +1,7 @@
 package webui
 
 import (
+	"cmp"
 	"io"
 	"strings"
 	"time"
@@ -57,11 +58,14 @@ func templatesURL(project string) string {
 // templateOptions are templates to choose from, as the original names them.
 func templateOptions(list []templates.TemplateView) (options []option) {
 	for _, t := range list {
-		label := "[Site-wide] "
-		if t.Project != "" {
-			label = "[Project-wide] "
+		label := msg.New("[Site-wide] %s", t.Name())
+		switch {
+		case t.BuiltIn:
+			label = msg.New("[Built-in] %s", t.Name())
+		case t.Project != "":
+			label = msg.New("[Project-wide] %s", t.Name())
 		}
-		options = append(options, option{t.ID, msg.New("%s%s", label, t.Name())})
+		options = append(options, option{t.ID, label})
 	}
 	return options
 }
@@ -101,20 +105,25 @@ type templatesPage struct {
 	// Create and Copy are addresses; empty for what the visitor may not do.
 	Create, Copy string
 	Sources      field // to copy from
+	// BuiltIn is empty for a project.
+	BuiltIn []templateCard
 }
 
 type templatePage struct {
 	frame
 	Trail       []crumb
 	Name        string
-	Description string
-	Row         templateRow
-	Rows        []detailRow
-	Definition  definitionPart
+	Description msg.Text
+	BuiltIn     bool
+	// Use is the URL that creates a container from the template; empty if the user cannot.
+	Use        string
+	Row        templateRow
+	Rows       []detailRow
+	Definition definitionPart
 }
 
 var (
-	templatesTemplate = parse("templates.html")
+	templatesTemplate = parse("templates.html", "cards.html")
 	templateTemplate  = parse("template.html", "definition.html")
 )
 
@@ -168,8 +177,17 @@ func (ui *UI) templates(v *request) error {
 			p.Create = "/containertemplates/project/create/" + project
 		}
 	}
+	if project == "" {
+		builtIn, err := ui.svc.Templates.BuiltIns(v.Actor)
+		if err != nil {
+			return err
+		}
+		for _, t := range builtIn {
+			p.BuiltIn = append(p.BuiltIn, cardOf(t, templateURL(&t.Template, "detail")))
+		}
+	}
 	if project != "" && canCreate {
-		sources, err := ui.svc.Templates.UsableTemplates(v.Actor)
+		sources, err := ui.offeredTemplates(v)
 		if err != nil {
 			return err
 		}
@@ -202,12 +220,19 @@ func (ui *UI) templateDetail(v *request) error {
 		frame:       ui.frameAbout(v, t.Title),
 		Trail:       templateTrail(&t),
 		Name:        t.Title,
-		Description: t.Description,
+		Description: cmp.Or(t.Summary, msg.Verbatim(t.Description)),
+		BuiltIn:     t.BuiltIn,
 		Row:         ui.templateRow(t),
 		Definition:  ui.definitionOf(&t.Spec),
 	}
-	p.Rows = []detailRow{{Label: "Image", Value: msg.Verbatim(t.Image())}, {Label: "ID", Value: msg.Verbatim(t.ID)},
-		{Label: "Created", Time: ui.date(t.CreatedAt)}, {Label: "Modified", Time: ui.date(t.ModifiedAt)}}
+	p.Rows = []detailRow{{Label: "Image", Value: msg.Verbatim(t.Image())}, {Label: "ID", Value: msg.Verbatim(t.ID)}}
+	if !t.BuiltIn {
+		p.Rows = append(p.Rows, detailRow{Label: "Created", Time: ui.date(t.CreatedAt)},
+			detailRow{Label: "Modified", Time: ui.date(t.ModifiedAt)})
+	}
+	if p.Contributes {
+		p.Use = "/containers/create/?template=" + t.ID
+	}
 	if source, err := ui.svc.Templates.Template(v.Actor, t.Source); err == nil {
 		p.Rows = append(p.Rows, detailRow{
 			Label: "Copy of",
@@ -228,7 +253,7 @@ func (ui *UI) templateCreatePage(v *request) (p specPage, project string, err er
 		return p, "", err
 	}
 	data, err := ui.svc.Data.OfferedData(v.Actor, project)
-	p = specPage{frame: ui.frame(v, "Create template"), Submit: "Create", Cancel: templatesURL(project), Data: data,
+	p = specPage{frame: ui.frame(v, "Create template"), Cancel: templatesURL(project), Data: data,
 		Action: "/containertemplates/site/create", Trail: []crumb{{"Site templates", templatesURL("")}},
 		CopyOf: strings.Clone(v.FormValue("from"))}
 	if project != "" {
@@ -285,9 +310,8 @@ func (ui *UI) templateUpdatePage(v *request) (p specPage, t templates.TemplateVi
 	detail := templateURL(&t.Template, "detail")
 	data, err := ui.svc.Data.OfferedData(v.Actor, t.Project)
 	return specPage{
-		frame:  ui.frame(v, "Update template"),
+		frame:  ui.frame(v, "Edit template"),
 		Action: templateURL(&t.Template, "update"),
-		Submit: "Update",
 		Cancel: detail,
 		Trail:  append(templateTrail(&t), crumb{msg.Verbatim(t.Title), detail}),
 		Seen:   t.ModifiedAt.Format(time.RFC3339Nano),
@@ -338,7 +362,7 @@ func (ui *UI) showTemplateDelete(v *request) error {
 }
 
 func templateQuestion(t *state.Template) msg.Text {
-	return msg.New("Delete the template %s? This can't be undone. Containers that were made of it stay as they are.",
+	return msg.New("Delete the template %s? This cannot be undone. Containers created from it are not affected.",
 		t.Title)
 }
 
@@ -383,7 +407,7 @@ func (ui *UI) templateCopy(v *request) error {
 
 func (ui *UI) showCopy(v *request, from, made state.Template) error {
 	ui.setFlash(v.Ctx, flash{
-		Text: msg.New("Template created: '%s' from '%s'.", made.Title, from.Title),
+		Text: msg.New("Created the template %s from %s.", made.Title, from.Title),
 	})
 	return v.Redirect(templateURL(&made, "detail"))
 }

@@ -96,8 +96,7 @@ func TestTheLifeOfATemplate(t *testing.T) {
 	double := s.post("contributor", strings.Replace(detail, "/detail/", "/duplicate/", 1))
 	require.Equal(t, 302, double.status)
 	flash := s.get("contributor", double.header.Get("Location"), "Cookie", double.header.Get("Set-Cookie")).body
-	require.Contains(t, flash, "Template created: &#39;&lt;Open&gt; (Duplicate)&#39; from "+
-		"&#39;&lt;Open&gt;&#39;")
+	require.Contains(t, flash, "Created the template &lt;Open&gt; (Duplicate) from &lt;Open&gt;.")
 	site := s.template("", "Site one", `{"K":"<masked>"}`)
 	copied := s.post("contributor", "/containertemplates/project/copy/"+s.Project, "source", "site:"+site)
 	require.Equal(t, 302, copied.status)
@@ -117,7 +116,8 @@ func TestGetFillsTheForm(t *testing.T) {
 	site := s.template("", "Site one", `{"A":1,"K":"<masked>"}`)
 	create := "/containers/create/" + s.Project
 	require.NotContains(t, s.get("contributor", create).body, "Hidden")
-	require.Contains(t, s.get("owner", create).body, "[Project-wide] Secret / Hidden (rocker/shiny:4)")
+	require.NotContains(t, s.get("contributor", create+"?blank=true").body, "Hidden")
+	require.Contains(t, s.get("owner", create+"?blank=true").body, "[Project-wide] Secret / Hidden (rocker/shiny:4)")
 	require.Equal(t, 404, s.get("contributor", create+"?template="+hidden).status)
 	require.Equal(t, 404, s.post("contributor", create, "title", "x", "repository", "y", "template", hidden).status)
 
@@ -149,7 +149,7 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	}
 	first, second := template("First", `{"A":1}`), template("Second", `{"A":2}`)
 	create := "/containers/create/" + s.Project
-	page := s.post("contributor", create, form(t, s.get("contributor", create).body, "title", "Mine", "command", "run",
+	page := s.post("contributor", create, form(t, s.get("contributor", create+"?blank=true").body, "title", "Mine", "command", "run",
 		"fill", "true", "picked", first)...)
 	require.Equal(t, 200, page.status, page.body)
 	require.Contains(t, page.body, "The template First was applied. Your changes are not saved yet. Not replaced: Title, "+
@@ -180,7 +180,7 @@ func TestCreateAndStart(t *testing.T) {
 	require.Equal(t, 302, made.status, made.body)
 	c, _ := s.Read(strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/"))
 	require.Equal(t, state.Start, c.Action)
-	require.Contains(t, s.get("contributor", create).body, "Create and start")
+	require.Contains(t, s.get("contributor", create+"?blank=true").body, "Save and start")
 }
 
 func TestMistakesInTheEnvironment(t *testing.T) {
@@ -213,7 +213,7 @@ func asSent(pairs []string) url.Values {
 func TestFormOutlivesALoginInAnotherWindow(t *testing.T) {
 	s := newSite(t)
 	create := "/containers/create/" + s.Project
-	sent := asSent(form(t, s.get("owner", create).body, "title", "Typed", "repository", "nginx"))
+	sent := asSent(form(t, s.get("owner", create+"?blank=true").body, "title", "Typed", "repository", "nginx"))
 	out := s.post("owner", "/logout/")
 	former := regexp.MustCompile("kiosc_former=[^;]+").FindString(strings.Join(out.header.Values("Set-Cookie"), "\n"))
 	login := s.send("", "POST", create, sent, "Cookie", former)

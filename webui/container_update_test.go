@@ -108,7 +108,7 @@ func TestUpdateTellsWhatIsWrong(t *testing.T) {
 }
 
 // sections are the parts of the form that can be folded.
-var sections = regexp.MustCompile(`(?s)<details class="mb-3 more"( open)?>.*?</details>`)
+var sections = regexp.MustCompile(`(?s)<details class="more section"( open)?>.*?</details>`)
 
 // openSections has those of the fields that are in an open section.
 func openSections(page string, fields ...string) (open []string) {
@@ -125,10 +125,10 @@ func openSections(page string, fields ...string) (open []string) {
 func TestFormOpensSectionsWithValues(t *testing.T) {
 	s := newSite(t)
 	fields := []string{"environment", "container_path", "cpu_limit", "volumes", "timeout"}
-	form := s.get("owner", "/containers/create/"+s.Project).body
-	require.Len(t, sections.FindAllString(form, -1), 8)
+	form := s.get("owner", "/containers/create/"+s.Project+"?blank=true").body
+	require.Len(t, sections.FindAllString(form, -1), 9)
 	require.Empty(t, openSections(form, fields...))
-	require.NotRegexp(t, `(?s)<details class="mb-3 more".*name="(title|repository|tag|container_port)"`, form)
+	require.NotRegexp(t, `(?s)<details class="more section".*name="(title|repository|tag|container_port)"`, form)
 	made := s.post("owner", "/containers/create/"+s.Project, "title", "App", "repository", "nginx", "cpu_limit", "2",
 		"timeout", "61")
 	require.Equal(t, 302, made.status, made.body)
@@ -141,7 +141,7 @@ func TestUpdateOfARunningContainerRestartsIt(t *testing.T) {
 	id := s.Container("App")
 	s.Report(id, state.Running)
 	page := s.get("owner", "/containers/update/"+id)
-	require.Contains(t, page.body, "The app is restarted with what you change here.")
+	require.Contains(t, page.body, "Saving restarts the app")
 	got := s.post("owner", "/containers/update/"+id, form(t, page.body, "environment", `{"B":"new","A":2}`)...)
 	require.Equal(t, 302, got.status, got.body)
 	c, _ := s.Read(id)
@@ -166,7 +166,7 @@ func TestInactivityThreshold_PagesNameTheSitesMaximum(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("App")
 	page := s.get("owner", "/containers/update/"+id).body
-	require.Contains(t, page, "Values above 7 are treated as that maximum.")
+	require.Contains(t, page, "maximum is 7.")
 	saved := s.post("owner", "/containers/update/"+id, form(t, page, "inactivity_threshold", "9999")...)
 	require.Equal(t, 302, saved.status, saved.body)
 	require.Contains(t, s.get("owner", "/containers/settings/"+id).body, "9999 (the site&#39;s maximum of 7 applies)")

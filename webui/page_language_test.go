@@ -96,6 +96,7 @@ func sameInGerman(t *testing.T) (same []string) {
 		}
 	}
 	same = append(same, "Images – Kiosc")
+	same = append(same, "Shiny", "JupyterLab", "RStudio", "Streamlit", "Dash", "CELLxGENE")
 	return append(same, strings.Split("Kiosc test|Apps – Kiosc|Mice|Mice – Kiosc|in Mice|About <i>mice</i>|3 – Kiosc|"+
 		"root|owner|contributor|guest|outsider|docker-1|m1|gpu=true|nginx:latest|app/|B|d0c4e7|sha256:1234|"+
 		"UTC|CPU|HTTP|HTTPS|ID|English|Deutsch|OK|INFO|LOCAL|0 B|50 MiB|"+
@@ -118,6 +119,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 	for _, path := range []string{"/project/", "/apps/", "/project/PROJECT", "/project/members/PROJECT",
 		"/project/members/transfer/PROJECT", "/project/update/PROJECT", "/project/delete/PROJECT", "/project/create",
 		"/project/invites/create/PROJECT", "/containers/PROJECT", "/containers/create/PROJECT",
+		"/containers/create/PROJECT?blank=true",
 		"/containers/update/" + fresh, "/containers/detail/" + fresh, "/containers/detail/" + running,
 		"/containers/logs/" + fresh, "/containers/settings/" + fresh, "/containers/volumes/" + fresh,
 		"/containers/instances/" + fresh,

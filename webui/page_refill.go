@@ -15,12 +15,12 @@ import (
 // in only where it still has the value of start, with which the form began, or that of the template chosen before. kept
 // are fields that are never filled in.
 func (ui *UI) refill(v *request, p specPage, start *spec.Spec, kept ...string) error {
-	chosen, err := ui.svc.Templates.Template(v.Actor, strings.Clone(v.FormValue("picked")))
+	chosen, err := ui.svc.Templates.TemplateFor(v.Actor, strings.Clone(v.FormValue("picked")), p.Project, start.Volumes)
 	if err != nil {
 		return p.sendBackAs(v, start, "Select a template first.")
 	}
 	untouched := []*spec.Spec{start}
-	if before, err := ui.svc.Templates.Template(v.Actor, p.From); err == nil {
+	if before, err := ui.svc.Templates.TemplateFor(v.Actor, p.From, p.Project, start.Volumes); err == nil {
 		untouched = append(untouched, &before.Spec)
 	}
 	var stay []msg.Text

@@ -195,7 +195,8 @@ func TestTheCommandsFiles(t *testing.T) {
 	s.post("owner", "/files/folder/add/"+s.Project, "name", "data")
 	file := s.upload("owner", "in/"+s.all().Folders[0].ID, "a b&$'.txt", "x")
 	link := "http://kiosc-web:8080/containers/file/serve/" + file + "/a%20b%26%24%27.txt"
-	for _, path := range []string{"/containers/create/" + s.Project, "/containers/update/" + s.Container("App")} {
+	for _, path := range []string{"/containers/create/" + s.Project + "?blank=true",
+		"/containers/update/" + s.Container("App")} {
 		page := s.get("contributor", path).body
 		require.Contains(t, page, `<option value="`+link+`">/data/a b&amp;$&#39;.txt</option>`, path)
 	}

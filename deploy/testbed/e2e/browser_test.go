@@ -273,7 +273,7 @@ const variablesAsJSON = `.variables + div > :last-child`
 
 // createAndDelete is the life of a container of the visitor's own.
 func createAndDelete(t *testing.T, k *testbed.Kiosc, b *browser) {
-	b.visit("/containers/create/" + k.Project())
+	b.visit("/containers/create/" + k.Project() + "?blank=true")
 	b.unfold()
 	b.do(chromedp.Click(variablesAsJSON))
 	for name, value := range map[string]string{"title": "My <b>app</b>", "description": "Five lines",

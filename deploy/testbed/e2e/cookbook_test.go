@@ -4,6 +4,7 @@ package e2e_test
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -25,6 +26,7 @@ const cursor = "<FILE>"
 // recipe is an app of docs/cookbook.md with the fields that are told there.
 type recipe struct {
 	title, repository, tag, port string
+	card                         string // the built-in template that has the image and the port; empty for none
 	environment, command         string
 	file                         string // a small file, whose link the command has at the cursor
 	image                        func(t testing.TB, name string)
@@ -60,21 +62,21 @@ func recipes() []recipe {
 	const url = "https://cellxgene-example-data.czi.technology/pbmc3k.h5ad"
 	cellxgene := recipe{
 		title:      "CELLxGENE",
+		card:       "CELLxGENE",
 		repository: "quay.io/biocontainers/cellxgene",
-		tag:        "1.0.0--pyhdfd78af_0",
-		port:       "8050",
-		command:    "cellxgene launch " + url + " -p 8050 --host 0.0.0.0 --verbose",
+		tag:        "1.3.0--pyhdfd78af_0",
 		image:      standIn("cellxgene"),
-		says:       "cellxgene serves at [::]:8050: " + url,
+		says:       "cellxgene serves at [::]:5005: " + url,
 		works:      standInWorks,
 	}
 	withFile := cellxgene
 	withFile.title, withFile.file = "CELLxGENE with a small file", "pbmc3k.h5ad"
-	withFile.command = strings.Replace(cellxgene.command, url, cursor, 1)
+	withFile.command = "cellxgene launch " + cursor +
+		" --host 0.0.0.0 --port 5005 --user-generated-data-dir /annotations"
 	withFile.says = fmt.Sprintf("pbmc3k.h5ad with the SHA-256 %x", sha256.Sum256(pbmc))
 	return []recipe{
 		{
-			title:       "Shiny",
+			title:       "Shiny example",
 			repository:  "ghcr.io/bihealth/kioscshinytest",
 			tag:         "latest",
 			port:        "8080",
@@ -90,7 +92,7 @@ func recipes() []recipe {
 			},
 		},
 		{
-			title:       "Dash",
+			title:       "Dash example",
 			repository:  "ghcr.io/bihealth/kiosc-example-dash",
 			tag:         "main-0",
 			port:        "8050",
@@ -98,15 +100,6 @@ func recipes() []recipe {
 			image:       standIn("dash"),
 			says:        "dash serves at [::]:8050",
 			works:       standInWorks,
-		},
-		{
-			title:      "seaPiper",
-			repository: "ghcr.io/bihealth/kiosc-seapiper-demo",
-			tag:        "latest",
-			port:       "8080",
-			image:      shinyImage("../apps/app.R"),
-			says:       "Listening on http://0.0.0.0:8080",
-			works:      `document.getElementById("sum")?.textContent === "sum = 385"`,
 		},
 		cellxgene, withFile,
 		{title: "ScElvis", repository: "ghcr.io/bihealth/scelvis", tag: "v0.8.6", port: "8050", command: "scelvis run",
@@ -119,6 +112,15 @@ func recipes() []recipe {
 func TestTheCookbook(t *testing.T) {
 	t.Parallel()
 	k := testbed.Start(t)
+	for name, follow := range map[string]func(*life){"Shiny": shinyRecipe, "JupyterLab": jupyterRecipe} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := &life{open(t, "http://"+k.Addr), k, k.Client, recipe{title: name}, ""}
+			l.as.TB = t
+			logIn(l.browser)
+			follow(l)
+		})
+	}
 	made := map[string]bool{}
 	for _, r := range recipes() {
 		if image := r.repository + ":" + r.tag; !made[image] {
@@ -161,7 +163,7 @@ func (l *life) create() {
 			l.file+`"`)
 	}
 	before, after, _ := strings.Cut(l.command, cursor)
-	l.visit("/containers/create/" + project)
+	l.choose(cmp.Or(l.card, "Docker image"))
 	l.unfold()
 	l.do(chromedp.Click(variablesAsJSON))
 	for name, value := range map[string]string{"title": l.title, "repository": l.repository, "tag": l.tag,

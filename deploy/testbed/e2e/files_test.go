@@ -71,7 +71,7 @@ func TestSmallFilesOnThePages(t *testing.T) {
 	b.visit("/files/folder/delete/" + filepath.Base(folder))
 	b.shot("files-4-delete-folder")
 
-	b.visit("/containers/create/" + project)
+	b.visit("/containers/create/" + project + "?blank=true")
 	b.unfold()
 	b.do(chromedp.SetValue("#f-command", "--table  --lines 5"))
 	eval[bool](b, `document.getElementById("f-command").setSelectionRange(8, 8) === undefined`)

@@ -234,6 +234,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/containers/update/" + last, "/containers/share/" + last, "/containers/logs/" + running,
 		"/containers/settings/" + last, "/containers/instances/" + running, "/containers/volumes/" + last,
 		"/containers/proxy/" + project + "/", // the proxy's own error page
+		"/containers/create/" + project + "?blank=true",
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
 		"/kioscadmin/data-mounts/update/reference-genomes"}
 	for _, page := range []string{"/project/", "/project/update/", "/project/delete/", "/project/members/",

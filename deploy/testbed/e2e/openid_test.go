@@ -65,7 +65,7 @@ func TestOpenIDLogin(t *testing.T) {
 // formOutlivesTheLogin has another window log out while a form is filled in. The form is there again after the login at
 // the provider.
 func formOutlivesTheLogin(t *testing.T, k *testbed.Cluster, b *browser, site string) {
-	b.to(site + "/containers/create/" + k.Project())
+	b.to(site + "/containers/create/" + k.Project() + "?blank=true")
 	b.do(chromedp.SendKeys("#f-title", "Long typed"), chromedp.SendKeys("#f-repository", "kiosc-demo"))
 	b.fetches("the logout", `fetch("/logout/", {method: "POST", redirect: "manual", headers: {
 		Accept: "application/json", "X-CSRF-Token": document.querySelector("[name=csrf_token]").value}}).

@@ -87,7 +87,7 @@ func tenWindows(t *testing.T, k *testbed.Kiosc, b *browser) {
 func formsThatHelp(k *testbed.Kiosc, b *browser) {
 	const json, rows = `document.getElementById("f-environment")`, `.variables input`
 	const add, toggle = `.variables + div > :first-child`, variablesAsJSON
-	b.visit("/containers/create/" + k.Project())
+	b.visit("/containers/create/" + k.Project() + "?blank=true")
 	b.unfold()
 	b.do(chromedp.Click("#try-command"), chromedp.SendKeys("#f-command", `--name "a b"`))
 	b.until("the command is a list", `[...document.querySelectorAll("#arguments code")].map((one) => one.textContent).
@@ -103,6 +103,7 @@ func formsThatHelp(k *testbed.Kiosc, b *browser) {
 		chromedp.SendKeys(`.variables > :last-child [aria-label="Name"]`, "2"))
 	b.until("what nobody has changed stays as it was written",
 		json+`.value.replace(/\s/g, "") === '{"N":12345678901234567890,"B2":[1]}'`)
+	formShowsWhatApplies(k, b)
 }
 
 // appsAreFound makes an app a favourite, sees it start, and finds its page by the keyboard alone.

@@ -26,7 +26,7 @@ func TestContainerForm_PastedVariablesAndPhoto(t *testing.T) {
 	t.Parallel()
 	k := testbed.Start(t)
 	b := open(t, "http://"+k.Addr)
-	b.visit("/containers/create/" + k.Project())
+	b.visit("/containers/create/" + k.Project() + "?blank=true")
 	b.do(chromedp.SendKeys("#username", "admin"), chromedp.SendKeys("#password", testbed.Password), submit("#password"))
 	b.until("the form is shown", `document.querySelector(".variables")`)
 	b.unfold()

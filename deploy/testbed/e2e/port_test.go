@@ -19,7 +19,7 @@ func TestPort_PrefilledAndDiagnosed(t *testing.T) {
 		"ENTRYPOINT [\"/app\"]\nEXPOSE 22 3838 2000/udp")
 	k := testbed.Start(t)
 	b := open(t, "http://"+k.Addr)
-	b.visit("/containers/create/" + k.Project())
+	b.visit("/containers/create/" + k.Project() + "?blank=true")
 	b.do(chromedp.SendKeys("#username", "admin"), chromedp.SendKeys("#password", testbed.Password), submit("#username"))
 	b.until("the form opens", `document.querySelector("#try-command:not([hidden])")`)
 	b.do(chromedp.SendKeys("#f-title", "App"), chromedp.SendKeys("#f-tag", "1"),

@@ -30,7 +30,7 @@ func TestJupyter_KeepsNotebooksInTheOfferedVolume(t *testing.T) {
 	})
 	b := open(t, "http://"+k.Addr)
 	logIn(b)
-	b.visit("/containers/create/" + k.Project())
+	b.visit("/containers/create/" + k.Project() + "?blank=true")
 	b.until("the form opens", `document.querySelector("#try-command:not([hidden])")`)
 	b.do(chromedp.SendKeys("#f-tag", "1"), chromedp.SendKeys("#f-repository", "kiosc-e2e/notebook"))
 	b.until("the form names the path", `document.body.innerText.includes("The image stores data in `+work+`.")`)

@@ -30,7 +30,7 @@ func TestTemplatesInABrowser(t *testing.T) {
 	b.until("the template is shown", `document.querySelector("h1")?.textContent === "Demo template"`)
 	b.shot("20-template")
 	b.do(chromedp.Click(`form[action^="/containertemplates/site/duplicate/"] button`))
-	b.until("it is there twice", `document.body.innerText.includes("'Demo template (Duplicate)' from 'Demo template'")`)
+	b.until("it is there twice", `document.body.innerText.includes("Demo template (Duplicate) from Demo template")`)
 	b.visit("/containertemplates/site")
 	b.shot("21-site-templates")
 	b.visit("/containertemplates/project/" + k.Project())
@@ -39,7 +39,8 @@ func TestTemplatesInABrowser(t *testing.T) {
 	b.visit("/containertemplates/project/" + k.Project())
 	b.shot("22-project-templates")
 
-	b.visit("/containers/create/" + k.Project())
+	b.visit("/containers/create/" + k.Project() + "?blank=true")
+	b.unfold()
 	b.do(chromedp.SendKeys("#f-description", "Typed before"))
 	require.True(t, eval[bool](b, `!dispatchEvent(new Event("beforeunload", { cancelable: true }))`),
 		"the browser asks before typed text is lost")

@@ -104,11 +104,11 @@ var workflows = []workflow{
 		offer:   "Create container",
 		address: "/containers/create/{project}",
 		how: func(p *somebody) {
-			p.press("Create container")
+			p.press("Create container", "Docker image")
 			p.fill("Title", "Kidney atlas", "Image", "kiosc/demo", "Tag", "1", "Container port", "8080",
 				"Command", "--lines 3")
-			p.press("Create and start")
-			p.sees("Container created. It is being started.", "running")
+			p.press("Save and start")
+			p.sees("Container saved and starting.", "running")
 			p.keep("{app}")
 		},
 	},
@@ -160,7 +160,7 @@ var workflows = []workflow{
 		how: func(p *somebody) {
 			p.press("More actions", "Edit")
 			p.fill("Description", "Which genes mark which cells")
-			p.press("Update")
+			p.press("Save")
 			p.sees("Container updated.", "Which genes mark which cells")
 			p.press("Revisions", "Roll back to revision 1")
 			p.sees("The app does not need a restart.")
@@ -197,7 +197,7 @@ var workflows = []workflow{
 		how: func(p *somebody) {
 			p.press("More actions", "Save as template")
 			p.fill("Title", "Atlas")
-			p.press("Create")
+			p.press("Save")
 			p.sees("Template created.")
 		},
 	},
@@ -206,12 +206,9 @@ var workflows = []workflow{
 		by:   "owner",
 		at:   "/containers/{project}",
 		how: func(p *somebody) {
-			p.press("Create container")
-			p.fill("Template", "Atlas")
-			p.press("Get")
-			p.sees("The template Atlas was applied.")
+			p.press("Create container", "Atlas")
 			p.fill("Title", "Liver atlas")
-			p.press("Create")
+			p.press("Save")
 			p.sees("Container created.", "Liver atlas")
 			p.keep("{second}")
 		},
@@ -226,7 +223,7 @@ var workflows = []workflow{
 		how: func(p *somebody) {
 			p.press("Create template")
 			p.fill("Title", "Notebook", "Image", "jupyter/minimal-notebook")
-			p.press("Create")
+			p.press("Save")
 			p.sees("Template created.")
 			p.of["guest"].visit("/containertemplates/site")
 			p.of["guest"].sees("Notebook")

@@ -2,7 +2,7 @@ import { startAsking } from "./ask";
 import { startCopy } from "./copy";
 import { startDetail } from "./detail";
 import { startFigures } from "./figures";
-import { startInsert, startLine, startUpload } from "./files";
+import { startInsert, startUpload } from "./files";
 import { least, startFind } from "./find";
 import { startFold } from "./fold";
 import { resume } from "./kept";
@@ -50,7 +50,6 @@ startSelection();
 for (const form of document.querySelectorAll<HTMLFormElement>("form[data-upload]")) startUpload(form);
 for (const input of document.querySelectorAll<HTMLInputElement>("[data-photo]")) startPhoto(input);
 for (const part of document.querySelectorAll<HTMLElement>("[data-insert]")) startInsert(part);
-for (const button of document.querySelectorAll<HTMLButtonElement>("[data-line]")) startLine(button);
 
 // Menus close like menus do.
 const menus = () => document.querySelectorAll<HTMLDetailsElement>("details.menu[open]");

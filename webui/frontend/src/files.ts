@@ -107,18 +107,6 @@ function message(answer: { message?: string } | null, name: string): string | un
   return text?.startsWith(`${name}: `) ? text.slice(name.length + 2) : text;
 }
 
-// startLine has a button add its value to a field, as a line of its own.
-export function startLine(button: HTMLButtonElement): void {
-  const field = document.getElementById(button.dataset.line ?? "") as HTMLTextAreaElement | null;
-  if (!field) return;
-  button.hidden = false;
-  button.addEventListener("click", () => {
-    const before = field.value.trimEnd();
-    field.value = (before && `${before}\n`) + button.value;
-    field.focus();
-  });
-}
-
 export function startInsert(part: HTMLElement): void {
   const field = document.getElementById(part.dataset.insert ?? "") as HTMLTextAreaElement | null;
   const select = part.querySelector("select")!;
@@ -126,6 +114,7 @@ export function startInsert(part: HTMLElement): void {
   part.hidden = false;
   part.querySelector("button")!.addEventListener("click", () => {
     field.setRangeText(select.value, field.selectionStart, field.selectionEnd, "end");
+    field.dispatchEvent(new Event("input", { bubbles: true }));
     field.focus();
   });
 }

@@ -1,6 +1,10 @@
 // The form for a container, beside what works without scripts: whether the image is there while its name is typed, the
 // command as the list that Docker gets, and variables as rows.
 
+import { startEntries } from "./entries";
+import { startSettings } from "./specfields";
+import { startSummary } from "./summary";
+import { guardTyping } from "./unsaved";
 import { startVariables } from "./variables";
 import { say } from "./words";
 
@@ -42,7 +46,8 @@ function afterTyping(fields: (HTMLElement | null)[], act: () => void): void {
 /** portFiller returns a function that prefills the port of a blank form, until the user enters one. */
 function portFiller(form: HTMLFormElement): (exposed: number[]) => void {
   const port = form.querySelector<HTMLInputElement>("#f-container_port");
-  if (!port || form.querySelector<HTMLInputElement>("#f-repository")?.defaultValue) return () => {};
+  const hasImage = form.querySelector<HTMLInputElement>("#f-repository")?.defaultValue;
+  if (!port || hasImage && !("suggestPort" in form.dataset)) return () => {};
   let edited = false;
   port.addEventListener("input", () => { edited = true; });
   return (exposed) => {
@@ -50,6 +55,8 @@ function portFiller(form: HTMLFormElement): (exposed: number[]) => void {
     // Lower ports, other than the default, are mostly SSH or TLS.
     const best = exposed.find((p) => String(p) === port.defaultValue) ?? exposed.find((p) => p >= 1024) ?? exposed[0];
     port.value = String(best ?? port.defaultValue);
+    port.dispatchEvent(new Event("input", { bubbles: true })); // for the summary
+    edited = false;
   };
 }
 
@@ -59,7 +66,7 @@ export function startSpec(form: HTMLFormElement): void {
     const fillPort = portFiller(form);
     const ask = asker(form, form.dataset.images, ["repository", "tag"], (answer) => {
       found.hidden = !answer.found && !answer.problem;
-      found.textContent = answer.found ? `✓ ${say("This image is there.")}` : answer.problem ?? "";
+      found.textContent = answer.found ? `✓ ${say("Image found.")}` : answer.problem ?? "";
       const ports = answer.ports?.join(", ");
       if (ports) found.append(" ", say("Exposed ports: %s", ports));
       const volumes = answer.volumes?.join(", ");
@@ -69,6 +76,7 @@ export function startSpec(form: HTMLFormElement): void {
       found.classList.toggle("text-warning-emphasis", !answer.found);
     });
     afterTyping([document.getElementById("f-repository"), document.getElementById("f-tag")], ask);
+    if ("suggestPort" in form.dataset) ask();
   }
   const repository = form.querySelector<HTMLInputElement>("[name=repository]");
   const tag = form.querySelector<HTMLInputElement>("[name=tag][required]");
@@ -80,6 +88,9 @@ export function startSpec(form: HTMLFormElement): void {
   }
   startTry(form);
   startVariables(form);
+  startSummary(form, startEntries(form));
+  startSettings(form);
+  guardTyping(form);
 }
 
 function startTry(form: HTMLFormElement): void {
@@ -93,7 +104,7 @@ function startTry(form: HTMLFormElement): void {
       argument.textContent = text;
       list.appendChild(document.createElement("li")).append(argument);
     }
-    shown.replaceChildren(answer.problem ?? (list.childElementCount ? list : say("The image's own command.")));
+    shown.replaceChildren(answer.problem ?? (list.childElementCount ? list : say("The image's default command is used.")));
   });
   button.hidden = false;
   button.addEventListener("click", () => {

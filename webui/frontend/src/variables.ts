@@ -69,7 +69,7 @@ export function startVariables(form: HTMLFormElement): void {
 class Editor {
   private readonly rows = document.createElement("div");
   private readonly add = button(say("Add variable"));
-  private readonly toggle = button(say("As JSON"));
+  private readonly toggle = button(say("Edit as JSON"));
   private readonly problem = document.createElement("div");
 
   constructor(private readonly json: HTMLTextAreaElement, private readonly secrets: HTMLInputElement,
@@ -77,11 +77,12 @@ class Editor {
 
   start(): void {
     const tools = document.createElement("div");
-    tools.className = "d-flex gap-2 mb-2";
+    tools.className = "d-flex flex-wrap gap-2 mb-2";
     tools.append(this.add, this.toggle);
     this.rows.className = "variables";
+    this.rows.tabIndex = -1;
     this.rows.setAttribute("role", "group");
-    this.rows.setAttribute("aria-label", say("Environment"));
+    this.rows.setAttribute("aria-label", say("Environment variables"));
     this.problem.className = "text-danger-emphasis small";
     this.problem.setAttribute("role", "alert");
     this.json.before(this.rows, tools, this.problem);
@@ -111,7 +112,8 @@ class Editor {
       this.rows.hidden = this.add.hidden = true;
     }
     for (const part of this.secretsField.querySelectorAll<HTMLElement>("label, input, .form-text")) part.hidden = rows;
-    this.toggle.textContent = say(rows ? "As JSON" : "As rows");
+    this.rows.classList.toggle("is-invalid", rows && this.json.matches(".is-invalid")); // gets the focus
+    this.toggle.textContent = say(rows ? "Edit as JSON" : "Edit as rows");
   }
 
   /** parse converts text to JSON, or shows why it cannot. */
@@ -161,7 +163,7 @@ class Editor {
       else value.classList.toggle("masked", locked);
       value.autocomplete = locked ? "new-password" : "off";
       if (row.dataset.json === kept) value.value = "";
-      if (kept) value.placeholder = say(locked ? "stays as it is" : "enter it anew");
+      if (kept) value.placeholder = say(locked ? "Unchanged" : "Enter the value again");
     };
     lock.setAttribute("aria-pressed", String(secret));
     lock.addEventListener("click", () => {

@@ -119,13 +119,13 @@ func cellxgene(args []string) (app, error) {
 		return app{}, fmt.Errorf("has the arguments %q", args)
 	}
 	flags := flag.NewFlagSet("cellxgene launch", flag.ContinueOnError)
-	port, host, verbose := flags.String("p", "5005", ""), flags.String("host", "127.0.0.1", ""),
-		flags.Bool("verbose", false, "")
+	port, host := flags.String("port", "5005", ""), flags.String("host", "127.0.0.1", "")
+	annotations := flags.String("user-generated-data-dir", "", "")
 	if err := flags.Parse(args[2:]); err != nil {
 		return app{}, err
 	}
-	if !*verbose {
-		return app{}, errors.New("isn't asked to be verbose")
+	if err := os.WriteFile(path.Join(*annotations, "labels.csv"), nil, 0o600); err != nil {
+		return app{}, err
 	}
 	shows := args[1]
 	if shows != data {
