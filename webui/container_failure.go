@@ -141,7 +141,7 @@ func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err 
 		p.Links = append(p.Links, option{"/containers/update/" + view.Container.ID + "#f-" + p.Field, label})
 	}
 	if p.Login && view.Rights[auth.ManageCredentials] {
-		p.Links = append(p.Links, option{"/containers/registries/" + view.Project, "Add registry login"})
+		p.Links = append(p.Links, option{"/containers/registries/" + view.Project, "Add registry credentials"})
 	}
 	p.Links = append(p.Links, option{logsPath + view.ID, "View logs"})
 	return p, nil

@@ -120,6 +120,15 @@ func TestAppPage_DockerErrorUntilTheSettingsChange(t *testing.T) {
 	require.Regexp(t, folded, s.get("owner", pages[0]).body)
 }
 
+func TestAppPage_OutOfMemory(t *testing.T) {
+	s := newSite(t)
+	id := s.Running("App")
+	s.Do(&state.ContainerReported{Container: id, Node: managertest.Host, DockerID: managertest.DockerID,
+		State: state.Exited, ExitCode: 137, OutOfMemory: &state.OutOfMemory{Limit: 1 << 30}, Time: time.Now().UTC()})
+	require.Regexp(t, `(?s)<h2>Out of memory</h2>.*1 GiB.*#f-memory_limit">Change memory limit<`,
+		s.get("owner", "/containers/detail/"+id).body)
+}
+
 func TestRevisions_HighlightChangedWords(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("App")

@@ -184,7 +184,7 @@ func offered(v *volumes.Volume) volumes.Permissions {
 }
 
 func (ui *UI) snapshotRow(v *volumes.Volume, s *volumes.Snapshot) snapshotRow {
-	taken := msg.Time(s.Time.In(ui.opts.Zone), "2006-01-02 15:04 MST")
+	taken := msg.Moment(s.Time)
 	row := snapshotRow{
 		ID:         s.ID,
 		Short:      s.ID[:state.ShortSnapshotID],

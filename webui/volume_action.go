@@ -104,8 +104,7 @@ func (ui *UI) deleteVolume(ctx context.Context, v *request, ref state.VolumeRef)
 	if removal.Snapshot == nil {
 		return "The volume was deleted. It cannot be recovered.", err
 	}
-	return msg.New("The volume was deleted. It can be recovered until %s.",
-		msg.Time(removal.RecoverableUntil.In(ui.opts.Zone), "2006-01-02 15:04 MST")), err
+	return msg.New("The volume was deleted. It can be recovered until %s.", msg.Moment(removal.RecoverableUntil)), err
 }
 
 func (ui *UI) exportVolume(v *request) error {

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
 
@@ -151,6 +153,7 @@ func TestPullProgressOverSeveralLayers(t *testing.T) {
 func TestPullErrorsSayWhatToDo(t *testing.T) {
 	t.Parallel()
 	login := &wire.RegistryLogin{Host: "registry.example.org", User: "ana", Password: "s3cret"}
+	var causes []string
 	for _, row := range []struct {
 		docker string
 		login  *wire.RegistryLogin
@@ -182,7 +185,11 @@ func TestPullErrorsSayWhatToDo(t *testing.T) {
 		require.ErrorContains(t, err, row.want)
 		require.ErrorContains(t, err, row.docker, "the cause is told, too")
 		require.NotContains(t, err.Error(), "s3cret")
+		causes = append(causes, state.Diagnose(msg.OfError(err), "").Cause.String())
 	}
+	const denied, unreachable = "Access to the image denied", "Registry unreachable"
+	require.Equal(t, []string{"Image not found", denied, denied, denied, unreachable, unreachable, denied, denied,
+		"Wrong CPU architecture", "Registry rate limit reached", "Docker host out of disk space"}, causes)
 }
 
 func TestTheLoginGoesWithThePull(t *testing.T) {

@@ -14,19 +14,21 @@ type Diagnosis struct {
 	Cause, Remedy msg.Text
 	// Raw is the original error. It is empty if Remedy already is that text.
 	Raw msg.Text
-	// Field names the setting that probably needs a change. Login means that a registry login may help.
+	// Field names the setting that probably needs a change. Login means that registry credentials may help.
 	Field string
 	Login bool
 	// Ran means that the app's process has run, so its output may explain more.
 	Ran bool
 }
 
-// Summary is the diagnosis without the raw error, for places that show plain text.
-func (d Diagnosis) Summary() msg.Text {
+// Summarize replaces a raw Docker error with its cause and remedy, for places that show plain text. It returns other
+// reasons unchanged.
+func Summarize(reason msg.Text) msg.Text {
+	d := Diagnose(reason, "")
 	if d.Raw == "" {
-		return d.Remedy
+		return reason
 	}
-	return msg.New("%s. %s", d.Cause, d.Remedy)
+	return msg.Join(". ", d.Cause, d.Remedy)
 }
 
 var (
@@ -62,7 +64,7 @@ var diagnoses = []struct {
 		}},
 	{regexp.MustCompile(`rate limit|toomanyrequests`), Diagnosis{
 		Cause:  "Registry rate limit reached",
-		Remedy: "The registry is rejecting further pulls. Try again later, or add a registry login for a higher limit.",
+		Remedy: "The registry is rejecting further pulls. Try again later, or add credentials for a higher limit.",
 		Login:  true,
 	}},
 	{regexp.MustCompile(`cpu architecture|no matching manifest|no match for platform|exec format error`),
@@ -76,8 +78,8 @@ var diagnoses = []struct {
 	{regexp.MustCompile(`no access to the image|registry .*denie[sd]|pull access denied|unauthorized|no basic auth`),
 		Diagnosis{
 			Cause: "Access to the image denied",
-			Remedy: "The image is private or does not exist. Check its name. If it is private, add a registry login " +
-				"that can pull it.",
+			Remedy: "The image is private or does not exist. Check its name. If it is private, add registry " +
+				"credentials that can pull it.",
 			Field: "repository",
 			Login: true,
 		}},
@@ -117,8 +119,9 @@ var diagnoses = []struct {
 		Field:  "data_mounts",
 	}},
 	{regexp.MustCompile(`error response from daemon|oci runtime`), Diagnosis{
-		Cause:  "Docker error",
-		Remedy: "Docker reported an unexpected error. Try again. If it persists, send the error details to an administrator.",
+		Cause: "Docker error",
+		Remedy: "Docker reported an unexpected error. Try again. If it persists, send the error details to an " +
+			"administrator.",
 	}},
 }
 

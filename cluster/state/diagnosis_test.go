@@ -40,6 +40,6 @@ func TestDiagnose_NamesTheCause(t *testing.T) {
 		d := state.Diagnose(msg.Verbatim(c.reason), c.output)
 		require.Equal(t, [2]string{c.cause, c.field}, [2]string{d.Cause.String(), d.Field}, c.reason)
 		require.Contains(t, d.Remedy.String()+d.Raw.String(), c.reason, "the original is never lost")
-		require.NotContains(t, d.Summary().String(), "daemon")
+		require.NotContains(t, state.Summarize(msg.Verbatim(c.reason)).String(), "daemon")
 	}
 }

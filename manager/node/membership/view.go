@@ -193,7 +193,7 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 	if says, ok := n.cfg.Hub.Trusting()[node.ID]; ok &&
 		time.Until(says.Until) < cmp.Or(n.cfg.CertLife, pki.DefaultLife)/4 {
 		out.Warnings = append(out.Warnings, msg.New("Its certificate expires on %s and could not be renewed. See its "+
-			"agent's log for details.", msg.Time(says.Until, time.DateTime)))
+			"agent's log for details.", msg.Moment(says.Until)))
 	}
 	out.CPUs, out.MemoryBytes, out.Labels = node.CPUs, node.MemoryBytes, node.AllLabels()
 	var names map[string]string

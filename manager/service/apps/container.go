@@ -290,8 +290,7 @@ func notice(c *state.Workload, node *state.Node) msg.Text {
 		return msg.New("The Docker host %s is being drained. The app will restart on another host.", node.Name)
 	case node.Availability == state.Draining:
 		return msg.New("The Docker host %s is being drained. The app will restart on another host when it is idle, "+
-			"or on %s at the latest. Save your work before then.", node.Name,
-			msg.Time(node.DrainBy.Local(), "2006-01-02 15:04"))
+			"or on %s at the latest. Save your work before then.", node.Name, msg.Moment(node.DrainBy))
 	}
 	return ""
 }

@@ -52,7 +52,8 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 			return msg.New("An instance of %s has failed", n.About), join(
 				msg.New("%s in %s: the instance %s has failed.", n.About, project,
 					state.InstanceName(n.Instance, n.Visitor)),
-				msg.Stored(n.Reason, n.ReasonMsg), "Open the app to start it again. See the log for details.")
+				state.Summarize(msg.Stored(n.Reason, n.ReasonMsg)),
+				"Open the app to start it again. See the log for details.")
 		}
 		failed := msg.New("%s in %s has failed and will not be restarted automatically.", n.About, project)
 		switch n.Retries {
@@ -64,7 +65,8 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 				n.Retries)
 		}
 		return msg.New("%s is down", n.About),
-			join(failed, msg.Stored(n.Reason, n.ReasonMsg), "Check the log, fix the cause, and start the app again.")
+			join(failed, state.Summarize(msg.Stored(n.Reason, n.ReasonMsg)),
+				"Check the log, fix the cause, and start the app again.")
 	case state.NoticeAppStopped:
 		return msg.New("%s was stopped", n.About),
 			join(msg.New("%s in %s is no longer running.", n.About, project), msg.Stored(n.Reason, n.ReasonMsg),

@@ -192,7 +192,7 @@ func (c *Manager) Warnings(now time.Time) (list []msg.Text) {
 				msg.Time(shown.Leaf.NotAfter, time.DateOnly), whyNot))
 		case one.Failures > 0 || now.After(late(shown.Leaf)):
 			list = append(list, msg.New("The certificate for %s could not be renewed. It expires on %s. %s", name,
-				msg.Time(shown.Leaf.NotAfter, time.DateTime), whyNot))
+				msg.Moment(shown.Leaf.NotAfter), whyNot))
 		}
 	}
 	return list
