@@ -21,6 +21,7 @@ func (ui *UI) registerAdmin(app *fiber.App) {
 	ui.registerDataMounts(app)
 	ui.registerSettings(app)
 	ui.registerAnnouncements(app)
+	ui.registerLogo(app)
 	ui.registerNodes(app)
 	ui.registerBackups(app)
 	ui.registerTopology(app)
@@ -66,6 +67,7 @@ var adminTabs = []adminTab{
 	{Group: "Policies", Path: "images", Label: "Allowed images", Icon: "shield-check"},
 	{Group: "Policies", Path: "data-mounts", Label: "Data mounts", Icon: "folder-symlink"},
 	{Group: "Site", Path: "announcements", Label: "Announcements", Icon: "megaphone"},
+	{Group: "Site", Path: "logo", Label: "Logo", Icon: "image"},
 	{Group: "Site", Path: "settings", Label: "Settings", Icon: "gear"},
 }
 

@@ -38,7 +38,7 @@ func TestActionsOnASelection(t *testing.T) {
 	require.True(t, one.Pending())
 	require.EqualValues(t, 1, one.Generation, "one that is named twice is started once")
 	message := s.flash("contributor", got)
-	require.Contains(t, message, "Start of 1 container was submitted. 1 refused: Two: Action start not allowed in "+
+	require.Contains(t, message, "Start of 1 container was submitted. 1 rejected: Two: Action start not allowed in "+
 		"state running")
 
 	for _, user := range []string{"guest", "outsider"} {

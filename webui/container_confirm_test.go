@@ -15,6 +15,7 @@ import (
 // unasked are the forms without fields that need no question, with the reason. An action that hurts others or can't be
 // undone doesn't belong here.
 var unasked = map[string]string{
+	"/kioscadmin/overview/logo":                       "a file must be selected",
 	"/account/logout-everywhere":                      "a login undoes it",
 	"/containers/bulk":                                "a deletion has a page that lists what goes",
 	"/apps/favourite/{{.ID}}":                         "undoes itself",

@@ -8,10 +8,8 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
-	"kiosc/manager/web/incoming"
 )
 
 func (ui *UI) registerPictures(app *fiber.App) {
@@ -117,30 +115,10 @@ func (ui *UI) setPicture(v *request) error {
 	if err != nil {
 		return err
 	}
-	if err := incoming.CheckForm(v.Ctx); err != nil {
-		return err
-	}
-	form, err := v.MultipartForm()
+	err = withUploadedImage(v, func(file io.Reader) error {
+		return ui.svc.Apps.SetPicture(v.UserContext(), v.Actor, container, file)
+	})
 	if err != nil {
-		return incoming.ErrBroken
-	}
-	fields := make(map[string]string)
-	for name, values := range form.Value {
-		fields[name] = values[0]
-	}
-	if err := v.checkToken(fields); err != nil {
-		return err
-	}
-	upload, err := v.FormFile("file")
-	if err != nil {
-		return ui.pictureRefused(v, container, fault.New(fault.Invalid, "Select an image file to upload."))
-	}
-	file, err := upload.Open()
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if err := ui.svc.Apps.SetPicture(v.UserContext(), v.Actor, container, file); err != nil {
 		return ui.pictureRefused(v, container, err)
 	}
 	return v.Redirect("/containers/detail/" + container)

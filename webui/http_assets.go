@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"mime"
 	"path"
+	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -75,9 +76,15 @@ func (ui *UI) registerStatic(app *fiber.App) {
 	app.Get("/static/:name", ui.static)
 }
 
-// static serves one built file. Its name changes with its content, so browsers may keep it for ever.
+// static serves a built file or a part of the branding. Its name changes with its content, so browsers may keep it for ever.
 func (ui *UI) static(c *fiber.Ctx) error {
 	file, ok := ui.assets.files[c.Params("name")]
+	switch kind, version, _ := strings.Cut(c.Params("name"), "-"); kind {
+	case "logo":
+		file, ok = ui.staticLogo(version)
+	case "accent":
+		file, ok = staticAccent(version)
+	}
 	if !ok {
 		ui.headers(c)
 		return ui.fail(c, errNoPage)

@@ -77,7 +77,7 @@ func TestCountsFollowWhatHappens(t *testing.T) {
 	_, project := s.followPage("guest", "/project/"+s.Project)
 	s.Report(a, state.Running)
 	home(s.Project, "1 running")
-	project("counts", "1 running")
+	project(a, "running")
 }
 
 func TestListsEndWithTheRole(t *testing.T) {

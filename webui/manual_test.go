@@ -61,7 +61,7 @@ func TestTheSiteHasALookOfItsOwn(t *testing.T) {
 			`href="mailto:help@example.org">Support`, `href="https://example.org/privacy">Privacy`} {
 			require.Contains(t, body, text)
 		}
-		require.NotContains(t, body, "Imprint")
+		require.NotContains(t, body, "Legal notice")
 	}
 	require.Contains(t, login, "Log in with your hospital account.")
 	require.NotContains(t, home, "Log in with your hospital account.")

@@ -11,7 +11,12 @@ import (
 var stateFilters = []struct {
 	group projects.StateGroup
 	label msg.Text
-}{{"", "All"}, {projects.GroupRunning, "Running"}, {projects.GroupStopped, "Stopped"}, {projects.GroupFailed, "Failed"}}
+}{
+	{"", "All"},
+	{projects.GroupRunning, "Running"},
+	{projects.GroupStopped, "Stopped"},
+	{projects.GroupFailed, "Failed"},
+}
 
 func (q listQuery) excludes(s state.State) bool {
 	return q.state != "" && q.state != string(projects.GroupOf(s))

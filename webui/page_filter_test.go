@@ -12,7 +12,7 @@ import (
 
 func TestLists_FilterByState(t *testing.T) {
 	s := newSite(t)
-	ids := map[string]string{"running": s.Running("One"), "stopped": s.Running("Two"), "failed": s.Running("Three")}
+	ids := map[string]string{"running": s.Running("One"), "stopped": s.Running("Two"), "failed": s.Container("Three")}
 	_, err := s.Service.Apps.Act(t.Context(), auth.Operator(), ids["stopped"], state.Stop)
 	require.NoError(t, err)
 	s.Report(ids["stopped"], state.Exited)

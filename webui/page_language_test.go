@@ -101,7 +101,7 @@ func sameInGerman(t *testing.T) (same []string) {
 		"root|owner|contributor|guest|outsider|docker-1|m1|gpu=true|nginx:latest|app/|B|d0c4e7|sha256:1234|"+
 		"UTC|CPU|HTTP|HTTPS|ID|English|Deutsch|OK|INFO|LOCAL|0 B|50 MiB|"+
 		"postgres|kiosc-known|kiosc-orphan|kiosc-other|kiosc-agent|kiosc-net|bridge|a, b|data|check|sync|"+
-		"data – Kiosc|Mice /|Images – Kiosc|Volumes – Administration – Kiosc|"+
+		"Logo|data – Kiosc|Mice /|Images – Kiosc|Volumes – Administration – Kiosc|"+
 		"Backups – Administration – Kiosc|docker-1 – Administration – Kiosc|guest – Administration – Kiosc|"+
 		"Compares <all>.|3 of 3 Docker hosts|The other site does not answer.|Apps can reach the ports of this host.|"+
 		"Docker host docker-1: Apps can reach the ports of this host.", "|")...)

@@ -50,7 +50,7 @@ func TestAProjectFromBeginningToEnd(t *testing.T) {
 		"role", string(state.Delegate)).status)
 	home := s.get("outsider", "/").body
 	require.Contains(t, home, "/project/"+category, "the category leads there")
-	require.Contains(t, home, "/containers/"+project)
+	require.Contains(t, home, "/project/"+project)
 	require.Equal(t, http.StatusOK, s.get("outsider", "/project/"+category).status)
 	require.Equal(t, http.StatusForbidden, s.post("outsider", "/project/update/"+category, "title", "Mine").status)
 
@@ -206,8 +206,8 @@ func TestProject_TellsTheVisitorsOwnRole(t *testing.T) {
 	for user, role := range map[string]string{"guest": "none", "root": "superuser", "owner": string(state.Owner)} {
 		require.Contains(t, s.get(user, "/project/"+category).body, "Your role: "+role+"<", user)
 	}
-	require.Contains(t, s.get("guest", "/project/"+below).body, "0 running")
-	require.NotContains(t, s.get("contributor", "/project/"+below).body, "0 running",
+	require.Contains(t, s.get("guest", "/project/"+below).body, "No apps yet")
+	require.NotContains(t, s.get("contributor", "/project/"+below).body, "No apps yet",
 		"a viewer sees no containers, and no number of them")
 }
 

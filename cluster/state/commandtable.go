@@ -152,6 +152,7 @@ var commandTable = []commandRow{
 	row[ImageBlobsCondemned](205, 6),
 	row[SizesMeasured](230, 6, harmless),
 	row[ContainerMoved](231, 6),
+	row[LogoSet](232, 6),
 	row[LinkExtended](250, 6),
 }
 

@@ -179,6 +179,9 @@ func (v *Values) table() []Section {
 			{"KIOSC_SITE_NAME", "site-name", Site,
 				line(&m.Site.Branding.Name, site.DefaultName).titled("Site name"),
 				"Name of the site, shown on its pages."},
+			{"KIOSC_ACCENT_COLOR", "accent-color", Site,
+				color(&m.Site.Branding.Accent).like("003a70").titled("Accent color"),
+				"Color of links and buttons, such as #003a70, which Kiosc adjusts if it has too little contrast."},
 			{"KIOSC_LOGIN_TEXT", "login-text", Site,
 				text(&m.Site.Branding.LoginText, "").like("Log in with your hospital account.").titled("Login page " +
 					"message"),

@@ -193,9 +193,12 @@ func (d *soakData) volumes() (list []client.Volume) {
 func (d *soakData) move(ctx context.Context, random *rand.Rand) {
 	which, step := random.IntN(len(d.ledgers)), 1+random.IntN(2)
 	if list := d.volumes(); which < len(list) {
-		if v := list[which]; d.moveVolume(ctx, v, step) == nil {
-			d.note("volume moved", v.Name+" from "+v.Host)
+		v := list[which]
+		if err := d.moveVolume(ctx, v, step); err != nil {
+			d.note("volume not moved", err.Error())
+			return
 		}
+		d.note("volume moved", v.Name+" from "+v.Host)
 	}
 }
 

@@ -150,6 +150,7 @@ var samples = []Sample{
 	{routes: `DELETE /containers/api/images/`, fields: "?image={image}"},
 	{routes: `POST /containers/images/remove/`, fields: "image={image}", form: "/containers/images/{project}"},
 	{routes: `(GET|DELETE) .*/picture/|/picture/remove/`, needs: "{picture}"},
+	{routes: `/kioscadmin/(overview/)?logo`, Unreleased: true, Level: 6},
 	{routes: `/apps/picture/`, fields: ":version=1"},
 	{routes: `POST /containers/picture/take/`, Refusal: "browser"},
 	{routes: `/containertemplates/site/.*.template`, fields: ":template={siteTemplate}"},

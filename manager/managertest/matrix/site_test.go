@@ -2,6 +2,7 @@ package matrix_test
 
 import (
 	"errors"
+	"strings"
 
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
@@ -115,6 +116,12 @@ var siteOperations = []operation{
 		},
 		rest:  []string{`PUT /containers/api/image-allow-list {"patterns":[]}`},
 		pages: []string{"POST /kioscadmin/image-allow-list patterns="}},
+	{name: "set the logo", right: auth.Administer, in: once,
+		call:  func(c *cell, a auth.Actor) error { return c.Service.Site.SetLogo(c.ctx, a, strings.NewReader(dot)) },
+		pages: []string{"GET /kioscadmin/overview/logo", "POST /kioscadmin/overview/logo file:a=" + dot}},
+	{name: "remove the logo", right: auth.Administer, in: once,
+		call:  func(c *cell, a auth.Actor) error { return c.Service.Site.RemoveLogo(c.ctx, a) },
+		pages: []string{"POST /kioscadmin/logo/remove"}},
 	{name: "see data mounts", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Data.DataMount(a, c.id("data mount"))
