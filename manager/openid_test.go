@@ -277,7 +277,7 @@ func TestOpenIDProviderIsDown(t *testing.T) {
 	p.Stop()
 	n := one(t, p, people.GroupRules{})
 	b := newBrowser(t, n)
-	b.refused(siteURL+openIDBegin+"?next=/tokens/", 503, "Institute login can&#39;t be reached at the moment.")
+	b.refused(siteURL+openIDBegin+"?next=/tokens/", 503, "Institute login is currently unreachable.")
 	require.Equal(t, siteURL+"/", b.logIn("/"), "local users log in as ever")
 }
 

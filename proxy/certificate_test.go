@@ -186,7 +186,7 @@ func TestTLSVersionsAndProtocols(t *testing.T) {
 		c.send(request)
 		resp, body := c.response("GET")
 		require.Equal(t, 400, resp.StatusCode)
-		require.Contains(t, body, "use https")
+		require.Contains(t, body, "Use https://")
 	}
 	c := dial(t, d.addr)
 	c.send("SSH-2.0-x\r\n")

@@ -403,8 +403,8 @@ func explainTLS(err error) {
 	switch method := string(plain.RecordHeader[:]); {
 	case strings.HasPrefix(method, "GET "), strings.HasPrefix(method, "HEAD "), strings.HasPrefix(method, "POST "),
 		method == "OPTIO":
-		_, _ = io.WriteString(plain.Conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\nThis address "+
-			"is served over TLS only: use https.\n")
+		_, _ = io.WriteString(plain.Conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\nThis port "+
+			"requires TLS. Use https:// in the URL.\n")
 	}
 }
 

@@ -90,7 +90,7 @@ func TestUpdateTellsWhatIsWrong(t *testing.T) {
 	id := s.Container("App")
 	page := s.get("owner", "/containers/update/"+id).body
 	for field, row := range map[string][2]string{
-		"environment_secret_keys": {"", "The value of &#34;B&#34; is hidden."},
+		"environment_secret_keys": {"", "The value of &#34;B&#34; is masked."},
 		"gpus":                    {"many", "Enter a number of GPUs, or all."},
 		"volumes":                 {"/var/run/docker.sock", "Enter each volume as name:path"},
 		"max_lifetime":            {"forever", "such as 8h"},

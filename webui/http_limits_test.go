@@ -16,7 +16,7 @@ import (
 func TestReadme_BeyondTheLimits(t *testing.T) {
 	s := newSite(t)
 	readme := "<script>x</script>\n\n" + strings.Repeat(">", 100) + " deep"
-	const reason = "nested at most 32 levels"
+	const reason = "nested more than 32 levels"
 	form := url.Values{"csrf_token": {auth.CSRFToken(s.Sessions["guest"])}, "readme": {readme}}
 	got := s.send("guest", http.MethodPost, "/project/preview", form, "Accept", "application/json")
 	require.Equal(t, http.StatusBadRequest, got.status)

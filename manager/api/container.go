@@ -312,8 +312,8 @@ func (a *API) updateContainer(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	in.fixed("project", view.Container.Project, "A container can't be moved to another project. Create it there, and "+
-		"delete this one.")
+	in.fixed("project", view.Container.Project, "The project cannot be changed here. Move the container instead: "+
+		"POST /containers/api/move/"+container)
 	in.fixed("sodar_uuid", container, errOwnID)
 	spec, seen, err := a.changed(c, in, view.Spec, view.Container.ModifiedAt, "title", "repository")
 	if err != nil {

@@ -80,7 +80,7 @@ func TestRefusals(t *testing.T) {
 	})
 	_, stderr, code := f.run("node", "rm", "a")
 	require.Equal(t, 1, code)
-	require.Equal(t, "kiosc: the manager answered with 502 Bad Gateway\n", stderr)
+	require.Equal(t, "kiosc: the manager responded with 502 Bad Gateway\n", stderr)
 	f.answer("GET /kioscadmin/api/nodes/retrieve/a", "no JSON")
 	_, stderr, code = f.run("node", "inspect", "a")
 	require.Equal(t, 1, code)

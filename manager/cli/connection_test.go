@@ -28,8 +28,8 @@ func TestRefusalsOfTheAPI(t *testing.T) {
 		"fields": {400, `{"title":["Too long.","Not unique."],"port":["Missing."]}`,
 			"port: Missing.\n  title: Too long. Not unique."},
 		"no field":       {400, `{"non_field_errors":["Expected a dictionary."]}`, "Expected a dictionary."},
-		"another server": {502, `<html>`, "the manager answered with 502 Bad Gateway"},
-		"nothing":        {500, `{}`, "the manager answered with 500 Internal Server Error"},
+		"another server": {502, `<html>`, "the manager responded with 502 Bad Gateway"},
+		"nothing":        {500, `{}`, "the manager responded with 500 Internal Server Error"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			answering(t, func(w http.ResponseWriter, _ *http.Request) {

@@ -149,8 +149,7 @@ func (s *Service) SetQuota(ctx context.Context, a auth.Actor, project string,
 	if err := changeSizeLimits(&q, change); err != nil {
 		return v, err
 	}
-	e := timeline.NewEvent(a, timeline.AppAdmin, project, "quota_set",
-		msg.New("set the quota of the %s", quotaOf(project)))
+	e := timeline.NewEvent(a, timeline.AppAdmin, project, "quota_set", quotaEvent(project))
 	if _, err = timeline.Act[state.Quota](ctx, s.cfg.Timeline,
 		&state.QuotaSet{Project: project, Quota: q, User: a.User.Name, At: timeline.Now()}, e); err != nil {
 		return v, err
@@ -216,9 +215,9 @@ func (s *Service) Named(a auth.Actor, name string) (project string, err error) {
 // SiteName stands for the whole site where commands name a project.
 const SiteName = "site"
 
-func quotaOf(project string) string {
+func quotaEvent(project string) msg.Text {
 	if project == "" {
-		return "site"
+		return "set the quota of the site"
 	}
-	return "project"
+	return "set the quota of the project"
 }
