@@ -47,7 +47,7 @@ func TestScarceRoom_OfAnotherManager(t *testing.T) {
 		return len(s.Nodes) == 3 && len(s.Nodes[1].Warnings) > 0 && s.Nodes[1].DiskSize > 0
 	})
 	_, err = n.upload(token, projects[0].UUID, "a", []byte("aa"), func() {})
-	require.ErrorContains(t, err, `507: {"detail":"Kiosc has the managers were low on disk space`)
+	require.ErrorContains(t, err, `507: {"detail":"Uploads are disabled`)
 	require.NoError(t, log.Write("dropped 1", "dropped 2"))
 	require.NoError(t, log.Write("dropped 3"))
 	lines := n.log(token, app)

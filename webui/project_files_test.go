@@ -145,7 +145,7 @@ func TestUploadsOnThePage(t *testing.T) {
 	full := s.sendForm("owner", "/files/upload/"+s.Project, nil, [][3]string{{"file", "late", "x"}}, "Accept",
 		"application/json")
 	require.Equal(t, 507, full.status)
-	require.Contains(t, full.body, "late: Kiosc has the managers were low on disk space")
+	require.Contains(t, full.body, "late: Uploads are disabled")
 	require.Len(t, s.all().Files, 3)
 }
 

@@ -206,7 +206,7 @@ func TestAsDeepAsAKioscGoes(t *testing.T) {
 	require.Zero(t, s.result().Skipped)
 	require.Len(t, s.tree(), state.MaxDepth+1)
 	s.mustSync(deep(state.MaxDepth+1).serve(t), options)
-	require.Contains(t, s.result().Skips[0].Reason, "nested at most 32 levels")
+	require.Contains(t, s.result().Skips[0].Reason, "nested more than 32 levels")
 	require.Len(t, s.tree(), state.MaxDepth+2, "the project stays where it was")
 }
 
