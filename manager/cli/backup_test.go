@@ -154,13 +154,13 @@ func TestBackupIsWholeOrNothing(t *testing.T) {
 	}{
 		"cut off": {func(w http.ResponseWriter, _ *http.Request) { half(w); panic(http.ErrAbortHandler) },
 			"the manager's response was interrupted"},
-		"ends too early": {func(w http.ResponseWriter, _ *http.Request) { w.Write(raw[:len(raw)-1]) }, "not whole"},
-		"no trailer":     {func(w http.ResponseWriter, _ *http.Request) { w.Write(raw[:len(raw)-32]) }, "not whole"},
+		"ends too early": {func(w http.ResponseWriter, _ *http.Request) { w.Write(raw[:len(raw)-1]) }, "is incomplete"},
+		"no trailer":     {func(w http.ResponseWriter, _ *http.Request) { w.Write(raw[:len(raw)-32]) }, "is incomplete"},
 		"altered": {func(w http.ResponseWriter, _ *http.Request) {
 			half(w)
 			w.Write(bytes.ToUpper(raw[len(raw)/2:]))
-		}, "not whole"},
-		"nothing": {func(http.ResponseWriter, *http.Request) {}, "not whole"},
+		}, "is incomplete"},
+		"nothing": {func(http.ResponseWriter, *http.Request) {}, "is incomplete"},
 		"refused": {refuse(http.StatusBadRequest, "Give a passphrase of at least 12 characters."),
 			"Give a passphrase of at least 12 characters."},
 		"interrupted": {func(w http.ResponseWriter, r *http.Request) {

@@ -31,6 +31,7 @@ var administration = []struct{ command, event string }{
 	{"user add ben", "user_create"},
 	{"user ls", ""},
 	{"user passwd ben", "user_update"},
+	{"user logout ben", "user_logout"},
 	{"user admin ben", "user_update"},
 	{"user no-admin ben", "user_update"},
 	{"user deactivate ben", "user_update"},

@@ -29,11 +29,11 @@ func TestDockerList(t *testing.T) {
 		"d1    image   0123456789ab  1 MiB         a, b +10  -\n"+
 		"d1    volume  data [1m      size unknown  -         Of another Kiosc.\n"+
 		"d1    volume  v             2 KiB         -         -\n"+
-		"d2    -       -             -             -         The Docker host does not answer.\n", stdout)
+		"d2    -       -             -             -         The Docker host is not responding.\n", stdout)
 	f.answer("GET /containers/api/docker/d2", client.DockerHost{Name: "d2", Error: "The Docker host is not " +
 		"responding."})
 	stdout, _ = f.ok("docker", "ls", "d2")
-	require.Contains(t, stdout, "d2    -     -     -     -        The Docker host does not answer.\n")
+	require.Contains(t, stdout, "d2    -     -     -     -        The Docker host is not responding.\n")
 }
 
 func TestPruningADockerHost(t *testing.T) {
@@ -53,7 +53,7 @@ func TestPruningADockerHost(t *testing.T) {
 	stdout, stderr, code := f.run("docker", "prune", "d1", "--remove")
 	require.Equal(t, 1, code)
 	require.Contains(t, stdout, "removed\n")
-	require.Contains(t, stdout, "REFUSED: A Docker container uses it.")
+	require.Contains(t, stdout, "REFUSED: In use by a Docker container.")
 	require.Contains(t, stderr, "1 of 2 items could not be removed")
 	require.JSONEq(t, `{"unused":true,"dry_run":false}`, f.requests()[1].body)
 	f.answer("POST /containers/api/docker/d1/remove", client.PruneResult{Results: []client.PruneOutcome{}})

@@ -16,7 +16,7 @@ func TestHealth(t *testing.T) {
 	f.ok("health", "manager")
 	_, stderr, code := f.run("health", "manager", "--ready")
 	require.Equal(t, 4, code)
-	require.Equal(t, "kiosc: The disk of this manager is full.\n", stderr)
+	require.Equal(t, "kiosc: This manager's disk is full.\n", stderr)
 	f.answer("GET /readyz", "ok\n")
 	f.ok("health", "manager", "--ready")
 

@@ -42,7 +42,7 @@ func TestSettings_CountWhileManagersRun(t *testing.T) {
 	require.Contains(t, refused("reset", "KIOSC_SESSION_IDLE"),
 		"KIOSC_SESSION_IDLE is 72h, which exceeds the maximum session length of 48h",
 		"a default can be wrong beside what is set")
-	require.Contains(t, refused("set", "KIOSC_LISTEN=:80"), "This is no setting that can be changed here.")
+	require.Contains(t, refused("set", "KIOSC_LISTEN=:80"), "cannot be changed at run time.")
 	require.Contains(t, refused("set", "KIOSC_SESSION_IDLE"), "must have the format VARIABLE=VALUE")
 	require.Contains(t, refused("get", "KIOSC_LISTN"), "unknown setting KIOSC_LISTN")
 
@@ -51,7 +51,7 @@ func TestSettings_CountWhileManagersRun(t *testing.T) {
 		return strings.Contains(ok("ls"), "overridden on m1 (5s); overridden on m2 (5s)")
 	}, 30*time.Second, 50*time.Millisecond)
 	require.Contains(t, refused("set", "KIOSC_NODE_GRACE=1m"),
-		"A variable or flag of m1 (5s) and m2 (5s) goes before this.")
+		"A variable or flag on m1 (5s) and m2 (5s) overrides this setting.")
 	require.NotContains(t, ok("ls"), "KIOSC_LISTEN")
 	require.Contains(t, ok("ls", "--all"), "KIOSC_LISTEN")
 

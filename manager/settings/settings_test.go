@@ -114,7 +114,7 @@ func TestMistakes(t *testing.T) {
 		"KIOSC_URL=http://apps.test\nKIOSC_APP_DOMAIN=apps.test": "must not be within the app domain",
 		"KIOSC_TRUSTED_PROXIES=127.0.0.1,10.0.0.0/40":            `"10.0.0.0/40" is not an IP address`,
 		"KIOSC_TASK_SCHEDULE=check":                              "does not have the format name=schedule",
-		"KIOSC_TASK_SCHEDULE=check=now and then":                 "neither an interval",
+		"KIOSC_TASK_SCHEDULE=check=now and then":                 "not a valid schedule",
 		"KIOSC_TASK_SCHEDULE=unheard-of=1m":                      `unknown task "unheard-of"; the tasks are check, `,
 		"KIOSC_BACKUPS_DIR=/srv\nKIOSC_BACKUPS_PASSPHRASE=short": "at least 12 characters",
 		"KIOSC_WEBHOOK_URL=https://chat.example.org":             "needs KIOSC_WEBHOOK_SECRET",
@@ -307,7 +307,7 @@ func TestTheFirstStart(t *testing.T) {
 		args []string
 		want string
 	}{
-		"manager with nothing": {settings.Manager, nil, "holds no cluster yet"},
+		"manager with nothing": {settings.Manager, nil, "contains no cluster yet"},
 		"manager with both": {settings.Manager, []string{"--bootstrap", "--join", "m1:7443"},
 			"set only one of them"},
 		"manager without token": {settings.Manager, []string{"--join", "m1:7443"}, "kiosc join-token manager"},

@@ -369,7 +369,7 @@ func (v *Values) table() []Section {
 	}, {
 		Title: "Webhook", Of: Manager | Dev,
 		About: "Kiosc can post notifications to a chat service or another HTTP endpoint. See " +
-			"[Monitoring](monitoring.md).",
+			"[Webhook](email.md#webhook).",
 		Settings: []Setting{
 			{"KIOSC_WEBHOOK_URL", "", Site,
 				pasted(secret(&m.Webhook.URL), notation.URL).like("https://chat.example.org/hooks/abc"),
