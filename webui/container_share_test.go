@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
@@ -93,6 +94,19 @@ func TestShortURL_IsReadableAndSurvivesRenames(t *testing.T) {
 		require.Equal(t, "/containers/proxy/lobby/"+id, leads(short), "no title takes it over")
 		require.NotContains(t, s.get("outsider", "/apps/"+id[:8]).header.Get("Location"), id)
 	}
+}
+
+func TestShortURL_SurvivesAProjectRenameAndAMove(t *testing.T) {
+	s := newSite(t)
+	id, other := s.Container("Atlas"), uuid.NewString()
+	short := pathIn(t, s.get("owner", "/containers/share/"+id).body, "short-url")
+	s.Do(&state.ProjectChanged{ID: s.Project, Title: new("Voles")})
+	require.Equal(t, "/containers/proxy/lobby/"+id, s.get("owner", short).header.Get("Location"))
+	s.Do(&state.ProjectCreated{Owner: s.Users["owner"],
+		Project: state.Project{ID: other, Title: "Rats", Type: state.TypeProject}})
+	require.Equal(t, http.StatusFound, s.post("owner", "/containers/move/"+id, "project", other).status)
+	require.Equal(t, "/containers/proxy/lobby/"+id, s.get("owner", short).header.Get("Location"))
+	require.NotContains(t, s.get("guest", short).header.Get("Location"), id, "only members of the new project")
 }
 
 func TestLinks_CreateExtendAndRevoke(t *testing.T) {

@@ -55,7 +55,7 @@ func TestFirstRun_AdministratorGetsAColleagueIntoAnApp(t *testing.T) {
 	joined, jar := s.signUp(link, "ana")
 	require.Equal(t, "/project/"+s.Project, joined.header.Get("Location"), joined.body)
 	s.Sessions["ana"] = jar[webui.SessionCookie]
-	require.Contains(t, s.get("ana", "/apps/").body, "Atlas")
+	require.Contains(t, s.get("ana", "/project/"+s.Project).body, "Atlas")
 	loading := s.get("ana", pathIn(t, share, "short-url")).header.Get("Location")
 	require.Equal(t, "/containers/proxy/"+app+"/app/", s.get("ana", loading).header.Get("Location"))
 	opened, err := s.Service.Apps.OpenApp(s.Sessions["ana"], "", app, "")

@@ -12,7 +12,7 @@ import (
 
 func TestLinksOnTheCommandLine(t *testing.T) {
 	s := newSite(t)
-	s.Container("Notebook")
+	s.Running("Notebook")
 	s.stdin = "correct horse\n"
 	link := strings.TrimSpace(s.ok("link", "create", "Mice/Notebook", "Reviewer 2", "--days", "3", "--password"))
 	_, secret, ok := strings.Cut(link, sharing.LinkPath)
