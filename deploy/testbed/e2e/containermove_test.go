@@ -27,7 +27,7 @@ func TestContainerMove_RunsInTheOtherProjectAndKeepsTheVolume(t *testing.T) {
 	}
 	before := inspect()
 	k.CLI("container", "stop", app, "--wait")
-	k.CLI("project", "create", "Other")
+	k.CLI("project", "create", "Other", "--owner", "admin")
 	k.CLI("container", "move", app, "Other")
 	after := inspect()
 	require.Len(t, after, 3)
