@@ -113,9 +113,10 @@ func (p *overviewPage) addNodes(status site.ClusterStatus) {
 
 func failureText(c *apps.ContainerView) msg.Text {
 	if c.State == state.Running {
-		return msg.New("The rollout of %s / %s failed. %s", c.ProjectTitle, c.Title, c.Rollout.Reason)
+		return msg.New("The rollout of %s / %s failed. %s", c.ProjectTitle, c.Title,
+			state.Summarize(c.Rollout.Reason))
 	}
-	return msg.New("%s / %s failed. %s", c.ProjectTitle, c.Title, c.Rollout.Reason)
+	return msg.New("%s / %s failed. %s", c.ProjectTitle, c.Title, state.Summarize(c.Rollout.Reason))
 }
 
 // addApps adds the containers, and names those that have failed.
