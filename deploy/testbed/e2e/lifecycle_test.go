@@ -45,7 +45,7 @@ func TestPeopleSeeThatAnAppCrashesAgainAndAgain(t *testing.T) {
 	require.Equal(t, []string{"(Action) Start", ends, again, ends, again, ends, "Kiosc gave up"}, steps)
 	b.visit("/timeline/" + k.Project())
 	for _, text := range []string{"retry 1 of 2: its state is failed instead of running", "retry 2 of 2",
-		"give up container Crashing after 2 retries"} {
+		"stop retrying container Crashing after 2 retries"} {
 		b.until("the timeline tells: "+text, `document.body.innerText.includes("`+text+`")`)
 	}
 	b.shot("crashing-timeline")
