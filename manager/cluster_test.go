@@ -425,7 +425,7 @@ func TestWithoutQuorumReadsGoOnAndWritesAreRefused(t *testing.T) {
 	require.Contains(t, body, "cannot reach a leader")
 	answer, body = b.send("GET", "http://kiosc.test/login/", nil)
 	require.Equal(t, "true", answer.Header.Get(service.StaleHeader))
-	require.Contains(t, body, "may be out of date")
+	require.Contains(t, body, "may be outdated")
 	require.Equal(t, token, survivor.joinToken("agent", false), "what is known can be read")
 	err := survivor.ask("POST /kioscadmin/api/cluster/join-token/agent", map[string]bool{"rotate": true}, &secret{})
 	require.ErrorContains(t, err, "503")

@@ -83,7 +83,7 @@ func managersFail(t *testing.T, c *testbed.Cluster, loads []*load) {
 	require.Contains(t, reason, "no leader")
 	_, page, stale := direct(left, "/login/")
 	require.True(t, stale)
-	require.Contains(t, page, "may be out of date")
+	require.Contains(t, page, "may be outdated")
 
 	// One whose disk doesn't answer falls behind, and is left out. It comes back once it can.
 	c.Manager(2).Start()

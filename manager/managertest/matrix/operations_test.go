@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/fault"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -212,6 +213,9 @@ var containerOperations = []operation{
 	{name: "move a container", right: auth.DeleteContainer, sees: auth.ViewContainer, conflicts: true,
 		call: func(c *cell, a auth.Actor) error {
 			_, err := c.Service.Apps.Move(c.ctx, a, c.id("container"), c.place.id)
+			if fault.CodeOf(err) == fault.Conflict { // it is already in this project
+				return nil
+			}
 			return err
 		},
 		rest:  []string{`POST /containers/api/move/{container} {"project":"{project}"}`},
