@@ -90,7 +90,7 @@ func TestIsolation_Failures(t *testing.T) {
 		},
 		"a temporary failure": {
 			spoil:  func(t *testing.T) func() { return breakCommand(t, "ip6tables-restore", "lock is held") },
-			reason: "ip6tables-restore fails: exit status 4 (lock is held)",
+			reason: "ip6tables-restore failed: exit status 4 (lock is held)",
 			state:  "failed",
 		},
 	} {

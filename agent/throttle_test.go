@@ -24,7 +24,7 @@ func TestAFloodIsCountedAndNotLost(t *testing.T) {
 	through, counted := 0, 0
 	for _, e := range got {
 		var n int
-		if _, err := fmt.Sscanf(e.line.Text, "%d lines were left out", &n); err == nil {
+		if _, err := fmt.Sscanf(e.line.Text, "%d lines were dropped", &n); err == nil {
 			require.Equal(t, n, e.left)
 			counted += n
 			continue

@@ -196,6 +196,6 @@ func testTheImageIsMissing(t *testing.T) {
 	_, pulled, err := e.EnsureImage(t.Context(), engine.Wanted{Image: missing}, nil)
 	require.False(t, pulled)
 	require.ErrorContains(t, err, missing+":latest")
-	require.ErrorContains(t, err, "can't be reached")
+	require.ErrorContains(t, err, "is unreachable")
 	require.NotErrorIs(t, err, engine.ErrUnavailable)
 }

@@ -58,7 +58,7 @@ func (e *Engine) ensureVolume(ctx context.Context, limit time.Duration, what str
 		v, err = e.docker.VolumeCreate(ctx, options)
 	}
 	if err != nil {
-		return false, e.judge(ctx, limit, err, "making "+what)
+		return false, e.judge(ctx, limit, err, "creating "+what)
 	}
 	if v.Labels[labelCluster] != e.cfg.ClusterID {
 		return false, fmt.Errorf("a Docker volume named %s exists but is not managed by Kiosc, so it was not mounted "+

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -38,6 +39,20 @@ var areas = []struct {
 	{name: "admin", texts: func(t *testing.T) []string { return templateTexts(t, "admin*.html") }},
 	{name: "browser", texts: scriptTexts, alone: true},
 	{name: "messages", texts: messageKeys},
+	{name: "released", texts: releasedKeys},
+}
+
+// releasedKeys are the constant texts that releases have stored in events, reasons and notifications, and that were
+// reworded since. No code has them, so their catalog is edited by hand.
+func releasedKeys(t *testing.T) []string {
+	t.Helper()
+	_, texts := catalog(t, "released")
+	return slices.Collect(maps.Keys(texts))
+}
+
+func TestCatalogs_TranslateWhatReleasesStored(t *testing.T) {
+	assert.Equal(t, "Die App läuft, antwortet aber nicht an ihrer Heartbeat-URL.",
+		locale.German.Text(msg.Stored("It runs and does not answer at its heartbeat URL.", "")))
 }
 
 func templateTexts(t *testing.T, patterns ...string) (texts []string) {

@@ -92,7 +92,7 @@ func TestLogs_WithoutRoom(t *testing.T) {
 		require.NoError(t, log.Write("lost"))
 		log.Close()
 		memory.Pass(time.Second)
-		require.Contains(t, f.lines("c1")[4], "1 line was left out")
+		require.Contains(t, f.lines("c1")[4], "1 line was dropped")
 	})
 }
 

@@ -163,8 +163,8 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 	}
 	if total := int64(n.CPUs) * 1000; c.ReservedMilliCPUs > 0 && h.Usage.MilliCPUs+c.ReservedMilliCPUs > total {
 		return CPUs, msg.New("%s has %s of %d CPUs available, but %s are required.", n.Name,
-			msg.Number(human.CPUs(max(0,
-				total-h.Usage.MilliCPUs))), n.CPUs, msg.Number(human.CPUs(c.ReservedMilliCPUs)))
+			msg.Number(human.CPUs(max(0, total-h.Usage.MilliCPUs))), n.CPUs,
+			msg.Number(human.CPUs(c.ReservedMilliCPUs)))
 	}
 	if c.ReservedMemory > 0 && h.Usage.MemoryBytes+c.ReservedMemory > n.MemoryBytes {
 		return Memory, msg.New("%s has %s of %s of memory available, but %s are required.", n.Name,

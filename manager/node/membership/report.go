@@ -50,8 +50,7 @@ func (r *report) leaders() {
 		r.logger.Info("this manager is now the leader", "term", s.Term)
 	case r.leader == r.self:
 		r.logger.Info("this manager is no longer the leader; another manager took over",
-			"leader", r.store.NodeName(s.Leader), "term",
-			s.Term)
+			"leader", r.store.NodeName(s.Leader), "term", s.Term)
 	default:
 		r.logger.Info("another manager is now the leader", "leader", r.store.NodeName(s.Leader), "term", s.Term)
 	}
