@@ -27,11 +27,11 @@ func differentSettings(cfg *manager.Config) {
 
 // differentSettingsAreNamed restarts one of the managers.
 func differentSettingsAreNamed(t *testing.T, all []*node) {
-	const calm = ". This is expected while you change settings on one manager after the other."
+	const calm = ". This is expected while you change settings one manager at a time."
 	want := map[string][]string{
-		"m1": {"KIOSC_SESSION_LIFE should be the same as on m2 and m3" + calm},
-		"m2": {"KIOSC_NODE_GRACE, KIOSC_SESSION_LIFE should be the same as on m1 and m3" + calm},
-		"m3": {"KIOSC_SESSION_LIFE should be the same as on m1 and m2" + calm},
+		"m1": {"KIOSC_SESSION_LIFE should have the same value as on m2 and m3" + calm},
+		"m2": {"KIOSC_NODE_GRACE, KIOSC_SESSION_LIFE should have the same value as on m1 and m3" + calm},
+		"m3": {"KIOSC_SESSION_LIFE should have the same value as on m1 and m2" + calm},
 	}
 	for _, n := range all {
 		got := make(map[string][]string)
@@ -57,7 +57,7 @@ func differentSettingsAreNamed(t *testing.T, all []*node) {
 		url.Values{"username": {"admin"}, "password": {password}})
 	require.Equal(t, http.StatusFound, answer.StatusCode, page)
 	_, page = b.send("GET", "http://kiosc.test/kioscadmin/overview/nodes", nil)
-	require.Contains(t, page, "KIOSC_NODE_GRACE, KIOSC_SESSION_LIFE should be the same as on m1 and m3.")
+	require.Contains(t, page, "KIOSC_NODE_GRACE, KIOSC_SESSION_LIFE should have the same value as on m1 and m3.")
 
 	// An older version reports nothing.
 	require.NoError(t, all[1].end())

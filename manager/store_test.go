@@ -268,7 +268,7 @@ func TestStore_GrowsToThreeManagers(t *testing.T) {
 		n.requireNote("kept")
 		require.Equal(t, shared, n.storeStatus().Location)
 	}
-	all[2].awaitStore("KIOSC_STORE does not name the content store")
+	all[2].awaitStore("KIOSC_STORE does not match the content store")
 
 	// A minority with a copy does not stop the others.
 	copyStore(t, copied, shared)

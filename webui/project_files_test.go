@@ -168,7 +168,7 @@ func TestChangingFilesOnThePages(t *testing.T) {
 	bad := s.sendForm("contributor", "/files/update/"+file,
 		[]string{"name", "x/y", "description", "kept", "folder", ""}, [][3]string{{"file", "", ""}})
 	require.Equal(t, 400, bad.status)
-	require.Contains(t, bad.body, "A name can&#39;t contain / or \\.")
+	require.Contains(t, bad.body, "A name cannot contain / or \\.")
 	require.Contains(t, bad.body, `value="kept"`)
 
 	require.Equal(t, 302, s.post("contributor", "/files/folder/update/"+data, "name", "more", "description", "",

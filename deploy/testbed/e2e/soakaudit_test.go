@@ -81,7 +81,7 @@ func (s *soak) linearizable(all registers) {
 	require.Greater(s.t, operations, 100)
 }
 
-var leftOut = regexp.MustCompile(`\) (\d+) lines? (?:was|were) dropped here`)
+var leftOut = regexp.MustCompile(`\) (\d+) lines? (?:was|were) (?:dropped|left out) here`)
 
 // printed requires that each line that a container has printed is in its log once, or is counted as left out. Where it
 // was started anew, on whichever host, the lines begin anew; what a lost host had not sent is gone with it.

@@ -20,7 +20,7 @@ import (
 )
 
 // tooEarly is part of the response to a request that needs a higher feature level.
-const tooEarly = "requires the new version of Kiosc on all managers"
+const tooEarly = "the new version of Kiosc"
 
 // TestUpgrade_EveryWriteRoute upgrades three managers of the latest release one by one, and sends a valid request to
 // every write route at each stage.
