@@ -30,7 +30,8 @@ func TestBackupsPage_ListsBackupsAndFailures(t *testing.T) {
 	}
 	backUp := func(want string) {
 		require.Eventually(t, func() bool { // the new leader may not run tasks yet
-			b.send("POST", siteURL+"/kioscadmin/backups/create", url.Values{"csrf_token": {auth.CSRFToken(b.session())}})
+			b.send("POST", siteURL+"/kioscadmin/backups/create",
+				url.Values{"csrf_token": {auth.CSRFToken(b.session())}})
 			return strings.Contains(get(site.BackupsPage), want)
 		}, soon, 100*time.Millisecond)
 	}

@@ -62,15 +62,15 @@ func (ui *UI) showBackups(v *request) error {
 		Example:      "kiosc.backup",
 	}
 	for _, f := range status.Files[:len(status.Files)-p.More] {
-		p.Rows = append(p.Rows, backupRow{f.Name, ui.date(f.At), msg.Bytes(f.Size), f.Unverified})
+		p.Rows = append(p.Rows, backupRow{f.Name, ui.moment(f.At), msg.Bytes(f.Size), f.Unverified})
 		if p.LastSuccess == "" && !f.Unverified {
-			p.LastSuccess, p.Example = ui.date(f.At), strings.TrimSuffix(status.Location, "/")+"/"+f.Name
+			p.LastSuccess, p.Example = ui.moment(f.At), strings.TrimSuffix(status.Location, "/")+"/"+f.Name
 		}
 	}
 	if task := status.Task; task != nil {
 		p.Run, p.Schedule = ui.taskRow(*task), scheduleText(task)
 		if task.Last != nil && task.Last.Error == "" { // the leader may write to another directory
-			p.LastSuccess = ui.date(task.Last.At)
+			p.LastSuccess = ui.moment(task.Last.At)
 		}
 	}
 	if status.Task != nil && !status.InBucket {

@@ -159,7 +159,8 @@ func losing(containers []data.DataUser, in func(project string) bool) msg.Text {
 	if len(titles) == 0 {
 		return ""
 	}
-	return msg.New(" These containers use it. They keep running, but cannot be started again: %s.", strings.Join(titles, ", "))
+	return msg.New(" These containers use it. They keep running, but cannot be started again: %s.",
+		strings.Join(titles, ", "))
 }
 
 func (ui *UI) showNewDataMount(v *request) error {

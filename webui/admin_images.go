@@ -41,8 +41,9 @@ func (ui *UI) imageAllowListPage(v *request) (p imageAllowListPage, err error) {
 		adminFrame: ui.adminFrame(v, "images"),
 		All:        len(list.Patterns) == 0,
 		NotAllowed: list.NotAllowed,
-		Field: field{Name: "patterns", Label: "Patterns (one per line)", Kind: "area", Rows: max(6, len(list.Patterns)+2),
-			Max: state.MaxImagePatterns * (state.MaxImagePattern + 2), Value: strings.Join(list.Patterns, "\n"),
+		Field: field{Name: "patterns", Label: "Patterns (one per line)", Kind: "area",
+			Rows: max(6, len(list.Patterns)+2),
+			Max:  state.MaxImagePatterns * (state.MaxImagePattern + 2), Value: strings.Join(list.Patterns, "\n"),
 			Help: "Examples: registry.example.org/** (a whole registry), rocker/* (a Docker Hub namespace), nginx, " +
 				"nginx:1.* (some tags). * matches any characters except /, and ** also matches /. Leave empty to " +
 				"allow all images."},

@@ -16,8 +16,11 @@ import (
 	"kiosc/manager/service/volumes"
 )
 
-// maxHostVolumes limits the volumes on a host's page, which links to the full list.
-const maxHostVolumes = 50
+// A host's page lists this many volumes and images, and links to the full lists.
+const (
+	maxHostVolumes = 50
+	maxHostImages  = 10
+)
 
 // nodeDetail is the part of a node's page that updates live.
 type nodeDetail struct {
@@ -56,8 +59,9 @@ type nodePage struct {
 	Node   nodeDetail
 	Follow followed
 	Usage  usagePart
-	// Docker has the host's images.
-	Docker hostPart
+	// Docker has the host's most used and largest images.
+	Docker     hostPart
+	MoreImages int
 }
 
 var nodeTemplate = parse("admin_node.html", "admin_parts.html", "admin.html", "usage.html", "volume_parts.html")
@@ -81,7 +85,12 @@ func (ui *UI) showNode(v *request) (err error) {
 		if err != nil {
 			return err
 		}
+		slices.SortStableFunc(host.Images, func(a, b site.DockerImage) int {
+			return cmp.Or(cmp.Compare(b.Used, a.Used), cmp.Compare(b.Size, a.Size))
+		})
 		p.Docker = hostPartOf(&host, namesOf(containers), ui.assets)
+		p.MoreImages = max(0, len(host.Images)-maxHostImages)
+		p.Docker.Images = p.Docker.Images[:len(host.Images)-p.MoreImages]
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }
@@ -159,7 +168,8 @@ func hostInstances(n *site.NodeStatus) []hostInstance {
 	var active, idle []hostInstance
 	placed := slices.Clone(n.Placed)
 	slices.SortStableFunc(placed, func(a, b site.PlacedContainer) int {
-		return cmp.Or(human.Compare(a.Project, b.Project), human.Compare(a.Title, b.Title), cmp.Compare(a.Owner, b.Owner))
+		return cmp.Or(human.Compare(a.Project, b.Project), human.Compare(a.Title, b.Title),
+			cmp.Compare(a.Owner, b.Owner))
 	})
 	for _, c := range placed {
 		row := hostInstance{PlacedContainer: c}

@@ -46,7 +46,8 @@ func TestHostPage_ShowsTheHost(t *testing.T) {
 	s.Volume("notebooks")
 	page := s.get("root", hostPage)
 	require.Equal(t, http.StatusOK, page.status)
-	for _, text := range []string{"<h1>docker-1</h1>", "1.2.3", "27.1", "1.5 of 4", "4 GiB of 16 GiB", "30 GiB of 100 GiB",
+	for _, text := range []string{"<h1>docker-1</h1>", "1.2.3", "27.1", "1.5 of 4", "4 GiB of 16 GiB",
+		"30 GiB of 100 GiB",
 		"gpu=true", "/containers/detail/" + host.Placed[0].ID, ">running<", ">notebooks<", "nginx:1",
 		`data-figures="/containers/ajax/figures/node/` + hostID, "/kioscadmin/node/drain/" + hostID} {
 		require.Contains(t, page.body, text)

@@ -57,7 +57,7 @@ func (ui *UI) settingForm(v *request) (p formPage, variable string, err error) {
 
 // formatHints explain the notation of values, by their form.
 var formatHints = map[string]msg.Text{
-	"time":    "Examples: 90s, 5m, 12h.",
+	"time":    "Units: s, m or h.",
 	"seconds": "Enter seconds, or a duration such as 500ms.",
 }
 

@@ -62,7 +62,8 @@ func (ui *UI) showUser(v *request) error {
 	for _, t := range tokens {
 		if t.ExpiresAt == nil || t.ExpiresAt.After(time.Now()) {
 			p.Tokens = append(p.Tokens,
-				userTokenRow{t.ID, t.Name, ui.date(t.CreatedAt), ui.optionalDate(t.UsedAt), ui.optionalDate(t.ExpiresAt)})
+				userTokenRow{t.ID, t.Name, ui.date(t.CreatedAt), ui.optionalDate(t.UsedAt),
+					ui.optionalDate(t.ExpiresAt)})
 		}
 	}
 	return render(v.Ctx, fiber.StatusOK, p)

@@ -244,7 +244,10 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		pages = append(pages, page+project)
 	}
 	k.CLI("task", "run", "check")
+	b.visit("/kioscadmin/overview/nodes")
+	pages = append(pages, b.href(`a[href*="/node/detail/"]`))
 	b.visit("/kioscadmin/overview/users")
+	pages = append(pages, b.href(`tbody tr:last-child a[href*="/users/detail/"]`))
 	return append(pages, eval[[]string](b,
 		`[...document.querySelectorAll('[aria-label="Administration"] a')].map((tab) => tab.pathname)`)...)
 }

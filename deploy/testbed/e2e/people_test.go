@@ -76,6 +76,13 @@ func TestAProjectWithItsPeople(t *testing.T) {
 	admin.visit("/kioscadmin/overview/users")
 	admin.until("the user is listed", `document.querySelector("main").innerText.includes("Ana Beispiel")`)
 	admin.shot("users")
+
+	admin.do(chromedp.Click(`tbody tr:last-child a[href*="/users/detail/"]`))
+	admin.until("ana's role is listed", `document.querySelector("main")?.innerText.includes("Lab / Rats")`)
+	admin.do(chromedp.Click(`form[action*="/users/logout/"] button`), chromedp.Click("dialog.ask .btn-danger"))
+	admin.until("it is confirmed", `document.body?.innerText.includes("ana was logged out everywhere")`)
+	ana.visit("/account/")
+	ana.until("the other manager has logged ana out", `location.pathname === "/login/"`)
 }
 
 // sessionOf logs in without a browser and returns the cookie of the login.
