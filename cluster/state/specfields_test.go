@@ -19,7 +19,7 @@ import (
 	"kiosc/cluster/validate"
 )
 
-var update = flag.Bool("update", false, "write the table of fields in docs/manual.md anew")
+var update = flag.Bool("update", false, "write the table of fields in docs/container-fields.md anew")
 
 // full is what forms say of a container that has everything.
 var full = map[string]string{
@@ -139,7 +139,7 @@ const (
 
 // TestManualHasTheTableOfFields keeps the manual up to date.
 func TestManualHasTheTableOfFields(t *testing.T) {
-	const path = "../../docs/manual.md"
+	const path = "../../docs/container-fields.md"
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	before, rest, begins := strings.Cut(string(text), tableBegins)

@@ -209,7 +209,8 @@ var samples = []Sample{
 
 	// Administration
 	{routes: `/static/`, fields: ":name=missing.js", Refusal: "404"},
-	{routes: `/manual/.page`, fields: ":page=visitors"},
+	{routes: `/manual/.page`, fields: ":page=apps"},
+	{routes: `/manual/$`, fields: "?q=backup"},
 	{routes: `overview/topology`, fields: "?by=cpu"},
 	{routes: `overview/nodes`, fields: "?node={node}"},
 	{routes: write + `/quota/.*`, fields: "running=1000"},
