@@ -52,13 +52,6 @@ type projectHead struct {
 	Background string   // the description
 }
 
-// projectTab is one of a project's pages.
-type projectTab struct {
-	Label msg.Text
-	Href  string
-	Here  bool
-}
-
 func headOf(view projects.View) projectHead {
 	return projectHead{
 		ID:         view.ID,

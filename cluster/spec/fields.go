@@ -265,7 +265,7 @@ var Fields = append([]Field{
 		Since:   4,
 		Help: "Optional shared directories, one name:path per line, such as `genomes:/data`, or `genomes/hg38:/data` " +
 			"for a subfolder.",
-		About: "See [site.md](site.md#data-mounts).",
+		About: "See [Data mounts](site.md#data-mounts).",
 		Value: dataMountsField().area(2),
 	},
 	{
@@ -321,7 +321,7 @@ var Fields = append([]Field{
 		Since:   3,
 		Live:    true,
 		Help:    "Adds the `X-Forwarded-Email` header to each request.",
-		About:   "User names and roles are always forwarded. See [visitors.md](visitors.md).",
+		About:   "User names and roles are always forwarded. See [User identity](identity.md).",
 		Value:   boolField(func(s *Spec) *bool { return &s.ForwardEmail }),
 	},
 	{
@@ -341,7 +341,7 @@ var Fields = append([]Field{
 		Since:   5, // release 71249c1 writes it at level 4, but a snapshot by 0.9.0 would drop it
 		Live:    true,
 		Help:    "Shows the app's title, a link back to Kiosc, help and, for users with permission, a restart button.",
-		About:   "See [visitors.md](visitors.md#a-bar-above-the-app).",
+		About:   "See [Toolbar](apps.md#toolbar).",
 		Value:   boolField(func(s *Spec) *bool { return &s.Bar }),
 	},
 	{
@@ -375,7 +375,7 @@ var Fields = append([]Field{
 		Since:   6,
 		Live:    true,
 		Help:    "If a volume's Docker host is down, the app starts on another host with the latest snapshot.",
-		About:   "Changes since that snapshot stay on the old host. See [snapshots.md](snapshots.md#failover-with-data).",
+		About:   "Changes since that snapshot stay on the old host. See [Snapshots](snapshots.md#failover-with-data).",
 		Value:   boolField(func(s *Spec) *bool { return &s.AutoRestore }),
 	},
 	{
@@ -385,7 +385,7 @@ var Fields = append([]Field{
 		Since:   6,
 		Live:    true,
 		Help:    "Pauses the app while a snapshot of its volumes is taken, so that databases are consistent.",
-		About:   "See [snapshots.md](snapshots.md#consistency).",
+		About:   "See [Snapshots](snapshots.md#consistency).",
 		Value:   boolField(func(s *Spec) *bool { return &s.SnapshotPause }),
 	},
 	{
@@ -395,7 +395,7 @@ var Fields = append([]Field{
 		Since:   6,
 		Live:    true,
 		Help:    "Optional limit for each volume, such as 10 GiB, up to the maximum that administrators have set.",
-		About:   "See [disk-limits.md](disk-limits.md).",
+		About:   "See [Disk limits](disk-limits.md).",
 		Value:   diskLimitField(func(s *Spec) *int64 { return &s.VolumeLimit }),
 	},
 	{
@@ -406,7 +406,7 @@ var Fields = append([]Field{
 		Live:    true,
 		Help: "Optional limit for files outside volumes, such as 2 GiB, up to the maximum that administrators " +
 			"have set.",
-		About: "See [disk-limits.md](disk-limits.md).",
+		About: "See [Disk limits](disk-limits.md).",
 		Value: diskLimitField(func(s *Spec) *int64 { return &s.LayerLimit }),
 	},
 	{
@@ -416,7 +416,7 @@ var Fields = append([]Field{
 		Since:   RegistryLogins,
 		Live:    true,
 		Help:    "Optional user name for pulling the image, instead of the project's registry login.",
-		About:   "See [registries.md](registries.md).",
+		About:   "See [Private registries](registries.md).",
 		Value:   registryUserField(),
 	},
 	{

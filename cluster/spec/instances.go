@@ -67,7 +67,7 @@ var instanceFields = []Field{
 		Since:   OwnInstances,
 		Help:    "Determines whether all users share the app, each user gets an instance, or small groups share one.",
 		About: "Use per-user instances for apps that serve one user at a time, such as R Shiny, or that have a " +
-			"single session, such as Jupyter. See [visitors.md](visitors.md#instances). Stop the container to change " +
+			"single session, such as Jupyter. See [Instances](instances.md). Stop the container to change " +
 			"the mode.",
 		Value: choiceField("The instance mode must be shared, per user or seats.", []Option{
 			{string(Shared), "Shared by all users"},
@@ -87,7 +87,7 @@ var instanceFields = []Field{
 		Live:    true,
 		Help: "Optional number of identical instances, spread across Docker hosts, for rolling updates without " +
 			"downtime.",
-		About: "With 1 replica, two instances run during an update. See [visitors.md](visitors.md#replicas).",
+		About: "With 1 replica, two instances run during an update. See [Replicas](replicas.md).",
 		Value: optionalIntField(1, MaxReplicas, func(s *Spec) *int { return &s.Replicas }),
 	},
 	{
@@ -124,7 +124,7 @@ var instanceFields = []Field{
 		Since:   OwnInstances,
 		Help: "Optional values that users enter before their instance starts, one name=type per line, such as " +
 			"`dataset=text GSE[0-9]+`, `method=choice fast exact`, `k=number 1 10` or `table=file`.",
-		About: "See [visitors.md](visitors.md#parameters).",
+		About: "See [Parameters](instances.md#parameters).",
 		Value: parametersField().area(2),
 	},
 	{
