@@ -201,6 +201,20 @@ func TestReplicas_WhereAQuotaIsInTheWay(t *testing.T) {
 	require.Empty(t, untended())
 }
 
+// An error that is only returned has the current wording at any level, but a pool also stores it.
+func TestReplicas_StoreTheReleasedRefusalBelowLevel6(t *testing.T) {
+	f := newFixture(t)
+	f.must(&state.FeatureLevelReached{Level: 5})
+	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{Running: count(1)}, At: t0})
+	f.made("c1", func(c *state.FlatContainer) { c.Replicas = 2 })
+	f.made("c2", nil)
+	require.NoError(t, f.act("c1", state.Start).Err)
+	c, _ := f.container("c1")
+	require.Equal(t, "The quota of this project is used up: 1 of 1 containers run or start. Stop a container that "+
+		"nobody needs, or ask the people who run this site for more.", c.Reason)
+	require.ErrorContains(t, f.act("c2", state.Start).Err, "The container quota of this project is reached")
+}
+
 // TestAVisitorStaysWithAReplica as long as it takes requests, over a new one and until it is closed.
 func TestAVisitorStaysWithAReplica(t *testing.T) {
 	f := newFixture(t)
