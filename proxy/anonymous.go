@@ -17,9 +17,9 @@ var revealing = []string{
 	"save-data", "sec-browsing-topics", "sec-ch-", "sec-gpc", "ua-", "user-agent", "viewport-width", "width",
 	"x-chrome-", "x-client-", "x-device-", "x-operamini-", "x-uidh", "x-wap-profile",
 	// Proxies, CDNs and TLS terminators
-	"akamai-", "cdn-", "cf-", "client-cert", "client-cert-chain", "cloudfront-", "fastly-", "fly-", "geoip-", "ssl-", "via",
-	"x-akamai-", "x-amzn-", "x-appengine-", "x-azure-", "x-bluecoat-", "x-country-", "x-envoy-", "x-geo-", "x-geoip-",
-	"x-original-forwarded-for", "x-originating-ip", "x-proxyuser-ip", "x-ssl-",
+	"akamai-", "cdn-", "cf-", "client-cert", "client-cert-chain", "cloudfront-", "fastly-", "fly-", "geoip-", "ssl-",
+	"via", "x-akamai-", "x-amzn-", "x-appengine-", "x-azure-", "x-bluecoat-", "x-country-", "x-envoy-", "x-geo-",
+	"x-geoip-", "x-original-forwarded-for", "x-originating-ip", "x-proxyuser-ip", "x-ssl-",
 	// Tracing
 	"baggage", "traceparent", "tracestate", "x-b3-", "x-cloud-trace-context",
 }

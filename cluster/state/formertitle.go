@@ -12,6 +12,7 @@ func (c *Container) rememberTitle(tx *Tx, before string) {
 	if before == c.Title || tx.FeatureLevel() < formerTitles {
 		return
 	}
-	others := slices.DeleteFunc(slices.Clone(c.FormerTitles), func(t string) bool { return t == before || t == c.Title })
+	others := slices.DeleteFunc(slices.Clone(c.FormerTitles),
+		func(t string) bool { return t == before || t == c.Title })
 	c.FormerTitles = append(others[max(0, len(others)+1-maxFormerTitles):], before)
 }
