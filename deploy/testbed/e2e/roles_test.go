@@ -131,7 +131,7 @@ func (p *somebody) findsClosed(w workflow) {
 		return
 	}
 	p.visit(p.path(w.address))
-	require.Contains(p, []string{"Not allowed", "Not found", "Log in"},
+	require.Contains(p, []string{"Access denied", "Not found", "Log in"},
 		eval[string](p.browser, `document.querySelector("h1").textContent`), "%s opens %s", p.name, w.address)
 }
 
