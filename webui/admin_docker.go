@@ -38,6 +38,8 @@ type hostPart struct {
 	Images   []imageRow
 	Volumes  []volumeRow
 	Layers   []layerRow
+	// MoreImages counts the images that are not in Images.
+	MoreImages int
 	// ImagesSize and VolumesSize are what all of them take.
 	ImagesSize, VolumesSize msg.Text
 	// PruneImages and PruneVolumes say that there are unused ones to be removed at once.

@@ -60,8 +60,7 @@ type nodePage struct {
 	Follow followed
 	Usage  usagePart
 	// Docker has the host's most used and largest images.
-	Docker     hostPart
-	MoreImages int
+	Docker hostPart
 }
 
 var nodeTemplate = parse("admin_node.html", "admin_parts.html", "admin.html", "usage.html", "volume_parts.html")
@@ -89,8 +88,8 @@ func (ui *UI) showNode(v *request) (err error) {
 			return cmp.Or(cmp.Compare(b.Used, a.Used), cmp.Compare(b.Size, a.Size))
 		})
 		p.Docker = hostPartOf(&host, namesOf(containers), ui.assets)
-		p.MoreImages = max(0, len(host.Images)-maxHostImages)
-		p.Docker.Images = p.Docker.Images[:len(host.Images)-p.MoreImages]
+		p.Docker.MoreImages = max(0, len(host.Images)-maxHostImages)
+		p.Docker.Images = p.Docker.Images[:len(host.Images)-p.Docker.MoreImages]
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }

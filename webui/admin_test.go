@@ -260,7 +260,8 @@ func (f *fakeCluster) Resources(_ context.Context, node string, _ bool) (*wire.R
 			Containers: []string{"a", "b"},
 			Ours:       true,
 		}},
-		Images:  []wire.DockerImage{{ID: "sha256:fedcba9876543210", Tags: []string{"nginx:1"}, Size: 50 << 20, Used: 3}},
+		Images: []wire.DockerImage{{ID: "sha256:fedcba9876543210", Tags: []string{"nginx:1"}, Size: 50 << 20,
+			Used: 3}},
 		Volumes: []wire.DockerVolume{{Name: "data", Mountpoint: "/var/lib/docker/volumes/data"}},
 	}, nil
 }
