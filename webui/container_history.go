@@ -152,7 +152,8 @@ func differenceOf(d apps.Difference) differenceRow {
 	case d.Field == "image_digest":
 		row.Before, row.After = diffWords(human.ID(d.Before), human.ID(d.After))
 	case at >= 0 && (spec.Fields[at].Value.Input == spec.InputCheck || spec.Fields[at].Value.Input == spec.InputSelect):
-		row.Before, row.After = wholeValue(inWords(spec.Fields[at], d.Before)), wholeValue(inWords(spec.Fields[at], d.After))
+		f := spec.Fields[at]
+		row.Before, row.After = wholeValue(inWords(f, d.Before)), wholeValue(inWords(f, d.After))
 	default:
 		row.Before, row.After = diffWords(d.Before, d.After)
 	}

@@ -78,7 +78,8 @@ func TestPages_FailedRollout(t *testing.T) {
 				s.ReportCrash(in.ID)
 			}
 		}
-		require.Regexp(t, `alert-danger problem">\n<h2>The app crashed</h2>\n.*exit code 3`, s.get("owner", "/containers/detail/"+id).body)
+		require.Regexp(t, `alert-danger problem">\n<h2>The app crashed</h2>\n.*exit code 3`,
+			s.get("owner", "/containers/detail/"+id).body)
 		require.Contains(t, s.get("owner", "/containers/"+s.Project).body, "Rollout failed")
 		require.Contains(t, s.get("root", "/kioscadmin/overview").body, "The rollout of Mice / App failed.")
 		require.NotContains(t, s.get("guest", "/containers/detail/"+id).body, "exit code 3")

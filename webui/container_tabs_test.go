@@ -138,7 +138,8 @@ func TestRevisions_HighlightChangedWords(t *testing.T) {
 			"serve --port <del>80</del> --root &lt;a&gt; <del>now</del>",
 			"serve --port <ins>8080</ins> --root &lt;a&gt; <ins>much later</ins>"},
 		{"run größer", "run größte", "run <del>größer</del>", "run <ins>größte</ins>"},
-		{"run x " + long + "x", "run y " + long + "y", "run <del>x " + long + "x</del>", "run <ins>y " + long + "y</ins>"},
+		{"run x " + long + "x", "run y " + long + "y",
+			"run <del>x " + long + "x</del>", "run <ins>y " + long + "y</ins>"},
 	} {
 		for _, command := range []string{c.before, c.after} {
 			s.Edit(id, func(s *spec.Spec) { s.Command = command })
@@ -158,6 +159,7 @@ func TestAppPage_VolumesTab(t *testing.T) {
 		s.Volumes = []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "later", Path: "/later"}}
 	})
 	require.Contains(t, appTabs(s.get("guest", "/containers/detail/"+id).body), tab)
-	require.Regexp(t, `(?s)href="/volumes/detail/`+s.Project+`/data".*>/data<.*>later<.*Created when the app first starts`,
+	require.Regexp(t,
+		`(?s)href="/volumes/detail/`+s.Project+`/data".*>/data<.*>later<.*Created when the app first starts`,
 		s.get("guest", tab).body)
 }

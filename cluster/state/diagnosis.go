@@ -52,7 +52,8 @@ var diagnoses = []struct {
 	pattern *regexp.Regexp
 	Diagnosis
 }{
-	{regexp.MustCompile(`^the app .*out of memory`), Diagnosis{Cause: "Out of memory", Field: "memory_limit", Ran: true}},
+	{regexp.MustCompile(`^the app .*out of memory`),
+		Diagnosis{Cause: "Out of memory", Field: "memory_limit", Ran: true}},
 	{regexp.MustCompile(`files outside volumes`), Diagnosis{Cause: "Disk limit exceeded", Field: "layer_limit"}},
 	{regexp.MustCompile(`^the volume .* limit of`), Diagnosis{Cause: "Disk limit exceeded", Field: "volume_limit"}},
 	{regexp.MustCompile(`^the (pinned |local )?image .*not on this docker host|^the registry no longer has`),
