@@ -194,6 +194,8 @@ func (b *browser) href(selector string) string {
 func (b *browser) unfold() {
 	b.Helper()
 	eval[bool](b, `[...document.querySelectorAll("details.more")].every((section) => section.open = true)`)
+	// chromedp would click on the sticky buttons if they covered its target.
+	eval[bool](b, `!document.querySelector(".spec-actions")?.style.setProperty("position", "static")`)
 }
 
 func TestANewcomersVisit(t *testing.T) {

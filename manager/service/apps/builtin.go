@@ -70,7 +70,9 @@ func BuiltIns() []BuiltIn {
 			Repository: "python",
 			Tag:        "3.12-slim",
 			Port:       8501,
+			// Without a browser address, Streamlit asks an internet service for the external IP address.
 			Environment: []byte(`{` + pythonEnvironment + `,"STREAMLIT_BROWSER_GATHER_USAGE_STATS":"false",` +
+				`"STREAMLIT_BROWSER_SERVER_ADDRESS":"localhost",` +
 				`"STREAMLIT_SERVER_ADDRESS":"0.0.0.0","STREAMLIT_SERVER_HEADLESS":"true"}`),
 			Command: `sh -ec '` + installPackages("streamlit") +
 				`if [ -f app.py ]; then exec python -m streamlit run app.py; fi; exec python -m streamlit hello'`,

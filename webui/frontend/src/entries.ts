@@ -38,7 +38,7 @@ function volumes(): Notation {
   return {
     add: say("Add volume"),
     help: say("Files in a volume survive stops and restarts; with per-user instances, {user} in the name gives each user a personal one."),
-    columns: [{ label: say("Volume name"), example: "data" }, { label: say("Path in the container"), example: "/data" }],
+    columns: [{ label: say("Volume name"), example: "data" }, { label: say("Mount path"), example: "/data" }],
     initial: [],
     parse(line) {
       const [name, path] = cut(line, ":");
@@ -55,7 +55,7 @@ function dataMounts(names: string[]): Notation {
     columns: [
       { label: say("Data mount"), options: names.map((name) => [name, name]) },
       { label: say("Subfolder (optional)") },
-      { label: say("Path in the container"), example: "/data" },
+      { label: say("Mount path"), example: "/data" },
     ],
     initial: [names[0] ?? ""],
     parse(line) {
