@@ -61,7 +61,8 @@ func TestBuiltInTemplates_CreateCompleteContainers(t *testing.T) {
 		c, _ := s.Read(id)
 		require.Empty(t, c.Container.Changed(&b.Spec), b.Title)
 		require.NotEmpty(t, c.Container.Volumes, b.Title)
-		require.Contains(t, s.get("contributor", "/containers/detail/"+id).body, "/containertemplates/site/detail/"+b.ID)
+		require.Contains(t, s.get("contributor", "/containers/detail/"+id).body,
+			"/containertemplates/site/detail/"+b.ID)
 
 		entered := b.Spec
 		require.NoError(t, entered.Accept((*spec.Spec).Validate, state.KnownLevel), b.Title)
@@ -107,7 +108,8 @@ func TestBuiltInTemplates_AreCopiedButNotChanged(t *testing.T) {
 	require.Equal(t, 302, s.post("root", at("duplicate")).status)
 	require.Equal(t, 302, s.post("root", at("duplicate")).status)
 	s.View(func(tx *state.Tx) error {
-		for project, want := range map[string][]string{"": {"Shiny (Copy)", "Shiny (Copy 2)"}, s.Project: {"Shiny (Copy)"}} {
+		copies := map[string][]string{"": {"Shiny (Copy)", "Shiny (Copy 2)"}, s.Project: {"Shiny (Copy)"}}
+		for project, want := range copies {
 			stored, err := tx.TemplatesOf(project)
 			require.NoError(t, err)
 			var titles []string
@@ -150,6 +152,7 @@ func TestBuiltInTemplates_MatchTheCookbook(t *testing.T) {
 			volumes = append(volumes, v.String())
 		}
 		require.Contains(t, string(cookbook), fmt.Sprintf("| [%s](#%s) | `%s` | %d | %s | `%s` |\n", b.Title,
-			strings.ToLower(b.Title), b.Image(), b.Port, cmp.Or(b.Instances, spec.Shared), strings.Join(volumes, "`, `")))
+			strings.ToLower(b.Title), b.Image(), b.Port, cmp.Or(b.Instances, spec.Shared),
+			strings.Join(volumes, "`, `")))
 	}
 }

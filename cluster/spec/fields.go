@@ -108,7 +108,8 @@ var Fields = append([]Field{
 		Name:    "environment_secret_keys",
 		Label:   "Secret variables",
 		Section: SectionProgram,
-		Help:    "Comma-separated names of the variables whose values are secret; leave a value as `<masked>` to keep it.",
+		Help: "Comma-separated names of the variables whose values are secret; leave a " +
+			"value as `<masked>` to keep it.",
 		HelpInTemplate: "Comma-separated names of secret variables, whose values are entered in each container and " +
 			"not stored in the template.",
 		About: "Secret values are stored encrypted. To remove a name from the list, also enter a new value for the " +

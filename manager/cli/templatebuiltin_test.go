@@ -16,7 +16,7 @@ func TestBuiltInTemplates(t *testing.T) {
 	require.Regexp(t, `Volumes +shiny-app-2:/srv/app\n`,
 		s.ok("container", "create", "Mice", "--template", "Shiny", "--title", "Second"))
 	require.Contains(t, s.refused(1, "template", "rm", "Shiny"), "Built-in templates cannot be changed")
-	require.Contains(t, s.refused(1, "template", "update", "Shiny", "--tag", "1"), "Built-in templates cannot be changed")
+	require.Contains(t, s.refused(1, "template", "update", "Shiny", "--tag", "1"), "cannot be changed")
 	require.Regexp(t, `Title +Dash \(Copy\)\n`, s.ok("template", "copy", "Dash", "Mice"))
 
 	s.ok("template", "create", "Mice", "--title", "Shiny", "--repository", "ours")

@@ -37,7 +37,7 @@ export function linesOf(text: string): string[] {
 function volumes(): Notation {
   return {
     add: say("Add volume"),
-    help: say("Files in a volume survive stops and restarts; with per-user instances, {user} in the name gives each user a personal one."),
+    help: say("Persistent storage; with per-user instances, {user} in the name gives each user a personal volume."),
     columns: [{ label: say("Volume name"), example: "data" }, { label: say("Mount path"), example: "/data" }],
     initial: [],
     parse(line) {
@@ -75,7 +75,8 @@ function parameters(): Notation {
       { label: say("Name"), example: "dataset" },
       {
         label: say("Type"),
-        options: [["text", say("Text")], ["choice", say("Choice")], ["number", say("Number")], ["file", say("Small file")]],
+        options: [["text", say("Text")], ["choice", say("Choice")], ["number", say("Number")],
+          ["file", say("Small file")]],
       },
       { label: say("Pattern (optional)"), example: "GSE[0-9]+", only: "text" },
       { label: say("Options"), example: "fast, exact", only: "choice" },
@@ -125,7 +126,9 @@ export class Entries {
     });
     this.show(false);
     // After "Back", browsers restore the text area but not the rows.
-    addEventListener("pageshow", () => { if (this.lines() !== linesOf(text.value).join("\n")) this.show(!text.hidden); });
+    addEventListener("pageshow", () => {
+      if (this.lines() !== linesOf(text.value).join("\n")) this.show(!text.hidden);
+    });
   }
 
   /** add appends a row, or focuses the text area if that is shown. */
