@@ -33,10 +33,10 @@ var workflows = []workflow{
 		by:      "admin",
 		at:      "/project/",
 		closed:  "owner contributor stranger",
-		offer:   "Create project or category",
+		offer:   "Create project",
 		address: "/project/create",
 		how: func(p *somebody) {
-			p.press("Create project or category")
+			p.press("Create project")
 			p.fill("Type", "category", "Title", "Lab", "Owner", "owner")
 			p.press("Create")
 			p.sees("Created.")
@@ -48,10 +48,10 @@ var workflows = []workflow{
 		by:      "owner",
 		at:      "/project/{lab}",
 		closed:  "contributor stranger",
-		offer:   "Create project or category",
+		offer:   "Create project",
 		address: "/project/create/{lab}",
 		how: func(p *somebody) {
-			p.press("Create project or category")
+			p.press("Create project")
 			p.fill("Title", "Mice", "Description", "Apps about mice", "Readme", "Ask **owner** for access.")
 			p.press("Create")
 			p.sees("Created.", "Ask owner for access.", "Create the first one")
