@@ -150,7 +150,7 @@ func (b *browser) visit(path string) { b.Helper(); b.to(b.base + path) }
 // to opens an address, of whichever site. The page's forms take what was typed for sent, so that nothing is asked.
 func (b *browser) to(address string) {
 	b.Helper()
-	eval[bool](b, `[...document.querySelectorAll(".narrow form[method=post]:not(:has([name=ask]))")]
+	eval[bool](b, `[...document.querySelectorAll("form.spec, .narrow form[method=post]:not(:has([name=ask]))")]
 		.every((form) => form.dispatchEvent(new Event("submit", {bubbles: true})) || true)`)
 	b.do(chromedp.Navigate(address))
 }

@@ -23,7 +23,6 @@ func formShowsWhatApplies(k *testbed.Kiosc, b *browser) {
 		eval[bool](b, `((one) => { one.value = `+strconv.Quote(value)+`;
 			return one.dispatchEvent(new Event("input", {bubbles: true})); })(document.querySelector("`+selector+`"))`)
 	}
-	eval[bool](b, `dispatchEvent(new Event("submit"))`) // discards what was typed before
 	b.do(chromedp.EmulateViewport(1366, 768))
 	b.visit("/containers/create/" + k.Project() + "?blank=true")
 	b.until("the summary warns", summary+`.includes("There is no volume.")`)
