@@ -96,6 +96,7 @@ var recordTypes = map[string]any{
 	"orphans":                 Orphan{},
 	"pending":                 nil,
 	"pictures":                Picture{},
+	"logo":                    Picture{},
 	"placed":                  nil,
 	"projects":                Project{},
 	"queue":                   waiting{},
