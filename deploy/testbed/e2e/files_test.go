@@ -61,7 +61,7 @@ func TestSmallFilesOnThePages(t *testing.T) {
 	b.shot("files-3-change")
 	b.do(submit("#f-name"))
 	b.until("the change is listed",
-		`document.body.innerText.includes("renamed.csv") && document.body.innerText.includes("File changed.")`)
+		`document.body.innerText.includes("renamed.csv") && document.body.innerText.includes("File saved.")`)
 
 	b.visit(b.href(`td a[href^="/files/folder/"]`))
 	b.do(chromedp.SetUploadFiles("#files", []string{table}), chromedp.Click(".drop button"))
