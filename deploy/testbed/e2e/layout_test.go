@@ -228,7 +228,8 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	k.CLI("data-mount", "give", "reference-genomes", "Demo")
 	pages := []string{"/", "/containerlist/", "/tokens/", "/tokens/create", "/account/", "/api/docs/",
 		"/containertemplates/site", "/containertemplates/site/create", "/project/create",
-		"/kioscadmin/users/create", "/logout/", "/nowhere", "/apps/", "/search/?q=atlas", "/manual/",
+		"/kioscadmin/users/create", "/logout/", "/nowhere", "/apps/?view=table", "/apps/?view=tiles",
+		"/containers/move/" + last, "/search/?q=atlas", "/manual/",
 		"/notices/", "/notices/mails", "/kioscadmin/announcement/create",
 		"/containers/create/", "/containers/detail/" + running, "/containers/detail/" + last,
 		"/containers/update/" + last, "/containers/share/" + last, "/containers/logs/" + running,

@@ -217,9 +217,9 @@ func asksInADialog(t *testing.T, k *testbed.Kiosc, b *browser) {
 
 	b.visit("/project/" + k.Project())
 	archive := `form[action^="/project/archive/"] button`
-	b.do(chromedp.Click(archive), chromedp.Click("dialog.ask .btn-danger"))
+	b.do(chromedp.Click("main .menu summary"), chromedp.Click(archive), chromedp.Click("dialog.ask .btn-danger"))
 	b.until("it is archived", `document.querySelector('`+archive+`')?.textContent === "Unarchive"`)
-	b.do(chromedp.Click(archive))
+	b.do(chromedp.Click("main .menu summary"), chromedp.Click(archive))
 	b.until("nothing is asked to undo it", `document.querySelector('`+archive+`')?.textContent === "Archive"`)
 }
 

@@ -54,7 +54,7 @@ var workflows = []workflow{
 			p.press("Create project")
 			p.fill("Title", "Mice", "Description", "Apps about mice", "Readme", "Ask **owner** for access.")
 			p.press("Create")
-			p.sees("Created.", "Ask owner for access.", "Create the first one")
+			p.sees("Created.", "Ask owner for access.", "No apps yet")
 			p.keep("{project}")
 		},
 	},
@@ -129,7 +129,7 @@ var workflows = []workflow{
 		by:   "guest",
 		at:   "/apps/",
 		how: func(p *somebody) {
-			p.press("Favourite: Kidney atlas")
+			p.press("Favorite: Kidney atlas")
 			p.until("it is one", `document.querySelector(".tile:first-child [aria-pressed=true]")`)
 			p.visit("/search/?q=kidney")
 			p.press("Kidney atlas")
@@ -256,7 +256,7 @@ var workflows = []workflow{
 			p.press("Upload")
 			p.until("it is listed", `document.querySelector("[aria-label='Actions for genes.tsv']")`)
 			p.of["owner"].visit(p.path("/files/{project}"))
-			p.of["owner"].press("Actions for genes.tsv", "Change")
+			p.of["owner"].press("Actions for genes.tsv", "Edit")
 			p.of["owner"].fill("Description", "Marker genes")
 			p.of["owner"].press("Save")
 			p.of["owner"].sees("File saved.")
@@ -307,14 +307,14 @@ var workflows = []workflow{
 		by:      "delegate",
 		at:      "/project/{project}",
 		closed:  "contributor guest stranger",
-		offer:   "Update",
+		offer:   "Edit",
 		address: "/project/update/{project}",
 		how: func(p *somebody) {
-			p.press("Update")
+			p.press("Actions", "Edit")
 			p.fill("Description", "Apps about mice and their organs")
 			p.press("Save")
 			p.sees("Saved.", "Apps about mice and their organs")
-			p.press("Notices")
+			p.press("Actions", "Notifications")
 			p.fill("Email", "daily digest")
 			p.press("Save")
 			p.sees("Your notification settings were saved.")
@@ -361,14 +361,14 @@ var workflows = []workflow{
 		offer:   "Archive",
 		address: "POST /project/archive/{project}",
 		how: func(p *somebody) {
-			p.press("Archive", "Archive")
+			p.press("Actions", "Archive", "Archive")
 			p.sees("The project is archived.")
 			p.of["contributor"].findsClosed(workflow{at: "/containers/{project}", offer: "Create container",
 				address: "/containers/create/{project}"})
 			p.of["guest"].visit("/apps/")
 			p.of["guest"].follow("Kidney atlas")
 			p.of["guest"].sees("for guest")
-			p.press("Unarchive")
+			p.press("Actions", "Unarchive")
 			p.sees("The project is no longer archived.")
 		},
 	},
