@@ -98,7 +98,7 @@ func (ui *UI) openable(v *request) (lister, error) {
 
 // tilesOf returns the page of apps that a query selects.
 func (ui *UI) tilesOf(a auth.Actor, all []apps.Openable, address string, q listQuery) (t tiles, err error) {
-	all = slices.DeleteFunc(all, func(o apps.Openable) bool { return q.excludes(o.State) })
+	all = slices.DeleteFunc(all, func(o apps.Openable) bool { return q.excludes(&o.Status) })
 	all, t.Pager = pageOf(q, address, all, func(o apps.Openable) []string {
 		return []string{o.Title, o.Description, o.ProjectTitle}
 	})

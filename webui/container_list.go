@@ -116,7 +116,7 @@ var orders = []struct {
 // tableOf makes the list at an address, sorted as the query says: sort is a name of orders, with - in front for the
 // other way round.
 func (ui *UI) tableOf(views []apps.ContainerView, address string, q listQuery, ofOneProject bool) (t containerTable) {
-	views = slices.DeleteFunc(views, func(view apps.ContainerView) bool { return q.excludes(view.State) })
+	views = slices.DeleteFunc(views, func(view apps.ContainerView) bool { return q.excludes(&view.Status) })
 	by, backwards := strings.CutPrefix(q.sort, "-")
 	for _, o := range orders {
 		if o.name == by {

@@ -18,7 +18,7 @@ var stateFilters = []struct {
 	{projects.GroupFailed, "Failed"},
 }
 
-func (q listQuery) excludes(s state.State) bool {
+func (q listQuery) excludes(s *state.Status) bool {
 	return q.state != "" && q.state != string(projects.GroupOf(s))
 }
 

@@ -3,11 +3,14 @@ package webui_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/managertest"
+	"kiosc/manager/service/projects"
 )
 
 func TestLists_FilterByState(t *testing.T) {
@@ -26,6 +29,20 @@ func TestLists_FilterByState(t *testing.T) {
 		require.Equal(t, 3, strings.Count(s.get("owner", page+"?state=unknown").body, "data-row="), page)
 		require.Contains(t, s.get("owner", page+"?state=failed&find=One").body, "Clear filter", page)
 	}
+}
+
+func TestLists_CountACrashAsFailed(t *testing.T) {
+	s := newSite(t)
+	id := s.Running("App")
+	s.Do(&state.ContainerReported{Container: id, Node: managertest.Host, DockerID: managertest.DockerID,
+		State: state.Exited, ExitCode: 1, Time: time.Now().UTC()})
+	for _, page := range []string{"/apps/", "/containers/" + s.Project} {
+		require.Contains(t, s.get("owner", page+"?state=failed").body, `data-row="`+id, page)
+		require.NotContains(t, s.get("owner", page+"?state=stopped").body, `data-row="`+id, page)
+	}
+	project, err := s.Service.Projects.Get(auth.Operator(), s.Project)
+	require.NoError(t, err)
+	require.Equal(t, projects.Counts{Failed: 1}, project.Counts)
 }
 
 func TestGallery_RemembersTheView(t *testing.T) {

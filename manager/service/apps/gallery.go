@@ -18,7 +18,7 @@ type Openable struct {
 	Project, ProjectTitle  string
 	Favourite              bool
 	FormerTitles           []string
-	State                  state.State
+	Status                 state.Status
 	// Picture stands for the very picture that the app has; empty for none.
 	Picture string
 	// UsedAt is when the actor last used the app, to within a few minutes; zero for never.
@@ -63,7 +63,7 @@ func (s *Service) openable(a auth.Actor,
 				Description:  c.Description,
 				Project:      p.ID,
 				ProjectTitle: p.Title,
-				State:        c.State,
+				Status:       c.Status,
 				Picture:      c.Picture,
 				Favourite:    tx.Favourite(c.ID, a.User.ID),
 				UsedAt:       used,

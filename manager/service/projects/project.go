@@ -31,13 +31,17 @@ const (
 	GroupFailed  StateGroup = "failed"
 )
 
-// GroupOf returns the group of a state.
-func GroupOf(s state.State) StateGroup {
-	switch s {
+// GroupOf returns the group of a container's status.
+func GroupOf(s *state.Status) StateGroup {
+	switch s.State {
 	case state.Running, state.Restarting, state.Pulling:
 		return GroupRunning
 	case state.Failed, state.Dead:
 		return GroupFailed
+	case state.Exited:
+		if s.Differs() { // nobody stopped it
+			return GroupFailed
+		}
 	}
 	return GroupStopped
 }
@@ -196,7 +200,7 @@ func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 		return View{}, err
 	}
 	for _, c := range containers {
-		switch GroupOf(c.State) {
+		switch GroupOf(&c.Status) {
 		case GroupRunning:
 			view.Counts.Running++
 		case GroupStopped:
