@@ -91,6 +91,13 @@ func TestBuiltInTemplates_DoNotShareVolumes(t *testing.T) {
 	require.Equal(t, "notebooks-2-{user}", volume(second), "applying the template again keeps the data")
 }
 
+func TestBuiltInTemplates_DoNotAdoptALeftoverVolume(t *testing.T) {
+	s := newSite(t)
+	s.Volume("shiny-app") // as after its container was moved to another project
+	page := s.get("owner", "/containers/create/"+s.Project+"?template="+apps.BuiltIns()[0].ID).body
+	require.Contains(t, page, "shiny-app-2:/srv/app")
+}
+
 func TestBuiltInTemplates_AreCopiedButNotChanged(t *testing.T) {
 	s := newSite(t)
 	shiny := apps.BuiltIns()[0]

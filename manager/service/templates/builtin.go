@@ -44,8 +44,8 @@ func (s *Service) BuiltIns(a auth.Actor) ([]TemplateView, error) {
 	return s.builtInViews(a), nil
 }
 
-// BuiltInsFor lists the built-in templates for a new container. Their volumes have names that no container of the
-// project uses, so that two apps do not share their files by accident.
+// BuiltInsFor lists the built-in templates for a new container. Their volumes have names that are new to the
+// project, so that two apps do not share their files by accident.
 func (s *Service) BuiltInsFor(a auth.Actor, project string) ([]TemplateView, error) {
 	used, err := s.usedVolumes(a, project, auth.CreateContainer)
 	if err != nil {
@@ -75,6 +75,14 @@ func (s *Service) usedVolumes(a auth.Actor, project string, right auth.Right) (m
 	err := s.store.View(func(tx *state.Tx) error {
 		if err := a.Check(tx, project, right); err != nil {
 			return err
+		}
+		// A volume can outlive its container, for example after a move. Deleting the new app would delete its files.
+		left, err := tx.Volumes().ProjectFate(project)
+		if err != nil {
+			return err
+		}
+		for _, name := range left.Kept {
+			used[name] = true
 		}
 		containers, err := tx.ContainersOf(project)
 		for _, c := range containers {
