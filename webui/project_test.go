@@ -66,8 +66,8 @@ func TestAProjectFromBeginningToEnd(t *testing.T) {
 		"the reason isn't the role")
 	require.Equal(t, http.StatusFound, s.post("outsider", "/project/archive/"+project, "archive", "false").status)
 	require.Contains(t, s.get("outsider", "/containers/"+project).body, "/containers/create/")
-	require.Contains(t, s.get("outsider", "/project/"+project).body, "Create the first one")
-	require.NotContains(t, s.get("guest", "/project/"+project).body, "Create the first one")
+	require.Contains(t, s.get("outsider", "/project/"+project).body, "Start from a template")
+	require.NotContains(t, s.get("guest", "/project/"+project).body, "Start from a template")
 
 	require.Contains(t, s.get("root", "/project/delete/"+category).body, "Mice and rats")
 	require.NotContains(t, s.get("root", "/project/delete/"+category).body, "Type the title")
