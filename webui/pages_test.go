@@ -240,7 +240,7 @@ func TestCreateContainer(t *testing.T) {
 	for _, size := range []int{2 << 20, 10 << 20} {
 		long := s.post("contributor", path, "title", strings.Repeat("x", size), "repository", "r")
 		require.Equal(t, 413, long.status)
-		require.Contains(t, long.body, "too long")
+		require.Contains(t, long.body, "exceeds the limit of 1 MiB")
 	}
 
 	good := s.post("contributor", path, "title", "My app", "repository", "nginx", "tag", "1", "container_port", "8080",
