@@ -38,7 +38,8 @@ func (ui *UI) moveForm(v *request) (p formPage, container string, err error) {
 	}
 	if len(c.Volumes) > 0 {
 		p.Warning = "Volumes stay in this project, so the app starts without its saved files. To take them along, " +
-			"download each volume and import it in the other project."
+			"download each volume and import it in the other project. If that project has an unused volume with the " +
+			"same name, the container takes it over."
 	}
 	if c.Active() {
 		p.Lost = append(p.Lost, "Stop the container before you move it.")

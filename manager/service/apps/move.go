@@ -14,7 +14,7 @@ type MovePlan struct {
 	Container state.Container
 	// Targets are the other projects in which the actor may create containers.
 	Targets []state.Project
-	// Links is how many share and review links the move would revoke.
+	// Links is how many active share and review links the move would revoke.
 	Links int
 }
 
@@ -25,7 +25,11 @@ func (s *Service) PlanMove(a auth.Actor, id string) (p MovePlan, err error) {
 			return err
 		}
 		links, err := tx.LinksOf(id)
-		p.Links = len(links)
+		for _, link := range links {
+			if link.ExpiresAt.After(timeline.Now()) {
+				p.Links++
+			}
+		}
 		return err
 	})
 	if err != nil {
