@@ -55,7 +55,7 @@ kiosc config check manager --env-file /etc/kiosc/manager.env
 |---|---|
 | node | Each node can have a different value. |
 | all | The value must be the same on all managers. Change it with a rolling restart. |
-| site | Administrators can change it without a restart, under *Admin → Settings* or with ´kiosc settings set´. A variable or flag overrides that value on its manager only, so set it on all managers or none. |
+| site | Administrators can change it without a restart, under *Administration → Settings* or with ´kiosc settings set´. A variable or flag overrides that value on its manager only, so set it on all managers or none. |
 
 If managers disagree, the setting appears in ´kiosc cluster status´, in the administration pages, in their logs and in
 the metric ´kiosc_settings_differing´. This is expected during a rolling restart.

@@ -229,7 +229,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	pages := []string{"/", "/containerlist/", "/tokens/", "/tokens/create", "/account/", "/api/docs/",
 		"/containertemplates/site", "/containertemplates/site/create", "/project/create",
 		"/kioscadmin/users/create", "/logout/", "/nowhere", "/apps/?view=table", "/apps/?view=tiles",
-		"/containers/move/" + last, "/search/?q=atlas", "/manual/",
+		"/containers/move/" + last, "/search/?q=atlas", "/manual/apps", "/manual/?q=backup",
 		"/notices/", "/notices/mails", "/kioscadmin/announcement/create",
 		"/containers/create/", "/containers/detail/" + running, "/containers/detail/" + last,
 		"/containers/update/" + last, "/containers/share/" + last, "/containers/logs/" + running,
