@@ -84,7 +84,8 @@ func (m *manual) add(file string) error {
 	}
 	// Wide tables and examples scroll, so they must be reachable by keyboard. goldmark has dropped any raw HTML.
 	scrolls := strings.NewReplacer("<table>", `<table tabindex="0">`, "<pre>", `<pre tabindex="0">`)
-	m.pages[manualURL(file)] = &manualPage{sections[0].Page, noEmptyHeaders(scrolls.Replace(out.String())), sections[1:]}
+	body := noEmptyHeaders(scrolls.Replace(out.String()))
+	m.pages[manualURL(file)] = &manualPage{Title: sections[0].Page, Body: body, Contents: sections[1:]}
 	return nil
 }
 

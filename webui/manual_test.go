@@ -36,7 +36,8 @@ func TestManual_SidebarHasEveryPage(t *testing.T) {
 	pages := manualPages(s)
 	for file, body := range pages {
 		href := "/manual/" + strings.TrimSuffix(strings.TrimPrefix(file, "README"), ".md")
-		assert.True(t, strings.Contains(body, `<a href="`+href+`" aria-current="page">`), "docs/README.md lacks %s", file)
+		assert.True(t, strings.Contains(body, `<a href="`+href+`" aria-current="page">`),
+			"docs/README.md lacks %s", file)
 		_, text, found := strings.Cut(body, `<div class="readme manual"`)
 		require.True(t, found, file)
 		assert.Empty(t, regexp.MustCompile(`href="[^"/#][^":]*"`).FindString(text), "%s links to a file", file)
