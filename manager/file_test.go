@@ -216,7 +216,7 @@ func TestSmallFilesSwitchedOff(t *testing.T) {
 			url.Values{"username": {"admin"}, "password": {password}})
 		require.Equal(t, http.StatusFound, answer.StatusCode, body)
 		for _, page := range []string{"/project/", "/containers/", "/containers/create/"} {
-			answer, body := b.send("GET", "http://kiosc.test"+page+project, nil)
+			answer, body := b.send("GET", "http://kiosc.test"+page+project+"?blank=true", nil)
 			require.Equal(t, http.StatusOK, answer.StatusCode, body)
 			all += body
 		}

@@ -83,7 +83,7 @@ func showsTopology(n *node, container string) {
 	require.Contains(n, used, ">d1</a>")
 	require.Contains(n, used, "/containers/detail/"+container)
 	require.NotContains(n, drained, "/containers/detail/"+container)
-	require.Contains(n, drained, "drained")
+	require.Contains(n, drained, "draining")
 }
 
 // lasting runs a simulated Docker host that goes on when a manager ends.

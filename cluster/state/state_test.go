@@ -501,9 +501,9 @@ func TestABatchWithARefusedCommandKeepsTheOthers(t *testing.T) {
 }
 
 func TestUnknownCommandsStopTheNode(t *testing.T) {
-	_, err := state.Decode([]byte{1, 250, 0, 0xa0})
+	_, err := state.Decode([]byte{1, 255, 0, 0xa0})
 	require.ErrorIs(t, err, state.ErrNewer)
-	c, err := state.Decode([]byte{1, 250, 1, 0xa0})
+	c, err := state.Decode([]byte{1, 255, 1, 0xa0})
 	require.NoError(t, err)
 	require.Nil(t, c, "one that says it may be passed over")
 	_, err = state.Decode([]byte{9, 1, 1, 0xa0})

@@ -292,7 +292,7 @@ func withFile(field string) (body, kind string) {
 	name, value, _ := strings.Cut(field, "=")
 	_ = form.WriteField(name, value) // writing to memory doesn't fail
 	file, _ := form.CreateFormFile("file", "hello.txt")
-	_, _ = file.Write([]byte("hello"))
+	_, _ = file.Write([]byte(dot)) // some forms need an image
 	_ = form.Close()
 	return out.String(), form.FormDataContentType()
 }

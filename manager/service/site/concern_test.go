@@ -21,7 +21,7 @@ func TestConcerns_OfOneCauseHaveOneKey(t *testing.T) {
 	}
 	before, texts := found("ready", "The disk with /srv is nearly full: 900 MiB of 10 GiB are free. Make room.",
 		"The certificate of the web port expires on 2026-01-02. Replace it.")
-	require.Equal(t, "The manager m1: The disk with /srv is nearly full: 900 MiB of 10 GiB are free. Make room.",
+	require.Equal(t, "Manager m1: The disk with /srv is nearly full: 900 MiB of 10 GiB are free. Make room.",
 		texts[0])
 	after, _ := found("ready", "The disk with /srv is nearly full: 1.1 GiB of 10 GiB are free. Make room.",
 		"The certificate of the web port expires on 2027-01-02. Replace it.", "Something else.")
