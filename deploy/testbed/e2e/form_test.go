@@ -54,4 +54,5 @@ func formShowsWhatApplies(k *testbed.Kiosc, b *browser) {
 	b.until("the container is shown", `location.pathname.startsWith("/containers/detail/")`)
 	id := strings.TrimPrefix(eval[string](b, `location.pathname`), "/containers/detail/")
 	require.Regexp(k, `(?s)work:/work.*Maximum instances +3.*k=number 1 10`, k.CLI("container", "show", id))
+	k.CLI("container", "rm", id, "--wait") // later subtests use the newest container
 }
