@@ -195,7 +195,7 @@ func (d *soakData) move(ctx context.Context, random *rand.Rand) {
 	if list := d.volumes(); which < len(list) {
 		v := list[which]
 		if err := d.moveVolume(ctx, v, step); err != nil {
-			d.note("volume not moved", err.Error())
+			d.t.Log(err)
 			return
 		}
 		d.note("volume moved", v.Name+" from "+v.Host)
