@@ -59,12 +59,12 @@ func TestText_TranslatesKeysOnly(t *testing.T) {
 	for text, want := range map[msg.Text]string{
 		"Cancel":                                          "Abbrechen",
 		msg.Verbatim("Cancel"):                            "Cancel",
-		msg.New("Invitation to %s", "Cancel"):                 "Einladung zu Cancel",
+		msg.New("Invitation to %s", "Cancel"):             "Einladung zu Cancel",
 		msg.New("%s free", "1.5 GiB"):                     "1.5 GiB frei",
 		msg.New("%s free", msg.Bytes(3<<29)):              "1,5 GiB frei",
 		msg.Time(day, time.DateTime):                      "31.01.2026 08:05:00",
 		msg.Stored("Cancel", ""):                          "Abbrechen",
-		msg.Stored("Invitation to Mice", ""):                  "Invitation to Mice",
+		msg.Stored("Invitation to Mice", ""):              "Invitation to Mice",
 		msg.New("A removed key: %s, %d%%", "100%s", 8080): "A removed key: 100%s, 8080%",
 	} {
 		require.Equal(t, want, locale.German.Text(text))
