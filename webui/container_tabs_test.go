@@ -144,7 +144,7 @@ func TestRevisions_HighlightChangedWords(t *testing.T) {
 		for _, command := range []string{c.before, c.after} {
 			s.Edit(id, func(s *spec.Spec) { s.Command = command })
 		}
-		body := s.get("owner", "/containers/history/"+id).body
+		_, body, _ := strings.Cut(s.get("owner", "/containers/history/"+id).body, "<main")
 		require.Equal(t, []string{c.was, c.is}, captures(`<code>(.*)</code>`, body))
 	}
 }

@@ -285,14 +285,18 @@ func judge(r *http.Response, text string, op *operation) verdict {
 	return verdict(fmt.Sprintf("%d %.2000s", r.StatusCode, text))
 }
 
-// withFile is a form with a field and a file.
+// withFile is a form with a field and a file, which is a PNG if the field is named "image".
 func withFile(field string) (body, kind string) {
 	var out bytes.Buffer
 	form := multipart.NewWriter(&out)
 	name, value, _ := strings.Cut(field, "=")
 	_ = form.WriteField(name, value) // writing to memory doesn't fail
 	file, _ := form.CreateFormFile("file", "hello.txt")
-	_, _ = file.Write([]byte(dot)) // some forms need an image
+	content := "hello"
+	if name == "image" {
+		content = dot
+	}
+	_, _ = file.Write([]byte(content))
 	_ = form.Close()
 	return out.String(), form.FormDataContentType()
 }

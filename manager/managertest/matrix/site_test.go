@@ -118,7 +118,7 @@ var siteOperations = []operation{
 		pages: []string{"POST /kioscadmin/image-allow-list patterns="}},
 	{name: "set the logo", right: auth.Administer, in: once,
 		call:  func(c *cell, a auth.Actor) error { return c.Service.Site.SetLogo(c.ctx, a, strings.NewReader(dot)) },
-		pages: []string{"GET /kioscadmin/overview/logo", "POST /kioscadmin/overview/logo file:a=b"}},
+		pages: []string{"GET /kioscadmin/overview/logo", "POST /kioscadmin/overview/logo file:image=png"}},
 	{name: "remove the logo", right: auth.Administer, in: once,
 		call:  func(c *cell, a auth.Actor) error { return c.Service.Site.RemoveLogo(c.ctx, a) },
 		pages: []string{"POST /kioscadmin/logo/remove"}},
