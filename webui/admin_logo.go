@@ -38,6 +38,9 @@ func (ui *UI) setLogo(v *request) error {
 	if err := v.Actor.CheckAdmin(); err != nil {
 		return err
 	}
+	if err := checkImageForm(v); err != nil {
+		return err
+	}
 	err := withUploadedImage(v, func(file io.Reader) error {
 		return ui.svc.Site.SetLogo(v.UserContext(), v.Actor, file)
 	})

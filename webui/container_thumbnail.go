@@ -115,6 +115,9 @@ func (ui *UI) setPicture(v *request) error {
 	if err != nil {
 		return err
 	}
+	if err := checkImageForm(v); err != nil {
+		return err
+	}
 	err = withUploadedImage(v, func(file io.Reader) error {
 		return ui.svc.Apps.SetPicture(v.UserContext(), v.Actor, container, file)
 	})

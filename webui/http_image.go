@@ -7,8 +7,8 @@ import (
 	"kiosc/manager/web/incoming"
 )
 
-// withUploadedImage checks a multipart form and its CSRF token, and passes its file to use.
-func withUploadedImage(v *request, use func(io.Reader) error) error {
+// checkImageForm checks a multipart form and its CSRF token.
+func checkImageForm(v *request) error {
 	if err := incoming.CheckForm(v.Ctx); err != nil {
 		return err
 	}
@@ -20,9 +20,11 @@ func withUploadedImage(v *request, use func(io.Reader) error) error {
 	for name, values := range form.Value {
 		fields[name] = values[0]
 	}
-	if err := v.checkToken(fields); err != nil {
-		return err
-	}
+	return v.checkToken(fields)
+}
+
+// withUploadedImage passes the file of a form that checkImageForm has accepted to use.
+func withUploadedImage(v *request, use func(io.Reader) error) error {
 	upload, err := v.FormFile("file")
 	if err != nil {
 		return fault.Field("picture", "Select an image file to upload.")

@@ -79,7 +79,7 @@ func TestFullDisk(t *testing.T) {
 		said = string(body)
 		return err == nil && code == http.StatusServiceUnavailable && time.Since(began) < 5*time.Second
 	})
-	require.Contains(t, said, "this manager's disk is full")
+	require.Contains(t, said, "This manager's disk is full")
 	code, body := first.Request(http.MethodGet, "/readyz", nil)
 	require.Equal(t, http.StatusServiceUnavailable, code)
 	require.Contains(t, string(body), "This manager's disk is full")
