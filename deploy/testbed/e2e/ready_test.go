@@ -80,7 +80,7 @@ func managersFail(t *testing.T, c *testbed.Cluster, loads []*load) {
 	served("the app is served without a majority")
 	status, reason, _ := direct(left, "/readyz?leader")
 	require.Equal(t, http.StatusServiceUnavailable, status)
-	require.Contains(t, reason, "no leader")
+	require.Contains(t, reason, "cannot reach a leader")
 	_, page, stale := direct(left, "/login/")
 	require.True(t, stale)
 	require.Contains(t, page, "may be outdated")

@@ -362,7 +362,7 @@ var workflows = []workflow{
 		address: "POST /project/archive/{project}",
 		how: func(p *somebody) {
 			p.press("Actions", "Archive", "Archive")
-			p.sees("The project is archived.")
+			p.sees("The project is archived and read-only.")
 			p.of["contributor"].findsClosed(workflow{at: "/containers/{project}", offer: "Create container",
 				address: "/containers/create/{project}"})
 			p.of["guest"].visit("/apps/")
