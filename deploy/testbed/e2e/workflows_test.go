@@ -422,11 +422,11 @@ var workflows = []workflow{
 		offer:   "Delete",
 		address: "/project/delete/{project}",
 		how: func(p *somebody) {
-			p.press("Delete")
+			p.press("Actions", "Delete")
 			p.sees("the container Kidney atlas with its log")
 			p.fill("Type the title to confirm", "Mice")
 			p.press("Delete")
-			p.sees("Mice is deleted.")
+			p.sees("Mice was deleted.")
 		},
 	},
 	{

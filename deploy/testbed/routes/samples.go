@@ -154,7 +154,7 @@ var samples = []Sample{
 	{routes: `(GET|DELETE) .*/picture/|/picture/remove/`, needs: "{picture}"},
 	{routes: `/kioscadmin/(overview/)?logo`, Unreleased: true, Level: 6},
 	{routes: `/apps/picture/`, fields: ":version=1"},
-	{routes: `POST /containers/picture/take/`, Refusal: "Screenshots are not enabled"},
+	{routes: `POST /containers/picture/take/`, Refusal: "instead"},
 	{routes: `/containertemplates/site/.*.template`, fields: ":template={siteTemplate}"},
 	{routes: `/containertemplates/api/builtin`, Unreleased: true},
 	{routes: `POST .*/project/copy/`, fields: "source={siteTemplate}"},
