@@ -19,7 +19,7 @@ import (
 	"kiosc/cluster/validate"
 )
 
-var update = flag.Bool("update", false, "write the table of fields in docs/container-fields.md anew")
+var update = flag.Bool("update", false, "regenerate the table of fields in docs/container-fields.md")
 
 // full is what forms say of a container that has everything.
 var full = map[string]string{

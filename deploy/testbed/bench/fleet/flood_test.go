@@ -53,7 +53,7 @@ func BenchmarkFlood(b *testing.B) {
 		c.Act("stop", flood)
 		c.WaitState(floodLimit, flood, "exited")
 	}
-	require.True(b, c.LogHas(flood, "dropped here"), "the log tells of lines that were left out")
+	require.True(b, c.LogHas(flood, "dropped here"), "the log reports dropped lines")
 	p95 := func(all []time.Duration) float64 {
 		slices.Sort(all)
 		return float64(all[len(all)*95/100].Microseconds()) / 1000
