@@ -8,6 +8,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/manager/control/archive"
+	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/tasks"
 	"kiosc/manager/node/bootstrap"
 	"kiosc/manager/node/contentstore"
@@ -23,6 +24,13 @@ func (m *Manager) assembleArchive() {
 		Store:   m.content.Await,
 		Enabled: m.content.ImageArchive,
 		Skip:    bootstrap.DemoRepository + ":" + bootstrap.DemoTag,
+		Logger:  m.cfg.Logger,
+	})
+	m.bundles = bundlestore.New(bundlestore.Config{
+		Node:    m.node,
+		Content: m.content.Await,
+		Dir:     m.cfg.DataDir,
+		Room:    m.disk.Check,
 		Logger:  m.cfg.Logger,
 	})
 	m.content.Register(contentstore.Section{

@@ -27,6 +27,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/control/agents"
 	"kiosc/manager/control/archive"
+	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/diskusage"
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/control/snapshots"
@@ -75,6 +76,7 @@ type Manager struct {
 	handoff     *handoff.Listener // nil for none, for the reason noHandoff
 	noHandoff   string
 	metrics     net.Listener // nil for none
+	bundles     *bundlestore.Store
 	disk        *disk.Monitor
 	store       *state.Store
 	content     *contentstore.Service

@@ -32,6 +32,7 @@ func (m *Manager) newServices() *service.Services {
 		Usage:       m.usage,
 		Images:      m.hub,
 		ImageStore:  m.content.Await,
+		Bundles:     m.bundles,
 		Hosts:       m.hub,
 		Transfers:   m.hub,
 		Snapshots:   m.snapshots,

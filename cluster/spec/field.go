@@ -43,6 +43,7 @@ type Section string
 // The sections. The first one has the fields that every app needs.
 const (
 	SectionApp       Section = "App"
+	SectionCode      Section = "Code"
 	SectionInstances Section = "Instances"
 	SectionProgram   Section = "Environment and command"
 	SectionAddress   Section = "Proxy and health check"
@@ -54,7 +55,7 @@ const (
 )
 
 // Sections lists the sections in the order of the form.
-var Sections = []Section{SectionApp, SectionAbout, SectionStorage, SectionProgram, SectionInstances,
+var Sections = []Section{SectionApp, SectionAbout, SectionStorage, SectionProgram, SectionCode, SectionInstances,
 	SectionResources, SectionAddress, SectionHost, SectionLife}
 
 // Input is the control with which a form asks for a value.

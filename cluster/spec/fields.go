@@ -3,6 +3,7 @@ package spec
 import (
 	"encoding/json"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -431,7 +432,7 @@ var Fields = append([]Field{
 		About:          "It is stored encrypted and shown as `<masked>`.",
 		Value:          registryPasswordField(),
 	},
-}, instanceFields...)
+}, slices.Concat(instanceFields, codeFields)...)
 
 // MinDiskLimit is the smallest size limit of a volume or a writable layer.
 const MinDiskLimit = 1 << 20

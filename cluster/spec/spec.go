@@ -124,6 +124,12 @@ type Spec struct {
 	RegistryUser string `cbor:",omitempty"`
 	// RegistryPassword is Masked or empty in the state. See TakeRegistryPassword and RegistrySecret.
 	RegistryPassword string `cbor:",omitempty"`
+	// Bundle is the ID of the project's uploaded code, which each Docker container receives at BundlePath.
+	Bundle, BundlePath string `cbor:",omitempty"`
+	// MainFile and LockFile are paths in the bundle. InstallCommand runs only if the lock file exists.
+	MainFile, LockFile, InstallCommand string `cbor:",omitempty"`
+	// Detect is the rule by which a deployment selects a template as its runtime.
+	Detect string `cbor:",omitempty"`
 }
 
 // Protocol is how an app is asked.

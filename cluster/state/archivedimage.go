@@ -104,7 +104,8 @@ func (c *ImageArchived) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	image.Name = fullImage(image.Name)
-	if err := tx.takeUploads(&image); err != nil {
+	sent := func(b oci.Blob) bool { return image.Pushed && b != image.Manifest }
+	if err := tx.takeUploads(image.Project, image.Blobs(), sent); err != nil {
 		return nil, err
 	}
 	if image.Pushed {
@@ -200,11 +201,8 @@ func errImageInUse(container string) error {
 		msg.New("The container %s uses this image. Delete the container or change its image first.", container))
 }
 
-func (i *ArchivedImage) remove(tx *Tx, at time.Time) (err error) {
-	for _, b := range i.Blobs() {
-		err = errors.Join(err, tx.put(bucketReleasedBlobs, []byte(b.Digest), at))
-	}
-	return errors.Join(err, tx.delete(bucketArchivedImages, key(i.Project, i.Manifest.Digest)))
+func (i *ArchivedImage) remove(tx *Tx, at time.Time) error {
+	return errors.Join(tx.releaseBlobs(i.Blobs(), at), tx.delete(bucketArchivedImages, key(i.Project, i.Manifest.Digest)))
 }
 
 // ArchivedImagesOf returns a project's images.

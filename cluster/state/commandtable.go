@@ -150,6 +150,8 @@ var commandTable = []commandRow{
 	row[ImageRemoved](203, 6),
 	row[ImagesExpired](204, 6, harmless),
 	row[ImageBlobsCondemned](205, 6),
+	row[BundleStored](206, 6, harmless),
+	row[BundlesExpired](207, 6, harmless),
 	row[SizesMeasured](230, 6, harmless),
 	row[ContainerMoved](231, 6),
 	row[LogoSet](232, 6),

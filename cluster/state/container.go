@@ -42,6 +42,8 @@ type Container struct {
 	Made uint64 `cbor:",omitempty"`
 	// LastPlacement is that of a former primary instance. Agents reject lower placements for the same ID.
 	LastPlacement uint64 `cbor:",omitempty"`
+	// Version is set if the container is a published version.
+	Version *Version `cbor:",omitempty"`
 	// ImageVolumes come from the last start.
 	ImageVolumes ImageVolumes `cbor:",omitzero"`
 }
@@ -74,6 +76,9 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if err := tx.CheckData(cont.Project, &cont.Spec); err != nil {
+		return nil, err
+	}
+	if err := tx.checkBundle(cont.Project, &cont.Spec); err != nil {
 		return nil, err
 	}
 	if err := cont.titleTaken(tx); err != nil {

@@ -34,6 +34,9 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 	if err := cont.checkMove(tx, c.To); err != nil {
 		return nil, err
 	}
+	if err := cont.copyCode(tx, c.To); err != nil {
+		return nil, err
+	}
 	// The Docker container has the former project's labels and network.
 	if err := cont.scaler().leave(tx, c.User, c.Time); err != nil {
 		return nil, err
@@ -94,7 +97,7 @@ func (c *Container) forgetImages(tx *Tx) error {
 	c.Used, c.Pinned = UsedImage{}, UsedImage{}
 	revisions, err := tx.RevisionsOf(c)
 	for _, r := range revisions {
-		r.Resolved = UsedImage{}
+		r.Resolved, r.Dependencies = UsedImage{}, ""
 		err = errors.Join(err, r.save(tx, c.ID))
 	}
 	return err

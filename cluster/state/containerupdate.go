@@ -164,6 +164,9 @@ func (c *ContainerUpdated) checkSite(tx *Tx, before, cont *Container, restart bo
 			return err
 		}
 	}
+	if err := tx.checkBundle(cont.Project, &cont.Spec); err != nil {
+		return err
+	}
 	return cont.titleTaken(tx)
 }
 

@@ -250,6 +250,11 @@ func (g *generator) relateContent(v any) {
 		if c.Pushed = g.oneIn(2); c.Pushed {
 			c.Config, c.Layers = c.Manifest, nil // the manifest needs no upload
 		}
+	case *Bundle:
+		c.Project, _, _ = strings.Cut(g.anyKey(bucketBlobUploads), "\x00")
+		c.ID, c.Kind = oci.BlobOf([]byte{byte(g.IntN(3))}).Digest, CodeBundle
+	case *BundlesExpired:
+		c.Project = anyRecord[Bundle](g, bucketBundles).Project
 	case *ImagesExpired:
 		c.Project = anyRecord[ArchivedImage](g, bucketArchivedImages).Project
 	case *ImageRemoved:

@@ -154,21 +154,34 @@ func (tx *Tx) ownedBlobs(project string) (map[string]oci.Blob, error) {
 			owned[b.Digest] = b
 		}
 	}
-	return owned, err
+	return owned, errors.Join(err, each(tx, bucketBundles, key(project, ""), func(_ []byte, bundle Bundle) bool {
+		for _, b := range bundle.Blobs() {
+			owned[b.Digest] = b
+		}
+		return true
+	}))
 }
 
-// takeUploads ends the reservations of an image's blobs. The project must have sent those of a pushed one.
-func (tx *Tx) takeUploads(i *ArchivedImage) error {
-	blobs, digests := i.Blobs(), []string{}
+// releaseBlobs keeps the blobs of a removed record for the backups that still have it.
+func (tx *Tx) releaseBlobs(blobs []oci.Blob, at time.Time) (err error) {
+	for _, b := range blobs {
+		err = errors.Join(err, tx.put(bucketReleasedBlobs, []byte(b.Digest), at))
+	}
+	return err
+}
+
+// takeUploads ends the reservations of some blobs. The project must have sent those that sent selects.
+func (tx *Tx) takeUploads(project string, blobs []oci.Blob, sent func(oci.Blob) bool) error {
+	var digests []string
 	for _, b := range blobs {
 		digests = append(digests, b.Digest)
 	}
-	reserved, err := tx.BlobUploads(i.Project, digests)
+	reserved, err := tx.BlobUploads(project, digests)
 	for at, u := range reserved {
-		if u.Blob != blobs[at] || i.Pushed && !u.Stored && u.Blob != i.Manifest {
+		if u.Blob != blobs[at] || !u.Stored && sent(u.Blob) {
 			return ErrNoUpload
 		}
-		err = errors.Join(err, tx.delete(bucketBlobUploads, key(i.Project, u.Digest)))
+		err = errors.Join(err, tx.delete(bucketBlobUploads, key(project, u.Digest)))
 	}
 	return err
 }
@@ -202,8 +215,8 @@ func (tx *Tx) checkImageUpload(project, name string, blobs []oci.Blob, pushed bo
 	return tx.checkImageQuota(project, blobs)
 }
 
-// PushedBytes returns the size of a project's pushed images and unfinished pushes, or of all if project is empty. Each
-// blob counts once.
+// PushedBytes returns the size of a project's pushed images, bundles and unfinished pushes, or of all if project is
+// empty. Each blob counts once.
 func (tx *Tx) PushedBytes(project string) (int64, error) {
 	used, _, _, err := tx.pushedBytes(project, "", nil)
 	return used, err
@@ -236,7 +249,10 @@ func (tx *Tx) pushedBytes(scope, project string, blobs []oci.Blob) (used, unfini
 		}
 		return true
 	})
-	err = errors.Join(err, each(tx, bucketBlobUploads, prefix, func(k []byte, u BlobUpload) bool {
+	err = errors.Join(err, tx.EachBundle(scope, func(b Bundle) bool {
+		used += count(b.Project, b.Blobs())
+		return true
+	}), each(tx, bucketBlobUploads, prefix, func(k []byte, u BlobUpload) bool {
 		if of, _, _ := bytes.Cut(k, []byte{0}); u.Stored && !archived[owned{string(of), u.Digest}] {
 			unfinished += count(string(of), []oci.Blob{u.Blob})
 		}
@@ -341,11 +357,16 @@ func (c *ImageBlobsCondemned) expired(tx *Tx) (uploads, releases [][]byte, err e
 	return uploads, releases, err
 }
 
-// NeededBlobs returns the digests that images, uploads and retained backups refer to.
+// NeededBlobs returns the digests that images, bundles, uploads and retained backups refer to.
 func (c *ImageBlobsCondemned) NeededBlobs(tx *Tx) (map[string]bool, error) {
 	needed := make(map[string]bool)
 	return needed, errors.Join(tx.EachArchivedImage(func(i ArchivedImage) bool {
 		for _, b := range i.Blobs() {
+			needed[b.Digest] = true
+		}
+		return true
+	}), tx.EachBundle("", func(bundle Bundle) bool {
+		for _, b := range bundle.Blobs() {
 			needed[b.Digest] = true
 		}
 		return true

@@ -23,6 +23,7 @@ var recordTypes = map[string]any{
 	"app_codes":               nil,
 	"archived_images":         ArchivedImage{},
 	"blob_uploads":            BlobUpload{},
+	"bundles":                 Bundle{},
 	"busy":                    time.Time{},
 	"children":                nil,
 	"concerns":                Concern{},

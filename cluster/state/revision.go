@@ -32,6 +32,8 @@ type Revision struct {
 	spec.Spec
 	// Resolved is the image that the revision runs. It is empty until that is known.
 	Resolved UsedImage `cbor:",omitzero"`
+	// Dependencies is the ID of the bundle that the install command has produced for the lock file and Resolved.
+	Dependencies string `cbor:",omitempty"`
 	// NewSecrets are the secret keys whose values changed with this revision.
 	NewSecrets []string `cbor:",omitempty"`
 	// Restores is the number of the revision that a rollback has copied.
@@ -125,7 +127,7 @@ func (c *Container) pruneRevisions(tx *Tx) error {
 
 // size is that of the texts that can be long, in bytes.
 func (r *Revision) size() int {
-	return len(r.Description) + len(r.Environment) + len(r.Command) + len(r.Entrypoint)
+	return len(r.Description) + len(r.Environment) + len(r.Command) + len(r.Entrypoint) + len(r.InstallCommand)
 }
 
 // hide makes variables secret that weren't, and tells whether there are any.

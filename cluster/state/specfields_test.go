@@ -23,6 +23,8 @@ var update = flag.Bool("update", false, "regenerate the table of fields in docs/
 
 // full is what forms say of a container that has everything.
 var full = map[string]string{
+	"bundle": "sha256:" + strings.Repeat("a", 64), "bundle_path": "/srv/code", "main_file": "app.py",
+	"lock_file": "requirements.txt", "install_command": "pip install", "detect": "app.py",
 	"title": "App", "description": "An app", "repository": "nginx", "tag": "1", "container_port": "8080",
 	"container_path": "start/",
 	"heartbeat_url":  "health", "timeout": "30", "environment": `{"K":"<masked>","L":[1,2.50]}`,

@@ -92,17 +92,17 @@ func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 		"registry_password":    true,
 		"inactivity_minutes":   true, "max_lifetime": true, "labels": true, "forward_email": true,
 		"shinyproxy_headers": true, "bar": true, "auto_restore": true, "snapshot_pause": true,
-		"volume_limit": true, "layer_limit": true}
+		"volume_limit": true, "layer_limit": true, "detect": true}
 	texts := map[string]string{"environment": `{"A": 1}`, "environment_secret_keys": "A", "keep_prefix": "true",
 		"read_only_root": "true", "auto_restore": "true", "snapshot_pause": "true",
 		"constraints": "node.name == host1", "pull_policy": "always", "volumes": "data:/data", "max_lifetime": "8h",
-		"labels": "team=genomics", "data_mounts": "genomes:/genomes",
+		"bundle_path": "/srv/app", "labels": "team=genomics", "data_mounts": "genomes:/genomes",
 		"memory_reservation": "16 MiB", "shared_memory": "16 MiB", "volume_limit": "1 GiB", "layer_limit": "1 GiB",
 		"memory_limit": "1 GiB", "heartbeat_url": "health", "command": "run", "protocol": "https",
 		"forward_email": "true", "shinyproxy_headers": "true", "bar": "true", "registry_password": spec.Masked}
 	for _, field := range spec.Fields {
-		if field.Section == spec.SectionInstances {
-			continue // see TestAnUpdateReplacesOneReplicaAfterTheOther
+		if field.Section == spec.SectionInstances || field.Name == "bundle" {
+			continue // see TestAnUpdateReplacesOneReplicaAfterTheOther and TestBundle_RevisionsKeepTheirCode
 		}
 		f := newFixture(t)
 		f.must(&state.FeatureLevelReached{Level: state.KnownLevel})

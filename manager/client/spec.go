@@ -54,6 +54,12 @@ type Spec struct {
 	MaxInstances      int               `json:"max_instances"`
 	Parameters        map[string]string `json:"parameters"`
 	EndAtLogout       bool              `json:"end_at_logout"`
+	Bundle            *string           `json:"bundle"`
+	BundlePath        *string           `json:"bundle_path"`
+	MainFile          *string           `json:"main_file"`
+	LockFile          *string           `json:"lock_file"`
+	InstallCommand    *string           `json:"install_command"`
+	Detect            *string           `json:"detect"`
 }
 
 // SpecInput sets some of the fields of a Spec. To clear a list or map, set an empty one, not nil.
@@ -105,6 +111,12 @@ type SpecInput struct {
 	MaxInstances      Optional[int]               `json:"max_instances,omitzero"`
 	Parameters        Optional[map[string]string] `json:"parameters,omitzero"`
 	EndAtLogout       Optional[bool]              `json:"end_at_logout,omitzero"`
+	Bundle            Optional[string]            `json:"bundle,omitzero"`
+	BundlePath        Optional[string]            `json:"bundle_path,omitzero"`
+	MainFile          Optional[string]            `json:"main_file,omitzero"`
+	LockFile          Optional[string]            `json:"lock_file,omitzero"`
+	InstallCommand    Optional[string]            `json:"install_command,omitzero"`
+	Detect            Optional[string]            `json:"detect,omitzero"`
 }
 
 // SpecUpdate changes the settings of a container or template.

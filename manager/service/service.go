@@ -18,6 +18,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 	"kiosc/manager/auth"
+	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service/apps"
@@ -81,6 +82,7 @@ type Config struct {
 	Usage      apps.Usage
 	Images     images.Checker
 	ImageStore func(context.Context) (blob.Store, error)
+	Bundles    *bundlestore.Store
 	Hosts      apps.Hosts
 	Transfers  transfer.Runner
 	Snapshots  volumes.Snapshots

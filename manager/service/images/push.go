@@ -20,6 +20,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
+	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/service/timeline"
 )
 
@@ -29,9 +30,6 @@ const (
 	maxProjectUploads = 4
 	// maxFinishing limits the configurations in memory. Further requests wait.
 	maxFinishing = 4
-	// A push waits up to collectPatience for garbage collection to release a blob.
-	collectPatience = 15 * time.Second
-	collectPoll     = 500 * time.Millisecond
 	// recordTimeout limits the commit of a stored blob.
 	recordTimeout = 30 * time.Second
 )
@@ -85,19 +83,8 @@ func (s *Service) pushTarget(ctx context.Context, a auth.Actor, project string) 
 }
 
 func (s *Service) reserve(ctx context.Context, project, name string, blobs []oci.Blob) ([]state.BlobUpload, error) {
-	for deadline := time.Now().Add(collectPatience); ; {
-		result, err := s.cfg.Node.Propose(ctx,
-			&state.ImageUploadStarted{Project: project, Name: name, Blobs: blobs, Pushed: true, At: timeline.Now()})
-		if !errors.Is(err, state.ErrCollecting) || time.Now().After(deadline) {
-			uploads, _ := result.([]state.BlobUpload)
-			return uploads, err
-		}
-		select {
-		case <-time.After(collectPoll):
-		case <-ctx.Done():
-			return nil, err
-		}
-	}
+	return bundlestore.Reserve(ctx, s.cfg.Node,
+		&state.ImageUploadStarted{Project: project, Name: name, Blobs: blobs, Pushed: true, At: timeline.Now()})
 }
 
 // PushBlob stores a blob that StartPush has reserved. The content may be compressed. It is written even if the store

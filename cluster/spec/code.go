@@ -1,0 +1,120 @@
+package spec
+
+import (
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/validate"
+)
+
+// Bundles is the feature level from which containers can run uploaded code.
+const Bundles validate.FeatureLevel = 6
+
+const (
+	// MainFilePlaceholder stands for Spec.MainFile in the command and the environment.
+	MainFilePlaceholder = "__KIOSC_MAIN_FILE__"
+	// DependenciesPath is where the install command writes, and where the app finds the result.
+	DependenciesPath = "/kiosc-deps"
+
+	maxDetectionRule = 4 << 10 // bytes
+)
+
+// IsRuntime reports whether code can be deployed with these settings.
+func (s *Spec) IsRuntime() bool { return s.BundlePath != "" }
+
+var codeFields = []Field{
+	{
+		Name:    "bundle",
+		Label:   "Bundle",
+		Section: SectionCode,
+		Since:   Bundles,
+		Help:    "Digest of the uploaded code, which each deployment sets.",
+		Value:   nullTextField(len("sha256:")+64, func(s *Spec) *string { return &s.Bundle }).also(checkBundle),
+	},
+	{
+		Name:    "bundle_path",
+		Label:   "Mount path",
+		Section: SectionCode,
+		Since:   Bundles,
+		Help:    "Directory that receives the uploaded code, and the app's working directory.",
+		Value: nullTextField(MaxPath, func(s *Spec) *string {
+			return &s.BundlePath
+		}).cleaned(mountPath).also(checkBundlePath),
+	},
+	{
+		Name:    "main_file",
+		Label:   "Main file",
+		Section: SectionCode,
+		Since:   Bundles,
+		Help:    "Optional file in the bundle that replaces `__KIOSC_MAIN_FILE__` in the command.",
+		Value:   bundleFileField(func(s *Spec) *string { return &s.MainFile }),
+	},
+	{
+		Name:    "lock_file",
+		Label:   "Lock file",
+		Section: SectionCode,
+		Since:   Bundles,
+		Help:    "Optional file in the bundle that lists the dependencies, such as `requirements.txt`.",
+		Value:   bundleFileField(func(s *Spec) *string { return &s.LockFile }),
+	},
+	{
+		Name:    "install_command",
+		Label:   "Install command",
+		Section: SectionCode,
+		Since:   Bundles,
+		Help:    "Optional shell command that installs the packages of the lock file into `/kiosc-deps`.",
+		Value:   longTextField(MaxCommand, func(s *Spec) *string { return &s.InstallCommand }),
+	},
+	{
+		Name:    "detect",
+		Label:   "Detection rule",
+		Section: SectionCode,
+		Since:   Bundles,
+		Live:    true,
+		Help:    "Optional file patterns, one per line, that select this template for an uploaded folder.",
+		Value:   longTextField(maxDetectionRule, func(s *Spec) *string { return &s.Detect }),
+	},
+}
+
+var bundleDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+
+func checkBundle(f validate.Result, name string, s *Spec) {
+	if s.Bundle != "" && !bundleDigest.MatchString(s.Bundle) {
+		f.Add(name, "Enter the digest of an uploaded bundle, or deploy a folder.")
+	}
+}
+
+func checkBundlePath(f validate.Result, name string, s *Spec) {
+	if s.BundlePath == "" {
+		if s.Bundle != "" {
+			f.Add(name, "A bundle needs a mount path, such as /srv/app.")
+		}
+		return
+	}
+	checkPlace(f, name, "bundle", s.BundlePath, append([]string{DependenciesPath}, systemPaths...))
+	// Copying the code there would overwrite the user's data.
+	var mounts []string
+	for _, v := range s.Volumes {
+		mounts = append(mounts, v.Path)
+	}
+	for _, d := range s.DataMounts {
+		mounts = append(mounts, d.Path)
+	}
+	if at := slices.IndexFunc(mounts, func(m string) bool { return below(s.BundlePath, m) }); at >= 0 {
+		f.Add(name, msg.New("The code cannot be placed in the volume or data mount at %s. Change one of the paths.",
+			mounts[at]))
+	}
+}
+
+func bundleFileField(at func(*Spec) *string) Value {
+	return nullTextField(MaxPath, at).cleaned(func(text string) string {
+		return strings.TrimPrefix(strings.TrimSpace(text), "./")
+	}).also(func(f validate.Result, name string, s *Spec) {
+		if file := *at(s); file != "" && (!fs.ValidPath(file) || file == "." || strings.ContainsAny(file, "\x00\r\n")) {
+			f.Add(name, "Enter a path relative to the deployed folder, such as app.py.")
+		}
+	})
+}

@@ -1,0 +1,141 @@
+// Package bundlestore reads and writes bundles in the content store. It authorizes nothing.
+//
+// Invariants:
+//   - A blob is reserved in the state before it is written, and a bundle is recorded only after all its blobs.
+//   - Every digest is computed from the content, and every read is verified.
+//   - No part is held in memory. Temporary files have no name and leave space for the Raft log.
+package bundlestore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"time"
+
+	"kiosc/cluster/blob"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/oci"
+	"kiosc/cluster/state"
+)
+
+// A write waits up to collectPatience for garbage collection to release a blob.
+const (
+	collectPatience = 15 * time.Second
+	collectPoll     = 500 * time.Millisecond
+)
+
+// Node is this manager's part in the Raft cluster; *consensus.Node is one.
+type Node interface {
+	Propose(ctx context.Context, c state.Command) (any, error)
+	Store() *state.Store
+}
+
+// Config holds the dependencies of a Store.
+type Config struct {
+	Node Node
+	// Content returns the content store, or a user-facing error.
+	Content func(context.Context) (blob.Store, error)
+	// Dir holds temporary files. Room is optional, and fails if its disk cannot spare that many bytes.
+	Dir    string
+	Room   func(bytes int64) error
+	Logger *slog.Logger
+}
+
+// Store is safe for concurrent use.
+type Store struct{ cfg Config }
+
+// New returns a Store.
+func New(cfg Config) *Store { return &Store{cfg} }
+
+// source is a blob with a function that writes its content.
+type source struct {
+	oci.Blob
+	write func(io.Writer) error
+}
+
+func sourceOf(content []byte) source {
+	return source{oci.BlobOf(content), func(w io.Writer) error {
+		_, err := io.Copy(w, bytes.NewReader(content))
+		return err
+	}}
+}
+
+// put reserves blobs, and writes those that the project does not have.
+func (s *Store) put(ctx context.Context, project string, sources ...source) error {
+	store, err := s.cfg.Content(ctx)
+	if err != nil {
+		return err
+	}
+	reserve := &state.ImageUploadStarted{Project: project, At: time.Now().UTC()}
+	for _, one := range sources {
+		reserve.Blobs = append(reserve.Blobs, one.Blob)
+	}
+	uploads, err := Reserve(ctx, s.cfg.Node, reserve)
+	for i := 0; i < len(uploads) && err == nil; i++ {
+		has := uploads[i].Stored
+		if has {
+			has, err = oci.Has(ctx, store, sources[i].Blob)
+		}
+		if err == nil && !has {
+			content := pipe(sources[i].write)
+			err = oci.Put(ctx, store, sources[i].Blob, content)
+			content.Close()
+		}
+		err = s.storeError(ctx, err)
+	}
+	return err
+}
+
+// Reserve proposes the command, and repeats it while garbage collection blocks one of the blobs.
+func Reserve(ctx context.Context, node Node, c *state.ImageUploadStarted) ([]state.BlobUpload, error) {
+	for deadline := time.Now().Add(collectPatience); ; c.At = time.Now().UTC() {
+		result, err := node.Propose(ctx, c)
+		if !errors.Is(err, state.ErrCollecting) || time.Now().After(deadline) {
+			uploads, _ := result.([]state.BlobUpload)
+			return uploads, err
+		}
+		select {
+		case <-time.After(collectPoll):
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
+}
+
+func (s *Store) checkRoom(b *state.Bundle) error {
+	return s.cfg.Node.Store().View(func(tx *state.Tx) error { return tx.CheckBundleRoom(b.Project, b.ID, b.Blobs()) })
+}
+
+// storeError keeps paths and server responses from users.
+func (s *Store) storeError(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil || errors.As(err, new(*fault.Error)) {
+		return err
+	}
+	s.cfg.Logger.Error("cannot read or write a bundle in the content store", "error", err)
+	return fault.New(fault.Unavailable, "The content store is unavailable. Try again later, or contact an "+
+		"administrator.")
+}
+
+// pipeReader owns the goroutine that writes to it.
+type pipeReader struct {
+	*io.PipeReader
+	done chan struct{}
+}
+
+func pipe(write func(io.Writer) error) pipeReader {
+	r, w := io.Pipe()
+	p := pipeReader{r, make(chan struct{})}
+	go func() {
+		defer close(p.done)
+		w.CloseWithError(write(w))
+	}()
+	return p
+}
+
+func (p pipeReader) Close() error {
+	p.PipeReader.Close()
+	<-p.done
+	return nil
+}

@@ -1,0 +1,162 @@
+package bundlestore
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"kiosc/cluster/bundle"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/oci"
+	"kiosc/cluster/state"
+)
+
+// streamPart is the size of the parts of a stream, and so of its temporary file.
+const streamPart = 256 << 20
+
+// MaxStream is the largest stream that PutStream accepts.
+const MaxStream int64 = streamPart * state.MaxBundleParts
+
+// PutCode writes the blobs of a bundle of code. Content comes from the spool, or else from base, an optional earlier
+// bundle of the project. The caller commits the result with state.BundleStored.
+func (s *Store) PutCode(ctx context.Context, project string, index bundle.Index, spool *Spool,
+	base *state.Bundle) (b state.Bundle, err error) {
+	parts, reused := index.Parts(), make(map[int]oci.Blob)
+	if base != nil {
+		if err := s.takeFromBase(ctx, base, parts, reused, spool); err != nil {
+			return b, err
+		}
+	}
+	content := func(f bundle.File) (io.Reader, error) {
+		if r := spool.Content(oci.Blob{Digest: f.Digest, Size: f.Size}); r != nil {
+			return r, nil
+		}
+		return nil, fault.New(fault.Conflict, msg.New("The file %s is missing from the upload, or has changed during "+
+			"it. Deploy again.", f.Path))
+	}
+	sources := []source{sourceOf(index.Encode())}
+	b = state.Bundle{Project: project, ID: sources[0].Digest, Kind: state.CodeBundle, Index: sources[0].Blob}
+	b.Files, _ = index.Count()
+	for i, part := range parts {
+		one := source{reused[i], func(w io.Writer) error {
+			buffer := bufio.NewWriterSize(w, 256<<10)
+			if err := bundle.WritePart(buffer, part, content); err != nil {
+				return err
+			}
+			return buffer.Flush()
+		}}
+		if one.Digest == "" {
+			if one.Blob, err = measure(one.write); err != nil {
+				return b, err
+			}
+		}
+		sources, b.Parts = append(sources, one), append(b.Parts, one.Blob)
+	}
+	if err := s.checkRoom(&b); err != nil {
+		return b, err
+	}
+	b.At = time.Now().UTC()
+	return b, s.put(ctx, project, sources...)
+}
+
+// takeFromBase notes the parts that base has too, and adds its files that the other parts need to the spool.
+func (s *Store) takeFromBase(ctx context.Context, base *state.Bundle, parts [][]bundle.File, reused map[int]oci.Blob,
+	spool *Spool) error {
+	index, err := s.Index(ctx, base)
+	if err != nil {
+		return err
+	}
+	former, needed := index.Parts(), make(map[string]bool)
+	for i, part := range parts {
+		at := slices.IndexFunc(former, func(other []bundle.File) bool { return slices.Equal(other, part) })
+		if at >= 0 && len(former) == len(base.Parts) {
+			reused[i] = base.Parts[at]
+			continue
+		}
+		for _, f := range part {
+			needed[f.Digest] = true
+		}
+	}
+	missing := func(f bundle.File) bool {
+		return needed[f.Digest] && spool.Content(oci.Blob{Digest: f.Digest, Size: f.Size}) == nil
+	}
+	return s.Walk(ctx, base, index, missing, func(_ bundle.File, r io.Reader) error {
+		_, err := spool.Add(r)
+		return err
+	})
+}
+
+// Complete reports whether the store has an object of the right size for each blob of a bundle.
+func (s *Store) Complete(ctx context.Context, b *state.Bundle) (bool, error) {
+	store, err := s.cfg.Content(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, one := range b.Blobs() {
+		if has, err := oci.Has(ctx, store, one); err != nil || !has {
+			return false, s.storeError(ctx, err)
+		}
+	}
+	return true, nil
+}
+
+type counter int64
+
+func (c *counter) Write(p []byte) (int, error) {
+	*c += counter(len(p))
+	return len(p), nil
+}
+
+func measure(write func(io.Writer) error) (oci.Blob, error) {
+	sum, size := sha256.New(), counter(0)
+	err := write(io.MultiWriter(sum, &size))
+	return oci.Blob{Digest: fmt.Sprintf("sha256:%x", sum.Sum(nil)), Size: int64(size)}, err
+}
+
+// PutStream writes a tar stream of up to limit bytes as the parts of b, which needs a project and a kind. An empty ID
+// is derived from the content. The stream is not validated. The caller commits the result with state.BundleStored.
+func (s *Store) PutStream(ctx context.Context, b state.Bundle, stream io.Reader, limit int64) (state.Bundle, error) {
+	limit, b.Parts = min(limit, MaxStream), nil
+	for more := true; more; {
+		spool, err := s.NewSpool()
+		if err != nil {
+			return b, err
+		}
+		more, err = s.putPart(ctx, &b, spool, stream, limit)
+		if spool.Close(); err != nil {
+			return b, err
+		}
+	}
+	if b.ID == "" {
+		b.ID = oci.BlobOf(fmt.Append(nil, b.Kind, b.Parts)).Digest
+	}
+	b.At = time.Now().UTC()
+	return b, nil
+}
+
+func (s *Store) putPart(ctx context.Context, b *state.Bundle, spool *Spool, stream io.Reader,
+	limit int64) (more bool, err error) {
+	part, err := spool.Add(io.LimitReader(stream, min(streamPart, limit-b.Size()+1)))
+	if err != nil || part.Size == 0 {
+		return false, err
+	}
+	if b.Parts = append(b.Parts, part); b.Size() > limit {
+		return false, fault.New(fault.Conflict, msg.New("The files exceed the limit of %s.", msg.Bytes(limit)))
+	}
+	if err := s.checkRoom(b); err != nil {
+		return false, err
+	}
+	err = s.put(ctx, b.Project, source{part, func(w io.Writer) error {
+		_, err := io.Copy(w, spool.Content(part))
+		return err
+	}})
+	if err == nil { // the part counts towards the quota even if the rest fails
+		_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: b.Project, Blob: part, At: time.Now().UTC()})
+	}
+	return part.Size == streamPart, err
+}
