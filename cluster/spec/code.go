@@ -18,12 +18,23 @@ const (
 	MainFilePlaceholder = "__KIOSC_MAIN_FILE__"
 	// DependenciesPath is where the install command writes, and where the app finds the result.
 	DependenciesPath = "/kiosc-deps"
+	// LockFileVariable has the path of the lock file in the container that runs the install command.
+	LockFileVariable = "KIOSC_LOCK_FILE"
 
 	maxDetectionRule = 4 << 10 // bytes
 )
 
 // IsRuntime reports whether code can be deployed with these settings.
 func (s *Spec) IsRuntime() bool { return s.BundlePath != "" }
+
+// Installs reports whether a start may need dependencies. That depends on the bundle's files only if NeedsLockFile.
+func (s *Spec) Installs() bool { return s.Bundle != "" && strings.TrimSpace(s.InstallCommand) != "" }
+
+// NeedsLockFile reports whether the install command is skipped if the bundle has no lock file. A command that ends with
+// the lock file has nothing else to install. Any other one runs with an empty file.
+func (s *Spec) NeedsLockFile() bool {
+	return strings.HasSuffix(strings.TrimRight(s.InstallCommand, "\"} \t\r\n"), LockFileVariable)
+}
 
 var codeFields = []Field{
 	{

@@ -1,0 +1,30 @@
+package apps
+
+// The install commands of the built-in runtimes. Each ends with the lock file, so it is skipped if the folder has none;
+// see spec.Spec.NeedsLockFile. Changing one makes new deployments install their dependencies again.
+const (
+	// PipInstallCommand accepts further package names at its end. Unlike --target, --user skips the packages that the
+	// image has.
+	PipInstallCommand = `PYTHONUSERBASE=/kiosc-deps PIP_BREAK_SYSTEM_PACKAGES=1 PIP_ROOT_USER_ACTION=ignore ` +
+		`python3 -m pip install --user --no-cache-dir --no-input --disable-pip-version-check ` +
+		`--no-warn-script-location --progress-bar off -r "$KIOSC_LOCK_FILE"`
+
+	// RenvInstallCommand first installs renv into a temporary library if the image lacks it. Without renv's cache, the
+	// result has copies instead of links.
+	RenvInstallCommand = `RENV_PATHS_ROOT=/tmp/renv RENV_CONFIG_CACHE_ENABLED=FALSE Rscript -e '
+if (!requireNamespace("renv", quietly = TRUE)) {
+  mirror <- Sys.getenv("RENV_CONFIG_REPOS_OVERRIDE")
+  install.packages("renv", tempdir(), if (nzchar(mirror)) mirror else getOption("repos"),
+    INSTALL_opts = c("--no-byte-compile", "--no-docs", "--no-test-load"))
+  invisible(loadNamespace("renv", tempdir()))
+}
+renv::restore(lockfile = commandArgs(TRUE), library = c("/kiosc-deps", .libPaths()), exclude = "renv", prompt = FALSE)
+' "$KIOSC_LOCK_FILE"`
+)
+
+// The variables with which an app finds the installed packages, as members of a JSON object.
+const (
+	PipEnvironment = `"PYTHONUSERBASE":"/kiosc-deps"`
+	// RenvEnvironment also keeps the folder's .Rprofile from activating renv, which would hide the packages.
+	RenvEnvironment = `"RENV_ACTIVATE_PROJECT":"FALSE","RENV_CONFIG_AUTOLOADER_ENABLED":"FALSE","R_LIBS":"/kiosc-deps"`
+)
