@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"kiosc/cluster/bundle"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
 	"kiosc/cluster/validate"
 )
 
@@ -86,7 +88,11 @@ var codeFields = []Field{
 		Since:   Bundles,
 		Live:    true,
 		Help:    "Optional file patterns, one per line, that select this template for an uploaded folder.",
-		Value:   longTextField(maxDetectionRule, func(s *Spec) *string { return &s.Detect }),
+		Value: longTextField(maxDetectionRule, func(s *Spec) *string { return &s.Detect }).area(4).rewritten(
+			func(rule string) (string, error) {
+				rule = notation.Newlines(rule)
+				return rule, bundle.CheckRule(rule)
+			}),
 	},
 }
 

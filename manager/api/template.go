@@ -91,6 +91,7 @@ func (a *API) registerTemplates(app *fiber.App) {
 			status:  fiber.StatusCreated,
 		})
 	a.registerBuiltInTemplates(api)
+	a.registerRuntimes(api)
 	api.All("/*", notFound)
 }
 

@@ -156,7 +156,7 @@ var samples = []Sample{
 	{routes: `/apps/picture/`, fields: ":version=1"},
 	{routes: `POST /containers/picture/take/`, Refusal: "instead"},
 	{routes: `/containertemplates/site/.*.template`, fields: ":template={siteTemplate}"},
-	{routes: `/containertemplates/api/builtin`, Unreleased: true},
+	{routes: `/containertemplates/api/(builtin|runtimes)`, Unreleased: true},
 	{routes: `POST .*/project/copy/`, fields: "source={siteTemplate}"},
 	{routes: `GET /follow/`, fields: "?seen="},
 	{routes: `GET /events`, fields: "?of=/follow/"},

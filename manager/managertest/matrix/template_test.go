@@ -50,6 +50,12 @@ var templateOperations = append(append(templatesOf("project", onlyProjects, "tem
 			return err
 		},
 		rest: []string{"GET /containertemplates/api/builtin/{project}"}},
+	operation{name: "list runtimes", right: auth.ViewTemplate, in: onlyProjects,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Templates.Runtimes(a, c.place.id)
+			return err
+		},
+		rest: []string{"GET /containertemplates/api/runtimes/{project}"}},
 	operation{name: "copy a template", right: auth.DuplicateTemplate,
 		call: func(c *cell, a auth.Actor) error {
 			_, _, err := c.Service.Templates.CopyTemplate(c.ctx, a, c.id("template"), c.place.id)

@@ -15,42 +15,33 @@ type BuiltIn struct {
 	state.Template
 	// Summary describes the template. Containers do not inherit it, unlike the description.
 	Summary msg.Text
+	// Runtime is the short name of a template with which code can be deployed.
+	Runtime string
 }
 
-// installPackages installs Python packages into a volume. Later starts find them there and need no package index.
-func installPackages(names string) string {
-	return "cd /srv/app; pip install --user " + names + "; " +
-		"if [ -f requirements.txt ]; then pip install --user -r requirements.txt; fi; "
-}
+const (
+	notebookPath = "/home/jovyan/work"
+	// Images without JupyterLab get the classic Notebook. Both read the NotebookApp options. The LabApp options keep
+	// JupyterLab from contacting PyPI and its news feed.
+	runJupyter = `sh -c 'exec "$(command -v jupyter-lab || command -v jupyter-notebook)" "$@"' jupyter ` +
+		`--no-browser --allow-root --ip=0.0.0.0 --port=8888 --notebook-dir=` + notebookPath +
+		` --NotebookApp.token= --NotebookApp.base_url=__KIOSC_BASE_URL__ --LabApp.extension_manager=readonly ` +
+		`--LabApp.news_url=None --LabApp.check_for_updates_class=jupyterlab.NeverCheckForUpdate`
+)
 
-const pythonEnvironment = `"PIP_DISABLE_PIP_VERSION_CHECK":"1","PYTHONUNBUFFERED":"1","PYTHONUSERBASE":"/srv/packages"`
-
-// BuiltIns returns the built-in templates. docs/cookbook.md describes them.
+// BuiltIns returns the built-in templates, the runtimes first. docs/cookbook.md describes the others.
 func BuiltIns() []BuiltIn {
-	return []BuiltIn{
-		builtIn("5b1f6c1e-7a52-4c0b-9d41-000000000001", "An R Shiny app, run from a volume.", spec.Spec{
-			Title:      "Shiny",
-			Repository: "rocker/shiny",
-			Tag:        "4.4.2",
-			Port:       3838,
-			Command: `Rscript -e 'shiny::runApp(if (length(dir("/srv/app"))) "/srv/app" else ` +
-				`system.file("examples", "01_hello", package = "shiny"), host = "0.0.0.0", port = 3838)'`,
-			Init:    true, // as process 1, R ignores SIGTERM
-			Volumes: []spec.VolumeMount{{Name: "shiny-app", Path: "/srv/app"}},
-		}),
+	return append(builtInRuntimes(),
 		builtIn("0c8e2d47-31b9-4f6a-8e25-000000000002", "Python notebooks, with a personal volume for each user.",
 			spec.Spec{
 				Title:      "JupyterLab",
 				Repository: "quay.io/jupyter/scipy-notebook",
 				Tag:        "2025-03-14",
 				Port:       8888,
-				// Images without JupyterLab get the classic Notebook. Both read the NotebookApp options.
-				Command: `sh -c 'exec "$(command -v jupyter-lab || command -v jupyter-notebook)" "$@"' jupyter ` +
-					`--no-browser --allow-root --ip=0.0.0.0 --port=8888 --notebook-dir=/home/jovyan/work ` +
-					`--NotebookApp.token= --NotebookApp.base_url=__KIOSC_BASE_URL__`,
+				Command:    runJupyter,
 				KeepPrefix: true,
 				Instances:  spec.PerUser,
-				Volumes:    []spec.VolumeMount{{Name: "notebooks-{user}", Path: "/home/jovyan/work"}},
+				Volumes:    []spec.VolumeMount{{Name: "notebooks-{user}", Path: notebookPath}},
 			}),
 		builtIn("e47a90b3-c6d8-4215-b7f3-000000000003", "The R IDE, with a personal home directory for each user.",
 			spec.Spec{
@@ -65,39 +56,6 @@ func BuiltIns() []BuiltIn {
 				Instances: spec.PerUser,
 				Volumes:   []spec.VolumeMount{{Name: "rstudio-{user}", Path: "/home/rstudio"}},
 			}),
-		builtIn("93d05f28-4e1c-47ab-a6c9-000000000004", "A Streamlit app, run from a volume.", spec.Spec{
-			Title:      "Streamlit",
-			Repository: "python",
-			Tag:        "3.12-slim",
-			Port:       8501,
-			// Without a browser address, Streamlit asks an internet service for the external IP address.
-			Environment: []byte(`{` + pythonEnvironment + `,"STREAMLIT_BROWSER_GATHER_USAGE_STATS":"false",` +
-				`"STREAMLIT_BROWSER_SERVER_ADDRESS":"localhost",` +
-				`"STREAMLIT_SERVER_ADDRESS":"0.0.0.0","STREAMLIT_SERVER_HEADLESS":"true"}`),
-			Command: `sh -ec '` + installPackages("streamlit") +
-				`if [ -f app.py ]; then exec python -m streamlit run app.py; fi; exec python -m streamlit hello'`,
-			Init: true,
-			Volumes: []spec.VolumeMount{
-				{Name: "streamlit-app", Path: "/srv/app"},
-				{Name: "streamlit-packages", Path: "/srv/packages"},
-			},
-		}),
-		builtIn("7f26b8d4-9a03-4e57-83d2-000000000005", "A Plotly Dash app, run from a volume.", spec.Spec{
-			Title:       "Dash",
-			Repository:  "python",
-			Tag:         "3.12-slim",
-			Port:        8050,
-			Environment: []byte(`{"DASH_REQUESTS_PATHNAME_PREFIX":"__KIOSC_BASE_URL__",` + pythonEnvironment + `}`),
-			Command: `sh -ec '` + installPackages("dash waitress") +
-				`if [ ! -f app.py ]; then cd /tmp; echo "import dash; app = dash.Dash(); ` +
-				`app.layout = dash.html.P(\"Import app.py into the volume.\")" > app.py; fi; ` +
-				`exec python -m waitress --port=8050 app:app.server'`,
-			Init: true,
-			Volumes: []spec.VolumeMount{
-				{Name: "dash-app", Path: "/srv/app"},
-				{Name: "dash-packages", Path: "/srv/packages"},
-			},
-		}),
 		builtIn("2ac9e715-d84f-4b36-95a8-000000000006", "An explorer for single-cell data in an .h5ad file.", spec.Spec{
 			Title:      "CELLxGENE",
 			Repository: "quay.io/biocontainers/cellxgene",
@@ -108,14 +66,14 @@ func BuiltIns() []BuiltIn {
 			Init:    true,
 			Volumes: []spec.VolumeMount{{Name: "cellxgene-annotations", Path: "/annotations"}},
 		}),
-	}
+	)
 }
 
 func builtIn(id string, summary msg.Text, s spec.Spec) BuiltIn {
 	s.Timeout, s.MaxRetries, s.InactivityDays = DefaultTimeout, DefaultMaxRetries, DefaultMaxInactivity
 	s.PullPolicy = spec.PullMissing
 	epoch := time.Unix(0, 0).UTC()
-	return BuiltIn{state.Template{ID: id, Spec: s, CreatedAt: epoch, ModifiedAt: epoch}, summary}
+	return BuiltIn{Template: state.Template{ID: id, Spec: s, CreatedAt: epoch, ModifiedAt: epoch}, Summary: summary}
 }
 
 // FindBuiltIn returns the built-in template with an ID.

@@ -124,6 +124,7 @@ func (s *Service) copyBuiltIn(ctx context.Context, a auth.Actor, b apps.BuiltIn,
 		ID:         uuid.NewString(),
 		Project:    project,
 		Spec:       s.builtInView(a, b).Spec,
+		Source:     b.ID,
 		CreatedAt:  at,
 		ModifiedAt: at,
 	}
