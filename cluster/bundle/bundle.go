@@ -11,6 +11,7 @@ package bundle
 import (
 	"cmp"
 	"encoding/json"
+	"io"
 	"io/fs"
 	"path"
 	"slices"
@@ -99,13 +100,17 @@ func CheckPath(name string) error {
 	case len(name) > MaxPath || slices.ContainsFunc(strings.Split(name, "/"), tooLong):
 		return msg.Error(msg.New("the path %.60q is too long", name))
 	case !fs.ValidPath(name) || name == ".":
-		return msg.Error(msg.New("the path %q is not a relative path within the folder, in UTF-8", name))
+		return errOutside(name)
 	case strings.ContainsFunc(name, unicode.IsControl):
 		return msg.Error(msg.New("the path %q contains a control character", name))
 	case strings.HasPrefix(path.Base(name), ".wh."): // image layers and Docker read it as a deletion
 		return msg.Error(msg.New("the name of %q is reserved by Docker; rename the file", name))
 	}
 	return nil
+}
+
+func errOutside(name string) error {
+	return msg.Error(msg.New("the path %q is not a relative path within the folder, in UTF-8", name))
 }
 
 func (f File) validate() error {
@@ -195,6 +200,23 @@ func (x Index) Count() (files int, size int64) {
 func (x Index) Encode() []byte {
 	content, _ := json.Marshal(x) // it has only strings, numbers and booleans
 	return content
+}
+
+// ParseIndex reads and validates a JSON array of files from an untrusted source.
+func ParseIndex(r io.Reader) (Index, error) {
+	d := json.NewDecoder(io.LimitReader(r, 2*MaxIndex))
+	var files []File
+	start, err := d.Token()
+	for err == nil && start == json.Delim('[') && d.More() {
+		if files = append(files, File{}); len(files) > MaxFiles {
+			return nil, ErrTooManyFiles
+		}
+		err = d.Decode(&files[len(files)-1])
+	}
+	if end, _ := d.Token(); err != nil || end != json.Delim(']') {
+		return nil, msg.Error("the index is not a JSON array of files, or is too large")
+	}
+	return NewIndex(files)
 }
 
 // Blob returns the digest that identifies the bundle.

@@ -74,6 +74,7 @@ func (a *API) Register(app *fiber.App) {
 	a.registerTimeline(app)
 	a.registerNotices(app)
 	a.registerImages(app)
+	a.registerBundles(app)
 	if !a.service.Files.Off() {
 		a.registerFiles(app)
 	}

@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service"
 )
@@ -35,6 +36,7 @@ type Site struct {
 	Service *service.Services
 	// Content is the content store for images.
 	Content dir.Store
+	Bundles *bundlestore.Store
 	// Level is the feature level that Bootstrap reaches.
 	Level state.FeatureLevel
 	// What Fill has made. Users have their ids by name, Sessions the secrets of their sessions.
@@ -54,6 +56,9 @@ func New(t *testing.T, cfg service.Config) *Site {
 	s := &Site{Node: n, Content: dir.Store{Root: Dir(t)}, Level: state.KnownLevel, Users: make(map[string]string),
 		Sessions: make(map[string]string)}
 	cfg.ImageStore = s.ContentStore
+	s.Bundles = bundlestore.New(bundlestore.Config{Node: n.Node, Content: s.ContentStore, Dir: Dir(t),
+		Logger: cfg.Logger})
+	cfg.Bundles = s.Bundles
 	s.Service = service.New(cfg)
 	return s
 }

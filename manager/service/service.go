@@ -22,6 +22,7 @@ import (
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/bundles"
 	"kiosc/manager/service/data"
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/images"
@@ -49,6 +50,7 @@ type Services struct {
 	Apps      *apps.Service
 	Templates *templates.Service
 	Images    *images.Service
+	Bundles   *bundles.Service
 	Data      *data.Service
 	Sharing   *sharing.Service
 	Search    *search.Service
@@ -226,6 +228,7 @@ func New(cfg Config) *Services {
 		Content:  cfg.ImageStore,
 		Logger:   cfg.Logger,
 	})
+	s.Bundles = bundles.New(bundles.Config{Node: cfg.Node, Timeline: s.Timeline, Store: cfg.Bundles})
 	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})
 	s.Volumes = volumes.New(volumes.Config{
 		Node:      cfg.Node,

@@ -109,6 +109,10 @@ func (s *Site) attach(r *Request, field string) {
 		r.content = s.expand("{export}")
 	} else if strings.Contains(r.Path, "/image-blob/") {
 		r.content = imageConfig
+	} else if strings.Contains(r.Path, "/bundles/plan/") {
+		r.content = bundleIndex
+	} else if strings.Contains(r.Path, "/bundles/changes/") {
+		r.content = bundleChanges()
 	}
 }
 

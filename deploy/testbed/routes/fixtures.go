@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"archive/tar"
 	"encoding/json"
 	"fmt"
 	"image"
@@ -67,6 +68,18 @@ var restFixtures = map[string]struct{ request, key string }{
 	"site":              {newSite, uuidKey},
 	"siteSecret":        {newSite, "secret"},
 	"upstream":          {"PUT " + adminAPI + `upstream {"name":"upstream","url":"{upstreamURL}","secret":"s"}`, ""},
+}
+
+// bundleIndex lists an empty file, which needs no upload.
+var bundleIndex = fmt.Sprintf(`[{"path":"index.html","digest":%q}]`, oci.BlobOf(nil).Digest)
+
+func bundleChanges() string {
+	var out bytes.Buffer
+	w := tar.NewWriter(&out) // writing to memory cannot fail
+	_ = w.WriteHeader(&tar.Header{Name: "index.json", Size: int64(len(bundleIndex))})
+	_, _ = w.Write([]byte(bundleIndex))
+	_ = w.Close()
+	return out.String()
 }
 
 // imageConfig is an image without layers.
@@ -145,6 +158,11 @@ func (s *Site) create(fixture string) string {
 		s.attach(&r, "file")
 		r.set(InBody, "name", s.expand("{unique}"))
 		return s.valueOf(s.must(s.Send(r)), uuidKey)
+	case "bundle":
+		r := Request{Route: Route{Method: http.MethodPost, Path: s.expand("/files/api/bundles/upload/{project}")}}
+		s.attach(&r, "file")
+		r.set(InFileName, "file", "index.html")
+		return s.valueOf(s.must(s.Send(r)), "id")
 	case "imageConfig":
 		path := s.expand("{imageUpload}/files/api/image-blob/{project}/") + imageDigest
 		r := Request{Route: Route{Method: http.MethodPost, Path: path}}

@@ -1,5 +1,5 @@
 // Package archive keeps the images that containers use in the content store, and loads them onto Docker hosts that can
-// get them nowhere else. It also owns the store's section for images, which includes pushed ones.
+// get them nowhere else. It also owns the store's section for images, which includes pushed ones and bundles.
 //
 // Invariants:
 //   - The manager computes every digest. A host's image must match the ID or digest that the project has recorded.
@@ -47,8 +47,9 @@ type Archive struct {
 	state *state.Store
 	loads chan struct{}
 
-	failures map[wantedKey]failure
-	checked  time.Time // when the blobs of images in use were last looked for
+	failures       map[wantedKey]failure
+	checked        time.Time // when the blobs of images in use were last looked for
+	bundlesExpired time.Time
 }
 
 // New returns an Archive.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kiosc/cluster/blob"
+	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/state"
@@ -23,9 +24,14 @@ const (
 	maxGarbage = 100_000
 )
 
-// Verify reports each image that has a missing or damaged blob. Unless full is set, it compares only sizes.
+// Verify reports each image and bundle that has a missing or damaged blob. Unless full is set, it compares only sizes.
 func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, report func(msg.Text)) error {
-	var images []state.ArchivedImage
+	type record struct {
+		project string
+		name    msg.Text
+		blobs   []oci.Blob
+	}
+	var records []record
 	titles := make(map[string]string)
 	err := a.state.View(func(tx *state.Tx) error {
 		projects, err := tx.Projects()
@@ -33,7 +39,10 @@ func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, repor
 			titles[p.ID] = p.Title
 		}
 		return errors.Join(err, tx.EachArchivedImage(func(i state.ArchivedImage) bool {
-			images = append(images, i)
+			records = append(records, record{i.Project, msg.New("the image %s", state.ShortImage(i.Name)), i.Blobs()})
+			return true
+		}), tx.EachBundle("", func(b state.Bundle) bool {
+			records = append(records, record{b.Project, msg.New("the bundle %s", human.ID(b.ID)), b.Blobs()})
 			return true
 		}))
 	})
@@ -41,16 +50,16 @@ func (a *Archive) Verify(ctx context.Context, store blob.Store, full bool, repor
 		return err
 	}
 	intact := make(map[oci.Blob]bool)
-	for _, image := range images {
-		for _, b := range image.Blobs() {
+	for _, r := range records {
+		for _, b := range r.blobs {
 			if _, known := intact[b]; !known {
 				if intact[b], err = isIntact(ctx, store, b, full); err != nil {
 					return err
 				}
 			}
 			if !intact[b] {
-				report(msg.New("The object %s of the image %s in the project %s is missing or damaged.",
-					oci.Key(b.Digest), state.ShortImage(image.Name), titles[image.Project]))
+				report(msg.New("The object %s of %s in the project %s is missing or damaged.", oci.Key(b.Digest), r.name,
+					titles[r.project]))
 			}
 		}
 	}
@@ -68,7 +77,7 @@ func isIntact(ctx context.Context, store blob.Store, b oci.Blob, full bool) (boo
 	return err == nil, err
 }
 
-// Collect deletes the blobs that no image or upload needs, unless they were written or released after keepSince. Calls
+// Collect deletes the blobs that no image, bundle or upload needs, unless they were written or released after keepSince. Calls
 // must not overlap.
 func (a *Archive) Collect(ctx context.Context, store blob.Store, keepSince time.Time) error {
 	sweep := state.ImageBlobsCondemned{KeepSince: keepSince.UTC(), At: time.Now().UTC()}

@@ -41,11 +41,17 @@ type failure struct {
 	retry  time.Time
 }
 
-// Run is the periodic task. It drops expired images and archives those in use. It fails as long as any of them cannot
-// be archived. If now is set, it ignores the delay after earlier failures.
+// Run is the periodic task. It drops expired images and bundles, and archives the images in use. It fails as long as
+// any of them cannot be archived. If now is set, it ignores the delay after earlier failures.
 func (a *Archive) Run(ctx context.Context, now bool) (msg.Text, error) {
 	if err := a.expire(ctx); err != nil {
 		return "", err
+	}
+	if now || time.Since(a.bundlesExpired) > checkEvery {
+		if err := a.expireBundles(ctx); err != nil {
+			return "", err
+		}
+		a.bundlesExpired = time.Now()
 	}
 	if !a.cfg.Enabled() {
 		return "Automatic archiving is disabled.", nil
@@ -170,6 +176,30 @@ func (a *Archive) expire(ctx context.Context) error {
 		})
 		for _, project := range slices.Compact(projects) {
 			c := &state.ImagesExpired{Project: project, At: time.Now().UTC()}
+			isDue, dueErr := c.Due(tx)
+			if err = errors.Join(err, dueErr); isDue {
+				due = append(due, c)
+			}
+		}
+		return err
+	})
+	for i := 0; i < len(due) && err == nil; i++ {
+		_, err = a.cfg.Node.Propose(ctx, due[i])
+	}
+	return err
+}
+
+// expireBundles removes the records of bundles that nothing refers to.
+func (a *Archive) expireBundles(ctx context.Context) error {
+	var due []*state.BundlesExpired
+	err := a.state.View(func(tx *state.Tx) error {
+		var projects []string
+		err := tx.EachBundle("", func(b state.Bundle) bool {
+			projects = append(projects, b.Project)
+			return true
+		})
+		for _, project := range slices.Compact(projects) {
+			c := &state.BundlesExpired{Project: project, At: time.Now().UTC()}
 			isDue, dueErr := c.Due(tx)
 			if err = errors.Join(err, dueErr); isDue {
 				due = append(due, c)

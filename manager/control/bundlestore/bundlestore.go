@@ -79,7 +79,7 @@ func (s *Store) put(ctx context.Context, project string, sources ...source) erro
 			has, err = oci.Has(ctx, store, sources[i].Blob)
 		}
 		if err == nil && !has {
-			content := pipe(sources[i].write)
+			content := Pipe(sources[i].write)
 			err = oci.Put(ctx, store, sources[i].Blob, content)
 			content.Close()
 		}
@@ -124,7 +124,8 @@ type pipeReader struct {
 	done chan struct{}
 }
 
-func pipe(write func(io.Writer) error) pipeReader {
+// Pipe returns what write writes, followed by its error. Close waits for write to return.
+func Pipe(write func(io.Writer) error) io.ReadCloser {
 	r, w := io.Pipe()
 	p := pipeReader{r, make(chan struct{})}
 	go func() {

@@ -23,7 +23,7 @@ var ErrDamaged = fault.New(fault.Conflict, "The stored files are missing or dama
 
 // Open returns the concatenation of some blobs, such as Bundle.Parts. A damaged one fails before its last bytes.
 func (s *Store) Open(ctx context.Context, blobs ...oci.Blob) io.ReadCloser {
-	return pipe(func(w io.Writer) error {
+	return Pipe(func(w io.Writer) error {
 		store, err := s.cfg.Content(ctx)
 		for i := 0; i < len(blobs) && err == nil; i++ {
 			err = oci.Copy(ctx, w, store, blobs[i])

@@ -295,6 +295,8 @@ func withFile(field string) (body, kind string) {
 	content := "hello"
 	if name == "image" {
 		content = dot
+	} else if name == "base" {
+		content = bundleContents[value]
 	}
 	_, _ = file.Write([]byte(content))
 	_ = form.Close()

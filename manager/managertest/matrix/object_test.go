@@ -145,6 +145,7 @@ func init() {
 		"site template":          func(c *cell) string { return c.template("") },
 		"template modified":      func(c *cell) string { return c.templateModified(c.id("template")) },
 		"site template modified": func(c *cell) string { return c.templateModified(c.id("site template")) },
+		"bundle":                 func(c *cell) string { return c.UploadCode(c.place.id, "index.html", "hello") },
 		"layer": func(c *cell) string {
 			c.UploadImage(c.place.id, helloImage)
 			return helloLayer.Digest

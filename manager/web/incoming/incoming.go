@@ -108,6 +108,8 @@ func (b *wholeBody) Read(p []byte) (int, error) {
 // File is one file of a form. It can be read until the function that has got it returns.
 type File struct {
 	Field, Name, ContentType string
+	// Path is the name with any folders, as the client has sent it.
+	Path string
 	io.Reader
 }
 
@@ -120,6 +122,12 @@ func IsForm(c *fiber.Ctx) bool {
 // Form reads a form as it comes, and calls take for each file with the fields that came before it. Fields of one name
 // keep the last value. An error of take ends the reading and is returned.
 func Form(c *fiber.Ctx, take func(fields map[string]string, f File) error) (map[string]string, error) {
+	return LargeForm(c, maxFiles, take)
+}
+
+// LargeForm is Form with another limit for the number of files.
+func LargeForm(c *fiber.Ctx, maxFiles int,
+	take func(fields map[string]string, f File) error) (map[string]string, error) {
 	if c.Get(fiber.HeaderContentEncoding) != "" {
 		return nil, ErrEncoded
 	}
@@ -150,7 +158,9 @@ func Form(c *fiber.Ctx, take func(fields map[string]string, f File) error) (map[
 		if files++; files > maxFiles {
 			return nil, Error(fiber.StatusBadRequest, msg.New("Upload at most %d files at a time.", maxFiles))
 		}
+		_, disposition, _ := mime.ParseMediaType(part.Header.Get(fiber.HeaderContentDisposition))
 		f := File{
+			Path:        disposition["filename"],
 			Field:       part.FormName(),
 			Name:        lastOf(part.FileName()),
 			ContentType: part.Header.Get(fiber.HeaderContentType),

@@ -1,0 +1,225 @@
+package bundle
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/oci"
+	"kiosc/cluster/textfile"
+)
+
+// Entry is a file, folder or link before the skip rules are applied.
+type Entry struct {
+	Name string
+	Mode fs.FileMode
+	Size int64
+	// Open returns the content, or the target of a link.
+	Open func() (io.ReadCloser, error)
+}
+
+// Skip is a file or folder that is not deployed. The path of a folder ends with a slash.
+type Skip struct {
+	Path   string
+	Reason msg.Text
+}
+
+// Folder is what a deployment takes from a directory or an archive.
+type Folder struct {
+	Index   Index
+	Skipped []Skip
+	// Config is the text of kiosc.yaml, if there is one.
+	Config string
+
+	entries map[string]Entry
+}
+
+// Open returns the content of a file in the index. Its name on disk may be in another Unicode form.
+func (f Folder) Open(name string) (io.ReadCloser, error) {
+	e, ok := f.entries[name]
+	if !ok {
+		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+	}
+	return e.Open()
+}
+
+// Scan reads a directory, without following links or entering skipped folders.
+func Scan(fsys fs.FS) (Folder, error) {
+	ignore, err := readControlFile(entryOf(fsys, IgnoreFile, 0, 0))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Folder{}, err
+	}
+	filter, err := NewFilter(ignore)
+	if err != nil {
+		return Folder{}, err
+	}
+	var entries []Entry
+	var skipped []Skip
+	err = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		has := func(marker string) bool { _, err := fs.Lstat(fsys, path.Join(name, marker)); return err == nil }
+		isEnvironment := d.IsDir() && slices.ContainsFunc(environmentMarkers, has)
+		if why := filter.Skips(norm.NFC.String(name), d.IsDir(), isEnvironment); why != "" && !isControlFile(name) {
+			if skipped = append(skipped, skipOf(name, d.IsDir(), why)); d.IsDir() {
+				return fs.SkipDir
+			}
+			return nil
+		}
+		info, err := d.Info()
+		if err != nil {
+			return err
+		}
+		mode := info.Mode()
+		if isControlFile(name) && !d.IsDir() {
+			mode = 0 // it may be a link
+		}
+		if entries = append(entries, entryOf(fsys, name, mode, info.Size())); len(entries) > MaxFiles+len(ConfigFiles) {
+			return ErrTooManyFiles
+		}
+		return nil
+	})
+	if err != nil {
+		return Folder{}, err
+	}
+	return Collect(entries, skipped, Digest)
+}
+
+func entryOf(fsys fs.FS, name string, mode fs.FileMode, size int64) Entry {
+	return Entry{norm.NFC.String(name), mode, size, func() (io.ReadCloser, error) {
+		if mode&fs.ModeSymlink == 0 {
+			return fsys.Open(name)
+		}
+		target, err := fs.ReadLink(fsys, name)
+		return io.NopCloser(strings.NewReader(filepath.ToSlash(target))), err
+	}}
+}
+
+// Digest reads r to its end.
+func Digest(r io.Reader) (oci.Blob, error) {
+	sum := sha256.New()
+	n, err := io.Copy(sum, r)
+	return oci.Blob{Digest: fmt.Sprintf("sha256:%x", sum.Sum(nil)), Size: n}, err
+}
+
+func skipOf(name string, dir bool, why msg.Text) Skip {
+	if dir {
+		name += "/"
+	}
+	return Skip{name, why}
+}
+
+func isControlFile(name string) bool { return name == IgnoreFile || slices.Contains(ConfigFiles, name) }
+
+func readControlFile(e Entry) ([]byte, error) {
+	content, err := readEntry(e, MaxControlFile+1)
+	if err == nil && len(content) > MaxControlFile {
+		err = msg.Error(msg.New("%s is larger than %s", e.Name, msg.Bytes(int64(MaxControlFile))))
+	}
+	return content, err
+}
+
+func readEntry(e Entry, limit int64) ([]byte, error) {
+	r, err := e.Open()
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return io.ReadAll(io.LimitReader(r, limit))
+}
+
+// Collect makes a Folder of the result of Select. It passes the content of each file to add, after it has checked the
+// declared sizes.
+func Collect(entries []Entry, skipped []Skip, add func(io.Reader) (oci.Blob, error)) (folder Folder, err error) {
+	folder = Folder{Skipped: skipped, entries: make(map[string]Entry)}
+	if err := CheckSizes(entries); err != nil {
+		return folder, err
+	}
+	var files []File
+	for _, e := range entries {
+		f := File{Path: e.Name, Dir: e.Mode.IsDir()}
+		switch {
+		case isControlFile(e.Name):
+			err = folder.readConfig(e)
+		case !f.Dir && !e.Mode.IsRegular() && e.Mode&fs.ModeSymlink == 0:
+			folder.Skipped = append(folder.Skipped, Skip{e.Name, Special})
+		default:
+			err = f.read(e, add)
+			files, folder.entries[e.Name] = append(files, f), e
+		}
+		if err != nil {
+			return folder, err
+		}
+	}
+	slices.SortFunc(folder.Skipped, func(a, b Skip) int { return cmp.Compare(a.Path, b.Path) })
+	folder.Index, err = NewIndex(files)
+	return folder, err
+}
+
+// CheckSizes rejects entries whose paths or declared sizes exceed the limits.
+func CheckSizes(entries []Entry) error {
+	size := int64(0)
+	for _, e := range entries {
+		if err := CheckPath(e.Name); err != nil {
+			return err
+		}
+		if !e.Mode.IsRegular() {
+			continue
+		}
+		if size += e.Size; e.Size < 0 || e.Size > MaxSize || size > MaxSize {
+			return ErrTooLarge
+		}
+	}
+	return nil
+}
+
+func (f *Folder) readConfig(e Entry) error {
+	if e.Name == IgnoreFile || !e.Mode.IsRegular() {
+		return nil
+	}
+	if f.Config != "" {
+		return msg.Error("the folder has both kiosc.yaml and kiosc.yml; remove one")
+	}
+	raw, err := readControlFile(e)
+	if err != nil {
+		return err
+	}
+	if raw, err = textfile.Decode(raw); err != nil {
+		return msg.Error(msg.New("%s: %s", e.Name, err))
+	}
+	f.Config = string(raw)
+	return nil
+}
+
+func (f *File) read(e Entry, add func(io.Reader) (oci.Blob, error)) error {
+	if f.Dir {
+		return nil
+	}
+	if !e.Mode.IsRegular() {
+		target, err := readEntry(e, MaxPath+1)
+		f.Link = norm.NFC.String(string(target))
+		return err
+	}
+	r, err := e.Open()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	content, err := add(io.LimitReader(r, e.Size+1))
+	if err == nil && content.Size != e.Size {
+		err = msg.Error(msg.New("the file %q changed while it was being read", e.Name))
+	}
+	f.Digest, f.Size, f.Executable = content.Digest, content.Size, e.Mode&0o100 != 0
+	return err
+}

@@ -1,0 +1,69 @@
+package matrix_test
+
+import (
+	"archive/tar"
+	"bytes"
+	"strings"
+
+	"kiosc/manager/auth"
+)
+
+// emptyFileIndex describes a bundle that needs no content.
+const emptyFileIndex = `[{"path":"a",` +
+	`"digest":"sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"}]`
+
+// bundleContents are what withFile sends, by the value of its field.
+var bundleContents = map[string]string{"index": emptyFileIndex, "changes": func() string {
+	var out bytes.Buffer
+	w := tar.NewWriter(&out)
+	_ = w.WriteHeader(&tar.Header{Name: "index.json", Size: int64(len(emptyFileIndex))})
+	_, _ = w.Write([]byte(emptyFileIndex))
+	_ = w.Close()
+	return out.String()
+}()}
+
+var bundleOperations = []operation{
+	{
+		name:  "upload code",
+		right: auth.EditContainer,
+		call: func(c *cell, a auth.Actor) error {
+			u, err := c.Service.Bundles.NewUpload(a, c.place.id)
+			if err == nil {
+				u.Close()
+			}
+			return err
+		},
+		rest: []string{"POST /files/api/bundles/upload/{project} file:name=a"},
+	},
+	{
+		name:  "plan an upload of code",
+		right: auth.EditContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Bundles.Plan(c.ctx, a, c.place.id, "", strings.NewReader(emptyFileIndex))
+			return err
+		},
+		rest: []string{"POST /files/api/bundles/plan/{project} file:base=index"},
+	},
+	{
+		name:  "upload changed code",
+		right: auth.EditContainer,
+		call: func(c *cell, a auth.Actor) error {
+			_, err := c.Service.Bundles.UploadChanges(c.ctx, a, c.place.id, "", strings.NewReader(bundleContents["changes"]))
+			return err
+		},
+		rest: []string{"POST /files/api/bundles/changes/{project} file:base=changes"},
+	},
+	{
+		name:  "read code",
+		right: auth.ViewLogs,
+		call: func(c *cell, a auth.Actor) error {
+			body, err := c.Service.Bundles.Download(c.ctx, a, c.place.id, c.id("bundle"))
+			if err == nil {
+				body.Close()
+			}
+			return err
+		},
+		rest: []string{"GET /containers/api/bundles/files/{project}/{bundle}",
+			"GET /containers/api/bundles/download/{project}/{bundle}"},
+	},
+}
