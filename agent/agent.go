@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/agent/bundles"
 	"kiosc/agent/content"
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
@@ -29,7 +30,7 @@ const (
 // Config says who the agent is and what it works with.
 type Config struct {
 	Credentials *pki.Credentials
-	// Dir has the certificate, the list of managers, and small files for as long as the agent runs.
+	// Dir has the certificate, the list of managers, cached bundles, and small files for as long as the agent runs.
 	Dir string
 	// Managers are the cluster ports, host:port, that are tried beside those that the agent remembers.
 	Managers []string
@@ -78,6 +79,7 @@ type Agent struct {
 	disk      diskSpace
 	volumes   *volumejobs.Jobs
 	sizes     *sizes.Meter
+	bundles   *bundles.Cache
 
 	stopping chan struct{} // closed when the shutdown begins
 
@@ -120,6 +122,7 @@ func New(cfg Config) *Agent {
 		Logger:   cfg.Logger,
 	})
 	a.volumes = volumejobs.New(cfg.Engine)
+	a.bundles = bundles.New(filepath.Join(cfg.Dir, "bundles"), cfg.Engine, cfg.Logger)
 	a.firewall = newFirewallSync(a)
 	return a
 }

@@ -11,11 +11,11 @@ const (
 	maxStagingAge = 24 * time.Hour
 )
 
-// sweepHelpers removes what crashes and upgrades have left of helper containers, until ctx ends.
+// sweepHelpers removes what crashes and upgrades have left of helper containers, and unused bundles, until ctx ends.
 func (a *Agent) sweepHelpers(ctx context.Context) {
 	for {
 		wait := sweepEvery
-		if err := a.engine.SweepHelpers(ctx, maxStagingAge); err != nil {
+		if err := a.engine.SweepHelpers(ctx, maxStagingAge, a.bundles.Sweep(ctx)...); err != nil {
 			a.logger.Debug("cannot clean up after helper containers", "error", err)
 			wait = lastBackoff
 		}

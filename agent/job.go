@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/agent/bundles"
 	"kiosc/agent/engine"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
@@ -40,6 +41,9 @@ type job struct {
 	failure    msg.Text         // why the action failed
 	needsImage bool             // the start waits for wire.Spec.Supply
 
+	needsBundles bool   // the start waits for a repetition of its order
+	expectRepeat func() // keeps that from being skipped as a duplicate
+
 	imageVolumes *wire.ImageVolumes // of a start
 }
 
@@ -63,7 +67,7 @@ func (j *job) run(ctx context.Context) error {
 	}
 	state, o, err := act(j, engine.Limited(ctx, j.order.Spec.Timeout))
 	j.touchSizes(ctx)
-	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) || j.needsImage {
+	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) || j.needsImage || j.needsBundles {
 		return err
 	}
 	if errors.Is(err, engine.ErrTooLong) {
@@ -169,6 +173,8 @@ func (j *job) report(ctx context.Context, done bool, state string, o wire.Observ
 		Recreated:  j.recreated,
 		FailureMsg: j.failure,
 		NeedsImage: j.needsImage,
+
+		NeedsBundles: j.needsBundles,
 	}
 	if done {
 		r.ImageVolumes = j.imageVolumes
@@ -192,8 +198,12 @@ func (j *job) start(ctx context.Context) (string, wire.Observed, error) {
 	if at := slices.IndexFunc(found, isNew); at >= 0 {
 		made = found[at]
 		found = slices.Delete(found, at, at+1)
-	} else if made, err = j.make(ctx, found); err != nil {
-		return "", wire.Observed{}, err
+	}
+	// One that has not started may have only a part of its files, so it is replaced.
+	if made.DockerID == "" || made.State == "created" && (j.hasBundles() || j.order.Spec.Supply.Failed()) {
+		if made, err = j.make(ctx, found); err != nil {
+			return "", wire.Observed{}, err
+		}
 	}
 	if err := j.prepareVolumes(ctx, made); err != nil {
 		return "", made, err
@@ -256,10 +266,13 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	}
 	j.step("Creating the container", -1)
 	recordedID, digest := j.engine.Identify(ctx, want, imageID)
-	id, err := j.engine.Create(ctx, engine.Making{Container: j.order.Container, Generation: j.order.Generation,
+	id, err := j.create(ctx, engine.Making{Container: j.order.Container, Generation: j.order.Generation,
 		Placement: j.order.Placement, Spec: j.order.Spec, ImageID: imageID, RecordedID: recordedID, ImageDigest: digest,
 		Warned:    func(text string) { j.line("docker", "warning", text) },
 		Recreated: func(r wire.VolumeRef) { j.recreated = append(j.recreated, r) }})
+	if errors.Is(err, bundles.ErrMissing) {
+		err = j.awaitBundles(ctx, state, now)
+	}
 	if err != nil {
 		return o, err
 	}

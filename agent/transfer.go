@@ -16,6 +16,7 @@ func (a *Agent) transferHandlers() transfer.Handlers {
 	h := make(transfer.Handlers)
 	a.handleImageJobs(h)
 	a.volumes.Register(h)
+	a.bundles.Register(h)
 	a.handleSnapshotJobs(h)
 	return h
 }

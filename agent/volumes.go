@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"kiosc/cluster/wire"
 )
@@ -14,7 +15,7 @@ func (j *job) prepareVolumes(ctx context.Context, made wire.Observed) error {
 	if err != nil {
 		return err
 	}
-	j.imageVolumes = wire.NewImageVolumes(paths)
+	j.imageVolumes = wire.NewImageVolumes(slices.DeleteFunc(paths, j.order.Spec.HasBundleAt))
 	if made.State != "created" {
 		return nil
 	}

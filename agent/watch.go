@@ -184,6 +184,7 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 		SupportsEntrypoint: true,
 		SupportsPrivate:    true,
 		SupportsTransfers:  true,
+		SupportsBundles:    true,
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"kiosc/agent/engine"
@@ -32,6 +33,7 @@ type workers struct {
 type work struct {
 	generation, placement uint64
 	supplied              bool
+	unfinished            atomic.Bool // it ends without a result, and a repetition of its order continues it
 	cancel                context.CancelFunc
 	done                  chan struct{}
 }
@@ -39,7 +41,7 @@ type work struct {
 // covers reports whether an order is this one or an older one.
 func (w *work) covers(o *wire.Order) bool {
 	if w.generation == o.Generation && w.placement == o.Placement {
-		return w.supplied || o.Spec.Supply == nil
+		return !w.unfinished.Load() && (w.supplied || o.Spec.Supply == nil)
 	}
 	return w.generation >= o.Generation && w.placement >= o.Placement
 }
@@ -80,7 +82,7 @@ func (w *workers) take(o *wire.Order) {
 		if before != nil {
 			<-before.done
 		}
-		w.do(ctx, o)
+		w.do(ctx, o, mine)
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.current[o.Container] == mine {
@@ -89,7 +91,7 @@ func (w *workers) take(o *wire.Order) {
 	}()
 }
 
-func (w *workers) do(ctx context.Context, o *wire.Order) {
+func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
 	select {
 	case w.slots <- struct{}{}:
 		defer func() { <-w.slots }()
@@ -97,7 +99,7 @@ func (w *workers) do(ctx context.Context, o *wire.Order) {
 		return
 	}
 	defer w.agent.pauses.yield(o.Container)()
-	j := &job{agent: w.agent, engine: w.agent.engine, order: o}
+	j := &job{agent: w.agent, engine: w.agent.engine, order: o, expectRepeat: func() { mine.unfinished.Store(true) }}
 	for wait := firstBackoff; ; wait = min(2*wait, lastBackoff) {
 		err := j.run(ctx)
 		if ctx.Err() != nil {

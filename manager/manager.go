@@ -277,6 +277,7 @@ func (m *Manager) assembleDispatch() {
 		Agents:        m.hub,
 		Transfers:     m.hub,
 		ImageFallback: m.archive.Load,
+		Bundles:       m.bundles,
 		Snapshots:     m.snapshots,
 		Tell:          m.peers.Tell,
 		Key:           m.own.Keys,

@@ -177,7 +177,8 @@ type Making struct {
 	Generation, Placement   uint64
 	Spec                    wire.Spec
 	ImageID                 string
-	RecordedID, ImageDigest string // see Engine.Identify
+	RecordedID, ImageDigest string  // see Engine.Identify
+	Content                 Content // for Spec.Bundles and Spec.Dependencies; see Fill
 	// Recreated, if set, is called for each volume that should have existed and had to be created.
 	Recreated func(wire.VolumeRef)
 	// Warned, if set, is called for each of Docker's warnings, such as a discarded limit.
@@ -214,7 +215,7 @@ func (e *Engine) Create(ctx context.Context, m Making) (string, error) {
 	if err := e.keepOwners(ctx, m.ImageID, host.Mounts); err != nil {
 		return "", err
 	}
-	host.NetworkMode, host.Mounts = container.NetworkMode(net.ID), append(host.Mounts, data...)
+	host.NetworkMode, host.Mounts = container.NetworkMode(net.ID), slices.Concat(host.Mounts, data, e.contentMounts(m))
 	if spec.FileHost != "" && net.Gateway.IsValid() {
 		host.ExtraHosts = []string{spec.FileHost + ":" + net.Gateway.String()}
 	}

@@ -39,6 +39,12 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 	}
 	config.Labels[labelPort] = strconv.Itoa(spec.Port)
 	config.Labels[labelPrivate] = strconv.FormatBool(spec.Private)
+	config.Labels[labelCopied] = strconv.FormatInt(m.Content.Size(), 10)
+	for _, b := range spec.Bundles {
+		if b.Code {
+			config.WorkingDir = b.Path
+		}
+	}
 	if path := cmp.Or(spec.Heartbeat, spec.Ready); path != "" {
 		beat := strconv.Itoa(spec.Port) + path
 		if spec.TLS {
@@ -83,7 +89,7 @@ func (e *Engine) describe(m Making) (*container.Config, *container.HostConfig) {
 	if spec.Init { // otherwise the daemon's default applies
 		host.Init = new(true)
 	}
-	if spec.ReadOnlyRoot && !spec.HasMountAt("/tmp") {
+	if spec.ReadOnlyRoot && !spec.HasMountAt("/tmp") && !spec.HasBundleAt("/tmp") {
 		host.Tmpfs = map[string]string{"/tmp": scratch}
 	}
 	if spec.GPUs != 0 {

@@ -117,6 +117,7 @@ type Engine struct {
 	origins   origins
 	program   fileSum // of BuildFromBinary
 
+	owners       owners
 	helpers      helpers
 	helperImages helperImages
 	frozen       sync.Map // Docker ids; see Freeze

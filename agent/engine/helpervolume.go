@@ -117,7 +117,7 @@ func (e *Engine) RemoveStaging(ctx context.Context, v transfer.Volume) error {
 // removeStagingTimeout allows for millions of files.
 const removeStagingTimeout = 10 * time.Minute
 
-func (e *Engine) removeStaleStaging(ctx context.Context, before time.Time) error {
+func (e *Engine) removeStaleStaging(ctx context.Context, before time.Time, keep []string) error {
 	list, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	found, err := e.docker.VolumeList(list, volume.ListOptions{
@@ -128,7 +128,8 @@ func (e *Engine) removeStaleStaging(ctx context.Context, before time.Time) error
 		return explain(err, "listing staging volumes")
 	}
 	for _, v := range found.Volumes {
-		if created, err := time.Parse(time.RFC3339, v.CreatedAt); err != nil || created.After(before) {
+		if created, err := time.Parse(time.RFC3339, v.CreatedAt); err != nil || created.After(before) ||
+			slices.Contains(keep, v.Labels[labelStaging]) {
 			continue
 		}
 		err := e.RemoveStaging(ctx, transfer.Volume{Staging: v.Labels[labelStaging]})

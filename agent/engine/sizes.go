@@ -6,6 +6,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"syscall"
 
 	"github.com/containerd/errdefs"
@@ -66,6 +67,8 @@ type DiskUser struct {
 	Volumes []wire.VolumeRef
 	// Anonymous are the directories of its anonymous volumes, relative to the data root.
 	Anonymous []string
+	// Copied is how much of them is the copy of its bundles, in bytes.
+	Copied int64
 }
 
 // DiskUsers lists this node's Docker containers, including stopped ones.
@@ -83,6 +86,7 @@ func (e *Engine) DiskUsers(ctx context.Context) (users []DiskUser, err error) {
 			Name:     nameOf(c.Names),
 			Running:  slices.Contains(running, c.State),
 		}
+		user.Copied, _ = strconv.ParseInt(c.Labels[labelCopied], 10, 64)
 		project := c.Labels[labelProject]
 		prefix := e.volumeName(project, "")
 		for _, m := range c.Mounts {

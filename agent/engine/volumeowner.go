@@ -50,13 +50,7 @@ func (e *Engine) chownVolumes(ctx context.Context, app container.InspectResponse
 	if err != nil {
 		return nil, err
 	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), checkTimeout)
-		defer cancel()
-		if err := e.removeDocker(ctx, helper); err != nil {
-			e.logger.Warn("cannot remove a helper container; the next inventory will retry", "id", helper, "error", err)
-		}
-	}()
+	defer e.removeIdleHelper(ctx, helper)
 	uid, gid, err := e.resolveUser(ctx, helper, app.Config.User)
 	if err != nil {
 		return nil, err
@@ -116,6 +110,15 @@ func (e *Engine) createHelper(ctx context.Context, app container.InspectResponse
 	}
 	made, err := e.docker.ContainerCreate(ctx, config, host, nil, nil, "")
 	return made.ID, err
+}
+
+// removeIdleHelper removes the result of createHelper.
+func (e *Engine) removeIdleHelper(ctx context.Context, helper string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), checkTimeout)
+	defer cancel()
+	if err := e.removeDocker(ctx, helper); err != nil {
+		e.logger.Warn("cannot remove a helper container; the next inventory will retry", "id", helper, "error", err)
+	}
 }
 
 // neverUsed reports whether a volume was created for a Docker container of this image that has not started yet. Any

@@ -261,6 +261,7 @@ func (m *Meter) sizeOf(ctx context.Context, p probe, t *target) (size [2]int64, 
 		}
 		size[0] += bytes
 	}
+	size[0] = max(0, size[0]-max(0, t.layer.Copied))
 	dir, err := m.engine.LayerDir(ctx, t.layer.DockerID)
 	switch {
 	case err != nil:

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// exportComment is the PAX comment of an export's first entry.
-	exportComment = "Kiosc volume"
+	// ExportComment is the PAX comment of an export's first entry.
+	ExportComment = "Kiosc volume"
 	paxXattr      = "SCHILY.xattr."
 	paxSparse     = "GNU.sparse."
 	tarBlock      = 512
@@ -106,7 +106,7 @@ func (x *exporter) visit(n *node, earlier string) (err error) {
 		h.PAXRecords[paxXattr+escapeXattr.Replace(a.Name)] = a.Value
 	}
 	if n.name == "." {
-		h.PAXRecords["comment"] = exportComment
+		h.PAXRecords["comment"] = ExportComment
 	}
 	if earlier != "" {
 		h.Typeflag, h.Linkname = tar.TypeLink, "./"+earlier

@@ -123,7 +123,7 @@ func (im *importer) run() error {
 			break
 		}
 		if im.archive.entries == 1 {
-			im.foreign = h.PAXRecords["comment"] != exportComment
+			im.foreign = h.PAXRecords["comment"] != ExportComment
 		}
 		if err := im.extract(h); err != nil {
 			return at([]byte(h.Name), err)

@@ -110,6 +110,9 @@ type verified struct {
 	err  error
 }
 
+// Verify returns a reader that fails with ErrMismatch unless r has exactly the blob's content.
+func (b Blob) Verify(r io.Reader) io.Reader { return verify(r, b) }
+
 func verify(r io.Reader, want Blob) *verified { return &verified{r: r, want: want, sum: sha256.New()} }
 
 func (v *verified) Read(p []byte) (n int, err error) {

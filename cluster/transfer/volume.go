@@ -3,7 +3,8 @@ package transfer
 // Volume identifies a Docker volume on an agent's host.
 type Volume struct {
 	Project, Name string
-	// Staging, if set, selects a temporary Docker volume with this ID instead. No app mounts it, and inventories omit it.
+	// Staging, if set, selects a temporary Docker volume with this ID instead. Inventories omit it, and apps
+	// mount it only as their dependencies.
 	Staging string `cbor:",omitempty"`
 }
 

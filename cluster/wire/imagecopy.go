@@ -27,11 +27,14 @@ func (x *ExactImage) Hash() string {
 
 // ImageSupply is the leader's response to Report.NeedsImage. It comes with a repetition of the order.
 type ImageSupply struct {
-	// Failure is set if the image is unavailable. The start then fails with this reason.
+	// Failure is set if the image or the dependencies are unavailable. The start then fails with this reason.
 	Failure msg.Text `cbor:",omitempty"`
 	// Source names where the image came from, for the container's log.
 	Source string `cbor:",omitempty"`
 }
+
+// Failed reports whether the start must fail. s may be nil.
+func (s *ImageSupply) Failed() bool { return s != nil && s.Failure != "" }
 
 // DrainImages is the leader's progress in copying the images that exist only on a draining host.
 type DrainImages struct {

@@ -165,6 +165,8 @@ type Inventory struct {
 	SupportsPrivate bool `cbor:",omitempty"`
 	// SupportsTransfers is false for older agents, which run no jobs of package transfer.
 	SupportsTransfers bool `cbor:",omitempty"`
+	// SupportsBundles is false for older agents, which would start an app without its files.
+	SupportsBundles bool `cbor:",omitempty"`
 }
 
 // Observed is what the Docker Engine says of one Docker container.
@@ -263,6 +265,8 @@ type Report struct {
 	ImageVolumes *ImageVolumes `cbor:",omitempty"`
 	// NeedsImage means that a start waits for Spec.Supply, for the reason in FailureMsg.
 	NeedsImage bool `cbor:",omitempty"`
+	// NeedsBundles means that a start waits until its bundles are sent again, and the order is repeated.
+	NeedsBundles bool `cbor:",omitempty"`
 }
 
 // TaskLine is one line for the container's log about what Kiosc or Docker did.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/msg"
 )
 
 // Spec is all that a start needs.
@@ -72,6 +73,11 @@ type Spec struct {
 	Discard bool `cbor:",omitempty"`
 	// Measure makes a stop wait briefly for the final sizes, so that they are known before the next start.
 	Measure bool `cbor:",omitempty"`
+	// Bundles are copied into the Docker container, and Dependencies is mounted read-only; see Inventory.SupportsBundles.
+	// If the host lacks any, the start fails with BundleFailure or, if that is empty, sends Report.NeedsBundles.
+	Bundles       []Bundle `cbor:",omitempty"`
+	Dependencies  *Bundle  `cbor:",omitempty"`
+	BundleFailure msg.Text `cbor:",omitempty"`
 }
 
 // HasMountAt reports whether a volume or a data mount is at exactly this path.

@@ -43,6 +43,9 @@ type Config struct {
 	Snapshots moves.Snapshots
 	// ImageFallback is the last source for an image. It is optional.
 	ImageFallback imagecopy.Fallback
+	// Bundles is optional if there are none. Without Dependencies, install commands are ignored.
+	Bundles      Bundles
+	Dependencies Dependencies
 	// Tell sends a message to the other managers, without waiting.
 	Tell func(msg any)
 	// Key opens what service sealed.

@@ -9,6 +9,8 @@
 //   - Orders are sent on a stream only after the agent has listed its containers and stale ones have been removed.
 //   - An instance fails over only after its host has been unreachable by every route for the grace period. The host's
 //     lease has expired by then.
-//   - A drain stops an app only after the target has its image. The reconcile loop never waits for a transfer.
+//   - A drain stops an app only after the target has its image and bundles. The reconcile loop never waits for a
+//     transfer.
+//   - A host is sent only the bundles of instances that are placed on it or are moving to it.
 //   - A host's volumes are reconciled before it receives orders, and no order mounts another user's personal volume.
 package dispatch

@@ -17,7 +17,7 @@ func retryTime(began time.Time) time.Time {
 	return time.Now().Add(max(imageRetry, 2*time.Since(began)))
 }
 
-// imageMove brings the image of a running instance to the target of its drain.
+// imageMove brings the image and the bundles of a running instance to the target of its drain.
 type imageMove struct {
 	background
 	container, from string
@@ -112,6 +112,10 @@ func (l *leadership) startImageMove(ctx context.Context, c state.Instance, targe
 		if err == nil {
 			_, err = l.d.images.Ensure(ctx, r)
 		}
+		hasImage := err == nil
+		if hasImage {
+			err = l.provideBundles(ctx, &c, target, r.Progress)
+		}
 		w.update(func() {
 			if m.running = false; err == nil {
 				m.ready = append(m.ready, target)
@@ -120,6 +124,10 @@ func (l *leadership) startImageMove(ctx context.Context, c state.Instance, targe
 			m.failed, m.retryAt = append(m.failed, target), retryTime(began)
 			m.failure = msg.New("The app keeps running here, because no other Docker host can get its image. Kiosc "+
 				"will retry automatically. The last attempt was on %s: %s", r.Target.Name, err)
+			if hasImage {
+				m.failure = msg.New("The app keeps running here, because no other Docker host can get its files. Kiosc "+
+					"will retry automatically. The last attempt was on %s: %s", r.Target.Name, err)
+			}
 		})
 	})
 }

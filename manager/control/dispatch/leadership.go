@@ -28,6 +28,7 @@ type leadership struct {
 	mover         *moves.Mover
 	nextDrainPass time.Time
 	images        imageWork
+	deliveries    deliveries
 
 	running  sync.WaitGroup // streams
 	mu       sync.Mutex
@@ -44,6 +45,8 @@ func newLeadership(d *Dispatcher) *leadership {
 		failures: newStartFailures(),
 		images:   newImageWork(),
 		streams:  make(map[string]*orderStream),
+
+		deliveries: deliveries{of: make(map[string]*delivery)},
 	}
 }
 
@@ -54,6 +57,7 @@ func (l *leadership) run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l.startMover(ctx)
+	l.running.Go(func() { l.pruneBundles(ctx) })
 	pending, stop := l.d.store.Watch(state.TopicPending)
 	defer stop()
 	tick := time.NewTicker(reconcileEvery)
@@ -90,6 +94,7 @@ func (l *leadership) reconcile(ctx context.Context) error {
 	l.forgetDone(v.pending, v.deletions)
 	l.sendVolumeOrders(v.deletions)
 	l.images.forget(&v)
+	l.deliveries.forget(v.pending)
 	p := l.placer(&v)
 	p.rescueImages(ctx)
 	for _, c := range v.pending {
@@ -224,6 +229,7 @@ func (l *leadership) openStreams(ctx context.Context, agents []state.Node) {
 			lead:   l,
 			node:   n.ID,
 			cancel: cancel,
+			loads:  make(chan struct{}, maxLoads),
 			host:   hostStatus{seen: l.d.lastSeen(n.ID, l.began)},
 		}
 		l.streams[n.ID] = s

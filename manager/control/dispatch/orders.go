@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -14,6 +15,7 @@ type sentOrder struct {
 	generation, placement uint64
 	action                state.Action
 	supplied              bool
+	attempt               int // of its delivery
 }
 
 func (o sentOrder) starts() bool { return o.action == state.Start || o.action == state.Restart }
@@ -22,9 +24,19 @@ func (o sentOrder) starts() bool { return o.action == state.Start || o.action ==
 var errSpec = msg.Error("the container's settings are not valid")
 
 // sendOrder sends the container's current order unless this stream has carried it before.
-func (s *orderStream) sendOrder(c *state.Instance, name string) error {
+func (s *orderStream) sendOrder(ctx context.Context, c *state.Instance, name string) error {
 	supply, _ := s.lead.images.supplyOf(c)
-	next := sentOrder{c.Generation, c.Placement, c.Action, supply.done}
+	next := sentOrder{c.Generation, c.Placement, c.Action, supply.done, 0}
+	var bundles *delivery
+	if next.starts() && s.d.hasBundles(c) {
+		if !s.status().supportsBundles { // the placer shows why
+			return nil
+		}
+		if bundles = s.deliver(ctx, c); bundles == nil {
+			return nil
+		}
+		next.attempt = bundles.attempt
+	}
 	s.mu.Lock()
 	due := s.host.ready && s.sent[c.ID] != next
 	starting := 0
@@ -51,6 +63,9 @@ func (s *orderStream) sendOrder(c *state.Instance, name string) error {
 	}
 	if next.starts() && s.status().supportsTransfers && s.d.hasLevel(imageTransfers) {
 		supply.addTo(&spec)
+	}
+	if bundles != nil {
+		bundles.addTo(&spec)
 	}
 	s.d.setProgress(c, msg.New("Waiting for the Docker host %s.", name), -1)
 	if err := s.write(s.order(c, c.Action, spec)); err != nil {

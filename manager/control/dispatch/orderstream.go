@@ -34,6 +34,7 @@ type orderStream struct {
 	lead   *leadership
 	node   string
 	cancel context.CancelFunc
+	loads  chan struct{} // a semaphore for bundle transfers
 
 	writing sync.Mutex // one writer at a time
 	checks  checkCounter
@@ -61,7 +62,7 @@ type hostStatus struct {
 	// version of the agent, which may not know data mounts, comes with another one.
 	dataSources []datamount.Source
 	// These come from the same inventory.
-	supportsEntrypoint, supportsTransfers bool
+	supportsEntrypoint, supportsTransfers, supportsBundles bool
 	// ignoresPrivate is set if the last inventory came from an agent that is too old to isolate private instances.
 	ignoresPrivate bool
 	// exposed and warnings come from the last wire.LeaseAck.
@@ -131,7 +132,7 @@ func (s *orderStream) begin(stream *wire.Stream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stream, s.sent, s.host.ready, s.removals = stream, make(map[string]sentOrder), false, 0
-	s.host.dataSources, s.host.supportsEntrypoint = nil, false
+	s.host.dataSources, s.host.supportsEntrypoint, s.host.supportsBundles = nil, false, false
 }
 
 func (s *orderStream) end() {
@@ -260,6 +261,7 @@ func (s *orderStream) setCapabilities(inv *wire.Inventory) {
 	defer s.mu.Unlock()
 	s.host.dataSources, s.host.supportsEntrypoint = inv.DataSources, inv.SupportsEntrypoint
 	s.host.ignoresPrivate, s.host.supportsTransfers = !inv.SupportsPrivate, inv.SupportsTransfers
+	s.host.supportsBundles = inv.SupportsBundles
 }
 
 func (s *orderStream) setWarnings(ack *wire.LeaseAck) {

@@ -47,6 +47,7 @@ func (l *leadership) placer(v *view) *placer {
 		host := l.stream(n.ID).status()
 		h := &schedule.Host{Node: n, Usage: v.usage[n.ID], DataSources: host.dataSources}
 		h.SupportsEntrypoint, h.SupportsTransfers = host.supportsEntrypoint, host.supportsTransfers
+		h.SupportsBundles = host.supportsBundles
 		switch {
 		case n.NeverConnected():
 			h.Away = msg.New("%s has never connected.", n.Name)
@@ -121,7 +122,7 @@ func (p *placer) wait(c *state.Instance, reason msg.Text) {
 }
 
 func (p *placer) want(c *state.Instance) schedule.Want {
-	return schedule.Want{Instance: c, Homes: p.homes[c.ID], Data: p.data[c.ID]}
+	return schedule.Want{Instance: c, Homes: p.homes[c.ID], Data: p.data[c.ID], Bundles: p.d.hasBundles(c)}
 }
 
 // unfit says why the host that c is on can't have it any more; empty where it can. A restart, which may bring a new
@@ -299,7 +300,7 @@ func (p *placer) order(ctx context.Context, c *state.Instance, host *schedule.Ho
 		p.d.setProgress(c, msg.New("Waiting for its Docker host. %s", host.Away), -1)
 		return nil
 	}
-	err := p.lead.stream(c.Node).sendOrder(c, host.Node.Name)
+	err := p.lead.stream(c.Node).sendOrder(ctx, c, host.Node.Name)
 	if errors.Is(err, errSpec) {
 		return p.fail(ctx, c, msg.OfError(err))
 	}

@@ -64,6 +64,8 @@ func (s *orderStream) store(ctx context.Context, r *wire.Report) (news bool, err
 	switch {
 	case r.NeedsImage:
 		return true, s.noteMissingImage(r)
+	case r.NeedsBundles:
+		s.noteMissingBundles(r)
 	case r.Done && r.HostFault:
 		s.lead.failures.add(r.Container, r.Generation, s.node, msg.Stored(lastError(c.Lines), c.ReasonMsg))
 		s.d.wake()

@@ -26,6 +26,9 @@ func placeholders(c *state.Instance, v *visitor, appsAtRoot bool) *strings.Repla
 	}
 	pairs := []string{"__KIOSC_URL_PREFIX__", root + "/" + c.Path, "__KIOSC_BASE_URL__", root + "/",
 		"__KIOSC_ROOT_PATH__", root}
+	if c.IsRuntime() {
+		pairs = append(pairs, spec.MainFilePlaceholder, c.MainFile)
+	}
 	if v != nil && v.name != "" {
 		pairs = append(pairs, spec.UserPlaceholder, v.name)
 	}
@@ -273,6 +276,9 @@ func environment(c *state.Instance, v *visitor, key Opener, places *strings.Repl
 	}
 	text["CONTAINER_PORT"] = fmt.Sprint(c.Port)
 	text["TITLE"], text["DESCRIPTION"] = c.Title, c.Description
+	if c.MainFile != "" {
+		text["KIOSC_MAIN_FILE"] = c.MainFile
+	}
 	maps.Copy(text, v.variables(c.ID))
 	var env []string
 	for _, k := range slices.Sorted(maps.Keys(text)) {

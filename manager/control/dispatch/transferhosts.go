@@ -81,5 +81,8 @@ func (l *leadership) HasVisitors(host *state.Node, instances []state.Instance) b
 // ProvideImage implements moves.Hosts.
 func (l *leadership) ProvideImage(ctx context.Context, node string, in *state.Instance,
 	progress func(msg.Text, int)) error {
-	return l.d.EnsureImage(ctx, in, node, progress)
+	if err := l.d.EnsureImage(ctx, in, node, progress); err != nil {
+		return err
+	}
+	return l.provideBundles(ctx, in, node, progress)
 }

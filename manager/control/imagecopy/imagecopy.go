@@ -71,6 +71,8 @@ type Supplied struct {
 	// Exact is the copied image, and Source where it came from. They are zero if the host needed no copy.
 	Exact  *wire.ExactImage
 	Source string
+	// Pulled is the image if the host needed no copy. It comes from the agent, so check that it is valid.
+	Pulled Holder
 }
 
 // Supplier is safe for concurrent use.
@@ -119,9 +121,12 @@ func (s *Supplier) Find(ctx context.Context, image transfer.Image, hosts []Host)
 		})
 	}
 	running.Wait()
-	return slices.DeleteFunc(holders, func(h Holder) bool {
-		return !validHash.MatchString(h.ID) || h.Digest != "" && !validHash.MatchString(h.Digest)
-	})
+	return slices.DeleteFunc(holders, func(h Holder) bool { return !h.Valid() })
+}
+
+// Valid reports whether the host has named an image.
+func (h Holder) Valid() bool {
+	return validHash.MatchString(h.ID) && (h.Digest == "" || validHash.MatchString(h.Digest))
 }
 
 // Ensure makes sure that the target has the image. A host's own build replaces an exact image only if that is nowhere
@@ -136,16 +141,17 @@ func (s *Supplier) Ensure(ctx context.Context, r Request) (Supplied, error) {
 		}
 	}
 	var failure *transfer.Failure
-	switch err := s.pull(ctx, &r); {
+	pulled := Holder{Host: r.Target}
+	switch err := s.pull(ctx, &r, &pulled.ImageResult); {
 	case !errors.As(err, &failure):
-		return Supplied{}, err
+		return Supplied{Pulled: pulled}, err
 	case copyErr != nil && !errors.Is(copyErr, ErrNotFound):
 		return Supplied{}, copyErr
 	}
 	return s.Copy(ctx, r, failure.Text())
 }
 
-func (s *Supplier) pull(ctx context.Context, r *Request) error {
+func (s *Supplier) pull(ctx context.Context, r *Request, result *transfer.ImageResult) error {
 	text := msg.New("Pulling image %s on the Docker host %s", r.Image.Name, r.Target.Name)
 	r.Progress(text, -1)
 	release, err := acquire(ctx, s.pulls)
@@ -153,8 +159,8 @@ func (s *Supplier) pull(ctx context.Context, r *Request) error {
 		return err
 	}
 	defer release()
-	return s.runner.Run(ctx, r.Target.ID, transfer.Call{Job: r.PullImage,
-		Progress: func(p transfer.Progress) { r.Progress(text, percent(p)) }})
+	return s.runner.Run(ctx, r.Target.ID, transfer.Call{Job: r.PullImage, Result: result,
+		Progress: func(p transfer.Progress) { r.Progress(text, Percent(p)) }})
 }
 
 // Copy supplies a target that has failed to get the image itself, for the given cause.
@@ -190,7 +196,7 @@ func (s *Supplier) copy(ctx context.Context, r *Request, byName bool) (Supplied,
 		var fallbackErr error
 		supplied.Source = "the image archive"
 		supplied.Exact, fallbackErr = s.fallback(ctx, r.Target.ID, r.Image, func(p transfer.Progress) {
-			r.Progress(msg.New("Loading image %s from the image archive", r.Image.Name), percent(p))
+			r.Progress(msg.New("Loading image %s from the image archive", r.Image.Name), Percent(p))
 		})
 		if fallbackErr == nil || errors.Is(err, ErrNotFound) {
 			err = fallbackErr
@@ -222,7 +228,7 @@ func (s *Supplier) copyFrom(ctx context.Context, r *Request, holders []Holder) (
 		if h.ByName {
 			image.Exact, image.Replaces = &wire.ExactImage{ID: h.ID, Digest: h.Digest}, nil
 		}
-		supplied := Supplied{image.Exact, "the Docker host " + h.Host.Name}
+		supplied := Supplied{Exact: image.Exact, Source: "the Docker host " + h.Host.Name}
 		if h.Host.ID == r.Target.ID {
 			return Supplied{Exact: image.Exact}, nil
 		}
@@ -250,7 +256,7 @@ func (s *Supplier) pipe(ctx context.Context, r *Request, source Host, image tran
 	return transfer.Pipe(ctx, s.runner,
 		transfer.End{Node: source.ID, Call: transfer.Call{
 			Job:      transfer.SaveImage{Image: image},
-			Progress: func(p transfer.Progress) { r.Progress(text, percent(p)) },
+			Progress: func(p transfer.Progress) { r.Progress(text, Percent(p)) },
 		}},
 		transfer.End{Node: r.Target.ID, Call: transfer.Call{
 			Job: transfer.LoadImage{Image: image, Trusted: source.Trusted && !verifiable(image)},
@@ -300,8 +306,8 @@ func acquire(ctx context.Context, slots chan struct{}) (release func(), err erro
 	}
 }
 
-// percent stays below 100, because totals are estimates and Docker still has to unpack.
-func percent(p transfer.Progress) int {
+// Percent stays below 100, because totals are estimates and Docker still has to unpack.
+func Percent(p transfer.Progress) int {
 	if p.Total <= 0 {
 		return -1
 	}

@@ -32,7 +32,7 @@ type Proposer interface {
 type Hosts interface {
 	// AwaitVolumes waits until this leader has an inventory of the node that lists the volumes.
 	AwaitVolumes(ctx context.Context, node string, volumes []state.VolumeRef) error
-	// ProvideImage makes sure that the node has the image of an instance's next start.
+	// ProvideImage makes sure that the node has the image and the bundles of an instance's next start.
 	ProvideImage(ctx context.Context, node string, in *state.Instance, progress func(msg.Text, int)) error
 	// HasVisitors reports whether the drain of a host must wait for the visitors of one of the instances.
 	HasVisitors(host *state.Node, instances []state.Instance) bool

@@ -28,6 +28,8 @@ type Host struct {
 	SupportsEntrypoint bool
 	// SupportsTransfers is false if its agent can neither send nor receive volumes and images.
 	SupportsTransfers bool
+	// SupportsBundles is false if its agent would start an app without its files.
+	SupportsBundles bool
 	// Shaky hosts, on which other starts have failed, are taken where no other can have the container.
 	Shaky bool
 }
@@ -46,6 +48,8 @@ type Want struct {
 	LocalBuild bool
 	// Pushed means that its image can come only through a transfer.
 	Pushed bool
+	// Bundles means that it has uploaded code or frozen volumes.
+	Bundles bool
 }
 
 // maxReasons is how many hosts are named one by one; a longer list is of no use to people.
@@ -145,6 +149,8 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 		return OldAgent, msg.New("%s needs a newer agent for the entrypoint and init settings.", n.Name)
 	case c.Pushed && !h.SupportsTransfers:
 		return OldAgent, msg.New("%s needs a newer agent for pushed images.", n.Name)
+	case c.Bundles && !h.SupportsBundles:
+		return OldAgent, msg.New("%s needs a newer agent for deployed code and published versions.", n.Name)
 	}
 	for _, text := range c.Constraints {
 		constraint, err := spec.ParseConstraint(text)
