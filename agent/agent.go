@@ -45,9 +45,8 @@ type Config struct {
 	// reach.
 	Firewall *firewall.Firewall
 	Allowed  []firewall.Endpoint
-	// DemoImage is the reference of the image that is made of Binary, this program's file, when it is first wanted.
-	// Empty for none.
-	DemoImage, Binary string
+	// Binary is the file from which the agent builds the images of spec.BuiltOnEachHost. If it is empty, it builds none.
+	Binary string
 	// ShutdownTimeout is how long visitors may wait for the rest of an app's answer when Run is to end.
 	ShutdownTimeout time.Duration
 	Logger          *slog.Logger

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/transfer"
 )
 
@@ -19,28 +20,25 @@ func (a *Agent) handleImageJobs(h transfer.Handlers) {
 }
 
 func (a *Agent) wantedImage(image transfer.Image) engine.Wanted {
-	want := engine.Wanted{
+	return engine.Wanted{
 		Project:    image.Project,
 		Image:      image.Name,
 		PullPolicy: image.PullPolicy,
 		Exact:      image.Exact,
 		Replaces:   image.Replaces,
+		Own:        spec.BuiltOnEachHost(image.Name),
 	}
-	if image.Name == a.cfg.DemoImage && (image.Exact != nil || image.Replaces != nil) {
-		want.PullPolicy, want.Replaces = "never", nil // each host builds it, whatever digest was recorded
-	}
-	return want
 }
 
 func (a *Agent) findImage(ctx context.Context, _ *transfer.Task, job transfer.FindImage) (transfer.ImageResult, error) {
-	if job.Image.Name == a.cfg.DemoImage { // never copied, and no reason to prefer a host
+	if spec.BuiltOnEachHost(job.Image.Name) { // never copied, and no reason to prefer a host
 		return transfer.ImageResult{}, nil
 	}
 	return a.engine.LocalImage(ctx, a.wantedImage(job.Image))
 }
 
 func (a *Agent) pullImage(ctx context.Context, t *transfer.Task, job transfer.PullImage) (transfer.ImageResult, error) {
-	if err := a.buildDemo(ctx, job.Image.Name); err != nil {
+	if err := a.buildOwnImage(ctx, job.Image.Name); err != nil {
 		return transfer.ImageResult{}, err
 	}
 	want := a.wantedImage(job.Image)
@@ -60,6 +58,9 @@ func (a *Agent) pullImage(ctx context.Context, t *transfer.Task, job transfer.Pu
 func (a *Agent) saveImage(ctx context.Context, t *transfer.Task, job transfer.SaveImage) (transfer.ImageResult, error) {
 	if job.Image.Exact == nil {
 		return transfer.ImageResult{}, errNoExactImage
+	}
+	if err := a.buildOwnImage(ctx, job.Image.Name); err != nil {
+		return transfer.ImageResult{}, err
 	}
 	want := a.wantedImage(job.Image)
 	found, err := a.engine.LocalImage(ctx, want)

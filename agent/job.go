@@ -289,7 +289,7 @@ func isRunning(o wire.Observed) bool { return o.State == "running" }
 
 // image makes sure that the image is there, and has flush report now and then how far a pull has come.
 func (j *job) image(ctx context.Context, want engine.Wanted, flush func() error) (id string, pulled bool, err error) {
-	if err := j.agent.buildDemo(ctx, j.order.Spec.Image); err != nil {
+	if err := j.agent.buildOwnImage(ctx, j.order.Spec.Image); err != nil {
 		return "", false, err
 	}
 	flushed := time.Now()

@@ -10,7 +10,6 @@ import (
 	"kiosc/manager/control/archive"
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/tasks"
-	"kiosc/manager/node/bootstrap"
 	"kiosc/manager/node/contentstore"
 )
 
@@ -23,7 +22,6 @@ func (m *Manager) assembleArchive() {
 		Hosts:   m.hub,
 		Store:   m.content.Await,
 		Enabled: m.content.ImageArchive,
-		Skip:    bootstrap.DemoRepository + ":" + bootstrap.DemoTag,
 		Logger:  m.cfg.Logger,
 	})
 	m.bundles = bundlestore.New(bundlestore.Config{

@@ -3,16 +3,13 @@ package engine
 import (
 	"archive/tar"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -23,71 +20,38 @@ import (
 // buildTimeout bounds the making of an image of one file.
 const buildTimeout = 2 * time.Minute
 
-// BuildFromBinary makes an image that has one static binary, as /kiosc, and nothing else. An image of the same binary
-// and entrypoint is left as it is.
-func (e *Engine) BuildFromBinary(ctx context.Context, ref, binary string, entrypoint []string,
-	labels map[string]string) error {
+// RunningBinary returns a link that, unlike the binary's path, still leads to it after an upgrade.
+func RunningBinary() string { return fmt.Sprintf("/proc/%d/exe", os.Getpid()) }
+
+// BuildFromBinary creates an image with only a binary, as /kiosc, and its shared libraries. instructions are Dockerfile
+// lines such as USER. An image with the same files and entrypoint is left as it is.
+func (e *Engine) BuildFromBinary(ctx context.Context, ref, binary string, entrypoint, instructions []string) error {
+	e.helperImages.mu.Lock()
+	defer e.helperImages.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, buildTimeout)
 	defer cancel()
-	f, err := os.Open(binary)
-	if err != nil {
-		return fmt.Errorf("opening the binary for the image: %w", err)
-	}
-	defer f.Close()
-	program, size, err := e.program.read(f)
+	layer, err := e.helperImages.layer(ctx, binary, nil)
 	if err != nil {
 		return fmt.Errorf("reading the binary for the image: %w", err)
+	}
+	there, err := e.docker.ImageInspect(ctx, ref)
+	if err != nil && !errdefs.IsNotFound(err) {
+		return explain(err, "inspecting the image")
+	}
+	// Labels prove nothing, because any image can have them.
+	if slices.Equal(there.RootFS.Layers, []string{"sha256:" + layer.digest}) && there.Config != nil &&
+		slices.Equal(there.Config.Entrypoint, entrypoint) {
+		return nil
 	}
 	command, err := json.Marshal(entrypoint)
 	if err != nil {
 		return fmt.Errorf("encoding the entrypoint: %w", err)
 	}
-	sum := sha256.Sum256(append(program[:], command...))
-	want := hex.EncodeToString(sum[:])
-	there, err := e.docker.ImageInspect(ctx, ref)
-	if err != nil && !errdefs.IsNotFound(err) {
-		return explain(err, "inspecting the image")
+	changes := []string{"ENTRYPOINT " + string(command), "LABEL " + labelBinary + "=" + layer.digest}
+	if len(layer.files) > 1 {
+		changes = append(changes, "ENV LD_LIBRARY_PATH="+libraryDir)
 	}
-	if err == nil && there.Config != nil && there.Config.Labels[labelBinary] == want {
-		return nil
-	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return fmt.Errorf("reading the binary for the image: %w", err)
-	}
-	changes := []string{"ENTRYPOINT " + string(command), "LABEL " + labelBinary + "=" + want}
-	for k, v := range labels {
-		changes = append(changes, fmt.Sprintf("LABEL %s=%q", k, v))
-	}
-	return e.importLayer(ctx, ref, func(w io.Writer) error {
-		archive := tar.NewWriter(w)
-		return errors.Join(packFile(archive, "kiosc", f, size), archive.Close())
-	}, changes)
-}
-
-// fileSum is the checksum of a file that is asked for again and again.
-type fileSum struct {
-	mu  sync.Mutex
-	of  fs.FileInfo // nil before the first
-	sum [sha256.Size]byte
-}
-
-// read returns the checksum and the size of a file. It leaves one alone that hasn't changed since the last time.
-func (s *fileSum) read(f *os.File) (sum [sha256.Size]byte, size int64, err error) {
-	info, err := f.Stat()
-	if err != nil {
-		return sum, 0, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.of != nil && os.SameFile(s.of, info) && s.of.Size() == info.Size() && s.of.ModTime().Equal(info.ModTime()) {
-		return s.sum, info.Size(), nil
-	}
-	all := sha256.New()
-	if _, err := io.Copy(all, f); err != nil {
-		return sum, 0, err
-	}
-	s.of, s.sum = info, [sha256.Size]byte(all.Sum(nil))
-	return s.sum, info.Size(), nil
+	return e.importLayer(ctx, ref, layer.pack, append(changes, instructions...))
 }
 
 func (e *Engine) importLayer(ctx context.Context, ref string, pack func(io.Writer) error, changes []string) error {

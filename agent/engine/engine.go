@@ -115,7 +115,6 @@ type Engine struct {
 	id        atomic.Value             // the engine's own id; none until it was asked
 	dataPaths atomic.Pointer[[]string] // cached result of findData
 	origins   origins
-	program   fileSum // of BuildFromBinary
 
 	owners       owners
 	helpers      helpers

@@ -64,7 +64,7 @@ func (e *Engine) helperImage(ctx context.Context, programs []string) (string, er
 	// Others wait for the same image, so a canceled job does not stop the build.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), buildTimeout)
 	defer cancel()
-	layer, err := e.helperImages.layer(ctx, programs)
+	layer, err := e.helperImages.layer(ctx, RunningBinary(), programs)
 	if err != nil {
 		return "", fmt.Errorf("reading the programs for the helper image: %w", err)
 	}
@@ -95,13 +95,12 @@ func (e *Engine) findHelperImage(ctx context.Context, layer helperLayer) (string
 	return found.ID, nil
 }
 
-func (c *helperImages) layer(ctx context.Context, programs []string) (helperLayer, error) {
-	// Unlike its path, this link still leads to the running binary after an upgrade.
-	files := map[string]string{helper.Binary: fmt.Sprintf("/proc/%d/exe", os.Getpid())}
+func (c *helperImages) layer(ctx context.Context, binary string, programs []string) (helperLayer, error) {
+	files := map[string]string{helper.Binary: binary}
 	for _, program := range programs {
 		files[path.Join(helper.ProgramDir, path.Base(program))] = program
 	}
-	key := strings.Join(programs, "\x00")
+	key := binary + "\x00" + strings.Join(programs, "\x00")
 	if layer, ok := c.layers[key]; ok && layer.version == versionOf(layer.files) {
 		return layer, nil
 	}

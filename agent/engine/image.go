@@ -29,6 +29,8 @@ type Wanted struct {
 	// Replaces is as in wire.Spec.
 	Replaces *wire.FormerImage
 	Login    *wire.RegistryLogin
+	// Own means that this host builds the image. Its current build stands in for any exact image.
+	Own bool
 }
 
 // missing is the error for an image that the host does not have and cannot pull.
@@ -74,6 +76,9 @@ func (e *Engine) EnsureImage(ctx context.Context, want Wanted,
 	}
 	r := imageRequest{Wanted: want, engine: e, named: named, progress: progress}
 	switch {
+	case want.Own:
+		r.PullPolicy, r.Exact = pullNever, nil
+		id, err = r.pullIfMissing(ctx, r.named)
 	case want.Exact != nil:
 		id, err = r.exact(ctx)
 	case want.Replaces != nil:

@@ -48,6 +48,9 @@ func (e *Engine) inspectExact(ctx context.Context, want *Wanted, named reference
 	if byDigest, err := reference.ParseNormalizedNamed(named.Name() + "@" + x.Digest); err == nil {
 		refs = append(refs, byDigest.String())
 	}
+	if want.Own {
+		refs = []string{named.String()}
+	}
 	for _, ref := range refs {
 		if info, err := e.inspectImage(ctx, ref); !errdefs.IsNotFound(err) {
 			return info, lookupError(err)
@@ -57,8 +60,11 @@ func (e *Engine) inspectExact(ctx context.Context, want *Wanted, named reference
 }
 
 // Identify returns the ID and the registry digest to record for an image that EnsureImage has returned. A copy has
-// those of its original.
+// those of its original. So does a host's own build, or every other host would add a revision.
 func (e *Engine) Identify(ctx context.Context, want Wanted, id string) (recordedID, digest string) {
+	if want.Own && want.Exact != nil {
+		return want.Exact.ID, ""
+	}
 	if x := want.Exact; x != nil && id != x.ID && id != x.Digest {
 		if copied, err := e.inspectImage(ctx, wire.CopyTag(want.Project, x.Hash())); err == nil && copied.ID == id {
 			return x.ID, want.KnownDigest(x.ID)

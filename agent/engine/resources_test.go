@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -270,8 +271,10 @@ func testAProgramHasChanged(t *testing.T) {
 	e := openEngine(t, engine.ModeHost)
 	program, ref := filepath.Join(t.TempDir(), "program"), "kiosc-test/changed-"+randomHex(4)+":1"
 	t.Cleanup(func() { docker.ImageRemove(context.Background(), ref, image.RemoveOptions{Force: true}) })
+	dynamic, err := os.ReadFile("/bin/true")
+	require.NoError(t, err)
 	made := func(text string) string {
-		require.NoError(t, os.WriteFile(program, []byte(text), 0o755))
+		require.NoError(t, os.WriteFile(program, append(dynamic, text...), 0o755))
 		var last string
 		for range 2 {
 			require.NoError(t, e.BuildFromBinary(t.Context(), ref, program, []string{"/kiosc"}, nil))
@@ -284,6 +287,8 @@ func testAProgramHasChanged(t *testing.T) {
 	}
 	first := made("the first")
 	require.NotEqual(t, first, made("the second"))
+	out, err := exec.Command("docker", "run", "--rm", "--network=none", "--user=65534", ref).CombinedOutput()
+	require.NoError(t, err, "a dynamically linked binary finds its libraries: %s", out)
 }
 
 // testKioscKnowsItself runs an engine in a Docker container with Docker's socket in it, as an agent may run, beside one

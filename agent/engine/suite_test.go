@@ -115,7 +115,7 @@ func prepare(ctx context.Context) error {
 	}
 	defer e.Close()
 	if err := e.BuildFromBinary(ctx, appImage, appBinary, []string{"/kiosc"},
-		map[string]string{"kiosc.test": clusterID}); err != nil {
+		[]string{"LABEL kiosc.test=" + clusterID}); err != nil {
 		return err
 	}
 	made, err := docker.ImageInspect(ctx, appImage)

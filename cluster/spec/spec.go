@@ -164,6 +164,9 @@ func (s *Spec) Validate(level validate.FeatureLevel) error {
 // ValidateTemplate checks the rules that hold for every template: the image may be left open.
 func (s *Spec) ValidateTemplate(level validate.FeatureLevel) error {
 	f := validate.New(level)
+	if s.Bundle != "" {
+		f.Add("bundle", "A template cannot hold code. Omit the bundle, and deploy a folder with the template.")
+	}
 	s.validate(f)
 	return f.Err()
 }
@@ -183,6 +186,11 @@ func (s *Spec) validate(f validate.Result) {
 	if s.Protocol == H2C && s.HeartbeatURL != "" {
 		f.Add("heartbeat_url", "Health checks are not supported for apps that use only HTTP/2. Clear this field, or "+
 			"change the protocol.")
+	}
+	// The allowlist does not apply to this image, and another entrypoint could run an uploaded binary.
+	if s.Image() == StaticImage && s.Entrypoint != "" {
+		f.Add("entrypoint", "The image for static sites runs only Kiosc's file server. Clear the entrypoint, or "+
+			"choose another image.")
 	}
 	s.validateInstances(f)
 	if s.LimitMilliCPUs > 0 && s.ReservedMilliCPUs > s.LimitMilliCPUs {

@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
+	"kiosc/cluster/spec"
 )
 
 // ImageArchive is the feature level from which images can be archived and pushed.
@@ -73,6 +74,9 @@ func PushedName(name string) (string, error) {
 	named, err := reference.ParseNormalizedNamed(name)
 	if _, digested := named.(reference.Digested); err != nil || digested || len(name) > MaxImageName {
 		return "", fault.Field("name", "Enter an image name in lowercase and without a digest, such as my-app:1.0.")
+	}
+	if spec.BuiltOnEachHost(reference.FamiliarString(named)) {
+		return "", fault.Field("name", msg.New("Each Docker host builds the image %s itself. Use another name.", name))
 	}
 	return fullImage(name), nil
 }

@@ -61,7 +61,7 @@ func (tx *Tx) ImageAllowList() (patterns []string, err error) {
 // ImageAllowed tells whether the site allows an image, as Spec.Image gives it.
 func (tx *Tx) ImageAllowed(image string) (bool, error) {
 	if tx.FeatureLevel() >= ImageArchive && RegistryOf(image) == reservedRegistry {
-		return false, nil
+		return image == spec.StaticImage, nil // it is part of Kiosc
 	}
 	patterns, err := tx.ImageAllowList()
 	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { return MatchImage(p, image) }), err

@@ -90,7 +90,7 @@ func newRoot() *cobra.Command {
 	addCommands(root, adminGroup, newUser(), newToken(), newQuota(), newAudit(), newImageAllowList(), newDataMount(),
 		newSettings(), newAnnouncement(), newSync(), newRemoteSite(), newCluster(), newManagerSet(), newNode(),
 		newDocker(), newTask(), newStore(), newJoinToken())
-	addCommands(root, serverGroup, append(serverCommands(), newImport(), newDebug(), newDemo())...)
+	addCommands(root, serverGroup, append(serverCommands(), newImport(), newDebug(), newDemo(), newStatic())...)
 	addCommands(root, otherGroup, newVersion())
 	root.SetHelpCommandGroupID(otherGroup.ID)
 	root.SetCompletionCommandGroupID(otherGroup.ID)

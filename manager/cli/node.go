@@ -95,15 +95,10 @@ func runAgent(ctx context.Context, v *settings.Values, identity pki.Identity, di
 		return err
 	}
 	defer e.Close()
-	binary, err := os.Executable()
-	if err != nil {
-		return fmt.Errorf("finding the kiosc binary: %w", err)
-	}
 	cfg := v.Agent
 	cfg.Credentials, cfg.Firewall = pki.NewCredentials(identity), firewall.New(identity.NodeID)
 	cfg.Dir, cfg.Managers, cfg.Token, cfg.Name, cfg.Build = dir, managers, v.JoinToken, v.Name, Version
-	cfg.DemoImage, cfg.Binary = bootstrap.DemoRepository+":"+bootstrap.DemoTag, binary
-	cfg.Engine, cfg.Logger = e, logger
+	cfg.Engine, cfg.Binary, cfg.Logger = e, engine.RunningBinary(), logger
 	return agent.New(cfg).Run(ctx)
 }
 
@@ -150,9 +145,6 @@ func runDev(cmd *cobra.Command, v *settings.Values) error {
 		served <- m.Run(ctx)
 	}()
 	greet(cmd.ErrOrStderr(), m, v.DataDir)
-	if err := agent.CheckDemoBinary("/proc/self/exe"); err != nil {
-		logger.Warn(err.Error())
-	}
 	running.Add(1)
 	worked := make(chan error, 1)
 	go func() {

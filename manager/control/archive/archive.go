@@ -36,9 +36,7 @@ type Config struct {
 	Store func(context.Context) (blob.Store, error)
 	// Enabled reports whether images in use are archived automatically.
 	Enabled func() bool
-	// Skip is the name of an image that each host builds for itself.
-	Skip   string
-	Logger *slog.Logger
+	Logger  *slog.Logger
 }
 
 // Archive is safe for concurrent use, except that calls of Run must not overlap.

@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 )
 
@@ -151,7 +152,7 @@ func (a *Archive) inUseBy(tx *state.Tx, p *state.Project) (list []*wanted, err e
 			archived, found, err := tx.ArchivedImage(p.ID, image.UsedImage)
 			if err := errors.Join(allowedErr, err); err != nil {
 				return nil, err
-			} else if !allowed || image.Name == a.cfg.Skip && !found {
+			} else if !allowed || spec.BuiltOnEachHost(image.Name) {
 				continue
 			}
 			at, list = len(list), append(list, &wanted{UsedImage: image.UsedImage, project: p.ID,

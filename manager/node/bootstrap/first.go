@@ -111,12 +111,6 @@ func (b *initializer) initializeAdmin(ctx context.Context, password string) (id 
 	return id, err
 }
 
-// The image of the demo container, which an agent makes of its own binary.
-const (
-	DemoRepository = "kiosc/demo"
-	DemoTag        = "1"
-)
-
 // demoDescription is what people read about the demo container.
 const demoDescription = "A small page with live data over WebSocket and server-sent events. Its image is built from " +
 	"the kiosc binary."
@@ -132,8 +126,8 @@ func (b *initializer) initializeDemo(ctx context.Context, owner string) error {
 		ID: uuid.NewString(), Project: project.ID, CreatedAt: at, ModifiedAt: at, Spec: spec.Spec{
 			Title:          "Demo app",
 			Description:    demoDescription,
-			Repository:     DemoRepository,
-			Tag:            DemoTag,
+			Repository:     spec.DemoRepository,
+			Tag:            spec.OwnImageTag,
 			Port:           8080,
 			Timeout:        60,
 			MaxRetries:     5,

@@ -142,6 +142,9 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 	if why := s.imageProblem(project, &image); why != "" {
 		return FoundImage{Problem: why}, nil
 	}
+	if spec.BuiltOnEachHost(name) {
+		return FoundImage{Found: true}, nil
+	}
 	if found, err = s.findPushed(project, name); err != nil || found.Found {
 		return found, err
 	}

@@ -1,0 +1,58 @@
+package static
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+
+	"kiosc/cluster/bundle"
+)
+
+// tagCache hashes each version of a file once.
+type tagCache struct {
+	mu    sync.Mutex
+	files map[string]*fileTag
+}
+
+type fileTag struct {
+	mu  sync.Mutex // held while the file is hashed
+	of  fs.FileInfo
+	tag string
+}
+
+// of returns the strong ETag of an open file.
+func (c *tagCache) of(name string, f *os.File) (string, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return "", err
+	}
+	if info.Size() > bundle.MaxSize { // from a volume or a data mount, with a real time, and too large to hash
+		return fmt.Sprintf(`"%x-%x"`, info.Size(), info.ModTime().UnixNano()), nil
+	}
+	t := c.entry(name)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.of == nil || !os.SameFile(t.of, info) || t.of.Size() != info.Size() || !t.of.ModTime().Equal(info.ModTime()) {
+		sum := sha256.New()
+		if _, err := io.Copy(sum, io.NewSectionReader(f, 0, info.Size())); err != nil {
+			return "", err
+		}
+		t.of, t.tag = info, fmt.Sprintf(`"%x"`, sum.Sum(nil)[:16])
+	}
+	return t.tag, nil
+}
+
+func (c *tagCache) entry(name string) *fileTag {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.files[name] == nil {
+		if c.files == nil || len(c.files) >= bundle.MaxFiles {
+			c.files = make(map[string]*fileTag)
+		}
+		c.files[name] = new(fileTag)
+	}
+	return c.files[name]
+}

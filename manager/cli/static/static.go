@@ -1,0 +1,180 @@
+// Package static is the web server of the static runtime, which runs in a container like any other app.
+//
+// Invariants:
+//   - No path or link leads outside the served directory, and hidden files are neither served nor listed.
+//   - Links and redirects are relative, so the site works under any path prefix.
+//   - The ETag of a deployed file depends only on its content, and browsers revalidate it on every use.
+package static
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	readTimeout = 30 * time.Second
+	// stallTimeout applies to each write, so a large download can take any time.
+	stallTimeout = 5 * time.Minute
+	// idleTimeout is longer than the proxy's, so that the proxy never reuses a connection that is closing.
+	idleTimeout = 5 * time.Minute
+	// shutdownTimeout is below the 10 seconds after which Docker kills the process.
+	shutdownTimeout = 5 * time.Second
+)
+
+// Serve serves the working directory until ctx is canceled.
+func Serve(ctx context.Context, address, mainFile string, log io.Writer) error {
+	dir, err := os.Getwd()
+	if err != nil {
+		return fmt.Errorf("finding the working directory: %w", err)
+	}
+	if dir == "/" { // /proc has the app's secret variables
+		return errors.New("the root directory cannot be served; set a mount path, such as /srv/app")
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return fmt.Errorf("opening the directory to serve: %w", err)
+	}
+	defer root.Close()
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(log, "Serving %s on %s\n", dir, listener.Addr())
+	server := &http.Server{Handler: Handler(root, mainFile), ReadTimeout: readTimeout, IdleTimeout: idleTimeout}
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(listener) }()
+	select {
+	case err := <-served:
+		return err
+	case <-ctx.Done():
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+	defer cancel()
+	if err = server.Shutdown(ctx); err != nil {
+		err = server.Close()
+	}
+	<-served
+	return err
+}
+
+// Handler serves a directory. If mainFile exists, it is the start page instead of index.html.
+func Handler(root *os.Root, mainFile string) http.Handler { return &site{root: root, main: mainFile} }
+
+type site struct {
+	root *os.Root
+	main string
+	tags tagCache
+}
+
+func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w = patientWriter{w}
+	w.Header().Set("Cache-Control", "private, no-cache")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		w.Header().Set("Allow", "GET, HEAD")
+		http.Error(w, "A static site accepts only GET and HEAD requests.", http.StatusMethodNotAllowed)
+		return
+	}
+	name, slash := path.Join(".", path.Clean("/"+r.URL.Path)), strings.HasSuffix(r.URL.Path, "/")
+	info, ok := s.stat(name)
+	switch {
+	case !ok || slash && !info.IsDir():
+		http.NotFound(w, r)
+	case !info.IsDir():
+		s.serveFile(w, r, name)
+	case !slash && name != ".":
+		redirect(w, r, path.Base(name)+"/")
+	default:
+		s.serveDirectory(w, r, name)
+	}
+}
+
+// stat finds only visible directories and regular files. Opening a named pipe would block.
+func (s *site) stat(name string) (_ fs.FileInfo, ok bool) {
+	dotted := func(part string) bool { return strings.HasPrefix(part, ".") }
+	settings := name == "kiosc.yaml" || name == "kiosc.yml" // it can have secret variables
+	if settings || name != "." && slices.ContainsFunc(strings.Split(name, "/"), dotted) {
+		return nil, false
+	}
+	info, err := s.root.Stat(name)
+	return info, err == nil && (info.IsDir() || info.Mode().IsRegular())
+}
+
+func (s *site) serveDirectory(w http.ResponseWriter, r *http.Request, dir string) {
+	pages := []string{path.Join(dir, "index.html"), path.Join(dir, "index.htm")}
+	if dir == "." {
+		pages = slices.Insert(pages, 0, s.main)
+	}
+	for _, page := range pages {
+		switch info, ok := s.stat(page); {
+		case !ok || info.IsDir():
+			continue
+		case path.Dir(page) == dir:
+			s.serveFile(w, r, page)
+		default: // its relative links work only at its own URL
+			redirect(w, r, page)
+		}
+		return
+	}
+	s.serveListing(w, dir)
+}
+
+func (s *site) serveFile(w http.ResponseWriter, r *http.Request, name string) {
+	f, err := s.root.Open(name)
+	if err != nil {
+		unreadable(w, err)
+		return
+	}
+	defer f.Close()
+	tag, err := s.tags.of(name, f)
+	if err != nil {
+		unreadable(w, err)
+		return
+	}
+	w.Header().Set("ETag", tag)
+	w.Header().Set("Content-Type", contentType(name, f))
+	// Deployed files all have the same time, so If-Modified-Since would hide a new version.
+	http.ServeContent(w, r, name, time.Time{}, f)
+}
+
+func unreadable(w http.ResponseWriter, err error) {
+	status := http.StatusInternalServerError
+	if errors.Is(err, fs.ErrPermission) {
+		status = http.StatusForbidden
+	}
+	http.Error(w, "The file cannot be read: "+err.Error(), status)
+}
+
+// redirect replaces http.Redirect, which would make the URL absolute without knowing the prefix.
+func redirect(w http.ResponseWriter, r *http.Request, to string) {
+	w.Header().Set("Location", (&url.URL{Path: "./" + to, RawQuery: r.URL.RawQuery}).String())
+	w.WriteHeader(http.StatusFound)
+}
+
+// patientWriter gives each write its own deadline.
+type patientWriter struct{ http.ResponseWriter }
+
+func (w patientWriter) extend() {
+	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(stallTimeout)) // the write reports it
+}
+
+func (w patientWriter) WriteHeader(status int) {
+	w.extend()
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w patientWriter) Write(p []byte) (int, error) {
+	w.extend()
+	return w.ResponseWriter.Write(p)
+}
