@@ -121,6 +121,7 @@ func New(cfg Config) *Agent {
 		Logger:   cfg.Logger,
 	})
 	a.volumes = volumejobs.New(cfg.Engine)
+	a.volumes.Pause = a.pauses.during
 	a.bundles = bundles.New(filepath.Join(cfg.Dir, "bundles"), cfg.Engine, cfg.Logger)
 	a.firewall = newFirewallSync(a)
 	return a

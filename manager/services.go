@@ -33,6 +33,7 @@ func (m *Manager) newServices() *service.Services {
 		Images:      m.hub,
 		ImageStore:  m.content.Await,
 		Bundles:     m.bundles,
+		Archive:     m.archive,
 		Hosts:       m.hub,
 		Transfers:   m.hub,
 		Snapshots:   m.snapshots,

@@ -139,7 +139,7 @@ func (ui *UI) adminDocker(v *request) error {
 	if err != nil {
 		return err
 	}
-	containers, err := ui.svc.Apps.AllContainers(v.Actor)
+	containers, err := ui.svc.Apps.AllWithVersions(v.Actor)
 	if err != nil {
 		return err
 	}

@@ -80,7 +80,7 @@ func (ui *UI) showNode(v *request) (err error) {
 		if err != nil {
 			return err
 		}
-		containers, err := ui.svc.Apps.AllContainers(v.Actor)
+		containers, err := ui.svc.Apps.AllWithVersions(v.Actor)
 		if err != nil {
 			return err
 		}

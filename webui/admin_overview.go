@@ -51,7 +51,7 @@ func (ui *UI) overview(v *request) error {
 	if err != nil {
 		return err
 	}
-	containers, err := ui.svc.Apps.AllContainers(v.Actor)
+	containers, err := ui.svc.Apps.AllAwake(v.Actor)
 	if err != nil {
 		return err
 	}

@@ -191,7 +191,11 @@ func (ui *UI) allContainers(v *request) (lister, error) {
 		if admin && !a.Administers() {
 			return nil, auth.ErrNotAdmin
 		}
-		views, err := ui.svc.Apps.AllContainers(a)
+		list := ui.svc.Apps.AllContainers
+		if admin {
+			list = ui.svc.Apps.AllAwake
+		}
+		views, err := list(a)
 		return ui.tableOf(views, address, q, false), err
 	}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"kiosc/agent/engine"
 	"kiosc/agent/volumefs"
@@ -30,6 +31,9 @@ var (
 
 // Jobs runs the jobs of one Docker host.
 type Jobs struct {
+	// Pause runs f while the apps that mount a volume are paused, and reports whether they were throughout. Optional.
+	Pause func(ctx context.Context, v transfer.Volume, limit time.Duration, f func() error) (bool, error)
+
 	engine *engine.Engine
 	ctx    context.Context
 	stop   context.CancelCauseFunc
@@ -190,7 +194,17 @@ func (j *Jobs) export(ctx context.Context, task *transfer.Task,
 		return transfer.VolumeResult{}, err
 	}
 	r := &request{command: command{Op: opExport}, task: task, stream: stream}
-	return j.once(ctx, slot{export: task}, r, source(job.Volume))
+	var result transfer.VolumeResult
+	run := func() (err error) {
+		result, err = j.once(ctx, slot{export: task}, r, source(job.Volume))
+		return err
+	}
+	if job.Pause == 0 || j.Pause == nil {
+		err = run()
+	} else {
+		result.Paused, err = j.Pause(ctx, job.Volume, job.Pause, run)
+	}
+	return result, err
 }
 
 func (j *Jobs) importArchive(ctx context.Context, task *transfer.Task,

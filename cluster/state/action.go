@@ -55,6 +55,9 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 	if err != nil || !ok {
 		return nil, orNotFound(err, "There is no such container.")
 	}
+	if err := c.checkVersions(tx, &w); err != nil {
+		return nil, err
+	}
 	t, s := w.target()
 	switch {
 	case !c.Action.Known():

@@ -155,6 +155,8 @@ var commandTable = []commandRow{
 	row[SizesMeasured](230, 6, harmless),
 	row[ContainerMoved](231, 6),
 	row[LogoSet](232, 6),
+	row[VersionPublished](233, 6, harmless),
+	row[VersionWithdrawn](234, 6),
 	row[LinkExtended](250, 6),
 }
 

@@ -9,7 +9,7 @@ import (
 	"kiosc/cluster/spec"
 )
 
-var bucketTitles = bucket("titles") // project id, title → container id
+var bucketTitles = bucket("titles") // Container.titleKey → container id
 
 // Container is an app of a project: its identity, its current revision and its desired state. No Docker host has a
 // container. It runs as one primary instance, or as a pool of replicas, per-user instances or instances with seats.
@@ -110,7 +110,7 @@ func (c *Container) titleTaken(tx *Tx) error {
 // insert stores a new container.
 func (c *Container) insert(tx *Tx) error {
 	c.State, c.Generation = Initial, 0
-	return errors.Join(tx.putRaw(bucketTitles, key(c.Project, c.Title), []byte(c.ID)), c.scaler().enter(tx), c.save(tx))
+	return errors.Join(tx.putRaw(bucketTitles, c.titleKey(), []byte(c.ID)), c.scaler().enter(tx), c.save(tx))
 }
 
 // save stores the container with its primary instance.
@@ -133,7 +133,7 @@ func (c *Container) remove(tx *Tx) error {
 	tx.touch(TopicPending)
 	id, of := []byte(c.ID), key(c.ID, "")
 	if err := errors.Join(c.forgetVolumes(tx), tx.deleteInstance(c.ID), tx.delete(tx.layout().containers(), id),
-		tx.delete(bucketTitles, key(c.Project, c.Title)), c.removeFormerInstances(tx),
+		tx.delete(bucketTitles, c.titleKey()), c.removeFormerInstances(tx), c.releaseVersions(tx),
 		tx.dropQueue(c.ID, func(waiting) bool { return true }), tx.clear(bucketAccesses, of),
 		tx.clear(bucketFavourites, of), tx.clear(bucketFailures, of), tx.clear(bucketRevisions, of),
 		tx.delete(bucketPictures, id), tx.removeLinks(c.ID), tx.delete(bucketBusy, id), tx.delete(bucketFailed, id),
@@ -148,7 +148,7 @@ func (tx *Tx) Container(id string) (c Container, ok bool, err error) {
 	return tx.layout().container(id)
 }
 
-// ContainersOf returns a project's containers, newest first.
+// ContainersOf returns a project's containers, including published versions, newest first.
 func (tx *Tx) ContainersOf(project string) ([]Container, error) {
 	var list []Container
 	prefix := append([]byte(project), 0)
@@ -175,11 +175,13 @@ func (tx *Tx) EachContainer(f func(Container) bool) error {
 	return nil
 }
 
-// CountContainers counts the containers by state. It reads all of them.
+// CountContainers counts the containers by state, except sleeping versions. It reads all of them.
 func (tx *Tx) CountContainers() (map[State]int, error) {
 	count := make(map[State]int)
 	return count, tx.EachContainer(func(c Container) bool {
-		count[c.State]++
+		if !c.Asleep() {
+			count[c.State]++
+		}
 		return true
 	})
 }

@@ -28,6 +28,9 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 	if err != nil || !ok || cont.Project != c.From {
 		return nil, orNotFound(err, "This container does not exist.")
 	}
+	if err := tx.CheckRemovable(&cont); err != nil {
+		return nil, err
+	}
 	if cont.Active() || cont.Pending() {
 		return nil, fault.New(fault.Conflict, "Stop the container before you move it.")
 	}

@@ -83,6 +83,9 @@ func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 }
 
 func (c *ContainerUpdated) check(tx *Tx, before *Container) error {
+	if before.Version != nil {
+		return ErrFrozen
+	}
 	if err := c.Spec.Validate(tx.FeatureLevel()); err != nil {
 		return err
 	}

@@ -84,7 +84,10 @@ func notAllowed(image string) msg.Text {
 
 // checkStart refuses an action that starts a container whose image the site doesn't allow any more, or whose project
 // lacks its data.
-func (tx *Tx) checkStart(project string, s *spec.Spec, visitor string) error {
+func (tx *Tx) checkStart(container, project string, s *spec.Spec, visitor string) error {
+	if err := tx.checkVersionStart(container, s); err != nil {
+		return err
+	}
 	if err := tx.checkDataAtStart(project, s, visitor); err != nil {
 		return err
 	}

@@ -60,7 +60,9 @@ func (tx *Tx) ImageUseOf(project string) (use ImageUse, err error) {
 		if err != nil {
 			return use, err
 		}
-		titles[c.ID], use.Names[fullImage(c.Image())] = c.Title, c.Title
+		if titles[c.ID] = c.Title; c.Version == nil { // a version never resolves the name
+			use.Names[fullImage(c.Image())] = c.Title
+		}
 		add(c.ID, "", c.Image(), c.Used, c.Pinned, current.Resolved)
 	}
 	for _, in := range instances {

@@ -104,7 +104,8 @@ func (in *Instance) discard(tx *Tx, user string, at time.Time) error {
 
 // save stores the instance, and updates the indexes and totals that derive from it.
 func (in *Instance) save(tx *Tx) error {
-	return errors.Join(tx.reindexInstance(in.ID, in), in.settleVolumes(tx), tx.layout().putInstance(in))
+	return errors.Join(tx.reindexInstance(in.ID, in), in.settleVolumes(tx), in.noteResponse(tx),
+		tx.layout().putInstance(in))
 }
 
 // deleteInstance deletes the record of an instance, if it exists, with its share of the indexes and totals.

@@ -122,7 +122,7 @@ func (in invariants) projects() {
 
 func (in invariants) containers() {
 	containers, all := allOf(in, in.tx.EachContainer), allOf(in, in.tx.EachInstance)
-	indexed(in, bucketTitles, containers, func(c Container) []byte { return key(c.Project, c.Title) })
+	indexed(in, bucketTitles, containers, func(c Container) []byte { return c.titleKey() })
 	indexed(in, bucketPools, all, func(c Instance) []byte { return keyIf(c.InPool(), c.Container, c.ID) })
 	indexed(in, bucketPlaced, all, func(c Instance) []byte { return keyIf(c.Node != "", c.Node, c.ID) })
 	indexed(in, bucketPending, all, func(c Instance) []byte { return keyIf(c.Pending(), c.ID) })
@@ -186,6 +186,14 @@ func (in invariants) files() {
 			in.exists(bucketFolders, f.Folder, "a file")
 		}
 	}
+	for _, c := range allOf(in, in.tx.EachContainer) {
+		if c.Version != nil {
+			for _, f := range c.Version.Files {
+				references[string(f.Hash)]++
+				in.exists(bucketFileContents, string(f.Hash), "a version")
+			}
+		}
+	}
 	require.NoError(in, each(in.tx, bucketFileContents, nil, func(hash []byte, c storedContent) bool {
 		require.Equal(in, references[string(hash)], c.Files, "the reference count of a file's content")
 		chunks += int(c.Count)
@@ -202,7 +210,7 @@ func (in invariants) noOrphans() {
 	for parent, children := range map[string][][]byte{
 		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames},
 		string(in.tx.layout().containers()): {bucketPools, bucketRevisions, bucketLinks, bucketSeats, bucketQueue,
-			bucketFavourites, bucketPictures, bucketAccesses},
+			bucketFavourites, bucketPictures, bucketAccesses, bucketVersionNames},
 		"log_meta": {bucketLogs},
 	} {
 		for _, bucket := range children {

@@ -146,7 +146,7 @@ func (l separateLayout) recordImage(in *Instance, at time.Time) error {
 	if err != nil || !c.scaler().adoptImage(in) {
 		return err
 	}
-	if !r.Resolved.same(in.Used) {
+	if !r.Resolved.same(in.Used) && c.Version == nil { // hosts can have different IDs for a version's pinned image
 		next := Revision{Resolved: in.Used, User: c.ActionUser, Time: at}
 		err = errors.Join(c.addRevision(l.tx, next), c.scaler().update(l.tx, false))
 		in.Revision = c.Revision

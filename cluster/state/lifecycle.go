@@ -67,7 +67,7 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	if err := t.log(tx, LogEntry{Time: c.At, Level: level, Process: ProcessTask, Text: c.Why}); err != nil {
 		return false, err
 	}
-	if c.Action == Stop && !c.Retry {
+	if c.Action == Stop && !c.Retry && w.Container.Version == nil { // a version is meant to sleep
 		n := Notice{At: c.At, Kind: NoticeAppStopped, Project: w.Project, Container: w.Container.ID, About: w.Title}
 		n.Reason, n.ReasonMsg = c.Why, c.WhyMsg
 		if err := tx.notifyProject(n); err != nil {

@@ -324,6 +324,9 @@ func (c *ProjectDeleted) apply(tx *Tx) (any, error) {
 	if len(children) > 0 {
 		return nil, fault.New(fault.Conflict, "The category is not empty. Delete or move its contents first.")
 	}
+	if err := tx.CheckProjectRemovable(p.ID); err != nil {
+		return nil, err
+	}
 	p.Deleting, p.ModifiedAt = true, c.At
 	if err := p.save(tx); err != nil {
 		return nil, err

@@ -122,6 +122,8 @@ var recordTypes = map[string]any{
 	"titles":                  nil,
 	"tokens":                  Token{},
 	"tokens_of":               nil,
+	"tombstones":              Tombstone{},
+	"version_names":           nil,
 	"uploads":                 Upload{},
 	"usage":                   Usage{},
 	"used":                    Used{},

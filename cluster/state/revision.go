@@ -34,6 +34,8 @@ type Revision struct {
 	Resolved UsedImage `cbor:",omitzero"`
 	// Dependencies is the ID of the bundle that the install command has produced for the lock file and Resolved.
 	Dependencies string `cbor:",omitempty"`
+	// Responded means that an instance has accepted requests with this revision.
+	Responded bool `cbor:",omitempty"`
 	// NewSecrets are the secret keys whose values changed with this revision.
 	NewSecrets []string `cbor:",omitempty"`
 	// Restores is the number of the revision that a rollback has copied.

@@ -1,5 +1,7 @@
 package transfer
 
+import "time"
+
 // Volume identifies a Docker volume on an agent's host.
 type Volume struct {
 	Project, Name string
@@ -13,6 +15,8 @@ type VolumeResult struct {
 	Files, Bytes int64
 	// Digest covers all names, metadata and content. It is set by a final pass.
 	Digest string `cbor:",omitempty"`
+	// Paused means that no app ran during an export with a pause.
+	Paused bool `cbor:",omitempty"`
 }
 
 // SendVolume is the source of a Pipe to ReceiveVolume. It sends what the target lacks. The result is a VolumeResult.
@@ -35,6 +39,8 @@ type ReceiveVolume struct {
 // ExportVolume writes the volume to a data stream as a tar archive. The result is a VolumeResult.
 type ExportVolume struct {
 	Volume Volume
+	// Pause, if set, pauses the Docker containers that mount the volume, for this long at most. Older agents ignore it.
+	Pause time.Duration `cbor:",omitempty"`
 }
 
 // ImportVolume creates a staging volume from the tar archive on a data stream. The result is a VolumeResult.

@@ -35,6 +35,9 @@ const (
 	ManageImages Right = "containers.manage_images"
 	// ShareApp is to let people without an account open an app by a link, to see such links and to revoke them.
 	ShareApp Right = "containers.share"
+	// Published versions are viewed, opened, started and stopped with the rights for containers.
+	PublishVersion  Right = "containers.publish_version"
+	WithdrawVersion Right = "containers.withdraw_version"
 
 	ViewTemplate      Right = "containertemplates.project_view"
 	CreateTemplate    Right = "containertemplates.project_create"
@@ -129,6 +132,8 @@ var rights = map[Right]rule{
 	ManageCredentials: {roles: managers, change: true},
 	ManageImages:      {roles: workers, change: true},
 	ShareApp:          {roles: managers},
+	PublishVersion:    {roles: workers, change: true},
+	WithdrawVersion:   {roles: managers},
 
 	ViewTemplate:      {roles: members, scope: state.ScopeRead},
 	CreateTemplate:    {roles: workers, change: true},

@@ -118,7 +118,8 @@ func (h *VolumeHosts) BreakExports() {
 // Run implements transfer.Runner.
 func (h *VolumeHosts) Run(ctx context.Context, node string, call transfer.Call) error {
 	jobs := make(transfer.Handlers)
-	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task, job transfer.ExportVolume) (int, error) {
+	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task,
+		job transfer.ExportVolume) (transfer.VolumeResult, error) {
 		h.mu.Lock()
 		archive, broken := h.archives[hostVolume{node, job.Volume}], h.broken
 		h.mu.Unlock()
@@ -129,7 +130,7 @@ func (h *VolumeHosts) Run(ctx context.Context, node string, call transfer.Call) 
 		if err == nil && (broken || archive == nil) {
 			err = errors.New("the disk is unreadable")
 		}
-		return 0, err
+		return transfer.VolumeResult{Paused: job.Pause > 0}, err
 	})
 	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task, job transfer.ImportVolume) (int, error) {
 		stream, err := t.Open(ctx)

@@ -36,6 +36,7 @@ import (
 	"kiosc/manager/service/templates"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
+	"kiosc/manager/service/versions"
 	"kiosc/manager/service/volumes"
 )
 
@@ -57,6 +58,7 @@ type Services struct {
 	Importer  *importer.Service
 	Notices   *notices.Service
 	Volumes   *volumes.Service
+	Versions  *versions.Service
 }
 
 // Config is what the services work with. Tests leave out what they don't ask for.
@@ -85,6 +87,7 @@ type Config struct {
 	Images     images.Checker
 	ImageStore func(context.Context) (blob.Store, error)
 	Bundles    *bundlestore.Store
+	Archive    versions.Archive
 	Hosts      apps.Hosts
 	Transfers  transfer.Runner
 	Snapshots  volumes.Snapshots
@@ -238,6 +241,14 @@ func New(cfg Config) *Services {
 		Runner:    cfg.Transfers,
 		Snapshots: cfg.Snapshots,
 		Logger:    cfg.Logger,
+	})
+	s.Versions = versions.New(versions.Config{
+		Node:     cfg.Node,
+		Timeline: s.Timeline,
+		Sealer:   cfg.Sealer,
+		Volumes:  s.Volumes,
+		Archive:  cfg.Archive,
+		Bundles:  cfg.Bundles,
 	})
 	s.Sharing = sharing.New(sharing.Config{
 		Node:        cfg.Node,

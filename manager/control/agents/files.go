@@ -78,8 +78,8 @@ func (s *session) lookUpFile(head wire.FileHeader) (f state.File, err error) {
 		if !there || c.Node != s.node || !c.Pending() && !slices.Contains(alive, c.State) {
 			return errNotFor
 		}
-		f, there, err = tx.File(head.File)
-		if err == nil && (!there || f.Project != c.Project) {
+		f, there, err = tx.FileFor(c.Container, head.File)
+		if err == nil && !there {
 			err = errNotFor
 		}
 		return err

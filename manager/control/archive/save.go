@@ -83,7 +83,7 @@ func (a *Archive) saveFrom(ctx context.Context, store blob.Store, node string, j
 	defer cancel()
 	read := func(f func(context.Context, io.Reader) error) error {
 		return a.stream(ctx, node, job, func(ctx context.Context, s *transfer.Stream) error {
-			err := f(ctx, s)
+			err := f(ctx, w.counted(s))
 			if err == nil {
 				_, err = io.Copy(io.Discard, s)
 			}

@@ -34,6 +34,8 @@ type wanted struct {
 	nodes []string
 	// archived is nil if the project has no copy.
 	archived *state.ArchivedImage
+	// progress is optional; see Keep.
+	progress func(bytes int64)
 }
 
 type failure struct {

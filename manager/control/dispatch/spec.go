@@ -81,6 +81,9 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 	}
 	var v *visitor
 	err = d.store.View(func(tx *state.Tx) (err error) {
+		if c, err = withVersionTitle(tx, c); err != nil {
+			return err
+		}
 		if c, err = tx.WithPushedImage(c); err == nil {
 			v, err = visitorOf(tx, c, d.cfg.FileHost)
 		}
@@ -121,6 +124,7 @@ func dataMounts(tx *state.Tx, c *state.Instance) (list []wire.DataMount, err err
 	if errors.As(err, &refused) {
 		return nil, msg.Error(msg.New("%s: %s", errSpec, refused.Sentence()), errSpec)
 	}
+	version, unreadable := tx.VersionOf(c.Container)
 	for i, m := range data {
 		named := c.DataMounts[i]
 		list = append(list, wire.DataMount{
@@ -129,10 +133,20 @@ func dataMounts(tx *state.Tx, c *state.Instance) (list []wire.DataMount, err err
 			Options:  m.Options,
 			Folder:   named.Folder,
 			Path:     named.Path,
-			Writable: m.Writable,
+			Writable: m.Writable && version == nil,
 		})
 	}
-	return list, err
+	return list, errors.Join(err, unreadable)
+}
+
+// withVersionTitle gives the instance of a published version the title that its app had, which the app can read.
+func withVersionTitle(tx *state.Tx, in *state.Instance) (*state.Instance, error) {
+	version, err := tx.VersionOf(in.Container)
+	if version != nil {
+		in = new(*in)
+		in.Title = version.Title
+	}
+	return in, err
 }
 
 func volumes(of []spec.VolumeMount) (list []wire.Volume) {

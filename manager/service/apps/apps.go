@@ -100,8 +100,10 @@ func workloadFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state
 	if !ok || w.InPool() && (!instanceRights[right] || a.Check(tx, w.Project, auth.ViewLogs) != nil) {
 		return w, errNoContainer
 	}
-	err = a.Check(tx, w.Project, right)
-	if err == nil || errors.Is(err, auth.ErrBlocked) || errors.Is(err, auth.ErrAddress) {
+	if err = a.Check(tx, w.Project, right); err == nil {
+		return w, checkVersion(&w, right)
+	}
+	if errors.Is(err, auth.ErrBlocked) || errors.Is(err, auth.ErrAddress) {
 		return w, err
 	}
 	if a.Check(tx, w.Project, auth.ViewContainer) != nil {

@@ -70,7 +70,7 @@ type ContainerView struct {
 	LinkWarning msg.Text
 }
 
-// Containers lists a project's containers, newest first.
+// Containers lists a project's containers without published versions, newest first.
 func (s *Service) Containers(a auth.Actor, project string) (views []ContainerView, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		if err := a.Check(tx, project, auth.ViewContainer); err != nil {
@@ -83,7 +83,7 @@ func (s *Service) Containers(a auth.Actor, project string) (views []ContainerVie
 }
 
 func (s *Service) views(tx *state.Tx, a auth.Actor, project string) ([]ContainerView, error) {
-	list, err := tx.ContainersOf(project)
+	list, err := tx.AppsOf(project)
 	if err != nil {
 		return nil, err
 	}
@@ -189,6 +189,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		LeftOutLines:  log.LeftOut,
 		Notice:        notice(&c, &node),
 	}
+	v.keepVersionRights()
 	pool, err := tx.PoolOf(c.ID)
 	if err != nil {
 		return v, err
@@ -213,7 +214,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	}
 	for _, action := range []state.Action{state.Start, state.Stop, state.Pause, state.Unpause, state.Restart,
 		state.Delete} {
-		v.Allowed[action] = c.Allowed(action) && in.rights[auth.RightFor(action)]
+		v.Allowed[action] = c.Allowed(action) && v.Rights[auth.RightFor(action)]
 	}
 	v.Rollout = state.RolloutOf(&c, pool)
 	v.Rollout.Starting = v.Rollout.Starting && !v.Unreachable
@@ -221,7 +222,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		v.Reason = "" // it may tell what the log does
 		v.Rollout.Reason, v.Rollout.Port = "", nil
 	}
-	v.Allowed[state.UpdateImage] = v.Allowed[state.Restart]
+	v.Allowed[state.UpdateImage] = v.Allowed[state.Restart] && c.Container.Version == nil
 	if v.VolumeFate, err = in.volumes.Fate(&c.Container); err != nil {
 		return v, err
 	}

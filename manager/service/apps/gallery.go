@@ -49,7 +49,7 @@ func (s *Service) OpenableIn(a auth.Actor, project string) ([]Openable, error) {
 func (s *Service) openable(a auth.Actor,
 	eachProject func(func(*state.Tx, state.Project) error) error) (list []Openable, err error) {
 	err = eachProject(func(tx *state.Tx, p state.Project) error {
-		containers, err := tx.ContainersOf(p.ID)
+		containers, err := tx.AppsOf(p.ID)
 		for i := range containers {
 			c := &containers[i]
 			used, err := tx.LastAccessOf(c.ID, a.User.Name)

@@ -14,10 +14,19 @@ import (
 	"kiosc/manager/client"
 )
 
-// AllContainers lists the containers of all projects that the actor may see, newest first.
-func (s *Service) AllContainers(a auth.Actor) (views []ContainerView, err error) {
+// AllContainers lists the containers of all projects that the actor may see, newest first, without versions.
+func (s *Service) AllContainers(a auth.Actor) ([]ContainerView, error) {
+	return s.all(a, (*state.Tx).AppsOf)
+}
+
+func (s *Service) all(a auth.Actor, of func(*state.Tx, string) ([]state.Container, error)) (views []ContainerView,
+	err error) {
 	err = s.EachProject(a, auth.ViewContainer, func(tx *state.Tx, p state.Project) error {
-		list, err := s.views(tx, a, p.ID)
+		containers, err := of(tx, p.ID)
+		if err != nil {
+			return err
+		}
+		list, err := s.viewsOf(tx, a, p.ID, containers)
 		views = append(views, list...)
 		return err
 	})
@@ -54,7 +63,7 @@ const pruneTimeout = 20 * time.Second
 // remove it only lists them.
 func (s *Service) RemoveStopped(ctx context.Context, a auth.Actor, remove bool) ([]client.CleanupResult, error) {
 	return s.prune(ctx, a, state.Delete, remove, func(c *state.Container) bool {
-		return c.State == state.Exited && !c.Pending()
+		return c.State == state.Exited && !c.Pending() && c.Version == nil
 	})
 }
 
@@ -73,7 +82,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
-	views, err := s.AllContainers(a)
+	views, err := s.AllAwake(a)
 	if err != nil {
 		return nil, err
 	}

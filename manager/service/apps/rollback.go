@@ -58,7 +58,7 @@ func (s *Service) PlanRollback(a auth.Actor, id string, revision uint64) (p Roll
 		if err != nil {
 			return err
 		}
-		siblings, err := tx.ContainersOf(c.Project)
+		siblings, err := tx.AppsOf(c.Project)
 		p = RollbackPlan{
 			Container: c,
 			Target:    target,

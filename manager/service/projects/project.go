@@ -195,7 +195,7 @@ func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 	if !view.Rights[auth.ViewContainer] {
 		return view, nil
 	}
-	containers, err := tx.ContainersOf(p.ID)
+	containers, err := tx.AppsOf(p.ID)
 	if err != nil {
 		return View{}, err
 	}

@@ -237,6 +237,9 @@ func (f *finder) findContainers() error {
 	seen := 0
 	return f.within(auth.ViewContainer, func(p *project, words []string) error {
 		for c, err := range f.tx.ContainersSaying(p.ID, words) {
+			if c.Version != nil {
+				continue
+			}
 			if err != nil || !f.room(&seen) {
 				return err
 			}

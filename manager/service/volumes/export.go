@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -99,6 +100,9 @@ type exportPlan struct {
 	snapshot    state.Snapshot
 	fileName    string
 	description msg.Text
+	// pause and result are optional; see transfer.ExportVolume.
+	pause  time.Duration
+	result any
 }
 
 func (s *Service) planExport(v *Volume, from Source) (p exportPlan, err error) {
@@ -157,7 +161,8 @@ func (s *Service) export(ctx context.Context, p exportPlan, w io.Writer) error {
 	var trailer []byte
 	var opened atomic.Bool
 	err := s.cfg.Runner.Run(ctx, p.host.ID, transfer.Call{
-		Job: transfer.ExportVolume{Volume: p.volume},
+		Job:    transfer.ExportVolume{Volume: p.volume, Pause: p.pause},
+		Result: p.result,
 		Stream: func(_ context.Context, stream *transfer.Stream) (err error) {
 			if opened.Swap(true) {
 				return errSecondStream

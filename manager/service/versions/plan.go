@@ -1,0 +1,196 @@
+package versions
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/timeline"
+)
+
+// Input selects what to publish.
+type Input struct {
+	// Name is optional in a plan.
+	Name string
+	// Revision is 0 for the current one.
+	Revision uint64
+}
+
+// Plan describes the version that Publish would add. The sizes of its volumes are unknown.
+type Plan struct {
+	App      state.Container
+	Revision uint64
+	Contents
+
+	command state.VersionPublished
+}
+
+// Plan fails as Publish would, except for problems that only copying reveals.
+func (s *Service) Plan(a auth.Actor, app string, in Input) (Plan, error) {
+	in.Name = cmp.Or(in.Name, uuid.NewString())
+	return s.plan(a, app, in)
+}
+
+func (s *Service) plan(a auth.Actor, app string, in Input) (p Plan, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		if p.App, err = apps.ContainerFor(tx, a, app, auth.PublishVersion); err != nil {
+			return err
+		}
+		if tx.FeatureLevel() < state.Revisions {
+			return consensus.ErrTooEarly
+		}
+		if p.App.Version != nil {
+			return state.ErrFrozen
+		}
+		if err := tx.CheckVersionName(p.App.ID, in.Name); err != nil {
+			return err
+		}
+		r, err := publishable(tx, &p.App, cmp.Or(in.Revision, p.App.Revision))
+		if err != nil {
+			return err
+		}
+		p.Revision = r.Number
+		if p.command, err = s.command(tx, a, &p.App, &r, in.Name); err != nil {
+			return err
+		}
+		if err := p.command.Check(tx); err != nil {
+			return err
+		}
+		p.Contents, err = contentsOf(tx, new(p.command.Container()), r.Dependencies)
+		return err
+	})
+	for i := 0; i < len(p.command.Version.Volumes) && err == nil; i++ {
+		_, err = s.cfg.Volumes.Freezable(a, state.VolumeRef{Project: p.App.Project, Name: p.command.Version.Volumes[i].Name})
+	}
+	return p, err
+}
+
+// publishable returns a revision that has run successfully.
+func publishable(tx *state.Tx, app *state.Container, number uint64) (state.Revision, error) {
+	r, ok, err := tx.Revision(app.ID, number)
+	if err != nil || !ok {
+		return r, cmp.Or[error](err, state.ErrNoRevision)
+	}
+	// An instance that has run unchanged since before feature level 6 has not marked its revision.
+	instances, err := tx.InstancesOf(app.ID)
+	for _, in := range instances {
+		if in.Revision == number && in.Responds() {
+			if r.Responded = true; r.Resolved.ID == "" && in.Used.Name == r.Image() {
+				r.Resolved = in.Used
+			}
+		}
+	}
+	if err == nil && (!r.Responded || r.Resolved.ID == "") {
+		err = fault.New(fault.Conflict, msg.New("Revision %d cannot be published, because it has never run "+
+			"successfully. Start the app with it and wait until it responds, or choose another revision.", number))
+	}
+	return r, err
+}
+
+// command lacks only the bundles of the volumes.
+func (s *Service) command(tx *state.Tx, a auth.Actor, app *state.Container, r *state.Revision,
+	name string) (c state.VersionPublished, err error) {
+	c = state.VersionPublished{
+		ID:           uuid.NewString(),
+		Project:      app.Project,
+		Version:      state.Version{Of: app.ID, Name: name, Revision: r.Number, User: a.User.Name, At: timeline.Now()},
+		Spec:         r.Spec,
+		Image:        r.Resolved,
+		Dependencies: r.Dependencies,
+		Via:          a.Via(),
+	}
+	for _, v := range r.Volumes {
+		if !v.Personal() {
+			c.Version.Volumes = append(c.Version.Volumes, state.FrozenVolume{Name: v.Name, Path: v.Path})
+		}
+	}
+	secrets, err := s.resealSecrets(app, &c)
+	if err != nil {
+		return c, err
+	}
+	for _, id := range fileIDs(slices.Concat(settingTexts(&c.Spec), secrets)) {
+		f, ok, err := tx.File(id)
+		if err != nil {
+			return c, err
+		}
+		if ok && f.Project == app.Project {
+			c.Version.Files = append(c.Version.Files,
+				state.FrozenFile{ID: id, Name: f.Name, ContentType: f.ContentType, Size: f.Size, Hash: f.Hash})
+		}
+	}
+	return c, nil
+}
+
+// resealSecrets gives the version the app's current secret values, because no earlier ones are stored. It returns
+// those of variables as texts.
+func (s *Service) resealSecrets(app *state.Container, c *state.VersionPublished) (texts []string, err error) {
+	keys := slices.Clone(c.Spec.SecretKeys)
+	if login := c.Spec.RegistrySecret(); app.Secrets[login] != nil {
+		keys = append(keys, login)
+	} else { // the image archive needs no login
+		c.Spec.RegistryUser, c.Spec.RegistryPassword = "", ""
+	}
+	c.Secrets = make(map[string][]byte)
+	for _, key := range keys {
+		if app.Secrets[key] == nil {
+			return nil, fault.New(fault.Conflict, msg.New("Revision %d needs the secret %s, which the app no longer "+
+				"has. Roll back to that revision and enter the secret, then publish.", c.Version.Revision, key))
+		}
+		plain, err := s.cfg.Sealer.Open(app.Secrets[key], state.SecretContext(app.ID, key))
+		if err == nil {
+			c.Secrets[key], err = s.cfg.Sealer.Seal(plain, state.SecretContext(c.ID, key))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("encrypting the secret %q for a version: %w", key, err)
+		}
+		if !spec.IsRegistrySecret(key) {
+			texts = append(texts, jsonText(plain))
+		}
+	}
+	return texts, nil
+}
+
+// settingTexts returns the settings in which an app can be given URLs.
+func settingTexts(s *spec.Spec) []string {
+	texts := []string{s.Entrypoint, s.Command}
+	env, _ := spec.ParseEnvironment(s.Environment) // a stored environment is valid or absent
+	for _, key := range slices.Sorted(maps.Keys(env)) {
+		texts = append(texts, jsonText(env[key]))
+	}
+	return append(texts, slices.Sorted(maps.Values(s.Parameters))...)
+}
+
+// jsonText removes optional escapes, such as \/, from a JSON value.
+func jsonText(raw []byte) string {
+	var value any
+	if json.Unmarshal(raw, &value) != nil {
+		return string(raw)
+	}
+	return fmt.Sprint(value)
+}
+
+// fileURL matches the path of state.File.ContainerURL.
+var fileURL = regexp.MustCompile(`/containers/file/serve/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})`)
+
+// fileIDs returns each small file that the texts refer to once.
+func fileIDs(texts []string) (ids []string) {
+	for _, text := range texts {
+		for _, match := range fileURL.FindAllStringSubmatch(text, -1) {
+			ids = append(ids, match[1])
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}

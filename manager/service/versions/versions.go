@@ -1,0 +1,196 @@
+// Package versions implements the use cases for published versions: planning, publishing, listing and withdrawing. A
+// version is a frozen container, so package apps opens, starts and stops it.
+//
+// Invariants:
+//   - A version is committed in one command, after all its content is in the content store.
+//   - The files of personal volumes never become part of a version.
+//   - A version in a project in which the actor has no role is reported as not found.
+package versions
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/timeline"
+	"kiosc/manager/service/volumes"
+)
+
+// Archive keeps images in the content store; *archive.Archive is one. Its errors are user-facing.
+type Archive interface {
+	Keep(ctx context.Context, project string, image state.UsedImage, progress func(bytes int64)) error
+}
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	Node     *consensus.Node
+	Timeline *timeline.Timeline
+	Sealer   auth.Sealer
+	Volumes  *volumes.Service
+	// Archive and Bundles are nil in tests without a content store.
+	Archive Archive
+	Bundles *bundlestore.Store
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	cfg        Config
+	store      *state.Store
+	publishing chan struct{} // one taken for each Publish
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, store: cfg.Node.Store(), publishing: make(chan struct{}, maxPublishing)}
+}
+
+// Path is the permanent URL path of a version.
+func Path(id string) string { return "/v/" + id + "/" }
+
+// ErrNoVersion is returned for a version that does not exist or that the actor may not view.
+var ErrNoVersion = fault.New(fault.NotFound, "The version does not exist, or you do not have access to it.")
+
+// View is a published or a withdrawn version.
+type View struct {
+	ID, Project string
+	// App is the ID of the app's container. It is empty for an imported version without an app.
+	App string
+	// Name, Title and Revision are as in state.Version.
+	Name, Title string
+	Revision    uint64
+	PublishedAt time.Time
+	// Container and Contents are empty if the version is withdrawn, and Tombstone is nil if it is not.
+	Container state.Container
+	Contents
+	Tombstone *state.Tombstone
+}
+
+// Path is the version's permanent URL path.
+func (v *View) Path() string { return Path(v.ID) }
+
+// viewOf authorizes nothing.
+func viewOf(tx *state.Tx, id string) (View, error) {
+	t, withdrawn, err := tx.Tombstone(id)
+	if err != nil || withdrawn {
+		return View{t.ID, t.Project, t.Of, t.Name, t.Title, t.Revision, t.PublishedAt, state.Container{}, Contents{}, &t},
+			err
+	}
+	c, ok, err := tx.Version(id)
+	if err != nil {
+		return View{}, err
+	} else if !ok {
+		return View{}, ErrNoVersion
+	}
+	r, _, err := tx.Revision(id, c.Revision)
+	if err != nil {
+		return View{}, err
+	}
+	contents, err := contentsOf(tx, &c, r.Dependencies)
+	v := c.Version
+	return View{c.ID, c.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c, contents, nil}, err
+}
+
+// viewFor returns a version for an actor with a right in its project.
+func viewFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (View, error) {
+	v, err := viewOf(tx, id)
+	if err != nil {
+		return View{}, err
+	}
+	if err = a.Check(tx, v.Project, right); err == nil {
+		return v, nil
+	}
+	if a.Check(tx, v.Project, auth.ViewContainer) != nil {
+		err = ErrNoVersion
+	}
+	return View{}, err
+}
+
+// Get returns a version by its ID.
+func (s *Service) Get(a auth.Actor, id string) (v View, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		v, err = viewFor(tx, a, id, auth.ViewContainer)
+		return err
+	})
+	return v, err
+}
+
+// List returns an app's versions, including withdrawn ones, newest first.
+func (s *Service) List(a auth.Actor, app string) (list []View, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		c, err := apps.ContainerFor(tx, a, app, auth.ViewContainer)
+		if err == nil {
+			list, err = viewsOf(tx, tx.VersionIDsOf(c.ID))
+		}
+		return err
+	})
+	return list, err
+}
+
+// ListIn returns a project's versions that are not withdrawn, including those without an app, newest first.
+func (s *Service) ListIn(a auth.Actor, project string) (list []View, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		if err := a.Check(tx, project, auth.ViewContainer); err != nil {
+			return err
+		}
+		containers, err := tx.VersionsIn(project)
+		if err != nil {
+			return err
+		}
+		var ids []string
+		for _, c := range containers {
+			ids = append(ids, c.ID)
+		}
+		list, err = viewsOf(tx, ids)
+		return err
+	})
+	return list, err
+}
+
+func viewsOf(tx *state.Tx, ids []string) (list []View, err error) {
+	for _, id := range ids {
+		v, err := viewOf(tx, id)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, v)
+	}
+	slices.SortStableFunc(list, func(a, b View) int { return b.PublishedAt.Compare(a.PublishedAt) })
+	return list, nil
+}
+
+// Withdraw removes a version for good; see state.VersionWithdrawn. The reason is optional, and is shown to everyone who
+// opens the version's URL. It does not wait for the Docker host.
+func (s *Service) Withdraw(ctx context.Context, a auth.Actor, id, reason string) (v View, err error) {
+	err = s.store.View(func(tx *state.Tx) error {
+		v, err = viewFor(tx, a, id, auth.WithdrawVersion)
+		return err
+	})
+	if err != nil {
+		return v, err
+	}
+	e := event(a, &v, "withdraw_version", msg.New("withdraw version %s of container {container}", v.Name))
+	c := &state.VersionWithdrawn{ID: id, Reason: strings.TrimSpace(reason), User: a.User.Name, At: e.Time}
+	if _, err := timeline.Act[state.Tombstone](ctx, s.cfg.Timeline, c, e); err != nil {
+		return v, err
+	}
+	return s.Get(a, id)
+}
+
+// event is listed in the timeline of the version's app, if it has one.
+func event(a auth.Actor, v *View, name string, description msg.Text) state.Event {
+	subject := state.Container{ID: v.App, Project: v.Project}
+	if subject.Title = v.Title; v.App == "" {
+		subject.ID = v.ID
+	}
+	e := apps.ContainerEvent(a, &subject, name, description)
+	e.Extra = map[string]string{"version": v.ID}
+	return e
+}
