@@ -27,7 +27,7 @@ type VersionPublished struct {
 	Spec spec.Spec
 	// Secrets are sealed for ID.
 	Secrets map[string][]byte `cbor:",omitempty"`
-	// Image must be in the project's image archive.
+	// Image must be in the project's image archive, unless each host builds it.
 	Image UsedImage
 	// Dependencies is as in Revision.
 	Dependencies string `cbor:",omitempty"`
@@ -148,7 +148,9 @@ func (c *VersionPublished) Check(tx *Tx) error {
 
 // keepContent records or finds everything that the version refers to.
 func (c *VersionPublished) keepContent(tx *Tx) error {
-	if _, ok, err := tx.ArchivedImage(c.Project, c.Image); err != nil || !ok || !c.Image.resolves(&c.Spec) {
+	_, archived, err := tx.ArchivedImage(c.Project, c.Image)
+	if own := spec.BuiltOnEachHost(c.Spec.Image()); err != nil || !own && !archived ||
+		!c.Image.resolves(&c.Spec) && (!own || c.Image != UsedImage{}) {
 		return orElse(err, fault.New(fault.Conflict, "The version's image is not in the image archive. Try again."))
 	}
 	for _, b := range c.Bundles {
@@ -163,7 +165,7 @@ func (c *VersionPublished) keepContent(tx *Tx) error {
 		}
 		return nil
 	}
-	err := tx.checkBundle(c.Project, &c.Spec)
+	err = tx.checkBundle(c.Project, &c.Spec)
 	if c.Dependencies != "" {
 		err = cmp.Or(err, need(c.Dependencies, DependenciesBundle))
 	}

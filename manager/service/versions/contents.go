@@ -15,7 +15,7 @@ import (
 // Kind classifies an Item.
 type Kind string
 
-// The kinds of items. From DataMount on, none is frozen.
+// The kinds of items.
 const (
 	Image          Kind = "image"
 	Code           Kind = "code"
@@ -64,7 +64,11 @@ func contentsOf(tx *state.Tx, c *state.Container, dependencies string) (all Cont
 	if archived {
 		imageSize = image.Size()
 	}
-	all.frozen(Image, c.Image(), imageSize, msg.New("Image %s", c.Pinned.String()))
+	if spec.BuiltOnEachHost(c.Image()) {
+		all.notFrozen(Image, c.Image(), msg.New("The image %s is part of Kiosc, and is updated with it.", c.Image()))
+	} else {
+		all.frozen(Image, c.Image(), imageSize, msg.New("Image %s", c.Pinned.String()))
+	}
 	if c.Bundle != "" {
 		all.frozen(Code, "", size(c.Bundle), "Deployed code")
 	}

@@ -72,7 +72,8 @@ func (s *Service) plan(a auth.Actor, app string, in Input) (p Plan, err error) {
 		return err
 	})
 	for i := 0; i < len(p.command.Version.Volumes) && err == nil; i++ {
-		_, err = s.cfg.Volumes.Freezable(a, state.VolumeRef{Project: p.App.Project, Name: p.command.Version.Volumes[i].Name})
+		ref := state.VolumeRef{Project: p.App.Project, Name: p.command.Version.Volumes[i].Name}
+		_, err = s.cfg.Volumes.Freezable(a, ref)
 	}
 	return p, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
@@ -27,7 +28,8 @@ type Progress struct {
 
 // Publish freezes a revision, which can take minutes, and then commits the version. If it fails or ctx ends, nothing
 // has changed. progress is optional and must not block. It is called often, but never concurrently.
-func (s *Service) Publish(ctx context.Context, a auth.Actor, app string, in Input, progress func(Progress)) (View, error) {
+func (s *Service) Publish(ctx context.Context, a auth.Actor, app string, in Input,
+	progress func(Progress)) (View, error) {
 	p, err := s.plan(a, app, in)
 	if err != nil {
 		return View{}, err
@@ -80,8 +82,11 @@ func (s *Service) freeze(ctx context.Context, a auth.Actor, c *state.VersionPubl
 	if err := s.checkStored(ctx, c.Project, c.Spec.Bundle, c.Dependencies); err != nil {
 		return err
 	}
-	if err := s.cfg.Archive.Keep(ctx, c.Project, c.Image, step(msg.New("Archiving the image %s", c.Image.Name))); err != nil {
-		return err
+	if !spec.BuiltOnEachHost(c.Image.Name) {
+		count := step(msg.New("Archiving the image %s", c.Image.Name))
+		if err := s.cfg.Archive.Keep(ctx, c.Project, c.Image, count); err != nil {
+			return err
+		}
 	}
 	for i := range c.Version.Volumes {
 		v := &c.Version.Volumes[i]
