@@ -26,6 +26,7 @@ func (a *API) registerContainers(app *fiber.App) {
 	a.registerLinks(api)
 	a.registerApps(api)
 	a.registerHistory(api)
+	a.registerDeploy(api)
 	a.registerContainerMove(api)
 	a.route(api, "/list", containerMedia, reading(a.listAllContainers)).
 		get(about{

@@ -24,6 +24,7 @@ import (
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/bundles"
 	"kiosc/manager/service/data"
+	"kiosc/manager/service/deploy"
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/images"
 	"kiosc/manager/service/importer"
@@ -52,6 +53,7 @@ type Services struct {
 	Templates *templates.Service
 	Images    *images.Service
 	Bundles   *bundles.Service
+	Deploy    *deploy.Service
 	Data      *data.Service
 	Sharing   *sharing.Service
 	Search    *search.Service
@@ -232,6 +234,13 @@ func New(cfg Config) *Services {
 		Logger:   cfg.Logger,
 	})
 	s.Bundles = bundles.New(bundles.Config{Node: cfg.Node, Timeline: s.Timeline, Store: cfg.Bundles})
+	s.Deploy = deploy.New(deploy.Config{
+		Node:      cfg.Node,
+		Apps:      s.Apps,
+		Templates: s.Templates,
+		Bundles:   s.Bundles,
+		Store:     cfg.Bundles,
+	})
 	s.Data = data.New(data.Config{Node: cfg.Node, Timeline: s.Timeline})
 	s.Volumes = volumes.New(volumes.Config{
 		Node:      cfg.Node,

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"kiosc/cluster/human"
 )
 
 // ours begin the names of Kiosc's settings, and of nobody else's.
@@ -126,7 +128,7 @@ func nearMiss(name string, known map[string]bool) (meant string) {
 		limit = 2
 	}
 	for _, other := range slices.Sorted(maps.Keys(known)) {
-		if d := edits(name, other); d <= limit {
+		if d := human.Edits(name, other); d <= limit {
 			meant, limit = other, d-1
 		}
 	}
@@ -135,27 +137,4 @@ func nearMiss(name string, known map[string]bool) (meant string) {
 		return base
 	}
 	return meant
-}
-
-// edits counts the insertions, deletions, substitutions and swaps of adjacent letters that turn a into b.
-func edits(a, b string) int {
-	older, previous, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		older, previous, row = previous, row, older
-		row[0] = i + 1
-		for j := range len(b) {
-			substitute := previous[j]
-			if a[i] != b[j] {
-				substitute++
-			}
-			row[j+1] = min(substitute, row[j]+1, previous[j+1]+1)
-			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
-				row[j+1] = min(row[j+1], older[j-1]+1)
-			}
-		}
-	}
-	return row[len(b)]
 }

@@ -153,6 +153,8 @@ var samples = []Sample{
 	{routes: `POST /containers/images/remove/`, fields: "image={image}", form: "/containers/images/{project}"},
 	{routes: `/bundles/`, Unreleased: true, Level: 6},
 	{routes: `GET .*/bundles/`, FollowUp: true},
+	{routes: `/containers/api/deploy/`, fields: "bundle={bundle}&title={unique}", Unreleased: true, Level: 6,
+		FollowUp: true},
 	{routes: `(GET|DELETE) .*/picture/|/picture/remove/`, needs: "{picture}"},
 	{routes: `/kioscadmin/(overview/)?logo`, Unreleased: true, Level: 6},
 	{routes: `/apps/picture/`, fields: ":version=1"},

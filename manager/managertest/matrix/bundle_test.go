@@ -5,7 +5,10 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/google/uuid"
+
 	"kiosc/manager/auth"
+	"kiosc/manager/service/deploy"
 )
 
 // emptyFileIndex describes a bundle that needs no content.
@@ -52,6 +55,16 @@ var bundleOperations = []operation{
 			return err
 		},
 		rest: []string{"POST /files/api/bundles/changes/{project} file:base=changes"},
+	},
+	{
+		name:  "deploy code",
+		right: auth.EditContainer,
+		call: func(c *cell, a auth.Actor) error {
+			in := deploy.Input{Title: uuid.NewString(), Bundle: c.id("bundle")}
+			_, err := c.Service.Deploy.Deploy(c.ctx, a, c.place.id, in)
+			return err
+		},
+		rest: []string{`POST /containers/api/deploy/{project} {"title":"Deployed","bundle":"{bundle}","dry_run":true}`},
 	},
 	{
 		name:  "read code",

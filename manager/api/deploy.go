@@ -1,0 +1,118 @@
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gofiber/fiber/v2"
+
+	"kiosc/cluster/bundle"
+	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/manager/auth"
+	"kiosc/manager/client"
+	"kiosc/manager/service/deploy"
+)
+
+func (a *API) registerDeploy(api fiber.Router) {
+	a.route(api, "/deploy/:project<guid>", containerMedia, methods{fiber.MethodPost: answer(a.deploy)}).
+		post(about{
+			summary: "Create or update a container from an uploaded bundle, and start it",
+			right:   auth.EditContainer,
+			in:      client.DeployInput{},
+			out:     client.Deployment{},
+		})
+}
+
+func (a *API) deploy(c *fiber.Ctx, actor auth.Actor) (out client.Deployment, err error) {
+	if err := a.service.Bundles.MayUpload(actor, id(c, "project")); err != nil { // the body can list many files
+		return out, err
+	}
+	in, err := read(c, (*input).deploy)
+	if err != nil {
+		return out, err
+	}
+	r, err := a.service.Deploy.Deploy(c.UserContext(), actor, id(c, "project"), in)
+	out = client.Deployment{
+		Container:   orNull(r.Container),
+		Title:       r.Spec.Title,
+		Runtime:     orNull(r.Runtime),
+		Bundle:      r.Spec.Bundle,
+		Base:        orNull(r.Base),
+		Revision:    revisionOrNull(r.Revision),
+		Created:     r.Created,
+		Changed:     r.Changed,
+		Starts:      r.Starts,
+		Settings:    []client.SettingChange{},
+		Warnings:    append([]string{}, msg.Strings(r.Warnings)...),
+		LogPosition: r.LogPosition,
+	}
+	if r.Container != "" {
+		path := "/containers/proxy/" + r.Container + "/" + strings.ReplaceAll(r.Spec.Path, " ", "%20")
+		out.URL = new(cmp.Or(a.opts.Site, c.BaseURL()) + path)
+	}
+	for _, d := range r.Differences {
+		out.Settings = append(out.Settings,
+			client.SettingChange{Field: d.Field, Variable: orNull(d.Variable), Before: d.Before, After: d.After})
+	}
+	return out, err
+}
+
+func (in *input) deploy() (d deploy.Input) {
+	d = deploy.Input{
+		Container:    strings.ToLower(in.nullableText("container")),
+		Title:        in.nullableText("title"),
+		DefaultTitle: in.nullableText("default_title"),
+		Bundle:       in.nullableText("bundle"),
+		Runtime:      in.nullableText("runtime"),
+		Config:       in.nullableText("config"),
+		Local:        in.localFolder(),
+	}
+	in.value("dry_run", &d.DryRun, "Must be a valid boolean.")
+	in.value("settings", &d.Settings, "Expected an object of container fields.")
+	// Other routes ignore unknown fields. Here, a misspelled dry_run would deploy.
+	for _, name := range slices.Sorted(maps.Keys(in.raw)) {
+		if !in.used[name] {
+			in.faults.Add("non_field_errors", msg.New("%q is not a field of a deployment. Container fields belong in "+
+				"settings.", human.Truncate(name, maxIgnoredName)))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Settings)) {
+		if !slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return f.Name == name }) {
+			in.faults.Add("settings", msg.New("%q is not a container field.", human.Truncate(name, maxIgnoredName)))
+		}
+	}
+	return d
+}
+
+// maxMatches limits the matches of a folder, in bytes of JSON.
+const maxMatches = 1 << 20
+
+func (in *input) localFolder() *deploy.LocalFolder {
+	const wrong = "Expected an object with files and matches."
+	var folder *struct{ Files, Matches json.RawMessage } // decoded lists can be many times larger than their text
+	if in.value("folder", &folder, wrong); folder == nil {
+		return nil
+	}
+	var matches []client.RuntimeMatch
+	if len(folder.Matches) > maxMatches || folder.Matches != nil && json.Unmarshal(folder.Matches, &matches) != nil {
+		in.faults.Add("folder", wrong)
+	}
+	index, err := bundle.ParseIndex(bytes.NewReader(folder.Files))
+	if err != nil {
+		in.faults.Add("folder", msg.New("The files cannot be deployed: %s.", err))
+	}
+	local := &deploy.LocalFolder{Index: index}
+	for _, m := range matches {
+		match := bundle.Match{Runtime: m.Runtime, Files: m.Files}
+		if local.Each = append(local.Each, match); m.Best {
+			local.Best = append(local.Best, match)
+		}
+	}
+	return local
+}

@@ -1,0 +1,193 @@
+package deploy
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/textfile"
+)
+
+// FieldConfig is the field of errors in kiosc.yaml.
+const FieldConfig = "config"
+
+// Limits of kiosc.yaml. Its values are limited after aliases are expanded.
+const (
+	MaxConfig      = 256 << 10 // bytes
+	maxExpanded    = 4 * MaxConfig
+	maxConfigDepth = 32
+)
+
+// config is the content of kiosc.yaml.
+type config struct {
+	settings    []setting
+	runtime     string
+	runtimeLine int
+	warning     msg.Text
+}
+
+// parseConfig checks the syntax, the keys and the notation of the values. It reports all errors together.
+func parseConfig(raw []byte) (c config, err error) {
+	if len(raw) > MaxConfig {
+		return c, configError(msg.New("kiosc.yaml can have up to %s.", msg.Bytes(MaxConfig)))
+	}
+	var guessed string
+	text, err := textfile.Decode(raw)
+	if err == nil {
+		text, guessed, err = textfile.FromLegacy(text)
+	}
+	if err != nil {
+		return c, configError("kiosc.yaml has an unknown encoding. Save it as UTF-8.")
+	}
+	if guessed != "" {
+		c.warning = "kiosc.yaml is not UTF-8, so it was read as Windows-1252. Save it as UTF-8."
+	}
+	root, wrong := document(text)
+	if wrong != "" || root == nil {
+		return c, configError(wrong)
+	}
+	var problems []msg.Text
+	r := reader{budget: maxExpanded}
+	for key, value := range r.entries(root) {
+		if wrong := c.add(&r, key, value); wrong != "" && len(r.problems) == 0 {
+			problems = append(problems, atLine(key.Line, wrong))
+		}
+		if problems, r.problems = append(problems, r.problems...), nil; r.budget < 0 {
+			break
+		}
+	}
+	return c, configError(append(problems, r.problems...)...)
+}
+
+func (c *config) add(r *reader, key, value *yaml.Node) (wrong msg.Text) {
+	name := notation.Trim(key.Value)
+	at := slices.IndexFunc(spec.Fields, func(f spec.Field) bool { return f.Name == name })
+	switch {
+	case name == fieldRuntime:
+		if c.runtimeLine = key.Line; json.Unmarshal(r.json(value, 0, 0), &c.runtime) != nil {
+			return "The runtime must be the title of a template, such as Streamlit."
+		}
+		return ""
+	case name == fieldBundle:
+		return "Each deployment sets the bundle. Remove this line."
+	case at < 0:
+		return unknownKey(name)
+	}
+	s := setting{Field: spec.Fields[at], value: r.json(value, 0, 1), line: key.Line}
+	c.settings = append(c.settings, s)
+	if wrong = s.apply(new(spec.Spec)); wrong != "" {
+		return named(name, wrong)
+	}
+	return ""
+}
+
+// document returns the mapping that a file consists of, or nil if it is empty.
+func document(text []byte) (root *yaml.Node, wrong msg.Text) {
+	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		var next yaml.Node
+		switch err := decoder.Decode(&next); {
+		case errors.Is(err, io.EOF):
+			return root, ""
+		case err != nil:
+			return nil, syntaxError(text, err)
+		case len(next.Content) == 0 || next.Content[0].Tag == "!!null":
+		case root != nil:
+			return nil, atLine(next.Line, "The file must have only one YAML document. Remove the --- line.")
+		case next.Content[0].Kind != yaml.MappingNode:
+			return nil, atLine(next.Content[0].Line, "Write each setting as name: value, with a space after the colon.")
+		default:
+			root = next.Content[0]
+		}
+	}
+}
+
+var (
+	yamlError = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)`)
+	badIndent = regexp.MustCompile(`(?m)^ *[\t\x{a0}]\s*[^\s#]`)
+)
+
+func syntaxError(text []byte, err error) msg.Text {
+	if at := badIndent.FindIndex(text); at != nil {
+		return atLine(bytes.Count(text[:at[0]], []byte("\n"))+1, wrongIndent)
+	}
+	line, problem := 1, err.Error() // the library omits the number of the first line
+	if m := yamlError.FindStringSubmatch(problem); m != nil {
+		line, _ = strconv.Atoi(m[1])
+		problem = m[2]
+	}
+	if strings.HasPrefix(problem, "unknown anchor") { // it would quote a value, which may be a password
+		return "kiosc.yaml has a value that starts with *, but no such anchor. Put the value in single quotes."
+	}
+	return atLine(max(line, 1), msg.New("The YAML is invalid here or in the next lines (%s). Check the indentation, "+
+		"and put values with special characters in single quotes.", problem))
+}
+
+const wrongIndent msg.Text = "Indent with ordinary spaces, not with tabs or non-breaking spaces."
+
+// synonyms are the names that Docker Compose and the web form suggest.
+var synonyms = map[string]string{
+	"image":      "repository",
+	"name":       "title",
+	"port":       "container_port",
+	"ports":      "container_port",
+	"env":        "environment",
+	"secrets":    "environment_secret_keys",
+	"memory":     "memory_limit",
+	"mem_limit":  "memory_limit",
+	"cpu":        "cpu_limit",
+	"cpus":       "cpu_limit",
+	"shm_size":   "shared_memory",
+	"main":       "main_file",
+	"mount_path": "bundle_path",
+	"template":   fieldRuntime,
+}
+
+func unknownKey(name string) msg.Text {
+	name = human.Truncate(name, 64)
+	typed := strings.NewReplacer("-", "_", " ", "_").Replace(strings.ToLower(name))
+	if typed == "project" {
+		return "The project is not a setting. Remove this line, and use --project."
+	}
+	meant, limit := synonyms[typed], min(2, len(typed)/3)
+	if meant != "" {
+		limit = 0
+	}
+	for _, f := range append([]spec.Field{{Name: fieldRuntime}}, spec.Fields...) {
+		if d := human.Edits(typed, f.Name); d <= limit {
+			meant, limit = f.Name, d-1
+		}
+	}
+	if meant == "" {
+		return msg.New("%q is not a setting. The manual lists them under Container fields.", name)
+	}
+	return msg.New("%q is not a setting. Did you mean %s?", name, meant)
+}
+
+func atLine(line int, wrong msg.Text) msg.Text {
+	return msg.New("kiosc.yaml, line %s: %s", strconv.Itoa(line), wrong)
+}
+
+func named(field string, wrong msg.Text) msg.Text { return msg.Join(": ", msg.Verbatim(field), wrong) }
+
+// configError returns nil if there is no problem.
+func configError(problems ...msg.Text) error {
+	fields := fault.Fields{}
+	for _, p := range problems {
+		if p != "" {
+			fields.Add(FieldConfig, p)
+		}
+	}
+	return fields.Err()
+}

@@ -1,0 +1,207 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/notation"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/templates"
+)
+
+// plan is a validated deployment.
+type plan struct {
+	actor   auth.Actor
+	project string
+	// settings are in the order of increasing precedence.
+	settings    []setting
+	runtimeName string
+	warning     msg.Text
+	code        code
+	// before has only a title if the container is new.
+	before state.Container
+	// former is the container's runtime before the deployment. Both can be nil.
+	runtime, former *templates.Runtime
+	apps.Preview
+}
+
+func (p *plan) exists() bool { return p.before.ID != "" }
+
+// deciding returns the setting that decides a field.
+func (p *plan) deciding(field string) (_ setting, ok bool) {
+	for _, s := range slices.Backward(p.settings) {
+		if s.Name == field {
+			return s, true
+		}
+	}
+	return setting{}, false
+}
+
+func (p *plan) given(field string) bool { _, ok := p.deciding(field); return ok }
+
+func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Input) (*plan, error) {
+	file, err := parseConfig([]byte(in.Config))
+	if err != nil {
+		return nil, err
+	}
+	p := &plan{
+		actor:       a,
+		project:     project,
+		settings:    slices.Concat(file.settings, settingsOf(in.Settings)),
+		runtimeName: cmp.Or(notation.Trim(in.Runtime), notation.Trim(file.runtime)),
+		warning:     file.warning,
+	}
+	if err := s.store.View(func(tx *state.Tx) error { return p.find(tx, in) }); err != nil {
+		return nil, err
+	}
+	if in.Local != nil {
+		p.code = in.Local.code()
+	} else if p.code, err = s.storedCode(ctx, p, in.Bundle); fault.CodeOf(err) == fault.NotFound {
+		return nil, fault.Field(fieldBundle, "This project has no such bundle. Deploy the folder again.")
+	} else if err != nil {
+		return nil, err
+	}
+	all, err := s.cfg.Templates.Runtimes(a, project)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.chooseRuntime(all); err != nil {
+		if unknown, ok := errors.AsType[*RuntimeError](err); ok && in.Runtime == "" && unknown.Unknown != "" {
+			return nil, configError(atLine(file.runtimeLine, unknown.Text()))
+		}
+		return nil, err
+	}
+	definition, err := s.define(ctx, p)
+	if err == nil {
+		p.Preview, err = s.cfg.Apps.Preview(a, project, p.before.ID, definition)
+	}
+	return p, p.locate(err)
+}
+
+// find looks up the container to update.
+func (p *plan) find(tx *state.Tx, in Input) (err error) {
+	if tx.FeatureLevel() < spec.Bundles {
+		return consensus.ErrTooEarly
+	}
+	if project, ok, err := tx.Project(p.project); err != nil || !ok || project.Type != state.TypeProject {
+		return cmp.Or[error](err, fault.New(fault.NotFound, "There is no such project."))
+	}
+	if in.Container == "" {
+		err = p.findByTitle(tx, in)
+	} else if p.before, err = apps.ContainerFor(tx, p.actor, in.Container, auth.EditContainer); err == nil &&
+		p.before.Project != p.project {
+		err = fault.Field("container", "The container is in another project.")
+	}
+	switch c := &p.before; {
+	case err != nil || !p.exists():
+		return err
+	case c.Version != nil:
+		return fault.New(fault.Conflict, msg.New("\"%s\" is a published version, which cannot be changed. Deploy to its "+
+			"app, or choose another title.", c.Title))
+	case c.Action == state.Delete && c.Pending():
+		return fault.New(fault.Conflict, "This container is being deleted.")
+	case c.IsRuntime() || in.Container != "" && in.Runtime != "":
+		return nil
+	case in.Container != "":
+		return fault.Field(fieldRuntime, "This container runs an image without deployed code. To replace the image, "+
+			"choose a runtime.")
+	default:
+		return fault.Field(fieldTitle, msg.New("The container \"%s\" runs an image without deployed code, and was left "+
+			"unchanged. Choose another title, or rename that container.", c.Title))
+	}
+}
+
+func (p *plan) findByTitle(tx *state.Tx, in Input) error {
+	var named spec.Spec
+	if s, ok := p.deciding(fieldTitle); ok {
+		if wrong := s.apply(&named); wrong != "" {
+			return fault.Field(fieldTitle, wrong)
+		}
+	}
+	title := cmp.Or(strings.TrimSpace(in.Title), strings.TrimSpace(named.Title), strings.TrimSpace(in.DefaultTitle))
+	if title == "" {
+		return fault.Field(fieldTitle, "This field may not be blank.")
+	}
+	all, err := tx.ContainersOf(p.project)
+	at := slices.IndexFunc(all, func(c state.Container) bool { return c.Title == title })
+	if looks := notation.Appearance(title); at < 0 { // macOS stores the accents of a folder's name separately
+		at = slices.IndexFunc(all, func(c state.Container) bool { return notation.Appearance(c.Title) == looks })
+	}
+	if p.before.Title = title; at >= 0 {
+		p.before = all[at]
+	}
+	return err
+}
+
+// define layers the container's settings, a new runtime, kiosc.yaml and the caller's settings.
+func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, error) {
+	in := apps.ContainerInput{Spec: p.before.Spec, Template: p.before.Template}
+	if !p.exists() {
+		in.Spec = s.cfg.Apps.NewSpec()
+	}
+	if p.switches() {
+		adopt(&in.Spec, p.formerSettings(s.cfg.Apps.NewSpec()), &p.runtime.Spec)
+		in.Template = p.runtime.ID
+	}
+	problems := fault.Fields{}
+	for _, one := range p.settings {
+		if wrong := one.apply(&in.Spec); wrong != "" {
+			problems.Add(one.Name, wrong)
+		}
+	}
+	if err := problems.Err(); err != nil {
+		return in, err
+	}
+	in.Title, in.Bundle = p.before.Title, p.code.index.Blob().Digest // a title selects the container, and never renames it
+	p.fitInstances(&in.Spec)
+	return in, s.chooseMainFile(ctx, p, &in.Spec)
+}
+
+// fitInstances adapts the instance settings that the user has not specified. A shared app gets a replica, and with it
+// rolling updates, unless it has volumes or a user has removed the replica.
+func (p *plan) fitInstances(s *spec.Spec) {
+	mode := spec.Mode(strings.ToLower(notation.Clean(string(s.Instances))))
+	shared := mode == "" || mode == spec.Shared
+	switch was := &p.before; {
+	case p.given("replicas"):
+	case !shared, len(s.Volumes) > 0 && s.Replicas == 1:
+		s.Replicas = 0
+	case s.Replicas == 0 && len(s.Volumes) == 0 && (was.Bundle == "" || was.OnDemand() || len(was.Volumes) > 0):
+		s.Replicas = 1
+	}
+	if mode != spec.Seats && !p.given("seats") {
+		s.Seats = 0
+	}
+	if shared && !p.given("min_instances") {
+		s.MinInstances = 0
+	}
+}
+
+// locate gives the errors of values from kiosc.yaml their line numbers.
+func (p *plan) locate(err error) error {
+	invalid, ok := errors.AsType[*fault.Error](err)
+	if !ok || len(invalid.Fields) == 0 {
+		return err
+	}
+	fields := maps.Clone(invalid.Fields)
+	for _, s := range p.settings {
+		if last, _ := p.deciding(s.Name); last.line == 0 {
+			continue
+		}
+		for _, wrong := range fields[s.Name] {
+			fields.Add(FieldConfig, atLine(s.line, named(s.Name, wrong)))
+		}
+		delete(fields, s.Name)
+	}
+	return &fault.Error{Code: invalid.Code, Message: invalid.Message, Fields: fields}
+}

@@ -1,0 +1,234 @@
+package deploy
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"kiosc/cluster/bundle"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/manager/service/templates"
+	"kiosc/manager/service/timeline"
+)
+
+// RuntimeError means that the user must choose a runtime. It wraps an error of the field "runtime".
+type RuntimeError struct {
+	// Choices are the runtimes that match if the code is ambiguous, and otherwise all.
+	Choices   []templates.Runtime
+	Ambiguous bool
+	// Unknown is the specified runtime, if it does not exist.
+	Unknown string
+}
+
+func (e *RuntimeError) Error() string { return e.Text().String() }
+func (e *RuntimeError) Unwrap() error { return fault.Field(fieldRuntime, e.Text()) }
+
+// Text names the choices.
+func (e *RuntimeError) Text() msg.Text {
+	var names []string
+	for _, r := range e.Choices {
+		names = append(names, r.Name)
+	}
+	switch list := strings.Join(names, ", "); {
+	case e.Unknown != "":
+		return msg.New("The runtime %q does not exist. Choose one of: %s.", human.Truncate(e.Unknown, 64), list)
+	case e.Ambiguous:
+		return msg.New("Several runtimes match these files. Choose one of: %s.", list)
+	default:
+		return msg.New("No runtime matches these files. Check the folder, or choose one of: %s.", list)
+	}
+}
+
+// code is a folder as far as a deployment needs to know it.
+type code struct {
+	index bundle.Index
+	// best returns the matches among all runtimes, and of those of one runtime.
+	best func([]templates.Runtime) ([]bundle.Match, error)
+	of   func(templates.Runtime) ([]bundle.Match, error)
+}
+
+func (s *Service) storedCode(ctx context.Context, p *plan, id string) (code, error) {
+	stored, err := s.cfg.Bundles.Code(ctx, p.actor, p.project, id)
+	detect := func(list []templates.Runtime) ([]bundle.Match, error) {
+		matches, err := bundle.Detect(templates.Rules(list...), stored.Entries, func(f bundle.File) ([]byte, error) {
+			return s.cfg.Store.ReadFile(ctx, &stored.Bundle, stored.Entries, f.Path, bundle.HeadSize)
+		})
+		if err != nil && ctx.Err() == nil && !errors.As(err, new(*fault.Error)) {
+			err = fault.Field(fieldRuntime, msg.New("The files cannot be deployed: %s.", err))
+		}
+		return matches, err
+	}
+	return code{stored.Entries, detect, func(r templates.Runtime) ([]bundle.Match, error) {
+		return detect([]templates.Runtime{r})
+	}}, err
+}
+
+func (f *LocalFolder) code() code {
+	return code{
+		index: f.Index,
+		best:  func([]templates.Runtime) ([]bundle.Match, error) { return f.Best, nil },
+		of: func(r templates.Runtime) ([]bundle.Match, error) {
+			return slices.DeleteFunc(slices.Clone(f.Each), func(m bundle.Match) bool { return m.Runtime != r.Name }), nil
+		},
+	}
+}
+
+// files returns the candidates for the main file.
+func (c code) files(r *templates.Runtime) ([]string, error) {
+	if r == nil {
+		return nil, nil
+	}
+	matches, err := c.of(*r)
+	if len(matches) == 0 {
+		return nil, err
+	}
+	return matches[0].Files, err
+}
+
+func (c code) has(file string) bool {
+	resolved, _ := c.index.Resolve(file)
+	_, ok := c.index.Find(resolved)
+	return ok
+}
+
+// chooseRuntime leaves p.runtime nil for settings that need no runtime, or whose template is gone.
+func (p *plan) chooseRuntime(all []templates.Runtime) error {
+	if p.exists() && p.before.IsRuntime() && p.before.Template != "" {
+		if at := slices.IndexFunc(all, func(r templates.Runtime) bool { return r.StandsFor(p.before.Template) }); at >= 0 {
+			p.former = &all[at]
+		}
+	}
+	switch {
+	case p.runtimeName != "":
+		r, ok := templates.FindRuntime(all, p.runtimeName)
+		if p.runtime = &r; !ok {
+			return &RuntimeError{Choices: all, Unknown: p.runtimeName}
+		}
+		return nil
+	case p.exists():
+		p.runtime = p.former
+		return nil
+	case p.given("repository") && p.given("bundle_path"):
+		return nil
+	}
+	matches, err := p.code.best(all)
+	matching := slices.DeleteFunc(slices.Clone(all), func(r templates.Runtime) bool {
+		return !slices.ContainsFunc(matches, func(m bundle.Match) bool { return m.Runtime == r.Name })
+	})
+	switch {
+	case err != nil:
+		return err
+	case len(matching) == 0:
+		return &RuntimeError{Choices: all}
+	case len(matching) > 1:
+		return &RuntimeError{Choices: matching, Ambiguous: true}
+	}
+	p.runtime = &matching[0]
+	return nil
+}
+
+// switches reports whether the container gets another runtime, or its first one.
+func (p *plan) switches() bool {
+	return p.runtime != nil && (p.former == nil || p.former.ID != p.runtime.ID)
+}
+
+// runtimeFields only work together, so edits of them do not survive a change of the runtime.
+var runtimeFields = []string{"repository", "tag", "container_port", "container_path", "heartbeat_url", "command",
+	"entrypoint", "init", "keep_prefix", "protocol", "bundle_path", fieldMainFile, "lock_file", "install_command"}
+
+// adopt takes the settings of a runtime. Those that differ from the former runtime are the user's, and stay.
+func adopt(s *spec.Spec, former, runtime *spec.Spec) {
+	for _, f := range spec.Fields {
+		switch f.Name {
+		case fieldTitle, "description", "detect", fieldEnvironment, fieldSecretKeys, spec.FieldRegistryPassword:
+			continue
+		}
+		if slices.Contains(runtimeFields, f.Name) || f.Value.Text(s) == f.Value.Text(former) {
+			raw, _ := json.Marshal(f.Value.JSON(runtime)) // the REST API does the same
+			f.Value.SetJSON(s, func(v any) bool { return json.Unmarshal(raw, v) == nil })
+		}
+	}
+	own, changes := variablesOf(s), variablesOf(runtime)
+	inherited, secret := variablesOf(former), s.SecretKeySet()
+	for name, value := range own {
+		if secret[name] || !bytes.Equal(value, inherited[name]) {
+			delete(changes, name)
+		} else if changes[name] == nil {
+			changes[name] = json.RawMessage("null")
+		}
+	}
+	setVariables(s, changes)
+	s.SecretKeys = slices.Concat(s.SecretKeys, runtime.SecretKeys)
+}
+
+// formerSettings returns what the container has taken from its runtime, as far as that is still known.
+func (p *plan) formerSettings(defaults spec.Spec) *spec.Spec {
+	if p.former == nil {
+		return &defaults
+	}
+	for _, replaced := range p.former.Replaces {
+		if replaced.ID == p.before.Template {
+			return &replaced.Spec
+		}
+	}
+	return &p.former.Spec
+}
+
+// chooseMainFile follows the runtime's rule, unless the user has chosen a file that still exists.
+func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) error {
+	current := strings.TrimPrefix(strings.TrimSpace(to.MainFile), "./")
+	if p.given(fieldMainFile) {
+		if current != "" && !p.code.has(current) {
+			return fault.Field(fieldMainFile, msg.New("The folder has no file %q, or it is skipped.", current))
+		}
+		return nil
+	}
+	command := to.Command + to.Entrypoint
+	if !strings.Contains(command+string(to.Environment), spec.MainFilePlaceholder) {
+		return nil
+	}
+	candidates, err := p.code.files(p.runtime)
+	if err != nil || slices.Contains(candidates, current) {
+		return err
+	}
+	redeploys := p.before.Bundle != "" && !p.switches()
+	if redeploys && (current == "" || p.code.has(current)) {
+		if len(candidates) == 1 && s.wasDetected(ctx, p) {
+			to.MainFile = candidates[0]
+		}
+		return nil
+	}
+	needed := strings.Contains(command, spec.MainFilePlaceholder) || p.runtime == nil || p.runtime.MainFile != ""
+	switch {
+	case len(candidates) == 1:
+		to.MainFile = candidates[0]
+	case current != "" && p.code.has(current):
+	case len(candidates) > 1 && needed:
+		return fault.Field(fieldMainFile, msg.New("Several files could start the app: %s. Choose one as the main file.",
+			timeline.ShortList(candidates)))
+	case len(candidates) > 1 || !needed && (!redeploys || p.runtimeName != ""):
+		to.MainFile = ""
+	case current == "":
+		return fault.Field(fieldMainFile, "The runtime needs a main file. Enter the file that starts the app.")
+	default: // it is probably the wrong folder
+		return fault.Field(fieldMainFile, msg.New("The folder has no file %q, which starts the app. Check the folder, "+
+			"or choose another main file or runtime.", current))
+	}
+	return nil
+}
+
+// wasDetected reports whether the container's main file is what the rule finds in its present code.
+func (s *Service) wasDetected(ctx context.Context, p *plan) bool {
+	present, err := s.storedCode(ctx, p, p.before.Bundle)
+	if err != nil {
+		return false // the deployment repairs lost code
+	}
+	files, err := present.files(p.runtime)
+	return err == nil && (len(files) != 1 && p.before.MainFile == "" || slices.Equal(files, []string{p.before.MainFile}))
+}
