@@ -11,11 +11,13 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/control/tasks"
+	"kiosc/manager/control/versioncheck"
 	"kiosc/manager/node/contentstore"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
 	"kiosc/manager/web/acme"
+	"kiosc/manager/web/gateway"
 )
 
 // settle is how long a new leader waits with the periodic tasks: agents come back to it within seconds.
@@ -24,7 +26,7 @@ const settle = 10 * time.Second
 // TaskNames are those of all periodic tasks. Some of them exist only with certain settings.
 var TaskNames = []string{"check", "drop-uploads", "prune-timeline", "sync", "stop-expired", "stop-inactive", "orphans",
 	"release-seats", archiveTask, ldapTask, upstream.SyncTask, backupTask, acme.TaskName, contentstore.CollectTask,
-	contentstore.VerifyTask}
+	contentstore.VerifyTask, versioncheck.TaskName}
 
 // periodic are the tasks that the leader does now and then. Settings may give each another schedule.
 func (m *Manager) periodic() []tasks.Task {
@@ -35,6 +37,13 @@ func (m *Manager) periodic() []tasks.Task {
 		Grace:         func() time.Duration { return cmp.Or(m.now().SyncGrace, lifecycle.DefaultGrace) },
 		KeepSilent:    func() bool { return m.now().KeepSilent },
 		Logger:        m.cfg.Logger,
+	})
+	versions := versioncheck.New(versioncheck.Config{
+		Node:     m.node,
+		Store:    m.store,
+		Hosts:    m.hub,
+		Progress: m.dispatcher.Progress,
+		Request:  gateway.Checks{Hub: m.hub, Subdomains: m.cfg.Web.Apps != nil}.Request,
 	})
 	prune := func(ctx context.Context) (msg.Text, error) {
 		return m.service.Timeline.Prune(ctx, m.now().Site.KeepTimeline)
@@ -56,6 +65,8 @@ func (m *Manager) periodic() []tasks.Task {
 			About: "Stops apps that have reached an idle timeout set in days."},
 		{Name: "release-seats", Schedule: "1m", Run: m.nodes.IfClockRight(m.service.Apps.ReleaseSeats),
 			About: "Releases the seats and per-user instances of users who no longer have access."},
+		{Name: versioncheck.TaskName, Schedule: "41 2 * * *", Timeout: 20 * time.Hour, Run: versions.Run,
+			About: "Starts each sleeping published version, and notifies its owner if it no longer responds."},
 		{Name: "orphans", Schedule: "30 * * * *", Timeout: 30 * time.Second, Run: m.dispatcher.RemoveOrphans,
 			About: "Removes this cluster's orphaned Docker containers."},
 		{Name: contentstore.CollectTask, Schedule: "17 4 * * *", Timeout: 12 * time.Hour,

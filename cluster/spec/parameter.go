@@ -121,6 +121,16 @@ func (s *Spec) ParametersOf() (list []Parameter) {
 	return list
 }
 
+// HasParameter reports whether a parameter is of this kind.
+func (s *Spec) HasParameter(kind ParameterKind) bool {
+	for name, text := range s.Parameters {
+		if p, _ := parseParameter(name, text, quotedChoicesLevel); p.Kind == kind {
+			return true
+		}
+	}
+	return false
+}
+
 // Check returns what is wrong with a value; empty for nothing. Whether there is such a file is left to the caller.
 func (p *Parameter) Check(value string) msg.Text {
 	n, err := notation.Number(value)

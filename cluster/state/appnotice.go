@@ -20,6 +20,9 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 	if tx.FeatureLevel() < Notices || !slices.Contains(startLike, in.Action) {
 		return nil
 	}
+	if checked, err := in.onTrial(tx); err != nil || checked {
+		return err
+	}
 	if in.InPool() {
 		last, _, err := get[time.Time](tx, bucketFailed, []byte(in.Container))
 		if err != nil || at.Sub(last) < failureNotices {

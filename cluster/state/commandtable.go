@@ -157,6 +157,9 @@ var commandTable = []commandRow{
 	row[LogoSet](232, 6),
 	row[VersionPublished](233, 6, harmless),
 	row[VersionWithdrawn](234, 6),
+	row[VersionCheckStarted](239, 6, harmless),
+	row[VersionRequested](240, 6, harmless),
+	row[VersionCheckEnded](241, 6, harmless),
 	row[LinkExtended](250, 6),
 }
 

@@ -138,8 +138,11 @@ var (
 	metaEventPruned = []byte("event_pruned") // hash of the last event that was removed
 )
 
-// record adds an event to the timeline.
+// record adds an event to the timeline. It drops those of public visitors, with which anyone could fill the state.
 func (tx *Tx) record(e Event) error {
+	if CameInPublic(e.User) {
+		return nil
+	}
 	if v := tx.raw(store.Meta, metaEventNumber); v != nil {
 		e.Number = binary.BigEndian.Uint64(v)
 	}

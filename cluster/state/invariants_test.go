@@ -210,7 +210,7 @@ func (in invariants) noOrphans() {
 	for parent, children := range map[string][][]byte{
 		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames},
 		string(in.tx.layout().containers()): {bucketPools, bucketRevisions, bucketLinks, bucketSeats, bucketQueue,
-			bucketFavourites, bucketPictures, bucketAccesses, bucketVersionNames},
+			bucketFavourites, bucketPictures, bucketAccesses, bucketVersionNames, bucketVersionChecks},
 		"log_meta": {bucketLogs},
 	} {
 		for _, bucket := range children {

@@ -30,6 +30,8 @@ type Link struct {
 	// Review says that the link is for a review in which neither side may know the other: its visitors don't learn of
 	// whom the app is, and those who manage the app only how many came on which day.
 	Review bool `cbor:",omitempty"`
+	// Public marks the link of a public version; see NewPublicLink.
+	Public bool `cbor:",omitempty"`
 	// Terms is a text that visitors have to accept before they come in; empty for none.
 	Terms string `cbor:",omitempty"`
 	// PasswordHash is of the password that is asked for besides; empty for none.
@@ -53,6 +55,9 @@ const linkUser = "link:"
 func (l *Link) UserName(place int) string {
 	if l.Review {
 		return linkUser + reviewer
+	}
+	if l.Public {
+		return publicUser + strconv.Itoa(place)
 	}
 	if place == 1 {
 		return l.Name()
@@ -88,6 +93,9 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 	if of.Pending() && of.Action == Delete {
 		return nil, fault.New(fault.Conflict, "The container is being deleted.")
 	}
+	if l.Public {
+		return nil, l.makePublic(tx, &of)
+	}
 	others, err := tx.LinksOf(of.ID)
 	if err != nil {
 		return nil, err
@@ -115,8 +123,12 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 		return nil, fault.New(fault.TooMany, msg.New("The container has reached the limit of %d links. Revoke some "+
 			"first.", MaxLinks))
 	}
-	return nil, errors.Join(tx.put(bucketLinks, key(of.ID, l.ID), l),
-		tx.putRaw(bucketLinkHashes, l.Hash, key(of.ID, l.ID)))
+	return nil, l.store(tx)
+}
+
+func (l *Link) store(tx *Tx) error {
+	at := key(l.Container, l.ID)
+	return errors.Join(tx.put(bucketLinks, at, l), tx.putRaw(bucketLinkHashes, l.Hash, at))
 }
 
 func (l *Link) validate(f validate.Result) {
@@ -131,6 +143,10 @@ func (l *Link) validate(f validate.Result) {
 	if l.Label == reviewer && !l.Review {
 		f.Add("label", "This name is reserved for review links. Enter a different name.")
 	}
+	l.validateLimits(f)
+}
+
+func (l *Link) validateLimits(f validate.Result) {
 	if f.TooLong(l.Terms, MaxLinkTerms) {
 		f.Add("terms", msg.New("Ensure this field has no more than %d characters.", MaxLinkTerms))
 	}

@@ -193,6 +193,9 @@ func (tx *Tx) VisitorOf(c *Instance) (User, error) {
 		u, _, err := tx.User(c.Visitor)
 		return u, err
 	}
+	if c.Visitor == checkVisitor {
+		return User{ID: c.Visitor, Name: CheckUser}, nil
+	}
 	id, number, _ := strings.Cut(strings.TrimPrefix(c.Visitor, linkVisitor), ".")
 	place, _ := strconv.Atoi(number) // as User has written it
 	l, ok, err := tx.LinkOf(c.Container, id)

@@ -22,6 +22,8 @@ var (
 	fromAddress = allowance{100, time.Second}
 	toAccount   = allowance{100, 5 * time.Second}
 	toBoth      = allowance{5, 10 * time.Second}
+	// visitsFromAddress admits a class behind one address to public versions.
+	visitsFromAddress = allowance{30, 20 * time.Second}
 )
 
 // maxGuessers bounds what Attempts remembers, of which each takes about 200 bytes. Above it nobody is let in until some
@@ -67,6 +69,21 @@ func (a *Attempts) Begin(account, address string, now time.Time) (wait time.Dura
 		return time.Second
 	}
 	all := a.of(account, address, now)
+	return spend(now, all[:]...)
+}
+
+// Visit is Begin for a new visit to a public version, which is never given back.
+func (a *Attempts) Visit(address string, now time.Time) (wait time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.sweep(now)
+	if len(a.guesses) >= maxGuessers {
+		return time.Second
+	}
+	return spend(now, a.entry("v"+address, visitsFromAddress, now))
+}
+
+func spend(now time.Time, all ...*guesses) (wait time.Duration) {
 	for _, g := range all {
 		g.recover(now)
 		if over := g.spent + 1 - float64(g.burst); over > 0 {
@@ -91,23 +108,20 @@ func (a *Attempts) Right(account, address string, now time.Time) {
 	}
 }
 
-func (a *Attempts) of(account, address string, now time.Time) (all [3]*guesses) {
+func (a *Attempts) of(account, address string, now time.Time) [3]*guesses {
 	account = strings.ToLower(account)
-	for i, of := range [3]struct {
-		key string
-		allowance
-	}{{"@" + address, fromAddress}, {"u" + account, toAccount}, {"b" + account + "\x00" + address, toBoth}} {
-		g := a.guesses[of.key]
-		if g == nil {
-			if a.guesses == nil {
-				a.guesses = make(map[string]*guesses)
-			}
-			g = &guesses{allowance: of.allowance, at: now}
-			a.guesses[of.key] = g
-		}
-		all[i] = g
+	return [3]*guesses{a.entry("@"+address, fromAddress, now), a.entry("u"+account, toAccount, now),
+		a.entry("b"+account+"\x00"+address, toBoth, now)}
+}
+
+func (a *Attempts) entry(key string, allowed allowance, now time.Time) *guesses {
+	if a.guesses == nil {
+		a.guesses = make(map[string]*guesses)
 	}
-	return all
+	if a.guesses[key] == nil {
+		a.guesses[key] = &guesses{allowance: allowed, at: now}
+	}
+	return a.guesses[key]
 }
 
 func (g *guesses) recover(now time.Time) {

@@ -38,6 +38,8 @@ const (
 	// Published versions are viewed, opened, started and stopped with the rights for containers.
 	PublishVersion  Right = "containers.publish_version"
 	WithdrawVersion Right = "containers.withdraw_version"
+	// MakePublic is to open a published version to anyone, and to make it private again.
+	MakePublic Right = "containers.make_public"
 
 	ViewTemplate      Right = "containertemplates.project_view"
 	CreateTemplate    Right = "containertemplates.project_create"
@@ -134,6 +136,7 @@ var rights = map[Right]rule{
 	ShareApp:          {roles: managers},
 	PublishVersion:    {roles: workers, change: true},
 	WithdrawVersion:   {roles: managers},
+	MakePublic:        {roles: owners},
 
 	ViewTemplate:      {roles: members, scope: state.ScopeRead},
 	CreateTemplate:    {roles: workers, change: true},

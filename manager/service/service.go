@@ -118,7 +118,9 @@ type Settings struct {
 	// most; 0 for sharing.DefaultLinkDays.
 	ShareLinks  bool
 	MaxLinkDays int
-	Files       files.Settings
+	// PublicVersions lets owners open published versions to anyone.
+	PublicVersions bool
+	Files          files.Settings
 	// DelegateLimit is how many delegates a project may have; 0 for any number.
 	DelegateLimit int
 	// InviteLife is how long an invite is valid; 0 for projects.DefaultInviteLife.
@@ -149,17 +151,18 @@ func New(cfg Config) *Services {
 	}
 	s.Timeline = timeline.New(timeline.Config{Node: cfg.Node, Health: cfg.Health, Logger: cfg.Logger})
 	s.People = people.New(people.Config{
-		Node:        cfg.Node,
-		Timeline:    s.Timeline,
-		Sealer:      cfg.Sealer,
-		Attempts:    attempts,
-		Directories: cfg.Directories,
-		OpenID:      cfg.OpenID,
-		OpenIDRules: cfg.OpenIDRules,
-		SessionLife: func() time.Duration { return now().SessionLife },
-		SessionIdle: func() time.Duration { return now().SessionIdle },
-		ShareLinks:  func() bool { return now().ShareLinks },
-		Logger:      cfg.Logger,
+		Node:           cfg.Node,
+		Timeline:       s.Timeline,
+		Sealer:         cfg.Sealer,
+		Attempts:       attempts,
+		Directories:    cfg.Directories,
+		OpenID:         cfg.OpenID,
+		OpenIDRules:    cfg.OpenIDRules,
+		SessionLife:    func() time.Duration { return now().SessionLife },
+		SessionIdle:    func() time.Duration { return now().SessionIdle },
+		ShareLinks:     func() bool { return now().ShareLinks },
+		PublicVersions: func() bool { return now().PublicVersions },
+		Logger:         cfg.Logger,
 	})
 	s.Site = site.New(site.Config{
 		Node:          cfg.Node,
@@ -221,6 +224,7 @@ func New(cfg Config) *Services {
 		ActionMinDelay:    func() time.Duration { return now().ActionMinDelay },
 		MaxOwnInstances:   func() int { return now().MaxOwnInstances },
 		ShareLinks:        func() bool { return now().ShareLinks },
+		PublicVersions:    func() bool { return now().PublicVersions },
 		Logger:            cfg.Logger,
 	})
 	s.Templates = templates.New(templates.Config{Node: cfg.Node, Timeline: s.Timeline, Apps: s.Apps})
@@ -260,12 +264,14 @@ func New(cfg Config) *Services {
 		Bundles:  cfg.Bundles,
 	})
 	s.Sharing = sharing.New(sharing.Config{
-		Node:        cfg.Node,
-		Timeline:    s.Timeline,
-		People:      s.People,
-		ShareLinks:  func() bool { return now().ShareLinks },
-		MaxLinkDays: func() int { return now().MaxLinkDays },
-		Attempts:    attempts,
+		Node:           cfg.Node,
+		Timeline:       s.Timeline,
+		People:         s.People,
+		ShareLinks:     func() bool { return now().ShareLinks },
+		PublicVersions: func() bool { return now().PublicVersions },
+		Apps:           s.Apps,
+		MaxLinkDays:    func() int { return now().MaxLinkDays },
+		Attempts:       attempts,
 	})
 	s.Importer = importer.New(importer.Config{
 		Node:              cfg.Node,

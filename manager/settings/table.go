@@ -206,6 +206,9 @@ func (v *Values) table() []Section {
 				wholeUnits(&m.Site.MaxLinkDays, day, sharing.DefaultLinkDays, 1, century).
 					titled("Maximum link lifetime"),
 				"Maximum number of days that a share link is valid."},
+			{"KIOSC_PUBLIC_VERSIONS", "public-versions", Site,
+				truth(&m.Site.PublicVersions, false).titled("Allow public versions"),
+				"Let project owners make published versions public, so that anyone can open them without an account."},
 			{"PROJECTROLES_ALLOW_LOCAL_USERS", "allow-local-users", Site,
 				truth(&m.Site.LocalUsers, false).titled("Allow sign-up by invitation"),
 				"Let invited people create a local account with a password. In `TARGET` mode, also sync the upstream " +

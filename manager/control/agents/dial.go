@@ -84,6 +84,13 @@ func (h *Hub) Dial(ctx context.Context, node string, to wire.ProxyHeader) (net.C
 	return h.visits.enter(to.Container, requests, conn), nil
 }
 
+// DialUncounted is Dial for Kiosc's own requests, which Visits does not count.
+func (h *Hub) DialUncounted(ctx context.Context, node string, to wire.ProxyHeader) (net.Conn, error) {
+	return tryRoutes(ctx, h, node, func(bounded context.Context, route string) (connection, error) {
+		return h.dial(bounded, route, node, to)
+	})
+}
+
 // tryRoutes calls open for one route to the node after the other, until one leads to an answer.
 func tryRoutes[T any](ctx context.Context, h *Hub, node string,
 	open func(ctx context.Context, route string) (T, error)) (none T, err error) {

@@ -49,9 +49,13 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 		return "", err
 	}
 	now := c.now()
-	over, err := collect(c, (*state.Tx).EachUnit, func(_ *state.Tx, one *state.Unit) (bool, error) {
+	over, err := collect(c, (*state.Tx).EachUnit, func(tx *state.Tx, one *state.Unit) (bool, error) {
 		life := time.Duration(one.Lifetime) * time.Second
-		return runs(one) && life > 0 && now.Sub(since(one)) >= life, nil
+		if !runs(one) || life <= 0 || now.Sub(since(one)) < life {
+			return false, nil
+		}
+		kept, err := keptForReview(tx, one, now)
+		return !kept, err
 	})
 	if err != nil {
 		return "", err

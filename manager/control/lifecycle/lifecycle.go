@@ -9,6 +9,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -161,10 +162,10 @@ func (c *Controller) giveUp(ctx context.Context, one *state.Instance) error {
 
 // Sync repeats the last action of each container that isn't, or didn't stay, what it should be: after a grace period,
 // with longer and longer waits, and as often as the container allows. Failed pulls and starts are repeated alike. It
-// also restarts apps that don't answer.
+// also restarts apps that don't answer, starts versions under review, and stops those of abandoned checks.
 func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 	now := c.now()
-	if err := c.reconcile(ctx, now); err != nil {
+	if err := cmp.Or(c.reconcile(ctx, now), c.endAbandonedChecks(ctx, now), c.startReviewed(ctx, now)); err != nil {
 		return "", err
 	}
 	list, err := collect(c, (*state.Tx).EachInstance, func(_ *state.Tx, one *state.Instance) (bool, error) {

@@ -49,9 +49,9 @@ type Config struct {
 	ActionMinDelay func() time.Duration
 	// MaxOwnInstances is how many apps a user can have an own instance of at the same time; 0 for any number.
 	MaxOwnInstances func() int
-	// ShareLinks reports whether the site allows share links.
-	ShareLinks func() bool
-	Logger     *slog.Logger
+	// ShareLinks and PublicVersions report whether the site allows them.
+	ShareLinks, PublicVersions func() bool
+	Logger                     *slog.Logger
 }
 
 // Service is safe for use by many goroutines.

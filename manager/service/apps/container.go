@@ -227,7 +227,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		return v, err
 	}
 	if v.Rights[auth.StopContainer] && s.cfg.ShareLinks() {
-		if v.LinkWarning, err = linkWarning(tx, c.ID); err != nil {
+		if v.LinkWarning, err = linkWarning(tx, &c); err != nil {
 			return v, err
 		}
 	}
@@ -446,8 +446,11 @@ func (s *Service) Open(ctx context.Context, a auth.Actor, id string, values map[
 		return s.takeSeat(ctx, a, container, values, replaces)
 	}
 	c := container.Workload()
-	if err != nil || c.Pending() || c.State == state.Running {
+	if err != nil {
 		return c, err
+	}
+	if c.Pending() || c.State == state.Running {
+		return c, s.keepFromCheck(ctx, &container)
 	}
 	if state.CameForReview(a.User.Name) {
 		return c, errNotForReview

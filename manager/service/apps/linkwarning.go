@@ -8,12 +8,12 @@ import (
 )
 
 // linkWarning says what a stop means for the visitors of a container's links. It is empty without active links.
-func linkWarning(tx *state.Tx, container string) (msg.Text, error) {
-	links, err := tx.LinksOf(container)
+func linkWarning(tx *state.Tx, c *state.Workload) (msg.Text, error) {
+	links, err := tx.LinksOf(c.ID)
 	var share, review int
 	for _, l := range links {
 		switch {
-		case !l.ExpiresAt.After(time.Now()):
+		case l.Public, !l.ExpiresAt.After(time.Now()):
 		case l.Review:
 			review++
 		default:
@@ -21,7 +21,9 @@ func linkWarning(tx *state.Tx, container string) (msg.Text, error) {
 		}
 	}
 	var warning msg.Text
-	if review > 0 {
+	if review > 0 && c.Container.Version != nil {
+		warning = "This version has an active review link, so Kiosc will start it again within a minute."
+	} else if review > 0 {
 		warning = msg.Plural(review,
 			"This app has %d active review link. Reviewers cannot start a stopped app, so they will be locked out.",
 			"This app has %d active review links. Reviewers cannot start a stopped app, so they will be locked out.")

@@ -191,6 +191,9 @@ var errNotRunning = fault.New(fault.Conflict, "The container is not running.")
 // WhomToAsk says in a sentence who can help the visitors of an app that doesn't answer; it is empty where nobody is
 // known. visitor is the name of who asks.
 func (s *Service) WhomToAsk(container, visitor string) (text msg.Text) {
+	if state.CameInPublic(visitor) {
+		return "If the problem persists, contact the app's authors."
+	}
 	if state.CameByLink(visitor) {
 		return "If the problem persists, contact the person who sent you the link."
 	}

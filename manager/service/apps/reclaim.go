@@ -121,7 +121,11 @@ func (s *Service) mayOpen(tx *state.Tx, c *state.Container, seat state.Seat) (al
 	var a auth.Actor
 	if state.CameByLink(seat.UserName) {
 		allowed, err = tx.VisitsByLink(seat.User, time.Now())
-		allowed, a.App = allowed && s.cfg.ShareLinks(), c.ID
+		enabled := s.cfg.ShareLinks
+		if state.CameInPublic(seat.UserName) {
+			enabled = s.cfg.PublicVersions
+		}
+		allowed, a.App = allowed && enabled(), c.ID
 	} else {
 		a.User, _, err = tx.User(seat.User)
 		allowed = a.User.Active

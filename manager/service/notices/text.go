@@ -71,6 +71,15 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 		return msg.New("%s was stopped", n.About),
 			join(msg.New("%s in %s is no longer running.", n.About, project), msg.Stored(n.Reason, n.ReasonMsg),
 				"You can start it again at any time.")
+	case state.NoticeVersionDown:
+		return msg.New("The published version %s does not respond", n.About),
+			join(msg.New("The published version %s in %s failed its scheduled check.", n.About, project),
+				state.Summarize(msg.Stored(n.Reason, n.ReasonMsg)),
+				"Check its log. If you cannot fix the cause, publish a new version and withdraw this one.")
+	case state.NoticeVersionRecovered:
+		return msg.New("The published version %s responds again", n.About),
+			msg.New("The published version %s in %s passed its scheduled check. No action is required.", n.About,
+				project)
 	case state.NoticeHostDrained:
 		var more msg.Text
 		if n.MoreApps > 0 {

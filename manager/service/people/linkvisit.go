@@ -42,7 +42,11 @@ func (s *Service) CheckLinkPassword(ctx context.Context, l *state.Link, address,
 // VisitorByHash is ByHash with those who have come by a link.
 func (s *Service) VisitorByHash(hash []byte, api bool) (a auth.Actor, until time.Time, err error) {
 	a, until, err = s.ByHash(hash, api)
-	if api || len(hash) == 0 || fault.CodeOf(err) != fault.Unauthenticated || !s.cfg.ShareLinks() {
+	if api || len(hash) == 0 || fault.CodeOf(err) != fault.Unauthenticated {
+		return a, until, err
+	}
+	links, public := s.cfg.ShareLinks(), s.cfg.PublicVersions()
+	if !links && !public {
 		return a, until, err
 	}
 	err = s.store.View(func(tx *state.Tx) error {
@@ -55,7 +59,7 @@ func (s *Service) VisitorByHash(hash []byte, api bool) (a auth.Actor, until time
 			return err
 		}
 		until = s.idleEnd(hash, grant{until: v.ExpiresAt, used: v.LastUse()})
-		if !ok || !there || !until.After(time.Now()) {
+		if !ok || !there || l.Public && !public || !l.Public && !links || !until.After(time.Now()) {
 			return ErrNotLoggedIn
 		}
 		s.uses.Note(credential{string(hash), false}, "")

@@ -40,7 +40,9 @@ type Config struct {
 	SessionLife, SessionIdle func() time.Duration
 	// ShareLinks says that apps can be opened by links.
 	ShareLinks func() bool
-	Logger     *slog.Logger
+	// PublicVersions reports whether anyone can open public versions.
+	PublicVersions func() bool
+	Logger         *slog.Logger
 }
 
 // Service is safe for use by many goroutines.

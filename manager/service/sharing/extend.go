@@ -42,7 +42,7 @@ func (s *Service) managedLink(a auth.Actor, container, id string) (c state.Conta
 			return err
 		}
 		var ok bool
-		if l, ok, err = tx.LinkOf(container, id); err == nil && !ok {
+		if l, ok, err = tx.LinkOf(container, id); err == nil && (!ok || l.Public) {
 			err = state.ErrNoActiveLink
 		}
 		return err

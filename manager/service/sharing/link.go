@@ -60,7 +60,8 @@ func (s *Service) LinkDays() int {
 	return cmp.Or(s.cfg.MaxLinkDays(), DefaultLinkDays)
 }
 
-// CreateLink makes a link to an app and returns its secret, which can't be had again.
+// CreateLink makes a link to an app and returns its secret, which can't be had again. A review link starts a published
+// version, which then keeps running.
 func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string,
 	in LinkInput) (l state.Link, secret string, err error) {
 	var c state.Container
@@ -75,6 +76,9 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 		return l, "", err
 	}
 	if in.Review {
+		if c.OnDemand() && c.Version != nil {
+			return l, "", errNoVersionReview
+		}
 		if c.OnDemand() {
 			return l, "", errNoReview
 		}
@@ -99,6 +103,10 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 	}
 	_, err = timeline.Act[any](ctx, s.cfg.Timeline, &state.LinkCreated{Link: l},
 		linkEvent(a, &c, &l, "link_create", "create the link {link} to {container}"))
+	if err == nil && l.Review && c.Version != nil {
+		// If this start is refused, such as by a quota, the leader retries it. The link is valid either way.
+		_, _ = s.cfg.Apps.Open(ctx, a, c.ID, nil, "")
+	}
 	return l, secret, err
 }
 
@@ -120,7 +128,7 @@ func (s *Service) Links(a auth.Actor, container string) (views []LinkView, err e
 			return err
 		}
 		for _, l := range links {
-			if !l.ExpiresAt.After(now) {
+			if l.Public || !l.ExpiresAt.After(now) {
 				continue
 			}
 			v, err := viewOf(tx, l, now)
@@ -170,8 +178,8 @@ type Invited struct {
 	Password bool
 	// Terms have to be accepted; empty for none.
 	Terms string
-	// Review is as in state.Link.
-	Review bool
+	// Review and Public are as in state.Link.
+	Review, Public bool
 
 	link state.Link
 }
@@ -237,6 +245,12 @@ func (s *Service) OpenLink(ctx context.Context, link, password string, accepted 
 	if err := s.cfg.People.CheckLinkPassword(ctx, &found.link, address, password); err != nil {
 		return found, "", 0, err
 	}
+	secret, life, err = s.admit(ctx, &found)
+	return found, secret, life, err
+}
+
+// admit gives a visitor a place of the link.
+func (s *Service) admit(ctx context.Context, found *Invited) (secret string, life time.Duration, err error) {
 	secret, hash := auth.NewSecret(secretPrefix(found.Review))
 	at := timeline.Now()
 	v, err := timeline.Propose[state.LinkVisit](ctx, s.cfg.Timeline, &state.LinkOpened{
@@ -246,7 +260,7 @@ func (s *Service) OpenLink(ctx context.Context, link, password string, accepted 
 		ExpiresAt: at.Add(s.cfg.People.SessionLife()),
 	})
 	if found.Review {
-		return found, secret, found.link.ExpiresAt.Add(state.ReviewMemory).Sub(at), err
+		return secret, found.link.ExpiresAt.Add(state.ReviewMemory).Sub(at), err
 	}
-	return found, secret, v.ExpiresAt.Sub(at), err
+	return secret, v.ExpiresAt.Sub(at), err
 }

@@ -34,5 +34,7 @@ func (s *Service) ExpectsReviewers(container string) (expects bool) {
 var (
 	errNoReview = fault.Field("review", "Review links need an app that all users share, because the log of an "+
 		"on-demand instance reveals when a reviewer visits. Change the app's instance mode first.")
+	errNoVersionReview = fault.Field("review", "Review links need a version that all users share, because the log "+
+		"of an on-demand instance reveals when a reviewer visits. Change the app's instance mode and publish it again.")
 	errNotAccepted = fault.New(fault.Invalid, "Accept the terms to open the app.")
 )

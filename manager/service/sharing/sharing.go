@@ -1,14 +1,17 @@
-// Package sharing implements share links, which give people without an account access to one app, and review links.
+// Package sharing implements share links, which give people without an account access to one app, review links,
+// and public versions.
 //
 // Invariants:
 //   - Only hashes of link secrets and passwords are stored, and guessing is rate limited.
 //   - A review link reveals neither the app's authors to reviewers nor the current day's visits to the authors.
+//   - A public version is a link without a secret or an expiry. Only MakePublic and MakePrivate change it.
 package sharing
 
 import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/timeline"
 )
@@ -18,8 +21,9 @@ type Config struct {
 	Node     *consensus.Node
 	Timeline *timeline.Timeline
 	People   *people.Service
-	// ShareLinks reports whether share links are enabled.
-	ShareLinks func() bool
+	Apps     *apps.Service
+	// ShareLinks and PublicVersions report whether the site allows them.
+	ShareLinks, PublicVersions func() bool
 	// MaxLinkDays is the maximum lifetime of a link; 0 selects DefaultLinkDays.
 	MaxLinkDays func() int
 	// Attempts rate limits the guessing of links.
@@ -30,6 +34,8 @@ type Config struct {
 type Service struct {
 	cfg   Config
 	store *state.Store
+	// visits is separate from Config.Attempts, so that visitors cannot crowd out logins.
+	visits auth.Attempts
 }
 
 // New returns a Service.
