@@ -219,7 +219,7 @@ func (c *VersionCheckEnded) apply(tx *Tx) (any, error) {
 
 func (c *VersionCheckEnded) announce(tx *Tx, of *Container, kind NoticeKind) error {
 	id := eventID(string(kind), of.ID, c.At.Format(time.RFC3339Nano))
-	e := of.Event(id, "version_check", msg.Key("version {container} responds again"), c.At)
+	e := of.Event(id, "version_check", "version {container} responds again", c.At)
 	if e.Status = EventOK; kind == NoticeVersionDown {
 		e.Status, e.Description = EventFailed, msg.Key("version {container} does not respond")
 	}
