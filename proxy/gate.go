@@ -107,6 +107,7 @@ const (
 	NotRunning             // browsers are sent to the lobby
 	Unavailable            // the app may run, but cannot be served now
 	Question               // the user must decide first; browsers are sent to the lobby
+	Gone                   // the app was withdrawn for good
 )
 
 // Denial is a Gate's refusal. Message is shown to the client, as a sentence,
@@ -116,6 +117,8 @@ type Denial struct {
 	Message msg.Text
 	// Query is added to the URL of the lobby.
 	Query string
+	// Page is the path of the site's page with details, for Gone.
+	Page string
 	// Take gives the visitor a place in an app that has a free one, after which the Gate lets the request through; nil
 	// where there is none.
 	Take func(ctx context.Context) error

@@ -184,6 +184,16 @@ func (s *Server) denied(req *request, at location, err error) *answer {
 			lobby = s.cfg.Apps.site + lobby
 		}
 		return redirect(http.StatusFound, lobby)
+	case d.Kind == Gone && req.isNavigation():
+		details := page{Title: "Version withdrawn", Text: d.Message, Link: d.Page, Label: "View details", Leaves: true}
+		if at.prefix == "" {
+			details.Link = s.cfg.Apps.site + d.Page
+		}
+		a := newAnswer(http.StatusGone)
+		a.render(details)
+		return a
+	case d.Kind == Gone:
+		return failure(req, http.StatusGone, d.Message)
 	case d.Kind == Question:
 		return failure(req, http.StatusConflict, d.Message)
 	case d.Kind == NotLoggedIn:

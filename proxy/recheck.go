@@ -45,7 +45,7 @@ func (s *Server) recheckClient(ctx context.Context, c *client) {
 	}
 	_, err := s.cfg.Gate.Authorize(ctx, c.visit.who, c.visit.container)
 	var d *Denial
-	if !errors.As(err, &d) || d.Kind != NotLoggedIn && d.Kind != NoAccess {
+	if !errors.As(err, &d) || d.Kind != NotLoggedIn && d.Kind != NoAccess && d.Kind != Gone {
 		return
 	}
 	s.log.Info("user lost access to an app", "container", c.visit.container, "client", c.address)

@@ -79,6 +79,9 @@ func (ui *UI) loginSecret(c *fiber.Ctx) string {
 
 func (ui *UI) showLogin(c *fiber.Ctx) error {
 	next := localPath(c.Query("next"), "/")
+	if entry := ui.publicEntry(next); entry != "" {
+		return c.Redirect(entry)
+	}
 	if _, err := ui.svc.People.BySession(ui.cookie(c, SessionCookie)); err == nil {
 		return c.Redirect(next)
 	}

@@ -54,6 +54,7 @@ var adminTabs = []adminTab{
 	{Path: "overview", Label: "Overview", Icon: "speedometer2", Href: overviewPath},
 	{Group: "Access", Path: "users", Label: "Users", Icon: "people"},
 	{Group: "Access", Path: "remote", Label: "Remote sites", Icon: "globe"},
+	{Group: "Access", Path: "public-versions", Label: "Public versions", Icon: "share"},
 	{Group: "Access", Path: "timeline", Label: "Timeline", Icon: "clock-history", Href: "/timeline/site"},
 	{Group: "Workloads", Path: "containers", Label: "Containers", Icon: "box"},
 	{Group: "Workloads", Path: "volumes", Label: "Volumes", Icon: "database"},

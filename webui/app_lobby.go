@@ -18,7 +18,7 @@ import (
 )
 
 func (ui *UI) registerLobby(app *fiber.App) {
-	app.Get(lobbyPath+":container", byLink(ui.page(ui.lobby)))
+	app.Get(lobbyPath+":container", ui.towardApp(ui.lobby, lobbyQuery))
 	app.Post(lobbyPath+":container", byLink(ui.page(ui.openApp)))
 }
 

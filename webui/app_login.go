@@ -9,7 +9,7 @@ import (
 
 func (ui *UI) registerAppLogin(app *fiber.App) {
 	if ui.opts.AppHosts != nil {
-		app.Get("/containers/proxy/open/:container", byLink(ui.page(ui.appLogin)))
+		app.Get("/containers/proxy/open/:container", ui.towardApp(ui.appLogin, appLoginQuery))
 	}
 }
 

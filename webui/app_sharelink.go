@@ -35,6 +35,8 @@ type linkPage struct {
 	Action string
 	// Error is why the app was not opened; empty for none.
 	Error msg.Text
+	// Login is offered to a public version's visitor who is not logged in.
+	Login string
 }
 
 const lobbyPath = "/containers/proxy/lobby/"
@@ -89,18 +91,26 @@ func (ui *UI) openSharedApp(c *fiber.Ctx) error {
 	}
 	found, secret, life, err := ui.svc.Sharing.OpenLink(c.UserContext(), link, c.FormValue("password"),
 		c.FormValue("accepted") != "", clientAddress(c))
-	if err != nil && found.Container != "" && fault.CodeOf(err) != fault.Internal {
-		status, message := answer(err)
-		if status == fiber.StatusTooManyRequests || status == fiber.StatusServiceUnavailable {
-			c.Set(fiber.HeaderRetryAfter, service.RetryAfter)
-		}
-		return render(c, status, ui.linkPage(c, found, link, message))
+	if err != nil && found.Container != "" {
+		return refuseEntry(c, err, func(why msg.Text) linkPage { return ui.linkPage(c, found, link, why) })
 	}
 	if err != nil {
 		return err
 	}
 	ui.setCookie(c, LinkCookie+found.Container, secret, int(life.Seconds()))
 	return c.Redirect(lobbyWithQuery(c, found.Container))
+}
+
+// refuseEntry shows the landing page again, with the reason.
+func refuseEntry(c *fiber.Ctx, err error, landing func(why msg.Text) linkPage) error {
+	if fault.CodeOf(err) == fault.Internal {
+		return err
+	}
+	status, message := answer(err)
+	if status == fiber.StatusTooManyRequests || status == fiber.StatusServiceUnavailable {
+		c.Set(fiber.HeaderRetryAfter, service.RetryAfter)
+	}
+	return render(c, status, landing(message))
 }
 
 // byLink has what leads to an app also serve those who have come by a link to it. All other pages know only who is
@@ -152,7 +162,7 @@ func (ui *UI) isIn(c *fiber.Ctx, to *sharing.Invited) (bool, error) {
 	return false, nil // came by another link, under its name
 }
 
-var proxied = regexp.MustCompile(`^` + appPrefix + `(?:lobby/|open/)?([0-9a-f-]{36})(?:[/?]|$)`)
+var proxied = regexp.MustCompile(`^(?:/v/|` + appPrefix + `(?:lobby/|open/)?)([0-9a-f-]{36})(?:[/?]|$)`)
 
 // linkEnded tells somebody who is sent to the login why, if a link has led to the app before; it is empty for others.
 func (ui *UI) linkEnded(c *fiber.Ctx, next string) msg.Text {

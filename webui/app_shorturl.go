@@ -11,6 +11,7 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/versions"
 )
 
 const (
@@ -24,6 +25,14 @@ func shortPath(container, title string) string {
 	words := []rune(slug(title))
 	name := string(words[:min(len(words), maxSlugLength)])
 	return galleryPath + strings.TrimPrefix(strings.TrimSuffix(name, "-")+"-"+shortID(container), "-")
+}
+
+// sharedPath is the URL to pass on: an app's short URL, or a version's permanent URL.
+func sharedPath(view *apps.ContainerView) string {
+	if view.Container.Version != nil {
+		return versions.Path(view.Container.ID)
+	}
+	return shortPath(view.Container.ID, view.Title)
 }
 
 func shortID(container string) string { return container[:min(len(container), shortIDLength)] }

@@ -146,7 +146,7 @@ func controlsOf(view apps.ContainerView, csrf string) controls {
 		Deletion:      deletionQuestion(view),
 	}
 	for _, b := range buttons {
-		if view.Rights[auth.RightFor(b.Action)] {
+		if view.Rights[auth.RightFor(b.Action)] && (b.Action != state.UpdateImage || view.Container.Version == nil) {
 			b.Allowed, b.Question = view.Allowed[b.Action], discardQuestion(view, b.Action)
 			c.Actions = append(c.Actions, b)
 		}

@@ -120,7 +120,7 @@ func instanceName(view apps.ContainerView) msg.Text {
 
 // instanceTrail are the pages above those about a container's instances.
 func (ui *UI) instanceTrail(v *request, view apps.ContainerView) ([]crumb, error) {
-	trail, err := ui.containerTrail(v, view.Project)
+	trail, err := ui.versionTrail(v, &view)
 	return append(trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + view.Container.ID}), err
 }
 

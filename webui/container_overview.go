@@ -30,9 +30,12 @@ type detailPage struct {
 	Log         template.HTML
 	Lines       int
 	Events      []eventRow
+	// Frozen is set for a published version.
+	Frozen *versionPart
 }
 
-var detailTemplate = parse("detail.html", "detail_frame.html", "problem.html", "usage.html", "events.html")
+var detailTemplate = parse("detail.html", "detail_frame.html", "problem.html", "usage.html", "events.html",
+	"published_parts.html")
 
 // Render writes the page.
 func (p detailPage) Render(w io.Writer) error { return detailTemplate.Execute(w, p) }
@@ -70,7 +73,12 @@ func (ui *UI) detail(v *request) error {
 		return err
 	}
 	if p.Controls.CanOpen {
-		p.Address = cmp.Or(ui.opts.Site, v.BaseURL()) + shortPath(view.ID, view.Title)
+		p.Address = cmp.Or(ui.opts.Site, v.BaseURL()) + sharedPath(&view)
+	}
+	if view.Container.Version != nil && !view.InPool() {
+		if err := cmp.Or(ui.withdrawal(v.Ctx, view.ID), ui.addVersion(v, &p)); err != nil {
+			return err
+		}
 	}
 	p.Usage = ui.usage(v, "container", view.ID, (*apps.Service).ContainerUsage)
 	if p.CanViewLogs {

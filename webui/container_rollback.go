@@ -140,7 +140,7 @@ func rollbackText(plan *apps.RollbackPlan) msg.Text {
 
 // pinNotice explains a pinned image to the users who can see the history.
 func pinNotice(view apps.ContainerView) msg.Text {
-	if view.Pinned.ID == "" || view.InPool() || !view.Rights[auth.ViewLogs] {
+	if view.Pinned.ID == "" || !isApp(&view) || !view.Rights[auth.ViewLogs] {
 		return ""
 	}
 	return msg.New("A rollback pinned the image to %s, regardless of the pull policy. To unpin it, select Update "+

@@ -46,6 +46,8 @@ type sharePage struct {
 	Links           []linkRow
 	Form            formPage
 	FormOpen        bool
+	// Frozen is set for a published version, whose ShortURL is its permanent URL.
+	Frozen *publicAccess
 	// Stopped means that reviewers cannot open the app.
 	Stopped bool
 	// Created is the new link. No other response contains its URL.
@@ -121,14 +123,19 @@ func (ui *UI) sharePage(v *request, right auth.Right) (p sharePage, err error) {
 		Name:         view.Title,
 		Project:      view.Project,
 		ProjectTitle: view.ProjectTitle,
-		ShortURL:     site + shortPath(view.ID, view.Title),
+		ShortURL:     site + sharedPath(&view),
 		URL:          site + appURL(view.ID, view.Path),
 		CanShare:     view.Rights[auth.ShareApp],
 		Admin:        v.Actor.Administers(),
 		MaxDays:      ui.svc.Sharing.LinkDays(),
-		Stopped:      view.State != state.Running,
+		Stopped:      view.State != state.Running && !view.Starting(),
 	}
 	p.Form.Fields = linkFields(p.MaxDays)
+	if view.Container.Version != nil {
+		if p.Frozen, err = ui.publicAccess(v, &view); err != nil {
+			return p, err
+		}
+	}
 	if p.Trail, err = ui.instanceTrail(v, view); err != nil {
 		return p, err
 	}
@@ -192,7 +199,7 @@ func (ui *UI) linkRows(v *request, container string) (rows []linkRow, err error)
 }
 
 func linkFields(days int) []field {
-	return []field{{
+	return append([]field{{
 		Name: "review",
 	}, {
 		Name:     "label",
@@ -212,21 +219,7 @@ func linkFields(days int) []field {
 		Label: "Password",
 		Kind:  "password",
 		Help:  "Optional; send it separately from the link.",
-	}, {
-		Name:     "max_visitors",
-		Label:    "Maximum concurrent visitors",
-		Kind:     "number",
-		Required: true,
-		Value:    strconv.Itoa(sharing.DefaultLinkVisitors),
-		Help:     msg.New("Up to %d.", state.MaxLinkVisitors),
-	}, {
-		Name:  "terms",
-		Label: "Terms of use",
-		Kind:  "area",
-		Rows:  2,
-		Max:   state.MaxLinkTerms,
-		Help:  "Optional text that visitors must accept before they open the app.",
-	}}
+	}}, linkLimitFields(sharing.DefaultLinkVisitors, "")...)
 }
 
 // sendShare responds with the page, or with the dialog's content. That has no CSRF token: the script adds its page's.
@@ -295,6 +288,7 @@ func (ui *UI) createLink(v *request) error {
 		return ui.sendShare(v, status, p)
 	}
 	form.Fields = linkFields(p.MaxDays)
+	p.Stopped = p.Stopped && (p.Frozen == nil || !l.Review) // the link has started the version
 	p.Created = &createdLink{
 		URL:      cmp.Or(ui.opts.Site, v.BaseURL()) + sharing.LinkPath + secret,
 		Label:    l.Label,

@@ -63,6 +63,9 @@ func stateText(view apps.ContainerView) msg.Text {
 	if view.Rollout.Starting {
 		return "starting"
 	}
+	if !view.InPool() && view.Container.Asleep() {
+		return "sleeping"
+	}
 	return stateWords(view.Shown())
 }
 
@@ -112,6 +115,9 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	}
 	if color := stateColors[view.State]; color != "" && !l.Ongoing {
 		l.Color = color
+	}
+	if l.Shown == "sleeping" {
+		l.Color = stateColors[state.Exited]
 	}
 	l.ImageID, l.Node = view.Instance.ImageID, view.NodeName
 	if view.Instance.HostPort != 0 {

@@ -28,11 +28,15 @@ var appTabs = []struct {
 	{"Logs", logsPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] }},
 	{"Instances", instancesPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && !c.InPool() }},
 	{"Volumes", appVolumesPath, func(c *apps.ContainerView) bool {
-		return len(c.Volumes)+len(c.DataMounts) > 0 || c.Rights[auth.EditContainer]
+		return c.Container.Version == nil && (len(c.Volumes)+len(c.DataMounts) > 0 || c.Rights[auth.EditContainer])
 	}},
-	{"Revisions", revisionsPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && !c.InPool() }},
+	{"Revisions", revisionsPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && isApp(c) }},
+	{"Versions", versionsPath, isApp},
 	{"Settings", appSettingsPath, func(*apps.ContainerView) bool { return true }},
 }
+
+// isApp reports whether a view is neither an instance nor a published version.
+func isApp(c *apps.ContainerView) bool { return !c.InPool() && c.Container.Version == nil }
 
 type appTab struct {
 	Label msg.Text
@@ -56,6 +60,8 @@ type appFrame struct {
 	Primary state.Action
 	// CanShare, CanCopy, CanMakeTemplate and CanMove select items of the header. Own links to the user's instance.
 	CanShare, CanCopy, CanMakeTemplate, CanMove, Own bool
+	// CanWithdraw is set only for a published version.
+	CanWithdraw bool
 	// Feed is the query of the event stream, and LogCursor where its log starts.
 	Feed      string
 	LogCursor uint64
@@ -64,7 +70,7 @@ type appFrame struct {
 // HasMenu reports whether the menu has any item.
 func (f appFrame) HasMenu() bool {
 	return len(f.Controls.Actions) > 0 || f.Controls.CanUpdate || f.Controls.CanDelete || f.CanCopy ||
-		f.CanMakeTemplate || f.Own
+		f.CanMakeTemplate || f.Own || f.CanWithdraw
 }
 
 // appFrame returns the frame of the tab at path.
@@ -84,7 +90,10 @@ func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appF
 		Own:             view.Rights[auth.ProxyContainer] && view.Instances == spec.PerUser,
 		Feed:            "log=false",
 	}
-	if f.Trail, err = ui.containerTrail(v, view.Project); err != nil {
+	if view.Container.Version != nil {
+		f.CanCopy, f.CanMakeTemplate, f.CanWithdraw = false, false, view.Rights[auth.WithdrawVersion]
+	}
+	if f.Trail, err = ui.versionTrail(v, &view); err != nil {
 		return f, err
 	}
 	language := languageOf(v.Ctx)

@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
+	"kiosc/manager/service/sharing"
 )
 
 // generalError is all that people see of a fault of Kiosc; the log has the cause.
@@ -71,6 +72,9 @@ func pathForLog(c *fiber.Ctx) string {
 
 // fail answers with an error: a page in plain words, or JSON for a script.
 func (ui *UI) fail(c *fiber.Ctx, err error) error {
+	if gone, ok := errors.AsType[*sharing.Withdrawal](err); ok {
+		return ui.showWithdrawal(c, gone)
+	}
 	status, message := answer(err)
 	if status == fiber.StatusInternalServerError {
 		ui.opts.Logger.Error("cannot render a page", "method", c.Method(), "path", pathForLog(c), "request",

@@ -91,8 +91,11 @@ func (ui *UI) open(h fiber.Handler) fiber.Handler {
 
 // page wraps a handler of a page for people who are logged in; others are sent to the login. A POST needs the CSRF
 // token, and counts only once its question is answered.
-func (ui *UI) page(h handler) fiber.Handler {
-	return ui.open(func(c *fiber.Ctx) error {
+func (ui *UI) page(h handler) fiber.Handler { return ui.open(ui.asPage(h)) }
+
+// asPage is page without open.
+func (ui *UI) asPage(h handler) fiber.Handler {
+	return func(c *fiber.Ctx) error {
 		v, err := ui.visit(c)
 		if err != nil {
 			answered, failed := ui.afterLogin(c, err)
@@ -105,7 +108,7 @@ func (ui *UI) page(h handler) fiber.Handler {
 			return ui.askFirst(v)
 		}
 		return h(v)
-	})
+	}
 }
 
 // data wraps a handler that answers scripts: with nobody logged in it says 401, because a script can't log in.

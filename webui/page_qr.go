@@ -21,7 +21,7 @@ func (ui *UI) qrCode(v *request) error {
 	if !view.Rights[auth.ProxyContainer] {
 		return errNotAllowed
 	}
-	short := url.URL{Path: shortPath(view.Container.ID, view.Title)} // not all scanners read UTF-8
+	short := url.URL{Path: sharedPath(&view)} // not all scanners read UTF-8
 	code, err := qr.Encode(cmp.Or(ui.opts.Site, v.BaseURL())+short.EscapedPath(), qr.M)
 	if err != nil {
 		return fmt.Errorf("making a QR code: %w", err)

@@ -134,6 +134,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerHistory(app)
 	ui.registerPictures(app)
 	ui.registerLinks(app)
+	ui.registerVersions(app)
 	if !ui.svc.Files.Off() {
 		ui.registerFiles(app)
 	}

@@ -48,7 +48,7 @@ func (c *LinkCreated) needs() FeatureLevel {
 
 // makePublic stores a public link. Other limits replace the former link, and so end its visits.
 func (l *Link) makePublic(tx *Tx, of *Container) error {
-	if of.Version == nil || l.ID != of.ID || l.Review || l.PasswordHash != "" {
+	if !of.Published() || l.ID != of.ID || l.Review || l.PasswordHash != "" {
 		return fault.New(fault.Invalid, "Only a published version can be public. Publish a version of the app first.")
 	}
 	if of.HasParameter(spec.FileParameter) {

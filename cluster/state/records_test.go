@@ -135,6 +135,7 @@ var recordTypes = map[string]any{
 	"volume_transfer_of":      nil,
 	"volume_transfers":        VolumeTransfer{},
 	"volume_transfers_active": nil,
+	"withdrawn_links":         WithdrawnLink{},
 	"version_checks":          VersionCheck{},
 	"volumes":                 Volume{},
 	"volumes_awaited":         nil,

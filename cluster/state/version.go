@@ -83,6 +83,8 @@ type Tombstone struct {
 	// User has withdrawn the version, for an optional Reason.
 	User, Reason string
 	At           time.Time
+	// Public means that the version was public until then.
+	Public bool `cbor:",omitempty"`
 }
 
 // ErrFrozen rejects any change to a published version.

@@ -85,7 +85,7 @@ func (tx *Tx) putVersionCheck(container string, check VersionCheck) error {
 }
 
 // Unstartable returns the error with which the site's rules refuse every start of a container, regardless of quotas.
-func (tx *Tx) Unstartable(c *Container) error { return tx.checkStart(c.Project, &c.Spec, "") }
+func (tx *Tx) Unstartable(c *Container) error { return tx.checkStart(c.ID, c.Project, &c.Spec, "") }
 
 // VersionCheckStarted starts a sleeping version for its check. It leaves one that runs, or is starting, as it is.
 // Applied, it returns the Trial, which is the zero value in that case.
@@ -101,7 +101,7 @@ var errCheckBusy = fault.New(fault.Conflict, "Another action was in progress.")
 
 func (c *VersionCheckStarted) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
-	if err != nil || !ok || of.Version == nil || of.deleting() {
+	if err != nil || !ok || !of.Published() {
 		return nil, orNotFound(err, "There is no such version.")
 	}
 	check, err := tx.VersionCheck(of.ID)
@@ -193,7 +193,7 @@ func (c *VersionCheckEnded) apply(tx *Tx) (any, error) {
 		return nil, fault.New(fault.Invalid, "The result of the check is invalid.")
 	}
 	of, ok, err := tx.Container(c.Container)
-	if err != nil || !ok || of.Version == nil {
+	if err != nil || !ok || !of.Published() {
 		return nil, err
 	}
 	last, err := tx.VersionCheck(of.ID)
@@ -208,7 +208,6 @@ func (c *VersionCheckEnded) apply(tx *Tx) (any, error) {
 		FailingSince: last.FailingSince,
 	}
 	switch failing := !last.FailingSince.IsZero(); {
-	case of.deleting():
 	case c.Result == CheckFailed && !failing:
 		check.FailingSince, err = c.At, c.announce(tx, &of, NoticeVersionDown)
 	case c.Result == CheckPassed && failing:

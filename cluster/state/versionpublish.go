@@ -218,7 +218,10 @@ func (c *VersionWithdrawn) apply(tx *Tx) (any, error) {
 		return nil, fault.Field("reason", msg.New("Enter at most %d characters.", MaxWithdrawalReason))
 	}
 	if v := cont.Version; !withdrawn {
-		t = Tombstone{c.ID, cont.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c.User, c.Reason, c.At}
+		t = Tombstone{c.ID, cont.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c.User, c.Reason, c.At, false}
+		if err := t.keepLinks(tx); err != nil {
+			return nil, err
+		}
 		v.Withdrawn = true
 		tx.touch(TopicContainer(v.Of))
 		if err := errors.Join(tx.put(bucketTombstones, []byte(c.ID), t), cont.save(tx), tx.removeLinks(c.ID)); err != nil {

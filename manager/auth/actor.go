@@ -148,6 +148,13 @@ func (a Actor) CheckApp(tx *state.Tx, c *state.Container) error {
 	return a.keptOut(p, "")
 }
 
+// AdmittedTo reports whether a project's block and IP restrictions let the actor in without a role. A deleted project
+// has neither.
+func (a Actor) AdmittedTo(tx *state.Tx, project string) bool {
+	p, _, err := tx.Project(project)
+	return err == nil && a.keptOut(p, "") == nil
+}
+
 // CheckIn is Check, asked of the present state.
 func (a Actor) CheckIn(store *state.Store, project string, right Right) error {
 	return store.View(func(tx *state.Tx) error { return a.Check(tx, project, right) })

@@ -32,7 +32,7 @@ func (c *Controller) startReviewed(ctx context.Context, now time.Time) error {
 }
 
 func keptForReview(tx *state.Tx, one *state.Unit, now time.Time) (bool, error) {
-	if one.Container.Version == nil {
+	if !one.Container.Published() {
 		return false, nil
 	}
 	return tx.InReview(one.Container.ID, now)

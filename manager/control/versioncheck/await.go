@@ -41,7 +41,7 @@ var errWithdrawn = fault.New(fault.NotFound, "There is no such version.")
 func (c *Checker) read(id string) (s snapshot, err error) {
 	err = c.cfg.Store.View(func(tx *state.Tx) (err error) {
 		var ok bool
-		if s.container, ok, err = tx.Container(id); err != nil || !ok || s.container.Action == state.Delete {
+		if s.container, ok, err = tx.Version(id); err != nil || !ok {
 			return cmp.Or[error](err, errWithdrawn)
 		}
 		project, _, projectErr := tx.Project(s.container.Project)

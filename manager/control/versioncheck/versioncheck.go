@@ -94,7 +94,7 @@ func (c *Checker) versions() (list []version, err error) {
 	err = c.cfg.Store.View(func(tx *state.Tx) error {
 		var unreadable error
 		err := tx.EachContainer(func(one state.Container) bool {
-			if one.Version != nil {
+			if one.Published() {
 				v := version{id: one.ID}
 				v.last, unreadable = tx.VersionCheck(one.ID)
 				list = append(list, v)

@@ -184,7 +184,8 @@ type Invited struct {
 	link state.Link
 }
 
-// FindLink returns what the link with this secret leads to. Who guesses from an address has to wait.
+// FindLink returns what the link with this secret leads to. Who guesses from an address has to wait. The
+// error is a *Withdrawal if the link has ended with its version.
 func (s *Service) FindLink(secret, address string) (found Invited, err error) {
 	if !s.cfg.ShareLinks() {
 		return found, state.ErrNoLink
@@ -204,7 +205,10 @@ func (s *Service) FindLink(secret, address string) (found Invited, err error) {
 		if err != nil {
 			return err
 		}
-		if !ok || !l.ExpiresAt.After(time.Now()) {
+		if !ok {
+			return linkWithdrawal(tx, hash, address)
+		}
+		if !l.ExpiresAt.After(time.Now()) {
 			return state.ErrNoLink
 		}
 		c, err := apps.ContainerFor(tx, auth.Actor{App: l.Container}.From(address), l.Container, auth.ProxyContainer)

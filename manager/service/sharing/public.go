@@ -18,7 +18,8 @@ import (
 )
 
 var (
-	errNoPublic = fault.New(fault.Forbidden, "Public versions are disabled on this site. An administrator can "+
+	// ErrPublicDisabled refuses to make a version public.
+	ErrPublicDisabled = fault.New(fault.Forbidden, "Public versions are disabled on this site. An administrator can "+
 		"enable them with the setting KIOSC_PUBLIC_VERSIONS.")
 	// ErrNotPublic is the same for a private version and for an ID that does not exist.
 	ErrNotPublic = fault.New(fault.NotFound, "This version does not exist, or is not public.")
@@ -40,7 +41,7 @@ func (s *Service) MakePublic(ctx context.Context, a auth.Actor, container string
 		return Public{}, err
 	}
 	if !s.AllowsPublic() {
-		return Public{}, errNoPublic
+		return Public{}, ErrPublicDisabled
 	}
 	e := apps.ContainerEvent(a, &c, "version_public", "make version {container} public")
 	_, hash := auth.NewSecret("")

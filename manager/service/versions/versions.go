@@ -9,6 +9,7 @@ package versions
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -71,17 +72,20 @@ type View struct {
 	Container state.Container
 	Contents
 	Tombstone *state.Tombstone
+	// Public ignores the site's setting. Check has a reason only for users who may read the log.
+	Public bool
+	Check  state.VersionCheck
 }
 
 // Path is the version's permanent URL path.
 func (v *View) Path() string { return Path(v.ID) }
 
-// viewOf authorizes nothing.
-func viewOf(tx *state.Tx, id string) (View, error) {
+// viewOf does not check that the actor may view the version.
+func viewOf(tx *state.Tx, a auth.Actor, id string) (View, error) {
 	t, withdrawn, err := tx.Tombstone(id)
 	if err != nil || withdrawn {
-		return View{t.ID, t.Project, t.Of, t.Name, t.Title, t.Revision, t.PublishedAt, state.Container{}, Contents{}, &t},
-			err
+		return View{ID: t.ID, Project: t.Project, App: t.Of, Name: t.Name, Title: t.Title, Revision: t.Revision,
+			PublishedAt: t.PublishedAt, Tombstone: &t}, err
 	}
 	c, ok, err := tx.Version(id)
 	if err != nil {
@@ -89,18 +93,23 @@ func viewOf(tx *state.Tx, id string) (View, error) {
 	} else if !ok {
 		return View{}, ErrNoVersion
 	}
-	r, _, err := tx.Revision(id, c.Revision)
-	if err != nil {
+	r, _, revisionErr := tx.Revision(id, c.Revision)
+	_, public, publicErr := tx.PublicLink(id)
+	check, err := tx.VersionCheck(id)
+	if err := errors.Join(revisionErr, publicErr, err); err != nil {
 		return View{}, err
+	}
+	if a.Check(tx, c.Project, auth.ViewLogs) != nil {
+		check.Reason, check.ReasonMsg = "", ""
 	}
 	contents, err := contentsOf(tx, &c, r.Dependencies)
 	v := c.Version
-	return View{c.ID, c.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c, contents, nil}, err
+	return View{c.ID, c.Project, v.Of, v.Name, v.Title, v.Revision, v.At, c, contents, nil, public, check}, err
 }
 
 // viewFor returns a version for an actor with a right in its project.
 func viewFor(tx *state.Tx, a auth.Actor, id string, right auth.Right) (View, error) {
-	v, err := viewOf(tx, id)
+	v, err := viewOf(tx, a, id)
 	if err != nil {
 		return View{}, err
 	}
@@ -127,7 +136,7 @@ func (s *Service) List(a auth.Actor, app string) (list []View, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		c, err := apps.ContainerFor(tx, a, app, auth.ViewContainer)
 		if err == nil {
-			list, err = viewsOf(tx, tx.VersionIDsOf(c.ID))
+			list, err = viewsOf(tx, a, tx.VersionIDsOf(c.ID))
 		}
 		return err
 	})
@@ -148,15 +157,15 @@ func (s *Service) ListIn(a auth.Actor, project string) (list []View, err error) 
 		for _, c := range containers {
 			ids = append(ids, c.ID)
 		}
-		list, err = viewsOf(tx, ids)
+		list, err = viewsOf(tx, a, ids)
 		return err
 	})
 	return list, err
 }
 
-func viewsOf(tx *state.Tx, ids []string) (list []View, err error) {
+func viewsOf(tx *state.Tx, a auth.Actor, ids []string) (list []View, err error) {
 	for _, id := range ids {
-		v, err := viewOf(tx, id)
+		v, err := viewOf(tx, a, id)
 		if err != nil {
 			return nil, err
 		}

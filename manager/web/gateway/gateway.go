@@ -41,6 +41,9 @@ var denials = map[fault.Code]proxy.DenialKind{
 // Authorize implements proxy.Gate.
 func (g *Gateway) Authorize(_ context.Context, who proxy.Credentials, container string) (proxy.Target, error) {
 	app, err := g.open(who, container)
+	if isStranger(err) {
+		return proxy.Target{}, g.strangerDenial(who, container, err)
+	}
 	if err != nil {
 		return proxy.Target{}, denial(err)
 	}

@@ -12,6 +12,7 @@ import { startLogin } from "./login";
 import { startNotices } from "./notice";
 import { startPhoto } from "./photo";
 import { startPreview } from "./preview";
+import { startPublish } from "./publish";
 import { startQuiet } from "./quiet";
 import { startSearch } from "./search";
 import { startSelection } from "./selection";
@@ -73,6 +74,9 @@ document.addEventListener("keydown", (e) => {
 
 const spec = document.querySelector<HTMLTextAreaElement>("textarea[name=environment]")?.form;
 if (spec) startSpec(spec);
+
+const publishing = document.querySelector<HTMLFormElement>("form[data-publish]");
+if (publishing) startPublish(publishing);
 
 startAsking();
 startShare();

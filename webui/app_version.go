@@ -1,0 +1,149 @@
+package webui
+
+import (
+	"errors"
+	"io"
+	"net/url"
+	"strings"
+
+	"github.com/gofiber/fiber/v2"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/sharing"
+	"kiosc/manager/service/versions"
+)
+
+func (ui *UI) registerPermanentURL(app *fiber.App) {
+	app.Get(versions.Path(":container"), ui.open(ui.openVersion))
+	app.Post(versions.Path(":container"), ui.open(ui.openVersion))
+}
+
+// openVersion serves the permanent URL. Without access, a GET only shows a public version's landing page, so that
+// crawlers start nothing and take no visitor's place.
+func (ui *UI) openVersion(c *fiber.Ctx) error {
+	container, err := id(c, "container")
+	if err != nil {
+		return err
+	}
+	if err := ui.withdrawal(c, container); err != nil {
+		return err
+	}
+	refusal := ui.checkVisitor(c, container)
+	if refusal == nil {
+		return c.Redirect(lobbyWithQuery(c, container))
+	}
+	found, err := ui.svc.Sharing.FindPublic(container, clientAddress(c))
+	switch {
+	case errors.Is(err, sharing.ErrNotPublic) && fault.CodeOf(refusal) == fault.Unauthenticated:
+		return c.Redirect("/login/?next=" + url.QueryEscape(withQuery(versions.Path(container), rawQuery(c))))
+	case errors.Is(err, sharing.ErrNotPublic) && fault.CodeOf(refusal) == fault.NotFound:
+		return versions.ErrNoVersion
+	case errors.Is(err, sharing.ErrNotPublic):
+		return refusal
+	case err != nil:
+		return err
+	case c.Method() != fiber.MethodPost:
+		return render(c, fiber.StatusOK, ui.landingPage(c, found, ""))
+	}
+	secret, life, err := ui.svc.Sharing.OpenPublic(c.UserContext(), container, c.FormValue("accepted") != "",
+		clientAddress(c))
+	if err != nil {
+		return refuseEntry(c, err, func(why msg.Text) linkPage { return ui.landingPage(c, found, why) })
+	}
+	ui.setCookie(c, LinkCookie+container, secret, int(life.Seconds()))
+	return c.Redirect(lobbyWithQuery(c, container))
+}
+
+// checkVisitor returns nil if the request's login or link visit opens the version.
+func (ui *UI) checkVisitor(c *fiber.Ctx, container string) error {
+	v, err := ui.visitorOf(c, container)
+	if err != nil {
+		return err
+	}
+	view, err := ui.svc.Apps.Visited(v.Actor, container)
+	if err == nil && v.Actor.App == "" && view.Container.Version == nil { // a link's view never has a Version
+		return versions.ErrNoVersion
+	}
+	return err
+}
+
+func (ui *UI) landingPage(c *fiber.Ctx, found sharing.Invited, wrong msg.Text) linkPage {
+	p := linkPage{frame: ui.frameFor(c, auth.Actor{}, found.Title), App: found, Error: wrong}
+	p.Action = withQuery(versions.Path(found.Container), rawQuery(c))
+	if _, err := ui.loggedIn(c); err != nil {
+		p.Login = "/login/?account=true&next=" + url.QueryEscape(p.Action)
+	}
+	return p
+}
+
+// withdrawal returns a *sharing.Withdrawal if the ID is that of a withdrawn version.
+func (ui *UI) withdrawal(c *fiber.Ctx, container string) error {
+	v, _ := ui.loggedIn(c) // the actor is anonymous without a login
+	gone, err := ui.svc.Sharing.Withdrawal(v.Actor, container)
+	if gone != nil {
+		return gone
+	}
+	return err
+}
+
+// towardApp is page for a GET that leads to an app, and so also to a withdrawn or a public version. query returns what
+// the landing page passes on to the loading page.
+func (ui *UI) towardApp(h handler, query func(c *fiber.Ctx, container string) string) fiber.Handler {
+	page := ui.asPage(h)
+	return byLink(ui.open(func(c *fiber.Ctx) error {
+		container := c.Params("container")
+		if err := ui.withdrawal(c, container); err != nil {
+			return err
+		}
+		if ui.svc.Sharing.IsPublic(container) && ui.checkVisitor(c, container) != nil {
+			return c.Redirect(withQuery(versions.Path(container), query(c, container)))
+		}
+		return page(c)
+	}))
+}
+
+func lobbyQuery(c *fiber.Ctx, _ string) string { return rawQuery(c) }
+
+func appLoginQuery(c *fiber.Ctx, container string) string {
+	return "next=" + url.QueryEscape(appURL(container, "")+strings.TrimPrefix(c.Query("next"), "/"))
+}
+
+// publicEntry returns the landing page for a URL within a public version, or "".
+func (ui *UI) publicEntry(target string) string {
+	app := proxied.FindStringSubmatch(target)
+	if app == nil || !strings.HasPrefix(target, appURL(app[1], "")) || !ui.svc.Sharing.IsPublic(app[1]) {
+		return ""
+	}
+	return versions.Path(app[1]) + "?next=" + url.QueryEscape(target)
+}
+
+// withdrawnPage is what remains at a withdrawn version's URLs.
+type withdrawnPage struct {
+	frame
+	Gone *sharing.Withdrawal
+	At   when
+	// Login is set if an account might reveal more.
+	Login string
+}
+
+var withdrawnTemplate = parse("withdrawn.html")
+
+// Render writes the page.
+func (p withdrawnPage) Render(w io.Writer) error { return withdrawnTemplate.Execute(w, p) }
+
+func (ui *UI) showWithdrawal(c *fiber.Ctx, gone *sharing.Withdrawal) error {
+	v, err := ui.loggedIn(c)
+	if wantsJSON(c) {
+		return c.Status(fiber.StatusGone).JSON(fiber.Map{"message": languageOf(c).Text(gone.Text())})
+	}
+	p := withdrawnPage{frame: ui.plainFrame(c, "Version withdrawn"), Gone: gone, At: ui.date(gone.At)}
+	if p.Neutral = ui.reviews(c); err == nil {
+		p.frame = ui.frame(v, "Version withdrawn")
+		p.Sidebar = nil
+	} else if gone.Title == "" {
+		p.Login = "/login/?account=true&next=" + url.QueryEscape(versions.Path(gone.ID))
+	}
+	return render(c, fiber.StatusGone, p)
+}
