@@ -44,6 +44,7 @@ type firewallSync struct {
 
 	due       chan struct{} // has a value if the rules should be written before the next tick
 	isolating atomic.Bool   // whether the host had private instances at the last look
+	mirrors   sync.Map      // bridge of an installation → []firewall.Endpoint
 
 	mu       sync.Mutex
 	private  []string // see setPrivate
@@ -183,6 +184,7 @@ func (f *firewallSync) apply(ctx context.Context) error {
 		Networks: networks,
 		Managers: managers,
 		Allowed:  slices.Concat(f.agent.cfg.Allowed, nameservers()),
+		Mirrors:  f.mirrorsOf(networks),
 	})
 	if err != nil {
 		return err
@@ -207,7 +209,7 @@ func (f *firewallSync) verify(ctx context.Context, networks []firewall.Network) 
 
 // networks lists the networks that need rules, in a stable order so that a warning does not alternate between them.
 func (f *firewallSync) networks(ctx context.Context) (list []firewall.Network, err error) {
-	networks, err := f.agent.engine.ProjectNetworks(ctx)
+	networks, err := f.agent.engine.Networks(ctx)
 	for _, n := range networks {
 		list = append(list, firewallNetwork(n))
 	}
@@ -216,7 +218,11 @@ func (f *firewallSync) networks(ctx context.Context) (list []firewall.Network, e
 }
 
 func firewallNetwork(n engine.ProjectNetwork) firewall.Network {
-	return firewall.Network{Bridge: n.Bridge, Gateway: netip.AddrPortFrom(n.Gateway, content.Port)}
+	port := uint16(content.Port)
+	if n.IsInstall() {
+		port = 0
+	}
+	return firewall.Network{Bridge: n.Bridge, Gateway: netip.AddrPortFrom(n.Gateway, port)}
 }
 
 // nameservers are the DNS servers that this host asks, and that Docker gives to containers: one may be the host itself,

@@ -17,6 +17,7 @@ func (a *Agent) transferHandlers() transfer.Handlers {
 	a.handleImageJobs(h)
 	a.volumes.Register(h)
 	a.bundles.Register(h)
+	transfer.Handle(h, a.install)
 	a.handleSnapshotJobs(h)
 	return h
 }

@@ -10,6 +10,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/install"
 	"kiosc/manager/control/snapshots"
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/external/oidc"
@@ -74,6 +75,8 @@ type Config struct {
 	Browser string
 	// Limits are what the site allows each app.
 	Limits dispatch.Limits
+	// Install has the package mirrors and the time limit of installations.
+	Install install.Settings
 	// MetricsListen is where Prometheus reads, host:port; empty for nowhere.
 	MetricsListen string
 	// DiskMark is the free room below which this manager's disk is nearly full; the zero value for disk.DefaultMark.

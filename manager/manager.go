@@ -278,6 +278,7 @@ func (m *Manager) assembleDispatch() {
 		Transfers:     m.hub,
 		ImageFallback: m.archive.Load,
 		Bundles:       m.bundles,
+		Dependencies:  m.newInstaller(),
 		Snapshots:     m.snapshots,
 		Tell:          m.peers.Tell,
 		Key:           m.own.Keys,

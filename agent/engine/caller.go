@@ -33,7 +33,13 @@ func projectNetwork(n *network.Summary) ProjectNetwork {
 
 // ProjectNetworks lists the networks that have Docker containers of this node, running or not. Where two nodes share a
 // Docker Engine, there are others beside them.
-func (e *Engine) ProjectNetworks(ctx context.Context) (list []ProjectNetwork, err error) {
+func (e *Engine) ProjectNetworks(ctx context.Context) ([]ProjectNetwork, error) {
+	list, err := e.Networks(ctx)
+	return slices.DeleteFunc(list, ProjectNetwork.IsInstall), err
+}
+
+// Networks lists ProjectNetworks and the networks of this node's installations.
+func (e *Engine) Networks(ctx context.Context) (list []ProjectNetwork, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	args := filters.NewArgs(filters.Arg("label", labelCluster+"="+e.cfg.ClusterID), filters.Arg("driver", "bridge"))
@@ -50,7 +56,9 @@ func (e *Engine) ProjectNetworks(ctx context.Context) (list []ProjectNetwork, er
 		mine[containers[i].Labels[labelProject]] = true
 	}
 	for i := range all {
-		if n := projectNetwork(&all[i]); n.Project != "" && mine[n.Project] && n.Gateway.IsValid() {
+		n := projectNetwork(&all[i])
+		used := mine[n.Project] || n.IsInstall() && all[i].Labels[labelNode] == e.cfg.NodeID
+		if n.Project != "" && used && n.Gateway.IsValid() {
 			list = append(list, n)
 		}
 	}

@@ -365,10 +365,10 @@ func (e *Engine) removeLeftoverHelpers(ctx context.Context) error {
 	return nil
 }
 
-// SweepHelpers removes leftover helper containers, and the staging volumes and outdated helper images that are unused
-// and older than maxAge. keep has the IDs of staging volumes that stay.
+// SweepHelpers removes leftover helper containers and installations, and the staging volumes and outdated helper images
+// that are unused and older than maxAge. keep has the IDs of staging volumes that stay.
 func (e *Engine) SweepHelpers(ctx context.Context, maxAge time.Duration, keep ...string) error {
 	before := time.Now().Add(-maxAge)
-	return errors.Join(e.removeLeftoverHelpers(ctx), e.removeStaleStaging(ctx, before, keep),
-		e.removeOldHelperImages(ctx, before))
+	return errors.Join(e.removeLeftoverHelpers(ctx), e.removeLeftoverInstallNetworks(ctx),
+		e.removeStaleStaging(ctx, before, keep), e.removeOldHelperImages(ctx, before))
 }

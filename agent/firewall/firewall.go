@@ -23,7 +23,7 @@ import (
 // Network is a project's network on this host.
 type Network struct {
 	Bridge  string         // the interface that Docker has made for it
-	Gateway netip.AddrPort // where its containers may fetch small files
+	Gateway netip.AddrPort // where its containers may fetch small files; port 0 if they may not
 }
 
 // Rules say what is kept from whom.
@@ -33,6 +33,8 @@ type Rules struct {
 	Managers []netip.Addr
 	// Allowed are reached although they are the host's, a manager's or link-local.
 	Allowed []Endpoint
+	// Mirrors are allowed only for one network, by its bridge. Each has a TCP port.
+	Mirrors map[string][]Endpoint
 }
 
 // Endpoint is one or several addresses, at a port or at all of them.
@@ -120,8 +122,14 @@ func (r Rules) write(w io.Writer, prefix string) {
 		fmt.Fprintf(w, "-A %s%s -m conntrack --ctstate ESTABLISHED,RELATED --ctdir REPLY -j RETURN\n", prefix, suffix)
 	}
 	for _, n := range r.Networks {
-		fmt.Fprintf(w, "-A %s%s -i %s -d %s -p tcp --dport %d -j RETURN\n", prefix, toHost, n.Bridge,
-			n.Gateway.Addr(), n.Gateway.Port())
+		const allow = "-A %s%s -i %s -d %s -p tcp --dport %d -j RETURN\n"
+		if n.Gateway.Port() != 0 {
+			fmt.Fprintf(w, allow, prefix, toHost, n.Bridge, n.Gateway.Addr(), n.Gateway.Port())
+		}
+		for _, mirror := range r.Mirrors[n.Bridge] {
+			fmt.Fprintf(w, allow, prefix, toHost, n.Bridge, mirror.Prefix, mirror.Port)
+			fmt.Fprintf(w, allow, prefix, through, n.Bridge, mirror.Prefix, mirror.Port)
+		}
 		fmt.Fprintf(w, "-A %s%s -i %s -o %[3]s -j RETURN\n", prefix, through, n.Bridge)
 		for _, chain := range [][2]string{{toHost, toHostRules}, {through, throughRules}} {
 			fmt.Fprintf(w, "-A %s%s -i %s -j %s%s\n", prefix, chain[0], n.Bridge, prefix, chain[1])

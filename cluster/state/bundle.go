@@ -165,7 +165,7 @@ func (tx *Tx) BundleMountsOf(in *Instance) (mounts []BundleMount, err error) {
 	return mounts, nil
 }
 
-// bundlesOf adds the IDs of the bundles that a container and its revisions refer to.
+// bundlesOf adds the IDs of the bundles that a container, its revisions and its instances refer to.
 func (tx *Tx) bundlesOf(container string, ids map[string]bool) error {
 	c, _, err := get[Container](tx, bucketContainers, []byte(container))
 	if c.Version != nil {
@@ -173,7 +173,11 @@ func (tx *Tx) bundlesOf(container string, ids map[string]bool) error {
 			ids[v.Bundle] = true
 		}
 	}
-	return errors.Join(err, each(tx, bucketRevisions, key(container, ""),
+	instances, unreadable := tx.InstancesOf(container)
+	for i := range instances {
+		ids[instances[i].Dependencies.Bundle] = true
+	}
+	return errors.Join(err, unreadable, each(tx, bucketRevisions, key(container, ""),
 		func(_ []byte, r struct{ Bundle, Dependencies string }) bool {
 			ids[r.Bundle], ids[r.Dependencies] = true, true
 			return true

@@ -152,6 +152,7 @@ var commandTable = []commandRow{
 	row[ImageBlobsCondemned](205, 6),
 	row[BundleStored](206, 6, harmless),
 	row[BundlesExpired](207, 6, harmless),
+	row[DependenciesChosen](208, 6, harmless),
 	row[SizesMeasured](230, 6, harmless),
 	row[ContainerMoved](231, 6),
 	row[LogoSet](232, 6),

@@ -49,7 +49,7 @@ func (vs *Volumes) Limit(v *VolumeInfo) (int64, error) {
 	return rule.Effective(own), err
 }
 
-func (tx *Tx) layerLimit(in *Instance) (int64, error) {
+func (tx *Tx) LayerLimit(in *Instance) (int64, error) {
 	_, rule, err := tx.SizeLimitsOf(in.Project)
 	return rule.Effective(in.LayerLimit), err
 }

@@ -149,7 +149,7 @@ func (c *SizesMeasured) layerChange(tx *Tx, s SizeSample) (*sizeChange, error) {
 	if old.DockerID != in.DockerID {
 		old = sizeRecord{}
 	}
-	change.limit, err = tx.layerLimit(&in)
+	change.limit, err = tx.LayerLimit(&in)
 	r := sizeRecord{Bytes: s.Bytes, At: s.At, DockerID: in.DockerID, sizeVerdict: old.sizeVerdict}
 	if change.news = r.judge(s.Bytes, change.limit); s.Filling {
 		change.news = sizeFillsDisk

@@ -58,7 +58,7 @@ func (vs *Volumes) Size(v *VolumeInfo) (DiskSize, error) {
 
 // LayerSize returns the last recorded size of an instance's writable layer and anonymous volumes, and their limit.
 func (tx *Tx) LayerSize(in *Instance) (DiskSize, error) {
-	limit, limitErr := tx.layerLimit(in)
+	limit, limitErr := tx.LayerLimit(in)
 	r, _, err := get[sizeRecord](tx, bucketLayerSizes, key(in.ID))
 	if in.DockerID == "" || r.DockerID != in.DockerID {
 		r = sizeRecord{}

@@ -252,7 +252,11 @@ func (g *generator) relateContent(v any) {
 		}
 	case *Bundle:
 		c.Project, _, _ = strings.Cut(g.anyKey(bucketBlobUploads), "\x00")
-		c.ID, c.Kind = oci.BlobOf([]byte{byte(g.IntN(3))}).Digest, CodeBundle
+		c.ID, c.Kind = oci.BlobOf([]byte{byte(g.IntN(3))}).Digest, oneOf(g, CodeBundle, DependenciesBundle)
+	case *DependenciesChosen:
+		one := g.instance()
+		c.Instance, c.Dependencies.Generation = one.ID, one.Generation
+		c.Dependencies.Bundle = anyRecord[Bundle](g, bucketBundles).ID
 	case *BundlesExpired:
 		c.Project = anyRecord[Bundle](g, bucketBundles).Project
 	case *ImagesExpired:

@@ -42,6 +42,8 @@ type Instance struct {
 	HostPort, ExitCode    int    `cbor:",omitempty"`
 	// Closed is set until the running process has opened its port.
 	Closed *ClosedPort `cbor:",omitempty"`
+	// Dependencies are those of the last start that had others than its revision.
+	Dependencies StartDependencies `cbor:",omitzero"`
 	// DiskStop is the last stop because of disk usage; see StoppedForDisk.
 	DiskStop *DiskStop `cbor:",omitempty"`
 }

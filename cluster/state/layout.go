@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -118,6 +119,12 @@ func (l separateLayout) revise(c, before *Container, next Revision) error {
 	case c.Used.resolves(&c.Spec) && !pullsFirst:
 		next.Resolved = c.Used
 	}
+	from, _, err := l.tx.Revision(c.ID, cmp.Or(next.Restores, before.Revision))
+	if err != nil {
+		return err
+	}
+	next.Spec = c.Spec
+	next.inheritDependencies(&from)
 	return c.addRevision(l.tx, next)
 }
 
@@ -139,15 +146,21 @@ func (l separateLayout) recordImage(in *Instance, at time.Time) error {
 		return err
 	}
 	r, err := l.revision(c.ID, in.Revision)
-	if err == nil && r.Resolved.ID == "" {
-		r.Resolved = in.Used
+	dependencies := in.startedDependencies()
+	switch {
+	case err != nil:
+	case r.Resolved.ID == "":
+		r.Resolved, r.Dependencies = in.Used, cmp.Or(dependencies, r.Dependencies)
+		err = r.save(l.tx, c.ID)
+	case dependencies != "" && r.Resolved.same(in.Used):
+		r.Dependencies = dependencies
 		err = r.save(l.tx, c.ID)
 	}
 	if err != nil || !c.scaler().adoptImage(in) {
 		return err
 	}
 	if !r.Resolved.same(in.Used) && c.Version == nil { // hosts can have different IDs for a version's pinned image
-		next := Revision{Resolved: in.Used, User: c.ActionUser, Time: at}
+		next := Revision{Resolved: in.Used, Dependencies: dependencies, User: c.ActionUser, Time: at}
 		err = errors.Join(c.addRevision(l.tx, next), c.scaler().update(l.tx, false))
 		in.Revision = c.Revision
 	}

@@ -25,7 +25,7 @@ const (
 )
 
 // Revision is an immutable version of a container's settings and image, without secret values. Only two writes follow
-// its creation: its first start fills in Resolved, and a variable that becomes secret is masked.
+// its creation: its first start fills in Resolved and Dependencies, and a variable that becomes secret is masked.
 type Revision struct {
 	// Number counts a container's revisions from 1.
 	Number uint64

@@ -15,6 +15,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/install"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/control/snapshots"
 	"kiosc/manager/control/usage"
@@ -293,6 +294,22 @@ func (v *Values) table() []Section {
 			{"KIOSC_DOCKER_ADD_CAPABILITIES", "add-capabilities", Site,
 				list(&m.Limits.Capabilities, "name", capability).like("SYS_PTRACE"),
 				"Linux capabilities to add to the eight that every app has."},
+		},
+	}, {
+		Title: "Dependencies", Of: Manager | Dev,
+		About: "See [Dependencies](dependencies.md).",
+		Settings: []Setting{
+			{"KIOSC_PYTHON_INDEX_URL", "python-index-url", Site,
+				pasted(parsed(&m.Install.PythonIndex, "url", "", install.ParseMirror), notation.URL).
+					like("https://mirror.example.org/pypi/simple").titled("Python package index"),
+				"URL of the PyPI mirror from which deployed apps install their packages."},
+			{"KIOSC_CRAN_URL", "cran-url", Site,
+				pasted(parsed(&m.Install.CRAN, "url", "", install.ParseMirror), notation.URL).
+					like("https://mirror.example.org/cran").titled("CRAN mirror"),
+				"URL of the CRAN mirror that replaces the repositories in renv.lock."},
+			{"KIOSC_INSTALL_TIMEOUT", "install-timeout", Site,
+				span(&m.Install.Timeout, install.DefaultTimeout, time.Second, day).titled("Installation time limit"),
+				"Time after which an installation of dependencies is stopped."},
 		},
 	}, {
 		Title: "Scheduling", Of: Manager | Dev,

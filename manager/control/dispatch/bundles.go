@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -93,7 +94,7 @@ func (l *leadership) resolveBundles(ctx context.Context, in *state.Instance, nod
 		}
 		return err
 	})
-	if err != nil || l.d.cfg.Dependencies == nil || in.Bundle == "" || in.InstallCommand == "" || in.LockFile == "" {
+	if err != nil || l.d.cfg.Dependencies == nil || !in.Installs() {
 		return p, err
 	}
 	ctx = transfer.WithTerm(ctx, l.term)
@@ -103,7 +104,9 @@ func (l *leadership) resolveBundles(ctx context.Context, in *state.Instance, nod
 	}
 	b, needed, err := l.d.cfg.Dependencies.Ensure(ctx, node, in, image, progress)
 	if p.exact = exact; needed {
-		p.Dependencies = &wire.Bundle{ID: b.ID, Path: spec.DependenciesPath, Parts: b.Parts}
+		// Hosts cache by this ID. The bundle's own names the input, and a later installation can yield other files.
+		id := oci.BlobOf(fmt.Append(nil, b.Parts)).Digest
+		p.Dependencies = &wire.Bundle{ID: id, Path: spec.DependenciesPath, Parts: b.Parts}
 	}
 	return p, err
 }

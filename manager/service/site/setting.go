@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -116,6 +117,9 @@ func (s *Service) fixedSettings() (map[string]map[string]string, error) {
 	return fixed, err
 }
 
+// urlCredentials matches the user and password in a URL, which the timeline would keep forever.
+var urlCredentials = regexp.MustCompile(`://[^/\s]*@`)
+
 // SetSettings sets settings of the whole site by their variables, for administrators: all of them or, where one can't
 // be set, none. An empty value stands for the default. It returns those that were given as they are then. Each manager
 // uses them as soon as it has heard of them.
@@ -138,7 +142,7 @@ func (s *Service) SetSettings(ctx context.Context, a auth.Actor, values map[stri
 			continue
 		}
 		c.Settings = append(c.Settings, state.Setting{Name: one.Variable, Value: value, User: by, At: timeline.Now()})
-		changes = append(changes, one.Variable+"="+value)
+		changes = append(changes, one.Variable+"="+urlCredentials.ReplaceAllString(value, "://"))
 	}
 	if len(c.Settings) > 0 {
 		e := timeline.NewEvent(a, timeline.AppAdmin, "", "settings_set",

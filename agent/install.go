@@ -1,0 +1,104 @@
+package agent
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"golang.org/x/time/rate"
+
+	"kiosc/agent/engine"
+	"kiosc/agent/firewall"
+	"kiosc/cluster/transfer"
+)
+
+// installOutputRate slows down an install command that writes more output, in bytes per second.
+const installOutputRate = 1 << 20
+
+func (a *Agent) install(ctx context.Context, t *transfer.Task, job transfer.Install) (r transfer.InstallResult, _ error) {
+	if job.Image.Exact == nil {
+		return r, errNoExactImage
+	}
+	open := func(kind byte) (*transfer.Stream, error) {
+		stream, err := t.Open(ctx)
+		if err == nil {
+			_, err = stream.Write([]byte{kind})
+		}
+		return stream, err
+	}
+	output, err := open(transfer.InstallOutput)
+	if err != nil {
+		return r, err
+	}
+	lock, err := io.ReadAll(output)
+	if err != nil {
+		return r, err
+	}
+	var bridge string
+	defer func() { a.firewall.mirrors.Delete(bridge) }()
+	return a.engine.Install(ctx, engine.Installation{
+		Job:    job,
+		Image:  a.wantedImage(job.Image),
+		Lock:   lock,
+		Output: pacedWriter{ctx, output, rate.NewLimiter(installOutputRate, installOutputRate)},
+		Protect: func(ctx context.Context, n engine.ProjectNetwork) error {
+			bridge = n.Bridge
+			a.firewall.mirrors.Store(bridge, resolveMirrors(ctx, job.Mirrors))
+			_, err := a.firewall.reconcile(ctx)
+			return err
+		},
+		Measured: func(bytes int64) { t.Report(transfer.Progress{Done: bytes}) },
+		Files: func(files io.Reader) error {
+			stream, err := open(transfer.InstallFiles)
+			if err == nil {
+				_, err = io.Copy(stream, files)
+			}
+			return err
+		},
+	})
+}
+
+// resolveMirrors skips the names that it cannot resolve, for which the install command has the better message.
+func resolveMirrors(ctx context.Context, mirrors []string) (endpoints []firewall.Endpoint) {
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	for _, mirror := range mirrors {
+		host, service, _ := net.SplitHostPort(mirror)
+		port, err := strconv.ParseUint(service, 10, 16)
+		if err != nil || port == 0 {
+			continue
+		}
+		found, _ := net.DefaultResolver.LookupNetIP(ctx, "ip4", host)
+		for _, addr := range slices.DeleteFunc(found, func(a netip.Addr) bool { return !a.IsGlobalUnicast() }) {
+			endpoints = append(endpoints, firewall.Endpoint{Prefix: netip.PrefixFrom(addr.Unmap(), 32), Port: uint16(port)})
+		}
+	}
+	return endpoints
+}
+
+// mirrorsOf returns firewall.Rules.Mirrors.
+func (f *firewallSync) mirrorsOf(networks []firewall.Network) map[string][]firewall.Endpoint {
+	mirrors := make(map[string][]firewall.Endpoint)
+	for _, n := range networks {
+		if endpoints, ok := f.mirrors.Load(n.Bridge); ok {
+			mirrors[n.Bridge] = endpoints.([]firewall.Endpoint)
+		}
+	}
+	return mirrors
+}
+
+type pacedWriter struct {
+	ctx     context.Context
+	to      io.Writer
+	limiter *rate.Limiter
+}
+
+func (w pacedWriter) Write(p []byte) (int, error) {
+	if err := w.limiter.WaitN(w.ctx, min(len(p), w.limiter.Burst())); err != nil {
+		return 0, err
+	}
+	return w.to.Write(p)
+}

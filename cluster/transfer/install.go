@@ -1,0 +1,46 @@
+package transfer
+
+import (
+	"time"
+
+	"kiosc/cluster/wire"
+)
+
+// Install runs an install command in a throwaway container. The agent opens up to two data streams, and starts each
+// with a byte: InstallOutput, then InstallFiles if the command has succeeded. The progress is the disk space in use.
+// The result is an InstallResult.
+type Install struct {
+	// Image must be exact, and on the host.
+	Image   Image
+	Command string
+	// LockFile is the file's name, without a directory.
+	LockFile string
+	// Limits has only the environment, the resource limits and the capabilities.
+	Limits wire.Spec
+	// Mirrors are the host:port addresses that the firewall lets the command reach.
+	Mirrors []string `cbor:",omitempty"`
+	Timeout time.Duration
+	// MaxDisk limits everything that the command writes, in bytes.
+	MaxDisk int64
+}
+
+// The data streams of Install.
+const (
+	// InstallOutput carries the lock file to the agent, and then the command's output to the manager.
+	InstallOutput byte = iota + 1
+	// InstallFiles carries a tar archive of the dependencies, with their directory as its first entry.
+	InstallFiles
+)
+
+// MaxLockFile is the size limit of a lock file, in bytes.
+const MaxLockFile = 8 << 20
+
+// InstallResult is zero if the command has succeeded. Its failure is no error of the job, which would cut off the last
+// lines of its output.
+type InstallResult struct {
+	ExitCode                        int  `cbor:",omitempty"`
+	OutOfMemory, TimedOut, TooLarge bool `cbor:",omitempty"`
+}
+
+// JobName implements Job.
+func (Install) JobName() string { return "dependencies.install" }

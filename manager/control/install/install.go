@@ -1,0 +1,173 @@
+// Package install provides the dependencies of deployed code. On the leader, it runs a revision's install command on a
+// Docker host, and stores the result as a bundle.
+//
+// Invariants:
+//   - A result depends only on the lock file, the command and the image, from which its ID derives. The command gets
+//     no code, variables, secrets or volumes of the app.
+//   - A project runs each installation once, however many instances need it concurrently. A failure is not stored.
+//   - A start with the image of its revision gets the dependencies that the revision has recorded.
+//   - Neither the command nor the agent is trusted: the output and the files are limited and validated.
+package install
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/oci"
+	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+	"kiosc/manager/control/bundlestore"
+)
+
+// Limits of an installation.
+const (
+	MaxSize    int64 = 8 << 30     // of the result
+	MaxDisk    int64 = 2 * MaxSize // including downloads and temporary files
+	MaxEntries       = 500_000
+)
+
+// checkTimeout keeps a content store outage from delaying a start whose host has the dependencies.
+const checkTimeout = 2 * time.Second
+
+// Config holds the dependencies of an Installer.
+type Config struct {
+	Node    bundlestore.Node
+	Hosts   transfer.Runner
+	Bundles *bundlestore.Store
+	// Settings returns those that apply now.
+	Settings func() Settings
+	// Scarce reports whether output must be dropped to save disk space. It is optional.
+	Scarce func() bool
+}
+
+// Installer is safe for concurrent use.
+type Installer struct {
+	cfg   Config
+	queue queue
+}
+
+// New returns an Installer.
+func New(cfg Config) *Installer { return &Installer{cfg: cfg} }
+
+// request is a start that needs dependencies.
+type request struct {
+	in       *state.Instance
+	node     string
+	image    state.UsedImage
+	progress func(msg.Text, int)
+
+	id   string // of the bundle
+	lock []byte
+}
+
+// Ensure returns the dependencies of an instance's pending start, and installs them on the node if the project does
+// not have them. The node must have the image. needed is false if there is nothing to install. progress must not block.
+func (i *Installer) Ensure(ctx context.Context, node string, in *state.Instance, image transfer.ImageResult,
+	progress func(msg.Text, int)) (b state.Bundle, needed bool, err error) {
+	if !in.Installs() {
+		return b, false, nil
+	}
+	r := &request{in: in, node: node, progress: progress}
+	r.image = state.UsedImage{Name: in.Image(), ID: image.ID, Digest: image.Digest}
+	var revision state.Revision
+	var container state.Container
+	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
+		if container, _, err = tx.Container(in.Container); err == nil {
+			revision, _, err = tx.Revision(in.Container, in.Revision)
+		}
+		return err
+	})
+	if err != nil {
+		return b, false, err
+	}
+	sameImage := revision.Resolved.ID != "" && revision.Resolved.SameContent(r.image)
+	switch {
+	case revision.Dependencies != "" && container.Version != nil: // after an import, the image can have another ID
+		b, needed, err = i.find(in.Project, revision.Dependencies)
+		if err == nil && !needed {
+			err = fault.New(fault.Conflict, "The dependencies of this version are no longer stored. Import its "+
+				"archive, or publish a new version.")
+		}
+	case revision.Dependencies != "" && sameImage:
+		b, needed, err = i.findComplete(ctx, in.Project, revision.Dependencies)
+	}
+	if err == nil && !needed {
+		b, needed, err = i.provide(ctx, r, imageHash(r.image, revision.Resolved, container.Used))
+	}
+	if err == nil && needed && (b.ID != revision.Dependencies || !sameImage) {
+		_, err = i.cfg.Node.Propose(ctx, &state.DependenciesChosen{
+			Instance:     in.ID,
+			Dependencies: state.StartDependencies{Generation: in.Generation, Image: r.image, Bundle: b.ID},
+		})
+	}
+	return b, needed && err == nil, err
+}
+
+// imageHash prefers what is recorded for the image, because hosts differ in its ID and may not know its digest.
+func imageHash(image state.UsedImage, recorded ...state.UsedImage) string {
+	for _, other := range recorded {
+		if other.ID != "" && other.SameContent(image) {
+			return other.Hash()
+		}
+	}
+	return image.Hash()
+}
+
+// provide finds the dependencies by their input, or installs them.
+func (i *Installer) provide(ctx context.Context, r *request, image string) (b state.Bundle, needed bool, err error) {
+	var exists bool
+	if r.lock, exists, err = i.readLockFile(ctx, r.in); err != nil || !exists && r.in.NeedsLockFile() {
+		return b, false, err
+	}
+	r.id = oci.BlobOf(fmt.Appendf(nil, "dependencies %q %q %q %s", image, r.in.InstallCommand, r.lockName(),
+		oci.BlobOf(r.lock).Digest)).Digest
+	for {
+		if b, needed, err = i.findComplete(ctx, r.in.Project, r.id); err != nil || needed {
+			return b, needed, err
+		}
+		turn, err := i.queue.enter(ctx, r)
+		if err != nil {
+			return b, false, err
+		}
+		if turn == nil {
+			continue
+		}
+		// Another installation may have ended between the lookup and this turn.
+		if b, needed, err = i.findComplete(ctx, r.in.Project, r.id); err == nil && !needed {
+			b, err = i.install(ctx, r)
+		}
+		i.queue.leave(turn, err)
+		return b, err == nil, err
+	}
+}
+
+func (r *request) lockName() string {
+	if r.in.LockFile == "" {
+		return "lock"
+	}
+	return path.Base(r.in.LockFile)
+}
+
+func (i *Installer) find(project, id string) (b state.Bundle, ok bool, err error) {
+	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
+		b, ok, err = tx.Bundle(project, id)
+		return err
+	})
+	return b, ok && b.Kind == state.DependenciesBundle, err
+}
+
+// findComplete ignores a bundle whose files the content store has lost, so that they are installed again.
+func (i *Installer) findComplete(ctx context.Context, project, id string) (state.Bundle, bool, error) {
+	b, ok, err := i.find(project, id)
+	if err != nil || !ok {
+		return b, false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	complete, unknown := i.cfg.Bundles.Complete(ctx, &b)
+	return b, complete || unknown != nil, nil
+}

@@ -1,0 +1,142 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+	"kiosc/cluster/wire"
+	"kiosc/manager/control/bundlestore"
+)
+
+// storeTimeout is the time for storing the result, beyond the command's own limit.
+const storeTimeout = time.Hour
+
+// errCommand marks the failures that another host would have too.
+var errCommand = errors.New("the install command has failed")
+
+// install runs the command and records the bundle.
+func (i *Installer) install(ctx context.Context, r *request) (b state.Bundle, err error) {
+	settings := i.cfg.Settings()
+	job, err := i.describe(r, &settings)
+	if err != nil {
+		return b, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, job.Timeout+storeTimeout)
+	defer cancel()
+	log := i.openLog(ctx, r.in, settings.mask())
+	defer log.close()
+	log.note("Installing dependencies ...")
+	r.progress("Installing dependencies", -1)
+	began := time.Now()
+	var result transfer.InstallResult
+	var opened [transfer.InstallFiles + 1]atomic.Bool
+	stream := func(ctx context.Context, s *transfer.Stream) error {
+		var kind [1]byte
+		switch _, err := io.ReadFull(s, kind[:]); {
+		case err != nil:
+			return err
+		case kind[0] == transfer.InstallOutput && !opened[kind[0]].Swap(true):
+			if _, err = s.Write(r.lock); err == nil {
+				err = s.CloseWrite()
+			}
+			return cmp.Or(err, log.read(s))
+		case kind[0] == transfer.InstallFiles && !opened[kind[0]].Swap(true):
+			r.progress("Storing the dependencies", -1)
+			b, err = i.store(ctx, r, s, min(MaxSize, job.MaxDisk))
+			return err
+		}
+		return errors.New("the agent has opened an unexpected stream")
+	}
+	err = i.cfg.Hosts.Run(ctx, r.node, transfer.Call{Job: job, Result: &result, Stream: stream})
+	switch {
+	case err != nil:
+	case result != transfer.InstallResult{}:
+		return b, msg.Error(explain(&job, result), errCommand)
+	case b.ID == "":
+		err = errors.New("the agent has sent no files")
+	default:
+		_, err = i.cfg.Node.Propose(ctx, &state.BundleStored{Bundle: b})
+	}
+	if err != nil {
+		return b, msg.Error(msg.New("The dependencies could not be installed: %s", sentence(err)), err)
+	}
+	log.note("Installed " + human.Bytes(b.Size()) + " of dependencies in " + human.Took(time.Since(began)) + ".")
+	return b, nil
+}
+
+func sentence(err error) msg.Text {
+	if refused := new(fault.Error); errors.As(err, &refused) {
+		return refused.Sentence()
+	}
+	return msg.New("%s.", err)
+}
+
+func (i *Installer) describe(r *request, s *Settings) (job transfer.Install, err error) {
+	var layerLimit int64
+	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
+		layerLimit, err = tx.LayerLimit(r.in)
+		return errors.Join(err, tx.CheckBundleRoom(r.in.Project, r.id, nil))
+	})
+	return transfer.Install{
+		Image: transfer.Image{
+			Project: r.in.Project,
+			Name:    r.image.Name,
+			Exact:   &wire.ExactImage{ID: r.image.ID, Digest: r.image.Digest, Pinned: true},
+		},
+		Command:  r.in.InstallCommand,
+		LockFile: r.lockName(),
+		Limits: wire.Spec{
+			Env:            s.environment(),
+			LimitMilliCPUs: r.in.LimitMilliCPUs,
+			LimitMemory:    r.in.LimitMemory,
+			NoFileSoft:     s.NoFileSoft,
+			NoFileHard:     s.NoFileHard,
+			MaxProcesses:   s.MaxProcesses,
+			Capabilities:   s.Capabilities,
+		},
+		Mirrors: s.addresses(),
+		Timeout: cmp.Or(s.Timeout, DefaultTimeout),
+		MaxDisk: min(MaxDisk, cmp.Or(layerLimit, MaxDisk)),
+	}, err
+}
+
+func explain(job *transfer.Install, r transfer.InstallResult) msg.Text {
+	switch {
+	case r.TimedOut:
+		return msg.New("The installation of the dependencies was stopped after %s. Remove packages, or ask an "+
+			"administrator to raise the time limit.", msg.Duration(job.Timeout))
+	case r.TooLarge:
+		return msg.New("The installation of the dependencies exceeded its disk limit of %s. Remove packages, or "+
+			"check the container's writable layer size limit.", msg.Bytes(job.MaxDisk))
+	case r.OutOfMemory:
+		return "The installation of the dependencies ran out of memory. Raise the container's memory limit."
+	}
+	return msg.New("The dependencies could not be installed: the install command exited with code %d. Check its "+
+		"output in the log, correct the lock file, and deploy again.", r.ExitCode)
+}
+
+// store writes the blobs of the bundle.
+func (i *Installer) store(ctx context.Context, r *request, s *transfer.Stream, limit int64) (state.Bundle, error) {
+	b := state.Bundle{Project: r.in.Project, ID: r.id, Kind: state.DependenciesBundle, User: r.in.ActionUser}
+	var files int
+	clean := bundlestore.Pipe(func(w io.Writer) (err error) {
+		files, err = normalize(w, s)
+		return err
+	})
+	b, err := i.cfg.Bundles.PutStream(ctx, b, clean, limit)
+	if err != nil {
+		_ = s.SetReadDeadline(time.Unix(1, 0))
+	}
+	clean.Close()
+	b.Files = files
+	return b, err
+}

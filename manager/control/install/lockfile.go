@@ -1,0 +1,62 @@
+package install
+
+import (
+	"bytes"
+	"context"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/cluster/textfile"
+	"kiosc/cluster/transfer"
+)
+
+// readLockFile returns the lock file of an instance's code, if it has one.
+func (i *Installer) readLockFile(ctx context.Context, in *state.Instance) (lock []byte, exists bool, err error) {
+	if in.LockFile == "" {
+		return nil, false, nil
+	}
+	var code state.Bundle
+	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
+		if code, exists, err = tx.Bundle(in.Project, in.Bundle); err == nil && !exists {
+			err = fault.New(fault.NotFound, "The app's files are no longer stored. Deploy the folder again.")
+		}
+		return err
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	index, err := i.cfg.Bundles.Index(ctx, &code)
+	file, exists := index.FindContent(in.LockFile)
+	if err != nil || !exists {
+		return nil, false, err
+	}
+	if file.Size > transfer.MaxLockFile {
+		return nil, true, fault.New(fault.Invalid, msg.New("%s exceeds the limit of %s for a lock file. Check the "+
+			"lock_file setting.", in.LockFile, msg.Bytes(transfer.MaxLockFile)))
+	}
+	if lock, err = i.cfg.Bundles.ReadFile(ctx, &code, index, in.LockFile, file.Size); err != nil {
+		return nil, true, err
+	}
+	if lock, err = asUTF8(lock); err != nil {
+		err = fault.New(fault.Invalid, msg.New("The text of %s is damaged or truncated. Save it as UTF-8, and deploy "+
+			"again.", in.LockFile))
+	}
+	return lock, true, err
+}
+
+// asUTF8 undoes what Windows does to a text file, which not every package manager reads. It keeps a binary file.
+func asUTF8(raw []byte) ([]byte, error) {
+	text, err := textfile.Decode(raw)
+	switch {
+	case err != nil:
+		return nil, err
+	case bytes.IndexByte(text, 0) >= 0:
+		return raw, nil
+	}
+	// The guess needs no warning, because only comments and descriptions have accented letters.
+	if converted, _, err := textfile.FromLegacy(text); err == nil {
+		return converted, nil
+	}
+	return text, nil
+}

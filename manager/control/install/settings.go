@@ -1,0 +1,108 @@
+package install
+
+import (
+	"cmp"
+	"encoding/base64"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+)
+
+// DefaultTimeout allows for compiling R packages.
+const DefaultTimeout = time.Hour
+
+// Settings are the site's rules for installations.
+type Settings struct {
+	// PythonIndex and CRAN are the URLs of package mirrors, and can have credentials. Both are optional.
+	PythonIndex, CRAN string
+	// Timeout is 0 for DefaultTimeout.
+	Timeout time.Duration
+	// The limits of every app, as in wire.Spec.
+	NoFileSoft, NoFileHard, MaxProcesses int64
+	Capabilities                         []string
+}
+
+// ParseMirror validates the optional URL of a package mirror. Its error never quotes the credentials.
+func ParseMirror(text string) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	u, err := url.Parse(text)
+	// renv splits its variable at semicolons, and reads what precedes an equals sign as a name.
+	if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" ||
+		strings.ContainsAny(text, " ;=?#") || strings.Contains(u.Path, "@") || !validPort(u.Port()) {
+		return "", msg.Error("enter an HTTP or HTTPS URL without a query, and percent-encode special characters in " +
+			"its password")
+	}
+	return text, nil
+}
+
+func validPort(text string) bool {
+	port, err := strconv.ParseUint(text, 10, 16)
+	return text == "" || err == nil && port > 0
+}
+
+// environment returns the variables from which the tools read their mirror.
+func (s *Settings) environment() (env []string) {
+	if u, err := url.Parse(s.PythonIndex); err == nil && u.Host != "" {
+		env = append(env, "PIP_INDEX_URL="+s.PythonIndex, "UV_DEFAULT_INDEX="+s.PythonIndex)
+		if u.Scheme == "http" { // pip would ignore the index
+			env = append(env, "PIP_TRUSTED_HOST="+u.Host)
+		}
+	}
+	if cran := strings.TrimRight(s.CRAN, "/"); cran != "" {
+		env = append(env, "CRAN="+cran, "RENV_CONFIG_REPOS_OVERRIDE="+cran)
+	}
+	return env
+}
+
+func (s *Settings) mirrors() (list []*url.URL) {
+	for _, text := range []string{s.PythonIndex, s.CRAN} {
+		if u, err := url.Parse(text); err == nil && u.Host != "" {
+			list = append(list, u)
+		}
+	}
+	return list
+}
+
+// addresses returns transfer.Install.Mirrors.
+func (s *Settings) addresses() (list []string) {
+	for _, u := range s.mirrors() {
+		port := cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+		list = append(list, net.JoinHostPort(u.Hostname(), port))
+	}
+	return list
+}
+
+// credentials returns the mirrors' passwords in the forms that tools print, longest first. A user name without a
+// password is a token.
+func (s *Settings) credentials() (list []string) {
+	for _, text := range []string{s.PythonIndex, s.CRAN} {
+		u, err := url.Parse(text)
+		if err != nil || u.User == nil {
+			continue
+		}
+		password, _ := u.User.Password()
+		_, rest, _ := strings.Cut(text, "://")
+		user, typed, _ := strings.Cut(rest[:strings.LastIndexByte(rest, '@')], ":")
+		secret := cmp.Or(password, u.User.Username())
+		list = append(list, secret, cmp.Or(typed, user), url.QueryEscape(secret),
+			base64.StdEncoding.EncodeToString([]byte(u.User.Username()+":"+password)))
+	}
+	slices.SortFunc(list, func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(a, b)) })
+	return slices.DeleteFunc(slices.Compact(list), func(text string) bool { return text == "" })
+}
+
+func (s *Settings) mask() *strings.Replacer {
+	var pairs []string
+	for _, secret := range s.credentials() {
+		pairs = append(pairs, secret, spec.Masked)
+	}
+	return strings.NewReplacer(pairs...)
+}

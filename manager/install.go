@@ -1,0 +1,20 @@
+package manager
+
+import "kiosc/manager/control/install"
+
+// newInstaller needs the hub and the bundle store.
+func (m *Manager) newInstaller() *install.Installer {
+	return install.New(install.Config{
+		Node:    m.node,
+		Hosts:   m.hub,
+		Bundles: m.bundles,
+		Scarce:  func() bool { return m.nodes.Scarce() },
+		Settings: func() install.Settings {
+			now := m.now()
+			s := now.Install
+			s.NoFileSoft, s.NoFileHard = now.Limits.NoFileSoft, now.Limits.NoFileHard
+			s.MaxProcesses, s.Capabilities = now.Limits.MaxProcesses, now.Limits.Capabilities
+			return s
+		},
+	})
+}
