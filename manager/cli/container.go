@@ -16,6 +16,7 @@ func newContainer() *cobra.Command {
 	addCommands(cmd, userGroup, newContainerList(), newContainerShow(), newContainerCreate(), newContainerUpdate(),
 		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
 		newContainerOpen(), newContainerMove())
+	addCommands(cmd, userGroup, newContainerPublish(), newContainerVersions(), newContainerWithdraw())
 	addCommands(cmd, userGroup, newContainerActions()...)
 	addCommands(cmd, userGroup, newContainerRemove())
 	addCommands(cmd, adminGroup, newRemoveStopped(), newStopAll(), newStopUnused())

@@ -2,6 +2,7 @@ package versions
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -44,8 +45,10 @@ func (s *Service) Publish(ctx context.Context, a auth.Actor, app string, in Inpu
 	defer cancel()
 	c := &p.command
 	if err := s.freeze(ctx, a, c, progress); err != nil {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
+		if errors.Is(context.Cause(ctx), errTooSlow) {
+			err = errTooSlow
+		} else if ctx.Err() != nil {
+			err = fault.New(fault.Unavailable, "Publishing was interrupted, so nothing was published. Try again.")
 		}
 		return View{}, err
 	}
@@ -79,6 +82,7 @@ func (s *Service) freeze(ctx context.Context, a auth.Actor, c *state.VersionPubl
 		count(0)
 		return count
 	}
+	step("Checking the stored files")
 	if err := s.checkStored(ctx, c.Project, c.Spec.Bundle, c.Dependencies); err != nil {
 		return err
 	}
