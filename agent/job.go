@@ -359,6 +359,9 @@ func (j *job) stop(ctx context.Context) (string, wire.Observed, error) {
 		if last, err = j.stopDocker(ctx, o); err != nil {
 			return "", o, err
 		}
+		if j.order.Spec.KeepLog {
+			j.agent.followers.drain(ctx, o.DockerID, drainTimeout)
+		}
 	}
 	return last.State, last, nil
 }
@@ -421,7 +424,7 @@ func (j *job) change(ctx context.Context, name, from string,
 
 // delete removes the container from this host, with the volumes that nobody else of the project has.
 func (j *job) delete(ctx context.Context) (string, wire.Observed, error) {
-	state, o, err := j.removeAll(ctx, false)
+	state, o, err := j.removeAll(ctx, j.order.Spec.KeepLog)
 	if err != nil {
 		return state, o, err
 	}

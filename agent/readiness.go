@@ -22,7 +22,7 @@ const (
 )
 
 // readiness probes the port of each running app until it accepts a TCP connection. It sends no data, so it works with
-// every protocol.
+// every protocol, unless the order has asked for wire.Spec.Probe.
 type readiness struct {
 	agent  *Agent
 	ctx    context.Context
@@ -81,6 +81,9 @@ func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
 	for {
 		switch open, err := r.agent.engine.Accepts(ctx, o.DockerID, o.Port); {
 		case open:
+			if o.Probe != "" && !r.awaitResponse(ctx, p, o) {
+				return
+			}
 			r.report(ctx, p, o, nil)
 			return
 		case errors.Is(err, engine.ErrNotFound): // no event reports a removal while Docker is unavailable

@@ -101,6 +101,7 @@ func (e *Engine) Inspect(ctx context.Context, dockerID string) (wire.Observed, e
 	}
 	o.IP, o.HostPort = e.reachedAt(info)
 	o.Port, _ = strconv.Atoi(info.Config.Labels[labelPort]) // older agents set no label
+	o.Probe = info.Config.Labels[labelProbe]
 	o.Heartbeat, o.ImageDigest = info.Config.Labels[labelHeartbeat], info.Config.Labels[labelDigest]
 	return o, nil
 }

@@ -71,6 +71,8 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 		line := LogEntry{Time: c.Time, Level: Warning, User: c.User, Process: ProcessTask,
 			Text: "Action not performed: " + string(c.Action) + ". Cool-down is active (" + seconds(c.MinDelay) + "s)"}
 		return CoolingDown{c.MinDelay}, t.log(tx, line)
+	case w.AwaitsTrial(c.Action):
+		return nil, fault.New(fault.Conflict, "A deployment is in progress. Wait for it to finish, or stop the app.")
 	case !tx.allowed(&w, c.Action):
 		return nil,
 			fault.New(fault.Conflict, msg.New("Action %s not allowed in state %s", msg.Enum(c.Action), s.Shown()))

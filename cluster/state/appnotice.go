@@ -17,7 +17,7 @@ const failureNotices = 24 * time.Hour
 // noticeFailure gives notice of a container that should run, doesn't, and is not started again. Of one whose instances
 // fail, one notice a day is enough.
 func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
-	if tx.FeatureLevel() < Notices || !slices.Contains(startLike, in.Action) {
+	if tx.FeatureLevel() < Notices || in.Trial || !slices.Contains(startLike, in.Action) {
 		return nil
 	}
 	if checked, err := in.onTrial(tx); err != nil || checked {

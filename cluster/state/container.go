@@ -19,8 +19,8 @@ type Container struct {
 	Revision uint64
 	// Spec is loaded from the revision. Its title is unique in the project.
 	spec.Spec `cbor:"-"`
-	// Secrets has the sealed JSON values of SecretKeys, and the password for RegistrySecret. They are stored only here,
-	// so that key rotation finds all.
+	// Secrets has the sealed JSON values of SecretKeys, and the password for RegistrySecret. They are stored only here
+	// and in Deployment.Previous, so that key rotation finds all.
 	Secrets map[string][]byte `cbor:",omitempty"`
 	// Template is the ID of the template that the settings came from, if any. It may have been deleted.
 	Template string `cbor:",omitempty"`
@@ -46,6 +46,10 @@ type Container struct {
 	Version *Version `cbor:",omitempty"`
 	// ImageVolumes come from the last start.
 	ImageVolumes ImageVolumes `cbor:",omitzero"`
+	// Deployment is the latest one, if its Number is not 0.
+	Deployment Deployment `cbor:",omitzero"`
+	// StandIn is the ID of the instance that serves while the primary one changes to a deployed revision.
+	StandIn string `cbor:",omitempty"`
 }
 
 // ContainerCreated adds a container. Applied, it returns the Container.
@@ -53,9 +57,16 @@ type ContainerCreated struct {
 	Container FlatContainer
 	User      string // user name, for the log
 	Via       string
+	// Deploy starts the container as its first Deployment.
+	Deploy bool `cbor:",omitempty"`
 }
 
-func (c *ContainerCreated) needs() FeatureLevel { return c.Container.Spec.Level() }
+func (c *ContainerCreated) needs() FeatureLevel {
+	if c.Deploy {
+		return max(Revisions, c.Container.Spec.Level())
+	}
+	return c.Container.Spec.Level()
+}
 
 func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 	cont := c.Container.container()
@@ -95,6 +106,10 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	err = errors.Join(cont.addRevision(tx, Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt}), cont.insert(tx))
+	if err == nil && c.Deploy && tx.FeatureLevel() >= Revisions {
+		cont.Deployment = Deployment{Number: 1, User: c.User, At: cont.CreatedAt}
+		err = cont.beginTrial(tx, &cont.Spec, c.User, cont.CreatedAt)
+	}
 	return cont, err
 }
 
@@ -123,7 +138,7 @@ func (c *Container) save(tx *Tx) error {
 		}
 		c.Status = in.Status
 	}
-	return tx.layout().putContainer(c)
+	return errors.Join(c.indexDeployment(tx), tx.layout().putContainer(c))
 }
 
 // remove deletes the container and everything that belongs to it.
@@ -137,6 +152,7 @@ func (c *Container) remove(tx *Tx) error {
 		tx.dropQueue(c.ID, func(waiting) bool { return true }), tx.clear(bucketAccesses, of),
 		tx.clear(bucketFavourites, of), tx.clear(bucketFailures, of), tx.clear(bucketRevisions, of),
 		tx.delete(bucketPictures, id), tx.removeLinks(c.ID), tx.delete(bucketBusy, id), tx.delete(bucketFailed, id),
+		tx.delete(bucketDeployments, id), tx.delete(bucketLeaving, id),
 		tx.delete(bucketVersionChecks, id), tx.removeLog(c.ID)); err != nil {
 		return err
 	}

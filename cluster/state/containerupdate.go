@@ -29,10 +29,12 @@ type ContainerUpdated struct {
 	Time time.Time
 	// Restores makes the update a rollback. It is the number of the revision that Spec comes from.
 	Restores uint64 `cbor:",omitempty"`
+	// Deploy makes the update a Deployment, which also starts a stopped container.
+	Deploy bool `cbor:",omitempty"`
 }
 
 func (c *ContainerUpdated) needs() FeatureLevel {
-	if c.Restores != 0 {
+	if c.Restores != 0 || c.Deploy {
 		return max(Revisions, c.Spec.Level())
 	}
 	return c.Spec.Level()
@@ -55,6 +57,12 @@ func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 	if cont.ModifiedAt = c.Time; !c.Time.After(c.Seen) {
 		cont.ModifiedAt = c.Seen.Add(1) // clocks differ between managers, and Seen must identify one update
 	}
+	if c.Deploy && tx.FeatureLevel() >= Revisions || before.Deployment.Trying() {
+		cont.Pinned = pinned
+		cont.rememberTitle(tx, before.Title)
+		return c.deploy(tx, &before, &cont)
+	}
+	cont.Deployment.conclude()
 	if before.Mode() != cont.Mode() {
 		if err := c.changeMode(tx, &before, &cont); err != nil {
 			return nil, err
@@ -76,7 +84,8 @@ func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 	if err := c.checkSite(tx, &before, &cont, restart); err != nil {
 		return nil, err
 	}
-	if err := c.store(tx, &before, &cont, restart); err != nil {
+	update := func() error { return cont.scaler().update(tx, restart) }
+	if err := c.store(tx, &before, &cont, restart, update); err != nil {
 		return nil, err
 	}
 	return cont, tx.reconcile(cont.ID, c.Time)
@@ -173,15 +182,19 @@ func (c *ContainerUpdated) checkSite(tx *Tx, before, cont *Container, restart bo
 	return cont.titleTaken(tx)
 }
 
-func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool) error {
+// store adds the revision, which update passes to the instances.
+func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool, update func() error) error {
 	next := Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt, Restores: c.Restores}
 	if err := cont.revise(tx, before, next); err != nil {
 		return err
 	}
-	if err := cont.scaler().update(tx, restart); err != nil {
+	if err := update(); err != nil {
 		return err
 	}
 	text := "Updated"
+	if c.Deploy {
+		text = "Deployed"
+	}
 	if c.Restores != 0 {
 		text = "Rolled back to revision " + strconv.FormatUint(c.Restores, 10)
 	}

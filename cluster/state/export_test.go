@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"testing"
 
 	"kiosc/cluster/store"
 )
+
+// CheckContainers applies the invariants of containers.
+func CheckContainers(t testing.TB, tx *Tx) { invariants{t, tx}.containers() }
 
 // AppCodesUsed counts the used codes that are remembered.
 func (tx *Tx) AppCodesUsed() int { return tx.count(bucketAppCodes, nil, 1<<30) }

@@ -27,6 +27,8 @@ type Instance struct {
 	CreatedAt    time.Time
 	// Round is Container.Round when the instance was created.
 	Round uint64 `cbor:",omitempty"`
+	// Trial means that the instance tests the revision of a pending deployment. In a pool, it gets no requests.
+	Trial bool `cbor:",omitempty"`
 	// An instance that is being replaced gets no new visitors from LeavingSince, and no requests from ClosedSince.
 	LeavingSince, ClosedSince time.Time `cbor:",omitzero"`
 
@@ -79,7 +81,9 @@ func (in *Instance) resolvedSpec() spec.Spec {
 	return s
 }
 
-func (in *Instance) supports(a Action) bool { return a != Stop && a != Pause || !in.Interchangeable() }
+func (in *Instance) supports(a Action) bool {
+	return (a != Stop && a != Pause || !in.Interchangeable()) && (!in.Trial || a == Stop || a == Delete)
+}
 
 func (in *Instance) unplaced() bool { return in.Node == "" }
 

@@ -162,11 +162,13 @@ func (in invariants) separateRecords(containers []Container, instances []Instanc
 	for _, c := range containers {
 		require.Equal(in, in.tx.lastRevision(c.ID), c.Revision, "the newest revision is the current one")
 		require.Equal(in, c.Mode() == "", c.Primary != nil)
-		if c.Primary != nil {
-			require.Equal(in, c.Revision, c.Primary.Revision)
-			require.True(in, slices.Equal(c.Volumes, c.Primary.Volumes))
+		if p := c.Primary; p != nil && (p.Trial || !c.Deployment.Trying()) {
+			require.Equal(in, c.Revision, p.Revision)
+			require.True(in, slices.Equal(c.Volumes, p.Volumes))
 		}
+		in.deployment(&c)
 	}
+	indexed(in, bucketDeployments, containers, func(c Container) []byte { return keyIf(c.Deployment.Phase != "", c.ID) })
 	for _, r := range recordsOf[Revision](in, in.tx, bucketRevisions) {
 		require.True(in, r.Resolved == UsedImage{} || r.Resolved.resolves(&r.Spec), "%+v", r)
 	}
@@ -175,6 +177,28 @@ func (in invariants) separateRecords(containers []Container, instances []Instanc
 		require.NotContains(in, v.Stale, v.home())
 		require.Subset(in, v.Copies, v.Stale)
 	}
+}
+
+func (in invariants) deployment(c *Container) {
+	d := &c.Deployment
+	require.Equal(in, d.Trying() || d.Phase == phaseRecovery, d.Outcome == OutcomePending, "%+v", d)
+	if d.Previous != nil {
+		require.True(in, d.Trying() || d.Phase == phaseProbation, "former secrets outlive their use")
+		in.exists(bucketRevisions, string(revisionKey(c.ID, d.Previous.Revision)), "a deployment")
+	}
+	all, err := in.tx.InstancesOf(c.ID)
+	require.NoError(in, err)
+	for _, one := range all {
+		if one.Trial {
+			require.True(in, d.Trying(), "a trial instance outlives its trial")
+			require.Equal(in, c.Revision, one.Revision)
+			require.Empty(in, one.Visitor)
+		}
+	}
+	if p := c.Primary; p != nil && !p.Trial && d.Trying() {
+		require.Empty(in, slices.Concat(p.Volumes, c.Volumes), "two instances share a volume")
+	}
+	require.True(in, c.StandIn == "" || c.Primary != nil)
 }
 
 func (in invariants) files() {

@@ -70,7 +70,10 @@ func (l separateLayout) container(id string) (Container, bool, error) {
 	c.Spec = r.Spec
 	in, ok, err := get[Instance](l.tx, bucketInstances, []byte(id))
 	if ok {
-		in.Spec, in.Secrets = c.Spec, c.Secrets
+		if in.Revision != c.Revision { // during a trial
+			r, err = l.revision(id, in.Revision)
+		}
+		in.Spec, in.Secrets = r.Spec, c.secretsFor(&in)
 		c.Primary, c.Status = &in, in.Status
 	}
 	return c, true, err
@@ -86,7 +89,7 @@ func (l separateLayout) instance(id string) (Instance, bool, error) {
 		return in, err == nil, err
 	}
 	c, _, err := get[Container](l.tx, bucketContainers, []byte(in.Container))
-	in.Secrets = c.Secrets
+	in.Secrets = c.secretsFor(&in)
 	return in, true, err
 }
 
@@ -156,13 +159,15 @@ func (l separateLayout) recordImage(in *Instance, at time.Time) error {
 		r.Dependencies = dependencies
 		err = r.save(l.tx, c.ID)
 	}
-	if err != nil || !c.scaler().adoptImage(in) {
+	if err != nil || c.Deployment.serving() != nil && !in.Trial || !c.scaler().adoptImage(in) {
 		return err
 	}
 	if !r.Resolved.same(in.Used) && c.Version == nil { // hosts can have different IDs for a version's pinned image
 		next := Revision{Resolved: in.Used, Dependencies: dependencies, User: c.ActionUser, Time: at}
 		err = errors.Join(c.addRevision(l.tx, next), c.scaler().update(l.tx, false))
-		in.Revision = c.Revision
+		if in.Revision = c.Revision; in.Trial {
+			c.Deployment.Revision = c.Revision
+		}
 	}
 	return errors.Join(err, c.save(l.tx))
 }

@@ -77,7 +77,7 @@ func (c *Container) execute(tx *Tx, newImage bool) error {
 	case Delete:
 		return errors.Join(c.endInstances(tx, user, at), c.removeIfUnused(tx, at))
 	case Stop:
-		return errors.Join(c.endInstances(tx, user, at), c.settle(tx, Exited, at))
+		return errors.Join(c.endInstances(tx, user, at), c.settle(tx, Exited, at), tx.reconcile(c.ID, at))
 	}
 	return errors.Join(c.scaler().restart(tx), c.save(tx), tx.reconcile(c.ID, at))
 }

@@ -20,6 +20,10 @@ type ClosedPort struct {
 	Listening []string `cbor:",omitempty"`
 	// Overdue means that the port has been closed for longer than most apps need to start.
 	Overdue bool `cbor:",omitempty"`
+	// Open means that the port accepts connections, but the instance must respond and has not; see Tx.MustRespond.
+	// Status is the server error that it has been responding with, if any.
+	Open   bool `cbor:",omitempty"`
+	Status int  `cbor:",omitempty"`
 }
 
 func (p *ClosedPort) suspect() bool { return p != nil && (p.Overdue || len(p.Listening) > 0) }
@@ -28,7 +32,8 @@ func (p *ClosedPort) equal(other *ClosedPort) bool {
 	if p == nil || other == nil {
 		return p == other
 	}
-	return p.Port == other.Port && p.Overdue == other.Overdue && slices.Equal(p.Listening, other.Listening)
+	return p.Port == other.Port && p.Overdue == other.Overdue && slices.Equal(p.Listening, other.Listening) &&
+		p.Open == other.Open && p.Status == other.Status
 }
 
 // Diagnosis returns a label for lists, and the cause with its remedy, which continues a sentence about the app.
@@ -48,6 +53,11 @@ func (p *ClosedPort) Diagnosis() (label, cause msg.Text) {
 	port := strconv.Itoa(p.Port) // without digit grouping
 	label = msg.New("Port %s is closed", port)
 	switch {
+	case p.Status != 0:
+		return "Server error", msg.New("it responds with HTTP status %s.", strconv.Itoa(p.Status))
+	case p.Open:
+		return "No response", msg.New("it listens on port %s, but sends no HTTP response. Check the port and the "+
+			"protocol.", port)
 	case len(here) > 0:
 		return label, msg.New("it listens only on %s, which is unreachable from outside the container. Configure it "+
 			"to listen on 0.0.0.0.", strings.Join(here, ", "))

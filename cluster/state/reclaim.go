@@ -129,7 +129,7 @@ func (tx *Tx) poolUse(container string) (*poolUse, error) {
 	return use, errors.Join(seatErr, err)
 }
 
-func (in *Instance) countsAsReady() bool { return in.Visitor == "" && !in.ending() }
+func (in *Instance) countsAsReady() bool { return in.Visitor == "" && !in.ending() && !in.Trial }
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
@@ -140,6 +140,7 @@ func (in *Instance) disuse(tx *Tx, use *poolUse, at time.Time) (why disuse, used
 	hostLost, hostErr := in.stranded(tx)
 	used = latest(visited, busy, in.ActionAt, in.StatusAt, in.RunningSince)
 	switch {
+	case in.Trial:
 	case in.Action == Delete:
 		why = unremovable
 	case !in.Live() && in.State != Paused:

@@ -37,10 +37,19 @@ func (c *Container) byRound(pool []Instance) (current, outdated []Instance, p pl
 // container or an instance, with nothing left to save.
 func (tx *Tx) reconcile(container string, at time.Time) error {
 	c, ok, err := tx.Container(container)
-	if err != nil || !ok || !slices.Contains(startLike, c.Action) {
+	if err != nil || !ok {
 		return err
 	}
-	return c.scaler().reconcile(tx, at)
+	if err := errors.Join(c.advanceDeployment(tx, at), c.reconcileStandIn(tx, at)); err != nil {
+		return err
+	}
+	if !c.Deployment.Trying() && slices.Contains(startLike, c.Action) {
+		err = c.scaler().reconcile(tx, at)
+	}
+	if err == nil && c.Deployment.Phase == phaseRecovery {
+		err = c.awaitRecovery(tx, at)
+	}
+	return err
 }
 
 // scalePool executes the plan. The caller saves the container.
@@ -121,7 +130,7 @@ func (c *PoolReconciled) apply(tx *Tx) (any, error) { return nil, tx.reconcile(c
 func (tx *Tx) Unreconciled(at time.Time) (ids []string, err error) {
 	var wrong error
 	err = tx.EachContainer(func(c Container) bool {
-		if c.Reason == "" && !c.Pending() || !slices.Contains(startLike, c.Action) {
+		if c.Reason == "" && !c.Pending() || c.Deployment.Trying() || !slices.Contains(startLike, c.Action) {
 			return true
 		}
 		var all []Instance

@@ -56,6 +56,7 @@ var recordTypes = map[string]any{
 	"invites":                 Invite{},
 	"join_tokens":             nil,
 	"layer_sizes":             sizeRecord{},
+	"deployments":             nil,
 	"leaving":                 nil,
 	"last_logins":             time.Time{},
 	"link_hashes":             nil,

@@ -146,7 +146,7 @@ func (c replicas) route(tx *Tx, user string) (best Instance, ok bool, err error)
 		return 2*boolToInt(one.answers()) + boolToInt(!retiring), one.Affinity(user)
 	}
 	for i := range all {
-		if !all[i].Serves() || !all[i].ClosedSince.IsZero() {
+		if !all[i].Serves() || all[i].Trial || !all[i].ClosedSince.IsZero() {
 			continue
 		}
 		ready, chance := rank(&all[i])
@@ -182,7 +182,7 @@ func (tx *Tx) Indispensable(in *Instance, at time.Time) (bool, error) {
 // Affinity ranks replicas for a user, identically on all managers. The greatest is preferred.
 func (in *Instance) Affinity(user string) string { return eventID(in.ID, user) }
 
-func (in *Instance) takesRequests() bool { return in.answers() && in.ClosedSince.IsZero() }
+func (in *Instance) takesRequests() bool { return in.answers() && in.ClosedSince.IsZero() && !in.Trial }
 
 func (c replicas) peers(tx *Tx) ([]Instance, error) { return tx.PoolOf(c.ID) }
 

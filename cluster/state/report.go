@@ -193,7 +193,7 @@ func (c *ContainerReported) ended(early bool) msg.Text {
 // tellFailure tells the timeline of an app that has ended without anybody's wish. Where that was right after its start,
 // the start has failed. Managers from before feature level 3 tell nothing.
 func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
-	if tx.FeatureLevel() < failureDetails {
+	if tx.FeatureLevel() < failureDetails || in.Trial { // a deployment has its own event
 		return nil
 	}
 	e := in.Event(eventID("failed", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_failed",

@@ -40,6 +40,8 @@ type Revision struct {
 	NewSecrets []string `cbor:",omitempty"`
 	// Restores is the number of the revision that a rollback has copied.
 	Restores uint64 `cbor:",omitempty"`
+	// Failed marks the revision of a failed deployment, and Automatic the copy of the previous one that replaced it.
+	Failed, Automatic bool `cbor:",omitempty"`
 	// User is a user name, if known. Via is the channel of the change, as in events.
 	User, Via string
 	Time      time.Time
@@ -70,12 +72,17 @@ func (c *Container) firstRevision() Revision {
 
 // revise adds a revision for an update, unless that changes nothing.
 func (c *Container) revise(tx *Tx, before *Container, next Revision) error {
-	for _, k := range slices.Sorted(maps.Keys(c.Secrets)) {
-		if !bytes.Equal(c.Secrets[k], before.Secrets[k]) {
-			next.NewSecrets = append(next.NewSecrets, k)
+	next.NewSecrets = changedSecrets(c.Secrets, before.Secrets)
+	return tx.layout().revise(c, before, next)
+}
+
+func changedSecrets(now, before map[string][]byte) (keys []string) {
+	for _, k := range slices.Sorted(maps.Keys(now)) {
+		if !bytes.Equal(now[k], before[k]) {
+			keys = append(keys, k)
 		}
 	}
-	return tx.layout().revise(c, before, next)
+	return keys
 }
 
 // sameSettings compares the values as well as their texts, because different values can have the same text.
@@ -117,7 +124,8 @@ func (c *Container) pruneRevisions(tx *Tx) error {
 		r := &all[i]
 		size += r.size()
 		inUse := slices.ContainsFunc(instances, func(in Instance) bool { return in.Revision == r.Number })
-		switch {
+		switch previous := c.Deployment.Previous; {
+		case previous != nil && previous.Revision == r.Number: // a failed deployment needs it as it is
 		case !inUse && (i >= MaxRevisions || size > maxRevisionBytes):
 			err = tx.delete(bucketRevisions, revisionKey(c.ID, r.Number))
 		case r.hide(c.SecretKeys):

@@ -40,6 +40,10 @@ func (r Rollout) PortProblem() msg.Text {
 
 // RolloutOf summarizes a workload, given the result of Tx.PoolOf.
 func RolloutOf(w *Workload, pool []Instance) Rollout {
+	return w.Container.Deployment.rollout(w, pool, actionRollout(w, pool))
+}
+
+func actionRollout(w *Workload, pool []Instance) Rollout {
 	switch {
 	case w.Generation == 0:
 		return Rollout{Reason: msg.Stored(w.Reason, w.ReasonMsg)}

@@ -36,6 +36,7 @@ func (tx *Tx) roomFor(c *Container, user string, at time.Time) (*room, error) {
 		promised:    make(map[string]bool),
 	}
 	for _, in := range pool {
+		r.slots += boolToInt(in.Trial)
 		if c.admits(&in) {
 			r.free[valuesDigest(in.Values)] += max(0, r.perInstance-taken[in.ID])
 		}

@@ -68,6 +68,9 @@ func (tx *Tx) EachUnit(f func(Unit) bool) error {
 	err := tx.EachContainer(func(c Container) bool {
 		var units []Unit
 		units, unreadable = c.scaler().units(tx)
+		units = slices.DeleteFunc(units, func(u Unit) bool { // a deployment is never idle
+			return u.Instance.Trial || !u.InPool() && c.Deployment.Outcome == OutcomePending
+		})
 		return unreadable == nil && !slices.ContainsFunc(units, func(u Unit) bool { return !f(u) })
 	})
 	return errors.Join(err, unreadable)
@@ -120,7 +123,14 @@ func (single) plan(FeatureLevel, []Instance) plan { return plan{} }
 
 func (single) reconcile(*Tx, time.Time) error { return nil }
 
-func (c single) route(*Tx, string) (Instance, bool, error) { return *c.Primary, true, nil }
+func (c single) route(tx *Tx, _ string) (Instance, bool, error) {
+	if c.StandIn != "" {
+		if in, ok, err := tx.Instance(c.StandIn); err != nil || ok && in.takesRequests() {
+			return in, ok, err
+		}
+	}
+	return *c.Primary, true, nil
+}
 
 func (single) peers(*Tx) ([]Instance, error) { return nil, nil }
 

@@ -97,10 +97,19 @@ var sealedSources = []sealedSource{
 }
 
 func secretsOf(c Container) (values []SealedValue) {
-	for _, name := range slices.Sorted(maps.Keys(c.Secrets)) {
-		values = append(values, SealedValue{SecretContext(c.ID, name), c.Secrets[name]})
+	for _, secrets := range c.secretSets() {
+		for _, name := range slices.Sorted(maps.Keys(secrets)) {
+			values = append(values, SealedValue{SecretContext(c.ID, name), secrets[name]})
+		}
 	}
 	return values
+}
+
+func (c *Container) secretSets() []map[string][]byte {
+	if previous := c.Deployment.Previous; previous != nil {
+		return []map[string][]byte{c.Secrets, previous.Secrets}
+	}
+	return []map[string][]byte{c.Secrets}
 }
 
 func joinTokenSource(role NodeRole) sealedSource {
@@ -233,10 +242,15 @@ func (v *ResealedValue) put(tx *Tx) error {
 		return tx.putRaw(bucketJoinTokens, key(id, "sealed"), v.Sealed)
 	case containerPlace:
 		c, _, err := tx.Container(id)
-		if err != nil || !v.replaces(c.Secrets[name]) {
+		replaced := false
+		for _, secrets := range c.secretSets() {
+			if v.replaces(secrets[name]) {
+				secrets[name], replaced = v.Sealed, true
+			}
+		}
+		if err != nil || !replaced {
 			return err
 		}
-		c.Secrets[name] = v.Sealed
 		return tx.layout().putContainer(&c)
 	case registryPlace:
 		r, _, err := tx.Registry(id, name)

@@ -242,13 +242,16 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 		return own, ErrNoPlace
 	}
 	own, there, err := of.vacancy(tx, c.Values, c.Time)
+	limit := of.InstanceLimit() + boolToInt(of.Deployment.Phase == phaseTrial)
 	switch {
 	case err != nil:
 		return own, err
-	case !there && tx.count(bucketPools, key(of.ID, ""), of.InstanceLimit()) >= of.InstanceLimit():
+	case !there && tx.count(bucketPools, key(of.ID, ""), limit) >= limit:
 		return own, ErrNoPlace // seats are free, but with other values
 	case !there:
-		own = of.newInstance(tx, c.ID, c.User, c.Time)
+		if own, err = of.instanceForVisitor(tx, c.ID, c.User, c.Time); err != nil {
+			return own, err
+		}
 		own.Values = c.Values
 		if of.Instances != spec.PerUser {
 			own.Visitor = ""
@@ -286,7 +289,8 @@ func (tx *Tx) Vacant(c *Container, user string, values map[string]string, at tim
 
 // admits reports whether new users can join the instance if it has a free seat.
 func (c *Container) admits(in *Instance) bool {
-	return in.Round == c.Round && !in.ending() && (c.Instances != spec.PerUser || in.Visitor == "")
+	return in.Round == c.servingRound() && !in.Trial && !in.ending() &&
+		(c.Instances != spec.PerUser || in.Visitor == "")
 }
 
 // vacancy is the instance with these values that has room for another visitor, if there is one: one that answers before

@@ -61,7 +61,13 @@ func (w *Workload) IsPool() bool { return w.Instance.ID == "" }
 // Allowed reports whether the action can be requested now.
 func (w *Workload) Allowed(a Action) bool {
 	t, _ := w.target()
-	return t.supports(a) && w.allows(a)
+	return t.supports(a) && w.allows(a) && (a != Pause || w.Container.StandIn == "" && !w.Container.Deployment.Trying())
+}
+
+// AwaitsTrial reports whether users must wait for a deployment before they can request the action. Kiosc's own retries
+// of the previous revision need not.
+func (w *Workload) AwaitsTrial(a Action) bool {
+	return !w.InPool() && w.Container.Deployment.Trying() && a != Stop && a != Delete
 }
 
 func (tx *Tx) allowed(w *Workload, a Action) bool {

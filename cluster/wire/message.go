@@ -196,6 +196,8 @@ type Observed struct {
 	// Port is the app's port, from the label. Closed is set until it has accepted a connection.
 	Port   int         `cbor:",omitempty"`
 	Closed *ClosedPort `cbor:",omitempty"`
+	// Probe is Spec.Probe, from the label. Only the agent needs it.
+	Probe string `cbor:"-"`
 	// OutOfMemory says that the process has ended because of its memory; nil where it hasn't.
 	OutOfMemory *OutOfMemory `cbor:",omitempty"`
 	// ImageDigest is what the image's registry has it by, such as sha256:0123…; empty for one that came from none.
@@ -207,6 +209,8 @@ type ClosedPort struct {
 	Port      int
 	Listening []string `cbor:",omitempty"`
 	Overdue   bool     `cbor:",omitempty"`
+	Open      bool     `cbor:",omitempty"`
+	Status    int      `cbor:",omitempty"`
 }
 
 // OutOfMemory is what is known of a process that the kernel has ended for its memory, in bytes.

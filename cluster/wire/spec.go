@@ -73,6 +73,11 @@ type Spec struct {
 	Discard bool `cbor:",omitempty"`
 	// Measure makes a stop wait briefly for the final sizes, so that they are known before the next start.
 	Measure bool `cbor:",omitempty"`
+	// Probe makes the app ready only after an HTTP response without a server error. It is a scheme (http, https or
+	// h2c), a colon and a path. Older agents ignore it.
+	Probe string `cbor:",omitempty"`
+	// KeepLog makes a stop or a deletion wait until the log has been sent.
+	KeepLog bool `cbor:",omitempty"`
 	// Bundles are copied into the Docker container, and Dependencies is mounted read-only; see Inventory.SupportsBundles.
 	// If the host lacks any, the start fails with BundleFailure or, if that is empty, sends Report.NeedsBundles.
 	Bundles       []Bundle `cbor:",omitempty"`

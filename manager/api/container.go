@@ -192,6 +192,7 @@ func asJSON(v apps.ContainerView) client.Container {
 		Revision:     revisionOrNull(c.Revision),
 		PinnedImage:  orNull(c.Pinned.Hash()),
 		Reason:       orNull(v.Rollout.Reason.String()),
+		Deployment:   deploymentOf(v.Deployment),
 		Readiness:    readinessOf(v),
 		Spec:         specOf(&c.Spec),
 	}
@@ -214,6 +215,22 @@ func asJSON(v apps.ContainerView) client.Container {
 		out.TemplateProject = &t.ID
 	}
 	return out
+}
+
+func deploymentOf(d *apps.DeploymentView) *client.DeploymentStatus {
+	if d == nil {
+		return nil
+	}
+	return &client.DeploymentStatus{
+		Number:   d.Number,
+		Outcome:  string(d.Outcome),
+		Date:     timestamp(d.At),
+		Revision: d.Revision,
+		Restored: revisionOrNull(d.Restored),
+		Serving:  revisionOrNull(d.Serving),
+		Reason:   orNull(d.Reason.String()),
+		Log:      d.Log,
+	}
 }
 
 func readinessOf(v apps.ContainerView) client.Readiness {

@@ -31,8 +31,25 @@ type Container struct {
 	LinkWarning string `json:"link_warning,omitempty"`
 	// MissingVolumes are the image's VOLUME paths that have no volume. They are known from its first start.
 	MissingVolumes []string `json:"missing_volumes"`
+	// Deployment is the latest one; nil for none.
+	Deployment *DeploymentStatus `json:"deployment,omitempty"`
 	Readiness
 	Spec
+}
+
+// DeploymentStatus describes an update that is undone if the app does not respond.
+type DeploymentStatus struct {
+	// Number counts the container's deployments. A later one replaces a pending one.
+	Number uint64 `json:"number"`
+	// Outcome has the values of Readiness.Outcome. It is failed only when Log is complete and the app has recovered.
+	Outcome  string  `json:"outcome"`
+	Date     Time    `json:"date"`
+	Revision uint64  `json:"revision"`
+	Restored *uint64 `json:"restored_revision"` // the revision that was copied after a failure
+	Serving  *uint64 `json:"serving_revision"`  // nil unless the app is running
+	// Reason and Log explain a failure to callers who may read the log. Lists of containers omit Log.
+	Reason *string  `json:"reason"`
+	Log    []string `json:"log,omitempty"`
 }
 
 // Readiness shows what a state of "running" hides. All fields are zero in responses of older managers.
@@ -108,6 +125,8 @@ type ContainerVersion struct {
 	ImageID     *string `json:"image_id"`
 	ImageDigest *string `json:"image_digest"`
 	Restores    *uint64 `json:"restores"` // the revision that a rollback has copied
+	// Failed marks the revision of a failed deployment.
+	Failed bool `json:"deployment_failed,omitempty"`
 	Spec
 }
 

@@ -112,6 +112,11 @@ func (l *leadership) reconcile(ctx context.Context) error {
 			return err
 		}
 	}
+	for _, id := range v.deployments {
+		if _, err := l.d.node.Propose(ctx, &state.PoolReconciled{Container: id, At: time.Now().UTC()}); err != nil {
+			return err
+		}
+	}
 	l.d.counts.setUnplaced(p.unplaced)
 	if err := p.scheduleTransfers(ctx, v.transfers); err != nil {
 		return err
@@ -145,6 +150,8 @@ type view struct {
 	leaving []state.Instance
 	// replaced are the instances that end when their visitors have left them.
 	replaced []state.Instance
+	// deployments are the IDs of the containers whose deployments have reached a deadline.
+	deployments []string
 	// data are the data mounts that they name, without those that their project can't have: the order says that.
 	data map[string][]state.DataMount
 	// deletions are the volumes that hosts have yet to delete.
@@ -158,6 +165,9 @@ func (v *view) read(tx *state.Tx) (err error) {
 		return err
 	}
 	if v.replaced, err = tx.Leaving(); err != nil {
+		return err
+	}
+	if v.deployments, err = tx.DueDeployments(time.Now()); err != nil {
 		return err
 	}
 	if v.deletions, err = tx.VolumeDeletions(); err != nil {

@@ -21,12 +21,15 @@ const lastRequests = 10 * time.Second
 // go to others, then it is removed. Either step waits until nobody is there, but not for ever.
 func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 	since, patience := one.LeavingSince, l.d.settings.get().InstanceDrain
-	if !one.ClosedSince.IsZero() {
+	least := firstVisits // other managers report their visitors every second
+	switch {
+	case one.Superseded() && one.Action != state.Delete:
+		least = state.Probation // it serves again if the deployment is undone
+	case !one.ClosedSince.IsZero():
 		since, patience = one.ClosedSince, lastRequests
 	}
-	// Other managers tell of their visitors every second.
 	waited := time.Since(since)
-	if one.Pending() && one.Action == state.Delete || waited < firstVisits ||
+	if one.Pending() && (one.Action == state.Delete || !one.InPool()) || waited < least ||
 		waited < patience && l.d.cfg.Agents.Visits(one.ID) > 0 {
 		return nil
 	}
@@ -35,12 +38,16 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 		_, err := l.d.node.Propose(ctx, &state.InstanceClosed{Instance: one.ID, At: now})
 		return err
 	}
+	action, why := state.Delete, msg.Key("The instance has been replaced and is being removed.")
+	if !one.InPool() {
+		action, why = state.Restart, msg.Key("The container is restarting with the deployed revision.")
+	}
 	_, err := l.d.node.Propose(ctx, &state.ActionScheduled{
 		Container:  one.ID,
 		Generation: one.Generation,
 		Seen:       one.State,
-		Action:     state.Delete,
-		Why:        msg.Key("The instance has been replaced and is being removed."),
+		Action:     action,
+		Why:        why,
 		At:         now,
 	})
 	return err

@@ -70,13 +70,15 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 			Discard: c.DiscardsLayer(),
 			Measure: c.StoppedForDisk(),
 		}
-		if c.Action == state.Delete {
-			err = d.store.View(func(tx *state.Tx) error {
-				own, err := tx.OwnVolumes(c)
-				spec.Volumes = volumes(own)
+		err = d.store.View(func(tx *state.Tx) error {
+			of, _, err := tx.Container(c.Container)
+			if spec.KeepLog = of.Deployment.Failing(); err != nil || c.Action != state.Delete {
 				return err
-			})
-		}
+			}
+			own, err := tx.OwnVolumes(c)
+			spec.Volumes = volumes(own)
+			return err
+		})
 		return spec, err
 	}
 	var v *visitor
@@ -99,6 +101,9 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 	spec.NoFileSoft, spec.NoFileHard = limits.NoFileSoft, limits.NoFileHard
 	spec.MaxProcesses, spec.Capabilities = limits.MaxProcesses, limits.Capabilities
 	err = d.store.View(func(tx *state.Tx) (err error) {
+		if err := addProbe(tx, c, &spec, d.cfg.AppsAtRoot); err != nil {
+			return err
+		}
 		if spec.Registry, err = d.login(tx, c); err != nil {
 			return err
 		}

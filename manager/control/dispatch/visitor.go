@@ -1,6 +1,8 @@
 package dispatch
 
 import (
+	"cmp"
+
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
@@ -19,6 +21,9 @@ func visitorOf(tx *state.Tx, c *state.Instance, fileHost string) (*visitor, erro
 		return nil, nil
 	}
 	values, err := valuesOf(tx, c, fileHost)
+	if c.Trial && c.Instances == spec.PerUser { // it acts as the instance of the user who deploys
+		return &visitor{name: cmp.Or(c.ActionUser, "kiosc"), role: string(state.Guest), values: values}, err
+	}
 	if err != nil || c.Visitor == "" {
 		return &visitor{values: values}, err
 	}
@@ -45,10 +50,17 @@ func valuesOf(tx *state.Tx, c *state.Instance, fileHost string) (map[string]stri
 	values := make(map[string]string)
 	for _, p := range c.ParametersOf() {
 		value := c.Values[p.Name]
+		if c.Trial && p.Check(value) != "" {
+			value = sampleValue(&p)
+		}
 		if p.Kind == spec.FileParameter {
 			file, exists, err := tx.File(value)
 			if err != nil {
 				return nil, err
+			}
+			if !exists && c.Trial {
+				values[p.Name] = ""
+				continue
 			}
 			if !exists {
 				return nil, msg.Error(msg.New("%s: the file of the parameter %s was deleted", errSpec, p.Name), errSpec)

@@ -24,6 +24,8 @@ type ContainerInput struct {
 	Template string
 	// Original is the stored definition that a new container is copied from, whose values keep their meaning.
 	Original spec.Spec
+	// Deploy makes the change a deployment, which starts the app and is undone if it does not respond.
+	Deploy bool
 }
 
 // ContainerView is a container, or one instance of its pool, as an actor sees it.
@@ -68,6 +70,8 @@ type ContainerView struct {
 	VolumeFate state.VolumeFate
 	// LinkWarning says how a stop affects the visitors of active links. Only users who may stop the app get it.
 	LinkWarning msg.Text
+	// Deployment is the latest one; nil for none, and for an instance.
+	Deployment *DeploymentView
 }
 
 // Containers lists a project's containers without published versions, newest first.
@@ -133,6 +137,7 @@ func (s *Service) Container(a auth.Actor, id string) (view ContainerView, err er
 		}
 		if view, err = s.viewOf(tx, a, c); err == nil && view.Rights[auth.ViewLogs] {
 			view.LastVisitor, err = lastVisitor(tx, &c)
+			err = errors.Join(err, view.Deployment.readLog(tx, &c.Container))
 		}
 		return err
 	})
@@ -214,7 +219,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	}
 	for _, action := range []state.Action{state.Start, state.Stop, state.Pause, state.Unpause, state.Restart,
 		state.Delete} {
-		v.Allowed[action] = c.Allowed(action) && v.Rights[auth.RightFor(action)]
+		v.Allowed[action] = c.Allowed(action) && !c.AwaitsTrial(action) && v.Rights[auth.RightFor(action)]
 	}
 	v.Rollout = state.RolloutOf(&c, pool)
 	v.Rollout.Starting = v.Rollout.Starting && !v.Unreachable
@@ -256,6 +261,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 			v.Step, v.Percent = s.cfg.Progress.Progress(one.ID)
 		}
 	}
+	v.addDeployment(pool)
 	return v, nil
 }
 
@@ -318,7 +324,7 @@ func (s *Service) CreateContainer(ctx context.Context, a auth.Actor, project str
 		ModifiedAt: at,
 	}
 	return timeline.Act[state.Container](ctx, s.cfg.Timeline,
-		&state.ContainerCreated{Container: created, User: a.User.Name, Via: a.Via()},
+		&state.ContainerCreated{Container: created, User: a.User.Name, Via: a.Via(), Deploy: in.Deploy},
 		ContainerEvent(a, &c, "create_container", "create container {container}"))
 }
 
@@ -335,10 +341,14 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 		return c, false, err
 	}
 	before, e := c.Generation, ContainerEvent(a, &c, "update_container", "update container {container}")
+	if in.Deploy {
+		e = ContainerEvent(a, &c, "deploy_container", "deploy container {container}")
+	}
+	round := c.Round
 	c, err = timeline.Act[state.Container](ctx, s.cfg.Timeline,
 		&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Template: c.Template,
-			Seen: seen, User: a.User.Name, Via: a.Via(), Time: timeline.Now()}, e)
-	return c, c.Generation > before, err
+			Seen: seen, User: a.User.Name, Via: a.Via(), Time: timeline.Now(), Deploy: in.Deploy}, e)
+	return c, c.Generation > before || c.Round > round, err
 }
 
 // define gives c a definition, with the values of c's secret keys that were left masked. Values from c, its template or
