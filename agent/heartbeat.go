@@ -33,6 +33,7 @@ type heartbeats struct {
 	agent *Agent
 	every time.Duration // beatEvery, but in tests
 	slots chan struct{}
+	poked chan struct{}
 	all   sync.WaitGroup
 
 	mu sync.Mutex
@@ -55,6 +56,7 @@ func newHeartbeats(a *Agent) *heartbeats {
 		agent: a,
 		every: beatEvery,
 		slots: make(chan struct{}, beatsAtOnce),
+		poked: make(chan struct{}, 1),
 		of:    make(map[string]*heartbeat),
 	}
 }
@@ -104,8 +106,23 @@ func (h *heartbeats) run(ctx context.Context) {
 		select {
 		case <-tick.C:
 			h.askDue(ctx)
+		case <-h.poked:
+			h.askDue(ctx)
 		case <-ctx.Done():
 			return
+		}
+	}
+}
+
+// askNow spares visitors the next tick, after an app has opened its port.
+func (h *heartbeats) askNow(dockerID string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if one := h.of[dockerID]; one != nil && one.silent {
+		one.due = time.Time{}
+		select {
+		case h.poked <- struct{}{}:
+		default:
 		}
 	}
 }

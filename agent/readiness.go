@@ -85,6 +85,7 @@ func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
 				return
 			}
 			r.report(ctx, p, o, nil)
+			r.agent.hearts.askNow(o.DockerID)
 			return
 		case errors.Is(err, engine.ErrNotFound): // no event reports a removal while Docker is unavailable
 			r.annotate(&wire.Observed{DockerID: o.DockerID})

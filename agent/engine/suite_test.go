@@ -99,6 +99,8 @@ var tests = map[string]func(*testing.T){
 	"ATagIsNoImageID":                  testATagIsNoImageID,
 	"ASetuidProgramWouldGain":          testASetuidProgramWouldGain,
 	"AForkBomb":                        testAForkBomb,
+	"Bundles":                          testBundles,
+	"Dependencies":                     testDependencies,
 	"Helpers":                          testHelpers,
 	"LoadedImagesAreVerified":          testLoadedImagesAreVerified,
 	"OutOfMemory":                      testOutOfMemory,

@@ -80,6 +80,10 @@ func (s *Spec) checkPlaceholders(wrong fault.Fields, stored []Spec) {
 		if f.Value.expanded == nil {
 			continue
 		}
+		if s.lacksMainFile(f) && !slices.ContainsFunc(stored, func(old Spec) bool { return old.lacksMainFile(f) }) {
+			wrong.Add(f.Name, msg.New("%s needs a main file. Set the mount path and the main file, or remove the "+
+				"placeholder.", MainFilePlaceholder))
+		}
 		names := s.undeclared(f)
 		for _, old := range stored {
 			for name := range old.undeclared(f) {
@@ -91,6 +95,14 @@ func (s *Spec) checkPlaceholders(wrong fault.Fields, stored []Spec) {
 				"the name.", ParameterPlaceholder(name)))
 		}
 	}
+}
+
+// lacksMainFile reports whether a field has a MainFilePlaceholder without a value. A runtime gets one with its code,
+// and its variables may be empty.
+func (s *Spec) lacksMainFile(f Field) bool {
+	uses := func(text string) bool { return strings.Contains(text, MainFilePlaceholder) }
+	unset := s.Bundle != "" && s.MainFile == "" && f.Name != "environment"
+	return (!s.IsRuntime() || unset) && slices.ContainsFunc(f.Value.expanded(s), uses)
 }
 
 // undeclared returns the unknown parameters that a field refers to.

@@ -41,6 +41,10 @@ type Host struct {
 	IgnoresEntrypoint bool
 	// IgnoresPrivate simulates an agent that is too old to isolate private instances.
 	IgnoresPrivate bool
+	// SupportsBundles makes it report bundles and transfers, whose jobs the test must simulate. LacksBundles, if set,
+	// reports whether it asks for those of an order again.
+	SupportsBundles bool
+	LacksBundles    func(*wire.Order) bool
 	// Away tells whether the host's Docker Engine doesn't answer, from any goroutine; nil for never.
 	Away func() bool
 	// Disk is the room for Docker's data, and Fails why the host can't do an order; empty where it can. They are called
@@ -366,6 +370,7 @@ func (h *Host) inventory() *wire.Inventory {
 	defer h.mu.Unlock()
 	all := &wire.Inventory{Engine: h.Engine, DataSources: h.DataSources, Volumes: h.Volumes.list()}
 	all.SupportsEntrypoint, all.SupportsPrivate = !h.IgnoresEntrypoint, !h.IgnoresPrivate
+	all.SupportsBundles, all.SupportsTransfers = h.SupportsBundles, h.SupportsBundles
 	for _, o := range h.containers {
 		all.Containers = append(all.Containers, o)
 	}
@@ -422,6 +427,11 @@ func (h *Host) do(m *wire.Order) *wire.Report {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.seq = max(h.seq, m.Reported)
+	if h.LacksBundles != nil && h.LacksBundles(m) {
+		h.seq++
+		return &wire.Report{Seq: h.seq, Container: m.Container, Generation: m.Generation, State: "pulling",
+			NeedsBundles: true}
+	}
 	if h.Fails != nil {
 		if why := h.Fails(m); why != "" {
 			h.seq++

@@ -77,6 +77,8 @@ func main() {
 			syscall.Stat(path, &stat)
 			fmt.Printf("%d:%d %o\n", stat.Uid, stat.Gid, stat.Mode&0o7777)
 		}
+	case "tree":
+		tree(os.Args[2:])
 	case "pid":
 		fmt.Println(os.Getpid())
 	case "orphans":
@@ -88,6 +90,22 @@ func main() {
 	case "read":
 		text, err := os.ReadFile(os.Args[2])
 		report(string(text), err)
+	}
+}
+
+// tree prints the owner, mode and modification time of all files in some directories.
+func tree(dirs []string) {
+	for _, dir := range dirs {
+		filepath.WalkDir(dir, func(path string, _ os.DirEntry, _ error) error {
+			var stat syscall.Stat_t
+			syscall.Lstat(path, &stat)
+			fmt.Printf("%s %d:%d %o %d", path, stat.Uid, stat.Gid, stat.Mode&0o7777, stat.Mtim.Sec)
+			if syscall.Access(path, 2) == nil {
+				fmt.Print(" writable")
+			}
+			fmt.Println()
+			return nil
+		})
 	}
 }
 
