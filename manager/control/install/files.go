@@ -3,9 +3,11 @@ package install
 import (
 	"archive/tar"
 	"bufio"
+	"bytes"
 	"errors"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"kiosc/cluster/bundle"
@@ -22,10 +24,12 @@ const (
 
 // normalize converts Docker's archive of spec.DependenciesPath to the stream of a bundle, which other hosts extract.
 // Every user can read its files, none is privileged, and no entry leads through a symbolic link. Links may point
-// anywhere, because they are resolved only in the app's container.
-func normalize(to io.Writer, from io.Reader) (files int, err error) {
+// anywhere, because they are resolved only in the app's container. A file with a mirror's login in a URL is rejected,
+// because the bundle can be exported.
+func normalize(to io.Writer, from io.Reader, logins []string) (files int, err error) {
 	buffer := bufio.NewWriterSize(to, 256<<10)
 	in, out, links := tar.NewReader(from), tar.NewWriter(buffer), make(symlinks)
+	chunk := make([]byte, 64<<10)
 	root, err := in.Next()
 	if err != nil {
 		return 0, err
@@ -48,13 +52,39 @@ func normalize(to io.Writer, from io.Reader) (files int, err error) {
 		if err == nil && h != nil {
 			if err = out.WriteHeader(h); err == nil && h.Typeflag == tar.TypeReg {
 				files++
-				_, err = io.Copy(out, in)
+				_, err = io.CopyBuffer(&loginGuard{to: out, name: h.Name, logins: logins}, in, chunk)
 			}
 		}
 		if err != nil {
 			return files, err
 		}
 	}
+}
+
+// loginGuard fails a file that contains a URL with one of the logins.
+type loginGuard struct {
+	to     io.Writer
+	name   string
+	logins []string
+	window []byte // the end of the content so far
+}
+
+func (g *loginGuard) Write(p []byte) (int, error) {
+	if len(g.logins) == 0 {
+		return g.to.Write(p)
+	}
+	g.window = append(g.window, p...)
+	var keep int
+	for _, login := range g.logins {
+		url := []byte("://" + login + "@")
+		if bytes.Contains(g.window, url) {
+			return 0, msg.Error(msg.New("the file %q contains the password of the package mirror; make the install "+
+				"command remove it", g.name))
+		}
+		keep = max(keep, len(url))
+	}
+	g.window = slices.Delete(g.window, 0, max(0, len(g.window)-keep))
+	return g.to.Write(p)
 }
 
 // symlinks is the set of the symbolic links so far.

@@ -51,7 +51,7 @@ func (i *Installer) install(ctx context.Context, r *request) (b state.Bundle, er
 			return cmp.Or(err, log.read(s))
 		case kind[0] == transfer.InstallFiles && !opened[kind[0]].Swap(true):
 			r.progress("Storing the dependencies", -1)
-			b, err = i.store(ctx, r, s, min(MaxSize, job.MaxDisk))
+			b, err = i.store(ctx, r, s, min(MaxSize, job.MaxDisk), settings.logins())
 			return err
 		}
 		return errors.New("the agent has opened an unexpected stream")
@@ -125,11 +125,12 @@ func explain(job *transfer.Install, r transfer.InstallResult) msg.Text {
 }
 
 // store writes the blobs of the bundle.
-func (i *Installer) store(ctx context.Context, r *request, s *transfer.Stream, limit int64) (state.Bundle, error) {
+func (i *Installer) store(ctx context.Context, r *request, s *transfer.Stream, limit int64,
+	logins []string) (state.Bundle, error) {
 	b := state.Bundle{Project: r.in.Project, ID: r.id, Kind: state.DependenciesBundle, User: r.in.ActionUser}
 	var files int
 	clean := bundlestore.Pipe(func(w io.Writer) (err error) {
-		files, err = normalize(w, s)
+		files, err = normalize(w, s, logins)
 		return err
 	})
 	b, err := i.cfg.Bundles.PutStream(ctx, b, clean, limit)

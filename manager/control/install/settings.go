@@ -80,29 +80,32 @@ func (s *Settings) addresses() (list []string) {
 	return list
 }
 
-// credentials returns the mirrors' passwords in the forms that tools print, longest first. A user name without a
-// password is a token.
-func (s *Settings) credentials() (list []string) {
+// logins returns the credentials in the mirrors' URLs as they were entered: user:password, or a token.
+func (s *Settings) logins() (list []string) {
 	for _, text := range []string{s.PythonIndex, s.CRAN} {
-		u, err := url.Parse(text)
-		if err != nil || u.User == nil {
-			continue
-		}
-		password, _ := u.User.Password()
 		_, rest, _ := strings.Cut(text, "://")
-		user, typed, _ := strings.Cut(rest[:strings.LastIndexByte(rest, '@')], ":")
-		secret := cmp.Or(password, u.User.Username())
-		list = append(list, secret, cmp.Or(typed, user), url.QueryEscape(secret),
-			base64.StdEncoding.EncodeToString([]byte(u.User.Username()+":"+password)))
+		if end := strings.LastIndexByte(rest, '@'); end > 0 {
+			list = append(list, rest[:end])
+		}
 	}
-	slices.SortFunc(list, func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(a, b)) })
-	return slices.DeleteFunc(slices.Compact(list), func(text string) bool { return text == "" })
+	return list
 }
 
+// mask hides the mirrors' passwords in the forms that tools print.
 func (s *Settings) mask() *strings.Replacer {
-	var pairs []string
-	for _, secret := range s.credentials() {
-		pairs = append(pairs, secret, spec.Masked)
+	var secrets, pairs []string
+	for _, login := range s.logins() {
+		rawUser, rawPassword, _ := strings.Cut(login, ":")
+		user, _ := url.PathUnescape(rawUser) // ParseMirror has checked both
+		password, _ := url.PathUnescape(rawPassword)
+		secrets = append(secrets, cmp.Or(rawPassword, rawUser), cmp.Or(password, user),
+			url.QueryEscape(cmp.Or(password, user)), base64.StdEncoding.EncodeToString([]byte(user+":"+password)))
+	}
+	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) }) // one may start with another
+	for _, secret := range secrets {
+		if secret != "" {
+			pairs = append(pairs, secret, spec.Masked)
+		}
 	}
 	return strings.NewReplacer(pairs...)
 }

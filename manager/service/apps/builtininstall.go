@@ -10,7 +10,7 @@ const (
 		`--no-warn-script-location --progress-bar off -r "$KIOSC_LOCK_FILE"`
 
 	// RenvInstallCommand first installs renv into a temporary library if the image lacks it. Without renv's cache, the
-	// result has copies instead of links.
+	// result has copies instead of links. renv records the mirror's URL in each package, so its credentials are removed.
 	RenvInstallCommand = `RENV_PATHS_ROOT=/tmp/renv RENV_CONFIG_CACHE_ENABLED=FALSE Rscript -e '
 if (!requireNamespace("renv", quietly = TRUE)) {
   mirror <- Sys.getenv("RENV_CONFIG_REPOS_OVERRIDE")
@@ -19,6 +19,14 @@ if (!requireNamespace("renv", quietly = TRUE)) {
   invisible(loadNamespace("renv", tempdir()))
 }
 renv::restore(lockfile = commandArgs(TRUE), library = c("/kiosc-deps", .libPaths()), exclude = "renv", prompt = FALSE)
+redact <- function(text) gsub("://[^/@ ]+@", "://", text, useBytes = TRUE)
+for (file in Sys.glob("/kiosc-deps/*/DESCRIPTION")) writeLines(redact(readLines(file)), file, useBytes = TRUE)
+for (file in Sys.glob("/kiosc-deps/*/Meta/package.rds")) {
+  meta <- readRDS(file)
+  urls <- startsWith(names(meta$DESCRIPTION), "Remote")
+  meta$DESCRIPTION[urls] <- redact(meta$DESCRIPTION[urls])
+  saveRDS(meta, file)
+}
 ' "$KIOSC_LOCK_FILE"`
 )
 
