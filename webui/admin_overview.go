@@ -128,7 +128,7 @@ func (p *overviewPage) addApps(containers []apps.ContainerView) {
 			running++
 		}
 		if (c.State == state.Failed && !c.Pending()) ||
-			c.State == state.Running && c.Rollout.Outcome == state.OutcomeFailed {
+			c.State == state.Running && c.Rollout.Outcome == state.OutcomeFailed && !c.Rollout.Deployment {
 			if failed++; failed <= shownFailures {
 				p.Concerns = append(p.Concerns, concern{failureText(c), "/containers/detail/" + c.ID})
 			}

@@ -26,6 +26,9 @@ type problem struct {
 // alerts are the messages at the top of the overview. They follow live updates.
 type alerts struct {
 	Problem *problem
+	// Deployment is a failed one from which the app has recovered. Deploying describes a pending one.
+	Deployment *problem
+	Deploying  msg.Text
 	// Fixed replaces Problem if the settings have changed since the failure.
 	Fixed bool
 	// Notice is about the Docker host, or says why the app cannot be started.
@@ -65,7 +68,13 @@ func (ui *UI) alertsOf(a auth.Actor, view apps.ContainerView) (all alerts, err e
 	if all.Port = view.Rollout.PortProblem(); all.Port != "" && view.Rights[auth.EditContainer] {
 		all.PortForm = "/containers/update/" + view.Container.ID + "#f-container_port"
 	}
-	if !hasFailed(view) {
+	all.Deploying = deployingText(view)
+	switch failed := deploymentProblem(view); {
+	case failed != nil && view.Rollout.Deployment && view.State == state.Failed:
+		all.Problem = failed
+		return all, nil
+	case failed != nil && view.Rollout.Deployment || !hasFailed(view):
+		all.Deployment = failed
 		return all, nil
 	}
 	if all.Fixed, err = ui.editedSinceFailure(a, view); err != nil || all.Fixed {

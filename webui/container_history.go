@@ -33,6 +33,9 @@ type versionRow struct {
 	// Changes lists the differences from the previous revision.
 	Changes             msg.Text
 	Current, CanRestore bool
+	// Failed and Automatic are as in state.Revision. Code is the short digest of the bundle, if there is one.
+	Failed, Automatic bool
+	Code              string
 	// From and To mark the compared revisions.
 	From, To bool
 }
@@ -120,6 +123,9 @@ func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []ver
 			ShortHash:  human.ID(r.Resolved.Hash()),
 			Changes:    changesOf(all[i:]),
 			Current:    i == 0,
+			Failed:     r.Failed,
+			Automatic:  r.Automatic,
+			Code:       human.ID(r.Bundle),
 			CanRestore: i > 0 && view.Rights[auth.EditContainer],
 		})
 	}
@@ -149,7 +155,7 @@ func differenceOf(d apps.Difference) differenceRow {
 		row.After = wholeValue("secret value")
 	case d.Secret:
 		row.Before, row.After = wholeValue("secret value"), wholeValue(secretInWords(d.After, "new secret value"))
-	case d.Field == "image_digest":
+	case d.Field == "image_digest" || d.Field == "bundle":
 		row.Before, row.After = diffWords(human.ID(d.Before), human.ID(d.After))
 	case at >= 0 && (spec.Fields[at].Value.Input == spec.InputCheck || spec.Fields[at].Value.Input == spec.InputSelect):
 		f := spec.Fields[at]

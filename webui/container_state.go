@@ -158,6 +158,8 @@ func stateWarning(view apps.ContainerView) (label msg.Text) {
 		label = msg.New("Should be %s", msg.Enum(view.Expected()))
 	case view.Rollout.Port != nil:
 		label, _ = view.Rollout.Port.Diagnosis()
+	case view.State == state.Running && view.Rollout.Deployment && view.Rights[auth.ViewLogs]:
+		label = "Deployment failed"
 	case view.State == state.Running && view.Rollout.Outcome == state.OutcomeFailed && view.Rights[auth.ViewLogs]:
 		label = "Rollout failed"
 	}

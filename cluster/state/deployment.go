@@ -76,6 +76,11 @@ func (d *Deployment) Trying() bool { return d.Phase == phaseTrial || d.Phase == 
 // Failing reports whether the trial has failed, and the last lines of its log are still awaited.
 func (d *Deployment) Failing() bool { return d.Phase == phaseStopping || d.Phase == phaseRecovery }
 
+// Current reports whether a revision is the one that the deployment has left the container with.
+func (d *Deployment) Current(revision uint64) bool {
+	return revision == d.Revision || d.Restored != 0 && revision == d.Revision+1
+}
+
 // serving returns the fallback if the instances other than the trial's run it.
 func (d *Deployment) serving() *Fallback {
 	if !d.Trying() {

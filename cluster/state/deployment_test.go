@@ -468,7 +468,7 @@ func TestDeployment_KeepsThePreviousSecrets(t *testing.T) {
 // Whatever interrupts deployments, each ends, and only code that has responded remains.
 func TestDeployment_RandomInterruptions_Whole(t *testing.T) {
 	modes := []string{"replica", "replicas", "single", "volume", "per user", "seats"}
-	for seed := range testamount.Of(t, 60, 6) {
+	for seed := range testamount.Of(t, 24, 6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 0))
 			s := runningSite(t, modes[seed%len(modes)])

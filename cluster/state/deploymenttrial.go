@@ -224,8 +224,8 @@ func (d *Deployment) rollout(w *Workload, pool []Instance, r Rollout) Rollout {
 				r.Port = cmp.Or(r.Port, in.rollout().Port)
 			}
 		}
-	case d.Outcome == OutcomeFailed && d.Generation == w.Generation && r.Outcome != OutcomeFailed:
-		r.Outcome, r.Reason = OutcomeFailed, d.Reason
+	case d.Outcome == OutcomeFailed && d.Generation == w.Generation && !w.Differs() && d.Current(w.Revision):
+		r.Outcome, r.Reason, r.Deployment = OutcomeFailed, d.Reason, true
 	}
 	return r
 }

@@ -27,6 +27,8 @@ type Rollout struct {
 	Starting bool
 	// Port is set if an instance listens on another port, or has been starting for a long time.
 	Port *ClosedPort
+	// Deployment means that the last action is a failed deployment.
+	Deployment bool
 }
 
 // PortProblem explains Port, if it is set.

@@ -88,6 +88,7 @@ func (a *API) showHistory(c *fiber.Ctx, actor auth.Actor) error {
 			ImageID:     orNull(v.Resolved.ID),
 			ImageDigest: orNull(v.Resolved.Digest),
 			Restores:    revisionOrNull(v.Restores),
+			Failed:      v.Failed,
 			Spec:        specOf(&v.Spec),
 		}
 		if _, before := all.Version(v.Number - 1); before {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,7 +48,13 @@ func newContainerHistory() *cobra.Command {
 func showHistory(w io.Writer, all []client.ContainerVersion) error {
 	var rows [][]string
 	for _, v := range all {
-		changed := v.Changed
+		changed := slices.Clone(v.Changed)
+		if at := slices.Index(changed, "bundle"); at >= 0 && v.Bundle != nil {
+			changed[at] += " " + human.ID(*v.Bundle)
+		}
+		if v.Failed {
+			changed = append(changed, "deployment failed")
+		}
 		if v.Restores != nil {
 			changed = append([]string{fmt.Sprint("rollback to ", *v.Restores)}, changed...)
 		}

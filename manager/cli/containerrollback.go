@@ -18,7 +18,7 @@ func newContainerRollback() *cobra.Command {
 	var secretsFile string
 	wait := new(waiting)
 	cmd := overREST(&cobra.Command{
-		Use: "rollback CONTAINER [REVISION]", Short: "Restore the settings and image of an earlier revision",
+		Use: "rollback CONTAINER [REVISION]", Short: "Restore the code, settings and image of an earlier revision",
 		Long: "Restores a revision, by default the previous one, and shows the container. A running or failed\n" +
 			"app restarts if necessary. With --wait, the command fails if that restart fails.\n" +
 			"The image stays pinned until \"kiosc container update-image\". Volumes and secret values are not\n" +

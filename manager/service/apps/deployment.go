@@ -42,7 +42,7 @@ func (v *ContainerView) addDeployment(pool []state.Instance) {
 		Revision: d.Revision,
 		Restored: d.Restored,
 		Serving:  v.Container.ServingRevision(pool),
-		Current:  v.Revision == d.Revision || d.Restored != 0 && v.Revision == d.Revision+1,
+		Current:  d.Current(v.Revision),
 	}
 	switch {
 	case !v.Rights[auth.ViewLogs]:

@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -34,6 +35,8 @@ type RollbackPlan struct {
 	Target      Version
 	Differences []Difference
 	Restarts    bool
+	// Deploys means that the rollback is a state.Deployment, because it replaces running code or a pending deployment.
+	Deploys bool
 	// MissingSecrets need a value from the user. The values of DroppedSecrets are deleted.
 	MissingSecrets, DroppedSecrets []string
 	// Conflict is why the rollback is not possible now, or nil.
@@ -54,10 +57,18 @@ func (s *Service) PlanRollback(a auth.Actor, id string, revision uint64) (p Roll
 		if err != nil {
 			return err
 		}
+		if previous := c.Deployment.Previous; c.Deployment.Trying() && previous != nil {
+			revision = cmp.Or(revision, previous.Revision)
+			secrets := make(map[string][]byte)
+			maps.Copy(secrets, c.Secrets)
+			maps.Copy(secrets, previous.Secrets) // the values that have worked
+			c.Secrets = secrets
+		}
 		target, err := h.rollbackTarget(revision)
 		if err != nil {
 			return err
 		}
+		deploys := c.Deployment.Trying() || c.Active() && c.Bundle != target.Bundle
 		siblings, err := tx.AppsOf(c.Project)
 		p = RollbackPlan{
 			Container: c,
@@ -65,10 +76,11 @@ func (s *Service) PlanRollback(a auth.Actor, id string, revision uint64) (p Roll
 			Differences: slices.DeleteFunc(h.Differences(c.Revision, target.Number), func(d Difference) bool {
 				return d.Secret && d.Before == d.After // it keeps its value
 			}),
-			Restarts:       tx.RollbackRestarts(&c, &target.Revision),
+			Deploys:        deploys,
+			Restarts:       deploys || tx.RollbackRestarts(&c, &target.Revision),
 			MissingSecrets: without(target.SecretKeys, c.Secrets),
 			DroppedSecrets: without(c.SecretKeys, target.SecretKeySet()),
-			Conflict:       rollbackConflict(&c, &h[0].Revision, &target.Revision, siblings),
+			Conflict:       rollbackConflict(&c, &h[0].Revision, &target.Revision, siblings, deploys),
 		}
 		if key := target.RegistrySecret(); key != c.RegistrySecret() {
 			if key != "" {
@@ -95,21 +107,30 @@ func (h History) rollbackTarget(number uint64) (Version, error) {
 	case number > 0:
 		return target, fault.New(fault.NotFound,
 			msg.New("Revision %d is no longer available. Choose one from the container's history.", number))
-	case len(h) == 1:
-		return target, fault.New(fault.Conflict, "This container has no earlier revision.")
 	}
-	return h[1], nil
+	// A failed deployment and its automatic restore leave the app as it was, so neither counts.
+	current := h[0].Number
+	for _, v := range h {
+		switch {
+		case v.Number == current && v.Automatic:
+			current = v.Restores
+		case v.Number < current && !v.Failed:
+			return v, nil
+		}
+	}
+	return target, fault.New(fault.Conflict, "This container has no earlier revision.")
 }
 
 // rollbackConflict detects a repeated request. It also anticipates the errors that the state would report for fields of
 // the update form, which a rollback does not have.
-func rollbackConflict(c *state.Container, current, target *state.Revision, siblings []state.Container) *fault.Error {
+func rollbackConflict(c *state.Container, current, target *state.Revision, siblings []state.Container,
+	deploys bool) *fault.Error {
 	hasTitle := func(other state.Container) bool { return other.ID != c.ID && other.Title == target.Title }
 	switch {
 	case current.Restores == target.Number && c.Pinned == target.Resolved && !c.Differs() && !c.RestartFailed():
 		return fault.New(fault.Conflict,
 			msg.New("The container has already been rolled back to revision %d.", target.Number))
-	case c.Mode() != target.Mode() && (c.Active() || c.Pending()):
+	case !deploys && c.Mode() != target.Mode() && (c.Active() || c.Pending()):
 		return fault.New(fault.Conflict,
 			msg.New("Revision %d has a different instance mode. Stop the container, then roll back.", target.Number))
 	case slices.ContainsFunc(siblings, hasTitle):
@@ -124,8 +145,8 @@ func without[V any](keys []string, m map[string]V) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { _, ok := m[key]; return ok })
 }
 
-// Rollback adds a revision with the settings and the image of an earlier one, under the same rules as an update. It
-// returns the plan that it has applied, and does not wait for the restart.
+// Rollback adds a revision with the settings, code, dependencies and image of an earlier one, under the same rules as
+// an update. It returns the plan that it has applied, and does not wait for the restart.
 func (s *Service) Rollback(ctx context.Context, a auth.Actor, id string, in RollbackInput) (RollbackPlan, error) {
 	p, err := s.PlanRollback(a, id, in.Revision)
 	c := p.Container
@@ -157,8 +178,9 @@ func (s *Service) Rollback(ctx context.Context, a auth.Actor, id string, in Roll
 		Via:       a.Via(),
 		Time:      e.Time,
 		Restores:  p.Target.Number,
+		Deploy:    p.Deploys,
 	}, e)
-	p.Restarts = after.Generation > c.Generation
+	p.Restarts = p.Deploys || after.Generation > c.Generation
 	return p, err
 }
 
