@@ -118,25 +118,5 @@ func (s *Store) storeError(ctx context.Context, err error) error {
 		"administrator.")
 }
 
-// pipeReader owns the goroutine that writes to it.
-type pipeReader struct {
-	*io.PipeReader
-	done chan struct{}
-}
-
-// Pipe returns what write writes, followed by its error. Close waits for write to return.
-func Pipe(write func(io.Writer) error) io.ReadCloser {
-	r, w := io.Pipe()
-	p := pipeReader{r, make(chan struct{})}
-	go func() {
-		defer close(p.done)
-		w.CloseWithError(write(w))
-	}()
-	return p
-}
-
-func (p pipeReader) Close() error {
-	p.PipeReader.Close()
-	<-p.done
-	return nil
-}
+// Pipe is oci.Pipe.
+func Pipe(write func(io.Writer) error) io.ReadCloser { return oci.Pipe(write) }

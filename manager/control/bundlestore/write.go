@@ -3,7 +3,6 @@ package bundlestore
 import (
 	"bufio"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"io"
 	"slices"
@@ -51,7 +50,7 @@ func (s *Store) PutCode(ctx context.Context, project string, index bundle.Index,
 			return buffer.Flush()
 		}}
 		if one.Digest == "" {
-			if one.Blob, err = measure(one.write); err != nil {
+			if one.Blob, err = oci.Measure(one.write); err != nil {
 				return b, err
 			}
 		}
@@ -105,19 +104,6 @@ func (s *Store) Complete(ctx context.Context, b *state.Bundle) (bool, error) {
 	return true, nil
 }
 
-type counter int64
-
-func (c *counter) Write(p []byte) (int, error) {
-	*c += counter(len(p))
-	return len(p), nil
-}
-
-func measure(write func(io.Writer) error) (oci.Blob, error) {
-	sum, size := sha256.New(), counter(0)
-	err := write(io.MultiWriter(sum, &size))
-	return oci.Blob{Digest: fmt.Sprintf("sha256:%x", sum.Sum(nil)), Size: int64(size)}, err
-}
-
 // PutStream writes a tar stream of up to limit bytes as the parts of b, which needs a project and a kind. An empty ID
 // is derived from the content. The stream is not validated. The caller commits the result with state.BundleStored.
 func (s *Store) PutStream(ctx context.Context, b state.Bundle, stream io.Reader, limit int64) (state.Bundle, error) {
@@ -151,12 +137,17 @@ func (s *Store) putPart(ctx context.Context, b *state.Bundle, spool *Spool, stre
 	if err := s.checkRoom(b); err != nil {
 		return false, err
 	}
-	err = s.put(ctx, b.Project, source{part, func(w io.Writer) error {
-		_, err := io.Copy(w, spool.Content(part))
+	return part.Size == streamPart, s.PutBlob(ctx, b.Project, spool, part)
+}
+
+// PutBlob writes a blob of the spool, which counts towards the project's quota from then on.
+func (s *Store) PutBlob(ctx context.Context, project string, spool *Spool, b oci.Blob) error {
+	err := s.put(ctx, project, source{b, func(w io.Writer) error {
+		_, err := io.Copy(w, spool.Content(b))
 		return err
 	}})
-	if err == nil { // the part counts towards the quota even if the rest fails
-		_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: b.Project, Blob: part, At: time.Now().UTC()})
+	if err == nil {
+		_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: project, Blob: b, At: time.Now().UTC()})
 	}
-	return part.Size == streamPart, err
+	return err
 }
