@@ -33,8 +33,8 @@ type field struct {
 	Label msg.Text
 	Value string
 	Help  msg.Text
-	// Kind is "text" (also when empty), "password", "number", "area", "select" of Options, or "check", whose Value is
-	// empty while it isn't checked.
+	// Kind is "text" (also when empty), "password", "number", "area", "select" of Options, "file", or "check", whose
+	// Value is empty while it isn't checked.
 	Kind     string
 	Options  []option
 	Rows     int // of an area

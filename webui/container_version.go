@@ -30,6 +30,7 @@ func (ui *UI) registerVersions(app *fiber.App) {
 	app.Get(withdrawPath+":container", ui.page(ui.withdraw))
 	app.Post(withdrawPath+":container", ui.page(ui.withdraw))
 	ui.registerPublic(app)
+	ui.registerArchives(app)
 	ui.registerPermanentURL(app)
 }
 
@@ -49,6 +50,7 @@ type publishedRow struct {
 	Withdrawn            when
 	Reason               string
 	CanOpen, CanWithdraw bool
+	CanExport            bool
 }
 
 // checkView is a version's last check. At is empty before the first one.
@@ -110,6 +112,7 @@ func (ui *UI) publishedRow(v *request, version *versions.View) (publishedRow, er
 	view, err := ui.svc.Apps.Container(v.Actor, version.ID)
 	row.By, row.State = version.Container.Version.User, ui.liveState(view)
 	row.CanOpen, row.CanWithdraw = view.Rights[auth.ProxyContainer], view.Rights[auth.WithdrawVersion]
+	row.CanExport = view.Rights[auth.ExportVersion]
 	return row, err
 }
 
@@ -118,6 +121,7 @@ type appVersionsPage struct {
 	appFrame
 	versionList
 	CanPublish bool
+	ImportURL  string
 	// Published is the name of the version that the user has just published.
 	Published string
 }
@@ -125,8 +129,9 @@ type appVersionsPage struct {
 type projectVersionsPage struct {
 	frame
 	versionList
-	Head    projectHead
-	Project string
+	Head      projectHead
+	Project   string
+	CanImport bool
 }
 
 var (
@@ -153,6 +158,7 @@ func (ui *UI) appVersions(v *request) error {
 		return err
 	}
 	p := appVersionsPage{CanPublish: view.Rights[auth.PublishVersion]}
+	p.ImportURL = importVersionPath + view.Project + "?app=" + view.ID
 	if p.versionList, err = ui.versionList(v, all); err != nil {
 		return err
 	}
@@ -180,7 +186,7 @@ func (ui *UI) projectVersions(v *request) error {
 	if p.versionList, err = ui.versionList(v, all); err != nil {
 		return err
 	}
-	p.InProject = true
+	p.InProject, p.CanImport = true, ui.svc.Archives.MayImport(v.Actor, about.ID) == nil
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 

@@ -26,6 +26,8 @@ type formPage struct {
 	Ask msg.Text
 	// Danger marks a button that deletes. NoSubmit leaves it out.
 	Danger, NoSubmit bool
+	// Upload is set if a field is a file.
+	Upload bool
 	// Error is why the form came back; empty for none.
 	Error msg.Text
 }

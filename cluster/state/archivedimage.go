@@ -135,14 +135,16 @@ func (i *ArchivedImage) save(tx *Tx) error {
 	return tx.put(bucketArchivedImages, key(i.Project, i.Manifest.Digest), i)
 }
 
+var errTooManyImages = fault.New(fault.Conflict,
+	msg.New("This project has reached the limit of %d images. Remove an unused image first.", MaxProjectImages))
+
 func (tx *Tx) tagImage(i *ArchivedImage) error {
 	isFull := func(bucket []byte, name string) bool {
 		return tx.raw(bucket, key(i.Project, name)) == nil &&
 			tx.count(bucket, key(i.Project, ""), MaxProjectImages) >= MaxProjectImages
 	}
 	if isFull(bucketImageTags, i.Name) || isFull(bucketArchivedImages, i.Manifest.Digest) {
-		return fault.New(fault.Conflict,
-			msg.New("This project has reached the limit of %d images. Remove an unused image first.", MaxProjectImages))
+		return errTooManyImages
 	}
 	return tx.put(bucketImageTags, key(i.Project, i.Name), ImageTag{i.Name, i.Manifest.Digest, i.User, i.At})
 }

@@ -161,6 +161,7 @@ var commandTable = []commandRow{
 	row[VersionCheckStarted](239, 6, harmless),
 	row[VersionRequested](240, 6, harmless),
 	row[VersionCheckEnded](241, 6, harmless),
+	row[VersionImported](244, 6),
 	row[LinkExtended](250, 6),
 }
 

@@ -29,6 +29,7 @@ func (a *API) registerContainers(app *fiber.App) {
 	a.registerDeploy(api)
 	a.registerContainerMove(api)
 	a.registerVersions(api)
+	a.registerVersionArchives(api)
 	a.route(api, "/list", containerMedia, reading(a.listAllContainers)).
 		get(about{
 			summary: "List the containers that you can view in all projects, newest first",

@@ -40,6 +40,8 @@ const (
 	WithdrawVersion Right = "containers.withdraw_version"
 	// MakePublic is to open a published version to anyone, and to make it private again.
 	MakePublic Right = "containers.make_public"
+	// ExportVersion is to download a version's image, code and volumes.
+	ExportVersion Right = "containers.export_version"
 
 	ViewTemplate      Right = "containertemplates.project_view"
 	CreateTemplate    Right = "containertemplates.project_create"
@@ -137,6 +139,7 @@ var rights = map[Right]rule{
 	PublishVersion:    {roles: workers, change: true},
 	WithdrawVersion:   {roles: managers},
 	MakePublic:        {roles: owners},
+	ExportVersion:     {roles: workers},
 
 	ViewTemplate:      {roles: members, scope: state.ScopeRead},
 	CreateTemplate:    {roles: workers, change: true},

@@ -17,6 +17,7 @@ func newContainer() *cobra.Command {
 		newContainerLogs(), newContainerInstances(), newContainerHistory(), newContainerRollback(),
 		newContainerOpen(), newContainerMove())
 	addCommands(cmd, userGroup, newContainerPublish(), newContainerVersions(), newContainerWithdraw())
+	addCommands(cmd, userGroup, newContainerExport(), newContainerImport())
 	addCommands(cmd, userGroup, newContainerActions()...)
 	addCommands(cmd, userGroup, newContainerRemove())
 	addCommands(cmd, adminGroup, newRemoveStopped(), newStopAll(), newStopUnused())

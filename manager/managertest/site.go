@@ -59,6 +59,7 @@ func New(t *testing.T, cfg service.Config) *Site {
 	s.Bundles = bundlestore.New(bundlestore.Config{Node: n.Node, Content: s.ContentStore, Dir: Dir(t),
 		Logger: cfg.Logger})
 	cfg.Bundles = s.Bundles
+	cfg.Binary = "/dev/null" // the test's own is large
 	s.Service = service.New(cfg)
 	return s
 }

@@ -8,6 +8,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -22,6 +23,7 @@ import (
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/archives"
 	"kiosc/manager/service/bundles"
 	"kiosc/manager/service/data"
 	"kiosc/manager/service/deploy"
@@ -61,6 +63,7 @@ type Services struct {
 	Notices   *notices.Service
 	Volumes   *volumes.Service
 	Versions  *versions.Service
+	Archives  *archives.Service
 }
 
 // Config is what the services work with. Tests leave out what they don't ask for.
@@ -102,6 +105,8 @@ type Config struct {
 	// Dir is where a dry run of an import has its copy of the state; empty for the system's own directory for such
 	// files.
 	Dir string
+	// Binary replaces the running binary in version archives.
+	Binary string
 
 	Logger *slog.Logger
 }
@@ -262,6 +267,18 @@ func New(cfg Config) *Services {
 		Volumes:  s.Volumes,
 		Archive:  cfg.Archive,
 		Bundles:  cfg.Bundles,
+	})
+	s.Archives = archives.New(archives.Config{
+		Node:     cfg.Node,
+		Timeline: s.Timeline,
+		Apps:     s.Apps,
+		Files:    s.Files,
+		Versions: s.Versions,
+		Bundles:  cfg.Bundles,
+		FileHost: set.Files.Host(),
+		Address:  cfg.Address,
+		Binary:   cmp.Or(cfg.Binary, "/proc/self/exe"),
+		Logger:   cfg.Logger,
 	})
 	s.Sharing = sharing.New(sharing.Config{
 		Node:           cfg.Node,

@@ -36,7 +36,8 @@ var (
 )
 
 // uploadPrefixes begin the paths whose handlers stream the request body. Server must serve them.
-var uploadPrefixes = []string{"/files/", "/volumes/import/", "/volumes/api/import/"}
+var uploadPrefixes = []string{"/files/", "/volumes/import/", "/volumes/api/import/", "/containers/import/",
+	"/containers/api/versions/import/"}
 
 // IsUpload reports whether a request target belongs to Server.
 func IsUpload(target string) bool {

@@ -1,0 +1,20 @@
+package managertest
+
+import (
+	"bytes"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/versionarchive/archivetest"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/archives"
+)
+
+// ImportVersion imports the sample archive under a name, and returns the version's ID. app is optional.
+func (s *Site) ImportVersion(project, app, name string) string {
+	s.T.Helper()
+	v, err := s.Service.Archives.Import(s.T.Context(), auth.Operator(), project, archives.Input{App: app, Name: name},
+		bytes.NewReader(archivetest.Archive(s.T)))
+	require.NoError(s.T, err)
+	return v.ID
+}

@@ -1,0 +1,76 @@
+// Package archives implements the use cases for version archives: exporting a published version, and importing one.
+//
+// Invariants:
+//   - An export contains no secret value.
+//   - An import is buffered on disk and validated completely before anything is stored, and committed in one command.
+//   - An import stores content only under IDs that derive from it, and names no image.
+package archives
+
+import (
+	"log/slog"
+	"slices"
+	"sync"
+
+	"kiosc/cluster/consensus"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
+	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/service/apps"
+	"kiosc/manager/service/files"
+	"kiosc/manager/service/timeline"
+	"kiosc/manager/service/versions"
+)
+
+// These limit the concurrent exports and imports of a manager.
+const (
+	maxTransfers     = 8
+	maxUserTransfers = 3
+)
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	Node     *consensus.Node
+	Timeline *timeline.Timeline
+	Apps     *apps.Service
+	Files    *files.Service
+	Versions *versions.Service
+	Bundles  *bundlestore.Store
+	// FileHost is the host name in the URLs of small files. It is empty if the site has none.
+	FileHost string
+	// Address is the site's URL, if it is known.
+	Address string
+	// Binary is the path of Kiosc's own binary.
+	Binary string
+	Logger *slog.Logger
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	cfg   Config
+	store *state.Store
+
+	mu    sync.Mutex
+	users []string // one ID for each transfer
+}
+
+// New returns a Service.
+func New(cfg Config) *Service { return &Service{cfg: cfg, store: cfg.Node.Store()} }
+
+// admit counts a transfer, which the caller ends with leave.
+func (s *Service) admit(a auth.Actor) (leave func(), err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	others := slices.DeleteFunc(slices.Clone(s.users), func(id string) bool { return id == a.User.ID })
+	if len(s.users) >= maxTransfers || len(s.users)-len(others) >= maxUserTransfers {
+		return nil, fault.New(fault.TooMany, "Too many versions are being exported or imported. Try again in a few "+
+			"minutes.")
+	}
+	s.users = append(s.users, a.User.ID)
+	return sync.OnceFunc(func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		at := slices.Index(s.users, a.User.ID)
+		s.users = slices.Delete(s.users, at, at+1)
+	}), nil
+}

@@ -1,0 +1,334 @@
+package archives_test
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/oci"
+	"kiosc/cluster/oci/ocitest"
+	"kiosc/cluster/pki"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/cluster/versionarchive"
+	"kiosc/cluster/versionarchive/archivetest"
+	"kiosc/manager/auth"
+	"kiosc/manager/managertest"
+	"kiosc/manager/service"
+	"kiosc/manager/service/archives"
+	"kiosc/manager/service/files"
+	"kiosc/manager/service/timeline"
+)
+
+type (
+	change  = func(*versionarchive.Content, *spec.Spec)
+	content = versionarchive.Content
+)
+
+type site struct{ *managertest.Site }
+
+func newSite(t *testing.T, settings service.Settings) site {
+	s := managertest.New(t, service.Config{Site: settings, Address: "https://kiosc.example.org"})
+	s.Fill()
+	return site{s}
+}
+
+func (s site) actor(name string) (a auth.Actor) {
+	s.View(func(tx *state.Tx) (err error) {
+		a.User, _, err = tx.User(s.Users[name])
+		return err
+	})
+	return a
+}
+
+func (s site) load(archive []byte, in archives.Input) (archives.Imported, error) {
+	return s.Service.Archives.Import(s.T.Context(), s.actor("contributor"), s.Project, in, bytes.NewReader(archive))
+}
+
+func (s site) mustLoad(archive []byte, in archives.Input) archives.Imported {
+	s.T.Helper()
+	v, err := s.load(archive, in)
+	require.NoError(s.T, err)
+	return v
+}
+
+func (s site) export(id string) ([]byte, error) {
+	e, err := s.Service.Archives.Export(s.T.Context(), s.actor("contributor"), id)
+	if err != nil {
+		return nil, err
+	}
+	defer e.Close()
+	return io.ReadAll(e)
+}
+
+// objects returns the paths of the blobs in the content store.
+func (s site) objects() (paths []string) {
+	require.NoError(s.T, filepath.WalkDir(s.Content.Root, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			paths = append(paths, path)
+		}
+		return err
+	}))
+	return paths
+}
+
+// rejects requires that an import fails without any change.
+func (s site) rejects(archive []byte, in archives.Input, want string) *fault.Error {
+	s.T.Helper()
+	applied, objects := s.Applied(), s.objects()
+	_, err := s.load(archive, in)
+	var refused *fault.Error
+	require.ErrorAs(s.T, err, &refused, want)
+	require.Contains(s.T, refused.Sentence().String(), want)
+	require.Equal(s.T, applied, s.Applied(), want)
+	require.Equal(s.T, objects, s.objects(), want)
+	return refused
+}
+
+func (s site) bundles() map[state.BundleKind]state.Bundle {
+	byKind := make(map[state.BundleKind]state.Bundle)
+	s.View(func(tx *state.Tx) error {
+		return tx.EachBundle(s.Project, func(b state.Bundle) bool {
+			byKind[b.Kind] = state.Bundle{ID: b.ID, Parts: b.Parts}
+			return true
+		})
+	})
+	return byKind
+}
+
+func withSecret(_ *content, s *spec.Spec) {
+	s.Environment = bytes.Replace(s.Environment, []byte("{"),
+		[]byte(`{"TOKEN":"<masked>","ORDER":{"b":1,"a":2},"ROOT":"/containers/proxy/`+archivetest.ID+`/",`), 1)
+	s.SecretKeys = []string{"TOKEN"}
+}
+
+func TestImport_FormatOne(t *testing.T) {
+	t.Parallel()
+	golden, err := os.ReadFile("../../../cluster/versionarchive/testdata/format-1.tar.gz")
+	require.NoError(t, err)
+	s := newSite(t, service.Settings{})
+	v := s.mustLoad(golden, archives.Input{})
+	require.Equal(t, []any{"Atlas", "v1", ""}, []any{v.Title, v.Name, v.App})
+	require.Len(t, s.bundles(), 3)
+	s.View(func(tx *state.Tx) error {
+		f, ok, err := tx.FileFor(v.ID, archivetest.FileID)
+		require.True(t, ok)
+		require.Equal(t, []any{"genes.csv", "text/csv", int64(11)}, []any{f.Name, f.ContentType, f.Size})
+		return err
+	})
+}
+
+func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
+	t.Parallel()
+	from := newSite(t, service.Settings{})
+	to := newSite(t, service.Settings{Files: files.Settings{WebServer: "files"}})
+	original := from.mustLoad(archivetest.Archive(t, withSecret), archives.Input{Secrets: "TOKEN=first-value"})
+	archive, err := from.export(original.ID)
+	require.NoError(t, err)
+	for _, private := range []string{"first-value", "contributor", from.Project, "Mice"} {
+		require.NotContains(t, string(archive), private)
+	}
+	require.Contains(t, string(archive), "https://kiosc.example.org/v/"+original.ID+"/")
+	for _, resolved := range []string{`"Cmd":["python","app.py"]`, `"ROOT=/"`, `"TITLE=Atlas"`, `{'b': 1, 'a': 2}`,
+		`"WorkingDir":"/home/app/code"`} {
+		require.Contains(t, string(archive), resolved)
+	}
+	require.NotContains(t, string(archive), `"TOKEN=`)
+
+	app := to.Container("Existing")
+	copied := to.mustLoad(archive, archives.Input{App: app, Secrets: `{"TOKEN": "second-value"}`})
+	require.Equal(t, []any{app, "v1", original.Container.Pinned}, []any{copied.App, copied.Name, copied.Container.Pinned})
+	require.Equal(t, from.bundles(), to.bundles())
+	require.Equal(t, original.Container.Version.Files, copied.Container.Version.Files)
+	want := original.Container.Spec
+	want.Environment = []byte(strings.NewReplacer(original.ID, copied.ID, "kiosc-web", "files").
+		Replace(string(want.Environment)))
+	require.Equal(t, want, copied.Container.Spec)
+	secret, err := make(pki.Key, 32).Open(copied.Container.Secrets["TOKEN"], state.SecretContext(copied.ID, "TOKEN"))
+	require.NoError(t, err)
+	require.Equal(t, `"second-value"`, string(secret))
+	for s, name := range map[site]string{from: "export_version", to: "import_version"} {
+		events, err := s.Service.Timeline.List(s.actor("owner"), s.Project, timeline.Filter{Name: name})
+		require.NoError(t, err)
+		require.Len(t, events, 1, name)
+	}
+}
+
+func TestExport_NeedsThePermissionAndALiveVersion(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	id := s.ImportVersion(s.Project, "", "v1")
+	for user, want := range map[string]fault.Code{"guest": fault.Forbidden, "outsider": fault.NotFound} {
+		_, err := s.Service.Archives.Export(t.Context(), s.actor(user), id)
+		require.Equal(t, want, fault.CodeOf(err), user)
+	}
+	_, err := s.Service.Versions.Withdraw(t.Context(), s.actor("owner"), id, "")
+	require.NoError(t, err)
+	_, err = s.export(id)
+	require.ErrorIs(t, err, state.ErrWithdrawn)
+}
+
+func TestExport_FailsIfABlobIsDamagedOrLost(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	id := s.ImportVersion(s.Project, "", "v1")
+	blobs := archivetest.Content(t).Runtime.Layers
+	for _, b := range s.bundles() {
+		blobs = append(blobs, b.Parts...)
+	}
+	for _, b := range blobs { // more than the limit of concurrent exports
+		path := filepath.Join(s.Content.Root, oci.Key(b.Digest))
+		intact, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.NoError(t, os.Remove(path))
+		_, err = s.export(id)
+		require.ErrorContains(t, err, "has lost some of its files")
+		require.NoError(t, os.WriteFile(path, append(bytes.Clone(intact[:len(intact)-1]), 1), 0o600))
+		partial, err := s.export(id)
+		require.ErrorContains(t, err, "damaged")
+		require.NotContains(t, string(partial), "index.json")
+		require.NoError(t, os.WriteFile(path, intact, 0o600))
+	}
+}
+
+func TestExport_LimitsConcurrentDownloads(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	id := s.ImportVersion(s.Project, "", "v1")
+	var open []io.Closer
+	for range 3 {
+		e, err := s.Service.Archives.Export(t.Context(), s.actor("contributor"), id)
+		require.NoError(t, err)
+		open = append(open, e)
+		defer e.Close()
+	}
+	_, err := s.export(id)
+	require.Equal(t, fault.TooMany, fault.CodeOf(err))
+	require.NoError(t, open[0].Close())
+	_, err = s.export(id)
+	require.NoError(t, err)
+}
+
+func TestImport_StaticVersionUsesTheHostsOwnImage(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	v := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) {
+		s.Repository, s.Tag, s.Command = spec.StaticRepository, spec.OwnImageTag, ""
+	}), archives.Input{})
+	s.View(func(tx *state.Tx) error {
+		images, err := tx.ArchivedImagesOf(s.Project)
+		require.Empty(t, images)
+		return err
+	})
+	archive, err := s.export(v.ID)
+	require.NoError(t, err)
+	require.Contains(t, string(archive), `"Entrypoint":["/kiosc","static"]`)
+}
+
+func TestImport_LeavesTheProjectsImagesAlone(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	own := ocitest.Image{Name: "registry.example.org/python:3", Layers: []string{"own"}}
+	s.PushImage(s.Project, own)
+	claimed := oci.BlobOf([]byte("a registry's manifest")).Digest
+	v := s.mustLoad(archivetest.Archive(t, func(c *content, _ *spec.Spec) { c.Metadata.Image.RegistryDigest = claimed }),
+		archives.Input{})
+	byDigest := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) { s.Tag = claimed }),
+		archives.Input{Name: "v2"})
+	require.Equal(t, strings.Replace(claimed, ":", "-", 1), byDigest.Container.Tag)
+	s.Do(&state.ImagesExpired{Project: s.Project, At: timeline.Now().Add(2 * state.UnusedImageLife)})
+	s.Do(&state.BundlesExpired{Project: s.Project, At: timeline.Now().Add(2 * state.UnusedBundleLife)})
+	require.Len(t, s.bundles(), 3)
+	s.View(func(tx *state.Tx) error {
+		tagged, _, _ := tx.PushedImage(s.Project, own.Name)
+		require.Equal(t, own.ID(), tagged.Config.Digest)
+		_, found, _ := tx.ArchivedImage(s.Project, state.UsedImage{Digest: claimed})
+		require.False(t, found)
+		start, err := tx.WithPushedImage(v.Container.Primary)
+		require.Equal(t, oci.BlobOf(archivetest.Content(t).Runtime.Config).Digest, start.Pinned.ID)
+		_, found, _ = tx.ArchivedImage(s.Project, start.Pinned)
+		require.True(t, found)
+		return err
+	})
+}
+
+func TestImport_CannotNameBlobsOfTheStore(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	s.ImportVersion(s.Project, "", "v0")
+	layer := strings.TrimPrefix(archivetest.Content(t).Runtime.Layers[0].Digest, "sha256:")
+	s.rejects(archivetest.Forge(t, archivetest.Archive(t), func(e *archivetest.Entry) {
+		e.Name = strings.Replace(e.Name, layer, "removed", 1)
+	}), archives.Input{}, "is missing")
+}
+
+func TestImport_TwiceIsAConflict(t *testing.T) {
+	t.Parallel()
+	s, archive := newSite(t, service.Settings{}), archivetest.Archive(t)
+	for _, app := range []string{"", s.Container("Existing")} {
+		s.mustLoad(archive, archives.Input{App: app})
+		refused := s.rejects(archive, archives.Input{App: app}, "already has the version Atlas (v1)")
+		require.Equal(t, fault.Conflict, refused.Code)
+		require.Equal(t, "copy", s.mustLoad(archive, archives.Input{App: app, Name: "copy"}).Name)
+	}
+}
+
+func TestImport_AsksForSecretsAndReportsDataMounts(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	s.Do(&state.DataMountSet{Mount: state.DataMount{Name: "genomes", Source: "/srv/genomes"}})
+	s.Do(&state.DataMountGiven{Name: "genomes"})
+	archive := archivetest.Archive(t, withSecret, func(_ *content, s *spec.Spec) {
+		s.DataMounts = []spec.MountedData{{Mount: "genomes", Path: "/genomes"}, {Mount: "scans", Path: "/scans"}}
+	})
+	refused := s.rejects(archive, archives.Input{}, "for: TOKEN")
+	require.Contains(t, refused.Fields["skip_data_mounts"][0].String(), "does not have: scans:/scans.")
+	s.rejects(archive, archives.Input{Secrets: "TOKEN=a\nTOKN=b"}, `no secret variable "TOKN"`)
+	s.rejects(archive, archives.Input{Secrets: "only the value"}, "NAME=value")
+	v := s.mustLoad(archive, archives.Input{Secrets: "TOKEN=", SkipDataMounts: true})
+	require.Equal(t, []spec.MountedData{{Mount: "genomes", Path: "/genomes"}}, v.Container.DataMounts)
+	require.Len(t, v.Warnings, 1)
+}
+
+func TestImport_RejectsWhatOtherRoutesWould(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{Files: files.Settings{Limits: state.FileLimits{File: 20}}})
+	archive := archivetest.Archive(t)
+	for want, edit := range map[string]change{
+		"setting container_port": func(_ *content, s *spec.Spec) { s.Port = 70000 },
+		"setting bundle_path":    func(_ *content, s *spec.Spec) { s.BundlePath = "/proc" },
+		"setting heartbeat_url":  func(_ *content, s *spec.Spec) { s.HeartbeatURL = "http://other.example.org/" },
+		"setting volumes":        func(c *content, _ *spec.Spec) { c.Metadata.Volumes[0].Path = "/sys" },
+		"Enter a version name":   func(c *content, _ *spec.Spec) { c.Metadata.Version = "../v1" },
+		"invalid ID":             func(c *content, _ *spec.Spec) { c.Metadata.Files[0].ID = "x" },
+		"is not allowed":         func(_ *content, s *spec.Spec) { s.Repository = "kiosc.invalid/copy" },
+		"only Linux": func(c *content, _ *spec.Spec) {
+			c.Runtime.Config = bytes.Replace(c.Runtime.Config, []byte("linux"), []byte("windows"), 1)
+		},
+		"exceeds this site's limit": func(c *content, _ *spec.Spec) {
+			large := make([]byte, 21)
+			c.Files[0], c.Metadata.Files[0].Size = archivetest.Source(large), 21
+			c.Metadata.Files[0].Digest = oci.BlobOf(large).Digest
+		},
+	} {
+		s.rejects(archivetest.Archive(t, edit), archives.Input{}, want)
+	}
+	s.rejects(archive[:len(archive)/2], archives.Input{}, "incomplete or damaged")
+	s.rejects(archive, archives.Input{App: archivetest.ID}, "no such app")
+	_, err := s.Service.Archives.Import(t.Context(), s.actor("guest"), s.Project, archives.Input{},
+		iotest.ErrReader(io.ErrClosedPipe))
+	require.Equal(t, fault.Forbidden, fault.CodeOf(err))
+	s.Do(&state.QuotaSet{Project: s.Project, Quota: state.Quota{ImageBytes: new(int64(10_000))}})
+	s.rejects(archive, archives.Input{}, "image quota")
+	s.Do(&state.ImageAllowListSet{Patterns: []string{"nginx"}})
+	s.rejects(archive, archives.Input{}, "is not allowed on this site")
+	newSite(t, service.Settings{Files: files.Settings{Off: true}}).rejects(archive, archives.Input{}, "disabled")
+}
