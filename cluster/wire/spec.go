@@ -78,7 +78,7 @@ type Spec struct {
 	Probe string `cbor:",omitempty"`
 	// KeepLog makes a stop or a deletion wait until the log has been sent.
 	KeepLog bool `cbor:",omitempty"`
-	// Bundles are copied into the Docker container, and Dependencies is mounted read-only; see Inventory.SupportsBundles.
+	// Bundles are copied into the container, and Dependencies is mounted read-only; see Inventory.SupportsBundles.
 	// If the host lacks any, the start fails with BundleFailure or, if that is empty, sends Report.NeedsBundles.
 	Bundles       []Bundle `cbor:",omitempty"`
 	Dependencies  *Bundle  `cbor:",omitempty"`
