@@ -26,6 +26,12 @@ const (
 	zipUnicodePath = 0x7075
 )
 
+// OtherArchives are the extensions of files that would otherwise be deployed as a single file.
+var OtherArchives = []string{".tar", ".gz", ".tgz", ".bz2", ".xz", ".zst", ".7z", ".rar"}
+
+// ErrOtherArchive rejects one of OtherArchives.
+var ErrOtherArchive = msg.Error("this type of archive is not supported; upload a zip file or the folder")
+
 // ReadZip unpacks a zip file as Collect does. It checks all limits before it decompresses any content.
 func ReadZip(ctx context.Context, r *io.SectionReader, add func(io.Reader) (oci.Blob, error)) (Folder, error) {
 	limited := &directoryReader{r, maxDirectory}

@@ -45,6 +45,7 @@ func (a *API) deploy(c *fiber.Ctx, actor auth.Actor) (out client.Deployment, err
 		Bundle:      r.Spec.Bundle,
 		Base:        orNull(r.Base),
 		Revision:    revisionOrNull(r.Revision),
+		Number:      revisionOrNull(r.Number),
 		Created:     r.Created,
 		Changed:     r.Changed,
 		Starts:      r.Starts,
@@ -78,13 +79,13 @@ func (in *input) deploy() (d deploy.Input) {
 	// Other routes ignore unknown fields. Here, a misspelled dry_run would deploy.
 	for _, name := range slices.Sorted(maps.Keys(in.raw)) {
 		if !in.used[name] {
-			in.faults.Add("non_field_errors", msg.New("%q is not a field of a deployment. Container fields belong in "+
+			in.faults.Add("non_field_errors", msg.New("\"%s\" is not a field of a deployment. Container fields belong in "+
 				"settings.", human.Truncate(name, maxIgnoredName)))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Settings)) {
 		if !slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return f.Name == name }) {
-			in.faults.Add("settings", msg.New("%q is not a container field.", human.Truncate(name, maxIgnoredName)))
+			in.faults.Add("settings", msg.New("\"%s\" is not a container field.", human.Truncate(name, maxIgnoredName)))
 		}
 	}
 	return d

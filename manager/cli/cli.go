@@ -85,8 +85,8 @@ func newRoot() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	addCommands(root, userGroup, newLogin(), newLogout(), newProject(), newMember(), newContainer(), newTemplate(),
-		newFile(), newLink(), newRegistry(), newImage(), newVolume(), newNotice())
+	addCommands(root, userGroup, newLogin(), newLogout(), newDeploy(), newProject(), newMember(), newContainer(),
+		newTemplate(), newFile(), newLink(), newRegistry(), newImage(), newVolume(), newNotice())
 	addCommands(root, adminGroup, newUser(), newToken(), newQuota(), newAudit(), newImageAllowList(), newDataMount(),
 		newSettings(), newAnnouncement(), newSync(), newRemoteSite(), newCluster(), newManagerSet(), newNode(),
 		newDocker(), newTask(), newStore(), newJoinToken())

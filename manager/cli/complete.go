@@ -66,7 +66,7 @@ func complete(cmd *cobra.Command, c *connection) {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		argument := strings.Trim(arguments[at], "[]…")
-		if argument == "FILE" {
+		if argument == "FILE" || argument == "DIR" {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
 		// The scripts of some shells set a variable that is no setting.

@@ -60,7 +60,7 @@ func newDebugBundle() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("creating the file: %w", err)
 			}
-			missing, err := bundle(f, parts)
+			missing, err := writeParts(f, parts)
 			if err := errors.Join(err, f.Close()); err != nil {
 				return errors.Join(fmt.Errorf("writing the bundle: %w", err), os.Remove(args[0]))
 			}
@@ -73,8 +73,8 @@ func newDebugBundle() *cobra.Command {
 	return cmd
 }
 
-// bundle writes the parts, and tells how many of them could not be had.
-func bundle(to io.Writer, parts []part) (missing int, err error) {
+// writeParts writes the parts, and tells how many of them could not be had.
+func writeParts(to io.Writer, parts []part) (missing int, err error) {
 	zipped := gzip.NewWriter(to)
 	out := tar.NewWriter(zipped)
 	add := func(name string, content []byte) error {

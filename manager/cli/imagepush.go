@@ -149,7 +149,7 @@ func (p *imagePush) push(ctx context.Context, c *connection, project, source str
 		return pushed, err
 	}
 	content := func() io.Reader { return io.NewSectionReader(file, 0, info.Size()) }
-	images, err := oci.Scan(p.progress(ctx, "Reading "+source, info.Size(), content()))
+	images, err := oci.Scan(withProgress(ctx, p.log, "Reading "+source, info.Size(), content()))
 	if err != nil {
 		return pushed, cmp.Or(ctx.Err(), fmt.Errorf("%s: %w", source, err))
 	}
@@ -177,7 +177,7 @@ func (p *imagePush) push(ctx context.Context, c *connection, project, source str
 		if b == image.Config {
 			label = "Configuration " + human.ID(b.Digest)
 		}
-		if err := uploadBlob(ctx, c, project, b, p.progress(ctx, label, b.Size, r)); err != nil {
+		if err := uploadBlob(ctx, c, project, b, withProgress(ctx, p.log, label, b.Size, r)); err != nil {
 			return fmt.Errorf("%w\nNothing has changed. Repeat the command to resume the push", err)
 		}
 		fmt.Fprintf(p.log, "%s: uploaded %s\n", label, human.Bytes(b.Size))
@@ -249,15 +249,15 @@ func uploadBlob(ctx context.Context, c *connection, project string, b oci.Blob, 
 	return err
 }
 
-// progress returns a reader that logs how far it has been read, and that fails once ctx ends.
-func (p *imagePush) progress(ctx context.Context, label string, total int64, r io.Reader) io.Reader {
+// withProgress returns a reader that logs how far it has been read, and that fails once ctx ends.
+func withProgress(ctx context.Context, log io.Writer, label string, total int64, r io.Reader) io.Reader {
 	var done int64
 	logged := time.Now()
 	return readerFunc(func(data []byte) (int, error) {
 		n, err := r.Read(data)
 		if done += int64(n); time.Since(logged) >= pushProgressEvery {
 			logged = time.Now()
-			fmt.Fprintf(p.log, "%s: %s of %s\n", label, human.Bytes(done), human.Bytes(total))
+			fmt.Fprintf(log, "%s: %s of %s\n", label, human.Bytes(done), human.Bytes(total))
 		}
 		return n, cmp.Or(ctx.Err(), err)
 	})

@@ -48,10 +48,12 @@ type Deployment struct {
 	Base *string `json:"base"`
 	// Revision has the deployed code and settings. It is nil in a dry run.
 	Revision *uint64 `json:"revision"`
+	// Number is that of the container's DeploymentStatus, which has the outcome. It is nil if there is nothing to do.
+	Number *uint64 `json:"number"`
 	// Created means that the container is new, and Changed that its code or settings are.
 	Created bool `json:"created"`
 	Changed bool `json:"changed"`
-	// Starts means that instances start or restart. The container's Outcome shows the result.
+	// Starts means that instances start or restart.
 	Starts   bool            `json:"starts"`
 	Settings []SettingChange `json:"settings"`
 	Warnings []string        `json:"warnings"`

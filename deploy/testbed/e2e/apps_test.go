@@ -49,34 +49,13 @@ func logIn(b *browser) {
 	b.until("the projects are listed", `document.body.innerText.includes("Demo")`)
 }
 
-// TestAppsThatNobodyHereWrote visits apps through the path form. Each would fail without WebSockets, cookies, redirects
-// and links that lead below its path.
+// TestAppsThatNobodyHereWrote visits Jupyter through the path form. It would fail without WebSockets, cookies,
+// redirects and links that lead below its path. TestDeploy_FromFolderToBrowser visits Shiny and FastAPI.
 func TestAppsThatNobodyHereWrote(t *testing.T) {
 	t.Parallel()
 	k := testbed.Start(t)
 	b := open(t, "http://"+k.Addr)
 	logIn(b)
-
-	shiny := startApp(k, "Shiny", 3838, `Rscript -e "shiny::runApp('/apps', host='0.0.0.0', port=3838)"`, nil)
-	b.visit(shiny)
-	b.until("Shiny has drawn a plot", `document.querySelector("#plot img")?.src.startsWith("data:image/png")`)
-	b.until("Shiny has calculated", `document.getElementById("sum")?.textContent === "sum = 385"`)
-	before := eval[string](b, `document.querySelector("#plot img").src`)
-	b.do(chromedp.SetValue("#n", ""), chromedp.SendKeys("#n", "20"))
-	b.until("the input has changed the sum", `document.getElementById("sum").textContent === "sum = 2870"`)
-	b.until("the input has changed the plot",
-		`document.querySelector("#plot img")?.naturalWidth > 0 && !document.querySelector("#plot").classList.contains("recalculating")`)
-	require.NotEqual(t, before, eval[string](b, `document.querySelector("#plot img").src`))
-	b.shot("app-shiny")
-
-	api := startApp(k, "FastAPI", 8000, "uvicorn --app-dir /apps api:app --host 0.0.0.0 --port 8000 --root-path "+
-		"__KIOSC_ROOT_PATH__", nil)
-	b.visit(api + "items") // FastAPI leads to the path with a slash
-	b.until("the redirect stays in the app", `location.pathname === "`+api+
-		`items/" && document.body.innerText.includes("two")`)
-	b.visit(api + "openapi.json")
-	b.until("its description has the base URL", `JSON.parse(document.body.innerText).servers[0].url + "/" === "`+api+
-		`"`)
 
 	jupyter := startApp(k, "Jupyter", 8888, "jupyter notebook --allow-root --no-browser --ip=0.0.0.0 --port=8888 "+
 		"--notebook-dir=/apps --NotebookApp.token= --NotebookApp.base_url=__KIOSC_BASE_URL__",

@@ -409,27 +409,13 @@ func (s *Service) Act(ctx context.Context, a auth.Actor, id string, action state
 	return s.request(ctx, a, c, action, a.Via())
 }
 
-// ActForUpdate is Act for a step of an update, to which the delay between actions does not apply.
-func (s *Service) ActForUpdate(ctx context.Context, a auth.Actor, id string, action state.Action) error {
-	c, err := s.container(a, id, auth.EditContainer)
-	if err == nil {
-		_, err = s.requestAfter(ctx, a, c.Workload(), action, a.Via(), 0)
-	}
-	return err
-}
-
 // request stores the wish. via is how it came, for the container's log.
 func (s *Service) request(ctx context.Context, a auth.Actor, c state.Workload, action state.Action,
 	via string) (state.Workload, error) {
-	return s.requestAfter(ctx, a, c, action, via, s.cfg.ActionMinDelay())
-}
-
-func (s *Service) requestAfter(ctx context.Context, a auth.Actor, c state.Workload, action state.Action, via string,
-	minDelay time.Duration) (state.Workload, error) {
 	e := ContainerEvent(a, &c.Container, "container_task", msg.New("%s container {container}", msg.Enum(action)))
 	e.Status = state.EventSubmit
 	req := &state.ActionRequested{Container: c.ID, Action: action, User: a.User.Name, Via: via, Time: e.Time,
-		MinDelay: minDelay, Event: e.ID}
+		MinDelay: s.cfg.ActionMinDelay(), Event: e.ID}
 	if action == state.UpdateImage {
 		req.Action, req.NewImage = state.Restart, true
 		e.Description = msg.Key("update image of container {container}")

@@ -20,9 +20,6 @@ import (
 // MaxUploadFiles limits the files of an Upload, which include kiosc.yaml and .kioscignore.
 const MaxUploadFiles = bundle.MaxFiles + 2
 
-// otherArchives would otherwise be deployed as a single file.
-var otherArchives = []string{".tar", ".gz", ".tgz", ".bz2", ".xz", ".zst", ".7z", ".rar"}
-
 // Upload receives a zip file, a single file or the files of a folder. It is not safe for concurrent use.
 type Upload struct {
 	service *Service
@@ -119,8 +116,8 @@ func (u *Upload) unpack(ctx context.Context, extension string) (bundle.Folder, e
 	switch {
 	case extension == ".zip":
 		return bundle.ReadZip(ctx, u.spool.Content(u.last), u.spool.Add)
-	case slices.Contains(otherArchives, extension):
-		return bundle.Folder{}, msg.Error("this type of archive is not supported; upload a zip file or the folder")
+	case slices.Contains(bundle.OtherArchives, extension):
+		return bundle.Folder{}, bundle.ErrOtherArchive
 	}
 	kept, skipped, err := bundle.Select(ctx, u.entries)
 	if err != nil {

@@ -170,9 +170,9 @@ func unknownKey(name string) msg.Text {
 		}
 	}
 	if meant == "" {
-		return msg.New("%q is not a setting. The manual lists them under Container fields.", name)
+		return msg.New("\"%s\" is not a setting. The manual lists them under Container fields.", name)
 	}
-	return msg.New("%q is not a setting. Did you mean %s?", name, meant)
+	return msg.New("\"%s\" is not a setting. Did you mean %s?", name, meant)
 }
 
 func atLine(line int, wrong msg.Text) msg.Text {

@@ -1,5 +1,5 @@
 // Package deploy creates or updates a container from an uploaded bundle: it selects the runtime, applies kiosc.yaml and
-// starts the app. It does not wait for the app to respond.
+// begins a state.Deployment. It does not wait for the app to respond.
 //
 // Invariants:
 //   - All input is validated before anything changes, and a dry run validates the same way.
@@ -11,7 +11,7 @@ package deploy
 import (
 	"context"
 	"encoding/json"
-	"time"
+	"slices"
 
 	"kiosc/cluster/bundle"
 	"kiosc/cluster/consensus"
@@ -25,9 +25,6 @@ import (
 	"kiosc/manager/service/bundles"
 	"kiosc/manager/service/templates"
 )
-
-// stopPatience is how long a deployment waits for an app to stop. A request has 30 seconds in total.
-const stopPatience = 20 * time.Second
 
 // Config holds the dependencies of a Service.
 type Config struct {
@@ -80,10 +77,12 @@ type Result struct {
 	Runtime string
 	// Created means that the container is new, and Changed that it has a new revision.
 	Created, Changed bool
-	// Starts means that instances start or restart. Stops means that the app stops first, to change its instance mode.
-	Starts, Stops bool
+	// Starts means that instances start or restart.
+	Starts bool
 	// Revision has the deployed code and settings. It is 0 in a dry run.
 	Revision uint64
+	// Number identifies the container's deployment whose outcome to await. It is 0 if there is nothing to do.
+	Number uint64
 	// Base is the ID of the bundle before the deployment, if any.
 	Base        string
 	Differences []apps.Difference
@@ -100,7 +99,8 @@ func (s *Service) Deploy(ctx context.Context, a auth.Actor, project string, in I
 	}
 	switch {
 	case in.Local != nil && !in.DryRun:
-		return Result{}, fault.Field("folder", "Only a dry run can describe a folder. Upload it, and specify its bundle.")
+		return Result{}, fault.Field("folder",
+			"Only a dry run can describe a folder. Upload it, and specify its bundle.")
 	case in.Local == nil && in.Bundle == "":
 		return Result{}, fault.Field(fieldBundle, "This field is required.")
 	}
@@ -114,21 +114,27 @@ func (s *Service) Deploy(ctx context.Context, a auth.Actor, project string, in I
 		return Result{}, err
 	}
 	r := p.result()
-	if in.DryRun {
+	c := p.before
+	switch {
+	case in.DryRun:
+		return r, nil
+	case !p.exists():
+		c, err = s.cfg.Apps.CreateContainer(ctx, a, project, p.Input)
+	case r.Changed || !p.works:
+		if _, r.LogPosition, err = s.cfg.Apps.Logs(a, c.ID, apps.LogFilter{}, 0); err == nil {
+			c, _, err = s.cfg.Apps.UpdateContainer(ctx, a, c.ID, p.Input, c.ModifiedAt)
+		}
+	case c.Deployment.Trying(): // a repeated request joins the first one
+		r.LogPosition = c.Deployment.LogFrom
+	default:
+		r.Revision = c.Revision
 		return r, nil
 	}
-	if !p.exists() {
-		c, err := s.cfg.Apps.CreateContainer(ctx, a, project, p.Input)
-		if r.Container, r.Revision = c.ID, c.Revision; err != nil {
-			return r, p.locate(err)
-		}
-		return r, s.start(ctx, a, c.ID, true)
+	if err != nil {
+		return Result{}, p.locate(err)
 	}
-	if _, r.LogPosition, err = s.cfg.Apps.Logs(a, r.Container, apps.LogFilter{}, 0); err != nil {
-		return r, err
-	}
-	r.Revision, err = s.update(ctx, p, r)
-	return r, err
+	r.Container, r.Revision, r.Number, r.Starts = c.ID, c.Revision, c.Deployment.Number, c.Deployment.Trying()
+	return r, nil
 }
 
 func (p *plan) result() Result {
@@ -138,115 +144,23 @@ func (p *plan) result() Result {
 		Spec:        p.Spec,
 		Created:     !p.exists(),
 		Changed:     len(p.Differences) > 0 || p.Input.Template != c.Template,
-		Stops:       c.Mode() != p.Spec.Mode() && c.Active(),
-		Starts:      startAction(c) != "",
 		Base:        c.Bundle,
 		Differences: p.Differences,
 	}
-	for _, f := range p.Spec.Changed(&c.Spec) {
-		r.Starts = r.Starts || r.Changed && !f.Live || r.Stops
+	needsRestart := func(d apps.Difference) bool {
+		return slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field && !f.Live })
 	}
-	for _, d := range p.Differences {
-		r.Starts = r.Starts || d.Variable != ""
-	}
+	newMode := c.Mode() != p.Spec.Mode()
+	r.Starts = !p.works || newMode || slices.ContainsFunc(p.Differences, needsRestart)
 	if p.runtime != nil {
 		r.Runtime = p.runtime.Name
 	}
 	if p.warning != "" {
 		r.Warnings = append(r.Warnings, p.warning)
 	}
-	if r.Stops {
-		r.Warnings = append(r.Warnings, "The app stops before it is updated, because its instance mode or its use of "+
+	if newMode && c.Active() {
+		r.Warnings = append(r.Warnings, "The app stops during the update, because its instance mode or its use of "+
 			"replicas changes.")
 	}
 	return r
-}
-
-// update returns the revision that has the deployment.
-func (s *Service) update(ctx context.Context, p *plan, r Result) (uint64, error) {
-	a, c := p.actor, p.before
-	if r.Stops {
-		// A request that ends here must not leave the app stopped.
-		ctx = context.WithoutCancel(ctx)
-		if err := s.cfg.Apps.ActForUpdate(ctx, a, c.ID, state.Stop); err != nil {
-			return 0, err
-		}
-	}
-	err := s.awaitStop(ctx, c.ID)
-	if err != nil {
-		return 0, err
-	}
-	if r.Changed {
-		if c, _, err = s.cfg.Apps.UpdateContainer(ctx, a, c.ID, p.Input, c.ModifiedAt); err != nil {
-			if r.Stops {
-				_ = s.start(ctx, a, p.before.ID, true) // the first error is the one to fix
-			}
-			return 0, p.locate(err)
-		}
-	}
-	return c.Revision, s.start(ctx, a, c.ID, r.Changed)
-}
-
-// awaitStop returns when no stop is pending.
-func (s *Service) awaitStop(ctx context.Context, id string) error {
-	changed, stop := s.store.Watch(state.TopicContainer(id))
-	defer stop()
-	for deadline := time.After(stopPatience); ; {
-		c, err := s.container(id)
-		if err != nil || !c.Pending() || c.Action != state.Stop {
-			return err
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-deadline:
-			return fault.New(fault.Unavailable, "The app is still stopping, so it was not updated. Deploy again when "+
-				"it has stopped.")
-		}
-	}
-}
-
-func (s *Service) container(id string) (c state.Container, err error) {
-	err = s.store.View(func(tx *state.Tx) (err error) {
-		c, _, err = tx.Container(id)
-		return err
-	})
-	return c, err
-}
-
-// start makes the app run its current revision, unless it does or is about to.
-func (s *Service) start(ctx context.Context, a auth.Actor, id string, changed bool) error {
-	c, err := s.container(id)
-	action := startAction(&c)
-	switch {
-	case err != nil || action == "":
-		return err
-	case !changed:
-		_, err = s.cfg.Apps.Act(ctx, a, id, action)
-		return err
-	}
-	err = s.cfg.Apps.ActForUpdate(ctx, a, id, action)
-	if now, _ := s.container(id); err == nil || now.Active() { // a visitor may have been faster
-		return nil
-	}
-	if refused, ok := err.(*fault.Error); ok {
-		return fault.New(refused.Code, msg.New("The deployment was saved, but the app cannot start. %s",
-			refused.Sentence()))
-	}
-	return err
-}
-
-func startAction(c *state.Container) state.Action {
-	switch {
-	case c.Pending() && c.Action != state.Stop:
-		return ""
-	case c.State == state.Paused:
-		return state.Unpause
-	case !c.Active():
-		return state.Start
-	case c.RestartFailed():
-		return state.Restart
-	}
-	return ""
 }

@@ -30,6 +30,8 @@ type plan struct {
 	code        code
 	// before has only a title if the container is new.
 	before state.Container
+	// works means that the container runs its current revision, or is trying it.
+	works bool
 	// former is the container's runtime before the deployment. Both can be nil.
 	runtime, former *templates.Runtime
 	apps.Preview
@@ -63,6 +65,14 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 	}
 	if err := s.store.View(func(tx *state.Tx) error { return p.find(tx, in) }); err != nil {
 		return nil, err
+	}
+	if d := &p.before.Deployment; p.exists() {
+		view, err := s.cfg.Apps.Container(a, p.before.ID)
+		if err != nil {
+			return nil, err
+		}
+		responds := view.State == state.Running && view.Rollout.Outcome == state.OutcomeSucceeded
+		p.works = responds || d.Trying() && !d.Failing()
 	}
 	if in.Local != nil {
 		p.code = in.Local.code()
@@ -105,9 +115,6 @@ func (p *plan) find(tx *state.Tx, in Input) (err error) {
 	switch c := &p.before; {
 	case err != nil || !p.exists():
 		return err
-	case c.Version != nil:
-		return fault.New(fault.Conflict, msg.New("\"%s\" is a published version, which cannot be changed. Deploy to its "+
-			"app, or choose another title.", c.Title))
 	case c.Action == state.Delete && c.Pending():
 		return fault.New(fault.Conflict, "This container is being deleted.")
 	case c.IsRuntime() || in.Container != "" && in.Runtime != "":
@@ -132,7 +139,7 @@ func (p *plan) findByTitle(tx *state.Tx, in Input) error {
 	if title == "" {
 		return fault.Field(fieldTitle, "This field may not be blank.")
 	}
-	all, err := tx.ContainersOf(p.project)
+	all, err := tx.AppsOf(p.project)
 	at := slices.IndexFunc(all, func(c state.Container) bool { return c.Title == title })
 	if looks := notation.Appearance(title); at < 0 { // macOS stores the accents of a folder's name separately
 		at = slices.IndexFunc(all, func(c state.Container) bool { return notation.Appearance(c.Title) == looks })
@@ -145,7 +152,7 @@ func (p *plan) findByTitle(tx *state.Tx, in Input) error {
 
 // define layers the container's settings, a new runtime, kiosc.yaml and the caller's settings.
 func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, error) {
-	in := apps.ContainerInput{Spec: p.before.Spec, Template: p.before.Template}
+	in := apps.ContainerInput{Spec: p.before.Spec, Template: p.before.Template, Deploy: true}
 	if !p.exists() {
 		in.Spec = s.cfg.Apps.NewSpec()
 	}
@@ -162,7 +169,8 @@ func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, err
 	if err := problems.Err(); err != nil {
 		return in, err
 	}
-	in.Title, in.Bundle = p.before.Title, p.code.index.Blob().Digest // a title selects the container, and never renames it
+	in.Title = p.before.Title // a title selects the container, and never renames it
+	in.Bundle = p.code.index.Blob().Digest
 	p.fitInstances(&in.Spec)
 	return in, s.chooseMainFile(ctx, p, &in.Spec)
 }

@@ -37,7 +37,7 @@ func (e *RuntimeError) Text() msg.Text {
 	}
 	switch list := strings.Join(names, ", "); {
 	case e.Unknown != "":
-		return msg.New("The runtime %q does not exist. Choose one of: %s.", human.Truncate(e.Unknown, 64), list)
+		return msg.New("The runtime \"%s\" does not exist. Choose one of: %s.", human.Truncate(e.Unknown, 64), list)
 	case e.Ambiguous:
 		return msg.New("Several runtimes match these files. Choose one of: %s.", list)
 	default:
@@ -185,7 +185,7 @@ func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) er
 	current := strings.TrimPrefix(strings.TrimSpace(to.MainFile), "./")
 	if p.given(fieldMainFile) {
 		if current != "" && !p.code.has(current) {
-			return fault.Field(fieldMainFile, msg.New("The folder has no file %q, or it is skipped.", current))
+			return fault.Field(fieldMainFile, msg.New("The folder has no file \"%s\", or it is skipped.", current))
 		}
 		return nil
 	}
@@ -217,7 +217,7 @@ func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) er
 	case current == "":
 		return fault.Field(fieldMainFile, "The runtime needs a main file. Enter the file that starts the app.")
 	default: // it is probably the wrong folder
-		return fault.Field(fieldMainFile, msg.New("The folder has no file %q, which starts the app. Check the folder, "+
+		return fault.Field(fieldMainFile, msg.New("The folder has no file \"%s\", which starts the app. Check the folder, "+
 			"or choose another main file or runtime.", current))
 	}
 	return nil

@@ -41,7 +41,7 @@ func (r *reader) entries(mapping *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 			case strings.HasPrefix(key.Value, "\u00a0"):
 				r.fail(key, wrongIndent)
 			case seen[notation.Trim(key.Value)]:
-				r.fail(key, msg.New("%q is listed twice. Remove one entry.", human.Truncate(key.Value, 64)))
+				r.fail(key, msg.New("\"%s\" is listed twice. Remove one entry.", human.Truncate(key.Value, 64)))
 			case !yield(key, pair[1]):
 				return
 			}

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"kiosc/cluster/human"
+	"kiosc/manager/client"
+)
+
+func newContainerDownload() *cobra.Command {
+	var output string
+	c := new(connection)
+	cmd := &cobra.Command{
+		Use: "download CONTAINER [REVISION]", Short: "Download the deployed code as a zip file",
+		Long: "Downloads the code of a revision, by default the current one, and prints the file's name. The zip " +
+			"file has neither kiosc.yaml nor skipped files. An existing file is replaced only if --output names it.",
+		Example: "  kiosc container download Mice/App\n  kiosc container download Mice/App 3 -o app.zip",
+		Args:    cobra.RangeArgs(1, 2),
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		var number uint64
+		if len(args) == 2 {
+			if number, err = strconv.ParseUint(args[1], 10, 63); err != nil || number == 0 {
+				return wrongUsage(fmt.Sprintf("%q is not a revision number; see \"kiosc container history\"", args[1]))
+			}
+		}
+		return c.downloadCode(cmd, args[0], number, output)
+	}
+	cmd.Flags().StringVarP(&output, "output", "o", "", "destination file, or - for standard output")
+	c.add(cmd)
+	complete(cmd, c)
+	return cmd
+}
+
+func (c *connection) downloadCode(cmd *cobra.Command, name string, number uint64, output string) error {
+	ctx := cmd.Context()
+	ids, err := c.findContainers(ctx, name)
+	if err != nil {
+		return err
+	}
+	now, err := c.Container(ctx, ids[0])
+	if err != nil {
+		return err
+	}
+	all, err := c.ContainerHistory(ctx, ids[0])
+	at := slices.IndexFunc(all, func(v client.ContainerVersion) bool { return number == 0 || v.Version == number })
+	switch {
+	case err != nil:
+		return err
+	case at < 0:
+		return fmt.Errorf("revision %d of %s not found; see \"kiosc container history\"", number, name)
+	case all[at].Bundle == nil:
+		return fmt.Errorf("revision %d of %s has no deployed code", all[at].Version, name)
+	}
+	write := func(w io.Writer) error {
+		content, err := c.DownloadBundle(ctx, now.Project, *all[at].Bundle)
+		if err != nil {
+			return err
+		}
+		defer content.Close()
+		return copyAll(w, content)
+	}
+	if output == "-" {
+		return write(rawOutput(cmd))
+	}
+	if output == "" {
+		words := strings.FieldsFunc(now.Title, func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Digit) })
+		output = human.Truncate(strings.Join(append(words, ""), "-"), 100) + fmt.Sprintf("r%d.zip", all[at].Version)
+		if _, err := os.Lstat(output); err == nil {
+			return fmt.Errorf("%s already exists; use --output to replace it or to choose another name", output)
+		}
+	}
+	if err := writeWhole(output, write); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(cmd.OutOrStdout(), output)
+	return err
+}

@@ -1,0 +1,267 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"kiosc/cluster/human"
+	"kiosc/manager/client"
+)
+
+const (
+	// defaultDeployWait allows for an installation of R packages from source.
+	defaultDeployWait = time.Hour
+	// outagePatience is how long a deployment repeats a request that has failed temporarily.
+	outagePatience = time.Minute
+)
+
+// deployment is one run of "kiosc deploy".
+type deployment struct {
+	*connection
+	log     io.Writer
+	project string // UUID
+	source  *codeSource
+	in      client.DeployInput
+}
+
+func newDeploy() *cobra.Command {
+	var d deployment
+	var fields specFlags
+	var project string
+	wait := new(waiting)
+	cmd := overREST(&cobra.Command{
+		Use: "deploy DIR", Short: "Deploy a folder as an app and print its URL",
+		Long: "Uploads the changed files of a folder, a zip file or a single file, creates or updates the container " +
+			"with that title, and waits until the app responds. The URL is the last line of standard output. If the " +
+			"app fails, the previous revision keeps serving and the command exits with 1.\n\n" +
+			"The title defaults to the one in kiosc.yaml, then to the folder's name. Flags override kiosc.yaml, and " +
+			"other settings keep their values. See docs/deploying.md.",
+		Example: "  kiosc deploy my-app --project Mice\n" +
+			"  kiosc deploy . --project Mice --title Atlas --runtime streamlit --memory-limit 2g --dry-run\n" +
+			"  kiosc deploy multiqc_report.html --project Mice",
+		Args: cobra.ExactArgs(1),
+	}, func(cmd *cobra.Command, c *connection, args []string) (err error) {
+		d.connection, d.log = c, cmd.ErrOrStderr()
+		if cmd.Flags().Changed("bundle") {
+			return wrongUsage("each deployment sets the bundle; remove --bundle")
+		}
+		if err := fields.apply(cmd, &d.in.Settings, nil); err != nil {
+			return err
+		}
+		if cmd.Flags().Changed("title") && strings.TrimSpace(d.in.Settings.Title.Value) == "" {
+			return wrongUsage("--title must not be empty") // an unset variable must not select another app
+		}
+		p, err := c.findProject(cmd.Context(), project)
+		if err != nil {
+			return err
+		}
+		if d.source, err = openSource(cmd.Context(), args[0]); err != nil {
+			return err
+		}
+		defer d.source.close()
+		d.project = p.UUID
+		return d.run(cmd, wait)
+	})
+	flags := cmd.Flags()
+	flags.StringVarP(&project, "project", "p", "", "project of the app (required)")
+	flags.StringVar(&d.in.Runtime, "runtime", "", "runtime to use instead of the detected or current one, such as shiny")
+	flags.BoolVar(&d.in.DryRun, "dry-run", false, "show the changed files and settings, and upload nothing")
+	wait.add(cmd)
+	wait.Duration = defaultDeployWait
+	limit := flags.Lookup("wait")
+	limit.Usage = "time limit for the app to respond, such as --wait=10m; with --wait=0, do not wait"
+	limit.DefValue, limit.NoOptDefVal = "1h", "1h"
+	fields.add(cmd)
+	groupFlags(cmd, ownFlags, "title", "main-file")
+	// These calls fail only for an unknown flag.
+	_ = errors.Join(cmd.MarkFlagRequired("project"), flags.MarkHidden("bundle"), flags.MarkHidden("detect"))
+	return cmd
+}
+
+func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
+	ctx := cmd.Context()
+	d.source.printSkipped(d.log)
+	preview, raw, err := d.preview(ctx)
+	if err != nil {
+		return err
+	}
+	for _, warning := range preview.Warnings {
+		d.warn(warning)
+	}
+	var plan client.BundlePlan
+	if err := d.retry(ctx, func() (err error) {
+		plan, err = d.PlanBundle(ctx, d.project, orEmpty(preview.Base), d.source.files)
+		return err
+	}); err != nil {
+		return err
+	}
+	if d.in.DryRun {
+		return d.print(cmd, raw, plan, func(w io.Writer) { printPreview(w, preview, plan) })
+	}
+	if err := d.upload(ctx, preview, plan); err != nil {
+		return fmt.Errorf("%w\nThe app was not changed", err)
+	}
+	follower := d.newFollower(ctx, preview)
+	done, raw, err := d.submit(ctx, plan.ID)
+	if err != nil {
+		return err
+	}
+	switch {
+	case done.Number == nil:
+		fmt.Fprintf(d.log, "Nothing has changed. Revision %d is running.\n", *done.Revision)
+	case wait.Duration == 0:
+		fmt.Fprintf(d.log, "Revision %d is being deployed in the background.\n", *done.Revision)
+	default:
+		limited, cancel := context.WithTimeoutCause(ctx, wait.Duration, overdue("timed out after "+wait.String()))
+		defer cancel()
+		if err := follower.await(limited, done); err != nil {
+			return err
+		}
+	}
+	return d.print(cmd, raw, plan, func(w io.Writer) { fmt.Fprintln(w, orEmpty(done.URL)) })
+}
+
+// preview has the manager validate the deployment before anything is uploaded.
+func (d *deployment) preview(ctx context.Context) (preview client.Deployment, raw json.RawMessage, err error) {
+	config, warning, err := d.source.config()
+	if err != nil {
+		return preview, nil, err
+	} else if warning != "" {
+		d.warn(warning)
+	}
+	d.in.Config, d.in.DefaultTitle = config, d.source.name
+	err = d.retry(ctx, func() error {
+		runtimes, err := d.Runtimes(ctx, d.project)
+		if err != nil {
+			return err
+		}
+		in := d.in
+		in.DryRun = true
+		if in.Folder, err = d.source.describe(runtimes); err == nil {
+			preview, err = d.Deploy(ctx, d.project, in)
+		}
+		return err
+	})
+	return preview, d.response, explainDeployError(err)
+}
+
+func (d *deployment) upload(ctx context.Context, preview client.Deployment, plan client.BundlePlan) error {
+	if preview.Changed {
+		verb := map[bool]string{true: "Creating", false: "Updating"}[preview.Created]
+		fmt.Fprintf(d.log, "%s %s%s\n", verb, plain(preview.Title), runtimeNote(preview))
+		if !preview.Created {
+			printSettings(d.log, preview)
+		}
+	}
+	if plan.Exists {
+		return nil
+	}
+	total, _ := d.source.Index.Count()
+	size := sizeOf(plan.Missing)
+	fmt.Fprintf(d.log, "Uploading %d of %s (%s)\n", len(plan.Missing), fileCount(total), human.Bytes(size))
+	return d.retry(ctx, func() error {
+		// One reader for all files, so that the progress is that of the whole upload.
+		var current io.ReadCloser
+		counted := withProgress(ctx, d.log, "Uploading", size,
+			readerFunc(func(p []byte) (int, error) { return current.Read(p) }))
+		_, err := d.UploadBundle(ctx, d.project, orEmpty(preview.Base), d.source.files, plan.Missing,
+			func(path string) (_ io.ReadCloser, err error) {
+				current, err = d.source.Open(path)
+				return readCloser{counted, current}, err
+			})
+		return err
+	})
+}
+
+type readCloser struct {
+	io.Reader
+	io.Closer
+}
+
+// submit may repeat its request, which then joins the deployment that the first one has begun.
+func (d *deployment) submit(ctx context.Context, id string) (done client.Deployment, _ json.RawMessage, err error) {
+	d.in.Bundle = id
+	err = d.retry(ctx, func() (err error) {
+		done, err = d.Deploy(ctx, d.project, d.in)
+		return err
+	})
+	if refused, ok := errors.AsType[*client.Error](err); err != nil &&
+		(!ok || refused.StatusCode >= http.StatusInternalServerError) {
+		err = fmt.Errorf("%w\nThe deployment may have begun. Repeat the command to complete it", err)
+	}
+	return done, d.response, explainDeployError(err)
+}
+
+// retry repeats a request while the manager is unreachable or has no leader.
+func (d *deployment) retry(ctx context.Context, request func() error) error {
+	err := request()
+	if !isOutage(err) {
+		return err
+	}
+	fmt.Fprintf(d.log, "Retrying: %s\n", err)
+	pause := pauses{longestPause / 4}
+	for end := time.Now().Add(outagePatience); isOutage(err) && time.Now().Before(end); {
+		if pause.wait(ctx); ctx.Err() != nil {
+			return interrupted(ctx)
+		}
+		err = request()
+	}
+	return err
+}
+
+func isOutage(err error) bool {
+	return client.IsTemporary(err) || errors.As(err, new(*client.TimeoutError)) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// deployHints say how to supply what a deployment lacks, by field.
+var deployHints = map[string]string{
+	"runtime":   "Use --runtime, or set runtime in kiosc.yaml.",
+	"main_file": "Use --main-file, or set main_file in kiosc.yaml.",
+	"title":     "Use --title, or set title in kiosc.yaml.",
+}
+
+// explainDeployError gives each problem its own line.
+func explainDeployError(err error) error {
+	refused, ok := errors.AsType[*client.Error](err)
+	if !ok || len(refused.Fields) == 0 {
+		return err
+	}
+	var lines []string
+	for _, field := range slices.Sorted(maps.Keys(refused.Fields)) {
+		for _, text := range refused.Fields[field] {
+			if field != "config" && deployHints[field] == "" {
+				text = field + ": " + text
+			}
+			lines = append(lines, plain(text))
+		}
+		if hint := deployHints[field]; hint != "" {
+			lines = append(lines, hint)
+		}
+	}
+	return reworded{err, strings.Join(lines, "\n  ")}
+}
+
+// print writes the result. With --json, that is the manager's response with the changed and the skipped files.
+func (d *deployment) print(cmd *cobra.Command, raw json.RawMessage, plan client.BundlePlan,
+	text func(io.Writer)) error {
+	if !d.asJSON {
+		text(cmd.OutOrStdout())
+		return nil
+	}
+	fields := jsonFields(raw)
+	fields["files"], _ = json.Marshal(plan.Changes) // these have only strings
+	fields["skipped"], _ = json.Marshal(d.source.skipped())
+	all, err := json.Marshal(fields)
+	return cmp.Or(err, printJSON(cmd.OutOrStdout(), all))
+}

@@ -1,0 +1,122 @@
+package deploy_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/spec"
+	"kiosc/manager/service/deploy"
+)
+
+func TestConfig_Notations(t *testing.T) {
+	s := newSite(t)
+	in := s.input("", "index.html", "")
+	in.DryRun = true
+	const variables = `"MAIN_FILE":"__KIOSC_MAIN_FILE__"}`
+	for _, row := range []struct{ config, field, want string }{
+		{"memory_limit: 2 GiB", "memory_limit", "2147483648"},
+		{"memory_limit: 2147483648", "memory_limit", "2147483648"},
+		{"memory_limit:", "memory_limit", "0"},
+		{"cpu_limit: 0,5", "cpu_limit", "0.5"},
+		{"max_lifetime: 8h", "max_lifetime", "28800"},
+		{"max_lifetime: 3600", "max_lifetime", "3600"},
+		{"gpus: all", "gpus", `"all"`},
+		{"repository: nginx\ntag: 1.10", "tag", `"1.10"`},
+		{"title: 2026-01-02", "title", `"2026-01-02"`},
+		{"title: no", "title", `"no"`},
+		{"bar: no", "bar", "false"},
+		{"bar: Yes", "bar", "true"},
+		{"labels: {year: 2026, ok: true}", "labels", `{"ok":"true","year":"2026"}`},
+		{"labels:\n- a=b", "labels", `{"a":"b"}`},
+		{"volumes:\n- data: /data\n- cache: /cache", "volumes", `{"cache":"/cache","data":"/data"}`},
+		{"volumes: |\n  data:/data\n", "volumes", `{"data":"/data"}`},
+		{"constraints: [node.labels.gpu == true]", "constraints", `["node.labels.gpu == true"]`},
+		{"command: [serve, a b, 80]", "command", `"serve 'a b' 80"`},
+		{"command: >\n  serve\n  --all\n", "command", `"serve --all"`},
+		{"environment:\n  A: true\n  B: 007\n  C:\n  D: [1, x]", "environment",
+			`{"A":"true","B":"007","C":"","D":[1,"x"],` + variables},
+		{"environment:\n  - A=b=c # comment", "environment", `{"A":"b=c",` + variables},
+		{"environment: |\n  A=1\n", "environment", `{"A":"1",` + variables},
+		{"title: &t Atlas\nenvironment: {A: *t}", "environment", `{"A":"Atlas",` + variables},
+		{"environment:\n", "environment", "{" + variables},
+		{`{"title": "JSON", "container_port": 81}`, "container_port", "81"},
+		{"\ufeff---\r\ntitle: Windows\r\n...\r\n", "title", `"Windows"`},
+		{"title: Gr\xf6\xdfe", "title", `"Größe"`},
+		{"# only a comment\n---\n", "title", `"App"`},
+	} {
+		in.Config = row.config
+		r, err := s.try(in)
+		require.NoError(t, err, "%s: %s", row.config, problems(err))
+		for _, f := range spec.Fields {
+			if got, _ := json.Marshal(f.Value.JSON(&r.Spec)); f.Name == row.field {
+				assert.JSONEq(t, row.want, string(got), row.config)
+			}
+		}
+	}
+}
+
+// TestConfig_HoldsEveryField restates all settings of an app as the REST API shows them.
+func TestConfig_HoldsEveryField(t *testing.T) {
+	s := newSite(t)
+	in := s.input("labels: {a: b}\nmax_lifetime: 90m\ncpu_limit: 1.5\ndescription: Text", "app.py", streamlit)
+	_, c := s.deploy(in)
+	in.Config = ""
+	for _, f := range spec.Fields {
+		if value, _ := json.Marshal(f.Value.JSON(&c.Spec)); f.Name != "bundle" {
+			in.Config += fmt.Sprintf("%s: %s\n", f.Name, value)
+		}
+	}
+	r, _ := s.deploy(in)
+	require.Empty(t, r.Differences)
+}
+
+func TestConfig_Errors(t *testing.T) {
+	s := newSite(t)
+	in := s.input("", "index.html", "")
+	laughs := "environment:\n  a0: &a0 [x, x, x, x, x, x, x, x]\n"
+	for i := 1; i < 20; i++ {
+		laughs += fmt.Sprintf("  a%d: &a%d [%s]\n", i, i, strings.Repeat(fmt.Sprintf("*a%d,", i-1), 8))
+	}
+	for config, want := range map[string]string{
+		"title: A\nmemory_limt: 1g":    `line 2: "memory_limt" is not a setting. Did you mean memory_limit?`,
+		"Memory-Limit: 1g":             "Did you mean memory_limit?",
+		"image: nginx":                 "Did you mean repository?",
+		"frobnicate: 1":                `"frobnicate" is not a setting. The manual`,
+		"project: Mice":                "use --project",
+		"bundle: x":                    "Each deployment sets the bundle",
+		"bar: maybe\ngpus: some":       `line 1: bar: Enter true or false.","kiosc.yaml, line 2: gpus: Enter a number`,
+		"\n\ncontainer_port: 70000":    "line 3: container_port: Ensure this value is between 1 and 65535.",
+		"memory_limit: 512":            "line 1: memory_limit: Docker needs a limit of at least 6 MiB.",
+		"title: [a, b]":                "line 1: title: Expected a single value.",
+		"runtime: [a]":                 "line 1: The runtime must be",
+		"volumes: {a: [b]}":            "line 1: volumes: Expected indented lines",
+		"environment: [A]":             "line 1: environment: List each variable once",
+		"title: A\ntitle: B":           `line 2: "title" is listed twice.`,
+		"labels:\n  a: b\n  a: c":      `line 3: "a" is listed twice.`,
+		"labels:\n\ta: b":              "line 2: Indent with ordinary spaces",
+		"labels:\n\u00a0\u00a0a: b":    "line 2: Indent with ordinary spaces",
+		"title:A":                      "line 1: Write each setting as name: value",
+		"bar: on\ntitle: Mice: a list": "line 2: The YAML is invalid",
+		"title: A\n---\ntitle: B":      "line 2: The file must have only one YAML document.",
+		"environment:\n  P: !hunter2":  "line 2: Put a value that starts with ! or",
+		"environment:\n  P: &hunter2":  "line 2: Put a value that starts with ! or",
+		"environment:\n  P: *hunter2":  "a value that starts with *",
+		"environment: {<<: {A: b}}": "Merge keys are not supported",
+		`title: "a\0"`:                 "null character",
+		"environment: &e {A: *e}":      "too large or nested too deeply",
+		laughs:                         "too large or nested too deeply",
+		"environment_secret_keys: KEY": `line 1: environment_secret_keys: Secret key "KEY" is not in environment`,
+
+		strings.Repeat("#", deploy.MaxConfig+1): "kiosc.yaml can have up to",
+	} {
+		in.Config = config
+		got := s.refused(in)
+		assert.Contains(t, got, want, "%.100s", config)
+		require.NotContains(t, got, "hunter2")
+	}
+}
