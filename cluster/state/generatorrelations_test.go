@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/oci"
+	"kiosc/cluster/spec"
 )
 
 // relate sets the fields that a manager derives from the state or from other fields, and that no user can choose.
@@ -257,6 +258,24 @@ func (g *generator) relateContent(v any) {
 		one := g.instance()
 		c.Instance, c.Dependencies.Generation = one.ID, one.Generation
 		c.Dependencies.Bundle = anyRecord[Bundle](g, bucketBundles).ID
+	case *VersionPublished:
+		app := oneOf(g, allOf(g.t, g.tx.EachContainer)...)
+		c.ID, c.Project, c.Spec, c.Secrets = g.newID(), app.Project, app.Spec, app.Secrets
+		c.Version = Version{Of: oneOf(g, app.ID, app.ID, ""), Name: oneOf(g, "v1", "v2", "V1"), At: c.Version.At}
+		if g.awkward {
+			break
+		}
+		c.Spec.Repository, c.Spec.Tag = spec.StaticRepository, spec.OwnImageTag // it needs no archive
+		c.Image, c.Dependencies, c.Bundles, c.Uploads = UsedImage{}, "", nil, nil
+		for _, f := range recordsOf[File](g.t, g.tx, bucketFiles) {
+			if f.Project == c.Project {
+				c.Version.Files = append(c.Version.Files, FrozenFile{f.ID, f.Name, f.ContentType, f.Size, f.Hash})
+			}
+		}
+	case *VersionWithdrawn:
+		c.ID = oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachContainer), func(c Container) bool {
+			return c.Version == nil
+		})...).ID
 	case *BundlesExpired:
 		c.Project = anyRecord[Bundle](g, bucketBundles).Project
 	case *ImagesExpired:

@@ -162,6 +162,13 @@ func (in invariants) separateRecords(containers []Container, instances []Instanc
 	for _, c := range containers {
 		require.Equal(in, in.tx.lastRevision(c.ID), c.Revision, "the newest revision is the current one")
 		require.Equal(in, c.Mode() == "", c.Primary != nil)
+		if v := c.Version; v != nil {
+			require.EqualValues(in, 1, c.Revision, "a version never changes")
+			require.Equal(in, v.Withdrawn, in.tx.raw(bucketTombstones, []byte(c.ID)) != nil)
+			if v.Of != "" && !v.Withdrawn {
+				in.exists(bucketContainers, v.Of, "a version")
+			}
+		}
 		if p := c.Primary; p != nil && (p.Trial || !c.Deployment.Trying()) {
 			require.Equal(in, c.Revision, p.Revision)
 			require.True(in, slices.Equal(c.Volumes, p.Volumes))
@@ -169,6 +176,11 @@ func (in invariants) separateRecords(containers []Container, instances []Instanc
 		in.deployment(&c)
 	}
 	indexed(in, bucketDeployments, containers, func(c Container) []byte { return keyIf(c.Deployment.Phase != "", c.ID) })
+	for _, id := range in.tx.all(bucketVersionNames, nil) {
+		if in.tx.raw(bucketTombstones, id) == nil {
+			in.exists(bucketContainers, string(id), "a version that was not withdrawn")
+		}
+	}
 	for _, r := range recordsOf[Revision](in, in.tx, bucketRevisions) {
 		require.True(in, r.Resolved == UsedImage{} || r.Resolved.resolves(&r.Spec), "%+v", r)
 	}

@@ -1,6 +1,7 @@
 package managertest
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -14,6 +15,8 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+	"kiosc/manager/control/archive"
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service"
@@ -60,6 +63,8 @@ func New(t *testing.T, cfg service.Config) *Site {
 		Logger: cfg.Logger})
 	cfg.Bundles = s.Bundles
 	cfg.Binary = "/dev/null" // the test's own is large
+	cfg.Archive = archive.New(archive.Config{Node: n.Node, Hosts: cmp.Or[transfer.Runner](cfg.Transfers, noJobs{}),
+		Store: s.ContentStore, Logger: cfg.Logger})
 	s.Service = service.New(cfg)
 	return s
 }

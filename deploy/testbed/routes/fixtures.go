@@ -57,6 +57,9 @@ var restFixtures = map[string]struct{ request, key string }{
 	"parameters": {"PATCH /containers/api/update/{container} " +
 		`{"instances":"per user","parameters":{"t":"text","n":"number 0 10"}}`, ""},
 
+	"staticImage": {`PATCH /containers/api/update/{container} {"repository":"kiosc.invalid/static","tag":"1"}`, ""},
+	"version":     {`POST /containers/api/versions/{publishable} {"name":"{unique}"}`, uuidKey},
+
 	"imageUpload": {`POST /containers/api/images/upload/{project} {"name":"app","blobs":[` + imageBlob + `]}`, ""},
 	"image":       {`POST /containers/api/images/{project} {"name":"{unique}","config":"{imageConfig}"}`, "name"},
 
@@ -119,6 +122,8 @@ func (s *Site) create(fixture string) string {
 		return s.act("pause", "{running}", fixture)
 	case "exited":
 		return s.act("stop", "{running}", fixture)
+	case "publishable":
+		return s.expand("{staticImage}{running}")
 	case "volume":
 		s.rest(`PATCH /containers/api/update/{container} {"volumes":{"data":"/data"}}`, "")
 		s.expand("{exited}")

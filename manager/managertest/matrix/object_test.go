@@ -86,8 +86,10 @@ func init() {
 			require.NoError(c.T, err)
 			return view.Container.ModifiedAt.Format(time.RFC3339Nano)
 		},
-		"running": func(c *cell) string { return c.containerAs(state.Running) },
-		"paused":  func(c *cell) string { return c.containerAs(state.Paused) },
+		"running":     func(c *cell) string { return c.containerAs(state.Running) },
+		"paused":      func(c *cell) string { return c.containerAs(state.Paused) },
+		"publishable": func(c *cell) string { return c.Publishable(c.place.id, title()) },
+		"version":     func(c *cell) string { return c.Publish(c.id("publishable"), "v1") },
 		"revised": func(c *cell) string {
 			id := c.container()
 			c.Edit(id, func(s *spec.Spec) { s.Port++ })
@@ -253,6 +255,9 @@ func (c *cell) settle() {
 		if _, err := c.Service.Notices.Announcement(auth.Operator(), id); err == nil {
 			require.NoError(c.T, c.Service.Notices.RemoveAnnouncement(c.ctx, auth.Operator(), id))
 		}
+	}
+	if id := c.made["publishable"]; id != "" {
+		c.removeVersions(id)
 	}
 	for _, kind := range []string{"container", "running", "paused", "pictured", "revised"} {
 		if id := c.made[kind]; id != "" {

@@ -77,7 +77,7 @@ func act(kind string, action state.Action) func(c *cell, a auth.Actor) error {
 // all are all operations.
 func all() (list []operation) {
 	for _, some := range [][]operation{containerOperations, registryOperations, templateOperations, projectOperations,
-		memberOperations, imageOperations, bundleOperations,
+		memberOperations, imageOperations, bundleOperations, versionOperations,
 		fileOperations, timelineOperations, siteOperations, clusterOperations, remoteOperations,
 		noticeOperations,
 		accountOperations, volumeOperations} {
