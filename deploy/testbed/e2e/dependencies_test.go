@@ -89,7 +89,7 @@ func (f *lockedFolder) command(files ...string) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(f.Context(), f.binary, "deploy", f.dir, "--project", f.site.Project(), "--title", f.title,
 		"--wait=6m")
-	cmd.Env = append(os.Environ(), "KIOSC_URL=http://"+f.site.Addr, "KIOSC_TOKEN="+f.site.Token)
+	cmd.Env = append(os.Environ(), "KIOSC_ADDR=http://"+f.site.Addr, "KIOSC_TOKEN="+f.site.Token)
 	return cmd
 }
 
