@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +15,11 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/service/apps"
 )
+
+func builtIn(title string) apps.BuiltIn {
+	all := apps.BuiltIns()
+	return all[slices.IndexFunc(all, func(b apps.BuiltIn) bool { return b.Title == title })]
+}
 
 // card returns the link of the card with a title.
 func card(t *testing.T, page, title string) string {
@@ -59,20 +65,22 @@ func TestBuiltInTemplates_CreateCompleteContainers(t *testing.T) {
 		titles = append(titles, b.Title)
 		id := s.createFromCard(t, b.Title)
 		c, _ := s.Read(id)
+		b.Detect = "" // containers have no rule
 		require.Empty(t, c.Container.Changed(&b.Spec), b.Title)
-		require.NotEmpty(t, c.Container.Volumes, b.Title)
+		require.Equal(t, b.IsRuntime(), len(c.Container.Volumes) == 0, b.Title)
 		require.Contains(t, s.get("contributor", "/containers/detail/"+id).body,
 			"/containertemplates/site/detail/"+b.ID)
 
 		entered := b.Spec
 		require.NoError(t, entered.Accept((*spec.Spec).Validate, state.KnownLevel), b.Title)
 		require.Empty(t, entered.Changed(&b.Spec), "%s is valid as new input, too", b.Title)
-		if b.Title == "JupyterLab" || b.Title == "RStudio" {
+		if strings.HasPrefix(b.Title, "Jupyter") || b.Title == "RStudio" {
 			require.Equal(t, spec.PerUser, b.Instances)
-			require.True(t, b.Volumes[0].Personal())
+			require.True(t, b.IsRuntime() || b.Volumes[0].Personal())
 		}
 	}
-	require.Equal(t, []string{"Shiny", "JupyterLab", "RStudio", "Streamlit", "Dash", "CELLxGENE"}, titles)
+	require.Equal(t, []string{"Static site", "Shiny", "Shiny for Python", "Streamlit", "Dash", "Jupyter",
+		"JupyterLab", "RStudio", "CELLxGENE"}, titles)
 }
 
 func TestBuiltInTemplates_DoNotShareVolumes(t *testing.T) {
@@ -86,21 +94,21 @@ func TestBuiltInTemplates_DoNotShareVolumes(t *testing.T) {
 
 	update := "/containers/update/" + second
 	page := s.post("owner", update, form(t, s.get("owner", update).body, "fill", "true", "picked",
-		apps.BuiltIns()[1].ID)...)
+		builtIn("JupyterLab").ID)...)
 	require.Equal(t, 302, s.post("owner", update, form(t, page.body)...).status)
 	require.Equal(t, "notebooks-2-{user}", volume(second), "applying the template again keeps the data")
 }
 
 func TestBuiltInTemplates_DoNotAdoptALeftoverVolume(t *testing.T) {
 	s := newSite(t)
-	s.Volume("shiny-app") // as after its container was moved to another project
-	page := s.get("owner", "/containers/create/"+s.Project+"?template="+apps.BuiltIns()[0].ID).body
-	require.Contains(t, page, "shiny-app-2:/srv/app")
+	s.Volume("cellxgene-annotations") // as after its container was moved to another project
+	page := s.get("owner", "/containers/create/"+s.Project+"?template="+builtIn("CELLxGENE").ID).body
+	require.Contains(t, page, "cellxgene-annotations-2:/annotations")
 }
 
 func TestBuiltInTemplates_AreCopiedButNotChanged(t *testing.T) {
 	s := newSite(t)
-	shiny := apps.BuiltIns()[0]
+	shiny := builtIn("Shiny")
 	at := func(action string) string { return "/containertemplates/site/" + action + "/" + shiny.ID }
 	require.Equal(t, at("detail"), card(t, s.get("guest", "/containertemplates/site").body, "Shiny"))
 	require.NotContains(t, s.get("owner", at("detail")).body, "Copy to site templates")
@@ -154,6 +162,9 @@ func TestBuiltInTemplates_MatchTheCookbook(t *testing.T) {
 	cookbook, err := os.ReadFile("../docs/cookbook.md")
 	require.NoError(t, err)
 	for _, b := range apps.BuiltIns() {
+		if b.IsRuntime() {
+			continue
+		}
 		var volumes []string
 		for _, v := range b.Volumes {
 			volumes = append(volumes, v.String())

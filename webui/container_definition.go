@@ -28,6 +28,7 @@ func (ui *UI) definitionOf(s *spec.Spec) (d definitionPart) {
 			text := f.Value.Text(s)
 			switch {
 			case f.Section != section || f.Heading:
+			case section == spec.SectionCode && text == "":
 			case f.Name == "inactivity_threshold" && s.InactivityDays > unchanged.InactivityDays:
 				set.Rows = append(set.Rows, detailRow{Label: f.Label, Value: msg.New(
 					"%d (the site's maximum of %d applies)", s.InactivityDays, unchanged.InactivityDays)})

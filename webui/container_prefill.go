@@ -55,12 +55,15 @@ func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 		}
 		def.Title = cut(original.Title, spec.MaxTitle-len(copyOf)) + copyOf
 		p.Filled = msg.New("Filled in from %s. Nothing is saved yet.", original.Title)
+		if note := p.dropForeignCode(def, original.Container.Project); note != "" {
+			p.Filled = msg.Join(" ", p.Filled, note)
+		}
 		if len(def.SecretKeys) > 0 {
 			p.Filled = msg.New("%s Enter the secret values again: %s.", p.Filled, strings.Join(def.SecretKeys, ", "))
 		}
 	}
 	for _, f := range spec.Fields {
-		if f.Value.Input == spec.InputPassword {
+		if f.Value.Input == spec.InputPassword || f.Name == spec.FieldBundle { // the form would not show it
 			continue
 		}
 		if text := strings.Clone(v.Query(f.Name)); text != "" && f.Value.SetText(def, text) == "" {
@@ -75,6 +78,7 @@ func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 func (ui *UI) original(v *request, p *specPage) (_ spec.Spec, ok bool) {
 	if c, err := ui.svc.Apps.Container(v.Actor, p.CopyOf); err == nil {
 		c.Spec.RegistryPassword = "" // its secret is not copied, and an empty field would keep the mask
+		p.dropForeignCode(&c.Spec, c.Container.Project)
 		return c.Spec, true
 	}
 	t, err := ui.svc.Templates.Template(v.Actor, p.From)

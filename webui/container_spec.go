@@ -23,7 +23,7 @@ func (p specPage) Sections() (sections []formSection) {
 	for i, name := range spec.Sections {
 		section := formSection{Title: msg.Enum(name)}
 		for _, f := range p.Fields {
-			if f.Section == section.Title.String() {
+			if f.Section == section.Title.String() && !p.hides(f) {
 				section.Fields = append(section.Fields, f)
 			}
 		}
@@ -33,7 +33,9 @@ func (p specPage) Sections() (sections []formSection) {
 		if i == 0 {
 			section.Title = ""
 		}
-		sections = append(sections, section)
+		if len(section.Fields) > 0 {
+			sections = append(sections, section)
+		}
 	}
 	return sections
 }
@@ -79,7 +81,7 @@ func (ui *UI) specForm(s *spec.Spec, template bool) []field {
 func (p specPage) read(v *request, def *spec.Spec) error {
 	wrong := make(fault.Fields)
 	for i, f := range spec.Fields {
-		text := strings.Clone(v.FormValue(f.Name))
+		text := submitted(v, f, def)
 		p.Fields[i].keep(text)
 		if text = notation.Newlines(text); unedited(f.Value, def, text) {
 			continue

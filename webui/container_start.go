@@ -28,7 +28,7 @@ type cardGroup struct {
 
 type templateCard struct {
 	Title, Image, Href string
-	About              msg.Text
+	About, Runtime     msg.Text
 }
 
 var startTemplate = parse("create.html", "cards.html")

@@ -76,6 +76,7 @@ type templateRow struct {
 	Created                           when
 	Detail, Update, Delete, Duplicate string   // addresses; empty for what the visitor may not do
 	Deletion                          msg.Text // what is asked before it
+	Runtime                           msg.Text // its role in deployments
 }
 
 func (ui *UI) templateRow(t templates.TemplateView) templateRow {
@@ -120,6 +121,7 @@ type templatePage struct {
 	Row        templateRow
 	Rows       []detailRow
 	Definition definitionPart
+	Runtime    *runtimePart
 }
 
 var (
@@ -186,6 +188,9 @@ func (ui *UI) templates(v *request) error {
 			p.BuiltIn = append(p.BuiltIn, cardOf(t, templateURL(&t.Template, "detail")))
 		}
 	}
+	if err := ui.markRuntimes(v, &p, project); err != nil {
+		return err
+	}
 	if project != "" && canCreate {
 		sources, err := ui.offeredTemplates(v)
 		if err != nil {
@@ -229,6 +234,9 @@ func (ui *UI) templateDetail(v *request) error {
 	if !t.BuiltIn {
 		p.Rows = append(p.Rows, detailRow{Label: "Created", Time: ui.date(t.CreatedAt)},
 			detailRow{Label: "Modified", Time: ui.date(t.ModifiedAt)})
+	}
+	if p.Runtime, err = ui.runtimeOf(v, &t); err != nil {
+		return err
 	}
 	if p.Contributes {
 		p.Use = "/containers/create/?template=" + t.ID

@@ -23,15 +23,16 @@ func (ui *UI) refill(v *request, p specPage, start *spec.Spec, kept ...string) e
 	if before, err := ui.svc.Templates.TemplateFor(v.Actor, p.From, p.Project, start.Volumes); err == nil {
 		untouched = append(untouched, &before.Spec)
 	}
+	kept = append(kept, keptCode(start, &chosen.Spec)...)
 	var stay []msg.Text
 	for i, f := range spec.Fields {
-		entered := strings.ReplaceAll(strings.Clone(v.FormValue(f.Name)), "\r\n", "\n")
+		entered := strings.ReplaceAll(submitted(v, f, start), "\r\n", "\n")
 		filled := f.Value.Text(&chosen.Spec)
 		own := !slices.ContainsFunc(untouched, func(s *spec.Spec) bool { return f.Value.Text(s) == entered })
 		p.Fields[i].Value = filled
 		if own || slices.Contains(kept, f.Name) {
 			p.Fields[i].keep(entered)
-			if entered != filled {
+			if entered != filled && !p.hides(p.Fields[i]) {
 				stay = append(stay, f.Label)
 			}
 		}

@@ -26,6 +26,19 @@ const (
 	maxDetectionRule = 4 << 10 // bytes
 )
 
+// The fields that only containers have, and only templates.
+const (
+	FieldBundle = "bundle"
+	FieldDetect = "detect"
+)
+
+// KeepCode takes the code fields from other settings.
+func (s *Spec) KeepCode(from *Spec) {
+	for _, f := range codeFields {
+		f.Value.SetText(s, f.Value.Text(from))
+	}
+}
+
 // IsRuntime reports whether code can be deployed with these settings.
 func (s *Spec) IsRuntime() bool { return s.BundlePath != "" }
 
@@ -40,7 +53,7 @@ func (s *Spec) NeedsLockFile() bool {
 
 var codeFields = []Field{
 	{
-		Name:    "bundle",
+		Name:    FieldBundle,
 		Label:   "Bundle",
 		Section: SectionCode,
 		Since:   Bundles,
@@ -53,6 +66,8 @@ var codeFields = []Field{
 		Section: SectionCode,
 		Since:   Bundles,
 		Help:    "Directory that receives the uploaded code, and the app's working directory.",
+		HelpInTemplate: "Optional directory for uploaded code, such as `/srv/app`, which makes this template a " +
+			"runtime.",
 		Value: nullTextField(MaxPath, func(s *Spec) *string {
 			return &s.BundlePath
 		}).cleaned(mountPath).also(checkBundlePath),
@@ -62,7 +77,7 @@ var codeFields = []Field{
 		Label:   "Main file",
 		Section: SectionCode,
 		Since:   Bundles,
-		Help:    "Optional file in the bundle that replaces `__KIOSC_MAIN_FILE__` in the command.",
+		Help:    "Optional file in the bundle that replaces `__KIOSC_MAIN_FILE__` in the command and in variables.",
 		Value:   bundleFileField(func(s *Spec) *string { return &s.MainFile }),
 	},
 	{
@@ -82,12 +97,14 @@ var codeFields = []Field{
 		Value:   longTextField(MaxCommand, func(s *Spec) *string { return &s.InstallCommand }),
 	},
 	{
-		Name:    "detect",
+		Name:    FieldDetect,
 		Label:   "Detection rule",
 		Section: SectionCode,
 		Since:   Bundles,
 		Live:    true,
-		Help:    "Optional file patterns, one per line, that select this template for an uploaded folder.",
+		Help: "Files that select this runtime, one per line, such as `app.R` or `app.py import streamlit`; leave it " +
+			"empty to turn detection off.",
+		About: "Only templates have it. See [Runtimes](runtimes.md#detection-rules).",
 		Value: longTextField(maxDetectionRule, func(s *Spec) *string { return &s.Detect }).area(4).rewritten(
 			func(rule string) (string, error) {
 				rule = notation.Newlines(rule)

@@ -165,7 +165,7 @@ func (s *Spec) Validate(level validate.FeatureLevel) error {
 func (s *Spec) ValidateTemplate(level validate.FeatureLevel) error {
 	f := validate.New(level)
 	if s.Bundle != "" {
-		f.Add("bundle", "A template cannot hold code. Omit the bundle, and deploy a folder with the template.")
+		f.Add(FieldBundle, "A template cannot hold code. Omit the bundle, and deploy a folder with the template.")
 	}
 	s.validate(f)
 	return f.Err()

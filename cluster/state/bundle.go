@@ -130,7 +130,8 @@ func (tx *Tx) checkBundle(project string, s *spec.Spec) error {
 	}
 	b, ok, err := tx.Bundle(project, s.Bundle)
 	if err == nil && (!ok || b.Kind != CodeBundle) {
-		err = fault.Field("bundle", "This project has no such bundle. Deploy the folder again.")
+		err = fault.Field("bundle", "This project has no such bundle, and cannot use the code of other projects. "+
+			"Omit the bundle, and deploy the folder to this project.")
 	}
 	return err
 }

@@ -86,7 +86,7 @@ func (a *API) registerContainers(app *fiber.App) {
 	a.route(api, "/update/:container<guid>", containerMedia,
 		methods{fiber.MethodPut: a.updateContainer, fiber.MethodPatch: a.updateContainer}).
 		put(about{
-			summary: "Replace a container's settings; omitted fields are reset to their defaults",
+			summary: "Replace a container's settings; omitted fields are reset, except the code fields",
 			right:   auth.EditContainer,
 			in:      client.SpecUpdate{},
 			needs:   []string{"title", "repository"},
@@ -315,7 +315,7 @@ func (a *API) createContainer(c *fiber.Ctx, actor auth.Actor) error {
 		return err
 	}
 	made, err := a.service.Apps.CreateContainer(c.UserContext(), actor, id(c, "project"),
-		apps.ContainerInput{Spec: spec, Template: in.template("")})
+		apps.ContainerInput{Spec: in.withoutRule(spec), Template: in.template("")})
 	if err != nil {
 		return err
 	}
@@ -340,7 +340,7 @@ func (a *API) updateContainer(c *fiber.Ctx, actor auth.Actor) error {
 		return err
 	}
 	updated, _, err := a.service.Apps.UpdateContainer(c.UserContext(), actor, container,
-		apps.ContainerInput{Spec: spec, Template: in.template(view.Container.Template)}, seen)
+		apps.ContainerInput{Spec: in.withoutRule(spec), Template: in.template(view.Container.Template)}, seen)
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,9 @@ func (s *schemas) specProperties() (properties object, names []string) {
 func (a *API) changed(c *fiber.Ctx, in *input, now spec.Spec, modified time.Time,
 	required ...string) (spec spec.Spec, seen time.Time, err error) {
 	if c.Method() == fiber.MethodPut {
-		now = a.service.Apps.NewSpec()
+		defaults := a.service.Apps.NewSpec()
+		defaults.KeepCode(&now) // a client that predates deployments must not remove the code
+		now = defaults
 		in.require(required...)
 	}
 	spec, seen = in.spec(now), modified
@@ -53,6 +55,14 @@ func (a *API) changed(c *fiber.Ctx, in *input, now spec.Spec, modified time.Time
 		seen = time.Time{} // which nothing has, so that the service says what is wrong
 	}
 	return spec, seen, in.err()
+}
+
+// withoutRule reports a detection rule as ignored, because containers do not store it.
+func (in *input) withoutRule(s spec.Spec) spec.Spec {
+	if s.Detect != "" {
+		in.used[spec.FieldDetect] = false
+	}
+	return s
 }
 
 // spec reads what a client may say of a container or template. What it leaves out stays as it is in s, and what is

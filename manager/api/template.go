@@ -69,7 +69,7 @@ func (a *API) registerTemplates(app *fiber.App) {
 	a.route(api, "/update/:template<guid>", templateMedia,
 		methods{fiber.MethodPut: a.updateTemplate, fiber.MethodPatch: a.updateTemplate}).
 		put(about{
-			summary: "Replace a template's settings; omitted fields are reset to their defaults",
+			summary: "Replace a template's settings; omitted fields are reset, except the code fields",
 			right:   auth.EditTemplate,
 			in:      client.SpecUpdate{},
 			needs:   []string{"title"},

@@ -24,6 +24,7 @@ type specFlags struct {
 	fields    []*specFlag
 	variables []string
 	file      string
+	template  bool
 }
 
 // specFlag is the flag of one field. It reads what the form on the page reads.
@@ -119,6 +120,9 @@ func (f *specFlags) add(cmd *cobra.Command) {
 		return slices.Index(spec.Sections, a.Section) - slices.Index(spec.Sections, b.Section)
 	}
 	for _, field := range slices.SortedStableFunc(slices.Values(spec.Fields), bySection) {
+		if field.Name == map[bool]string{true: spec.FieldBundle, false: spec.FieldDetect}[f.template] {
+			continue
+		}
 		one := &specFlag{Field: field}
 		f.fields = append(f.fields, one)
 		flag := cmd.Flags().VarPF(one, flagName(field), "", one.usage())
@@ -161,7 +165,13 @@ func (f *specFlags) apply(cmd *cobra.Command, in *client.SpecInput, current clie
 			return err
 		}
 	}
-	if err := setFields(in, fields); err != nil || len(f.variables) == 0 {
+	err := setFields(in, fields)
+	if f.template { // the fields may be those of a container, and the reverse
+		in.Bundle = client.Optional[string]{}
+	} else {
+		in.Detect = client.Optional[string]{}
+	}
+	if err != nil || len(f.variables) == 0 {
 		return err
 	}
 	if raw, given := fields[environmentName]; given {

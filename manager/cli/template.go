@@ -106,7 +106,7 @@ func newTemplateShow() *cobra.Command {
 }
 
 func newTemplateCreate() *cobra.Command {
-	var fields specFlags
+	fields := specFlags{template: true}
 	cmd := overREST(&cobra.Command{
 		Use: "create [PROJECT]", Short: "Create a project or site template",
 		Long: "Creates a template in a project. Without PROJECT, it creates a site template (administrators only).\n" +
@@ -134,7 +134,7 @@ func newTemplateCreate() *cobra.Command {
 }
 
 func newTemplateUpdate() *cobra.Command {
-	var fields specFlags
+	fields := specFlags{template: true}
 	cmd := onTemplate(&cobra.Command{
 		Use: "update TEMPLATE", Short: "Edit a template",
 		Long: "Changes the specified fields. Containers that were created from the template are not affected.\n" +

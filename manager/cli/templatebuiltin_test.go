@@ -11,10 +11,11 @@ func TestBuiltInTemplates(t *testing.T) {
 	require.JSONEq(t, `[]`, s.ok("template", "ls", "--json"), "the existing list has only stored templates")
 	require.Regexp(t, `Built-in / Shiny .* rocker/shiny:`, s.ok("template", "ls", "--built-in"))
 	require.Regexp(t, `Container port +8787\n`, s.ok("template", "show", "RStudio"))
-	require.Regexp(t, `(?s)Title +Shiny\n.*Volumes +shiny-app:/srv/app\n`,
-		s.ok("container", "create", "Mice", "--template", "Shiny"))
-	require.Regexp(t, `Volumes +shiny-app-2:/srv/app\n`,
-		s.ok("container", "create", "Mice", "--template", "Shiny", "--title", "Second"))
+	require.Regexp(t, `(?s)Title +JupyterLab\n.*Volumes +notebooks-{user}:`,
+		s.ok("container", "create", "Mice", "--template", "JupyterLab"))
+	require.Regexp(t, `Volumes +notebooks-2-{user}:`,
+		s.ok("container", "create", "Mice", "--template", "JupyterLab", "--title", "Second"))
+	require.NotContains(t, s.ok("container", "create", "Mice", "--template", "Shiny"), "Detection rule")
 	require.Contains(t, s.refused(1, "template", "rm", "Shiny"), "Built-in templates cannot be changed")
 	require.Contains(t, s.refused(1, "template", "update", "Shiny", "--tag", "1"), "cannot be changed")
 	require.Regexp(t, `Title +Dash \(Copy\)\n`, s.ok("template", "copy", "Dash", "Mice"))

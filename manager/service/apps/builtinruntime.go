@@ -39,7 +39,7 @@ func builtInRuntimes() []BuiltIn {
 			// Shiny loads global.R and the folder R only if it is given a directory.
 			Command: `Rscript -e 'app <- Sys.getenv("MAIN_FILE")' ` +
 				`-e 'if (grepl("^(app|server|ui)[.]r$", tolower(basename(app)))) app <- dirname(app)' ` +
-				`-e 'if (!length(dir())) app <- system.file("examples", "01_hello", package = "shiny")' ` +
+				`-e 'if (getwd() == "/") app <- system.file("examples", "01_hello", package = "shiny")' ` +
 				`-e 'shiny::runApp(app, host = "0.0.0.0", port = 3838)'`,
 			Init:           true, // as process 1, R and Python ignore SIGTERM
 			BundlePath:     codePath,
@@ -133,9 +133,10 @@ else:
 // imports is the pattern of a detection rule for Python code that imports a package.
 func imports(name string) string { return `/^\s*(import|from)\s+` + name + `\b/` }
 
-// python returns a command that shows a hint until there is code, because the framework is installed with it.
+// python returns a command that shows a hint until there is code, because the framework is installed with it. Only
+// code changes the working directory.
 func python(arguments string) string {
-	return `sh -c 'if [ -z "$(ls -A)" ]; then cd "$(mktemp -d)"; ` +
+	return `sh -c 'if [ "$PWD" = / ]; then cd "$(mktemp -d)"; ` +
 		`echo "This app has no code yet. Deploy a folder to it." > index.html; ` +
 		`exec python3 -m http.server "$CONTAINER_PORT"; fi; exec python3 ` + arguments + `'`
 }

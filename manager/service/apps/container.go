@@ -356,6 +356,7 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, stored ...spec.Spec) (err error) {
 	before := []spec.Spec{c.Spec}
 	c.Spec = in.Spec
+	c.Detect = "" // only templates have a rule
 	password := c.TakeRegistryPassword()
 	if in.Template != "" && in.Template != c.Template {
 		err := s.store.View(func(tx *state.Tx) error {

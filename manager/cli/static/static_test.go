@@ -1,0 +1,116 @@
+package static_test
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/manager/cli/static"
+)
+
+type site struct {
+	dir     string
+	handler http.Handler
+}
+
+// serve takes alternating paths and contents.
+func serve(t *testing.T, mainFile string, files ...string) site {
+	dir := t.TempDir()
+	for i := 0; i < len(files); i += 2 {
+		name := filepath.Join(dir, files[i])
+		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
+		require.NoError(t, os.WriteFile(name, []byte(files[i+1]), 0o644))
+	}
+	root, err := os.OpenRoot(dir)
+	require.NoError(t, err)
+	t.Cleanup(func() { root.Close() })
+	return site{dir, static.Handler(root, mainFile)}
+}
+
+func (s site) get(path string, headers ...string) *httptest.ResponseRecorder {
+	r, w := httptest.NewRequest("GET", path, nil), httptest.NewRecorder()
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	s.handler.ServeHTTP(w, r)
+	return w
+}
+
+func TestStatic_Types(t *testing.T) {
+	for name, want := range map[string]string{
+		"a.HTML":  "text/html; charset=utf-8",
+		"a.css":   "text/css; charset=utf-8",
+		"a.mjs":   "text/javascript; charset=utf-8",
+		"a.csv":   "text/csv; charset=utf-8",
+		"a.wasm":  "application/wasm",
+		"a.woff2": "font/woff2",
+		"a.svg":   "image/svg+xml",
+		"a.pdf":   "application/pdf",
+		"LICENSE": "text/plain; charset=utf-8",
+	} {
+		require.Equal(t, want, serve(t, "", name, "x").get("/"+name).Header().Get("Content-Type"), name)
+	}
+	latin := serve(t, "", "index.html", `<meta charset="ISO-8859-1">`).get("/")
+	require.Equal(t, "text/html", latin.Header().Get("Content-Type"))
+}
+
+func TestStatic_RangesAndETags(t *testing.T) {
+	s := serve(t, "", "a.txt", "0123456789")
+	first := s.get("/a.txt").Header()
+	tag := first.Get("ETag")
+	require.Regexp(t, `^"\w+"$`, tag)
+	require.Contains(t, first.Get("Cache-Control"), "no-cache")
+	require.Empty(t, first.Get("Last-Modified"))
+	require.Equal(t, 304, serve(t, "", "a.txt", "0123456789").get("/a.txt", "If-None-Match", tag).Code, "another host")
+	require.Equal(t, 200, serve(t, "", "a.txt", "0123456780").get("/a.txt", "If-None-Match", tag).Code, "a deployment")
+
+	part := s.get("/a.txt", "Range", "bytes=2-4", "If-Range", tag)
+	require.Equal(t, []any{206, "234"}, []any{part.Code, part.Body.String()})
+	require.Equal(t, 416, s.get("/a.txt", "Range", "bytes=20-").Code)
+
+	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "a.txt"), []byte("changed in a volume"), 0o644))
+	require.Equal(t, 200, s.get("/a.txt", "Range", "bytes=2-4", "If-Range", tag).Code)
+}
+
+func TestStatic_StartPages(t *testing.T) {
+	files := []string{"index.html", "index", "report.html", "report", "a: b/index.html", "nested", "data/<ä>#.csv", ""}
+	require.Equal(t, "report", serve(t, "report.html", files...).get("/").Body.String())
+	require.Equal(t, "./a:%20b/index.html", serve(t, "a: b/index.html", files...).get("/").Header().Get("Location"))
+	s := serve(t, "gone.html", files...)
+	require.Equal(t, "index", s.get("/").Body.String())
+	require.Equal(t, "index", s.get("/index.html").Body.String())
+	require.Equal(t, "./a:%20b/?q=1", s.get("/a:%20b?q=1").Header().Get("Location"))
+	require.Equal(t, "nested", s.get("/a:%20b/").Body.String())
+	require.Contains(t, s.get("/data/").Body.String(), `<a href="./%3C%C3%A4%3E%23.csv">&lt;ä&gt;#.csv</a>`)
+}
+
+func TestStatic_HidesFiles(t *testing.T) {
+	s := serve(t, ".env", "a.txt", "a", ".env", "secret", ".git/config", "secret", "kiosc.yaml", "secret")
+	other := serve(t, "", "outside", "secret")
+	require.NoError(t, os.Symlink(filepath.Join(other.dir, "outside"), filepath.Join(s.dir, "outside")))
+	require.NoError(t, os.Symlink("a.txt", filepath.Join(s.dir, "link")))
+	for _, path := range []string{"/.env", "/%2eenv", "/.git/config", "/x/../kiosc.yaml", "/outside", "/a.txt/",
+		"/../" + filepath.Base(other.dir) + "/outside", "/%00"} {
+		require.Equal(t, 404, s.get(path).Code, path)
+	}
+	require.Equal(t, "a", s.get("/link").Body.String())
+	require.NotRegexp(t, `secret|env|git|yaml|outside`, s.get("/").Body.String())
+
+	posted := httptest.NewRecorder()
+	s.handler.ServeHTTP(posted, httptest.NewRequest("POST", "/a.txt", nil))
+	require.Equal(t, 405, posted.Code)
+}
+
+func TestStatic_StopsAndRefusesTheRootDirectory(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.NoError(t, static.Serve(ctx, "127.0.0.1:0", "", io.Discard))
+	t.Chdir("/")
+	require.ErrorContains(t, static.Serve(ctx, "127.0.0.1:0", "", io.Discard), "set a mount path")
+}
