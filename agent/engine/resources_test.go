@@ -286,7 +286,15 @@ func testAProgramHasChanged(t *testing.T) {
 		return last
 	}
 	first := made("the first")
-	require.NotEqual(t, first, made("the second"))
+	second := made("the second")
+	require.NotEqual(t, first, second)
+	// The current build stands in for a pin from another host or release, and adds no revision.
+	elsewhere := "sha256:" + randomHex(32)
+	want := engine.Wanted{Image: ref, Own: true, Exact: &wire.ExactImage{ID: elsewhere, Digest: elsewhere, Pinned: true}}
+	id, _, err := e.EnsureImage(t.Context(), want, nil)
+	require.NoError(t, err)
+	recorded, digest := e.Identify(t.Context(), want, id)
+	require.Equal(t, []string{second, elsewhere, ""}, []string{id, recorded, digest})
 	out, err := exec.Command("docker", "run", "--rm", "--network=none", "--user=65534", ref).CombinedOutput()
 	require.NoError(t, err, "a dynamically linked binary finds its libraries: %s", out)
 }

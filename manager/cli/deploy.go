@@ -85,7 +85,7 @@ func newDeploy() *cobra.Command {
 	fields.add(cmd)
 	groupFlags(cmd, ownFlags, "title", "main-file")
 	// These calls fail only for an unknown flag.
-	_ = errors.Join(cmd.MarkFlagRequired("project"), flags.MarkHidden("bundle"), flags.MarkHidden("detect"))
+	_ = errors.Join(cmd.MarkFlagRequired("project"), flags.MarkHidden("bundle"))
 	return cmd
 }
 

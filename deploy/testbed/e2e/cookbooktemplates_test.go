@@ -3,13 +3,10 @@
 package e2e_test
 
 import (
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/chromedp/chromedp"
-	"github.com/stretchr/testify/require"
 )
 
 // choose opens the form of a card on the page "Create container".
@@ -31,19 +28,15 @@ func (l *life) startTemplate() {
 	l.id = strings.TrimPrefix(eval[string](l.browser, `location.pathname`), "/containers/detail/")
 }
 
-// shinyRecipe follows the section "Shiny" of the cookbook with the real Shiny.
+// shinyRecipe creates a container from the runtime with the real Shiny, and then deploys code to it.
 func shinyRecipe(l *life) {
 	l.startTemplate()
 	l.visit("/containers/proxy/lobby/" + l.id)
 	l.until("the example app has drawn its plot", `document.querySelector("#distPlot img")`)
 
-	archive := filepath.Join(l.TempDir(), "app.tar")
-	out, err := exec.Command("tar", "-C", "../apps", "-cf", archive, "app.R").CombinedOutput()
-	require.NoError(l, err, "%s", out)
-	before := l.k.Containers(l.id)
-	l.k.CLI("volume", "import", l.as.Project(), "shiny-app", archive, "--force")
-	l.works = `document.getElementById("sum")?.textContent === "sum = 385"`
-	l.again(before)
+	l.k.CLI("deploy", "../apps/app.R", "--project", l.as.Project(), "--title", l.title, "--wait=2m")
+	l.visit("/containers/proxy/lobby/" + l.id)
+	l.until("the deployed app responds", `document.getElementById("sum")?.textContent === "sum = 385"`)
 }
 
 // jupyterRecipe follows the section "JupyterLab" of the cookbook with the real Jupyter Notebook.

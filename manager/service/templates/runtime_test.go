@@ -16,6 +16,12 @@ import (
 	"kiosc/manager/service/templates"
 )
 
+func newSite(t *testing.T) *managertest.Site {
+	s := managertest.New(t, service.Config{})
+	s.Fill()
+	return s
+}
+
 func runtimes(t *testing.T, s *managertest.Site, project string) []templates.Runtime {
 	list, err := s.Service.Templates.Runtimes(auth.Operator(), project)
 	require.NoError(t, err)
@@ -45,7 +51,7 @@ func detect(t *testing.T, list []templates.Runtime, folder ...string) string {
 }
 
 func TestRuntimes_DetectRealFolders(t *testing.T) {
-	s := managertest.New(t, service.Config{})
+	s := newSite(t)
 	list := runtimes(t, s, s.Project)
 	const quarto, streamlit = `=<meta name="generator" content="quarto-1.5">`, "=import streamlit as st\r\n"
 	for want, folders := range map[string][][]string{
@@ -75,7 +81,7 @@ func TestRuntimes_DetectRealFolders(t *testing.T) {
 }
 
 func TestRuntimes_CopiesReplaceTheirOriginal(t *testing.T) {
-	s := managertest.New(t, service.Config{})
+	s := newSite(t)
 	ctx, root, svc := t.Context(), auth.Operator(), s.Service.Templates
 	find := func(project, name string) templates.Runtime {
 		r, ok := templates.FindRuntime(runtimes(t, s, project), name)
@@ -114,7 +120,7 @@ func TestRuntimes_CopiesReplaceTheirOriginal(t *testing.T) {
 }
 
 func TestRuntimes_AreValidAndDocumented(t *testing.T) {
-	s := managertest.New(t, service.Config{})
+	s := newSite(t)
 	manual, err := os.ReadFile("../../../docs/runtimes.md")
 	require.NoError(t, err)
 	for _, r := range runtimes(t, s, "") {
