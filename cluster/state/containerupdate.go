@@ -191,6 +191,11 @@ func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool, 
 	if err := update(); err != nil {
 		return err
 	}
+	if before.Deployment.Previous != nil { // its revision may no longer be exempt
+		if err := cont.pruneRevisions(tx); err != nil {
+			return err
+		}
+	}
 	text := "Updated"
 	if c.Deploy {
 		text = "Deployed"

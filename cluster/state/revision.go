@@ -24,8 +24,8 @@ const (
 	maxRevisionBytes = 1 << 20 // of all long texts
 )
 
-// Revision is an immutable version of a container's settings and image, without secret values. Only two writes follow
-// its creation: its first start fills in Resolved and Dependencies, and a variable that becomes secret is masked.
+// Revision is an immutable version of a container's settings and image, without secret values. Later writes only record
+// what became of it (Resolved, Dependencies, Responded, Failed), or mask a variable that has become secret.
 type Revision struct {
 	// Number counts a container's revisions from 1.
 	Number uint64

@@ -25,7 +25,7 @@ const deployedProgram = "kiosc/deploy/testbed/apps/deployed"
 // deployedApp deploys code for deployedProgram, and sends it requests through some managers.
 type deployedApp struct {
 	*testing.T
-	site        *testbed.Client
+	site        testbed.Client
 	project, id string
 	managers    []string
 	// senders have an API token and a session.
@@ -37,7 +37,9 @@ type deployedApp struct {
 func newDeployedApp(t *testing.T, site *testbed.Client, managers []string, password string,
 	fields map[string]any) *deployedApp {
 	fields["bundle_path"] = "/srv/app"
-	a := &deployedApp{T: t, site: site, project: site.Project(), id: site.Create(t.Name(), fields), managers: managers}
+	a := &deployedApp{T: t, site: *site, managers: managers}
+	a.site.TB = t
+	a.project, a.id = a.site.Project(), a.site.Create(t.Name(), fields)
 	a.http = &http.Client{
 		Transport:     &http.Transport{MaxIdleConnsPerHost: 100},
 		Timeout:       settling,

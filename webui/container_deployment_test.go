@@ -1,0 +1,40 @@
+package webui_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/human"
+	"kiosc/cluster/spec"
+	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
+)
+
+func TestAppPage_ExplainsAFailedDeployment(t *testing.T) {
+	s := newSite(t)
+	id := s.Container("App")
+	detail := "/containers/detail/" + id
+	deploy := func(code string) (bundle string) {
+		c, _ := s.Read(id)
+		c.Bundle, c.BundlePath, c.Replicas = s.UploadCode(s.Project, "app.py", code), "/srv/app", 1
+		_, _, err := s.Service.Apps.UpdateContainer(t.Context(), auth.Operator(), id,
+			apps.ContainerInput{Spec: c.Spec, Deploy: true}, c.Container.ModifiedAt)
+		require.NoError(t, err)
+		return c.Bundle
+	}
+	good := deploy("good")
+	s.FinishActions()
+	broken := deploy("broken")
+	require.Contains(t, s.get("contributor", detail).body, "Revision 3 is being deployed. Revision 2 serves")
+	s.FailDeployment(id, "<b>syntax error")
+	require.Regexp(t, `(?s)<h2>Deployment failed</h2>.*exit code 3.*&lt;b&gt;syntax error.*Revision 2 was restored`,
+		s.get("contributor", detail).body)
+	require.NotRegexp(t, "Deployment failed|exit code|syntax error", s.get("guest", detail).body)
+
+	history := s.get("contributor", "/containers/history/"+id).body
+	require.Regexp(t, `(?s)Automatic rollback to revision 2.*>failed<.*<del>`+human.ID(broken)+`</del>.*<ins>`+
+		human.ID(good)+`</ins>`, history)
+	s.Edit(id, func(s *spec.Spec) { s.Description = "Changed" })
+	require.NotContains(t, s.get("contributor", detail).body, "Deployment failed")
+}
