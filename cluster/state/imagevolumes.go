@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
 )
 
 // ImageVolumes are the paths of an image's VOLUME instructions.
@@ -39,10 +40,10 @@ func (w *Workload) MissingVolumes() []string {
 }
 
 // StorageWarning says which files do not survive a stop or restart. It is empty if the app can write only to its mounts
-// and /tmp.
+// and /tmp, or is a static site.
 func (w *Workload) StorageWarning() msg.Text {
 	missing := w.MissingVolumes()
-	if w.ReadOnlyRoot && w.knowsImageVolumes() && len(missing) == 0 {
+	if w.ReadOnlyRoot && w.knowsImageVolumes() && len(missing) == 0 || w.Image() == spec.StaticImage {
 		return ""
 	}
 	text := msg.Text("The app has no volume, so files saved in it are discarded when it stops or restarts.")
