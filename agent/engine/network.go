@@ -57,7 +57,9 @@ func (e *Engine) ensureNetwork(ctx context.Context, limit time.Duration, project
 			Labels: map[string]string{labelCluster: e.cfg.ClusterID, labelNode: e.cfg.NodeID, labelProject: project},
 		})
 		if err == nil {
-			return ProjectNetwork{ID: made.ID, Project: project, Subnet: subnet, Gateway: subnet.Addr().Next()}, nil
+			n := projectNetwork(&network.Summary{ID: made.ID})
+			n.Project, n.Subnet, n.Gateway = project, subnet, subnet.Addr().Next()
+			return n, nil
 		}
 		if !strings.Contains(err.Error(), "overlap") { // Docker gives no code for it
 			return ProjectNetwork{}, e.judge(ctx, limit, err, "creating the project network")
