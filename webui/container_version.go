@@ -229,7 +229,9 @@ func (ui *UI) addVersion(v *request, p *detailPage) error {
 		switch one := &p.About[i]; one.Label {
 		case "Revision":
 			one.Value, one.Href = msg.Verbatim(strconv.FormatUint(row.Revision, 10)), ""
-			if row.App != "" {
+			if row.Revision == 0 {
+				one.Value = "imported"
+			} else if row.App != "" {
 				one.Href = revisionsPath + row.App
 			}
 		case "Modified":

@@ -38,7 +38,7 @@ type Version struct {
 	Name string
 	// Title is that of the published revision. The container's title adds Name to it, and need not be unique.
 	Title string
-	// Revision is the number of the app's revision that was published.
+	// Revision is the number of the app's revision that was published, and 0 for an imported version.
 	Revision uint64
 	Volumes  []FrozenVolume `cbor:",omitempty"`
 	Files    []FrozenFile   `cbor:",omitempty"`

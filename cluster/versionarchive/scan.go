@@ -21,7 +21,7 @@ const (
 	maxEntries  = 20_000
 	maxDocument = 2 << 20
 	// ratioThreshold is the size from which bundle.MaxRatio applies.
-	ratioThreshold = 1 << 30
+	ratioThreshold = 256 << 20
 )
 
 var errForeign = fault.New(fault.Invalid, "This file is not the archive of a published version. Create one with "+

@@ -305,6 +305,14 @@ func TestRead_RejectsBadArchives(t *testing.T) {
 	}
 }
 
+func TestRead_LimitsTheExpansion(t *testing.T) {
+	var head bytes.Buffer
+	require.NoError(t, tar.NewWriter(&head).WriteHeader(&tar.Header{Name: "zeros", Size: 4 << 30}))
+	bomb := append(ocitest.Gzip(head.Bytes()), bytes.Repeat(ocitest.Gzip(make([]byte, 1<<20)), 300)...)
+	_, err := versionarchive.Read(bytes.NewReader(bomb), memorySpool{}, 5<<30, accept)
+	require.ErrorContains(t, err, "more than 200 times")
+}
+
 func TestRead_ChecksTheMetadataBeforeTheBlobs(t *testing.T) {
 	spool, conflict := memorySpool{}, errors.New("conflict")
 	_, err := versionarchive.Read(bytes.NewReader(archivetest.Archive(t)), spool, 1<<20,

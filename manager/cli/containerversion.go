@@ -151,15 +151,22 @@ func (c *connection) findVersion(ctx context.Context, app, name string) (v clien
 func showVersions(w io.Writer, all []client.PublishedVersion) error {
 	var rows [][]string
 	for _, v := range all {
-		rows = append(rows, []string{v.Title, v.Name, strconv.FormatUint(v.Revision, 10), v.Status,
+		rows = append(rows, []string{v.Title, v.Name, revisionOf(v), v.Status,
 			clock(v.Published.Time), v.URL})
 	}
 	return table(w, "APP | VERSION | REVISION | STATUS | PUBLISHED | URL", rows)
 }
 
+func revisionOf(v client.PublishedVersion) string {
+	if v.Revision == 0 {
+		return "imported"
+	}
+	return strconv.FormatUint(v.Revision, 10)
+}
+
 // showVersion ends with the URL, for scripts.
 func showVersion(w io.Writer, v client.PublishedVersion) error {
-	fmt.Fprintf(w, "Version %s of %s (revision %d), published %s\n", v.Name, plain(v.Title), v.Revision,
+	fmt.Fprintf(w, "Version %s of %s (revision %s), published %s\n", v.Name, plain(v.Title), revisionOf(v),
 		clock(v.Published.Time))
 	if end := v.Withdrawal; end != nil {
 		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Withdrawn %s by %s. %s", clock(end.Date.Time), plain(end.User),

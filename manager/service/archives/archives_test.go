@@ -162,6 +162,20 @@ func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 	}
 }
 
+func TestExport_ResolvesParametersOfPerUserInstances(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	v := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) {
+		s.Instances, s.Parameters = spec.PerUser, map[string]string{"set": "choice mouse rat", "k": "number 2 9"}
+		s.Entrypoint, s.Command = "serve", "{p.set} {p.k} {user} __KIOSC_BASE_URL__"
+	}), archives.Input{})
+	require.Equal(t, spec.PerUser, v.Container.Instances)
+	archive, err := s.export(v.ID)
+	require.NoError(t, err)
+	require.Contains(t, string(archive), `"Cmd":["mouse","2","user","/"],"Entrypoint":["serve"]`)
+	require.Contains(t, string(archive), `"KIOSC_P_SET=mouse"`)
+}
+
 func TestExport_NeedsThePermissionAndALiveVersion(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, service.Settings{})
@@ -293,6 +307,7 @@ func TestImport_AsksForSecretsAndReportsDataMounts(t *testing.T) {
 	require.Contains(t, refused.Fields["skip_data_mounts"][0].String(), "does not have: scans:/scans.")
 	s.rejects(archive, archives.Input{Secrets: "TOKEN=a\nTOKN=b"}, `no secret variable "TOKN"`)
 	s.rejects(archive, archives.Input{Secrets: "only the value"}, "NAME=value")
+	s.rejects(archive, archives.Input{Secrets: `{"TOKEN": "a",}`}, "in line 1")
 	v := s.mustLoad(archive, archives.Input{Secrets: "TOKEN=", SkipDataMounts: true})
 	require.Equal(t, []spec.MountedData{{Mount: "genomes", Path: "/genomes"}}, v.Container.DataMounts)
 	require.Len(t, v.Warnings, 1)

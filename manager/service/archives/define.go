@@ -1,6 +1,7 @@
 package archives
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -146,12 +147,15 @@ func (im *importer) dropDataMounts(tx *state.Tx, settings *spec.Spec) fault.Fiel
 // fillSecrets puts the entered values into the environment.
 func fillSecrets(settings *spec.Spec, entered string) fault.Fields {
 	wrong := func(why msg.Text) fault.Fields { return fault.Fields{"secrets": {why}} }
-	var values map[string]json.RawMessage
 	text, why := spec.EnvironmentJSON(entered)
 	if why != "" {
 		return wrong(why)
 	}
-	if strings.TrimSpace(entered) != "" && json.Unmarshal(text, &values) != nil {
+	values, err := spec.ParseEnvironment(text)
+	switch {
+	case err != nil && bytes.HasPrefix(text, []byte("{")):
+		return wrong(msg.OfError(err))
+	case err != nil && strings.TrimSpace(entered) != "":
 		return wrong("Enter a JSON object, or one NAME=value per line.")
 	}
 	secret := settings.SecretKeySet()
