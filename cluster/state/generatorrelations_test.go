@@ -272,6 +272,13 @@ func (g *generator) relateContent(v any) {
 				c.Version.Files = append(c.Version.Files, FrozenFile{f.ID, f.Name, f.ContentType, f.Size, f.Hash})
 			}
 		}
+	case *VersionImported:
+		if g.awkward || g.oneIn(2) {
+			break
+		}
+		c.Image = anyRecord[ArchivedImage](g, bucketArchivedImages).Stored
+		c.Version.Spec.Repository = "imported"
+		c.Version.Image = UsedImage{Name: c.Version.Spec.Image(), ID: c.Image.Config.Digest}
 	case *VersionWithdrawn:
 		c.ID = oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachContainer), func(c Container) bool {
 			return c.Version == nil

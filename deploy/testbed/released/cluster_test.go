@@ -26,7 +26,7 @@ func TestReleased_CLIFieldsAndMetrics(t *testing.T) {
 	script, err := os.ReadFile("testdata/script.txt")
 	require.NoError(t, err)
 	fill := strings.NewReplacer("AGENT", agent, "EXPORT", "../../../manager/service/importer/dump/testdata/export.json",
-		"OUTPUT", t.TempDir()+"/download")
+		"ARCHIVE", "../../../cluster/versionarchive/testdata/format-1.tar.gz", "OUTPUT", t.TempDir()+"/download")
 	fields := released.List{}
 	for line := range strings.Lines(string(script)) {
 		switch line = strings.TrimSpace(line); {

@@ -11,6 +11,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/html"
+
+	"kiosc/cluster/versionarchive/archivetest"
 )
 
 // Valid creates the fixtures of a route and returns a request that should succeed.
@@ -113,6 +115,8 @@ func (s *Site) attach(r *Request, field string) {
 		r.content = bundleIndex
 	} else if strings.Contains(r.Path, "/bundles/changes/") {
 		r.content = bundleChanges()
+	} else if strings.HasPrefix(r.Path, "/containers/") && strings.Contains(r.Path, "/import/") {
+		r.content = string(archivetest.Archive(s.t))
 	}
 }
 

@@ -297,6 +297,8 @@ func withFile(field string) (body, kind string) {
 		content = dot
 	} else if name == "base" {
 		content = bundleContents[value]
+	} else if name == "app" {
+		content = string(versionArchive)
 	}
 	_, _ = file.Write([]byte(content))
 	_ = form.Close()

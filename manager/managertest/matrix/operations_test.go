@@ -80,7 +80,7 @@ func all() (list []operation) {
 		memberOperations, imageOperations, bundleOperations, versionOperations,
 		fileOperations, timelineOperations, siteOperations, clusterOperations, remoteOperations,
 		noticeOperations,
-		accountOperations, volumeOperations} {
+		accountOperations, volumeOperations, archiveOperations} {
 		list = append(list, some...)
 	}
 	return list
