@@ -2,6 +2,7 @@ package manager
 
 import (
 	"kiosc/cluster/msg"
+	"kiosc/manager/control/dispatch"
 	"kiosc/manager/external/ldap"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/external/screenshot"
@@ -36,6 +37,7 @@ func (m *Manager) newServices() *service.Services {
 		Archive:     m.archive,
 		Hosts:       m.hub,
 		Transfers:   m.hub,
+		Resolve:     dispatch.Standalone,
 		Snapshots:   m.snapshots,
 		Moved:       m.visits.Moved,
 		Address:     m.siteAddress(),

@@ -86,7 +86,7 @@ func (ui *UI) importVersionForm(v *request, app string) (project string, p formP
 		{Name: "secrets", Label: "Secret values", Kind: "area", Rows: 2,
 			Help: "One NAME=value per line for each secret variable that the archive's README lists."},
 		{Name: "skip_data_mounts", Label: "Skip data mounts that this project does not have", Kind: "check"},
-		{Name: "file", Label: "Archive", Kind: "file", Required: true,
+		{Name: "file", Label: "Archive file", Kind: "file", Required: true,
 			Help: "Keep this page open until the import has finished."},
 	}
 	p.Trail, err = ui.containerTrail(v, about.ID)

@@ -18,6 +18,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/manager/control/archive"
 	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/dispatch"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service"
 )
@@ -62,6 +63,7 @@ func New(t *testing.T, cfg service.Config) *Site {
 	s.Bundles = bundlestore.New(bundlestore.Config{Node: n.Node, Content: s.ContentStore, Dir: Dir(t),
 		Logger: cfg.Logger})
 	cfg.Bundles = s.Bundles
+	cfg.Resolve = dispatch.Standalone
 	cfg.Binary = "/dev/null" // the test's own is large
 	cfg.Archive = archive.New(archive.Config{Node: n.Node, Hosts: cmp.Or[transfer.Runner](cfg.Transfers, noJobs{}),
 		Store: s.ContentStore, Logger: cfg.Logger})

@@ -93,6 +93,7 @@ type Config struct {
 	ImageStore func(context.Context) (blob.Store, error)
 	Bundles    *bundlestore.Store
 	Archive    versions.Archive
+	Resolve    archives.Resolver
 	Hosts      apps.Hosts
 	Transfers  transfer.Runner
 	Snapshots  volumes.Snapshots
@@ -275,6 +276,7 @@ func New(cfg Config) *Services {
 		Files:    s.Files,
 		Versions: s.Versions,
 		Bundles:  cfg.Bundles,
+		Resolve:  cfg.Resolve,
 		FileHost: set.Files.Host(),
 		Address:  cfg.Address,
 		Binary:   cmp.Or(cfg.Binary, "/proc/self/exe"),

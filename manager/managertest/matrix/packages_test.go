@@ -142,6 +142,7 @@ func TestImportsPointOneWay(t *testing.T) {
 		"manager/service": {
 			"cluster", "manager/service", "manager/auth", "manager/client", "manager/locale", "manager/external",
 			"manager/control/recorder", "manager/control/usage", "manager/node/health", "manager/web/markdown",
+			"manager/control/bundlestore",
 		},
 	}
 	never := map[string][]string{

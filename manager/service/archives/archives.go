@@ -13,7 +13,9 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/service/apps"
@@ -28,6 +30,9 @@ const (
 	maxUserTransfers = 3
 )
 
+// Resolver resolves settings for a Docker container outside Kiosc, as dispatch.Standalone does.
+type Resolver func(spec.Spec) (wire.Spec, error)
+
 // Config holds the dependencies of a Service.
 type Config struct {
 	Node     *consensus.Node
@@ -36,6 +41,7 @@ type Config struct {
 	Files    *files.Service
 	Versions *versions.Service
 	Bundles  *bundlestore.Store
+	Resolve  Resolver
 	// FileHost is the host name in the URLs of small files. It is empty if the site has none.
 	FileHost string
 	// Address is the site's URL, if it is known.

@@ -18,7 +18,6 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/versionarchive"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/dispatch"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/versions"
@@ -151,7 +150,7 @@ func (s *Service) describe(v *versions.View, settings spec.Spec) (c versionarchi
 		return c, err
 	}
 	replaceInSettings(&settings, "/containers/proxy/"+v.ID, "")
-	resolved, err := dispatch.Standalone(settings)
+	resolved, err := s.cfg.Resolve(settings)
 	return versionarchive.Content{Metadata: m, Process: versionarchive.Process{
 		Entrypoint: resolved.Entrypoint,
 		Command:    resolved.Command,
