@@ -22,8 +22,10 @@ import (
 const (
 	// defaultDeployWait allows for an installation of R packages from source.
 	defaultDeployWait = time.Hour
-	// outagePatience is how long a deployment repeats a request that has failed temporarily.
-	outagePatience = time.Minute
+	// outagePatience is how long a request is repeated while no manager responds. refusalPatience applies if one does:
+	// an election is over by then, and other causes need an administrator.
+	outagePatience  = time.Minute
+	refusalPatience = 10 * time.Second
 )
 
 // deployment is one run of "kiosc deploy".
@@ -206,12 +208,12 @@ func (d *deployment) submit(ctx context.Context, id string) (done client.Deploym
 // retry repeats a request while the manager is unreachable or has no leader.
 func (d *deployment) retry(ctx context.Context, request func() error) error {
 	err := request()
-	if !isOutage(err) {
+	if patienceFor(err) == 0 {
 		return err
 	}
 	fmt.Fprintf(d.log, "Retrying: %s\n", err)
 	pause := pauses{longestPause / 4}
-	for end := time.Now().Add(outagePatience); isOutage(err) && time.Now().Before(end); {
+	for began := time.Now(); time.Since(began) < patienceFor(err); {
 		if pause.wait(ctx); ctx.Err() != nil {
 			return interrupted(ctx)
 		}
@@ -220,8 +222,15 @@ func (d *deployment) retry(ctx context.Context, request func() error) error {
 	return err
 }
 
-func isOutage(err error) bool {
-	return client.IsTemporary(err) || errors.As(err, new(*client.TimeoutError)) || errors.Is(err, io.ErrUnexpectedEOF)
+func patienceFor(err error) time.Duration {
+	refused, ok := errors.AsType[*client.Error](err)
+	switch {
+	case client.IsTemporary(err) && ok && refused.ManagerVersion != "":
+		return refusalPatience
+	case client.IsTemporary(err), errors.As(err, new(*client.TimeoutError)), errors.Is(err, io.ErrUnexpectedEOF):
+		return outagePatience
+	}
+	return 0
 }
 
 // deployHints say how to supply what a deployment lacks, by field.

@@ -20,7 +20,7 @@ type follower struct {
 	earlier       map[string]bool
 	position      uint64
 	step, problem string
-	stepAt        time.Time
+	printedAt     time.Time
 }
 
 // newFollower must be called before the deployment begins.
@@ -42,7 +42,7 @@ func pauseAfter(elapsed time.Duration) time.Duration {
 
 func (f *follower) await(ctx context.Context, done client.Deployment) error {
 	id, began := *done.Container, time.Now()
-	f.position, f.stepAt = done.LogPosition, began
+	f.position, f.printedAt = done.LogPosition, began
 	for {
 		var now client.Container
 		err := f.retry(ctx, func() (err error) {
@@ -106,15 +106,16 @@ func (f *follower) printLog(ctx context.Context, id string) error {
 			}
 		}
 		fmt.Fprintln(f.log, "  "+line)
+		f.printedAt = time.Now()
 	}
 	f.position = max(f.position, page.Next)
 	return nil
 }
 
-// printStatus omits steps that pass quickly.
+// printStatus names the step only while the log is silent.
 func (f *follower) printStatus(now client.Container) {
-	if step := plain(orEmpty(now.Step)); step != "" && step != f.step && time.Since(f.stepAt) >= pushProgressEvery {
-		f.step, f.stepAt = step, time.Now()
+	if step := plain(orEmpty(now.Step)); step != "" && step != f.step && time.Since(f.printedAt) >= pushProgressEvery {
+		f.step, f.printedAt = step, time.Now()
 		fmt.Fprintln(f.log, step)
 	}
 	if problem := orEmpty(now.PortProblem); problem != "" && problem != f.problem {

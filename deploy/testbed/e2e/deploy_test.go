@@ -53,7 +53,12 @@ func addSiteRuntimes(c *testbed.Cluster) {
 // would fail without WebSockets, and without redirects and links that stay below the app's path.
 func TestDeploy_FromFolderToBrowser(t *testing.T) {
 	t.Parallel()
-	c := testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 1, Shared: true})
+	c := testbed.StartCluster(t, testbed.Options{
+		Managers:   3,
+		Agents:     1,
+		Shared:     true,
+		ManagerEnv: []string{"KIOSC_STORE=" + t.TempDir()},
+	})
 	project := c.Project()
 	addSiteRuntimes(c)
 	run := func(manager int, dir string) (stdout, stderr string, code int) {

@@ -113,14 +113,23 @@ func document(text []byte) (root *yaml.Node, wrong msg.Text) {
 	}
 }
 
-var (
-	yamlError = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)`)
-	badIndent = regexp.MustCompile(`(?m)^ *[\t\x{a0}]\s*[^\s#]`)
-)
+var yamlError = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)`)
+
+// pasteErrors come from web pages and chats. The library's messages do not name them.
+var pasteErrors = []struct {
+	pattern *regexp.Regexp
+	wrong   msg.Text
+}{
+	{regexp.MustCompile(`(?m)^ *[\t\x{a0}][ \t\x{a0}]*[^\s#]`), wrongIndent},
+	{regexp.MustCompile(`(?m)^ *[\w.-]+:\x{a0}`), "Replace the non-breaking space after the colon with an ordinary one."},
+	{regexp.MustCompile("(?m)^```"), "Remove the lines with backticks, which belong to Markdown."},
+}
 
 func syntaxError(text []byte, err error) msg.Text {
-	if at := badIndent.FindIndex(text); at != nil {
-		return atLine(bytes.Count(text[:at[0]], []byte("\n"))+1, wrongIndent)
+	for _, e := range pasteErrors {
+		if at := e.pattern.FindIndex(text); at != nil {
+			return atLine(bytes.Count(text[:at[0]], []byte("\n"))+1, e.wrong)
+		}
 	}
 	line, problem := 1, err.Error() // the library omits the number of the first line
 	if m := yamlError.FindStringSubmatch(problem); m != nil {
