@@ -121,7 +121,8 @@ var pasteErrors = []struct {
 	wrong   msg.Text
 }{
 	{regexp.MustCompile(`(?m)^ *[\t\x{a0}][ \t\x{a0}]*[^\s#]`), wrongIndent},
-	{regexp.MustCompile(`(?m)^ *[\w.-]+:\x{a0}`), "Replace the non-breaking space after the colon with an ordinary one."},
+	{regexp.MustCompile(`(?m)^ *[\w.-]+:\x{a0}`),
+		"Replace the non-breaking space after the colon with an ordinary one."},
 	{regexp.MustCompile("(?m)^```"), "Remove the lines with backticks, which belong to Markdown."},
 }
 
