@@ -45,7 +45,7 @@ func sharesOf(v projects.QuotaView) []shareView {
 	cpus := func(milli int64) msg.Text { return msg.Number(human.CPUs(milli)) }
 	return []shareView{one("Running containers", v.Running, count), one("CPUs", v.CPUs, cpus),
 		one("Memory", v.Memory, msg.Bytes),
-		one("Small files", v.Files, msg.Bytes), one("Pushed images", v.Images, msg.Bytes)}
+		one("Small files", v.Files, msg.Bytes), one("Images and bundles", v.Images, msg.Bytes)}
 }
 
 // limited are the shares that have a limit.
@@ -163,7 +163,8 @@ func (ui *UI) quotaPage(v *request) (p quotaPage, project string, err error) {
 			"with its reservation, and one with neither cannot start."),
 		limit("memory", "Memory", shares[2], "Total memory, counted like CPUs, such as 32 GiB."),
 		limit("files", "Small files", shares[3], "Total size of all small files, such as 100 MiB."),
-		limit("images", "Pushed images", shares[4], "The uncompressed size of all pushed images, such as 20 GiB."),
+		limit("images", "Images and bundles", shares[4],
+			"The uncompressed size of all pushed images and bundles, such as 20 GiB."),
 		size("volume_default", "Default volume limit", q.Volume.Default, byDefault),
 		size("volume_max", "Maximum volume limit", q.Volume.Max, most),
 		size("layer_default", "Default writable layer limit", q.Layer.Default, byDefault),

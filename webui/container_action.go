@@ -61,7 +61,8 @@ func (ui *UI) showRestart(v *request) error {
 	back := lobbyPath + view.Container.ID
 	question := msg.New("Restart %s? Its users are disconnected.", view.Title)
 	return render(v.Ctx, fiber.StatusOK, askPage{
-		frame:    ui.frame(v, "Are you sure?"),
+		frame:    ui.frame(v, "Confirm restart"),
+		Submit:   "Restart",
 		Question: languageOf(v.Ctx).Text(msg.Join(" ", question, view.StorageWarning())),
 		Action:   v.Path(),
 		Back:     back,

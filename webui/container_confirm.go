@@ -19,6 +19,7 @@ const askField = "ask"
 type askPage struct {
 	frame
 	Question string // in the visitor's language, as forms bring it along
+	Submit   msg.Text
 	// Action is where the form goes, Back the page that leads away from it.
 	Action, Back string
 	Fields       []option // by name and value
@@ -32,7 +33,7 @@ func (p askPage) Render(w io.Writer) error { return askTemplate.Execute(w, p) }
 // askFirst answers a form that still has its question.
 func (ui *UI) askFirst(v *request) error {
 	p := askPage{frame: ui.frame(v, "Are you sure?"), Question: v.FormValue(askField), Action: v.Path(),
-		Back: ui.returnTo(v.Ctx)}
+		Back: ui.returnTo(v.Ctx), Submit: "Continue"}
 	keep := func(name, value []byte) {
 		if field := string(name); field != askField && field != "csrf_token" {
 			p.Fields = append(p.Fields, option{field, msg.Verbatim(string(value))})
@@ -43,9 +44,9 @@ func (ui *UI) askFirst(v *request) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-// ask shows the question before what a POST to the same address does.
+// ask confirms the deletion that a POST to the same URL performs.
 func (ui *UI) ask(v *request, question msg.Text, back string) error {
-	return render(v.Ctx, fiber.StatusOK, askPage{frame: ui.frame(v, "Are you sure?"),
+	return render(v.Ctx, fiber.StatusOK, askPage{frame: ui.frame(v, "Confirm deletion"), Submit: "Delete",
 		Question: languageOf(v.Ctx).Text(question), Action: v.Path(), Back: back})
 }
 

@@ -23,10 +23,14 @@ func (ui *UI) moveForm(v *request) (p formPage, container string, err error) {
 	if err != nil {
 		return p, "", err
 	}
+	trail, err := ui.containerTrail(v, plan.Container.Project)
+	if err != nil {
+		return p, "", err
+	}
 	c, detail := &plan.Container, "/containers/detail/"+container
 	p = formPage{
 		frame:  ui.frame(v, "Move to another project"),
-		Trail:  []crumb{{msg.Verbatim(c.Title), detail}},
+		Trail:  append(trail, crumb{msg.Verbatim(c.Title), detail}),
 		Text:   "The container keeps its URL, settings, secrets, revisions and log. The other project's members get access.",
 		Lost:   []msg.Text{"Small files and registry credentials stay in this project, and the image is resolved again."},
 		Action: "/containers/move/" + container,

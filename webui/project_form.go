@@ -173,7 +173,7 @@ func (ui *UI) updateProjectPage(v *request) (p formPage, view projects.View, err
 		return p, view, err
 	}
 	p = formPage{
-		frame:  ui.frame(v, "Update"),
+		frame:  ui.frame(v, "Settings"),
 		Trail:  append(trailOf(view), crumb{msg.Verbatim(view.Title), "/project/" + view.ID}),
 		Fields: projectFields(view.Type, categories, true, v.Actor.User.Superuser, ui.svc.Sharing.LinkDays() > 0),
 		Action: "/project/update/" + view.ID,

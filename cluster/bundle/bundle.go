@@ -18,6 +18,7 @@ import (
 	"strings"
 	"unicode"
 
+	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 )
@@ -71,14 +72,14 @@ func NewIndex(files []File) (Index, error) {
 			return nil, err
 		}
 		if other, twice := byPath[f.Path]; twice && !(f.Dir && other.Dir) {
-			return nil, msg.Error(msg.New("the file %q is listed twice", f.Path))
+			return nil, msg.Error(msg.New("the file %s is listed twice", f.Path))
 		}
 		byPath[f.Path] = f
 	}
 	for _, f := range files {
 		for dir := path.Dir(f.Path); dir != "."; dir = path.Dir(dir) {
 			if parent, ok := byPath[dir]; ok && !parent.Dir {
-				return nil, msg.Error(msg.New("%q lies below %q, which is not a folder", f.Path, dir))
+				return nil, msg.Error(msg.New("%s lies below %s, which is not a folder", f.Path, dir))
 			}
 			if byPath[dir] = (File{Path: dir, Dir: true}); len(byPath) > MaxFiles {
 				return nil, ErrTooManyFiles
@@ -98,19 +99,19 @@ func CheckPath(name string) error {
 	tooLong := func(part string) bool { return len(part) > maxName }
 	switch {
 	case len(name) > MaxPath || slices.ContainsFunc(strings.Split(name, "/"), tooLong):
-		return msg.Error(msg.New("the path %.60q is too long", name))
+		return msg.Error(msg.New("the path %s is too long", human.Truncate(name, 60)+"…"))
 	case !fs.ValidPath(name) || name == ".":
 		return errOutside(name)
 	case strings.ContainsFunc(name, unicode.IsControl):
-		return msg.Error(msg.New("the path %q contains a control character", name))
+		return msg.Error(msg.New("the path %s contains a control character", name))
 	case strings.HasPrefix(path.Base(name), ".wh."): // image layers and Docker read it as a deletion
-		return msg.Error(msg.New("the name of %q is reserved by Docker; rename the file", name))
+		return msg.Error(msg.New("the name of %s is reserved by Docker; rename the file", name))
 	}
 	return nil
 }
 
 func errOutside(name string) error {
-	return msg.Error(msg.New("the path %q is not a relative path within the folder, in UTF-8", name))
+	return msg.Error(msg.New("the path %s is not a relative path within the folder, in UTF-8", name))
 }
 
 func (f File) validate() error {
@@ -121,9 +122,9 @@ func (f File) validate() error {
 	case f.Size > MaxSize:
 		return ErrTooLarge
 	case f.Regular() && !(oci.Blob{Digest: f.Digest, Size: f.Size}).Valid():
-		return msg.Error(msg.New("the file %q needs a size and a SHA-256 digest", f.Path))
+		return msg.Error(msg.New("the file %s needs a size and a SHA-256 digest", f.Path))
 	case !f.Regular() && (f.Size != 0 || f.Digest != "" || f.Executable || f.Dir && f.Link != ""):
-		return msg.Error(msg.New("%q must be either a file, a folder or a link", f.Path))
+		return msg.Error(msg.New("%s must be either a file, a folder or a link", f.Path))
 	}
 	return nil
 }
@@ -136,7 +137,7 @@ func (x Index) validate() error {
 		_, inside := x.Resolve(f.Path)
 		if !inside || len(f.Link) > MaxPath || strings.ContainsFunc(f.Link, unicode.IsControl) ||
 			strings.ToValidUTF8(f.Link, "") != f.Link {
-			return msg.Error(msg.New("the link %q points outside the folder, or to itself; replace it with a copy",
+			return msg.Error(msg.New("the link %s points outside the folder, or to itself; replace it with a copy",
 				f.Path))
 		}
 	}

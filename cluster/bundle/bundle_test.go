@@ -84,8 +84,8 @@ func TestParts_AreAStoredFormat(t *testing.T) {
 			return strings.NewReader(content[f.Path]), nil
 		}))
 	}
-	require.Equal(t, "INDEXDIGEST", index.Blob().Digest)
-	require.Equal(t, "STREAMDIGEST", oci.BlobOf(stream.Bytes()).Digest)
+	require.Equal(t, "sha256:60240ecbb2b76da8cc223da112cfad2a21b30240f67a047e709171427116a390", index.Blob().Digest)
+	require.Equal(t, "sha256:df331815dbf00a03cd306f96bb3ef2096ddc9afcc6a96b634de84611d9937ed4", oci.BlobOf(stream.Bytes()).Digest)
 	var names []string
 	for entries := tar.NewReader(&stream); ; {
 		h, err := entries.Next()
@@ -107,5 +107,5 @@ func TestParts_AreAStoredFormat(t *testing.T) {
 			layout[len(layout)-1] += f.Path
 		}
 	}
-	require.Equal(t, "LAYOUT", strings.Join(layout, " "))
+	require.Equal(t, "e d bi a c", strings.Join(layout, " "))
 }

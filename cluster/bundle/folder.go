@@ -218,7 +218,7 @@ func (f *File) read(e Entry, add func(io.Reader) (oci.Blob, error)) error {
 	defer r.Close()
 	content, err := add(io.LimitReader(r, e.Size+1))
 	if err == nil && content.Size != e.Size {
-		err = msg.Error(msg.New("the file %q changed while it was being read", e.Name))
+		err = msg.Error(msg.New("the file %s changed while it was being read", e.Name))
 	}
 	f.Digest, f.Size, f.Executable = content.Digest, content.Size, e.Mode&0o100 != 0
 	return err

@@ -111,7 +111,7 @@ func TestScan_FollowsNoLink(t *testing.T) {
 
 	dir["home"] = &fstest.MapFile{Mode: fs.ModeSymlink, Data: []byte("../..")}
 	_, err = bundle.Scan(dir)
-	require.ErrorContains(t, err, `the link "home" points outside`)
+	require.ErrorContains(t, err, `the link home points outside`)
 }
 
 func TestZip_OfWindowsAndMacOS(t *testing.T) {

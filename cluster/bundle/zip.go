@@ -90,7 +90,7 @@ func zipEntry(f *zip.File) Entry {
 		}
 		r, err := f.Open()
 		if errors.Is(err, zip.ErrAlgorithm) {
-			return nil, msg.Error(msg.New("%q has an unsupported compression method; use Deflate", name))
+			return nil, msg.Error(msg.New("%s has an unsupported compression method; use Deflate", name))
 		} else if err != nil {
 			return nil, errDamagedEntry(name)
 		}
@@ -99,7 +99,7 @@ func zipEntry(f *zip.File) Entry {
 }
 
 func errDamagedEntry(name string) error {
-	return msg.Error(msg.New("%q is damaged in the zip file", name))
+	return msg.Error(msg.New("%s is damaged in the zip file", name))
 }
 
 type zipContent struct {

@@ -30,7 +30,7 @@ func newQuotaList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ls", Short: "List quotas and their usage",
 		Long: "Lists the quotas and usage of the site and each project: running or starting containers, their CPU " +
-			"and memory limits, small files and pushed images. With --json, sizes are in bytes.",
+			"and memory limits, small files, pushed images and bundles. With --json, sizes are in bytes.",
 		Example: "  kiosc quota ls",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -117,7 +117,8 @@ func newQuotaSet() *cobra.Command {
 	cmd.Flags().StringVar(&in.CPUs, "cpus", "", "maximum total CPUs, such as 2.5, or none")
 	cmd.Flags().StringVar(&in.Memory, "memory", "", "maximum total memory, such as 8g, or none")
 	cmd.Flags().StringVar(&in.Files, "files", "", "maximum total size of small files, such as 100m, or none")
-	cmd.Flags().StringVar(&in.Images, "images", "", "maximum total size of pushed images, such as 20g, or none")
+	cmd.Flags().StringVar(&in.Images, "images", "",
+		"maximum total size of pushed images and bundles, such as 20g, or none")
 	cmd.Flags().StringVar(&in.VolumeDefault, "volume-default", "", "default size limit of a volume, or none")
 	cmd.Flags().StringVar(&in.VolumeMax, "volume-max", "", "maximum size limit of a volume, or none")
 	cmd.Flags().StringVar(&in.LayerDefault, "layer-default", "", "default size limit of a writable layer, or none")

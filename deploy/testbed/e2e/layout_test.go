@@ -181,6 +181,9 @@ func (b *browser) hasNoBarriers(page, how, rules string) {
 	}
 }
 
+// finishTransitions skips the fade between the themes' colors.
+const finishTransitions = `document.getAnimations().forEach((a) => a instanceof CSSTransition && a.finish()); true`
+
 // pictures keeps the page in both themes, wide and on a phone, where that is wanted.
 func (b *browser) pictures(name string) {
 	b.Helper()
@@ -192,6 +195,7 @@ func (b *browser) pictures(name string) {
 		b.do(chromedp.EmulateViewport(width, 800))
 		for _, theme := range themes {
 			eval[string](b, `document.documentElement.dataset.bsTheme = "`+theme+`"`)
+			eval[bool](b, finishTransitions)
 			shot, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
 			if err != nil { // there are pages too long for a picture
 				shot, err = chromedp.Run(b.ctx, chromedp.CaptureScreenshot())

@@ -30,7 +30,6 @@ type site struct{ *managertest.Site }
 
 func newSite(t *testing.T) site {
 	s := managertest.New(t, service.Config{})
-	s.Bootstrap()
 	s.Fill()
 	return site{s}
 }
@@ -128,9 +127,8 @@ func TestUpload_InterruptedOrWrongChangesNothing(t *testing.T) {
 
 func TestUpload_CannotUseAnotherProjectsContent(t *testing.T) {
 	s, dir := newSite(t), fstest.MapFS{"index.html": {Data: []byte("results")}}
-	other := s.Do(&state.ProjectCreated{Project: state.Project{ID: "other", Title: "Other", Type: state.TypeProject},
-		Owner: state.Assignment{ID: "a", User: s.Users["owner"], Project: "other", Role: state.Owner}})
-	require.NotNil(t, other)
+	s.Do(&state.ProjectCreated{Project: state.Project{ID: "other", Title: "Other", Type: state.TypeProject},
+		Owner: s.Users["owner"]})
 	theirs := s.UploadCode("other", "index.html", "results")
 	_, indexOnly := s.changes("other", theirs, dir)
 

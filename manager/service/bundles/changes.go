@@ -8,6 +8,7 @@ import (
 
 	"kiosc/cluster/bundle"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/state"
@@ -123,7 +124,8 @@ func receive(entries *tar.Reader, index bundle.Index, spool *bundlestore.Spool) 
 		}
 		f, ok := index.Find(h.Name)
 		if !ok || !f.Regular() || seen[h.Name] || h.Size != f.Size {
-			return fault.Field("file", msg.New("The file %.200q does not match the index.", h.Name))
+			return fault.Field("file", msg.New("The file %s does not match the index.",
+				human.Truncate(h.Name, bundle.MaxPath)))
 		}
 		got, err := spool.Add(clientReader{entries})
 		if seen[h.Name] = true; err != nil {
