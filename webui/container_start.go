@@ -10,12 +10,13 @@ import (
 	"kiosc/manager/service/templates"
 )
 
-// startPage is the first step of creating a container: the choice of a template or a Docker image.
+// startPage is the first step of creating a container: the choice of a folder, a template or a Docker image.
 type startPage struct {
 	frame
 	Trail []crumb
 	// Blank is the URL of the empty form.
 	Blank  string
+	Drop   dropZone
 	Groups []cardGroup
 	// Others are the templates of other projects.
 	Others []templateCard
@@ -31,7 +32,7 @@ type templateCard struct {
 	About, Runtime     msg.Text
 }
 
-var startTemplate = parse("create.html", "cards.html")
+var startTemplate = parse("create.html", "cards.html", "drop.html")
 
 // Render writes the page.
 func (p startPage) Render(w io.Writer) error { return startTemplate.Execute(w, p) }
@@ -55,6 +56,7 @@ func (ui *UI) showStart(v *request, form specPage) error {
 		return err
 	}
 	p := startPage{frame: form.frame, Trail: form.Trail, Blank: form.Action + "?blank=true"}
+	p.Drop = dropZone{CSRF: p.CSRF, Project: form.Project}
 	p.Groups = []cardGroup{{Title: "Project templates"}, {Title: "Site templates"}, {Title: "Built-in templates"}}
 	project, site, builtIn := &p.Groups[0].Cards, &p.Groups[1].Cards, &p.Groups[2].Cards
 	for _, t := range all {

@@ -26,6 +26,7 @@ var appTabs = []struct {
 }{
 	{"Overview", detailPath, func(*apps.ContainerView) bool { return true }},
 	{"Logs", logsPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] }},
+	{"Code", codePath, hasCodeTab},
 	{"Instances", instancesPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && !c.InPool() }},
 	{"Volumes", appVolumesPath, func(c *apps.ContainerView) bool {
 		return c.Container.Version == nil && (len(c.Volumes)+len(c.DataMounts) > 0 || c.Rights[auth.EditContainer])

@@ -129,6 +129,7 @@ func (ui *UI) Register(app *fiber.App) {
 	ui.registerActions(app)
 	ui.registerBulk(app)
 	ui.registerMove(app)
+	ui.registerDeploy(app)
 	ui.registerList(app)
 	ui.registerInstances(app)
 	ui.registerHistory(app)

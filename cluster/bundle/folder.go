@@ -21,6 +21,8 @@ import (
 
 // Entry is a file, folder or link before the skip rules are applied.
 type Entry struct {
+	// ID is for the caller, who cannot recognize an entry by its normalized name.
+	ID   int
 	Name string
 	Mode fs.FileMode
 	Size int64
@@ -97,7 +99,7 @@ func Scan(fsys fs.FS) (Folder, error) {
 }
 
 func entryOf(fsys fs.FS, name string, mode fs.FileMode, size int64) Entry {
-	return Entry{norm.NFC.String(name), mode, size, func() (io.ReadCloser, error) {
+	return Entry{Name: norm.NFC.String(name), Mode: mode, Size: size, Open: func() (io.ReadCloser, error) {
 		if mode&fs.ModeSymlink == 0 {
 			return fsys.Open(name)
 		}

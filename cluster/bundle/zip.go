@@ -84,7 +84,7 @@ func (d *directoryReader) ReadAt(p []byte, offset int64) (int, error) {
 
 func zipEntry(f *zip.File) Entry {
 	name := zipName(f)
-	return Entry{name, f.Mode(), int64(f.UncompressedSize64), func() (io.ReadCloser, error) {
+	return Entry{Name: name, Mode: f.Mode(), Size: int64(f.UncompressedSize64), Open: func() (io.ReadCloser, error) {
 		if f.Flags&zipEncrypted != 0 {
 			return nil, msg.Error("the zip file is encrypted; create it without a password")
 		}

@@ -16,7 +16,7 @@ const emptyFileIndex = `[{"path":"a",` +
 	`"digest":"sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"}]`
 
 // bundleContents are what withFile sends, by the value of its field.
-var bundleContents = map[string]string{"index": emptyFileIndex, "changes": func() string {
+var bundleContents = map[string]string{"paths": `["a"]`, "report": "hello", "index": emptyFileIndex, "changes": func() string {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
 	_ = w.WriteHeader(&tar.Header{Name: "index.json", Size: int64(len(emptyFileIndex))})
@@ -37,6 +37,9 @@ var bundleOperations = []operation{
 			return err
 		},
 		rest: []string{"POST /files/api/bundles/upload/{project} file:name=a"},
+		pages: []string{"POST /files/code/select/{project} file:base=paths",
+			"POST /files/code/upload/{project} file:base=report",
+			"POST /containers/deploy/{project} bundle={bundle}&title=Report&reviewed=new"},
 	},
 	{
 		name:  "plan an upload of code",
@@ -78,5 +81,11 @@ var bundleOperations = []operation{
 		},
 		rest: []string{"GET /containers/api/bundles/files/{project}/{bundle}",
 			"GET /containers/api/bundles/download/{project}/{bundle}"},
+	},
+	{
+		name:  "show the code of an app",
+		right: auth.ViewLogs,
+		sees:  auth.ViewContainer,
+		pages: []string{"GET /containers/code/{deployed}", "GET /containers/code/{deployed}/download"},
 	},
 }

@@ -291,7 +291,11 @@ func withFile(field string) (body, kind string) {
 	form := multipart.NewWriter(&out)
 	name, value, _ := strings.Cut(field, "=")
 	_ = form.WriteField(name, value) // writing to memory doesn't fail
-	file, _ := form.CreateFormFile("file", "hello.txt")
+	fileName := "hello.txt"
+	if value == "report" {
+		fileName = "report.html"
+	}
+	file, _ := form.CreateFormFile("file", fileName)
 	content := "hello"
 	if name == "image" {
 		content = dot

@@ -148,6 +148,11 @@ func init() {
 		"template modified":      func(c *cell) string { return c.templateModified(c.id("template")) },
 		"site template modified": func(c *cell) string { return c.templateModified(c.id("site template")) },
 		"bundle":                 func(c *cell) string { return c.UploadCode(c.place.id, "index.html", "hello") },
+		"deployed": func(c *cell) string {
+			id, code := c.id("container"), c.id("bundle")
+			c.Edit(id, func(s *spec.Spec) { s.Bundle, s.BundlePath = code, "/srv/app" })
+			return id
+		},
 		"layer": func(c *cell) string {
 			c.UploadImage(c.place.id, helloImage)
 			return helloLayer.Digest

@@ -1,5 +1,6 @@
 import { startAsking } from "./ask";
 import { startCopy } from "./copy";
+import { startDeploy } from "./deploy";
 import { startDetail } from "./detail";
 import { startFigures } from "./figures";
 import { startInsert, startUpload } from "./files";
@@ -49,6 +50,7 @@ startNotices();
 startTimes();
 startSelection();
 for (const form of document.querySelectorAll<HTMLFormElement>("form[data-upload]")) startUpload(form);
+for (const form of document.querySelectorAll<HTMLFormElement>("form[data-deploy]")) startDeploy(form);
 for (const input of document.querySelectorAll<HTMLInputElement>("[data-photo]")) startPhoto(input);
 for (const part of document.querySelectorAll<HTMLElement>("[data-insert]")) startInsert(part);
 

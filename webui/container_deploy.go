@@ -1,0 +1,173 @@
+package webui
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/gofiber/fiber/v2"
+
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/manager/service/deploy"
+)
+
+const deployPath = "/containers/deploy/"
+
+func (ui *UI) registerDeploy(app *fiber.App) {
+	app.Post(selectCodePath+":project<guid>", ui.uploading(ui.selectCode))
+	app.Post(uploadCodePath+":project<guid>", ui.uploading(ui.uploadCode))
+	app.Post(deployPath+":project<guid>", ui.page(ui.deploy))
+	app.Get(codePath+":container", ui.page(ui.showCode))
+	app.Get(codePath+":container/download", ui.page(ui.downloadCode))
+}
+
+func (ui *UI) deploy(v *request) error {
+	project, err := id(v.Ctx, "project")
+	if err != nil {
+		return err
+	}
+	return ui.deployFrom(v, project, func(name string) string { return strings.Clone(v.FormValue(name)) })
+}
+
+// newApp is the value of the field "reviewed" if the form has shown that the deployment creates an app.
+const newApp = "new"
+
+// deployFrom deploys an uploaded bundle if the user has seen which app that creates or updates. Otherwise it shows the
+// form with the result of a dry run.
+func (ui *UI) deployFrom(v *request, project string, value func(name string) string) error {
+	if err := ui.svc.Bundles.MayUpload(v.Actor, project); err != nil {
+		return err
+	}
+	in := deploy.Input{
+		Container:    value("container"),
+		Title:        value("title"),
+		DefaultTitle: value("name"),
+		Bundle:       value("bundle"),
+		Runtime:      value("runtime"),
+		Config:       value("config"),
+		DryRun:       true,
+	}
+	if file := strings.TrimSpace(value("main_file")); file != "" {
+		text, _ := json.Marshal(file) // a string always encodes
+		in.Settings = map[string]json.RawMessage{"main_file": text}
+	}
+	plan, problem := ui.svc.Deploy.Deploy(v.UserContext(), v.Actor, project, in)
+	if problem == nil && value("reviewed") == cmp.Or(plan.Container, newApp) {
+		in.DryRun = false
+		var done deploy.Result
+		if done, problem = ui.svc.Deploy.Deploy(v.UserContext(), v.Actor, project, in); problem == nil {
+			if done.Number == 0 {
+				ui.setFlash(v.Ctx, flash{Text: "The app already runs this code, so nothing was changed."})
+			}
+			return v.Redirect(detailPath + done.Container)
+		}
+	}
+	p, err := ui.deployForm(v, project, value, &plan, problem)
+	switch {
+	case err != nil:
+		return err
+	case problem != nil:
+		return p.refused(v.Ctx, hiddenAsMessage(problem))
+	}
+	return render(v.Ctx, fiber.StatusOK, p)
+}
+
+// hiddenAsMessage moves the errors of hidden fields, such as those in kiosc.yaml, above the form.
+func hiddenAsMessage(err error) error {
+	invalid, ok := errors.AsType[*fault.Error](err)
+	if !ok {
+		return err
+	}
+	shown := &fault.Error{Code: invalid.Code, Message: invalid.Message, Fields: maps.Clone(invalid.Fields)}
+	var texts []msg.Text
+	for _, name := range carriedFields {
+		texts = append(texts, shown.Fields[name]...)
+		delete(shown.Fields, name)
+	}
+	if len(texts) > 0 {
+		shown.Message = msg.Join(" ", texts...)
+	}
+	return shown
+}
+
+// carriedFields pass the result of the upload through the form.
+var carriedFields = []string{"bundle", "name", "container", deploy.FieldConfig, "skipped"}
+
+func (ui *UI) deployForm(v *request, project string, value func(string) string, plan *deploy.Result,
+	problem error) (p formPage, err error) {
+	p = formPage{
+		frame:  ui.frame(v, "Deploy"),
+		Action: deployPath + project,
+		Submit: "Deploy",
+		Cancel: "/containers/create/" + project,
+	}
+	if p.Trail, err = ui.containerTrail(v, project); err != nil {
+		return p, err
+	}
+	if code, err := ui.svc.Bundles.Code(v.UserContext(), v.Actor, project, value("bundle")); err == nil {
+		p.Text = msg.New("Uploaded %s.", codeSize(code.Entries))
+	}
+	for line := range strings.Lines(value("skipped")) {
+		if len(p.Lost) <= 2*(shownSkips+1) {
+			p.Lost = append(p.Lost, msg.Verbatim(strings.TrimSpace(line)))
+		}
+	}
+	if plan.Container != "" {
+		p.Submit, p.Warning = "Update app", updateWarning(plan)
+	}
+	for _, name := range carriedFields {
+		p.Fields = append(p.Fields, field{Name: name, Kind: "hidden", Value: value(name)})
+	}
+	p.Fields = append(p.Fields, field{Name: "reviewed", Kind: "hidden",
+		Value: cmp.Or(plan.Container, value("container"), newApp)})
+	if container := value("container"); container != "" {
+		p.Cancel = codePath + url.PathEscape(container)
+	} else {
+		p.Fields = append(p.Fields, field{Name: "title", Label: "Title", Required: true, Max: spec.MaxTitle,
+			Value: cmp.Or(value("title"), plan.Spec.Title, value("name"))})
+	}
+	runtime, err := ui.runtimeField(v, project, value("runtime"), plan, problem)
+	p.Fields = append(p.Fields, runtime)
+	invalid, _ := errors.AsType[*fault.Error](problem)
+	if value("main_file") != "" || invalid != nil && len(invalid.Fields["main_file"]) > 0 {
+		p.Fields = append(p.Fields, field{Name: "main_file", Label: "Main file", Value: value("main_file"),
+			Max: spec.MaxPath, Help: "The file that starts the app, such as app.py."})
+	}
+	return p, err
+}
+
+func updateWarning(plan *deploy.Result) msg.Text {
+	var changed []msg.Text
+	for _, d := range plan.Differences {
+		if d.Field != "bundle" && !slices.Contains(changed, d.Label) {
+			changed = append(changed, d.Label)
+		}
+	}
+	text := msg.New("This replaces the code of the existing app %s.", plan.Spec.Title)
+	if len(changed) > 0 {
+		text = msg.Join(" ", text, msg.New("These settings change too: %s.", msg.Join(", ", changed...)))
+	}
+	return msg.Join(" ", append([]msg.Text{text}, plan.Warnings...)...)
+}
+
+// runtimeField leaves the choice to the service by default, which follows kiosc.yaml and an existing app's runtime.
+func (ui *UI) runtimeField(v *request, project, chosen string, plan *deploy.Result, problem error) (field, error) {
+	f := field{Name: "runtime", Label: "Runtime", Kind: "select", Value: chosen, Options: []option{{"", "Automatic"}},
+		Help: "The runtime provides the image and the command that run the code."}
+	all, err := ui.svc.Templates.Runtimes(v.Actor, project)
+	for _, r := range all {
+		if f.Options = append(f.Options, option{r.Name, msg.Verbatim(r.Title)}); chosen == "" && r.Name == plan.Runtime {
+			f.Options[0].Label = msg.New("Automatic: %s", r.Title)
+		}
+	}
+	if _, undecided := errors.AsType[*deploy.RuntimeError](problem); undecided {
+		f.Options[0].Label = "Select a runtime."
+	}
+	return f, err
+}
