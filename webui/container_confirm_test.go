@@ -43,7 +43,7 @@ var unasked = map[string]string{
 	"/volumes/export/{{$.Path}}?snapshot={{.ID}}":     "changes nothing",
 	"/volumes/import/{{.Path}}":                       "has a checkbox that confirms it",
 	"/volumes/snapshot/{{.Path}}":                     "changes no data",
-	"ask.html Continue":                               "is the answer to a question",
+	"ask.html ":                                       "is the answer to a question",
 	"files.html Upload":                               "a deletion undoes it",
 	"folder_delete.html Delete":                       "is the answer to a question",
 	"resume.html Submit the form":                     "is the answer to a question",

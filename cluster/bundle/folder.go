@@ -122,6 +122,10 @@ func skipOf(name string, dir bool, why msg.Text) Skip {
 	return Skip{name, why}
 }
 
+func sortSkips(skipped []Skip) {
+	slices.SortFunc(skipped, func(a, b Skip) int { return cmp.Compare(a.Path, b.Path) })
+}
+
 func isControlFile(name string) bool { return name == IgnoreFile || slices.Contains(ConfigFiles, name) }
 
 func readControlFile(e Entry) ([]byte, error) {
@@ -164,7 +168,7 @@ func Collect(entries []Entry, skipped []Skip, add func(io.Reader) (oci.Blob, err
 			return folder, err
 		}
 	}
-	slices.SortFunc(folder.Skipped, func(a, b Skip) int { return cmp.Compare(a.Path, b.Path) })
+	sortSkips(folder.Skipped)
 	folder.Index, err = NewIndex(files)
 	return folder, err
 }

@@ -67,6 +67,7 @@ func Select(ctx context.Context, entries []Entry) (kept []Entry, skipped []Skip,
 			return nil, nil, ctx.Err()
 		}
 	}
+	sortSkips(skipped)
 	return kept, skipped, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -27,6 +28,17 @@ func folderWith(t *testing.T, name string, files ...string) string {
 		require.NoError(t, os.WriteFile(path, []byte(files[i+1]), 0o644))
 	}
 	return dir
+}
+
+// drop drags a file or folder onto the page.
+func (b *browser) drop(path string) {
+	b.Helper()
+	data := &input.DragData{Items: []*input.DragDataItem{}, Files: []string{path}, DragOperationsMask: 1}
+	for _, step := range []input.DispatchDragEventType{"dragEnter", "dragOver", "drop"} {
+		_, err := chromedp.Call(b.ctx, input.DispatchDragEvent,
+			input.DispatchDragEventParams{Type: step, X: 300, Y: 200, Data: data})
+		require.NoError(b, err)
+	}
 }
 
 // addSiteRuntimes replaces the image of the built-in Shiny runtime, and adds a runtime for FastAPI.
@@ -101,6 +113,15 @@ func TestDeploy_FromFolderToBrowser(t *testing.T) {
 	require.Equal(t, report, deploy(2, folder))
 	b.visit(report)
 	b.until("the change is served", `document.body.innerText === "Second run"`)
+
+	b.visit("/containers/create/" + project)
+	b.drop(folderWith(t, "Größen", ".kioscignore", "raw/", "raw/patients.csv", "1", "www/größe.js",
+		`document.body.append("dropped")`, "index.html", `<body><script src="www/größe.js"></script>`))
+	b.until("the form names the skipped folder", `document.body.innerText.includes("Skipped raw/")`)
+	b.do(submit("[name=runtime]"))
+	b.until("the app runs", `document.querySelector(".app-status")?.innerText.includes("running") === true`)
+	b.visit(eval[string](b, `new URL(document.getElementById("address").href).pathname`))
+	b.until("the dropped folder is served", `document.body.innerText === "dropped"`)
 
 	b.visit(deploy(3, folderWith(t, "Squares", "app.R", source("app.R"))))
 	b.until("Shiny has drawn a plot", `document.querySelector("#plot img")?.src.startsWith("data:image/png")`)

@@ -117,6 +117,10 @@ func (s *Site) attach(r *Request, field string) {
 		r.content = bundleChanges()
 	} else if strings.HasPrefix(r.Path, "/containers/") && strings.Contains(r.Path, "/import/") {
 		r.content = string(archivetest.Archive(s.t))
+	} else if strings.Contains(r.Path, "/code/select/") {
+		r.content = `["index.html"]`
+	} else if strings.Contains(r.Path, "/code/upload/") {
+		r.set(InFileName, field, "{unique}.html")
 	}
 }
 

@@ -60,6 +60,7 @@ var restFixtures = map[string]struct{ request, key string }{
 	"staticImage": {`PATCH /containers/api/update/{container} {"repository":"kiosc.invalid/static","tag":"1"}`, ""},
 	"version":     {`POST /containers/api/versions/{publishable} {"name":"{unique}"}`, uuidKey},
 
+	"code":        {`PATCH /containers/api/update/{container} {"bundle":"{bundle}","bundle_path":"/srv/app"}`, ""},
 	"imageUpload": {`POST /containers/api/images/upload/{project} {"name":"app","blobs":[` + imageBlob + `]}`, ""},
 	"image":       {`POST /containers/api/images/{project} {"name":"{unique}","config":"{imageConfig}"}`, "name"},
 

@@ -162,6 +162,11 @@ var samples = []Sample{
 	{routes: `GET .*/bundles/`, FollowUp: true},
 	{routes: `/containers/api/deploy/`, fields: "bundle={bundle}&title={unique}", Unreleased: true, Level: 6,
 		FollowUp: true},
+	{routes: `/files/code/|/containers/(code|deploy)/`, Unreleased: true, Level: 6},
+	{routes: `/files/code/`, form: "/containers/create/{project}"},
+	{routes: `POST /containers/deploy/`, fields: "bundle={bundle}&title={unique}&reviewed=new&runtime=&main_file=&" +
+		"name=&container=&config=&skipped=", FollowUp: true},
+	{routes: `GET /containers/code/`, needs: "{code}", FollowUp: true},
 	{routes: `(GET|DELETE) .*/picture/|/picture/remove/`, needs: "{picture}"},
 	{routes: `/kioscadmin/(overview/)?logo`, Unreleased: true, Level: 6},
 	{routes: `/apps/picture/`, fields: ":version=1"},

@@ -72,6 +72,12 @@ func (s site) bundleIDs() (ids []string) {
 	return ids
 }
 
+func sentence(t *testing.T, err error) string {
+	var invalid *fault.Error
+	require.ErrorAs(t, err, &invalid)
+	return invalid.Sentence().String()
+}
+
 func randomBytes(size int64) io.Reader { return io.LimitReader(rand.NewChaCha8([32]byte{}), size) }
 
 func sampleFolder() fstest.MapFS {
@@ -195,8 +201,8 @@ func TestUpload_LimitsConcurrencyAndFormats(t *testing.T) {
 	require.Equal(t, fault.TooMany, fault.CodeOf(err))
 	require.NoError(t, last.Add("app.tar.gz", strings.NewReader("x")))
 	_, err = last.Finish(t.Context())
-	require.ErrorContains(t, err, "upload a zip file or the folder")
-	require.ErrorContains(t, bundles.CheckLength(3<<30), "up to 2 GiB")
+	require.Contains(t, sentence(t, err), "upload a zip file or the folder")
+	require.Contains(t, sentence(t, bundles.CheckLength(3<<30)), "up to 2 GiB")
 }
 
 func TestBundle_RevisionsKeepTheirCode(t *testing.T) {
@@ -211,7 +217,7 @@ func TestBundle_RevisionsKeepTheirCode(t *testing.T) {
 	require.True(t, c.Pending(), "new code needs a restart")
 	c.Bundle = oci.BlobOf(nil).Digest
 	_, err := s.Node.Node.Propose(t.Context(), &state.ContainerUpdated{Container: id, Spec: c.Spec, Seen: c.Container.ModifiedAt})
-	require.ErrorContains(t, err, "no such bundle")
+	require.Contains(t, sentence(t, err), "no such bundle")
 
 	s.Do(&state.BundlesExpired{Project: s.Project, At: time.Now()})
 	require.ElementsMatch(t, []string{one, two, unused}, s.bundleIDs())
