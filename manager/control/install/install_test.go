@@ -134,6 +134,8 @@ func TestEnsure_ReadsLockFilesFromWindows(t *testing.T) {
 		f.create("p1", fmt.Sprint("c", i), lock)
 		f.start(fmt.Sprint("c", i), image)
 	}
+	f.create("p1", "case", "", func(s *spec.Spec) { s.Bundle = f.upload("p1", "Requirements.TXT", want) })
+	require.NotEmpty(t, f.start("case", image))
 	require.Len(t, f.runs, 1)
 	require.Equal(t, want, f.runs[0].lock)
 

@@ -3,7 +3,10 @@ package install
 import (
 	"bytes"
 	"context"
+	"slices"
+	"strings"
 
+	"kiosc/cluster/bundle"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -27,7 +30,7 @@ func (i *Installer) readLockFile(ctx context.Context, in *state.Instance) (lock 
 		return nil, false, err
 	}
 	index, err := i.cfg.Bundles.Index(ctx, &code)
-	file, exists := index.FindContent(in.LockFile)
+	file, exists := findLockFile(index, in.LockFile)
 	if err != nil || !exists {
 		return nil, false, err
 	}
@@ -35,7 +38,7 @@ func (i *Installer) readLockFile(ctx context.Context, in *state.Instance) (lock 
 		return nil, true, fault.New(fault.Invalid, msg.New("%s exceeds the limit of %s for a lock file. Check the "+
 			"lock_file setting.", in.LockFile, msg.Bytes(transfer.MaxLockFile)))
 	}
-	if lock, err = i.cfg.Bundles.ReadFile(ctx, &code, index, in.LockFile, file.Size); err != nil {
+	if lock, err = i.cfg.Bundles.ReadFile(ctx, &code, index, file.Path, file.Size); err != nil {
 		return nil, true, err
 	}
 	if lock, err = asUTF8(lock); err != nil {
@@ -43,6 +46,16 @@ func (i *Installer) readLockFile(ctx context.Context, in *state.Instance) (lock 
 			"again.", in.LockFile))
 	}
 	return lock, true, err
+}
+
+// findLockFile falls back to another case of the name, as the user's own file system may do.
+func findLockFile(index bundle.Index, name string) (bundle.File, bool) {
+	if _, exact := index.FindContent(name); !exact {
+		if at := slices.IndexFunc(index, func(f bundle.File) bool { return strings.EqualFold(f.Path, name) }); at >= 0 {
+			name = index[at].Path
+		}
+	}
+	return index.FindContent(name)
 }
 
 // asUTF8 undoes what Windows does to a text file, which not every package manager reads. It keeps a binary file.
