@@ -71,11 +71,19 @@ func servePackages(t *testing.T, c *testbed.Cluster, files fstest.MapFS) *packag
 	return m
 }
 
+// The parts of the test image that one language does not need. Copying the image takes most of a test's time.
+const (
+	withoutR      = `R|javascript|nodejs|perl|libicu|libperl|libpython3.*so|python3/dist-packages/([^p]|p[^i])`
+	withoutPython = `python3|perl`
+)
+
 // startInstallCluster gives the first Docker host the image. No machine has a route out of the testbed.
-func startInstallCluster(t *testing.T, engines ...testbed.Engine) *testbed.Cluster {
+func startInstallCluster(t *testing.T, without string, engines ...testbed.Engine) *testbed.Cluster {
 	c := testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: len(engines), Engines: engines})
-	out, err := exec.Command("sh", "-c", `docker save kiosc-e2e/apps:1 | docker -H "$0" load`,
-		"unix://"+c.Machines.Socket("d1")).CombinedOutput()
+	out, err := exec.Command("sh", "-c", `docker run --rm --network none --log-driver none kiosc-e2e/apps:1 sh -c "$1" |
+		docker -H "$0" import - kiosc-e2e/apps:1`, "unix://"+c.Machines.Socket("d1"),
+		`find bin etc lib* sbin tmp usr var | grep -vE '^usr/(lib|share)(/[^/]*-gnu)?/(`+without+`)' | `+
+			`tar -c --no-recursion -T -`).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return c
 }
@@ -89,7 +97,7 @@ func awaitNoInstallation(c *testbed.Cluster) {
 }
 
 func TestSoak_DependenciesPip(t *testing.T) {
-	c := startInstallCluster(t, testbed.Classic, testbed.Containerd)
+	c := startInstallCluster(t, withoutR, testbed.Classic, testbed.Containerd)
 	files := make(fstest.MapFS)
 	for _, version := range []string{"1.0", "2.0"} {
 		name, wheel := greetWheel(t, version)
@@ -158,7 +166,7 @@ func TestSoak_DependenciesRenv(t *testing.T) {
 		return string(content)
 	}
 	renvVersion := regexp.MustCompile(`(?m)^Version: (.*)`).FindStringSubmatch(unpack("DESCRIPTION"))[1]
-	c := startInstallCluster(t, testbed.Classic)
+	c := startInstallCluster(t, withoutPython, testbed.Classic)
 	const contrib = "cran/src/contrib/"
 	mirror := servePackages(t, c, fstest.MapFS{
 		contrib + "PACKAGES": {Data: []byte("Package: greet\nVersion: 2.0\n\nPackage: renv\nVersion: " + renvVersion)},
@@ -199,7 +207,7 @@ func TestSoak_DependenciesRenv(t *testing.T) {
 
 func TestSoak_DependenciesLimits(t *testing.T) {
 	testbed.EachEngine(t, func(t *testing.T, engine testbed.Engine) {
-		c := startInstallCluster(t, engine)
+		c := startInstallCluster(t, withoutR, engine)
 		mirror := servePackages(t, c, nil)
 		folder := func(title, command string, more ...any) *lockedFolder {
 			fields := map[string]any{"install_command": command, "command": "python -m http.server 8000"}
