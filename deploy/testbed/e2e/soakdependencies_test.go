@@ -137,17 +137,17 @@ func TestSoak_DependenciesPip(t *testing.T) {
 	awaitNoInstallation(c)
 }
 
-func greetTarball(t *testing.T, version string) *fstest.MapFile {
+func rPackage(t *testing.T, name, version, imports string) *fstest.MapFile {
 	var buffer bytes.Buffer
 	compressed := gzip.NewWriter(&buffer)
 	archive := tar.NewWriter(compressed)
 	require.NoError(t, archive.AddFS(fstest.MapFS{
-		"greet/DESCRIPTION": {Mode: 0o644, Data: []byte("Package: greet\nVersion: " + version +
-			"\nTitle: Greetings\nDescription: Greets.\nLicense: MIT\nImports: R6\nRepository: CRAN\n")},
-		"greet/NAMESPACE": {Mode: 0o644, Data: []byte("export(text)\n")},
-		"greet/R/text.R":  {Mode: 0o644, Data: []byte("text <- function() 'greet " + version + "'\n")},
-		"greet":           {Mode: os.ModeDir | 0o755},
-		"greet/R":         {Mode: os.ModeDir | 0o755},
+		name + "/DESCRIPTION": {Mode: 0o644, Data: []byte("Package: " + name + "\nVersion: " + version +
+			"\nTitle: Greetings\nDescription: Greets.\nLicense: MIT\nImports: " + imports + "\n")},
+		name + "/NAMESPACE": {Mode: 0o644, Data: []byte("export(text)\n")},
+		name + "/R/text.R":  {Mode: 0o644, Data: []byte("text <- function() 'greet " + version + "'\n")},
+		name:                {Mode: os.ModeDir | 0o755},
+		name + "/R":         {Mode: os.ModeDir | 0o755},
 	}))
 	require.NoError(t, archive.Close())
 	require.NoError(t, compressed.Close())
@@ -169,11 +169,13 @@ func TestSoak_DependenciesRenv(t *testing.T) {
 	c := startInstallCluster(t, withoutPython, testbed.Classic)
 	const contrib = "cran/src/contrib/"
 	mirror := servePackages(t, c, fstest.MapFS{
-		contrib + "PACKAGES": {Data: []byte("Package: greet\nVersion: 2.0\n\nPackage: renv\nVersion: " + renvVersion)},
+		contrib + "PACKAGES": {Data: []byte("Package: greet\nVersion: 2.0\nImports: unlisted\n\n" +
+			"Package: unlisted\nVersion: 1.0\n\nPackage: renv\nVersion: " + renvVersion)},
 
 		contrib + "renv_" + renvVersion + ".tar.gz": {Data: renv},
-		contrib + "greet_2.0.tar.gz":                greetTarball(t, "2.0"),
-		contrib + "Archive/greet/greet_1.0.tar.gz":  greetTarball(t, "1.0"),
+		contrib + "greet_2.0.tar.gz":                rPackage(t, "greet", "2.0", "unlisted"),
+		contrib + "unlisted_1.0.tar.gz":             rPackage(t, "unlisted", "1.0", "R6"),
+		contrib + "Archive/greet/greet_1.0.tar.gz":  rPackage(t, "greet", "1.0", "R6"),
 	})
 	lock := func(version string) string {
 		return `{"R": {"Version": "4.4.2", "Repositories": [{"Name": "CRAN", "URL": "http://127.0.0.1:1"}]}, "Packages": {
@@ -182,7 +184,7 @@ func TestSoak_DependenciesRenv(t *testing.T) {
 	}
 	app := func(name string) string {
 		return `shiny::shinyApp(shiny::p(paste("` + name + `", greet::text(), ` +
-			`utils::packageDescription("greet")$RemoteRepos)), function(input, output) {})`
+			`suppressWarnings(as.list(utils::packageDescription("unlisted")))$RemoteRepos)), function(input, output) {})`
 	}
 	f := newLockedFolder(t, &c.Manager(1).Client, c.Binary(), "Renv",
 		map[string]any{"repository": "kiosc-e2e/apps", "tag": "1"})
@@ -194,7 +196,7 @@ func TestSoak_DependenciesRenv(t *testing.T) {
 			Replace(unpack("inst/resources/activate.R")))
 	require.Contains(t, out, "reader:<masked>@")
 	f.awaitResponse(f.id(), "first greet 1.0")
-	f.deploy("renv.lock", lock("2.0"))
+	f.deploy("renv.lock", lock("2.0")) // renv records the mirror's URL for a package that the lock file lacks
 	f.awaitResponse(f.id(), "first greet 2.0 http://"+mirror.address)
 	require.Contains(t, f.fail("renv.lock", lock("9.0")), "greet@9.0")
 
