@@ -99,7 +99,8 @@ func (h Handlers) Serve(ctx context.Context, conn net.Conn) error {
 	}
 	last.Streams = len(t.streams)
 	t.mu.Unlock()
-	if sendErr := write(control, last); sendErr != nil {
+	// The manager can read the result and close the session before the write returns.
+	if sendErr := write(control, last); sendErr != nil && !errors.Is(sendErr, mux.ErrClosed) {
 		return errors.Join(err, sendErr)
 	}
 	<-t.session.Done() // the manager closes it once it has read everything

@@ -20,7 +20,8 @@ func TestSoak_BundlesFollowTheirApps(t *testing.T) {
 	const limit = 3 * time.Minute
 	const runtime = "repository: folder\ntag: '1'\npull_policy: never\ncontainer_port: 8080\nbundle_path: /srv/app\n"
 	c := testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 2, Grace: 15 * time.Second,
-		Engines: []testbed.Engine{testbed.Classic, testbed.Containerd}})
+		Engines:    []testbed.Engine{testbed.Classic, testbed.Containerd},
+		ManagerEnv: []string{"KIOSC_STORE=" + t.TempDir()}})
 	c.Machines.Image("folder:1", "kiosc/deploy/testbed/apps/folder")
 	deploy := func(title, settings string) string {
 		dir := t.TempDir()
