@@ -20,7 +20,7 @@ type PruneBundles struct {
 // MaxCachedBundles keeps a list within the size limit of a message.
 const MaxCachedBundles = 5000
 
-// CachedBundle identifies a part by its digest, or dependencies by their bundle's ID.
+// CachedBundle identifies a part by its digest, or dependencies by their wire.Bundle.ID.
 type CachedBundle struct {
 	Project, Digest string
 }

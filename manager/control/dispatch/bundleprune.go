@@ -51,7 +51,7 @@ func (d *Dispatcher) pruneBundlesOn(ctx context.Context, node string) error {
 			}
 			projects[one.Project] = true
 			err = errors.Join(err, tx.EachBundle(one.Project, func(b state.Bundle) bool {
-				stored[transfer.CachedBundle{Project: b.Project, Digest: b.ID}] = true
+				stored[transfer.CachedBundle{Project: b.Project, Digest: cacheID(&b)}] = true
 				for _, part := range b.Parts {
 					stored[transfer.CachedBundle{Project: b.Project, Digest: part.Digest}] = true
 				}

@@ -104,12 +104,14 @@ func (l *leadership) resolveBundles(ctx context.Context, in *state.Instance, nod
 	}
 	b, needed, err := l.d.cfg.Dependencies.Ensure(ctx, node, in, image, progress)
 	if p.exact = exact; needed {
-		// Hosts cache by this ID. The bundle's own names the input, and a later installation can yield other files.
-		id := oci.BlobOf(fmt.Append(nil, b.Parts)).Digest
-		p.Dependencies = &wire.Bundle{ID: id, Path: spec.DependenciesPath, Parts: b.Parts}
+		p.Dependencies = &wire.Bundle{ID: cacheID(&b), Path: spec.DependenciesPath, Parts: b.Parts}
 	}
 	return p, err
 }
+
+// cacheID is how hosts identify dependencies. The bundle's own ID names the input, and a later installation can yield
+// other files.
+func cacheID(b *state.Bundle) string { return oci.BlobOf(fmt.Append(nil, b.Parts)).Digest }
 
 // resolveImage brings the image of a start to a node, and returns what selects exactly that one there.
 func (l *leadership) resolveImage(ctx context.Context, in *state.Instance, node string,

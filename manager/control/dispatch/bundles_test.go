@@ -266,8 +266,16 @@ func TestBundles_DependenciesFixTheImage(t *testing.T) {
 		memory.Pass(time.Second)
 		order := s.ordersOf("d1")[0]
 		require.Equal(t, &wire.ExactImage{ID: runtimeImage.ID, Digest: runtimeImage.Digest}, order.Exact)
-		require.Equal(t, &wire.Bundle{ID: runtimeImage.ID, Path: spec.DependenciesPath, Parts: []oci.Blob{packagesPart}},
-			order.Dependencies)
+		require.Equal(t, spec.DependenciesPath, order.Dependencies.Path)
+		require.Equal(t, []oci.Blob{packagesPart}, order.Dependencies.Parts)
+
+		s.Do(&state.ImageUploadStarted{Project: "p1", Blobs: []oci.Blob{packagesPart}, At: time.Now().UTC()})
+		s.Do(&state.BundleStored{Bundle: state.Bundle{Project: "p1", ID: runtimeImage.ID, Kind: state.DependenciesBundle,
+			Parts: []oci.Blob{packagesPart}, At: time.Now().UTC()}})
+		cached := transfer.CachedBundle{Project: "p1", Digest: order.Dependencies.ID}
+		s.with(func() { s.cached["d1"] = append(s.cached["d1"], cached) })
+		memory.Pass(11 * time.Minute)
+		require.Contains(t, s.cacheOf("d1"), cached, "stored dependencies are not pruned")
 
 		s.with(func() { s.installError = msg.Error("no such package") })
 		s.act("c1", state.Restart)
