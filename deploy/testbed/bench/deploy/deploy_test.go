@@ -64,7 +64,9 @@ func BenchmarkOneLineChange(b *testing.B) {
 		m.withDocker()
 		m.withKiosc()
 	}
-	median := func(unit string) float64 { return slices.Sorted(slices.Values(m.samples[unit]))[len(m.samples[unit])/2] }
+	median := func(unit string) float64 {
+		return slices.Sorted(slices.Values(m.samples[unit]))[len(m.samples[unit])/2]
+	}
 	for unit := range m.samples {
 		b.ReportMetric(median(unit), unit)
 	}
