@@ -29,7 +29,8 @@ func (r *readiness) awaitResponse(ctx context.Context, p *probe, o wire.Observed
 	began, last := time.Now(), wire.ClosedPort{Port: o.Port}
 	var failing time.Time
 	update := func(status int) {
-		now := wire.ClosedPort{Port: o.Port, Open: true, Status: status, Overdue: time.Since(o.StartedAt) >= overdueAfter}
+		now := wire.ClosedPort{Port: o.Port, Open: true, Status: status}
+		now.Overdue = time.Since(o.StartedAt) >= overdueAfter
 		if !last.Open || now.Overdue != last.Overdue || now.Status != 0 && now.Status != last.Status {
 			last = now
 			r.report(ctx, p, o, &now)
@@ -93,7 +94,8 @@ func (r *readiness) request(ctx context.Context, o *wire.Observed) (status int, 
 		scheme, transport.Protocols = "http", new(http.Protocols)
 		transport.Protocols.SetUnencryptedHTTP2(true)
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://localhost:"+strconv.Itoa(o.Port)+path, nil)
+	url := scheme + "://localhost:" + strconv.Itoa(o.Port) + path
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return 0, err
 	}

@@ -30,7 +30,8 @@ func deploymentProblem(view apps.ContainerView) *problem {
 
 func deployingText(view apps.ContainerView) msg.Text {
 	switch d := view.Deployment; {
-	case d == nil || d.Outcome != state.OutcomePending || !view.Rights[auth.ViewLogs] || view.Container.Deployment.Failing():
+	case d == nil || d.Outcome != state.OutcomePending || !view.Rights[auth.ViewLogs] ||
+		view.Container.Deployment.Failing():
 		return ""
 	case d.Serving != 0:
 		return msg.New("Revision %d is being deployed. Revision %d serves until it responds.", d.Revision, d.Serving)

@@ -30,6 +30,8 @@ type Deployment struct {
 	DecidedAt time.Time `cbor:",omitzero"`
 	// Reason explains a failure, or why the trial has no instance yet.
 	Reason msg.Text `cbor:",omitempty"`
+	// Canceled means that the app was stopped during the trial. The stop has an outcome of its own.
+	Canceled bool `cbor:",omitempty"`
 	// Generation is the container's after a failure. While it is, the failure is the result of the last action.
 	Generation uint64 `cbor:",omitempty"`
 	// Instance is the trial instance that decided the outcome. Its lines are between the places LogFrom and LogTo of
@@ -43,7 +45,7 @@ type Deployment struct {
 // DeploymentPhase says what a deployment waits for.
 type DeploymentPhase string
 
-// A trial is followed by probation, or by recovery. If the primary instance was the trial, it must stop before recovery.
+// Probation or recovery follows a trial. If the primary instance was the trial, it must stop before recovery.
 const (
 	phaseTrial     DeploymentPhase = "trial"
 	phaseProbation DeploymentPhase = "probation"
@@ -61,7 +63,7 @@ type Fallback struct {
 	Secrets      map[string][]byte `cbor:",omitempty"`
 	Template     string            `cbor:",omitempty"`
 	Used, Pinned UsedImage         `cbor:",omitzero"`
-	// Round is that of the pool's instances that run the revision, and DockerID that of the primary instance if it does.
+	// Round identifies the pool's instances that run the revision, and DockerID the primary instance's process.
 	Round    uint64 `cbor:",omitempty"`
 	DockerID string `cbor:",omitempty"`
 	// Active means that the app was running.
@@ -141,8 +143,8 @@ func (c *Container) instanceForVisitor(tx *Tx, id, user string, at time.Time) (I
 		if r.Mode() != c.Mode() {
 			return Instance{}, ErrNoPlace
 		}
-		of.Revision, of.Spec, of.Secrets, of.Round, of.Used, of.Pinned = r.Number, r.Spec, p.Secrets, p.Round, p.Used, p.Pinned
-		of.NewImage = false
+		of.Revision, of.Spec, of.Secrets, of.Round = r.Number, r.Spec, p.Secrets, p.Round
+		of.Used, of.Pinned, of.NewImage = p.Used, p.Pinned, false
 	}
 	return of.newInstance(tx, id, user, at), nil
 }
@@ -236,7 +238,7 @@ func (c *Container) beginTrial(tx *Tx, before *spec.Spec, user string, at time.T
 	log, err := tx.LogMeta(c.ID)
 	d := &c.Deployment
 	d.Outcome, d.Phase, d.Revision, d.Reason, d.Instance = OutcomePending, phaseTrial, c.Revision, "", ""
-	d.LogFrom, d.LogTo, d.DecidedAt = log.Next, 0, time.Time{}
+	d.LogFrom, d.LogTo, d.DecidedAt, d.Canceled = log.Next, 0, time.Time{}, false
 	if err := errors.Join(err, c.endTrials(tx, at), c.switchMode(tx, before, user, at)); err != nil {
 		return err
 	}
@@ -271,8 +273,8 @@ func (c *Container) beginTrial(tx *Tx, before *spec.Spec, user string, at time.T
 	err = trials.startTrials(tx, at)
 	c.Made, c.Deployment = trials.Made, trials.Deployment
 	if refused := new(fault.Error); errors.As(err, &refused) && d.Previous != nil && d.Previous.Active {
-		return fault.New(refused.Code, msg.New("%s A deployment starts an extra instance, unless you stop the app first.",
-			refused.Sentence()))
+		return fault.New(refused.Code, msg.New(
+			"%s A deployment starts an extra instance, unless you stop the app first.", refused.Sentence()))
 	}
 	return errors.Join(err, c.save(tx))
 }

@@ -91,7 +91,7 @@ func (s *site) deployment(command string, changes ...func(*spec.Spec)) *state.Co
 }
 
 func (s *site) action(id string, a state.Action) state.Result {
-	return s.apply(&state.ActionRequested{Container: id, Action: a, User: "ana", Time: s.now})
+	return s.apply(&state.ActionRequested{Container: id, Action: a, Time: s.now})
 }
 
 func (s *site) report(in *state.Instance, r state.ContainerReported) {
@@ -116,7 +116,7 @@ func (s *site) work(in state.Instance) bool {
 	case in.Pending() && in.Node == "":
 		s.must(&state.ContainerPlaced{Container: in.ID, Generation: in.Generation, Node: "n1"})
 	case in.Starting() && in.Command == "missing":
-		lines := []state.LogEntry{{Time: s.now, Level: state.Severe, Process: state.ProcessDocker, Text: "no such image"}}
+		lines := []state.LogEntry{{Time: s.now, Level: state.Severe, Text: "no such image"}}
 		r := state.ContainerReported{State: state.Failed, Lines: lines}
 		if in.State == state.Running {
 			r.State, r.Kept = state.Running, true
@@ -170,7 +170,8 @@ func (s *site) wait(d time.Duration) {
 		in, _ := s.instance(id)
 		action := map[bool]state.Action{true: state.Delete, false: state.Restart}[in.InPool()]
 		s.must(&state.InstanceClosed{Instance: id, At: s.now})
-		s.must(&state.ActionScheduled{Container: id, Generation: in.Generation, Seen: in.State, Action: action, At: s.now})
+		s.must(&state.ActionScheduled{Container: id, Generation: in.Generation, Seen: in.State, Action: action,
+			At: s.now})
 	}
 }
 
@@ -301,7 +302,8 @@ func TestDeployment_FailureRestoresThePreviousRevision(t *testing.T) {
 			history := s.revisions("c1")
 			require.True(t, history[0].Automatic && history[1].Failed && !history[2].Failed)
 			require.True(t, slices.ContainsFunc(s.events(), func(e state.Event) bool {
-				return strings.Contains(e.Description, fmt.Sprintf("revision %d of container {container} failed", deployed.Revision))
+				return strings.Contains(e.Description,
+					fmt.Sprintf("revision %d of container {container} failed", deployed.Revision))
 			}))
 		}
 		require.Empty(t, s.notices("u1"))
@@ -390,7 +392,8 @@ func TestDeployment_Interruptions(t *testing.T) {
 		require.NoError(t, s.action("c1", state.Stop).Err)
 		s.settle()
 		c := s.app()
-		require.Equal(t, []any{state.OutcomeFailed, state.Exited, "good 1"}, []any{c.Deployment.Outcome, c.State, c.Command})
+		require.Equal(t, []any{state.OutcomeFailed, state.Exited, "good 1"},
+			[]any{c.Deployment.Outcome, c.State, c.Command})
 		require.Equal(t, state.OutcomeSucceeded, s.rollout().Outcome, "of the stop")
 
 		s.must(s.deployment("mute"))
@@ -453,7 +456,8 @@ func TestDeployment_KeepsThePreviousSecrets(t *testing.T) {
 	})
 	s.must(&rotation)
 	for _, in := range s.all() {
-		require.Equal(t, map[bool]string{true: "second", false: "first"}[in.Trial]+" resealed", string(in.Secrets["KEY"]))
+		require.Equal(t, map[bool]string{true: "second", false: "first"}[in.Trial]+" resealed",
+			string(in.Secrets["KEY"]))
 	}
 	s.settle()
 	require.Equal(t, map[string][]byte{"KEY": []byte("first resealed")}, s.app().Secrets)
@@ -497,7 +501,8 @@ func TestDeployment_RandomInterruptions_Whole(t *testing.T) {
 				case 7:
 					s.apply(&state.InstanceWanted{Container: "c1", ID: fmt.Sprint("i", step), User: "u1", Time: s.now})
 				case 8:
-					s.apply(&state.ContainerLost{Container: in.ID, Generation: in.Generation, From: "n1", To: "n1", At: s.now})
+					s.apply(&state.ContainerLost{Container: in.ID, Generation: in.Generation, From: "n1", To: "n1",
+						At: s.now})
 				case 9:
 					s.run(func() {})
 				default:

@@ -118,7 +118,7 @@ func (c *Container) recover(tx *Tx, switched, at time.Time) error {
 	if !run && c.Expected() == Running {
 		err = errors.Join(err, c.stopAutomatically(tx, at))
 	}
-	if d.Generation = 0; c.ActionUser == "" || c.Action != Stop { // a user's stop has an outcome of its own
+	if !d.Canceled {
 		d.Generation = c.Generation
 	}
 	return errors.Join(err, c.save(tx))
@@ -156,7 +156,8 @@ func (c *Container) restoreRevision(tx *Tx, at time.Time) error {
 		Automatic:    true,
 		Time:         c.ModifiedAt,
 	}
-	line := LogEntry{Time: at, Level: Info, Process: ProcessObject, Text: "Restored revision " + strconv.FormatUint(r.Number, 10)}
+	line := LogEntry{Time: at, Level: Info, Process: ProcessObject,
+		Text: "Restored revision " + strconv.FormatUint(r.Number, 10)}
 	return errors.Join(c.markFailed(tx, p.Revision), c.addRevision(tx, next), c.log(tx, line),
 		tx.delete(bucketTitles, before.titleKey()), tx.putRaw(bucketTitles, c.titleKey(), []byte(c.ID)))
 }
@@ -301,8 +302,9 @@ func (tx *Tx) DeploymentLog(c *Container, n int) (lines []LogEntry, err error) {
 		if err != nil {
 			return nil, err
 		}
-		// Lines with a user are Docker's messages about an action, such as the progress of a pull.
-		own := slices.DeleteFunc(entries, func(e LogEntry) bool { return e.Process != ProcessDocker || e.User != "" })
+		own := slices.DeleteFunc(entries, func(e LogEntry) bool { // a user or an error marks a message about an action
+			return e.Process != ProcessDocker || e.User != "" || e.Level == Severe
+		})
 		lines = append(own, lines...)
 	}
 	SortLog(lines)

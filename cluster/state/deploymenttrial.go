@@ -38,8 +38,8 @@ func (tx *Tx) DueDeployments(at time.Time) (ids []string, _ error) {
 			return nil, err
 		}
 		d := &c.Deployment
-		if d.expired(at) || c.Action == Delete ||
-			d.Phase == phaseTrial && slices.ContainsFunc(trials, func(in Instance) bool { return in.trialFailure(at) != "" }) {
+		failed := slices.ContainsFunc(trials, func(in Instance) bool { return in.trialFailure(at) != "" })
+		if d.expired(at) || c.Action == Delete || d.Phase == phaseTrial && failed {
 			ids = append(ids, c.ID)
 		}
 	}
@@ -67,7 +67,7 @@ func (c *Container) judgeTrial(tx *Tx, at time.Time) error {
 		if c.Primary != nil && c.Primary.Trial {
 			in = c.Primary
 		}
-		if d.Previous != nil {
+		if d.Canceled = true; d.Previous != nil {
 			d.Previous.Active = false
 		}
 		reason := cmp.Or(msg.Stored(c.Reason, c.ReasonMsg), "The app was stopped before the new revision responded.")
@@ -160,12 +160,15 @@ func (c *Container) succeed(tx *Tx, first *Instance, at time.Time) error {
 		"Revision "+strconv.FormatUint(d.Revision, 10)+" responds and is now serving.", at), c.save(tx))
 }
 
-func (c *Container) recordOutcome(tx *Tx, level Level, status EventStatus, event msg.Text, line string, at time.Time) error {
+func (c *Container) recordOutcome(tx *Tx, level Level, status EventStatus, event msg.Text, line string,
+	at time.Time) error {
 	d := &c.Deployment
-	id := eventID("deployment", c.ID, strconv.FormatUint(d.Number, 10), strconv.FormatUint(d.Revision, 10), string(status))
+	id := eventID("deployment", c.ID, strconv.FormatUint(d.Number, 10), strconv.FormatUint(d.Revision, 10),
+		string(status))
 	e := c.Event(id, "container_deployment", event, at)
 	e.User, e.Status = d.User, status
-	return errors.Join(tx.record(e), c.log(tx, LogEntry{Time: at, Level: level, User: d.User, Process: ProcessTask, Text: line}))
+	return errors.Join(tx.record(e),
+		c.log(tx, LogEntry{Time: at, Level: level, User: d.User, Process: ProcessTask, Text: line}))
 }
 
 // close gives an instance no further requests, and has it replaced when those in progress have finished.

@@ -46,7 +46,8 @@ func newDeployedApp(t *testing.T, site *testbed.Client, managers []string, passw
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	t.Cleanup(a.http.CloseIdleConnections)
-	login, err := a.http.PostForm("http://"+managers[0]+"/login/", url.Values{"username": {"visitor"}, "password": {password}})
+	login, err := a.http.PostForm("http://"+managers[0]+"/login/",
+		url.Values{"username": {"visitor"}, "password": {password}})
 	require.NoError(t, err)
 	login.Body.Close()
 	require.Equal(t, http.StatusFound, login.StatusCode)
@@ -199,7 +200,8 @@ func TestSafeUpdates(t *testing.T) {
 	testbed.Image(t, image+":1", deployedProgram)
 	password := addVisitor(k.CLI)
 	t.Run("replica", func(t *testing.T) {
-		a := newDeployedApp(t, &k.Client, []string{k.Addr}, password, map[string]any{"repository": image, "replicas": 1})
+		a := newDeployedApp(t, &k.Client, []string{k.Addr}, password,
+			map[string]any{"repository": image, "replicas": 1})
 		a.deploy("v1")
 		ask, _ := a.openSocket()
 		a.underLoad(20*time.Millisecond, func() {

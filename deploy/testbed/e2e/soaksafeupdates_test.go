@@ -15,7 +15,7 @@ import (
 
 // TestSoak_SafeUpdates sends 100 requests per second through three managers while the app is deployed again.
 func TestSoak_SafeUpdates(t *testing.T) {
-	c := testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 2})
+	c := testbed.StartCluster(t, testbed.Options{Managers: 3, Agents: 2, ManagerArgs: []string{"--store", t.TempDir()}})
 	const image, interval = "kiosc-safe-updates", 10 * time.Millisecond
 	c.Machines.Image(image+":1", deployedProgram)
 	password := addVisitor(c.CLI)
@@ -23,9 +23,13 @@ func TestSoak_SafeUpdates(t *testing.T) {
 	for _, m := range c.Managers() {
 		managers = append(managers, m.Addr)
 	}
-	for name, replicas := range map[string]any{"single": nil, "one replica": 1, "three replicas": 3} {
+	for name, replicas := range map[string]int{"single": 0, "one replica": 1, "three replicas": 3} {
 		t.Run(name, func(t *testing.T) {
-			a := newDeployedApp(t, &c.Client, managers, password, map[string]any{"repository": image, "replicas": replicas})
+			fields := map[string]any{"repository": image}
+			if replicas > 0 {
+				fields["replicas"] = replicas
+			}
+			a := newDeployedApp(t, &c.Client, managers, password, fields)
 			a.deploy("v1")
 			ask, closeSocket := a.openSocket()
 			a.underLoad(interval, func() {
@@ -38,9 +42,8 @@ func TestSoak_SafeUpdates(t *testing.T) {
 				a.deploy("v3")
 				a.rollBack("v2")
 				require.NoError(t, closeSocket())
-				want, _ := replicas.(int)
 				c.Wait(3*time.Minute, "the replaced instances are gone", func() bool {
-					return len(instancesOf(&c.Client, a.id)) == want
+					return len(instancesOf(&c.Client, a.id)) == replicas
 				})
 				a.requireServes("v2")
 			})
