@@ -51,6 +51,10 @@ func main() {
 	http.HandleFunc("/starts", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, startsFile) })
 	http.HandleFunc("/ws", func(w http.ResponseWriter, r *http.Request) {
 		conn, err := websocket.Accept(w, r, nil)
+		if err != nil {
+			return
+		}
+		defer conn.CloseNow()
 		for err == nil {
 			if _, _, err = conn.Read(r.Context()); err == nil {
 				err = conn.Write(r.Context(), websocket.MessageText, raw)
