@@ -79,8 +79,8 @@ func (in *input) deploy() (d deploy.Input) {
 	// Other routes ignore unknown fields. Here, a misspelled dry_run would deploy.
 	for _, name := range slices.Sorted(maps.Keys(in.raw)) {
 		if !in.used[name] {
-			in.faults.Add("non_field_errors", msg.New("\"%s\" is not a field of a deployment. Container fields belong in "+
-				"settings.", human.Truncate(name, maxIgnoredName)))
+			in.faults.Add("non_field_errors", msg.New("\"%s\" is not a field of a deployment. Container fields "+
+				"belong in settings.", human.Truncate(name, maxIgnoredName)))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Settings)) {

@@ -72,7 +72,8 @@ func (c *connection) downloadCode(cmd *cobra.Command, name string, number uint64
 		return write(rawOutput(cmd))
 	}
 	if output == "" {
-		words := strings.FieldsFunc(now.Title, func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Digit) })
+		between := func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Digit) }
+		words := strings.FieldsFunc(now.Title, between)
 		output = human.Truncate(strings.Join(append(words, ""), "-"), 100) + fmt.Sprintf("r%d.zip", all[at].Version)
 		if _, err := os.Lstat(output); err == nil {
 			return fmt.Errorf("%s already exists; use --output to replace it or to choose another name", output)

@@ -77,7 +77,7 @@ func newDeploy() *cobra.Command {
 	})
 	flags := cmd.Flags()
 	flags.StringVarP(&project, "project", "p", "", "project of the app (required)")
-	flags.StringVar(&d.in.Runtime, "runtime", "", "runtime to use instead of the detected or current one, such as shiny")
+	flags.StringVar(&d.in.Runtime, "runtime", "", "runtime instead of the detected or current one, such as shiny")
 	flags.BoolVar(&d.in.DryRun, "dry-run", false, "show the changed files and settings, and upload nothing")
 	wait.add(cmd)
 	wait.Duration = defaultDeployWait

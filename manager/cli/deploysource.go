@@ -126,7 +126,8 @@ const maxMatchedFiles = 50
 func (s *codeSource) describe(runtimes []client.Runtime) (*client.LocalFolder, error) {
 	var rules []bundle.Runtime
 	for _, r := range runtimes {
-		rules = append(rules, bundle.Runtime{Name: r.Name, Scope: bundle.Scope(r.Scope), Rule: orEmpty(r.Template.Detect)})
+		rules = append(rules,
+			bundle.Runtime{Name: r.Name, Scope: bundle.Scope(r.Scope), Rule: orEmpty(r.Template.Detect)})
 	}
 	var unreadable error
 	head := func(f bundle.File) (text []byte, err error) {

@@ -128,7 +128,8 @@ func deploymentFailure(id string, status *client.DeploymentStatus) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "the deployment failed: %s\n", cmp.Or(plain(orEmpty(status.Reason)), "the app did not respond."))
 	if len(status.Log) > 0 {
-		fmt.Fprintf(&text, "\nLast log lines of revision %d:\n  %s\n\n", status.Revision, strings.Join(status.Log, "\n  "))
+		lines := strings.Join(status.Log, "\n  ")
+		fmt.Fprintf(&text, "\nLast log lines of revision %d:\n  %s\n\n", status.Revision, lines)
 	}
 	switch {
 	case status.Serving != nil && status.Restored != nil:

@@ -61,8 +61,8 @@ func addSiteRuntimes(c *testbed.Cluster) {
 		"--command", "uvicorn api:app --host 0.0.0.0 --port 8000 --root-path __KIOSC_ROOT_PATH__")
 }
 
-// TestDeploy_FromFolderToBrowser deploys each app through another manager, and visits all through one. Shiny and FastAPI
-// would fail without WebSockets, and without redirects and links that stay below the app's path.
+// TestDeploy_FromFolderToBrowser deploys each app through another manager, and visits all through one. Shiny and
+// FastAPI would fail without WebSockets, and without redirects and links that stay below the app's path.
 func TestDeploy_FromFolderToBrowser(t *testing.T) {
 	t.Parallel()
 	c := testbed.StartCluster(t, testbed.Options{
@@ -145,5 +145,6 @@ func TestDeploy_FromFolderToBrowser(t *testing.T) {
 	b.until("the redirect stays in the app",
 		`location.pathname === "`+api+`items/" && document.body.innerText.includes("two")`)
 	b.visit(api + "openapi.json")
-	b.until("its description has the base URL", `JSON.parse(document.body.innerText).servers[0].url + "/" === "`+api+`"`)
+	b.until("its description has the base URL",
+		`JSON.parse(document.body.innerText).servers[0].url + "/" === "`+api+`"`)
 }

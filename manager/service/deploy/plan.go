@@ -123,8 +123,8 @@ func (p *plan) find(tx *state.Tx, in Input) (err error) {
 		return fault.Field(fieldRuntime, "This container runs an image without deployed code. To replace the image, "+
 			"choose a runtime.")
 	default:
-		return fault.Field(fieldTitle, msg.New("The container \"%s\" runs an image without deployed code, and was left "+
-			"unchanged. Choose another title, or rename that container.", c.Title))
+		return fault.Field(fieldTitle, msg.New("The container \"%s\" runs an image without deployed code, and was "+
+			"left unchanged. Choose another title, or rename that container.", c.Title))
 	}
 }
 

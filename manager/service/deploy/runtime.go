@@ -74,7 +74,8 @@ func (f *LocalFolder) code() code {
 		index: f.Index,
 		best:  func([]templates.Runtime) ([]bundle.Match, error) { return f.Best, nil },
 		of: func(r templates.Runtime) ([]bundle.Match, error) {
-			return slices.DeleteFunc(slices.Clone(f.Each), func(m bundle.Match) bool { return m.Runtime != r.Name }), nil
+			other := func(m bundle.Match) bool { return m.Runtime != r.Name }
+			return slices.DeleteFunc(slices.Clone(f.Each), other), nil
 		},
 	}
 }
@@ -100,7 +101,8 @@ func (c code) has(file string) bool {
 // chooseRuntime leaves p.runtime nil for settings that need no runtime, or whose template is gone.
 func (p *plan) chooseRuntime(all []templates.Runtime) error {
 	if p.exists() && p.before.IsRuntime() && p.before.Template != "" {
-		if at := slices.IndexFunc(all, func(r templates.Runtime) bool { return r.StandsFor(p.before.Template) }); at >= 0 {
+		at := slices.IndexFunc(all, func(r templates.Runtime) bool { return r.StandsFor(p.before.Template) })
+		if at >= 0 {
 			p.former = &all[at]
 		}
 	}
@@ -217,8 +219,8 @@ func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) er
 	case current == "":
 		return fault.Field(fieldMainFile, "The runtime needs a main file. Enter the file that starts the app.")
 	default: // it is probably the wrong folder
-		return fault.Field(fieldMainFile, msg.New("The folder has no file \"%s\", which starts the app. Check the folder, "+
-			"or choose another main file or runtime.", current))
+		return fault.Field(fieldMainFile, msg.New("The folder has no file \"%s\", which starts the app. Check the "+
+			"folder, or choose another main file or runtime.", current))
 	}
 	return nil
 }
@@ -230,5 +232,8 @@ func (s *Service) wasDetected(ctx context.Context, p *plan) bool {
 		return false // the deployment repairs lost code
 	}
 	files, err := present.files(p.runtime)
-	return err == nil && (len(files) != 1 && p.before.MainFile == "" || slices.Equal(files, []string{p.before.MainFile}))
+	if len(files) != 1 {
+		return err == nil && p.before.MainFile == ""
+	}
+	return files[0] == p.before.MainFile
 }

@@ -69,7 +69,11 @@ func (r *reader) json(n *yaml.Node, depth, textDepth int) json.RawMessage {
 	case yaml.SequenceNode:
 		for _, item := range n.Content {
 			// A list of single pairs, as in "- name: value", stands for a mapping.
-			parts = append(parts, r.json(item, depth+1, textDepth+boolToInt(depth == 0 && item.Kind == yaml.MappingNode)))
+			itemDepth := textDepth
+			if depth == 0 && item.Kind == yaml.MappingNode {
+				itemDepth++
+			}
+			parts = append(parts, r.json(item, depth+1, itemDepth))
 		}
 		return slices.Concat([]byte("["), bytes.Join(parts, []byte(",")), []byte("]"))
 	case yaml.MappingNode:
@@ -90,13 +94,6 @@ func (r *reader) json(n *yaml.Node, depth, textDepth int) json.RawMessage {
 		return json.RawMessage(n.Value)
 	}
 	return quoted(n.Value)
-}
-
-func boolToInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 func quoted(text string) json.RawMessage {
