@@ -15,9 +15,10 @@ import (
 // TestSoak_PublishedVersion_OutlivesItsHost starts v1 on the other kind of engine, which has never had its image.
 func TestSoak_PublishedVersion_OutlivesItsHost(t *testing.T) {
 	a := startCitedApp(t, testbed.Options{
-		Managers: 3,
-		Engines:  []testbed.Engine{testbed.Classic, testbed.Containerd},
-		Grace:    15 * time.Second,
+		Managers:   3,
+		Engines:    []testbed.Engine{testbed.Classic, testbed.Containerd},
+		Grace:      15 * time.Second,
+		ManagerEnv: []string{"KIOSC_STORE=" + t.TempDir()},
 	})
 	version := a.publishAndChange()
 
@@ -34,7 +35,7 @@ func TestSoak_PublishedVersion_OutlivesItsHost(t *testing.T) {
 	a.do("stop", version)
 	a.CLI("node", "activate", "d2")
 
-	a.CLI("cluster", "rotate-key")
+	a.CLI("cluster", "rotate-key", "--overlap", "1s")
 	a.Machines.Kill("d1", testbed.KillAll)
 	leader := a.Leader()
 	leader.Kill()
