@@ -256,7 +256,7 @@ func (c *VersionCheckEnded) used(tx *Tx, w *Workload, trial Trial) (bool, error)
 	_, accessed, accessErr := tx.LastAccess(w.ID)
 	reviewed, err := tx.InReview(w.ID, c.At)
 	acted := w.Generation != trial.Generation && w.ActionUser != ""
-	return c.Connected || acted || accessed.After(trial.Since) || reviewed, errors.Join(accessErr, err)
+	return c.Connected || acted || !accessed.Before(trial.Since) || reviewed, errors.Join(accessErr, err)
 }
 
 // onTrial reports whether the instance runs only for a check, which reports its failure.

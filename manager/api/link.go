@@ -12,6 +12,7 @@ import (
 
 func (a *API) registerLinks(api fiber.Router) {
 	a.registerLinkExtension(api)
+	a.registerPublicAccess(api)
 	a.route(api, "/links/:container<guid>", containerMedia,
 		methods{fiber.MethodGet: a.listLinks, fiber.MethodHead: a.listLinks, fiber.MethodPost: a.createLink}).
 		get(about{
