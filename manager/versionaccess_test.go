@@ -48,7 +48,7 @@ func (n *node) allowPublic(value string) {
 }
 
 // frozen adds a version of an image that needs no archive.
-func (n *node) frozen(mode spec.InstanceMode) (id string) {
+func (n *node) frozen(mode spec.Mode) (id string) {
 	id = uuid.NewString()
 	require.NoError(n, n.m.Propose(n.Context(), &state.VersionPublished{
 		ID:      id,
