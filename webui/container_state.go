@@ -64,7 +64,7 @@ func stateText(view apps.ContainerView) msg.Text {
 		return "starting"
 	}
 	if !view.InPool() && view.Container.Asleep() {
-		return "sleeping"
+		return "asleep"
 	}
 	return stateWords(view.Shown())
 }
@@ -116,7 +116,7 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	if color := stateColors[view.State]; color != "" && !l.Ongoing {
 		l.Color = color
 	}
-	if l.Shown == "sleeping" {
+	if l.Shown == "asleep" {
 		l.Color = stateColors[state.Exited]
 	}
 	l.ImageID, l.Node = view.Instance.ImageID, view.NodeName

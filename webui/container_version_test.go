@@ -55,7 +55,7 @@ func TestVersionPages_PublishShowAndWithdraw(t *testing.T) {
 
 	s.Do(&state.VersionCheckEnded{Container: v1, Result: state.CheckFailed, Reason: "Out of memory", At: time.Now()})
 	tab, guest := s.get("owner", "/containers/versions/"+app).body, s.get("guest", "/containers/versions/"+app).body
-	for _, text := range []string{versions.Path(v1), "by contributor", "sleeping", "Did not respond"} {
+	for _, text := range []string{versions.Path(v1), "by contributor", "asleep", "Did not respond"} {
 		require.Contains(t, tab, text)
 		require.Contains(t, guest, text)
 	}
@@ -88,7 +88,7 @@ func TestWithdrawnVersion_OutlivesItsProject(t *testing.T) {
 	for _, id := range []string{private, public} {
 		require.Equal(t, 302, s.post("owner", "/containers/withdraw/"+id, "reason", "Retracted").status)
 	}
-	s.Do(&state.ProjectDeleted{Project: s.Project, At: time.Now()})
+	s.Do(&state.ProjectDeleted{ID: s.Project, At: time.Now()})
 	s.Report(app, state.Deleted)
 	require.Equal(t, 404, s.get("root", "/project/"+s.Project).status)
 
@@ -122,15 +122,7 @@ func TestPublicVersion_HasTheLimitsOfALink(t *testing.T) {
 	require.GreaterOrEqual(t, admitted, 30)
 	require.Equal(t, []int{429, 302}, []int{enter("203.0.113.7"), enter("203.0.113.8")})
 
-	restrict := func(access state.ProjectAccess) {
-		var p state.Project
-		s.View(func(tx *state.Tx) (err error) {
-			p, _, err = tx.Project(s.Project)
-			return err
-		})
-		p.Access = &access
-		s.Do(&state.ProjectUpdated{Project: p})
-	}
+	restrict := func(access state.ProjectAccess) { s.Do(&state.ProjectChanged{ID: s.Project, Access: &access}) }
 	restrict(state.ProjectAccess{Restricted: true, AllowList: []string{"203.0.113.8"}})
 	require.Equal(t, []int{302, 403}, []int{enter("203.0.113.8"), enter("203.0.113.9")})
 	require.NotContains(t, s.get("", versions.Path(id), "X-Forwarded-For", "203.0.113.9").body, "Atlas")

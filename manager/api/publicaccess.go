@@ -1,8 +1,6 @@
 package api
 
 import (
-	"cmp"
-
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/manager/auth"
@@ -47,7 +45,7 @@ func (a *API) asPublicAccess(c *fiber.Ctx, p *sharing.Public) client.PublicAcces
 		Title:        p.Title,
 		Project:      p.Project,
 		ProjectTitle: p.ProjectTitle,
-		URL:          cmp.Or(a.opts.Site, c.BaseURL()) + versions.Path(p.Container),
+		URL:          a.site(c) + versions.Path(p.Container),
 		Public:       p.Public,
 		Allowed:      a.service.Sharing.AllowsPublic(),
 		Visitors:     p.Visitors,

@@ -74,6 +74,10 @@ func asVersion(site string, v *versions.View) client.PublishedVersion {
 		Published:       timestamp(v.PublishedAt),
 		VersionContents: asContents(v.Contents),
 	}
+	if out.Public = v.Public; !v.Check.At.IsZero() {
+		out.LastCheck = &client.VersionCheck{Date: timestamp(v.Check.At), Result: string(v.Check.Result),
+			Reason: v.Check.Reason}
+	}
 	if t := v.Tombstone; t != nil {
 		out.Status = client.VersionWithdrawn
 		out.Withdrawal = &client.VersionWithdrawal{Date: timestamp(t.At), User: t.User, Reason: t.Reason}

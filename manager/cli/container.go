@@ -18,9 +18,10 @@ func newContainer() *cobra.Command {
 		newContainerOpen(), newContainerMove(), newContainerDownload())
 	addCommands(cmd, userGroup, newContainerPublish(), newContainerVersions(), newContainerWithdraw())
 	addCommands(cmd, userGroup, newContainerExport(), newContainerImport())
+	addCommands(cmd, userGroup, newMakePublic(), newMakePrivate())
 	addCommands(cmd, userGroup, newContainerActions()...)
 	addCommands(cmd, userGroup, newContainerRemove())
-	addCommands(cmd, adminGroup, newRemoveStopped(), newStopAll(), newStopUnused())
+	addCommands(cmd, adminGroup, newRemoveStopped(), newStopAll(), newStopUnused(), newPublicVersions())
 	return cmd
 }
 

@@ -151,10 +151,14 @@ func (c *connection) findVersion(ctx context.Context, app, name string) (v clien
 func showVersions(w io.Writer, all []client.PublishedVersion) error {
 	var rows [][]string
 	for _, v := range all {
-		rows = append(rows, []string{v.Title, v.Name, revisionOf(v), v.Status,
+		check := "-"
+		if v.LastCheck != nil {
+			check = v.LastCheck.Result
+		}
+		rows = append(rows, []string{v.Title, v.Name, revisionOf(v), v.Status, check,
 			clock(v.Published.Time), v.URL})
 	}
-	return table(w, "APP | VERSION | REVISION | STATUS | PUBLISHED | URL", rows)
+	return table(w, "APP | VERSION | REVISION | STATUS | CHECK | PUBLISHED | URL", rows)
 }
 
 func revisionOf(v client.PublishedVersion) string {
@@ -171,6 +175,10 @@ func showVersion(w io.Writer, v client.PublishedVersion) error {
 	if end := v.Withdrawal; end != nil {
 		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Withdrawn %s by %s. %s", clock(end.Date.Time), plain(end.User),
 			plain(end.Reason))))
+	}
+	if check := v.LastCheck; check != nil {
+		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Last check %s: %s. %s", clock(check.Date.Time), check.Result,
+			plain(check.Reason))))
 	}
 	printContents(w, v.VersionContents)
 	_, err := fmt.Fprintln(w, v.URL)

@@ -43,7 +43,7 @@ func newLinkCreate() *cobra.Command {
 		Long: "Creates a link that opens one app without an account. Use LABEL to note who it is for. The link is " +
 			"printed only once.\n\n" +
 			"With --review, Kiosc's pages don't identify the app's owner, and you see only the number of visits per " +
-			"day. Reviewers can't start the app, so keep it running.",
+			"day. Reviewers can't start the app, so keep it running. Kiosc does that for a published version.",
 		Example: "  kiosc link create Mice/App \"Reviewer 2\" --days 30 --password < password-file",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, id string, args []string) error {
@@ -76,11 +76,22 @@ func newLinkCreate() *cobra.Command {
 	return cmd
 }
 
-// linkCommand completes a command about the links to the container that its first argument names. id is its UUID,
-// args are the further arguments.
+// linkCommand completes a command about the links to the container that its first argument names, or to a version of
+// it. id is its UUID, args are the further arguments.
 func linkCommand(cmd *cobra.Command,
 	do func(cmd *cobra.Command, c *connection, id string, args []string) error) *cobra.Command {
+	version := cmd.Flags().String("version", "", "use the container's published version with this `name`")
 	return overREST(cmd, func(cmd *cobra.Command, c *connection, args []string) error {
+		if cmd.Flags().Changed("version") {
+			v, err := c.findVersion(cmd.Context(), args[0], *version)
+			if err != nil {
+				return err
+			}
+			if v.Withdrawal != nil {
+				return fmt.Errorf("the version %s was withdrawn, which has ended its links", v.Name)
+			}
+			return do(cmd, c, v.UUID, args[1:])
+		}
 		ids, err := c.findContainers(cmd.Context(), args[0])
 		if err != nil {
 			return err

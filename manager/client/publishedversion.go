@@ -25,6 +25,18 @@ type PublishedVersion struct {
 	User      *string `json:"user"`
 	VersionContents
 	Withdrawal *VersionWithdrawal `json:"withdrawal"`
+	// Public means that anyone can open the URL, as long as the site allows public versions.
+	Public    bool          `json:"public"`
+	LastCheck *VersionCheck `json:"last_check"`
+}
+
+// VersionCheck is the result of a version's scheduled check.
+type VersionCheck struct {
+	Date Time `json:"date"`
+	// Result is passed, failed or skipped.
+	Result string `json:"result"`
+	// Reason is empty for users who may not read the log.
+	Reason string `json:"reason"`
 }
 
 // The statuses that only versions have.
