@@ -16,16 +16,6 @@ import (
 	"kiosc/manager/service/versions"
 )
 
-// publishable returns a running app whose image needs no archive.
-func (s *testSite) publishable(title string) string {
-	app := spec.Spec{Title: title, Repository: spec.DemoRepository, Tag: spec.OwnImageTag, Port: 80, Timeout: 60,
-		InactivityDays: 7, Environment: []byte(`{"DATA":"https://data.example.org/genes"}`)}
-	id := uuid.NewString()
-	s.Do(&state.ContainerCreated{Container: state.FlatContainer{ID: id, Project: s.Project, Spec: app}})
-	s.Report(id, state.Running)
-	return id
-}
-
 func (s *testSite) publish(app, name string) (version string) {
 	s.T.Helper()
 	got := s.post("contributor", "/containers/publish/"+app, "name", name)
@@ -37,9 +27,9 @@ func (s *testSite) publish(app, name string) (version string) {
 func TestVersionPages_PublishShowAndWithdraw(t *testing.T) {
 	s := newSite(t)
 	require.Contains(t, s.get("owner", "/containers/publish/"+s.Container("New")).body, "never run successfully")
-	app := s.publishable("Atlas")
+	app := s.Publishable(s.Project, "Atlas")
 	form := s.get("contributor", "/containers/publish/"+app).body
-	require.Contains(t, form, "https://data.example.org")
+	require.Contains(t, form, "Anything that the code fetches")
 	require.Contains(t, form, `value="v1"`)
 	v1 := s.publish(app, "v1")
 	again := s.post("owner", "/containers/publish/"+app, "name", "V1")
@@ -82,7 +72,7 @@ func TestVersionPages_PublishShowAndWithdraw(t *testing.T) {
 
 func TestWithdrawnVersion_OutlivesItsProject(t *testing.T) {
 	s := newSiteWith(t, service.Config{Site: service.Settings{PublicVersions: true}})
-	app := s.publishable("Atlas")
+	app := s.Publishable(s.Project, "Atlas")
 	private, public := s.publish(app, "v1"), s.publish(app, "v2")
 	require.Equal(t, 302, s.post("owner", "/containers/public/"+public, "max_visitors", "5").status)
 	for _, id := range []string{private, public} {
@@ -104,7 +94,7 @@ func TestWithdrawnVersion_OutlivesItsProject(t *testing.T) {
 
 func TestPublicVersion_HasTheLimitsOfALink(t *testing.T) {
 	s := newSiteWith(t, service.Config{Site: service.Settings{PublicVersions: true}})
-	app := s.publishable("Atlas")
+	app := s.Publishable(s.Project, "Atlas")
 	id := s.publish(app, "v1")
 	require.Equal(t, 404, s.post("owner", "/containers/public/"+app, "max_visitors", "5").status)
 	require.Equal(t, 400, s.post("owner", "/containers/public/"+id, "max_visitors", "101").status)

@@ -114,6 +114,8 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 	s.Report(running, state.Running)
 	s.Report(failed, state.Failed)
 	s.Volume("data")
+	published := s.Publishable(s.Project, "4")
+	version := s.Publish(published, "1")
 	s.cluster.hosts = []site.NodeStatus{{ID: hostID, Name: "docker-1", Role: "agent", Health: "ready"}}
 	same := sameInGerman(t)
 	for _, path := range []string{"/project/", "/apps/", "/project/PROJECT", "/project/members/PROJECT",
@@ -126,6 +128,9 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/containers/detail/" + failed, "/containers/history/" + fresh, "/containers/delete/" + fresh,
 		"/containers/proxy/lobby/" + failed, "/containers/share/" + fresh, "/containers/links/create/" + fresh,
 		"/containers/picture/" + fresh, "/containers/registries/PROJECT", "/containers/images/PROJECT",
+		"/containers/versions/" + fresh, "/containers/versions/" + published, "/containers/publish/" + published,
+		"/containers/published/PROJECT", "/containers/detail/" + version, "/containers/share/" + version,
+		"/containers/withdraw/" + version, "/containers/public/" + version, "/kioscadmin/overview/public-versions",
 		"/containertemplates/site",
 		"/containertemplates/project/PROJECT", "/containertemplates/site/create", "/files/PROJECT",
 		"/timeline/PROJECT", "/account/", "/tokens/", "/tokens/create", "/notices/", "/notices/mails",

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -230,6 +231,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	k.CLI("data-mount", "set", "reference-genomes", "nfs.example.org:/export/genomics/reference-genomes",
 		"--description", "Human, mouse and zebrafish, with the annotations of Ensembl")
 	k.CLI("data-mount", "give", "reference-genomes", "Demo")
+	version := path.Base(strings.TrimSpace(k.CLI("container", "publish", running, "v1"))) // the output ends with its URL
 	pages := []string{"/", "/containerlist/", "/tokens/", "/tokens/create", "/account/", "/api/docs/",
 		"/containertemplates/site", "/containertemplates/site/create", "/project/create",
 		"/kioscadmin/users/create", "/logout/", "/nowhere", "/apps/?view=table", "/apps/?view=tiles",
@@ -241,7 +243,9 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 		"/containers/proxy/" + project + "/", // the proxy's own error page
 		"/containers/create/" + project + "?blank=true",
 		"/containers/delete/" + last, "/containers/history/" + last, "/containers/picture/" + last,
-		"/kioscadmin/data-mounts/update/reference-genomes"}
+		"/kioscadmin/data-mounts/update/reference-genomes", "/containers/versions/" + running,
+		"/containers/publish/" + running, "/containers/published/" + project, "/containers/detail/" + version,
+		"/containers/share/" + version, "/containers/withdraw/" + version}
 	for _, page := range []string{"/project/", "/project/update/", "/project/delete/", "/project/members/",
 		"/project/members/transfer/", "/project/invites/create/", "/containers/", "/containers/create/",
 		"/containers/registries/", "/containertemplates/project/", "/files/", "/timeline/",

@@ -57,8 +57,9 @@ var restFixtures = map[string]struct{ request, key string }{
 	"parameters": {"PATCH /containers/api/update/{container} " +
 		`{"instances":"per user","parameters":{"t":"text","n":"number 0 10"}}`, ""},
 
-	"staticImage": {`PATCH /containers/api/update/{container} {"repository":"kiosc.invalid/static","tag":"1"}`, ""},
-	"version":     {`POST /containers/api/versions/{publishable} {"name":"{unique}"}`, uuidKey},
+	"staticImage":   {`PATCH /containers/api/update/{container} {"repository":"kiosc.invalid/static","tag":"1"}`, ""},
+	"publicVersion": {`PUT /containers/api/public/{version} {}`, "version"},
+	"version":       {`POST /containers/api/versions/{publishable} {"name":"{unique}"}`, uuidKey},
 
 	"code":        {`PATCH /containers/api/update/{container} {"bundle":"{bundle}","bundle_path":"/srv/app"}`, ""},
 	"imageUpload": {`POST /containers/api/images/upload/{project} {"name":"app","blobs":[` + imageBlob + `]}`, ""},

@@ -74,7 +74,7 @@ type world struct {
 func newWorld(t *testing.T) *world {
 	settings := []site.Setting{{Variable: "KIOSC_SESSION_IDLE", Title: "Idle session timeout"}}
 	site := managertest.New(t, service.Config{
-		Site:        service.Settings{LocalUsers: true, ShareLinks: true, Shown: settings},
+		Site:        service.Settings{LocalUsers: true, ShareLinks: true, PublicVersions: true, Shown: settings},
 		Directories: directories,
 		Tasks:       noTasks{},
 		Usage:       noUsage{},
