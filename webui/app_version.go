@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -123,7 +124,7 @@ func (ui *UI) publicEntry(target string) string {
 type withdrawnPage struct {
 	frame
 	Gone *sharing.Withdrawal
-	At   when
+	At   msg.Text
 	// Login is set if an account might reveal more.
 	Login string
 }
@@ -138,7 +139,7 @@ func (ui *UI) showWithdrawal(c *fiber.Ctx, gone *sharing.Withdrawal) error {
 	if wantsJSON(c) {
 		return c.Status(fiber.StatusGone).JSON(fiber.Map{"message": languageOf(c).Text(gone.Text())})
 	}
-	p := withdrawnPage{frame: ui.plainFrame(c, "Version withdrawn"), Gone: gone, At: ui.date(gone.At)}
+	p := withdrawnPage{frame: ui.plainFrame(c, "Version withdrawn"), Gone: gone, At: msg.Time(gone.At.UTC(), time.DateOnly)}
 	if p.Neutral = ui.reviews(c); err == nil {
 		p.frame = ui.frame(v, "Version withdrawn")
 		p.Sidebar = nil

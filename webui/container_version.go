@@ -57,18 +57,18 @@ type publishedRow struct {
 type checkView struct {
 	At            when
 	Label, Reason msg.Text
-	Color         string
+	Class         string
 }
 
 func (ui *UI) checkView(check *state.VersionCheck) checkView {
 	c := checkView{At: ui.date(check.At), Reason: msg.Stored(check.Reason, check.ReasonMsg)}
 	switch check.Result {
 	case state.CheckPassed:
-		c.Label, c.Color = "Responded", "success"
+		c.Label, c.Class = "Responded", "text-success-emphasis"
 	case state.CheckFailed:
-		c.Label, c.Color = "Did not respond", "danger"
+		c.Label, c.Class = "Did not respond", "text-danger-emphasis"
 	case state.CheckSkipped:
-		c.Label, c.Color = "Could not be checked", "warning"
+		c.Label, c.Class = "Could not be checked", "text-warning-emphasis"
 	}
 	return c
 }

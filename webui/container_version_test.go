@@ -1,6 +1,8 @@
 package webui_test
 
 import (
+	"io"
+	"net/http"
 	"net/url"
 	"strings"
 	"testing"
@@ -14,6 +16,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/service"
 	"kiosc/manager/service/versions"
+	"kiosc/webui"
 )
 
 func (s *testSite) publish(app, name string) (version string) {
@@ -38,7 +41,19 @@ func TestVersionPages_PublishShowAndWithdraw(t *testing.T) {
 
 	streamed := func(name string) string {
 		form := url.Values{"name": {name}, "csrf_token": {auth.CSRFToken(s.Sessions["owner"])}}
-		return s.send("owner", "POST", "/containers/publish/"+app, form, "Accept", "application/json").body
+		r, err := http.NewRequest("POST", "http://"+s.Addr+"/containers/publish/"+app, strings.NewReader(form.Encode()))
+		require.NoError(t, err)
+		r.Close, r.Header = true, http.Header{
+			"Accept":       {"application/json"},
+			"Content-Type": {"application/x-www-form-urlencoded"},
+			"Cookie":       {webui.SessionCookie + "=" + s.Sessions["owner"]},
+		}
+		got, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		defer got.Body.Close()
+		events, err := io.ReadAll(got.Body)
+		require.NoError(t, err)
+		return string(events)
 	}
 	require.Contains(t, streamed("v2"), `data: {"location":"/containers/versions/`+app)
 	require.Contains(t, streamed("a b"), `data: {"error":"Enter a version name`)

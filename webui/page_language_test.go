@@ -95,7 +95,7 @@ func sameInGerman(t *testing.T) (same []string) {
 			}
 		}
 	}
-	same = append(same, "Images – Kiosc")
+	same = append(same, "Images – Kiosc", "kiosc.invalid/static:1")
 	same = append(same, "Shiny", "JupyterLab", "RStudio", "Streamlit", "Dash", "CELLxGENE")
 	return append(same, strings.Split("Kiosc test|Apps – Kiosc|Mice|Mice – Kiosc|in Mice|About <i>mice</i>|3 – Kiosc|"+
 		"root|owner|contributor|guest|outsider|docker-1|m1|gpu=true|nginx:latest|app/|B|d0c4e7|sha256:1234|"+
@@ -115,7 +115,10 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 	s.Report(failed, state.Failed)
 	s.Volume("data")
 	published := s.Publishable(s.Project, "4")
-	version := s.Publish(published, "1")
+	app, _ := s.Read(published)
+	version := uuid.NewString()
+	s.Do(&state.VersionPublished{ID: version, Project: s.Project, Spec: app.Spec,
+		Version: state.Version{Of: published, Name: "1"}})
 	s.cluster.hosts = []site.NodeStatus{{ID: hostID, Name: "docker-1", Role: "agent", Health: "ready"}}
 	same := sameInGerman(t)
 	for _, path := range []string{"/project/", "/apps/", "/project/PROJECT", "/project/members/PROJECT",
