@@ -20,6 +20,28 @@ func (g *generator) relate(v any) {
 	g.relateContent(v)
 	g.relateCluster(v)
 	g.relateSnapshots(v)
+	g.relateVersionAccess(v)
+}
+
+func (g *generator) relateVersionAccess(v any) {
+	version := func() string {
+		return oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachContainer), func(c Container) bool {
+			return c.Version == nil
+		})...).ID
+	}
+	switch c := v.(type) {
+	case *VersionCheckStarted:
+		c.Container, c.Instance, c.Values = version(), g.newID(), nil
+	case *VersionRequested:
+		c.Container = g.anyKey(bucketVersionChecks)
+	case *VersionCheckEnded:
+		c.Container, c.Result = version(), oneOf(g, CheckPassed, CheckFailed, CheckSkipped)
+	case *LinkCreated:
+		if l := &c.Link; l.Public && !g.awkward {
+			*l = NewPublicLink(version(), l.Hash, l.Issuer, l.CreatedAt)
+			l.MaxVisitors = 1 + g.IntN(3)
+		}
+	}
 }
 
 // instance prefers instances with a pending action, and sometimes returns a stale generation.
