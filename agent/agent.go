@@ -45,7 +45,7 @@ type Config struct {
 	// reach.
 	Firewall *firewall.Firewall
 	Allowed  []firewall.Endpoint
-	// Binary is the file from which the agent builds the images of spec.BuiltOnEachHost. If it is empty, it builds none.
+	// Binary is the file from which the agent builds the images of spec.BuiltOnEachHost; empty for none.
 	Binary string
 	// ShutdownTimeout is how long visitors may wait for the rest of an app's answer when Run is to end.
 	ShutdownTimeout time.Duration

@@ -21,7 +21,8 @@ func (p specPage) hides(f field) bool {
 		return !template
 	}
 	return !slices.ContainsFunc(p.Fields, func(f field) bool {
-		return f.Section == string(spec.SectionCode) && f.Name != spec.FieldDetect && (f.Value != "" || len(f.Errors) > 0)
+		return f.Section == string(spec.SectionCode) && f.Name != spec.FieldDetect &&
+			(f.Value != "" || len(f.Errors) > 0)
 	})
 }
 

@@ -26,7 +26,9 @@ func (ui *UI) runtimeOf(v *request, t *templates.TemplateView) (*runtimePart, er
 	r := list[at]
 	if r.ID != t.ID {
 		return &runtimePart{
-			Rows: []detailRow{{Label: "Replaced by", Value: msg.Verbatim(r.Title), Href: templateURL(&r.Template, "detail")}},
+			Rows: []detailRow{
+				{Label: "Replaced by", Value: msg.Verbatim(r.Title), Href: templateURL(&r.Template, "detail")},
+			},
 			Note: "New deployments use the site template instead of this one.",
 		}, nil
 	}
@@ -43,8 +45,8 @@ func (ui *UI) runtimeOf(v *request, t *templates.TemplateView) (*runtimePart, er
 	}
 	switch {
 	case t.BuiltIn:
-		part.Note = "To change this runtime, for example its image, an administrator copies it to the site templates. " +
-			"The copy replaces it in new deployments."
+		part.Note = "To change this runtime, for example its image, an administrator copies it to the site " +
+			"templates. The copy replaces it in new deployments."
 	case t.Project == "":
 		part.Note = "Changes apply to apps that are deployed for the first time. A copy in a project replaces this " +
 			"runtime there."

@@ -48,7 +48,8 @@ func (s *site) serveListing(w http.ResponseWriter, dir string) {
 			name += "/"
 		}
 		link := url.URL{Path: "./" + name}
-		fmt.Fprintf(&items, "<li><a href=\"%s\">%s</a></li>\n", html.EscapeString(link.String()), html.EscapeString(name))
+		fmt.Fprintf(&items, "<li><a href=\"%s\">%s</a></li>\n", html.EscapeString(link.String()),
+			html.EscapeString(name))
 	}
 	body := "<ul>\n" + items.String() + "</ul>"
 	if items.Len() == 0 {

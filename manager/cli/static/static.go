@@ -166,7 +166,8 @@ func redirect(w http.ResponseWriter, r *http.Request, to string) {
 type patientWriter struct{ http.ResponseWriter }
 
 func (w patientWriter) extend() {
-	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(stallTimeout)) // the write reports it
+	// On a broken connection, the write reports the error.
+	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(stallTimeout))
 }
 
 func (w patientWriter) WriteHeader(status int) {

@@ -95,7 +95,8 @@ func builtInRuntimes() []BuiltIn {
 			MainFile:       "app.py",
 			LockFile:       "requirements.txt",
 			InstallCommand: PipInstallCommand + " dash waitress",
-			Detect:         "index.py " + imports("dash") + "\napp.py " + imports("dash") + "\n" + `90: *.py /\bDash\(/`,
+			Detect: "index.py " + imports("dash") + "\napp.py " + imports("dash") + "\n" +
+				`90: *.py /\bDash\(/`,
 		}),
 		runtime("jupyter", "a95e4c38-07f1-4d62-8cb9-000000000009",
 			"A folder of notebooks, with a temporary copy for each user.", spec.Spec{
