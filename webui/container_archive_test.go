@@ -44,7 +44,8 @@ func TestVersionArchive_ImportAndExportInTheBrowser(t *testing.T) {
 	require.Equal(t, 302, upload(token, "A=1\r\nB=2").status)
 
 	require.NotRegexp(t, "/containers/(ex|im)port/", s.get("guest", "/containers/versions/"+app).body)
-	export := regexp.MustCompile(`/containers/export/[\w-]+`).FindString(s.get("owner", "/containers/versions/"+app).body)
+	list := s.get("owner", "/containers/versions/"+app).body
+	export := regexp.MustCompile(`/containers/export/[\w-]+`).FindString(list)
 	require.Contains(t, s.get("owner", export).body, "the value of the secret variable B")
 	m, err := versionarchive.ReadMetadata(strings.NewReader(s.post("owner", export).body))
 	require.NoError(t, err)

@@ -251,7 +251,9 @@ func TestRead_RejectsBadArchives(t *testing.T) {
 	archive := archivetest.Archive(t)
 	replaced := func(old, new string) []byte { return bytes.Replace(archive, []byte(old), []byte(new), 1) }
 	forged := func(old, new string) []byte {
-		return archivetest.Forge(t, archive, func(e *archivetest.Entry) { e.Content = strings.Replace(e.Content, old, new, 1) })
+		return archivetest.Forge(t, archive, func(e *archivetest.Entry) {
+			e.Content = strings.Replace(e.Content, old, new, 1)
+		})
 	}
 	withEntries := func(more ...archivetest.Entry) []byte {
 		return archivetest.Forge(t, archive, func(e *archivetest.Entry) {
@@ -277,7 +279,7 @@ func TestRead_RejectsBadArchives(t *testing.T) {
 		"zip":              {zipped.Bytes(), "Extract the tar file"},
 		"UTF-16":           {append([]byte("\xff\xfe"), archive...), "PowerShell"},
 		"two versions":     {pack(t, append(entries, entries[0])...), "more than one version"},
-		"too large":        {ocitest.Gzip(pack(t, file("zeros", string(make([]byte, 2<<20))))), "larger than the limit"},
+		"too large":        {ocitest.Gzip(pack(t, file("0", string(make([]byte, 2<<20))))), "larger than the limit"},
 		"newer format":     {forged(`"format": 1,`, `"format": 2, "title": [],`), "has format 2"},
 		"newer setting":    {forged(`"timeout"`, `"time_travel"`), `setting "time_travel"`},
 		"wrong type":       {forged(`"timeout": 60`, `"timeout": []`), "timeout has the wrong type"},
@@ -288,11 +290,12 @@ func TestRead_RejectsBadArchives(t *testing.T) {
 		"unknown volume":   {forged(`"name": "data"`, `"name": "more"`), `"volume:more" is missing`},
 		"outside":          {withEntries(file("mnt/atlas/../../etc/passwd", "")), refused},
 		"absolute":         {withEntries(file("/mnt/atlas/a", "")), refused},
-		"below a link":     {withEntries(link(tar.TypeSymlink, "mnt/atlas/a", "/"), file("mnt/atlas/a/b/c", "")), refused},
-		"over a link":      {withEntries(link(tar.TypeSymlink, "mnt/atlas/a", "/b"), file("mnt/atlas/a", "")), refused},
-		"top is a link":    {withEntries(link(tar.TypeSymlink, "mnt/atlas", "/")), refused},
-		"hard link out":    {withEntries(link(tar.TypeLink, "mnt/atlas/a", "etc/passwd")), refused},
-		"device":           {withEntries(link(tar.TypeBlock, "mnt/atlas/disk", "")), refused},
+		"below a link": {withEntries(link(tar.TypeSymlink, "mnt/atlas/a", "/"), file("mnt/atlas/a/b/c", "")),
+			refused},
+		"over a link":   {withEntries(link(tar.TypeSymlink, "mnt/atlas/a", "/b"), file("mnt/atlas/a", "")), refused},
+		"top is a link": {withEntries(link(tar.TypeSymlink, "mnt/atlas", "/")), refused},
+		"hard link out": {withEntries(link(tar.TypeLink, "mnt/atlas/a", "etc/passwd")), refused},
+		"device":        {withEntries(link(tar.TypeBlock, "mnt/atlas/disk", "")), refused},
 		"hard link to a link": {withEntries(link(tar.TypeSymlink, "mnt/atlas/a", "/"),
 			link(tar.TypeLink, "mnt/atlas/b", "mnt/atlas/a"), file("mnt/atlas/b/c", "")), refused},
 		"code links out": {archivetest.Archive(t, func(c *versionarchive.Content, _ *spec.Spec) {

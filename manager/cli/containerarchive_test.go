@@ -16,7 +16,9 @@ import (
 func TestContainerExport_WritesOnlyACompleteArchive(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const version = "/containers/api/version/" + archivetest.ID
-	archive := archivetest.Archive(t, func(_ *versionarchive.Content, s *spec.Spec) { s.SecretKeys = []string{"TOKEN"} })
+	archive := archivetest.Archive(t, func(_ *versionarchive.Content, s *spec.Spec) {
+		s.SecretKeys = []string{"TOKEN"}
+	})
 	f := newFake(t)
 	f.answer("GET "+version, client.PublishedVersion{UUID: archivetest.ID})
 	f.serve("POST "+version+"/export", func(w http.ResponseWriter, _ *http.Request) {

@@ -55,7 +55,8 @@ func TestSoak_VersionArchiveImportsAndRuns(t *testing.T) {
 	from, to := startArchiveSite(t, testbed.Classic), startArchiveSite(t, testbed.Containerd)
 	layer := tempFolder(t, map[string]string{"layer.tar": string(readerLayer(t))})
 	from.Machines.Docker("d1", "import", "--change", "USER app", filepath.Join(layer, "layer.tar"), "reader:1")
-	volume := tempFolder(t, map[string]string{"v.tar": string(archivetest.Tar(t, archivetest.File("cells", "frozen")))})
+	cells := archivetest.Tar(t, archivetest.File("cells", "frozen"))
+	volume := tempFolder(t, map[string]string{"v.tar": string(cells)})
 	from.CLI("volume", "import", from.Project(), "data", filepath.Join(volume, "v.tar"))
 	table := "http://kiosc-web:8080/containers/file/serve/" + from.Upload(from.Project(), "a b.csv", []byte("table"))
 	from.Create("Atlas", map[string]any{

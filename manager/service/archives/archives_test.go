@@ -145,7 +145,8 @@ func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 
 	app := to.Container("Existing")
 	copied := to.mustLoad(archive, archives.Input{App: app, Secrets: `{"TOKEN": "second-value"}`})
-	require.Equal(t, []any{app, "v1", original.Container.Pinned}, []any{copied.App, copied.Name, copied.Container.Pinned})
+	require.Equal(t, []any{app, "v1", original.Container.Pinned},
+		[]any{copied.App, copied.Name, copied.Container.Pinned})
 	require.Equal(t, from.bundles(), to.bundles())
 	require.Equal(t, original.Container.Version.Files, copied.Container.Version.Files)
 	want := original.Container.Spec
@@ -253,8 +254,9 @@ func TestImport_LeavesTheProjectsImagesAlone(t *testing.T) {
 	own := ocitest.Image{Name: "registry.example.org/python:3", Layers: []string{"own"}}
 	s.PushImage(s.Project, own)
 	claimed := oci.BlobOf([]byte("a registry's manifest")).Digest
-	v := s.mustLoad(archivetest.Archive(t, func(c *content, _ *spec.Spec) { c.Metadata.Image.RegistryDigest = claimed }),
-		archives.Input{})
+	v := s.mustLoad(archivetest.Archive(t, func(c *content, _ *spec.Spec) {
+		c.Metadata.Image.RegistryDigest = claimed
+	}), archives.Input{})
 	byDigest := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) { s.Tag = claimed }),
 		archives.Input{Name: "v2"})
 	require.Equal(t, strings.Replace(claimed, ":", "-", 1), byDigest.Container.Tag)

@@ -164,7 +164,8 @@ func fillSecrets(settings *spec.Spec, entered string) fault.Fields {
 			return wrong(msg.New("The version has no secret variable %s. Remove it.", versionarchive.Shown(name)))
 		}
 	}
-	missing := slices.DeleteFunc(slices.Clone(settings.SecretKeys), func(name string) bool { return values[name] != nil })
+	missing := slices.DeleteFunc(slices.Clone(settings.SecretKeys),
+		func(name string) bool { return values[name] != nil })
 	if len(missing) > 0 {
 		return wrong(msg.New("The archive has no secret values. Enter a value, which may be empty, for: %s",
 			timeline.ShortList(missing)))

@@ -117,7 +117,8 @@ func (s *Service) content(ctx context.Context, v *versions.View) (c versionarchi
 		return c, err
 	}
 	for _, f := range frozen.Files {
-		c.Files = append(c.Files, func() io.ReadCloser { return io.NopCloser(s.store.FileContent(new(f.File(v.Project)))) })
+		file := f.File(v.Project)
+		c.Files = append(c.Files, func() io.ReadCloser { return io.NopCloser(s.store.FileContent(&file)) })
 	}
 	c.FileProcess = versionarchive.Process{WorkingDir: versionarchive.FileRoot, Port: filePort}
 	c.FileServer, err = s.runtime(ctx, spec.StaticImage, nil)
