@@ -2,6 +2,7 @@ package routes
 
 import (
 	"archive/tar"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"image"
