@@ -32,6 +32,8 @@ const (
 
 	maxName     = 255 // bytes; Linux allows no more
 	maxLinkHops = 40
+	// maxSteps is how many names Resolve looks up: a few more than the deepest path has.
+	maxSteps = MaxPath/2 + maxLinkHops
 )
 
 // File is a regular file, a directory or a symbolic link.
@@ -135,7 +137,7 @@ func (x Index) validate() error {
 			continue
 		}
 		_, inside := x.Resolve(f.Path)
-		if !inside || len(f.Link) > MaxPath || strings.ContainsFunc(f.Link, unicode.IsControl) ||
+		if !inside || strings.ContainsFunc(f.Link, unicode.IsControl) ||
 			strings.ToValidUTF8(f.Link, "") != f.Link {
 			return msg.Error(msg.New("the link %s points outside the folder, or to itself; replace it with a copy",
 				f.Path))
@@ -152,15 +154,18 @@ func (x Index) validate() error {
 	return nil
 }
 
-// Resolve follows the links in a path as the kernel would. The result need not exist.
+// Resolve follows the links in a path as the kernel would. The result need not exist. A path that takes too
+// many steps counts as outside.
 func (x Index) Resolve(name string) (resolved string, inside bool) {
 	resolved, rest := ".", strings.Split(name, "/")
-	for hops := 0; len(rest) > 0; {
+	for hops, steps := 0, 0; len(rest) > 0; steps++ {
 		next := path.Join(resolved, rest[0])
 		rest = rest[1:]
 		f, _ := x.Find(next)
 		switch {
 		case next == ".." || path.IsAbs(f.Link) || hops > maxLinkHops:
+			return "", false
+		case steps > maxSteps || len(f.Link) > MaxPath || len(next) > 2*MaxPath:
 			return "", false
 		case f.Link != "":
 			hops, rest = hops+1, append(strings.Split(f.Link, "/"), rest...)

@@ -109,3 +109,24 @@ func TestParts_AreAStoredFormat(t *testing.T) {
 	}
 	require.Equal(t, "e d bi a c", strings.Join(layout, " "))
 }
+
+func TestIndex_BoundsTheWorkForLinks(t *testing.T) {
+	// Resolving this target would take days.
+	_, err := bundle.NewIndex([]bundle.File{regular("app.R", "x"), {Path: "a", Link: "b"},
+		{Path: "b", Link: strings.Repeat("x/", 4<<20)}})
+	require.ErrorContains(t, err, "points outside")
+
+	// Each target is short, but together they are not.
+	files := []bundle.File{regular("app.R", "x")}
+	for i := range 30 {
+		files = append(files, bundle.File{Path: fmt.Sprint(i), Link: fmt.Sprint(i+1, strings.Repeat("/x", 200))})
+	}
+	_, err = bundle.NewIndex(files)
+	require.ErrorContains(t, err, "points outside")
+
+	deepest := strings.Repeat("a/", bundle.MaxPath/2-1) + "a"
+	index, err := bundle.NewIndex([]bundle.File{regular(deepest, "x"), {Path: "l", Link: deepest}})
+	require.NoError(t, err)
+	_, ok := index.FindContent("l")
+	require.True(t, ok)
+}

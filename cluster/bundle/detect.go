@@ -115,21 +115,27 @@ func matchesOf(runtimes []Runtime, found [][]string) (matches []Match) {
 
 // detection is one call of Detect.
 type detection struct {
-	index Index
-	head  func(File) ([]byte, error)
-	// byDepth has the files and links by the number of slashes, which a glob must have too.
+	head func(File) ([]byte, error)
+	// byDepth has the files and the links to files by the number of slashes, which a glob must have too.
 	byDepth map[int][]foldedPath
 	texts   map[string][]byte
 	spent   int
 }
 
-type foldedPath struct{ path, lower string }
+type foldedPath struct {
+	path, lower string
+	content     File // with the links resolved
+}
 
 func newDetection(index Index, head func(File) ([]byte, error)) *detection {
-	d := &detection{index: index, head: head, byDepth: make(map[int][]foldedPath), texts: make(map[string][]byte)}
+	d := &detection{head: head, byDepth: make(map[int][]foldedPath), texts: make(map[string][]byte)}
 	for _, f := range index {
-		if depth := strings.Count(f.Path, "/"); !f.Dir {
-			d.byDepth[depth] = append(d.byDepth[depth], foldedPath{f.Path, strings.ToLower(f.Path)})
+		content, ok := f, !f.Dir
+		if f.Link != "" {
+			content, ok = index.FindContent(f.Path)
+		}
+		if depth := strings.Count(f.Path, "/"); ok {
+			d.byDepth[depth] = append(d.byDepth[depth], foldedPath{f.Path, strings.ToLower(f.Path), content})
 		}
 	}
 	return d
@@ -146,12 +152,12 @@ func (d *detection) match(line ruleLine) (files []string, err error) {
 		if ok, _ := path.Match(line.glob, p.lower); !ok || hidden {
 			continue
 		}
-		f, ok := d.index.FindContent(p.path)
-		if ok && line.text != nil {
+		ok := true
+		if line.text != nil {
 			if searched++; searched > maxSearched {
 				break
 			}
-			text, err := d.text(f)
+			text, err := d.text(p.content)
 			if err != nil {
 				return nil, err
 			}

@@ -23,6 +23,8 @@ const (
 	MaxControlFile = 256 << 10
 	maxIgnoreRules = 500
 	maxIgnoreRule  = 200 // bytes
+	// filterBudget bounds the matching for an upload, in characters that may have to be compared.
+	filterBudget int64 = 1 << 33
 )
 
 // Reasons for skipping a file or folder.
@@ -39,7 +41,8 @@ const (
 var builtInRules = slices.Concat(
 	rulesOf(VersionControl, ".git", ".hg", ".svn"),
 	rulesOf(Secrets, ".env", ".env.*", ".envrc", ".[Rr]environ", ".[Rr]environ.*", ".netrc", ".ssh/", ".aws/",
-		".Rhistory", ".RData", ".httr-oauth", "**/.streamlit/secrets.toml"),
+		".Rhistory", ".RData", ".httr-oauth", "**/.streamlit/secrets.toml",
+		"[Kk]iosc.yaml*", "[Kk]iosc.yml*"), // copies of ConfigFiles
 	rulesOf(LocalPackages, "node_modules", ".venv", "venv/", ".conda/", ".pixi/", "__pypackages__/",
 		"**/renv/library", "**/renv/staging", "**/renv/sandbox", "**/renv/python", "**/packrat/lib*"),
 	rulesOf(Temporary, "__MACOSX", "._*", ".DS_Store", "Thumbs.db", "desktop.ini", "__pycache__/",
@@ -74,7 +77,10 @@ func rulesOf(reason msg.Text, lines ...string) (rules []rule) {
 }
 
 // Filter decides which files a deployment skips.
-type Filter struct{ rules []rule }
+type Filter struct {
+	rules []rule
+	spent int64 // of filterBudget
+}
 
 // NewFilter adds the content of IgnoreFile, which is optional, to the built-in rules.
 func NewFilter(ignore []byte) (*Filter, error) {
@@ -82,7 +88,7 @@ func NewFilter(ignore []byte) (*Filter, error) {
 	if err != nil {
 		return nil, msg.Error(msg.New("%s: %s", IgnoreFile, err))
 	}
-	f, number := &Filter{slices.Clone(builtInRules)}, 0
+	f, number := &Filter{rules: slices.Clone(builtInRules)}, 0
 	for line := range strings.Lines(string(text)) {
 		number++
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
@@ -119,6 +125,10 @@ func (f *Filter) Skips(name string, dir, isEnvironment bool) msg.Text {
 		subject := name
 		if !r.anchored {
 			subject = path.Base(name)
+		}
+		f.spent += int64(len(subject) + len(r.pattern))
+		if star := strings.IndexByte(r.pattern, '*'); star >= 0 { // the rest is tried at each position
+			f.spent += int64(len(subject) * (len(r.pattern) - star))
 		}
 		if (dir || !r.dirOnly) && doublestar.MatchUnvalidated(r.pattern, subject) {
 			return r.reason

@@ -173,3 +173,40 @@ func TestZip_IsRejectedBeforeItIsUnpacked(t *testing.T) {
 	_, err = readZip(t, zipOf(t, link, zipped("b", "")), bundle.Digest)
 	require.ErrorContains(t, err, "points outside")
 }
+
+// R Markdown copies kiosc.yaml into _site, and editors leave backups.
+func TestSkipRules_KeepCopiesOfTheSettingsOut(t *testing.T) {
+	copies := []string{"Kiosc.yml", "_site/kiosc.yaml", "kiosc.yaml.bak", "kiosc.yaml~"}
+	dir := fstest.MapFS{"kiosc.yaml": {Data: []byte("title: A")}, "_site/index.html": {}}
+	for _, name := range copies {
+		dir[name] = &fstest.MapFile{}
+	}
+	var files []zipFile
+	for name, f := range dir {
+		files = append(files, zipped("App/"+name, string(f.Data)))
+	}
+	scanned, err := bundle.Scan(dir)
+	require.NoError(t, err)
+	unzipped, err := readZip(t, zipOf(t, files...), bundle.Digest)
+	require.NoError(t, err)
+	for _, f := range []bundle.Folder{scanned, unzipped} {
+		kept, skipped := pathsOf(f)
+		require.Equal(t, []any{[]string{"_site/index.html"}, copies, "title: A"}, []any{kept, skipped, f.Config})
+	}
+}
+
+func TestSelect_BoundsTheWorkForPatterns(t *testing.T) {
+	selectWith := func(pattern string, names int, suffix string) error {
+		entries := []bundle.Entry{{Name: bundle.IgnoreFile, Open: func() (io.ReadCloser, error) {
+			return io.NopCloser(strings.NewReader(strings.Repeat(pattern+"\n", 500))), nil
+		}}}
+		for i := range names {
+			entries = append(entries, bundle.Entry{Name: fmt.Sprint(i, suffix)})
+		}
+		_, _, err := bundle.Select(t.Context(), entries)
+		return err
+	}
+	require.NoError(t, selectWith("raw-data-of-2024*.bam", 2000, "-figure-of-the-report.png"))
+	require.ErrorContains(t, selectWith("x*"+strings.Repeat("a", 190), 200, strings.Repeat("a", 2000)),
+		"too many or too long patterns")
+}

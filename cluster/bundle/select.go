@@ -45,7 +45,7 @@ func Select(ctx context.Context, entries []Entry) (kept []Entry, skipped []Skip,
 	decided := make(map[string]msg.Text)
 	skips := func(name string, dir bool) bool {
 		why, known := decided[name]
-		if !known {
+		if !known && filter.spent <= filterBudget {
 			if why = filter.Skips(name, dir, environments[name]); why != "" {
 				skipped = append(skipped, skipOf(name, dir, why))
 			}
@@ -63,6 +63,9 @@ func Select(ctx context.Context, entries []Entry) (kept []Entry, skipped []Skip,
 		}
 		if len(kept) > MaxFiles+len(ConfigFiles) || len(decided) > MaxEntries {
 			return nil, nil, ErrTooManyFiles
+		} else if filter.spent > filterBudget {
+			return nil, nil, msg.Error(msg.New("%s has too many or too long patterns for this number of files",
+				IgnoreFile))
 		} else if ctx.Err() != nil {
 			return nil, nil, ctx.Err()
 		}
@@ -96,7 +99,7 @@ func cleanNames(entries []Entry) (cleaned []Entry, err error) {
 const maxWrappers = 8
 
 func unwrap(entries []Entry) []Entry {
-	builtIn := Filter{builtInRules}
+	builtIn := Filter{rules: builtInRules}
 	for range maxWrappers {
 		tops := make(map[string]bool) // whether it is a folder
 		for _, e := range entries {
