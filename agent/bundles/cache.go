@@ -53,6 +53,7 @@ type Cache struct {
 	mu       sync.Mutex
 	loading  map[string]chan struct{} // by file; closed when the attempt ends
 	reserved int64                    // bytes of the parts that are arriving
+	copying  int64                    // bytes that are being copied into Docker containers
 }
 
 // New returns the cache in a directory, which it creates when needed.

@@ -38,12 +38,31 @@ func (c *Cache) Open(ctx context.Context, spec *wire.Spec) (content engine.Conte
 				return rewrite(w, io.NewSectionReader(stream, 0, b.Size()), &b, to)
 			}})
 	}
-	if spaces, err := c.engine.Spaces(); err == nil && content.Size() > smallContent {
-		if available := spaces[0].Free - spare(spaces[0].Total); content.Size() > available {
-			return content, nil, noSpace(content.Size(), available)
+	release, err := c.reserveCopy(content.Size())
+	if err != nil {
+		return content, nil, err
+	}
+	return content, func() {
+		release()
+		open.close()
+	}, nil
+}
+
+// reserveCopy keeps concurrent starts from counting on the same free space in Docker's data root.
+func (c *Cache) reserveCopy(size int64) (release func(), err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if spaces, err := c.engine.Spaces(); err == nil && size > smallContent {
+		if available := spaces[0].Free - spare(spaces[0].Total) - c.copying; size > available {
+			return nil, noSpace(size, available)
 		}
 	}
-	return content, open.close, nil
+	c.copying += size
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.copying -= size
+	}, nil
 }
 
 // smallContent may use the spare disk space, because only a running app can delete the files in its volumes.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -182,4 +183,32 @@ $`, runToExit(t, h.engine, second))
 	require.Zero(t, count())
 	_, _, err = h.cache.Open(t.Context(), &spec)
 	require.ErrorIs(t, err, bundles.ErrMissing)
+}
+
+func TestContent_ConcurrentStartsShareTheFreeSpace(t *testing.T) {
+	t.Parallel()
+	h := newBundleHost(t)
+	_, err := h.engine.Disks(t.Context())
+	require.NoError(t, err)
+	spaces, err := h.engine.Spaces()
+	require.NoError(t, err)
+	// The file is one hole, and is never extracted. Package tar refuses to write the real keys.
+	size := (spaces[0].Free - min(spaces[0].Total/8, 2<<30)) / 3 * 2
+	var header bytes.Buffer
+	require.NoError(t, tar.NewWriter(&header).WriteHeader(&tar.Header{Name: "large", PAXRecords: map[string]string{
+		"GNU.SPARSE.size": strconv.FormatInt(size, 10), "GNU.SPARSE.numblocks": "1", "GNU.SPARSE.map": "0,0"}}))
+	sparse := bytes.ReplaceAll(header.Bytes(), []byte("SPARSE"), []byte("sparse"))
+	part := oci.BlobOf(sparse)
+	h.parts[part.Digest] = sparse
+	spec := wire.Spec{Project: "p", Bundles: []wire.Bundle{{Path: "/data", Parts: []oci.Blob{part}}}}
+	require.NoError(t, h.run(transfer.LoadBundles{Project: spec.Project, Bundles: spec.Bundles}))
+
+	_, done, err := h.cache.Open(t.Context(), &spec)
+	require.NoError(t, err)
+	_, _, err = h.cache.Open(t.Context(), &spec)
+	require.True(t, engine.IsHostFault(err), "the second copy does not fit: %v", err)
+	done()
+	_, done, err = h.cache.Open(t.Context(), &spec)
+	require.NoError(t, err)
+	done()
 }
