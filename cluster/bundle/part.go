@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"archive/tar"
+	"bytes"
 	"cmp"
 	"hash/crc32"
 	"io"
@@ -15,6 +16,8 @@ const (
 	maxLargeParts = 24
 	smallParts    = 8
 )
+
+const tarBlock = 512
 
 // Parts groups the entries so that a change to one file rewrites little else. Directories come first and links last,
 // and the largest files have a part each.
@@ -66,6 +69,23 @@ func WritePart(w io.Writer, part []File, content func(File) (io.Reader, error)) 
 		}
 	}
 	return out.Flush()
+}
+
+// OffsetIn returns where the content of a file starts in one of Index.Parts, if the part has the file.
+func (f File) OffsetIn(part []File) (offset int64, ok bool) {
+	at := slices.Index(part, f)
+	if at < 0 {
+		return 0, false
+	}
+	var header bytes.Buffer
+	for i, entry := range part[:at+1] {
+		header.Reset()
+		_ = tar.NewWriter(&header).WriteHeader(entry.header()) // WritePart has written it before
+		if offset += int64(header.Len()); i < at {
+			offset += (entry.Size + tarBlock - 1) / tarBlock * tarBlock
+		}
+	}
+	return offset, true
 }
 
 func (f File) header() *tar.Header {

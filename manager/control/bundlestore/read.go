@@ -2,7 +2,6 @@ package bundlestore
 
 import (
 	"archive/tar"
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,14 +27,18 @@ func (s *Store) Open(ctx context.Context, blobs ...oci.Blob) io.ReadCloser {
 		for i := 0; i < len(blobs) && err == nil; i++ {
 			err = oci.Copy(ctx, w, store, blobs[i])
 		}
-		switch {
-		case errors.Is(err, oci.ErrMismatch) || errors.Is(err, fs.ErrNotExist):
-			return ErrDamaged
-		case errors.Is(err, io.ErrClosedPipe):
-			return err
-		}
-		return s.storeError(ctx, err)
+		return s.readError(ctx, err)
 	})
+}
+
+func (s *Store) readError(ctx context.Context, err error) error {
+	switch {
+	case errors.Is(err, oci.ErrMismatch) || errors.Is(err, fs.ErrNotExist):
+		return ErrDamaged
+	case errors.Is(err, io.ErrClosedPipe):
+		return err
+	}
+	return s.storeError(ctx, err)
 }
 
 // Index returns the files of a bundle of code.
@@ -96,10 +99,34 @@ func (s *Store) ReadFile(ctx context.Context, b *state.Bundle, index bundle.Inde
 	if !ok {
 		return nil, fault.New(fault.NotFound, msg.New("The bundle has no file %s.", name))
 	}
-	var content bytes.Buffer
-	err := s.Walk(ctx, b, index, func(f bundle.File) bool { return f == file }, func(_ bundle.File, r io.Reader) error {
-		_, err := io.Copy(&content, io.LimitReader(r, limit))
-		return err
-	})
-	return content.Bytes(), err
+	if file.Size == 0 {
+		return nil, nil
+	}
+	parts := index.Parts()
+	for i := 0; i < len(parts) && len(parts) == len(b.Parts); i++ {
+		if offset, ok := file.OffsetIn(parts[i]); ok {
+			content, err := s.readAt(ctx, b.Parts[i], offset, oci.Blob{Digest: file.Digest, Size: file.Size}, limit)
+			return content, s.readError(ctx, err)
+		}
+	}
+	return nil, ErrDamaged
+}
+
+// readAt verifies a file by its own digest, so the rest of its part is not read.
+func (s *Store) readAt(ctx context.Context, part oci.Blob, offset int64, file oci.Blob, limit int64) ([]byte, error) {
+	store, err := s.cfg.Content(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r, err := store.Get(ctx, oci.Key(part.Digest), offset, file.Size)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	verified := file.Verify(r)
+	content, err := io.ReadAll(io.LimitReader(verified, limit))
+	if err == nil {
+		_, err = io.Copy(io.Discard, verified)
+	}
+	return content, err
 }

@@ -3,6 +3,7 @@ package bundles_test
 import (
 	"archive/tar"
 	"bytes"
+	"context"
 	"io"
 	"math/rand/v2"
 	"runtime"
@@ -21,6 +22,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 	"kiosc/manager/service/bundles"
@@ -229,4 +231,61 @@ func TestBundle_RevisionsKeepTheirCode(t *testing.T) {
 	}
 	require.Empty(t, collect(later.Add(-time.Hour)), "a backup still refers to it")
 	require.Equal(t, []string{unused}, collect(later.Add(time.Hour)))
+}
+
+func TestUpload_ReadsNoMoreThanItsIndexAllows(t *testing.T) {
+	s := newSite(t)
+	_, stream := s.changes(s.Project, "", fstest.MapFS{"index.html": {Data: []byte("results")}})
+	var padded, extended bytes.Buffer
+	require.NoError(t, tar.NewWriter(&padded).WriteHeader(&tar.Header{Name: "index.json", Size: 1 << 32}))
+	padded.Write(stream[512:1024])
+	// A tar reader skips any number of extended headers, and they compress to almost nothing.
+	require.NoError(t, tar.NewWriter(&extended).WriteHeader(&tar.Header{Name: "a", Format: tar.FormatPAX,
+		PAXRecords: map[string]string{"comment": strings.Repeat("x", 500_000)}}))
+	headers := bytes.Repeat(extended.Bytes()[:extended.Len()-512], 50)
+	for _, start := range [][]byte{padded.Bytes(), nil, stream[:1024]} {
+		rest := bytes.NewReader(headers)
+		_, err := s.upload("", io.MultiReader(bytes.NewReader(start), rest))
+		require.Contains(t, sentence(t, err), "incomplete or damaged")
+		require.Positive(t, rest.Len())
+	}
+}
+
+// countingStore counts the bytes that are read.
+type countingStore struct {
+	blob.Store
+	read *bytes.Buffer
+}
+
+func (c countingStore) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
+	r, err := c.Store.Get(ctx, key, offset, length)
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.TeeReader(r, c.read), r}, err
+}
+
+// Detection reads hundreds of files, and a part can have hundreds of megabytes.
+func TestReadFile_ReadsAndVerifiesOnlyThatFile(t *testing.T) {
+	s, long := newSite(t), strings.Repeat("größe", 30)
+	dir := fstest.MapFS{"a.csv": {Data: make([]byte, 1<<20+1)}, "empty": {}, long: {Data: []byte("first")},
+		"util.R": {Data: []byte("second")}, "z.csv": {Data: make([]byte, 1<<20)}}
+	_, stream := s.changes(s.Project, "", dir)
+	code, err := s.upload("", bytes.NewReader(stream))
+	require.NoError(t, err)
+	var read bytes.Buffer
+	store := bundlestore.New(bundlestore.Config{Content: func(context.Context) (blob.Store, error) {
+		return countingStore{s.Content, &read}, nil
+	}})
+	for name, want := range map[string]string{"empty": "", long: "first", "util.R": "secon"} {
+		content, err := store.ReadFile(t.Context(), &code.Bundle, code.Entries, name, 5)
+		require.NoError(t, err)
+		require.Equal(t, want, string(content))
+	}
+	require.Equal(t, len("first")+len("second"), read.Len())
+
+	part := code.Parts[0]
+	require.NoError(t, s.Content.Put(t.Context(), oci.Key(part.Digest), randomBytes(part.Size), part.Size))
+	_, err = store.ReadFile(t.Context(), &code.Bundle, code.Entries, "util.R", 5)
+	require.ErrorIs(t, err, bundlestore.ErrDamaged)
 }

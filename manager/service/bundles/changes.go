@@ -93,7 +93,9 @@ func (s *Service) UploadChanges(ctx context.Context, a auth.Actor, project, base
 		return code, errInterrupted
 	}
 	defer plain.Close()
-	entries := tar.NewReader(plain)
+	// Headers and padding count too, because a few compressed bytes can expand to any amount of them.
+	limited := &io.LimitedReader{R: plain, N: 2*bundle.MaxIndex + maxEntryOverhead}
+	entries := tar.NewReader(limited)
 	if _, err := entries.Next(); err != nil {
 		return code, errInterrupted
 	}
@@ -101,6 +103,8 @@ func (s *Service) UploadChanges(ctx context.Context, a auth.Actor, project, base
 	if err != nil {
 		return code, inputError(err)
 	}
+	_, size := index.Count()
+	limited.N += size + int64(len(index))*maxEntryOverhead
 	from, _, err := s.intact(ctx, project, base)
 	if err == nil {
 		err = receive(entries, index, u.spool)
@@ -110,6 +114,9 @@ func (s *Service) UploadChanges(ctx context.Context, a auth.Actor, project, base
 	}
 	return u.commit(ctx, index, from)
 }
+
+// maxEntryOverhead is what a tar stream may need for an entry besides its content, in bytes.
+const maxEntryOverhead = 4 << 10
 
 var errInterrupted = fault.Field("file", "The upload is incomplete or damaged. Nothing was changed; try again.")
 
