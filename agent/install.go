@@ -18,7 +18,8 @@ import (
 // installOutputRate slows down an install command that writes more output, in bytes per second.
 const installOutputRate = 1 << 20
 
-func (a *Agent) install(ctx context.Context, t *transfer.Task, job transfer.Install) (r transfer.InstallResult, _ error) {
+func (a *Agent) install(ctx context.Context, t *transfer.Task,
+	job transfer.Install) (r transfer.InstallResult, _ error) {
 	if job.Image.Exact == nil {
 		return r, errNoExactImage
 	}

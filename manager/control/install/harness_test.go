@@ -120,7 +120,8 @@ func (h hosts) Run(ctx context.Context, _ string, call transfer.Call) error {
 	return call.Run(ctx, manager, nil)
 }
 
-func (h hosts) install(ctx context.Context, t *transfer.Task, job transfer.Install) (r transfer.InstallResult, _ error) {
+func (h hosts) install(ctx context.Context, t *transfer.Task,
+	job transfer.Install) (r transfer.InstallResult, _ error) {
 	open := func(kind byte) (*transfer.Stream, error) {
 		s, err := t.Open(ctx)
 		if err == nil {
