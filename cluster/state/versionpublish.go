@@ -224,7 +224,8 @@ func (c *VersionWithdrawn) apply(tx *Tx) (any, error) {
 		}
 		v.Withdrawn = true
 		tx.touch(TopicContainer(v.Of))
-		if err := errors.Join(tx.put(bucketTombstones, []byte(c.ID), t), cont.save(tx), tx.removeLinks(c.ID)); err != nil {
+		err := errors.Join(tx.put(bucketTombstones, []byte(c.ID), t), cont.save(tx), tx.removeLinks(c.ID))
+		if err != nil {
 			return nil, err
 		}
 		if cont, _, err = tx.Container(c.ID); err != nil { // ending the links may have changed it

@@ -93,7 +93,8 @@ func asContents(c versions.Contents) client.VersionContents {
 	items := func(all []versions.Item) []client.VersionItem {
 		out := []client.VersionItem{}
 		for _, i := range all {
-			out = append(out, client.VersionItem{Kind: string(i.Kind), Name: i.Name, Size: i.Size, Text: i.Text.String()})
+			out = append(out,
+				client.VersionItem{Kind: string(i.Kind), Name: i.Name, Size: i.Size, Text: i.Text.String()})
 		}
 		return out
 	}

@@ -24,7 +24,8 @@ func TestSoak_PublishedVersion_OutlivesItsHost(t *testing.T) {
 
 	// Whichever manager leads, the others can publish too.
 	for _, m := range a.Others(a.Leader()) {
-		status, body, err := m.Try(settling, "POST", "/containers/api/versions/"+a.id, map[string]string{"name": m.Name})
+		status, body, err := m.Try(settling, "POST", "/containers/api/versions/"+a.id,
+			map[string]string{"name": m.Name})
 		require.NoError(t, err)
 		require.Equal(t, 201, status, string(body))
 	}

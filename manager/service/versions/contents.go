@@ -114,7 +114,8 @@ func (c *Contents) addNotFrozen(of *state.Container) {
 	}
 	for _, p := range of.ParametersOf() {
 		if p.Kind == spec.FileParameter {
-			c.notFrozen(SmallFile, p.Name, msg.New("The parameter %s offers the project's current small files.", p.Name))
+			c.notFrozen(SmallFile, p.Name,
+				msg.New("The parameter %s offers the project's current small files.", p.Name))
 		}
 	}
 	for _, text := range v.HostConstraints {

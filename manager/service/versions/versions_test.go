@@ -235,8 +235,9 @@ func TestPlan_ListsWhatIsNotFrozen(t *testing.T) {
 	s.start(s.app)
 	p, err := s.Plan(s.as("contributor"), s.app, versions.Input{})
 	require.NoError(t, err)
-	want := []string{"data_mount genomes", "personal_volume work-{user}", "secret TOKEN", "url https://data.example.org",
-		"constraint node.name == docker-1", "constraint node.labels.zone != public", "runtime"}
+	want := []string{"data_mount genomes", "personal_volume work-{user}", "secret TOKEN",
+		"url https://data.example.org", "constraint node.name == docker-1",
+		"constraint node.labels.zone != public", "runtime"}
 	require.Equal(t, want, names(p.NotFrozen))
 	require.Equal(t, []string{"image app:1", "code", "volume data", "small_file table.csv"}, names(p.Frozen))
 
