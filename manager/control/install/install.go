@@ -129,6 +129,10 @@ func (i *Installer) provide(ctx context.Context, r *request, image string) (b st
 		if b, needed, err = i.findComplete(ctx, r.in.Project, r.id); err != nil || needed {
 			return b, needed, err
 		}
+		if b.ID != "" { // its files are lost, and a published version must not get other ones under its ID
+			r.id = oci.BlobOf([]byte("after " + r.id)).Digest
+			continue
+		}
 		turn, err := i.queue.enter(ctx, r)
 		if err != nil {
 			return b, false, err

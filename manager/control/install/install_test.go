@@ -100,7 +100,13 @@ func TestEnsure_ReplacesLostFiles(t *testing.T) {
 	b, _, err := f.ensure("a")
 	require.NoError(t, err)
 	require.NoError(t, f.content.Delete(t.Context(), oci.Key(b.Parts[0].Digest)))
-	require.Equal(t, b.ID, f.start("a", image))
+	again := f.start("a", image)
+	require.Equal(t, 2, f.count())
+	// A published version may refer to the lost files, and must not get other packages under their ID.
+	require.NotEqual(t, b.ID, again)
+	require.ElementsMatch(t, []string{b.ID, again}, f.stored())
+	f.create("p1", "b", "one")
+	f.start("b", image)
 	require.Equal(t, 2, f.count())
 }
 
