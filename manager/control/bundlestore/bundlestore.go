@@ -53,13 +53,15 @@ func New(cfg Config) *Store { return &Store{cfg} }
 type source struct {
 	oci.Blob
 	write func(io.Writer) error
+	// verify replaces a stored copy that has the right size but other content.
+	verify bool
 }
 
 func sourceOf(content []byte) source {
 	return source{oci.BlobOf(content), func(w io.Writer) error {
 		_, err := io.Copy(w, bytes.NewReader(content))
 		return err
-	}}
+	}, true}
 }
 
 // put reserves blobs, and writes those that the project does not have.
@@ -77,6 +79,9 @@ func (s *Store) put(ctx context.Context, project string, sources ...source) erro
 		has := uploads[i].Stored
 		if has {
 			has, err = oci.Has(ctx, store, sources[i].Blob)
+		}
+		if has && sources[i].verify {
+			has = oci.Copy(ctx, io.Discard, store, sources[i].Blob) == nil
 		}
 		if err == nil && !has {
 			content := Pipe(sources[i].write)

@@ -48,7 +48,7 @@ func (s *Store) PutCode(ctx context.Context, project string, index bundle.Index,
 				return err
 			}
 			return buffer.Flush()
-		}}
+		}, base == nil}
 		if one.Digest == "" {
 			if one.Blob, err = oci.Measure(one.write); err != nil {
 				return b, err
@@ -145,7 +145,7 @@ func (s *Store) PutBlob(ctx context.Context, project string, spool *Spool, b oci
 	err := s.put(ctx, project, source{b, func(w io.Writer) error {
 		_, err := io.Copy(w, spool.Content(b))
 		return err
-	}})
+	}, false})
 	if err == nil {
 		_, err = s.cfg.Node.Propose(ctx, &state.ImageBlobStored{Project: project, Blob: b, At: time.Now().UTC()})
 	}

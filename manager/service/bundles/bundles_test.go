@@ -163,6 +163,22 @@ func TestUpload_RestoresLostBlobs(t *testing.T) {
 	require.Equal(t, "results", string(content))
 }
 
+func TestUpload_OfAllFilesRepairsDamagedBlobs(t *testing.T) {
+	s, dir := newSite(t), fstest.MapFS{"index.html": {Data: []byte("results")}}
+	_, stream := s.changes(s.Project, "", dir)
+	code, err := s.upload("", bytes.NewReader(stream))
+	require.NoError(t, err)
+	for _, b := range code.Blobs() {
+		require.NoError(t, s.Content.Put(t.Context(), oci.Key(b.Digest), randomBytes(b.Size), b.Size))
+	}
+	_, stream = s.changes(s.Project, code.ID, dir)
+	_, err = s.upload(code.ID, bytes.NewReader(stream))
+	require.NoError(t, err)
+	content, err := s.Bundles.ReadFile(t.Context(), &code.Bundle, code.Entries, "index.html", 100)
+	require.NoError(t, err)
+	require.Equal(t, "results", string(content))
+}
+
 func TestUpload_CountsTowardsTheQuota(t *testing.T) {
 	s := newSite(t)
 	s.Do(&state.QuotaSet{Project: s.Project, Quota: state.Quota{ImageBytes: new(int64(1 << 20))}})

@@ -61,6 +61,9 @@ func (s *Service) intact(ctx context.Context, project, id string) (*state.Bundle
 		return nil, nil, err
 	}
 	index, err := s.cfg.Store.Index(ctx, b)
+	if errors.Is(err, bundlestore.ErrDamaged) {
+		return nil, nil, nil
+	}
 	return b, index, err
 }
 
