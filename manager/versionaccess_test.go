@@ -25,7 +25,8 @@ import (
 // versionSite runs a test with and without app subdomains, on a site whose setting for public versions can change.
 func versionSite(t *testing.T, test func(t *testing.T, n *node)) {
 	t.Parallel()
-	for name, hosts := range map[string]func(*manager.Config){"path": func(*manager.Config) {}, "subdomain": withAppHosts} {
+	layouts := map[string]func(*manager.Config){"path": func(*manager.Config) {}, "subdomain": withAppHosts}
+	for name, hosts := range layouts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := bootstrapped(t, hosts, func(cfg *manager.Config) {

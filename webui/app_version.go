@@ -139,7 +139,8 @@ func (ui *UI) showWithdrawal(c *fiber.Ctx, gone *sharing.Withdrawal) error {
 	if wantsJSON(c) {
 		return c.Status(fiber.StatusGone).JSON(fiber.Map{"message": languageOf(c).Text(gone.Text())})
 	}
-	p := withdrawnPage{frame: ui.plainFrame(c, "Version withdrawn"), Gone: gone, At: msg.Time(gone.At.UTC(), time.DateOnly)}
+	p := withdrawnPage{frame: ui.plainFrame(c, "Version withdrawn"), Gone: gone}
+	p.At = msg.Time(gone.At.UTC(), time.DateOnly)
 	if p.Neutral = ui.reviews(c); err == nil {
 		p.frame = ui.frame(v, "Version withdrawn")
 		p.Sidebar = nil

@@ -28,7 +28,7 @@ func (w *Withdrawal) Text() msg.Text {
 // Error returns Text in English.
 func (w *Withdrawal) Error() string { return w.Text().String() }
 
-// Withdrawal returns nil unless the ID is that of a withdrawn version. The actor may be anonymous, with only an address.
+// Withdrawal returns nil unless the ID is that of a withdrawn version. The actor may be anonymous.
 func (s *Service) Withdrawal(a auth.Actor, id string) (w *Withdrawal, err error) {
 	public := s.AllowsPublic()
 	err = s.store.View(func(tx *state.Tx) error {
