@@ -28,6 +28,7 @@ var unasked = map[string]string{
 	"/kioscadmin/remote/sync":                         "happens by itself, too",
 	"/kioscadmin/task/{{.Name}}":                      "happens by itself, too",
 	"link.html Open the app":                          "opens an app",
+	"/files/code/upload/{{.Project}}":                 "leads to a form that confirms it",
 	"/login/":                                         "changes nothing",
 	"/logout/":                                        "a login undoes it",
 	"/notices/dismiss/{{.ID}}":                        "administrators can say it again",

@@ -180,6 +180,10 @@ func CheckSizes(entries []Entry) error {
 		if err := CheckPath(e.Name); err != nil {
 			return err
 		}
+		if e.Name != IgnoreFile && path.Base(e.Name) == IgnoreFile { // its author expects the files to stay private
+			return msg.Error(msg.New("%s would have no effect; move its patterns to the .kioscignore in the top folder",
+				e.Name))
+		}
 		if !e.Mode.IsRegular() {
 			continue
 		}

@@ -95,6 +95,8 @@ func TestSkipRules_AreTheSameForFoldersAndZips(t *testing.T) {
 func TestScan_NamesABadIgnoreRule(t *testing.T) {
 	_, err := bundle.Scan(fstest.MapFS{".kioscignore": {Data: []byte("a\n[b\n")}, "app.R": {}})
 	require.ErrorContains(t, err, "line 2 of .kioscignore")
+	_, err = bundle.Scan(fstest.MapFS{"data/.kioscignore": {Data: []byte("*.csv")}, "data/patients.csv": {}})
+	require.ErrorContains(t, err, "data/.kioscignore would have no effect")
 }
 
 func TestScan_FollowsNoLink(t *testing.T) {
