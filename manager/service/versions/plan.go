@@ -137,19 +137,22 @@ func (s *Service) command(tx *state.Tx, a auth.Actor, app *state.Container, r *s
 // resealSecrets gives the version the app's current secret values, because no earlier ones are stored. It returns
 // those of variables as texts.
 func (s *Service) resealSecrets(app *state.Container, c *state.VersionPublished) (texts []string, err error) {
-	keys := slices.Clone(c.Spec.SecretKeys)
-	if login := c.Spec.RegistrySecret(); app.Secrets[login] != nil {
+	keys, secrets := slices.Clone(c.Spec.SecretKeys), app.Secrets
+	if c.Version.Revision != app.Revision { // a pending deployment may have values that do not work
+		secrets = app.ServingSecrets()
+	}
+	if login := c.Spec.RegistrySecret(); secrets[login] != nil {
 		keys = append(keys, login)
 	} else { // the image archive needs no login
 		c.Spec.RegistryUser, c.Spec.RegistryPassword = "", ""
 	}
 	c.Secrets = make(map[string][]byte)
 	for _, key := range keys {
-		if app.Secrets[key] == nil {
+		if secrets[key] == nil {
 			return nil, fault.New(fault.Conflict, msg.New("Revision %d needs the secret %s, which the app no longer "+
 				"has. Roll back to that revision and enter the secret, then publish.", c.Version.Revision, key))
 		}
-		plain, err := s.cfg.Sealer.Open(app.Secrets[key], state.SecretContext(app.ID, key))
+		plain, err := s.cfg.Sealer.Open(secrets[key], state.SecretContext(app.ID, key))
 		if err == nil {
 			c.Secrets[key], err = s.cfg.Sealer.Seal(plain, state.SecretContext(c.ID, key))
 		}

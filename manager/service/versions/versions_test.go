@@ -214,6 +214,20 @@ func TestPublish_KeepsItsContent(t *testing.T) {
 	require.True(t, bytes.HasPrefix(content, tarOf("first")))
 }
 
+func TestPublish_TakesNoSecretsFromAPendingDeployment(t *testing.T) {
+	s := newSite(t, func(def *spec.Spec) { def.Volumes = nil })
+	w, _ := s.Read(s.app)
+	next := apps.ContainerInput{Spec: w.Spec, Deploy: true}
+	next.Spec.Environment = []byte(`{"TOKEN":"untried"}`)
+	_, _, err := s.apps.UpdateContainer(t.Context(), s.as("owner"), s.app, next, w.Container.ModifiedAt)
+	require.NoError(t, err)
+	v, err := s.publish(versions.Input{Name: "v1", Revision: w.Revision})
+	require.NoError(t, err)
+	secret, err := make(pki.Key, 32).Open(v.Container.Secrets["TOKEN"], state.SecretContext(v.ID, "TOKEN"))
+	require.NoError(t, err)
+	require.Equal(t, `"hunter2"`, string(secret))
+}
+
 func TestPlan_ListsWhatIsNotFrozen(t *testing.T) {
 	s := newSite(t, func(def *spec.Spec) {
 		def.Instances, def.SnapshotPause = spec.PerUser, true
