@@ -163,7 +163,10 @@ func (c *ContainerUpdated) deploy(tx *Tx, before, cont *Container) (any, error) 
 	case !d.Trying() && !restart:
 		*d = Deployment{Number: d.Number + 1, Outcome: OutcomeSucceeded, User: c.User, At: c.Time, DecidedAt: c.Time}
 	case !d.Trying():
-		*d = Deployment{Number: d.Number + 1, User: c.User, At: c.Time, Previous: before.fallback()}
+		*d = Deployment{Number: d.Number + 1, User: c.User, At: c.Time}
+		if d.Previous, err = before.fallback(tx); err != nil {
+			return nil, err
+		}
 	case restart && (c.Deploy || c.Restores != 0):
 		*d = Deployment{Number: d.Number + 1, User: c.User, At: c.Time, Previous: d.Previous}
 	case !c.Deploy:
@@ -196,9 +199,9 @@ func (c *ContainerUpdated) needsTrial(tx *Tx, before *Container, pinned UsedImag
 }
 
 // fallback describes the container as it is. It returns nil if that is how a failed first deployment has left it.
-func (c *Container) fallback() *Fallback {
-	if d := c.Deployment; d.Outcome != OutcomeSucceeded && d.Revision == c.Revision && d.Number > 0 && !c.Active() {
-		return nil
+func (c *Container) fallback(tx *Tx) (*Fallback, error) {
+	if r, _, err := tx.Revision(c.ID, c.Revision); err != nil || r.Failed && !c.Active() {
+		return nil, err
 	}
 	f := &Fallback{
 		Revision: c.Revision,
@@ -212,7 +215,7 @@ func (c *Container) fallback() *Fallback {
 	if in := c.Primary; in != nil && !in.Pending() && !in.ending() && c.StandIn == "" {
 		f.DockerID = in.DockerID
 	}
-	return f
+	return f, nil
 }
 
 func (f *Fallback) noteEdits(fields []spec.Field) {

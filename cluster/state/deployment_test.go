@@ -469,6 +469,70 @@ func TestDeployment_KeepsThePreviousSecrets(t *testing.T) {
 	require.NotContains(t, fmt.Sprintf("%s", s.revisions("c1")[1].Environment), "plain")
 }
 
+func TestDeployment_FailsIfTheTrialFillsTheDisk(t *testing.T) {
+	s := runningSite(t, "replica")
+	s.must(s.deployment("mute"))
+	s.run(func() {})
+	for _, in := range s.all() {
+		if in.Trial {
+			s.must(&state.SizesMeasured{Node: "n1", LowDisk: true, At: s.now, Samples: []state.SizeSample{
+				{Users: []state.DiskUser{{Instance: in.ID, DockerID: in.DockerID}}, Bytes: 1 << 40, At: s.now,
+					Filling: true},
+			}})
+		}
+	}
+	s.run(func() {})
+	require.Equal(t, state.OutcomeFailed, s.app().Deployment.Outcome)
+	require.Contains(t, s.app().Deployment.Reason.String(), "nearly filled the disk")
+	require.Equal(t, "good 1", s.response("u1"))
+}
+
+// The leader would repeat a rejected restart in each pass, and never get to its later work.
+func TestDeployment_HandsOverAfterTheRulesHaveChanged(t *testing.T) {
+	s := runningSite(t, "single")
+	s.must(s.deployment("good 2"))
+	s.run(func() {})
+	s.must(&state.ImageAllowListSet{Patterns: []string{"another"}})
+	s.settleChecking(func() { require.Equal(t, "good 2", s.response("u1")) })
+	require.Len(t, s.all(), 1)
+	require.Error(t, s.action("c1", state.Restart).Err)
+}
+
+func TestDeployment_RepeatedWithoutChanges(t *testing.T) {
+	s := newSite(t, "replica", "good 1")
+	cancel := func() {
+		require.NoError(t, s.action("c1", state.Stop).Err)
+		s.settle()
+	}
+	cancel()
+	require.True(t, s.revisions("c1")[0].Failed)
+	s.must(s.deployment("good 1"))
+	s.settle()
+	require.False(t, s.revisions("c1")[0].Failed, "a rollback would skip it")
+
+	cancel()
+	s.must(s.deployment("good 1"))
+	cancel()
+	s.must(s.deployment("crash"))
+	s.settle()
+	require.Equal(t, "good 1", s.app().Command)
+}
+
+func TestDeployment_KeepsTheVolumesOfThePreviousRevision(t *testing.T) {
+	s := runningSite(t, "volume")
+	neighbor := container("c2")
+	neighbor.Volumes = s.app().Volumes
+	s.must(&state.ContainerCreated{Container: neighbor})
+	s.must(s.deployment("mute", func(to *spec.Spec) { to.Volumes = nil }))
+	s.run(func() {})
+	c, _ := s.container("c2")
+	s.view(func(tx *state.Tx) error {
+		fate, err := tx.Volumes().Fate(&c)
+		require.Equal(t, state.VolumeFate{Kept: []string{"data"}}, fate)
+		return err
+	})
+}
+
 // Whatever interrupts deployments, each ends, and only code that has responded remains.
 func TestDeployment_RandomInterruptions_Whole(t *testing.T) {
 	modes := []string{"replica", "replicas", "single", "volume", "per user", "seats"}

@@ -117,7 +117,7 @@ func (in *Instance) trialFailure(at time.Time) msg.Text {
 		return errTrialDeleted
 	case in.Pending():
 		return ""
-	case in.Differs() || in.RestartFailed():
+	case in.Differs() || in.RestartFailed() || in.StoppedForDisk():
 		return cmp.Or(msg.Stored(in.Reason, in.ReasonMsg), "The new instance is not running.")
 	case status != 0 && (!loading || in.neverAnswers(at)):
 		return msg.New("The app responds with HTTP status %s. Fix the error, or set a heartbeat URL if the start page "+
@@ -155,9 +155,19 @@ func (c *Container) succeed(tx *Tx, first *Instance, at time.Time) error {
 	} else if c.Primary != nil {
 		c.Primary.Trial = false
 	}
-	return errors.Join(err, c.recordOutcome(tx, Info, EventOK,
+	return errors.Join(err, c.clearFailed(tx), c.recordOutcome(tx, Info, EventOK,
 		msg.New("deployment of revision %d of container {container} succeeded", d.Revision),
 		"Revision "+strconv.FormatUint(d.Revision, 10)+" responds and is now serving.", at), c.save(tx))
+}
+
+// clearFailed removes the mark that an earlier deployment of the current revision has left.
+func (c *Container) clearFailed(tx *Tx) error {
+	r, _, err := tx.Revision(c.ID, c.Revision)
+	if err != nil || !r.Failed {
+		return err
+	}
+	r.Failed = false
+	return r.save(tx, c.ID)
 }
 
 func (c *Container) recordOutcome(tx *Tx, level Level, status EventStatus, event msg.Text, line string,

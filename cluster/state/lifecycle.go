@@ -52,7 +52,9 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 		return true, errors.Join(t.remove(tx), tx.reconcile(w.Container.ID, c.At))
 	}
 	last := s.Action
-	if err := w.setGoal(tx, c.Action, "", c.At); err != nil {
+	if c.Action == Restart && !w.InPool() && w.Instance.Superseded() {
+		t.goal(Restart, "", c.At) // it only takes over the revision that its stand-in already runs
+	} else if err := w.setGoal(tx, c.Action, "", c.At); err != nil {
 		return false, err
 	}
 	s.ActionEvent = c.Event

@@ -256,18 +256,40 @@ func (vs *Volumes) Fate(c *Container, with ...string) (fate VolumeFate, err erro
 	}
 	for _, named := range c.Volumes {
 		v, err := vs.Describe(VolumeRef{c.Project, named.Name})
+		if err != nil {
+			return fate, err
+		}
+		former, err := vs.fallbackUsers(v.VolumeRef)
 		switch {
 		case err != nil:
 			return fate, err
 		case named.Personal() || v.Personal():
 			fate.Personal = append(fate.Personal, v.Name)
-		case slices.ContainsFunc(v.Containers, stays) || !vs.deletable(&v):
+		case slices.ContainsFunc(slices.Concat(v.Containers, former), stays) || !vs.deletable(&v):
 			fate.Kept = append(fate.Kept, v.Name)
 		default:
 			fate.Deleted = append(fate.Deleted, v.Name)
 		}
 	}
 	return fate, nil
+}
+
+// fallbackUsers returns the containers that mount a volume again if their deployments fail.
+func (vs *Volumes) fallbackUsers(r VolumeRef) (list []Container, _ error) {
+	for id := range vs.tx.all(bucketDeployments, nil) {
+		c, _, err := vs.tx.Container(string(id))
+		var previous Revision
+		if p := c.Deployment.Previous; err == nil && p != nil && c.Project == r.Project {
+			previous, _, err = vs.tx.Revision(c.ID, p.Revision)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(previous.Volumes, func(m spec.VolumeMount) bool { return m.Name == r.Name }) {
+			list = append(list, c)
+		}
+	}
+	return list, nil
 }
 
 // deletable reports whether deleting all of a volume's containers reaches its data.
