@@ -28,6 +28,8 @@ type deployedApp struct {
 	site        testbed.Client
 	project, id string
 	managers    []string
+	// replicas is part of each deployment, because the default is 1.
+	replicas int
 	// senders have an API token and a session.
 	senders []http.Header
 	http    *http.Client
@@ -39,6 +41,7 @@ func newDeployedApp(t *testing.T, site *testbed.Client, managers []string, passw
 	fields["bundle_path"] = "/srv/app"
 	a := &deployedApp{T: t, site: *site, managers: managers}
 	a.site.TB = t
+	a.replicas, _ = fields["replicas"].(int)
 	a.project, a.id = a.site.Project(), a.site.Create(t.Name(), fields)
 	a.http = &http.Client{
 		Transport:     &http.Transport{MaxIdleConnsPerHost: 100},
@@ -75,7 +78,8 @@ func (a *deployedApp) submit(code string) {
 	api := a.api(a.managers[0])
 	uploaded, err := api.UploadBundleArchive(a.Context(), a.project, "code", strings.NewReader(code))
 	require.NoError(a, err)
-	_, err = api.Deploy(a.Context(), a.project, client.DeployInput{Container: a.id, Bundle: uploaded.ID})
+	_, err = api.Deploy(a.Context(), a.project, client.DeployInput{Container: a.id, Bundle: uploaded.ID,
+		Settings: client.SpecInput{Replicas: client.Set(a.replicas)}})
 	require.NoError(a, err)
 }
 
