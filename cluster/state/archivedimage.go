@@ -127,8 +127,25 @@ func (c *ImageArchived) apply(tx *Tx) (any, error) {
 	if existed && old.Pushed && !image.Pushed {
 		image = old
 	}
-	image.Aliases = aliases[max(0, len(aliases)-maxImageAliases):]
+	if image.Aliases, err = tx.trimAliases(image.Project, aliases); err != nil {
+		return nil, err
+	}
 	return image, image.save(tx)
+}
+
+// trimAliases keeps the latest aliases, and those by which a published version finds the image.
+func (tx *Tx) trimAliases(project string, aliases []string) ([]string, error) {
+	excess := len(aliases) - maxImageAliases
+	if excess <= 0 {
+		return aliases, nil
+	}
+	versions, err := tx.VersionsIn(project)
+	pinned := slices.DeleteFunc(slices.Clone(aliases[:excess]), func(a string) bool {
+		return !slices.ContainsFunc(versions, func(v Container) bool {
+			return a == v.Pinned.ID || a == v.Pinned.Digest
+		})
+	})
+	return append(pinned, aliases[excess:]...), err
 }
 
 func (i *ArchivedImage) save(tx *Tx) error {

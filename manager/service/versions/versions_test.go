@@ -228,6 +228,35 @@ func TestPublish_TakesNoSecretsFromAPendingDeployment(t *testing.T) {
 	require.Equal(t, `"hunter2"`, string(secret))
 }
 
+// A rebuild of an unchanged image has a new registry digest, which is also its ID in the containerd store.
+func TestPublish_KeepsItsImageThroughRebuilds(t *testing.T) {
+	s := newSite(t)
+	lookUp := func(u state.UsedImage) (i state.ArchivedImage, ok bool) {
+		s.View(func(tx *state.Tx) (err error) {
+			i, ok, err = tx.ArchivedImage(s.Project, u)
+			return err
+		})
+		return i, ok
+	}
+	same, _ := lookUp(state.UsedImage{ID: image.ID()})
+	archive := func(aliases ...string) {
+		now := time.Now().UTC()
+		s.Do(&state.ImageUploadStarted{Project: s.Project, Name: "rebuilt:1", Blobs: same.Blobs(), At: now})
+		s.Do(&state.ImageArchived{Image: state.ArchivedImage{Project: s.Project, Stored: same.Stored,
+			Name: "rebuilt:1", Aliases: aliases, At: now}})
+	}
+	s.Edit(s.app, func(def *spec.Spec) { def.Repository = "rebuilt" })
+	s.ReportExactImage(s.app, managertest.NewDigest, managertest.NewDigest)
+	archive(managertest.NewDigest)
+	v := s.mustPublish("v1")
+	for i := range 20 {
+		archive(fmt.Sprintf("sha256:%064x", i))
+	}
+	kept, ok := lookUp(v.Container.Pinned)
+	require.True(t, ok)
+	require.NotContains(t, kept.Aliases, fmt.Sprintf("sha256:%064x", 0))
+}
+
 func TestPlan_ListsWhatIsNotFrozen(t *testing.T) {
 	s := newSite(t, func(def *spec.Spec) {
 		def.Instances, def.SnapshotPause = spec.PerUser, true
