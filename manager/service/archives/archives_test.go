@@ -163,6 +163,24 @@ func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 	}
 }
 
+func TestExport_OmitsAVariableThatHasSinceBecomeSecret(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, service.Settings{})
+	app := s.Container("Existing")
+	v := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) {
+		s.Environment = []byte(`{"TOKEN":"hunter2","COLOR":"teal"}`)
+	}), archives.Input{App: app})
+	s.Edit(app, func(def *spec.Spec) {
+		def.Environment, def.SecretKeys = []byte(`{"TOKEN":"hunter2","LATER":"x"}`), []string{"LATER", "TOKEN"}
+	})
+	archive, err := s.export(v.ID)
+	require.NoError(t, err)
+	require.False(t, bytes.Contains(archive, []byte("hunter2")))
+	require.True(t, bytes.Contains(archive, []byte("COLOR=teal")))
+	copied := s.mustLoad(archive, archives.Input{Name: "v2", Secrets: "TOKEN=other"})
+	require.Equal(t, []string{"TOKEN"}, copied.Container.SecretKeys)
+}
+
 func TestExport_ResolvesParametersOfPerUserInstances(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, service.Settings{})

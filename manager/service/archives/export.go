@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,6 +75,9 @@ func (s *Service) Export(ctx context.Context, a auth.Actor, id string) (*Export,
 func (s *Service) content(ctx context.Context, v *versions.View) (c versionarchive.Content, err error) {
 	settings, frozen := v.Container.Spec, v.Container.Version
 	settings.Title = v.Title
+	if err := s.adoptSecretKeys(&settings, v.App); err != nil {
+		return c, err
+	}
 	if c, err = s.describe(v, settings); err != nil {
 		return c, err
 	}
@@ -123,6 +127,20 @@ func (s *Service) content(ctx context.Context, v *versions.View) (c versionarchi
 	c.FileProcess = versionarchive.Process{WorkingDir: versionarchive.FileRoot, Port: filePort}
 	c.FileServer, err = s.runtime(ctx, spec.StaticImage, nil)
 	return c, err
+}
+
+// adoptSecretKeys marks the variables that have become secret in the app, which is optional, since it was published.
+func (s *Service) adoptSecretKeys(settings *spec.Spec, app string) error {
+	env, _ := spec.ParseEnvironment(settings.Environment) // a stored environment is valid or absent
+	return s.store.View(func(tx *state.Tx) error {
+		c, _, err := tx.Container(app)
+		for _, name := range c.SecretKeys {
+			if env[name] != nil && !slices.Contains(settings.SecretKeys, name) {
+				settings.SecretKeys = append(slices.Clip(settings.SecretKeys), name)
+			}
+		}
+		return err
+	})
 }
 
 // filePort is the port in the URLs of small files, and the default of the static server.
