@@ -466,7 +466,7 @@ func TestDeployment_KeepsThePreviousSecrets(t *testing.T) {
 	u.Spec.Command, u.Seen = "good 2", s.app().ModifiedAt
 	s.must(u)
 	s.settle()
-	require.NotContains(t, fmt.Sprintf("%s", s.revisions("c1")[1].Environment), "plain")
+	require.NotContains(t, string(s.revisions("c1")[1].Environment), "plain")
 }
 
 func TestDeployment_FailsIfTheTrialFillsTheDisk(t *testing.T) {
