@@ -16,8 +16,9 @@ import (
 const (
 	// responseTimeout bounds one request. Many apps load their data during the first.
 	responseTimeout = 2 * time.Minute
-	// confirmAfter is how long the port must stay open after a response. Each deployment waits that long.
-	confirmAfter = 300 * time.Millisecond
+	// confirmAfter is how long the port must stay open after a response. Each deployment waits that long, and
+	// its probation covers a later exit.
+	confirmAfter = 50 * time.Millisecond
 	// errorPatience is how long a server error must last before it is reported.
 	errorPatience = 5 * time.Second
 	// probeFor is the age from which a process is no longer probed. The leader has judged it long before.

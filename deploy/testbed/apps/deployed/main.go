@@ -15,6 +15,7 @@ import (
 	"io"
 	"io/fs"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"syscall"
@@ -35,6 +36,10 @@ func main() {
 	if code == "crash" {
 		log.Fatal("syntax error in line 1")
 	}
+	listener, err := net.Listen("tcp", ":8080")
+	if err != nil {
+		log.Fatal(err)
+	}
 	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		wait, _ := time.ParseDuration(r.URL.Query().Get("wait"))
 		time.Sleep(wait)
@@ -43,6 +48,7 @@ func main() {
 			log.Print("undefined variable")
 			w.WriteHeader(http.StatusInternalServerError)
 		case "once":
+			listener.Close() // before the response, so that a busy machine cannot delay it
 			time.AfterFunc(10*time.Millisecond, func() { log.Fatal("lost the database") })
 		}
 		body, _ := io.ReadAll(r.Body)
@@ -61,7 +67,10 @@ func main() {
 			}
 		}
 	})
-	log.Fatal(http.ListenAndServe(":8080", nil))
+	if err := http.Serve(listener, nil); code != "once" {
+		log.Fatal(err)
+	}
+	time.Sleep(time.Minute)
 }
 
 // noteStart keeps the lock until the process exits.
