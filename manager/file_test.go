@@ -186,9 +186,10 @@ func agentsAskForTheirContainersOnly(t *testing.T, all []*node) {
 		first.api(token, http.MethodGet, "/containers/api/detail/"+id, nil, &now)
 		return now.State == "exited"
 	}, soon, 20*time.Millisecond)
-	answer, _, err := home.File(ctx, first.cfg.ClusterListen, wire.FileHeader{File: mine, Container: id})
-	require.NoError(t, err)
-	require.True(t, answer.Missing, "it no longer runs")
+	require.Eventually(t, func() bool { // without a leader, the manager reports an error instead
+		answer, _, err := home.File(ctx, first.cfg.ClusterListen, wire.FileHeader{File: mine, Container: id})
+		return err == nil && answer.Missing
+	}, soon, 20*time.Millisecond, "it no longer runs")
 }
 
 // TestSmallFilesSwitchedOff has a manager that was started without them, after there were some.

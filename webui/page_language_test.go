@@ -96,7 +96,11 @@ func sameInGerman(t *testing.T) (same []string) {
 		}
 	}
 	same = append(same, "Images – Kiosc", "kiosc.invalid/static:1")
-	same = append(same, "Shiny", "JupyterLab", "RStudio", "Streamlit", "Dash", "CELLxGENE")
+	same = append(same, "Shiny", "JupyterLab", "RStudio", "Streamlit", "Dash", "CELLxGENE", "Jupyter",
+		"Shiny for Python", "Static site", "[console]")
+	for _, name := range []string{"static", "shiny", "shiny-python", "streamlit", "dash", "jupyter"} {
+		same = append(same, "Runtime: "+name)
+	}
 	return append(same, strings.Split("Kiosc test|Apps – Kiosc|Mice|Mice – Kiosc|in Mice|About <i>mice</i>|3 – Kiosc|"+
 		"root|owner|contributor|guest|outsider|docker-1|m1|gpu=true|nginx:latest|app/|B|d0c4e7|sha256:1234|"+
 		"UTC|CPU|HTTP|HTTPS|ID|English|Deutsch|OK|INFO|LOCAL|0 B|50 MiB|"+
@@ -152,7 +156,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		english := textsOn(t, s.get("root", path).body)
 		for _, text := range textsOn(t, s.get("root", path, "Accept-Language", "de").body) {
 			if uuid.Validate(text) != nil && strings.ContainsFunc(text, unicode.IsLetter) &&
-				!strings.HasPrefix(text, "http://") &&
+				!strings.HasPrefix(text, "http://") && !strings.HasPrefix(text, "publish_version, version: ") &&
 				slices.Contains(english, text) && !slices.Contains(same, text) {
 				t.Errorf("%s is English on %s", text, path)
 			}

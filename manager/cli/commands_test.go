@@ -93,7 +93,7 @@ var administration = []struct{ command, event string }{
 // others are commands, or groups of them, that ask no manager or the one of this machine only, that are for the members
 // of projects, or that need an upstream site, a directory, a shared store, a Docker host that answers, or a new cluster.
 var others = []string{"login", "logout",
-	"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "version",
+	"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "static", "version",
 	"cluster recover", "volume", "image", "store", "deploy",
 	"project", "member", "file", "template", "link", "registry", "container", "sync run", "sync set", "docker prune",
 	"backup verify", "import", "debug", "notice ls", "notice read", "health", "user retire"}

@@ -61,13 +61,13 @@ func TestReleased_CLIFieldsAndMetrics(t *testing.T) {
 // a metric exists only in that case.
 func startCluster(t *testing.T, metrics string) (k *testbed.Kiosc, agent string) {
 	const slow = "KIOSC_RAFT_MULTIPLIER=5" // some metrics are the leader's, which must not change on a busy machine
-	address := testbed.FreeAddr(t)
-	k = testbed.Start(t, slow, "KIOSC_METRICS_LISTEN="+metrics, "KIOSC_CLUSTER_LISTEN="+address,
+	address, store := testbed.FreeAddr(t), "KIOSC_STORE="+t.TempDir()
+	k = testbed.Start(t, slow, store, "KIOSC_METRICS_LISTEN="+metrics, "KIOSC_CLUSTER_LISTEN="+address,
 		"KIOSC_FIGURES_EVERY=1s")
 	second := exec.CommandContext(t.Context(), k.Binary, "manager", "--name", "m2", "--data-dir", t.TempDir(),
 		"--listen", "127.0.0.1:0", "--cluster-listen", testbed.FreeAddr(t), "--join", address,
 		"--token", strings.TrimSpace(k.CLI("join-token", "manager")))
-	second.Env = []string{slow, "KIOSC_SITE_NAME=Other"}
+	second.Env = []string{slow, store, "KIOSC_SITE_NAME=Other"}
 	require.NoError(t, second.Start())
 	t.Cleanup(func() { second.Wait() })
 	k.Wait(time.Minute, "two voting managers and a Docker host", func() bool {
