@@ -5,6 +5,7 @@ import (
 	"bufio"
 	"errors"
 	"hash/maphash"
+	"fmt"
 	"io"
 	"math"
 	"path"
@@ -63,7 +64,8 @@ func (e *entries) next() (*tar.Header, error) {
 
 func (e *entries) check(h *tar.Header) error {
 	outside := func(name string) error {
-		return msg.Error(msg.New("the path %.200q leads outside its directory or through a link", name))
+		return msg.Error(msg.New("the path %s leads outside its directory or through a link",
+			fmt.Sprintf("%.200q", name)))
 	}
 	name, ok := e.inside(h.Name)
 	if !ok || e.isLink(name) || name == "." && h.Typeflag != tar.TypeDir {

@@ -78,7 +78,7 @@ func (g *loginGuard) Write(p []byte) (int, error) {
 	for _, login := range g.logins {
 		url := []byte("://" + login + "@")
 		if bytes.Contains(g.window, url) {
-			return 0, msg.Error(msg.New("the file %q contains the password of the package mirror; make the install "+
+			return 0, msg.Error(msg.New("the file %s contains the password of the package mirror; make the install "+
 				"command remove it", g.name))
 		}
 		keep = max(keep, len(url))
@@ -122,7 +122,7 @@ func (links symlinks) relative(name string) (string, error) {
 		inside = !links[p]
 	}
 	if !inside {
-		return "", msg.Error(msg.New("the path %q leads outside %s", name, spec.DependenciesPath))
+		return "", msg.Error(msg.New("the path %s leads outside %s", name, spec.DependenciesPath))
 	}
 	return relative, nil
 }
