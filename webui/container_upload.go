@@ -114,7 +114,7 @@ func (ui *UI) uploadCode(v *request) error {
 
 // asSentence moves the errors of fields into the message, for a response that has no form.
 func asSentence(err error) error {
-	if invalid, ok := errors.AsType[*fault.Error](err); ok && len(invalid.Fields) > 0 {
+	if invalid, ok := errors.AsType[*fault.Error](err); ok && invalid.Message == fault.CorrectFields {
 		return fault.New(invalid.Code, invalid.Sentence())
 	}
 	return err

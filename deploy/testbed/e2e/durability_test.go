@@ -272,7 +272,8 @@ func movedAtOnce(t *testing.T, d *durable, _ string) {
 	require.Len(t, commands, 1)
 	command := words(commands[0], "m2.example.org:7443", at[1], "m3.example.org:7443", at[2])
 	d.Wait(moment, "the managers find each other", func() bool { // once they are up
-		return d.Manager(1).Running() && strings.Contains(d.Manager(1).Output(), at[0]) && d.Manager(2).Running()
+		_, err := os.Stat(filepath.Join(d.Manager(1).Dir, "admin.sock"))
+		return err == nil && strings.Contains(d.Manager(1).Output(), at[0]) && d.Manager(2).Running()
 	})
 	require.Contains(t, d.Manager(1).CLI(command[1:]...), "The leader is")
 	agent := d.Agent(1)

@@ -61,12 +61,15 @@ func (s *Site) Send(r Request) Response {
 	s.t.Helper()
 	target, header, body := r.encode()
 	got := s.do(r.As, r.Method, target, header, body)
-	if strings.Contains(got.Body, tooManyStreams) { // the manager has not yet noticed that they were closed
+	refused := func() bool { // an exported binary contains the text, too
+		return got.Status == http.StatusTooManyRequests && strings.Contains(got.Body, tooManyStreams)
+	}
+	if refused() { // the manager has not yet noticed that they were closed
 		s.must(s.Submit(Admin, "/logout/", ""))
 		s.session = s.login("admin")
 		s.via.Wait(patience, "the event streams end", func() bool {
 			got = s.do(r.As, r.Method, target, header, body)
-			return !strings.Contains(got.Body, tooManyStreams)
+			return !refused()
 		})
 	}
 	return got

@@ -30,6 +30,9 @@ func (s *Site) Valid(route Route) Request {
 	} else {
 		s.readPage(&r)
 	}
+	if strings.HasPrefix(r.Path, "/files/code/select/") { // only a script sends this form
+		s.attach(&r, "file")
+	}
 	s.applySample(&r)
 	r.field(InHeader, "*")
 	return r

@@ -170,7 +170,7 @@ var samples = []Sample{
 	{routes: `/containers/api/deploy/`, fields: "bundle={bundle}&title={unique}", Unreleased: true, Level: 6,
 		FollowUp: true},
 	{routes: `/files/code/|/containers/(code|deploy)/`, Unreleased: true, Level: 6},
-	{routes: `/files/code/`, form: "/containers/create/{project}"},
+	{routes: `/files/code/upload/`, form: "/containers/create/{project}"},
 	{routes: `POST /containers/deploy/`, fields: "bundle={bundle}&title={unique}&reviewed=new&runtime=&main_file=&" +
 		"name=&container=&config=&skipped=", FollowUp: true},
 	{routes: `GET /containers/code/`, needs: "{code}", FollowUp: true},
