@@ -125,6 +125,8 @@ func (s *Site) create(fixture string) string {
 		return s.act("pause", "{running}", fixture)
 	case "exited":
 		return s.act("stop", "{running}", fixture)
+	case "publicAllowed": // not in the environment, which the release would reject
+		return s.rest("PATCH "+adminAPI+`settings/update {"settings":{"KIOSC_PUBLIC_VERSIONS":"true"}}`, "")
 	case "publishable":
 		return s.expand("{staticImage}{running}")
 	case "volume":

@@ -163,6 +163,7 @@ var samples = []Sample{
 	{routes: `POST /containers/publish/`, Level: 6},
 	{routes: ` /v/|/containers/(withdraw|private|(api/)?public)/`, fields: ":container={version}", Unreleased: true,
 		Level: 6, FollowUp: true},
+	{routes: ` /v/|/containers/(private|(api/)?public)/`, needs: "{publicAllowed}"},
 	{routes: `POST /containers/private/`, form: "/containers/share/{publicVersion}"},
 	{routes: `POST /v/`, fields: ":container={publicVersion}&accepted=true", as: Anonymous},
 	{routes: `/bundles/`, Unreleased: true, Level: 6},

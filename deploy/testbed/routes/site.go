@@ -48,7 +48,7 @@ func Start(t *testing.T, managers int, program string, target bool) *Site {
 	directory := testbed.StartSlapd(t, "acme")
 	env := []string{
 		"KIOSC_URL=http://" + siteHost, "KIOSC_APP_DOMAIN=apps.localhost", "KIOSC_TRUSTED_PROXIES=127.0.0.1",
-		"KIOSC_SHARE_LINKS=true", "KIOSC_PUBLIC_VERSIONS=true",
+		"KIOSC_SHARE_LINKS=true",
 		"PROJECTROLES_ALLOW_LOCAL_USERS=true", "KIOSC_MAX_OWN_INSTANCES=0",
 		"ENABLE_OIDC=true", "SOCIAL_AUTH_OIDC_OIDC_ENDPOINT=" + openid.Start(t).Issuer,
 		"SOCIAL_AUTH_OIDC_KEY=" + openid.ClientID, "SOCIAL_AUTH_OIDC_SECRET=" + openid.Secret,
