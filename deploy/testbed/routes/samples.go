@@ -159,6 +159,7 @@ var samples = []Sample{
 	{routes: `GET /containers/import/`, fields: "?app="},
 	{routes: `POST /containers/(api/versions/)?import/`, fields: "name={unique}"},
 	{routes: `/containers/(versions|publish|published)/|/public-versions`, Unreleased: true},
+	{routes: `GET /containers/versions/`, fields: "?published="},
 	{routes: `/containers/publish/`, needs: "{publishable}", fields: "?revision="},
 	{routes: `POST /containers/publish/`, Level: 6},
 	{routes: ` /v/|/containers/(withdraw|private|(api/)?public)/`, fields: ":container={version}", Unreleased: true,
