@@ -27,7 +27,7 @@ const (
 	Secret         Kind = "secret"
 	URL            Kind = "url"
 	Constraint     Kind = "constraint"
-	// Runtime stands for whatever the app fetches by itself.
+	// Runtime stands for whatever the app fetches at run time.
 	Runtime Kind = "runtime"
 )
 
@@ -126,7 +126,7 @@ func (c *Contents) addNotFrozen(of *state.Container) {
 		c.notFrozen(Constraint, text, msg.New("The version starts only on a host that meets the placement constraint "+
 			"%s.", text))
 	}
-	c.notFrozen(Runtime, "", "Anything that the code fetches by itself, such as other small files or websites, can "+
+	c.notFrozen(Runtime, "", "Anything that the code fetches at run time, such as other small files or websites, can "+
 		"change.")
 }
 
