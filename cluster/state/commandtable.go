@@ -124,6 +124,8 @@ var commandTable = []commandRow{
 	row[DeviceLoginDecided](153, 6, harmless),
 	row[InstanceReclaimed](160, 6, harmless),
 	row[SeatReleased](161, 6),
+	row[SiteNetworkChanged](162, 6),
+	row[EgressChanged](163, 6),
 	row[VolumeTransferRequested](170, 6, harmless),
 	row[VolumeTransferAdvanced](171, 6, harmless),
 	row[VolumeTransferFailed](172, 6, harmless),

@@ -98,6 +98,9 @@ const TopicContainers = "containers"
 // TopicProjects wakes those who look at projects: one was made, changed or removed, or somebody's role in one.
 const TopicProjects = "projects"
 
+// TopicEgress is touched when an egress policy or the site's network rules change.
+const TopicEgress = "egress"
+
 // TopicSessions wakes those who serve somebody for longer: a session has ended before its time.
 const TopicSessions = "sessions"
 

@@ -3,6 +3,7 @@ package transfer
 import (
 	"time"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/wire"
 )
 
@@ -19,6 +20,8 @@ type Install struct {
 	Limits wire.Spec
 	// Mirrors are the host:port addresses that the firewall lets the command reach.
 	Mirrors []string `cbor:",omitempty"`
+	// Egress is the project's policy, which applies in addition to the mirrors. Older agents ignore it.
+	Egress  egress.Policy `cbor:",omitzero"`
 	Timeout time.Duration
 	// MaxDisk limits everything that the command writes, in bytes.
 	MaxDisk int64

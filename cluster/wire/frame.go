@@ -61,6 +61,8 @@ var types = map[byte]func() any{
 	33: func() any { return new(HandoffHello) },
 	34: func() any { return new(HandoffRequest) },
 	35: func() any { return new(HandoffAnswer) },
+	36: func() any { return new(Egress) },
+	37: func() any { return new(HostAddresses) },
 	40: func() any { return new(JoinRequest) },
 	41: func() any { return new(JoinAnswer) },
 	50: func() any { return new(PeerHello) },

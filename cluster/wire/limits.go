@@ -52,6 +52,8 @@ func check(msg any) error {
 		for i := range m.Containers {
 			c.observed(&m.Containers[i])
 		}
+		c.egressStatus(m.Egress)
+		c.count("addresses", len(m.Addresses), MaxAddresses)
 		c.count("data sources", len(m.DataSources), MaxDataSources)
 		for _, source := range m.DataSources {
 			c.text("data source", string(source), datamount.MaxSource)
@@ -79,6 +81,8 @@ func check(msg any) error {
 			c.process(line)
 		}
 	case *LeaseAck:
+		c.egressStatus(m.Egress)
+		c.count("blocked destinations", len(m.Blocked), MaxBlocked)
 		c.count("warnings", len(m.Warnings), MaxWarnings)
 		for _, warning := range m.Warnings {
 			c.warning(warning)

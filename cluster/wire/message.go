@@ -94,8 +94,8 @@ type Trusting struct {
 
 // OrdersHeader opens a stream of kind Orders, from the leader, directly or through another manager. An agent that has
 // seen a higher term kills the stream; else the stream replaces any other of its kind, and the agent begins with its
-// Inventory. On it go Inventory, Report, Progress and LeaseAck from the agent; Order, Remove, Ack, Lease and
-// InventoryRequest from the leader.
+// Inventory. On it go Inventory, Report, Progress and LeaseAck from the agent; Order, Remove, Ack, Lease,
+// InventoryRequest, Egress and HostAddresses from the leader.
 type OrdersHeader struct {
 	// Term is the Raft term of the leader. It counts for every message on the stream.
 	Term   uint64
@@ -129,6 +129,9 @@ type LeaseAck struct {
 	Exposed *msg.Text `cbor:",omitempty"`
 	// Warnings are the host's other current problems, for administrators.
 	Warnings []msg.Text `cbor:",omitempty"`
+	// Egress supersedes Inventory.Egress.
+	Egress  *EgressStatus `cbor:",omitempty"`
+	Blocked []Blocked     `cbor:",omitempty"`
 }
 
 // DiskSpace is how much room a disk has, in bytes. The zero value is that of a node that tells of none.
@@ -167,6 +170,10 @@ type Inventory struct {
 	SupportsTransfers bool `cbor:",omitempty"`
 	// SupportsBundles is false for older agents, which would start an app without its files.
 	SupportsBundles bool `cbor:",omitempty"`
+	// Egress is nil for older agents, which close the stream on an Egress or HostAddresses message, and if Away is set.
+	Egress *EgressStatus `cbor:",omitempty"`
+	// Addresses are the host's IP addresses that other hosts may reach. A change causes a new inventory.
+	Addresses []string `cbor:",omitempty"`
 }
 
 // Observed is what the Docker Engine says of one Docker container.
