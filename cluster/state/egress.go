@@ -1,6 +1,8 @@
 package state
 
 import (
+	"slices"
+
 	"kiosc/cluster/egress"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
@@ -32,6 +34,14 @@ type ProjectEgress struct {
 	Locked bool `cbor:",omitempty"`
 }
 
+// Equal reports whether two settings are the same.
+func (e ProjectEgress) Equal(other ProjectEgress) bool {
+	if e.Policy == nil || other.Policy == nil {
+		return e == other
+	}
+	return e.Locked == other.Locked && e.Policy.Equal(*other.Policy)
+}
+
 // SiteNetwork returns the site's network rules.
 func (tx *Tx) SiteNetwork() (SiteNetwork, error) {
 	n, _, err := get[SiteNetwork](tx, store.Meta, metaSiteNetwork)
@@ -60,31 +70,40 @@ func (tx *Tx) EgressOf(project string) (egress.Policy, error) {
 	return site.Egress, nil
 }
 
-// SiteNetworkChanged changes the fields that are not nil. Applied, it returns the SiteNetwork.
+// SiteNetworkChanged changes the fields that are not nil. Applied, it returns whether anything changed.
 type SiteNetworkChanged struct {
 	Egress       *egress.Policy `cbor:",omitempty"`
 	ProtectHosts *bool          `cbor:",omitempty"`
 }
 
+// On returns the rules after the change.
+func (c *SiteNetworkChanged) On(n SiteNetwork) SiteNetwork {
+	set(&n.Egress, c.Egress)
+	set(&n.ProtectHosts, c.ProtectHosts)
+	return n
+}
+
 func (c *SiteNetworkChanged) apply(tx *Tx) (any, error) {
-	n, err := tx.SiteNetwork()
+	before, err := tx.SiteNetwork()
 	if err != nil {
 		return nil, err
 	}
-	if c.Egress != nil {
-		n.Egress = *c.Egress
-	}
-	if c.ProtectHosts != nil {
-		n.ProtectHosts = *c.ProtectHosts
-	}
-	if err := n.Egress.Validate(); err != nil {
+	after := c.On(before)
+	if err := after.Egress.Validate(); err != nil {
 		return nil, fault.Field("egress", msg.OfError(err))
 	}
+	if after.Egress.Equal(before.Egress) && after.ProtectHosts == before.ProtectHosts {
+		return false, nil
+	}
 	tx.touch(TopicEgress)
-	return n, tx.put(store.Meta, metaSiteNetwork, n)
+	return true, tx.put(store.Meta, metaSiteNetwork, after)
 }
 
-// EgressChanged changes a project's egress settings. Applied, it returns the ProjectEgress.
+// ErrCategoryEgress refuses an egress policy for a category.
+var ErrCategoryEgress = fault.Field("egress", "Egress policies apply only to projects, because categories have no "+
+	"containers.")
+
+// EgressChanged changes a project's egress settings. Applied, it returns whether anything changed.
 type EgressChanged struct {
 	Project string
 	// Inherit selects the site's default, and Policy the project's own.
@@ -103,27 +122,35 @@ func (c *EgressChanged) apply(tx *Tx) (any, error) {
 		return nil, orNotFound(err, "There is no such project.")
 	}
 	if p.Type != TypeProject {
-		return nil, fault.Field("egress", "Egress policies apply only to projects, because categories have no "+
-			"containers.")
+		return nil, ErrCategoryEgress
 	}
-	own, err := tx.ProjectEgress(p.ID)
-	if err != nil {
+	before, after, err := c.Preview(tx)
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	if !c.Superuser && (own.Locked || c.Locked != nil) {
-		return nil, fault.New(fault.Forbidden, "Only an administrator can lock an egress policy or change a locked one.")
-	}
-	if c.Locked != nil {
-		own.Locked = *c.Locked
-	}
-	if own.Policy, err = c.policy(tx, own.Policy); err != nil {
-		return nil, err
+	case after.Equal(before):
+		return false, nil
 	}
 	tx.touch(TopicEgress)
-	if own == (ProjectEgress{}) {
-		return own, tx.delete(bucketEgress, []byte(p.ID))
+	if after == (ProjectEgress{}) {
+		return true, tx.delete(bucketEgress, []byte(p.ID))
 	}
-	return own, tx.put(bucketEgress, []byte(p.ID), own)
+	return true, tx.put(bucketEgress, []byte(p.ID), after)
+}
+
+// Preview returns the project's settings before and after the change, without storing them.
+func (c *EgressChanged) Preview(tx *Tx) (before, after ProjectEgress, err error) {
+	if before, err = tx.ProjectEgress(c.Project); err != nil {
+		return before, after, err
+	}
+	after = before
+	set(&after.Locked, c.Locked)
+	if !c.Superuser && (before.Locked || after.Locked) {
+		return before, after, fault.New(fault.Forbidden, "Only an administrator can lock an egress policy or change "+
+			"a locked one.")
+	}
+	after.Policy, err = c.policy(tx, before.Policy)
+	return before, after, err
 }
 
 // policy returns the project's own policy after the change.
@@ -137,7 +164,7 @@ func (c *EgressChanged) policy(tx *Tx, own *egress.Policy) (*egress.Policy, erro
 		next, invalid = *c.Policy, c.Policy.Validate()
 	case c.Allow != "":
 		now, err := tx.EgressOf(c.Project)
-		if err != nil || !now.Restricted {
+		if err != nil || !now.Restricted || slices.Contains(now.Allow, c.Allow) {
 			return own, err
 		}
 		next, invalid = now.With(c.Allow)

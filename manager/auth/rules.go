@@ -33,6 +33,9 @@ const (
 	ManageCredentials Right = "containers.manage_credentials"
 	// ManageImages is to push images to a project, and to remove them.
 	ManageImages Right = "containers.manage_images"
+	// ManageEgress is to change a project's egress policy, unless it is locked. An upstream site has no such policy,
+	// and the apps of an archived project keep running, so neither prevents it.
+	ManageEgress Right = "containers.manage_egress"
 	// ShareApp is to let people without an account open an app by a link, to see such links and to revoke them.
 	ShareApp Right = "containers.share"
 	// Published versions are viewed, opened, started and stopped with the rights for containers.
@@ -135,6 +138,7 @@ var rights = map[Right]rule{
 	UnpauseContainer:  {roles: workers, change: true, scope: state.ScopeOperate},
 	ManageCredentials: {roles: managers, change: true},
 	ManageImages:      {roles: workers, change: true},
+	ManageEgress:      {roles: managers},
 	ShareApp:          {roles: managers},
 	PublishVersion:    {roles: workers, change: true},
 	WithdrawVersion:   {roles: managers},

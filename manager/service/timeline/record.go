@@ -1,12 +1,14 @@
 package timeline
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -98,3 +100,6 @@ func ShortList(list []string) string {
 	}
 	return strings.Join(list[:most], ", ") + " …"
 }
+
+// ShortPolicy is an egress policy for an event's description, cut like ShortList.
+func ShortPolicy(p egress.Policy) string { return cmp.Or(ShortList(p.Allow), p.Mode()) }
