@@ -1,6 +1,10 @@
 package manager
 
-import "kiosc/manager/control/install"
+import (
+	"context"
+
+	"kiosc/manager/control/install"
+)
 
 // newInstaller needs the hub and the bundle store.
 func (m *Manager) newInstaller() *install.Installer {
@@ -9,6 +13,9 @@ func (m *Manager) newInstaller() *install.Installer {
 		Hosts:   m.hub,
 		Bundles: m.bundles,
 		Scarce:  func() bool { return m.nodes.Scarce() },
+		AwaitEnforcement: func(ctx context.Context, node string) error {
+			return m.dispatcher.AwaitEnforcement(ctx, node)
+		},
 		Settings: func() install.Settings {
 			now := m.now()
 			s := now.Install

@@ -41,6 +41,14 @@ type Host struct {
 	IgnoresEntrypoint bool
 	// IgnoresPrivate simulates an agent that is too old to isolate private instances.
 	IgnoresPrivate bool
+	// IgnoresEgress simulates an agent that is too old for egress policies, and closes the stream on their messages.
+	IgnoresEgress bool
+	// Egress returns the status of enforcement, which is verified if Egress is nil. Addresses returns the host's own.
+	// Both are called from any goroutine.
+	Egress    func() wire.EgressStatus
+	Addresses func() []string
+	// Received, if set, is called for each message of an order stream, before it is handled.
+	Received func(msg any)
 	// SupportsBundles makes it report bundles and transfers, whose jobs the test must simulate. LacksBundles, if set,
 	// reports whether it asks for those of an order again.
 	SupportsBundles bool
@@ -318,14 +326,21 @@ func (h *Host) obey(stream *wire.Stream) {
 		if msg, err = wire.Read(stream); err != nil {
 			return
 		}
+		if h.Received != nil {
+			h.Received(msg)
+		}
 		switch m := msg.(type) {
+		case *wire.Egress, *wire.HostAddresses:
+			if h.IgnoresEgress {
+				return
+			}
 		case *wire.Order:
 			if h.Ordered != nil {
 				h.Ordered(m)
 			}
 			err = h.write(stream, h.do(m))
 		case *wire.Lease:
-			ack := &wire.LeaseAck{Seq: m.Seq, DockerAway: h.away()}
+			ack := &wire.LeaseAck{Seq: m.Seq, DockerAway: h.away(), Egress: h.egress()}
 			if h.Disk != nil {
 				ack.Disk, ack.OtherDisk = h.Disk(), h.OtherDisk
 			}
@@ -362,6 +377,16 @@ func (h *Host) TakeInventory() error {
 
 func (h *Host) away() bool { return h.Away != nil && h.Away() }
 
+func (h *Host) egress() *wire.EgressStatus {
+	switch {
+	case h.IgnoresEgress:
+		return nil
+	case h.Egress != nil:
+		return new(h.Egress())
+	}
+	return &wire.EgressStatus{Verified: true}
+}
+
 func (h *Host) inventory() *wire.Inventory {
 	if h.away() {
 		return &wire.Inventory{Away: true}
@@ -371,6 +396,9 @@ func (h *Host) inventory() *wire.Inventory {
 	all := &wire.Inventory{Engine: h.Engine, DataSources: h.DataSources, Volumes: h.Volumes.list()}
 	all.SupportsEntrypoint, all.SupportsPrivate = !h.IgnoresEntrypoint, !h.IgnoresPrivate
 	all.SupportsBundles, all.SupportsTransfers = h.SupportsBundles, h.SupportsBundles
+	if all.Egress = h.egress(); h.Addresses != nil {
+		all.Addresses = h.Addresses()
+	}
 	for _, o := range h.containers {
 		all.Containers = append(all.Containers, o)
 	}

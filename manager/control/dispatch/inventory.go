@@ -73,6 +73,10 @@ func (s *orderStream) handleInventory(ctx context.Context, inv *wire.Inventory) 
 		return nil
 	}
 	s.setCapabilities(inv) // first, or the placer could find the host available but unfit
+	s.setEnforcement(inv.Egress)
+	if err := s.syncEgress(); err != nil {
+		return err
+	}
 	s.setDockerAway(false)
 	var d difference
 	err := s.d.store.View(func(tx *state.Tx) (err error) {

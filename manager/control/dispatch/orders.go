@@ -68,7 +68,7 @@ func (s *orderStream) sendOrder(ctx context.Context, c *state.Instance, name str
 		bundles.addTo(&spec)
 	}
 	s.d.setProgress(c, msg.New("Waiting for the Docker host %s.", name), -1)
-	if err := s.write(s.order(c, c.Action, spec)); err != nil {
+	if err := s.writeOrder(c, s.order(c, c.Action, spec)); err != nil {
 		return fmt.Errorf("sending an order: %w", err)
 	}
 	s.d.counts.orders.WithLabelValues(string(c.Action)).Inc()

@@ -37,6 +37,7 @@ type orderStream struct {
 	loads  chan struct{} // a semaphore for bundle transfers
 
 	writing sync.Mutex // one writer at a time
+	egress  egressSent
 	checks  checkCounter
 	// volumesSkipped is set if an inventory arrived below the feature level that stores its volumes.
 	volumesSkipped atomic.Bool
@@ -65,6 +66,7 @@ type hostStatus struct {
 	supportsEntrypoint, supportsTransfers, supportsBundles bool
 	// ignoresPrivate is set if the last inventory came from an agent that is too old to isolate private instances.
 	ignoresPrivate bool
+	egress         enforcement
 	// exposed and warnings come from the last wire.LeaseAck.
 	exposed  *msg.Text
 	warnings []msg.Text
@@ -119,6 +121,7 @@ func (s *orderStream) serve(ctx context.Context, route string) error {
 		func() { s.recheckEngine(ctx) },
 		func() { s.storeReports(ctx, reports) },
 		func() { s.sendLeases(ctx, acks) },
+		func() { s.followEgress(ctx) },
 	} {
 		running.Go(func() {
 			defer stream.Kill()
@@ -137,7 +140,7 @@ func (s *orderStream) begin(stream *wire.Stream) {
 
 func (s *orderStream) end() {
 	s.mu.Lock()
-	s.stream, s.host.ready = nil, false
+	s.stream, s.host.ready, s.host.egress = nil, false, enforcement{}
 	s.mu.Unlock()
 	s.d.wake()
 }
@@ -178,6 +181,7 @@ func (s *orderStream) listen(ctx context.Context, stream *wire.Stream, reports c
 			}
 			s.setDisk(m.Disk, m.OtherDisk)
 			s.setWarnings(m)
+			s.updateEnforcement(m.Egress)
 			passAck(acks, m.Seq)
 		default:
 			return fmt.Errorf("unexpected message %T from an agent", msg)

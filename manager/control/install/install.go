@@ -40,6 +40,8 @@ type Config struct {
 	Bundles *bundlestore.Store
 	// Settings returns those that apply now.
 	Settings func() Settings
+	// AwaitEnforcement fails unless a node enforces egress policies. Without it, restricted projects install nothing.
+	AwaitEnforcement func(ctx context.Context, node string) error
 	// Scarce reports whether output must be dropped to save disk space. It is optional.
 	Scarce func() bool
 }

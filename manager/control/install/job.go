@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
@@ -32,6 +33,9 @@ func (i *Installer) install(ctx context.Context, r *request) (b state.Bundle, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, job.Timeout+storeTimeout)
 	defer cancel()
+	if job.Egress, err = i.policy(ctx, r); err != nil {
+		return b, err
+	}
 	log := i.openLog(ctx, r.in, settings.mask())
 	defer log.close()
 	log.note("Installing dependencies ...")
@@ -71,6 +75,24 @@ func (i *Installer) install(ctx context.Context, r *request) (b state.Bundle, er
 	}
 	log.note("Installed " + human.Bytes(b.Size()) + " of dependencies in " + human.Took(time.Since(began)) + ".")
 	return b, nil
+}
+
+// policy returns the project's egress policy, once the node is known to enforce it.
+func (i *Installer) policy(ctx context.Context, r *request) (p egress.Policy, err error) {
+	read := func(tx *state.Tx) (err error) {
+		p, err = tx.EgressOf(r.in.Project)
+		return err
+	}
+	if err := i.cfg.Node.Store().View(read); err != nil || !p.Restricted {
+		return p, err
+	}
+	if i.cfg.AwaitEnforcement == nil {
+		return p, errors.New("no Docker host is known to enforce egress policies")
+	}
+	if err = i.cfg.AwaitEnforcement(ctx, r.node); err == nil {
+		err = i.cfg.Node.Store().View(read) // it may have changed during the wait
+	}
+	return p, err
 }
 
 func sentence(err error) msg.Text {

@@ -1,0 +1,211 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"kiosc/cluster/egress"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+)
+
+// enforcement is what the current order stream has shown about a host's support for egress policies.
+type enforcement struct {
+	// listed is set by the first inventory with content, and supported unless that came from an older agent.
+	listed, supported bool
+	wire.EgressStatus
+}
+
+func (e enforcement) verified() bool { return e.supported && e.Verified && e.Problem == "" }
+
+// failed reports whether the host is known not to enforce policies. A host that has not checked yet has not failed.
+func (e enforcement) failed() bool { return e.listed && (!e.supported || e.Problem != "") }
+
+// obstacle explains why a host may not run restricted projects. It is empty if the host may.
+func (e enforcement) obstacle(host string) msg.Text {
+	switch {
+	case e.verified():
+		return ""
+	case !e.failed():
+		return msg.New("%s has not verified yet that it can enforce the project's egress policy.", host)
+	case !e.supported:
+		return msg.New("%s needs a newer agent to enforce the project's egress policy.", host)
+	}
+	return msg.New("%s cannot enforce the project's egress policy. %s", host, e.Problem)
+}
+
+// egressSent is what a stream has carried. orderStream.writing guards it.
+type egressSent struct {
+	stream   *wire.Stream
+	policies map[string]egress.Policy // by project
+}
+
+// setEnforcement takes the status of an inventory with content.
+func (s *orderStream) setEnforcement(status *wire.EgressStatus) {
+	next := enforcement{listed: true, supported: status != nil}
+	if status != nil {
+		next.EgressStatus = *status
+	}
+	s.mu.Lock()
+	changed := s.host.egress != next
+	s.host.egress = next
+	s.mu.Unlock()
+	if changed {
+		s.d.wake()
+	}
+}
+
+// updateEnforcement takes the status of a LeaseAck. Only an inventory establishes support.
+func (s *orderStream) updateEnforcement(status *wire.EgressStatus) {
+	if status != nil && s.status().egress.supported {
+		s.setEnforcement(status)
+	}
+}
+
+// writeEgress runs f as the stream's only writer. Policies are read inside f, so an older one never follows a newer
+// one. The enforcement is that of the stream that f writes to, even if another agent has connected meanwhile.
+func (s *orderStream) writeEgress(f func(host enforcement, sent *egressSent) error) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.mu.Lock()
+	stream, host := s.stream, s.host.egress
+	s.mu.Unlock()
+	if stream == nil {
+		return errNoStream
+	}
+	if s.egress.stream != stream {
+		s.egress = egressSent{stream: stream, policies: make(map[string]egress.Policy)}
+	}
+	return f(host, &s.egress)
+}
+
+func (e *egressSent) write(msg any) error {
+	e.stream.SetWriteDeadline(time.Now().Add(writeTimeout))
+	return wire.Write(e.stream, msg)
+}
+
+// errUnenforced delays an order whose project or host has changed since the placer looked at them.
+var errUnenforced = errors.New("the host does not enforce the project's egress policy")
+
+// runs reports whether an action may cause a container to run.
+func runs(a state.Action) bool { return a == state.Start || a == state.Restart || a == state.Unpause }
+
+// writeOrder precedes an order that may run a container with the project's policy.
+func (s *orderStream) writeOrder(c *state.Instance, order *wire.Order) error {
+	if !runs(c.Action) {
+		return s.write(order)
+	}
+	return s.writeEgress(func(host enforcement, sent *egressSent) error {
+		policy, err := s.d.egressOf(c.Project)
+		if err != nil {
+			return err
+		}
+		if policy.Restricted && !host.verified() {
+			return errUnenforced
+		}
+		if !host.listed { // the agent may hold a policy that no longer applies
+			return errNoStream
+		}
+		if host.supported {
+			if err := sent.write(&wire.Egress{Project: c.Project, Policy: policy}); err != nil {
+				return err
+			}
+			sent.policies[c.Project] = policy
+		}
+		return sent.write(order)
+	})
+}
+
+// egressOf returns a restricted policy along with an error.
+func (d *Dispatcher) egressOf(project string) (egress.Policy, error) {
+	policy := egress.Policy{Restricted: true}
+	err := d.store.View(func(tx *state.Tx) (err error) {
+		policy, err = tx.EgressOf(project)
+		return err
+	})
+	return policy, err
+}
+
+// syncEgress sends the policies of the host's projects that this stream has not carried yet.
+func (s *orderStream) syncEgress() error {
+	return s.writeEgress(func(host enforcement, sent *egressSent) error {
+		if !host.supported {
+			return nil
+		}
+		var policies map[string]egress.Policy
+		err := s.d.store.View(func(tx *state.Tx) (err error) {
+			policies, err = policiesOn(tx, s.node)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		for project, policy := range policies {
+			if before, ok := sent.policies[project]; ok && before.Equal(policy) {
+				continue
+			}
+			if err := sent.write(&wire.Egress{Project: project, Policy: policy}); err != nil {
+				return err
+			}
+		}
+		sent.policies = policies
+		return nil
+	})
+}
+
+// policiesOn returns the policies of the projects that have instances on a node.
+func policiesOn(tx *state.Tx, node string) (map[string]egress.Policy, error) {
+	instances, err := tx.InstancesOn(node)
+	policies := make(map[string]egress.Policy)
+	for i := 0; i < len(instances) && err == nil; i++ {
+		project := instances[i].Project
+		if _, ok := policies[project]; !ok {
+			policies[project], err = tx.EgressOf(project)
+		}
+	}
+	return policies, err
+}
+
+// followEgress sends changes until ctx ends or the stream fails.
+func (s *orderStream) followEgress(ctx context.Context) {
+	changed, stop := s.d.store.Watch(state.TopicEgress)
+	defer stop()
+	for s.syncEgress() == nil {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// enforcementPoll is the interval at which an installation looks whether its host has been checked.
+const enforcementPoll = 100 * time.Millisecond
+
+// AwaitEnforcement returns nil if a node enforces egress policies, and the reason if it cannot. It waits while that is
+// unknown, for example during a reconnect.
+func (d *Dispatcher) AwaitEnforcement(ctx context.Context, node string) error {
+	tick := time.NewTicker(enforcementPoll)
+	defer tick.Stop()
+	for {
+		var s *orderStream
+		if l := d.leadership(); l != nil {
+			s = l.stream(node)
+		}
+		if s == nil {
+			return errNoStream
+		}
+		if host := s.status().egress; host.verified() {
+			return nil
+		} else if host.failed() {
+			return msg.Error(host.obstacle(d.store.NodeName(node)), errUnenforced)
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
