@@ -126,6 +126,7 @@ var commandTable = []commandRow{
 	row[SeatReleased](161, 6),
 	row[SiteNetworkChanged](162, 6),
 	row[EgressChanged](163, 6),
+	row[ProjectSavedWithEgress](169, 6),
 	row[VolumeTransferRequested](170, 6, harmless),
 	row[VolumeTransferAdvanced](171, 6, harmless),
 	row[VolumeTransferFailed](172, 6, harmless),

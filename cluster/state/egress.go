@@ -176,3 +176,31 @@ func (c *EgressChanged) policy(tx *Tx, own *egress.Policy) (*egress.Policy, erro
 	}
 	return &next, nil
 }
+
+// ProjectSavedWithEgress creates or changes a project and changes its egress settings: both or neither. Applied, it
+// returns whether the egress settings changed.
+type ProjectSavedWithEgress struct {
+	// Created takes precedence over Changed.
+	Created *ProjectCreated `cbor:",omitempty"`
+	Changed *ProjectChanged `cbor:",omitempty"`
+	// Event describes the change to the project. That of the egress settings is in the enclosing Recorded.
+	Event  Event
+	Egress EgressChanged
+}
+
+func (c *ProjectSavedWithEgress) apply(tx *Tx) (_ any, err error) {
+	switch {
+	case c.Created != nil:
+		_, err = c.Created.apply(tx)
+	case c.Changed != nil:
+		_, err = c.Changed.apply(tx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	changed, err := c.Egress.apply(tx)
+	if err != nil {
+		return nil, err
+	}
+	return changed, tx.record(c.Event)
+}

@@ -60,6 +60,7 @@ func (a *API) registerProjects(app *fiber.App) {
 	a.registerInvites(api)
 	a.registerUsers(api)
 	a.registerSettings(api)
+	a.registerEgress(api)
 	api.All("/*", notFound)
 }
 
@@ -152,6 +153,7 @@ func (in *input) project() projects.Input {
 		Archived:         ifSet(p.Archive),
 		ContributorLinks: ifSet(p.ContributorLinks),
 		Owner:            valueOr(p.Owner, ""),
+		Egress:           projects.EgressChange{Policy: ifSet(p.Egress), Locked: ifSet(p.EgressLocked)},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,7 +47,8 @@ func (p project) notes() string {
 
 func newProject() *cobra.Command {
 	cmd := &cobra.Command{Use: "project", Short: "Manage projects and categories"}
-	cmd.AddCommand(newProjectList(), newProjectShow(), newProjectCreate(), newProjectUpdate(), newProjectRemove())
+	cmd.AddCommand(newProjectList(), newProjectShow(), newProjectCreate(), newProjectUpdate(), newProjectEgress(),
+		newProjectRemove())
 	return cmd
 }
 
@@ -81,25 +83,47 @@ func newProjectShow() *cobra.Command {
 	})
 }
 
-func showProject(w io.Writer, result client.Project) error {
-	p := project(result)
-	return table(w, "", [][]string{
+func showProject(w io.Writer, p client.Project) error { return table(w, "", project(p).rows()) }
+
+func (p project) rows() [][]string {
+	return [][]string{
 		{"Project", p.FullTitle},
 		{"UUID", p.UUID},
 		{"Type", strings.ToLower(p.Type)},
 		{"Description", orDash(p.Description)},
 		{"Members", p.members()},
 		{"Notes", p.notes()},
-	})
+	}
+}
+
+// showSaved returns a function that prints a project after a change. It reads a changed egress policy back, which fails
+// on an older site that has ignored the fields.
+func showSaved(cmd *cobra.Command, c *connection, in client.ProjectInput) func(client.Project, error) error {
+	return func(p client.Project, err error) error {
+		if err != nil {
+			return err
+		}
+		rows, raw := project(p).rows(), slices.Clone(c.response)
+		if in.Egress.IsSet || in.EgressLocked.IsSet {
+			e, err := c.Egress(cmd.Context(), p.UUID)
+			if err != nil {
+				return fmt.Errorf("%s was saved, but its egress policy could not be confirmed: %w", p.FullTitle, err)
+			}
+			rows = append(rows, []string{"Egress", egressText(e)})
+		}
+		return show(cmd, c, rows, raw, func(w io.Writer, rows [][]string) error { return table(w, "", rows) })
+	}
 }
 
 // projectFields are the flags of a project's fields.
 type projectFields struct {
 	title, category, description, readme, access string
-	archive                                      bool
+	archive, lock                                bool
+	egress                                       egressFlag
 }
 
-const projectFieldsHelp = "--public-access gives every logged-in user a role in the project."
+const projectFieldsHelp = "--public-access gives every logged-in user a role in the project. --egress limits " +
+	"where its apps can connect to. " + allowListHelp
 
 func (f *projectFields) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
@@ -107,6 +131,9 @@ func (f *projectFields) add(cmd *cobra.Command) {
 	flags.StringVar(&f.description, "description", "", "short description")
 	flags.StringVar(&f.readme, "readme", "", "readme for the project's page, in Markdown")
 	flags.StringVar(&f.access, "public-access", "none", "role of all logged-in users: guest, viewer or none")
+	f.egress.add(cmd, "egress policy: open, none, default or an allow list")
+	flags.BoolVar(&f.lock, "egress-lock", false,
+		"let only administrators change the egress policy; use --egress-lock=false to unlock it")
 }
 
 // body has the fields of those flags that were given.
@@ -114,6 +141,8 @@ func (f *projectFields) body(cmd *cobra.Command, c *connection) (in client.Proje
 	changed := cmd.Flags().Changed
 	in.Title = client.Optional[string]{Value: f.title, IsSet: changed("title")}
 	in.Archive = client.Optional[bool]{Value: f.archive, IsSet: changed("archive")}
+	in.Egress = f.egress.value()
+	in.EgressLocked = client.Optional[bool]{Value: f.lock, IsSet: changed("egress-lock")}
 	if changed("description") {
 		in.Description = &f.description
 	}
@@ -161,7 +190,7 @@ func newProjectCreate() *cobra.Command {
 			}
 			in.Owner = &u.UUID
 		}
-		return output(cmd, c, showProject)(c.CreateProject(cmd.Context(), in))
+		return showSaved(cmd, c, in)(c.CreateProject(cmd.Context(), in))
 	})
 	fields.add(cmd)
 	cmd.Flags().BoolVar(&category, "category", false,
@@ -170,13 +199,17 @@ func newProjectCreate() *cobra.Command {
 	return cmd
 }
 
+// projectFlags are the flags of "project update" other than those of the egress policy.
+var projectFlags = []string{"title", "in", "description", "readme", "public-access", "archive"}
+
 func newProjectUpdate() *cobra.Command {
 	var fields projectFields
 	cmd := overREST(&cobra.Command{
 		Use: "update PROJECT", Short: "Edit, move or archive a project or category",
-		Long:    "Changes the specified fields of a project or category. " + projectFieldsHelp,
-		Example: "  kiosc project update Mice --title \"Old mice\" --archive\n  kiosc project update Mice --in Lab",
-		Args:    cobra.ExactArgs(1),
+		Long: "Changes the specified fields of a project or category. " + projectFieldsHelp,
+		Example: "  kiosc project update Mice --title \"Old mice\" --archive\n  kiosc project update Mice --in Lab\n" +
+			"  kiosc project update Mice --egress 'example.org:443,*.example.net,192.0.2.0/24:5432'",
+		Args: cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
 		p, err := c.findProject(cmd.Context(), args[0])
 		if err != nil {
@@ -186,12 +219,20 @@ func newProjectUpdate() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return output(cmd, c, showProject)(c.UpdateProject(cmd.Context(), p.UUID, in))
+		if slices.ContainsFunc(projectFlags, cmd.Flags().Changed) {
+			return showSaved(cmd, c, in)(c.UpdateProject(cmd.Context(), p.UUID, in))
+		}
+		// A project from an upstream site accepts no update, but has its own policy.
+		change := client.EgressInput{Egress: in.Egress, Locked: in.EgressLocked}
+		if _, err := c.UpdateEgress(cmd.Context(), p.UUID, change); err != nil {
+			return err
+		}
+		return showSaved(cmd, c, in)(c.Project(cmd.Context(), p.UUID))
 	})
 	fields.add(cmd)
 	cmd.Flags().StringVar(&fields.title, "title", "", "new title")
 	cmd.Flags().BoolVar(&fields.archive, "archive", false, "archive the project; use --archive=false to unarchive it")
-	cmd.MarkFlagsOneRequired("title", "in", "description", "readme", "public-access", "archive")
+	cmd.MarkFlagsOneRequired(append([]string{"egress", "egress-lock"}, projectFlags...)...)
 	return cmd
 }
 

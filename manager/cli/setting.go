@@ -19,7 +19,7 @@ import (
 
 func newSettings() *cobra.Command {
 	cmd := &cobra.Command{Use: "settings", Short: "Manage site settings"}
-	cmd.AddCommand(newSettingsList(), newSettingsGet(), newSettingsSet(), newSettingsReset())
+	cmd.AddCommand(newSettingsList(), newSettingsGet(), newSettingsSet(), newSettingsReset(), newSettingsNetwork())
 	return cmd
 }
 

@@ -32,6 +32,8 @@ type ProjectInput struct {
 	Archive          Optional[bool]   `json:"archive,omitzero"`
 	ContributorLinks Optional[bool]   `json:"contributor_links,omitzero"` // contributors may create share links
 	Owner            *string          `json:"owner,omitempty"`            // of a new project; defaults to the caller
+	Egress           Optional[string] `json:"egress,omitzero"`            // as in EgressInput
+	EgressLocked     Optional[bool]   `json:"egress_locked,omitzero"`     // superusers only
 }
 
 // ProjectSettingsPlugin is the SODAR plugin that all project settings belong to.

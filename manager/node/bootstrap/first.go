@@ -78,6 +78,10 @@ func (b *initializer) initializeCluster(ctx context.Context, ca *pki.CA) error {
 	if _, err = b.node.Propose(ctx, &state.FeatureLevelReached{Level: state.KnownLevel}); err != nil {
 		return fmt.Errorf("setting the cluster's feature level: %w", err)
 	}
+	// Only new sites get this by default, because apps of an upgraded site may rely on services on other Docker hosts.
+	if _, err = b.node.Propose(ctx, &state.SiteNetworkChanged{ProtectHosts: new(true)}); err != nil {
+		return fmt.Errorf("enabling host protection: %w", err)
+	}
 	return nil
 }
 

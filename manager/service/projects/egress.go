@@ -159,18 +159,7 @@ func (s *Service) changeEgress(ctx context.Context, a auth.Actor, project string
 		if err := fill(c); err != nil {
 			return err
 		}
-		before, after, err := c.Preview(tx)
-		if err != nil {
-			return err
-		}
-		site, err := tx.SiteNetwork()
-		e = projectEvent(a, p, "project_egress", describeEgress(c, before, after, site.Egress))
-		e.Extra = map[string]string{
-			"old_egress": ownPolicy(before),
-			"new_egress": ownPolicy(after),
-			"old_locked": strconv.FormatBool(before.Locked),
-			"new_locked": strconv.FormatBool(after.Locked),
-		}
+		e, err = egressEvent(tx, a, p, c)
 		return err
 	})
 	if err != nil {
@@ -180,6 +169,47 @@ func (s *Service) changeEgress(ctx context.Context, a auth.Actor, project string
 		return Egress{}, err
 	}
 	return s.Egress(a, project)
+}
+
+// saveWithEgress adds a change of the egress settings to c and commits both. The caller has authorized them.
+func (s *Service) saveWithEgress(ctx context.Context, a auth.Actor, p state.Project, c *state.ProjectSavedWithEgress,
+	change EgressChange) (state.Project, error) {
+	c.Egress = state.EgressChanged{Project: p.ID, Superuser: a.User.Superuser}
+	if err := change.fill(&c.Egress); err != nil {
+		return p, err
+	}
+	var e state.Event
+	err := s.store.View(func(tx *state.Tx) (err error) {
+		e, err = egressEvent(tx, a, p, &c.Egress)
+		return err
+	})
+	if err != nil {
+		return p, err
+	}
+	if _, err := timeline.Act[bool](ctx, s.cfg.Timeline, c, e); err != nil {
+		return p, err
+	}
+	err = s.store.View(func(tx *state.Tx) error {
+		p, _, err = tx.Project(p.ID)
+		return err
+	})
+	return p, err
+}
+
+func egressEvent(tx *state.Tx, a auth.Actor, p state.Project, c *state.EgressChanged) (state.Event, error) {
+	before, after, err := c.Preview(tx)
+	if err != nil {
+		return state.Event{}, err
+	}
+	site, err := tx.SiteNetwork()
+	e := projectEvent(a, p, "project_egress", describeEgress(c, before, after, site.Egress))
+	e.Extra = map[string]string{
+		"old_egress": ownPolicy(before),
+		"new_egress": ownPolicy(after),
+		"old_locked": strconv.FormatBool(before.Locked),
+		"new_locked": strconv.FormatBool(after.Locked),
+	}
+	return e, err
 }
 
 func ownPolicy(own state.ProjectEgress) string {

@@ -231,6 +231,8 @@ type Input struct {
 	// Type and Owner, a user id, are for new projects only. Owner is empty for the actor.
 	Type  state.Type
 	Owner string
+	// Egress is committed together with the other fields.
+	Egress EgressChange
 }
 
 // Create adds a project or a category.
@@ -258,8 +260,11 @@ func (s *Service) Create(ctx context.Context, a auth.Actor, in Input) (p state.P
 		return p, fault.Field("owner", "An owner is required. Use --owner USER.")
 	}
 	create := &state.ProjectCreated{Project: p, Owner: owner, Assignment: uuid.NewString()}
-	return timeline.Act[state.Project](ctx, s.cfg.Timeline, create,
-		projectEvent(a, p, "project_create", "create {project}"))
+	e := projectEvent(a, p, "project_create", "create {project}")
+	if in.Egress != (EgressChange{}) {
+		return s.saveWithEgress(ctx, a, p, &state.ProjectSavedWithEgress{Created: create, Event: e}, in.Egress)
+	}
+	return timeline.Act[state.Project](ctx, s.cfg.Timeline, create, e)
 }
 
 // checkReadme rejects a changed readme that exceeds the limits of Markdown. The command checks its length.
@@ -337,6 +342,12 @@ func (s *Service) Update(ctx context.Context, a auth.Actor, id string, in Input)
 		if p.Archived {
 			e = projectEvent(a, p, "project_unarchive", "unarchive {project}")
 		}
+	}
+	if in.Egress != (EgressChange{}) {
+		if err := a.CheckIn(s.store, id, auth.ManageEgress); err != nil {
+			return p, err
+		}
+		return s.saveWithEgress(ctx, a, p, &state.ProjectSavedWithEgress{Changed: change, Event: e}, in.Egress)
 	}
 	return timeline.Act[state.Project](ctx, s.cfg.Timeline, change, e)
 }
