@@ -18,6 +18,7 @@ func (ui *UI) registerAdmin(app *fiber.App) {
 	app.Post("/kioscadmin/task/:task", ui.page(ui.runTask))
 	ui.registerQuotas(app)
 	ui.registerImageAllowList(app)
+	ui.registerSiteNetwork(app)
 	ui.registerDataMounts(app)
 	ui.registerSettings(app)
 	ui.registerAnnouncements(app)
@@ -66,6 +67,7 @@ var adminTabs = []adminTab{
 	{Group: "Cluster", Path: "tasks", Label: "Periodic tasks", Icon: "calendar-check"},
 	{Group: "Policies", Path: "quotas", Label: "Quotas", Icon: "pie-chart"},
 	{Group: "Policies", Path: "images", Label: "Allowed images", Icon: "shield-check"},
+	{Group: "Policies", Path: "network", Label: "Network", Icon: "shield-lock"},
 	{Group: "Policies", Path: "data-mounts", Label: "Data mounts", Icon: "folder-symlink"},
 	{Group: "Site", Path: "announcements", Label: "Announcements", Icon: "megaphone"},
 	{Group: "Site", Path: "logo", Label: "Logo", Icon: "image"},

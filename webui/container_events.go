@@ -2,6 +2,7 @@ package webui
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -98,6 +99,7 @@ type containerSource struct {
 	// stateOnly is for the loading page, and noLog for the tabs without a log. Both leave the log out.
 	stateOnly, noLog bool
 	place            logCursor
+	blocked          liveBlocked
 	state            []byte // the last sent one
 }
 
@@ -115,16 +117,21 @@ func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	more := false
+	more, wait, blocked := false, time.Duration(0), ""
 	if view.Rights[auth.ViewLogs] && !s.stateOnly && !s.noLog {
 		if more, err = s.sendLog(f); err != nil {
 			return 0, err
 		}
+		if wait, err = s.blocked.refresh(f, view); err != nil {
+			return 0, err
+		}
+		blocked = s.blocked.html
 	}
 	shown, err := s.ui.detailState(f.language, f.actor, view, s.stateOnly)
 	if err != nil {
 		return 0, err
 	}
+	shown.Blocked = blocked
 	now, err := json.Marshal(shown)
 	if err != nil {
 		return 0, fmt.Errorf("encoding a state: %w", err)
@@ -141,7 +148,7 @@ func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 	case view.Pending():
 		return pollProgress, nil
 	}
-	return time.Hour, nil
+	return cmp.Or(wait, time.Hour), nil
 }
 
 // sendLog sends the log lines after the place, in pieces.

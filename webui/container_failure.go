@@ -192,6 +192,8 @@ type detailState struct {
 	// Failure is a piece of HTML.
 	Failure string       `json:"failure"`
 	Primary state.Action `json:"primary"`
+	// Blocked is the HTML of the blocked destinations.
+	Blocked string `json:"blocked,omitempty"`
 }
 
 // detailState has the overview's alerts as its Failure, or only the problem for the loading page.

@@ -45,9 +45,10 @@ type logsPage struct {
 	Search  logSearch
 	Lines   int
 	Choices []int
+	Blocked blockedList
 }
 
-var logsTemplate = parse("log.html", "detail_frame.html")
+var logsTemplate = parse("log.html", "detail_frame.html", "network_parts.html")
 
 // Render writes the page.
 func (p logsPage) Render(w io.Writer) error { return logsTemplate.Execute(w, p) }
@@ -71,6 +72,9 @@ func (ui *UI) logs(v *request) error {
 		return err
 	}
 	if p.appFrame, err = ui.appFrame(v, view, logsPath); err != nil {
+		return err
+	}
+	if p.Blocked, err = ui.blockedOf(v.Actor, view); err != nil {
 		return err
 	}
 	p.Log, p.LogCursor, p.Feed = ui.logHTML(entries, p.Search.filter), cursor, p.Search.Query

@@ -29,13 +29,14 @@ type detailPage struct {
 	CanViewLogs bool
 	Log         template.HTML
 	Lines       int
+	Blocked     blockedList
 	Events      []eventRow
 	// Frozen is set for a published version.
 	Frozen *versionPart
 }
 
 var detailTemplate = parse("detail.html", "detail_frame.html", "problem.html", "usage.html", "events.html",
-	"published_parts.html")
+	"published_parts.html", "network_parts.html")
 
 // Render writes the page.
 func (p detailPage) Render(w io.Writer) error { return detailTemplate.Execute(w, p) }
@@ -83,6 +84,9 @@ func (ui *UI) detail(v *request) error {
 	p.Usage = ui.usage(v, "container", view.ID, (*apps.Service).ContainerUsage)
 	if p.CanViewLogs {
 		if err := ui.addActivity(v, &p, view); err != nil {
+			return err
+		}
+		if p.Blocked, err = ui.blockedOf(v.Actor, view); err != nil {
 			return err
 		}
 	}

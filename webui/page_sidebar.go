@@ -47,6 +47,7 @@ var projectSections = []struct {
 	{"Volumes", projectVolumesPath, "database", auth.ViewPersonalVolumes, false, []string{myVolumesPath}},
 	{"Images", "/containers/images/", "box-seam", auth.ManageImages, false, nil},
 	{"Registries", "/containers/registries/", "key", auth.ManageCredentials, false, nil},
+	{"Network", networkPath, "shield-lock", auth.ViewLogs, false, nil},
 	{"Members", "/project/members/", "people", auth.ViewMembers, true, []string{"/project/invites/"}},
 	{"Timeline", "/timeline/", "clock-history", auth.ViewTimeline, true, nil},
 	{"Settings", "/project/update/", "gear", auth.UpdateProject, true, []string{"/project/delete/"}},

@@ -36,6 +36,7 @@ func (ui *UI) registerProjects(app *fiber.App) {
 	app.Post("/project/preview", ui.page(ui.previewReadme))
 	ui.registerMembers(app)
 	ui.registerInvites(app)
+	ui.registerNetwork(app)
 	app.Get("/project/:project", ui.page(ui.project))
 	ui.registerFollowed(app, "/project/:project", ui.inProject)
 }
@@ -170,6 +171,8 @@ type projectPage struct {
 	CanNotice bool
 	// CanCreateApp and CanAddMembers offer the next steps in an empty project.
 	CanCreateApp, CanAddMembers bool
+	// Restriction describes the egress policy; empty if it is open.
+	Restriction msg.Text
 }
 
 var (
@@ -277,10 +280,15 @@ func (ui *UI) project(v *request) error {
 	if err != nil {
 		return err
 	}
+	restriction, err := ui.restriction(v, view)
+	if err != nil {
+		return err
+	}
 	return render(v.Ctx, fiber.StatusOK, projectPage{frame: ui.frameAbout(v, view.Title), projectList: list,
 		Follow: follow, Project: headOf(view), Readme: readmeOf(view.Readme), Role: roleIn(view, v.Actor),
 		CanCreate: view.Type == state.TypeCategory && view.Rights[auth.CreateProject],
 		CanUpdate: view.Rights[auth.UpdateProject], CanDelete: view.Rights[auth.DeleteProject],
 		CanNotice:    view.Type == state.TypeProject && view.Rights[auth.ViewLogs],
-		CanCreateApp: view.Rights[auth.CreateContainer], CanAddMembers: view.Rights[auth.UpdateMembers]})
+		CanCreateApp: view.Rights[auth.CreateContainer], CanAddMembers: view.Rights[auth.UpdateMembers],
+		Restriction: restriction})
 }

@@ -2,6 +2,7 @@ import { startAsking } from "./ask";
 import { startCopy } from "./copy";
 import { startDeploy } from "./deploy";
 import { startDetail } from "./detail";
+import { startEgress } from "./egress";
 import { startFigures } from "./figures";
 import { startInsert, startUpload } from "./files";
 import { least, startFind } from "./find";
@@ -79,6 +80,9 @@ if (spec) startSpec(spec);
 
 const publishing = document.querySelector<HTMLFormElement>("form[data-publish]");
 if (publishing) startPublish(publishing);
+
+const egress = document.querySelector<HTMLFormElement>("form[data-egress]");
+if (egress) startEgress(egress);
 
 startAsking();
 startShare();

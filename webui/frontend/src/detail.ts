@@ -1,5 +1,6 @@
 // The app page: state, buttons and log as they change.
 
+import { showBlocked } from "./egress";
 import { LogBox } from "./log";
 import { sayEnded } from "./notice";
 import { apply, live, setText, showProgress, type LiveState } from "./state";
@@ -12,6 +13,7 @@ export function startDetail(root: HTMLElement): void {
   const box = pre && new LogBox(pre, Math.max(Number(pre.dataset.lines), 1), new URLSearchParams(filter).has("text"));
 
   let failure = live(root, "failure")?.innerHTML;
+  let blocked: string | undefined;
   const show = (s: LiveState) => {
     apply(live(root, "header") ?? root, s);
     const why = live(root, "failure");
@@ -19,6 +21,8 @@ export function startDetail(root: HTMLElement): void {
       why.innerHTML = failure = s.failure ?? "";
       localizeMessages(why);
     }
+    const list = live(root, "blocked");
+    if (list && blocked !== (s.blocked ?? "")) showBlocked(list, blocked = s.blocked ?? "");
     document.title = document.title.replace(/^(.*)\([^()]*\) – /, `$1(${s.state_shown}) – `);
     for (const field of root.querySelectorAll<HTMLElement>("[data-field]")) {
       const value = s[field.dataset.field as keyof LiveState];

@@ -24,6 +24,8 @@ export interface LiveState {
   // Only events have these: the HTML that explains a failure, and the action that has a button.
   failure?: string;
   primary?: string;
+  // The HTML of the blocked destinations, if there are any.
+  blocked?: string;
 }
 
 /** live finds a part of the page that changes. */
