@@ -149,6 +149,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 		"/kioscadmin/overview/data-mounts", "/kioscadmin/overview/announcements", "/kioscadmin/overview/settings",
 		"/kioscadmin/overview/tasks", "/kioscadmin/overview/remote", "/timeline/site",
 		"/volumes/", "/volumes/project/PROJECT", "/volumes/detail/PROJECT/data", "/volumes/import/PROJECT/data",
+		"/project/network/PROJECT", "/kioscadmin/overview/network",
 		"/kioscadmin/overview/volumes", "/kioscadmin/overview/backups", hostPage,
 		"/kioscadmin/users/detail/" + s.Users["guest"],
 		"/kioscadmin/data-mounts/create", "/kioscadmin/users/create", "/kioscadmin/quota/site"} {

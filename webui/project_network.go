@@ -1,11 +1,13 @@
 package webui
 
 import (
+	"errors"
 	"io"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -123,10 +125,17 @@ func (ui *UI) allowEgress(v *request) error {
 		return err
 	}
 	rule := strings.Clone(v.FormValue("rule"))
-	if _, err := ui.svc.Projects.AllowEgress(v.UserContext(), v.Actor, project, rule); err != nil {
+	e, err := ui.svc.Projects.AllowEgress(v.UserContext(), v.Actor, project, rule)
+	done := flash{Text: msg.New("%s was added to the allow list.", rule)}
+	switch refusal, ok := errors.AsType[*fault.Error](err); {
+	case ok && refusal.Code == fault.Invalid: // such as a full list
+		done = flash{Bad: true, Text: refusal.Sentence()}
+	case err != nil:
 		return err
+	case !e.Policy.Restricted:
+		done.Text = "Nothing was changed, because the egress policy is open."
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("The apps of this project can now connect to %s.", rule)})
+	ui.setFlash(v.Ctx, done)
 	return v.Redirect(localPath(v.FormValue("next"), networkPath+project))
 }
 

@@ -249,7 +249,7 @@ func fillForLayout(k *testbed.Kiosc, b *browser) []string {
 	for _, page := range []string{"/project/", "/project/update/", "/project/delete/", "/project/members/",
 		"/project/members/transfer/", "/project/invites/create/", "/containers/", "/containers/create/",
 		"/containers/registries/", "/containertemplates/project/", "/files/", "/timeline/",
-		"/notices/mails/", "/containers/import/"} {
+		"/notices/mails/", "/containers/import/", "/project/network/"} {
 		pages = append(pages, page+project)
 	}
 	k.CLI("task", "run", "check")

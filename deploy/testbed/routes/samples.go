@@ -199,6 +199,11 @@ var samples = []Sample{
 	{routes: `POST .*/links/.*extend`, fields: "days=7", Unreleased: true, Level: 6},
 	{routes: `POST /link/`, fields: "password=&accepted=true"},
 
+	// Network pages
+	{routes: ` /project/network/|/overview/network`, Unreleased: true},
+	{routes: `POST (/project/network/|/kioscadmin/overview/network)`, Level: 6},
+	{routes: `POST /project/network/allow/`, fields: "rule=example.org:443&next=/"},
+
 	// Small files
 	{routes: `/files/.*.item`, fields: ":item={file}"},
 	{routes: `/folder/.*.item`, fields: ":item={folder}"},

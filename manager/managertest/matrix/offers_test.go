@@ -24,7 +24,7 @@ var projectPages = []string{"/containers/{project}", "/containers/detail/{contai
 	"/files/{project}", "/files/folder/{folder}", "/timeline/{project}", "/containers/registries/{project}",
 	"/containers/images/{project}", "/containers/share/{container}", "/containers/settings/{container}",
 	"/containertemplates/project/{project}", "/containertemplates/project/detail/{template}",
-	"/containers/proxy/lobby/{container}"}
+	"/containers/proxy/lobby/{container}", "/project/network/{project}"}
 
 var (
 	links = regexp.MustCompile(`<a [^>]*href="(/[^"]*)"`)
