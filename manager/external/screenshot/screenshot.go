@@ -138,6 +138,8 @@ func arguments(dir, door string) []string {
 		"--disable-breakpad", "--password-store=basic",
 		// Nothing but the door is reached, by whatever name or address, and nothing past it.
 		"--no-proxy-server", "--host-resolver-rules=MAP * " + door,
+		// The rules don't cover UDP. Chromium reads the first of these two flags, and its headless shell the second.
+		"--webrtc-ip-handling-policy=disable_non_proxied_udp",
 		"--force-webrtc-ip-handling-policy=disable_non_proxied_udp", "--disable-quic",
 		"--ignore-certificate-errors", // the door is on this machine
 		"about:blank",
