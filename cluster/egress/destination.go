@@ -50,8 +50,11 @@ func (d Destination) String() string {
 
 // Suggestion returns the rule that allows the destination, if there is one.
 func (d Destination) Suggestion() (Rule, bool) {
-	if d.Protocol == DNS {
+	switch {
+	case d.Protocol == DNS:
 		d.Port = httpsPort
+	case d.Port == 0 && (d.Protocol == TCP || d.Protocol == UDP): // a rule without a port would open all of them
+		return Rule{}, false
 	}
 	r, err := ParseRule(d.String())
 	return r, err == nil && !d.Protected

@@ -22,6 +22,8 @@ const (
 	maxName  = 253
 	// maxQuoted limits how much of an invalid entry an error repeats, in bytes.
 	maxQuoted = 80
+	// mappedBits is the length of the prefix of IPv4-mapped IPv6 addresses.
+	mappedBits = 96
 )
 
 // Rule allows either a name or a prefix.
@@ -82,12 +84,15 @@ func ParseRule(entry string) (r Rule, err error) {
 		}
 	}
 	if addr, err := netip.ParseAddr(host); err == nil && addr.Zone() == "" {
-		r.Prefix = netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen())
+		r.Prefix = netip.PrefixFrom(addr, addr.BitLen())
 	} else if r.Prefix, err = netip.ParsePrefix(host); err != nil {
 		if r.Name = parseName(host); r.Name == "" {
 			return Rule{}, msg.Error(msg.New("“%s” is not a fully qualified host name, a wildcard such as "+
 				"*.example.org, an IP address or a CIDR range.", quoted(entry)))
 		}
+	}
+	if addr := r.Prefix.Addr(); addr.Is4In6() && r.Prefix.Bits() >= mappedBits { // such packets leave as IPv4
+		r.Prefix = netip.PrefixFrom(addr.Unmap(), r.Prefix.Bits()-mappedBits)
 	}
 	if masked := r.Prefix.Masked(); masked != r.Prefix {
 		return Rule{}, msg.Error(msg.New("“%s” is not the start of a CIDR range. Enter %s for the range, or %s for "+
@@ -104,7 +109,12 @@ func (r Rule) checkPorts(entry string) error {
 	return nil
 }
 
-func quoted(entry string) string { return human.Truncate(human.Sanitize(entry), maxQuoted) }
+// credentials matches the password in a pasted URL, which an error must not repeat.
+var credentials = regexp.MustCompile(`[^/]*:[^/]*@`)
+
+func quoted(entry string) string {
+	return human.Truncate(human.Sanitize(credentials.ReplaceAllString(entry, "")), maxQuoted)
+}
 
 var defaultPorts = map[string]string{"http": "80", "ws": "80", "https": "443", "wss": "443"}
 
