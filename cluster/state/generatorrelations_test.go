@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/spec"
 )
@@ -21,6 +22,22 @@ func (g *generator) relate(v any) {
 	g.relateCluster(v)
 	g.relateSnapshots(v)
 	g.relateVersionAccess(v)
+	g.relateEgress(v)
+}
+
+func (g *generator) relateEgress(v any) {
+	switch c := v.(type) {
+	case *egress.Policy:
+		c.Restricted = c.Restricted || len(c.Allow) > 0 && !g.awkward
+	case *EgressChanged:
+		c.Superuser = !g.oneIn(3)
+	case *ProjectSavedWithEgress:
+		if c.Created != nil {
+			c.Egress.Project = c.Created.Project.ID
+		} else if c.Changed != nil {
+			c.Egress.Project = c.Changed.ID
+		}
+	}
 }
 
 func (g *generator) relateVersionAccess(v any) {

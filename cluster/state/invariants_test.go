@@ -244,7 +244,8 @@ func (in invariants) files() {
 // noOrphans checks that deleting a project or a container leaves none of its records behind.
 func (in invariants) noOrphans() {
 	for parent, children := range map[string][][]byte{
-		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames},
+		"projects": {bucketTitles, bucketRoles, bucketGroupRoles, bucketInvites, bucketRegistries, bucketFileNames,
+			bucketEgress, bucketBlocked},
 		string(in.tx.layout().containers()): {bucketPools, bucketRevisions, bucketLinks, bucketSeats, bucketQueue,
 			bucketFavourites, bucketPictures, bucketAccesses, bucketVersionNames, bucketVersionChecks},
 		"log_meta": {bucketLogs},
