@@ -88,7 +88,7 @@ test-fast: ## run cached tests, without Docker, clusters, the permission matrix 
 
 e2e: build e2e-needs ## run end-to-end tests with the real binary and a browser
 	GOGC=400 TESTBED_PROGRAM=$(abspath $(PROGRAM)) $(GOTEST) -tags e2e -count 1 -timeout 45m -parallel 4 \
-		./deploy/testbed/e2e ./deploy/testbed/routes \
+		./deploy/testbed/e2e ./deploy/testbed/routes ./manager/external/screenshot \
 		./deploy/monitoring ./manager/external/ldap ./manager/service/people ./manager/web/acme ./manager/node/backup
 	$(GOTEST) -tags e2e -count 1 ./cluster/blob ./manager -run 'TestS3_|TestStore_(InS3|LeavesSpace)'
 

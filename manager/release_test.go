@@ -18,6 +18,7 @@ import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed"
+	"kiosc/manager/client"
 	"kiosc/manager/node/backup"
 	"kiosc/manager/node/datadir"
 	"kiosc/manager/service/site"
@@ -95,6 +96,10 @@ func restoreReleaseData(t *testing.T, file string) {
 	require.NoError(t, err, "the site secret exists as soon as the level is reached")
 	require.False(t, n.m.ContentStore().ImageArchive(), "an upgraded site must opt in")
 	require.False(t, n.m.ContentStore().ScheduledSnapshots(), "an upgraded site must opt in")
+	var network client.SiteNetwork
+	require.NoError(t, n.ask("GET /project/api/egress/site", nil, &network))
+	require.Equal(t, "open", network.Egress)
+	require.False(t, network.ProtectHosts, "an upgraded site must opt in")
 	for _, phase := range releasePhases {
 		paths, err := os.ReadFile(filepath.Join(filepath.Dir(file), phase+".json"))
 		require.NoError(t, err)

@@ -71,6 +71,8 @@ var administration = []struct{ command, event string }{
 	{"settings get KIOSC_SESSION_IDLE", ""},
 	{"settings set KIOSC_SESSION_IDLE=12h", "settings_set"},
 	{"settings reset KIOSC_SESSION_IDLE", "settings_set"},
+	{"settings network", ""},
+	{"settings network --egress none", "network_set"},
 	{"notice test", "notice_test"},
 	{"announcement add Hello --days 1 --public --mail", "announcement_create"},
 	{"announcement ls", ""},

@@ -79,7 +79,7 @@ func all() (list []operation) {
 	for _, some := range [][]operation{containerOperations, registryOperations, templateOperations, projectOperations,
 		memberOperations, imageOperations, bundleOperations, versionOperations,
 		fileOperations, timelineOperations, siteOperations, clusterOperations, remoteOperations,
-		noticeOperations, networkPageOperations,
+		noticeOperations, networkPageOperations, egressOperations,
 		accountOperations, volumeOperations, archiveOperations} {
 		list = append(list, some...)
 	}

@@ -1,0 +1,58 @@
+package cli_test
+
+import (
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/state"
+)
+
+func TestProjectUpdate_Egress(t *testing.T) {
+	s := newSite(t)
+	require.Equal(t, "Egress  open (site default)\n", s.ok("project", "egress", "Mice"))
+	_, stderr, _ := s.run("project", "egress", "Mice", "--allow", "a.org")
+	require.Contains(t, stderr, "Nothing was added")
+	require.Regexp(t, `Egress +a.org:80, a.org:443, \*.b.org\n`,
+		s.ok("project", "update", "Mice", "--egress", "a.org:80,443", "--egress", "*.b.org"))
+	require.Regexp(t, `(?s)Project +Rats\n.*Egress +none\n`,
+		s.ok("project", "update", "Mice", "--egress", "none", "--title", "Rats"))
+	require.Equal(t, "Egress  a.org\n", s.ok("project", "egress", "Rats", "--allow", "a.org"))
+
+	require.Contains(t, s.refused(1, "project", "update", "Rats", "--egress", "opne", "--title", "Mice"), "opne")
+	s.refused(1, "project", "update", "Rats", "--egress", "open", "--title", "")
+	s.refused(1, "project", "update", "Rats", "--egress", "")
+	s.refused(1, "project", "update", "Rats", "--egress", "none", "--egress-lock")
+	s.refused(2, "project", "egress", "Rats", "--allow", "b.org", "--allow", "c.org")
+	require.Equal(t, "Egress  a.org\n", s.ok("project", "egress", "Rats"))
+
+	s.as("root")
+	require.Contains(t, s.ok("project", "update", "Rats", "--egress-lock", "--json"), `"full_title": "Rats"`)
+	require.Contains(t, s.ok("project", "update", "Rats", "--egress", "default"), "open (site default, locked)\n")
+	require.Contains(t, s.ok("project", "update", "Rats", "--egress-lock=false"), "open (site default)\n")
+	require.Regexp(t, `Egress +none\n`, s.ok("project", "create", "Patients", "--egress", "none"))
+}
+
+func TestProjectUpdate_EgressOfUpstreamProject(t *testing.T) {
+	s := newSite(t)
+	s.Do(&state.UpstreamTaken{ID: uuid.NewString(), Projects: []state.UpstreamProject{{
+		ID:         uuid.NewString(),
+		Title:      "Synced",
+		Type:       state.TypeProject,
+		Owner:      s.Users["owner"],
+		Assignment: uuid.NewString(),
+	}}})
+	require.Regexp(t, `Egress +none\n`, s.ok("project", "update", "Synced", "--egress", "none"))
+	require.Contains(t, s.refused(1, "project", "update", "Synced", "--egress", "open", "--archive"), "upstream")
+}
+
+func TestSettingsNetwork(t *testing.T) {
+	s := newSite(t)
+	s.as("root")
+	require.Equal(t, "Default egress   open\nHost protection  on\n", s.ok("settings", "network", "--protect-hosts"))
+	s.ok("settings", "network", "--egress", "none")
+	require.Equal(t, "Default egress   none\nHost protection  on\n", s.ok("settings", "network"))
+	require.Contains(t, s.ok("settings", "network", "--protect-hosts=false"), "off")
+	require.Equal(t, "Egress  none (site default)\n", s.ok("project", "egress", "Mice"))
+}
