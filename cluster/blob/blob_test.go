@@ -3,15 +3,18 @@ package blob_test
 import (
 	"bytes"
 	"crypto/rand"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/blob"
@@ -100,4 +103,22 @@ func TestDir_Conforms(t *testing.T) {
 	_, err := dir.Store{Root: filepath.Join(outside, "unmounted")}.Stat(t.Context(), "x")
 	require.Error(t, err)
 	require.NotErrorIs(t, err, fs.ErrNotExist, "a missing store is not an empty one")
+}
+
+// Managers that share a store write and delete their probes at the same moment, and Delete removes the directory.
+func TestDir_PutWhileTheDirectoryIsRemoved(t *testing.T) {
+	s := dir.Store{Root: t.TempDir()}
+	var writers sync.WaitGroup
+	for writer := range 3 {
+		writers.Go(func() {
+			key := fmt.Sprint("probes/", writer)
+			for range 1000 {
+				if !assert.NoError(t, s.Put(t.Context(), key, strings.NewReader(""), 0)) ||
+					!assert.NoError(t, s.Delete(t.Context(), key)) {
+					return
+				}
+			}
+		})
+	}
+	writers.Wait()
 }

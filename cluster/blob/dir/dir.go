@@ -28,6 +28,8 @@ const (
 	tempDir = ".uploads"
 	// chunkSize is the unit in which disk space is reserved.
 	chunkSize = 256 << 10
+	// publishAttempts bounds how often an upload recreates its directory.
+	publishAttempts = 100
 )
 
 // Store is a directory of objects.
@@ -125,11 +127,12 @@ func (s Store) write(f *os.File, chunk []byte, total int64) error {
 
 // publish renames the file and syncs the directories that lead to it.
 func publish(root *os.Root, temp, key string) (err error) {
-	for range 5 { // a concurrent Delete can remove the empty directory
+	// A concurrent Delete can remove the empty directory. If that happens during MkdirAll, the error is fs.ErrExist.
+	for range publishAttempts {
 		if err = root.MkdirAll(path.Dir(key), 0o700); err == nil {
 			err = root.Rename(temp, key)
 		}
-		if !errors.Is(err, fs.ErrNotExist) {
+		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) {
 			break
 		}
 	}
