@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -204,26 +205,19 @@ func testDockerStopsToFollow(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { e.Close() })
 	_, dockerID := startApp(t, e, "flood", strconv.Itoa(flood))
-	newest := func() (kind string, n int) {
-		tail, err := docker.ContainerLogs(t.Context(), dockerID, container.LogsOptions{ShowStdout: true, Tail: "1"})
-		require.NoError(t, err)
-		defer tail.Close()
-		tail.Read(make([]byte, 8)) // the head of its frame
-		fmt.Fscan(tail, &kind, &n)
-		return kind, n
-	}
 	// Docker reads 4096 lines ahead
-	eventually(t, "a part of the flood is there", func() bool {
-		kind, n := newest()
-		return kind == "flood" && n > flood/4
-	})
+	awaitFlood(t, dockerID, flood/4)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	silence := time.AfterFunc(patience, cancel)
+	defer silence.Stop()
 	lines, last := 0, 0
 	err = e.Logs(ctx, dockerID, wire.Cursor{}, 0, func(line wire.LogLine, _ wire.Cursor) error {
+		silence.Stop()
+		defer silence.Reset(patience)
 		if lines++; lines == 1 {
-			eventually(t, "the flood is over", func() bool { kind, _ := newest(); return kind == "over" })
+			awaitFlood(t, dockerID, flood)
 		}
 		if text, over := strings.CutPrefix(line.Text, "over "); over {
 			n, err := strconv.Atoi(text)
@@ -237,6 +231,36 @@ func testDockerStopsToFollow(t *testing.T) {
 	})
 	require.ErrorIs(t, err, errEnough, "after %d lines", lines)
 	t.Logf("%d lines of %d came before it was over", lines-last, flood)
+}
+
+// awaitFlood waits until Docker has stored a number of lines. It limits the time without progress instead of the total,
+// which depends on the load: each pipe buffer of the flood waits for three processes to be scheduled.
+func awaitFlood(t *testing.T, dockerID string, lines int) {
+	t.Helper()
+	stored := func() int {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		tail, err := docker.ContainerLogs(ctx, dockerID, container.LogsOptions{ShowStdout: true, Tail: "1"})
+		require.NoError(t, err)
+		defer tail.Close()
+		kind, n := "", 0
+		io.CopyN(io.Discard, tail, 8) // the head of its frame
+		if fmt.Fscan(tail, &kind, &n); kind == "over" {
+			return lines
+		}
+		return n
+	}
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for have, since := 0, time.Now(); have < lines; <-tick.C {
+		if now := stored(); now > have {
+			have, since = now, time.Now()
+		} else if time.Since(since) > patience {
+			info, err := docker.ContainerInspect(t.Context(), dockerID)
+			require.NoError(t, err)
+			t.Fatalf("the flood has stalled after %d of %d lines: %+v", have, lines, *info.State)
+		}
+	}
 }
 
 // testASilentLogIsLeftAlone counts how often Docker is asked.
