@@ -19,6 +19,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -182,7 +183,8 @@ func (k *Kiosc) clean() {
 	if k.Failed() {
 		k.Logf("kiosc wrote:\n%s", k.process.tail())
 	}
-	ClearDocker(k.TB, "kiosc.node="+k.node())
+	node := k.node()
+	ClearDocker(k.TB, "kiosc.node="+node, "kiosc.helper="+node) // helper containers have no node label
 }
 
 // node is the agent's id.
@@ -194,17 +196,31 @@ func (k *Kiosc) node() string {
 	return identity.NodeID
 }
 
-// ClearDocker removes the containers, networks and volumes with a label from the local engine.
-func ClearDocker(t testing.TB, label string) {
-	for _, id := range docker(t, "ps", "-aq", "--filter", "label="+label) {
-		docker(t, "rm", "-f", id)
+// clearLimit is how long Docker may take to finish the requests of a killed process.
+const clearLimit = time.Minute
+
+// ClearDocker removes the containers, networks and volumes with any of the labels from the local engine. It retries,
+// because Docker may still be creating or removing a container for a process that was killed.
+func ClearDocker(t testing.TB, labels ...string) {
+	t.Helper()
+	var failures []string
+	remove := func(kind, list string, flags ...string) {
+		for _, label := range labels {
+			for _, id := range docker(t, kind, "ls", list, "--filter", "label="+label) {
+				args := append([]string{kind, "rm", id}, flags...)
+				if out, err := exec.Command("docker", args...).CombinedOutput(); err != nil {
+					failures = append(failures, fmt.Sprintf("docker %v: %v: %s", args, err, out))
+				}
+			}
+		}
 	}
-	for _, id := range docker(t, "network", "ls", "-q", "--filter", "label="+label) {
-		docker(t, "network", "rm", id)
-	}
-	for _, name := range docker(t, "volume", "ls", "-q", "--filter", "label="+label) {
-		docker(t, "volume", "rm", name)
-	}
+	wait(t, clearLimit, func() string { return strings.Join(failures, "") }, func() bool {
+		failures = nil
+		remove("container", "-aq", "--force", "--volumes")
+		remove("network", "-q")
+		remove("volume", "-q")
+		return len(failures) == 0
+	})
 }
 
 // docker runs a docker command and returns the words that it prints.
