@@ -26,13 +26,14 @@ func (s *Server) serveApp(c *client, req *request, b body) bool {
 		defer turn()
 	}
 	conn := &appConn{
-		client: c,
-		req:    req,
-		head:   req.forApp(),
-		body:   b,
-		turn:   turn,
-		began:  began,
-		counts: s.counts,
+		client:   c,
+		req:      req,
+		head:     req.forApp(),
+		body:     b,
+		turn:     turn,
+		began:    began,
+		counts:   s.counts,
+		bodyWait: s.bodyWait,
 	}
 	_ = c.SetReadDeadline(time.Time{})
 	var err error
@@ -94,6 +95,10 @@ type appConn struct {
 	head []byte // still to be read
 	body body
 
+	bodyWait time.Duration // for each minBodyProgress bytes
+	waited   time.Duration // for the received bytes
+	received int           // of the current minBodyProgress bytes
+
 	turn   func() // ends it; what is left is to send the answer
 	began  time.Time
 	counts *counts
@@ -116,8 +121,14 @@ func (a *appConn) Read(p []byte) (int, error) {
 		a.head = a.head[n:]
 		return n, nil
 	}
-	_ = a.client.SetReadDeadline(time.Now().Add(bodyIdleTimeout))
-	return a.body.Read(p)
+	began := time.Now()
+	_ = a.client.SetReadDeadline(began.Add(a.bodyWait - a.waited))
+	n, err := a.body.Read(p)
+	a.waited += time.Since(began) // the time between reads is the handler's
+	if a.received += n; a.received >= minBodyProgress {
+		a.waited, a.received = 0, 0
+	}
+	return n, err
 }
 
 func (a *appConn) Write(p []byte) (int, error) {

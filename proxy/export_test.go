@@ -25,6 +25,12 @@ func Socket(to net.Conn) (way io.Writer, part func()) {
 // Stall replaces how long a client may take nothing.
 func (s *Server) Stall(limit time.Duration) { s.stall = limit }
 
+// BodyWait replaces how long App waits for MinBodyProgress bytes of a body.
+func (s *Server) BodyWait(limit time.Duration) { s.bodyWait = limit }
+
+// MinBodyProgress is how much of a body must arrive within that time.
+const MinBodyProgress = minBodyProgress
+
 // LastCall replaces how long a stop waits for new connections and requests.
 func (s *Server) LastCall(limit time.Duration) { s.firstCall, s.lastCall = limit, limit }
 

@@ -50,9 +50,11 @@ const (
 	// headTimeout is how long a head may take from its first byte, and a TLS
 	// handshake; a client that trickles more slowly than this is an attack.
 	headTimeout = 10 * time.Second
-	// bodyIdleTimeout is how long App waits for the next piece of a body; App
-	// holds the pieces in memory until then.
-	bodyIdleTimeout = 2 * time.Minute
+	// bodyTimeout is how long App waits for the next minBodyProgress bytes of a
+	// body, or for its end. A trickling client would otherwise hold memory or an
+	// upload slot indefinitely.
+	bodyTimeout     = 2 * time.Minute
+	minBodyProgress = 256 << 10
 	// dialTimeout covers the way over the tunnel and a busy container host.
 	dialTimeout = 10 * time.Second
 	// answerTimeout is Limits.Answer where that is not set. Some analyses
@@ -149,7 +151,7 @@ type Config struct {
 type Server struct {
 	cfg                 Config
 	log                 *slog.Logger
-	stall               time.Duration
+	stall, bodyWait     time.Duration
 	firstCall, lastCall time.Duration
 	slots               chan struct{} // one taken for each connection
 	asking              atomic.Int64  // requests whose answers have not begun
@@ -179,6 +181,7 @@ func New(cfg Config) *Server {
 		cfg:       cfg,
 		log:       log,
 		stall:     stallTimeout,
+		bodyWait:  bodyTimeout,
 		lastCall:  lastCall,
 		firstCall: firstCall,
 		slots:     make(chan struct{}, maxConns),
