@@ -404,6 +404,21 @@ func TestDeployment_Interruptions(t *testing.T) {
 	})
 }
 
+func TestDeployment_StopDuringTheFirstOne(t *testing.T) {
+	eachMode(t, func(t *testing.T, mode string) {
+		for steps := range 3 { // without a host, starting, and not responding
+			s := newSite(t, mode, "mute")
+			for range steps {
+				_ = slices.ContainsFunc(s.all(), s.work)
+			}
+			require.NoError(t, s.action("c1", state.Stop).Err)
+			s.settle()
+			require.Equal(t, state.Exited, s.app().State, "after %d steps", steps)
+			require.Equal(t, state.OutcomeSucceeded, s.rollout().Outcome, "of the stop after %d steps", steps)
+		}
+	})
+}
+
 func TestDeployment_ChangesTheMode(t *testing.T) {
 	for from := range deploymentModes {
 		for _, to := range []string{"replica", "volume", "per user"} {
