@@ -3,6 +3,7 @@
 package routes_test
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed"
 	"kiosc/deploy/testbed/routes"
+	"kiosc/manager/client"
 )
 
 // tooEarly is part of the response to a request that needs a higher feature level.
@@ -57,6 +59,7 @@ func TestUpgrade_EveryWriteRoute(t *testing.T) {
 
 			upgrade(s, last)
 			awaitKnownLevel(c)
+			awaitStore(last)
 			postponed := slices.DeleteFunc(writes, func(r routes.Route) bool { return r.Level == 0 })
 			exercise(t, s, "all new", postponed, false)
 			last.RequireReplay()
@@ -76,6 +79,17 @@ func upgrade(s *routes.Site, m *testbed.Manager) {
 
 func awaitKnownLevel(c *testbed.Cluster) {
 	c.Wait(time.Minute, "the level rises", func() bool { return c.Status().FeatureLevel == int(state.KnownLevel) })
+}
+
+// awaitStore waits for the check of the content store that follows an upgrade.
+func awaitStore(m *testbed.Manager) {
+	m.WaitWhile(time.Minute, func() string {
+		var status client.StoreStatus
+		if m.Get("/kioscadmin/api/store", &status); !status.Available {
+			return fmt.Sprint("the content store is unavailable: ", status.Problems)
+		}
+		return ""
+	})
 }
 
 // exercise requires that each request succeeds, or is postponed if it needs a higher feature level, and that all

@@ -56,6 +56,8 @@ func (s *Service) Run(ctx context.Context) error {
 		wait := checkEvery
 		if h.err == errUnchecked {
 			wait = recheckEvery / 10
+		} else if h.err == errTooEarly { // no topic announces the end of an upgrade, and this check reads only the state
+			wait, delay = recheckEvery, 0
 		} else if h.err != nil || len(h.with(client.StoreShared)) < len(h.others) {
 			wait = min(delay, checkEvery)
 		}
