@@ -6,16 +6,17 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"os"
+	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"kiosc/agent/content"
+	"kiosc/agent/enforcer"
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
+	"kiosc/cluster/egress"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
 )
@@ -27,12 +28,13 @@ const (
 	// firstLook is how long a session waits at most to know whether there is protection.
 	firstLook  = 5 * time.Second
 	resolvConf = "/etc/resolv.conf"
-	dnsPort    = 53
+	// hostsFile has the last wire.HostAddresses.
+	hostsFile = "docker-hosts"
 )
 
 // firewallSync keeps the guard's rules in step with the projects' networks of this host and the addresses of the
-// managers. Where it can't, containers run all the same, and the log and the node's page say why they are not kept
-// away.
+// other nodes. If it can't, containers without an egress policy still run, and the log and the node's page say why they
+// are not kept away.
 type firewallSync struct {
 	agent *Agent
 	every time.Duration // lookAtRules, but in tests
@@ -46,38 +48,62 @@ type firewallSync struct {
 	isolating atomic.Bool   // whether the host had private instances at the last look
 	mirrors   sync.Map      // bridge of an installation → []firewall.Endpoint
 
-	mu       sync.Mutex
-	private  []string // see setPrivate
-	unsaved  bool     // whether private is newer than privateFile
-	managers []netip.Addr
-	why      *msg.Text // see status
+	egress         *enforcer.Enforcer
+	private, hosts *savedList
+	restored       atomic.Pointer[time.Time] // see noteRestored
+
+	mu        sync.Mutex
+	managers  []netip.Addr
+	local     []netip.Addr // see ownAddresses
+	reachable []string
+	why       *msg.Text // see status
 }
 
 func newFirewallSync(a *Agent) *firewallSync {
-	return &firewallSync{
+	f := &firewallSync{
 		agent:    a,
 		every:    lookAtRules,
 		resolved: make(map[string][]netip.Addr),
 		first:    make(chan struct{}),
 		due:      make(chan struct{}, 1),
-		private:  loadPrivate(a.cfg.Dir, a.logger),
+		private:  loadList(filepath.Join(a.cfg.Dir, privateFile), a.logger),
+		hosts:    loadList(filepath.Join(a.cfg.Dir, hostsFile), a.logger),
 	}
+	f.egress = enforcer.New(enforcer.Config{
+		Dir:        a.cfg.Dir,
+		Firewall:   a.cfg.Firewall,
+		ResolvConf: resolvConf,
+		Warn:       a.engine.Warn,
+		Restored:   f.noteRestored,
+		Logger:     a.logger,
+	})
+	f.refreshAddresses()
+	return f
 }
 
 func (f *firewallSync) run(ctx context.Context) {
 	if f.agent.cfg.Firewall == nil {
 		return
 	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { f.egress.Run(ctx, f.every) })
 	tick := time.NewTicker(f.every)
 	defer tick.Stop()
 	f.resolve(ctx)
 	for {
-		f.savePrivate()
-		_, _ = f.reconcile(ctx) // retried at the next tick
+		f.private.save()
+		f.hosts.save()
+		_, _ = f.reconcile(ctx, "") // retried at the next tick
 		f.once.Do(func() { close(f.first) })
+		f.stopUnfiltered(ctx, &running)
 		select {
 		case <-tick.C:
 			f.resolve(ctx)
+			f.expireRestored()
+			if f.refreshAddresses() {
+				f.agent.sendInventory()
+			}
 		case <-f.due:
 		case <-ctx.Done():
 			return // the rules stay, as the containers do
@@ -112,30 +138,36 @@ func (f *firewallSync) status() *msg.Text {
 	return f.why
 }
 
-// reconcile brings the rules up to date. It is also called before each start of a container, whose network may be new.
-// It fails if Docker is unavailable, because the start must then wait for its rules. notIsolated is the reason
-// why private instances are unprotected.
-func (f *firewallSync) reconcile(ctx context.Context) (notIsolated, err error) {
+// gaps are the reasons why private instances are unprotected, and why the egress policy of a project is not in force.
+type gaps struct{ notIsolated, notEnforced error }
+
+// reconcile brings the rules up to date. It is also called before each start of a container, whose network may be new,
+// with its project. It fails if Docker is unavailable, because the start must then wait for its rules.
+func (f *firewallSync) reconcile(ctx context.Context, starting string) (g gaps, err error) {
 	if f.agent.cfg.Firewall == nil {
-		return nil, nil
+		return gaps{notEnforced: errNoFirewall}, nil
 	}
 	f.looking.Lock()
 	defer f.looking.Unlock()
 	unsupported := f.checkEngine(ctx)
 	exposed := unsupported
 	if unsupported == nil {
-		exposed = f.apply(ctx)
+		g.notEnforced, exposed = f.apply(ctx, starting)
 	}
 	if ctx.Err() != nil || errors.Is(exposed, engine.ErrUnavailable) {
-		return nil, cmp.Or(ctx.Err(), exposed)
+		return gaps{}, cmp.Or(ctx.Err(), exposed)
 	}
 	f.reportExposed(exposed)
-	notIsolated = f.isolate(ctx, unsupported)
-	if ctx.Err() != nil || errors.Is(notIsolated, engine.ErrUnavailable) {
-		return nil, cmp.Or(ctx.Err(), notIsolated)
+	f.egress.ReportHost(exposed)
+	g.notEnforced, g.notIsolated = cmp.Or(exposed, g.notEnforced), f.isolate(ctx, unsupported)
+	if ctx.Err() != nil || errors.Is(g.notIsolated, engine.ErrUnavailable) {
+		return gaps{}, cmp.Or(ctx.Err(), g.notIsolated)
 	}
-	f.agent.engine.Warn("isolation", f.isolationWarning(notIsolated))
-	return notIsolated, nil
+	f.agent.engine.Warn("isolation", f.isolationWarning(g.notIsolated))
+	if f.agent.cfg.Firewall.Restored() {
+		f.noteRestored()
+	}
+	return g, nil
 }
 
 func (f *firewallSync) reportExposed(err error) {
@@ -172,24 +204,30 @@ func (f *firewallSync) checkEngine(ctx context.Context) error {
 	return err
 }
 
-func (f *firewallSync) apply(ctx context.Context) error {
-	networks, err := f.networks(ctx)
+func (f *firewallSync) apply(ctx context.Context, starting string) (notEnforced, exposed error) {
+	networks, err := f.agent.engine.Networks(ctx)
 	if err != nil {
-		return err
+		return err, err
 	}
 	f.mu.Lock()
-	managers := f.managers
+	local := f.local
 	f.mu.Unlock()
-	err = f.agent.cfg.Firewall.Apply(ctx, firewall.Rules{
-		Networks: networks,
-		Managers: managers,
-		Allowed:  slices.Concat(f.agent.cfg.Allowed, nameservers()),
-		Mirrors:  f.mirrorsOf(networks),
-	})
-	if err != nil {
-		return err
+	rules := firewall.Rules{Nodes: f.nodes(), Allowed: slices.Concat(f.agent.cfg.Allowed, nameservers())}
+	protected := firewall.Rules{Nodes: slices.Concat(rules.Nodes, local), Allowed: f.agent.cfg.Allowed}
+	for _, n := range networks {
+		protected.Nodes = append(protected.Nodes, n.Gateway)
 	}
-	return f.verify(ctx, networks)
+	notEnforced = f.enforce(networks, protected.Protects, starting)
+	plain := firewallNetworks(networks)
+	for _, n := range plain {
+		n.Resolver = f.egress.Resolves(n.Bridge)
+		rules.Networks = append(rules.Networks, n)
+	}
+	rules.Mirrors = f.mirrorsOf(plain)
+	if err := f.agent.cfg.Firewall.Apply(ctx, rules); err != nil {
+		return notEnforced, err
+	}
+	return notEnforced, f.verify(ctx, plain)
 }
 
 // verify returns the first mismatch between the rules and the host's interfaces.
@@ -200,21 +238,20 @@ func (f *firewallSync) verify(ctx context.Context, networks []firewall.Network) 
 			continue
 		}
 		// The network may have been removed since it was listed.
-		if current, err := f.networks(ctx); err != nil || slices.Contains(current, n) {
+		if current, err := f.agent.engine.Networks(ctx); err != nil || slices.Contains(firewallNetworks(current), n) {
 			return cmp.Or(err, mismatch)
 		}
 	}
 	return nil
 }
 
-// networks lists the networks that need rules, in a stable order so that a warning does not alternate between them.
-func (f *firewallSync) networks(ctx context.Context) (list []firewall.Network, err error) {
-	networks, err := f.agent.engine.Networks(ctx)
+// firewallNetworks returns them in a stable order, so that a warning does not alternate between them.
+func firewallNetworks(networks []engine.ProjectNetwork) (list []firewall.Network) {
 	for _, n := range networks {
 		list = append(list, firewallNetwork(n))
 	}
 	slices.SortFunc(list, func(a, b firewall.Network) int { return cmp.Compare(a.Bridge, b.Bridge) })
-	return list, err
+	return list
 }
 
 func firewallNetwork(n engine.ProjectNetwork) firewall.Network {
@@ -228,17 +265,9 @@ func firewallNetwork(n engine.ProjectNetwork) firewall.Network {
 // nameservers are the DNS servers that this host asks, and that Docker gives to containers: one may be the host itself,
 // or link-local.
 func nameservers() (places []firewall.Endpoint) {
-	text, err := os.ReadFile(resolvConf)
-	if err != nil {
-		return nil
-	}
-	for line := range strings.Lines(string(text)) {
-		words := strings.Fields(line)
-		if len(words) < 2 || words[0] != "nameserver" {
-			continue
-		}
-		if addr, err := netip.ParseAddr(words[1]); err == nil && addr.Is4() && !addr.IsLoopback() {
-			places = append(places, firewall.Endpoint{Prefix: netip.PrefixFrom(addr, addr.BitLen()), Port: dnsPort})
+	for _, addr := range enforcer.Nameservers(resolvConf) {
+		if addr.Is4() && !addr.IsLoopback() {
+			places = append(places, firewall.Endpoint{Prefix: netip.PrefixFrom(addr, addr.BitLen()), Port: egress.DNSPort})
 		}
 	}
 	return places

@@ -2,16 +2,19 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 
 	"golang.org/x/time/rate"
 
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
+	"kiosc/cluster/egress"
 	"kiosc/cluster/transfer"
 )
 
@@ -39,16 +42,30 @@ func (a *Agent) install(ctx context.Context, t *transfer.Task,
 		return r, err
 	}
 	var bridge string
-	defer func() { a.firewall.mirrors.Delete(bridge) }()
+	blocked := func() []egress.Destination { return nil }
+	defer func() {
+		a.firewall.mirrors.Delete(bridge)
+		for _, destination := range blocked() {
+			if r.ExitCode != 0 {
+				fmt.Fprintln(output, destination.LogLine().String())
+			}
+		}
+	}()
 	return a.engine.Install(ctx, engine.Installation{
 		Job:    job,
 		Image:  a.wantedImage(job.Image),
 		Lock:   lock,
+		DNS:    a.firewall.dnsFor(job.Egress.Restricted),
 		Output: pacedWriter{ctx, output, rate.NewLimiter(installOutputRate, installOutputRate)},
 		Protect: func(ctx context.Context, n engine.ProjectNetwork) error {
 			bridge = n.Bridge
-			a.firewall.mirrors.Store(bridge, resolveMirrors(ctx, job.Mirrors))
-			_, err := a.firewall.reconcile(ctx)
+			endpoints, rules := resolveMirrors(ctx, job.Mirrors)
+			a.firewall.mirrors.Store(bridge, endpoints)
+			blocked = a.firewall.egress.Installation(n.Project, job.Egress, rules)
+			gaps, err := a.firewall.reconcile(ctx, n.Project)
+			if err == nil && job.Egress.Restricted && gaps.notEnforced != nil {
+				return errNotEnforced(gaps.notEnforced)
+			}
 			return err
 		},
 		Measured: func(bytes int64) { t.Report(transfer.Progress{Done: bytes}) },
@@ -63,7 +80,7 @@ func (a *Agent) install(ctx context.Context, t *transfer.Task,
 }
 
 // resolveMirrors skips the names that it cannot resolve, for which the install command has the better message.
-func resolveMirrors(ctx context.Context, mirrors []string) (endpoints []firewall.Endpoint) {
+func resolveMirrors(ctx context.Context, mirrors []string) (endpoints []firewall.Endpoint, rules []egress.Rule) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	for _, mirror := range mirrors {
@@ -72,12 +89,16 @@ func resolveMirrors(ctx context.Context, mirrors []string) (endpoints []firewall
 		if err != nil || port == 0 {
 			continue
 		}
+		ports := egress.Ports{First: uint16(port), Last: uint16(port)}
+		rules = append(rules, egress.Rule{Name: strings.ToLower(strings.TrimSuffix(host, ".")), Ports: ports})
 		found, _ := net.DefaultResolver.LookupNetIP(ctx, "ip4", host)
 		for _, addr := range slices.DeleteFunc(found, func(a netip.Addr) bool { return !a.IsGlobalUnicast() }) {
-			endpoints = append(endpoints, firewall.Endpoint{Prefix: netip.PrefixFrom(addr.Unmap(), 32), Port: uint16(port)})
+			prefix := netip.PrefixFrom(addr.Unmap(), 32)
+			endpoints = append(endpoints, firewall.Endpoint{Prefix: prefix, Port: uint16(port)})
+			rules = append(rules, egress.Rule{Prefix: prefix, Ports: ports})
 		}
 	}
-	return endpoints
+	return endpoints, rules
 }
 
 // mirrorsOf returns firewall.Rules.Mirrors.

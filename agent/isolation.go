@@ -4,15 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"kiosc/agent/firewall"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/pki"
 )
 
 // privateFile has the last wire.Lease.Private, one ID per line. Docker cannot add a label to an existing container,
@@ -28,10 +23,7 @@ func (f *firewallSync) isolate(ctx context.Context, unsupported error) error {
 	// The ports come first. If Docker then reassigns a MAC address, the stale match opens a port that is gone. In the
 	// other order, it could open the port of a private instance.
 	ports, portsErr := firewall.Ports()
-	f.mu.Lock()
-	private := f.private
-	f.mu.Unlock()
-	networks, err := f.agent.engine.IsolatedNetworks(ctx, private)
+	networks, err := f.agent.engine.IsolatedNetworks(ctx, f.private.get())
 	if err != nil {
 		return err
 	}
@@ -78,43 +70,20 @@ func (f *firewallSync) wake() {
 
 // setPrivate takes the leader's list of private instances. Most leases have none, nor do any from an older leader.
 func (f *firewallSync) setPrivate(ids []string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(ids) > 0 && !slices.Equal(ids, f.private) {
-		f.private, f.unsaved = ids, true
+	if len(ids) > 0 && f.private.set(ids) {
 		f.wake()
 	}
 }
 
-func (f *firewallSync) savePrivate() {
-	f.mu.Lock()
-	ids, unsaved := f.private, f.unsaved
-	f.mu.Unlock()
-	if !unsaved {
-		return
-	}
-	if err := pki.WriteFile(filepath.Join(f.agent.cfg.Dir, privateFile), []byte(strings.Join(ids, "\n"))); err != nil {
-		f.agent.logger.Warn("cannot save the list of private instances", "error", err)
-		return
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.unsaved = !slices.Equal(ids, f.private)
-}
-
-func loadPrivate(dir string, logger *slog.Logger) []string {
-	raw, err := os.ReadFile(filepath.Join(dir, privateFile))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		logger.Warn("cannot read the list of private instances; the leader will resend it", "error", err)
-	}
-	return strings.Fields(string(raw))
-}
-
 // protect writes the firewall rules before a start. A private instance starts without them only if the host can never
-// have them.
-func (j *job) protect(ctx context.Context) error {
-	notIsolated, err := j.agent.firewall.reconcile(ctx)
-	if notIsolated == nil || !j.order.Spec.Private {
+// have them, and one with an egress policy never does.
+func (j *job) protect(ctx context.Context, dockerID string) error {
+	gaps, err := j.agent.firewall.reconcile(ctx, j.order.Spec.Project)
+	if err == nil {
+		err = j.checkEgress(ctx, dockerID, gaps.notEnforced)
+	}
+	notIsolated := gaps.notIsolated
+	if err != nil || notIsolated == nil || !j.order.Spec.Private {
 		return err
 	}
 	if !slices.ContainsFunc(hostLimits, func(limit error) bool { return errors.Is(notIsolated, limit) }) {

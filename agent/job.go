@@ -158,8 +158,7 @@ func (j *job) step(text msg.Text, percent int) {
 
 func (j *job) report(ctx context.Context, done bool, state string, o wire.Observed) error {
 	if o.DockerID != "" {
-		j.agent.hearts.tell(&o)
-		j.agent.readiness.annotate(&o)
+		j.agent.annotate(&o)
 	}
 	r := &wire.Report{
 		Container:  j.order.Container,
@@ -219,7 +218,13 @@ func (j *job) start(ctx context.Context) (string, wire.Observed, error) {
 		}
 	}
 	if made.State == "created" {
-		return j.startDocker(ctx, made)
+		state, o, err := j.startDocker(ctx, made)
+		if errors.Is(err, errUnfiltered) {
+			if err = j.engine.Remove(ctx, made.DockerID); err == nil {
+				return j.start(ctx)
+			}
+		}
+		return state, o, err
 	}
 	return made.State, made, nil
 }
@@ -268,6 +273,7 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 	recordedID, digest := j.engine.Identify(ctx, want, imageID)
 	id, err := j.create(ctx, engine.Making{Container: j.order.Container, Generation: j.order.Generation,
 		Placement: j.order.Placement, Spec: j.order.Spec, ImageID: imageID, RecordedID: recordedID, ImageDigest: digest,
+		DNS:       j.agent.firewall.dnsFor(j.agent.firewall.egress.Restricted(j.order.Spec.Project)),
 		Warned:    func(text string) { j.line("docker", "warning", text) },
 		Recreated: func(r wire.VolumeRef) { j.recreated = append(j.recreated, r) }})
 	if errors.Is(err, bundles.ErrMissing) {
@@ -312,7 +318,7 @@ func (j *job) startDocker(ctx context.Context, o wire.Observed) (string, wire.Ob
 	if err := j.report(ctx, false, "created", o); err != nil {
 		return "", o, err
 	}
-	if err := j.protect(ctx); err != nil {
+	if err := j.protect(ctx, o.DockerID); err != nil {
 		return "", o, err
 	}
 	j.serveFiles(ctx)

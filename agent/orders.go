@@ -172,6 +172,8 @@ func (o *orders) answerLease(l *wire.Lease) error {
 		OtherDisk:  otherDisk,
 		Exposed:    o.agent.firewall.status(),
 		Warnings:   o.agent.engine.Warnings(),
+		Egress:     o.agent.firewall.egressStatus(),
+		Blocked:    o.agent.firewall.egress.TakeBlocked(),
 	})
 }
 
@@ -201,6 +203,12 @@ func (o *orders) receive(ctx context.Context) error {
 			a.workers.removeOrphans(m.DockerIDs)
 		case *wire.InventoryRequest:
 			o.takeInventory()
+		case *wire.Egress:
+			a.firewall.setPolicy(m)
+		case *wire.HostAddresses:
+			if a.firewall.hosts.set(m.Addresses) {
+				a.firewall.wake()
+			}
 		case *wire.Lease:
 			a.firewall.setPrivate(m.Private)
 			if err := o.answerLease(m); err != nil {

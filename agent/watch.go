@@ -29,18 +29,19 @@ type watch struct {
 	// observing serializes the observations of a Docker container, so that an older one is never reported last.
 	observing [256]sync.Mutex
 
-	mu      sync.Mutex
-	away    bool
-	lost    time.Time            // when the subscription broke last
-	running map[string]bool      // Docker ids seen running
-	ended   map[string]time.Time // Docker id → when it was seen to have ended, not by an order
-	wanted  map[string]bool      // Docker ids that an order is stopping
-	fresh   bool                 // nothing was seen before the subscription: the agent was started anew
+	mu         sync.Mutex
+	away       bool
+	lost       time.Time            // when the subscription broke last
+	running    map[string]bool      // Docker ids seen running
+	ended      map[string]time.Time // Docker id → when it was seen to have ended, not by an order
+	wanted     map[string]bool      // Docker ids that an order is stopping
+	unfiltered map[string]bool      // Docker ids that stopUnfiltered stops
+	fresh      bool                 // nothing was seen before the subscription: the agent was started anew
 }
 
 func newWatch(a *Agent) *watch {
 	return &watch{agent: a, away: true, fresh: true, running: make(map[string]bool), ended: make(map[string]time.Time),
-		wanted: make(map[string]bool)}
+		wanted: make(map[string]bool), unfiltered: make(map[string]bool)}
 }
 
 // run keeps a subscription to Docker's events until ctx ends.
@@ -51,7 +52,7 @@ func (w *watch) run(ctx context.Context) {
 		err := w.agent.engine.Events(ctx, func() {
 			wait = firstBackoff
 			w.back(ctx)
-			w.agent.firewall.portsChanged()
+			w.agent.firewall.wake()
 			if err := w.agent.engine.Refresh(ctx); err != nil && ctx.Err() == nil {
 				logger.Warn("cannot check which resource limits Docker enforces", "error", err)
 			}
@@ -168,8 +169,7 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 		return &wire.Inventory{Away: true}
 	}
 	for i := range seen {
-		w.agent.hearts.tell(&seen[i])
-		w.agent.readiness.annotate(&seen[i])
+		w.agent.annotate(&seen[i])
 	}
 	volumes, err := w.agent.engine.Volumes(ctx)
 	if err != nil {
@@ -180,6 +180,8 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 		Containers:  seen,
 		Engine:      w.agent.engine.ID(),
 		DataSources: w.agent.engine.DataSources(),
+		Egress:      w.agent.firewall.egressStatus(),
+		Addresses:   w.agent.firewall.addresses(),
 
 		SupportsEntrypoint: true,
 		SupportsPrivate:    true,
@@ -212,6 +214,7 @@ func (w *watch) note(o *wire.Observed) {
 		delete(w.running, o.DockerID)
 		delete(w.ended, o.DockerID)
 		delete(w.wanted, o.DockerID)
+		delete(w.unfiltered, o.DockerID)
 	case w.running[o.DockerID]:
 		delete(w.running, o.DockerID)
 		if !w.wanted[o.DockerID] {
@@ -237,7 +240,15 @@ func (a *Agent) observe(ctx context.Context, container, dockerID string) error {
 		o.OutOfMemory.Peak = a.sampler.peak(dockerID)
 	}
 	a.watch.note(&o)
-	a.hearts.tell(&o)
-	a.readiness.annotate(&o)
-	return a.reports.add(ctx, &wire.Report{Container: container, State: o.State, Observed: o})
+	a.annotate(&o)
+	report := &wire.Report{Container: container, State: o.State, Observed: o}
+	a.watch.explainUnfiltered(report)
+	return a.reports.add(ctx, report)
+}
+
+// annotate passes an observation to the parts that follow Docker containers, which add what they know.
+func (a *Agent) annotate(o *wire.Observed) {
+	a.hearts.tell(o)
+	a.readiness.annotate(o)
+	a.firewall.egress.Observe(o)
 }

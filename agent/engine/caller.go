@@ -18,6 +18,8 @@ type ProjectNetwork struct {
 	Subnet      netip.Prefix
 	Gateway     netip.Addr // the host's own address in it, which its containers reach
 	Bridge      string     // the host's interface in it
+	// Networks sets Running if one of this node's containers runs in it, and UsesResolver if one has DNSGateway.
+	Running, UsesResolver bool
 }
 
 func projectNetwork(n *network.Summary) ProjectNetwork {
@@ -51,12 +53,17 @@ func (e *Engine) Networks(ctx context.Context) (list []ProjectNetwork, err error
 	if err != nil {
 		return nil, explain(err, "listing Docker containers")
 	}
-	mine := make(map[string]bool)
+	mine, running, resolving := make(map[string]bool), make(map[string]bool), make(map[string]bool)
 	for i := range containers {
-		mine[containers[i].Labels[labelProject]] = true
+		c := &containers[i]
+		project := c.Labels[labelProject]
+		mine[project] = true
+		running[project] = running[project] || c.State == container.StateRunning
+		resolving[project] = resolving[project] || c.State != container.StateExited && DNS(c.Labels[labelDNS]) == DNSGateway
 	}
 	for i := range all {
 		n := projectNetwork(&all[i])
+		n.Running, n.UsesResolver = running[n.Project], resolving[n.Project]
 		used := mine[n.Project] || n.IsInstall() && all[i].Labels[labelNode] == e.cfg.NodeID
 		if n.Project != "" && used && n.Gateway.IsValid() {
 			list = append(list, n)

@@ -180,6 +180,7 @@ type Making struct {
 	ImageID                 string
 	RecordedID, ImageDigest string  // see Engine.Identify
 	Content                 Content // for Spec.Bundles and Spec.Dependencies; see Fill
+	DNS                     DNS
 	// Recreated, if set, is called for each volume that should have existed and had to be created.
 	Recreated func(wire.VolumeRef)
 	// Warned, if set, is called for each of Docker's warnings, such as a discarded limit.
@@ -217,6 +218,7 @@ func (e *Engine) Create(ctx context.Context, m Making) (string, error) {
 		return "", err
 	}
 	host.NetworkMode, host.Mounts = container.NetworkMode(net.ID), slices.Concat(host.Mounts, data, e.contentMounts(m))
+	m.DNS.configure(config, host, net.Gateway)
 	if spec.FileHost != "" && net.Gateway.IsValid() {
 		host.ExtraHosts = []string{spec.FileHost + ":" + net.Gateway.String()}
 	}

@@ -9,6 +9,9 @@ import (
 // errNoSubnet says that the pool for the projects' networks is used up on this Docker host.
 var errNoSubnet = errors.New("has no free subnets")
 
+// ErrHostFault marks any other error as a fault of the host.
+var ErrHostFault = errors.New("the Docker host is at fault")
+
 // hostFaults are parts of what Docker says where its host can't start a container, whatever the image and the app are.
 // Docker has no codes for them.
 var hostFaults = []string{
@@ -32,6 +35,6 @@ func IsHostFault(err error) bool {
 	}
 	text := strings.ToLower(err.Error())
 	var data *dataFault
-	return errors.Is(err, errNoSubnet) || errors.As(err, &data) ||
+	return errors.Is(err, errNoSubnet) || errors.Is(err, ErrHostFault) || errors.As(err, &data) ||
 		slices.ContainsFunc(hostFaults, func(part string) bool { return strings.Contains(text, part) })
 }

@@ -47,6 +47,7 @@ type Installation struct {
 	Job   transfer.Install
 	Image Wanted
 	Lock  []byte
+	DNS   DNS
 	// Output receives both output streams.
 	Output io.Writer
 	// Protect is called before the command starts in the network.
@@ -117,6 +118,7 @@ func (e *Engine) createInstall(ctx context.Context, project string, in *Installa
 		return net, err
 	}
 	host.NetworkMode = container.NetworkMode(net.ID)
+	in.DNS.configure(config, host, net.Gateway)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	_, err = e.docker.ContainerCreate(ctx, config, host, nil, nil, installName(project))

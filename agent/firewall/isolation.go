@@ -39,7 +39,7 @@ func (g *Firewall) Isolate(ctx context.Context, in Isolation) error {
 		write4, write6 = in.writeIPv4, in.write
 	}
 	err := g.isolation4.replace(ctx, write4)
-	if exists("/proc/sys/net/ipv6") {
+	if hasIPv6() {
 		err = cmp.Or(err, g.isolation6.replace(ctx, write6))
 	}
 	if len(in.Networks) == 0 || err == ErrNotAllowed || err == ErrMissing {
@@ -73,6 +73,8 @@ func (in Isolation) write(w io.Writer, prefix string) {
 	// The first rule loads br_netfilter even if no port is open. The second drops routed packets.
 	fmt.Fprintf(w, "-A %s%s %s -j DROP\n-A %[1]s%[2]s -j DROP\n", prefix, toIsolated, bridged)
 }
+
+func hasIPv6() bool { return exists("/proc/sys/net/ipv6") }
 
 func exists(path string) bool {
 	_, err := os.Stat(path)

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dumpAttempts bounds how often the interfaces are listed if they keep changing.
+// dumpAttempts bounds how often a listing is repeated if its objects keep changing.
 const dumpAttempts = 10
 
 // link is a network interface as rtnetlink describes it.
@@ -44,9 +44,10 @@ func parseAttributes(raw []byte) attributes {
 	return all
 }
 
-// allLinks lists the interfaces. The kernel flags a listing during which they changed, because it may lack some.
+// interrupted reports whether a listing may be incomplete, because its objects have changed meanwhile.
+func interrupted(m netlink.Message) bool { return m.Header.Flags&netlink.DumpInterrupted != 0 }
+
 func allLinks() ([]link, error) {
-	interrupted := func(m netlink.Message) bool { return m.Header.Flags&netlink.DumpInterrupted != 0 }
 	for attempt := 1; ; attempt++ {
 		messages, err := request(unix.RTM_GETLINK, netlink.Dump, 0, netlink.NewAttributeEncoder())
 		if attempt == dumpAttempts || !slices.ContainsFunc(messages, interrupted) {
@@ -102,4 +103,32 @@ func request(kind netlink.HeaderType, flags netlink.HeaderFlags, index uint32,
 		return nil, ErrNotAllowed
 	}
 	return messages, err
+}
+
+// netfilterHeader is the size of struct nfgenmsg.
+const netfilterHeader = 4
+
+func dialNetfilter() (*netlink.Conn, error) {
+	conn, err := netlink.Dial(unix.NETLINK_NETFILTER, nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := conn.SetDeadline(time.Now().Add(callTimeout)); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+func netfilterRequest(conn *netlink.Conn, kind netlink.HeaderType, flags netlink.HeaderFlags, family byte,
+	resource uint16, attributes *netlink.AttributeEncoder) ([]netlink.Message, error) {
+	encoded, err := attributes.Encode()
+	if err != nil {
+		return nil, err
+	}
+	header := binary.BigEndian.AppendUint16([]byte{family, unix.NFNETLINK_V0}, resource)
+	return conn.Execute(netlink.Message{
+		Header: netlink.Header{Type: kind, Flags: netlink.Request | flags},
+		Data:   append(header, encoded...),
+	})
 }

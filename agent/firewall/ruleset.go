@@ -39,10 +39,12 @@ type layout struct {
 // ruleset is a group of one node's chains that are replaced together.
 type ruleset struct {
 	layout
-	command string // iptables or ip6tables
-	prefix  string
-	pruned  bool // the abandoned chains of other nodes were removed
-	absent  bool // the chains are known not to exist
+	command  string // iptables or ip6tables
+	prefix   string
+	pruned   bool // the abandoned chains of other nodes were removed
+	absent   bool // the chains are known not to exist
+	count    int  // of the last commit's rules and jumps; 0 if there are none
+	restored bool // see Firewall.Restored
 }
 
 // replace fills the chains with the rules that write prints, or removes the chains if write is nil. The first call
@@ -65,9 +67,12 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 	}
 	if write == nil {
 		err := r.commit(ctx, r.removal(now, r.prefix))
-		r.absent = err == nil
+		r.absent, r.count = err == nil, 0
 		return err
 	}
+	var rules strings.Builder
+	write(&rules, r.prefix)
+	damaged := r.count > 0 && r.countIn(now) != r.count
 	var change strings.Builder
 	for _, suffix := range r.chains {
 		fmt.Fprintf(&change, ":%s%s - [0:0]\n", r.prefix, suffix) // creates or flushes the chain
@@ -77,8 +82,26 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 			fmt.Fprintf(&change, "-I %s\n", jump)
 		}
 	}
-	write(&change, r.prefix)
-	return r.commit(ctx, change.String())
+	if err := r.commit(ctx, change.String()+rules.String()); err != nil {
+		return err
+	}
+	r.count = strings.Count(rules.String(), "\n") + len(r.jumps)
+	r.restored = r.restored || damaged
+	return nil
+}
+
+// countIn returns how many rules of a listing are in the ruleset's chains or jump to them.
+func (r *ruleset) countIn(now []string) (n int) {
+	jumps := r.jumpRules(r.prefix)
+	for _, line := range now {
+		rule, isRule := strings.CutPrefix(line, "-A ")
+		chain, _, _ := strings.Cut(rule, " ")
+		suffix, ours := strings.CutPrefix(chain, r.prefix)
+		if isRule && (ours && slices.Contains(r.chains, suffix) || slices.Contains(jumps, rule)) {
+			n++
+		}
+	}
+	return n
 }
 
 // jumpRules returns the jumps as iptables lists them. They match only bridges that Docker has named.

@@ -141,6 +141,9 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	line := LogEntry{Time: c.Time, Level: Warning, Process: ProcessTask}
 	if c.Interrupted && next == Exited && in.wasRunning(c.Time) {
 		line.Text = tx.logText("The container exited because Docker or its host was restarted. Restarting it.")
+		if len(c.Lines) > 0 && tx.FeatureLevel() >= EgressPolicies { // the agent has stopped it, and says why
+			line.Text = c.Lines[0].Text
+		}
 		in.again(c.Time)
 		return errors.Join(in.log(tx, line), in.save(tx))
 	}

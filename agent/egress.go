@@ -1,0 +1,150 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"kiosc/agent/enforcer"
+	"kiosc/agent/engine"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/wire"
+)
+
+// restoredWarning is how long a node reports that its rules were restored.
+const restoredWarning = 24 * time.Hour
+
+var (
+	errNoFirewall = msg.Error("the agent runs without a firewall")
+	// errUnfiltered makes a start create its Docker container again.
+	errUnfiltered = errors.New("the Docker container was created before the egress policy")
+)
+
+// egressStatus is nil only for older agents.
+func (f *firewallSync) egressStatus() *wire.EgressStatus {
+	if f.agent.cfg.Firewall == nil {
+		return &wire.EgressStatus{Problem: enforcer.Problem(errNoFirewall)}
+	}
+	return new(f.egress.Status())
+}
+
+func (f *firewallSync) setPolicy(m *wire.Egress) {
+	if f.egress.SetPolicy(m.Project, m.Policy) && m.Policy.Restricted {
+		f.wake()
+	}
+}
+
+// enforce applies the egress policies. The error is that of the starting project.
+func (f *firewallSync) enforce(networks []engine.ProjectNetwork, protects func(netip.Addr) bool, starting string) error {
+	var list []enforcer.Network
+	for _, n := range networks {
+		list = append(list, enforcer.Network{
+			Network:      firewallNetwork(n),
+			Project:      n.Project,
+			Subnet:       n.Subnet,
+			Running:      n.Running,
+			UsesResolver: n.UsesResolver,
+		})
+	}
+	return f.egress.Sync(list, protects, starting)
+}
+
+// noteRestored raises a warning, because whatever has removed the rules will probably do so again.
+func (f *firewallSync) noteRestored() {
+	now := time.Now()
+	f.restored.Store(&now)
+	f.agent.engine.Warn("restored", msg.New("Another program removed or changed the agent's firewall rules. They were "+
+		"restored at %s. Check what reloads this host's firewall.", msg.Moment(now)))
+}
+
+func (f *firewallSync) expireRestored() {
+	if at := f.restored.Load(); at != nil && time.Since(*at) > restoredWarning && f.restored.CompareAndSwap(at, nil) {
+		f.agent.engine.Warn("restored", "")
+	}
+}
+
+// dnsFor returns the DNS for a new Docker container.
+func (f *firewallSync) dnsFor(restricted bool) engine.DNS {
+	switch {
+	case restricted:
+		return engine.DNSGateway
+	case slices.ContainsFunc(enforcer.Nameservers(resolvConf), netip.Addr.IsLoopback):
+		return engine.DNSLoopback
+	}
+	return engine.DNSDirect
+}
+
+// unfiltered lists the Docker containers of restricted projects whose DNS queries would bypass the agent's resolver.
+func (f *firewallSync) unfiltered(ctx context.Context) ([]engine.Resolving, error) {
+	if !f.egress.AnyRestricted() {
+		return nil, nil
+	}
+	all, err := f.agent.engine.Resolving(ctx)
+	loopback := f.dnsFor(false) == engine.DNSLoopback // Docker reads the file again at each start
+	return slices.DeleteFunc(all, func(c engine.Resolving) bool {
+		return !f.egress.Restricted(c.Project) || c.DNS == engine.DNSGateway || c.DNS != engine.DNSLoopback && !loopback
+	}), err
+}
+
+// stopUnfiltered stops them as interrupted, so that the leader starts them again.
+func (f *firewallSync) stopUnfiltered(ctx context.Context, stopping *sync.WaitGroup) {
+	a := f.agent
+	list, _ := f.unfiltered(ctx) // retried at the next check
+	for _, c := range list {
+		if !c.Started || !a.watch.markUnfiltered(c.DockerID, true) {
+			continue
+		}
+		stopping.Go(func() {
+			if err := a.engine.Stop(ctx, c.DockerID, stopGrace); err != nil {
+				a.watch.markUnfiltered(c.DockerID, false)
+				a.logger.Warn("cannot stop a Docker container whose DNS is unfiltered", "container", c.Instance, "error", err)
+			}
+		})
+	}
+}
+
+// markUnfiltered reports whether the mark has changed.
+func (w *watch) markUnfiltered(dockerID string, marked bool) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := w.unfiltered[dockerID]
+	if delete(w.unfiltered, dockerID); marked {
+		w.unfiltered[dockerID] = true
+	}
+	return before != marked
+}
+
+// explainUnfiltered completes the report about a Docker container that stopUnfiltered has stopped.
+func (w *watch) explainUnfiltered(r *wire.Report) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r.State == "exited" && w.unfiltered[r.Observed.DockerID] {
+		r.Observed.Interrupted = true
+		r.Lines = []wire.TaskLine{{Time: time.Now(), Process: "task", Level: "warning",
+			Text: "Restarting the container, so that the project's egress policy applies to its DNS queries."}}
+	}
+}
+
+// checkEgress fails unless a restricted project's policy is in force for a Docker container that is about to start.
+func (j *job) checkEgress(ctx context.Context, dockerID string, notEnforced error) error {
+	f, project := j.agent.firewall, j.order.Spec.Project
+	if !f.egress.Restricted(project) {
+		return nil
+	}
+	if notEnforced != nil {
+		return errNotEnforced(notEnforced)
+	}
+	list, err := f.unfiltered(ctx)
+	if slices.ContainsFunc(list, func(c engine.Resolving) bool { return c.DockerID == dockerID }) {
+		return errUnfiltered
+	}
+	f.egress.Starting(project, j.order.Container)
+	return err
+}
+
+func errNotEnforced(reason error) error {
+	return msg.Error(msg.New("the Docker host cannot enforce the project's egress policy: %s", reason), engine.ErrHostFault)
+}

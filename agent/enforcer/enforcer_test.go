@@ -1,0 +1,238 @@
+package enforcer
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/google/nftables"
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
+
+	"kiosc/agent/firewall"
+	"kiosc/cluster/egress"
+	"kiosc/cluster/wire"
+)
+
+func TestName_OpensItsAddressAtItsPort(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	require.True(t, h.reaches(server+":443"))
+	h.set("*.example.test:443")
+	h.Observe(&wire.Observed{Container: "instance", DockerID: "id", IP: appAddr})
+	require.False(t, h.reaches(server+":443"))
+	require.Equal(t, dns.RcodeSuccess, h.lookup(nameOf(server)))
+	require.True(t, h.reaches(server+":443"))
+	_, err := h.dial(server + ":80")
+	require.ErrorIs(t, err, syscall.ECONNREFUSED)
+	require.Equal(t, dns.RcodeSuccess, h.lookup(nameOf(manager)))
+	require.False(t, h.reaches(manager+":443"))
+	require.Equal(t, dns.RcodeNameError, h.lookup("secret.evil.test"))
+	require.Equal(t, dns.RcodeNameError, h.lookup("secret.evil.test.corp.test"))
+
+	var blocked []egress.Destination
+	require.Eventually(t, func() bool {
+		for _, b := range h.TakeBlocked() {
+			if b.Instance == "instance" {
+				blocked = append(blocked, b.Destination)
+			}
+		}
+		return len(blocked) >= 4
+	}, moment, tick)
+	require.Subset(t, blocked, []egress.Destination{
+		{Host: nameOf(server), Protocol: egress.TCP, Port: 80},
+		{Host: nameOf(manager), Protocol: egress.TCP, Port: 443, Protected: true},
+		{Host: "secret.evil.test", Protocol: egress.DNS},
+	})
+	require.Len(t, blocked, 4)
+
+	h.set("open")
+	require.True(t, h.reaches(manager+":80"))
+	require.NotContains(t, h.shell("ip rule; ip -6 rule; ip route show table all"), "prohibit")
+	require.Zero(t, h.restored.Load())
+}
+
+func TestResolver_ForwardsOnlyNameAndType(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.set("*.example.test, 10.0.0.0/8")
+	for _, transport := range []string{"udp4", "tcp4"} {
+		query := new(dns.Msg).SetQuestion("10-2-0-7.eXaMpLe.test.", dns.TypeA).SetEdns0(4096, true)
+		query.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_LOCAL{Code: dns.EDNS0LOCALSTART, Data: []byte("secret")}}
+		answer := h.ask(transport, query).Answer
+		require.Len(t, answer, 1)
+		require.EqualValues(t, maxTTL, answer[0].Header().Ttl)
+		for _, name := range []string{"secret.test.", "example.test.", `secret\.example.test.`, "a.example.test.secret."} {
+			require.Equal(t, dns.RcodeNameError, h.ask(transport, new(dns.Msg).SetQuestion(name, dns.TypeTXT)).Rcode, name)
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	require.Len(t, h.queries, 2)
+	for _, query := range h.queries {
+		require.Equal(t, nameOf(server)+".", query.Question[0].Name)
+		require.Empty(t, query.IsEdns0().Option)
+	}
+}
+
+func TestTightening_ResetsOnlyForbiddenConnections(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.set(nameOf(server) + ", " + other)
+	h.lookup(nameOf(server))
+	kept, err := h.dial(server + ":443")
+	require.NoError(t, err)
+	for _, address := range []string{server + ":80", other + ":443"} {
+		h.set(nameOf(server) + ", " + other)
+		conn, err := h.dial(address)
+		require.NoError(t, err)
+		require.NoError(t, echo(conn))
+		h.set(nameOf(server) + ":443")
+		require.ErrorIs(t, echo(conn), syscall.ECONNRESET, address)
+	}
+	h.stop()
+	require.NoError(t, echo(kept))
+	h.start()
+	require.NoError(t, echo(kept))
+	require.Zero(t, h.restored.Load())
+}
+
+func flushRuleset(t *testing.T) {
+	conn := new(nftables.Conn)
+	conn.FlushRuleset()
+	require.NoError(t, conn.Flush())
+}
+
+func TestRemovedRules_OpenNothingAndAreRestored(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.set(server)
+	removals := []func(){
+		func() { flushRuleset(t) },
+		func() { h.shell("ip rule del priority 10") },
+		func() { h.shell("ip -6 rule del priority 10") },
+	}
+	for i, remove := range removals {
+		h.stop()
+		remove()
+		require.False(t, h.reaches(other+":443"))
+		require.True(t, h.reaches(server+":443"))
+		h.start()
+		require.EqualValues(t, 2*i+1, h.restored.Load())
+		remove()
+		require.Eventually(t, func() bool { return int(h.restored.Load()) == 2*i+2 }, moment, tick)
+	}
+	h.stop()
+	removals[0]()
+	removals[1]()
+	require.True(t, h.reaches(other+":443"), "the control")
+}
+
+func TestPrecedingRoute_FailsTheStart(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.ReportHost(nil)
+	require.Equal(t, wire.EgressStatus{Verified: true}, h.Status())
+	h.shell("ip rule add priority 5 lookup main")
+	h.SetPolicy("p", egress.Policy{Restricted: true})
+	require.ErrorIs(t, h.Sync([]Network{network}, netip.Addr.IsLoopback, "p"), firewall.ErrIneffective)
+	require.False(t, h.Status().Verified)
+	require.False(t, h.reaches(server+":443"))
+	h.shell("ip rule del priority 5")
+	require.Eventually(t, func() bool { return h.Status().Verified }, moment, tick)
+}
+
+func TestLostFile_KeepsTheNetworkClosed(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.set(server)
+	h.stop()
+	require.NoError(t, os.WriteFile(filepath.Join(h.dir, policyFile), []byte("{"), 0o600))
+	h.start()
+	require.False(t, h.reaches(other+":443"))
+	require.False(t, h.reaches(server+":443"))
+	h.set(server)
+	require.True(t, h.reaches(server+":443"))
+
+	h.shell("ip link del " + bridge)
+	require.NoError(t, h.Sync(nil, netip.Addr.IsLoopback, ""))
+	require.Eventually(t, func() bool {
+		left, err := firewall.EgressBridges()
+		return err == nil && len(left) == 0
+	}, moment, tick)
+}
+
+func TestLeases_ExpireUnlessInUse(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.set("*.example.test")
+	h.lookup(nameOf(server))
+	h.lookup(nameOf(other))
+	conn, err := h.dial(server + ":443")
+	require.NoError(t, err)
+	g := h.guard(bridge)
+	g.mu.Lock()
+	g.leases[0].Until, g.leases[1].Until, g.reviewed = time.Now(), time.Now(), time.Time{}
+	g.mu.Unlock()
+	require.Eventually(t, func() bool { return !strings.Contains(h.shell("ip route show table all"), other) }, moment, tick)
+	require.False(t, h.reaches(other+":443"))
+	require.NoError(t, echo(conn))
+}
+
+func TestLargestPolicy_WithTooManyLeases(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	var rules []string
+	for i := range egress.MaxRules {
+		rules = append(rules, fmt.Sprintf("*.example.test:%d", 443+i))
+	}
+	h.set(strings.Join(rules, ","))
+	g := h.guard(bridge)
+	for i := range maxLeases + maxLeases/4 {
+		addr := netip.AddrFrom4([4]byte{10, 2, byte(1 + i>>8), byte(i)})
+		g.lease(nameOf(addr.String()), []netip.Addr{addr}, time.Now())
+	}
+	h.apply()
+	require.Equal(t, dns.RcodeSuccess, h.lookup(nameOf(server)))
+	require.True(t, h.reaches(server+":443"))
+	require.True(t, h.reaches("10.2.5.1:443"))
+	require.False(t, h.reaches("10.2.1.1:443"), "the oldest leases are dropped")
+}
+
+func TestBlocked_OfAnInstanceThatExitsImmediately(t *testing.T) {
+	e := New(Config{Dir: t.TempDir()})
+	from := netip.MustParseAddr(appAddr)
+	e.Observe(&wire.Observed{Container: "earlier", DockerID: "1", IP: appAddr})
+	e.Observe(&wire.Observed{Container: "earlier", DockerID: "1"})
+	e.Starting("p", "brief")
+	e.Starting("q", "unrelated")
+	for i := range 1000 {
+		e.blocked.add("p", from, egress.Destination{Host: server, Protocol: egress.TCP, Port: uint16(1 + i%100)})
+	}
+	blocked := e.TakeBlocked()
+	require.Len(t, blocked, maxPerSource)
+	require.Equal(t, wire.Blocked{Instance: "brief", Count: 10,
+		Destination: egress.Destination{Host: server, Protocol: egress.TCP, Port: 1}}, blocked[0])
+	require.Empty(t, e.TakeBlocked())
+}

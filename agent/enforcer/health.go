@@ -1,0 +1,61 @@
+package enforcer
+
+import (
+	"sync"
+	"time"
+
+	"kiosc/cluster/msg"
+	"kiosc/cluster/wire"
+)
+
+// patience is how long a check that has passed before may fail until that counts as a problem, for which the leader
+// stops the restricted apps. The previous rules stay in force meanwhile.
+const patience = 25 * time.Second
+
+// The checks that enforcement depends on: the rules that protect the host, and those of the policies.
+const (
+	topicHost = iota
+	topicKernel
+)
+
+type health struct {
+	mu     sync.Mutex
+	checks [2]struct {
+		passed  bool // ever
+		err     error
+		failing time.Time
+	}
+}
+
+func (h *health) report(topic int, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	c := &h.checks[topic]
+	if c.err == nil {
+		c.failing = time.Now()
+	}
+	c.err, c.passed = err, c.passed || err == nil
+}
+
+// ReportHost takes the result of writing the rules that protect the host, without which no policy holds.
+func (e *Enforcer) ReportHost(err error) { e.health.report(topicHost, err) }
+
+// Status reports whether this host enforces policies.
+func (e *Enforcer) Status() wire.EgressStatus {
+	h := &e.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	status := wire.EgressStatus{Verified: true}
+	for _, c := range h.checks {
+		if c.err != nil && (!c.passed || time.Since(c.failing) > patience) {
+			return wire.EgressStatus{Problem: Problem(c.err)}
+		}
+		status.Verified = status.Verified && c.passed && c.err == nil
+	}
+	return status
+}
+
+// Problem returns a wire.EgressStatus.Problem.
+func Problem(reason error) msg.Text {
+	return msg.Truncate(msg.New("The Docker host cannot enforce egress policies: %s.", reason), wire.MaxWarning)
+}
