@@ -39,11 +39,12 @@ func (m *Manager) periodic() []tasks.Task {
 		Logger:        m.cfg.Logger,
 	})
 	versions := versioncheck.New(versioncheck.Config{
-		Node:     m.node,
-		Store:    m.store,
-		Hosts:    m.hub,
-		Progress: m.dispatcher.Progress,
-		Request:  gateway.Checks{Hub: m.hub, Subdomains: m.cfg.Web.Apps != nil}.Request,
+		Node:       m.node,
+		Store:      m.store,
+		Hosts:      m.hub,
+		Progress:   m.dispatcher.Progress,
+		Unenforced: m.dispatcher.Unenforced,
+		Request:    gateway.Checks{Hub: m.hub, Subdomains: m.cfg.Web.Apps != nil}.Request,
 	})
 	prune := func(ctx context.Context) (msg.Text, error) {
 		return m.service.Timeline.Prune(ctx, m.now().Site.KeepTimeline)

@@ -152,7 +152,7 @@ func (c *Container) remove(tx *Tx) error {
 		tx.dropQueue(c.ID, func(waiting) bool { return true }), tx.clear(bucketAccesses, of),
 		tx.clear(bucketFavourites, of), tx.clear(bucketFailures, of), tx.clear(bucketRevisions, of),
 		tx.delete(bucketPictures, id), tx.removeLinks(c.ID), tx.delete(bucketBusy, id), tx.delete(bucketFailed, id),
-		tx.delete(bucketDeployments, id), tx.delete(bucketLeaving, id),
+		tx.delete(bucketDeployments, id), tx.delete(bucketLeaving, id), tx.forgetBlocked(c.Project, c.ID),
 		tx.delete(bucketVersionChecks, id), tx.removeLog(c.ID)); err != nil {
 		return err
 	}

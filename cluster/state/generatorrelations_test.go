@@ -143,6 +143,16 @@ func (g *generator) relateContainers(v any) {
 	case *ContainerMoveRequested:
 		one := g.instance()
 		c.Container, c.Generation = one.ID, one.Generation
+	case *InstanceEvicted:
+		one := g.instanceWith((*Instance).MayHaveProcesses)
+		c.Instance, c.Generation, c.Node = one.ID, one.Generation, one.Node
+	case *BlockedAttempts:
+		one := g.instance()
+		c.Instance, c.Project, c.Node = one.ID, one.Project, one.Node
+	case *HostAddressesReported:
+		if !g.awkward {
+			c.Addresses = map[string][]string{g.anyKey(bucketNodes): oneOf(g, nil, []string{"192.0.2.1"})}
+		}
 	case *ActionScheduled:
 		one := oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachUnit), func(u Unit) bool { return u.Pending() })...).Workload
 		if in := g.instanceWith(func(c *Instance) bool { return !c.Pending() }); g.oneIn(2) {

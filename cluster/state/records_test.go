@@ -39,6 +39,7 @@ var recordTypes = map[string]any{
 	"egress_blocked":          []BlockedDestination{},
 	"events":                  Event{},
 	"events_of":               nil,
+	"host_addresses":          []string{},
 	"failures":                failing{},
 	"favourites":              nil,
 	"file_chunks":             nil,

@@ -98,7 +98,7 @@ const TopicContainers = "containers"
 // TopicProjects wakes those who look at projects: one was made, changed or removed, or somebody's role in one.
 const TopicProjects = "projects"
 
-// TopicEgress is touched when an egress policy or the site's network rules change.
+// TopicEgress is touched when an egress policy, the site's network rules or a Docker host's addresses change.
 const TopicEgress = "egress"
 
 // TopicSessions wakes those who serve somebody for longer: a session has ended before its time.

@@ -72,6 +72,8 @@ type HostStatus struct {
 	Exposed *msg.Text `cbor:",omitempty"`
 	// Images is nil if a drain could not copy images from the host now.
 	Images *DrainImages `cbor:",omitempty"`
+	// EgressVerified is set if the host may run projects with a restricted egress policy.
+	EgressVerified bool `cbor:",omitempty"`
 }
 
 // TaskRun is when a periodic task ran and how long it took.

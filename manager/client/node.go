@@ -43,6 +43,8 @@ type NodeStatus struct {
 	Managers      []string          `json:"managers,omitempty"`      // names of the connected managers
 	ImageStep     string            `json:"image_step,omitempty"`    // set while a drain copies images that exist only there
 	ImageWarning  string            `json:"image_warning,omitempty"` // names an image that the drain could not copy
+	// EgressVerified is set if the host is connected and has verified that it enforces egress policies.
+	EgressVerified bool `json:"egress_verified,omitempty"`
 
 	// Only if a single Docker host is inspected.
 	AppsBy    string            `json:"apps_by,omitempty"` // sockets or tunnel

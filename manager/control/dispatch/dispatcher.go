@@ -115,6 +115,14 @@ func (d *Dispatcher) leadership() *leadership {
 	return d.leading
 }
 
+// streamOf is nil if this manager doesn't lead, or the node is no Docker host.
+func (d *Dispatcher) streamOf(node string) *orderStream {
+	if l := d.leadership(); l != nil {
+		return l.stream(node)
+	}
+	return nil
+}
+
 // wake has the leader reconcile again.
 func (d *Dispatcher) wake() {
 	select {

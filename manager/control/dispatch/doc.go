@@ -13,4 +13,6 @@
 //     transfer.
 //   - A host is sent only the bundles of instances that are placed on it or are moving to it.
 //   - A host's volumes are reconciled before it receives orders, and no order mounts another user's personal volume.
+//   - An order that may run a container follows its project's current egress policy on the stream. A restricted
+//     project runs only on hosts that have verified enforcement, and is evicted from those that are known to lack it.
 package dispatch

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"kiosc/cluster/egress"
@@ -40,6 +41,7 @@ func (e enforcement) obstacle(host string) msg.Text {
 type egressSent struct {
 	stream   *wire.Stream
 	policies map[string]egress.Policy // by project
+	hosts    *wire.HostAddresses
 }
 
 // setEnforcement takes the status of an inventory with content.
@@ -128,15 +130,18 @@ func (d *Dispatcher) egressOf(project string) (egress.Policy, error) {
 	return policy, err
 }
 
-// syncEgress sends the policies of the host's projects that this stream has not carried yet.
+// syncEgress sends the policies of the host's projects and the protected addresses, unless this stream has carried them.
 func (s *orderStream) syncEgress() error {
 	return s.writeEgress(func(host enforcement, sent *egressSent) error {
 		if !host.supported {
 			return nil
 		}
 		var policies map[string]egress.Policy
+		var hosts wire.HostAddresses
 		err := s.d.store.View(func(tx *state.Tx) (err error) {
-			policies, err = policiesOn(tx, s.node)
+			if policies, err = policiesOn(tx, s.node); err == nil {
+				hosts.Addresses, err = protectedFrom(tx, s.node)
+			}
 			return err
 		})
 		if err != nil {
@@ -150,8 +155,11 @@ func (s *orderStream) syncEgress() error {
 				return err
 			}
 		}
-		sent.policies = policies
-		return nil
+		if sent.hosts == nil || !slices.Equal(sent.hosts.Addresses, hosts.Addresses) {
+			err = sent.write(&hosts)
+		}
+		sent.policies, sent.hosts = policies, &hosts
+		return err
 	})
 }
 
@@ -184,17 +192,14 @@ func (s *orderStream) followEgress(ctx context.Context) {
 // enforcementPoll is the interval at which an installation looks whether its host has been checked.
 const enforcementPoll = 100 * time.Millisecond
 
-// AwaitEnforcement returns nil if a node enforces egress policies, and the reason if it cannot. It waits while that is
-// unknown, for example during a reconnect.
+// AwaitEnforcement returns nil if a node enforces egress policies, and the reason if it cannot. It waits while a
+// connected host has not checked yet.
 func (d *Dispatcher) AwaitEnforcement(ctx context.Context, node string) error {
 	tick := time.NewTicker(enforcementPoll)
 	defer tick.Stop()
 	for {
-		var s *orderStream
-		if l := d.leadership(); l != nil {
-			s = l.stream(node)
-		}
-		if s == nil {
+		s := d.streamOf(node)
+		if s == nil || !s.isReady() {
 			return errNoStream
 		}
 		if host := s.status().egress; host.verified() {

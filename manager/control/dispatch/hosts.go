@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"slices"
 	"time"
 
 	"kiosc/cluster/msg"
@@ -30,7 +31,7 @@ func (d *Dispatcher) Hosts() map[string]wire.HostStatus {
 		if host.ready && !host.dockerAway.IsZero() {
 			status.DockerAway = time.Since(host.dockerAway)
 		}
-		status.Images = s.drainImages()
+		status.Images, status.EgressVerified = s.drainImages(), host.egress.verified()
 		hosts[s.node] = status
 	}
 	return hosts
@@ -51,15 +52,20 @@ func (d *Dispatcher) Leases() map[string]time.Time {
 // Warnings are the leader's sentences for operators about Docker hosts, by node id.
 func (d *Dispatcher) Warnings() map[string][]msg.Text {
 	warnings := make(map[string][]msg.Text)
-	for _, s := range d.shownStreams() {
-		if about := s.warnings(); len(about) > 0 {
+	streams := d.shownStreams()
+	if len(streams) == 0 {
+		return warnings
+	}
+	needs := d.networkNeeds(len(streams))
+	for _, s := range streams {
+		if about := s.warnings(needs); len(about) > 0 {
 			warnings[s.node] = about
 		}
 	}
 	return warnings
 }
 
-func (s *orderStream) warnings() (list []msg.Text) {
+func (s *orderStream) warnings(needs networkNeeds) (list []msg.Text) {
 	host := s.status()
 	if host.ready && !host.dockerAway.IsZero() {
 		list = append(list, "Its Docker Engine does not respond. Running apps are still served, but no new "+
@@ -84,5 +90,5 @@ func (s *orderStream) warnings() (list []msg.Text) {
 				"their project can connect to them. Upgrade the agent.")
 		}
 	}
-	return append(list, host.warnings...)
+	return slices.Concat(list, host.egress.warnings(needs), host.warnings)
 }

@@ -89,6 +89,7 @@ func (s *orderStream) handleInventory(ctx context.Context, inv *wire.Inventory) 
 	if other, err := s.hasOtherEngine(ctx, inv, d.gone > 0); err != nil || other {
 		return err
 	}
+	s.noteAddresses(inv)
 	if err := s.reconcileVolumes(ctx, inv.Volumes); err != nil {
 		return err
 	}

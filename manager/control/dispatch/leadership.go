@@ -27,6 +27,8 @@ type leadership struct {
 	failures      *startFailures
 	mover         *moves.Mover
 	nextDrainPass time.Time
+	nextEviction  time.Time
+	blocked       blockedAttempts
 	images        imageWork
 	deliveries    deliveries
 
@@ -46,6 +48,7 @@ func newLeadership(d *Dispatcher) *leadership {
 		images:   newImageWork(),
 		streams:  make(map[string]*orderStream),
 
+		blocked:    blockedAttempts{of: make(map[string]*blockedInstance)},
 		deliveries: deliveries{of: make(map[string]*delivery)},
 	}
 }
@@ -58,7 +61,8 @@ func (l *leadership) run(ctx context.Context) {
 	defer cancel()
 	l.startMover(ctx)
 	l.running.Go(func() { l.pruneBundles(ctx) })
-	pending, stop := l.d.store.Watch(state.TopicPending)
+	l.running.Go(func() { l.storeNetworkReports(ctx) })
+	pending, stop := l.d.store.Watch(state.TopicPending, state.TopicEgress)
 	defer stop()
 	tick := time.NewTicker(reconcileEvery)
 	defer tick.Stop()
@@ -96,6 +100,9 @@ func (l *leadership) reconcile(ctx context.Context) error {
 	l.images.forget(&v)
 	l.deliveries.forget(v.pending)
 	p := l.placer(&v)
+	if evicted, err := p.evict(ctx); err != nil || evicted { // the view is outdated, and the change causes another pass
+		return err
+	}
 	p.rescueImages(ctx)
 	for _, c := range v.pending {
 		if err := p.advance(ctx, &c); err != nil {

@@ -5,13 +5,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/state"
 	"kiosc/manager/control/schedule"
 )
 
 // counts are what the leader does, for operators. Other managers have counted until they led last.
 type counts struct {
-	orders, ended *prometheus.CounterVec
+	orders, ended, blocked *prometheus.CounterVec
 
 	mu       sync.Mutex
 	unplaced map[schedule.Obstacle]int // how many containers wait for a host, by what is against those there are
@@ -25,6 +26,14 @@ func newCounts() *counts {
 			Help: "Number of container actions that finished while this manager was the leader: done, failed, or " +
 				"host (a start that failed because of its Docker host and is retried on another)."},
 			[]string{"action", "result"}),
+		blocked: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_egress_blocked_total",
+			Help: "Number of blocked connections and DNS lookups that Docker hosts reported while this manager was the " +
+				"leader. The reason is policy, or protected for a Docker host, a manager or a link-local address."},
+			[]string{"protocol", "reason"}),
+	}
+	for _, protocol := range []string{egress.TCP, egress.UDP, egress.ICMP, egress.DNS, egress.Other} {
+		c.block(egress.Destination{Protocol: protocol}, 0)
+		c.block(egress.Destination{Protocol: protocol, Protected: true}, 0)
 	}
 	for _, action := range []state.Action{state.Start, state.Stop, state.Restart, state.Pause, state.Unpause,
 		state.Delete} {
@@ -40,6 +49,15 @@ func (c *counts) end(action state.Action, result string) {
 	c.ended.WithLabelValues(string(action), result).Inc()
 }
 
+// block counts attempts to reach a valid destination.
+func (c *counts) block(d egress.Destination, n uint32) {
+	reason := "policy"
+	if d.Protected {
+		reason = "protected"
+	}
+	c.blocked.WithLabelValues(d.Protocol, reason).Add(float64(n))
+}
+
 func (c *counts) setUnplaced(now map[schedule.Obstacle]int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,7 +70,7 @@ var unplaced = prometheus.NewDesc("kiosc_containers_unplaced", "Number of contai
 
 // Collectors are the dispatcher's metrics, for a registry of Prometheus.
 func (d *Dispatcher) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{d.counts.orders, d.counts.ended, waiting{d.counts}}
+	return []prometheus.Collector{d.counts.orders, d.counts.ended, d.counts.blocked, waiting{d.counts}}
 }
 
 type waiting struct{ *counts }

@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/datamount"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/wire"
+	"kiosc/manager/control/agents"
 )
 
 const (
@@ -42,13 +43,15 @@ type orderStream struct {
 	// volumesSkipped is set if an inventory arrived below the feature level that stores its volumes.
 	volumesSkipped atomic.Bool
 
-	mu       sync.Mutex
-	stream   *wire.Stream         // nil while there is none
-	sent     map[string]sentOrder // container → the last order sent on this stream
-	host     hostStatus
-	listed   map[wire.VolumeRef]bool // the volumes of the last inventory
-	removals int                     // how often in a row the inventory had what doesn't belong
-	removal  time.Time               // when the host was last told to remove it
+	mu        sync.Mutex
+	stream    *wire.Stream // nil while there is none
+	direct    bool         // no other manager relays the stream
+	addresses addressReport
+	sent      map[string]sentOrder // container → the last order sent on this stream
+	host      hostStatus
+	listed    map[wire.VolumeRef]bool // the volumes of the last inventory
+	removals  int                     // how often in a row the inventory had what doesn't belong
+	removal   time.Time               // when the host was last told to remove it
 }
 
 // hostStatus is how a host stands, as its stream of orders shows.
@@ -113,7 +116,7 @@ func (s *orderStream) serve(ctx context.Context, route string) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	s.begin(stream)
+	s.begin(stream, route == agents.Direct)
 	defer s.end()
 	reports := make(chan *wire.Report, maxReports)
 	acks := make(chan uint64, maxLeaseAcks)
@@ -131,11 +134,12 @@ func (s *orderStream) serve(ctx context.Context, route string) error {
 	return s.listen(ctx, stream, reports, acks)
 }
 
-func (s *orderStream) begin(stream *wire.Stream) {
+func (s *orderStream) begin(stream *wire.Stream, direct bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stream, s.sent, s.host.ready, s.removals = stream, make(map[string]sentOrder), false, 0
 	s.host.dataSources, s.host.supportsEntrypoint, s.host.supportsBundles = nil, false, false
+	s.direct = direct
 }
 
 func (s *orderStream) end() {
@@ -183,6 +187,9 @@ func (s *orderStream) listen(ctx context.Context, stream *wire.Stream, reports c
 			s.setWarnings(m)
 			s.updateEnforcement(m.Egress)
 			passAck(acks, m.Seq)
+			if err := s.noteBlocked(m.Blocked); err != nil {
+				return err
+			}
 		default:
 			return fmt.Errorf("unexpected message %T from an agent", msg)
 		}

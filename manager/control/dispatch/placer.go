@@ -26,6 +26,8 @@ type placer struct {
 	transfers map[string]state.VolumeTransfer // by instance; see transferState
 	stale     map[string][]string             // by instance: the hosts with outdated copies of its volumes
 
+	restricts map[string]bool // by project; see restricted
+
 	against  []schedule.Obstacle // what pick has found last, where it has found no host
 	unplaced map[schedule.Obstacle]int
 }
@@ -41,6 +43,7 @@ func (l *leadership) placer(v *view) *placer {
 		stale:     make(map[string][]string),
 		only:      make(map[string][]string),
 		tried:     v.tried,
+		restricts: make(map[string]bool),
 		unplaced:  make(map[schedule.Obstacle]int),
 	}
 	for _, n := range v.agents {
@@ -48,6 +51,7 @@ func (l *leadership) placer(v *view) *placer {
 		h := &schedule.Host{Node: n, Usage: v.usage[n.ID], DataSources: host.dataSources}
 		h.SupportsEntrypoint, h.SupportsTransfers = host.supportsEntrypoint, host.supportsTransfers
 		h.SupportsBundles = host.supportsBundles
+		h.Unenforced, h.Unchecked = host.egress.obstacle(n.Name), !host.egress.verified() && !host.egress.failed()
 		switch {
 		case n.NeverConnected():
 			h.Away = msg.New("%s has never connected.", n.Name)
@@ -122,7 +126,13 @@ func (p *placer) wait(c *state.Instance, reason msg.Text) {
 }
 
 func (p *placer) want(c *state.Instance) schedule.Want {
-	return schedule.Want{Instance: c, Homes: p.homes[c.ID], Data: p.data[c.ID], Bundles: p.d.hasBundles(c)}
+	return schedule.Want{
+		Instance:   c,
+		Homes:      p.homes[c.ID],
+		Data:       p.data[c.ID],
+		Bundles:    p.d.hasBundles(c),
+		Restricted: p.restricted(c.Project),
+	}
 }
 
 // unfit says why the host that c is on can't have it any more; empty where it can. A restart, which may bring a new
@@ -163,6 +173,10 @@ func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 		return p.failOver(ctx, c)
 	case starts && slices.Contains(p.tried.of(c.ID, c.Generation), c.Node):
 		return p.retryElsewhere(ctx, c, host.Node.Name)
+	case host.Away == "" && p.unenforced(c, host):
+		if starts && !host.Unchecked {
+			return p.place(ctx, c, host.Unenforced)
+		}
 	case p.hasBetterHost(c, host):
 		return p.place(ctx, c, "")
 	case starts && host.Away == "" && p.lead.images.awaitsImage(c):
@@ -191,6 +205,10 @@ func (p *placer) hasBetterHost(c *state.Instance, host *schedule.Host) bool {
 // is no other, the start has failed.
 func (p *placer) retryElsewhere(ctx context.Context, c *state.Instance, from string) error {
 	id, reason := p.pick(c)
+	if id == "" && slices.Contains(p.against, schedule.Unchecked) {
+		p.wait(c, reason)
+		return nil
+	}
 	if id == "" {
 		return p.fail(ctx, c, msg.New("The start failed on the Docker host %s (%s). %s", from, p.tried[c.ID].cause,
 			reason))
@@ -298,6 +316,10 @@ func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
 func (p *placer) order(ctx context.Context, c *state.Instance, host *schedule.Host) error {
 	if host.Away != "" {
 		p.d.setProgress(c, msg.New("Waiting for its Docker host. %s", host.Away), -1)
+		return nil
+	}
+	if p.unenforced(c, host) {
+		p.d.setProgress(c, msg.New("Waiting for its Docker host. %s", host.Unenforced), -1)
 		return nil
 	}
 	err := p.lead.stream(c.Node).sendOrder(ctx, c, host.Node.Name)

@@ -90,7 +90,8 @@ func (p *placer) startTransfer(ctx context.Context, t *state.VolumeTransfer) (st
 func (p *placer) awaitsHosts(t *state.VolumeTransfer) bool {
 	recent := time.Since(t.RequestedAt) < hostPatience || time.Since(p.lead.began) < hostPatience
 	return recent && slices.ContainsFunc(p.ids, func(id string) bool {
-		return p.hosts[id].Away != "" && p.hosts[id].Node.Health != state.Down
+		h := p.hosts[id]
+		return (h.Away != "" || h.Unchecked && p.restricted(t.Refs()[0].Project)) && h.Node.Health != state.Down
 	})
 }
 
@@ -170,7 +171,11 @@ func (p *placer) wantsOf(tx *state.Tx, t *state.VolumeTransfer, affected []state
 		if fault.CodeOf(err) == fault.Internal {
 			return nil, err
 		}
-		wants = append(wants, schedule.Want{Instance: &in, Data: data})
+		policy, err := tx.EgressOf(in.Project)
+		if err != nil {
+			return nil, err
+		}
+		wants = append(wants, schedule.Want{Instance: &in, Data: data, Restricted: in.Project != "" && policy.Restricted})
 	}
 	return wants, nil
 }

@@ -103,9 +103,9 @@ func (p *placer) colocate(ctx context.Context, c *state.Instance, volumes []stat
 
 // commonHost returns where an instance's volumes should be, or "" if none should move. It prefers the host of a
 // project's volume, because moving that would also move the personal volumes of all users. A host without any of them
-// is chosen only if the instance's definition rules out theirs.
+// is chosen only if the instance's definition or egress policy rules out theirs.
 func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
-	want := schedule.Want{Instance: c, Data: p.data[c.ID]}
+	want := schedule.Want{Instance: c, Data: p.data[c.ID], Restricted: p.restricted(c.Project)}
 	var homes, shared []schedule.Host
 	for _, v := range volumes {
 		h := schedule.Without(want, *p.hosts[v.Host])
@@ -123,7 +123,9 @@ func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
 			return h.Node.ID
 		}
 	}
-	temporary := func(o schedule.Obstacle) bool { return o != schedule.Constraint && o != schedule.Data }
+	temporary := func(o schedule.Obstacle) bool {
+		return o != schedule.Constraint && o != schedule.Data && o != schedule.Egress
+	}
 	if slices.ContainsFunc(schedule.Why(want, homes), temporary) {
 		return ""
 	}

@@ -30,6 +30,10 @@ type Host struct {
 	SupportsTransfers bool
 	// SupportsBundles is false if its agent would start an app without its files.
 	SupportsBundles bool
+	// Unenforced says why it may not run projects with a restricted egress policy; empty if it may. Unchecked means
+	// that this is not known yet.
+	Unenforced msg.Text
+	Unchecked  bool
 	// Shaky hosts, on which other starts have failed, are taken where no other can have the container.
 	Shaky bool
 }
@@ -50,6 +54,8 @@ type Want struct {
 	Pushed bool
 	// Bundles means that it has uploaded code or frozen volumes.
 	Bundles bool
+	// Restricted means that its project's egress policy is not open.
+	Restricted bool
 }
 
 // maxReasons is how many hosts are named one by one; a longer list is of no use to people.
@@ -96,7 +102,8 @@ func Pick(c Want, hosts []Host) (id string, reason msg.Text) {
 type Obstacle string
 
 // Obstacles are all of them.
-var Obstacles = []Obstacle{Missing, Volumes, Down, Away, Full, Drained, Constraint, Data, CPUs, Memory, OldAgent}
+var Obstacles = []Obstacle{Missing, Volumes, Down, Away, Full, Drained, Constraint, Data, CPUs, Memory, OldAgent,
+	Egress, Unchecked}
 
 const (
 	Missing    Obstacle = "no-host" // there is none at all
@@ -110,6 +117,8 @@ const (
 	CPUs       Obstacle = "cpus"
 	Memory     Obstacle = "memory"
 	OldAgent   Obstacle = "old-agent"
+	Egress     Obstacle = "egress"
+	Unchecked  Obstacle = "egress-unchecked"
 )
 
 // Why lists what is against the hosts, each kind once. It is for a container that Pick has found none for.
@@ -145,6 +154,10 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 		return Full, h.Full
 	case n.Availability == state.Draining:
 		return Drained, msg.New("%s is being drained.", n.Name)
+	case c.Restricted && h.Unenforced != "" && h.Unchecked:
+		return Unchecked, h.Unenforced
+	case c.Restricted && h.Unenforced != "":
+		return Egress, h.Unenforced
 	case (c.Entrypoint != "" || c.Init) && !h.SupportsEntrypoint:
 		return OldAgent, msg.New("%s needs a newer agent for the entrypoint and init settings.", n.Name)
 	case c.Pushed && !h.SupportsTransfers:

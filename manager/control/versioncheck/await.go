@@ -132,7 +132,7 @@ func (c *Checker) examine(ctx context.Context, in *state.Instance) (phase, verdi
 	switch {
 	case !in.Active():
 		return gone, failed(cmp.Or(msg.Stored(in.Reason, in.ReasonMsg), "The app has exited."))
-	case in.Node == "" || !reachable:
+	case in.Node == "" || !reachable || in.Starting() && c.cfg.Unenforced != nil && c.cfg.Unenforced(in):
 		why, _ := c.cfg.Progress(in.ID)
 		return homeless, skipped(msg.Join(" ", "No Docker host could run the version.", why))
 	case !in.Serves():

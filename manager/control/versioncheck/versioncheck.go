@@ -44,6 +44,8 @@ type Config struct {
 	Hosts Hosts
 	// Progress explains why an instance has no Docker host yet.
 	Progress func(instance string) (text msg.Text, percent int)
+	// Unenforced reports whether an instance waits because its host does not enforce egress policies. It is optional.
+	Unenforced func(in *state.Instance) bool
 	// Request returns the HTTP status of an instance's start page. It must not count as a visit.
 	Request func(ctx context.Context, in *state.Instance) (status int, err error)
 }

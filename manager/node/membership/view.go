@@ -180,7 +180,7 @@ func (n *Controller) agentStatus(node state.Node, leader heard, out *site.NodeSt
 		out.DrainBy = &node.DrainBy
 		drainImages(&node, host.Images, out)
 	}
-	out.DiskFree, out.DiskSize = host.Disk.Free, host.Disk.Total
+	out.DiskFree, out.DiskSize, out.EgressVerified = host.Disk.Free, host.Disk.Total, host.EgressVerified
 	exposed := msg.Stored(node.Exposed, node.ExposedMsg)
 	if host.Exposed != nil {
 		exposed = *host.Exposed

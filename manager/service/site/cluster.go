@@ -44,6 +44,8 @@ type NodeStatus struct {
 	Warnings []msg.Text `json:"warnings,omitempty"`
 	// Exposed is the reason why apps can reach the ports of a Docker host. Warnings has it, too.
 	Exposed string `json:"exposed,omitempty"`
+	// EgressVerified is set if a connected Docker host has verified that it enforces egress policies.
+	EgressVerified bool `json:"egress_verified,omitempty"`
 	// DiskFree of DiskSize bytes are free for the node's data; 0 of 0 where that isn't known.
 	DiskFree uint64 `json:"disk_free_bytes,omitempty"`
 	DiskSize uint64 `json:"disk_size_bytes,omitempty"`

@@ -1,0 +1,230 @@
+package dispatch_test
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/egress"
+	"kiosc/cluster/msg"
+	"kiosc/cluster/spec"
+	"kiosc/cluster/state"
+	"kiosc/cluster/wire"
+	"kiosc/deploy/testbed/simhost"
+	"kiosc/manager/managertest/memory"
+)
+
+const noNftables = "The kernel lacks nftables."
+
+var (
+	verified  = wire.EgressStatus{Verified: true}
+	unchecked = wire.EgressStatus{}
+	broken    = wire.EgressStatus{Problem: msg.Verbatim(noNftables)}
+)
+
+// enforcing connects a host, and returns a function that changes its status and waits for the next lease.
+func (f *fixture) enforcing(name string, first wire.EgressStatus) (*memory.Host, func(wire.EgressStatus)) {
+	var status atomic.Pointer[wire.EgressStatus]
+	status.Store(&first)
+	host := f.Host(name)
+	host.Volumes = &simhost.Volumes{}
+	host.Egress = func() wire.EgressStatus { return *status.Load() }
+	host.Connect(f.m1.Manager)
+	memory.Pass(time.Millisecond)
+	return host, func(next wire.EgressStatus) {
+		status.Store(&next)
+		memory.Pass(6 * time.Second)
+	}
+}
+
+func (f *fixture) oldHost(name string) *memory.Host {
+	host := f.Host(name)
+	host.IgnoresEgress = true
+	host.Connect(f.m1.Manager)
+	return host
+}
+
+func (f *fixture) requireWaits(m *leader, id, reason string) {
+	f.Helper()
+	memory.Pass(time.Second)
+	require.True(f, f.read(id).Pending())
+	text, _ := m.Progress(id)
+	require.Contains(f, text.String(), reason)
+}
+
+func (f *fixture) poolOf(id string) (pool []state.Instance) {
+	f.View(func(tx *state.Tx) (err error) {
+		pool, err = tx.PoolOf(id)
+		return err
+	})
+	return pool
+}
+
+func mountsData(s *spec.Spec) { s.Volumes = []spec.VolumeMount{{Name: "data", Path: "/data"}} }
+
+func TestEnforcement_RestrictsPlacement(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.oldHost("d1")
+		f.enforcing("d2", broken)
+		host, report := f.enforcing("d3", unchecked)
+		memory.Pass(time.Second)
+		require.Empty(t, f.m1.Warnings(), "no project is restricted")
+
+		f.Do(&state.SiteNetworkChanged{Egress: &egress.Policy{Restricted: true}})
+		f.container("c1", nil)
+		f.container("replicas", func(s *spec.Spec) { s.Replicas = 2 })
+		f.open(spec.PerUser)
+		ids := []string{"c1", "per user", f.poolOf("replicas")[0].ID, f.poolOf("replicas")[1].ID}
+		for _, id := range ids {
+			f.requireWaits(f.m1, id, "d1 needs a newer agent to enforce the project's egress policy. d2 cannot "+
+				"enforce the project's egress policy. "+noNftables+" d3 has not verified yet")
+		}
+		warnings := f.m1.Warnings()
+		require.Len(t, warnings, 2)
+		require.Contains(t, warnings["d1"][0].String(), "too old to enforce egress policies")
+		require.Contains(t, warnings["d2"][0].String(), noNftables)
+		require.False(t, f.m1.Hosts()["d3"].EgressVerified)
+
+		report(verified)
+		for _, id := range ids {
+			f.requireOn(host, id)
+		}
+		require.True(t, f.m1.Hosts()["d3"].EgressVerified)
+	})
+}
+
+func TestEnforcement_UncheckedOnlyDelays(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		host, report := f.enforcing("d1", verified)
+		f.restrict("none")
+		for _, id := range []string{"runs", "restarts", "resumes"} {
+			f.container(id, nil)
+		}
+		memory.Pass(time.Second)
+		f.act("resumes", state.Pause)
+		other, _ := f.enforcing("d2", verified)
+		report(unchecked)
+		m2 := f.changeLeader(func() {
+			f.act("restarts", state.Restart)
+			f.act("resumes", state.Unpause)
+		}, other, host)
+		memory.Pass(time.Minute)
+		f.requireWaits(m2, "restarts", "d1 has not verified yet")
+		f.requireWaits(m2, "resumes", "d1 has not verified yet")
+		require.True(t, m2.Unenforced(f.read("restarts")))
+
+		report(verified)
+		for _, id := range []string{"runs", "restarts", "resumes"} {
+			f.requireOn(host, id)
+		}
+		require.EqualValues(t, 1, f.read("runs").Generation)
+	})
+}
+
+func TestEnforcement_FailoverAndDrainWaitForAVerifiedHost(t *testing.T) {
+	for _, cause := range []string{"failover", "drain"} {
+		t.Run(cause, func(t *testing.T) {
+			run(t, func(t *testing.T, f *fixture) {
+				session := f.Host("d1").Connect(f.m1.Manager)
+				target, report := f.enforcing("d2", broken)
+				f.restrict("none")
+				f.container("c1", nil)
+				memory.Pass(time.Second)
+				if cause == "failover" {
+					session.Close()
+				} else {
+					f.Do(&state.NodeAvailabilitySet{Node: "d1", Availability: state.Draining})
+				}
+				memory.Pass(2 * memory.Grace)
+				require.Equal(t, "d1", f.read("c1").Node)
+				text, _ := f.m1.Progress("c1")
+				require.Contains(t, text.String(), noNftables)
+				report(verified)
+				f.requireOn(target, "c1")
+			})
+		})
+	}
+}
+
+func TestEviction_MovesWhatCanMoveAndStopsTheRest(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		host, report := f.enforcing("d1", verified)
+		f.container("plain", nil)
+		f.container("paused", nil)
+		f.container("volume", mountsData)
+		f.container("pinned", func(s *spec.Spec) { s.Constraints = []string{"node.name==d1"} })
+		f.open(spec.PerUser)
+		f.act("paused", state.Pause)
+		other, _ := f.enforcing("d2", verified)
+		report(broken)
+		f.requireOn(host, "plain")
+
+		f.restrict("none")
+		memory.Pass(time.Second)
+		for _, id := range []string{"plain", "per user"} {
+			f.requireOn(other, id)
+			require.False(t, host.Has(id))
+			require.Contains(t, f.log(id), "The container is moving to another Docker host. d1 cannot enforce the "+
+				"project's egress policy. "+noNftables)
+		}
+		for _, id := range []string{"paused", "volume", "pinned"} {
+			require.Equal(t, "exited", f.read(id).Shown().String(), id)
+			require.True(t, host.Has(id))
+			require.Contains(t, strings.Join(f.log(id), "\n"), "was stopped, and its volumes are kept. d1 cannot")
+		}
+
+		f.act("paused", state.Start)
+		f.act("volume", state.Start)
+		f.requireWaits(f.m1, "volume", noNftables)
+		f.requireOn(other, "paused")
+		report(verified)
+		f.requireOn(host, "volume")
+	})
+}
+
+func TestEviction_WithoutAnotherHost(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		host := f.oldHost("d1")
+		f.container("restarts", nil)
+		f.container("replicas", func(s *spec.Spec) { s.Replicas = 2 })
+		memory.Pass(time.Second)
+		m2 := f.changeLeader(func() {
+			f.act("restarts", state.Restart)
+			f.restrict("none")
+		}, host)
+		require.Equal(t, "exited", f.read("restarts").Shown().String())
+		for _, in := range f.poolOf("replicas") {
+			require.False(t, host.Has(in.ID))
+			f.requireWaits(m2, in.ID, "d1 needs a newer agent")
+		}
+		before := f.Commands()
+		memory.Pass(time.Minute)
+		require.Equal(t, before, f.Commands())
+
+		f.restrict("open")
+		for _, in := range f.poolOf("replicas") {
+			f.requireOn(host, in.ID)
+		}
+	})
+}
+
+func TestEviction_MovesToAHostThatTheNewLeaderHasNotHeardYet(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		host := f.oldHost("d1")
+		f.container("c1", nil)
+		memory.Pass(time.Second)
+		other, _ := f.enforcing("d2", verified)
+		m2 := f.changeLeader(func() {
+			f.m1.End()
+			f.restrict("none")
+		}, host)
+		require.False(t, host.Has("c1"))
+		f.requireWaits(m2, "c1", "d2 is not connected.")
+		other.Connect(m2.Manager)
+		memory.Pass(3 * time.Second)
+		f.requireOn(other, "c1")
+	})
+}
