@@ -20,6 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/datamount"
+	"kiosc/cluster/egress"
+	"kiosc/cluster/msg"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -64,6 +66,8 @@ func samples() []any {
 		&InventoryRequest{},
 		&Lease{Seq: 4, Duration: time.Minute},
 		&LeaseAck{Seq: 4, DockerAway: true},
+		&Egress{Project: "p1", Policy: egress.Policy{Restricted: true, Allow: []string{"example.org:443"}}},
+		&HostAddresses{Addresses: []string{"192.0.2.1", "2001:db8::1"}},
 		&CAs{Certificates: [][]byte{{1, 2}, {3}}},
 		&Trusting{CAs: [][]byte{{1, 2}}, Until: at},
 		&PeerHello{Versions: []uint16{1}, Build: "1.2.3"},
@@ -202,6 +206,18 @@ func TestMessagesLookAsTheyAlwaysDid(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, msg, back)
 		})
+	}
+}
+
+// An empty status means "not checked yet", and must not arrive as that of an older agent.
+func TestEgressStatus_DiffersFromNone(t *testing.T) {
+	blocked := Blocked{"c1", egress.Destination{Host: "example.org", Protocol: egress.DNS}, 2}
+	for _, status := range []*EgressStatus{nil, {}, {Verified: true}, {Problem: msg.Verbatim("no")}} {
+		for _, sent := range []any{&Inventory{Egress: status}, &LeaseAck{Egress: status, Blocked: []Blocked{blocked}}} {
+			got, err := Read(bytes.NewReader(encoded(t, sent)))
+			require.NoError(t, err)
+			require.Equal(t, sent, got)
+		}
 	}
 }
 
@@ -344,19 +360,23 @@ func TestLimitsAreEnforcedOnWhatComes(t *testing.T) {
 		labels[fmt.Sprint(i)] = ""
 	}
 	for name, msg := range map[string]any{
-		"name":       &Hello{Name: long(maxName)},
-		"labels":     &Hello{Labels: labels},
-		"containers": &Inventory{Containers: make([]Observed, maxContainers+1)},
-		"id":         &Inventory{Containers: []Observed{{Container: long(maxID)}}},
-		"sources":    &Inventory{DataSources: make([]datamount.Source, MaxDataSources+1)},
-		"task lines": &Report{Lines: make([]TaskLine, maxTaskLines+1)},
-		"task line":  &Report{Lines: []TaskLine{{Process: "task", Text: long(maxText)}}},
-		"progress":   &Progress{Text: long(maxText)},
-		"log lines":  &LogBatch{Lines: make([]LogLine, maxLogLines+1)},
-		"log line":   &LogBatch{Lines: []LogLine{{Text: long(MaxLine)}}},
-		"figures":    &UsageReport{Containers: make([]UsageSample, maxContainers+1)},
-		"figure's":   &UsageReport{Containers: []UsageSample{{DockerID: long(maxID)}}},
-		"request":    &JoinRequest{CSR: make([]byte, maxCSR+1)},
+		"name":        &Hello{Name: long(maxName)},
+		"labels":      &Hello{Labels: labels},
+		"containers":  &Inventory{Containers: make([]Observed, maxContainers+1)},
+		"id":          &Inventory{Containers: []Observed{{Container: long(maxID)}}},
+		"sources":     &Inventory{DataSources: make([]datamount.Source, MaxDataSources+1)},
+		"addresses":   &Inventory{Addresses: make([]string, MaxAddresses+1)},
+		"blocked":     &LeaseAck{Blocked: make([]Blocked, MaxBlocked+1)},
+		"problem":     &Inventory{Egress: &EgressStatus{Problem: msg.Verbatim(long(MaxWarning))}},
+		"new problem": &LeaseAck{Egress: &EgressStatus{Problem: msg.Verbatim(long(MaxWarning))}},
+		"task lines":  &Report{Lines: make([]TaskLine, maxTaskLines+1)},
+		"task line":   &Report{Lines: []TaskLine{{Process: "task", Text: long(maxText)}}},
+		"progress":    &Progress{Text: long(maxText)},
+		"log lines":   &LogBatch{Lines: make([]LogLine, maxLogLines+1)},
+		"log line":    &LogBatch{Lines: []LogLine{{Text: long(MaxLine)}}},
+		"figures":     &UsageReport{Containers: make([]UsageSample, maxContainers+1)},
+		"figure's":    &UsageReport{Containers: []UsageSample{{DockerID: long(maxID)}}},
+		"request":     &JoinRequest{CSR: make([]byte, maxCSR+1)},
 	} {
 		var b bytes.Buffer
 		err := Write(&b, msg)

@@ -195,7 +195,7 @@ func showDetails(w io.Writer, n client.NodeStatus, now time.Time) error {
 		rows = append(rows, [][]string{{"Availability", n.Availability}, {"Docker", orDash(n.DockerVersion)},
 			{"CPUs", fmt.Sprintf("%d (%.3g reserved)", n.CPUs, n.ReservedCPUs)},
 			{"Memory", fmt.Sprintf("%s (%s reserved)", gib(n.MemoryBytes), gib(n.ReservedBytes))},
-			{"Network mode", orDash(n.NetworkMode)}, {"Labels", labels(n.Labels)},
+			{"Network mode", orDash(n.NetworkMode)}, {"Egress rules", egressRules(n)}, {"Labels", labels(n.Labels)},
 			{"Managers", orDash(strings.Join(n.Managers, ", "))}, {"App traffic", way(n)},
 			{"Containers", fmt.Sprintf("%d active of %d placed", n.Active, n.Containers)}}...)
 	}
@@ -387,4 +387,11 @@ func newManagerSet() *cobra.Command {
 			"leadership first.",
 			"  kiosc manager-set demote m4", (*connection).DemoteManager))
 	return cmd
+}
+
+func egressRules(n client.NodeStatus) string {
+	if n.EgressVerified {
+		return "verified"
+	}
+	return "not verified"
 }

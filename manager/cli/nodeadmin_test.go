@@ -47,6 +47,7 @@ Docker          -
 CPUs            8 (2.5 reserved)
 Memory          16.0 GiB (1.0 GiB reserved)
 Network mode    -
+Egress rules    not verified
 Labels          -
 Managers        m1, m2
 App traffic     -

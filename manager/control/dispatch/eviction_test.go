@@ -1,6 +1,8 @@
 package dispatch_test
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,8 +14,10 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/deploy/testbed/simhost"
+	"kiosc/manager/control/dispatch"
 	"kiosc/manager/managertest/memory"
 )
 
@@ -26,12 +30,16 @@ var (
 )
 
 // enforcing connects a host, and returns a function that changes its status and waits for the next lease.
-func (f *fixture) enforcing(name string, first wire.EgressStatus) (*memory.Host, func(wire.EgressStatus)) {
+func (f *fixture) enforcing(name string, first wire.EgressStatus,
+	change ...func(*memory.Host)) (*memory.Host, func(wire.EgressStatus)) {
 	var status atomic.Pointer[wire.EgressStatus]
 	status.Store(&first)
 	host := f.Host(name)
 	host.Volumes = &simhost.Volumes{}
 	host.Egress = func() wire.EgressStatus { return *status.Load() }
+	for _, one := range change {
+		one(host)
+	}
 	host.Connect(f.m1.Manager)
 	memory.Pass(time.Millisecond)
 	return host, func(next wire.EgressStatus) {
@@ -86,6 +94,7 @@ func TestEnforcement_RestrictsPlacement(t *testing.T) {
 		require.Len(t, warnings, 2)
 		require.Contains(t, warnings["d1"][0].String(), "too old to enforce egress policies")
 		require.Contains(t, warnings["d2"][0].String(), noNftables)
+		require.ErrorContains(t, f.m1.AwaitEnforcement(t.Context(), "d2"), noNftables)
 		require.False(t, f.m1.Hosts()["d3"].EgressVerified)
 
 		report(verified)
@@ -111,12 +120,16 @@ func TestEnforcement_UncheckedOnlyDelays(t *testing.T) {
 			f.act("restarts", state.Restart)
 			f.act("resumes", state.Unpause)
 		}, other, host)
+		installs := make(chan error, 1)
+		go func() { installs <- m2.AwaitEnforcement(t.Context(), "d1") }()
 		memory.Pass(time.Minute)
+		require.Empty(t, installs)
 		f.requireWaits(m2, "restarts", "d1 has not verified yet")
 		f.requireWaits(m2, "resumes", "d1 has not verified yet")
 		require.True(t, m2.Unenforced(f.read("restarts")))
 
 		report(verified)
+		require.NoError(t, <-installs)
 		for _, id := range []string{"runs", "restarts", "resumes"} {
 			f.requireOn(host, id)
 		}
@@ -148,6 +161,44 @@ func TestEnforcement_FailoverAndDrainWaitForAVerifiedHost(t *testing.T) {
 		})
 	}
 }
+
+func TestEnforcement_VolumesMoveOnlyToVerifiedHosts(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		var target atomic.Value
+		f.Refuse(func(c state.Command) error { // the simulated hosts copy nothing
+			if advanced, ok := c.(*state.VolumeTransferAdvanced); ok {
+				target.Store(advanced.To)
+				return errors.New("not now")
+			}
+			return nil
+		})
+		f.m1.stop()
+		f.m1 = f.manager("m2", func(cfg *dispatch.Config) { cfg.Transfers = noTransfers{} })
+		f.m1.lead()
+		transfers := func(h *memory.Host) { h.SupportsBundles = true }
+		_, source := f.enforcing("d1", verified, transfers)
+		f.enforcing("d2", broken, transfers)
+		_, report := f.enforcing("d3", unchecked, transfers)
+		f.restrict("none")
+		f.container("c1", mountsData)
+		memory.Pass(time.Second)
+		source(broken)
+		f.act("c1", state.Start)
+		f.requireWaits(f.m1, "c1", noNftables)
+		f.Do(&state.VolumeTransferRequested{ID: "t1", Volume: state.VolumeRef{Project: "p1", Name: "data"},
+			Kind: state.TransferMove, At: time.Now().UTC()})
+		f.requireWaits(f.m1, "c1", "d3 has not verified yet")
+		memory.Pass(time.Minute)
+		require.Nil(t, target.Load())
+
+		report(verified)
+		require.Equal(t, "d3", target.Load(), "the start moves the volume")
+	})
+}
+
+type noTransfers struct{}
+
+func (noTransfers) Run(context.Context, string, transfer.Call) error { return transfer.ErrUnsupported }
 
 func TestEviction_MovesWhatCanMoveAndStopsTheRest(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {

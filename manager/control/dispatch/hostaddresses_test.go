@@ -2,6 +2,7 @@ package dispatch_test
 
 import (
 	"fmt"
+	"net"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -65,6 +66,15 @@ func TestHostAddresses_ProtectOtherHostsUntilTheyAreRemoved(t *testing.T) {
 		f.Do(&state.NodeRemoved{Node: "d2", At: time.Now().UTC()})
 		memory.Pass(time.Second)
 		require.Empty(t, *d1.protected.Load())
+	})
+}
+
+func TestHostAddresses_OfAnOldAgentComeFromItsConnection(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.Do(&state.SiteNetworkChanged{ProtectHosts: new(true)})
+		f.Addresses = map[string]net.Addr{"d2": &net.TCPAddr{IP: net.IPv4(192, 0, 2, 2), Port: 40000}}
+		f.oldHost("d2")
+		require.Equal(t, []string{"192.0.2.2"}, *f.addressed("d1", "192.0.2.1").protected.Load())
 	})
 }
 

@@ -44,6 +44,9 @@ type fixture struct {
 	// command is what the simulated agent does. By default, it succeeds with the lock file as the only file.
 	command func(context.Context, *run) transfer.InstallResult
 
+	// unenforced is why the host cannot enforce egress policies.
+	unenforced error
+
 	mu    sync.Mutex
 	index uint64
 	runs  []*run
@@ -70,10 +73,11 @@ func newFixture(t *testing.T) *fixture {
 		Logger:  slog.New(slog.DiscardHandler),
 	})
 	f.Installer = install.New(install.Config{
-		Node:     f,
-		Hosts:    hosts{f},
-		Bundles:  f.bundles,
-		Settings: func() install.Settings { return f.settings },
+		Node:             f,
+		Hosts:            hosts{f},
+		Bundles:          f.bundles,
+		Settings:         func() install.Settings { return f.settings },
+		AwaitEnforcement: func(context.Context, string) error { return f.unenforced },
 	})
 	f.do(&state.FeatureLevelReached{Level: state.KnownLevel})
 	f.do(&state.UserCreated{User: state.User{ID: "u1", Name: "ana", Active: true}})

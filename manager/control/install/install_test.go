@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/spec"
@@ -40,6 +41,23 @@ func TestEnsure_InstallsOncePerLockFileCommandAndImage(t *testing.T) {
 	f.start("image", transfer.ImageResult{ID: "sha256:3", Digest: "sha256:b"})
 	f.start("project", image)
 	require.Equal(t, 5, f.count())
+}
+
+func TestEnsure_RestrictedProjectsNeedEnforcement(t *testing.T) {
+	f := newFixture(t)
+	policy := egress.Policy{Restricted: true, Allow: []string{"example.org:443"}}
+	f.do(&state.EgressChanged{Project: "p1", Policy: &policy})
+	f.create("p1", "restricted", "one")
+	f.create("p2", "open", "one")
+	f.unenforced = msg.Error("n1 cannot enforce it")
+	_, _, err := f.ensure("restricted")
+	require.ErrorIs(t, err, f.unenforced)
+	f.start("open", image)
+	f.unenforced = nil
+	f.start("restricted", image)
+	require.Equal(t, 2, f.count())
+	require.Zero(t, f.runs[0].Egress)
+	require.Equal(t, policy, f.runs[1].Egress)
 }
 
 func TestEnsure_RevisionsKeepTheirDependencies(t *testing.T) {

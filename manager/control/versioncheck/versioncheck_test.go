@@ -25,10 +25,11 @@ type site struct {
 	node    *memory.Manager
 	checker *versioncheck.Checker
 
-	mu        sync.Mutex
-	hostAway  bool
-	crashes   bool
-	connected bool
+	mu         sync.Mutex
+	hostAway   bool
+	unenforced bool
+	crashes    bool
+	connected  bool
 	// respond is the app. It is called without the lock.
 	respond func(in *state.Instance) (int, error)
 	started []string // containers, in order
@@ -44,7 +45,12 @@ func run(t *testing.T, test func(s *site)) {
 			Store:    c.Store,
 			Hosts:    s,
 			Progress: func(string) (msg.Text, int) { return "host1 is not connected.", -1 },
-			Request:  func(_ context.Context, in *state.Instance) (int, error) { return s.respond(in) },
+			Unenforced: func(*state.Instance) bool {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				return s.unenforced
+			},
+			Request: func(_ context.Context, in *state.Instance) (int, error) { return s.respond(in) },
 		})
 		for _, name := range []string{"owner", "publisher", "delegate"} {
 			c.Do(&state.UserCreated{User: state.User{ID: name, Name: name, Active: true}})
@@ -90,7 +96,7 @@ func (s *site) obey() {
 	active := 0
 	s.View(func(tx *state.Tx) error {
 		return tx.EachInstance(func(in state.Instance) bool {
-			if in.Pending() && !s.hostAway {
+			if in.Pending() && !s.hostAway && !(s.unenforced && in.Starting()) {
 				pending = append(pending, in)
 			}
 			if in.Pending() || in.Active() {
@@ -297,6 +303,16 @@ func TestRun_DoesNotBlameTheVersionForTheSite(t *testing.T) {
 		require.Equal(s.T, state.CheckSkipped, s.last("v1").Result)
 		require.Contains(s.T, s.last("v1").Reason, "quota")
 		require.Empty(s.T, s.notices("owner"))
+	})
+}
+
+func TestRun_SkipsAVersionWhoseHostEnforcesNoEgressPolicy(t *testing.T) {
+	run(t, func(s *site) {
+		s.publish("v1", nil)
+		s.check() // places it
+		s.set(&s.unenforced, true)
+		s.check()
+		require.Equal(s.T, state.CheckSkipped, s.last("v1").Result)
 	})
 }
 

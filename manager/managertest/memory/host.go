@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -77,11 +78,11 @@ func (c *Cluster) Dial(node string, m *Manager) *Session {
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		conn := tls.Server(&pipe{managerEnd, lost},
+		conn := tls.Server(&pipe{managerEnd, lost, c.Addresses[node]},
 			c.credentials(pki.RoleManager, m.id).ServerConfig([]string{wire.ALPNAgent}))
 		m.Serve(ctx, conn, pki.Peer{Role: pki.RoleAgent, NodeID: node, ClusterID: "memory"})
 	}()
-	tunnel, err := wire.NewClientSession(tls.Client(&pipe{agentEnd, lost},
+	tunnel, err := wire.NewClientSession(tls.Client(&pipe{agentEnd, lost, nil},
 		c.credentials(pki.RoleAgent, node).ClientConfig(wire.ALPNAgent)))
 	require.NoError(c.T, err)
 	s := &Session{tunnel: tunnel, lost: lost}
@@ -119,7 +120,10 @@ func (s *Session) Lose() { s.lost.Store(true) }
 type pipe struct {
 	net.Conn
 	lost *atomic.Bool
+	from net.Addr // optional
 }
+
+func (p *pipe) RemoteAddr() net.Addr { return cmp.Or(p.from, p.Conn.RemoteAddr()) }
 
 func (p *pipe) Read(b []byte) (int, error) {
 	for {

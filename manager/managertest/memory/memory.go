@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -31,6 +32,9 @@ const Grace = time.Minute
 
 // Cluster is what all managers know. Each of them has applied every command at once.
 type Cluster struct {
+	// Addresses are those that agents connect from, by node. They are optional.
+	Addresses map[string]net.Addr
+
 	T        *testing.T
 	Store    *state.Store
 	ca       *pki.CA
