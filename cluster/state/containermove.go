@@ -54,7 +54,8 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 	}
 	line := LogEntry{Time: c.Time, Level: Info, User: c.User, Process: ProcessObject, Text: "Moved to another project"}
 	err = errors.Join(tx.delete(bucketTitles, key(c.From, cont.Title)),
-		tx.putRaw(bucketTitles, key(c.To, cont.Title), []byte(cont.ID)), tx.removeLinks(cont.ID), tx.forgetBlocked(c.From, cont.ID),
+		tx.putRaw(bucketTitles, key(c.To, cont.Title), []byte(cont.ID)), tx.removeLinks(cont.ID),
+		tx.forgetBlocked(c.From, cont.ID),
 		tx.clear(bucketAccesses, key(cont.ID, "")), cont.log(tx, line), cont.save(tx), tx.record(c.Arrival))
 	tx.touch(TopicProjects)
 	return cont, err

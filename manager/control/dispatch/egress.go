@@ -14,7 +14,7 @@ import (
 
 // enforcement is what the current order stream has shown about a host's support for egress policies.
 type enforcement struct {
-	// listed is set by the first inventory with content, and supported unless that came from an older agent.
+	// listed is set by the first inventory with content, and supported by an EgressStatus.
 	listed, supported bool
 	wire.EgressStatus
 }
@@ -44,9 +44,16 @@ type egressSent struct {
 	hosts    *wire.HostAddresses
 }
 
-// setEnforcement takes the status of an inventory with content.
-func (s *orderStream) setEnforcement(status *wire.EgressStatus) {
-	next := enforcement{listed: true, supported: status != nil}
+// noteEnforcement takes the status of an inventory with content. After an outage of Docker, the host gets all policies
+// again, because it may not have known their networks meanwhile.
+func (s *orderStream) noteEnforcement(status *wire.EgressStatus) error {
+	resend := !s.status().dockerAway.IsZero()
+	s.setEnforcement(true, status)
+	return s.syncEgress(resend)
+}
+
+func (s *orderStream) setEnforcement(listed bool, status *wire.EgressStatus) {
+	next := enforcement{listed: listed, supported: status != nil}
 	if status != nil {
 		next.EgressStatus = *status
 	}
@@ -59,11 +66,17 @@ func (s *orderStream) setEnforcement(status *wire.EgressStatus) {
 	}
 }
 
-// updateEnforcement takes the status of a LeaseAck. Only an inventory establishes support.
-func (s *orderStream) updateEnforcement(status *wire.EgressStatus) {
-	if status != nil && s.status().egress.supported {
-		s.setEnforcement(status)
+// updateEnforcement takes the status of a LeaseAck. It establishes support if Docker has not responded since the stream
+// was opened, because apps continue to run then.
+func (s *orderStream) updateEnforcement(status *wire.EgressStatus) error {
+	before := s.status().egress
+	if status == nil || before.listed && !before.supported {
+		return nil
 	}
+	if s.setEnforcement(before.listed, status); before.supported {
+		return nil
+	}
+	return s.syncEgress(false)
 }
 
 // writeEgress runs f as the stream's only writer. Policies are read inside f, so an older one never follows a newer
@@ -130,8 +143,8 @@ func (d *Dispatcher) egressOf(project string) (egress.Policy, error) {
 	return policy, err
 }
 
-// syncEgress sends the policies of the host's projects and the protected addresses, unless this stream has carried them.
-func (s *orderStream) syncEgress() error {
+// syncEgress sends the policies of the host's projects and the protected addresses, if they have changed.
+func (s *orderStream) syncEgress(resend bool) error {
 	return s.writeEgress(func(host enforcement, sent *egressSent) error {
 		if !host.supported {
 			return nil
@@ -148,7 +161,7 @@ func (s *orderStream) syncEgress() error {
 			return err
 		}
 		for project, policy := range policies {
-			if before, ok := sent.policies[project]; ok && before.Equal(policy) {
+			if before, ok := sent.policies[project]; ok && !resend && before.Equal(policy) {
 				continue
 			}
 			if err := sent.write(&wire.Egress{Project: project, Policy: policy}); err != nil {
@@ -180,7 +193,7 @@ func policiesOn(tx *state.Tx, node string) (map[string]egress.Policy, error) {
 func (s *orderStream) followEgress(ctx context.Context) {
 	changed, stop := s.d.store.Watch(state.TopicEgress)
 	defer stop()
-	for s.syncEgress() == nil {
+	for s.syncEgress(false) == nil {
 		select {
 		case <-changed:
 		case <-ctx.Done():

@@ -86,7 +86,7 @@ func TestEgress_PrecedesOrdersAndFollowsChanges(t *testing.T) {
 	})
 }
 
-func TestEgress_WaitsForAnInventoryWithContent(t *testing.T) {
+func TestEgress_ArrivesWhileDockerDoesNotRespond(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		var away atomic.Bool
 		host := f.Host("d1")
@@ -96,9 +96,10 @@ func TestEgress_WaitsForAnInventoryWithContent(t *testing.T) {
 		f.container("c1", nil)
 		got()
 		f.changeLeader(func() { away.Store(true) }, host)
+		require.Equal(t, []string{"p1: open"}, got())
 		f.restrict("none")
 		memory.Pass(2 * memory.Grace)
-		require.Empty(t, got())
+		require.Equal(t, []string{"p1: none"}, got())
 		away.Store(false)
 		memory.Pass(memory.Grace)
 		require.Equal(t, []string{"p1: none"}, got())
@@ -109,7 +110,8 @@ func TestEgress_WaitsForAnInventoryWithContent(t *testing.T) {
 func TestEgress_IsNotSentToAnOldAgent(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		host := f.Host("d1")
-		host.IgnoresEgress = true
+		var away atomic.Bool
+		host.IgnoresEgress, host.Away = true, away.Load
 		got := received(host)
 		host.Connect(f.m1.Manager)
 		f.container("c1", nil)
@@ -118,5 +120,12 @@ func TestEgress_IsNotSentToAnOldAgent(t *testing.T) {
 		f.restrict("none")
 		f.act("c1", state.Start)
 		require.Equal(t, []string{"stop c1"}, got())
+
+		f.act("c1", state.Stop)
+		got()
+		away.Store(true)
+		f.changeLeader(func() {}, host)
+		memory.Pass(memory.Grace)
+		require.Empty(t, got())
 	})
 }

@@ -73,8 +73,7 @@ func (s *orderStream) handleInventory(ctx context.Context, inv *wire.Inventory) 
 		return nil
 	}
 	s.setCapabilities(inv) // first, or the placer could find the host available but unfit
-	s.setEnforcement(inv.Egress)
-	if err := s.syncEgress(); err != nil {
+	if err := s.noteEnforcement(inv.Egress); err != nil {
 		return err
 	}
 	s.setDockerAway(false)

@@ -185,9 +185,8 @@ func (s *orderStream) listen(ctx context.Context, stream *wire.Stream, reports c
 			}
 			s.setDisk(m.Disk, m.OtherDisk)
 			s.setWarnings(m)
-			s.updateEnforcement(m.Egress)
 			passAck(acks, m.Seq)
-			if err := s.noteBlocked(m.Blocked); err != nil {
+			if err := errors.Join(s.updateEnforcement(m.Egress), s.noteBlocked(m.Blocked)); err != nil {
 				return err
 			}
 		default:
