@@ -39,8 +39,8 @@ func (f *fixture) blocking(containers ...string) (*memory.Host, func(...wire.Blo
 }
 
 func attempt(instance, host string) wire.Blocked {
-	return wire.Blocked{Instance: instance, Destination: egress.Destination{Host: host, Protocol: egress.TCP, Port: 443},
-		Count: 2}
+	to := egress.Destination{Host: host, Protocol: egress.TCP, Port: 443}
+	return wire.Blocked{Instance: instance, Destination: to, Count: 2}
 }
 
 func (f *fixture) blocked(project string) (list []string) {
@@ -154,7 +154,8 @@ func TestBlocked_LeavesTheProjectWithItsContainer(t *testing.T) {
 		f.act("moved", state.Stop)
 		f.act("deleted", state.Delete)
 		memory.Pass(time.Second)
-		f.Do(&state.ProjectCreated{Project: state.Project{ID: "p2", Title: "Rats", Type: state.TypeProject}, Owner: "u1"})
+		other := state.Project{ID: "p2", Title: "Rats", Type: state.TypeProject}
+		f.Do(&state.ProjectCreated{Project: other, Owner: "u1"})
 		now := time.Now().UTC()
 		arrival := f.read("moved").Event("e1", "container_move", "move", now)
 		arrival.Project, arrival.Status = "p2", state.EventOK

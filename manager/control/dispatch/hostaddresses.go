@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// addressesEvery is the least time between two changes of a host's stored addresses, each of which goes to all hosts.
+	// addressesEvery is the least time between changes of a host's stored addresses, which go to all hosts.
 	addressesEvery = 30 * time.Second
 	// maxProtected keeps wire.HostAddresses within a message.
 	maxProtected = 16_000

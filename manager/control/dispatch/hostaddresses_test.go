@@ -40,8 +40,9 @@ func (f *fixture) addressed(name string, own ...string) *addressed {
 func TestHostAddresses_ProtectOtherHostsUntilTheyAreRemoved(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		d1 := f.addressed("d1", "192.0.2.1")
-		d2 := f.addressed("d2", "2001:DB8::2", "192.0.2.2", "::ffff:192.0.2.2", "127.0.0.1", "::1", "0.0.0.0", "fe80::1",
-			"169.254.1.1", "224.0.0.1", "255.255.255.255", "2001:db8::3%eth0", "192.0.2.0/24", "example.org", "")
+		d2 := f.addressed("d2", "2001:DB8::2", "192.0.2.2", "::ffff:192.0.2.2", "127.0.0.1", "::1",
+			"0.0.0.0", "fe80::1", "169.254.1.1", "224.0.0.1", "255.255.255.255", "2001:db8::3%eth0",
+			"192.0.2.0/24", "example.org", "")
 		old := f.Host("d3")
 		old.IgnoresEgress = true
 		old.Received = func(msg any) {

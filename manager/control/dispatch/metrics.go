@@ -27,8 +27,8 @@ func newCounts() *counts {
 				"host (a start that failed because of its Docker host and is retried on another)."},
 			[]string{"action", "result"}),
 		blocked: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "kiosc_egress_blocked_total",
-			Help: "Number of blocked connections and DNS lookups that Docker hosts reported while this manager was the " +
-				"leader. The reason is policy, or protected for a Docker host, a manager or a link-local address."},
+			Help: "Number of blocked connections and DNS lookups that Docker hosts reported while this manager was " +
+				"the leader. The reason is policy, or protected for a Docker host, a manager or a link-local address."},
 			[]string{"protocol", "reason"}),
 	}
 	for _, protocol := range []string{egress.TCP, egress.UDP, egress.ICMP, egress.DNS, egress.Other} {

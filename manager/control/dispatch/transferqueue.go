@@ -175,7 +175,8 @@ func (p *placer) wantsOf(tx *state.Tx, t *state.VolumeTransfer, affected []state
 		if err != nil {
 			return nil, err
 		}
-		wants = append(wants, schedule.Want{Instance: &in, Data: data, Restricted: in.Project != "" && policy.Restricted})
+		restricted := in.Project != "" && policy.Restricted
+		wants = append(wants, schedule.Want{Instance: &in, Data: data, Restricted: restricted})
 	}
 	return wants, nil
 }
