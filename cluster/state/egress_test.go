@@ -75,7 +75,8 @@ func TestEgressChanged_LockNeedsSuperuser(t *testing.T) {
 
 func TestEgress_RejectsInvalidChanges(t *testing.T) {
 	f := newEgressFixture(t)
-	f.must(&state.ProjectCreated{Project: state.Project{ID: "lab", Title: "Lab", Type: state.TypeCategory}, Owner: "u1"})
+	lab := state.Project{ID: "lab", Title: "Lab", Type: state.TypeCategory}
+	f.must(&state.ProjectCreated{Project: lab, Owner: "u1"})
 	f.refused(fault.Invalid, &state.EgressChanged{Project: "lab", Policy: allowOnly()})
 	f.refused(fault.NotFound, &state.EgressChanged{Project: "missing", Policy: allowOnly()})
 	full := slices.Repeat([]string{"a.org"}, egress.MaxRules)

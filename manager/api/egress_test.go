@@ -4,12 +4,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
+	"kiosc/manager/managertest"
 	"kiosc/manager/service"
 	"kiosc/manager/service/timeline"
 )
@@ -66,7 +69,8 @@ func TestEgress_ChangesAreRecordedOnce(t *testing.T) {
 		"change the egress policy of Mice from the site default (none) to a.org:443, *.b.org",
 		"allow 192.0.2.0/24 in the egress policy of Mice",
 		"lock the egress policy of Mice",
-		"change the egress policy of Mice from a.org:443, *.b.org, 192.0.2.0/24 to the site default (none) and unlock it",
+		"change the egress policy of Mice from a.org:443, *.b.org, 192.0.2.0/24 to the site default (none) " +
+			"and unlock it",
 	}, s.sentences(s.Project, "project_egress"))
 	events, err := s.Service.Timeline.List(auth.Operator(), s.Project, timeline.Filter{})
 	require.NoError(t, err)
@@ -113,7 +117,8 @@ func TestEgress_InvalidInputChangesNothing(t *testing.T) {
 	root.expect(400, "PATCH "+s.egressURL(), `{"locked": null}`)
 	root.expect(400, update, `{"title": "", "egress": "none"}`)
 	root.expect(400, "POST /project/api/create", `{"title": "Lab", "type": "CATEGORY", "egress": "none"}`)
-	require.Empty(t, slices.DeleteFunc(s.sentences("", ""), func(e string) bool { return strings.Contains(e, "token") }))
+	tokenUse := func(e string) bool { return strings.Contains(e, "token") }
+	require.Empty(t, slices.DeleteFunc(s.sentences("", ""), tokenUse))
 	require.True(t, s.egress("owner").Inherited)
 	var projects []client.Project
 	root.get("/project/api/list", &projects)
@@ -143,4 +148,28 @@ func TestEgress_WaitsForFeatureLevel(t *testing.T) {
 			"on all managers")
 	}
 	require.Equal(t, "open", s.egress("root").Egress)
+}
+
+func TestEgress_ListsWhatIsStillBlocked(t *testing.T) {
+	s := newSite(t)
+	app := s.Running("App")
+	s.as("owner").expect(200, "PATCH "+s.egressURL(), `{"egress": "none"}`)
+	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	s.Do(&state.EgressBlocked{At: at, Attempts: []state.BlockedAttempts{{
+		Instance: app,
+		Project:  s.Project,
+		Node:     managertest.Host,
+		Destinations: []egress.Destination{
+			{Host: "192.0.2.1", Protocol: egress.TCP, Port: 22, Protected: true},
+			{Host: "a.org", Protocol: egress.DNS},
+		},
+	}}})
+	want := []client.BlockedDestination{
+		{Container: app, Title: "App", Host: "a.org", Protocol: "dns", At: at, Rule: new("a.org:443")},
+		{Container: app, Title: "App", Host: "192.0.2.1", Port: new(22), Protocol: "tcp", At: at},
+	}
+	require.Equal(t, want, s.egress("contributor").Blocked)
+	require.Empty(t, s.egress("guest").Blocked, "guests cannot read logs")
+	s.as("owner").expect(200, "POST "+s.egressURL()+"/allow", `{"rule": "a.org:443"}`)
+	require.Equal(t, want[1:], s.egress("owner").Blocked)
 }

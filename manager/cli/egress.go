@@ -95,8 +95,8 @@ func newSettingsNetwork() *cobra.Command {
 	var protect bool
 	cmd := overREST(&cobra.Command{
 		Use: "network", Short: "Show or change the default egress policy and host protection",
-		Long: "Shows the site's network rules, or changes those that are specified. The default egress policy applies " +
-			"immediately to all projects without their own. " + allowListHelp,
+		Long: "Shows the site's network rules, or changes those that are specified. The default egress policy " +
+			"applies immediately to all projects without their own. " + allowListHelp,
 		Example: "  kiosc settings network\n  kiosc settings network --egress none --protect-hosts",
 		Args:    cobra.NoArgs,
 	}, func(cmd *cobra.Command, c *connection, _ []string) error {

@@ -2,11 +2,14 @@ package cli_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/egress"
 	"kiosc/cluster/state"
+	"kiosc/manager/managertest"
 )
 
 func TestProjectUpdate_Egress(t *testing.T) {
@@ -55,4 +58,17 @@ func TestSettingsNetwork(t *testing.T) {
 	require.Equal(t, "Default egress   none\nHost protection  on\n", s.ok("settings", "network"))
 	require.Contains(t, s.ok("settings", "network", "--protect-hosts=false"), "off")
 	require.Equal(t, "Egress  none (site default)\n", s.ok("project", "egress", "Mice"))
+}
+
+func TestProjectEgress_ListsBlockedDestinations(t *testing.T) {
+	s := newSite(t)
+	app := s.Running("App")
+	s.ok("project", "update", "Mice", "--egress", "none")
+	s.Do(&state.EgressBlocked{At: time.Now(), Attempts: []state.BlockedAttempts{{
+		Instance:     app,
+		Project:      s.Project,
+		Node:         managertest.Host,
+		Destinations: []egress.Destination{{Host: "2001:db8::1", Protocol: egress.TCP, Port: 5432}},
+	}}})
+	require.Regexp(t, `\n\[2001:db8::1\]:5432 +tcp +App .* \[2001:db8::1\]:5432\n`, s.ok("project", "egress", "Mice"))
 }
