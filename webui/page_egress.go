@@ -41,9 +41,21 @@ type policyMode struct {
 
 // policyModes avoid the label "Open", which is translated as a verb.
 var policyModes = []policyMode{
-	{Value: egress.Open, Label: "Open (unrestricted)", Help: "Apps can connect to any destination."},
-	{Value: egress.None, Label: "None (isolated)", Help: "Apps cannot connect to anything outside their project."},
-	{Value: egress.AllowList, Label: "Allow list", Help: "Apps can connect only to the listed destinations."},
+	{
+		Value: egress.Open,
+		Label: "Open (unrestricted)",
+		Help:  "Apps can connect to any destination except protected ones, such as their Docker host.",
+	},
+	{
+		Value: egress.None,
+		Label: "None (isolated)",
+		Help:  "Apps cannot connect to anything outside their project.",
+	},
+	{
+		Value: egress.AllowList,
+		Label: "Allow list",
+		Help:  "Apps can connect only to the listed destinations.",
+	},
 }
 
 // modeOf describes a policy.
