@@ -124,7 +124,9 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 	s.Do(&state.VersionPublished{ID: version, Project: s.Project, Spec: app.Spec,
 		Version: state.Version{Of: published, Name: "1"}})
 	s.cluster.hosts = []site.NodeStatus{{ID: hostID, Name: "docker-1", Role: "agent", Health: "ready"}}
-	same := sameInGerman(t)
+	s.setEgress("example.org:443", true)
+	s.block(running, blockedLookup, blockedAddress, blockedProtected, blockedWord)
+	same := append(sameInGerman(t), "TCP")
 	for _, path := range []string{"/project/", "/apps/", "/project/PROJECT", "/project/members/PROJECT",
 		"/project/members/transfer/PROJECT", "/project/update/PROJECT", "/project/delete/PROJECT", "/project/create",
 		"/project/invites/create/PROJECT", "/containers/PROJECT", "/containers/create/PROJECT",
