@@ -62,7 +62,8 @@ func TestNetworkPage_OffersWhatEachRoleMayDo(t *testing.T) {
 	s := newSite(t)
 	for _, locked := range []bool{false, true} {
 		s.setEgress("example.org:443", locked)
-		for user, changes := range map[string]bool{"root": true, "owner": !locked, "contributor": false, "guest": false} {
+		users := map[string]bool{"root": true, "owner": !locked, "contributor": false, "guest": false}
+		for user, changes := range users {
 			page := s.get(user, s.networkPath()).body
 			require.Contains(t, page, "Current policy: Allow list", user)
 			require.Contains(t, page, ">example.org:443</code>", user)
