@@ -171,6 +171,7 @@ type Inventory struct {
 	// SupportsBundles is false for older agents, which would start an app without its files.
 	SupportsBundles bool `cbor:",omitempty"`
 	// Egress is nil for older agents, which close the stream on an Egress or HostAddresses message, and if Away is set.
+	// LeaseAck.Egress then shows the support.
 	Egress *EgressStatus `cbor:",omitempty"`
 	// Addresses are the host's IP addresses that other hosts may reach. A change causes a new inventory.
 	Addresses []string `cbor:",omitempty"`
