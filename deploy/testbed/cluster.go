@@ -39,6 +39,10 @@ type Options struct {
 	Shared bool
 	// Engines are assigned to d1, d2, … in turn, so a single one applies to all. The default is Classic.
 	Engines []Engine
+	// Spare is the number of plain machines without a manager. They are numbered after the managers'.
+	Spare int
+	// Nameserver is the only entry in the machines' /etc/resolv.conf. If it is empty, they use this machine's file.
+	Nameserver string
 	// Labels are the agents' by their names, such as {"d1": {"gpu": "true"}}.
 	Labels map[string]map[string]string
 	// ManagerArgs and AgentArgs are added to the commands of all managers and of all agents.
@@ -106,7 +110,7 @@ func StartCluster(t testing.TB, o Options) *Cluster {
 	c := &Cluster{Client: Client{TB: t, TLS: o.Certificate != nil}, options: o, binary: binary, dir: t.TempDir()}
 	c.Client.choose = func() string { return c.ready().Addr }
 	if !o.Shared {
-		c.Machines = Up(t, o.Agents, o.Managers, o.Engines...)
+		c.Machines = upWith(t, o.Agents, o.Managers+o.Spare, o.Nameserver, o.Engines)
 	}
 	for name, size := range o.Disks {
 		if name[0] == 'd' {

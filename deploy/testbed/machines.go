@@ -65,6 +65,11 @@ var findHosts = sync.OnceValues(func() (string, error) {
 // those of other processes. The Docker hosts take the engines in turn, so a single engine applies to all of them.
 func Up(t testing.TB, docker, plain int, engines ...Engine) *Machines {
 	t.Helper()
+	return upWith(t, docker, plain, "", engines)
+}
+
+func upWith(t testing.TB, docker, plain int, nameserver string, engines []Engine) *Machines {
+	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Fatal("this test makes network namespaces and Docker Engines: run it as root")
 	}
@@ -81,7 +86,7 @@ func Up(t testing.TB, docker, plain int, engines ...Engine) *Machines {
 	m.choose()
 	t.Cleanup(m.Down)
 	m.Down() // what a test has left that was killed
-	up := []string{"up", "--docker", fmt.Sprint(docker), "--plain", fmt.Sprint(plain)}
+	up := []string{"up", "--docker", fmt.Sprint(docker), "--plain", fmt.Sprint(plain), "--nameserver", nameserver}
 	for i := 0; i < docker && len(engines) > 0; i++ {
 		name, engine := fmt.Sprint("d", i+1), engines[i%len(engines)]
 		m.engines[name] = engine

@@ -1,5 +1,5 @@
 // Neighbor sends probes to other neighbors and records the probes that it receives, on TCP and UDP port 8080 or the
-// port in its first argument.
+// port in its first argument. At startup, it first sends the list of probes in the variable PROBES.
 //
 //	GET /                   names the container
 //	GET /probe?token=T      records T, as does a datagram with that content
@@ -64,7 +64,14 @@ var protocols = map[string]func(probe) error{
 		}
 		return errors.Join(err, errOneWay)
 	},
-	"icmp": ping,
+	"tcp-from":  connectFrom,
+	"tcp-held":  func(p probe) error { return sendHeld("tcp", p) },
+	"udp-held":  func(p probe) error { return sendHeld("udp", p) },
+	"tcp-reset": awaitReset,
+	"dns":       func(p probe) error { return lookUp(net.DefaultResolver, p.Address) },
+	"dns-udp":   func(p probe) error { return lookUpAt("udp", p.Address) },
+	"dns-tcp":   func(p probe) error { return lookUpAt("tcp", p.Address) },
+	"icmp":      ping,
 	"http": func(p probe) error {
 		response, err := (&http.Client{Transport: transport, Timeout: 10 * timeout}).Get(p.Address)
 		if err != nil {
@@ -93,7 +100,8 @@ func ping(p probe) error {
 	if err != nil {
 		return err
 	}
-	network, from, echo := "udp4", "0.0.0.0", icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{}}
+	echo := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{Data: []byte(p.Token)}}
+	network, from := "udp4", "0.0.0.0"
 	if to.IP.To4() == nil {
 		network, from, echo.Type = "udp6", "::", ipv6.ICMPTypeEchoRequest
 	}
@@ -164,6 +172,13 @@ func serveUDP(port string) {
 }
 
 func main() {
+	if list := os.Getenv("PROBES"); list != "" {
+		var probes []probe
+		if err := json.Unmarshal([]byte(list), &probes); err != nil {
+			log.Fatal(err)
+		}
+		send(probes)
+	}
 	port := ":8080"
 	if len(os.Args) > 1 {
 		port = ":" + os.Args[1]
