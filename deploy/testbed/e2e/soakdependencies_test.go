@@ -80,12 +80,16 @@ const (
 // startInstallCluster gives the first Docker host the image. No machine has a route out of the testbed.
 func startInstallCluster(t *testing.T, without string, engines ...testbed.Engine) *testbed.Cluster {
 	c := testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: len(engines), Engines: engines})
+	importAppsImage(c, without)
+	return c
+}
+
+func importAppsImage(c *testbed.Cluster, without string) {
 	out, err := exec.Command("sh", "-c", `docker run --rm --network none --log-driver none kiosc-e2e/apps:1 sh -c "$1" |
 		docker -H "$0" import - kiosc-e2e/apps:1`, "unix://"+c.Machines.Socket("d1"),
 		`find bin etc lib* sbin tmp usr var | grep -vE '^usr/(lib|share)(/[^/]*-gnu)?/(`+without+`)' | `+
 			`tar -c --no-recursion -T -`).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return c
+	require.NoError(c, err, "%s", out)
 }
 
 func awaitNoInstallation(c *testbed.Cluster) {
