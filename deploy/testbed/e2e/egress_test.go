@@ -20,10 +20,9 @@ func TestEgress_PoliciesHoldInRealContainers(t *testing.T) {
 	modes := map[testbed.Engine]string{testbed.Classic: "docker-shared", testbed.Containerd: "host"}
 	testbed.EachEngine(t, func(t *testing.T, engine testbed.Engine) {
 		s := startEgressSite(t, testbed.Options{
-			Agents:     2,
-			Engines:    []testbed.Engine{engine},
-			AgentArgs:  []string{"--network-mode", modes[engine]},
-			ManagerEnv: []string{"KIOSC_METRICS_LISTEN=:" + metricsPort},
+			Agents:    2,
+			Engines:   []testbed.Engine{engine},
+			AgentArgs: []string{"--network-mode", modes[engine]},
 		})
 		s.file = s.Upload(s.project, "data.csv", []byte("a,b"))
 		s.setPolicy("none")

@@ -37,6 +37,7 @@ type egressSite struct {
 func startEgressSite(t *testing.T, o testbed.Options) *egressSite {
 	o.Managers, o.Spare, o.Nameserver = 1, 1, cmp.Or(o.Nameserver, nameserver4)
 	o.Grace = time.Hour // apps stay in place while their agent is down
+	o.ManagerEnv = []string{"KIOSC_METRICS_LISTEN=0.0.0.0:" + metricsPort}
 	o.AgentArgs = append(o.AgentArgs, "--agent-shutdown-timeout", "1s")
 	c := &cluster{testbed.StartCluster(t, o), map[string]string{}}
 	s := &egressSite{neighborhood: &neighborhood{cluster: c, tokens: firstToken}, targets: newTargets(c.Machines)}

@@ -65,7 +65,7 @@ func TestSoakEgress_ReleasedAgentRunsNoRestrictedInstance(t *testing.T) {
 	s.Wait(settling, "both replicas run", func() bool { return len(instancesOf(&s.Client, free.container)) == 2 })
 	require.Empty(t, s.Containers(free.container)[dockerHost])
 	require.True(t, onlyControl())
-	t.Log(s.State(pinned.container), s.Log(pinned.container))
+	require.True(t, s.LogHas(pinned.container, "d1 needs a newer agent"))
 
 	datagrams := s.targets.count(pinned.name)
 	s.Agent(1).Stop()
