@@ -68,10 +68,11 @@ func (f *firewallSync) expireRestored() {
 
 // dnsFor returns the DNS for a new Docker container.
 func (f *firewallSync) dnsFor(restricted bool) engine.DNS {
+	onlyFromHost := func(server netip.Addr) bool { return server.IsLoopback() || server.Is6() }
 	switch {
 	case restricted:
 		return engine.DNSGateway
-	case slices.ContainsFunc(enforcer.Nameservers(resolvConf), netip.Addr.IsLoopback):
+	case slices.ContainsFunc(enforcer.Nameservers(resolvConf), onlyFromHost):
 		return engine.DNSLoopback
 	}
 	return engine.DNSDirect
@@ -83,10 +84,14 @@ func (f *firewallSync) unfiltered(ctx context.Context) ([]engine.Resolving, erro
 		return nil, nil
 	}
 	all, err := f.agent.engine.Resolving(ctx)
-	loopback := f.dnsFor(false) == engine.DNSLoopback // Docker reads the file again at each start
-	return slices.DeleteFunc(all, func(c engine.Resolving) bool {
-		return !f.egress.Restricted(c.Project) || c.DNS == engine.DNSGateway || c.DNS != engine.DNSLoopback && !loopback
-	}), err
+	all = slices.DeleteFunc(all, func(c engine.Resolving) bool {
+		return !f.egress.Restricted(c.Project) || c.DNS == engine.DNSGateway
+	})
+	if len(all) == 0 || f.dnsFor(false) == engine.DNSLoopback { // Docker reads the file again at each start
+		return all, err
+	}
+	onHost, err := f.agent.engine.ResolvesOnHost(ctx)
+	return slices.DeleteFunc(all, func(c engine.Resolving) bool { return !onHost && c.DNS != engine.DNSLoopback }), err
 }
 
 // stopUnfiltered stops them as interrupted, so that the leader starts them again.

@@ -158,7 +158,7 @@ func (f *firewallSync) reconcile(ctx context.Context, starting string) (g gaps, 
 		return gaps{}, cmp.Or(ctx.Err(), exposed)
 	}
 	f.reportExposed(exposed)
-	f.egress.ReportHost(exposed)
+	f.egress.ReportHost(exposed, isHostLimit(exposed))
 	g.notEnforced, g.notIsolated = cmp.Or(exposed, g.notEnforced), f.isolate(ctx, unsupported)
 	if ctx.Err() != nil || errors.Is(g.notIsolated, engine.ErrUnavailable) {
 		return gaps{}, cmp.Or(ctx.Err(), g.notIsolated)

@@ -18,6 +18,10 @@ const privateFile = "private-instances"
 var hostLimits = []error{errPodman, errElsewhere, firewall.ErrNotAllowed, firewall.ErrMissing, firewall.ErrMissingIPv6,
 	firewall.ErrNoBridgeFilter, firewall.ErrMismatch}
 
+func isHostLimit(err error) bool {
+	return slices.ContainsFunc(hostLimits, func(limit error) bool { return errors.Is(err, limit) })
+}
+
 // isolate writes the rules that protect private instances. unsupported is the result of checkEngine.
 func (f *firewallSync) isolate(ctx context.Context, unsupported error) error {
 	// The ports come first. If Docker then reassigns a MAC address, the stale match opens a port that is gone. In the
@@ -86,7 +90,7 @@ func (j *job) protect(ctx context.Context, dockerID string) error {
 	if err != nil || notIsolated == nil || !j.order.Spec.Private {
 		return err
 	}
-	if !slices.ContainsFunc(hostLimits, func(limit error) bool { return errors.Is(notIsolated, limit) }) {
+	if !isHostLimit(notIsolated) {
 		return msg.Error(msg.New("the instance was not started because the firewall could not isolate it: %s",
 			notIsolated))
 	}

@@ -14,6 +14,8 @@ import (
 const (
 	// maxPerSource limits the destinations that one container has waiting for a report.
 	maxPerSource = 16
+	// maxPerProject leaves room in a report for other projects.
+	maxPerProject = wire.MaxBlocked / 8
 	// startWindow is how long the packets of a starting container may precede the news of its address.
 	startWindow = 15 * time.Second
 )
@@ -73,16 +75,20 @@ func (b *blockedLog) add(project string, from netip.Addr, to egress.Destination)
 			next.Instance = h.instance
 		}
 	}
-	waiting := 0
+	waiting, ofProject := 0, 0
 	for i := range b.attempts {
-		if a := &b.attempts[i]; a.source == next.source && a.Instance == next.Instance {
+		a := &b.attempts[i]
+		if a.project == project {
+			ofProject++
+		}
+		if a.source == next.source && a.Instance == next.Instance {
 			if waiting++; a.Destination == to {
 				a.Count++
 				return
 			}
 		}
 	}
-	if waiting < maxPerSource && len(b.attempts) < wire.MaxBlocked {
+	if waiting < maxPerSource && ofProject < maxPerProject && len(b.attempts) < wire.MaxBlocked {
 		b.attempts = append(b.attempts, next)
 	}
 }

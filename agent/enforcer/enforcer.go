@@ -235,7 +235,7 @@ func (e *Enforcer) Sync(networks []Network, protects func(netip.Addr) bool, star
 		return context.Canceled
 	}
 	if err := e.prepare(); err != nil {
-		e.health.report(topicKernel, err)
+		e.health.report(topicKernel, err, true)
 		return e.refuse(starting, err)
 	}
 	e.networks = networks
@@ -281,9 +281,17 @@ func (e *Enforcer) prepare() error {
 func (e *Enforcer) sync(check func(project string) bool) map[string]error {
 	failed := make(map[string]error)
 	current := make(map[string]bool)
-	var first, deaf error
 	for _, n := range e.networks {
 		current[n.Bridge] = true
+	}
+	// This comes first, because a new network may have the gateway of a removed one, and needs its port.
+	for bridge, g := range maps.Clone(e.guards) {
+		if !current[bridge] {
+			e.dropGuard(g)
+		}
+	}
+	var first, deaf error
+	for _, n := range e.networks {
 		err := e.syncNetwork(n, check(n.Project))
 		if g := e.guard(n.Bridge); g != nil {
 			deaf = cmp.Or(deaf, g.startResolver())
@@ -293,12 +301,7 @@ func (e *Enforcer) sync(check func(project string) bool) map[string]error {
 		}
 		failed[n.Project] = err
 	}
-	for bridge, g := range maps.Clone(e.guards) {
-		if !current[bridge] {
-			e.dropGuard(g)
-		}
-	}
-	e.health.report(topicKernel, first)
+	e.health.report(topicKernel, first, false)
 	var warning msg.Text
 	if deaf != nil {
 		warning = msg.New("Apps with an egress policy cannot resolve names: %s.", deaf)
@@ -402,8 +405,9 @@ func (e *Enforcer) removeAbandoned() {
 // the whole connection table, so it does both for all networks at once.
 func (e *Enforcer) reviewFlows() {
 	var reviews []*review
+	now := time.Now() // a lease that expires later may get a connection that the listing lacks
 	for _, g := range e.guards {
-		if r := g.beginReview(time.Now()); r != nil {
+		if r := g.beginReview(now); r != nil {
 			reviews = append(reviews, r)
 		}
 	}
@@ -418,7 +422,7 @@ func (e *Enforcer) reviewFlows() {
 		e.cfg.Logger.Warn("cannot review the tracked connections; the rules still block their packets", "error", err)
 	}
 	for _, r := range reviews {
-		if r.finish(time.Now()) {
+		if r.finish(now) {
 			e.wake()
 		}
 	}

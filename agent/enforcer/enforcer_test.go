@@ -146,7 +146,7 @@ func TestPrecedingRoute_FailsTheStart(t *testing.T) {
 	if h == nil {
 		return
 	}
-	h.ReportHost(nil)
+	h.ReportHost(nil, false)
 	require.Equal(t, wire.EgressStatus{Verified: true}, h.Status())
 	h.shell("ip rule add priority 5 lookup main")
 	h.SetPolicy("p", egress.Policy{Restricted: true})
@@ -235,4 +235,76 @@ func TestBlocked_OfAnInstanceThatExitsImmediately(t *testing.T) {
 	require.Equal(t, wire.Blocked{Instance: "brief", Count: 10,
 		Destination: egress.Destination{Host: server, Protocol: egress.TCP, Port: 1}}, blocked[0])
 	require.Empty(t, e.TakeBlocked())
+}
+
+func TestBlocked_OneProjectLeavesRoomForOthers(t *testing.T) {
+	e := New(Config{Dir: t.TempDir()})
+	e.Starting("quiet", "instance")
+	for i := range 60 * maxPerSource {
+		from := netip.AddrFrom4([4]byte{10, 1, 1, byte(i / maxPerSource)})
+		e.blocked.add("noisy", from, egress.Destination{Host: server, Protocol: egress.TCP, Port: uint16(1 + i)})
+	}
+	e.blocked.add("quiet", netip.MustParseAddr(appAddr), egress.Destination{Host: "a.test", Protocol: egress.DNS})
+	require.Len(t, e.TakeBlocked(), 1)
+}
+
+func TestReusedSubnet_HasAResolverAtItsFirstStart(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.set("none")
+	next := network
+	next.Bridge, next.Project = "br-ba9876543210", "q"
+	h.shell("ip link del " + bridge + "; ip link add " + next.Bridge + " up type bridge; ip addr add 10.1.0.1/26 dev " +
+		next.Bridge)
+	h.SetPolicy("q", egress.Policy{Restricted: true})
+	require.NoError(t, h.Sync([]Network{next}, netip.Addr.IsLoopback, "q"))
+	require.True(t, h.Resolves(next.Bridge))
+}
+
+func TestLookups_DoNotDisableTheRoutingCheck(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.set("*.example.test")
+	for _, probe := range []string{"192.0.0.8", "203.0.113.255", "240.0.0.1"} {
+		h.lookup(nameOf(probe))
+	}
+	h.shell("ip rule del priority 10")
+	h.apply()
+	require.EqualValues(t, 1, h.restored.Load())
+}
+
+func TestDisabledIPv6_IsNoObstacle(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.stop()
+	h.shell("echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6")
+	h.start()
+	h.set(server + ", 2001:db8::/32")
+	require.True(t, h.reaches(server+":443"))
+	require.False(t, h.reaches(other+":443"))
+}
+
+func TestInterruptedWrite_IsNoDamage(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	f, rules := firewall.New("node"), firewall.Rules{Networks: []firewall.Network{network.Network}}
+	require.NoError(t, f.Apply(t.Context(), rules))
+	// As if the start were canceled after the kernel has taken the rules.
+	wrapper := filepath.Join(h.dir, "iptables-restore")
+	script := "#!/bin/sh\n" + strings.TrimSpace(h.shell("command -v iptables-restore")) + " \"$@\"\nexit 1\n"
+	require.NoError(t, os.WriteFile(wrapper, []byte(script), 0o700))
+	require.NoError(t, os.Setenv("PATH", h.dir+":"+os.Getenv("PATH")))
+	rules.Nodes = []netip.Addr{netip.MustParseAddr(manager)}
+	require.Error(t, f.Apply(t.Context(), rules))
+	require.NoError(t, os.Remove(wrapper))
+	require.NoError(t, f.Apply(t.Context(), rules))
+	require.False(t, f.Restored())
 }

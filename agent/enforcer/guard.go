@@ -132,7 +132,7 @@ func (g *guard) enforce() (restored bool, err error) {
 func (g *guard) grantsOf(leases []lease) (grants []firewall.Grant) {
 	protects, seen := *g.enforcer.protects.Load(), make(map[firewall.Grant]bool)
 	for _, l := range leases {
-		if !l.Addr.IsGlobalUnicast() || protects(l.Addr) && !matches(g.mirrors, l.Name) {
+		if !firewall.Grantable(l.Addr) || protects(l.Addr) && !matches(g.mirrors, l.Name) {
 			continue
 		}
 		for _, r := range g.kernel.Rules {

@@ -8,8 +8,8 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// patience is how long a check that has passed before may fail until that counts as a problem, for which the leader
-// stops the restricted apps. The previous rules stay in force meanwhile.
+// patience is how long a check may keep failing until that counts as a problem, for which the leader stops the
+// restricted apps. The previous rules stay in force meanwhile.
 const patience = 25 * time.Second
 
 // The checks that enforcement depends on: the rules that protect the host, and those of the policies.
@@ -23,11 +23,13 @@ type health struct {
 	checks [2]struct {
 		passed  bool // ever
 		err     error
+		problem bool
 		failing time.Time
 	}
 }
 
-func (h *health) report(topic int, err error) {
+// report has no patience with a lasting error, unless the check has passed before.
+func (h *health) report(topic int, err error, lasting bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c := &h.checks[topic]
@@ -35,10 +37,12 @@ func (h *health) report(topic int, err error) {
 		c.failing = time.Now()
 	}
 	c.err, c.passed = err, c.passed || err == nil
+	c.problem = err != nil && (lasting && !c.passed || time.Since(c.failing) > patience)
 }
 
-// ReportHost takes the result of writing the rules that protect the host, without which no policy holds.
-func (e *Enforcer) ReportHost(err error) { e.health.report(topicHost, err) }
+// ReportHost takes the result of writing the rules that protect the host, without which no policy holds. An error
+// is lasting if another attempt is unlikely to help.
+func (e *Enforcer) ReportHost(err error, lasting bool) { e.health.report(topicHost, err, lasting) }
 
 // Status reports whether this host enforces policies.
 func (e *Enforcer) Status() wire.EgressStatus {
@@ -47,7 +51,7 @@ func (e *Enforcer) Status() wire.EgressStatus {
 	defer h.mu.Unlock()
 	status := wire.EgressStatus{Verified: true}
 	for _, c := range h.checks {
-		if c.err != nil && (!c.passed || time.Since(c.failing) > patience) {
+		if c.problem {
 			return wire.EgressStatus{Problem: Problem(c.err)}
 		}
 		status.Verified = status.Verified && c.passed && c.err == nil

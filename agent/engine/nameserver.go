@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/versions"
 )
 
 // labelDNS holds a Docker container's DNS.
@@ -17,10 +18,10 @@ type DNS string
 const (
 	// DNSGateway is the agent's resolver.
 	DNSGateway DNS = "gateway"
-	// DNSDirect is the host's nameservers, which the container's firewall rules apply to.
+	// DNSDirect is the host's nameservers, which the container's firewall rules apply to, unless ResolvesOnHost.
 	DNSDirect DNS = "direct"
-	// DNSLoopback is a nameserver on the host's loopback interface. Docker queries it from outside the container, so
-	// the rules do not apply.
+	// DNSLoopback is a nameserver that the container cannot reach, because it is on the host's loopback interface or
+	// needs IPv6. Docker queries it from outside the container, so the rules do not apply.
 	DNSLoopback DNS = "loopback"
 )
 
@@ -29,6 +30,15 @@ func (d DNS) configure(config *container.Config, host *container.HostConfig, gat
 	if d == DNSGateway {
 		host.DNS = []string{gateway.String()}
 	}
+}
+
+// ResolvesOnHost reports whether Docker queries all of the host's nameservers from outside the container, as it does
+// since version 28. The negotiated API version would not show an upgrade of Docker.
+func (e *Engine) ResolvesOnHost(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	version, err := e.docker.ServerVersion(ctx)
+	return versions.GreaterThanOrEqualTo(version.APIVersion, "1.48"), explain(err, "reading Docker's version")
 }
 
 // Resolving is a Docker container that can send DNS queries now or after its start.

@@ -148,7 +148,7 @@ func explain(err error) error {
 		return ErrNotAllowed
 	}
 	first, _, _ := strings.Cut(err.Error(), "\n")
-	return msg.Error(msg.New("the kernel rejected the rules (%s); egress policies need Linux 5.8 with nftables and "+
+	return msg.Error(msg.New("the kernel rejected the rules (%s); egress policies need Linux 5.9 with nftables and "+
 		"policy routing", first), err)
 }
 

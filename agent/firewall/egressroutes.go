@@ -118,6 +118,11 @@ var probes = map[int][]string{
 	unix.AF_INET6: {"100::1", "2001:db8:ffff::1"},
 }
 
+// Grantable reports whether a lookup may open an address. An open probe would blind or mislead Egress.Intact.
+func Grantable(addr netip.Addr) bool {
+	return addr.IsGlobalUnicast() && !slices.Contains(probes[unix.AF_INET], addr.String())
+}
+
 // refusesRoutes asks how a packet from the bridge would be routed, so it also notices other rules that take precedence.
 func refusesRoutes(bridge string, source netip.Addr, allowed []netip.Prefix) (bool, error) {
 	for family := range families() {

@@ -43,7 +43,7 @@ type ruleset struct {
 	prefix   string
 	pruned   bool // the abandoned chains of other nodes were removed
 	absent   bool // the chains are known not to exist
-	count    int  // of the last commit's rules and jumps; 0 if there are none
+	count    int  // of the last commit's rules and jumps; 0 if there are none, or if it is unknown
 	restored bool // see Firewall.Restored
 }
 
@@ -83,6 +83,9 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 		}
 	}
 	if err := r.commit(ctx, change.String()+rules.String()); err != nil {
+		if !damaged {
+			r.count = 0 // an interrupted commit may have taken effect
+		}
 		return err
 	}
 	r.count = strings.Count(rules.String(), "\n") + len(r.jumps)
