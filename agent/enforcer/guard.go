@@ -154,7 +154,7 @@ func (g *guard) open(ctx context.Context, name string, addrs []netip.Addr) error
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	missing := g.missing(name) // the policy may have changed during the wait
+	missing := g.missing(name, addrs) // the policy may have changed during the wait
 	if len(missing) == 0 {
 		return nil
 	}
@@ -186,17 +186,15 @@ func (g *guard) lease(name string, addrs []netip.Addr, now time.Time) []firewall
 		slices.SortFunc(g.leases, func(a, b lease) int { return b.Until.Compare(a.Until) })
 		g.leases, g.stale = g.leases[:maxLeases*3/4], true // the next check removes their grants
 	}
-	return g.missing(name)
+	return g.missing(name, addrs)
 }
 
-func (g *guard) missing(name string) []firewall.Grant {
-	var named []lease
-	for _, l := range g.leases {
-		if l.Name == name {
-			named = append(named, l)
-		}
+func (g *guard) missing(name string, addrs []netip.Addr) []firewall.Grant {
+	var leases []lease
+	for _, addr := range addrs {
+		leases = append(leases, lease{Name: name, Addr: addr})
 	}
-	return slices.DeleteFunc(g.grantsOf(named), func(grant firewall.Grant) bool { return g.granted[grant] })
+	return slices.DeleteFunc(g.grantsOf(leases), func(grant firewall.Grant) bool { return g.granted[grant] })
 }
 
 // nameOf returns the name that has last resolved to an address, or "".

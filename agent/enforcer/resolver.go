@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 	"golang.org/x/net/netutil"
+	"golang.org/x/time/rate"
 
 	"kiosc/agent/firewall"
 	"kiosc/cluster/egress"
@@ -22,6 +23,8 @@ const (
 	queryTimeout = 3500 * time.Millisecond
 	// maxQueries limits a network's concurrent upstream queries, and maxConns its TCP connections.
 	maxQueries, maxConns = 128, 32
+	// queryRate limits a network's upstream queries per second, after a burst. Further ones wait.
+	queryRate, queryBurst = 200, 1000
 	// maxTTL makes clients repeat a lookup well before its lease expires, in seconds.
 	maxTTL = 300
 	// maxAnswers limits the records of a response.
@@ -38,6 +41,7 @@ type resolver struct {
 	servers []*dns.Server
 	serving sync.WaitGroup
 	slots   chan struct{}
+	queries *rate.Limiter
 
 	mu   sync.Mutex
 	last map[netip.Addr]string // the last name from each container, without a search domain
@@ -58,6 +62,7 @@ func (g *guard) startResolver() error {
 		return errors.Join(err, packets.Close())
 	}
 	r := &resolver{guard: g, slots: make(chan struct{}, maxQueries), last: make(map[netip.Addr]string)}
+	r.queries = rate.NewLimiter(queryRate, queryBurst)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.servers = []*dns.Server{
 		{PacketConn: packets, UDPSize: udpSize},
@@ -182,6 +187,9 @@ func (r *resolver) forward(name string, kind uint16, restricted bool) (*dns.Msg,
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, queryTimeout)
 	defer cancel()
+	if err := r.queries.Wait(ctx); err != nil {
+		return nil, err
+	}
 	response, err := r.guard.enforcer.upstream.Load().exchange(ctx, name, kind)
 	if err != nil {
 		return nil, err
