@@ -101,7 +101,10 @@ func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is
 
 const (
 	// markerKey is the object that identifies a store.
-	markerKey     = "kiosc-store.json"
+	markerKey = "kiosc-store.json"
+	// unusedKey is the marker until there is one at markerKey. It is a separate object, because not every store has
+	// conditional writes, and a manager that stalls before it writes this one must not undo another's claim.
+	unusedKey     = "kiosc-store-unused.json"
 	markerPurpose = "store marker"
 	// unused is the ID of every store that has never had content.
 	unused = "unused"
@@ -133,7 +136,14 @@ func (p *place) marker(ctx context.Context) (m marker, err error) {
 			return m, nil
 		}
 	}
-	r, err := p.Get(ctx, markerKey, 0, -1)
+	if m, err = p.readMarker(ctx, markerKey); err != nil || m.ID != "" {
+		return m, err
+	}
+	return p.readMarker(ctx, unusedKey)
+}
+
+func (p *place) readMarker(ctx context.Context, key string) (m marker, err error) {
+	r, err := p.Get(ctx, key, 0, -1)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, nil
 	} else if err != nil {
@@ -142,7 +152,7 @@ func (p *place) marker(ctx context.Context) (m marker, err error) {
 	defer r.Close()
 	data, err := io.ReadAll(io.LimitReader(r, 1<<20))
 	if err == nil && (json.Unmarshal(data, &m) != nil || m.ID == "") {
-		err = errors.New(markerKey + " is damaged")
+		err = errors.New(key + " is damaged")
 	}
 	return m, p.explain(err)
 }
@@ -158,7 +168,11 @@ func (p *place) setMarker(ctx context.Context, m marker) error {
 	if err != nil {
 		return err
 	}
-	return p.explain(p.Put(ctx, markerKey, bytes.NewReader(data), int64(len(data))))
+	key := markerKey
+	if m.ID == unused {
+		key = unusedKey
+	}
+	return p.explain(p.Put(ctx, key, bytes.NewReader(data), int64(len(data))))
 }
 
 func (p *place) errMissing() error {
