@@ -83,6 +83,7 @@ func TestEgress_Lock(t *testing.T) {
 	change, update := "PATCH "+s.egressURL(), "PATCH /project/api/update/"+s.Project
 	s.as("owner").expect(403, change, `{"locked": true}`)
 	s.as("root").expect(200, change, `{"egress": "none", "locked": true}`)
+	pipeline := s.with("Authorization", "token "+s.Token(s.Users["root"], state.ScopeAll, s.Project))
 	for _, request := range [][2]string{
 		{change, `{"egress": "open"}`},
 		{change, `{"locked": false}`},
@@ -91,6 +92,7 @@ func TestEgress_Lock(t *testing.T) {
 		{update, `{"egress_locked": false}`},
 	} {
 		require.Contains(t, s.as("owner").expect(403, request[0], request[1]), "Only an administrator")
+		require.Contains(t, pipeline.expect(403, request[0], request[1]), "Only an administrator")
 	}
 	s.with("Authorization", "token "+s.Token(s.Users["root"], state.ScopeOperate, "")).
 		expect(403, change, `{"locked": false}`)

@@ -64,8 +64,8 @@ func (s *Service) Egress(a auth.Actor, project string) (e Egress, err error) {
 			SiteDefault: site.Egress,
 			Inherited:   own.Policy == nil,
 			Locked:      own.Locked,
-			MayChange:   manages && (!own.Locked || a.User.Superuser),
-			MayLock:     manages && a.User.Superuser,
+			MayChange:   manages && (!own.Locked || a.Administers()),
+			MayLock:     manages && a.Administers(),
 		}
 		if own.Policy != nil {
 			e.Policy = *own.Policy
@@ -149,7 +149,7 @@ func (s *Service) AllowEgress(ctx context.Context, a auth.Actor, project, rule s
 // stores nothing and records no event.
 func (s *Service) changeEgress(ctx context.Context, a auth.Actor, project string,
 	fill func(*state.EgressChanged) error) (Egress, error) {
-	c := &state.EgressChanged{Project: project, Superuser: a.User.Superuser}
+	c := &state.EgressChanged{Project: project, Superuser: a.Administers()}
 	var e state.Event
 	err := s.store.View(func(tx *state.Tx) error {
 		p, err := egressProject(tx, a, project, auth.ManageEgress)
@@ -174,7 +174,7 @@ func (s *Service) changeEgress(ctx context.Context, a auth.Actor, project string
 // saveWithEgress adds a change of the egress settings to c and commits both. The caller has authorized them.
 func (s *Service) saveWithEgress(ctx context.Context, a auth.Actor, p state.Project, c *state.ProjectSavedWithEgress,
 	change EgressChange) (state.Project, error) {
-	c.Egress = state.EgressChanged{Project: p.ID, Superuser: a.User.Superuser}
+	c.Egress = state.EgressChanged{Project: p.ID, Superuser: a.Administers()}
 	if err := change.fill(&c.Egress); err != nil {
 		return p, err
 	}
