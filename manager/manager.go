@@ -283,6 +283,7 @@ func (m *Manager) assembleDispatch() {
 		Tell:          m.peers.Tell,
 		Key:           m.own.Keys,
 		LastSeen:      func(node string) dispatch.LastContact { return m.nodes.HostSeen(node) },
+		Scarce:        func() bool { return m.nodes.Scarce() },
 		Settings:      cfg.dispatchSettings(),
 		AppsAtRoot:    cfg.Web.Apps != nil,
 		FileHost:      cfg.Site.Files.Host(),

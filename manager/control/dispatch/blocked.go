@@ -55,6 +55,7 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 	if len(list) == 0 {
 		return nil
 	}
+	scarce := s.d.cfg.Scarce != nil && s.d.cfg.Scarce()
 	return s.d.store.View(func(tx *state.Tx) error {
 		sources := make(map[string]*blockedSource)
 		for _, b := range list {
@@ -73,7 +74,7 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 				continue
 			}
 			s.d.counts.block(b.Destination, max(1, b.Count))
-			if tx.FeatureLevel() >= state.EgressPolicies {
+			if tx.FeatureLevel() >= state.EgressPolicies && !scarce {
 				s.lead.blocked.add(b.Instance, *source, b.Destination)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"kiosc/cluster/egress"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/control/dispatch"
 	"kiosc/manager/managertest/memory"
 )
 
@@ -162,5 +163,24 @@ func TestBlocked_LeavesTheProjectWithItsContainer(t *testing.T) {
 		f.Do(&state.ContainerMoved{Container: "moved", From: "p1", To: "p2", Arrival: arrival, Time: now})
 		require.Equal(t, []string{"stays example.org:443"}, f.blocked("p1"))
 		require.Empty(t, f.blocked("p2"))
+	})
+}
+
+func TestBlocked_IsOnlyCountedWhileDiskSpaceIsLow(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		var scarce atomic.Bool
+		f.m1.stop()
+		f.m1 = f.manager("m2", func(cfg *dispatch.Config) { cfg.Scarce = scarce.Load })
+		f.m1.lead()
+		_, report := f.blocking("c1")
+		scarce.Store(true)
+		before := f.Commands()
+		report(attempt("c1", "example.org"))
+		require.Equal(t, before, f.Commands())
+		require.EqualValues(t, 2, f.blockedTotal())
+
+		scarce.Store(false)
+		report(attempt("c1", "example.org"))
+		require.Equal(t, []string{"c1 example.org:443"}, f.blocked("p1"))
 	})
 }

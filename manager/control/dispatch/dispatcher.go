@@ -52,6 +52,8 @@ type Config struct {
 	Key Opener
 	// LastSeen is what another leader has last told of a host; the zero value for nothing.
 	LastSeen func(node string) LastContact
+	// Scarce reports whether a manager is low on disk space. It is optional.
+	Scarce func() bool
 	// Settings are those to begin with; see Change.
 	Settings Settings
 	// AppsAtRoot says that each app has a host of its own and is not below Kiosc's address.
