@@ -55,15 +55,19 @@ func (c *InstanceEvicted) apply(tx *Tx) (any, error) {
 		return false, err
 	}
 	action, text := c.outcome(&in)
+	repeated := in.Action == action && in.ActionUser == ""
 	in.goal(action, "", c.At)
 	in.Retries = 0
+	line := LogEntry{Time: c.At, Level: Warning, Process: ProcessTask, Text: text.String()}
+	if repeated { // a host that keeps failing must not flood the timeline and the owners' inboxes
+		return true, errors.Join(in.log(tx, line), in.execute(tx, false))
+	}
 	e := in.Event(eventID("evicted", in.ID, strconv.FormatUint(in.Generation, 10), c.At.Format(time.RFC3339Nano)),
 		"container_evicted", msg.New("evict container {container} from its Docker host. %s", text), c.At)
 	e.Status = EventOK
 	if action == Stop {
 		err = tx.notifyProject(in.notice(NoticeAppStopped, text, c.At))
 	}
-	line := LogEntry{Time: c.At, Level: Warning, Process: ProcessTask, Text: text.String()}
 	return true, errors.Join(err, tx.record(e), in.log(tx, line), in.execute(tx, false))
 }
 

@@ -26,6 +26,8 @@ type Host struct {
 	Name string
 	// Ordered is called for each order, before it is done, from any goroutine; nil for nothing.
 	Ordered func(*wire.Order)
+	// Stalls, if set, reports whether an order never finishes, while the host continues to respond.
+	Stalls func(*wire.Order) bool
 	// Usage is what the host says that its containers have used, from any goroutine; nil for a host that is too old
 	// to say it.
 	Usage func() []wire.UsageSample
@@ -338,7 +340,9 @@ func (h *Host) obey(stream *wire.Stream) {
 			if h.Ordered != nil {
 				h.Ordered(m)
 			}
-			err = h.write(stream, h.do(m))
+			if h.Stalls == nil || !h.Stalls(m) {
+				err = h.write(stream, h.do(m))
+			}
 		case *wire.Lease:
 			ack := &wire.LeaseAck{Seq: m.Seq, DockerAway: h.away(), Egress: h.egress()}
 			if h.Disk != nil {

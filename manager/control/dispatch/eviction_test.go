@@ -3,6 +3,7 @@ package dispatch_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -277,5 +278,105 @@ func TestEviction_MovesToAHostThatTheNewLeaderHasNotHeardYet(t *testing.T) {
 		other.Connect(m2.Manager)
 		memory.Pass(3 * time.Second)
 		f.requireOn(other, "c1")
+	})
+}
+
+func TestEviction_RepeatsAFailedStopWithoutNotifyingAgain(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		host, _ := f.enforcing("d1", broken, func(h *memory.Host) {
+			h.Stalls = func(o *wire.Order) bool { return o.Action == string(state.Stop) }
+		})
+		f.container("c1", nil)
+		memory.Pass(time.Second)
+		f.restrict("none")
+		for generation := uint64(2); generation <= 4; generation++ {
+			memory.Pass(time.Minute)
+			in := f.read("c1")
+			require.Equal(t, generation, in.Generation, "a stop in progress is left alone")
+			f.Do(&state.ContainerReported{Container: "c1", Node: "d1", Generation: generation, Seq: 1, Done: true,
+				State: state.Failed, DockerID: in.DockerID, Time: time.Now().UTC()})
+			require.NoError(t, host.TakeInventory())
+		}
+		f.View(func(tx *state.Tx) error {
+			notices, err := tx.NoticesOf("u1")
+			require.Len(t, notices, 1)
+			return err
+		})
+	})
+}
+
+func TestEviction_MovesTrialAndSeatInstances(t *testing.T) {
+	for _, mode := range []string{"replicas", "seats"} {
+		t.Run(mode, func(t *testing.T) {
+			run(t, func(t *testing.T, f *fixture) {
+				var slow atomic.Bool
+				host, _ := f.enforcing("d1", broken, func(h *memory.Host) {
+					h.LacksBundles = func(o *wire.Order) bool { return slow.Load() && o.Action == string(state.Start) }
+				})
+				id := "c-" + mode
+				if mode == "seats" {
+					f.open(spec.Seats)
+				} else {
+					f.container(id, func(s *spec.Spec) { s.Replicas = 2 })
+				}
+				memory.Pass(time.Second)
+				slow.Store(true)
+				c := f.definition(id)
+				c.Tag = "2"
+				f.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Seen: c.ModifiedAt, Deploy: true,
+					Time: time.Now().UTC()})
+				memory.Pass(time.Second)
+				pool := f.poolOf(id)
+				require.True(t, slices.ContainsFunc(pool, func(in state.Instance) bool {
+					return in.Trial && in.Node == "d1"
+				}))
+
+				f.restrict("none")
+				for _, in := range pool {
+					f.requireWaits(f.m1, in.ID, noNftables)
+					require.Empty(t, f.read(in.ID).Node)
+					require.False(t, host.Has(in.ID))
+				}
+				other, _ := f.enforcing("d2", verified)
+				memory.Pass(time.Minute)
+				require.Equal(t, state.OutcomeSucceeded, f.definition(id).Deployment.Outcome)
+				require.NotEmpty(t, f.poolOf(id))
+				for _, in := range f.poolOf(id) {
+					f.requireOn(other, in.ID)
+				}
+			})
+		})
+	}
+}
+
+func (f *fixture) definition(id string) (c state.Container) {
+	f.View(func(tx *state.Tx) (err error) {
+		c, _, err = tx.Container(id)
+		return err
+	})
+	return c
+}
+
+func TestEviction_KeepsAPersonalVolume(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		host, report := f.enforcing("d1", verified)
+		f.restrict("none")
+		f.made("notebook", func(s *spec.Spec) {
+			s.Instances = spec.PerUser
+			s.Volumes = []spec.VolumeMount{{Name: "home-" + spec.UserPlaceholder, Path: "/home"}}
+		})
+		f.Do(&state.InstanceWanted{Container: "notebook", ID: "own", User: "u1", UserName: "ana",
+			Time: time.Now().UTC()})
+		memory.Pass(time.Second)
+		f.requireOn(host, "own")
+		f.enforcing("d2", verified)
+		report(broken)
+		memory.Pass(time.Minute)
+		require.Equal(t, "exited", f.read("own").Shown().String())
+
+		f.act("own", state.Start)
+		f.requireWaits(f.m1, "own", noNftables)
+		report(verified)
+		f.requireOn(host, "own")
 	})
 }
