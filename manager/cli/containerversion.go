@@ -173,8 +173,11 @@ func showVersion(w io.Writer, v client.PublishedVersion) error {
 	fmt.Fprintf(w, "Version %s of %s (revision %s), published %s\n", v.Name, plain(v.Title), revisionOf(v),
 		clock(v.Published.Time))
 	if end := v.Withdrawal; end != nil {
-		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Withdrawn %s by %s. %s", clock(end.Date.Time), plain(end.User),
-			plain(end.Reason))))
+		by := ""
+		if end.User != "" { // the admin socket has no user
+			by = " by " + plain(end.User)
+		}
+		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Withdrawn %s%s. %s", clock(end.Date.Time), by, plain(end.Reason))))
 	}
 	if check := v.LastCheck; check != nil {
 		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("Last check %s: %s. %s", clock(check.Date.Time), check.Result,

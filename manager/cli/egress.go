@@ -51,7 +51,7 @@ func newProjectEgress() *cobra.Command {
 		return show(e, err)
 	})
 	cmd.Flags().Func("allow", "add one `entry` to the allow list", func(value string) error {
-		if cmd.Flags().Changed("allow") {
+		if cmd.Flags().Changed("allow") || strings.Contains(value, ",") {
 			return wrongUsage("specify one entry at a time")
 		}
 		rule = value
