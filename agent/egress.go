@@ -105,7 +105,8 @@ func (f *firewallSync) stopUnfiltered(ctx context.Context, stopping *sync.WaitGr
 		stopping.Go(func() {
 			if err := a.engine.Stop(ctx, c.DockerID, stopGrace); err != nil {
 				a.watch.markUnfiltered(c.DockerID, false)
-				a.logger.Warn("cannot stop a Docker container whose DNS is unfiltered", "container", c.Instance, "error", err)
+				a.logger.Warn("cannot stop a Docker container whose DNS is unfiltered", "container", c.Instance,
+					"error", err)
 			}
 		})
 	}
@@ -151,5 +152,6 @@ func (j *job) checkEgress(ctx context.Context, dockerID string, notEnforced erro
 }
 
 func errNotEnforced(reason error) error {
-	return msg.Error(msg.New("the Docker host cannot enforce the project's egress policy: %s", reason), engine.ErrHostFault)
+	return msg.Error(msg.New("the Docker host cannot enforce the project's egress policy: %s", reason),
+		engine.ErrHostFault)
 }

@@ -267,7 +267,8 @@ func firewallNetwork(n engine.ProjectNetwork) firewall.Network {
 func nameservers() (places []firewall.Endpoint) {
 	for _, addr := range enforcer.Nameservers(resolvConf) {
 		if addr.Is4() && !addr.IsLoopback() {
-			places = append(places, firewall.Endpoint{Prefix: netip.PrefixFrom(addr, addr.BitLen()), Port: egress.DNSPort})
+			prefix := netip.PrefixFrom(addr, addr.BitLen())
+			places = append(places, firewall.Endpoint{Prefix: prefix, Port: egress.DNSPort})
 		}
 	}
 	return places

@@ -71,8 +71,10 @@ func TestResolver_ForwardsOnlyNameAndType(t *testing.T) {
 		answer := h.ask(transport, query).Answer
 		require.Len(t, answer, 1)
 		require.EqualValues(t, maxTTL, answer[0].Header().Ttl)
-		for _, name := range []string{"secret.test.", "example.test.", `secret\.example.test.`, "a.example.test.secret."} {
-			require.Equal(t, dns.RcodeNameError, h.ask(transport, new(dns.Msg).SetQuestion(name, dns.TypeTXT)).Rcode, name)
+		for _, name := range []string{"secret.test.", "example.test.", `secret\.example.test.`,
+			"a.example.test.secret."} {
+			response := h.ask(transport, new(dns.Msg).SetQuestion(name, dns.TypeTXT))
+			require.Equal(t, dns.RcodeNameError, response.Rcode, name)
 		}
 	}
 	h.mu.Lock()
@@ -193,7 +195,8 @@ func TestLeases_ExpireUnlessInUse(t *testing.T) {
 	g.mu.Lock()
 	g.leases[0].Until, g.leases[1].Until, g.reviewed = time.Now(), time.Now(), time.Time{}
 	g.mu.Unlock()
-	require.Eventually(t, func() bool { return !strings.Contains(h.shell("ip route show table all"), other) }, moment, tick)
+	require.Eventually(t, func() bool { return !strings.Contains(h.shell("ip route show table all"), other) },
+		moment, tick)
 	require.False(t, h.reaches(other+":443"))
 	require.NoError(t, echo(conn))
 }

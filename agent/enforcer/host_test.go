@@ -60,7 +60,8 @@ func onHost(t *testing.T) *host {
 	if os.Getenv(isolatedMarker) == "" {
 		binary, err := os.Executable()
 		require.NoError(t, err)
-		child := exec.Command("unshare", "--net", "--mount", binary, "-test.v", "-test.timeout=3m", "-test.run=^"+t.Name()+"$")
+		child := exec.Command("unshare", "--net", "--mount", binary, "-test.v", "-test.timeout=3m",
+			"-test.run=^"+t.Name()+"$")
 		child.Env = append(os.Environ(), isolatedMarker+"=1", "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
 		out, err := child.CombinedOutput()
 		require.NoError(t, err, "%s", out)

@@ -74,7 +74,8 @@ func (g *guard) startResolver() error {
 		r.serving.Go(func() {
 			defer s.NotifyStartedFunc()
 			if err := s.ActivateAndServe(); err != nil {
-				g.enforcer.cfg.Logger.Error("a project's resolver has stopped", "project", g.network.Project, "error", err)
+				g.enforcer.cfg.Logger.Error("a project's resolver has stopped", "project", g.network.Project,
+					"error", err)
 			}
 		})
 		<-started // a server cannot be shut down earlier
@@ -149,7 +150,8 @@ func (r *resolver) respond(from netip.Addr, query *dns.Msg) *dns.Msg {
 	case !allowed || !egress.ValidName(name):
 		if !expansion && question.Qtype != dns.TypePTR && question.Qtype != dns.TypeAAAA && egress.ValidName(name) &&
 			strings.Contains(name, ".") {
-			r.guard.enforcer.blocked.add(r.guard.network.Project, from, egress.Destination{Host: name, Protocol: egress.DNS})
+			lookup := egress.Destination{Host: name, Protocol: egress.DNS}
+			r.guard.enforcer.blocked.add(r.guard.network.Project, from, lookup)
 		}
 		return response.SetRcode(query, dns.RcodeNameError)
 	case question.Qtype == dns.TypeAAAA: // project networks have no IPv6 route

@@ -59,7 +59,8 @@ func (e *Engine) Networks(ctx context.Context) (list []ProjectNetwork, err error
 		project := c.Labels[labelProject]
 		mine[project] = true
 		running[project] = running[project] || c.State == container.StateRunning
-		resolving[project] = resolving[project] || c.State != container.StateExited && DNS(c.Labels[labelDNS]) == DNSGateway
+		resolving[project] = resolving[project] ||
+			c.State != container.StateExited && DNS(c.Labels[labelDNS]) == DNSGateway
 	}
 	for i := range all {
 		n := projectNetwork(&all[i])

@@ -119,9 +119,10 @@ func Gone(name string) bool {
 // TestEgress checks that the kernel accepts every kind of rule and route, for an interface that does not exist.
 func (g *Firewall) TestEgress() error {
 	addr := netip.MustParseAddr("192.0.2.1")
+	name := "test-" + strings.TrimPrefix(g.host.prefix, common)
 	https := egress.Ports{First: 443, Last: 443}
 	e := Egress{
-		Network:    Network{Bridge: "test-" + strings.TrimPrefix(g.host.prefix, common), Gateway: netip.AddrPortFrom(addr, 1)},
+		Network:    Network{Bridge: name, Gateway: netip.AddrPortFrom(addr, 1)},
 		Subnet:     netip.PrefixFrom(addr, 24).Masked(),
 		Restricted: true,
 		Rules:      []egress.Rule{{Name: "example.org", Ports: https}, {Prefix: netip.MustParsePrefix("2001:db8::/32")}},

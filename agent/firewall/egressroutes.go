@@ -127,7 +127,8 @@ func Grantable(addr netip.Addr) bool {
 func refusesRoutes(bridge string, source netip.Addr, allowed []netip.Prefix) (bool, error) {
 	for family := range families() {
 		i := slices.IndexFunc(probes[family], func(probe string) bool {
-			return !slices.ContainsFunc(allowed, func(p netip.Prefix) bool { return p.Contains(netip.MustParseAddr(probe)) })
+			addr := netip.MustParseAddr(probe)
+			return !slices.ContainsFunc(allowed, func(p netip.Prefix) bool { return p.Contains(addr) })
 		})
 		if i < 0 {
 			continue

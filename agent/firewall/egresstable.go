@@ -47,13 +47,13 @@ func (e *Egress) writeTable(grants []Grant) error {
 			return err
 		}
 	}
-	rules := e.chains()
+	rules, dnat := e.chains(), *nftables.ChainPriorityNATDest
 	// Both hooks precede routing, which refuses most blocked packets. The filter follows the redirection, so that it
 	// also rejects DNS flows that are older than the policy.
 	for _, chain := range []*nftables.Chain{
 		{Name: denyChain},
-		{Name: dnsChain, Type: nftables.ChainTypeNAT, Priority: nftables.ChainPriorityRef(*nftables.ChainPriorityNATDest - 1)},
-		{Name: mainChain, Type: nftables.ChainTypeFilter, Priority: nftables.ChainPriorityRef(*nftables.ChainPriorityNATDest + 1)},
+		{Name: dnsChain, Type: nftables.ChainTypeNAT, Priority: nftables.ChainPriorityRef(dnat - 1)},
+		{Name: mainChain, Type: nftables.ChainTypeFilter, Priority: nftables.ChainPriorityRef(dnat + 1)},
 	} {
 		if chain.Table = table; chain.Type != "" {
 			chain.Hooknum = nftables.ChainHookPrerouting
