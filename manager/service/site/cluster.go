@@ -44,8 +44,6 @@ type NodeStatus struct {
 	Warnings []msg.Text `json:"warnings,omitempty"`
 	// Exposed is the reason why apps can reach the ports of a Docker host. Warnings has it, too.
 	Exposed string `json:"exposed,omitempty"`
-	// EgressVerified is set if a connected Docker host has verified that it enforces egress policies.
-	EgressVerified bool `json:"egress_verified,omitempty"`
 	// DiskFree of DiskSize bytes are free for the node's data; 0 of 0 where that isn't known.
 	DiskFree uint64 `json:"disk_free_bytes,omitempty"`
 	DiskSize uint64 `json:"disk_size_bytes,omitempty"`
@@ -79,6 +77,8 @@ type NodeStatus struct {
 	// ImageStep is set while a drain copies the images that exist only on the host. ImageWarning names one that remains.
 	ImageStep    msg.Text `json:"image_step,omitempty"`
 	ImageWarning msg.Text `json:"image_warning,omitempty"`
+	// EgressVerified is set if a connected Docker host has verified that it enforces egress policies.
+	EgressVerified bool `json:"egress_verified,omitempty"`
 	// AppsBy is how the answering manager reaches apps: by "sockets" that the agent hands over, or by a "tunnel" to the
 	// agent, for the reason in WhyTunnel, a clause. Only inspect gives it.
 	AppsBy    string `json:"apps_by,omitempty"`
