@@ -108,8 +108,9 @@ func (s system) packetFilter(debian string) (map[string]string, error) {
 		if !strings.HasPrefix(path.Base(name), "libxtables.so.") {
 			continue
 		}
-		for _, extension := range []string{"standard", "conntrack", "physdev", "tcp", "udp"} {
-			extension = path.Join(path.Dir(name), "xtables", "libxt_"+extension+".so")
+		for _, extension := range []string{"xt_standard", "xt_conntrack", "xt_physdev", "xt_tcp", "xt_udp",
+			"ip6t_icmp6"} {
+			extension = path.Join(path.Dir(name), "xtables", "lib"+extension+".so")
 			files[extension] = filepath.Join(string(s), extension)
 		}
 		return files, nil

@@ -149,6 +149,7 @@ func TestComposeRunsAManagerAndAnAgent(t *testing.T) {
 	shown := s.kiosc("node", "inspect", "host-1")
 	require.Contains(t, shown, "docker-shared")
 	require.NotContains(t, shown, "Apps can reach")
+	require.Regexp(t, `Egress rules +verified`, shown)
 	requireIsolation(c, func(args ...string) string {
 		return docker(t, append([]string{"exec", s.id("agent")}, args...)...)
 	})

@@ -142,6 +142,7 @@ func TestSystemdRunsTheServices(t *testing.T) {
 	require.Contains(t, s.run("iptables", "-w", "5", "-t", "mangle", "-S"), "KIOSC-",
 		"the agent may change the packet filter")
 	require.NotContains(t, s.run("kiosc", "node", "inspect", "host-1"), "Apps can reach")
+	require.Regexp(t, `Egress rules +verified`, s.run("kiosc", "node", "inspect", "host-1"))
 	requireIsolation(c, s.run)
 	s.wait("the agent hands connections over as sockets", func() bool {
 		return appsBy(s.run("kiosc", "node", "inspect", "host-1", "--json")) == "sockets"
