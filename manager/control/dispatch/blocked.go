@@ -58,6 +58,7 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 	scarce := s.d.cfg.Scarce != nil && s.d.cfg.Scarce()
 	return s.d.store.View(func(tx *state.Tx) error {
 		sources := make(map[string]*blockedSource)
+		policies := make(map[string]egress.Policy)
 		for _, b := range list {
 			if !b.Destination.Valid() {
 				continue
@@ -65,7 +66,7 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 			source, known := sources[b.Instance]
 			if !known {
 				var err error
-				if source, err = sourceOf(tx, b.Instance, s.node); err != nil {
+				if source, policies[b.Instance], err = sourceOf(tx, b.Instance, s.node); err != nil {
 					return err
 				}
 				sources[b.Instance] = source
@@ -74,7 +75,8 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 				continue
 			}
 			s.d.counts.block(b.Destination, max(1, b.Count))
-			if tx.FeatureLevel() >= state.EgressPolicies && !scarce {
+			// A report can arrive after a user has allowed its destination.
+			if tx.FeatureLevel() >= state.EgressPolicies && !scarce && !policies[b.Instance].Allows(b.Destination) {
 				s.lead.blocked.add(b.Instance, *source, b.Destination)
 			}
 		}
@@ -83,13 +85,13 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 }
 
 // sourceOf returns nil unless the instance is on the node.
-func sourceOf(tx *state.Tx, instance, node string) (*blockedSource, error) {
+func sourceOf(tx *state.Tx, instance, node string) (*blockedSource, egress.Policy, error) {
 	in, ok, err := tx.Instance(instance)
 	if err != nil || !ok || in.Node != node {
-		return nil, err
+		return nil, egress.Policy{}, err
 	}
 	policy, err := tx.EgressOf(in.Project)
-	return &blockedSource{in.Project, node, policy.String(), in.Generation}, err
+	return &blockedSource{in.Project, node, policy.String(), in.Generation}, policy, err
 }
 
 func (all *blockedAttempts) add(instance string, source blockedSource, d egress.Destination) {

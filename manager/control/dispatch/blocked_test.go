@@ -97,6 +97,8 @@ func TestBlocked_IsLoggedListedAndCounted(t *testing.T) {
 		f.restrict("example.net")
 		report(attempt("c1", "example.org"))
 		require.Len(t, f.blockedLines("c1"), 3, "a new policy makes it news")
+		report(attempt("c1", "example.net"))
+		require.Len(t, f.blockedLines("c1"), 3, "the attempt preceded the policy that allows it")
 
 		f.changeLeader(func() {}, host)
 		report(attempt("c1", "example.com"))
