@@ -238,9 +238,13 @@ func testDockerStopsToFollow(t *testing.T) {
 func awaitFlood(t *testing.T, dockerID string, lines int) {
 	t.Helper()
 	stored := func() int {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		// Docker 26 never completes a request that coincides with a rotation: it reads the new file with the old size.
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		tail, err := docker.ContainerLogs(ctx, dockerID, container.LogsOptions{ShowStdout: true, Tail: "1"})
+		if err != nil && ctx.Err() != nil {
+			return 0
+		}
 		require.NoError(t, err)
 		defer tail.Close()
 		kind, n := "", 0
