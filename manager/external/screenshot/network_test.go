@@ -46,6 +46,8 @@ navigator.sendBeacon("http://127.0.0.1:4000/beacon", "data");
 fetch("http://localhost:4000/localhost", {mode: "no-cors"});
 new WebSocket("ws://127.0.0.1:4000/socket");
 new WebTransport("https://127.0.0.1:4000/");
+// The browser exits once the page stops changing.
+const busy = setInterval(() => document.body.prepend(Date.now()), 100);
 const peers = [];
 async function call(url) {
 	const a = new RTCPeerConnection({iceServers: [{urls: url, username: "data", credential: "data"}]});
@@ -62,7 +64,8 @@ async function call(url) {
 	}
 }
 Promise.allSettled(["stun:127.0.0.1:4000", "stun:stun.leak.test", "turn:127.0.0.1:4000", "turn:turn.leak.test",
-	"turn:127.0.0.1:4000?transport=tcp", "turn:tcp.leak.test?transport=tcp"].map(call)).then(() => fetch("/done"));
+	"turn:127.0.0.1:4000?transport=tcp", "turn:tcp.leak.test?transport=tcp"].map(call))
+	.then(() => fetch("/done")).then(() => clearInterval(busy));
 </script>`
 
 func TestTake_PageReachesOnlyTheDoor(t *testing.T) {
