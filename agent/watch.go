@@ -36,7 +36,7 @@ type watch struct {
 	ended      map[string]time.Time // Docker id → when it was seen to have ended, not by an order
 	wanted     map[string]bool      // Docker ids that an order is stopping
 	unfiltered map[string]bool      // Docker ids that stopUnfiltered stops
-	fresh      bool                 // nothing was seen before the subscription: the agent was started anew
+	fresh      bool                 // nothing was seen before the subscription, because the agent has restarted
 }
 
 func newWatch(a *Agent) *watch {
