@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,19 +43,22 @@ func TestEgress_AHostThatCannotEnforceRefusesTheStart(t *testing.T) {
 	require.Equal(t, "running", o.done(id, 2).State)
 }
 
-// Docker 28 sends the queries of a container without its own nameserver from the host, whatever their destination.
-func TestEgress_RestartsContainersThatDockerResolvesFor(t *testing.T) {
-	t.Parallel()
+// onDocker28 starts an agent whose engine claims that version. before, if not nil, precedes each request to Docker.
+func onDocker28(t *testing.T, project string, before func(*http.Request, *Agent)) (*stream, fetcher) {
 	w := newWorld(t)
 	direct := &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "docker" },
 		Transport: docker.HTTPClient().Transport,
 		ErrorLog:  log.New(w.logs, "", 0),
 	}
+	var agent atomic.Pointer[Agent]
 	docker28 := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		if path.Base(r.URL.Path) == "version" {
 			fmt.Fprint(out, `{"Version": "28.0.0", "ApiVersion": "1.48"}`)
 			return
+		}
+		if before != nil {
+			before(r, agent.Load())
 		}
 		direct.ServeHTTP(out, r)
 	}))
@@ -62,14 +66,34 @@ func TestEgress_RestartsContainersThatDockerResolvesFor(t *testing.T) {
 	m := w.newFakeManager("m")
 	cfg := w.config("tcp://"+docker28.Listener.Addr().String(), m.addr)
 	cfg.Firewall = firewall.New(cfg.Credentials.Identity().NodeID)
-	w.start(cfg)
+	a := New(cfg)
+	agent.Store(a)
+	w.run(a)
 	s := m.session()
 	o := s.lead(1)
 	o.inventory()
 	o.lease(1, time.Hour)
-	project := "p-" + randomHex(4)
-	app := o.fetcher(s, project)
+	return o, o.fetcher(s, project)
+}
 
+// Docker 28 sends the queries of a container without its own nameserver from the host, whatever their destination.
+func TestEgress_RestartsContainersThatDockerResolvesFor(t *testing.T) {
+	t.Parallel()
+	project := "p-" + randomHex(4)
+	o, app := onDocker28(t, project, nil)
 	o.send(&wire.Egress{Project: project, Policy: egress.Policy{Restricted: true}})
 	o.observed("the interruption", func(o wire.Observed) bool { return o.DockerID == app.dockerID && o.Interrupted })
+}
+
+func TestEgress_RecreatesAContainerThatIsRestrictedBeforeItsStart(t *testing.T) {
+	t.Parallel()
+	project := "p-" + randomHex(4)
+	_, app := onDocker28(t, project, func(r *http.Request, a *Agent) {
+		if strings.HasSuffix(r.URL.Path, "/containers/create") {
+			a.firewall.egress.SetPolicy(project, egress.Policy{Restricted: true})
+		}
+	})
+	info, err := docker.ContainerInspect(t.Context(), app.dockerID)
+	require.NoError(t, err)
+	require.Len(t, info.HostConfig.DNS, 1, "the gateway")
 }
