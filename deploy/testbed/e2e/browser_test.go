@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/deploy/testbed"
+	"kiosc/deploy/testbed/quiet"
 )
 
 // visitTimeout bounds the whole visit, stepTimeout each step of it.
@@ -55,7 +56,7 @@ func TestMain(m *testing.M) {
 }
 
 func startChromium() (context.Context, error) {
-	network, err := quietNetwork()
+	network, err := quiet.Network()
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 //go:build e2e
 
-package e2e_test
+// Package quiet runs Chromium in a network namespace of its own.
+package quiet
 
 import (
 	"context"
@@ -20,17 +21,17 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// quiet makes a network of nothing but this machine. Without an interface besides lo a browser is offline, and an
+// setup makes a network of nothing but this machine. Without an interface besides lo a browser is offline, and an
 // address of IPv6 would change the network a second or two later, when the kernel has tested it.
-const quiet = `ip link set lo up
+const setup = `ip link set lo up
 ip link add eth0 type veth peer name eth1
 for name in eth0 eth1; do ip link set $name addrgenmode none; ip link set $name up; done
 ip addr add 192.0.2.1/24 dev eth0`
 
-// quietNetwork has the browser run in a network of its own. Chromium breaks off what it is loading, with
+// Network has the browser run in a network of its own. Chromium breaks off what it is loading, with
 // ERR_NETWORK_CHANGED, when an interface of its network comes or goes, as they do with each container that any test
 // starts. The way out is a SOCKS proxy, by which it reaches this machine and nothing else.
-func quietNetwork() ([]chromedp.ExecAllocatorOption, error) {
+func Network() ([]chromedp.ExecAllocatorOption, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("the browser gets a network of its own: run this test as root")
 	}
@@ -42,7 +43,7 @@ func quietNetwork() ([]chromedp.ExecAllocatorOption, error) {
 		runtime.LockOSThread()
 		err := syscall.Unshare(syscall.CLONE_NEWNET)
 		if err == nil {
-			err = exec.Command("sh", "-ec", quiet).Run()
+			err = exec.Command("sh", "-ec", setup).Run()
 		}
 		if err == nil {
 			namespace, err = os.Open("/proc/thread-self/ns/net")
