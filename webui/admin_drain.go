@@ -30,7 +30,7 @@ func (d drainProgress) pieces() (from localized, rows, parts []piece) {
 	return adminNodesTemplate, nil, []piece{{"drain", "drain", d}}
 }
 
-func (drainProgress) showsVolumes() {}
+func (drainProgress) showsHosts() {}
 
 func (ui *UI) drainProgress(*request) (lister, error) {
 	return func(a auth.Actor) (liveContent, error) { return ui.drains(a, "") }, nil

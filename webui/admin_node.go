@@ -50,7 +50,7 @@ func (d nodeDetail) pieces() (from localized, rows, parts []piece) {
 	return nodeTemplate, nil, []piece{{"status", "status", d}, {"summary", "summary", d}, {"placed", "placed", d}}
 }
 
-func (nodeDetail) showsVolumes() {}
+func (nodeDetail) showsHosts() {}
 
 func (d nodeDetail) moves() bool { return d.Draining && (d.Remaining > 0 || d.ImageStep != "") }
 

@@ -57,6 +57,8 @@ func (t topology) pieces() (from localized, rows, parts []piece) {
 	return topologyTemplate, rows, []piece{{"totals", "totals", t.Totals}}
 }
 
+func (topology) showsHosts() {}
+
 type topologyPage struct {
 	adminFrame
 	topology

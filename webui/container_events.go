@@ -103,14 +103,12 @@ type containerSource struct {
 	state            []byte // the last sent one
 }
 
-func (s *containerSource) watch() (changed <-chan struct{}, stop func()) {
-	if s.stateOnly || s.noLog {
-		return s.ui.svc.Apps.WatchState(s.container)
-	}
-	return s.ui.svc.Apps.Watch(s.container)
+func (s *containerSource) subject() apps.Subject {
+	log := !s.stateOnly && !s.noLog
+	return apps.Subject{Container: s.container, Log: log, Blocked: log}
 }
 
-func (s *containerSource) gather() time.Duration { return gatherLog }
+func (s *containerSource) gather(*feed) time.Duration { return gatherLog }
 
 func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 	view, err := s.show(f.actor, s.container)
@@ -148,7 +146,7 @@ func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 	case view.Pending():
 		return pollProgress, nil
 	}
-	return cmp.Or(wait, time.Hour), nil
+	return cmp.Or(wait, f.ui.pace.heartbeat), nil // alerts also depend on the time and on the hosts' capacity
 }
 
 // sendLog sends the log lines after the place, in pieces.

@@ -68,6 +68,11 @@ func (t containerTable) pieces() (from localized, rows, parts []piece) {
 	return containerListTemplate, t.rowPieces(), []piece{{"pages", "pages", t.Pager}}
 }
 
+// moves reports whether a row shows the progress of an action, which is not in the state.
+func (t containerTable) moves() bool {
+	return slices.ContainsFunc(t.Rows, func(row containerRow) bool { return row.State.Ongoing })
+}
+
 type containerListPage struct {
 	frame
 	containerTable

@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
+	"kiosc/manager/service/apps"
 )
 
 const (
@@ -61,10 +62,10 @@ func (s *streams) leave(user string) {
 
 // source is what a feed sends.
 type source interface {
-	// watch wakes the feed after each change. The feed calls stop.
-	watch() (changed <-chan struct{}, stop func())
+	// subject decides which changes wake the feed.
+	subject() apps.Subject
 	// gather is how long a feed waits after a change, so that what comes at once goes out together.
-	gather() time.Duration
+	gather(f *feed) time.Duration
 	// send sends what is new. It is called again after a change, and after the time again in any case.
 	send(f *feed) (again time.Duration, err error)
 	// ended sends why the feed ends with an error, where the source knows better than the feed.
@@ -81,6 +82,11 @@ type feed struct {
 	// language is that of the page.
 	language locale.Language
 
+	watch *apps.PageWatch
+	// due is when the source sends next if the feed is gathering changes, and otherwise when it starts to gather.
+	due       time.Time
+	gathering bool
+
 	to *stream
 	of string // the number that its events have where several feeds share the stream; else empty
 }
@@ -94,8 +100,7 @@ func (ui *UI) follow(v *request, from source) error {
 	if err := ui.streams.enter(v.Actor.User.ID); err != nil {
 		return err
 	}
-	f := &feed{ui: ui, source: from, actor: v.Actor, session: v.Session, checked: time.Now(),
-		language: languageOf(v.Ctx)}
+	f := &feed{ui: ui, source: from, actor: v.Actor, session: v.Session, language: languageOf(v.Ctx)}
 	if shared, ok := v.Locals(sharedKey{}).(**feed); ok {
 		*shared = f
 		return nil
@@ -111,31 +116,33 @@ func (ui *UI) follow(v *request, from source) error {
 // whether the client was told that this is for good.
 func (f *feed) run() (told bool) {
 	defer f.ui.streams.leave(f.actor.User.ID)
-	changed, stop := f.source.watch()
-	defer stop()
-	ended, stopSessions := f.ui.svc.People.WatchSessions()
-	defer stopSessions()
+	f.watch = f.ui.svc.Apps.WatchPage(f.source.subject())
+	defer f.watch.Stop()
+	account, stopAccount := f.ui.svc.People.WatchAccount(f.actor.User.ID)
+	defer stopAccount()
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	if f.to.send(": hello\n\n") != nil {
 		return false
 	}
+	// The account may have changed between the request and the watch.
+	f.checked, f.gathering = time.Time{}, true
 	for {
 		again, err := f.turn()
 		if err != nil {
 			return f.end(err)
 		}
 		timer.Reset(again)
+		changed := f.watch.Changed()
+		if f.gathering {
+			changed = nil
+		}
 		select {
 		case <-changed:
-			timer.Reset(f.source.gather())
-			select {
-			case <-timer.C:
-			case <-f.to.done.Done():
-				return false
-			}
-		case <-ended:
+			f.gather()
+		case <-account:
 			f.checked = time.Time{}
+			f.gather()
 		case <-timer.C:
 		case <-f.to.done.Done():
 			return false
@@ -143,7 +150,14 @@ func (f *feed) run() (told bool) {
 	}
 }
 
-// turn sends what is new, and tells after which time to look again.
+// gather schedules the next send, unless one is scheduled.
+func (f *feed) gather() {
+	if !f.gathering {
+		f.gathering, f.due = true, time.Now().Add(f.source.gather(f))
+	}
+}
+
+// turn does what is due, and returns the time until the next turn. A heartbeat checks the session, but draws nothing.
 func (f *feed) turn() (again time.Duration, err error) {
 	if time.Since(f.checked) >= f.ui.pace.recheck {
 		actor, err := f.ui.svc.People.Visitor(f.session)
@@ -153,15 +167,33 @@ func (f *feed) turn() (again time.Duration, err error) {
 		actor.Address = f.actor.Address
 		f.actor, f.checked = actor, time.Now()
 	}
-	again, err = f.source.send(f)
-	if err != nil {
-		return 0, err
+	switch {
+	case time.Now().Before(f.due):
+	case f.gathering:
+		if err := f.send(); err != nil {
+			return 0, err
+		}
+	default:
+		f.gather()
 	}
 	idle := f.ui.pace.heartbeat - f.to.silence()
 	if idle <= 0 {
 		err, idle = f.to.send(": still here\n\n"), f.ui.pace.heartbeat
 	}
-	return min(again, idle), err
+	return min(time.Until(f.due), idle), err
+}
+
+func (f *feed) send() error {
+	select {
+	case <-f.watch.Changed(): // this send includes the change
+	default:
+	}
+	if err := f.watch.Follow(f.actor); err != nil {
+		return err
+	}
+	again, err := f.source.send(f)
+	f.gathering, f.due = again == 0, time.Now().Add(again)
+	return err
 }
 
 // end tells the client why there is no more, if it is for good. Else the browser comes back by itself.

@@ -14,6 +14,7 @@ import (
 
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
+	"kiosc/manager/service/apps"
 )
 
 // followPrefix begins the address of a page's events; the rest is the page's own address.
@@ -37,8 +38,8 @@ type moving interface {
 	moves() bool
 }
 
-// aboutVolumes marks content that follows volumes, their transfers and their snapshots.
-type aboutVolumes interface{ showsVolumes() }
+// aboutHosts marks content with figures that Docker hosts report outside of the state, such as free disk space.
+type aboutHosts interface{ showsHosts() }
 
 // lister makes the content of a page for an actor. It keeps nothing of the request that named the page.
 type lister func(a auth.Actor) (liveContent, error)
@@ -120,43 +121,55 @@ func (ui *UI) registerFollowed(app *fiber.App, path string, list func(v *request
 		if err != nil {
 			return err
 		}
-		_, ofVolumes := content.(aboutVolumes)
 		seen := v.Get("Last-Event-ID")
 		if seen == "" {
 			seen = v.Query("seen")
 		}
-		return ui.follow(v, &pageSource{ui: ui, make: make, seen: strings.Clone(seen), ofVolumes: ofVolumes})
+		return ui.follow(v, &pageSource{make: make, shows: subjectOf(v, content), seen: strings.Clone(seen)})
 	}))
+}
+
+// subjectOf narrows a page's watch to the project or container in its URL.
+func subjectOf(v *request, c liveContent) apps.Subject {
+	// The lister has rejected an invalid ID, and a missing one stays empty.
+	project, _ := id(v.Ctx, "project")
+	container, _ := id(v.Ctx, "container")
+	_, blocked := c.(blockedPart)
+	return apps.Subject{Project: project, Container: container, Blocked: blocked}
 }
 
 // pageSource sends the parts of a page that have changed.
 type pageSource struct {
-	ui   *UI
-	make lister
-	seen string // what the page has, as drawn.all
-	sums map[string]uint64
+	make  lister
+	shows apps.Subject
+	seen  string // what the page has, as drawn.all
+	sums  map[string]uint64
+	// last is when the page was last drawn, and cost how long that took.
 	last time.Time
-
-	ofVolumes bool
+	cost time.Duration
 }
 
 const (
 	// gatherPage and everyPage bound how often a page is made again, which costs more the more it shows.
-	gatherPage      = 50 * time.Millisecond
-	everyPage       = time.Second
-	everyVolumePage = 15 * time.Second
+	gatherPage = 50 * time.Millisecond
+	everyPage  = time.Second
+	// refreshPage updates the texts that depend on the time, such as those about deadlines.
+	refreshPage     = time.Minute
+	refreshHostPage = 15 * time.Second
 )
 
-func (s *pageSource) watch() (changed <-chan struct{}, stop func()) {
-	if s.ofVolumes {
-		return s.ui.svc.Volumes.Watch()
+func (s *pageSource) subject() apps.Subject { return s.shows }
+
+func (s *pageSource) gather(f *feed) time.Duration {
+	wait := max(gatherPage, everyPage-time.Since(s.last))
+	if f.watch.SiteWide {
+		return max(wait, f.ui.redraws.reserve(time.Now(), s.cost))
 	}
-	return s.ui.svc.Apps.WatchLists()
+	return wait
 }
 
-func (s *pageSource) gather() time.Duration { return max(gatherPage, everyPage-time.Since(s.last)) }
-
 func (s *pageSource) send(f *feed) (again time.Duration, err error) {
+	start := time.Now()
 	c, err := s.make(f.actor)
 	if err != nil {
 		return 0, err
@@ -165,7 +178,7 @@ func (s *pageSource) send(f *feed) (again time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	s.last = time.Now()
+	s.last, s.cost = time.Now(), time.Since(start)
 	if d.all != s.seen {
 		for _, had := range []map[string]string{d.Rows, d.Parts} {
 			for key := range had {
@@ -186,10 +199,10 @@ func (s *pageSource) send(f *feed) (again time.Duration, err error) {
 	if m, ok := c.(moving); ok && m.moves() {
 		return everyPage, nil
 	}
-	if s.ofVolumes { // sizes, conflicts and the age of snapshots change without a signal
-		return everyVolumePage, nil
+	if _, ok := c.(aboutHosts); ok {
+		return refreshHostPage, nil
 	}
-	return time.Hour, nil
+	return refreshPage, nil
 }
 
 func (s *pageSource) ended(*feed, error) bool { return false }

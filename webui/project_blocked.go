@@ -85,6 +85,32 @@ func (ui *UI) blockedOf(a auth.Actor, view apps.ContainerView) (blockedList, err
 	return list, nil
 }
 
+// blockedPart is the part of the Network page that follows the state. The forms are outside of it.
+type blockedPart struct {
+	List blockedList
+	// Shown is false for users who may not see the list, and for an open policy that has blocked nothing.
+	Shown bool
+}
+
+func (b blockedPart) pieces() (from localized, rows, parts []piece) {
+	return networkTemplate, nil, []piece{{"blocked", "blocked-part", b}}
+}
+
+func (ui *UI) blockedIn(v *request) (lister, error) {
+	project, err := id(v.Ctx, "project")
+	return func(a auth.Actor) (liveContent, error) {
+		e, err := ui.svc.Projects.Egress(a, project)
+		if err != nil {
+			return nil, err
+		}
+		b := blockedPart{List: ui.blockedList(project, e)}
+		b.List.WithContainers = true
+		b.Shown = len(e.Blocked) > 0 ||
+			e.Policy.Restricted && ui.svc.Projects.Refusal(a, project, auth.ViewLogs) == nil
+		return b, nil
+	}, err
+}
+
 // liveBlocked is the HTML of a container's blocked destinations in an event stream.
 type liveBlocked struct {
 	html string

@@ -21,6 +21,7 @@ const (
 
 func (ui *UI) registerNetwork(app *fiber.App) {
 	app.Get(networkPath+":project", ui.page(ui.network))
+	ui.registerFollowed(app, networkPath+":project", ui.blockedIn)
 	app.Post(networkPath+":project", ui.page(ui.setEgress))
 	app.Get(allowPath+":project", ui.page(ui.buttonOn(networkPath+":project")))
 	app.Post(allowPath+":project", ui.page(ui.allowEgress))
@@ -32,7 +33,8 @@ type networkPage struct {
 	Egress  projects.Egress
 	Current policyMode
 	Form    policyForm
-	Blocked blockedList
+	Blocked blockedPart
+	Follow  followed
 	// Here is the URL to which the Allow buttons return.
 	Here string
 	// CanViewLogs is false for users who are shown no blocked destinations.
@@ -66,11 +68,12 @@ func (ui *UI) networkPage(v *request) (p networkPage, err error) {
 		Egress:      e,
 		Current:     modeOf(e.Policy),
 		Form:        newPolicyForm(e.Policy, e.Inherited, lock, e.Locked),
-		Blocked:     ui.blockedList(about.ID, e),
 		Here:        networkPath + about.ID,
 		CanViewLogs: about.Rights[auth.ViewLogs],
 	}
-	p.Blocked.WithContainers = true
+	if p.Blocked, p.Follow, err = shown[blockedPart](v, ui.blockedIn); err != nil {
+		return p, err
+	}
 	site := modeOf(e.SiteDefault)
 	site.Value, site.Label = projects.DefaultEgress, msg.New("Site default: %s", site.Label)
 	site.Help = "The project follows the site default, also when an administrator changes it."

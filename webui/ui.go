@@ -68,6 +68,7 @@ type UI struct {
 	assets *assets
 
 	streams streams
+	redraws redrawBudget
 	pace    pace
 	// done ends with Close, so that no event stream keeps a shutdown waiting.
 	done   context.Context

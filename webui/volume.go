@@ -65,8 +65,6 @@ func (c volumeContent) pieces() (from localized, rows, parts []piece) {
 	return volumeTemplate, nil, parts
 }
 
-func (volumeContent) showsVolumes() {}
-
 type volumePage struct {
 	frame
 	Volume volumeContent

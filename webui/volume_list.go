@@ -65,8 +65,6 @@ func (t volumeTable) pieces() (from localized, rows, parts []piece) {
 	return volumesTemplate, rows, []piece{{"pages", "pages", t.Pager}}
 }
 
-func (volumeTable) showsVolumes() {}
-
 // volumesPage lists a project's volumes, or the visitor's if it has no Head.
 type volumesPage struct {
 	frame

@@ -22,9 +22,6 @@ const (
 	MaxAnnouncementText = 2000 // characters
 )
 
-// TopicAnnouncements wakes those who show announcements.
-const TopicAnnouncements = "announcements"
-
 // Announcement is what administrators say to everybody, on all pages.
 type Announcement struct {
 	ID, Text string
@@ -79,7 +76,6 @@ func (c *AnnouncementSet) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	tx.touch(TopicAnnouncements)
 	if c.Mail {
 		n := Notice{At: c.Announcement.At, Kind: NoticeAnnouncement, Reason: c.Announcement.Text}
 		if err := tx.notifyUsers(n, func(*User) bool { return true }); err != nil {
@@ -104,7 +100,6 @@ func (c *AnnouncementRemoved) apply(tx *Tx) (any, error) {
 var errNoAnnouncement = fault.New(fault.NotFound, "There is no such announcement.")
 
 func (tx *Tx) removeAnnouncement(id string) error {
-	tx.touch(TopicAnnouncements)
 	return errors.Join(tx.delete(bucketAnnouncements, []byte(id)), tx.clear(bucketDismissed, key(id, "")))
 }
 

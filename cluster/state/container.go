@@ -132,6 +132,7 @@ func (c *Container) insert(tx *Tx) error {
 func (c *Container) save(tx *Tx) error {
 	tx.touch(TopicContainer(c.ID))
 	tx.touch(TopicContainers)
+	tx.touchContents(c.Project)
 	if in := c.Primary; in != nil {
 		if err := in.save(tx); err != nil {
 			return err

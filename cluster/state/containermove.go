@@ -57,7 +57,6 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 		tx.putRaw(bucketTitles, key(c.To, cont.Title), []byte(cont.ID)), tx.removeLinks(cont.ID),
 		tx.forgetBlocked(c.From, cont.ID),
 		tx.clear(bucketAccesses, key(cont.ID, "")), cont.log(tx, line), cont.save(tx), tx.record(c.Arrival))
-	tx.touch(TopicProjects)
 	return cont, err
 }
 

@@ -86,7 +86,7 @@ func (c *SessionOpened) apply(tx *Tx) (any, error) {
 }
 
 func (s *Session) forget(tx *Tx) error {
-	tx.touch(TopicSessions)
+	tx.touch(TopicAccount(s.User))
 	return errors.Join(tx.delete(bucketSessions, s.Hash), tx.delete(bucketSessionsOf, owned(s.User, s.Hash)))
 }
 

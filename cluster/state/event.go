@@ -155,7 +155,6 @@ func (tx *Tx) record(e Event) error {
 		return fmt.Errorf("encoding an event: %w", err)
 	}
 	hash := sha256.Sum256(raw)
-	tx.touch(TopicEvents)
 	number := be64(e.Number)
 	return errors.Join(tx.putRaw(bucketEvents, number, raw),
 		tx.putRaw(bucketEventsOf, append(key(e.Project, ""), number...), nil),

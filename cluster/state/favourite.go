@@ -19,7 +19,6 @@ func (c *FavouriteSet) apply(tx *Tx) (any, error) {
 	if tx.Favourite(c.Container, c.User) == c.Favourite {
 		return nil, nil
 	}
-	tx.touch(TopicContainers)
 	if !c.Favourite {
 		return nil, tx.delete(bucketFavourites, at)
 	}

@@ -28,7 +28,6 @@ type GroupRolesSet struct {
 }
 
 func (c *GroupRolesSet) apply(tx *Tx) (any, error) {
-	tx.touch(TopicProjects)
 	user, ok, err := tx.User(c.User)
 	if err != nil || !ok {
 		return nil, orNotFound(err, "There is no such user.")

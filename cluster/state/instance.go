@@ -136,6 +136,7 @@ func (tx *Tx) reindexInstance(id string, in *Instance) error {
 	tx.touch(TopicContainer(id))
 	tx.touch(TopicContainer(in.Container))
 	tx.touch(TopicContainers)
+	tx.touchContents(in.Project)
 	if in.Pending() != old.Pending() || in.Generation != old.Generation {
 		tx.touch(TopicPending)
 		if in.Pending() {

@@ -132,7 +132,7 @@ func (v *LinkVisit) countComputing(tx *Tx) error {
 
 // end takes the access from a visitor, with the own instance or the seat if there is one.
 func (v *LinkVisit) end(tx *Tx, user string, at time.Time) error {
-	tx.touch(TopicSessions)
+	tx.touch(TopicAccount(v.User()))
 	own, there, err := tx.InstanceOf(v.Container, v.User())
 	switch {
 	case err != nil || !there:

@@ -184,6 +184,7 @@ func (n *Node) validate(level FeatureLevel) error {
 func (n *Node) save(tx *Tx) error {
 	tx.touch(TopicNodes)
 	tx.touch(TopicPending)
+	tx.touchNode(n)
 	n.ExposedMsg = tx.message(n.Exposed, n.ExposedMsg)
 	return tx.put(bucketNodes, []byte(n.ID), n)
 }

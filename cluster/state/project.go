@@ -192,7 +192,9 @@ func (p *Project) save(tx *Tx) error {
 			return err
 		}
 	}
-	tx.touch(TopicProjects)
+	if tx.touchProject(p); known {
+		tx.touchChangedProject(&old, p)
+	}
 	return errors.Join(tx.putRaw(bucketChildren, key(p.Parent, p.Title), []byte(p.ID)),
 		tx.put(bucketProjects, []byte(p.ID), p))
 }
@@ -360,7 +362,7 @@ func (tx *Tx) removeIfEmptied(id string) error {
 		tx.clear(bucketMails, key(id, ""))); err != nil {
 		return err
 	}
-	tx.touch(TopicProjects)
+	tx.touchProject(&p)
 	return errors.Join(tx.delete(bucketChildren, key(p.Parent, p.Title)), tx.delete(bucketProjects, []byte(id)))
 }
 

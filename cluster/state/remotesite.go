@@ -116,7 +116,6 @@ func (c *RemoteSiteSet) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 	}
-	tx.touch(TopicUpstream)
 	return s, tx.put(bucketRemoteSites, []byte(s.ID), s)
 }
 
@@ -141,7 +140,6 @@ func (c *RemoteSiteRemoved) apply(tx *Tx) (any, error) {
 	if len(s.Hash) > 0 {
 		err = errors.Join(err, tx.delete(bucketRemoteHashes, s.Hash))
 	}
-	tx.touch(TopicUpstream)
 	return s, errors.Join(err, tx.delete(bucketRemoteSites, []byte(s.ID)))
 }
 

@@ -78,12 +78,10 @@ func (r *RoleAssignment) save(tx *Tx) error {
 			return err
 		}
 	}
-	tx.touch(TopicProjects)
 	return errors.Join(tx.put(bucketRoles, at, r), tx.putRaw(bucketRoleIDs, []byte(r.ID), at))
 }
 
 func (r *RoleAssignment) remove(tx *Tx) error {
-	tx.touch(TopicProjects)
 	return errors.Join(tx.delete(bucketRoles, key(r.Project, r.User)), tx.delete(bucketRoleIDs, []byte(r.ID)))
 }
 

@@ -28,6 +28,9 @@ type Store struct{ *file }
 
 type file = store.Store
 
+// Watcher is a watch whose topics can be replaced.
+type Watcher = store.Watcher
+
 // Open opens or makes the state in path. It fails with store.ErrLocked when another process has it open.
 func Open(path string) (*Store, error) {
 	f, err := store.Open(path, store.Schema{Format: Format, Buckets: buckets, Check: checkKnown, Migrate: migrate})
@@ -67,10 +70,24 @@ func each[T any](tx *Tx, bucket, prefix []byte, f func(key []byte, v T) bool) er
 
 func (tx *Tx) raw(bucket, key []byte) []byte                       { return tx.kv.Raw(bucket, key) }
 func (tx *Tx) all(bucket, prefix []byte) iter.Seq2[[]byte, []byte] { return tx.kv.All(bucket, prefix) }
-func (tx *Tx) put(bucket, key []byte, v any) error                 { return tx.kv.Put(bucket, key, v) }
-func (tx *Tx) putRaw(bucket, key, raw []byte) error                { return tx.kv.PutRaw(bucket, key, raw) }
-func (tx *Tx) delete(bucket, key []byte) error                     { return tx.kv.Delete(bucket, key) }
 func (tx *Tx) touch(topic string)                                  { tx.kv.Touch(topic) }
+
+func (tx *Tx) put(bucket, key []byte, v any) error {
+	tx.touchWritten(bucket, key, false)
+	return tx.kv.Put(bucket, key, v)
+}
+
+func (tx *Tx) putRaw(bucket, key, raw []byte) error {
+	tx.touchWritten(bucket, key, false)
+	return tx.kv.PutRaw(bucket, key, raw)
+}
+
+func (tx *Tx) delete(bucket, key []byte) error {
+	if tx.raw(bucket, key) != nil {
+		tx.touchWritten(bucket, key, true)
+	}
+	return tx.kv.Delete(bucket, key)
+}
 
 // clear deletes every key that begins with prefix.
 func (tx *Tx) clear(bucket, prefix []byte) error {
@@ -89,20 +106,11 @@ func (tx *Tx) clear(bucket, prefix []byte) error {
 // TopicPending wakes loops that bring containers from what is to what should be.
 const TopicPending = "pending"
 
-// TopicEvents wakes those who look at the timeline.
-const TopicEvents = "events"
-
-// TopicContainers wakes those who look at lists of containers: one was made, changed or removed.
+// TopicContainers is touched when any container changes. It is for control loops; pages use the topics in topics.go.
 const TopicContainers = "containers"
-
-// TopicProjects wakes those who look at projects: one was made, changed or removed, or somebody's role in one.
-const TopicProjects = "projects"
 
 // TopicEgress is touched when an egress policy, the site's network rules or a Docker host's addresses change.
 const TopicEgress = "egress"
-
-// TopicSessions wakes those who serve somebody for longer: a session has ended before its time.
-const TopicSessions = "sessions"
 
 // TopicContainer wakes those who look at one container: its record or that of an instance changed.
 func TopicContainer(id string) string { return "container/" + id }

@@ -9,9 +9,6 @@ import (
 
 var bucketTasks = bucket("tasks") // name of a periodic task → TaskRun
 
-// TopicTasks wakes those who look at the periodic tasks: one has run.
-const TopicTasks = "tasks"
-
 // Limits of what is kept of a task's run, in bytes.
 const (
 	MaxTaskName    = 64
@@ -46,7 +43,6 @@ func (c *TaskRan) apply(tx *Tx) (any, error) {
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
-	tx.touch(TopicTasks)
 	c.Run.SummaryMsg = tx.message(c.Run.Summary, c.Run.SummaryMsg)
 	c.Run.ErrorMsg = tx.message(c.Run.Error, c.Run.ErrorMsg)
 	return c.Run, tx.put(bucketTasks, []byte(c.Run.Name), c.Run)

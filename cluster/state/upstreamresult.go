@@ -7,9 +7,6 @@ import (
 	"kiosc/cluster/validate"
 )
 
-// TopicUpstream wakes those who look at remote sites, and at the sync with the upstream one.
-const TopicUpstream = "upstream"
-
 // MaxUpstreamSkips is how many of the things that could not be taken over are kept by name.
 const MaxUpstreamSkips = 100
 
@@ -43,7 +40,6 @@ func (c *UpstreamSynced) apply(tx *Tx) (any, error) {
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
-	tx.touch(TopicUpstream)
 	for i, skip := range c.Result.Skips {
 		c.Result.Skips[i].ReasonMsg = tx.message(skip.Reason, skip.ReasonMsg)
 	}

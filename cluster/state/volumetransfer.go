@@ -105,6 +105,9 @@ func (t *VolumeTransfer) Refs() (refs []VolumeRef) {
 
 func (t *VolumeTransfer) save(tx *Tx) error {
 	tx.touch(TopicTransfers)
+	for _, v := range t.Refs() {
+		tx.touchVolume(v)
+	}
 	id := []byte(t.ID)
 	if t.Active() {
 		return errors.Join(tx.putRaw(bucketActiveTransfers, id, []byte{}), tx.put(bucketTransfers, id, t))

@@ -507,11 +507,6 @@ func (s *Service) WatchState(id string) (changed <-chan struct{}, stop func()) {
 	return s.store.Watch(state.TopicContainer(id), state.TopicReachability)
 }
 
-// WatchLists wakes its reader after each change of a container, a project, a role or a node. The reader must call stop.
-func (s *Service) WatchLists() (changed <-chan struct{}, stop func()) {
-	return s.store.Watch(state.TopicContainers, state.TopicProjects, state.TopicNodes, state.TopicReachability)
-}
-
 // ContainerEvent is an event of a container, which its description names {container}.
 func ContainerEvent(a auth.Actor, c *state.Container, name string, description msg.Text) state.Event {
 	return timeline.NewEvent(a, timeline.AppContainers, c.Project, name, description,

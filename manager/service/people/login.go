@@ -110,9 +110,10 @@ func (s *Service) BySession(secret string) (auth.Actor, error) {
 	return a, err
 }
 
-// WatchSessions wakes its reader after a session has ended before its time. The reader must call stop.
-func (s *Service) WatchSessions() (ended <-chan struct{}, stop func()) {
-	return s.store.Watch(state.TopicSessions)
+// WatchAccount wakes its reader after a user has changed or one of the user's sessions has ended early. The reader must
+// call stop.
+func (s *Service) WatchAccount(user string) (changed <-chan struct{}, stop func()) {
+	return s.store.Watch(state.TopicAccount(user))
 }
 
 // ByToken tells whose API token this is.

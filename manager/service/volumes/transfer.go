@@ -223,7 +223,7 @@ const finalTimeout = 20 * time.Second
 
 // awaitFinalSnapshot keeps a restore that directly follows a deletion from losing the last changes.
 func (s *Service) awaitFinalSnapshot(ctx context.Context, a auth.Actor, ref state.VolumeRef) (Volume, error) {
-	changed, stop := s.Watch()
+	changed, stop := s.store.Watch(state.TopicSnapshots, state.TopicProject(ref.Project), state.TopicSite)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, finalTimeout)
 	defer cancel()

@@ -66,12 +66,6 @@ func New(cfg Config) *Service {
 	return &Service{cfg: cfg, store: cfg.Node.Store()}
 }
 
-// Watch signals changes that may affect a view of volumes.
-func (s *Service) Watch() (changed <-chan struct{}, stop func()) {
-	return s.store.Watch(state.TopicTransfers, state.TopicSnapshots, state.TopicContainers, state.TopicProjects,
-		state.TopicNodes)
-}
-
 // event returns a timeline event whose description names {volume}. Guests do not see those of personal volumes.
 func event(a auth.Actor, v *Volume, name string, description msg.Text) state.Event {
 	project := v.Project

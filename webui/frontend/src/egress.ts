@@ -1,6 +1,6 @@
 // The egress policy form, and the blocked destinations at a container's log.
 
-import { changed } from "./list";
+import { changed, replacePart } from "./list";
 
 /** startEgress selects the allow list when the user types into it. */
 export function startEgress(form: HTMLFormElement): void {
@@ -13,10 +13,6 @@ export function startEgress(form: HTMLFormElement): void {
 
 /** showBlocked replaces the list, and keeps the focus on the button for the same rule. */
 export function showBlocked(part: HTMLElement, html: string): void {
-  const action = part.querySelector(":focus")?.getAttribute("formaction");
-  part.innerHTML = html;
-  for (const button of part.querySelectorAll("button")) {
-    if (button.getAttribute("formaction") === action) button.focus({ preventScroll: true });
-  }
+  replacePart(part, html);
   document.dispatchEvent(new Event(changed));
 }

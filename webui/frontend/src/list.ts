@@ -19,7 +19,7 @@ export function startList(root: HTMLElement): void {
 function show(change: Change): void {
   for (const [name, html] of Object.entries(change.parts)) {
     const part = document.querySelector(`[data-part="${name}"]`);
-    if (part && part.innerHTML !== html) part.innerHTML = html;
+    if (part && part.innerHTML !== html) replacePart(part, html);
   }
   const list = document.querySelector("[data-rows]");
   if (!list || !change.order.length) { // a page with nothing to show is another one
@@ -43,6 +43,15 @@ function show(change: Change): void {
   for (const gone of rows.values()) gone.remove();
   if (focused !== document.activeElement && focused?.isConnected) focused.focus();
   document.dispatchEvent(new Event(changed));
+}
+
+/** replacePart replaces the content of a part, and keeps the focus on the button for the same action. */
+export function replacePart(part: Element, html: string): void {
+  const action = part.querySelector(":focus")?.getAttribute("formaction");
+  part.innerHTML = html;
+  for (const button of part.querySelectorAll("button")) {
+    if (action && button.getAttribute("formaction") === action) button.focus({ preventScroll: true });
+  }
 }
 
 function parse(html: string): HTMLElement {
