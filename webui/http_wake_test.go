@@ -27,7 +27,7 @@ func pagesOf(category, project, container string) []string {
 		"/follow/", "/follow/apps/", "/follow/containerlist/", "/follow/volumes/", "/follow/project/" + category,
 		"/follow/project/" + project, "/follow/containers/" + project, "/follow/volumes/project/" + project,
 		"/follow/project/network/" + project, "/follow/containers/instances/" + container,
-		"/containers/ajax/events/" + container, "/containers/ajax/events/" + container + "?visitor=true",
+		"/containers/ajax/events/" + container, "/containers/ajax/events/" + container + "?as=visitor",
 	}
 }
 
@@ -121,7 +121,7 @@ func TestWatch_FiresWhenThePageChanges(t *testing.T) {
 			pages := pagesOf(w.categories[0], w.projects[0], w.containers[0])
 			probes := w.probes("root", "/follow/", "/follow/containerlist/", "/follow/project/"+w.categories[0],
 				"/follow/kioscadmin/overview/volumes", "/follow/kioscadmin/overview/topology",
-				"/follow/kioscadmin/nodes/detail/"+managertest.Host)
+				"/follow/kioscadmin/node/detail/"+managertest.Host)
 			for _, user := range w.users {
 				maps.Copy(probes, w.probes(user, pages...))
 			}
@@ -251,10 +251,10 @@ func (w *world) changes() []func() state.Command {
 				Node: managertest.Host, Destinations: []egress.Destination{{Host: text() + ".org", Protocol: egress.DNS}}}}}
 		},
 		func() command {
-			return &state.ProjectEgressSet{Project: project(), Policy: &egress.Policy{Restricted: w.IntN(4) > 0}}
+			return &state.EgressChanged{Project: project(), Policy: &egress.Policy{Restricted: w.IntN(4) > 0}}
 		},
-		func() command { return &state.QuotaSet{Project: project(), Quota: state.Quota{Running: 1 + w.Int64N(9)}} },
-		func() command { return &state.ImageListSet{Patterns: pick(w, nil, nil, []string{"example.org/*"})} },
+		func() command { return &state.QuotaSet{Project: project(), Quota: state.Quota{Running: new(w.Int64N(9))}} },
+		func() command { return &state.ImageAllowListSet{Patterns: pick(w, nil, nil, []string{"example.org/*"})} },
 		func() command {
 			return &state.VolumesReported{Node: managertest.Host, At: now(),
 				Present: []state.VolumeRef{{Project: project(), Name: pick(w, "data", "other")}}}

@@ -6,7 +6,7 @@ var networkPageOperations = []operation{
 	{
 		name:  "see the Network page",
 		right: auth.ViewContainer,
-		pages: []string{"GET /project/network/{project}"},
+		pages: []string{"GET /project/network/{project}", "GET /follow/project/network/{project}"},
 	},
 	{
 		name:  "change the egress policy on a page",
