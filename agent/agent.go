@@ -13,6 +13,7 @@ import (
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
 	"kiosc/agent/sizes"
+	"kiosc/agent/suspend"
 	"kiosc/agent/volumejobs"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
@@ -69,6 +70,7 @@ type Agent struct {
 	hearts    *heartbeats
 	readiness *readiness
 	pauses    *pauses
+	suspender *suspend.Suspender
 	trust     trust
 	rejoined  rejoined
 	sampler   usageSampler
@@ -112,6 +114,11 @@ func New(cfg Config) *Agent {
 	a.hearts = newHeartbeats(a)
 	a.readiness = newReadiness(a)
 	a.pauses = newPauses(a)
+	a.suspender = suspend.New(suspend.Config{
+		Engine: cfg.Engine,
+		Dir:    filepath.Join(cfg.Dir, "suspended"),
+		Logger: cfg.Logger,
+	})
 	a.trust.changed = make(chan struct{}, 1)
 	a.sampler.engine, a.sampler.traffic = cfg.Engine, &a.traffic
 	a.files = content.New(content.Config{
@@ -141,7 +148,7 @@ func (a *Agent) Run(stopped context.Context) error {
 	defer stop()
 	for _, part := range []func(context.Context){
 		a.watch.run, a.renew, a.conns.run, a.mindLease, a.hearts.run, a.files.Run, a.firewall.run,
-		a.measureDisk, a.tellHealth, a.sweepHelpers, a.pauses.run, a.watchRestic, a.sizes.Run} {
+		a.measureDisk, a.tellHealth, a.sweepHelpers, a.pauses.run, a.watchRestic, a.sizes.Run, a.suspender.Run} {
 		running.Add(1)
 		go func() {
 			defer running.Done()

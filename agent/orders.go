@@ -170,6 +170,7 @@ func (o *orders) answerLease(l *wire.Lease) error {
 		DockerAway: o.agent.watch.isAway(),
 		Disk:       disk,
 		OtherDisk:  otherDisk,
+		Memory:     hostMemory(),
 		Exposed:    o.agent.firewall.status(),
 		Warnings:   o.agent.engine.Warnings(),
 		Egress:     o.agent.firewall.egressStatus(),
@@ -211,6 +212,7 @@ func (o *orders) receive(ctx context.Context) error {
 			}
 		case *wire.Lease:
 			a.firewall.setPrivate(m.Private)
+			a.suspender.Configure(m.Suspend)
 			if err := o.answerLease(m); err != nil {
 				return err
 			}

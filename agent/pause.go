@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/agent/engine"
 	"kiosc/cluster/transfer"
 )
 
@@ -45,7 +46,7 @@ func newPauses(a *Agent) *pauses {
 	left, _ := os.ReadDir(p.dir) // it exists only after a pause
 	for _, file := range left {
 		p.frozen[file.Name()] = nil
-		a.engine.MarkFrozen(file.Name())
+		a.engine.MarkFrozen(file.Name(), engine.ForSnapshot)
 	}
 	return p
 }
@@ -106,7 +107,7 @@ func (p *pauses) begin(ctx context.Context, mine *pause) (err error) {
 			return err
 		}
 		// Docker may still pause after a canceled call, when the thaw has already found nothing to do.
-		if err := p.agent.engine.Freeze(context.WithoutCancel(ctx), id); err != nil {
+		if err := p.agent.engine.Freeze(context.WithoutCancel(ctx), id, engine.ForSnapshot); err != nil {
 			return err
 		}
 	}
@@ -140,7 +141,7 @@ func (p *pauses) end(selected func(*pause) bool) {
 		if len(p.frozen[id]) > 0 {
 			continue
 		}
-		if err := p.agent.engine.Thaw(context.Background(), id); err != nil {
+		if err := p.agent.engine.Thaw(context.Background(), id, engine.ForSnapshot); err != nil {
 			p.agent.logger.Warn("an app could not be unpaused after a snapshot; retrying", "id", id, "error", err)
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"kiosc/agent/engine"
@@ -30,13 +31,21 @@ func (a *Agent) reach(parent context.Context, to wire.ProxyHeader) (ctx context.
 	answer *wire.ProxyAnswer) {
 	serving, ok := a.lease.hold(to.Leaderless)
 	ctx, end := context.WithCancel(parent)
+	if !ok {
+		return ctx, end, nil, &wire.ProxyAnswer{Error: unconfirmed}
+	}
 	stop := context.AfterFunc(serving, end)
-	cancel = func() {
+	resuming, resumed := context.WithTimeout(ctx, proxyDialTimeout)
+	done, err := a.suspender.Connect(resuming, to.DockerID)
+	resumed()
+	cancel = sync.OnceFunc(func() {
 		stop()
 		end()
-	}
-	if !ok {
-		return ctx, cancel, nil, &wire.ProxyAnswer{Error: unconfirmed}
+		done()
+	})
+	if err != nil {
+		a.logger.Warn("cannot resume a suspended app", "container", to.Container, "request", to.Request, "error", err)
+		return ctx, cancel, nil, &wire.ProxyAnswer{Error: "resuming the suspended app: " + err.Error()}
 	}
 	if conn, answer = a.dialContainer(ctx, to); conn == nil {
 		level := slog.LevelWarn

@@ -250,5 +250,6 @@ func (a *Agent) observe(ctx context.Context, container, dockerID string) error {
 func (a *Agent) annotate(o *wire.Observed) {
 	a.hearts.tell(o)
 	a.readiness.annotate(o)
+	a.suspender.Observe(o)
 	a.firewall.egress.Observe(o)
 }

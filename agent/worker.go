@@ -101,7 +101,11 @@ func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
 	defer w.agent.pauses.yield(o.Container)()
 	j := &job{agent: w.agent, engine: w.agent.engine, order: o, expectRepeat: func() { mine.unfinished.Store(true) }}
 	for wait := firstBackoff; ; wait = min(2*wait, lastBackoff) {
-		err := j.run(ctx)
+		done, err := w.agent.suspender.Yield(ctx, o.Container)
+		if !errors.Is(err, engine.ErrUnavailable) { // a stop works on a paused Docker container, too
+			err = j.run(ctx)
+		}
+		done()
 		if ctx.Err() != nil {
 			return // overtaken, or the agent stops: the order comes again
 		}

@@ -83,6 +83,8 @@ type Config struct {
 	DiskMark disk.Threshold
 	// HostMark is the same for Docker's data, below which a Docker host gets no new containers.
 	HostMark disk.Threshold
+	// MemoryMark is the available memory below which a Docker host's suspended apps are stopped.
+	MemoryMark disk.Threshold
 	// InstanceDrain is how long visitors can go on with an instance of an app that an update replaces.
 	InstanceDrain time.Duration
 	// MaxStarts is how many containers a Docker host starts at a time; 0 for any number.
@@ -147,6 +149,6 @@ type OpenIDConfig struct {
 }
 
 func (c *Config) dispatchSettings() dispatch.Settings {
-	return dispatch.Settings{Grace: c.NodeGrace, HostMark: c.HostMark,
+	return dispatch.Settings{Grace: c.NodeGrace, HostMark: c.HostMark, MemoryMark: c.MemoryMark,
 		InstanceDrain: c.InstanceDrain, MaxStarts: c.MaxStarts, Limits: c.Limits}
 }

@@ -69,7 +69,7 @@ func (e *Engine) mine() filters.Args {
 
 // Inspect returns what Docker says of a Docker container of this cluster.
 func (e *Engine) Inspect(ctx context.Context, dockerID string) (wire.Observed, error) {
-	info, err := e.inspect(ctx, dockerID)
+	info, frozen, err := e.inspectFrozen(ctx, dockerID)
 	if err != nil {
 		return wire.Observed{}, err
 	}
@@ -85,6 +85,7 @@ func (e *Engine) Inspect(ctx context.Context, dockerID string) (wire.Observed, e
 		ImageID:    cmp.Or(info.Config.Labels[labelImageID], info.Image),
 		State:      string(info.State.Status),
 		ExitCode:   info.State.ExitCode,
+		Frozen:     frozen,
 	}
 	if o.State == "removing" {
 		o.State = "dead"
@@ -123,26 +124,32 @@ func placementOf(labels map[string]string) uint64 {
 // inspect fails with ErrNotFound also for a Docker container of somebody else. It remembers where the Docker container
 // is reached.
 func (e *Engine) inspect(ctx context.Context, dockerID string) (container.InspectResponse, error) {
+	info, _, err := e.inspectFrozen(ctx, dockerID)
+	return info, err
+}
+
+// inspectFrozen also reports whether the Docker container only counts as running; see Freeze.
+func (e *Engine) inspectFrozen(ctx context.Context, dockerID string) (container.InspectResponse, bool, error) {
 	before, frozen := e.addresses.before(), e.Frozen(dockerID)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	info, err := e.docker.ContainerInspect(ctx, dockerID)
 	if errdefs.IsNotFound(err) {
 		e.owned.Delete(dockerID)
-		return info, ErrNotFound
+		return info, false, ErrNotFound
 	}
 	if err != nil {
-		return info, explain(err, "inspecting a Docker container")
+		return info, false, explain(err, "inspecting a Docker container")
 	}
 	if info.Config == nil || info.State == nil || info.Config.Labels[labelCluster] != e.cfg.ClusterID {
-		return info, ErrNotFound
+		return info, false, ErrNotFound
 	}
-	if info.State.Paused && (frozen || e.Frozen(info.ID)) {
+	if frozen = info.State.Paused && (frozen || e.Frozen(info.ID)); frozen {
 		info.State.Paused, info.State.Status = false, container.StateRunning
 	}
 	e.owned.Store(info.ID, true)
 	e.addresses.put(info.ID, e.reachOf(info), before)
-	return info, nil
+	return info, frozen, nil
 }
 
 // own refuses Docker containers without this cluster's label.

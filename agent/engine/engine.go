@@ -120,7 +120,7 @@ type Engine struct {
 	owners       owners
 	helpers      helpers
 	helperImages helperImages
-	frozen       sync.Map // Docker ids; see Freeze
+	freezes      freezes
 }
 
 func connect(host string) (*client.Client, error) {

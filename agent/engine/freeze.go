@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"errors"
+	"hash/crc32"
+	"sync"
 
 	"github.com/docker/docker/api/types/container"
 )
@@ -27,36 +29,86 @@ func (e *Engine) Writers(ctx context.Context, project, volume string) (map[strin
 	return writers, nil
 }
 
-// Freeze pauses a Docker container for a snapshot. Until Thaw, it counts as running everywhere, so that the pause is
-// not taken for a user's, and visitors wait instead of being refused. Thaw must follow even if Freeze fails.
-func (e *Engine) Freeze(ctx context.Context, dockerID string) error {
-	e.MarkFrozen(dockerID)
+// FreezeReason is why a Docker container is frozen. It stays frozen while any reason remains.
+type FreezeReason uint8
+
+// The reasons.
+const (
+	ForSnapshot FreezeReason = 1 << iota
+	ForSuspension
+)
+
+// freezes records the frozen Docker containers.
+type freezes struct {
+	// calls serializes the Docker calls for each container.
+	calls [256]sync.Mutex
+
+	mu      sync.Mutex
+	reasons map[string]FreezeReason // by Docker ID
+}
+
+func (f *freezes) lock(dockerID string) (unlock func()) {
+	l := &f.calls[byte(crc32.ChecksumIEEE([]byte(dockerID)))]
+	l.Lock()
+	return l.Unlock
+}
+
+// change adds and removes reasons, and returns the previous ones.
+func (f *freezes) change(dockerID string, add, remove FreezeReason) (before FreezeReason) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	before = f.reasons[dockerID]
+	switch after := before&^remove | add; {
+	case after == 0:
+		delete(f.reasons, dockerID)
+	case f.reasons == nil:
+		f.reasons = map[string]FreezeReason{dockerID: after}
+	default:
+		f.reasons[dockerID] = after
+	}
+	return before
+}
+
+// Freeze pauses a Docker container. Until Thaw, it counts as running everywhere, so that the pause is not taken for a
+// user's, and visitors wait instead of being refused. Thaw must follow even if Freeze fails.
+func (e *Engine) Freeze(ctx context.Context, dockerID string, why FreezeReason) error {
+	defer e.freezes.lock(dockerID)()
+	others := e.freezes.change(dockerID, why, 0) &^ why
 	return e.do(ctx, dockerID, callTimeout, "pausing the Docker container", func(ctx context.Context) error {
+		if others != 0 {
+			if paused, err := e.paused(ctx, dockerID); err != nil || paused {
+				return err
+			}
+		}
 		return e.docker.ContainerPause(ctx, dockerID)
 	})
 }
 
-// MarkFrozen takes over a Docker container that an earlier process has frozen.
-func (e *Engine) MarkFrozen(dockerID string) { e.frozen.Store(dockerID, true) }
-
-// Frozen reports whether the Docker container is paused for a snapshot.
-func (e *Engine) Frozen(dockerID string) bool {
-	_, frozen := e.frozen.Load(dockerID)
-	return frozen
+func (e *Engine) paused(ctx context.Context, dockerID string) (bool, error) {
+	info, err := e.docker.ContainerInspect(ctx, dockerID)
+	return err == nil && info.State != nil && info.State.Paused, err
 }
 
+// MarkFrozen takes over a Docker container that an earlier process has frozen.
+func (e *Engine) MarkFrozen(dockerID string, why FreezeReason) { e.freezes.change(dockerID, why, 0) }
+
+// Frozen reports whether the Docker container is between Freeze and Thaw.
+func (e *Engine) Frozen(dockerID string) bool { return e.freezes.change(dockerID, 0, 0) != 0 }
+
 // Thaw ends a Freeze. It also succeeds if the Docker container is not paused or is gone.
-func (e *Engine) Thaw(ctx context.Context, dockerID string) error {
-	err := e.do(ctx, dockerID, callTimeout, "unpausing the Docker container", func(ctx context.Context) error {
-		info, err := e.docker.ContainerInspect(ctx, dockerID)
-		if err != nil || info.State == nil || !info.State.Paused {
+func (e *Engine) Thaw(ctx context.Context, dockerID string, why FreezeReason) error {
+	defer e.freezes.lock(dockerID)()
+	if e.freezes.change(dockerID, 0, 0)&^why == 0 {
+		err := e.do(ctx, dockerID, callTimeout, "unpausing the Docker container", func(ctx context.Context) error {
+			if paused, err := e.paused(ctx, dockerID); err != nil || !paused {
+				return err
+			}
+			return e.docker.ContainerUnpause(ctx, dockerID)
+		})
+		if err != nil && !errors.Is(err, ErrNotFound) {
 			return err
 		}
-		return e.docker.ContainerUnpause(ctx, dockerID)
-	})
-	if err != nil && !errors.Is(err, ErrNotFound) {
-		return err
 	}
-	e.frozen.Delete(dockerID)
+	e.freezes.change(dockerID, 0, why)
 	return nil
 }

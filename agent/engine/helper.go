@@ -56,6 +56,8 @@ type Helper struct {
 	Report func(helper.Report) error
 	// Evictable helpers are terminated if one of their volumes is to be removed. Others keep it in use.
 	Evictable bool
+
+	networkOf string // a Docker container whose network namespace the helper joins
 }
 
 // helpers are the helper containers of this process.
@@ -299,6 +301,9 @@ func (e *Engine) describeHelper(h Helper) (*container.Config, *container.HostCon
 			ReadOnly:    true,
 			BindOptions: &mount.BindOptions{NonRecursive: true},
 		})
+	}
+	if h.networkOf != "" {
+		config.NetworkDisabled, host.NetworkMode = false, container.NetworkMode("container:"+h.networkOf)
 	}
 	if h.Scratch {
 		host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeVolume, Target: HelperScratch})

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
 	"kiosc/cluster/wire"
@@ -44,7 +45,7 @@ func (e *Engine) Usage(ctx context.Context) ([]wire.UsageSample, error) {
 		room <- struct{}{}
 		busy.Go(func() {
 			defer func() { <-room }()
-			f, err := e.sample(ctx, c.ID)
+			f, err := e.Sample(ctx, c.ID)
 			if err != nil {
 				e.logger.Debug("no resource usage is available for a Docker container", "id", c.ID, "error", err)
 				return
@@ -62,10 +63,14 @@ func (e *Engine) Usage(ctx context.Context) ([]wire.UsageSample, error) {
 	return all, ctx.Err()
 }
 
-func (e *Engine) sample(ctx context.Context, dockerID string) (f wire.UsageSample, err error) {
+// Sample reads what one Docker container has used.
+func (e *Engine) Sample(ctx context.Context, dockerID string) (f wire.UsageSample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 	answer, err := e.docker.ContainerStatsOneShot(ctx, dockerID)
+	if errdefs.IsNotFound(err) {
+		return f, ErrNotFound
+	}
 	if err != nil {
 		return f, explain(err, "requesting a Docker container's resource usage")
 	}

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"encoding/json"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -279,6 +278,16 @@ var Fields = append([]Field{
 		Value:   durationField(MaxLifetime, func(s *Spec) *int { return &s.Lifetime }),
 	},
 	{
+		Name:    "suspend_after",
+		Label:   "Suspend after",
+		Section: SectionLife,
+		Since:   6,
+		Live:    true,
+		Help:    "Optional idle time, such as 5m, after which the app is suspended until its next request.",
+		About:   "See [Suspension](suspension.md).",
+		Value:   suspendField(),
+	},
+	{
 		Name:    "read_only_root",
 		Label:   "Read-only file system",
 		Section: SectionStorage,
@@ -443,50 +452,6 @@ func diskLimitField(at func(*Spec) *int64) Value {
 			f.Add(name, "A size limit must be at least 1 MiB.")
 		}
 	})
-}
-
-// anyInactivity is the feature level from which a threshold can exceed MaxInactivity.
-const anyInactivity validate.FeatureLevel = 6
-
-// InactivityLimit returns the highest threshold that can be stored, in days. Like the original Kiosc, it allows values
-// such as 9999, which stand for "as long as possible".
-func InactivityLimit(level validate.FeatureLevel) int {
-	if level < anyInactivity {
-		return MaxInactivity
-	}
-	return math.MaxInt32
-}
-
-func inactivityField() Value {
-	v := intField(1, math.MaxInt32, func(s *Spec) *int { return &s.InactivityDays }).in(notation.Day)
-	v.Limits = "1 or more"
-	v.check = func(f validate.Result, name string, s *Spec) {
-		checkNumber(f, name, s.InactivityDays, 1, InactivityLimit(f.Level))
-	}
-	return v
-}
-
-// durationField is a number of seconds up to limit. Forms show it without units that are zero: 8h and not 8h0m0s.
-func durationField(limit int, at func(*Spec) *int) Value {
-	v := orEmpty(plain(notInteger, at), at, func(s *Spec) string {
-		text := (time.Duration(*at(s)) * time.Second).String()
-		if strings.HasSuffix(text, "m0s") {
-			text = strings.TrimSuffix(text, "0s")
-		}
-		if strings.HasSuffix(text, "h0m") {
-			text = strings.TrimSuffix(text, "0m")
-		}
-		return text
-	}, func(text string) (int, error) {
-		d, err := notation.Duration(text, 0)
-		if err == nil && d != 0 && (d < time.Second || d.Seconds() > float64(limit)) {
-			err = notation.ErrSyntax
-		}
-		return int(d.Seconds()), err
-	}, "Enter a duration of up to one year, such as 8h, 90m or 1h30m.")
-	v.MaxText, v.Limits = 32, "seconds"
-	v.check = func(f validate.Result, name string, s *Spec) { checkNumber(f, name, *at(s), 0, limit) }
-	return v
 }
 
 // allGPUs is AllGPUs in JSON and in forms.

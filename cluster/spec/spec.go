@@ -25,6 +25,7 @@ const (
 	MaxInactivity  = 3650      // days
 	// MinInactivityMinutes is well above the few minutes within which use becomes known.
 	MinInactivityMinutes = 15
+	MinSuspendAfter      = 10              // seconds
 	MaxLifetime          = 366 * 24 * 3600 // seconds
 	MaxGPUs              = 64              //
 	MaxVolumes           = 16              // volumes
@@ -130,6 +131,8 @@ type Spec struct {
 	MainFile, LockFile, InstallCommand string `cbor:",omitempty"`
 	// Detect is the rule by which a deployment selects a template as its runtime.
 	Detect string `cbor:",omitempty"`
+	// SuspendAfter is the idle time after which the app is paused until its next connection, in seconds; 0 for never.
+	SuspendAfter int `cbor:",omitempty"`
 }
 
 // Protocol is how an app is asked.

@@ -146,7 +146,7 @@ func (tx *Tx) reindexInstance(id string, in *Instance) error {
 		}
 	}
 	return errors.Join(err, indexPlacement(tx, &old, in), countUse(tx, in.Project, old.used(), in.used()),
-		tx.noteStop(&old, in))
+		indexSuspendable(tx, &old, in), tx.noteStop(&old, in))
 }
 
 // remove deletes the instance with its log and seats. The last instance of a container that is being deleted takes the

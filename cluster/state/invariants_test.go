@@ -125,6 +125,7 @@ func (in invariants) containers() {
 	indexed(in, bucketTitles, containers, func(c Container) []byte { return c.titleKey() })
 	indexed(in, bucketPools, all, func(c Instance) []byte { return keyIf(c.InPool(), c.Container, c.ID) })
 	indexed(in, bucketPlaced, all, func(c Instance) []byte { return keyIf(c.Node != "", c.Node, c.ID) })
+	indexed(in, bucketSuspendable, all, func(c Instance) []byte { return keyIf(c.suspendable(), c.Node, c.ID) })
 	indexed(in, bucketPending, all, func(c Instance) []byte { return keyIf(c.Pending(), c.ID) })
 	for _, c := range recordsOf[FlatContainer](in, in.tx, bucketFlatInstances) {
 		require.Empty(in, c.Secrets, "key rotation would miss the secrets of an instance")

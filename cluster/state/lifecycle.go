@@ -28,9 +28,14 @@ type ActionScheduled struct {
 	Event string
 	// WhyMsg is Why for translation; see msg.Stored.
 	WhyMsg msg.Text `cbor:",omitempty" json:"-"`
+	// Suspended means that the action is for a suspended app, and no longer valid once that has resumed.
+	Suspended bool `cbor:",omitempty"`
 }
 
 func (c *ActionScheduled) needs() FeatureLevel {
+	if c.Suspended {
+		return Suspending
+	}
 	if c.Silent {
 		return failureDetails
 	}
@@ -43,6 +48,11 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 		!tx.allowed(&w, c.Action) || c.Silent && !w.hangs(&w.Spec) || c.Retry && w.Retries >= w.MaxRetries ||
 		c.Action == Delete && !w.InPool() {
 		return false, err
+	}
+	if c.Suspended {
+		if still, err := tx.stoppable(&w, c.At); err != nil || !still {
+			return false, err
+		}
 	}
 	if tx.PendingCount() >= MaxPending {
 		return false, errTooManyPending

@@ -103,6 +103,7 @@ var recordTypes = map[string]any{
 	"pending":                 nil,
 	"pictures":                Picture{},
 	"logo":                    Picture{},
+	"suspendable":             0,
 	"placed":                  nil,
 	"projects":                Project{},
 	"queue":                   waiting{},

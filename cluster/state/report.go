@@ -47,11 +47,14 @@ type ContainerReported struct {
 	// ImageVolumes has the paths of the image that a start has used; nil if unknown.
 	ImageVolumes *ImageVolumes `cbor:",omitempty"`
 	// Closed is set if the app's port has not accepted a connection yet.
-	Closed *ClosedPort `cbor:",omitempty"`
+	Closed     *ClosedPort `cbor:",omitempty"`
+	Suspension Suspension  `cbor:",omitzero"`
 }
 
 func (c *ContainerReported) needs() FeatureLevel {
 	switch {
+	case c.Suspension != Suspension{}:
+		return Suspending
 	case c.ImageVolumes != nil:
 		return Revisions
 	case c.Closed != nil:
@@ -95,7 +98,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 	for i := range c.Lines {
 		c.Lines[i].User = in.ActionUser
 	}
-	if err := in.log(tx, c.Lines...); err != nil {
+	if err := errors.Join(in.log(tx, c.Lines...), in.noteSuspension(tx, c)); err != nil {
 		return nil, err
 	}
 	if c.Done && in.Action == Move && c.State == Deleted {
@@ -163,6 +166,9 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	reason = tx.storedText(reason)
 	differed := in.Differs()
 	in.observe(tx, c, next)
+	if err := in.noteSuspension(tx, c); err != nil {
+		return err
+	}
 	if line.Text = reason.String(); line.Text != "" {
 		if err := in.log(tx, line); err != nil {
 			return err
@@ -226,7 +232,8 @@ func (in *Instance) News(r *ContainerReported) bool {
 		return in.State != Exited
 	}
 	return r.State != in.State || r.IP != in.IP || r.HostPort != in.HostPort ||
-		r.State == Running && (r.Silent != in.Silent || !in.Closed.equal(in.closedAfter(r)))
+		r.State == Running && (r.Silent != in.Silent || !in.Closed.equal(in.closedAfter(r)) ||
+			r.Suspension.IsZero() != in.Suspension.IsZero())
 }
 
 // Lost tells whether the container should run, and counts as gone from its node.

@@ -62,15 +62,20 @@ func newUnit(w Workload, end Action, instances ...Instance) Unit {
 	return Unit{Workload: w, Instances: instances, End: end, IdleTimeout: time.Duration(w.InactivityMinutes) * time.Minute}
 }
 
+// units omits those of a pending deployment, which is never idle.
+func (c *Container) units(tx *Tx) ([]Unit, error) {
+	units, err := c.scaler().units(tx)
+	return slices.DeleteFunc(units, func(u Unit) bool {
+		return u.Instance.Trial || !u.InPool() && c.Deployment.Outcome == OutcomePending
+	}), err
+}
+
 // EachUnit calls f for every unit, ordered by container, until f returns false.
 func (tx *Tx) EachUnit(f func(Unit) bool) error {
 	var unreadable error
 	err := tx.EachContainer(func(c Container) bool {
 		var units []Unit
-		units, unreadable = c.scaler().units(tx)
-		units = slices.DeleteFunc(units, func(u Unit) bool { // a deployment is never idle
-			return u.Instance.Trial || !u.InPool() && c.Deployment.Outcome == OutcomePending
-		})
+		units, unreadable = c.units(tx)
 		return unreadable == nil && !slices.ContainsFunc(units, func(u Unit) bool { return !f(u) })
 	})
 	return errors.Join(err, unreadable)

@@ -40,7 +40,8 @@ var full = map[string]string{
 	"protocol": "https", "forward_email": "true", "shinyproxy_headers": "true", "bar": "true", "instances": "per user",
 	"max_instances": "5", "min_instances": "1", "replicas": "2", "seats": "3",
 	"end_at_logout": "true", "parameters": "k=number 1 10\ntable=file", "entrypoint": "sh -c", "init": "true",
-	"auto_restore": "true", "snapshot_pause": "true", "volume_limit": "10 GiB", "layer_limit": "2 GiB",
+	"suspend_after": "5m",
+	"auto_restore":  "true", "snapshot_pause": "true", "volume_limit": "10 GiB", "layer_limit": "2 GiB",
 	"registry_user": "robot", "registry_password": "<masked>",
 }
 

@@ -90,8 +90,9 @@ type Status struct {
 	// RunningSince is the start of the running or paused process, if it is known.
 	RunningSince time.Time `cbor:",omitzero"`
 	// Silent means that the app runs, but has not responded to its health check since SilentSince.
-	Silent      bool      `cbor:",omitempty"`
-	SilentSince time.Time `cbor:",omitzero"`
+	Silent      bool       `cbor:",omitempty"`
+	SilentSince time.Time  `cbor:",omitzero"`
+	Suspension  Suspension `cbor:",omitzero"`
 	// ReasonMsg is Reason for translation; see msg.Stored.
 	ReasonMsg msg.Text `cbor:",omitempty" json:"-"`
 }
@@ -122,6 +123,8 @@ func (s *Status) Shown() msg.Text {
 		return actions[s.Action].ongoing
 	case s.State == Running && s.Silent:
 		return NotAnswering
+	case s.Suspended():
+		return ShownSuspended
 	}
 	return msg.Enum(s.State)
 }

@@ -91,10 +91,10 @@ func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 		"registry_user":        true,
 		"registry_password":    true,
 		"inactivity_minutes":   true, "max_lifetime": true, "labels": true, "forward_email": true,
-		"shinyproxy_headers": true, "bar": true, "auto_restore": true, "snapshot_pause": true,
+		"shinyproxy_headers": true, "bar": true, "auto_restore": true, "snapshot_pause": true, "suspend_after": true,
 		"volume_limit": true, "layer_limit": true, "detect": true}
 	texts := map[string]string{"environment": `{"A": 1}`, "environment_secret_keys": "A", "keep_prefix": "true",
-		"read_only_root": "true", "auto_restore": "true", "snapshot_pause": "true",
+		"read_only_root": "true", "auto_restore": "true", "snapshot_pause": "true", "suspend_after": "5m",
 		"constraints": "node.name == host1", "pull_policy": "always", "volumes": "data:/data", "max_lifetime": "8h",
 		"bundle_path": "/srv/app", "labels": "team=genomics", "data_mounts": "genomes:/genomes",
 		"memory_reservation": "16 MiB", "shared_memory": "16 MiB", "volume_limit": "1 GiB", "layer_limit": "1 GiB",

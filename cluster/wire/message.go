@@ -113,6 +113,8 @@ type Lease struct {
 	// Private lists the host's private instances, in the first lease of a stream. It covers Docker containers that an
 	// older manager or agent created without Spec.Private.
 	Private []string `cbor:",omitempty"`
+	// Suspend has the idle time of each instance that the host may suspend.
+	Suspend map[string]time.Duration `cbor:",omitempty"`
 }
 
 // LeaseAck answers a Lease at once. To the leader it is the sign of life of the host.
@@ -125,6 +127,7 @@ type LeaseAck struct {
 	// OtherDisk is set if Docker's data is in two directories. Disk then has less free space, because older managers
 	// read only that.
 	OtherDisk DiskSpace `cbor:",omitzero"`
+	Memory    Memory    `cbor:",omitzero"`
 	// Exposed supersedes EngineInfo.Exposed, which is sent only once per session. It is nil if unknown.
 	Exposed *msg.Text `cbor:",omitempty"`
 	// Warnings are the host's other current problems, for administrators.
@@ -206,6 +209,9 @@ type Observed struct {
 	Closed *ClosedPort `cbor:",omitempty"`
 	// Probe is Spec.Probe, from the label. Only the agent needs it.
 	Probe string `cbor:"-"`
+	// Frozen means that a running Docker container is paused for a snapshot or a suspension. Only the agent needs it.
+	Frozen    bool        `cbor:"-"`
+	Suspended *Suspension `cbor:",omitempty"`
 	// OutOfMemory says that the process has ended because of its memory; nil where it hasn't.
 	OutOfMemory *OutOfMemory `cbor:",omitempty"`
 	// ImageDigest is what the image's registry has it by, such as sha256:0123…; empty for one that came from none.

@@ -30,9 +30,10 @@ type Spec struct {
 	PullPolicy        string            `json:"pull_policy"`
 	SharedMemory      int64             `json:"shared_memory"` // bytes
 	GPUs              GPUs              `json:"gpus"`
-	Volumes           map[string]string `json:"volumes"`      // paths by name
-	DataMounts        map[string]string `json:"data_mounts"`  // paths by name
-	MaxLifetime       int               `json:"max_lifetime"` // seconds
+	Volumes           map[string]string `json:"volumes"`       // paths by name
+	DataMounts        map[string]string `json:"data_mounts"`   // paths by name
+	MaxLifetime       int               `json:"max_lifetime"`  // seconds
+	SuspendAfter      int               `json:"suspend_after"` // seconds
 	ReadOnlyRoot      bool              `json:"read_only_root"`
 	Labels            map[string]string `json:"labels"`
 	Protocol          string            `json:"protocol"`
@@ -90,6 +91,7 @@ type SpecInput struct {
 	Volumes           Optional[map[string]string] `json:"volumes,omitzero"`
 	DataMounts        Optional[map[string]string] `json:"data_mounts,omitzero"`
 	MaxLifetime       Optional[int]               `json:"max_lifetime,omitzero"`
+	SuspendAfter      Optional[int]               `json:"suspend_after,omitzero"`
 	ReadOnlyRoot      Optional[bool]              `json:"read_only_root,omitzero"`
 	Labels            Optional[map[string]string] `json:"labels,omitzero"`
 	Protocol          Optional[string]            `json:"protocol,omitzero"`

@@ -322,6 +322,11 @@ func (v *Values) table() []Section {
 					disk.ParseMark).titled("Minimum free disk space"),
 				"Free disk space that a Docker host needs to receive new containers. Specify a percentage, a size or " +
 					"both (the smaller applies)."},
+			{"KIOSC_DOCKER_MIN_FREE_MEMORY", "docker-min-free-memory", Site,
+				parsed(&m.MemoryMark, "size", dispatch.DefaultMemoryMark.String(),
+					disk.ParseMark).titled("Minimum available memory"),
+				"Available memory below which a Docker host's suspended apps are stopped. Specify a percentage, a " +
+					"size or both (the smaller applies)."},
 			{"KIOSC_DOCKER_MAX_STARTS", "docker-max-starts", Site,
 				number(&m.MaxStarts, dispatch.DefaultMaxStarts, 0, unbounded).titled("Concurrent starts per host"),
 				"Maximum number of containers that a Docker host starts concurrently (0 for no limit)."},

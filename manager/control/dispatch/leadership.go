@@ -125,6 +125,9 @@ func (l *leadership) reconcile(ctx context.Context) error {
 		}
 	}
 	l.d.counts.setUnplaced(p.unplaced)
+	if err := p.relieve(ctx); err != nil {
+		return err
+	}
 	if err := p.scheduleTransfers(ctx, v.transfers); err != nil {
 		return err
 	}

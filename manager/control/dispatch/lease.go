@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
 
@@ -52,8 +53,11 @@ func (s *orderStream) sendLeases(ctx context.Context, acks <-chan uint64) {
 			duration := leaseOf(s.d.grace())
 			until = time.Now().Add(duration)
 			lease := &wire.Lease{Seq: seq, Duration: duration}
-			var err error
-			if seq == 1 {
+			err := s.d.store.View(func(tx *state.Tx) (err error) {
+				lease.Suspend, err = tx.SuspendTimes(s.node)
+				return err
+			})
+			if err == nil && seq == 1 {
 				lease.Private, err = s.privateInstances()
 			}
 			if err != nil || s.write(lease) != nil {

@@ -13,6 +13,7 @@ import (
 // counts are what the leader does, for operators. Other managers have counted until they led last.
 type counts struct {
 	orders, ended, blocked *prometheus.CounterVec
+	reclaimed              prometheus.Counter
 
 	mu       sync.Mutex
 	unplaced map[schedule.Obstacle]int // how many containers wait for a host, by what is against those there are
@@ -30,6 +31,8 @@ func newCounts() *counts {
 			Help: "Number of blocked connections and DNS lookups that Docker hosts reported while this manager was " +
 				"the leader. The reason is policy, or protected for a Docker host, a manager or a link-local address."},
 			[]string{"protocol", "reason"}),
+		reclaimed: prometheus.NewCounter(prometheus.CounterOpts{Name: "kiosc_suspended_stopped_total",
+			Help: "Number of suspended apps that were stopped to free memory while this manager was the leader."}),
 	}
 	for _, protocol := range []string{egress.TCP, egress.UDP, egress.ICMP, egress.DNS, egress.Other} {
 		c.block(egress.Destination{Protocol: protocol}, 0)
@@ -70,7 +73,8 @@ var unplaced = prometheus.NewDesc("kiosc_containers_unplaced", "Number of contai
 
 // Collectors are the dispatcher's metrics, for a registry of Prometheus.
 func (d *Dispatcher) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{d.counts.orders, d.counts.ended, d.counts.blocked, waiting{d.counts}}
+	return []prometheus.Collector{d.counts.orders, d.counts.ended, d.counts.blocked, d.counts.reclaimed,
+		waiting{d.counts}}
 }
 
 type waiting struct{ *counts }

@@ -42,6 +42,8 @@ type orderStream struct {
 	checks  checkCounter
 	// volumesSkipped is set if an inventory arrived below the feature level that stores its volumes.
 	volumesSkipped atomic.Bool
+	// relieved is when suspended apps were last stopped for the host's memory. Only the leader's pass uses it.
+	relieved time.Time
 
 	mu        sync.Mutex
 	stream    *wire.Stream // nil while there is none
@@ -70,7 +72,8 @@ type hostStatus struct {
 	// ignoresPrivate is set if the last inventory came from an agent that is too old to isolate private instances.
 	ignoresPrivate bool
 	egress         enforcement
-	// exposed and warnings come from the last wire.LeaseAck.
+	// These come from the last wire.LeaseAck.
+	memory   wire.Memory
 	exposed  *msg.Text
 	warnings []msg.Text
 	// otherEngine is since when it has another Docker Engine than it is known to have, which doesn't count yet; zero
@@ -145,6 +148,7 @@ func (s *orderStream) begin(stream *wire.Stream, direct bool) {
 func (s *orderStream) end() {
 	s.mu.Lock()
 	s.stream, s.host.ready, s.host.egress = nil, false, enforcement{}
+	s.host.memory = wire.Memory{}
 	s.mu.Unlock()
 	s.d.wake()
 }
@@ -184,7 +188,7 @@ func (s *orderStream) listen(ctx context.Context, stream *wire.Stream, reports c
 				return err
 			}
 			s.setDisk(m.Disk, m.OtherDisk)
-			s.setWarnings(m)
+			s.setCondition(m)
 			passAck(acks, m.Seq)
 			if err := errors.Join(s.updateEnforcement(m.Egress), s.noteBlocked(m.Blocked)); err != nil {
 				return err
@@ -274,10 +278,10 @@ func (s *orderStream) setCapabilities(inv *wire.Inventory) {
 	s.host.supportsBundles = inv.SupportsBundles
 }
 
-func (s *orderStream) setWarnings(ack *wire.LeaseAck) {
+func (s *orderStream) setCondition(ack *wire.LeaseAck) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.host.exposed, s.host.warnings = ack.Exposed, ack.Warnings
+	s.host.exposed, s.host.warnings, s.host.memory = ack.Exposed, ack.Warnings, ack.Memory
 }
 
 // setDisk keeps the disk in the worse condition. If the threshold is a percentage, that may have more free space.

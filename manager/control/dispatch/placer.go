@@ -28,6 +28,9 @@ type placer struct {
 
 	restricts map[string]bool // by project; see restricted
 
+	suspended map[string][]*state.Unit // by node; see stoppable
+	freed     bool                     // see freeMemory
+
 	against  []schedule.Obstacle // what pick has found last, where it has found no host
 	unplaced map[schedule.Obstacle]int
 }
@@ -44,6 +47,7 @@ func (l *leadership) placer(v *view) *placer {
 		only:      make(map[string][]string),
 		tried:     v.tried,
 		restricts: make(map[string]bool),
+		suspended: make(map[string][]*state.Unit),
 		unplaced:  make(map[schedule.Obstacle]int),
 	}
 	for _, n := range v.agents {
@@ -239,7 +243,7 @@ func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text)
 			reason = msg.New("%s %s", reason, against)
 		}
 		p.wait(c, reason)
-		return nil
+		return p.freeMemory(ctx, c)
 	}
 	valid, err := p.d.node.Propose(ctx, &state.ContainerPlaced{Container: c.ID, Generation: c.Generation, Node: id})
 	if err != nil || valid != true { // a user or the host was faster
@@ -264,7 +268,7 @@ func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
 		id, reason := p.pick(c)
 		if id == "" {
 			p.wait(c, reason)
-			return nil
+			return p.freeMemory(ctx, c)
 		}
 		command.To = id
 	}

@@ -121,6 +121,9 @@ func (s *orderStream) command(r *wire.Report) *state.ContainerReported {
 	if o.Closed != nil && c.State == state.Running && s.d.hasLevel(state.Readiness) {
 		c.Closed = (*state.ClosedPort)(o.Closed)
 	}
+	if o.Suspended != nil && s.d.hasLevel(state.Suspending) {
+		c.Suspension = state.Suspension{IdleSince: now.Add(-max(0, o.Suspended.Idle)), Memory: o.Suspended.Memory}
+	}
 	if !o.StartedAt.IsZero() && o.StartedAt.Before(now) {
 		c.Began = c.StartedAt
 	}

@@ -15,6 +15,9 @@ type Settings struct {
 	// HostMark is the free room on the disk with Docker's data below which a host gets no new containers; the zero
 	// value for disk.DefaultMark.
 	HostMark disk.Threshold
+	// MemoryMark is the available memory below which a host's suspended apps are stopped; the zero value for
+	// DefaultMemoryMark.
+	MemoryMark disk.Threshold
 	// InstanceDrain is how long visitors can go on with an instance that is replaced; 0 for DefaultInstanceDrain.
 	InstanceDrain time.Duration
 	// MaxStarts is how many containers a host starts at a time; 0 for any number.
@@ -24,6 +27,7 @@ type Settings struct {
 
 func (s Settings) orDefaults() Settings {
 	s.Grace, s.HostMark = max(s.Grace, MinGrace), s.HostMark.OrDefault()
+	s.MemoryMark = cmp.Or(s.MemoryMark, DefaultMemoryMark)
 	s.InstanceDrain = cmp.Or(s.InstanceDrain, DefaultInstanceDrain)
 	return s
 }

@@ -32,7 +32,7 @@ func (b *Budget) available(dir string, small bool) (available, total uint64, err
 		return 0, 0, err
 	}
 	state, err := b.monitor.needed()
-	mark := b.monitor.mark.of(total)
+	mark := b.monitor.mark.Of(total)
 	margin := mark / 2
 	if small {
 		margin /= 2

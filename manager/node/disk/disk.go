@@ -53,7 +53,7 @@ func Measure(path string) (free, total uint64, err error) {
 
 // Judge tells how much room there is after a measurement, given the level before.
 func (m Threshold) Judge(before Level, free, total uint64) wire.DiskSpace {
-	low := m.of(total)
+	low := m.Of(total)
 	limits := map[Level]uint64{Low: low, Full: low / fullShare}
 	level := Enough
 	for _, l := range []Level{Low, Full} {

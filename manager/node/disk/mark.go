@@ -27,8 +27,8 @@ var DefaultMark = Threshold{Percent: 10, Bytes: 1 << 30}
 // OrDefault is the mark, or DefaultMark for the zero value.
 func (m Threshold) OrDefault() Threshold { return cmp.Or(m, DefaultMark) }
 
-// of is the mark for a disk of the size, in bytes.
-func (m Threshold) of(total uint64) uint64 {
+// Of returns the threshold for a total size, in bytes.
+func (m Threshold) Of(total uint64) uint64 {
 	mark := uint64(math.MaxUint64)
 	if m.Percent > 0 {
 		mark = uint64(float64(total) * m.Percent / 100)
