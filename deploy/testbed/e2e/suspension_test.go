@@ -63,9 +63,18 @@ func TestSuspension_ResumesWithoutAQuorum(t *testing.T) {
 	c.Wait(settling, "the resumption is logged", func() bool { return c.LogHas(first, "The app was resumed.") })
 	require.Equal(t, []string{process}, c.Containers(first)["d1"])
 
-	t.Log("a host that needs memory stops only suspended apps")
+	t.Log("a crash of Docker ends the process, and the app starts again")
+	interrupted := c.Containers(second)["d1"][0]
+	c.Machines.Kill("d1", testbed.DockerdOnly)
+	c.Machines.Restart("d1")
+	c.Wait(settling, "the app is replaced", func() bool {
+		now := c.Containers(second)["d1"]
+		return len(now) == 1 && now[0] != interrupted && c.State(second) == "running"
+	})
 	c.CLI("container", "update", first, "--suspend-after", "0")
-	c.Wait(settling, "the app runs", func() bool { return !paused() })
+	awaitSuspension(second)
+
+	t.Log("a host that needs memory stops only suspended apps")
 	c.CLI("settings", "set", "KIOSC_DOCKER_MIN_FREE_MEMORY=100TiB")
 	c.WaitState(settling, second, "exited")
 	require.True(t, c.LogHas(second, "its Docker host needed the memory"))
