@@ -45,20 +45,24 @@ type ruleset struct {
 	absent   bool // the chains are known not to exist
 	count    int  // of the last commit's rules and jumps; 0 if there are none, or if it is unknown
 	restored bool // see Firewall.Restored
+	// written has the last commit's rules, and listed has them as iptables printed them afterwards, which is in another
+	// form. Both are empty if that is unknown.
+	written string
+	listed  []string
 }
 
 // replace fills the chains with the rules that write prints, or removes the chains if write is nil. The first call
-// also removes the chains of other nodes whose networks are gone.
+// also removes the chains of other nodes whose networks are gone. Each call reads the kernel's rules, but only a
+// difference is committed, which takes several times as long.
 func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix string)) error {
 	if write == nil && r.absent {
 		return nil
 	}
 	r.absent = false
-	out, err := r.run(ctx, "", "", "-t", "mangle", "-S")
+	now, err := r.list(ctx)
 	if err != nil {
 		return err
 	}
-	now := strings.Split(out, "\n")
 	if !r.pruned {
 		for _, prefix := range r.abandoned(now) {
 			_ = r.commit(ctx, r.removal(now, prefix)) // another node may just have done it
@@ -67,12 +71,17 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 	}
 	if write == nil {
 		err := r.commit(ctx, r.removal(now, r.prefix))
-		r.absent, r.count = err == nil, 0
+		r.absent, r.count, r.written, r.listed = err == nil, 0, "", nil
 		return err
 	}
 	var rules strings.Builder
 	write(&rules, r.prefix)
-	damaged := r.count > 0 && r.countIn(now) != r.count
+	own := r.ownIn(now)
+	if rules.String() == r.written && slices.Equal(own, r.listed) {
+		return nil
+	}
+	damaged := r.count > 0 && len(own) != r.count
+	r.written, r.listed = "", nil
 	var change strings.Builder
 	for _, suffix := range r.chains {
 		fmt.Fprintf(&change, ":%s%s - [0:0]\n", r.prefix, suffix) // creates or flushes the chain
@@ -90,21 +99,30 @@ func (r *ruleset) replace(ctx context.Context, write func(w io.Writer, prefix st
 	}
 	r.count = strings.Count(rules.String(), "\n") + len(r.jumps)
 	r.restored = r.restored || damaged
+	if now, err := r.list(ctx); err == nil && len(r.ownIn(now)) == r.count {
+		r.written, r.listed = rules.String(), r.ownIn(now)
+	}
 	return nil
 }
 
-// countIn returns how many rules of a listing are in the ruleset's chains or jump to them.
-func (r *ruleset) countIn(now []string) (n int) {
+// list returns the lines of the table.
+func (r *ruleset) list(ctx context.Context) ([]string, error) {
+	out, err := r.run(ctx, "", "", "-t", "mangle", "-S")
+	return strings.Split(out, "\n"), err
+}
+
+// ownIn returns the rules of a listing that are in the ruleset's chains or jump to them.
+func (r *ruleset) ownIn(now []string) (own []string) {
 	jumps := r.jumpRules(r.prefix)
 	for _, line := range now {
 		rule, isRule := strings.CutPrefix(line, "-A ")
 		chain, _, _ := strings.Cut(rule, " ")
 		suffix, ours := strings.CutPrefix(chain, r.prefix)
 		if isRule && (ours && slices.Contains(r.chains, suffix) || slices.Contains(jumps, rule)) {
-			n++
+			own = append(own, rule)
 		}
 	}
-	return n
+	return own
 }
 
 // jumpRules returns the jumps as iptables lists them. They match only bridges that Docker has named.
