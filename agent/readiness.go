@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// The interval between probes is a twentieth of the time waited so far, within these bounds.
-	minProbeInterval = 20 * time.Millisecond
+	// The interval between probes is a hundredth of the time waited so far, within these bounds. A refused connection
+	// costs microseconds, and users wait for half an interval on average.
+	minProbeInterval = 5 * time.Millisecond
 	maxProbeInterval = 5 * time.Second
 	// diagnoseInterval is the minimum time between searches for the ports that an app listens on instead.
 	diagnoseInterval = 2 * time.Second
@@ -108,7 +109,7 @@ func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(min(max(time.Since(began)/20, minProbeInterval), maxProbeInterval)):
+		case <-time.After(min(max(time.Since(began)/100, minProbeInterval), maxProbeInterval)):
 		}
 	}
 }
