@@ -45,6 +45,7 @@ type job struct {
 	expectRepeat func() // keeps that from being skipped as a duplicate
 
 	imageVolumes *wire.ImageVolumes // of a start
+	replaced     []string           // Docker IDs; see removeReplaced
 }
 
 // actions is how each action is carried out. Each function returns what the container is afterwards.
@@ -212,14 +213,13 @@ func (j *job) start(ctx context.Context) (string, wire.Observed, error) {
 			return "", made, err
 		}
 	}
-	for _, older := range found {
-		if err := j.remove(ctx, older, true); err != nil {
-			return "", older, err
-		}
+	if older, err := j.replace(ctx, found); err != nil {
+		return "", older, err
 	}
 	if made.State == "created" {
 		state, o, err := j.startDocker(ctx, made)
 		if errors.Is(err, errUnfiltered) {
+			j.keepReplaced()
 			if err = j.engine.Remove(ctx, made.DockerID); err == nil {
 				return j.start(ctx)
 			}
@@ -362,8 +362,12 @@ func (j *job) stop(ctx context.Context) (string, wire.Observed, error) {
 	}
 	var last wire.Observed
 	for _, o := range found {
-		if last, err = j.stopDocker(ctx, o); err != nil {
+		stopped, err := j.stopDocker(ctx, o)
+		if err != nil {
 			return "", o, err
+		}
+		if last.DockerID == "" || last.State == "created" { // the newest that has run, not one that it has replaced
+			last = stopped
 		}
 		if j.order.Spec.KeepLog {
 			j.agent.followers.drain(ctx, o.DockerID, drainTimeout)
@@ -454,40 +458,3 @@ func (j *job) delete(ctx context.Context) (string, wire.Observed, error) {
 
 // move leaves the container to another host.
 func (j *job) move(ctx context.Context) (string, wire.Observed, error) { return j.removeAll(ctx, true) }
-
-func (j *job) removeAll(ctx context.Context, keepLog bool) (string, wire.Observed, error) {
-	found, err := j.engine.Find(ctx, j.order.Container)
-	if err != nil {
-		return "", wire.Observed{}, err
-	}
-	for _, o := range found {
-		if err := j.remove(ctx, o, keepLog); err != nil {
-			return "", o, err
-		}
-	}
-	return "deleted", wire.Observed{Container: j.order.Container}, nil
-}
-
-// remove stops and removes one Docker container. keepLog says that its log must be sent before.
-func (j *job) remove(ctx context.Context, o wire.Observed, keepLog bool) error {
-	o, err := j.stopDocker(ctx, o)
-	if err != nil && !errors.Is(err, engine.ErrNotFound) {
-		return err
-	}
-	if keepLog {
-		j.agent.followers.drain(ctx, o.DockerID, drainTimeout)
-	}
-	j.line("task", "info", "Deleting ...")
-	if err := j.report(ctx, false, "deleting", o); err != nil {
-		return err
-	}
-	if j.order.Spec.Discard {
-		j.agent.sizes.MakeRoom(ctx) // Docker writes before it removes
-	}
-	if err := j.engine.Remove(ctx, o.DockerID); err != nil {
-		return err
-	}
-	j.line("task", "info", "Deleting succeeded")
-	j.detail("The Docker container %s was removed.", human.ID(o.DockerID))
-	return nil
-}

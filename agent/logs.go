@@ -139,6 +139,13 @@ func (f *followers) finished(dockerID string, mine *follower) bool {
 	return true
 }
 
+// isSent reports whether the log of a stopped Docker container has been sent completely.
+func (f *followers) isSent(dockerID string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.active[dockerID] == nil
+}
+
 // drain waits until the log of a stopped Docker container has been sent, but not longer than timeout.
 func (f *followers) drain(ctx context.Context, dockerID string, timeout time.Duration) {
 	f.mu.Lock()

@@ -163,7 +163,7 @@ func (w *watch) inventory(ctx context.Context) *wire.Inventory {
 	if w.isAway() {
 		return &wire.Inventory{Away: true}
 	}
-	seen, err := w.agent.engine.List(ctx)
+	seen, err := w.agent.workers.listCurrent(ctx)
 	if err != nil {
 		w.agent.logger.Warn("cannot list Docker containers", "error", err)
 		return &wire.Inventory{Away: true}

@@ -27,6 +27,8 @@ type workers struct {
 
 	mu      sync.Mutex
 	current map[string]*work // by container
+	// replaced has the Docker IDs of all jobs; see job.removeReplaced.
+	replaced map[string]bool
 }
 
 // work is one order being carried out.
@@ -47,7 +49,8 @@ func (w *work) covers(o *wire.Order) bool {
 }
 
 func newWorkers(a *Agent) *workers {
-	w := &workers{agent: a, slots: make(chan struct{}, maxAtOnce), current: make(map[string]*work)}
+	w := &workers{agent: a, slots: make(chan struct{}, maxAtOnce), current: make(map[string]*work),
+		replaced: make(map[string]bool)}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	return w
 }
@@ -100,6 +103,7 @@ func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
 	}
 	defer w.agent.pauses.yield(o.Container)()
 	j := &job{agent: w.agent, engine: w.agent.engine, order: o, expectRepeat: func() { mine.unfinished.Store(true) }}
+	defer j.removeReplaced(w.ctx) // the next order cancels ctx, and waits for this
 	for wait := firstBackoff; ; wait = min(2*wait, lastBackoff) {
 		done, err := w.agent.suspender.Yield(ctx, o.Container)
 		if !errors.Is(err, engine.ErrUnavailable) { // a stop works on a paused Docker container, too
