@@ -2,10 +2,12 @@ package webui
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -35,6 +37,8 @@ type lobbyPage struct {
 	Next, Target string
 	AppPrefix    string
 	Failed       bool
+	// Started means that the request for this page has started the app.
+	Started bool
 	// Held keeps the page from starting an app that was stopped for disk space, until its user has read why.
 	Held    bool
 	Problem *problem
@@ -64,6 +68,12 @@ func (ui *UI) lobby(v *request) error {
 	if a.Undecided || len(a.Invalid) > 0 || !a.Confirmed(v.Query("anew")) {
 		return ui.askForValues(v, view, a)
 	}
+	started := ui.startEarly(v, view, a)
+	if started {
+		if view, err = ui.visited(v); err != nil {
+			return err
+		}
+	}
 	alerts, err := ui.alertsOf(v.Actor, view)
 	if err != nil {
 		return err
@@ -79,7 +89,7 @@ func (ui *UI) lobby(v *request) error {
 	if view.State != state.Running {
 		p.Problem = loadingProblem(view, alerts)
 	}
-	p.Held = view.Instance.ShowsDiskStop()
+	p.Held, p.Started = view.Instance.ShowsDiskStop(), started
 	if len(a.Requested) > 0 {
 		p.Values = spec.QueryOfValues(a.Values)
 	}
@@ -90,6 +100,27 @@ func (ui *UI) lobby(v *request) error {
 		p.State.Ongoing, p.State.Step = true, "Waiting for the app to respond"
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
+}
+
+// earlyStartTimeout bounds how long the lobby's page waits for startEarly, as it would without a quorum.
+const earlyStartTimeout = 250 * time.Millisecond
+
+// startEarly starts a sleeping app while the browser still loads the lobby. Only a user's click on a page of this site
+// counts: no prefetch, no link checker and no other site. Otherwise, and after an error, the page sends a POST.
+func (ui *UI) startEarly(v *request, view apps.ContainerView, a arrival) (started bool) {
+	clicked := v.Get("Sec-Fetch-User") == "?1" && v.Get("Sec-Fetch-Site") == "same-origin" &&
+		v.Get("Sec-Purpose") == "" && v.Method() == fiber.MethodGet
+	asleep := view.State == state.Initial || view.State == state.Exited
+	if !clicked || !asleep || view.Pending() || view.Instance.ShowsDiskStop() || a.Replaces != "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(v.UserContext(), earlyStartTimeout)
+	defer cancel()
+	if _, err := ui.svc.Apps.Open(ctx, v.Actor, view.Container.ID, a.Requested, "false"); err != nil {
+		return false
+	}
+	ui.noteChange(v.Ctx)
+	return true
 }
 
 func (ui *UI) openApp(v *request) error {

@@ -38,3 +38,37 @@ func TestLobby_KeepsTheQueryOfTheApp(t *testing.T) {
 	got := s.get("guest", "/containers/proxy/lobby/"+id+"?next="+url.QueryEscape(next))
 	require.Equal(t, next, got.header.Get("Location"))
 }
+
+func TestLobby_AClickStartsTheApp(t *testing.T) {
+	for mode, instances := range map[string]spec.Mode{"shared": spec.Shared, "per user": spec.PerUser, "seats": spec.Seats} {
+		t.Run(mode, func(t *testing.T) {
+			s := newSite(t)
+			id := s.Container("App")
+			s.Edit(id, func(s *spec.Spec) {
+				if s.Instances = instances; instances == spec.Seats {
+					s.Seats = 2
+				}
+			})
+			lobby := "/containers/proxy/lobby/" + id
+			click := []string{"Sec-Fetch-User", "?1", "Sec-Fetch-Site", "same-origin"}
+			for _, headers := range [][]string{
+				nil,
+				{"Sec-Fetch-Site", "same-origin"},
+				{"Sec-Fetch-User", "?1", "Sec-Fetch-Site", "same-site"},
+				{"Sec-Fetch-User", "?1", "Sec-Fetch-Site", "cross-site"},
+				append([]string{"Sec-Purpose", "prefetch"}, click...),
+			} {
+				require.NotContains(t, s.get("guest", lobby, headers...).body, "data-started", headers)
+			}
+			require.Equal(t, http.StatusFound, s.get("", lobby, click...).status)
+			require.Empty(t, s.PendingInstances())
+
+			page := s.get("guest", lobby, click...).body
+			require.Contains(t, page, "data-started")
+			require.Contains(t, page, `<noscript><meta http-equiv="refresh"`)
+			require.Len(t, s.PendingInstances(), 1)
+			require.NotContains(t, s.get("guest", lobby, click...).body, "data-started")
+			require.Len(t, s.PendingInstances(), 1)
+		})
+	}
+}

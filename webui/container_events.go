@@ -101,6 +101,7 @@ type containerSource struct {
 	place            logCursor
 	blocked          liveBlocked
 	state            []byte // the last sent one
+	awaited          bool   // the loading page opens the app with one of the next changes
 }
 
 func (s *containerSource) subject() apps.Subject {
@@ -108,13 +109,19 @@ func (s *containerSource) subject() apps.Subject {
 	return apps.Subject{Container: s.container, Log: log, Blocked: log}
 }
 
-func (s *containerSource) gather(*feed) time.Duration { return gatherLog }
+func (s *containerSource) gather(*feed) time.Duration {
+	if s.awaited {
+		return 0
+	}
+	return gatherLog
+}
 
 func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 	view, err := s.show(f.actor, s.container)
 	if err != nil {
 		return 0, err
 	}
+	s.awaited = s.stateOnly && (view.Pending() || view.Rollout.Starting || view.Silent)
 	more, wait, blocked := false, time.Duration(0), ""
 	if view.Rights[auth.ViewLogs] && !s.stateOnly && !s.noLog {
 		if more, err = s.sendLog(f); err != nil {

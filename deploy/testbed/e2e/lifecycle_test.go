@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/deploy/testbed"
@@ -98,6 +99,33 @@ func TestTheLobbySaysWhyAnAppDoesNotAnswer(t *testing.T) {
 	k.WaitState(appPatience, id, "running")
 	b.until("the lobby says why", `document.body.innerText.includes("It listens on port 8080, not 8081.")`)
 	b.shot("lobby-says-why")
+	requests := eval[int](b, `performance.getEntriesByName(location.origin + "/containers/proxy/`+id+`/").length`)
+	require.LessOrEqual(t, requests, 3, "the lobby does not poll a closed port")
+}
+
+// TestLobby_WaitsForAnAppThatListensBeforeItCanRespond has one that drops a request and rejects the next two.
+func TestLobby_WaitsForAnAppThatListensBeforeItCanRespond(t *testing.T) {
+	t.Parallel()
+	k := testbed.Start(t)
+	b := open(t, "http://"+k.Addr)
+	logIn(b)
+	id := k.Create("Early", map[string]any{"repository": "kiosc-e2e/apps", "command": `python3 -c "
+import http.server
+statuses = [0, 502, 503]
+class App(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        status = statuses.pop(0) if statuses else 200
+        if status:
+            self.send_response(status)
+            self.end_headers()
+            self.wfile.write(b'status %d' % status)
+http.server.HTTPServer(('', 8080), App).serve_forever()"`})
+	b.visit("/containers/" + k.Project())
+	link := `a[data-open][data-lobby$="` + id + `"]`
+	eval[string](b, `document.querySelector('`+link+`').target = "_self"`)
+	b.do(chromedp.Click(link))
+	b.until("the app opens", `location.pathname === "/containers/proxy/`+id+`/" && document.body.innerText`)
+	require.Equal(t, "status 200", eval[string](b, `document.body.innerText`))
 }
 
 // TestALifetimeEndsAnAppThatIsInUse has somebody in the app when its time is over.

@@ -5,7 +5,7 @@ import { Stream } from "./stream";
 import { say } from "./words";
 
 const slowAfter = 120_000; // ms
-const probeEvery = 1000;
+const firstRetry = 50, lastRetry = 1000; // ms
 const explainAfter = 10_000; // ms in which most apps have begun to answer
 const maxRestarts = 3;
 const askAgain = 5000; // who doesn't ask for 30 s has left the queue
@@ -13,16 +13,18 @@ const notReady = [502, 503, 504];
 
 export function startLobby(root: HTMLElement): void {
   const lobby = new Lobby(root);
-  if (root.dataset.held === undefined) void lobby.start();
+  if (root.dataset.started !== undefined) lobby.resume();
+  else if (root.dataset.held === undefined) void lobby.start();
 }
 
 class Lobby {
   private readonly container: string;
   private readonly next: string;
   private stream: Stream | null = null;
-  private probing = false;
-  private ready = false;
-  private probeNow = (): void => {};
+  private awaiting: symbol | null = null; // identifies the current call of awaitApp
+  private healthy = false; // the app passes its health check, or has none
+  private ready = false; // and the agent has found its port open
+  private wake = (): void => {};
   private slow = 0;
   private restarts = 0;
   private queued = false;
@@ -38,12 +40,17 @@ class Lobby {
 
   private part(name: string): HTMLElement | null { return live(this.root, name); }
 
+  /** resume follows a start that the request for this page has made. */
+  resume(): void {
+    this.warnIfSlow();
+    this.follow();
+  }
+
   async start(): Promise<void> {
     this.stream?.close();
     clearTimeout(this.turn);
     if (!this.queued) this.waiting(say("Starting the app…"), "");
-    clearTimeout(this.slow);
-    this.slow = window.setTimeout(() => this.toggle("slow", true), slowAfter);
+    this.warnIfSlow();
     try {
       const answer = await fetch(`/containers/proxy/lobby/${this.container}?${this.root.dataset.values}`, {
         method: "POST",
@@ -69,6 +76,15 @@ class Lobby {
       this.stopped(say("The server cannot be reached. Check your connection and try again."));
       return;
     }
+    this.follow();
+  }
+
+  private warnIfSlow(): void {
+    clearTimeout(this.slow);
+    this.slow = window.setTimeout(() => this.toggle("slow", true), slowAfter);
+  }
+
+  private follow(): void {
     this.stream = new Stream(`/containers/ajax/events/${this.container}?as=visitor`, "place", "", {
       state: (s: LiveState) => this.show(s),
       deleted: () => this.stopped(say("The app was deleted."), false),
@@ -81,23 +97,22 @@ class Lobby {
     setText(this.part("node"), s.node ? say("Docker host: %s", s.node) : "");
     this.queued = s.queued;
     if (s.queued) {
+      this.awaiting = null;
       this.waiting(say("The app is at capacity."),
         `${s.step} ${say("Keep this page open, and the app will open automatically.")}`);
       clearTimeout(this.turn);
       this.turn = window.setTimeout(() => void this.start(), askAgain);
     } else if (s.ongoing && !s.starting) {
-      this.probing = false;
+      this.awaiting = null;
       const percent = s.percent >= 0 ? ` (${s.percent} %)` : "";
       this.waiting(say("Starting the app…"), s.step ? s.step + percent : `${s.state_shown} …`);
       showProgress(this.part("bar") as HTMLProgressElement | null, s.percent);
       this.toggle("bar", s.percent >= 0);
-    } else if (s.state === "running" && !s.answering) {
-      this.ready = false; // by its heartbeat URL
-      void this.probe();
     } else if (s.state === "running") {
-      this.ready = true;
-      if (!s.starting) this.probeNow();
-      void this.probe();
+      this.healthy = s.answering;
+      this.ready = s.answering && !s.starting;
+      if (this.ready) this.wake();
+      void this.awaitApp();
     } else if (s.state === "failed") {
       this.stopped(s.last_action.startsWith("stop") ? say("The app was stopped.") : say("The app failed to start."));
       this.showProblem(s.failure ?? "");
@@ -112,35 +127,61 @@ class Lobby {
     }
   }
 
-  /** probe waits until the app is ready and answers behind the proxy: a running process need not listen yet. */
-  private async probe(): Promise<void> {
-    if (this.probing) return;
-    this.probing = true;
+  /**
+   * awaitApp opens a running app after one successful request. If the first one fails, it waits for the server to push
+   * that the app is ready, and only asks why that takes long. It retries if a ready app fails: an app may listen before
+   * it can respond, and older agents do not check the port.
+   */
+  private async awaitApp(): Promise<void> {
+    if (this.awaiting) return;
+    const mine = this.awaiting = Symbol();
     this.waiting(say("Starting the app…"), say("Waiting for the app to respond"));
     this.toggle("bar", false);
     const began = Date.now();
-    while (this.probing) {
-      const due = new Promise<void>((resolve) => { this.probeNow = resolve; });
-      try {
-        const answer = await fetch(this.next, {
-          credentials: "same-origin", redirect: "manual", cache: "no-store", headers: { "Kiosc-Probe": "1" },
-        });
-        const missing = notReady.includes(Number(answer.headers.get("Kiosc-Probe-Status") ?? answer.status));
-        if (missing && this.probing && Date.now() - began > explainAfter) this.explain((await answer.json()).detail);
-        else void answer.body?.cancel();
-        if (!missing) this.explain("");
-        if (this.probing && this.ready && !missing) {
-          this.stream?.close();
-          setText(this.part("headline"), say("The app is ready. Opening…"));
-          location.replace(this.next + location.hash);
-          return;
-        }
-      } catch {
-        // Not reachable: tried again.
+    let retry = firstRetry;
+    if (!this.healthy) await this.sleep(explainAfter);
+    while (this.awaiting === mine) {
+      const ready = this.ready;
+      const problem = await this.request();
+      if (this.awaiting !== mine) return;
+      if (problem === null && this.healthy) {
+        this.stream?.close();
+        setText(this.part("headline"), say("The app is ready. Opening…"));
+        location.replace(this.next + location.hash);
+        return;
       }
-      setTimeout(this.probeNow, probeEvery);
-      await due;
+      if (Date.now() - began >= explainAfter) this.explain(problem ?? "");
+      if (!this.ready) {
+        await this.sleep(explainAfter);
+      } else if (ready) {
+        await this.sleep(retry);
+        retry = Math.min(2 * retry, lastRetry);
+      }
     }
+  }
+
+  /** request returns why the app does not respond, which may be empty, or null if it does. */
+  private async request(): Promise<string | null> {
+    try {
+      const answer = await fetch(this.next, {
+        credentials: "same-origin", redirect: "manual", cache: "no-store", headers: { "Kiosc-Probe": "1" },
+      });
+      if (notReady.includes(Number(answer.headers.get("Kiosc-Probe-Status") ?? answer.status))) {
+        return (await answer.json()).detail ?? "";
+      }
+      void answer.body?.cancel();
+      return null;
+    } catch {
+      return "";
+    }
+  }
+
+  /** sleep ends early when the app becomes ready. */
+  private sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.wake = resolve;
+      setTimeout(resolve, ms);
+    });
   }
 
   /** explain tells why the app doesn't answer. */
@@ -161,7 +202,7 @@ class Lobby {
   }
 
   private stopped(headline: string, again = true): void {
-    this.probing = false;
+    this.awaiting = null;
     clearTimeout(this.slow);
     setText(this.part("headline"), headline);
     this.part("headline")?.classList.add("text-danger");

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -55,13 +56,14 @@ func logIn(t testing.TB, base string) *browser {
 // the browser's clock. Then it leaves that page, which closes its connections.
 func (b *browser) click(from, link, to string) time.Duration {
 	require.NoError(b, chromedp.Do(b.ctx, chromedp.Navigate(b.base+from)))
+	asUser := func(p *runtime.EvaluateParams) { p.UserGesture = new(true) }
 	clicked, err := chromedp.Run(b.ctx, chromedp.Evaluate[float64](fmt.Sprintf(`new Promise((resolve) =>
 		requestIdleCallback(() => {
 			const link = document.querySelector(%q);
 			link.target = "_self";
 			resolve(performance.timeOrigin + performance.now());
 			setTimeout(() => link.click());
-		}))`, link), chromedp.EvalAwaitPromise))
+		}))`, link), chromedp.EvalAwaitPromise, asUser))
 	require.NoError(b, err)
 	firstByte := chromedp.Evaluate[float64](fmt.Sprintf(`(([entry]) => location.pathname === %q &&
 		entry.responseStatus === 200 ? performance.timeOrigin + entry.responseStart : 0
