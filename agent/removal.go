@@ -11,6 +11,9 @@ import (
 	"kiosc/cluster/wire"
 )
 
+// scarceSpace is the free disk space, in bytes, below which a start first deletes the previous writable layer.
+const scarceSpace = 1 << 30
+
 func (j *job) removeAll(ctx context.Context, keepLog bool) (string, wire.Observed, error) {
 	found, err := j.engine.Find(ctx, j.order.Container)
 	if err != nil {
@@ -49,14 +52,16 @@ func (j *job) remove(ctx context.Context, o wire.Observed, keepLog bool) error {
 }
 
 // replace makes way for a new Docker container, and returns the older one at which it has failed. An older one that can
-// still write to a volume or add to the log is removed now. The others are left to removeReplaced, because deleting a
-// writable layer can take longer than the start.
+// still write to a volume or add to the log is removed now, as is one whose disk space may be needed. The others are
+// left to removeReplaced, because deleting a writable layer can take longer than the start.
 func (j *job) replace(ctx context.Context, older []wire.Observed) (wire.Observed, error) {
 	w := j.agent.workers
+	disk, other := j.agent.disk.now()
+	scarce := func(d wire.DiskSpace) bool { return d.Total > 0 && d.Free < scarceSpace }
 	for _, o := range older {
 		switch {
 		case slices.Contains(j.replaced, o.DockerID): // the job has been waiting for Docker
-		case o.State == "exited" && j.agent.followers.isSent(o.DockerID):
+		case o.State == "exited" && j.agent.followers.isSent(o.DockerID) && !scarce(disk) && !scarce(other):
 			j.detail("The previous Docker container %s will be removed after the start.", human.ID(o.DockerID))
 			j.replaced = append(j.replaced, o.DockerID)
 			w.mu.Lock()
