@@ -132,6 +132,7 @@ func TestWatch_FiresWhenThePageChanges(t *testing.T) {
 					if _, err := w.Propose(t.Context(), c); err != nil {
 						continue
 					}
+					w.checkCachedAccess(c)
 					for name, p := range probes {
 						if woken, change := p.Step(); change != "" {
 							require.True(t, woken, "%T %+[1]v did not wake %s, which shows: %s", c, name, change)
@@ -150,6 +151,7 @@ type world struct {
 	*testSite
 	*rand.Rand
 	users, categories, projects, containers []string
+	addresses                               int
 }
 
 func newWorld(s *testSite, seed uint64) *world {
@@ -163,7 +165,21 @@ func newWorld(s *testSite, seed uint64) *world {
 		w.containers = append(w.containers, s.addContainer(project))
 	}
 	s.Report(w.containers[0], state.Running)
+	s.Report(w.containers[1], state.Running)
 	return w
+}
+
+// checkCachedAccess compares the proxy's cached decisions with new ones, which a new client address forces.
+func (w *world) checkCachedAccess(after state.Command) {
+	w.addresses++
+	for _, user := range w.users {
+		for _, id := range w.containers {
+			cached, cachedErr := w.Service.Apps.OpenApp(w.Sessions[user], "", id, "2001:db8::")
+			fresh, err := w.Service.Apps.OpenApp(w.Sessions[user], "", id, fmt.Sprintf("2001:db8::%x", w.addresses))
+			require.Equal(w.T, err, cachedErr, "after %T %+[1]v", after)
+			require.Equal(w.T, fresh, cached, "after %T %+[1]v", after)
+		}
+	}
 }
 
 func pick[T any](w *world, from ...T) T { return from[w.IntN(len(from))] }
@@ -253,8 +269,12 @@ func (w *world) changes() []func() state.Command {
 		func() command {
 			return &state.EgressChanged{Project: project(), Policy: &egress.Policy{Restricted: w.IntN(4) > 0}}
 		},
-		func() command { return &state.QuotaSet{Project: project(), Quota: state.Quota{Running: new(w.Int64N(9))}} },
-		func() command { return &state.ImageAllowListSet{Patterns: pick(w, nil, nil, []string{"example.org/*"})} },
+		func() command {
+			return &state.QuotaSet{Project: project(), Quota: state.Quota{Running: new(w.Int64N(9))}}
+		},
+		func() command {
+			return &state.ImageAllowListSet{Patterns: pick(w, nil, nil, []string{"example.org/*"})}
+		},
 		func() command {
 			return &state.VolumesReported{Node: managertest.Host, At: now(),
 				Present: []state.VolumeRef{{Project: project(), Name: pick(w, "data", "other")}}}

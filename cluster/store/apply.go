@@ -67,6 +67,7 @@ func (s *Store) applyAll(changes []Change) (touched map[string]struct{}, err err
 	if err != nil {
 		return nil, err
 	}
+	s.stamps.record(touched, last)
 	s.setIndex(last)
 	return touched, nil
 }

@@ -75,6 +75,7 @@ func (s *Store) Restore(r io.Reader) error {
 		return err
 	}
 	s.db = db
+	s.stamps.restored.Store(index)
 	s.setIndex(index)
 	s.watches.notifyAll()
 	return nil

@@ -57,6 +57,7 @@ type Store struct {
 	indexCh chan struct{} // closed and replaced when index moves
 
 	watches watches
+	stamps  stamps
 }
 
 // Open opens or makes the store in path. It fails with ErrLocked when another process has it open.

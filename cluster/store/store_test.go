@@ -112,6 +112,8 @@ func TestRestore(t *testing.T) {
 	defer stop()
 	require.NoError(t, other.Restore(&copied))
 	require.Len(t, woken, 1)
+	require.False(t, other.UntouchedSince(0, "anything"))
+	require.True(t, other.UntouchedSince(1, "anything"))
 	require.Equal(t, uint64(1), other.AppliedIndex())
 	require.Equal(t, map[string]uint64{"a": 1}, have(t, other))
 

@@ -366,7 +366,7 @@ func TestCloseEndsWaiting(t *testing.T) {
 // whileDeleting sends a deletion, does something once it is under way, and returns the answer.
 func (s *site) whileDeleting(id string, do func()) answer {
 	s.T.Helper()
-	changed, stop := s.Service.Apps.Watch(id)
+	changed, stop := s.Store().Watch(state.TopicContainer(id))
 	defer stop()
 	type result struct {
 		answer

@@ -295,7 +295,7 @@ func (c *cell) doomed() string {
 }
 
 func (w *world) removeWhenAsked(ctx context.Context, id string) {
-	changed, stop := w.Service.Apps.Watch(id)
+	changed, stop := w.Store().Watch(state.TopicContainer(id))
 	defer stop()
 	for {
 		view, err := w.Service.Apps.Container(auth.Operator(), id)

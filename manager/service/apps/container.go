@@ -497,16 +497,6 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
 	}
 }
 
-// Watch wakes its reader after each change of a container or its log. The reader must call stop.
-func (s *Service) Watch(id string) (changed <-chan struct{}, stop func()) {
-	return s.store.Watch(state.TopicContainer(id), state.TopicLog(id), state.TopicReachability)
-}
-
-// WatchState is Watch for those who don't read the log.
-func (s *Service) WatchState(id string) (changed <-chan struct{}, stop func()) {
-	return s.store.Watch(state.TopicContainer(id), state.TopicReachability)
-}
-
 // ContainerEvent is an event of a container, which its description names {container}.
 func ContainerEvent(a auth.Actor, c *state.Container, name string, description msg.Text) state.Event {
 	return timeline.NewEvent(a, timeline.AppContainers, c.Project, name, description,

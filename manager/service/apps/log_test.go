@@ -96,10 +96,13 @@ func TestLogsSince_GoesOnWithNewInstances(t *testing.T) {
 	s := newLogSite(t)
 	_, place, err := s.Service.Apps.Logs(s.reader, s.container, apps.LogFilter{}, 0)
 	require.NoError(t, err)
-	changed, stop := s.Service.Apps.Watch(s.container)
-	defer stop()
-	waiting, stopWaiting := s.Service.Apps.WatchState(s.container)
-	defer stopWaiting()
+	watch := func(log bool) <-chan struct{} {
+		w := s.Service.Apps.WatchPage(apps.Subject{Container: s.container, Log: log})
+		t.Cleanup(w.Stop)
+		require.NoError(t, w.Follow(s.reader))
+		return w.Changed()
+	}
+	changed, waiting := watch(true), watch(false)
 	s.prints(s.guest, 0, 0, "hello")
 	select {
 	case <-changed:

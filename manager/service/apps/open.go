@@ -3,7 +3,6 @@ package apps
 import (
 	"cmp"
 	"context"
-	"sync"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -45,6 +44,8 @@ type App struct {
 	CookieLife time.Duration
 	// Failover is nil unless the instance is a replica.
 	Failover *Failover
+
+	project string
 }
 
 // OpenApp decides for one request to an app, from the local state alone. An API token that is shown goes before the
@@ -62,14 +63,14 @@ func (s *Service) OpenAppWith(session, token, container, address, query string) 
 }
 
 func (s *Service) openApp(v accessKey) (App, error) {
-	// Both only increase, so their sum changes with either. The decision may be based on newer data.
-	index := s.store.AppliedIndex() + s.cfg.Hosts.Epoch()
-	if app, ok := s.opened.get(v, index); ok {
+	// The decision may be based on newer data than this.
+	at := version{s.store.AppliedIndex(), s.cfg.Hosts.Epoch()}
+	if app, ok := s.opened.get(s.store, v, at); ok {
 		return app, nil
 	}
 	app, until, err := s.decide(v, nil)
 	if err == nil && len(v.values) <= maxCachedValues {
-		s.opened.put(v, index, app, until)
+		s.opened.put(v, at, app, until)
 	}
 	return app, err
 }
@@ -133,6 +134,7 @@ func (s *Service) decide(v accessKey, tried []string) (app App, until time.Time,
 		MayRestart: mayRestart,
 		Own:        own,
 		Language:   a.User.Language,
+		project:    c.Project,
 	}
 	if failover != nil {
 		app.Failover, app.Replica = failover, failover.sticky
@@ -237,43 +239,3 @@ func valuesKey(query string) string { return spec.QueryOfValues(RequestedValues(
 
 // maxCachedValues bounds the size of a cached accessKey.
 const maxCachedValues = 1024
-
-// maxOpened bounds the decisions that are kept. Others are made anew for each request.
-const maxOpened = 10_000
-
-// accessCache keeps what OpenApp has allowed for as long as the state and hosts are unchanged, so that the many
-// requests of one page are decided once. Refusals are not kept.
-type accessCache struct {
-	mu    sync.Mutex
-	index uint64 // of the state in which all were made
-	apps  map[accessKey]openedApp
-}
-
-type openedApp struct {
-	App
-	until time.Time
-}
-
-func (o *accessCache) get(v accessKey, index uint64) (App, bool) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.index != index {
-		return App{}, false
-	}
-	app, ok := o.apps[v]
-	return app.App, ok && (app.until.IsZero() || app.until.After(time.Now()))
-}
-
-func (o *accessCache) put(v accessKey, index uint64, app App, until time.Time) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if index < o.index {
-		return
-	}
-	if index > o.index || o.apps == nil {
-		o.index, o.apps = index, make(map[accessKey]openedApp)
-	}
-	if len(o.apps) < maxOpened {
-		o.apps[v] = openedApp{app, until}
-	}
-}
