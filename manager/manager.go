@@ -373,6 +373,9 @@ func (m *Manager) advertised() string {
 // Service is this manager's use cases.
 func (m *Manager) Service() *service.Services { return m.service }
 
+// StateReads returns the number of keys that this manager has read from its state, for tests.
+func (m *Manager) StateReads() int64 { return m.store.Reads() }
+
 // ContentStore is this manager's access to the content store.
 func (m *Manager) ContentStore() *contentstore.Service { return m.content }
 

@@ -79,7 +79,7 @@ func (ui *UI) tokens(v *request) error {
 	slices.SortStableFunc(tokens, func(a, b state.Token) int {
 		return cmp.Or(b.CreatedAt.Compare(a.CreatedAt), cmp.Compare(a.ID, b.ID))
 	})
-	projects, err := ui.svc.Projects.List(v.Actor)
+	projects, err := ui.svc.Projects.Entries(v.Actor)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ var scopeLabels = []option{
 
 // tokenForm has what was entered.
 func (ui *UI) tokenForm(v *request, entered func(name, otherwise string) string) (tokenFormPage, error) {
-	projects, err := ui.svc.Projects.List(v.Actor)
+	projects, err := ui.svc.Projects.Entries(v.Actor)
 	if err != nil {
 		return tokenFormPage{}, err
 	}

@@ -139,9 +139,9 @@ func (ui *UI) dataMountPage(v *request) (p dataMountPage, err error) {
 	}
 	p.Removal = msg.New("%s%s", p.Removal, losing(m.Containers, func(string) bool { return true }))
 	p.TakingAll = msg.New("%s%s", p.TakingAll, losing(m.Containers, func(title string) bool { return !given[title] }))
-	all, err := ui.svc.Projects.List(v.Actor)
+	all, err := ui.svc.Projects.Entries(v.Actor)
 	for _, project := range all {
-		if project.Type == state.TypeProject && !given[project.ID] && !m.AllProjects {
+		if !project.Category && !given[project.ID] && !m.AllProjects {
 			p.Others.Options = append(p.Others.Options, option{project.ID, msg.Verbatim(project.FullTitle)})
 		}
 	}

@@ -139,7 +139,7 @@ func (ui *UI) adminDocker(v *request) error {
 	if err != nil {
 		return err
 	}
-	containers, err := ui.svc.Apps.AllWithVersions(v.Actor)
+	containers, err := ui.svc.Apps.Entries(v.Actor, apps.WithVersions)
 	if err != nil {
 		return err
 	}
@@ -209,7 +209,7 @@ func removable(users dockerUsers, size *int64, r site.Removal) removableRow {
 // dockerNames are pages of containers and projects, by the ids that names of theirs in Docker have.
 type dockerNames map[string]option
 
-func namesOf(containers []apps.ContainerView) dockerNames {
+func namesOf(containers []*apps.Entry) dockerNames {
 	names := make(dockerNames)
 	for _, c := range containers {
 		names[c.ID] = option{"/containers/detail/" + c.ID, msg.New("%s / %s", c.ProjectTitle, c.Title)}

@@ -80,7 +80,7 @@ func (ui *UI) showNode(v *request) (err error) {
 		if err != nil {
 			return err
 		}
-		containers, err := ui.svc.Apps.AllWithVersions(v.Actor)
+		containers, err := ui.svc.Apps.Entries(v.Actor, apps.WithVersions)
 		if err != nil {
 			return err
 		}

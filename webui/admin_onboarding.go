@@ -24,16 +24,16 @@ type firstStep struct {
 const grown = 10
 
 // Every new site has a demo project with a demo app. They do not count as the administrator's own.
-func isDemoProject(p projects.View) bool { return p.Title == "Demo" && p.Parent == "" }
+func isDemoProject(p *projects.Entry) bool { return p.FullTitle == "Demo" }
 
-func isDemoApp(c apps.ContainerView) bool { return c.ProjectTitle == "Demo" && c.Title == "Demo app" }
+func isDemoApp(c *apps.Entry) bool { return c.ProjectTitle == "Demo" && c.Title == "Demo app" }
 
 // homeSteps returns the first steps for an administrator's home page, while the site has nothing but the demo.
-func (ui *UI) homeSteps(a auth.Actor) ([]firstStep, error) {
-	if !a.Administers() {
+func (ui *UI) homeSteps(a auth.Actor, list projectList) ([]firstStep, error) {
+	if !a.Administers() || len(list.Rows) != 1 {
 		return nil, nil
 	}
-	all, err := ui.svc.Projects.List(a)
+	all, err := ui.svc.Projects.Entries(a)
 	if err != nil || len(all) != 1 || !isDemoProject(all[0]) {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (ui *UI) homeSteps(a auth.Actor) ([]firstStep, error) {
 	if err != nil {
 		return nil, err
 	}
-	containers, err := ui.svc.Apps.AllContainers(a)
+	containers, err := ui.svc.Apps.Entries(a, apps.WithoutVersions)
 	if err != nil {
 		return nil, err
 	}
@@ -50,11 +50,11 @@ func (ui *UI) homeSteps(a auth.Actor) ([]firstStep, error) {
 
 // firstSteps are those of a new site; nil once all are done.
 func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus,
-	containers []apps.ContainerView) ([]firstStep, error) {
+	containers []*apps.Entry) ([]firstStep, error) {
 	if len(containers) >= grown {
 		return nil, nil
 	}
-	all, err := ui.svc.Projects.List(a)
+	all, err := ui.svc.Projects.Entries(a)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus,
 	}
 	hasProject, shared, members := false, false, projectsPath
 	for _, p := range all {
-		if p.Type != state.TypeProject {
+		if p.Category {
 			continue
 		}
 		if !hasProject {
@@ -77,7 +77,7 @@ func (ui *UI) firstSteps(a auth.Actor, status site.ClusterStatus,
 		}
 	}
 	hasHost := slices.ContainsFunc(status.Nodes, func(n site.NodeStatus) bool { return n.Role != managerRole })
-	hasApp := slices.ContainsFunc(containers, func(c apps.ContainerView) bool { return !isDemoApp(c) })
+	hasApp := slices.ContainsFunc(containers, func(c *apps.Entry) bool { return !isDemoApp(c) })
 	steps := []firstStep{
 		{"Change your password", "/account/", ownPassword},
 		{"Add a Docker host", "/manual/hosts", hasHost},
@@ -114,7 +114,7 @@ func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, er
 }
 
 // isShared tells whether anybody but the owner has a role in a project.
-func (ui *UI) isShared(a auth.Actor, p projects.View) (bool, error) {
+func (ui *UI) isShared(a auth.Actor, p *projects.Entry) (bool, error) {
 	members, err := ui.svc.Projects.Members(a, p.ID)
 	return len(members) > 1, err
 }

@@ -3,6 +3,7 @@ package webui
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -51,7 +52,12 @@ func (ui *UI) overview(v *request) error {
 	if err != nil {
 		return err
 	}
-	containers, err := ui.svc.Apps.AllAwake(v.Actor)
+	var containers []*apps.Entry
+	failures, err := ui.svc.Apps.Page(v.Actor, apps.WithAwakeVersions, func(all []*apps.Entry) []*apps.Entry {
+		containers = all
+		failed := slices.DeleteFunc(slices.Clone(all), func(e *apps.Entry) bool { return !e.Failed })
+		return failed[:min(len(failed), shownFailures)]
+	})
 	if err != nil {
 		return err
 	}
@@ -77,7 +83,7 @@ func (ui *UI) overview(v *request) error {
 	for _, c := range append(site.Concerns(status, tasks), site.AccountConcerns(undecided)...) {
 		p.Concerns = append(p.Concerns, concern{c.Text, c.Page})
 	}
-	p.addApps(containers)
+	p.addApps(containers, failures)
 	gaps, err := ui.setupGaps(v, tasks)
 	if err != nil {
 		return err
@@ -119,20 +125,19 @@ func failureText(c *apps.ContainerView) msg.Text {
 	return msg.New("%s / %s failed. %s", c.ProjectTitle, c.Title, state.Summarize(c.Rollout.Reason))
 }
 
-// addApps adds the containers, and names those that have failed.
-func (p *overviewPage) addApps(containers []apps.ContainerView) {
+// addApps counts the containers, and names the first failures.
+func (p *overviewPage) addApps(containers []*apps.Entry, failures []apps.ContainerView) {
 	running, failed := 0, 0
-	for i := range containers {
-		c := &containers[i]
+	for _, c := range containers {
 		if c.State == state.Running && !c.Unreachable {
 			running++
 		}
-		if (c.State == state.Failed && !c.Pending()) ||
-			c.State == state.Running && c.Rollout.Outcome == state.OutcomeFailed && !c.Rollout.Deployment {
-			if failed++; failed <= shownFailures {
-				p.Concerns = append(p.Concerns, concern{failureText(c), "/containers/detail/" + c.ID})
-			}
+		if c.Failed {
+			failed++
 		}
+	}
+	for i := range failures {
+		p.Concerns = append(p.Concerns, concern{failureText(&failures[i]), "/containers/detail/" + failures[i].ID})
 	}
 	const href = "/kioscadmin/overview/containers"
 	if more := failed - shownFailures; more > 0 {

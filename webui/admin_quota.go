@@ -15,8 +15,10 @@ import (
 	"kiosc/manager/service/projects"
 )
 
+const quotasPath = "/kioscadmin/overview/quotas"
+
 func (ui *UI) registerQuotas(app *fiber.App) {
-	app.Get("/kioscadmin/overview/quotas", ui.page(ui.adminQuotas))
+	app.Get(quotasPath, ui.page(ui.adminQuotas))
 	app.Get("/kioscadmin/quota/:project", ui.page(ui.showQuota))
 	app.Post("/kioscadmin/quota/:project", ui.page(ui.setQuota))
 }
@@ -81,7 +83,8 @@ func sizeLimitText(l state.SizeLimit) msg.Text {
 
 type adminQuotasPage struct {
 	adminFrame
-	Rows []quotaRow
+	Rows  []quotaRow
+	Pager pager
 }
 
 type quotaPage struct {
@@ -103,11 +106,14 @@ func (p adminQuotasPage) Render(w io.Writer) error { return adminQuotasTemplate.
 func (p quotaPage) Render(w io.Writer) error { return quotaTemplate.Execute(w, p) }
 
 func (ui *UI) adminQuotas(v *request) error {
-	all, err := ui.svc.Projects.Quotas(v.Actor)
+	p, q := adminQuotasPage{adminFrame: ui.adminFrame(v, "quotas")}, queryOf(v).findingBy("Project")
+	all, err := ui.svc.Projects.QuotaPage(v.Actor, func(all []projects.Ref) []projects.Ref {
+		all, p.Pager = pageOf(q, quotasPath, all, func(r projects.Ref) []string { return []string{r.Title} })
+		return all
+	})
 	if err != nil {
 		return err
 	}
-	p := adminQuotasPage{adminFrame: ui.adminFrame(v, "quotas")}
 	for _, q := range all {
 		row := quotaRow{Name: q.Project, Title: q.Title, Shares: sharesOf(q)}
 		row.Volume, row.Layer = sizeLimitText(q.Volume), sizeLimitText(q.Layer)
@@ -219,5 +225,5 @@ func (ui *UI) setQuota(v *request) error {
 		return render(v.Ctx, status, p)
 	}
 	ui.setFlash(v.Ctx, flash{Text: "The quota was saved."})
-	return v.Redirect("/kioscadmin/overview/quotas")
+	return v.Redirect(quotasPath)
 }

@@ -8,7 +8,6 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/client"
-	"kiosc/manager/service/people"
 )
 
 func (ui *UI) registerUsers(app *fiber.App) {
@@ -48,7 +47,8 @@ func (ui *UI) userRow(u client.Account) userRow {
 
 type adminUsersPage struct {
 	adminFrame
-	Rows []userRow
+	Rows  []userRow
+	Pager pager
 	// Alike are names that differ in case only.
 	Alike []string
 	// Undecided are the users who need a decision. Rebuilt counts the active ones.
@@ -74,18 +74,23 @@ func (p adminUsersPage) Render(w io.Writer) error { return adminUsersTemplate.Ex
 func (p passwordPage) Render(w io.Writer) error { return passwordTemplate.Execute(w, p) }
 
 func (ui *UI) adminUsers(v *request) error {
-	users, err := ui.svc.People.Users(v.Actor)
+	p, q := adminUsersPage{adminFrame: ui.adminFrame(v, "users")}, queryOf(v).findingBy("Username, name or email")
+	page, err := ui.svc.People.UserPage(v.Actor, func(all []*state.User) []*state.User {
+		all, p.Pager = pageOf(q, usersList, all, func(u *state.User) []string {
+			return []string{u.Name, u.FullName, u.Email}
+		})
+		return all
+	})
 	if err != nil {
 		return err
 	}
-	p := adminUsersPage{adminFrame: ui.adminFrame(v, "users"), Alike: people.Alike(users)}
-	for _, u := range users {
+	p.Alike, p.Undecided = page.Alike, page.Undecided
+	for _, u := range page.Users {
 		p.Rows = append(p.Rows, ui.userRow(u))
-		if u.DecisionNeeded {
-			p.Undecided = append(p.Undecided, u)
-			if u.Active {
-				p.Rebuilt++
-			}
+	}
+	for _, u := range page.Undecided {
+		if u.Active {
+			p.Rebuilt++
 		}
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
@@ -124,7 +129,7 @@ func (ui *UI) createUserPage(v *request) (formPage, error) {
 		Fields: append([]field{{Name: "username", Label: "Username", Required: true, Max: 150}}, userFields()...),
 	}
 	p.Fields[len(p.Fields)-1].Value = "true"
-	_, err := ui.svc.People.Users(v.Actor) // refuses who is no superuser
+	err := v.Actor.CheckAdmin()
 	return p, err
 }
 

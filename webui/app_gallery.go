@@ -9,6 +9,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/projects"
 )
 
 // galleryPath is the address of all apps that a visitor may open.
@@ -133,13 +134,13 @@ func (ui *UI) setFavourite(v *request) error {
 }
 
 // onlyOpens tells whether somebody can do no more in these projects than open apps.
-func onlyOpens(list []projectRow) bool {
+func onlyOpens(list []*projects.Entry) bool {
 	opens := false
 	for _, p := range list {
-		if p.Rights[auth.CreateContainer] || p.Rights[auth.CreateProject] || p.Rights[auth.ViewLogs] {
+		if p.Can(auth.CreateContainer) || p.Can(auth.CreateProject) || p.Can(auth.ViewLogs) {
 			return false
 		}
-		opens = opens || p.Rights[auth.ProxyContainer]
+		opens = opens || p.Can(auth.ProxyContainer)
 	}
 	return opens
 }

@@ -113,12 +113,14 @@ func (ui *UI) containersOf(v *request) (lister, error) {
 	project, err := id(v.Ctx, "project")
 	q := queryOf(v)
 	return func(a auth.Actor) (liveContent, error) {
-		views, err := ui.svc.Apps.Containers(a, project)
+		table, err := ui.tableOf(func(pick apps.Pick) ([]apps.ContainerView, error) {
+			return ui.svc.Apps.PageIn(a, project, pick)
+		}, "/containers/"+project, q, true)
 		if err != nil {
 			return nil, err
 		}
 		quota, err := ui.svc.Projects.Quota(a, project)
-		return projectContainers{ui.tableOf(views, "/containers/"+project, q, true), limited(quota)}, err
+		return projectContainers{table, limited(quota)}, err
 	}, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"kiosc/manager/client"
 	"kiosc/manager/service"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/templates"
 )
 
 func (ui *UI) registerCreate(app *fiber.App) {
@@ -213,9 +215,14 @@ func (ui *UI) showFilled(v *request, p specPage, spec *spec.Spec) error {
 
 // picker offers the templates that the visitor may see, from which refill fills in the form.
 func (ui *UI) picker(v *request, p *specPage) error {
-	templates, err := ui.offeredTemplates(v)
+	offered, err := ui.offeredTemplates(v, p.Project)
 	if err != nil {
 		return err
+	}
+	if p.From != "" && !slices.ContainsFunc(offered, func(t templates.TemplateView) bool { return t.ID == p.From }) {
+		if from, err := ui.svc.Templates.Template(v.Actor, p.From); err == nil { // a large site offers only some
+			offered = append(offered, from)
+		}
 	}
 	p.Picker = field{
 		Name:    "picked",
@@ -224,7 +231,7 @@ func (ui *UI) picker(v *request, p *specPage) error {
 		Value:   p.From,
 		Options: []option{{"", "Choose a template"}},
 	}
-	p.Picker.Options = append(p.Picker.Options, templateOptions(templates)...)
+	p.Picker.Options = append(p.Picker.Options, templateOptions(offered)...)
 	return nil
 }
 

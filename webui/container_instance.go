@@ -129,13 +129,16 @@ func (ui *UI) instancesOf(v *request) (lister, error) {
 	q, language := queryOf(v), languageOf(v.Ctx)
 	return func(a auth.Actor) (liveContent, error) {
 		views, err := ui.svc.Apps.Instances(a, container)
+		if err != nil {
+			return nil, err
+		}
 		for i := range views {
 			views[i].Title, views[i].Description = views[i].VisitorName, ""
 			if views[i].VisitorName == "" {
 				views[i].Title = language.Text(instanceName(views[i]))
 			}
 		}
-		table := ui.tableOf(views, "/containers/instances/"+container, q, true)
+		table, err := ui.tableOf(fromViews(views), "/containers/instances/"+container, q, true)
 		table.Columns[0].Label = "Instance"
 		return instanceTable{table}, err
 	}, err

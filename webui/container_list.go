@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -101,39 +100,61 @@ var orders = []struct {
 	name    string
 	label   msg.Text
 	wide    bool
-	compare func(a, b *apps.ContainerView) int
+	compare func(a, b *apps.Entry) int
 }{
-	{"title", "Title", false, func(a, b *apps.ContainerView) int {
-		return cmp.Or(human.Compare(a.ProjectTitle, b.ProjectTitle), human.Compare(a.Title, b.Title))
+	{"title", "Title", false, func(a, b *apps.Entry) int {
+		if order := human.Compare(a.ProjectTitle, b.ProjectTitle); order != 0 {
+			return order
+		}
+		return human.Compare(a.Title, b.Title)
 	}},
-	{"image", "Image", false, func(a, b *apps.ContainerView) int { return human.Compare(a.Image(), b.Image()) }},
-	{"node", "Host", true, func(a, b *apps.ContainerView) int { return human.Compare(a.NodeName, b.NodeName) }},
-	{"created", "Created", true, func(a, b *apps.ContainerView) int { return a.CreatedAt.Compare(b.CreatedAt) }},
-	{"modified", "Modified", true, func(a,
-		b *apps.ContainerView) int {
-		return a.Container.ModifiedAt.Compare(b.Container.ModifiedAt)
+	{"image", "Image", false, func(a, b *apps.Entry) int { return human.Compare(a.Image, b.Image) }},
+	{"node", "Host", true, func(a, b *apps.Entry) int { return human.Compare(a.NodeName, b.NodeName) }},
+	{"created", "Created", true, func(a, b *apps.Entry) int { return a.CreatedAt.Compare(b.CreatedAt) }},
+	{"modified", "Modified", true, func(a, b *apps.Entry) int { return a.ModifiedAt.Compare(b.ModifiedAt) }},
+	{"state", "State", false, func(a, b *apps.Entry) int {
+		text := func(e *apps.Entry) string { return conditionText(&e.Status, e.Starting, e.Asleep).String() }
+		return human.Compare(text(a), text(b))
 	}},
-	{"state", "State", false, func(a, b *apps.ContainerView) int {
-		return human.Compare(stateText(*a).String(), stateText(*b).String())
-	}},
+}
+
+// viewSource returns the views of the entries that pick selects.
+type viewSource func(pick apps.Pick) ([]apps.ContainerView, error)
+
+// fromViews is the source for views that are already built.
+func fromViews(all []apps.ContainerView) viewSource {
+	return func(pick apps.Pick) (picked []apps.ContainerView, _ error) {
+		entries, index := make([]*apps.Entry, len(all)), make(map[*apps.Entry]int, len(all))
+		for i := range all {
+			entries[i] = all[i].Entry()
+			index[entries[i]] = i
+		}
+		for _, e := range pick(entries) {
+			picked = append(picked, all[index[e]])
+		}
+		return picked, nil
+	}
 }
 
 // tableOf makes the list at an address, sorted as the query says: sort is a name of orders, with - in front for the
 // other way round.
-func (ui *UI) tableOf(views []apps.ContainerView, address string, q listQuery, ofOneProject bool) (t containerTable) {
-	views = slices.DeleteFunc(views, func(view apps.ContainerView) bool { return q.excludes(&view.Status) })
+func (ui *UI) tableOf(from viewSource, address string, q listQuery, ofOneProject bool) (t containerTable, err error) {
 	by, backwards := strings.CutPrefix(q.sort, "-")
-	for _, o := range orders {
-		if o.name == by {
-			slices.SortStableFunc(views, func(a, b apps.ContainerView) int {
-				if backwards {
-					return o.compare(&b, &a)
-				}
-				return o.compare(&a, &b)
-			})
+	views, err := from(func(entries []*apps.Entry) []*apps.Entry {
+		entries = slices.DeleteFunc(entries, func(e *apps.Entry) bool { return q.excludes(&e.Status) })
+		for _, o := range orders {
+			if o.name == by {
+				slices.SortStableFunc(entries, func(a, b *apps.Entry) int {
+					if backwards {
+						return o.compare(b, a)
+					}
+					return o.compare(a, b)
+				})
+			}
 		}
-	}
-	views, t.Pager = pageOf(q, address, views, textsOf)
+		entries, t.Pager = pageOf(q, address, entries, textsOf)
+		return entries
+	})
 	t.Bulk = bulkFor(views)
 	for _, o := range orders {
 		c := column{Label: o.label, Href: t.Pager.address(o.name, 1), Wide: o.wide}
@@ -153,7 +174,7 @@ func (ui *UI) tableOf(views []apps.ContainerView, address string, q listQuery, o
 		}
 		t.Rows = append(t.Rows, row)
 	}
-	return t
+	return t, err
 }
 
 // whereabouts is where a container is: on a Docker host, or in instances that have one each.
@@ -196,12 +217,13 @@ func (ui *UI) allContainers(v *request) (lister, error) {
 		if admin && !a.Administers() {
 			return nil, auth.ErrNotAdmin
 		}
-		list := ui.svc.Apps.AllContainers
+		which := apps.WithoutVersions
 		if admin {
-			list = ui.svc.Apps.AllAwake
+			which = apps.WithAwakeVersions
 		}
-		views, err := list(a)
-		return ui.tableOf(views, address, q, false), err
+		return ui.tableOf(func(pick apps.Pick) ([]apps.ContainerView, error) {
+			return ui.svc.Apps.Page(a, which, pick)
+		}, address, q, false)
 	}, nil
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 )
 
@@ -54,14 +53,15 @@ func (ui *UI) moveForm(v *request) (p formPage, container string, err error) {
 		return p, container, nil
 	}
 	target := field{Name: "project", Label: "Project", Kind: "select", Required: true}
-	for _, project := range plan.Targets {
-		view, err := ui.svc.Projects.Get(v.Actor, project.ID)
-		if err != nil {
-			return p, "", err
-		}
-		target.Options = append(target.Options, option{view.ID, msg.Verbatim(view.FullTitle)})
+	all, err := ui.svc.Projects.Entries(v.Actor)
+	if err != nil {
+		return p, "", err
 	}
-	slices.SortFunc(target.Options, func(a, b option) int { return human.Compare(a.Label.String(), b.Label.String()) })
+	for _, project := range inTreeOrder(all, "") {
+		if plan.Targets[project.ID] {
+			target.Options = append(target.Options, option{project.ID, msg.Verbatim(project.FullTitle)})
+		}
+	}
 	target.Options = slices.Insert(target.Options, 0, option{"", "Select a project."})
 	p.Fields = []field{target}
 	return p, container, nil

@@ -3,20 +3,23 @@ package webui
 import (
 	"cmp"
 	"io"
+	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
-	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/projects"
 )
 
 // choosePage asks which project a link is meant for.
 type choosePage struct {
 	frame
 	Projects []option
+	Pager    pager
 }
 
 var chooseTemplate = parse("choose.html")
@@ -26,17 +29,22 @@ func (p choosePage) Render(w io.Writer) error { return chooseTemplate.Execute(w,
 
 // chooseProject leads to the form of a project, with all that the address has for it. Authors of images link here.
 func (ui *UI) chooseProject(v *request) error {
-	all, err := ui.svc.Projects.List(v.Actor)
+	all, err := ui.svc.Projects.Entries(v.Actor)
 	if err != nil {
 		return err
 	}
 	p := choosePage{frame: ui.frame(v, "Create container")}
-	query := string(v.Request().URI().QueryString())
-	for _, project := range all {
-		if project.Type == state.TypeProject && project.Rights[auth.CreateContainer] {
-			p.Projects = append(p.Projects,
-				option{"/containers/create/" + project.ID + "?" + query, msg.Verbatim(project.FullTitle)})
-		}
+	all = slices.DeleteFunc(all, func(e *projects.Entry) bool { return e.Category || !e.Can(auth.CreateContainer) })
+	q, query := queryOf(v).findingBy("Project"), rawQuery(v.Ctx)
+	q.keep, _ = url.ParseQuery(query) // the form skips what it cannot read, too
+	if q.keep.Has("find") || q.keep.Has("page") {
+		q.keep.Del("find")
+		q.keep.Del("page")
+		query = q.keep.Encode()
+	}
+	all, p.Pager = pageOf(q, "/containers/create/", all, func(e *projects.Entry) []string { return []string{e.FullTitle} })
+	for _, e := range all {
+		p.Projects = append(p.Projects, option{"/containers/create/" + e.ID + "?" + query, msg.Verbatim(e.FullTitle)})
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
 }

@@ -51,7 +51,7 @@ const maxCardText = 300
 
 // showStart offers the templates that lead to a form.
 func (ui *UI) showStart(v *request, form specPage) error {
-	all, err := ui.offeredTemplates(v)
+	all, err := ui.offeredTemplates(v, form.Project)
 	if err != nil {
 		return err
 	}
@@ -76,9 +76,9 @@ func (ui *UI) showStart(v *request, form specPage) error {
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 
-// offeredTemplates lists all templates that the user may see, the built-in ones last.
-func (ui *UI) offeredTemplates(v *request) ([]templates.TemplateView, error) {
-	stored, err := ui.svc.Templates.UsableTemplates(v.Actor)
+// offeredTemplates lists the templates for a project's forms, the built-in ones last.
+func (ui *UI) offeredTemplates(v *request, project string) ([]templates.TemplateView, error) {
+	stored, err := ui.svc.Templates.OfferedTemplates(v.Actor, project)
 	if err != nil {
 		return nil, err
 	}

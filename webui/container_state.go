@@ -60,13 +60,17 @@ type dynamicDetails struct {
 
 // stateText is the state in the words of pages.
 func stateText(view apps.ContainerView) msg.Text {
-	if view.Rollout.Starting {
+	return conditionText(&view.Status, view.Rollout.Starting, !view.InPool() && view.Container.Asleep())
+}
+
+func conditionText(s *state.Status, starting, asleep bool) msg.Text {
+	switch {
+	case starting:
 		return "starting"
-	}
-	if !view.InPool() && view.Container.Asleep() {
+	case asleep:
 		return "asleep"
 	}
-	return stateWords(view.Shown())
+	return stateWords(s.Shown())
 }
 
 func stateWords(shown msg.Text) msg.Text {

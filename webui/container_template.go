@@ -192,7 +192,7 @@ func (ui *UI) templates(v *request) error {
 		return err
 	}
 	if project != "" && canCreate {
-		sources, err := ui.offeredTemplates(v)
+		sources, err := ui.offeredTemplates(v, project)
 		if err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 	"kiosc/manager/locale"
 	"kiosc/manager/service"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/projects"
 	"kiosc/manager/web/incoming"
 )
 
@@ -38,6 +39,8 @@ type request struct {
 	Actor auth.Actor
 	// Session is the secret in the cookie.
 	Session string
+	// viewed is the project of the URL, once the handler has loaded it.
+	viewed *projects.View
 }
 
 // handler answers a visit. An error becomes an error page, or JSON for a script.

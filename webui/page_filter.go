@@ -35,6 +35,9 @@ func (p pager) States() (links []navLink) {
 // Filtered reports whether the list may have more entries than those that match.
 func (p pager) Filtered() bool { return p.Find != "" || p.State != "" }
 
+// Unfiltered returns the URL of the whole list.
+func (p pager) Unfiltered() string { return (&pager{Action: p.Action, Keep: p.Keep}).address("", 1) }
+
 const (
 	tilesView, tableView = "tiles", "table"
 	viewCookie           = "kiosc_view"

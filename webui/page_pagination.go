@@ -1,18 +1,20 @@
 package webui
 
 import (
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
+	"kiosc/cluster/msg"
 	"kiosc/manager/service/apps"
 )
 
-// perPage is how many containers a list shows at once: browsers need seconds to lay out a thousand.
+// perPage is how many rows a list shows at once: browsers need seconds to lay out a thousand.
 const perPage = 200
 
-// pager says which part of a list of containers is shown, and leads to the others.
+// pager says which part of a list is shown, and leads to the others.
 type pager struct {
 	Action     string // the list's address
 	Find, Sort string // what was looked for, and how the list is sorted; empty for neither
@@ -23,6 +25,10 @@ type pager struct {
 	From, To, All   int    // counted from 1
 	Before, After   string // addresses of the pages beside this; empty where there is none
 	Here            string // address of this page
+	// Hint says what the "findlong" form searches.
+	Hint msg.Text
+	// Keep has other query parameters that every page needs.
+	Keep url.Values
 }
 
 // findFrom is from how many containers on a list can be searched.
@@ -34,6 +40,9 @@ type listQuery struct {
 	// state is a key of stateFilters, or empty for all. view is tableView, or empty for tiles.
 	state, view string
 	page        int
+	// hint and keep are as in pager.
+	hint msg.Text
+	keep url.Values
 }
 
 func queryOf(v *request) listQuery {
@@ -53,9 +62,15 @@ func queryOf(v *request) listQuery {
 	return q
 }
 
+// findingBy returns the query with the placeholder of its filter.
+func (q listQuery) findingBy(hint msg.Text) listQuery {
+	q.hint = hint
+	return q
+}
+
 // textsOf are the texts of a container by which it is found.
-func textsOf(c apps.ContainerView) []string {
-	return append(c.LabelTexts(), c.ProjectTitle, c.Title, c.Description, c.Image())
+func textsOf(c *apps.Entry) []string {
+	return slices.Concat(c.Labels, []string{c.ProjectTitle, c.Title, c.Description, c.Image})
 }
 
 // found are those that have what somebody looks for in their texts: the whole of it, or where there is none, all of its
@@ -87,7 +102,7 @@ const maxFindWords = 100
 // pageOf finds what a query asks for in the texts of each, and cuts it to the page that it asks for; to the last one
 // where there are fewer.
 func pageOf[T any](q listQuery, address string, views []T, texts func(T) []string) ([]T, pager) {
-	p := pager{Action: address, Find: q.find, Sort: q.sort, State: q.state, View: q.view}
+	p := pager{Action: address, Find: q.find, Sort: q.sort, State: q.state, View: q.view, Hint: q.hint, Keep: q.keep}
 	p.Needed = len(views) > perPage || q.find != ""
 	p.CanFind = p.Needed || len(views) >= findFrom
 	if p.Find != "" {
@@ -116,6 +131,7 @@ func (p pager) finding(text string) string {
 // address is that of a page of what was looked for, sorted in some way.
 func (p *pager) address(sort string, page int) string {
 	query := url.Values{}
+	maps.Copy(query, p.Keep)
 	for name, value := range map[string]string{"find": p.Find, "sort": sort, "state": p.State, "view": p.View} {
 		if value != "" {
 			query.Set(name, value)

@@ -89,8 +89,10 @@ func (ui *UI) sidebarFor(v *request) *sidebar {
 		return adminSidebar(section)
 	case strings.HasPrefix(path, "/containers/proxy/"), strings.HasPrefix(path, galleryPath):
 		return nil // on the way to an app
+	case v.Params("project") != "" && v.viewed != nil:
+		view = *v.viewed
 	case v.Params("project") != "":
-		view, err = ui.viewed(v)
+		view, err = ui.svc.Projects.Head(v.Actor, v.Params("project"))
 	case v.Params("container") != "":
 		view, err = ui.svc.Projects.OfContainer(v.Actor, strings.ToLower(v.Params("container")))
 	default:

@@ -1,10 +1,8 @@
 package webui
 
 import (
-	"cmp"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -87,21 +85,52 @@ type projectRow struct {
 	Href    string
 }
 
-// compareProjects has projects follow the category that they are in, by title.
-func compareProjects(a, b projects.View) int {
-	titles := func(v projects.View) (path []string) {
-		for _, above := range v.Above {
-			path = append(path, above.Title)
+// inTreeOrder returns the entries below a category, or all for an empty ID. Each category is followed by its contents.
+func inTreeOrder(all []*projects.Entry, category string) []*projects.Entry {
+	ordered := make([]*projects.Entry, 0, len(all))
+	var add func(siblings []*projects.Entry)
+	add = func(siblings []*projects.Entry) {
+		slices.SortStableFunc(siblings, func(a, b *projects.Entry) int { return human.Compare(a.Title, b.Title) })
+		for _, e := range siblings {
+			ordered = append(ordered, e)
+			add(slices.Clone(e.Children))
 		}
-		return append(path, v.Title)
 	}
-	return slices.CompareFunc(titles(a), titles(b), func(a, b string) int {
-		return cmp.Or(human.Compare(a, b), strings.Compare(a, b))
+	add(slices.DeleteFunc(slices.Clone(all), func(e *projects.Entry) bool {
+		return e.Parent == nil && category != "" || e.Parent != nil && e.Parent.ID != category
+	}))
+	return ordered
+}
+
+// withCategories inserts the categories that a filter or a page break has removed, so that indentation stays correct.
+func withCategories(page []*projects.Entry, top string) (rows []*projects.Entry) {
+	shown := map[string]bool{top: true}
+	var add func(e *projects.Entry)
+	add = func(e *projects.Entry) {
+		if e != nil && !shown[e.ID] {
+			add(e.Parent)
+			rows, shown[e.ID] = append(rows, e), true
+		}
+	}
+	for _, e := range page {
+		add(e)
+	}
+	return rows
+}
+
+// projectsIn returns a page of what is below a category, whose own depth is given, or of all projects.
+func (ui *UI) projectsIn(a auth.Actor, category string, depth int, q listQuery) (l projectList, err error) {
+	views, err := ui.svc.Projects.Page(a, func(all []*projects.Entry) []*projects.Entry {
+		l.onlyOpens = onlyOpens(all)
+		all, l.Pages = pageOf(q.findingBy("Title or description"), projectsPath+category, inTreeOrder(all, category),
+			func(e *projects.Entry) []string { return []string{e.FullTitle, e.Description()} })
+		return withCategories(all, category)
 	})
+	l.Rows = rowsOf(views, depth)
+	return l, err
 }
 
 func rowsOf(views []projects.View, below int) (rows []projectRow) {
-	slices.SortStableFunc(views, compareProjects)
 	for _, v := range views {
 		row := projectRow{
 			View:     v,
@@ -132,9 +161,12 @@ func roleIn(view projects.View, a auth.Actor) msg.Text {
 
 // projectList is a list of projects, or of the apps in one.
 type projectList struct {
-	Rows []projectRow
+	Rows  []projectRow
+	Pages pager
 	// Apps are those of a project, if the user may open them.
 	Apps *tiles
+
+	onlyOpens bool
 }
 
 func (l projectList) pieces() (from localized, rows, parts []piece) {
@@ -144,7 +176,7 @@ func (l projectList) pieces() (from localized, rows, parts []piece) {
 	for _, row := range l.Rows {
 		rows = append(rows, piece{row.ID, "projectrow", row})
 	}
-	return homeTemplate, rows, nil
+	return homeTemplate, rows, []piece{{"pages", "pages", l.Pages}}
 }
 
 func (l projectList) moves() bool { return l.Apps != nil && l.Apps.moves() }
@@ -197,13 +229,13 @@ func (ui *UI) projects(v *request) error {
 		return err
 	}
 	switch {
-	case v.Path() != "/":
+	case v.Path() != "/" || list.Pages.Filtered():
 	case len(list.Rows) == 0 && v.Actor.Administers():
 		return v.Redirect(overviewPath)
-	case onlyOpens(list.Rows):
+	case list.onlyOpens:
 		return v.Redirect(galleryPath)
 	}
-	steps, err := ui.homeSteps(v.Actor)
+	steps, err := ui.homeSteps(v.Actor, list)
 	if err != nil {
 		return err
 	}
@@ -212,11 +244,9 @@ func (ui *UI) projects(v *request) error {
 }
 
 // allProjects lists the projects that an actor may see.
-func (ui *UI) allProjects(*request) (lister, error) {
-	return func(a auth.Actor) (liveContent, error) {
-		projects, err := ui.svc.Projects.List(a)
-		return projectList{Rows: rowsOf(projects, 0)}, err
-	}, nil
+func (ui *UI) allProjects(v *request) (lister, error) {
+	q := queryOf(v)
+	return func(a auth.Actor) (liveContent, error) { return ui.projectsIn(a, "", 0, q) }, nil
 }
 
 // inProject lists what is in the category of the address, or the apps of the project.
@@ -224,19 +254,14 @@ func (ui *UI) inProject(v *request) (lister, error) {
 	project, err := id(v.Ctx, "project")
 	q := queryOf(v)
 	return func(a auth.Actor) (liveContent, error) {
-		view, err := ui.svc.Projects.Get(a, project)
+		view, err := ui.svc.Projects.Head(a, project)
 		if err != nil {
 			return nil, err
 		}
 		if view.Type != state.TypeCategory {
 			return ui.appsOf(a, view, q)
 		}
-		all, err := ui.svc.Projects.List(a)
-		depth := len(view.Above) + 1
-		all = slices.DeleteFunc(all, func(p projects.View) bool {
-			return len(p.Above) < depth || p.Above[depth-1].ID != project
-		})
-		return projectList{Rows: rowsOf(all, depth)}, err
+		return ui.projectsIn(a, project, len(view.Above)+1, q)
 	}, err
 }
 
@@ -258,7 +283,10 @@ func (ui *UI) viewed(v *request) (view projects.View, err error) {
 	if err != nil {
 		return view, err
 	}
-	return ui.svc.Projects.Get(v.Actor, project)
+	if view, err = ui.svc.Projects.Get(v.Actor, project); err == nil {
+		v.viewed = &view
+	}
+	return view, err
 }
 
 // viewedFor is the project of the address for a page that only those with a right see.

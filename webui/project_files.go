@@ -49,6 +49,7 @@ type filesPage struct {
 	Max           int64
 	MaxText, Used msg.Text
 	Rows          []fileRow
+	Pager         pager
 }
 
 // fileRow is a file or folder in the list.
@@ -91,6 +92,7 @@ func (ui *UI) files(v *request) error {
 			p.AddTo, p.UploadTo = "/files/folder/add/in/"+view.Folder.ID, "/files/upload/in/"+view.Folder.ID
 		}
 	}
+	view.Folders, view.Files, p.Pager = filesOnPage(v, &view)
 	for _, d := range view.Folders {
 		row := fileRow{
 			Icon:     "folder",
@@ -124,6 +126,29 @@ func (ui *UI) files(v *request) error {
 		p.Rows = append(p.Rows, row)
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
+}
+
+// filesOnPage paginates folders and files as one list.
+func filesOnPage(v *request, view *files.View) (folders []files.FolderView, some []files.FileView, p pager) {
+	n := len(view.Folders)
+	rows := make([]int, n+len(view.Files))
+	for i := range rows {
+		rows[i] = i
+	}
+	rows, p = pageOf(queryOf(v).findingBy("Name or description"), v.Path(), rows, func(i int) []string {
+		if i < n {
+			return []string{view.Folders[i].Name, view.Folders[i].Description}
+		}
+		return []string{view.Files[i-n].Name, view.Files[i-n].Description}
+	})
+	for _, i := range rows {
+		if i < n {
+			folders = append(folders, view.Folders[i])
+		} else {
+			some = append(some, view.Files[i-n])
+		}
+	}
+	return folders, some, p
 }
 
 // filesView looks up the folder of the address, or the top of the project.

@@ -203,7 +203,7 @@ func (ui *UI) updateProjectPage(v *request) (p formPage, view projects.View, err
 // categoriesFor are the categories that the visitor may move a project to, and where it is; none where there is no
 // other.
 func (ui *UI) categoriesFor(v *request, view projects.View) (choices []option, err error) {
-	all, err := ui.svc.Projects.List(v.Actor)
+	all, err := ui.svc.Projects.Entries(v.Actor)
 	if err != nil {
 		return nil, err
 	}
@@ -211,12 +211,7 @@ func (ui *UI) categoriesFor(v *request, view projects.View) (choices []option, e
 		choices = append(choices, option{"", "none (top level)"})
 	}
 	for _, c := range all {
-		inside := c.ID == view.ID
-		for _, above := range c.Above {
-			inside = inside || above.ID == view.ID
-		}
-		if c.Type == state.TypeCategory && !inside &&
-			(c.Rights[auth.CreateProject] && !c.Upstream || c.ID == view.Parent) {
+		if c.Category && !c.In(view.ID) && (c.Can(auth.CreateProject) || c.ID == view.Parent) {
 			choices = append(choices, option{c.ID, msg.Verbatim(c.FullTitle)})
 		}
 	}

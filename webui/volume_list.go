@@ -139,11 +139,15 @@ func (ui *UI) volumeLister(v *request, path string, f volumes.Filter) lister {
 	q := queryOf(v)
 	f.Deleted = true
 	return func(a auth.Actor) (liveContent, error) {
-		all, err := ui.svc.Volumes.List(a, f)
 		var t volumeTable
-		all, t.Pager = pageOf(q, path, all, func(one volumes.Volume) []string {
-			return []string{one.Pattern(), one.ProjectTitle, one.Owner.Name, one.Host.Name}
-		})
+		f := f
+		f.Pick = func(all []volumes.Entry) []volumes.Entry {
+			all, t.Pager = pageOf(q, path, all, func(e volumes.Entry) []string {
+				return []string{e.Pattern, e.ProjectTitle, e.Owner, e.Host}
+			})
+			return all
+		}
+		all, err := ui.svc.Volumes.List(a, f)
 		for i := range all {
 			row := ui.volumeEntry(&all[i])
 			if f.Project != "" {

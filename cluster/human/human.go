@@ -53,7 +53,9 @@ func inTwo(d, large time.Duration, largeName string, small time.Duration, smallN
 
 // Compare sorts texts like people do: by letters whatever their case, and by whole numbers, so that 2 comes before 10.
 func Compare(a, b string) int {
-	a, b = strings.ToLower(a), strings.ToLower(b)
+	if !isASCII(a) || !isASCII(b) { // otherwise the loop folds the case, without allocating
+		a, b = strings.ToLower(a), strings.ToLower(b)
+	}
 	for a != "" && b != "" {
 		m, n := digits(a), digits(b)
 		if m > 0 && n > 0 {
@@ -64,12 +66,28 @@ func Compare(a, b string) int {
 			a, b = a[m:], b[n:]
 			continue
 		}
-		if a[0] != b[0] {
-			return cmp.Compare(a[0], b[0])
+		if x, y := lower(a[0]), lower(b[0]); x != y {
+			return cmp.Compare(x, y)
 		}
 		a, b = a[1:], b[1:]
 	}
 	return cmp.Compare(len(a), len(b))
+}
+
+func isASCII(text string) bool {
+	for i := range len(text) {
+		if text[i] >= 0x80 {
+			return false
+		}
+	}
+	return true
+}
+
+func lower(c byte) byte {
+	if 'A' <= c && c <= 'Z' {
+		return c + 'a' - 'A'
+	}
+	return c
 }
 
 // digits is how many digits a text begins with.

@@ -60,7 +60,7 @@ func (s *Store) Apply(batch []Entry) ([]Result, error) {
 	results, changes := make([]Result, len(batch)), make([]store.Change, len(batch))
 	for i, entry := range batch {
 		changes[i] = store.Change{Index: entry.Index, Make: func(kv *store.Tx) (refused, failure error) {
-			results[i], failure = entry.apply(&Tx{kv})
+			results[i], failure = entry.apply(&Tx{kv: kv})
 			return results[i].Err, failure
 		}}
 	}

@@ -94,7 +94,7 @@ func (c *UserBound) apply(tx *Tx) (any, error) {
 	if taken && other.ID != u.ID {
 		// Both accounts belong to one person, so upstream roles must not stay with the retired one.
 		other.Upstream, other.UpstreamID = false, ""
-		if err := tx.put(bucketUsers, []byte(other.ID), other); err != nil {
+		if err := tx.putUser(other); err != nil {
 			return nil, err
 		}
 		if _, err := (&UserRetired{User: other.ID}).apply(tx); err != nil {
@@ -104,7 +104,7 @@ func (c *UserBound) apply(tx *Tx) (any, error) {
 	if err := tx.bindAs(&u, c.DirectoryID, c.Name); err != nil {
 		return nil, err
 	}
-	return nil, tx.put(bucketUsers, []byte(u.ID), u)
+	return nil, tx.putUser(u)
 }
 
 // UserOfEntry returns the user who is bound to a directory entry, or else the unbound user with its name.
@@ -136,7 +136,7 @@ func (c *UserRetired) apply(tx *Tx) (any, error) {
 	if err := tx.bind(&u, ""); err != nil {
 		return nil, err
 	}
-	if err := tx.put(bucketUsers, []byte(u.ID), u); err != nil {
+	if err := tx.putUser(u); err != nil {
 		return nil, err
 	}
 	return (&UserGone{ID: u.ID}).apply(tx)

@@ -68,7 +68,7 @@ func (tx *Tx) LayerSize(in *Instance) (DiskSize, error) {
 
 // deleteVolume deletes a volume's record with its size.
 func (tx *Tx) deleteVolume(key []byte) error {
-	return errors.Join(tx.delete(bucketVolumes, key), tx.delete(bucketVolumeSizes, key))
+	return errors.Join(tx.delete(bucketVolumes, key), tx.delete(bucketVolumeSizes, key), tx.indexVolume(key, false))
 }
 
 // DiskShare identifies a project's volumes, or its writable layers, on one Docker host.

@@ -18,7 +18,7 @@ func (tx *Tx) AppCodesUsed() int { return tx.count(bucketAppCodes, nil, 1<<30) }
 // RemoveFilesOf is what the deletion of a project does with its files.
 func (s *Store) RemoveFilesOf(project string) error {
 	return s.file.Apply([]store.Change{{Index: s.AppliedIndex() + 1, Make: func(kv *store.Tx) (refused, failure error) {
-		return nil, (&Tx{kv}).removeFilesOf(project)
+		return nil, (&Tx{kv: kv}).removeFilesOf(project)
 	}}})
 }
 
@@ -40,7 +40,7 @@ func (s *Store) VerifyAltered(number uint64, raw []byte) (found error) {
 		} else {
 			failure = kv.PutRaw(bucketEvents, be64(number), raw)
 		}
-		_, found = (&Tx{kv}).VerifyEvents()
+		_, found = (&Tx{kv: kv}).VerifyEvents()
 		return undo, failure
 	}}})
 	return errors.Join(found, err)

@@ -56,13 +56,19 @@ func (c *FeatureLevelReached) apply(tx *Tx) (any, error) {
 	if c.Level <= tx.FeatureLevel() {
 		return nil, nil
 	}
-	if tx.FeatureLevel() < Revisions && c.Level >= Revisions {
+	before := tx.FeatureLevel()
+	if before < Revisions && c.Level >= Revisions {
 		if err := tx.splitRecords(); err != nil {
 			return nil, err
 		}
 	}
 	if err := tx.putRaw(store.Meta, metaLevel, binary.BigEndian.AppendUint16(nil, uint16(c.Level))); err != nil {
 		return nil, err
+	}
+	if before < userIndexes && c.Level >= userIndexes {
+		if err := errors.Join(tx.buildUserIndexes(), tx.countUserWrite()); err != nil {
+			return nil, err
+		}
 	}
 	return nil, tx.indexUserNames()
 }

@@ -84,7 +84,7 @@ func (tx *Tx) setGroupSuperuser(old User, superuser bool) error {
 	} else if err != nil {
 		return err
 	}
-	return tx.put(bucketUsers, []byte(u.ID), u)
+	return tx.putUser(u)
 }
 
 // groupRolesOf returns the projects in which groups give a user a role.

@@ -77,7 +77,7 @@ func (c *IdentityTaken) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(tx.nameUser(&u), tx.put(bucketUsers, []byte(u.ID), u)); err != nil {
+	if err := errors.Join(tx.nameUser(&u), tx.putUser(u)); err != nil {
 		return nil, err
 	}
 	if _, err := (&GroupRolesSet{User: u.ID, Roles: o.Roles, Superuser: o.Superuser}).apply(tx); err != nil {
@@ -180,7 +180,7 @@ func (c *UserGone) apply(tx *Tx) (any, error) {
 	if err := tx.keepASuperuser(&old, &u); err != nil {
 		return nil, err
 	}
-	if err := tx.put(bucketUsers, []byte(u.ID), u); err != nil {
+	if err := tx.putUser(u); err != nil {
 		return nil, err
 	}
 	if err := tx.forgetSessions(u.ID, nil); err != nil {

@@ -29,7 +29,7 @@ func (c *PasswordRehashed) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	u.PasswordHash = c.Now
-	return nil, tx.put(bucketUsers, []byte(u.ID), u)
+	return nil, tx.putUser(u)
 }
 
 // Imported brings a part of what an original Kiosc had into the state. Each thing comes whole or is left out, and comes

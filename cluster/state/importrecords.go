@@ -44,7 +44,7 @@ func (r *importRun) user(in *ImportedUser) error {
 			return err
 		}
 	}
-	return errors.Join(tx.nameUser(&u), tx.put(bucketUsers, []byte(u.ID), u))
+	return errors.Join(tx.nameUser(&u), tx.putUser(u))
 }
 
 // replaceUser hands all that a user has to another one, who is as powerful and has the same password if none of their
@@ -72,6 +72,7 @@ func (tx *Tx) replaceUser(id string, by *User) error {
 		err = errors.Join(err, tx.transferOwnership(p.ID, id, by.ID))
 	}
 	return errors.Join(err, err2, tx.forgetSessions(id, nil), tx.unnameUser(&old), tx.delete(bucketUsers, []byte(id)),
+		tx.countUserWrite(),
 		tx.delete(bucketLastLogins, []byte(id)))
 }
 

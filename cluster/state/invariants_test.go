@@ -25,6 +25,8 @@ func (in invariants) check() {
 	in.containers()
 	in.files()
 	in.noOrphans()
+	in.userIndexes()
+	in.summaries()
 }
 
 // readable checks that every record decodes without loss. It is the slowest check, and needs no intermediate states.

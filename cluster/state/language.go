@@ -24,5 +24,5 @@ func (c *LanguageSet) apply(tx *Tx) (any, error) {
 		return nil, orNotFound(err, "There is no such user.")
 	}
 	u.Language = c.Language
-	return nil, tx.put(bucketUsers, []byte(u.ID), u)
+	return nil, tx.putUser(u)
 }

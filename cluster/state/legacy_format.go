@@ -68,4 +68,4 @@ func assignRoles(tx *Tx) error {
 }
 
 // migrate brings a state from a format to the next.
-func migrate(kv *store.Tx, format uint64) error { return migrations[format](&Tx{kv}) }
+func migrate(kv *store.Tx, format uint64) error { return migrations[format](&Tx{kv: kv}) }

@@ -196,7 +196,7 @@ func (p *Project) save(tx *Tx) error {
 		tx.touchChangedProject(&old, p)
 	}
 	return errors.Join(tx.putRaw(bucketChildren, key(p.Parent, p.Title), []byte(p.ID)),
-		tx.put(bucketProjects, []byte(p.ID), p))
+		tx.put(bucketProjects, []byte(p.ID), p), tx.index(bucketPublicProjects, []byte(p.ID), p.PublicAccess != ""))
 }
 
 // ProjectChanged changes of a project what isn't nil. Applied, it returns the Project.
@@ -363,7 +363,8 @@ func (tx *Tx) removeIfEmptied(id string) error {
 		return err
 	}
 	tx.touchProject(&p)
-	return errors.Join(tx.delete(bucketChildren, key(p.Parent, p.Title)), tx.delete(bucketProjects, []byte(id)))
+	return errors.Join(tx.delete(bucketChildren, key(p.Parent, p.Title)), tx.delete(bucketProjects, []byte(id)),
+		tx.index(bucketPublicProjects, []byte(id), false))
 }
 
 func (tx *Tx) hasContainers(project string) bool {

@@ -137,7 +137,7 @@ func FuzzCommand(f *testing.F) {
 		var failure error
 		rollback := errors.New("every input starts from the same state")
 		require.ErrorIs(t, r.file.Apply([]store.Change{{Index: entry.Index, Make: func(kv *store.Tx) (_, _ error) {
-			_, failure = entry.apply(&Tx{kv})
+			_, failure = entry.apply(&Tx{kv: kv})
 			return nil, rollback
 		}}}), rollback)
 		if !errors.Is(failure, ErrNewer) {

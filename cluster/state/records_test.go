@@ -77,6 +77,7 @@ var recordTypes = map[string]any{
 	"meta/event_hash":         nil,
 	"meta/event_number":       nil,
 	"meta/event_pruned":       nil,
+	"meta/user_writes":        nil,
 	"meta/format":             nil,
 	"meta/image_allow_list":   []string{},
 	"meta/index":              nil,
@@ -106,6 +107,7 @@ var recordTypes = map[string]any{
 	"suspendable":             0,
 	"placed":                  nil,
 	"projects":                Project{},
+	"public_projects":         nil,
 	"queue":                   waiting{},
 	"quotas":                  Quota{},
 	"registries":              Registry{},
@@ -115,6 +117,7 @@ var recordTypes = map[string]any{
 	"remote_sites":            RemoteSite{},
 	"revoked":                 time.Time{},
 	"role_ids":                nil,
+	"roles_of":                nil,
 	"roles":                   RoleAssignment{},
 	"seats":                   seat{},
 	"sessions":                Session{},
@@ -144,6 +147,7 @@ var recordTypes = map[string]any{
 	"withdrawn_links":         WithdrawnLink{},
 	"version_checks":          VersionCheck{},
 	"volumes":                 Volume{},
+	"volumes_of":              nil,
 	"volumes_awaited":         nil,
 }
 

@@ -57,7 +57,7 @@ func (tx *Tx) releaseName(u *User) error {
 		if err := tx.rename(u, name, true); err != nil {
 			return err
 		}
-		return errors.Join(tx.delete(bucketDecisions, []byte(u.ID)), tx.put(bucketUsers, []byte(u.ID), *u))
+		return errors.Join(tx.delete(bucketDecisions, []byte(u.ID)), tx.putUser(*u))
 	}
 }
 

@@ -38,9 +38,9 @@ const (
 var Roles = []Role{Owner, Delegate, Contributor, Guest, Viewer, Finder}
 
 // Rank orders roles: the lower the higher. It is SODAR's. What is no role ranks below all.
-func (r Role) Rank() int {
-	return cmp.Or(map[Role]int{Owner: 10, Delegate: 20, Contributor: 30, Guest: 40, Viewer: 45, Finder: 50}[r], 1000)
-}
+func (r Role) Rank() int { return cmp.Or(ranks[r], 1000) }
+
+var ranks = map[Role]int{Owner: 10, Delegate: 20, Contributor: 30, Guest: 40, Viewer: 45, Finder: 50}
 
 // Best returns the higher of two roles; either may be empty.
 func (r Role) Best(other Role) Role {
@@ -78,11 +78,13 @@ func (r *RoleAssignment) save(tx *Tx) error {
 			return err
 		}
 	}
-	return errors.Join(tx.put(bucketRoles, at, r), tx.putRaw(bucketRoleIDs, []byte(r.ID), at))
+	return errors.Join(tx.put(bucketRoles, at, r), tx.putRaw(bucketRoleIDs, []byte(r.ID), at),
+		tx.index(bucketRolesOf, key(r.User, r.Project), true))
 }
 
 func (r *RoleAssignment) remove(tx *Tx) error {
-	return errors.Join(tx.delete(bucketRoles, key(r.Project, r.User)), tx.delete(bucketRoleIDs, []byte(r.ID)))
+	return errors.Join(tx.delete(bucketRoles, key(r.Project, r.User)), tx.delete(bucketRoleIDs, []byte(r.ID)),
+		tx.index(bucketRolesOf, key(r.User, r.Project), false))
 }
 
 func (tx *Tx) removeRoles(project string) error {

@@ -19,6 +19,12 @@ func (tx *Tx) FilesSaying(project string, words []string) iter.Seq2[File, error]
 	return saying(tx, bucketFileNames, project, words, record, tx.File)
 }
 
+// TemplatesSaying is ContainersSaying for the templates of a project, or the site's if project is empty.
+func (tx *Tx) TemplatesSaying(project string, words []string) iter.Seq2[Template, error] {
+	record := func(id string) []byte { return tx.raw(bucketTemplates, []byte(id)) }
+	return saying(tx, bucketTemplateTitles, project, words, record, tx.Template)
+}
+
 // saying finds records of a project by an index whose keys begin with the project and whose values are ids.
 func saying[T any](tx *Tx, index []byte, project string, words []string, record func(id string) []byte,
 	load func(id string) (T, bool, error)) iter.Seq2[T, error] {

@@ -105,5 +105,5 @@ func (c *SnapshotRepositoryRemoved) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	tx.touch(TopicSnapshots)
-	return nil, tx.delete(bucketSnapshotRepositories, r.key())
+	return nil, errors.Join(tx.delete(bucketSnapshotRepositories, r.key()), tx.indexVolume(r.key(), false))
 }

@@ -28,7 +28,7 @@ func (r *SnapshotRepository) Valid() bool { return r.Volume.valid() && repositor
 
 func (r *SnapshotRepository) save(tx *Tx) error {
 	tx.touch(TopicSnapshots)
-	return tx.put(bucketSnapshotRepositories, r.key(), r)
+	return errors.Join(tx.put(bucketSnapshotRepositories, r.key(), r), tx.indexVolume(r.key(), true))
 }
 
 // describeOwner copies the names that are needed after the volume, its project or its owner is gone.

@@ -3,8 +3,10 @@ package state
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 	"iter"
 	"slices"
+	"sync/atomic"
 
 	"kiosc/cluster/store"
 )
@@ -24,7 +26,11 @@ func bucket(name string) []byte {
 
 // Store is the replicated state in one file. Reads may run at any time from any goroutine; Apply, Restore and Close are
 // for one caller, the Raft FSM.
-type Store struct{ *file }
+type Store struct {
+	*file
+	summaries summaries
+	reads     atomic.Int64
+}
 
 type file = store.Store
 
@@ -37,7 +43,7 @@ func Open(path string) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{f}, nil
+	return &Store{file: f}, nil
 }
 
 // checkKnown refuses a state of a newer kiosc.
@@ -45,7 +51,7 @@ func checkKnown(kv *store.Tx, format uint64) error {
 	if format > Format {
 		return fmt.Errorf("%w (format %d)", ErrNewer, format)
 	}
-	if level := (&Tx{kv}).FeatureLevel(); level > KnownLevel {
+	if level := (&Tx{kv: kv}).FeatureLevel(); level > KnownLevel {
 		return fmt.Errorf("%w (feature level %d)", ErrNewer, level)
 	}
 	return nil
@@ -54,11 +60,26 @@ func checkKnown(kv *store.Tx, format uint64) error {
 // View calls f with a consistent view of the state. f must not keep tx, and should be short: an open view keeps old
 // pages of the file alive.
 func (s *Store) View(f func(tx *Tx) error) error {
-	return s.file.View(func(kv *store.Tx) error { return f(&Tx{kv}) })
+	return s.file.View(func(kv *store.Tx) error {
+		defer func() { s.reads.Add(int64(kv.Reads())) }()
+		return f(&Tx{kv, &s.summaries})
+	})
+}
+
+// Reads returns the number of keys that views have read since Open.
+func (s *Store) Reads() int64 { return s.reads.Load() }
+
+// Restore replaces the state with a snapshot. After an error, the old state remains.
+func (s *Store) Restore(r io.Reader) error {
+	defer s.summaries.userList.Store(nil) // its counter is meaningless in another cluster's snapshot
+	return s.file.Restore(r)
 }
 
 // Tx is one transaction: a view for queries, or the writing side of a command. Only commands write.
-type Tx struct{ kv *store.Tx }
+type Tx struct {
+	kv        *store.Tx
+	summaries *summaries // nil except in views
+}
 
 func get[T any](tx *Tx, bucket, key []byte) (v T, ok bool, err error) {
 	return store.Get[T](tx.kv, bucket, key)

@@ -50,7 +50,7 @@ func (c *SubjectForgotten) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 		u.Subject = ""
-		if err := tx.put(bucketUsers, []byte(u.ID), u); err != nil {
+		if err := tx.putUser(u); err != nil {
 			return nil, err
 		}
 		forgotten++

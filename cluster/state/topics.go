@@ -159,22 +159,3 @@ func (tx *Tx) touchNode(n *Node) {
 		tx.touch(TopicSite)
 	}
 }
-
-// DirectRoles returns a user's assigned and group roles by project or category, without the inherited ones.
-func (tx *Tx) DirectRoles(user string) (map[string]Role, error) {
-	roles, suffix := make(map[string]Role), key("", user)
-	for k := range tx.all(bucketRoles, nil) {
-		if bytes.HasSuffix(k, suffix) {
-			r, _, err := get[RoleAssignment](tx, bucketRoles, k)
-			if err != nil {
-				return nil, err
-			}
-			roles[r.Project] = r.Role
-		}
-	}
-	granted, err := tx.GroupRolesOf(user)
-	for _, r := range granted {
-		roles[r.Project] = r.Role.Best(roles[r.Project])
-	}
-	return roles, err
-}

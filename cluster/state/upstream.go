@@ -222,7 +222,7 @@ func (r *upstreamRun) user(in *UpstreamUser) (change, error) {
 			return unchanged, err
 		}
 	}
-	err = errors.Join(tx.nameUser(&u), tx.put(bucketUsers, []byte(u.ID), u))
+	err = errors.Join(tx.nameUser(&u), tx.putUser(u))
 	if known {
 		return changed, err
 	}
@@ -302,7 +302,7 @@ func (r *upstreamRun) release() error {
 			continue
 		}
 		u.Upstream, u.UpstreamGroups = false, nil
-		if err := r.tx.put(bucketUsers, []byte(u.ID), u); err != nil {
+		if err := r.tx.putUser(u); err != nil {
 			return err
 		}
 		r.tally.Users.Changed++

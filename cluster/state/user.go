@@ -113,7 +113,7 @@ func (c *UserCreated) apply(tx *Tx) (any, error) {
 	if err := tx.freeUserName(&c.User); err != nil {
 		return nil, err
 	}
-	return nil, errors.Join(tx.nameUser(&c.User), tx.put(bucketUsers, []byte(c.User.ID), c.User.unbound()),
+	return nil, errors.Join(tx.nameUser(&c.User), tx.putUser(c.User.unbound()),
 		tx.setLastLogin(c.User.ID, time.Time{}))
 }
 
@@ -155,7 +155,7 @@ func (c *UserChanged) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 	}
-	return u, tx.put(bucketUsers, []byte(u.ID), u)
+	return u, tx.putUser(u)
 }
 
 func set[T any](field, to *T) {

@@ -76,7 +76,9 @@ func (h *Volume) beginEpoch(tx *Tx, host string) {
 	}
 }
 
-func (h *Volume) save(tx *Tx) error { return tx.put(bucketVolumes, h.key(), h) }
+func (h *Volume) save(tx *Tx) error {
+	return errors.Join(tx.put(bucketVolumes, h.key(), h), tx.indexVolume(h.key(), true))
+}
 
 // home returns the node to which the volume binds its containers, if any.
 func (h *Volume) home() string {

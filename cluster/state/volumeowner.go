@@ -182,6 +182,21 @@ func (vs *Volumes) Describe(r VolumeRef) (v VolumeInfo, err error) {
 	return v, err
 }
 
+// OwnerOf returns the Owner that Describe would, if possible without reading containers.
+func (vs *Volumes) OwnerOf(h *Volume) (User, error) {
+	visitor, err := vs.visitorOf(h)
+	if err != nil || visitor == "" {
+		return User{}, err
+	}
+	var containers []Container
+	if isLinkVisitor(visitor) {
+		if containers, err = vs.containersOf(h.Project); err != nil {
+			return User{}, err
+		}
+	}
+	return vs.owner(visitor, containers)
+}
+
 // MayBePersonal reports whether a volume is personal, or cannot be read from the state.
 func (s *Store) MayBePersonal(r VolumeRef) bool {
 	var v VolumeInfo

@@ -20,7 +20,11 @@ type Tx struct {
 	undo    *[]written // by the innermost Try; nil outside of any
 	// buckets are those that a view has found. The library itself keeps them only while it writes.
 	buckets []found
+	reads   int
 }
+
+// Reads returns the number of keys that the transaction has looked up or iterated over.
+func (tx *Tx) Reads() int { return tx.reads }
 
 type found struct {
 	name   []byte
@@ -67,7 +71,10 @@ func Each[T any](tx *Tx, bucket, prefix []byte, f func(key []byte, v T) bool) er
 }
 
 // Raw is the value at key as it is stored, nil for none.
-func (tx *Tx) Raw(bucket, key []byte) []byte { return tx.bucket(bucket).Get(key) }
+func (tx *Tx) Raw(bucket, key []byte) []byte {
+	tx.reads++
+	return tx.bucket(bucket).Get(key)
+}
 
 // All are the keys that begin with prefix and their values as they are stored, in key order. The bucket must not be
 // written to meanwhile.
@@ -80,7 +87,7 @@ func (tx *Tx) From(bucket, prefix, first []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(k, v []byte) bool) {
 		c := tx.bucket(bucket).Cursor()
 		for k, v := c.Seek(first); k != nil && bytes.HasPrefix(k, prefix); k, v = c.Next() {
-			if !yield(k, v) {
+			if tx.reads++; !yield(k, v) {
 				return
 			}
 		}
@@ -96,7 +103,7 @@ func (tx *Tx) Before(bucket, prefix, end []byte) iter.Seq2[[]byte, []byte] {
 			first = c.Last
 		}
 		for k, v := first(); k != nil && bytes.HasPrefix(k, prefix); k, v = c.Prev() {
-			if !yield(k, v) {
+			if tx.reads++; !yield(k, v) {
 				return
 			}
 		}

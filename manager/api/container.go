@@ -269,11 +269,12 @@ func (a *API) listContainers(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func (a *API) listAllContainers(c *fiber.Ctx, actor auth.Actor) error {
-	views, err := a.service.Apps.AllContainers(actor)
+	p := pagingOf(c)
+	views, err := a.service.Apps.Page(actor, apps.WithoutVersions, cut[*apps.Entry](p))
 	if err != nil {
 		return err
 	}
-	return list(c, views, func(v apps.ContainerView) (client.Container, error) { return asJSON(v), nil })
+	return sendPart(p, views, func(v apps.ContainerView) (client.Container, error) { return asJSON(v), nil })
 }
 
 // containers tells a project without containers from none at all, which to a superuser look alike in the list.

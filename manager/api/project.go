@@ -64,7 +64,8 @@ func (a *API) registerProjects(app *fiber.App) {
 	api.All("/*", notFound)
 }
 
-func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out client.Project, err error) {
+func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View,
+	children []*projects.Entry) (out client.Project, err error) {
 	out = client.Project{
 		Title:            v.Title,
 		Type:             string(v.Type),
@@ -77,9 +78,12 @@ func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out clie
 		ContributorLinks: v.ContributorLinks,
 		FullTitle:        v.FullTitle,
 		Roles:            map[string]client.RoleAssignment{},
-		Children:         append([]string{}, v.Children...),
+		Children:         []string{},
 		Upstream:         v.Upstream,
 		UUID:             v.ID,
+	}
+	for _, child := range children {
+		out.Children = append(out.Children, child.ID)
 	}
 	old := beforeTwo(c)
 	if !v.Rights[auth.ViewMembers] {
@@ -110,11 +114,34 @@ func (a *API) project(c *fiber.Ctx, actor auth.Actor, v projects.View) (out clie
 }
 
 func (a *API) listProjects(c *fiber.Ctx, actor auth.Actor) error {
-	views, err := a.service.Projects.List(actor)
+	p, children := pagingOf(c), make(map[string][]*projects.Entry)
+	views, err := a.service.Projects.Page(actor, func(all []*projects.Entry) []*projects.Entry {
+		part := cut[*projects.Entry](p)(all)
+		for _, e := range part {
+			children[e.ID] = e.Children
+		}
+		return part
+	})
 	if err != nil {
 		return err
 	}
-	return list(c, views, func(v projects.View) (client.Project, error) { return a.project(c, actor, v) })
+	return sendPart(p, views, func(v projects.View) (client.Project, error) {
+		return a.project(c, actor, v, children[v.ID])
+	})
+}
+
+// childrenOf returns the visible contents of a category.
+func (a *API) childrenOf(actor auth.Actor, v projects.View) ([]*projects.Entry, error) {
+	if v.Type != state.TypeCategory {
+		return nil, nil
+	}
+	all, err := a.service.Projects.Entries(actor)
+	for _, e := range all {
+		if e.ID == v.ID {
+			return e.Children, err
+		}
+	}
+	return nil, err
 }
 
 func (a *API) showProject(c *fiber.Ctx, actor auth.Actor) error {
@@ -126,7 +153,11 @@ func (a *API) renderProject(c *fiber.Ctx, actor auth.Actor, project string, stat
 	if err != nil {
 		return err
 	}
-	out, err := a.project(c, actor, view)
+	children, err := a.childrenOf(actor, view)
+	if err != nil {
+		return err
+	}
+	out, err := a.project(c, actor, view, children)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package api
 import (
 	"github.com/gofiber/fiber/v2"
 
-	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/service/people"
@@ -40,7 +39,12 @@ func (a *API) listUsers(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	return list(c, users, userOf)
+	p := pagingOf(c)
+	var part []people.FoundUser
+	for i, end := p.bounds(users.Len()); i < end; i++ {
+		part = append(part, users.At(i))
+	}
+	return sendPart(p, part, userOf)
 }
 
 func (a *API) showSelf(c *fiber.Ctx, actor auth.Actor) error {
@@ -49,16 +53,10 @@ func (a *API) showSelf(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func (a *API) showUser(c *fiber.Ctx, actor auth.Actor) error {
-	user := id(c, "user")
-	users, err := a.service.People.Find(actor)
+	u, err := a.service.People.FindByID(actor, id(c, "user"))
 	if err != nil {
 		return err
 	}
-	for _, u := range users {
-		if u.ID == user {
-			out, _ := userOf(u)
-			return render(c, fiber.StatusOK, out)
-		}
-	}
-	return fault.New(fault.NotFound, "There is no such user.")
+	out, _ := userOf(u)
+	return render(c, fiber.StatusOK, out)
 }

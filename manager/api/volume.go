@@ -121,16 +121,18 @@ func optionalBody[T any](c *fiber.Ctx) (in T, err error) {
 }
 
 func (a *API) listVolumes(c *fiber.Ctx, actor auth.Actor) error {
+	p := pagingOf(c)
 	all, err := a.service.Volumes.List(actor, volumes.Filter{
 		Project: c.Query("project"),
 		Host:    c.Query("host"),
 		Mine:    c.QueryBool("mine"),
 		Deleted: c.QueryBool("deleted"),
+		Pick:    cut[volumes.Entry](p),
 	})
 	if err != nil {
 		return err
 	}
-	return list(c, all, func(v volumes.Volume) (client.Volume, error) { return asVolume(&v), nil })
+	return sendPart(p, all, func(v volumes.Volume) (client.Volume, error) { return asVolume(&v), nil })
 }
 
 func (a *API) showVolume(c *fiber.Ctx, actor auth.Actor) (client.Volume, error) {

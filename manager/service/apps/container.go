@@ -75,40 +75,8 @@ type ContainerView struct {
 }
 
 // Containers lists a project's containers without published versions, newest first.
-func (s *Service) Containers(a auth.Actor, project string) (views []ContainerView, err error) {
-	err = s.store.View(func(tx *state.Tx) error {
-		if err := a.Check(tx, project, auth.ViewContainer); err != nil {
-			return err
-		}
-		views, err = s.views(tx, a, project)
-		return err
-	})
-	return views, err
-}
-
-func (s *Service) views(tx *state.Tx, a auth.Actor, project string) ([]ContainerView, error) {
-	list, err := tx.AppsOf(project)
-	if err != nil {
-		return nil, err
-	}
-	return s.viewsOf(tx, a, project, list)
-}
-
-// viewsOf are the views of containers that are all in one project.
-func (s *Service) viewsOf(tx *state.Tx, a auth.Actor, project string, list []state.Container) ([]ContainerView, error) {
-	in, err := standingOf(tx, a, project)
-	if err != nil {
-		return nil, err
-	}
-	var views []ContainerView
-	for _, c := range list {
-		v, err := s.view(tx, in, c.Workload())
-		if err != nil {
-			return nil, err
-		}
-		views = append(views, v)
-	}
-	return views, nil
+func (s *Service) Containers(a auth.Actor, project string) ([]ContainerView, error) {
+	return s.PageIn(a, project, pickAll)
 }
 
 // standing is what an actor is in a project, for all of its containers.

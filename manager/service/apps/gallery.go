@@ -14,13 +14,10 @@ import (
 
 // Openable is an app that an actor may open, with what is needed to find it among many.
 type Openable struct {
-	ID, Title, Description string
-	Project, ProjectTitle  string
-	Favourite              bool
-	FormerTitles           []string
-	Status                 state.Status
-	// Picture stands for the very picture that the app has; empty for none.
-	Picture string
+	// ContainerSummary is as in an Entry.
+	*state.ContainerSummary
+	ProjectTitle string
+	Favourite    bool
 	// UsedAt is when the actor last used the app, to within a few minutes; zero for never.
 	UsedAt time.Time
 }
@@ -28,58 +25,47 @@ type Openable struct {
 // Openable lists the apps of all projects that the actor may open: favourites first, then by when the actor last used
 // them, then by title. Visited tells the state of each.
 func (s *Service) Openable(a auth.Actor) (list []Openable, err error) {
-	return s.openable(a, func(f func(*state.Tx, state.Project) error) error {
-		return s.EachProject(a, auth.ProxyContainer, f)
+	err = s.inProjects(a, auth.ProxyContainer, func(tx *state.Tx, places []auth.Place) error {
+		list, err = openable(tx, a, auth.ByID(places))
+		return err
 	})
+	return list, err
 }
 
 // OpenableIn is Openable for one project.
-func (s *Service) OpenableIn(a auth.Actor, project string) ([]Openable, error) {
-	return s.openable(a, func(f func(*state.Tx, state.Project) error) error {
-		return s.store.View(func(tx *state.Tx) error {
-			p, _, err := tx.Project(project)
-			if err := cmp.Or(err, a.Check(tx, project, auth.ProxyContainer)); err != nil {
-				return err
-			}
-			return f(tx, p)
-		})
-	})
-}
-
-func (s *Service) openable(a auth.Actor,
-	eachProject func(func(*state.Tx, state.Project) error) error) (list []Openable, err error) {
-	err = eachProject(func(tx *state.Tx, p state.Project) error {
-		containers, err := tx.AppsOf(p.ID)
-		for i := range containers {
-			c := &containers[i]
-			used, err := tx.LastAccessOf(c.ID, a.User.Name)
-			if err != nil {
-				return err
-			}
-			list = append(list, Openable{
-				ID:           c.ID,
-				Title:        c.Title,
-				FormerTitles: c.FormerTitles,
-				Description:  c.Description,
-				Project:      p.ID,
-				ProjectTitle: p.Title,
-				Status:       c.Status,
-				Picture:      c.Picture,
-				Favourite:    tx.Favourite(c.ID, a.User.ID),
-				UsedAt:       used,
-			})
-		}
+func (s *Service) OpenableIn(a auth.Actor, project string) (list []Openable, err error) {
+	err = s.inProject(a, project, auth.ProxyContainer, func(tx *state.Tx, places []auth.Place) error {
+		list, err = openable(tx, a, auth.ByID(places))
 		return err
 	})
-	slices.SortStableFunc(list, func(a, b Openable) int {
+	return list, err
+}
+
+func openable(tx *state.Tx, a auth.Actor, in map[string]auth.Place) ([]Openable, error) {
+	all, err := a.Containers(tx, in)
+	list := make([]Openable, 0, len(all))
+	for _, c := range all {
+		if c.IsVersion {
+			continue
+		}
+		used, err := tx.LastAccessOf(c.ID, a.User.Name)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, Openable{c, in[c.Project].Title, tx.Favourite(c.ID, a.User.ID), used})
+	}
+	slices.SortFunc(list, func(a, b Openable) int {
 		if a.Favourite != b.Favourite {
 			if a.Favourite {
 				return -1
 			}
 			return 1
 		}
-		return cmp.Or(b.UsedAt.Compare(a.UsedAt), human.Compare(a.Title, b.Title),
-			human.Compare(a.ProjectTitle, b.ProjectTitle))
+		if order := cmp.Or(b.UsedAt.Compare(a.UsedAt), human.Compare(a.Title, b.Title)); order != 0 {
+			return order
+		}
+		return cmp.Or(human.Compare(a.ProjectTitle, b.ProjectTitle), cmp.Compare(a.Project, b.Project),
+			b.CreatedAt.Compare(a.CreatedAt), cmp.Compare(a.Title, b.Title))
 	})
 	return list, err
 }

@@ -12,8 +12,8 @@ import (
 // MovePlan describes a container's move to another project.
 type MovePlan struct {
 	Container state.Container
-	// Targets are the other projects in which the actor may create containers.
-	Targets []state.Project
+	// Targets has the IDs of the other projects in which the actor may create containers.
+	Targets map[string]bool
 	// Links is how many active share and review links the move would revoke.
 	Links int
 }
@@ -35,9 +35,12 @@ func (s *Service) PlanMove(a auth.Actor, id string) (p MovePlan, err error) {
 	if err != nil {
 		return p, err
 	}
-	err = s.EachProject(a, auth.CreateContainer, func(_ *state.Tx, project state.Project) error {
-		if project.ID != p.Container.Project && project.Type == state.TypeProject && !project.Deleting {
-			p.Targets = append(p.Targets, project)
+	p.Targets = make(map[string]bool)
+	err = s.inProjects(a, auth.CreateContainer, func(_ *state.Tx, places []auth.Place) error {
+		for _, project := range places {
+			if project.ID != p.Container.Project && !project.Deleting {
+				p.Targets[project.ID] = true
+			}
 		}
 		return nil
 	})

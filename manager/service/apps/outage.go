@@ -36,12 +36,16 @@ func (s *Service) unreachable(tx *state.Tx, w *state.Workload, pool []state.Inst
 			continue
 		}
 		node, _, err := tx.Node(in.Node)
-		if err != nil || node.Health != state.Down && s.rankOf(in.Node) != hostUnreachable {
+		if err != nil || !s.hostLost(in.Node, &node) {
 			return false, err
 		}
 		lost = true
 	}
 	return lost, nil
+}
+
+func (s *Service) hostLost(id string, node *state.Node) bool {
+	return node.Health == state.Down || s.rankOf(id) == hostUnreachable
 }
 
 // Outage explains to a visitor that an instance's host is unreachable. It is empty otherwise.

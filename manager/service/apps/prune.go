@@ -14,48 +14,6 @@ import (
 	"kiosc/manager/client"
 )
 
-// AllContainers lists the containers of all projects that the actor may see, newest first, without versions.
-func (s *Service) AllContainers(a auth.Actor) ([]ContainerView, error) {
-	return s.all(a, (*state.Tx).AppsOf)
-}
-
-func (s *Service) all(a auth.Actor, of func(*state.Tx, string) ([]state.Container, error)) (views []ContainerView,
-	err error) {
-	err = s.EachProject(a, auth.ViewContainer, func(tx *state.Tx, p state.Project) error {
-		containers, err := of(tx, p.ID)
-		if err != nil {
-			return err
-		}
-		list, err := s.viewsOf(tx, a, p.ID, containers)
-		views = append(views, list...)
-		return err
-	})
-	slices.SortStableFunc(views, func(a, b ContainerView) int { return b.CreatedAt.Compare(a.CreatedAt) })
-	return views, err
-}
-
-// EachProject calls f for each project in which the actor has a right over containers.
-func (s *Service) EachProject(a auth.Actor, right auth.Right, f func(tx *state.Tx, p state.Project) error) error {
-	if !a.Within(a.Project, auth.ListContainers) || !auth.Can(a.User, "", auth.ListContainers) {
-		return auth.ErrScope
-	}
-	return s.store.View(func(tx *state.Tx) error {
-		projects, err := tx.Projects()
-		if err != nil {
-			return err
-		}
-		for _, p := range projects {
-			if p.Type != state.TypeProject || a.Check(tx, p.ID, right) != nil {
-				continue
-			}
-			if err := f(tx, p); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
 // pruneTimeout is how long a sweep waits for the Docker hosts, which is less than an admin command may take.
 const pruneTimeout = 20 * time.Second
 

@@ -33,16 +33,3 @@ func (v *ContainerView) keepVersionRights() {
 		}
 	}
 }
-
-// AllWithVersions is AllContainers with the published versions, for pages that show what Docker hosts have.
-func (s *Service) AllWithVersions(a auth.Actor) ([]ContainerView, error) {
-	return s.all(a, (*state.Tx).ContainersOf)
-}
-
-// AllAwake is AllWithVersions without the versions that are asleep.
-func (s *Service) AllAwake(a auth.Actor) ([]ContainerView, error) {
-	return s.all(a, func(tx *state.Tx, project string) ([]state.Container, error) {
-		list, err := tx.ContainersOf(project)
-		return slices.DeleteFunc(list, func(c state.Container) bool { return c.Asleep() }), err
-	})
-}

@@ -152,21 +152,26 @@ func filesView(tx *state.Tx, a auth.Actor, project, folder string) (v View, err 
 
 func fileViews(tx *state.Tx, a auth.Actor, folders []state.Folder,
 	files []state.File) (dirs []FolderView, views []FileView, err error) {
-	for _, d := range folders {
-		v, err := folderView(tx, a, d)
-		if err != nil {
-			return nil, nil, err
+	// All are in one project, so the owner decides the rest of a view.
+	byOwner := make(map[string]FolderView)
+	ownedBy := func(project, owner string) (v FolderView) {
+		v, ok := byOwner[owner]
+		if !ok && err == nil {
+			v, err = folderView(tx, a, state.Folder{Project: project, Owner: owner})
+			byOwner[owner] = v
 		}
+		return v
+	}
+	for _, d := range folders {
+		v := ownedBy(d.Project, d.Owner)
+		v.Folder = d
 		dirs = append(dirs, v)
 	}
 	for _, f := range files {
-		v, err := fileView(tx, a, f)
-		if err != nil {
-			return nil, nil, err
-		}
-		views = append(views, v)
+		v := ownedBy(f.Project, f.Owner)
+		views = append(views, FileView{File: f, OwnerName: v.OwnerName, CanChange: v.CanChange})
 	}
-	return dirs, views, nil
+	return dirs, views, err
 }
 
 func folderView(tx *state.Tx, a auth.Actor, d state.Folder) (FolderView, error) {

@@ -66,28 +66,36 @@ type foundImage struct {
 // usedImages are the images of all containers.
 type usedImages struct {
 	at time.Time
-	// repositories are those of each project, and registries those that a Docker host has pulled from.
-	repositories map[string][]string
-	registries   map[string]bool
+	// registries are those that a Docker host has pulled from.
+	registries map[string]bool
 	// private has, for each repository, the projects that pull it with a login.
 	private map[string][]string
 }
 
 // UsedImages are the repositories of the images that an actor can see on this site, by name.
 func (s *Service) UsedImages(a auth.Actor) ([]string, error) {
-	used, err := s.usedImages()
-	if err != nil {
-		return nil, err
+	if !a.Within(a.Project, auth.ListContainers) {
+		return nil, auth.ErrScope
 	}
 	seen := make(map[string]bool)
-	err = s.cfg.Apps.EachProject(a, auth.ViewContainer, func(tx *state.Tx, p state.Project) error {
-		for _, repository := range used.repositories[p.ID] {
-			seen[repository] = true
+	err := s.store.View(func(tx *state.Tx) error {
+		places, err := a.Projects(tx, auth.ViewContainer)
+		if err != nil {
+			return err
 		}
-		tags, err := tx.ImageTagsOf(p.ID)
-		for _, tag := range tags {
-			name := state.ShortImage(tag.Name)
-			seen[name[:max(0, strings.LastIndexByte(name, ':'))]] = true
+		for _, p := range places {
+			tags, err := tx.ImageTagsOf(p.ID)
+			if err != nil {
+				return err
+			}
+			for _, tag := range tags {
+				name := state.ShortImage(tag.Name)
+				seen[name[:max(0, strings.LastIndexByte(name, ':'))]] = true
+			}
+		}
+		containers, err := a.Containers(tx, auth.ByID(places))
+		for _, c := range containers {
+			seen[c.Repository] = true
 		}
 		return err
 	})
@@ -102,14 +110,11 @@ func (s *Service) usedImages() (usedImages, error) {
 	if time.Since(s.cache.used.at) < imagesLife {
 		return s.cache.used, nil
 	}
-	u := usedImages{at: time.Now(), repositories: make(map[string][]string), registries: make(map[string]bool)}
+	u := usedImages{at: time.Now(), registries: make(map[string]bool)}
 	u.private = make(map[string][]string)
 	err := s.store.View(func(tx *state.Tx) error {
 		var failed error
 		err := tx.EachContainer(func(c state.Container) bool {
-			if !slices.Contains(u.repositories[c.Project], c.Repository) {
-				u.repositories[c.Project] = append(u.repositories[c.Project], c.Repository)
-			}
 			if c.Used.Digest != "" {
 				u.registries[state.RegistryOf(c.Used.Name)] = true
 			}

@@ -20,19 +20,39 @@ type FoundUser struct {
 	AuthType                  state.AuthType
 }
 
+// FoundUsers is a list of users that is cheap to get, whatever its length.
+type FoundUsers struct{ users []*state.User }
+
+// Len returns the number of users.
+func (l FoundUsers) Len() int { return len(l.users) }
+
+// At returns the user at an index.
+func (l FoundUsers) At(i int) FoundUser { return Found(*l.users[i]) }
+
 // Find lists the active users, by name. Pages don't show them to everybody; see projects.Known.
-func (s *Service) Find(a auth.Actor) (found []FoundUser, err error) {
+func (s *Service) Find(a auth.Actor) (found FoundUsers, err error) {
 	if !a.Within("", auth.ListContainers) {
-		return nil, auth.ErrScope
+		return found, auth.ErrScope
 	}
 	err = s.store.View(func(tx *state.Tx) error {
-		users, err := tx.Users()
-		for _, u := range users {
-			if u.Active {
-				found = append(found, Found(u))
-			}
-		}
+		_, found.users, err = tx.UserSummaries()
 		return err
+	})
+	return found, err
+}
+
+// FindByID returns an active user.
+func (s *Service) FindByID(a auth.Actor, id string) (found FoundUser, err error) {
+	if !a.Within("", auth.ListContainers) {
+		return found, auth.ErrScope
+	}
+	err = s.store.View(func(tx *state.Tx) error {
+		u, _, err := tx.User(id)
+		if err != nil || !u.Active {
+			return cmp.Or[error](err, fault.New(fault.NotFound, "There is no such user."))
+		}
+		found = Found(u)
+		return nil
 	})
 	return found, err
 }
@@ -45,18 +65,18 @@ func (s *Service) Named(a auth.Actor, text string) (FoundUser, error) {
 	}
 	email, invalid := notation.Email(text)
 	email = cmp.Or(email, text)
-	for _, fits := range []func(u FoundUser) bool{
-		func(u FoundUser) bool { return u.ID == text || u.Name == text },
-		func(u FoundUser) bool { return state.UserKey(u.Name) == state.UserKey(notation.Trim(text)) },
-		func(u FoundUser) bool {
+	for _, fits := range []func(u *state.User) bool{
+		func(u *state.User) bool { return u.ID == text || u.Name == text },
+		func(u *state.User) bool { return state.UserKey(u.Name) == state.UserKey(notation.Trim(text)) },
+		func(u *state.User) bool {
 			return slices.ContainsFunc(append([]string{u.Email}, u.AdditionalEmails...),
 				func(address string) bool { return email != "" && strings.EqualFold(address, email) })
 		},
 	} {
-		named := slices.DeleteFunc(slices.Clone(users), func(u FoundUser) bool { return !fits(u) })
+		named := slices.DeleteFunc(slices.Clone(users.users), func(u *state.User) bool { return !fits(u) })
 		switch {
 		case len(named) == 1:
-			return named[0], nil
+			return Found(*named[0]), nil
 		case len(named) > 1:
 			return FoundUser{}, fault.Field("user", "More than one user matches. Enter the exact user name.")
 		}

@@ -46,34 +46,58 @@ func userView(tx *state.Tx, u state.User) client.Account {
 }
 
 // Users lists all users by name, for superusers.
-func (s *Service) Users(a auth.Actor) (views []client.Account, err error) {
+func (s *Service) Users(a auth.Actor) ([]client.Account, error) {
+	page, err := s.UserPage(a, func(all []*state.User) []*state.User { return all })
+	return page.Users, err
+}
+
+// UserPage is a part of the list of users, with the warnings for the whole list.
+type UserPage struct {
+	Users []client.Account
+	// Alike are the names of active users that differ in case only, as earlier releases allowed.
+	Alike []string
+	// Undecided are the users who need a decision.
+	Undecided []client.Account
+}
+
+// UserPage returns the users that pick selects from all, for superusers. pick must not change its argument.
+func (s *Service) UserPage(a auth.Actor, pick func([]*state.User) []*state.User) (page UserPage, err error) {
 	if err := a.CheckAdmin(); err != nil {
-		return nil, err
+		return page, err
 	}
 	err = s.store.View(func(tx *state.Tx) error {
-		users, err := tx.Users()
-		for _, u := range users {
-			views = append(views, userView(tx, u))
+		all, active, err := tx.UserSummaries()
+		for _, u := range pick(all) {
+			page.Users = append(page.Users, userView(tx, *u))
+		}
+		if page.Alike = alike(active); tx.DecisionsNeeded() == 0 {
+			return err
+		}
+		for _, u := range all {
+			if tx.DecisionNeeded(u.ID) {
+				page.Undecided = append(page.Undecided, userView(tx, *u))
+			}
 		}
 		return err
 	})
-	return views, err
+	return page, err
 }
 
-// Alike are the names of active users that differ in case only, as they could before there was one person for each
-// name.
-func Alike(users []client.Account) (names []string) {
-	byKey := make(map[string][]string)
+func alike(users []*state.User) (names []string) {
+	first, groups := make(map[string]string, len(users)), make(map[string][]string)
 	for _, u := range users {
-		if u.Active {
-			key := state.UserKey(u.Name)
-			byKey[key] = append(byKey[key], u.Name)
+		key := state.UserKey(u.Name)
+		switch name, taken := first[key]; {
+		case !taken:
+			first[key] = u.Name
+		case groups[key] == nil:
+			groups[key] = []string{name, u.Name}
+		default:
+			groups[key] = append(groups[key], u.Name)
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(byKey)) {
-		if len(byKey[key]) > 1 {
-			names = append(names, byKey[key]...)
-		}
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		names = append(names, groups[key]...)
 	}
 	return names
 }

@@ -1,6 +1,7 @@
 package projects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -27,20 +28,33 @@ func (s *Service) Members(a auth.Actor, project string) (members []state.Member,
 	return members, err
 }
 
+// maxKnown is the number of users above which a superuser is offered none.
+const maxKnown = 500
+
 // Known lists the active users whom the actor may be offered, by name: the members of all projects whose members the
-// actor can see, and everybody for superusers.
+// actor can see. A superuser gets everybody, or nobody if there are too many to offer.
 func (s *Service) Known(a auth.Actor) (known []people.FoundUser, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		users, err := tx.Users()
-		if err != nil {
+		if a.Administers() {
+			_, active, err := tx.UserSummaries()
+			if len(active) <= maxKnown {
+				for _, u := range active {
+					known = append(known, people.Found(*u))
+				}
+			}
 			return err
 		}
 		met, err := metBy(tx, a)
-		for _, u := range users {
-			if u.Active && (met[u.ID] || a.Administers()) {
+		for id := range met {
+			u, _, err := tx.User(id)
+			if err != nil {
+				return err
+			}
+			if u.Active {
 				known = append(known, people.Found(u))
 			}
 		}
+		slices.SortFunc(known, func(a, b people.FoundUser) int { return cmp.Compare(a.Name, b.Name) })
 		return err
 	})
 	return known, err
@@ -48,31 +62,19 @@ func (s *Service) Known(a auth.Actor) (known []people.FoundUser, err error) {
 
 // metBy has the ids of those who have a role in a project whose members the actor can see.
 func metBy(tx *state.Tx, a auth.Actor) (map[string]bool, error) {
-	met := make(map[string]bool)
-	if a.Administers() {
-		return met, nil
-	}
-	projects, err := tx.Projects()
-	if err != nil {
-		return nil, err
-	}
-	above := make(map[string]string, len(projects))
-	for _, p := range projects {
-		above[p.ID] = p.Parent
-	}
-	done := make(map[string]bool)
-	for _, p := range projects {
-		if a.Check(tx, p.ID, auth.ViewMembers) != nil {
-			continue
-		}
-		for at := p.ID; at != "" && !done[at]; at = above[at] { // roles in categories are inherited
-			done[at] = true
-			if err := tx.HaveRole(at, met); err != nil {
+	places, err := a.Projects(tx, auth.ViewMembers)
+	met, done := make(map[string]bool), map[string]bool{"": true}
+	for _, p := range places {
+		for at := p.Project; !done[at.ID]; { // roles in categories are inherited
+			done[at.ID] = true
+			parent, _, err := tx.Project(at.Parent)
+			if err := cmp.Or(err, tx.HaveRole(at.ID, met)); err != nil {
 				return nil, err
 			}
+			at = &parent
 		}
 	}
-	return met, nil
+	return met, err
 }
 
 // Assignments lists the roles that were given in a project and, inherited, in the categories above.

@@ -11,13 +11,13 @@ func (s *Service) Contributes(a auth.Actor) (yes bool, err error) {
 		return true, nil
 	}
 	err = s.store.View(func(tx *state.Tx) error {
-		yes, err = tx.HasRoleAnywhere(a.User.ID, state.Owner, state.Delegate, state.Contributor)
+		yes, err = tx.HasRoleAnywhere(a.User.ID, state.Contributor)
 		return err
 	})
 	return yes, err
 }
 
-// OfContainer returns the project of a container or an instance that the actor may see.
+// OfContainer returns the Head of the project of a container or an instance that the actor may see.
 func (s *Service) OfContainer(a auth.Actor, id string) (View, error) {
 	var w state.Workload
 	err := s.store.View(func(tx *state.Tx) (err error) {
@@ -29,5 +29,5 @@ func (s *Service) OfContainer(a auth.Actor, id string) (View, error) {
 	if err != nil {
 		return View{}, err
 	}
-	return s.Get(a, w.Project)
+	return s.Head(a, w.Project)
 }

@@ -3,7 +3,6 @@ package projects
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -56,55 +55,21 @@ type View struct {
 	state.Project
 	FullTitle string
 	// Above are the categories that it is in, the outermost first.
-	Above []Ref
-	// Children are the ids of what is directly in a category and may be seen.
-	Children []string
-	Role     state.Role // "" for a superuser without one, and for categories that are shown for what is in them
-	Counts   Counts
+	Above  []Ref
+	Role   state.Role // "" for a superuser without one, and for categories that are shown for what is in them
+	Counts Counts
 	// Rights are what the actor may do in the project.
 	Rights map[auth.Right]bool
 }
 
-// List lists the projects and categories that the actor may see, by full title. Categories are among them that
-// something is in which the actor may see.
-func (s *Service) List(a auth.Actor) (views []View, err error) {
-	err = s.store.View(func(tx *state.Tx) error {
-		projects, err := tx.Projects()
-		if err != nil {
-			return err
-		}
-		byID := make(map[string]state.Project, len(projects))
-		for _, p := range projects {
-			byID[p.ID] = p
-		}
-		shown := make(map[string]bool)
-		for _, p := range projects {
-			if a.Check(tx, p.ID, auth.FindProject) != nil {
-				continue
-			}
-			for at, ok := p, true; ok && !shown[at.ID]; at, ok = byID[at.Parent] {
-				shown[at.ID] = true
-			}
-		}
-		for _, p := range projects {
-			if !shown[p.ID] {
-				continue
-			}
-			view, err := ViewOf(tx, a, p)
-			if err != nil {
-				return err
-			}
-			s.narrow(&view)
-			views = append(views, view)
-		}
-		return nil
-	})
-	slices.SortStableFunc(views, func(a, b View) int { return cmp.Compare(a.FullTitle, b.FullTitle) })
-	return views, err
-}
-
 // Get returns one project or category.
-func (s *Service) Get(a auth.Actor, id string) (view View, err error) {
+func (s *Service) Get(a auth.Actor, id string) (View, error) { return s.get(a, id, ViewOf) }
+
+// Head is Get without Counts, which need all of the project's containers.
+func (s *Service) Head(a auth.Actor, id string) (View, error) { return s.get(a, id, headOf) }
+
+func (s *Service) get(a auth.Actor, id string,
+	build func(*state.Tx, auth.Actor, state.Project) (View, error)) (view View, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		p, known, err := tx.Project(id)
 		if err != nil {
@@ -113,7 +78,7 @@ func (s *Service) Get(a auth.Actor, id string) (view View, err error) {
 		if err := a.Check(tx, id, auth.FindProject); err != nil && (!known || !leadsTo(tx, a, p)) {
 			return err
 		}
-		view, err = ViewOf(tx, a, p)
+		view, err = build(tx, a, p)
 		s.narrow(&view)
 		return err
 	})
@@ -125,37 +90,17 @@ func (s *Service) Refusal(a auth.Actor, project string, right auth.Right) error 
 	return a.CheckIn(s.store, project, right)
 }
 
-// narrow takes away what the site's settings let nobody do.
+// narrow removes the permissions that the site's settings deny to everybody.
 func (s *Service) narrow(v *View) {
-	if v.Rights == nil {
-		return
-	}
-	if !s.cfg.CreatesHere {
-		v.Rights[auth.CreateProject] = false
-	}
-	if s.cfg.FilesOff {
-		v.Rights[auth.ViewFiles] = false
-	}
-}
-
-// seenIn lists the ids of what is directly in a category and the actor may see.
-func seenIn(tx *state.Tx, a auth.Actor, category string) (ids []string, err error) {
-	children, err := tx.Children(category)
-	for _, child := range children {
-		if a.Check(tx, child.ID, auth.FindProject) == nil || leadsTo(tx, a, child) {
-			ids = append(ids, child.ID)
+	for right, has := range v.Rights {
+		if has && !s.cfg.allows(right) {
+			v.Rights[right] = false
 		}
 	}
-	return ids, err
 }
 
-// leadsTo tells whether there is something in a category that the actor may see.
-func leadsTo(tx *state.Tx, a auth.Actor, p state.Project) bool {
-	if p.Type != state.TypeCategory {
-		return false
-	}
-	ids, err := seenIn(tx, a, p.ID)
-	return err == nil && len(ids) > 0
+func (c *Config) allows(right auth.Right) bool {
+	return (c.CreatesHere || right != auth.CreateProject) && (!c.FilesOff || right != auth.ViewFiles)
 }
 
 // projectFor returns a project in which the actor has the right.
@@ -170,7 +115,7 @@ func (s *Service) projectFor(a auth.Actor, id string, right auth.Right) (p state
 	return p, err
 }
 
-func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
+func headOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 	role, err := tx.RoleOf(p.ID, a.User.ID)
 	if err != nil {
 		return View{}, err
@@ -184,16 +129,17 @@ func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
 		view.FullTitle = category.Title + state.TitleSeparator + view.FullTitle
 		view.Above = append([]Ref{{category.ID, category.Title}}, view.Above...)
 	}
-	if p.Type == state.TypeCategory {
-		if view.Children, err = seenIn(tx, a, p.ID); err != nil {
-			return View{}, err
-		}
-	}
 	if !view.Rights[auth.ViewProject] {
 		view.Description, view.Readme = "", ""
 	}
-	if !view.Rights[auth.ViewContainer] {
-		return view, nil
+	return view, nil
+}
+
+// ViewOf returns a project's view. The caller checks that the actor may find it.
+func ViewOf(tx *state.Tx, a auth.Actor, p state.Project) (View, error) {
+	view, err := headOf(tx, a, p)
+	if err != nil || !view.Rights[auth.ViewContainer] {
+		return view, err
 	}
 	containers, err := tx.AppsOf(p.ID)
 	if err != nil {

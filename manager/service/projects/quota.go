@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
@@ -91,27 +92,36 @@ func (s *Service) SiteQuota(a auth.Actor) (v QuotaView, err error) {
 }
 
 // Quotas lists the site, then all projects by title, for administrators.
-func (s *Service) Quotas(a auth.Actor) (views []QuotaView, err error) {
+func (s *Service) Quotas(a auth.Actor) ([]QuotaView, error) {
+	return s.QuotaPage(a, func(all []Ref) []Ref { return all })
+}
+
+// QuotaPage is Quotas for the site and the projects that pick selects.
+func (s *Service) QuotaPage(a auth.Actor, pick func([]Ref) []Ref) (views []QuotaView, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
 	err = s.store.View(func(tx *state.Tx) error {
-		projects, err := tx.Projects()
+		projects, err := tx.ProjectSummaries()
 		if err != nil {
 			return err
 		}
+		refs := make([]Ref, 0, len(projects))
 		for _, p := range projects {
-			if p.Type != state.TypeProject {
-				continue
+			if p.Type == state.TypeProject {
+				refs = append(refs, Ref{p.ID, p.Title})
 			}
+		}
+		slices.SortFunc(refs, func(a, b Ref) int {
+			return cmp.Or(strings.Compare(a.Title, b.Title), strings.Compare(a.ID, b.ID))
+		})
+		for _, p := range pick(refs) {
 			v, err := quotaView(tx, p.ID, msg.Verbatim(p.Title))
 			if err != nil {
 				return err
 			}
 			views = append(views, v)
 		}
-		slices.SortStableFunc(views,
-			func(a, b QuotaView) int { return cmp.Compare(a.Title.String(), b.Title.String()) })
 		site, err := quotaView(tx, "", SiteTitle)
 		views = slices.Insert(views, 0, site)
 		return err
@@ -192,7 +202,7 @@ func (s *Service) Named(a auth.Actor, name string) (project string, err error) {
 	}
 	var found []string
 	err = s.store.View(func(tx *state.Tx) error {
-		projects, err := tx.Projects()
+		projects, err := tx.ProjectSummaries()
 		for _, p := range projects {
 			if p.Type == state.TypeProject && (p.ID == name || p.Title == name) {
 				found = append(found, p.ID)

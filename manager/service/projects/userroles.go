@@ -22,11 +22,11 @@ func (s *Service) RolesOf(a auth.Actor, user string) (list []UserRole, err error
 	err = s.store.View(func(tx *state.Tx) error {
 		roles, err := tx.RolesOfUser(user)
 		for _, r := range roles {
-			view, err := ViewOf(tx, a, r.Project)
+			title, err := tx.FullTitle(r.Project.ID)
 			if err != nil {
 				return err
 			}
-			list = append(list, UserRole{r, view.FullTitle})
+			list = append(list, UserRole{r, title})
 		}
 		return err
 	})

@@ -1,5 +1,5 @@
 // Package search finds and ranks projects, containers, templates, small files and, for administrators, users. It keeps
-// no index: each query scans the state.
+// no index: each query scans the projects that the actor can find.
 //
 // Invariant: results contain only what the actor is allowed to view.
 package search
@@ -118,35 +118,19 @@ func (s *Service) Find(a auth.Actor, text string) (hits []Hit, more bool, err er
 	return hits, more, err
 }
 
-// project is one that the actor can find, with the actor's role there.
-type project struct {
-	state.Project
-	role state.Role
-}
-
 // finder answers one query.
 type finder struct {
 	tx    *state.Tx
 	actor auth.Actor
 	query
-	projects []project
+	projects []auth.Place
 	hits     []Hit
 	more     bool
 }
 
-func (f *finder) find(filesOff bool) error {
-	all, err := f.tx.Projects()
-	if err != nil {
+func (f *finder) find(filesOff bool) (err error) {
+	if f.projects, err = f.actor.Projects(f.tx, auth.FindProject); err != nil {
 		return err
-	}
-	for _, p := range all {
-		role, err := f.tx.RoleOf(p.ID, f.actor.User.ID)
-		if err != nil {
-			return err
-		}
-		if f.actor.Can(p, role, auth.FindProject) {
-			f.projects = append(f.projects, project{p, role})
-		}
 	}
 	for _, step := range []struct {
 		kind Kind
@@ -198,7 +182,7 @@ func (f *finder) findProjects() error {
 		if p.Type == state.TypeCategory {
 			hit.Kind = Category
 		}
-		if f.actor.Can(p.Project, p.role, auth.ViewProject) {
+		if f.actor.Can(*p.Project, p.Role, auth.ViewProject) {
 			hit.About = p.Description
 		}
 		f.add(hit, f.words)
@@ -208,10 +192,10 @@ func (f *finder) findProjects() error {
 
 // within calls find for each project in which the actor has a right, with the words that things in it must have. Those
 // in the project's title they needn't, unless all are in it.
-func (f *finder) within(right auth.Right, find func(p *project, words []string) error) error {
+func (f *finder) within(right auth.Right, find func(p *auth.Place, words []string) error) error {
 	for i := range f.projects {
 		p := &f.projects[i]
-		if p.Type != state.TypeProject || !f.actor.Can(p.Project, p.role, right) {
+		if p.Type != state.TypeProject || !f.actor.Can(*p.Project, p.Role, right) {
 			continue
 		}
 		title := strings.ToLower(p.Title)
@@ -235,7 +219,7 @@ func (f *finder) room(seen *int) bool {
 
 func (f *finder) findContainers() error {
 	seen := 0
-	return f.within(auth.ViewContainer, func(p *project, words []string) error {
+	return f.within(auth.ViewContainer, func(p *auth.Place, words []string) error {
 		for c, err := range f.tx.ContainersSaying(p.ID, words) {
 			if c.Version != nil {
 				continue
@@ -252,7 +236,7 @@ func (f *finder) findContainers() error {
 
 func (f *finder) findFiles() error {
 	seen := 0
-	return f.within(auth.ViewFiles, func(p *project, words []string) error {
+	return f.within(auth.ViewFiles, func(p *auth.Place, words []string) error {
 		for file, err := range f.tx.FilesSaying(p.ID, words) {
 			if err != nil || !f.room(&seen) {
 				return err
@@ -265,17 +249,18 @@ func (f *finder) findFiles() error {
 }
 
 func (f *finder) findTemplates() error {
-	in := func(p *project, words []string) error {
-		list, err := f.tx.TemplatesOf(p.ID)
-		for i := range list {
-			t := &list[i]
+	in := func(p *auth.Place, words []string) error {
+		for t, err := range f.tx.TemplatesSaying(p.ID, words) {
+			if err != nil {
+				return err
+			}
 			f.add(Hit{Kind: Template, ID: t.ID, Title: t.Title, About: t.Description, Project: p.ID,
 				ProjectTitle: p.Title}, words, t.Image())
 		}
-		return err
+		return nil
 	}
 	if f.actor.CanSite(auth.ViewSiteTemplate) {
-		if err := in(&project{}, f.words); err != nil {
+		if err := in(&auth.Place{Project: &state.Project{}}, f.words); err != nil {
 			return err
 		}
 	}
@@ -286,7 +271,7 @@ func (f *finder) findUsers() error {
 	if !f.actor.Administers() {
 		return nil
 	}
-	users, err := f.tx.Users()
+	users, _, err := f.tx.UserSummaries()
 	for _, u := range users {
 		f.add(Hit{Kind: User, ID: u.ID, Title: u.Name, About: u.FullName}, f.words, u.Email)
 	}

@@ -32,7 +32,7 @@ func readClaims(tx *state.Tx) (c claims, err error) {
 		return c, err
 	}
 	c.cluster = cluster.ID
-	projects, err := tx.Projects()
+	projects, err := tx.ProjectSummaries()
 	if err != nil {
 		return c, err
 	}

@@ -3,6 +3,7 @@ package templates
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -131,24 +132,42 @@ func templatesIn(tx *state.Tx, a auth.Actor, project string) (views []TemplateVi
 }
 
 // UsableTemplates lists all templates that the actor may see, the site's first, then by project.
-func (s *Service) UsableTemplates(a auth.Actor) (views []TemplateView, err error) {
+func (s *Service) UsableTemplates(a auth.Actor) ([]TemplateView, error) {
+	return s.usable(a, "", math.MaxInt)
+}
+
+// maxOffered is the number of projects above which a superuser is no longer offered the templates of all.
+const maxOffered = 200
+
+// OfferedTemplates is UsableTemplates for the forms of a project. On a large site, it offers a superuser only the
+// templates of the site, of that project, and of those in which the superuser has a direct role, if they are few.
+func (s *Service) OfferedTemplates(a auth.Actor, project string) ([]TemplateView, error) {
+	return s.usable(a, project, maxOffered)
+}
+
+func (s *Service) usable(a auth.Actor, project string, limit int) (views []TemplateView, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		scopes := []string{""}
-		projects, err := tx.Projects()
+		places, err := a.Projects(tx, auth.ViewTemplate)
 		if err != nil {
 			return err
 		}
-		slices.SortStableFunc(projects, func(a, b state.Project) int { return cmp.Compare(a.Title, b.Title) })
-		for _, p := range projects {
-			if p.Type == state.TypeProject {
-				scopes = append(scopes, p.ID)
+		if a.User.Superuser && len(places) > limit {
+			roles, err := tx.DirectRoles(a.User.ID)
+			if err != nil {
+				return err
+			}
+			places = slices.DeleteFunc(places, func(p auth.Place) bool {
+				return p.ID != project && (roles[p.ID] == "" || len(roles) > limit)
+			})
+		}
+		slices.SortStableFunc(places, func(a, b auth.Place) int { return cmp.Compare(a.Title, b.Title) })
+		if a.CanViewTemplates(tx, "") {
+			if views, err = templatesIn(tx, a, ""); err != nil {
+				return err
 			}
 		}
-		for _, project := range scopes {
-			if !a.CanViewTemplates(tx, project) {
-				continue
-			}
-			more, err := templatesIn(tx, a, project)
+		for _, p := range places {
+			more, err := templatesIn(tx, a, p.ID)
 			if err != nil {
 				return err
 			}

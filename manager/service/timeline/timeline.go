@@ -207,7 +207,7 @@ func mayTimeline(tx *state.Tx, a auth.Actor, project string) (site, classified b
 // Get returns one event of the timeline.
 func (t *Timeline) Get(a auth.Actor, id string) (e Event, err error) {
 	err = t.store.View(func(tx *state.Tx) error {
-		found, err := withOutcomes(tx, "", true, 1, math.MaxInt, func(e *Event) bool { return e.ID == id })
+		found, err := findEvent(tx, a, id)
 		if err != nil {
 			return err
 		}
@@ -226,6 +226,21 @@ func (t *Timeline) Get(a auth.Actor, id string) (e Event, err error) {
 		return nil
 	})
 	return e, err
+}
+
+// findEvent searches the timelines that the actor may see. Events have no index by ID.
+func findEvent(tx *state.Tx, a auth.Actor, id string) ([]Event, error) {
+	wanted := func(e *Event) bool { return e.ID == id }
+	if a.Administers() {
+		return withOutcomes(tx, "", true, 1, math.MaxInt, wanted)
+	}
+	places, err := a.Projects(tx, auth.ViewTimeline)
+	for _, p := range places {
+		if found, err := withOutcomes(tx, p.ID, false, 1, math.MaxInt, wanted); err != nil || len(found) > 0 {
+			return found, err
+		}
+	}
+	return nil, err
 }
 
 // exportBatch is how many events are read in one view of the state.

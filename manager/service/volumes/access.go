@@ -38,7 +38,7 @@ func accessTo(tx *state.Tx, a auth.Actor, project string) (*access, error) {
 	}
 	p.ID = project
 	in := &access{tx: tx, actor: a, project: p, deleted: !known}
-	if known {
+	if known && !a.User.Superuser { // whose permissions need no role
 		in.role, err = tx.RoleOf(project, a.User.ID)
 	}
 	return in, err

@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,6 +22,8 @@ type Filter struct {
 	Mine bool
 	// Deleted adds the deleted volumes that can be recovered.
 	Deleted bool
+	// Pick is optional, and selects the entries that are returned as volumes.
+	Pick func([]Entry) []Entry
 
 	owner string
 }
@@ -43,73 +46,172 @@ func (s *Service) List(a auth.Actor, f Filter) (list []Volume, err error) {
 		}
 	}
 	err = s.read(a, func(r *reader) error {
-		if list, err = r.list(f); err != nil || len(list) > 0 || f.Project == "" || a.Administers() {
+		entries, err := r.entries(f)
+		if err == nil && len(entries) == 0 && f.Project != "" && !a.Administers() {
+			err = a.Check(r.tx, f.Project, auth.ViewVolumes)
+		}
+		if err != nil {
 			return err
 		}
-		return a.Check(r.tx, f.Project, auth.ViewVolumes)
+		if f.Pick != nil {
+			entries = f.Pick(entries)
+		}
+		list, err = r.volumesOf(entries)
+		return err
 	})
 	return list, err
 }
 
+// Entry is a volume in a list. Unlike a Volume, it is cheap enough to build for the whole site.
+type Entry struct {
+	state.VolumeRef
+	// Pattern is as in Volume. The others are names.
+	Pattern, ProjectTitle, Owner, Host string
+
+	deleted *state.SnapshotRepository
+	at      int // breaks ties within a project
+}
+
 func (r *reader) list(f Filter) (list []Volume, err error) {
-	records, err := r.tx.VolumeRecords(f.Project)
+	entries, err := r.entries(f)
 	if err != nil {
 		return nil, err
 	}
-	for _, record := range records {
-		if f.Host != "" && (record.Host != f.Host || record.Lost) && !slices.Contains(record.Copies, f.Host) {
-			continue
-		}
-		info, visible, err := r.describe(record.VolumeRef, record.Owner, f)
+	return r.volumesOf(entries)
+}
+
+func (r *reader) volumesOf(entries []Entry) (list []Volume, err error) {
+	for _, e := range entries {
+		info, err := r.volumes.Describe(e.VolumeRef)
 		if err != nil {
 			return nil, err
 		}
-		if !visible {
+		if e.deleted != nil {
+			list = append(list, r.deleted(info, e.deleted))
 			continue
 		}
 		v, err := r.current(info)
 		if err != nil {
 			return nil, err
 		}
-		if v.Recorded() {
-			list = append(list, v)
-		}
+		list = append(list, v)
 	}
-	var gone []state.SnapshotRepository
-	if f.Deleted && f.Host == "" {
-		if gone, err = r.tx.DeletedVolumes(f.Project); err != nil {
-			return nil, err
-		}
-	}
-	for i := range gone {
-		info, visible, err := r.describe(gone[i].Volume, gone[i].Owner, f)
-		if err != nil {
-			return nil, err
-		}
-		if visible {
-			list = append(list, r.deleted(info, &gone[i]))
-		}
-	}
-	slices.SortStableFunc(list, func(a, b Volume) int {
-		return cmp.Or(human.Compare(a.ProjectTitle, b.ProjectTitle), cmp.Compare(a.Project, b.Project),
-			human.Compare(a.Pattern(), b.Pattern()), human.Compare(a.Owner.Name, b.Owner.Name))
-	})
 	return list, nil
 }
 
-// describe skips the volumes that are filtered out or hidden, if possible before it reads their containers. owner is
-// the recorded one, and may be empty for a personal volume of an earlier release.
-func (r *reader) describe(ref state.VolumeRef, owner string, f Filter) (v state.VolumeInfo, visible bool, err error) {
-	if f.owner != "" && !strings.Contains(ref.Name, f.owner) {
-		return v, false, nil
+// projects returns the IDs of the projects that can have volumes for a filter, or one empty ID for all projects.
+func (r *reader) projects(f Filter) ([]string, error) {
+	switch {
+	case f.Project == "" && f.owner != "":
+		return r.tx.ProjectsWithVolumesOf(f.owner), nil
+	case f.Project != "" || r.actor.User.Superuser:
+		return []string{f.Project}, nil
 	}
+	roles, err := r.tx.EffectiveRoles(r.actor.User.ID)
+	ids := slices.AppendSeq(r.tx.ProjectsWithVolumesOf(r.actor.User.ID), maps.Keys(roles))
+	slices.Sort(ids)
+	return slices.Compact(ids), err
+}
+
+func (r *reader) entries(f Filter) (entries []Entry, err error) {
+	projects, err := r.projects(f)
+	for _, project := range projects {
+		more, err := r.entriesIn(project, f)
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, more...)
+	}
+	slices.SortFunc(entries, func(a, b Entry) int {
+		if order := cmp.Or(human.Compare(a.ProjectTitle, b.ProjectTitle), cmp.Compare(a.Project, b.Project)); order != 0 {
+			return order
+		}
+		return cmp.Or(human.Compare(a.Pattern, b.Pattern), human.Compare(a.Owner, b.Owner), cmp.Compare(a.at, b.at))
+	})
+	return entries, err
+}
+
+func (r *reader) entriesIn(project string, f Filter) (entries []Entry, err error) {
+	records, err := r.tx.VolumeRecords(project)
+	if err != nil {
+		return nil, err
+	}
+	add := func(record state.Volume, gone *state.SnapshotRepository) error {
+		e, visible, err := r.entry(record, gone, f)
+		if e.at = len(entries); visible {
+			entries = append(entries, e)
+		}
+		return err
+	}
+	for _, record := range records {
+		if f.Host != "" && (record.Host != f.Host || record.Lost) && !slices.Contains(record.Copies, f.Host) {
+			continue
+		}
+		if _, known := r.nodes[record.Host]; !known { // the volumes of a removed host are lost
+			if record, err = r.tx.Volume(record.VolumeRef); err != nil {
+				return nil, err
+			}
+		}
+		if record.Lost || r.nodes[record.Host].ID != "" && !record.Reserved {
+			if err := add(record, nil); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if !f.Deleted || f.Host != "" {
+		return entries, nil
+	}
+	gone, err := r.tx.DeletedVolumes(project)
+	for i := range gone {
+		record, err := r.tx.Volume(gone[i].Volume)
+		if err := cmp.Or(err, add(record, &gone[i])); err != nil {
+			return nil, err
+		}
+	}
+	return entries, err
+}
+
+// entry reports whether a volume is in the list. gone is set for a deleted volume. The recorded owner may be empty for a
+// personal volume of an earlier release.
+func (r *reader) entry(record state.Volume, gone *state.SnapshotRepository, f Filter) (e Entry, visible bool, err error) {
+	if f.owner != "" && !strings.Contains(record.Name, f.owner) {
+		return e, false, nil
+	}
+	in, err := r.accessTo(record.Project)
+	if err != nil {
+		return e, false, err
+	}
+	v, recorded := Volume{}, record.Owner
+	v.VolumeRef = record.VolumeRef
+	if v.Owner, err = r.volumes.OwnerOf(&record); err != nil {
+		return e, false, err
+	}
+	if gone != nil {
+		v, recorded = r.deleted(v.VolumeInfo, gone), gone.Owner
+	} else if !record.Lost {
+		v.Host = r.nodes[record.Host]
+	}
+	e = Entry{
+		VolumeRef:    record.VolumeRef,
+		Pattern:      v.Pattern(),
+		ProjectTitle: in.project.Title,
+		Owner:        v.Owner.Name,
+		Host:         v.Host.Name,
+		deleted:      gone,
+	}
+	owner := cmp.Or(recorded, v.Owner.ID)
+	return e, in.sees(owner) && (f.owner == "" || f.owner == owner) &&
+		(in.sees(recorded) || strings.Contains(record.Name, r.actor.User.ID)), nil
+}
+
+// describe skips a hidden volume, if possible before it reads the project's containers.
+func (r *reader) describe(ref state.VolumeRef) (v state.VolumeInfo, visible bool, err error) {
 	in, err := r.accessTo(ref.Project)
-	if err != nil || !in.sees(owner) && (owner != "" || !strings.Contains(ref.Name, r.actor.User.ID)) {
+	if err != nil || !in.sees("") && !strings.Contains(ref.Name, r.actor.User.ID) {
 		return v, false, err
 	}
 	v, err = r.volumes.Describe(ref)
-	owner = cmp.Or(owner, v.Owner.ID)
-	return v, in.sees(owner) && (f.owner == "" || f.owner == owner), err
+	return v, in.sees(v.Owner.ID), err
 }
 
 // MountedBy returns the volumes of an app that the actor may see. Of personal volumes, these are the visitor's, who is
@@ -122,7 +224,7 @@ func (s *Service) MountedBy(a auth.Actor, project string, mounts []spec.VolumeMo
 				continue
 			}
 			ref := state.VolumeRef{Project: project, Name: strings.ReplaceAll(m.Name, spec.UserPlaceholder, visitor)}
-			info, visible, err := r.describe(ref, "", Filter{})
+			info, visible, err := r.describe(ref)
 			if err != nil {
 				return err
 			}

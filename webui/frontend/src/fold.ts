@@ -5,6 +5,7 @@ import { changed } from "./list";
 const key = "folded";
 
 export function startFold(list: HTMLTableSectionElement): void {
+  if (new URLSearchParams(location.search).get("find")) return; // a folded category would hide matches
   const folded = new Set<string>(JSON.parse(localStorage.getItem(key) ?? "[]"));
   const show = () => {
     let above = Infinity; // level of the folded category whose rows come now
