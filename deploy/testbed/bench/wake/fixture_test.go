@@ -50,6 +50,8 @@ type site struct {
 	kiosc   *testbed.Kiosc
 	id      string // of the container
 	browser *browser
+	// network is the baseline's.
+	network string
 	// dockerMs and kioscMs hold one duration per pair.
 	dockerMs, kioscMs []float64
 }
@@ -60,7 +62,7 @@ func newSite(b *testing.B, a app, fields map[string]any, env ...string) *site {
 		a.repository = uniqueName()
 		testbed.Image(b, a.repository+":1", a.program)
 	}
-	s := &site{B: b, app: a, kiosc: testbed.Start(b, env...)}
+	s := &site{B: b, app: a, network: "bridge", kiosc: testbed.Start(b, env...)}
 	all := map[string]any{"repository": a.repository, "tag": "1", "container_port": a.port, "init": a.init}
 	if len(a.command) > 0 {
 		all["command"] = "'" + strings.Join(a.command, "' '") + "'"
@@ -90,8 +92,9 @@ func (s *site) stop() {
 // dockerRun is the baseline: the time from docker run to the first byte of the app's page.
 func (s *site) dockerRun() time.Duration {
 	name, addr := uniqueName(), testbed.FreeAddr(s)
-	args := append([]string{"run", "--detach", "--name", name, fmt.Sprint("--init=", s.app.init),
-		"--publish", fmt.Sprint(addr, ":", s.app.port), s.app.repository + ":1"}, s.app.command...)
+	args := append([]string{"run", "--detach", "--name", name, "--network", s.network,
+		fmt.Sprint("--init=", s.app.init), "--publish", fmt.Sprint(addr, ":", s.app.port), s.app.repository + ":1"},
+		s.app.command...)
 	client := http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	began := time.Now()
 	out, err := exec.Command("docker", args...).CombinedOutput()
