@@ -312,6 +312,9 @@ func (n *Node) Install(program string) { n.program = cmp.Or(program, n.cluster.b
 // Running tells whether its process is there.
 func (n *Node) Running() bool { return n.process.running() }
 
+// Proc returns a file of the running node's directory in /proc, such as "io".
+func (n *Node) Proc(file string) string { return n.process.proc(file) }
+
 // Output is all that it has written since its first start.
 func (n *Node) Output() string { return n.process.output() }
 

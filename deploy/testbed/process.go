@@ -117,14 +117,20 @@ func (p *process) waitFor(ready func() bool) {
 	})
 }
 
-// memory is what a line of the kernel's account of the program says, in bytes.
-func (p *process) memory(line string) int64 {
+// proc returns a file of the program's directory in /proc.
+func (p *process) proc(file string) string {
 	p.t.Helper()
 	r, running := p.current()
 	require.True(p.t, running, "%s is not running", p.name)
-	status, err := os.ReadFile("/proc/" + strconv.Itoa(r.cmd.Process.Pid) + "/status")
+	content, err := os.ReadFile("/proc/" + strconv.Itoa(r.cmd.Process.Pid) + "/" + file)
 	require.NoError(p.t, err)
-	_, rest, _ := strings.Cut(string(status), line)
+	return string(content)
+}
+
+// memory is what a line of the kernel's account of the program says, in bytes.
+func (p *process) memory(line string) int64 {
+	p.t.Helper()
+	_, rest, _ := strings.Cut(p.proc("status"), line)
 	kib, err := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
 	require.NoError(p.t, err)
 	return kib << 10

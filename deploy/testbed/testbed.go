@@ -100,9 +100,9 @@ func Start(t testing.TB, env ...string) *Kiosc {
 }
 
 // StartManager starts a manager of a new cluster, without any Docker host.
-func StartManager(t testing.TB) *Kiosc {
+func StartManager(t testing.TB, env ...string) *Kiosc {
 	t.Helper()
-	return start(t, nil, "manager", "--bootstrap", "--cluster-listen", FreeAddr(t))
+	return start(t, env, "manager", "--bootstrap", "--cluster-listen", FreeAddr(t))
 }
 
 func start(t testing.TB, env []string, args ...string) *Kiosc {
@@ -160,6 +160,9 @@ func (k *Kiosc) Memory() int64 { k.Helper(); return k.process.memory("VmRSS:") }
 
 // PeakMemory is the most memory that the program has had since its start, in bytes.
 func (k *Kiosc) PeakMemory() int64 { k.Helper(); return k.process.memory("VmHWM:") }
+
+// Proc returns a file of the running program's directory in /proc, such as "io".
+func (k *Kiosc) Proc(file string) string { k.Helper(); return k.process.proc(file) }
 
 // ClusterAddr is where agents reach a manager that StartManager has started.
 func (k *Kiosc) ClusterAddr() string { return k.args[len(k.args)-1] }
