@@ -429,9 +429,9 @@ func TestSnapshotAndRestoreGiveTheSameState(t *testing.T) {
 	require.True(t, there, "a bad snapshot leaves the state alone")
 }
 
-// TestRestore_GivesRoomBack has most of a large state deleted before the snapshot.
-func TestRestore_GivesRoomBack(t *testing.T) {
-	const chunks = 72 // 18 MiB: from 16 on, gaps are worth a copy
+// TestCompact_AfterRestore has most of a large state deleted before the snapshot.
+func TestCompact_AfterRestore(t *testing.T) {
+	const chunks = 72
 	f := newFixture(t)
 	f.must(&state.ContainerCreated{Container: container("c1"), User: "ana"})
 	limits := state.FileLimits{File: 64 << 20, Site: 1 << 30}
@@ -466,6 +466,7 @@ func TestRestore_GivesRoomBack(t *testing.T) {
 
 	other := newFixture(t)
 	require.NoError(t, other.store.Restore(&copied))
+	require.NoError(t, other.store.Compact(t.Context()))
 	small, err := other.store.Size()
 	require.NoError(t, err)
 	require.Less(t, small, large/10)

@@ -38,11 +38,11 @@ func (s *Store) Apply(changes []Change) error {
 var errRefused = errors.New("a change was rejected after a partial write")
 
 func (s *Store) applyAll(changes []Change) (touched map[string]struct{}, err error) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	last := s.AppliedIndex()
 	err = s.db.Update(func(btx *bolt.Tx) error {
-		tx := &Tx{btx: btx}
+		tx := &Tx{btx: btx, store: s}
 		for _, c := range changes {
 			if c.Index <= last {
 				continue
@@ -62,7 +62,7 @@ func (s *Store) applyAll(changes []Change) (touched map[string]struct{}, err err
 	})
 	if errors.Is(err, errRefused) && len(changes) == 1 { // only the index moves on
 		last, touched = changes[0].Index, nil
-		err = s.db.Update(func(btx *bolt.Tx) error { return (&Tx{btx: btx}).setIndex(last) })
+		err = s.db.Update(func(btx *bolt.Tx) error { return (&Tx{btx: btx, store: s}).setIndex(last) })
 	}
 	if err != nil {
 		return nil, err

@@ -38,9 +38,6 @@ func ReadRecords(f *os.File, visit func(Record) error) error {
 	return db.View(func(btx *bolt.Tx) error { return visitAll(btx, visit) })
 }
 
-// createBatch is the number of bytes that Create writes per transaction, and therefore holds in memory.
-const createBatch = 4 << 20
-
 // Create writes records to a new file for Open. After an error the caller must remove the file.
 func Create(path string, records Records) (err error) {
 	db, err := openFile(path)
@@ -52,7 +49,7 @@ func Create(path string, records Records) (err error) {
 	size := 0
 	err = records(func(r Record) error {
 		batch = append(batch, Record{bytes.Clone(r.Bucket), bytes.Clone(r.Key), bytes.Clone(r.Value)})
-		if size += len(r.Bucket) + len(r.Key) + len(r.Value); size < createBatch {
+		if size += len(r.Bucket) + len(r.Key) + len(r.Value); size < copyBatch {
 			return nil
 		}
 		full := batch

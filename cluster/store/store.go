@@ -4,7 +4,7 @@
 // What must always hold:
 //   - A change is made whole or not at all, and the index moves on with it in the same transaction.
 //   - Put writes only values that Get can read.
-//   - Reading never waits for writing, nor for a snapshot.
+//   - Reading never waits for writing, nor for a snapshot or a compaction.
 //
 // The file isn't synced on each write: the log is the durable copy, and AppliedIndex tells how far the file has come.
 package store
@@ -17,6 +17,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -44,13 +45,21 @@ type Schema struct {
 	Migrate func(tx *Tx, format uint64) error
 }
 
-// Store is one file. Reads may run at any time from any goroutine; Apply, Restore and Close are for one caller.
+// Store is one file. Reads and Compact may run from any goroutine; Apply, Restore and Close are for one caller.
 type Store struct {
 	path   string
 	schema Schema
 
-	mu sync.RWMutex // guards db against replacement by Restore and Close
-	db *bolt.DB
+	// Replacing db takes both locks, writing first. Readers hold mu only to begin their transaction.
+	writing sync.Mutex
+	mu      sync.RWMutex
+	db      *bolt.DB
+	readers *sync.WaitGroup // the open read transactions of db
+	written keySet          // guarded by writing; nil unless Compact runs
+
+	compacting sync.Mutex
+	retiring   sync.WaitGroup // closes replaced files
+	writes     atomic.Int64
 
 	indexMu sync.Mutex
 	index   uint64        // of the last applied change
@@ -66,9 +75,11 @@ func Open(path string, schema Schema) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{path: path, schema: schema, db: db, indexCh: make(chan struct{})}
+	s := &Store{path: path, schema: schema, db: db, readers: new(sync.WaitGroup), indexCh: make(chan struct{})}
 	s.watches.init()
-	if s.index, err = readIndex(db); err != nil {
+	s.index, err = readIndex(db)
+	// A crash may have left these behind.
+	if err := errors.Join(err, removeIfExists(path+compactSuffix), removeIfExists(path+restoreSuffix)); err != nil {
 		db.Close()
 		return nil, err
 	}
@@ -84,6 +95,7 @@ func openFile(path string) (*bolt.DB, error) {
 		Timeout:         time.Second,
 		NoSync:          true,
 		NoFreelistSync:  true,
+		NoGrowSync:      true, // a sync writes pages that the next transactions overwrite
 		FreelistType:    bolt.FreelistMapType,
 		InitialMmapSize: mapped,
 	})
@@ -131,8 +143,11 @@ func (s *Schema) prepare(btx *bolt.Tx) error {
 
 // Close writes everything to disk and closes the file.
 func (s *Store) Close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.compacting.Lock()
+	defer s.compacting.Unlock()
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.retiring.Wait()
 	return errors.Join(s.db.Sync(), s.db.Close())
 }
 
@@ -148,10 +163,28 @@ func (s *Store) Size() (size int64, err error) {
 // View calls f with a consistent view of the store. f must not keep tx, and should be short: an open view keeps old
 // pages of the file alive.
 func (s *Store) View(f func(tx *Tx) error) error {
+	btx, readers, err := s.begin()
+	if err != nil {
+		return err
+	}
+	defer readers.Done()
+	defer btx.Rollback()
+	return f(&Tx{btx: btx})
+}
+
+// begin starts a read transaction, which keeps its file open even if the store replaces it. The caller calls
+// readers.Done after the rollback.
+func (s *Store) begin() (btx *bolt.Tx, readers *sync.WaitGroup, err error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.db.View(func(btx *bolt.Tx) error { return f(&Tx{btx: btx}) })
+	if btx, err = s.db.Begin(false); err == nil {
+		s.readers.Add(1)
+	}
+	return btx, s.readers, err
 }
+
+// Writes is the number of records that Apply has written or deleted since Open.
+func (s *Store) Writes() int64 { return s.writes.Load() }
 
 // AppliedIndex is the index of the last applied change.
 func (s *Store) AppliedIndex() uint64 {

@@ -12,7 +12,8 @@ import (
 
 // Tx is one transaction: a view, or the writing side of a Change. Bytes that it returns are valid until it ends.
 type Tx struct {
-	btx *bolt.Tx
+	btx   *bolt.Tx
+	store *Store // set by Apply only
 	// dirty is set by the first write of the change being made.
 	dirty bool
 	// touched are the topics of the watches to wake once the transaction stands.
@@ -185,9 +186,15 @@ func (tx *Tx) Try(f func() error) error {
 	return err
 }
 
-// keep notes what is at a key before it is written to, where that may have to be undone.
+// keep precedes every write. It records the key for a running compaction, and its value for Try.
 func (tx *Tx) keep(bucket, key []byte) {
 	tx.dirty = true
+	if s := tx.store; s != nil {
+		s.writes.Add(1)
+		if s.written != nil {
+			s.written[bucketKey{string(bucket), string(key)}] = struct{}{}
+		}
+	}
 	if tx.undo != nil {
 		*tx.undo = append(*tx.undo, written{bucket, bytes.Clone(key), bytes.Clone(tx.Raw(bucket, key))})
 	}
