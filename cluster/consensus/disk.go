@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -44,6 +42,9 @@ func openDisk(dir string, kind LogKind, store *state.Store, failure *failure, lo
 	}
 	d := &disk{dir: dir, log: log, mark: mark}
 	d.snapshots = guardedSnapshots{snapshots, d.snapshotDir(), failure}
+	if err := d.snapshots.removeUnfinished(); err != nil { // only now that the log's lock is held
+		logger.Warn("cannot remove an unfinished Raft snapshot", "error", err)
+	}
 	return d, nil
 }
 
@@ -101,6 +102,7 @@ func (d *disk) resume(f *fsm, self string) (sure bool, err error) {
 	}
 	sure = d.mark.known && d.mark.index >= d.from()
 	var batch []*raft.Log
+	size := 0
 	for i := d.from() + 1; i <= d.last; i++ {
 		entry := new(raft.Log)
 		err := d.log.GetLog(i, entry)
@@ -114,11 +116,12 @@ func (d *disk) resume(f *fsm, self string) (sure bool, err error) {
 			sure = sure && !describes(entry, self)
 			continue
 		}
-		if batch = append(batch, entry); len(batch) == maxAppendEntries || i == min(d.last, d.mark.index) {
+		batch, size = append(batch, entry), size+len(entry.Data)
+		if size >= batchBytes || len(batch) == maxAppendEntries || i == min(d.last, d.mark.index) {
 			if err := f.apply(batch); err != nil {
 				return false, err
 			}
-			batch = nil
+			batch, size = nil, 0
 		}
 	}
 	return sure, nil
@@ -149,36 +152,4 @@ func describes(entry *raft.Log, manager string) bool {
 	c, err := state.Decode(entry.Data)
 	r, ok := c.(*state.NodeRegistered)
 	return err == nil && ok && r.Node.ID == manager
-}
-
-// guardedSnapshots are snapshots whose damage ends the node.
-type guardedSnapshots struct {
-	raft.SnapshotStore
-	dir     string
-	failure *failure
-}
-
-// newest is the last snapshot, and when its files were complete; both are zero where there is none.
-func (s guardedSnapshots) newest() (last raft.SnapshotMeta, at time.Time, err error) {
-	list, err := s.List()
-	if err != nil || len(list) == 0 {
-		return last, at, err
-	}
-	info, err := os.Stat(filepath.Join(s.dir, list[0].ID))
-	if errors.Is(err, os.ErrNotExist) {
-		return last, at, nil // replaced in this moment
-	}
-	if err == nil {
-		last, at = *list[0], info.ModTime()
-	}
-	return last, at, err
-}
-
-func (s guardedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	meta, content, err := s.SnapshotStore.Open(id)
-	if err != nil && !passing(err) && !errors.Is(err, os.ErrNotExist) { // it may have been replaced since it was listed
-		err = damaged(filepath.Join(s.dir, id), err)
-		s.failure.set(err)
-	}
-	return meta, content, err
 }

@@ -10,6 +10,8 @@
 //   - A node that has lost anything which it had confirmed doesn't start, and never votes.
 //   - What this node has applied is part of its state again at its next start, without a leader, and nothing else is:
 //     not even a power failure brings back a right whose end was confirmed here.
+//   - Compaction never changes a durable file in place: it syncs a complete copy, renames it, and syncs the directory
+//     before the next write is confirmed. Log entries are deleted only if a durable snapshot contains them.
 //   - The leader appends only commands that it can decode.
 //   - An answer counts for a node only if it comes from that node, wherever it is.
 //   - Propose returns a result only after this node has applied the command: its caller reads its own write.

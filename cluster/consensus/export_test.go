@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -50,3 +51,47 @@ func AppendOffline(dir string, commands ...[]byte) (first uint64, err error) {
 	}
 	return index + 1, err
 }
+
+// EagerCompaction makes the node check often, and divides the compactor's minimum sizes by 16.
+func (c *Config) EagerCompaction() {
+	c.compaction = compaction{
+		every:    20 * time.Millisecond,
+		idle:     standardCompaction.idle / 16,
+		delay:    200 * time.Millisecond,
+		backlog:  standardCompaction.backlog / 16,
+		waste:    standardCompaction.waste / 16,
+		trailing: standardCompaction.trailing / 16,
+	}
+}
+
+// ManualCompaction leaves all compaction to CompactNow.
+func (c *Config) ManualCompaction() {
+	c.EagerCompaction()
+	c.compaction.every = time.Hour
+}
+
+// CompactNow does what the node does when it is idle.
+func (n *Node) CompactNow(ctx context.Context) error { return n.compactor.round(ctx) }
+
+// Kept describes what the node has on disk.
+type Kept struct {
+	Snapshot      raft.SnapshotMeta
+	First         uint64 // entry of the log
+	State, BoltDB int64  // bytes, with free pages; BoltDB is 0 for a WAL
+}
+
+// Kept reads the node's disk.
+func (n *Node) Kept() (k Kept, err error) {
+	var errs [4]error
+	k.Snapshot, _, errs[0] = n.snapshots.newest()
+	k.First, errs[1] = n.log.FirstIndex()
+	k.State, errs[2] = n.store.Size()
+	if log, ok := n.log.logStore.(*boltLog); ok {
+		usage, err := log.usage()
+		k.BoltDB, errs[3] = usage.Live+usage.Free, err
+	}
+	return k, errors.Join(errs[:]...)
+}
+
+// BatchLength is the number of leading entries that are applied in one transaction.
+var BatchLength = batchLength

@@ -23,6 +23,23 @@ type fsm struct {
 	writes  *writes
 	logger  Logger
 	room    func(bytes int64) error // see Config.Room
+	backlog *backlog
+	resumed uint64 // the last entry that was replayed at the start; Raft delivers those entries again
+}
+
+// batchBytes bounds the entries of one transaction. bbolt splits nodes only at the commit, so the cost of a transaction
+// grows with the square of its inserts.
+const batchBytes = 512 << 10
+
+// batchLength is the number of leading entries that go into one transaction.
+func batchLength(logs []*raft.Log) int {
+	size := 0
+	for i, log := range logs {
+		if size += len(log.Data); size >= batchBytes {
+			return i + 1
+		}
+	}
+	return len(logs)
 }
 
 var _ raft.BatchingFSM = (*fsm)(nil)
@@ -30,8 +47,10 @@ var _ raft.BatchingFSM = (*fsm)(nil)
 func (f *fsm) Apply(log *raft.Log) any { return f.ApplyBatch([]*raft.Log{log})[0] }
 
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
-	if f.failure.err() == nil {
-		f.failure.set(f.writes.retry(func() error { return f.apply(logs) }))
+	for rest := logs; len(rest) > 0 && f.failure.err() == nil; {
+		batch := rest[:batchLength(rest)]
+		f.failure.set(f.writes.retry(func() error { return f.apply(batch) }))
+		rest = rest[len(batch):]
 	}
 	return make([]any, len(logs)) // callers learn the results from waiting
 }
@@ -39,6 +58,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 func (f *fsm) apply(logs []*raft.Log) error {
 	batch := make([]state.Entry, len(logs))
 	origins := make([]origin, len(logs))
+	size, before := 0, f.store.Writes()
 	for i, log := range logs {
 		batch[i].Index = log.Index
 		if log.Type != raft.LogCommand {
@@ -48,12 +68,16 @@ func (f *fsm) apply(logs []*raft.Log) error {
 		if origins[i], marked = readOrigin(log.Extensions); marked && origins[i].term != log.Term {
 			continue // it missed its term; see origin
 		}
-		batch[i] = state.DecodeEntry(log.Index, log.Data)
+		if log.Index > f.resumed {
+			batch[i] = state.DecodeEntry(log.Index, log.Data)
+			size += len(log.Data)
+		}
 	}
 	results, err := f.store.Apply(batch)
 	if err != nil {
 		return f.explain(err)
 	}
+	f.backlog.add(work{bytes: int64(size), records: f.store.Writes() - before})
 	last := logs[len(logs)-1]
 	f.mark.reached(last.Index, slices.ContainsFunc(batch, func(e state.Entry) bool {
 		return state.Restricts(e.Command)
@@ -95,7 +119,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, errors.Join(fmt.Errorf("not enough disk space for a snapshot of %d MiB: %w", snap.Size()>>20, err),
 			snap.Close())
 	}
-	return snapshot{snap}, nil
+	return countedSnapshot{snapshot{snap}, f.backlog, f.backlog.total()}, nil
 }
 
 func (f *fsm) Restore(r io.ReadCloser) error {
@@ -106,6 +130,8 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 		f.failure.set(err) // no other snapshot would be older
 	}
 	if err == nil {
+		f.resumed = min(f.resumed, f.store.AppliedIndex())
+		f.backlog.cover(f.backlog.total())
 		f.mark.reached(f.store.AppliedIndex(), true)
 	}
 	return err
@@ -122,3 +148,18 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 }
 
 func (s snapshot) Release() { s.Close() }
+
+// countedSnapshot reduces the backlog once it is stored.
+type countedSnapshot struct {
+	snapshot
+	backlog *backlog
+	covers  work
+}
+
+func (s countedSnapshot) Persist(sink raft.SnapshotSink) error {
+	err := s.snapshot.Persist(sink)
+	if err == nil {
+		s.backlog.cover(s.covers)
+	}
+	return err
+}

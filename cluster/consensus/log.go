@@ -9,20 +9,17 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	raftwal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
-	bolt "go.etcd.io/bbolt"
-	bolterrors "go.etcd.io/bbolt/errors"
 )
 
 // LogKind is how a node keeps its Raft log.
 type LogKind string
 
 const (
-	// LogBolt keeps the log in one bbolt file, which is never smaller than it once was.
+	// LogBolt keeps the log in one bbolt file.
 	LogBolt LogKind = "boltdb"
-	// LogWAL keeps it in append-only segments of 64 MiB, which is faster for many writes.
+	// LogWAL keeps it in append-only segments, which is faster for many writes.
 	LogWAL LogKind = "wal"
 )
 
@@ -34,6 +31,9 @@ const (
 	// yet.
 	joiningFile = "joining"
 )
+
+// walSegment is the size of new WAL segments. Disk space is allocated and freed in whole segments.
+const walSegment = 16 << 20
 
 // lockPatience is how long another process may take to close the log.
 const lockPatience = time.Second
@@ -62,7 +62,7 @@ func PrepareJoin(dir string) error {
 	if HasLog(dir) {
 		return fmt.Errorf("the directory %s already contains a Raft log", dir)
 	}
-	if err := errors.Join(os.WriteFile(filepath.Join(dir, joiningFile), nil, 0o600), syncDir(dir)); err != nil {
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, joiningFile), nil, 0o600), syncPath(dir)); err != nil {
 		return fmt.Errorf("preparing the Raft directory: %w", err)
 	}
 	return nil
@@ -74,16 +74,16 @@ func joined(dir string) error {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	return errors.Join(err, syncDir(dir))
+	return errors.Join(err, syncPath(dir))
 }
 
-// syncDir makes a change of the directory's names last.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
+// syncPath makes a file's content or a directory's names durable.
+func syncPath(path string) error {
+	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return errors.Join(f.Sync(), f.Close())
 }
 
 // openLog opens the log of a Raft directory. A directory keeps the kind that it began with.
@@ -123,23 +123,6 @@ func openLog(dir string, kind LogKind, failure *failure) (*guardedLog, error) {
 	return log, nil
 }
 
-func openBolt(path string) (logStore, error) {
-	if err := checkBolt(path); err != nil {
-		return nil, err
-	}
-	log, err := raftboltdb.New(raftboltdb.Options{
-		Path:        path,
-		BoltOptions: &bolt.Options{Timeout: lockPatience, NoFreelistSync: true, FreelistType: bolt.FreelistMapType},
-	})
-	if errors.Is(err, bolterrors.ErrTimeout) {
-		return nil, ErrLocked
-	}
-	if err != nil {
-		return nil, fmt.Errorf("opening the Raft log: %w", err)
-	}
-	return log, nil
-}
-
 func openWAL(dir string) (logStore, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating the Raft log directory: %w", err)
@@ -148,7 +131,7 @@ func openWAL(dir string) (logStore, error) {
 		return nil, err
 	}
 	list := new(metadb.BoltMetaDB)
-	log, err := raftwal.Open(dir, raftwal.WithMetaStore(list))
+	log, err := raftwal.Open(dir, raftwal.WithMetaStore(list), raftwal.WithSegmentSize(walSegment))
 	if err != nil {
 		if !passing(err) {
 			err = damaged(dir, err)

@@ -46,7 +46,7 @@ func openMark(dir string, logger *slog.Logger) (*mark, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening the Raft applied-index file: %w", err)
 	}
-	if err := syncDir(dir); err != nil {
+	if err := syncPath(dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("creating the Raft applied-index file: %w", err), file.Close())
 	}
 	m := &mark{

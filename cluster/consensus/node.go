@@ -27,11 +27,12 @@ const (
 	// counts where the message of commits was lost. Each of them gets a small message so often.
 	commitTimeout = 50 * time.Millisecond
 
-	// A snapshot is taken after so many log entries, and so many are kept before it for followers that lag a little.
-	// An entry may hold a batch of log lines, so the numbers are below Raft's defaults.
+	// Raft takes a snapshot after snapshotThreshold entries, and keeps trailingLogs entries for lagging followers. The
+	// compactor adds limits in bytes.
 	snapshotThreshold = 4096
 	trailingLogs      = 2048
-	keptSnapshots     = 2
+	// An older snapshot is useless, because the log does not reach back to it.
+	keptSnapshots = 1
 
 	// maxAppendEntries go to a follower in one message, and to the disk in one write.
 	maxAppendEntries = 512
@@ -69,7 +70,9 @@ type Config struct {
 	// NoCommitHints leaves it to Raft to inform followers of commits, up to 100 ms later.
 	NoCommitHints bool
 
-	tune func(*raft.Config) // for tests
+	// For tests.
+	tune       func(*raft.Config)
+	compaction compaction
 }
 
 // MaxMultiplier makes a dead leader's replacement take 6 to 18 seconds.
@@ -93,6 +96,7 @@ type Node struct {
 	sure      bool        // the state had all that this node had applied when it was opened
 	waiting   *waiting
 	commits   *commits
+	compactor *compactor
 	failure   *failure
 	leaders   leaders
 	proposed  *prometheus.HistogramVec
@@ -161,10 +165,12 @@ func (n *Node) start(cfg Config, rc *raft.Config, d *disk) error {
 		writes:  n.log.writes,
 		room:    cfg.Room,
 		logger:  cfg.Logger,
+		backlog: new(backlog),
 	}
 	if n.sure, err = d.resume(fsm, n.id); err != nil {
 		return err
 	}
+	fsm.resumed = cfg.Store.AppliedIndex()
 	n.mark.known = n.mark.known && n.sure // else it begins again once the node has caught up
 	rc.NoSnapshotRestoreOnStart = true    // resume has done that
 	cached, err := raft.NewLogCache(cachedEntries, d.log)
@@ -185,6 +191,7 @@ func (n *Node) start(cfg Config, rc *raft.Config, d *disk) error {
 	} else {
 		go n.commits.run(n.raft, n.transport, n.id)
 	}
+	n.compactor = startCompactor(n, cached, fsm.backlog, cmp.Or(cfg.compaction, standardCompaction))
 	return nil
 }
 
@@ -231,7 +238,7 @@ func (n *Node) Store() *state.Store { return n.store }
 
 // Snapshot takes a snapshot now.
 func (n *Node) Snapshot() error {
-	if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+	if err := n.failure.await(n.raft.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return fmt.Errorf("taking a snapshot: %w", err)
 	}
 	return nil
@@ -240,12 +247,14 @@ func (n *Node) Snapshot() error {
 // Close stops the node. The store is the caller's to close afterwards.
 func (n *Node) Close() (err error) {
 	n.shutdown.Do(func() {
+		n.compactor.cancel()
 		n.leaders.stop(n.raft)
 		n.commits.stop()
 		n.transport.stop()
 		close(n.log.writes.ended)
 		err = errors.Join(n.raft.Shutdown().Error(), n.transport.Close())
 		<-n.commits.done
+		<-n.compactor.done
 		err = errors.Join(err, n.mark.close(), n.log.Close())
 	})
 	return err

@@ -30,7 +30,14 @@ func Recover(dir string, store *state.Store, member Member, logger Logger, skip 
 		return cmp.Or(err, errors.New("the Raft log is empty"))
 	}
 	r := &recovering{
-		fsm:     fsm{store: store, waiting: newWaiting(), commits: newCommits(), failure: failure, logger: logger},
+		fsm: fsm{
+			store:   store,
+			waiting: newWaiting(),
+			commits: newCommits(),
+			failure: failure,
+			logger:  logger,
+			backlog: new(backlog),
+		},
 		skip:    slices.Clone(skip),
 		applied: d.mark.index,
 	}

@@ -107,6 +107,10 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, export io.Reader, o 
 		s.cfg.Logger.Error("import interrupted; the next import will resume it", "dry_run", o.DryRun, "error", err)
 		return nil, err
 	}
+	// Replaying an import takes as long as the import. The other managers take their snapshots within seconds.
+	if err := s.cfg.Node.SnapshotIfDue(); err != nil {
+		s.cfg.Logger.Warn("cannot take a Raft snapshot after the import", "error", err)
+	}
 	s.cfg.Logger.Info("import finished", "dry_run", o.DryRun, "things", m.report.Checked.Things)
 	return m.report, nil
 }
