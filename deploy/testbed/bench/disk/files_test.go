@@ -103,7 +103,9 @@ func measure(b *testing.B, c *testbed.Client, count, size int, managers ...manag
 	}
 	b.ReportMetric(float64(count*size)/mib/time.Since(began).Seconds(), "upload-MiB/s")
 	settle(c, managers)
-	report("amplification", func(m manager) float64 { return float64(m.written(b)-before[m.dir]) / float64(count*size) })
+	report("amplification", func(m manager) float64 {
+		return float64(m.written(b)-before[m.dir]) / float64(count*size)
+	})
 	report("full-MiB", func(m manager) float64 { return sizeInMiB(b, m.dir) })
 
 	for _, file := range files {
