@@ -295,7 +295,8 @@ func TestStreams_EndWhenAccessIsRevoked(t *testing.T) {
 	s.ui.Hurry(time.Hour, 100)
 	category := s.addProject(state.TypeCategory, "", "root")
 	s.Do(&state.ProjectChanged{ID: s.Project, Parent: &category})
-	s.Do(&state.GroupRolesSet{User: s.Users["outsider"], Roles: []state.GroupRole{{Project: category, Role: state.Guest}}})
+	s.Do(&state.GroupRolesSet{User: s.Users["outsider"],
+		Roles: []state.GroupRole{{Project: category, Role: state.Guest}}})
 	app := s.Container("App")
 	for _, revocation := range []struct {
 		user, status string
