@@ -132,10 +132,10 @@ bench: ## run benchmarks, and compare Raft writes with etcd if it is installed
 	go run ./deploy/testbed/bench/consensus writes logs failover snapshot
 	go run ./deploy/testbed/bench/consensus --log wal writes logs
 
-bench-proxy: ## compare the proxy with nginx, HAProxy and Caddy (under four minutes)
-	@deploy/need docker nginx=nginx haproxy=haproxy caddy=caddy wrk=wrk
+bench-proxy: ## compare the proxy with nginx, HAProxy and Caddy (five minutes; PROTOCOL=http2 takes two)
+	@deploy/need docker nginx=nginx haproxy=haproxy caddy=caddy h2load=nghttp2-client
 	go build -o bin/bench-proxy ./deploy/testbed/bench/proxy
-	bin/bench-proxy
+	bin/bench-proxy -protocol '$(PROTOCOL)'
 
 clean:
 	rm -rf bin dist e2e-artifacts

@@ -2,24 +2,16 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
-	"math/big"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"time"
 )
 
 // The anchors' configuration: plain reverse proxies, as their manuals write them, with connections to the backend kept
 // alive, two threads as there are for Go's programs on two cores, and nothing written to disk.
 
-// nginxHead and nginxApp are what both configurations of nginx have.
+// nginxHead is what both configurations of nginx have.
 const (
 	nginxHead = `
 daemon off;
@@ -53,24 +45,15 @@ http {
 	server { listen %[2]s; location / { proxy_pass http://app; } }
 }
 `
-	// nginxPairConf has Kiosc's two hops: the first server speaks TLS with the second, which dials the container.
-	nginxPairConf = nginxHead + `
-	upstream second { server %[4]s; keepalive 256; keepalive_requests 1000000; }
+	// The stream limit is Kiosc's. Caddy's cannot be set, and no workload reaches either.
+	nginxHTTP2Conf = nginxHead + `
 	server {
-		listen %[2]s;
-		location / {
-			proxy_pass https://second;
-			proxy_ssl_protocols TLSv1.3;
-			proxy_ssl_trusted_certificate %[1]s.crt;
-			proxy_ssl_verify on;
-			proxy_ssl_name localhost;
-		}
-	}
-	server {
-		listen %[4]s ssl;
+		listen %[2]s ssl http2;
+		http2_max_concurrent_streams 100;
 		ssl_protocols TLSv1.3;
-		ssl_certificate %[1]s.crt;
-		ssl_certificate_key %[1]s.key;
+		ssl_conf_command Ciphersuites ` + cipher + `;
+		ssl_certificate %[4]s;
+		ssl_certificate_key %[5]s;
 		location / { proxy_pass http://app; }
 	}
 }
@@ -98,12 +81,18 @@ backend app
 	server app %[3]s
 `
 
-const caddyConf = `
+const (
+	caddyHead = `
 {
 	admin off
 	auto_https off
+	default_bind 127.0.0.1
+	servers {
+		protocols h1 h2
+	}
 }
-http://%[2]s {
+`
+	caddyApp = `
 	reverse_proxy %[3]s {
 		transport http {
 			keepalive_idle_conns_per_host 1024
@@ -111,37 +100,36 @@ http://%[2]s {
 	}
 }
 `
+	caddyConf      = caddyHead + "http://%[2]s {" + caddyApp
+	caddyHTTP2Conf = caddyHead + "https://%[2]s {\n\ttls %[4]s %[5]s" + caddyApp
+)
 
 // anchor is a proxy that Kiosc is compared with.
 type anchor struct {
-	name string
-	conf string   // of the path of its files, its address, the backend's, and one more address of its own
-	args []string // before the configuration's file
+	name      string
+	conf      string   // formats the path of its files, its address and the backend's
+	http2Conf string   // also formats the certificate and key files; empty if it is not measured with HTTP/2
+	args      []string // before the configuration's file
 }
 
 var anchors = []anchor{
-	{"nginx", nginxConf, []string{"nginx", "-c"}},
-	{"nginx-pair", nginxPairConf, []string{"nginx", "-c"}},
-	{"haproxy", haproxyConf, []string{"haproxy", "-W", "-f"}},
-	{"caddy", caddyConf, []string{"caddy", "run", "--adapter", "caddyfile", "--config"}},
+	{"nginx", nginxConf, nginxHTTP2Conf, []string{"nginx", "-c"}},
+	{"haproxy", haproxyConf, "", []string{"haproxy", "-W", "-f"}},
+	{"caddy", caddyConf, caddyHTTP2Conf, []string{"caddy", "run", "--adapter", "caddyfile", "--config"}},
 }
 
-// start starts the anchor before a backend and returns when it listens.
-func (a anchor) start(ctx context.Context, dir, backend string) (*target, error) {
+// start starts the anchor before a backend and returns when it listens. It serves HTTP/2 unless cert is nil.
+func (a anchor) start(ctx context.Context, dir, backend string, cert *certificate) (*target, error) {
 	addr, err := freeAddr()
 	if err != nil {
 		return nil, err
 	}
-	another, err := freeAddr()
-	if err != nil {
-		return nil, err
-	}
 	files := filepath.Join(dir, a.name)
-	conf := fmt.Sprintf(a.conf, files, addr, backend, another)
-	if err := os.WriteFile(files+".conf", []byte(conf), 0o600); err != nil {
-		return nil, err
+	conf := fmt.Sprintf(a.conf, files, addr, backend)
+	if cert != nil {
+		conf = fmt.Sprintf(a.http2Conf, files, addr, backend, cert.certFile, cert.keyFile)
 	}
-	if err := makeCertificate(files); err != nil {
+	if err := os.WriteFile(files+".conf", []byte(conf), 0o600); err != nil {
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, a.args[0], append(a.args[1:], files+".conf")...)
@@ -150,31 +138,5 @@ func (a anchor) start(ctx context.Context, dir, backend string) (*target, error)
 	if err != nil {
 		return nil, err
 	}
-	return &target{name: a.name, addr: addr, processes: []*process{p}}, p.waitFor(ctx, listens(addr))
-}
-
-// makeCertificate writes a certificate for localhost, and its key, as FILES.crt and FILES.key.
-func makeCertificate(files string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	form := &x509.Certificate{
-		SerialNumber:          big.NewInt(1),
-		DNSNames:              []string{"localhost"},
-		NotAfter:              time.Now().Add(24 * time.Hour),
-		IsCA:                  true,
-		BasicConstraintsValid: true,
-	}
-	certificate, err := x509.CreateCertificate(rand.Reader, form, form, &key.PublicKey, key)
-	if err != nil {
-		return err
-	}
-	secret, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-	return errors.Join(
-		os.WriteFile(files+".crt", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}), 0o600),
-		os.WriteFile(files+".key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), 0o600))
+	return &target{name: a.name, addr: addr, processes: []*process{p}, tls: cert}, p.waitFor(ctx, listens(addr))
 }

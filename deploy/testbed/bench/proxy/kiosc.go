@@ -24,14 +24,18 @@ type kiosc struct {
 	dir, addr, cluster, image string
 	manager, second, agent    *process
 	secondAddr                string
-	token                     string // the admin's, for the API
-	session                   string // the cookie of a login, as visitors have it
-	app                       string // the container's id
+	token                     string       // the admin's, for the API
+	session                   string       // the cookie of a login, as visitors have it
+	app                       string       // the container's id
+	tls                       *certificate // of both managers; nil for plain HTTP
+	client                    *http.Client
 }
 
 // startKiosc returns when the app answers. The cluster's containers are left to remove.
-func startKiosc(ctx context.Context, dir string) (k *kiosc, err error) {
-	k = &kiosc{dir: dir, image: fmt.Sprint("kiosc-bench/backend:", os.Getpid())}
+func startKiosc(ctx context.Context, dir string, cert *certificate) (k *kiosc, err error) {
+	k = &kiosc{dir: dir, image: fmt.Sprint("kiosc-bench/backend:", os.Getpid()), tls: cert}
+	k.client = &http.Client{Transport: cert.transport(), Timeout: patience}
+	defer k.client.CloseIdleConnections()
 	if err := k.buildImage(ctx); err != nil {
 		return k, err
 	}
@@ -73,6 +77,9 @@ func (k *kiosc) buildImage(ctx context.Context) error {
 func (k *kiosc) command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, self, append([]string{"kiosc"}, args...)...)
 	cmd.Env = append(os.Environ(), "KIOSC_ADMIN_PASSWORD="+password, "KIOSC_BENCH_PPROF="+k.pprof(name))
+	if k.tls != nil && args[0] == "manager" {
+		cmd.Args = append(cmd.Args, "--tls-cert", k.tls.certFile, "--tls-key", k.tls.keyFile)
+	}
 	return cmd
 }
 
@@ -162,7 +169,7 @@ func (k *kiosc) startSecond(ctx context.Context, first, data string) error {
 		return err
 	}
 	return k.second.waitFor(ctx, func(ctx context.Context) bool {
-		answer, err := http.Get("http://" + k.secondAddr + "/readyz")
+		answer, err := k.client.Get(k.tls.origin(k.secondAddr) + "/readyz")
 		if err != nil {
 			return false
 		}
@@ -178,19 +185,19 @@ func (k *kiosc) ready(ctx context.Context) bool {
 
 func (k *kiosc) logIn(ctx context.Context) error {
 	form := url.Values{"username": {"admin"}, "password": {password}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+k.addr+"/login/",
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, k.tls.origin(k.addr)+"/login/",
 		strings.NewReader(form.Encode()))
 	if err != nil {
 		return err
 	}
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	answer, err := http.DefaultTransport.RoundTrip(req)
+	answer, err := k.client.Transport.RoundTrip(req)
 	if err != nil {
 		return fmt.Errorf("logging in: %w", err)
 	}
 	defer answer.Body.Close()
 	for _, c := range answer.Cookies() {
-		if c.Name == "kiosc_session" {
+		if strings.HasSuffix(c.Name, "kiosc_session") {
 			k.session = c.Name + "=" + c.Value
 			return nil
 		}
@@ -206,7 +213,7 @@ func (k *kiosc) request(ctx context.Context, method, path string, body any) ([]b
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+k.addr+path, bytes.NewReader(raw))
+	req, err := http.NewRequestWithContext(ctx, method, k.tls.origin(k.addr)+path, bytes.NewReader(raw))
 	if err != nil {
 		return nil, err
 	}
@@ -214,7 +221,7 @@ func (k *kiosc) request(ctx context.Context, method, path string, body any) ([]b
 	if k.token != "" {
 		req.Header.Set("Authorization", "token "+k.token)
 	}
-	answer, err := http.DefaultClient.Do(req)
+	answer, err := k.client.Do(req)
 	if err != nil {
 		return nil, err
 	}
@@ -264,7 +271,7 @@ func (k *kiosc) path() string { return "/containers/proxy/" + k.app }
 
 func (k *kiosc) target() *target {
 	return &target{name: "kiosc", addr: k.addr, path: k.path(), headers: []string{"Cookie: " + k.session},
-		processes: []*process{k.manager, k.agent}}
+		processes: []*process{k.manager, k.agent}, tls: k.tls}
 }
 
 // tunnelTarget is the same app through the manager that takes no sockets.

@@ -8,10 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os/exec"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -25,16 +22,16 @@ const (
 	patience    = 10 * time.Second
 )
 
-// load runs a workload and finds what it costs.
-func (t *target) load(ctx context.Context, run func(context.Context, *target) (result, error)) (result, error) {
+// meter starts to measure the CPU time of each of the target's processes.
+func (t *target) meter() (used func() []time.Duration) {
 	before := t.cpu()
-	r, err := run(ctx, t)
-	if r.count > 0 {
-		for i, now := range t.cpu() {
-			r.cpu = append(r.cpu, float64((now-before[i]).Microseconds())/r.count)
+	return func() []time.Duration {
+		each := t.cpu()
+		for i := range each {
+			each[i] -= before[i]
 		}
+		return each
 	}
-	return r, err
 }
 
 // cpu is the time that each of the target's processes has used.
@@ -51,6 +48,12 @@ type target struct {
 	path       string // before the backend's own; without a slash at the end
 	headers    []string
 	processes  []*process
+	tls        *certificate // nil for HTTP/1.1 without TLS
+}
+
+// url is that of a response of size bytes.
+func (t *target) url(size int) string {
+	return fmt.Sprintf("%s%s/%d", t.tls.origin(t.addr), t.path, size)
 }
 
 // result is one measurement: how many there were and the rate, times in milliseconds, and the CPU time that each of the
@@ -60,46 +63,12 @@ type result struct {
 	cpu                   []float64
 }
 
-// wrk loads a target with requests for size bytes.
-func wrk(ctx context.Context, t *target, size, conns int, d time.Duration) (result, error) {
-	args := []string{"-t1", fmt.Sprint("-c", conns), fmt.Sprintf("-d%ds", int(d.Seconds())), "--timeout", "10s",
-		"--latency"}
-	for _, h := range t.headers {
-		args = append(args, "-H", h)
+// costing adds the CPU time that each process used for the whole measurement.
+func (r result) costing(cpu []time.Duration) result {
+	for _, used := range cpu {
+		r.cpu = append(r.cpu, float64(used.Microseconds())/r.count)
 	}
-	out, err := exec.CommandContext(ctx, "wrk",
-		append(args, fmt.Sprintf("http://%s%s/%d", t.addr, t.path, size))...).CombinedOutput()
-	if err != nil {
-		return result{}, fmt.Errorf("wrk: %w: %s", err, out)
-	}
-	var r result
-	for line := range strings.Lines(string(out)) {
-		switch f := strings.Fields(line); {
-		case len(f) == 2 && f[0] == "50%":
-			r.p50 = milliseconds(f[1])
-		case len(f) == 2 && f[0] == "99%":
-			r.p99 = milliseconds(f[1])
-		case len(f) > 2 && f[1] == "requests" && f[2] == "in":
-			r.count, _ = strconv.ParseFloat(f[0], 64)
-		case len(f) == 2 && f[0] == "Requests/sec:":
-			r.rate, _ = strconv.ParseFloat(f[1], 64)
-		case strings.HasPrefix(strings.TrimSpace(line), "Non-2xx"),
-			strings.HasPrefix(strings.TrimSpace(line), "Socket errors") && !noErrors.MatchString(line):
-			return r, fmt.Errorf("%s: %s", t.name, strings.TrimSpace(line))
-		}
-	}
-	return r, nil
-}
-
-var noErrors = regexp.MustCompile(`connect 0, read 0, write 0, timeout 0`)
-
-// milliseconds reads a time as wrk writes it, such as 417.00us.
-func milliseconds(s string) float64 {
-	d, err := time.ParseDuration(s)
-	if err != nil {
-		return 0
-	}
-	return float64(d.Microseconds()) / 1000
+	return r
 }
 
 // open connects and sends a request's head.
@@ -170,11 +139,14 @@ func echoes(ctx context.Context, t *target, d time.Duration) (result, error) {
 		return result{}, err
 	}
 	defer closeAll(conns)
+	if err := pingEach(conns); err != nil { // warm-up
+		return result{}, err
+	}
 	var mu sync.Mutex
 	var all []time.Duration
 	var failed error
 	var wg sync.WaitGroup
-	end := time.Now().Add(d)
+	used, end := t.meter(), time.Now().Add(d)
 	for _, conn := range conns {
 		wg.Go(func() {
 			took, err := roundTrips(conn, end)
@@ -184,7 +156,7 @@ func echoes(ctx context.Context, t *target, d time.Duration) (result, error) {
 		})
 	}
 	wg.Wait()
-	return summary(all, d), failed
+	return summary(all, d).costing(used()), failed
 }
 
 // roundTrips makes at least one.
@@ -206,24 +178,42 @@ func roundTrips(conn net.Conn, end time.Time) (took []time.Duration, err error) 
 	return took, nil
 }
 
-// firstBytes measures from the start of a fresh connection to the first byte of its answer.
+// firstBytes opens one connection after the other, and measures each until the first byte of its response.
 func firstBytes(ctx context.Context, t *target) (result, error) {
-	var took []time.Duration
-	began := time.Now()
-	for range firstTries {
-		at := time.Now()
-		conn, err := t.open(ctx, "/1024", "Connection: close")
-		if err != nil {
-			return result{}, err
-		}
-		_, err = conn.Read(make([]byte, 1))
-		took = append(took, time.Since(at))
-		conn.Close()
-		if err != nil {
+	one := firstByte
+	if t.tls != nil {
+		one = firstByteTLS
+	}
+	for range firstTries / 10 { // warm-up
+		if _, err := one(ctx, t); err != nil {
 			return result{}, err
 		}
 	}
-	return summary(took, time.Since(began)), nil
+	var all []time.Duration
+	used, began := t.meter(), time.Now()
+	for range firstTries {
+		took, err := one(ctx, t)
+		if err != nil {
+			return result{}, err
+		}
+		all = append(all, took)
+	}
+	return summary(all, time.Since(began)).costing(used()), nil
+}
+
+func firstByte(ctx context.Context, t *target) (time.Duration, error) {
+	began := time.Now()
+	conn, err := t.open(ctx, "/1024", "Connection: close")
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	r := bufio.NewReader(conn)
+	if _, err := r.Peek(1); err != nil {
+		return 0, err
+	}
+	took := time.Since(began)
+	return took, complete(r, 1024)
 }
 
 func summary(took []time.Duration, d time.Duration) result {
@@ -258,12 +248,17 @@ func pass(ctx context.Context, t *target, size int64, upload bool) error {
 		}
 		size = 2
 	}
-	answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	return complete(bufio.NewReader(conn), size)
+}
+
+// complete reads a response, which must have the status 200 and size bytes.
+func complete(r *bufio.Reader, size int64) error {
+	resp, err := http.ReadResponse(r, nil)
 	if err != nil {
 		return err
 	}
-	if n, err := io.Copy(io.Discard, answer.Body); err != nil || n != size {
-		return fmt.Errorf("%s: %s with %d bytes: %v", t.name, answer.Status, n, err)
+	if n, err := io.Copy(io.Discard, resp.Body); err != nil || n != size || resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s with %d bytes: %v", resp.Status, n, err)
 	}
 	return nil
 }

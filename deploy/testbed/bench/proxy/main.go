@@ -6,6 +6,9 @@
 // socket that the agent has handed over, and over TLS to the agent, as from another machine. All others dial the
 // container's address themselves.
 //
+// The workloads use HTTP/1.1 without TLS, and then HTTP/2 over TLS. A manager serves only one of them, so each protocol
+// gets its own cluster. A failed or incomplete response fails the run.
+//
 // Everything runs on one machine, so a ratio is about the whole of the CPU's work for a request and not about latency
 // alone. Targets are measured in turn, in reversed order every other round; ratios are those of the same round.
 package main
@@ -19,6 +22,7 @@ import (
 	_ "net/http/pprof" // for the nodes, which this program also is
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -43,7 +47,8 @@ func main() {
 	}
 	o := options{}
 	flag.IntVar(&o.rounds, "rounds", 4, "how often each target is measured")
-	flag.DurationVar(&o.duration, "duration", time.Second, "how long each time, in whole seconds")
+	flag.DurationVar(&o.duration, "duration", time.Second, "how long each time, after the warm-up")
+	flag.StringVar(&o.protocol, "protocol", "", "measure only http1 or http2; both if empty")
 	flag.StringVar(&o.only, "only", "", "targets to measure, such as direct,kiosc; all if empty")
 	flag.StringVar(&o.workload, "workload", "", "measure only workloads with this in their title, such as 32; all if "+
 		"empty")
@@ -53,16 +58,16 @@ func main() {
 	// SIGPIPE comes where nobody reads on, as behind "| head". All that was started has to end then, too.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
 	defer stop()
-	if err := bench(ctx, o); err != nil {
+	if err := benchEach(ctx, o); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
 }
 
 type options struct {
-	rounds                  int
-	duration                time.Duration
-	only, workload, profile string
+	rounds                            int
+	duration                          time.Duration
+	only, workload, profile, protocol string
 }
 
 // workload is one thing to measure.
@@ -71,42 +76,79 @@ type workload struct {
 	run         func(context.Context, *target) (result, error)
 }
 
-func workloads(o options) []workload {
-	var all []workload
-	for _, size := range []int{1 << 10, 1 << 20} {
-		for _, conns := range []int{32, 256} {
-			name := map[int]string{1 << 10: "1 KiB", 1 << 20: "1 MiB"}[size]
-			d := o.duration
-			if size*conns >= 256<<20 {
-				// Many large answers advance together and none is complete for a while, which a short run would
-				// mistake.
-				d *= 3
-			}
-			all = append(all, workload{fmt.Sprintf("%s, %d connections", name, conns), "requests/s",
-				func(ctx context.Context, t *target) (result, error) { return wrk(ctx, t, size, conns, d) }})
-		}
+var (
+	http1Shapes = []shape{{1 << 10, 32, 1}, {1 << 10, 256, 1}, {1 << 20, 32, 1}, {1 << 20, 256, 1}}
+	http2Shapes = []shape{{1 << 10, 32, 1}, {1 << 10, 2, 16}, {1 << 10, 32, 8}, {1 << 20, 32, 1}, {1 << 20, 2, 16}}
+)
+
+func workloads(o options, http2 bool) []workload {
+	shapes, protocol := http1Shapes, "HTTP/1.1, "
+	if http2 {
+		shapes, protocol = http2Shapes, "HTTP/2, "
 	}
-	all = append(all,
-		workload{fmt.Sprintf("WebSocket echo of %d bytes, %d connections", echoSize, echoConns), "round trips/s",
-			func(ctx context.Context, t *target) (result, error) { return echoes(ctx, t, o.duration) }},
-		workload{"First byte of a fresh connection", "connections/s", firstBytes})
+	var all []workload
+	for _, s := range shapes {
+		size := map[int]string{1 << 10: "1 KiB", 1 << 20: "1 MiB"}[s.size]
+		title := fmt.Sprintf("%s%s, %d connections", protocol, size, s.conns)
+		if s.streams > 1 {
+			title += fmt.Sprintf(" with %d streams each", s.streams)
+		}
+		all = append(all, workload{title, "requests/s",
+			func(ctx context.Context, t *target) (result, error) { return h2load(ctx, t, s, o.duration) }})
+	}
+	if !http2 {
+		all = append(all,
+			workload{fmt.Sprintf("WebSocket echo of %d bytes, %d connections", echoSize, echoConns), "round trips/s",
+				func(ctx context.Context, t *target) (result, error) { return echoes(ctx, t, o.duration) }})
+	}
+	all = append(all, workload{protocol + "first byte on a new connection", "connections/s", firstBytes})
 	return slices.DeleteFunc(all, func(w workload) bool { return !strings.Contains(w.title, o.workload) })
 }
 
-func bench(ctx context.Context, o options) (err error) {
+// benchEach measures each selected protocol.
+func benchEach(ctx context.Context, o options) error {
+	protocols := []string{"http1", "http2"}
+	if slices.Contains(protocols, o.protocol) {
+		protocols = []string{o.protocol}
+	} else if o.protocol != "" {
+		return fmt.Errorf("unknown protocol %q; use http1 or http2", o.protocol)
+	}
+	for _, protocol := range protocols {
+		o := o
+		if o.profile != "" {
+			o.profile = filepath.Join(o.profile, protocol)
+		}
+		if err := bench(ctx, o, protocol == "http2"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func bench(ctx context.Context, o options, http2 bool) (err error) {
+	work := workloads(o, http2)
+	if len(work) == 0 {
+		return nil
+	}
 	dir, err := os.MkdirTemp("", "kiosc-bench")
 	if err != nil {
 		return err
 	}
+	defer os.RemoveAll(dir)
+	var cert *certificate
+	if http2 {
+		if cert, err = newCertificate(dir); err != nil {
+			return err
+		}
+	}
 	ctx, stop := context.WithCancel(ctx)
-	k, err := startKiosc(ctx, dir)
+	k, err := startKiosc(ctx, dir, cert)
 	defer func() {
 		stop()
 		for _, p := range running {
 			<-p.ended
 		}
 		k.remove()
-		os.RemoveAll(dir)
 	}()
 	if err != nil {
 		return err
@@ -118,12 +160,12 @@ func bench(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
-	if o.workload == "" {
+	if o.workload == "" && !http2 {
 		if err := printMemory(ctx, targets); err != nil {
 			return err
 		}
 	}
-	return measure(ctx, targets, o)
+	return measure(ctx, targets, work, o)
 }
 
 func startTargets(ctx context.Context, k *kiosc, dir, only string) ([]*target, error) {
@@ -133,14 +175,14 @@ func startTargets(ctx context.Context, k *kiosc, dir, only string) ([]*target, e
 	}
 	wanted := func(name string) bool { return only == "" || slices.Contains(strings.Split(only, ","), name) }
 	var targets []*target
-	if wanted("direct") {
+	if wanted("direct") && k.tls == nil {
 		targets = append(targets, &target{name: "direct", addr: backend})
 	}
 	for _, a := range anchors {
-		if !wanted(a.name) {
+		if !wanted(a.name) || k.tls != nil && a.http2Conf == "" {
 			continue
 		}
-		t, err := a.start(ctx, dir, backend)
+		t, err := a.start(ctx, dir, backend, k.tls)
 		if err != nil {
 			return nil, err
 		}
@@ -155,7 +197,7 @@ func startTargets(ctx context.Context, k *kiosc, dir, only string) ([]*target, e
 	return targets, nil
 }
 
-func measure(ctx context.Context, targets []*target, o options) error {
+func measure(ctx context.Context, targets []*target, work []workload, o options) error {
 	var names []string
 	for _, t := range targets {
 		names = append(names, t.name)
@@ -163,12 +205,12 @@ func measure(ctx context.Context, targets []*target, o options) error {
 	order := slices.Clone(targets)
 	var tables []*table
 	for range o.rounds {
-		for i, w := range workloads(o) {
+		for i, w := range work {
 			if i == len(tables) {
 				tables = append(tables, &table{title: w.title, unit: w.unit, of: map[string][]result{}})
 			}
 			for _, t := range order {
-				r, err := t.load(ctx, w.run)
+				r, err := w.run(ctx, t)
 				if err != nil {
 					return fmt.Errorf("%s, %s: %w", w.title, t.name, err)
 				}

@@ -96,10 +96,7 @@ func profiles(ctx context.Context, k *kiosc, o options) error {
 		return err
 	}
 	o.duration = max(o.duration, 5*time.Second) // longer than a profile
-	for i, w := range workloads(o) {
-		if _, err := w.run(ctx, k.profiled(o)); err != nil { // warm
-			return err
-		}
+	for i, w := range workloads(o, k.tls != nil) {
 		ended := make(chan error, 2)
 		for _, node := range []string{"manager", "agent"} {
 			go func() {
@@ -107,7 +104,7 @@ func profiles(ctx context.Context, k *kiosc, o options) error {
 					filepath.Join(o.profile, fmt.Sprintf("%d-%s.cpu", i, node)))
 			}()
 		}
-		r, err := k.profiled(o).load(ctx, w.run)
+		r, err := w.run(ctx, k.profiled(o))
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -12,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -111,20 +112,14 @@ func (p *process) memory(peak bool) (kib int) {
 	return kib
 }
 
-// tick is the unit of times in /proc, the same on all of Linux's architectures.
-const tick = time.Second / 100
-
 // cpu is the time that a process and its children have used.
 func (p *process) cpu() (sum time.Duration) {
-	for _, pid := range append(children(p.pid), fmt.Sprint(p.pid)) {
-		stat, _ := os.ReadFile("/proc/" + pid + "/stat")
-		// The name in the second field may have spaces.
-		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-		for _, at := range []int{11, 12} { // in user mode and in the kernel
-			if len(fields) > at {
-				n, _ := strconv.Atoi(fields[at])
-				sum += time.Duration(n) * tick
-			}
+	for _, text := range append(children(p.pid), fmt.Sprint(p.pid)) {
+		pid, _ := strconv.Atoi(text)
+		// This is the clock of clock_getcpuclockid(3). The times in /proc count in steps of 10 ms.
+		var used unix.Timespec
+		if unix.ClockGettime(int32(^pid<<3|2), &used) == nil {
+			sum += time.Duration(used.Nano())
 		}
 	}
 	return sum
