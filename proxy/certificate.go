@@ -115,15 +115,14 @@ type tlsListener struct {
 }
 
 func (l *tlsListener) Accept() (net.Conn, error) {
-	conn, err := l.TCPListener.Accept()
+	conn, err := l.AcceptTCP()
 	if err != nil {
 		return nil, err
 	}
-	conn = netio.Of(conn)
 	if _, proxy := peer(conn, l.proxies); proxy {
-		return tls.Server(conn, l.forProxies), nil
+		return tls.Server(netio.New(conn), l.forProxies), nil
 	}
-	return tls.Server(conn, l.config), nil
+	return tls.Server(&batchConn{Conn: netio.New(conn)}, l.config), nil
 }
 
 // Reload has Watch look at the files now, and take them as they are.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
 	"io"
 	"maps"
 	"net"
@@ -80,4 +81,15 @@ func PlainReply(raw []byte) (answer *http.Response, ok bool) {
 		answer.Header.Add(f.name, f.value)
 	}
 	return answer, ok
+}
+
+// Batching turns batching on below a connection from ListenTLS, as HTTP/2 does. pending reports whether a batch is
+// unsent, and blocks while a write does.
+func Batching(conn net.Conn) (pending func() bool, wait func()) {
+	c := conn.(*tls.Conn).NetConn().(*batchConn)
+	return func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.batch != nil
+	}, c.start()
 }

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -37,6 +38,9 @@ type shared struct {
 // serveHTTP2 answers requests until the connection ends.
 func (s *Server) serveHTTP2(c *client) {
 	h := &shared{s: s, c: c, slot: make(chan struct{}, 1)}
+	if below, ok := c.transport().(*batchConn); ok {
+		defer below.start()()
+	}
 	ended := make(chan struct{})
 	server := &http.Server{
 		Handler:        h,
@@ -103,6 +107,7 @@ func (h *shared) takeSlot(ctx context.Context) chan struct{} {
 }
 
 func (h *shared) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	deepen()
 	if !h.enter() {
 		return
 	}
@@ -139,9 +144,9 @@ func (h *shared) serve(st *stream) (whole bool) {
 
 // fromHTTP2 reads a request as if it had come in HTTP/1.1, so that the same check decides about it.
 func fromHTTP2(r *http.Request) (*request, error) {
-	head := headOf(r)
+	head := appendHeadOf(make([]byte, 0, 4<<10), r) // on the stack
 	if len(head) > maxHead {
-		return nil, tooLarge(head[:maxHead])
+		return nil, tooLarge(bytes.Clone(head[:maxHead]))
 	}
 	req, err := parseHead(string(head))
 	if err == nil && req.length != r.ContentLength {
@@ -150,9 +155,9 @@ func fromHTTP2(r *http.Request) (*request, error) {
 	return req, err
 }
 
-// headOf is the head of a request in HTTP/1.1. Cookies come last, so that a head that is cut off tells who has sent it.
-func headOf(r *http.Request) []byte {
-	b := make([]byte, 0, 1024)
+// appendHeadOf appends the head of a request in HTTP/1.1. Cookies come last, so that a truncated head still identifies
+// its sender.
+func appendHeadOf(b []byte, r *http.Request) []byte {
 	b = append(append(append(append(b, r.Method...), ' '), r.RequestURI...), " HTTP/1.1\r\n"...)
 	if hosts := r.Header["Host"]; len(hosts) != 1 || hosts[0] != r.Host { // else it is among the fields
 		b = appendField(b, "Host", r.Host)

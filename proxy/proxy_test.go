@@ -108,7 +108,7 @@ func startLimited(t *testing.T, g gate, d dialer, step chan struct{}, secret *tl
 	require.NoError(t, err)
 	addr := ln.Addr().String()
 	if secret != nil {
-		ln = tls.NewListener(ln, secret)
+		ln = proxy.ListenTLS(ln.(*net.TCPListener), secret, nil)
 	}
 	app := fiberApp(step)
 	app.Handler() // Server alone does not build the routes

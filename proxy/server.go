@@ -337,8 +337,7 @@ func (c *client) reset() {
 func (s *Server) serveConn(r *run, conn net.Conn) {
 	conn = netio.Of(conn)
 	deepen()
-	c := &client{Conn: conn, run: r, br: readers.Get().(*bufio.Reader)}
-	c.br.Reset(conn)
+	c := &client{Conn: conn, run: r}
 	c.address, c.trusted = peer(conn, s.cfg.TrustedProxies)
 	c.endStalls(s.stall)
 	defer func() {
@@ -363,6 +362,8 @@ func (s *Server) serveConn(r *run, conn net.Conn) {
 			return
 		}
 	}
+	c.br = readers.Get().(*bufio.Reader)
+	c.br.Reset(conn)
 	c.ready = time.Now()
 	for s.serveOne(c) {
 	}

@@ -1,7 +1,6 @@
 package proxy_test
 
 import (
-	"crypto/tls"
 	"io"
 	"net"
 	"os"
@@ -43,7 +42,7 @@ func TestSlowUploads(t *testing.T) {
 		require.NoError(t, err)
 		url := v.scheme + ln.Addr().String()
 		if v.secret != nil {
-			ln = tls.NewListener(ln, v.secret)
+			ln = proxy.ListenTLS(ln.(*net.TCPListener), v.secret, nil)
 		}
 		s := proxy.New(proxy.Config{
 			Gate:     gate(allow),

@@ -1,7 +1,6 @@
 package proxy_test
 
 import (
-	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
@@ -35,7 +34,7 @@ func testStall(t *testing.T, v version) {
 	require.NoError(t, err)
 	addr := ln.Addr().String()
 	if v.secret != nil {
-		ln = tls.NewListener(ln, v.secret)
+		ln = proxy.ListenTLS(ln.(*net.TCPListener), v.secret, nil)
 	}
 	s := proxy.New(proxy.Config{
 		Gate:          everyApp{},

@@ -55,7 +55,7 @@ func newStopping(t *testing.T, grace time.Duration, secret *tls.Config) *stoppin
 	require.NoError(t, err)
 	s.addr = ln.Addr().String()
 	if secret != nil {
-		ln = tls.NewListener(ln, secret)
+		ln = proxy.ListenTLS(ln.(*net.TCPListener), secret, nil)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	s.stop = cancel

@@ -73,3 +73,15 @@ func TestConn_ExplainsErrorsAsPackageNetDoes(t *testing.T) {
 	require.ErrorContains(t, err, "read tcp "+near.LocalAddr().String()+"->"+near.RemoteAddr().String()+
 		": read: connection reset by peer")
 }
+
+func TestConn_WriteTakesItsRoomWithoutWaiting(t *testing.T) {
+	near, _ := pair(t)
+	require.NoError(t, near.SetWriteDeadline(time.Now().Add(10*time.Second)))
+	require.Positive(t, near.Room())
+	for room := near.Room(); room > 0; room = near.Room() { // nobody reads
+		_, err := near.Write(make([]byte, room))
+		require.NoError(t, err)
+	}
+	require.NoError(t, near.Close())
+	require.Zero(t, near.Room())
+}
