@@ -73,7 +73,8 @@ func TestHTTP2_SmallResponseIsOneSegment(t *testing.T) {
 	v := overHTTP2(t)
 	url := v.before(t, httpApp(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "small") }))
 	var conn *tls.Conn
-	v.client.Transport.(speaker).DialTLSContext = func(_ context.Context, network, addr string) (net.Conn, error) {
+	transport := v.client.Transport.(speaker)
+	transport.DialTLSContext = func(_ context.Context, network, addr string) (net.Conn, error) {
 		var err error
 		conn, err = tls.Dial(network, addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
 		return conn, err

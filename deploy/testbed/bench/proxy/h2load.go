@@ -13,15 +13,18 @@ import (
 	"time"
 )
 
-// warmUp is how long a load runs before it is measured, on the same connections. A separate run would not do: its
-// unfinished requests make a proxy close the connections to the backend that it has just opened.
-const warmUp = 300 * time.Millisecond
-
 // cipher is the TLS 1.3 cipher suite of all targets. The key exchange is X25519, and the certificate is ECDSA P-256.
 const cipher = "TLS_AES_128_GCM_SHA256"
 
 // shape describes a load: the response size in bytes, the connections, and the concurrent requests on each.
 type shape struct{ size, conns, streams int }
+
+// warmUp is how long a load runs before it is measured, on the same connections. A separate run would not do: its
+// unfinished requests make a proxy close the connections to the backend that it has just opened. Each concurrent
+// request needs one of those.
+func (s shape) warmUp() time.Duration {
+	return 250*time.Millisecond + time.Duration(s.conns*s.streams)*1500*time.Microsecond
+}
 
 // h2load loads a target, with HTTP/2 if it has TLS and otherwise with HTTP/1.1.
 func h2load(ctx context.Context, t *target, s shape, d time.Duration) (result, error) {
@@ -32,7 +35,8 @@ func h2load(ctx context.Context, t *target, s shape, d time.Duration) (result, e
 	defer os.Remove(log.Name())
 	defer log.Close()
 	args := []string{fmt.Sprint("-c", s.conns), fmt.Sprint("-m", s.streams), "--log-file", log.Name(),
-		fmt.Sprintf("--warm-up-time=%dms", warmUp.Milliseconds()), fmt.Sprintf("--duration=%dms", d.Milliseconds())}
+		fmt.Sprintf("--warm-up-time=%dms", s.warmUp().Milliseconds()),
+		fmt.Sprintf("--duration=%dms", d.Milliseconds())}
 	if t.tls == nil {
 		args = append(args, "--h1")
 	} else {
@@ -41,7 +45,7 @@ func h2load(ctx context.Context, t *target, s shape, d time.Duration) (result, e
 	for _, h := range t.headers {
 		args = append(args, "-H", h)
 	}
-	ctx, cancel := context.WithTimeout(ctx, warmUp+d+patience)
+	ctx, cancel := context.WithTimeout(ctx, s.warmUp()+d+patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "h2load", append(args, t.url(s.size))...)
 	out, cpu, err := t.follow(cmd)

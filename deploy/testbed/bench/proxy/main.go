@@ -47,7 +47,7 @@ func main() {
 	}
 	o := options{}
 	flag.IntVar(&o.rounds, "rounds", 4, "how often each target is measured")
-	flag.DurationVar(&o.duration, "duration", time.Second, "how long each time, after the warm-up")
+	flag.DurationVar(&o.duration, "duration", 900*time.Millisecond, "how long each time, after the warm-up")
 	flag.StringVar(&o.protocol, "protocol", "", "measure only http1 or http2; both if empty")
 	flag.StringVar(&o.only, "only", "", "targets to measure, such as direct,kiosc; all if empty")
 	flag.StringVar(&o.workload, "workload", "", "measure only workloads with this in their title, such as 32; all if "+

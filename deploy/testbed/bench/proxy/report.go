@@ -66,15 +66,22 @@ func (t *table) cpu(name string) string {
 
 // print writes Markdown.
 func (t *table) print(names []string) {
-	fmt.Printf("\n### %s\n\n| | %s | p50 ms | p99 ms | CPU µs each | of direct | of nginx | of haproxy | of caddy "+
-		"|\n|---|--:|--:|--:|--:|--:|--:|--:|--:|\n", t.title, t.unit)
+	baselines := slices.DeleteFunc(slices.Clone(names),
+		func(name string) bool { return strings.HasPrefix(name, "kiosc") })
+	fmt.Printf("\n### %s\n\n| | %s | p50 ms | p99 ms | CPU µs each |", t.title, t.unit)
+	for _, name := range baselines {
+		fmt.Printf(" of %s |", name)
+	}
+	fmt.Println("\n|---|" + strings.Repeat("--:|", 4+len(baselines)))
 	for _, name := range names {
 		cells := []string{name,
 			fmt.Sprintf("%.0f", t.median(name, func(r result) float64 { return r.rate })),
 			fmt.Sprintf("%.2f", t.median(name, func(r result) float64 { return r.p50 })),
 			fmt.Sprintf("%.2f", t.median(name, func(r result) float64 { return r.p99 })),
-			t.cpu(name),
-			t.ratio(name, "direct"), t.ratio(name, "nginx"), t.ratio(name, "haproxy"), t.ratio(name, "caddy")}
+			t.cpu(name)}
+		for _, baseline := range baselines {
+			cells = append(cells, t.ratio(name, baseline))
+		}
 		fmt.Println("| " + strings.Join(cells, " | ") + " |")
 	}
 }

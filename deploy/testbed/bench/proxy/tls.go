@@ -85,7 +85,7 @@ func firstByteTLS(ctx context.Context, t *target) (took time.Duration, err error
 	}
 	suite := tls.CipherSuiteName(resp.TLS.CipherSuite)
 	if resp.ProtoMajor != 2 || suite != cipher || resp.StatusCode != http.StatusOK || !bytes.Equal(got, body[:size]) {
-		return 0, fmt.Errorf("unexpected response: %s %s with %s and %d bytes", resp.Proto, resp.Status, suite, len(got))
+		return 0, fmt.Errorf("got %s %s with %s and %d bytes", resp.Proto, resp.Status, suite, len(got))
 	}
 	return (<-first).Sub(began), nil
 }
