@@ -224,7 +224,10 @@ func TestHTTP2_IsBounded(t *testing.T) {
 		}
 		now.Add(-1)
 	})
-	addr := v.start(t, allow, dialTo(app), 2)
+	// The listener holds one slot for the next connection. Connecting first keeps the client from dialing several.
+	addr := v.start(t, allow, dialTo(app), 3)
+	v.get(t, v.scheme+addr+"/page")
+	v.client.Timeout = time.Minute
 	var all sync.WaitGroup
 	errs := make(chan error, 40)
 	for range cap(errs) {
