@@ -3,11 +3,13 @@ package agent
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/agent/firewall"
 	"kiosc/cluster/wire"
 )
 
@@ -78,6 +80,9 @@ func (r *readiness) annotate(o *wire.Observed) {
 }
 
 func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
+	if addr, err := netip.ParseAddr(o.IP); err == nil && r.agent.cfg.Firewall != nil {
+		firewall.ForgetNeighbor(addr)
+	}
 	began, diagnosed, last := time.Now(), time.Now(), o.Closed
 	for {
 		switch open, err := r.agent.engine.Accepts(ctx, o.DockerID, o.Port); {
