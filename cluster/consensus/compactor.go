@@ -16,8 +16,8 @@ import (
 // written stay proportional to the bytes changed.
 type compaction struct {
 	every time.Duration // between two checks
-	// A node is idle if it applied less than idle, as a cost, since the last check. Work waits for that, because a burst
-	// of changes would outdate it, but at most for delay. delay is also the pause after a failure.
+	// A node is idle if the cost of what it applied since the last check is below idle. Work waits for that, because a
+	// burst of changes would outdate it, but at most for delay. delay is also the pause after a failure.
 	idle  int64
 	delay time.Duration
 
@@ -35,8 +35,15 @@ var standardCompaction = compaction{
 	trailing: 16 << 20,
 }
 
-// trimStep is the number of entries that one transaction deletes. Appends wait for it.
-const trimStep = 256
+const (
+	// A backlog may reach backlogFactor times the latest snapshot. A start then takes at most three times as long as
+	// the restore alone, and the snapshots of a growing state add up to 1.5 times its size.
+	backlogFactor = 2
+	// The trailing entries may reach the latest snapshot's size divided by trailingShare.
+	trailingShare = 8
+	// trimStep is the number of entries that one transaction deletes. Appends wait for it.
+	trimStep = 256
+)
 
 // compactor keeps the node's disk usage and restart time proportional to the live data. It compacts the state file,
 // takes snapshots, trims the log and compacts the log's file. Every node decides for itself.
@@ -131,7 +138,7 @@ func (n *Node) SnapshotIfDue() error {
 	return n.compactor.snapshotIfDue(context.Background(), work.cost)
 }
 
-// snapshotIfDue takes a snapshot if the backlog is as large as the latest one, or if that contains much deleted data.
+// snapshotIfDue takes a snapshot if the backlog has outgrown the latest one, or if that contains much deleted data.
 func (c *compactor) snapshotIfDue(ctx context.Context, measure func(work) int64) error {
 	c.snapshotting.Lock()
 	defer c.snapshotting.Unlock()
@@ -140,7 +147,7 @@ func (c *compactor) snapshotIfDue(ctx context.Context, measure func(work) int64)
 	if err := errors.Join(err, sizeErr, ctx.Err()); err != nil {
 		return err
 	}
-	outdated := measure(c.replay.pending()) >= max(c.backlog, latest.Size)
+	outdated := measure(c.replay.pending()) >= max(c.backlog, backlogFactor*latest.Size)
 	if !outdated && !c.wasteful(store.Usage{Live: size, Free: latest.Size - size}) {
 		return nil
 	}
@@ -154,7 +161,7 @@ func (c *compactor) trim(ctx context.Context) error {
 	if err != nil || latest.Index == c.trimmed || latest.Index > c.node.store.AppliedIndex() {
 		return err
 	}
-	first, keep, err := c.trailingFrom(latest.Index, max(c.trailing, latest.Size/4))
+	first, keep, err := c.trailingFrom(latest.Index, max(c.trailing, latest.Size/trailingShare))
 	if err != nil {
 		return err
 	}

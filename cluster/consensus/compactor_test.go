@@ -125,7 +125,7 @@ func TestCompactor_LaggingFollowerCatchesUp(t *testing.T) {
 	}
 	miss("b", 2)
 	require.Zero(t, kept(t, follower.Node).Snapshot.Index, "the log was enough")
-	miss("c", 28)
+	miss("c", 40)
 	require.NotZero(t, kept(t, follower.Node).Snapshot.Index, "it received a snapshot")
 
 	require.NoError(t, follower.CompactNow(t.Context()))
@@ -151,8 +151,8 @@ func TestCompactor_SnapshotsAreProportionalAndDoNotRepeat(t *testing.T) {
 	for _, size := range sizes {
 		total += size
 	}
-	require.Greater(t, total, int64(8*mib))
-	require.Less(t, total, int64(2.5*16*mib))
+	require.Greater(t, total, int64(5*mib))
+	require.Less(t, total, int64(2*16*mib))
 }
 
 func TestSnapshotIfDue_CountsRecords(t *testing.T) {
