@@ -23,17 +23,8 @@ import (
 // The buckets of raft-boltdb: entries by their big-endian index, and the term and vote.
 var logsBucket, confBucket = []byte("logs"), []byte("conf")
 
-const (
-	// compactSuffix names the copy until it replaces the log. It is never read after a crash.
-	compactSuffix = ".compact"
-
-	// bbolt keeps at least two keys in a leaf, splits none with fewer than five, and rewrites a leaf for every insert.
-	// Appending large entries would thus write each 4.5 times. The empty spacer keys after a large entry push it into a
-	// leaf that is never written again. A spacer's key is the entry's key and one more byte. raft-boltdb reads only the
-	// first eight bytes of a key, so it treats spacers as part of their entry, also in earlier releases of Kiosc.
-	largeEntry = 8 << 10
-	spacers    = 4
-)
+// compactSuffix names the copy until it replaces the log. It is never read after a crash.
+const compactSuffix = ".compact"
 
 // boltLog is raft-boltdb's log, with cheaper appends of large entries and with online compaction.
 type boltLog struct {
@@ -187,11 +178,13 @@ func (l *boltLog) StoreLogs(entries []*raft.Log) error {
 	})
 }
 
-func isLarge(entry *raft.Log) bool { return len(entry.Data) >= largeEntry }
+func isLarge(entry *raft.Log) bool { return len(entry.Data) >= store.LargeValue }
 
 // entryEncoding is that of raft-boltdb.
 var entryEncoding = &codec.MsgpackHandle{BasicHandle: codec.BasicHandle{TimeNotBuiltin: true}}
 
+// putEntry stores an entry, and store.Spacers after a large one. Their keys are the entry's and one more byte.
+// raft-boltdb reads only the first eight bytes of a key, so it treats them as part of the entry, in every release.
 func putEntry(logs *bolt.Bucket, entry *raft.Log) error {
 	var value []byte
 	if err := codec.NewEncoderBytes(&value, entryEncoding).Encode(entry); err != nil {
@@ -199,7 +192,7 @@ func putEntry(logs *bolt.Bucket, entry *raft.Log) error {
 	}
 	key := binary.BigEndian.AppendUint64(nil, entry.Index)
 	err := logs.Put(key, value)
-	for i := byte(0); err == nil && isLarge(entry) && i < spacers; i++ {
+	for i := byte(0); err == nil && isLarge(entry) && i < store.Spacers; i++ {
 		err = logs.Put(append(key, i), []byte{})
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -402,4 +403,32 @@ func TestFilesGoWithTheirProject(t *testing.T) {
 		require.True(t, all.Empty())
 		return err
 	}))
+}
+
+func TestChunkUploaded_HasSpacersFromLevel6(t *testing.T) {
+	f := newFixture(t)
+	keys := func() (n int) {
+		require.NoError(t, f.store.View(func(tx *state.Tx) error {
+			n = strings.Count("\n"+strings.Join(tx.Dump(), "\n"), "\nfile_chunks ")
+			return nil
+		}))
+		return n
+	}
+	upload := func(id string, size int) {
+		f.must(&state.ChunkUploaded{
+			Upload:  id,
+			Project: "p1",
+			Data:    make([]byte, size),
+			Limits:  state.FileLimits{File: 1 << 20, Site: 1 << 20},
+		})
+	}
+	upload("earlier", 8<<10)
+	require.Equal(t, 1, keys())
+	f.must(&state.FeatureLevelReached{Level: 6})
+	upload("small", 100)
+	require.Equal(t, 2, keys())
+	upload("large", 8<<10)
+	require.Equal(t, 7, keys())
+	f.must(&state.UploadsDropped{IDs: []string{"earlier", "small", "large"}})
+	require.Zero(t, keys())
 }

@@ -2,7 +2,6 @@ package state
 
 import (
 	"maps"
-	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -241,7 +240,14 @@ func (in invariants) files() {
 	for _, u := range recordsOf[Upload](in, in.tx, bucketUploads) {
 		chunks += int(u.Chunks)
 	}
-	require.Equal(in, chunks, in.tx.count(bucketFileChunks, nil, math.MaxInt), "chunks of contents and uploads")
+	for key, data := range in.tx.all(bucketFileChunks, nil) {
+		if len(data) > 0 {
+			chunks--
+		} else {
+			require.NotEmpty(in, in.tx.raw(bucketFileChunks, key[:len(key)-1]), "the chunk of a spacer")
+		}
+	}
+	require.Zero(in, chunks, "chunks of contents and uploads, less those that are stored")
 }
 
 // noOrphans checks that deleting a project or a container leaves none of its records behind.

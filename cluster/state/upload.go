@@ -10,6 +10,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/store"
 )
 
 var (
@@ -74,7 +75,7 @@ func (c *ChunkUploaded) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	u.Chunks, u.Bytes, u.At = u.Chunks+1, u.Bytes+int64(len(c.Data)), c.At
-	if err := tx.putRaw(bucketFileChunks, chunkKey(u.ID, c.Number), c.Data); err != nil {
+	if err := tx.putChunk(chunkKey(u.ID, c.Number), c.Data); err != nil {
 		return nil, err
 	}
 	if err := tx.useSite(int64(len(c.Data))); err != nil {
@@ -116,6 +117,21 @@ func (tx *Tx) count(bucket, prefix []byte, limit int) (n int) {
 
 func chunkKey(content string, number uint32) []byte {
 	return binary.BigEndian.AppendUint32(append([]byte(content), 0), number)
+}
+
+// spacedChunks is the feature level from which spacers follow a large chunk.
+const spacedChunks FeatureLevel = 6
+
+// putChunk stores a chunk and its spacers, whose keys are the chunk's and one more byte.
+func (tx *Tx) putChunk(key, data []byte) error {
+	err := tx.putRaw(bucketFileChunks, key, data)
+	if len(data) < store.LargeValue || tx.FeatureLevel() < spacedChunks {
+		return err
+	}
+	for i := byte(0); err == nil && i < store.Spacers; i++ {
+		err = tx.putRaw(bucketFileChunks, append(key, i), nil)
+	}
+	return err
 }
 
 // UploadedContent is what an upload must be for a file to be made of it.
@@ -195,7 +211,7 @@ func (tx *Tx) leaveContent(hash []byte) error {
 
 func (tx *Tx) removeChunks(content string, count uint32, size int64) error {
 	for n := range count {
-		if err := tx.delete(bucketFileChunks, chunkKey(content, n)); err != nil {
+		if err := tx.clear(bucketFileChunks, chunkKey(content, n)); err != nil {
 			return err
 		}
 	}

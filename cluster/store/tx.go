@@ -10,6 +10,14 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
+// bbolt keeps at least two keys in a leaf, splits none with fewer than five, and rewrites a leaf for every insert, so
+// it writes a large value about 4.5 times. Spacers are keys with empty values that directly follow the large one. They
+// push it into a leaf that later inserts do not reach. The constants are part of the stored format.
+const (
+	LargeValue = 8 << 10
+	Spacers    = 4
+)
+
 // Tx is one transaction: a view, or the writing side of a Change. Bytes that it returns are valid until it ends.
 type Tx struct {
 	btx   *bolt.Tx
