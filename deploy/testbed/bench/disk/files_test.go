@@ -10,11 +10,13 @@ package disk_test
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -30,6 +32,8 @@ const (
 	mib = 1 << 20
 	// A manager has settled once it has written less than settledBytes for settledTime.
 	settledBytes, settledTime = mib, 5 * time.Second
+	// A data directory gets reclaimTime to shrink to reclaimedMiB.
+	reclaimedMiB, reclaimTime = 100, 90 * time.Second
 	patience                  = 2 * time.Minute
 )
 
@@ -38,7 +42,8 @@ const (
 //   - amplification: bytes written per uploaded byte, until the manager has settled. The kernel counts a page when it
 //     becomes dirty, so this includes the writeback that is still pending.
 //   - full-MiB: the size of the data directory after the uploads.
-//   - left-MiB: its size after the deletions, of which state-MiB, log-MiB and snapshots-MiB are parts.
+//   - reclaim-s: the time from the last deletion until it is below 100 MiB, or 90 if that does not happen.
+//   - left-MiB: its final size, of which state-MiB, log-MiB and snapshots-MiB are parts.
 func BenchmarkSmallFiles(b *testing.B) {
 	total, size := setting(b, "KIOSC_BENCH_MIB", 1000)*mib, setting(b, "KIOSC_BENCH_FILE_KIB", 1024)<<10
 	for _, log := range []string{"boltdb", "wal"} {
@@ -112,6 +117,13 @@ func measure(b *testing.B, c *testbed.Client, count, size int, managers ...manag
 		status, body := c.Request(http.MethodDelete, "/files/api/file/retrieve-update-destroy/"+file, nil)
 		require.Equal(b, http.StatusNoContent, status, string(body))
 	}
+	deleted := time.Now()
+	c.Wait(patience, "the space comes back", func() bool {
+		return time.Since(deleted) > reclaimTime || !slices.ContainsFunc(managers, func(m manager) bool {
+			return sizeInMiB(b, m.dir) > reclaimedMiB
+		})
+	})
+	b.ReportMetric(time.Since(deleted).Seconds(), "reclaim-s")
 	settle(c, managers)
 	snapshots := func(m manager) float64 { return sizeInMiB(b, m.dir, "raft", "snapshots") }
 	report("left-MiB", func(m manager) float64 { return sizeInMiB(b, m.dir) })
@@ -167,12 +179,14 @@ func settle(c *testbed.Client, managers []manager) {
 func sizeInMiB(b *testing.B, path ...string) float64 {
 	var size int64
 	require.NoError(b, filepath.WalkDir(filepath.Join(path...), func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
+		if err == nil && !entry.IsDir() {
+			var info fs.FileInfo
+			if info, err = entry.Info(); err == nil {
+				size += info.Size()
+			}
 		}
-		info, err := entry.Info()
-		if err == nil {
-			size += info.Size()
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil // the manager has just removed it
 		}
 		return err
 	}))
