@@ -42,7 +42,8 @@ func (ui *UI) chooseProject(v *request) error {
 		q.keep.Del("page")
 		query = q.keep.Encode()
 	}
-	all, p.Pager = pageOf(q, "/containers/create/", all, func(e *projects.Entry) []string { return []string{e.FullTitle} })
+	all, p.Pager = pageOf(q, "/containers/create/", all,
+		func(e *projects.Entry) []string { return []string{e.FullTitle} })
 	for _, e := range all {
 		p.Projects = append(p.Projects, option{"/containers/create/" + e.ID + "?" + query, msg.Verbatim(e.FullTitle)})
 	}

@@ -16,12 +16,14 @@ import (
 func (s *testSite) addLongLists() (category string) {
 	category = uuid.NewString()
 	owner := s.Users["owner"]
-	s.Do(&state.ProjectCreated{Owner: owner, Project: state.Project{ID: category, Title: "Lab", Type: state.TypeCategory}})
+	s.Do(&state.ProjectCreated{Owner: owner,
+		Project: state.Project{ID: category, Title: "Lab", Type: state.TypeCategory}})
 	var all []state.Command
 	for i := range 210 {
 		name := fmt.Sprintf("item%03d", i)
 		all = append(all, &state.UserCreated{User: state.User{ID: uuid.NewString(), Name: name, Active: true}},
-			&state.FolderAdded{Folder: state.Folder{ID: uuid.NewString(), Project: s.Project, Name: name, Owner: owner}},
+			&state.FolderAdded{Folder: state.Folder{ID: uuid.NewString(), Project: s.Project,
+				Name: name, Owner: owner}},
 			&state.ProjectCreated{Owner: owner, Project: state.Project{
 				ID:          uuid.NewString(),
 				Title:       name,

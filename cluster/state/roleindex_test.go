@@ -50,6 +50,7 @@ func (in invariants) summaries() {
 	for _, list := range []func(*Tx) (any, error){
 		func(tx *Tx) (any, error) { return tx.ProjectSummaries() },
 		func(tx *Tx) (any, error) { return tx.ContainerSummaries() },
+		func(tx *Tx) (any, error) { return tx.TemplateSummaries() },
 		func(tx *Tx) (any, error) {
 			all, active, err := tx.UserSummaries()
 			return [][]*User{all, active}, err

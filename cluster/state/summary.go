@@ -67,6 +67,17 @@ func (tx *Tx) ContainerSummaries() ([]*ContainerSummary, error) {
 	})
 }
 
+// TemplateSummary has the texts by which a template is found.
+type TemplateSummary struct{ ID, Project, Title, Description, Image string }
+
+// TemplateSummaries returns all templates, ordered by ID. The results are shared and must not be changed.
+func (tx *Tx) TemplateSummaries() ([]*TemplateSummary, error) {
+	return tx.caches().templates.scan(tx, bucketTemplates, nil, func(id string) (TemplateSummary, error) {
+		t, _, err := tx.Template(id)
+		return TemplateSummary{t.ID, t.Project, t.Title, t.Description, t.Image()}, err
+	})
+}
+
 // metaUserWrites counts changes to users from level userIndexes. Any user may list the others, which must not need a
 // scan.
 var metaUserWrites = []byte("user_writes")

@@ -1,7 +1,9 @@
 package state
 
 import (
+	"bytes"
 	"hash/maphash"
+	"iter"
 	"sync/atomic"
 )
 
@@ -9,6 +11,7 @@ import (
 type summaries struct {
 	projects   summaryCache[Project]
 	containers summaryCache[ContainerSummary]
+	templates  summaryCache[TemplateSummary]
 	users      summaryCache[User]
 	userList   atomic.Pointer[userList]
 }
@@ -35,10 +38,21 @@ func (c *summaryCache[T]) scan(tx *Tx, bucket, companion []byte, load func(id st
 		old = *cached
 	}
 	entries, values := make([]cachedSummary[T], 0, len(old)+1), make([]*T, 0, len(old)+1)
+	var otherID, other []byte
+	more, next := false, func() (_, _ []byte, _ bool) { return }
+	if companion != nil { // a second cursor is cheaper than a lookup for each record
+		var stop func()
+		next, stop = iter.Pull2(tx.all(companion, nil))
+		defer stop()
+		otherID, other, more = next()
+	}
 	for id, raw := range tx.all(bucket, nil) {
 		hash := [2]uint64{maphash.Bytes(summarySeed, raw)}
-		if companion != nil {
-			hash[1] = maphash.Bytes(summarySeed, tx.raw(companion, id))
+		for more && bytes.Compare(otherID, id) < 0 {
+			otherID, other, more = next()
+		}
+		if bytes.Equal(otherID, id) {
+			hash[1] = maphash.Bytes(summarySeed, other)
 		}
 		for len(old) > 0 && old[0].id < string(id) {
 			old = old[1:]

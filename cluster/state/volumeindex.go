@@ -64,7 +64,8 @@ func (tx *Tx) ProjectsWithVolumesOf(user string) (projects []string) {
 			add(record)
 		}
 	} else {
-		for _, record := range append(tx.suffixes(bucketVolumes, nil), tx.suffixes(bucketSnapshotRepositories, nil)...) {
+		records := append(tx.suffixes(bucketVolumes, nil), tx.suffixes(bucketSnapshotRepositories, nil)...)
+		for _, record := range records {
 			add(record)
 		}
 	}

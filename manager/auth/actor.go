@@ -105,8 +105,8 @@ func (a Actor) Within(project string, right Right) bool {
 
 // Rights are what the actor, with this role in the project, may do there.
 func (a Actor) Rights(p state.Project, role state.Role) map[Right]bool {
-	all := make(map[Right]bool)
-	for _, r := range Rights() {
+	all := make(map[Right]bool, len(sorted))
+	for _, r := range sorted {
 		all[r] = a.Can(p, role, r)
 	}
 	return all

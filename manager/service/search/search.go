@@ -109,13 +109,14 @@ func (s *Service) Find(a auth.Actor, text string) (hits []Hit, more bool, err er
 		hits, more = f.hits, f.more
 		return nil
 	})
-	slices.SortStableFunc(hits, func(a, b Hit) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), human.Compare(a.Title, b.Title), cmp.Compare(a.ID, b.ID))
-	})
-	if len(hits) > MaxHits {
-		hits, more = hits[:MaxHits], true
-	}
 	return hits, more, err
+}
+
+func compareHits(a, b Hit) int {
+	if a.rank != b.rank {
+		return cmp.Compare(a.rank, b.rank)
+	}
+	return cmp.Or(human.Compare(a.Title, b.Title), cmp.Compare(a.ID, b.ID))
 }
 
 // finder answers one query.
@@ -124,7 +125,7 @@ type finder struct {
 	actor auth.Actor
 	query
 	projects []auth.Place
-	hits     []Hit
+	hits     []Hit // the best so far, in order
 	more     bool
 }
 
@@ -156,7 +157,14 @@ func (f *finder) add(hit Hit, words []string, texts ...string) {
 		}
 	}
 	hit.rank = rank(strings.ToLower(hit.Title), words)
-	f.hits = append(f.hits, hit)
+	if len(f.hits) == MaxHits {
+		if f.more = true; compareHits(hit, f.hits[MaxHits-1]) >= 0 {
+			return
+		}
+		f.hits = f.hits[:MaxHits-1]
+	}
+	at, _ := slices.BinarySearchFunc(f.hits, hit, compareHits)
+	f.hits = slices.Insert(f.hits, at, hit)
 }
 
 // rank is how well a title fits, from 0 for the very words that somebody has typed.
@@ -217,7 +225,55 @@ func (f *finder) room(seen *int) bool {
 	return *seen <= maxCandidates
 }
 
+// scope is a project with the words that things in it must have.
+type scope struct {
+	title string
+	words []string
+}
+
+// scopes is within for a superuser's search, which goes through the summaries of the whole site.
+func (f *finder) scopes(right auth.Right) (map[string]scope, error) {
+	byID := make(map[string]scope, len(f.projects))
+	return byID, f.within(right, func(p *auth.Place, words []string) error {
+		byID[p.ID] = scope{p.Title, words}
+		return nil
+	})
+}
+
+func (f *finder) findAllContainers() error {
+	scopes, err := f.scopes(auth.ViewContainer)
+	if err != nil {
+		return err
+	}
+	all, err := f.tx.ContainerSummaries()
+	for _, c := range all {
+		if in, ok := scopes[c.Project]; ok && !c.IsVersion {
+			f.add(Hit{Kind: Container, ID: c.ID, Title: c.Title, About: c.Description, Project: c.Project,
+				ProjectTitle: in.title}, in.words, slices.Concat(c.Labels, []string{c.Image})...)
+		}
+	}
+	return err
+}
+
+func (f *finder) findAllTemplates() error {
+	scopes, err := f.scopes(auth.ViewTemplate)
+	if err != nil {
+		return err
+	}
+	all, err := f.tx.TemplateSummaries()
+	for _, t := range all {
+		if in, ok := scopes[t.Project]; ok {
+			f.add(Hit{Kind: Template, ID: t.ID, Title: t.Title, About: t.Description, Project: t.Project,
+				ProjectTitle: in.title}, in.words, t.Image)
+		}
+	}
+	return err
+}
+
 func (f *finder) findContainers() error {
+	if f.actor.User.Superuser {
+		return f.findAllContainers()
+	}
 	seen := 0
 	return f.within(auth.ViewContainer, func(p *auth.Place, words []string) error {
 		for c, err := range f.tx.ContainersSaying(p.ID, words) {
@@ -263,6 +319,9 @@ func (f *finder) findTemplates() error {
 		if err := in(&auth.Place{Project: &state.Project{}}, f.words); err != nil {
 			return err
 		}
+	}
+	if f.actor.User.Superuser {
+		return f.findAllTemplates()
 	}
 	return f.within(auth.ViewTemplate, in)
 }

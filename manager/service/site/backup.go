@@ -8,6 +8,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
 )
@@ -32,8 +33,15 @@ func (s *Service) BackedUp(a auth.Actor, tasks []TaskStatus) (bool, error) {
 	if slices.ContainsFunc(tasks, func(t TaskStatus) bool { return t.Name == BackupTask && t.Next != nil }) {
 		return true, nil
 	}
-	recent := timeline.Filter{Name: "backup_create", From: time.Now().AddDate(0, 0, -7), Limit: 1}
-	events, err := s.cfg.Timeline.List(a, "", recent)
+	var events []state.Event
+	since := time.Now().AddDate(0, 0, -7)
+	err := s.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
+		events, err = tx.EventPage("", false, 0, 1, func(e *state.Event) (keep, more bool) {
+			recent := !e.Time.Before(since)
+			return recent && e.Name == "backup_create", recent
+		})
+		return err
+	})
 	return len(events) > 0, err
 }
 

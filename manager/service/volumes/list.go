@@ -123,8 +123,8 @@ func (r *reader) entries(f Filter) (entries []Entry, err error) {
 		entries = append(entries, more...)
 	}
 	slices.SortFunc(entries, func(a, b Entry) int {
-		if order := cmp.Or(human.Compare(a.ProjectTitle, b.ProjectTitle), cmp.Compare(a.Project, b.Project)); order != 0 {
-			return order
+		if a.Project != b.Project {
+			return cmp.Or(human.Compare(a.ProjectTitle, b.ProjectTitle), cmp.Compare(a.Project, b.Project))
 		}
 		return cmp.Or(human.Compare(a.Pattern, b.Pattern), human.Compare(a.Owner, b.Owner), cmp.Compare(a.at, b.at))
 	})
@@ -171,9 +171,10 @@ func (r *reader) entriesIn(project string, f Filter) (entries []Entry, err error
 	return entries, err
 }
 
-// entry reports whether a volume is in the list. gone is set for a deleted volume. The recorded owner may be empty for a
-// personal volume of an earlier release.
-func (r *reader) entry(record state.Volume, gone *state.SnapshotRepository, f Filter) (e Entry, visible bool, err error) {
+// entry reports whether a volume is in the list. gone is set for a deleted volume. The recorded owner may be empty for
+// a personal volume of an earlier release.
+func (r *reader) entry(record state.Volume, gone *state.SnapshotRepository,
+	f Filter) (e Entry, visible bool, err error) {
 	if f.owner != "" && !strings.Contains(record.Name, f.owner) {
 		return e, false, nil
 	}

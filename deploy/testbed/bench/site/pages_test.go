@@ -2,7 +2,6 @@ package site_test
 
 import (
 	"net/http"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -13,9 +12,10 @@ import (
 const (
 	smallSite, largeSite = 200, 10_000
 	folderSize           = 1000
-	// Each figure is the median of rounds that alternate between the sites, and each round lasts at least roundTime.
-	rounds    = 3
-	roundTime = 60 * time.Millisecond
+	// Requests alternate between the sites, so that garbage collection and periodic tasks affect both alike. Each page
+	// gets at least minPairs, and minTime of CPU.
+	minPairs = 5
+	minTime  = 500 * time.Millisecond
 )
 
 type page struct{ name, path string }
@@ -72,7 +72,7 @@ var (
 		{"quotas", "/kioscadmin/overview/quotas"},
 		{"all-volumes", "/kioscadmin/overview/volumes"},
 		{"site-timeline", "/timeline/site"},
-		{"api-accounts", "/kioscadmin/api/users/list?page=1"},
+		{"sorted-containers", "/kioscadmin/overview/containers?sort=title"},
 	}
 )
 
@@ -86,19 +86,20 @@ func BenchmarkPages(b *testing.B) {
 	measure := func(who string, as func(*site) login, pages []page) {
 		for _, p := range pages {
 			b.Run(who+"/"+p.name, func(b *testing.B) {
-				var onSmall, onLarge []float64
-				var size int64
-				runtime.GC()
-				for range rounds {
+				small.cost(b, as(small), p.path) // fills the caches
+				first, size := large.cost(b, as(large), p.path)
+				var onSmall, onLarge, pairs float64
+				for ; pairs < minPairs || onSmall+onLarge < float64(minTime.Milliseconds()); pairs++ {
 					cost, _ := small.cost(b, as(small), p.path)
-					onSmall = append(onSmall, cost)
-					cost, size = large.cost(b, as(large), p.path)
-					onLarge = append(onLarge, cost)
+					onSmall += cost
+					cost, _ = large.cost(b, as(large), p.path)
+					onLarge += cost
 				}
 				b.ReportMetric(0, "ns/op")
-				b.ReportMetric(median(onSmall), "ms@200")
-				b.ReportMetric(median(onLarge), "ms@10000")
-				b.ReportMetric(median(onLarge)/median(onSmall), "ratio")
+				b.ReportMetric(onSmall/pairs, "ms@200")
+				b.ReportMetric(onLarge/pairs, "ms@10000")
+				b.ReportMetric(onLarge/onSmall, "ratio")
+				b.ReportMetric(first, "ms-first@10000")
 				b.ReportMetric(float64(size)/1000, "kB@10000")
 			})
 		}
@@ -107,16 +108,12 @@ func BenchmarkPages(b *testing.B) {
 	measure("admin", func(s *site) login { return s.admin }, slices.Concat(sharedPages, adminPages))
 }
 
-// cost returns the mean CPU time of a request in milliseconds, and the size of its response.
+// cost returns the CPU time of a request in milliseconds, and the size of its response.
 func (s *site) cost(b *testing.B, as login, path string) (ms float64, size int64) {
-	start, n := cpuTime(), 0
-	for ; cpuTime()-start < roundTime; n++ {
-		status, got, err := s.request(as, path)
-		require.NoError(b, err)
-		require.Less(b, status, http.StatusBadRequest, path)
-		size = got
-	}
-	return (cpuTime() - start).Seconds() * 1000 / float64(n), size
+	start := cpuTime()
+	status, size, err := s.request(as, path)
+	used := cpuTime() - start
+	require.NoError(b, err)
+	require.Less(b, status, http.StatusBadRequest, path)
+	return used.Seconds() * 1000, size
 }
-
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
