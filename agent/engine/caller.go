@@ -18,7 +18,8 @@ type ProjectNetwork struct {
 	Subnet      netip.Prefix
 	Gateway     netip.Addr // the host's own address in it, which its containers reach
 	Bridge      string     // the host's interface in it
-	// Networks sets Running if one of this node's containers runs in it, and UsesResolver if one has DNSGateway.
+	// Networks sets Running if one of this node's containers runs or is paused in it, and UsesResolver if one has
+	// DNSGateway.
 	Running, UsesResolver bool
 }
 
@@ -58,7 +59,7 @@ func (e *Engine) Networks(ctx context.Context) (list []ProjectNetwork, err error
 		c := &containers[i]
 		project := c.Labels[labelProject]
 		mine[project] = true
-		running[project] = running[project] || c.State == container.StateRunning
+		running[project] = running[project] || c.State == container.StateRunning || c.State == container.StatePaused
 		resolving[project] = resolving[project] ||
 			c.State != container.StateExited && DNS(c.Labels[labelDNS]) == DNSGateway
 	}

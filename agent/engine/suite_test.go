@@ -79,6 +79,7 @@ var tests = map[string]func(*testing.T){
 	"ANewVolumeBelongsToTheUser":       testANewVolumeBelongsToTheUser,
 	"AUsedVolumeKeepsItsOwner":         testAUsedVolumeKeepsItsOwner,
 	"AnEmptyVolumeStaysWritable":       testAnEmptyVolumeStaysWritable,
+	"SuspendedAppsCountAsRunning":      testSuspendedAppsCountAsRunning,
 	"AnEmptyVolumeFollowsItsApp":       testAnEmptyVolumeFollowsItsApp,
 	"Entrypoint":                       testEntrypoint,
 	"InitReapsAndForwardsSignals":      testInitReapsAndForwardsSignals,

@@ -181,7 +181,8 @@ func (e *Engine) keepOwners(ctx context.Context, imageID string, volumes []mount
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	args := filters.NewArgs(filters.Arg("status", "created"), filters.Arg("status", "running"))
+	args := filters.NewArgs(filters.Arg("status", "created"), filters.Arg("status", "running"),
+		filters.Arg("status", "paused"))
 	for _, v := range volumes {
 		args.Add("volume", v.Source)
 	}

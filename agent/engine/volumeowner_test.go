@@ -9,6 +9,7 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/agent/engine"
@@ -138,6 +139,31 @@ func testAnEmptyVolumeStaysWritable(t *testing.T) {
 	require.Empty(t, chown(t, e, first, spec))
 	createFrom(t, e, imageID, spec) // a second replica
 	require.Equal(t, "write works\n", runToExit(t, e, first))
+}
+
+func testSuspendedAppsCountAsRunning(t *testing.T) {
+	t.Parallel()
+	e, imageID := openEngine(t, ""), imageWithUser(t, "jovyan", accounts)
+	spec := specOf(randomHex(4), "wait")
+	spec.Volumes = []wire.Volume{{Name: "work", Path: "/empty"}}
+	first := createFrom(t, e, imageID, spec)
+	require.Empty(t, chown(t, e, first, spec))
+	require.NoError(t, e.Start(t.Context(), first))
+	require.NoError(t, e.Freeze(t.Context(), first, engine.ForSuspension))
+
+	networks, err := e.Networks(t.Context())
+	require.NoError(t, err)
+	require.Len(t, networks, 1)
+	assert.True(t, networks[0].Running)
+
+	createFrom(t, e, imageID, spec) // a second replica
+	require.NoError(t, e.Thaw(t.Context(), first, engine.ForSuspension))
+	archive, _, err := docker.CopyFromContainer(t.Context(), first, "/empty")
+	require.NoError(t, err)
+	defer archive.Close()
+	dir, err := tar.NewReader(archive).Next()
+	require.NoError(t, err)
+	assert.Equal(t, 1000, dir.Uid)
 }
 
 func testAnEmptyVolumeFollowsItsApp(t *testing.T) {
