@@ -77,7 +77,7 @@ func statusText(status string, r client.Readiness) string {
 	switch {
 	case r.HostUnreachable:
 		return "host unreachable"
-	case status == "running" && orEmpty(r.Outcome) == client.OutcomeFailed:
+	case (status == "running" || status == "running (suspended)") && orEmpty(r.Outcome) == client.OutcomeFailed:
 		return "running (rollout failed)"
 	case isStarting(status, r) && r.PortProblem != nil:
 		return "starting (check the port)"

@@ -163,6 +163,9 @@ func TestWait_PullFailsWhileTheAppRuns(t *testing.T) {
 	s.Do(&state.ContainerReported{Container: id, Node: c.Instance.Node, State: state.Running,
 		DockerID: c.Instance.DockerID, IP: "172.30.0.9"})
 	require.Contains(t, s.ok("container", "ls"), "running (rollout failed)", "a later observation keeps the failure")
+	s.Do(&state.ContainerReported{Container: id, Node: c.Instance.Node, State: state.Running,
+		DockerID: c.Instance.DockerID, Suspension: state.Suspension{IdleSince: time.Now().UTC()}})
+	require.Contains(t, s.ok("container", "ls"), "running (rollout failed)", "and so does a suspension")
 }
 
 func TestWait_OlderManager(t *testing.T) {
