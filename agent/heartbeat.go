@@ -62,7 +62,7 @@ func newHeartbeats(a *Agent) *heartbeats {
 }
 
 // tell completes what Docker says of a Docker container: whether its app answers. One that was started a while ago, by
-// an agent before this, is taken to answer until it is found not to.
+// an agent before this, is taken to answer until it is found not to. So is one that such an agent has suspended.
 func (h *heartbeats) tell(o *wire.Observed) {
 	text, once := strings.CutPrefix(o.Heartbeat, wire.HeartbeatOnce)
 	scheme, port, path, ok := cutBeat(text)
@@ -81,7 +81,7 @@ func (h *heartbeats) tell(o *wire.Observed) {
 			port:      port,
 			scheme:    scheme,
 			since:     time.Now(),
-			silent:    time.Since(o.StartedAt) < youngFor,
+			silent:    time.Since(o.StartedAt) < youngFor && !h.agent.suspender.Suspended(o.DockerID),
 			once:      once,
 		}
 		h.of[o.DockerID] = one

@@ -68,6 +68,8 @@ func (r *readiness) annotate(o *wire.Observed) {
 	case p != nil:
 		p.cancel()
 		delete(r.probes, o.DockerID)
+	case isRunning(*o) && r.agent.suspender.Suspended(o.DockerID): // by an earlier process; a probe would resume it
+		r.probes[o.DockerID], o.Closed = &probe{cancel: func() {}}, nil
 	case isRunning(*o) && o.Port != 0 && r.ctx.Err() == nil:
 		ctx, cancel := context.WithCancel(r.ctx)
 		p, app := &probe{cancel: cancel, closed: o.Closed}, *o

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/transfer"
@@ -210,4 +211,40 @@ func TestSuspension_WithOrdersAndSnapshots(t *testing.T) {
 	left, err := os.ReadDir(filepath.Join(h.cfg.Dir, "suspended"))
 	require.NoError(t, err)
 	require.Empty(t, left)
+}
+
+func TestSuspension_OutlastsARestartOfTheAgent(t *testing.T) {
+	t.Parallel()
+	h := newIdleHost(newWorld(t))
+	a := h.startApp(wire.Spec{Command: []string{"health", "8080"}, Heartbeat: "/health?full=1"})
+	h.allow(shortIdle, a)
+	h.awaitSuspension(a)
+	h.stop()
+	before, err := h.cfg.Engine.Sample(t.Context(), a.dockerID)
+	require.NoError(t, err)
+
+	h.startAgent()
+	var o wire.Observed
+	eventually(t, "the app counts as ready", func() bool {
+		for _, o = range h.agent.watch.inventory(t.Context()).Containers {
+			return o.Closed == nil
+		}
+		return false
+	})
+	assert.False(t, o.Silent, "no health check could clear this while the app is paused")
+	after, err := h.cfg.Engine.Sample(t.Context(), a.dockerID)
+	require.NoError(t, err)
+	assert.Equal(t, before.Sent, after.Sent, "a probe of its port would resume it")
+}
+
+func TestSuspension_CountsOnlyMeasuredIdleTime(t *testing.T) {
+	t.Parallel()
+	h := newIdleHost(newWorld(t))
+	unwatched, other := h.startApp(echoServer), h.startApp(echoServer)
+	h.allow(shortIdle, other)
+	h.awaitSuspension(other)
+	allowed := time.Now()
+	h.allow(shortIdle, unwatched)
+	o := h.awaitSuspension(unwatched)
+	require.LessOrEqual(t, o.Suspended.Idle, time.Since(allowed), "it may have been computing before")
 }

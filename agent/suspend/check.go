@@ -123,9 +123,8 @@ func (s *Suspender) checkRunning(ctx context.Context, a *app) error {
 	if err != nil {
 		return err
 	}
-	// Over a longer gap, the average would hide a computation that has just begun.
-	comparable := now.at.Sub(a.last.at) <= 2*maxSampleInterval
-	busy := comparable && now.busySince(a.last)
+	// Time without samples does not count as idle, because the average over a long gap would hide a computation.
+	busy := now.at.Sub(a.last.at) > 2*maxSampleInterval || now.busySince(a.last)
 	a.last = now
 	s.mu.Lock()
 	if busy {
@@ -137,7 +136,7 @@ func (s *Suspender) checkRunning(ctx context.Context, a *app) error {
 		a.refusals = 0
 		return nil
 	}
-	if !comparable || now.at.Before(a.retry) || s.cfg.Engine.Frozen(a.id) {
+	if busy || now.at.Before(a.retry) || s.cfg.Engine.Frozen(a.id) {
 		return nil
 	}
 	// Looking for connections takes a helper container, so an app that keeps one open is not asked at each check.

@@ -116,6 +116,14 @@ func (s *Suspender) Observe(o *wire.Observed) {
 	}
 }
 
+// Suspended reports whether a Docker container is suspended, which implies that its app was ready.
+func (s *Suspender) Suspended(dockerID string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.apps[dockerID]
+	return a != nil && a.record != nil
+}
+
 // Connect resumes an app if necessary, and keeps it running until done is called, which is required after an error too.
 func (s *Suspender) Connect(ctx context.Context, dockerID string) (done func(), err error) {
 	s.mu.Lock()
