@@ -41,6 +41,7 @@ type Config[C any] struct {
 
 	mu       sync.RWMutex
 	config   *C
+	index    uint64 // config reflects at least this AppliedIndex
 	mistakes map[string]msg.Text
 	since    time.Time // when the hashes last changed
 }
@@ -54,7 +55,8 @@ func New[C any](opts Options[C]) *Config[C] {
 // Current returns the current configuration. Call it for each use.
 func (c *Config[C]) Current() *C {
 	c.mu.RLock()
-	config, current := c.config, len(c.changed) == 0
+	// The watch fires only after AppliedIndex has advanced, which is too late for callers that cache by that index.
+	config, current := c.config, len(c.changed) == 0 && c.opts.Store.UntouchedSince(c.index, state.TopicSettings)
 	c.mu.RUnlock()
 	if current {
 		return config
@@ -71,6 +73,7 @@ func (c *Config[C]) reload() (*C, map[string]msg.Text) {
 	case <-c.changed:
 	default:
 	}
+	c.index = c.opts.Store.AppliedIndex()
 	if c.opts.With == nil {
 		return c.config, nil
 	}
