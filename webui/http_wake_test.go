@@ -328,3 +328,24 @@ func TestNetworkPage_FollowsBlockedDestinations(t *testing.T) {
 	require.Len(t, allowButtons(got.Parts["blocked"]), 1)
 	require.NotContains(t, s.follow("guest", "/follow"+s.networkPath()).until("change", ""), "pypi.example.org")
 }
+
+func TestVolumePage_WakesWhenTheFinalSnapshotEnds(t *testing.T) {
+	s, hosts := newVolumeSite(t)
+	v := s.Volume("data")
+	hosts.Put(managertest.Host, v, make([]byte, 2048))
+	path := s.Project + "/" + v.Name
+	require.Equal(t, 302, s.post("owner", "/volumes/snapshot/"+path).status)
+	require.Equal(t, 302, s.post("owner", "/volumes/delete/"+path).status)
+	require.Contains(t, s.get("owner", "/volumes/detail/"+path).body, "taking a final snapshot")
+	var held []state.VolumeDeletion
+	s.View(func(tx *state.Tx) (err error) {
+		held, err = tx.HeldVolumeDeletions()
+		return err
+	})
+	for _, p := range s.probes("owner", "/follow/volumes/detail/"+path) {
+		s.Do(&state.VolumeDeletionReleased{Node: held[0].Node, ID: held[0].ID, Repository: held[0].Repository})
+		woken, change := p.Step()
+		require.NotEmpty(t, change)
+		require.True(t, woken)
+	}
+}

@@ -237,6 +237,7 @@ func (c *VolumeDeletionReleased) apply(tx *Tx) (any, error) {
 	}
 	tx.touch(TopicPending)
 	tx.touch(TopicSnapshots)
+	tx.touchVolume(d.Volume)
 	d.Repository, d.Epoch = "", 0
 	return nil, tx.put(bucketVolumeDeletions, key(c.Node, c.ID), d)
 }
