@@ -8,15 +8,16 @@ import (
 	"kiosc/cluster/wire"
 )
 
-// hostMemory reads the machine's memory. The kernel shows the whole machine to an agent in a container, too.
-func hostMemory() wire.Memory {
+// hostMemory reads the memory of the agent's machine, which an agent in a container sees too. It is unknown if Docker
+// has less, as in a virtual machine.
+func (a *Agent) hostMemory() wire.Memory {
 	text, _ := os.ReadFile("/proc/meminfo")
 	var total, available uint64
 	found := 0
 	for line := range strings.Lines(string(text)) {
 		n, _ := fmt.Sscanf(line, "MemTotal: %d kB", &total)
 		m, _ := fmt.Sscanf(line, "MemAvailable: %d kB", &available)
-		if found += n + m; found == 2 {
+		if found += n + m; found == 2 && total<<10 <= uint64(a.engine.Memory()) {
 			return wire.Memory{Available: available << 10, Total: total << 10}
 		}
 	}

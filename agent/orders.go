@@ -170,7 +170,7 @@ func (o *orders) answerLease(l *wire.Lease) error {
 		DockerAway: o.agent.watch.isAway(),
 		Disk:       disk,
 		OtherDisk:  otherDisk,
-		Memory:     hostMemory(),
+		Memory:     o.agent.hostMemory(),
 		Exposed:    o.agent.firewall.status(),
 		Warnings:   o.agent.engine.Warnings(),
 		Egress:     o.agent.firewall.egressStatus(),

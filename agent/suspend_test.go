@@ -40,6 +40,7 @@ func newIdleHost(w *world) *idleHost {
 	w.Cleanup(func() { h.stop() })
 	h.leader = h.session.lead(5)
 	h.leader.has()
+	eventually(w.T, "Docker's configuration is read", func() bool { return h.cfg.Engine.Memory() > 0 })
 	return h
 }
 

@@ -121,6 +121,7 @@ type Engine struct {
 	helpers      helpers
 	helperImages helperImages
 	freezes      freezes
+	memory       atomic.Int64
 }
 
 func connect(host string) (*client.Client, error) {

@@ -18,9 +18,13 @@ func (e *Engine) Refresh(ctx context.Context) error {
 	if err != nil {
 		return explain(err, "reading Docker's configuration")
 	}
+	e.memory.Store(info.MemTotal)
 	e.Warn("limits", limitsWarning(&info))
 	return nil
 }
+
+// Memory returns the total memory of Docker's machine in bytes, or 0 before the first Refresh.
+func (e *Engine) Memory() int64 { return e.memory.Load() }
 
 // limitsWarning names the cgroup controllers that Docker lacks. Without memory or pids it discards those limits, and
 // without cpu it rejects containers that have a CPU limit.
