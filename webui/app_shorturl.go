@@ -5,11 +5,14 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/gofiber/fiber/v2"
 	"golang.org/x/text/unicode/norm"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/versions"
 )
@@ -59,31 +62,46 @@ func slug(title string) string {
 
 // titleName is a title as it appears in short URLs without an ID.
 func titleName(title string) string {
-	between := func(r rune) bool { return strings.ContainsRune(" -_.,:;/\\()[]{}'\"&+?!#%", r) }
-	return strings.Join(strings.FieldsFunc(strings.ToLower(title), between), "-")
+	name, separated := make([]byte, 0, 64), false
+	for _, r := range title {
+		if strings.ContainsRune(" -_.,:;/\\()[]{}'\"&+?!#%", r) {
+			separated = len(name) > 0
+			continue
+		}
+		if separated {
+			name, separated = append(name, '-'), false
+		}
+		name = utf8.AppendRune(name, unicode.ToLower(r))
+	}
+	return string(name)
 }
 
 // appsNamed returns the apps that a short URL stands for: by ID, else by title, else by an earlier title.
-func appsNamed(all []apps.Openable, name string) (found []apps.Openable) {
+func (ui *UI) appsNamed(a auth.Actor, name string) ([]apps.Openable, error) {
 	exact, plain := titleName(name), slug(name)
-	id := plain[strings.LastIndexByte(plain, '-')+1:]
-	matches := func(title string) bool { return titleName(title) == exact || plain != "" && slug(title) == plain }
-	for _, fits := range []func(*apps.Openable) bool{
-		func(app *apps.Openable) bool { return shortID(app.ID) == id },
-		func(app *apps.Openable) bool { return titleName(app.Title) == exact },
-		func(app *apps.Openable) bool { return slices.ContainsFunc(app.FormerTitles, matches) },
-		func(app *apps.Openable) bool { return matches(app.Title) },
-	} {
-		for i := range all {
-			if fits(&all[i]) {
-				found = append(found, all[i])
-			}
-		}
-		if len(found) > 0 {
-			break
+	if id := plain[strings.LastIndexByte(plain, '-')+1:]; len(id) == shortIDLength {
+		if found, err := ui.svc.Apps.OpenableByIDPrefix(a, id); err != nil || len(found) > 0 {
+			return found, err
 		}
 	}
-	return found
+	matches := func(title string) bool { return titleName(title) == exact || plain != "" && slug(title) == plain }
+	return ui.svc.Apps.OpenableWhere(a, func(all []*state.ContainerSummary) (found []*state.ContainerSummary) {
+		for _, fits := range []func(*state.ContainerSummary) bool{
+			func(app *state.ContainerSummary) bool { return titleName(app.Title) == exact },
+			func(app *state.ContainerSummary) bool { return slices.ContainsFunc(app.FormerTitles, matches) },
+			func(app *state.ContainerSummary) bool { return matches(app.Title) },
+		} {
+			for _, app := range all {
+				if fits(app) {
+					found = append(found, app)
+				}
+			}
+			if len(found) > 0 {
+				break
+			}
+		}
+		return found
+	})
 }
 
 // appByName opens the app of a short URL. If there are several or none, it shows similar apps.
@@ -92,11 +110,10 @@ func (ui *UI) appByName(v *request) error {
 	if err != nil {
 		return errNoPage
 	}
-	all, err := ui.svc.Apps.Openable(v.Actor)
+	named, err := ui.appsNamed(v.Actor, name)
 	if err != nil {
 		return err
 	}
-	named := appsNamed(all, name)
 	var found []option
 	for _, app := range named {
 		found = append(found, option{lobbyWithQuery(v.Ctx, app.ID), msg.Verbatim(app.ProjectTitle + " / " + app.Title)})

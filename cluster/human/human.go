@@ -7,6 +7,7 @@ package human
 
 import (
 	"cmp"
+	"encoding/binary"
 	"strconv"
 	"strings"
 	"time"
@@ -72,6 +73,23 @@ func Compare(a, b string) int {
 		a, b = a[1:], b[1:]
 	}
 	return cmp.Compare(len(a), len(b))
+}
+
+// SortKey returns a string whose byte order is the order of Compare. It is cheaper for long lists.
+func SortKey(text string) string {
+	key := make([]byte, 0, 64)
+	for text = strings.ToLower(text); text != ""; {
+		n := digits(text)
+		if n == 0 {
+			key, text = append(key, text[0]), text[1:]
+			continue
+		}
+		// The 0 sorts among other characters like any digit, and the length puts shorter numbers first.
+		number := strings.TrimLeft(text[:n], "0")
+		key = append(binary.BigEndian.AppendUint32(append(key, '0'), uint32(len(number))), number...)
+		text = text[n:]
+	}
+	return string(key)
 }
 
 func isASCII(text string) bool {

@@ -19,6 +19,17 @@ func (tx *Tx) FilesSaying(project string, words []string) iter.Seq2[File, error]
 	return saying(tx, bucketFileNames, project, words, record, tx.File)
 }
 
+// ProjectsWithFiles returns the IDs of the projects that have a small file or a folder. It reads one key for each.
+func (tx *Tx) ProjectsWithFiles() map[string]bool {
+	ids := make(map[string]bool)
+	for k := tx.seek(bucketFileNames, nil); k != nil; {
+		project, _, _ := strings.Cut(string(k), "\x00")
+		ids[project] = true
+		k = tx.seek(bucketFileNames, []byte(project+"\x01"))
+	}
+	return ids
+}
+
 // TemplatesSaying is ContainersSaying for the templates of a project, or the site's if project is empty.
 func (tx *Tx) TemplatesSaying(project string, words []string) iter.Seq2[Template, error] {
 	record := func(id string) []byte { return tx.raw(bucketTemplates, []byte(id)) }

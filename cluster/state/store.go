@@ -110,6 +110,14 @@ func (tx *Tx) delete(bucket, key []byte) error {
 	return tx.kv.Delete(bucket, key)
 }
 
+// seek returns the first key that is not less than from, or nil.
+func (tx *Tx) seek(bucket, from []byte) []byte {
+	for k := range tx.kv.From(bucket, nil, from) {
+		return k
+	}
+	return nil
+}
+
 // clear deletes every key that begins with prefix.
 func (tx *Tx) clear(bucket, prefix []byte) error {
 	var keys [][]byte

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/human"
 	"kiosc/cluster/store"
 )
 
@@ -24,6 +25,8 @@ type ContainerSummary struct {
 	ID, Project, Title, Description, Repository, Image, Picture string
 	Labels, FormerTitles                                        []string
 	CreatedAt, ModifiedAt                                       time.Time
+	// TitleKey is the title's human.SortKey.
+	TitleKey string
 	Status
 	IsVersion, Asleep, IsPool bool
 	// Node, Serves and Rollout describe the primary instance, and are empty for a pool.
@@ -38,6 +41,7 @@ func (w *Workload) Summary() ContainerSummary {
 		ID:           w.ID,
 		Project:      w.Project,
 		Title:        w.Title,
+		TitleKey:     human.SortKey(w.Title),
 		Description:  w.Description,
 		Repository:   w.Repository,
 		Image:        w.Image(),
@@ -64,6 +68,47 @@ func (tx *Tx) ContainerSummaries() ([]*ContainerSummary, error) {
 	return tx.caches().containers.scan(tx, l.containers(), l.instances(), func(id string) (ContainerSummary, error) {
 		c, _, err := l.container(id)
 		return new(c.Workload()).Summary(), err
+	})
+}
+
+// ContainersByIDPrefix returns the containers whose ID begins with prefix, ordered by ID.
+func (tx *Tx) ContainersByIDPrefix(prefix string) (list []*ContainerSummary, err error) {
+	l := tx.layout()
+	for id := range tx.all(l.containers(), []byte(prefix)) {
+		c, _, err := l.container(string(id))
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, new(new(c.Workload()).Summary()))
+	}
+	return list, nil
+}
+
+// ImageSource describes where a container's image comes from.
+type ImageSource struct {
+	// Repository is in the form of ShortImage.
+	Project, Repository, Registry string
+	// HasLogin means that the container has a registry login of its own.
+	HasLogin bool
+	// PulledFrom is the registry of the image that the container last used; empty if that image was not pulled.
+	PulledFrom string
+}
+
+// ImageSources returns an entry for each container. The results are shared and must not be changed.
+func (tx *Tx) ImageSources() ([]*ImageSource, error) {
+	l := tx.layout()
+	return tx.caches().images.scan(tx, l.containers(), l.instances(), func(id string) (ImageSource, error) {
+		c, _, err := l.container(id)
+		source := ImageSource{
+			Project:    c.Project,
+			Repository: ShortImage(c.Repository),
+			Registry:   RegistryOf(c.Image()),
+			HasLogin:   c.RegistryUser != "",
+		}
+		if c.Used.Digest != "" {
+			source.PulledFrom = RegistryOf(c.Used.Name)
+		}
+		return source, err
 	})
 }
 

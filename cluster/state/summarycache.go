@@ -11,6 +11,7 @@ import (
 type summaries struct {
 	projects   summaryCache[Project]
 	containers summaryCache[ContainerSummary]
+	images     summaryCache[ImageSource]
 	templates  summaryCache[TemplateSummary]
 	users      summaryCache[User]
 	userList   atomic.Pointer[userList]

@@ -19,9 +19,24 @@ type Place struct {
 // actor's roles, and reads other projects only for a superuser.
 func (a Actor) Projects(tx *state.Tx, right Right) ([]Place, error) {
 	places, err := a.candidates(tx)
-	return slices.DeleteFunc(places, func(p Place) bool {
-		return !a.Can(*p.Project, p.Role, right) || right != FindProject && !a.Can(*p.Project, p.Role, FindProject)
-	}), err
+	return slices.DeleteFunc(places, func(p Place) bool { return !a.canIn(p, right) }), err
+}
+
+// Place returns one project, and reports whether Projects would include it.
+func (a Actor) Place(tx *state.Tx, id string, right Right) (place Place, ok bool, err error) {
+	p, known, err := tx.Project(id)
+	if err != nil || !known {
+		return place, false, err
+	}
+	p.Readme, place.Project = "", &p
+	if !a.User.Superuser {
+		place.Role, err = tx.RoleOf(id, a.User.ID)
+	}
+	return place, err == nil && a.canIn(place, right), err
+}
+
+func (a Actor) canIn(p Place, right Right) bool {
+	return a.Can(*p.Project, p.Role, right) && (right == FindProject || a.Can(*p.Project, p.Role, FindProject))
 }
 
 func (a Actor) candidates(tx *state.Tx) ([]Place, error) {

@@ -88,9 +88,13 @@ func (s *Service) PageIn(a auth.Actor, project string, pick Pick) (views []Conta
 	return views, err
 }
 
+func mayList(a auth.Actor) bool {
+	return a.Within(a.Project, auth.ListContainers) && auth.Can(a.User, "", auth.ListContainers)
+}
+
 // inProjects calls f with the projects in which the actor has a permission for containers.
 func (s *Service) inProjects(a auth.Actor, right auth.Right, f func(*state.Tx, []auth.Place) error) error {
-	if !a.Within(a.Project, auth.ListContainers) || !auth.Can(a.User, "", auth.ListContainers) {
+	if !mayList(a) {
 		return auth.ErrScope
 	}
 	return s.store.View(func(tx *state.Tx) error {
