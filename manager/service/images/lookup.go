@@ -103,7 +103,8 @@ func (s *Service) UsedImages(a auth.Actor) ([]string, error) {
 	return all[:min(len(all), maxUsed)], err
 }
 
-// usedImages reads all containers, at most once in imagesLife.
+// usedImages goes through the summaries of all containers, at most once in imagesLife. The actor's own projects are
+// not enough: an image is concealed because of the projects that the actor cannot view.
 func (s *Service) usedImages() (usedImages, error) {
 	s.cache.mu.Lock()
 	defer s.cache.mu.Unlock()
@@ -113,15 +114,16 @@ func (s *Service) usedImages() (usedImages, error) {
 	u := usedImages{at: time.Now(), registries: make(map[string]bool)}
 	u.private = make(map[string][]string)
 	err := s.store.View(func(tx *state.Tx) error {
-		var failed error
-		err := tx.EachContainer(func(c state.Container) bool {
-			if c.Used.Digest != "" {
-				u.registries[state.RegistryOf(c.Used.Name)] = true
+		sources, err := tx.ImageSources()
+		for _, source := range sources {
+			if source.PulledFrom != "" {
+				u.registries[source.PulledFrom] = true
 			}
-			failed = u.noteLogin(tx, &c)
-			return failed == nil
-		})
-		return errors.Join(err, failed)
+			if err := u.noteLogin(tx, source); err != nil {
+				return err
+			}
+		}
+		return err
 	})
 	if err == nil {
 		s.cache.used = u

@@ -8,11 +8,10 @@ import (
 )
 
 // noteLogin records that a container pulls its image with a registry login, so that the image may be private.
-func (u *usedImages) noteLogin(tx *state.Tx, c *state.Container) error {
-	_, login, err := tx.Registry(c.Project, state.RegistryOf(c.Image()))
-	name := state.ShortImage(c.Repository)
-	if (login || c.RegistryUser != "") && !slices.Contains(u.private[name], c.Project) {
-		u.private[name] = append(u.private[name], c.Project)
+func (u *usedImages) noteLogin(tx *state.Tx, c *state.ImageSource) error {
+	_, login, err := tx.Registry(c.Project, c.Registry)
+	if (login || c.HasLogin) && !slices.Contains(u.private[c.Repository], c.Project) {
+		u.private[c.Repository] = append(u.private[c.Repository], c.Project)
 	}
 	return err
 }
