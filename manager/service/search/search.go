@@ -5,6 +5,7 @@
 package search
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -125,7 +126,10 @@ type finder struct {
 	actor auth.Actor
 	query
 	projects []auth.Place
-	hits     []Hit // the best so far, in order
+	scopes   []scope
+	byID     map[string]*scope // for a superuser's search, which goes through the summaries of the whole site
+	lowered  []byte            // a buffer
+	hits     []Hit             // the best so far, in order
 	more     bool
 }
 
@@ -133,6 +137,7 @@ func (f *finder) find(filesOff bool) (err error) {
 	if f.projects, err = f.actor.Projects(f.tx, auth.FindProject); err != nil {
 		return err
 	}
+	f.findScopes()
 	for _, step := range []struct {
 		kind Kind
 		find func() error
@@ -150,9 +155,9 @@ func (f *finder) find(filesOff bool) (err error) {
 
 // add adds a thing whose id is one of the words, or that has all of them.
 func (f *finder) add(hit Hit, words []string, texts ...string) {
-	all := strings.ToLower(strings.Join(append(texts, hit.Title, hit.About), "\n"))
 	for _, word := range words {
-		if !strings.Contains(all, word) && word != hit.ID {
+		has := func(text string) bool { return f.contains(text, word) }
+		if !has(hit.Title) && !has(hit.About) && !slices.ContainsFunc(texts, has) && word != hit.ID {
 			return
 		}
 	}
@@ -165,6 +170,20 @@ func (f *finder) add(hit Hit, words []string, texts ...string) {
 	}
 	at, _ := slices.BinarySearchFunc(f.hits, hit, compareHits)
 	f.hits = slices.Insert(f.hits, at, hit)
+}
+
+// contains reports whether text in lower case contains word. It does not allocate for ASCII text.
+func (f *finder) contains(text, word string) bool {
+	f.lowered = append(f.lowered[:0], text...)
+	for i, c := range f.lowered {
+		if c >= utf8.RuneSelf {
+			return strings.Contains(strings.ToLower(text), word)
+		}
+		if 'A' <= c && c <= 'Z' {
+			f.lowered[i] = c + 'a' - 'A'
+		}
+	}
+	return bytes.Contains(f.lowered, []byte(word))
 }
 
 // rank is how well a title fits, from 0 for the very words that somebody has typed.
@@ -198,20 +217,44 @@ func (f *finder) findProjects() error {
 	return nil
 }
 
-// within calls find for each project in which the actor has a right, with the words that things in it must have. Those
-// in the project's title they needn't, unless all are in it.
-func (f *finder) within(right auth.Right, find func(p *auth.Place, words []string) error) error {
+// scope is a project with the words that things in it must have. Those in the project's title they needn't, unless all
+// are in it.
+type scope struct {
+	id, title string
+	words     []string
+	// The actor's permissions are decided once, so that the searches need not load the project again.
+	containers, templates, files bool
+}
+
+func (f *finder) findScopes() {
+	f.scopes = make([]scope, 0, len(f.projects))
 	for i := range f.projects {
 		p := &f.projects[i]
-		if p.Type != state.TypeProject || !f.actor.Can(*p.Project, p.Role, right) {
+		if p.Type != state.TypeProject {
 			continue
 		}
-		title := strings.ToLower(p.Title)
-		words := slices.DeleteFunc(slices.Clone(f.words), func(w string) bool { return strings.Contains(title, w) })
-		if len(words) == 0 {
-			words = f.words
+		words, inTitle := f.words, func(word string) bool { return f.contains(p.Title, word) }
+		if len(words) > 1 && slices.ContainsFunc(words, inTitle) {
+			if rest := slices.DeleteFunc(slices.Clone(words), inTitle); len(rest) > 0 {
+				words = rest
+			}
 		}
-		if err := find(p, words); err != nil {
+		can := func(right auth.Right) bool { return f.actor.Can(*p.Project, p.Role, right) }
+		f.scopes = append(f.scopes,
+			scope{p.ID, p.Title, words, can(auth.ViewContainer), can(auth.ViewTemplate), can(auth.ViewFiles)})
+	}
+	if f.actor.User.Superuser {
+		f.byID = make(map[string]*scope, len(f.scopes))
+		for i := range f.scopes {
+			f.byID[f.scopes[i].id] = &f.scopes[i]
+		}
+	}
+}
+
+// within calls find for each scope, until it fails.
+func (f *finder) within(find func(in *scope) error) error {
+	for i := range f.scopes {
+		if err := find(&f.scopes[i]); err != nil {
 			return err
 		}
 	}
@@ -225,44 +268,23 @@ func (f *finder) room(seen *int) bool {
 	return *seen <= maxCandidates
 }
 
-// scope is a project with the words that things in it must have.
-type scope struct {
-	title string
-	words []string
-}
-
-// scopes is within for a superuser's search, which goes through the summaries of the whole site.
-func (f *finder) scopes(right auth.Right) (map[string]scope, error) {
-	byID := make(map[string]scope, len(f.projects))
-	return byID, f.within(right, func(p *auth.Place, words []string) error {
-		byID[p.ID] = scope{p.Title, words}
-		return nil
-	})
-}
-
 func (f *finder) findAllContainers() error {
-	scopes, err := f.scopes(auth.ViewContainer)
-	if err != nil {
-		return err
-	}
 	all, err := f.tx.ContainerSummaries()
+	var texts []string
 	for _, c := range all {
-		if in, ok := scopes[c.Project]; ok && !c.IsVersion {
+		if in := f.byID[c.Project]; in != nil && in.containers && !c.IsVersion {
+			texts = append(append(texts[:0], c.Labels...), c.Image)
 			f.add(Hit{Kind: Container, ID: c.ID, Title: c.Title, About: c.Description, Project: c.Project,
-				ProjectTitle: in.title}, in.words, slices.Concat(c.Labels, []string{c.Image})...)
+				ProjectTitle: in.title}, in.words, texts...)
 		}
 	}
 	return err
 }
 
 func (f *finder) findAllTemplates() error {
-	scopes, err := f.scopes(auth.ViewTemplate)
-	if err != nil {
-		return err
-	}
 	all, err := f.tx.TemplateSummaries()
 	for _, t := range all {
-		if in, ok := scopes[t.Project]; ok {
+		if in := f.byID[t.Project]; in != nil && in.templates {
 			f.add(Hit{Kind: Template, ID: t.ID, Title: t.Title, About: t.Description, Project: t.Project,
 				ProjectTitle: in.title}, in.words, t.Image)
 		}
@@ -275,16 +297,19 @@ func (f *finder) findContainers() error {
 		return f.findAllContainers()
 	}
 	seen := 0
-	return f.within(auth.ViewContainer, func(p *auth.Place, words []string) error {
-		for c, err := range f.tx.ContainersSaying(p.ID, words) {
+	return f.within(func(in *scope) error {
+		if !in.containers {
+			return nil
+		}
+		for c, err := range f.tx.ContainersSaying(in.id, in.words) {
 			if c.Version != nil {
 				continue
 			}
 			if err != nil || !f.room(&seen) {
 				return err
 			}
-			f.add(Hit{Kind: Container, ID: c.ID, Title: c.Title, About: c.Description, Project: p.ID,
-				ProjectTitle: p.Title}, words, append(c.LabelTexts(), c.Image())...)
+			f.add(Hit{Kind: Container, ID: c.ID, Title: c.Title, About: c.Description, Project: in.id,
+				ProjectTitle: in.title}, in.words, append(c.LabelTexts(), c.Image())...)
 		}
 		return nil
 	})
@@ -292,38 +317,48 @@ func (f *finder) findContainers() error {
 
 func (f *finder) findFiles() error {
 	seen := 0
-	return f.within(auth.ViewFiles, func(p *auth.Place, words []string) error {
-		for file, err := range f.tx.FilesSaying(p.ID, words) {
+	var withFiles map[string]bool
+	if f.actor.User.Superuser {
+		withFiles = f.tx.ProjectsWithFiles()
+	}
+	return f.within(func(in *scope) error {
+		if !in.files || withFiles != nil && !withFiles[in.id] {
+			return nil
+		}
+		for file, err := range f.tx.FilesSaying(in.id, in.words) {
 			if err != nil || !f.room(&seen) {
 				return err
 			}
-			f.add(Hit{Kind: File, ID: file.ID, Title: file.Name, About: file.Description, Project: p.ID,
-				ProjectTitle: p.Title, Folder: file.Folder}, words)
+			f.add(Hit{Kind: File, ID: file.ID, Title: file.Name, About: file.Description, Project: in.id,
+				ProjectTitle: in.title, Folder: file.Folder}, in.words)
 		}
 		return nil
 	})
 }
 
 func (f *finder) findTemplates() error {
-	in := func(p *auth.Place, words []string) error {
-		for t, err := range f.tx.TemplatesSaying(p.ID, words) {
+	find := func(in *scope) error {
+		if !in.templates {
+			return nil
+		}
+		for t, err := range f.tx.TemplatesSaying(in.id, in.words) {
 			if err != nil {
 				return err
 			}
-			f.add(Hit{Kind: Template, ID: t.ID, Title: t.Title, About: t.Description, Project: p.ID,
-				ProjectTitle: p.Title}, words, t.Image())
+			f.add(Hit{Kind: Template, ID: t.ID, Title: t.Title, About: t.Description, Project: in.id,
+				ProjectTitle: in.title}, in.words, t.Image())
 		}
 		return nil
 	}
 	if f.actor.CanSite(auth.ViewSiteTemplate) {
-		if err := in(&auth.Place{Project: &state.Project{}}, f.words); err != nil {
+		if err := find(&scope{words: f.words, templates: true}); err != nil {
 			return err
 		}
 	}
 	if f.actor.User.Superuser {
 		return f.findAllTemplates()
 	}
-	return f.within(auth.ViewTemplate, in)
+	return f.within(find)
 }
 
 func (f *finder) findUsers() error {

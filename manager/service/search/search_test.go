@@ -81,6 +81,7 @@ func TestFind(t *testing.T) {
 		"type:container":               nil,
 	} {
 		require.Equal(t, want, found(s, "guest", query), query)
+		require.Equal(t, want, found(s, "root", query), query)
 	}
 	require.Empty(t, found(s, "outsider", "atlas"))
 	require.Empty(t, found(s, "guest", "outsider"), "users are for administrators")

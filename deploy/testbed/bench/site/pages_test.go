@@ -28,6 +28,7 @@ var (
 		{"home", "/"},
 		{"apps", "/apps/"},
 		{"short-url", "/apps/app-1"},
+		{"short-url-id", "/apps/app-0-" + container[:8]},
 		{"search", "/search/?q=study"},
 		{"containers", "/containerlist/"},
 		{"category", "/project/" + category},

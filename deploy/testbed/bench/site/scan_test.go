@@ -6,14 +6,19 @@ import (
 	"math"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/state"
 	"kiosc/manager/api"
+	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/webui"
 )
 
@@ -105,6 +110,60 @@ func TestLargeSite(t *testing.T) {
 			assert.Equal(t, http.StatusOK, status, path)
 			assert.LessOrEqual(t, got, int64(limit), "keys read by GET %s", path)
 		}
+	})
+
+	t.Run("a short URL with an ID reads only its app", func(t *testing.T) {
+		const limit = 30
+		got, status := large.reads(large.admin, "/apps/any-title-"+container[:8], limit)
+		assert.Equal(t, http.StatusFound, status)
+		assert.LessOrEqual(t, got, int64(limit))
+	})
+
+	t.Run("the list of apps needs no lookups for unused apps", func(t *testing.T) {
+		const limit = 4 * size // the project, the container and its instance
+		got, status := large.reads(large.admin, "/containers/api/apps?page=1", limit)
+		assert.Equal(t, http.StatusOK, status)
+		assert.LessOrEqual(t, got, int64(limit))
+	})
+
+	t.Run("favourites and used apps come first", func(t *testing.T) {
+		app := func(i int) string { return idOf("container", i) }
+		var want []string
+		for i := 1; i < 10; i++ {
+			large.do(&state.FavouriteSet{Container: app(i * 50), User: idOf("admin", 0), Favourite: true},
+				&state.FavouriteSet{Container: app(i * 51), User: idOf("member", 0), Favourite: true})
+			want = append(want, app(i*50))
+		}
+		for i := 1; i < 10; i++ {
+			at := time.Now().UTC().Add(-time.Duration(i) * time.Hour)
+			large.do(&state.AppsAccessed{Accesses: []state.Access{
+				{Container: app(size - i), User: "root", First: at, Last: at},
+				{Container: app(size - i), User: "member", First: at, Last: at},
+				{Container: app(i * 7), User: "user00001", First: at, Last: at},
+			}})
+			want = append(want, app(size-i))
+		}
+		for i := range size {
+			if !slices.Contains(want, app(i)) {
+				want = append(want, app(i))
+			}
+		}
+		var list []client.App
+		large.decode("/containers/api/apps", &list)
+		var got []string
+		for _, one := range list {
+			if strings.HasPrefix(one.Title, "App ") { // not the demo app
+				got = append(got, one.UUID)
+			}
+		}
+		require.Equal(t, want, got)
+	})
+
+	t.Run("an administrator finds a file", func(t *testing.T) {
+		hits, _, err := large.manager.Service().Search.Find(auth.Operator(), "type:file sample")
+		require.NoError(t, err)
+		require.Len(t, hits, 1)
+		require.Equal(t, idOf("file", 0), hits[0].ID)
 	})
 
 	t.Run("REST pages add up to the whole list", func(t *testing.T) {
