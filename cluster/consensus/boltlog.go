@@ -181,7 +181,11 @@ func (l *boltLog) StoreLogs(entries []*raft.Log) error {
 func isLarge(entry *raft.Log) bool { return len(entry.Data) >= store.LargeValue }
 
 // entryEncoding is that of raft-boltdb.
-var entryEncoding = &codec.MsgpackHandle{BasicHandle: codec.BasicHandle{TimeNotBuiltin: true}}
+var entryEncoding = func() *codec.MsgpackHandle {
+	h := new(codec.MsgpackHandle)
+	h.TimeNotBuiltin = true
+	return h
+}()
 
 // putEntry stores an entry, and store.Spacers after a large one. Their keys are the entry's and one more byte.
 // raft-boltdb reads only the first eight bytes of a key, so it treats them as part of the entry, in every release.
