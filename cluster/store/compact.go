@@ -203,10 +203,11 @@ func (s *Store) replace(db *bolt.DB) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old, readers := s.db, s.readers
-	s.db, s.readers = db, new(sync.WaitGroup)
+	s.db, s.readers = db, new(sync.RWMutex)
 	s.retiring.Go(func() {
-		readers.Wait() // Close would wait too, but would make every reader wait for the slowest one
-		old.Close()    // the file is unlinked, so errors do not matter
+		readers.Lock() // Close would wait too, but would make every reader wait for the slowest one
+		defer readers.Unlock()
+		old.Close() // the file is unlinked, so errors do not matter
 	})
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 type Snapshot struct {
 	Index   uint64
 	btx     *bolt.Tx
-	readers *sync.WaitGroup
+	readers *sync.RWMutex
 }
 
 // Snapshot begins one. The caller must Close it.
@@ -40,7 +40,7 @@ func (s *Snapshot) Close() error {
 	}
 	err := s.btx.Rollback()
 	s.btx = nil
-	s.readers.Done()
+	s.readers.RUnlock()
 	return err
 }
 

@@ -54,8 +54,8 @@ type Store struct {
 	writing sync.Mutex
 	mu      sync.RWMutex
 	db      *bolt.DB
-	readers *sync.WaitGroup // the open read transactions of db
-	written keySet          // guarded by writing; nil unless Compact runs
+	readers *sync.RWMutex // read-locked by each open read transaction of db
+	written keySet        // guarded by writing; nil unless Compact runs
 
 	compacting sync.Mutex
 	retiring   sync.WaitGroup // closes replaced files
@@ -75,7 +75,7 @@ func Open(path string, schema Schema) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{path: path, schema: schema, db: db, readers: new(sync.WaitGroup), indexCh: make(chan struct{})}
+	s := &Store{path: path, schema: schema, db: db, readers: new(sync.RWMutex), indexCh: make(chan struct{})}
 	s.watches.init()
 	s.index, err = readIndex(db)
 	// A crash may have left these behind.
@@ -167,18 +167,18 @@ func (s *Store) View(f func(tx *Tx) error) error {
 	if err != nil {
 		return err
 	}
-	defer readers.Done()
+	defer readers.RUnlock()
 	defer btx.Rollback()
 	return f(&Tx{btx: btx})
 }
 
 // begin starts a read transaction, which keeps its file open even if the store replaces it. The caller calls
-// readers.Done after the rollback.
-func (s *Store) begin() (btx *bolt.Tx, readers *sync.WaitGroup, err error) {
+// readers.RUnlock after the rollback.
+func (s *Store) begin() (btx *bolt.Tx, readers *sync.RWMutex, err error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if btx, err = s.db.Begin(false); err == nil {
-		s.readers.Add(1)
+		s.readers.RLock()
 	}
 	return btx, s.readers, err
 }
