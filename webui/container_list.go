@@ -113,7 +113,7 @@ var orders = []struct {
 	{"created", "Created", true, func(a, b *apps.Entry) int { return a.CreatedAt.Compare(b.CreatedAt) }},
 	{"modified", "Modified", true, func(a, b *apps.Entry) int { return a.ModifiedAt.Compare(b.ModifiedAt) }},
 	{"state", "State", false, func(a, b *apps.Entry) int {
-		text := func(e *apps.Entry) string { return conditionText(&e.Status, e.Starting, e.Asleep).String() }
+		text := func(e *apps.Entry) string { return conditionText(e.Shown(), e.Starting, e.Asleep).String() }
 		return human.Compare(text(a), text(b))
 	}},
 }

@@ -60,17 +60,17 @@ type dynamicDetails struct {
 
 // stateText is the state in the words of pages.
 func stateText(view apps.ContainerView) msg.Text {
-	return conditionText(&view.Status, view.Rollout.Starting, !view.InPool() && view.Container.Asleep())
+	return conditionText(view.Shown(), view.Rollout.Starting, !view.InPool() && view.Container.Asleep())
 }
 
-func conditionText(s *state.Status, starting, asleep bool) msg.Text {
+func conditionText(shown msg.Text, starting, asleep bool) msg.Text {
 	switch {
 	case starting:
 		return "starting"
 	case asleep:
 		return "asleep"
 	}
-	return stateWords(s.Shown())
+	return stateWords(shown)
 }
 
 func stateWords(shown msg.Text) msg.Text {
