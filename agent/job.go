@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"kiosc/agent/bundles"
@@ -46,6 +47,7 @@ type job struct {
 
 	imageVolumes *wire.ImageVolumes // of a start
 	replaced     []string           // Docker IDs; see removeReplaced
+	started      string             // Docker ID
 }
 
 // actions is how each action is carried out. Each function returns what the container is afterwards.
@@ -318,16 +320,21 @@ func (j *job) startDocker(ctx context.Context, o wire.Observed) (string, wire.Ob
 	if err := j.report(ctx, false, "created", o); err != nil {
 		return "", o, err
 	}
-	if err := j.protect(ctx, o.DockerID); err != nil {
+	var files sync.WaitGroup
+	var noFiles string
+	files.Go(func() { noFiles = j.agent.files.Problem(ctx, j.order.Spec.Project) }) // also starts the project's listener
+	err := j.protect(ctx, o.DockerID)
+	if files.Wait(); err != nil {
 		return "", o, err
 	}
-	j.serveFiles(ctx)
+	j.warnOfFiles(noFiles)
 	if err := j.engine.Start(ctx, o.DockerID); err != nil {
 		return "", o, err
 	}
+	j.started = o.DockerID
 	j.line("task", "info", "Starting succeeded")
 	// A process that ended at once is reported as running first: the observation after this report says how it ended.
-	o, err := j.engine.Inspect(ctx, o.DockerID)
+	o, err = j.engine.Inspect(ctx, o.DockerID)
 	switch {
 	case o.IP != "":
 		j.detail("The app's IP address in the project network is %s.", o.IP)
@@ -337,11 +344,9 @@ func (j *job) startDocker(ctx context.Context, o wire.Observed) (string, wire.Ob
 	return "running", o, err
 }
 
-// serveFiles makes sure that the container's first question for a small file is answered, or says in its log why none
-// is.
-func (j *job) serveFiles(ctx context.Context) {
+// warnOfFiles logs why small files are unavailable, if the app refers to any.
+func (j *job) warnOfFiles(why string) {
 	spec := &j.order.Spec
-	why := j.agent.files.Problem(ctx, spec.Project)
 	asks := func(text string) bool { return strings.Contains(text, "://"+spec.FileHost+":") }
 	if why != "" && spec.FileHost != "" &&
 		slices.ContainsFunc(slices.Concat(spec.Entrypoint, spec.Command, spec.Env), asks) {

@@ -38,6 +38,7 @@ type readiness struct {
 
 type probe struct {
 	cancel context.CancelFunc
+	ended  <-chan struct{}  // nil if it never ran
 	closed *wire.ClosedPort // nil once the port is open; replaced, never modified
 }
 
@@ -72,12 +73,25 @@ func (r *readiness) annotate(o *wire.Observed) {
 		r.probes[o.DockerID], o.Closed = &probe{cancel: func() {}}, nil
 	case isRunning(*o) && o.Port != 0 && r.ctx.Err() == nil:
 		ctx, cancel := context.WithCancel(r.ctx)
-		p, app := &probe{cancel: cancel, closed: o.Closed}, *o
+		p, app := &probe{cancel: cancel, ended: ctx.Done(), closed: o.Closed}, *o
 		r.probes[o.DockerID] = p
 		r.all.Go(func() {
 			defer cancel()
 			r.await(ctx, p, app)
 		})
+	}
+}
+
+// wait returns once a Docker container is no longer being probed, or ctx has ended.
+func (r *readiness) wait(ctx context.Context, dockerID string) {
+	r.mu.Lock()
+	p := r.probes[dockerID]
+	r.mu.Unlock()
+	if p != nil && p.ended != nil {
+		select {
+		case <-p.ended:
+		case <-ctx.Done():
+		}
 	}
 }
 

@@ -5,14 +5,20 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"kiosc/agent/engine"
 	"kiosc/cluster/human"
 	"kiosc/cluster/wire"
 )
 
-// scarceSpace is the free disk space, in bytes, below which a start first deletes the previous writable layer.
-const scarceSpace = 1 << 30
+const (
+	// scarceSpace is the free disk space, in bytes, below which a start first deletes the previous writable layer.
+	scarceSpace = 1 << 30
+	// Otherwise it is deleted firstVisit after the app has opened its port, and at the latest after maxRemovalDelay.
+	firstVisit      = 500 * time.Millisecond
+	maxRemovalDelay = 3 * time.Second
+)
 
 func (j *job) removeAll(ctx context.Context, keepLog bool) (string, wire.Observed, error) {
 	found, err := j.engine.Find(ctx, j.order.Container)
@@ -74,6 +80,20 @@ func (j *job) replace(ctx context.Context, older []wire.Observed) (wire.Observed
 		}
 	}
 	return wire.Observed{}, nil
+}
+
+// awaitFirstVisit delays removeReplaced, which would compete with the starting app for the CPU and for Docker.
+func (j *job) awaitFirstVisit(ctx context.Context) {
+	if len(j.replaced) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxRemovalDelay)
+	defer cancel()
+	j.agent.readiness.wait(ctx, j.started)
+	select {
+	case <-time.After(firstVisit):
+	case <-ctx.Done():
+	}
 }
 
 // removeReplaced runs after the order's last report. If it fails or the agent crashes, the leader finds the Docker

@@ -95,6 +95,11 @@ func (w *workers) take(o *wire.Order) {
 }
 
 func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
+	j := &job{agent: w.agent, engine: w.agent.engine, order: o, expectRepeat: func() { mine.unfinished.Store(true) }}
+	defer func() { // without a slot; the next order cancels ctx, and waits for the removal
+		j.awaitFirstVisit(ctx)
+		j.removeReplaced(w.ctx)
+	}()
 	select {
 	case w.slots <- struct{}{}:
 		defer func() { <-w.slots }()
@@ -102,8 +107,6 @@ func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
 		return
 	}
 	defer w.agent.pauses.yield(o.Container)()
-	j := &job{agent: w.agent, engine: w.agent.engine, order: o, expectRepeat: func() { mine.unfinished.Store(true) }}
-	defer j.removeReplaced(w.ctx) // the next order cancels ctx, and waits for this
 	for wait := firstBackoff; ; wait = min(2*wait, lastBackoff) {
 		done, err := w.agent.suspender.Yield(ctx, o.Container)
 		if !errors.Is(err, engine.ErrUnavailable) { // a stop works on a paused Docker container, too
