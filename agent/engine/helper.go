@@ -37,8 +37,8 @@ const (
 	exitKilled  = 137
 )
 
-// Helper describes a throwaway container that runs a mode of this binary. It has no network and a read-only root; /tmp
-// is writable and counts as memory.
+// Helper describes a throwaway container that runs a mode of this binary. It has a read-only root, and no network
+// except in Connected. /tmp is writable and counts as memory.
 type Helper struct {
 	// Mode is a name that was passed to helper.Register.
 	Mode      string

@@ -125,11 +125,15 @@ func TestMemory_KeepsAppsThatAreNeeded(t *testing.T) {
 		}
 		host.Connect(f.m1.Manager)
 		f.container("resumed", suspendable)
+		f.container("reviewed", suspendable)
+		now := time.Now().UTC()
+		f.Do(&state.LinkCreated{Link: state.Link{ID: "l1", Hash: []byte("l1"), Container: "reviewed", Label: "Journal",
+			Review: true, MaxVisitors: 1, CreatedAt: now, ExpiresAt: now.Add(time.Hour)}})
 		f.container("replicas", func(s *spec.Spec) { s.Replicas, s.SuspendAfter = 2, 60 })
 		f.onDemand(spec.Seats, func(s *spec.Spec) { s.MinInstances, s.SuspendAfter = 1, 60 })
 		memory.Pass(time.Second)
 		pool := f.poolOf("replicas")
-		for _, id := range []string{"resumed", pool[0].ID, "seats"} {
+		for _, id := range []string{"resumed", "reviewed", pool[0].ID, "seats"} {
 			f.suspend(host, id, time.Hour)
 		}
 		seen := f.read("resumed")
@@ -138,12 +142,12 @@ func TestMemory_KeepsAppsThatAreNeeded(t *testing.T) {
 			Action: state.Stop, Suspended: true, At: time.Now().UTC()})
 		low.Store(true)
 		memory.Pass(time.Minute)
-		all := []string{"resumed", "seats", pool[0].ID, pool[1].ID}
+		all := []string{"resumed", "reviewed", "seats", pool[0].ID, pool[1].ID}
 		require.Equal(t, all, f.active(all...))
 
 		f.suspend(host, pool[1].ID, time.Hour)
 		memory.Pass(time.Minute)
-		require.Equal(t, all[:2], f.active(all...))
+		require.Equal(t, all[:3], f.active(all...))
 		require.Empty(t, f.poolOf("replicas"), "the replicas are not replaced")
 	})
 }
