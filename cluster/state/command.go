@@ -1,8 +1,10 @@
 package state
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/store"
@@ -17,8 +19,13 @@ type Command interface {
 	apply(tx *Tx) (any, error)
 }
 
-// commandFormat is the first byte of every encoded command.
-const commandFormat = 1
+// The first byte of an encoded command is its format. The kind, one byte of flags and the CBOR body follow.
+const (
+	// narrowFormat has a one-byte kind. Every kind that fits uses it, so that earlier releases can decode the command.
+	narrowFormat = 1
+	// wideFormat has a two-byte, big-endian kind, and needs feature level 7.
+	wideFormat = 2
+)
 
 // flagSkippable marks a command that a node which doesn't know its kind may pass over. Any other unknown kind stops
 // the node, because going on would let its state diverge.
@@ -28,7 +35,8 @@ const flagSkippable = 1
 // failure may undo it on the manager that has done so.
 func Restricts(c Command) bool {
 	if r, ok := c.(*Recorded); ok {
-		return len(r.Command) > 1 && !rowByKind[Kind(r.Command[1])].is(harmless)
+		inner, _, _, _ := splitCommand(r.Command)
+		return len(r.Command) > 1 && !rowByKind[inner].is(harmless)
 	}
 	r, ok := rowOf(c)
 	return ok && !r.is(harmless)
@@ -60,24 +68,45 @@ func Encode(c Command) ([]byte, error) {
 	if r.is(skippable) {
 		flags = flagSkippable
 	}
-	return append([]byte{commandFormat, byte(r.kind), flags}, body...), nil
+	return append(commandHeader(r.kind, flags), body...), nil
+}
+
+func commandHeader(kind Kind, flags byte) []byte {
+	if kind <= math.MaxUint8 {
+		return []byte{narrowFormat, byte(kind), flags}
+	}
+	return []byte{wideFormat, byte(kind >> 8), byte(kind), flags}
+}
+
+// splitCommand parses the header of an encoded command. On an error, the kind is 0, which no command has.
+func splitCommand(raw []byte) (kind Kind, flags byte, body []byte, err error) {
+	switch {
+	case len(raw) < 3, raw[0] == wideFormat && len(raw) < 4:
+		return 0, 0, nil, fmt.Errorf("the command is truncated (%d bytes)", len(raw))
+	case raw[0] == narrowFormat:
+		return Kind(raw[1]), raw[2], raw[3:], nil
+	case raw[0] == wideFormat && raw[1] != 0: // managers of earlier releases could not decode a narrow kind in this format
+		return Kind(binary.BigEndian.Uint16(raw[1:])), raw[3], raw[4:], nil
+	}
+	return 0, 0, nil, fmt.Errorf("%w (format %d, kind %d)", ErrNewer, raw[0], raw[1])
 }
 
 // Decode is the reverse of Encode. It returns nil for a command that may be passed over, and ErrNewer for any other
 // that this kiosc doesn't know.
 func Decode(raw []byte) (Command, error) {
-	if len(raw) < 3 {
-		return nil, fmt.Errorf("the command is truncated (%d bytes)", len(raw))
+	kind, flags, body, err := splitCommand(raw)
+	if err != nil {
+		return nil, err
 	}
-	r, ok := rowByKind[Kind(raw[1])]
-	if raw[0] != commandFormat || !ok {
-		if raw[0] == commandFormat && raw[2]&flagSkippable != 0 {
+	r, ok := rowByKind[kind]
+	if !ok {
+		if flags&flagSkippable != 0 {
 			return nil, nil
 		}
-		return nil, fmt.Errorf("%w (format %d, kind %d)", ErrNewer, raw[0], raw[1])
+		return nil, fmt.Errorf("%w (format %d, kind %d)", ErrNewer, raw[0], kind)
 	}
 	c := r.new()
-	if err := store.Unmarshal(raw[3:], c); err != nil {
+	if err := store.Unmarshal(body, c); err != nil {
 		if store.ExceedsLimits(err) {
 			err = fmt.Errorf("%w: %w", errPoison, err)
 		}

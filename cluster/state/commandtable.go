@@ -2,8 +2,8 @@ package state
 
 import "reflect"
 
-// Kind is a command's number in the Raft log. Numbers are never reused.
-type Kind byte
+// Kind is a command's number in the Raft log. Numbers are never reused. Those above 255 need feature level 7.
+type Kind uint16
 
 // commandTable has one row per command: type, number, feature level and traits. The level restricts proposals only; a
 // command that is already in the log is applied at any level.

@@ -20,7 +20,10 @@ var metaLevel = []byte("level")
 type FeatureLevel = validate.FeatureLevel
 
 // KnownLevel is the highest feature level that this kiosc knows. Level 0 is that of managers that tell of none.
-const KnownLevel FeatureLevel = 6
+const KnownLevel = Level7
+
+// Level7 gates everything that was added after release a3110a68.
+const Level7 FeatureLevel = 7
 
 // later is a command that may hold values which came after the command itself.
 type later interface {

@@ -24,14 +24,15 @@ var update = flag.Bool("update-manifest", false, "rewrite the manifest of the un
 
 // releasedManifests has the SHA-256 of each frozen file in testdata/manifest. A file lists what its release added.
 var releasedManifests = map[string]string{
-	"level-0-5321871.txt": "7e5d128e73602cdaa4310d5c4565727bb0f33c8e09ef27bafd349fbc8df5e898",
-	"level-4-4cb3af3.txt": "e2f270dabe15bce99b4c9be15e0a7297857260c805de27325ea551eb02c930da",
-	"level-4-71249c1.txt": "ef719ba0c97347d1a6315803cb0cbd37305d38224039554c85ba63f23fd2d945",
-	"level-5-807496c.txt": "19275608165e8926214a1d786cafc2f1f6cfd4fb2e378d94ce6fd3bcebfd2c24",
+	"level-0-5321871.txt":  "7e5d128e73602cdaa4310d5c4565727bb0f33c8e09ef27bafd349fbc8df5e898",
+	"level-4-4cb3af3.txt":  "e2f270dabe15bce99b4c9be15e0a7297857260c805de27325ea551eb02c930da",
+	"level-4-71249c1.txt":  "ef719ba0c97347d1a6315803cb0cbd37305d38224039554c85ba63f23fd2d945",
+	"level-5-807496c.txt":  "19275608165e8926214a1d786cafc2f1f6cfd4fb2e378d94ce6fd3bcebfd2c24",
+	"level-6-a3110a68.txt": "66f4477c906bd3459e7e65e4f1508eaed9afd4612d636adad035e122f51cb83a",
 }
 
 // releasedLevel is the highest frozen feature level.
-const releasedLevel FeatureLevel = 5
+const releasedLevel FeatureLevel = 6
 
 // releasedNames maps renamed command types to their names in the frozen manifests.
 var releasedNames = map[string]string{

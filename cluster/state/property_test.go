@@ -55,7 +55,7 @@ func runSequence(t *testing.T, seed uint64, effective map[Kind]bool, favored []c
 	g.favored = favored
 	levels := map[int]FeatureLevel{0: KnownLevel}
 	if seed%2 == 0 {
-		levels = map[int]FeatureLevel{0: oneOf(g, 0, 4, KnownLevel-1), sequenceLength / 2: KnownLevel}
+		levels = map[int]FeatureLevel{0: oneOf(g, 0, 4, 5, KnownLevel-1), sequenceLength / 2: KnownLevel}
 	}
 	var log [][]byte
 	restored, snapshotAt, before := newReplica(t), g.IntN(sequenceLength), leader.checksum()
@@ -71,7 +71,7 @@ func runSequence(t *testing.T, seed uint64, effective map[Kind]bool, favored []c
 		result, after := leader.apply(raw)[0], leader.checksum()
 		if after != before {
 			require.NoError(t, result.Err, "a rejected command changed the state")
-			effective[Kind(raw[1])] = true
+			effective[kindOf(raw)] = true
 			if *trace {
 				t.Logf("%[1]T %+[1]v", DecodeEntry(0, raw).Command)
 			}
@@ -91,6 +91,11 @@ func runSequence(t *testing.T, seed uint64, effective map[Kind]bool, favored []c
 			require.Equal(t, leader.dump(), r.dump(), name)
 		}
 	}
+}
+
+func kindOf(raw []byte) Kind {
+	kind, _, _, _ := splitCommand(raw)
+	return kind
 }
 
 func mustEncode(t testing.TB, c Command) []byte {
@@ -118,9 +123,9 @@ func FuzzCommand(f *testing.F) {
 		_, raw := g.next(r)
 		r.apply(raw)
 	}
-	for seen := make(map[byte]bool); len(seen) < len(commandTable); {
-		if _, raw := g.next(r); !seen[raw[1]] && !g.awkward {
-			seen[raw[1]] = true
+	for seen := make(map[Kind]bool); len(seen) < len(commandTable); {
+		if _, raw := g.next(r); !seen[kindOf(raw)] && !g.awkward {
+			seen[kindOf(raw)] = true
 			f.Add(raw)
 		}
 	}
