@@ -31,6 +31,8 @@ type Config struct {
 	Listen, ClusterListen string
 	// HTTPListen is where those who come over plain HTTP are led to Web.Site, host:port; empty for nowhere.
 	HTTPListen string
+	// AppListen is the host:port of the apps' origin; empty to derive it from Listen.
+	AppListen string
 	// Advertise is the host:port at which other nodes reach ClusterListen; empty for one that is found out.
 	Advertise string
 	// Name is what people call this manager.
@@ -132,6 +134,10 @@ type WebConfig struct {
 	// none.
 	Site *url.URL
 	Apps *proxy.AppHosts
+	// SeparateApps serves apps from another origin than Site, unless they have subdomains. It can change at run time.
+	SeparateApps bool
+	// AppURL is that origin, and implies SeparateApps; nil for a second port. It requires Site.
+	AppURL *url.URL
 	// Limits hold for each app, on each manager by itself.
 	Limits proxy.Limits
 }

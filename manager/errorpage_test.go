@@ -31,9 +31,7 @@ func linksOn(t *testing.T, page string) map[string]string {
 
 func TestProxyErrorPage_UsesOneLanguageAndLinksBackExceptForReviewers(t *testing.T) {
 	t.Parallel()
-	for name, hosts := range map[string]func(*manager.Config){
-		"path prefix": func(*manager.Config) {}, "subdomain": withAppHosts,
-	} {
+	for name, hosts := range appLayouts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := bootstrapped(t, hosts, func(cfg *manager.Config) { cfg.Site.ShareLinks = true })

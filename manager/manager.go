@@ -72,6 +72,8 @@ type Manager struct {
 	web         net.Listener
 	certificate *proxy.Certificate // nil for plain HTTP
 	plain       net.Listener       // nil for none; leads to web
+	appOrigin   *proxy.AppOrigin   // nil if apps have subdomains
+	appPort     appPort
 	admin       net.Listener
 	handoff     *handoff.Listener // nil for none, for the reason noHandoff
 	noHandoff   string
@@ -173,6 +175,9 @@ func New(ctx context.Context, cfg Config) (_ *Manager, err error) {
 		if m.metrics, err = net.Listen("tcp", cfg.MetricsListen); err != nil {
 			return nil, listenError(cfg.MetricsListen, err)
 		}
+	}
+	if err := m.listenAppsAsConfigured(); err != nil {
+		return nil, err
 	}
 	return m, nil
 }
@@ -437,6 +442,7 @@ func (m *Manager) close() {
 	if m.web != nil {
 		errs = append(errs, m.web.Close())
 	}
+	errs = append(errs, m.appPort.close())
 	if m.plain != nil {
 		errs = append(errs, m.plain.Close())
 	}

@@ -90,8 +90,10 @@ func restoreReleaseData(t *testing.T, file string) {
 		ClusterAddress: cfg.ClusterListen,
 	})
 	require.NoError(t, err)
+	withStoredAppOrigin(&cfg)
 	n := start(t, cfg)
 	n.wait("it is upgraded", func(s site.ClusterStatus) bool { return s.FeatureLevel == uint16(state.KnownLevel) })
+	require.Empty(t, n.m.AppURL(), "an upgraded site must opt in")
 	_, err = n.m.ContentStore().Key("test")
 	require.NoError(t, err, "the site secret exists as soon as the level is reached")
 	require.False(t, n.m.ContentStore().ImageArchive(), "an upgraded site must opt in")

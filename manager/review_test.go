@@ -86,9 +86,7 @@ func (r *reviewer) until(to string) (int, string) {
 // made it, and what these see before and after the visit.
 func TestReview_NeitherSideLearnsWhoTheOtherIs(t *testing.T) {
 	t.Parallel()
-	for name, hosts := range map[string]func(*manager.Config){
-		"below Kiosc's address": func(*manager.Config) {}, "at the app's own host": withAppHosts,
-	} {
+	for name, hosts := range appLayouts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := bootstrapped(t, hosts, func(cfg *manager.Config) {

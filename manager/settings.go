@@ -9,7 +9,7 @@ import (
 // now returns the configuration with the current site settings. Call it for each use.
 func (m *Manager) now() *Config { return m.settings.Current() }
 
-// followSettings gives the dispatcher what administrators set for the whole site, until ctx ends.
+// followSettings applies what administrators set for the whole site, until ctx ends.
 func (m *Manager) followSettings(ctx context.Context) error {
 	m.settings.Watch(ctx, func(config *Config, mistakes map[string]msg.Text) error {
 		for name, text := range mistakes {
@@ -17,6 +17,7 @@ func (m *Manager) followSettings(ctx context.Context) error {
 				text.String())
 		}
 		m.dispatcher.Change(config.dispatchSettings())
+		m.ensureAppOrigin()
 		return nil
 	})
 	return nil

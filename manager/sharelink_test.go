@@ -52,9 +52,7 @@ type shared struct {
 // TestLinks_ThroughTheFrontDoor has somebody without an account use an app by a link, until that is revoked.
 func TestLinks_ThroughTheFrontDoor(t *testing.T) {
 	t.Parallel()
-	for name, hosts := range map[string]func(*manager.Config){
-		"below Kiosc's address": func(*manager.Config) {}, "at the app's own host": withAppHosts,
-	} {
+	for name, hosts := range appLayouts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := bootstrapped(t, hosts, func(cfg *manager.Config) { cfg.Site.ShareLinks = true })

@@ -21,6 +21,7 @@ func (m *Manager) warnings() []msg.Text {
 		m.nodes.ClockWarnings(),
 		m.certificate.Warnings(time.Now()),
 		m.acme.Warnings(time.Now()),
+		m.appOriginWarnings(),
 		m.rotator.Warnings(time.Now()),
 		m.snapshots.Warnings(),
 	)

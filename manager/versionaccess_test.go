@@ -22,11 +22,10 @@ import (
 	"kiosc/manager/service/versions"
 )
 
-// versionSite runs a test with and without app subdomains, on a site whose setting for public versions can change.
+// versionSite runs a test in each way to serve apps, on a site whose setting for public versions can change.
 func versionSite(t *testing.T, test func(t *testing.T, n *node)) {
 	t.Parallel()
-	layouts := map[string]func(*manager.Config){"path": func(*manager.Config) {}, "subdomain": withAppHosts}
-	for name, hosts := range layouts {
+	for name, hosts := range appLayouts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := bootstrapped(t, hosts, func(cfg *manager.Config) {

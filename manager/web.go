@@ -28,9 +28,13 @@ const maxHead = 64 << 10
 // listenWeb opens the web port, and the one that leads there.
 func (m *Manager) listenWeb() (err error) {
 	web := m.cfg.Web
+	var hosts []string
+	if web.AppURL != nil {
+		hosts = append(hosts, web.AppURL.Hostname())
+	}
 	if web.CertFile == "" && (web.SelfSigned || web.ACME.Directory != "") {
 		if web.CertFile, web.KeyFile, err = proxy.SelfSigned(m.cfg.DataDir, m.cfg.Name, web.Site,
-			web.Apps); err != nil {
+			web.Apps, hosts...); err != nil {
 			return err
 		}
 	}
@@ -39,14 +43,10 @@ func (m *Manager) listenWeb() (err error) {
 			return err
 		}
 	}
-	ln, err := listenShared(m.cfg.Listen)
-	if err != nil {
-		return listenError(m.cfg.Listen, err)
+	if m.web, err = m.listenHTTP(m.cfg.Listen); err != nil {
+		return err
 	}
-	m.web = ln
-	if m.certificate != nil {
-		m.web = proxy.ListenTLS(ln.(*net.TCPListener), m.tlsConfig(), web.TrustedProxies)
-	}
+	m.appOrigin = m.newAppOrigin()
 	if m.cfg.HTTPListen == "" {
 		return nil
 	}
@@ -56,11 +56,24 @@ func (m *Manager) listenWeb() (err error) {
 	return nil
 }
 
+// listenHTTP opens a port for browsers, with TLS if the manager has a certificate.
+func (m *Manager) listenHTTP(address string) (net.Listener, error) {
+	ln, err := listenShared(address)
+	switch {
+	case err != nil:
+		return nil, listenError(address, err)
+	case m.certificate == nil:
+		return ln, nil
+	}
+	return proxy.ListenTLS(ln.(*net.TCPListener), m.tlsConfig(), m.cfg.Web.TrustedProxies), nil
+}
+
 // servePlain leads those who come over plain HTTP to the site's address.
 func (m *Manager) servePlain(ctx context.Context, app *fiber.App) error {
 	plain := proxy.Plain{
 		Site:   m.cfg.Web.Site,
 		Apps:   m.cfg.Web.Apps,
+		Origin: m.appOrigin,
 		Health: adaptor.FiberApp(app),
 		Logger: m.cfg.Logger,
 	}
@@ -124,9 +137,13 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 	options := webui.Options{Version: m.cfg.Build, Logger: m.cfg.Logger, CookiePrefix: prefix,
 		Secure:     func(c *fiber.Ctx) bool { return prefix != "" || secure(c) },
 		SameOrigin: proxy.SameOrigin,
+		AppOrigin:  m.appOriginFor,
 		Misrouted:  gate.Misrouted}
-	if web.Apps != nil {
+	switch {
+	case web.Apps != nil:
 		options.AppHosts = web.Apps
+	case m.appOrigin.Hostname() != "":
+		options.AppHosts = m.appOrigin
 	}
 	options.Site = m.siteAddress()
 	m.api = api.New(m.service, api.Options{
@@ -160,6 +177,9 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		Site:           web.Site,
 		Apps:           web.Apps,
 		Redeemer:       gate,
+		Origin:         m.appOrigin,
+		IsSitePath:     sitePaths(app),
+		Misrouted:      gate.Misrouted,
 		Logger:         m.cfg.Logger,
 		Grace:          m.cfg.ShutdownTimeout,
 		EndStreams:     ui.Close,
@@ -213,6 +233,9 @@ func (m *Manager) openACME() {
 	names := []string{web.Site.Hostname()}
 	if web.Apps != nil {
 		names = append(names, "*."+web.Apps.Domain())
+	}
+	if name := m.appOrigin.Hostname(); name != "" {
+		names = append(names, name)
 	}
 	m.acme = acme.New(acme.Config{
 		Settings:  web.ACME,

@@ -20,7 +20,7 @@ type Barred struct {
 	Target
 	// Frame is the address of the app, without a host. Base is what all of the app's addresses begin with.
 	Frame, Base string
-	// Site is the address of Kiosc's own pages, where the app has a host of its own; else empty.
+	// Site is the address of Kiosc's own pages, if the app has another origin; else empty.
 	Site string
 	// Languages are those that the browser asks for.
 	Languages string
@@ -70,10 +70,8 @@ func (s *Server) serveBar(c *client, req *request, b body, at location, target s
 		Target:    t,
 		Frame:     at.prefix + target,
 		Base:      at.prefix + "/",
+		Site:      at.site,
 		Languages: req.fields.list("Accept-Language"),
-	}
-	if at.prefix == "" {
-		of.Site = s.cfg.Apps.site
 	}
 	a := newAnswer(http.StatusOK)
 	var policy string

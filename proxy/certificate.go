@@ -79,6 +79,11 @@ func (c *Certificate) TLSConfig() *tls.Config {
 // Ends is until when the certificate is valid.
 func (c *Certificate) Ends() time.Time { return c.current.Load().Leaf.NotAfter }
 
+// Covers reports whether the certificate is valid for a host name.
+func (c *Certificate) Covers(name string) bool {
+	return c.current.Load().Leaf.VerifyHostname(name) == nil
+}
+
 // lastDays are how long before its end a certificate is warned of that somebody has to replace.
 const lastDays = 14 * 24 * time.Hour
 

@@ -78,12 +78,17 @@ func largestCookies(lines iter.Seq[string]) (names []string) {
 // cookiePlaces are the attributes with which a cookie may have been set that
 // the request shows: a browser deletes one only where path and domain are the
 // same.
-func (r *request) cookiePlaces() (places []string) {
+func (r *request) cookiePlaces() []string {
 	path, _, _ := strings.Cut(r.target, "?")
 	paths := []string{"/"}
 	if id, _, ok := split(path); ok {
 		paths = append(paths, Prefix+id, Prefix+id+"/")
 	}
+	return r.cookiePlacesAt(paths)
+}
+
+// cookiePlacesAt combines paths with the domains whose cookies reach the request's host.
+func (r *request) cookiePlacesAt(paths []string) (places []string) {
 	host := r.host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h

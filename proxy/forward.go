@@ -14,20 +14,33 @@ import (
 
 var buffers = sync.Pool{New: func() any { b := make([]byte, bufferSize); return &b }}
 
-// serveContainer answers one request to an app below Prefix.
-func (s *Server) serveContainer(c *client, req *request, b body, id, rest string) bool {
-	if rest == "" || rest[0] == '?' {
-		return s.answer(c, req, b, redirect(http.StatusPermanentRedirect, Prefix+id+"/"+rest))
-	}
-	who := s.credentials(req, id)
-	req.visit = authorization{who, id}
+// serveContainer answers one request to an app below Prefix on the site's origin. separate is set if apps are served
+// from Config.Origin.
+func (s *Server) serveContainer(c *client, req *request, b body, id, rest string, separate bool) bool {
 	at := location{id: id, rest: rest, prefix: Prefix + id}
+	moved := separate || s.cfg.Apps != nil
+	switch {
+	case moved && req.fields.get("Service-Worker") == "script":
+		return s.answer(c, req, b, evictWorker())
+	case rest == "" || rest[0] == '?':
+		return s.answer(c, req, b, redirect(http.StatusPermanentRedirect, Prefix+id+"/"+rest))
+	case !moved || req.isProbe():
+	case !separate && token(req.fields) == "":
+		return s.answer(c, req, b, redirect(http.StatusTemporaryRedirect, s.cfg.Apps.URL(id, rest)))
+	case separate && (token(req.fields) == "" || req.fields.get("Sec-Fetch-Mode") == "navigate"):
+		return s.answer(c, req, b, s.toAppOrigin(req, at, s.credentials(req, id)))
+	}
+	return s.serveWithSession(c, req, b, at)
+}
+
+// serveWithSession responds to a request for an app on the site's host, which gets the site's cookies on any port.
+func (s *Server) serveWithSession(c *client, req *request, b body, at location) bool {
+	who := s.credentials(req, at.id)
+	req.visit = authorization{who, at.id}
 	who.Query = at.query(req)
 	switch {
 	case req.isProbe():
 		return s.answer(c, req, b, s.probe(c, req, at, who))
-	case s.cfg.Apps != nil && who.Token == "":
-		return s.answer(c, req, b, redirect(http.StatusTemporaryRedirect, s.cfg.Apps.URL(id, rest)))
 	case who.Session+who.Link != "" && who.Token == "" && req.isForeign():
 		return s.answer(c, req, b, foreign(req))
 	}
@@ -39,6 +52,9 @@ type location struct {
 	id     string // of the container
 	rest   string // the target behind prefix
 	prefix string // what the browser has before it; empty at an app's own host
+	site   string // URL of Kiosc's pages; empty on their own origin
+	// handover is nil on the site's host.
+	handover *handover
 }
 
 // forApp is the target that the app is asked for.
@@ -75,6 +91,9 @@ func (s *Server) serveAt(c *client, req *request, b body, at location, who Crede
 		rest:   at.forApp(target),
 		prefix: at.prefix,
 		visit:  authorization{who, at.id},
+	}
+	if target.Cookie != "" && at.handover != nil {
+		x.cookie = at.cookie(appCookie, target.Cookie, target.CookieLife)
 	}
 	x.use(conn)
 	defer x.end()
@@ -162,6 +181,7 @@ type exchange struct {
 	target Target
 	rest   string
 	prefix string
+	cookie string // a Set-Cookie value that renews the app's cookie; empty for none
 	visit  authorization
 
 	bodyRead    atomic.Bool    // all of the request was read from the client

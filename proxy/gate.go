@@ -9,8 +9,8 @@ import (
 )
 
 // Credentials is what a request shows of who sent it; all may be empty. A
-// request to an app's own host never shows a Session or a Link, any other never an
-// App.
+// request to another host than the site's never shows a Session or a Link, any
+// other never an App.
 type Credentials struct {
 	Session string // value of the cookie Config.SessionCookie, as sent
 	App     string // value of the app's own cookie, at the app's own host

@@ -183,8 +183,8 @@ func (x *exchange) appendForClient(b []byte, all fields) []byte {
 		}
 		b = f.appendTo(b)
 	}
-	if x.target.Cookie != "" {
-		b = appendField(b, "Set-Cookie", x.s.cfg.Apps.cookie(appCookie, x.target.Cookie, x.target.CookieLife))
+	if x.cookie != "" {
+		b = appendField(b, "Set-Cookie", x.cookie)
 	}
 	return b
 }

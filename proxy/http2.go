@@ -124,7 +124,8 @@ func (h *shared) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serve answers a request; it reports whether the answer is whole.
 func (h *shared) serve(st *stream) (whole bool) {
-	c := &client{Conn: st, run: h.c.run, tls: h.c.tls, address: h.c.address, trusted: h.c.trusted}
+	c := &client{Conn: st, run: h.c.run, tls: h.c.tls, address: h.c.address, trusted: h.c.trusted,
+		appPort: h.c.appPort}
 	c.br = bufio.NewReaderSize(st, st.readSize())
 	defer func() {
 		whole = st.end()

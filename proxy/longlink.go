@@ -13,11 +13,11 @@ location.replace(document.querySelector("a").href)`, "Opening the app", to)
 	return a
 }
 
-// returnToTarget leads on to what keepTarget has had the tab remember.
-func returnToTarget() *answer {
+// returnToTarget leads on to what keepTarget has had the tab remember, or else to the app's home path.
+func returnToTarget(home string) *answer {
 	a := newAnswer(http.StatusOK)
-	a.script(`let to = "/"
+	a.script(`let to = document.querySelector("a").pathname
 try { to = sessionStorage.getItem("kiosc-return") || to; sessionStorage.removeItem("kiosc-return") } catch {}
-location.replace(location.origin + to)`, "Opening the app", "/")
+location.replace(location.origin + to)`, "Opening the app", home)
 	return a
 }

@@ -171,24 +171,19 @@ func (s *Server) denied(req *request, at location, err error) *answer {
 		return failure(req, http.StatusInternalServerError, "An internal error occurred. Try again later.")
 	}
 	switch {
-	case d.Kind == NotLoggedIn && req.isNavigation() && at.prefix == "":
-		return s.beginAppLogin(req, at.id)
+	case d.Kind == NotLoggedIn && req.isNavigation() && at.handover != nil:
+		return beginAppLogin(req, at)
 	case d.Kind == NotLoggedIn && req.isNavigation():
-		return redirect(http.StatusFound, "/login/?next="+url.QueryEscape(req.target))
+		return redirect(http.StatusFound, at.site+"/login/?next="+url.QueryEscape(req.target))
 	case (d.Kind == NotRunning || d.Kind == Question) && req.isNavigation():
-		lobby := Prefix + "lobby/" + at.id + "?next=" + url.QueryEscape(Prefix+at.id+at.rest)
+		lobby := at.site + Prefix + "lobby/" + at.id + "?next=" + url.QueryEscape(Prefix+at.id+at.rest)
 		if d.Query != "" {
 			lobby += "&" + d.Query
 		}
-		if at.prefix == "" {
-			lobby = s.cfg.Apps.site + lobby
-		}
 		return redirect(http.StatusFound, lobby)
 	case d.Kind == Gone && req.isNavigation():
-		details := page{Title: "Version withdrawn", Text: d.Message, Link: d.Page, Label: "View details", Leaves: true}
-		if at.prefix == "" {
-			details.Link = s.cfg.Apps.site + d.Page
-		}
+		details := page{Title: "Version withdrawn", Text: d.Message, Link: at.site + d.Page, Label: "View details",
+			Leaves: true}
 		a := newAnswer(http.StatusGone)
 		a.render(details)
 		return a

@@ -28,6 +28,8 @@ const (
 type Plain struct {
 	Site *url.URL
 	Apps *AppHosts // nil for none
+	// Origin is the origin that apps share; nil for none.
+	Origin *AppOrigin
 	// Health answers load balancers, as the web port does.
 	Health http.Handler
 	// Challenge returns what a certificate authority wants to read under a token (ACME's HTTP-01); false for an unknown
@@ -111,6 +113,8 @@ func (p *Plain) address(r *http.Request) string {
 	}
 	id, ours := p.Apps.lookUp(r.Host)
 	switch {
+	case p.Origin.Hostname() != "" && p.Origin.isHost(r.Host):
+		return p.Origin.Sources() + target
 	case !ours:
 		return p.Site.String() + target
 	case id == "":

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -27,19 +28,23 @@ const (
 
 // SelfSigned returns the files, in a directory, of a certificate that this program has signed itself. It makes them
 // where there are none, where they are old, or where they aren't for the site's address. site and apps may be nil; name
-// is for people.
-func SelfSigned(dir, name string, site *url.URL, apps *AppHosts) (certFile, keyFile string, err error) {
+// is for people. hosts are additional host names.
+func SelfSigned(dir, name string, site *url.URL, apps *AppHosts, hosts ...string) (certFile, keyFile string,
+	err error) {
+	if site != nil {
+		hosts = append([]string{site.Hostname()}, hosts...)
+	}
 	certFile, keyFile = filepath.Join(dir, "web.crt"), filepath.Join(dir, "web.key")
 	if pair, err := tls.LoadX509KeyPair(certFile, keyFile); err == nil &&
 		time.Until(pair.Leaf.NotAfter) > ownCertLife/2 &&
-		(site == nil || pair.Leaf.VerifyHostname(site.Hostname()) == nil) {
+		!slices.ContainsFunc(hosts, func(host string) bool { return pair.Leaf.VerifyHostname(host) != nil }) {
 		return certFile, keyFile, nil
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return "", "", fmt.Errorf("generating the TLS key: %w", err)
 	}
-	template := ownTemplate(time.Now(), name, site, apps)
+	template := ownTemplate(time.Now(), name, hosts, apps)
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return "", "", fmt.Errorf("creating a self-signed TLS certificate: %w", err)
@@ -61,7 +66,7 @@ func SelfSigned(dir, name string, site *url.URL, apps *AppHosts) (certFile, keyF
 }
 
 // ownTemplate is for all names and addresses by which this machine may be reached.
-func ownTemplate(now time.Time, name string, site *url.URL, apps *AppHosts) *x509.Certificate {
+func ownTemplate(now time.Time, name string, hosts []string, apps *AppHosts) *x509.Certificate {
 	host, _ := os.Hostname()
 	c := &x509.Certificate{
 		SerialNumber:          big.NewInt(now.UnixNano()),
@@ -72,10 +77,7 @@ func ownTemplate(now time.Time, name string, site *url.URL, apps *AppHosts) *x50
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		BasicConstraintsValid: true,
 	}
-	names := []string{"localhost", host}
-	if site != nil {
-		names = append(names, site.Hostname())
-	}
+	names := append([]string{"localhost", host}, hosts...)
 	if apps != nil {
 		names = append(names, "*."+apps.Domain())
 	}

@@ -1,4 +1,4 @@
-// Package proxy is the front door of a manager: it serves the one web port
+// Package proxy is the front door of a manager: it serves the web ports
 // and decides, request by request, whether an app in a container or Kiosc's
 // own web application answers.
 //
@@ -113,6 +113,13 @@ type Config struct {
 	// with it.
 	Apps     *AppHosts
 	Redeemer Redeemer
+	// Origin serves all apps from one other origin; nil for none, and with Apps. If it has its own host name, it needs
+	// Redeemer.
+	Origin *AppOrigin
+	// IsSitePath reports whether a path may be one of App's, so that Origin redirects browsers there. It is optional.
+	IsSitePath func(path string) bool
+	// Misrouted is called if an app's page on Origin requests a path outside the app. It must not wait, and is optional.
+	Misrouted func(container, user, request string)
 	// Limits are those of now, which hold for each app by itself. nil sets none.
 	Limits func() Limits
 	// Grace is how long requests under way may go on when Serve stops; with 0 they are cut off at once.
@@ -208,6 +215,7 @@ type client struct {
 
 	address string // of the other end, without its port
 	trusted bool   // the other end is a proxy that is believed
+	appPort bool   // the connection came to the listener of Config.Origin
 
 	ready   time.Time   // when it could bring its first request
 	asked   atomic.Bool // it has brought one
@@ -239,8 +247,13 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer stop()
 	var rechecks sync.WaitGroup
 	rechecks.Go(func() { s.recheck(base, r) })
-	err := s.accept(ctx, ln, r)
+	appsCtx, stopApps := context.WithCancel(ctx)
+	var apps sync.WaitGroup
+	apps.Go(func() { s.acceptApps(appsCtx, r) })
+	err := s.accept(ctx, ln, r, false)
 	_ = ln.Close()
+	stopApps()
+	apps.Wait()
 	r.finish(s.cfg.Grace, cancel, s.cfg.EndStreams)
 	rechecks.Wait()
 	s.pool.clear()
@@ -266,7 +279,23 @@ func (s *Server) takeSlot(ctx context.Context) bool {
 	}
 }
 
-func (s *Server) accept(ctx context.Context, ln net.Listener, r *run) error {
+// acceptApps accepts connections on the listener of Config.Origin, once that has one, until ctx ends.
+func (s *Server) acceptApps(ctx context.Context, r *run) {
+	if s.cfg.Origin == nil {
+		return
+	}
+	select {
+	case <-ctx.Done():
+	case ln := <-s.cfg.Origin.listener:
+		defer ln.Close()
+		defer context.AfterFunc(ctx, func() { r.endAccepting(ln) })()
+		if err := s.accept(ctx, ln, r, true); ctx.Err() == nil {
+			s.log.Error("the port for apps has closed", "error", err)
+		}
+	}
+}
+
+func (s *Server) accept(ctx context.Context, ln net.Listener, r *run, appPort bool) error {
 	delay := 5 * time.Millisecond
 	for {
 		if !s.takeSlot(ctx) {
@@ -277,7 +306,7 @@ func (s *Server) accept(ctx context.Context, ln net.Listener, r *run) error {
 			delay = 5 * time.Millisecond
 			r.wg.Go(func() {
 				defer func() { <-s.slots }()
-				s.serveConn(r, conn)
+				s.serveConn(r, conn, appPort)
 			})
 			continue
 		}
@@ -334,10 +363,10 @@ func (c *client) reset() {
 	c.abort()
 }
 
-func (s *Server) serveConn(r *run, conn net.Conn) {
+func (s *Server) serveConn(r *run, conn net.Conn, appPort bool) {
 	conn = netio.Of(conn)
 	deepen()
-	c := &client{Conn: conn, run: r}
+	c := &client{Conn: conn, run: r, appPort: appPort}
 	c.address, c.trusted = peer(conn, s.cfg.TrustedProxies)
 	c.endStalls(s.stall)
 	defer func() {
@@ -446,19 +475,34 @@ func (s *Server) serveOne(c *client) bool {
 // serve answers a request; it reports whether the connection can carry another
 // one.
 func (s *Server) serve(c *client, req *request) bool {
+	separate := s.cfg.Origin.Enabled()
+	forApps := c.appPort || separate && s.cfg.Origin.claims(c, req)
 	s.locate(c, req)
-	s.believePage(req)
+	if !forApps {
+		s.believePage(req)
+	}
 	defer s.logged(req)()
 	defer s.traced(c, req)()
 	body := req.body(c.br)
 	if !body.done() {
 		_ = c.SetReadDeadline(time.Time{})
 	}
+	if separate {
+		if refusal := s.withoutShadows(req); refusal != nil {
+			return s.answer(c, req, body, refusal)
+		}
+	}
+	if forApps {
+		return s.serveAppOrigin(c, req, body, separate)
+	}
 	if id, ours := s.cfg.Apps.lookUp(req.host); ours {
 		return s.serveAppHost(c, req, body, id)
 	}
 	if id, rest, ok := split(req.target); ok {
-		return s.serveContainer(c, req, body, id, rest)
+		return s.serveContainer(c, req, body, id, rest, separate)
+	}
+	if separate && s.isChangeByApp(req) {
+		return s.answer(c, req, body, foreign(req))
 	}
 	return s.serveApp(c, req, body)
 }

@@ -36,6 +36,8 @@ type overviewPage struct {
 	Steps []firstStep
 	// Nodes are the Docker hosts.
 	Nodes []nodeRow
+	// AppOrigin is the origin that the browser checks; empty for none.
+	AppOrigin string
 }
 
 var overviewTemplate = parse("admin_overview.html", "admin_steps.html", "admin_parts.html", "admin.html")
@@ -89,6 +91,7 @@ func (ui *UI) overview(v *request) error {
 		return err
 	}
 	p.Concerns = append(p.Concerns, gaps...)
+	ui.addAppOrigin(v.Ctx, &p)
 	if p.Steps, err = ui.firstSteps(v.Actor, status, containers); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ type Barred struct {
 	Container, Title string
 	// Frame is where the app is, at the same host as the bar; Base is what its addresses begin with.
 	Frame, Base string
-	// Site is the address of these pages, where the app has a host of its own; else empty.
+	// Site is the address of these pages, if the app has another origin; else empty.
 	Site string
 	User string
 	// Restarting is the container or instance that the visitor may restart; empty for none. Own says that there is an

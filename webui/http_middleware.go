@@ -58,8 +58,8 @@ func languageOf(c *fiber.Ctx) locale.Language {
 // headers go with every answer but assets.
 func (ui *UI) headers(c *fiber.Ctx) {
 	policy := contentPolicy
-	if ui.opts.AppHosts != nil {
-		policy += " " + ui.opts.AppHosts.Sources()
+	if sources := ui.appSources(c); sources != "" {
+		policy += " " + sources
 	}
 	c.Set(fiber.HeaderContentSecurityPolicy, policy)
 	c.Set(fiber.HeaderXContentTypeOptions, "nosniff")

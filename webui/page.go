@@ -123,6 +123,8 @@ type frame struct {
 	Announcements []client.Announcement
 	// Neutral leaves out what tells whose site this is, for those who review an app.
 	Neutral bool
+	// AppsElsewhere is set if apps have other origins than this page.
+	AppsElsewhere bool
 }
 
 func (f frame) language() locale.Language { return cmp.Or(f.Language, locale.English) }
@@ -163,7 +165,8 @@ func (ui *UI) frameFor(c *fiber.Ctx, a auth.Actor, title string) frame {
 		ui.opts.Logger.Error("cannot read announcements", "error", err)
 	}
 	return frame{Language: languageOf(c), Title: title, Version: ui.opts.Version, Assets: ui.assets,
-		Branding: ui.svc.Site.Branding(), Announcements: announced, Stale: ui.svc.Site.Stale()}
+		Branding: ui.svc.Site.Branding(), Announcements: announced, Stale: ui.svc.Site.Stale(),
+		AppsElsewhere: ui.appSources(c) != ""}
 }
 
 // render sends a page. It is made whole first, so that a fault in it becomes an error page.

@@ -10,7 +10,7 @@
 //     another site. No GET changes anything, but the one with which somebody comes back from an OpenID provider.
 //   - What hurts others or can't be undone is asked for, by the form's field "ask" (see container_confirm.go), which
 //     names the object and what follows, or by a page where that is a list. What takes a moment to undo asks nothing.
-//   - Apps run in the same browser origin, unless they have hosts of their own. So a page is given only to a navigation
+//   - Apps run in the same browser origin unless the site separates them. So a page is given only to a navigation
 //     and never to a script (see refuseScripts), because whoever reads a page can read its CSRF token.
 //   - A page is a typed struct with a Render method, and offers nothing that its visitor may not do.
 //   - Nothing comes from another host, and there is no inline script or style: the pages' CSP forbids both.
@@ -42,8 +42,11 @@ type Options struct {
 	CookiePrefix string
 	// Site is the address at which people open Kiosc, without a slash at its end; empty for that of each request.
 	Site string
-	// AppHosts says where apps have hosts of their own; nil where they have none.
+	// AppHosts is set if apps are on other host names than the site, and so need a login code.
 	AppHosts AppHosts
+	// AppOrigin returns the origin that all apps share; "" if that is the site's, or if apps have subdomains. It is
+	// optional.
+	AppOrigin func(*fiber.Ctx) string
 	// OpenAPI gives the description of the REST API as JSON, once its routes are there; nil for no page about it.
 	OpenAPI func() []byte
 	// Misrouted is told of a request of a user's that an app's page has sent to an address outside of the app. It must

@@ -3,8 +3,8 @@
 #   docker compose up -d
 #   docker compose exec manager kiosc user passwd admin
 #
-# Log in at https://localhost:8443 with the printed password. Settings are in manager.env and agent.env, in this
-# directory or in KIOSC_ETC. See docs/install.md.
+# Log in at https://localhost:8443 with the printed password. Apps are served on port 9443, so open both ports in the
+# firewall. Settings are in manager.env and agent.env, in this directory or in KIOSC_ETC. See docs/install.md.
 services:
   manager:
     image: ${KIOSC_IMAGE:-kiosc:dev}

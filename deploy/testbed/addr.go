@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -16,7 +17,9 @@ import (
 // before its program begins, or while it is being restarted.
 const (
 	firstPort = 20_000
-	endPorts  = 32_768
+	endPorts  = 32_000
+	// appDistance is how far above its web port a manager serves apps. Those ports are never given.
+	appDistance = 1000
 )
 
 // given are the ports that were given already, each with the file whose lock keeps the tests of other packages, which
@@ -28,6 +31,9 @@ func FreeAddr(t testing.TB) string {
 	t.Helper()
 	for range endPorts - firstPort {
 		port := firstPort + rand.IntN(endPorts-firstPort)
+		if (port-firstPort)/appDistance%2 == 1 {
+			continue
+		}
 		lock, err := lockPort(port)
 		if err != nil {
 			continue
@@ -42,6 +48,16 @@ func FreeAddr(t testing.TB) string {
 	}
 	t.Fatal("no port of 127.0.0.1 is free")
 	return ""
+}
+
+// SingleOrigin is the setting with which a new site serves apps from the origin of its pages, as an upgraded site does.
+const SingleOrigin = "KIOSC_SEPARATE_APP_ORIGIN=false"
+
+// AppAddr returns where a new site serves apps, for the host:port or the origin of its pages.
+func AppAddr(site string) string {
+	colon := strings.LastIndexByte(site, ':')
+	port, _ := strconv.Atoi(site[colon+1:])
+	return site[:colon+1] + strconv.Itoa(port+appDistance)
 }
 
 // lockPort fails where this or another process has the port.

@@ -32,7 +32,8 @@ const (
 // Front is a reverse proxy that ends TLS in front of a manager.
 type Front struct {
 	testing.TB
-	// Addr is its TLS port on 127.0.0.1, PlainAddr that of plain HTTP; empty where it has none.
+	// Addr is its TLS port on 127.0.0.1, PlainAddr that of plain HTTP; empty where it has none. Apps are at
+	// AppAddr(Addr).
 	Addr, PlainAddr string
 	Program         string
 	certificate     *Certificate
@@ -71,6 +72,7 @@ func startFront(t testing.TB, program, addr string, certificate *Certificate, ki
 	f.process = process{t: t, name: program, out: filepath.Join(t.TempDir(), "out")}
 	dir := t.TempDir()
 	settings = append(settings, setting{"/etc/ssl/kiosc/", certificate.dir + "/"},
+		setting{"kiosc.example.org:1443", AppAddr(SiteName + addr[strings.LastIndexByte(addr, ':'):])},
 		setting{"kiosc.example.org", SiteName},
 		setting{"apps.example.org", AppNames})
 	var cmd *exec.Cmd
@@ -87,7 +89,8 @@ func startFront(t testing.TB, program, addr string, certificate *Certificate, ki
 	case "nginx":
 		f.PlainAddr = FreeAddr(t)
 		settings = append(settings, setting{"listen 80;", "listen " + f.PlainAddr + ";"},
-			setting{"listen 443 ", "listen " + f.Addr + " "})
+			setting{"listen 443 ", "listen " + f.Addr + " "},
+			setting{"listen 1443 ", "listen " + AppAddr(f.Addr) + " "})
 		f.write(filepath.Join(dir, "kiosc.conf"), f.example("nginx"+kind+".conf", settings))
 		f.write(config, fmt.Sprintf("daemon off;\nmaster_process off;\npid %[1]s/pid;\nerror_log stderr;\nevents "+
 			"{}\nhttp {\n\taccess_log off;\n"+
@@ -95,7 +98,8 @@ func startFront(t testing.TB, program, addr string, certificate *Certificate, ki
 			"%[1]s/kiosc.conf;\n}\n", dir))
 		cmd = exec.Command(program, "-e", "stderr", "-p", dir, "-c", config)
 	case "haproxy":
-		settings = append(settings, setting{"bind :443", "bind " + f.Addr})
+		settings = append(settings, setting{"bind :443", "bind " + f.Addr},
+			setting{"bind :1443", "bind " + AppAddr(f.Addr)})
 		f.write(config, f.example("haproxy"+kind+".cfg", settings))
 		cmd = exec.Command(program, "-f", config)
 	}
@@ -126,8 +130,8 @@ func (f *Front) Transport(dialer *net.Dialer, http2 bool) *http.Transport {
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(http2)
 	t := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}, Protocols: protocols, MaxIdleConnsPerHost: 100,
-		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return dialer.DialContext(ctx, network, f.Addr)
+		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			return dialer.DialContext(ctx, network, "127.0.0.1"+addr[strings.LastIndexByte(addr, ':'):])
 		}}
 	f.Cleanup(t.CloseIdleConnections)
 	return t

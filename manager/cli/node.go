@@ -204,6 +204,9 @@ func greet(w io.Writer, m *manager.Manager, dataDir string) {
 	default:
 		fmt.Fprintf(w, "  Password: unchanged\n")
 	}
+	if apps := m.AppURL(); apps != "" {
+		fmt.Fprintf(w, "  Apps:     %s   (browsers are redirected there)\n", apps)
+	}
 	fmt.Fprintf(w, "  Data:     %s\n  Press Ctrl-C to stop. Containers keep running.\n\n", dataDir)
 }
 

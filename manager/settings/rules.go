@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -33,6 +34,7 @@ var rules = []rule{
 	{"KIOSC_ADMIN_PASSWORD*", (*Values).checkPassword},
 	{"KIOSC_TLS_*", (*Values).checkCertificate},
 	{"KIOSC_APP_DOMAIN KIOSC_URL", (*Values).setAppHosts},
+	{"KIOSC_APP_ORIGIN_URL KIOSC_URL KIOSC_ACME_DIRECTORY", (*Values).checkAppURL},
 	{"KIOSC_HTTP_LISTEN KIOSC_URL", (*Values).checkPlainPort},
 	{"KIOSC_ACME_* KIOSC_TLS_* KIOSC_URL KIOSC_APP_DOMAIN", (*Values).setACME},
 	{"KIOSC_BACKUPS_* AWS_* KIOSC_S3_*", (*Values).setBackups},
@@ -130,6 +132,30 @@ func (v *Values) setAppHosts() (err error) {
 	}
 	if web.Apps, err = proxy.NewAppHosts(web.Site, v.appDomain); err != nil {
 		return fmt.Errorf("%s: %w", v.name("KIOSC_APP_DOMAIN"), err)
+	}
+	return nil
+}
+
+func appURL(text string) (*url.URL, error) {
+	origin, err := proxy.ParseSite(text)
+	if err != nil {
+		return nil, errors.New("enter a URL without a path, such as https://kiosc-apps.example.org")
+	}
+	return origin, nil
+}
+
+func (v *Values) checkAppURL() error {
+	web, name := v.Manager.Web, v.name("KIOSC_APP_ORIGIN_URL")
+	switch {
+	case web.AppURL == nil:
+		return nil
+	case web.Site == nil:
+		return fmt.Errorf("%s needs %s, the public URL of the site", name, v.name("KIOSC_URL"))
+	case web.ACME.Directory != "" && net.ParseIP(web.AppURL.Hostname()) != nil:
+		return fmt.Errorf("%s needs %s to have a DNS name", v.name("KIOSC_ACME_DIRECTORY"), name)
+	}
+	if err := proxy.CheckAppURL(web.Site, web.AppURL); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

@@ -105,22 +105,27 @@ func TestAllMistakesAreReportedByTheNamesThatWereGiven(t *testing.T) {
 func TestMistakes(t *testing.T) {
 	secret := file(t, "the-secret\n")
 	for given, want := range map[string]string{
-		"KIOSC_CERT_LIFE=30s":                                    "at least 1m",
-		"KIOSC_RAFT_LOG=foo":                                     "enter one of boltdb, wal",
-		"KIOSC_URL=kiosc.test":                                   "specify a URL such as https:",
-		"KIOSC_APP_DOMAIN=apps.test":                             "KIOSC_APP_DOMAIN needs KIOSC_URL",
-		"KIOSC_URL=x\nKIOSC_APP_DOMAIN=apps.test":                `KIOSC_URL is "x"`,
-		"KIOSC_URL=http://kiosc.test\nKIOSC_HTTP_LISTEN=:80":     "must be an https URL",
-		"KIOSC_URL=http://apps.test\nKIOSC_APP_DOMAIN=apps.test": "must not be within the app domain",
-		"KIOSC_TRUSTED_PROXIES=127.0.0.1,10.0.0.0/40":            `"10.0.0.0/40" is not an IP address`,
-		"KIOSC_TASK_SCHEDULE=check":                              "does not have the format name=schedule",
-		"KIOSC_TASK_SCHEDULE=check=now and then":                 "not a valid schedule",
-		"KIOSC_TASK_SCHEDULE=unheard-of=1m":                      `unknown task "unheard-of"; the tasks are check, `,
-		"KIOSC_BACKUPS_DIR=/srv\nKIOSC_BACKUPS_PASSPHRASE=short": "at least 12 characters",
-		"KIOSC_WEBHOOK_URL=https://chat.example.org":             "needs KIOSC_WEBHOOK_SECRET",
-		"KIOSC_WEBHOOK_SECRET=hidden":                            "openssl rand",
-		"KIOSC_TLS_CERT=/none.pem":                               "needs both KIOSC_TLS_CERT and KIOSC_TLS_KEY",
-		"KIOSC_TLS_CERT=/none.pem\nKIOSC_TLS_KEY=/none":          "KIOSC_TLS_CERT and KIOSC_TLS_KEY: reading",
+		"KIOSC_CERT_LIFE=30s":                                            "at least 1m",
+		"KIOSC_RAFT_LOG=foo":                                             "enter one of boltdb, wal",
+		"KIOSC_URL=kiosc.test":                                           "specify a URL such as https:",
+		"KIOSC_APP_DOMAIN=apps.test":                                     "KIOSC_APP_DOMAIN needs KIOSC_URL",
+		"KIOSC_URL=x\nKIOSC_APP_DOMAIN=apps.test":                        `KIOSC_URL is "x"`,
+		"KIOSC_URL=http://kiosc.test\nKIOSC_HTTP_LISTEN=:80":             "must be an https URL",
+		"KIOSC_APP_ORIGIN_URL=http://b.test":                             "KIOSC_APP_ORIGIN_URL needs KIOSC_URL",
+		"KIOSC_URL=http://a.test\nKIOSC_APP_ORIGIN_URL=http://b.test/x":  "enter a URL without a path",
+		"KIOSC_URL=https://a.test\nKIOSC_APP_ORIGIN_URL=http://b.test":   "must use https",
+		"KIOSC_URL=http://a.test\nKIOSC_APP_ORIGIN_URL=http://A.test:80": "another host name or port",
+		"KIOSC_URL=http://a.test\nKIOSC_APP_ORIGIN_URL=http://a.test:0":  "between 1 and 65535",
+		"KIOSC_URL=http://apps.test\nKIOSC_APP_DOMAIN=apps.test":         "must not be within the app domain",
+		"KIOSC_TRUSTED_PROXIES=127.0.0.1,10.0.0.0/40":                    `"10.0.0.0/40" is not an IP address`,
+		"KIOSC_TASK_SCHEDULE=check":                                      "does not have the format name=schedule",
+		"KIOSC_TASK_SCHEDULE=check=now and then":                         "not a valid schedule",
+		"KIOSC_TASK_SCHEDULE=unheard-of=1m":                              `unknown task "unheard-of"; the tasks are check, `,
+		"KIOSC_BACKUPS_DIR=/srv\nKIOSC_BACKUPS_PASSPHRASE=short":         "at least 12 characters",
+		"KIOSC_WEBHOOK_URL=https://chat.example.org":                     "needs KIOSC_WEBHOOK_SECRET",
+		"KIOSC_WEBHOOK_SECRET=hidden":                                    "openssl rand",
+		"KIOSC_TLS_CERT=/none.pem":                                       "needs both KIOSC_TLS_CERT and KIOSC_TLS_KEY",
+		"KIOSC_TLS_CERT=/none.pem\nKIOSC_TLS_KEY=/none":                  "KIOSC_TLS_CERT and KIOSC_TLS_KEY: reading",
 		"KIOSC_DOCKER_MAX_ULIMIT_NOFILE_HARD=1000": "exceeds the hard limit of 1000 " +
 			"(KIOSC_DOCKER_MAX_ULIMIT_NOFILE_HARD)",
 		"KIOSC_DOCKER_ADD_CAPABILITIES=cap_sys_ptrace,all":                     "SYS_PTRACE",
@@ -212,6 +217,8 @@ func TestNames(t *testing.T) {
 	_, err := read(t, settings.Dev,
 		"HOME=/\nKIOSC_NO_INSTALL=1\nKIOSC_IMAGE=kiosc:1\nKIOSC_TESTBED_RUN=x\nKIOSC_JOIN=x\nEMAIL_ME=1\nno variable")
 	require.NoError(t, err)
+	_, err = read(t, settings.Dev, "KIOSC_API_URL=x\nKIOSC_APP_URL=x")
+	require.NoError(t, err, "no setting may resemble the variables that scripts commonly define")
 }
 
 // TestTheOriginalsSettings reads those of its own example.

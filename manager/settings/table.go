@@ -91,6 +91,17 @@ func (v *Values) table() []Section {
 			{"KIOSC_URL", "url", Site,
 				pasted(parsed(&m.Web.Site, "url", "", proxy.ParseSite), notation.URL).like("https://kiosc.example.org"),
 				"Public URL of the site. With `https`, users can log in only at this URL and only over TLS."},
+			{"KIOSC_SEPARATE_APP_ORIGIN", "separate-app-origin", Site,
+				truth(&m.Web.SeparateApps, false).titled("Separate origin for apps"),
+				"Serve apps from a second port, so that they cannot act as their visitors. Browsers must reach that " +
+					"port, by default the site's port plus 1000. Enabled on newly created sites. Has no effect with " +
+					"`KIOSC_APP_ORIGIN_URL` or `KIOSC_APP_DOMAIN`."},
+			{"KIOSC_APP_LISTEN", "app-listen", Node, address(&m.AppListen, "").like("127.0.0.1:9080"),
+				"Listen address of the apps' origin. Defaults to `KIOSC_LISTEN` with its port plus 1000."},
+			{"KIOSC_APP_ORIGIN_URL", "app-origin-url", Site,
+				pasted(parsed(&m.Web.AppURL, "url", "", appURL), notation.URL).like("https://kiosc-apps.example.org"),
+				"Public URL from which all apps are served, with a second host name or port. Requires `KIOSC_URL`. " +
+					"`KIOSC_APP_DOMAIN` takes precedence."},
 			{"KIOSC_APP_DOMAIN", "app-domain", Site, text(&v.appDomain, "").like("apps.example.org"),
 				"Parent domain for serving each app on a separate subdomain. Requires `KIOSC_URL`."},
 			{"KIOSC_TRUSTED_PROXIES", "trusted-proxies", Site,

@@ -168,7 +168,7 @@ func (c arrivalCase) definition() map[string]any {
 func TestArrivals_AppReceivesWhatWasRequested(t *testing.T) {
 	t.Parallel()
 	testbed.Image(t, witnessImage+":1", "kiosc/deploy/testbed/apps/witness")
-	t.Run("path", func(t *testing.T) {
+	t.Run("second port", func(t *testing.T) {
 		k := testbed.Start(t, "KIOSC_SHARE_LINKS=true")
 		t.Run("second tab", func(t *testing.T) { secondTab(t, k) })
 		t.Run("deleted file", func(t *testing.T) { deletedFile(t, k) })

@@ -224,6 +224,7 @@ func TestANewcomersVisit(t *testing.T) {
 	b.visit(lobby)
 	b.shot("4-lobby")
 	b.until("the lobby leads to the app", `location.pathname.match(/^\/containers\/proxy\/[0-9a-f-]{36}\/$/)`)
+	require.Equal(t, testbed.AppAddr(b.base), eval[string](b, `location.origin`))
 	b.until("server-sent events come", `Number(document.getElementById("value")?.textContent) > 0`)
 	b.until("the WebSocket is open", `document.getElementById("ws")?.textContent === "open"`)
 	b.do(chromedp.SetValue("#text", "Hello, Kiosc"), chromedp.Click("#form button"))

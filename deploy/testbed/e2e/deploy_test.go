@@ -132,6 +132,7 @@ func TestDeploy_FromFolderToBrowser(t *testing.T) {
 	b.until("the input has changed the plot", `document.querySelector("#plot img")?.naturalWidth > 0 &&
 		!document.querySelector("#plot").classList.contains("recalculating")`)
 	require.NotEqual(t, before, eval[string](b, `document.querySelector("#plot img").src`))
+	require.Equal(t, testbed.AppAddr(b.base), eval[string](b, `location.origin`))
 	b.shot("app-shiny")
 
 	folder = folderWith(t, "Items", "api.py", source("api.py"))

@@ -86,17 +86,20 @@ func (v *visitor) request(app, method string, body io.Reader, fields ...string) 
 
 func TestDocumentedReverseProxies(t *testing.T) {
 	t.Parallel()
-	k := testbed.Start(t, "KIOSC_TRUSTED_PROXIES=127.0.0.1")
+	addr := testbed.FreeAddr(t)
+	site := "https://" + strings.Replace(addr, "127.0.0.1", testbed.SiteName, 1)
+	k := testbed.Start(t, "KIOSC_TRUSTED_PROXIES=127.0.0.1", "KIOSC_URL="+site)
 	id := k.List()[0].UUID
 	k.Act("start", id)
 	k.WaitState(moment, id, "running")
 	app := "/containers/proxy/" + id + "/"
 	for _, program := range testbed.Fronts() {
 		t.Run(program, func(t *testing.T) {
-			front := testbed.StartFront(t, program, testbed.FreeAddr(t), k.Addr)
+			front := testbed.StartFront(t, program, addr, k.Addr)
 			v := newVisitor(t, front)
 			v.redirects(front, app)
 			v.logIn()
+			v.movesToApps(app)
 			k.Wait(moment, "the app answers", func() bool {
 				return v.send("GET", app, nil).StatusCode == http.StatusOK
 			})
@@ -110,7 +113,10 @@ func TestDocumentedReverseProxies(t *testing.T) {
 func (v *visitor) redirects(front *testbed.Front, app string) {
 	v.Helper()
 	got := v.send("GET", app+"x?y", nil, "Accept", "text/html")
-	location, err := got.Location()
+	require.Equal(v, testbed.AppAddr(v.base)+app+"x?y", got.Header.Get("Location"))
+	apps := *v
+	apps.base = testbed.AppAddr(v.base)
+	location, err := apps.send("GET", app+"x?y", nil, "Accept", "text/html").Location()
 	require.NoError(v, err)
 	require.Equal(v, v.base+"/login/?next="+url.QueryEscape(app+"x?y"), location.String())
 	if front.PlainAddr == "" {
@@ -126,6 +132,16 @@ func (v *visitor) redirects(front *testbed.Front, app string) {
 	require.NoError(v, err)
 	require.Equal(v, "https", location.Scheme)
 	require.Equal(v, testbed.SiteName, location.Hostname())
+}
+
+// movesToApps continues on the apps' origin, where no header yields a page of Kiosc's.
+func (v *visitor) movesToApps(app string) {
+	v.Helper()
+	site := v.base
+	require.Equal(v, http.StatusTemporaryRedirect, v.send("GET", app, nil).StatusCode)
+	v.base = testbed.AppAddr(site)
+	got := v.send("GET", "/account/", nil, "X-Forwarded-Host", strings.TrimPrefix(site, "https://"), "Origin", site)
+	require.Equal(v, http.StatusNotFound, got.StatusCode)
 }
 
 // headers tell the app the truth whatever the visitor sends.

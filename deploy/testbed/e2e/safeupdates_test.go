@@ -46,7 +46,7 @@ func newDeployedApp(t *testing.T, site *testbed.Client, managers []string, passw
 	a.http = &http.Client{
 		Transport:     &http.Transport{MaxIdleConnsPerHost: 100},
 		Timeout:       settling,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		CheckRedirect: followToApps,
 	}
 	t.Cleanup(a.http.CloseIdleConnections)
 	login, err := a.http.PostForm("http://"+managers[0]+"/login/",

@@ -29,13 +29,24 @@ type scriptedUser struct {
 	note string // sent as X-Note
 }
 
+// followToApps is a CheckRedirect that follows only the redirect to the apps' origin.
+func followToApps(r *http.Request, via []*http.Request) error {
+	if len(via) > 1 || r.Response.StatusCode != http.StatusTemporaryRedirect {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
+
 const arrivalLimit = 3 * time.Minute
 
 func newScriptedUser(c *testbed.Client, site string) *scriptedUser {
 	jar, err := cookiejar.New(nil)
 	require.NoError(c, err)
-	transport := &http.Transport{DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, c.Addr)
+	transport := &http.Transport{DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if addr != testbed.AppAddr(c.Addr) {
+			addr = c.Addr
+		}
+		return new(net.Dialer).DialContext(ctx, network, addr)
 	}}
 	c.Cleanup(transport.CloseIdleConnections)
 	return &scriptedUser{Client: c, site: site, http: &http.Client{Jar: jar, Transport: transport, Timeout: time.Minute,

@@ -69,7 +69,9 @@ func newHostile(c *cluster, victim, data string) *hostile {
 
 func (h *hostile) url(path string) string { return "http://" + h.Manager(1).Addr + path }
 
-func (h *hostile) app(path string) string { return h.url("/containers/proxy/" + h.id + path) }
+func (h *hostile) app(path string) string {
+	return testbed.AppAddr(h.url("")) + "/containers/proxy/" + h.id + path
+}
 
 // logIn has a visitor with a browser's cookies.
 func (h *hostile) logIn() {
@@ -118,7 +120,7 @@ func (h *hostile) ask(what, at string) (status int, answer []byte, err error) {
 // say has the app answer its visitor with words of its own choice. The answer is as the visitor gets it.
 func (h *hostile) say(words string, endless bool) (status int, answer string) {
 	h.Helper()
-	conn, err := net.Dial("tcp", h.Manager(1).Addr)
+	conn, err := net.Dial("tcp", testbed.AppAddr(h.Manager(1).Addr))
 	require.NoError(h, err)
 	defer conn.Close()
 	path := "/containers/proxy/" + h.id + "/say"
@@ -160,7 +162,8 @@ func (h *hostile) network(file string) []try {
 	return []try{
 		{"Connect to a manager's web port or cluster port", func() bool {
 			m := h.Manager(1)
-			return h.inside("connect", m.Addr) || h.inside("connect", m.ClusterAddr())
+			return h.inside("connect", m.Addr) || h.inside("connect", testbed.AppAddr(m.Addr)) ||
+				h.inside("connect", m.ClusterAddr())
 		}},
 		{"Connect to a service on any address of its Docker host", func() bool {
 			return h.inside("connect", net.JoinHostPort(own, servicePort)) ||

@@ -17,7 +17,8 @@ import (
 
 // TestSoakVolumePages_FromAnOutageToErasure follows a guest's personal volume on real Docker hosts.
 func TestSoakVolumePages_FromAnOutageToErasure(t *testing.T) {
-	c := snapshotSite{testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: 2, Grace: 10 * time.Second})}
+	c := snapshotSite{testbed.StartCluster(t, testbed.Options{Managers: 1, Agents: 2, Grace: 10 * time.Second,
+		ManagerEnv: []string{testbed.SingleOrigin}})} // the load balancer has one port
 	c.CLI("node", "drain", "d2")
 	app := c.Create("Notebook", map[string]any{"instances": "per user", "volumes": map[string]string{"w-{user}": "/w"}})
 	password := strings.TrimSpace(c.CLI("user", "add", "ana"))

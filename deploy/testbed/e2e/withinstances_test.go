@@ -225,9 +225,7 @@ var (
 // ask opens the app, or has the lobby start it. It returns the Docker container that has answered.
 func (v *guest) ask() (string, error) {
 	base := "http://" + v.c.Manager(1+v.manager%3).Addr
-	client := &http.Client{Timeout: 3 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error {
-		return http.ErrUseLastResponse
-	}}
+	client := &http.Client{Timeout: 3 * time.Second, CheckRedirect: followToApps}
 	send := func(method, path string, form url.Values) (int, string, error) {
 		request, err := http.NewRequest(method, base+path, strings.NewReader(form.Encode()))
 		if err != nil {

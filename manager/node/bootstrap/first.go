@@ -22,6 +22,9 @@ import (
 // AdminName is the name of the first user, who may do everything.
 const AdminName = "admin"
 
+// SeparateAppsSetting is the site setting that serves apps from another origin than Kiosc's pages.
+const SeparateAppsSetting = "KIOSC_SEPARATE_APP_ORIGIN"
+
 // initializer makes what a new cluster has.
 type initializer struct {
 	keys.Own
@@ -81,6 +84,13 @@ func (b *initializer) initializeCluster(ctx context.Context, ca *pki.CA) error {
 	// Only new sites get this by default, because apps of an upgraded site may rely on services on other Docker hosts.
 	if _, err = b.node.Propose(ctx, &state.SiteNetworkChanged{ProtectHosts: new(true)}); err != nil {
 		return fmt.Errorf("enabling host protection: %w", err)
+	}
+	// An upgraded site must opt in, because its firewall and reverse proxy do not pass the apps' port yet.
+	_, err = b.node.Propose(ctx, &state.SettingsSet{Settings: []state.Setting{
+		{Name: SeparateAppsSetting, Value: "true", User: AdminName, At: time.Now().UTC()},
+	}})
+	if err != nil {
+		return fmt.Errorf("enabling the apps' origin: %w", err)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import { startList } from "./list";
 import { startLobby } from "./lobby";
 import { startLogin } from "./login";
 import { startNotices } from "./notice";
+import { checkAppOrigin, evictWorkers } from "./origin";
 import { startPhoto } from "./photo";
 import { startPreview } from "./preview";
 import { startPublish } from "./publish";
@@ -30,6 +31,10 @@ if (detail) startDetail(detail);
 const login = document.querySelector<HTMLFormElement>("form[action='/login/']");
 if (login) startLogin(login);
 else if (document.querySelector("form[action='/logout/']")) resume();
+
+if (document.body.dataset.appsElsewhere !== undefined) void evictWorkers();
+const appOrigin = document.querySelector<HTMLElement>("[data-app-origin]");
+if (appOrigin) void checkAppOrigin(appOrigin);
 
 const lobby = document.getElementById("lobby");
 if (lobby) startLobby(lobby);
