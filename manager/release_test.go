@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,10 +17,13 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/deploy/testbed"
+	"kiosc/manager"
 	"kiosc/manager/client"
 	"kiosc/manager/node/backup"
+	"kiosc/manager/node/contentstore"
 	"kiosc/manager/node/datadir"
 	"kiosc/manager/service/site"
 )
@@ -28,7 +32,7 @@ var writeRelease = flag.String("write-release", "", "create testdata/releases/CO
 
 // releases have an archive in testdata/releases, written by the release's own binary. It holds a Raft snapshot with the
 // log that follows it, the state file that the release built from them, and a backup.
-var releases = []string{"5321871", "4cb3af3", "71249c1"}
+var releases = []string{"5321871", "4cb3af3", "71249c1", "a3110a68"}
 
 // releasePhases name the records that were created before and after the snapshot.
 var releasePhases = []string{"in-snapshot", "in-log"}
@@ -38,7 +42,7 @@ func TestReleasedData_OpensWhole(t *testing.T) {
 	if *writeRelease != "" {
 		writeReleaseData(t, *writeRelease)
 	}
-	for _, release := range releases {
+	for i, release := range releases {
 		t.Run(release, func(t *testing.T) {
 			archive, err := zip.OpenReader("testdata/releases/" + release + ".zip")
 			require.NoError(t, err)
@@ -54,7 +58,7 @@ func TestReleasedData_OpensWhole(t *testing.T) {
 			require.NoError(t, store.Close())
 			require.Equal(t, rawRecords(t, filepath.Join(dir, datadir.StateFile)), rawRecords(t, replayed))
 
-			restoreReleaseData(t, filepath.Join(dir, "backup"))
+			restoreReleaseData(t, filepath.Join(dir, "backup"), i >= slices.Index(releases, "a3110a68"))
 		})
 	}
 }
@@ -76,7 +80,8 @@ func rawRecords(t *testing.T, path string) map[string]string {
 	return all
 }
 
-func restoreReleaseData(t *testing.T, file string) {
+// optedIn is set if the release turns on the features of level 6 for a new site. An upgrade must not change them.
+func restoreReleaseData(t *testing.T, file string, optedIn bool) {
 	for _, secret := range []string{"", passphrase} {
 		_, err := backup.Verify(file, secret)
 		require.NoError(t, err)
@@ -91,17 +96,24 @@ func restoreReleaseData(t *testing.T, file string) {
 	})
 	require.NoError(t, err)
 	withStoredAppOrigin(&cfg)
+	withOrigin := cfg.With
+	cfg.With = func(stored map[string]string) (manager.Config, map[string]msg.Text) {
+		current, _ := withOrigin(stored)
+		current.Store.ImageArchive = stored[contentstore.ArchiveSetting] == "true"
+		current.Store.ScheduledSnapshots = stored[contentstore.SnapshotsSetting] == "true"
+		return current, nil
+	}
 	n := start(t, cfg)
 	n.wait("it is upgraded", func(s site.ClusterStatus) bool { return s.FeatureLevel == uint16(state.KnownLevel) })
 	require.Empty(t, n.m.AppURL(), "an upgraded site must opt in")
 	_, err = n.m.ContentStore().Key("test")
 	require.NoError(t, err, "the site secret exists as soon as the level is reached")
-	require.False(t, n.m.ContentStore().ImageArchive(), "an upgraded site must opt in")
-	require.False(t, n.m.ContentStore().ScheduledSnapshots(), "an upgraded site must opt in")
+	require.Equal(t, optedIn, n.m.ContentStore().ImageArchive())
+	require.Equal(t, optedIn, n.m.ContentStore().ScheduledSnapshots())
 	var network client.SiteNetwork
 	require.NoError(t, n.ask("GET /project/api/egress/site", nil, &network))
 	require.Equal(t, "open", network.Egress)
-	require.False(t, network.ProtectHosts, "an upgraded site must opt in")
+	require.Equal(t, optedIn, network.ProtectHosts)
 	for _, phase := range releasePhases {
 		paths, err := os.ReadFile(filepath.Join(filepath.Dir(file), phase+".json"))
 		require.NoError(t, err)

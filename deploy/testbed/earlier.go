@@ -15,7 +15,8 @@ import (
 // The commits of releases from which clusters can be upgraded.
 const (
 	Release090    = "4cb3af3"
-	LatestRelease = "71249c1"
+	ReleaseLevel4 = "71249c1" // the last without revisions, a content store or egress policies
+	LatestRelease = "a3110a68"
 )
 
 // Earlier is the file of the program as it was at a commit. It is built from the source in git once for each user of

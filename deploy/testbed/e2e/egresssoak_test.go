@@ -50,7 +50,7 @@ func TestSoakEgress_LoopbackNameserver(t *testing.T) {
 func TestSoakEgress_ReleasedAgentRunsNoRestrictedInstance(t *testing.T) {
 	s := startEgressSite(t, testbed.Options{Agents: 2})
 	s.Agent(1).Stop()
-	s.Agent(1).Install(testbed.Earlier(t, testbed.LatestRelease))
+	s.Agent(1).Install(testbed.Earlier(t, testbed.ReleaseLevel4))
 	s.Agent(1).Start()
 	s.WaitReady()
 	s.launchControl()

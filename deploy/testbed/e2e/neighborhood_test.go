@@ -63,14 +63,14 @@ var probeKinds = []struct {
 	{name: "IPv6 multicast", protocol: "peer", address: func(*neighbor) string { return multicast }, ipv6: true},
 }
 
-// startNeighborhood starts it with the latest release, which does not isolate instances.
+// startNeighborhood starts it with a release that does not isolate instances.
 func startNeighborhood(t *testing.T, engine testbed.Engine, mode string) *neighborhood {
 	const program, image = "kiosc/deploy/testbed/apps/neighbor", "kiosc-test/neighbor"
 	n := &neighborhood{cluster: &cluster{testbed.StartCluster(t, testbed.Options{
 		Managers:  1,
 		Agents:    1,
 		Engines:   []testbed.Engine{engine},
-		Program:   testbed.Earlier(t, testbed.LatestRelease),
+		Program:   testbed.Earlier(t, testbed.ReleaseLevel4),
 		AgentArgs: []string{"--network-mode", mode, "--agent-shutdown-timeout", "1s"},
 	}), map[string]string{}}}
 	n.Machines.Image(image+":1", program)

@@ -4,7 +4,6 @@ package e2e_test
 
 import (
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -23,13 +22,7 @@ func startArchiveSite(t *testing.T, engine testbed.Engine) archiveSite {
 	return archiveSite{testbed.StartCluster(t, o)}
 }
 
-func tempFolder(t *testing.T, files map[string]string) (dir string) {
-	dir = t.TempDir()
-	for name, content := range files {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644))
-	}
-	return dir
-}
+func tempFolder(t *testing.T, files map[string]string) string { return writeFiles(t, t.TempDir(), files) }
 
 // export deploys a folder, publishes it and returns its archive.
 func (s archiveSite) export(title, folder string) (file string) {

@@ -22,7 +22,7 @@ const withoutLevels = "5321871"
 // docs/upgrading.md says, while people work with them. deploy/testbed/routes tests every write route this way.
 func TestUpgrade_OneByOneUnderLoad(t *testing.T) {
 	t.Parallel()
-	for commit, level := range map[string]int{withoutLevels: 0, testbed.LatestRelease: 4} {
+	for commit, level := range map[string]int{withoutLevels: 0, testbed.LatestRelease: 6} {
 		t.Run(commit, func(t *testing.T) {
 			upgradeUnderLoad(t, testbed.Earlier(t, commit), level)
 		})

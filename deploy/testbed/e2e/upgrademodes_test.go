@@ -25,10 +25,17 @@ import (
 	"kiosc/manager/client"
 )
 
-// TestUpgrade_KeepsInstancesOfAllModes upgrades the latest release under load, and then uses the migrated containers.
+// TestUpgrade_KeepsInstancesOfAllModes upgrades a release under load, and then uses its containers. Those of feature
+// level 4 are migrated.
 func TestUpgrade_KeepsInstancesOfAllModes(t *testing.T) {
 	t.Parallel()
-	u := startUpgrade(t)
+	for _, release := range []string{testbed.ReleaseLevel4, testbed.LatestRelease} {
+		t.Run(release, func(t *testing.T) { upgradeAllModes(t, release) })
+	}
+}
+
+func upgradeAllModes(t *testing.T, release string) {
+	u := startUpgrade(t, release)
 	ids, history := u.dockerIDs(), u.history()
 	require.Len(t, ids, 9)
 	processes := u.processes(ids)
@@ -93,8 +100,8 @@ const countingApp = `sh -c 'trap exit TERM; id=$(cat /etc/hostname); echo contai
 
 var countedLine = regexp.MustCompile(`count (\w{12}) (\d+)`)
 
-func startUpgrade(t *testing.T) *upgrade {
-	options := testbed.Options{Managers: 3, Agents: 2, Shared: true, Program: testbed.Earlier(t, testbed.LatestRelease)}
+func startUpgrade(t *testing.T, release string) *upgrade {
+	options := testbed.Options{Managers: 3, Agents: 2, Shared: true, Program: testbed.Earlier(t, release)}
 	options.AgentArgs = []string{"--agent-shutdown-timeout", "2s"} // under constant load, an agent waits that long
 	u := &upgrade{cluster: &cluster{testbed.StartCluster(t, options), map[string]string{}}, t: t}
 	u.passphrase = filepath.Join(t.TempDir(), "passphrase")

@@ -43,7 +43,8 @@ type Site struct {
 }
 
 // Start starts managers on loopback. program is that of testbed.Options, and target selects the site mode TARGET.
-func Start(t *testing.T, managers int, program string, target bool) *Site {
+// settings are further variables of the managers.
+func Start(t *testing.T, managers int, program string, target bool, settings ...string) *Site {
 	t.Helper()
 	directory := testbed.StartSlapd(t, "acme")
 	env := []string{
@@ -63,7 +64,7 @@ func Start(t *testing.T, managers int, program string, target bool) *Site {
 	s := &Site{t: t, directory: directory, upstreamURL: upstream.URL, disconnect: func() {}}
 	s.fixtures = make(map[string]string)
 	s.Cluster = testbed.StartCluster(t, testbed.Options{Managers: managers, Shared: true, Program: program,
-		ManagerEnv: env, ManagerArgs: []string{"--log-level", "warn"}})
+		ManagerEnv: append(env, settings...), ManagerArgs: []string{"--log-level", "warn"}})
 	s.host = &simhost.Host{
 		Name:      "simulated",
 		Resources: func(bool) *wire.Resources { return new(wire.Resources) },

@@ -5,8 +5,6 @@ package routes_test
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -34,12 +32,8 @@ func TestUpgrade_EveryWriteRoute(t *testing.T) {
 			writes := slices.DeleteFunc(slices.Clone(all), func(r routes.Route) bool {
 				return !r.Writes() || r.Target != target
 			})
-			s := routes.Start(t, 3, released, target)
+			s := routes.Start(t, 3, released, target, "KIOSC_STORE="+t.TempDir())
 			c := s.Cluster
-			store := t.TempDir() // shared through links, because the release rejects KIOSC_STORE
-			for _, m := range c.Managers() {
-				require.NoError(t, os.Symlink(store, filepath.Join(m.Dir, "store")))
-			}
 			level, last := c.Status().FeatureLevel, c.Leader()
 			first, second := c.Others(last)[0], c.Others(last)[1]
 
@@ -59,8 +53,7 @@ func TestUpgrade_EveryWriteRoute(t *testing.T) {
 
 			upgrade(s, last)
 			awaitKnownLevel(c)
-			awaitStore(last)
-			postponed := slices.DeleteFunc(writes, func(r routes.Route) bool { return r.Level == 0 })
+			postponed := slices.DeleteFunc(writes, func(r routes.Route) bool { return int(r.Level) <= level })
 			exercise(t, s, "all new", postponed, false)
 			last.RequireReplay()
 		})
@@ -81,7 +74,7 @@ func awaitKnownLevel(c *testbed.Cluster) {
 	c.Wait(time.Minute, "the level rises", func() bool { return c.Status().FeatureLevel == int(state.KnownLevel) })
 }
 
-// awaitStore waits for the check of the content store that follows an upgrade.
+// awaitStore waits until a manager has checked the content store.
 func awaitStore(m *testbed.Manager) {
 	m.WaitWhile(time.Minute, func() string {
 		var status client.StoreStatus
@@ -97,6 +90,9 @@ func awaitStore(m *testbed.Manager) {
 func exercise(t *testing.T, s *routes.Site, stage string, writes []routes.Route, viaOld bool) {
 	t.Logf("%s: %d routes", stage, len(writes))
 	level := state.FeatureLevel(s.Cluster.Status().FeatureLevel)
+	for _, m := range s.Cluster.Managers() {
+		awaitStore(m)
+	}
 	for _, route := range writes {
 		if viaOld && route.Unreleased || route.FollowUp && route.Level > level {
 			continue
