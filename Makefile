@@ -110,6 +110,7 @@ screenshots: build e2e-needs ## capture every page (light, dark, desktop, phone)
 
 e2e-needs: ## install the prerequisites of make e2e: packages, two Docker Engines and an image
 	GOGC=400 $(NEED_LOCKED) docker chromium=chromium chromium-headless-shell=chromium-headless-shell \
+		firefox-esr=firefox-esr \
 		/usr/share/fonts/truetype/dejavu=fonts-dejavu-core caddy=caddy nginx=nginx haproxy=haproxy slapd=slapd \
 		/usr/share/doc/postgresql=postgresql docker-registry=docker-registry mmdebstrap=mmdebstrap \
 		/lib/systemd/systemd=systemd docker-compose=docker-compose promtool=prometheus nft=nftables restic=restic \

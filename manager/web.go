@@ -135,10 +135,11 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 	prefix := proxy.CookiePrefix(web.Site)
 	gate := &gateway.Gateway{Services: m.service, Store: m.store, Visits: m.visits}
 	options := webui.Options{Version: m.cfg.Build, Logger: m.cfg.Logger, CookiePrefix: prefix,
-		Secure:     func(c *fiber.Ctx) bool { return prefix != "" || secure(c) },
-		SameOrigin: proxy.SameOrigin,
-		AppOrigin:  m.appOriginFor,
-		Misrouted:  gate.Misrouted}
+		Secure:       func(c *fiber.Ctx) bool { return prefix != "" || secure(c) },
+		SameOrigin:   proxy.SameOrigin,
+		OpenerPolicy: proxy.OpenerPolicy,
+		AppOrigin:    m.appOriginFor,
+		Misrouted:    gate.Misrouted}
 	switch {
 	case web.Apps != nil:
 		options.AppHosts = web.Apps

@@ -122,8 +122,11 @@ func (s *Server) isChangeByApp(req *request) bool {
 }
 
 // evictingWorker replaces a service worker that an app registered on the site's origin. A redirect or an error would
-// only fail the update, and the old worker would keep serving the app's pages there.
-const evictingWorker = `addEventListener("install", () => skipWaiting());
+// only fail the update, and the old worker would keep serving the app's pages there. A new registration
+// fails.
+const evictingWorker = `if (!registration.active) throw new Error("Service workers need a separate origin for apps. " +
+	"Ask an administrator to turn on KIOSC_SEPARATE_APP_ORIGIN.");
+addEventListener("install", () => skipWaiting());
 addEventListener("activate", (event) => event.waitUntil((async () => {
 	await registration.unregister();
 	for (const page of await clients.matchAll({type: "window"})) page.navigate(page.url).catch(() => {});

@@ -20,7 +20,7 @@ func (s *Server) serveContainer(c *client, req *request, b body, id, rest string
 	at := location{id: id, rest: rest, prefix: Prefix + id}
 	moved := separate || s.cfg.Apps != nil
 	switch {
-	case moved && req.fields.get("Service-Worker") == "script":
+	case req.fields.get("Service-Worker") == "script" && (moved || !seversOpeners(req.fields.get("User-Agent"))):
 		return s.answer(c, req, b, evictWorker())
 	case rest == "" || rest[0] == '?':
 		return s.answer(c, req, b, redirect(http.StatusPermanentRedirect, Prefix+id+"/"+rest))
@@ -92,6 +92,7 @@ func (s *Server) serveAt(c *client, req *request, b body, at location, who Crede
 		prefix: at.prefix,
 		visit:  authorization{who, at.id},
 	}
+	x.fetchDest = at.fetchDest(req)
 	if target.Cookie != "" && at.handover != nil {
 		x.cookie = at.cookie(appCookie, target.Cookie, target.CookieLife)
 	}
@@ -183,6 +184,8 @@ type exchange struct {
 	prefix string
 	cookie string // a Set-Cookie value that renews the app's cookie; empty for none
 	visit  authorization
+
+	fetchDest string // see location.fetchDest
 
 	bodyRead    atomic.Bool    // all of the request was read from the client
 	sentAll     atomic.Bool    // and the app was given all of it

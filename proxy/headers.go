@@ -180,8 +180,15 @@ func (x *exchange) appendForClient(b []byte, all fields) []byte {
 			f.value = x.scopeRefresh(f.value)
 		case "Link":
 			f.value = bracketed(f.value, x.scopeURL)
+		case openerPolicyField:
+			if !x.allowsOpenerPolicy() {
+				continue
+			}
 		}
 		b = f.appendTo(b)
+	}
+	if x.fetchDest != "" { // or a script could put a service worker into the cache, and register it from there
+		b = appendField(b, "Vary", "Sec-Fetch-Dest")
 	}
 	if x.cookie != "" {
 		b = appendField(b, "Set-Cookie", x.cookie)

@@ -41,10 +41,11 @@ func newSiteWith(t *testing.T, cfg service.Config) *testSite {
 	s.Fill()
 	var err error
 	s.ui, err = webui.New(s.Service, webui.Options{
-		Version:    "test",
-		Logger:     slog.New(slog.DiscardHandler),
-		Zone:       time.UTC,
-		SameOrigin: proxy.SameOrigin,
+		Version:      "test",
+		Logger:       slog.New(slog.DiscardHandler),
+		Zone:         time.UTC,
+		SameOrigin:   proxy.SameOrigin,
+		OpenerPolicy: proxy.OpenerPolicy,
 		Misrouted: func(container, user,
 			request string) {
 			s.strayed = append(s.strayed, container+" "+user+" "+request)

@@ -67,7 +67,7 @@ func (ui *UI) headers(c *fiber.Ctx) {
 	c.Set(fiber.HeaderReferrerPolicy, "same-origin")
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	// Cuts the tie to an app that opened the page in a new window in order to read it.
-	c.Set("Cross-Origin-Opener-Policy", "same-origin")
+	c.Set("Cross-Origin-Opener-Policy", ui.opts.OpenerPolicy(c.Get(fiber.HeaderUserAgent)))
 	c.Set("Cross-Origin-Resource-Policy", "same-origin")
 	if ui.svc.Site.Stale() {
 		c.Set(service.StaleHeader, "true")

@@ -38,6 +38,8 @@ type Options struct {
 	// SameOrigin tells whether a page's origin is that of the host which a request names. The front door has the same
 	// rule.
 	SameOrigin func(origin, host string) bool
+	// OpenerPolicy returns the pages' Cross-Origin-Opener-Policy for a browser. It must match what the proxy allows apps.
+	OpenerPolicy func(userAgent string) string
 	// CookiePrefix begins the names of cookies: __Host- where all visitors come over TLS, else nothing.
 	CookiePrefix string
 	// Site is the address at which people open Kiosc, without a slash at its end; empty for that of each request.

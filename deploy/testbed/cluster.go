@@ -37,6 +37,8 @@ type Options struct {
 	// Shared starts all nodes as processes of this machine, with the local Docker Engine as that of every agent. It
 	// needs neither root nor time; Cluster.Machines is nil then.
 	Shared bool
+	// Addr is the first manager's web address in a shared cluster, for settings that name it. The default is a free one.
+	Addr string
 	// Engines are assigned to d1, d2, … in turn, so a single one applies to all. The default is Classic.
 	Engines []Engine
 	// Spare is the number of plain machines without a manager. They are numbered after the managers'.
@@ -170,6 +172,9 @@ func (c *Cluster) newManager(name string) *Manager {
 	m := &Manager{Client: Client{TB: c.TB, TLS: c.TLS}, Node: c.newNode(name)}
 	if c.options.Shared {
 		m.Addr, m.clusterAddr = FreeAddr(c.TB), FreeAddr(c.TB)
+		if len(c.managers) == 0 {
+			m.Addr = cmp.Or(c.options.Addr, m.Addr)
+		}
 	} else {
 		ip := c.Machines.IP(name)
 		m.Addr, m.clusterAddr = net.JoinHostPort(ip, apiPort), net.JoinHostPort(ip, clusterPort)

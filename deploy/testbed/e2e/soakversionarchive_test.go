@@ -22,7 +22,9 @@ func startArchiveSite(t *testing.T, engine testbed.Engine) archiveSite {
 	return archiveSite{testbed.StartCluster(t, o)}
 }
 
-func tempFolder(t *testing.T, files map[string]string) string { return writeFiles(t, t.TempDir(), files) }
+func tempFolder(t *testing.T, files map[string]string) string {
+	return writeFiles(t, t.TempDir(), files)
+}
 
 // export deploys a folder, publishes it and returns its archive.
 func (s archiveSite) export(title, folder string) (file string) {

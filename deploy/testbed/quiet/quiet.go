@@ -1,6 +1,6 @@
 //go:build e2e
 
-// Package quiet runs Chromium in a network namespace of its own.
+// Package quiet runs browsers in a network namespace of its own.
 package quiet
 
 import (
@@ -32,6 +32,30 @@ ip addr add 192.0.2.1/24 dev eth0`
 // ERR_NETWORK_CHANGED, when an interface of its network comes or goes, as they do with each container that any test
 // starts. The way out is a SOCKS proxy, by which it reaches this machine and nothing else.
 func Network() ([]chromedp.ExecAllocatorOption, error) {
+	n, err := NewNamespace()
+	if err != nil {
+		return nil, err
+	}
+	return []chromedp.ExecAllocatorOption{chromedp.ModifyCmdFunc(n.Enter),
+		chromedp.Flag("proxy-server", "socks5://"+n.Proxy.String()),
+		chromedp.Flag("proxy-bypass-list", "<-loopback>")}, nil
+}
+
+// Namespace is the network of Network, for any browser. It lasts until the process exits.
+type Namespace struct {
+	// Proxy is the SOCKS proxy's address in the namespace. It accepts only host names.
+	Proxy *net.TCPAddr
+	file  *os.File
+}
+
+// Enter makes a command run in the namespace.
+func (n *Namespace) Enter(cmd *exec.Cmd) {
+	cmd.Args = append([]string{"nsenter", fmt.Sprintf("--net=/proc/%d/fd/%d", os.Getpid(), n.file.Fd())}, cmd.Args...)
+	cmd.Path = "/usr/bin/nsenter"
+}
+
+// NewNamespace creates a namespace and starts its proxy.
+func NewNamespace() (*Namespace, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("the browser gets a network of its own: run this test as root")
 	}
@@ -65,14 +89,7 @@ func Network() ([]chromedp.ExecAllocatorOption, error) {
 			go lead(client)
 		}
 	}()
-	within := func(cmd *exec.Cmd) {
-		cmd.Args = append([]string{"nsenter", fmt.Sprintf("--net=/proc/%d/fd/%d", os.Getpid(), namespace.Fd())},
-			cmd.Args...)
-		cmd.Path = "/usr/bin/nsenter"
-	}
-	return []chromedp.ExecAllocatorOption{chromedp.ModifyCmdFunc(within),
-		chromedp.Flag("proxy-server", "socks5://"+proxy.Addr().String()),
-		chromedp.Flag("proxy-bypass-list", "<-loopback>")}, nil
+	return &Namespace{proxy.Addr().(*net.TCPAddr), namespace}, nil
 }
 
 // lead serves one connection of a browser as a SOCKS proxy of version 5, see RFC 1928.

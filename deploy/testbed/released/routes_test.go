@@ -33,10 +33,11 @@ func router(t *testing.T) (*fiber.App, *api.API) {
 	rest := api.New(site.Service, api.Options{Logger: logger, Operator: true})
 	t.Cleanup(rest.Close)
 	ui, err := webui.New(site.Service, webui.Options{
-		Logger:     logger,
-		AppHosts:   new(proxy.AppHosts),
-		OpenAPI:    rest.Description,
-		SameOrigin: proxy.SameOrigin,
+		Logger:       logger,
+		AppHosts:     new(proxy.AppHosts),
+		OpenAPI:      rest.Description,
+		SameOrigin:   proxy.SameOrigin,
+		OpenerPolicy: proxy.OpenerPolicy,
 	})
 	require.NoError(t, err)
 	t.Cleanup(ui.Close)

@@ -90,11 +90,12 @@ func newWorld(t *testing.T) *world {
 	quiet := slog.New(slog.DiscardHandler)
 	rest := api.New(w.Service, api.Options{Logger: quiet, SessionCookie: webui.SessionCookie})
 	ui, err := webui.New(w.Service, webui.Options{
-		Logger:     quiet,
-		Zone:       time.UTC,
-		AppHosts:   appHosts{},
-		OpenAPI:    rest.Description,
-		SameOrigin: proxy.SameOrigin,
+		Logger:       quiet,
+		Zone:         time.UTC,
+		AppHosts:     appHosts{},
+		OpenAPI:      rest.Description,
+		SameOrigin:   proxy.SameOrigin,
+		OpenerPolicy: proxy.OpenerPolicy,
 	})
 	require.NoError(t, err)
 	w.app = managertest.NewApp(rest.ErrorHandler(ui.ErrorHandler))
