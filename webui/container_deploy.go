@@ -118,7 +118,7 @@ func (ui *UI) deployForm(v *request, project string, value func(string) string, 
 			p.Lost = append(p.Lost, msg.Verbatim(strings.TrimSpace(line)))
 		}
 	}
-	if plan.Container != "" {
+	if p.Warning = msg.Join(" ", plan.Warnings...); plan.Container != "" {
 		p.Submit, p.Warning = "Update app", updateWarning(plan)
 	}
 	for _, name := range carriedFields {

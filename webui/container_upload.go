@@ -104,8 +104,12 @@ func (ui *UI) uploadCode(v *request) error {
 	if err != nil {
 		return asSentence(err)
 	}
+	notes := fields["skipped"] + skippedText(v, done.Skipped)
+	for _, warning := range done.Warnings {
+		notes = languageOf(v.Ctx).Text(warning) + "\n" + notes
+	}
 	values := map[string]string{"bundle": done.ID, "name": done.Name, "config": done.Config,
-		"container": fields["container"], "skipped": fields["skipped"] + skippedText(v, done.Skipped)}
+		"container": fields["container"], "skipped": notes}
 	if wantsJSON(v.Ctx) {
 		return v.JSON(values)
 	}

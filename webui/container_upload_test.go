@@ -67,6 +67,9 @@ func TestDrop_ExplainsWhatIsWrong(t *testing.T) {
 		"line 1":              {"a/index.html", "", "a/kiosc.yaml", "memroy_limit: 1"},
 		"not a zip file":      {"a.zip", "PK"},
 		"not a relative path": {"../a.html", ""},
+		"named exactly":       {"a/index.html", "", "a/.kioscignore.txt", "*.csv", "a/patients.csv", "1"},
+		"not valid UTF-8":     {"a/index.html", "", "a/.kioscignore", "Gr\xf6\xdfe.csv", "a/Größe.csv", "1"},
+		"rename it to":        {"a/index.html", "", "a/KIOSC.YAML", "title: A"},
 		"no files to deploy":  {"a/.env", "A=1"},
 	} {
 		refused := s.drop(files...)
@@ -85,4 +88,17 @@ func TestDrop_SelectsFilesBeforeTheUpload(t *testing.T) {
 		{"file", "paths.json", `["a/.git/HEAD","a/app.R","a/x.bam","a/.kioscignore"]`}}, "Accept", "application/json")
 	require.JSONEq(t, `{"keep":[1,3],`+
 		`"skipped":"Skipped .git/: version control data\nSkipped x.bam: listed in .kioscignore\n"}`, chosen.body)
+
+	refused := s.sendForm("contributor", "/files/code/select/"+s.Project, nil,
+		[][3]string{{"file", "paths.json", `["a/app.R","a/x.bam","a/.Kioscignore"]`}}, "Accept", "application/json")
+	require.Equal(t, http.StatusBadRequest, refused.status)
+	require.Contains(t, refused.body, "would have no effect")
+}
+
+func TestDrop_ShowsTheWarningsOfTheSettings(t *testing.T) {
+	s := newSite(t)
+	review := s.drop("QC/index.html", "one", "QC/kiosc.yaml", "title: Gr\xf6\xdfe\nmax_lifetime: 24")
+	for _, text := range []string{"title: Größe", "read as Windows-1252", "means seconds"} {
+		require.Contains(t, review.body, text)
+	}
 }

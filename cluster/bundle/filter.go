@@ -1,15 +1,17 @@
 package bundle
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"golang.org/x/text/unicode/norm"
 
 	"kiosc/cluster/msg"
-	"kiosc/cluster/textfile"
+	"kiosc/cluster/notation"
 )
 
 // IgnoreFile lists, in the syntax of .gitignore, what a deployment skips.
@@ -22,7 +24,9 @@ var ConfigFiles = []string{"kiosc.yaml", "kiosc.yml"}
 const (
 	MaxControlFile = 256 << 10
 	maxIgnoreRules = 500
-	maxIgnoreRule  = 200 // bytes
+	maxIgnoreRule  = MaxPath
+	// maxReadings limits the rules that the patterns stand for, and with them the work for one name.
+	maxReadings = 10 * maxIgnoreRules
 	// filterBudget bounds the matching for an upload, in characters that may have to be compared.
 	filterBudget int64 = 1 << 33
 )
@@ -32,6 +36,7 @@ const (
 	Ignored        msg.Text = "listed in .kioscignore"
 	VersionControl msg.Text = "version control data"
 	Secrets        msg.Text = "may contain secrets"
+	UnusedConfig   msg.Text = "may contain secrets; its settings are not used"
 	LocalPackages  msg.Text = "locally installed packages"
 	Temporary      msg.Text = "temporary or system file"
 	Special        msg.Text = "not a regular file"
@@ -41,101 +46,182 @@ const (
 var builtInRules = slices.Concat(
 	rulesOf(VersionControl, ".git", ".hg", ".svn"),
 	rulesOf(Secrets, ".env", ".env.*", ".envrc", ".[Rr]environ", ".[Rr]environ.*", ".netrc", ".ssh/", ".aws/",
-		".Rhistory", ".RData", ".httr-oauth", "**/.streamlit/secrets.toml",
-		"[Kk]iosc.yaml*", "[Kk]iosc.yml*"), // copies of ConfigFiles
+		".Rhistory", ".RData", ".httr-oauth", "**/.streamlit/secrets.toml"),
+	rulesOf(UnusedConfig, "[Kk]iosc.yaml*", "[Kk]iosc.yml*"),
 	rulesOf(LocalPackages, "node_modules", ".venv", "venv/", ".conda/", ".pixi/", "__pypackages__/",
 		"**/renv/library", "**/renv/staging", "**/renv/sandbox", "**/renv/python", "**/packrat/lib*"),
 	rulesOf(Temporary, "__MACOSX", "._*", ".DS_Store", "Thumbs.db", "desktop.ini", "__pycache__/",
-		".ipynb_checkpoints/", ".Rproj.user/", ".quarto/"),
+		".ipynb_checkpoints/", ".Rproj.user/", ".quarto/", "Icon\r"),
 )
 
 // environmentMarkers identify a Python or Conda environment with any name.
 var environmentMarkers = []string{"pyvenv.cfg", "conda-meta"}
 
-type rule struct {
-	pattern           string
-	anchored, dirOnly bool
-	reason            msg.Text // empty if the rule is negated
-}
-
-func rulesOf(reason msg.Text, lines ...string) (rules []rule) {
-	for _, line := range lines {
-		r := rule{reason: reason}
-		if rest, negated := strings.CutPrefix(line, "!"); negated {
-			line, r.reason = rest, ""
-		}
-		line, r.dirOnly = strings.CutSuffix(line, "/")
-		r.anchored = strings.Contains(line, "/")
-		line = strings.TrimPrefix(strings.TrimPrefix(line, "./"), "/")
-		if parent, ok := strings.CutSuffix(line, "/**"); ok { // as in Git, it does not match the folder itself
-			line = parent + "/**/*"
-		}
-		r.pattern = strings.NewReplacer("{", `\{`, "}", `\}`).Replace(line)
-		rules = append(rules, r)
-	}
-	return rules
-}
-
-// Filter decides which files a deployment skips.
+// Filter decides which files of one folder a deployment skips. If it cannot be sure that a control file applies as its
+// author expects, it fails.
 type Filter struct {
 	rules []rule
 	spent int64 // of filterBudget
+	// blurred are the rules with other characters than ASCII, which are replaced by wildcards.
+	blurred []rule
+	// paths are the patterns with a folder, and folder is the name of the top one, if it is known.
+	paths  []listedPath
+	folder string
+	// configTarget is the file that kiosc.yaml links to.
+	configTarget string
+
+	kept map[string]bool // for each visited name
+	// These resemble a control file, but are not read.
+	unreadIgnore, unreadConfig []string
 }
+
+// otherLineBreaks come from word processors.
+var otherLineBreaks = strings.NewReplacer("\v", "\n", "\f", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n")
 
 // NewFilter adds the content of IgnoreFile, which is optional, to the built-in rules.
 func NewFilter(ignore []byte) (*Filter, error) {
-	text, err := textfile.Decode(ignore)
+	text, err := decodeControlFile(IgnoreFile, ignore)
 	if err != nil {
-		return nil, msg.Error(msg.New("%s: %s", IgnoreFile, err))
+		return nil, err
 	}
-	f, number := &Filter{rules: slices.Clone(builtInRules)}, 0
-	for line := range strings.Lines(string(text)) {
-		number++
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+	f, patterns := &Filter{rules: slices.Clone(builtInRules), kept: make(map[string]bool)}, 0
+	for i, line := range strings.Split(otherLineBreaks.Replace(text), "\n") {
+		if trimmed := notation.Trim(line); trimmed == "" || trimmed[0] == '#' {
 			continue
 		}
-		f.rules = append(f.rules, rulesOf(Ignored, norm.NFC.String(withSlashes(line)))...)
-		switch {
-		case len(f.rules)-len(builtInRules) > maxIgnoreRules:
+		if patterns++; patterns > maxIgnoreRules || len(f.rules) > maxReadings {
 			return nil, msg.Error(msg.New("%s has more than %d patterns", IgnoreFile, maxIgnoreRules))
-		case len(line) > maxIgnoreRule || strings.Count(line, "**") > 3 ||
-			!doublestar.ValidatePattern(f.rules[len(f.rules)-1].pattern):
-			return nil, msg.Error(msg.New("line %d of %s is not a valid pattern", number, IgnoreFile))
+		}
+		if err := f.add(i+1, norm.NFC.String(line)); err != nil {
+			return nil, err
 		}
 	}
 	return f, nil
 }
 
-// withSlashes reads a Windows path as such, because a pattern that matches nothing would upload what it should hide.
-// Git's escapes of special characters remain.
-func withSlashes(line string) string {
-	out := []byte(line)
-	for i, c := range out {
-		if c == '\\' && (i+1 == len(out) || !strings.ContainsRune(`#! []?`, rune(out[i+1]))) {
-			out[i] = '/'
+func (f *Filter) add(number int, line string) error {
+	text, negated := strings.CutPrefix(notation.Trim(line), "!")
+	if len(text) > maxIgnoreRule {
+		return msg.Error(msg.New("line %d of %s is longer than %d bytes", number, IgnoreFile, maxIgnoreRule))
+	}
+	plain := newRule("", withSlashes(text))
+	unknownClass := withPOSIXClass.MatchString(plain.pattern)
+	switch {
+	case strings.ContainsRune(text, utf8.RuneError): // a wrong guess of the code page would publish the file
+		return errEncoding(IgnoreFile, number)
+	case strings.Count(text, "**") > 3 || unknownClass || !doublestar.ValidatePattern(plain.pattern):
+		return msg.Error(msg.New("line %d of %s is not a valid pattern", number, IgnoreFile))
+	case negated:
+		f.rules = append(f.rules, plain)
+		return nil
+	}
+	for _, name := range namesIn(text) {
+		if outsidePath.MatchString(name) {
+			return errNotRelative(number)
+		}
+		p := listedPath{number, strings.TrimPrefix(withSlashes(name), "./")}
+		if strings.Contains(strings.Trim(p.pattern, "/"), "/") && !slices.Contains(f.paths, p) {
+			f.paths = append(f.paths, p)
 		}
 	}
-	return string(out)
+	for _, r := range skipRules(line) {
+		if !doublestar.ValidatePattern(r.pattern) {
+			continue
+		}
+		if f.rules = append(f.rules, r); !isASCII(r.pattern) {
+			r.pattern = nonASCII.ReplaceAllString(r.pattern, "*")
+			f.blurred = append(f.blurred, r)
+		}
+	}
+	return nil
 }
 
-// Skips returns why an entry is skipped, or nothing. It does not look at the parent folders. isEnvironment marks a
-// folder with installed packages.
-func (f *Filter) Skips(name string, dir, isEnvironment bool) msg.Text {
-	for _, r := range slices.Backward(f.rules) {
-		subject := name
+// visited describes an entry to the filter.
+type visited struct {
+	name string
+	dir  bool
+	// environment marks a folder with installed packages, and guessed a name whose encoding is unknown.
+	environment, guessed bool
+}
+
+// visit returns why an entry is skipped, or nothing. The caller visits each entry once, except those in skipped
+// folders, and then calls finish.
+func (f *Filter) visit(e visited) (why msg.Text, err error) {
+	if isControlFile(e.name) {
+		if f.kept[e.name] = true; e.dir {
+			return "", errNotRegular(e.name)
+		}
+		return "", nil
+	}
+	r := f.match(e.name, e.dir)
+	if r != nil {
+		why = r.reason
+	} else if e.environment {
+		why = LocalPackages
+	}
+	// A wildcard is no sign that the author knows about the file.
+	named := r != nil && r.reason != UnusedConfig && strings.TrimPrefix(r.line, "/") == e.name
+	requested := r != nil && r.reason == "" && strings.Contains(fold(r.line), "kios")
+	switch like := likenessOf(e.name, e.dir); {
+	case like == likeIgnore:
+		if !named || why == "" {
+			f.unreadIgnore = append(f.unreadIgnore, e.name)
+		}
+		why = cmp.Or(why, Temporary)
+	case requested:
+	case e.name == f.configTarget:
+		why = Secrets
+	case like != ordinary:
+		if !named && !strings.Contains(e.name, "/") && !isBackup(e.name) {
+			f.unreadConfig = append(f.unreadConfig, e.name)
+		}
+		why = cmp.Or(why, UnusedConfig)
+	}
+	if why == "" && e.guessed && !isASCII(e.name) && f.matchIn(f.blurred, e.name, e.dir) != nil {
+		return "", msg.Error(msg.New("the zip file does not state the encoding of the name %s, which %s may list; "+
+			"deploy the folder instead", e.name, IgnoreFile))
+	}
+	f.kept[e.name] = why == ""
+	return why, nil
+}
+
+// finish fails if a control file or a pattern has had no effect, although its author must expect one.
+func (f *Filter) finish() error {
+	publishes := make(map[string]bool) // by folder
+	for name, kept := range f.kept {
+		publishes[path.Dir(name)] = publishes[path.Dir(name)] || kept
+	}
+	for _, name := range f.unreadIgnore {
+		if publishes[path.Dir(name)] && !(isBackup(name) && f.kept[IgnoreFile]) {
+			return errUnreadIgnore(name)
+		}
+	}
+	if len(f.unreadConfig) > 0 && !slices.ContainsFunc(ConfigFiles, func(name string) bool { return f.kept[name] }) {
+		return errUnreadConfig(f.unreadConfig[0])
+	}
+	return f.checkPaths()
+}
+
+// match returns the rule that decides about an entry, or nil. It does not look at the parent folders.
+func (f *Filter) match(name string, dir bool) *rule { return f.matchIn(f.rules, name, dir) }
+
+func (f *Filter) matchIn(rules []rule, name string, dir bool) *rule {
+	folded := fold(name)
+	for i := len(rules) - 1; i >= 0; i-- {
+		r, subject := &rules[i], name
+		if r.folded {
+			subject = folded
+		}
 		if !r.anchored {
-			subject = path.Base(name)
+			subject = path.Base(subject)
 		}
 		f.spent += int64(len(subject) + len(r.pattern))
 		if star := strings.IndexByte(r.pattern, '*'); star >= 0 { // the rest is tried at each position
 			f.spent += int64(len(subject) * (len(r.pattern) - star))
 		}
 		if (dir || !r.dirOnly) && doublestar.MatchUnvalidated(r.pattern, subject) {
-			return r.reason
+			return r
 		}
 	}
-	if isEnvironment {
-		return LocalPackages
-	}
-	return ""
+	return nil
 }

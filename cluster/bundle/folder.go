@@ -16,7 +16,6 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
-	"kiosc/cluster/textfile"
 )
 
 // Entry is a file, folder or link before the skip rules are applied.
@@ -28,6 +27,8 @@ type Entry struct {
 	Size int64
 	// Open returns the content, or the target of a link.
 	Open func() (io.ReadCloser, error)
+
+	guessed bool // the encoding of the name
 }
 
 // Skip is a file or folder that is not deployed. The path of a folder ends with a slash.
@@ -40,8 +41,9 @@ type Skip struct {
 type Folder struct {
 	Index   Index
 	Skipped []Skip
-	// Config is the text of kiosc.yaml, if there is one.
-	Config string
+	// Config is the text of kiosc.yaml in UTF-8, if there is one. The caller must show Warning, which is about it.
+	Config  string
+	Warning msg.Text
 
 	entries map[string]Entry
 }
@@ -56,15 +58,15 @@ func (f Folder) Open(name string) (io.ReadCloser, error) {
 }
 
 // Scan reads a directory, without following links or entering skipped folders.
-func Scan(fsys fs.FS) (Folder, error) {
-	ignore, err := readControlFile(entryOf(fsys, IgnoreFile, 0, 0))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return Folder{}, err
-	}
-	filter, err := NewFilter(ignore)
+func Scan(fsys fs.FS) (Folder, error) { return ScanNamed(fsys, "") }
+
+// ScanNamed is Scan for a directory whose name is known. It also rejects patterns that start with that name by mistake.
+func ScanNamed(fsys fs.FS, folder string) (Folder, error) {
+	filter, err := filterOf(fsys)
 	if err != nil {
 		return Folder{}, err
 	}
+	filter.folder = folder
 	var entries []Entry
 	var skipped []Skip
 	err = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
@@ -73,7 +75,10 @@ func Scan(fsys fs.FS) (Folder, error) {
 		}
 		has := func(marker string) bool { _, err := fs.Lstat(fsys, path.Join(name, marker)); return err == nil }
 		isEnvironment := d.IsDir() && slices.ContainsFunc(environmentMarkers, has)
-		if why := filter.Skips(norm.NFC.String(name), d.IsDir(), isEnvironment); why != "" && !isControlFile(name) {
+		why, err := filter.visit(visited{name: norm.NFC.String(name), dir: d.IsDir(), environment: isEnvironment})
+		if err != nil {
+			return err
+		} else if why != "" {
 			if skipped = append(skipped, skipOf(name, d.IsDir(), why)); d.IsDir() {
 				return fs.SkipDir
 			}
@@ -84,18 +89,58 @@ func Scan(fsys fs.FS) (Folder, error) {
 			return err
 		}
 		mode := info.Mode()
-		if isControlFile(name) && !d.IsDir() {
-			mode = 0 // it may be a link
+		if isControlFile(name) {
+			mode = followedMode(fsys, name)
 		}
 		if entries = append(entries, entryOf(fsys, name, mode, info.Size())); len(entries) > MaxFiles+len(ConfigFiles) {
 			return ErrTooManyFiles
 		}
 		return nil
 	})
+	if err == nil {
+		err = filter.finish()
+	}
 	if err != nil {
 		return Folder{}, err
 	}
 	return Collect(entries, skipped, Digest)
+}
+
+func filterOf(fsys fs.FS) (*Filter, error) {
+	var ignore []byte
+	_, err := fs.Lstat(fsys, IgnoreFile) // a broken link is not a missing file
+	if err == nil {
+		ignore, err = readControlFile(entryOf(fsys, IgnoreFile, followedMode(fsys, IgnoreFile), 0))
+	} else if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	filter, err := NewFilter(ignore)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range ConfigFiles {
+		for range maxLinkHops {
+			target, err := fs.ReadLink(fsys, name)
+			if err != nil { // it is no link
+				break
+			}
+			name = path.Join(path.Dir(name), filepath.ToSlash(target))
+			filter.configTarget = norm.NFC.String(name)
+		}
+	}
+	return filter, nil
+}
+
+// followedMode returns the type of a control file, which may be a link.
+func followedMode(fsys fs.FS, name string) fs.FileMode {
+	info, err := fs.Stat(fsys, name)
+	if err != nil {
+		return fs.ModeIrregular
+	}
+	return info.Mode().Type()
 }
 
 func entryOf(fsys fs.FS, name string, mode fs.FileMode, size int64) Entry {
@@ -124,25 +169,6 @@ func skipOf(name string, dir bool, why msg.Text) Skip {
 
 func sortSkips(skipped []Skip) {
 	slices.SortFunc(skipped, func(a, b Skip) int { return cmp.Compare(a.Path, b.Path) })
-}
-
-func isControlFile(name string) bool { return name == IgnoreFile || slices.Contains(ConfigFiles, name) }
-
-func readControlFile(e Entry) ([]byte, error) {
-	content, err := readEntry(e, MaxControlFile+1)
-	if err == nil && len(content) > MaxControlFile {
-		err = msg.Error(msg.New("%s is larger than %s", e.Name, msg.Bytes(int64(MaxControlFile))))
-	}
-	return content, err
-}
-
-func readEntry(e Entry, limit int64) ([]byte, error) {
-	r, err := e.Open()
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	return io.ReadAll(io.LimitReader(r, limit))
 }
 
 // Collect makes a Folder of the result of Select. It passes the content of each file to add, after it has checked the
@@ -180,10 +206,6 @@ func CheckSizes(entries []Entry) error {
 		if err := CheckPath(e.Name); err != nil {
 			return err
 		}
-		if e.Name != IgnoreFile && path.Base(e.Name) == IgnoreFile { // its author expects the files to stay private
-			return msg.Error(msg.New("%s would have no effect; move its patterns to the .kioscignore in the top folder",
-				e.Name))
-		}
 		if !e.Mode.IsRegular() {
 			continue
 		}
@@ -195,7 +217,7 @@ func CheckSizes(entries []Entry) error {
 }
 
 func (f *Folder) readConfig(e Entry) error {
-	if e.Name == IgnoreFile || !e.Mode.IsRegular() {
+	if e.Name == IgnoreFile {
 		return nil
 	}
 	if f.Config != "" {
@@ -205,11 +227,8 @@ func (f *Folder) readConfig(e Entry) error {
 	if err != nil {
 		return err
 	}
-	if raw, err = textfile.Decode(raw); err != nil {
-		return msg.Error(msg.New("%s: %s", e.Name, err))
-	}
-	f.Config = string(raw)
-	return nil
+	f.Config, f.Warning, err = ConfigText(raw)
+	return err
 }
 
 func (f *File) read(e Entry, add func(io.Reader) (oci.Blob, error)) error {

@@ -23,55 +23,71 @@ func Select(ctx context.Context, entries []Entry) (kept []Entry, skipped []Skip,
 	if entries, err = cleanNames(entries); err != nil {
 		return nil, nil, err
 	}
-	entries = unwrap(entries)
-	var ignore []byte
+	entries, folder := unwrap(entries)
+	ignore, err := ignoreFileIn(entries)
+	if err != nil {
+		return nil, nil, err
+	}
+	filter, err := NewFilter(ignore)
+	if err != nil {
+		return nil, nil, err
+	}
+	filter.folder = folder
 	environments := make(map[string]bool)
 	for _, e := range entries {
-		if e.Name == IgnoreFile && e.Mode.IsRegular() {
-			if ignore, err = readControlFile(e); err != nil {
-				return nil, nil, err
-			}
-		}
 		for _, marker := range environmentMarkers {
 			if dir, _, found := strings.Cut(e.Name+"/", "/"+marker+"/"); found {
 				environments[dir] = true
 			}
 		}
 	}
-	filter, err := NewFilter(ignore)
-	if err != nil {
-		return nil, nil, err
-	}
-	decided := make(map[string]msg.Text)
-	skips := func(name string, dir bool) bool {
-		why, known := decided[name]
-		if !known && filter.spent <= filterBudget {
-			if why = filter.Skips(name, dir, environments[name]); why != "" {
+	skips := func(name string, dir, guessed bool) bool {
+		if _, known := filter.kept[name]; !known && err == nil && filter.spent <= filterBudget {
+			var why msg.Text
+			if why, err = filter.visit(visited{name, dir, environments[name], guessed}); why != "" {
 				skipped = append(skipped, skipOf(name, dir, why))
 			}
-			decided[name] = why
 		}
-		return why != ""
+		return !filter.kept[name]
 	}
 	for _, e := range entries {
 		skip := false
 		for at, c := range e.Name {
-			skip = skip || c == '/' && skips(e.Name[:at], true)
+			skip = skip || c == '/' && skips(e.Name[:at], true, e.guessed)
 		}
-		if isControlFile(e.Name) || !skip && !skips(e.Name, e.Mode.IsDir()) {
+		if !skip && !skips(e.Name, e.Mode.IsDir(), e.guessed) {
 			kept = append(kept, e)
 		}
-		if len(kept) > MaxFiles+len(ConfigFiles) || len(decided) > MaxEntries {
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case len(kept) > MaxFiles+len(ConfigFiles) || len(filter.kept) > MaxEntries:
 			return nil, nil, ErrTooManyFiles
-		} else if filter.spent > filterBudget {
+		case filter.spent > filterBudget:
 			return nil, nil, msg.Error(msg.New("%s has too many or too long patterns for this number of files",
 				IgnoreFile))
-		} else if ctx.Err() != nil {
+		case ctx.Err() != nil:
 			return nil, nil, ctx.Err()
 		}
 	}
+	if err := filter.finish(); err != nil {
+		return nil, nil, err
+	}
 	sortSkips(skipped)
 	return kept, skipped, nil
+}
+
+// ignoreFileIn returns the content of IgnoreFile, if there is one.
+func ignoreFileIn(entries []Entry) ([]byte, error) {
+	isIgnoreFile := func(e Entry) bool { return e.Name == IgnoreFile }
+	switch at := slices.IndexFunc(entries, isIgnoreFile); {
+	case at < 0:
+		return nil, nil
+	case slices.ContainsFunc(entries[at+1:], isIgnoreFile):
+		return nil, msg.Error(msg.New("the file %s is listed twice", IgnoreFile))
+	default:
+		return readControlFile(entries[at])
+	}
 }
 
 // cleanNames accepts the backslashes of Windows, and composes the accents that macOS stores separately.
@@ -98,7 +114,8 @@ func cleanNames(entries []Entry) (cleaned []Entry, err error) {
 // maxWrappers limits the folders that unwrap removes.
 const maxWrappers = 8
 
-func unwrap(entries []Entry) []Entry {
+// unwrap also returns the name of the innermost folder that it has removed.
+func unwrap(entries []Entry) (_ []Entry, folder string) {
 	builtIn := Filter{rules: builtInRules}
 	for range maxWrappers {
 		tops := make(map[string]bool) // whether it is a folder
@@ -108,21 +125,22 @@ func unwrap(entries []Entry) []Entry {
 		}
 		wrapper := ""
 		for top, dir := range tops {
-			switch why := builtIn.Skips(top, dir, false); {
-			case why == Temporary:
-			case why != "" || !dir || wrapper != "":
-				return entries
+			switch r := builtIn.match(top, dir); {
+			case r != nil && r.reason == Temporary:
+			case r != nil || likenessOf(top, dir) == likeIgnore || !dir || wrapper != "":
+				return entries, folder
 			default:
 				wrapper = top + "/"
 			}
 		}
 		if wrapper == "" {
-			return entries
+			return entries, folder
 		}
 		entries = slices.DeleteFunc(entries, func(e Entry) bool { return !strings.HasPrefix(e.Name, wrapper) })
+		folder = strings.TrimSuffix(wrapper, "/")
 		for i := range entries {
 			entries[i].Name = entries[i].Name[len(wrapper):]
 		}
 	}
-	return entries
+	return entries, folder
 }

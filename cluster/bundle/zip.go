@@ -83,8 +83,8 @@ func (d *directoryReader) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 func zipEntry(f *zip.File) Entry {
-	name := zipName(f)
-	return Entry{Name: name, Mode: f.Mode(), Size: int64(f.UncompressedSize64), Open: func() (io.ReadCloser, error) {
+	name, guessed := zipName(f)
+	open := func() (io.ReadCloser, error) {
 		if f.Flags&zipEncrypted != 0 {
 			return nil, msg.Error("the zip file is encrypted; create it without a password")
 		}
@@ -95,7 +95,8 @@ func zipEntry(f *zip.File) Entry {
 			return nil, errDamagedEntry(name)
 		}
 		return zipContent{r, name}, nil
-	}}
+	}
+	return Entry{Name: name, Mode: f.Mode(), Size: int64(f.UncompressedSize64), Open: open, guessed: guessed}
 }
 
 func errDamagedEntry(name string) error {
@@ -117,19 +118,19 @@ func (z zipContent) Read(p []byte) (int, error) {
 
 // zipName decodes a name. macOS writes UTF-8 without saying so, and Windows writes its OEM code page, which some tools
 // supplement with an extra field. Code page 850 has the same accented letters as the format's default, and more.
-func zipName(f *zip.File) string {
+func zipName(f *zip.File) (name string, guessed bool) {
 	for extra := f.Extra; len(extra) >= 4; {
 		id, size := binary.LittleEndian.Uint16(extra), int(binary.LittleEndian.Uint16(extra[2:]))
 		field := extra[4:min(len(extra), 4+size)]
 		if id == zipUnicodePath && len(field) > 5 && field[0] == 1 && utf8.Valid(field[5:]) &&
 			binary.LittleEndian.Uint32(field[1:]) == crc32.ChecksumIEEE([]byte(f.Name)) {
-			return string(field[5:])
+			return string(field[5:]), false
 		}
 		extra = extra[4+len(field):]
 	}
 	if utf8.ValidString(f.Name) {
-		return f.Name
+		return f.Name, false
 	}
-	name, _ := charmap.CodePage850.NewDecoder().String(f.Name) // every byte has a meaning
-	return name
+	name, _ = charmap.CodePage850.NewDecoder().String(f.Name) // every byte has a meaning
+	return name, true
 }

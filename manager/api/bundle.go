@@ -81,6 +81,9 @@ func (a *API) uploadBundle(c *fiber.Ctx, actor auth.Actor) (out client.UploadedB
 	done, err := u.Finish(c.UserContext())
 	out = client.UploadedBundle{Bundle: asBundle(&done.Code), Name: done.Name, Config: done.Config,
 		Skipped: []client.SkippedFile{}}
+	for _, warning := range done.Warnings {
+		out.Warnings = append(out.Warnings, warning.String())
+	}
 	for _, skip := range done.Skipped {
 		out.Skipped = append(out.Skipped, client.SkippedFile{Path: skip.Path, Reason: skip.Reason.String()})
 	}

@@ -94,6 +94,12 @@ func newDeploy() *cobra.Command {
 func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
 	ctx := cmd.Context()
 	d.source.printSkipped(d.log)
+	if d.source.Warning != "" {
+		d.warn(d.source.Warning.String())
+	}
+	if d.source.outerIgnore != "" {
+		d.warn(d.source.outerIgnore + " does not apply, because it is outside the deployed folder.")
+	}
 	preview, raw, err := d.preview(ctx)
 	if err != nil {
 		return err
@@ -136,13 +142,7 @@ func (d *deployment) run(cmd *cobra.Command, wait *waiting) error {
 
 // preview has the manager validate the deployment before anything is uploaded.
 func (d *deployment) preview(ctx context.Context) (preview client.Deployment, raw json.RawMessage, err error) {
-	config, warning, err := d.source.config()
-	if err != nil {
-		return preview, nil, err
-	} else if warning != "" {
-		d.warn(warning)
-	}
-	d.in.Config, d.in.DefaultTitle = config, d.source.name
+	d.in.Config, d.in.DefaultTitle = d.source.Config, d.source.name
 	err = d.retry(ctx, func() error {
 		runtimes, err := d.Runtimes(ctx, d.project)
 		if err != nil {

@@ -214,3 +214,17 @@ func TestDeploy_SurvivesLostResponses(t *testing.T) {
 	require.Equal(t, 3, strings.Count(stderr, "Retrying"), stderr)
 	require.Contains(t, stderr, "Deployed revision 1")
 }
+
+func TestDeploy_ReportsAnIgnoreFileThatDoesNotApply(t *testing.T) {
+	s := newSite(t)
+	dir := fillFolder(t, t.TempDir(), ".kioscignore", "*.csv", "site/index.html", "", "site/Größe.csv", "1")
+	_, stderr, code := s.deploy(nil, filepath.Join(dir, "site"), "--dry-run")
+	require.Zero(t, code, stderr)
+	require.Contains(t, stderr, filepath.Join(dir, ".kioscignore")+" does not apply")
+	require.NotContains(t, stderr, "Update the CLI")
+
+	fillFolder(t, dir, "site/.kioscignore.txt", "*.csv")
+	_, stderr, code = s.deploy(nil, filepath.Join(dir, "site"))
+	require.Equal(t, 1, code)
+	require.Contains(t, stderr, `".kioscignore.txt" would have no effect`)
+}

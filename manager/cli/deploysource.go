@@ -15,9 +15,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"kiosc/cluster/bundle"
-	"kiosc/cluster/human"
 	"kiosc/cluster/oci"
-	"kiosc/cluster/textfile"
 	"kiosc/manager/client"
 )
 
@@ -28,6 +26,8 @@ type codeSource struct {
 	name  string
 	files []client.BundleFile
 	close func() error
+	// outerIgnore is a .kioscignore that does not apply.
+	outerIgnore string
 }
 
 // openSource lists and hashes the files.
@@ -65,7 +65,8 @@ func (s *codeSource) scan(ctx context.Context, file *os.File) error {
 		return err
 	}
 	if s.name = norm.NFC.String(filepath.Base(path)); info.IsDir() {
-		s.Folder, err = bundle.Scan(cancelableFS{os.DirFS(path).(dirFS), ctx})
+		s.Folder, err = bundle.ScanNamed(cancelableFS{os.DirFS(path).(dirFS), ctx}, s.name)
+		s.outerIgnore = outerIgnoreFile(path)
 		return err
 	}
 	name, extension := s.name, filepath.Ext(s.name)
@@ -105,18 +106,16 @@ func (c cancelableFS) Open(name string) (fs.File, error) {
 	return c.dirFS.Open(name)
 }
 
-// config returns the text of kiosc.yaml in UTF-8, which JSON requires.
-func (s *codeSource) config() (text, warning string, err error) {
-	converted, warning, err := textfile.FromLegacy([]byte(s.Config))
-	switch {
-	case err != nil:
-		return "", "", fmt.Errorf("kiosc.yaml: %w", err)
-	case !human.ValidText(string(converted)):
-		return "", "", errors.New("kiosc.yaml is not a text file; save it as UTF-8")
-	case warning != "":
-		warning = "kiosc.yaml: " + warning + "."
+// outerIgnoreFile returns the .kioscignore of an enclosing folder, if the deployed folder has none. Git would apply it.
+func outerIgnoreFile(dir string) string {
+	for at := dir; ; at = filepath.Dir(at) {
+		name := filepath.Join(at, bundle.IgnoreFile)
+		if _, err := os.Lstat(name); err == nil && at != dir {
+			return name
+		} else if err == nil || at == filepath.Dir(at) {
+			return ""
+		}
 	}
-	return string(converted), warning, nil
 }
 
 // maxMatchedFiles limits the candidates for the main file that a request names.
@@ -141,7 +140,7 @@ func (s *codeSource) describe(runtimes []client.Runtime) (*client.LocalFolder, e
 	}
 	// Rules that are too expensive match nothing. A specified runtime does not depend on them.
 	best, _ := bundle.Detect(rules, s.Index, head)
-	folder := &client.LocalFolder{Files: s.files}
+	folder := &client.LocalFolder{Files: s.files, IgnoreChecked: true}
 	for _, rule := range rules {
 		matches, _ := bundle.Detect([]bundle.Runtime{rule}, s.Index, head)
 		for _, m := range matches {

@@ -63,7 +63,8 @@ type UploadedBundle struct {
 	Name    string        `json:"name"`
 	Skipped []SkippedFile `json:"skipped"`
 	// Config is the text of kiosc.yaml, which is not stored.
-	Config string `json:"config"`
+	Config   string   `json:"config"`
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // storeTime lets the manager write a large bundle to the content store.

@@ -35,7 +35,7 @@ func (s *Service) Plan(ctx context.Context, a auth.Actor, project, base string, 
 		return p, err
 	}
 	defer leave()
-	index, err := bundle.ParseIndex(files)
+	index, err := parseIndex(files)
 	if err != nil {
 		return p, inputError(err)
 	}
@@ -49,6 +49,15 @@ func (s *Service) Plan(ctx context.Context, a auth.Actor, project, base string, 
 		p.Missing = missing(index, before)
 	}
 	return p, err
+}
+
+// parseIndex reads the files that a client has selected itself.
+func parseIndex(files io.Reader) (bundle.Index, error) {
+	index, err := bundle.ParseIndex(files)
+	if err != nil {
+		return nil, err
+	}
+	return index, index.CheckFiltered()
 }
 
 // intact returns nothing for a bundle that the store has lost, so that the next upload sends all its files.
@@ -102,7 +111,7 @@ func (s *Service) UploadChanges(ctx context.Context, a auth.Actor, project, base
 	if _, err := entries.Next(); err != nil {
 		return code, errInterrupted
 	}
-	index, err := bundle.ParseIndex(io.LimitReader(entries, 2*bundle.MaxIndex))
+	index, err := parseIndex(io.LimitReader(entries, 2*bundle.MaxIndex))
 	if err != nil {
 		return code, inputError(err)
 	}

@@ -88,7 +88,8 @@ type Uploaded struct {
 	Name    string
 	Skipped []bundle.Skip
 	// Config is the text of kiosc.yaml, which is not stored.
-	Config string
+	Config   string
+	Warnings []msg.Text
 }
 
 // Finish stores the bundle.
@@ -108,6 +109,9 @@ func (u *Upload) Finish(ctx context.Context) (done Uploaded, err error) {
 		return done, inputError(err)
 	}
 	done.Skipped, done.Config = folder.Skipped, folder.Config
+	if folder.Warning != "" {
+		done.Warnings = append(done.Warnings, folder.Warning)
+	}
 	done.Code, err = u.commit(ctx, folder.Index, nil)
 	return done, err
 }

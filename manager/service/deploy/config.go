@@ -12,12 +12,12 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"kiosc/cluster/bundle"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/notation"
 	"kiosc/cluster/spec"
-	"kiosc/cluster/textfile"
 )
 
 // FieldConfig is the field of errors in kiosc.yaml.
@@ -35,7 +35,7 @@ type config struct {
 	settings    []setting
 	runtime     string
 	runtimeLine int
-	warning     msg.Text
+	warnings    []msg.Text
 }
 
 // parseConfig checks the syntax, the keys and the notation of the values. It reports all errors together.
@@ -43,23 +43,19 @@ func parseConfig(raw []byte) (c config, err error) {
 	if len(raw) > MaxConfig {
 		return c, configError(msg.New("kiosc.yaml can have up to %s.", msg.Bytes(MaxConfig)))
 	}
-	var guessed string
-	text, err := textfile.Decode(raw)
-	if err == nil {
-		text, guessed, err = textfile.FromLegacy(text)
-	}
+	text, guessed, err := bundle.ConfigText(raw)
 	if err != nil {
-		return c, configError("kiosc.yaml has an unknown encoding. Save it as UTF-8.")
+		return c, configError(msg.New("The files cannot be deployed: %s.", err))
 	}
 	if guessed != "" {
-		c.warning = "kiosc.yaml is not UTF-8, so it was read as Windows-1252. Save it as UTF-8."
+		c.warnings = append(c.warnings, guessed)
 	}
-	root, wrong := document(text)
+	root, wrong := document([]byte(text))
 	if wrong != "" || root == nil {
 		return c, configError(wrong)
 	}
 	var problems []msg.Text
-	r := reader{budget: maxExpanded}
+	r := reader{budget: maxExpanded, lines: strings.Split(text, "\n")}
 	for key, value := range r.entries(root) {
 		if wrong := c.add(&r, key, value); wrong != "" && len(r.problems) == 0 {
 			problems = append(problems, atLine(key.Line, wrong))
@@ -90,8 +86,22 @@ func (c *config) add(r *reader, key, value *yaml.Node) (wrong msg.Text) {
 	if wrong = s.apply(new(spec.Spec)); wrong != "" {
 		return named(name, wrong)
 	}
+	if r.commentedOut(key, value) {
+		c.warnings = append(c.warnings, atLine(key.Line, named(name, hashValue)))
+	}
+	if n, err := strconv.Atoi(value.Value); err == nil && n > 0 && n < plausibleSeconds &&
+		slices.Contains(durationFields, name) {
+		c.warnings = append(c.warnings, atLine(key.Line, named(name,
+			"A number without a unit means seconds. Add a unit, such as 90s, 30m or 8h.")))
+	}
 	return ""
 }
+
+// durationFields take seconds, as in the REST API, although forms and flags require a unit.
+var durationFields = []string{"max_lifetime", "suspend_after"}
+
+// plausibleSeconds is the number from which nobody means minutes, hours or days.
+const plausibleSeconds = 1000
 
 // document returns the mapping that a file consists of, or nil if it is empty.
 func document(text []byte) (root *yaml.Node, wrong msg.Text) {

@@ -1,7 +1,10 @@
 package deploy_test
 
 import (
+	"archive/tar"
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,7 +12,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/bundle"
+	"kiosc/cluster/oci"
 	"kiosc/cluster/spec"
+	"kiosc/manager/auth"
 	"kiosc/manager/service/deploy"
 )
 
@@ -57,6 +63,70 @@ func TestConfig_Notations(t *testing.T) {
 				assert.JSONEq(t, row.want, string(got), row.config)
 			}
 		}
+	}
+}
+
+func TestConfig_WarnsOfLikelyMisreadings(t *testing.T) {
+	s := newSite(t)
+	in := s.input("", "index.html", "")
+	in.DryRun = true
+	for config, want := range map[string]string{
+		"max_lifetime: 24":                 "line 1: max_lifetime: A number without a unit means seconds",
+		"suspend_after: '30'":              "line 1: suspend_after: A number without a unit means seconds",
+		"description: #1 in Berlin":        "line 1: description: The value is empty",
+		"title: Gr\xf6\xdfe":               "read as Windows-1252",
+		"max_lifetime: 24s":                "",
+		"max_lifetime: 3600":               "",
+		"environment: #x\n  A: # optional": "",
+	} {
+		in.Config = config
+		r, err := s.try(in)
+		require.NoError(t, err, problems(err))
+		if want == "" {
+			assert.Empty(t, r.Warnings, config)
+		} else if assert.Len(t, r.Warnings, 1, config) {
+			assert.Contains(t, r.Warnings[0].String(), want)
+		}
+	}
+}
+
+// An older CLI takes a misnamed control file for an ordinary one, and lists it with the files to publish.
+func TestDeploy_RefusesTheIndexOfAClientThatOverlookedAControlFile(t *testing.T) {
+	s := newSite(t)
+	empty := oci.BlobOf(nil).Digest
+	for name, refused := range map[string]bool{".kioscignore.txt": true, "data/.Kioscignore": true, ".kioscignore": true,
+		"KIOSC.YAML": true, "kiosc copy.yaml": true, ".kioscignore~": false, "kiosc.yaml.example": false} {
+		index, err := bundle.NewIndex([]bundle.File{{Path: "index.html", Digest: empty}, {Path: name, Digest: empty}})
+		require.NoError(t, err, "stored bundles stay valid")
+		var stream bytes.Buffer
+		w := tar.NewWriter(&stream)
+		require.NoError(t, w.WriteHeader(&tar.Header{Name: "index.json", Size: int64(len(index.Encode()))}))
+		_, err = w.Write(index.Encode())
+		require.NoError(t, errors.Join(err, w.Close()))
+
+		_, dryRun := s.try(deploy.Input{Title: "App", Runtime: "static", Config: "main_file: index.html", DryRun: true,
+			Local: &deploy.LocalFolder{Index: index}})
+		_, plan := s.Service.Bundles.Plan(t.Context(), auth.Operator(), s.Project, "", bytes.NewReader(index.Encode()))
+		_, upload := s.Service.Bundles.UploadChanges(t.Context(), auth.Operator(), s.Project, "", &stream)
+		for _, err := range []error{dryRun, plan, upload} {
+			if refused {
+				assert.Contains(t, problems(err), name)
+			} else {
+				assert.NoError(t, err, problems(err))
+			}
+		}
+	}
+}
+
+func TestDeploy_WarnsAClientThatMayHaveMisreadTheIgnoreFile(t *testing.T) {
+	s := newSite(t)
+	index, err := bundle.NewIndex([]bundle.File{{Path: "Größe.html", Digest: oci.BlobOf(nil).Digest}})
+	require.NoError(t, err)
+	for _, checked := range []bool{false, true} {
+		r, err := s.try(deploy.Input{Title: "App", Runtime: "static", Config: "main_file: Größe.html", DryRun: true,
+			Local: &deploy.LocalFolder{Index: index, IgnoreChecked: checked}})
+		require.NoError(t, err, problems(err))
+		require.Equal(t, !checked, strings.Contains(fmt.Sprint(r.Warnings), "Update the CLI"))
 	}
 }
 
@@ -108,6 +178,8 @@ func TestConfig_Errors(t *testing.T) {
 		"environment:\n  P: !hunter2":  "line 2: Put a value that starts with ! or",
 		"environment:\n  P: &hunter2":  "line 2: Put a value that starts with ! or",
 		"environment:\n  P: *hunter2":  "a value that starts with *",
+		"environment:\n  P: #hunter2":  "line 2: The value is empty, because # starts a comment",
+		`{\rtf1 title: A}`:             "kiosc.yaml is not plain text",
 		"environment: {<<: {A: b}}":    "Merge keys are not supported",
 		`title: "a\0"`:                 "null character",
 		"environment: &e {A: *e}":      "too large or nested too deeply",

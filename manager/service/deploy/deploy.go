@@ -66,6 +66,8 @@ type LocalFolder struct {
 	Index bundle.Index
 	// Best is the result of bundle.Detect for all runtimes, and Each joins the results for the single ones.
 	Best, Each []bundle.Match
+	// IgnoreChecked is not set by older CLIs, for which a pattern in a legacy encoding matches nothing.
+	IgnoreChecked bool
 }
 
 // Result is what a deployment has done, or what a dry run would do.
@@ -155,9 +157,7 @@ func (p *plan) result() Result {
 	if p.runtime != nil {
 		r.Runtime = p.runtime.Name
 	}
-	if p.warning != "" {
-		r.Warnings = append(r.Warnings, p.warning)
-	}
+	r.Warnings = p.warnings
 	if newMode && c.Active() {
 		r.Warnings = append(r.Warnings, "The app stops during the update, because its instance mode or its use of "+
 			"replicas changes.")

@@ -26,7 +26,7 @@ type plan struct {
 	// settings are in the order of increasing precedence.
 	settings    []setting
 	runtimeName string
-	warning     msg.Text
+	warnings    []msg.Text
 	code        code
 	// before has only a title if the container is new.
 	before state.Container
@@ -61,7 +61,7 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 		project:     project,
 		settings:    slices.Concat(file.settings, settingsOf(in.Settings)),
 		runtimeName: cmp.Or(notation.Trim(in.Runtime), notation.Trim(file.runtime)),
-		warning:     file.warning,
+		warnings:    file.warnings,
 	}
 	if err := s.store.View(func(tx *state.Tx) error { return p.find(tx, in) }); err != nil {
 		return nil, err
@@ -75,7 +75,10 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 		p.works = responds || d.Trying() && !d.Failing()
 	}
 	if in.Local != nil {
-		p.code = in.Local.code()
+		if err := in.Local.Index.CheckFiltered(); err != nil {
+			return nil, fault.Field("folder", msg.New("The files cannot be deployed: %s.", err))
+		}
+		p.code, p.warnings = in.Local.code(), append(p.warnings, in.Local.warnings()...)
 	} else if p.code, err = s.storedCode(ctx, p, in.Bundle); fault.CodeOf(err) == fault.NotFound {
 		return nil, fault.Field(fieldBundle, "This project has no such bundle. Deploy the folder again.")
 	} else if err != nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"kiosc/cluster/bundle"
 	"kiosc/cluster/fault"
@@ -67,6 +68,16 @@ func (s *Service) storedCode(ctx context.Context, p *plan, id string) (code, err
 	return code{stored.Entries, detect, func(r templates.Runtime) ([]bundle.Match, error) {
 		return detect([]templates.Runtime{r})
 	}}, err
+}
+
+func (f *LocalFolder) warnings() []msg.Text {
+	notASCII := func(file bundle.File) bool { return utf8.RuneCountInString(file.Path) < len(file.Path) }
+	at := slices.IndexFunc(f.Index, notASCII)
+	if f.IgnoreChecked || at < 0 {
+		return nil
+	}
+	return []msg.Text{msg.New("This CLI publishes files such as %s even if .kioscignore lists them, unless that list "+
+		"is saved as UTF-8. Update the CLI.", f.Index[at].Path)}
 }
 
 func (f *LocalFolder) code() code {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,6 +19,18 @@ import (
 type reader struct {
 	budget   int
 	problems []msg.Text
+	lines    []string // of the file
+}
+
+const hashValue msg.Text = "The value is empty, because # starts a comment. Put the value in single quotes, or add a " +
+	"space after the #."
+
+var startsWithHash = regexp.MustCompile(`^[^#]*:\s+#[^\s#]`)
+
+// commentedOut reports whether YAML has read a value such as #ff0000 as a comment.
+func (r *reader) commentedOut(key, value *yaml.Node) bool {
+	return value.Tag == "!!null" && value.Value == "" && key.Line <= len(r.lines) &&
+		startsWithHash.MatchString(r.lines[key.Line-1])
 }
 
 func (r *reader) fail(n *yaml.Node, wrong msg.Text) {
@@ -78,6 +91,9 @@ func (r *reader) json(n *yaml.Node, depth, textDepth int) json.RawMessage {
 		return slices.Concat([]byte("["), bytes.Join(parts, []byte(",")), []byte("]"))
 	case yaml.MappingNode:
 		for key, value := range r.entries(n) {
+			if r.commentedOut(key, value) { // a password would silently become empty
+				r.fail(key, hashValue)
+			}
 			parts = append(parts, slices.Concat(quoted(key.Value), []byte(":"), r.json(value, depth+1, textDepth)))
 		}
 		return slices.Concat([]byte("{"), bytes.Join(parts, []byte(",")), []byte("}"))
