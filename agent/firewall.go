@@ -73,6 +73,7 @@ func newFirewallSync(a *Agent) *firewallSync {
 		Dir:        a.cfg.Dir,
 		Firewall:   a.cfg.Firewall,
 		ResolvConf: resolvConf,
+		Pool:       a.engine.SubnetPool(),
 		Warn:       a.engine.Warn,
 		Restored:   f.noteRestored,
 		Logger:     a.logger,
@@ -216,6 +217,9 @@ func (f *firewallSync) apply(ctx context.Context, starting string) (notEnforced,
 	protected := firewall.Rules{Nodes: slices.Concat(rules.Nodes, local), Allowed: f.agent.cfg.Allowed}
 	for _, n := range networks {
 		protected.Nodes = append(protected.Nodes, n.Gateway)
+	}
+	if protected.Bridged, err = firewall.BridgedSubnets(); err != nil { // the rules block them nevertheless
+		f.agent.logger.Warn("cannot tell which blocked addresses belong to Docker networks", "error", err)
 	}
 	notEnforced = f.enforce(networks, protected.Protects, starting)
 	plain := firewallNetworks(networks)

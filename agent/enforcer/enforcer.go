@@ -36,6 +36,8 @@ type Config struct {
 	Firewall *firewall.Firewall
 	// ResolvConf names the upstream nameservers.
 	ResolvConf string
+	// Pool is the range of all project networks. Other hosts usually have the same.
+	Pool netip.Prefix
 	// Warn sets or clears a warning of the node.
 	Warn func(topic string, text msg.Text)
 	// Restored is called after missing rules were written again.
@@ -290,6 +292,7 @@ func (e *Enforcer) sync(check func(project string) bool) map[string]error {
 			e.dropGuard(g)
 		}
 	}
+	bypassed := e.checkRouting()
 	var first, deaf error
 	for _, n := range e.networks {
 		err := e.syncNetwork(n, check(n.Project))
@@ -299,7 +302,7 @@ func (e *Enforcer) sync(check func(project string) bool) map[string]error {
 		if err != nil && !firewall.Gone(n.Bridge) {
 			first = cmp.Or(first, err)
 		}
-		failed[n.Project] = err
+		failed[n.Project] = cmp.Or(bypassed, err)
 	}
 	e.health.report(topicKernel, first, false)
 	var warning msg.Text
@@ -308,6 +311,20 @@ func (e *Enforcer) sync(check func(project string) bool) map[string]error {
 	}
 	e.cfg.Warn("resolver", warning)
 	return failed
+}
+
+// checkRouting also runs without a restricted network, so that the host is not offered for one.
+func (e *Enforcer) checkRouting() error {
+	var apps firewall.Apps
+	if e.cfg.Pool.IsValid() {
+		apps.Sources = append(apps.Sources, e.cfg.Pool)
+	}
+	for _, n := range e.networks {
+		apps.Bridges, apps.Sources = append(apps.Bridges, n.Bridge), append(apps.Sources, n.Subnet)
+	}
+	err := firewall.CheckRoutingRules(apps)
+	e.health.report(topicRouting, err, errors.Is(err, firewall.ErrIneffective))
+	return err
 }
 
 func (e *Enforcer) syncNetwork(n Network, check bool) error {
@@ -435,7 +452,7 @@ func (e *Enforcer) rejected(p firewall.Rejected) {
 			Host:      cmp.Or(g.nameOf(to), to.String()),
 			Protocol:  p.Protocol,
 			Port:      p.To.Port(),
-			Protected: (*e.protects.Load())(to),
+			Protected: (*e.protects.Load())(to) || e.cfg.Pool.Contains(to),
 		})
 	}
 }

@@ -311,3 +311,93 @@ func TestInterruptedWrite_IsNoDamage(t *testing.T) {
 	require.NoError(t, f.Apply(t.Context(), rules))
 	require.False(t, f.Restored())
 }
+
+func TestPrecedingRule_DisqualifiesTheHost(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.shell("ip route del default") // the lookup of a probe then passes every other rule
+	h.ReportHost(nil, false)
+	h.set("none")
+	for rule, named := range map[string]string{
+		"rule %s priority 5 lookup main":                      `"5: from all lookup main" (see ip rule)`,
+		"rule %s priority 9 to 10.2.0.0/16 lookup 52":         `"9: from all to 10.2.0.0/16 lookup 52"`,
+		"-6 rule %s priority 5 to fd00::/8 lookup 1000":       `"5: from all to fd00::/8 lookup 1000" (see ip -6 rule)`,
+		"rule %s priority 10 to 10.2.0.0/16 lookup main":      `"10: from all to`,
+		"rule %s priority 5 from 10.0.0.0/8 lookup main":      `"5: from 10.0.0.0/8 lookup main"`,
+		"rule %s priority 5 not iif lo lookup main":           `"5: not from all iif lo`,
+		"rule %s priority 5 not from 10.1.0.0/30 lookup main": `"5: not from 10.1.0.0/30`,
+		"rule %s priority 5 iif " + bridge + " lookup main":   "iif " + bridge,
+		"rule %s priority 5 fwmark 7 lookup main":             "fwmark 0x7",
+		"rule %s priority 5 ipproto tcp dport 22 lookup main": `"5: from all`,
+		"rule %s priority 5 to 10.2.0.0/16 goto 32766":        "goto 32766",
+	} {
+		h.shell("ip " + fmt.Sprintf(rule, "add"))
+		require.ErrorContains(t, h.Sync([]Network{network}, netip.Addr.IsLoopback, "p"), named, rule)
+		require.False(t, h.Status().Verified, rule)
+		h.shell("ip " + fmt.Sprintf(rule, "del"))
+		h.apply()
+		require.True(t, h.Status().Verified, rule)
+	}
+
+	// An agent that starts without any network reports a rule for its future ones.
+	h.shell("ip rule add priority 5 from 10.171.3.0/24 lookup main")
+	e := New(Config{Dir: t.TempDir(), Firewall: firewall.New("other"), Pool: netip.MustParsePrefix("10.171.0.0/16"),
+		Warn: h.cfg.Warn, Logger: h.cfg.Logger})
+	defer e.stop()
+	e.ReportHost(nil, false)
+	require.NoError(t, e.Sync(nil, netip.Addr.IsLoopback, ""))
+	require.Contains(t, e.Status().Problem.String(), `"5: from 10.171.3.0/24 lookup main"`)
+}
+
+func TestHarmlessRules_LeaveTheHostVerified(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	for _, rule := range []string{"iif lo lookup main", "iif remote lookup main", "oif remote lookup main",
+		"from 10.3.0.1 lookup main", "not from 10.0.0.0/8 lookup main", "uidrange 1000-2000 lookup main", "l3mdev",
+		"lookup local", "to 10.9.0.0/16 prohibit", "to 10.9.0.0/16 blackhole", "nop", "goto 10"} {
+		h.shell("ip rule add priority 5 " + rule)
+	}
+	h.shell("ip -6 rule add priority 5 from 2001:db8::/32 lookup main; ip rule add priority 11 lookup main")
+	h.ReportHost(nil, false)
+	h.set(server)
+	require.True(t, h.Status().Verified)
+	h.stop()
+	flushRuleset(t)
+	require.True(t, h.reaches(server+":443"))
+	require.False(t, h.reaches(other+":443"), "the routes alone still block")
+}
+
+func TestBlocked_OtherDockerNetworksAreProtected(t *testing.T) {
+	h := onHost(t)
+	if h == nil {
+		return
+	}
+	h.stop()
+	h.shell("ip link add br-other up type bridge; ip addr add 10.4.0.1/24 dev br-other")
+	bridged, err := firewall.BridgedSubnets()
+	require.NoError(t, err)
+	cfg := h.cfg
+	cfg.Pool = netip.MustParsePrefix("10.1.0.0/16")
+	e := New(cfg)
+	defer e.stop()
+	e.SetPolicy("p", egress.Policy{Restricted: true})
+	e.Observe(&wire.Observed{Container: "instance", DockerID: "id", IP: appAddr})
+	require.NoError(t, e.Sync([]Network{network}, firewall.Rules{Bridged: bridged}.Protects, "p"))
+
+	want := map[string]bool{"10.4.0.2": true, "10.1.7.2": true, server: false}
+	for addr := range want {
+		require.False(t, h.reaches(addr+":80"))
+	}
+	got := make(map[string]bool)
+	require.Eventually(t, func() bool {
+		for _, b := range e.TakeBlocked() {
+			got[b.Destination.Host] = b.Destination.Protected
+		}
+		return len(got) == len(want)
+	}, moment, tick)
+	require.Equal(t, want, got)
+}

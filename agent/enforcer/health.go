@@ -12,15 +12,18 @@ import (
 // restricted apps. The previous rules stay in force meanwhile.
 const patience = 25 * time.Second
 
-// The checks that enforcement depends on: the rules that protect the host, and those of the policies.
+// The checks that enforcement depends on: the rules that protect the host, the host's own routing rules, and the rules
+// of the policies.
 const (
 	topicHost = iota
+	topicRouting
 	topicKernel
+	topics
 )
 
 type health struct {
 	mu     sync.Mutex
-	checks [2]struct {
+	checks [topics]struct {
 		passed  bool // ever
 		err     error
 		problem bool

@@ -17,6 +17,9 @@ import (
 // subnetBits is the size of a project's network: 61 containers on one Docker host.
 const subnetBits = 26
 
+// SubnetPool returns the range from which project networks get their subnets.
+func (e *Engine) SubnetPool() netip.Prefix { return e.cfg.SubnetPool.Masked() }
+
 // networkName is the name of a project's network on this Docker host.
 func (e *Engine) networkName(project string) string {
 	return "kiosc-" + e.cfg.ClusterID[:min(8, len(e.cfg.ClusterID))] + "-" + project

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/vishvananda/netlink"
+
 	"kiosc/cluster/egress"
 	"kiosc/cluster/msg"
 )
@@ -108,6 +110,17 @@ func EgressBridges() (restricted map[string]bool, err error) {
 		}
 	}
 	return restricted, explain(err)
+}
+
+// BridgedSubnets returns the IPv4 subnets of the bridges that Rules closes to the containers of other networks.
+func BridgedSubnets() (subnets []netip.Prefix, _ error) {
+	addrs, err := dump(func() ([]netlink.Addr, error) { return netlink.AddrList(nil, netlink.FAMILY_V4) })
+	for _, a := range addrs {
+		if strings.HasPrefix(a.Label, "br-") || a.Label == "docker0" {
+			subnets = append(subnets, prefixOf(a.IPNet).Masked())
+		}
+	}
+	return subnets, wrap(err, "listing the host's addresses")
 }
 
 // Gone reports whether an interface is known not to exist.

@@ -37,6 +37,8 @@ type Rules struct {
 	Networks []Network
 	// Nodes are the addresses of managers and other Docker hosts, which containers can't reach at all.
 	Nodes []netip.Addr
+	// Bridged are the subnets of the host's Docker networks. Only Protects needs them; the rules match the bridges.
+	Bridged []netip.Prefix
 	// Allowed are reached although they are the host's, a manager's or link-local.
 	Allowed []Endpoint
 	// Mirrors are allowed only for one network, by its bridge. Each has a TCP port.
@@ -136,7 +138,8 @@ func (g *Firewall) Restored() (restored bool) {
 
 // Protects reports whether the rules block a remote address at all its ports.
 func (r Rules) Protects(addr netip.Addr) bool {
-	return (addr.IsLinkLocalUnicast() || slices.Contains(r.Nodes, addr)) &&
+	bridged := slices.ContainsFunc(r.Bridged, func(p netip.Prefix) bool { return p.Contains(addr) })
+	return (bridged || addr.IsLinkLocalUnicast() || slices.Contains(r.Nodes, addr)) &&
 		!slices.ContainsFunc(r.Allowed, func(p Endpoint) bool { return p.Prefix.Contains(addr) })
 }
 

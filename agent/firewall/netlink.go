@@ -87,6 +87,10 @@ func request(kind netlink.HeaderType, flags netlink.HeaderFlags, index uint32,
 	}
 	data := append(make([]byte, unix.SizeofIfInfomsg), encoded...)
 	binary.NativeEndian.PutUint32(data[4:], index)
+	return routeRequest(kind, flags, data)
+}
+
+func routeRequest(kind netlink.HeaderType, flags netlink.HeaderFlags, data []byte) ([]netlink.Message, error) {
 	conn, err := netlink.Dial(unix.NETLINK_ROUTE, nil)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 
 	"kiosc/cluster/msg"
 )
@@ -28,7 +29,8 @@ type Destination struct {
 	Protocol string
 	// Port is 0 unless the protocol is TCP or UDP.
 	Port uint16 `cbor:",omitempty"`
-	// Protected is set for a Docker host, a manager or a link-local address, which no policy opens.
+	// Protected is set for a Docker host, a manager, another Docker network or a link-local address, which no policy
+	// opens.
 	Protected bool `cbor:",omitempty"`
 }
 
@@ -51,6 +53,8 @@ func (d Destination) String() string {
 // Suggestion returns the rule that allows the destination, if there is one.
 func (d Destination) Suggestion() (Rule, bool) {
 	switch {
+	case d.staysOnHost():
+		return Rule{}, false
 	case d.Protocol == DNS:
 		d.Port = httpsPort
 	case d.Port == 0 && (d.Protocol == TCP || d.Protocol == UDP): // a rule without a port would open all of them
@@ -58,6 +62,14 @@ func (d Destination) Suggestion() (Rule, bool) {
 	}
 	r, err := ParseRule(d.String())
 	return r, err == nil && !d.Protected
+}
+
+// staysOnHost reports whether a destination is never routed, or is a name for the container or its Docker host.
+func (d Destination) staysOnHost() bool {
+	if addr, err := netip.ParseAddr(d.Host); err == nil {
+		return !addr.IsGlobalUnicast() && !addr.IsLinkLocalUnicast() // the agent knows the exceptions for the latter
+	}
+	return strings.HasSuffix(d.Host, ".docker.internal") || strings.HasSuffix(d.Host, ".localhost")
 }
 
 // Allows reports whether the policy now covers a destination that was blocked.
@@ -72,8 +84,8 @@ func (p Policy) Allows(d Destination) bool {
 func (d Destination) LogLine() msg.Text {
 	switch {
 	case d.Protected:
-		return msg.New("Blocked access to %s, because it is a Docker host, a manager or a link-local address.",
-			d.String())
+		return msg.New("Blocked access to %s, because it is a Docker host, a manager or a link-local address, "+
+			"or belongs to another project or Docker network.", d.String())
 	case d.Protocol == DNS:
 		return msg.New("The egress policy blocked a DNS lookup of %s.", d.Host)
 	}

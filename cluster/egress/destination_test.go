@@ -38,14 +38,16 @@ func TestDestination_Valid(t *testing.T) {
 
 func TestDestination_Suggestion(t *testing.T) {
 	for d, want := range map[egress.Destination]string{
-		to(egress.DNS, "a.org", 0):         "a.org:443",
-		to(egress.TCP, "a.org", 5432):      "a.org:5432",
-		to(egress.UDP, "2001:db8::1", 123): "[2001:db8::1]:123",
-		to(egress.ICMP, "192.0.2.1", 0):    "192.0.2.1",
-		to(egress.DNS, "printer", 0):       "",
-		to(egress.UDP, "192.0.2.1", 53):    "",
-		to(egress.TCP, "192.0.2.1", 0):     "", // a rule without a port would open all of them
-		protected:                          "",
+		to(egress.DNS, "a.org", 0):                "a.org:443",
+		to(egress.TCP, "a.org", 5432):             "a.org:5432",
+		to(egress.UDP, "2001:db8::1", 123):        "[2001:db8::1]:123",
+		to(egress.ICMP, "192.0.2.1", 0):           "192.0.2.1",
+		to(egress.DNS, "printer", 0):              "",
+		to(egress.UDP, "192.0.2.1", 53):           "",
+		to(egress.TCP, "192.0.2.1", 0):            "", // a rule without a port would open all of them
+		to(egress.UDP, "255.255.255.255", 67):     "",
+		to(egress.DNS, "host.docker.internal", 0): "",
+		protected: "",
 	} {
 		rule, ok := d.Suggestion()
 		if assert.Equal(t, want != "", ok, "%+v", d) && ok {

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"kiosc/cluster/msg"
-	"kiosc/cluster/notation"
 )
 
 const (
@@ -36,31 +35,31 @@ type Policy struct {
 	Allow []string `cbor:",omitempty"`
 }
 
-// Parse reads "open", "none", or rules that are separated by commas, semicolons, spaces or line breaks.
+// Parse reads "open", "none", or rules that are separated by commas, semicolons, spaces or line breaks. It drops
+// what surrounds a pasted destination, and rejects text that could mean different destinations.
 func Parse(text string) (Policy, error) {
-	if len(text) > maxText {
-		return Policy{}, errTooMany
+	entries, err := entriesOf(text)
+	if err != nil {
+		return Policy{}, err
 	}
-	entries := notation.List(text)
 	if len(entries) == 0 {
 		return Policy{}, msg.Error("Enter open, none, or destinations such as example.org:443.")
 	}
 	p := Policy{Restricted: true}
 	var last Rule
 	for _, entry := range entries {
-		mode := strings.ToLower(entry)
+		mode := strings.ToLower(entry.text)
 		if mode == Open || mode == None {
 			if len(entries) > 1 {
 				return Policy{}, msg.Error(msg.New("The policy %s cannot be combined with destinations.", mode))
 			}
 			return Policy{Restricted: mode == None}, nil
 		}
-		var err error
-		if ports, bad := parsePorts(entry); bad == nil && !last.Ports.All() { // example.org:80,443
+		if ports, bad := parsePorts(entry.text); bad == nil && entry.continues && !last.Ports.All() {
 			last.Ports = ports
-			err = last.checkPorts(entry)
+			err = last.checkPorts(entry.text)
 		} else {
-			last, err = ParseRule(entry)
+			last, err = parseTyped(entry.text)
 		}
 		if err == nil {
 			p, err = p.With(last.String())

@@ -74,7 +74,7 @@ func (r Rule) String() string {
 }
 
 // ParseRule reads a host name, a wildcard, an address or a CIDR range, with an optional port or port range. A URL
-// stands for its host and port.
+// stands for its host and port. It also reads stored rules, so new checks belong in parseTyped.
 func ParseRule(entry string) (r Rule, err error) {
 	host, ports, hasPorts := splitEntry(entry)
 	if hasPorts {
@@ -87,8 +87,7 @@ func ParseRule(entry string) (r Rule, err error) {
 		r.Prefix = netip.PrefixFrom(addr, addr.BitLen())
 	} else if r.Prefix, err = netip.ParsePrefix(host); err != nil {
 		if r.Name = parseName(host); r.Name == "" {
-			return Rule{}, msg.Error(msg.New("“%s” is not a fully qualified host name, a wildcard such as "+
-				"*.example.org, an IP address or a CIDR range.", quoted(entry)))
+			return Rule{}, errNotDestination(entry)
 		}
 	}
 	if addr := r.Prefix.Addr(); addr.Is4In6() && r.Prefix.Bits() >= mappedBits { // such packets leave as IPv4
@@ -99,6 +98,11 @@ func ParseRule(entry string) (r Rule, err error) {
 			"the address.", quoted(entry), masked.String(), r.Prefix.Addr().String()))
 	}
 	return r, r.checkPorts(entry)
+}
+
+func errNotDestination(entry string) error {
+	return msg.Error(msg.New("“%s” is not a fully qualified host name, a wildcard such as *.example.org, an IP "+
+		"address or a CIDR range.", quoted(entry)))
 }
 
 func (r Rule) checkPorts(entry string) error {

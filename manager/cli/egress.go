@@ -22,8 +22,9 @@ func (f *egressFlag) add(cmd *cobra.Command, usage string) {
 	cmd.Flags().StringArrayVar((*[]string)(f), "egress", nil, usage+" (comma-separated or repeated)")
 }
 
+// value puts each flag on a line of its own, because a URL or a comment would include what follows a comma.
 func (f egressFlag) value() client.Optional[string] {
-	return client.Optional[string]{Value: strings.Join(f, ","), IsSet: len(f) > 0}
+	return client.Optional[string]{Value: strings.Join(f, ",\n"), IsSet: len(f) > 0}
 }
 
 func newProjectEgress() *cobra.Command {
@@ -51,7 +52,7 @@ func newProjectEgress() *cobra.Command {
 		return show(e, err)
 	})
 	cmd.Flags().Func("allow", "add one `entry` to the allow list", func(value string) error {
-		if cmd.Flags().Changed("allow") || strings.Contains(value, ",") {
+		if cmd.Flags().Changed("allow") || strings.Contains(value, ",") && !strings.Contains(value, "://") {
 			return wrongUsage("specify one entry at a time")
 		}
 		rule = value

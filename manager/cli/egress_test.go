@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"kiosc/cluster/egress"
 	"kiosc/cluster/state"
+	"kiosc/manager/client"
 	"kiosc/manager/managertest"
 )
 
@@ -71,4 +73,40 @@ func TestProjectEgress_ListsBlockedDestinations(t *testing.T) {
 		Destinations: []egress.Destination{{Host: "2001:db8::1", Protocol: egress.TCP, Port: 5432}},
 	}}})
 	require.Regexp(t, `\n\[2001:db8::1\]:5432 +tcp +App .* \[2001:db8::1\]:5432\n`, s.ok("project", "egress", "Mice"))
+}
+
+func TestEgress_SavesOnlyThePastedDestinations(t *testing.T) {
+	s := newSite(t)
+	require.Regexp(t, `Egress +a.org:443, b.org\n`,
+		s.ok("project", "update", "Mice", "--egress", "https://a.org/?id=7,22", "--egress", "“b.org”"))
+	require.Equal(t, "Egress  a.org:443, b.org, c.org:443\n",
+		s.ok("project", "egress", "Mice", "--allow", "<https://c.org/?id=7,22>"))
+	require.Contains(t, s.refused(1, "project", "egress", "Mice", "--allow", "d.org™"), "contains the character")
+	require.Contains(t, s.refused(1, "project", "egress", "Mice", "--allow", "https://d.org,e.org"), "one destination")
+	s.as("root")
+	require.Regexp(t, `Default egress +a.org:443\n`, s.ok("settings", "network", "--egress", "https://a.org/#1;22"))
+}
+
+func TestProjectEgress_SuggestsNothingThatNoPolicyOpens(t *testing.T) {
+	s := newSite(t)
+	neighbor, _ := s.Read(s.Running("Neighbor"))
+	s.Do(&state.NodeRegistered{Node: state.Node{ID: uuid.NewString(), Name: "m", Role: state.ManagerNode,
+		Address: "Manager.example:7000"}})
+	s.as("root")
+	var project client.Project
+	created := s.ok("project", "create", "Rats", "--egress", "none", "--json")
+	require.NoError(t, json.Unmarshal([]byte(created), &project))
+	s.Project = project.UUID
+	s.Do(&state.EgressBlocked{At: time.Now(), Attempts: []state.BlockedAttempts{{
+		Instance: s.Running("App"),
+		Project:  s.Project,
+		Node:     managertest.Host,
+		Destinations: []egress.Destination{
+			{Host: neighbor.Instance.IP, Protocol: egress.TCP, Port: 80},
+			{Host: "manager.example", Protocol: egress.DNS},
+			{Host: "10.0.0.7", Protocol: egress.TCP, Port: 80},
+		},
+	}}})
+	require.Regexp(t, `\n10.0.0.7:80 .* 10.0.0.7:80\nmanager.example .* -\n`+neighbor.Instance.IP+`:80 .* -\n`,
+		s.ok("project", "egress", "Rats"))
 }

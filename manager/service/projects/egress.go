@@ -91,6 +91,10 @@ func egressProject(tx *state.Tx, a auth.Actor, id string, right auth.Right) (sta
 
 func stillBlocked(tx *state.Tx, project string, policy egress.Policy) (list []Blocked, err error) {
 	attempts, err := tx.BlockedOf(project)
+	if err != nil || len(attempts) == 0 {
+		return nil, err
+	}
+	protected, err := protectedHosts(tx, project, attempts)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +105,10 @@ func stillBlocked(tx *state.Tx, project string, policy egress.Policy) (list []Bl
 		}
 		if !exists || c.Project != project || policy.Allows(attempt.Destination) {
 			continue
+		}
+		// After a lookup has succeeded, the agent knows better, because KIOSC_APP_ACCESS may open a manager.
+		if d := &attempt.Destination; protected[d.Host] && (d.Protocol == egress.DNS || !egress.ValidName(d.Host)) {
+			d.Protected = true
 		}
 		b := Blocked{Container: c.ID, Title: c.Title, Destination: attempt.Destination, At: attempt.At}
 		if rule, ok := attempt.Destination.Suggestion(); ok {
@@ -136,7 +144,7 @@ func (change EgressChange) fill(c *state.EgressChanged) error {
 // default gets its own copy.
 func (s *Service) AllowEgress(ctx context.Context, a auth.Actor, project, rule string) (Egress, error) {
 	return s.changeEgress(ctx, a, project, func(c *state.EgressChanged) error {
-		r, err := egress.ParseRule(notation.Clean(rule))
+		r, err := egress.ParseEntry(rule)
 		if err != nil {
 			return fault.Field("rule", msg.OfError(err))
 		}
