@@ -93,11 +93,39 @@ func publishable(tx *state.Tx, app *state.Container, number uint64) (state.Revis
 			}
 		}
 	}
-	if err == nil && (!r.Responded || r.Resolved.ID == "") {
-		err = fault.New(fault.Conflict, msg.New("Revision %d cannot be published, because it has never run "+
-			"successfully. Start the app with it and wait until it responds, or choose another revision.", number))
+	if err != nil || r.Resolved.ID != "" && (r.Responded || stoppedBeforeUpgrade(app, &r)) {
+		return r, err
 	}
-	return r, err
+	return r, unpublishable(tx, app, &r)
+}
+
+// stoppedBeforeUpgrade reports whether a revision ran until it was stopped below feature level 6, which recorded no
+// responses. Every start since then has recorded the image's volumes, or counts as a response.
+func stoppedBeforeUpgrade(app *state.Container, r *state.Revision) bool {
+	stopped := app.Action == state.Stop && app.State == state.Exited && !app.Pending()
+	return stopped && app.ImageVolumes.Image == "" && app.Deployment.Number == 0 && r.Resolved == app.Used &&
+		!r.Time.After(app.ActionAt)
+}
+
+// unpublishable says that a revision has never run only if Kiosc would have recorded that.
+func unpublishable(tx *state.Tx, app *state.Container, r *state.Revision) error {
+	all, err := tx.RevisionsOf(app)
+	if err != nil {
+		return err
+	}
+	recorded := app.Generation == 0 || r.Failed ||
+		slices.ContainsFunc(all, func(other state.Revision) bool { return other.Number < r.Number && other.Responded })
+	why := msg.New("Revision %d cannot be published, because Kiosc has no record that it has responded.", r.Number)
+	if r.Responded { // a move to another project drops the record
+		why = msg.New("Revision %d cannot be published, because Kiosc has no record of its image.", r.Number)
+	} else if recorded {
+		why = msg.New("Revision %d cannot be published, because it has never run successfully.", r.Number)
+	}
+	remedy := msg.Text("Start the app and wait until it responds, or choose another revision.")
+	if r.Number != app.Revision {
+		remedy = "Roll back to it, start the app, and publish the new revision once it responds."
+	}
+	return fault.New(fault.Conflict, msg.Join(" ", why, remedy))
 }
 
 // command lacks only the bundles of the volumes.
