@@ -37,13 +37,17 @@ func (m *Manager) concerns(ctx context.Context) ([]site.Concern, error) {
 	if err != nil {
 		return nil, err
 	}
+	blocked, err := m.service.Images.BlockedByPush(auth.Operator())
+	if err != nil {
+		return nil, err
+	}
 	failing, err := m.snapshots.Concerns()
 	if err != nil {
 		return nil, err
 	}
 	all, err := m.tasks.Tasks(ctx)
 	return slices.Concat(site.Concerns(status, all), site.AccountConcerns(undecided), failing,
-		site.StoreConcerns(m.content.Problems())), err
+		site.PushConcerns(blocked), site.StoreConcerns(m.content.Problems())), err
 }
 
 func (m *Manager) maintenanceMetrics() metrics.Maintenance {

@@ -20,6 +20,8 @@ func (ui *UI) registerImageAllowList(app *fiber.App) {
 type imageAllowListPage struct {
 	adminFrame
 	Field field
+	// AllowPushed is the state of the checkbox.
+	AllowPushed bool
 	// All says that all images are allowed.
 	All        bool
 	NotAllowed []images.NotAllowed
@@ -38,9 +40,10 @@ func (ui *UI) imageAllowListPage(v *request) (p imageAllowListPage, err error) {
 		return p, err
 	}
 	return imageAllowListPage{
-		adminFrame: ui.adminFrame(v, "images"),
-		All:        len(list.Patterns) == 0,
-		NotAllowed: list.NotAllowed,
+		adminFrame:  ui.adminFrame(v, "images"),
+		All:         len(list.Patterns) == 0,
+		NotAllowed:  list.NotAllowed,
+		AllowPushed: list.AllowPushed,
 		Field: field{Name: "patterns", Label: "Patterns (one per line)", Kind: "area",
 			Rows: max(6, len(list.Patterns)+2),
 			Max:  state.MaxImagePatterns * (state.MaxImagePattern + 2), Value: strings.Join(list.Patterns, "\n"),
@@ -64,7 +67,9 @@ func (ui *UI) setImageAllowList(v *request) error {
 		return err
 	}
 	p.Field.Value = strings.ReplaceAll(strings.Clone(v.FormValue("patterns")), "\r\n", "\n")
-	list, err := ui.svc.Images.SetImageAllowList(v.UserContext(), v.Actor, strings.Split(p.Field.Value, "\n"))
+	p.AllowPushed = v.FormValue("allow_pushed") != ""
+	list, err := ui.svc.Images.SetImageAllowList(v.UserContext(), v.Actor, strings.Split(p.Field.Value, "\n"),
+		&p.AllowPushed)
 	if err != nil {
 		status, fields, message, show := formError(v.Ctx, err)
 		if !show {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/oci/ocitest"
 	"kiosc/cluster/state"
 )
 
@@ -49,4 +50,32 @@ func TestAdministratorsSayWhichImagesAreAllowed(t *testing.T) {
 
 	require.Equal(t, http.StatusFound, s.post("root", address, "patterns", "").status)
 	require.NotContains(t, s.get("owner", "/containers/detail/"+c).body, "allowed on this site")
+}
+
+func TestPushedImages_AreMarkedAndNeedPermission(t *testing.T) {
+	s := newSite(t)
+	const page, address = "/kioscadmin/overview/images", "/kioscadmin/image-allow-list"
+	const badge, warning, checked = ">pushed</span>", "Some containers have pushed images", `-help" checked>`
+	c, list, images := s.Container("App"), "/containers/"+s.Project+"?view=list", "/containers/images/"+s.Project
+	require.NotContains(t, s.get("owner", list).body, badge)
+	image := ocitest.Image{Name: "nginx:latest", Layers: []string{"own"}}
+	s.PushImage(s.Project, image)
+	s.Do(&state.ActionRequested{Container: c, Action: state.Start})
+	s.ReportExactImage(c, image.ID(), "")
+	for _, path := range []string{list, "/containerlist/", "/containers/history/" + c} {
+		require.Contains(t, s.get("owner", path).body, badge, path)
+	}
+	require.Contains(t, s.get("guest", "/containers/detail/"+c).body, "nginx:latest (pushed)")
+
+	require.Equal(t, http.StatusFound, s.post("root", address, "patterns", "nginx").status)
+	require.Contains(t, s.get("root", page).body, badge)
+	require.NotContains(t, s.get("root", page).body, checked)
+	require.Contains(t, s.get("root", "/kioscadmin/overview").body, warning)
+	require.Contains(t, s.get("owner", "/containers/detail/"+c).body, "allows no pushed images")
+	require.Contains(t, s.get("owner", images).body, "accepts no pushed or imported images")
+
+	require.Equal(t, http.StatusFound, s.post("root", address, "patterns", "nginx", "allow_pushed", "on").status)
+	require.Contains(t, s.get("root", page).body, checked)
+	require.NotContains(t, s.get("root", "/kioscadmin/overview").body, warning)
+	require.Contains(t, s.get("owner", images).body, "kiosc image push")
 }

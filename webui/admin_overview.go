@@ -85,6 +85,13 @@ func (ui *UI) overview(v *request) error {
 	for _, c := range append(site.Concerns(status, tasks), site.AccountConcerns(undecided)...) {
 		p.Concerns = append(p.Concerns, concern{c.Text, c.Page})
 	}
+	blocked, err := ui.svc.Images.BlockedByPush(v.Actor)
+	if err != nil {
+		return err
+	}
+	for _, c := range site.PushConcerns(blocked) {
+		p.Concerns = append(p.Concerns, concern{c.Text, c.Page})
+	}
 	p.addApps(containers, failures)
 	gaps, err := ui.setupGaps(v, tasks)
 	if err != nil {

@@ -30,6 +30,7 @@ type versionRow struct {
 	By, Via          string // By is empty if the user is unknown
 	// Hash and ShortHash are empty if no image was recorded.
 	Image, Tag, Hash, ShortHash string
+	Pushed                      bool
 	// Changes lists the differences from the previous revision.
 	Changes             msg.Text
 	Current, CanRestore bool
@@ -119,6 +120,7 @@ func (ui *UI) versionRows(view apps.ContainerView, all apps.History) (rows []ver
 			Via:        r.Via,
 			Image:      r.Image(),
 			Tag:        r.Tag,
+			Pushed:     r.PushedImage,
 			Hash:       r.Resolved.Hash(),
 			ShortHash:  human.ID(r.Resolved.Hash()),
 			Changes:    changesOf(all[i:]),

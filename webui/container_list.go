@@ -34,6 +34,8 @@ type column struct {
 type containerRow struct {
 	ID, Title, About, Image string
 	Node                    msg.Text
+	// Pushed means that Image did not come from a registry.
+	Pushed bool
 	// Project and ProjectTitle are empty in the list of one project.
 	Project, ProjectTitle string
 	Created, Modified     when
@@ -191,6 +193,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		Title:        view.Title,
 		About:        view.Description,
 		Image:        view.Image(),
+		Pushed:       view.PushedImage,
 		Node:         whereabouts(view),
 		Project:      view.Project,
 		ProjectTitle: view.ProjectTitle,

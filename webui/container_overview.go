@@ -108,9 +108,17 @@ func (ui *UI) addActivity(v *request, p *detailPage, view apps.ContainerView) er
 	return err
 }
 
+// imageOf marks a pushed image, so that nobody takes it for that of the registry in its name.
+func imageOf(view *apps.ContainerView) msg.Text {
+	if view.PushedImage {
+		return msg.New("%s (pushed)", view.Image())
+	}
+	return msg.Verbatim(view.Image())
+}
+
 // aboutRows are what people look for on the page of a container.
 func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
-	rows := []detailRow{{Label: "Image", Value: msg.Verbatim(view.Image())}}
+	rows := []detailRow{{Label: "Image", Value: imageOf(&view)}}
 	if view.IsPool() {
 		rows = append(rows, detailRow{Label: "Instances", Value: aboutInstances(&view.Spec)},
 			detailRow{Label: "Running", Value: whereabouts(view)})

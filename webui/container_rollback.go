@@ -23,7 +23,7 @@ type rollbackPage struct {
 	Trail    []crumb
 	// Hash is empty if the revision has no recorded image. Local means that the image has no registry digest.
 	Image, Hash    string
-	Local          bool
+	Local, Pushed  bool
 	Restart        msg.Text
 	DroppedSecrets string
 	Secrets        []field
@@ -75,6 +75,7 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 		Image:          target.Image(),
 		Hash:           target.Resolved.Hash(),
 		Local:          target.Resolved.Digest == "",
+		Pushed:         target.PushedImage,
 		Restart:        restartText(&plan),
 		DroppedSecrets: strings.Join(plan.DroppedSecrets, ", "),
 		Error:          refusal,

@@ -32,7 +32,7 @@ func (ui *UI) appSettings(v *request) error {
 	p := appSettingsPage{
 		Basics: []detailRow{
 			{Label: "Title", Value: msg.Verbatim(view.Title)},
-			{Label: "Image", Value: msg.Verbatim(view.Image())},
+			{Label: "Image", Value: imageOf(&view)},
 		},
 		Definition: ui.definitionOf(&view.Spec),
 		Face:       face{view.Container.ID, view.Title, view.Container.Picture},

@@ -1,11 +1,13 @@
 package webui
 
 import (
+	"errors"
 	"io"
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -31,6 +33,8 @@ type imagesPage struct {
 	Head    projectHead
 	Project string
 	CanPush bool
+	// Refusal is why the site accepts no pushes.
+	Refusal msg.Text
 	Rows    []projectImageRow
 }
 
@@ -57,6 +61,12 @@ func (ui *UI) images(v *request) error {
 		Head:    headOf(about),
 		Project: project,
 		CanPush: about.Rights[auth.ManageImages],
+	}
+	err = ui.svc.Images.PushRefusal()
+	if refused, ok := errors.AsType[*fault.Error](err); ok {
+		p.Refusal = refused.Sentence()
+	} else if err != nil {
+		return err
 	}
 	for _, i := range list {
 		row := projectImageRow{

@@ -98,7 +98,11 @@ func (c *ActionRequested) begin(tx *Tx, w *Workload) error {
 	if err := w.setGoal(tx, c.Action, c.User, c.Time); err != nil {
 		return err
 	}
-	s.mayMoveImage(tx, w.PullPolicy, c.NewImage)
+	if s.mayMoveImage(tx, w.PullPolicy, c.NewImage); s.NewImage { // the name may now refer to a pushed image
+		if err := tx.checkPushedStart(w.Project, &w.Spec, s); err != nil {
+			return err
+		}
+	}
 	s.Retries, s.ActionEvent = 0, c.Event
 	text := strings.ToUpper(string(c.Action[:1])) + string(c.Action[1:])
 	if c.NewImage {

@@ -202,6 +202,7 @@ func (c *ImageRemoved) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 	}
+	var removed []string
 	for _, image := range images {
 		digest := image.Manifest.Digest
 		if !image.Pushed || named[digest] || digest != c.Manifest && image.Name != c.Name && !untagged[digest] {
@@ -211,12 +212,13 @@ func (c *ImageRemoved) apply(tx *Tx) (any, error) {
 			return nil, errImageInUse(title)
 		} else if !used {
 			found, err = true, errors.Join(err, image.remove(tx, c.At))
+			removed = append(removed, image.Config.Digest)
 		}
 	}
 	if !found {
 		return nil, fault.New(fault.NotFound, "There is no such image in this project.")
 	}
-	return nil, err
+	return nil, errors.Join(err, tx.rememberRemoved(c.Project, removed, use.containers))
 }
 
 func errImageInUse(container string) error {

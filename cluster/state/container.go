@@ -86,6 +86,9 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 	if err := tx.CheckImage(&cont.Spec); err != nil {
 		return nil, err
 	}
+	if err := tx.CheckPushedImage(cont.Project, &cont.Spec, new(Status)); err != nil {
+		return nil, err
+	}
 	if err := tx.CheckData(cont.Project, &cont.Spec); err != nil {
 		return nil, err
 	}

@@ -84,6 +84,11 @@ func (c *Container) checkMove(tx *Tx, to string) error {
 		return fault.New(fault.Conflict, msg.New("The image %s was uploaded to the current project. Push it to %s first.",
 			c.Image(), project.Title))
 	}
+	if pushedThere && tx.ForbidsPushedImages() {
+		return fault.New(fault.Conflict, msg.New("In %s, the name %s refers to a pushed image, which this site does "+
+			"not allow. Remove that image first, or ask an administrator to allow pushed images.", project.Title,
+			c.Image()))
+	}
 	for _, other := range neighbors {
 		for _, v := range c.Volumes {
 			if slices.ContainsFunc(other.Volumes, func(o spec.VolumeMount) bool { return o.Name == v.Name }) {

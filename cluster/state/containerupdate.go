@@ -171,6 +171,16 @@ func (c *ContainerUpdated) checkSite(tx *Tx, before, cont *Container, restart bo
 			return err
 		}
 	}
+	if restart || cont.Image() != before.Image() || c.Restores != 0 {
+		if err := tx.CheckPushedImage(cont.Project, &cont.Spec, &cont.Status); err != nil {
+			return err
+		}
+	}
+	if before.Active() {
+		if err := tx.checkStillCounted(cont.Project, &before.Spec, &cont.Spec); err != nil {
+			return err
+		}
+	}
 	if restart || !slices.Equal(cont.DataMounts, before.DataMounts) {
 		if err := tx.CheckData(cont.Project, &cont.Spec); err != nil {
 			return err

@@ -267,7 +267,7 @@ func (c *Container) beginTrial(tx *Tx, before *spec.Spec, user string, at time.T
 		if err := errors.Join(c.dismissStandIn(tx, at), c.scaler().restart(tx)); err != nil {
 			return err
 		}
-		return errors.Join(tx.checkStart(c.ID, c.Project, &c.Spec, ""), c.save(tx))
+		return errors.Join(tx.checkStart(c.ID, c.Project, &c.Spec, &c.Status, ""), c.save(tx))
 	}
 	trials := *c // saving replaces Status with that of the primary instance, which has the previous pin
 	if err := c.save(tx); err != nil {

@@ -218,7 +218,7 @@ func (c *Container) resume(tx *Tx, at time.Time) error {
 	}
 	c.goal(action, "", at)
 	c.Retries = 0
-	err := tx.checkStart(c.ID, c.Project, &c.Spec, "")
+	err := tx.checkStart(c.ID, c.Project, &c.Spec, &c.Status, "")
 	if c.Primary != nil {
 		err = errors.Join(err, c.scaler().restart(tx))
 	}

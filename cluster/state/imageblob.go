@@ -212,6 +212,9 @@ func (tx *Tx) checkImageUpload(project, name string, blobs []oci.Blob, pushed bo
 	} else if !allowed {
 		return fault.Field("name", notAllowed(name))
 	}
+	if tx.ForbidsPushedImages() {
+		return tx.CheckPush()
+	}
 	return tx.checkImageQuota(project, blobs)
 }
 
@@ -298,7 +301,8 @@ func (tx *Tx) checkImageQuota(project string, blobs []oci.Blob) error {
 
 // removeImagesOf forgets the names and uploads of a deleted project. Its images then expire.
 func (tx *Tx) removeImagesOf(project string) error {
-	return errors.Join(tx.clear(bucketImageTags, key(project, "")), tx.clear(bucketBlobUploads, key(project, "")))
+	return errors.Join(tx.clear(bucketImageTags, key(project, "")), tx.clear(bucketBlobUploads, key(project, "")),
+		tx.clear(bucketRemovedImages, key(project, "")))
 }
 
 // condemnedBlobs are being deleted from the store.

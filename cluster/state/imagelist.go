@@ -1,6 +1,7 @@
 package state
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -24,6 +25,15 @@ const (
 // What runs goes on. Applied, it returns the patterns.
 type ImageAllowListSet struct {
 	Patterns []string
+	// AllowPushed decides whether the list also admits pushed images. nil keeps the decision.
+	AllowPushed *bool `cbor:",omitempty"`
+}
+
+func (c *ImageAllowListSet) needs() FeatureLevel {
+	if c.AllowPushed != nil {
+		return Level7
+	}
+	return 0
 }
 
 func (c *ImageAllowListSet) apply(tx *Tx) (any, error) {
@@ -47,9 +57,9 @@ func (c *ImageAllowListSet) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	if len(c.Patterns) == 0 {
-		return c.Patterns, tx.delete(store.Meta, metaImages)
+		return c.Patterns, errors.Join(tx.delete(store.Meta, metaImages), tx.setPushedAllowed(nil))
 	}
-	return c.Patterns, tx.put(store.Meta, metaImages, c.Patterns)
+	return c.Patterns, errors.Join(tx.put(store.Meta, metaImages, c.Patterns), tx.setPushedAllowed(c.AllowPushed))
 }
 
 // ImageAllowList returns the patterns, as they were entered; none where every image is allowed.
@@ -84,7 +94,7 @@ func notAllowed(image string) msg.Text {
 
 // checkStart refuses an action that starts a container whose image the site doesn't allow any more, or whose project
 // lacks its data.
-func (tx *Tx) checkStart(container, project string, s *spec.Spec, visitor string) error {
+func (tx *Tx) checkStart(container, project string, s *spec.Spec, status *Status, visitor string) error {
 	if err := tx.checkVersionStart(container, s); err != nil {
 		return err
 	}
@@ -92,8 +102,11 @@ func (tx *Tx) checkStart(container, project string, s *spec.Spec, visitor string
 		return err
 	}
 	allowed, err := tx.ImageAllowed(s.Image())
-	if err != nil || allowed {
+	if err != nil {
 		return err
+	}
+	if allowed {
+		return tx.checkPushedStart(project, s, status)
 	}
 	return fault.New(fault.Conflict, msg.New("The container cannot start, because the image %s is no longer allowed "+
 		"on this site. Choose another image, or ask an administrator to allow it.", fullImage(s.Image())))

@@ -49,7 +49,7 @@ func (in *Instance) startInPool(tx *Tx, user, via string, at time.Time) error {
 	}
 	in.goal(action, user, at)
 	in.Retries = 0
-	err := errors.Join(tx.checkStart(in.Container, in.Project, &app, in.Visitor),
+	err := errors.Join(tx.checkStart(in.Container, in.Project, &app, &in.Status, in.Visitor),
 		tx.checkQuota(in.Project, before, in.used()))
 	if err != nil {
 		return err

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+	"errors"
 	"math"
 	"strconv"
 	"time"
@@ -116,7 +118,12 @@ func (in *Instance) used() (u Used) {
 	if !in.counts() {
 		return u
 	}
-	return Used{1, orOther(in.LimitMilliCPUs, in.ReservedMilliCPUs), orOther(in.LimitMemory, in.ReservedMemory)}
+	return shareOf(&in.Spec)
+}
+
+// shareOf is what one running instance with these settings takes of quotas.
+func shareOf(s *spec.Spec) Used {
+	return Used{1, orOther(s.LimitMilliCPUs, s.ReservedMilliCPUs), orOther(s.LimitMemory, s.ReservedMemory)}
 }
 
 func orOther(n, other int64) int64 {
@@ -171,6 +178,29 @@ func (tx *Tx) checkQuota(project string, before, after Used) error {
 		if err := q.check(used, more, after, of.whose); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkStillCounted rejects an update that removes the last CPU or memory value of a running container under such a
+// quota. checkQuota would take that for a reduction, although the container could then use its whole host.
+func (tx *Tx) checkStillCounted(project string, before, after *spec.Spec) error {
+	was, is := shareOf(before), shareOf(after)
+	dropsCPUs, dropsMemory := was.MilliCPUs > 0 && is.MilliCPUs == 0, was.MemoryBytes > 0 && is.MemoryBytes == 0
+	if tx.FeatureLevel() < Level7 || !dropsCPUs && !dropsMemory {
+		return nil
+	}
+	own, _, ownErr := tx.QuotaOf(project)
+	site, _, siteErr := tx.SiteQuota()
+	switch err := errors.Join(ownErr, siteErr); {
+	case err != nil:
+		return err
+	case dropsCPUs && cmp.Or(own.MilliCPUs, site.MilliCPUs) != nil:
+		return fault.New(fault.Conflict, "A CPU quota applies, so a running container must keep a CPU limit or "+
+			"reservation.")
+	case dropsMemory && cmp.Or(own.MemoryBytes, site.MemoryBytes) != nil:
+		return fault.New(fault.Conflict, "A memory quota applies, so a running container must keep a memory limit or "+
+			"reservation.")
 	}
 	return nil
 }

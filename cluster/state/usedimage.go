@@ -33,11 +33,13 @@ func (u UsedImage) same(v UsedImage) bool { return u.Name == v.Name && u.SameCon
 func (u UsedImage) resolves(s *spec.Spec) bool { return u.ID != "" && u.Name == s.Image() }
 
 // ExactImage returns the image that the next start must use. If ok is false, the name and the pull policy decide.
-func (in *Instance) ExactImage() (u UsedImage, ok bool) {
-	if in.Pinned.resolves(&in.Spec) {
-		return in.Pinned, true
+func (in *Instance) ExactImage() (u UsedImage, ok bool) { return in.exactImage(&in.Spec) }
+
+func (s *Status) exactImage(settings *spec.Spec) (u UsedImage, ok bool) {
+	if s.Pinned.resolves(settings) {
+		return s.Pinned, true
 	}
-	return in.Used, !in.NewImage && in.Used.resolves(&in.Spec)
+	return s.Used, !s.NewImage && s.Used.resolves(settings)
 }
 
 // PullsNew tells whether the next start fetches an image that the Docker host may have already.

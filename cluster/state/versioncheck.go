@@ -85,7 +85,9 @@ func (tx *Tx) putVersionCheck(container string, check VersionCheck) error {
 }
 
 // Unstartable returns the error with which the site's rules refuse every start of a container, regardless of quotas.
-func (tx *Tx) Unstartable(c *Container) error { return tx.checkStart(c.ID, c.Project, &c.Spec, "") }
+func (tx *Tx) Unstartable(c *Container) error {
+	return tx.checkStart(c.ID, c.Project, &c.Spec, &c.Status, "")
+}
 
 // VersionCheckStarted starts a sleeping version for its check. It leaves one that runs, or is starting, as it is.
 // Applied, it returns the Trial, which is the zero value in that case.

@@ -43,7 +43,18 @@ func (c *VersionImported) Check(tx *Tx) error {
 				"anyway, enter another version name.", other.Title))
 		}
 	}
-	return cmp.Or(err, c.Version.Check(tx))
+	if err = cmp.Or(err, c.Version.Check(tx)); err != nil || !tx.ForbidsPushedImages() {
+		return err
+	}
+	return c.CheckPush(tx)
+}
+
+// CheckPush is Tx.CheckPush if the import has an image.
+func (c *VersionImported) CheckPush(tx *Tx) error {
+	if spec.BuiltOnEachHost(c.Version.Spec.Image()) {
+		return nil
+	}
+	return tx.CheckPush()
 }
 
 func (c *VersionImported) keepImage(tx *Tx) error {

@@ -143,7 +143,7 @@ func (c *VersionPublished) Check(tx *Tx) error {
 		mounted.Volumes = append(mounted.Volumes, spec.VolumeMount{Name: v.Name, Path: v.Path})
 	}
 	return cmp.Or(mounted.Validate(tx.FeatureLevel()), tx.checkSecrets(c.Secrets), tx.CheckImage(&cont.Spec),
-		tx.CheckData(c.Project, &cont.Spec))
+		tx.CheckPushedImage(c.Project, &cont.Spec, &cont.Status), tx.CheckData(c.Project, &cont.Spec))
 }
 
 // keepContent records or finds everything that the version refers to.

@@ -106,7 +106,7 @@ func (w *Workload) setGoal(tx *Tx, a Action, user string, at time.Time) error {
 	before := t.used()
 	t.goal(a, user, at)
 	if a == Start || a == Restart {
-		if err := tx.checkStart(w.Container.ID, w.Project, &w.Spec, w.Instance.Visitor); err != nil {
+		if err := tx.checkStart(w.Container.ID, w.Project, &w.Spec, t.status(), w.Instance.Visitor); err != nil {
 			return err
 		}
 	}

@@ -190,6 +190,7 @@ func asJSON(v apps.ContainerView) client.Container {
 		Status:       c.Shown().String(),
 		Retries:      c.Retries,
 		ImageDigest:  orNull(c.Used.Digest),
+		ImagePushed:  v.PushedImage,
 		Revision:     revisionOrNull(c.Revision),
 		PinnedImage:  orNull(c.Pinned.Hash()),
 		Reason:       orNull(v.Rollout.Reason.String()),

@@ -87,6 +87,7 @@ func (a *API) showHistory(c *fiber.Ctx, actor auth.Actor) error {
 			Changed:     []string{},
 			ImageID:     orNull(v.Resolved.ID),
 			ImageDigest: orNull(v.Resolved.Digest),
+			ImagePushed: v.PushedImage,
 			Restores:    revisionOrNull(v.Restores),
 			Failed:      v.Failed,
 			Spec:        specOf(&v.Spec),

@@ -35,7 +35,8 @@ func (a *API) setImageAllowList(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	list, err := english[client.ImageAllowList](a.service.Images.SetImageAllowList(c.UserContext(), actor, in.Patterns))
+	list, err := english[client.ImageAllowList](
+		a.service.Images.SetImageAllowList(c.UserContext(), actor, in.Patterns, in.AllowPushed))
 	if err != nil {
 		return err
 	}

@@ -38,6 +38,9 @@ func showContainer(w io.Writer, c client.Container) error {
 		rows = append(rows, []string{"Warning", *c.PortProblem})
 	}
 	rows = append(rows, []string{"Docker host", orDash(orEmpty(c.Node))})
+	if c.ImagePushed {
+		rows = append(rows, []string{"Image source", "pushed to the project, not from a registry"})
+	}
 	rows = append(rows, specRows(c.Spec)...)
 	if c.StorageWarning != nil {
 		rows = append(rows, []string{"Storage", *c.StorageWarning})

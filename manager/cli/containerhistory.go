@@ -59,7 +59,8 @@ func showHistory(w io.Writer, all []client.ContainerVersion) error {
 			changed = append([]string{fmt.Sprint("rollback to ", *v.Restores)}, changed...)
 		}
 		rows = append(rows, []string{strconv.FormatUint(v.Version, 10), v.Date.String(), orDash(orEmpty(v.User)),
-			orDash(strings.Join(changed, ", ")), orDash(human.ID(orEmpty(cmp.Or(v.ImageDigest, v.ImageID))))})
+			orDash(strings.Join(changed, ", ")),
+			markPushed(orDash(human.ID(orEmpty(cmp.Or(v.ImageDigest, v.ImageID)))), v.ImagePushed)})
 	}
 	return table(w, "VERSION | DATE | USER | CHANGED | IMAGE", rows)
 }

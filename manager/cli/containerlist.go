@@ -24,7 +24,17 @@ type container struct {
 func (c *container) id() string     { return c.UUID }
 func (c *container) path() []string { return c.titles }
 
-func (c *container) image() string { return spec.ImageName(c.Repository, c.Tag) }
+func (c *container) image() string {
+	return markPushed(spec.ImageName(c.Repository, c.Tag), c.ImagePushed)
+}
+
+// markPushed keeps readers from taking a pushed image for that of the registry in its name.
+func markPushed(image string, pushed bool) string {
+	if pushed {
+		return image + " (pushed)"
+	}
+	return image
+}
 
 // listContainers asks for all containers that may be seen, with their projects.
 func (c *connection) listContainers(ctx context.Context) ([]*container, error) {

@@ -25,6 +25,8 @@ type Container struct {
 	TemplateProject  *string `json:"containertemplateproject"`
 	Revision         *uint64 `json:"revision"`     // nil below feature level 6
 	PinnedImage      *string `json:"pinned_image"` // digest or ID of the image that a rollback has pinned
+	// ImagePushed means that the image was pushed or imported, whatever registry its name suggests.
+	ImagePushed bool `json:"image_pushed,omitempty"`
 	// StorageWarning says which files a stop or restart discards; nil for none.
 	StorageWarning *string `json:"storage_warning"`
 	// LinkWarning says how a stop affects the visitors of active links.
@@ -125,6 +127,8 @@ type ContainerVersion struct {
 	ImageID     *string `json:"image_id"`
 	ImageDigest *string `json:"image_digest"`
 	Restores    *uint64 `json:"restores"` // the revision that a rollback has copied
+	// ImagePushed means that the recorded image was pushed or imported.
+	ImagePushed bool `json:"image_pushed,omitempty"`
 	// Failed marks the revision of a failed deployment.
 	Failed bool `json:"deployment_failed,omitempty"`
 	Spec

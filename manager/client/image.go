@@ -6,6 +6,8 @@ import "context"
 type ImageAllowList struct {
 	Patterns   []string              `json:"patterns"` // empty allows all images
 	NotAllowed []DisallowedContainer `json:"not_allowed"`
+	// AllowPushed means that the patterns also admit pushed and imported images. It is false without patterns.
+	AllowPushed bool `json:"allow_pushed,omitempty"`
 }
 
 // DisallowedContainer is a container whose image is no longer allowed. It may run, but cannot be started.
@@ -16,11 +18,14 @@ type DisallowedContainer struct {
 	ProjectTitle string `json:"project_title"`
 	Image        string `json:"image"`
 	State        string `json:"state"`
+	Pushed       bool   `json:"pushed,omitempty"` // the image was pushed or imported
 }
 
 // ImageAllowListInput replaces the allow-list.
 type ImageAllowListInput struct {
 	Patterns []string `json:"patterns"` // with * and **; an empty, non-nil list allows all images
+	// AllowPushed lets the patterns admit pushed and imported images. If it is omitted, the setting stays as it is.
+	AllowPushed *bool `json:"allow_pushed,omitempty"`
 }
 
 // ImageAllowList returns the image allow-list.

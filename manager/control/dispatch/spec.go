@@ -86,6 +86,9 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 		if c, err = withVersionTitle(tx, c); err != nil {
 			return err
 		}
+		if err := checkImageName(tx, c); err != nil {
+			return err
+		}
 		if c, err = tx.WithPushedImage(c); err == nil {
 			v, err = visitorOf(tx, c, d.cfg.FileHost)
 		}
@@ -120,6 +123,18 @@ func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
 		return err
 	})
 	return spec, err
+}
+
+// checkImageName rejects a start that was accepted before the site forbade pushed images, and would only now resolve
+// its name to one. An instance that already has its image can still fail over.
+func checkImageName(tx *state.Tx, in *state.Instance) error {
+	if _, exact := in.ExactImage(); exact {
+		return nil
+	}
+	if forbidden, err := tx.NeedsForbiddenPush(in.Project, &in.Spec, &in.Status); err != nil || !forbidden {
+		return err
+	}
+	return msg.Error(state.PushedNotAllowed(&in.Spec), errSpec)
 }
 
 // dataMounts are those that c names, as they are defined now.

@@ -111,7 +111,7 @@ var siteOperations = []operation{
 		rest: []string{"GET /containers/api/image-allow-list"}, pages: []string{"GET /kioscadmin/overview/images"}},
 	{name: "update the image allowlist", right: auth.Administer, in: once,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Images.SetImageAllowList(c.ctx, a, nil)
+			_, err := c.Service.Images.SetImageAllowList(c.ctx, a, nil, nil)
 			return err
 		},
 		rest:  []string{`PUT /containers/api/image-allow-list {"patterns":[]}`},

@@ -36,6 +36,8 @@ type ContainerView struct {
 	Rollout state.Rollout
 	// NodeName is where the container is placed; empty before the first start.
 	NodeName string
+	// PushedImage means that the image came from a push or a version archive, whatever registry its name suggests.
+	PushedImage bool
 	// Notice tells people about the Docker host: it is down, or being drained; empty for nothing.
 	Notice msg.Text
 	// Unreachable means that it runs according to the state, but only on Docker hosts that do not respond.
@@ -163,6 +165,9 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		Notice:        notice(&c, &node),
 	}
 	v.keepVersionRights()
+	if v.PushedImage, err = tx.UsesPushedImage(c.Project, &c.Spec, &c.Status); err != nil {
+		return v, err
+	}
 	pool, err := tx.PoolOf(c.ID)
 	if err != nil {
 		return v, err
@@ -209,7 +214,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
 		v.Notice = refused.Sentence()
 	}
-	why, err := unstartable(tx, &c)
+	why, err := unstartable(tx, &c, v.PushedImage)
 	if err != nil {
 		return v, err
 	}
@@ -234,13 +239,16 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 }
 
 // unstartable says why the site doesn't let the container start any more; empty where it does.
-func unstartable(tx *state.Tx, c *state.Workload) (why msg.Text, err error) {
+func unstartable(tx *state.Tx, c *state.Workload, pushed bool) (why msg.Text, err error) {
 	allowed, err := tx.ImageAllowed(c.Image())
 	if err != nil {
 		return "", err
 	}
 	if !allowed {
 		return msg.New("The image %s is no longer allowed on this site.", c.Image()), nil
+	}
+	if pushed && tx.ForbidsPushedImages() {
+		return msg.New("The image %s was pushed or imported, and this site allows no pushed images.", c.Image()), nil
 	}
 	err = tx.CheckData(c.Project, &c.Spec)
 	var refused *fault.Error

@@ -17,6 +17,8 @@ type Version struct {
 	state.Revision
 	// By is who made it, as people know them; empty where nobody knows.
 	By string
+	// PushedImage means that Resolved came from a push or a version archive.
+	PushedImage bool
 }
 
 // History are the versions of a container, the newest and present one first.
@@ -51,7 +53,8 @@ func historyOf(tx *state.Tx, c *state.Container) (h History, err error) {
 	all, err := tx.RevisionsOf(c)
 	for _, r := range all {
 		by, unreadable := knownAs(tx, r.User)
-		h, err = append(h, Version{r, by}), errors.Join(err, unreadable)
+		pushed, unknown := tx.WasPushed(c.Project, r.Resolved)
+		h, err = append(h, Version{r, by, pushed}), errors.Join(err, unreadable, unknown)
 	}
 	return h, err
 }

@@ -43,6 +43,12 @@ func (s *Service) Preview(a auth.Actor, project, id string, in ContainerInput) (
 	if err := s.CheckAllowed(after.Project, &after.Spec); err != nil {
 		return p, err
 	}
+	err = s.store.View(func(tx *state.Tx) error {
+		return tx.CheckPushedImage(after.Project, &after.Spec, &after.Status)
+	})
+	if err != nil {
+		return p, err
+	}
 	next := state.Revision{Number: 2, Spec: after.Spec}
 	for key, sealed := range after.Secrets {
 		if !bytes.Equal(sealed, before.Secrets[key]) {

@@ -52,7 +52,8 @@ func (im *importer) define(m *versionarchive.Metadata) error {
 		}
 		mounts := im.dropDataMounts(tx, &settings)
 		c.Spec = settings
-		return cmp.Or(invalidSettings(im.command.Check(tx)), mergeFields(mounts, fillSecrets(&settings, im.in.Secrets)))
+		return cmp.Or(invalidSettings(im.command.Check(tx)), im.command.CheckPush(tx),
+			mergeFields(mounts, fillSecrets(&settings, im.in.Secrets)))
 	})
 	if err != nil {
 		return err

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/notation"
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -20,6 +22,8 @@ type ImageAllowList struct {
 	Patterns []string `json:"patterns"`
 	// NotAllowed are the containers whose image was allowed once, by project and title.
 	NotAllowed []NotAllowed `json:"not_allowed"`
+	// AllowPushed means that the patterns also admit pushed images. It is false if there are no patterns.
+	AllowPushed bool `json:"allow_pushed,omitempty"`
 }
 
 // NotAllowed is a container whose image the site allows no more. It may still run, and can't be started.
@@ -30,6 +34,8 @@ type NotAllowed struct {
 	ProjectTitle string   `json:"project_title"`
 	Image        string   `json:"image"`
 	State        msg.Text `json:"state"` // as it is shown
+	// Pushed means that the image came from a push or a version archive.
+	Pushed bool `json:"pushed,omitempty"`
 }
 
 // ImageAllowList reads the list, for administrators.
@@ -50,10 +56,16 @@ func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 	if err != nil || len(patterns) == 0 {
 		return list, err
 	}
-	list.Patterns = patterns
+	list.Patterns, list.AllowPushed = patterns, tx.PushedImagesAllowed()
 	var wrong error
 	err = tx.EachContainer(func(c state.Container) bool {
-		if slices.ContainsFunc(patterns, func(p string) bool { return state.MatchImage(p, c.Image()) }) {
+		var pushed bool
+		if pushed, wrong = tx.UsesPushedImage(c.Project, &c.Spec, &c.Status); wrong != nil {
+			return false
+		}
+		listed := c.Image() == spec.StaticImage ||
+			slices.ContainsFunc(patterns, func(p string) bool { return state.MatchImage(p, c.Image()) })
+		if listed && !(pushed && tx.ForbidsPushedImages()) {
 			return true
 		}
 		var project state.Project
@@ -65,6 +77,7 @@ func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 			ProjectTitle: project.Title,
 			Image:        c.Image(),
 			State:        c.Shown(),
+			Pushed:       pushed,
 		})
 		return wrong == nil
 	})
@@ -74,13 +87,59 @@ func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 	return list, errors.Join(err, wrong)
 }
 
-// SetImageAllowList replaces the list, for administrators. Blanks around patterns, and empty ones, are left out.
-func (s *Service) SetImageAllowList(ctx context.Context, a auth.Actor,
-	patterns []string) (list ImageAllowList, err error) {
+// BlockedByPush counts the containers that cannot start only because their image was pushed, for administrators. An
+// upgrade can cause that without any change to the list.
+func (s *Service) BlockedByPush(a auth.Actor) (count int, err error) {
+	if err := a.CheckAdmin(); err != nil {
+		return 0, err
+	}
+	err = s.store.View(func(tx *state.Tx) error {
+		if !tx.ForbidsPushedImages() {
+			return nil
+		}
+		pushedTo := make(map[string]bool)
+		err := tx.EachArchivedImage(func(i state.ArchivedImage) bool {
+			if i.Pushed {
+				pushedTo[i.Project] = true
+			}
+			return true
+		})
+		for project := range pushedTo {
+			containers, listErr := tx.ContainersOf(project)
+			err = errors.Join(err, listErr)
+			for _, c := range containers {
+				pushed, pushedErr := tx.UsesPushedImage(project, &c.Spec, &c.Status)
+				listed, listedErr := tx.ImageAllowed(c.Image())
+				if err = errors.Join(err, pushedErr, listedErr); pushed && listed {
+					count++
+				}
+			}
+		}
+		return err
+	})
+	return count, err
+}
+
+// PushRefusal returns why the site accepts no pushes, or nil.
+func (s *Service) PushRefusal() error { return s.store.View((*state.Tx).CheckPush) }
+
+// SetImageAllowList replaces the list, for administrators. Blanks around patterns, and empty ones, are left out. If
+// allowPushed is nil, the decision about pushed images stays as it is.
+func (s *Service) SetImageAllowList(ctx context.Context, a auth.Actor, patterns []string,
+	allowPushed *bool) (list ImageAllowList, err error) {
 	if err := a.CheckAdmin(); err != nil {
 		return list, err
 	}
-	c := &state.ImageAllowListSet{}
+	c := &state.ImageAllowListSet{AllowPushed: allowPushed}
+	err = s.store.View(func(tx *state.Tx) error {
+		if allowPushed != nil && !*allowPushed && tx.FeatureLevel() < state.Level7 {
+			c.AllowPushed = nil // nobody can have allowed them, and the form must work during an upgrade
+		}
+		return nil
+	})
+	if err != nil {
+		return list, err
+	}
 	for _, p := range patterns {
 		if p = notation.Clean(p); p != "" {
 			c.Patterns = append(c.Patterns, p)
@@ -88,6 +147,9 @@ func (s *Service) SetImageAllowList(ctx context.Context, a auth.Actor,
 	}
 	e := timeline.NewEvent(a, timeline.AppAdmin, "", "image_allow_list_set", "update the image allowlist")
 	e.Extra = map[string]string{"patterns": strings.Join(c.Patterns, " ")}
+	if allowPushed != nil {
+		e.Extra["allow_pushed"] = strconv.FormatBool(*allowPushed)
+	}
 	if _, err = timeline.Act[any](ctx, s.cfg.Timeline, c, e); err != nil {
 		return list, err
 	}

@@ -152,7 +152,7 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 	if spec.BuiltOnEachHost(name) {
 		return FoundImage{Found: true}, nil
 	}
-	if found, err = s.findPushed(project, name); err != nil || found.Found {
+	if found, err = s.findPushed(project, &image); err != nil || found.Found || found.Problem != "" {
 		return found, err
 	}
 	used, err := s.usedImages()
@@ -181,9 +181,13 @@ func (s *Service) FindImage(ctx context.Context, a auth.Actor, project string,
 	return found, err
 }
 
-func (s *Service) findPushed(project, name string) (found FoundImage, err error) {
+func (s *Service) findPushed(project string, settings *spec.Spec) (found FoundImage, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
-		image, ok, err := tx.PushedImage(project, name)
+		image, ok, err := tx.PushedImage(project, settings.Image())
+		if ok && tx.ForbidsPushedImages() {
+			found.Problem = state.PushedNotAllowed(settings).String()
+			return err
+		}
 		found = FoundImage{Found: ok, Ports: image.Ports, Volumes: new(spec.Spec).Unmounted(image.Volumes)}
 		return err
 	})

@@ -83,6 +83,15 @@ func (s *Service) pushTarget(ctx context.Context, a auth.Actor, project string) 
 }
 
 func (s *Service) reserve(ctx context.Context, project, name string, blobs []oci.Blob) ([]state.BlobUpload, error) {
+	err := s.store.View(func(tx *state.Tx) error {
+		if listed, err := tx.ImageAllowed(name); err != nil || !listed {
+			return err // the command rejects the name
+		}
+		return tx.CheckPush()
+	})
+	if err != nil {
+		return nil, err
+	}
 	return bundlestore.Reserve(ctx, s.cfg.Node,
 		&state.ImageUploadStarted{Project: project, Name: name, Blobs: blobs, Pushed: true, At: timeline.Now()})
 }

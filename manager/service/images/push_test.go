@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/cluster/blob"
+	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/oci/ocitest"
@@ -128,4 +129,43 @@ func TestPushBlob_LimitsTheZstdWindow(t *testing.T) {
 	}
 	require.Equal(t, fault.Invalid, fault.CodeOf(push(24)))
 	require.NoError(t, push(23))
+}
+
+func TestPushedImages_AreForbiddenAfterTheUpgrade(t *testing.T) {
+	t.Parallel()
+	s := managertest.New(t, service.Config{})
+	s.Level = state.ImageArchive
+	s.Fill()
+	images, admin := s.Service.Images, auth.Operator()
+	image := ocitest.Image{Name: "nginx:latest", Layers: []string{"own"}}
+	s.PushImage(s.Project, image)
+	patterns := []string{"nginx"}
+	_, err := images.SetImageAllowList(t.Context(), admin, patterns, new(false))
+	require.NoError(t, err, "the form works during an upgrade")
+	_, err = images.SetImageAllowList(t.Context(), admin, patterns, new(true))
+	require.ErrorIs(t, err, consensus.ErrTooEarly)
+	_, err = images.StartPush(t.Context(), admin, s.Project, image.Name, []oci.Blob{oci.BlobOf(image.Config())})
+	require.ErrorContains(t, err, "accepts no pushed")
+	app := s.Container("App")
+	s.Do(&state.ActionRequested{Container: app, Action: state.Start}) // as the older managers decide
+	s.ReportExactImage(app, image.ID(), "")
+
+	s.Do(&state.FeatureLevelReached{Level: state.Level7})
+	view, err := s.Service.Apps.Container(admin, app)
+	require.NoError(t, err)
+	require.True(t, view.State == state.Running && !view.Pending() && view.PushedImage)
+	require.Contains(t, view.Notice.String(), "allows no pushed images")
+	blocked, err := images.BlockedByPush(admin)
+	require.NoError(t, err)
+	require.Equal(t, 1, blocked)
+	_, err = s.Service.Apps.Act(t.Context(), admin, app, state.Restart)
+	require.ErrorContains(t, err, "allows no pushed images")
+	// A push that was under way cannot be completed either.
+	_, err = s.Propose(t.Context(), &state.ImageUploadStarted{Project: s.Project, Name: image.Name, Pushed: true})
+	require.ErrorContains(t, err, "accepts no pushed")
+
+	_, err = images.SetImageAllowList(t.Context(), admin, patterns, new(true))
+	require.NoError(t, err)
+	_, err = s.Service.Apps.Act(t.Context(), admin, app, state.Restart)
+	require.NoError(t, err)
 }

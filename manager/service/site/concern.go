@@ -73,6 +73,16 @@ func AccountConcerns(undecided int) []Concern {
 		"administrator decides whether an existing account is theirs."}}
 }
 
+// PushConcerns reports that containers cannot start because of their pushed images, if any cannot.
+func PushConcerns(blocked int) []Concern {
+	if blocked == 0 {
+		return nil
+	}
+	return []Concern{{Key: "pushed images", Page: "/kioscadmin/overview/images", Text: "Some containers have pushed " +
+		"images, which the image allow list does not admit. They keep running, but cannot start again until you " +
+		"allow pushed images."}}
+}
+
 // cause is what stays the same in a warning that is repeated with other figures: its beginning without them.
 func cause(warning string) string {
 	for _, end := range []string{": ", ". "} {

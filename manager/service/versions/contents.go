@@ -66,6 +66,8 @@ func contentsOf(tx *state.Tx, c *state.Container, dependencies string) (all Cont
 	}
 	if spec.BuiltOnEachHost(c.Image()) {
 		all.notFrozen(Image, c.Image(), msg.New("The image %s is part of Kiosc, and is updated with it.", c.Image()))
+	} else if image.Pushed && c.Pinned.Digest == "" {
+		all.frozen(Image, c.Image(), imageSize, msg.New("Pushed image %s", c.Pinned.String()))
 	} else {
 		all.frozen(Image, c.Image(), imageSize, msg.New("Image %s", c.Pinned.String()))
 	}
