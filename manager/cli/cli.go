@@ -92,6 +92,7 @@ func newRoot() *cobra.Command {
 		newDocker(), newTask(), newStore(), newJoinToken())
 	addCommands(root, serverGroup, append(serverCommands(), newImport(), newDebug(), newDemo(), newStatic())...)
 	addCommands(root, otherGroup, newVersion())
+	addQuiet(root)
 	root.SetHelpCommandGroupID(otherGroup.ID)
 	root.SetCompletionCommandGroupID(otherGroup.ID)
 	root.SetHelpFunc(printHelp)

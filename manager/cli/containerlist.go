@@ -108,7 +108,6 @@ func containerRows(all []*container) (rows [][]string) {
 }
 
 func newContainerList() *cobra.Command {
-	var quiet bool
 	var labels []string
 	cmd := overREST(&cobra.Command{
 		Use: "ls [PROJECT]", Short: "List containers",
@@ -125,12 +124,8 @@ func newContainerList() *cobra.Command {
 			return err
 		}
 		all = slices.DeleteFunc(all, func(one *container) bool { return !one.labelled(labels) })
-		if quiet {
-			return printIDs(cmd.OutOrStdout(), all)
-		}
 		return c.printContainers(cmd.OutOrStdout(), all)
 	})
-	addQuiet(cmd, &quiet)
 	cmd.Flags().StringArrayVar(&labels, "label", nil, "filter by label, as NAME=VALUE or NAME (repeatable)")
 	return cmd
 }

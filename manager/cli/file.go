@@ -89,8 +89,7 @@ func (c *connection) filesOf(ctx context.Context, name string) (p project, all [
 }
 
 func newFileList() *cobra.Command {
-	var quiet bool
-	cmd := overREST(&cobra.Command{
+	return overREST(&cobra.Command{
 		Use: "ls PROJECT [FOLDER]", Short: "List small files and folders",
 		Long:    "Recursively lists the small files and folders of a project or folder.",
 		Example: "  kiosc file ls Mice\n  kiosc file ls Mice tables",
@@ -106,13 +105,8 @@ func newFileList() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if quiet {
-			return printIDs(cmd.OutOrStdout(), all)
-		}
 		return c.printFiles(cmd.OutOrStdout(), all)
 	})
-	addQuiet(cmd, &quiet)
-	return cmd
 }
 
 func (c *connection) printFiles(w io.Writer, all []*file) error {

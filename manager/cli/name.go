@@ -3,11 +3,8 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-
-	"github.com/spf13/cobra"
 
 	"kiosc/cluster/notation"
 )
@@ -72,21 +69,6 @@ func ambiguous[T object](kind, name string, candidates []T) error {
 	}
 	return fmt.Errorf("%q matches more than one %s; use a longer path or the UUID:%s", name, kind,
 		strings.Join(lines, ""))
-}
-
-func addQuiet(cmd *cobra.Command, quiet *bool) {
-	cmd.Flags().BoolVarP(quiet, "quiet", "q", false, "print only UUIDs")
-	groupFlags(cmd, outputFlags, "quiet")
-	cmd.MarkFlagsMutuallyExclusive("quiet", "json")
-}
-
-func printIDs[T interface{ id() string }](w io.Writer, all []T) error {
-	for _, o := range all {
-		if _, err := fmt.Fprintln(w, o.id()); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // listProjects asks for all projects and categories that may be found.
