@@ -80,9 +80,13 @@ func TestCertificates_OfACA(t *testing.T) {
 	first := shown(site, nil)
 	require.Equal(t, 1, count("Added order "), "nothing was asked for twice")
 
+	const apps = "kiosc-apps.test"
+	restart("--app-origin-url", "https://"+apps, "--acme-dns-hook", ca.Hook, "--task-schedule", "certificates=1s")
+	require.Equal(t, []string{apps}, shown(apps, nil).DNSNames)
+
 	// With a hook, apps' hosts have one, too. The site's is renewed in time, also after the key was replaced that opens
 	// what the managers keep.
-	restart("--app-domain", "apps.kiosc.test", "--acme-dns-hook", ca.Hook, "--task-schedule", "certificates=1s")
+	restart("--app-domain", "apps.kiosc.test")
 	require.Equal(t, []string{"*.apps.kiosc.test"}, shown(app, nil).DNSNames)
 	second := shown(site, first)
 	c.CLI("cluster", "rotate-key")

@@ -24,6 +24,7 @@ type kiosc struct {
 	dir, addr, cluster, image string
 	manager, second, agent    *process
 	secondAddr                string
+	apps, secondApps          string       // the managers' ports for apps
 	token                     string       // the admin's, for the API
 	session                   string       // the cookie of a login, as visitors have it
 	app                       string       // the container's id
@@ -103,9 +104,12 @@ func (k *kiosc) startNodes(ctx context.Context) error {
 	if k.addr, err = freeAddr(); err != nil {
 		return err
 	}
+	if k.apps, err = freeAddr(); err != nil {
+		return err
+	}
 	data := filepath.Join(k.dir, "m1")
 	k.manager, err = start("manager", k.command(ctx, "manager", "manager", "--bootstrap", "--name", "m1", "--listen",
-		k.addr,
+		k.addr, "--app-listen", k.apps,
 		"--cluster-listen", cluster, "--data-dir", data, "--app-requests", "1000000", "--app-streams", "10000"), k.dir)
 	if err != nil {
 		return err
@@ -161,10 +165,13 @@ func (k *kiosc) startSecond(ctx context.Context, first, data string) error {
 	if k.secondAddr, err = freeAddr(); err != nil {
 		return err
 	}
+	if k.secondApps, err = freeAddr(); err != nil {
+		return err
+	}
 	const name = "manager-2"
 	k.second, err = start(name, k.command(ctx, name, "manager", "--join", first, "--token", token, "--name", "m2",
 		"--listen", k.secondAddr, "--cluster-listen", cluster, "--data-dir", filepath.Join(k.dir, "m2"),
-		"--handover=false", "--app-requests", "1000000", "--app-streams", "10000"), k.dir)
+		"--app-listen", k.secondApps, "--handover=false", "--app-requests", "1000000", "--app-streams", "10000"), k.dir)
 	if err != nil {
 		return err
 	}
@@ -270,14 +277,14 @@ func (k *kiosc) startApp(ctx context.Context) error {
 func (k *kiosc) path() string { return "/containers/proxy/" + k.app }
 
 func (k *kiosc) target() *target {
-	return &target{name: "kiosc", addr: k.addr, path: k.path(), headers: []string{"Cookie: " + k.session},
+	return &target{name: "kiosc", addr: k.apps, path: k.path(), headers: []string{"Cookie: " + k.session},
 		processes: []*process{k.manager, k.agent}, tls: k.tls}
 }
 
 // tunnelTarget is the same app through the manager that takes no sockets.
 func (k *kiosc) tunnelTarget() *target {
 	t := k.target()
-	t.name, t.addr, t.processes = byTunnel, k.secondAddr, []*process{k.second, k.agent}
+	t.name, t.addr, t.processes = byTunnel, k.secondApps, []*process{k.second, k.agent}
 	return t
 }
 
