@@ -39,6 +39,7 @@ type job struct {
 	kept   bool            // the order has failed, and the app runs as before
 
 	recreated  []wire.VolumeRef // not reported yet
+	missing    []wire.VolumeRef // the start waits for their recovery
 	failure    msg.Text         // why the action failed
 	needsImage bool             // the start waits for wire.Spec.Supply
 
@@ -70,7 +71,8 @@ func (j *job) run(ctx context.Context) error {
 	}
 	state, o, err := act(j, engine.Limited(ctx, j.order.Spec.Timeout))
 	j.touchSizes(ctx)
-	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) || j.needsImage || j.needsBundles {
+	if ctx.Err() != nil || errors.Is(err, engine.ErrUnavailable) || j.needsImage || j.needsBundles ||
+		len(j.missing) > 0 {
 		return err
 	}
 	if errors.Is(err, engine.ErrTooLong) {
@@ -173,6 +175,7 @@ func (j *job) report(ctx context.Context, done bool, state string, o wire.Observ
 		HostFault:  j.fault,
 		Kept:       j.kept,
 		Recreated:  j.recreated,
+		Missing:    j.missing,
 		FailureMsg: j.failure,
 		NeedsImage: j.needsImage,
 
@@ -280,6 +283,8 @@ func (j *job) make(ctx context.Context, older []wire.Observed) (o wire.Observed,
 		Recreated: func(r wire.VolumeRef) { j.recreated = append(j.recreated, r) }})
 	if errors.Is(err, bundles.ErrMissing) {
 		err = j.awaitBundles(ctx, state, now)
+	} else if missing, ok := errors.AsType[*engine.MissingVolumesError](err); ok {
+		err = j.awaitVolumes(ctx, missing, state, now)
 	}
 	if err != nil {
 		return o, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"kiosc/agent/engine"
 	"kiosc/cluster/wire"
 )
 
@@ -37,6 +38,15 @@ func (j *job) prepareVolumes(ctx context.Context, made wire.Observed) error {
 	// The app may not need to write, or may own its volumes already.
 	j.line("task", "warning", "The app may be unable to write to a new volume: "+err.Error())
 	return nil
+}
+
+// awaitVolumes ends the job without a result. The leader recovers the volumes and repeats the order.
+func (j *job) awaitVolumes(ctx context.Context, missing *engine.MissingVolumesError, state string,
+	now wire.Observed) error {
+	j.missing = missing.Volumes
+	j.expectRepeat()
+	j.detail("The start is waiting, because %s.", missing)
+	return errors.Join(missing, j.report(ctx, false, state, now))
 }
 
 // evict removes the Docker containers that would keep a volume from being deleted, except running apps.

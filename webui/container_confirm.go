@@ -67,9 +67,13 @@ func deletionQuestion(view apps.ContainerView) msg.Text {
 
 // volumeFateText says what deleting a container does to its volumes.
 func volumeFateText(fate state.VolumeFate) (text msg.Text) {
-	if len(fate.Deleted) > 0 {
-		text = msg.Join(" ", text,
-			msg.New("These volumes and their data will be deleted: %s.", strings.Join(fate.Deleted, ", ")))
+	if len(fate.Saved) > 0 {
+		text = msg.New("These volumes will be deleted once they have a final snapshot: %s.",
+			strings.Join(fate.Saved, ", "))
+	}
+	if unsaved := fate.Unsaved(); len(unsaved) > 0 {
+		text = msg.Join(" ", text, msg.New("These volumes and their data will be deleted: %s.",
+			strings.Join(unsaved, ", ")), "They get no final snapshot.")
 	}
 	if len(fate.Kept) > 0 {
 		text = msg.Join(" ", text, msg.New("These volumes are kept: %s.", strings.Join(fate.Kept, ", ")))
@@ -81,9 +85,10 @@ func volumeFateText(fate state.VolumeFate) (text msg.Text) {
 	return text
 }
 
-// keptVolumesText says which volumes outlive a project. Personal volumes are counted, because there may be thousands.
+// keptVolumesText says which volumes outlive a project, if only as snapshots. Personal volumes are counted, because
+// there may be thousands.
 func keptVolumesText(fate state.VolumeFate) msg.Text {
-	text := volumeFateText(state.VolumeFate{Kept: fate.Kept})
+	text := volumeFateText(state.VolumeFate{Saved: fate.Saved, Kept: fate.Kept})
 	if n := len(fate.Personal); n > 0 {
 		text = msg.Join(" ", text, msg.Plural(n, "%d personal volume is kept until its user deletes it.",
 			"%d personal volumes are kept until their users delete them."))

@@ -32,14 +32,19 @@ func TestVolumes_ConfirmationsNameWhatIsDeleted(t *testing.T) {
 	require.NoError(t, s.mount(notebook, spec.PerUser, "course", "both", "w-{user}"))
 	require.NoError(t, s.mount(viewer, "", "both"))
 	s.OwnInstance(notebook, "guest")
+	for _, page := range []string{"/containers/delete/" + notebook, "/project/delete/" + s.Project} {
+		require.Regexp(t, `deleted once they have a final snapshot: (both, )?course\.`, s.get("owner", page).body)
+	}
 
+	s.Do(&state.FinalSnapshotsSet{Off: true})
 	require.Contains(t, s.get("owner", "/containers/delete/"+notebook).body, "These volumes and their data will be "+
-		"deleted: course. These volumes are kept: both. Personal volumes are kept until their users delete them: "+
-		"w-{user}.")
+		"deleted: course. They get no final snapshot. These volumes are kept: both. Personal volumes are kept until "+
+		"their users delete them: w-{user}.")
 	require.Contains(t, s.choose("owner", "delete", []string{notebook, viewer}).body,
 		"These volumes and their data will be deleted: both, course.")
 	require.Contains(t, s.get("owner", "/containers/delete/"+notebook, "Accept-Language", "de").body,
-		"samt Daten gelöscht: course. Diese Volumes bleiben erhalten: both. Persönliche Volumes")
+		"samt Daten gelöscht: course. Sie erhalten keinen letzten Snapshot. Diese Volumes bleiben erhalten: both. "+
+			"Persönliche Volumes")
 	page := s.get("owner", "/project/delete/"+s.Project).body
 	require.Contains(t, page, "the volume course with its data")
 	require.Contains(t, page, "1 personal volume is kept")

@@ -335,8 +335,9 @@ func TestVolumePage_WakesWhenTheFinalSnapshotEnds(t *testing.T) {
 	hosts.Put(managertest.Host, v, make([]byte, 2048))
 	path := s.Project + "/" + v.Name
 	require.Equal(t, 302, s.post("owner", "/volumes/snapshot/"+path).status)
+	hosts.StallDeletions()
 	require.Equal(t, 302, s.post("owner", "/volumes/delete/"+path).status)
-	require.Contains(t, s.get("owner", "/volumes/detail/"+path).body, "taking a final snapshot")
+	require.Contains(t, s.get("owner", "/volumes/detail/"+path).body, "has no final snapshot yet")
 	var held []state.VolumeDeletion
 	s.View(func(tx *state.Tx) (err error) {
 		held, err = tx.HeldVolumeDeletions()

@@ -303,7 +303,7 @@ func (ui *UI) deleteProjectPage(v *request) (p formPage, view projects.View, err
 	for _, title := range d.Containers {
 		p.Lost = append(p.Lost, msg.New("the container %s with its log", title))
 	}
-	for _, name := range d.Volumes.Deleted {
+	for _, name := range d.Volumes.Unsaved() {
 		p.Lost = append(p.Lost, msg.New("the volume %s with its data", name))
 	}
 	p.Warning = keptVolumesText(d.Volumes)

@@ -40,26 +40,30 @@ type volumeContent struct {
 	About                  []detailRow
 	Containers             []option
 	Conflicts              []client.VolumeConflict
-	Snapshots              []snapshotRow
+	// Kept are the hosts with files that wait for a final snapshot, and KeptProblem is its last failure.
+	Kept        []client.VolumeConflict
+	KeptProblem msg.Text
+	Snapshots   []snapshotRow
 	// Targets are the hosts to which an administrator can move the volume.
 	Targets  []option
 	Deletion msg.Text
 }
 
 type snapshotRow struct {
-	ID, Short  string
-	Time       when
-	Size       msg.Text
-	Files      int64
-	Reason     msg.Text
-	Consistent bool
-	OfDeleted  bool
+	ID, Short     string
+	Time          when
+	Size          msg.Text
+	Files         int64
+	Reason        msg.Text
+	Consistent    bool
+	OfDeleted     bool
+	RecoveryPoint bool
 	// Question confirms a restore.
 	Question msg.Text
 }
 
 func (c volumeContent) pieces() (from localized, rows, parts []piece) {
-	for _, name := range []string{"status", "transfer", "actions", "about", "conflicts", "snapshots", "move"} {
+	for _, name := range []string{"status", "transfer", "actions", "about", "kept", "conflicts", "snapshots", "move"} {
 		parts = append(parts, piece{name, "volume-" + name, c})
 	}
 	return volumeTemplate, nil, parts
@@ -126,12 +130,17 @@ func (ui *UI) describeVolume(v *volumes.Volume) volumeContent {
 		InUse:       v.Status == client.VolumeInUse,
 		Member:      v.Member,
 		Conflicts:   v.Conflicts,
+		Kept:        v.Kept,
+		KeptProblem: v.KeptProblem,
 	}
 	c.Deletion = msg.New("Delete the volume %s? It has no snapshot, so its files cannot be recovered.", c.Name)
-	if v.Latest != nil {
-		c.Deletion = msg.New("Delete the volume %s? It can be recovered from a snapshot for a limited time.", c.Name)
+	if v.FinalSnapshot {
+		c.Deletion = msg.New("Delete the volume %s? Its files are kept until they have a final snapshot, from which "+
+			"it can be recovered for a limited time.", c.Name)
+	} else if v.RecoveryPoint != nil {
+		c.Deletion = msg.New("Delete the volume %s? It gets no final snapshot.", c.Name)
 	}
-	for _, warning := range []msg.Text{v.SnapshotProblem, v.CannotMove} {
+	for _, warning := range []msg.Text{v.RecoveryWarning, v.SnapshotProblem, v.CannotMove} {
 		if warning != "" {
 			c.Warnings = append(c.Warnings, warning)
 		}
@@ -145,19 +154,16 @@ func (ui *UI) describeVolume(v *volumes.Volume) volumeContent {
 		{Label: "Project", Value: c.Project},
 		{Label: "Size", Value: c.Size},
 		{Label: "Docker host", Value: msg.Verbatim(c.Host)},
-		{Label: "Latest snapshot", Time: c.Snapshot},
+		{Label: "Recovery point", Time: c.Snapshot},
 		{Label: "Full name", Value: msg.Verbatim(v.Name)},
 	}
 	for _, container := range v.Containers {
 		c.Containers = append(c.Containers, option{"/containers/detail/" + container.ID, msg.Verbatim(container.Title)})
 	}
-	if v.FinalPending {
-		c.Warnings = append(c.Warnings, "Kiosc is taking a final snapshot of the deleted volume.")
-	}
-	offer := c.Outage != "" && v.Latest != nil && !v.FinalPending
+	offer := c.Outage != "" && v.RecoveryPoint != nil && !(v.FinalPending() && v.Kept[0].Reachable)
 	for _, s := range v.Snapshots {
 		row := ui.snapshotRow(v, &s)
-		if c.Snapshots = append(c.Snapshots, row); offer && s.ID == v.Latest.ID {
+		if c.Snapshots = append(c.Snapshots, row); offer && s.ID == v.RecoveryPoint.ID {
 			c.Recover = &row
 		}
 	}
@@ -192,6 +198,8 @@ func (ui *UI) snapshotRow(v *volumes.Volume, s *volumes.Snapshot) snapshotRow {
 		Reason:     snapshotReason(s.Reason),
 		Consistent: s.Consistent,
 		OfDeleted:  s.OfDeleted && v.Status != client.VolumeDeleted,
+
+		RecoveryPoint: v.RecoveryPoint != nil && v.RecoveryPoint.ID == s.ID,
 	}
 	switch {
 	case v.Status == client.VolumeHostDown:
@@ -212,11 +220,15 @@ func snapshotReason(reason state.SnapshotReason) msg.Text {
 		return "App stopped"
 	case state.SnapshotFinal:
 		return "Before deletion"
+	case state.SnapshotRestored:
+		return "After a restore or import"
+	case state.SnapshotSafety:
+		return "Safety copy of replaced files"
 	}
 	return "On demand"
 }
 
-// outageText says why a volume is unavailable, and how old its latest snapshot is. It is empty for an available one.
+// outageText says why a volume is unavailable, and how old its recovery point is. It is empty for an available one.
 func outageText(v *volumes.Volume) msg.Text {
 	switch v.Status {
 	case client.VolumeHostDown:
@@ -225,20 +237,23 @@ func outageText(v *volumes.Volume) msg.Text {
 	case client.VolumeLost:
 		return msg.Join(" ", msg.New("The volume %s is no longer on any Docker host.", v.Pattern()), snapshotAgeText(v))
 	case client.VolumeDeleted:
+		if v.FinalPending() {
+			return msg.New("The volume %s has been deleted, but has no final snapshot yet.", v.Pattern())
+		}
 		return msg.Join(" ", msg.New("The volume %s has been deleted.", v.Pattern()), snapshotAgeText(v))
 	}
 	return ""
 }
 
 func snapshotAgeText(v *volumes.Volume) msg.Text {
-	if v.Latest == nil {
-		return "It has no snapshot."
+	if v.RecoveryPoint == nil {
+		return "It has no recovery point."
 	}
-	age := time.Since(v.Latest.Time).Truncate(time.Minute)
+	age := time.Since(v.RecoveryPoint.Time).Truncate(time.Minute)
 	if age <= 0 {
-		return "Its latest snapshot is less than a minute old."
+		return "Its recovery point is less than a minute old."
 	}
-	return msg.New("Its latest snapshot is %s old.", msg.Duration(age))
+	return msg.New("Its recovery point is %s old.", msg.Duration(age))
 }
 
 // appVolumes links to the volumes of an app. For a container, personal volumes are the actor's. outages explain those

@@ -96,12 +96,15 @@ func (ui *UI) cancelTransfer(ctx context.Context, v *request, ref state.VolumeRe
 }
 
 func (ui *UI) discardConflict(ctx context.Context, v *request, ref state.VolumeRef) (msg.Text, error) {
-	return "The conflicting copy was discarded.", ui.svc.Volumes.Discard(ctx, v.Actor, ref, v.FormValue("conflict"))
+	return "The copy was discarded.", ui.svc.Volumes.Discard(ctx, v.Actor, ref, v.FormValue("conflict"))
 }
 
 func (ui *UI) deleteVolume(ctx context.Context, v *request, ref state.VolumeRef) (msg.Text, error) {
 	removal, err := ui.svc.Volumes.Delete(ctx, v.Actor, ref)
-	if removal.Snapshot == nil {
+	if removal.Kept {
+		return "The volume was deleted, but its files are kept until they have a final snapshot.", err
+	}
+	if removal.RecoverableUntil.IsZero() {
 		return "The volume was deleted. It cannot be recovered.", err
 	}
 	return msg.New("The volume was deleted. It can be recovered until %s.", msg.Moment(removal.RecoverableUntil)), err

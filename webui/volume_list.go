@@ -2,7 +2,6 @@ package webui
 
 import (
 	"io"
-	"strconv"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -41,6 +40,7 @@ type volumeEntry struct {
 	Color          string
 	Conflict       bool
 	SnapshotFailed bool
+	FilesKept      bool
 	Transfer       *transferPart
 }
 
@@ -174,7 +174,8 @@ func (ui *UI) volumeEntry(v *volumes.Volume) volumeEntry {
 		Size:           "not measured yet",
 		Until:          ui.date(v.RecoverableUntil),
 		Conflict:       len(v.Conflicts) > 0,
-		SnapshotFailed: v.SnapshotProblem != "" && !v.SnapshotsOff,
+		SnapshotFailed: v.SnapshotProblem != "" && !v.SnapshotsOff || v.FinalPending() && v.KeptProblem != "",
+		FilesKept:      len(v.Kept) > 0,
 		Transfer:       ui.transferPart(v.Transfer),
 	}
 	row.Status, row.Color = volumeStatus(v.Status)
@@ -191,11 +192,11 @@ func (ui *UI) volumeEntry(v *volumes.Volume) volumeEntry {
 	case v.Limit > 0:
 		row.Size = msg.New("%s of %s", "?", msg.Bytes(v.Limit))
 	}
-	if v.Latest != nil {
-		row.Snapshot = ui.date(v.Latest.Time)
+	if v.RecoveryPoint != nil {
+		row.Snapshot = ui.date(v.RecoveryPoint.Time)
 	}
 	if v.Status == client.VolumeDeleted { // several deleted volumes can have the name of an existing one
-		row.Key += "/" + strconv.FormatInt(v.Latest.Time.UnixNano(), 36)
+		row.Key += "/" + v.Repository
 	}
 	return row
 }

@@ -46,7 +46,7 @@ func TestVolumePages_LeadFromAnOutageToARestore(t *testing.T) {
 	s.SetHealth(managertest.Host, state.Down)
 	for _, from := range []string{"/containers/proxy/lobby/" + app, "/containers/detail/" + app} {
 		body := s.get("guest", from).body
-		require.Contains(t, body, "docker-1, which is down. Its latest snapshot is ", from)
+		require.Contains(t, body, "docker-1, which is down. Its recovery point is ", from)
 		require.Contains(t, body, page, from)
 	}
 	require.Contains(t, s.get("guest", page).body, "Restore on another host")
@@ -63,6 +63,33 @@ func TestVolumePages_LeadFromAnOutageToARestore(t *testing.T) {
 	require.Equal(t, "attachment; filename=work-guest-docker-1.tar", download.header.Get("Content-Disposition"))
 	s.post("guest", "/volumes/discard/"+path, "conflict", managertest.Host)
 	require.NotContains(t, s.get("guest", page).body, "Conflicts")
+}
+
+func TestVolumePage_OffersKeptFilesWithoutPromisingRecovery(t *testing.T) {
+	s, hosts := newVolumeSite(t)
+	v := s.Volume("data")
+	hosts.Put(managertest.Host, v, make([]byte, 2048))
+	path := s.Project + "/data"
+	page := "/volumes/detail/" + path
+	s.post("owner", "/volumes/snapshot/"+path)
+	require.Contains(t, s.get("owner", page).body, ">recovery point</span>")
+	hosts.StallDeletions()
+	s.post("owner", "/volumes/delete/"+path)
+	var failure *state.SnapshotFailed
+	s.View(func(tx *state.Tx) error {
+		deleted, err := tx.DeletedVolumes(s.Project)
+		failure = &state.SnapshotFailed{Volume: v, Repository: deleted[0].ID, Reason: "The store is read-only."}
+		return err
+	})
+	s.Do(failure)
+	require.Contains(t, s.get("owner", "/notices/").body, page)
+	require.Contains(t, s.get("owner", page).body, "The final snapshot failed: The store is read-only.")
+	for _, at := range []string{page, "/volumes/project/" + s.Project} {
+		require.Contains(t, s.get("owner", at).body, "files kept")
+		require.NotContains(t, s.get("owner", at).body, "Recoverable until")
+	}
+	s.post("owner", "/volumes/discard/"+path, "conflict", managertest.Host)
+	require.NotContains(t, s.get("owner", page).body, "files kept")
 }
 
 func TestVolumeImport_NeedsTheCSRFToken(t *testing.T) {

@@ -236,6 +236,9 @@ func (e *Engine) Create(ctx context.Context, m Making) (string, error) {
 		return "", e.judge(ctx, limit, err, "creating the Docker container")
 	}
 	e.owned.Store(made.ID, true)
+	if err := e.confirmVolumes(ctx, made.ID, spec); err != nil {
+		return "", err
+	}
 	if m.Warned != nil {
 		for _, warning := range made.Warnings {
 			m.Warned(warning)

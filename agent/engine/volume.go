@@ -13,22 +13,74 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/volume"
 
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 )
 
 // ErrInUse says that a Docker container, running or not, has the volume.
 var ErrInUse = errors.New("the volume is in use")
 
+// MissingVolumesError means that no Docker container was created, because these volumes should exist and do not.
+type MissingVolumesError struct{ Volumes []wire.VolumeRef }
+
+func (e *MissingVolumesError) Error() string {
+	return "the volume " + e.Volumes[0].Name + " does not exist on the Docker host"
+}
+
+// checkVolumes returns a *MissingVolumesError if one of a container's required volumes is not there. A volume without
+// this cluster's labels counts as missing: Docker creates such a one whenever a container names a removed volume.
+func (e *Engine) checkVolumes(ctx context.Context, spec wire.Spec) error {
+	var missing []wire.VolumeRef
+	for _, v := range spec.Volumes {
+		if !v.Required {
+			continue
+		}
+		if exists, err := e.HasVolume(ctx, transfer.Volume{Project: spec.Project, Name: v.Name}); err != nil {
+			return err
+		} else if !exists {
+			missing = append(missing, wire.VolumeRef{Project: spec.Project, Name: v.Name})
+		}
+	}
+	if len(missing) > 0 {
+		return &MissingVolumesError{missing}
+	}
+	return nil
+}
+
+// confirmVolumes repeats checkVolumes once a new Docker container keeps its volumes from being removed. If one was
+// removed in between, it removes the Docker container with Docker's empty replacement.
+func (e *Engine) confirmVolumes(ctx context.Context, dockerID string, spec wire.Spec) error {
+	err := e.checkVolumes(ctx, spec)
+	if err == nil {
+		return nil
+	}
+	if failed := e.removeDocker(ctx, dockerID); failed != nil {
+		return explain(failed, "removing a Docker container whose volumes could not be confirmed")
+	}
+	if missing, ok := errors.AsType[*MissingVolumesError](err); ok {
+		for _, v := range missing.Volumes {
+			e.removeUnlabeled(ctx, e.volumeName(v.Project, v.Name))
+		}
+	}
+	return err
+}
+
 // volumeName is the name of a project's volume in Docker. Each project has names of its own.
 func (e *Engine) volumeName(project, name string) string {
 	return e.networkName(project) + "-" + name
 }
 
-// ensureVolumes creates the missing volumes of a container.
+// ensureVolumes creates the missing volumes of a container, unless one of them is required.
 func (e *Engine) ensureVolumes(ctx context.Context, limit time.Duration, m Making) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	if err := e.checkVolumes(ctx, m.Spec); err != nil {
+		return err
+	}
 	for _, v := range m.Spec.Volumes {
+		if v.Required {
+			continue
+		}
 		created, err := e.ensureVolume(ctx, limit, "the volume "+v.Name, volume.CreateOptions{
 			Name: e.volumeName(m.Spec.Project, v.Name),
 			Labels: map[string]string{

@@ -385,7 +385,7 @@ var Fields = append([]Field{
 		Section: SectionStorage,
 		Since:   6,
 		Live:    true,
-		Help:    "If a volume's Docker host is down, the app starts on another host with the latest snapshot.",
+		Help:    "If a volume's Docker host is down, the app starts on another host with the recovery point.",
 		About:   "Changes since that snapshot stay on the old host. See [Snapshots](snapshots.md#failover-with-data).",
 		Value:   boolField(func(s *Spec) *bool { return &s.AutoRestore }),
 	},

@@ -115,7 +115,7 @@ type Spec struct {
 	Entrypoint string `cbor:",omitempty"`
 	// Init runs Docker's init as process 1.
 	Init bool `cbor:",omitempty"`
-	// AutoRestore restores the volumes from their latest snapshots on another Docker host if theirs is down.
+	// AutoRestore restores the volumes from their recovery points on another Docker host if theirs is down.
 	AutoRestore bool `cbor:",omitempty"`
 	// SnapshotPause pauses the app while a snapshot of one of its volumes is taken.
 	SnapshotPause bool `cbor:",omitempty"`

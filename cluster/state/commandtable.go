@@ -169,6 +169,8 @@ var commandTable = []commandRow{
 	row[VersionCheckEnded](241, 6, harmless),
 	row[VersionImported](244, 6),
 	row[LinkExtended](250, 6),
+	row[ReplacementAdopted](260, 7, harmless),
+	row[FinalSnapshotsSet](261, 7, harmless),
 }
 
 // trait is a set of optional properties of a command.

@@ -45,6 +45,9 @@ func (g *generator) relateSnapshots(v any) {
 		c.Volume, c.Repository = r.Volume, r.ID
 	case *SnapshotsAdopted:
 		c.Repository.Volume = oneOf(g, volume(), VolumeRef{g.anyKey(bucketProjects), "data"})
+	case *ReplacementAdopted:
+		r := repository()
+		c.Volume, c.Repository = r.Volume, r.ID
 	case *VolumeDeletionReleased:
 		d := anyRecord[VolumeDeletion](g, bucketVolumeDeletions)
 		c.Node, c.ID, c.Repository = d.Node, d.ID, d.Repository

@@ -78,6 +78,7 @@ var recordTypes = map[string]any{
 	"meta/event_number":          nil,
 	"meta/event_pruned":          nil,
 	"meta/user_writes":           nil,
+	"meta/final_snapshots_off":   nil,
 	"meta/format":                nil,
 	"meta/image_allow_list":      []string{},
 	"meta/pushed_images_allowed": nil,

@@ -31,6 +31,10 @@ const (
 	SnapshotStopped   SnapshotReason = "stopped" // an instance that mounts the volume has stopped
 	SnapshotManual    SnapshotReason = "manual"
 	SnapshotFinal     SnapshotReason = "final" // the volume is about to be deleted
+	// SnapshotRestored is the first snapshot of files that come from an import or from a deleted volume.
+	SnapshotRestored SnapshotReason = "restored"
+	// SnapshotSafety holds files that are being discarded. It is never a recovery point. It needs Level7.
+	SnapshotSafety SnapshotReason = "safety"
 )
 
 // ShortSnapshotID is the length to which a snapshot's ID can be abbreviated, as in restic.
@@ -74,10 +78,16 @@ type SnapshotRepository struct {
 	Volume VolumeRef
 	// Owner is the visitor's ID for a personal volume. The names are those at the time of the latest snapshot.
 	Owner, OwnerName, ProjectTitle string `cbor:",omitempty"`
-	// Latest has an empty ID if there is no snapshot.
-	Latest  Snapshot        `cbor:",omitzero"`
-	Failure SnapshotFailure `cbor:",omitzero"`
-	// Changed means that an instance has stopped since the latest snapshot began. Stops counts those events.
+	// RecoveryPoint is the snapshot that stands for the volume's current files, and the only one that Kiosc restores
+	// automatically. Its ID is empty if there is none. After a restore, it can belong to a deleted volume's repository.
+	RecoveryPoint Snapshot `cbor:"Latest,omitzero"`
+	// Replaced is the last restore or import.
+	Replaced Replacement `cbor:",omitzero"`
+	// Substitute means that the current copy was created empty in place of a lost one. Until a restore, an import or a
+	// manual snapshot, the recovery point stays that of the lost files.
+	Substitute bool            `cbor:",omitempty"`
+	Failure    SnapshotFailure `cbor:",omitzero"`
+	// Changed means that the files may differ from the recovery point. Stops counts the instances that have stopped.
 	Changed bool   `cbor:",omitempty"`
 	Stops   uint64 `cbor:",omitempty"`
 	// DeletedAt is when the leader noticed that the volume is gone, which takes a moment.
@@ -130,20 +140,31 @@ func (tx *Tx) VolumeIsDeleted(r *SnapshotRepository) (bool, error) {
 	return v.Repository != r.ID, err
 }
 
-// DeletedVolumes returns the repositories of the deleted volumes that can still be recovered from their Latest
-// snapshot. A name can occur more than once, and can be in use again. project is optional.
+// DeletedVolumes returns the repositories of the deleted volumes that still have snapshots, or whose files are kept
+// for a final one. A name can occur more than once, and can be in use again. project is optional.
 func (tx *Tx) DeletedVolumes(project string) (list []SnapshotRepository, err error) {
 	var prefix []byte
 	if project != "" {
 		prefix = key(project, "")
 	}
 	all, err := tx.repositories(prefix)
+	if err != nil {
+		return nil, err
+	}
+	held, err := tx.HeldRepositories()
 	for _, r := range all {
 		deleted, err := tx.VolumeIsDeleted(&r)
 		if err != nil {
 			return nil, err
 		}
-		if deleted && r.Latest.ID != "" {
+		if !deleted {
+			continue
+		}
+		restorable, err := tx.HasSnapshots(&r)
+		if err != nil {
+			return nil, err
+		}
+		if restorable || held[r.ID] && !r.Erased {
 			list = append(list, r)
 		}
 	}
@@ -159,11 +180,17 @@ func (tx *Tx) SnapshotsOf(r VolumeRef) ([]Snapshot, error) {
 	return tx.SnapshotsIn(v.Repository)
 }
 
-// LatestSnapshot returns the newest snapshot of an existing or lost volume.
-func (tx *Tx) LatestSnapshot(r VolumeRef) (Snapshot, bool, error) {
-	repository, err := tx.CurrentRepository(r)
-	return repository.Latest, repository.Latest.ID != "", err
+// HasSnapshots reports whether a repository offers anything to restore, even if that is not a recovery point.
+func (tx *Tx) HasSnapshots(r *SnapshotRepository) (bool, error) {
+	if r.RecoveryPoint.ID != "" || r.ID == "" {
+		return r.RecoveryPoint.ID != "", nil
+	}
+	list, err := tx.SnapshotsIn(r.ID)
+	return len(list) > 0, err
 }
+
+// HasAnySnapshot reports whether the site has a snapshot of any volume.
+func (tx *Tx) HasAnySnapshot() bool { return tx.count(bucketSnapshots, nil, 1) > 0 }
 
 // SnapshotsIn returns the snapshots in a repository, newest first.
 func (tx *Tx) SnapshotsIn(repository string) ([]Snapshot, error) {

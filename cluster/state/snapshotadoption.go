@@ -2,6 +2,7 @@ package state
 
 import (
 	"errors"
+	"slices"
 
 	"kiosc/cluster/store"
 )
@@ -13,6 +14,16 @@ func (tx *Tx) awaitSnapshotAdoption() error {
 	}
 	tx.touch(TopicSnapshots)
 	return tx.putRaw(store.Meta, metaSnapshotAdoption, []byte{1})
+}
+
+// AwaitsLevel7 reports whether the only manager has yet to raise the feature level, as after the restore of an older
+// backup. That takes a moment. Adoption waits for it, because only Level7 keeps unknown users' volumes private.
+func (tx *Tx) AwaitsLevel7() bool {
+	if tx.FeatureLevel() >= Level7 {
+		return false
+	}
+	managers, err := tx.Managers()
+	return err == nil && len(managers) == 1
 }
 
 // SnapshotAdoptionEnded records that the content store has been searched after a restore.
@@ -32,6 +43,15 @@ type SnapshotsAdopted struct {
 	Snapshots  []Snapshot
 }
 
+func (c *SnapshotsAdopted) needs() FeatureLevel {
+	r := &c.Repository
+	if r.Substitute || r.Replaced != (Replacement{}) ||
+		slices.ContainsFunc(c.Snapshots, func(s Snapshot) bool { return s.Reason == SnapshotSafety }) {
+		return Level7
+	}
+	return 0
+}
+
 func (c *SnapshotsAdopted) apply(tx *Tx) (any, error) {
 	found := &c.Repository
 	if !found.Valid() || len(c.Snapshots) == 0 {
@@ -44,6 +64,11 @@ func (c *SnapshotsAdopted) apply(tx *Tx) (any, error) {
 	if !known {
 		r = SnapshotRepository{ID: found.ID, Volume: found.Volume, Owner: found.Owner, OwnerName: found.OwnerName,
 			ProjectTitle: found.ProjectTitle, DeletedAt: found.DeletedAt}
+		if r.Owner == "" && r.ProjectTitle == "" { // the store does not say whose volume it was
+			if r.Owner, err = tx.Volumes().adoptedOwner(r.Volume); err != nil {
+				return nil, err
+			}
+		}
 	}
 	for _, s := range c.Snapshots {
 		s.Volume, s.Repository = r.Volume, r.ID
@@ -51,27 +76,32 @@ func (c *SnapshotsAdopted) apply(tx *Tx) (any, error) {
 			err = errors.Join(err, tx.put(bucketSnapshots, s.key(), s))
 		}
 	}
-	if err := errors.Join(err, r.updateLatest(tx, true)); err != nil {
+	if err := errors.Join(err, r.updateRecoveryPoint(tx, true)); err != nil {
 		return nil, err
 	}
-	if !known && r.DeletedAt.IsZero() && r.Latest.Node != "" {
-		err = r.attach(tx)
+	newest := r.RecoveryPoint
+	if newest.ID == "" && tx.FeatureLevel() >= Level7 {
+		newest = c.Snapshots[0]
+	}
+	if !known && r.DeletedAt.IsZero() && newest.Node != "" {
+		err = r.attach(tx, &newest)
 	}
 	return nil, errors.Join(err, r.save(tx))
 }
 
 // attach makes an adopted repository that of its volume, unless the volume has newer snapshots. An unknown volume is
 // recorded as if the backup had known it, so that it is restored instead of being replaced with an empty one.
-func (r *SnapshotRepository) attach(tx *Tx) error {
+func (r *SnapshotRepository) attach(tx *Tx, newest *Snapshot) error {
 	current, err := tx.CurrentRepository(r.Volume)
-	if err != nil || current.Latest.Time.After(r.Latest.Time) {
+	if err != nil || current.RecoveryPoint.Time.After(newest.Time) {
 		return err
 	}
 	v, err := tx.Volume(r.Volume)
 	if v.Host == "" {
-		v.Host, v.Epoch, v.Lost = r.Latest.Node, max(r.Latest.Epoch, 1), !tx.AwaitsVolumesOf(r.Latest.Node)
+		v.Host, v.Epoch, v.Lost = newest.Node, max(newest.Epoch, 1), !tx.AwaitsVolumesOf(newest.Node)
 	}
-	if v.Repository = r.ID; v.Owner == "" && namesVisitor(v.Name, r.Owner) {
+	// From Level7, the recorded owner can be a guess; see adoptedOwner.
+	if v.Repository = r.ID; (v.Owner == "" || tx.FeatureLevel() >= Level7) && namesVisitor(v.Name, r.Owner) {
 		v.Owner = r.Owner
 	}
 	tx.touch(TopicPending)

@@ -50,23 +50,8 @@ func (c *SnapshotsMaintained) apply(tx *Tx) (any, error) {
 		r.Garbage, r.PrunedAt, r.Damage = c.Damage != "", c.At, msg.Truncate(c.Damage, maxSnapshotFailure)
 		r.Changed = r.Changed || c.Damage != "" // the next snapshot replaces what it can
 	}
-	err = errors.Join(err, unreadable, r.updateLatest(tx, false))
-	return nil, errors.Join(err, r.save(tx))
-}
-
-// updateLatest selects the newest snapshot if Latest is gone, or if force is set. Otherwise Latest stays the one that
-// was recorded last, even if the clock has been set back.
-func (r *SnapshotRepository) updateLatest(tx *Tx, force bool) error {
-	list, err := tx.SnapshotsIn(r.ID)
-	for _, s := range list {
-		if s.ID == r.Latest.ID && !force {
-			return nil
-		}
-	}
-	if r.Latest, r.Changed = (Snapshot{}), true; len(list) > 0 {
-		r.Latest = list[0]
-	}
-	return err
+	err = errors.Join(err, unreadable, r.updateRecoveryPoint(tx, false))
+	return nil, errors.Join(err, r.save(tx), r.updateBorrowers(tx))
 }
 
 // SnapshotsErased drops snapshots immediately, and has the leader remove their files.
@@ -89,6 +74,9 @@ func (c *SnapshotsErased) apply(tx *Tx) (any, error) {
 		}
 		erased := SnapshotRepository{ID: r.ID, Volume: r.Volume, Erased: true}
 		err = errors.Join(err, tx.clear(bucketSnapshots, key(r.ID, "")), erased.save(tx))
+	}
+	for _, r := range list {
+		err = errors.Join(err, r.updateBorrowers(tx))
 	}
 	return nil, err
 }

@@ -155,6 +155,13 @@ type SnapshotTaken struct {
 	Stops uint64
 }
 
+func (c *SnapshotTaken) needs() FeatureLevel {
+	if c.Snapshot.Reason == SnapshotSafety {
+		return Level7
+	}
+	return 0
+}
+
 func (c *SnapshotTaken) apply(tx *Tx) (any, error) {
 	s := c.Snapshot
 	r, known, err := tx.SnapshotRepository(s.Volume, s.Repository)
@@ -172,9 +179,24 @@ func (c *SnapshotTaken) apply(tx *Tx) (any, error) {
 		return nil, fault.New(fault.Conflict,
 			msg.New("The volume %s was moved or replaced during the snapshot. Try again.", s.Volume.Name))
 	}
-	r.Latest, r.Failure, r.Changed = s, SnapshotFailure{}, r.Stops != c.Stops
-	err = r.describeOwner(tx)
+	if r.Substitute && s.Reason != SnapshotManual {
+		s.Reason = SnapshotSafety
+	}
+	if r.Failure = (SnapshotFailure{}); s.Reason != SnapshotSafety || tx.FeatureLevel() < Level7 {
+		r.RecoveryPoint, r.Changed, r.Substitute = s, r.Stops != c.Stops, false
+		err = r.endAwaitingSnapshot(tx)
+	}
+	err = errors.Join(err, r.describeOwner(tx))
 	return nil, errors.Join(err, tx.put(bucketSnapshots, s.key(), s), r.save(tx))
+}
+
+func (r *SnapshotRepository) endAwaitingSnapshot(tx *Tx) error {
+	v, err := tx.Volume(r.Volume)
+	if err != nil || !v.AwaitsSnapshot || v.Repository != r.ID {
+		return err
+	}
+	v.AwaitsSnapshot = false
+	return v.save(tx)
 }
 
 // SnapshotFailed records a failed attempt, and notifies the volume's owner if there have been several.
@@ -185,13 +207,22 @@ type SnapshotFailed struct {
 	At         time.Time
 }
 
-func (c *SnapshotFailed) apply(tx *Tx) (any, error) {
-	r, err := tx.CurrentRepository(c.Volume)
-	if err != nil || r.ID == "" || r.ID != c.Repository {
-		return nil, err
-	}
+// count adds the failure to a repository, and returns its reason as it is stored.
+func (c *SnapshotFailed) count(r *SnapshotRepository) msg.Text {
 	reason := msg.Truncate(c.Reason, maxSnapshotFailure)
 	r.Failure = SnapshotFailure{Count: r.Failure.Count + 1, At: c.At, Reason: reason.String(), ReasonMsg: reason}
+	return reason
+}
+
+func (c *SnapshotFailed) apply(tx *Tx) (any, error) {
+	r, err := tx.CurrentRepository(c.Volume)
+	if err != nil {
+		return nil, err
+	}
+	if r.ID == "" || r.ID != c.Repository {
+		return nil, c.applyToDeleted(tx)
+	}
+	reason := c.count(&r)
 	if r.Failure.Count == FailingSnapshots {
 		volumes := tx.Volumes()
 		v, unreadable := volumes.Describe(c.Volume)
@@ -199,45 +230,4 @@ func (c *SnapshotFailed) apply(tx *Tx) (any, error) {
 		err = errors.Join(unreadable, volumes.notify(NoticeSnapshotsFailing, &v, text, c.At))
 	}
 	return nil, errors.Join(err, r.save(tx))
-}
-
-// HeldVolumeDeletions returns the deletions that wait for a final snapshot.
-func (tx *Tx) HeldVolumeDeletions() (list []VolumeDeletion, err error) {
-	err = each(tx, bucketVolumeDeletions, nil, func(_ []byte, d VolumeDeletion) bool {
-		if d.Repository != "" {
-			list = append(list, d)
-		}
-		return true
-	})
-	return list, err
-}
-
-// holdVolumeDeletion makes the pending deletion of a volume's current copy wait for a final snapshot, if the volume
-// has a repository.
-func (tx *Tx) holdVolumeDeletion(v *Volume) error {
-	at := key(v.Host, v.deletionID(v.Host))
-	d, pending, err := get[VolumeDeletion](tx, bucketVolumeDeletions, at)
-	if err != nil || !pending || v.Repository == "" || !v.exists() || v.Partial {
-		return err
-	}
-	tx.touch(TopicSnapshots)
-	d.Repository, d.Epoch = v.Repository, v.Epoch
-	return tx.put(bucketVolumeDeletions, at, d)
-}
-
-// VolumeDeletionReleased lets a host delete a volume, after its final snapshot or without one.
-type VolumeDeletionReleased struct {
-	Node, ID, Repository string
-}
-
-func (c *VolumeDeletionReleased) apply(tx *Tx) (any, error) {
-	d, pending, err := get[VolumeDeletion](tx, bucketVolumeDeletions, key(c.Node, c.ID))
-	if err != nil || !pending || d.Repository != c.Repository {
-		return nil, err
-	}
-	tx.touch(TopicPending)
-	tx.touch(TopicSnapshots)
-	tx.touchVolume(d.Volume)
-	d.Repository, d.Epoch = "", 0
-	return nil, tx.put(bucketVolumeDeletions, key(c.Node, c.ID), d)
 }

@@ -48,6 +48,9 @@ type Volume struct {
 	// Repository is the ID of the volume's SnapshotRepository, if it has one. Dropping it, or the whole record, starts
 	// the retention period of a deleted volume.
 	Repository string `cbor:",omitempty"`
+	// AwaitsSnapshot means that the files come from an import or from another repository, so their first snapshot does
+	// not wait for the schedule.
+	AwaitsSnapshot bool `cbor:",omitempty"`
 }
 
 // exists reports whether the volume has a current copy.
@@ -221,9 +224,14 @@ const maxVolumesNamed = 20
 // CheckNoVolumes refuses the removal of a Docker host that has volumes, or may have some.
 func (tx *Tx) CheckNoVolumes(n *Node) error {
 	list, err := tx.Volumes().On(n.ID)
-	switch {
+	kept, unreadable := tx.keptOn(n.ID)
+	switch err = errors.Join(err, unreadable); {
 	case err != nil:
 		return err
+	case len(list) == 0 && len(kept) > 0:
+		return fault.New(fault.Conflict, msg.New("The node %s keeps the files of deleted volumes that have no final "+
+			"snapshot yet, such as %s. Wait for the snapshots, or use --force to abandon the files. For details, run: "+
+			"kiosc volume ls --deleted", n.Name, kept[0].Volume.Name))
 	case len(list) == 0 && tx.AwaitsVolumesOf(n.ID):
 		return fault.New(fault.Conflict, msg.New("The node %s has not reported its volumes since the restore. Start "+
 			"its agent, or use --force to abandon any volumes that it has.", n.Name))
@@ -257,6 +265,11 @@ func (c *NodeRemoved) abandonVolumes(tx *Tx, n *Node) error {
 	for _, one := range records {
 		err = errors.Join(err, volumes.missing(one.VolumeRef, n.ID, c.At))
 	}
+	kept, unreadable := tx.keptOn(n.ID)
+	for _, d := range kept {
+		err = errors.Join(err, tx.abandonKept(n.ID, d.Volume, c.At))
+	}
+	err = errors.Join(err, unreadable)
 	return errors.Join(err, tx.delete(bucketVolumesAwaited, []byte(n.ID)),
 		tx.clear(bucketVolumeDeletions, key(n.ID, "")))
 }

@@ -22,6 +22,8 @@ type VolumeDeletion struct {
 	// Repository is set while the deletion waits for a final snapshot of the copy with this Epoch.
 	Repository string `cbor:",omitempty"`
 	Epoch      uint64 `cbor:",omitempty"`
+	// Owners are the IDs of the users who are notified of a failure if the project is gone by then.
+	Owners []string `cbor:",omitempty"`
 }
 
 // scheduleVolumeDeletion deletes a node's copy of a volume, even if stopped Docker containers mount it. It needs
@@ -96,10 +98,10 @@ func (tx *Tx) cancelVolumeDeletions() error {
 }
 
 // OwnVolumes returns the volumes that an instance's host deletes with it. Only a primary instance has any.
-// Volumes with snapshots are deleted separately, after a final one.
+// Volumes that need a final snapshot are deleted separately.
 func (tx *Tx) OwnVolumes(in *Instance) (own []spec.VolumeMount, err error) {
 	c, ok, err := tx.Container(in.ID)
-	if err != nil || !ok {
+	if err != nil || !ok || tx.FeatureLevel() >= Level7 && !tx.FinalSnapshotsOff() {
 		return nil, err
 	}
 	fate, err := tx.Volumes().Fate(&c)
@@ -133,7 +135,8 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 		}
 		if v.Home() != "" && !tx.holdsVolume(v.Home(), v.VolumeRef) {
 			d := VolumeDeletion{ID: v.deletionID(v.Home()), Node: v.Home(), Volume: v.VolumeRef}
-			err = errors.Join(tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d), tx.holdVolumeDeletion(&v.record))
+			err = errors.Join(tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d),
+				tx.holdVolumeDeletion(&v.record, c.ActionAt))
 		}
 		if err := errors.Join(err, tx.deleteVolume(v.key())); err != nil {
 			return err
@@ -185,6 +188,9 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 	removable, err := volumes.Removable(&v, c.Node)
 	if err != nil {
 		return nil, err
+	}
+	if !removable && volumes.KeptOn(&v, c.Node) {
+		return nil, fault.New(fault.Conflict, "The volume was deleted, and is kept until it has its final snapshot.")
 	}
 	if !removable {
 		return nil, errVolumeInUse(&v.Containers[0])

@@ -22,7 +22,12 @@ func (vs *Volumes) announce(kind NoticeKind, v *VolumeInfo, node string, at time
 	if err != nil {
 		return err
 	}
-	return vs.notify(kind, v, volumeSentence(kind, v.label(), host.Name), at)
+	text := volumeSentence(kind, v.label(), host.Name)
+	if kind == NoticeVolumeRestored && vs.tx.FeatureLevel() >= Level7 {
+		text = msg.New("The volume %s was unavailable and has been restored from its recovery point on the Docker "+
+			"host %s. Later changes are missing.", v.label(), host.Name)
+	}
+	return vs.notify(kind, v, text, at)
 }
 
 func (vs *Volumes) notify(kind NoticeKind, v *VolumeInfo, reason msg.Text, at time.Time) (err error) {

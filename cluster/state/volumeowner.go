@@ -56,6 +56,16 @@ func (vs *Volumes) visitorOf(h *Volume) (string, error) {
 			return id, nil
 		}
 	}
+	if h.Host == "" && vs.tx.FeatureLevel() >= Level7 { // a deleted volume stays personal while it has snapshots
+		repositories, err := vs.tx.RepositoriesOf(r)
+		if i := slices.IndexFunc(repositories, func(one SnapshotRepository) bool {
+			return namesVisitor(r.Name, one.Owner)
+		}); i >= 0 {
+			return repositories[i].Owner, err
+		} else if err != nil {
+			return "", err
+		}
+	}
 	containers, err := vs.containersOf(r.Project)
 	matched, literal := "", false
 	for _, c := range containers {
@@ -76,6 +86,35 @@ func (vs *Volumes) visitorOf(h *Volume) (string, error) {
 		return "", err
 	}
 	return matched, err // a user whom a restored backup does not know
+}
+
+// adoptedOwner returns the owner of a volume that a host or the store has and the state does not, usually because the
+// state comes from a backup. Its user and its container may be unknown, too, so any ID in its name makes it personal.
+// The exception is a name that a container spelled out before the restore; a later one could be a member's attempt to
+// claim the files.
+func (vs *Volumes) adoptedOwner(r VolumeRef) (string, error) {
+	if vs.tx.FeatureLevel() < Level7 {
+		return "", nil
+	}
+	h, err := vs.tx.Volume(r)
+	if err != nil {
+		return "", err
+	}
+	if owner, err := vs.visitorOf(&h); err != nil || owner != "" || h.Host != "" {
+		return owner, err
+	}
+	containers, err := vs.containersOf(r.Project)
+	content, unreadable := vs.tx.ContentStore()
+	if err := cmp.Or(err, unreadable); err != nil {
+		return "", err
+	}
+	for _, c := range containers {
+		if (content.RestoredAt.IsZero() || c.ModifiedAt.Before(content.RestoredAt)) &&
+			slices.ContainsFunc(c.Volumes, func(m spec.VolumeMount) bool { return m.Name == r.Name }) {
+			return "", nil
+		}
+	}
+	return visitorID.FindString(r.Name), nil
 }
 
 func namesVisitor(volume, visitor string) bool {
@@ -238,8 +277,16 @@ func (vs *Volumes) On(node string) (list []VolumeInfo, err error) {
 	return list, err
 }
 
+// KeptOn reports whether the volume with this name on a node is a deleted one that waits for its final snapshot.
+func (vs *Volumes) KeptOn(v *VolumeInfo, node string) bool {
+	return vs.tx.FeatureLevel() >= Level7 && vs.tx.holdsVolume(node, v.VolumeRef)
+}
+
 // Removable reports whether an administrator may remove the volume from a node.
 func (vs *Volumes) Removable(v *VolumeInfo, node string) (bool, error) {
+	if vs.KeptOn(v, node) {
+		return false, nil
+	}
 	if len(v.Containers) == 0 || v.Personal() && !v.Owner.Active {
 		return true, nil
 	}
@@ -258,10 +305,25 @@ func (vs *Volumes) Removable(v *VolumeInfo, node string) (bool, error) {
 // VolumeFate lists, by name, what deleting containers does to their volumes.
 type VolumeFate struct {
 	Deleted []string
+	// Saved are those of the Deleted that get a final snapshot first.
+	Saved []string
 	// Kept are the project's volumes that stay, usually because another container names them.
 	Kept []string
 	// Personal volumes always stay. Their names may contain UserPlaceholder.
 	Personal []string
+}
+
+func (f *VolumeFate) addDeleted(tx *Tx, v *VolumeInfo) error {
+	final, err := tx.GetsFinalSnapshot(&v.record)
+	if f.Deleted = append(f.Deleted, v.Name); final {
+		f.Saved = append(f.Saved, v.Name)
+	}
+	return err
+}
+
+// Unsaved returns those of the Deleted that get no final snapshot.
+func (f VolumeFate) Unsaved() []string {
+	return slices.DeleteFunc(slices.Clone(f.Deleted), func(name string) bool { return slices.Contains(f.Saved, name) })
 }
 
 // Fate returns what happens to a container's volumes if it is deleted together with the containers with these ids.
@@ -283,7 +345,9 @@ func (vs *Volumes) Fate(c *Container, with ...string) (fate VolumeFate, err erro
 		case slices.ContainsFunc(slices.Concat(v.Containers, former), stays) || !vs.deletable(&v):
 			fate.Kept = append(fate.Kept, v.Name)
 		default:
-			fate.Deleted = append(fate.Deleted, v.Name)
+			if err := fate.addDeleted(vs.tx, &v); err != nil {
+				return fate, err
+			}
 		}
 	}
 	return fate, nil
@@ -330,7 +394,9 @@ func (vs *Volumes) ProjectFate(project string) (fate VolumeFate, err error) {
 		case len(v.Containers) == 0 || !vs.deletable(&v):
 			fate.Kept = append(fate.Kept, v.Name)
 		default:
-			fate.Deleted = append(fate.Deleted, v.Name)
+			if err := fate.addDeleted(vs.tx, &v); err != nil {
+				return fate, err
+			}
 		}
 	}
 	return fate, nil

@@ -94,7 +94,7 @@ func (c *VolumeDeleted) apply(tx *Tx) (any, error) {
 		}
 	}
 	if !c.Erase {
-		err = errors.Join(err, tx.holdVolumeDeletion(&v))
+		err = errors.Join(err, tx.holdVolumeDeletion(&v, c.At))
 	}
 	mounting, unreadable := tx.InstancesMounting(c.Volume)
 	for _, in := range mounting {

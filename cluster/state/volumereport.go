@@ -120,6 +120,15 @@ func (tx *Tx) VolumeChanges(node string, listed []VolumeRef, at time.Time) (chan
 		}
 		delete(unrecorded, one.VolumeRef)
 	}
+	kept, err := tx.keptOn(node)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range kept {
+		if !slices.Contains(listed, d.Volume) && !slices.Contains(missing, d.Volume) {
+			missing = append(missing, d.Volume)
+		}
+	}
 	room := MaxHostVolumes - len(records)
 	for _, r := range listed {
 		if unrecorded[r] && room > 0 && tx.adoptable(r, node) {
@@ -169,7 +178,7 @@ func (c *VolumesReported) apply(tx *Tx) (any, error) {
 		err = errors.Join(err, volumes.present(r, c.Node, c.At))
 	}
 	for _, r := range c.Missing {
-		err = errors.Join(err, volumes.missing(r, c.Node, c.At))
+		err = errors.Join(err, tx.abandonKept(c.Node, r, c.At), volumes.missing(r, c.Node, c.At))
 	}
 	for _, r := range c.Recreated {
 		err = errors.Join(err, volumes.recreated(r, c.Node, c.At))
@@ -215,14 +224,19 @@ func (vs *Volumes) present(r VolumeRef, node string, at time.Time) error {
 		return err
 	}
 	h := v.record
-	h.Owner = v.Owner.ID
+	if h.Owner = v.Owner.ID; h.Owner == "" && h.Host == "" {
+		if h.Owner, err = vs.adoptedOwner(r); err != nil {
+			return err
+		}
+	}
 	if v.Home() != "" && v.Home() != node {
 		h.Copies = append(h.Copies, node)
 		return errors.Join(vs.announce(NoticeVolumeCopy, &v, node, at), h.save(vs.tx))
 	}
 	switch {
 	case h.Lost && h.Reserved:
-		err = vs.announce(NoticeVolumeReplaced, &v, node, at)
+		_, err = vs.tx.markSubstitute(r)
+		err = errors.Join(err, vs.announce(NoticeVolumeReplaced, &v, node, at))
 	case h.Lost:
 		err = vs.announce(NoticeVolumeFound, &v, node, at)
 	}
@@ -241,7 +255,8 @@ func (vs *Volumes) recreated(r VolumeRef, node string, at time.Time) error {
 	}
 	v.record.beginEpoch(vs.tx, node)
 	v.record.Reserved, v.record.Lost = false, false
-	return errors.Join(vs.announce(NoticeVolumeReplaced, &v, node, at), v.record.save(vs.tx))
+	return errors.Join(vs.announce(NoticeVolumeReplaced, &v, node, at), v.record.save(vs.tx),
+		vs.tx.restoreRecreated(&v.record, at))
 }
 
 // missing records that a node does not have a volume. If that was its home, a second copy takes over.

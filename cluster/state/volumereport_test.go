@@ -212,7 +212,11 @@ func TestVolumeGivenUp_CopyWhileTheHomeIsDown(t *testing.T) {
 func TestCheckMounts_ProjectVolumeStaysTheProjects(t *testing.T) {
 	const dataSet, unknownUser = "w-11111111-2222-4333-8444-555555555555", "w-21111111-2222-4333-8444-555555555555"
 	f := newVolumeFixture(t)
-	f.reportVolumes("n1", dataSet) // kept after it was removed from a definition
+	f.must(&state.ContainerCreated{Container: withVolumes("c3", dataSet, "/data")})
+	f.reportVolumes("n1", dataSet)
+	without := f.update("c3", "1")
+	without.Spec.Volumes = nil
+	f.must(without)
 	f.visited(func(c *state.FlatContainer) { volume("w-{user}", "/w")(&c.Spec) })
 	f.reportVolumes("n1", dataSet, unknownUser)
 	check := func(name string) error {

@@ -38,6 +38,8 @@ const (
 	ForDrain    TransferCause = "drain"
 	ForColocate TransferCause = "colocate" // an instance mounts volumes of several hosts
 	ForFailover TransferCause = "failover" // the volume is lost, or its host is down
+	// ForSubstitute means that an older agent has started an app with an empty volume in place of a lost one.
+	ForSubstitute TransferCause = "substitute"
 )
 
 // TransferPhase is the step that a transfer has reached. Phases only advance.

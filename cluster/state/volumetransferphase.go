@@ -53,7 +53,10 @@ func (c *VolumeTransferAdvanced) apply(tx *Tx) (any, error) {
 	if t.Phase == TransferDone {
 		return true, t.commit(tx, c.At)
 	}
-	return true, t.save(tx)
+	if t.Phase == TransferReplacing { // the earlier files are given up from here on, even if the host fails
+		err = t.moveRecoveryPoint(tx, c.At)
+	}
+	return true, errors.Join(err, t.save(tx))
 }
 
 // precedes reports whether a phase may come next. TransferSwitching can be repeated, to stop instances again.
@@ -111,11 +114,12 @@ func (t *VolumeTransfer) commit(tx *Tx, at time.Time) error {
 		case t.From != "" && !t.InPlace():
 			h.Copies, h.Stale = append(h.Copies, t.From), append(h.Stale, t.From)
 		}
-		if t.Cause == ForFailover {
+		if t.Cause == ForFailover || t.Cause == ForSubstitute && tx.FeatureLevel() >= Level7 {
 			err = errors.Join(err, volumes.announce(NoticeVolumeRestored, &v, t.To, at))
 		}
 		err = errors.Join(err, unreadable, h.save(tx))
 	}
+	err = errors.Join(err, t.moveRecoveryPoint(tx, at))
 	affected, unreadable := tx.InstancesAffectedBy(t)
 	for _, in := range affected {
 		// The leader completes a pending stop or deletion, also on a host that is down.

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -59,7 +60,7 @@ func (c *VolumeTransferRequested) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := t.check(tx); err != nil {
+	if err := cmp.Or(t.check(tx), tx.checkUnclaimed(&v)); err != nil {
 		return nil, err
 	}
 	if t.Cause == "" {
@@ -72,6 +73,19 @@ func (c *VolumeTransferRequested) apply(tx *Tx) (any, error) {
 	}
 	tx.touch(TopicPending)
 	return t, t.save(tx)
+}
+
+// checkUnclaimed refuses to create a project volume that may be an unknown user's on a host that has yet to report.
+// That user's files would become a conflict, which the project's members can download.
+func (tx *Tx) checkUnclaimed(v *Volume) error {
+	if v.Host != "" || tx.FeatureLevel() < Level7 || !visitorID.MatchString(v.Name) ||
+		tx.count(bucketVolumesAwaited, nil, 1) == 0 {
+		return nil
+	}
+	if owner, err := tx.Volumes().visitorOf(v); err != nil || owner != "" {
+		return err
+	}
+	return fault.New(fault.Conflict, "Kiosc is still checking volumes and snapshots after a restore. Try again later.")
 }
 
 // claimVolumes makes t the latest transfer of its volumes. A user's request replaces an automatic one that is queued.
@@ -170,6 +184,12 @@ func (tx *Tx) CheckTransferTarget(t *VolumeTransfer, node string) error {
 		if slices.Contains(v.Copies, node) {
 			return fault.New(fault.Conflict, msg.New("%s has a conflicting copy of the volume %s. Download or discard "+
 				"that copy first.", n.Name, r.Name))
+		}
+		if failure, err := tx.FinalSnapshotFailure(node, r); err != nil {
+			return err
+		} else if failure.Count > 0 && tx.FeatureLevel() >= Level7 {
+			return fault.New(fault.Conflict, msg.New("%s keeps the files of a deleted volume named %s, whose final "+
+				"snapshot has failed. Download or discard them first.", n.Name, r.Name))
 		}
 	}
 	return nil

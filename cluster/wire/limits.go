@@ -71,6 +71,9 @@ func check(msg any) error {
 		for _, v := range m.Recreated {
 			c.text("volume", v.Project+v.Name, maxName)
 		}
+		for _, v := range m.Missing {
+			c.text("volume", v.Project+v.Name, maxName)
+		}
 		c.text("container", m.Container, maxID)
 		c.text("state", m.State, maxID)
 		c.observed(&m.Observed)

@@ -277,6 +277,9 @@ type Report struct {
 	Kept bool `cbor:",omitempty"`
 	// Recreated are the volumes that the order expected on the host and had to create; see Volume.Exists.
 	Recreated []VolumeRef `cbor:",omitempty"`
+	// Missing means that a start waits until these volumes are recovered and its order is repeated; see
+	// Volume.Required.
+	Missing []VolumeRef `cbor:",omitempty"`
 	// FailureMsg is the line with the cause of a failure, for translation; see msg.Stored.
 	FailureMsg msg.Text `cbor:",omitempty"`
 	// ImageVolumes comes with the last report of a start. Older agents do not send it.

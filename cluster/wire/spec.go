@@ -115,6 +115,8 @@ type Volume struct {
 	Name, Path string
 	// Exists means that the host should already have the volume.
 	Exists bool `cbor:",omitempty"`
+	// Required means that the leader can recover a missing volume, so the agent reports it instead of creating it.
+	Required bool `cbor:",omitempty"`
 	// Evict, in an order to delete, first removes the stopped Docker containers and the helpers that mount the volume.
 	Evict bool `cbor:",omitempty"`
 }

@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: An active volume has missed its scheduled snapshots
-          description: '"kiosc volume ls" shows the latest snapshot of each volume.'
+          description: '"kiosc volume ls" shows the recovery point of each volume.'
       - alert: KioscSnapshotMissing
         expr: max(kiosc_volumes_without_snapshot) > 0 and max(kiosc_snapshot_interval_seconds) > 0
         for: 2h

@@ -49,5 +49,5 @@ func TestAnUpdateRestartsAndAVolumeStays(t *testing.T) {
 	k.Act("start", other)
 	k.WaitState(patience, other, "running")
 	remove(other)
-	require.Empty(t, volumes(), "it goes with the last one")
+	k.Wait(patience, "it to go with the last one, after its final snapshot", func() bool { return len(volumes()) == 0 })
 }

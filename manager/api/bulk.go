@@ -55,6 +55,9 @@ func (a *API) actOnSelection(c *fiber.Ctx, actor auth.Actor) error {
 			Submitted: o.Err == nil,
 			Detail:    a.detailOf(o.Err),
 		}
+		if o.Err == nil {
+			out.Results[i].Volumes = asFates(o.Volumes)
+		}
 	}
 	return render(c, fiber.StatusOK, out)
 }

@@ -204,6 +204,7 @@ func asJSON(v apps.ContainerView) client.Container {
 	out.DateStatusUpdate = timestampOrNull(c.StatusAt)
 	out.StorageWarning = orNull(c.StorageWarning().String())
 	out.LinkWarning = v.LinkWarning.String()
+	out.VolumesOnDelete = asFates(v.VolumeFate)
 	out.MissingVolumes = append([]string{}, c.MissingVolumes()...)
 	if c.Instance.HostPort != 0 {
 		out.HostPort = &c.Instance.HostPort

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
@@ -31,7 +32,7 @@ func (a *API) registerVolumes(app *fiber.App) {
 				{"project", "string", "Filter by project UUID."},
 				{"host", "string", "Filter by Docker host (administrators only)."},
 				{"mine", "boolean", "Return only your personal volumes."},
-				{"deleted", "boolean", "Include deleted volumes that can be recovered."},
+				{"deleted", "boolean", "Include deleted volumes that have snapshots or kept files."},
 				pageQuery,
 			},
 			out: listOf[client.Volume](),
@@ -46,7 +47,7 @@ func (a *API) registerVolumes(app *fiber.App) {
 		status:  fiber.StatusCreated,
 	})
 	post("/restore"+volume, a.restoreVolume, about{
-		summary: "Start restoring a volume from a snapshot, by default the latest",
+		summary: "Start restoring a volume from a snapshot, by default its recovery point",
 		right:   auth.UpdateVolume,
 		in:      client.RestoreVolumeInput{},
 		out:     client.VolumeTransfer{},
@@ -87,7 +88,11 @@ func (a *API) registerVolumes(app *fiber.App) {
 	a.route(api, "/delete"+volume, volumeMedia, methods{fiber.MethodDelete: a.untilClosed(a.deleteVolume)}).
 		del(about{summary: "Delete a volume that is not in use", right: auth.UpdateVolume, out: client.VolumeRemoval{}})
 	a.route(api, "/conflict"+volume+"/:host", volumeMedia, methods{fiber.MethodDelete: a.discardVolumeConflict}).
-		del(about{summary: "Discard a conflicting copy", right: auth.UpdateVolume, status: fiber.StatusNoContent})
+		del(about{
+			summary: "Discard a conflicting copy, or the kept files of a deleted volume",
+			right:   auth.UpdateVolume,
+			status:  fiber.StatusNoContent,
+		})
 	post("/erase/:user", a.eraseVolumes, about{
 		summary: "Permanently erase a deactivated user's volumes and snapshots; without erase, only list them",
 		right:   auth.Administer,
@@ -234,6 +239,8 @@ func (a *API) deleteVolume(c *fiber.Ctx, actor auth.Actor) error {
 	return render(c, fiber.StatusOK, client.VolumeRemoval{
 		Snapshot:         asSnapshot(removal.Snapshot),
 		RecoverableUntil: timeOrNull(removal.RecoverableUntil),
+		Kept:             removal.Kept,
+		Problem:          removal.Problem.String(),
 	})
 }
 
@@ -270,7 +277,13 @@ func asVolume(v *volumes.Volume) client.Volume {
 		Size:             v.Size,
 		Limit:            v.Limit,
 		Containers:       []string{},
-		LatestSnapshot:   asSnapshot(v.Latest),
+		RecoveryPoint:    asSnapshot(v.RecoveryPoint),
+		LatestSnapshot:   asSnapshot(v.RecoveryPoint),
+		RecoveryWarning:  v.RecoveryWarning.String(),
+		AwaitsSnapshot:   v.AwaitsSnapshot,
+		FinalSnapshot:    v.FinalSnapshot,
+		Kept:             v.Kept,
+		KeptProblem:      v.KeptProblem.String(),
 		SnapshotProblem:  v.SnapshotProblem.String(),
 		RecoverableUntil: timeOrNull(v.RecoverableUntil),
 		Conflicts:        append([]client.VolumeConflict{}, v.Conflicts...),
@@ -285,6 +298,18 @@ func asVolume(v *volumes.Volume) client.Volume {
 		out.Snapshots = append(out.Snapshots, *asSnapshot(&v.Snapshots[i]))
 	}
 	return out
+}
+
+func asFates(fate state.VolumeFate) (list []client.VolumeFate) {
+	add := func(what string, names []string) {
+		for _, name := range names {
+			list = append(list, client.VolumeFate{Name: name, Fate: what})
+		}
+	}
+	add(client.FateFinalSnapshot, fate.Saved)
+	add(client.FateDeleted, fate.Unsaved())
+	add(client.FateKept, slices.Concat(fate.Kept, fate.Personal))
+	return list
 }
 
 func asSnapshot(s *volumes.Snapshot) *client.VolumeSnapshot {

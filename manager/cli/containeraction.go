@@ -90,7 +90,8 @@ func newContainerRemove() *cobra.Command {
 	cmd := overREST(&cobra.Command{
 		Use: "rm CONTAINER…", Short: "Delete containers, including logs and volumes",
 		Long: "Permanently deletes containers, with their logs and the volumes that no other container in the " +
-			"project uses. Personal volumes are kept.\n\n" + waitHelp,
+			"project uses. Personal volumes are kept. A volume is deleted only once it has a final snapshot, unless " +
+			"the site has no snapshots. The command reports what happens to each volume.\n\n" + waitHelp,
 		Example: "  kiosc container rm Mice/App --wait",
 		Args:    cobra.MinimumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -115,6 +116,7 @@ func (c *connection) deleteContainers(cmd *cobra.Command, names, ids []string, w
 	defer cancel()
 	var failed []error
 	for i, one := range out.Results {
+		reportFates(cmd, one.Volumes)
 		var err error
 		switch {
 		case !one.Submitted:

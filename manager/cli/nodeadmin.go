@@ -52,7 +52,7 @@ func newNodeRemove() *cobra.Command {
 			"A manager can be removed only if enough of the others are reachable. If it is the leader, it transfers " +
 			"leadership first.\n\n" +
 			"Drain a Docker host before you remove it. If it still has running containers or volumes, the command " +
-			"requires --force. The containers then start elsewhere, with the latest snapshot of each volume, or an " +
+			"requires --force. The containers then start elsewhere, with the recovery point of each volume, or an " +
 			"empty volume if there is none. The volumes' data stays on the host, and their owners are " +
 			"notified.",
 		Example: "  kiosc node rm host-2\n  kiosc node rm m3",

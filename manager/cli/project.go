@@ -244,8 +244,9 @@ func newProjectRemove() *cobra.Command {
 		Long: "Permanently deletes a project with its members, templates and timeline, or an empty category. If the " +
 			"project has containers or small files, --force is required. Deletion finishes when the Docker hosts " +
 			"have removed its containers; use --wait to wait for that.\n\n" +
-			"The volumes that its containers use are also deleted. Personal and unused volumes stay on their Docker " +
-			"hosts until their owners or an administrator delete them.",
+			"The volumes that its containers use are also deleted, each once it has a final snapshot, unless the " +
+			"site has no snapshots. Personal and unused volumes stay on their Docker hosts until their owners or an " +
+			"administrator delete them. The command reports what happens to each volume.",
 		Example: "  kiosc project rm \"Lab / Old mice\" --force --wait",
 		Args:    cobra.ExactArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -254,7 +255,10 @@ func newProjectRemove() *cobra.Command {
 			err = c.isEmpty(cmd.Context(), p)
 		}
 		if err == nil {
-			_, err = c.DeleteProject(cmd.Context(), p.UUID)
+			fates := c.projectFates(cmd.Context(), p)
+			if _, err = c.DeleteProject(cmd.Context(), p.UUID); err == nil {
+				reportFates(cmd, fates)
+			}
 		}
 		if err != nil || wait.Duration == 0 {
 			return err

@@ -93,7 +93,7 @@ func newVolumeList() *cobra.Command {
 	cmd := overREST(&cobra.Command{
 		Use:     "ls [PROJECT]",
 		Short:   "List volumes",
-		Long:    "Lists the volumes that you have access to, with owner, size, limit, host and latest snapshot.",
+		Long:    "Lists the volumes that you have access to, with owner, size, limit, host and recovery point.",
 		Example: "  kiosc volume ls Mice\n  kiosc volume ls --mine --deleted\n  kiosc volume ls --host host-2",
 		Args:    cobra.MaximumNArgs(1),
 	}, func(cmd *cobra.Command, c *connection, args []string) (err error) {
@@ -105,7 +105,7 @@ func newVolumeList() *cobra.Command {
 		return output(cmd, c, listVolumes)(c.Volumes(cmd.Context(), filter))
 	})
 	cmd.Flags().BoolVar(&filter.Mine, "mine", false, "list only your personal volumes")
-	cmd.Flags().BoolVar(&filter.Deleted, "deleted", false, "include deleted volumes that can be recovered")
+	cmd.Flags().BoolVar(&filter.Deleted, "deleted", false, "include deleted volumes that have snapshots or kept files")
 	cmd.Flags().StringVar(&filter.Host, "host", "", "list only the volumes on this Docker host (administrators)")
 	return cmd
 }
@@ -116,7 +116,7 @@ func listVolumes(w io.Writer, all []client.Volume) error {
 		rows = append(rows, []string{cmp.Or(v.ProjectTitle, short(v.Project)), volumePattern(v), orDash(v.Owner),
 			volumeSize(v), volumeLimit(v), orDash(v.Host), snapshotAge(v.LatestSnapshot), volumeStatus(v)})
 	}
-	return table(w, "PROJECT | VOLUME | OWNER | SIZE | LIMIT | HOST | LATEST SNAPSHOT | STATUS", rows)
+	return table(w, "PROJECT | VOLUME | OWNER | SIZE | LIMIT | HOST | RECOVERY POINT | STATUS", rows)
 }
 
 func volumeSize(v client.Volume) string {
@@ -140,10 +140,30 @@ func snapshotAge(s *client.VolumeSnapshot) string {
 	return ago(&s.Time, time.Now())
 }
 
+// recoveryPoint describes a volume's LatestSnapshot, which older managers send, too.
+func recoveryPoint(s *client.VolumeSnapshot) string {
+	if s == nil {
+		return "none"
+	}
+	return short(s.ID) + ", taken " + snapshotAge(s)
+}
+
 func volumeStatus(v client.Volume) string {
 	status := strings.ReplaceAll(string(v.Status), "_", " ")
 	if v.RecoverableUntil != nil {
 		status += ", recoverable until " + clock(*v.RecoverableUntil)
+	}
+	for _, kept := range v.Kept {
+		if v.Status == client.VolumeDeleted {
+			status += ", files kept on " + kept.Host
+		} else {
+			status += ", earlier files kept on " + kept.Host
+		}
+	}
+	if v.KeptProblem != "" {
+		status += ", final snapshot failed"
+	} else if len(v.Kept) > 0 {
+		status += ", final snapshot pending"
 	}
 	if t := v.Transfer; t != nil && t.Outcome == client.OutcomePending {
 		status += ", " + t.Kind + " in progress"
@@ -176,9 +196,9 @@ func showVolume(w io.Writer, v client.Volume) error {
 		{"Size", volumeSize(v)},
 		{"Limit", volumeLimit(v)},
 		{"Containers", orDash(strings.Join(v.Containers, ", "))},
-		{"Latest snapshot", snapshotAge(v.LatestSnapshot)},
+		{"Recovery point", recoveryPoint(v.LatestSnapshot)},
 	}
-	for _, warning := range []string{v.SnapshotProblem, v.CannotMove} {
+	for _, warning := range []string{v.RecoveryWarning, v.KeptProblem, v.SnapshotProblem, v.CannotMove} {
 		if warning != "" {
 			rows = append(rows, []string{"Warning", warning})
 		}

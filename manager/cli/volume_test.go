@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/client"
 	"kiosc/manager/managertest"
@@ -21,7 +22,10 @@ func TestVolume_ListsSnapshotsAndRemoves(t *testing.T) {
 	s.Volume("work-" + s.Users["guest"])
 	require.Regexp(t, `Mice +work-\{user\} +guest +- +- +docker-1 +none +available`, s.ok("volume", "ls", "Mice"))
 	require.Contains(t, s.ok("volume", "show", "Mice", "work-{user}", "--user", "guest"), s.Users["guest"])
+	require.Contains(t, s.refused(1, "volume", "rm", "Mice", "data"), "would take a final snapshot")
+	s.Do(&state.FinalSnapshotsSet{Off: true})
 	require.Contains(t, s.refused(1, "volume", "rm", "Mice", "data"), "no snapshot to recover it from")
+	s.Do(&state.FinalSnapshotsSet{})
 
 	var taken client.VolumeSnapshot
 	require.NoError(t, json.Unmarshal([]byte(s.ok("volume", "snapshot", "Mice", "data", "--pause", "--json")), &taken))
@@ -29,7 +33,6 @@ func TestVolume_ListsSnapshotsAndRemoves(t *testing.T) {
 	require.Contains(t, s.ok("volume", "show", "Mice", "data"), taken.ID[:8])
 	require.Contains(t, s.refused(1, "volume", "restore", "Mice", "data", taken.ID[:8]), "add --force")
 	require.Contains(t, s.ok("volume", "rm", "Mice", "data", "--force"), "can recover it")
-	s.hosts.FinishDeletions()
 	require.NotContains(t, s.ok("volume", "ls"), "data")
 	require.Contains(t, s.ok("volume", "ls", "--deleted"), "deleted, recoverable until")
 	require.Contains(t, s.ok("volume", "restore", "Mice", "data", "--detach"), "waiting to start")
@@ -43,6 +46,45 @@ func TestVolume_ListsSnapshotsAndRemoves(t *testing.T) {
 	require.Contains(t, s.refused(1, "volume", "erase", "guest"), "nothing was erased")
 	require.Contains(t, s.ok("volume", "erase", "guest", "--force"), "work-{user}")
 	require.Equal(t, "[]\n", s.ok("volume", "ls", "--json"))
+}
+
+func TestRemove_ReportsWhatHappensToEachVolume(t *testing.T) {
+	for _, args := range [][]string{{"container", "rm", "Mice/A", "Mice/B"}, {"project", "rm", "Mice", "--force"}} {
+		for off, want := range map[bool]string{
+			false: "The volume data is deleted once it has a final snapshot",
+			true:  "Warning: the volume data is deleted without a final snapshot.",
+		} {
+			t.Run(args[0], func(t *testing.T) {
+				s := newSite(t)
+				s.Do(&state.FinalSnapshotsSet{Off: off})
+				for _, title := range []string{"A", "B"} {
+					mounts := []spec.VolumeMount{{Name: "data", Path: "/data"}}
+					s.Edit(s.Container(title), func(c *spec.Spec) { c.Volumes = mounts })
+				}
+				s.Volume("data")
+				stdout, stderr, code := s.run(args...)
+				require.Zero(t, code, stderr)
+				require.Empty(t, stdout)
+				require.Contains(t, stderr, want)
+				require.NotContains(t, stderr, "is kept")
+			})
+		}
+	}
+}
+
+func TestVolumeRemove_DiscardsKeptFilesOnlyOnRequest(t *testing.T) {
+	s := newSite(t)
+	s.hosts.Put(managertest.Host, s.Volume("data"), make([]byte, 2048))
+	s.hosts.StallDeletions()
+	require.Contains(t, s.refused(1, "volume", "rm", "Mice", "data", "--kept", "--force"), "no files")
+	require.Contains(t, s.ok("volume", "rm", "Mice", "data", "--force"), "its files are kept")
+	list := s.ok("volume", "ls", "--deleted")
+	require.Contains(t, list, "deleted, files kept on docker-1, final snapshot pending")
+	require.NotContains(t, list, "recoverable")
+	require.Len(t, s.ok("volume", "export", "Mice", "data", "-"), 2048)
+	require.Contains(t, s.refused(1, "volume", "rm", "Mice", "data", "--kept"), "add --force")
+	s.ok("volume", "rm", "Mice", "data", "--kept", "--force")
+	require.Equal(t, "[]\n", s.ok("volume", "ls", "--deleted", "--json"))
 }
 
 func TestVolumeExport_LeavesNoFileAfterAFailure(t *testing.T) {

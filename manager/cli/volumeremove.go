@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -11,15 +13,16 @@ import (
 )
 
 func newVolumeRemove() *cobra.Command {
-	var force bool
+	var force, kept bool
 	var conflict string
 	cmd := volumeCommand(&cobra.Command{
 		Use:   "rm PROJECT VOLUME",
 		Short: "Delete a volume or a conflict",
 		Long: "Deletes a volume that no running instance uses. Containers that mount it get an empty volume at their " +
-			"next start. If it has snapshots, you can recover it for a limited time with \"kiosc volume restore\". " +
-			"Without --force, the command only reports what would happen.\n\n" +
-			"With --conflict, it permanently discards the copy on that host and keeps the volume.",
+			"next start. Its files are kept until they have a final snapshot, from which \"kiosc volume restore\" " +
+			"can recover them for a limited time. Without --force, the command only reports what would happen.\n\n" +
+			"With --conflict, it permanently discards the copy on that host and keeps the volume.\n\n" +
+			"With --kept, it permanently discards the files of a deleted volume whose final snapshot keeps failing.",
 		Example: "  kiosc volume rm Mice course --force\n  kiosc volume rm Mice course --conflict host-2 --force",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, ref volumeRef, _ []string) error {
@@ -27,6 +30,8 @@ func newVolumeRemove() *cobra.Command {
 		switch {
 		case err != nil:
 			return err
+		case kept:
+			return c.discardKept(cmd.Context(), v, force)
 		case conflict != "" && !force:
 			return fmt.Errorf("this would permanently discard the copy of %s on %s; add --force to continue",
 				plain(v.Name), plain(conflict))
@@ -36,25 +41,51 @@ func newVolumeRemove() *cobra.Command {
 			return output(cmd, c, showRemoval)(c.DeleteVolume(cmd.Context(), ref.project, ref.name))
 		case v.Status == client.VolumeDeleted:
 			return fmt.Errorf("%s is already %s", plain(v.Name), volumeStatus(v))
+		case v.FinalSnapshot:
+			return fmt.Errorf("this would take a final snapshot of %s and then delete it; add --force to continue",
+				plain(v.Name))
 		case v.LatestSnapshot == nil:
 			return fmt.Errorf("this would delete %s, which has no snapshot to recover it from; add --force to continue",
 				plain(v.Name))
 		}
-		return fmt.Errorf("this would delete %s, whose latest snapshot was taken %s; add --force to continue",
+		return fmt.Errorf("this would delete %s, whose recovery point was taken %s; add --force to continue",
 			plain(v.Name), snapshotAge(v.LatestSnapshot))
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "confirm the deletion")
 	cmd.Flags().StringVar(&conflict, "conflict", "", "discard the conflicting copy on this Docker host instead")
+	cmd.Flags().BoolVar(&kept, "kept", false, "discard a deleted volume's kept files without a final snapshot instead")
+	cmd.MarkFlagsMutuallyExclusive("conflict", "kept")
 	return cmd
 }
 
+func (c *connection) discardKept(ctx context.Context, v client.Volume, force bool) error {
+	if len(v.Kept) == 0 {
+		return fmt.Errorf("no files of a deleted volume named %s are waiting for a final snapshot", plain(v.Name))
+	}
+	if !force {
+		return fmt.Errorf("this would permanently discard the files of the deleted volume %s, which have no final "+
+			"snapshot; add --force to continue", plain(v.Name))
+	}
+	for _, kept := range v.Kept {
+		if err := c.DiscardVolumeConflict(ctx, v.Project, v.Name, kept.HostID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func showRemoval(w io.Writer, r client.VolumeRemoval) (err error) {
+	if r.Kept {
+		_, err = fmt.Fprintln(w, strings.TrimSpace("The volume was deleted, but its files are kept until they have a "+
+			"final snapshot. "+plain(r.Problem)))
+		return err
+	}
 	if r.Snapshot == nil || r.RecoverableUntil == nil {
 		_, err = fmt.Fprintln(w, "The volume was deleted. It cannot be recovered.")
 		return err
 	}
 	_, err = fmt.Fprintf(w, "The volume was deleted. Until %s, \"kiosc volume restore\" can recover it from its "+
-		"last snapshot.\n", clock(*r.RecoverableUntil))
+		"recovery point.\n", clock(*r.RecoverableUntil))
 	return err
 }
 

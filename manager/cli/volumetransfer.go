@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -28,6 +29,9 @@ func transferCommand(cmd *cobra.Command,
 		t, err := start(cmd, c, v, args)
 		if err == nil && !detach {
 			t, err = c.awaitTransfer(cmd.Context(), v, t, cmd.ErrOrStderr())
+			if err == nil && t.Kind == "import" {
+				c.awaitRecoveryPoint(cmd.Context(), v, cmd.ErrOrStderr())
+			}
 		}
 		return output(cmd, c, func(w io.Writer, t client.VolumeTransfer) error {
 			_, err := fmt.Fprintln(w, plain(transferProgress(t)))
@@ -67,6 +71,27 @@ func (c *connection) awaitTransfer(ctx context.Context, v volumeRef, t client.Vo
 	return t, nil
 }
 
+// recoveryPointPatience limits the wait for the first snapshot of imported files.
+const recoveryPointPatience = 30 * time.Second
+
+// awaitRecoveryPoint gives imported files a moment to get their snapshot, and warns if they have none. The import has
+// succeeded either way.
+func (c *connection) awaitRecoveryPoint(ctx context.Context, ref volumeRef, stderr io.Writer) {
+	ctx, cancel := context.WithTimeout(ctx, recoveryPointPatience)
+	defer cancel()
+	var warning string
+	_ = poll(ctx, func() (bool, error) {
+		v, err := c.Volume(ctx, ref.project, ref.name)
+		if err == nil {
+			warning = v.RecoveryWarning
+		}
+		return !v.AwaitsSnapshot || v.SnapshotProblem != "", err
+	})
+	if warning != "" {
+		fmt.Fprintln(stderr, "Warning:", plain(warning))
+	}
+}
+
 func transferProgress(t client.VolumeTransfer) string {
 	text := t.Step
 	switch {
@@ -99,8 +124,8 @@ func newVolumeRestore() *cobra.Command {
 	cmd := transferCommand(&cobra.Command{
 		Use:   "restore PROJECT VOLUME [SNAPSHOT]",
 		Short: "Restore a volume from a snapshot",
-		Long: "Replaces a volume's files with a snapshot, by default the latest, and restarts its apps. This\n" +
-			"needs --force, unless the volume is deleted or lost. If the volume's host is down, the snapshot\n" +
+		Long: "Replaces a volume's files with a snapshot, by default its recovery point, and restarts its apps.\n" +
+			"This needs --force, unless the volume is deleted or lost. If the volume's host is down, the snapshot\n" +
 			"is restored on another host, and the old copy is kept as a conflict.",
 		Example: "  kiosc volume restore Mice course --force\n  kiosc volume restore Mice course 4f2a91c0 --force",
 		Args:    cobra.RangeArgs(2, 3),
@@ -129,6 +154,9 @@ func (c *connection) confirmRestore(ctx context.Context, ref volumeRef, snapshot
 		if snapshot != "" && strings.HasPrefix(s.ID, snapshot) {
 			chosen = &v.Snapshots[i]
 		}
+	}
+	if chosen == nil && snapshot == "" && len(v.Snapshots) > 0 {
+		return errors.New("the volume has no recovery point; specify a snapshot from \"kiosc volume show\"")
 	}
 	if chosen == nil || !strings.HasPrefix(chosen.ID, snapshot) {
 		return errors.New("snapshot not found; see \"kiosc volume show\"")

@@ -19,6 +19,8 @@ type BulkOutcome struct {
 	Title     *string `json:"title"`
 	Submitted bool    `json:"submitted"`
 	Detail    *string `json:"detail"` // why the action was not submitted
+	// Volumes says what a submitted deletion does to the container's volumes.
+	Volumes []VolumeFate `json:"volumes,omitempty"`
 }
 
 // RemoveStoppedInput confirms the deletion of stopped containers.
@@ -36,6 +38,8 @@ type CleanupResult struct {
 	Detail         string   `json:"detail"` // why it is not done; empty in a dry run
 	DeletedVolumes []string `json:"deleted_volumes,omitempty"`
 	KeptVolumes    []string `json:"kept_volumes,omitempty"`
+	// SavedVolumes are those of the DeletedVolumes that get a final snapshot first.
+	SavedVolumes []string `json:"final_snapshot_volumes,omitempty"`
 }
 
 // BulkAction submits an action for several containers. It succeeds even if some are rejected.

@@ -33,6 +33,8 @@ type Container struct {
 	LinkWarning string `json:"link_warning,omitempty"`
 	// MissingVolumes are the image's VOLUME paths that have no volume. They are known from its first start.
 	MissingVolumes []string `json:"missing_volumes"`
+	// VolumesOnDelete says what deleting only this container would do to its volumes.
+	VolumesOnDelete []VolumeFate `json:"volumes_on_delete,omitempty"`
 	// Deployment is the latest one; nil for none.
 	Deployment *DeploymentStatus `json:"deployment,omitempty"`
 	Readiness

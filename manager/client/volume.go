@@ -15,7 +15,7 @@ const (
 	VolumeInUse     VolumeStatus = "in_use"
 	VolumeHostDown  VolumeStatus = "host_down"
 	VolumeLost      VolumeStatus = "lost"    // its host was removed, or no longer has it
-	VolumeDeleted   VolumeStatus = "deleted" // recoverable from a snapshot
+	VolumeDeleted   VolumeStatus = "deleted" // see RecoverableUntil and Kept
 	// VolumeNotCreated is a new volume whose import is in progress or has failed.
 	VolumeNotCreated VolumeStatus = "not_created"
 )
@@ -34,10 +34,23 @@ type Volume struct {
 	Limit        int64        `json:"limit_bytes"` // 0 for none
 	Containers   []string     `json:"containers"`  // titles
 
+	// RecoveryPoint is the snapshot that a failover or a restore without an ID uses. It need not be the newest one.
+	// LatestSnapshot is its earlier name.
+	RecoveryPoint  *VolumeSnapshot `json:"recovery_point"`
 	LatestSnapshot *VolumeSnapshot `json:"latest_snapshot"`
+	// RecoveryWarning says why the recovery point does not stand for the current files.
+	RecoveryWarning string `json:"recovery_warning,omitempty"`
+	// AwaitsSnapshot means that restored or imported files are about to get their first snapshot.
+	AwaitsSnapshot bool `json:"awaits_snapshot,omitempty"`
+	// FinalSnapshot means that deleting the volume would take a snapshot first.
+	FinalSnapshot bool `json:"final_snapshot"`
+	// Kept are the hosts that keep the files of a deleted volume with this name until it has its final snapshot. They
+	// can be exported and discarded like conflicts. KeptProblem says why the last attempt has failed.
+	Kept        []VolumeConflict `json:"kept,omitempty"`
+	KeptProblem string           `json:"kept_problem,omitempty"`
 	// SnapshotProblem says why snapshots are off, or why the last attempt failed.
 	SnapshotProblem  string     `json:"snapshot_problem,omitempty"`
-	RecoverableUntil *time.Time `json:"recoverable_until"` // for a deleted volume
+	RecoverableUntil *time.Time `json:"recoverable_until"` // for a deleted volume whose files are saved
 
 	Conflicts []VolumeConflict `json:"conflicts"`
 	Transfer  *VolumeTransfer  `json:"transfer"` // the current or last one
@@ -53,7 +66,7 @@ type Volume struct {
 type VolumeSnapshot struct {
 	ID         string    `json:"id"` // methods also accept its first eight characters
 	Time       time.Time `json:"time"`
-	Reason     string    `json:"reason"` // scheduled, stopped, manual or final
+	Reason     string    `json:"reason"` // scheduled, stopped, manual, restored, safety or final
 	Files      int64     `json:"files"`
 	Size       int64     `json:"size_bytes"`
 	Consistent bool      `json:"consistent"` // the apps were stopped or paused
@@ -98,7 +111,7 @@ type SnapshotInput struct {
 	Pause bool `json:"pause"` // pause the apps meanwhile
 }
 
-// RestoreVolumeInput selects a snapshot. The default is the latest.
+// RestoreVolumeInput selects a snapshot. The default is the recovery point.
 type RestoreVolumeInput struct {
 	Snapshot string `json:"snapshot,omitempty"`
 	Host     string `json:"host,omitempty"` // for administrators, if the volume has no working host
@@ -120,10 +133,26 @@ type ImportVolumeInput struct {
 	Replace bool `json:"replace"` // required if the volume exists
 }
 
-// VolumeRemoval is the result of deleting a volume. Both fields are nil if it cannot be recovered.
+// VolumeFate says what deleting a container does to one of its volumes.
+type VolumeFate struct {
+	Name string `json:"name"`
+	Fate string `json:"fate"` // final_snapshot, deleted or kept
+}
+
+// The values of VolumeFate.Fate.
+const (
+	FateFinalSnapshot = "final_snapshot" // deleted once it has a final snapshot
+	FateDeleted       = "deleted"        // deleted without one
+	FateKept          = "kept"
+)
+
+// VolumeRemoval is the result of deleting a volume. It is zero if the volume cannot be recovered.
 type VolumeRemoval struct {
-	Snapshot         *VolumeSnapshot `json:"snapshot"` // the latest so far; a final one follows
-	RecoverableUntil *time.Time      `json:"recoverable_until"`
+	Snapshot         *VolumeSnapshot `json:"snapshot"`          // the recovery point so far
+	RecoverableUntil *time.Time      `json:"recoverable_until"` // nil while Kept is set
+	// Kept means that the host keeps the files, because the final snapshot is not complete. Problem says why it failed.
+	Kept    bool   `json:"kept,omitempty"`
+	Problem string `json:"problem,omitempty"`
 }
 
 // EraseVolumesInput confirms an erasure. Without Erase, the volumes are only listed.

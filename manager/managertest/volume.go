@@ -71,6 +71,7 @@ type VolumeHosts struct {
 	archives  map[hostVolume][]byte
 	snapshots map[string][]byte
 	broken    bool
+	stalled   bool
 }
 
 type hostVolume struct {
@@ -90,7 +91,7 @@ func (h *VolumeHosts) put(v hostVolume, archive []byte) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.archives == nil {
-		h.archives, h.snapshots = make(map[hostVolume][]byte), make(map[string][]byte)
+		h.archives = make(map[hostVolume][]byte)
 	}
 	h.archives[v] = archive
 }
@@ -192,6 +193,23 @@ func (h *VolumeHosts) Take(ctx context.Context, v state.VolumeRef, _ string, pau
 	return taken.Snapshot, err
 }
 
+// StallDeletions has AwaitFinal return without a final snapshot, as if that took long.
+func (h *VolumeHosts) StallDeletions() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.stalled = true
+}
+
+// AwaitFinal implements volumes.Snapshots.
+func (h *VolumeHosts) AwaitFinal(context.Context, state.VolumeRef) {
+	h.mu.Lock()
+	stalled := h.stalled
+	h.mu.Unlock()
+	if !stalled {
+		h.FinishDeletions()
+	}
+}
+
 // FinishDeletions takes the final snapshots of deleted volumes, as the leader does.
 func (h *VolumeHosts) FinishDeletions() {
 	var held []state.VolumeDeletion
@@ -214,6 +232,9 @@ func (h *VolumeHosts) FinishDeletions() {
 func (h *VolumeHosts) snapshot(s state.Snapshot) *state.SnapshotTaken {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.snapshots == nil {
+		h.snapshots = make(map[string][]byte)
+	}
 	archive := h.archives[hostVolume{s.Node, transfer.Volume{Project: s.Volume.Project, Name: s.Volume.Name}}]
 	s.ID, s.Time = fmt.Sprintf("%x", sha256.Sum256([]byte(uuid.NewString()))), time.Now().UTC()
 	s.Bytes, h.snapshots[s.ID] = int64(len(archive)), archive

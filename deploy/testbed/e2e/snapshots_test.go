@@ -105,6 +105,11 @@ func TestSnapshots_FailoverWithData(t *testing.T) {
 		"--until", time.Now().Format(time.RFC3339Nano),
 		"--filter", "event=pause", "--filter", "event=unpause", "--format",
 		`{{.Action}} {{index .Actor.Attributes "kiosc.container"}}`))
+
+	t.Log("the files that a restore has just discarded must not return with the failover")
+	s.shell("d1", "auto", "echo ransomed >notes")
+	s.CLI("volume", "restore", "Demo", "auto", "--force")
+	s.WaitState(moment, auto, "running")
 	s.shell("d1", "auto", "echo unsaved >>notes; sync")
 
 	t.Log("the host fails: one app restores itself, and the other waits for its owner")

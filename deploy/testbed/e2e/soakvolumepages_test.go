@@ -47,7 +47,7 @@ func TestSoakVolumePages_FromAnOutageToErasure(t *testing.T) {
 	ana.shows("Restore on another host")
 	ana.visit("/containers/proxy/" + app + "/")
 	ana.do(chromedp.Click(`a[href*="/lobby/"]`))
-	ana.shows("Its latest snapshot is")
+	ana.shows("Its recovery point is")
 	ana.inspect("lobby-outage", lobby)
 	ana.inspect("app-outage", "/containers/detail/"+app)
 	ana.inspect("volume-outage", ana.href(`.alert a[href*="/volumes/detail/"]`))

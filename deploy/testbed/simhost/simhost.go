@@ -492,6 +492,11 @@ func (h *Host) do(m *wire.Order) *wire.Report {
 		IP:         "10.0.0.2",
 		StartedAt:  time.Now(),
 	}
+	if missing := h.Volumes.missing(m); len(missing) > 0 {
+		h.seq++
+		return &wire.Report{Seq: h.seq, Container: m.Container, Generation: m.Generation, State: "pulling",
+			Observed: wire.Observed{Container: m.Container}, Missing: missing}
+	}
 	recreated := h.Volumes.follow(m)
 	if m.Action == "move" || m.Action == "delete" {
 		delete(h.containers, m.Container)

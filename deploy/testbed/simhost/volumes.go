@@ -32,6 +32,16 @@ func (v *Volumes) list() *wire.VolumeList {
 	return list
 }
 
+// missing returns the required volumes of an order that do not exist.
+func (v *Volumes) missing(o *wire.Order) (missing []wire.VolumeRef) {
+	for _, named := range o.Spec.Volumes {
+		if r := (wire.VolumeRef{Project: o.Spec.Project, Name: named.Name}); v != nil && named.Required && !v.Has(r) {
+			missing = append(missing, r)
+		}
+	}
+	return missing
+}
+
 // follow creates or deletes the volumes of an order.
 func (v *Volumes) follow(o *wire.Order) (recreated []wire.VolumeRef) {
 	if v == nil {

@@ -54,6 +54,11 @@ func (s *orderStream) sendOrder(ctx context.Context, c *state.Instance, name str
 		return nil
 	}
 	spec, err := s.d.spec(c)
+	if errors.Is(err, errVolumeKept) {
+		s.d.setProgress(c, "The final snapshot of an earlier volume with the same name has failed. Wait for the next "+
+			"attempt, or discard its files on the volume's page.", -1)
+		return nil
+	}
 	if errors.Is(err, errVolumeBusy) {
 		s.d.setProgress(c, "Waiting for an earlier volume with the same name to be deleted.", -1)
 		return nil

@@ -223,6 +223,7 @@ func TestDisk_LargerOneIsNearlyFull(t *testing.T) {
 
 func TestVolumes_KeepAContainerOnTheirHost(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
+		f.Do(&state.FinalSnapshotsSet{Off: true}) // or the order to delete would name no volume
 		d1, d2 := f.Host("d1"), f.Host("d2")
 		deleted := make(chan wire.Spec, 10)
 		d1.Ordered = func(o *wire.Order) {

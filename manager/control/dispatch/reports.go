@@ -54,6 +54,9 @@ func (s *orderStream) store(ctx context.Context, r *wire.Report) (news bool, err
 	if err := s.storeRecreated(ctx, r); err != nil {
 		return false, fmt.Errorf("storing recreated volumes: %w", err)
 	}
+	if err := s.storeMissing(ctx, r); err != nil {
+		return false, fmt.Errorf("storing missing volumes: %w", err)
+	}
 	action := s.ordered(r.Container)
 	if _, err := s.d.node.Propose(ctx, c); err != nil {
 		return false, fmt.Errorf("storing a report: %w", err)

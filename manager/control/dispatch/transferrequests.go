@@ -148,11 +148,13 @@ func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.
 	if !v.Lost && v.Host != "" && !v.Reserved && !(down && c.AutoRestore) {
 		return "", nil
 	}
-	var latest state.Snapshot
-	var adopting bool
+	var repository state.SnapshotRepository
+	var adopting, restorable bool
 	err = p.d.store.View(func(tx *state.Tx) (err error) {
 		adopting = tx.SnapshotAdoptionPending()
-		latest, _, err = tx.LatestSnapshot(v.VolumeRef)
+		if repository, err = tx.CurrentRepository(v.VolumeRef); err == nil {
+			restorable, err = tx.HasSnapshots(&repository)
+		}
 		return err
 	})
 	switch {
@@ -160,17 +162,20 @@ func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.
 		return "", err
 	case p.d.cfg.Snapshots == nil:
 		return "", nil
-	case adopting && (latest.ID != "" || p.d.cfg.Snapshots.Off() == nil):
+	case adopting && (restorable || p.d.cfg.Snapshots.Off() == nil):
 		return "Waiting for Kiosc to search the content store for snapshots after the restore.", nil
-	case latest.ID == "":
+	case repository.RecoveryPoint.ID == "" && restorable && v.Lost:
+		return msg.New("The volume %s is lost, and its snapshots hold only files that were replaced later. Restore "+
+			"one of them, import the files again, or delete the volume to start with an empty one.", v.Name), nil
+	case repository.RecoveryPoint.ID == "":
 		return "", nil
 	}
 	refusal, err := p.requestTransfer(ctx, state.VolumeTransferRequested{Volume: v.VolumeRef,
-		Kind: state.TransferRestore, Cause: state.ForFailover, Snapshot: latest.ID})
+		Kind: state.TransferRestore, Cause: state.ForFailover, Snapshot: repository.RecoveryPoint.ID})
 	if refusal != "" {
 		return refusal, err
 	}
-	return msg.New("Restoring the volume %s from its latest snapshot.", v.Name), err
+	return msg.New("Restoring the volume %s from its recovery point.", v.Name), err
 }
 
 // transferVolumes requests the transfers that an instance needs before it can start. It returns why it must wait.

@@ -21,7 +21,7 @@ const resourcesTimeout = 10 * time.Second
 
 // reconcileVolumes updates the volume records from a host's inventory. list is nil if the agent has sent none.
 func (s *orderStream) reconcileVolumes(ctx context.Context, list *wire.VolumeList) error {
-	if !s.d.hasLevel(state.VolumeReports) {
+	if !s.d.hasLevel(state.VolumeReports) || s.adoptsTooEarly() {
 		s.volumesSkipped.Store(true)
 		return nil
 	}
@@ -41,6 +41,15 @@ func (s *orderStream) reconcileVolumes(ctx context.Context, list *wire.VolumeLis
 		}
 	}
 	return err
+}
+
+// adoptsTooEarly reports whether the host's first inventory after a restore must wait for the feature level.
+func (s *orderStream) adoptsTooEarly() (early bool) {
+	s.d.store.View(func(tx *state.Tx) error {
+		early = tx.AwaitsVolumesOf(s.node) && tx.AwaitsLevel7()
+		return nil
+	})
+	return early
 }
 
 // lacksVolumes reports whether an inventory omits volumes that are recorded on the host.
@@ -106,6 +115,42 @@ func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error 
 	return err
 }
 
+// storeMissing marks the volumes that a start has not found as lost. The placer then recovers them as after an
+// inventory, and repeats the order.
+func (s *orderStream) storeMissing(ctx context.Context, r *wire.Report) error {
+	if len(r.Missing) == 0 {
+		return nil
+	}
+	c := &state.VolumesReported{Node: s.node, At: time.Now().UTC()}
+	err := s.d.store.View(func(tx *state.Tx) error {
+		in, _, err := tx.Instance(r.Container)
+		// A repeated report may arrive after the restore.
+		if err != nil || in.Node != s.node || in.Generation != r.Generation || !in.Starting() || r.Seq <= in.ReportSeq {
+			return err
+		}
+		for _, m := range in.Volumes {
+			if v := (wire.VolumeRef{Project: in.Project, Name: m.Name}); slices.Contains(r.Missing, v) {
+				c.Missing = append(c.Missing, state.VolumeRef(v))
+			}
+		}
+		return nil
+	})
+	if err != nil || len(c.Missing) == 0 {
+		return err
+	}
+	if _, err := s.d.node.Propose(ctx, c); err != nil {
+		return err
+	}
+	defer s.d.wake()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.sent, r.Container)
+	for _, v := range c.Missing {
+		delete(s.listed, wire.VolumeRef(v))
+	}
+	return nil
+}
+
 // stopForbiddenMounts stops containers that an earlier release has started with somebody else's personal volume.
 func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
 	var stops []*state.ActionScheduled
@@ -152,7 +197,7 @@ func (l *leadership) sendVolumeOrders(deletions []state.VolumeDeletion) {
 		return
 	}
 	for _, s := range l.all() {
-		if s.volumesSkipped.Swap(false) {
+		if s.volumesSkipped.Load() && !s.adoptsTooEarly() && s.volumesSkipped.Swap(false) {
 			if err := s.write(&wire.InventoryRequest{}); err != nil {
 				l.d.logger.Debug("an inventory could not be requested", "node", s.node, "error", err)
 			}
@@ -221,6 +266,9 @@ func (p *placer) splitVolumesText(homes []string) (text msg.Text) {
 // errVolumeBusy delays a start until its host has deleted an earlier volume with the same name, or a transfer has ended.
 var errVolumeBusy = errors.New("a volume is being deleted or transferred")
 
+// errVolumeKept is errVolumeBusy for a deletion that is stuck, because its final snapshot fails.
+var errVolumeKept = fmt.Errorf("a final snapshot has failed: %w", errVolumeBusy)
+
 // mountedVolumes returns the volumes of an order to start. Every start passes through here, at any feature level.
 func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 	err := tx.Volumes().CheckMounts(c.Project, c.Volumes, c.Visitor)
@@ -243,7 +291,19 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 		}
 		// A transfer may have ended since the instance was read.
 		moved := tx.FeatureLevel() >= state.VolumeTransfers && v.Host != "" && !v.Lost && v.Host != c.Node
-		if tx.DeletesVolume(c.Node, r) || moved {
+		if failure, err := tx.FinalSnapshotFailure(c.Node, r); err != nil || failure.Count > 0 {
+			return nil, cmp.Or(err, errVolumeKept)
+		}
+		repository, err := tx.CurrentRepository(r)
+		if err != nil {
+			return nil, err
+		}
+		restorable, err := tx.HasSnapshots(&repository)
+		if err != nil {
+			return nil, err
+		}
+		// It may also have been lost since the placer looked.
+		if tx.DeletesVolume(c.Node, r) || moved || v.Lost && restorable {
 			return nil, errVolumeBusy
 		}
 		if err := v.CheckComplete(); err != nil {
@@ -252,6 +312,7 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 		if list[i].Exists, err = tx.VolumeExists(r); err != nil {
 			return nil, err
 		}
+		list[i].Required = list[i].Exists && (restorable || len(v.Copies) > len(v.Stale))
 	}
 	return list, nil
 }

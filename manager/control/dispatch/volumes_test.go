@@ -225,6 +225,7 @@ func TestVolumes_DeletedWhileTheHostIsDown(t *testing.T) {
 		f.actAndWait("c1", state.Start, state.Stop)
 		session.Close()
 		memory.Pass(3 * memory.Grace)
+		f.Do(&state.FinalSnapshotsSet{Off: true})
 		f.actAndWait("c1", state.Delete)
 		f.container("c2", mounting("data"))
 		memory.Pass(time.Second)
@@ -255,6 +256,7 @@ func TestVolumes_PersonalOneNamedByASharedContainer(t *testing.T) {
 		require.Contains(t, f.read("starting").Reason, "is personal")
 		require.False(t, d1.Has("starting"))
 
+		f.Do(&state.FinalSnapshotsSet{Off: true})
 		f.actAndWait("starting", state.Delete)
 		f.actAndWait("running", state.Delete)
 		require.False(t, d1.Volumes.Has(dataVolume))
@@ -264,6 +266,7 @@ func TestVolumes_PersonalOneNamedByASharedContainer(t *testing.T) {
 
 func TestVolumes_DeletionOnADeadHostBlocksNoOther(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
+		f.Do(&state.FinalSnapshotsSet{Off: true})
 		session := f.connect(f.volumeHost("d1"))
 		f.made("c1", mounting("data"))
 		f.actAndWait("c1", state.Start, state.Stop)

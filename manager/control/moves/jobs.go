@@ -106,8 +106,7 @@ func (e *execution) saveCurrent(ctx context.Context) error {
 		return nil
 	}
 	e.progress.begin("Taking a snapshot of the current files.")
-	_, err = e.Snapshots.Take(ctx, e.t.Refs()[0], "", false)
-	return err
+	return e.Snapshots.TakeSafety(ctx, e.t.Refs()[0])
 }
 
 func (e *execution) applyStaging(ctx context.Context) error {

@@ -85,7 +85,14 @@ func (l *leadership) collectIn(ctx context.Context, repo *repository) error {
 		c.Removed, freed = append(c.Removed, s.ID), freed+s.Added
 		return true
 	})
-	if len(stored) == 0 && !r.DeletedAt.IsZero() && began.Sub(r.DeletedAt) >= l.KeepDeleted() {
+	var held map[string]bool
+	if err := l.store.View(func(tx *state.Tx) (err error) {
+		held, err = tx.HeldRepositories()
+		return err
+	}); err != nil {
+		return err
+	}
+	if len(stored) == 0 && !held[r.ID] && !r.DeletedAt.IsZero() && began.Sub(r.DeletedAt) >= l.KeepDeleted() {
 		if _, err := l.cfg.Node.Propose(ctx, &state.SnapshotsErased{Volume: r.Volume, Repository: r.ID}); err != nil {
 			return err
 		}
@@ -103,7 +110,7 @@ func (l *leadership) collectIn(ctx context.Context, repo *repository) error {
 			return err
 		}
 	}
-	urgent := freed > r.Latest.Bytes/4 || r.Failure.Count > 0 || r.Damage != ""
+	urgent := freed > r.RecoveryPoint.Bytes/4 || r.Failure.Count > 0 || r.Damage != ""
 	if (r.Garbage || len(c.Removed) > 0) && (urgent || began.Sub(r.PrunedAt) >= pruneEvery) {
 		err = l.prune(ctx, repo)
 	}
@@ -171,7 +178,7 @@ func (c *Controller) Verify(ctx context.Context, _ blob.Store, full bool, report
 			return l.check(ctx, repo, full)
 		})
 		if errors.As(err, new(*repositoryError)) {
-			report(msg.New("The snapshots of the volume %s are damaged. %s", label(&r), msg.OfError(userError(err))))
+			report(msg.New("The snapshots of the volume %s are damaged. %s", r.Label(), msg.OfError(userError(err))))
 		} else if err != nil {
 			return userError(err)
 		}

@@ -50,6 +50,7 @@ type Content interface {
 	Await(ctx context.Context) (blob.Store, error)
 	Key(purpose string) ([]byte, error)
 	ScheduledSnapshots() bool
+	Unconfigured() bool
 }
 
 // Retention says what must be kept although the state does not refer to it.

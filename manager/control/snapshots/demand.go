@@ -64,7 +64,11 @@ func (l *leadership) admit(user string) (done func(), err error) {
 func (l *leadership) takeOnDemand(ctx context.Context, r request) (s state.Snapshot, err error) {
 	var repository state.SnapshotRepository
 	var source state.SnapshotSource
+	reason := state.SnapshotManual
 	if err := l.store.View(func(tx *state.Tx) (err error) {
+		if r.Safety && tx.FeatureLevel() >= state.Level7 {
+			reason = state.SnapshotSafety
+		}
 		if repository, err = tx.CurrentRepository(r.Volume); err == nil {
 			repository.Volume = r.Volume
 			source, err = tx.SnapshotSource(&repository)
@@ -86,7 +90,7 @@ func (l *leadership) takeOnDemand(ctx context.Context, r request) (s state.Snaps
 		return s, err
 	}
 	err = l.with(ctx, snapshotClaim(forDemand, &repository, source), func(ctx context.Context) (err error) {
-		s, err = l.take(ctx, repository, state.SnapshotManual, r.Pause)
+		s, err = l.take(ctx, repository, reason, r.Pause)
 		return err
 	})
 	return s, userError(err)

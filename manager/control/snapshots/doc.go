@@ -10,4 +10,5 @@
 //   - The leader runs all operations, one at a time per repository, and confirms its leadership before each deletion.
 //     restic's locks therefore live in memory, and none can become stale.
 //   - A snapshot with a receipt and without a record is adopted, never deleted.
+//   - A failure never releases the files of a deleted volume. Only a final snapshot, an erasure or a user does.
 package snapshots

@@ -37,11 +37,12 @@ import (
 type fixture struct {
 	*managertest.Site
 	*snapshots.Controller
-	content   *contentstore.Service
-	dir       string
-	settings  atomic.Pointer[snapshots.Settings]
-	scheduled atomic.Bool
-	warnings  atomic.Pointer[[]msg.Text]
+	content     *contentstore.Service
+	dir         string
+	settings    atomic.Pointer[snapshots.Settings]
+	scheduled   atomic.Bool
+	unreachable atomic.Bool
+	warnings    atomic.Pointer[[]msg.Text]
 	// host runs a job with the URL of its repository.
 	host atomic.Pointer[func(ctx context.Context, url string, job transfer.Job) error]
 	jobs atomic.Int32
@@ -119,7 +120,9 @@ func (f *fixture) wait(what string, ok func() bool) {
 	require.Eventually(f.T, ok, time.Minute, 20*time.Millisecond, what)
 }
 
-func (f *fixture) Reachable(string) (reachable, shuttingDown bool) { return true, false }
+func (f *fixture) Reachable(string) (reachable, shuttingDown bool) {
+	return !f.unreachable.Load(), false
+}
 
 // Run is the agent's side of a job. As in the helper container, the repository appears on a loopback port.
 func (f *fixture) Run(ctx context.Context, _ string, call transfer.Call) error {

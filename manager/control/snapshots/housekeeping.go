@@ -31,7 +31,7 @@ func (l *leadership) keepHouse() {
 		if err := l.houseRound(); err == nil {
 			delay = houseRetry
 		} else if l.ctx.Err() == nil {
-			if delay == houseRetry {
+			if delay == houseRetry && !errors.Is(err, errLater) {
 				l.cfg.Logger.Warn("the snapshots in the content store cannot be updated; retrying", "error", err)
 			}
 			gap, wait, delay = delay, 0, min(delay+houseRetry, scanEvery)
@@ -51,17 +51,26 @@ func (l *leadership) keepHouse() {
 func (l *leadership) houseRound() error {
 	ctx, cancel := context.WithTimeout(l.ctx, houseTimeout)
 	defer cancel()
-	var adopting bool
-	var erased, deleted []state.SnapshotRepository
+	var adopting, early bool
+	var erased, deleted, outdated []state.SnapshotRepository
+	described := make(map[string]descriptor)
 	err := l.store.View(func(tx *state.Tx) error {
-		adopting = tx.SnapshotAdoptionPending()
+		adopting, early = tx.SnapshotAdoptionPending(), tx.AwaitsLevel7()
 		all, err := tx.SnapshotRepositories()
+		held, unreadable := tx.HeldRepositories()
+		err = errors.Join(err, unreadable)
 		for _, r := range all {
 			gone, unreadable := tx.VolumeIsDeleted(&r)
-			if err = errors.Join(err, unreadable); r.Erased {
+			switch err = errors.Join(err, unreadable); {
+			case r.Erased:
 				erased = append(erased, r)
-			} else if gone && r.DeletedAt.IsZero() {
+			case gone && r.DeletedAt.IsZero() && !held[r.ID]:
 				deleted = append(deleted, r)
+			case r.DeletedAt.IsZero() && r.Replaced.At.IsZero(): // each snapshot writes the rest
+			case l.described[r.ID] == descriptorOf(&r):
+				described[r.ID] = l.described[r.ID]
+			default:
+				outdated = append(outdated, r)
 			}
 		}
 		return err
@@ -69,17 +78,27 @@ func (l *leadership) houseRound() error {
 	if err != nil {
 		return err
 	}
+	l.described = described
 	for _, r := range erased {
 		err = errors.Join(err, l.erase(ctx, &r))
-	}
-	if adopting {
-		err = errors.Join(err, l.adoptAll(ctx))
 	}
 	for _, r := range deleted {
 		err = errors.Join(err, l.noteDeletion(ctx, &r))
 	}
+	switch {
+	case adopting && early:
+		return errors.Join(err, errLater)
+	case adopting: // the store's descriptors are newer than the records
+		return errors.Join(err, l.adoptAll(ctx))
+	}
+	for _, r := range outdated {
+		err = errors.Join(err, l.updateDescriptor(ctx, &r))
+	}
 	return err
 }
+
+// errLater has a round repeated soon, although nothing has failed.
+var errLater = errors.New("housekeeping must wait")
 
 func (l *leadership) erase(ctx context.Context, r *state.SnapshotRepository) error {
 	return l.with(ctx, claim{purpose: forErasure, repository: r.ID}, func(ctx context.Context) error {
@@ -94,24 +113,33 @@ func (l *leadership) erase(ctx context.Context, r *state.SnapshotRepository) err
 	})
 }
 
-// noteDeletion starts the retention period of a deleted volume. If the repository is busy, the descriptor is updated by
-// its final snapshot or by garbage collection.
+// noteDeletion starts the retention period of a deleted volume.
 func (l *leadership) noteDeletion(ctx context.Context, r *state.SnapshotRepository) error {
 	if !l.cfg.ClockRight() {
 		return nil
 	}
 	_, err := l.cfg.Node.Propose(ctx, &state.SnapshotsMaintained{Volume: r.Volume, Repository: r.ID, Deleted: true,
 		At: time.Now().UTC()})
-	if err != nil {
-		return err
+	return err
+}
+
+// updateDescriptor records a deletion, a restore or an import in the store.
+func (l *leadership) updateDescriptor(ctx context.Context, r *state.SnapshotRepository) error {
+	if l.Off() != nil { // which is reported elsewhere
+		return nil
 	}
 	repo, err := l.open(r)
 	if err != nil {
 		return err
 	}
-	if run, _ := l.try(ctx, claim{purpose: forMaintenance, repository: r.ID}); run != nil {
-		return run(func(ctx context.Context) error { return l.describe(ctx, repo) })
+	run, _ := l.try(ctx, claim{purpose: forMaintenance, repository: r.ID})
+	if run == nil {
+		return errLater
 	}
+	if err := run(func(ctx context.Context) error { return l.describe(ctx, repo) }); err != nil {
+		return err
+	}
+	l.described[r.ID] = descriptorOf(r)
 	return nil
 }
 
@@ -121,12 +149,16 @@ func (l *leadership) adoptAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range all {
-		if err := l.maintain(ctx, &r, func(ctx context.Context, repo *repository) error {
-			_, err := l.reconcile(ctx, repo)
-			return err
-		}); err != nil {
-			return err
+	reconcile := func(ctx context.Context, repo *repository) error {
+		_, err := l.reconcile(ctx, repo)
+		return err
+	}
+	// Replacements come last, because a restored snapshot can belong to another repository.
+	for _, step := range []func(context.Context, *repository) error{reconcile, l.adoptReplacement} {
+		for _, r := range all {
+			if err := l.maintain(ctx, &r, step); err != nil {
+				return err
+			}
 		}
 	}
 	_, err = l.cfg.Node.Propose(ctx, &state.SnapshotAdoptionEnded{})
@@ -256,4 +288,15 @@ func (l *leadership) adopt(ctx context.Context, repo *repository, found []state.
 		}
 	}
 	return nil
+}
+
+// adoptReplacement keeps a snapshot of discarded files from becoming the recovery point because it is the newest.
+func (l *leadership) adoptReplacement(ctx context.Context, repo *repository) error {
+	var d descriptor
+	if _, err := repo.getJSON(ctx, repo.key(receiptFiles, descriptorFile), &d); err != nil || d.Replaced.At.IsZero() {
+		return err
+	}
+	_, err := l.cfg.Node.Propose(ctx,
+		&state.ReplacementAdopted{Volume: repo.volume, Repository: repo.id, Replacement: d.Replaced})
+	return err
 }

@@ -46,12 +46,15 @@ type leadership struct {
 	ctx     context.Context
 	running sync.WaitGroup // is added to only under mu, while ctx is alive
 	wake    chan struct{}  // has the scheduler look again
+	// described are the descriptors that housekeeping has written, by repository. Only it uses them.
+	described map[string]descriptor
 
 	mu        sync.Mutex
 	claims    map[string]*claim // by repository
 	released  chan struct{}     // closed and replaced whenever a claim ends
 	forwarded map[string]*forwarded
 	retryAt   map[string]time.Time // by repository
+	finalAt   map[string]time.Time // the same for final snapshots
 	demand    demand
 }
 
@@ -65,6 +68,8 @@ func (c *Controller) Lead(ctx context.Context) {
 		released:   make(chan struct{}),
 		forwarded:  make(map[string]*forwarded),
 		retryAt:    make(map[string]time.Time),
+		finalAt:    make(map[string]time.Time),
+		described:  make(map[string]descriptor),
 	}
 	l.running.Go(l.keepHouse)
 	c.current.Store(l)

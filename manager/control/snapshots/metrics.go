@@ -10,9 +10,10 @@ import (
 
 var (
 	ageMetric = prometheus.NewDesc("kiosc_snapshot_age_seconds",
-		"Age of the oldest latest snapshot among the volumes that may have changed since; 0 if there is none.",
+		"Age of the oldest recovery point among the volumes that may have changed since; 0 if there is none.",
 		nil, nil)
-	missingMetric  = prometheus.NewDesc("kiosc_volumes_without_snapshot", "Volumes that have no snapshot.", nil, nil)
+	missingMetric = prometheus.NewDesc("kiosc_volumes_without_snapshot", "Volumes that have no recovery point.",
+		nil, nil)
 	intervalMetric = prometheus.NewDesc("kiosc_snapshot_interval_seconds",
 		"Time between scheduled snapshots; 0 if they are disabled.", nil, nil)
 )
@@ -45,10 +46,11 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 			switch {
 			case err != nil:
 				return err
-			case r.Latest.ID == "":
+			case r.RecoveryPoint.ID == "":
 				missing++
 			case inUse[v.VolumeRef] || !unchanged(&r, state.SnapshotSource{Epoch: v.Epoch}):
-				age = max(age, time.Since(r.Latest.Time))
+				// A restored snapshot may be old, but has the volume's files as of the restore.
+				age = max(age, min(time.Since(r.RecoveryPoint.Time), time.Since(r.Replaced.At)))
 			}
 		}
 		return nil

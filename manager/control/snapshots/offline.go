@@ -19,7 +19,12 @@ func Path(r *state.SnapshotRepository) string {
 func Repositories(ctx context.Context, tx *state.Tx, store blob.Store) ([]state.SnapshotRepository, error) {
 	if store == nil {
 		list, err := tx.SnapshotRepositories()
-		return slices.DeleteFunc(list, func(r state.SnapshotRepository) bool { return r.Latest.ID == "" }), err
+		list = slices.DeleteFunc(list, func(r state.SnapshotRepository) bool {
+			own, unreadable := tx.SnapshotsIn(r.ID)
+			err = cmp.Or(err, unreadable)
+			return len(own) == 0
+		})
+		return list, err
 	}
 	found, err := storedRepositories(ctx, store)
 	if err != nil {

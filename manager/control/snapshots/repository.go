@@ -48,6 +48,13 @@ type descriptor struct {
 	ProjectTitle     string
 	Owner, OwnerName string    `json:",omitempty"`
 	DeletedAt        time.Time `json:",omitzero"`
+	// Replaced lets a cluster that is restored from an earlier backup find the recovery point.
+	Replaced state.Replacement `json:",omitzero"`
+}
+
+func descriptorOf(r *state.SnapshotRepository) descriptor {
+	replaced := state.Replacement{At: r.Replaced.At.UTC(), Snapshot: r.Replaced.Snapshot}
+	return descriptor{r.ProjectTitle, r.Owner, r.OwnerName, r.DeletedAt.UTC(), replaced}
 }
 
 // fenced keeps a former leader from deleting what the new one relies on.
@@ -184,19 +191,17 @@ func (r *repository) getJSON(ctx context.Context, key string, into any) (bool, e
 
 // describe brings the descriptor up to date with the record.
 func (l *leadership) describe(ctx context.Context, repo *repository) error {
-	r, _, err := l.recordOf(repo)
-	if err != nil || r.Latest.ID == "" {
+	r, recorded, err := l.recordOf(repo)
+	if err != nil || len(recorded) == 0 {
 		return err
 	}
 	var stored descriptor
-	key, want := repo.key(receiptFiles, descriptorFile), descriptor{r.ProjectTitle, r.Owner, r.OwnerName, r.DeletedAt}
+	key, want := repo.key(receiptFiles, descriptorFile), descriptorOf(&r)
 	if _, err := repo.getJSON(ctx, key, &stored); err != nil {
 		return err
 	}
-	if stored.DeletedAt.Equal(want.DeletedAt) {
-		if stored.DeletedAt = want.DeletedAt; stored == want {
-			return nil
-		}
+	if stored.DeletedAt, stored.Replaced.At = stored.DeletedAt.UTC(), stored.Replaced.At.UTC(); stored == want {
+		return nil
 	}
 	return repo.putJSON(ctx, key, want)
 }

@@ -35,6 +35,7 @@ type request struct {
 	Volume   state.VolumeRef
 	User     string
 	Pause    bool
+	Safety   bool
 	Snapshot state.Snapshot
 	Node     string
 	Into     transfer.Volume
@@ -53,6 +54,12 @@ type outcome struct {
 // containers ask for it. user is the ID of the requester, whose requests are limited; it is empty for an operator.
 func (c *Controller) Take(ctx context.Context, v state.VolumeRef, user string, pause bool) (state.Snapshot, error) {
 	return c.request(ctx, request{Volume: v, User: user, Pause: pause}, nil)
+}
+
+// TakeSafety takes a snapshot of files that are about to be overwritten, and waits for it.
+func (c *Controller) TakeSafety(ctx context.Context, v state.VolumeRef) error {
+	_, err := c.request(ctx, request{Volume: v, Safety: true}, nil)
+	return err
 }
 
 // Restore fills a staging volume on a node with a snapshot, as from state.Tx.FindSnapshot. It first removes what an

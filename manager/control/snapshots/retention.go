@@ -2,6 +2,7 @@ package snapshots
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -14,7 +15,8 @@ const maxEpochs = 10
 // Expired returns the IDs of the snapshots that retention drops. list is ordered newest first.
 //
 // As in restic, the rules count the hours, days and weeks that have a snapshot, so an idle volume loses none. The last
-// snapshot before a restore, import or replacement is kept as long as a deleted volume's.
+// snapshot before a restore, import or replacement is kept as long as a deleted volume's. Safety snapshots hold
+// discarded files, so they displace no others.
 func (s Settings) Expired(list []state.Snapshot, now time.Time) (ids []string) {
 	periods := []struct {
 		length time.Duration
@@ -25,13 +27,17 @@ func (s Settings) Expired(list []state.Snapshot, now time.Time) (ids []string) {
 		{length: 24 * time.Hour, left: s.KeepDaily},
 		{length: 7 * 24 * time.Hour, left: s.KeepWeekly},
 	}
-	recent, epochs := make(map[bool]int), 0
+	recent, epochs := make(map[state.SnapshotReason]int), 0
 	for i, one := range list {
-		manual := one.Reason == state.SnapshotManual
-		recent[manual]++
-		keep := i == 0 || recent[manual] <= s.KeepLast
+		kind := one.Reason
+		if kind != state.SnapshotManual && kind != state.SnapshotSafety {
+			kind = state.SnapshotScheduled
+		}
+		recent[kind]++
+		keep := i == 0 || recent[kind] <= s.KeepLast
 		for j := range periods {
-			if p := &periods[j]; p.left > 0 && !p.last.Equal(one.Time.Truncate(p.length)) {
+			p := &periods[j]
+			if kind != state.SnapshotSafety && p.left > 0 && !p.last.Equal(one.Time.Truncate(p.length)) {
 				p.left, p.last, keep = p.left-1, one.Time.Truncate(p.length), true
 			}
 		}
@@ -45,7 +51,7 @@ func (s Settings) Expired(list []state.Snapshot, now time.Time) (ids []string) {
 	return ids
 }
 
-// expire applies retention to the records of a repository.
+// expire applies retention to the records of a repository. It spares recovery points, however old.
 func (l *leadership) expire(ctx context.Context, repo *repository) error {
 	if !l.cfg.ClockRight() {
 		return nil
@@ -61,15 +67,16 @@ func (l *leadership) expire(ctx context.Context, repo *repository) error {
 			return err
 		}
 		list, err := tx.SnapshotsIn(repo.id)
+		spared, unreadable := tx.BorrowedSnapshots(&r)
 		if r.DeletedAt.IsZero() || c.At.Sub(r.DeletedAt) < settings.KeepDeleted {
-			latest := func(id string) bool { return id == r.Latest.ID }
-			c.Expired = slices.DeleteFunc(settings.Expired(list, c.At), latest)
-			return err
+			c.Expired, spared = settings.Expired(list, c.At), append(spared, r.RecoveryPoint.ID)
+		} else {
+			for _, s := range list {
+				c.Expired = append(c.Expired, s.ID)
+			}
 		}
-		for _, s := range list {
-			c.Expired = append(c.Expired, s.ID)
-		}
-		return err
+		c.Expired = slices.DeleteFunc(c.Expired, func(id string) bool { return slices.Contains(spared, id) })
+		return errors.Join(err, unreadable)
 	})
 	if err == nil && len(c.Expired) > 0 {
 		_, err = l.cfg.Node.Propose(ctx, &c)

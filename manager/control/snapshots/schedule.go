@@ -23,11 +23,12 @@ const (
 	firstDelay = 5 * time.Minute
 )
 
-// candidate is a volume that may have changed since its latest snapshot.
+// candidate is a volume that may have changed since its recovery point.
 type candidate struct {
 	record state.SnapshotRepository // without an ID if the volume has none
 	source state.SnapshotSource
 	inUse  bool
+	urgent bool // see state.Volume.AwaitsSnapshot
 	due    time.Time
 }
 
@@ -40,20 +41,19 @@ type sighting struct {
 
 // schedule starts the automatic snapshots until the leadership ends.
 func (l *leadership) schedule() {
-	changed, stop := l.store.Watch(state.TopicSnapshots, state.TopicContainers, state.TopicTransfers)
+	changed, stop := l.store.Watch(state.TopicSnapshots, state.TopicContainers, state.TopicTransfers,
+		state.TopicContentStore)
 	defer stop()
 	var seen map[sighting]time.Time
 	for l.ctx.Err() == nil {
 		began := time.Now()
 		next := began.Add(scanEvery)
-		err := l.startFinalSnapshots()
-		if l.cfg.Content.ScheduledSnapshots() && err == nil {
-			var candidates []candidate
-			candidates, err = l.candidates()
-			seen = l.setDue(candidates, seen)
-			next = l.startDue(candidates, next)
-		}
-		if err != nil && l.ctx.Err() == nil {
+		switched := l.switchFinalSnapshots()
+		next, final := l.startFinalSnapshots(next)
+		candidates, err := l.candidates(l.cfg.Content.ScheduledSnapshots())
+		seen = l.setDue(candidates, seen)
+		next = l.startDue(candidates, next)
+		if err = errors.Join(switched, final, err); err != nil && l.ctx.Err() == nil {
 			l.cfg.Logger.Warn("snapshots cannot be scheduled", "error", err)
 		}
 		select { // scanning takes at most a twentieth of the time
@@ -69,9 +69,9 @@ func (l *leadership) schedule() {
 	}
 }
 
-// unchanged reports whether the latest snapshot still has the content of a volume that is not in use.
+// unchanged reports whether the recovery point still has the content of a volume that is not in use.
 func unchanged(r *state.SnapshotRepository, source state.SnapshotSource) bool {
-	return r.Latest.ID != "" && !r.Changed && r.Latest.Epoch == source.Epoch
+	return r.RecoveryPoint.ID != "" && !r.Changed && r.RecoveryPoint.Epoch == source.Epoch
 }
 
 func volumesInUse(tx *state.Tx) (map[state.VolumeRef]bool, error) {
@@ -85,9 +85,11 @@ func volumesInUse(tx *state.Tx) (map[state.VolumeRef]bool, error) {
 	})
 }
 
-func (l *leadership) candidates() (list []candidate, err error) {
+// candidates returns the volumes that need a snapshot. Without a schedule, these are only the urgent ones.
+func (l *leadership) candidates(scheduled bool) (list []candidate, err error) {
 	err = l.store.View(func(tx *state.Tx) error {
 		volumes, err := tx.ExistingVolumes()
+		volumes = slices.DeleteFunc(volumes, func(v state.Volume) bool { return !scheduled && !v.AwaitsSnapshot })
 		if err != nil || len(volumes) == 0 || tx.FeatureLevel() < state.VolumeSnapshots {
 			return err
 		}
@@ -96,7 +98,7 @@ func (l *leadership) candidates() (list []candidate, err error) {
 			return err
 		}
 		for _, v := range volumes {
-			c := candidate{inUse: inUse[v.VolumeRef]}
+			c := candidate{inUse: inUse[v.VolumeRef], urgent: v.AwaitsSnapshot}
 			if c.record, _, err = tx.SnapshotRepository(v.VolumeRef, v.Repository); err != nil {
 				return err
 			}
@@ -106,7 +108,7 @@ func (l *leadership) candidates() (list []candidate, err error) {
 			} else if err != nil {
 				return err
 			}
-			if c.inUse || !unchanged(&c.record, c.source) {
+			if !c.record.Substitute && (c.inUse || !unchanged(&c.record, c.source)) {
 				list = append(list, c)
 			}
 		}
@@ -134,7 +136,7 @@ func (l *leadership) setDue(candidates []candidate, before map[sighting]time.Tim
 
 // dueAt returns the time of the next snapshot, given since when the volume has been in use or idle.
 func (c *candidate) dueAt(since, now time.Time, interval time.Duration) time.Time {
-	latest, failure := c.record.Latest, c.record.Failure
+	latest, failure := c.record.RecoveryPoint, c.record.Failure
 	due := since.Add(min(stopDelay, interval))
 	notBefore := func(from time.Time, wait time.Duration) {
 		if at := from.Add(min(wait, interval)); at.After(due) && !from.After(now) { // the clock may have been set back
@@ -142,6 +144,8 @@ func (c *candidate) dueAt(since, now time.Time, interval time.Duration) time.Tim
 		}
 	}
 	switch {
+	case c.urgent:
+		due = since
 	case !c.inUse && latest.Reason == state.SnapshotStopped:
 		notBefore(latest.Time, minGap)
 	case !c.inUse:
@@ -175,11 +179,14 @@ func (l *leadership) startDue(candidates []candidate, next time.Time) time.Time 
 			continue
 		}
 		reason := state.SnapshotScheduled
-		if !c.inUse && (c.record.Latest.Epoch == c.source.Epoch || c.record.Latest.ID == "") {
+		if c.urgent {
+			reason = state.SnapshotRestored
+		} else if !c.inUse && (c.record.RecoveryPoint.Epoch == c.source.Epoch || c.record.RecoveryPoint.ID == "") {
 			reason = state.SnapshotStopped
 		}
 		l.start(&c, func(ctx context.Context) {
-			if now, err := l.usageOf(&c.record); err == nil && now.record.Latest.ID == c.record.Latest.ID &&
+			now, err := l.usageOf(&c.record)
+			if err == nil && now.record.RecoveryPoint.ID == c.record.RecoveryPoint.ID &&
 				now.record.Failure.Count == c.record.Failure.Count { // or else another attempt has ended since the scan
 				_, err := l.take(ctx, c.record, reason, false)
 				l.backOff(c.record.ID, err)
@@ -220,36 +227,4 @@ func (l *leadership) start(c *candidate, f func(context.Context)) {
 			return nil
 		})
 	}
-}
-
-// startFinalSnapshots handles the deletions that wait for a snapshot. Each gets one attempt while its host is up, so
-// that a deletion never depends on snapshots that work.
-func (l *leadership) startFinalSnapshots() error {
-	var held []state.VolumeDeletion
-	err := l.store.View(func(tx *state.Tx) (err error) {
-		held, err = tx.HeldVolumeDeletions()
-		return err
-	})
-	for _, d := range held {
-		release := func() error {
-			_, err := l.cfg.Node.Propose(l.ctx,
-				&state.VolumeDeletionReleased{Node: d.Node, ID: d.ID, Repository: d.Repository})
-			return err
-		}
-		u, gone := l.usageOf(&state.SnapshotRepository{ID: d.Repository, Volume: d.Volume})
-		switch {
-		case gone != nil || unchanged(&u.record, u.source) || l.KeepDeleted() == 0:
-			err = errors.Join(err, release())
-		case l.reachable(d.Node):
-			l.start(&candidate{record: u.record, source: u.source}, func(ctx context.Context) {
-				if _, _ = l.cfg.Content.Await(ctx); l.OffOn(d.Node) == nil {
-					_, _ = l.take(ctx, u.record, state.SnapshotFinal, false) // it logs its failure
-				}
-				if l.ctx.Err() == nil && l.cfg.Node.Leading() { // otherwise, the next leader repeats the attempt
-					_ = release() // or else after the next attempt
-				}
-			})
-		}
-	}
-	return err
 }

@@ -314,12 +314,14 @@ func TestSchedule_SkipsIdleVolumes(t *testing.T) {
 	f.scheduled.Store(true)
 	f.Store().Notify(state.TopicSnapshots)
 	f.wait("the schedule repeats", func() bool { return len(f.ids(v)) >= 2 })
-	require.Equal(t, state.SnapshotScheduled, f.record(v).Latest.Reason)
-	require.False(t, f.record(v).Latest.Consistent)
+	require.Equal(t, state.SnapshotScheduled, f.record(v).RecoveryPoint.Reason)
+	require.False(t, f.record(v).RecoveryPoint.Consistent)
 
 	f.act(id, state.Stop, state.Exited)
-	f.wait("the stop has its snapshot", func() bool { return f.record(v).Latest.Reason == state.SnapshotStopped })
-	require.True(t, f.record(v).Latest.Consistent)
+	f.wait("the stop has its snapshot", func() bool {
+		return f.record(v).RecoveryPoint.Reason == state.SnapshotStopped
+	})
+	require.True(t, f.record(v).RecoveryPoint.Consistent)
 	idle, rounds := f.ids(v), len(f.ids(busy))
 	f.wait("the other volume has more snapshots", func() bool { return len(f.ids(busy)) >= rounds+2 })
 	require.Equal(t, idle, f.ids(v))
@@ -356,7 +358,7 @@ func TestDeletion_IsRecoverableUntilExpiryOrErasure(t *testing.T) {
 		assert.Empty(t, deletions(), "the host keeps the volume for its final snapshot")
 		return uploadJunk(ctx, url, job)
 	})
-	_, second := cycle(func(context.Context, string, transfer.Job) error { return errors.New("broken") })
+	_, second := cycle(uploadJunk)
 	_, _ = f.app("data")
 	require.Empty(t, f.ids(v), "a new volume has nothing of those that had its name")
 	f.wait("both deletions are noted", func() bool {
@@ -366,10 +368,10 @@ func TestDeletion_IsRecoverableUntilExpiryOrErasure(t *testing.T) {
 	f.collect()
 	reasons := make(map[string]state.SnapshotReason)
 	for _, r := range query(f, (*state.Tx).DeletedVolumes, f.Project) {
-		reasons[f.dirOf(v, r.ID)] = r.Latest.Reason
-		require.FileExists(t, filepath.Join(f.dirOf(v, r.ID), "snapshots", r.Latest.ID))
+		reasons[f.dirOf(v, r.ID)] = r.RecoveryPoint.Reason
+		require.FileExists(t, filepath.Join(f.dirOf(v, r.ID), "snapshots", r.RecoveryPoint.ID))
 	}
-	require.Equal(t, map[string]state.SnapshotReason{first: state.SnapshotFinal, second: state.SnapshotManual}, reasons)
+	require.Equal(t, map[string]state.SnapshotReason{first: state.SnapshotFinal, second: state.SnapshotFinal}, reasons)
 
 	f.set(func(s *snapshots.Settings) { s.KeepDeleted = time.Nanosecond })
 	f.collect()
@@ -430,7 +432,7 @@ func TestDeletion_FinalSnapshotSurvivesALeaderChange(t *testing.T) {
 	f.behave(uploadJunk)
 	f.lead()
 	f.wait("the next leader takes it", func() bool {
-		return query(f, (*state.Tx).DeletedVolumes, f.Project)[0].Latest.Reason == state.SnapshotFinal
+		return query(f, (*state.Tx).DeletedVolumes, f.Project)[0].RecoveryPoint.Reason == state.SnapshotFinal
 	})
 }
 
@@ -483,7 +485,7 @@ func TestAdoption_AfterARestore(t *testing.T) {
 	restored.wait("the adoption ends", func() bool { return !pending() })
 
 	require.Equal(t, []string{newer.ID, inBackup["known"].ID}, restored.ids(volumes["known"]))
-	require.Equal(t, newer.ID, restored.record(volumes["known"]).Latest.ID)
+	require.Equal(t, newer.ID, restored.record(volumes["known"]).RecoveryPoint.ID)
 	require.Empty(t, restored.ids(volumes["erased"]))
 	require.Equal(t, []string{inBackup["unknown"].ID}, restored.ids(volumes["unknown"]))
 	require.True(t, query(restored, (*state.Tx).Volume, volumes["unknown"]).Lost)
@@ -502,6 +504,7 @@ func TestExpired(t *testing.T) {
 	const day = 24 * time.Hour
 	add("latest", 0, state.SnapshotStopped, 2)
 	add("x1", time.Minute, state.SnapshotStopped, 2)
+	add("safety", 90*time.Second, state.SnapshotSafety, 2)
 	add("manual", 2*time.Minute, state.SnapshotManual, 2)
 	add("x2", 3*time.Minute, state.SnapshotManual, 2)
 	add("replaced", 4*time.Minute, state.SnapshotScheduled, 1)

@@ -99,6 +99,9 @@ func (l *leadership) take(ctx context.Context, r state.SnapshotRepository, reaso
 	if err != nil {
 		return state.Snapshot{}, err
 	}
+	if before.record.Substitute && reason != state.SnapshotManual {
+		reason = state.SnapshotSafety // as the state records it, so that the receipt agrees
+	}
 	s := state.Snapshot{Volume: r.Volume, Repository: r.ID, Reason: reason, Node: before.source.Node,
 		Epoch: before.source.Epoch}
 	server := newServer(repo, appendOnly)
@@ -135,8 +138,8 @@ func (l *leadership) backUp(ctx context.Context, server *server, s *state.Snapsh
 	}
 	job := transfer.TakeSnapshot{Volume: transfer.Volume{Project: s.Volume.Project, Name: s.Volume.Name},
 		Password: repo.password}
-	if ok, _ := repo.has(ctx, repo.key(snapshotFiles, u.record.Latest.ID)); ok && u.record.Damage == "" {
-		job.Parent = u.record.Latest.ID
+	if ok, _ := repo.has(ctx, repo.key(snapshotFiles, u.record.RecoveryPoint.ID)); ok && u.record.Damage == "" {
+		job.Parent = u.record.RecoveryPoint.ID
 	}
 	pass := func() (err error) {
 		var result transfer.SnapshotResult

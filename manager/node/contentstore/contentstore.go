@@ -114,6 +114,11 @@ func (s *Service) Await(ctx context.Context) (blob.Store, error) {
 	return s.Store()
 }
 
+// Unconfigured reports whether the site has no store, because several managers each use their own data directory.
+func (s *Service) Unconfigured() bool {
+	return s.health.Load().err == errNotShared && s.cfg.Settings().Location == ""
+}
+
 // ImageArchive reports whether images in use are to be archived.
 func (s *Service) ImageArchive() bool { return s.cfg.Settings().ImageArchive }
 

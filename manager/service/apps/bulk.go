@@ -25,6 +25,8 @@ type Outcome struct {
 	Container string // id
 	Title     string // empty where the actor sees no such container
 	Err       error
+	// Volumes says what a deletion does to the container's volumes.
+	Volumes state.VolumeFate
 }
 
 // ActAll asks for an action on each container of a selection, by itself: some may be refused while others are done. It
@@ -49,6 +51,11 @@ func (s *Service) ActAll(ctx context.Context, a auth.Actor, ids []string, action
 		if !seen[id] {
 			seen[id] = true
 			outcomes = append(outcomes, Outcome{Container: id})
+		}
+	}
+	if action == state.Delete {
+		if err := s.addVolumeFates(a, outcomes); err != nil {
+			return nil, err
 		}
 	}
 	slots := make(chan struct{}, bulkAtOnce)

@@ -62,6 +62,7 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 			State: view.Workload.Shown().String()}
 		fate := fates[view.ID]
 		one.DeletedVolumes, one.KeptVolumes = fate.Deleted, slices.Concat(fate.Kept, fate.Personal)
+		one.SavedVolumes = fate.Saved
 		if really && !waits(view) {
 			_, err := s.Act(ctx, a, view.ID, action)
 			var refused *fault.Error

@@ -92,8 +92,8 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 				msg.Time(n.Until.UTC(), "2006-01-02 15:04")))
 	case state.NoticeVolumeLost:
 		return msg.New("A volume of %s was lost", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
-			"The next start restores its latest snapshot. If it has none, the app gets an empty volume; if you need "+
-				"the data, contact an administrator first.")
+			"The next start restores its recovery point. If it has no snapshots, the app gets an empty volume; if "+
+				"you need the data, contact an administrator first.")
 	case state.NoticeVolumeReplaced:
 		return msg.New("A volume of %s was replaced", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"If you need the earlier data, restore a snapshot on the volume's page, or contact an administrator.")
@@ -109,6 +109,13 @@ func words(n *state.Notice, project string) (title, text msg.Text) {
 	case state.NoticeSnapshotsFailing:
 		return msg.New("Snapshots of a volume of %s are failing", n.About), join(msg.Stored(n.Reason, n.ReasonMsg),
 			"If the Docker host fails, recent changes will be lost. Contact an administrator if the problem persists.")
+	case state.NoticeVolumeKept:
+		return msg.New("A deleted volume of %s has no final snapshot yet", n.About),
+			join(msg.Stored(n.Reason, n.ReasonMsg), "Kiosc retries automatically. You can also download or discard "+
+				"the files on the volume's page, or ask an administrator to.")
+	case state.NoticeVolumeUnsaved:
+		return msg.New("A deleted volume of %s got no final snapshot", n.About),
+			join(msg.Stored(n.Reason, n.ReasonMsg), "Only its earlier snapshots, if any, can be recovered.")
 	case state.NoticeDiskWarning:
 		return msg.New("%s is running out of disk space", n.About), msg.Stored(n.Reason, n.ReasonMsg)
 	case state.NoticeDiskStop:
@@ -155,7 +162,7 @@ func headOf(text string) string {
 // pageOf is the page about what a notice tells of.
 func pageOf(tx *state.Tx, n *state.Notice) (string, error) {
 	if n.Volume.Name != "" {
-		if v, err := tx.Volume(n.Volume); err != nil || v.Host != "" {
+		if v, err := tx.Volume(n.Volume); err != nil || v.Host != "" || n.Kind == state.NoticeVolumeKept {
 			return "/volumes/detail/" + v.Project + "/" + v.Name, err
 		}
 	}

@@ -48,6 +48,9 @@ func describeVolumes(tx *state.Tx, host *DockerHost, resources []wire.DockerVolu
 		}
 		out := &host.Volumes[i]
 		out.Owner, out.Removal = v.Owner.Name, Removal{Can: removable && listed.Used == 0, Note: ownerNote(&v)}
+		if volumes.KeptOn(&v, host.ID) {
+			out.Note = "The volume was deleted, and is kept until it has its final snapshot."
+		}
 		size, _, err := recordedSize(volumes, &v, host.ID)
 		if err != nil {
 			return err

@@ -10,20 +10,25 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
 // stopTimeout limits the wait for the instances of a user whose volumes are erased.
 const stopTimeout = 2 * time.Minute
 
-// Removal has the latest snapshot so far, and says until when a deleted volume can be recovered.
-// It is zero if the volume cannot.
+// Removal is the outcome of a deletion. It is zero if the volume cannot be recovered.
 type Removal struct {
-	Snapshot         *Snapshot
+	// Snapshot is the recovery point so far.
+	Snapshot *Snapshot
+	// RecoverableUntil is zero while Kept is set.
 	RecoverableUntil time.Time
+	// Kept means that the final snapshot is not complete, so the host still has the files. Problem says why it failed.
+	Kept    bool
+	Problem msg.Text
 }
 
-// Delete deletes a volume that no instance uses. If it has snapshots, its host keeps the files for a final one.
+// Delete deletes a volume that no instance uses, and waits a few seconds for its final snapshot.
 func (s *Service) Delete(ctx context.Context, a auth.Actor, ref state.VolumeRef) (Removal, error) {
 	v, err := s.find(a, ref, (*access).delete)
 	if err != nil {
@@ -31,13 +36,26 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, ref state.VolumeRef)
 	}
 	c := &state.VolumeDeleted{Volume: v.VolumeRef, At: timeline.Now()}
 	_, err = timeline.Act[any](ctx, s.cfg.Timeline, c, event(a, &v, "volume_delete", "delete the volume {volume}"))
-	if err != nil || v.Latest == nil || s.cfg.Snapshots.KeepDeleted() <= 0 {
+	if err != nil || v.RecoveryPoint == nil && !v.FinalSnapshot || s.cfg.Snapshots.KeepDeleted() <= 0 {
 		return Removal{}, err
 	}
-	return Removal{v.Latest, s.recoverableUntil(c.At)}, nil
+	s.cfg.Snapshots.AwaitFinal(ctx, v.VolumeRef)
+	var out Removal
+	err = s.read(a, func(r *reader) error {
+		gone, err := r.detail(v.VolumeRef)
+		switch {
+		case gone.Status == client.VolumeDeleted:
+			out = Removal{gone.RecoveryPoint, gone.RecoverableUntil, gone.FinalPending(), gone.KeptProblem}
+		case len(gone.Kept) > 0: // the name is in use again
+			out = Removal{Kept: true, Problem: gone.KeptProblem}
+		}
+		return err
+	})
+	return out, err
 }
 
-// Discard deletes a volume's conflicting copy on a host, which is given by name or ID.
+// Discard deletes a volume's conflicting copy on a host, which is given by name or ID. If the host keeps a deleted
+// volume's files instead, it deletes those without their final snapshot.
 func (s *Service) Discard(ctx context.Context, a auth.Actor, ref state.VolumeRef, host string) error {
 	v, err := s.find(a, ref, (*access).delete)
 	if err != nil {
@@ -47,10 +65,31 @@ func (s *Service) Discard(ctx context.Context, a auth.Actor, ref state.VolumeRef
 	if err != nil {
 		return err
 	}
+	if slices.Contains(v.Kept, conflict) {
+		return s.discardKept(ctx, a, &v, conflict)
+	}
 	e := event(a, &v, "volume_discard", msg.New("discard the conflicting copy of the volume {volume} on %s",
 		conflict.Host))
 	_, err = timeline.Act[any](ctx, s.cfg.Timeline,
 		&state.VolumeConflictDiscarded{Volume: v.VolumeRef, Node: conflict.HostID}, e)
+	return err
+}
+
+func (s *Service) discardKept(ctx context.Context, a auth.Actor, v *Volume, on client.VolumeConflict) error {
+	var c *state.VolumeDeletionReleased
+	err := s.read(a, func(r *reader) error {
+		for _, d := range r.held[v.VolumeRef] {
+			if d.Node == on.HostID {
+				c = &state.VolumeDeletionReleased{Node: d.Node, ID: d.ID, Repository: d.Repository}
+			}
+		}
+		return nil
+	})
+	if err != nil || c == nil { // the snapshot has just succeeded
+		return err
+	}
+	_, err = timeline.Act[any](ctx, s.cfg.Timeline, c, event(a, v, "volume_discard",
+		msg.New("discard the files of the deleted volume {volume} on %s without a final snapshot", on.Host)))
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -111,6 +112,9 @@ func (s *Service) planExport(v *Volume, from Source) (p exportPlan, err error) {
 		name = strings.Replace(name, v.Owner.ID, v.Owner.Name, 1)
 	}
 	p.volume = transfer.Volume{Project: v.Project, Name: v.Name}
+	if from == (Source{}) && v.FinalPending() {
+		from.Conflict = v.Kept[0].HostID
+	}
 	switch {
 	case from.Conflict != "" && from.Snapshot != "":
 		return p, fault.New(fault.Invalid, "Specify a snapshot or a conflict, but not both.")
@@ -121,6 +125,9 @@ func (s *Service) planExport(v *Volume, from Source) (p exportPlan, err error) {
 		}
 		p.host, p.fileName = state.Node{ID: conflict.HostID, Name: conflict.Host}, name+"-"+conflict.Host+".tar"
 		p.description = msg.New("export the conflicting copy of the volume {volume} on %s", conflict.Host)
+		if slices.Contains(v.Kept, conflict) {
+			p.description = msg.New("export the files of the deleted volume {volume} on %s", conflict.Host)
+		}
 		return p, err
 	case from.Snapshot == "":
 		p.host, p.fileName, p.description = v.Host, name+".tar", "export the volume {volume}"
@@ -142,8 +149,9 @@ func (s *Service) planExport(v *Volume, from Source) (p exportPlan, err error) {
 	return p, err
 }
 
+// conflictOf finds a copy that no app uses: a conflict, or the kept files of a deleted volume.
 func conflictOf(v *Volume, host string) (client.VolumeConflict, error) {
-	for _, c := range v.Conflicts {
+	for _, c := range slices.Concat(v.Conflicts, v.Kept) {
 		if host == c.HostID || host == c.Host {
 			return c, nil
 		}

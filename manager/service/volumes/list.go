@@ -20,7 +20,7 @@ type Filter struct {
 	Host string
 	// Mine selects the actor's personal volumes.
 	Mine bool
-	// Deleted adds the deleted volumes that can be recovered.
+	// Deleted adds the deleted volumes that can be recovered, or whose files are kept for a final snapshot.
 	Deleted bool
 	// Pick is optional, and selects the entries that are returned as volumes.
 	Pick func([]Entry) []Entry
@@ -86,11 +86,12 @@ func (r *reader) volumesOf(entries []Entry) (list []Volume, err error) {
 		if err != nil {
 			return nil, err
 		}
+		var v Volume
 		if e.deleted != nil {
-			list = append(list, r.deleted(info, e.deleted))
-			continue
+			v, err = r.deleted(info, e.deleted)
+		} else {
+			v, err = r.current(info)
 		}
-		v, err := r.current(info)
 		if err != nil {
 			return nil, err
 		}
@@ -188,7 +189,7 @@ func (r *reader) entry(record state.Volume, gone *state.SnapshotRepository,
 		return e, false, err
 	}
 	if gone != nil {
-		v, recorded = r.deleted(v.VolumeInfo, gone), gone.Owner
+		v.VolumeInfo, recorded = deletedInfo(v.VolumeInfo, gone), gone.Owner
 	} else if !record.Lost {
 		v.Host = r.nodes[record.Host]
 	}

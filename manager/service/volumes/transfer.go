@@ -166,10 +166,14 @@ func (s *Service) Move(ctx context.Context, a auth.Actor, ref state.VolumeRef, h
 		event(a, &v, "volume_move", "move the volume {volume}"))
 }
 
-// snapshotOf finds one of a volume's own snapshots by its ID or a prefix. The default is the latest.
+// snapshotOf finds one of a volume's own snapshots by its ID or a prefix. The default is the recovery point.
 func snapshotOf(v *Volume, id string) (state.Snapshot, error) {
-	if id == "" && v.Latest != nil {
-		return v.Latest.Snapshot, nil
+	if id == "" && v.RecoveryPoint != nil {
+		return v.RecoveryPoint.Snapshot, nil
+	}
+	if id == "" && len(v.Snapshots) > 0 {
+		return state.Snapshot{}, fault.New(fault.Conflict, "The volume has no recovery point, because its snapshots "+
+			"hold only files that were replaced later. Select one of them.")
 	}
 	if id == "" {
 		return state.Snapshot{}, fault.New(fault.Conflict, "The volume has no snapshot.")
@@ -190,8 +194,8 @@ var errProjectDeleted = fault.New(fault.Conflict, "The volume's project has been
 func (s *Service) Restore(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	snapshot, host string) (*Transfer, error) {
 	v, err := s.find(a, ref, (*access).restore)
-	if err == nil && snapshot == "" && v.FinalPending {
-		v, err = s.awaitFinalSnapshot(ctx, a, ref)
+	if err == nil && snapshot == "" && v.FinalPending() && v.Kept[0].Reachable {
+		v, err = s.awaitFinalSnapshot(ctx, a, v.VolumeRef)
 	}
 	if err != nil {
 		return nil, err
@@ -218,26 +222,15 @@ func (s *Service) Restore(ctx context.Context, a auth.Actor, ref state.VolumeRef
 		msg.New("restore the volume {volume} from the snapshot %s", chosen.ID[:state.ShortSnapshotID])))
 }
 
-// finalTimeout limits the wait for the final snapshot of a deleted volume.
-const finalTimeout = 20 * time.Second
-
 // awaitFinalSnapshot keeps a restore that directly follows a deletion from losing the last changes.
 func (s *Service) awaitFinalSnapshot(ctx context.Context, a auth.Actor, ref state.VolumeRef) (Volume, error) {
-	changed, stop := s.store.Watch(state.TopicSnapshots, state.TopicProject(ref.Project), state.TopicSite)
-	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, finalTimeout)
-	defer cancel()
-	for {
-		if v, err := s.find(a, ref, (*access).restore); err != nil || !v.FinalPending {
-			return v, err
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return Volume{}, fault.New(fault.Conflict, "The deleted volume's final snapshot is not complete yet. Try "+
-				"again later, or select an earlier snapshot.")
-		}
+	s.cfg.Snapshots.AwaitFinal(ctx, ref)
+	v, err := s.find(a, ref, (*access).restore)
+	if err == nil && v.FinalPending() {
+		err = fault.New(fault.Conflict, msg.Join(" ", "The deleted volume's final snapshot is not complete yet. Try "+
+			"again later, or select an earlier snapshot.", v.KeptProblem))
 	}
+	return v, err
 }
 
 // checkOwnerKept prevents that a deleted personal volume comes back as the project's, or as another visitor's.

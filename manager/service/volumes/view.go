@@ -23,7 +23,20 @@ type Volume struct {
 	Size  *int64 // nil until it is measured
 	Limit int64  // 0 for none
 
-	Latest *Snapshot
+	// RecoveryPoint is the snapshot that a failover or a restore without an ID uses. RecoveryWarning says why it does
+	// not stand for the current files.
+	RecoveryPoint   *Snapshot
+	RecoveryWarning msg.Text
+	// AwaitsSnapshot means that restored or imported files are about to get their first snapshot.
+	AwaitsSnapshot bool
+	// FinalSnapshot means that a deletion would take a snapshot first.
+	FinalSnapshot bool
+	// Kept are the hosts that keep the files of a deleted volume with this name until it has its final snapshot.
+	// KeptProblem says why the last attempt has failed.
+	Kept        []client.VolumeConflict
+	KeptProblem msg.Text
+	// Repository tells apart the deleted volumes that had the same name.
+	Repository string
 	// SnapshotsOff means that none can be taken. SnapshotProblem then says why, and otherwise why the last one failed.
 	SnapshotsOff     bool
 	SnapshotProblem  msg.Text
@@ -39,9 +52,7 @@ type Volume struct {
 
 	// Lists omit the remaining fields. Snapshots are sorted newest first.
 	Snapshots []Snapshot
-	// FinalPending means that a deleted volume is about to get a snapshot that is newer than Latest.
-	FinalPending bool
-	Can          Permissions
+	Can       Permissions
 	// Member means that the actor may see the project's containers.
 	Member bool
 	// Targets are the other hosts that are up and active, for those who may move the volume.
@@ -65,6 +76,9 @@ func (v *Volume) Pattern() string {
 // HasData reports whether a Docker host has a current copy, although it may be down.
 func (v *Volume) HasData() bool { return v.Host.ID != "" }
 
+// FinalPending reports whether the volume is deleted, and its last changes are in no snapshot yet.
+func (v *Volume) FinalPending() bool { return v.Status == client.VolumeDeleted && len(v.Kept) > 0 }
+
 // Recorded reports whether the volume exists or is lost.
 func (v *Volume) Recorded() bool { return v.HasData() || v.Status == client.VolumeLost }
 
@@ -80,6 +94,7 @@ type reader struct {
 	nodes   map[string]state.Node
 	access  map[string]*access         // by project
 	mounted map[string]map[string]bool // project, volume name → an active instance mounts it
+	held    map[state.VolumeRef][]state.VolumeDeletion
 }
 
 func (s *Service) read(a auth.Actor, f func(*reader) error) error {
@@ -92,6 +107,7 @@ func (s *Service) read(a auth.Actor, f func(*reader) error) error {
 			nodes:   make(map[string]state.Node),
 			access:  make(map[string]*access),
 			mounted: make(map[string]map[string]bool),
+			held:    make(map[state.VolumeRef][]state.VolumeDeletion),
 		}
 		agents, err := tx.Agents()
 		if err != nil {
@@ -99,6 +115,13 @@ func (s *Service) read(a auth.Actor, f func(*reader) error) error {
 		}
 		for _, n := range agents {
 			r.nodes[n.ID] = n
+		}
+		held, err := tx.HeldVolumeDeletions()
+		if err != nil {
+			return err
+		}
+		for _, d := range held {
+			r.held[d.Volume] = append(r.held[d.Volume], d)
 		}
 		return f(r)
 	})
@@ -164,8 +187,16 @@ func (r *reader) current(info state.VolumeInfo) (v Volume, err error) {
 	if err != nil {
 		return v, err
 	}
-	if repository.Latest.ID != "" {
-		v.Latest = &Snapshot{Snapshot: repository.Latest}
+	if point := repository.RecoveryPoint; point.ID != "" {
+		v.RecoveryPoint = &Snapshot{point, point.Repository != repository.ID}
+	}
+	v.AwaitsSnapshot = record.AwaitsSnapshot && !record.Partial && v.HasData()
+	v.RecoveryWarning = recoveryWarning(&record, &repository)
+	if v.FinalSnapshot, err = r.tx.GetsFinalSnapshot(&record); err != nil {
+		return v, err
+	}
+	if err := r.addKept(&v, ""); err != nil {
+		return v, err
 	}
 	if failure := repository.Failure; failure.Count > 0 {
 		v.SnapshotProblem = msg.New("The last snapshot failed: %s", msg.Stored(failure.Reason, failure.ReasonMsg))
@@ -176,18 +207,78 @@ func (r *reader) current(info state.VolumeInfo) (v Volume, err error) {
 	return v, err
 }
 
-// deleted describes the deleted volume of a repository. Its record is gone, so the repository knows the owner best.
-func (r *reader) deleted(info state.VolumeInfo, repository *state.SnapshotRepository) Volume {
+func recoveryWarning(record *state.Volume, repository *state.SnapshotRepository) msg.Text {
+	switch {
+	case repository.Substitute:
+		return "The volume was lost and replaced with an empty one. Its recovery point still holds the lost files, " +
+			"and scheduled snapshots are suspended. Restore it, or take a snapshot to keep the new files instead."
+	case repository.RecoveryPoint.ID == "" && (record.AwaitsSnapshot || !repository.Replaced.At.IsZero()):
+		return "The current files have no snapshot yet, so the volume has no recovery point and is not restored " +
+			"automatically."
+	}
+	return ""
+}
+
+// addKept adds the hosts that keep deleted files with the volume's name and owner. repository is optional, and selects
+// one deleted volume.
+func (r *reader) addKept(v *Volume, repository string) error {
+	for _, d := range r.held[v.VolumeRef] {
+		of, known, err := r.tx.SnapshotRepository(d.Volume, d.Repository)
+		if err != nil {
+			return err
+		}
+		if !known || of.Erased || repository != "" && of.ID != repository || of.Owner != "" && of.Owner != v.Owner.ID {
+			continue
+		}
+		n := r.nodes[d.Node]
+		v.Kept = append(v.Kept, client.VolumeConflict{Host: n.Name, HostID: n.ID, Reachable: n.Health != state.Down})
+		if failure := of.Failure; failure.Count > 0 {
+			v.KeptProblem = msg.New("The final snapshot failed: %s", msg.Stored(failure.Reason, failure.ReasonMsg))
+		}
+	}
+	return nil
+}
+
+// deletedInfo corrects the owner of a deleted volume. Its record is gone, so the repository knows the owner best.
+func deletedInfo(info state.VolumeInfo, repository *state.SnapshotRepository) state.VolumeInfo {
 	if repository.Owner != "" && repository.Owner != info.Owner.ID {
 		info.Owner, info.Containers = state.User{ID: repository.Owner, Name: repository.OwnerName}, nil
 	}
-	return Volume{
-		VolumeInfo:       info,
-		Status:           client.VolumeDeleted,
-		Size:             &repository.Latest.Bytes,
-		Latest:           &Snapshot{repository.Latest, true},
-		RecoverableUntil: r.recoverableUntil(repository.DeletedAt),
+	return info
+}
+
+// deleted describes the deleted volume of a repository. It counts as recoverable only once its files are saved.
+func (r *reader) deleted(info state.VolumeInfo, repository *state.SnapshotRepository) (Volume, error) {
+	v := Volume{VolumeInfo: deletedInfo(info, repository), Status: client.VolumeDeleted, Repository: repository.ID}
+	err := r.addKept(&v, repository.ID)
+	if point := repository.RecoveryPoint; point.ID != "" {
+		v.RecoveryPoint = &Snapshot{point, true}
 	}
+	if v.RecoveryPoint != nil && !v.FinalPending() {
+		v.Size, v.RecoverableUntil = &v.RecoveryPoint.Bytes, r.recoverableUntil(repository.DeletedAt)
+	}
+	return v, err
+}
+
+// lastDeleted returns the repository that stands for a name without a volume: one whose files are kept, or else the one
+// with the newest snapshot. It is nil if nothing is left.
+func (r *reader) lastDeleted(repositories []state.SnapshotRepository) (last *state.SnapshotRepository, _ error) {
+	var newest time.Time
+	for i := range repositories {
+		one := &repositories[i]
+		held := func(d state.VolumeDeletion) bool { return d.Repository == one.ID }
+		if !one.Erased && slices.ContainsFunc(r.held[one.Volume], held) {
+			return one, nil
+		}
+		snapshots, err := r.tx.SnapshotsIn(one.ID)
+		if err != nil {
+			return nil, err
+		}
+		if len(snapshots) > 0 && (last == nil || snapshots[0].Time.After(newest)) {
+			last, newest = one, snapshots[0].Time
+		}
+	}
+	return last, nil
 }
 
 // recoverableUntil accepts a zero time for a deletion that the leader has yet to notice.
@@ -208,20 +299,19 @@ func (r *reader) detail(ref state.VolumeRef) (v Volume, err error) {
 	if err != nil {
 		return v, err
 	}
-	slices.SortFunc(repositories, func(a, b state.SnapshotRepository) int {
-		return b.Latest.Time.Compare(a.Latest.Time)
-	})
-	if len(repositories) > 0 && repositories[0].Latest.ID != "" && v.Status == client.VolumeNotCreated {
-		gone := r.deleted(info, &repositories[0])
-		gone.Transfer, gone.Limit = v.Transfer, v.Limit
-		v = gone
-		held, err := r.tx.HeldVolumeDeletions()
+	if v.Status == client.VolumeNotCreated {
+		last, err := r.lastDeleted(repositories)
 		if err != nil {
 			return v, err
 		}
-		v.FinalPending = slices.ContainsFunc(held, func(d state.VolumeDeletion) bool {
-			return d.Repository == repositories[0].ID && r.nodes[d.Node].Health != state.Down
-		})
+		if last != nil {
+			gone, err := r.deleted(info, last)
+			if err != nil {
+				return v, err
+			}
+			gone.Transfer, gone.Limit = v.Transfer, v.Limit
+			v = gone
+		}
 	}
 	for _, repository := range repositories {
 		if repository.Owner != "" && repository.Owner != v.Owner.ID {
@@ -301,7 +391,10 @@ func (s *Service) Get(a auth.Actor, ref state.VolumeRef) (Volume, error) {
 		off = s.cfg.Snapshots.OffOn(v.Host.ID)
 	}
 	if off != nil {
-		v.SnapshotsOff, v.SnapshotProblem = true, msg.OfError(off)
+		v.SnapshotsOff, v.AwaitsSnapshot = true, false
+	}
+	if off != nil && v.KeptProblem == "" { // which has the same cause
+		v.SnapshotProblem = msg.OfError(off)
 	}
 	return v, nil
 }

@@ -33,6 +33,8 @@ type Snapshots interface {
 	Restore(ctx context.Context, s state.Snapshot, node string, into transfer.Volume,
 		progress func(transfer.Progress)) error
 	Erase(ctx context.Context, v state.VolumeRef) error
+	// AwaitFinal waits a few seconds for the final snapshot of a deleted volume, unless that fails.
+	AwaitFinal(ctx context.Context, v state.VolumeRef)
 }
 
 // Config holds the dependencies of a Service.
@@ -102,6 +104,7 @@ func (noHosts) Off() error                                       { return errNoS
 func (noHosts) OffOn(string) error                               { return errNoSnapshots }
 func (noHosts) KeepDeleted() time.Duration                       { return 0 }
 func (noHosts) Erase(context.Context, state.VolumeRef) error     { return nil }
+func (noHosts) AwaitFinal(context.Context, state.VolumeRef)      {}
 
 func (noHosts) Take(context.Context, state.VolumeRef, string, bool) (state.Snapshot, error) {
 	return state.Snapshot{}, errNoSnapshots

@@ -2,7 +2,6 @@ package volumes_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"io"
 	"strings"
@@ -238,26 +237,75 @@ func TestDelete_IsRecoverableFromAFinalSnapshot(t *testing.T) {
 	s.Do(&state.ActionRequested{Container: instance, Action: state.Delete, Time: time.Now().UTC()})
 	s.Report(instance, state.Deleted)
 
+	s.hosts.StallDeletions()
 	removal, err := s.Delete(ctx, guest, s.personal)
 	require.NoError(t, err)
-	require.WithinDuration(t, time.Now().Add(managertest.KeepDeleted), removal.RecoverableUntil, time.Hour)
+	require.True(t, removal.Kept)
+	require.Zero(t, removal.RecoverableUntil)
 	require.Empty(t, s.names(guest, volumes.Filter{Mine: true}))
 	require.Equal(t, []string{"work-{user} deleted"}, s.names(guest, volumes.Filter{Mine: true, Deleted: true}))
 
-	expired, cancel := context.WithCancel(ctx)
-	cancel()
-	require.ErrorContains(t, second(s.Restore(expired, guest, s.personal, "", "")), "final snapshot")
+	require.ErrorContains(t, second(s.Restore(ctx, guest, s.personal, "", "")), "final snapshot")
 	s.hosts.FinishDeletions()
 	require.Equal(t, []string{managertest.Host}, s.deletions())
+	gone, err := s.Get(guest, s.personal)
+	require.NoError(t, err)
+	require.WithinDuration(t, time.Now().Add(managertest.KeepDeleted), gone.RecoverableUntil, time.Hour)
 	require.NoError(t, second(s.Restore(ctx, guest, s.personal, "", "")))
 	s.requireExport("guest", s.personal, volumes.Source{Snapshot: s.TransferOf(s.personal).Snapshot[:8]}, "latest")
 	s.CompleteTransfer(s.personal, s.otherHost)
 	require.Equal(t, []string{"work-{user} available"}, s.names(guest, volumes.Filter{Mine: true}))
 
+	s.Do(&state.FinalSnapshotsSet{Off: true})
 	removal, err = s.Delete(ctx, s.as("owner"), s.data)
 	require.NoError(t, err)
 	require.Zero(t, removal)
 	refused(t, fault.NotFound, second(s.Get(s.as("owner"), s.data)))
+}
+
+func TestDelete_KeptFilesCanBeExportedAndDiscarded(t *testing.T) {
+	s, ctx := newSite(t), t.Context()
+	guest := s.as("guest")
+	s.hosts.StallDeletions()
+	require.NoError(t, second(s.Delete(ctx, guest, s.personal)))
+	v, err := s.Get(guest, s.personal)
+	require.NoError(t, err)
+	require.Equal(t, []client.VolumeConflict{{Host: "docker-1", HostID: managertest.Host, Reachable: true}}, v.Kept)
+	require.Nil(t, v.RecoveryPoint)
+	require.Zero(t, v.RecoverableUntil)
+
+	for _, other := range []string{"owner", "root"} {
+		refused(t, fault.Forbidden, second(s.export(s.as(other), s.personal, volumes.Source{Conflict: "docker-1"})))
+		refused(t, fault.Forbidden, s.Discard(ctx, s.as(other), s.personal, "docker-1"))
+	}
+	s.requireExport("guest", s.personal, volumes.Source{}, "private")
+	require.Empty(t, s.deletions())
+	require.NoError(t, s.Discard(ctx, guest, s.personal, "docker-1"))
+	require.Equal(t, []string{managertest.Host}, s.deletions())
+	refused(t, fault.NotFound, second(s.Get(guest, s.personal)))
+}
+
+func TestPersonalVolume_OfAnUnknownUserStaysPrivate(t *testing.T) {
+	s, ctx := newSite(t), t.Context()
+	stranger := uuid.NewString()
+	v := s.Volume("home-" + stranger) // the backup has neither its user nor its container
+	s.hosts.Put(managertest.Host, v, archive("private"))
+	snapshot := s.snapshot("root", v)
+	require.Equal(t, []string{"data available", "work-{user} available"}, s.names(s.as("guest"), volumes.Filter{}))
+	for _, deleted := range []bool{false, true} {
+		if deleted {
+			require.NoError(t, second(s.Delete(ctx, s.as("root"), v)))
+		}
+		refused(t, fault.NotFound, second(s.Get(s.as("guest"), v)))
+		for _, user := range []string{"owner", "contributor", "root"} {
+			refused(t, fault.Forbidden, second(s.export(s.as(user), v, volumes.Source{})))
+			refused(t, fault.Forbidden, second(s.export(s.as(user), v, volumes.Source{Snapshot: snapshot})))
+		}
+		refused(t, fault.Forbidden, second(s.Restore(ctx, s.as("owner"), v, snapshot, "")))
+	}
+	erased, err := s.Erase(ctx, s.as("root"), stranger, true)
+	require.NoError(t, err)
+	require.Len(t, erased, 1)
 }
 
 func TestErase_ReachesAllProjectsConflictsAndDownHosts(t *testing.T) {

@@ -1,0 +1,102 @@
+package dispatch_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"kiosc/cluster/state"
+	"kiosc/cluster/transfer"
+	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/moves"
+	"kiosc/manager/managertest/memory"
+)
+
+// storeDown keeps restores in the queue, where a test can see them.
+type storeDown struct{ moves.Snapshots }
+
+func (storeDown) Off() error         { return transfer.ErrNoRestic }
+func (storeDown) OffOn(string) error { return transfer.ErrNoRestic }
+
+// withSnapshot returns a host with the stopped container c1, whose volume has one snapshot.
+func (f *fixture) withSnapshot(reason state.SnapshotReason) (*memory.Host, state.Snapshot) {
+	f.m1.stop()
+	f.m1 = f.manager("m2", func(cfg *dispatch.Config) { cfg.Snapshots = storeDown{} })
+	f.m1.lead()
+	d1 := f.volumeHost("d1")
+	f.connect(d1)
+	f.made("c1", mounting("data"))
+	f.actAndWait("c1", state.Start, state.Stop)
+	s := state.Snapshot{ID: strings.Repeat("a", 64), Volume: state.VolumeRef(dataVolume), Node: "d1", Epoch: 1,
+		Repository: "11111111-2222-4333-8444-555555555555", Reason: reason, Time: time.Now()}
+	f.Do(&state.SnapshotRepositoryCreated{ID: s.Repository, Volume: s.Volume})
+	f.Do(&state.SnapshotTaken{Snapshot: s})
+	return d1, s
+}
+
+func (f *fixture) restoring() (snapshot string) {
+	f.View(func(tx *state.Tx) error {
+		t, err := tx.TransferOf(state.VolumeRef(dataVolume))
+		snapshot = t.Snapshot
+		return err
+	})
+	return snapshot
+}
+
+func TestStart_RestoresAMissingVolume(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1, s := f.withSnapshot(state.SnapshotManual)
+		d1.Volumes.Remove(dataVolume)
+		f.actAndWait("c1", state.Start)
+		require.False(t, d1.Volumes.Has(dataVolume))
+		require.True(t, f.read("c1").Pending())
+		require.Equal(t, s.ID, f.restoring())
+		f.requireNotified(state.NoticeVolumeLost)
+	})
+}
+
+func TestStart_NeverRestoresASafetySnapshot(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1, _ := f.withSnapshot(state.SnapshotSafety)
+		d1.Volumes.Remove(dataVolume)
+		f.actAndWait("c1", state.Start)
+		require.False(t, d1.Volumes.Has(dataVolume))
+		require.Empty(t, f.restoring())
+		text, _ := f.m1.Progress("c1")
+		require.Contains(t, text.String(), "hold only files that were replaced later")
+
+		f.actAndWait("c1", state.Stop)
+		f.Do(&state.VolumeDeleted{Volume: state.VolumeRef(dataVolume)})
+		f.actAndWait("c1", state.Start)
+		f.requireOn(d1, "c1")
+	})
+}
+
+func TestStart_UsesASecondCopyOfAMissingVolume(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1, d2 := f.volumeHost("d1"), f.volumeHost("d2", dataVolume)
+		f.connect(d1)
+		f.made("c1", mounting("data"))
+		f.actAndWait("c1", state.Start, state.Stop)
+		f.connect(d2)
+		d1.Volumes.Remove(dataVolume)
+		f.actAndWait("c1", state.Start)
+		f.requireOn(d2, "c1")
+	})
+}
+
+func TestStart_WaitsForKeptFilesWithItsVolumesName(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1, s := f.withSnapshot(state.SnapshotManual)
+		f.actAndWait("c1", state.Delete)
+		f.Do(&state.SnapshotFailed{Volume: s.Volume, Repository: s.Repository})
+		f.container("c2", mounting("data"))
+		f.inventories()
+		require.True(t, d1.Volumes.Has(dataVolume))
+		require.False(t, d1.Has("c2"))
+		text, _ := f.m1.Progress("c2")
+		require.Contains(t, text.String(), "final snapshot of an earlier volume")
+	})
+}
