@@ -334,6 +334,20 @@ func TestAppOrigin_TakenPort(t *testing.T) {
 	require.ErrorContains(t, err, "cannot listen on "+cfg.AppListen)
 }
 
+// A load balancer sends requests for the default port to every manager's web port.
+func TestAppOrigin_DefaultPortServesNoPagesIfAManagerUsesAnother(t *testing.T) {
+	t.Parallel()
+	n := bootstrapped(t, func(cfg *manager.Config) {
+		cfg.Listen, cfg.AppListen = testbed.FreeAddr(t), testbed.FreeAddr(t)
+		cfg.Web.Site, cfg.Web.SeparateApps = &url.URL{Scheme: "http", Host: cfg.Listen}, true
+	})
+	b := newBrowser(t, n)
+	for host, status := range map[string]int{n.cfg.Listen: 200, testbed.AppAddr(n.cfg.Listen): 404} {
+		got, _ := b.send("GET", "http://"+host+"/login/", nil, "Accept", "*/*")
+		require.Equal(t, status, got.StatusCode, host)
+	}
+}
+
 func TestAppOrigin_SubdomainsTakePrecedence(t *testing.T) {
 	t.Parallel()
 	n := bootstrapped(t, withSecondHost, withAppHosts, withStoredAppOrigin)

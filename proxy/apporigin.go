@@ -168,7 +168,10 @@ func (o *AppOrigin) isHost(host string) bool {
 		return false
 	}
 	named := url.URL{Scheme: origin.Scheme, Host: host}
-	return sameName(named.Hostname(), origin.Hostname()) && (o.handover != nil || PortOf(&named) == PortOf(origin))
+	port := PortOf(&named)
+	// Behind a load balancer, other managers serve apps on the default port even if this one could not open it.
+	isDefault := o.cfg.URL == nil && port == SecondPort(PortOf(o.cfg.Site))
+	return sameName(named.Hostname(), origin.Hostname()) && (o.handover != nil || port == PortOf(origin) || isDefault)
 }
 
 // claims reports whether a request on the site's listener is for the apps' origin. One matching header is enough: an

@@ -2,6 +2,7 @@ package webui
 
 import (
 	"bytes"
+	"cmp"
 	"net/url"
 
 	"kiosc/cluster/state"
@@ -61,10 +62,7 @@ func (ui *UI) Bar(b Barred) (html []byte, policy string) {
 	if err := barTemplate.part(&out, locale.Choose(b.Language, b.Languages), "bar", p); err != nil {
 		ui.opts.Logger.Error("the bar above an app can't be made", "error", err)
 	}
-	from := "'self'"
-	if b.Site != "" {
-		from = b.Site
-	}
+	from := cmp.Or(policySource(b.Site), "'self'")
 	return out.Bytes(), "default-src 'none'; script-src " + from + "; style-src " + from + "; frame-src *; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 }

@@ -22,7 +22,12 @@ func (ui *UI) appSources(c *fiber.Ctx) string {
 	if ui.opts.AppHosts != nil {
 		return ui.opts.AppHosts.Sources()
 	}
-	origin, err := url.Parse(ui.appOrigin(c))
+	return policySource(ui.appOrigin(c))
+}
+
+// policySource names an origin in a Content-Security-Policy, and is empty for an empty origin.
+func policySource(text string) string {
+	origin, err := url.Parse(text)
 	if err != nil || origin.Host == "" {
 		return ""
 	}

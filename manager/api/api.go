@@ -89,4 +89,6 @@ func (a *API) Register(app *fiber.App) {
 func unasked(c *fiber.Ctx) {
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	c.Set(fiber.HeaderXContentTypeOptions, "nosniff")
+	// Apps on another origin of the same site could otherwise load a small file as a script, with the visitor's cookie.
+	c.Set("Cross-Origin-Resource-Policy", "same-origin")
 }

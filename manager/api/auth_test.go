@@ -72,6 +72,7 @@ func TestRightsOfRoles(t *testing.T) {
 			require.Equal(t, row.statuses[i], got.status, what)
 			require.Equal(t, "no-store", got.header.Get("Cache-Control"), what)
 			require.Equal(t, "nosniff", got.header.Get("X-Content-Type-Options"), what)
+			require.Equal(t, "same-origin", got.header.Get("Cross-Origin-Resource-Policy"), what)
 			if got.status != 204 {
 				require.Equal(t, "application/json", got.header.Get("Content-Type"), what)
 			}

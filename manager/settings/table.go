@@ -94,8 +94,8 @@ func (v *Values) table() []Section {
 			{"KIOSC_SEPARATE_APP_ORIGIN", "separate-app-origin", Site,
 				truth(&m.Web.SeparateApps, false).titled("Separate origin for apps"),
 				"Serve apps from a second port, so that they cannot act as their visitors. Browsers must reach that " +
-					"port, by default the site's port plus 1000. Enabled on newly created sites. Has no effect with " +
-					"`KIOSC_APP_ORIGIN_URL` or `KIOSC_APP_DOMAIN`."},
+					"port, by default the site's port plus 1000. New sites turn it on, and resetting it turns it off. " +
+					"Has no effect with `KIOSC_APP_ORIGIN_URL` or `KIOSC_APP_DOMAIN`."},
 			{"KIOSC_APP_LISTEN", "app-listen", Node, address(&m.AppListen, "").like("127.0.0.1:9080"),
 				"Listen address of the apps' origin. Defaults to `KIOSC_LISTEN` with its port plus 1000."},
 			{"KIOSC_APP_ORIGIN_URL", "app-origin-url", Site,

@@ -32,7 +32,7 @@ func TestBrowserIsolation_AppsCannotReadKioscPages(t *testing.T) {
 	}{
 		{name: "one origin", setting: testbed.SingleOrigin, readsAPI: true, readsOtherApp: true},
 		{name: "second port", readsOtherApp: true},
-		{name: "second host name", setting: "KIOSC_APP_URL=http://apps.localhost:PORT", readsOtherApp: true},
+		{name: "second host name", setting: "KIOSC_APP_ORIGIN_URL=http://apps.localhost:PORT", readsOtherApp: true},
 		{name: "subdomains", setting: "KIOSC_APP_DOMAIN=apps.localhost"},
 	} {
 		t.Run(setup.name, func(t *testing.T) {
