@@ -76,11 +76,11 @@ func showSwept(w io.Writer, all []client.CleanupResult, done, would, none string
 		if len(one.DeletedVolumes) > 0 {
 			result += "; deletes volumes: " + strings.Join(one.DeletedVolumes, ", ")
 		}
-		if len(one.SavedVolumes) > 0 {
-			result += "; takes final snapshots of: " + strings.Join(one.SavedVolumes, ", ")
-		}
 		if len(one.KeptVolumes) > 0 {
 			result += "; keeps volumes: " + strings.Join(one.KeptVolumes, ", ")
+		}
+		if len(one.SavedVolumes) > 0 {
+			result += "; takes final snapshots of: " + strings.Join(one.SavedVolumes, ", ")
 		}
 		rows = append(rows, []string{one.Project, one.Title, one.ID, one.State, result})
 	}

@@ -174,7 +174,8 @@ func TestVolumes_SurviveMaintenance(t *testing.T) {
 	volumes := func() string { return c.Machines.Docker("d1", "volume", "ls", "-q") }
 	require.Contains(t, volumes(), "-course")
 	c.CLI("container", "stop", n.app, "--wait")
-	require.Contains(t, c.CLI("container", "remove-stopped"), "deletes volumes: course; keeps volumes: w-{user}")
+	require.Contains(t, c.CLI("container", "remove-stopped"),
+		"deletes volumes: course; keeps volumes: w-{user}; takes final snapshots of: course")
 	c.CLI("container", "remove-stopped", "--remove")
 	c.Wait(moment, "the common volume is deleted", func() bool { return !strings.Contains(volumes(), "-course") })
 	require.Len(t, strings.Fields(volumes()), 2)
