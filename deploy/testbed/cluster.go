@@ -426,7 +426,7 @@ func (c *Cluster) clean() {
 	for _, n := range nodes {
 		n.Kill()
 		if c.Failed() {
-			c.Logf("%s wrote:\n%s", n.Name, n.process.tail())
+			fmt.Fprintf(c.Output(), "%s wrote:\n%s\n", n.Name, n.process.tail())
 		}
 	}
 	if c.options.Shared && c.id != "" {

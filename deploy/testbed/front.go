@@ -140,7 +140,7 @@ func (f *Front) Transport(dialer *net.Dialer, http2 bool) *http.Transport {
 func (f *Front) clean() {
 	f.process.kill()
 	if f.Failed() {
-		f.Logf("%s wrote:\n%s", f.process.name, f.process.tail())
+		fmt.Fprintf(f.Output(), "%s wrote:\n%s\n", f.process.name, f.process.tail())
 	}
 }
 

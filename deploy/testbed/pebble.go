@@ -126,7 +126,7 @@ func (p *Pebble) clean() {
 	p.authority.kill()
 	p.resolver.kill()
 	if p.Failed() {
-		p.Logf("pebble wrote:\n%s", p.authority.tail())
+		fmt.Fprintf(p.TB.Output(), "pebble wrote:\n%s\n", p.authority.tail())
 	}
 }
 

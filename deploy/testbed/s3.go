@@ -2,6 +2,7 @@ package testbed
 
 import (
 	"crypto/x509"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -74,7 +75,7 @@ func StartS3(t testing.TB, host, bucket string) *S3 {
 	t.Cleanup(func() {
 		s.Kill()
 		if t.Failed() {
-			t.Logf("the S3 store wrote:\n%s", s.process.tail())
+			fmt.Fprintf(t.Output(), "the S3 store wrote:\n%s\n", s.process.tail())
 		}
 	})
 	s.Start()

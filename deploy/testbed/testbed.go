@@ -148,7 +148,7 @@ func (a *LocalAgent) Stop() {
 	a.k.Helper()
 	a.process.stop(syscall.SIGTERM)
 	if a.k.Failed() {
-		a.k.Logf("the agent wrote:\n%s", a.process.tail())
+		fmt.Fprintf(a.k.Output(), "the agent wrote:\n%s\n", a.process.tail())
 	}
 }
 
@@ -184,7 +184,7 @@ func (k *Kiosc) Stop() string {
 func (k *Kiosc) clean() {
 	k.process.kill()
 	if k.Failed() {
-		k.Logf("kiosc wrote:\n%s", k.process.tail())
+		fmt.Fprintf(k.Output(), "kiosc wrote:\n%s\n", k.process.tail())
 	}
 	node := k.node()
 	ClearDocker(k.TB, "kiosc.node="+node, "kiosc.helper="+node) // helper containers have no node label

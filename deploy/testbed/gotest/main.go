@@ -2,10 +2,9 @@
 // line, the totals. It fails when a test failed or was skipped, or when none ran: a skipped test would look like a
 // passed one.
 //
-// If only a few tests failed and retry.txt lists all of them, each is run once more, alone, after all others. One that
-// passes then is flaky: it is reported with both outputs and doesn't fail the run. That keeps a long run useful on a
-// busy machine; the test still has a fault. Tests of pure logic, panics, data races and packages that ended early are
-// never retried. Run it in the repository's root.
+// If only a few tests failed, and retry.txt lists each of them with all of its failure messages, each is run once more,
+// alone. One that passes then is flaky: it is reported with both outputs and doesn't fail the run. Any other failure is
+// final, as are failed comparisons, panics, data races and packages that ended early. Run it in the repository's root.
 package main
 
 import (
@@ -24,7 +23,7 @@ const (
 
 func main() {
 	good := false
-	listed, err := listedTests(os.DirFS("."), retryList)
+	listed, err := parseRetries(os.DirFS("."), retryList)
 	if err == nil {
 		good, err = run(os.Args[1:], listed, os.Stdout, goTest)
 	}
@@ -38,7 +37,7 @@ func main() {
 }
 
 // run runs the tests and returns whether all is well. Packages are the arguments that begin with "./".
-func run(args []string, listed map[test]bool, to io.Writer, goTest func(*report, []string) error) (bool, error) {
+func run(args []string, listed retries, to io.Writer, goTest func(*report, []string) error) (bool, error) {
 	r := newReport(to)
 	if err := goTest(r, args); err != nil {
 		return false, err

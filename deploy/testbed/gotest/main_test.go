@@ -12,11 +12,11 @@ import (
 
 func TestRun(t *testing.T) {
 	pass := func(name string) string { return events(t, name, "pass", "") }
-	fail := func(name string) string { return events(t, name, "fail", "    a_test.go:3: bad\n") }
+	fail := func(name string) string { return events(t, name, "fail", "    a_test.go:3: Docker did not start\n") }
 	packageFailed := events(t, "", "fail", "FAIL\nFAIL\tkiosc/proxy\t0.032s\n")
-	listed := make(map[test]bool)
+	listed := make(retries)
 	for _, name := range []string{"TestA", "TestB", "TestC", "TestD"} {
-		listed[test{"kiosc/proxy", name}] = true
+		listed[test{"kiosc/proxy", name}] = []string{"Docker did not start"}
 	}
 	for name, c := range map[string]struct {
 		first string            // what "go test" says of all tests
@@ -107,7 +107,7 @@ import (
 func TestFlaky(t *testing.T) {
 	t.Run("part", func(t *testing.T) {
 		if os.Mkdir("made", 0o700) == nil {
-			t.Error("too early")
+			t.Fatal("much too early")
 		}
 		t.Log("in time")
 	})
@@ -120,7 +120,7 @@ func TestGood(t *testing.T) { t.Log("nobody reads this") }
 	t.Chdir(dir)
 	t.Setenv("GOFLAGS", "")
 	var out strings.Builder
-	listed := map[test]bool{{"example.org/module", "TestFlaky"}: true}
+	listed := retries{{"example.org/module", "TestFlaky"}: {"much too early"}}
 	good, err := run([]string{"-vet=off", "./...", "-run", "Flaky|Good"}, listed, &out, goTest)
 	require.NoError(t, err)
 	require.True(t, good, out.String())

@@ -26,6 +26,18 @@ func (t test) String() string { return strings.TrimSpace(t.pkg + " " + t.name) }
 type result struct {
 	counts  map[string]int // by the action of the event, such as "pass"
 	seconds float64
+	// failed are the names of the parts that failed, and messages their failureMessages.
+	failed, messages []string
+}
+
+// fail records the failure of the test or a subtest. Subtests end before their parent.
+func (r *result) fail(name, output string) {
+	messages := failureMessages(output)
+	inherited := slices.ContainsFunc(r.failed, func(other string) bool { return strings.HasPrefix(other, name+"/") })
+	if len(messages) == 0 && !inherited {
+		messages = []string{final}
+	}
+	r.failed, r.messages = append(r.failed, name), append(r.messages, messages...)
 }
 
 // report gathers what "go test -json" says, and writes it for people.
@@ -97,7 +109,7 @@ func (r *report) add(e event) {
 func (r *report) ended(e event, title string) {
 	name, _, sub := strings.Cut(e.Test, "/")
 	t := test{e.Package, name}
-	text := r.output[title]
+	text := cmp.Or(r.output[title], new(strings.Builder))
 	delete(r.output, title)
 	if e.Test == "" {
 		if e.Action == "skip" { // it has no tests
@@ -113,12 +125,12 @@ func (r *report) ended(e event, title string) {
 			r.results[t] = &result{counts: make(map[string]int)}
 		}
 		r.results[t].counts[e.Action]++
+		if e.Action == "fail" {
+			r.results[t].fail(e.Test, text.String())
+		}
 		if !sub {
 			r.results[t].seconds += e.Elapsed
 		}
-	}
-	if text == nil {
-		return
 	}
 	if e.Action != "pass" || r.verbose {
 		fmt.Fprint(r.to, text)
@@ -172,9 +184,9 @@ func (r *report) failed() (all []test) {
 }
 
 // retryable are the failed tests, where running them once more can mend the whole run.
-func (r *report) retryable(listed map[test]bool) []test {
+func (r *report) retryable(listed retries) []test {
 	all := r.failed()
-	unlisted := slices.ContainsFunc(all, func(t test) bool { return !listed[t] })
+	unlisted := slices.ContainsFunc(all, func(t test) bool { return !listed.permit(t, r.results[t].messages) })
 	if r.broken || unlisted || len(all) > maxRetried || r.total("skip") > 0 {
 		return nil
 	}
