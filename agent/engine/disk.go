@@ -35,9 +35,13 @@ const (
 // with the least free space comes first. The error is ErrElsewhere for an engine on another machine.
 func (e *Engine) Disks(ctx context.Context) (disks []wire.DiskSpace, err error) {
 	paths := e.dataPaths.Load()
-	if paths == nil {
+	if e.dataStale.Swap(false) || paths == nil {
 		found, err := e.findData(ctx)
+		if errors.Is(err, ErrElsewhere) {
+			e.dataPaths.Store(nil)
+		}
 		if err != nil {
+			e.dataStale.Store(true)
 			return nil, err
 		}
 		paths = &found

@@ -115,6 +115,7 @@ type Engine struct {
 	owned     sync.Map                 // Docker ids whose label was seen
 	id        atomic.Value             // the engine's own id; none until it was asked
 	dataPaths atomic.Pointer[[]string] // cached result of findData
+	dataStale atomic.Bool              // Docker may have restarted since findData
 	origins   origins
 
 	owners       owners

@@ -105,6 +105,33 @@ func TestRefresh_FollowsCgroupControllers(t *testing.T) {
 	require.Empty(t, e.Warnings())
 }
 
+func TestSpaces_SurviveRefresh(t *testing.T) {
+	t.Parallel()
+	var root atomic.Value
+	root.Store(t.TempDir())
+	e := behindMock(t, engine.Config{}, func(endpoint string) map[string]any {
+		if endpoint != "info" {
+			return nil
+		}
+		return map[string]any{"DockerRootDir": root.Load()}
+	})
+	_, err := e.Disks(t.Context())
+	require.NoError(t, err)
+	moved := t.TempDir()
+	require.NoError(t, syscall.Mount("tmpfs", moved, "tmpfs", 0, "size=1m"))
+	defer syscall.Unmount(moved, syscall.MNT_DETACH)
+	root.Store(moved)
+	require.NoError(t, e.Refresh(t.Context()))
+	_, err = e.Spaces()
+	require.NoError(t, err, "the disk is still monitored")
+
+	_, err = e.Disks(t.Context())
+	require.NoError(t, err)
+	spaces, err := e.Spaces()
+	require.NoError(t, err)
+	require.EqualValues(t, 1<<20, spaces[0].Total, "the new data root is found")
+}
+
 func TestDisks_ContainerdRoot(t *testing.T) {
 	t.Parallel()
 	withRoot := func(root string) *engine.Engine {

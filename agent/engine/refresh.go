@@ -11,7 +11,7 @@ import (
 
 // Refresh updates what depends on Docker's configuration. Call it whenever Docker may have restarted.
 func (e *Engine) Refresh(ctx context.Context) error {
-	e.dataPaths.Store(nil)
+	e.dataStale.Store(true) // until Disks is called, Spaces keeps monitoring the previous paths
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	info, err := e.docker.Info(ctx)

@@ -174,6 +174,9 @@ func (m *Meter) Reports(after uint64) (reports []*wire.SizeReport, version uint6
 	if after == m.version {
 		return nil, after
 	}
+	// m.low is updated only at the end of a round, but a volume that is reported as emptied must be writable at its
+	// next start.
+	low := m.low && m.isLow()
 	var report *wire.SizeReport
 	users := 0
 	for _, t := range m.targets() {
@@ -185,7 +188,7 @@ func (m *Meter) Reports(after uint64) (reports []*wire.SizeReport, version uint6
 		sample.Users = sample.Users[:min(len(sample.Users), wire.MaxSizeUsers)]
 		if users += len(sample.Users); report == nil || len(report.Samples) == wire.MaxSizeSamples ||
 			users > wire.MaxSizeUsers {
-			report, users = &wire.SizeReport{LowDisk: m.low}, len(sample.Users)
+			report, users = &wire.SizeReport{LowDisk: low}, len(sample.Users)
 			reports = append(reports, report)
 		}
 		report.Samples = append(report.Samples, sample)

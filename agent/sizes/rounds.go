@@ -39,6 +39,7 @@ type rounds struct {
 
 func (r *rounds) run(ctx context.Context) {
 	r.fast, r.slow = make(chan struct{}, fastWorkers), make(chan struct{}, slowWorkers)
+	_, _ = r.engine.Disks(ctx) // makes Spaces work in the first round, from which growth counts
 	var due time.Time
 	for again := true; ctx.Err() == nil; sleep(ctx, checkEvery) {
 		spaces, _ := r.engine.Spaces() // none for a Docker Engine on another machine
@@ -65,8 +66,8 @@ func (r *rounds) run(ctx context.Context) {
 	}
 }
 
-func (r *rounds) isLow() bool {
-	spaces, _ := r.engine.Spaces()
+func (m *Meter) isLow() bool {
+	spaces, _ := m.engine.Spaces()
 	return slices.ContainsFunc(spaces, func(s engine.Space) bool { return s.Free < lowMark(s) })
 }
 

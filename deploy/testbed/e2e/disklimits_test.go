@@ -33,11 +33,13 @@ type diskUser struct {
 
 func startSmallDisk(t *testing.T, kind testbed.Engine, unprivileged bool) smallDisk {
 	c := testbed.StartCluster(t, testbed.Options{
-		Managers:   1,
-		Agents:     1,
-		Engines:    []testbed.Engine{kind},
-		Disks:      map[string]string{"d1": "500m"},
-		ManagerEnv: []string{"KIOSC_METRICS_LISTEN=0.0.0.0:" + metricsPort},
+		Managers: 1,
+		Agents:   1,
+		Engines:  []testbed.Engine{kind},
+		Disks:    map[string]string{"d1": "500m"},
+		// Snapshots and the image archive start on timers, and briefly take all the space left on so small a disk.
+		ManagerEnv: []string{"KIOSC_METRICS_LISTEN=0.0.0.0:" + metricsPort, "KIOSC_SCHEDULED_SNAPSHOTS=false",
+			"KIOSC_IMAGE_ARCHIVE=false"},
 	})
 	if unprivileged { // as in the packaged systemd unit, so that it needs a helper container
 		wrapper := filepath.Join(t.TempDir(), "agent")
@@ -158,9 +160,10 @@ func TestDiskLimits_FullDisk(t *testing.T) {
 		s := startSmallDisk(t, kind, kind == testbed.Classic)
 		ana, bob := s.arrive("ana"), s.arrive("bob")
 		neighbor := bob.open()
-		bob.do("append", "/work/results", 60)
+		// After a measurement of a nearly complete file, the small remainder would not be recorded for ten minutes.
+		bob.do("create", "/work/results", 60)
 		bob.do("append", "/scratch", 8)
-		bob.do("append", "/cache/data", 8)
+		bob.do("create", "/cache/data", 8)
 		bob.do("sparse", "/work/sparse", 10_000)
 		bob.do("sparse", "/sparse", 10_000)
 		s.Wait(settling, "the sizes of bob's files", func() bool {

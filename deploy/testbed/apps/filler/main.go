@@ -7,14 +7,18 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func main() {
 	route("/", func(string, int) error { return nil })
 	route("/append", appendTo)
+	route("/create", create)
 	route("/sparse", func(file string, mib int) error {
 		if err := appendTo(file, 0); err != nil {
 			return err
@@ -56,4 +60,17 @@ func appendTo(file string, mib int) error {
 	defer f.Close()
 	_, err = f.Write(make([]byte, mib<<20))
 	return err
+}
+
+// create makes a file in a volume appear with its whole size, so that no measurement sees a part of it.
+func create(file string, mib int) error {
+	f, err := os.OpenFile(filepath.Dir(file), unix.O_TMPFILE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err := f.Write(make([]byte, mib<<20)); err != nil {
+		return err
+	}
+	return unix.Linkat(unix.AT_FDCWD, fmt.Sprint("/proc/self/fd/", f.Fd()), unix.AT_FDCWD, file, unix.AT_SYMLINK_FOLLOW)
 }
