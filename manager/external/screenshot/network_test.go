@@ -22,7 +22,8 @@ import (
 )
 
 // isolate moves the test's goroutine, and the processes that it starts, into a network that leads nowhere. WebRTC
-// ignores loopback, so it gets an interface.
+// ignores loopback, so it gets an interface. Chromium aborts its requests when the network changes, so the interface
+// must be up before the browser starts, and must not get an IPv6 address a second or two later.
 func isolate(t *testing.T) {
 	runtime.LockOSThread() // the thread exits with the test
 	require.NoError(t, syscall.Unshare(syscall.CLONE_NEWNET|syscall.CLONE_NEWNS))
@@ -32,8 +33,9 @@ func isolate(t *testing.T) {
 	require.NoError(t, syscall.Mount(resolver, "/etc/resolv.conf", "", syscall.MS_BIND, ""))
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount("/etc/resolv.conf", syscall.MNT_DETACH)) })
 	out, err := exec.Command("sh", "-ec", `ip link set lo up; ip link add near type veth peer name far
-		ip address add 192.0.2.1/24 dev near; ip link set near up; ip link set far up
-		ip route add default via 192.0.2.2`).CombinedOutput()
+		for name in near far; do ip link set $name addrgenmode none; ip link set $name up; done
+		ip address add 192.0.2.1/24 dev near; ip route add default via 192.0.2.2
+		timeout 30 sh -c 'until [ $(ip link | grep -c "state UP") = 2 ]; do sleep 0.05; done'`).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 }
 
@@ -63,9 +65,12 @@ async function call(url) {
 		await a.addIceCandidate({sdpMLineIndex: 0, candidate: "candidate:1 1 " + to});
 	}
 }
+// TURN over TCP to a host name crashes Chromium's network service, which loses all pending requests. So that call
+// comes last, and the completion signal is repeated until the service has restarted.
+const done = () => fetch("/done").catch(() => new Promise(resume => setTimeout(resume, 100)).then(done));
 Promise.allSettled(["stun:127.0.0.1:4000", "stun:stun.leak.test", "turn:127.0.0.1:4000", "turn:turn.leak.test",
-	"turn:127.0.0.1:4000?transport=tcp", "turn:tcp.leak.test?transport=tcp"].map(call))
-	.then(() => fetch("/done")).then(() => clearInterval(busy));
+	"turn:127.0.0.1:4000?transport=tcp"].map(call))
+	.then(() => call("turn:tcp.leak.test?transport=tcp")).then(done, done).then(() => clearInterval(busy));
 </script>`
 
 func TestTake_PageReachesOnlyTheDoor(t *testing.T) {
