@@ -71,8 +71,13 @@ func config(t testing.TB, name string) manager.Config {
 		Version:       "test",
 		NodeGrace:     time.Minute,
 		Logger:        slog.New(slog.DiscardHandler),
+		// All managers share this process. At the default, each pause of 0.55 seconds would depose every leader.
+		RaftMultiplier: 4,
 	}
 }
+
+// quickElections is for tests that wait until a manager has given up on finding a leader.
+func quickElections(cfg *manager.Config) { cfg.RaftMultiplier = 1 }
 
 // shortGrace is for tests that wait until a Docker host is given up.
 func shortGrace(cfg *manager.Config) { cfg.NodeGrace = dispatch.MinGrace }
@@ -399,7 +404,7 @@ func (j *journal) of(name string) (lines []string) {
 func TestWithoutQuorumReadsGoOnAndWritesAreRefused(t *testing.T) {
 	t.Parallel()
 	var log journal
-	all := three(t, func(cfg *manager.Config) {
+	all := three(t, quickElections, func(cfg *manager.Config) {
 		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)).With("at", cfg.Name)
 	})
 	l, others := leader(all)
@@ -447,7 +452,7 @@ func TestWithoutQuorumReadsGoOnAndWritesAreRefused(t *testing.T) {
 // power failure that they have not come back from.
 func TestAManagerAlone(t *testing.T) {
 	t.Parallel()
-	all := three(t, withAppHosts)
+	all := three(t, quickElections, withAppHosts)
 	l, others := leader(all)
 	survivor := others[0]
 	logIn := func(b *browser) (*http.Response, string) {

@@ -28,3 +28,8 @@ func (m *Manager) Propose(ctx context.Context, c state.Command) error {
 	_, err := m.node.Propose(ctx, c)
 	return err
 }
+
+// TransferLeadership has another voter take over.
+func (m *Manager) TransferLeadership(ctx context.Context) error {
+	return m.node.TransferLeadership(ctx)
+}

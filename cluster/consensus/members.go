@@ -57,8 +57,10 @@ func (n *Node) changed(f raft.IndexFuture) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipLost):
-		return errNoLeader
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
+		return ErrNoLeader
+	case errors.Is(err, raft.ErrLeadershipLost): // the next leader may have the entry
+		return ErrUnsure
 	}
 	return fmt.Errorf("changing the members of the cluster: %w", err)
 }
@@ -110,7 +112,7 @@ func (n *Node) Applied() uint64 { return n.store.AppliedIndex() }
 // VerifyLeader returns nil if this node leads and a majority has just confirmed it.
 func (n *Node) VerifyLeader() error {
 	if err := n.failure.await(n.raft.VerifyLeader()); err != nil {
-		return errNoLeader
+		return ErrNoLeader
 	}
 	return nil
 }

@@ -46,9 +46,11 @@ var ErrTooEarly = fault.New(fault.Unavailable, "Nothing was changed, because thi
 var (
 	errBusy = fault.New(fault.Unavailable, "Nothing was changed, because too many writes are pending. Try again in a "+
 		"few seconds.")
-	errNoLeader = fault.New(fault.Unavailable, "Nothing was changed, because the cluster has no leader. Try again in "+
+	// ErrNoLeader means that no leader has accepted a change.
+	ErrNoLeader = fault.New(fault.Unavailable, "Nothing was changed, because the cluster has no leader. Try again in "+
 		"a few seconds.")
-	errUnsure = fault.New(fault.Unavailable, "The change was not confirmed in time. Check whether it was applied "+
+	// ErrUnsure means that a change may or may not be committed.
+	ErrUnsure = fault.New(fault.Unavailable, "The change was not confirmed in time. Check whether it was applied "+
 		"before you try again.")
 )
 
@@ -186,7 +188,7 @@ func (n *Node) attempt(ctx context.Context, raw []byte) (state.Result, error) {
 	case <-n.log.writes.filled(): // this node can't apply it, whatever becomes of it
 		return state.Result{}, errFullUnsure
 	case <-ctx.Done():
-		return state.Result{}, errUnsure
+		return state.Result{}, ErrUnsure
 	}
 }
 
@@ -224,7 +226,7 @@ func (n *Node) awaitLeader(ctx context.Context) error {
 	select {
 	case <-pause.C:
 	case <-ctx.Done():
-		return errNoLeader
+		return ErrNoLeader
 	}
 	for {
 		changed := n.leaders.next()
@@ -233,7 +235,7 @@ func (n *Node) awaitLeader(ctx context.Context) error {
 			return nil
 		}
 		if gone >= n.patience {
-			return errNoLeader
+			return ErrNoLeader
 		}
 		patience := time.NewTimer(n.patience - gone)
 		select {
@@ -241,7 +243,7 @@ func (n *Node) awaitLeader(ctx context.Context) error {
 		case <-patience.C:
 		case <-ctx.Done():
 			patience.Stop()
-			return errNoLeader
+			return ErrNoLeader
 		}
 		patience.Stop()
 	}

@@ -137,6 +137,6 @@ func (w *waiting) skipped() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, one := range w.byNum {
-		one.settle(outcome{err: errUnsure})
+		one.settle(outcome{err: ErrUnsure})
 	}
 }

@@ -301,26 +301,30 @@ var (
 
 // RunNow has the leader run a task, on behalf of the event's user, and waits for its end, but not too long: then the
 // answer has no Last. The error has code Conflict where it is running already.
-func (r *Runner) RunNow(ctx context.Context, name string, e state.Event) (site.TaskStatus, error) {
+func (r *Runner) RunNow(ctx context.Context, name string, e state.Event) (out site.TaskStatus, err error) {
 	w := r.worker(name)
 	if w == nil {
 		return site.TaskStatus{}, errNoTask
 	}
 	in := runRequest{Name: name, User: cmp.Or(e.User, e.Via), Event: e}
-	switch leader := r.cfg.Node.Leader(); {
-	case leader == "":
-		return site.TaskStatus{}, errNoLeader
-	case leader == r.cfg.Self || r.cfg.Peers == nil:
+	err = r.cfg.Node.WithLeader(ctx, func(leader string) (err error) {
+		out, err = r.runAt(ctx, leader, in)
+		return err
+	}, errNoLeader) // after any other error, the task may have run
+	return out, err
+}
+
+func (r *Runner) runAt(ctx context.Context, leader string, in runRequest) (site.TaskStatus, error) {
+	if leader == r.cfg.Self || r.cfg.Peers == nil {
 		return r.runHere(ctx, in)
-	default:
-		var out runResponse
-		err := r.cfg.Peers.Call(ctx, leader, methodRun, in, &out)
-		if last := out.Last; last != nil {
-			last.Summary = msg.Stored(last.Summary.String(), msg.Decode(out.SummaryMsg))
-			last.Error = msg.Stored(last.Error.String(), msg.Decode(out.ErrorMsg))
-		}
-		return out.TaskStatus, err
 	}
+	var out runResponse
+	err := r.cfg.Peers.Call(ctx, leader, methodRun, in, &out)
+	if last := out.Last; last != nil {
+		last.Summary = msg.Stored(last.Summary.String(), msg.Decode(out.SummaryMsg))
+		last.Error = msg.Stored(last.Error.String(), msg.Decode(out.ErrorMsg))
+	}
+	return out.TaskStatus, err
 }
 
 func (r *Runner) runHere(ctx context.Context, in runRequest) (out site.TaskStatus, err error) {

@@ -161,7 +161,7 @@ func TestTasksEndWithTheLeadership(t *testing.T) {
 		inside.Store(false)
 		return "", ctx.Err()
 	}})
-	_, err := f.runner.RunNow(context.Background(), "long", state.Event{User: ""})
+	_, err := f.runner.RunNow(briefly(t), "long", state.Event{User: ""})
 	require.Equal(t, fault.Unavailable, fault.CodeOf(err), "it doesn't lead yet")
 	f.lead()
 	answered := make(chan error, 1)
@@ -276,6 +276,13 @@ func (w peers) Call(ctx context.Context, _, method string, in, out any) error {
 	return json.Unmarshal(body, out)
 }
 
+// briefly limits how long a request waits for a leader.
+func briefly(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 func TestRunNow_ThroughAnotherManager(t *testing.T) {
 	release := make(chan struct{})
 	task := tasks.Task{Name: "check", Schedule: tasks.Off, Run: func(ctx context.Context) (msg.Text, error) {
@@ -293,25 +300,24 @@ func TestRunNow_ThroughAnotherManager(t *testing.T) {
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, follower.Register(task))
-	run := func() (site.TaskStatus, error) {
+	run := func(ctx context.Context) (site.TaskStatus, error) {
 		ana := auth.Actor{User: state.User{Name: "ana"}}
-		return follower.RunNow(t.Context(), "check", timeline.NewEvent(ana, timeline.AppAdmin, "", "task_run", "run a task"))
+		return follower.RunNow(ctx, "check", timeline.NewEvent(ana, timeline.AppAdmin, "", "task_run", "run a task"))
 	}
-	_, err := run()
+	_, err := run(briefly(t))
 	require.Equal(t, fault.Unavailable, fault.CodeOf(err), "the other one does not lead yet")
-	f.lead()
 	type result struct {
 		site.TaskStatus
 		err error
 	}
 	ended := make(chan result, 1)
 	go func() {
-		out, err := run()
-		for fault.CodeOf(err) == fault.Unavailable { // until it leads
-			out, err = run()
-		}
+		out, err := run(t.Context())
 		ended <- result{out, err}
 	}()
+	require.Never(t, func() bool { return len(ended) > 0 }, 100*time.Millisecond, 10*time.Millisecond,
+		"the request waits for the leader")
+	f.lead()
 	f.await("the other manager knows that it runs", func() bool {
 		list, err := follower.Tasks(t.Context())
 		return err == nil && list[0].RunningSince != nil

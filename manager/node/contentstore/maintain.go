@@ -92,11 +92,15 @@ func (s *Service) removeLeftovers(ctx context.Context, p *place, before time.Tim
 }
 
 // Verify starts a verification on the leader.
-func (s *Service) Verify(ctx context.Context, full bool) (client.StoreJob, error) {
+func (s *Service) Verify(ctx context.Context, full bool) (job client.StoreJob, err error) {
 	if _, err := s.record(); err != nil {
 		return client.StoreJob{}, err
 	}
-	return s.start(ctx, s.cfg.Node.Leader(), jobRequest{Kind: kindVerify, Full: full})
+	err = s.cfg.Node.WithLeader(ctx, func(leader string) (err error) {
+		job, err = s.start(ctx, leader, jobRequest{Kind: kindVerify, Full: full})
+		return err
+	})
+	return job, err
 }
 
 // VerifyPresence checks that all content exists. It is a periodic task.

@@ -13,6 +13,7 @@ import (
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/node/peers"
 )
 
 const (
@@ -130,18 +131,20 @@ func (n *Controller) admit(ctx context.Context, from string, in AdmitRequest) (o
 
 // atLeader has the leader do something.
 func (n *Controller) atLeader(ctx context.Context, method string, in memberRequest) error {
-	switch leader := n.node.Leader(); leader {
-	case "":
-		return errNoLeader
-	case n.self:
-		return n.changes()[method](ctx, in)
-	default:
-		return n.cfg.Peers.Call(ctx, leader, method, in, &struct{}{})
-	}
+	return n.withLeader(ctx, func(leader string) error { return n.callAt(ctx, leader, method, in) })
 }
 
-var errNoLeader = fault.New(fault.Unavailable, "No leader is elected at the moment; nothing was changed. Try again "+
-	"in a few seconds.")
+// withLeader repeats a change that an election interrupts, so each change must be idempotent.
+func (n *Controller) withLeader(ctx context.Context, change func(leader string) error) error {
+	return n.node.WithLeader(ctx, change, consensus.ErrNoLeader, consensus.ErrUnsure, peers.ErrUnreachable)
+}
+
+func (n *Controller) callAt(ctx context.Context, manager, method string, in memberRequest) error {
+	if manager == n.self {
+		return n.changes()[method](ctx, in)
+	}
+	return n.cfg.Peers.Call(ctx, manager, method, in, &struct{}{})
+}
 
 // manager returns the record of a manager.
 func (n *Controller) manager(id string) (m state.Node, err error) {
@@ -199,10 +202,23 @@ func (n *Controller) takeVote(ctx context.Context, in memberRequest, doing msg.T
 	if err := n.checkQuorumWithout(ctx, in.Node, doing); err != nil {
 		return err
 	}
-	if err := n.propose(ctx, in, &state.ManagerVoteSet{Node: in.Node, Vote: false}); err != nil {
-		return err
+	// There may have been an election since the request was sent. Raft shuts down if a leader demotes itself.
+	if !n.node.Leading() || in.Node == n.self {
+		return consensus.ErrNoLeader
+	}
+	if !n.demotionBegun(in.Node) {
+		if err := n.propose(ctx, in, &state.ManagerVoteSet{Node: in.Node, Vote: false}); err != nil {
+			return err
+		}
 	}
 	return n.node.Demote(in.Node)
+}
+
+// demotionBegun reports whether a voter's demotion is already in the state, and so in the timeline.
+func (n *Controller) demotionBegun(id string) bool {
+	record, unknown := n.manager(id)
+	_, votes, err := n.votersWithout(id)
+	return unknown == nil && err == nil && record.NoVote && votes
 }
 
 // remove takes a manager out of the cluster: first its vote, then its certificate, so that it hears of it, then its
@@ -210,10 +226,12 @@ func (n *Controller) takeVote(ctx context.Context, in memberRequest, doing msg.T
 func (n *Controller) remove(ctx context.Context, in memberRequest) error {
 	n.voting.Lock()
 	defer n.voting.Unlock()
-	if err := n.takeVote(ctx, memberRequest{Node: in.Node}, "Removing"); err != nil {
-		return err
+	err := n.takeVote(ctx, memberRequest{Node: in.Node}, "Removing")
+	if err == nil {
+		err = n.propose(ctx, in, &state.NodeRemoved{Node: in.Node, At: time.Now().UTC()})
 	}
-	if err := n.propose(ctx, in, &state.NodeRemoved{Node: in.Node, At: time.Now().UTC()}); err != nil {
+	resumed := fault.CodeOf(err) == fault.NotFound && errors.Is(n.refuseRemoved(in.Node), wire.ErrRemoved)
+	if err != nil && !resumed {
 		return err
 	}
 	n.awaitApplied(ctx, in.Node, n.node.Status().Applied)

@@ -3,6 +3,7 @@ package membership
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/client"
+	"kiosc/manager/node/peers"
 	"kiosc/manager/service/site"
 )
 
@@ -337,22 +339,26 @@ func (n *Controller) RemoveManager(ctx context.Context, manager state.Node, e st
 
 // changeFollower has the leader change a manager. Where that one leads, another has to first.
 func (n *Controller) changeFollower(ctx context.Context, method string, in memberRequest) error {
-	if n.node.Leader() == in.Node {
-		if err := n.yield(ctx, in.Node); err != nil {
-			return err
+	return n.withLeader(ctx, func(leader string) (err error) {
+		if leader == in.Node {
+			if leader, err = n.yield(ctx, leader); err != nil {
+				return err
+			}
 		}
-	}
-	return n.atLeader(ctx, method, in)
+		return n.callAt(ctx, leader, method, in)
+	})
 }
 
 // yield has the leader hand over, and waits until another leads. Whether it can be spared is asked first of this
 // manager's own view of the others, which is as good as the leader's.
-func (n *Controller) yield(ctx context.Context, leader string) error {
+func (n *Controller) yield(ctx context.Context, leader string) (successor string, _ error) {
 	if err := n.checkQuorumWithout(ctx, leader, "Changing"); err != nil {
-		return err
+		return "", err
 	}
-	if err := n.atLeader(ctx, methodYield, memberRequest{}); err != nil {
-		return fault.New(fault.Conflict, "Nothing was changed, because this manager is the leader and no other "+
+	if err := n.callAt(ctx, leader, methodYield, memberRequest{}); errors.Is(err, peers.ErrUnreachable) {
+		return "", err
+	} else if err != nil {
+		return "", fault.New(fault.Conflict, "Nothing was changed, because this manager is the leader and no other "+
 			"manager can take over at the moment.")
 	}
 	ctx, cancel := context.WithTimeout(ctx, yieldPatience)
@@ -360,13 +366,13 @@ func (n *Controller) yield(ctx context.Context, leader string) error {
 	for {
 		changed := n.node.LeaderChanged()
 		if now := n.node.Leader(); now != "" && now != leader {
-			return nil
+			return now, nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fault.New(fault.Unavailable, "This manager is the leader, and the leadership transfer timed out. "+
-				"Try again.")
+			return "", fault.New(fault.Unavailable, "This manager is the leader, and the leadership transfer timed "+
+				"out. Try again.")
 		}
 	}
 }

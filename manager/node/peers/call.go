@@ -20,12 +20,13 @@ const callTimeout = 30 * time.Second
 func (p *Peers) Call(ctx context.Context, id, method string, in, out any) error {
 	tunnel, _ := p.peer(id).session()
 	if tunnel == nil {
-		return errUnreachable
+		return ErrUnreachable
 	}
 	return CallOn(ctx, tunnel, method, in, out)
 }
 
-var errUnreachable = fault.New(fault.Unavailable, "The manager responsible for this request is unreachable. Try "+
+// ErrUnreachable means that a call got no response. The other manager may have received it.
+var ErrUnreachable = fault.New(fault.Unavailable, "The manager responsible for this request is unreachable. Try "+
 	"again in a few seconds.")
 
 // CallOn is Call on a session that the caller has.
@@ -38,7 +39,7 @@ func CallOn(ctx context.Context, tunnel *wire.Session, method string, in, out an
 	}
 	stream, err := tunnel.Open(ctx, wire.Call, nil)
 	if err != nil {
-		return errUnreachable
+		return ErrUnreachable
 	}
 	defer stream.Kill()
 	deadline, _ := ctx.Deadline()
@@ -46,11 +47,11 @@ func CallOn(ctx context.Context, tunnel *wire.Session, method string, in, out an
 	stop := context.AfterFunc(ctx, func() { stream.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	if err := wire.Write(stream, &wire.CallRequest{Method: method, Body: body}); err != nil {
-		return errUnreachable
+		return ErrUnreachable
 	}
 	reply, err := wire.Read(stream)
 	if err != nil {
-		return errUnreachable
+		return ErrUnreachable
 	}
 	answer, ok := reply.(*wire.CallAnswer)
 	if !ok {
