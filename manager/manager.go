@@ -97,6 +97,7 @@ type Manager struct {
 	notices     *notices.Sender
 	tasks       *tasks.Runner
 	visits      *visits.Tracker
+	reads       *visits.Reads
 	usage       *usage.Collector
 	diskUsage   *diskusage.Collector
 	openID      *oidc.Client // nil for none
@@ -237,6 +238,7 @@ func (m *Manager) assemble() error {
 		}, Left: m.hub.Left})
 	m.cluster.Refuse(m.nodes.Refuse)
 	m.visits = visits.NewTracker(m.node, cfg.Logger)
+	m.reads = visits.NewReads(m.node, m.store, cfg.Logger)
 	m.tasks = tasks.New(tasks.Config{Node: m.node, Peers: m.peers, Self: m.own.Credentials.Peer().NodeID,
 		Schedules: cfg.Schedules, Settle: settle, Logger: cfg.Logger})
 	m.backups = &backup.Service{
@@ -268,6 +270,7 @@ func (m *Manager) assembleDispatch() {
 		Renew:     func(peer pki.Peer, csr []byte) ([]byte, error) { return m.nodes.Renew(peer, csr) },
 		Grace:     func() time.Duration { return max(m.now().NodeGrace, dispatch.MinGrace) },
 		FileHost:  cfg.Site.Files.Host(),
+		FileRead:  func(instance string, f *state.File) error { return m.service.Files.NoteAppRead(instance, f) },
 		Scarce:    func() bool { return m.nodes.Scarce() },
 		Logger:    cfg.Logger,
 		Handoff:   m.handoff,

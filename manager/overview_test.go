@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"kiosc/manager"
-	"kiosc/manager/auth"
 	"kiosc/manager/node/backup"
 )
 
@@ -25,8 +24,7 @@ func TestOverview_MissingBackupsAndTLS(t *testing.T) {
 	const missing, passphrase = "No backups are scheduled", "a long passphrase"
 	n := bootstrapped(t)
 	require.Contains(t, overview(n), missing)
-	_, err := n.m.Service().Site.Backup(t.Context(), auth.Operator(), passphrase)
-	require.NoError(t, err)
+	require.NoError(t, n.ask("POST /kioscadmin/api/backup", map[string]string{"passphrase": passphrase}, new([]byte)))
 	require.NotContains(t, overview(n), missing)
 
 	require.NotContains(t, overview(bootstrapped(t, func(cfg *manager.Config) {

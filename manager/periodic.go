@@ -8,13 +8,11 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/manager/auth"
 	"kiosc/manager/control/lifecycle"
 	"kiosc/manager/control/tasks"
 	"kiosc/manager/control/versioncheck"
 	"kiosc/manager/node/contentstore"
 	"kiosc/manager/service/site"
-	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/upstream"
 	"kiosc/manager/web/acme"
 	"kiosc/manager/web/gateway"
@@ -95,13 +93,12 @@ func (m *Manager) backupTask() []tasks.Task {
 	if m.cfg.Backups.Dir == "" {
 		return nil
 	}
-	run := func(ctx context.Context) (msg.Text, error) {
-		e := timeline.NewEvent(auth.Actor{}, timeline.AppAdmin, "", "backup_create", "create a backup of the cluster "+
-			"state")
-		if err := m.service.Timeline.RecordReading(ctx, e); err != nil {
-			return "", err
-		}
-		return m.backups.RunScheduled(ctx, m.cfg.Backups)
+	run := func(ctx context.Context) (summary msg.Text, err error) {
+		err = m.service.Site.RecordScheduledBackup(ctx, func() (stored bool, err error) {
+			summary, stored, err = m.backups.RunScheduled(ctx, m.cfg.Backups)
+			return stored, err
+		})
+		return summary, err
 	}
 	return []tasks.Task{{Name: backupTask, Schedule: "47 3 * * *", Timeout: time.Hour, Run: run,
 		About: "Creates and verifies a backup, and deletes the oldest ones."}}

@@ -56,6 +56,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	web, reports, rest := newParts(failed), newParts(failed), newParts(failed)
 	m.runRest(rest, front)
 	reports.run(m.visits.Run)
+	reports.run(m.reads.Run)
 	reports.run(m.service.People.RecordUses)
 	web.run(func(ctx context.Context) error {
 		m.awaitCluster(ctx)

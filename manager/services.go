@@ -39,6 +39,7 @@ func (m *Manager) newServices() *service.Services {
 		Transfers:   m.hub,
 		Resolve:     dispatch.Standalone,
 		Snapshots:   m.snapshots,
+		Reads:       m.reads,
 		Moved:       m.visits.Moved,
 		Address:     m.siteAddress(),
 		Dir:         m.cfg.DataDir,

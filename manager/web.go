@@ -185,7 +185,7 @@ func (m *Manager) front() (*fiber.App, *proxy.Server, error) {
 		Grace:          m.cfg.ShutdownTimeout,
 		EndStreams:     ui.Close,
 		Limits:         func() proxy.Limits { return m.now().Web.Limits },
-		Accessed:       func(t proxy.Target) { m.visits.Note(t.Container, t.User, t.Replica) },
+		Accessed:       gate.Accessed,
 		GoingAway:      func(t proxy.Target) bool { return m.service.Apps.GoingAway(t.Instance) },
 		Failed:         gate.Failed,
 		Explain:        gate.Explain,

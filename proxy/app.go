@@ -44,6 +44,8 @@ func (s *Server) serveApp(c *client, req *request, b body) bool {
 	}
 	_ = c.SetDeadline(time.Time{})
 	switch {
+	case conn.afterClose != nil:
+		conn.afterClose(conn.awaitClose(err))
 	case conn.writeErr != nil:
 		return false
 	case err == nil && conn.keep:
@@ -107,6 +109,8 @@ type appConn struct {
 	answered bool   // the head of the final response was sent
 	keep     bool   // and lets the connection carry another request
 	writeErr error
+
+	afterClose func(error) // see AfterClose
 }
 
 // appTLSConn also tells fasthttp that the connection is encrypted.
@@ -202,7 +206,7 @@ func (a *appConn) finalHead(head string) []byte {
 		}
 		kept = append(kept, line)
 	}
-	a.keep = framed && a.req.keepAlive() && a.body.done() && !a.run.draining.Load()
+	a.keep = framed && a.req.keepAlive() && a.body.done() && !a.run.draining.Load() && a.afterClose == nil
 	switch {
 	case !a.keep:
 		kept = append(kept, "Connection: close\r\n")

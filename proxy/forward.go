@@ -78,6 +78,7 @@ func (s *Server) serveAt(c *client, req *request, b body, at location, who Crede
 	}
 	s.counts.streams.Inc()
 	defer s.counts.streams.Dec()
+	target.Address = req.address
 	s.accessed(target)
 	if target.Failover != nil {
 		target.Failover.Stay()

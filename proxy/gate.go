@@ -56,6 +56,8 @@ type Target struct {
 	CookieLife time.Duration
 	// Failover is nil unless the instance is a replica.
 	Failover Failover
+	// Address is the client's, for Config.Accessed. Gates leave it to the Server.
+	Address string
 	// Request is the one that a Dialer connects for, for logs. Gates leave it to the Server.
 	Request RequestID
 }

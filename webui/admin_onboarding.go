@@ -97,7 +97,11 @@ func (ui *UI) setupGaps(v *request, tasks []site.TaskStatus) (gaps []concern, er
 	if err != nil {
 		return nil, err
 	}
-	for _, gap := range unprotected {
+	oldCommands, err := ui.svc.Site.BackupConcerns(v.Actor)
+	if err != nil {
+		return nil, err
+	}
+	for _, gap := range append(unprotected, oldCommands...) {
 		gaps = append(gaps, concern{gap.Text, gap.Page})
 	}
 	backedUp, err := ui.svc.Site.BackedUp(v.Actor, tasks)

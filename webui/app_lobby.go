@@ -56,6 +56,7 @@ func (p lobbyPage) Render(w io.Writer) error { return lobbyTemplate.Execute(w, p
 func (ui *UI) lobby(v *request) error {
 	view, err := ui.visited(v)
 	if err != nil {
+		ui.noteDenial(v, apps.Visit, err)
 		return err
 	}
 	if !view.Rights[auth.ProxyContainer] {

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/gofiber/fiber/v2"
+
+	"kiosc/manager/service/apps"
 )
 
 func (ui *UI) registerAppLogin(app *fiber.App) {
@@ -30,6 +32,7 @@ func (ui *UI) appLogin(v *request) error {
 	}
 	code, err := ui.svc.Apps.AppCode(v.Session, container, browser)
 	if err != nil {
+		ui.noteDenial(v, apps.Visit, err)
 		return err
 	}
 	return v.Redirect(ui.opts.AppHosts.LoginURL(container, code, next))

@@ -11,6 +11,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/versionarchive"
 	"kiosc/manager/auth"
+	"kiosc/manager/service/apps"
 	"kiosc/manager/service/archives"
 	"kiosc/manager/web/download"
 	"kiosc/manager/web/incoming"
@@ -33,6 +34,7 @@ func (ui *UI) registerArchives(app *fiber.App) {
 func (ui *UI) exportVersion(v *request) error {
 	view, p, err := ui.versionForm(v, auth.ExportVersion)
 	if err != nil {
+		ui.noteDenial(v, apps.VersionExport, err)
 		return err
 	}
 	p.frame = ui.frame(v, msg.New("Export %s", view.Title))

@@ -99,6 +99,7 @@ func (ui *UI) showCode(v *request) error {
 func (ui *UI) downloadCode(v *request) error {
 	view, err := ui.codeOwner(v)
 	if err != nil {
+		ui.noteDenial(v, apps.CodeDownload, err)
 		return err
 	}
 	body, err := ui.svc.Bundles.Download(v.UserContext(), v.Actor, view.Project, view.Bundle)

@@ -204,5 +204,12 @@ func (ui *UI) visited(v *request) (apps.ContainerView, error) {
 	return ui.svc.Apps.Visited(v.Actor, container)
 }
 
+// noteDenial records a denial of the container in the URL, for pages that fail before they request the data.
+func (ui *UI) noteDenial(v *request, access apps.Access, err error) {
+	if container, invalid := id(v.Ctx, "container"); invalid == nil {
+		ui.svc.Apps.NoteDenial(v.Actor, container, access, err)
+	}
+}
+
 // asVisitor tells whether a script asks for a container as its visitor has it.
 func asVisitor(v *request) bool { return v.Query("as") == "visitor" }

@@ -59,6 +59,7 @@ var lineChoices = []int{100, 500, apps.DefaultShownLines, 5000, apps.MaxShownLin
 func (ui *UI) logs(v *request) error {
 	view, err := ui.container(v)
 	if err != nil {
+		ui.noteDenial(v, apps.LogRead, err)
 		return err
 	}
 	p := logsPage{

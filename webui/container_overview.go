@@ -12,6 +12,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/files"
 	"kiosc/manager/service/timeline"
 )
 
@@ -100,8 +101,12 @@ func (ui *UI) addActivity(v *request, p *detailPage, view apps.ContainerView) er
 	if err != nil || !view.Rights[auth.ViewTimeline] {
 		return err
 	}
-	events, err := ui.svc.Timeline.List(v.Actor, view.Project,
-		timeline.Filter{Object: p.App, Limit: shownEvents, Scan: scannedEvents})
+	events, err := ui.svc.Timeline.List(v.Actor, view.Project, timeline.Filter{
+		Object: p.App,
+		Except: []string{apps.LogRead.Event, files.AppReadEvent}, // routine, and they would displace the changes
+		Limit:  shownEvents,
+		Scan:   scannedEvents,
+	})
 	for _, e := range events {
 		p.Events = append(p.Events, ui.eventRow(p.Language, e))
 	}

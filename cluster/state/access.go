@@ -29,6 +29,8 @@ type Access struct {
 	Instance string `cbor:",omitempty"`
 	// From is the user's former replica, if the user was diverted because it was unreachable.
 	From string `cbor:",omitempty"`
+	// Address is the client's IP address in the first request; optional.
+	Address string `cbor:",omitempty"`
 }
 
 // AppsAccessed notes who has used which apps, as one manager has seen it over a while: an entry for each request would
@@ -58,11 +60,13 @@ func (c *AppsAccessed) apply(tx *Tx) (any, error) {
 
 func (c *AppsAccessed) needs() (level FeatureLevel) {
 	for _, a := range c.Accesses {
-		if a.From != "" {
-			return ReplicaFailover
-		}
-		if a.Instance != "" {
-			level = spec.OwnInstances
+		switch {
+		case a.Address != "":
+			return Level7
+		case a.From != "":
+			level = ReplicaFailover
+		case a.Instance != "":
+			level = max(level, spec.OwnInstances)
 		}
 	}
 	return level
@@ -120,6 +124,9 @@ func (tx *Tx) noteAccess(a Access, cont *Container) error {
 			Description: msg.Key("open the app of {container}"),
 			Objects:     []EventObject{{Label: "container", Name: cont.Title, Model: "Container", ID: cont.ID}},
 			Status:      EventOK,
+		}
+		if a.Address != "" {
+			e.Extra = map[string]string{AddressDetail: a.Address}
 		}
 		if err := tx.record(e); err != nil {
 			return err

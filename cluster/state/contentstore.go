@@ -83,6 +83,8 @@ func (c *ContentStoreRestored) apply(tx *Tx) (any, error) {
 type Backup struct {
 	At        time.Time
 	Scheduled bool `cbor:",omitempty"`
+	// Unconfirmed means that the backup is not known to have succeeded. It may exist all the same.
+	Unconfirmed bool `cbor:",omitempty"`
 }
 
 // Backups lists the recorded backups, oldest first.
@@ -98,17 +100,29 @@ type BackupsRecorded struct {
 	ManualSince, ScheduledSince time.Time
 }
 
+func (c *BackupsRecorded) needs() FeatureLevel {
+	if c.Add.Unconfirmed {
+		return Level7
+	}
+	return 0
+}
+
 func (c *BackupsRecorded) apply(tx *Tx) (any, error) {
 	list, err := tx.Backups()
 	if err != nil {
 		return nil, err
 	}
+	add := c.Add
+	same := func(b Backup) bool { return b.At.Equal(add.At) && b.Scheduled == add.Scheduled }
+	if i := slices.IndexFunc(list, same); i >= 0 && !list[i].Unconfirmed {
+		add.Unconfirmed = false // the record also stands for a backup that has succeeded
+	}
 	list = slices.DeleteFunc(list, func(b Backup) bool {
-		return b.At.Equal(c.Add.At) && b.Scheduled == c.Add.Scheduled ||
+		return same(b) ||
 			b.Scheduled && b.At.Before(c.ScheduledSince) || !b.Scheduled && b.At.Before(c.ManualSince)
 	})
-	if !c.Add.At.IsZero() {
-		list = append(list, c.Add)
+	if !add.At.IsZero() {
+		list = append(list, add)
 		slices.SortStableFunc(list, func(a, b Backup) int { return a.At.Compare(b.At) })
 	}
 	return nil, tx.put(store.Meta, metaBackups, list)

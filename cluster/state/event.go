@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -64,6 +65,19 @@ type Event struct {
 	Classified bool
 	// DescriptionMsg and DetailMsg are Description and Extra["detail"] for translation; see msg.Stored.
 	DescriptionMsg, DetailMsg msg.Text `cbor:",omitempty" json:"-"`
+}
+
+// AddressDetail is the key of the client's IP address in Event.Extra.
+const AddressDetail = "address"
+
+// WithoutAddress returns a copy of the event that lacks the client's IP address.
+func (e *Event) WithoutAddress() Event {
+	out := *e
+	if _, has := e.Extra[AddressDetail]; has {
+		out.Extra = maps.Clone(e.Extra)
+		delete(out.Extra, AddressDetail)
+	}
+	return out
 }
 
 // Sentence is the description with the names of what it is about.

@@ -73,6 +73,11 @@ func (c *FeatureLevelReached) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 	}
+	if before == Version2Level {
+		if err := tx.noteVersion2Clients(); err != nil {
+			return nil, err
+		}
+	}
 	return nil, tx.indexUserNames()
 }
 
@@ -82,4 +87,13 @@ func (tx *Tx) FeatureLevel() FeatureLevel {
 		return FeatureLevel(binary.BigEndian.Uint16(v))
 	}
 	return 0
+}
+
+// FeatureLevel is Tx.FeatureLevel of the current state.
+func (s *Store) FeatureLevel() (level FeatureLevel, err error) {
+	err = s.View(func(tx *Tx) error {
+		level = tx.FeatureLevel()
+		return nil
+	})
+	return level, err
 }

@@ -70,6 +70,8 @@ var recordTypes = map[string]any{
 	"logs":                       LogChunk{},
 	"manager_secrets":            nil,
 	"members":                    nil,
+	"reads":                      recentRead{},
+	"meta/version2_clients":      nil,
 	"meta/backups":               []Backup{},
 	"meta/content_store":         ContentStore{},
 	"meta/cluster":               Cluster{},

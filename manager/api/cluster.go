@@ -1,8 +1,6 @@
 package api
 
 import (
-	"bufio"
-
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/state"
@@ -43,9 +41,7 @@ func (a *API) registerCluster(api fiber.Router) {
 			in:      client.JoinTokenInput{},
 			out:     client.Secret{},
 		})
-	a.route(api, "/backup", adminMedia, methods{fiber.MethodPost: a.backup}).
-		post(about{summary: "Create a backup of the cluster state, for use with kiosc restore", right: auth.Administer,
-			in: client.BackupInput{}, needs: []string{"passphrase"}, text: fiber.MIMEOctetStream})
+	a.registerBackups(api)
 	a.route(api, "/nodes/retrieve/:node", adminMedia, reading(answer(a.showNode))).
 		get(about{
 			summary: "Show a node and its containers",
@@ -99,21 +95,6 @@ func (a *API) joinToken(c *fiber.Ctx, actor auth.Actor) (out client.Secret, err 
 	}
 	out.Token, err = a.service.Site.JoinToken(c.UserContext(), actor, named(c, "role"), in.Rotate)
 	return out, err
-}
-
-// backup sends the backup piece by piece. One that breaks off lacks its checksum, and so is none.
-func (a *API) backup(c *fiber.Ctx, actor auth.Actor) error {
-	in, err := body[client.BackupInput](c, "passphrase")
-	if err != nil {
-		return err
-	}
-	write, err := a.service.Site.Backup(c.UserContext(), actor, in.Passphrase)
-	if err != nil {
-		return err
-	}
-	c.Set(fiber.HeaderContentType, fiber.MIMEOctetStream)
-	stream(c, func(out *bufio.Writer) error { return write(out) })
-	return nil
 }
 
 func (a *API) showNode(c *fiber.Ctx, actor auth.Actor) (client.NodeStatus, error) {

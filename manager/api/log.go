@@ -87,7 +87,7 @@ func (a *API) downloadLog(c *fiber.Ctx, actor auth.Actor) error {
 	if err := filter.Validate(); err != nil {
 		return err
 	}
-	if _, _, err := a.service.Apps.Logs(actor, container, apps.LogFilter{}, 0); err != nil {
+	if err := a.service.Apps.CheckLogDownload(actor, container); err != nil {
 		return err
 	}
 	name, kind := container+".log", "text/plain; charset=utf-8"

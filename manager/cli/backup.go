@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"kiosc/cluster/blob/s3"
+	"kiosc/cluster/human"
 	"kiosc/manager/client"
 	"kiosc/manager/node/backup"
 	"kiosc/manager/settings"
@@ -49,28 +50,53 @@ func newBackup() *cobra.Command {
 			if !utf8.ValidString(admin.Passphrase) {
 				return errors.New("no backup was written: the passphrase is not valid UTF-8; save its file as UTF-8")
 			}
-			from := func() (io.ReadCloser, error) {
-				return admin.Backup(cmd.Context(), client.BackupInput{Passphrase: admin.Passphrase})
+			var id string
+			err := writeBackup(cmd, args[0], admin.Passphrase, func() (io.ReadCloser, error) {
+				in := client.BackupInput{Passphrase: admin.Passphrase, Confirm: true}
+				body, err := admin.Backup(cmd.Context(), in)
+				if err != nil {
+					return nil, err
+				}
+				id = body.ID
+				return body, nil
+			})
+			if id != "" {
+				admin.confirmBackup(cmd, id, err)
 			}
-			if args[0] == "-" {
-				return printBackup(cmd, admin.Passphrase, from)
-			}
-			kept, err := keep(args[0], admin.Passphrase, from)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "Wrote %s, %d bytes, and verified that it can be restored.\n", args[0],
-				kept.Size)
-			fmt.Fprintln(cmd.ErrOrStderr(), "It contains no images or volumes. To recover those, you also need the "+
-				"content store; see \"kiosc store status\".")
-			warnIfUnencrypted(cmd, kept.Header)
-			return nil
+			return err
 		},
 	}
 	admin.add(cmd, append([]string{passphraseVariable}, settings.ForS3...)...)
 	cmd.Flags().BoolVar(&verify, "verify", false, "verify an existing backup, like \"kiosc backup verify\"")
 	cmd.AddCommand(newBackupVerify())
 	return cmd
+}
+
+// writeBackup stores a verified backup in a file, or prints it.
+func writeBackup(cmd *cobra.Command, file, passphrase string, from func() (io.ReadCloser, error)) error {
+	if file == "-" {
+		return printBackup(cmd, passphrase, from)
+	}
+	kept, err := keep(file, passphrase, from)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "Wrote %s, %d bytes, and verified that it can be restored.\n", file, kept.Size)
+	fmt.Fprintln(cmd.ErrOrStderr(), "It contains no images or volumes. To recover those, you also need the "+
+		"content store; see \"kiosc store status\".")
+	warnIfUnencrypted(cmd, kept.Header)
+	return nil
+}
+
+// confirmBackup reports the result to the manager. If that fails, the site does not count the backup, but it is valid.
+func (c *connection) confirmBackup(cmd *cobra.Command, id string, failure error) {
+	result := client.BackupResult{ID: id}
+	if failure != nil {
+		result.Error = human.Sanitize(failure.Error())
+	}
+	if err := c.ConfirmBackup(cmd.Context(), result); err != nil && failure == nil {
+		printWarning(cmd, "the backup is complete, but the site could not record that: "+err.Error())
+	}
 }
 
 func newBackupVerify() *cobra.Command {
@@ -139,12 +165,13 @@ func verifyBackup(cmd *cobra.Command, v *settings.Values, path string) error {
 	return nil
 }
 
-// warnIfUnencrypted reports a backup of an older manager. It is not converted, because a rollback needs a backup that
+// warnIfUnencrypted reports a backup in format 1. It is not converted, because a rollback needs a backup that
 // the older version can restore.
 func warnIfUnencrypted(cmd *cobra.Command, h backup.Header) {
 	if !h.Encrypted {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: this backup is not encrypted, because kiosc %s wrote it. Its data, "+
-			"including deleted files, can be read without the passphrase. Replace it after upgrading.\n", h.Kiosc)
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: this backup is not encrypted, because an old manager or command took "+
+			"it (manager version %s). Its data, possibly including deleted files, can be read without the "+
+			"passphrase. Replace it after upgrading.\n", h.Kiosc)
 	}
 }
 

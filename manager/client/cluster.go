@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"io"
 	"time"
 )
 
@@ -59,11 +58,6 @@ type JoinTokenInput struct {
 	Rotate bool `json:"rotate"` // replace the current token
 }
 
-// BackupInput holds the passphrase that encrypts a backup.
-type BackupInput struct {
-	Passphrase string `json:"passphrase"`
-}
-
 // ClusterStatus returns the status of the cluster and its nodes. It works without a quorum.
 func (c *Client) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
 	return call[ClusterStatus](ctx, c, get("/kioscadmin/api/cluster"))
@@ -82,10 +76,4 @@ func (c *Client) Rotate(ctx context.Context, in RotateInput) (RotationStatus, er
 // JoinToken returns the join token for the role manager or agent.
 func (c *Client) JoinToken(ctx context.Context, role string, in JoinTokenInput) (Secret, error) {
 	return call[Secret](ctx, c, post("/kioscadmin/api/cluster/join-token/{role}", role).json(in))
-}
-
-// Backup streams a backup. Check it with "kiosc backup verify", which detects truncation. The caller must close the
-// stream.
-func (c *Client) Backup(ctx context.Context, in BackupInput) (io.ReadCloser, error) {
-	return c.download(ctx, post("/kioscadmin/api/backup").json(in))
 }

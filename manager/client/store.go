@@ -20,7 +20,7 @@ type StoreStatus struct {
 	Sections []StoreSection `json:"sections"`
 	// Managers starts with the manager that responded.
 	Managers []StoreManager `json:"managers"`
-	// OldestBackup is the time of the oldest backup whose content is kept, or null.
+	// OldestBackup is the time of the oldest successful backup whose content is kept, or null.
 	OldestBackup *time.Time `json:"oldest_backup"`
 	// Jobs has the running or latest job of each manager.
 	Jobs []StoreJob `json:"jobs"`

@@ -8,11 +8,17 @@ import (
 	"fmt"
 	"io"
 	"mime/multipart"
+	"net/http"
 	"time"
 )
 
 // download sends a request whose response is a stream. It may take any time, but must not stall.
 func (c *Client) download(ctx context.Context, r *request) (io.ReadCloser, error) {
+	body, _, err := c.downloadWithHeader(ctx, r)
+	return body, err
+}
+
+func (c *Client) downloadWithHeader(ctx context.Context, r *request) (io.ReadCloser, http.Header, error) {
 	streaming, cancel := context.WithCancelCause(ctx)
 	limit := c.cfg.Timeout + r.extraTime
 	timer := time.AfterFunc(limit, func() { cancel(noResponse(limit)) })
@@ -20,9 +26,9 @@ func (c *Client) download(ctx context.Context, r *request) (io.ReadCloser, error
 	timer.Stop()
 	if err != nil {
 		cancel(nil)
-		return nil, c.wrap(ctx, err)
+		return nil, nil, c.wrap(ctx, err)
 	}
-	return &downloadBody{client: c, body: response.Body, ctx: streaming, cancel: cancel}, nil
+	return &downloadBody{client: c, body: response.Body, ctx: streaming, cancel: cancel}, response.Header, nil
 }
 
 // downloadBody fails if a read exceeds Config.IdleTimeout. The time between reads does not count.

@@ -98,6 +98,7 @@ type Config struct {
 	Transfers  transfer.Runner
 	Snapshots  volumes.Snapshots
 	Moved      func(state.Access)
+	Reads      timeline.Reads
 	// Screenshot is that of apps.Config.
 	Screenshot func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error)
 
@@ -133,6 +134,8 @@ type Settings struct {
 	InviteLife time.Duration
 	// SessionLife is how long a login lasts at most, SessionIdle how long one that isn't used; 0 for the defaults.
 	SessionLife, SessionIdle time.Duration
+	// UnencryptedBackups says which clients get backups in the unencrypted format.
+	UnencryptedBackups site.BackupPolicy
 	// KeepTimeline is how long events of the timeline are kept; 0 for always.
 	KeepTimeline time.Duration
 	// LocalUsers says that the invited may make an account with a password of Kiosc's own, and that users with a
@@ -155,7 +158,7 @@ func New(cfg Config) *Services {
 	if cfg.Check == nil {
 		cfg.Check = func(map[string]string) map[string]msg.Text { return nil }
 	}
-	s.Timeline = timeline.New(timeline.Config{Node: cfg.Node, Health: cfg.Health, Logger: cfg.Logger})
+	s.Timeline = timeline.New(timeline.Config{Node: cfg.Node, Health: cfg.Health, Reads: cfg.Reads, Logger: cfg.Logger})
 	s.People = people.New(people.Config{
 		Node:           cfg.Node,
 		Timeline:       s.Timeline,
@@ -184,6 +187,8 @@ func New(cfg Config) *Services {
 		Branding:      func() site.Branding { return now().Branding },
 		CheckSettings: cfg.Check,
 		Logger:        cfg.Logger,
+
+		UnencryptedBackups: func() site.BackupPolicy { return now().UnencryptedBackups },
 	})
 	s.Upstream = upstream.New(upstream.Config{
 		Settings:   set.Upstream,

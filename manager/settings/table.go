@@ -458,6 +458,15 @@ func (v *Values) table() []Section {
 				"Number of scheduled backups to keep."},
 		},
 	}, {
+		Title: "Requested backups", Of: Manager | Dev,
+		Settings: []Setting{
+			{"KIOSC_UNENCRYPTED_BACKUPS", "unencrypted-backups", Site,
+				oneOf(&m.Site.UnencryptedBackups, site.UnencryptedAuto, site.UnencryptedAuto, site.UnencryptedAllow,
+					site.UnencryptedForbid).titled("Unencrypted backups"),
+				"Unencrypted backups for old `kiosc backup` commands: `allow`, `forbid` or `auto`. `auto` allows " +
+					"them unless such commands were already getting encrypted backups."},
+		},
+	}, {
 		Title: "Content store", Of: Manager | Dev,
 		About: "The [content store](store.md) holds archived images and volume snapshots.",
 		Settings: []Setting{

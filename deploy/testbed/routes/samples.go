@@ -256,6 +256,7 @@ var samples = []Sample{
 	{routes: `overview/settings`, fields: "?saved="},
 	{routes: `POST /kioscadmin/overview/settings`, fields: "KIOSC_SITE_NAME={unique}&reset=",
 		undo: "PATCH " + adminAPI + "settings/update {defaultSettings}"},
+	{routes: `POST /kioscadmin/api/backup/result`, Unreleased: true, Refusal: "not requested a backup"},
 	{routes: `POST /kioscadmin/backups/create`, Refusal: "no backup location"},
 	{routes: `settings/update`, fields: `settings={"KIOSC_SITE_NAME":"{unique}"}`,
 		undo: "PATCH " + adminAPI + "settings/update {defaultSettings}"},

@@ -32,6 +32,9 @@ func (s *session) sendFile(ctx context.Context, stream *wire.Stream, head wire.F
 	}()
 	stream.SetDeadline(time.Now().Add(fileTimeout))
 	f, err := s.fileFor(ctx, head)
+	if err == nil && s.hub.cfg.FileRead != nil {
+		err = s.hub.cfg.FileRead(head.Container, &f)
+	}
 	if err != nil {
 		s.logger.Debug("cannot send a small file to an agent", "container", head.Container, "file", head.File,
 			"reason", err)

@@ -45,6 +45,8 @@ type Config struct {
 	Grace func() time.Duration
 	// FileHost is the name by which containers find their project's small files; empty where they get none.
 	FileHost string
+	// FileRead records that an instance is fetching a small file, which is sent only if that succeeds; optional.
+	FileRead func(instance string, f *state.File) error
 	// Scarce tells whether managers have too little room on their disks for the lines of containers; nil for never.
 	Scarce func() bool
 	// Handoff is where agents on this machine hand connections to apps over; nil for nowhere, and then NoHandoff says

@@ -28,6 +28,7 @@ type Span[K comparable] struct {
 	Key         K
 	Detail      string // what was noted with the first
 	First, Last time.Time
+	Repeated    bool // an earlier span of this key was reported
 }
 
 // Config is what a Recorder works with.
@@ -36,6 +37,9 @@ type Config[K comparable] struct {
 	Of string
 	// Max is how many keys are remembered. Notes of others are dropped.
 	Max int
+	// Owner is optional. One owner has at most MaxOwned of the keys, so that it cannot displace all others.
+	Owner    func(K) string
+	MaxOwned int
 	// Every is how soon something new is reported.
 	Every time.Duration
 	// Pause is the time without a note after which the next one counts as new; 0 for never.
@@ -52,6 +56,7 @@ type Recorder[K comparable] struct {
 
 	mu      sync.Mutex
 	of      map[K]*entry
+	owned   map[string]int
 	dropped int // notes that found no room
 }
 
@@ -65,20 +70,21 @@ type entry struct {
 
 // New makes a Recorder that Run lets report.
 func New[K comparable](cfg Config[K]) *Recorder[K] {
-	return &Recorder[K]{cfg: cfg, of: make(map[K]*entry)}
+	return &Recorder[K]{cfg: cfg, of: make(map[K]*entry), owned: make(map[string]int)}
 }
 
-// Note says that something happens now.
-func (r *Recorder[K]) Note(key K, detail string) {
+// Note says that something happens now. It returns false if there is no space for the key.
+func (r *Recorder[K]) Note(key K, detail string) bool {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.of[key]
 	if e == nil {
-		if len(r.of) >= r.cfg.Max {
+		if len(r.of) >= r.cfg.Max || r.cfg.Owner != nil && r.owned[r.cfg.Owner(key)] >= r.cfg.MaxOwned {
 			r.dropped++
-			return
+			return false
 		}
+		r.countOwned(key, 1)
 		e = &entry{}
 		r.of[key] = e
 	}
@@ -86,6 +92,17 @@ func (r *Recorder[K]) Note(key K, detail string) {
 		e.first, e.detail = now, detail
 	}
 	e.last = now
+	return true
+}
+
+func (r *Recorder[K]) countOwned(key K, change int) {
+	if r.cfg.Owner == nil {
+		return
+	}
+	owner := r.cfg.Owner(key)
+	if r.owned[owner] += change; r.owned[owner] == 0 {
+		delete(r.owned, owner)
+	}
 }
 
 // Last is when something happened last; zero where that isn't remembered.
@@ -133,9 +150,11 @@ func (r *Recorder[K]) due(repeat time.Duration) (list []Span[K]) {
 	for key, e := range r.of {
 		switch {
 		case r.isDue(e, repeat):
-			list = append(list, Span[K]{key, e.detail, e.first.UTC().Round(0), e.last.UTC().Round(0)})
+			list = append(list, Span[K]{key, e.detail, e.first.UTC().Round(0), e.last.UTC().Round(0),
+				!e.reported.IsZero()})
 		case e.first.IsZero() && time.Since(e.last) >= forgetAfter:
 			delete(r.of, key)
+			r.countOwned(key, -1)
 		}
 	}
 	if r.dropped > 0 {

@@ -1,5 +1,5 @@
-// Package visits records who uses which app through this manager, and which requests failed. It makes no access
-// decisions.
+// Package visits records who uses which app and reads which data through this manager, and which requests failed or
+// were denied. It makes no access decisions.
 //
 // Invariant: Note and Failed only touch memory, so they never delay a request.
 package visits
@@ -51,6 +51,7 @@ func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
 				Last:      s.Last,
 				Instance:  s.Key.instance,
 				From:      s.Key.from,
+				Address:   s.Detail,
 			})
 		}
 		_, err := node.Propose(ctx, c)
@@ -103,11 +104,17 @@ func NewTracker(node Proposer, logger *slog.Logger) *Tracker {
 
 // Note says that a user uses an app now, and which replica of it; empty where it has none. Of those who review an app
 // nothing is noted.
-func (b *Tracker) Note(container, user, replica string) {
+func (b *Tracker) Note(container, user, replica string) { b.NoteFrom(container, user, replica, "") }
+
+// NoteFrom is Note with the client's IP address, which needs state.Level7. That of a public visitor is dropped.
+func (b *Tracker) NoteFrom(container, user, replica, address string) {
 	if state.CameForReview(user) {
 		return
 	}
-	b.visits.Note(visit{container, user, replica, ""}, "")
+	if state.CameInPublic(user) {
+		address = ""
+	}
+	b.visits.Note(visit{container, user, replica, ""}, address)
 }
 
 // Moved records that a user was diverted to another replica.

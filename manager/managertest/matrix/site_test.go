@@ -280,12 +280,15 @@ var clusterOperations = []operation{
 		rest: []string{"GET /kioscadmin/api/store", "GET /kioscadmin/api/store/jobs/{manager}",
 			`POST /kioscadmin/api/store/verify {}`, `POST /kioscadmin/api/store/migrate {}`,
 			"POST /kioscadmin/api/store/reset"}},
-	{name: "make a backup", right: auth.Administer, in: once,
+	{name: "make a backup", right: auth.Administer, in: once, conflicts: true,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Site.Backup(c.ctx, a, "a long passphrase")
-			return err
+			request := site.BackupRequest{Passphrase: "a long passphrase", Confirm: true}
+			b, err := c.Service.Site.Backup(c.ctx, a, request)
+			_, concerns := c.Service.Site.BackupConcerns(a)
+			return errors.Join(err, concerns, c.Service.Site.ConfirmBackup(c.ctx, a, client.BackupResult{ID: b.ID}))
 		},
-		rest: []string{`POST /kioscadmin/api/backup {"passphrase":"a long passphrase"}`}},
+		rest: []string{`POST /kioscadmin/api/backup?confirm=true {"passphrase":"a long passphrase"}`,
+			`POST /kioscadmin/api/backup/result {"id":"unknown"}`}},
 	{
 		name:  "remove what has exited, stop everything",
 		right: auth.Administer,

@@ -245,7 +245,11 @@ func (noCluster) NewJoinToken(context.Context, string, bool, state.Event) (strin
 
 type noBackups struct{}
 
-func (noBackups) Backup(io.Writer, string) error { return nil }
+func (noBackups) Prepare(time.Time, site.BackupOptions) (func(io.Writer) error, error) {
+	return func(io.Writer) error { return nil }, nil
+}
+
+func (noBackups) Completed(time.Time) {}
 
 func (noBackups) Stored(context.Context) (site.StoredBackups, error) {
 	return site.StoredBackups{}, nil

@@ -5,8 +5,8 @@
 //
 // Invariants:
 //   - A file with a wrong checksum is never accepted. Checking it needs no passphrase.
-//   - A new backup holds live records only, and everything but its Header is encrypted.
-//   - Decrypted data reaches a disk only in the data directory of a restore.
+//   - A new backup holds live records only. Except in version 1, everything but its Header is encrypted.
+//   - Decrypted data reaches a disk only in a data directory.
 //   - Memory use does not grow with the size of the state.
 package backup
 
@@ -63,6 +63,20 @@ type Passphrase struct {
 // Write writes the current state and the cluster keys, encrypted with the passphrase. It fills in the header's Index
 // and StateFormat.
 func Write(w io.Writer, from *state.Store, h Header, keys pki.Keys, passphrase string) error {
+	return writeFor(w, from, h, keys, passphrase, state.KnownLevel)
+}
+
+// writeFor is Write for a reader that accepts feature levels up to known.
+func writeFor(w io.Writer, from *state.Store, h Header, keys pki.Keys, passphrase string,
+	known state.FeatureLevel) error {
+	return writeFile(w, from, version, h, func(w io.Writer, head []byte, records store.Records) error {
+		return writePayload(w, passphrase, head, keys, state.HideLevel(records, known))
+	})
+}
+
+// writeFile writes what all versions have in common around a payload.
+func writeFile(w io.Writer, from *state.Store, version uint16, h Header,
+	payload func(w io.Writer, head []byte, records store.Records) error) error {
 	snapshot, err := from.Snapshot()
 	if err != nil {
 		return err
@@ -80,7 +94,7 @@ func Write(w io.Writer, from *state.Store, h Header, keys pki.Keys, passphrase s
 	if _, err := all.Write(append(begin, head...)); err != nil {
 		return fmt.Errorf("writing the backup: %w", err)
 	}
-	if err := writePayload(all, passphrase, head, keys, snapshot.Records); err != nil {
+	if err := payload(all, head, snapshot.Records); err != nil {
 		return fmt.Errorf("writing the backup: %w", err)
 	}
 	if _, err := w.Write(sum.Sum(nil)); err != nil {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"kiosc/cluster/pki"
+	"kiosc/cluster/state"
 	"kiosc/cluster/store"
 )
 
@@ -100,7 +101,7 @@ func (b *file) decrypt(passphrase string) (*contents, error) {
 	if err != nil {
 		return nil, altered(err)
 	}
-	return &contents{keys: keys, records: recordsOf(unpacked)}, nil
+	return &contents{keys: keys, records: state.RevealLevel(recordsOf(unpacked))}, nil
 }
 
 func recordsOf(r io.Reader) store.Records {

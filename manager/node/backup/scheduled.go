@@ -13,7 +13,9 @@ import (
 	"kiosc/cluster/blob/s3"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
 	"kiosc/manager/node/datadir"
+	"kiosc/manager/service/site"
 )
 
 // Config says where the leader keeps backups of its own. They need a passphrase.
@@ -25,24 +27,27 @@ type Config struct {
 	Keep       int // how many there are at most
 }
 
-// RunScheduled writes a backup, and removes the oldest ones only after that.
-func (s *Service) RunScheduled(ctx context.Context, cfg Config) (msg.Text, error) {
-	write := func(w io.Writer) error { return s.write(w, cfg.Passphrase) }
+// RunScheduled writes a backup, and removes the oldest ones only after that. stored reports whether the new backup is
+// verified and in place, which it can be despite an error.
+func (s *Service) RunScheduled(ctx context.Context, cfg Config) (summary msg.Text, stored bool, err error) {
+	options := site.BackupOptions{Format: site.EncryptedBackup, Passphrase: cfg.Passphrase}
+	write := func(w io.Writer) error { return s.write(w, options) }
 	dest, err := s.destination(cfg)
 	if err != nil {
-		return "", asFault(err)
+		return "", false, asFault(err)
 	}
-	s.Content.RecordBackup(true)
-	name := NameOf(s.ClusterID, time.Now())
+	now := time.Now()
+	s.Content.RecordBackup(state.Backup{At: now, Scheduled: true, Unconfirmed: true})
+	name := NameOf(s.ClusterID, now)
 	size, err := dest.Save(ctx, name, cfg.Passphrase, write)
-	if err == nil {
-		s.noteBackup()
+	if stored = err == nil; stored {
+		s.completed(state.Backup{At: now, Scheduled: true})
 	}
 	removed, pruneErr := Prune(ctx, dest, s.ClusterID, cfg.Keep)
 	if err := errors.Join(err, pruneErr, s.release(ctx, dest)); err != nil {
-		return "", asFault(err)
+		return "", stored, asFault(err)
 	}
-	return msg.New("wrote %s (%s), removed %d old backups", name, msg.Bytes(size), removed), nil
+	return msg.New("wrote %s (%s), removed %d old backups", name, msg.Bytes(size), removed), true, nil
 }
 
 // release lets the content store drop what only removed backups refer to.
@@ -65,11 +70,7 @@ func (s *Service) destination(cfg Config) (Destination, error) {
 	if cfg.Bucket == nil {
 		return Directory(cfg.Dir), nil
 	}
-	size, err := s.Node.Store().Size()
-	if err == nil {
-		err = s.Disk.Check(size)
-	}
-	if err != nil {
+	if err := s.checkSpace(); err != nil {
 		return nil, fmt.Errorf("preparing the directory for verifying the backup before its upload: %w", err)
 	}
 	return Remote{Client: cfg.Bucket, Through: filepath.Join(s.DataDir, datadir.BackupDir)}, nil

@@ -10,13 +10,15 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/pki"
+	"kiosc/cluster/state"
 	"kiosc/manager/node/datadir"
 	"kiosc/manager/node/disk"
+	"kiosc/manager/service/site"
 )
 
 // Content keeps the images and snapshots that backups refer to.
 type Content interface {
-	RecordBackup(scheduled bool)
+	RecordBackup(state.Backup)
 	// ReleaseBackups is called with the time of the oldest scheduled backup that still exists.
 	ReleaseBackups(ctx context.Context, oldest time.Time) error
 }
@@ -37,31 +39,53 @@ type Service struct {
 	listing singleflight.Group
 }
 
-// Backup implements site.Backups.
-func (s *Service) Backup(w io.Writer, passphrase string) error {
-	s.Content.RecordBackup(false)
-	err := s.write(w, passphrase)
-	if err == nil {
-		s.noteBackup()
+// Prepare implements site.Backups.
+func (s *Service) Prepare(at time.Time, o site.BackupOptions) (func(io.Writer) error, error) {
+	if o.Format == site.UnencryptedBackup {
+		if err := s.checkSpace(); err != nil {
+			return nil, err
+		}
 	}
-	return err
+	s.Content.RecordBackup(state.Backup{At: at, Unconfirmed: true})
+	return func(w io.Writer) error { return s.write(w, o) }, nil
 }
 
-func (s *Service) write(w io.Writer, passphrase string) error {
-	err := Write(w, s.Node.Store(), Header{
+// Completed implements site.Backups.
+func (s *Service) Completed(at time.Time) { s.completed(state.Backup{At: at}) }
+
+// checkSpace fails if the data directory has no space for a copy of the state.
+func (s *Service) checkSpace() error {
+	size, err := s.Node.Store().Size()
+	if err != nil {
+		return err
+	}
+	return s.Disk.Check(size)
+}
+
+func (s *Service) write(w io.Writer, o site.BackupOptions) (err error) {
+	h := Header{
 		ClusterID: s.ClusterID,
 		CreatedAt: time.Now().UTC(),
 		Term:      s.Node.Term(),
 		Kiosc:     s.Version,
-	}, s.Keys.Keys(), passphrase)
+	}
+	switch from, keys := s.Node.Store(), s.Keys.Keys(); {
+	case o.Format == site.UnencryptedBackup:
+		err = writeVersion1(w, from, h, keys, o.Passphrase, s.DataDir)
+	case o.OldReader:
+		err = writeFor(w, from, h, keys, o.Passphrase, state.Version2Level)
+	default:
+		err = Write(w, from, h, keys, o.Passphrase)
+	}
 	if err != nil {
 		s.Logger.Error("a backup failed", "error", err)
 	}
 	return err
 }
 
-// noteBackup notes that there is a backup of now, for the metrics.
-func (s *Service) noteBackup() {
+// completed records a successful backup, for the content store's status and the metrics.
+func (s *Service) completed(backup state.Backup) {
+	s.Content.RecordBackup(backup)
 	s.Logger.Info("created a backup")
 	if err := datadir.NoteBackup(s.DataDir); err != nil {
 		s.Logger.Warn("cannot record the time of the backup", "error", err)

@@ -6,14 +6,63 @@ import (
 	"io"
 	"os"
 
+	"github.com/klauspost/compress/zstd"
+
 	"kiosc/cluster/pki"
+	"kiosc/cluster/state"
 	"kiosc/cluster/store"
 )
+
+// writeVersion1 is Write for clients that cannot read version 2. It needs space for a copy of the state in dir.
+func writeVersion1(w io.Writer, from *state.Store, h Header, keys pki.Keys, passphrase, dir string) (err error) {
+	deriving.Lock()
+	h.WrappedKey, err = pki.WrapKeys(keys, passphrase)
+	deriving.Unlock()
+	if err != nil {
+		return fmt.Errorf("wrapping the cluster key: %w", err)
+	}
+	return writeFile(w, from, 1, h, func(w io.Writer, _ []byte, records store.Records) error {
+		live, err := copyRecords(dir, state.HideLevel(records, state.Version1Level))
+		if err != nil {
+			return err
+		}
+		defer live.Close()
+		packed, err := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1))
+		if err != nil {
+			return err
+		}
+		if _, err := io.Copy(packed, live); err != nil {
+			return err
+		}
+		return packed.Close()
+	})
+}
+
+// copyRecords returns an unlinked bbolt file. Unlike the state's own file, it has no deleted data in its free pages.
+func copyRecords(dir string, records store.Records) (*os.File, error) {
+	f, err := os.CreateTemp(dir, ".kiosc-backup-")
+	if err != nil {
+		return nil, fmt.Errorf("creating a temporary file for the backup: %w", err)
+	}
+	defer os.Remove(f.Name()) // if Create cannot open it
+	err = store.Create(f.Name(), func(visit func(store.Record) error) error {
+		if err := os.Remove(f.Name()); err != nil {
+			return err
+		}
+		return records(visit)
+	})
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
 
 // unwrap opens a version 1 payload: a compressed, unencrypted bbolt file, which is unpacked in dir. Without a
 // passphrase the contents have no keys.
 func (b *file) unwrap(p Passphrase, dir string) (c *contents, err error) {
-	c = &contents{records: func(visit func(store.Record) error) error { return b.readSnapshot(dir, visit) }}
+	stored := func(visit func(store.Record) error) error { return b.readSnapshot(dir, visit) }
+	c = &contents{records: state.RevealLevel(stored)}
 	if p.Text == "" {
 		return c, nil
 	}

@@ -24,6 +24,8 @@ type Retention struct {
 	Uploads time.Time
 	// Backups are the times of the retained backups, oldest first.
 	Backups []time.Time
+	// Confirmed are those of them that are known to have succeeded.
+	Confirmed []time.Time
 }
 
 // InBackup reports whether a retained backup can refer to content that the state referred to between two times. It is
@@ -44,6 +46,9 @@ func (s *Service) Retention() (Retention, error) {
 		for _, b := range backups {
 			if b.Scheduled || b.At.After(manualSince) {
 				r.Backups = append(r.Backups, b.At)
+				if !b.Unconfirmed {
+					r.Confirmed = append(r.Confirmed, b.At)
+				}
 			}
 		}
 		return err
@@ -54,12 +59,12 @@ func (s *Service) Retention() (Retention, error) {
 	return r, err
 }
 
-// RecordBackup protects the content of a backup that is about to be written. Backups must work without a leader, so a
-// later check repeats a failed attempt.
-func (s *Service) RecordBackup(scheduled bool) {
+// RecordBackup protects the content of a backup that is about to be written, and is called again if that has succeeded.
+// Backups must work without a leader, so a later check repeats a failed attempt.
+func (s *Service) RecordBackup(backup state.Backup) {
 	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
 	defer cancel()
-	backup := state.Backup{At: time.Now().UTC().Truncate(time.Minute), Scheduled: scheduled}
+	backup.At = backup.At.UTC().Truncate(time.Minute)
 	if s.cfg.Node.Leader() == "" || s.recordBackups(ctx, state.BackupsRecorded{Add: backup}) != nil {
 		s.missed.Store(&backup)
 	}
@@ -84,6 +89,11 @@ func (s *Service) recordBackups(ctx context.Context, c state.BackupsRecorded) er
 		return nil
 	}
 	c.ManualSince = time.Now().UTC().Add(-s.cfg.Settings().BackupLife)
-	_, err := s.cfg.Node.Propose(ctx, &c)
+	level, err := s.cfg.Node.Store().FeatureLevel()
+	if err != nil {
+		return err
+	}
+	c.Add.Unconfirmed = c.Add.Unconfirmed && level >= state.Level7
+	_, err = s.cfg.Node.Propose(ctx, &c)
 	return err
 }

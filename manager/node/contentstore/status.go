@@ -55,8 +55,8 @@ func (s *Service) Status(ctx context.Context) (client.StoreStatus, error) {
 	if err != nil {
 		return status, err
 	}
-	if len(keep.Backups) > 0 {
-		status.OldestBackup = &keep.Backups[0]
+	if len(keep.Confirmed) > 0 {
+		status.OldestBackup = &keep.Confirmed[0]
 	}
 	lists, err := s.allJobs(ctx)
 	for _, list := range lists {

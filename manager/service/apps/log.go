@@ -120,6 +120,11 @@ func (s *Service) Logs(a auth.Actor, id string, f LogFilter, n int) (lines []sta
 		return nil, 0, err
 	}
 	n = min(max(n, 0), MaxShownLines)
+	if n > 0 {
+		if err := s.noteLogAccess(a, id, LogRead); err != nil {
+			return nil, 0, err
+		}
+	}
 	p := pick(a, f)
 	err = s.viewLog(a, id, func(tx *state.Tx) error {
 		lines, place, err = tx.LogTail(id, n)
@@ -199,6 +204,9 @@ func (p *picker) everything() bool {
 func (s *Service) LogsSince(a auth.Actor, id string, f LogFilter,
 	place uint64) (lines []state.LogEntry, next uint64, more bool, err error) {
 	if err := f.Validate(); err != nil {
+		return nil, 0, false, err
+	}
+	if err := s.noteLogAccess(a, id, LogRead); err != nil {
 		return nil, 0, false, err
 	}
 	err = s.viewLog(a, id, func(tx *state.Tx) error {

@@ -2,6 +2,7 @@ package apps
 
 import (
 	"context"
+	"errors"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
@@ -59,16 +60,39 @@ func (s *Service) Move(ctx context.Context, a auth.Actor, id, project string) (s
 	} else if err != nil {
 		return c, err
 	}
-	// Neither event names the other project, whose existence may be confidential.
+	// Neither project's event names the other project, whose existence may be confidential.
 	left := ContainerEvent(a, &c, "move_container", "move container {container} to another project")
 	arrived := ContainerEvent(a, &c, "move_container", "move container {container} from another project")
 	arrived.Project = project
-	return timeline.Act[state.Container](ctx, s.cfg.Timeline, &state.ContainerMoved{
+	move, err := state.Record(left, &state.ContainerMoved{
 		Container: id,
 		From:      c.Project,
 		To:        project,
 		Arrival:   arrived,
 		User:      a.User.Name,
 		Time:      left.Time,
-	}, left)
+	})
+	if err != nil {
+		return c, err
+	}
+	both, err := s.siteMoveEvent(a, &c, project)
+	if err != nil {
+		return c, err
+	}
+	return timeline.Act[state.Container](ctx, s.cfg.Timeline, move, both)
+}
+
+// siteMoveEvent names both projects. It belongs to neither, so only administrators see it.
+func (s *Service) siteMoveEvent(a auth.Actor, c *state.Container, target string) (state.Event, error) {
+	e := ContainerEvent(a, c, "move_container_projects", "move container {container} from {from} to {to}")
+	e.Project = ""
+	err := s.store.View(func(tx *state.Tx) error {
+		from, _, errFrom := tx.Project(c.Project)
+		to, _, errTo := tx.Project(target)
+		e.Objects = append(e.Objects,
+			state.EventObject{Label: "from", Name: from.Title, Model: "Project", ID: from.ID},
+			state.EventObject{Label: "to", Name: to.Title, Model: "Project", ID: to.ID})
+		return errors.Join(errFrom, errTo)
+	})
+	return e, err
 }

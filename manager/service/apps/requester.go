@@ -29,6 +29,16 @@ func (s *Service) RequesterByCookie(cookie, container, address string) Requester
 	return s.requester(p.session, container, address)
 }
 
+// HolderOfCookie returns the user or link visitor to whom an app's cookie belongs.
+func (s *Service) HolderOfCookie(cookie, container string) (auth.Actor, error) {
+	p, err := s.openPass(cookie, cookieContext(container))
+	if err != nil {
+		return auth.Actor{}, err
+	}
+	a, _, err := s.cfg.People.VisitorByHash(p.session, false)
+	return a, err
+}
+
 func (s *Service) requester(hash []byte, container, address string) Requester {
 	a, _, err := s.cfg.People.VisitorByHash(hash, false)
 	if err != nil || state.CameForReview(a.User.Name) {

@@ -21,6 +21,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/files"
+	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/versions"
 )
 
@@ -41,6 +42,7 @@ func (s *Service) Export(ctx context.Context, a auth.Actor, id string) (*Export,
 		err = a.CheckIn(s.store, v.Project, auth.ExportVersion)
 	}
 	if err != nil {
+		s.cfg.Apps.NoteDenial(a, id, apps.VersionExport, err)
 		return nil, err
 	} else if v.Tombstone != nil {
 		return nil, state.ErrWithdrawn
@@ -55,7 +57,7 @@ func (s *Service) Export(ctx context.Context, a auth.Actor, id string) (*Export,
 		e := apps.ContainerEvent(a, &subject, "export_version",
 			msg.New("export version %s of container {container}", v.Name))
 		e.Extra = map[string]string{"version": id}
-		err = s.cfg.Timeline.RecordReading(ctx, e)
+		err = s.cfg.Timeline.RecordReading(ctx, timeline.WithAddress(e, a))
 	}
 	if err != nil {
 		leave()

@@ -8,6 +8,7 @@ package bundles
 
 import (
 	"archive/zip"
+	"cmp"
 	"context"
 	"io"
 	"io/fs"
@@ -129,12 +130,14 @@ func (s *Service) Code(ctx context.Context, a auth.Actor, project, id string) (C
 // Download returns a bundle as a zip file, which the caller must close.
 func (s *Service) Download(ctx context.Context, a auth.Actor, project, id string) (io.ReadCloser, error) {
 	code, err := s.Code(ctx, a, project, id)
-	if err != nil {
+	e, exists, eventErr := s.downloadEvent(a, project, id)
+	if exists && timeline.IsDenial(err) {
+		s.cfg.Timeline.NoteDenial(a, e)
+	}
+	if err := cmp.Or(err, eventErr); err != nil {
 		return nil, err
 	}
-	e := timeline.NewEvent(a, timeline.AppContainers, project, "bundle_download", "download the code of an app")
-	e.Extra = map[string]string{"bundle": id}
-	if err := s.cfg.Timeline.RecordReading(ctx, e); err != nil {
+	if err := s.cfg.Timeline.RecordRead(ctx, a, e); err != nil {
 		return nil, err
 	}
 	ctx = context.WithoutCancel(ctx) // the response is sent after the handler has returned

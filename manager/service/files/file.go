@@ -405,6 +405,10 @@ func (s *Service) Get(a auth.Actor, id string) (v FileView, err error) {
 func (s *Service) Open(a auth.Actor, id string) (FileView, *state.FileContent, error) {
 	v, err := s.Get(a, id)
 	if err != nil {
+		s.noteDenial(a, id, err)
+		return v, nil, err
+	}
+	if err := s.cfg.Timeline.NoteRead(a, downloadEvent(a, &v.File)); err != nil {
 		return v, nil, err
 	}
 	return v, s.store.FileContent(&v.File), nil

@@ -114,19 +114,19 @@ func (s *Service) takeOver(ctx context.Context, id Identity,
 
 // LogInAs takes over somebody who has proven elsewhere to be it, and opens a session.
 func (s *Service) LogInAs(ctx context.Context, id Identity,
-	rules GroupRules) (secret string, user state.User, err error) {
+	rules GroupRules, address string) (secret string, user state.User, err error) {
 	if err := s.admits(); err != nil {
 		return "", user, err
 	}
 	if user, err = s.TakeOver(ctx, id, rules); err != nil {
 		return "", user, err
 	}
-	secret, err = s.openSession(ctx, user, string(id.AuthType), id.ProviderSession)
+	secret, err = s.openSession(ctx, user, string(id.AuthType), address, id.ProviderSession)
 	return secret, user, err
 }
 
 // openSession logs a user in, who has proven by a method, such as LOCAL, to be it.
-func (s *Service) openSession(ctx context.Context, user state.User, method string,
+func (s *Service) openSession(ctx context.Context, user state.User, method, address string,
 	providerSession []byte) (string, error) {
 	if err := s.store.View(func(tx *state.Tx) error {
 		if tx.FeatureLevel() < state.ProviderSessions {
@@ -143,7 +143,7 @@ func (s *Service) openSession(ctx context.Context, user state.User, method strin
 	e.Extra = map[string]string{"auth_type": method}
 	_, err := timeline.Act[any](ctx, s.cfg.Timeline, &state.SessionOpened{Session: state.Session{
 		Hash: hash, User: user.ID, CreatedAt: at, ExpiresAt: at.Add(s.SessionLife()), ProviderSession: providerSession,
-	}}, e)
+	}}, timeline.WithAddress(e, auth.Actor{}.From(address)))
 	return secret, err
 }
 

@@ -37,7 +37,7 @@ func (s *Service) LogIn(ctx context.Context, name, password, address string) (se
 	if err != nil {
 		return "", err
 	}
-	return s.openSession(ctx, user, string(user.Auth()), nil)
+	return s.openSession(ctx, user, string(user.Auth()), address, nil)
 }
 
 // CheckLogin is LogIn for a program that wants an API token instead of a session.

@@ -48,7 +48,7 @@ func (s *Service) noteFailure(ctx context.Context, name, address string) {
 	}
 	e := timeline.NewEvent(auth.Actor{}, timeline.AppUsers, "", "login_failed", "failed login as {name}",
 		state.EventObject{Label: "name", Name: name, Model: "User"})
-	e.Status, e.Extra, e.Classified = state.EventFailed, map[string]string{"address": address}, true
+	e.Status, e.Extra, e.Classified = state.EventFailed, map[string]string{state.AddressDetail: address}, true
 	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
 	if _, err := s.cfg.Node.Propose(ctx, &state.Recorded{Event: e}); err != nil {

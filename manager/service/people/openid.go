@@ -87,7 +87,7 @@ func (s *Service) FinishOpenID(ctx context.Context, kept string, r oidc.Return,
 		Groups:          p.Groups,
 		Partial:         p.Partial,
 		ProviderSession: providerSession(p.Issuer, p.Session),
-	}, s.cfg.OpenIDRules)
+	}, s.cfg.OpenIDRules, address)
 	if err != nil {
 		s.cfg.Logger.Warn("login rejected: the OpenID Connect user is not allowed to log in", "user", p.Name,
 			"subject", p.Subject, "from", address, "error", err)

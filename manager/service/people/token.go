@@ -105,7 +105,7 @@ func newToken(a, owner auth.Actor, in TokenInput, hash []byte) (state.Token, sta
 	}
 	e := tokenEvent(a, owner.User, token, "token_create", "create the API token {token}")
 	e.Extra = map[string]string{"scope": string(token.Scope), "project": token.Project}
-	return token, e
+	return token, timeline.WithAddress(e, a)
 }
 
 // Tokens lists the actor's API tokens.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
 )
@@ -36,7 +37,7 @@ type BackupStatus struct {
 	ListError msg.Text
 	// Task is nil if scheduled backups are not configured.
 	Task *TaskStatus
-	// Requested is the time of the last request for a backup. It is only set if Task is nil.
+	// Requested is the time of the last request that succeeded. It is only set if Task is nil.
 	Requested time.Time
 }
 
@@ -51,7 +52,7 @@ func (s *Service) BackupStatus(ctx context.Context, a auth.Actor) (out BackupSta
 	}
 	at := slices.IndexFunc(tasks, func(t TaskStatus) bool { return t.Name == BackupTask })
 	if at < 0 {
-		events, err := s.cfg.Timeline.List(a, "", timeline.Filter{Name: "backup_create", Limit: 1})
+		events, err := s.cfg.Timeline.List(a, "", timeline.Filter{Name: backupEvent, Status: state.EventOK, Limit: 1})
 		if len(events) > 0 {
 			out.Requested = events[0].Time
 		}

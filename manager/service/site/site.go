@@ -7,6 +7,7 @@ package site
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"kiosc/cluster/consensus"
@@ -27,6 +28,8 @@ type Config struct {
 	Rotations Rotations
 	Backups   Backups
 	Content   ContentStore
+	// UnencryptedBackups may change at any time.
+	UnencryptedBackups func() BackupPolicy
 	// Settings are all of this manager as it was started.
 	Settings []Setting
 	// Branding is what the institute shows on the pages; it may change at any time.
@@ -41,6 +44,8 @@ type Config struct {
 type Service struct {
 	cfg   Config
 	store *state.Store
+	// lastBackup is the event of the backup that was last requested from this manager.
+	lastBackup atomic.Pointer[state.Event]
 }
 
 // New makes a Service.

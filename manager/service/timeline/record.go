@@ -3,6 +3,7 @@ package timeline
 import (
 	"cmp"
 	"context"
+	"maps"
 	"strings"
 	"time"
 
@@ -44,6 +45,17 @@ func NewEvent(a auth.Actor, app, project, name string, description msg.Text, obj
 	}
 }
 
+// WithAddress adds the actor's IP address to an event's details. Only administrators see it.
+func WithAddress(e state.Event, a auth.Actor) state.Event {
+	if !a.Address.IsValid() {
+		return e
+	}
+	extra := map[string]string{state.AddressDetail: a.Address.String()}
+	maps.Copy(extra, e.Extra)
+	e.Extra = extra
+	return e
+}
+
 // UserObject is a user in an event, which its description names {user}.
 func UserObject(u state.User) state.EventObject {
 	return state.EventObject{Label: "user", Name: u.Name, Model: "User", ID: u.ID}
@@ -81,9 +93,20 @@ const readingPatience = 5 * time.Second
 // leader only the operator on the machine itself goes on, who may need them to bring the cluster back: then this
 // manager's log alone has it.
 func (t *Timeline) RecordReading(ctx context.Context, e state.Event) error {
+	level, err := t.store.FeatureLevel()
+	if err != nil {
+		return err
+	}
+	if level < state.Level7 && e.Project != "" {
+		e = e.WithoutAddress() // older managers would show it to the project's owners
+	}
+	return t.commitReading(ctx, &e, &state.Recorded{Event: e})
+}
+
+func (t *Timeline) commitReading(ctx context.Context, e *state.Event, c state.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, readingPatience)
 	defer cancel()
-	_, err := Propose[any](ctx, t, &state.Recorded{Event: e})
+	_, err := Propose[any](ctx, t, c)
 	if err != nil && e.Via == auth.ViaConsole {
 		t.cfg.Logger.Warn("data was read without a leader; the timeline has no event for it, and recent changes may "+
 			"be missing", "event", e.Sentence(), "error", err)

@@ -4,6 +4,7 @@
 // Invariants:
 //   - An actor's change and its event are committed atomically.
 //   - Classified events, and the details of other events, are shown only to actors with the permission.
+//   - IP addresses are shown only to administrators.
 package timeline
 
 import (
@@ -27,6 +28,7 @@ import (
 type Config struct {
 	Node   *consensus.Node
 	Health *health.Health
+	Reads  Reads // optional
 	Logger *slog.Logger
 }
 
@@ -59,8 +61,14 @@ func (e *Event) Outcome() state.EventStatus {
 	return outcome
 }
 
-// hideExtra leaves out what is for those who may see classified events.
-func (e *Event) hideExtra() {
+// hideDetails removes the details that the actor may not see.
+func (e *Event) hideDetails(a auth.Actor, classified bool) {
+	if !a.Administers() {
+		e.Event = e.WithoutAddress()
+	}
+	if classified {
+		return
+	}
 	e.Extra = nil
 	for i := range e.Later {
 		e.Later[i].Extra = nil
@@ -78,6 +86,8 @@ func (e *Event) about(id string) bool {
 type Filter struct {
 	User              string // name or id
 	App, Name, Object string // Object is the id of something that the event is about
+	// Except are names of events to skip.
+	Except []string
 	// Text has words that all must be in what the event says, its name or that of its user, whatever their case.
 	Text string
 	// Shown is how an event reads where it isn't shown in English; nil for where it is.
@@ -107,6 +117,7 @@ func (f *Filter) fits(e *Event) bool {
 		(f.userID == "" || f.userID == e.UserID) && (f.App == "" || f.App == e.App) &&
 		(f.From.IsZero() || !e.Time.Before(f.From)) && (f.Until.IsZero() || e.Time.Before(f.Until)) &&
 		(f.Name == "" || f.Name == e.Name) && (f.Status == "" || f.Status == e.Outcome()) &&
+		!slices.Contains(f.Except, e.Name) &&
 		(f.Object == "" || e.about(f.Object)) && e.says(strings.Fields(strings.ToLower(f.Text)), f.Shown)
 }
 
@@ -153,10 +164,8 @@ func (t *Timeline) List(a auth.Actor, project string, f Filter) (events []Event,
 		events, err = withOutcomes(tx, project, all, f.Limit, cmp.Or(f.Scan, maxScanned), func(e *Event) bool {
 			return (classified || !e.Classified) && f.fits(e)
 		})
-		if !classified {
-			for i := range events {
-				events[i].hideExtra()
-			}
+		for i := range events {
+			events[i].hideDetails(a, classified)
 		}
 		return err
 	})
@@ -220,9 +229,7 @@ func (t *Timeline) Get(a auth.Actor, id string) (e Event, err error) {
 		if err != nil || e.Classified && !classified {
 			return none
 		}
-		if !classified {
-			e.hideExtra()
-		}
+		e.hideDetails(a, classified)
 		return nil
 	})
 	return e, err
@@ -253,7 +260,8 @@ func (t *Timeline) Export(ctx context.Context, a auth.Actor) (export func(f func
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
-	return t.each, t.RecordReading(ctx, NewEvent(a, AppAdmin, "", "timeline_export", "export the timeline"))
+	return t.each, t.RecordReading(ctx,
+		WithAddress(NewEvent(a, AppAdmin, "", "timeline_export", "export the timeline"), a))
 }
 
 func (t *Timeline) each(f func(e state.Event) error) error {

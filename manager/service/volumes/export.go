@@ -18,6 +18,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
+	"kiosc/manager/service/timeline"
 )
 
 // ArchiveType is the media type of an export.
@@ -55,6 +56,7 @@ func (a *Archive) Close() error {
 func (s *Service) Export(ctx context.Context, a auth.Actor, ref state.VolumeRef, from Source) (*Archive, error) {
 	v, err := s.find(a, ref, (*access).export)
 	if err != nil {
+		s.noteDeniedExport(a, ref, from, err)
 		return nil, err
 	}
 	plan, err := s.planExport(&v, from)
@@ -65,7 +67,8 @@ func (s *Service) Export(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	if err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Timeline.RecordReading(ctx, event(a, &v, "volume_export", plan.description)); err != nil {
+	e := timeline.WithAddress(event(a, &v, "volume_export", plan.description), a)
+	if err := s.cfg.Timeline.RecordReading(ctx, e); err != nil {
 		end()
 		return nil, err
 	}

@@ -1,4 +1,5 @@
-// Package download streams large responses of unknown length for the web UI and the REST API.
+// Package download streams large responses of unknown length for the web UI and the REST API, and can report whether
+// the client has received them.
 //
 // Invariants:
 //   - Memory use does not depend on the size of the body.

@@ -10,6 +10,7 @@ package gateway
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -26,6 +27,8 @@ type Gateway struct {
 	Services *service.Services
 	Store    *state.Store
 	Visits   *visits.Tracker
+
+	storesAddresses atomic.Bool
 }
 
 // denials maps what service says to what the proxy answers.
@@ -41,6 +44,7 @@ var denials = map[fault.Code]proxy.DenialKind{
 // Authorize implements proxy.Gate.
 func (g *Gateway) Authorize(_ context.Context, who proxy.Credentials, container string) (proxy.Target, error) {
 	app, err := g.open(who, container)
+	g.noteDenial(who, container, err)
 	if isStranger(err) {
 		return proxy.Target{}, g.strangerDenial(who, container, err)
 	}
