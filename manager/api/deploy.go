@@ -98,7 +98,7 @@ func (in *input) localFolder() *deploy.LocalFolder {
 	const wrong = "Expected an object with files and matches."
 	var folder *struct {
 		Files, Matches json.RawMessage // decoded lists can be many times larger than their text
-		IgnoreChecked  bool            `json:"ignore_checked"`
+		Checked        bool
 	}
 	if in.value("folder", &folder, wrong); folder == nil {
 		return nil
@@ -111,7 +111,7 @@ func (in *input) localFolder() *deploy.LocalFolder {
 	if err != nil {
 		in.faults.Add("folder", msg.New("The files cannot be deployed: %s.", err))
 	}
-	local := &deploy.LocalFolder{Index: index, IgnoreChecked: folder.IgnoreChecked}
+	local := &deploy.LocalFolder{Index: index, IgnoreChecked: folder.Checked}
 	for _, m := range matches {
 		match := bundle.Match{Runtime: m.Runtime, Files: m.Files}
 		if local.Each = append(local.Each, match); m.Best {

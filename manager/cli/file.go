@@ -29,8 +29,6 @@ type file struct {
 	raw      json.RawMessage // as it came
 }
 
-func (f *file) id() string { return f.UUID }
-
 func newFile() *cobra.Command {
 	cmd := &cobra.Command{Use: "file", Short: "Manage a project's small files"}
 	cmd.AddCommand(newFileList(), newFilePut(), newFileGet(), newFileRemove(), newFileMkdir())

@@ -27,7 +27,7 @@ type LocalFolder struct {
 	// Matches are the runtimes whose detection rules match the files.
 	Matches []RuntimeMatch `json:"matches,omitempty"`
 	// IgnoreChecked means that the client has rejected a .kioscignore that it could not read as Unicode.
-	IgnoreChecked bool `json:"ignore_checked,omitempty"`
+	IgnoreChecked bool `json:"checked,omitempty"`
 }
 
 // RuntimeMatch is a runtime with the files that its detection rule matches.
