@@ -20,6 +20,7 @@ func (m *Manager) assembleSnapshots() {
 			return snapshots.Retention{Uploads: keep.Uploads, InBackup: keep.InBackup}, err
 		},
 		HostWarnings: func(node string) []msg.Text { return m.nodes.HostWarnings(node) },
+		CapableHosts: func() map[string]bool { return m.dispatcher.SnapshotHosts() },
 		Settings:     func() snapshots.Settings { return m.now().Snapshots },
 		ClockRight:   func() bool { return m.nodes.ClockRight() },
 		Call:         m.peers.Call,

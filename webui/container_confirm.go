@@ -73,7 +73,8 @@ func volumeFateText(fate state.VolumeFate) (text msg.Text) {
 	}
 	if unsaved := fate.Unsaved(); len(unsaved) > 0 {
 		text = msg.Join(" ", text, msg.New("These volumes and their data will be deleted: %s.",
-			strings.Join(unsaved, ", ")), "They get no final snapshot.")
+			strings.Join(unsaved, ", ")), "They get no final snapshot.",
+			"Files that are in no snapshot are deleted permanently.")
 	}
 	if len(fate.Kept) > 0 {
 		text = msg.Join(" ", text, msg.New("These volumes are kept: %s.", strings.Join(fate.Kept, ", ")))

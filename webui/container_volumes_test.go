@@ -38,13 +38,13 @@ func TestVolumes_ConfirmationsNameWhatIsDeleted(t *testing.T) {
 
 	s.Do(&state.FinalSnapshotsSet{Off: true})
 	require.Contains(t, s.get("owner", "/containers/delete/"+notebook).body, "These volumes and their data will be "+
-		"deleted: course. They get no final snapshot. These volumes are kept: both. Personal volumes are kept until "+
-		"their users delete them: w-{user}.")
+		"deleted: course. They get no final snapshot. Files that are in no snapshot are deleted permanently. "+
+		"These volumes are kept: both. Personal volumes are kept until their users delete them: w-{user}.")
 	require.Contains(t, s.choose("owner", "delete", []string{notebook, viewer}).body,
 		"These volumes and their data will be deleted: both, course.")
 	require.Contains(t, s.get("owner", "/containers/delete/"+notebook, "Accept-Language", "de").body,
-		"samt Daten gelöscht: course. Sie erhalten keinen letzten Snapshot. Diese Volumes bleiben erhalten: both. "+
-			"Persönliche Volumes")
+		"samt Daten gelöscht: course. Sie erhalten keinen letzten Snapshot. Dateien, die in keinem Snapshot "+
+			"enthalten sind, werden endgültig gelöscht. Diese Volumes bleiben erhalten: both. Persönliche Volumes")
 	page := s.get("owner", "/project/delete/"+s.Project).body
 	require.Contains(t, page, "the volume course with its data")
 	require.Contains(t, page, "1 personal volume is kept")

@@ -171,6 +171,7 @@ var commandTable = []commandRow{
 	row[LinkExtended](250, 6),
 	row[ReplacementAdopted](260, 7, harmless),
 	row[FinalSnapshotsSet](261, 7, harmless),
+	row[HostSnapshotsSet](262, 7, harmless),
 	row[ReadsRecorded](275, 7, harmless),
 }
 

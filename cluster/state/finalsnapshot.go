@@ -12,6 +12,8 @@ import (
 
 var metaFinalSnapshotsOff = []byte("final_snapshots_off") // exists while deleted volumes get no final snapshot
 
+var bucketHostsWithoutSnapshots = bucket("hosts_without_snapshots") // node id → 1
+
 // The kinds of notifications about deleted volumes.
 const (
 	NoticeVolumeKept    NoticeKind = "volume_kept"    // its final snapshot has failed for the first time
@@ -35,13 +37,45 @@ func (c *FinalSnapshotsSet) apply(tx *Tx) (any, error) {
 	return nil, tx.delete(store.Meta, metaFinalSnapshotsOff)
 }
 
+// HostSnapshotsOff reports whether a Docker host was last known to be unable to take snapshots.
+func (tx *Tx) HostSnapshotsOff(node string) bool {
+	return tx.raw(bucketHostsWithoutSnapshots, []byte(node)) != nil
+}
+
+// HostSnapshotsSet is FinalSnapshotsSet for a Docker host that lacks restic, or whose agent is too old. It affects only
+// later deletions, and only volumes without snapshots.
+type HostSnapshotsSet struct {
+	Node string
+	Off  bool `cbor:",omitempty"`
+}
+
+func (c *HostSnapshotsSet) apply(tx *Tx) (any, error) {
+	if tx.raw(bucketNodes, []byte(c.Node)) == nil {
+		return nil, nil
+	}
+	tx.touch(TopicSnapshots)
+	if c.Off {
+		return nil, tx.putRaw(bucketHostsWithoutSnapshots, []byte(c.Node), []byte{1})
+	}
+	return nil, tx.delete(bucketHostsWithoutSnapshots, []byte(c.Node))
+}
+
 // GetsFinalSnapshot reports whether deleting the volume now would keep its files until they have a snapshot.
 func (tx *Tx) GetsFinalSnapshot(v *Volume) (bool, error) {
 	switch {
-	case !v.exists() || v.Partial:
+	case v.home() == "" || v.Partial:
 		return false, nil
 	case tx.FeatureLevel() < Level7:
-		return v.Repository != "", nil
+		return v.exists() && v.Repository != "", nil
+	case tx.HostSnapshotsOff(v.Host):
+		r, err := tx.CurrentRepository(v.VolumeRef)
+		if err != nil {
+			return false, err
+		}
+		// An owner who has snapshots relies on them, so those files wait until the host is repaired.
+		if relied, err := tx.HasSnapshots(&r); err != nil || !relied {
+			return false, err
+		}
 	}
 	t, err := tx.TransferOf(v.VolumeRef)
 	return !tx.FinalSnapshotsOff() && v.valid() && t.Phase != TransferReplacing, err
@@ -100,7 +134,7 @@ func (tx *Tx) holdVolumeDeletion(v *Volume, now time.Time) error {
 	}
 	// Files can change without an instance, so even an idle volume is read again.
 	r.Changed, r.Failure = true, SnapshotFailure{}
-	d.Repository, d.Epoch = r.ID, v.Epoch
+	d.Repository, d.Epoch, d.Unconfirmed = r.ID, v.Epoch, v.Reserved
 	roles, err := tx.RolesOf(v.Project)
 	for _, one := range roles {
 		if one.Role == Owner || one.Role == Delegate {
@@ -108,6 +142,7 @@ func (tx *Tx) holdVolumeDeletion(v *Volume, now time.Time) error {
 		}
 	}
 	tx.touchVolume(v.VolumeRef)
+	tx.touch(TopicPending)
 	return errors.Join(err, r.describeOwner(tx), r.save(tx), tx.put(bucketVolumeDeletions, at, d))
 }
 
@@ -156,6 +191,35 @@ func (tx *Tx) notifyOfDeleted(kind NoticeKind, d *VolumeDeletion, r *SnapshotRep
 	return tx.notify(n, d.Owners)
 }
 
+// confirmKept records that a node has the files of a volume that was deleted while it was reserved.
+func (tx *Tx) confirmKept(node string, v VolumeRef) error {
+	at := key(node, v.deletionID(node))
+	d, _, err := get[VolumeDeletion](tx, bucketVolumeDeletions, at)
+	if err != nil || !d.Unconfirmed {
+		return err
+	}
+	d.Unconfirmed = false
+	tx.touch(TopicSnapshots)
+	return tx.put(bucketVolumeDeletions, at, d)
+}
+
+// demoteKept makes kept files stale copies of the later volumes with their names, so that they never replace those.
+func (tx *Tx) demoteKept() error {
+	if tx.FeatureLevel() < Level7 {
+		return nil
+	}
+	held, err := tx.HeldVolumeDeletions()
+	for _, d := range held {
+		v, unreadable := tx.Volume(d.Volume)
+		if err = errors.Join(err, unreadable); v.Host != "" && v.Host != d.Node {
+			v.dropCopy(d.Node)
+			v.Copies, v.Stale = append(v.Copies, d.Node), append(v.Stale, d.Node)
+			err = errors.Join(err, v.save(tx))
+		}
+	}
+	return err
+}
+
 // abandonKept ends the held deletion of a volume that its node no longer offers. It orders no deletion, so files that
 // turn up again are adopted.
 func (tx *Tx) abandonKept(node string, v VolumeRef, now time.Time) error {
@@ -165,7 +229,7 @@ func (tx *Tx) abandonKept(node string, v VolumeRef, now time.Time) error {
 		return err
 	}
 	r, known, err := tx.SnapshotRepository(v, d.Repository)
-	if err == nil && known && !r.Erased {
+	if err == nil && known && !r.Erased && !d.Unconfirmed {
 		host, _, unreadable := tx.Node(node)
 		text := msg.New("The deleted volume %s on the Docker host %s was lost before it got its final snapshot.",
 			r.Label(), host.Name)
@@ -198,6 +262,6 @@ func (c *VolumeDeletionReleased) apply(tx *Tx) (any, error) {
 	tx.touch(TopicPending)
 	tx.touch(TopicSnapshots)
 	tx.touchVolume(d.Volume)
-	d.Repository, d.Epoch, d.Owners = "", 0, nil
+	d.Repository, d.Epoch, d.Owners, d.Unconfirmed = "", 0, nil, false
 	return nil, tx.put(bucketVolumeDeletions, key(c.Node, c.ID), d)
 }

@@ -108,3 +108,77 @@ func TestFinalSnapshot_IsNotTakenForAnErasure(t *testing.T) {
 	require.Empty(t, held)
 	require.Len(t, ordered, 1)
 }
+
+func TestFinalSnapshot_KeptFilesStayStaleAfterARestoreOfTheCluster(t *testing.T) {
+	f := newRecovery(t, state.Level7)
+	volumeDeletions["volume"](f)
+	f.replace("", "n2", state.TransferDone)
+	current := f.take(state.SnapshotRestored)
+	f.must(&state.VolumeRecordsRestored{})
+	f.reportVolumes("n1", "data")
+	f.reportVolumes("n2")
+	v := ask(f.fixture, (*state.Tx).Volume, transferred)
+	require.True(t, v.Lost, "the deleted files must not take over")
+	require.Equal(t, []string{"n1"}, v.Stale)
+	require.Equal(t, current.ID, f.point())
+}
+
+// deleteAfterFirstStart deletes a container whose volume no report has confirmed.
+func (f *recovery) deleteAfterFirstStart() {
+	f.must(&state.ContainerCreated{Container: withVolumes("c2", "new", "/data")})
+	f.must(&state.ActionRequested{Container: "c2", Action: state.Start, Time: t0})
+	f.must(&state.ContainerPlaced{Container: "c2", Generation: 1, Node: "n1"})
+	f.must(&state.ActionRequested{Container: "c2", Action: state.Delete, Time: t0})
+	f.gone("c2")
+}
+
+func TestFinalSnapshot_OfAnUnconfirmedVolume(t *testing.T) {
+	f := newRecovery(t, state.Level7)
+	f.deleteAfterFirstStart()
+	f.reportVolumes("n1", "data", "new")
+	held, ordered := f.deletions()
+	require.Len(t, held, 1)
+	require.Empty(t, ordered)
+	f.reportVolumes("n1", "data")
+	require.Equal(t, []state.NoticeKind{state.NoticeVolumeUnsaved}, f.notified(), "the host had confirmed it")
+
+	f = newRecovery(t, state.Level7)
+	f.deleteAfterFirstStart()
+	f.reportVolumes("n1", "data")
+	held, _ = f.deletions()
+	require.Empty(t, held, "it was never created")
+	require.Empty(t, f.notified())
+	require.Empty(t, ask(f.fixture, (*state.Tx).DeletedVolumes, "p1"))
+}
+
+func TestFinalSnapshot_IsNotTakenOfAPredecessorsFiles(t *testing.T) {
+	f := newRecovery(t, state.Level7)
+	f.reportVolumes("n1", "data", "new")
+	f.must(&state.VolumeDeleted{Volume: state.VolumeRef{Project: "p1", Name: "new"}, Erase: true, At: t0})
+	f.deleteAfterFirstStart()
+	held, ordered := f.deletions()
+	require.Empty(t, held)
+	require.Len(t, ordered, 1)
+}
+
+func TestFinalSnapshot_OnAHostThatCannotTakeAny(t *testing.T) {
+	for name, remove := range volumeDeletions {
+		for _, hasSnapshot := range []bool{false, true} {
+			f := newRecovery(t, state.Level7)
+			if hasSnapshot {
+				f.take(state.SnapshotManual)
+			}
+			f.must(&state.HostSnapshotsSet{Node: "n1", Off: true})
+			f.view(func(tx *state.Tx) error {
+				fate, err := tx.Volumes().ProjectFate("p1")
+				require.Equal(t, []string{"data"}, fate.Deleted)
+				require.Equal(t, hasSnapshot, len(fate.Saved) == 1, name)
+				return err
+			})
+			remove(f)
+			held, ordered := f.deletions()
+			require.Equal(t, hasSnapshot, len(held) == 1, name)
+			require.Equal(t, !hasSnapshot, len(ordered) == 1, name)
+		}
+	}
+}

@@ -52,6 +52,7 @@ var recordTypes = map[string]any{
 	"former_reviews":             time.Time{},
 	"group_roles":                Role(""),
 	"group_roles_of":             nil,
+	"hosts_without_snapshots":    nil,
 	"image_tags":                 ImageTag{},
 	"instance_records":           Instance{},
 	"instances":                  FlatContainer{},
@@ -153,6 +154,7 @@ var recordTypes = map[string]any{
 	"version_checks":             VersionCheck{},
 	"volumes":                    Volume{},
 	"volumes_of":                 nil,
+	"volumes_deleted_early":      time.Time{},
 	"volumes_awaited":            nil,
 }
 

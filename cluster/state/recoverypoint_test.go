@@ -233,3 +233,114 @@ func TestImport_CannotClaimAnUnreportedVolume(t *testing.T) {
 	f.reportVolumes("n1", "data")
 	f.must(claim)
 }
+
+// loseAtStart returns the recovery point of a volume that a pending start has not found.
+func (f *recovery) loseAtStart() state.Snapshot {
+	good := f.take(state.SnapshotManual)
+	f.must(&state.ActionRequested{Container: "c1", Action: state.Start, Time: t0})
+	f.must(&state.VolumesReported{Node: "n1", Missing: []state.VolumeRef{transferred}, At: f.tick()})
+	return good
+}
+
+func TestRecoveryPoint_FollowsAVolumeThatReturns(t *testing.T) {
+	for _, phase := range []state.TransferPhase{"", state.TransferQueued, state.TransferCopying} {
+		t.Run(string(phase), func(t *testing.T) {
+			f := newRecovery(t, state.Level7)
+			good := f.loseAtStart()
+			if phase != "" {
+				f.must(&state.VolumeTransferRequested{ID: "t1", Volume: transferred, Kind: state.TransferRestore,
+					Cause: state.ForFailover, Snapshot: good.ID, At: f.tick()})
+			}
+			if phase == state.TransferCopying {
+				f.must(&state.VolumeTransferAdvanced{ID: "t1", Phase: phase, To: "n1", At: f.tick()})
+			}
+			f.reportVolumes("n1", "data")
+			require.Contains(t, f.notified(), state.NoticeVolumeFound)
+			require.NotContains(t, f.notified(), state.NoticeVolumeReplaced)
+			restore := ask(f.fixture, (*state.Tx).TransferOf, transferred)
+			require.False(t, restore.Active())
+			_, ordered := f.deletions()
+			require.Empty(t, ordered)
+			require.Equal(t, f.take(state.SnapshotScheduled).ID, f.point())
+		})
+	}
+}
+
+func TestRecoveryPoint_IgnoresAVolumeThatARunningStartCreates(t *testing.T) {
+	for name, create := range map[string]func(*recovery){
+		"an older agent": func(f *recovery) {
+			f.reportVolumes("n1", "data") // the inventory overtakes the report
+			f.must(&state.VolumesReported{Node: "n1", Recreated: []state.VolumeRef{transferred}, At: f.tick()})
+		},
+		"Docker": func(f *recovery) {
+			c, _ := f.container("c1")
+			f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: c.Primary.Generation,
+				Seq: c.Primary.ReportSeq + 1, Done: true, State: state.Running, DockerID: "d2", Time: t0})
+		},
+	} {
+		f := newRecovery(t, state.Level7)
+		good := f.loseAtStart()
+		create(f)
+		f.take(state.SnapshotScheduled)
+		require.Equal(t, good.ID, f.point(), name)
+	}
+}
+
+func TestRecoveryPoint_ManualSnapshotStopsTheAutomaticRestore(t *testing.T) {
+	f := newRecovery(t, state.Level7)
+	f.take(state.SnapshotManual)
+	f.must(&state.VolumesReported{Node: "n1", Recreated: []state.VolumeRef{transferred}, At: f.tick()})
+	id := ask(f.fixture, (*state.Tx).TransferOf, transferred).ID
+	f.must(&state.VolumeTransferAdvanced{ID: id, Phase: state.TransferCopying, At: f.tick()})
+	f.must(&state.VolumeTransferAdvanced{ID: id, Phase: state.TransferSwitching, At: f.tick()})
+	kept := f.take(state.SnapshotManual)
+	f.refused(fault.Conflict, &state.VolumeTransferAdvanced{ID: id, Phase: state.TransferReplacing, At: f.tick()})
+	require.Equal(t, kept.ID, f.point())
+}
+
+func TestRecoveryPoint_ReplacesAnEmptyVolume(t *testing.T) {
+	f := newRecovery(t, state.Level7)
+	f.take(state.SnapshotManual)
+	f.must(&state.VolumesReported{Node: "n1", Recreated: []state.VolumeRef{transferred}, At: f.tick()})
+	id := ask(f.fixture, (*state.Tx).TransferOf, transferred).ID
+	for _, phase := range []state.TransferPhase{state.TransferCopying, state.TransferSwitching,
+		state.TransferReplacing, state.TransferDone} {
+		require.Equal(t, true, f.must(&state.VolumeTransferAdvanced{ID: id, Phase: phase, At: f.tick()}))
+	}
+}
+
+func TestAdoption_DoesNotUndoADeletion(t *testing.T) {
+	for name, remove := range volumeDeletions {
+		for _, off := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " ", off), func(t *testing.T) {
+				f := newRecovery(t, state.Level7)
+				f.must(&state.FinalSnapshotsSet{Off: off})
+				f.must(&state.VolumeRecordsRestored{})
+				f.reportVolumes("n1", "data")
+				f.reportVolumes("n2")
+				remove(f)
+				r := state.SnapshotRepository{ID: firstRepository, Volume: transferred, ProjectTitle: "Mice"}
+				f.must(&state.SnapshotsAdopted{Repository: r, Snapshots: []state.Snapshot{
+					{ID: fmt.Sprintf("%064x", 1), Node: "n1", Epoch: 1, Time: t0.Add(-time.Hour)}}})
+				require.Empty(t, ask(f.fixture, (*state.Tx).Volume, transferred).Host)
+				require.True(t, ask(f.fixture, (*state.Tx).VolumeIsDeleted, &r))
+				require.Len(t, ask(f.fixture, (*state.Tx).SnapshotsIn, r.ID), 1)
+			})
+		}
+	}
+}
+
+func TestFailover_DoesNotTakeItsOwnFilesForTheOriginal(t *testing.T) {
+	f := newRecovery(t, state.Level7)
+	f.must(&state.VolumeTransferRequested{ID: "t1", Volume: transferred, Kind: state.TransferRestore,
+		Cause: state.ForFailover, Snapshot: f.loseAtStart().ID, At: f.tick()})
+	advance := func(phase state.TransferPhase) any {
+		return f.must(&state.VolumeTransferAdvanced{ID: "t1", Phase: phase, To: "n1", At: f.tick()})
+	}
+	require.Equal(t, true, advance(state.TransferCopying))
+	require.Equal(t, false, advance(state.TransferSwitching), "only the staging volume is written")
+	require.Equal(t, true, advance(state.TransferCopying))
+	f.must(&state.VolumesReported{Node: "n1", Present: []state.VolumeRef{transferred}, At: f.tick()})
+	require.NotContains(t, f.notified(), state.NoticeVolumeFound)
+	require.Equal(t, true, advance(state.TransferSwitching))
+}

@@ -3,9 +3,22 @@ package state
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"kiosc/cluster/store"
 )
+
+// bucketVolumesDeletedEarly has the deletions that preceded the end of the adoption: project id, volume name → time.
+var bucketVolumesDeletedEarly = bucket("volumes_deleted_early")
+
+// noteUnadoptedDeletion remembers a deletion while the volume's repository may be unknown. The other repositories cannot
+// stand in for this: the volume may have none, and their DeletedAt can be that of a deletion long before the backup.
+func (tx *Tx) noteUnadoptedDeletion(r VolumeRef, at time.Time) error {
+	if tx.FeatureLevel() < Level7 || !tx.SnapshotAdoptionPending() {
+		return nil
+	}
+	return tx.put(bucketVolumesDeletedEarly, r.key(), at)
+}
 
 // awaitSnapshotAdoption has the leader compare the records with the store, after a restore or a reset of the store.
 func (tx *Tx) awaitSnapshotAdoption() error {
@@ -32,7 +45,7 @@ type SnapshotAdoptionEnded struct{}
 func (*SnapshotAdoptionEnded) apply(tx *Tx) (any, error) {
 	tx.touch(TopicSnapshots)
 	tx.touch(TopicPending)
-	return nil, tx.delete(store.Meta, metaSnapshotAdoption)
+	return nil, errors.Join(tx.clear(bucketVolumesDeletedEarly, nil), tx.delete(store.Meta, metaSnapshotAdoption))
 }
 
 // SnapshotsAdopted records snapshots that a manager has accepted earlier, and that the state does not know because it
@@ -89,9 +102,14 @@ func (c *SnapshotsAdopted) apply(tx *Tx) (any, error) {
 	return nil, errors.Join(err, r.save(tx))
 }
 
-// attach makes an adopted repository that of its volume, unless the volume has newer snapshots. An unknown volume is
-// recorded as if the backup had known it, so that it is restored instead of being replaced with an empty one.
+// attach makes an adopted repository that of its volume, unless the volume has newer snapshots or was deleted since. An
+// unknown volume is recorded as if the backup had known it, so that it is restored instead of being replaced with an
+// empty one.
 func (r *SnapshotRepository) attach(tx *Tx, newest *Snapshot) error {
+	deletedAt, deleted, err := get[time.Time](tx, bucketVolumesDeletedEarly, r.Volume.key())
+	if err != nil || deleted && !newest.Time.After(deletedAt) {
+		return err
+	}
 	current, err := tx.CurrentRepository(r.Volume)
 	if err != nil || current.RecoveryPoint.Time.After(newest.Time) {
 		return err

@@ -269,7 +269,9 @@ func (c *NodeRemoved) abandonVolumes(tx *Tx, n *Node) error {
 	for _, d := range kept {
 		err = errors.Join(err, tx.abandonKept(n.ID, d.Volume, c.At))
 	}
-	err = errors.Join(err, unreadable)
+	if err = errors.Join(err, unreadable); tx.HostSnapshotsOff(n.ID) {
+		err = errors.Join(err, tx.delete(bucketHostsWithoutSnapshots, []byte(n.ID)))
+	}
 	return errors.Join(err, tx.delete(bucketVolumesAwaited, []byte(n.ID)),
 		tx.clear(bucketVolumeDeletions, key(n.ID, "")))
 }

@@ -24,6 +24,8 @@ type VolumeDeletion struct {
 	Epoch      uint64 `cbor:",omitempty"`
 	// Owners are the IDs of the users who are notified of a failure if the project is gone by then.
 	Owners []string `cbor:",omitempty"`
+	// Unconfirmed means that the volume was still reserved. The host's next inventory shows whether it has any files.
+	Unconfirmed bool `cbor:",omitempty"`
 }
 
 // scheduleVolumeDeletion deletes a node's copy of a volume, even if stopped Docker containers mount it. It needs
@@ -63,6 +65,12 @@ func (tx *Tx) holdsVolume(node string, r VolumeRef) bool {
 	return d.Repository != ""
 }
 
+// awaitsPredecessor reports whether a reserved volume cannot have been created, because its host has yet to delete an
+// earlier one with the same name. Those files must not be taken for its own.
+func (tx *Tx) awaitsPredecessor(v *Volume) bool {
+	return tx.FeatureLevel() >= Level7 && v.Reserved && tx.DeletesVolume(v.Host, v.VolumeRef)
+}
+
 // endVolumeDeletion handles a report that belongs to no container. If the host could not delete the volume, its next
 // inventory brings the record back.
 func (c *ContainerReported) endVolumeDeletion(tx *Tx) error {
@@ -94,7 +102,7 @@ func (tx *Tx) cancelVolumeDeletions() error {
 		}
 		err = errors.Join(err, c.save(tx))
 	}
-	return errors.Join(err, tx.clear(bucketVolumeDeletions, nil))
+	return errors.Join(err, tx.demoteKept(), tx.clear(bucketVolumeDeletions, nil))
 }
 
 // OwnVolumes returns the volumes that an instance's host deletes with it. Only a primary instance has any.
@@ -133,11 +141,12 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 		if len(v.Containers) > 1 {
 			continue // the deletion of the others may still fail
 		}
-		if v.Home() != "" && !tx.holdsVolume(v.Home(), v.VolumeRef) {
+		if v.Home() != "" && !tx.holdsVolume(v.Home(), v.VolumeRef) && !tx.awaitsPredecessor(&v.record) {
 			d := VolumeDeletion{ID: v.deletionID(v.Home()), Node: v.Home(), Volume: v.VolumeRef}
 			err = errors.Join(tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d),
 				tx.holdVolumeDeletion(&v.record, c.ActionAt))
 		}
+		err = errors.Join(err, tx.noteUnadoptedDeletion(v.VolumeRef, c.ActionAt))
 		if err := errors.Join(err, tx.deleteVolume(v.key())); err != nil {
 			return err
 		}
@@ -196,7 +205,7 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 		return nil, errVolumeInUse(&v.Containers[0])
 	}
 	if !v.Personal() && v.Home() == c.Node { // unused, so its name becomes free
-		return nil, tx.deleteVolume(v.key())
+		return nil, errors.Join(tx.noteUnadoptedDeletion(v.VolumeRef, c.At), tx.deleteVolume(v.key()))
 	}
 	if v.Home() == c.Node && len(v.record.Copies) == 0 && v.record.Repository != "" {
 		v.record.Repository = "" // the record stays as that of a lost volume, whose snapshots would never expire

@@ -88,12 +88,14 @@ func (c *VolumeDeleted) apply(tx *Tx) (any, error) {
 	if err := errors.Join(err, unreadable); err != nil {
 		return nil, err
 	}
+	hold := !c.Erase && !tx.awaitsPredecessor(&v)
+	err = tx.noteUnadoptedDeletion(c.Volume, c.At)
 	for _, node := range append(slices.Clone(v.Copies), v.Host) {
 		if node != "" {
 			err = errors.Join(err, tx.scheduleVolumeDeletion(node, c.Volume))
 		}
 	}
-	if !c.Erase {
+	if hold {
 		err = errors.Join(err, tx.holdVolumeDeletion(&v, c.At))
 	}
 	mounting, unreadable := tx.InstancesMounting(c.Volume)

@@ -125,8 +125,11 @@ func (tx *Tx) VolumeChanges(node string, listed []VolumeRef, at time.Time) (chan
 		return nil, err
 	}
 	for _, d := range kept {
-		if !slices.Contains(listed, d.Volume) && !slices.Contains(missing, d.Volume) {
+		switch exists := slices.Contains(listed, d.Volume); {
+		case !exists && !slices.Contains(missing, d.Volume):
 			missing = append(missing, d.Volume)
+		case exists && d.Unconfirmed && !slices.Contains(present, d.Volume):
+			present = append(present, d.Volume)
 		}
 	}
 	room := MaxHostVolumes - len(records)
@@ -175,7 +178,7 @@ func (c *VolumesReported) apply(tx *Tx) (any, error) {
 	}
 	volumes := tx.Volumes()
 	for _, r := range c.Present {
-		err = errors.Join(err, volumes.present(r, c.Node, c.At))
+		err = errors.Join(err, tx.confirmKept(c.Node, r), volumes.present(r, c.Node, false, c.At))
 	}
 	for _, r := range c.Missing {
 		err = errors.Join(err, tx.abandonKept(c.Node, r, c.At), volumes.missing(r, c.Node, c.At))
@@ -196,7 +199,7 @@ func (in *Instance) confirmVolumes(tx *Tx, at time.Time) error {
 		r := VolumeRef{in.Project, v.Name}
 		h, err := tx.Volume(r)
 		if err == nil && h.Reserved && h.Host == in.Node {
-			err = volumes.present(r, in.Node, at)
+			err = volumes.present(r, in.Node, true, at)
 		}
 		if err != nil {
 			return err
@@ -214,8 +217,8 @@ func (tx *Tx) adoptable(r VolumeRef, node string) bool {
 	return err == nil && !t.fills(node)
 }
 
-// present records that a node has a volume.
-func (vs *Volumes) present(r VolumeRef, node string, at time.Time) error {
+// present records that a node has a volume. started means that this follows from a start, not from an inventory.
+func (vs *Volumes) present(r VolumeRef, node string, started bool, at time.Time) error {
 	if !vs.tx.adoptable(r, node) {
 		return nil
 	}
@@ -233,8 +236,11 @@ func (vs *Volumes) present(r VolumeRef, node string, at time.Time) error {
 		h.Copies = append(h.Copies, node)
 		return errors.Join(vs.announce(NoticeVolumeCopy, &v, node, at), h.save(vs.tx))
 	}
+	replaced, err := vs.tx.isReplacement(&h, started)
 	switch {
-	case h.Lost && h.Reserved:
+	case err != nil:
+		return err
+	case replaced:
 		_, err = vs.tx.markSubstitute(r)
 		err = errors.Join(err, vs.announce(NoticeVolumeReplaced, &v, node, at))
 	case h.Lost:
@@ -244,7 +250,31 @@ func (vs *Volumes) present(r VolumeRef, node string, at time.Time) error {
 		h.beginEpoch(vs.tx, node)
 	}
 	h.Reserved, h.Lost = false, false
-	return errors.Join(err, h.save(vs.tx))
+	return errors.Join(err, h.save(vs.tx), vs.tx.endFailover(r, at))
+}
+
+// isReplacement reports whether a lost volume that exists again must be taken for an empty one. No start is ordered
+// while a lost volume has snapshots, so an inventory has then found the original. If an earlier order creates it, the
+// agent reports it as recreated; if Docker does, it lacks the labels for an inventory, and only the start shows it.
+func (tx *Tx) isReplacement(h *Volume, started bool) (bool, error) {
+	if !h.Lost || !h.Reserved || started || tx.FeatureLevel() < Level7 {
+		return h.Lost && h.Reserved, nil
+	}
+	r, err := tx.CurrentRepository(h.VolumeRef)
+	if err != nil {
+		return false, err
+	}
+	restorable, err := tx.HasSnapshots(&r)
+	return !restorable, err
+}
+
+// endFailover cancels the automatic restore of a lost volume that exists again.
+func (tx *Tx) endFailover(r VolumeRef, at time.Time) error {
+	t, err := tx.TransferOf(r)
+	if err != nil || tx.FeatureLevel() < Level7 || !t.Active() || t.Cause != ForFailover || t.From != "" {
+		return err
+	}
+	return t.fail(tx, "The volume has been found, so it is not restored.", at)
 }
 
 // recreated records that a volume's home has replaced it with an empty one.

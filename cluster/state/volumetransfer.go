@@ -68,6 +68,9 @@ type VolumeTransfer struct {
 	// User is the name of the user who requested it.
 	User  string `cbor:",omitempty"`
 	Phase TransferPhase
+	// Staging means that a failover to the lost volume's own host has written only to its staging volume so far, so a
+	// volume that appears there is the original. Repeating TransferCopying clears it.
+	Staging bool `cbor:",omitempty"`
 	// Status is the current step or obstacle, or the reason for a failure. Done and Total are bytes of that step.
 	Status      msg.Text `cbor:",omitempty"`
 	Done, Total int64    `cbor:",omitempty"`
@@ -94,7 +97,7 @@ func (t *VolumeTransfer) Locks() bool {
 
 // fills reports whether the transfer may have created an incomplete copy on a node.
 func (t *VolumeTransfer) fills(node string) bool {
-	return t.Active() && t.Phase != TransferQueued && t.To == node && !t.InPlace()
+	return t.Active() && t.Phase != TransferQueued && t.To == node && !t.InPlace() && !t.Staging
 }
 
 // Refs returns the volumes.

@@ -38,6 +38,7 @@ func (c *VolumeTransferAdvanced) apply(tx *Tx) (any, error) {
 		if slices.ContainsFunc(t.Refs(), func(r VolumeRef) bool { return tx.DeletesVolume(t.To, r) }) {
 			return false, nil
 		}
+		t.Staging, err = t.beginsWithStaging(tx)
 	case TransferSwitching:
 		err = errors.Join(t.CheckNotPaused(tx), t.evict(tx, c.At))
 	default:
@@ -59,13 +60,22 @@ func (c *VolumeTransferAdvanced) apply(tx *Tx) (any, error) {
 	return true, errors.Join(err, t.save(tx))
 }
 
+// beginsWithStaging reports whether a queued transfer restores a lost volume on the host where it may reappear.
+func (t *VolumeTransfer) beginsWithStaging(tx *Tx) (bool, error) {
+	if tx.FeatureLevel() < Level7 || t.Phase != TransferQueued || t.Cause != ForFailover || t.From != "" {
+		return false, nil
+	}
+	v, err := tx.Volume(t.Refs()[0])
+	return v.Host == t.To, err
+}
+
 // precedes reports whether a phase may come next. TransferSwitching can be repeated, to stop instances again.
 func (t *VolumeTransfer) precedes(next TransferPhase) bool {
 	switch t.Phase {
 	case TransferQueued:
 		return next == TransferCopying
 	case TransferCopying:
-		return next == TransferSwitching
+		return t.Staging && next == TransferCopying || !t.Staging && next == TransferSwitching
 	case TransferSwitching:
 		return next == TransferSwitching || next == TransferReplacing && t.InPlace() || next == TransferDone && !t.InPlace()
 	}

@@ -142,6 +142,11 @@ func (t *VolumeTransfer) check(tx *Tx) error {
 	case t.Cause == ForFailover && up:
 		return conflict(msg.New("The Docker host %s is back, so its copy stays in use.", from.Name))
 	}
+	if t.Cause == ForSubstitute && t.Phase != TransferReplacing && tx.FeatureLevel() >= Level7 {
+		if r, err := tx.CurrentRepository(t.Refs()[0]); err != nil || !r.Substitute {
+			return cmp.Or(err, conflict("The new files have a manual snapshot, so they are kept."))
+		}
+	}
 	for _, r := range t.Refs() {
 		v, err := tx.Volume(r)
 		if err != nil {

@@ -52,7 +52,8 @@ func TestRemove_ReportsWhatHappensToEachVolume(t *testing.T) {
 	for _, args := range [][]string{{"container", "rm", "Mice/A", "Mice/B"}, {"project", "rm", "Mice", "--force"}} {
 		for off, want := range map[bool]string{
 			false: "The volume data is deleted once it has a final snapshot",
-			true:  "Warning: the volume data is deleted without a final snapshot.",
+			true: "Warning: the volume data is deleted without a final snapshot. Files that are in no snapshot are " +
+				"deleted permanently.",
 		} {
 			t.Run(args[0], func(t *testing.T) {
 				s := newSite(t)

@@ -18,7 +18,8 @@ func reportFates(cmd *cobra.Command, fates []client.VolumeFate) {
 		case client.FateFinalSnapshot:
 			text = "The volume %s is deleted once it has a final snapshot; see \"kiosc volume ls --deleted\".\n"
 		case client.FateDeleted:
-			text = "Warning: the volume %s is deleted without a final snapshot.\n"
+			text = "Warning: the volume %s is deleted without a final snapshot. Files that are in no snapshot are " +
+				"deleted permanently.\n"
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), text, plain(v.Name))
 	}

@@ -369,14 +369,17 @@ func (h *Host) write(stream *wire.Stream, msg any) error {
 }
 
 // TakeInventory tells the leader what the host has, as hosts do after they lost touch with Docker.
-func (h *Host) TakeInventory() error {
+func (h *Host) TakeInventory() error { return h.Send(h.inventory()) }
+
+// Send writes a message to the leader's order stream.
+func (h *Host) Send(msg any) error {
 	h.mu.Lock()
 	stream := h.orders
 	h.mu.Unlock()
 	if stream == nil {
 		return errors.New("no leader follows the host yet")
 	}
-	return h.write(stream, h.inventory())
+	return h.write(stream, msg)
 }
 
 func (h *Host) away() bool { return h.Away != nil && h.Away() }

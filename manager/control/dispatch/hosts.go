@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kiosc/cluster/msg"
+	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/manager/node/disk"
 )
@@ -47,6 +48,19 @@ func (d *Dispatcher) Leases() map[string]time.Time {
 		}
 	}
 	return leases
+}
+
+// SnapshotHosts returns, by node ID, whether each Docker host can take snapshots. It omits those that have not said so
+// on their current stream. Only the leader knows.
+func (d *Dispatcher) SnapshotHosts() map[string]bool {
+	capable := make(map[string]bool)
+	for _, s := range d.shownStreams() {
+		if host := s.status(); host.ready && host.dockerAway.IsZero() && !host.lease.IsZero() {
+			capable[s.node] = host.supportsTransfers &&
+				!slices.Contains(msg.Strings(host.warnings), transfer.ErrNoRestic.Error())
+		}
+	}
+	return capable
 }
 
 // Warnings are the leader's sentences for operators about Docker hosts, by node id.

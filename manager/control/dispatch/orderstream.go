@@ -54,6 +54,8 @@ type orderStream struct {
 	listed    map[wire.VolumeRef]bool // the volumes of the last inventory
 	removals  int                     // how often in a row the inventory had what doesn't belong
 	removal   time.Time               // when the host was last told to remove it
+	// unconfirmed are the repositories of the deleted volumes for which an inventory has been requested.
+	unconfirmed []string
 }
 
 // hostStatus is how a host stands, as its stream of orders shows.

@@ -7,8 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
+	"kiosc/cluster/wire"
 	"kiosc/manager/control/dispatch"
 	"kiosc/manager/control/moves"
 	"kiosc/manager/managertest/memory"
@@ -98,5 +100,60 @@ func TestStart_WaitsForKeptFilesWithItsVolumesName(t *testing.T) {
 		require.False(t, d1.Has("c2"))
 		text, _ := f.m1.Progress("c2")
 		require.Contains(t, text.String(), "final snapshot of an earlier volume")
+	})
+}
+
+func TestDeletion_OfAVolumeThatWasNeverCreatedDoesNotDelayTheNextStart(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1 := f.volumeHost("d1")
+		d1.Stalls = func(o *wire.Order) bool { return o.Container == "c1" && o.Action == "start" }
+		f.connect(d1)
+		f.made("c1", mounting("data"))
+		f.actAndWait("c1", state.Start, state.Delete)
+		f.made("c2", mounting("data"))
+		f.actAndWait("c2", state.Start)
+		f.requireOn(d1, "c2")
+		f.requireNotified()
+	})
+}
+
+func TestReport_OfARecreatedVolumeCountsOnce(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		d1 := f.volumeHost("d1")
+		f.connect(d1)
+		f.made("c1", mounting("data"))
+		f.actAndWait("c1", state.Start, state.Stop)
+		d1.Stalls = func(*wire.Order) bool { return true }
+		f.actAndWait("c1", state.Start)
+		report := &wire.Report{Seq: 100, Container: "c1", Generation: f.read("c1").Generation, State: "created",
+			Observed: wire.Observed{Container: "c1"}, Recreated: []wire.VolumeRef{dataVolume}}
+		f.actAndWait("c1", state.Stop) // an overtaken report still counts
+		epoch := func() (epoch uint64) {
+			require.NoError(t, d1.Send(report))
+			memory.Pass(time.Second)
+			f.View(func(tx *state.Tx) error {
+				v, err := tx.Volume(state.VolumeRef(dataVolume))
+				epoch = v.Epoch
+				return err
+			})
+			return epoch
+		}
+		require.EqualValues(t, 2, epoch())
+		report.Seq, report.Generation = 101, f.read("c1").Generation
+		require.EqualValues(t, 3, epoch())
+		require.EqualValues(t, 3, epoch())
+	})
+}
+
+func TestSnapshotHosts_FollowsTheAgents(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		current, old, withoutRestic := f.Host("d1"), f.Host("d2"), f.Host("d3")
+		f.Host("silent")
+		current.SupportsBundles, withoutRestic.SupportsBundles = true, true
+		withoutRestic.Ack = func(ack *wire.LeaseAck) { ack.Warnings = []msg.Text{msg.OfError(transfer.ErrNoRestic)} }
+		for _, h := range []*memory.Host{current, old, withoutRestic} {
+			f.connect(h)
+		}
+		require.Equal(t, map[string]bool{"d1": true, "d2": false, "d3": false}, f.m1.SnapshotHosts())
 	})
 }

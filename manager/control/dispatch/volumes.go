@@ -107,7 +107,19 @@ func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error 
 	if len(r.Recreated) == 0 || len(r.Recreated) > spec.MaxVolumes || !s.d.hasLevel(state.VolumeReports) {
 		return nil
 	}
-	_, err := s.d.node.Propose(ctx, &state.VolumesReported{
+	var repeated bool
+	err := s.d.store.View(func(tx *state.Tx) error {
+		in, _, err := tx.Instance(r.Container)
+		// A repetition would have the restored files overwritten. A report that another action has merely overtaken
+		// still counts, because nothing else shows that the volume is empty.
+		repeated = tx.FeatureLevel() >= state.Level7 && (in.Node != s.node || r.Generation <= in.DoneGeneration ||
+			r.Seq <= in.ReportSeq)
+		return err
+	})
+	if err != nil || repeated {
+		return err
+	}
+	_, err = s.d.node.Propose(ctx, &state.VolumesReported{
 		Node:      s.node,
 		Recreated: volumeRefs(r.Recreated),
 		At:        time.Now().UTC(),
@@ -183,8 +195,8 @@ func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
 	return err
 }
 
-// sendVolumeOrders sends the pending volume deletions, and requests the inventories again that arrived before the
-// cluster could store their volumes. If a write fails, the next stream repeats both.
+// sendVolumeOrders sends the pending volume deletions. It requests the inventories that deletions wait for, and those
+// that arrived before the cluster could store their volumes. If a write fails, the next stream repeats it.
 func (l *leadership) sendVolumeOrders(deletions []state.VolumeDeletion) {
 	for _, d := range deletions {
 		if s := l.stream(d.Node); s != nil && !l.mover.Writes(d.Node, d.Volume) {
@@ -196,13 +208,42 @@ func (l *leadership) sendVolumeOrders(deletions []state.VolumeDeletion) {
 	if !l.d.hasLevel(state.VolumeReports) {
 		return
 	}
+	unconfirmed := l.unconfirmedDeletions()
 	for _, s := range l.all() {
-		if s.volumesSkipped.Load() && !s.adoptsTooEarly() && s.volumesSkipped.Swap(false) {
+		if s.noteUnconfirmed(unconfirmed[s.node]) ||
+			s.volumesSkipped.Load() && !s.adoptsTooEarly() && s.volumesSkipped.Swap(false) {
 			if err := s.write(&wire.InventoryRequest{}); err != nil {
 				l.d.logger.Debug("an inventory could not be requested", "node", s.node, "error", err)
 			}
 		}
 	}
+}
+
+// unconfirmedDeletions returns, by node, the repositories of the deleted volumes that may never have been created.
+func (l *leadership) unconfirmedDeletions() map[string][]string {
+	unconfirmed := make(map[string][]string)
+	_ = l.d.store.View(func(tx *state.Tx) error { // the regular inventories settle them, too
+		held, err := tx.HeldVolumeDeletions()
+		for _, d := range held {
+			if d.Unconfirmed {
+				unconfirmed[d.Node] = append(unconfirmed[d.Node], d.Repository)
+			}
+		}
+		return err
+	})
+	return unconfirmed
+}
+
+// noteUnconfirmed reports whether the host has an unconfirmed deletion for which no inventory has been requested.
+func (s *orderStream) noteUnconfirmed(repositories []string) (added bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.host.ready {
+		return false
+	}
+	added = slices.ContainsFunc(repositories, func(id string) bool { return !slices.Contains(s.unconfirmed, id) })
+	s.unconfirmed = repositories
+	return added
 }
 
 // sendVolumeDeletion orders the deletion of a container that has nothing but the volume, which all agents understand.

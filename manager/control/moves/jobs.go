@@ -31,7 +31,23 @@ func (e *execution) fill(ctx context.Context) error {
 	if e.t.InPlace() {
 		return nil
 	}
+	if err := e.endStaging(ctx); err != nil {
+		return err
+	}
 	return e.applyStaging(ctx)
+}
+
+// endStaging announces the first write to the volume itself. It fails if the lost volume has been found meanwhile.
+func (e *execution) endStaging(ctx context.Context) error {
+	var t state.VolumeTransfer
+	err := e.Store.View(func(tx *state.Tx) (err error) {
+		t, _, err = tx.VolumeTransfer(e.t.ID)
+		return err
+	})
+	if err != nil || !t.Staging {
+		return err
+	}
+	return e.advance(ctx, state.TransferCopying)
 }
 
 func (e *execution) copyVolumes(ctx context.Context, final bool) error {

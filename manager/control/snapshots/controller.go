@@ -70,6 +70,9 @@ type Config struct {
 	Retention func() (Retention, error)
 	// HostWarnings returns the current warnings about a Docker host.
 	HostWarnings func(node string) []msg.Text
+	// CapableHosts returns, by node ID, whether each Docker host that the leader has heard from can take snapshots. It
+	// is optional.
+	CapableHosts func() map[string]bool
 	// Settings may return the zero value for Defaults.
 	Settings func() Settings
 	// ClockRight reports whether this manager's clock can be trusted to expire snapshots.

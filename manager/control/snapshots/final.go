@@ -42,6 +42,29 @@ func (l *leadership) switchFinalSnapshots() error {
 	return err
 }
 
+// switchHosts records which Docker hosts cannot take snapshots. A host that is silent keeps its last record.
+func (l *leadership) switchHosts() error {
+	if l.cfg.CapableHosts == nil {
+		return nil
+	}
+	hosts := l.cfg.CapableHosts()
+	var changes []*state.HostSnapshotsSet
+	err := l.store.View(func(tx *state.Tx) error {
+		for node, capable := range hosts {
+			if tx.FeatureLevel() >= state.Level7 && capable == tx.HostSnapshotsOff(node) {
+				changes = append(changes, &state.HostSnapshotsSet{Node: node, Off: !capable})
+			}
+		}
+		return nil
+	})
+	for _, c := range changes {
+		if err == nil {
+			_, err = l.cfg.Node.Propose(l.ctx, c)
+		}
+	}
+	return err
+}
+
 // startFinalSnapshots handles the deletions that wait for a snapshot. It returns the time of the next retry, or next if
 // that is earlier.
 func (l *leadership) startFinalSnapshots(next time.Time) (time.Time, error) {
@@ -58,6 +81,7 @@ func (l *leadership) startFinalSnapshots(next time.Time) (time.Time, error) {
 			err = errors.Join(err, l.releaseDeletion(d))
 		case unreadable != nil:
 			err = errors.Join(err, unreadable)
+		case d.Unconfirmed: // a volume that was never created must not count as a failure
 		case time.Now().Before(due):
 			if due.Before(next) {
 				next = due
@@ -74,7 +98,7 @@ func (l *leadership) startFinalSnapshots(next time.Time) (time.Time, error) {
 // finalDue returns the earliest time for the next attempt.
 func (l *leadership) finalDue(r *state.SnapshotRepository) time.Time {
 	l.mu.Lock()
-	due := l.finalAt[r.ID]
+	due := l.finalAt[r.ID].at
 	l.mu.Unlock()
 	if f := r.Failure; f.Count > 0 && !f.At.After(time.Now()) { // the clock may have been set back
 		delay := min(firstFinalRetry<<min(f.Count-1, 10), lastFinalRetry, l.settings().Interval)
@@ -119,14 +143,23 @@ func (l *leadership) takeFinal(ctx context.Context, d state.VolumeDeletion, fail
 	}
 }
 
+// finalRetry is the time of the next attempt, and the delay that led to it.
+type finalRetry struct {
+	at    time.Time
+	delay time.Duration
+}
+
 // delayFinal spaces the attempts even if Raft does not record their failures, as below feature level 7.
 func (l *leadership) delayFinal(repository string, failure error) {
-	now, delay := time.Now(), min(firstFinalRetry, l.settings().Interval)
+	now, longest := time.Now(), min(lastFinalRetry, l.settings().Interval)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.finalAt, func(_ string, at time.Time) bool { return now.After(at) })
+	delay := min(max(firstFinalRetry, 2*l.finalAt[repository].delay), longest)
+	maps.DeleteFunc(l.finalAt, func(id string, r finalRetry) bool {
+		return id == repository || now.Sub(r.at) > jobTimeout // until then, an attempt may be running
+	})
 	if failure != nil {
-		l.finalAt[repository] = now.Add(delay)
+		l.finalAt[repository] = finalRetry{now.Add(delay), delay}
 	}
 }
 

@@ -42,6 +42,7 @@ type fixture struct {
 	settings    atomic.Pointer[snapshots.Settings]
 	scheduled   atomic.Bool
 	unreachable atomic.Bool
+	capable     atomic.Pointer[map[string]bool]
 	warnings    atomic.Pointer[[]msg.Text]
 	// host runs a job with the URL of its repository.
 	host atomic.Pointer[func(ctx context.Context, url string, job transfer.Job) error]
@@ -62,6 +63,7 @@ func (f *fixture) start() {
 	logger := slog.New(slog.NewTextHandler(f.T.Output(), nil))
 	f.settings.Store(new(snapshots.Defaults))
 	f.warnings.Store(new([]msg.Text))
+	f.capable.Store(new(map[string]bool))
 	f.behave(uploadJunk)
 	f.content = contentstore.New(contentstore.Config{
 		Node:      f.Node.Node,
@@ -83,6 +85,7 @@ func (f *fixture) start() {
 			return snapshots.Retention{Uploads: keep.Uploads, InBackup: keep.InBackup}, err
 		},
 		HostWarnings: func(string) []msg.Text { return *f.warnings.Load() },
+		CapableHosts: func() map[string]bool { return *f.capable.Load() },
 		Settings:     func() snapshots.Settings { return *f.settings.Load() },
 		ClockRight:   func() bool { return true },
 		Logger:       logger,

@@ -53,14 +53,13 @@ type leadership struct {
 	claims    map[string]*claim // by repository
 	released  chan struct{}     // closed and replaced whenever a claim ends
 	forwarded map[string]*forwarded
-	retryAt   map[string]time.Time // by repository
-	finalAt   map[string]time.Time // the same for final snapshots
+	retryAt   map[string]time.Time  // by repository
+	finalAt   map[string]finalRetry // the same for final snapshots
 	demand    demand
 }
 
-// Lead schedules snapshots and serves requests until ctx ends.
-func (c *Controller) Lead(ctx context.Context) {
-	l := &leadership{
+func (c *Controller) newLeadership(ctx context.Context) *leadership {
+	return &leadership{
 		Controller: c,
 		ctx:        ctx,
 		wake:       make(chan struct{}, 1),
@@ -68,9 +67,14 @@ func (c *Controller) Lead(ctx context.Context) {
 		released:   make(chan struct{}),
 		forwarded:  make(map[string]*forwarded),
 		retryAt:    make(map[string]time.Time),
-		finalAt:    make(map[string]time.Time),
+		finalAt:    make(map[string]finalRetry),
 		described:  make(map[string]descriptor),
 	}
+}
+
+// Lead schedules snapshots and serves requests until ctx ends.
+func (c *Controller) Lead(ctx context.Context) {
+	l := c.newLeadership(ctx)
 	l.running.Go(l.keepHouse)
 	c.current.Store(l)
 	l.schedule()

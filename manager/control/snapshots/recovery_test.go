@@ -110,6 +110,24 @@ func TestDeletion_SkipsTheSnapshotOnlyOnASiteWithoutAny(t *testing.T) {
 	require.Empty(t, f.released())
 }
 
+func TestDeletion_SkipsTheSnapshotOnAHostThatCannotTakeAny(t *testing.T) {
+	f := newFixture(t)
+	id, _ := f.app("data")
+	for _, capable := range []bool{false, true, false} {
+		f.capable.Store(&map[string]bool{managertest.Host: capable})
+		f.Store().Notify(state.TopicSnapshots)
+		f.wait("the state follows the host", func() (follows bool) {
+			f.View(func(tx *state.Tx) error {
+				follows = tx.HostSnapshotsOff(managertest.Host) != capable
+				return nil
+			})
+			return follows
+		})
+	}
+	f.act(id, state.Delete, state.Deleted)
+	require.Len(t, f.released(), 1)
+}
+
 // replace overwrites a stopped app's volume as the mover does, with a snapshot or, without one, with an import.
 func (f *fixture) replace(v state.VolumeRef, snapshot string) {
 	c := &state.VolumeTransferRequested{ID: v.Name, Volume: v, Kind: state.TransferRestore, To: managertest.Host,

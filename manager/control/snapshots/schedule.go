@@ -48,7 +48,7 @@ func (l *leadership) schedule() {
 	for l.ctx.Err() == nil {
 		began := time.Now()
 		next := began.Add(scanEvery)
-		switched := l.switchFinalSnapshots()
+		switched := errors.Join(l.switchFinalSnapshots(), l.switchHosts())
 		next, final := l.startFinalSnapshots(next)
 		candidates, err := l.candidates(l.cfg.Content.ScheduledSnapshots())
 		seen = l.setDue(candidates, seen)
