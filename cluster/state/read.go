@@ -69,10 +69,20 @@ func (c *ReadsRecorded) apply(tx *Tx) (any, error) {
 	return nil, tx.forgetReads(c.Events[0].Time.Add(-2 * accessEvent))
 }
 
+func (r *recentRead) covers(address string) bool {
+	return slices.Contains(r.Addresses, address) || len(r.Addresses) >= maxReadAddresses
+}
+
+// RepeatsRead reports whether ReadsRecorded would drop an event as a repeat.
+func (tx *Tx) RepeatsRead(e *Event) (bool, error) {
+	_, recent, err := tx.recentRead(e.Time, e.readSubject())
+	return recent.covers(e.Extra[AddressDetail]), err
+}
+
 func (tx *Tx) recordRead(e Event) error {
-	subject, address := e.readSubject(), e.Extra[AddressDetail]
-	at, recent, err := tx.recentRead(e.Time, subject)
-	if err != nil || slices.Contains(recent.Addresses, address) || len(recent.Addresses) >= maxReadAddresses {
+	address := e.Extra[AddressDetail]
+	at, recent, err := tx.recentRead(e.Time, e.readSubject())
+	if err != nil || recent.covers(address) {
 		return err
 	}
 	if e.Status == EventFailed {

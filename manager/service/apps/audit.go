@@ -65,5 +65,9 @@ func (s *Service) noteLogAccess(a auth.Actor, id string, access Access) error {
 		s.NoteDenial(a, id, access, err)
 		return err
 	}
-	return s.cfg.Timeline.NoteRead(a, ContainerEvent(a, &c, access.Event, access.description))
+	e := ContainerEvent(a, &c, access.Event, access.description)
+	if id != c.ID { // the logs of private instances are different people's data
+		e.Extra = map[string]string{"instance": id}
+	}
+	return s.cfg.Timeline.NoteRead(a, e)
 }

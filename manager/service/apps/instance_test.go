@@ -52,6 +52,27 @@ func TestNobodyOpensTheInstanceOfAnother(t *testing.T) {
 	}
 }
 
+type notedReads []state.Event
+
+func (n *notedReads) Note(e state.Event) bool {
+	*n = append(*n, e)
+	return true
+}
+
+func TestLogRead_NamesThePrivateInstance(t *testing.T) {
+	var reads notedReads
+	s := managertest.New(t, service.Config{Reads: &reads})
+	s.Fill()
+	id := s.Container("Notebook")
+	own := s.OwnInstance(id, "guest")
+	a, err := s.Service.People.BySession(s.Sessions["contributor"])
+	require.NoError(t, err)
+	require.NoError(t, s.Service.Apps.CheckLogDownload(a, id))
+	require.NoError(t, s.Service.Apps.CheckLogDownload(a, own))
+	require.Len(t, reads, 2)
+	require.Equal(t, []string{"", own}, []string{reads[0].Extra["instance"], reads[1].Extra["instance"]})
+}
+
 // TestAVisitorTakesAnInstanceThatIsReady with the first request, as a program does, too.
 func TestAVisitorTakesAnInstanceThatIsReady(t *testing.T) {
 	s := managertest.New(t, service.Config{})

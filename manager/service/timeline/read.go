@@ -33,11 +33,18 @@ func (t *Timeline) NoteAppRead(e state.Event) {
 
 // RecordRead is RecordReading for an event whose repeats within an hour are combined.
 func (t *Timeline) RecordRead(ctx context.Context, a auth.Actor, e state.Event) error {
-	level, err := t.store.FeatureLevel()
-	if err != nil {
+	var level state.FeatureLevel
+	var repeated bool
+	addressed := WithAddress(e, a)
+	err := t.store.View(func(tx *state.Tx) (err error) {
+		level = tx.FeatureLevel()
+		repeated, err = tx.RepeatsRead(&addressed)
+		return err
+	})
+	if err != nil || repeated {
 		return err
 	}
-	c, err := state.RecordReads(level, WithAddress(e, a))
+	c, err := state.RecordReads(level, addressed)
 	if err != nil {
 		return err
 	}

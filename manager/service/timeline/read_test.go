@@ -95,6 +95,10 @@ func TestReads_BeyondTheBufferAreCommittedDirectly(t *testing.T) {
 		require.NoError(t, s.NoteRead(s.download("guest", i)))
 	}
 	require.Len(t, s.events("guest", "file_download"), 3)
+
+	before := s.Site.Node.Node.Store().AppliedIndex()
+	require.NoError(t, s.NoteRead(s.download("guest", 2002)))
+	require.Equal(t, before, s.Site.Node.Node.Store().AppliedIndex(), "a repeat writes nothing")
 }
 
 func TestCodeDownload_NamesTheAppAndRevision(t *testing.T) {
