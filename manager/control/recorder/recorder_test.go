@@ -89,7 +89,7 @@ func TestRecorder_ReportsTheLastNote(t *testing.T) {
 		require.Equal(t, last, s.Last("ana").UTC().Round(0))
 		pass(10 * time.Minute)
 		require.Len(t, s.reports, 2)
-		require.Equal(t, []span{{Key: "ana", Detail: "last", First: last, Last: last}}, s.reports[1])
+		require.Equal(t, []span{{Key: "ana", Detail: "last", First: last, Last: last, Repeated: true}}, s.reports[1])
 		pass(time.Hour)
 		require.Len(t, s.reports, 2, "nothing new, nothing reported")
 		require.Zero(t, s.Last("ana"), "forgotten")
