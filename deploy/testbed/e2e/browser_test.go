@@ -120,12 +120,16 @@ func eval[T any](b *browser, script string) T {
 	return v
 }
 
-// until waits for a script to be true.
+// pageReady is true once a page is parsed and its scripts have run. A form that is submitted earlier lacks fields.
+const pageReady = `(document.readyState === "complete" ||
+	performance.getEntriesByType("navigation")[0]?.domContentLoadedEventEnd > 0)`
+
+// until waits for a script to be true in a page that is ready.
 func (b *browser) until(what, script string) {
 	b.Helper()
 	ok := false
 	for end := time.Now().Add(stepTimeout); !ok && time.Now().Before(end); {
-		v, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool]("!!("+script+")"))
+		v, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](pageReady+" && !!("+script+")"))
 		ok = err == nil && v
 		if !ok {
 			<-time.After(100 * time.Millisecond)
