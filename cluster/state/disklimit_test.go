@@ -202,6 +202,23 @@ func TestDiskLimit_RepeatedStartsCannotRatchet(t *testing.T) {
 	require.Nil(t, got)
 }
 
+func TestDiskLimit_EmptiedVolumeIsWritableOnADiskThatIsStillLow(t *testing.T) {
+	f := newDiskFixture(t)
+	f.must(&state.FeatureLevelReached{Level: state.KnownLevel})
+	f.must(&state.QuotaSet{})
+	limitAfter := func(mib int64, filling bool) *int64 {
+		sample := state.SizeSample{Volume: dataVolume, Bytes: mib << 20, Filling: filling}
+		f.report(&state.SizesMeasured{Node: "n1", LowDisk: true, Samples: []state.SizeSample{sample}})
+		limit, err := f.maxFileSize()
+		require.NoError(t, err)
+		return limit
+	}
+	require.NotNil(t, limitAfter(200, true))
+	require.NotNil(t, limitAfter(180, false))
+	require.Nil(t, limitAfter(1, false))
+	require.NotNil(t, limitAfter(200, true), "it fills the disk again")
+}
+
 func TestDiskLimit_StoppedReplicaIsNotReplaced(t *testing.T) {
 	f := newDiskFixture(t)
 	c := container("c2")

@@ -123,7 +123,9 @@ func (c *SizesMeasured) volumeChange(vs *Volumes, s SizeSample) (*sizeChange, er
 	r := sizeRecord{Bytes: s.Bytes, At: s.At, sizeVerdict: old.sizeVerdict}
 	change.news, r.Epoch = r.judge(s.Bytes, change.limit), v.record.Epoch
 	r.Settling = r.Settling && len(change.writers) < len(s.Users)
-	r.Filled = r.Filled && c.LowDisk
+	// A deleted file leaves the volume before it frees its blocks, and an open one only when the app stops.
+	emptied := vs.tx.FeatureLevel() >= Level7 && !s.Filling && s.Bytes < old.Bytes/2
+	r.Filled = r.Filled && c.LowDisk && !emptied
 	switch {
 	case s.Filling && (!r.Filled || len(change.writers) > 0):
 		change.news = sizeFillsDisk
