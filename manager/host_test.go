@@ -144,7 +144,8 @@ func TestAnInventoryWithoutNewsWritesNothing(t *testing.T) {
 	n := bootstrapped(t)
 	token := n.token()
 	orders := make(chan *wire.Order, 16)
-	h := &simhost.Host{Name: "d1", Ordered: func(o *wire.Order) { orders <- o }}
+	// The leader would record, at some later time, that a host without transfers cannot take snapshots.
+	h := &simhost.Host{Name: "d1", SupportsBundles: true, Ordered: func(o *wire.Order) { orders <- o }}
 	n.host(h)
 	id := n.started(token)
 	require.Equal(t, id, (<-orders).Container)

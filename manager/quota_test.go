@@ -2,6 +2,7 @@ package manager_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -35,7 +36,7 @@ func aQuotaHolds(t *testing.T, all []*node) {
 	actor := all[1].actor(bootstrap.AdminName)
 	ctx, cancel := context.WithTimeout(context.Background(), soon)
 	defer cancel()
-	ids := make([]string, starts)
+	ids, errs := make([]string, starts), make([]error, starts)
 	var running sync.WaitGroup
 	for i := range ids {
 		running.Go(func() {
@@ -50,16 +51,13 @@ func aQuotaHolds(t *testing.T, all []*node) {
 				},
 			}
 			c, err := all[i%len(all)].m.Service().Apps.CreateContainer(ctx, actor, set.Project, def)
-			if err == nil {
-				ids[i] = c.ID
-			}
+			ids[i], errs[i] = c.ID, err
 		})
 	}
 	running.Wait()
+	require.NoError(t, errors.Join(errs...))
 
-	errs := make([]error, starts)
 	for i, id := range ids {
-		require.NotEmpty(t, id)
 		running.Go(func() { _, errs[i] = all[i%len(all)].m.Service().Apps.Act(ctx, actor, id, state.Start) })
 	}
 	running.Wait()

@@ -35,8 +35,8 @@ func inTurn(t *testing.T, all []*node, tests []turn) {
 	}
 }
 
+// TestThreeManagers_ServePeople is not parallel, because its 200 concurrent writes need the CPU to meet their deadline.
 func TestThreeManagers_ServePeople(t *testing.T) {
-	t.Parallel()
 	p := provider(t)
 	all := three(t, withAppHosts, withOpenID(p, people.GroupRules{}), withMetrics, differentSettings, actionDelay)
 	inTurn(t, all, []turn{

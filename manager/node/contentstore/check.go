@@ -17,6 +17,8 @@ const (
 	checkEvery   = 30 * time.Second
 	recheckEvery = time.Second
 	checkTimeout = 20 * time.Second
+	// stopPatience is how long Run waits for a canceled check.
+	stopPatience = 3 * time.Second
 )
 
 var errSilent = fault.New(fault.Unavailable, "The content store does not respond. Check its server and the network.")
@@ -46,6 +48,7 @@ func (h *health) with(sharing string) (names []string) {
 // Run checks the store and runs jobs until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	defer s.jobs.stop()
+	defer s.awaitCheck()
 	changed, stop := s.cfg.Node.Store().Watch(state.TopicContentStore, state.TopicManagerSecrets)
 	defer stop()
 	nodes, stop := s.cfg.Node.Store().Watch(state.TopicNodes)
@@ -107,6 +110,15 @@ func (s *Service) check(caller context.Context) *health {
 		s.setHealth(&health{err: errSilent})
 	}
 	return s.health.Load()
+}
+
+// awaitCheck keeps a canceled check from writing its probe after Run has returned, unless the store hangs.
+func (s *Service) awaitCheck() {
+	select {
+	case s.checking <- struct{}{}:
+		<-s.checking
+	case <-time.After(stopPatience):
+	}
 }
 
 func (s *Service) setHealth(h *health) {
