@@ -63,8 +63,8 @@ webui/assets/dist/manifest.json: webui/frontend/node_modules/.package-lock.json 
 FAST = $(shell go list ./... | sed -n 's,^kiosc/,./,p' | grep -vE '^./(agent|deploy|cluster/consensus|manager$$|manager/managertest/matrix)')
 # The race detector doesn't look into libraries where Kiosc's own code would show a race as well, and which it makes
 # several times as slow. It can't be kept out of encoding/json and cbor: it would see races that aren't any.
-RACE := -race $(patsubst %,-gcflags=%=-race=false,golang.org/x/crypto/argon2 go.etcd.io/bbolt/... regexp/... \
-	text/template/... html/template)
+RACE := -race $(patsubst %,-gcflags=%=-race=false,golang.org/x/crypto/argon2 golang.org/x/crypto/scrypt \
+	go.etcd.io/bbolt/... regexp/... text/template/... html/template)
 # What it reports in others' code and does no harm is listed, with the reason.
 GORACE := atexit_sleep_ms=100 suppressions='$(CURDIR)/deploy/testbed/races.txt'
 # Packages with tests that do all of their work only without the race detector. Their names end in _Whole.
