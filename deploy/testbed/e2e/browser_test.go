@@ -4,14 +4,17 @@ package e2e_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -79,11 +82,33 @@ func open(t testing.TB, base string) *browser {
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
 	t.Cleanup(cancel)
-	ctx, cancel = chromedp.NewContext(ctx, chromedp.WithNewBrowserContext())
+	ctx, cancel = chromedp.NewContext(ctx, chromedp.WithNewBrowserContext(), reportDialogs(t))
 	t.Cleanup(cancel)
 	b := &browser{t, ctx, base}
 	b.do(chromedp.Navigate("about:blank"))
 	return b
+}
+
+// reportDialogs names the browser's last dialog if the test fails. A dialog blocks the page, so all later steps time out.
+func reportDialogs(t testing.TB) chromedp.ContextOption {
+	var last atomic.Pointer[page.EventJavascriptDialogOpening]
+	t.Cleanup(func() {
+		if dialog := last.Load(); dialog != nil && t.Failed() {
+			t.Logf("%s opened a dialog of type %s: %q", dialog.URL, dialog.Type, dialog.Message)
+		}
+	})
+	return chromedp.WithListener(func(event any) {
+		if dialog, ok := event.(*page.EventJavascriptDialogOpening); ok {
+			last.Store(dialog)
+		}
+	})
+}
+
+// inStep runs an action within stepTimeout. The tab must be open.
+func inStep[T any](b *browser, action chromedp.Action[T]) (T, error) {
+	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
+	defer cancel()
+	return chromedp.Run(ctx, action)
 }
 
 // submit sends the form that a field is in as its visitor does; chromedp's own Submit goes past the page's scripts.
@@ -129,7 +154,7 @@ func (b *browser) until(what, script string) {
 	b.Helper()
 	ok := false
 	for end := time.Now().Add(stepTimeout); !ok && time.Now().Before(end); {
-		v, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](pageReady+" && !!("+script+")"))
+		v, err := inStep(b, chromedp.Evaluate[bool](pageReady+" && !!("+script+")"))
 		ok = err == nil && v
 		if !ok {
 			<-time.After(100 * time.Millisecond)
@@ -144,10 +169,11 @@ func (b *browser) until(what, script string) {
 // tell leaves what the page shows, for whoever looks for what went wrong.
 func (b *browser) tell() {
 	b.Helper()
-	text, err := chromedp.Run(b.ctx,
-		chromedp.Evaluate[string](`location.pathname + "\n" + document.body.innerText.slice(0, 2000)`))
+	text, err := inStep(b, chromedp.Evaluate[string](`location.pathname + "\n" + document.body.innerText.slice(0, 2000)`))
 	b.Logf("the page: %s %v", text, err)
-	b.keep(artifacts, "stuck-"+strings.ReplaceAll(b.Name(), "/", "-"), chromedp.FullScreenshot(100))
+	if !errors.Is(err, context.DeadlineExceeded) { // a blocked page takes no screenshot either
+		b.keep(artifacts, "stuck-"+strings.ReplaceAll(b.Name(), "/", "-"), chromedp.FullScreenshot(100))
+	}
 }
 
 func (b *browser) visit(path string) { b.Helper(); b.to(b.base + path) }

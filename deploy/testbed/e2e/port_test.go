@@ -26,8 +26,9 @@ func TestPort_PrefilledAndDiagnosed(t *testing.T) {
 		chromedp.SendKeys("#f-repository", "kiosc-test/exposed"))
 	b.until("the ports are listed", `document.body.innerText.includes("Exposed ports: 22, 3838")`)
 	require.Equal(t, "3838", eval[string](b, `document.getElementById("f-container_port").value`))
+	require.Equal(t, "3838", eval[string](b, `document.querySelector("[data-summary=port] > :last-child").textContent`))
 	b.glance("port-form")
-	b.do(submit("#f-title"))
+	submitDuringImageLookup(b)
 	b.until("the container is shown", `location.pathname.startsWith("/containers/detail/")`)
 	id := strings.TrimPrefix(eval[string](b, `location.pathname`), "/containers/detail/")
 
@@ -49,4 +50,20 @@ func TestPort_PrefilledAndDiagnosed(t *testing.T) {
 	b.until("the lobby waits", `document.body.innerText.includes("Waiting for the app")`)
 	k.CLI("container", "update", id, "--container-port", "8080")
 	b.until("the app opens", `location.pathname === "/containers/proxy/`+id+`/"`)
+}
+
+// submitDuringImageLookup delivers the response to an image lookup after the form's submit event and before its
+// navigation. The prefilled port must not count as unsaved input, or the browser asks whether to leave the page.
+func submitDuringImageLookup(b *browser) {
+	eval[bool](b, `{
+		const send = fetch;
+		window.fetch = async (...request) => {
+			const body = await (await send(...request)).json();
+			await new Promise((resolve) => window.deliver = resolve);
+			return {ok: true, status: 200, json: async () => body};
+		};
+		document.getElementById("f-tag").dispatchEvent(new Event("input", {bubbles: true}));
+	}`)
+	b.until("the lookup has a response", `window.deliver`)
+	eval[bool](b, `document.querySelector("form.spec").requestSubmit(), deliver(), true`)
 }

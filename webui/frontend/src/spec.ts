@@ -4,7 +4,7 @@
 import { startEntries } from "./entries";
 import { startSettings } from "./specfields";
 import { startSummary } from "./summary";
-import { guardTyping } from "./unsaved";
+import { guardTyping, Prefill } from "./unsaved";
 import { startVariables } from "./variables";
 import { say } from "./words";
 
@@ -49,14 +49,13 @@ function portFiller(form: HTMLFormElement): (exposed: number[]) => void {
   const hasImage = form.querySelector<HTMLInputElement>("#f-repository")?.defaultValue;
   if (!port || hasImage && !("suggestPort" in form.dataset)) return () => {};
   let edited = false;
-  port.addEventListener("input", () => { edited = true; });
+  port.addEventListener("input", (e) => { edited ||= !(e instanceof Prefill); });
   return (exposed) => {
     if (edited) return;
     // Lower ports, other than the default, are mostly SSH or TLS.
     const best = exposed.find((p) => String(p) === port.defaultValue) ?? exposed.find((p) => p >= 1024) ?? exposed[0];
     port.value = String(best ?? port.defaultValue);
-    port.dispatchEvent(new Event("input", { bubbles: true })); // for the summary
-    edited = false;
+    port.dispatchEvent(new Prefill()); // for the summary
   };
 }
 
