@@ -63,6 +63,16 @@ func (c *Client) Wait(limit time.Duration, what string, ok func() bool) {
 	wait(c.TB, limit, func() string { return what }, ok)
 }
 
+// WaitForCount polls until count reaches n. It fails only if count stops growing for limit, because the rate depends on
+// the machine's load.
+func (c *Client) WaitForCount(limit time.Duration, what string, n int64, count func() int64) {
+	c.Helper()
+	for last := count(); last < n; last = count() {
+		wait(c.TB, limit, func() string { return fmt.Sprintf("%s: stalled at %d of %d", what, last, n) },
+			func() bool { return count() > last })
+	}
+}
+
 // WaitWhile polls as long as something is wrong, and fails after limit with what that is.
 func (c *Client) WaitWhile(limit time.Duration, wrong func() string) {
 	c.Helper()

@@ -210,7 +210,7 @@ func managersRestart(t *testing.T, c *testbed.Cluster, loads []*load, id string)
 		}
 		return sum
 	}
-	c.Wait(moment, "enough requests are answered", func() bool { return sent() >= leastRequests })
+	c.WaitForCount(moment, "requests are answered", leastRequests, sent)
 	end()
 	for _, l := range loads {
 		l.running.Wait()

@@ -93,10 +93,25 @@ type upgrade struct {
 	passphrase                                   string // file
 }
 
-// countingApp serves its short Docker ID, and writes it to numbered log lines.
-const countingApp = `sh -c 'trap exit TERM; id=$(cat /etc/hostname); echo container $id >/tmp/index.html; ` +
-	`python3 -m http.server -d /tmp 8080 >/dev/null 2>&1 & ` +
-	`n=0; while sleep 0.05; do n=$((n+1)); echo count $id $n; done'`
+// countingApp serves its short Docker ID, and writes it to numbered log lines. It starts no process per line, which would
+// starve the tests that run concurrently.
+const countingApp = `python3 -c '
+import http.server, itertools, os, signal, socket, threading, time
+name = socket.gethostname()
+class App(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        body = f"container {name}\n".encode()
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+    def log_message(self, *args): pass
+signal.signal(signal.SIGTERM, lambda *args: os._exit(0))
+threading.Thread(target=http.server.ThreadingHTTPServer(("", 8080), App).serve_forever).start()
+for n in itertools.count(1):
+    os.write(1, f"count {name} {n}\n".encode())
+    time.sleep(0.1)
+'`
 
 var countedLine = regexp.MustCompile(`count (\w{12}) (\d+)`)
 
@@ -259,7 +274,7 @@ func (u *upgrade) load(phase string) (stop func() []string) {
 	}))
 	u.Cleanup(func() { end() })
 	return func() []string {
-		u.Wait(moment, "the apps have had enough requests", func() bool { return sent.Load() >= 1000 })
+		u.WaitForCount(moment, "the apps receive requests", 1000, sent.Load)
 		failures := end()
 		u.Logf("%s: %d requests, %d retries at another manager, %d failures", phase, sent.Load(), retried.Load(),
 			len(failures))
