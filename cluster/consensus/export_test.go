@@ -95,3 +95,9 @@ func (n *Node) Kept() (k Kept, err error) {
 
 // BatchLength is the number of leading entries that are applied in one transaction.
 var BatchLength = batchLength
+
+// FailWithEmptyCache fails the node while Raft has no entries in memory, as after a restart.
+func (n *Node) FailWithEmptyCache(cause error) error {
+	defer n.failure.set(cause)
+	return n.compactor.log.DeleteRange(0, 0)
+}

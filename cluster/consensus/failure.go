@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -46,6 +47,28 @@ func (f *failure) await(future raft.Future) error {
 		return err
 	case <-f.known:
 		return f.cause
+	}
+}
+
+// failedShutdownTimeout is how long a failed node waits for Raft's goroutines.
+const failedShutdownTimeout = 3 * time.Second
+
+// awaitShutdown waits for Raft's goroutines, but not indefinitely after a failure: a goroutine that guardedLog ends
+// never stops those that it has started, such as a pipeline's decoder. They end with the process, and can neither use
+// the log nor apply entries.
+func (f *failure) awaitShutdown(shutdown raft.Future) error {
+	done := make(chan error, 1)
+	go func() { done <- shutdown.Error() }()
+	select {
+	case err := <-done:
+		return err
+	case <-f.known:
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(failedShutdownTimeout):
+		return nil
 	}
 }
 

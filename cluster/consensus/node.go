@@ -252,7 +252,7 @@ func (n *Node) Close() (err error) {
 		n.commits.stop()
 		n.transport.stop()
 		close(n.log.writes.ended)
-		err = errors.Join(n.raft.Shutdown().Error(), n.transport.Close())
+		err = errors.Join(n.failure.awaitShutdown(n.raft.Shutdown()), n.transport.Close())
 		<-n.commits.done
 		<-n.compactor.done
 		err = errors.Join(err, n.mark.close(), n.log.Close())
