@@ -63,8 +63,8 @@ func (c *Client) Wait(limit time.Duration, what string, ok func() bool) {
 	wait(c.TB, limit, func() string { return what }, ok)
 }
 
-// WaitForCount polls until count reaches n. It fails only if count stops growing for limit, because the rate depends on
-// the machine's load.
+// WaitForCount polls until count reaches n. It fails only if count stops growing for limit, because the rate depends
+// on the machine's load.
 func (c *Client) WaitForCount(limit time.Duration, what string, n int64, count func() int64) {
 	c.Helper()
 	for last := count(); last < n; last = count() {

@@ -89,7 +89,7 @@ func open(t testing.TB, base string) *browser {
 	return b
 }
 
-// reportDialogs names the browser's last dialog if the test fails. A dialog blocks the page, so all later steps time out.
+// reportDialogs names the browser's last dialog if the test fails. A dialog blocks the page, so later steps time out.
 func reportDialogs(t testing.TB) chromedp.ContextOption {
 	var last atomic.Pointer[page.EventJavascriptDialogOpening]
 	t.Cleanup(func() {

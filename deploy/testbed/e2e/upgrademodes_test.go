@@ -93,8 +93,8 @@ type upgrade struct {
 	passphrase                                   string // file
 }
 
-// countingApp serves its short Docker ID, and writes it to numbered log lines. It starts no process per line, which would
-// starve the tests that run concurrently.
+// countingApp serves its short Docker ID, and writes it to numbered log lines. It starts no process per line, which
+// would starve the tests that run concurrently.
 const countingApp = `python3 -c '
 import http.server, itertools, os, signal, socket, threading, time
 name = socket.gethostname()
