@@ -1,6 +1,7 @@
 package manager_test
 
 import (
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -68,9 +69,14 @@ func TestAManagerComesBackAtAnotherAddress(t *testing.T) {
 		map[string][]string{"addresses": []string{testbed.FreeAddr(t), all[0].cfg.ClusterListen}}, &out)
 	require.ErrorContains(t, err, "No other manager of this cluster was found")
 	require.ErrorContains(t, err, "this is the manager's own address")
+	// An address that never responds delays the managers that are found, because they dial it too.
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer silent.Close()
 	require.NoError(t, all[0].ask("POST /kioscadmin/api/cluster/reconnect",
-		map[string][]string{"addresses": []string{at["m2"], at["m3"]}}, &out))
-	require.ElementsMatch(t, []string{"m2", "m3"}, out.Found)
+		map[string][]string{"addresses": {at["m2"], at["m3"], silent.Addr().String()}}, &out))
+	require.ElementsMatch(t, []string{"m2", "m3"}, out.Found, out.Missing)
+	require.Contains(t, out.Missing, silent.Addr().String())
 	require.Contains(t, at, out.Leader)
 	known(all)
 }

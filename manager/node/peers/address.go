@@ -96,9 +96,9 @@ func (p *Peers) look(ctx context.Context, addresses, next []string) (ids []strin
 }
 
 func (p *Peers) lookAt(ctx context.Context, address string, next []string) (id string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	tunnel, err := Dial(ctx, p.cfg.Credentials, address)
+	tunnel, err := Dial(dialing, p.cfg.Credentials, address)
 	if err != nil {
 		return "", err
 	}
@@ -111,6 +111,7 @@ func (p *Peers) lookAt(ctx context.Context, address string, next []string) (id s
 		return "", errors.New("the manager at this address was removed or has not joined")
 	}
 	if len(next) > 0 {
+		// The call outlasts dialTimeout if the other manager has to wait for an address that does not respond.
 		return id, CallOn(ctx, tunnel, MethodLook, next, &struct{}{})
 	}
 	return id, nil
