@@ -268,6 +268,7 @@ type gateway struct {
 	conns    map[net.Conn]bool
 	running  sync.WaitGroup
 	held     atomic.Pointer[string]
+	withheld atomic.Bool // whether Docker has responded to a held request
 }
 
 // version is a part of each path that Docker's client asks for.
@@ -305,11 +306,13 @@ func (r request) Write(p []byte) (int, error) {
 // answer passes on what Docker answers, unless that is kept back.
 type answer struct {
 	to   net.Conn
+	g    *gateway
 	held *atomic.Bool
 }
 
 func (a answer) Write(p []byte) (int, error) {
 	if a.held.Load() {
+		a.g.withheld.Store(true)
 		return len(p), nil
 	}
 	return a.to.Write(p)
@@ -364,7 +367,7 @@ func (g *gateway) pass(conn net.Conn) {
 		io.Copy(request{to, g, &held}, conn)
 		to.(*net.UnixConn).CloseWrite()
 	})
-	io.Copy(answer{conn, &held}, to)
+	io.Copy(answer{conn, g, &held}, to)
 	conn.Close()
 	g.mu.Lock()
 	defer g.mu.Unlock()
