@@ -65,7 +65,7 @@ FAST = $(shell go list ./... | sed -n 's,^kiosc/,./,p' | grep -vE '^./(agent|dep
 # several times as slow. It can't be kept out of encoding/json and cbor: it would see races that aren't any.
 RACE := -race $(patsubst %,-gcflags=%=-race=false,golang.org/x/crypto/argon2 golang.org/x/crypto/scrypt \
 	go.etcd.io/bbolt/... regexp/... text/template/... html/template)
-# What it reports in others' code and does no harm is listed, with the reason.
+# What it reports in others' code and does no harm is listed, with the reason. By default, it waits a second at each exit.
 GORACE := atexit_sleep_ms=100 suppressions='$(CURDIR)/deploy/testbed/races.txt'
 # Packages with tests that do all of their work only without the race detector. Their names end in _Whole.
 WHOLE = $(sort $(dir $(shell grep -rl --exclude-dir=node_modules --include='*_test.go' kiosc/deploy/testbed/amount \
@@ -73,13 +73,13 @@ WHOLE = $(sort $(dir $(shell grep -rl --exclude-dir=node_modules --include='*_te
 # Tests are run without go vet, which is a part of lint.
 GOTEST := go run ./deploy/testbed/gotest -vet=off
 
-# The longest packages begin first, four at a time: they wait for Docker and for timers half of it. After its tests, the
-# race detector would look for a second whether something else runs on in each package. GOGC spares the garbage collector
-# a part of its work, dockerd's too where it isn't running yet.
+# The longest packages start first. Three at a time keep two cores busy while tests wait for Docker and timers; more
+# only starve the tests that have deadlines. agent follows agent/engine, whose many networks slow Docker down. GOGC
+# reduces garbage collection, also in dockerd if this target starts it.
 test: ## run unit and integration tests with a real Docker Engine, uncached
 	@GOGC=400 deploy/need docker gcc=gcc restic=restic /usr/include/stdlib.h=libc6-dev
-	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -p 4 -count 1 -timeout 20m \
-		./manager ./agent/engine ./agent ./manager/cli ./deploy/testbed ./proxy ./webui ./manager/managertest/matrix ./...
+	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -p 3 -count 1 -timeout 20m \
+		./manager ./agent/engine ./manager/cli ./agent ./deploy/testbed ./proxy ./webui ./manager/managertest/matrix ./...
 	CGO_ENABLED=1 GORACE="$(GORACE)" $(GOTEST) $(RACE) -tags yamux -count 1 ./cluster/wire
 	GOGC=400 $(GOTEST) -count 1 -timeout 10m -run '_Whole$$' $(WHOLE)
 
