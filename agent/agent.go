@@ -15,18 +15,16 @@ import (
 	"kiosc/agent/sizes"
 	"kiosc/agent/suspend"
 	"kiosc/agent/volumejobs"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 )
 
-const (
-	// The wait before something is tried again doubles from the first to the last of these, with jitter, so that the
-	// agents of a large cluster don't come back all at once.
-	firstBackoff = 200 * time.Millisecond
-	lastBackoff  = 10 * time.Second
-	// goodSession is how long a session must have lasted for the next wait to begin from firstBackoff again.
-	goodSession = 10 * time.Second
-)
+// retries is the backoff for reaching a manager or Docker.
+var retries = backoff.Policy{First: 200 * time.Millisecond, Max: 10 * time.Second}
+
+// goodSession is how long a session must last to reset the backoff.
+const goodSession = 10 * time.Second
 
 // Config says who the agent is and what it works with.
 type Config struct {

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/handoff"
 	"kiosc/cluster/wire"
 )
@@ -39,10 +40,7 @@ func (l *managerConn) serveHandoff(ctx context.Context) {
 		if errors.Is(err, handoff.ErrElsewhere) {
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(jitter(lastBackoff)):
-		}
+		_ = backoff.Sleep(ctx, backoff.Jitter(retries.Max))
 	}
 }
 

@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"time"
+
+	"kiosc/cluster/backoff"
 )
 
 const (
@@ -17,11 +19,9 @@ func (a *Agent) sweepHelpers(ctx context.Context) {
 		wait := sweepEvery
 		if err := a.engine.SweepHelpers(ctx, maxStagingAge, a.bundles.Sweep(ctx)...); err != nil {
 			a.logger.Debug("cannot clean up after helper containers", "error", err)
-			wait = lastBackoff
+			wait = retries.Max
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, wait) != nil {
 			return
 		}
 	}

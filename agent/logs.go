@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -28,11 +29,10 @@ const (
 	floodBurst = 16 << 20
 
 	ackTimeout = 30 * time.Second
-	// After a failure a follower waits before it asks again from where to send, each time twice as long. Another
-	// session ends the wait.
-	followRetry     = time.Second
-	lastFollowRetry = 30 * time.Second
 )
+
+// followRetries is the backoff for a log stream. A new session ends the wait.
+var followRetries = backoff.Policy{First: time.Second, Max: 30 * time.Second}
 
 // errUnwanted says that the manager has no place for the log, now or later.
 var errUnwanted = errors.New("the log is no longer needed")
@@ -167,7 +167,7 @@ func (f *followers) drain(ctx context.Context, dockerID string, timeout time.Dur
 // run sends the log until Docker says that it has ended, or a manager that nobody wants it. Other failures on the way
 // are tried again.
 func (f *followers) run(container, dockerID string) {
-	wait := followRetry
+	failures := 1
 	for f.ctx.Err() == nil {
 		tunnel, changed, err := f.session(f.ctx)
 		if err != nil {
@@ -179,15 +179,15 @@ func (f *followers) run(container, dockerID string) {
 			return
 		}
 		f.logger.Debug("a log stream was interrupted", "id", dockerID, "error", err)
-		if time.Since(began) > lastFollowRetry {
-			wait = followRetry
+		if time.Since(began) > followRetries.Max {
+			failures = 1
 		}
 		select {
 		case <-f.ctx.Done():
 		case <-changed:
-			wait = followRetry
-		case <-time.After(wait):
-			wait = min(2*wait, lastFollowRetry)
+			failures = 1
+		case <-time.After(followRetries.Delay(failures)):
+			failures++
 		}
 	}
 }

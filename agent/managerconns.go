@@ -5,12 +5,12 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 )
@@ -23,9 +23,6 @@ var (
 	errEarly   = errors.New("this agent's certificate is not valid yet: this machine's clock is behind, or a " +
 		"manager's clock was ahead")
 )
-
-// jitter spreads waits over half of their length.
-func jitter(wait time.Duration) time.Duration { return wait/2 + rand.N(wait/2) }
 
 // managerConns keeps a session with every manager.
 type managerConns struct {
@@ -134,15 +131,15 @@ func (l *managerConns) addresses() []string {
 
 // keep has a session with the manager at an address, again and again.
 func (l *managerConns) keep(ctx context.Context, address string) {
-	wait, said := firstBackoff, ""
-	for ctx.Err() == nil {
+	policy, said := retries, ""
+	for failures := 1; ctx.Err() == nil; failures++ {
 		began := time.Now()
 		err := l.agent.session(ctx, address)
 		if ctx.Err() != nil {
 			return
 		}
 		if time.Since(began) >= goodSession {
-			wait = firstBackoff
+			policy, failures = retries, 1
 		}
 		own, now := l.agent.cfg.Credentials.Identity(), time.Now()
 		switch { // managers don't say why they end such a connection
@@ -164,7 +161,7 @@ func (l *managerConns) keep(ctx context.Context, address string) {
 		}
 		switch {
 		case errors.Is(err, errTwice):
-			wait = lastBackoff
+			policy.First = policy.Max
 		case refused != nil && said == refused.reason:
 		case err.Error() == said:
 		default:
@@ -174,11 +171,7 @@ func (l *managerConns) keep(ctx context.Context, address string) {
 			}
 			l.agent.logger.Log(ctx, level, "cannot connect to a manager; retrying", "manager", address, "error", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(jitter(wait)):
-		}
-		wait = min(2*wait, lastBackoff)
+		_ = backoff.Sleep(ctx, backoff.Jitter(policy.Delay(failures)))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"kiosc/agent/engine"
 	"kiosc/agent/firewall"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -127,10 +128,8 @@ func (r *readiness) await(ctx context.Context, p *probe, o wire.Observed) {
 				diagnosed = diagnosed.Add(time.Since(began))
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, min(max(time.Since(began)/100, minProbeInterval), maxProbeInterval)) != nil {
 			return
-		case <-time.After(min(max(time.Since(began)/100, minProbeInterval), maxProbeInterval)):
 		}
 	}
 }

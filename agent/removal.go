@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/human"
 	"kiosc/cluster/wire"
 )
@@ -90,10 +91,7 @@ func (j *job) awaitFirstVisit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, maxRemovalDelay)
 	defer cancel()
 	j.agent.readiness.wait(ctx, j.started)
-	select {
-	case <-time.After(firstVisit):
-	case <-ctx.Done():
-	}
+	_ = backoff.Sleep(ctx, firstVisit)
 }
 
 // removeReplaced runs after the order's last report. If it fails or the agent crashes, the leader finds the Docker

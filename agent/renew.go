@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 )
@@ -74,7 +75,7 @@ func (a *Agent) renew(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		wait := jitter(renewRetry)
+		wait := backoff.Jitter(renewRetry)
 		if err := a.keepCertificate(ctx); err == nil {
 			wait = max(time.Until(a.cfg.Credentials.Identity().RenewAt()), wait)
 		} else if ctx.Err() == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -48,7 +49,7 @@ func (r *readiness) awaitResponse(ctx context.Context, p *probe, o wire.Observed
 				update(0)
 			}
 		case status < http.StatusInternalServerError:
-			if !outlasts(ctx, confirmAfter) {
+			if backoff.Sleep(ctx, confirmAfter) != nil {
 				return false
 			}
 			if open, _ := r.agent.engine.Accepts(ctx, o.DockerID, o.Port); open {
@@ -61,21 +62,11 @@ func (r *readiness) awaitResponse(ctx context.Context, p *probe, o wire.Observed
 			failing = time.Now()
 		}
 		// Each request may add a stack trace to the app's log, so the interval doubles.
-		if !outlasts(ctx, min(max(time.Since(began), 100*time.Millisecond), 2*time.Second)) {
+		if backoff.Sleep(ctx, min(max(time.Since(began), 100*time.Millisecond), 2*time.Second)) != nil {
 			return false
 		}
 	}
 	return true
-}
-
-// outlasts waits for d, and returns false if ctx ends first.
-func outlasts(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 // request returns the status of one response. It connects only to the app's own port, and follows no redirect.

@@ -11,6 +11,7 @@ import (
 	"kiosc/agent/engine"
 	"kiosc/agent/helper"
 	"kiosc/agent/restic"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/transfer"
 )
@@ -41,10 +42,7 @@ func (a *Agent) findRestic() (string, error) {
 func (a *Agent) watchRestic(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, _ = a.findRestic()
-		select {
-		case <-time.After(findResticEvery):
-		case <-ctx.Done():
-		}
+		_ = backoff.Sleep(ctx, findResticEvery)
 	}
 }
 

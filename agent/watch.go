@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -47,10 +48,9 @@ func newWatch(a *Agent) *watch {
 // run keeps a subscription to Docker's events until ctx ends.
 func (w *watch) run(ctx context.Context) {
 	logger := w.agent.logger
-	wait := firstBackoff
-	for ctx.Err() == nil {
+	for failures := 1; ctx.Err() == nil; failures++ {
 		err := w.agent.engine.Events(ctx, func() {
-			wait = firstBackoff
+			failures = 1
 			w.back(ctx)
 			w.agent.firewall.wake()
 			if err := w.agent.engine.Refresh(ctx); err != nil && ctx.Err() == nil {
@@ -65,11 +65,7 @@ func (w *watch) run(ctx context.Context) {
 				"are queued", "error", err)
 			w.agent.sendInventory()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(jitter(wait)):
-		}
-		wait = min(2*wait, lastBackoff)
+		_ = backoff.Sleep(ctx, backoff.Jitter(retries.Delay(failures)))
 	}
 }
 

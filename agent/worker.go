@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -107,7 +108,7 @@ func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
 		return
 	}
 	defer w.agent.pauses.yield(o.Container)()
-	for wait := firstBackoff; ; wait = min(2*wait, lastBackoff) {
+	for failures := 1; ; failures++ {
 		done, err := w.agent.suspender.Yield(ctx, o.Container)
 		if !errors.Is(err, engine.ErrUnavailable) { // a stop works on a paused Docker container, too
 			err = j.run(ctx)
@@ -121,15 +122,13 @@ func (w *workers) do(ctx context.Context, o *wire.Order, mine *work) {
 		}
 		// Docker is away. That says nothing about the container, so the action isn't failed but waits. The log tells of
 		// it with the next report, once.
-		if wait == firstBackoff {
+		if failures == 1 {
 			j.line("task", "warning", "Docker does not respond on the Docker host "+w.agent.cfg.Name+
 				". The action will continue when it does.")
 		}
 		j.step("Waiting for Docker to respond on this Docker host.", -1)
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, retries.Delay(failures)) != nil {
 			return
-		case <-time.After(wait):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/msg"
 )
 
@@ -89,15 +90,11 @@ func (s *Server) admit(c *client, req *request, t Target, v authorization) *answ
 	if status != 0 {
 		return busyApp(req, t, status)
 	}
-	wait := time.NewTimer(turn)
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-		return nil
-	case <-c.run.ctx.Done():
+	if backoff.Sleep(c.run.ctx, turn) != nil {
 		s.loads.leave(t.Instance)
 		return cutOff(req)
 	}
+	return nil
 }
 
 // errTooMany says why a request waits, or is refused with a status.

@@ -35,6 +35,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/netio"
 )
@@ -296,14 +297,14 @@ func (s *Server) acceptApps(ctx context.Context, r *run) {
 }
 
 func (s *Server) accept(ctx context.Context, ln net.Listener, r *run, appPort bool) error {
-	delay := 5 * time.Millisecond
+	retries, failures := backoff.Policy{First: 5 * time.Millisecond, Max: time.Second}, 0
 	for {
 		if !s.takeSlot(ctx) {
 			return ctx.Err()
 		}
 		conn, err := ln.Accept()
 		if err == nil {
-			delay = 5 * time.Millisecond
+			failures = 0
 			r.wg.Go(func() {
 				defer func() { <-s.slots }()
 				s.serveConn(r, conn, appPort)
@@ -314,14 +315,13 @@ func (s *Server) accept(ctx context.Context, ln net.Listener, r *run, appPort bo
 		if ctx.Err() != nil || errors.Is(err, net.ErrClosed) { // after the last call, its deadline
 			return err
 		}
+		failures++
+		delay := retries.Delay(failures)
 		// Running out of descriptors passes; giving up would not bring them back.
 		s.log.Warn("accepting a connection failed", "error", err, "retry", delay)
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, delay) != nil {
 			return err
-		case <-time.After(delay):
 		}
-		delay = min(2*delay, time.Second)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/transfer"
@@ -177,9 +178,7 @@ func (e *Engine) superviseInstall(ctx context.Context, name string, in *Installa
 	defer cancel()
 	watching.Go(func() {
 		for pause := installCheck; ; {
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
+			if backoff.Sleep(ctx, pause) != nil {
 				return
 			}
 			began := time.Now()

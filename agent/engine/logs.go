@@ -16,6 +16,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -123,10 +124,8 @@ func (e *Engine) awaitEnd(ctx context.Context, dockerID string) error {
 		if time.Now().After(end) {
 			return errors.New("reading a log: it ended, but the Docker container is running")
 		}
-		select {
-		case <-time.After(endLook):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := backoff.Sleep(ctx, endLook); err != nil {
+			return err
 		}
 	}
 }

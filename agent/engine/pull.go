@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/registry"
 	"github.com/docker/docker/pkg/jsonmessage"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -42,9 +43,7 @@ func (e *Engine) pull(ctx context.Context, ref string, login *wire.RegistryLogin
 			return err
 		}
 		progress(PullProgress{Line: fmt.Sprintf("Registry rate limit reached. Retrying in %s.", delay), Percent: -1})
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, delay) != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -31,10 +32,10 @@ func (m *Meter) measureIdle(ctx context.Context, p probe) {
 			if due {
 				began := time.Now()
 				m.measure(ctx, p, t)
-				sleep(ctx, max(restFactor*time.Since(began), idlePause))
+				_ = backoff.Sleep(ctx, max(restFactor*time.Since(began), idlePause))
 			}
 		}
-		sleep(ctx, listEvery-time.Since(listed))
+		_ = backoff.Sleep(ctx, listEvery-time.Since(listed))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -103,7 +104,7 @@ func (m *Meter) Run(ctx context.Context) {
 			m.engine.Warn("sizes",
 				"Disk limits are not enforced, because the agent cannot measure volumes. See its log.")
 		}
-		sleep(ctx, retryAfter)
+		_ = backoff.Sleep(ctx, retryAfter)
 	}
 }
 
@@ -274,11 +275,4 @@ func (m *Meter) sizeOf(ctx context.Context, p probe, t *target) (size [2]int64, 
 		size[1], err = m.engine.LayerSize(ctx, t.layer.DockerID)
 	}
 	return size, err
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -41,7 +42,7 @@ func (r *rounds) run(ctx context.Context) {
 	r.fast, r.slow = make(chan struct{}, fastWorkers), make(chan struct{}, slowWorkers)
 	_, _ = r.engine.Disks(ctx) // makes Spaces work in the first round, from which growth counts
 	var due time.Time
-	for again := true; ctx.Err() == nil; sleep(ctx, checkEvery) {
+	for again := true; ctx.Err() == nil; _ = backoff.Sleep(ctx, checkEvery) {
 		spaces, _ := r.engine.Spaces() // none for a Docker Engine on another machine
 		if len(spaces) > 0 {
 			if err := r.reserve.refill(ctx, spaces[0]); err != nil {
@@ -61,7 +62,7 @@ func (r *rounds) run(ctx context.Context) {
 		// The pause ends early if the disk is about to fill up.
 		for end := time.Now().Add(restFactor*time.Since(began) - checkEvery); time.Now().Before(end) &&
 			ctx.Err() == nil && !r.isLow(); {
-			sleep(ctx, min(checkEvery, time.Until(end)))
+			_ = backoff.Sleep(ctx, min(checkEvery, time.Until(end)))
 		}
 	}
 }

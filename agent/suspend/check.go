@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -21,8 +22,9 @@ const (
 	// An app is busy if it uses this many CPUs, or network bytes per second, between two samples.
 	busyCPUs    = 0.02
 	busyNetwork = 16 << 10
-	// The wait after a refused suspension doubles from firstRetry, up to the idle time.
-	firstRetry = 5 * time.Second
+	// The wait after a refused suspension doubles from firstRetry, up to the idle time or longestRetry.
+	firstRetry   = 5 * time.Second
+	longestRetry = 1024 * firstRetry
 )
 
 type sample struct {
@@ -140,8 +142,8 @@ func (s *Suspender) checkRunning(ctx context.Context, a *app) error {
 		return nil
 	}
 	// Looking for connections takes a helper container, so an app that keeps one open is not asked at each check.
-	a.retry = now.at.Add(min(firstRetry<<min(a.refusals, 10), after))
 	a.refusals++
+	a.retry = now.at.Add(backoff.Policy{First: firstRetry, Max: min(after, longestRetry)}.Delay(a.refusals))
 	if connected, err := s.cfg.Engine.Connected(ctx, a.id); err != nil || connected {
 		return err
 	}

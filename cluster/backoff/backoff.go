@@ -5,6 +5,7 @@ package backoff
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
 )
 
@@ -26,6 +27,9 @@ func (p Policy) Delay(failures int) time.Duration {
 	}
 	return min(delay, p.Max)
 }
+
+// Jitter returns a random duration between d/2 and d, so that many nodes do not retry at the same moment.
+func Jitter(d time.Duration) time.Duration { return d/2 + rand.N(max(d/2, 1)) }
 
 // Sleep waits for a duration. If ctx ends first, it returns ctx.Err().
 func Sleep(ctx context.Context, d time.Duration) error {

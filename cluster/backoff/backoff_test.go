@@ -22,6 +22,15 @@ func TestDelay_GrowsUpToTheMaximum(t *testing.T) {
 	require.EqualValues(t, math.MaxInt64, backoff.Policy{First: time.Hour, Max: math.MaxInt64}.Delay(1000))
 }
 
+func TestJitter_SpreadsOverTheUpperHalf(t *testing.T) {
+	seen := make(map[time.Duration]bool)
+	for range 1000 {
+		seen[backoff.Jitter(6)] = true
+	}
+	require.Equal(t, map[time.Duration]bool{3: true, 4: true, 5: true}, seen)
+	require.Zero(t, backoff.Jitter(0))
+}
+
 func TestSleep_EndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/store"
 )
 
@@ -71,9 +72,7 @@ func (c *compactor) run(ctx context.Context) {
 	lastRound := time.Now()
 	for wait := c.every; ; {
 		before := c.replay.total().cost()
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, wait) != nil {
 			return
 		}
 		wait = c.every

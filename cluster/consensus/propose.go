@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/cluster/store"
@@ -155,10 +156,8 @@ func (n *Node) CatchUp(ctx context.Context) error {
 		if err := n.Sync(ctx); err == nil {
 			break
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(catchUpAgain):
+		if err := backoff.Sleep(ctx, catchUpAgain); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -221,11 +220,7 @@ func (n *Node) Take(origin, command []byte) (wait func() error) {
 // awaitLeader waits a moment before the next attempt, until there is a leader. It gives up where there has been none
 // for leaderPatience.
 func (n *Node) awaitLeader(ctx context.Context) error {
-	pause := time.NewTimer(askAgain)
-	defer pause.Stop()
-	select {
-	case <-pause.C:
-	case <-ctx.Done():
+	if backoff.Sleep(ctx, askAgain) != nil {
 		return ErrNoLeader
 	}
 	for {

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/wire"
 )
 
@@ -83,10 +84,7 @@ func (l *Listener) Serve(ctx context.Context) error {
 			}
 			return nil
 		case err != nil: // there are no descriptors left, which passes
-			select {
-			case <-time.After(time.Second):
-			case <-ctx.Done():
-			}
+			_ = backoff.Sleep(ctx, time.Second)
 			continue
 		}
 		select {

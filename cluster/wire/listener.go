@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/netio"
 	"kiosc/cluster/pki"
 )
@@ -133,10 +134,7 @@ func (l *Listener) Serve(ctx context.Context) error {
 		}
 		if err != nil { // such as too many open files; it passes
 			l.logger.Warn("cannot accept a node connection", "error", err)
-			select {
-			case <-time.After(acceptPause):
-			case <-ctx.Done():
-			}
+			_ = backoff.Sleep(ctx, acceptPause)
 			continue
 		}
 		select {

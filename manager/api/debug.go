@@ -6,6 +6,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/manager/auth"
 )
@@ -45,9 +46,6 @@ func (a *API) cpuProfile(c *fiber.Ctx, _ auth.Actor) error {
 		return fault.New(fault.Conflict, "Another profile is being recorded. Try again when it has finished.")
 	}
 	defer pprof.StopCPUProfile()
-	select {
-	case <-time.After(time.Duration(seconds) * time.Second):
-	case <-a.closing.Done():
-	}
+	_ = backoff.Sleep(a.closing, time.Duration(seconds)*time.Second)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"kiosc/cluster/backoff"
 	"kiosc/manager/cli/demo"
 )
 
@@ -34,9 +35,7 @@ func newDemo() *cobra.Command {
 			if fail {
 				return errors.New("exiting immediately because of --fail")
 			}
-			select {
-			case <-time.After(late):
-			case <-cmd.Context().Done():
+			if backoff.Sleep(cmd.Context(), late) != nil {
 				return nil
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "demo: serving on port "+port)

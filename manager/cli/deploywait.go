@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/human"
 	"kiosc/manager/client"
 )
@@ -69,9 +70,7 @@ func (f *follower) await(ctx context.Context, done client.Deployment) error {
 		default:
 			f.printStatus(now)
 		}
-		select {
-		case <-time.After(pauseAfter(time.Since(began))):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, pauseAfter(time.Since(began))) != nil {
 			return f.abandoned(id, interrupted(ctx))
 		}
 	}

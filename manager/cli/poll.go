@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/manager/client"
 )
 
@@ -32,10 +33,7 @@ const firstPause, longestPause = 20 * time.Millisecond, time.Second
 // wait returns after the next pause, or earlier where ctx ends.
 func (p *pauses) wait(ctx context.Context) {
 	p.next = min(max(p.next*3/2, firstPause), longestPause)
-	select {
-	case <-time.After(p.next):
-	case <-ctx.Done():
-	}
+	_ = backoff.Sleep(ctx, p.next)
 }
 
 // poll calls look until it says that it is done, or has failed for good.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/handoff"
 	"kiosc/cluster/pki"
@@ -227,10 +228,7 @@ func (s *session) register(ctx context.Context) {
 			s.logger.Warn("cannot store an agent's node description", "error", err)
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(registerEvery):
-		}
+		_ = backoff.Sleep(ctx, registerEvery)
 	}
 }
 

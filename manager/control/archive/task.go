@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/blob"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
@@ -40,7 +41,7 @@ type wanted struct {
 
 type failure struct {
 	reason msg.Text
-	delay  time.Duration
+	count  int
 	retry  time.Time
 }
 
@@ -86,8 +87,8 @@ func (a *Archive) Run(ctx context.Context, now bool) (msg.Text, error) {
 				a.cfg.Logger.Warn("cannot archive an image", "image", w.Name, "project", w.project, "error", err)
 				f.reason = msg.New("%s in the project %s: %s", w.Name, w.projectTitle,
 					msg.Truncate(msg.OfError(err), 400))
-				f.delay = min(max(2*f.delay, firstRetry), lastRetry)
-				f.retry = time.Now().Add(f.delay)
+				f.count++
+				f.retry = time.Now().Add(backoff.Policy{First: firstRetry, Max: lastRetry}.Delay(f.count))
 			}
 		}
 		failures[key], reasons = f, append(reasons, f.reason)

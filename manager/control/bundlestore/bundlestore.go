@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/blob"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/oci"
@@ -101,9 +102,7 @@ func Reserve(ctx context.Context, node Node, c *state.ImageUploadStarted) ([]sta
 			uploads, _ := result.([]state.BlobUpload)
 			return uploads, err
 		}
-		select {
-		case <-time.After(collectPoll):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, collectPoll) != nil {
 			return nil, err
 		}
 	}

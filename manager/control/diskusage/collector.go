@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -105,10 +106,7 @@ func (c *Collector) commit(ctx context.Context, measured *state.SizesMeasured) e
 	if _, err := c.Node.Propose(ctx, measured); err != nil {
 		return err
 	}
-	select {
-	case <-time.After(commitPause):
-	case <-ctx.Done():
-	}
+	_ = backoff.Sleep(ctx, commitPause)
 	return nil
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -255,13 +256,7 @@ func (c *Controller) due(one *state.Instance, since, now time.Time) bool {
 // wait is how long a container must have been as it is before it is tried again.
 func (c *Controller) wait(retries int) time.Duration {
 	grace := c.cfg.Grace()
-	wait := grace
-	for range retries {
-		if wait *= 2; wait >= longestWait {
-			return max(longestWait, grace)
-		}
-	}
-	return wait
+	return backoff.Policy{First: grace, Max: max(longestWait, grace)}.Delay(retries + 1)
 }
 
 // repeat is the action that makes a container what it should be; "" where none does.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -69,7 +70,7 @@ func (e *execution) run(ctx context.Context) {
 			}
 		}
 		e.progress.begin(msg.New("%s Retrying.", reason))
-		sleep(ctx, time.Duration(failures[t.Phase])*retryDelay)
+		_ = backoff.Sleep(ctx, time.Duration(failures[t.Phase])*retryDelay)
 	}
 }
 
@@ -85,13 +86,6 @@ func (e *execution) reasonOf(err error) msg.Text {
 		return msg.New("The disk of the Docker host %s is full. Free disk space there, and try again.", host)
 	}
 	return msg.New("Error on the Docker host %s: %s.", host, msg.OfError(err))
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 func (e *execution) step(ctx context.Context, phase state.TransferPhase) error {
@@ -174,7 +168,7 @@ func (e *execution) awaitVisitors(ctx context.Context) (waited bool, err error) 
 			return waited, err
 		}
 		e.progress.begin(state.TransferVisitorsText)
-		sleep(ctx, pollEvery)
+		_ = backoff.Sleep(ctx, pollEvery)
 	}
 	return waited, ctx.Err()
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
@@ -47,7 +48,7 @@ func (p *progress) command(id string) state.VolumeTransferProgressed {
 // report commits the progress, so that every manager can show it.
 func (e *execution) report(ctx context.Context) {
 	last := state.VolumeTransferProgressed{ID: e.t.ID}
-	for sleep(ctx, reportEvery); ctx.Err() == nil; sleep(ctx, reportEvery) {
+	for backoff.Sleep(ctx, reportEvery) == nil {
 		if now := e.progress.command(e.t.ID); now != last {
 			if _, err := e.Node.Propose(ctx, &now); err == nil {
 				last = now

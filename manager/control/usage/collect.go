@@ -3,11 +3,11 @@ package usage
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 )
@@ -17,11 +17,10 @@ const (
 	lookEvery = 10 * time.Second
 	// openTimeout bounds the opening of a stream.
 	openTimeout = 10 * time.Second
-	// The wait before an agent is asked again doubles from the first to the last. One that knows no figures is asked as
-	// often as one that is away.
-	firstRetry = 500 * time.Millisecond
-	lastRetry  = 30 * time.Second
 )
+
+// retries is the backoff for an agent that is unreachable or reports no usage.
+var retries = backoff.Policy{First: 500 * time.Millisecond, Max: 30 * time.Second}
 
 // Run asks every agent for figures until ctx ends. It is for the leader alone.
 func (b *Collector) Run(ctx context.Context) {
@@ -73,19 +72,14 @@ func (b *Collector) Run(ctx context.Context) {
 
 // ask has one agent's figures, again and again.
 func (b *Collector) ask(ctx context.Context, node string) {
-	wait := firstRetry
-	for ctx.Err() == nil {
+	for failures := 1; ctx.Err() == nil; failures++ {
 		began := time.Now()
 		err := b.listen(ctx, node)
 		if time.Since(began) > 2*b.cfg.Every {
-			wait = firstRetry
+			failures = 1
 		}
 		b.cfg.Logger.Debug("a Docker host's usage stream was closed", "node", node, "reason", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait/2 + rand.N(wait/2)):
-		}
-		wait = min(2*wait, lastRetry)
+		_ = backoff.Sleep(ctx, backoff.Jitter(retries.Delay(failures)))
 	}
 }
 

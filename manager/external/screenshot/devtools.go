@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"kiosc/cluster/backoff"
 )
 
 // devtools speaks the DevTools protocol with a browser over its pipe: JSON messages that end with a zero byte.
@@ -105,10 +107,8 @@ func (t *devtools) whenStill(ctx context.Context) (png []byte, err error) {
 		case !bytes.Equal(shot.Data, png):
 			png, changed = shot.Data, time.Now()
 		}
-		select {
-		case <-time.After(look):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := backoff.Sleep(ctx, look); err != nil {
+			return nil, err
 		}
 	}
 	if png == nil {

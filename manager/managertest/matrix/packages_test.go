@@ -132,7 +132,7 @@ func TestImportsPointOneWay(t *testing.T) {
 	only := map[string][]string{ // what the packages of a directory may import of Kiosc
 		"cluster": {"cluster"},
 		"agent":   {"agent", "cluster"},
-		"proxy":   {"cluster/msg", "cluster/netio", "cluster/textfile", "cluster/wire"},
+		"proxy":   {"cluster/backoff", "cluster/msg", "cluster/netio", "cluster/textfile", "cluster/wire"},
 
 		"manager/external": {"cluster", "proxy"},
 		"manager/control":  {"cluster", "manager/client", "manager/control", "manager/node/disk", "manager/service/site"},

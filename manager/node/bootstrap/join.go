@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/pki"
@@ -102,9 +103,7 @@ func (b *starter) askToBeAdmitted(ctx context.Context, addresses []string) error
 		}
 		b.cfg.Logger.Warn("the cluster has not admitted this manager yet; retrying", "address",
 			addresses[i%len(addresses)], "error", err)
-		select {
-		case <-time.After(admitPause):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, admitPause) != nil {
 			return fmt.Errorf("the cluster did not admit this manager: %w", err)
 		}
 	}

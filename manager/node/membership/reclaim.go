@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/pki"
@@ -56,9 +57,7 @@ func (n *Controller) ReclaimAgent(ctx context.Context, name, dir string) error {
 		if !errors.Is(err, consensus.ErrTooEarly) && fault.CodeOf(err) != fault.Unavailable {
 			return err
 		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, 200*time.Millisecond) != nil {
 			return err
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/wire"
 )
@@ -17,9 +17,6 @@ const (
 	dialTimeout  = 5 * time.Second
 	helloTimeout = 5 * time.Second
 	writeTimeout = 10 * time.Second
-	// The wait before dialling a peer again doubles from the first to the last, with jitter.
-	firstBackoff = 100 * time.Millisecond
-	lastBackoff  = 3 * time.Second
 	// refreshEvery is how often the list of managers is looked at.
 	refreshEvery = 500 * time.Millisecond
 	// queued bounds the messages that wait to be told to one peer.
@@ -155,10 +152,13 @@ func (p *Peers) refresh(ctx context.Context) {
 	}
 }
 
-// keep has a session with one manager, again and again.
+// redials is the backoff for reconnecting to a manager.
+var redials = backoff.Policy{First: 100 * time.Millisecond, Max: 3 * time.Second}
+
+// keep maintains a session with one manager, and reconnects when it ends.
 func (p *Peers) keep(ctx context.Context, one *peer) {
-	wait, said := firstBackoff, false
-	for ctx.Err() == nil {
+	said := false
+	for failures := 1; ctx.Err() == nil; failures++ {
 		began := time.Now()
 		err := p.session(ctx, one)
 		if ctx.Err() != nil {
@@ -171,8 +171,8 @@ func (p *Peers) keep(ctx context.Context, one *peer) {
 			}
 			return
 		}
-		if time.Since(began) > lastBackoff {
-			wait = firstBackoff
+		if time.Since(began) > redials.Max {
+			failures = 1
 		}
 		if errors.Is(err, pki.ErrReplaced) && !said {
 			said = true
@@ -182,11 +182,7 @@ func (p *Peers) keep(ctx context.Context, one *peer) {
 		}
 		p.cfg.Logger.Debug("the session with another manager was closed", "manager", one.id, "address", one.address,
 			"reason", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait/2 + rand.N(wait/2)):
-		}
-		wait = min(2*wait, lastBackoff)
+		_ = backoff.Sleep(ctx, backoff.Jitter(redials.Delay(failures)))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
@@ -204,9 +205,7 @@ func (u *Upload) store(ctx context.Context, chunk []byte, sum hash.Hash) error {
 		if fault.CodeOf(err) != fault.Unavailable || time.Now().After(end) {
 			return err
 		}
-		select {
-		case <-time.After(chunkAgain):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, chunkAgain) != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/timeline"
@@ -40,9 +41,7 @@ func (c *cluster) propose(ctx context.Context, command state.Command) (any, erro
 		if fault.CodeOf(err) != fault.Unavailable || time.Now().After(end) {
 			return got, err
 		}
-		select {
-		case <-time.After(again):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, again) != nil {
 			return nil, err
 		}
 	}

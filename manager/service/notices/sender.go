@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/external/mail"
@@ -134,8 +135,8 @@ type retry struct {
 
 // fail notes one more failure.
 func (r *retry) fail(first time.Duration) {
-	r.at = time.Now().Add(min(first<<min(r.failed, 20), longestRetry))
 	r.failed++
+	r.at = time.Now().Add(backoff.Policy{First: first, Max: longestRetry}.Delay(r.failed))
 }
 
 // The ways to send notices, as administrators are told of them.

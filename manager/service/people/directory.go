@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
@@ -119,12 +120,7 @@ func (s *Service) holdBack(ctx context.Context, began time.Time) {
 	if len(s.cfg.Directories) == 0 {
 		return
 	}
-	wait := time.NewTimer(refusal - time.Since(began))
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-	case <-ctx.Done():
-	}
+	_ = backoff.Sleep(ctx, refusal-time.Since(began))
 }
 
 // askDirectory checks a password, and takes over who has the right one.

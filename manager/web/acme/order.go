@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 )
 
@@ -44,7 +45,7 @@ func (c *Manager) newClient(a account) (*acme.Client, error) {
 			if n > repeats || answer.StatusCode == tooMany || asked > maxRepeatDelay {
 				return 0
 			}
-			return max(asked, 100*time.Millisecond<<n)
+			return max(asked, backoff.Policy{First: 200 * time.Millisecond, Max: maxRepeatDelay}.Delay(n))
 		},
 	}, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
@@ -169,7 +170,7 @@ func (c *Manager) note(ctx context.Context, name string, failure error) error {
 
 // pause is how long the CA is left alone after so many failures in a row.
 func pause(failures int, last error) time.Duration {
-	wait := min(firstWait<<min(2*(failures-1), 10), longestWait)
+	wait := backoff.Policy{First: firstWait, Max: longestWait, Factor: 4}.Delay(failures)
 	var answer *acme.Error
 	if errors.As(last, &answer) {
 		asked := retryAfter(answer.Header)
