@@ -4,6 +4,7 @@ import (
 	"io"
 	"time"
 
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/data"
@@ -13,15 +14,11 @@ import (
 // Hurry shortens the intervals of event streams and sets how many there may be.
 func (ui *UI) Hurry(recheck time.Duration, limit int) {
 	ui.pace.recheck, ui.pace.heartbeat = recheck, recheck
-	ui.streams.limit = limit
+	ui.streams = limiter.New(limit, maxUserStreams)
 }
 
 // OpenStreams tells how many event streams are open.
-func (ui *UI) OpenStreams() int {
-	ui.streams.mu.Lock()
-	defer ui.streams.mu.Unlock()
-	return ui.streams.total
-}
+func (ui *UI) OpenStreams() int { return ui.streams.InUse() }
 
 // ZeroPages are all pages with nothing in them.
 func ZeroPages() map[string]interface{ Render(io.Writer) error } {

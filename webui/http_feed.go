@@ -1,12 +1,13 @@
 package webui
 
 import (
-	"sync"
+	"errors"
 	"time"
 
 	"github.com/gofiber/fiber/v2"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/manager/auth"
 	"kiosc/manager/locale"
 	"kiosc/manager/service/apps"
@@ -22,43 +23,12 @@ const (
 	writeWait = 40 * time.Second
 
 	// maxStreams bounds the event streams of this process, and of one user in it: each costs two goroutines.
-	maxStreams     = 2000
+	maxStreams     = 2700
 	maxUserStreams = 100
 )
 
 // pace has the intervals of event streams, which tests shorten.
 type pace struct{ heartbeat, recheck time.Duration }
-
-// streams counts what is open.
-type streams struct {
-	limit int
-	mu    sync.Mutex
-	total int
-	users map[string]int
-}
-
-func (s *streams) enter(user string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.total >= s.limit {
-		return fault.New(fault.Unavailable, "The site has reached its limit of open pages. Try again later.")
-	}
-	if s.users[user] >= maxUserStreams {
-		return errTooManyPages
-	}
-	s.total++
-	s.users[user]++
-	return nil
-}
-
-func (s *streams) leave(user string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.total--
-	if s.users[user]--; s.users[user] == 0 {
-		delete(s.users, user)
-	}
-}
 
 // source is what a feed sends.
 type source interface {
@@ -81,6 +51,7 @@ type feed struct {
 	checked time.Time
 	// language is that of the page.
 	language locale.Language
+	leave    func() // releases the slot in UI.streams
 
 	watch *apps.PageWatch
 	// due is when the source sends next if the feed is gathering changes, and otherwise when it starts to gather.
@@ -97,10 +68,13 @@ func (ui *UI) follow(v *request, from source) error {
 	if v.Method() == fiber.MethodHead {
 		return v.SendStatus(fiber.StatusNoContent)
 	}
-	if err := ui.streams.enter(v.Actor.User.ID); err != nil {
-		return err
+	leave, err := ui.streams.Try(v.Actor.User.ID)
+	if errors.Is(err, limiter.ErrKey) {
+		return errTooManyPages
+	} else if err != nil {
+		return fault.New(fault.Unavailable, "The site has reached its limit of open pages. Try again later.")
 	}
-	f := &feed{ui: ui, source: from, actor: v.Actor, session: v.Session, language: languageOf(v.Ctx)}
+	f := &feed{ui: ui, source: from, actor: v.Actor, session: v.Session, language: languageOf(v.Ctx), leave: leave}
 	if shared, ok := v.Locals(sharedKey{}).(**feed); ok {
 		*shared = f
 		return nil
@@ -115,7 +89,7 @@ func (ui *UI) follow(v *request, from source) error {
 // run sends until the client goes, the session or the role ends, or there is nothing to follow any more. It reports
 // whether the client was told that this is for good.
 func (f *feed) run() (told bool) {
-	defer f.ui.streams.leave(f.actor.User.ID)
+	defer f.leave()
 	f.watch = f.ui.svc.Apps.WatchPage(f.source.subject())
 	defer f.watch.Stop()
 	account, stopAccount := f.ui.svc.People.WatchAccount(f.actor.User.ID)

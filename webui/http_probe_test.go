@@ -32,7 +32,7 @@ func (ui *UI) Probe(t *testing.T, app *fiber.App, url, opener, session string) *
 	app.Handler()(&request)
 	require.NotNil(t, p.feed, "%s: status %d", url, request.Response.StatusCode())
 	f := p.feed
-	ui.streams.leave(f.actor.User.ID)
+	f.leave()
 	conn, _ := net.Pipe() // only takes deadlines
 	f.session, f.to = session, &stream{conn: conn, out: bufio.NewWriter(&p.sent)}
 	f.watch = ui.svc.Apps.WatchPage(f.source.subject())

@@ -23,6 +23,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/limiter"
 	"kiosc/manager/service"
 )
 
@@ -72,7 +73,7 @@ type UI struct {
 	opts   Options
 	assets *assets
 
-	streams streams
+	streams *limiter.Limiter
 	redraws redrawBudget
 	pace    pace
 	// done ends with Close, so that no event stream keeps a shutdown waiting.
@@ -99,7 +100,7 @@ func New(svc *service.Services, opts Options) (*UI, error) {
 		opts.Logger.Warn("the web assets were not built, so pages have no styles; run: make assets")
 	}
 	ui := &UI{svc: svc, opts: opts, assets: built, pace: pace{heartbeat: heartbeat, recheck: recheck},
-		streams: streams{limit: maxStreams, users: make(map[string]int)}}
+		streams: limiter.NewFair(maxStreams, maxUserStreams)}
 	ui.done, ui.finish = context.WithCancel(context.Background())
 	return ui, nil
 }

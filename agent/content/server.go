@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"kiosc/agent/engine"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/wire"
 )
 
@@ -56,7 +57,7 @@ type Server struct {
 	cfg    Config
 	cache  *fileCache
 	server *http.Server
-	conns  chan struct{} // one taken for each connection
+	conns  *limiter.Limiter // by network ID
 
 	mu        sync.Mutex // one look at the networks at a time
 	closed    bool
@@ -70,7 +71,7 @@ func New(cfg Config) *Server {
 	s := &Server{
 		cfg:       cfg,
 		cache:     newFileCache(cfg.CacheDir, maxCached),
-		conns:     make(chan struct{}, maxAllFileConns),
+		conns:     limiter.New(maxAllFileConns, maxFileConns),
 		listening: make(map[string]*fileListener),
 		failed:    make(map[string]string),
 	}
@@ -177,13 +178,8 @@ func (s *Server) listen(n engine.ProjectNetwork) {
 		return
 	}
 	delete(s.failed, n.ID)
-	l := &fileListener{
-		Listener: ln,
-		network:  n,
-		slots:    make(chan struct{}, maxFileConns),
-		all:      s.conns,
-		done:     make(chan struct{}),
-	}
+	l := &fileListener{Listener: ln, network: n, conns: s.conns}
+	l.open, l.cancel = context.WithCancel(context.Background())
 	s.listening[n.ID] = l
 	s.running.Go(func() {
 		if err := s.server.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
@@ -224,33 +220,29 @@ func (s *Server) Problem(ctx context.Context, project string) string {
 // fileListener accepts connections from one project's network, as many at once as there are slots.
 type fileListener struct {
 	net.Listener
-	network    engine.ProjectNetwork
-	slots, all chan struct{}
-	done       chan struct{}
-	closing    sync.Once
+	network engine.ProjectNetwork
+	conns   *limiter.Limiter
+	open    context.Context // ends with Close
+	cancel  context.CancelFunc
 }
 
 // Accept waits for a slot before the next connection is taken.
 func (l *fileListener) Accept() (net.Conn, error) {
-	for _, slots := range []chan struct{}{l.slots, l.all} {
-		select {
-		case slots <- struct{}{}:
-		case <-l.done:
-			return nil, net.ErrClosed
-		}
+	release, err := l.conns.Wait(l.open, l.network.ID)
+	if err != nil {
+		return nil, net.ErrClosed
 	}
 	conn, err := l.Listener.Accept()
 	if err != nil {
-		<-l.slots
-		<-l.all
+		release()
 		return nil, err
 	}
-	return &fileConn{Conn: conn, network: l.network, release: sync.OnceFunc(func() { <-l.slots; <-l.all })}, nil
+	return &fileConn{Conn: conn, network: l.network, release: release}, nil
 }
 
 // Close also ends the wait for a slot.
 func (l *fileListener) Close() error {
-	l.closing.Do(func() { close(l.done) })
+	l.cancel()
 	return l.Listener.Close()
 }
 

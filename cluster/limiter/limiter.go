@@ -48,10 +48,11 @@ func New(total int, perKey ...int) *Limiter {
 	return &Limiter{total: total, perKey: perKey, held: make(map[scopedKey]int)}
 }
 
-// NewFair is New with one scope, for slots that clients can hold as long as they like. It reserves a quarter of the
-// slots, and at least three, for keys that hold none, so that a few slow clients cannot lock out everyone else.
-func NewFair(total, perKey int) *Limiter {
-	l := New(total, perKey)
+// NewFair is New for slots that clients can hold as long as they like; the first scope identifies the client. It
+// reserves a quarter of the slots, and at least three, for clients that hold none, so that a few slow ones cannot lock
+// out everyone else. Others get ErrTotal if only reserved slots are left.
+func NewFair(total, perKey int, perFurtherKey ...int) *Limiter {
+	l := New(total, append([]int{perKey}, perFurtherKey...)...)
 	l.reserved = max(minReserved, total/4)
 	return l
 }
@@ -106,9 +107,12 @@ func (l *Limiter) take(keys []string) error {
 		return ErrTotal
 	}
 	for scope, key := range keys {
-		if held := l.held[scopedKey{scope, key}]; held >= l.perKey[scope] || held > 0 && l.used >= l.total-l.reserved {
+		if l.held[scopedKey{scope, key}] >= l.perKey[scope] {
 			return ErrKey
 		}
+	}
+	if l.used >= l.total-l.reserved && l.held[scopedKey{0, keys[0]}] > 0 {
+		return ErrTotal
 	}
 	l.used++
 	for scope, key := range keys {

@@ -44,6 +44,19 @@ func TestNewFair_ThreeKeysCannotHoldEverySlot(t *testing.T) {
 	}
 }
 
+func TestNewFair_ReservesSlotsByTheFirstScope(t *testing.T) {
+	l := limiter.NewFair(5, 5, 2)
+	try := func(user, project string) error {
+		_, err := l.Try(user, project)
+		return err
+	}
+	require.NoError(t, try("a", "p1"))
+	require.NoError(t, try("a", "p2"))
+	require.ErrorIs(t, try("a", "p3"), limiter.ErrTotal, "another project does not open the reserve")
+	require.NoError(t, try("b", "p1"))
+	require.ErrorIs(t, try("c", "p1"), limiter.ErrKey)
+}
+
 func TestWait_ServesTheOldestWaiterThatFits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := limiter.New(2, 1)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"kiosc/cluster/limiter"
 	"kiosc/manager/service"
 )
 
@@ -44,7 +45,7 @@ type API struct {
 	// once the routes are registered. It is made when somebody first does: a manager's start doesn't wait for it.
 	Description func() []byte
 
-	downloads chan struct{} // one taken for each download of a log
+	downloads *limiter.Limiter // of logs, by user ID
 
 	closing context.Context
 	close   context.CancelFunc
@@ -52,7 +53,7 @@ type API struct {
 
 // New makes an API on top of the services.
 func New(svc *service.Services, opts Options) *API {
-	a := &API{service: svc, opts: opts, downloads: make(chan struct{}, maxDownloads)}
+	a := &API{service: svc, opts: opts, downloads: limiter.NewFair(maxDownloads, maxUserDownloads)}
 	a.Description = sync.OnceValue(a.describe)
 	a.closing, a.close = context.WithCancel(context.Background())
 	return a

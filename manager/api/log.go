@@ -68,8 +68,9 @@ func (a *API) showLog(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 const (
-	// maxDownloads bounds the downloads of logs under way: each holds up to some MiB.
-	maxDownloads = 32
+	// These limit the concurrent log downloads of a manager, each of which holds a few MiB.
+	maxDownloads     = 42
+	maxUserDownloads = 32
 	// downloadWait is how long a client may not read.
 	downloadWait = time.Minute
 )
@@ -99,14 +100,13 @@ func (a *API) downloadLog(c *fiber.Ctx, actor auth.Actor) error {
 	if c.Method() == fiber.MethodHead {
 		return nil
 	}
-	select {
-	case a.downloads <- struct{}{}:
-	default:
+	leave, err := a.downloads.Try(actor.User.ID)
+	if err != nil {
 		c.Response().Header.Del(fiber.HeaderContentDisposition)
 		return errDownloads
 	}
 	stream(c, func(out *bufio.Writer) error {
-		defer func() { <-a.downloads }()
+		defer leave()
 		return a.service.Apps.WriteLog(out, actor, container, filter, format == "jsonl", time.Local)
 	})
 	return nil

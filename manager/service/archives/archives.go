@@ -8,11 +8,10 @@ package archives
 
 import (
 	"log/slog"
-	"slices"
-	"sync"
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
@@ -26,7 +25,7 @@ import (
 
 // These limit the concurrent exports and imports of a manager.
 const (
-	maxTransfers     = 8
+	maxTransfers     = 12
 	maxUserTransfers = 3
 )
 
@@ -53,30 +52,21 @@ type Config struct {
 
 // Service is safe for concurrent use.
 type Service struct {
-	cfg   Config
-	store *state.Store
-
-	mu    sync.Mutex
-	users []string // one ID for each transfer
+	cfg       Config
+	store     *state.Store
+	transfers *limiter.Limiter // by user ID
 }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg: cfg, store: cfg.Node.Store()} }
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, store: cfg.Node.Store(), transfers: limiter.NewFair(maxTransfers, maxUserTransfers)}
+}
 
 // admit counts a transfer, which the caller ends with leave.
 func (s *Service) admit(a auth.Actor) (leave func(), err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	others := slices.DeleteFunc(slices.Clone(s.users), func(id string) bool { return id == a.User.ID })
-	if len(s.users) >= maxTransfers || len(s.users)-len(others) >= maxUserTransfers {
+	if leave, err = s.transfers.Try(a.User.ID); err != nil {
 		return nil, fault.New(fault.TooMany, "Too many versions are being exported or imported. Try again in a few "+
 			"minutes.")
 	}
-	s.users = append(s.users, a.User.ID)
-	return sync.OnceFunc(func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		at := slices.Index(s.users, a.User.ID)
-		s.users = slices.Delete(s.users, at, at+1)
-	}), nil
+	return leave, nil
 }

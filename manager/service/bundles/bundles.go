@@ -13,11 +13,11 @@ import (
 	"io"
 	"io/fs"
 	"strings"
-	"sync"
 
 	"kiosc/cluster/bundle"
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
@@ -26,7 +26,7 @@ import (
 
 // These limit the concurrent uploads of a manager, each of which holds an index and a temporary file.
 const (
-	maxUploads     = 12
+	maxUploads     = 16
 	maxUserUploads = 4
 )
 
@@ -39,17 +39,14 @@ type Config struct {
 
 // Service is safe for concurrent use.
 type Service struct {
-	cfg   Config
-	store *state.Store
-
-	mu      sync.Mutex
-	uploads map[string]int // by user ID
-	total   int
+	cfg     Config
+	store   *state.Store
+	uploads *limiter.Limiter // by user ID
 }
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, store: cfg.Node.Store(), uploads: make(map[string]int)}
+	return &Service{cfg: cfg, store: cfg.Node.Store(), uploads: limiter.NewFair(maxUploads, maxUserUploads)}
 }
 
 // MayUpload returns why the actor cannot upload code to a project, or nil.
@@ -70,21 +67,10 @@ func (s *Service) admit(a auth.Actor, project string) (leave func(), err error) 
 	if err := s.MayUpload(a, project); err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.total >= maxUploads || s.uploads[a.User.ID] >= maxUserUploads {
+	if leave, err = s.uploads.Try(a.User.ID); err != nil {
 		return nil, fault.New(fault.TooMany, "Too many uploads are in progress. Try again in a minute.")
 	}
-	s.total++
-	s.uploads[a.User.ID]++
-	return sync.OnceFunc(func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.total--
-		if s.uploads[a.User.ID]--; s.uploads[a.User.ID] == 0 {
-			delete(s.uploads, a.User.ID)
-		}
-	}), nil
+	return leave, nil
 }
 
 // code returns a project's bundle of code, or nil. Another manager may have just stored it.

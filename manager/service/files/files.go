@@ -10,6 +10,7 @@ import (
 	"log/slog"
 
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/state"
 	"kiosc/manager/service/timeline"
 )
@@ -29,10 +30,10 @@ type Config struct {
 type Service struct {
 	cfg     Config
 	store   *state.Store
-	uploads *uploads
+	uploads *limiter.Limiter // by user ID
 }
 
 // New makes a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, store: cfg.Node.Store(), uploads: newUploads()}
+	return &Service{cfg: cfg, store: cfg.Node.Store(), uploads: limiter.NewFair(maxUploads, maxUserUploads)}
 }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -24,11 +23,10 @@ import (
 )
 
 const (
-	// maxUploads bounds the uploads that one manager takes at once, each with one chunk in memory and one under way to
-	// the other managers. More wait.
-	maxUploads = 8
-	// maxUploadsOf bounds those of one user, who can so not keep the others waiting.
-	maxUploadsOf = 3
+	// These limit the concurrent uploads of a manager, each of which holds one chunk in memory and replicates another.
+	// Further ones wait.
+	maxUploads     = 12
+	maxUserUploads = 3
 	// maxUploadTime bounds one upload.
 	maxUploadTime = 30 * time.Minute
 	// uploadWait is how long an upload waits for its turn.
@@ -48,47 +46,6 @@ var (
 	errCutOff = fault.New(fault.Invalid, "The upload was interrupted, and nothing was stored. Upload the file again.")
 )
 
-// uploads are those that a manager takes at the moment.
-type uploads struct {
-	mu   sync.Mutex
-	all  int
-	by   map[string]int // user id → uploads
-	left chan struct{}  // closed and replaced when one ends
-}
-
-func newUploads() *uploads { return &uploads{by: make(map[string]int), left: make(chan struct{})} }
-
-// enter waits for room for one more of the user's. It is false where ctx ends before.
-func (u *uploads) enter(ctx context.Context, user string) bool {
-	for {
-		u.mu.Lock()
-		if u.all < maxUploads && u.by[user] < maxUploadsOf {
-			u.all++
-			u.by[user]++
-			u.mu.Unlock()
-			return true
-		}
-		left := u.left
-		u.mu.Unlock()
-		select {
-		case <-left:
-		case <-ctx.Done():
-			return false
-		}
-	}
-}
-
-func (u *uploads) leave(user string) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.all--
-	if u.by[user]--; u.by[user] == 0 {
-		delete(u.by, user)
-	}
-	close(u.left)
-	u.left = make(chan struct{})
-}
-
 // Upload is one file on its way into the state. It is for one goroutine, which must call Close.
 type Upload struct {
 	service     *Service
@@ -98,6 +55,7 @@ type Upload struct {
 	contentType string
 	content     state.UploadedContent
 	taken, used bool
+	leave       func() // releases the slot
 }
 
 // BeginUpload begins an upload of a file for a project. It waits while this manager takes as many as it can.
@@ -123,11 +81,19 @@ func (s *Service) beginUpload(ctx context.Context, a auth.Actor, project string)
 	}
 	ctx, cancel := context.WithTimeout(ctx, uploadWait)
 	defer cancel()
-	if !s.uploads.enter(ctx, a.User.ID) {
+	leave, err := s.uploads.Wait(ctx, a.User.ID)
+	if err != nil {
 		return nil, errUploadsFull
 	}
 	id := uuid.NewString()
-	return &Upload{service: s, actor: a, project: project, id: id, content: state.UploadedContent{Upload: id}}, nil
+	return &Upload{
+		service: s,
+		actor:   a,
+		project: project,
+		id:      id,
+		content: state.UploadedContent{Upload: id},
+		leave:   leave,
+	}, nil
 }
 
 // scarce tells whether there is too little room for files.
@@ -145,7 +111,7 @@ func (u *Upload) Close() {
 			u.service.cfg.Logger.Debug("removing an upload failed; it will expire later", "error", err)
 		}
 	}
-	u.service.uploads.leave(u.actor.User.ID)
+	u.leave()
 	u.service = nil
 }
 

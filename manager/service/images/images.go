@@ -13,6 +13,7 @@ import (
 
 	"kiosc/cluster/blob"
 	"kiosc/cluster/consensus"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -36,12 +37,17 @@ type Service struct {
 	cfg     Config
 	store   *state.Store
 	cache   cache
-	uploads uploadCounter
+	uploads *limiter.Limiter // by user, and by user and project
 	// finishing is a semaphore for FinishPush.
 	finishing chan struct{}
 }
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, store: cfg.Node.Store(), finishing: make(chan struct{}, maxFinishing)}
+	return &Service{
+		cfg:       cfg,
+		store:     cfg.Node.Store(),
+		uploads:   limiter.NewFair(maxUploads, maxUserUploads, maxProjectUploads),
+		finishing: make(chan struct{}, maxFinishing),
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"kiosc/cluster/blob"
@@ -25,8 +24,10 @@ import (
 )
 
 const (
-	// These limit the concurrent uploads of a manager, each of which holds a buffer of the store.
-	maxUploads        = 16
+	// These limit the concurrent uploads of a manager, each of which holds a buffer of the store. maxProjectUploads
+	// applies to each user, so that the members of a project cannot lock each other out.
+	maxUploads        = 21
+	maxUserUploads    = 16
 	maxProjectUploads = 4
 	// maxFinishing limits the configurations in memory. Further requests wait.
 	maxFinishing = 4
@@ -107,10 +108,11 @@ func (s *Service) PushBlob(ctx context.Context, a auth.Actor, project, digest st
 	if err != nil {
 		return err
 	}
-	if !s.uploads.enter(project) {
+	leave, err := s.uploads.Try(a.User.ID, a.User.ID+"/"+project)
+	if err != nil {
 		return fault.New(fault.TooMany, "Too many images are being uploaded. Try again in a minute.")
 	}
-	defer s.uploads.leave(project)
+	defer leave()
 	plain, err := oci.DecompressUpload(content)
 	if err == nil {
 		defer plain.Close()
@@ -254,28 +256,4 @@ func tcpPorts(exposed map[string]struct{}) (ports []uint16) {
 	}
 	slices.Sort(ports)
 	return ports[:min(len(ports), maxPorts)]
-}
-
-// uploadCounter counts the uploads in progress, by project.
-type uploadCounter struct {
-	mu       sync.Mutex
-	projects []string
-}
-
-func (c *uploadCounter) enter(project string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	others := slices.DeleteFunc(slices.Clone(c.projects), func(p string) bool { return p == project })
-	if len(c.projects) >= maxUploads || len(c.projects)-len(others) >= maxProjectUploads {
-		return false
-	}
-	c.projects = append(c.projects, project)
-	return true
-}
-
-func (c *uploadCounter) leave(project string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	at := slices.Index(c.projects, project)
-	c.projects = slices.Delete(c.projects, at, at+1)
 }

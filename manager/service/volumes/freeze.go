@@ -55,7 +55,7 @@ func (s *Service) Freeze(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	if err != nil {
 		return false, err
 	}
-	end, err := s.streams.begin(a.User.ID)
+	end, err := s.beginStream(a.User.ID)
 	if err != nil {
 		return false, err
 	}

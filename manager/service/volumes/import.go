@@ -44,7 +44,7 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	if err != nil {
 		return nil, err
 	}
-	end, err := s.streams.begin(a.User.ID)
+	end, err := s.beginStream(a.User.ID)
 	if err != nil {
 		return nil, err
 	}

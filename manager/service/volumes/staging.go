@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"kiosc/cluster/fault"
@@ -17,7 +16,7 @@ import (
 
 const (
 	// maxStreams limits a manager's concurrent exports and imports, and maxUserStreams those of one user.
-	maxStreams     = 32
+	maxStreams     = 42
 	maxUserStreams = 4
 	// cleanupTimeout limits the removal of a staging volume.
 	cleanupTimeout = time.Minute
@@ -25,33 +24,13 @@ const (
 	maxDiskReserve = 1 << 30
 )
 
-// streams counts the exports and imports in progress.
-type streams struct {
-	mu     sync.Mutex
-	total  int
-	byUser map[string]int
-}
-
-func (s *streams) begin(user string) (end func(), err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.total >= maxStreams || s.byUser[user] >= maxUserStreams {
+// beginStream takes a slot for an export or import.
+func (s *Service) beginStream(user string) (end func(), err error) {
+	if end, err = s.streams.Try(user); err != nil {
 		return nil, fault.New(fault.TooMany, "Too many exports and imports are in progress. Try again when one has "+
 			"finished.")
 	}
-	if s.byUser == nil {
-		s.byUser = make(map[string]int)
-	}
-	s.total++
-	s.byUser[user]++
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.total--
-		if s.byUser[user]--; s.byUser[user] == 0 {
-			delete(s.byUser, user)
-		}
-	}, nil
+	return end, nil
 }
 
 // stagingHost returns the volume's host if it is up. Otherwise it chooses one, and prefers hosts with the volumes that

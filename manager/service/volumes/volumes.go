@@ -16,6 +16,7 @@ import (
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
@@ -54,7 +55,7 @@ type Config struct {
 type Service struct {
 	cfg     Config
 	store   *state.Store
-	streams streams
+	streams *limiter.Limiter // exports and imports, by user ID
 }
 
 // New returns a Service.
@@ -65,7 +66,7 @@ func New(cfg Config) *Service {
 	if cfg.Snapshots == nil {
 		cfg.Snapshots = noHosts{}
 	}
-	return &Service{cfg: cfg, store: cfg.Node.Store()}
+	return &Service{cfg: cfg, store: cfg.Node.Store(), streams: limiter.NewFair(maxStreams, maxUserStreams)}
 }
 
 // event returns a timeline event whose description names {volume}. Guests do not see those of personal volumes.

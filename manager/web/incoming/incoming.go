@@ -3,7 +3,7 @@
 //
 // Invariants:
 //   - No body is read into memory without a limit.
-//   - A truncated body is an error and never appears complete.
+//   - A truncated or stalled body is an error and never appears complete.
 //   - Accepted text is UTF-8 without NUL. File contents and requests for apps are not checked.
 package incoming
 
@@ -12,8 +12,10 @@ import (
 	"io"
 	"mime"
 	"mime/multipart"
+	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/valyala/fasthttp"
@@ -26,6 +28,8 @@ const (
 	maxField  = 64 << 10
 	maxFields = 100
 	maxFiles  = 100
+	// stallTimeout limits each read of a body on the admin socket. The proxy ignores it and has a stricter limit.
+	stallTimeout = 10 * time.Minute
 )
 
 // Errors of Form, as answers to the client.
@@ -86,16 +90,18 @@ func Read(c *fiber.Ctx, limit int) error {
 
 // whole is the stream of the body. Its io.EOF means that all of it came.
 func whole(c *fiber.Ctx) io.Reader {
-	return &wholeBody{c.Context().RequestBodyStream(), int64(c.Request().Header.ContentLength())}
+	return &wholeBody{c.Context().RequestBodyStream(), c.Context().Conn(), int64(c.Request().Header.ContentLength())}
 }
 
 // wholeBody tells a body that broke off from one that has ended; left is negative where only the chunks tell.
 type wholeBody struct {
 	io.Reader
+	conn net.Conn
 	left int64
 }
 
 func (b *wholeBody) Read(p []byte) (int, error) {
+	_ = b.conn.SetReadDeadline(time.Now().Add(stallTimeout)) // a closed connection fails the read
 	n, err := b.Reader.Read(p)
 	if b.left >= 0 {
 		b.left -= int64(n)
