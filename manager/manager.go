@@ -30,6 +30,7 @@ import (
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/diskusage"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/operation"
 	"kiosc/manager/control/snapshots"
 	"kiosc/manager/control/tasks"
 	"kiosc/manager/control/usage"
@@ -87,6 +88,7 @@ type Manager struct {
 	health      *health.Health
 	peers       *peers.Peers
 	hub         *agents.Hub
+	operations  *operation.Executor
 	dispatcher  *dispatch.Dispatcher
 	snapshots   *snapshots.Controller // must exist before the dispatcher
 	nodes       *membership.Controller
@@ -186,6 +188,7 @@ func New(ctx context.Context, cfg Config) (_ *Manager, err error) {
 // assemble puts together what works on the state.
 func (m *Manager) assemble() error {
 	cfg := m.cfg
+	m.operations = operation.New(operation.Config{Node: m.node, Call: m.peers.Call, Logger: cfg.Logger})
 	m.content = contentstore.New(contentstore.Config{
 		Node:      m.node,
 		Keys:      m.own.Keys,
@@ -414,7 +417,7 @@ func (m *Manager) lead(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, part := range []func(context.Context){
-		m.snapshots.Lead, m.diskUsage.Lead,
+		m.operations.Lead, m.snapshots.Lead, m.diskUsage.Lead,
 		m.nodes.Supervise, m.rotator.Lead, m.tasks.Lead, m.usage.Run, m.keepLogLimits, m.notices.Lead} {
 		running.Add(1)
 		go func() {
@@ -479,6 +482,8 @@ func (m *Manager) called(ctx context.Context, from, method string, body []byte) 
 		return m.content.Serve(ctx, method, body)
 	case method == peers.MethodLook:
 		return m.peers.Look(ctx, body)
+	case method == operation.Method:
+		return m.operations.Serve(body)
 	case method == keys.Method:
 		return m.rotator.Serve(from, body)
 	case method == snapshots.Method:

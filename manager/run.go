@@ -97,7 +97,8 @@ func (m *Manager) runRest(rest *parts, front *proxy.Server) {
 	m.cluster.Handle(wire.ALPNPeer, m.peers.Serve)
 	for _, part := range []func(context.Context) error{
 		m.cluster.Serve, m.disk.Run, m.content.Run, m.peers.Run, m.nodes.Run, m.nodes.Removed,
-		m.nodes.Report, m.nodes.Yield, m.rotator.Run, m.hub.Keep, m.catchUp, m.followSettings, m.node.Failed} {
+		m.nodes.Report, m.nodes.Yield, m.rotator.Run, m.hub.Keep, m.catchUp, m.followSettings, m.node.Failed,
+		m.operations.Run} {
 		rest.run(part)
 	}
 	rest.run(func(ctx context.Context) error { m.node.Lead(ctx, m.lead); return nil })

@@ -23,6 +23,7 @@ func (m *Manager) newServices() *service.Services {
 		Now:         func() *service.Settings { return &m.now().Site },
 		Directories: m.directories,
 		OpenID:      m.openID,
+		Operations:  m.operations,
 		Cluster:     m.nodes,
 		Tasks:       m.tasks,
 		Resources:   m.hub,

@@ -70,6 +70,9 @@ func (c *ClusterRestored) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 	}
+	if err := tx.abandonOperations(c.At); err != nil { // none exist below level 7
+		return nil, err
+	}
 	return (&NodeRegistered{Node: c.Manager}).apply(tx)
 }
 

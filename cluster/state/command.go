@@ -34,9 +34,9 @@ const flagSkippable = 1
 // Restricts tells whether a command may take a right from somebody. Once such a one is confirmed, not even a power
 // failure may undo it on the manager that has done so.
 func Restricts(c Command) bool {
-	if r, ok := c.(*Recorded); ok {
-		inner, _, _, _ := splitCommand(r.Command)
-		return len(r.Command) > 1 && !rowByKind[inner].is(harmless)
+	if w, ok := c.(wrapper); ok {
+		inner, _, _, _ := splitCommand(w.nested())
+		return len(w.nested()) > 1 && !rowByKind[inner].is(harmless)
 	}
 	r, ok := rowOf(c)
 	return ok && !r.is(harmless)
@@ -119,10 +119,27 @@ func Decode(raw []byte) (Command, error) {
 func Check(raw []byte) error {
 	for {
 		c, err := Decode(raw)
-		outer, ok := c.(*Recorded)
-		if !ok || len(outer.Command) == 0 {
+		outer, ok := c.(wrapper)
+		if !ok || len(outer.nested()) == 0 {
 			return err
 		}
-		raw = outer.Command
+		raw = outer.nested()
 	}
+}
+
+// wrapper is a command that applies another one in the same transaction.
+type wrapper interface {
+	// nested is the encoded command, or empty.
+	nested() []byte
+}
+
+func applyNested(tx *Tx, raw []byte) (any, error) {
+	if len(raw) == 0 {
+		return nil, nil
+	}
+	c, err := Decode(raw)
+	if err != nil || c == nil {
+		return nil, err
+	}
+	return c.apply(tx)
 }

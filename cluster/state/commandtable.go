@@ -173,6 +173,9 @@ var commandTable = []commandRow{
 	row[FinalSnapshotsSet](261, 7, harmless),
 	row[HostSnapshotsSet](262, 7, harmless),
 	row[ReadsRecorded](275, 7, harmless),
+	row[OperationRequested](280, 7, harmless),
+	row[OperationCancelRequested](281, 7, harmless),
+	row[OperationFinished](282, 7, harmless),
 }
 
 // trait is a set of optional properties of a command.

@@ -107,6 +107,7 @@ func Record(e Event, c Command) (*Recorded, error) {
 }
 
 func (c *Recorded) needs() FeatureLevel { return c.level }
+func (c *Recorded) nested() []byte      { return c.Command }
 
 // Event begins an event of what Kiosc does to the container by itself. The description names it {container}.
 func (c *Container) Event(id, name string, description msg.Text, at time.Time) Event {
@@ -129,19 +130,11 @@ func (in *Instance) Event(id, name string, description msg.Text, at time.Time) E
 }
 
 func (c *Recorded) apply(tx *Tx) (value any, err error) {
-	if len(c.Command) > 0 {
-		inner, err := Decode(c.Command)
-		if err != nil {
-			return nil, err
-		}
-		if inner != nil {
-			if value, err = inner.apply(tx); err != nil {
-				return nil, err
-			}
-			if _, passedOver := value.(CoolingDown); passedOver || value == false {
-				return value, nil
-			}
-		}
+	if value, err = applyNested(tx, c.Command); err != nil {
+		return nil, err
+	}
+	if _, passedOver := value.(CoolingDown); passedOver || value == false {
+		return value, nil
 	}
 	return value, tx.record(c.Event)
 }

@@ -353,6 +353,15 @@ func (g *generator) relateCluster(v any) {
 		c.Level = g.tx.FeatureLevel() // the tests decide when it rises
 	case *Recorded:
 		_, c.Command = g.command()
+	case *OperationRequested:
+		c.MaxActive, c.MaxPerUser = 10, 3
+		c.Operation.Outcome, c.Operation.Failure = "", nil
+	case *OperationCancelRequested:
+		c.ID = g.anyKey(bucketOperations)
+	case *OperationFinished:
+		if c.ID, c.Effect = g.anyKey(bucketOperationsActive), nil; g.oneIn(3) {
+			_, c.Effect = g.command()
+		}
 	case *NodeRegistered:
 		if old := anyRecord[Node](g, bucketNodes); old.ID != "" && g.oneIn(2) {
 			c.Node.ID, c.Node.Role = old.ID, old.Role

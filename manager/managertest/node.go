@@ -24,6 +24,7 @@ import (
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/control/operation"
 )
 
 // Patience is how long a condition may take to come true on a loaded machine.
@@ -60,6 +61,8 @@ var memory = sync.OnceValue(func() string {
 type Node struct {
 	*consensus.Node
 	T *testing.T
+	// Operations runs nothing until RunOperations is called.
+	Operations *operation.Executor
 }
 
 // NewNode opens a node until the end of the test.
@@ -86,7 +89,22 @@ func NewNode(t *testing.T) *Node {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	require.NoError(t, node.WaitLeader(ctx))
-	return &Node{Node: node, T: t}
+	operations := operation.New(operation.Config{Node: node, Logger: slog.New(slog.DiscardHandler)})
+	return &Node{Node: node, T: t, Operations: operations}
+}
+
+// RunOperations runs the executor until stop is called or the test ends.
+func (n *Node) RunOperations() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { _ = n.Operations.Run(ctx) })
+	running.Go(func() { n.Operations.Lead(ctx) })
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	n.T.Cleanup(stop)
+	return stop
 }
 
 // Do applies a command, which must be accepted, and returns its result.

@@ -59,7 +59,7 @@ func New(t *testing.T, cfg service.Config) *Site {
 	}
 	s := &Site{Node: n, Content: dir.Store{Root: Dir(t)}, Level: state.KnownLevel, Users: make(map[string]string),
 		Sessions: make(map[string]string)}
-	cfg.ImageStore = s.ContentStore
+	cfg.ImageStore, cfg.Operations = s.ContentStore, s.Operations
 	s.Bundles = bundlestore.New(bundlestore.Config{Node: n.Node, Content: s.ContentStore, Dir: Dir(t),
 		Logger: cfg.Logger})
 	cfg.Bundles = s.Bundles
@@ -68,6 +68,7 @@ func New(t *testing.T, cfg service.Config) *Site {
 	cfg.Archive = archive.New(archive.Config{Node: n.Node, Hosts: cmp.Or[transfer.Runner](cfg.Transfers, noJobs{}),
 		Store: s.ContentStore, Logger: cfg.Logger})
 	s.Service = service.New(cfg)
+	n.RunOperations()
 	return s
 }
 

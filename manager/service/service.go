@@ -20,6 +20,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/operation"
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service/apps"
@@ -81,6 +82,7 @@ type Config struct {
 	OpenID      *oidc.Client // nil for none
 	OpenIDRules people.GroupRules
 
+	Operations *operation.Executor
 	Cluster    site.Cluster
 	Tasks      site.Tasks
 	Resources  site.Resources
