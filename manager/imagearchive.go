@@ -7,8 +7,8 @@ import (
 	"kiosc/cluster/blob"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
-	"kiosc/manager/control/archive"
 	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/imagearchive"
 	"kiosc/manager/control/tasks"
 	"kiosc/manager/node/contentstore"
 )
@@ -17,7 +17,7 @@ const archiveTask = "archive-images"
 
 // assembleArchive needs the hub and the content store.
 func (m *Manager) assembleArchive() {
-	m.archive = archive.New(archive.Config{
+	m.archive = imagearchive.New(imagearchive.Config{
 		Node:    m.node,
 		Hosts:   m.hub,
 		Store:   m.content.Await,

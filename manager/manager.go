@@ -26,10 +26,10 @@ import (
 	"kiosc/manager/api"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/agents"
-	"kiosc/manager/control/archive"
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/diskusage"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/imagearchive"
 	"kiosc/manager/control/operation"
 	"kiosc/manager/control/snapshots"
 	"kiosc/manager/control/tasks"
@@ -83,7 +83,7 @@ type Manager struct {
 	disk        *disk.Monitor
 	store       *state.Store
 	content     *contentstore.Service
-	archive     *archive.Archive
+	archive     *imagearchive.Archive
 	node        *consensus.Node
 	health      *health.Health
 	peers       *peers.Peers

@@ -16,9 +16,9 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
-	"kiosc/manager/control/archive"
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/dispatch"
+	"kiosc/manager/control/imagearchive"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service"
 )
@@ -65,8 +65,8 @@ func New(t *testing.T, cfg service.Config) *Site {
 	cfg.Bundles = s.Bundles
 	cfg.Resolve = dispatch.Standalone
 	cfg.Binary = "/dev/null" // the test's own is large
-	cfg.Archive = archive.New(archive.Config{Node: n.Node, Hosts: cmp.Or[transfer.Runner](cfg.Transfers, noJobs{}),
-		Store: s.ContentStore, Logger: cfg.Logger})
+	cfg.Archive = imagearchive.New(imagearchive.Config{Node: n.Node, Store: s.ContentStore, Logger: cfg.Logger,
+		Hosts: cmp.Or[transfer.Runner](cfg.Transfers, noJobs{})})
 	s.Service = service.New(cfg)
 	n.RunOperations()
 	return s

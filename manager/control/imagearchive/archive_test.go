@@ -1,4 +1,4 @@
-package archive_test
+package imagearchive_test
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/archive"
+	"kiosc/manager/control/imagearchive"
 	"kiosc/manager/control/imagecopy"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
@@ -38,7 +38,7 @@ var (
 // site has one Docker host, whose agent is played by the test.
 type site struct {
 	*managertest.Site
-	archive *archive.Archive
+	archive *imagearchive.Archive
 	off     bool
 	// saves are the responses to SaveImage by image ID. Each but the last is used once.
 	saves  map[string][][]byte
@@ -50,7 +50,7 @@ func newSite(t *testing.T) *site {
 	t.Parallel()
 	s := &site{Site: managertest.New(t, service.Config{}), saves: make(map[string][][]byte)}
 	s.Fill()
-	s.archive = archive.New(archive.Config{Node: s.Site.Node, Hosts: s, Store: s.ContentStore,
+	s.archive = imagearchive.New(imagearchive.Config{Node: s.Site.Node, Hosts: s, Store: s.ContentStore,
 		Enabled: func() bool { return !s.off }, Logger: slog.New(slog.DiscardHandler)})
 	return s
 }

@@ -1,11 +1,11 @@
-// Package archive keeps the images that containers use in the content store, and loads them onto Docker hosts that can
-// get them nowhere else. It also owns the store's section for images, which includes pushed ones and bundles.
+// Package imagearchive keeps the images that containers use in the content store, and loads them onto Docker hosts that
+// can get them nowhere else. It also owns the store's section for images, which includes pushed ones and bundles.
 //
 // Invariants:
 //   - The manager computes every digest. A host's image must match the ID or digest that the project has recorded.
 //   - A project's record lists only blobs that were read in full for that project.
 //   - A blob is deleted only after the state has condemned it, which blocks its upload.
-package archive
+package imagearchive
 
 import (
 	"context"
