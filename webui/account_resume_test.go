@@ -105,7 +105,7 @@ func TestFormOutlivesTheLogin(t *testing.T) {
 	made := s.submit(jar, create, asSent(form(t, login.body)))
 	require.Equal(t, 302, made.status, made.body)
 	c, _ := s.Read(strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/"))
-	require.Equal(t, []string{"Long <typed>", "a&b"}, []string{c.Title, c.Description})
+	require.Equal(t, []string{"Long <typed>", "a&b"}, []string{c.Spec().Title, c.Spec().Description})
 }
 
 // TestDraft_OutlivesTheSessionCookie submits a form with the cookies that a browser still has after a weekend.

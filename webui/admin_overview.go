@@ -128,11 +128,11 @@ func (p *overviewPage) addNodes(status site.ClusterStatus) {
 }
 
 func failureText(c *apps.ContainerView) msg.Text {
-	if c.State == state.Running {
-		return msg.New("The rollout of %s / %s failed. %s", c.ProjectTitle, c.Title,
+	if c.Status().State == state.Running {
+		return msg.New("The rollout of %s / %s failed. %s", c.ProjectTitle, c.Spec().Title,
 			state.Summarize(c.Rollout.Reason))
 	}
-	return msg.New("%s / %s failed. %s", c.ProjectTitle, c.Title, state.Summarize(c.Rollout.Reason))
+	return msg.New("%s / %s failed. %s", c.ProjectTitle, c.Spec().Title, state.Summarize(c.Rollout.Reason))
 }
 
 // addApps counts the containers, and names the first failures.

@@ -102,7 +102,7 @@ func TestAdministratorsSetQuotas(t *testing.T) {
 	c := s.Container("App")
 	require.Equal(t, http.StatusFound, s.post("owner", "/containers/start/"+c).status)
 	stored, _ := s.Read(c)
-	require.False(t, stored.Pending())
+	require.False(t, stored.Status().Pending())
 	require.Equal(t, http.StatusNotFound, s.get("root", "/kioscadmin/quota/nonsense").status)
 }
 

@@ -79,15 +79,15 @@ func (ui *UI) lobby(v *request) error {
 	if err != nil {
 		return err
 	}
-	if view.State == state.Running && !view.Pending() && !view.Silent && !view.Rollout.Starting && a.Replaces == "" &&
+	if view.Status().State == state.Running && !view.Status().Pending() && !view.Status().Silent && !view.Rollout.Starting && a.Replaces == "" &&
 		len(alerts.Outages) == 0 {
 		return v.Redirect(a.target())
 	}
-	p := lobbyPage{frame: ui.frameAbout(v, view.Title), ID: view.Container.ID, Name: view.Title, Project: view.Project,
+	p := lobbyPage{frame: ui.frameAbout(v, view.Spec().Title), ID: view.Container.ID, Name: view.Spec().Title, Project: view.Project,
 		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), AppPrefix: appURL(view.Container.ID, ""),
 		Next: a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"), Outages: alerts.Outages,
-		Failed: view.State == state.Failed && !view.Pending()}
-	if view.State != state.Running {
+		Failed: view.Status().State == state.Failed && !view.Status().Pending()}
+	if view.Status().State != state.Running {
 		p.Problem = loadingProblem(view, alerts)
 	}
 	p.Held, p.Started = view.Instance.ShowsDiskStop(), started
@@ -97,7 +97,7 @@ func (ui *UI) lobby(v *request) error {
 	if !view.Rights[auth.ViewLogs] {
 		p.Ask = ui.svc.Apps.WhomToAsk(view.Container.ID, v.Actor.User.Name)
 	}
-	if view.State == state.Running && (view.Silent || view.Rollout.Starting) && !view.Pending() {
+	if view.Status().State == state.Running && (view.Status().Silent || view.Rollout.Starting) && !view.Status().Pending() {
 		p.State.Ongoing, p.State.Step = true, "Waiting for the app to respond"
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
@@ -111,8 +111,8 @@ const earlyStartTimeout = 250 * time.Millisecond
 func (ui *UI) startEarly(v *request, view apps.ContainerView, a arrival) (started bool) {
 	clicked := v.Get("Sec-Fetch-User") == "?1" && v.Get("Sec-Fetch-Site") == "same-origin" &&
 		v.Get("Sec-Purpose") == "" && v.Method() == fiber.MethodGet
-	asleep := view.State == state.Initial || view.State == state.Exited
-	if !clicked || !asleep || view.Pending() || view.Instance.ShowsDiskStop() || a.Replaces != "" {
+	asleep := view.Status().State == state.Initial || view.Status().State == state.Exited
+	if !clicked || !asleep || view.Status().Pending() || view.Instance.ShowsDiskStop() || a.Replaces != "" {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(v.UserContext(), earlyStartTimeout)

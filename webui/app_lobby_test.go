@@ -16,8 +16,8 @@ func TestLobby_InvalidText(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("Notebook")
 	c, _ := s.Read(id)
-	c.Instances, c.Parameters = spec.PerUser, map[string]string{"t": "text"}
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+	c.Spec().Instances, c.Spec().Parameters = spec.PerUser, map[string]string{"t": "text"}
+	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: time.Now()})
 	lobby := "/containers/proxy/lobby/" + id + "?"
 	for _, query := range []string{"p.t=J%F6rg", "p.t=a%00",

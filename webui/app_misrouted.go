@@ -51,5 +51,5 @@ func (ui *UI) misrouted(c *fiber.Ctx) (app apps.ContainerView, ok bool) {
 // misroutedMessage says what an app has done and who can mend it.
 func misroutedMessage(app apps.ContainerView, path string) msg.Text {
 	return msg.New("The app “%s” linked to %s, which is outside its URL. Ask the app's maintainer to set its base URL "+
-		"to %s%s/.", app.Title, path, appPrefix, app.ID)
+		"to %s%s/.", app.Spec().Title, path, appPrefix, app.ID)
 }

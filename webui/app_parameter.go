@@ -69,9 +69,9 @@ func (ui *UI) askForValues(v *request, view apps.ContainerView, a arrival) error
 		return err
 	}
 	page := parametersPage{
-		frame:     ui.frameAbout(v, view.Title),
+		frame:     ui.frameAbout(v, view.Spec().Title),
 		ID:        view.Container.ID,
-		Name:      view.Title,
+		Name:      view.Spec().Title,
 		Next:      a.next.String(),
 		Replaces:  a.Replaces,
 		Exclusive: view.Exclusive(),

@@ -19,8 +19,8 @@ import (
 
 func (s *testSite) declare(id, name, kind string) (lobby string) {
 	c, _ := s.Read(id)
-	c.Instances, c.Parameters = spec.PerUser, map[string]string{name: kind}
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+	c.Spec().Instances, c.Spec().Parameters = spec.PerUser, map[string]string{name: kind}
+	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: time.Now()})
 	return "/containers/proxy/lobby/" + id
 }

@@ -35,7 +35,7 @@ func sharedPath(view *apps.ContainerView) string {
 	if view.Container.Version != nil {
 		return versions.Path(view.Container.ID)
 	}
-	return shortPath(view.Container.ID, view.Title)
+	return shortPath(view.Container.ID, view.Spec().Title)
 }
 
 func shortID(container string) string { return container[:min(len(container), shortIDLength)] }

@@ -137,10 +137,10 @@ var buttons = []control{
 func controlsOf(view apps.ContainerView, csrf string) controls {
 	c := controls{
 		ID:            view.ID,
-		Title:         view.Title,
+		Title:         view.Spec().Title,
 		CSRF:          csrf,
 		CanOpen:       view.Rights[auth.ProxyContainer],
-		Running:       view.State == state.Running && !view.Silent && !view.Rollout.Starting,
+		Running:       view.Status().State == state.Running && !view.Status().Silent && !view.Rollout.Starting,
 		AppURL:        openURL(view, view.ID),
 		CanUpdate:     view.Rights[auth.EditContainer],
 		CanDelete:     view.Rights[auth.DeleteContainer],

@@ -59,7 +59,7 @@ func (ui *UI) showRestart(v *request) error {
 		return ui.notAllowed(v, view.Project, right)
 	}
 	back := lobbyPath + view.Container.ID
-	question := msg.New("Restart %s? Its users are disconnected.", view.Title)
+	question := msg.New("Restart %s? Its users are disconnected.", view.Spec().Title)
 	return render(v.Ctx, fiber.StatusOK, askPage{
 		frame:    ui.frame(v, "Confirm restart"),
 		Submit:   "Restart",

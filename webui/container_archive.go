@@ -37,10 +37,10 @@ func (ui *UI) exportVersion(v *request) error {
 		ui.noteDenial(v, apps.VersionExport, err)
 		return err
 	}
-	p.frame = ui.frame(v, msg.New("Export %s", view.Title))
+	p.frame = ui.frame(v, msg.New("Export %s", view.Spec().Title))
 	p.Text = "The archive is one tar file with the image, code, volumes, small files and settings. It runs with " +
 		"plain Docker, and imports into another Kiosc."
-	if p.Lost = versionarchive.Omissions(&view.Spec); len(p.Lost) > 0 {
+	if p.Lost = versionarchive.Omissions(view.Spec()); len(p.Lost) > 0 {
 		p.Text = msg.Join(" ", p.Text, "It does not include:")
 	}
 	p.Warning = "Before you share the archive, check its code, volumes and variables for credentials and personal data."
@@ -69,7 +69,7 @@ func (ui *UI) importVersionForm(v *request, app string) (project string, p formP
 	}
 	apps, back := []option{{"", "None"}}, projectVersionsPath+about.ID
 	for _, c := range containers {
-		if apps = append(apps, option{c.ID, msg.Verbatim(c.Title)}); c.ID == app {
+		if apps = append(apps, option{c.ID, msg.Verbatim(c.Spec().Title)}); c.ID == app {
 			back = versionsPath + app
 		}
 	}

@@ -66,8 +66,8 @@ func TestBuiltInTemplates_CreateCompleteContainers(t *testing.T) {
 		id := s.createFromCard(t, b.Title)
 		c, _ := s.Read(id)
 		b.Detect = "" // containers have no rule
-		require.Empty(t, c.Container.Changed(&b.Spec), b.Title)
-		require.Equal(t, b.IsRuntime(), len(c.Container.Volumes) == 0, b.Title)
+		require.Empty(t, c.Container.Spec.Changed(&b.Spec), b.Title)
+		require.Equal(t, b.IsRuntime(), len(c.Container.Spec.Volumes) == 0, b.Title)
 		require.Contains(t, s.get("contributor", "/containers/detail/"+id).body,
 			"/containertemplates/site/detail/"+b.ID)
 
@@ -87,7 +87,7 @@ func TestBuiltInTemplates_DoNotShareVolumes(t *testing.T) {
 	s := newSite(t)
 	volume := func(id string) string {
 		c, _ := s.Read(id)
-		return c.Container.Volumes[0].Name
+		return c.Container.Spec.Volumes[0].Name
 	}
 	first, second := s.createFromCard(t, "JupyterLab"), s.createFromCard(t, "JupyterLab", "title", "Second")
 	require.Equal(t, []string{"notebooks-{user}", "notebooks-2-{user}"}, []string{volume(first), volume(second)})
@@ -148,12 +148,12 @@ func TestEdit_SaveAndStart(t *testing.T) {
 	require.Equal(t, 400, s.post("owner", update, form(t, page, "container_port", "0", "start", "true")...).status)
 	require.Equal(t, 302, s.post("owner", update, form(t, page, "tag", "2")...).status)
 	c, _ := s.Read(id)
-	require.False(t, c.Pending(), "neither an error nor Save starts it")
+	require.False(t, c.Status().Pending(), "neither an error nor Save starts it")
 
 	saved := s.post("owner", update, form(t, s.get("owner", update).body, "tag", "3", "start", "true")...)
 	require.Equal(t, 302, saved.status)
 	c, _ = s.Read(id)
-	require.Equal(t, []any{"3", state.Start}, []any{c.Tag, c.Action})
+	require.Equal(t, []any{"3", state.Start}, []any{c.Spec().Tag, c.Status().Action})
 	s.Report(id, state.Running)
 	require.NotContains(t, s.get("owner", update).body, "Save and start", "saving restarts a running app")
 }

@@ -109,8 +109,8 @@ func (ui *UI) showBulkDelete(v *request, ids []string, back string) error {
 	for _, view := range views {
 		p.Rows = append(p.Rows, bulkRow{
 			ID:      view.ID,
-			Title:   view.Title,
-			Running: view.State == state.Running,
+			Title:   view.Spec().Title,
+			Running: view.Status().State == state.Running,
 			Volumes: volumeFateText(fates[view.ID]),
 		})
 	}

@@ -35,8 +35,8 @@ func TestActionsOnASelection(t *testing.T) {
 	require.Equal(t, http.StatusFound, got.status)
 	require.Equal(t, "/containers/"+s.Project, got.header.Get("Location"))
 	one, _ := s.Read(a)
-	require.True(t, one.Pending())
-	require.EqualValues(t, 1, one.Generation, "one that is named twice is started once")
+	require.True(t, one.Status().Pending())
+	require.EqualValues(t, 1, one.Status().Generation, "one that is named twice is started once")
 	message := s.flash("contributor", got)
 	require.Contains(t, message, "Start of 1 container was submitted. 1 rejected: Two: Action start not allowed in "+
 		"state running")
@@ -44,7 +44,7 @@ func TestActionsOnASelection(t *testing.T) {
 	for _, user := range []string{"guest", "outsider"} {
 		s.choose(user, "stop", []string{b})
 		two, _ := s.Read(b)
-		require.False(t, two.Pending(), user)
+		require.False(t, two.Status().Pending(), user)
 	}
 	require.NotContains(t, s.flash("outsider", s.choose("outsider", "stop", []string{b})), "Two")
 

@@ -40,7 +40,7 @@ var codeTemplate = parse("detail_frame.html", "detail_code.html", "drop.html")
 func (p codePage) Render(w io.Writer) error { return codeTemplate.Execute(w, p) }
 
 func hasCodeTab(c *apps.ContainerView) bool {
-	return c.IsRuntime() && c.Rights[auth.ViewLogs] && !c.InPool()
+	return c.Spec().IsRuntime() && c.Rights[auth.ViewLogs] && !c.InPool()
 }
 
 func codeSize(index bundle.Index) msg.Text {
@@ -71,10 +71,10 @@ func (ui *UI) showCode(v *request) error {
 	if view.Rights[auth.EditContainer] && isApp(&view) {
 		p.Drop = &dropZone{p.CSRF, view.Project, view.ID}
 	}
-	if view.Bundle == "" {
+	if view.Spec().Bundle == "" {
 		return render(v.Ctx, fiber.StatusOK, p)
 	}
-	code, err := ui.svc.Bundles.Code(v.UserContext(), v.Actor, view.Project, view.Bundle)
+	code, err := ui.svc.Bundles.Code(v.UserContext(), v.Actor, view.Project, view.Spec().Bundle)
 	if fault.CodeOf(err) == fault.Internal && err != nil {
 		return err
 	} else if err != nil { // a new deployment may be the remedy
@@ -102,9 +102,9 @@ func (ui *UI) downloadCode(v *request) error {
 		ui.noteDenial(v, apps.CodeDownload, err)
 		return err
 	}
-	body, err := ui.svc.Bundles.Download(v.UserContext(), v.Actor, view.Project, view.Bundle)
+	body, err := ui.svc.Bundles.Download(v.UserContext(), v.Actor, view.Project, view.Spec().Bundle)
 	if err != nil {
 		return err
 	}
-	return download.Send(v.Ctx, view.Title+".zip", "application/zip", body)
+	return download.Send(v.Ctx, view.Spec().Title+".zip", "application/zip", body)
 }

@@ -28,7 +28,7 @@ func TestForm_KeepsTheCode(t *testing.T) {
 		got := s.post("owner", update, pairs...)
 		require.Equal(t, 302, got.status, got.body)
 		c, _ := s.Read(id)
-		require.Equal(t, []string{code, "/srv/app", "atlas.R", ""}, []string{c.Bundle, c.BundlePath, c.MainFile, c.Detect})
+		require.Equal(t, []string{code, "/srv/app", "atlas.R", ""}, []string{c.Spec().Bundle, c.Spec().BundlePath, c.Spec().MainFile, c.Spec().Detect})
 		return c
 	}
 	c := save(form(t, page, "tag", "2"))
@@ -36,7 +36,7 @@ func TestForm_KeepsTheCode(t *testing.T) {
 		c.Container.ModifiedAt.Format("2006-01-02T15:04:05.999999999Z07:00")})
 	for _, title := range []string{"Streamlit", "CELLxGENE"} {
 		applied := s.post("owner", update, form(t, s.get("owner", update).body, "fill", "true", "picked", builtIn(title).ID)...)
-		require.Equal(t, "requirements.txt", save(form(t, applied.body)).LockFile)
+		require.Equal(t, "requirements.txt", save(form(t, applied.body)).Container.Spec.LockFile)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestForm_CopiesCodeOnlyWithinItsProject(t *testing.T) {
 	}
 	bundleAt := func(detail string) string {
 		c, _ := s.Read(strings.TrimPrefix(detail, "/containers/detail/"))
-		return c.Bundle
+		return c.Spec().Bundle
 	}
 	require.Equal(t, code, bundleAt(submit("/containers/create/"+s.Project, "Filled in")))
 	require.Empty(t, bundleAt(submit("/containers/create/"+other.ID, "The code is not copied")))

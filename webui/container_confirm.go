@@ -61,7 +61,7 @@ func deletionQuestion(view apps.ContainerView) msg.Text {
 		}
 		return msg.Join(" ", text, view.StorageWarning())
 	}
-	text := msg.New("Delete %s and its logs? Its users are disconnected. This cannot be undone.", view.Title)
+	text := msg.New("Delete %s and its logs? Its users are disconnected. This cannot be undone.", view.Spec().Title)
 	return msg.Join(" ", text, volumeFateText(view.VolumeFate))
 }
 

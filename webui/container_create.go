@@ -289,12 +289,12 @@ func (ui *UI) updatePage(v *request) (p specPage, view apps.ContainerView, err e
 		frame:  ui.frame(v, "Edit container"),
 		Action: "/containers/update/" + view.ID,
 		Cancel: detail,
-		Trail:  append(trail, crumb{msg.Verbatim(view.Title), detail}),
+		Trail:  append(trail, crumb{msg.Verbatim(view.Spec().Title), detail}),
 		Seen:   view.Container.ModifiedAt.Format(time.RFC3339Nano),
 		From:   cmp.Or(strings.Clone(v.FormValue("template")), view.Container.Template),
 	}
 	p.CanStart = view.Rights[auth.StartContainer] && view.Workload.Allowed(state.Start)
-	if view.State == state.Running || view.State == state.Paused {
+	if view.Status().State == state.Running || view.Status().State == state.Paused {
 		p.CanStart = false
 		p.Hint = "Saving restarts the app, and its users may lose unsaved work. Changes to the title, description, " +
 			"labels, retries and time limits need no restart."
@@ -313,7 +313,7 @@ func (ui *UI) showUpdate(v *request) error {
 		return err
 	}
 	addOfferedVolumes(v, &p, &view)
-	return ui.showFilled(v, p, &view.Spec)
+	return ui.showFilled(v, p, view.Spec())
 }
 
 func (ui *UI) update(v *request) error {
@@ -326,11 +326,11 @@ func (ui *UI) update(v *request) error {
 	if err != nil {
 		return err
 	}
-	p.Fields = ui.specForm(&view.Spec, false)
+	p.Fields = ui.specForm(view.Spec(), false)
 	if v.FormValue("fill") != "" {
-		return ui.refill(v, p, &view.Spec, "title", "description")
+		return ui.refill(v, p, view.Spec(), "title", "description")
 	}
-	in := apps.ContainerInput{Spec: view.Spec, Template: p.From}
+	in := apps.ContainerInput{Spec: *view.Spec(), Template: p.From}
 	if err := p.read(v, &in.Spec); err != nil {
 		return p.sendBack(v, err)
 	}

@@ -17,11 +17,11 @@ func TestAppPage_ExplainsAFailedDeployment(t *testing.T) {
 	detail := "/containers/detail/" + id
 	deploy := func(code string) (bundle string) {
 		c, _ := s.Read(id)
-		c.Bundle, c.BundlePath, c.Replicas = s.UploadCode(s.Project, "app.py", code), "/srv/app", 1
+		c.Spec().Bundle, c.Spec().BundlePath, c.Spec().Replicas = s.UploadCode(s.Project, "app.py", code), "/srv/app", 1
 		_, _, err := s.Service.Apps.UpdateContainer(t.Context(), auth.Operator(), id,
-			apps.ContainerInput{Spec: c.Spec, Deploy: true}, c.Container.ModifiedAt)
+			apps.ContainerInput{Spec: *c.Spec(), Deploy: true}, c.Container.ModifiedAt)
 		require.NoError(t, err)
-		return c.Bundle
+		return c.Spec().Bundle
 	}
 	good := deploy("good")
 	s.FinishActions()

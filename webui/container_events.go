@@ -121,7 +121,7 @@ func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	s.awaited = s.stateOnly && (view.Pending() || view.Rollout.Starting || view.Silent)
+	s.awaited = s.stateOnly && (view.Status().Pending() || view.Rollout.Starting || view.Status().Silent)
 	more, wait, blocked := false, time.Duration(0), ""
 	if view.Rights[auth.ViewLogs] && !s.stateOnly && !s.noLog {
 		if more, err = s.sendLog(f); err != nil {
@@ -150,7 +150,7 @@ func (s *containerSource) send(f *feed) (again time.Duration, err error) {
 	switch {
 	case more:
 		return 0, nil
-	case view.Pending():
+	case view.Status().Pending():
 		return pollProgress, nil
 	}
 	return cmp.Or(wait, f.ui.pace.heartbeat), nil // alerts also depend on the time and on the hosts' capacity

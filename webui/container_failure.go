@@ -70,7 +70,7 @@ func (ui *UI) alertsOf(a auth.Actor, view apps.ContainerView) (all alerts, err e
 	}
 	all.Deploying = deployingText(view)
 	switch failed := deploymentProblem(view); {
-	case failed != nil && view.Rollout.Deployment && view.State == state.Failed:
+	case failed != nil && view.Rollout.Deployment && view.Status().State == state.Failed:
 		all.Problem = failed
 		return all, nil
 	case failed != nil && view.Rollout.Deployment || !hasFailed(view):
@@ -89,17 +89,17 @@ func hasFailed(view apps.ContainerView) bool {
 	if view.Rollout.Outcome == state.OutcomeFailed && view.Rollout.Reason != "" { // even if other instances run
 		return true
 	}
-	return !view.Pending() && (view.State == state.Failed || view.State == state.Exited && view.Differs())
+	return !view.Status().Pending() && (view.Status().State == state.Failed || view.Status().State == state.Exited && view.Status().Differs())
 }
 
 // editedSinceFailure reports whether a failed app would now start with other settings. An active app needs no such
 // check: the edit restarts it, which clears the failure.
 func (ui *UI) editedSinceFailure(a auth.Actor, view apps.ContainerView) (bool, error) {
-	failedAt := view.StatusAt
-	if view.ActionAt.After(failedAt) { // a repeated failure does not change the state
-		failedAt = view.ActionAt
+	failedAt := view.Status().StatusAt
+	if view.Status().ActionAt.After(failedAt) { // a repeated failure does not change the state
+		failedAt = view.Status().ActionAt
 	}
-	if view.Active() || view.InPool() || !view.Rights[auth.ViewLogs] || !view.Container.ModifiedAt.After(failedAt) {
+	if view.Status().Active() || view.InPool() || !view.Rights[auth.ViewLogs] || !view.Container.ModifiedAt.After(failedAt) {
 		return false, nil
 	}
 	history, err := ui.svc.Apps.History(a, view.ID)
@@ -131,9 +131,9 @@ func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err 
 	}
 	switch {
 	case p.Cause != "":
-	case view.State == state.Running:
+	case view.Status().State == state.Running:
 		p.Cause = "Rollout failed"
-	case view.State == state.Exited:
+	case view.Status().State == state.Exited:
 		p.Cause = "The app exited"
 	default:
 		p.Cause = "The app failed"
@@ -143,7 +143,7 @@ func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err 
 		return p, nil
 	}
 	p.Outlook = outlook(&view.Workload)
-	if view.Instance.RestartFailed() {
+	if view.Instance.Status.RestartFailed() {
 		p.Outlook = "The restart failed. The app is still running with its previous settings and image."
 	}
 	if label := fieldLinks[p.Field]; label != "" && view.Rights[auth.EditContainer] {
@@ -159,15 +159,15 @@ func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err 
 // outlook tells whether an app that isn't there is started again.
 func outlook(c *state.Workload) msg.Text {
 	switch {
-	case !c.Differs() || c.Expected() != state.Running || c.MaxRetries == 0:
+	case !c.Status().Differs() || c.Status().Expected() != state.Running || c.Spec().MaxRetries == 0:
 		return ""
-	case c.GivenUp == c.Generation:
-		return msg.Plural(c.Retries, "Kiosc stopped retrying after %d attempt.",
+	case c.Status().GivenUp == c.Status().Generation:
+		return msg.Plural(c.Status().Retries, "Kiosc stopped retrying after %d attempt.",
 			"Kiosc stopped retrying after %d attempts.")
-	case c.Retries >= c.MaxRetries:
+	case c.Status().Retries >= c.Spec().MaxRetries:
 		return "No automatic retries are left."
 	}
-	return msg.Plural(c.MaxRetries-c.Retries, "Kiosc will retry automatically (%d attempt left).",
+	return msg.Plural(c.Spec().MaxRetries-c.Status().Retries, "Kiosc will retry automatically (%d attempt left).",
 		"Kiosc will retry automatically (%d attempts left).")
 }
 

@@ -191,7 +191,7 @@ func (ui *UI) takeBack(v *request, p *specPage, view *apps.ContainerView) error 
 	if !there {
 		return state.ErrNoRevision
 	}
-	view.Spec = version.Spec
+	*view.Spec() = version.Spec
 	p.Filled = msg.New("The form shows the settings of revision %d. Save to apply them.", number)
 	if version.By != "" {
 		p.Filled = msg.New("The form shows the settings of revision %d by %s. Save to apply them.", number,

@@ -43,7 +43,7 @@ func TestAnOlderDefinitionIsTakenBack(t *testing.T) {
 	done := s.post("contributor", update, form(t, back, "environment", `{"A": 1, "B": "new"}`)...)
 	require.Equal(t, http.StatusFound, done.status, done.body)
 	c, _ := s.Read(id)
-	require.Equal(t, "nginx:latest", c.Image())
+	require.Equal(t, "nginx:latest", c.Spec().Image())
 	require.Equal(t, http.StatusNotFound, s.get("contributor", update+"?version=9").status)
 
 	require.Equal(t, http.StatusForbidden, s.get("guest", history).status)

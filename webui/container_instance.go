@@ -73,7 +73,7 @@ func (ui *UI) instances(v *request) error {
 	if err != nil {
 		return err
 	}
-	p := instancesPage{instanceTable: table, Follow: follow, About: aboutInstances(&view.Spec)}
+	p := instancesPage{instanceTable: table, Follow: follow, About: aboutInstances(view.Spec())}
 	if p.appFrame, err = ui.appFrame(v, view, instancesPath); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func instanceName(view apps.ContainerView) msg.Text {
 // instanceTrail are the pages above those about a container's instances.
 func (ui *UI) instanceTrail(v *request, view apps.ContainerView) ([]crumb, error) {
 	trail, err := ui.versionTrail(v, &view)
-	return append(trail, crumb{msg.Verbatim(view.Title), "/containers/detail/" + view.Container.ID}), err
+	return append(trail, crumb{msg.Verbatim(view.Spec().Title), "/containers/detail/" + view.Container.ID}), err
 }
 
 func (ui *UI) instancesOf(v *request) (lister, error) {
@@ -133,9 +133,9 @@ func (ui *UI) instancesOf(v *request) (lister, error) {
 			return nil, err
 		}
 		for i := range views {
-			views[i].Title, views[i].Description = views[i].VisitorName, ""
+			views[i].Spec().Title, views[i].Spec().Description = views[i].VisitorName, ""
 			if views[i].VisitorName == "" {
-				views[i].Title = language.Text(instanceName(views[i]))
+				views[i].Spec().Title = language.Text(instanceName(views[i]))
 			}
 		}
 		table, err := ui.tableOf(fromViews(views), "/containers/instances/"+container, q, true)
@@ -159,10 +159,10 @@ func (ui *UI) own(v *request) error {
 	}
 	live := ui.liveState(view)
 	return render(v.Ctx, fiber.StatusOK, ownPage{
-		frame:   ui.frame(v, msg.New("Your instance of %s", view.Title)),
+		frame:   ui.frame(v, msg.New("Your instance of %s", view.Spec().Title)),
 		ID:      view.Container.ID,
-		Name:    view.Title,
-		There:   view.Exclusive() && (view.Action != state.Delete || !view.Pending()),
+		Name:    view.Spec().Title,
+		There:   view.Exclusive() && (view.Status().Action != state.Delete || !view.Status().Pending()),
 		Shared:  view.Shared(),
 		State:   live,
 		Since:   ui.date(live.since),

@@ -15,9 +15,9 @@ func TestInstancesAreCounted(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("Web")
 	c, _ := s.Read(id)
-	c.Replicas = 2
+	c.Spec().Replicas = 2
 	now := time.Now().UTC()
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: now})
 	s.Do(&state.ActionRequested{Container: id, Action: state.Start, User: "owner", Time: now})
 	var one state.Instance
@@ -26,8 +26,8 @@ func TestInstancesAreCounted(t *testing.T) {
 		one = all[0]
 		return err
 	}))
-	s.Do(&state.ContainerPlaced{Container: one.ID, Generation: one.Generation, Node: managertest.Host})
-	s.Do(&state.ContainerReported{Container: one.ID, Node: managertest.Host, Generation: one.Generation, Seq: 1,
+	s.Do(&state.ContainerPlaced{Container: one.ID, Generation: one.Status.Generation, Node: managertest.Host})
+	s.Do(&state.ContainerReported{Container: one.ID, Node: managertest.Host, Generation: one.Status.Generation, Seq: 1,
 		Done: true, State: state.Running, DockerID: managertest.DockerID, Time: now})
 
 	for address, user := range map[string]string{"/containers/" + s.Project: "guest", "/containers/detail/" + id: "owner",

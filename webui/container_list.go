@@ -190,9 +190,9 @@ func whereabouts(view apps.ContainerView) msg.Text {
 func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 	row := containerRow{
 		ID:           view.ID,
-		Title:        view.Title,
-		About:        view.Description,
-		Image:        view.Image(),
+		Title:        view.Spec().Title,
+		About:        view.Spec().Description,
+		Image:        view.Spec().Image(),
 		Pushed:       view.PushedImage,
 		Node:         whereabouts(view),
 		Project:      view.Project,
@@ -206,7 +206,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 	if view.InPool() {
 		row.Revision = view.Revision
 	}
-	for _, label := range view.LabelTexts() {
+	for _, label := range view.Spec().LabelTexts() {
 		row.Labels = append(row.Labels, option{list.finding(label), msg.Verbatim(label)})
 	}
 	return row

@@ -40,7 +40,7 @@ func (ui *UI) mounts(v *request) error {
 	if err != nil {
 		return err
 	}
-	p := appVolumesPage{Data: view.DataMounts, Storage: storageNotice(view)}
+	p := appVolumesPage{Data: view.Spec().DataMounts, Storage: storageNotice(view)}
 	if p.appFrame, err = ui.appFrame(v, view, appVolumesPath); err != nil {
 		return err
 	}
@@ -48,11 +48,11 @@ func (ui *UI) mounts(v *request) error {
 		return err
 	}
 	user := cmp.Or(view.Instance.Visitor, v.Actor.User.ID)
-	existing, err := ui.svc.Volumes.MountedBy(v.Actor, view.Project, view.Container.Volumes, user)
+	existing, err := ui.svc.Volumes.MountedBy(v.Actor, view.Project, view.Container.Spec.Volumes, user)
 	if err != nil {
 		return err
 	}
-	for _, mount := range view.Container.Volumes {
+	for _, mount := range view.Container.Spec.Volumes {
 		row, name := mountRow{VolumeMount: mount}, strings.ReplaceAll(mount.Name, spec.UserPlaceholder, user)
 		if i := slices.IndexFunc(existing, func(one volumes.Volume) bool { return one.Name == name }); i >= 0 {
 			row.Volume = new(ui.volumeEntry(&existing[i]))

@@ -29,7 +29,7 @@ func (ui *UI) moveForm(v *request) (p formPage, container string, err error) {
 	c, detail := &plan.Container, "/containers/detail/"+container
 	p = formPage{
 		frame:  ui.frame(v, "Move to another project"),
-		Trail:  append(trail, crumb{msg.Verbatim(c.Title), detail}),
+		Trail:  append(trail, crumb{msg.Verbatim(c.Spec.Title), detail}),
 		Text:   "The container keeps its URL, settings, secrets, revisions and log. The other project's members get access.",
 		Lost:   []msg.Text{"Small files and registry credentials stay in this project, and the image is resolved again."},
 		Action: "/containers/move/" + container,
@@ -39,12 +39,12 @@ func (ui *UI) moveForm(v *request) (p formPage, container string, err error) {
 	if plan.Links > 0 {
 		p.Lost = append(p.Lost, msg.Plural(plan.Links, "%d link is revoked.", "%d links are revoked."))
 	}
-	if len(c.Volumes) > 0 {
+	if len(c.Spec.Volumes) > 0 {
 		p.Warning = "Volumes stay in this project, so the app starts without its saved files. To take them along, " +
 			"download each volume and import it in the other project. If that project has an unused volume with the " +
 			"same name, the container takes it over."
 	}
-	if c.Active() {
+	if c.Status.Active() {
 		p.Lost = append(p.Lost, "Stop the container before you move it.")
 	}
 	if len(plan.Targets) == 0 {
@@ -85,6 +85,6 @@ func (ui *UI) moveContainer(v *request) error {
 	if err != nil {
 		return p.refused(v.Ctx, err)
 	}
-	ui.setFlash(v.Ctx, flash{Text: msg.New("%s was moved.", moved.Title)})
+	ui.setFlash(v.Ctx, flash{Text: msg.New("%s was moved.", moved.Spec.Title)})
 	return v.Redirect(p.Cancel)
 }

@@ -34,16 +34,16 @@ func (s *testSite) saveForm(id string, changes map[string]string) (answer, spec.
 	path := "/containers/update/" + id
 	seen := regexp.MustCompile(`name="date_modified" value="([^"]*)"`).FindStringSubmatch(s.get("owner", path).body)
 	got := s.post("owner", path,
-		append(formFields(&c.Spec, changes), "date_modified", html.UnescapeString(seen[1]))...)
+		append(formFields(c.Spec(), changes), "date_modified", html.UnescapeString(seen[1]))...)
 	c, _ = s.Read(id)
-	return got, c.Spec
+	return got, *c.Spec()
 }
 
 func TestContainerForm_StoredValuesKeepTheirMeaning(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("App")
 	c, _ := s.Read(id)
-	old := c.Spec
+	old := *c.Spec()
 	old.Instances, old.Command = spec.PerUser, "[\"R\",\r\n“a”] {p.nope}"
 	old.SharedMemory, old.LimitMilliCPUs, old.ReservedMemory = 512, 1, 4
 	old.Parameters = map[string]string{"c": `choice "a b", c`}
@@ -69,7 +69,7 @@ func TestContainerForm_StoredValuesKeepTheirMeaning(t *testing.T) {
 		copied := template.Spec
 		if err != nil {
 			c, _ := s.Read(made)
-			copied = c.Spec
+			copied = *c.Spec()
 		}
 		require.Equal(t, []any{old.Command, old.Parameters, old.SharedMemory},
 			[]any{copied.Command, copied.Parameters, copied.SharedMemory}, path)
@@ -98,7 +98,7 @@ func TestContainerForm_StoredValuesKeepTheirMeaning(t *testing.T) {
 		apps.RollbackInput{Revision: c.Container.Revision})
 	require.NoError(t, err)
 	c, _ = s.Read(id)
-	require.Empty(t, c.Spec.Changed(&old))
+	require.Empty(t, c.Spec().Changed(&old))
 }
 
 func TestLobby_NumberParameterIsDecimal(t *testing.T) {

@@ -61,8 +61,8 @@ func (ui *UI) detail(v *request) error {
 		return v.Redirect(logsPath + view.ID + "?" + rawQuery(v.Ctx))
 	}
 	p := detailPage{
-		Description: view.Description,
-		Face:        face{view.Container.ID, view.Title, view.Container.Picture},
+		Description: view.Spec().Description,
+		Face:        face{view.Container.ID, view.Spec().Title, view.Container.Picture},
 		About:       ui.aboutRows(view),
 		CanViewLogs: view.Rights[auth.ViewLogs],
 		Storage:     storageNotice(view),
@@ -116,16 +116,16 @@ func (ui *UI) addActivity(v *request, p *detailPage, view apps.ContainerView) er
 // imageOf marks a pushed image, so that nobody takes it for that of the registry in its name.
 func imageOf(view *apps.ContainerView) msg.Text {
 	if view.PushedImage {
-		return msg.New("%s (pushed)", view.Image())
+		return msg.New("%s (pushed)", view.Spec().Image())
 	}
-	return msg.Verbatim(view.Image())
+	return msg.Verbatim(view.Spec().Image())
 }
 
 // aboutRows are what people look for on the page of a container.
 func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 	rows := []detailRow{{Label: "Image", Value: imageOf(&view)}}
 	if view.IsPool() {
-		rows = append(rows, detailRow{Label: "Instances", Value: aboutInstances(&view.Spec)},
+		rows = append(rows, detailRow{Label: "Instances", Value: aboutInstances(view.Spec())},
 			detailRow{Label: "Running", Value: whereabouts(view)})
 	} else {
 		rows = append(rows, detailRow{Label: "Host", Key: "node", Value: msg.Verbatim(view.NodeName)})

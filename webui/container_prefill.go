@@ -58,12 +58,12 @@ func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 		if err != nil {
 			return err
 		}
-		*def = original.Spec
+		*def = *original.Spec()
 		if t := original.From; t != nil { // else the copy would be refused for a template that isn't there
 			p.From = t.ID
 		}
-		def.Title = cut(original.Title, spec.MaxTitle-len(copyOf)) + copyOf
-		p.Filled = msg.New("Filled in from %s. Nothing is saved yet.", original.Title)
+		def.Title = cut(original.Spec().Title, spec.MaxTitle-len(copyOf)) + copyOf
+		p.Filled = msg.New("Filled in from %s. Nothing is saved yet.", original.Spec().Title)
 		if note := p.dropForeignCode(def, original.Container.Project); note != "" {
 			p.Filled = msg.Join(" ", p.Filled, note)
 		}
@@ -86,9 +86,9 @@ func (ui *UI) prefill(v *request, p *specPage, def *spec.Spec) error {
 // again. If it has been deleted meanwhile, all values count as entered.
 func (ui *UI) original(v *request, p *specPage) (_ spec.Spec, ok bool) {
 	if c, err := ui.svc.Apps.Container(v.Actor, p.CopyOf); err == nil {
-		c.Spec.RegistryPassword = "" // its secret is not copied, and an empty field would keep the mask
-		p.dropForeignCode(&c.Spec, c.Container.Project)
-		return c.Spec, true
+		c.Spec().RegistryPassword = "" // its secret is not copied, and an empty field would keep the mask
+		p.dropForeignCode(c.Spec(), c.Container.Project)
+		return *c.Spec(), true
 	}
 	t, err := ui.svc.Templates.Template(v.Actor, p.From)
 	return t.Spec, err == nil

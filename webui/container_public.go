@@ -49,7 +49,7 @@ func (ui *UI) makePublic(v *request) error {
 	if err != nil {
 		return err
 	}
-	p.frame, p.Cancel = ui.frame(v, msg.New("Public access to %s", view.Title)), sharePath+view.ID
+	p.frame, p.Cancel = ui.frame(v, msg.New("Public access to %s", view.Spec().Title)), sharePath+view.ID
 	p.Warning = "Anyone who can reach this site will be able to use the app without an account, including all data " +
 		"and secrets that it exposes. Do not make a version public if it shows personal data or runs its users' code."
 	p.Submit, p.Danger = "Make public", true

@@ -74,7 +74,7 @@ func TestPages_FailedRollout(t *testing.T) {
 		for _, in := range s.PendingInstances() {
 			if !in.InPool() {
 				s.ReportKept(id, "exit code 3")
-			} else if in.Starting() {
+			} else if in.Status.Starting() {
 				s.ReportCrash(in.ID)
 			}
 		}

@@ -69,8 +69,8 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 		frame:      ui.frame(v, "Rollback"),
 		comparison: compare(c.Revision, target.Number, plan.Differences),
 		ID:         c.ID,
-		Name:       c.Title,
-		Trail: append(trail, crumb{msg.Verbatim(c.Title), "/containers/detail/" + c.ID},
+		Name:       c.Spec.Title,
+		Trail: append(trail, crumb{msg.Verbatim(c.Spec.Title), "/containers/detail/" + c.ID},
 			crumb{"Revisions", "/containers/history/" + c.ID}),
 		Image:          target.Image(),
 		Hash:           target.Resolved.Hash(),
@@ -96,11 +96,11 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 
 func restartText(plan *apps.RollbackPlan) msg.Text {
 	switch {
-	case plan.Restarts && plan.Container.Instances == spec.PerUser:
+	case plan.Restarts && plan.Container.Spec.Instances == spec.PerUser:
 		return "All per-user instances are removed. Their users may lose unsaved work."
 	case plan.Restarts:
 		return "The app restarts. Its users may lose unsaved work."
-	case plan.Container.Active():
+	case plan.Container.Status.Active():
 		return "The app does not need a restart."
 	}
 	return "The app stays stopped. The rollback takes effect at its next start."
@@ -141,9 +141,9 @@ func rollbackText(plan *apps.RollbackPlan) msg.Text {
 
 // pinNotice explains a pinned image to the users who can see the history.
 func pinNotice(view apps.ContainerView) msg.Text {
-	if view.Pinned.ID == "" || !isApp(&view) || !view.Rights[auth.ViewLogs] {
+	if view.Status().Pinned.ID == "" || !isApp(&view) || !view.Rights[auth.ViewLogs] {
 		return ""
 	}
 	return msg.New("A rollback pinned the image to %s, regardless of the pull policy. To unpin it, select Update "+
-		"image, or change the image, tag or pull policy.", human.ID(view.Pinned.Hash()))
+		"image, or change the image, tag or pull policy.", human.ID(view.Status().Pinned.Hash()))
 }

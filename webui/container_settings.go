@@ -31,15 +31,15 @@ func (ui *UI) appSettings(v *request) error {
 	}
 	p := appSettingsPage{
 		Basics: []detailRow{
-			{Label: "Title", Value: msg.Verbatim(view.Title)},
+			{Label: "Title", Value: msg.Verbatim(view.Spec().Title)},
 			{Label: "Image", Value: imageOf(&view)},
 		},
-		Definition: ui.definitionOf(&view.Spec),
-		Face:       face{view.Container.ID, view.Title, view.Container.Picture},
+		Definition: ui.definitionOf(view.Spec()),
+		Face:       face{view.Container.ID, view.Spec().Title, view.Container.Picture},
 		Technical: []detailRow{
 			{Label: "ID", Value: msg.Verbatim(view.ID)},
 			{Label: "Created", Time: ui.date(view.CreatedAt)},
-			{Label: "Image digest", Value: msg.Verbatim(view.Used.Digest)},
+			{Label: "Image digest", Value: msg.Verbatim(view.Status().Used.Digest)},
 		},
 	}
 	if !view.IsPool() {

@@ -120,15 +120,15 @@ func (ui *UI) sharePage(v *request, right auth.Right) (p sharePage, err error) {
 	site := cmp.Or(ui.opts.Site, v.BaseURL())
 	p = sharePage{
 		ID:           view.ID,
-		Name:         view.Title,
+		Name:         view.Spec().Title,
 		Project:      view.Project,
 		ProjectTitle: view.ProjectTitle,
 		ShortURL:     site + sharedPath(&view),
-		URL:          site + appURL(view.ID, view.Path),
+		URL:          site + appURL(view.ID, view.Spec().Path),
 		CanShare:     view.Rights[auth.ShareApp],
 		Admin:        v.Actor.Administers(),
 		MaxDays:      ui.svc.Sharing.LinkDays(),
-		Stopped:      view.State != state.Running && !view.Starting(),
+		Stopped:      view.Status().State != state.Running && !view.Status().Starting(),
 	}
 	p.Form.Fields = linkFields(p.MaxDays)
 	if view.Container.Version != nil {

@@ -85,8 +85,8 @@ func TestShortURL_IsReadableAndSurvivesRenames(t *testing.T) {
 		require.Equal(t, "/apps/"+words+id[:8], short)
 		for _, next := range []string{"Renamed " + id, "Again " + id} {
 			c, _ := s.Read(id)
-			c.Spec.Title = next
-			s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+			c.Spec().Title = next
+			s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 				Seen: c.Container.ModifiedAt, Time: time.Now().UTC()})
 		}
 		require.Equal(t, "/containers/proxy/lobby/"+id, leads("/apps/"+title), "the URL without an ID")

@@ -94,19 +94,19 @@ var stateColors = map[state.State]string{
 
 func (ui *UI) liveState(view apps.ContainerView) liveState {
 	l := liveState{
-		State:       view.State,
+		State:       view.Status().State,
 		Shown:       stateText(view),
 		Color:       "dark",
 		ContainerID: view.Instance.DockerID,
 		ContainerIP: view.Instance.IP,
-		Reason:      msg.Stored(view.Reason, view.ReasonMsg),
+		Reason:      msg.Stored(view.Status().Reason, view.Status().ReasonMsg),
 		Step:        view.Step,
 		Percent:     view.Percent,
 		Starting:    view.Rollout.Starting,
 		Allowed:     []state.Action{},
 	}
-	l.Ongoing = view.Pending() || view.State == state.Pulling || view.State == state.Restarting ||
-		view.State == state.Deleting || l.Starting
+	l.Ongoing = view.Status().Pending() || view.Status().State == state.Pulling || view.Status().State == state.Restarting ||
+		view.Status().State == state.Deleting || l.Starting
 	if l.Starting {
 		l.Step = "Waiting for the app to respond"
 	}
@@ -117,7 +117,7 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 				"%d users are ahead of you in the queue.")
 		}
 	}
-	if color := stateColors[view.State]; color != "" && !l.Ongoing {
+	if color := stateColors[view.Status().State]; color != "" && !l.Ongoing {
 		l.Color = color
 	}
 	if l.Shown == "asleep" {
@@ -127,17 +127,17 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 	if view.Instance.HostPort != 0 {
 		l.HostPort = strconv.Itoa(view.Instance.HostPort)
 	}
-	l.Retries, l.Answering = view.Retries, view.State != state.Running || !view.Silent
+	l.Retries, l.Answering = view.Status().Retries, view.Status().State != state.Running || !view.Status().Silent
 	if l.since = stateSince(&view.Workload); !l.since.IsZero() {
 		l.Since = l.since.UTC().Format(time.RFC3339)
 	}
-	if view.Action != "" {
-		l.LastAction = msg.New("%s (%d/%d)", msg.Enum(view.Action), view.Retries, view.MaxRetries)
+	if view.Status().Action != "" {
+		l.LastAction = msg.New("%s (%d/%d)", msg.Enum(view.Status().Action), view.Status().Retries, view.Spec().MaxRetries)
 	}
 	if text := stateWarning(view); text != "" {
 		l.Bell = &text
 	}
-	if view.State == state.Running && (view.Silent || view.Unreachable) && !l.Ongoing {
+	if view.Status().State == state.Running && (view.Status().Silent || view.Unreachable) && !l.Ongoing {
 		l.Color = "warning"
 	}
 	if !view.LastDockerLog.IsZero() {
@@ -156,15 +156,15 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 // stateWarning is the label beside a state that is not what the last action intended.
 func stateWarning(view apps.ContainerView) (label msg.Text) {
 	switch {
-	case view.Differs() && view.Expected() == state.Running: // a key of its own, for the grammar of other languages
+	case view.Status().Differs() && view.Status().Expected() == state.Running: // a key of its own, for the grammar of other languages
 		label = "Should be running"
-	case view.Differs():
-		label = msg.New("Should be %s", msg.Enum(view.Expected()))
+	case view.Status().Differs():
+		label = msg.New("Should be %s", msg.Enum(view.Status().Expected()))
 	case view.Rollout.Port != nil:
 		label, _ = view.Rollout.Port.Diagnosis()
-	case view.State == state.Running && view.Rollout.Deployment && view.Rights[auth.ViewLogs]:
+	case view.Status().State == state.Running && view.Rollout.Deployment && view.Rights[auth.ViewLogs]:
 		label = "Deployment failed"
-	case view.State == state.Running && view.Rollout.Outcome == state.OutcomeFailed && view.Rights[auth.ViewLogs]:
+	case view.Status().State == state.Running && view.Rollout.Outcome == state.OutcomeFailed && view.Rights[auth.ViewLogs]:
 		label = "Rollout failed"
 	}
 	return label
@@ -184,12 +184,12 @@ func (s liveState) in(l locale.Language) liveState {
 // stateSince is when the state began in which people see a container; zero where nobody knows.
 func stateSince(c *state.Workload) time.Time {
 	switch {
-	case c.Pending():
-		return c.ActionAt
-	case c.State == state.Running && !c.RunningSince.IsZero():
-		return c.RunningSince
+	case c.Status().Pending():
+		return c.Status().ActionAt
+	case c.Status().State == state.Running && !c.Status().RunningSince.IsZero():
+		return c.Status().RunningSince
 	}
-	return c.StatusAt
+	return c.Status().StatusAt
 }
 
 func (ui *UI) dynamicDetails(v *request) error {
@@ -241,11 +241,11 @@ func appURL(container, path string) string {
 
 // openURL is where people are led who open an app: below its bar, if it has one.
 func openURL(view apps.ContainerView, container string) string {
-	if !view.Bar {
-		return appURL(container, view.Path)
+	if !view.Spec().Bar {
+		return appURL(container, view.Spec().Path)
 	}
 	address := appURL(container, barPath)
-	if path := escapePath(view.Path); path != "" {
+	if path := escapePath(view.Spec().Path); path != "" {
 		address += "?to=" + url.QueryEscape("/"+path)
 	}
 	return address

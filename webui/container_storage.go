@@ -14,11 +14,11 @@ func discardQuestion(view apps.ContainerView, action state.Action) msg.Text {
 	var question msg.Text
 	switch action {
 	case state.Stop:
-		question = msg.New("Stop %s?", view.Title)
+		question = msg.New("Stop %s?", view.Spec().Title)
 	case state.Restart:
-		question = msg.New("Restart %s?", view.Title)
+		question = msg.New("Restart %s?", view.Spec().Title)
 	case state.UpdateImage:
-		question = msg.New("Update the image of %s?", view.Title)
+		question = msg.New("Update the image of %s?", view.Spec().Title)
 	default:
 		return ""
 	}
@@ -56,7 +56,7 @@ func volumeOffer(view apps.ContainerView) *option {
 // addOfferedVolumes fills in the form for the link of volumeOffer.
 func addOfferedVolumes(v *request, p *specPage, view *apps.ContainerView) {
 	if missing := view.MissingVolumes(); v.Query("add_volumes") != "" && len(missing) > 0 {
-		view.AddVolumes(view.ID, missing)
+		view.Spec().AddVolumes(view.ID, missing)
 		p.Filled = msg.New("Volumes for %s were added to the form. Existing files are not copied into them, so "+
 			"download any that you need before you save.", strings.Join(missing, ", "))
 	}

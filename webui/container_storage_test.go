@@ -30,10 +30,10 @@ func TestStorageWarning_AtEveryEntryPoint(t *testing.T) {
 	page := s.post("owner", "/containers/bulk?action=stop", "container", id, "ask", "Stop?").body
 	require.Contains(t, page, `name="action" value="stop"`, "without scripts, a page asks")
 	c, _ := s.Read(id)
-	require.False(t, c.Pending())
+	require.False(t, c.Status().Pending())
 	s.post("owner", "/containers/bulk?action=stop", "container", id)
 	c, _ = s.Read(id)
-	require.Equal(t, state.Stop, c.Action)
+	require.Equal(t, state.Stop, c.Status().Action)
 }
 
 func TestVolumeOffer_CoversTheImagesPaths(t *testing.T) {
@@ -51,7 +51,7 @@ func TestVolumeOffer_CoversTheImagesPaths(t *testing.T) {
 	s.post("owner", update, form(t, s.get("owner", update+"?add_volumes=true").body)...)
 	c, _ := s.Read(id)
 	require.Equal(t, []spec.VolumeMount{{Name: "data-" + id[:8], Path: "/data"},
-		{Name: "data2-" + id[:8], Path: "/srv/data"}, {Name: "srv", Path: "/srv"}}, c.Volumes)
+		{Name: "data2-" + id[:8], Path: "/srv/data"}, {Name: "srv", Path: "/srv"}}, c.Spec().Volumes)
 	require.NotContains(t, s.get("owner", detail).body, "discarded", "the app can write only to volumes")
 
 	s.Report(id, state.Running)
@@ -66,7 +66,7 @@ func TestVolumeOffer_IsPersonalForPerUserInstances(t *testing.T) {
 	id := s.Container("App")
 	s.Edit(id, func(s *spec.Spec) { s.Instances = spec.PerUser })
 	instance := s.OwnInstance(id, "guest")
-	if c, _ := s.Read(instance); !c.Pending() {
+	if c, _ := s.Read(instance); !c.Status().Pending() {
 		s.post("guest", "/containers/own/"+id+"/restart")
 	}
 	s.ReportImageVolumes(instance, "/home/.AVeryLongDirectoryNameForNotebooks")
@@ -80,6 +80,6 @@ func TestVolumeOffer_IsPersonalForPerUserInstances(t *testing.T) {
 	update := "/containers/update/" + id
 	s.post("owner", update, form(t, s.get("owner", update+"?add_volumes=true").body)...)
 	c, _ := s.Read(id)
-	require.Len(t, c.Volumes, 1)
-	require.Equal(t, "AVeryLongDir-"+id[:8]+"-{user}", c.Volumes[0].Name)
+	require.Len(t, c.Spec().Volumes, 1)
+	require.Equal(t, "AVeryLongDir-"+id[:8]+"-{user}", c.Spec().Volumes[0].Name)
 }

@@ -29,7 +29,7 @@ var appTabs = []struct {
 	{"Code", codePath, hasCodeTab},
 	{"Instances", instancesPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && !c.InPool() }},
 	{"Volumes", appVolumesPath, func(c *apps.ContainerView) bool {
-		return c.Container.Version == nil && (len(c.Volumes)+len(c.DataMounts) > 0 || c.Rights[auth.EditContainer])
+		return c.Container.Version == nil && (len(c.Spec().Volumes)+len(c.Spec().DataMounts) > 0 || c.Rights[auth.EditContainer])
 	}},
 	{"Revisions", revisionsPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && isApp(c) }},
 	{"Versions", versionsPath, isApp},
@@ -79,7 +79,7 @@ func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appF
 	f = appFrame{
 		ID:              view.ID,
 		App:             view.Container.ID,
-		Name:            view.Title,
+		Name:            view.Spec().Title,
 		Project:         view.Project,
 		Here:            path + view.ID,
 		State:           ui.liveState(view),
@@ -88,7 +88,7 @@ func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appF
 		CanCopy:         view.Rights[auth.CreateContainer],
 		CanMakeTemplate: view.Rights[auth.CreateTemplate],
 		CanMove:         view.Rights[auth.DeleteContainer] && !view.InPool(),
-		Own:             view.Rights[auth.ProxyContainer] && view.Instances == spec.PerUser,
+		Own:             view.Rights[auth.ProxyContainer] && view.Spec().Instances == spec.PerUser,
 		Feed:            "log=false",
 	}
 	if view.Container.Version != nil {
@@ -100,7 +100,7 @@ func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appF
 	language := languageOf(v.Ctx)
 	if view.InPool() {
 		f.Name = language.Text(instanceTitle(view))
-		f.Trail = append(f.Trail, crumb{msg.Verbatim(view.Title), detailPath + f.App},
+		f.Trail = append(f.Trail, crumb{msg.Verbatim(view.Spec().Title), detailPath + f.App},
 			crumb{"Instances", instancesPath + f.App})
 	}
 	title := f.Name + " (" + language.Text(stateText(view)) + ")"

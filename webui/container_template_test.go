@@ -160,7 +160,7 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	id := strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/")
 	c, _ := s.Read(id)
 	require.Equal(t, []any{"Mine", "run", `{"A":2}`, "rocker/shiny", second},
-		[]any{c.Title, c.Command, string(c.Environment), c.Repository, c.Container.Template})
+		[]any{c.Spec().Title, c.Spec().Command, string(c.Spec().Environment), c.Spec().Repository, c.Container.Template})
 
 	update := "/containers/update/" + id
 	page = s.post("contributor", update, form(t, s.get("contributor", update).body, "tag", "mine", "fill", "true",
@@ -168,7 +168,7 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	require.Contains(t, page.body, "Not replaced: Title, Tag.")
 	require.Equal(t, 302, s.post("contributor", update, form(t, page.body)...).status)
 	c, _ = s.Read(id)
-	require.Equal(t, []any{"Mine", "mine", `{"A":1}`}, []any{c.Title, c.Tag, string(c.Environment)})
+	require.Equal(t, []any{"Mine", "mine", `{"A":1}`}, []any{c.Spec().Title, c.Spec().Tag, string(c.Spec().Environment)})
 	require.Contains(t, s.post("contributor", update, form(t, page.body, "fill", "true", "picked", "")...).body,
 		"Select a template first.")
 }
@@ -179,7 +179,7 @@ func TestCreateAndStart(t *testing.T) {
 	made := s.post("contributor", create, "title", "App", "repository", "nginx", "start", "true")
 	require.Equal(t, 302, made.status, made.body)
 	c, _ := s.Read(strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/"))
-	require.Equal(t, state.Start, c.Action)
+	require.Equal(t, state.Start, c.Status().Action)
 	require.Contains(t, s.get("contributor", create+"?blank=true").body, "Save and start")
 }
 

@@ -102,8 +102,8 @@ func (ui *UI) showPictureForm(v *request) error {
 	back := appSettingsPath + view.ID
 	return render(v.Ctx, fiber.StatusOK, picturePage{
 		frame: ui.frame(v, "Thumbnail"),
-		Trail: append(trail, crumb{msg.Verbatim(view.Title), detailPath + view.ID}, crumb{"Settings", back}),
-		Face:  face{view.ID, view.Title, view.Container.Picture},
+		Trail: append(trail, crumb{msg.Verbatim(view.Spec().Title), detailPath + view.ID}, crumb{"Settings", back}),
+		Face:  face{view.ID, view.Spec().Title, view.Container.Picture},
 		Back:  back,
 
 		CanTake: ui.svc.Apps.TakesPictures(),

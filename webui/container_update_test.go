@@ -62,10 +62,10 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 	require.Equal(t, 302, made.status, made.body)
 	id := made.header.Get("Location")[len("/containers/detail/"):]
 	before, _ := s.Read(id)
-	require.Equal(t, []spec.VolumeMount{{Name: "a", Path: "/a/x"}, {Name: "b", Path: "/b"}}, before.Volumes)
+	require.Equal(t, []spec.VolumeMount{{Name: "a", Path: "/a/x"}, {Name: "b", Path: "/b"}}, before.Spec().Volumes)
 	require.Equal(t, []any{spec.AllGPUs, 5400, true, int64(1536 << 20), spec.PullAlways, "health", 3},
-		[]any{before.GPUs, before.Lifetime, before.ReadOnlyRoot, before.LimitMemory, before.PullPolicy,
-			before.HeartbeatURL, before.InactivityDays})
+		[]any{before.Spec().GPUs, before.Spec().Lifetime, before.Spec().ReadOnlyRoot, before.Spec().LimitMemory, before.Spec().PullPolicy,
+			before.Spec().HeartbeatURL, before.Spec().InactivityDays})
 
 	page := s.get("contributor", "/containers/update/"+id)
 	require.Equal(t, 200, page.status)
@@ -76,7 +76,7 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 	got := s.post("contributor", "/containers/update/"+id, form(t, page.body)...)
 	require.Equal(t, 302, got.status, got.body)
 	after, _ := s.Read(id)
-	require.Equal(t, before.Spec, after.Spec)
+	require.Equal(t, *before.Spec(), *after.Spec())
 	require.Equal(t, before.Container.Secrets, after.Container.Secrets)
 
 	again := s.post("contributor", "/containers/update/"+id, form(t, page.body, "tag", "2")...)
@@ -104,7 +104,7 @@ func TestUpdateTellsWhatIsWrong(t *testing.T) {
 		require.Equal(t, []string{field}, openSections(got.body, field), "the section with the mistake is open")
 	}
 	c, _ := s.Read(id)
-	require.Equal(t, "latest", c.Tag)
+	require.Equal(t, "latest", c.Spec().Tag)
 }
 
 // sections are the parts of the form that can be folded.
@@ -145,8 +145,8 @@ func TestUpdateOfARunningContainerRestartsIt(t *testing.T) {
 	got := s.post("owner", "/containers/update/"+id, form(t, page.body, "environment", `{"B":"new","A":2}`)...)
 	require.Equal(t, 302, got.status, got.body)
 	c, _ := s.Read(id)
-	require.Equal(t, state.Restart, c.Action)
-	require.JSONEq(t, `{"B":"<masked>","A":2}`, string(c.Environment))
+	require.Equal(t, state.Restart, c.Status().Action)
+	require.JSONEq(t, `{"B":"<masked>","A":2}`, string(c.Spec().Environment))
 	require.Contains(t, s.get("owner", "/containers/detail/"+id, "Cookie", got.header.Get("Set-Cookie")).body,
 		"Container updated and restarted.")
 	require.Contains(t, s.get("owner", "/containers/detail/"+id).body, `href="/containers/update/`+id)
@@ -157,8 +157,8 @@ func TestUpdateOfARunningContainerRestartsIt(t *testing.T) {
 	require.Contains(t, s.get("owner", "/containers/detail/"+id, "Cookie", got.header.Get("Set-Cookie")).body,
 		"Container updated.")
 	c, _ = s.Read(id)
-	require.Equal(t, "A better name", c.Title)
-	require.False(t, c.Pending())
+	require.Equal(t, "A better name", c.Spec().Title)
+	require.False(t, c.Status().Pending())
 	require.NotContains(t, s.get("guest", "/containers/detail/"+id).body, "/containers/update/")
 }
 

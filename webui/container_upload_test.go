@@ -46,12 +46,12 @@ func TestDrop_DeploysOnlyWhatWasReviewed(t *testing.T) {
 	require.Empty(t, s.projectApps())
 	require.Equal(t, http.StatusFound, s.confirm(review, "title", "Report").status)
 	app := s.projectApps()[0]
-	require.Equal(t, []any{"Report", int64(1 << 30)}, []any{app.Title, app.LimitMemory})
+	require.Equal(t, []any{"Report", int64(1 << 30)}, []any{app.Spec.Title, app.Spec.LimitMemory})
 
 	// The form has announced a new app, so a title that is taken needs another look.
 	again := s.confirm(s.drop("other.html", "two"), "title", "Report")
 	require.Contains(t, again.body, "This replaces the code of the existing app Report.")
-	require.Equal(t, app.Bundle, s.projectApps()[0].Bundle)
+	require.Equal(t, app.Spec.Bundle, s.projectApps()[0].Spec.Bundle)
 	require.Equal(t, http.StatusFound, s.confirm(again, "title", "Report").status)
 	require.Contains(t, s.get("contributor", "/containers/code/"+app.ID).body, "<code>other.html</code>")
 	require.Contains(t, s.get("contributor", "/containers/code/"+app.ID+"/download").body, "other.html")

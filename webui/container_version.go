@@ -206,7 +206,7 @@ func (ui *UI) versionTrail(v *request, view *apps.ContainerView) ([]crumb, error
 		return trail, err
 	}
 	if app, err := ui.svc.Apps.Container(v.Actor, version.Of); err == nil { // an imported version has none
-		trail = append(trail, crumb{msg.Verbatim(app.Title), detailPath + app.ID})
+		trail = append(trail, crumb{msg.Verbatim(app.Spec().Title), detailPath + app.ID})
 	}
 	return append(trail, crumb{"Versions", versionsPageOf(view.Project, version.Of)}), nil
 }
@@ -281,7 +281,7 @@ func (ui *UI) withdraw(v *request) error {
 	if err != nil {
 		return err
 	}
-	p.frame = ui.frame(v, msg.New("Withdraw %s", view.Title))
+	p.frame = ui.frame(v, msg.New("Withdraw %s", view.Spec().Title))
 	p.Text = "The version stops, its links end, and its permanent URL shows that it was withdrawn."
 	p.Warning = "This cannot be undone, and the name cannot be used again. Anyone who cites the URL loses access."
 	p.Submit, p.Danger = "Withdraw version", true

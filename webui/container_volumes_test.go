@@ -17,11 +17,11 @@ import (
 // mount changes the instance mode and the volumes of a container.
 func (s *testSite) mount(id string, mode spec.Mode, names ...string) error {
 	c, _ := s.Read(id)
-	c.Instances, c.Volumes = mode, nil
+	c.Spec().Instances, c.Spec().Volumes = mode, nil
 	for _, name := range names {
-		c.Volumes = append(c.Volumes, spec.VolumeMount{Name: name, Path: "/" + name})
+		c.Spec().Volumes = append(c.Spec().Volumes, spec.VolumeMount{Name: name, Path: "/" + name})
 	}
-	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), s.admin(), id, apps.ContainerInput{Spec: c.Spec},
+	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), s.admin(), id, apps.ContainerInput{Spec: *c.Spec()},
 		c.Container.ModifiedAt)
 	return err
 }
@@ -54,11 +54,11 @@ func TestVolumes_PersonalOnesCannotBeNamed(t *testing.T) {
 	s := newSite(t)
 	id, name := s.Container("App"), "w-"+s.Users["guest"]
 	c, _ := s.Read(id)
-	c.Title, c.Volumes = "Copy", []spec.VolumeMount{{Name: name, Path: "/work"}}
-	c.Environment, c.SecretKeys = nil, nil
-	_, created := s.Service.Apps.CreateContainer(t.Context(), s.admin(), s.Project, apps.ContainerInput{Spec: c.Spec})
+	c.Spec().Title, c.Spec().Volumes = "Copy", []spec.VolumeMount{{Name: name, Path: "/work"}}
+	c.Spec().Environment, c.Spec().SecretKeys = nil, nil
+	_, created := s.Service.Apps.CreateContainer(t.Context(), s.admin(), s.Project, apps.ContainerInput{Spec: *c.Spec()})
 	for _, err := range []error{created, s.mount(id, "", name), s.mount(id, spec.PerUser, name),
-		s.Service.Apps.CheckAllowed(s.Project, &c.Spec)} {
+		s.Service.Apps.CheckAllowed(s.Project, c.Spec())} {
 		var refused *fault.Error
 		require.ErrorAs(t, err, &refused)
 		require.Contains(t, refused.Sentence().String(), "is personal")

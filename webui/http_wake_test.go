@@ -201,9 +201,9 @@ func (w *world) changes() []func() state.Command {
 	now := func() time.Time { return time.Now().UTC() }
 	report := func() command {
 		c := app()
-		_, _ = w.Propose(w.T.Context(), &state.ContainerPlaced{Container: c.ID, Generation: c.Generation,
+		_, _ = w.Propose(w.T.Context(), &state.ContainerPlaced{Container: c.ID, Generation: c.Status().Generation,
 			Node: managertest.Host}) // is rejected unless a start is pending
-		return &state.ContainerReported{Container: c.ID, Node: managertest.Host, Generation: c.Generation,
+		return &state.ContainerReported{Container: c.ID, Node: managertest.Host, Generation: c.Status().Generation,
 			Seq: c.Instance.ReportSeq + 1, Done: true, State: pick(w, state.Running, state.Exited),
 			DockerID: managertest.DockerID, Time: now()}
 	}
@@ -233,15 +233,15 @@ func (w *world) changes() []func() state.Command {
 		},
 		func() command { return &state.ProjectDeleted{ID: pick(w, w.projects[2:]...), At: now()} },
 		func() command {
-			c := state.FlatContainer{ID: uuid.NewString(), Project: project(), Spec: app().Spec, CreatedAt: now()}
+			c := state.FlatContainer{ID: uuid.NewString(), Project: project(), Spec: app().Container.Spec, CreatedAt: now()}
 			c.Title, c.SecretKeys, c.Environment = text(), nil, nil
 			w.containers = append(w.containers[:3], c.ID)
 			return &state.ContainerCreated{Container: c}
 		},
 		func() command {
 			c := app()
-			c.Spec.Description, c.Spec.Volumes = text(), pick(w, nil, []spec.VolumeMount{{Name: "data", Path: "/data"}})
-			return &state.ContainerUpdated{Container: c.ID, Spec: c.Spec, Secrets: c.Container.Secrets,
+			c.Spec().Description, c.Spec().Volumes = text(), pick(w, nil, []spec.VolumeMount{{Name: "data", Path: "/data"}})
+			return &state.ContainerUpdated{Container: c.ID, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 				Seen: c.Container.ModifiedAt, Time: now()}
 		},
 		func() command {

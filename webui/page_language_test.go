@@ -121,7 +121,7 @@ func TestGermanPagesHaveNoEnglish(t *testing.T) {
 	published := s.Publishable(s.Project, "4")
 	app, _ := s.Read(published)
 	version := uuid.NewString()
-	s.Do(&state.VersionPublished{ID: version, Project: s.Project, Spec: app.Spec,
+	s.Do(&state.VersionPublished{ID: version, Project: s.Project, Spec: *app.Spec(),
 		Version: state.Version{Of: published, Name: "1"}})
 	s.cluster.hosts = []site.NodeStatus{{ID: hostID, Name: "docker-1", Role: "agent", Health: "ready"}}
 	s.setEgress("example.org:443", true)

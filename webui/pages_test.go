@@ -166,7 +166,7 @@ func TestForgedRequestsChangeNothing(t *testing.T) {
 	}
 	now, there := s.Read(c)
 	require.True(t, there)
-	require.Zero(t, now.Generation)
+	require.Zero(t, now.Status().Generation)
 	require.Equal(t, 200, s.get("owner", "/").status)
 
 	ok := s.send("owner", "POST", start, url.Values{}, "X-CSRF-Token", right.Get("csrf_token"), "Accept",
@@ -351,7 +351,7 @@ func TestLobby(t *testing.T) {
 	lobby, app := "/containers/proxy/lobby/"+c, "/containers/proxy/"+c+"/"
 	require.Contains(t, s.get("guest", lobby).body, "Starting the app…")
 	now, _ := s.Read(c)
-	require.Zero(t, now.Generation, "a GET must not start anything")
+	require.Zero(t, now.Status().Generation, "a GET must not start anything")
 	back := s.post("guest", lobby, "next", app+"x?y=1")
 	require.Equal(t, 302, back.status)
 	require.Contains(t, s.get("guest", back.header.Get("Location")).body, `data-next="`+app+`x?y=1"`)

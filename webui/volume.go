@@ -158,7 +158,7 @@ func (ui *UI) describeVolume(v *volumes.Volume) volumeContent {
 		{Label: "Full name", Value: msg.Verbatim(v.Name)},
 	}
 	for _, container := range v.Containers {
-		c.Containers = append(c.Containers, option{"/containers/detail/" + container.ID, msg.Verbatim(container.Title)})
+		c.Containers = append(c.Containers, option{"/containers/detail/" + container.ID, msg.Verbatim(container.Spec.Title)})
 	}
 	offer := c.Outage != "" && v.RecoveryPoint != nil && !(v.FinalPending() && v.Kept[0].Reachable)
 	for _, s := range v.Snapshots {
@@ -259,14 +259,14 @@ func snapshotAgeText(v *volumes.Volume) msg.Text {
 // appVolumes links to the volumes of an app. For a container, personal volumes are the actor's. outages explain those
 // that are unavailable.
 func (ui *UI) appVolumes(a auth.Actor, view apps.ContainerView) (links, outages []option, err error) {
-	if len(view.Container.Volumes) == 0 {
+	if len(view.Container.Spec.Volumes) == 0 {
 		return nil, nil, nil
 	}
 	visitor := view.Instance.Visitor
 	if visitor == "" {
 		visitor = a.User.ID
 	}
-	mounted, err := ui.svc.Volumes.MountedBy(a, view.Project, view.Container.Volumes, visitor)
+	mounted, err := ui.svc.Volumes.MountedBy(a, view.Project, view.Container.Spec.Volumes, visitor)
 	for i := range mounted {
 		v := &mounted[i]
 		links = append(links, option{volumeURL(v.VolumeRef), msg.Verbatim(v.Pattern())})

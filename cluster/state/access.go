@@ -74,7 +74,7 @@ func (c *AppsAccessed) needs() (level FeatureLevel) {
 
 // noteReplica has a visitor stay with the replica that served the last request, as long as that lives.
 func (tx *Tx) noteReplica(a Access, cont *Container) error {
-	if a.Instance == "" || !cont.Replicated() {
+	if a.Instance == "" || !cont.Spec.Replicated() {
 		return nil
 	}
 	user, err := tx.visitorNamed(cont.ID, a.User)
@@ -122,7 +122,7 @@ func (tx *Tx) noteAccess(a Access, cont *Container) error {
 			App:         "containers",
 			Name:        "container_access",
 			Description: msg.Key("open the app of {container}"),
-			Objects:     []EventObject{{Label: "container", Name: cont.Title, Model: "Container", ID: cont.ID}},
+			Objects:     []EventObject{{Label: "container", Name: cont.Spec.Title, Model: "Container", ID: cont.ID}},
 			Status:      EventOK,
 		}
 		if a.Address != "" {

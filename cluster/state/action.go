@@ -58,7 +58,7 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 	if err := c.checkVersions(tx, &w); err != nil {
 		return nil, err
 	}
-	t, s := w.target()
+	t, s := w.target(), w.Status()
 	switch {
 	case !c.Action.Known():
 		return nil, fault.New(fault.Invalid, "Unknown action.")
@@ -82,12 +82,11 @@ func (c *ActionRequested) apply(tx *Tx) (any, error) {
 	default:
 		err = c.begin(tx, &w)
 	}
-	w.Status = *s
 	return w, err
 }
 
 func (c *ActionRequested) begin(tx *Tx, w *Workload) error {
-	t, s := w.target()
+	t, s := w.target(), w.Status()
 	if s.Pending() {
 		if err := endAction(tx, t, EventCancel, c.Time); err != nil {
 			return err
@@ -98,8 +97,8 @@ func (c *ActionRequested) begin(tx *Tx, w *Workload) error {
 	if err := w.setGoal(tx, c.Action, c.User, c.Time); err != nil {
 		return err
 	}
-	if s.mayMoveImage(tx, w.PullPolicy, c.NewImage); s.NewImage { // the name may now refer to a pushed image
-		if err := tx.checkPushedStart(w.Project, &w.Spec, s); err != nil {
+	if s.mayMoveImage(tx, w.Spec().PullPolicy, c.NewImage); s.NewImage { // the name may now refer to a pushed image
+		if err := tx.checkPushedStart(w.Project, w.Spec(), s); err != nil {
 			return err
 		}
 	}

@@ -17,7 +17,7 @@ const failureNotices = 24 * time.Hour
 // noticeFailure gives notice of a container that should run, doesn't, and is not started again. Of one whose instances
 // fail, one notice a day is enough.
 func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
-	if tx.FeatureLevel() < Notices || in.Trial || !slices.Contains(startLike, in.Action) {
+	if tx.FeatureLevel() < Notices || in.Trial || !slices.Contains(startLike, in.Status.Action) {
 		return nil
 	}
 	if checked, err := in.onTrial(tx); err != nil || checked {
@@ -32,9 +32,9 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 			return err
 		}
 	}
-	n := in.notice(NoticeAppFailed, msg.Stored(in.Reason, in.ReasonMsg), at)
-	n.Retries = in.Retries
-	if in.SeatsPerInstance() > 0 && tx.FeatureLevel() >= Reclaiming {
+	n := in.notice(NoticeAppFailed, msg.Stored(in.Status.Reason, in.Status.ReasonMsg), at)
+	n.Retries = in.Status.Retries
+	if in.Spec.SeatsPerInstance() > 0 && tx.FeatureLevel() >= Reclaiming {
 		user, err := tx.VisitorOf(in)
 		if err != nil {
 			return err
@@ -51,7 +51,7 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 
 // notice begins a notice about the container.
 func (in *Instance) notice(kind NoticeKind, reason msg.Text, at time.Time) Notice {
-	return Notice{At: at, Kind: kind, Project: in.Project, Container: in.Container, About: in.Title,
+	return Notice{At: at, Kind: kind, Project: in.Project, Container: in.Container, About: in.Spec.Title,
 		Reason: reason.String(), ReasonMsg: reason}
 }
 
@@ -68,7 +68,7 @@ func (n *Node) noticeDrain(tx *Tx, at time.Time) error {
 	named := make(map[string]bool)
 	for i := range placed {
 		c := &placed[i]
-		if !c.Active() || c.State == Paused && !c.Pending() || named[c.Container] {
+		if !c.Status.Active() || c.Status.State == Paused && !c.Status.Pending() || named[c.Container] {
 			continue // it stays
 		}
 		named[c.Container] = true
@@ -84,7 +84,7 @@ func (n *Node) noticeDrain(tx *Tx, at time.Time) error {
 			})
 		}
 		if one := &notices[of]; len(one.Apps) < maxAppsNamed {
-			one.Apps = append(one.Apps, c.Title)
+			one.Apps = append(one.Apps, c.Spec.Title)
 		} else {
 			one.MoreApps++
 		}

@@ -142,7 +142,7 @@ func (tx *Tx) trimAliases(project string, aliases []string) ([]string, error) {
 	versions, err := tx.VersionsIn(project)
 	pinned := slices.DeleteFunc(slices.Clone(aliases[:excess]), func(a string) bool {
 		return !slices.ContainsFunc(versions, func(v Container) bool {
-			return a == v.Pinned.ID || a == v.Pinned.Digest
+			return a == v.Status.Pinned.ID || a == v.Status.Pinned.Digest
 		})
 	})
 	return append(pinned, aliases[excess:]...), err
@@ -277,7 +277,7 @@ func (tx *Tx) ArchivedImage(project string, u UsedImage) (i ArchivedImage, ok bo
 // WithPushedImage returns an instance for its next start. If that needs a pushed image, the result is a copy that is
 // pinned to it, so that neither a registry nor a Docker host's image of the same name can take its place.
 func (tx *Tx) WithPushedImage(in *Instance) (*Instance, error) {
-	image, ok, err := tx.PushedImage(in.Project, in.Image())
+	image, ok, err := tx.PushedImage(in.Project, in.Spec.Image())
 	if exact, isExact := in.ExactImage(); isExact && err == nil {
 		image, ok, err = tx.ArchivedImage(in.Project, exact)
 		ok = ok && image.Pushed && exact.ID == image.Config.Digest && exact.Digest == ""
@@ -286,6 +286,6 @@ func (tx *Tx) WithPushedImage(in *Instance) (*Instance, error) {
 		return in, err
 	}
 	pinned := *in
-	pinned.Pinned = UsedImage{Name: in.Image(), ID: image.Config.Digest}
+	pinned.Status.Pinned = UsedImage{Name: in.Spec.Image(), ID: image.Config.Digest}
 	return &pinned, nil
 }

@@ -47,8 +47,8 @@ func TestPatterns_BeyondTheLimitsReplayButAcceptNoValue(t *testing.T) {
 		"(?i)[" + strings.Repeat(`B-\x{900}`, 9) + "]",
 	} {
 		c := f.must(&state.ContainerCreated{Container: withPatterns(fmt.Sprint(i), pattern)}).(state.Container)
-		require.Len(t, c.ParametersOf(), spec.MaxParameters)
-		for _, p := range c.ParametersOf() {
+		require.Len(t, c.Spec.ParametersOf(), spec.MaxParameters)
+		for _, p := range c.Spec.ParametersOf() {
 			require.Contains(t, p.Check("a").String(), "too complex")
 		}
 	}
@@ -61,7 +61,7 @@ func TestPatterns_AreNotParsedByCommandsFromLevel5(t *testing.T) {
 	f.refused(fault.Invalid, create)
 	f.must(&state.FeatureLevelReached{Level: 5})
 	c := f.must(create).(state.Container)
-	require.Contains(t, c.ParametersOf()[0].Check("(").String(), "not a valid regular expression")
+	require.Contains(t, c.Spec.ParametersOf()[0].Check("(").String(), "not a valid regular expression")
 }
 
 func TestEnvironment_NestedBehindAHugeNumber(t *testing.T) {

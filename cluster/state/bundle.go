@@ -150,8 +150,8 @@ func (tx *Tx) BundleMountsOf(in *Instance) (mounts []BundleMount, err error) {
 		return nil, err
 	}
 	var wanted []FrozenVolume
-	if in.Bundle != "" {
-		wanted = append(wanted, FrozenVolume{Path: in.BundlePath, Bundle: in.Bundle})
+	if in.Spec.Bundle != "" {
+		wanted = append(wanted, FrozenVolume{Path: in.Spec.BundlePath, Bundle: in.Spec.Bundle})
 	}
 	if c.Version != nil {
 		wanted = append(wanted, c.Version.Volumes...)

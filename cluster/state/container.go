@@ -18,7 +18,7 @@ type Container struct {
 	// Revision is the number of the current revision, or 0 below feature level Revisions.
 	Revision uint64
 	// Spec is loaded from the revision. Its title is unique in the project.
-	spec.Spec `cbor:"-"`
+	Spec spec.Spec `cbor:"-"`
 	// Secrets has the sealed JSON values of SecretKeys, and the password for RegistrySecret. They are stored only here
 	// and in Deployment.Previous, so that key rotation finds all.
 	Secrets map[string][]byte `cbor:",omitempty"`
@@ -32,7 +32,7 @@ type Container struct {
 	ModifiedAt   time.Time // when a user last saved the settings
 
 	// Status summarizes the pool, or is loaded from the primary instance.
-	Status `cbor:"Status,omitzero"`
+	Status Status `cbor:",omitzero"`
 	// Primary is the only instance of a container without a pool. It has the container's ID.
 	Primary *Instance `cbor:"-"`
 
@@ -70,7 +70,7 @@ func (c *ContainerCreated) needs() FeatureLevel {
 
 func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 	cont := c.Container.container()
-	if err := cont.Validate(tx.FeatureLevel()); err != nil {
+	if err := cont.Spec.Validate(tx.FeatureLevel()); err != nil {
 		return nil, err
 	}
 	if err := tx.checkSecrets(cont.Secrets); err != nil {
@@ -118,7 +118,7 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 
 // titleTaken refuses a title that another container of the project has.
 func (c *Container) titleTaken(tx *Tx) error {
-	if id := tx.raw(bucketTitles, key(c.Project, c.Title)); id == nil || string(id) == c.ID {
+	if id := tx.raw(bucketTitles, key(c.Project, c.Spec.Title)); id == nil || string(id) == c.ID {
 		return nil
 	}
 	return &fault.Error{Code: fault.Invalid, Message: "A container with this title already exists in this project.",
@@ -127,7 +127,7 @@ func (c *Container) titleTaken(tx *Tx) error {
 
 // insert stores a new container.
 func (c *Container) insert(tx *Tx) error {
-	c.State, c.Generation = Initial, 0
+	c.Status.State, c.Status.Generation = Initial, 0
 	return errors.Join(tx.putRaw(bucketTitles, c.titleKey(), []byte(c.ID)), c.scaler().enter(tx), c.save(tx))
 }
 
@@ -200,7 +200,7 @@ func (tx *Tx) CountContainers() (map[State]int, error) {
 	count := make(map[State]int)
 	return count, tx.EachContainer(func(c Container) bool {
 		if !c.Asleep() {
-			count[c.State]++
+			count[c.Status.State]++
 		}
 		return true
 	})

@@ -31,7 +31,7 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 	if err := tx.CheckRemovable(&cont); err != nil {
 		return nil, err
 	}
-	if cont.Active() || cont.Pending() {
+	if cont.Status.Active() || cont.Status.Pending() {
 		return nil, fault.New(fault.Conflict, "Stop the container before you move it.")
 	}
 	if err := cont.checkMove(tx, c.To); err != nil {
@@ -53,8 +53,8 @@ func (c *ContainerMoved) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	line := LogEntry{Time: c.Time, Level: Info, User: c.User, Process: ProcessObject, Text: "Moved to another project"}
-	err = errors.Join(tx.delete(bucketTitles, key(c.From, cont.Title)),
-		tx.putRaw(bucketTitles, key(c.To, cont.Title), []byte(cont.ID)), tx.removeLinks(cont.ID),
+	err = errors.Join(tx.delete(bucketTitles, key(c.From, cont.Spec.Title)),
+		tx.putRaw(bucketTitles, key(c.To, cont.Spec.Title), []byte(cont.ID)), tx.removeLinks(cont.ID),
 		tx.forgetBlocked(c.From, cont.ID),
 		tx.clear(bucketAccesses, key(cont.ID, "")), cont.log(tx, line), cont.save(tx), tx.record(c.Arrival))
 	return cont, err
@@ -70,39 +70,39 @@ func (c *Container) checkMove(tx *Tx, to string) error {
 		return fault.New(fault.Conflict, "The container is already in this project.")
 	case project.Deleting:
 		return fault.New(fault.Conflict, "The project is being deleted.")
-	case tx.raw(bucketTitles, key(to, c.Title)) != nil:
+	case tx.raw(bucketTitles, key(to, c.Spec.Title)) != nil:
 		return fault.New(fault.Conflict, msg.New("%s already has a container with this title. Rename one of them.",
 			project.Title))
 	}
-	_, pushedHere, errHere := tx.PushedImage(c.Project, c.Image())
-	_, pushedThere, errThere := tx.PushedImage(to, c.Image())
+	_, pushedHere, errHere := tx.PushedImage(c.Project, c.Spec.Image())
+	_, pushedThere, errThere := tx.PushedImage(to, c.Spec.Image())
 	neighbors, err := tx.ContainersOf(to)
 	if err := errors.Join(err, errHere, errThere); err != nil {
 		return err
 	}
 	if pushedHere && !pushedThere {
 		return fault.New(fault.Conflict, msg.New("The image %s was uploaded to the current project. Push it to %s first.",
-			c.Image(), project.Title))
+			c.Spec.Image(), project.Title))
 	}
 	if pushedThere && tx.ForbidsPushedImages() {
 		return fault.New(fault.Conflict, msg.New("In %s, the name %s refers to a pushed image, which this site does "+
 			"not allow. Remove that image first, or ask an administrator to allow pushed images.", project.Title,
-			c.Image()))
+			c.Spec.Image()))
 	}
 	for _, other := range neighbors {
-		for _, v := range c.Volumes {
-			if slices.ContainsFunc(other.Volumes, func(o spec.VolumeMount) bool { return o.Name == v.Name }) {
+		for _, v := range c.Spec.Volumes {
+			if slices.ContainsFunc(other.Spec.Volumes, func(o spec.VolumeMount) bool { return o.Name == v.Name }) {
 				return fault.New(fault.Conflict, msg.New("%s in %s also has a volume named %s, so both would share "+
-					"its files. Rename the volume first.", other.Title, project.Title, v.Name))
+					"its files. Rename the volume first.", other.Spec.Title, project.Title, v.Name))
 			}
 		}
 	}
-	return errors.Join(tx.CheckData(to, &c.Spec), tx.Volumes().CheckMounts(to, c.Volumes, ""))
+	return errors.Join(tx.CheckData(to, &c.Spec), tx.Volumes().CheckMounts(to, c.Spec.Volumes, ""))
 }
 
 // forgetImages drops all image digests, through which another project could run and archive a private image.
 func (c *Container) forgetImages(tx *Tx) error {
-	c.Used, c.Pinned = UsedImage{}, UsedImage{}
+	c.Status.Used, c.Status.Pinned = UsedImage{}, UsedImage{}
 	revisions, err := tx.RevisionsOf(c)
 	for _, r := range revisions {
 		r.Resolved, r.Dependencies = UsedImage{}, ""

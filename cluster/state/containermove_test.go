@@ -55,7 +55,7 @@ func TestContainerMoved_WaitsForPerUserInstances(t *testing.T) {
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Stop, User: "ana", Time: t0})
 	f.refused(fault.Conflict, move)
 	own, _ := f.instance("i-u1")
-	require.Equal(t, state.Delete, own.Action)
+	require.Equal(t, state.Delete, own.Status.Action)
 	f.gone("i-u1")
 	f.must(move)
 	f.must(wanted("u1"))

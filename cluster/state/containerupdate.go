@@ -58,27 +58,27 @@ func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 		cont.ModifiedAt = c.Seen.Add(1) // clocks differ between managers, and Seen must identify one update
 	}
 	if c.Deploy && tx.FeatureLevel() >= Revisions || before.Deployment.Trying() {
-		cont.Pinned = pinned
-		cont.rememberTitle(tx, before.Title)
+		cont.Status.Pinned = pinned
+		cont.rememberTitle(tx, before.Spec.Title)
 		return c.deploy(tx, &before, &cont)
 	}
 	cont.Deployment.conclude()
-	if before.Mode() != cont.Mode() {
+	if before.Spec.Mode() != cont.Spec.Mode() {
 		if err := c.changeMode(tx, &before, &cont); err != nil {
 			return nil, err
 		}
 	}
-	cont.Pinned = pinned
-	cont.rememberTitle(tx, before.Title)
+	cont.Status.Pinned = pinned
+	cont.rememberTitle(tx, before.Spec.Title)
 	restart := c.restarts(tx, &before, pinned)
 	if restart {
-		if !cont.Pending() && tx.PendingCount() >= MaxPending {
+		if !cont.Status.Pending() && tx.PendingCount() >= MaxPending {
 			return nil, errTooManyPending
 		}
-		cont.goal(Restart, c.User, c.Time)
-		cont.mayMoveImage(tx, cont.PullPolicy, false)
+		cont.Status.goal(Restart, c.User, c.Time)
+		cont.Status.mayMoveImage(tx, cont.Spec.PullPolicy, false)
 		if c.Restores != 0 {
-			cont.Retries = 0
+			cont.Status.Retries = 0
 		}
 	}
 	if err := c.checkSite(tx, &before, &cont, restart); err != nil {
@@ -105,7 +105,7 @@ func (c *ContainerUpdated) check(tx *Tx, before *Container) error {
 	case !before.ModifiedAt.Equal(c.Seen):
 		return fault.New(fault.Conflict, "Someone else has changed this container since you opened it. Reload it and "+
 			"make your changes again.")
-	case before.deleting():
+	case before.Status.deleting():
 		return fault.New(fault.Conflict, "This container is being deleted.")
 	}
 	return nil
@@ -123,8 +123,8 @@ func (c *ContainerUpdated) pinnedImage(tx *Tx, before *Container) (pinned UsedIm
 			return pinned, orElse(err, ErrNoRevision)
 		}
 		pinned = r.Resolved
-	case cmp.Or(c.Spec.PullPolicy, spec.PullMissing) == cmp.Or(before.PullPolicy, spec.PullMissing):
-		pinned = before.Pinned
+	case cmp.Or(c.Spec.PullPolicy, spec.PullMissing) == cmp.Or(before.Spec.PullPolicy, spec.PullMissing):
+		pinned = before.Status.Pinned
 	}
 	if !pinned.resolves(&c.Spec) {
 		return UsedImage{}, nil
@@ -135,15 +135,15 @@ func (c *ContainerUpdated) pinnedImage(tx *Tx, before *Container) (pinned UsedIm
 // restarts reports whether the update replaces the Docker containers.
 func (c *ContainerUpdated) restarts(tx *Tx, before *Container, pinned UsedImage) bool {
 	if c.Restores == 0 {
-		return before.Active() && (tx.FeatureLevel() < liveUpdates || c.needsRestart(before))
+		return before.Status.Active() && (tx.FeatureLevel() < liveUpdates || c.needsRestart(before))
 	}
 	// A rollback is also the remedy for an update that has failed or hangs.
-	if before.Expected() == Running && (before.Differs() || before.Pending() || before.RestartFailed()) {
+	if before.Status.Expected() == Running && (before.Status.Differs() || before.Status.Pending() || before.Status.RestartFailed()) {
 		return true
 	}
 	// Instances of a pool may be starting with the former pin, which Used does not show yet.
-	sameImage := pinned.same(before.Used) && (before.Pinned.ID == "" || pinned.same(before.Pinned))
-	return before.Active() && (c.needsRestart(before) || pinned.ID != "" && !sameImage)
+	sameImage := pinned.same(before.Status.Used) && (before.Status.Pinned.ID == "" || pinned.same(before.Status.Pinned))
+	return before.Status.Active() && (c.needsRestart(before) || pinned.ID != "" && !sameImage)
 }
 
 // RollbackRestarts reports whether a rollback to the revision would restart the container.
@@ -154,9 +154,9 @@ func (tx *Tx) RollbackRestarts(c *Container, r *Revision) bool {
 }
 
 func (c *ContainerUpdated) changeMode(tx *Tx, before, cont *Container) error {
-	if before.Active() || before.Pending() {
+	if before.Status.Active() || before.Status.Pending() {
 		field := "instances"
-		if before.Instances == cont.Instances {
+		if before.Spec.Instances == cont.Spec.Instances {
 			field = "replicas"
 		}
 		return fault.Field(field, "Stop the container before you change its instance mode.")
@@ -166,22 +166,22 @@ func (c *ContainerUpdated) changeMode(tx *Tx, before, cont *Container) error {
 
 // checkSite applies the rules that can have changed since the container was last saved.
 func (c *ContainerUpdated) checkSite(tx *Tx, before, cont *Container, restart bool) error {
-	if restart || cont.Image() != before.Image() {
+	if restart || cont.Spec.Image() != before.Spec.Image() {
 		if err := tx.CheckImage(&cont.Spec); err != nil {
 			return err
 		}
 	}
-	if restart || cont.Image() != before.Image() || c.Restores != 0 {
+	if restart || cont.Spec.Image() != before.Spec.Image() || c.Restores != 0 {
 		if err := tx.CheckPushedImage(cont.Project, &cont.Spec, &cont.Status); err != nil {
 			return err
 		}
 	}
-	if before.Active() {
+	if before.Status.Active() {
 		if err := tx.checkStillCounted(cont.Project, &before.Spec, &cont.Spec); err != nil {
 			return err
 		}
 	}
-	if restart || !slices.Equal(cont.DataMounts, before.DataMounts) {
+	if restart || !slices.Equal(cont.Spec.DataMounts, before.Spec.DataMounts) {
 		if err := tx.CheckData(cont.Project, &cont.Spec); err != nil {
 			return err
 		}
@@ -217,8 +217,8 @@ func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool, 
 	if restart {
 		lines = append(lines, actionLine(withVia("Restart", c.Via), c.User, c.Time))
 	}
-	return errors.Join(tx.delete(bucketTitles, key(before.Project, before.Title)),
-		tx.putRaw(bucketTitles, key(cont.Project, cont.Title), []byte(cont.ID)), cont.log(tx, lines...), cont.save(tx))
+	return errors.Join(tx.delete(bucketTitles, key(before.Project, before.Spec.Title)),
+		tx.putRaw(bucketTitles, key(cont.Project, cont.Spec.Title), []byte(cont.ID)), cont.log(tx, lines...), cont.save(tx))
 }
 
 // needsRestart tells whether an app that runs as it was defined before can't go on with the new definition.

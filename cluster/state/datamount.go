@@ -228,7 +228,7 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 		if err != nil {
 			return err
 		}
-		titles = append(titles, msg.New("%s%s%s", path, TitleSeparator, c.Title))
+		titles = append(titles, msg.New("%s%s%s", path, TitleSeparator, c.Spec.Title))
 	}
 	if more := len(namers) - shownNamers; more > 0 {
 		titles = append(titles, msg.New("and %d more", more))
@@ -243,9 +243,9 @@ func (tx *Tx) checkUnnamed(name string, force bool, loses func(project string) b
 func (tx *Tx) ContainersByDataMount() (map[string][]Container, error) {
 	namers := make(map[string][]Container)
 	err := tx.EachContainer(func(c Container) bool {
-		for i, d := range c.DataMounts {
+		for i, d := range c.Spec.DataMounts {
 			again := func(before spec.MountedData) bool { return before.Mount == d.Mount } // with another folder
-			if !slices.ContainsFunc(c.DataMounts[:i], again) {
+			if !slices.ContainsFunc(c.Spec.DataMounts[:i], again) {
 				namers[d.Mount] = append(namers[d.Mount], c)
 			}
 		}

@@ -67,12 +67,12 @@ func TestDataMounts_AreForThoseWhoWereGivenThem(t *testing.T) {
 	}
 	f.must(&state.DataMountTaken{Name: "genomes", Project: "p1", Force: true})
 	c, _ := f.container("c1")
-	require.Equal(t, state.Running, c.State, "running containers keep running")
+	require.Equal(t, state.Running, c.Status.State, "running containers keep running")
 	for _, start := range []state.Command{
 		&state.ActionRequested{Container: "c1", Action: state.Restart, User: "ana", Time: t0},
 		&state.ActionScheduled{
 			Container:  "c1",
-			Generation: c.Generation,
+			Generation: c.Status.Generation,
 			Seen:       state.Running,
 			Action:     state.Restart,
 			At:         t0,
@@ -85,12 +85,12 @@ func TestDataMounts_AreForThoseWhoWereGivenThem(t *testing.T) {
 
 	// What doesn't start can be renamed, and have the data mount taken out.
 	c, _ = f.container("c1")
-	c.Title = "Other"
+	c.Spec.Title = "Other"
 	f.must(&state.ContainerUpdated{Container: "c1", Spec: c.Spec, Seen: c.ModifiedAt, Time: t0})
 	c, _ = f.container("c1")
-	c.DataMounts[0].Path = "/elsewhere"
+	c.Spec.DataMounts[0].Path = "/elsewhere"
 	f.refused(fault.Invalid, &state.ContainerUpdated{Container: "c1", Spec: c.Spec, Seen: c.ModifiedAt, Time: t0})
-	c.DataMounts = nil
+	c.Spec.DataMounts = nil
 	f.must(&state.ContainerUpdated{Container: "c1", Spec: c.Spec, Seen: c.ModifiedAt, Time: t0})
 	f.must(&state.DataMountRemoved{Name: "genomes"})
 	f.refused(fault.NotFound, &state.DataMountRemoved{Name: "genomes"})

@@ -19,7 +19,7 @@ type DependenciesChosen struct {
 
 func (c *DependenciesChosen) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.Instance(c.Instance)
-	if err != nil || !ok || in.Generation != c.Dependencies.Generation || !in.Starting() {
+	if err != nil || !ok || in.Status.Generation != c.Dependencies.Generation || !in.Status.Starting() {
 		return nil, err
 	}
 	if b, ok, err := tx.Bundle(in.Project, c.Dependencies.Bundle); err != nil || !ok || b.Kind != DependenciesBundle {
@@ -31,7 +31,7 @@ func (c *DependenciesChosen) apply(tx *Tx) (any, error) {
 
 // startedDependencies returns the bundle with which the instance has just started, if one was noted.
 func (in *Instance) startedDependencies() string {
-	if d := in.Dependencies; d.Generation == in.Generation && d.Image.SameContent(in.Used) {
+	if d := in.Dependencies; d.Generation == in.Status.Generation && d.Image.SameContent(in.Status.Used) {
 		return d.Bundle
 	}
 	return ""

@@ -140,11 +140,11 @@ func (c *Container) instanceForVisitor(tx *Tx, id, user string, at time.Time) (I
 		if err != nil {
 			return Instance{}, err
 		}
-		if r.Mode() != c.Mode() {
+		if r.Mode() != c.Spec.Mode() {
 			return Instance{}, ErrNoPlace
 		}
 		of.Revision, of.Spec, of.Secrets, of.Round = r.Number, r.Spec, p.Secrets, p.Round
-		of.Used, of.Pinned, of.NewImage = p.Used, p.Pinned, false
+		of.Status.Used, of.Status.Pinned, of.Status.NewImage = p.Used, p.Pinned, false
 	}
 	return of.newInstance(tx, id, user, at), nil
 }
@@ -152,7 +152,7 @@ func (c *Container) instanceForVisitor(tx *Tx, id, user string, at time.Time) (I
 // deploy applies a deployment, or any update during a trial, which joins that. cont has the new settings.
 func (c *ContainerUpdated) deploy(tx *Tx, before, cont *Container) (any, error) {
 	d := &cont.Deployment
-	restart, err := c.needsTrial(tx, before, cont.Pinned)
+	restart, err := c.needsTrial(tx, before, cont.Status.Pinned)
 	if err != nil {
 		return nil, err
 	}
@@ -187,32 +187,32 @@ func (c *ContainerUpdated) deploy(tx *Tx, before, cont *Container) (any, error) 
 // needsTrial reports whether the update needs a new process, because of its changes or because none is in order.
 func (c *ContainerUpdated) needsTrial(tx *Tx, before *Container, pinned UsedImage) (bool, error) {
 	switch {
-	case c.needsRestart(before) || c.Spec.Mode() != before.Mode():
+	case c.needsRestart(before) || c.Spec.Mode() != before.Spec.Mode():
 		return true, nil
 	case before.Deployment.Trying():
 		return c.Restores != 0 || c.Deploy && before.Deployment.Phase == phaseStopping, nil
 	}
 	pool, err := tx.PoolOf(before.ID)
 	w := before.Workload()
-	healthy := before.State == Running && actionRollout(&w, pool).Outcome == OutcomeSucceeded
+	healthy := before.Status.State == Running && actionRollout(&w, pool).Outcome == OutcomeSucceeded
 	return !healthy || c.restarts(tx, before, pinned), err
 }
 
 // fallback describes the container as it is. It returns nil if that is how a failed first deployment has left it.
 func (c *Container) fallback(tx *Tx) (*Fallback, error) {
-	if r, _, err := tx.Revision(c.ID, c.Revision); err != nil || r.Failed && !c.Active() {
+	if r, _, err := tx.Revision(c.ID, c.Revision); err != nil || r.Failed && !c.Status.Active() {
 		return nil, err
 	}
 	f := &Fallback{
 		Revision: c.Revision,
 		Secrets:  c.Secrets,
 		Template: c.Template,
-		Used:     c.Used,
-		Pinned:   c.Pinned,
+		Used:     c.Status.Used,
+		Pinned:   c.Status.Pinned,
 		Round:    c.Round,
-		Active:   c.Active(),
+		Active:   c.Status.Active(),
 	}
-	if in := c.Primary; in != nil && !in.Pending() && !in.ending() && c.StandIn == "" {
+	if in := c.Primary; in != nil && !in.Status.Pending() && !in.ending() && c.StandIn == "" {
 		f.DockerID = in.DockerID
 	}
 	return f, nil
@@ -247,23 +247,23 @@ func (c *Container) beginTrial(tx *Tx, before *spec.Spec, user string, at time.T
 	}
 	c.Round++
 	action := Start
-	if c.Active() {
+	if c.Status.Active() {
 		action = Restart
 	}
 	switch in := c.Primary; {
 	case in == nil:
-		c.goal(action, user, at)
-		if c.NewImage = false; c.OnDemand() { // visitors can continue to start instances
+		c.Status.goal(action, user, at)
+		if c.Status.NewImage = false; c.Spec.OnDemand() { // visitors can continue to start instances
 			c.become(Running, at)
-			c.DoneGeneration = c.Generation
+			c.Status.DoneGeneration = c.Status.Generation
 		}
-	case in.Trial || len(in.Volumes)+len(c.Volumes) > 0 || !in.Serves() && c.StandIn == "":
-		if !c.Pending() && tx.PendingCount() >= MaxPending {
+	case in.Trial || len(in.Spec.Volumes)+len(c.Spec.Volumes) > 0 || !in.Serves() && c.StandIn == "":
+		if !c.Status.Pending() && tx.PendingCount() >= MaxPending {
 			return errTooManyPending
 		}
-		c.goal(action, user, at)
-		c.mayMoveImage(tx, c.PullPolicy, false)
-		c.Retries, in.Trial = 0, true
+		c.Status.goal(action, user, at)
+		c.Status.mayMoveImage(tx, c.Spec.PullPolicy, false)
+		c.Status.Retries, in.Trial = 0, true
 		if err := errors.Join(c.dismissStandIn(tx, at), c.scaler().restart(tx)); err != nil {
 			return err
 		}
@@ -284,15 +284,15 @@ func (c *Container) beginTrial(tx *Tx, before *spec.Spec, user string, at time.T
 
 // switchMode ends the instances of another mode, because no mode can route requests to those of another.
 func (c *Container) switchMode(tx *Tx, from *spec.Spec, user string, at time.Time) error {
-	if from.Mode() == c.Mode() {
+	if from.Mode() == c.Spec.Mode() {
 		return nil
 	}
 	if err := errors.Join(c.dismissStandIn(tx, at), scalerOf(c, from).leave(tx, user, at)); err != nil {
 		return err
 	}
-	c.DoneGeneration, c.Silent, c.SilentSince = c.Generation, false, time.Time{}
-	if c.Generation > 0 {
-		c.Action = Stop
+	c.Status.DoneGeneration, c.Status.Silent, c.Status.SilentSince = c.Status.Generation, false, time.Time{}
+	if c.Status.Generation > 0 {
+		c.Status.Action = Stop
 		c.become(Exited, at)
 	}
 	return c.scaler().enter(tx)
@@ -306,7 +306,7 @@ func (c *Container) startTrials(tx *Tx, at time.Time) error {
 		return err
 	}
 	c.Deployment.Reason = ""
-	for started := range max(1, c.Replicas) {
+	for started := range max(1, c.Spec.Replicas) {
 		in := c.newTrial(tx, pool, at)
 		err := in.startInPool(tx, c.Deployment.User, "", at)
 		refused := new(fault.Error)
@@ -330,10 +330,10 @@ func (c *Container) startTrials(tx *Tx, at time.Time) error {
 // newTrial returns an instance that belongs to no user. It borrows the parameter values that were entered last.
 func (c *Container) newTrial(tx *Tx, pool []Instance, at time.Time) Instance {
 	in := c.newInstance(tx, eventID("instance", c.ID, strconv.FormatUint(c.Made+1, 10)), "", at)
-	in.Trial, in.NewImage = true, false
-	in.Volumes = slices.DeleteFunc(slices.Clone(c.Volumes), func(v spec.VolumeMount) bool { return v.Personal() })
-	if len(pool) > 0 && len(c.Parameters) > 0 {
-		in.Values = slices.MaxFunc(pool, func(a, b Instance) int { return a.ActionAt.Compare(b.ActionAt) }).Values
+	in.Trial, in.Status.NewImage = true, false
+	in.Spec.Volumes = slices.DeleteFunc(slices.Clone(c.Spec.Volumes), func(v spec.VolumeMount) bool { return v.Personal() })
+	if len(pool) > 0 && len(c.Spec.Parameters) > 0 {
+		in.Values = slices.MaxFunc(pool, func(a, b Instance) int { return a.Status.ActionAt.Compare(b.Status.ActionAt) }).Values
 	}
 	return in
 }

@@ -97,8 +97,8 @@ func (s *site) action(id string, a state.Action) state.Result {
 func (s *site) report(in *state.Instance, r state.ContainerReported) {
 	r.Container, r.Node, r.Time, r.Began, r.StartedAt = in.ID, "n1", s.now, s.now, s.now
 	r.DockerID = cmp.Or(r.DockerID, in.DockerID)
-	if in.Pending() {
-		r.Generation, r.Seq, r.Done = in.Generation, in.ReportSeq+1, true
+	if in.Status.Pending() {
+		r.Generation, r.Seq, r.Done = in.Status.Generation, in.ReportSeq+1, true
 	}
 	s.must(&r)
 }
@@ -113,27 +113,27 @@ func (s *site) write(in *state.Instance, text string) {
 func (s *site) work(in state.Instance) bool {
 	command := s.runs[in.DockerID]
 	switch {
-	case in.Pending() && in.Node == "":
-		s.must(&state.ContainerPlaced{Container: in.ID, Generation: in.Generation, Node: "n1"})
-	case in.Starting() && in.Command == "missing":
+	case in.Status.Pending() && in.Node == "":
+		s.must(&state.ContainerPlaced{Container: in.ID, Generation: in.Status.Generation, Node: "n1"})
+	case in.Status.Starting() && in.Spec.Command == "missing":
 		lines := []state.LogEntry{{Time: s.now, Level: state.Severe, Text: "no such image"}}
 		r := state.ContainerReported{State: state.Failed, Lines: lines}
-		if in.State == state.Running {
+		if in.Status.State == state.Running {
 			r.State, r.Kept = state.Running, true
 		}
 		s.report(&in, r)
-	case in.Starting() && in.DockerID != "" && in.State != state.Deleting:
+	case in.Status.Starting() && in.DockerID != "" && in.Status.State != state.Deleting:
 		s.write(&in, "end of "+command)
-		s.must(&state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Generation, Seq: in.ReportSeq + 1,
+		s.must(&state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: in.ReportSeq + 1,
 			State: state.Deleting, DockerID: in.DockerID, Time: s.now})
-	case in.Starting():
+	case in.Status.Starting():
 		id := fmt.Sprint("docker ", len(s.runs))
-		s.runs[id] = in.Command
-		s.report(&in, state.ContainerReported{State: state.Running, DockerID: id, ImageID: "sha256:" + in.Tag,
+		s.runs[id] = in.Spec.Command
+		s.report(&in, state.ContainerReported{State: state.Running, DockerID: id, ImageID: "sha256:" + in.Spec.Tag,
 			Closed: &state.ClosedPort{Port: 80}})
-	case in.Pending():
+	case in.Status.Pending():
 		s.write(&in, "end of "+command) // the last lines arrive late
-		s.report(&in, state.ContainerReported{State: in.Expected()})
+		s.report(&in, state.ContainerReported{State: in.Status.Expected()})
 	case !in.AwaitsPort() || command == "mute" || in.Closed.Status != 0:
 		return false
 	case command == "crash":
@@ -170,7 +170,7 @@ func (s *site) wait(d time.Duration) {
 		in, _ := s.instance(id)
 		action := map[bool]state.Action{true: state.Delete, false: state.Restart}[in.InPool()]
 		s.must(&state.InstanceClosed{Instance: id, At: s.now})
-		s.must(&state.ActionScheduled{Container: id, Generation: in.Generation, Seen: in.State, Action: action,
+		s.must(&state.ActionScheduled{Container: id, Generation: in.Status.Generation, Seen: in.Status.State, Action: action,
 			At: s.now})
 	}
 }
@@ -205,11 +205,11 @@ func (s *site) response(user string) string {
 
 // open is a visit through the lobby. It starts only the user's instance.
 func (s *site) open(user string) string {
-	if c := s.app(); c.OnDemand() {
+	if c := s.app(); c.Spec.OnDemand() {
 		s.must(&state.InstanceWanted{Container: "c1", ID: fmt.Sprint(user, "-", s.index), User: user, Time: s.now})
 		for s.work(s.routed(user)) {
 		}
-	} else if c.Replicated() {
+	} else if c.Spec.Replicated() {
 		s.must(&state.AppsAccessed{Accesses: []state.Access{
 			{Container: "c1", User: "ana", First: s.now, Last: s.now, Instance: s.routed(user).ID},
 		}})
@@ -247,7 +247,7 @@ func TestDeployment_SwitchesWhenTheNewRevisionResponds(t *testing.T) {
 				require.Len(t, s.all(), 1)
 			case c.Deployment.Outcome == state.OutcomePending:
 				require.Equal(t, "good 1", s.response("u1"))
-			case !c.OnDemand():
+			case !c.Spec.OnDemand():
 				require.Equal(t, "good 2", s.response("u1"))
 			}
 		})
@@ -255,12 +255,12 @@ func TestDeployment_SwitchesWhenTheNewRevisionResponds(t *testing.T) {
 		require.Equal(t, state.OutcomeSucceeded, s.rollout().Outcome)
 		if mode != "volume" && mode != "per user" {
 			draining, _ := s.instance(old.ID)
-			require.True(t, draining.Serves() && !draining.Pending(), "requests in progress can finish")
+			require.True(t, draining.Serves() && !draining.Status.Pending(), "requests in progress can finish")
 		}
 		require.Equal(t, "good 2", s.open("u1"))
 
 		s.settleChecking(func() { require.Equal(t, "good 2", s.response("u1")) })
-		require.Len(t, s.all(), max(1, s.app().Replicas))
+		require.Len(t, s.all(), max(1, s.app().Spec.Replicas))
 		require.Nil(t, s.app().Deployment.Previous)
 	})
 }
@@ -289,10 +289,10 @@ func TestDeployment_FailureRestoresThePreviousRevision(t *testing.T) {
 			require.Equal(t, state.OutcomeFailed, s.rollout().Outcome)
 			require.Equal(t, good.Spec, c.Spec)
 			require.Equal(t, good.Secrets, c.Secrets)
-			require.Equal(t, good.Used, c.Used)
+			require.Equal(t, good.Status.Used, c.Status.Used)
 			require.Equal(t, deployed.Revision+1, s.routed("u1").Revision)
-			require.Len(t, s.all(), max(1, c.Replicas))
-			require.False(t, c.Pending() || c.RestartFailed())
+			require.Len(t, s.all(), max(1, c.Spec.Replicas))
+			require.False(t, c.Status.Pending() || c.Status.RestartFailed())
 			if mode != "volume" || command == "missing" {
 				require.Equal(t, before.DockerID, s.routed("u1").DockerID, "it was not restarted")
 			}
@@ -322,8 +322,8 @@ func TestDeployment_OfAnAppThatDoesNotRun(t *testing.T) {
 			c := s.app()
 			require.Equal(t, number+1, c.Deployment.Number)
 			require.Equal(t, state.OutcomeFailed, c.Deployment.Outcome)
-			require.Equal(t, state.Failed, c.State)
-			require.False(t, c.Differs(), "it is not retried")
+			require.Equal(t, state.Failed, c.Status.State)
+			require.False(t, c.Status.Differs(), "it is not retried")
 			require.Equal(t, []string{"end of crash"}, s.failureLog())
 			s.must(s.deployment("crash"))
 		}
@@ -336,8 +336,8 @@ func TestDeployment_OfAnAppThatDoesNotRun(t *testing.T) {
 		s.settle()
 		c := s.app()
 		require.Equal(t, state.OutcomeFailed, c.Deployment.Outcome)
-		require.Equal(t, state.Exited, c.State)
-		require.Equal(t, "good 1", c.Command)
+		require.Equal(t, state.Exited, c.Status.State)
+		require.Equal(t, "good 1", c.Spec.Command)
 
 		s.must(s.deployment("good 1"))
 		s.settle()
@@ -378,14 +378,14 @@ func TestDeployment_Interruptions(t *testing.T) {
 		s.wait(4 * time.Minute)
 		require.Equal(t, state.OutcomePending, s.app().Deployment.Outcome)
 		require.Equal(t, fault.Conflict, fault.CodeOf(s.action("c1", state.Restart).Err))
-		if c := s.app(); c.OnDemand() {
+		if c := s.app(); c.Spec.OnDemand() {
 			require.Equal(t, "good 1", s.open("u2"))
 		}
 		s.must(s.updated(func(to *spec.Spec) { to.Description = "edited" }))
 		require.EqualValues(t, 3, s.must(s.deployment("crash")).(state.Container).Deployment.Number)
 		s.settle()
 		require.Equal(t, "good 1", s.open("u1"), "the untried revision is no fallback")
-		require.Equal(t, "edited", s.app().Description)
+		require.Equal(t, "edited", s.app().Spec.Description)
 
 		s.must(s.deployment("mute"))
 		s.run(func() {})
@@ -393,7 +393,7 @@ func TestDeployment_Interruptions(t *testing.T) {
 		s.settle()
 		c := s.app()
 		require.Equal(t, []any{state.OutcomeFailed, state.Exited, "good 1"},
-			[]any{c.Deployment.Outcome, c.State, c.Command})
+			[]any{c.Deployment.Outcome, c.Status.State, c.Spec.Command})
 		require.Equal(t, state.OutcomeSucceeded, s.rollout().Outcome, "of the stop")
 
 		s.must(s.deployment("mute"))
@@ -413,7 +413,7 @@ func TestDeployment_StopDuringTheFirstOne(t *testing.T) {
 			}
 			require.NoError(t, s.action("c1", state.Stop).Err)
 			s.settle()
-			require.Equal(t, state.Exited, s.app().State, "after %d steps", steps)
+			require.Equal(t, state.Exited, s.app().Status.State, "after %d steps", steps)
 			require.Equal(t, state.OutcomeSucceeded, s.rollout().Outcome, "of the stop after %d steps", steps)
 		}
 	})
@@ -440,7 +440,7 @@ func TestDeployment_NeedsRoomForOneInstance(t *testing.T) {
 	s := runningSite(t, "replicas")
 	s.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{Running: count(3)}})
 	require.ErrorContains(t, s.apply(s.deployment("good 2")).Err, "extra instance")
-	require.Equal(t, "good 1", s.app().Command)
+	require.Equal(t, "good 1", s.app().Spec.Command)
 
 	s.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{Running: count(4)}})
 	s.must(s.deployment("good 2"))
@@ -476,7 +476,7 @@ func TestDeployment_KeepsThePreviousSecrets(t *testing.T) {
 	}
 	s.settle()
 	require.Equal(t, map[string][]byte{"KEY": []byte("first resealed")}, s.app().Secrets)
-	require.Contains(t, string(s.app().Environment), "plain")
+	require.Contains(t, string(s.app().Spec.Environment), "plain")
 
 	u.Spec.Command, u.Seen = "good 2", s.app().ModifiedAt
 	s.must(u)
@@ -530,13 +530,13 @@ func TestDeployment_RepeatedWithoutChanges(t *testing.T) {
 	cancel()
 	s.must(s.deployment("crash"))
 	s.settle()
-	require.Equal(t, "good 1", s.app().Command)
+	require.Equal(t, "good 1", s.app().Spec.Command)
 }
 
 func TestDeployment_KeepsTheVolumesOfThePreviousRevision(t *testing.T) {
 	s := runningSite(t, "volume")
 	neighbor := container("c2")
-	neighbor.Volumes = s.app().Volumes
+	neighbor.Volumes = s.app().Spec.Volumes
 	s.must(&state.ContainerCreated{Container: neighbor})
 	s.must(s.deployment("mute", func(to *spec.Spec) { to.Volumes = nil }))
 	s.run(func() {})
@@ -580,7 +580,7 @@ func TestDeployment_RandomInterruptions_Whole(t *testing.T) {
 				case 7:
 					s.apply(&state.InstanceWanted{Container: "c1", ID: fmt.Sprint("i", step), User: "u1", Time: s.now})
 				case 8:
-					s.apply(&state.ContainerLost{Container: in.ID, Generation: in.Generation, From: "n1", To: "n1",
+					s.apply(&state.ContainerLost{Container: in.ID, Generation: in.Status.Generation, From: "n1", To: "n1",
 						At: s.now})
 				case 9:
 					s.run(func() {})
@@ -591,10 +591,10 @@ func TestDeployment_RandomInterruptions_Whole(t *testing.T) {
 			s.settle()
 			c := s.app()
 			require.Empty(t, c.Deployment.Phase)
-			require.Contains(t, c.Command, "good")
+			require.Contains(t, c.Spec.Command, "good")
 			require.Empty(t, c.StandIn)
-			if c.Active() {
-				require.Equal(t, c.Command, s.open("u2"))
+			if c.Status.Active() {
+				require.Equal(t, c.Spec.Command, s.open("u2"))
 			}
 		})
 	}

@@ -36,7 +36,7 @@ func (c *Container) failDeployment(tx *Tx, instance string, reason msg.Text, at 
 	}
 	// The stop delivers the rest of the log, and frees the volumes for the previous revision.
 	d.Phase, c.Primary.Trial = phaseStopping, true
-	if c.Expected() == Running {
+	if c.Status.Expected() == Running {
 		if err := c.stopAutomatically(tx, at); err != nil {
 			return err
 		}
@@ -47,25 +47,25 @@ func (c *Container) failDeployment(tx *Tx, instance string, reason msg.Text, at 
 // primaryIntact reports whether the process of the previous revision has outlived the deployment.
 func (c *Container) primaryIntact() bool {
 	p := c.Deployment.Previous
-	return p != nil && p.DockerID != "" && c.Primary.DockerID == p.DockerID && c.State == Running && !c.Pending()
+	return p != nil && p.DockerID != "" && c.Primary.DockerID == p.DockerID && c.Status.State == Running && !c.Status.Pending()
 }
 
 // stopAutomatically is the action Stop without a user. The caller saves the container.
 func (c *Container) stopAutomatically(tx *Tx, at time.Time) error {
 	in := c.Primary
 	if in == nil {
-		c.goal(Stop, "", at)
+		c.Status.goal(Stop, "", at)
 		return errors.Join(c.endInstances(tx, "", at), c.settle(tx, Exited, at))
 	}
 	if in.goal(Stop, "", at); in.unplaced() {
-		in.State, in.StatusAt, in.DoneGeneration = Exited, at, in.Generation
+		in.Status.State, in.Status.StatusAt, in.Status.DoneGeneration = Exited, at, in.Status.Generation
 	}
 	c.Status = in.Status
 	return nil
 }
 
 func (c *Container) awaitTrialStop(tx *Tx, at time.Time) error {
-	if c.Pending() {
+	if c.Status.Pending() {
 		return nil
 	}
 	c.Deployment.DecidedAt = at
@@ -79,7 +79,7 @@ func (c *Container) recover(tx *Tx, switched, at time.Time) error {
 	previous, inPlace := d.Previous, d.Instance == c.ID
 	// After a switch, the primary instance may already be starting the failed revision.
 	stale := c.Primary != nil && (inPlace || !switched.IsZero()) && !c.primaryIntact()
-	run := previous != nil && previous.Active && (inPlace || c.Expected() == Running)
+	run := previous != nil && previous.Active && (inPlace || c.Status.Expected() == Running)
 	if inPlace {
 		log, err := tx.LogMeta(c.ID)
 		if d.LogTo, c.Primary.Trial = log.Next, false; err != nil {
@@ -92,14 +92,14 @@ func (c *Container) recover(tx *Tx, switched, at time.Time) error {
 	d.Phase, d.Previous = phaseRecovery, nil
 	var err error
 	switch {
-	case failed.Mode() != c.Mode():
+	case failed.Mode() != c.Spec.Mode():
 		c.Round++
 		err = c.switchMode(tx, &failed, "", at)
 		stale = true
 	case c.Primary == nil && previous != nil:
 		var visited bool
 		visited, err = c.reinstatePool(tx, previous.Round, switched, at)
-		run = run || visited && c.OnDemand() && c.Expected() == Running
+		run = run || visited && c.Spec.OnDemand() && c.Status.Expected() == Running
 	case c.Primary != nil && !switched.IsZero():
 		err = c.dismissStandIn(tx, at)
 	}
@@ -111,15 +111,15 @@ func (c *Container) recover(tx *Tx, switched, at time.Time) error {
 		err = c.resume(tx, at)
 	case c.Primary != nil:
 		if inPlace && !stale {
-			c.Reason, c.ReasonMsg = "", ""
+			c.Status.Reason, c.Status.ReasonMsg = "", ""
 		}
 		single{c}.follow()
 	}
-	if !run && c.Expected() == Running {
+	if !run && c.Status.Expected() == Running {
 		err = errors.Join(err, c.stopAutomatically(tx, at))
 	}
 	if !d.Canceled {
-		d.Generation = c.Generation
+		d.Generation = c.Status.Generation
 	}
 	return errors.Join(err, c.save(tx))
 }
@@ -131,7 +131,7 @@ func (c *Container) restoreRevision(tx *Tx, at time.Time) error {
 		return c.markFailed(tx, d.Revision-1)
 	}
 	before := *c
-	c.Secrets, c.Template, c.Used, c.Pinned, c.NewImage = p.Secrets, p.Template, p.Used, p.Pinned, false
+	c.Secrets, c.Template, c.Status.Used, c.Status.Pinned, c.Status.NewImage = p.Secrets, p.Template, p.Used, p.Pinned, false
 	if p.Revision == c.Revision {
 		return nil
 	}
@@ -141,9 +141,9 @@ func (c *Container) restoreRevision(tx *Tx, at time.Time) error {
 	}
 	c.Spec = p.keepEdits(tx, r.Spec, &before.Spec)
 	if c.titleTaken(tx) != nil {
-		c.Title = before.Title
+		c.Spec.Title = before.Spec.Title
 	}
-	c.rememberTitle(tx, before.Title)
+	c.rememberTitle(tx, before.Spec.Title)
 	// Forms that were opened during the trial have the failed settings, and must not be saved.
 	c.ModifiedAt = latest(at, c.ModifiedAt.Add(1))
 	d.Phase, d.Previous, d.Restored = phaseRecovery, nil, p.Revision
@@ -196,7 +196,7 @@ func (c *Container) reinstatePool(tx *Tx, round uint64, switched, at time.Time) 
 	c.Round++
 	for _, in := range pool {
 		switch {
-		case in.Action == Delete:
+		case in.Status.Action == Delete:
 		case in.Round == failed:
 			err = errors.Join(err, in.endTrial(tx, at))
 		case in.Round == round:
@@ -213,18 +213,18 @@ func (c *Container) reinstatePool(tx *Tx, round uint64, switched, at time.Time) 
 // resume starts the restored revision, unless the site's rules or a quota now forbid that.
 func (c *Container) resume(tx *Tx, at time.Time) error {
 	before, action := c.Status, Start
-	if c.Active() {
+	if c.Status.Active() {
 		action = Restart
 	}
-	c.goal(action, "", at)
-	c.Retries = 0
+	c.Status.goal(action, "", at)
+	c.Status.Retries = 0
 	err := tx.checkStart(c.ID, c.Project, &c.Spec, &c.Status, "")
 	if c.Primary != nil {
 		err = errors.Join(err, c.scaler().restart(tx))
 	}
 	refused := new(fault.Error)
 	if !errors.As(err, &refused) {
-		if c.OnDemand() {
+		if c.Spec.OnDemand() {
 			err = errors.Join(err, c.settle(tx, Running, at))
 		}
 		return err
@@ -232,7 +232,7 @@ func (c *Container) resume(tx *Tx, at time.Time) error {
 	if c.Status, err = before, nil; c.Primary != nil {
 		single{c}.follow()
 	}
-	if c.Expected() == Running {
+	if c.Status.Expected() == Running {
 		err = c.stopAutomatically(tx, at)
 	}
 	return errors.Join(err, c.log(tx, LogEntry{Time: at, Level: Severe, Process: ProcessTask,
@@ -243,8 +243,8 @@ func (c *Container) resume(tx *Tx, at time.Time) error {
 func (c *Container) awaitRecovery(tx *Tx, at time.Time) error {
 	d := &c.Deployment
 	failed, exists, err := tx.Instance(d.Instance)
-	busy := exists && failed.InPool() && failed.deleting() || c.Pending() ||
-		c.Primary != nil && c.State == Running && !c.Primary.answers()
+	busy := exists && failed.InPool() && failed.Status.deleting() || c.Status.Pending() ||
+		c.Primary != nil && c.Status.State == Running && !c.Primary.answers()
 	if err != nil || busy && !d.expired(at) {
 		return err
 	}
@@ -252,7 +252,7 @@ func (c *Container) awaitRecovery(tx *Tx, at time.Time) error {
 	if d.Instance != c.ID {
 		d.LogTo = log.Next
 	}
-	if d.conclude(); d.Restored == 0 && d.Generation == c.Generation && c.State == Exited && !c.Pending() {
+	if d.conclude(); d.Restored == 0 && d.Generation == c.Status.Generation && c.Status.State == Exited && !c.Status.Pending() {
 		s := &c.Status
 		if c.Primary != nil {
 			s = &c.Primary.Status

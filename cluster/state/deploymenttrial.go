@@ -15,7 +15,7 @@ import (
 
 // advanceDeployment does what is due in the deployment's phase, and saves the container if that changes it.
 func (c *Container) advanceDeployment(tx *Tx, at time.Time) error {
-	if c.Deployment.Phase != "" && c.Action == Delete {
+	if c.Deployment.Phase != "" && c.Status.Action == Delete {
 		return c.abandonDeployment(tx, at)
 	}
 	switch c.Deployment.Phase {
@@ -39,7 +39,7 @@ func (tx *Tx) DueDeployments(at time.Time) (ids []string, _ error) {
 		}
 		d := &c.Deployment
 		failed := slices.ContainsFunc(trials, func(in Instance) bool { return in.trialFailure(at) != "" })
-		if d.expired(at) || c.Action == Delete || d.Phase == phaseTrial && failed {
+		if d.expired(at) || c.Status.Action == Delete || d.Phase == phaseTrial && failed {
 			ids = append(ids, c.ID)
 		}
 	}
@@ -62,7 +62,7 @@ func (c *Container) judgeTrial(tx *Tx, at time.Time) error {
 	switch {
 	case err != nil:
 		return err
-	case c.Expected() != Running:
+	case c.Status.Expected() != Running:
 		in := new(Instance)
 		if c.Primary != nil && c.Primary.Trial {
 			in = c.Primary
@@ -70,7 +70,7 @@ func (c *Container) judgeTrial(tx *Tx, at time.Time) error {
 		if d.Canceled = true; d.Previous != nil {
 			d.Previous.Active = false
 		}
-		reason := cmp.Or(msg.Stored(c.Reason, c.ReasonMsg), "The app was stopped before the new revision responded.")
+		reason := cmp.Or(msg.Stored(c.Status.Reason, c.Status.ReasonMsg), "The app was stopped before the new revision responded.")
 		return c.failDeployment(tx, in.ID, reason, at)
 	case len(trials) == 0 && d.Reason == "":
 		return c.failDeployment(tx, "", errTrialDeleted, at)
@@ -92,7 +92,7 @@ func (c *Container) judgeTrial(tx *Tx, at time.Time) error {
 	switch {
 	case first >= 0 && !slices.ContainsFunc(trials, starting):
 		return c.succeed(tx, &trials[first], at)
-	case !trials[0].InPool() && trials[0].State == Deleting: // the log of the former process is complete
+	case !trials[0].InPool() && trials[0].Status.State == Deleting: // the log of the former process is complete
 		log, err := tx.LogMeta(c.ID)
 		d.LogFrom = log.Next
 		return errors.Join(err, c.save(tx))
@@ -113,12 +113,12 @@ func (in *Instance) trialFailure(at time.Time) msg.Text {
 	loading := status == http.StatusBadGateway || status == http.StatusServiceUnavailable ||
 		status == http.StatusGatewayTimeout
 	switch {
-	case in.Action == Delete:
+	case in.Status.Action == Delete:
 		return errTrialDeleted
-	case in.Pending():
+	case in.Status.Pending():
 		return ""
-	case in.Differs() || in.RestartFailed() || in.StoppedForDisk():
-		return cmp.Or(msg.Stored(in.Reason, in.ReasonMsg), "The new instance is not running.")
+	case in.Status.Differs() || in.Status.RestartFailed() || in.StoppedForDisk():
+		return cmp.Or(msg.Stored(in.Status.Reason, in.Status.ReasonMsg), "The new instance is not running.")
 	case status != 0 && (!loading || in.neverAnswers(at)):
 		return msg.New("The app responds with HTTP status %s. Fix the error, or set a heartbeat URL if the start page "+
 			"works only for users.", strconv.Itoa(status))
@@ -138,13 +138,13 @@ func (c *Container) succeed(tx *Tx, first *Instance, at time.Time) error {
 	pool, err := tx.PoolOf(c.ID)
 	for _, in := range pool {
 		switch {
-		case in.Trial && c.OnDemand() && (c.Instances != spec.Seats || len(c.Parameters) > 0):
+		case in.Trial && c.Spec.OnDemand() && (c.Spec.Instances != spec.Seats || len(c.Spec.Parameters) > 0):
 			err = errors.Join(err, in.endTrial(tx, at)) // users need their own name, volumes and values
 		case in.Trial:
 			in.Trial = false
 			err = errors.Join(err, in.save(tx))
 		case in.Round == c.Round: // of a visitor during a first deployment
-		case c.Instances == spec.PerUser || !in.Serves(): // a user's next instance may need the same volume
+		case c.Spec.Instances == spec.PerUser || !in.Serves(): // a user's next instance may need the same volume
 			err = errors.Join(err, in.discard(tx, "", at))
 		default:
 			err = errors.Join(err, in.close(tx, at))
@@ -183,7 +183,7 @@ func (c *Container) recordOutcome(tx *Tx, level Level, status EventStatus, event
 
 // close gives an instance no further requests, and has it replaced when those in progress have finished.
 func (in *Instance) close(tx *Tx, at time.Time) error {
-	if !in.ClosedSince.IsZero() || in.deleting() {
+	if !in.ClosedSince.IsZero() || in.Status.deleting() {
 		return nil
 	}
 	in.ClosedSince = at
@@ -207,11 +207,11 @@ func (c *Container) watchProbation(tx *Tx, at time.Time) error {
 	switch {
 	case err != nil:
 		return err
-	case d.expired(at) || !ok || in.ending() || in.Pending() || in.Expected() != Running || c.Expected() != Running ||
+	case d.expired(at) || !ok || in.ending() || in.Status.Pending() || in.Status.Expected() != Running || c.Status.Expected() != Running ||
 		in.InPool() && in.Round != c.Round:
 		d.conclude()
 		return errors.Join(c.pruneRevisions(tx), c.save(tx))
-	case in.Differs():
+	case in.Status.Differs():
 		return c.failDeployment(tx, in.ID, in.trialFailure(at), at)
 	}
 	return nil
@@ -237,7 +237,7 @@ func (d *Deployment) rollout(w *Workload, pool []Instance, r Rollout) Rollout {
 				r.Port = cmp.Or(r.Port, in.rollout().Port)
 			}
 		}
-	case d.Outcome == OutcomeFailed && d.Generation == w.Generation && !w.Differs() && d.Current(w.Revision):
+	case d.Outcome == OutcomeFailed && d.Generation == w.Status().Generation && !w.Status().Differs() && d.Current(w.Revision):
 		r.Outcome, r.Reason, r.Deployment = OutcomeFailed, d.Reason, true
 	}
 	return r
@@ -247,12 +247,12 @@ func (d *Deployment) rollout(w *Workload, pool []Instance, r Rollout) Rollout {
 // not running.
 func (c *Container) ServingRevision(pool []Instance) (number uint64) {
 	for _, in := range pool {
-		if in.takesRequests() && !c.OnDemand() {
+		if in.takesRequests() && !c.Spec.OnDemand() {
 			number = max(number, in.Revision)
 		}
 	}
 	switch previous := c.Deployment.serving(); {
-	case number != 0 || c.State != Running || c.Replicated():
+	case number != 0 || c.Status.State != Running || c.Spec.Replicated():
 		return number
 	case previous == nil:
 		return c.Revision

@@ -44,14 +44,14 @@ func (vs *Volumes) Limit(v *VolumeInfo) (int64, error) {
 	rule, _, err := vs.tx.SizeLimitsOf(v.Project)
 	var own int64
 	for i := range v.Containers {
-		own = max(own, v.Containers[i].VolumeLimit)
+		own = max(own, v.Containers[i].Spec.VolumeLimit)
 	}
 	return rule.Effective(own), err
 }
 
 func (tx *Tx) LayerLimit(in *Instance) (int64, error) {
 	_, rule, err := tx.SizeLimitsOf(in.Project)
-	return rule.Effective(in.LayerLimit), err
+	return rule.Effective(in.Spec.LayerLimit), err
 }
 
 // Sizes are sampled, so an app writes a little more before each stop. These steps bound the sum of that growth, while
@@ -68,7 +68,7 @@ const (
 // It returns a user-facing error if the instance must not start.
 func (tx *Tx) MaxFileSize(in *Instance) (*int64, error) {
 	volumes, strikes := tx.Volumes(), 0
-	for _, mount := range in.Volumes {
+	for _, mount := range in.Spec.Volumes {
 		ref := VolumeRef{in.Project, mount.Name}
 		r, _, err := get[sizeRecord](tx, bucketVolumeSizes, ref.key())
 		if err != nil {

@@ -61,8 +61,8 @@ func (f *diskFixture) measure(volume state.VolumeRef, mib float64, users ...stat
 func (f *diskFixture) finishStop() {
 	f.Helper()
 	in := f.primary()
-	require.True(f, in.Pending() && in.StoppedForDisk())
-	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: in.Generation, Seq: 1, Done: true,
+	require.True(f, in.Status.Pending() && in.StoppedForDisk())
+	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: in.Status.Generation, Seq: 1, Done: true,
 		State: state.Exited, DockerID: in.DockerID, Time: t0})
 }
 
@@ -116,7 +116,7 @@ func TestDiskLimit_NoneByDefault(t *testing.T) {
 		f.measure(dataVolume, mib, f.user())
 		f.measure(state.VolumeRef{}, mib, f.user())
 	}
-	require.False(t, f.primary().Pending())
+	require.False(t, f.primary().Status.Pending())
 	require.Empty(t, f.noticeKinds("u1"))
 }
 
@@ -136,7 +136,7 @@ func TestDiskLimit_CommitsOnlyNewsOfTheOwnHost(t *testing.T) {
 		{Volume: state.VolumeRef{Project: "p1", Name: "other"}, Users: users, Bytes: 1 << 40, Filling: true, At: t0},
 		{Users: users, Bytes: 1 << 40, Filling: true, At: t0},
 	}})
-	require.False(t, f.primary().Pending())
+	require.False(t, f.primary().Status.Pending())
 	require.Equal(t, state.DiskSize{Bytes: 51 << 20, MeasuredAt: t0, Limit: 100 << 20}, f.size(dataVolume))
 }
 
@@ -157,13 +157,13 @@ func TestDiskLimit_StopsGrowthAndLetsTheUserFreeSpace(t *testing.T) {
 	f.measure(dataVolume, 150, f.user())
 	require.Contains(t, fmt.Sprint(f.log("c1")), "uses 150 MiB, which exceeds its limit of 100 MiB")
 	f.measure(dataVolume, 150.5, f.user())
-	require.False(t, f.primary().Pending(), "it does not grow")
+	require.False(t, f.primary().Status.Pending(), "it does not grow")
 	f.measure(dataVolume, 160, f.user())
 	f.finishStop()
 	in := f.primary()
-	require.Equal(t, state.Failed, in.State)
-	require.Contains(t, in.Reason, "The volume /data has kept growing past its limit of 100 MiB, to 160 MiB.")
-	require.False(t, in.Differs(), "nothing retries it")
+	require.Equal(t, state.Failed, in.Status.State)
+	require.Contains(t, in.Status.Reason, "The volume /data has kept growing past its limit of 100 MiB, to 160 MiB.")
+	require.False(t, in.Status.Differs(), "nothing retries it")
 	require.Equal(t, []state.NoticeKind{state.NoticeDiskWarning, state.NoticeDiskStop}, f.noticeKinds("u1"))
 
 	stopped := f.user()
@@ -171,7 +171,7 @@ func TestDiskLimit_StopsGrowthAndLetsTheUserFreeSpace(t *testing.T) {
 	f.measure(dataVolume, 170, stopped)
 	f.measure(dataVolume, 180, f.user())
 	f.measure(dataVolume, 180, f.user())
-	require.False(t, f.primary().Pending(), "the stopped app has written that")
+	require.False(t, f.primary().Status.Pending(), "the stopped app has written that")
 	f.measure(dataVolume, 120, f.user())
 	f.measure(dataVolume, 130, f.user())
 	f.finishStop()
@@ -235,7 +235,7 @@ func TestDiskLimit_StoppedReplicaIsNotReplaced(t *testing.T) {
 		return in
 	}
 	done := func(now state.State, docker string) {
-		f.must(&state.ContainerReported{Container: replica().ID, Node: "n1", Generation: replica().Generation, Seq: 1,
+		f.must(&state.ContainerReported{Container: replica().ID, Node: "n1", Generation: replica().Status.Generation, Seq: 1,
 			Done: true, State: now, DockerID: docker, Time: t0})
 	}
 	f.must(&state.ContainerPlaced{Container: replica().ID, Generation: 1, Node: "n1"})
@@ -245,11 +245,11 @@ func TestDiskLimit_StoppedReplicaIsNotReplaced(t *testing.T) {
 	}
 	in := replica()
 	require.True(t, in.DiscardsLayer())
-	require.EqualValues(t, 2, in.Generation)
+	require.EqualValues(t, 2, in.Status.Generation)
 	done(state.Exited, "")
 	after, _ := f.container("c2")
-	require.Equal(t, state.Failed, after.State)
-	require.Contains(t, after.Reason, "past their limit of 100 MiB")
+	require.Equal(t, state.Failed, after.Status.State)
+	require.Contains(t, after.Status.Reason, "past their limit of 100 MiB")
 	require.Equal(t, in.ID, replica().ID)
 }
 

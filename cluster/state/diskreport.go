@@ -114,7 +114,7 @@ func (c *SizesMeasured) volumeChange(vs *Volumes, s SizeSample) (*sizeChange, er
 			return nil, err
 		}
 		listed := slices.ContainsFunc(change.writers, func(other Instance) bool { return other.ID == in.ID })
-		if _, mounts := in.mountOf(v.VolumeRef); ok && mounts && in.Active() && !listed {
+		if _, mounts := in.mountOf(v.VolumeRef); ok && mounts && in.Status.Active() && !listed {
 			change.writers = append(change.writers, in)
 		}
 	}
@@ -155,13 +155,13 @@ func (c *SizesMeasured) layerChange(tx *Tx, s SizeSample) (*sizeChange, error) {
 	r := sizeRecord{Bytes: s.Bytes, At: s.At, DockerID: in.DockerID, sizeVerdict: old.sizeVerdict}
 	if change.news = r.judge(s.Bytes, change.limit); s.Filling {
 		change.news = sizeFillsDisk
-	} else if change.news == sizeGrown && !in.Active() {
+	} else if change.news == sizeGrown && !in.Status.Active() {
 		change.news = sizeUnremarkable // it has stopped anyway
 	}
 	if change.news >= sizeGrown && (in.DiscardsLayer() || in.vacates()) {
 		return nil, errors.Join(err, recordErr)
 	}
-	return change.to(old, r, !in.Active()), errors.Join(err, recordErr)
+	return change.to(old, r, !in.Status.Active()), errors.Join(err, recordErr)
 }
 
 // instanceOf returns the instance on this host that a Docker container currently belongs to.
@@ -186,7 +186,7 @@ func (c *sizeChange) to(old, next sizeRecord, idle bool) *sizeChange {
 
 // mountOf returns the path at which the instance mounts a volume.
 func (in *Instance) mountOf(r VolumeRef) (path string, ok bool) {
-	for _, v := range in.Volumes {
+	for _, v := range in.Spec.Volumes {
 		if in.Project == r.Project && v.Name == r.Name {
 			return v.Path, true
 		}

@@ -25,30 +25,32 @@ type DiskStop struct {
 
 // StoppedForDisk reports whether the instance's last action is a stop because of its disk usage.
 func (in *Instance) StoppedForDisk() bool {
-	return in.DiskStop != nil && in.DiskStop.Generation == in.Generation && in.Action == Stop
+	return in.DiskStop != nil && in.DiskStop.Generation == in.Status.Generation && in.Status.Action == Stop
 }
 
 // ShowsDiskStop reports whether Reason is that of a stop because of disk usage, which any visitor may read.
 func (in *Instance) ShowsDiskStop() bool {
-	return in.StoppedForDisk() && in.State == Failed && in.Reason == in.DiskStop.Reason.String()
+	return in.StoppedForDisk() && in.Status.State == Failed && in.Status.Reason == in.DiskStop.Reason.String()
 }
 
 // DiscardsLayer reports whether the instance's stop also removes its Docker container.
 func (in *Instance) DiscardsLayer() bool { return in.StoppedForDisk() && in.DiskStop.Discard }
 
 // vacates reports whether the pending action already removes the Docker container.
-func (in *Instance) vacates() bool { return in.Pending() && (in.Action == Delete || in.Action == Move) }
+func (in *Instance) vacates() bool {
+	return in.Status.Pending() && (in.Status.Action == Delete || in.Status.Action == Move)
+}
 
 // stopForDisk applies to any instance, in any state. MaxPending does not apply, because the disk cannot wait.
 func (in *Instance) stopForDisk(tx *Tx, reason msg.Text, discard bool, at time.Time) error {
-	if in.Pending() {
+	if in.Status.Pending() {
 		if err := endAction(tx, in, EventCancel, at); err != nil {
 			return err
 		}
 	}
 	in.goal(Stop, "", at)
-	in.Retries, in.DiskStop = 0, &DiskStop{Generation: in.Generation, Reason: reason, Discard: discard}
-	e := in.Event(eventID("disk", in.ID, strconv.FormatUint(in.Generation, 10), at.Format(time.RFC3339Nano)),
+	in.Status.Retries, in.DiskStop = 0, &DiskStop{Generation: in.Status.Generation, Reason: reason, Discard: discard}
+	e := in.Event(eventID("disk", in.ID, strconv.FormatUint(in.Status.Generation, 10), at.Format(time.RFC3339Nano)),
 		"container_disk_stop", msg.New("stop container {container} because of its disk usage. %s", reason), at)
 	e.Status = EventOK
 	line := LogEntry{Time: at, Level: Severe, Process: ProcessTask, Text: reason.String()}
@@ -57,8 +59,8 @@ func (in *Instance) stopForDisk(tx *Tx, reason msg.Text, discard bool, at time.T
 
 // endDiskStop shows a completed stop as a failure, so that every page and client reports its reason.
 func (in *Instance) endDiskStop(tx *Tx) {
-	if in.StoppedForDisk() && in.State != Failed {
-		in.State = Failed
+	if in.StoppedForDisk() && in.Status.State != Failed {
+		in.Status.State = Failed
 		in.explain(tx, in.DiskStop.Reason)
 	}
 }

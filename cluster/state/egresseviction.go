@@ -24,8 +24,8 @@ func (tx *Tx) RestrictsEgress() (bool, error) {
 // MayHaveProcesses reports whether the instance runs or is paused on its host, or the host has begun to start it, and
 // no pending action ends that.
 func (in *Instance) MayHaveProcesses() bool {
-	alive := in.State == Running || in.State == Restarting || in.State == Paused
-	return in.Node != "" && in.Active() && !in.vacates() && (alive || in.Starting() && in.ReportSeq > 0)
+	alive := in.Status.State == Running || in.Status.State == Restarting || in.Status.State == Paused
+	return in.Node != "" && in.Status.Active() && !in.vacates() && (alive || in.Status.Starting() && in.ReportSeq > 0)
 }
 
 // InstanceEvicted takes an instance of a restricted project off a host that cannot enforce egress policies. It
@@ -45,7 +45,7 @@ type InstanceEvicted struct {
 
 func (c *InstanceEvicted) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.Instance(c.Instance)
-	if err != nil || !ok || in.Generation != c.Generation || in.Node != c.Node || !in.MayHaveProcesses() {
+	if err != nil || !ok || in.Status.Generation != c.Generation || in.Node != c.Node || !in.MayHaveProcesses() {
 		return false, err
 	}
 	if policy, err := tx.EgressOf(in.Project); err != nil || !policy.Restricted {
@@ -55,14 +55,14 @@ func (c *InstanceEvicted) apply(tx *Tx) (any, error) {
 		return false, err
 	}
 	action, text := c.outcome(&in)
-	repeated := in.Action == action && in.ActionUser == ""
+	repeated := in.Status.Action == action && in.Status.ActionUser == ""
 	in.goal(action, "", c.At)
-	in.Retries = 0
+	in.Status.Retries = 0
 	line := LogEntry{Time: c.At, Level: Warning, Process: ProcessTask, Text: text.String()}
 	if repeated { // a host that keeps failing must not flood the timeline and the owners' inboxes
 		return true, errors.Join(in.log(tx, line), in.execute(tx, false))
 	}
-	e := in.Event(eventID("evicted", in.ID, strconv.FormatUint(in.Generation, 10), c.At.Format(time.RFC3339Nano)),
+	e := in.Event(eventID("evicted", in.ID, strconv.FormatUint(in.Status.Generation, 10), c.At.Format(time.RFC3339Nano)),
 		"container_evicted", msg.New("evict container {container} from its Docker host. %s", text), c.At)
 	e.Status = EventOK
 	if action == Stop {

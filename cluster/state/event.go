@@ -120,7 +120,7 @@ func (c *Container) Event(id, name string, description msg.Text, at time.Time) E
 		Description:    description.String(),
 		DescriptionMsg: description,
 		Status:         EventOK,
-		Objects:        []EventObject{{Label: "container", Name: c.Title, Model: "Container", ID: c.ID}},
+		Objects:        []EventObject{{Label: "container", Name: c.Spec.Title, Model: "Container", ID: c.ID}},
 	}
 }
 

@@ -69,7 +69,7 @@ func (g *generator) instance() Instance {
 		c = g.instanceWith(func(*Instance) bool { return true })
 	}
 	if g.oneIn(20) {
-		c.Generation--
+		c.Status.Generation--
 	}
 	return c
 }
@@ -92,7 +92,7 @@ func (g *generator) relateContainers(v any) {
 		c.Container, c.Seen, c.Secrets = old.ID, old.ModifiedAt, old.Secrets
 		// Below level 5, changing the mode while instances are being removed can leave them without a container.
 		keepMode := g.tx.FeatureLevel() < 5 && g.tx.count(bucketPools, key(old.ID, ""), 1) > 0
-		if old.Tag, old.Title = c.Spec.Tag, c.Spec.Title; g.oneIn(2) || keepMode {
+		if old.Spec.Tag, old.Spec.Title = c.Spec.Tag, c.Spec.Title; g.oneIn(2) || keepMode {
 			c.Spec = old.Spec
 		}
 		if c.Restores != 0 && !g.awkward {
@@ -116,7 +116,7 @@ func (g *generator) relateContainers(v any) {
 		require.NoError(g.t, err)
 		c.Instance, c.User = s.Instance, user
 	case *InstanceReclaimed:
-		in := g.instanceWith(func(in *Instance) bool { return in.SeatsPerInstance() > 0 })
+		in := g.instanceWith(func(in *Instance) bool { return in.Spec.SeatsPerInstance() > 0 })
 		c.Instance, c.Container = in.ID, oneOf(g, "", in.Container)
 	case *InstanceClosed:
 		c.Instance = g.anyKey(bucketLeaving)
@@ -126,26 +126,26 @@ func (g *generator) relateContainers(v any) {
 		c.Container = cmp.Or(oneOf(g, ids...), c.Container)
 	case *ContainerPlaced:
 		one := g.instance()
-		c.Container, c.Generation = one.ID, one.Generation
+		c.Container, c.Generation = one.ID, one.Status.Generation
 	case *ContainerReported:
 		one := g.instance()
-		c.Container, c.Node, c.Generation, c.Seq = one.ID, cmp.Or(one.Node, "missing"), one.Generation, one.ReportSeq+1
-		if !one.Pending() {
+		c.Container, c.Node, c.Generation, c.Seq = one.ID, cmp.Or(one.Node, "missing"), one.Status.Generation, one.ReportSeq+1
+		if !one.Status.Pending() {
 			c.Generation, c.DockerID = 0, one.DockerID
-		} else if want, ok := map[Action]State{Stop: Exited, Pause: Paused, Delete: Deleted}[one.Action]; !g.oneIn(3) {
+		} else if want, ok := map[Action]State{Stop: Exited, Pause: Paused, Delete: Deleted}[one.Status.Action]; !g.oneIn(3) {
 			if c.State = Running; ok {
 				c.State = want
 			}
 		}
 	case *ContainerLost:
 		one := g.instance()
-		c.Container, c.Generation, c.From = one.ID, one.Generation, cmp.Or(one.Node, "missing")
+		c.Container, c.Generation, c.From = one.ID, one.Status.Generation, cmp.Or(one.Node, "missing")
 	case *ContainerMoveRequested:
 		one := g.instance()
-		c.Container, c.Generation = one.ID, one.Generation
+		c.Container, c.Generation = one.ID, one.Status.Generation
 	case *InstanceEvicted:
 		one := g.instanceWith((*Instance).MayHaveProcesses)
-		c.Instance, c.Generation, c.Node = one.ID, one.Generation, one.Node
+		c.Instance, c.Generation, c.Node = one.ID, one.Status.Generation, one.Node
 	case *BlockedAttempts:
 		one := g.instance()
 		c.Instance, c.Project, c.Node = one.ID, one.Project, one.Node
@@ -154,17 +154,17 @@ func (g *generator) relateContainers(v any) {
 			c.Addresses = map[string][]string{g.anyKey(bucketNodes): oneOf(g, nil, []string{"192.0.2.1"})}
 		}
 	case *ActionScheduled:
-		one := oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachUnit), func(u Unit) bool { return u.Pending() })...).Workload
-		if in := g.instanceWith(func(c *Instance) bool { return !c.Pending() }); g.oneIn(2) {
-			one.ID, one.Status = in.ID, in.Status
+		one := oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachUnit), func(u Unit) bool { return u.Status().Pending() })...).Workload
+		if in := g.instanceWith(func(c *Instance) bool { return !c.Status.Pending() }); g.oneIn(2) {
+			one.ID, *one.Status() = in.ID, in.Status
 		}
-		c.Container, c.Generation, c.Seen, c.Retry = one.ID, one.Generation, one.State, g.oneIn(2)
+		c.Container, c.Generation, c.Seen, c.Retry = one.ID, one.Status().Generation, one.Status().State, g.oneIn(2)
 	case *RetriesForgiven:
-		one := g.instanceWith(func(c *Instance) bool { return c.Retries > 0 })
-		c.Container, c.Generation = one.ID, one.Generation
+		one := g.instanceWith(func(c *Instance) bool { return c.Status.Retries > 0 })
+		c.Container, c.Generation = one.ID, one.Status.Generation
 	case *RetriesGivenUp:
-		one := g.instanceWith((*Instance).Differs)
-		c.Container, c.Generation = one.ID, one.Generation
+		one := g.instanceWith(func(in *Instance) bool { return in.Status.Differs() })
+		c.Container, c.Generation = one.ID, one.Status.Generation
 	case *LogAppended:
 		one := g.instance()
 		c.Container, c.Node, c.From = one.ID, one.Node, Cursor{}
@@ -202,7 +202,7 @@ func (g *generator) relateContainers(v any) {
 			s := &c.Samples[i]
 			s.Volume, s.Users, s.Bytes = VolumeRef{}, []DiskUser{{one.ID, one.DockerID}}, int64(g.IntN(1<<30))
 			if g.oneIn(2) {
-				s.Volume = VolumeRef{one.Project, oneOf(g, one.Volumes...).Name}
+				s.Volume = VolumeRef{one.Project, oneOf(g, one.Spec.Volumes...).Name}
 			}
 		}
 	case *VolumeGivenUp:
@@ -305,7 +305,7 @@ func (g *generator) relateContent(v any) {
 		c.ID, c.Kind = oci.BlobOf([]byte{byte(g.IntN(3))}).Digest, oneOf(g, CodeBundle, DependenciesBundle)
 	case *DependenciesChosen:
 		one := g.instance()
-		c.Instance, c.Dependencies.Generation = one.ID, one.Generation
+		c.Instance, c.Dependencies.Generation = one.ID, one.Status.Generation
 		c.Dependencies.Bundle = anyRecord[Bundle](g, bucketBundles).ID
 	case *VersionPublished:
 		app := oneOf(g, allOf(g.t, g.tx.EachContainer)...)

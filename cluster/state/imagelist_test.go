@@ -121,7 +121,7 @@ func TestOnlyAllowedImagesAreTakenAndStarted(t *testing.T) {
 	f.made("idle", nil)
 	update := func(id, repository, title string) state.Result {
 		c, _ := f.container(id)
-		c.Repository, c.Title = repository, title
+		c.Spec.Repository, c.Spec.Title = repository, title
 		return f.apply(&state.ContainerUpdated{Container: id, Spec: c.Spec, Seen: c.ModifiedAt, Time: t0})
 	}
 	f.must(&state.ImageAllowListSet{Patterns: []string{"registry.example.org/**", "rstudio"}})
@@ -141,7 +141,7 @@ func TestOnlyAllowedImagesAreTakenAndStarted(t *testing.T) {
 	require.Equal(t, fault.Conflict, fault.CodeOf(err))
 	require.ErrorContains(t, err, "no longer allowed on this site")
 	idle, _ := f.container("idle")
-	require.False(t, idle.Pending())
+	require.False(t, idle.Status.Pending())
 	require.Error(t, update("good", "nginx", "Good").Err, "no other image that isn't allowed")
 	require.NoError(t, update("idle", "nginx", "Other title").Err, "what doesn't start may be renamed")
 	require.NoError(t, update("idle", "rstudio", "Other title").Err)
@@ -163,10 +163,10 @@ func TestOnlyAllowedImagesAreTakenAndStarted(t *testing.T) {
 		StartedAt: t0,
 	})
 	runs, _ := f.container("runs")
-	require.Equal(t, state.Exited, runs.State)
+	require.Equal(t, state.Exited, runs.Status.State)
 	wanted := &state.ActionScheduled{
 		Container:  "runs",
-		Generation: runs.Generation,
+		Generation: runs.Status.Generation,
 		Seen:       state.Exited,
 		Action:     state.Start,
 		Retry:      true,

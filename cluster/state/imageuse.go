@@ -60,18 +60,18 @@ func (tx *Tx) ImageUseOf(project string) (use ImageUse, err error) {
 		if err != nil {
 			return use, err
 		}
-		if titles[c.ID] = c.Title; c.Version == nil { // a version never resolves the name
-			use.Names[fullImage(c.Image())] = c.Title
+		if titles[c.ID] = c.Spec.Title; c.Version == nil { // a version never resolves the name
+			use.Names[fullImage(c.Spec.Image())] = c.Spec.Title
 		}
-		add(c.ID, "", c.Image(), c.Used, c.Pinned, current.Resolved)
+		add(c.ID, "", c.Spec.Image(), c.Status.Used, c.Status.Pinned, current.Resolved)
 	}
 	for _, in := range instances {
-		add(in.Container, in.Node, in.Image(), in.Used, in.Pinned)
-		if in.underWay() { // it may still run an image that its settings no longer name
-			add(in.Container, in.Node, in.Used.Name, in.Used)
+		add(in.Container, in.Node, in.Spec.Image(), in.Status.Used, in.Status.Pinned)
+		if in.Status.underWay() { // it may still run an image that its settings no longer name
+			add(in.Container, in.Node, in.Status.Used.Name, in.Status.Used)
 		}
-		if _, exact := in.ExactImage(); !exact && in.Pending() && in.Starting() {
-			use.starting[fullImage(in.Image())] = true
+		if _, exact := in.ExactImage(); !exact && in.Status.Pending() && in.Status.Starting() {
+			use.starting[fullImage(in.Spec.Image())] = true
 		}
 	}
 	return use, nil

@@ -125,9 +125,9 @@ func TestAnOriginalMovesIn(t *testing.T) {
 		return errors.Join(err, err2, err3, err4)
 	})
 	c, _ := f.container("c1")
-	require.Equal(t, state.Initial, c.State)
-	require.False(t, c.Differs() || c.Pending(), "nothing is begun")
-	require.Equal(t, state.Start, c.Action)
+	require.Equal(t, state.Initial, c.Status.State)
+	require.False(t, c.Status.Differs() || c.Status.Pending(), "nothing is begun")
+	require.Equal(t, state.Start, c.Status.Action)
 
 	t.Log("what is here already counts as having come")
 	result = f.must(moved(state.Imported{Roles: []state.RoleAssignment{

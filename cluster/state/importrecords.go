@@ -232,10 +232,10 @@ func (r *importRun) container(in *FlatContainer) error {
 	if err != nil || !ok || p.Type != TypeProject || p.Deleting {
 		return orNotFound(err, "The project does not exist.")
 	}
-	c.Title = r.freeTitle(c.ID, c.Title, spec.MaxTitle, func(title string) bool {
+	c.Spec.Title = r.freeTitle(c.ID, c.Spec.Title, spec.MaxTitle, func(title string) bool {
 		return tx.raw(bucketTitles, key(c.Project, title)) == nil
 	})
-	if err := c.Validate(tx.FeatureLevel()); err != nil {
+	if err := c.Spec.Validate(tx.FeatureLevel()); err != nil {
 		return err
 	}
 	if err := tx.checkSecrets(c.Secrets); err != nil {

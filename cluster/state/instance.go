@@ -13,11 +13,11 @@ type Instance struct {
 	ID, Container, Project string
 	// Revision is the number of the revision that the instance runs, or 0 below feature level Revisions.
 	Revision uint64
-	// Spec is loaded from the revision, and Secrets from the container.
-	spec.Spec `cbor:"-"`
-	Secrets   map[string][]byte `cbor:"-"`
-	// Volumes hides Spec.Volumes. In its names, spec.UserPlaceholder is replaced.
-	Volumes []spec.VolumeMount `cbor:",omitempty"`
+	// Spec is loaded from the revision, except for Volumes. Those are the volumes that this instance mounts, with
+	// spec.UserPlaceholder replaced.
+	Spec spec.Spec `cbor:"-"`
+	// Secrets are loaded from the container.
+	Secrets map[string][]byte `cbor:"-"`
 	// Visitor is the ID of a per-user instance's user.
 	Visitor string `cbor:",omitempty"`
 	// Values are the parameter values that the instance was started with.
@@ -32,7 +32,7 @@ type Instance struct {
 	// An instance that is being replaced gets no new visitors from LeavingSince, and no requests from ClosedSince.
 	LeavingSince, ClosedSince time.Time `cbor:",omitzero"`
 
-	Status
+	Status Status `cbor:"-"` // see instanceRecord
 	// Node is the ID of the Docker host, if the instance is placed.
 	Node string `cbor:",omitempty"`
 	// Placement increases with each choice of a host. A Docker container with a lower one is an orphan.
@@ -58,28 +58,32 @@ func (in *Instance) Interchangeable() bool { return in.InPool() && in.Visitor ==
 
 // Serves reports whether the instance can take requests. During a restart it can, until its Docker container is replaced.
 func (in *Instance) Serves() bool {
-	return in.State == Running && in.DockerID != "" && (!in.Pending() || in.Action == Restart) && !in.FormerValues
+	return in.Status.State == Running && in.DockerID != "" && (!in.Status.Pending() || in.Status.Action == Restart) && !in.FormerValues
 }
 
 // Live reports whether the instance runs with its Values, or has an action pending.
-func (in *Instance) Live() bool { return in.Pending() || in.underWay() && !in.FormerValues }
+func (in *Instance) Live() bool {
+	return in.Status.Pending() || in.Status.underWay() && !in.FormerValues
+}
 
 // Hangs reports whether the app runs and fails its health check, with no action pending.
-func (in *Instance) Hangs() bool { return in.hangs(&in.Spec) }
+func (in *Instance) Hangs() bool { return in.Status.hangs(&in.Spec) }
 
 // answers tells whether an instance has shown that it can serve visitors.
-func (in *Instance) answers() bool { return in.Serves() && !in.Silent && in.Closed == nil }
+func (in *Instance) answers() bool { return in.Serves() && !in.Status.Silent && in.Closed == nil }
 
 // ending tells whether an instance gets no new visitors any more.
 func (in *Instance) ending() bool {
-	return !in.LeavingSince.IsZero() || in.Action == Delete && in.Pending()
+	return !in.LeavingSince.IsZero() || in.Status.Action == Delete && in.Status.Pending()
 }
 
-func (in *Instance) resolvedSpec() spec.Spec {
-	s := in.Spec
-	s.Volumes = in.Volumes
-	return s
+// setSpec replaces the settings, but keeps the instance's volumes.
+func (in *Instance) setSpec(s spec.Spec) {
+	s.Volumes = in.Spec.Volumes
+	in.Spec = s
 }
+
+func (in *Instance) status() *Status { return &in.Status }
 
 func (in *Instance) supports(a Action) bool {
 	return (a != Stop && a != Pause || !in.Interchangeable()) && (!in.Trial || a == Stop || a == Delete)
@@ -94,14 +98,14 @@ func (in *Instance) goal(a Action, user string, at time.Time) {
 }
 
 func (in *Instance) execute(tx *Tx, _ bool) error {
-	return errors.Join(in.save(tx), tx.reconcile(in.Container, in.ActionAt))
+	return errors.Join(in.save(tx), tx.reconcile(in.Container, in.Status.ActionAt))
 }
 
 func (in *Instance) discard(tx *Tx, user string, at time.Time) error {
 	switch {
 	case in.unplaced():
 		return in.remove(tx)
-	case in.deleting():
+	case in.Status.deleting():
 		return nil
 	}
 	in.goal(Delete, user, at)
@@ -137,9 +141,9 @@ func (tx *Tx) reindexInstance(id string, in *Instance) error {
 	tx.touch(TopicContainer(in.Container))
 	tx.touch(TopicContainers)
 	tx.touchContents(in.Project)
-	if in.Pending() != old.Pending() || in.Generation != old.Generation {
+	if in.Status.Pending() != old.Status.Pending() || in.Status.Generation != old.Status.Generation {
 		tx.touch(TopicPending)
-		if in.Pending() {
+		if in.Status.Pending() {
 			err = tx.putRaw(bucketPending, []byte(id), []byte{})
 		} else {
 			err = tx.delete(bucketPending, []byte(id))
@@ -163,10 +167,10 @@ func (in *Instance) remove(tx *Tx) error {
 	err = errors.Join(tx.deleteInstance(in.ID), tx.delete(bucketPools, key(in.Container, in.ID)),
 		tx.delete(bucketBusy, id), tx.delete(bucketLeaving, id), tx.removeLog(in.ID),
 		tx.leaveSeats(in.Container, func(s seat) bool { return s.Instance == in.ID }))
-	if err != nil || !exists || !c.deleting() {
+	if err != nil || !exists || !c.Status.deleting() {
 		return err
 	}
-	return c.removeIfUnused(tx, in.ActionAt)
+	return c.removeIfUnused(tx, in.Status.ActionAt)
 }
 
 // Instance returns an instance by ID.

@@ -35,8 +35,8 @@ func (f *fixture) runs(id string) {
 	f.Helper()
 	own, ok := f.instance(id)
 	require.True(f, ok)
-	f.must(&state.ContainerPlaced{Container: id, Generation: own.Generation, Node: "n1"})
-	f.must(&state.ContainerReported{Container: id, Node: "n1", Generation: own.Generation, Seq: 1, Done: true,
+	f.must(&state.ContainerPlaced{Container: id, Generation: own.Status.Generation, Node: "n1"})
+	f.must(&state.ContainerReported{Container: id, Node: "n1", Generation: own.Status.Generation, Seq: 1, Done: true,
 		State: state.Running, DockerID: "docker of " + id, ImageID: "sha256:1", Time: t0})
 }
 
@@ -45,8 +45,8 @@ func (f *fixture) gone(id string) {
 	f.Helper()
 	own, ok := f.instance(id)
 	require.True(f, ok)
-	require.Equal(f, state.Delete, own.Action)
-	f.must(&state.ContainerReported{Container: id, Node: "n1", Generation: own.Generation, Seq: 1, Done: true,
+	require.Equal(f, state.Delete, own.Status.Action)
+	f.must(&state.ContainerReported{Container: id, Node: "n1", Generation: own.Status.Generation, Seq: 1, Done: true,
 		State: state.Deleted, Time: t0})
 }
 
@@ -78,11 +78,11 @@ func TestInstanceWanted(t *testing.T) {
 	})
 	own := f.must(wanted("u1")).(state.Instance)
 	require.Equal(t, "c1", own.Container)
-	require.Equal(t, []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "work-u1", Path: "/work"}}, own.Volumes)
-	require.True(t, own.Pending())
+	require.Equal(t, []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "work-u1", Path: "/work"}}, own.Spec.Volumes)
+	require.True(t, own.Status.Pending())
 	c, _ := f.container("c1")
-	require.Equal(t, state.Running, c.State, "the app is open")
-	require.False(t, c.Pending(), "no Docker host has anything to do for it")
+	require.Equal(t, state.Running, c.Status.State, "the app is open")
+	require.False(t, c.Status.Pending(), "no Docker host has anything to do for it")
 	_, isContainer := f.container("i-u1")
 	require.False(t, isContainer, "people see one container")
 
@@ -107,7 +107,7 @@ func TestInstanceWanted_AfterAFailure(t *testing.T) {
 		State: state.Failed, Time: t0})
 	own := f.must(wanted("u1")).(state.Instance)
 	require.Equal(t, "i-u1", own.ID)
-	require.True(t, own.Pending(), "it is tried again")
+	require.True(t, own.Status.Pending(), "it is tried again")
 }
 
 func TestInstanceWanted_Refused(t *testing.T) {
@@ -159,8 +159,8 @@ func TestActionsOnOwnInstances(t *testing.T) {
 			}
 			f.must(act)
 			c, _ := f.container("c1")
-			require.Equal(t, want, c.State)
-			require.False(t, c.Pending())
+			require.Equal(t, want, c.Status.State)
+			require.False(t, c.Status.Pending())
 			require.Equal(t, []string{"i-u1"}, f.instances(), "the other one was nowhere yet")
 			f.gone("i-u1")
 			require.Empty(t, f.instances())
@@ -186,7 +186,7 @@ func TestDeletingAContainerWithOwnInstances(t *testing.T) {
 			f.must(command)
 			c, there := f.container("c1")
 			require.True(t, there, "it is there as long as a Docker host has something of it")
-			require.Equal(t, "deleting", c.Shown().String())
+			require.Equal(t, "deleting", c.Status.Shown().String())
 			f.refused(fault.Conflict, wanted("u2"))
 			f.gone("i-u1")
 			_, there = f.container("c1")
@@ -215,14 +215,14 @@ func TestUpdatingAContainerWithOwnInstances(t *testing.T) {
 	}
 	f.must(update(func(s *spec.Spec) { s.InactivityMinutes = 20 }))
 	own, _ := f.instance("i-u1")
-	require.Equal(t, 20, own.InactivityMinutes)
-	require.False(t, own.Pending(), "it goes on")
+	require.Equal(t, 20, own.Spec.InactivityMinutes)
+	require.False(t, own.Status.Pending(), "it goes on")
 
 	f.refused(fault.Invalid, update(func(s *spec.Spec) { s.Instances = "" }))
 
 	f.must(update(func(s *spec.Spec) { s.ReservedMilliCPUs = 700 }))
 	own, _ = f.instance("i-u1")
-	require.Equal(t, state.Delete, own.Action)
+	require.Equal(t, state.Delete, own.Status.Action)
 	f.gone("i-u1")
 	require.Zero(t, f.usage("n1"), "what it took by its old definition is free")
 }
@@ -234,7 +234,7 @@ func TestAContainerChangesItsInstances(t *testing.T) {
 	f.placed("c1", nil)
 	change := func(to spec.Mode) *state.ContainerUpdated {
 		c, _ := f.container("c1")
-		c.Instances = to
+		c.Spec.Instances = to
 		return &state.ContainerUpdated{Container: "c1", Spec: c.Spec, Seen: c.ModifiedAt, Time: c.ModifiedAt.Add(1)}
 	}
 	f.refused(fault.Invalid, change(spec.PerUser))
@@ -249,7 +249,7 @@ func TestAContainerChangesItsInstances(t *testing.T) {
 	f.must(change(""))
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Start, User: "ana", Time: t0})
 	c, _ = f.container("c1")
-	require.True(t, c.Pending(), "a Docker host is to start it")
+	require.True(t, c.Status.Pending(), "a Docker host is to start it")
 }
 
 func TestVolumesOfVisitorsStay(t *testing.T) {

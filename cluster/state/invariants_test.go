@@ -127,7 +127,7 @@ func (in invariants) containers() {
 	indexed(in, bucketPools, all, func(c Instance) []byte { return keyIf(c.InPool(), c.Container, c.ID) })
 	indexed(in, bucketPlaced, all, func(c Instance) []byte { return keyIf(c.Node != "", c.Node, c.ID) })
 	indexed(in, bucketSuspendable, all, func(c Instance) []byte { return keyIf(c.suspendable(), c.Node, c.ID) })
-	indexed(in, bucketPending, all, func(c Instance) []byte { return keyIf(c.Pending(), c.ID) })
+	indexed(in, bucketPending, all, func(c Instance) []byte { return keyIf(c.Status.Pending(), c.ID) })
 	for _, c := range recordsOf[FlatContainer](in, in.tx, bucketFlatInstances) {
 		require.Empty(in, c.Secrets, "key rotation would miss the secrets of an instance")
 	}
@@ -139,7 +139,7 @@ func (in invariants) containers() {
 	}
 	usage, used := make(map[string]Usage), make(map[string]Used)
 	for _, c := range all {
-		require.LessOrEqual(in, c.DoneGeneration, c.Generation)
+		require.LessOrEqual(in, c.Status.DoneGeneration, c.Status.Generation)
 		for _, scope := range []string{c.Project, quotaSite} {
 			used[scope] = used[scope].plus(1, c.used())
 		}
@@ -147,10 +147,10 @@ func (in invariants) containers() {
 			continue
 		}
 		u := usage[c.Node]
-		if u.Placed++; c.Active() {
+		if u.Placed++; c.Status.Active() {
 			u.Active++
-			u.MilliCPUs += c.ReservedMilliCPUs
-			u.MemoryBytes += c.ReservedMemory
+			u.MilliCPUs += c.Spec.ReservedMilliCPUs
+			u.MemoryBytes += c.Spec.ReservedMemory
 		}
 		usage[c.Node] = u
 	}
@@ -163,7 +163,7 @@ func (in invariants) separateRecords(containers []Container, instances []Instanc
 	indexed(in, bucketInstances, instances, func(c Instance) []byte { return key(c.ID) })
 	for _, c := range containers {
 		require.Equal(in, in.tx.lastRevision(c.ID), c.Revision, "the newest revision is the current one")
-		require.Equal(in, c.Mode() == "", c.Primary != nil)
+		require.Equal(in, c.Spec.Mode() == "", c.Primary != nil)
 		if v := c.Version; v != nil {
 			require.EqualValues(in, 1, c.Revision, "a version never changes")
 			require.Equal(in, v.Withdrawn, in.tx.raw(bucketTombstones, []byte(c.ID)) != nil)
@@ -173,7 +173,7 @@ func (in invariants) separateRecords(containers []Container, instances []Instanc
 		}
 		if p := c.Primary; p != nil && (p.Trial || !c.Deployment.Trying()) {
 			require.Equal(in, c.Revision, p.Revision)
-			require.True(in, slices.Equal(c.Volumes, p.Volumes))
+			require.True(in, slices.Equal(c.Spec.Volumes, p.Spec.Volumes))
 		}
 		in.deployment(&c)
 	}
@@ -210,7 +210,7 @@ func (in invariants) deployment(c *Container) {
 		}
 	}
 	if p := c.Primary; p != nil && !p.Trial && d.Trying() {
-		require.Empty(in, slices.Concat(p.Volumes, c.Volumes), "two instances share a volume")
+		require.Empty(in, slices.Concat(p.Spec.Volumes, c.Spec.Volumes), "two instances share a volume")
 	}
 	require.True(in, c.StandIn == "" || c.Primary != nil)
 }

@@ -32,5 +32,5 @@ func TestLevelOf_WhatVersion090Lacks(t *testing.T) {
 	c.Bar = true
 	f.must(&state.ContainerCreated{Container: c})
 	stored, _ := f.container("c1")
-	require.True(t, stored.Bar)
+	require.True(t, stored.Spec.Bar)
 }

@@ -11,7 +11,7 @@ import (
 
 var (
 	bucketContainers = bucket("container_records") // container id → Container
-	bucketInstances  = bucket("instance_records")  // instance id → Instance
+	bucketInstances  = bucket("instance_records")  // instance id → instanceRecord
 )
 
 // layout maps containers, revisions and instances to records. Commands use the same types at every feature level, and
@@ -58,6 +58,20 @@ func (l separateLayout) revision(container string, number uint64) (Revision, err
 	return r, err
 }
 
+// instanceRecord is the stored form of an Instance. The keys of its status are at the top level.
+type instanceRecord struct {
+	Instance
+	Status
+	Volumes []spec.VolumeMount `cbor:",omitempty"`
+}
+
+// storedInstance returns an instance without what its revision and its container provide.
+func (l separateLayout) storedInstance(id string) (Instance, bool, error) {
+	r, ok, err := get[instanceRecord](l.tx, bucketInstances, []byte(id))
+	r.Instance.Status, r.Instance.Spec.Volumes = r.Status, r.Volumes
+	return r.Instance, ok, err
+}
+
 func (l separateLayout) container(id string) (Container, bool, error) {
 	c, ok, err := get[Container](l.tx, bucketContainers, []byte(id))
 	if err != nil || !ok {
@@ -68,24 +82,25 @@ func (l separateLayout) container(id string) (Container, bool, error) {
 		return c, false, err
 	}
 	c.Spec = r.Spec
-	in, ok, err := get[Instance](l.tx, bucketInstances, []byte(id))
+	in, ok, err := l.storedInstance(id)
 	if ok {
 		if in.Revision != c.Revision { // during a trial
 			r, err = l.revision(id, in.Revision)
 		}
-		in.Spec, in.Secrets = r.Spec, c.secretsFor(&in)
+		in.setSpec(r.Spec)
+		in.Secrets = c.secretsFor(&in)
 		c.Primary, c.Status = &in, in.Status
 	}
 	return c, true, err
 }
 
 func (l separateLayout) instance(id string) (Instance, bool, error) {
-	in, ok, err := get[Instance](l.tx, bucketInstances, []byte(id))
+	in, ok, err := l.storedInstance(id)
 	if err != nil || !ok {
 		return in, false, err
 	}
 	r, err := l.revision(in.Container, in.Revision)
-	if in.Spec = r.Spec; err != nil || len(in.SecretKeys) == 0 && in.RegistryUser == "" {
+	if in.setSpec(r.Spec); err != nil || len(in.Spec.SecretKeys) == 0 && in.Spec.RegistryUser == "" {
 		return in, err == nil, err
 	}
 	c, _, err := get[Container](l.tx, bucketContainers, []byte(in.Container))
@@ -108,19 +123,19 @@ func (l separateLayout) putContainer(c *Container) error {
 }
 
 func (l separateLayout) putInstance(in *Instance) error {
-	return l.tx.put(bucketInstances, []byte(in.ID), in)
+	return l.tx.put(bucketInstances, []byte(in.ID), &instanceRecord{*in, in.Status, in.Spec.Volumes})
 }
 
 func (l separateLayout) revise(c, before *Container, next Revision) error {
 	if len(next.NewSecrets) == 0 && next.Restores == 0 && sameSettings(&c.Spec, &before.Spec) {
 		return nil
 	}
-	pullsFirst := c.PullPolicy == spec.PullAlways && (c.Starting() || !c.Active())
+	pullsFirst := c.Spec.PullPolicy == spec.PullAlways && (c.Status.Starting() || !c.Status.Active())
 	switch {
-	case c.Pinned.ID != "":
-		next.Resolved = c.Pinned
-	case c.Used.resolves(&c.Spec) && !pullsFirst:
-		next.Resolved = c.Used
+	case c.Status.Pinned.ID != "":
+		next.Resolved = c.Status.Pinned
+	case c.Status.Used.resolves(&c.Spec) && !pullsFirst:
+		next.Resolved = c.Status.Used
 	}
 	from, _, err := l.tx.Revision(c.ID, cmp.Or(next.Restores, before.Revision))
 	if err != nil {
@@ -134,8 +149,9 @@ func (l separateLayout) revise(c, before *Container, next Revision) error {
 func (l separateLayout) updatePool(c *Container) error {
 	pool, err := l.tx.PoolOf(c.ID)
 	for _, in := range pool {
-		if in.Round == c.Round && in.Action != Delete && (in.Revision != c.Revision || in.Pinned != c.Pinned) {
-			in.Revision, in.Spec, in.Pinned = c.Revision, c.Spec, c.Pinned
+		if in.Round == c.Round && in.Status.Action != Delete && (in.Revision != c.Revision || in.Status.Pinned != c.Status.Pinned) {
+			in.Revision, in.Status.Pinned = c.Revision, c.Status.Pinned
+			in.setSpec(c.Spec)
 			err = errors.Join(err, in.save(l.tx))
 		}
 	}
@@ -153,17 +169,17 @@ func (l separateLayout) recordImage(in *Instance, at time.Time) error {
 	switch {
 	case err != nil:
 	case r.Resolved.ID == "":
-		r.Resolved, r.Dependencies = in.Used, cmp.Or(dependencies, r.Dependencies)
+		r.Resolved, r.Dependencies = in.Status.Used, cmp.Or(dependencies, r.Dependencies)
 		err = r.save(l.tx, c.ID)
-	case dependencies != "" && r.Resolved.same(in.Used):
+	case dependencies != "" && r.Resolved.same(in.Status.Used):
 		r.Dependencies = dependencies
 		err = r.save(l.tx, c.ID)
 	}
 	if err != nil || c.Deployment.serving() != nil && !in.Trial || !c.scaler().adoptImage(in) {
 		return err
 	}
-	if !r.Resolved.same(in.Used) && c.Version == nil { // hosts can have different IDs for a version's pinned image
-		next := Revision{Resolved: in.Used, Dependencies: dependencies, User: c.ActionUser, Time: at}
+	if !r.Resolved.same(in.Status.Used) && c.Version == nil { // hosts can have different IDs for a version's pinned image
+		next := Revision{Resolved: in.Status.Used, Dependencies: dependencies, User: c.Status.ActionUser, Time: at}
 		err = errors.Join(c.addRevision(l.tx, next), c.scaler().update(l.tx, false))
 		if in.Revision = c.Revision; in.Trial {
 			c.Deployment.Revision = c.Revision

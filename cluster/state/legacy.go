@@ -64,7 +64,7 @@ func (l flatLayout) container(id string) (Container, bool, error) {
 
 func (l flatLayout) instance(id string) (Instance, bool, error) {
 	in, ok, err := l.addressed(id)
-	if !in.InPool() && in.Mode() != "" {
+	if !in.InPool() && in.Spec.Mode() != "" {
 		return Instance{}, false, err
 	}
 	return in, ok, err
@@ -106,7 +106,7 @@ func (l flatLayout) putInstance(in *Instance) error {
 }
 
 func (l flatLayout) revise(c, before *Container, next Revision) (err error) {
-	if l.tx.FeatureLevel() < settingsHistory || len(next.NewSecrets) == 0 && len(c.Changed(&before.Spec)) == 0 {
+	if l.tx.FeatureLevel() < settingsHistory || len(next.NewSecrets) == 0 && len(c.Spec.Changed(&before.Spec)) == 0 {
 		return nil
 	}
 	if first := before.firstRevision(); l.tx.lastRevision(c.ID) == 0 {
@@ -119,7 +119,7 @@ func (l flatLayout) revise(c, before *Container, next Revision) (err error) {
 func (l flatLayout) updatePool(c *Container) error {
 	pool, err := l.tx.PoolOf(c.ID)
 	for _, in := range pool {
-		in.Spec = c.Spec
+		in.setSpec(c.Spec)
 		err = errors.Join(err, in.save(l.tx),
 			l.edit(bucketFlatInstances, in.ID, func(f *FlatContainer) { f.ModifiedAt = c.ModifiedAt }))
 	}
@@ -129,10 +129,10 @@ func (l flatLayout) updatePool(c *Container) error {
 // recordImage keeps a pool's first image, even after its name has changed.
 func (l flatLayout) recordImage(in *Instance, _ time.Time) error {
 	c, ok, err := l.container(in.Container)
-	if err != nil || !ok || !in.InPool() || c.Used.ID != "" || c.Round != in.Round {
+	if err != nil || !ok || !in.InPool() || c.Status.Used.ID != "" || c.Round != in.Round {
 		return err
 	}
-	c.Used = in.Used
+	c.Status.Used = in.Status.Used
 	if err := l.putContainer(&c); err != nil {
 		return err
 	}
@@ -143,14 +143,14 @@ func (l flatLayout) recordImage(in *Instance, _ time.Time) error {
 // The following two functions delete no data: the services and the dispatcher apply the ownership rule at every level.
 
 func (c *Container) forgetVolumesAtLevel4(tx *Tx) error {
-	if len(c.Volumes) == 0 {
+	if len(c.Spec.Volumes) == 0 {
 		return nil
 	}
 	others, err := tx.ContainersOf(c.Project)
-	for _, v := range c.Volumes {
+	for _, v := range c.Spec.Volumes {
 		named := slices.ContainsFunc(others, func(other Container) bool {
-			return other.ID != c.ID && !other.deleting() &&
-				slices.ContainsFunc(other.Volumes, func(w spec.VolumeMount) bool { return w.Name == v.Name })
+			return other.ID != c.ID && !other.Status.deleting() &&
+				slices.ContainsFunc(other.Spec.Volumes, func(w spec.VolumeMount) bool { return w.Name == v.Name })
 		})
 		if !named {
 			err = errors.Join(err, tx.delete(bucketVolumes, key(c.Project, v.Name)))
@@ -165,7 +165,7 @@ func (c *VolumeGivenUp) applyAtLevel4(tx *Tx) error {
 		return err
 	}
 	for i := range all {
-		for _, v := range all[i].Volumes {
+		for _, v := range all[i].Spec.Volumes {
 			if !v.Personal() && v.Name == c.Name || len(v.VisitorIn(c.Name)) == spec.UserIDLength {
 				return errVolumeInUse(&all[i])
 			}

@@ -114,7 +114,6 @@ func (f *FlatContainer) instance() Instance {
 		ID:           f.ID,
 		Project:      f.Project,
 		Spec:         f.Spec,
-		Volumes:      f.Volumes,
 		Visitor:      f.Visitor,
 		Values:       f.Values,
 		CreatedAt:    f.CreatedAt,
@@ -137,7 +136,7 @@ func (f *FlatContainer) instance() Instance {
 
 func (f *FlatContainer) setInstance(in *Instance) {
 	f.ID, f.Project, f.Spec = in.ID, in.Project, in.Spec
-	f.Volumes, f.Visitor, f.Values = in.Volumes, in.Visitor, in.Values
+	f.Visitor, f.Values = in.Visitor, in.Values
 	f.CreatedAt, f.Round, f.LeavingSince = in.CreatedAt, in.Round, in.LeavingSince
 	f.ClosedSince, f.Node, f.Placement = in.ClosedSince, in.Node, in.Placement
 	f.ReportSeq, f.DockerID, f.ImageID = in.ReportSeq, in.DockerID, in.ImageID

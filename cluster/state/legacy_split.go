@@ -66,8 +66,8 @@ func (tx *Tx) splitContainer(id string) error {
 			if in.Revision, err = tx.outdatedRevision(&c, in); err != nil {
 				return err
 			}
-		case !c.Used.resolves(&c.Spec) && in.Used.resolves(&c.Spec) && in.Active():
-			c.Used = in.Used
+		case !c.Status.Used.resolves(&c.Spec) && in.Status.Used.resolves(&c.Spec) && in.Status.Active():
+			c.Status.Used = in.Status.Used
 		}
 	}
 	to := separateLayout{tx}
@@ -93,7 +93,7 @@ func (tx *Tx) outdatedRevision(c *Container, in *Instance) (uint64, error) {
 		return 0, err
 	}
 	r := Revision{Number: tx.lastRevision(c.ID) + 1, Spec: in.Spec, Time: in.CreatedAt}
-	r.hide(c.SecretKeys)
+	r.hide(c.Spec.SecretKeys)
 	if in.Visitor != "" {
 		r.Volumes = slices.Clone(r.Volumes)
 		for i, v := range r.Volumes {
@@ -104,8 +104,8 @@ func (tx *Tx) outdatedRevision(c *Container, in *Instance) (uint64, error) {
 	if i := slices.IndexFunc(all, func(old Revision) bool { return runsSettings(masked, old.Spec) }); i >= 0 {
 		r = all[i]
 	}
-	if r.Resolved.ID == "" && in.Used.resolves(&r.Spec) {
-		r.Resolved = in.Used
+	if r.Resolved.ID == "" && in.Status.Used.resolves(&r.Spec) {
+		r.Resolved = in.Status.Used
 	}
 	return r.Number, r.save(tx, c.ID)
 }
@@ -114,13 +114,13 @@ func (tx *Tx) outdatedRevision(c *Container, in *Instance) (uint64, error) {
 func (tx *Tx) currentRevision(c *Container) (uint64, error) {
 	last := tx.lastRevision(c.ID)
 	r, ok, err := tx.Revision(c.ID, last)
-	resolved := c.Used.resolves(&c.Spec)
+	resolved := c.Status.Used.resolves(&c.Spec)
 	if !ok || !reflect.DeepEqual(&r.Spec, &c.Spec) && !sameSettings(&r.Spec, &c.Spec) ||
-		resolved && r.Resolved.ID != "" && !r.Resolved.same(c.Used) {
+		resolved && r.Resolved.ID != "" && !r.Resolved.same(c.Status.Used) {
 		r = Revision{Number: last + 1, Time: c.ModifiedAt}
 	}
 	if r.Spec = c.Spec; resolved {
-		r.Resolved = c.Used
+		r.Resolved = c.Status.Used
 	}
 	return r.Number, errors.Join(err, r.save(tx, c.ID))
 }

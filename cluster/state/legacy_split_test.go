@@ -16,19 +16,19 @@ func requireLosslessSplit(t *testing.T, from replica) {
 		r.view(func(tx *Tx) {
 			for _, c := range allOf(t, tx.EachContainer) {
 				c.Revision, c.Primary = 0, nil
-				c.Used = UsedImage{} // a pool's outdated value is corrected
+				c.Status.Used = UsedImage{} // a pool's outdated value is corrected
 				all = append(all, c)
 			}
 			for _, in := range allOf(t, tx.EachInstance) {
 				for _, f := range spec.Fields {
-					all = append(all, f.Value.Text(new(in.resolvedSpec())))
+					all = append(all, f.Value.Text(&in.Spec))
 				}
-				for _, k := range in.SecretKeys {
+				for _, k := range in.Spec.SecretKeys {
 					all = append(all, in.Secrets[k])
 				}
 				log, err := tx.LogMeta(in.ID)
 				require.NoError(t, err)
-				in.Revision, in.Spec, in.Secrets, in.Volumes = 0, spec.Spec{}, nil, nil
+				in.Revision, in.Spec, in.Secrets = 0, spec.Spec{}, nil
 				all = append(all, in, log)
 			}
 		})

@@ -44,8 +44,8 @@ func (c *ActionScheduled) needs() FeatureLevel {
 
 func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	w, ok, err := tx.Workload(c.Container)
-	if err != nil || !ok || w.Generation != c.Generation || w.Pending() || w.State != c.Seen ||
-		!tx.allowed(&w, c.Action) || c.Silent && !w.hangs(&w.Spec) || c.Retry && w.Retries >= w.MaxRetries ||
+	if err != nil || !ok || w.Status().Generation != c.Generation || w.Status().Pending() || w.Status().State != c.Seen ||
+		!tx.allowed(&w, c.Action) || c.Silent && !w.Status().hangs(w.Spec()) || c.Retry && w.Status().Retries >= w.Spec().MaxRetries ||
 		c.Action == Delete && !w.InPool() {
 		return false, err
 	}
@@ -57,7 +57,7 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	if tx.PendingCount() >= MaxPending {
 		return false, errTooManyPending
 	}
-	t, s := w.target()
+	t, s := w.target(), w.Status()
 	if c.Action == Delete && t.unplaced() {
 		return true, errors.Join(t.remove(tx), tx.reconcile(w.Container.ID, c.At))
 	}
@@ -80,7 +80,7 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 		return false, err
 	}
 	if c.Action == Stop && !c.Retry && w.Container.Version == nil { // a version is meant to sleep
-		n := Notice{At: c.At, Kind: NoticeAppStopped, Project: w.Project, Container: w.Container.ID, About: w.Title}
+		n := Notice{At: c.At, Kind: NoticeAppStopped, Project: w.Project, Container: w.Container.ID, About: w.Spec().Title}
 		n.Reason, n.ReasonMsg = c.Why, c.WhyMsg
 		if err := tx.notifyProject(n); err != nil {
 			return false, err
@@ -98,10 +98,10 @@ type RetriesForgiven struct {
 
 func (c *RetriesForgiven) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.layout().addressed(c.Container)
-	if err != nil || !ok || in.Generation != c.Generation || in.Retries == 0 {
+	if err != nil || !ok || in.Status.Generation != c.Generation || in.Status.Retries == 0 {
 		return nil, err
 	}
-	in.Retries = 0
+	in.Status.Retries = 0
 	return nil, in.save(tx)
 }
 
@@ -115,11 +115,11 @@ type RetriesGivenUp struct {
 
 func (c *RetriesGivenUp) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.layout().addressed(c.Container)
-	if err != nil || !ok || in.Generation != c.Generation || in.GivenUp == c.Generation ||
-		in.Retries < in.MaxRetries || !in.Differs() && !(tx.FeatureLevel() >= failureDetails && in.Hangs()) {
+	if err != nil || !ok || in.Status.Generation != c.Generation || in.Status.GivenUp == c.Generation ||
+		in.Status.Retries < in.Spec.MaxRetries || !in.Status.Differs() && !(tx.FeatureLevel() >= failureDetails && in.Hangs()) {
 		return false, err
 	}
-	in.GivenUp = c.Generation
+	in.Status.GivenUp = c.Generation
 	remedy := "Start"
 	if in.Hangs() {
 		remedy = "Restart"
@@ -129,7 +129,7 @@ func (c *RetriesGivenUp) apply(tx *Tx) (any, error) {
 		Level:   Severe,
 		Process: ProcessTask,
 		Text: tx.logText("Kiosc gave up after %d of %d retries. %s the container to try again.",
-			in.Retries, in.MaxRetries, remedy),
+			in.Status.Retries, in.Spec.MaxRetries, remedy),
 	}
 	return true, errors.Join(in.log(tx, line), in.save(tx), in.noticeFailure(tx, c.At))
 }

@@ -30,8 +30,8 @@ func TestAnActionTooSoonAfterAnotherIsPassedOver(t *testing.T) {
 		require.Equal(t, state.CoolingDown{MinDelay: 2 * time.Second}, result.Value)
 	}
 	c, _ := f.container("c1")
-	require.Equal(t, state.Start, c.Action)
-	require.EqualValues(t, 1, c.Generation)
+	require.Equal(t, state.Start, c.Status.Action)
+	require.EqualValues(t, 1, c.Status.Generation)
 	require.Contains(t, f.log("c1"), "[2026-01-02 03:04:05 WARNING bo] (Task) Action not performed: stop. Cool-down "+
 		"is active (2s)")
 	require.IsType(t, state.Workload{}, act(state.Stop, "bo", 2*time.Second).Value)
@@ -42,7 +42,7 @@ func TestAnActionTooSoonAfterAnotherIsPassedOver(t *testing.T) {
 	c, _ = f.container("c2")
 	f.must(&state.ActionScheduled{
 		Container:  "c2",
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Seen:       state.Running,
 		Action:     state.Stop,
 		Why:        "Unused.",
@@ -91,31 +91,31 @@ func TestTheLeaderWantsAnActionOnlyOfWhatItHasSeen(t *testing.T) {
 	f.done("c1", state.Failed)
 	require.False(t, retry(3, state.Failed, state.Start), "twice was the most")
 	c, _ := f.container("c1")
-	require.Equal(t, 2, c.Retries)
+	require.Equal(t, 2, c.Status.Retries)
 	require.Contains(t, f.log("c1"), "[2026-01-02 03:04:05 WARNING anonymous] (Task) Again.")
 
 	f.must(&state.RetriesForgiven{Container: "c1", Generation: 1})
 	c, _ = f.container("c1")
-	require.Equal(t, 2, c.Retries, "of a generation that is past")
+	require.Equal(t, 2, c.Status.Retries, "of a generation that is past")
 	f.must(&state.RetriesForgiven{Container: "c1", Generation: 3})
 	c, _ = f.container("c1")
-	require.Zero(t, c.Retries)
+	require.Zero(t, c.Status.Retries)
 
 	require.True(t, retry(3, state.Failed, state.Start))
 	f.done("c1", state.Failed)
 	require.NoError(t, f.act("c1", state.Restart).Err)
 	c, _ = f.container("c1")
-	require.Zero(t, c.Retries, "a user's action begins anew")
+	require.Zero(t, c.Status.Retries, "a user's action begins anew")
 	f.done("c1", state.Failed)
-	require.True(t, retry(c.Generation, state.Failed, state.Start))
+	require.True(t, retry(c.Status.Generation, state.Failed, state.Start))
 	c, _ = f.container("c1")
-	require.Equal(t, state.Restart, c.Action, "people see what they have asked for")
+	require.Equal(t, state.Restart, c.Status.Action, "people see what they have asked for")
 
 	f.must(&state.QuotaSet{Project: "p1", Quota: state.Quota{Running: count(0)}})
 	f.done("c1", state.Failed)
 	f.refused(fault.Conflict, &state.ActionScheduled{
 		Container:  "c1",
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Seen:       state.Failed,
 		Action:     state.Start,
 		Retry:      true,
@@ -163,18 +163,18 @@ func TestSinceWhenAContainerRuns(t *testing.T) {
 		c, _ := f.container("c1")
 		return c
 	}
-	require.Equal(t, t0.Add(time.Minute), observe(state.Running, time.Minute, true).RunningSince)
+	require.Equal(t, t0.Add(time.Minute), observe(state.Running, time.Minute, true).Status.RunningSince)
 	c, _ := f.container("c1")
-	require.Equal(t, "running (not answering)", c.Shown().String())
-	require.Equal(t, state.Running, c.State)
+	require.Equal(t, "running (not answering)", c.Status.Shown().String())
+	require.Equal(t, state.Running, c.Status.State)
 	c = observe(state.Paused, 2*time.Minute, true)
-	require.Equal(t, "paused", c.Shown().String())
-	require.Equal(t, t0.Add(time.Minute), c.RunningSince)
+	require.Equal(t, "paused", c.Status.Shown().String())
+	require.Equal(t, t0.Add(time.Minute), c.Status.RunningSince)
 	c = observe(state.Running, 3*time.Minute, false)
-	require.Equal(t, t0.Add(time.Minute), c.RunningSince, "a pause interrupts nothing")
-	require.Equal(t, "running", c.Shown().String())
-	require.Zero(t, observe(state.Exited, 0, false).RunningSince)
-	require.Equal(t, t0.Add(5*time.Minute), observe(state.Running, 5*time.Minute, false).RunningSince)
+	require.Equal(t, t0.Add(time.Minute), c.Status.RunningSince, "a pause interrupts nothing")
+	require.Equal(t, "running", c.Status.Shown().String())
+	require.Zero(t, observe(state.Exited, 0, false).Status.RunningSince)
+	require.Equal(t, t0.Add(5*time.Minute), observe(state.Running, 5*time.Minute, false).Status.RunningSince)
 }
 
 func TestRetriesAreGivenUpOnce(t *testing.T) {
@@ -247,15 +247,15 @@ func TestWhatHasFailedCanBeStopped(t *testing.T) {
 
 	f.must(&state.FeatureLevelReached{Level: 3})
 	c, _ := f.container("c1")
-	require.Equal(t, state.Failed, c.State)
-	require.True(t, c.Differs())
+	require.Equal(t, state.Failed, c.Status.State)
+	require.True(t, c.Status.Differs())
 	f.must(stop)
 	c, _ = f.container("c1")
-	require.True(t, c.Pending())
+	require.True(t, c.Status.Pending())
 	f.must(&state.ContainerReported{
 		Container:  "c1",
 		Node:       "n1",
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Seq:        1,
 		Done:       true,
 		State:      state.Created,
@@ -263,11 +263,11 @@ func TestWhatHasFailedCanBeStopped(t *testing.T) {
 		Time:       t0,
 	})
 	c, _ = f.container("c1")
-	require.Equal(t, state.Exited, c.State, "a Docker container that never ran is stopped as well")
-	require.False(t, c.Differs())
+	require.Equal(t, state.Exited, c.Status.State, "a Docker container that never ran is stopped as well")
+	require.False(t, c.Status.Differs())
 	require.Equal(t, false, f.must(&state.ActionScheduled{
 		Container:  "c1",
-		Generation: c.Generation - 1,
+		Generation: c.Status.Generation - 1,
 		Seen:       state.Failed,
 		Action:     state.Start,
 		Retry:      true,

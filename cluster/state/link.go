@@ -90,7 +90,7 @@ func (c *LinkCreated) apply(tx *Tx) (any, error) {
 	if err != nil || !ok {
 		return nil, orNotFound(err, "There is no such container.")
 	}
-	if of.Pending() && of.Action == Delete {
+	if of.Status.Pending() && of.Status.Action == Delete {
 		return nil, fault.New(fault.Conflict, "The container is being deleted.")
 	}
 	if l.Public {

@@ -61,7 +61,7 @@ func (c *LinkOpened) apply(tx *Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !ok || !there || of.Pending() && of.Action == Delete || !l.ExpiresAt.After(c.At) {
+	if !ok || !there || of.Status.Pending() && of.Status.Action == Delete || !l.ExpiresAt.After(c.At) {
 		return nil, ErrNoLink
 	}
 	place, err := l.makeRoom(tx, c.At)

@@ -391,7 +391,7 @@ func (c *NodeRemoved) release(tx *Tx, n Node) error {
 		return err
 	}
 	for _, cont := range mine {
-		if cont.Active() {
+		if cont.Status.Active() {
 			continue
 		}
 		cont.unplace()

@@ -15,14 +15,14 @@ const onDemandIdleTimeout = time.Hour
 
 func (c onDemand) update(tx *Tx, restart bool) error {
 	if restart {
-		c.DoneGeneration = c.Generation
+		c.Status.DoneGeneration = c.Status.Generation
 	}
 	return c.pooled.update(tx, restart)
 }
 
 // shortfall returns how many instances to start so that MinInstances are ready.
 func (c onDemand) shortfall(ready, pool []Instance) int {
-	return max(0, min(c.MinInstances-len(ready), c.InstanceLimit()-len(pool)))
+	return max(0, min(c.Spec.MinInstances-len(ready), c.Spec.InstanceLimit()-len(pool)))
 }
 
 func (c onDemand) reconcile(tx *Tx, at time.Time) error {
@@ -40,7 +40,7 @@ func (c onDemand) units(tx *Tx) (units []Unit, err error) {
 	for i := range pool {
 		u := newUnit(c.WorkloadOf(&pool[i]), Delete, pool[i])
 		u.IdleTimeout = cmp.Or(u.IdleTimeout, onDemandIdleTimeout)
-		u.KeptReady = u.Instance.Visitor == "" && c.MinInstances > 0
+		u.KeptReady = u.Instance.Visitor == "" && c.Spec.MinInstances > 0
 		units = append(units, u)
 	}
 	return units, err
@@ -53,19 +53,19 @@ func (c perUser) update(tx *Tx, restart bool) error {
 	if err := c.onDemand.update(tx, restart); err != nil || !restart {
 		return err
 	}
-	return c.endInstances(tx, c.ActionUser, c.ActionAt)
+	return c.endInstances(tx, c.Status.ActionUser, c.Status.ActionAt)
 }
 
 func (c perUser) restart(tx *Tx) error {
 	c.Round++
-	return errors.Join(c.endInstances(tx, c.ActionUser, c.ActionAt), c.settle(tx, Running, c.ActionAt))
+	return errors.Join(c.endInstances(tx, c.Status.ActionUser, c.Status.ActionAt), c.settle(tx, Running, c.Status.ActionAt))
 }
 
 // plan counts an instance as ready only until a user takes it.
 func (c perUser) plan(_ FeatureLevel, pool []Instance) plan {
 	ready, outdated, p := c.byRound(pool)
 	ready = slices.DeleteFunc(ready, func(in Instance) bool { return in.Visitor != "" })
-	p.end = append(p.end, ready[:max(0, len(ready)-c.MinInstances-len(p.end))]...)
+	p.end = append(p.end, ready[:max(0, len(ready)-c.Spec.MinInstances-len(p.end))]...)
 	p.leave, p.start = outdated, c.shortfall(ready, pool)
 	return p
 }
@@ -75,7 +75,7 @@ type seated struct{ onDemand }
 
 func (c seated) restart(tx *Tx) error {
 	c.Round++
-	return c.settle(tx, Running, c.ActionAt)
+	return c.settle(tx, Running, c.Status.ActionAt)
 }
 
 func (c seated) plan(_ FeatureLevel, pool []Instance) plan {
@@ -88,7 +88,7 @@ func (c seated) plan(_ FeatureLevel, pool []Instance) plan {
 func (c seated) units(tx *Tx) ([]Unit, error) {
 	units, err := c.onDemand.units(tx)
 	for i := range units {
-		units[i].KeptReady = units[i].KeptReady && len(units) <= c.MinInstances
+		units[i].KeptReady = units[i].KeptReady && len(units) <= c.Spec.MinInstances
 	}
 	return units, err
 }

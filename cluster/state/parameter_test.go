@@ -53,7 +53,7 @@ func TestInstancesHaveTheValuesThatWereChosen(t *testing.T) {
 	require.Empty(t, f.waiting(), "the visitor goes on with it")
 	again := f.must(with("u1", "2")).(state.Instance)
 	require.Equal(t, "i-u1", again.ID)
-	require.Equal(t, state.Restart, again.Action)
+	require.Equal(t, state.Restart, again.Status.Action)
 	require.Equal(t, "2", again.Values["k"])
 	unknown := wanted("u1")
 	unknown.Values = map[string]string{"other": "1"}

@@ -35,7 +35,7 @@ func TestPicture_GoesWithItsContainer(t *testing.T) {
 	f.start("c1", "d1")
 	f.act("c1", state.Delete)
 	c, _ := f.container("c1")
-	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: c.Generation, Seq: 9, Done: true,
+	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: c.Status.Generation, Seq: 9, Done: true,
 		State: state.Deleted, Time: t0})
 	require.False(t, has())
 }

@@ -41,10 +41,10 @@ func count(tx *Tx, c *Instance, sign int) error {
 		return err
 	}
 	u.Placed += sign
-	if c.Active() {
+	if c.Status.Active() {
 		u.Active += sign
-		u.MilliCPUs += int64(sign) * c.ReservedMilliCPUs
-		u.MemoryBytes += int64(sign) * c.ReservedMemory
+		u.MilliCPUs += int64(sign) * c.Spec.ReservedMilliCPUs
+		u.MemoryBytes += int64(sign) * c.Spec.ReservedMemory
 	}
 	if u == (Usage{}) {
 		return tx.delete(bucketUsage, []byte(c.Node))
@@ -84,7 +84,7 @@ type ContainerPlaced struct {
 
 func (c *ContainerPlaced) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || in.Generation != c.Generation || tx.FeatureLevel() >= pendingPlacements && !in.Pending() {
+	if err != nil || !ok || in.Status.Generation != c.Generation || tx.FeatureLevel() >= pendingPlacements && !in.Status.Pending() {
 		return false, err
 	}
 	if _, known, err := tx.Node(c.Node); err != nil || !known {
@@ -112,7 +112,7 @@ type ContainerLost struct {
 
 func (c *ContainerLost) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || in.Generation != c.Generation || in.Node != c.From {
+	if err != nil || !ok || in.Status.Generation != c.Generation || in.Node != c.From {
 		return nil, err
 	}
 	from, known, err := tx.Node(c.From)
@@ -124,13 +124,13 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 	}
 	lost := tx.logText("The Docker host %s is down. Log lines that it had not sent yet are lost.", from.Name)
 	switch {
-	case in.Pending() && in.Action == Delete:
+	case in.Status.Pending() && in.Status.Action == Delete:
 		return nil, errors.Join(in.remove(tx), tx.reconcile(in.Container, c.At))
-	case in.Pending() && in.Action == Stop:
-		in.State, in.StatusAt = Exited, c.At
-		in.DoneGeneration = in.Generation
+	case in.Status.Pending() && in.Status.Action == Stop:
+		in.Status.State, in.Status.StatusAt = Exited, c.At
+		in.Status.DoneGeneration = in.Status.Generation
 		in.unplace()
-	case c.To != "" && in.Active():
+	case c.To != "" && in.Status.Active():
 		to, known, err := tx.Node(c.To)
 		if err != nil || !known {
 			return nil, err
@@ -156,7 +156,7 @@ func (c *ContainerLost) apply(tx *Tx) (any, error) {
 // again starts the instance automatically.
 func (in *Instance) again(at time.Time) {
 	in.goal(Start, "", at)
-	in.State, in.StatusAt = Initial, at
+	in.Status.State, in.Status.StatusAt = Initial, at
 }
 
 // ContainerMoveRequested asks the container's node, which drains, to give it up. Once the Docker container is removed
@@ -169,7 +169,7 @@ type ContainerMoveRequested struct {
 
 func (c *ContainerMoveRequested) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.Instance(c.Container)
-	if err != nil || !ok || in.Generation != c.Generation || in.Node == "" || !in.Active() {
+	if err != nil || !ok || in.Status.Generation != c.Generation || in.Node == "" || !in.Status.Active() {
 		return nil, err
 	}
 	node, _, err := tx.Node(in.Node)

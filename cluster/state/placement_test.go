@@ -111,9 +111,9 @@ func TestALostContainerGoesToAnotherHost(t *testing.T) {
 	c, _ = f.container("c1")
 	require.Equal(t, "n2", c.Primary.Node)
 	require.EqualValues(t, 2, c.Primary.Placement)
-	require.EqualValues(t, 2, c.Generation)
-	require.True(t, c.Pending())
-	require.Equal(t, "starting", c.Shown().String())
+	require.EqualValues(t, 2, c.Status.Generation)
+	require.True(t, c.Status.Pending())
+	require.Equal(t, "starting", c.Status.Shown().String())
 	require.Empty(t, c.Primary.DockerID)
 	require.Contains(t, f.lastLine("c1"), "The Docker host host1 is down.")
 	f.must(&state.ContainerReported{Container: "c1", Node: "n1", State: state.Exited, DockerID: "d1", Time: t0})
@@ -128,7 +128,7 @@ func TestALostContainerGoesToAnotherHost(t *testing.T) {
 		Time:       t0,
 	})
 	c, _ = f.container("c1")
-	require.True(t, c.Pending(), "what the old host says doesn't count")
+	require.True(t, c.Status.Pending(), "what the old host says doesn't count")
 }
 
 func TestActionsOnALostHostComeToAnEnd(t *testing.T) {
@@ -149,8 +149,8 @@ func TestActionsOnALostHostComeToAnEnd(t *testing.T) {
 		f.must(&state.ContainerLost{Container: "c1", Generation: 2, From: "n1", To: row.to, At: t0})
 		c, ok := f.container("c1")
 		require.Equal(t, row.gone, !ok, row.action)
-		require.Equal(t, row.state, c.State, row.action)
-		require.Equal(t, row.to != "", c.Pending(), row.action)
+		require.Equal(t, row.state, c.Status.State, row.action)
+		require.Equal(t, row.to != "", c.Status.Pending(), row.action)
 	}
 }
 
@@ -159,10 +159,10 @@ func TestAMoveEndsOnAnotherHost(t *testing.T) {
 	f.placed("c1", nil)
 	f.must(&state.ContainerMoveRequested{Container: "c1", Generation: 7, At: t0})
 	c, _ := f.container("c1")
-	require.False(t, c.Pending(), "a decision that was overtaken changes nothing")
+	require.False(t, c.Status.Pending(), "a decision that was overtaken changes nothing")
 	f.must(&state.ContainerMoveRequested{Container: "c1", Generation: 1, At: t0})
 	c, _ = f.container("c1")
-	require.Equal(t, "moving", c.Shown().String())
+	require.Equal(t, "moving", c.Status.Shown().String())
 	f.refused(fault.Conflict, &state.ActionRequested{Container: "c1", Action: state.Start, Time: t0})
 	f.must(&state.ContainerReported{
 		Container:  "c1",
@@ -175,13 +175,13 @@ func TestAMoveEndsOnAnotherHost(t *testing.T) {
 	})
 	c, _ = f.container("c1")
 	require.Empty(t, c.Primary.Node)
-	require.Equal(t, state.Start, c.Action)
-	require.EqualValues(t, 3, c.Generation)
-	require.True(t, c.Pending())
+	require.Equal(t, state.Start, c.Status.Action)
+	require.EqualValues(t, 3, c.Status.Generation)
+	require.True(t, c.Status.Pending())
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Stop, User: "ana", Time: t0})
 	c, _ = f.container("c1")
-	require.Equal(t, state.Exited, c.State, "what waits for a host is stopped at once")
-	require.False(t, c.Pending())
+	require.Equal(t, state.Exited, c.Status.State, "what waits for a host is stopped at once")
+	require.False(t, c.Status.Pending())
 }
 
 func TestAnInterruptedContainerStartsAgain(t *testing.T) {
@@ -196,8 +196,8 @@ func TestAnInterruptedContainerStartsAgain(t *testing.T) {
 		Time:        t0.Add(time.Hour),
 	})
 	c, _ := f.container("c1")
-	require.True(t, c.Pending())
-	require.Equal(t, state.Start, c.Action)
+	require.True(t, c.Status.Pending())
+	require.Equal(t, state.Start, c.Status.Action)
 	require.Equal(t, "n1", c.Primary.Node)
 
 	// One that a user has stopped does not, nor one that had ended by itself long before.
@@ -231,8 +231,8 @@ func TestAnInterruptedContainerStartsAgain(t *testing.T) {
 			Time:        t0.Add(3 * time.Hour),
 		})
 		c, _ := f.container(id)
-		require.Equal(t, state.Exited, c.State, id)
-		require.False(t, c.Pending(), id)
+		require.Equal(t, state.Exited, c.Status.State, id)
+		require.False(t, c.Status.Pending(), id)
 	}
 }
 

@@ -27,13 +27,14 @@ func (c *Container) newInstance(tx *Tx, id, user string, at time.Time) Instance 
 		Visitor:   user,
 		CreatedAt: at,
 		Round:     c.Round,
-		Status:    Status{State: Initial, Used: c.Used, Pinned: c.Pinned},
+		Status:    Status{State: Initial, Used: c.Status.Used, Pinned: c.Status.Pinned},
 	}
 	// After "Update image", instances resolve the name again until the first one has decided the image.
-	in.NewImage = tx.FeatureLevel() >= Revisions && c.NewImage && c.Used.ID == "" && c.Used.Name == c.Image()
-	for _, v := range c.Volumes {
+	in.Status.NewImage = tx.FeatureLevel() >= Revisions && c.Status.NewImage && c.Status.Used.ID == "" && c.Status.Used.Name == c.Spec.Image()
+	in.Spec.Volumes = nil
+	for _, v := range c.Spec.Volumes {
 		v.Name = strings.ReplaceAll(v.Name, spec.UserPlaceholder, user)
-		in.Volumes = append(in.Volumes, v)
+		in.Spec.Volumes = append(in.Spec.Volumes, v)
 	}
 	return in
 }
@@ -43,13 +44,13 @@ func (in *Instance) startInPool(tx *Tx, user, via string, at time.Time) error {
 	if tx.PendingCount() >= MaxPending {
 		return errTooManyPending
 	}
-	before, app, action, text := in.used(), in.resolvedSpec(), Start, "Start"
-	if in.underWay() {
+	before, action, text := in.used(), Start, "Start"
+	if in.Status.underWay() {
 		action, text = Restart, "Restart"
 	}
 	in.goal(action, user, at)
-	in.Retries = 0
-	err := errors.Join(tx.checkStart(in.Container, in.Project, &app, &in.Status, in.Visitor),
+	in.Status.Retries = 0
+	err := errors.Join(tx.checkStart(in.Container, in.Project, &in.Spec, &in.Status, in.Visitor),
 		tx.checkQuota(in.Project, before, in.used()))
 	if err != nil {
 		return err
@@ -57,6 +58,10 @@ func (in *Instance) startInPool(tx *Tx, user, via string, at time.Time) error {
 	return errors.Join(tx.putRaw(bucketPools, key(in.Container, in.ID), []byte{}),
 		in.log(tx, actionLine(withVia(text, via), user, at)), in.save(tx))
 }
+
+func (c *Container) status() *Status { return &c.Status }
+
+func (c *Container) goal(a Action, user string, at time.Time) { c.Status.goal(a, user, at) }
 
 func (c *Container) supports(a Action) bool { return a != Pause && a != Unpause }
 
@@ -67,13 +72,13 @@ func (c *Container) unplaced() bool { return false }
 // execute passes the container's action to its pool. A start or a restart replaces all instances.
 func (c *Container) execute(tx *Tx, newImage bool) error {
 	switch {
-	case newImage && tx.FeatureLevel() >= Revisions && c.Used.Name == c.Image():
-		c.Used.ID = "" // the digest shows that there is a registry to pull from
-	case newImage || c.PullPolicy == spec.PullAlways:
-		c.Used = UsedImage{}
+	case newImage && tx.FeatureLevel() >= Revisions && c.Status.Used.Name == c.Spec.Image():
+		c.Status.Used.ID = "" // the digest shows that there is a registry to pull from
+	case newImage || c.Spec.PullPolicy == spec.PullAlways:
+		c.Status.Used = UsedImage{}
 	}
-	user, at := c.ActionUser, c.ActionAt
-	switch c.Action {
+	user, at := c.Status.ActionUser, c.Status.ActionAt
+	switch c.Status.Action {
 	case Delete:
 		return errors.Join(c.endInstances(tx, user, at), c.removeIfUnused(tx, at))
 	case Stop:
@@ -83,22 +88,22 @@ func (c *Container) execute(tx *Tx, newImage bool) error {
 }
 
 func (c *Container) discard(tx *Tx, user string, at time.Time) error {
-	if c.deleting() {
+	if c.Status.deleting() {
 		if tx.FeatureLevel() < Revisions {
 			return nil
 		}
 		return c.endInstances(tx, user, at) // retries those whose removal has failed
 	}
-	c.goal(Delete, user, at)
+	c.Status.goal(Delete, user, at)
 	return errors.Join(c.endInstances(tx, user, at), c.removeIfUnused(tx, at))
 }
 
 // open notes that a container with instances is open to visitors.
 func (c *Container) open(tx *Tx, user, via string, at time.Time) error {
-	if c.State == Running {
+	if c.Status.State == Running {
 		return nil
 	}
-	c.goal(Start, user, at)
+	c.Status.goal(Start, user, at)
 	return errors.Join(c.settle(tx, Running, at),
 		c.log(tx, LogEntry{Time: at, Level: Info, User: user, Process: ProcessAction, Text: withVia("Start", via)}))
 }
@@ -106,17 +111,17 @@ func (c *Container) open(tx *Tx, user, via string, at time.Time) error {
 // settle ends an action that no Docker host has anything to do for.
 func (c *Container) settle(tx *Tx, now State, at time.Time) error {
 	c.become(now, at)
-	c.DoneGeneration = c.Generation
+	c.Status.DoneGeneration = c.Status.Generation
 	return errors.Join(endAction(tx, c, EventOK, at), c.save(tx))
 }
 
 // become notes what the instances of a container amount to.
 func (c *Container) become(now State, at time.Time) {
-	if c.State != now {
-		c.State, c.StatusAt, c.RunningSince = now, at, time.Time{}
+	if c.Status.State != now {
+		c.Status.State, c.Status.StatusAt, c.Status.RunningSince = now, at, time.Time{}
 	}
-	if now == Running && c.RunningSince.IsZero() {
-		c.RunningSince = at
+	if now == Running && c.Status.RunningSince.IsZero() {
+		c.Status.RunningSince = at
 	}
 }
 

@@ -15,11 +15,11 @@ func TestUpdateImage_PullsOnlyFromARegistry(t *testing.T) {
 			l.latest = digest
 			l.do(action(state.UpdateImage))
 			l.must(action(state.UpdateImage))
-			starting := slices.DeleteFunc(l.all(), func(in state.Instance) bool { return !in.Starting() })
+			starting := slices.DeleteFunc(l.all(), func(in state.Instance) bool { return !in.Status.Starting() })
 			require.Len(l, starting, 1)
 			_, exact := starting[0].ExactImage()
 			require.False(l, exact)
-			require.True(l, starting[0].NewImage, "the agent checks whether a missing digest was lost")
+			require.True(l, starting[0].Status.NewImage, "the agent checks whether a missing digest was lost")
 			require.Equal(l, pulls, starting[0].PullsNew())
 		})
 	}
@@ -32,7 +32,7 @@ func TestRollback_ReplacesInstancesThatStartWithTheFormerPin(t *testing.T) {
 		first := l.must(l.rollback(1)).(state.Container)
 		l.do(l.rollback(2))
 		second, _ := l.container("c1")
-		require.Greater(l, second.Generation, first.Generation)
+		require.Greater(l, second.Status.Generation, first.Status.Generation)
 		l.requireRuns("4 1 b")
 	})
 }

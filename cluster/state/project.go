@@ -339,8 +339,7 @@ func (c *ProjectDeleted) apply(tx *Tx) (any, error) {
 	}
 	for _, cont := range containers {
 		w := cont.Workload()
-		t, _ := w.target()
-		if err := t.discard(tx, c.User, c.At); err != nil {
+		if err := w.target().discard(tx, c.User, c.At); err != nil {
 			return nil, err
 		}
 	}

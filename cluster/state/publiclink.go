@@ -51,7 +51,7 @@ func (l *Link) makePublic(tx *Tx, of *Container) error {
 	if !of.Published() || l.ID != of.ID || l.Review || l.PasswordHash != "" {
 		return fault.New(fault.Invalid, "Only a published version can be public. Publish a version of the app first.")
 	}
-	if of.HasParameter(spec.FileParameter) {
+	if of.Spec.HasParameter(spec.FileParameter) {
 		return fault.New(fault.Conflict, "This version cannot be public, because its file parameter would show the "+
 			"project's small files to everyone. Publish a version without that parameter.")
 	}

@@ -121,7 +121,7 @@ func (tx *Tx) rememberRemoved(project string, ids []string, containers []Contain
 		referred[string(key(project, u.ID))] = true
 	}
 	for _, c := range containers {
-		referred[string(key(project, c.Used.ID))] = true
+		referred[string(key(project, c.Status.Used.ID))] = true
 	}
 	var obsolete [][]byte
 	for k := range tx.all(bucketRemovedImages, key(project, "")) {

@@ -49,7 +49,7 @@ func (tx *Tx) TurnFor(c *Container, user string, values map[string]string, at ti
 	t := Turn{Ahead: len(ahead), Seen: mine.Seen}
 	if tx.FeatureLevel() < Reclaiming {
 		_, taken, err := tx.seatsTaken(c.ID, at)
-		t.Free = taken+t.Ahead < c.InstanceLimit()*c.SeatsPerInstance()
+		t.Free = taken+t.Ahead < c.Spec.InstanceLimit()*c.Spec.SeatsPerInstance()
 		return t, errors.Join(queueErr, err)
 	}
 	r, err := tx.roomFor(c, user, at)
@@ -101,7 +101,7 @@ func (c *InstanceAwaited) needs() FeatureLevel {
 
 func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
-	if err != nil || !ok || of.SeatsPerInstance() == 0 {
+	if err != nil || !ok || of.Spec.SeatsPerInstance() == 0 {
 		return nil, orNotFound(err, "The container does not exist, or does not assign users to instances.")
 	}
 	if err := tx.dropQueue(of.ID, func(w waiting) bool { return !w.waits(c.At) }); err != nil {

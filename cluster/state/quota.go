@@ -106,11 +106,11 @@ func (tx *Tx) removeQuota(project string) error { return tx.delete(bucketQuotas,
 
 // counts tells whether the container counts as running: from the wish to start it until it is stopped.
 func (in *Instance) counts() bool {
-	if in.Pending() && (in.Action == Stop || in.Action == Delete) {
-		return in.State == Running || in.State == Restarting || in.State == Paused || in.State == Pulling ||
-			in.State == Created
+	if in.Status.Pending() && (in.Status.Action == Stop || in.Status.Action == Delete) {
+		return in.Status.State == Running || in.Status.State == Restarting || in.Status.State == Paused || in.Status.State == Pulling ||
+			in.Status.State == Created
 	}
-	return in.Active()
+	return in.Status.Active()
 }
 
 // used is what the container takes of quotas.

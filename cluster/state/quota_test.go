@@ -48,12 +48,12 @@ func (f *fixture) done(id string, s state.State) {
 	f.Helper()
 	c, _ := f.container(id)
 	if c.Primary.Node == "" {
-		f.must(&state.ContainerPlaced{Container: id, Generation: c.Generation, Node: "n1"})
+		f.must(&state.ContainerPlaced{Container: id, Generation: c.Status.Generation, Node: "n1"})
 	}
 	f.must(&state.ContainerReported{
 		Container:  id,
 		Node:       "n1",
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Seq:        c.Primary.ReportSeq + 1,
 		Done:       true,
 		State:      s,
@@ -75,7 +75,7 @@ func TestQuota_CountsPendingStarts(t *testing.T) {
 	require.Equal(t, fault.Conflict, fault.CodeOf(refused))
 	require.ErrorContains(t, refused, "2 of 2 containers are running or starting")
 	c, _ := f.container("c2")
-	require.False(t, c.Pending())
+	require.False(t, c.Status.Pending())
 	require.Len(t, f.log("c2"), 1, "the refused wish has left nothing")
 
 	f.done("c0", state.Running)

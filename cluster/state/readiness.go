@@ -74,7 +74,7 @@ func (p *ClosedPort) Diagnosis() (label, cause msg.Text) {
 
 // continues reports whether a report is about the process that already runs.
 func (in *Instance) continues(r *ContainerReported) bool {
-	return in.State == Running && r.State == Running && in.DockerID == r.DockerID
+	return in.Status.State == Running && r.State == Running && in.DockerID == r.DockerID
 }
 
 // closedAfter returns Instance.Closed after a report. A process stays ready, although a restarted agent or a delayed
@@ -88,5 +88,5 @@ func (in *Instance) closedAfter(r *ContainerReported) *ClosedPort {
 
 // AwaitsPort reports whether the process runs, but has not opened its port yet.
 func (in *Instance) AwaitsPort() bool {
-	return in.State == Running && !in.Pending() && in.Closed != nil
+	return in.Status.State == Running && !in.Status.Pending() && in.Closed != nil
 }

@@ -51,6 +51,6 @@ func lastError(lines []LogEntry) (text string) {
 // explain keeps why a container isn't what it should be. Managers from before feature level 3 know no reasons.
 func (in *Instance) explain(tx *Tx, reason msg.Text) {
 	if tx.FeatureLevel() >= failureDetails {
-		in.Reason, in.ReasonMsg = reason.String(), tx.message(reason.String(), reason)
+		in.Status.Reason, in.Status.ReasonMsg = reason.String(), tx.message(reason.String(), reason)
 	}
 }

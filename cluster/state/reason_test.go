@@ -60,12 +60,12 @@ func TestWhyAContainerFailed(t *testing.T) {
 				f.start("c1", "d1")
 				f.must(c.report)
 				one, _ := f.container("c1")
-				require.Equal(t, want, one.Reason)
+				require.Equal(t, want, one.Status.Reason)
 				lines := f.log("c1")
 				require.Contains(t, lines[len(lines)-1], want)
 				require.NoError(t, f.act("c1", state.Start).Err)
 				one, _ = f.container("c1")
-				require.Empty(t, one.Reason)
+				require.Empty(t, one.Status.Reason)
 			})
 		}
 	}
@@ -80,7 +80,7 @@ func TestWhyAnActionFailed(t *testing.T) {
 		f.must(&state.ContainerReported{
 			Container:  "c1",
 			Node:       "n1",
-			Generation: c.Generation,
+			Generation: c.Status.Generation,
 			Seq:        1,
 			Done:       true,
 			State:      state.Failed,
@@ -92,7 +92,7 @@ func TestWhyAnActionFailed(t *testing.T) {
 			},
 		})
 		c, _ = f.container("c1")
-		return c.Reason
+		return c.Status.Reason
 	}
 	require.Empty(t, fail(), "managers of the version before know no reasons")
 	f.must(&state.FeatureLevelReached{Level: 3})

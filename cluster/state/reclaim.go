@@ -85,7 +85,7 @@ func (tx *Tx) blockers(c *Container, at time.Time) (list []Instance, pending boo
 		list, err = tx.quotaBlockers(c)
 	}
 	list = slices.DeleteFunc(list, func(in Instance) bool {
-		if in.deleting() {
+		if in.Status.deleting() {
 			missing--
 			return true
 		}
@@ -107,7 +107,7 @@ func (tx *Tx) quotaBlockers(c *Container) ([]Instance, error) {
 		return nil, err
 	}
 	all, err := tx.InstancesIn(c.Project)
-	return slices.DeleteFunc(all, func(in Instance) bool { return in.SeatsPerInstance() == 0 || !fits(in.used()) }), err
+	return slices.DeleteFunc(all, func(in Instance) bool { return in.Spec.SeatsPerInstance() == 0 || !fits(in.used()) }), err
 }
 
 // poolUse is how the instances of a container are used.
@@ -138,19 +138,19 @@ func (in *Instance) disuse(tx *Tx, use *poolUse, at time.Time) (why disuse, used
 	visited, occupied := use.last[in.ID]
 	busy, busyErr := tx.LastBusy(in.ID)
 	hostLost, hostErr := in.stranded(tx)
-	used = latest(visited, busy, in.ActionAt, in.StatusAt, in.RunningSince)
+	used = latest(visited, busy, in.Status.ActionAt, in.Status.StatusAt, in.Status.RunningSince)
 	switch {
 	case in.Trial:
-	case in.Action == Delete:
+	case in.Status.Action == Delete:
 		why = unremovable
-	case !in.Live() && in.State != Paused:
+	case !in.Live() && in.Status.State != Paused:
 		why = broken
 	case hostLost:
 		why = stranded
-	case in.countsAsReady() && use.ready <= in.MinInstances: // the scaler would replace it
+	case in.countsAsReady() && use.ready <= in.Spec.MinInstances: // the scaler would replace it
 	case !occupied:
 		why = abandoned
-	case in.Pending() && !in.unplaced(): // its users may be waiting for a slow pull
+	case in.Status.Pending() && !in.unplaced(): // its users may be waiting for a slow pull
 	case at.Sub(used) >= SeatPatience:
 		why = idle
 	}
@@ -162,6 +162,10 @@ func (in *Instance) stranded(tx *Tx) (bool, error) {
 	if host, known, err := tx.Node(in.Node); err != nil || known && host.Health != Down {
 		return false, err
 	}
+	revision, _, err := tx.Revision(in.Container, in.Revision)
+	if err != nil {
+		return false, err
+	}
 	hosts, err := tx.Agents()
 	runnable := func(in *Instance) bool {
 		return slices.ContainsFunc(hosts, func(n Node) bool {
@@ -171,10 +175,10 @@ func (in *Instance) stranded(tx *Tx) (bool, error) {
 		})
 	}
 	other := *in
-	other.Volumes = nil
-	for _, v := range in.Volumes {
-		if slices.Contains(in.Spec.Volumes, v) { // all users share it
-			other.Volumes = append(other.Volumes, v)
+	other.Spec.Volumes = nil
+	for _, v := range in.Spec.Volumes {
+		if slices.Contains(revision.Volumes, v) { // all users share it
+			other.Spec.Volumes = append(other.Spec.Volumes, v)
 		}
 	}
 	lost := (!in.unplaced() || !runnable(in)) && runnable(&other)
@@ -188,12 +192,12 @@ const hostPatience = 30 * time.Second
 func (tx *Tx) Starved(at time.Time) (bool, error) {
 	pending, err := tx.Pending()
 	return slices.ContainsFunc(pending, func(in Instance) bool {
-		return in.unplaced() && in.reserves() && at.Sub(in.ActionAt) >= hostPatience
+		return in.unplaced() && in.reserves() && at.Sub(in.Status.ActionAt) >= hostPatience
 	}), err
 }
 
 func (in *Instance) reserves() bool {
-	return in.ReservedMilliCPUs > 0 || in.ReservedMemory > 0
+	return in.Spec.ReservedMilliCPUs > 0 || in.Spec.ReservedMemory > 0
 }
 
 // Abandoned returns a container's instances that reserve part of a host and have no users.
@@ -220,7 +224,7 @@ type InstanceReclaimed struct {
 
 func (c *InstanceReclaimed) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.Instance(c.Instance)
-	if err != nil || !ok || in.SeatsPerInstance() == 0 {
+	if err != nil || !ok || in.Spec.SeatsPerInstance() == 0 {
 		return false, err
 	}
 	use, err := tx.poolUse(in.Container)
@@ -265,7 +269,7 @@ type SeatReleased struct {
 
 func (c *SeatReleased) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.Instance(c.Instance)
-	if err != nil || !ok || in.deleting() {
+	if err != nil || !ok || in.Status.deleting() {
 		return false, err
 	}
 	at := key(in.Container, c.User)

@@ -43,7 +43,7 @@ func (tx *Tx) reconcile(container string, at time.Time) error {
 	if err := errors.Join(c.advanceDeployment(tx, at), c.reconcileStandIn(tx, at)); err != nil {
 		return err
 	}
-	if !c.Deployment.Trying() && slices.Contains(startLike, c.Action) {
+	if !c.Deployment.Trying() && slices.Contains(startLike, c.Status.Action) {
 		err = c.scaler().reconcile(tx, at)
 	}
 	if err == nil && c.Deployment.Phase == phaseRecovery {
@@ -69,15 +69,15 @@ func (c *Container) scalePool(tx *Tx, at time.Time) error {
 			return err
 		}
 	}
-	c.Reason, c.ReasonMsg = "", ""
+	c.Status.Reason, c.Status.ReasonMsg = "", ""
 	for range p.start {
 		c.Made++
 		in := c.newInstance(tx, eventID("instance", c.ID, strconv.Itoa(int(c.Made))), "", at)
-		err := in.startInPool(tx, c.ActionUser, "", at)
+		err := in.startInPool(tx, c.Status.ActionUser, "", at)
 		var refused *fault.Error
 		if errors.As(err, &refused) { // Tx.Unreconciled causes a retry
 			reason := tx.storedText(refused.Message)
-			c.Reason, c.ReasonMsg = reason.String(), reason
+			c.Status.Reason, c.Status.ReasonMsg = reason.String(), reason
 			break
 		}
 		if err != nil {
@@ -130,13 +130,13 @@ func (c *PoolReconciled) apply(tx *Tx) (any, error) { return nil, tx.reconcile(c
 func (tx *Tx) Unreconciled(at time.Time) (ids []string, err error) {
 	var wrong error
 	err = tx.EachContainer(func(c Container) bool {
-		if c.Reason == "" && !c.Pending() || c.Deployment.Trying() || !slices.Contains(startLike, c.Action) {
+		if c.Status.Reason == "" && !c.Status.Pending() || c.Deployment.Trying() || !slices.Contains(startLike, c.Status.Action) {
 			return true
 		}
 		var all []Instance
 		all, wrong = tx.PoolOf(c.ID)
-		silent := c.Pending() && slices.ContainsFunc(all, func(one Instance) bool { return one.neverAnswers(at) })
-		if silent || c.Reason != "" && c.scaler().plan(tx.FeatureLevel(), all).start > 0 {
+		silent := c.Status.Pending() && slices.ContainsFunc(all, func(one Instance) bool { return one.neverAnswers(at) })
+		if silent || c.Status.Reason != "" && c.scaler().plan(tx.FeatureLevel(), all).start > 0 {
 			ids = append(ids, c.ID)
 		}
 		return wrong == nil

@@ -54,7 +54,7 @@ var recordTypes = map[string]any{
 	"group_roles_of":             nil,
 	"hosts_without_snapshots":    nil,
 	"image_tags":                 ImageTag{},
-	"instance_records":           Instance{},
+	"instance_records":           instanceRecord{},
 	"instances":                  FlatContainer{},
 	"invite_hashes":              nil,
 	"invites":                    Invite{},

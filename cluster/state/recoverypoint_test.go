@@ -274,7 +274,7 @@ func TestRecoveryPoint_IgnoresAVolumeThatARunningStartCreates(t *testing.T) {
 		},
 		"Docker": func(f *recovery) {
 			c, _ := f.container("c1")
-			f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: c.Primary.Generation,
+			f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: c.Primary.Status.Generation,
 				Seq: c.Primary.ReportSeq + 1, Done: true, State: state.Running, DockerID: "d2", Time: t0})
 		},
 	} {

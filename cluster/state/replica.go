@@ -41,16 +41,16 @@ func (c replicas) plan(level FeatureLevel, pool []Instance) plan {
 	for _, in := range current {
 		ready += boolToInt(in.answers())
 	}
-	surplus := min(max(0, len(outdated)+ready-c.Replicas), len(outdated))
+	surplus := min(max(0, len(outdated)+ready-c.Spec.Replicas), len(outdated))
 	p.leave, outdated = outdated[:surplus], outdated[surplus:]
-	switch missing := c.Replicas - len(current); {
+	switch missing := c.Spec.Replicas - len(current); {
 	case missing < 0:
 		slices.SortStableFunc(current, func(a, b Instance) int { return boolToInt(a.answers()) - boolToInt(b.answers()) })
 		p.leave = append(slices.Clone(p.leave), current[:-missing]...)
 	case len(outdated) == 0:
 		p.start = missing
-	case level >= ReplicaFailover && len(current) > 0 && len(current)+len(outdated) >= c.Replicas &&
-		(surplus > 0 || slices.ContainsFunc(pool, func(in Instance) bool { return in.ending() && in.State != Failed })):
+	case level >= ReplicaFailover && len(current) > 0 && len(current)+len(outdated) >= c.Spec.Replicas &&
+		(surplus > 0 || slices.ContainsFunc(pool, func(in Instance) bool { return in.ending() && in.Status.State != Failed })):
 		// The replaced replica still uses resources. A round's first replica doesn't wait, so a rollback starts promptly.
 	case ready == len(current):
 		p.start = min(missing, 1)
@@ -89,14 +89,14 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 			before += boolToInt(one.Serves())
 		case one.answers():
 			answering++
-		case one.State == Failed && !one.Pending():
+		case one.Status.State == Failed && !one.Status.Pending():
 			failed++
-			c.Reason, c.ReasonMsg = one.Reason, one.ReasonMsg
+			c.Status.Reason, c.Status.ReasonMsg = one.Status.Reason, one.Status.ReasonMsg
 		case one.neverAnswers(at):
 			failed++
 			reason := tx.storedText(msg.New("An instance is running but has not responded for %d minutes.",
 				int(answerPatience.Minutes())))
-			c.Reason, c.ReasonMsg = reason.String(), reason
+			c.Status.Reason, c.Status.ReasonMsg = reason.String(), reason
 		}
 	}
 	status := EventOK
@@ -106,17 +106,17 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 	case failed > 0:
 		c.become(Failed, at)
 		status = EventFailed
-	case !c.Pending():
+	case !c.Status.Pending():
 		c.become(Restarting, at)
 	}
 	if before > 0 && failed > 0 {
 		status = EventFailed
 		reason := msg.New("%s %s", tx.storedText("The rolling update was stopped because a new instance failed. "+
-			"The previous instances keep running."), msg.Stored(c.Reason, c.ReasonMsg))
-		c.Reason, c.ReasonMsg = reason.String(), reason
+			"The previous instances keep running."), msg.Stored(c.Status.Reason, c.Status.ReasonMsg))
+		c.Status.Reason, c.Status.ReasonMsg = reason.String(), reason
 	}
-	if c.Pending() && (status == EventFailed || answering > 0 && before == 0) {
-		c.DoneGeneration = c.Generation
+	if c.Status.Pending() && (status == EventFailed || answering > 0 && before == 0) {
+		c.Status.DoneGeneration = c.Status.Generation
 		if err := endAction(tx, c, status, at); err != nil {
 			return err
 		}
@@ -129,8 +129,8 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 const answerPatience = 5 * time.Minute
 
 func (in *Instance) neverAnswers(at time.Time) bool {
-	return in.State == Running && !in.Pending() && (in.Silent || in.Closed != nil) &&
-		at.Sub(in.RunningSince) >= answerPatience
+	return in.Status.State == Running && !in.Status.Pending() && (in.Status.Silent || in.Closed != nil) &&
+		at.Sub(in.Status.RunningSince) >= answerPatience
 }
 
 // route returns the instance that serves a visitor of a container with replicas: the one where the visitor was
@@ -173,7 +173,7 @@ func (tx *Tx) Indispensable(in *Instance, at time.Time) (bool, error) {
 	others, err := c.scaler().peers(tx)
 	others = slices.DeleteFunc(others, func(other Instance) bool { return other.ID == in.ID })
 	starting := func(other Instance) bool {
-		return other.Active() && !other.ending() && at.Sub(other.ActionAt) < answerPatience
+		return other.Status.Active() && !other.ending() && at.Sub(other.Status.ActionAt) < answerPatience
 	}
 	return !slices.ContainsFunc(others, func(other Instance) bool { return other.takesRequests() }) &&
 		slices.ContainsFunc(others, starting), err

@@ -26,7 +26,7 @@ func (f *fixture) replicated(replicas int) {
 func (f *fixture) waiting() (ids []string) {
 	f.Helper()
 	for _, id := range f.instances() {
-		if one, _ := f.instance(id); one.Pending() {
+		if one, _ := f.instance(id); one.Status.Pending() {
 			ids = append(ids, id)
 		}
 	}
@@ -38,8 +38,8 @@ func (f *fixture) turnsOut(id string, to state.State) {
 	f.Helper()
 	own, ok := f.instance(id)
 	require.True(f, ok)
-	f.must(&state.ContainerPlaced{Container: id, Generation: own.Generation, Node: "n1"})
-	f.must(&state.ContainerReported{Container: id, Node: "n1", Generation: own.Generation, Seq: 1, Done: true, State: to,
+	f.must(&state.ContainerPlaced{Container: id, Generation: own.Status.Generation, Node: "n1"})
+	f.must(&state.ContainerReported{Container: id, Node: "n1", Generation: own.Status.Generation, Seq: 1, Done: true, State: to,
 		DockerID: "docker of " + id, Time: t0})
 }
 
@@ -61,7 +61,7 @@ func (f *fixture) leave(id string) {
 	f.Helper()
 	f.must(&state.InstanceClosed{Instance: id, At: t0})
 	own, _ := f.instance(id)
-	f.must(&state.ActionScheduled{Container: id, Generation: own.Generation, Seen: own.State, Action: state.Delete, At: t0})
+	f.must(&state.ActionScheduled{Container: id, Generation: own.Status.Generation, Seen: own.Status.State, Action: state.Delete, At: t0})
 	f.gone(id)
 }
 
@@ -77,11 +77,11 @@ func TestReplicas(t *testing.T) {
 	f.replicated(3)
 	require.Len(t, f.waiting(), 3)
 	c, _ := f.container("c1")
-	require.Equal(t, "starting", c.Shown().String())
+	require.Equal(t, "starting", c.Status.Shown().String())
 	first := f.instances()[0]
 	f.runs(first)
 	c, _ = f.container("c1")
-	require.Equal(t, "running", c.Shown().String(), "one is enough for visitors")
+	require.Equal(t, "running", c.Status.Shown().String(), "one is enough for visitors")
 
 	f.must(&state.ActionRequested{Container: first, Action: state.Delete, User: "ana", Time: t0})
 	require.Len(t, f.instances(), 4, "another one takes its place")
@@ -98,7 +98,7 @@ func TestReplicas(t *testing.T) {
 	require.Len(t, f.leaving(), 2)
 	for _, id := range f.leaving() {
 		own, _ := f.instance(id)
-		if own.State != state.Running {
+		if own.Status.State != state.Running {
 			f.runs(id)
 		}
 		f.leave(id)
@@ -110,7 +110,7 @@ func TestReplicas(t *testing.T) {
 		f.gone(id)
 	}
 	c, _ = f.container("c1")
-	require.Equal(t, state.Exited, c.State)
+	require.Equal(t, state.Exited, c.Status.State)
 	require.Empty(t, f.instances())
 	f.must(f.updated(func(s *spec.Spec) { s.Replicas = 0 }))
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Start, User: "ana", Time: t0})
@@ -128,7 +128,7 @@ func TestAnUpdateReplacesOneReplicaAfterTheOther(t *testing.T) {
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
 	for range before {
 		c, _ := f.container("c1")
-		require.Equal(t, "restarting", c.Shown().String())
+		require.Equal(t, "restarting", c.Status.Shown().String())
 		next := f.waiting()
 		require.Len(t, next, 1)
 		require.Empty(t, f.leaving(), "none leaves before a new one answers")
@@ -139,7 +139,7 @@ func TestAnUpdateReplacesOneReplicaAfterTheOther(t *testing.T) {
 		f.leave(f.leaving()[0])
 	}
 	c, _ := f.container("c1")
-	require.Equal(t, "running", c.Shown().String())
+	require.Equal(t, "running", c.Status.Shown().String())
 	require.Len(t, f.instances(), 3)
 	require.Empty(t, f.waiting())
 }
@@ -158,13 +158,13 @@ func TestAnUpdateStopsAtAReplicaThatFails(t *testing.T) {
 	require.Empty(t, f.leaving())
 	require.Empty(t, f.waiting())
 	c, _ := f.container("c1")
-	require.Equal(t, "running", c.Shown().String())
-	require.Contains(t, c.Reason, "The rolling update was stopped")
+	require.Equal(t, "running", c.Status.Shown().String())
+	require.Contains(t, c.Status.Reason, "The rolling update was stopped")
 
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "2" }))
 	for range before {
 		for _, id := range f.waiting() {
-			if own, _ := f.instance(id); own.Action == state.Delete {
+			if own, _ := f.instance(id); own.Status.Action == state.Delete {
 				require.Equal(t, broken, id)
 				f.gone(id)
 			} else {
@@ -176,7 +176,7 @@ func TestAnUpdateStopsAtAReplicaThatFails(t *testing.T) {
 	}
 	require.Len(t, f.instances(), 2)
 	c, _ = f.container("c1")
-	require.Empty(t, c.Reason)
+	require.Empty(t, c.Status.Reason)
 }
 
 func TestReplicas_WhereAQuotaIsInTheWay(t *testing.T) {
@@ -186,7 +186,7 @@ func TestReplicas_WhereAQuotaIsInTheWay(t *testing.T) {
 	f.replicated(3)
 	require.Len(t, f.instances(), 2)
 	c, _ := f.container("c1")
-	require.Contains(t, c.Reason, "quota")
+	require.Contains(t, c.Status.Reason, "quota")
 	untended := func() (ids []string) {
 		require.NoError(t, f.store.View(func(tx *state.Tx) (err error) {
 			ids, err = tx.Unreconciled(t0)
@@ -211,7 +211,7 @@ func TestReplicas_StoreTheReleasedRefusalBelowLevel6(t *testing.T) {
 	require.NoError(t, f.act("c1", state.Start).Err)
 	c, _ := f.container("c1")
 	require.Equal(t, "The quota of this project is used up: 1 of 1 containers run or start. Stop a container that "+
-		"nobody needs, or ask the people who run this site for more.", c.Reason)
+		"nobody needs, or ask the people who run this site for more.", c.Status.Reason)
 	require.ErrorContains(t, f.act("c2", state.Start).Err, "The container quota of this project is reached")
 }
 
@@ -276,9 +276,9 @@ func TestAnUpdateStopsAtAReplicaThatNeverAnswers(t *testing.T) {
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "slow" }))
 	slow := f.waiting()[0]
 	own, _ := f.instance(slow)
-	report := state.ContainerReported{Container: slow, Node: "n1", Generation: own.Generation, Seq: 1, Done: true,
+	report := state.ContainerReported{Container: slow, Node: "n1", Generation: own.Status.Generation, Seq: 1, Done: true,
 		State: state.Running, DockerID: "d", Silent: true, Began: t0, Time: t0}
-	f.must(&state.ContainerPlaced{Container: slow, Generation: own.Generation, Node: "n1"})
+	f.must(&state.ContainerPlaced{Container: slow, Generation: own.Status.Generation, Node: "n1"})
 	f.must(&report)
 	untended := func(after time.Duration) (ids []string) {
 		require.NoError(t, f.store.View(func(tx *state.Tx) (err error) {
@@ -291,9 +291,9 @@ func TestAnUpdateStopsAtAReplicaThatNeverAnswers(t *testing.T) {
 	require.Equal(t, []string{"c1"}, untended(5*time.Minute))
 	f.must(&state.PoolReconciled{Container: "c1", At: t0.Add(5 * time.Minute)})
 	c, _ := f.container("c1")
-	require.False(t, c.Pending())
-	require.Equal(t, state.Running, c.State)
-	require.Contains(t, c.Reason, "not responded for 5 minutes")
+	require.False(t, c.Status.Pending())
+	require.Equal(t, state.Running, c.Status.State)
+	require.Contains(t, c.Status.Reason, "not responded for 5 minutes")
 	require.Empty(t, untended(time.Hour), "it is told once")
 	require.Empty(t, f.leaving())
 

@@ -84,36 +84,36 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		}
 		return nil, errors.Join(c.applyObserved(tx, &in), tx.reconcile(in.Container, c.Time))
 	}
-	if c.Generation != in.Generation || !in.Pending() || c.Seq <= in.ReportSeq {
+	if c.Generation != in.Status.Generation || !in.Status.Pending() || c.Seq <= in.ReportSeq {
 		return nil, nil // an action of a user, or a later report, has overtaken it
 	}
-	if c.Done && in.Action == Delete && c.State == Deleted {
+	if c.Done && in.Status.Action == Delete && c.State == Deleted {
 		return nil, errors.Join(endAction(tx, &in, EventOK, c.Time), in.remove(tx), tx.reconcile(in.Container, c.Time))
 	}
 	in.ReportSeq = c.Seq
-	if c.Done && in.Action == Stop && (c.State == Initial || c.State == Created) && tx.FeatureLevel() >= failureDetails {
+	if c.Done && in.Status.Action == Stop && (c.State == Initial || c.State == Created) && tx.FeatureLevel() >= failureDetails {
 		c.State = Exited // it never ran, and is as stopped as any other
 	}
 	in.observe(tx, c, c.State)
 	for i := range c.Lines {
-		c.Lines[i].User = in.ActionUser
+		c.Lines[i].User = in.Status.ActionUser
 	}
 	if err := errors.Join(in.log(tx, c.Lines...), in.noteSuspension(tx, c)); err != nil {
 		return nil, err
 	}
-	if c.Done && in.Action == Move && c.State == Deleted {
+	if c.Done && in.Status.Action == Move && c.State == Deleted {
 		in.unplace()
 		in.again(c.Time)
 		return nil, errors.Join(in.save(tx), tx.reconcile(in.Container, c.Time))
 	}
-	if c.Done && in.Starting() && c.State == Running && !c.Kept {
+	if c.Done && in.Status.Starting() && c.State == Running && !c.Kept {
 		in.FormerValues = false
 		if err := in.confirmVolumes(tx, c.Time); err != nil {
 			return nil, err
 		}
 	}
 	if c.Done {
-		in.DoneGeneration = c.Generation
+		in.Status.DoneGeneration = c.Generation
 		status := EventOK
 		if c.State == Failed || c.State == Dead || c.Kept {
 			status = EventFailed
@@ -128,7 +128,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if err := endAction(tx, &in, status, c.Time); err != nil {
 			return nil, err
 		}
-		if in.MaxRetries == 0 && in.Differs() {
+		if in.Spec.MaxRetries == 0 && in.Status.Differs() {
 			if err := in.noticeFailure(tx, c.Time); err != nil {
 				return nil, err
 			}
@@ -164,7 +164,7 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 		reason = c.ended(false)
 	}
 	reason = tx.storedText(reason)
-	differed := in.Differs()
+	differed := in.Status.Differs()
 	in.observe(tx, c, next)
 	if err := in.noteSuspension(tx, c); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 			return err
 		}
 	}
-	if in.MaxRetries == 0 && in.Differs() && !differed {
+	if in.Spec.MaxRetries == 0 && in.Status.Differs() && !differed {
 		if err := in.noticeFailure(tx, c.Time); err != nil {
 			return err
 		}
@@ -206,10 +206,10 @@ func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
 		return nil
 	}
 	e := in.Event(eventID("failed", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_failed",
-		msg.New("container {container} has failed. %s", msg.Stored(in.Reason, in.ReasonMsg)), r.Time)
+		msg.New("container {container} has failed. %s", msg.Stored(in.Status.Reason, in.Status.ReasonMsg)), r.Time)
 	e.Status = EventFailed
-	if r.State == Exited && in.State == Failed {
-		e.Of = in.DoneEvent
+	if r.State == Exited && in.Status.State == Failed {
+		e.Of = in.Status.DoneEvent
 	}
 	return tx.record(e)
 }
@@ -220,25 +220,25 @@ func (in *Instance) News(r *ContainerReported) bool {
 	switch {
 	case r.Found:
 		return in.Lost() && (r.State == Running || r.State == Paused)
-	case in.Pending() || in.DockerID == "" || r.DockerID != in.DockerID:
+	case in.Status.Pending() || in.DockerID == "" || r.DockerID != in.DockerID:
 		return false
 	case r.State == "":
-		return in.State != Failed
+		return in.Status.State != Failed
 	case r.Interrupted && r.State == Exited && in.wasRunning(r.Time):
 		return true
-	case in.State == Failed && (r.State == Created || r.State == Exited || r.State == Dead):
+	case in.Status.State == Failed && (r.State == Created || r.State == Exited || r.State == Dead):
 		return false // failed stays until somebody acts
 	case r.State == Exited:
-		return in.State != Exited
+		return in.Status.State != Exited
 	}
-	return r.State != in.State || r.IP != in.IP || r.HostPort != in.HostPort ||
-		r.State == Running && (r.Silent != in.Silent || !in.Closed.equal(in.closedAfter(r)) ||
-			r.Suspension.IsZero() != in.Suspension.IsZero())
+	return r.State != in.Status.State || r.IP != in.IP || r.HostPort != in.HostPort ||
+		r.State == Running && (r.Silent != in.Status.Silent || !in.Closed.equal(in.closedAfter(r)) ||
+			r.Suspension.IsZero() != in.Status.Suspension.IsZero())
 }
 
 // Lost tells whether the container should run, and counts as gone from its node.
 func (in *Instance) Lost() bool {
-	return !in.Pending() && in.State == Failed && in.DockerID == "" && in.Expected() == Running
+	return !in.Status.Pending() && in.Status.State == Failed && in.DockerID == "" && in.Status.Expected() == Running
 }
 
 // lastWords is how long before a process may have ended that Docker's own stop has ended: its end can be reported
@@ -247,25 +247,25 @@ const lastWords = 2 * time.Minute
 
 // wasRunning tells whether the container ran, by its users' wish, until just before at.
 func (in *Instance) wasRunning(at time.Time) bool {
-	running := in.State == Running || in.State == Restarting
-	return slices.Contains(startLike, in.Action) && (running || at.Sub(in.StatusAt) < lastWords)
+	running := in.Status.State == Running || in.Status.State == Restarting
+	return slices.Contains(startLike, in.Status.Action) && (running || at.Sub(in.Status.StatusAt) < lastWords)
 }
 
 // observe takes over the fields that a report tells of the Docker container.
 func (in *Instance) observe(tx *Tx, r *ContainerReported, next State) {
-	if in.State != next {
-		in.StatusAt = r.Time
+	if in.Status.State != next {
+		in.Status.StatusAt = r.Time
 	}
 	if tx.FeatureLevel() >= Readiness {
 		in.Closed = in.closedAfter(r)
 	}
 	// The health of a process that has outlived a failed restart does not change that failure.
 	if tx.FeatureLevel() < Readiness || !in.continues(r) {
-		in.Reason, in.ReasonMsg = "", ""
+		in.Status.Reason, in.Status.ReasonMsg = "", ""
 	}
 	in.noteRunning(r, next)
 	in.noteSilence(tx, r)
-	in.State, in.DockerID, in.IP, in.HostPort, in.ExitCode = next, r.DockerID, r.IP, r.HostPort, r.ExitCode
+	in.Status.State, in.DockerID, in.IP, in.HostPort, in.ExitCode = next, r.DockerID, r.IP, r.HostPort, r.ExitCode
 	if r.State == "" {
 		in.DockerID = ""
 	}
@@ -278,21 +278,21 @@ func (in *Instance) observe(tx *Tx, r *ContainerReported, next State) {
 func (in *Instance) noteRunning(r *ContainerReported, next State) {
 	switch {
 	case next != Running && next != Paused:
-		in.RunningSince = time.Time{}
-	case in.RunningSince.IsZero() || r.DockerID != in.DockerID || next == Running && in.State != Running &&
-		in.State != Paused:
-		in.RunningSince = r.Began
+		in.Status.RunningSince = time.Time{}
+	case in.Status.RunningSince.IsZero() || r.DockerID != in.DockerID || next == Running && in.Status.State != Running &&
+		in.Status.State != Paused:
+		in.Status.RunningSince = r.Began
 	}
-	in.Silent = r.Silent && next == Running
+	in.Status.Silent = r.Silent && next == Running
 }
 
 // noteSilence keeps since when the app doesn't answer.
 func (in *Instance) noteSilence(tx *Tx, r *ContainerReported) {
 	switch {
-	case !in.Silent || tx.FeatureLevel() < failureDetails:
-		in.SilentSince = time.Time{}
-	case in.SilentSince.IsZero() || r.DockerID != in.DockerID:
-		in.SilentSince = r.Time
+	case !in.Status.Silent || tx.FeatureLevel() < failureDetails:
+		in.Status.SilentSince = time.Time{}
+	case in.Status.SilentSince.IsZero() || r.DockerID != in.DockerID:
+		in.Status.SilentSince = r.Time
 	}
 }
 

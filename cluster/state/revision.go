@@ -128,7 +128,7 @@ func (c *Container) pruneRevisions(tx *Tx) error {
 		case previous != nil && previous.Revision == r.Number: // a failed deployment needs it as it is
 		case !inUse && (i >= MaxRevisions || size > maxRevisionBytes):
 			err = tx.delete(bucketRevisions, revisionKey(c.ID, r.Number))
-		case r.hide(c.SecretKeys):
+		case r.hide(c.Spec.SecretKeys):
 			err = r.save(tx, c.ID)
 		}
 	}

@@ -53,7 +53,7 @@ func TestRevisions_TellWhoChangedWhat(t *testing.T) {
 	f.start("c1", "d1")
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Delete, User: "ana", Time: t0})
 	c, _ := f.container("c1")
-	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: c.Generation, Seq: 9, Done: true,
+	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: c.Status.Generation, Seq: 9, Done: true,
 		State: state.Deleted, Time: t0})
 	require.Empty(t, f.revisions("c1"))
 	require.Len(t, f.revisions("c2"), 1)

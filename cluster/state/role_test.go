@@ -247,11 +247,11 @@ func TestAProjectGoesWithItsLastContainer(t *testing.T) {
 	f.refused(fault.Conflict, &state.ContainerCreated{Container: container("c3"), User: "ana"})
 	f.refused(fault.Conflict, assign("p1", "u2", state.Guest))
 	c, _ := f.container("c1")
-	require.True(t, c.Pending() && c.Action == state.Delete)
+	require.True(t, c.Status.Pending() && c.Status.Action == state.Delete)
 	f.must(&state.ContainerReported{
 		Container:  "c1",
 		Node:       "n1",
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Seq:        1,
 		Done:       true,
 		State:      state.Failed,
@@ -260,11 +260,11 @@ func TestAProjectGoesWithItsLastContainer(t *testing.T) {
 	})
 	f.must(&state.ProjectDeleted{ID: "p1", User: "ana", At: t0})
 	again, _ := f.container("c1")
-	require.True(t, again.Pending() && again.Generation > c.Generation, "asked for again")
+	require.True(t, again.Status.Pending() && again.Status.Generation > c.Status.Generation, "asked for again")
 	f.must(&state.ContainerReported{
 		Container:  "c1",
 		Node:       "n1",
-		Generation: again.Generation,
+		Generation: again.Status.Generation,
 		Seq:        1,
 		Done:       true,
 		State:      state.Deleted,

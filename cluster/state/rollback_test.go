@@ -59,20 +59,20 @@ func (l *revisionLife) do(c state.Command) {
 			l.leave(id)
 		}
 		all := l.all()
-		i := slices.IndexFunc(all, func(in state.Instance) bool { return in.Pending() })
+		i := slices.IndexFunc(all, func(in state.Instance) bool { return in.Status.Pending() })
 		if i < 0 {
 			return
 		}
 		in := all[i]
-		r := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Generation, Seq: 1, Done: true,
-			State: in.Expected(), DockerID: fmt.Sprint("d", l.index), ImageDigest: l.latest, Time: t0}
+		r := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1, Done: true,
+			State: in.Status.Expected(), DockerID: fmt.Sprint("d", l.index), ImageDigest: l.latest, Time: t0}
 		if exact, ok := in.ExactImage(); ok {
 			r.ImageDigest = exact.Digest
 		}
-		if r.ImageID = "id of " + r.ImageDigest; in.Starting() && in.Tag == "broken" {
+		if r.ImageID = "id of " + r.ImageDigest; in.Status.Starting() && in.Spec.Tag == "broken" {
 			r.State = state.Failed
 		}
-		l.must(&state.ContainerPlaced{Container: in.ID, Generation: in.Generation, Node: "n1"})
+		l.must(&state.ContainerPlaced{Container: in.ID, Generation: in.Status.Generation, Node: "n1"})
 		l.must(r)
 	}
 	l.Fatal("the instances do not converge")
@@ -92,7 +92,7 @@ func (l *revisionLife) requireRuns(want string) {
 	require.NotEmpty(l, l.all())
 	for _, in := range l.all() {
 		require.True(l, in.Serves())
-		require.Equal(l, want, fmt.Sprint(in.Revision, " ", in.Tag, " ", in.Used.Digest))
+		require.Equal(l, want, fmt.Sprint(in.Revision, " ", in.Spec.Tag, " ", in.Status.Used.Digest))
 	}
 	r := l.revisions("c1")[0]
 	require.Equal(l, want, fmt.Sprint(r.Number, " ", r.Tag, " ", r.Resolved.Digest))
@@ -155,7 +155,7 @@ func TestRollback_LeavesAStoppedAppStopped(t *testing.T) {
 		l.do(action(state.Stop))
 		l.do(l.rollback(1))
 		c, _ := l.container("c1")
-		require.Equal(l, "exited", c.Shown().String())
+		require.Equal(l, "exited", c.Status.Shown().String())
 		l.do(action(state.Start))
 		l.requireRuns("3 1 a")
 	})
@@ -187,9 +187,9 @@ func TestRevisions_AreKeptWhileAnInstanceRunsThem(t *testing.T) {
 		l.do(&state.FeatureLevelReached{Level: state.KnownLevel})
 		l.do(l.updated(func(s *spec.Spec) { s.Title = "Renamed" }))
 		in, _ := l.instance(old)
-		require.Equal(t, 80, in.Port, "the old replica still listens on its own port")
+		require.Equal(t, 80, in.Spec.Port, "the old replica still listens on its own port")
 		l.do(l.rollback(in.Revision))
-		require.Equal(t, "a", l.all()[0].Used.Digest)
+		require.Equal(t, "a", l.all()[0].Status.Used.Digest)
 		l.do(l.update("c1", "2"))
 		require.Len(t, l.revisions("c1"), state.MaxRevisions)
 	}
@@ -208,6 +208,6 @@ func TestModeChange_ContinuesGenerationAndPlacement(t *testing.T) {
 	l.do(l.rollback(1))
 	l.requireRuns("3 1 a")
 	require.Len(t, l.all(), 1, "the failed replicas are removed")
-	require.Greater(t, l.all()[0].Generation, before.Generation)
+	require.Greater(t, l.all()[0].Status.Generation, before.Status.Generation)
 	require.Greater(t, l.all()[0].Placement, before.Placement)
 }

@@ -47,31 +47,31 @@ func RolloutOf(w *Workload, pool []Instance) Rollout {
 
 func actionRollout(w *Workload, pool []Instance) Rollout {
 	switch {
-	case w.Generation == 0:
-		return Rollout{Reason: msg.Stored(w.Reason, w.ReasonMsg)}
+	case w.Status().Generation == 0:
+		return Rollout{Reason: msg.Stored(w.Status().Reason, w.Status().ReasonMsg)}
 	case !w.IsPool():
 		return w.Instance.rollout()
-	case w.Expected() != Running:
+	case w.Status().Expected() != Running:
 		return poolRemoval(pool)
 	}
 	r := w.Container.poolRollout(pool)
-	r.Starting = w.State == Running && !w.Pending() &&
-		slices.ContainsFunc(pool, func(in Instance) bool { return in.Starting() || in.AwaitsPort() }) &&
+	r.Starting = w.Status().State == Running && !w.Status().Pending() &&
+		slices.ContainsFunc(pool, func(in Instance) bool { return in.Status.Starting() || in.AwaitsPort() }) &&
 		!slices.ContainsFunc(pool, func(in Instance) bool { return in.Serves() && in.Closed == nil })
 	return r
 }
 
 func (in *Instance) rollout() Rollout {
-	r := Rollout{Outcome: OutcomeSucceeded, Reason: msg.Stored(in.Reason, in.ReasonMsg), Starting: in.AwaitsPort()}
+	r := Rollout{Outcome: OutcomeSucceeded, Reason: msg.Stored(in.Status.Reason, in.Status.ReasonMsg), Starting: in.AwaitsPort()}
 	if r.Starting && in.Closed.suspect() {
 		r.Port = in.Closed
 	}
 	switch {
-	case in.Pending():
+	case in.Status.Pending():
 		r.Outcome = OutcomePending
-	case in.Differs() || in.RestartFailed() || in.State == Failed || in.State == Dead:
+	case in.Status.Differs() || in.Status.RestartFailed() || in.Status.State == Failed || in.Status.State == Dead:
 		r.Outcome = OutcomeFailed
-	case r.Starting || in.State == Running && in.Silent || in.State == Restarting:
+	case r.Starting || in.Status.State == Running && in.Status.Silent || in.Status.State == Restarting:
 		r.Outcome = OutcomePending
 	}
 	return r
@@ -92,9 +92,9 @@ func poolRemoval(pool []Instance) Rollout {
 func (c *Container) poolRollout(pool []Instance) (r Rollout) {
 	current, _, _ := c.byRound(pool)
 	works := slices.ContainsFunc(current, func(in Instance) bool { return in.answers() })
-	pending, failed := c.Pending(), c.State == Failed && !c.Pending()
+	pending, failed := c.Status.Pending(), c.Status.State == Failed && !c.Status.Pending()
 	for _, in := range current {
-		if in.Visitor != "" && (works || in.State == Exited) {
+		if in.Visitor != "" && (works || in.Status.State == Exited) {
 			continue // it says more about its user's session than about the revision
 		}
 		one := in.rollout()
@@ -104,9 +104,9 @@ func (c *Container) poolRollout(pool []Instance) (r Rollout) {
 	// Instances that are being removed may hold the quota or the places that their replacements need.
 	blocked := c.scaler().plan(KnownLevel, current).start > 0 &&
 		slices.ContainsFunc(pool, func(in Instance) bool { return in.ending() })
-	r.Reason = cmp.Or(msg.Stored(c.Reason, c.ReasonMsg), r.Reason)
+	r.Reason = cmp.Or(msg.Stored(c.Status.Reason, c.Status.ReasonMsg), r.Reason)
 	switch {
-	case failed || c.Reason != "" && !blocked:
+	case failed || c.Status.Reason != "" && !blocked:
 		r.Outcome = OutcomeFailed
 	case pending || blocked:
 		r.Outcome = OutcomePending

@@ -29,8 +29,8 @@ func (tx *Tx) roomFor(c *Container, user string, at time.Time) (*room, error) {
 	_, ahead, queueErr := tx.queueBefore(c.ID, user, at)
 	r := &room{
 		pool:        pool,
-		perInstance: c.SeatsPerInstance(),
-		slots:       c.InstanceLimit() - len(pool),
+		perInstance: c.Spec.SeatsPerInstance(),
+		slots:       c.Spec.InstanceLimit() - len(pool),
 		free:        make(map[string]int),
 		later:       make(map[string]int),
 		promised:    make(map[string]bool),

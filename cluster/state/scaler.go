@@ -59,7 +59,7 @@ type Unit struct {
 }
 
 func newUnit(w Workload, end Action, instances ...Instance) Unit {
-	return Unit{Workload: w, Instances: instances, End: end, IdleTimeout: time.Duration(w.InactivityMinutes) * time.Minute}
+	return Unit{Workload: w, Instances: instances, End: end, IdleTimeout: time.Duration(w.Spec().InactivityMinutes) * time.Minute}
 }
 
 // units omits those of a pending deployment, which is never idle.
@@ -103,7 +103,7 @@ func (c single) leave(tx *Tx, _ string, _ time.Time) error {
 
 func (c single) follow() {
 	in := c.Primary
-	in.Revision, in.Spec, in.Volumes, in.Secrets, in.Status = c.Revision, c.Spec, c.Volumes, c.Secrets, c.Status
+	in.Revision, in.Spec, in.Secrets, in.Status = c.Revision, c.Spec, c.Secrets, c.Status
 }
 
 func (c single) update(tx *Tx, restart bool) error {
@@ -160,17 +160,17 @@ func (c pooled) update(tx *Tx, restart bool) error {
 	if !restart {
 		return tx.layout().updatePool(c.Container)
 	}
-	c.NewImage = false
+	c.Status.NewImage = false
 	c.Round++
 	return nil
 }
 
 // adoptImage lets the first instance of a round decide the image of the others.
 func (c pooled) adoptImage(in *Instance) bool {
-	decided := c.Used.resolves(&c.Spec) && (c.Pinned.ID == "" || c.Pinned.same(c.Used))
-	if decided || in.Round != c.Round || !in.Used.resolves(&c.Spec) {
+	decided := c.Status.Used.resolves(&c.Spec) && (c.Status.Pinned.ID == "" || c.Status.Pinned.same(c.Status.Used))
+	if decided || in.Round != c.Round || !in.Status.Used.resolves(&c.Spec) {
 		return false
 	}
-	c.Used = in.Used
+	c.Status.Used = in.Status.Used
 	return true
 }

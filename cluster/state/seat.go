@@ -136,7 +136,7 @@ func (tx *Tx) endAtLogout(user string, at time.Time) error {
 	})
 	for _, id := range ids {
 		one, there, wrong := tx.Instance(id)
-		if err = errors.Join(err, wrong); err == nil && there && one.EndAtLogout {
+		if err = errors.Join(err, wrong); err == nil && there && one.Spec.EndAtLogout {
 			err = errors.Join(one.discard(tx, "", at), tx.reconcile(one.Container, at))
 		}
 	}
@@ -165,22 +165,22 @@ type InstanceWanted struct {
 
 func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	of, ok, err := tx.Container(c.Container)
-	if err != nil || !ok || of.SeatsPerInstance() == 0 {
+	if err != nil || !ok || of.Spec.SeatsPerInstance() == 0 {
 		return nil, orNotFound(err, "The container does not exist, or does not assign users to instances.")
 	}
-	if of.Pending() {
+	if of.Status.Pending() {
 		return nil, fault.New(fault.Conflict, "The container is being deleted.")
 	}
 	own, there, err := tx.InstanceOf(c.Container, c.User)
 	same := c.Values == nil || maps.Equal(own.Values, c.Values)
 	exact := tx.FeatureLevel() >= Reclaiming
-	if err != nil || there && (same && own.Live() || exact && own.deleting()) {
+	if err != nil || there && (same && own.Live() || exact && own.Status.deleting()) {
 		return own, err
 	}
-	if err := of.CheckValues(c.Values); err != nil {
+	if err := of.Spec.CheckValues(c.Values); err != nil {
 		return nil, err
 	}
-	if there && own.Visitor == "" && (!same || !own.underWay()) { // another one may have room
+	if there && own.Visitor == "" && (!same || !own.Status.underWay()) { // another one may have room
 		there = false
 		if err := tx.delete(bucketSeats, key(c.Container, c.User)); err != nil {
 			return nil, err
@@ -198,12 +198,12 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 		}
 	}
 	if !same || !own.Live() {
-		if own.Pending() {
+		if own.Status.Pending() {
 			if err := endAction(tx, &own, EventCancel, c.Time); err != nil {
 				return nil, err
 			}
 		}
-		own.ActionEvent = c.Event
+		own.Status.ActionEvent = c.Event
 		if err := own.startInPool(tx, c.UserName, c.Via, c.Time); err != nil {
 			return nil, err
 		}
@@ -215,7 +215,7 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 			Instance: own.ID,
 			User:     c.UserName,
 			Since:    c.Time,
-			Own:      of.Instances == spec.PerUser,
+			Own:      of.Spec.Instances == spec.PerUser,
 		})); err != nil {
 		return nil, err
 	}
@@ -224,14 +224,14 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 
 // seat finds an instance for a visitor who has none, or makes a new one.
 func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
-	if of.Instances == spec.PerUser && c.MaxOwn > 0 {
+	if of.Spec.Instances == spec.PerUser && c.MaxOwn > 0 {
 		if n, err := tx.ownInstances(c.User); err != nil || n >= c.MaxOwn {
 			return own, orElse(err, fault.New(fault.Conflict, msg.New("You have reached this site's limit of %d "+
 				"per-user instances. Stop one that you no longer need. You can find it on its container's "+
 				"page.", c.MaxOwn)))
 		}
 	}
-	if tx.FeatureLevel() >= Reclaiming && len(c.Values) < len(of.Parameters) { // an update overtook the request
+	if tx.FeatureLevel() >= Reclaiming && len(c.Values) < len(of.Spec.Parameters) { // an update overtook the request
 		return own, fault.New(fault.Conflict, "The app's parameters have changed. Open the app again.")
 	}
 	turn, err := tx.TurnFor(of, c.User, c.Values, c.Time)
@@ -242,7 +242,7 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 		return own, ErrNoPlace
 	}
 	own, there, err := of.vacancy(tx, c.Values, c.Time)
-	limit := of.InstanceLimit() + boolToInt(of.Deployment.Phase == phaseTrial)
+	limit := of.Spec.InstanceLimit() + boolToInt(of.Deployment.Phase == phaseTrial)
 	switch {
 	case err != nil:
 		return own, err
@@ -253,13 +253,13 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 			return own, err
 		}
 		own.Values = c.Values
-		if of.Instances != spec.PerUser {
+		if of.Spec.Instances != spec.PerUser {
 			own.Visitor = ""
 		}
-	case of.Instances == spec.PerUser:
+	case of.Spec.Instances == spec.PerUser:
 		own.Visitor = c.User
 	default:
-		return own, tx.leaveIdle(&own, of.SeatsPerInstance(), c.Time)
+		return own, tx.leaveIdle(&own, of.Spec.SeatsPerInstance(), c.Time)
 	}
 	return own, nil
 }
@@ -276,7 +276,7 @@ var ErrNoPlace = fault.New(fault.Conflict, "This app is at capacity.")
 
 // Vacant tells whether a visitor without a seat could have one at once, in an instance that answers.
 func (tx *Tx) Vacant(c *Container, user string, values map[string]string, at time.Time) (bool, error) {
-	if c.SeatsPerInstance() == 0 || len(values) < len(c.Parameters) || c.State != Running {
+	if c.Spec.SeatsPerInstance() == 0 || len(values) < len(c.Spec.Parameters) || c.Status.State != Running {
 		return false, nil
 	}
 	one, there, err := c.vacancy(tx, values, at)
@@ -290,7 +290,7 @@ func (tx *Tx) Vacant(c *Container, user string, values map[string]string, at tim
 // admits reports whether new users can join the instance if it has a free seat.
 func (c *Container) admits(in *Instance) bool {
 	return in.Round == c.servingRound() && !in.Trial && !in.ending() &&
-		(c.Instances != spec.PerUser || in.Visitor == "")
+		(c.Spec.Instances != spec.PerUser || in.Visitor == "")
 }
 
 // vacancy is the instance with these values that has room for another visitor, if there is one: one that answers before
@@ -305,7 +305,7 @@ func (c *Container) vacancy(tx *Tx, values map[string]string, at time.Time) (bes
 		return best, false, err
 	}
 	for _, one := range all {
-		free := c.admits(&one) && taken[one.ID] < c.SeatsPerInstance() && maps.Equal(one.Values, values)
+		free := c.admits(&one) && taken[one.ID] < c.Spec.SeatsPerInstance() && maps.Equal(one.Values, values)
 		if free && (!there || one.answers() && !best.answers() ||
 			one.answers() == best.answers() && taken[one.ID] < taken[best.ID]) {
 			best, there = one, true

@@ -58,7 +58,7 @@ func TestInstancesAreReadyBeforeAnybodyComes(t *testing.T) {
 	f.runs(warm[1])
 	own := f.must(wanted("u1")).(state.Instance)
 	require.Equal(t, warm[1], own.ID, "the one that answers")
-	require.False(t, own.Pending())
+	require.False(t, own.Status.Pending())
 	require.Equal(t, "u1", own.Visitor)
 	require.Len(t, f.instances(), 3, "another is made ready")
 	f.must(wanted("u2"))
@@ -131,5 +131,5 @@ func TestAVisitorMovesFromAnInstanceThatHasFailed(t *testing.T) {
 	require.Equal(t, "i-u3", f.must(wanted("u1")).(state.Instance).ID)
 	again := f.must(wanted("u2")).(state.Instance)
 	require.Equal(t, "i-u1", again.ID, "the other one is full")
-	require.True(t, again.Pending(), "it is tried again")
+	require.True(t, again.Status.Pending(), "it is tried again")
 }

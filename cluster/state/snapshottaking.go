@@ -45,16 +45,16 @@ func (r *SnapshotRepository) describeOwner(tx *Tx) error {
 
 // MayWrite reports whether the instance's process runs or is about to.
 func (in *Instance) MayWrite() bool {
-	return in.Active() || in.State == Running || in.State == Restarting || in.State == Paused
+	return in.Status.Active() || in.Status.State == Running || in.Status.State == Restarting || in.Status.State == Paused
 }
 
 // noteStop marks the volumes of an instance that has stopped, which may itself be gone before the leader looks.
 func (tx *Tx) noteStop(old, in *Instance) error {
-	if len(old.Volumes) == 0 || tx.FeatureLevel() < VolumeSnapshots || !old.MayWrite() {
+	if len(old.Spec.Volumes) == 0 || tx.FeatureLevel() < VolumeSnapshots || !old.MayWrite() {
 		return nil
 	}
-	for _, v := range old.Volumes {
-		if in.MayWrite() && slices.Contains(in.Volumes, v) {
+	for _, v := range old.Spec.Volumes {
+		if in.MayWrite() && slices.Contains(in.Spec.Volumes, v) {
 			continue
 		}
 		list, err := tx.RepositoriesOf(VolumeRef{old.Project, v.Name})

@@ -62,7 +62,7 @@ func TestContainersFromBeforeSpecReadTheSame(t *testing.T) {
 	f := newFixture(t)
 	f.must(command)
 	c, _ := f.container("c1")
-	require.Equal(t, "nginx:1", c.Image())
+	require.Equal(t, "nginx:1", c.Spec.Image())
 	raw, err := state.Encode(want)
 	require.NoError(t, err)
 	require.NotContains(t, string(raw), "Spec", "an older kiosc reads what this one writes, too")

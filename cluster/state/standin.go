@@ -10,9 +10,9 @@ import (
 
 // beginStandIn passes the current revision to the primary instance. The caller saves the container.
 func (c *Container) beginStandIn(tx *Tx, trial *Instance, at time.Time) error {
-	c.StandIn, c.Used, c.Pinned, c.NewImage = trial.ID, trial.Used, trial.Pinned, false
+	c.StandIn, c.Status.Used, c.Status.Pinned, c.Status.NewImage = trial.ID, trial.Status.Used, trial.Status.Pinned, false
 	single{c}.follow()
-	if c.Pending() || c.State != Running {
+	if c.Status.Pending() || c.Status.State != Running {
 		return c.replacePrimary(tx, at)
 	}
 	return c.Primary.close(tx, at)
@@ -22,7 +22,7 @@ func (c *Container) replacePrimary(tx *Tx, at time.Time) error {
 	in := c.Primary
 	err := errors.Join(endAction(tx, in, EventCancel, at), in.reopen(tx))
 	in.goal(Restart, "", at)
-	in.Retries = 0
+	in.Status.Retries = 0
 	return err
 }
 
@@ -48,13 +48,13 @@ func (c *Container) reconcileStandIn(tx *Tx, at time.Time) error {
 	switch {
 	case err != nil:
 		return err
-	case c.Expected() != Running:
+	case c.Status.Expected() != Running:
 		err = c.dismissStandIn(tx, at)
-	case !ok || standIn.ending() || standIn.Differs():
-		if err = c.dismissStandIn(tx, at); outdated && !c.Starting() {
+	case !ok || standIn.ending() || standIn.Status.Differs():
+		if err = c.dismissStandIn(tx, at); outdated && !c.Status.Starting() {
 			err = errors.Join(err, c.replacePrimary(tx, at))
 		}
-	case outdated && c.Starting():
+	case outdated && c.Status.Starting():
 		err = c.Primary.reopen(tx)
 	case !outdated && c.Primary.Responds() && c.Deployment.Phase != phaseProbation:
 		c.StandIn = ""

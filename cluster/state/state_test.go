@@ -93,11 +93,11 @@ func (f *fixture) start(id, dockerID string) {
 	f.Helper()
 	f.must(&state.ActionRequested{Container: id, Action: state.Start, User: "ana", Time: t0})
 	c, _ := f.container(id)
-	f.must(&state.ContainerPlaced{Container: id, Generation: c.Generation, Node: "n1"})
+	f.must(&state.ContainerPlaced{Container: id, Generation: c.Status.Generation, Node: "n1"})
 	f.must(&state.ContainerReported{
 		Container:  id,
 		Node:       "n1",
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Seq:        c.Primary.ReportSeq + 1,
 		Done:       true,
 		State:      state.Running,
@@ -110,13 +110,13 @@ func TestLifeOfAContainer(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.ContainerCreated{Container: container("c1"), User: "ana"})
 	c, _ := f.container("c1")
-	require.Equal(t, state.Initial, c.State)
+	require.Equal(t, state.Initial, c.Status.State)
 
 	f.must(&state.ActionRequested{Container: "c1", Action: state.Start, User: "ana", Time: t0})
 	c, _ = f.container("c1")
-	require.True(t, c.Pending())
-	require.Equal(t, "starting", c.Shown().String())
-	require.Equal(t, state.Initial, c.State, "what is shown is never stored")
+	require.True(t, c.Status.Pending())
+	require.Equal(t, "starting", c.Status.Shown().String())
+	require.Equal(t, state.Initial, c.Status.State, "what is shown is never stored")
 
 	f.must(&state.ContainerPlaced{Container: "c1", Generation: 1, Node: "n1"})
 	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: 1, Seq: 1, State: state.Pulling, Time: t0,
@@ -132,8 +132,8 @@ func TestLifeOfAContainer(t *testing.T) {
 		Time:       t0,
 	})
 	c, _ = f.container("c1")
-	require.False(t, c.Pending())
-	require.Equal(t, "running", c.Shown().String())
+	require.False(t, c.Status.Pending())
+	require.Equal(t, "running", c.Status.Shown().String())
 	require.Equal(t, []string{
 		"[2026-01-02 03:04:05 INFO ana] (Object) Created",
 		"[2026-01-02 03:04:05 INFO ana] (Action) Start",
@@ -173,7 +173,7 @@ func TestActionsByState(t *testing.T) {
 	for _, s := range state.States {
 		for _, a := range []state.Action{state.Start, state.Stop, state.Pause, state.Unpause, state.Restart,
 			state.Delete} {
-			c := state.Workload{Status: state.Status{State: s}, Instance: state.Instance{ID: "c1", Container: "c1"}}
+			c := state.Workload{Instance: state.Instance{ID: "c1", Container: "c1", Status: state.Status{State: s}}}
 			want := false
 			for _, ok := range allowed[s] {
 				want = want || ok == a
@@ -181,7 +181,8 @@ func TestActionsByState(t *testing.T) {
 			require.Equal(t, want, c.Allowed(a), "%s in %s", a, s)
 		}
 	}
-	pending := state.Workload{Status: state.Status{State: state.Pulling, Generation: 1, Action: state.Start}}
+	var pending state.Workload
+	*pending.Status() = state.Status{State: state.Pulling, Generation: 1, Action: state.Start}
 	require.True(t, pending.Allowed(state.Stop), "a pull that takes too long can be ended")
 	require.True(t, pending.Allowed(state.Delete))
 	require.False(t, pending.Allowed(state.Start))
@@ -272,7 +273,7 @@ func TestWhatBecomesOfAContainerByItself(t *testing.T) {
 			require.True(t, before.Primary.News(&c.report))
 			f.must(&c.report)
 			after, _ := f.container("c1")
-			require.Equal(t, c.want, after.State)
+			require.Equal(t, c.want, after.Status.State)
 			require.False(t, after.Primary.News(&c.report), "the second time")
 			if c.line != "" {
 				lines := f.log("c1")

@@ -194,7 +194,5 @@ func (s *Status) hangs(app *spec.Spec) bool {
 	return !s.Pending() && s.State == Running && app.HeartbeatURL != "" && s.Silent && !s.SilentSince.IsZero()
 }
 
-func (s *Status) status() *Status { return s }
-
 // RestartFailed reports whether the app still runs although its last start has failed, for some or all instances.
 func (s *Status) RestartFailed() bool { return !s.Pending() && s.State == Running && s.Reason != "" }

@@ -40,17 +40,17 @@ func (w *Workload) Summary() ContainerSummary {
 	s := ContainerSummary{
 		ID:           w.ID,
 		Project:      w.Project,
-		Title:        w.Title,
-		TitleKey:     human.SortKey(w.Title),
-		Description:  w.Description,
-		Repository:   w.Repository,
-		Image:        w.Image(),
+		Title:        w.Spec().Title,
+		TitleKey:     human.SortKey(w.Spec().Title),
+		Description:  w.Spec().Description,
+		Repository:   w.Spec().Repository,
+		Image:        w.Spec().Image(),
 		Picture:      w.Container.Picture,
-		Labels:       w.LabelTexts(),
+		Labels:       w.Spec().LabelTexts(),
 		FormerTitles: w.Container.FormerTitles,
 		CreatedAt:    w.CreatedAt,
 		ModifiedAt:   w.Container.ModifiedAt,
-		Status:       w.Status,
+		Status:       *w.Status(),
 		IsVersion:    w.Container.Version != nil,
 		Asleep:       !w.InPool() && w.Container.Asleep(),
 		IsPool:       w.IsPool(),
@@ -101,12 +101,12 @@ func (tx *Tx) ImageSources() ([]*ImageSource, error) {
 		c, _, err := l.container(id)
 		source := ImageSource{
 			Project:    c.Project,
-			Repository: ShortImage(c.Repository),
-			Registry:   RegistryOf(c.Image()),
-			HasLogin:   c.RegistryUser != "",
+			Repository: ShortImage(c.Spec.Repository),
+			Registry:   RegistryOf(c.Spec.Image()),
+			HasLogin:   c.Spec.RegistryUser != "",
 		}
-		if c.Used.Digest != "" {
-			source.PulledFrom = RegistryOf(c.Used.Name)
+		if c.Status.Used.Digest != "" {
+			source.PulledFrom = RegistryOf(c.Status.Used.Name)
 		}
 		return source, err
 	})

@@ -32,7 +32,7 @@ func (s *Status) Suspended() bool {
 }
 
 func (in *Instance) suspendable() bool {
-	return in.Node != "" && in.SuspendAfter > 0 && in.Active() && !in.Trial
+	return in.Node != "" && in.Spec.SuspendAfter > 0 && in.Status.Active() && !in.Trial
 }
 
 // indexSuspendable replaces old with in.
@@ -41,7 +41,7 @@ func indexSuspendable(tx *Tx, old, in *Instance) (err error) {
 		err = tx.delete(bucketSuspendable, key(old.Node, old.ID))
 	}
 	if in.suspendable() {
-		err = errors.Join(err, tx.put(bucketSuspendable, key(in.Node, in.ID), in.SuspendAfter))
+		err = errors.Join(err, tx.put(bucketSuspendable, key(in.Node, in.ID), in.Spec.SuspendAfter))
 	}
 	return err
 }
@@ -59,13 +59,13 @@ func (tx *Tx) SuspendTimes(node string) (after map[string]time.Duration, err err
 
 // noteSuspension stores a report's suspension, and logs a change.
 func (in *Instance) noteSuspension(tx *Tx, r *ContainerReported) error {
-	was := !in.Suspension.IsZero()
-	in.Suspension = Suspension{}
+	was := !in.Status.Suspension.IsZero()
+	in.Status.Suspension = Suspension{}
 	line := LogEntry{Time: r.Time, Level: Info, Process: ProcessTask}
 	switch {
-	case in.State != Running:
+	case in.Status.State != Running:
 	case !r.Suspension.IsZero():
-		if in.Suspension = r.Suspension; !was {
+		if in.Status.Suspension = r.Suspension; !was {
 			line.Text = "The app was suspended because it is idle. The next request resumes it."
 		}
 	case was && r.Generation == 0:
@@ -79,14 +79,14 @@ func (in *Instance) noteSuspension(tx *Tx, r *ContainerReported) error {
 
 // Suspended reports whether all of the unit's instances are suspended.
 func (u *Unit) Suspended() bool {
-	return !u.Pending() && len(u.Instances) > 0 &&
-		!slices.ContainsFunc(u.Instances, func(in Instance) bool { return !in.Suspended() })
+	return !u.Status().Pending() && len(u.Instances) > 0 &&
+		!slices.ContainsFunc(u.Instances, func(in Instance) bool { return !in.Status.Suspended() })
 }
 
 // IdleSince returns the last use of a suspended unit.
 func (u *Unit) IdleSince() (last time.Time) {
 	for i := range u.Instances {
-		last = latest(last, u.Instances[i].Suspension.IdleSince)
+		last = latest(last, u.Instances[i].Status.Suspension.IdleSince)
 	}
 	return last
 }
@@ -108,7 +108,7 @@ func (tx *Tx) Stoppable(node string, at time.Time) (list []*Unit, _ error) {
 	seen := make(map[string]bool) // containers
 	for i := range instances {
 		id := instances[i].Container
-		if !instances[i].Suspended() || seen[id] {
+		if !instances[i].Status.Suspended() || seen[id] {
 			continue
 		}
 		seen[id] = true

@@ -32,8 +32,8 @@ func TestUpdateOfAStoppedContainerChangesItOnly(t *testing.T) {
 	f := newFixture(t)
 	f.must(&state.ContainerCreated{Container: container("c1"), User: "ana"})
 	got := f.must(f.update("c1", "2")).(state.Container)
-	require.False(t, got.Pending())
-	require.Equal(t, "nginx:2", got.Image())
+	require.False(t, got.Status.Pending())
+	require.Equal(t, "nginx:2", got.Spec.Image())
 	require.Equal(t, t0.Add(time.Minute), got.ModifiedAt)
 	require.Contains(t, f.log("c1"), "[2026-01-02 03:05:05 INFO ana] (Object) Updated")
 }
@@ -47,7 +47,7 @@ func TestUpdateRestartsWhatRuns(t *testing.T) {
 			f.must(&state.ContainerReported{
 				Container:  "c1",
 				Node:       "n1",
-				Generation: c.Generation,
+				Generation: c.Status.Generation,
 				Seq:        9,
 				Done:       true,
 				State:      state.Paused,
@@ -69,9 +69,9 @@ func TestUpdateRestartsWhatRuns(t *testing.T) {
 		to(f)
 		before, _ := f.container("c1")
 		got := f.must(f.update("c1", "2")).(state.Container)
-		require.Equal(t, state.Restart, got.Action, what)
-		require.Equal(t, before.Generation+1, got.Generation, what)
-		require.True(t, got.Pending(), what)
+		require.Equal(t, state.Restart, got.Status.Action, what)
+		require.Equal(t, before.Status.Generation+1, got.Status.Generation, what)
+		require.True(t, got.Status.Pending(), what)
 		lines := f.log("c1")
 		require.Equal(t, []string{"[2026-01-02 03:05:05 INFO ana] (Object) Updated",
 			"[2026-01-02 03:05:05 INFO ana] (Action) Restart"},
@@ -117,7 +117,7 @@ func TestUpdateRestartsOnlyWhereTheAppNeedsIt(t *testing.T) {
 				map[string][]byte{"A": []byte("sealed")}
 		}
 		got := f.must(update).(state.Container)
-		require.Equal(t, !live[field.Name], got.Pending(), field.Name)
+		require.Equal(t, !live[field.Name], got.Status.Pending(), field.Name)
 		require.Equal(t, field.Value.Text(&update.Spec), field.Value.Text(&got.Spec), field.Name)
 	}
 }
@@ -133,11 +133,11 @@ func TestANewSecretRestarts(t *testing.T) {
 	update := f.update("c1", "1")
 	update.Secrets = map[string][]byte{"A": []byte("old")}
 	got := f.must(update).(state.Container)
-	require.False(t, got.Pending())
+	require.False(t, got.Status.Pending())
 	update = f.update("c1", "1")
 	update.Secrets = map[string][]byte{"A": []byte("new")}
 	got = f.must(update).(state.Container)
-	require.True(t, got.Pending())
+	require.True(t, got.Status.Pending())
 }
 
 func TestUpdateOfAnOldVersionIsRefused(t *testing.T) {
@@ -147,7 +147,7 @@ func TestUpdateOfAnOldVersionIsRefused(t *testing.T) {
 	f.must(first)
 	f.refused(fault.Conflict, second)
 	c, _ := f.container("c1")
-	require.Equal(t, "2", c.Tag)
+	require.Equal(t, "2", c.Spec.Tag)
 	// Also where the clock of the second manager doesn't go on.
 	first = f.update("c1", "4")
 	f.must(first)

@@ -33,7 +33,7 @@ func (u UsedImage) same(v UsedImage) bool { return u.Name == v.Name && u.SameCon
 func (u UsedImage) resolves(s *spec.Spec) bool { return u.ID != "" && u.Name == s.Image() }
 
 // ExactImage returns the image that the next start must use. If ok is false, the name and the pull policy decide.
-func (in *Instance) ExactImage() (u UsedImage, ok bool) { return in.exactImage(&in.Spec) }
+func (in *Instance) ExactImage() (u UsedImage, ok bool) { return in.Status.exactImage(&in.Spec) }
 
 func (s *Status) exactImage(settings *spec.Spec) (u UsedImage, ok bool) {
 	if s.Pinned.resolves(settings) {
@@ -44,8 +44,8 @@ func (s *Status) exactImage(settings *spec.Spec) (u UsedImage, ok bool) {
 
 // PullsNew tells whether the next start fetches an image that the Docker host may have already.
 func (in *Instance) PullsNew() bool {
-	fromRegistry := in.Used.Name != in.Image() || in.Used.Digest != ""
-	return in.PullPolicy == spec.PullAlways || in.NewImage && in.PullPolicy != spec.PullNever && fromRegistry
+	fromRegistry := in.Status.Used.Name != in.Spec.Image() || in.Status.Used.Digest != ""
+	return in.Spec.PullPolicy == spec.PullAlways || in.Status.NewImage && in.Spec.PullPolicy != spec.PullNever && fromRegistry
 }
 
 // mayMoveImage lets a user's start resolve the image name again, if the user or the pull policy asks for that. Only the
@@ -60,37 +60,37 @@ func (s *Status) mayMoveImage(tx *Tx, policy spec.PullPolicy, requested bool) {
 // noteImage keeps the image of a start that is over, and tells the log and the timeline if it isn't that of the last
 // one. After a start that has failed without an app that goes on, the next try may still take a new one.
 func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
-	if tx.FeatureLevel() < exactImages || in.Action != Start && in.Action != Restart || r.State == Failed {
+	if tx.FeatureLevel() < exactImages || in.Status.Action != Start && in.Status.Action != Restart || r.State == Failed {
 		return nil
 	}
 	ordered, exact := in.ExactImage()
-	in.NewImage = false
+	in.Status.NewImage = false
 	if r.Kept || r.ImageID == "" {
 		return nil
 	}
-	before := in.Used
-	in.Used = UsedImage{Name: in.Image(), ID: r.ImageID, Digest: r.ImageDigest}
+	before := in.Status.Used
+	in.Status.Used = UsedImage{Name: in.Spec.Image(), ID: r.ImageID, Digest: r.ImageDigest}
 	if tx.FeatureLevel() >= Revisions && exact && ordered.ID == r.ImageID {
 		// With the containerd store, older agents report no digest once the tag has moved.
-		in.Used.Digest = cmp.Or(r.ImageDigest, ordered.Digest)
+		in.Status.Used.Digest = cmp.Or(r.ImageDigest, ordered.Digest)
 	}
 	if err := tx.layout().recordImage(in, r.Time); err != nil {
 		return err
 	}
-	if before.ID == "" || before.same(in.Used) {
+	if before.ID == "" || before.same(in.Status.Used) {
 		return nil
 	}
-	from, to := before.String(), in.Used.String()
+	from, to := before.String(), in.Status.Used.String()
 	e := in.Event(eventID("image", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_image",
 		msg.New("image of container {container} changed from %s to %s", from, to), r.Time)
-	e.User = in.ActionUser
+	e.User = in.Status.ActionUser
 	if err := tx.record(e); err != nil {
 		return err
 	}
 	return in.log(tx, LogEntry{
 		Time:    r.Time,
 		Level:   Info,
-		User:    in.ActionUser,
+		User:    in.Status.ActionUser,
 		Process: ProcessTask,
 		Text:    "The image has changed from " + from + " to " + to + ".",
 	})

@@ -32,7 +32,7 @@ func (l imageLife) ask(a state.Action, newImage bool) {
 	l.must(&state.ActionRequested{Container: "c1", Action: a, User: "ana", Time: t0, NewImage: newImage})
 	c, _ := l.container("c1")
 	if c.Primary.Node == "" {
-		l.must(&state.ContainerPlaced{Container: "c1", Generation: c.Generation, Node: "n1"})
+		l.must(&state.ContainerPlaced{Container: "c1", Generation: c.Status.Generation, Node: "n1"})
 	}
 }
 
@@ -41,8 +41,8 @@ func (l imageLife) repeat() {
 	c, _ := l.container("c1")
 	require.Equal(l, true, l.must(&state.ActionScheduled{
 		Container:  "c1",
-		Generation: c.Generation,
-		Seen:       c.State,
+		Generation: c.Status.Generation,
+		Seen:       c.Status.State,
 		Action:     state.Start,
 		Retry:      true,
 		At:         t0,
@@ -56,7 +56,7 @@ func (l imageLife) ends(s state.State, digest string) {
 	l.must(&state.ContainerReported{
 		Container:   "c1",
 		Node:        "n1",
-		Generation:  c.Generation,
+		Generation:  c.Status.Generation,
 		Seq:         c.Primary.ReportSeq + 1,
 		Done:        true,
 		State:       s,
@@ -137,7 +137,7 @@ func TestAnImageThatCouldNotBeUpdatedStays(t *testing.T) {
 	l.must(&state.ContainerReported{
 		Container:   "c1",
 		Node:        "n1",
-		Generation:  c.Generation,
+		Generation:  c.Status.Generation,
 		Seq:         1,
 		Done:        true,
 		Kept:        true,
@@ -184,7 +184,7 @@ func TestUsedImage_ReportWithoutDigest(t *testing.T) {
 		l.must(&state.ContainerReported{
 			Container:  "c1",
 			Node:       "n1",
-			Generation: app.Generation,
+			Generation: app.Status.Generation,
 			Seq:        app.Primary.ReportSeq + 1,
 			Done:       true,
 			State:      state.Running,
@@ -193,6 +193,6 @@ func TestUsedImage_ReportWithoutDigest(t *testing.T) {
 			Time:       t0,
 		})
 		app, _ = l.container("c1")
-		require.Equal(t, c.want, app.Used.Digest, "%+v", c)
+		require.Equal(t, c.want, app.Status.Used.Digest, "%+v", c)
 	}
 }

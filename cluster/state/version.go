@@ -135,7 +135,7 @@ func (c *Container) Published() bool { return c.Version != nil && !c.Version.Wit
 
 // Asleep reports whether the container is a version that neither runs nor has a problem.
 func (c *Container) Asleep() bool {
-	return c.Version != nil && !c.Active() && !c.Pending() && !c.Differs()
+	return c.Version != nil && !c.Status.Active() && !c.Status.Pending() && !c.Status.Differs()
 }
 
 // Tombstone returns what remains of a withdrawn version.
@@ -214,7 +214,7 @@ func (tx *Tx) CheckProjectRemovable(project string) error {
 	}
 	var titles []string
 	for _, c := range versions {
-		titles = append(titles, c.Title)
+		titles = append(titles, c.Spec.Title)
 	}
 	return fault.New(fault.Conflict, msg.New("The project cannot be deleted, because it has published versions: %s. "+
 		"Withdraw them first, or archive the project instead.", someOf(titles)))
@@ -263,7 +263,7 @@ func (c *Container) titleKey() []byte {
 	if c.Version != nil {
 		return key(c.Project, "", c.ID)
 	}
-	return key(c.Project, c.Title)
+	return key(c.Project, c.Spec.Title)
 }
 
 // releaseVersions frees the small files of a version, or the version names of an app.
@@ -303,4 +303,6 @@ func (in *Instance) noteResponse(tx *Tx) error {
 }
 
 // Responds reports whether the instance accepts requests with its revision, and not with a former one.
-func (in *Instance) Responds() bool { return in.answers() && !in.Pending() && !in.RestartFailed() }
+func (in *Instance) Responds() bool {
+	return in.answers() && !in.Status.Pending() && !in.Status.RestartFailed()
+}

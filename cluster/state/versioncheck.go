@@ -111,7 +111,7 @@ func (c *VersionCheckStarted) apply(tx *Tx) (any, error) {
 		return nil, orElse(err, errCheckBusy)
 	}
 	start := c.startContainer
-	if of.OnDemand() {
+	if of.Spec.OnDemand() {
 		start = c.startInstance
 	}
 	if check.Trial, err = start(tx, &of); err != nil || check.Trial.Workload == "" {
@@ -122,38 +122,37 @@ func (c *VersionCheckStarted) apply(tx *Tx) (any, error) {
 
 func (c *VersionCheckStarted) startContainer(tx *Tx, of *Container) (Trial, error) {
 	w := of.Workload()
-	if w.Active() {
+	if w.Status().Active() {
 		return Trial{}, nil
 	}
 	if !tx.allowed(&w, Start) {
 		return Trial{}, errCheckBusy
 	}
-	_, s := w.target()
 	err := (&ActionRequested{Action: Start, Via: viaCheck, Time: c.At}).begin(tx, &w)
-	return Trial{Workload: of.ID, Generation: s.Generation, Since: c.At}, err
+	return Trial{Workload: of.ID, Generation: w.Status().Generation, Since: c.At}, err
 }
 
 // startInstance neither takes a seat nor opens the container, which would start its minimum of instances.
 func (c *VersionCheckStarted) startInstance(tx *Tx, of *Container) (Trial, error) {
 	pool, err := tx.PoolOf(of.ID)
-	if err != nil || slices.ContainsFunc(pool, func(in Instance) bool { return in.Active() && in.State != Paused }) {
+	if err != nil || slices.ContainsFunc(pool, func(in Instance) bool { return in.Status.Active() && in.Status.State != Paused }) {
 		return Trial{}, err
 	}
-	if len(pool) >= of.InstanceLimit() {
+	if len(pool) >= of.Spec.InstanceLimit() {
 		return Trial{}, ErrNoPlace
 	}
 	if _, taken, err := tx.Workload(c.Instance); err != nil || taken || c.Instance == "" {
 		return Trial{}, orElse(err, fault.New(fault.Invalid, "The instance needs a new ID."))
 	}
-	if err := of.CheckValues(c.Values); err != nil {
+	if err := of.Spec.CheckValues(c.Values); err != nil {
 		return Trial{}, err
 	}
 	in := of.newInstance(tx, c.Instance, "", c.At)
-	if in.Values = c.Values; of.Instances == spec.PerUser {
+	if in.Values = c.Values; of.Spec.Instances == spec.PerUser {
 		in.Visitor = checkVisitor
 	}
 	err = in.startInPool(tx, "", viaCheck, c.At)
-	return Trial{Workload: in.ID, Generation: in.Generation, Since: c.At}, err
+	return Trial{Workload: in.ID, Generation: in.Status.Generation, Since: c.At}, err
 }
 
 // VersionRequested tells a check that a user is waiting for the version that it has started, so that it keeps running.
@@ -229,14 +228,14 @@ func (c *VersionCheckEnded) announce(tx *Tx, of *Container, kind NoticeKind) err
 	users := slices.DeleteFunc(slices.Compact([]string{owner.User, publisher.ID}), func(id string) bool {
 		return id == ""
 	})
-	n := Notice{At: c.At, Kind: kind, Project: of.Project, Container: of.ID, About: of.Title, Reason: c.Reason,
+	n := Notice{At: c.At, Kind: kind, Project: of.Project, Container: of.ID, About: of.Spec.Title, Reason: c.Reason,
 		ReasonMsg: c.ReasonMsg}
 	return errors.Join(ownerErr, err, tx.record(e), tx.notify(n, users))
 }
 
 func (c *VersionCheckEnded) endTrial(tx *Tx, trial Trial) error {
 	w, ok, err := tx.Workload(trial.Workload)
-	if err != nil || !ok || w.Expected() != Running {
+	if err != nil || !ok || w.Status().Expected() != Running {
 		return err
 	}
 	if used, err := c.used(tx, &w, trial); err != nil || used {
@@ -257,7 +256,7 @@ func (c *VersionCheckEnded) used(tx *Tx, w *Workload, trial Trial) (bool, error)
 	}
 	_, accessed, accessErr := tx.LastAccess(w.ID)
 	reviewed, err := tx.InReview(w.ID, c.At)
-	acted := w.Generation != trial.Generation && w.ActionUser != ""
+	acted := w.Status().Generation != trial.Generation && w.Status().ActionUser != ""
 	return c.Connected || acted || !accessed.Before(trial.Since) || reviewed, errors.Join(accessErr, err)
 }
 

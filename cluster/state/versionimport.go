@@ -40,7 +40,7 @@ func (c *VersionImported) Check(tx *Tx) error {
 		same := v.Of == "" && other.Version.Title == v.Title || v.Of != "" && other.Version.Of == v.Of
 		if same && strings.EqualFold(other.Version.Name, v.Name) {
 			return fault.New(fault.Conflict, msg.New("This project already has the version %s. To import the archive "+
-				"anyway, enter another version name.", other.Title))
+				"anyway, enter another version name.", other.Spec.Title))
 		}
 	}
 	if err = cmp.Or(err, c.Version.Check(tx)); err != nil || !tx.ForbidsPushedImages() {

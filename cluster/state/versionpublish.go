@@ -120,7 +120,7 @@ func (c *VersionPublished) Check(tx *Tx) error {
 	if c.Version.Of != "" {
 		app, ok, err := tx.Container(c.Version.Of)
 		switch {
-		case err != nil || !ok || app.Project != c.Project || app.Action == Delete && app.Generation > 0:
+		case err != nil || !ok || app.Project != c.Project || app.Status.Action == Delete && app.Status.Generation > 0:
 			return orNotFound(err, "There is no such container.")
 		case app.Version != nil:
 			return ErrFrozen
@@ -233,6 +233,5 @@ func (c *VersionWithdrawn) apply(tx *Tx) (any, error) {
 		}
 	}
 	w := cont.Workload()
-	target, _ := w.target()
-	return t, target.discard(tx, c.User, c.At)
+	return t, w.target().discard(tx, c.User, c.At)
 }

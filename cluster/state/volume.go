@@ -124,7 +124,7 @@ func (tx *Tx) volumesWhere(match func(raw []byte) bool) (list []Volume, err erro
 
 // HomesOf returns the nodes that the container's volumes are on. It can run only if that is one node, or none.
 func (tx *Tx) HomesOf(c *Instance) (nodes []string, err error) {
-	for _, v := range c.Volumes {
+	for _, v := range c.Spec.Volumes {
 		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
 		if err != nil {
 			return nil, err
@@ -164,7 +164,7 @@ func (tx *Tx) volumesAllow(c *Instance, node string) (bool, error) {
 
 // StaleHostsOf returns the nodes on which an instance would mount a copy of an earlier epoch.
 func (tx *Tx) StaleHostsOf(c *Instance) (nodes []string, err error) {
-	for _, v := range c.Volumes {
+	for _, v := range c.Spec.Volumes {
 		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
 		if err != nil {
 			return nil, err
@@ -176,17 +176,17 @@ func (tx *Tx) StaleHostsOf(c *Instance) (nodes []string, err error) {
 
 // settleVolumes makes the container's node the home of those of its volumes that have none.
 func (in *Instance) settleVolumes(tx *Tx) error {
-	if in.Node == "" || len(in.Volumes) == 0 {
+	if in.Node == "" || len(in.Spec.Volumes) == 0 {
 		return nil
 	}
 	reported := tx.FeatureLevel() >= VolumeReports
-	if reported && (!in.Starting() || tx.raw(bucketNodes, []byte(in.Node)) == nil) {
+	if reported && (!in.Status.Starting() || tx.raw(bucketNodes, []byte(in.Node)) == nil) {
 		return nil
 	}
 	if allowed, err := tx.volumesAllow(in, in.Node); err != nil || !allowed {
 		return err
 	}
-	for _, v := range in.Volumes {
+	for _, v := range in.Spec.Volumes {
 		r := VolumeRef{in.Project, v.Name}
 		h, err := tx.Volume(r)
 		switch {

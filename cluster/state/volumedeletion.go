@@ -86,16 +86,16 @@ func (c *ContainerReported) endVolumeDeletion(tx *Tx) error {
 func (tx *Tx) cancelVolumeDeletions() error {
 	var deleting []Container
 	err := tx.EachContainer(func(c Container) bool {
-		if c.deleting() && len(c.Volumes) > 0 {
+		if c.Status.deleting() && len(c.Spec.Volumes) > 0 {
 			deleting = append(deleting, c)
 		}
 		return true
 	})
 	for _, c := range deleting {
 		before := c
-		c.Volumes = nil
+		c.Spec.Volumes = nil
 		if tx.FeatureLevel() >= Revisions {
-			err = errors.Join(err, c.revise(tx, &before, Revision{Time: c.ActionAt}))
+			err = errors.Join(err, c.revise(tx, &before, Revision{Time: c.Status.ActionAt}))
 		}
 		if c.Primary != nil {
 			single{&c}.follow()
@@ -113,7 +113,7 @@ func (tx *Tx) OwnVolumes(in *Instance) (own []spec.VolumeMount, err error) {
 		return nil, err
 	}
 	fate, err := tx.Volumes().Fate(&c)
-	for _, v := range c.Volumes {
+	for _, v := range c.Spec.Volumes {
 		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
 		if err != nil {
 			return nil, err
@@ -144,9 +144,9 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 		if v.Home() != "" && !tx.holdsVolume(v.Home(), v.VolumeRef) && !tx.awaitsPredecessor(&v.record) {
 			d := VolumeDeletion{ID: v.deletionID(v.Home()), Node: v.Home(), Volume: v.VolumeRef}
 			err = errors.Join(tx.put(bucketVolumeDeletions, key(d.Node, d.ID), d),
-				tx.holdVolumeDeletion(&v.record, c.ActionAt))
+				tx.holdVolumeDeletion(&v.record, c.Status.ActionAt))
 		}
-		err = errors.Join(err, tx.noteUnadoptedDeletion(v.VolumeRef, c.ActionAt))
+		err = errors.Join(err, tx.noteUnadoptedDeletion(v.VolumeRef, c.Status.ActionAt))
 		if err := errors.Join(err, tx.deleteVolume(v.key())); err != nil {
 			return err
 		}
@@ -216,5 +216,5 @@ func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
 }
 
 func errVolumeInUse(by *Container) error {
-	return fault.New(fault.Conflict, msg.New("The volume is used by the container %s.", by.Title))
+	return fault.New(fault.Conflict, msg.New("The volume is used by the container %s.", by.Spec.Title))
 }

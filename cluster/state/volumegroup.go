@@ -63,7 +63,7 @@ func (vs *Volumes) neighbors(r VolumeRef) (group, hosts []string, err error) {
 // namesOf returns the volumes that a container mounts for a visitor, or for anyone if visitor is empty.
 func (vs *Volumes) namesOf(c *Container, visitor string) (names []string) {
 	prefix := key(c.Project, "")
-	for _, m := range c.Volumes {
+	for _, m := range c.Spec.Volumes {
 		switch {
 		case !m.Personal():
 			names = append(names, m.Name)
@@ -95,8 +95,8 @@ func (vs *Volumes) CheckSharedHost(c *Container) error {
 	group, seen := []Container{*c}, map[string]bool{c.ID: true}
 	for i := 0; i < len(group) && len(hosts) > 0; i++ {
 		for _, other := range others {
-			shared := slices.IndexFunc(other.Volumes, func(v spec.VolumeMount) bool {
-				return slices.ContainsFunc(group[i].Volumes, func(own spec.VolumeMount) bool { return own.Name == v.Name })
+			shared := slices.IndexFunc(other.Spec.Volumes, func(v spec.VolumeMount) bool {
+				return slices.ContainsFunc(group[i].Spec.Volumes, func(own spec.VolumeMount) bool { return own.Name == v.Name })
 			})
 			if shared < 0 || seen[other.ID] || len(vs.tx.suiting(agents, &other)) == 0 {
 				continue
@@ -105,7 +105,7 @@ func (vs *Volumes) CheckSharedHost(c *Container) error {
 			if hosts = vs.tx.suiting(hosts, &other); len(hosts) == 0 {
 				return fault.Field("volumes", msg.New("This container must run on the same Docker host as %s, which "+
 					"mounts the volume %s. No host meets the placement constraints and has the data mounts of both.",
-					other.Title, other.Volumes[shared].Name))
+					other.Spec.Title, other.Spec.Volumes[shared].Name))
 			}
 		}
 	}
@@ -117,7 +117,7 @@ func (tx *Tx) suiting(hosts []Node, c *Container) []Node {
 	data, _ := tx.DataOf(c.Project, &c.Spec) // unknown data mounts are reported elsewhere
 	return slices.DeleteFunc(slices.Clone(hosts), func(n Node) bool {
 		return slices.ContainsFunc(data, func(m DataMount) bool { return !m.On(&n) }) ||
-			slices.ContainsFunc(c.Constraints, func(text string) bool {
+			slices.ContainsFunc(c.Spec.Constraints, func(text string) bool {
 				constraint, err := spec.ParseConstraint(text)
 				return err != nil || !n.Meets(constraint)
 			})

@@ -44,7 +44,7 @@ func (tx *Tx) notifyVolumeOwner(kind NoticeKind, v *VolumeInfo, reason msg.Text,
 	}
 	n := Notice{At: at, Kind: kind, About: v.ProjectTitle, Reason: reason.String(), ReasonMsg: reason}
 	if last := len(v.Containers) - 1; last >= 0 {
-		n.Container, n.About = v.Containers[last].ID, v.Containers[last].Title
+		n.Container, n.About = v.Containers[last].ID, v.Containers[last].Spec.Title
 	}
 	if tx.FeatureLevel() >= VolumeTransfers {
 		n.Volume = v.VolumeRef

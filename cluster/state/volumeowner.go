@@ -36,7 +36,7 @@ func (vs *Volumes) containersOf(project string) ([]Container, error) {
 	if err != nil {
 		return nil, err
 	}
-	vs.containers[project] = slices.DeleteFunc(list, func(c Container) bool { return len(c.Volumes) == 0 })
+	vs.containers[project] = slices.DeleteFunc(list, func(c Container) bool { return len(c.Spec.Volumes) == 0 })
 	return vs.containers[project], nil
 }
 
@@ -69,7 +69,7 @@ func (vs *Volumes) visitorOf(h *Volume) (string, error) {
 	containers, err := vs.containersOf(r.Project)
 	matched, literal := "", false
 	for _, c := range containers {
-		for _, v := range c.Volumes {
+		for _, v := range c.Spec.Volumes {
 			literal = literal || v.Name == r.Name
 			// "w-{user}2" of a link's first visitor reads like "w-{user}" of its twelfth. The first is more likely.
 			id := v.VisitorIn(r.Name)
@@ -110,7 +110,7 @@ func (vs *Volumes) adoptedOwner(r VolumeRef) (string, error) {
 	}
 	for _, c := range containers {
 		if (content.RestoredAt.IsZero() || c.ModifiedAt.Before(content.RestoredAt)) &&
-			slices.ContainsFunc(c.Volumes, func(m spec.VolumeMount) bool { return m.Name == r.Name }) {
+			slices.ContainsFunc(c.Spec.Volumes, func(m spec.VolumeMount) bool { return m.Name == r.Name }) {
 			return "", nil
 		}
 	}
@@ -175,7 +175,7 @@ func (v *VolumeInfo) Conflicts() []string { return v.record.Copies }
 // deleting reports whether the volume is being deleted with its containers.
 func (v *VolumeInfo) deleting() bool {
 	return !v.Personal() && len(v.Containers) > 0 &&
-		!slices.ContainsFunc(v.Containers, func(c Container) bool { return !c.deleting() })
+		!slices.ContainsFunc(v.Containers, func(c Container) bool { return !c.Status.deleting() })
 }
 
 func (v *VolumeInfo) label() string {
@@ -207,7 +207,7 @@ func (vs *Volumes) Describe(r VolumeRef) (v VolumeInfo, err error) {
 		return named.Name == r.Name
 	}
 	for i := range containers {
-		if slices.ContainsFunc(containers[i].Volumes, mounts) {
+		if slices.ContainsFunc(containers[i].Spec.Volumes, mounts) {
 			v.Containers = append(v.Containers, containers[i])
 		}
 	}
@@ -329,9 +329,9 @@ func (f VolumeFate) Unsaved() []string {
 // Fate returns what happens to a container's volumes if it is deleted together with the containers with these ids.
 func (vs *Volumes) Fate(c *Container, with ...string) (fate VolumeFate, err error) {
 	stays := func(other Container) bool {
-		return other.ID != c.ID && !other.deleting() && !slices.Contains(with, other.ID)
+		return other.ID != c.ID && !other.Status.deleting() && !slices.Contains(with, other.ID)
 	}
-	for _, named := range c.Volumes {
+	for _, named := range c.Spec.Volumes {
 		v, err := vs.Describe(VolumeRef{c.Project, named.Name})
 		if err != nil {
 			return fate, err

@@ -65,9 +65,9 @@ func (c *VolumeDeleted) check(tx *Tx) error {
 	}
 	mounting, err := tx.InstancesMounting(c.Volume)
 	for _, in := range mounting {
-		if in.Active() || in.Pending() {
+		if in.Status.Active() || in.Status.Pending() {
 			return fault.New(fault.Conflict, msg.New("The container %s is running with this volume. Stop the "+
-				"container or the instance, and try again.", in.Title))
+				"container or the instance, and try again.", in.Spec.Title))
 		}
 	}
 	return err

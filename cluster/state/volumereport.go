@@ -47,7 +47,7 @@ func (tx *Tx) AwaitsVolumesOf(node string) bool {
 // its volumes has no confirmed home and may be on any of them.
 func (tx *Tx) HostsAwaitedBy(c *Instance) (names []string, err error) {
 	unsure := false
-	for _, v := range c.Volumes {
+	for _, v := range c.Spec.Volumes {
 		h, err := tx.Volume(VolumeRef{c.Project, v.Name})
 		if err != nil {
 			return nil, err
@@ -159,8 +159,8 @@ func (tx *Tx) volumesStartingOn(node string) (map[VolumeRef]bool, error) {
 	}
 	pending, err := tx.Pending()
 	for _, c := range pending {
-		if c.Node == node && c.Starting() {
-			for _, v := range c.Volumes {
+		if c.Node == node && c.Status.Starting() {
+			for _, v := range c.Spec.Volumes {
 				starting[VolumeRef{c.Project, v.Name}] = true
 			}
 		}
@@ -195,7 +195,7 @@ func (c *VolumesReported) apply(tx *Tx) (any, error) {
 // confirmVolumes records that a successful start has created the reserved volumes. Older agents report nothing else.
 func (in *Instance) confirmVolumes(tx *Tx, at time.Time) error {
 	volumes := tx.Volumes()
-	for _, v := range in.Volumes {
+	for _, v := range in.Spec.Volumes {
 		r := VolumeRef{in.Project, v.Name}
 		h, err := tx.Volume(r)
 		if err == nil && h.Reserved && h.Host == in.Node {

@@ -149,7 +149,7 @@ func (tx *Tx) ActiveTransfers() (list []VolumeTransfer, err error) {
 
 // LockingTransfer returns the transfer that keeps an instance from starting, or the zero value.
 func (tx *Tx) LockingTransfer(in *Instance) (VolumeTransfer, error) {
-	for _, v := range in.Volumes {
+	for _, v := range in.Spec.Volumes {
 		if t, err := tx.TransferOf(VolumeRef{in.Project, v.Name}); err != nil || t.Locks() {
 			return t, err
 		}
@@ -165,7 +165,7 @@ func (tx *Tx) InstancesAffectedBy(t *VolumeTransfer) ([]Instance, error) {
 	}
 	all, err := tx.InstancesIn(t.Project)
 	return slices.DeleteFunc(all, func(in Instance) bool {
-		for _, v := range in.Volumes {
+		for _, v := range in.Spec.Volumes {
 			if names[v.Name] {
 				return false
 			}

@@ -39,14 +39,14 @@ func (f *fixture) advanceTransfer(id string, phases ...state.TransferPhase) (adv
 func (f *fixture) evicted() {
 	f.Helper()
 	in, _ := f.instance("c1")
-	require.Equal(f, state.Move, in.Action)
-	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: in.Generation, Seq: 100, Done: true,
+	require.Equal(f, state.Move, in.Status.Action)
+	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: in.Status.Generation, Seq: 100, Done: true,
 		State: state.Deleted, Time: t0})
 }
 
 func (f *fixture) placeable(node string) bool {
 	in, _ := f.instance("c1")
-	return f.must(&state.ContainerPlaced{Container: "c1", Generation: in.Generation, Node: node}).(bool)
+	return f.must(&state.ContainerPlaced{Container: "c1", Generation: in.Status.Generation, Node: node}).(bool)
 }
 
 func (f *fixture) transferredVolume() (v state.Volume, deletedOn []string) {
@@ -183,7 +183,7 @@ func (f *fixture) completeAction(action state.Action, result state.State) {
 	f.Helper()
 	f.must(&state.ActionRequested{Container: "c1", Action: action, Time: t0})
 	in, _ := f.instance("c1")
-	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: in.Generation, Seq: 100, Done: true,
+	f.must(&state.ContainerReported{Container: "c1", Node: "n1", Generation: in.Status.Generation, Seq: 100, Done: true,
 		State: result, Time: t0})
 }
 
@@ -199,7 +199,7 @@ func TestVolumeTransfer_FailoverKeepsAConflictThatIsNeverMounted(t *testing.T) {
 	require.Equal(t, []string{"n1"}, v.Copies)
 	require.Empty(t, deletedOn)
 	in, _ := f.instance("c1")
-	require.True(t, in.Starting() && in.Node == "", "the former Docker container is an orphan")
+	require.True(t, in.Status.Starting() && in.Node == "", "the former Docker container is an orphan")
 
 	f.reportVolumes("n2")
 	f.reportVolumes("n1", "data")
@@ -260,7 +260,7 @@ func TestCheckSharedHost_RejectsIncompatibleConstraints(t *testing.T) {
 	f.must(&state.ContainerCreated{Container: pinned})
 	check := func(volume, constraint string) error {
 		c := state.Container{ID: "c2", Project: "p1"}
-		c.Volumes, c.Constraints = []spec.VolumeMount{{Name: volume, Path: "/data"}}, []string{constraint}
+		c.Spec.Volumes, c.Spec.Constraints = []spec.VolumeMount{{Name: volume, Path: "/data"}}, []string{constraint}
 		return f.store.View(func(tx *state.Tx) error { return tx.Volumes().CheckSharedHost(&c) })
 	}
 	var refused *fault.Error

@@ -86,7 +86,7 @@ func (t *VolumeTransfer) precedes(next TransferPhase) bool {
 func (t *VolumeTransfer) evict(tx *Tx, at time.Time) error {
 	affected, err := tx.InstancesAffectedBy(t)
 	for _, in := range affected {
-		if !in.Active() || !tx.hostIsUp(in.Node) || in.Pending() && in.Action == Move {
+		if !in.Status.Active() || !tx.hostIsUp(in.Node) || in.Status.Pending() && in.Status.Action == Move {
 			continue
 		}
 		line := LogEntry{Time: at, Level: Info, Process: ProcessTask,
@@ -102,8 +102,8 @@ func (t *VolumeTransfer) evict(tx *Tx, at time.Time) error {
 func (tx *Tx) HasWriters(t *VolumeTransfer) (bool, error) {
 	affected, err := tx.InstancesAffectedBy(t)
 	return slices.ContainsFunc(affected, func(in Instance) bool {
-		running := in.State == Running || in.State == Restarting || in.State == Paused
-		return tx.hostIsUp(in.Node) && (running || in.Pending() && !in.Starting())
+		running := in.Status.State == Running || in.Status.State == Restarting || in.Status.State == Paused
+		return tx.hostIsUp(in.Node) && (running || in.Status.Pending() && !in.Status.Starting())
 	}), err
 }
 
@@ -133,10 +133,10 @@ func (t *VolumeTransfer) commit(tx *Tx, at time.Time) error {
 	affected, unreadable := tx.InstancesAffectedBy(t)
 	for _, in := range affected {
 		// The leader completes a pending stop or deletion, also on a host that is down.
-		if in.Node == "" || in.Node == t.To || in.Pending() && !in.Active() {
+		if in.Node == "" || in.Node == t.To || in.Status.Pending() && !in.Status.Active() {
 			continue
 		}
-		if in.Active() {
+		if in.Status.Active() {
 			in.again(at)
 		}
 		in.unplace()

@@ -204,9 +204,9 @@ func (tx *Tx) CheckTransferTarget(t *VolumeTransfer, node string) error {
 func (t *VolumeTransfer) CheckNotPaused(tx *Tx) error {
 	affected, err := tx.InstancesAffectedBy(t)
 	for _, in := range affected {
-		if in.State == Paused && tx.hostIsUp(in.Node) {
+		if in.Status.State == Paused && tx.hostIsUp(in.Node) {
 			return fault.New(fault.Conflict, msg.New("The container %s uses the volume and is paused. Unpause or stop "+
-				"it first.", in.Title))
+				"it first.", in.Spec.Title))
 		}
 	}
 	return err

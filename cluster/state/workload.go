@@ -13,10 +13,8 @@ import (
 type Workload struct {
 	ID, Project string
 	CreatedAt   time.Time
-	// Revision is the number of the revision that Spec comes from, or 0 below feature level Revisions.
+	// Revision is the number of the revision that Spec returns, or 0 below feature level Revisions.
 	Revision uint64
-	spec.Spec
-	Status
 
 	Container Container
 	// Instance is the instance with this ID. It is the zero value for a container with a pool.
@@ -25,7 +23,7 @@ type Workload struct {
 
 // Workload returns the container as a whole.
 func (c *Container) Workload() Workload {
-	w := Workload{c.ID, c.Project, c.CreatedAt, c.Revision, c.Spec, c.Status, *c, Instance{}}
+	w := Workload{c.ID, c.Project, c.CreatedAt, c.Revision, *c, Instance{}}
 	if c.Primary != nil {
 		w.Instance = *c.Primary
 	}
@@ -34,8 +32,20 @@ func (c *Container) Workload() Workload {
 
 // WorkloadOf returns one of the container's instances.
 func (c *Container) WorkloadOf(in *Instance) Workload {
-	return Workload{in.ID, in.Project, in.CreatedAt, in.Revision, in.resolvedSpec(), in.Status, *c, *in}
+	return Workload{in.ID, in.Project, in.CreatedAt, in.Revision, *c, *in}
 }
+
+// Spec returns the settings of the workload's revision. The result points into w. During a deployment, the primary
+// instance can run another revision than its container has.
+func (w *Workload) Spec() *spec.Spec {
+	if w.InPool() || w.Revision != w.Container.Revision {
+		return &w.Instance.Spec
+	}
+	return &w.Container.Spec
+}
+
+// Status returns the status that actions on the workload change. The result points into w.
+func (w *Workload) Status() *Status { return w.target().status() }
 
 // Workload returns the container or the instance with an ID.
 func (tx *Tx) Workload(id string) (w Workload, ok bool, err error) {
@@ -60,8 +70,7 @@ func (w *Workload) IsPool() bool { return w.Instance.ID == "" }
 
 // Allowed reports whether the action can be requested now.
 func (w *Workload) Allowed(a Action) bool {
-	t, _ := w.target()
-	return t.supports(a) && w.allows(a) && (a != Pause || w.Container.StandIn == "" && !w.Container.Deployment.Trying())
+	return w.target().supports(a) && w.Status().allows(a) && (a != Pause || w.Container.StandIn == "" && !w.Container.Deployment.Trying())
 }
 
 // AwaitsTrial reports whether users must wait for a deployment before they can request the action. Kiosc's own retries
@@ -71,7 +80,7 @@ func (w *Workload) AwaitsTrial(a Action) bool {
 }
 
 func (tx *Tx) allowed(w *Workload, a Action) bool {
-	return w.Allowed(a) && (w.State != Failed || a != Stop || w.Pending() || tx.FeatureLevel() >= failureDetails)
+	return w.Allowed(a) && (w.Status().State != Failed || a != Stop || w.Status().Pending() || tx.FeatureLevel() >= failureDetails)
 }
 
 // target executes actions. An instance passes them to its Docker host, and a container passes them to its pool.
@@ -92,21 +101,21 @@ type target interface {
 	remove(tx *Tx) error
 }
 
-// target returns pointers into w. Changing them does not update w.Status.
-func (w *Workload) target() (target, *Status) {
+// target returns a pointer into w.
+func (w *Workload) target() target {
 	if w.IsPool() {
-		return &w.Container, &w.Container.Status
+		return &w.Container
 	}
-	return &w.Instance, &w.Instance.Status
+	return &w.Instance
 }
 
 // setGoal gives the target its next action, unless the site's rules or a quota forbid it.
 func (w *Workload) setGoal(tx *Tx, a Action, user string, at time.Time) error {
-	t, _ := w.target()
+	t := w.target()
 	before := t.used()
 	t.goal(a, user, at)
 	if a == Start || a == Restart {
-		if err := tx.checkStart(w.Container.ID, w.Project, &w.Spec, t.status(), w.Instance.Visitor); err != nil {
+		if err := tx.checkStart(w.Container.ID, w.Project, w.Spec(), t.status(), w.Instance.Visitor); err != nil {
 			return err
 		}
 	}

@@ -186,22 +186,22 @@ func asJSON(v apps.ContainerView) client.Container {
 		ContainerID:  orNull(c.Instance.DockerID),
 		ContainerIP:  orNull(c.Instance.IP),
 		Node:         orNull(v.NodeName),
-		State:        string(c.State),
-		Status:       c.Shown().String(),
-		Retries:      c.Retries,
-		ImageDigest:  orNull(c.Used.Digest),
+		State:        string(c.Status().State),
+		Status:       c.Status().Shown().String(),
+		Retries:      c.Status().Retries,
+		ImageDigest:  orNull(c.Status().Used.Digest),
 		ImagePushed:  v.PushedImage,
 		Revision:     revisionOrNull(c.Revision),
-		PinnedImage:  orNull(c.Pinned.Hash()),
+		PinnedImage:  orNull(c.Status().Pinned.Hash()),
 		Reason:       orNull(v.Rollout.Reason.String()),
 		Deployment:   deploymentOf(v.Deployment),
 		Readiness:    readinessOf(v),
-		Spec:         specOf(&c.Spec),
+		Spec:         specOf(c.Spec()),
 	}
-	if c.Pending() {
-		out.PendingAction = orNull(string(c.Action))
+	if c.Status().Pending() {
+		out.PendingAction = orNull(string(c.Status().Action))
 	}
-	out.DateStatusUpdate = timestampOrNull(c.StatusAt)
+	out.DateStatusUpdate = timestampOrNull(c.Status().StatusAt)
 	out.StorageWarning = orNull(c.StorageWarning().String())
 	out.LinkWarning = v.LinkWarning.String()
 	out.VolumesOnDelete = asFates(v.VolumeFate)
@@ -209,8 +209,8 @@ func asJSON(v apps.ContainerView) client.Container {
 	if c.Instance.HostPort != 0 {
 		out.HostPort = &c.Instance.HostPort
 	}
-	if c.HeartbeatURL != "" && c.State == state.Running {
-		out.Answering = new(!c.Silent)
+	if c.Spec().HeartbeatURL != "" && c.Status().State == state.Running {
+		out.Answering = new(!c.Status().Silent)
 	}
 	if t := v.From; t != nil && t.Project == "" {
 		out.TemplateSite = &t.ID
@@ -244,7 +244,7 @@ func readinessOf(v apps.ContainerView) client.Readiness {
 
 		HostUnreachable: v.Unreachable,
 	}
-	if v.State == state.Running {
+	if v.Status().State == state.Running {
 		out.Ready = new(!v.Rollout.Starting && v.Instance.Closed == nil && !v.Unreachable)
 	}
 	return out
@@ -266,7 +266,7 @@ func (a *API) listContainers(c *fiber.Ctx, actor auth.Actor) error {
 	if err != nil {
 		return err
 	}
-	views = labelled(c, views, func(v *apps.ContainerView) *spec.Spec { return &v.Spec })
+	views = labelled(c, views, func(v *apps.ContainerView) *spec.Spec { return v.Spec() })
 	return paged(c, views, func(v apps.ContainerView) (client.Container, error) { return asJSON(v), nil })
 }
 
@@ -338,7 +338,7 @@ func (a *API) updateContainer(c *fiber.Ctx, actor auth.Actor) error {
 	in.fixed("project", view.Container.Project, "The project cannot be changed here. Move the container instead: "+
 		"POST /containers/api/move/"+container)
 	in.fixed("sodar_uuid", container, errOwnID)
-	spec, seen, err := a.changed(c, in, view.Spec, view.Container.ModifiedAt, "title", "repository")
+	spec, seen, err := a.changed(c, in, *view.Spec(), view.Container.ModifiedAt, "title", "repository")
 	if err != nil {
 		return err
 	}

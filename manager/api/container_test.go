@@ -295,7 +295,7 @@ func TestActions(t *testing.T) {
 	s.Report(id, state.Exited)
 	require.Equal(t, 409, owner.send("GET", "/containers/api/stop/"+id, "").status)
 	c, _ := s.Read(id)
-	require.Equal(t, state.Exited, c.State, "a refused action leaves the container alone")
+	require.Equal(t, state.Exited, c.Status().State, "a refused action leaves the container alone")
 }
 
 // TestStartsAreBounded starts more containers than may wait while there is no Docker host to start them on.
@@ -360,7 +360,7 @@ func TestCloseEndsWaiting(t *testing.T) {
 	got := s.whileDeleting(id, s.api.Close)
 	require.Contains(t, []int{202, 503}, got.status, got.body)
 	c, ok := s.Read(id)
-	require.True(t, ok && c.Pending(), "the deletion goes on without anybody waiting")
+	require.True(t, ok && c.Status().Pending(), "the deletion goes on without anybody waiting")
 }
 
 // whileDeleting sends a deletion, does something once it is under way, and returns the answer.
@@ -378,7 +378,7 @@ func (s *site) whileDeleting(id string, do func()) answer {
 		done <- result{got, err}
 	}()
 	for {
-		if c, _ := s.Read(id); c.Pending() && c.Action == state.Delete {
+		if c, _ := s.Read(id); c.Status().Pending() && c.Status().Action == state.Delete {
 			break
 		}
 		<-changed

@@ -20,7 +20,7 @@ func TestHeartbeatURL_OfTheAppAsVisitorsKnowIt(t *testing.T) {
 		got := s.as("owner").send("PATCH", "/containers/api/update/"+id, string(body))
 		c, ok := s.Read(id)
 		require.True(t, ok)
-		return got.status, c.HeartbeatURL
+		return got.status, c.Spec().HeartbeatURL
 	}
 	host := func(id string) string { return strings.ReplaceAll(id, "-", "") + ".apps.example.org" }
 	for url, want := range map[string]string{

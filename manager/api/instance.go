@@ -22,17 +22,17 @@ func (a *API) listInstances(c *fiber.Ctx, actor auth.Actor) error {
 			DateCreated: timestamp(v.CreatedAt),
 			ContainerID: orNull(v.Instance.DockerID),
 			Node:        orNull(v.NodeName),
-			State:       string(v.State),
-			Status:      v.Workload.Shown().String(),
-			Reason:      orNull(v.Reason),
+			State:       string(v.Status().State),
+			Status:      v.Workload.Status().Shown().String(),
+			Reason:      orNull(v.Status().Reason),
 			Revision:    revisionOrNull(v.Revision),
 			ImageID:     orNull(v.Instance.ImageID),
-			PinnedImage: orNull(v.Pinned.Hash()),
+			PinnedImage: orNull(v.Status().Pinned.Hash()),
 			Readiness:   readinessOf(v),
 		}
 		out.DateAccess = timestampOrNull(v.LastAccess)
-		if v.Instance.ImageID != "" && v.Instance.ImageID == v.Used.ID { // until then, Used is inherited
-			out.ImageDigest = orNull(v.Used.Digest)
+		if v.Instance.ImageID != "" && v.Instance.ImageID == v.Status().Used.ID { // until then, Used is inherited
+			out.ImageDigest = orNull(v.Status().Used.Digest)
 		}
 		return out, nil
 	})

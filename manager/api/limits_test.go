@@ -47,8 +47,8 @@ func TestPatterns_AreCheckedBeforeTheyAreProposed(t *testing.T) {
 	}
 
 	c, _ := s.Read(id)
-	c.Instances, c.Parameters = spec.PerUser, map[string]string{"p": "text " + huge}
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+	c.Spec().Instances, c.Spec().Parameters = spec.PerUser, map[string]string{"p": "text " + huge}
+	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: time.Now()})
 	got := s.as("owner").send("PATCH", "/containers/api/update/"+id, `{"title":"Renamed"}`)
 	require.Equal(t, http.StatusOK, got.status, "a stored pattern blocks no other change: %s", got.body)

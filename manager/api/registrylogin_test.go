@@ -78,7 +78,7 @@ func TestRegistryLogin_NewPasswordNeedsNoRestart(t *testing.T) {
 	s.ReportImage(id, "sha256:"+strings.Repeat("a", 64))
 	require.Equal(t, 200, s.as("owner").send("PATCH", "/containers/api/update/"+id, `{"registry_password":"2"}`).status)
 	c, _ := s.Read(id)
-	require.False(t, c.Pending())
+	require.False(t, c.Status().Pending())
 	require.Equal(t, "robot:2", s.RegistryLogin(id))
 }
 

@@ -43,8 +43,8 @@ func TestPut_KeepsOmittedCode(t *testing.T) {
 		return c
 	}
 	c := put(`{"title":"App","repository":"other"}`)
-	require.Equal(t, []string{code, "/app", ""}, []string{c.Bundle, c.BundlePath, c.Detect})
-	require.Empty(t, put(`{"title":"App","repository":"other","bundle":null}`).Bundle)
+	require.Equal(t, []string{code, "/app", ""}, []string{c.Spec().Bundle, c.Spec().BundlePath, c.Spec().Detect})
+	require.Empty(t, put(`{"title":"App","repository":"other","bundle":null}`).Container.Spec.Bundle)
 
 	copied := s.as("root").send("POST", "/containers/api/create/"+s.otherProject(), body)
 	require.Equal(t, 400, copied.status)

@@ -60,21 +60,22 @@ func (a *API) sendSeat(c *fiber.Ctx, actor auth.Actor, awaited map[string]string
 	if err != nil {
 		return err
 	}
-	out := client.Seat{Status: client.SeatStopped, Reason: orNull(v.Reason)}
+	out := client.Seat{Status: client.SeatStopped, Reason: orNull(v.Status().Reason)}
+	shown := v.Instance
 	switch {
 	case v.Waits:
-		out.Status, out.Ahead, v.Instance = client.SeatQueued, v.Ahead, state.Instance{Values: awaited}
-	case v.InPool() && v.Pending() && v.Action == state.Delete: // the next instance must wait for the removal
-		out.Status, v.Instance = client.SeatQueued, state.Instance{Values: awaited}
-	case v.Pending() && v.Action == state.Stop:
+		out.Status, out.Ahead, shown = client.SeatQueued, v.Ahead, state.Instance{Values: awaited}
+	case v.InPool() && v.Status().Pending() && v.Status().Action == state.Delete: // the next instance must wait for the removal
+		out.Status, shown = client.SeatQueued, state.Instance{Values: awaited}
+	case v.Status().Pending() && v.Status().Action == state.Stop:
 	case v.Unreachable:
 		out.Status, out.Reason = client.SeatUnreachable, orNull(v.Notice.String())
-	case v.Pending() || v.Rollout.Starting || v.State == state.Running && v.Silent:
+	case v.Status().Pending() || v.Rollout.Starting || v.Status().State == state.Running && v.Status().Silent:
 		out.Status = client.SeatStarting
-	case v.State == state.Running:
+	case v.Status().State == state.Running:
 		out.Status = client.SeatReady
 	}
-	out.Instance, out.Parameters = orNull(v.Instance.ID), valuesOf(&v.Instance)
+	out.Instance, out.Parameters = orNull(shown.ID), valuesOf(&shown)
 	path := url.URL{Path: "/containers/proxy/" + v.Container.ID + "/", RawQuery: spec.QueryOfValues(out.Parameters)}
 	out.Path = path.String()
 	return c.JSON(out)

@@ -38,8 +38,8 @@ func TestPatchChangesWhatItNames(t *testing.T) {
 	}
 	after, _ := s.Read(m.UUID)
 	require.Equal(t, before.Container.Secrets, after.Container.Secrets, "a value that reads <masked> is kept")
-	require.Equal(t, []spec.VolumeMount{{Name: "a", Path: "/a"}, {Name: "b", Path: "/b"}}, after.Volumes)
-	require.Equal(t, spec.AllGPUs, after.GPUs)
+	require.Equal(t, []spec.VolumeMount{{Name: "a", Path: "/a"}, {Name: "b", Path: "/b"}}, after.Spec().Volumes)
+	require.Equal(t, spec.AllGPUs, after.Spec().GPUs)
 	require.Contains(t, s.as("owner").send("GET", "/containers/api/logs/"+m.UUID, "").body, "Updated [API]")
 }
 
@@ -52,8 +52,8 @@ func TestPutReplacesTheDefinition(t *testing.T) {
 	got := s.as("owner").send("PUT", "/containers/api/update/"+m.UUID, `{"title":"App","repository":"httpd"}`)
 	require.Equal(t, 200, got.status, got.body)
 	c, _ := s.Read(m.UUID)
-	require.Equal(t, "httpd", c.Image())
-	require.Equal(t, []any{"", 60, 0}, []any{c.Command, c.Timeout, c.GPUs})
+	require.Equal(t, "httpd", c.Spec().Image())
+	require.Equal(t, []any{"", 60, 0}, []any{c.Spec().Command, c.Spec().Timeout, c.Spec().GPUs})
 
 	// What a client has read it can send back as it is.
 	read := s.as("owner").send("GET", "/containers/api/detail/"+m.UUID, "")
@@ -69,11 +69,11 @@ func TestUpdateRestartsARunningContainer(t *testing.T) {
 	id := s.Running("App")
 	require.Equal(t, 200, s.as("owner").send("PATCH", "/containers/api/update/"+id, `{"description":"new"}`).status)
 	c, _ := s.Read(id)
-	require.False(t, c.Pending(), "a text needs no restart")
+	require.False(t, c.Status().Pending(), "a text needs no restart")
 	require.Equal(t, 200, s.as("owner").send("PATCH", "/containers/api/update/"+id, `{"tag":"new"}`).status)
 	c, _ = s.Read(id)
-	require.Equal(t, state.Restart, c.Action)
-	require.True(t, c.Pending())
+	require.Equal(t, state.Restart, c.Status().Action)
+	require.True(t, c.Status().Pending())
 }
 
 func TestMaskedValues(t *testing.T) {
@@ -109,7 +109,7 @@ func TestMaskedValues(t *testing.T) {
 		`{"environment":{"K":"shown"},"environment_secret_keys":null}`).status)
 	after, _ = s.Read(m.UUID)
 	require.Empty(t, after.Container.Secrets)
-	require.JSONEq(t, `{"K":"shown"}`, string(after.Environment))
+	require.JSONEq(t, `{"K":"shown"}`, string(after.Spec().Environment))
 }
 
 func TestUpdate_Rights(t *testing.T) {

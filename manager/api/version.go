@@ -70,7 +70,7 @@ func asVersion(site string, v *versions.View) client.PublishedVersion {
 		Title:           v.Title,
 		Revision:        v.Revision,
 		URL:             site + v.Path(),
-		Status:          v.Container.Shown().String(),
+		Status:          v.Container.Status.Shown().String(),
 		Published:       timestamp(v.PublishedAt),
 		VersionContents: asContents(v.Contents),
 	}

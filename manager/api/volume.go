@@ -292,7 +292,7 @@ func asVolume(v *volumes.Volume) client.Volume {
 		Stays:            v.Stays,
 	}
 	for _, c := range v.Containers {
-		out.Containers = append(out.Containers, c.Title)
+		out.Containers = append(out.Containers, c.Spec.Title)
 	}
 	for i := range v.Snapshots {
 		out.Snapshots = append(out.Snapshots, *asSnapshot(&v.Snapshots[i]))

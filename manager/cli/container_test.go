@@ -29,17 +29,17 @@ func (s *testSite) host(container string, to state.State) (done func()) {
 			switch {
 			case !ok:
 				return
-			case c.Pending() && to == state.Deleted:
+			case c.Status().Pending() && to == state.Deleted:
 				s.Do(&state.ContainerReported{
 					Container:  container,
 					Node:       c.Instance.Node,
-					Generation: c.Generation,
+					Generation: c.Status().Generation,
 					Seq:        c.Instance.ReportSeq + 1,
 					Done:       true,
 					State:      to,
 				})
 				return
-			case c.Pending():
+			case c.Status().Pending():
 				s.Report(container, to)
 				return
 			}
@@ -272,8 +272,8 @@ func TestContainerInstances(t *testing.T) {
 	app := s.Container("Notebook")
 	require.Equal(t, "UUID  STATUS  NODE  OWNER  VISITORS\n", s.ok("container", "instances", "Notebook"))
 	c, _ := s.Read(app)
-	c.Instances = spec.PerUser
-	s.Do(&state.ContainerUpdated{Container: app, Spec: c.Spec, Secrets: c.Container.Secrets,
+	c.Spec().Instances = spec.PerUser
+	s.Do(&state.ContainerUpdated{Container: app, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: time.Now()})
 	own := s.Do(&state.InstanceWanted{Container: app, ID: "0b4cb5d2-6f0e-4d4f-9d6e-0f0a3c1b7a55", User: s.Users["guest"],
 		UserName: "guest", Time: time.Now().UTC()}).(state.Instance)

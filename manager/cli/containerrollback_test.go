@@ -28,7 +28,7 @@ func TestContainerRollback_WaitsForTheRestart(t *testing.T) {
 			stdout, stderr, code = s.run("container", "rollback", "App", "1", "--wait", "--json")
 			exit <- code
 		}()
-		require.Eventually(t, func() bool { c, _ := s.Read(id); return c.Pending() }, managertest.Patience,
+		require.Eventually(t, func() bool { c, _ := s.Read(id); return c.Status().Pending() }, managertest.Patience,
 			time.Millisecond)
 		report()
 		return <-exit

@@ -50,7 +50,7 @@ func TestVolumeOffer_IsACommandThatKeepsOtherVolumes(t *testing.T) {
 	require.Zero(t, code, stderr)
 	c, _ := s.Read(id)
 	require.Equal(t, []spec.VolumeMount{{Name: "my-" + id[:8], Path: "/my data"}, {Name: "srv", Path: "/srv"}},
-		c.Volumes)
+		c.Spec().Volumes)
 	stdout, _, _ = s.run("container", "show", id)
 	require.NotContains(t, stdout, "--volumes")
 }

@@ -121,7 +121,7 @@ func (s *testSite) actAsHost() {
 			})
 			for _, c := range pending {
 				s.Report(c.ID, cmp.Or(map[state.Action]state.State{state.Stop: state.Exited,
-					state.Delete: state.Deleted}[c.Action], state.Running))
+					state.Delete: state.Deleted}[c.Status.Action], state.Running))
 			}
 		}
 	}()

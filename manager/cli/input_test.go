@@ -135,8 +135,8 @@ func TestSpecFlags_AcceptFormNotation(t *testing.T) {
 		"--repository", "docker pull x:2", "--environment", "A=1\r\nB=2")
 	c, _ := s.Read(id)
 	assert.Equal(t, []any{86400, int64(2 << 30), false, "x:2"},
-		[]any{c.Lifetime, c.LimitMemory, c.KeepPrefix, c.Image()})
-	assert.JSONEq(t, `{"A": "1", "B": "<masked>"}`, string(c.Environment))
+		[]any{c.Spec().Lifetime, c.Spec().LimitMemory, c.Spec().KeepPrefix, c.Spec().Image()})
+	assert.JSONEq(t, `{"A": "1", "B": "<masked>"}`, string(c.Spec().Environment))
 }
 
 func TestLogin_TTLInDays(t *testing.T) {

@@ -53,13 +53,13 @@ func (s *testSite) retireLeaving() {
 		return err
 	})
 	for _, in := range leaving {
-		if !in.Pending() {
+		if !in.Status.Pending() {
 			s.Do(&state.ActionRequested{Container: in.ID, Action: state.Delete, Time: in.LeavingSince})
 		}
 	}
 }
 
-func (s *testSite) succeed(in state.Instance) { s.Report(in.ID, in.Expected()) }
+func (s *testSite) succeed(in state.Instance) { s.Report(in.ID, in.Status.Expected()) }
 
 func (s *testSite) createIn(mode string) {
 	create := strings.Fields("container create Mice --title App --repository nginx --tag 1")
@@ -80,7 +80,7 @@ func TestWait_NewProcessCrashes(t *testing.T) {
 			for _, command := range []string{"start App", "restart App", "update-image App", "update App --tag 2",
 				"rollback App 1"} {
 				stderr, code := s.withHost("container "+command, func(in state.Instance) {
-					if in.Starting() {
+					if in.Status.Starting() {
 						s.ReportCrash(in.ID)
 					} else {
 						s.succeed(in)

@@ -12,10 +12,10 @@ import (
 func (s *Site) FinishActions() {
 	s.T.Helper()
 	for pending := s.PendingInstances(); len(pending) > 0; pending = s.PendingInstances() {
-		if in := pending[0]; in.Starting() {
+		if in := pending[0]; in.Status.Starting() {
 			s.ReportPort(in.ID, nil)
 		} else {
-			s.Report(in.ID, in.Expected())
+			s.Report(in.ID, in.Status.Expected())
 		}
 	}
 }
@@ -24,7 +24,7 @@ func (s *Site) FinishActions() {
 func (s *Site) FailDeployment(container, line string) {
 	s.T.Helper()
 	trial := s.PendingInstances()[0]
-	s.ReportPort(trial.ID, &state.ClosedPort{Port: trial.Port})
+	s.ReportPort(trial.ID, &state.ClosedPort{Port: trial.Spec.Port})
 	s.WriteLog(trial.ID, line)
 	s.Do(&state.ContainerReported{Container: trial.ID, Node: Host, State: state.Exited, DockerID: DockerID, ExitCode: 3,
 		StartedAt: reported, Time: reported})

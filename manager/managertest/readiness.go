@@ -9,7 +9,7 @@ import (
 func (s *Site) ReportPort(id string, closed *state.ClosedPort) {
 	s.T.Helper()
 	r := &state.ContainerReported{Closed: closed, Began: reported}
-	if c, _ := s.Read(id); c.Pending() {
+	if c, _ := s.Read(id); c.Status().Pending() {
 		s.reportRunning(id, r)
 		return
 	}
@@ -22,7 +22,7 @@ func (s *Site) ReportCrash(id string) {
 	s.T.Helper()
 	r := state.ContainerReported{Container: id, Node: Host, State: state.Exited, DockerID: DockerID, ExitCode: 3}
 	c, _ := s.Read(id)
-	s.reportRunning(id, &state.ContainerReported{Closed: &state.ClosedPort{Port: c.Port}, Began: reported})
+	s.reportRunning(id, &state.ContainerReported{Closed: &state.ClosedPort{Port: c.Spec().Port}, Began: reported})
 	r.StartedAt, r.Time = reported, reported
 	s.Do(&r)
 }

@@ -44,10 +44,10 @@ func (s *Site) ReportKept(id, reason string) {
 func (s *Site) reportRunning(id string, r *state.ContainerReported) {
 	s.T.Helper()
 	c, _ := s.Read(id)
-	require.True(s.T, c.Starting())
-	s.Do(&state.ContainerPlaced{Container: id, Generation: c.Generation, Node: Host})
-	r.Container, r.Node, r.Generation, r.Seq = id, Host, c.Generation, c.Instance.ReportSeq+1
-	if !r.Kept && c.State == state.Running { // as an agent does when it replaces the Docker container
+	require.True(s.T, c.Status().Starting())
+	s.Do(&state.ContainerPlaced{Container: id, Generation: c.Status().Generation, Node: Host})
+	r.Container, r.Node, r.Generation, r.Seq = id, Host, c.Status().Generation, c.Instance.ReportSeq+1
+	if !r.Kept && c.Status().State == state.Running { // as an agent does when it replaces the Docker container
 		created := *r
 		created.State, created.Time = state.Created, reported
 		s.Do(&created)
@@ -61,8 +61,8 @@ func (s *Site) reportRunning(id string, r *state.ContainerReported) {
 func (s *Site) Edit(id string, change func(*spec.Spec)) {
 	s.T.Helper()
 	c, _ := s.Read(id)
-	change(&c.Spec)
-	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), auth.Operator(), id, apps.ContainerInput{Spec: c.Spec},
+	change(c.Spec())
+	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), auth.Operator(), id, apps.ContainerInput{Spec: *c.Spec()},
 		c.Container.ModifiedAt)
 	require.NoError(s.T, err)
 }

@@ -158,9 +158,9 @@ func (s *Site) OwnInstance(container, user string) string {
 	c, ok := s.Read(container)
 	require.True(s.T, ok)
 	now := time.Now().UTC()
-	if c.Instances != spec.PerUser {
-		c.Instances = spec.PerUser
-		s.Do(&state.ContainerUpdated{Container: container, Spec: c.Spec, Secrets: c.Container.Secrets,
+	if c.Spec().Instances != spec.PerUser {
+		c.Spec().Instances = spec.PerUser
+		s.Do(&state.ContainerUpdated{Container: container, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 			Seen: c.Container.ModifiedAt, Time: now})
 	}
 	own := s.Do(&state.InstanceWanted{Container: container, ID: uuid.NewString(), User: s.Users[user], UserName: user,
@@ -185,15 +185,15 @@ func (s *Site) Report(container string, to state.State) {
 	s.T.Helper()
 	c, ok := s.Read(container)
 	require.True(s.T, ok)
-	if !c.Pending() {
+	if !c.Status().Pending() {
 		s.Do(&state.ActionRequested{Container: container, Action: state.Start, User: "owner", Time: reported})
 		c, _ = s.Read(container)
 	}
-	s.Do(&state.ContainerPlaced{Container: container, Generation: c.Generation, Node: Host})
+	s.Do(&state.ContainerPlaced{Container: container, Generation: c.Status().Generation, Node: Host})
 	s.Do(&state.ContainerReported{
 		Container:  container,
 		Node:       Host,
-		Generation: c.Generation,
+		Generation: c.Status().Generation,
 		Seq:        c.Instance.ReportSeq + 1,
 		Done:       true,
 		State:      to,

@@ -78,7 +78,7 @@ func (s *session) lookUpFile(head wire.FileHeader) (f state.File, err error) {
 		if err != nil {
 			return err
 		}
-		if !there || c.Node != s.node || !c.Pending() && !slices.Contains(alive, c.State) {
+		if !there || c.Node != s.node || !c.Status.Pending() && !slices.Contains(alive, c.Status.State) {
 			return errNotFor
 		}
 		f, there, err = tx.FileFor(c.Container, head.File)

@@ -98,11 +98,11 @@ func (f *fixture) moved(id string, host *memory.Host) {
 		return err
 	})
 	docker := id + " on " + host.ID
-	f.Do(&state.ContainerPlaced{Container: id, Generation: c.Generation, Node: host.ID})
+	f.Do(&state.ContainerPlaced{Container: id, Generation: c.Status.Generation, Node: host.ID})
 	f.Do(&state.ContainerReported{
 		Container:  id,
 		Node:       host.ID,
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Seq:        1,
 		Done:       true,
 		State:      state.Running,

@@ -91,7 +91,7 @@ func sourceOf(tx *state.Tx, instance, node string) (*blockedSource, egress.Polic
 		return nil, egress.Policy{}, err
 	}
 	policy, err := tx.EgressOf(in.Project)
-	return &blockedSource{in.Project, node, policy.String(), in.Generation}, policy, err
+	return &blockedSource{in.Project, node, policy.String(), in.Status.Generation}, policy, err
 }
 
 func (all *blockedAttempts) add(instance string, source blockedSource, d egress.Destination) {

@@ -58,7 +58,7 @@ func (d *Dispatcher) hasFrozenVolumes(in *state.Instance) (has bool) {
 }
 
 func (d *Dispatcher) hasBundles(in *state.Instance) bool {
-	return in.Bundle != "" || d.hasFrozenVolumes(in)
+	return in.Spec.Bundle != "" || d.hasFrozenVolumes(in)
 }
 
 // provideBundles blocks until a node has the bundles for the next start of an instance.
@@ -94,7 +94,7 @@ func (l *leadership) resolveBundles(ctx context.Context, in *state.Instance, nod
 		}
 		return err
 	})
-	if err != nil || l.d.cfg.Dependencies == nil || !in.Installs() {
+	if err != nil || l.d.cfg.Dependencies == nil || !in.Spec.Installs() {
 		return p, err
 	}
 	ctx = transfer.WithTerm(ctx, l.term)

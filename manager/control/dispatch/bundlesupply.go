@@ -48,10 +48,10 @@ func (s *orderStream) deliver(ctx context.Context, c *state.Instance) *delivery 
 	all := &s.lead.deliveries
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	next := &delivery{generation: c.Generation, placement: c.Placement, attempt: 1, stream: stream}
+	next := &delivery{generation: c.Status.Generation, placement: c.Placement, attempt: 1, stream: stream}
 	switch d := all.of[c.ID]; {
 	case d == nil:
-	case d.generation != c.Generation || d.placement != c.Placement:
+	case d.generation != c.Status.Generation || d.placement != c.Placement:
 		d.stop()
 	case !d.done:
 		return nil
@@ -128,7 +128,7 @@ func (all *deliveries) forget(pending []state.Instance) {
 	defer all.mu.Unlock()
 	for _, c := range pending {
 		d := all.of[c.ID]
-		awaited[c.ID] = d != nil && d.generation == c.Generation && d.placement == c.Placement
+		awaited[c.ID] = d != nil && d.generation == c.Status.Generation && d.placement == c.Placement
 	}
 	for id, d := range all.of {
 		if !awaited[id] {

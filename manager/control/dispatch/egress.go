@@ -109,7 +109,7 @@ func runs(a state.Action) bool { return a == state.Start || a == state.Restart |
 
 // writeOrder precedes an order that may run a container with the project's policy.
 func (s *orderStream) writeOrder(c *state.Instance, order *wire.Order) error {
-	if !runs(c.Action) {
+	if !runs(c.Status.Action) {
 		return s.write(order)
 	}
 	return s.writeEgress(func(host enforcement, sent *egressSent) error {

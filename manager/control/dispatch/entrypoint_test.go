@@ -32,7 +32,7 @@ func TestEntrypoint_WaitsForAnAgentThatSupportsIt(t *testing.T) {
 		f.container("init", func(s *spec.Spec) { s.Init = true })
 		memory.Pass(time.Second)
 		plain := f.read("plain")
-		require.Equal(t, state.Running, plain.State)
+		require.Equal(t, state.Running, plain.Status.State)
 		for _, id := range []string{"entrypoint", "init"} {
 			text, _ := f.m1.Progress(id)
 			require.Contains(t, text.String(), "d1 needs a newer agent for the entrypoint and init settings.")
@@ -45,6 +45,6 @@ func TestEntrypoint_WaitsForAnAgentThatSupportsIt(t *testing.T) {
 		memory.Pass(3 * time.Second)
 		f.requireOn(host, "entrypoint")
 		f.requireOn(host, "init")
-		require.Equal(t, plain.Generation, f.read("plain").Generation, "the upgrade restarts nothing")
+		require.Equal(t, plain.Status.Generation, f.read("plain").Status.Generation, "the upgrade restarts nothing")
 	})
 }

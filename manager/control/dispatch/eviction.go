@@ -27,7 +27,7 @@ func (p *placer) restricted(project string) bool {
 
 // unenforced reports whether an instance's action must not be carried out on a host.
 func (p *placer) unenforced(c *state.Instance, host *schedule.Host) bool {
-	return runs(c.Action) && host.Unenforced != "" && p.restricted(c.Project)
+	return runs(c.Status.Action) && host.Unenforced != "" && p.restricted(c.Project)
 }
 
 // evict takes the instances of restricted projects off the hosts that are known not to enforce policies. Unlike a
@@ -52,7 +52,7 @@ func (p *placer) evict(ctx context.Context) (evicted bool, err error) {
 			"container", c.ID, "name", host.Node.Name, "node", c.Node)
 		valid, err := p.d.node.Propose(ctx, &state.InstanceEvicted{
 			Instance:   c.ID,
-			Generation: c.Generation,
+			Generation: c.Status.Generation,
 			Node:       c.Node,
 			Move:       p.reserveElsewhere(&c),
 			Reason:     host.Unenforced,
@@ -83,7 +83,7 @@ func (p *placer) unenforcedInstances(tx *state.Tx) (found []state.Instance, err 
 			return nil, err
 		}
 		for _, c := range on {
-			repeats := !runs(c.Action) && c.ActionUser == "" && time.Since(c.ActionAt).Abs() < evictAgain
+			repeats := !runs(c.Status.Action) && c.Status.ActionUser == "" && time.Since(c.Status.ActionAt).Abs() < evictAgain
 			if !c.MayHaveProcesses() || repeats {
 				continue
 			}
@@ -106,7 +106,7 @@ func (p *placer) unenforcedInstances(tx *state.Tx) (found []state.Instance, err 
 // reserveElsewhere reports whether an instance can move. One with volumes cannot, because copying them takes too long,
 // and a paused one would resume. A host that has not been checked yet counts as fit, so that it only delays the start.
 func (p *placer) reserveElsewhere(c *state.Instance) bool {
-	if len(c.Volumes) > 0 || c.State == state.Paused || c.Expected() != state.Running {
+	if len(c.Spec.Volumes) > 0 || c.Status.State == state.Paused || c.Status.Expected() != state.Running {
 		return false
 	}
 	want := p.want(c)

@@ -59,7 +59,7 @@ func (f *fixture) oldHost(name string) *memory.Host {
 func (f *fixture) requireWaits(m *leader, id, reason string) {
 	f.Helper()
 	memory.Pass(time.Second)
-	require.True(f, f.read(id).Pending())
+	require.True(f, f.read(id).Status.Pending())
 	text, _ := m.Progress(id)
 	require.Contains(f, text.String(), reason)
 }
@@ -134,7 +134,7 @@ func TestEnforcement_UncheckedOnlyDelays(t *testing.T) {
 		for _, id := range []string{"runs", "restarts", "resumes"} {
 			f.requireOn(host, id)
 		}
-		require.EqualValues(t, 1, f.read("runs").Generation)
+		require.EqualValues(t, 1, f.read("runs").Status.Generation)
 	})
 }
 
@@ -223,7 +223,7 @@ func TestEviction_MovesWhatCanMoveAndStopsTheRest(t *testing.T) {
 				"project's egress policy. "+noNftables)
 		}
 		for _, id := range []string{"paused", "volume", "pinned"} {
-			require.Equal(t, "exited", f.read(id).Shown().String(), id)
+			require.Equal(t, "exited", f.read(id).Status.Shown().String(), id)
 			require.True(t, host.Has(id))
 			require.Contains(t, strings.Join(f.log(id), "\n"), "was stopped, and its volumes are kept. d1 cannot")
 		}
@@ -247,7 +247,7 @@ func TestEviction_WithoutAnotherHost(t *testing.T) {
 			f.act("restarts", state.Restart)
 			f.restrict("none")
 		}, host)
-		require.Equal(t, "exited", f.read("restarts").Shown().String())
+		require.Equal(t, "exited", f.read("restarts").Status.Shown().String())
 		for _, in := range f.poolOf("replicas") {
 			require.False(t, host.Has(in.ID))
 			f.requireWaits(m2, in.ID, "d1 needs a newer agent")
@@ -292,7 +292,7 @@ func TestEviction_RepeatsAFailedStopWithoutNotifyingAgain(t *testing.T) {
 		for generation := uint64(2); generation <= 4; generation++ {
 			memory.Pass(time.Minute)
 			in := f.read("c1")
-			require.Equal(t, generation, in.Generation, "a stop in progress is left alone")
+			require.Equal(t, generation, in.Status.Generation, "a stop in progress is left alone")
 			f.Do(&state.ContainerReported{Container: "c1", Node: "d1", Generation: generation, Seq: 1, Done: true,
 				State: state.Failed, DockerID: in.DockerID, Time: time.Now().UTC()})
 			require.NoError(t, host.TakeInventory())
@@ -322,7 +322,7 @@ func TestEviction_MovesTrialAndSeatInstances(t *testing.T) {
 				memory.Pass(time.Second)
 				slow.Store(true)
 				c := f.definition(id)
-				c.Tag = "2"
+				c.Spec.Tag = "2"
 				f.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Seen: c.ModifiedAt, Deploy: true,
 					Time: time.Now().UTC()})
 				memory.Pass(time.Second)
@@ -372,7 +372,7 @@ func TestEviction_KeepsAPersonalVolume(t *testing.T) {
 		f.enforcing("d2", verified)
 		report(broken)
 		memory.Pass(time.Minute)
-		require.Equal(t, "exited", f.read("own").Shown().String())
+		require.Equal(t, "exited", f.read("own").Status.Shown().String())
 
 		f.act("own", state.Start)
 		f.requireWaits(f.m1, "own", noNftables)

@@ -17,7 +17,7 @@ func TestStart_FailsIfPlaceholdersExpandTooFar(t *testing.T) {
 			s.Command = strings.Repeat("__KIOSC_URL_PREFIX__", 1600)
 			s.Environment = []byte(`{"A": "` + strings.Repeat("__KIOSC_URL_PREFIX__", 6500) + `"}`)
 		}, nil)
-		require.Equal(t, state.Failed, f.read("c1").State)
+		require.Equal(t, state.Failed, f.read("c1").Status.State)
 		require.Contains(t, strings.Join(f.log("c1"), "\n"), "exceed 2 MiB")
 	})
 }

@@ -51,7 +51,7 @@ func TestFailover_AfterTheGracePeriod(t *testing.T) {
 		f.requireOn(d2, "restarting")
 		require.Contains(t, f.log("runs"), "The Docker host d1 is down. Log lines that it had not sent yet are lost. "+
 			"The container is restarting on d2.")
-		require.Equal(t, state.Exited, f.read("stopping").State)
+		require.Equal(t, state.Exited, f.read("stopping").Status.State)
 		require.Empty(t, f.read("deleting").ID)
 		require.Equal(t, "d1", f.read("stopped").Node, "nothing is lost with it yet")
 
@@ -117,7 +117,7 @@ func TestFailover_NotWhileAnotherManagerSeesTheHost(t *testing.T) {
 		f.requireOn(d1, "c1")
 		f.act("c1", state.Stop)
 		memory.Pass(time.Second)
-		require.Equal(t, state.Exited, f.read("c1").State, "orders go through the other manager")
+		require.Equal(t, state.Exited, f.read("c1").Status.State, "orders go through the other manager")
 	})
 }
 

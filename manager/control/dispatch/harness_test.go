@@ -140,7 +140,7 @@ func (f *fixture) requireOn(host *memory.Host, id string) {
 	f.Helper()
 	c := f.read(id)
 	require.Equal(f, host.ID, c.Node)
-	require.Equal(f, string(state.Running), c.Shown().String())
+	require.Equal(f, string(state.Running), c.Status.Shown().String())
 	require.True(f, host.Has(id))
 }
 

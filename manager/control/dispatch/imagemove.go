@@ -32,12 +32,12 @@ type imageMove struct {
 
 // concerns is true until the instance is placed again. The move and the start after it are a generation each.
 func (m *imageMove) concerns(c *state.Instance) bool {
-	return c.Generation == m.generation && !c.Pending() && c.Node == m.from ||
-		c.Generation == m.generation+1 && c.Action == state.Move || m.placesNext(c)
+	return c.Status.Generation == m.generation && !c.Status.Pending() && c.Node == m.from ||
+		c.Status.Generation == m.generation+1 && c.Status.Action == state.Move || m.placesNext(c)
 }
 
 func (m *imageMove) placesNext(c *state.Instance) bool {
-	return c.Generation == m.generation+2 && c.Node == ""
+	return c.Status.Generation == m.generation+2 && c.Node == ""
 }
 
 // pickWithImage returns a host for a drain that already has the image, or "" after it has shown why there is none yet.
@@ -50,7 +50,7 @@ func (p *placer) pickWithImage(ctx context.Context, c *state.Instance) string {
 	w.update(func() {
 		own := w.moves[c.ID]
 		if own == nil {
-			own = &imageMove{container: c.Container, from: c.Node, generation: c.Generation}
+			own = &imageMove{container: c.Container, from: c.Node, generation: c.Status.Generation}
 			w.moves[c.ID] = own
 		}
 		if own.target == "" && time.Now().After(own.retryAt) { // all hosts have been tried
@@ -148,7 +148,7 @@ func (p *placer) followImage(c *state.Instance) {
 
 // addMovingSiblings counts the other replicas that are on their way to a host.
 func (w *imageWork) addMovingSiblings(c *state.Instance, byNode map[string]int) {
-	if !c.Replicated() || byNode == nil {
+	if !c.Spec.Replicated() || byNode == nil {
 		return
 	}
 	w.mu.Lock()

@@ -102,7 +102,7 @@ func (l *leadership) rescueFrom(ctx context.Context, node string, targets []sche
 		if err := l.rescueImage(ctx, in, targets, progress); err != nil {
 			remaining++
 			warning = msg.New("The image %s of the container %s exists only on this host, and could not be copied: %s.",
-				image.Name, in.Title, err)
+				image.Name, in.Spec.Title, err)
 		}
 	}
 	if remaining > 1 {
@@ -145,14 +145,14 @@ func neededImages(tx *state.Tx, node string) (needs []state.Instance, err error)
 		return nil, err
 	}
 	for _, in := range on {
-		if image, ok := in.ExactImage(); ok && in.State == state.Running {
+		if image, ok := in.ExactImage(); ok && in.Status.State == state.Running {
 			seen[[2]string{in.Project, image.Hash()}] = true
 		}
 	}
 	add := func(in state.Instance) bool {
 		image, ok := in.ExactImage()
 		if key := [2]string{in.Project, image.Hash()}; ok && !seen[key] {
-			seen[key], in.Pinned, in.Node = true, image, ""
+			seen[key], in.Status.Pinned, in.Node = true, image, ""
 			needs = append(needs, in)
 		}
 		return true
@@ -162,7 +162,7 @@ func neededImages(tx *state.Tx, node string) (needs []state.Instance, err error)
 	}
 	err = tx.EachContainer(func(c state.Container) bool { // a pool may have no instance
 		return add(state.Instance{ID: c.ID, Container: c.ID, Project: c.Project, Spec: c.Spec, Secrets: c.Secrets,
-			Status: state.Status{Used: c.Used, Pinned: c.Pinned}})
+			Status: state.Status{Used: c.Status.Used, Pinned: c.Status.Pinned}})
 	})
 	return needs, err
 }

@@ -35,7 +35,7 @@ func nextImage(in *state.Instance) transfer.Image {
 	exact, pull := imageOf(in)
 	return transfer.Image{
 		Project:    in.Project,
-		Name:       in.Image(),
+		Name:       in.Spec.Image(),
 		PullPolicy: string(pull),
 		Exact:      exact,
 		Replaces:   replacedImage(in),
@@ -44,7 +44,7 @@ func nextImage(in *state.Instance) transfer.Image {
 
 func (l *leadership) imageRequest(in *state.Instance, node string,
 	progress func(msg.Text, int)) (r imagecopy.Request, err error) {
-	r.Timeout, r.Progress = time.Duration(in.Timeout)*time.Second, progress
+	r.Timeout, r.Progress = time.Duration(in.Spec.Timeout)*time.Second, progress
 	r.Target = imagecopy.Host{ID: node, Name: l.d.store.NodeName(node), Trusted: true}
 	project := in.Project
 	r.HasRun = func(digest string) bool { return l.d.hasRun(project, digest) }

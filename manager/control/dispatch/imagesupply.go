@@ -34,19 +34,19 @@ type supply struct {
 func (s *orderStream) noteMissingImage(r *wire.Report) error {
 	return s.d.store.View(func(tx *state.Tx) error {
 		c, ok, err := tx.Instance(r.Container)
-		if err != nil || !ok || c.Node != s.node || c.Generation != r.Generation || !c.Starting() {
+		if err != nil || !ok || c.Node != s.node || c.Status.Generation != r.Generation || !c.Status.Starting() {
 			return err
 		}
 		w := &s.lead.images
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		next := &supply{generation: c.Generation, placement: c.Placement, at: time.Now(), tried: []string{s.node},
+		next := &supply{generation: c.Status.Generation, placement: c.Placement, at: time.Now(), tried: []string{s.node},
 			cause: msg.Truncate(r.FailureMsg, maxImageCause)}
 		if before := w.supplies[c.ID]; before != nil {
 			if before.isFor(&c) {
 				return nil
 			}
-			if before.stop(); before.generation == c.Generation {
+			if before.stop(); before.generation == c.Status.Generation {
 				next.tried = append(next.tried, before.tried...)
 			}
 		}
@@ -60,7 +60,7 @@ func (s *orderStream) noteMissingImage(r *wire.Report) error {
 const maxImageCause = 2 << 10
 
 func (s *supply) isFor(c *state.Instance) bool {
-	return s != nil && s.generation == c.Generation && s.placement == c.Placement
+	return s != nil && s.generation == c.Status.Generation && s.placement == c.Placement
 }
 
 // supplyOf returns a copy of the supply for the instance's current order.
@@ -97,7 +97,7 @@ func (p *placer) supplyImage(ctx context.Context, c *state.Instance, host *sched
 		p.lead.startSupply(ctx, *c)
 		return nil
 	}
-	if s.failure != "" && c.Action == state.Start && len(s.tried) < startTries {
+	if s.failure != "" && c.Status.Action == state.Start && len(s.tried) < startTries {
 		p.only[c.ID] = slices.DeleteFunc(slices.Clone(s.holders), func(id string) bool {
 			return slices.Contains(s.tried, id)
 		})

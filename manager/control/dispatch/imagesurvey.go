@@ -59,7 +59,7 @@ func (p *placer) locateImage(ctx context.Context, c *state.Instance) bool {
 		w.surveys[key] = s
 	}
 	age := time.Since(s.at)
-	outdated := s.at.IsZero() || age > minSurveyAge && s.at.Before(c.ActionAt)
+	outdated := s.at.IsZero() || age > minSurveyAge && s.at.Before(c.Status.ActionAt)
 	if !s.running && (outdated || age > maxSurveyAge) {
 		s.running = true
 		p.lead.running.Go(func() {
@@ -115,7 +115,7 @@ func (d *Dispatcher) mayBePrivate(image transfer.Image) (private bool) {
 			return err
 		}
 		return tx.EachContainer(func(c state.Container) bool {
-			private = c.Project != image.Project && c.RegistryUser != "" && state.RegistryOf(c.Image()) == registry
+			private = c.Project != image.Project && c.Spec.RegistryUser != "" && state.RegistryOf(c.Spec.Image()) == registry
 			return !private
 		})
 	})

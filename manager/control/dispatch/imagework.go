@@ -50,7 +50,7 @@ func (w *imageWork) forget(v *view) {
 	for id, s := range w.supplies {
 		// The view can be older than a request, which has therefore no cancel function yet.
 		c := current[id]
-		awaited := c != nil && c.Generation == s.generation && c.Pending()
+		awaited := c != nil && c.Status.Generation == s.generation && c.Status.Pending()
 		if awaited || s.cancel == nil && time.Since(s.at) < time.Minute {
 			continue
 		}

@@ -40,13 +40,13 @@ func (s *orderStream) compare(tx *state.Tx, inv *wire.Inventory) (d difference, 
 		found := c.Lost() && o.Placement == c.Placement && (o.State == "running" || o.State == "paused")
 		switch {
 		case !ok || c.Node != s.node || o.Placement != 0 && o.Placement < c.Placement,
-			!c.Pending() && c.DockerID != "" && c.DockerID != o.DockerID,
-			!c.Pending() && c.DockerID == "" && o.State == "created", // made after nobody waited for it any more
-			!c.Pending() && c.DockerID == "" && o.State == "running" && !found:
+			!c.Status.Pending() && c.DockerID != "" && c.DockerID != o.DockerID,
+			!c.Status.Pending() && c.DockerID == "" && o.State == "created", // made after nobody waited for it any more
+			!c.Status.Pending() && c.DockerID == "" && o.State == "running" && !found:
 			d.orphans = append(d.orphans, state.Orphan{Node: s.node, DockerID: o.DockerID, Container: o.Container})
 		case found:
 			d.found = append(d.found, &wire.Report{Container: c.ID, State: o.State, Observed: o})
-		case !c.Pending() && c.DockerID == o.DockerID:
+		case !c.Status.Pending() && c.DockerID == o.DockerID:
 			d.reports = append(d.reports, &wire.Report{Container: c.ID, State: o.State, Observed: o})
 		}
 	}
@@ -55,7 +55,7 @@ func (s *orderStream) compare(tx *state.Tx, inv *wire.Inventory) (d difference, 
 	}
 	mine, err := tx.InstancesOn(s.node)
 	for _, c := range mine {
-		if !c.Pending() && c.DockerID != "" && !there[c.DockerID] {
+		if !c.Status.Pending() && c.DockerID != "" && !there[c.DockerID] {
 			d.gone++
 			d.reports = append(d.reports, &wire.Report{Container: c.ID, Observed: wire.Observed{DockerID: c.DockerID}})
 		}

@@ -68,7 +68,7 @@ func TestInventory_AgainstTheState(t *testing.T) {
 		"ended by itself": {
 			has: wire.Observed{Container: "c1", DockerID: "c1-1", State: "exited", ExitCode: 3, Placement: 1},
 			then: func(f *fixture) {
-				require.Equal(f, state.Exited, f.read("c1").State)
+				require.Equal(f, state.Exited, f.read("c1").Status.State)
 				require.Contains(f, strings.Join(f.log("c1"), "\n"), "terminated with exit code 3.")
 			},
 		},
@@ -76,7 +76,7 @@ func TestInventory_AgainstTheState(t *testing.T) {
 			has: wire.Observed{Container: "c1", DockerID: "c1-1", State: "exited", ExitCode: 137, Placement: 1,
 				OutOfMemory: &wire.OutOfMemory{Limit: 1 << 30, Peak: 1 << 29}},
 			then: func(f *fixture) {
-				require.Contains(f, f.read("c1").Reason, "ran out of memory and was killed. Its limit is 1 GiB, and "+
+				require.Contains(f, f.read("c1").Status.Reason, "ran out of memory and was killed. Its limit is 1 GiB, and "+
 					"its last measured peak was 512 MiB.")
 			},
 		},
@@ -142,7 +142,7 @@ func TestInventory_AgainstTheState(t *testing.T) {
 // place gives a container to a host, and raises its placement.
 func (f *fixture) place(id, node string) {
 	f.Helper()
-	f.Do(&state.ContainerPlaced{Container: id, Generation: f.read(id).Generation, Node: node})
+	f.Do(&state.ContainerPlaced{Container: id, Generation: f.read(id).Status.Generation, Node: node})
 }
 
 func TestInventory_WithoutNewsWritesNothing(t *testing.T) {
@@ -174,7 +174,7 @@ func TestInventory_OfALostContainer(t *testing.T) {
 		d1.Lose("c1")
 		require.NoError(t, d1.TakeInventory())
 		memory.Pass(time.Second)
-		require.Equal(t, state.Failed, f.read("c1").State)
+		require.Equal(t, state.Failed, f.read("c1").Status.State)
 		require.Contains(t, f.log("c1")[2], "no longer exists on its Docker host")
 
 		d1.Have(wire.Observed{Container: "c1", DockerID: docker, State: "running", Placement: 1, StartedAt: time.Now()})
@@ -366,13 +366,13 @@ func TestOtherEngine(t *testing.T) {
 		d1.Connect(f.m1.Manager)
 		f.container("c2", nil)
 		memory.Pass(memory.Grace / 2)
-		require.Equal(t, state.Running, f.read("c1").State, "it may be a copy of the agent")
+		require.Equal(t, state.Running, f.read("c1").Status.State, "it may be a copy of the agent")
 		require.Contains(t, strings.Join(msg.Strings(f.m1.Dispatcher.Warnings()["d1"]), ""),
 			"It reconnected with a different Docker Engine that does not have its containers.")
 		text, _ := f.m1.Progress("c2")
 		require.Contains(t, text.String(), "d1 reconnected with a different Docker Engine")
 		memory.Pass(memory.Grace)
-		require.Equal(t, state.Failed, f.read("c1").State)
+		require.Equal(t, state.Failed, f.read("c1").Status.State)
 		f.requireOn(d1, "c2")
 		require.Empty(t, f.m1.Dispatcher.Warnings())
 	})

@@ -225,7 +225,7 @@ func (v *view) readLeaving(tx *state.Tx) error {
 			return err
 		}
 		for _, c := range on {
-			if !c.Pending() && (c.State == state.Running || c.State == state.Restarting) {
+			if !c.Status.Pending() && (c.Status.State == state.Running || c.Status.State == state.Restarting) {
 				v.leaving = append(v.leaving, c)
 			}
 		}

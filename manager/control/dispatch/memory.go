@@ -39,7 +39,7 @@ func (p *placer) relieve(ctx context.Context) error {
 		for ; n < len(units) && missing > 0; n++ {
 			for _, in := range units[n].Instances {
 				if in.Node == id {
-					missing -= min(missing, in.Suspension.Memory)
+					missing -= min(missing, in.Status.Suspension.Memory)
 				}
 			}
 		}
@@ -57,7 +57,7 @@ func (p *placer) relieve(ctx context.Context) error {
 // freeMemory stops suspended apps whose memory reservations keep an instance from every host, if that lets it start. It
 // chooses the host on which users lose the least. The next pass places the instance.
 func (p *placer) freeMemory(ctx context.Context, c *state.Instance) error {
-	if c.ReservedMemory == 0 || p.freed {
+	if c.Spec.ReservedMemory == 0 || p.freed {
 		return nil
 	}
 	want := p.want(c)
@@ -65,7 +65,7 @@ func (p *placer) freeMemory(ctx context.Context, c *state.Instance) error {
 	var victims []*state.Unit
 	for _, id := range p.ids {
 		only, restricted := p.only[c.ID]
-		if restricted && !slices.Contains(only, id) || slices.Contains(p.tried.of(c.ID, c.Generation), id) {
+		if restricted && !slices.Contains(only, id) || slices.Contains(p.tried.of(c.ID, c.Status.Generation), id) {
 			continue
 		}
 		units, err := p.blocking(want, *p.hosts[id])
@@ -96,7 +96,7 @@ func (p *placer) blocking(want schedule.Want, host schedule.Host) (units []*stat
 		before := reserved
 		for _, in := range u.Instances {
 			if in.Node == id {
-				reserved -= in.ReservedMemory
+				reserved -= in.Spec.ReservedMemory
 			}
 		}
 		if reserved == before || u.ID == want.Container {
@@ -135,8 +135,8 @@ func (p *placer) stopSuspended(ctx context.Context, node string, units []*state.
 		e.Status = state.EventSubmit
 		command, err := state.Record(e, &state.ActionScheduled{
 			Container:  u.ID,
-			Generation: u.Generation,
-			Seen:       u.State,
+			Generation: u.Status().Generation,
+			Seen:       u.Status().State,
 			Action:     u.End,
 			Suspended:  true,
 			Why:        why.String(),

@@ -27,12 +27,12 @@ func (f *fixture) suspend(host *memory.Host, id string, idle time.Duration) {
 	host.Have(o)
 	require.NoError(f, host.TakeInventory())
 	memory.Pass(time.Millisecond)
-	require.Equal(f, idle > 0, f.read(id).Suspended())
+	require.Equal(f, idle > 0, f.read(id).Status.Suspended())
 }
 
 func (f *fixture) active(ids ...string) (list []string) {
 	for _, id := range ids {
-		if f.read(id).Active() {
+		if f.read(id).Status.Active() {
 			list = append(list, id)
 		}
 	}
@@ -68,9 +68,9 @@ func TestSuspension_LeasesCarryTheIdleTimes(t *testing.T) {
 
 		f.suspend(host, "c1", time.Minute)
 		in := f.read("c1")
-		require.Equal(t, state.ShownSuspended, in.Shown().String())
+		require.Equal(t, state.ShownSuspended, in.Status.Shown().String())
 		require.True(t, in.Serves())
-		require.False(t, in.Differs())
+		require.False(t, in.Status.Differs())
 		f.suspend(host, "c1", 0)
 		require.Subset(t, f.log("c1"), []string{
 			"The app was suspended because it is idle. The next request resumes it.",
@@ -138,7 +138,7 @@ func TestMemory_KeepsAppsThatAreNeeded(t *testing.T) {
 		}
 		seen := f.read("resumed")
 		f.suspend(host, "resumed", 0)
-		f.Do(&state.ActionScheduled{Container: seen.ID, Generation: seen.Generation, Seen: state.Running,
+		f.Do(&state.ActionScheduled{Container: seen.ID, Generation: seen.Status.Generation, Seen: state.Running,
 			Action: state.Stop, Suspended: true, At: time.Now().UTC()})
 		low.Store(true)
 		memory.Pass(time.Minute)

@@ -26,7 +26,7 @@ var errSpec = msg.Error("the container's settings are not valid")
 // sendOrder sends the container's current order unless this stream has carried it before.
 func (s *orderStream) sendOrder(ctx context.Context, c *state.Instance, name string) error {
 	supply, _ := s.lead.images.supplyOf(c)
-	next := sentOrder{c.Generation, c.Placement, c.Action, supply.done, 0}
+	next := sentOrder{c.Status.Generation, c.Placement, c.Status.Action, supply.done, 0}
 	var bundles *delivery
 	if next.starts() && s.d.hasBundles(c) {
 		if !s.status().supportsBundles { // the placer shows why
@@ -73,10 +73,10 @@ func (s *orderStream) sendOrder(ctx context.Context, c *state.Instance, name str
 		bundles.addTo(&spec)
 	}
 	s.d.setProgress(c, msg.New("Waiting for the Docker host %s.", name), -1)
-	if err := s.writeOrder(c, s.order(c, c.Action, spec)); err != nil {
+	if err := s.writeOrder(c, s.order(c, c.Status.Action, spec)); err != nil {
 		return fmt.Errorf("sending an order: %w", err)
 	}
-	s.d.counts.orders.WithLabelValues(string(c.Action)).Inc()
+	s.d.counts.orders.WithLabelValues(string(c.Status.Action)).Inc()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sent[c.ID] = next
@@ -87,7 +87,7 @@ func (s *orderStream) order(c *state.Instance, action state.Action, spec wire.Sp
 	return &wire.Order{
 		Term:       s.lead.term,
 		Container:  c.ID,
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Placement:  c.Placement,
 		Action:     string(action),
 		Spec:       spec,

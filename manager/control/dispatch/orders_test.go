@@ -46,7 +46,7 @@ func TestAnAgentWhoseClockWasAhead_IsHeard(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		d1 := f.Host("d1")
 		f.container("c1", nil)
-		generation := f.read("c1").Generation
+		generation := f.read("c1").Status.Generation
 		f.Do(&state.ContainerPlaced{Container: "c1", Generation: generation, Node: d1.ID})
 		f.Do(&state.ContainerReported{
 			Container:  "c1",

@@ -38,7 +38,7 @@ func TestReports_ThatAreOvertaken(t *testing.T) {
 		f.container("c1", nil)
 		memory.Pass(time.Second)
 		report(wire.Report{Generation: 7})
-		require.True(t, f.read("c1").Pending())
+		require.True(t, f.read("c1").Status.Pending())
 		report(wire.Report{Generation: 1})
 		require.Equal(t, "docker2", f.read("c1").DockerID)
 		report(wire.Report{Generation: 1})
@@ -48,7 +48,7 @@ func TestReports_ThatAreOvertaken(t *testing.T) {
 		f.act("c1", state.Restart)
 		f.place("c1", "d2")
 		report(wire.Report{Generation: 2})
-		require.True(t, f.read("c1").Pending(), "it is another host's now")
+		require.True(t, f.read("c1").Status.Pending(), "it is another host's now")
 	})
 }
 
@@ -185,7 +185,7 @@ func TestStateThatCanNotBeChanged(t *testing.T) {
 		})
 		memory.Pass(10 * time.Second)
 		require.True(t, d1.Has("c1"))
-		require.True(t, f.read("c1").Pending())
+		require.True(t, f.read("c1").Status.Pending())
 		f.Refuse(nil)
 		memory.Pass(10 * time.Second)
 		f.requireOn(d1, "c1")
@@ -205,7 +205,7 @@ func TestReports_AStartThatWasStoppedEarlyStaysExited(t *testing.T) {
 			r.Container, r.State, r.Observed = "c1", created.State, created
 			require.NoError(t, wire.Write(stream, &r))
 			memory.Pass(time.Second)
-			require.Equal(t, state.Exited, f.read("c1").State)
+			require.Equal(t, state.Exited, f.read("c1").Status.State)
 		}
 	})
 }

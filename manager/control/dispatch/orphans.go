@@ -58,7 +58,7 @@ func (s *orderStream) orphanRemoved(o state.Orphan, command state.Command) (stat
 		}
 		c := w.Container
 		if !known {
-			c.ID, c.Title = o.Container, o.Container
+			c.ID, c.Spec.Title = o.Container, o.Container
 		}
 		e = c.Event(uuid.NewString(), "orphan_removed",
 			"remove the orphaned Docker container {docker} of container {container} from the Docker host "+

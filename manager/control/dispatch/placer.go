@@ -77,7 +77,7 @@ func (l *leadership) placer(v *view) *placer {
 
 // pick finds a host for c, other than the one that it is on and those that could not start it.
 func (p *placer) pick(c *state.Instance) (id string, reason msg.Text) {
-	failed := p.tried.of(c.ID, c.Generation)
+	failed := p.tried.of(c.ID, c.Status.Generation)
 	var hosts []schedule.Host
 	only, restricted := p.only[c.ID]
 	for _, id := range p.ids {
@@ -142,7 +142,7 @@ func (p *placer) want(c *state.Instance) schedule.Want {
 // unfit says why the host that c is on can't have it any more; empty where it can. A restart, which may bring a new
 // definition, leaves a host for that alone, and not because it is being drained.
 func (p *placer) unfit(c *state.Instance, host schedule.Host) msg.Text {
-	if c.Action == state.Restart {
+	if c.Status.Action == state.Restart {
 		host.Node.Availability = state.Active
 	}
 	if slices.Contains(p.stale[c.ID], c.Node) {
@@ -156,8 +156,8 @@ func (p *placer) unfit(c *state.Instance, host schedule.Host) msg.Text {
 func (p *placer) reserve(c *state.Instance, id string) {
 	h := p.hosts[id]
 	h.Usage.Active++
-	h.Usage.MilliCPUs += c.ReservedMilliCPUs
-	h.Usage.MemoryBytes += c.ReservedMemory
+	h.Usage.MilliCPUs += c.Spec.ReservedMilliCPUs
+	h.Usage.MemoryBytes += c.Spec.ReservedMemory
 }
 
 // advance brings the action of a container one step further.
@@ -166,7 +166,7 @@ func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 		return err
 	}
 	host := p.hosts[c.Node]
-	starts := c.Action == state.Start || c.Action == state.Restart
+	starts := c.Status.Action == state.Start || c.Status.Action == state.Restart
 	switch {
 	case c.Node == "" && !p.locateImage(ctx, c):
 		return nil
@@ -175,7 +175,7 @@ func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 		return p.place(ctx, c, "")
 	case host == nil || host.Node.Health == state.Down:
 		return p.failOver(ctx, c)
-	case starts && slices.Contains(p.tried.of(c.ID, c.Generation), c.Node):
+	case starts && slices.Contains(p.tried.of(c.ID, c.Status.Generation), c.Node):
 		return p.retryElsewhere(ctx, c, host.Node.Name)
 	case host.Away == "" && p.unenforced(c, host):
 		if starts && !host.Unchecked {
@@ -198,7 +198,7 @@ func (p *placer) advance(ctx context.Context, c *state.Instance) error {
 // there is little room, other starts have failed there, or Docker doesn't answer and has not begun with it.
 func (p *placer) hasBetterHost(c *state.Instance, host *schedule.Host) bool {
 	waits := host.Away != "" && !p.lead.stream(c.Node).status().dockerAway.IsZero() && c.ReportSeq == 0
-	if c.Action != state.Start || !waits && (host.Away != "" || host.Full == "" && !host.Shaky) {
+	if c.Status.Action != state.Start || !waits && (host.Away != "" || host.Full == "" && !host.Shaky) {
 		return false
 	}
 	id, _ := p.pick(c)
@@ -223,7 +223,7 @@ func (p *placer) retryElsewhere(ctx context.Context, c *state.Instance, from str
 	_, err := p.d.node.Propose(ctx, &state.ContainerReported{
 		Container:  c.ID,
 		Node:       c.Node,
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		Seq:        c.ReportSeq + 1,
 		State:      state.Initial,
 		Time:       at,
@@ -245,7 +245,7 @@ func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text)
 		p.wait(c, reason)
 		return p.freeMemory(ctx, c)
 	}
-	valid, err := p.d.node.Propose(ctx, &state.ContainerPlaced{Container: c.ID, Generation: c.Generation, Node: id})
+	valid, err := p.d.node.Propose(ctx, &state.ContainerPlaced{Container: c.ID, Generation: c.Status.Generation, Node: id})
 	if err != nil || valid != true { // a user or the host was faster
 		return err
 	}
@@ -260,8 +260,8 @@ func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text)
 
 // failOver takes a container from a host that is down or removed to another one.
 func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
-	command := &state.ContainerLost{Container: c.ID, Generation: c.Generation, From: c.Node, At: time.Now().UTC()}
-	if !c.Pending() || c.Action != state.Delete && c.Action != state.Stop {
+	command := &state.ContainerLost{Container: c.ID, Generation: c.Status.Generation, From: c.Node, At: time.Now().UTC()}
+	if !c.Status.Pending() || c.Status.Action != state.Delete && c.Status.Action != state.Stop {
 		if !p.locateImage(ctx, c) {
 			return nil
 		}
@@ -309,7 +309,7 @@ func (p *placer) evacuate(ctx context.Context, c *state.Instance) error {
 	p.reserve(c, id)
 	_, err = p.d.node.Propose(ctx, &state.ContainerMoveRequested{
 		Container:  c.ID,
-		Generation: c.Generation,
+		Generation: c.Status.Generation,
 		At:         time.Now().UTC(),
 	})
 	return err
@@ -338,13 +338,13 @@ func (p *placer) order(ctx context.Context, c *state.Instance, host *schedule.Ho
 
 // fail ends c's action with the reason in its log.
 func (p *placer) fail(ctx context.Context, c *state.Instance, reason msg.Text) error {
-	p.d.counts.end(c.Action, "failed")
+	p.d.counts.end(c.Status.Action, "failed")
 	at := time.Now().UTC()
 	line := func(text string) state.LogEntry {
 		return state.LogEntry{Time: at, Level: state.Severe, Process: state.ProcessTask, Text: text}
 	}
-	_, err := p.d.node.Propose(ctx, &state.ContainerReported{Container: c.ID, Node: c.Node, Generation: c.Generation,
+	_, err := p.d.node.Propose(ctx, &state.ContainerReported{Container: c.ID, Node: c.Node, Generation: c.Status.Generation,
 		Seq: c.ReportSeq + 1, Done: true, State: state.Failed, DockerID: c.DockerID, Time: at,
-		Lines: []state.LogEntry{line(actionFailed + string(c.Action)), line(reason.String())}, ReasonMsg: reason})
+		Lines: []state.LogEntry{line(actionFailed + string(c.Status.Action)), line(reason.String())}, ReasonMsg: reason})
 	return err
 }

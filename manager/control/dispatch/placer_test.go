@@ -48,7 +48,7 @@ func TestPlace_CountsWhatWasDecidedBefore(t *testing.T) {
 
 		f.act("c0", state.Delete)
 		memory.Pass(2 * time.Second)
-		require.Equal(t, state.Running, f.read("c3").State)
+		require.Equal(t, state.Running, f.read("c3").Status.State)
 	})
 }
 
@@ -125,7 +125,7 @@ func TestOrder_WaitsForItsHost(t *testing.T) {
 		require.Equal(t, "Waiting for its Docker host. d1 is not connected.", text.String())
 		d1.Connect(f.m1.Manager)
 		memory.Pass(time.Second)
-		require.Equal(t, state.Exited, f.read("c1").State)
+		require.Equal(t, state.Exited, f.read("c1").Status.State)
 		require.Equal(t, "d1", f.read("c1").Node)
 		text, _ = f.m1.Progress("c1")
 		require.Empty(t, text)
@@ -168,7 +168,7 @@ func TestDockerAway(t *testing.T) {
 
 		away.Store(false)
 		memory.Pass(10 * time.Second)
-		require.Equal(t, state.Exited, f.read("runs").State)
+		require.Equal(t, state.Exited, f.read("runs").Status.State)
 		require.Empty(t, f.m1.Dispatcher.Warnings())
 		require.Zero(t, f.m1.Hosts()["d1"].DockerAway)
 	})
@@ -284,14 +284,14 @@ func TestDataMounts_GoToHostsThatKnowThem(t *testing.T) {
 		memory.Pass(time.Second)
 		f.act("c1", state.Start)
 		memory.Pass(time.Second)
-		require.True(t, f.read("c1").Pending())
+		require.True(t, f.read("c1").Status.Pending())
 		text, _ = f.m1.Progress("c1")
 		require.Contains(t, text.String(), "d2 does not allow the data mount genomes")
 
 		// The project loses the data while the start waits.
 		f.Do(&state.DataMountTaken{Name: "genomes", Project: "p1", Force: true})
 		memory.Pass(time.Second)
-		require.Equal(t, state.Failed, f.read("c1").State)
+		require.Equal(t, state.Failed, f.read("c1").Status.State)
 		lines := f.log("c1")
 		require.Contains(t, lines[len(lines)-1], `The data mount "genomes" is not available to this project.`)
 	})
@@ -308,8 +308,8 @@ func TestAnOrderThatCanNotBeMade(t *testing.T) {
 		f.container("b", nil)
 		memory.Pass(time.Second)
 		f.requireOn(d1, "b")
-		require.Equal(t, state.Failed, f.read("a").State)
-		require.False(t, f.read("a").Pending())
+		require.Equal(t, state.Failed, f.read("a").Status.State)
+		require.False(t, f.read("a").Status.Pending())
 		require.Contains(t, f.log("a")[3], "the container's settings are not valid: ")
 		f.act("a", state.Delete)
 		memory.Pass(time.Second)
@@ -333,7 +333,7 @@ func TestPlace_OvertakenByAUser(t *testing.T) {
 		})
 		f.container("c1", nil)
 		memory.Pass(5 * time.Second)
-		require.Equal(t, state.Exited, f.read("c1").State)
+		require.Equal(t, state.Exited, f.read("c1").Status.State)
 		require.Empty(t, orders)
 	})
 }

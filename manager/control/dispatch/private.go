@@ -3,7 +3,7 @@ package dispatch
 import "kiosc/cluster/state"
 
 // isPrivate reports whether only an instance's own visitors may reach it, and therefore no other container.
-func isPrivate(in *state.Instance) bool { return in.OnDemand() }
+func isPrivate(in *state.Instance) bool { return in.Spec.OnDemand() }
 
 // privateInstances returns the IDs of the host's private instances.
 func (s *orderStream) privateInstances() (ids []string, err error) {

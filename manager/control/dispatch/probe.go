@@ -16,14 +16,14 @@ func addProbe(tx *state.Tx, in *state.Instance, order *wire.Spec, appsAtRoot boo
 	if must, err := tx.MustRespond(in); err != nil || !must {
 		return err
 	}
-	start := "/" + strings.TrimPrefix(in.Path, "/")
+	start := "/" + strings.TrimPrefix(in.Spec.Path, "/")
 	if _, err := url.ParseRequestURI(start); err != nil {
 		start = "/"
 	}
-	if in.KeepPrefix && !appsAtRoot {
+	if in.Spec.KeepPrefix && !appsAtRoot {
 		start = "/containers/proxy/" + in.Container + start
 	}
-	order.Probe, order.Ready = string(cmp.Or(in.Protocol, spec.HTTP))+":"+cmp.Or(order.Heartbeat, start), ""
+	order.Probe, order.Ready = string(cmp.Or(in.Spec.Protocol, spec.HTTP))+":"+cmp.Or(order.Heartbeat, start), ""
 	return nil
 }
 

@@ -65,8 +65,8 @@ func (d *Dispatcher) Told(message any) {
 
 // setProgress makes the momentary step of c's action known here and to the other managers.
 func (d *Dispatcher) setProgress(c *state.Instance, text msg.Text, percent int) {
-	if d.progress.set(c.ID, progress{c.Generation, text, percent}) {
-		d.cfg.Tell(&wire.Progress{Container: c.ID, Generation: c.Generation, Text: text.String(), TextMsg: text,
+	if d.progress.set(c.ID, progress{c.Status.Generation, text, percent}) {
+		d.cfg.Tell(&wire.Progress{Container: c.ID, Generation: c.Status.Generation, Text: text.String(), TextMsg: text,
 			Percent: percent})
 	}
 }

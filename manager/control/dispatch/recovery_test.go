@@ -53,7 +53,7 @@ func TestStart_RestoresAMissingVolume(t *testing.T) {
 		d1.Volumes.Remove(dataVolume)
 		f.actAndWait("c1", state.Start)
 		require.False(t, d1.Volumes.Has(dataVolume))
-		require.True(t, f.read("c1").Pending())
+		require.True(t, f.read("c1").Status.Pending())
 		require.Equal(t, s.ID, f.restoring())
 		f.requireNotified(state.NoticeVolumeLost)
 	})
@@ -125,7 +125,7 @@ func TestReport_OfARecreatedVolumeCountsOnce(t *testing.T) {
 		f.actAndWait("c1", state.Start, state.Stop)
 		d1.Stalls = func(*wire.Order) bool { return true }
 		f.actAndWait("c1", state.Start)
-		report := &wire.Report{Seq: 100, Container: "c1", Generation: f.read("c1").Generation, State: "created",
+		report := &wire.Report{Seq: 100, Container: "c1", Generation: f.read("c1").Status.Generation, State: "created",
 			Observed: wire.Observed{Container: "c1"}, Recreated: []wire.VolumeRef{dataVolume}}
 		f.actAndWait("c1", state.Stop) // an overtaken report still counts
 		epoch := func() (epoch uint64) {
@@ -139,7 +139,7 @@ func TestReport_OfARecreatedVolumeCountsOnce(t *testing.T) {
 			return epoch
 		}
 		require.EqualValues(t, 2, epoch())
-		report.Seq, report.Generation = 101, f.read("c1").Generation
+		report.Seq, report.Generation = 101, f.read("c1").Status.Generation
 		require.EqualValues(t, 3, epoch())
 		require.EqualValues(t, 3, epoch())
 	})

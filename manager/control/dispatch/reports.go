@@ -155,7 +155,7 @@ func (s *orderStream) isNews(r *state.ContainerReported) (news bool, err error) 
 	err = s.d.store.View(func(tx *state.Tx) error {
 		c, ok, err := tx.Instance(r.Container)
 		// A start that was stopped early leaves a Docker container that has never run. It counts as exited.
-		neverRan := c.State == state.Exited && r.State == state.Created
+		neverRan := c.Status.State == state.Exited && r.State == state.Created
 		news = ok && c.Node == s.node && c.News(r) && !neverRan
 		return err
 	})
@@ -176,7 +176,7 @@ func lastError(lines []state.LogEntry) (text string) {
 func (s *orderStream) handleProgress(p *wire.Progress) {
 	s.d.store.View(func(tx *state.Tx) error {
 		c, ok, err := tx.Instance(p.Container)
-		if err == nil && ok && c.Node == s.node && c.Generation == p.Generation && c.Pending() {
+		if err == nil && ok && c.Node == s.node && c.Status.Generation == p.Generation && c.Status.Pending() {
 			s.d.setProgress(&c, msg.Stored(p.Text, p.TextMsg), p.Percent)
 		}
 		return err

@@ -23,13 +23,13 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 	since, patience := one.LeavingSince, l.d.settings.get().InstanceDrain
 	least := firstVisits // other managers report their visitors every second
 	switch {
-	case one.Superseded() && one.Action != state.Delete:
+	case one.Superseded() && one.Status.Action != state.Delete:
 		least = state.Probation // it serves again if the deployment is undone
 	case !one.ClosedSince.IsZero():
 		since, patience = one.ClosedSince, lastRequests
 	}
 	waited := time.Since(since)
-	if one.Pending() && (one.Action == state.Delete || !one.InPool()) || waited < least ||
+	if one.Status.Pending() && (one.Status.Action == state.Delete || !one.InPool()) || waited < least ||
 		waited < patience && l.d.cfg.Agents.Visits(one.ID) > 0 {
 		return nil
 	}
@@ -44,8 +44,8 @@ func (l *leadership) retire(ctx context.Context, one *state.Instance) error {
 	}
 	_, err := l.d.node.Propose(ctx, &state.ActionScheduled{
 		Container:  one.ID,
-		Generation: one.Generation,
-		Seen:       one.State,
+		Generation: one.Status.Generation,
+		Seen:       one.Status.State,
 		Action:     action,
 		Why:        why,
 		At:         now,

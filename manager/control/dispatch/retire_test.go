@@ -19,7 +19,7 @@ func (f *fixture) instances(id string) (all []string) {
 	f.View(func(tx *state.Tx) error {
 		list, err := tx.InstancesOf(id)
 		for _, one := range list {
-			if one.State == state.Running && one.ClosedSince.IsZero() {
+			if one.Status.State == state.Running && one.ClosedSince.IsZero() {
 				all = append(all, one.ID)
 			}
 		}

@@ -24,10 +24,10 @@ func placeholders(c *state.Instance, v *visitor, appsAtRoot bool) *strings.Repla
 	if appsAtRoot {
 		root = ""
 	}
-	pairs := []string{"__KIOSC_URL_PREFIX__", root + "/" + c.Path, "__KIOSC_BASE_URL__", root + "/",
+	pairs := []string{"__KIOSC_URL_PREFIX__", root + "/" + c.Spec.Path, "__KIOSC_BASE_URL__", root + "/",
 		"__KIOSC_ROOT_PATH__", root}
-	if c.IsRuntime() {
-		pairs = append(pairs, spec.MainFilePlaceholder, c.MainFile)
+	if c.Spec.IsRuntime() {
+		pairs = append(pairs, spec.MainFilePlaceholder, c.Spec.MainFile)
 	}
 	if v != nil && v.name != "" {
 		pairs = append(pairs, spec.UserPlaceholder, v.name)
@@ -61,18 +61,18 @@ type Opener interface {
 // spec is all that c's order needs. Only one that makes a Docker container tells what it is made of: secrets go nowhere
 // without need, and what can't be made any more can still be stopped and deleted.
 func (d *Dispatcher) spec(c *state.Instance) (spec wire.Spec, err error) {
-	if c.Action != state.Start && c.Action != state.Restart {
+	if c.Status.Action != state.Start && c.Status.Action != state.Restart {
 		spec = wire.Spec{
 			Project: c.Project,
-			Image:   c.Image(),
-			Port:    c.Port,
-			Timeout: time.Duration(c.Timeout) * time.Second,
+			Image:   c.Spec.Image(),
+			Port:    c.Spec.Port,
+			Timeout: time.Duration(c.Spec.Timeout) * time.Second,
 			Discard: c.DiscardsLayer(),
 			Measure: c.StoppedForDisk(),
 		}
 		err = d.store.View(func(tx *state.Tx) error {
 			of, _, err := tx.Container(c.Container)
-			if spec.KeepLog = of.Deployment.Failing(); err != nil || c.Action != state.Delete {
+			if spec.KeepLog = of.Deployment.Failing(); err != nil || c.Status.Action != state.Delete {
 				return err
 			}
 			own, err := tx.OwnVolumes(c)
@@ -146,7 +146,7 @@ func dataMounts(tx *state.Tx, c *state.Instance) (list []wire.DataMount, err err
 	}
 	version, unreadable := tx.VersionOf(c.Container)
 	for i, m := range data {
-		named := c.DataMounts[i]
+		named := c.Spec.DataMounts[i]
 		list = append(list, wire.DataMount{
 			Name:     m.Name,
 			Source:   m.Source,
@@ -164,7 +164,7 @@ func withVersionTitle(tx *state.Tx, in *state.Instance) (*state.Instance, error)
 	version, err := tx.VersionOf(in.Container)
 	if version != nil {
 		in = new(*in)
-		in.Title = version.Title
+		in.Spec.Title = version.Title
 	}
 	return in, err
 }
@@ -179,9 +179,9 @@ func volumes(of []spec.VolumeMount) (list []wire.Volume) {
 // login returns the container's own registry login, or else the project's; nil for none. An instance of an earlier
 // revision may no longer have its password.
 func (d *Dispatcher) login(tx *state.Tx, c *state.Instance) (*wire.RegistryLogin, error) {
-	host, key := state.RegistryOf(c.Image()), c.RegistrySecret()
+	host, key := state.RegistryOf(c.Spec.Image()), c.Spec.RegistrySecret()
 	if sealed := c.Secrets[key]; sealed != nil {
-		return d.openLogin(host, c.RegistryUser, sealed, state.SecretContext(c.Container, key))
+		return d.openLogin(host, c.Spec.RegistryUser, sealed, state.SecretContext(c.Container, key))
 	}
 	r, ok, err := tx.Registry(c.Project, host)
 	if err != nil || !ok {
@@ -203,11 +203,11 @@ func (d *Dispatcher) openLogin(host, user string, sealed []byte, context string)
 const maxExpanded = 2 << 20
 
 func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost string) (wire.Spec, error) {
-	command, err := c.Arguments()
+	command, err := c.Spec.Arguments()
 	if err != nil {
 		return wire.Spec{}, fmt.Errorf("splitting the command: %w", err)
 	}
-	entrypoint, err := c.EntrypointArguments()
+	entrypoint, err := c.Spec.EntrypointArguments()
 	if err != nil {
 		return wire.Spec{}, fmt.Errorf("splitting the entrypoint: %w", err)
 	}
@@ -230,39 +230,39 @@ func specOf(c *state.Instance, v *visitor, key Opener, appsAtRoot bool, fileHost
 			msg.Error(msg.New("the command and environment exceed %d MiB with their placeholders replaced",
 				maxExpanded>>20))
 	}
-	heartbeat, _ := c.Heartbeat()
+	heartbeat, _ := c.Spec.Heartbeat()
 	exact, pull := imageOf(c)
 	return wire.Spec{
 		Heartbeat:      heartbeat,
 		Ready:          ready(c),
-		TLS:            c.Protocol == spec.HTTPS,
+		TLS:            c.Spec.Protocol == spec.HTTPS,
 		Project:        c.Project,
-		Image:          c.Image(),
+		Image:          c.Spec.Image(),
 		Command:        command,
 		Entrypoint:     entrypoint,
-		Init:           c.Init,
+		Init:           c.Spec.Init,
 		Private:        isPrivate(c),
 		Env:            env,
-		Port:           c.Port,
-		Timeout:        time.Duration(c.Timeout) * time.Second,
-		LimitMilliCPUs: c.LimitMilliCPUs,
-		LimitMemory:    c.LimitMemory,
-		ReservedMemory: c.ReservedMemory,
+		Port:           c.Spec.Port,
+		Timeout:        time.Duration(c.Spec.Timeout) * time.Second,
+		LimitMilliCPUs: c.Spec.LimitMilliCPUs,
+		LimitMemory:    c.Spec.LimitMemory,
+		ReservedMemory: c.Spec.ReservedMemory,
 		FileHost:       fileHost,
-		SharedMemory:   c.SharedMemory,
-		GPUs:           c.GPUs,
-		ReadOnlyRoot:   c.ReadOnlyRoot,
+		SharedMemory:   c.Spec.SharedMemory,
+		GPUs:           c.Spec.GPUs,
+		ReadOnlyRoot:   c.Spec.ReadOnlyRoot,
 		PullPolicy:     string(pull),
 		Exact:          exact,
 		Replaces:       replacedImage(c),
-		Labels:         c.Labels,
+		Labels:         c.Spec.Labels,
 	}, nil
 }
 
 // ready is where an instance is asked for its first answer that no visitor waits for. One that a visitor has alone is
 // asked by the visitor's page.
 func ready(c *state.Instance) string {
-	if !c.Interchangeable() || c.Protocol == spec.H2C {
+	if !c.Interchangeable() || c.Spec.Protocol == spec.H2C {
 		return ""
 	}
 	return "/"
@@ -272,9 +272,9 @@ func ready(c *state.Instance) string {
 // placeholders replaced, null as a bare name, and any other value in Python's notation.
 func environment(c *state.Instance, v *visitor, key Opener, places *strings.Replacer) ([]string, error) {
 	values := map[string]json.RawMessage{}
-	if c.Environment != nil {
+	if c.Spec.Environment != nil {
 		var err error
-		if values, err = spec.ParseEnvironment(c.Environment); err != nil {
+		if values, err = spec.ParseEnvironment(c.Spec.Environment); err != nil {
 			return nil, fmt.Errorf("reading the environment: %w", err)
 		}
 	}
@@ -308,10 +308,10 @@ func environment(c *state.Instance, v *visitor, key Opener, places *strings.Repl
 			text[k] = s
 		}
 	}
-	text["CONTAINER_PORT"] = fmt.Sprint(c.Port)
-	text["TITLE"], text["DESCRIPTION"] = c.Title, c.Description
-	if c.MainFile != "" {
-		text["KIOSC_MAIN_FILE"] = c.MainFile
+	text["CONTAINER_PORT"] = fmt.Sprint(c.Spec.Port)
+	text["TITLE"], text["DESCRIPTION"] = c.Spec.Title, c.Spec.Description
+	if c.Spec.MainFile != "" {
+		text["KIOSC_MAIN_FILE"] = c.Spec.MainFile
 	}
 	maps.Copy(text, v.variables(c.ID))
 	var env []string
@@ -419,28 +419,28 @@ func imageOf(in *state.Instance) (*wire.ExactImage, spec.PullPolicy) {
 	case !ok && in.PullsNew():
 		return nil, spec.PullAlways
 	case !ok:
-		return nil, in.PullPolicy
+		return nil, in.Spec.PullPolicy
 	}
-	exact := &wire.ExactImage{ID: image.ID, Digest: image.Digest, Pinned: image == in.Pinned}
+	exact := &wire.ExactImage{ID: image.ID, Digest: image.Digest, Pinned: image == in.Status.Pinned}
 	if exact.Pinned && exact.Digest == "" {
 		// Older agents ignore Pinned, and use the tag unless there is a digest. With this one, they fail instead.
 		exact.Digest = exact.ID
 		return exact, spec.PullNever
 	}
-	return exact, in.PullPolicy
+	return exact, in.Spec.PullPolicy
 }
 
 // replacedImage returns wire.Spec.Replaces. Only the agent can tell whether a recorded digest is really a registry's.
 func replacedImage(in *state.Instance) *wire.FormerImage {
-	if _, exact := in.ExactImage(); exact || in.PullPolicy == spec.PullAlways || in.PullPolicy == spec.PullNever {
+	if _, exact := in.ExactImage(); exact || in.Spec.PullPolicy == spec.PullAlways || in.Spec.PullPolicy == spec.PullNever {
 		return nil
 	}
 	var former wire.FormerImage
-	if in.Used.Name == in.Image() {
-		former = wire.FormerImage{ID: in.Used.ID, Digest: in.Used.Digest, Local: in.Used.Digest == ""}
+	if in.Status.Used.Name == in.Spec.Image() {
+		former = wire.FormerImage{ID: in.Status.Used.ID, Digest: in.Status.Used.Digest, Local: in.Status.Used.Digest == ""}
 	}
 	// A pool has no exact image from "Update image" until an instance has started, even if it is restarted meanwhile.
-	if !in.NewImage && !former.Local {
+	if !in.Status.NewImage && !former.Local {
 		return nil
 	}
 	return &former

@@ -105,7 +105,7 @@ func TestASecretOfAnotherContainerIsNotOpened(t *testing.T) {
 			s.SecretKeys, s.Environment = []string{"KEY"}, []byte(`{"KEY": "<masked>"}`)
 		},
 			map[string][]byte{"KEY": []byte("container-env\x00c1\x00KEY=\"s3cret\"")})
-		require.Equal(t, state.Failed, f.read("c2").State)
+		require.Equal(t, state.Failed, f.read("c2").Status.State)
 		require.Contains(t, strings.Join(f.log("c2"), "\n"), `decrypting the secret value of "KEY"`)
 	})
 }

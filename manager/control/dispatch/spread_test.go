@@ -45,7 +45,7 @@ func TestPlace_SpreadsReplicas(t *testing.T) {
 				c, _, err = tx.Container("web")
 				return err
 			})
-			c.Replicas = replicas
+			c.Spec.Replicas = replicas
 			f.Do(&state.ContainerUpdated{Container: c.ID, Spec: c.Spec, Seen: c.ModifiedAt, Time: time.Now().UTC()})
 		}
 

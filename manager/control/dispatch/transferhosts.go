@@ -74,7 +74,7 @@ func (s *orderStream) lists(volumes []state.VolumeRef) bool {
 // HasVisitors implements moves.Hosts.
 func (l *leadership) HasVisitors(host *state.Node, instances []state.Instance) bool {
 	return slices.ContainsFunc(instances, func(in state.Instance) bool {
-		return in.State == state.Running && l.hasVisitors(&in, host)
+		return in.Status.State == state.Running && l.hasVisitors(&in, host)
 	})
 }
 

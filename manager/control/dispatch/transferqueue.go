@@ -150,7 +150,7 @@ func preferring(hosts []schedule.Host, preferred func(schedule.Host) bool) []sch
 // wantsOf returns the placement requirements of the active instances, followed by those of the containers that could
 // start one. The result is never empty.
 func (p *placer) wantsOf(tx *state.Tx, t *state.VolumeTransfer, affected []state.Instance) ([]schedule.Want, error) {
-	instances := slices.DeleteFunc(slices.Clone(affected), func(in state.Instance) bool { return !in.Active() })
+	instances := slices.DeleteFunc(slices.Clone(affected), func(in state.Instance) bool { return !in.Status.Active() })
 	volumes, seen := tx.Volumes(), make(map[string]bool)
 	for _, r := range t.Refs() {
 		v, err := volumes.Describe(r)
@@ -160,7 +160,7 @@ func (p *placer) wantsOf(tx *state.Tx, t *state.VolumeTransfer, affected []state
 		for _, c := range v.Containers {
 			if !seen[c.ID] {
 				seen[c.ID] = true
-				c.ReservedMilliCPUs, c.ReservedMemory = 0, 0
+				c.Spec.ReservedMilliCPUs, c.Spec.ReservedMemory = 0, 0
 				instances = append(instances, state.Instance{Container: c.ID, Project: c.Project, Spec: c.Spec})
 			}
 		}
@@ -207,8 +207,8 @@ func (p *placer) againstTarget(tx *state.Tx, t *state.VolumeTransfer, wants []sc
 		if why := schedule.Against(want, h); why != "" {
 			return why
 		}
-		h.Usage.MilliCPUs += want.ReservedMilliCPUs
-		h.Usage.MemoryBytes += want.ReservedMemory
+		h.Usage.MilliCPUs += want.Spec.ReservedMilliCPUs
+		h.Usage.MemoryBytes += want.Spec.ReservedMemory
 	}
 	return ""
 }

@@ -145,7 +145,7 @@ func (p *placer) commonHost(c *state.Instance, volumes []state.Volume) string {
 func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.Volume) (wait msg.Text, err error) {
 	home := p.hosts[v.Host]
 	down := !v.Lost && !v.Reserved && home != nil && home.Node.Health == state.Down
-	if !v.Lost && v.Host != "" && !v.Reserved && !(down && c.AutoRestore) {
+	if !v.Lost && v.Host != "" && !v.Reserved && !(down && c.Spec.AutoRestore) {
 		return "", nil
 	}
 	var repository state.SnapshotRepository
@@ -180,23 +180,23 @@ func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.
 
 // transferVolumes requests the transfers that an instance needs before it can start. It returns why it must wait.
 func (p *placer) transferVolumes(ctx context.Context, c *state.Instance) (wait msg.Text, err error) {
-	if c.Pending() && !c.Active() || !p.d.hasLevel(state.VolumeTransfers) {
+	if c.Status.Pending() && !c.Status.Active() || !p.d.hasLevel(state.VolumeTransfers) {
 		return "", nil
 	}
 	host := p.hosts[c.Node]
-	if host != nil && host.Node.Health != state.Down && c.Pending() && !c.Starting() {
+	if host != nil && host.Node.Health != state.Down && c.Status.Pending() && !c.Status.Starting() {
 		return "", nil // the order creates no Docker container
 	}
 	var volumes []state.Volume
 	err = p.d.store.View(func(tx *state.Tx) (err error) {
-		volumes, p.transfers[c.ID], err = transferState(tx, c.Project, c.Volumes)
+		volumes, p.transfers[c.ID], err = transferState(tx, c.Project, c.Spec.Volumes)
 		if err == nil {
 			p.stale[c.ID], err = tx.StaleHostsOf(c)
 		}
 		return err
 	})
 	t := p.transfers[c.ID]
-	if err != nil || t.Locks() || t.Active() && !c.Pending() {
+	if err != nil || t.Locks() || t.Active() && !c.Status.Pending() {
 		return transferText(&t), err
 	}
 	for _, v := range volumes {
@@ -208,7 +208,7 @@ func (p *placer) transferVolumes(ctx context.Context, c *state.Instance) (wait m
 			wait = msg.Join(" ", why, failureText(&t))
 		}
 	}
-	if wait == "" && c.Pending() && !t.Active() {
+	if wait == "" && c.Status.Pending() && !t.Active() {
 		return p.colocate(ctx, c, volumes)
 	}
 	return wait, nil
@@ -257,7 +257,7 @@ func failureText(t *state.VolumeTransfer) msg.Text {
 // readmit lets an app restart on a draining host after the move for which it was stopped has failed.
 func (p *placer) readmit(c *state.Instance, host schedule.Host) schedule.Host {
 	t := p.transfers[c.ID]
-	if t.From == host.Node.ID && c.Starting() && c.ActionUser == "" && (t.Phase == state.TransferFailed || t.Failures > 0) {
+	if t.From == host.Node.ID && c.Status.Starting() && c.Status.ActionUser == "" && (t.Phase == state.TransferFailed || t.Failures > 0) {
 		host.Node.Availability, host.Full = state.Active, ""
 	}
 	return host

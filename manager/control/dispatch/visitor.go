@@ -21,8 +21,8 @@ func visitorOf(tx *state.Tx, c *state.Instance, fileHost string) (*visitor, erro
 		return nil, nil
 	}
 	values, err := valuesOf(tx, c, fileHost)
-	if c.Trial && c.Instances == spec.PerUser { // it acts as the instance of the user who deploys
-		return &visitor{name: cmp.Or(c.ActionUser, "kiosc"), role: string(state.Guest), values: values}, err
+	if c.Trial && c.Spec.Instances == spec.PerUser { // it acts as the instance of the user who deploys
+		return &visitor{name: cmp.Or(c.Status.ActionUser, "kiosc"), role: string(state.Guest), values: values}, err
 	}
 	if err != nil || c.Visitor == "" {
 		return &visitor{values: values}, err
@@ -39,7 +39,7 @@ func visitorOf(tx *state.Tx, c *state.Instance, fileHost string) (*visitor, erro
 	if user.Superuser {
 		v.role = "superuser"
 	}
-	if c.ForwardEmail {
+	if c.Spec.ForwardEmail {
 		v.email = user.Email
 	}
 	return v, err
@@ -48,7 +48,7 @@ func visitorOf(tx *state.Tx, c *state.Instance, fileHost string) (*visitor, erro
 // valuesOf are the values of an instance's parameters as the app gets them: of a file, the address where it is.
 func valuesOf(tx *state.Tx, c *state.Instance, fileHost string) (map[string]string, error) {
 	values := make(map[string]string)
-	for _, p := range c.ParametersOf() {
+	for _, p := range c.Spec.ParametersOf() {
 		value := c.Values[p.Name]
 		if c.Trial && p.Check(value) != "" {
 			value = sampleValue(&p)

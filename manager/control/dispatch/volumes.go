@@ -112,7 +112,7 @@ func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error 
 		in, _, err := tx.Instance(r.Container)
 		// A repetition would have the restored files overwritten. A report that another action has merely overtaken
 		// still counts, because nothing else shows that the volume is empty.
-		repeated = tx.FeatureLevel() >= state.Level7 && (in.Node != s.node || r.Generation <= in.DoneGeneration ||
+		repeated = tx.FeatureLevel() >= state.Level7 && (in.Node != s.node || r.Generation <= in.Status.DoneGeneration ||
 			r.Seq <= in.ReportSeq)
 		return err
 	})
@@ -137,10 +137,10 @@ func (s *orderStream) storeMissing(ctx context.Context, r *wire.Report) error {
 	err := s.d.store.View(func(tx *state.Tx) error {
 		in, _, err := tx.Instance(r.Container)
 		// A repeated report may arrive after the restore.
-		if err != nil || in.Node != s.node || in.Generation != r.Generation || !in.Starting() || r.Seq <= in.ReportSeq {
+		if err != nil || in.Node != s.node || in.Status.Generation != r.Generation || !in.Status.Starting() || r.Seq <= in.ReportSeq {
 			return err
 		}
-		for _, m := range in.Volumes {
+		for _, m := range in.Spec.Volumes {
 			if v := (wire.VolumeRef{Project: in.Project, Name: m.Name}); slices.Contains(r.Missing, v) {
 				c.Missing = append(c.Missing, state.VolumeRef(v))
 			}
@@ -171,12 +171,12 @@ func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
 		volumes := tx.Volumes()
 		for _, c := range placed {
 			var refused *fault.Error
-			if !c.Pending() && c.Active() && errors.As(volumes.CheckMounts(c.Project, c.Volumes, c.Visitor), &refused) {
+			if !c.Status.Pending() && c.Status.Active() && errors.As(volumes.CheckMounts(c.Project, c.Spec.Volumes, c.Visitor), &refused) {
 				why := refused.Sentence()
 				stops = append(stops, &state.ActionScheduled{
 					Container:  c.ID,
-					Generation: c.Generation,
-					Seen:       c.State,
+					Generation: c.Status.Generation,
+					Seen:       c.Status.State,
 					Action:     state.Stop,
 					Why:        why.String(),
 					WhyMsg:     why,
@@ -270,12 +270,12 @@ func (s *orderStream) sendVolumeDeletion(d state.VolumeDeletion) error {
 // locateVolumes reads the homes of c's volumes, which the previous placement may just have changed. It reports false if
 // c must wait for hosts to report, or for a transfer.
 func (p *placer) locateVolumes(ctx context.Context, c *state.Instance) (located bool, err error) {
-	if len(c.Volumes) == 0 {
+	if len(c.Spec.Volumes) == 0 {
 		return true, nil
 	}
 	var awaited []string
 	err = p.d.store.View(func(tx *state.Tx) (err error) {
-		if p.homes[c.ID], err = tx.HomesOf(c); err == nil && (c.Starting() || !c.Pending()) {
+		if p.homes[c.ID], err = tx.HomesOf(c); err == nil && (c.Status.Starting() || !c.Status.Pending()) {
 			awaited, err = tx.HostsAwaitedBy(c)
 		}
 		return err
@@ -312,7 +312,7 @@ var errVolumeKept = fmt.Errorf("a final snapshot has failed: %w", errVolumeBusy)
 
 // mountedVolumes returns the volumes of an order to start. Every start passes through here, at any feature level.
 func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
-	err := tx.Volumes().CheckMounts(c.Project, c.Volumes, c.Visitor)
+	err := tx.Volumes().CheckMounts(c.Project, c.Spec.Volumes, c.Visitor)
 	var refused *fault.Error
 	if errors.As(err, &refused) {
 		return nil, msg.Error(msg.New("%s: %s", errSpec, refused.Sentence()), errSpec)
@@ -323,7 +323,7 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 	if t, err := tx.LockingTransfer(c); err != nil || t.Locks() {
 		return nil, cmp.Or(err, errVolumeBusy)
 	}
-	list := volumes(c.Volumes)
+	list := volumes(c.Spec.Volumes)
 	for i := range list {
 		r := state.VolumeRef{Project: c.Project, Name: list[i].Name}
 		v, err := tx.Volume(r)

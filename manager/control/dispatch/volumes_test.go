@@ -252,8 +252,8 @@ func TestVolumes_PersonalOneNamedByASharedContainer(t *testing.T) {
 		// Only now is the volume personal, which leaves the containers as an earlier release would have.
 		f.Do(&state.UserCreated{User: state.User{ID: bob, Name: "bob", Active: true}})
 		f.connect(d1)
-		require.Equal(t, state.Exited, f.read("running").State)
-		require.Contains(t, f.read("starting").Reason, "is personal")
+		require.Equal(t, state.Exited, f.read("running").Status.State)
+		require.Contains(t, f.read("starting").Status.Reason, "is personal")
 		require.False(t, d1.Has("starting"))
 
 		f.Do(&state.FinalSnapshotsSet{Off: true})

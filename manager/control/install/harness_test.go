@@ -235,12 +235,12 @@ func (f *fixture) pending(id string) (list []*state.Instance) {
 	f.view(read)
 	for _, in := range all {
 		if in.Node == "" {
-			f.do(&state.ContainerPlaced{Container: in.ID, Generation: in.Generation, Node: "n1"})
+			f.do(&state.ContainerPlaced{Container: in.ID, Generation: in.Status.Generation, Node: "n1"})
 		}
 	}
 	f.view(read)
 	for _, in := range all {
-		if in.Starting() {
+		if in.Status.Starting() {
 			list = append(list, &in)
 		}
 	}
@@ -258,7 +258,7 @@ func (f *fixture) start(id string, image transfer.ImageResult) string {
 	in := f.pending(id)[0]
 	b, _, err := f.Ensure(f.Context(), "n1", in, image, func(msg.Text, int) {})
 	require.NoError(f, err)
-	f.do(&state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Generation, Seq: 1, Done: true,
+	f.do(&state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1, Done: true,
 		State: state.Running, DockerID: "d", ImageID: image.ID, ImageDigest: image.Digest, Time: time.Now()})
 	return b.ID
 }

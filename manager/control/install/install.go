@@ -70,11 +70,11 @@ type request struct {
 // not have them. The node must have the image. needed is false if there is nothing to install. progress must not block.
 func (i *Installer) Ensure(ctx context.Context, node string, in *state.Instance, image transfer.ImageResult,
 	progress func(msg.Text, int)) (b state.Bundle, needed bool, err error) {
-	if !in.Installs() {
+	if !in.Spec.Installs() {
 		return b, false, nil
 	}
 	r := &request{in: in, node: node, progress: progress}
-	r.image = state.UsedImage{Name: in.Image(), ID: image.ID, Digest: image.Digest}
+	r.image = state.UsedImage{Name: in.Spec.Image(), ID: image.ID, Digest: image.Digest}
 	var revision state.Revision
 	var container state.Container
 	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
@@ -98,12 +98,12 @@ func (i *Installer) Ensure(ctx context.Context, node string, in *state.Instance,
 		b, needed, err = i.findComplete(ctx, in.Project, revision.Dependencies)
 	}
 	if err == nil && !needed {
-		b, needed, err = i.provide(ctx, r, imageHash(r.image, revision.Resolved, container.Used))
+		b, needed, err = i.provide(ctx, r, imageHash(r.image, revision.Resolved, container.Status.Used))
 	}
 	if err == nil && needed && (b.ID != revision.Dependencies || !sameImage) {
 		_, err = i.cfg.Node.Propose(ctx, &state.DependenciesChosen{
 			Instance:     in.ID,
-			Dependencies: state.StartDependencies{Generation: in.Generation, Image: r.image, Bundle: b.ID},
+			Dependencies: state.StartDependencies{Generation: in.Status.Generation, Image: r.image, Bundle: b.ID},
 		})
 	}
 	return b, needed && err == nil, err
@@ -122,10 +122,10 @@ func imageHash(image state.UsedImage, recorded ...state.UsedImage) string {
 // provide finds the dependencies by their input, or installs them.
 func (i *Installer) provide(ctx context.Context, r *request, image string) (b state.Bundle, needed bool, err error) {
 	var exists bool
-	if r.lock, exists, err = i.readLockFile(ctx, r.in); err != nil || !exists && r.in.NeedsLockFile() {
+	if r.lock, exists, err = i.readLockFile(ctx, r.in); err != nil || !exists && r.in.Spec.NeedsLockFile() {
 		return b, false, err
 	}
-	r.id = oci.BlobOf(fmt.Appendf(nil, "dependencies %q %q %q %s", image, r.in.InstallCommand, r.lockName(),
+	r.id = oci.BlobOf(fmt.Appendf(nil, "dependencies %q %q %q %s", image, r.in.Spec.InstallCommand, r.lockName(),
 		oci.BlobOf(r.lock).Digest)).Digest
 	for {
 		if b, needed, err = i.findComplete(ctx, r.in.Project, r.id); err != nil || needed {
@@ -152,10 +152,10 @@ func (i *Installer) provide(ctx context.Context, r *request, image string) (b st
 }
 
 func (r *request) lockName() string {
-	if r.in.LockFile == "" {
+	if r.in.Spec.LockFile == "" {
 		return "lock"
 	}
-	return path.Base(r.in.LockFile)
+	return path.Base(r.in.Spec.LockFile)
 }
 
 func (i *Installer) find(project, id string) (b state.Bundle, ok bool, err error) {

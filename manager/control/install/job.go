@@ -114,12 +114,12 @@ func (i *Installer) describe(r *request, s *Settings) (job transfer.Install, err
 			Name:    r.image.Name,
 			Exact:   &wire.ExactImage{ID: r.image.ID, Digest: r.image.Digest, Pinned: true},
 		},
-		Command:  r.in.InstallCommand,
+		Command:  r.in.Spec.InstallCommand,
 		LockFile: r.lockName(),
 		Limits: wire.Spec{
 			Env:            s.environment(),
-			LimitMilliCPUs: r.in.LimitMilliCPUs,
-			LimitMemory:    r.in.LimitMemory,
+			LimitMilliCPUs: r.in.Spec.LimitMilliCPUs,
+			LimitMemory:    r.in.Spec.LimitMemory,
 			NoFileSoft:     s.NoFileSoft,
 			NoFileHard:     s.NoFileHard,
 			MaxProcesses:   s.MaxProcesses,
@@ -149,7 +149,7 @@ func explain(job *transfer.Install, r transfer.InstallResult) msg.Text {
 // store writes the blobs of the bundle.
 func (i *Installer) store(ctx context.Context, r *request, s *transfer.Stream, limit int64,
 	logins []string) (state.Bundle, error) {
-	b := state.Bundle{Project: r.in.Project, ID: r.id, Kind: state.DependenciesBundle, User: r.in.ActionUser}
+	b := state.Bundle{Project: r.in.Project, ID: r.id, Kind: state.DependenciesBundle, User: r.in.Status.ActionUser}
 	var files int
 	clean := bundlestore.Pipe(func(w io.Writer) (err error) {
 		files, err = normalize(w, s, logins)

@@ -16,12 +16,12 @@ import (
 
 // readLockFile returns the lock file of an instance's code, if it has one.
 func (i *Installer) readLockFile(ctx context.Context, in *state.Instance) (lock []byte, exists bool, err error) {
-	if in.LockFile == "" {
+	if in.Spec.LockFile == "" {
 		return nil, false, nil
 	}
 	var code state.Bundle
 	err = i.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
-		if code, exists, err = tx.Bundle(in.Project, in.Bundle); err == nil && !exists {
+		if code, exists, err = tx.Bundle(in.Project, in.Spec.Bundle); err == nil && !exists {
 			err = fault.New(fault.NotFound, "The app's files are no longer stored. Deploy the folder again.")
 		}
 		return err
@@ -30,20 +30,20 @@ func (i *Installer) readLockFile(ctx context.Context, in *state.Instance) (lock 
 		return nil, false, err
 	}
 	index, err := i.cfg.Bundles.Index(ctx, &code)
-	file, exists := findLockFile(index, in.LockFile)
+	file, exists := findLockFile(index, in.Spec.LockFile)
 	if err != nil || !exists {
 		return nil, false, err
 	}
 	if file.Size > transfer.MaxLockFile {
 		return nil, true, fault.New(fault.Invalid, msg.New("%s exceeds the limit of %s for a lock file. Check the "+
-			"lock_file setting.", in.LockFile, msg.Bytes(transfer.MaxLockFile)))
+			"lock_file setting.", in.Spec.LockFile, msg.Bytes(transfer.MaxLockFile)))
 	}
 	if lock, err = i.cfg.Bundles.ReadFile(ctx, &code, index, file.Path, file.Size); err != nil {
 		return nil, true, err
 	}
 	if lock, err = asUTF8(lock); err != nil {
 		err = fault.New(fault.Invalid, msg.New("The text of %s is damaged or truncated. Save it as UTF-8, and deploy "+
-			"again.", in.LockFile))
+			"again.", in.Spec.LockFile))
 	}
 	return lock, true, err
 }

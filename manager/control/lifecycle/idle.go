@@ -17,7 +17,7 @@ func (c *Controller) StopInactive(ctx context.Context) (summary msg.Text, err er
 		return "", err
 	}
 	names, looked, err := c.stopUnused(ctx, func(one *state.Unit) time.Duration {
-		return time.Duration(min(one.InactivityDays, c.cfg.MaxInactivity())) * 24 * time.Hour
+		return time.Duration(min(one.Spec().InactivityDays, c.cfg.MaxInactivity())) * 24 * time.Hour
 	})
 	summary = msg.New("%d running containers", looked)
 	if len(names) > 0 {
@@ -50,7 +50,7 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 	}
 	now := c.now()
 	over, err := collect(c, (*state.Tx).EachUnit, func(tx *state.Tx, one *state.Unit) (bool, error) {
-		life := time.Duration(one.Lifetime) * time.Second
+		life := time.Duration(one.Spec().Lifetime) * time.Second
 		if !runs(one) || life <= 0 || now.Sub(since(one)) < life {
 			return false, nil
 		}
@@ -62,7 +62,7 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 	}
 	old := 0
 	for i := range over {
-		life := msg.Duration(time.Duration(over[i].Lifetime) * time.Second)
+		life := msg.Duration(time.Duration(over[i].Spec().Lifetime) * time.Second)
 		done, _, err := c.request(ctx, ofUnit(&over[i]), actionRequest{
 			action: over[i].End,
 			why: msg.Join(" ", msg.New("The container was stopped because it reached its maximum lifetime of "+
@@ -86,15 +86,15 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 // runs tells whether a container runs or is paused, and nothing is under way. An own instance of a visitor takes a
 // place in any state.
 func runs(one *state.Unit) bool {
-	return !one.Pending() && (one.State == state.Running || one.State == state.Paused || one.End == state.Delete)
+	return !one.Status().Pending() && (one.Status().State == state.Running || one.Status().State == state.Paused || one.End == state.Delete)
 }
 
 // since is when the container was started.
 func since(one *state.Unit) time.Time {
-	if one.RunningSince.IsZero() {
-		return one.StatusAt
+	if one.Status().RunningSince.IsZero() {
+		return one.Status().StatusAt
 	}
-	return one.RunningSince
+	return one.Status().RunningSince
 }
 
 // stopUnused stops the containers that were unused for a threshold; 0 is none.
@@ -127,7 +127,7 @@ func (c *Controller) stopUnused(ctx context.Context, threshold func(*state.Unit)
 			return stopped, looked, err
 		}
 		if done {
-			stopped = append(stopped, one.Title)
+			stopped = append(stopped, one.Spec().Title)
 		}
 	}
 	return stopped, looked, err
@@ -141,7 +141,7 @@ func lastUse(tx *state.Tx, one *state.Unit) (last time.Time, err error) {
 	}
 	busy, err := tx.LastBusy(one.ID)
 	last = since(one)
-	for _, at := range []time.Time{one.ActionAt, visited, busy} {
+	for _, at := range []time.Time{one.Status().ActionAt, visited, busy} {
 		if at.After(last) {
 			last = at
 		}
@@ -168,7 +168,7 @@ func span(d time.Duration) msg.Text {
 func (c *Controller) noteBusy(ctx context.Context) error {
 	now := c.now()
 	works := func(in state.Instance) bool {
-		if in.State != state.Running {
+		if in.Status.State != state.Running {
 			return false
 		}
 		cpu, network, known := c.cfg.Usage.Recent(in.ID, busyOver)

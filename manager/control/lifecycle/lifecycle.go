@@ -118,7 +118,7 @@ type subject struct {
 
 func ofInstance(in *state.Instance) subject { return subject{in.ID, &in.Status, in.Event} }
 
-func ofUnit(u *state.Unit) subject { return subject{u.ID, &u.Status, u.Container.Event} }
+func ofUnit(u *state.Unit) subject { return subject{u.ID, u.Status(), u.Container.Event} }
 
 // request proposes an action of the leader's own. refused says that a rule, such as a quota, forbids it for now.
 func (c *Controller) request(ctx context.Context, to subject, w actionRequest) (done, refused bool, err error) {
@@ -147,17 +147,17 @@ func (c *Controller) propose(ctx context.Context, command state.Command, e state
 // giveUp has the log and the timeline tell, once, that a container isn't tried again. One that is never to be tried
 // again by itself is no news.
 func (c *Controller) giveUp(ctx context.Context, one *state.Instance) error {
-	if one.MaxRetries == 0 || one.GivenUp == one.Generation {
+	if one.Spec.MaxRetries == 0 || one.Status.GivenUp == one.Status.Generation {
 		return nil
 	}
-	why := msg.New("its state is %s instead of %s", msg.Enum(one.State), msg.Enum(one.Expected()))
+	why := msg.New("its state is %s instead of %s", msg.Enum(one.Status.State), msg.Enum(one.Status.Expected()))
 	if one.Hangs() {
 		why = "it does not respond at its heartbeat URL"
 	}
 	e := one.Event(uuid.NewString(), "container_given_up",
-		msg.New("stop retrying container {container} after %d retries: %s", one.Retries, why), c.now())
+		msg.New("stop retrying container {container} after %d retries: %s", one.Status.Retries, why), c.now())
 	e.Status = state.EventFailed
-	_, err := c.propose(ctx, &state.RetriesGivenUp{Container: one.ID, Generation: one.Generation, At: e.Time}, e)
+	_, err := c.propose(ctx, &state.RetriesGivenUp{Container: one.ID, Generation: one.Status.Generation, At: e.Time}, e)
 	return err
 }
 
@@ -170,7 +170,7 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 		return "", err
 	}
 	list, err := collect(c, (*state.Tx).EachInstance, func(_ *state.Tx, one *state.Instance) (bool, error) {
-		return one.Differs() || one.Retries > 0 && one.State == state.Running, nil
+		return one.Status.Differs() || one.Status.Retries > 0 && one.Status.State == state.Running, nil
 	})
 	if err != nil {
 		return "", err
@@ -178,12 +178,12 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 	var differ, repeated, waiting, given int
 	for i := range list {
 		one := &list[i]
-		if !one.Differs() {
-			if !one.Pending() && !one.Silent && !one.RunningSince.IsZero() &&
-				now.Sub(one.RunningSince) >= c.cfg.SteadyAfter {
+		if !one.Status.Differs() {
+			if !one.Status.Pending() && !one.Status.Silent && !one.Status.RunningSince.IsZero() &&
+				now.Sub(one.Status.RunningSince) >= c.cfg.SteadyAfter {
 				if _, err := c.cfg.Node.Propose(ctx, &state.RetriesForgiven{
 					Container:  one.ID,
-					Generation: one.Generation,
+					Generation: one.Status.Generation,
 				}); err != nil {
 					return "", err
 				}
@@ -195,22 +195,22 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 		switch {
 		case action == "":
 			continue
-		case one.Retries >= one.MaxRetries:
+		case one.Status.Retries >= one.Spec.MaxRetries:
 			given++
 			if err := c.giveUp(ctx, one); err != nil {
 				return "", err
 			}
 			continue
-		case !c.due(one, one.StatusAt, now):
+		case !c.due(one, one.Status.StatusAt, now):
 			waiting++
 			continue
 		}
 		done, refused, err := c.request(ctx, ofInstance(one), actionRequest{action: action, retry: true,
 			why: msg.New("Syncing last registered container state (%s) with current Docker state (%s)",
-				msg.Enum(one.Expected()), msg.Enum(one.State)),
+				msg.Enum(one.Status.Expected()), msg.Enum(one.Status.State)),
 			event: "container_retry", tale: msg.New("%s container {container}, retry %d of %d: its state is %s "+
-				"instead of %s", msg.Enum(action), one.Retries+1, one.MaxRetries, msg.Enum(one.State),
-				msg.Enum(one.Expected()))})
+				"instead of %s", msg.Enum(action), one.Status.Retries+1, one.Spec.MaxRetries, msg.Enum(one.Status.State),
+				msg.Enum(one.Status.Expected()))})
 		switch {
 		case err != nil:
 			return "", err
@@ -250,7 +250,7 @@ const skew = time.Minute
 // come, which a leader with a wrong clock has noted, only that it is over is known.
 func (c *Controller) due(one *state.Instance, since, now time.Time) bool {
 	been := now.Sub(since)
-	return been >= c.wait(one.Retries) || been < -skew
+	return been >= c.wait(one.Status.Retries) || been < -skew
 }
 
 // wait is how long a container must have been as it is before it is tried again.
@@ -261,14 +261,14 @@ func (c *Controller) wait(retries int) time.Duration {
 
 // repeat is the action that makes a container what it should be; "" where none does.
 func repeat(one *state.Instance) state.Action {
-	switch want := one.Expected(); {
-	case want == state.Running && one.State == state.Paused:
+	switch want := one.Status.Expected(); {
+	case want == state.Running && one.Status.State == state.Paused:
 		return state.Unpause
 	case want == state.Running:
 		return state.Start
 	case want == state.Exited:
 		return state.Stop
-	case want == state.Paused && one.State == state.Running:
+	case want == state.Paused && one.Status.State == state.Running:
 		return state.Pause
 	}
 	return ""

@@ -105,16 +105,16 @@ func (f *fixture) done(id string, to state.State, since time.Duration) {
 	f.Helper()
 	c := f.read(id)
 	if c.Instance.Node == "" {
-		f.node.Do(&state.ContainerPlaced{Container: id, Generation: c.Generation, Node: "n1"})
+		f.node.Do(&state.ContainerPlaced{Container: id, Generation: c.Status().Generation, Node: "n1"})
 	}
 	f.node.Do(&state.ContainerReported{
 		Container:  id,
 		Node:       "n1",
-		Generation: c.Generation,
+		Generation: c.Status().Generation,
 		Seq:        c.Instance.ReportSeq + 1,
 		Done:       true,
 		State:      to,
-		DockerID:   fmt.Sprint(id, "-", c.Generation),
+		DockerID:   fmt.Sprint(id, "-", c.Status().Generation),
 		Began:      ago(since),
 		StartedAt:  ago(since),
 		Time:       ago(since),
@@ -206,8 +206,8 @@ func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
 	f.container("c2", state.Start, state.Exited, 190*time.Second, nil)
 	require.Equal(t, "2 containers are not in their desired state, 1 retried, 1 waiting", f.sync())
 	c := f.read("c2")
-	require.True(t, c.Pending())
-	require.Equal(t, 1, c.Retries)
+	require.True(t, c.Status().Pending())
+	require.Equal(t, 1, c.Status().Retries)
 	require.Equal(t, "Syncing last registered container state (running) with current Docker state (exited)",
 		f.lastLine("c2"))
 
@@ -219,8 +219,8 @@ func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
 				c := f.read(id)
 				f.node.Do(&state.ActionScheduled{
 					Container:  id,
-					Generation: c.Generation,
-					Seen:       c.State,
+					Generation: c.Status().Generation,
+					Seen:       c.Status().State,
 					Action:     state.Start,
 					Retry:      true,
 					At:         ago(day),
@@ -233,7 +233,7 @@ func TestWhatEndedIsStartedAgainWithLongerAndLongerWaits(t *testing.T) {
 			}
 			f.failAgain(id, last)
 			f.sync()
-			require.Equal(t, over, f.read(id).Pending(), "%s after retry %d", last, i)
+			require.Equal(t, over, f.read(id).Status().Pending(), "%s after retry %d", last, i)
 		}
 	}
 }
@@ -252,13 +252,13 @@ func TestThereIsAnEndToRetries(t *testing.T) {
 	f.container("c1", state.Start, state.Exited, day, nil)
 	for i := range 3 {
 		require.Equal(t, "1 containers are not in their desired state, 1 retried", f.sync())
-		require.Equal(t, i+1, f.read("c1").Retries)
+		require.Equal(t, i+1, f.read("c1").Status().Retries)
 		f.done("c1", state.Failed, day)
 	}
 	for range 2 {
 		require.Equal(t, "1 containers are not in their desired state, 1 out of retries", f.sync())
 	}
-	require.False(t, f.read("c1").Pending())
+	require.False(t, f.read("c1").Status().Pending())
 	require.Equal(t, "Given up after 3 of 3 retries. Start the container to have it tried again.", f.lastLine("c1"))
 	require.Equal(t, []string{
 		"container_retry SUBMIT: start container App c1, retry 1 of 3: its state is exited instead of running",
@@ -287,8 +287,8 @@ func TestALeaderThatIsOvertakenTellsNothing(t *testing.T) {
 		e := c.Container.Event(fmt.Sprint("e", i), "container_retry", "start container {container}", time.Now().UTC())
 		r, err := state.Record(e, &state.ActionScheduled{
 			Container:  "c1",
-			Generation: c.Generation,
-			Seen:       c.State,
+			Generation: c.Status().Generation,
+			Seen:       c.Status().State,
 			Action:     state.Start,
 			Retry:      true,
 			Event:      e.ID,
@@ -305,14 +305,14 @@ func TestRetriesAreForgivenOnlyAfterAWhile(t *testing.T) {
 	f.sync()
 	f.done("c1", state.Running, 20*time.Minute)
 	f.sync()
-	require.Equal(t, 1, f.read("c1").Retries, "it may be a crash loop")
+	require.Equal(t, 1, f.read("c1").Status().Retries, "it may be a crash loop")
 	f.observe("c1", state.Exited, 10*time.Minute)
 	f.sync()
-	require.Equal(t, 2, f.read("c1").Retries)
+	require.Equal(t, 2, f.read("c1").Status().Retries)
 	f.done("c1", state.Running, 31*time.Minute)
 	f.sync()
-	require.Zero(t, f.read("c1").Retries)
-	require.False(t, f.read("c1").Pending())
+	require.Zero(t, f.read("c1").Status().Retries)
+	require.False(t, f.read("c1").Status().Pending())
 }
 
 func TestOtherActionsAreRepeatedToo(t *testing.T) {
@@ -333,8 +333,8 @@ func TestOtherActionsAreRepeatedToo(t *testing.T) {
 			f.observe("c1", one.now, time.Hour)
 			f.sync()
 			c := f.read("c1")
-			require.True(t, c.Pending())
-			require.Equal(t, one.want, c.Action)
+			require.True(t, c.Status().Pending())
+			require.Equal(t, one.want, c.Status().Action)
 		})
 	}
 }
@@ -381,11 +381,11 @@ func TestUnusedAppsAreStopped(t *testing.T) {
 		"tab)", f.inactive())
 	for id, stopped := range map[string]bool{"never-visited": true, "young": false, "abandoned": true, "visited": false,
 		"paused": true, "stopped": false, "computing": false, "loading": false, "tab": true} {
-		require.Equal(t, stopped, f.read(id).Pending(), id)
+		require.Equal(t, stopped, f.read(id).Status().Pending(), id)
 	}
 	require.Equal(t, "The container was stopped because the app was idle for 7 days."+noVolume,
 		f.lastLine("abandoned"))
-	require.Equal(t, state.Stop, f.read("abandoned").Action)
+	require.Equal(t, state.Stop, f.read("abandoned").Status().Action)
 	require.Len(t, f.told(), 4)
 	require.Contains(t, f.told(), "container_inactive SUBMIT: stop container App abandoned because it was idle for 7 "+
 		"days")
@@ -417,7 +417,7 @@ func TestAThresholdInMinutes(t *testing.T) {
 	f.used["computing"] = 300
 	f.container("days", state.Start, state.Running, 6*day, nil)
 	require.Equal(t, "3 running containers with an idle timeout in minutes, 1 stopped", f.expired())
-	require.True(t, f.read("unused").Pending())
+	require.True(t, f.read("unused").Status().Pending())
 	require.Equal(t, "The container was stopped because the app was idle for 30 minutes."+noVolume,
 		f.lastLine("unused"))
 }
@@ -431,7 +431,7 @@ func TestALifetimeEnds(t *testing.T) {
 	f.container("young", state.Start, state.Running, 59*time.Minute, hour)
 	require.Equal(t, "0 running containers with an idle timeout in minutes, 1 stopped at their maximum "+
 		"lifetime", f.expired())
-	require.True(t, f.read("old").Pending())
+	require.True(t, f.read("old").Status().Pending())
 	require.Equal(t, "The container was stopped because it reached its maximum lifetime of 1 h."+noVolume,
 		f.lastLine("old"))
 	require.Equal(t, []string{"container_expired SUBMIT: stop container App old after its maximum lifetime of 1 " +
@@ -460,9 +460,9 @@ func TestInstancesOfVisitorsEnd(t *testing.T) {
 	f.expired()
 	for user, ends := range map[string]bool{"left": true, "there": false, "bad": true} {
 		own := f.read("of-" + user)
-		require.Equal(t, ends, own.Pending() && own.Action == state.Delete, user)
+		require.Equal(t, ends, own.Status().Pending() && own.Status().Action == state.Delete, user)
 	}
-	require.Equal(t, state.Running, f.read("c1").State, "the app is open to the next visitor")
+	require.Equal(t, state.Running, f.read("c1").Status().State, "the app is open to the next visitor")
 }
 
 const noVolume = " The app has no volume, so files saved in it are discarded when it stops or restarts."

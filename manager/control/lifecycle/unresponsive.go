@@ -20,11 +20,11 @@ func (c *Controller) restartUnresponsive(ctx context.Context) (restarted int, er
 	}
 	now := c.now()
 	silent, err := collect(c, (*state.Tx).EachInstance, func(_ *state.Tx, one *state.Instance) (bool, error) {
-		return one.Hangs() && c.due(one, one.SilentSince, now), nil
+		return one.Hangs() && c.due(one, one.Status.SilentSince, now), nil
 	})
 	for i := range silent {
 		one := &silent[i]
-		if one.Retries >= one.MaxRetries {
+		if one.Status.Retries >= one.Spec.MaxRetries {
 			if err := c.giveUp(ctx, one); err != nil {
 				return restarted, err
 			}
@@ -35,9 +35,9 @@ func (c *Controller) restartUnresponsive(ctx context.Context) (restarted int, er
 		}
 		done, _, err := c.request(ctx, ofInstance(one), actionRequest{action: state.Restart, retry: true, silent: true,
 			why: msg.New("The app has not responded at its heartbeat URL for %s. Restarting it.",
-				msg.Duration(now.Sub(one.SilentSince).Round(time.Minute))),
+				msg.Duration(now.Sub(one.Status.SilentSince).Round(time.Minute))),
 			event: "container_retry", tale: msg.New("restart container {container}, retry %d of %d: it does not "+
-				"respond at its heartbeat URL", one.Retries+1, one.MaxRetries)})
+				"respond at its heartbeat URL", one.Status.Retries+1, one.Spec.MaxRetries)})
 		if err != nil {
 			return restarted, err
 		}

@@ -50,7 +50,7 @@ func TestAppsThatDoNotAnswerAreRestarted(t *testing.T) {
 	for id, restarted := range map[string]bool{"hangs": true, "just-now": false, "serves": false, "served": true,
 		"computes": false,
 		"unknown":  false, "answers": false} {
-		require.Equal(t, restarted, f.read(id).Pending(), id)
+		require.Equal(t, restarted, f.read(id).Status().Pending(), id)
 	}
 	require.Equal(t, "The app has not responded at its heartbeat URL for 4 min. Restarting it.", f.lastLine("hangs"))
 }
@@ -78,7 +78,7 @@ func TestRestartsOfSilentAppsBackOff(t *testing.T) {
 	require.Equal(t, "Kiosc gave up after 3 of 3 retries. Restart the container to try again.", f.lastLine("c1"))
 	require.Equal(t, "container_given_up FAILED: stop retrying container App c1 after 3 retries: it does not respond "+
 		"at its heartbeat URL", f.told()[3])
-	require.Equal(t, state.Running, f.read("c1").State)
+	require.Equal(t, state.Running, f.read("c1").Status().State)
 }
 
 func TestSilentAppsAreLeftAloneWhereTheSiteSaysSo(t *testing.T) {
@@ -87,5 +87,5 @@ func TestSilentAppsAreLeftAloneWhereTheSiteSaysSo(t *testing.T) {
 	f.keepSilent = true
 	f.silent("c1", day)
 	f.sync()
-	require.False(t, f.read("c1").Pending())
+	require.False(t, f.read("c1").Status().Pending())
 }

@@ -11,7 +11,7 @@ import (
 // Versions that should run but have failed are left to the retries and to the scheduled check.
 func (c *Controller) startReviewed(ctx context.Context, now time.Time) error {
 	asleep, err := collect(c, (*state.Tx).EachUnit, func(tx *state.Tx, one *state.Unit) (bool, error) {
-		if one.InPool() || one.Pending() || one.Active() || one.Expected() == state.Running {
+		if one.InPool() || one.Status().Pending() || one.Status().Active() || one.Status().Expected() == state.Running {
 			return false, nil
 		}
 		if kept, err := keptForReview(tx, one, now); err != nil || !kept {

@@ -149,7 +149,7 @@ func (e *execution) provideImages(ctx context.Context) error {
 	}
 	affected, err := e.affected()
 	for _, in := range affected {
-		if err == nil && in.State == state.Running {
+		if err == nil && in.Status.State == state.Running {
 			err = e.Hosts.ProvideImage(ctx, e.t.To, &in, func(step msg.Text, _ int) { e.progress.begin(step) })
 		}
 	}

@@ -158,14 +158,14 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 		return Unchecked, h.Unenforced
 	case c.Restricted && h.Unenforced != "":
 		return Egress, h.Unenforced
-	case (c.Entrypoint != "" || c.Init) && !h.SupportsEntrypoint:
+	case (c.Spec.Entrypoint != "" || c.Spec.Init) && !h.SupportsEntrypoint:
 		return OldAgent, msg.New("%s needs a newer agent for the entrypoint and init settings.", n.Name)
 	case c.Pushed && !h.SupportsTransfers:
 		return OldAgent, msg.New("%s needs a newer agent for pushed images.", n.Name)
 	case c.Bundles && !h.SupportsBundles:
 		return OldAgent, msg.New("%s needs a newer agent for deployed code and published versions.", n.Name)
 	}
-	for _, text := range c.Constraints {
+	for _, text := range c.Spec.Constraints {
 		constraint, err := spec.ParseConstraint(text)
 		if err != nil || !n.Meets(constraint) {
 			return Constraint, msg.New("%s does not meet the constraint %s.", n.Name, text)
@@ -180,14 +180,14 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 			return Data, msg.New("%s does not allow the data mount %s.", n.Name, m.Name)
 		}
 	}
-	if total := int64(n.CPUs) * 1000; c.ReservedMilliCPUs > 0 && h.Usage.MilliCPUs+c.ReservedMilliCPUs > total {
+	if total := int64(n.CPUs) * 1000; c.Spec.ReservedMilliCPUs > 0 && h.Usage.MilliCPUs+c.Spec.ReservedMilliCPUs > total {
 		return CPUs, msg.New("%s has %s of %d CPUs available, but %s are required.", n.Name,
 			msg.Number(human.CPUs(max(0, total-h.Usage.MilliCPUs))), n.CPUs,
-			msg.Number(human.CPUs(c.ReservedMilliCPUs)))
+			msg.Number(human.CPUs(c.Spec.ReservedMilliCPUs)))
 	}
-	if c.ReservedMemory > 0 && h.Usage.MemoryBytes+c.ReservedMemory > n.MemoryBytes {
+	if c.Spec.ReservedMemory > 0 && h.Usage.MemoryBytes+c.Spec.ReservedMemory > n.MemoryBytes {
 		return Memory, msg.New("%s has %s of %s of memory available, but %s are required.", n.Name,
-			gib(max(0, n.MemoryBytes-h.Usage.MemoryBytes)), gib(n.MemoryBytes), gib(c.ReservedMemory))
+			gib(max(0, n.MemoryBytes-h.Usage.MemoryBytes)), gib(n.MemoryBytes), gib(c.Spec.ReservedMemory))
 	}
 	return "", ""
 }
@@ -196,8 +196,8 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 func Without(c Want, h Host) Host {
 	if h.Node.ID == c.Node {
 		h.Usage.Active--
-		h.Usage.MilliCPUs -= c.ReservedMilliCPUs
-		h.Usage.MemoryBytes -= c.ReservedMemory
+		h.Usage.MilliCPUs -= c.Spec.ReservedMilliCPUs
+		h.Usage.MemoryBytes -= c.Spec.ReservedMemory
 	}
 	return h
 }

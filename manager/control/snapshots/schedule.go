@@ -77,7 +77,7 @@ func unchanged(r *state.SnapshotRepository, source state.SnapshotSource) bool {
 func volumesInUse(tx *state.Tx) (map[state.VolumeRef]bool, error) {
 	inUse := make(map[state.VolumeRef]bool)
 	return inUse, tx.EachInstance(func(in state.Instance) bool {
-		for _, v := range in.Volumes {
+		for _, v := range in.Spec.Volumes {
 			r := state.VolumeRef{Project: in.Project, Name: v.Name}
 			inUse[r] = inUse[r] || in.MayWrite()
 		}

@@ -76,11 +76,11 @@ func (l *leadership) usageOf(r *state.SnapshotRepository) (u usage, err error) {
 		}
 		instances, err := tx.InstancesIn(r.Volume.Project)
 		for _, in := range instances {
-			if in.MayWrite() && slices.ContainsFunc(in.Volumes, func(v spec.VolumeMount) bool {
+			if in.MayWrite() && slices.ContainsFunc(in.Spec.Volumes, func(v spec.VolumeMount) bool {
 				return v.Name == r.Volume.Name
 			}) {
 				c, _, unreadable := tx.Container(in.Container) // an instance can run an earlier revision
-				u.inUse, u.pausing, err = true, u.pausing || c.SnapshotPause, errors.Join(err, unreadable)
+				u.inUse, u.pausing, err = true, u.pausing || c.Spec.SnapshotPause, errors.Join(err, unreadable)
 			}
 		}
 		return err

@@ -74,7 +74,7 @@ func (c *Checker) awaitStop(ctx context.Context, id string) error {
 	began := time.Now()
 	return c.poll(ctx, id, func(s *snapshot) bool {
 		return time.Since(began) >= stopPatience ||
-			!slices.ContainsFunc(s.instances, func(in state.Instance) bool { return in.Pending() && !in.Active() })
+			!slices.ContainsFunc(s.instances, func(in state.Instance) bool { return in.Status.Pending() && !in.Status.Active() })
 	})
 }
 
@@ -107,13 +107,13 @@ func (c *Checker) await(ctx context.Context, id string, trial state.Trial) (v ve
 
 func (c *Checker) furthest(ctx context.Context, s *snapshot, trial state.Trial) (reached phase, v verdict) {
 	v = skipped("The version was stopped or paused during the check.")
-	if len(s.instances) == 0 && s.container.Reason != "" { // a quota has refused the replicas
-		v = skipped(msg.Stored(s.container.Reason, s.container.ReasonMsg))
+	if len(s.instances) == 0 && s.container.Status.Reason != "" { // a quota has refused the replicas
+		v = skipped(msg.Stored(s.container.Status.Reason, s.container.Status.ReasonMsg))
 	}
 	for i := range s.instances {
 		in := &s.instances[i]
 		// A user's broken session says nothing about the version.
-		if in.Expected() != state.Running || in.Visitor != "" && !in.Active() && in.ID != trial.Workload {
+		if in.Status.Expected() != state.Running || in.Visitor != "" && !in.Status.Active() && in.ID != trial.Workload {
 			continue
 		}
 		if p, verdict := c.examine(ctx, in); p >= reached {
@@ -130,9 +130,9 @@ func (c *Checker) furthest(ctx context.Context, s *snapshot, trial state.Trial) 
 func (c *Checker) examine(ctx context.Context, in *state.Instance) (phase, verdict) {
 	reachable, _ := c.cfg.Hosts.Reachable(in.Node)
 	switch {
-	case !in.Active():
-		return gone, failed(cmp.Or(msg.Stored(in.Reason, in.ReasonMsg), "The app has exited."))
-	case in.Node == "" || !reachable || in.Starting() && c.cfg.Unenforced != nil && c.cfg.Unenforced(in):
+	case !in.Status.Active():
+		return gone, failed(cmp.Or(msg.Stored(in.Status.Reason, in.Status.ReasonMsg), "The app has exited."))
+	case in.Node == "" || !reachable || in.Status.Starting() && c.cfg.Unenforced != nil && c.cfg.Unenforced(in):
 		why, _ := c.cfg.Progress(in.ID)
 		return homeless, skipped(msg.Join(" ", "No Docker host could run the version.", why))
 	case !in.Serves():
@@ -140,7 +140,7 @@ func (c *Checker) examine(ctx context.Context, in *state.Instance) (phase, verdi
 	case in.Closed != nil:
 		_, cause := in.Closed.Diagnosis()
 		return running, failed(msg.New("The app does not accept connections: %s", cause))
-	case in.Silent:
+	case in.Status.Silent:
 		return running, failed("The app is running but does not respond at its heartbeat URL.")
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

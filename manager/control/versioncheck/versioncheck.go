@@ -151,7 +151,7 @@ func (c *Checker) start(ctx context.Context, id string) (trial state.Trial, v ve
 	}
 	values, complete := sampleValues(&s.container.Spec)
 	var refused *fault.Error
-	switch running := slices.ContainsFunc(s.instances, func(in state.Instance) bool { return in.Active() }); {
+	switch running := slices.ContainsFunc(s.instances, func(in state.Instance) bool { return in.Status.Active() }); {
 	case s.blocked:
 		return trial, skipped("The project is blocked."), nil
 	case running:

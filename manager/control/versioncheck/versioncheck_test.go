@@ -96,10 +96,10 @@ func (s *site) obey() {
 	active := 0
 	s.View(func(tx *state.Tx) error {
 		return tx.EachInstance(func(in state.Instance) bool {
-			if in.Pending() && !s.hostAway && !(s.unenforced && in.Starting()) {
+			if in.Status.Pending() && !s.hostAway && !(s.unenforced && in.Status.Starting()) {
 				pending = append(pending, in)
 			}
-			if in.Pending() || in.Active() {
+			if in.Status.Pending() || in.Status.Active() {
 				active++
 			}
 			return true
@@ -107,16 +107,16 @@ func (s *site) obey() {
 	})
 	s.most = max(s.most, active)
 	for _, in := range pending {
-		r := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Generation, Seq: 1, Done: true,
-			State: in.Expected(), DockerID: "d", Time: time.Now().UTC()}
-		if in.Starting() {
+		r := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1, Done: true,
+			State: in.Status.Expected(), DockerID: "d", Time: time.Now().UTC()}
+		if in.Status.Starting() {
 			s.started = append(s.started, in.Container)
 		}
-		if in.Starting() && s.crashes {
+		if in.Status.Starting() && s.crashes {
 			r.State, r.Lines = state.Failed, []state.LogEntry{{Time: r.Time, Level: state.Severe, Text: "no such file"}}
 		}
 		if in.Node == "" {
-			s.Do(&state.ContainerPlaced{Container: in.ID, Generation: in.Generation, Node: "n1"})
+			s.Do(&state.ContainerPlaced{Container: in.ID, Generation: in.Status.Generation, Node: "n1"})
 		}
 		s.Do(r)
 	}
@@ -152,7 +152,7 @@ func (s *site) awake(id string) (n int) {
 	s.View(func(tx *state.Tx) error {
 		all, err := tx.InstancesOf(id)
 		for _, in := range all {
-			if in.Active() || in.Differs() {
+			if in.Status.Active() || in.Status.Differs() {
 				n++
 			}
 		}

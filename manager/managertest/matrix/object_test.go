@@ -302,7 +302,7 @@ func (w *world) removeWhenAsked(ctx context.Context, id string) {
 		if err != nil {
 			return // deleted with its project
 		}
-		if view.Pending() {
+		if view.Status().Pending() {
 			w.Report(id, state.Deleted)
 			return
 		}

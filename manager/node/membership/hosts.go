@@ -53,12 +53,12 @@ func (n *Controller) placed(tx *state.Tx, host *state.Node) (list []site.PlacedC
 			}
 			title, projects[c.Project] = project.Title, project.Title
 		}
-		one := site.PlacedContainer{ID: c.ID, Title: c.Title, Project: title, State: c.Shown(), Active: c.Active()}
+		one := site.PlacedContainer{ID: c.ID, Title: c.Spec.Title, Project: title, State: c.Status.Shown(), Active: c.Status.Active()}
 		if one.Active {
-			one.Starting = c.State == state.Running && c.Closed != nil
-			one.ReservedCPUs, one.ReservedBytes = float64(c.ReservedMilliCPUs)/1000, c.ReservedMemory
+			one.Starting = c.Status.State == state.Running && c.Closed != nil
+			one.ReservedCPUs, one.ReservedBytes = float64(c.Spec.ReservedMilliCPUs)/1000, c.Spec.ReservedMemory
 		}
-		if c.Pending() || host.Health == state.Down || host.Availability == state.Draining {
+		if c.Status.Pending() || host.Health == state.Down || host.Availability == state.Draining {
 			one.Note = withPercent(n.cfg.Dispatcher.Progress(c.ID))
 		}
 		list = append(list, one)

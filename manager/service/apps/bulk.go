@@ -66,7 +66,7 @@ func (s *Service) ActAll(ctx context.Context, a auth.Actor, ids []string, action
 			defer func() { <-slots }()
 			one := &outcomes[i]
 			if c, err := s.container(a, one.Container, auth.ViewContainer); err == nil {
-				one.Title = c.Title
+				one.Title = c.Spec.Title
 			}
 			_, one.Err = s.Act(ctx, a, one.Container, action)
 		})

@@ -72,7 +72,7 @@ func choose(tx *state.Tx, c *state.Container, user string, requested map[string]
 	}
 	for name, value := range requested {
 		// After an update, the instance can have parameters that the container no longer declares.
-		if _, has := in.Values[name]; has || c.Parameters[name] != "" {
+		if _, has := in.Values[name]; has || c.Spec.Parameters[name] != "" {
 			choice.Requested[name] = value
 		}
 	}
@@ -86,14 +86,14 @@ func choose(tx *state.Tx, c *state.Container, user string, requested map[string]
 		maps.Copy(choice.Values, in.Values)
 		return choice, nil
 	}
-	for name := range c.Parameters {
+	for name := range c.Spec.Parameters {
 		value, given := choice.Requested[name]
 		if !given {
 			value = in.Values[name]
 		}
 		choice.Values[name] = value
 	}
-	choice.Undecided = !seated && len(choice.Requested) == 0 && len(c.Parameters) > 0
+	choice.Undecided = !seated && len(choice.Requested) == 0 && len(c.Spec.Parameters) > 0
 	choice.Invalid, err = checkValues(tx, c, choice.Values)
 	return choice, err
 }

@@ -165,7 +165,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		Notice:        notice(&c, &node),
 	}
 	v.keepVersionRights()
-	if v.PushedImage, err = tx.UsesPushedImage(c.Project, &c.Spec, &c.Status); err != nil {
+	if v.PushedImage, err = tx.UsesPushedImage(c.Project, c.Spec(), c.Status()); err != nil {
 		return v, err
 	}
 	pool, err := tx.PoolOf(c.ID)
@@ -179,7 +179,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		v.Notice = outageNotice(&c, &node)
 	}
 	for _, one := range pool {
-		if one.State == state.Running {
+		if one.Status.State == state.Running {
 			v.Running++
 		}
 	}
@@ -197,7 +197,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	v.Rollout = state.RolloutOf(&c, pool)
 	v.Rollout.Starting = v.Rollout.Starting && !v.Unreachable
 	if !v.Rights[auth.ViewLogs] && !c.Instance.ShowsDiskStop() {
-		v.Reason = "" // it may tell what the log does
+		v.Status().Reason = "" // it may tell what the log does
 		v.Rollout.Reason, v.Rollout.Port = "", nil
 	}
 	v.Allowed[state.UpdateImage] = v.Allowed[state.Restart] && c.Container.Version == nil
@@ -210,7 +210,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		}
 	}
 	var refused *fault.Error
-	if errors.As(in.volumes.CheckMounts(c.Project, c.Volumes, c.Instance.Visitor), &refused) {
+	if errors.As(in.volumes.CheckMounts(c.Project, c.Spec().Volumes, c.Instance.Visitor), &refused) {
 		v.Allowed[state.Start], v.Allowed[state.Restart], v.Allowed[state.UpdateImage] = false, false, false
 		v.Notice = refused.Sentence()
 	}
@@ -226,11 +226,11 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 	if from, err := TemplateFor(tx, in.Actor, c.Container.Template); err == nil {
 		v.From = &from
 	}
-	if c.Pending() {
+	if c.Status().Pending() {
 		v.Step, v.Percent = s.cfg.Progress.Progress(c.ID)
 	}
 	for _, one := range pool { // progress is reported per instance
-		if v.Step == "" && one.Pending() && v.Rollout.Outcome == state.OutcomePending && v.Rights[auth.ViewLogs] {
+		if v.Step == "" && one.Status.Pending() && v.Rollout.Outcome == state.OutcomePending && v.Rights[auth.ViewLogs] {
 			v.Step, v.Percent = s.cfg.Progress.Progress(one.ID)
 		}
 	}
@@ -240,17 +240,17 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 
 // unstartable says why the site doesn't let the container start any more; empty where it does.
 func unstartable(tx *state.Tx, c *state.Workload, pushed bool) (why msg.Text, err error) {
-	allowed, err := tx.ImageAllowed(c.Image())
+	allowed, err := tx.ImageAllowed(c.Spec().Image())
 	if err != nil {
 		return "", err
 	}
 	if !allowed {
-		return msg.New("The image %s is no longer allowed on this site.", c.Image()), nil
+		return msg.New("The image %s is no longer allowed on this site.", c.Spec().Image()), nil
 	}
 	if pushed && tx.ForbidsPushedImages() {
-		return msg.New("The image %s was pushed or imported, and this site allows no pushed images.", c.Image()), nil
+		return msg.New("The image %s was pushed or imported, and this site allows no pushed images.", c.Spec().Image()), nil
 	}
-	err = tx.CheckData(c.Project, &c.Spec)
+	err = tx.CheckData(c.Project, c.Spec())
 	var refused *fault.Error
 	if errors.As(err, &refused) {
 		return refused.Sentence(), nil
@@ -261,9 +261,9 @@ func unstartable(tx *state.Tx, c *state.Workload, pushed bool) (why msg.Text, er
 // notice tells what people should know of the container's host.
 func notice(c *state.Workload, node *state.Node) msg.Text {
 	switch {
-	case c.State != state.Running || c.Pending():
+	case c.Status().State != state.Running || c.Status().Pending():
 		return ""
-	case node.Health == state.Down && len(c.Volumes) > 0:
+	case node.Health == state.Down && len(c.Spec().Volumes) > 0:
 		return msg.New("The Docker host %s, which holds the app's volumes, is down. The app resumes when the host is "+
 			"back or the volumes are restored from snapshots.", node.Name)
 	case node.Health == state.Down:
@@ -316,7 +316,7 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 	if err := s.define(a, &c, in); err != nil {
 		return c, false, err
 	}
-	before, e := c.Generation, ContainerEvent(a, &c, "update_container", "update container {container}")
+	before, e := c.Status.Generation, ContainerEvent(a, &c, "update_container", "update container {container}")
 	if in.Deploy {
 		e = ContainerEvent(a, &c, "deploy_container", "deploy container {container}")
 	}
@@ -324,7 +324,7 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 	c, err = timeline.Act[state.Container](ctx, s.cfg.Timeline,
 		&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Secrets, Template: c.Template,
 			Seen: seen, User: a.User.Name, Via: a.Via(), Time: timeline.Now(), Deploy: in.Deploy}, e)
-	return c, c.Generation > before || c.Round > round, err
+	return c, c.Status.Generation > before || c.Round > round, err
 }
 
 // define gives c a definition, with the values of c's secret keys that were left masked. Values from c, its template or
@@ -332,8 +332,8 @@ func (s *Service) UpdateContainer(ctx context.Context, a auth.Actor, id string, 
 func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, stored ...spec.Spec) (err error) {
 	before := []spec.Spec{c.Spec}
 	c.Spec = in.Spec
-	c.Detect = "" // only templates have a rule
-	password := c.TakeRegistryPassword()
+	c.Spec.Detect = "" // only templates have a rule
+	password := c.Spec.TakeRegistryPassword()
 	if in.Template != "" && in.Template != c.Template {
 		err := s.store.View(func(tx *state.Tx) error {
 			from, err := TemplateFor(tx, a, in.Template)
@@ -345,7 +345,7 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, st
 		}
 	}
 	c.Template = in.Template
-	if err := c.Accept((*spec.Spec).Validate, state.KnownLevel, slices.Concat(before, stored)...); err != nil {
+	if err := c.Spec.Accept((*spec.Spec).Validate, state.KnownLevel, slices.Concat(before, stored)...); err != nil {
 		return err
 	}
 	if err := checkInput(&c.Spec, before...); err != nil {
@@ -353,9 +353,9 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, st
 	}
 	if err := s.store.View(func(tx *state.Tx) error {
 		volumes, was := tx.Volumes(), &before[0]
-		err := volumes.CheckMounts(c.Project, c.Volumes, "")
-		same := slices.Equal(was.Volumes, c.Volumes) && slices.Equal(was.Constraints, c.Constraints) &&
-			slices.Equal(was.DataMounts, c.DataMounts)
+		err := volumes.CheckMounts(c.Project, c.Spec.Volumes, "")
+		same := slices.Equal(was.Volumes, c.Spec.Volumes) && slices.Equal(was.Constraints, c.Spec.Constraints) &&
+			slices.Equal(was.DataMounts, c.Spec.DataMounts)
 		if err != nil || same {
 			return err
 		}
@@ -363,7 +363,7 @@ func (s *Service) define(a auth.Actor, c *state.Container, in ContainerInput, st
 	}); err != nil {
 		return err
 	}
-	if _, ok := c.Heartbeat(); !ok && c.HeartbeatURL != "" {
+	if _, ok := c.Spec.Heartbeat(); !ok && c.Spec.HeartbeatURL != "" {
 		return fault.Field("heartbeat_url", "Enter a path within the app, such as /health. External URLs are not "+
 			"supported.")
 	}
@@ -415,21 +415,21 @@ func (s *Service) request(ctx context.Context, a auth.Actor, c state.Workload, a
 func (s *Service) Open(ctx context.Context, a auth.Actor, id string, values map[string]string,
 	replaces string) (state.Workload, error) {
 	container, err := s.container(a, id, auth.ProxyContainer)
-	if err == nil && container.OnDemand() {
+	if err == nil && container.Spec.OnDemand() {
 		return s.takeSeat(ctx, a, container, values, replaces)
 	}
 	c := container.Workload()
 	if err != nil {
 		return c, err
 	}
-	if c.Pending() || c.State == state.Running {
+	if c.Status().Pending() || c.Status().State == state.Running {
 		return c, s.keepFromCheck(ctx, &container)
 	}
 	if state.CameForReview(a.User.Name) {
 		return c, errNotForReview
 	}
 	action := state.Start
-	if c.State == state.Paused {
+	if c.Status().State == state.Paused {
 		action = state.Unpause
 	}
 	return s.request(ctx, a, c, action, "[Proxy lobby]")
@@ -446,7 +446,7 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Spec().Timeout)*time.Second)
 	defer cancel()
 	changed, stop := s.store.Watch(state.TopicContainer(id))
 	defer stop()
@@ -462,8 +462,8 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
 			return err
 		case !there:
 			return nil
-		case !now.Pending():
-			return fault.New(fault.Conflict, msg.New("Failed deleting container %s", c.Title))
+		case !now.Status().Pending():
+			return fault.New(fault.Conflict, msg.New("Failed deleting container %s", c.Spec().Title))
 		}
 		select {
 		case <-changed:
@@ -476,5 +476,5 @@ func (s *Service) Delete(ctx context.Context, a auth.Actor, id string) error {
 // ContainerEvent is an event of a container, which its description names {container}.
 func ContainerEvent(a auth.Actor, c *state.Container, name string, description msg.Text) state.Event {
 	return timeline.NewEvent(a, timeline.AppContainers, c.Project, name, description,
-		state.EventObject{Label: "container", Name: c.Title, Model: "Container", ID: c.ID})
+		state.EventObject{Label: "container", Name: c.Spec.Title, Model: "Container", ID: c.ID})
 }

@@ -15,10 +15,10 @@ import (
 func (s rollbackSite) deploy(id, code string) state.Container {
 	s.T.Helper()
 	c, _ := s.Read(id)
-	c.Bundle, c.BundlePath, c.Replicas = s.UploadCode(s.Project, "app.py", code), "/srv/app", 1
-	c.Environment = []byte(`{"B":"` + code + `"}`)
+	c.Spec().Bundle, c.Spec().BundlePath, c.Spec().Replicas = s.UploadCode(s.Project, "app.py", code), "/srv/app", 1
+	c.Spec().Environment = []byte(`{"B":"` + code + `"}`)
 	deployed, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), auth.Operator(), id,
-		apps.ContainerInput{Spec: c.Spec, Deploy: true}, c.Container.ModifiedAt)
+		apps.ContainerInput{Spec: *c.Spec(), Deploy: true}, c.Container.ModifiedAt)
 	require.NoError(s.T, err)
 	return deployed
 }
@@ -36,7 +36,7 @@ func TestRollback_SkipsFailedDeployments(t *testing.T) {
 	}
 	p, c := s.rollback(id, apps.RollbackInput{})
 	require.Equal(t, first.Revision, p.Target.Number)
-	require.Equal(t, first.Bundle, c.Bundle)
+	require.Equal(t, first.Spec.Bundle, c.Spec().Bundle)
 	require.True(t, c.Container.Deployment.Trying(), "the current code serves until the former one responds")
 }
 
@@ -55,6 +55,6 @@ func TestRollback_DuringATrialKeepsThePreviousSecrets(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, state.OutcomeSucceeded, view.Deployment.Outcome)
 	require.Equal(t, view.Revision, view.Deployment.Serving)
-	require.Equal(t, good.Bundle, view.Bundle)
+	require.Equal(t, good.Spec.Bundle, view.Spec().Bundle)
 	require.Equal(t, good.Secrets, view.Container.Secrets)
 }

@@ -75,11 +75,11 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 		}
 		switch {
 		case there:
-			if w = c.WorkloadOf(&own); own.State == state.Running && !own.Live() {
-				w.State = state.Failed // a failed restart has kept the Docker container with the former values
+			if w = c.WorkloadOf(&own); own.Status.State == state.Running && !own.Live() {
+				w.Status().State = state.Failed // a failed restart has kept the Docker container with the former values
 			}
-		case c.OnDemand():
-			w.State = state.Initial
+		case c.Spec.OnDemand():
+			w.Status().State = state.Initial
 		}
 		view, err = s.viewOf(tx, a, w)
 		view.Waits, view.Ahead = !turn.Seen.IsZero(), turn.Ahead

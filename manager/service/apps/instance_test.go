@@ -79,9 +79,9 @@ func TestAVisitorTakesAnInstanceThatIsReady(t *testing.T) {
 	s.Fill()
 	id := s.Container("Notebook")
 	c, _ := s.Read(id)
-	c.Instances, c.MinInstances, c.MaxInstances = spec.PerUser, 1, 1
+	c.Spec().Instances, c.Spec().MinInstances, c.Spec().MaxInstances = spec.PerUser, 1, 1
 	now := time.Now().UTC()
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: now})
 	s.Do(&state.ActionRequested{Container: id, Action: state.Start, User: "owner", Time: now})
 	var vacancy *apps.Vacancy
@@ -95,8 +95,8 @@ func TestAVisitorTakesAnInstanceThatIsReady(t *testing.T) {
 		ready = all[0]
 		return err
 	}))
-	s.Do(&state.ContainerPlaced{Container: ready.ID, Generation: ready.Generation, Node: managertest.Host})
-	s.Do(&state.ContainerReported{Container: ready.ID, Node: managertest.Host, Generation: ready.Generation, Seq: 1,
+	s.Do(&state.ContainerPlaced{Container: ready.ID, Generation: ready.Status.Generation, Node: managertest.Host})
+	s.Do(&state.ContainerReported{Container: ready.ID, Node: managertest.Host, Generation: ready.Status.Generation, Seq: 1,
 		Done: true, State: state.Running, DockerID: managertest.DockerID, Time: now})
 	_, err = s.Service.Apps.OpenApp(s.Sessions["guest"], "", id, "")
 	require.ErrorAs(t, err, &vacancy)

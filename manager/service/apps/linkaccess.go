@@ -27,31 +27,17 @@ func linked(tx *state.Tx, a auth.Actor, id string, right auth.Right) (state.Cont
 
 // forLink is what somebody who has come by a link may know of a container.
 func (v *ContainerView) forLink(review bool) {
-	c := &v.Workload
+	c := v.Workload
 	*v = ContainerView{
 		Workload: state.Workload{
 			ID:        c.ID,
 			Container: state.Container{ID: c.Container.ID},
 			Project:   c.Project,
-			Spec: spec.Spec{
-				Title:      c.Title,
-				Path:       c.Path,
-				Bar:        c.Bar,
-				Instances:  c.Instances,
-				Parameters: c.Parameters,
-			},
 			Instance: state.Instance{
 				ID:        c.Instance.ID,
 				Container: c.Instance.Container,
 				Visitor:   c.Instance.Visitor,
 				Values:    c.Instance.Values,
-			},
-			Status: state.Status{
-				State:          c.State,
-				Silent:         c.Silent,
-				Action:         c.Action,
-				Generation:     c.Generation,
-				DoneGeneration: c.DoneGeneration,
 			},
 		},
 		Rights:  map[auth.Right]bool{auth.ProxyContainer: true},
@@ -63,7 +49,21 @@ func (v *ContainerView) forLink(review bool) {
 
 		Unreachable: v.Unreachable,
 	}
+	*v.Spec() = spec.Spec{
+		Title:      c.Spec().Title,
+		Path:       c.Spec().Path,
+		Bar:        c.Spec().Bar,
+		Instances:  c.Spec().Instances,
+		Parameters: c.Spec().Parameters,
+	}
+	*v.Status() = state.Status{
+		State:          c.Status().State,
+		Silent:         c.Status().Silent,
+		Action:         c.Status().Action,
+		Generation:     c.Status().Generation,
+		DoneGeneration: c.Status().DoneGeneration,
+	}
 	if review {
-		v.Title, v.Step, v.Parameters = ReviewTitle, "", nil
+		v.Spec().Title, v.Step, v.Spec().Parameters = ReviewTitle, "", nil
 	}
 }

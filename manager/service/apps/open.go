@@ -98,7 +98,7 @@ func (s *Service) decide(v accessKey, tried []string) (app App, until time.Time,
 		}
 		mayKnow = actor.Check(tx, c.Project, auth.ViewLogs) == nil
 		mayRestart = actor.Check(tx, c.Project, auth.RightFor(state.Restart)) == nil
-		own = c.Instances == spec.PerUser
+		own = c.Spec.Instances == spec.PerUser
 		var there bool
 		in, failover, there, err = s.route(tx, &c, &a.User, v, tried)
 		if err != nil {
@@ -114,7 +114,7 @@ func (s *Service) decide(v accessKey, tried []string) (app App, until time.Time,
 		return app, until, err
 	}
 	// Below feature level 6, the state does not say whether a restart changes the values.
-	if !in.Serves() || own && in.Pending() && len(in.Values) > 0 {
+	if !in.Serves() || own && in.Status.Pending() && len(in.Values) > 0 {
 		return app, until, errNotRunning
 	}
 	app = App{
@@ -122,15 +122,15 @@ func (s *Service) decide(v accessKey, tried []string) (app App, until time.Time,
 		Instance:   in.ID,
 		DockerID:   in.DockerID,
 		Node:       in.Node,
-		Port:       in.Port,
-		TLS:        in.Protocol == spec.HTTPS,
-		H2C:        in.Protocol == spec.H2C,
-		Title:      c.Title,
+		Port:       in.Spec.Port,
+		TLS:        in.Spec.Protocol == spec.HTTPS,
+		H2C:        in.Spec.Protocol == spec.H2C,
+		Title:      c.Spec.Title,
 		User:       a.User.Name,
 		Role:       string(role),
-		ShinyProxy: c.ShinyProxyHeaders,
+		ShinyProxy: c.Spec.ShinyProxyHeaders,
 		MayKnow:    mayKnow,
-		KeepPrefix: in.KeepPrefix,
+		KeepPrefix: in.Spec.KeepPrefix,
 		MayRestart: mayRestart,
 		Own:        own,
 		Language:   a.User.Language,
@@ -151,7 +151,7 @@ func (s *Service) decide(v accessKey, tried []string) (app App, until time.Time,
 	if a.User.Superuser {
 		app.Role = Superuser
 	}
-	if c.ForwardEmail {
+	if c.Spec.ForwardEmail {
 		app.Email = a.User.Email
 	}
 	return app, until, nil

@@ -11,7 +11,7 @@ import (
 func (s *Service) GoingAway(instance string) (going bool) {
 	err := s.store.View(func(tx *state.Tx) error {
 		in, ok, err := tx.Instance(instance)
-		going = !ok || in.Pending() || !in.ClosedSince.IsZero() || in.Expected() != state.Running ||
+		going = !ok || in.Status.Pending() || !in.ClosedSince.IsZero() || in.Status.Expected() != state.Running ||
 			s.rankOf(in.Node) != hostServing
 		return err
 	})
@@ -23,7 +23,7 @@ func (v *ContainerView) Shown() msg.Text {
 	if v.Unreachable {
 		return shownUnreachable
 	}
-	return v.Workload.Shown()
+	return v.Workload.Status().Shown()
 }
 
 // Shown is that of the entry's ContainerView.
@@ -38,7 +38,7 @@ const shownUnreachable msg.Text = "host unreachable"
 
 // unreachable reports whether a running workload is served only by unreachable hosts.
 func (s *Service) unreachable(tx *state.Tx, w *state.Workload, pool []state.Instance) (lost bool, err error) {
-	if w.State != state.Running || w.Pending() {
+	if w.Status().State != state.Running || w.Status().Pending() {
 		return false, nil
 	}
 	for _, in := range append(slices.Clip(pool), w.Instance) {
@@ -85,7 +85,7 @@ func (s *Service) Outage(instance, visitor string) (text msg.Text) {
 func (s *Service) VolumesUnreachable(instance string) (lost bool) {
 	err := s.store.View(func(tx *state.Tx) error {
 		w, _, err := tx.Workload(instance)
-		if err == nil && len(w.Volumes) > 0 {
+		if err == nil && len(w.Spec().Volumes) > 0 {
 			lost, err = s.unreachable(tx, &w, nil)
 		}
 		return err
@@ -97,7 +97,7 @@ func outageNotice(w *state.Workload, node *state.Node) msg.Text {
 	switch {
 	case node.Health == state.Down:
 		return notice(w, node)
-	case len(w.Volumes) > 0:
+	case len(w.Spec().Volumes) > 0:
 		return "The Docker host with the app's volumes is unreachable. The app resumes when the host is back."
 	}
 	return "The app's Docker host is unreachable. The app resumes when the host is back or another one takes over."

@@ -29,7 +29,7 @@ func (s *Service) Parameters(a auth.Actor, container string) (list []Parameter, 
 		if err != nil {
 			return err
 		}
-		for _, p := range c.ParametersOf() {
+		for _, p := range c.Spec.ParametersOf() {
 			one := Parameter{Parameter: p}
 			if p.Kind == spec.FileParameter && !state.CameForReview(a.User.Name) {
 				if one.Files, err = fileOptions(tx, c.Project); err != nil {
@@ -84,7 +84,7 @@ func RequestedValues(query string) (values map[string]string) {
 
 // normalized gives equal values one spelling, so that their users share an instance. It modifies the map.
 func normalized(c *state.Container, values map[string]string) map[string]string {
-	for _, p := range c.ParametersOf() {
+	for _, p := range c.Spec.ParametersOf() {
 		if value, given := values[p.Name]; given && value != conflicting {
 			values[p.Name] = p.Normalize(value)
 		}
@@ -95,7 +95,7 @@ func normalized(c *state.Container, values map[string]string) map[string]string 
 // checkValues returns what is wrong with the values, by parameter. It clears conflicting ones.
 func checkValues(tx *state.Tx, c *state.Container, values map[string]string) (fault.Fields, error) {
 	wrong := fault.Fields{}
-	for _, p := range c.ParametersOf() {
+	for _, p := range c.Spec.ParametersOf() {
 		value := values[p.Name]
 		if value == conflicting {
 			wrong.Add(p.Name, "The URL has different values for this parameter. Specify only one.")

@@ -21,7 +21,7 @@ const pruneTimeout = 20 * time.Second
 // remove it only lists them.
 func (s *Service) RemoveStopped(ctx context.Context, a auth.Actor, remove bool) ([]client.CleanupResult, error) {
 	return s.prune(ctx, a, state.Delete, remove, func(c *state.Container) bool {
-		return c.State == state.Exited && !c.Pending() && c.Version == nil
+		return c.Status.State == state.Exited && !c.Status.Pending() && c.Version == nil
 	})
 }
 
@@ -45,8 +45,8 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 		return nil, err
 	}
 	waits := func(view ContainerView) bool { // a pool is exited before its instances are gone
-		return view.Action == action && (view.Pending() ||
-			view.State == state.Exited && view.Generation > 0 && view.Rollout.Outcome != state.OutcomeSucceeded &&
+		return view.Status().Action == action && (view.Status().Pending() ||
+			view.Status().State == state.Exited && view.Status().Generation > 0 && view.Rollout.Outcome != state.OutcomeSucceeded &&
 				!view.Rollout.Deployment)
 	}
 	views = slices.DeleteFunc(views, func(view ContainerView) bool { return !waits(view) && !wanted(&view.Container) })
@@ -58,8 +58,8 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 	}
 	results := []client.CleanupResult{}
 	for _, view := range views {
-		one := client.CleanupResult{ID: view.ID, Title: view.Title, Project: view.ProjectTitle,
-			State: view.Workload.Shown().String()}
+		one := client.CleanupResult{ID: view.ID, Title: view.Spec().Title, Project: view.ProjectTitle,
+			State: view.Workload.Status().Shown().String()}
 		fate := fates[view.ID]
 		one.DeletedVolumes, one.KeptVolumes = fate.Deleted, slices.Concat(fate.Kept, fate.Personal)
 		one.SavedVolumes = fate.Saved

@@ -56,7 +56,7 @@ func (s *Service) ReleaseSeats(ctx context.Context) (summary msg.Text, err error
 			return err
 		}
 		return tx.EachContainer(func(c state.Container) bool {
-			if c.SeatsPerInstance() > 0 && c.Active() {
+			if c.Spec.SeatsPerInstance() > 0 && c.Status.Active() {
 				containers = append(containers, c)
 			}
 			return true

@@ -13,7 +13,7 @@ import (
 // sealRegistryPassword adds an entered password to a container's secrets. Without one, it keeps the old password, as
 // long as the user and the repository are the same.
 func (s *Service) sealRegistryPassword(c *state.Container, password string, old map[string][]byte) (err error) {
-	key := c.RegistrySecret()
+	key := c.Spec.RegistrySecret()
 	sealed := old[key]
 	switch {
 	case key == "" && password == "":
@@ -26,9 +26,9 @@ func (s *Service) sealRegistryPassword(c *state.Container, password string, old 
 		if sealed, err = s.cfg.Sealer.Seal([]byte(password), state.SecretContext(c.ID, key)); err != nil {
 			return fmt.Errorf("encrypting the registry password: %w", err)
 		}
-	case sealed == nil || c.RegistryPassword == "":
+	case sealed == nil || c.Spec.RegistryPassword == "":
 		return fault.Field(spec.FieldRegistryPassword,
-			msg.New("Enter the password of %s for %s, or clear the registry user.", c.RegistryUser, c.Repository))
+			msg.New("Enter the password of %s for %s, or clear the registry user.", c.Spec.RegistryUser, c.Spec.Repository))
 	}
 	if c.Secrets == nil {
 		c.Secrets = make(map[string][]byte)

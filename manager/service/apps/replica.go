@@ -125,7 +125,7 @@ func (s *Service) route(tx *state.Tx, c *state.Container, user *state.User, key 
 	tried []string) (in state.Instance, f *Failover, ok bool, err error) {
 	var assigned string
 	switch {
-	case !c.Replicated():
+	case !c.Spec.Replicated():
 		in, ok, err = tx.InstanceFor(c, user.ID)
 		return in, nil, ok, err
 	case key.api:

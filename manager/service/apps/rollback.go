@@ -68,7 +68,7 @@ func (s *Service) PlanRollback(a auth.Actor, id string, revision uint64) (p Roll
 		if err != nil {
 			return err
 		}
-		deploys := c.Deployment.Trying() || c.Active() && c.Bundle != target.Bundle
+		deploys := c.Deployment.Trying() || c.Status.Active() && c.Spec.Bundle != target.Bundle
 		siblings, err := tx.AppsOf(c.Project)
 		p = RollbackPlan{
 			Container: c,
@@ -79,10 +79,10 @@ func (s *Service) PlanRollback(a auth.Actor, id string, revision uint64) (p Roll
 			Deploys:        deploys,
 			Restarts:       deploys || tx.RollbackRestarts(&c, &target.Revision),
 			MissingSecrets: without(target.SecretKeys, c.Secrets),
-			DroppedSecrets: without(c.SecretKeys, target.SecretKeySet()),
+			DroppedSecrets: without(c.Spec.SecretKeys, target.SecretKeySet()),
 			Conflict:       rollbackConflict(&c, &h[0].Revision, &target.Revision, siblings, deploys),
 		}
-		if key := target.RegistrySecret(); key != c.RegistrySecret() {
+		if key := target.RegistrySecret(); key != c.Spec.RegistrySecret() {
 			if key != "" {
 				p.MissingSecrets = append(p.MissingSecrets, passwordKey(&target.Spec))
 			} else {
@@ -125,12 +125,12 @@ func (h History) rollbackTarget(number uint64) (Version, error) {
 // the update form, which a rollback does not have.
 func rollbackConflict(c *state.Container, current, target *state.Revision, siblings []state.Container,
 	deploys bool) *fault.Error {
-	hasTitle := func(other state.Container) bool { return other.ID != c.ID && other.Title == target.Title }
+	hasTitle := func(other state.Container) bool { return other.ID != c.ID && other.Spec.Title == target.Title }
 	switch {
-	case current.Restores == target.Number && c.Pinned == target.Resolved && !c.Differs() && !c.RestartFailed():
+	case current.Restores == target.Number && c.Status.Pinned == target.Resolved && !c.Status.Differs() && !c.Status.RestartFailed():
 		return fault.New(fault.Conflict,
 			msg.New("The container has already been rolled back to revision %d.", target.Number))
-	case !deploys && c.Mode() != target.Mode() && (c.Active() || c.Pending()):
+	case !deploys && c.Spec.Mode() != target.Mode() && (c.Status.Active() || c.Status.Pending()):
 		return fault.New(fault.Conflict,
 			msg.New("Revision %d has a different instance mode. Stop the container, then roll back.", target.Number))
 	case slices.ContainsFunc(siblings, hasTitle):
@@ -180,7 +180,7 @@ func (s *Service) Rollback(ctx context.Context, a auth.Actor, id string, in Roll
 		Restores:  p.Target.Number,
 		Deploy:    p.Deploys,
 	}, e)
-	p.Restarts = p.Deploys || after.Generation > c.Generation
+	p.Restarts = p.Deploys || after.Status.Generation > c.Status.Generation
 	return p, err
 }
 

@@ -58,13 +58,13 @@ func TestRollback_DefaultsToThePreviousRevision(t *testing.T) {
 	p, c := s.rollback(id, apps.RollbackInput{})
 	require.EqualValues(t, 2, p.Target.Number)
 	require.False(t, p.Restarts)
-	require.Empty(t, c.Description)
+	require.Empty(t, c.Spec().Description)
 
 	p, c = s.rollback(id, apps.RollbackInput{Revision: 1, Current: 4})
 	require.True(t, p.Restarts)
 	require.Equal(t, []apps.Difference{{Field: "image_digest", Label: "Image digest", Before: managertest.NewDigest,
 		After: managertest.OldDigest}}, p.Differences)
-	require.Equal(t, managertest.OldDigest, c.Pinned.Digest)
+	require.Equal(t, managertest.OldDigest, c.Status().Pinned.Digest)
 	events, err := s.Service.Timeline.List(auth.Operator(), s.Project, timeline.Filter{Object: id, Limit: 1})
 	require.NoError(t, err)
 	require.Equal(t, "rollback_container", events[0].Name)
@@ -83,7 +83,7 @@ func TestRollback_Secrets(t *testing.T) {
 		value, err := make(pki.Key, 32).Open(c.Container.Secrets["B"], state.SecretContext(id, "B"))
 		require.NoError(t, err)
 		require.Equal(t, `"`+want+`"`, string(value))
-		require.NotContains(t, string(c.Environment), want)
+		require.NotContains(t, string(c.Spec().Environment), want)
 		require.Len(t, c.Container.Secrets, 1)
 	}
 	setSecret("B", "rotated")
@@ -157,7 +157,7 @@ func TestRollback_CanBeRepeatedAfterAFailedRestart(t *testing.T) {
 	s.ReportKept(id, "no space left on device")
 	p, c := s.rollback(id, apps.RollbackInput{Revision: 2})
 	require.True(t, p.Restarts)
-	require.Empty(t, c.Reason)
+	require.Empty(t, c.Status().Reason)
 }
 
 func TestRollback_NeedsItsFeatureLevel(t *testing.T) {

@@ -67,7 +67,9 @@ func (s *Service) takeSeat(ctx context.Context, a auth.Actor, c state.Container,
 	return c.Workload(), s.enqueue(ctx, &c, entry, turn, err)
 }
 
-func removing(in *state.Instance) bool { return in.Action == state.Delete && in.Pending() }
+func removing(in *state.Instance) bool {
+	return in.Status.Action == state.Delete && in.Status.Pending()
+}
 
 func (s *Service) requestInstance(ctx context.Context, a auth.Actor, c *state.Container,
 	values map[string]string) (state.Instance, error) {
@@ -118,7 +120,7 @@ func (s *Service) OpenExactly(ctx context.Context, a auth.Actor, id string, valu
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if c.Parameters[name] == "" {
+		if c.Spec.Parameters[name] == "" {
 			return nil, fault.Field("parameters", msg.New("This app has no parameter %s.", fmt.Sprintf("%.40q", name)))
 		}
 	}

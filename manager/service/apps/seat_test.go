@@ -55,8 +55,8 @@ func (s *atlas) Visits(string) int                               { return s.conn
 
 func (s *atlas) update(change func(*spec.Spec)) {
 	c, _ := s.Read(s.id)
-	change(&c.Spec)
-	s.Do(&state.ContainerUpdated{Container: s.id, Spec: c.Spec, Secrets: c.Container.Secrets,
+	change(c.Spec())
+	s.Do(&state.ContainerUpdated{Container: s.id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: time.Now().UTC()})
 }
 
@@ -71,7 +71,7 @@ func (s *atlas) seat(user, dataset string, ago time.Duration) string {
 	a := s.actor(user)
 	in := s.Do(&state.InstanceWanted{Container: s.id, ID: uuid.NewString(), User: a.User.ID, UserName: a.User.Name,
 		Values: map[string]string{"d": dataset}, Time: time.Now().UTC().Add(-ago)}).(state.Instance)
-	if in.Pending() {
+	if in.Status.Pending() {
 		s.Report(in.ID, state.Running)
 	}
 	return in.ID
@@ -96,7 +96,7 @@ func (s *atlas) request(user, query string) error {
 
 func (s *atlas) removing(instance string) bool {
 	in, _ := s.Read(instance)
-	return in.Action == state.Delete
+	return in.Status().Action == state.Delete
 }
 
 func (s *atlas) crash(instance string) {
@@ -326,12 +326,12 @@ func TestOpenApp_RestartWithOtherValuesFails(t *testing.T) {
 	s.open("guest", "b")
 	require.Error(t, s.request("guest", ""), "the Docker container still has a")
 	in, _ := s.Read(id)
-	s.Do(&state.ContainerReported{Container: id, Node: managertest.Host, Generation: in.Generation, Seq: 1, Done: true,
+	s.Do(&state.ContainerReported{Container: id, Node: managertest.Host, Generation: in.Status().Generation, Seq: 1, Done: true,
 		Kept: true, State: state.Running, DockerID: managertest.DockerID, Time: time.Now().UTC()})
 	require.Error(t, s.request("guest", "p.d=b"), "the agent has kept it")
 	view, err := s.Service.Apps.Visited(s.actor("guest"), s.id)
 	require.NoError(t, err)
-	require.Equal(t, state.Failed, view.State)
+	require.Equal(t, state.Failed, view.Status().State)
 
 	s.open("guest", "b")
 	s.Report(id, state.Running)

@@ -48,7 +48,7 @@ func (s *Service) TakePicture(ctx context.Context, a auth.Actor, container, sess
 	if !s.TakesPictures() {
 		return fault.New(fault.Unavailable, "Screenshots are not enabled on this site. Upload an image instead.")
 	}
-	of := ScreenshotTarget{Container: c.ID, Path: c.Path, Open: func() (App, error) {
+	of := ScreenshotTarget{Container: c.ID, Path: c.Spec.Path, Open: func() (App, error) {
 		return s.OpenApp(session, "", c.ID, a.Address.String())
 	}}
 	if _, err := of.Open(); fault.CodeOf(err) == fault.Conflict {

@@ -145,8 +145,8 @@ func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 
 	app := to.Container("Existing")
 	copied := to.mustLoad(archive, archives.Input{App: app, Secrets: `{"TOKEN": "second-value"}`})
-	require.Equal(t, []any{app, "v1", original.Container.Pinned},
-		[]any{copied.App, copied.Name, copied.Container.Pinned})
+	require.Equal(t, []any{app, "v1", original.Container.Status.Pinned},
+		[]any{copied.App, copied.Name, copied.Container.Status.Pinned})
 	require.Equal(t, from.bundles(), to.bundles())
 	require.Equal(t, original.Container.Version.Files, copied.Container.Version.Files)
 	want := original.Container.Spec
@@ -178,7 +178,7 @@ func TestExport_OmitsAVariableThatHasSinceBecomeSecret(t *testing.T) {
 	require.False(t, bytes.Contains(archive, []byte("hunter2")))
 	require.True(t, bytes.Contains(archive, []byte("COLOR=teal")))
 	copied := s.mustLoad(archive, archives.Input{Name: "v2", Secrets: "TOKEN=other"})
-	require.Equal(t, []string{"TOKEN"}, copied.Container.SecretKeys)
+	require.Equal(t, []string{"TOKEN"}, copied.Container.Spec.SecretKeys)
 }
 
 func TestExport_ResolvesParametersOfPerUserInstances(t *testing.T) {
@@ -188,7 +188,7 @@ func TestExport_ResolvesParametersOfPerUserInstances(t *testing.T) {
 		s.Instances, s.Parameters = spec.PerUser, map[string]string{"set": "choice mouse rat", "k": "number 2 9"}
 		s.Entrypoint, s.Command = "serve", "{p.set} {p.k} {user} __KIOSC_BASE_URL__"
 	}), archives.Input{})
-	require.Equal(t, spec.PerUser, v.Container.Instances)
+	require.Equal(t, spec.PerUser, v.Container.Spec.Instances)
 	archive, err := s.export(v.ID)
 	require.NoError(t, err)
 	require.Contains(t, string(archive), `"Cmd":["mouse","2","user","/"],"Entrypoint":["serve"]`)
@@ -277,7 +277,7 @@ func TestImport_LeavesTheProjectsImagesAlone(t *testing.T) {
 	}), archives.Input{})
 	byDigest := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) { s.Tag = claimed }),
 		archives.Input{Name: "v2"})
-	require.Equal(t, strings.Replace(claimed, ":", "-", 1), byDigest.Container.Tag)
+	require.Equal(t, strings.Replace(claimed, ":", "-", 1), byDigest.Container.Spec.Tag)
 	s.Do(&state.ImagesExpired{Project: s.Project, At: timeline.Now().Add(2 * state.UnusedImageLife)})
 	s.Do(&state.BundlesExpired{Project: s.Project, At: timeline.Now().Add(2 * state.UnusedBundleLife)})
 	require.Len(t, s.bundles(), 3)
@@ -287,8 +287,8 @@ func TestImport_LeavesTheProjectsImagesAlone(t *testing.T) {
 		_, found, _ := tx.ArchivedImage(s.Project, state.UsedImage{Digest: claimed})
 		require.False(t, found)
 		start, err := tx.WithPushedImage(v.Container.Primary)
-		require.Equal(t, oci.BlobOf(archivetest.Content(t).Runtime.Config).Digest, start.Pinned.ID)
-		_, found, _ = tx.ArchivedImage(s.Project, start.Pinned)
+		require.Equal(t, oci.BlobOf(archivetest.Content(t).Runtime.Config).Digest, start.Status.Pinned.ID)
+		_, found, _ = tx.ArchivedImage(s.Project, start.Status.Pinned)
 		require.True(t, found)
 		return err
 	})
@@ -329,7 +329,7 @@ func TestImport_AsksForSecretsAndReportsDataMounts(t *testing.T) {
 	s.rejects(archive, archives.Input{Secrets: "only the value"}, "NAME=value")
 	s.rejects(archive, archives.Input{Secrets: `{"TOKEN": "a",}`}, "in line 1")
 	v := s.mustLoad(archive, archives.Input{Secrets: "TOKEN=", SkipDataMounts: true})
-	require.Equal(t, []spec.MountedData{{Mount: "genomes", Path: "/genomes"}}, v.Container.DataMounts)
+	require.Equal(t, []spec.MountedData{{Mount: "genomes", Path: "/genomes"}}, v.Container.Spec.DataMounts)
 	require.Len(t, v.Warnings, 1)
 }
 

@@ -96,7 +96,7 @@ func (im *importer) findApp(tx *state.Tx) error {
 	if fault.CodeOf(err) == fault.NotFound || err == nil && app.Project != im.command.Version.Project {
 		return fault.New(fault.Invalid, "The project has no such app. Choose another one, or import without an app.")
 	}
-	im.subject = app.Title
+	im.subject = app.Spec.Title
 	return err
 }
 

@@ -107,7 +107,7 @@ func (s *Service) content(ctx context.Context, v *versions.View) (c versionarchi
 			return err
 		}
 		var ok bool
-		if image, ok, err = tx.ArchivedImage(v.Project, v.Container.Pinned); err == nil && !ok {
+		if image, ok, err = tx.ArchivedImage(v.Project, v.Container.Status.Pinned); err == nil && !ok {
 			err = errLost
 		}
 		blobs = append(append(blobs, image.Config), image.Layers...)
@@ -136,7 +136,7 @@ func (s *Service) adoptSecretKeys(settings *spec.Spec, app string) error {
 	env, _ := spec.ParseEnvironment(settings.Environment) // a stored environment is valid or absent
 	return s.store.View(func(tx *state.Tx) error {
 		c, _, err := tx.Container(app)
-		for _, name := range c.SecretKeys {
+		for _, name := range c.Spec.SecretKeys {
 			if env[name] != nil && !slices.Contains(settings.SecretKeys, name) {
 				settings.SecretKeys = append(slices.Clip(settings.SecretKeys), name)
 			}
@@ -154,7 +154,7 @@ func (s *Service) describe(v *versions.View, settings spec.Spec) (c versionarchi
 		ID:        v.ID,
 		Version:   v.Name,
 		Published: v.PublishedAt.UTC().Truncate(time.Second),
-		Image:     versionarchive.Image{RegistryDigest: v.Container.Pinned.Digest},
+		Image:     versionarchive.Image{RegistryDigest: v.Container.Status.Pinned.Digest},
 	}
 	if s.cfg.Address != "" {
 		m.URL = s.cfg.Address + v.Path()

@@ -49,11 +49,11 @@ func (s *Service) downloadEvent(a auth.Actor, project, id string) (e state.Event
 	var objects []state.EventObject
 	var names []string
 	for i, u := range uses {
-		names = append(names, fmt.Sprintf("%s (#%d)", u.container.Title, u.revision))
+		names = append(names, fmt.Sprintf("%s (#%d)", u.container.Spec.Title, u.revision))
 		if i < maxNamedApps {
 			objects = append(objects, state.EventObject{
 				Label: "container" + strconv.Itoa(i+1),
-				Name:  u.container.Title,
+				Name:  u.container.Spec.Title,
 				Model: "Container",
 				ID:    u.container.ID,
 			})

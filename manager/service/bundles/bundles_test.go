@@ -232,9 +232,9 @@ func TestBundle_RevisionsKeepTheirCode(t *testing.T) {
 		s.Edit(id, func(app *spec.Spec) { app.Bundle, app.BundlePath = code, "/srv/app" })
 	}
 	c, _ := s.Read(id)
-	require.True(t, c.Pending(), "new code needs a restart")
-	c.Bundle = oci.BlobOf(nil).Digest
-	_, err := s.Node.Node.Propose(t.Context(), &state.ContainerUpdated{Container: id, Spec: c.Spec, Seen: c.Container.ModifiedAt})
+	require.True(t, c.Status().Pending(), "new code needs a restart")
+	c.Spec().Bundle = oci.BlobOf(nil).Digest
+	_, err := s.Node.Node.Propose(t.Context(), &state.ContainerUpdated{Container: id, Spec: *c.Spec(), Seen: c.Container.ModifiedAt})
 	require.Contains(t, sentence(t, err), "no such bundle")
 
 	s.Do(&state.BundlesExpired{Project: s.Project, At: time.Now()})

@@ -143,7 +143,7 @@ func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (
 		if err != nil {
 			return v, err
 		}
-		v.Containers = append(v.Containers, DataUser{c.ID, c.Title, title, c.Shown()})
+		v.Containers = append(v.Containers, DataUser{c.ID, c.Spec.Title, title, c.Status.Shown()})
 	}
 	slices.SortFunc(v.Containers, func(a, b DataUser) int {
 		return cmp.Or(strings.Compare(a.ProjectTitle, b.ProjectTitle), strings.Compare(a.Title, b.Title))

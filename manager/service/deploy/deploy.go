@@ -146,19 +146,19 @@ func (p *plan) result() Result {
 		Spec:        p.Spec,
 		Created:     !p.exists(),
 		Changed:     len(p.Differences) > 0 || p.Input.Template != c.Template,
-		Base:        c.Bundle,
+		Base:        c.Spec.Bundle,
 		Differences: p.Differences,
 	}
 	needsRestart := func(d apps.Difference) bool {
 		return slices.ContainsFunc(spec.Fields, func(f spec.Field) bool { return f.Name == d.Field && !f.Live })
 	}
-	newMode := c.Mode() != p.Spec.Mode()
+	newMode := c.Spec.Mode() != p.Spec.Mode()
 	r.Starts = !p.works || newMode || slices.ContainsFunc(p.Differences, needsRestart)
 	if p.runtime != nil {
 		r.Runtime = p.runtime.Name
 	}
 	r.Warnings = p.warnings
-	if newMode && c.Active() {
+	if newMode && c.Status.Active() {
 		r.Warnings = append(r.Warnings, "The app stops during the update, because its instance mode or its use of "+
 			"replicas changes.")
 	}

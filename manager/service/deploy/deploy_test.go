@@ -52,9 +52,9 @@ func (s site) deploy(in deploy.Input) (deploy.Result, state.Container) {
 	require.Equal(s.T, []any{predicted.Spec, predicted.Changed, predicted.Starts}, []any{r.Spec, r.Changed, r.Starts})
 	s.FinishActions()
 	c, _ := s.Read(r.Container)
-	require.Equal(s.T, state.Running, c.State)
+	require.Equal(s.T, state.Running, c.Status().State)
 	require.Equal(s.T, state.OutcomeSucceeded, c.Container.Deployment.Outcome)
-	require.Empty(s.T, c.Changed(&r.Spec))
+	require.Empty(s.T, c.Spec().Changed(&r.Spec))
 	return r, c.Container
 }
 
@@ -86,15 +86,15 @@ func problems(err error) string {
 func (s site) edit(id string, change func(*spec.Spec)) {
 	s.T.Helper()
 	c, _ := s.Read(id)
-	change(&c.Spec)
+	change(c.Spec())
 	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), auth.Operator(), id,
-		apps.ContainerInput{Spec: c.Spec, Template: c.Container.Template}, c.Container.ModifiedAt)
+		apps.ContainerInput{Spec: *c.Spec(), Template: c.Container.Template}, c.Container.ModifiedAt)
 	require.NoError(s.T, err, problems(err))
 	s.FinishActions()
 }
 
 func environment(c state.Container) (variables map[string]any) {
-	_ = json.Unmarshal(c.Environment, &variables)
+	_ = json.Unmarshal(c.Spec.Environment, &variables)
 	return variables
 }
 
@@ -103,13 +103,13 @@ func TestDeploy_CreatesThenUpdates(t *testing.T) {
 	r, c := s.deploy(s.input("", "dashboard.py", streamlit))
 	require.True(t, r.Created && r.Starts)
 	require.Equal(t, []any{"App", "streamlit", "dashboard.py", 1, ""},
-		[]any{c.Title, r.Runtime, c.MainFile, c.Replicas, c.Detect})
+		[]any{c.Spec.Title, r.Runtime, c.Spec.MainFile, c.Spec.Replicas, c.Spec.Detect})
 
 	s.edit(c.ID, func(to *spec.Spec) { to.Tag, to.LimitMemory, to.Replicas = "3.13", 1<<30, 2 })
 	r, after := s.deploy(s.input("environment: {LEVEL: debug}", "main.py", streamlit, "app.R", "not the app"))
 	require.False(t, r.Created)
-	require.Equal(t, []any{c.ID, c.Bundle, "streamlit", "main.py", "3.13", int64(1 << 30), 2},
-		[]any{after.ID, r.Base, r.Runtime, after.MainFile, after.Tag, after.LimitMemory, after.Replicas})
+	require.Equal(t, []any{c.ID, c.Spec.Bundle, "streamlit", "main.py", "3.13", int64(1 << 30), 2},
+		[]any{after.ID, r.Base, r.Runtime, after.Spec.MainFile, after.Spec.Tag, after.Spec.LimitMemory, after.Spec.Replicas})
 	require.Equal(t, "debug", environment(after)["LEVEL"])
 	require.Equal(t, "true", environment(after)["STREAMLIT_SERVER_HEADLESS"])
 }
@@ -148,7 +148,7 @@ func TestDeploy_VariablesAreMerged(t *testing.T) {
 	in.Config = "environment: {B: null, D: from the file}\nenvironment_secret_keys: C"
 	in.Settings = map[string]json.RawMessage{"environment": []byte(`{"D":"from a flag"}`)}
 	r, c := s.deploy(in)
-	require.Equal(t, []string{"A", "C"}, c.SecretKeys)
+	require.Equal(t, []string{"A", "C"}, c.Spec.SecretKeys)
 	require.Equal(t, map[string]any{"A": spec.Masked, "C": spec.Masked, "D": "from a flag",
 		"MAIN_FILE": spec.MainFilePlaceholder}, environment(c))
 	require.NotContains(t, fmt.Sprint(r.Differences), "three", "it is secret now")
@@ -194,7 +194,7 @@ func TestDeploy_FitsTheInstanceMode(t *testing.T) {
 	} {
 		in.Config = step.config
 		r, c := s.deploy(in)
-		require.Equal(t, []any{step.mode, step.replicas}, []any{c.Mode(), c.Replicas}, step.config)
+		require.Equal(t, []any{step.mode, step.replicas}, []any{c.Spec.Mode(), c.Spec.Replicas}, step.config)
 		require.Len(t, r.Warnings, 1, step.config)
 	}
 	in.Config = ""
@@ -229,13 +229,13 @@ func TestDeploy_ChoosesTheRuntime(t *testing.T) {
 	require.False(t, r.Changed, "naming the same runtime keeps the edits")
 	in.Config = "runtime: shiny"
 	_, c = s.deploy(in)
-	require.Equal(t, []any{"rocker/shiny", "app.R", 1, "kept"}, []any{c.Repository, c.MainFile, c.MaxRetries,
+	require.Equal(t, []any{"rocker/shiny", "app.R", 1, "kept"}, []any{c.Spec.Repository, c.Spec.MainFile, c.Spec.MaxRetries,
 		environment(c)["OWN"]})
-	require.NotEqual(t, "3.13", c.Tag)
+	require.NotEqual(t, "3.13", c.Spec.Tag)
 	require.NotContains(t, environment(c), "STREAMLIT_SERVER_HEADLESS")
 
 	r, c = s.deploy(s.input("title: Own image\nrepository: nginx\nbundle_path: /usr/share/nginx/html", "notes.txt", ""))
-	require.Equal(t, []any{true, "", "Own image"}, []any{r.Created, r.Runtime, c.Title})
+	require.Equal(t, []any{true, "", "Own image"}, []any{r.Created, r.Runtime, c.Spec.Title})
 }
 
 func TestDeploy_ChoosesTheMainFile(t *testing.T) {
@@ -247,13 +247,13 @@ func TestDeploy_ChoosesTheMainFile(t *testing.T) {
 	in.Config = "main_file: ./b.py"
 	s.deploy(in)
 	_, c := s.deploy(s.input("", "app.py", streamlit, "b.py", streamlit))
-	require.Equal(t, "b.py", c.MainFile, "the user's choice stays")
+	require.Equal(t, "b.py", c.Spec.MainFile, "the user's choice stays")
 	require.Contains(t, s.refused(s.input("", "index.html", "")), `The folder has no file "b.py"`)
 
 	_, c = s.deploy(s.input("title: Report", "qc.html", ""))
-	require.Equal(t, "qc.html", c.MainFile)
+	require.Equal(t, "qc.html", c.Spec.MainFile)
 	_, c = s.deploy(s.input("title: Report", "qc.html", "", "index.html", ""))
-	require.Equal(t, "index.html", c.MainFile, "a detected file follows the rule")
+	require.Equal(t, "index.html", c.Spec.MainFile, "a detected file follows the rule")
 	require.Contains(t, s.refused(s.input("title: Report", "app.R", "")), `The folder has no file "index.html"`)
 }
 
@@ -266,7 +266,7 @@ func TestDeploy_LeavesOtherContainersAlone(t *testing.T) {
 	require.Contains(t, s.refused(in), "To replace the image, choose a runtime")
 	in.Runtime, in.Config = "static", "title: Not renamed"
 	_, c := s.deploy(in)
-	require.Equal(t, []any{id, "App", spec.StaticRepository}, []any{c.ID, c.Title, c.Repository})
+	require.Equal(t, []any{id, "App", spec.StaticRepository}, []any{c.ID, c.Spec.Title, c.Spec.Repository})
 
 	in = s.input("", "index.html", "")
 	in.Title = "Gr\u00f6\u00dfe"

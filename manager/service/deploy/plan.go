@@ -71,7 +71,7 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 		if err != nil {
 			return nil, err
 		}
-		responds := view.State == state.Running && view.Rollout.Outcome == state.OutcomeSucceeded
+		responds := view.Status().State == state.Running && view.Rollout.Outcome == state.OutcomeSucceeded
 		p.works = responds || d.Trying() && !d.Failing()
 	}
 	if in.Local != nil {
@@ -118,16 +118,16 @@ func (p *plan) find(tx *state.Tx, in Input) (err error) {
 	switch c := &p.before; {
 	case err != nil || !p.exists():
 		return err
-	case c.Action == state.Delete && c.Pending():
+	case c.Status.Action == state.Delete && c.Status.Pending():
 		return fault.New(fault.Conflict, "This container is being deleted.")
-	case c.IsRuntime() || in.Container != "" && in.Runtime != "":
+	case c.Spec.IsRuntime() || in.Container != "" && in.Runtime != "":
 		return nil
 	case in.Container != "":
 		return fault.Field(fieldRuntime, "This container runs an image without deployed code. To replace the image, "+
 			"choose a runtime.")
 	default:
 		return fault.Field(fieldTitle, msg.New("The container \"%s\" runs an image without deployed code, and was "+
-			"left unchanged. Choose another title, or rename that container.", c.Title))
+			"left unchanged. Choose another title, or rename that container.", c.Spec.Title))
 	}
 }
 
@@ -143,11 +143,11 @@ func (p *plan) findByTitle(tx *state.Tx, in Input) error {
 		return fault.Field(fieldTitle, "This field may not be blank.")
 	}
 	all, err := tx.AppsOf(p.project)
-	at := slices.IndexFunc(all, func(c state.Container) bool { return c.Title == title })
+	at := slices.IndexFunc(all, func(c state.Container) bool { return c.Spec.Title == title })
 	if looks := notation.Appearance(title); at < 0 { // macOS stores the accents of a folder's name separately
-		at = slices.IndexFunc(all, func(c state.Container) bool { return notation.Appearance(c.Title) == looks })
+		at = slices.IndexFunc(all, func(c state.Container) bool { return notation.Appearance(c.Spec.Title) == looks })
 	}
-	if p.before.Title = title; at >= 0 {
+	if p.before.Spec.Title = title; at >= 0 {
 		p.before = all[at]
 	}
 	return err
@@ -172,7 +172,7 @@ func (s *Service) define(ctx context.Context, p *plan) (apps.ContainerInput, err
 	if err := problems.Err(); err != nil {
 		return in, err
 	}
-	in.Title = p.before.Title // a title selects the container, and never renames it
+	in.Title = p.before.Spec.Title // a title selects the container, and never renames it
 	in.Bundle = p.code.index.Blob().Digest
 	p.fitInstances(&in.Spec)
 	return in, s.chooseMainFile(ctx, p, &in.Spec)
@@ -187,7 +187,7 @@ func (p *plan) fitInstances(s *spec.Spec) {
 	case p.given("replicas"):
 	case !shared, len(s.Volumes) > 0 && s.Replicas == 1:
 		s.Replicas = 0
-	case s.Replicas == 0 && len(s.Volumes) == 0 && (was.Bundle == "" || was.OnDemand() || len(was.Volumes) > 0):
+	case s.Replicas == 0 && len(s.Volumes) == 0 && (was.Spec.Bundle == "" || was.Spec.OnDemand() || len(was.Spec.Volumes) > 0):
 		s.Replicas = 1
 	}
 	if mode != spec.Seats && !p.given("seats") {

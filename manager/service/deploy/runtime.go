@@ -111,7 +111,7 @@ func (c code) has(file string) bool {
 
 // chooseRuntime leaves p.runtime nil for settings that need no runtime, or whose template is gone.
 func (p *plan) chooseRuntime(all []templates.Runtime) error {
-	if p.exists() && p.before.IsRuntime() && p.before.Template != "" {
+	if p.exists() && p.before.Spec.IsRuntime() && p.before.Template != "" {
 		at := slices.IndexFunc(all, func(r templates.Runtime) bool { return r.StandsFor(p.before.Template) })
 		if at >= 0 {
 			p.former = &all[at]
@@ -210,7 +210,7 @@ func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) er
 	if err != nil || slices.Contains(candidates, current) {
 		return err
 	}
-	redeploys := p.before.Bundle != "" && !p.switches()
+	redeploys := p.before.Spec.Bundle != "" && !p.switches()
 	if redeploys && (current == "" || p.code.has(current)) {
 		if len(candidates) == 1 && s.wasDetected(ctx, p) {
 			to.MainFile = candidates[0]
@@ -238,13 +238,13 @@ func (s *Service) chooseMainFile(ctx context.Context, p *plan, to *spec.Spec) er
 
 // wasDetected reports whether the container's main file is what the rule finds in its present code.
 func (s *Service) wasDetected(ctx context.Context, p *plan) bool {
-	present, err := s.storedCode(ctx, p, p.before.Bundle)
+	present, err := s.storedCode(ctx, p, p.before.Spec.Bundle)
 	if err != nil {
 		return false // the deployment repairs lost code
 	}
 	files, err := present.files(p.runtime)
 	if len(files) != 1 {
-		return err == nil && p.before.MainFile == ""
+		return err == nil && p.before.Spec.MainFile == ""
 	}
-	return files[0] == p.before.MainFile
+	return files[0] == p.before.Spec.MainFile
 }

@@ -46,7 +46,7 @@ func (s *Service) NoteAppRead(instance string, f *state.File) error {
 	}
 	e := fileEvent(auth.Actor{}, "file", f.Project, f.ID, f.Name, AppReadEvent, "{container} read file {file}")
 	e.Objects = append(e.Objects,
-		state.EventObject{Label: "container", Name: w.Container.Title, Model: "Container", ID: w.Container.ID})
+		state.EventObject{Label: "container", Name: w.Container.Spec.Title, Model: "Container", ID: w.Container.ID})
 	s.cfg.Timeline.NoteAppRead(e)
 	return nil
 }

@@ -63,8 +63,8 @@ func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 		if pushed, wrong = tx.UsesPushedImage(c.Project, &c.Spec, &c.Status); wrong != nil {
 			return false
 		}
-		listed := c.Image() == spec.StaticImage ||
-			slices.ContainsFunc(patterns, func(p string) bool { return state.MatchImage(p, c.Image()) })
+		listed := c.Spec.Image() == spec.StaticImage ||
+			slices.ContainsFunc(patterns, func(p string) bool { return state.MatchImage(p, c.Spec.Image()) })
 		if listed && !(pushed && tx.ForbidsPushedImages()) {
 			return true
 		}
@@ -72,11 +72,11 @@ func imageAllowList(tx *state.Tx) (list ImageAllowList, err error) {
 		project, _, wrong = tx.Project(c.Project)
 		list.NotAllowed = append(list.NotAllowed, NotAllowed{
 			ID:           c.ID,
-			Title:        c.Title,
+			Title:        c.Spec.Title,
 			Project:      c.Project,
 			ProjectTitle: project.Title,
-			Image:        c.Image(),
-			State:        c.Shown(),
+			Image:        c.Spec.Image(),
+			State:        c.Status.Shown(),
 			Pushed:       pushed,
 		})
 		return wrong == nil
@@ -109,7 +109,7 @@ func (s *Service) BlockedByPush(a auth.Actor) (count int, err error) {
 			err = errors.Join(err, listErr)
 			for _, c := range containers {
 				pushed, pushedErr := tx.UsesPushedImage(project, &c.Spec, &c.Status)
-				listed, listedErr := tx.ImageAllowed(c.Image())
+				listed, listedErr := tx.ImageAllowed(c.Spec.Image())
 				if err = errors.Join(err, pushedErr, listedErr); pushed && listed {
 					count++
 				}

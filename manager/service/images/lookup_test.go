@@ -59,8 +59,8 @@ func TestFindImage(t *testing.T) {
 	at := time.Now().UTC()
 	id := s.Container("App")
 	c, _ := s.Read(id)
-	c.Repository = "registry.example.org/app"
-	s.Do(&state.ContainerUpdated{Container: id, Spec: c.Spec, Secrets: c.Container.Secrets,
+	c.Spec().Repository = "registry.example.org/app"
+	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: at})
 	s.Do(&state.ActionRequested{Container: id, Action: state.Start, User: "owner", Time: at})
 	s.Do(&state.ContainerPlaced{Container: id, Generation: 1, Node: managertest.Host})

@@ -153,7 +153,7 @@ func TestPushedImages_AreForbiddenAfterTheUpgrade(t *testing.T) {
 	s.Do(&state.FeatureLevelReached{Level: state.Level7})
 	view, err := s.Service.Apps.Container(admin, app)
 	require.NoError(t, err)
-	require.True(t, view.State == state.Running && !view.Pending() && view.PushedImage)
+	require.True(t, view.Status().State == state.Running && !view.Status().Pending() && view.PushedImage)
 	require.Contains(t, view.Notice.String(), "allows no pushed images")
 	blocked, err := images.BlockedByPush(admin)
 	require.NoError(t, err)

@@ -101,7 +101,7 @@ func find(tx *state.Tx, in item) (got stored, err error) {
 		return stored{exists: ok, title: t.Title, spec: t.Spec}, err
 	case "container":
 		c, ok, err := tx.Container(in.id)
-		return stored{exists: ok, running: c.State == state.Running, title: c.Title, spec: c.Spec}, err
+		return stored{exists: ok, running: c.Status.State == state.Running, title: c.Spec.Title, spec: c.Spec}, err
 	case "folder":
 		_, got.exists, err = tx.Folder(in.id)
 	case "file":

@@ -29,7 +29,7 @@ func TestHardening_ImportedContainersStartUnderTheGuards(t *testing.T) {
 			require.Contains(t, started[0].Refused, refusal)
 			c, exists := s.Read(uuid("501"))
 			require.True(t, exists)
-			require.False(t, c.Active())
+			require.False(t, c.Status().Active())
 		})
 	}
 }

@@ -156,16 +156,16 @@ func TestImport(t *testing.T) {
 // checkState looks at what has come of the sample.
 func checkState(t *testing.T, s *managertest.Site) {
 	c, _ := s.Read(uuid("501"))
-	require.JSONEq(t, `{"LEVEL": "info", "PASSWORD": "<masked>"}`, string(c.Environment))
+	require.JSONEq(t, `{"LEVEL": "info", "PASSWORD": "<masked>"}`, string(c.Spec().Environment))
 	secret, err := make(pki.Key, 32).Open(c.Container.Secrets["PASSWORD"], state.SecretContext(c.ID, "PASSWORD"))
 	require.NoError(t, err)
 	require.Equal(t, `"hunter2"`, string(secret))
-	require.Equal(t, state.Start, c.Action)
-	require.False(t, c.Pending() || c.Differs(), "nothing is begun")
+	require.Equal(t, state.Start, c.Status().Action)
+	require.False(t, c.Status().Pending() || c.Status().Differs(), "nothing is begun")
 	text, _ := s.Read(uuid("502"))
-	require.JSONEq(t, `{"LEVEL": "info"}`, string(text.Environment))
+	require.JSONEq(t, `{"LEVEL": "info"}`, string(text.Spec().Environment))
 	heartbeat, _ := s.Read(uuid("506"))
-	require.Equal(t, "/health?x=1", heartbeat.HeartbeatURL)
+	require.Equal(t, "/health?x=1", heartbeat.Spec().HeartbeatURL)
 	s.View(func(tx *state.Tx) error {
 		mona, _, err1 := tx.User(uuid("002"))
 		require.Equal(t, []string{"mona@home.example"}, mona.AdditionalEmails)
@@ -239,9 +239,9 @@ func TestStart(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, started[1].Refused, "No imported container")
 		c, _ := s.Read(uuid("501"))
-		require.True(t, c.Pending())
-		require.Equal(t, "mona", c.ActionUser, "as the owner of the project")
-		require.Equal(t, uint64(1), c.Generation, "once")
+		require.True(t, c.Status().Pending())
+		require.Equal(t, "mona", c.Status().ActionUser, "as the owner of the project")
+		require.Equal(t, uint64(1), c.Status().Generation, "once")
 	}
 }
 
@@ -291,7 +291,7 @@ func TestImport_KeepsText(t *testing.T) {
 		importer.Options{})
 	require.Contains(t, about(report)[""], "Values that were too long are truncated: 1.")
 	c, _ := s.Read(uuid("501"))
-	require.Equal(t, title, c.Title)
+	require.Equal(t, title, c.Spec().Title)
 	s.View(func(tx *state.Tx) error {
 		lines, _, err := tx.LogTail(c.ID, 2)
 		require.Equal(t, []string{"two", "lines"}, []string{lines[0].Text, lines[1].Text})

@@ -53,5 +53,5 @@ func TestImport_BelowLevel6ReportsWhatItCannotStore(t *testing.T) {
 	require.Contains(t, notes[uuid("501")][0], "not all managers have been upgraded")
 	require.Empty(t, s.RegistryLogin(uuid("501")))
 	c, _ := s.Read(uuid("505"))
-	require.Equal(t, 3650, c.InactivityDays)
+	require.Equal(t, 3650, c.Spec().InactivityDays)
 }

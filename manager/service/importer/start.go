@@ -43,7 +43,7 @@ func (s *Service) start(ctx context.Context, id string) error {
 			return err
 		case !ok || !tx.IsImported("container", id):
 			return fault.New(fault.NotFound, "No imported container has this UUID.")
-		case c.Generation > 0:
+		case c.Status.Generation > 0:
 			return fault.New(fault.Conflict, "It has already been started or stopped on this site.")
 		}
 		role, ok, err := tx.OwnerOf(c.Project)

@@ -90,8 +90,8 @@ func (f *fixture) stops(title string) {
 	c, _ := f.Read(id)
 	f.Do(&state.ActionScheduled{
 		Container:  id,
-		Generation: c.Generation,
-		Seen:       c.State,
+		Generation: c.Status().Generation,
+		Seen:       c.Status().State,
 		Action:     state.Stop,
 		Why:        "Nobody has used it.",
 		At:         time.Now().UTC(),

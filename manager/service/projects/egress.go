@@ -110,7 +110,7 @@ func stillBlocked(tx *state.Tx, project string, policy egress.Policy) (list []Bl
 		if d := &attempt.Destination; protected[d.Host] && (d.Protocol == egress.DNS || !egress.ValidName(d.Host)) {
 			d.Protected = true
 		}
-		b := Blocked{Container: c.ID, Title: c.Title, Destination: attempt.Destination, At: attempt.At}
+		b := Blocked{Container: c.ID, Title: c.Spec.Title, Destination: attempt.Destination, At: attempt.At}
 		if rule, ok := attempt.Destination.Suggestion(); ok {
 			b.Rule = rule.String()
 		}

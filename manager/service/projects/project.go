@@ -325,7 +325,7 @@ func (s *Service) Deletion(a auth.Actor, id string) (d Deletion, err error) {
 			return err
 		}
 		for _, c := range containers {
-			d.Containers = append(d.Containers, c.Title)
+			d.Containers = append(d.Containers, c.Spec.Title)
 		}
 		if d.Volumes, err = tx.Volumes().ProjectFate(id); err != nil {
 			return err

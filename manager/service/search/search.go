@@ -308,8 +308,8 @@ func (f *finder) findContainers() error {
 			if err != nil || !f.room(&seen) {
 				return err
 			}
-			f.add(Hit{Kind: Container, ID: c.ID, Title: c.Title, About: c.Description, Project: in.id,
-				ProjectTitle: in.title}, in.words, append(c.LabelTexts(), c.Image())...)
+			f.add(Hit{Kind: Container, ID: c.ID, Title: c.Spec.Title, About: c.Spec.Description, Project: in.id,
+				ProjectTitle: in.title}, in.words, append(c.Spec.LabelTexts(), c.Spec.Image())...)
 		}
 		return nil
 	})

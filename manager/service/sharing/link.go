@@ -76,10 +76,10 @@ func (s *Service) CreateLink(ctx context.Context, a auth.Actor, container string
 		return l, "", err
 	}
 	if in.Review {
-		if c.OnDemand() && c.Version != nil {
+		if c.Spec.OnDemand() && c.Version != nil {
 			return l, "", errNoVersionReview
 		}
-		if c.OnDemand() {
+		if c.Spec.OnDemand() {
 			return l, "", errNoReview
 		}
 		in.MaxVisitors = state.MaxLinkVisitors // what is taken would tell that somebody is there
@@ -215,7 +215,7 @@ func (s *Service) FindLink(secret, address string) (found Invited, err error) {
 		refused = err
 		found = Invited{
 			Container: c.ID,
-			Title:     c.Title,
+			Title:     c.Spec.Title,
 			Label:     l.Label,
 			Password:  l.PasswordHash != "",
 			Terms:     l.Terms,

@@ -115,8 +115,8 @@ func TestCreateLink_ReviewersShareTheApp(t *testing.T) {
 	l.ID, l.Hash, l.Container = "l", []byte("l"), own
 	s.Do(&state.LinkCreated{Link: l})
 	c, _ := s.Read(own)
-	c.Instances, c.MaxInstances = spec.PerUser, 3
-	s.Do(&state.ContainerUpdated{Container: own, Spec: c.Spec, Seen: c.Container.ModifiedAt, Time: time.Now().UTC()})
+	c.Spec().Instances, c.Spec().MaxInstances = spec.PerUser, 3
+	s.Do(&state.ContainerUpdated{Container: own, Spec: *c.Spec(), Seen: c.Container.ModifiedAt, Time: time.Now().UTC()})
 	_, _, err = s.Service.Sharing.CreateLink(t.Context(), s.actor("owner"), own, review)
 	require.Equal(t, fault.Invalid, fault.CodeOf(err))
 	reviewer := auth.Actor{User: state.User{ID: "link-l.1", Name: l.UserName(1)}, App: own}
@@ -127,8 +127,8 @@ func TestCreateLink_ReviewersShareTheApp(t *testing.T) {
 func TestLinks_VisitorsChooseParameters(t *testing.T) {
 	s := newSharedApp(t)
 	c, _ := s.Read(s.Container("Own"))
-	c.Instances, c.Parameters = spec.PerUser, map[string]string{"how": "choice fast exact"}
-	s.Do(&state.ContainerUpdated{Container: c.ID, Spec: c.Spec, Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt,
+	c.Spec().Instances, c.Spec().Parameters = spec.PerUser, map[string]string{"how": "choice fast exact"}
+	s.Do(&state.ContainerUpdated{Container: c.ID, Spec: *c.Spec(), Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt,
 		Time: time.Now().UTC()})
 	_, link, err := s.Service.Sharing.CreateLink(t.Context(), s.actor("owner"), c.ID,
 		sharing.LinkInput{Label: "Ana", Days: 1, MaxVisitors: 1})
@@ -139,7 +139,7 @@ func TestLinks_VisitorsChooseParameters(t *testing.T) {
 	require.NoError(t, err)
 	view, err := s.Service.Apps.Visited(a, c.ID)
 	require.NoError(t, err)
-	require.Equal(t, c.Parameters, view.Parameters, "the lobby asks for them")
+	require.Equal(t, c.Spec().Parameters, view.Spec().Parameters, "the lobby asks for them")
 	values := map[string]string{"how": "fast"}
 	_, err = s.Service.Apps.Open(t.Context(), a, c.ID, values, "")
 	require.NoError(t, err)

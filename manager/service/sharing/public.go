@@ -97,7 +97,7 @@ func (s *Service) Public(a auth.Actor, container string) (p Public, err error) {
 
 func publicOf(tx *state.Tx, c *state.Container) (p Public, err error) {
 	project, _, projectErr := tx.Project(c.Project)
-	p = Public{Title: c.Title, Project: c.Project, ProjectTitle: project.Title}
+	p = Public{Title: c.Spec.Title, Project: c.Project, ProjectTitle: project.Title}
 	p.Container = c.ID
 	l, public, err := tx.PublicLink(c.ID)
 	if public {
@@ -154,7 +154,7 @@ func (s *Service) FindPublic(container, address string) (found Invited, err erro
 		}
 		c, err := apps.ContainerFor(tx, auth.Actor{App: container}.From(address), container, auth.ProxyContainer)
 		if err == nil {
-			found = Invited{Container: c.ID, Title: c.Title, Terms: l.Terms, Public: true, link: l}
+			found = Invited{Container: c.ID, Title: c.Spec.Title, Terms: l.Terms, Public: true, link: l}
 		}
 		return err
 	})

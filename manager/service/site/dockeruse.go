@@ -50,11 +50,11 @@ func readClaims(tx *state.Tx) (c claims, err error) {
 			if err != nil {
 				return c, err
 			}
-			c.claimImages(p.ID, p.Title+" / "+one.Title, one.Image(), one.Used, one.Pinned, current.Resolved)
+			c.claimImages(p.ID, p.Title+" / "+one.Spec.Title, one.Spec.Image(), one.Status.Used, one.Status.Pinned, current.Resolved)
 		}
 		for _, one := range instances {
 			c.containers[one.ID] = true
-			c.claimImages(p.ID, p.Title+" / "+one.Title, one.Image(), one.Used, one.Pinned)
+			c.claimImages(p.ID, p.Title+" / "+one.Spec.Title, one.Spec.Image(), one.Status.Used, one.Status.Pinned)
 		}
 	}
 	return c, nil

@@ -26,7 +26,7 @@ func nodeLayers(tx *state.Tx, node string) (list []client.NodeLayer, err error) 
 		}
 		layer := client.NodeLayer{
 			Instance:    in.ID,
-			Container:   in.Title,
+			Container:   in.Spec.Title,
 			ContainerID: in.Container,
 			Project:     project.Title,
 			Size:        size.Bytes,

@@ -24,7 +24,7 @@ func nodeVolumes(tx *state.Tx, node string) (list []client.NodeVolume, err error
 			return nil, err
 		}
 		for _, c := range v.Containers {
-			one.Containers = append(one.Containers, c.Title)
+			one.Containers = append(one.Containers, c.Spec.Title)
 		}
 		list = append(list, one)
 	}
@@ -81,7 +81,7 @@ func ownerNote(v *state.VolumeInfo) (text msg.Text) {
 		return msg.New("Belongs to the project %s, but no container uses it. It may contain user data.",
 			v.ProjectTitle)
 	}
-	container := v.ProjectTitle + " / " + v.Containers[0].Title
+	container := v.ProjectTitle + " / " + v.Containers[0].Spec.Title
 	switch {
 	case !v.Personal():
 		return msg.New("Belongs to the container %s.", container)

@@ -86,7 +86,7 @@ func (s *Service) usedVolumes(a auth.Actor, project string, right auth.Right) (m
 		}
 		containers, err := tx.ContainersOf(project)
 		for _, c := range containers {
-			for _, v := range c.Volumes {
+			for _, v := range c.Spec.Volumes {
 				used[v.Name] = true
 			}
 		}

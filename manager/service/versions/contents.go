@@ -60,19 +60,19 @@ func contentsOf(tx *state.Tx, c *state.Container, dependencies string) (all Cont
 		return b.Size()
 	}
 	var imageSize int64
-	image, archived, err := tx.ArchivedImage(c.Project, c.Pinned)
+	image, archived, err := tx.ArchivedImage(c.Project, c.Status.Pinned)
 	if archived {
 		imageSize = image.Size()
 	}
-	if spec.BuiltOnEachHost(c.Image()) {
-		all.notFrozen(Image, c.Image(), msg.New("The image %s is part of Kiosc, and is updated with it.", c.Image()))
-	} else if image.Pushed && c.Pinned.Digest == "" {
-		all.frozen(Image, c.Image(), imageSize, msg.New("Pushed image %s", c.Pinned.String()))
+	if spec.BuiltOnEachHost(c.Spec.Image()) {
+		all.notFrozen(Image, c.Spec.Image(), msg.New("The image %s is part of Kiosc, and is updated with it.", c.Spec.Image()))
+	} else if image.Pushed && c.Status.Pinned.Digest == "" {
+		all.frozen(Image, c.Spec.Image(), imageSize, msg.New("Pushed image %s", c.Status.Pinned.String()))
 	} else {
-		all.frozen(Image, c.Image(), imageSize, msg.New("Image %s", c.Pinned.String()))
+		all.frozen(Image, c.Spec.Image(), imageSize, msg.New("Image %s", c.Status.Pinned.String()))
 	}
-	if c.Bundle != "" {
-		all.frozen(Code, "", size(c.Bundle), "Deployed code")
+	if c.Spec.Bundle != "" {
+		all.frozen(Code, "", size(c.Spec.Bundle), "Deployed code")
 	}
 	if dependencies != "" {
 		all.frozen(Dependencies, "", size(dependencies), "Installed dependencies")
@@ -93,7 +93,7 @@ func contentsOf(tx *state.Tx, c *state.Container, dependencies string) (all Cont
 
 func (c *Contents) addNotFrozen(of *state.Container) {
 	v, texts := of.Version, settingTexts(&of.Spec)
-	for _, d := range of.DataMounts {
+	for _, d := range of.Spec.DataMounts {
 		c.notFrozen(DataMount, d.Mount, msg.New("The data mount %s shows its current files at %s, read-only.", d.Mount,
 			d.Path))
 	}
@@ -101,7 +101,7 @@ func (c *Contents) addNotFrozen(of *state.Container) {
 		c.notFrozen(PersonalVolume, mount.Name, msg.New("The personal volume %s is not included. Files saved in %s "+
 			"are discarded when the version stops.", mount.Name, mount.Path))
 	}
-	for _, key := range of.SecretKeys {
+	for _, key := range of.Spec.SecretKeys {
 		c.notFrozen(Secret, key, msg.New("The secret %s keeps its value from the time of publishing, which can "+
 			"expire or be revoked.", key))
 	}
@@ -114,7 +114,7 @@ func (c *Contents) addNotFrozen(of *state.Container) {
 				"have.", id))
 		}
 	}
-	for _, p := range of.ParametersOf() {
+	for _, p := range of.Spec.ParametersOf() {
 		if p.Kind == spec.FileParameter {
 			c.notFrozen(SmallFile, p.Name,
 				msg.New("The parameter %s offers the project's current small files.", p.Name))
@@ -124,7 +124,7 @@ func (c *Contents) addNotFrozen(of *state.Container) {
 		c.notFrozen(Constraint, text, msg.New("The placement constraint %s is dropped, so that the version outlives "+
 			"that host.", text))
 	}
-	for _, text := range of.Constraints {
+	for _, text := range of.Spec.Constraints {
 		c.notFrozen(Constraint, text, msg.New("The version starts only on a host that meets the placement constraint "+
 			"%s.", text))
 	}

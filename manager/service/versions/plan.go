@@ -88,8 +88,8 @@ func publishable(tx *state.Tx, app *state.Container, number uint64) (state.Revis
 	instances, err := tx.InstancesOf(app.ID)
 	for _, in := range instances {
 		if in.Revision == number && in.Responds() {
-			if r.Responded = true; r.Resolved.ID == "" && in.Used.Name == r.Image() {
-				r.Resolved = in.Used
+			if r.Responded = true; r.Resolved.ID == "" && in.Status.Used.Name == r.Image() {
+				r.Resolved = in.Status.Used
 			}
 		}
 	}
@@ -102,9 +102,9 @@ func publishable(tx *state.Tx, app *state.Container, number uint64) (state.Revis
 // stoppedBeforeUpgrade reports whether a revision ran until it was stopped below feature level 6, which recorded no
 // responses. Every start since then has recorded the image's volumes, or counts as a response.
 func stoppedBeforeUpgrade(app *state.Container, r *state.Revision) bool {
-	stopped := app.Action == state.Stop && app.State == state.Exited && !app.Pending()
-	return stopped && app.ImageVolumes.Image == "" && app.Deployment.Number == 0 && r.Resolved == app.Used &&
-		!r.Time.After(app.ActionAt)
+	stopped := app.Status.Action == state.Stop && app.Status.State == state.Exited && !app.Status.Pending()
+	return stopped && app.ImageVolumes.Image == "" && app.Deployment.Number == 0 && r.Resolved == app.Status.Used &&
+		!r.Time.After(app.Status.ActionAt)
 }
 
 // unpublishable says that a revision has never run only if Kiosc would have recorded that.
@@ -113,7 +113,7 @@ func unpublishable(tx *state.Tx, app *state.Container, r *state.Revision) error 
 	if err != nil {
 		return err
 	}
-	recorded := app.Generation == 0 || r.Failed ||
+	recorded := app.Status.Generation == 0 || r.Failed ||
 		slices.ContainsFunc(all, func(other state.Revision) bool { return other.Number < r.Number && other.Responded })
 	why := msg.New("Revision %d cannot be published, because Kiosc has no record that it has responded.", r.Number)
 	if r.Responded { // a move to another project drops the record

@@ -55,7 +55,7 @@ func (s *Service) Publish(ctx context.Context, a auth.Actor, app string, in Inpu
 	if err := a.CheckIn(s.store, c.Project, auth.PublishVersion); err != nil { // minutes may have passed
 		return View{}, err
 	}
-	e := event(a, &View{ID: c.ID, Project: c.Project, App: p.App.ID, Title: p.App.Title}, "publish_version",
+	e := event(a, &View{ID: c.ID, Project: c.Project, App: p.App.ID, Title: p.App.Spec.Title}, "publish_version",
 		msg.New("publish revision %d of container {container} as version %s", p.Revision, in.Name))
 	c.Version.At = e.Time
 	if _, err := timeline.Act[state.Container](ctx, s.cfg.Timeline, c, e); err != nil {

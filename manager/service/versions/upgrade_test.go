@@ -42,10 +42,10 @@ func TestPublish_AppThatWasStoppedAtTheUpgrade(t *testing.T) {
 	edit(editedAfter)
 	act(crashing, state.Start)
 	c, _ := s.Read(crashing)
-	s.Do(&state.ContainerPlaced{Container: crashing, Generation: c.Generation, Node: managertest.Host})
-	s.Do(&state.ContainerReported{Container: crashing, Node: managertest.Host, Generation: c.Generation,
-		Seq: c.Instance.ReportSeq + 1, Done: true, State: state.Running, ImageID: c.Used.ID,
-		Closed: &state.ClosedPort{Port: c.Port}, ImageVolumes: &state.ImageVolumes{}})
+	s.Do(&state.ContainerPlaced{Container: crashing, Generation: c.Status().Generation, Node: managertest.Host})
+	s.Do(&state.ContainerReported{Container: crashing, Node: managertest.Host, Generation: c.Status().Generation,
+		Seq: c.Instance.ReportSeq + 1, Done: true, State: state.Running, ImageID: c.Status().Used.ID,
+		Closed: &state.ClosedPort{Port: c.Spec().Port}, ImageVolumes: &state.ImageVolumes{}})
 	stop(crashing)
 
 	publish := func(app string, revision uint64) error {

@@ -196,7 +196,7 @@ func (s *Service) Withdraw(ctx context.Context, a auth.Actor, id, reason string)
 // event is listed in the timeline of the version's app, if it has one.
 func event(a auth.Actor, v *View, name string, description msg.Text) state.Event {
 	subject := state.Container{ID: v.App, Project: v.Project}
-	if subject.Title = v.Title; v.App == "" {
+	if subject.Spec.Title = v.Title; v.App == "" {
 		subject.ID = v.ID
 	}
 	e := apps.ContainerEvent(a, &subject, name, description)

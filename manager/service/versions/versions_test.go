@@ -171,9 +171,9 @@ func TestPublish_KeepsItsContent(t *testing.T) {
 	require.Equal(t, "/v/"+v.ID+"/", v.Path())
 	c := v.Container
 	require.True(t, c.Asleep())
-	require.Empty(t, c.Volumes)
-	require.Equal(t, spec.PullMissing, c.PullPolicy)
-	require.Equal(t, state.VersionIdleMinutes, c.InactivityMinutes)
+	require.Empty(t, c.Spec.Volumes)
+	require.Equal(t, spec.PullMissing, c.Spec.PullPolicy)
+	require.Equal(t, state.VersionIdleMinutes, c.Spec.InactivityMinutes)
 	require.True(t, c.Version.Volumes[0].InUse)
 	secret, err := make(pki.Key, 32).Open(c.Secrets["TOKEN"], state.SecretContext(c.ID, "TOKEN"))
 	require.NoError(t, err)
@@ -217,7 +217,7 @@ func TestPublish_KeepsItsContent(t *testing.T) {
 func TestPublish_TakesNoSecretsFromAPendingDeployment(t *testing.T) {
 	s := newSite(t, func(def *spec.Spec) { def.Volumes = nil })
 	w, _ := s.Read(s.app)
-	next := apps.ContainerInput{Spec: w.Spec, Deploy: true}
+	next := apps.ContainerInput{Spec: *w.Spec(), Deploy: true}
 	next.Spec.Environment = []byte(`{"TOKEN":"untried"}`)
 	_, _, err := s.apps.UpdateContainer(t.Context(), s.as("owner"), s.app, next, w.Container.ModifiedAt)
 	require.NoError(t, err)
@@ -252,7 +252,7 @@ func TestPublish_KeepsItsImageThroughRebuilds(t *testing.T) {
 	for i := range 20 {
 		archive(fmt.Sprintf("sha256:%064x", i))
 	}
-	kept, ok := lookUp(v.Container.Pinned)
+	kept, ok := lookUp(v.Container.Status.Pinned)
 	require.True(t, ok)
 	require.NotContains(t, kept.Aliases, fmt.Sprintf("sha256:%064x", 0))
 }
@@ -286,15 +286,15 @@ func TestPlan_ListsWhatIsNotFrozen(t *testing.T) {
 
 	v := s.mustPublish("v1")
 	require.Equal(t, want, names(v.NotFrozen))
-	require.Equal(t, []string{"node.labels.zone != public"}, v.Container.Constraints)
-	require.Equal(t, "/containers/proxy/"+v.ID+"/health", v.Container.HeartbeatURL)
+	require.Equal(t, []string{"node.labels.zone != public"}, v.Container.Spec.Constraints)
+	require.Equal(t, "/containers/proxy/"+v.ID+"/health", v.Container.Spec.HeartbeatURL)
 	require.False(t, v.Container.Version.Volumes[0].InUse, "the app was paused")
 
 	s.start(v.ID)
 	own, err := s.apps.Visited(s.as("guest"), v.ID)
 	require.NoError(t, err)
-	require.Empty(t, own.Instance.Volumes)
-	require.Equal(t, image.ID(), own.Instance.Pinned.ID)
+	require.Empty(t, own.Instance.Spec.Volumes)
+	require.Equal(t, image.ID(), own.Instance.Status.Pinned.ID)
 	_, err = s.Withdraw(t.Context(), s.as("owner"), v.ID, "")
 	require.NoError(t, err)
 	require.Error(t, s.propose(&state.InstanceWanted{Container: v.ID, ID: uuid.NewString(), User: s.Users["owner"]}))
@@ -316,7 +316,7 @@ func TestPublish_NeedsARevisionThatHasRun(t *testing.T) {
 	require.ErrorIs(t, err, state.ErrNoRevision)
 	v, err := s.publish(versions.Input{Name: "v1", Revision: 1})
 	require.NoError(t, err)
-	require.Contains(t, v.Container.Command, "serve ")
+	require.Contains(t, v.Container.Spec.Command, "serve ")
 
 	s.Edit(s.app, func(def *spec.Spec) { def.Environment, def.SecretKeys = nil, nil })
 	_, err = s.publish(versions.Input{Name: "v2", Revision: 1})
@@ -400,7 +400,7 @@ func TestVersion_RefusesEveryChange(t *testing.T) {
 func TestVersion_StaysOutOfLists(t *testing.T) {
 	s := newSite(t)
 	v, root := s.mustPublish("v1"), s.as("root")
-	require.Equal(t, "App (v1)", v.Container.Title)
+	require.Equal(t, "App (v1)", v.Container.Spec.Title)
 	count := func(list []apps.ContainerView, err error) int {
 		require.NoError(t, err)
 		return len(list)

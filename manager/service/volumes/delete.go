@@ -186,12 +186,12 @@ func (s *Service) endInstances(ctx context.Context, a auth.Actor, ref state.Volu
 			busy, err = tx.InstancesMounting(ref)
 			return err
 		})
-		busy = slices.DeleteFunc(busy, func(in state.Instance) bool { return !in.Active() && !in.Pending() })
+		busy = slices.DeleteFunc(busy, func(in state.Instance) bool { return !in.Status.Active() && !in.Status.Pending() })
 		if err != nil || len(busy) == 0 {
 			return err
 		}
 		for _, in := range busy {
-			if requested[in.ID] || !in.Active() {
+			if requested[in.ID] || !in.Status.Active() {
 				continue
 			}
 			requested[in.ID] = true
@@ -210,7 +210,7 @@ func (s *Service) endInstances(ctx context.Context, a auth.Actor, ref state.Volu
 			return ctx.Err()
 		case <-timeout:
 			return fault.New(fault.Unavailable, msg.New("The user's instance of %s has not stopped yet. Try again in "+
-				"a few minutes.", busy[0].Title))
+				"a few minutes.", busy[0].Spec.Title))
 		}
 	}
 }

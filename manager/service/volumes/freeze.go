@@ -62,7 +62,7 @@ func (s *Service) Freeze(ctx context.Context, a auth.Actor, ref state.VolumeRef,
 	defer end()
 	var result transfer.VolumeResult
 	plan := exportPlan{host: v.Host, volume: transfer.Volume{Project: v.Project, Name: v.Name}, result: &result}
-	if slices.ContainsFunc(v.Containers, func(c state.Container) bool { return c.SnapshotPause }) {
+	if slices.ContainsFunc(v.Containers, func(c state.Container) bool { return c.Spec.SnapshotPause }) {
 		plan.pause = maxPause
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -82,7 +82,7 @@ func penalty(applies bool) int {
 // canRun reports whether a node meets the constraints of the containers and has their data mounts.
 func canRun(tx *state.Tx, containers []state.Container, n *state.Node) bool {
 	for _, c := range containers {
-		for _, text := range c.Constraints {
+		for _, text := range c.Spec.Constraints {
 			if constraint, err := spec.ParseConstraint(text); err != nil || !n.Meets(constraint) {
 				return false
 			}

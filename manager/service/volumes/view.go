@@ -142,8 +142,8 @@ func (r *reader) inUse(ref state.VolumeRef) (bool, error) {
 	names := make(map[string]bool)
 	instances, err := r.tx.InstancesIn(ref.Project)
 	for _, in := range instances {
-		for _, m := range in.Volumes {
-			names[m.Name] = names[m.Name] || in.Active()
+		for _, m := range in.Spec.Volumes {
+			names[m.Name] = names[m.Name] || in.Status.Active()
 		}
 	}
 	r.mounted[ref.Project] = names

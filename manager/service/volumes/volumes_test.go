@@ -338,7 +338,7 @@ func TestErase_ReachesAllProjectsConflictsAndDownHosts(t *testing.T) {
 	go func() { erased <- second(s.Erase(ctx, root, "guest", true)) }()
 	require.Eventually(t, func() bool {
 		c, _ := s.Read(instance)
-		return c.Action == state.Delete
+		return c.Status().Action == state.Delete
 	}, managertest.Patience, time.Millisecond)
 	s.Report(instance, state.Deleted)
 	require.NoError(t, <-erased)

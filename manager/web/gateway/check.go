@@ -32,13 +32,13 @@ func (c Checks) Request(ctx context.Context, in *state.Instance) (status int, er
 	conn, err := c.Hub.DialUncounted(ctx, in.Node, wire.ProxyHeader{
 		Container: in.ID,
 		DockerID:  in.DockerID,
-		Port:      in.Port,
-		TLS:       in.Protocol == spec.HTTPS,
+		Port:      in.Spec.Port,
+		TLS:       in.Spec.Protocol == spec.HTTPS,
 	})
 	if err != nil {
 		return 0, err
 	}
-	if in.Protocol == spec.H2C {
+	if in.Spec.Protocol == spec.H2C {
 		conn = h2c.Over(conn)
 	}
 	defer conn.Close()
@@ -46,8 +46,8 @@ func (c Checks) Request(ctx context.Context, in *state.Instance) (status int, er
 	_ = conn.SetDeadline(deadline)
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 
-	page := &url.URL{Path: "/" + strings.TrimLeft(in.Path, "/")}
-	if in.KeepPrefix && !c.Subdomains {
+	page := &url.URL{Path: "/" + strings.TrimLeft(in.Spec.Path, "/")}
+	if in.Spec.KeepPrefix && !c.Subdomains {
 		page.Path = proxy.Prefix + in.Container + page.Path
 	}
 	if plain, err := url.PathUnescape(page.Path); err == nil {
