@@ -240,7 +240,7 @@ func TestThreeManagersFormAClusterByTokens(t *testing.T) {
 	require.NotEqual(t, old, l.joinToken("agent", true))
 
 	// The leader stops: another one leads at once, writes go on, and what could not be posted yet is.
-	l.wait("all know of notices", func(s site.ClusterStatus) bool { return s.FeatureLevel >= uint16(state.Notices) })
+	l.wait("all know of notices", func(s site.ClusterStatus) bool { return s.FeatureLevel >= uint16(state.Release090) })
 	require.NoError(t, others[0].ask("POST /kioscadmin/api/notices/test", nil, nil))
 	notice := webhook.next(t)
 	require.NoError(t, l.end())

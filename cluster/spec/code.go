@@ -12,9 +12,6 @@ import (
 	"kiosc/cluster/validate"
 )
 
-// Bundles is the feature level from which containers can run uploaded code.
-const Bundles validate.FeatureLevel = 6
-
 const (
 	// MainFilePlaceholder stands for Spec.MainFile in the command and the environment.
 	MainFilePlaceholder = "__KIOSC_MAIN_FILE__"
@@ -56,7 +53,7 @@ var codeFields = []Field{
 		Name:    FieldBundle,
 		Label:   "Bundle",
 		Section: SectionCode,
-		Since:   Bundles,
+		Since:   validate.ReleaseA3110a68,
 		Help:    "Digest of the uploaded code, which each deployment sets.",
 		Value:   nullTextField(len("sha256:")+64, func(s *Spec) *string { return &s.Bundle }).also(checkBundle),
 	},
@@ -64,7 +61,7 @@ var codeFields = []Field{
 		Name:    "bundle_path",
 		Label:   "Mount path",
 		Section: SectionCode,
-		Since:   Bundles,
+		Since:   validate.ReleaseA3110a68,
 		Help:    "Directory that receives the uploaded code, and the app's working directory.",
 		HelpInTemplate: "Optional directory for uploaded code, such as `/srv/app`, which makes this template a " +
 			"runtime.",
@@ -76,7 +73,7 @@ var codeFields = []Field{
 		Name:    "main_file",
 		Label:   "Main file",
 		Section: SectionCode,
-		Since:   Bundles,
+		Since:   validate.ReleaseA3110a68,
 		Help:    "Optional file in the bundle that replaces `__KIOSC_MAIN_FILE__` in the command and in variables.",
 		Value:   bundleFileField(func(s *Spec) *string { return &s.MainFile }),
 	},
@@ -84,7 +81,7 @@ var codeFields = []Field{
 		Name:    "lock_file",
 		Label:   "Lock file",
 		Section: SectionCode,
-		Since:   Bundles,
+		Since:   validate.ReleaseA3110a68,
 		Help:    "Optional file in the bundle that lists the dependencies, such as `requirements.txt`.",
 		Value:   bundleFileField(func(s *Spec) *string { return &s.LockFile }),
 	},
@@ -92,7 +89,7 @@ var codeFields = []Field{
 		Name:    "install_command",
 		Label:   "Install command",
 		Section: SectionCode,
-		Since:   Bundles,
+		Since:   validate.ReleaseA3110a68,
 		Help:    "Optional shell command that installs the packages of the lock file into `/kiosc-deps`.",
 		Value:   longTextField(MaxCommand, func(s *Spec) *string { return &s.InstallCommand }),
 	},
@@ -100,7 +97,7 @@ var codeFields = []Field{
 		Name:    FieldDetect,
 		Label:   "Detection rule",
 		Section: SectionCode,
-		Since:   Bundles,
+		Since:   validate.ReleaseA3110a68,
 		Live:    true,
 		Help: "Files that select this runtime, one per line, such as `app.R` or `app.py import streamlit`; leave it " +
 			"empty to turn detection off.",

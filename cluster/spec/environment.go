@@ -179,7 +179,7 @@ func secretKeysField() Value {
 func depth(text []byte, level validate.FeatureLevel) (deepest int) {
 	at := 0
 	d := json.NewDecoder(bytes.NewReader(text))
-	if level >= boundedParsing {
+	if level >= validate.Level5 {
 		d.UseNumber() // otherwise a number such as 1e999 ends the count
 	}
 	for {

@@ -60,10 +60,6 @@ func normalizeImage(s *Spec, stored []Spec) msg.Text {
 	return ""
 }
 
-// digestAsTag is the feature level from which on a container's tag can be a digest, and from which on pages of
-// registries are no longer taken for images.
-const digestAsTag validate.FeatureLevel = 3
-
 // checkImageName refuses what Docker can't pull, and says what to write instead.
 func checkImageName(f validate.Result, s *Spec) {
 	if s.Repository == "" {
@@ -71,7 +67,8 @@ func checkImageName(f validate.Result, s *Spec) {
 	}
 	_, err := reference.ParseNormalizedNamed(s.Image())
 	switch {
-	case f.Level < digestAsTag:
+	// Earlier levels accept no digest as a tag, and mistake a registry's web page for an image.
+	case f.Level < validate.Level3:
 		if err == nil && !digestTag.MatchString(s.Tag) {
 			return
 		}

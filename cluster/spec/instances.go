@@ -19,9 +19,6 @@ const (
 	Seats   Mode = "seats" // as many visitors as Spec.Seats have one together
 )
 
-// OwnInstances is the feature level from which on visitors can have instances of their own.
-const OwnInstances validate.FeatureLevel = 4
-
 // MaxInstances bounds the instances of one container.
 const MaxInstances = 1000
 
@@ -64,7 +61,7 @@ var instanceFields = []Field{
 		Name:    "instances",
 		Label:   "Instance mode",
 		Section: SectionInstances,
-		Since:   OwnInstances,
+		Since:   validate.Release090,
 		Help:    "Determines whether all users share the app, each user gets an instance, or small groups share one.",
 		About: "Use per-user instances for apps that serve one user at a time, such as R Shiny, or that have a " +
 			"single session, such as Jupyter. See [Instances](instances.md). Stop the container to change " +
@@ -83,7 +80,7 @@ var instanceFields = []Field{
 		Name:    "replicas",
 		Label:   "Replicas",
 		Section: SectionInstances,
-		Since:   OwnInstances,
+		Since:   validate.Release090,
 		Live:    true,
 		Help: "Optional number of identical instances, spread across Docker hosts, for rolling updates without " +
 			"downtime.",
@@ -94,7 +91,7 @@ var instanceFields = []Field{
 		Name:    "seats",
 		Label:   "Users per instance",
 		Section: SectionInstances,
-		Since:   OwnInstances,
+		Since:   validate.Release090,
 		Live:    true,
 		Help:    "Maximum number of users that share one instance.",
 		Value:   optionalIntField(1, MaxInstances, func(s *Spec) *int { return &s.Seats }),
@@ -103,7 +100,7 @@ var instanceFields = []Field{
 		Name:    "min_instances",
 		Label:   "Minimum instances",
 		Section: SectionInstances,
-		Since:   OwnInstances,
+		Since:   validate.Release090,
 		Live:    true,
 		Help:    "Optional number of instances that are started in advance, so that users do not wait.",
 		Value:   optionalIntField(1, MaxReplicas, func(s *Spec) *int { return &s.MinInstances }),
@@ -112,7 +109,7 @@ var instanceFields = []Field{
 		Name:    "max_instances",
 		Label:   "Maximum instances",
 		Section: SectionInstances,
-		Since:   OwnInstances,
+		Since:   validate.Release090,
 		Live:    true,
 		Help:    "Optional limit on concurrent instances, above which users wait in a queue.",
 		Value:   optionalIntField(1, MaxInstances, func(s *Spec) *int { return &s.MaxInstances }),
@@ -121,7 +118,7 @@ var instanceFields = []Field{
 		Name:    "parameters",
 		Label:   "Parameters",
 		Section: SectionInstances,
-		Since:   OwnInstances,
+		Since:   validate.Release090,
 		Help: "Optional values that users enter before their instance starts, one name=type per line, such as " +
 			"`dataset=text GSE[0-9]+`, `method=choice fast exact`, `k=number 1 10` or `table=file`.",
 		About: "See [Parameters](instances.md#parameters).",
@@ -131,7 +128,7 @@ var instanceFields = []Field{
 		Name:    "end_at_logout",
 		Label:   "Stop at logout",
 		Section: SectionInstances,
-		Since:   OwnInstances,
+		Since:   validate.Release090,
 		Live:    true,
 		Help:    "Stops a per-user instance when its user logs out, instead of at the idle timeout.",
 		Value:   boolField(func(s *Spec) *bool { return &s.EndAtLogout }),

@@ -34,10 +34,7 @@ const (
 
 // quotedChoices defines a ChoiceParameter whose choices are each in double quotes, with inner quotes doubled. It needs
 // its own keyword, because quotes are literal characters in stored "choice" definitions.
-const (
-	quotedChoices      ParameterKind         = "choices"
-	quotedChoicesLevel validate.FeatureLevel = 6
-)
+const quotedChoices ParameterKind = "choices"
 
 var quotedChoice = regexp.MustCompile(`"((?:[^"]|"")+)"`)
 
@@ -85,7 +82,7 @@ func parseParameter(name, text string, level validate.FeatureLevel) (p Parameter
 		p.pattern = rest
 	case p.Kind == ChoiceParameter && rest != "":
 		p.Choices = strings.Fields(rest)
-	case p.Kind == quotedChoices && level >= quotedChoicesLevel && quotedChoice.MatchString(rest):
+	case p.Kind == quotedChoices && level >= validate.ReleaseA3110a68 && quotedChoice.MatchString(rest):
 		p.Kind = ChoiceParameter
 		for _, m := range quotedChoice.FindAllStringSubmatch(rest, -1) {
 			p.Choices = append(p.Choices, strings.ReplaceAll(m[1], `""`, `"`))
@@ -111,7 +108,7 @@ func parseParameter(name, text string, level validate.FeatureLevel) (p Parameter
 func (s *Spec) ParametersOf() (list []Parameter) {
 	var budget patternBudget
 	for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
-		if p, wrong := parseParameter(name, s.Parameters[name], quotedChoicesLevel); wrong == "" {
+		if p, wrong := parseParameter(name, s.Parameters[name], validate.ReleaseA3110a68); wrong == "" {
 			if p.pattern != "" {
 				p.unusable = budget.admit(&p)
 			}
@@ -124,7 +121,7 @@ func (s *Spec) ParametersOf() (list []Parameter) {
 // HasParameter reports whether a parameter is of this kind.
 func (s *Spec) HasParameter(kind ParameterKind) bool {
 	for name, text := range s.Parameters {
-		if p, _ := parseParameter(name, text, quotedChoicesLevel); p.Kind == kind {
+		if p, _ := parseParameter(name, text, validate.ReleaseA3110a68); p.Kind == kind {
 			return true
 		}
 	}
@@ -168,7 +165,8 @@ func parametersField() Value {
 		}
 		for _, name := range slices.Sorted(maps.Keys(s.Parameters)) {
 			p, wrong := parseParameter(name, s.Parameters[name], f.Level)
-			if p.pattern != "" && f.Level < boundedParsing {
+			// From level 5, commands leave patterns to Spec.CheckPatterns.
+			if p.pattern != "" && f.Level < validate.Level5 {
 				_, wrong = p.parsePattern()
 			}
 			if wrong != "" {

@@ -7,12 +7,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/validate"
 )
-
-// boundedParsing is the feature level from which commands leave parameter patterns to Spec.CheckPatterns, and measure
-// the nesting of an environment correctly.
-const boundedParsing validate.FeatureLevel = 5
 
 // Limits of all parameter patterns of a container together.
 const (

@@ -10,9 +10,6 @@ import (
 	"kiosc/cluster/validate"
 )
 
-// RegistryLogins is the feature level from which containers can have their own registry login.
-const RegistryLogins validate.FeatureLevel = 6
-
 // Limits of a registry login.
 const (
 	MaxRegistryUser     = 255

@@ -219,10 +219,10 @@ func (s *Spec) Level() (level validate.FeatureLevel) {
 		level = 4
 	}
 	if s.hasQuotedChoices() {
-		level = quotedChoicesLevel
+		level = validate.ReleaseA3110a68
 	}
 	if s.InactivityDays > MaxInactivity {
-		level = max(level, anyInactivity)
+		level = max(level, validate.ReleaseA3110a68)
 	}
 	for _, field := range Fields {
 		if field.Since > level && field.Value.Text(s) != field.Value.Text(new(Spec)) {

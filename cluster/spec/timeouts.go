@@ -10,13 +10,10 @@ import (
 	"kiosc/cluster/validate"
 )
 
-// anyInactivity is the feature level from which a threshold can exceed MaxInactivity.
-const anyInactivity validate.FeatureLevel = 6
-
 // InactivityLimit returns the highest threshold that can be stored, in days. Like the original Kiosc, it allows values
 // such as 9999, which stand for "as long as possible".
 func InactivityLimit(level validate.FeatureLevel) int {
-	if level < anyInactivity {
+	if level < validate.ReleaseA3110a68 {
 		return MaxInactivity
 	}
 	return math.MaxInt32

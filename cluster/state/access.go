@@ -8,7 +8,6 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/spec"
 )
 
 var bucketAccesses = bucket("accesses") // container id, user name → when the user last used the app
@@ -64,9 +63,9 @@ func (c *AppsAccessed) needs() (level FeatureLevel) {
 		case a.Address != "":
 			return Level7
 		case a.From != "":
-			level = ReplicaFailover
+			level = ReleaseA3110a68
 		case a.Instance != "":
-			level = max(level, spec.OwnInstances)
+			level = max(level, Release090)
 		}
 	}
 	return level
@@ -89,7 +88,7 @@ func (tx *Tx) noteReplica(a Access, cont *Container) error {
 	if last, _, err := get[seat](tx, bucketSeats, at); err != nil || last.Instance == one.ID {
 		return err
 	}
-	if tx.FeatureLevel() >= ReplicaFailover {
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		// Accesses are reported up to minutes late, and must not take a user back to a former replica.
 		if last, ok, err := tx.InstanceOf(cont.ID, user); err != nil || ok && last.takesRequests() && last.ID != a.From {
 			return err

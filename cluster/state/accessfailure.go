@@ -48,12 +48,9 @@ type AccessesFailed struct {
 	Failures []FailedAccess
 }
 
-// RefusalsExplained is the feature level from which on an AppRefused may have a cause.
-const RefusalsExplained FeatureLevel = 3
-
 func (c *AccessesFailed) needs() FeatureLevel {
 	if slices.ContainsFunc(c.Failures, func(f FailedAccess) bool { return f.Reason == AppRefused && f.Cause != "" }) {
-		return RefusalsExplained
+		return Level3
 	}
 	if slices.ContainsFunc(c.Failures, func(f FailedAccess) bool {
 		return f.Reason == AppLimited || f.Reason == AppMisrouted

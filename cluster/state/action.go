@@ -39,7 +39,7 @@ type ActionRequested struct {
 
 func (c *ActionRequested) needs() FeatureLevel {
 	if c.NewImage {
-		return exactImages
+		return Level3
 	}
 	return 0
 }
@@ -147,7 +147,7 @@ func endAction(tx *Tx, t target, outcome EventStatus, at time.Time) error {
 	e := t.Event(eventID("end", s.ActionEvent), "container_task",
 		msg.New("%s container {container} %s", msg.Enum(s.Action), tx.storedText(actionEnds[outcome])), at)
 	e.User, e.Status, e.Of = s.ActionUser, outcome, s.ActionEvent
-	if tx.FeatureLevel() >= failureDetails {
+	if tx.FeatureLevel() >= Level3 {
 		s.DoneEvent = s.ActionEvent
 	}
 	s.ActionEvent = ""

@@ -9,11 +9,6 @@ import (
 	"kiosc/cluster/store"
 )
 
-// checkedEntries is the feature level from which every leader calls Check before it appends a command. Below it, a
-// poison entry is rejected like any invalid command; no release could apply one, so no manager's state contains it.
-// From this level on it can only be damage to one manager's log, and rejecting it would make that manager diverge.
-const checkedEntries FeatureLevel = 5
-
 // Entry is one command with its position in the Raft log.
 type Entry struct {
 	Index   uint64
@@ -84,7 +79,10 @@ func (e *Entry) apply(tx *Tx) (_ Result, failure error) {
 	switch {
 	case err == nil, errors.As(err, new(*fault.Error)):
 		return Result{Value: value, Err: err}, nil
-	case errors.Is(err, store.ErrUnstorable), errors.Is(err, errPoison) && tx.FeatureLevel() < checkedEntries:
+	// Below level 5, a leader may have appended a poison entry, which no release could apply. From level 5, every
+	// leader calls Check first, so the entry is damage to this manager's log, and rejecting it would make the manager
+	// diverge.
+	case errors.Is(err, store.ErrUnstorable), errors.Is(err, errPoison) && tx.FeatureLevel() < Level5:
 		return Result{Err: unstorable(err)}, nil
 	}
 	return Result{}, &EntryError{Index: e.Index, Err: err}

@@ -17,7 +17,7 @@ const failureNotices = 24 * time.Hour
 // noticeFailure gives notice of a container that should run, doesn't, and is not started again. Of one whose instances
 // fail, one notice a day is enough.
 func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
-	if tx.FeatureLevel() < Notices || in.Trial || !slices.Contains(startLike, in.Status.Action) {
+	if tx.FeatureLevel() < Release090 || in.Trial || !slices.Contains(startLike, in.Status.Action) {
 		return nil
 	}
 	if checked, err := in.onTrial(tx); err != nil || checked {
@@ -34,7 +34,7 @@ func (in *Instance) noticeFailure(tx *Tx, at time.Time) error {
 	}
 	n := in.notice(NoticeAppFailed, msg.Stored(in.Status.Reason, in.Status.ReasonMsg), at)
 	n.Retries = in.Status.Retries
-	if in.Spec.SeatsPerInstance() > 0 && tx.FeatureLevel() >= Reclaiming {
+	if in.Spec.SeatsPerInstance() > 0 && tx.FeatureLevel() >= ReleaseA3110a68 {
 		user, err := tx.VisitorOf(in)
 		if err != nil {
 			return err

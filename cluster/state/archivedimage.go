@@ -13,9 +13,6 @@ import (
 	"kiosc/cluster/spec"
 )
 
-// ImageArchive is the feature level from which images can be archived and pushed.
-const ImageArchive FeatureLevel = 6
-
 var (
 	bucketArchivedImages = bucket("archived_images") // project id, manifest digest → ArchivedImage
 	bucketImageTags      = bucket("image_tags")      // project id, full name → ImageTag

@@ -7,10 +7,6 @@ import (
 	"kiosc/cluster/msg"
 )
 
-// DirectoryBindings is the feature level from which LDAP users are bound to the permanent ID of their directory entry.
-// An entry is bound to at most one user, and only an administrator moves a user to another entry.
-const DirectoryBindings FeatureLevel = 5
-
 var (
 	bucketBindings  = bucket("directory_ids")       // User.DirectoryID → user id
 	bucketDecisions = bucket("directory_decisions") // user id → 1
@@ -177,7 +173,7 @@ func (tx *Tx) DecisionsNeeded() (n int) {
 // needs is the feature level of the newest field that is set.
 func (u *User) needs() FeatureLevel {
 	if u != nil && (u.DirectoryID != "" || u.Retired || u.FormerName != "" || u.UpstreamID != "") {
-		return DirectoryBindings
+		return Level5
 	}
 	return 0
 }
@@ -199,7 +195,7 @@ func (c *Imported) needs() (level FeatureLevel) {
 	for i := range c.Containers {
 		settings = max(settings, c.Containers[i].Spec.Level())
 	}
-	if settings >= Revisions { // the levels of released fields are frozen for this command
+	if settings >= ReleaseA3110a68 { // the levels of released fields are frozen for this command
 		level = max(level, settings)
 	}
 	return level

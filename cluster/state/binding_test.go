@@ -19,7 +19,7 @@ func entryLogin(name, entry string) *state.IdentityTaken {
 func TestRename_MovesSeatsAndAccesses(t *testing.T) {
 	f := newFixture(t)
 	f.visited(nil)
-	f.must(&state.FeatureLevelReached{Level: state.DirectoryBindings})
+	f.must(&state.FeatureLevelReached{Level: state.Level5})
 	f.must(entryLogin("meier", "e1"))
 	f.must(&state.InstanceWanted{Container: "c1", ID: "i1", User: "of e1", UserName: "meier", Time: t0})
 	f.must(&state.AppsAccessed{Accesses: []state.Access{{Container: "c1", User: "meier", First: t0, Last: t0}}})
@@ -40,7 +40,7 @@ func TestRename_MovesSeatsAndAccesses(t *testing.T) {
 
 func TestRename_PlaceholderIsValidAndUnused(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.DirectoryBindings})
+	f.must(&state.FeatureLevelReached{Level: state.Level5})
 	longest := strings.Repeat("ö", 145) + "@ACME"
 	f.must(entryLogin(longest, "e1"))
 	f.must(&state.UserRetired{User: "of e1"})
@@ -58,7 +58,7 @@ func TestIdentityTaken_NameAloneIsNotEnough(t *testing.T) {
 	f := newFixture(t)
 	f.must(entryLogin("unbound", ""))
 	f.must(&state.UserGone{ID: "of "})
-	f.must(&state.FeatureLevelReached{Level: state.DirectoryBindings})
+	f.must(&state.FeatureLevelReached{Level: state.Level5})
 	f.must(entryLogin("bound", "e1"))
 	f.refused(fault.Forbidden, entryLogin("unbound", "e2"))
 	f.refused(fault.Forbidden, entryLogin("bound", ""))
@@ -70,7 +70,7 @@ func TestIdentityTaken_NameAloneIsNotEnough(t *testing.T) {
 
 func TestBinding_NeedsItsFeatureLevel(t *testing.T) {
 	require.Zero(t, state.LevelOf(entryLogin("ana", "")))
-	require.Equal(t, state.DirectoryBindings, state.LevelOf(entryLogin("ana", "e1")))
-	require.Equal(t, state.DirectoryBindings,
+	require.Equal(t, state.Level5, state.LevelOf(entryLogin("ana", "e1")))
+	require.Equal(t, state.Level5,
 		state.LevelOf(&state.UpstreamTaken{Users: []state.UpstreamUser{{UpstreamID: "u"}}}))
 }

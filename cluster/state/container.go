@@ -15,7 +15,7 @@ var bucketTitles = bucket("titles") // Container.titleKey → container id
 // container. It runs as one primary instance, or as a pool of replicas, per-user instances or instances with seats.
 type Container struct {
 	ID, Project string
-	// Revision is the number of the current revision, or 0 below feature level Revisions.
+	// Revision is the number of the current revision, or 0 below feature level 6.
 	Revision uint64
 	// Spec is loaded from the revision. Its title is unique in the project.
 	Spec spec.Spec `cbor:"-"`
@@ -63,7 +63,7 @@ type ContainerCreated struct {
 
 func (c *ContainerCreated) needs() FeatureLevel {
 	if c.Deploy {
-		return max(Revisions, c.Container.Spec.Level())
+		return max(ReleaseA3110a68, c.Container.Spec.Level())
 	}
 	return c.Container.Spec.Level()
 }
@@ -109,7 +109,7 @@ func (c *ContainerCreated) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	err = errors.Join(cont.addRevision(tx, Revision{User: c.User, Via: c.Via, Time: cont.ModifiedAt}), cont.insert(tx))
-	if err == nil && c.Deploy && tx.FeatureLevel() >= Revisions {
+	if err == nil && c.Deploy && tx.FeatureLevel() >= ReleaseA3110a68 {
 		cont.Deployment = Deployment{Number: 1, User: c.User, At: cont.CreatedAt}
 		err = cont.beginTrial(tx, &cont.Spec, c.User, cont.CreatedAt)
 	}

@@ -35,7 +35,7 @@ type ContainerUpdated struct {
 
 func (c *ContainerUpdated) needs() FeatureLevel {
 	if c.Restores != 0 || c.Deploy {
-		return max(Revisions, c.Spec.Level())
+		return max(ReleaseA3110a68, c.Spec.Level())
 	}
 	return c.Spec.Level()
 }
@@ -57,7 +57,7 @@ func (c *ContainerUpdated) apply(tx *Tx) (any, error) {
 	if cont.ModifiedAt = c.Time; !c.Time.After(c.Seen) {
 		cont.ModifiedAt = c.Seen.Add(1) // clocks differ between managers, and Seen must identify one update
 	}
-	if c.Deploy && tx.FeatureLevel() >= Revisions || before.Deployment.Trying() {
+	if c.Deploy && tx.FeatureLevel() >= ReleaseA3110a68 || before.Deployment.Trying() {
 		cont.Status.Pinned = pinned
 		cont.rememberTitle(tx, before.Spec.Title)
 		return c.deploy(tx, &before, &cont)
@@ -135,7 +135,8 @@ func (c *ContainerUpdated) pinnedImage(tx *Tx, before *Container) (pinned UsedIm
 // restarts reports whether the update replaces the Docker containers.
 func (c *ContainerUpdated) restarts(tx *Tx, before *Container, pinned UsedImage) bool {
 	if c.Restores == 0 {
-		return before.Status.Active() && (tx.FeatureLevel() < liveUpdates || c.needsRestart(before))
+		// Below level 3, every update restarts an active container.
+		return before.Status.Active() && (tx.FeatureLevel() < Level3 || c.needsRestart(before))
 	}
 	// A rollback is also the remedy for an update that has failed or hangs.
 	if before.Status.Expected() == Running && (before.Status.Differs() || before.Status.Pending() || before.Status.RestartFailed()) {

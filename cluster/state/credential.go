@@ -9,7 +9,6 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/validate"
 )
 
@@ -45,12 +44,9 @@ type SessionOpened struct {
 	Session Session
 }
 
-// ProviderSessions is the feature level from which sessions record their session at the OpenID provider.
-const ProviderSessions FeatureLevel = 6
-
 func (c *SessionOpened) needs() FeatureLevel {
 	if len(c.Session.ProviderSession) > 0 {
-		return ProviderSessions
+		return ReleaseA3110a68
 	}
 	return 0
 }
@@ -102,7 +98,7 @@ func (c *SessionClosed) needs() FeatureLevel {
 	if c.At.IsZero() {
 		return 0
 	}
-	return spec.OwnInstances
+	return Release090
 }
 
 func (c *SessionClosed) apply(tx *Tx) (any, error) {
@@ -124,14 +120,11 @@ type SessionsClosed struct {
 	At time.Time `cbor:",omitzero"`
 }
 
-// TimedLogouts is the feature level from which SessionsClosed can have a time.
-const TimedLogouts FeatureLevel = 6
-
 func (c *SessionsClosed) needs() FeatureLevel {
 	if c.At.IsZero() {
 		return 0
 	}
-	return TimedLogouts
+	return ReleaseA3110a68
 }
 
 func (c *SessionsClosed) apply(tx *Tx) (any, error) {

@@ -340,7 +340,8 @@ func (tx *Tx) CheckData(project string, s *spec.Spec) error {
 // checkDataAtStart checks the data mounts and volumes of a container that was defined before.
 func (tx *Tx) checkDataAtStart(project string, s *spec.Spec, visitor string) error {
 	err := tx.CheckData(project, s)
-	if err == nil && tx.FeatureLevel() >= VolumeReports {
+	// Earlier levels do not check who owns the volumes.
+	if err == nil && tx.FeatureLevel() >= Level5 {
 		err = tx.Volumes().CheckMounts(project, s.Volumes, visitor)
 	}
 	var refused *fault.Error

@@ -7,9 +7,6 @@ import (
 	"kiosc/cluster/msg"
 )
 
-// DiskLimits is the feature level from which volumes and writable layers are measured and limited.
-const DiskLimits FeatureLevel = 6
-
 // SizeLimit is the administrators' rule for each volume, or for each writable layer, in bytes. 0 is unset.
 type SizeLimit struct {
 	// Default applies unless a container sets a limit. Max overrides both.

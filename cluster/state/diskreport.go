@@ -60,7 +60,7 @@ func (c *SizesMeasured) apply(tx *Tx) (any, error) {
 	if len(c.Samples) > MaxSizeSamples {
 		return nil, fault.New(fault.Invalid, "The report lists too many volumes.")
 	}
-	if tx.FeatureLevel() < DiskLimits {
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		return nil, nil
 	}
 	volumes := tx.Volumes()

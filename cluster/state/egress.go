@@ -9,9 +9,6 @@ import (
 	"kiosc/cluster/store"
 )
 
-// EgressPolicies is the feature level of egress policies and host protection.
-const EgressPolicies FeatureLevel = 6
-
 var (
 	bucketEgress    = bucket("egress") // project id → ProjectEgress
 	metaSiteNetwork = []byte("network")

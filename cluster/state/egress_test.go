@@ -13,7 +13,7 @@ import (
 
 func newEgressFixture(t *testing.T) *fixture {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.EgressPolicies})
+	f.must(&state.FeatureLevelReached{Level: state.ReleaseA3110a68})
 	return f
 }
 

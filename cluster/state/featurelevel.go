@@ -22,8 +22,16 @@ type FeatureLevel = validate.FeatureLevel
 // KnownLevel is the highest feature level that this kiosc knows. Level 0 is that of managers that tell of none.
 const KnownLevel = Level7
 
-// Level7 gates everything that was added after release a3110a68.
-const Level7 FeatureLevel = 7
+// The feature levels; see package validate. Gates in this package are permanent, because old logs must replay. For
+// other gates, see docs/stored-format.md.
+const (
+	Level2          = validate.Level2
+	Level3          = validate.Level3
+	Release090      = validate.Release090
+	Level5          = validate.Level5
+	ReleaseA3110a68 = validate.ReleaseA3110a68
+	Level7          = validate.Level7
+)
 
 // later is a command that may hold values which came after the command itself.
 type later interface {
@@ -60,7 +68,8 @@ func (c *FeatureLevelReached) apply(tx *Tx) (any, error) {
 		return nil, nil
 	}
 	before := tx.FeatureLevel()
-	if before < Revisions && c.Level >= Revisions {
+	reachesLevel6 := before < ReleaseA3110a68 && c.Level >= ReleaseA3110a68
+	if reachesLevel6 {
 		if err := tx.splitRecords(); err != nil {
 			return nil, err
 		}
@@ -68,7 +77,7 @@ func (c *FeatureLevelReached) apply(tx *Tx) (any, error) {
 	if err := tx.putRaw(store.Meta, metaLevel, binary.BigEndian.AppendUint16(nil, uint16(c.Level))); err != nil {
 		return nil, err
 	}
-	if before < userIndexes && c.Level >= userIndexes {
+	if reachesLevel6 {
 		if err := errors.Join(tx.buildUserIndexes(), tx.countUserWrite()); err != nil {
 			return nil, err
 		}

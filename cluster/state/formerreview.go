@@ -7,15 +7,12 @@ import (
 
 var bucketFormerReviews = bucket("former_reviews") // container id → latest expiry of a removed review link
 
-// formerReviews is the feature level from which a review is remembered after its link is removed.
-const formerReviews FeatureLevel = 6
-
 // ReviewMemory is how long after a review link's expiry its visitors still get anonymous pages.
 const ReviewMemory = 30 * 24 * time.Hour
 
 // rememberReview outlives the link and its container, because a reviewer's bookmark does.
 func (l *Link) rememberReview(tx *Tx) error {
-	if !l.Review || tx.FeatureLevel() < formerReviews {
+	if !l.Review || tx.FeatureLevel() < ReleaseA3110a68 {
 		return nil
 	}
 	until, stale := l.ExpiresAt, [][]byte(nil)

@@ -2,14 +2,11 @@ package state
 
 import "slices"
 
-// formerTitles is the feature level from which containers remember their earlier titles.
-const formerTitles FeatureLevel = 6
-
 const maxFormerTitles = 10
 
 // rememberTitle keeps the title that a rename replaces, so that URLs with that title still find the app.
 func (c *Container) rememberTitle(tx *Tx, before string) {
-	if before == c.Spec.Title || tx.FeatureLevel() < formerTitles {
+	if before == c.Spec.Title || tx.FeatureLevel() < ReleaseA3110a68 {
 		return
 	}
 	others := slices.DeleteFunc(slices.Clone(c.FormerTitles),

@@ -38,7 +38,7 @@ type IdentityTaken struct {
 
 func (c *IdentityTaken) needs() FeatureLevel {
 	if c.Outside.DirectoryID != "" {
-		return DirectoryBindings
+		return Level5
 	}
 	return 0
 }

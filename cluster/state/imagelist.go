@@ -70,7 +70,7 @@ func (tx *Tx) ImageAllowList() (patterns []string, err error) {
 
 // ImageAllowed tells whether the site allows an image, as Spec.Image gives it.
 func (tx *Tx) ImageAllowed(image string) (bool, error) {
-	if tx.FeatureLevel() >= ImageArchive && RegistryOf(image) == reservedRegistry {
+	if tx.FeatureLevel() >= ReleaseA3110a68 && RegistryOf(image) == reservedRegistry {
 		return image == spec.StaticImage, nil // it is part of Kiosc
 	}
 	patterns, err := tx.ImageAllowList()

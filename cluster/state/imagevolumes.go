@@ -17,7 +17,7 @@ type ImageVolumes struct {
 
 // noteImageVolumes stores the paths with the container, because they must outlive the instances of a pool.
 func (in *Instance) noteImageVolumes(tx *Tx, r *ContainerReported) error {
-	if r.ImageVolumes == nil || r.Kept || tx.FeatureLevel() < Revisions {
+	if r.ImageVolumes == nil || r.Kept || tx.FeatureLevel() < ReleaseA3110a68 {
 		return nil
 	}
 	c, ok, err := tx.Container(in.Container)

@@ -8,9 +8,6 @@ import (
 	"kiosc/cluster/store"
 )
 
-// Imports is the feature level from which on users and all else can move in from an original Kiosc.
-const Imports FeatureLevel = 4
-
 var (
 	bucketMovedIn = bucket("moved_in") // kind, id → ImportCursor for what comes in parts, else nothing
 	metaMovedFrom = []byte("moved_from")

@@ -241,7 +241,7 @@ func (r *importRun) container(in *FlatContainer) error {
 	if err := tx.checkSecrets(c.Secrets); err != nil {
 		return err
 	}
-	if tx.FeatureLevel() >= Revisions {
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		err = c.addRevision(tx, c.firstRevision())
 	}
 	return errors.Join(err, c.insert(tx))

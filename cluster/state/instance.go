@@ -11,7 +11,7 @@ import (
 // Instance is the unit that Kiosc schedules: one Docker container that runs a revision on a host.
 type Instance struct {
 	ID, Container, Project string
-	// Revision is the number of the revision that the instance runs, or 0 below feature level Revisions.
+	// Revision is the number of the revision that the instance runs, or 0 below feature level 6.
 	Revision uint64
 	// Spec is loaded from the revision, except for Volumes. Those are the volumes that this instance mounts, with
 	// spec.UserPlaceholder replaced.

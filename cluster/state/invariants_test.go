@@ -131,7 +131,7 @@ func (in invariants) containers() {
 	for _, c := range recordsOf[FlatContainer](in, in.tx, bucketFlatInstances) {
 		require.Empty(in, c.Secrets, "key rotation would miss the secrets of an instance")
 	}
-	if in.tx.FeatureLevel() >= Revisions {
+	if in.tx.FeatureLevel() >= ReleaseA3110a68 {
 		in.separateRecords(containers, all)
 	}
 	for _, s := range recordsOf[seat](in, in.tx, bucketSeats) {

@@ -30,9 +30,6 @@ type Invite struct {
 	SignUp bool `cbor:",omitempty"`
 }
 
-// SignUpInvites is the feature level that Invite.SignUp needs.
-const SignUpInvites FeatureLevel = 6
-
 // Limits of invites.
 const (
 	maxInvites       = 500 // open ones of a project
@@ -50,7 +47,7 @@ func (c *InviteCreated) needs() FeatureLevel { return c.Invite.needs() }
 
 func (i *Invite) needs() FeatureLevel {
 	if i.SignUp {
-		return SignUpInvites
+		return ReleaseA3110a68
 	}
 	return 0
 }
@@ -73,7 +70,8 @@ func (c *InviteCreated) apply(tx *Tx) (any, error) {
 	case c.Invite.Role == Finder && p.Type != TypeCategory:
 		f.Add("role", "The finder role applies only to categories.")
 	}
-	if f.Level >= checksInvited {
+	// Earlier levels also store invitations that are unnecessary or cannot be accepted.
+	if f.Level >= Level3 {
 		if err := c.checkInvited(tx, f, others); err != nil {
 			return nil, err
 		}
@@ -95,10 +93,6 @@ func (c *InviteCreated) apply(tx *Tx) (any, error) {
 	return nil, errors.Join(tx.put(bucketInvites, key(p.ID, c.Invite.ID), c.Invite),
 		tx.putRaw(bucketInviteHashes, c.Invite.Hash, key(p.ID, c.Invite.ID)))
 }
-
-// checksInvited is the feature level from which on an invite is refused that could not be accepted, or that nobody
-// needs.
-const checksInvited FeatureLevel = 3
 
 func (c *InviteCreated) checkInvited(tx *Tx, f validate.Result, others []Invite) error {
 	invited := 0

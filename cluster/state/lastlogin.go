@@ -4,12 +4,9 @@ import "time"
 
 var bucketLastLogins = bucket("last_logins") // user id → time; zero if the user has never logged in
 
-// LastLogins is the feature level from which the state records each user's last login.
-const LastLogins FeatureLevel = 6
-
 // setLastLogin is part of the commands that create a user or a session, so it costs no Raft entry of its own.
 func (tx *Tx) setLastLogin(user string, at time.Time) error {
-	if tx.FeatureLevel() < LastLogins || tx.raw(bucketUsers, []byte(user)) == nil {
+	if tx.FeatureLevel() < ReleaseA3110a68 || tx.raw(bucketUsers, []byte(user)) == nil {
 		return nil
 	}
 	return tx.put(bucketLastLogins, []byte(user), at)

@@ -34,9 +34,9 @@ func TestLastLogin_IsRecordedFromItsFeatureLevel(t *testing.T) {
 		})
 		return at, known
 	}
-	f.must(&state.FeatureLevelReached{Level: state.LastLogins - 1})
+	f.must(&state.FeatureLevelReached{Level: state.ReleaseA3110a68 - 1})
 	logIn(t0)
-	f.must(&state.FeatureLevelReached{Level: state.LastLogins})
+	f.must(&state.FeatureLevelReached{Level: state.ReleaseA3110a68})
 	_, known := last("u1")
 	require.False(t, known)
 

@@ -15,7 +15,7 @@ var (
 )
 
 // layout maps containers, revisions and instances to records. Commands use the same types at every feature level, and
-// only the layout differs: see flatLayout for the levels below Revisions.
+// only the layout differs: see flatLayout for the levels below 6.
 type layout interface {
 	// containers and instances return the names of the buckets.
 	containers() []byte
@@ -37,7 +37,7 @@ type layout interface {
 }
 
 func (tx *Tx) layout() layout {
-	if tx.FeatureLevel() < Revisions {
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		return flatLayout{tx}
 	}
 	return separateLayout{tx}

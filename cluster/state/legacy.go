@@ -11,28 +11,12 @@ import (
 // The legacy files hold what only logs and states of earlier feature levels need. They are frozen: those logs must
 // replay to the same bytes as in the release that wrote them, including its faults.
 
-// The feature levels at which commands on containers changed their behavior.
-const (
-	// pendingPlacements rejects the placement of an instance whose action has completed.
-	pendingPlacements FeatureLevel = 2
-	// failureDetails records reasons and failed health checks, and allows stopping a failed container.
-	failureDetails FeatureLevel = 3
-	// exactImages records the image of a start, and uses it for later ones.
-	exactImages FeatureLevel = 3
-	// liveUpdates changes some settings without a restart.
-	liveUpdates FeatureLevel = 3
-	// settingsHistory keeps earlier settings, which become the first revisions.
-	settingsHistory FeatureLevel = 4
-	// formerInstances deletes the rest of a former pool with its container. Before, an instance could outlive that.
-	formerInstances FeatureLevel = 5
-)
-
 var (
 	bucketFlatContainers = bucket("containers") // container id → FlatContainer
 	bucketFlatInstances  = bucket("instances")  // id of an instance in a pool → FlatContainer
 )
 
-// flatLayout is the layout below feature level Revisions. Each record has its own copy of the settings.
+// flatLayout is the layout below feature level 6. Each record has its own copy of the settings.
 type flatLayout struct{ tx *Tx }
 
 func (flatLayout) containers() []byte { return bucketFlatContainers }
@@ -106,7 +90,8 @@ func (l flatLayout) putInstance(in *Instance) error {
 }
 
 func (l flatLayout) revise(c, before *Container, next Revision) (err error) {
-	if l.tx.FeatureLevel() < settingsHistory || len(next.NewSecrets) == 0 && len(c.Spec.Changed(&before.Spec)) == 0 {
+	// The history of settings, which provides the first revisions, begins at level 4.
+	if l.tx.FeatureLevel() < Release090 || len(next.NewSecrets) == 0 && len(c.Spec.Changed(&before.Spec)) == 0 {
 		return nil
 	}
 	if first := before.firstRevision(); l.tx.lastRevision(c.ID) == 0 {

@@ -11,8 +11,8 @@ import (
 // These are the highest feature levels that old backup commands accept, by the newest backup format that they read.
 // They verify the state, and discard a backup with a higher level.
 const (
-	Version1Level FeatureLevel = 4
-	Version2Level FeatureLevel = 6
+	Version1Level = Release090
+	Version2Level = ReleaseA3110a68
 )
 
 // restoreGuard is a node record that cannot be decoded. Verification does not read nodes, but a restore does, so an

@@ -19,7 +19,7 @@ func TestSplit_RandomLifeCycles_Whole(t *testing.T) {
 	for seed := range amount.Of(t, 60, 6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			l := randomLife{newFixture(t), rand.New(rand.NewPCG(uint64(seed), 0))}
-			l.must(&state.FeatureLevelReached{Level: state.FeatureLevel(seed) % state.Revisions})
+			l.must(&state.FeatureLevelReached{Level: state.FeatureLevel(seed) % state.ReleaseA3110a68})
 			l.run(100)
 			before := l.all()
 			l.must(&state.FeatureLevelReached{Level: state.KnownLevel})

@@ -7,7 +7,7 @@ import (
 	"kiosc/cluster/spec"
 )
 
-// FlatContainer is the released encoding of a container in the commands that create one. Below feature level Revisions
+// FlatContainer is the released encoding of a container in the commands that create one. Below feature level 6
 // it is also the stored record: of a container together with its primary instance, or of an instance in the pool of
 // the container Of. It is frozen. Container, Instance and Status document its fields.
 type FlatContainer struct {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// leaveAllIdle is leaveIdle below feature level Reclaiming. It also releases seats that nobody needs.
+// leaveAllIdle is leaveIdle below feature level 6. It also releases seats that nobody needs.
 func (tx *Tx) leaveAllIdle(instance *Instance, at time.Time) error {
 	var wrong error
 	err := tx.leaveSeats(instance.Container, func(s seat) bool {

@@ -11,7 +11,7 @@ import (
 	"kiosc/cluster/spec"
 )
 
-// splitRecords migrates flatLayout to separateLayout, just before the cluster reaches feature level Revisions. IDs,
+// splitRecords migrates flatLayout to separateLayout, just before the cluster reaches feature level 6. IDs,
 // generations and placements stay the same, so Docker containers, logs and indexes remain valid.
 func (tx *Tx) splitRecords() error {
 	if err := errors.Join(tx.removeOrphanedInstances(), tx.completeVolumes()); err != nil {
@@ -26,7 +26,7 @@ func (tx *Tx) splitRecords() error {
 	return errors.Join(tx.clear(bucketFlatContainers, nil), tx.clear(bucketFlatInstances, nil))
 }
 
-// removeOrphanedInstances removes those of deleted containers; see formerInstances.
+// removeOrphanedInstances removes those of deleted containers, which could remain below level 5.
 func (tx *Tx) removeOrphanedInstances() error {
 	all, err := tx.indexedInstances(bucketFlatInstances, nil)
 	for _, in := range all {

@@ -36,7 +36,7 @@ func requireLosslessSplit(t *testing.T, from replica) {
 	}
 	upgraded := newReplica(t)
 	upgraded.restoreFrom(from)
-	require.NoError(t, upgraded.apply(mustEncode(t, &FeatureLevelReached{Level: Revisions}))[0].Err)
+	require.NoError(t, upgraded.apply(mustEncode(t, &FeatureLevelReached{Level: ReleaseA3110a68}))[0].Err)
 	require.Equal(t, read(from), read(upgraded))
 	upgraded.view(func(tx *Tx) { invariants{t, tx}.containers() })
 }
@@ -63,6 +63,6 @@ func BenchmarkSplitRecords(b *testing.B) {
 		r := newReplica(b)
 		r.restoreFrom(old)
 		b.StartTimer()
-		r.apply(mustEncode(b, &FeatureLevelReached{Level: Revisions}))
+		r.apply(mustEncode(b, &FeatureLevelReached{Level: ReleaseA3110a68}))
 	}
 }

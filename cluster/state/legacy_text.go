@@ -6,14 +6,11 @@ import (
 	"kiosc/cluster/msg"
 )
 
-// currentWording is the feature level from which Apply stores its texts as the code has them. Below it, Apply stores
-// the wording of the releases, because managers of all versions must write the same bytes.
-const currentWording FeatureLevel = 6
-
 // storedText returns a message that Apply is about to store, in the wording of the cluster's feature level. It must not
 // contain text from a command or a record, which older managers store unchanged.
 func (tx *Tx) storedText(text msg.Text) msg.Text {
-	if tx.FeatureLevel() >= currentWording {
+	// Below level 6, managers of all releases must store the same, released wording.
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		return text
 	}
 	return msg.Verbatim(text.Render(releasedEnglish{}))
@@ -21,7 +18,7 @@ func (tx *Tx) storedText(text msg.Text) msg.Text {
 
 // logText is storedText for a line of a container's log, which is never translated.
 func (tx *Tx) logText(format string, args ...any) string {
-	if tx.FeatureLevel() < currentWording {
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		return fmt.Sprintf(releasedEnglish{}.Key(format), args...)
 	}
 	return fmt.Sprintf(format, args...)

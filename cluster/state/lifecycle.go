@@ -34,10 +34,10 @@ type ActionScheduled struct {
 
 func (c *ActionScheduled) needs() FeatureLevel {
 	if c.Suspended {
-		return Suspending
+		return ReleaseA3110a68
 	}
 	if c.Silent {
-		return failureDetails
+		return Level3
 	}
 	return 0
 }
@@ -115,8 +115,9 @@ type RetriesGivenUp struct {
 
 func (c *RetriesGivenUp) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.layout().addressed(c.Container)
+	// Failed health checks count from level 3.
 	if err != nil || !ok || in.Status.Generation != c.Generation || in.Status.GivenUp == c.Generation ||
-		in.Status.Retries < in.Spec.MaxRetries || !in.Status.Differs() && !(tx.FeatureLevel() >= failureDetails && in.Hangs()) {
+		in.Status.Retries < in.Spec.MaxRetries || !in.Status.Differs() && !(tx.FeatureLevel() >= Level3 && in.Hangs()) {
 		return false, err
 	}
 	in.Status.GivenUp = c.Generation

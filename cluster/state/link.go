@@ -17,9 +17,6 @@ var (
 	bucketLinkHashes = bucket("link_hashes") // hash → key in links
 )
 
-// ShareLinks is the feature level from which on apps can be opened by links.
-const ShareLinks FeatureLevel = 4
-
 // Link lets whoever has it open one app without an account, and nothing else. It goes with its container.
 type Link struct {
 	ID        string

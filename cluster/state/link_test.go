@@ -147,7 +147,7 @@ func TestLinkVisitors_HaveNamesOfTheirOwn(t *testing.T) {
 // TestLinkVisitors_StayWithAReplica has one who came by a link, and whose name is no user's.
 func TestLinkVisitors_StayWithAReplica(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.ShareLinks})
+	f.must(&state.FeatureLevelReached{Level: state.Release090})
 	c := container("c1")
 	c.Replicas = 2
 	f.must(&state.ContainerCreated{Container: c})
@@ -185,7 +185,7 @@ func TestLinkRevoked_EndsInstances(t *testing.T) {
 
 func TestLinkRevoked_FreesSeats(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.ShareLinks})
+	f.must(&state.FeatureLevelReached{Level: state.Release090})
 	c := container("c1")
 	c.Instances, c.Seats, c.MaxInstances = spec.Seats, 1, 1
 	f.must(&state.ContainerCreated{Container: c})

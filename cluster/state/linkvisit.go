@@ -122,7 +122,7 @@ func (l *Link) makeRoom(tx *Tx, at time.Time) (place int, err error) {
 // countComputing counts a busy per-user instance as use, so that the link's next visitor does not terminate it.
 func (v *LinkVisit) countComputing(tx *Tx) error {
 	own, seated, err := tx.InstanceOf(v.Container, v.User())
-	if err != nil || !seated || own.Interchangeable() || tx.FeatureLevel() < Reclaiming {
+	if err != nil || !seated || own.Interchangeable() || tx.FeatureLevel() < ReleaseA3110a68 {
 		return err
 	}
 	busy, err := tx.LastBusy(own.ID)

@@ -310,7 +310,7 @@ func (c *NodeRemoved) apply(tx *Tx) (any, error) {
 			return nil, err
 		}
 	}
-	if err := n.revoke(tx, c.At); err != nil || tx.FeatureLevel() < VolumeReports {
+	if err := n.revoke(tx, c.At); err != nil || tx.FeatureLevel() < Level5 {
 		return n, err
 	}
 	return n, tx.settlePendingVolumes()

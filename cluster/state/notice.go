@@ -19,9 +19,6 @@ var (
 	bucketDropped = bucket("notices_left_out") // user id → how many were dropped before they were sent
 )
 
-// Notices is the feature level from which on there are notices.
-const Notices FeatureLevel = 4
-
 // TopicNotices wakes those who send notices.
 const TopicNotices = "notices"
 
@@ -71,7 +68,7 @@ type Notice struct {
 	Apps     []string  `cbor:",omitempty"`
 	MoreApps int       `cbor:",omitempty"`
 	Until    time.Time `cbor:",omitzero"`
-	// Volume is the volume that the notice is about, from feature level VolumeTransfers.
+	// Volume is the volume that the notice is about, from feature level 6.
 	Volume VolumeRef `cbor:",omitzero" json:"-"`
 	// Read says that the user has seen it.
 	Read bool
@@ -83,7 +80,7 @@ var metaNoticeNumber = []byte("notice_number")
 
 // notify gives a notice to users, and to the webhook.
 func (tx *Tx) notify(n Notice, users []string) error {
-	if tx.FeatureLevel() < Notices {
+	if tx.FeatureLevel() < Release090 {
 		return nil
 	}
 	n.ReasonMsg = tx.message(n.Reason, n.ReasonMsg)

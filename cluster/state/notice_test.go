@@ -191,10 +191,10 @@ func TestConcerns(t *testing.T) {
 // TestNotices_NeedAllManagers has a cluster in which some managers would not know of notices.
 func TestNotices_NeedAllManagers(t *testing.T) {
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: state.Notices - 1})
+	f.must(&state.FeatureLevelReached{Level: state.Release090 - 1})
 	f.must(&state.ContainerCreated{Container: container("c1")})
 	f.start("c1", "d1")
 	f.must(&state.NodeAvailabilitySet{Node: "n1", Availability: state.Draining, At: t0})
 	require.Empty(t, f.notices("u1"))
-	require.Equal(t, state.Notices, state.LevelOf(&state.MailsSet{}))
+	require.Equal(t, state.Release090, state.LevelOf(&state.MailsSet{}))
 }

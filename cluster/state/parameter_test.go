@@ -27,7 +27,7 @@ func TestParameters(t *testing.T) {
 		require.NotEmpty(t, p.Check(c.wrong), c.is)
 	}
 	f := newFixture(t)
-	f.must(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	f.must(&state.FeatureLevelReached{Level: state.Release090})
 	for name, is := range map[string]string{"K": "text", "a": "", "b": "text (", "c": "choice", "d": "number 10 1",
 		"e": "file x",
 		"f": "password"} {

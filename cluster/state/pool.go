@@ -30,7 +30,7 @@ func (c *Container) newInstance(tx *Tx, id, user string, at time.Time) Instance 
 		Status:    Status{State: Initial, Used: c.Status.Used, Pinned: c.Status.Pinned},
 	}
 	// After "Update image", instances resolve the name again until the first one has decided the image.
-	in.Status.NewImage = tx.FeatureLevel() >= Revisions && c.Status.NewImage && c.Status.Used.ID == "" && c.Status.Used.Name == c.Spec.Image()
+	in.Status.NewImage = tx.FeatureLevel() >= ReleaseA3110a68 && c.Status.NewImage && c.Status.Used.ID == "" && c.Status.Used.Name == c.Spec.Image()
 	in.Spec.Volumes = nil
 	for _, v := range c.Spec.Volumes {
 		v.Name = strings.ReplaceAll(v.Name, spec.UserPlaceholder, user)
@@ -72,7 +72,7 @@ func (c *Container) unplaced() bool { return false }
 // execute passes the container's action to its pool. A start or a restart replaces all instances.
 func (c *Container) execute(tx *Tx, newImage bool) error {
 	switch {
-	case newImage && tx.FeatureLevel() >= Revisions && c.Status.Used.Name == c.Spec.Image():
+	case newImage && tx.FeatureLevel() >= ReleaseA3110a68 && c.Status.Used.Name == c.Spec.Image():
 		c.Status.Used.ID = "" // the digest shows that there is a registry to pull from
 	case newImage || c.Spec.PullPolicy == spec.PullAlways:
 		c.Status.Used = UsedImage{}
@@ -89,7 +89,7 @@ func (c *Container) execute(tx *Tx, newImage bool) error {
 
 func (c *Container) discard(tx *Tx, user string, at time.Time) error {
 	if c.Status.deleting() {
-		if tx.FeatureLevel() < Revisions {
+		if tx.FeatureLevel() < ReleaseA3110a68 {
 			return nil
 		}
 		return c.endInstances(tx, user, at) // retries those whose removal has failed
@@ -136,7 +136,8 @@ func (c *Container) endInstances(tx *Tx, user string, at time.Time) error {
 
 // removeIfUnused removes a container that is being deleted once it has no instance any more.
 func (c *Container) removeIfUnused(tx *Tx, at time.Time) error {
-	if c.Primary != nil && tx.FeatureLevel() >= formerInstances {
+	// Below level 5, an instance of a former pool can outlive its container.
+	if c.Primary != nil && tx.FeatureLevel() >= Level5 {
 		return nil // its Docker host has yet to remove the primary instance
 	}
 	if tx.count(bucketPools, key(c.ID, ""), 1) > 0 {
@@ -147,7 +148,8 @@ func (c *Container) removeIfUnused(tx *Tx, at time.Time) error {
 
 // removeFormerInstances deletes what remains of a former pool. The hosts already have their orders.
 func (c *Container) removeFormerInstances(tx *Tx) error {
-	if tx.FeatureLevel() < formerInstances {
+	// Below level 5, they outlive the container; see removeOrphanedInstances.
+	if tx.FeatureLevel() < Level5 {
 		return nil
 	}
 	all, err := tx.PoolOf(c.ID)

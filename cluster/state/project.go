@@ -215,7 +215,7 @@ type ProjectChanged struct {
 
 func (c *ProjectChanged) needs() FeatureLevel {
 	if c.ContributorLinks != nil {
-		return ShareLinks
+		return Release090
 	}
 	return accessLevel(c.Access)
 }

@@ -10,9 +10,6 @@ import (
 	"kiosc/cluster/validate"
 )
 
-// publicLinks is the feature level from which a published version can have a public link.
-const publicLinks FeatureLevel = 6
-
 // publicUser begins the names of a public version's visitors. No label has a number sign.
 const publicUser = linkUser + "public#"
 
@@ -41,7 +38,7 @@ func (tx *Tx) PublicLink(container string) (l Link, ok bool, err error) {
 
 func (c *LinkCreated) needs() FeatureLevel {
 	if c.Link.Public {
-		return publicLinks
+		return ReleaseA3110a68
 	}
 	return 0
 }

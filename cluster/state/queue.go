@@ -47,7 +47,8 @@ func (tx *Tx) TurnOf(c *Container, user string, at time.Time) (Turn, error) {
 func (tx *Tx) TurnFor(c *Container, user string, values map[string]string, at time.Time) (Turn, error) {
 	mine, ahead, queueErr := tx.queueBefore(c.ID, user, at)
 	t := Turn{Ahead: len(ahead), Seen: mine.Seen}
-	if tx.FeatureLevel() < Reclaiming {
+	// The queue of earlier levels knows no parameter values.
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		_, taken, err := tx.seatsTaken(c.ID, at)
 		t.Free = taken+t.Ahead < c.Spec.InstanceLimit()*c.Spec.SeatsPerInstance()
 		return t, errors.Join(queueErr, err)
@@ -94,7 +95,7 @@ type InstanceAwaited struct {
 
 func (c *InstanceAwaited) needs() FeatureLevel {
 	if len(c.Values) > 0 {
-		return Reclaiming
+		return ReleaseA3110a68
 	}
 	return 0
 }
@@ -108,7 +109,7 @@ func (c *InstanceAwaited) apply(tx *Tx) (any, error) {
 		return nil, err
 	}
 	own, seated, err := tx.InstanceOf(of.ID, c.User)
-	if err != nil || tx.FeatureLevel() >= Reclaiming && seated && own.Live() && maps.Equal(own.Values, c.Values) {
+	if err != nil || tx.FeatureLevel() >= ReleaseA3110a68 && seated && own.Live() && maps.Equal(own.Values, c.Values) {
 		return nil, err // another tab has taken the seat meanwhile
 	}
 	at := key(of.ID, c.User)

@@ -64,10 +64,10 @@ type QuotaSet struct {
 
 func (c *QuotaSet) needs() FeatureLevel {
 	if c.Quota.ImageBytes != nil {
-		return ImageArchive
+		return ReleaseA3110a68
 	}
 	if c.Quota.Volume != (SizeLimit{}) || c.Quota.Layer != (SizeLimit{}) {
-		return DiskLimits
+		return ReleaseA3110a68
 	}
 	return 0
 }

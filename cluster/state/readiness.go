@@ -9,9 +9,6 @@ import (
 	"kiosc/cluster/msg"
 )
 
-// Readiness is the feature level from which instances record a ClosedPort.
-const Readiness FeatureLevel = 6
-
 // ClosedPort describes an app's port that has not accepted a connection yet. Older agents never report one, so their
 // apps are ready as soon as they run.
 type ClosedPort struct {

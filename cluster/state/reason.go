@@ -50,7 +50,7 @@ func lastError(lines []LogEntry) (text string) {
 
 // explain keeps why a container isn't what it should be. Managers from before feature level 3 know no reasons.
 func (in *Instance) explain(tx *Tx, reason msg.Text) {
-	if tx.FeatureLevel() >= failureDetails {
+	if tx.FeatureLevel() >= Level3 {
 		in.Status.Reason, in.Status.ReasonMsg = reason.String(), tx.message(reason.String(), reason)
 	}
 }

@@ -8,10 +8,6 @@ import (
 	"kiosc/cluster/msg"
 )
 
-// Reclaiming is the feature level from which the queue knows parameter values, and unused instances are removed for
-// users who wait.
-const Reclaiming FeatureLevel = 6
-
 // disuse is why an instance can be removed. A higher value means that less is lost.
 type disuse int
 
@@ -44,7 +40,7 @@ type Reclaim struct {
 // NextReclaim selects the unused instance whose removal loses the least, if a user can get no place otherwise. An idle
 // instance stays if connected reports open connections, which the state does not know.
 func (tx *Tx) NextReclaim(c *Container, at time.Time, connected func(instance string) bool) (r Reclaim, err error) {
-	if tx.FeatureLevel() < Reclaiming {
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		return r, nil
 	}
 	blockers, pending, err := tx.blockers(c, at)

@@ -8,10 +8,6 @@ import (
 	"kiosc/cluster/msg"
 )
 
-// ReplicaFailover is the feature level from which diverted users stay with their new replica, an update waits for each
-// replaced replica, and scaling down keeps replicas spread.
-const ReplicaFailover FeatureLevel = 6
-
 // replicas keeps a fixed number of instances for all visitors.
 type replicas struct{ pooled }
 
@@ -33,7 +29,8 @@ func (c replicas) units(tx *Tx) ([]Unit, error) {
 // stops the update while the others continue to serve.
 func (c replicas) plan(level FeatureLevel, pool []Instance) plan {
 	current, outdated, p := c.byRound(pool)
-	if level >= ReplicaFailover {
+	// From level 6, scaling down keeps the replicas spread over the hosts.
+	if level >= ReleaseA3110a68 {
 		sortRedundantFirst(current, nil)
 		sortRedundantFirst(outdated, current)
 	}
@@ -49,7 +46,8 @@ func (c replicas) plan(level FeatureLevel, pool []Instance) plan {
 		p.leave = append(slices.Clone(p.leave), current[:-missing]...)
 	case len(outdated) == 0:
 		p.start = missing
-	case level >= ReplicaFailover && len(current) > 0 && len(current)+len(outdated) >= c.Spec.Replicas &&
+	// From level 6, an update waits for each replaced replica.
+	case level >= ReleaseA3110a68 && len(current) > 0 && len(current)+len(outdated) >= c.Spec.Replicas &&
 		(surplus > 0 || slices.ContainsFunc(pool, func(in Instance) bool { return in.ending() && in.Status.State != Failed })):
 		// The replaced replica still uses resources. A round's first replica doesn't wait, so a rollback starts promptly.
 	case ready == len(current):

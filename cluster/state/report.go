@@ -53,14 +53,10 @@ type ContainerReported struct {
 
 func (c *ContainerReported) needs() FeatureLevel {
 	switch {
-	case c.Suspension != Suspension{}:
-		return Suspending
-	case c.ImageVolumes != nil:
-		return Revisions
-	case c.Closed != nil:
-		return Readiness
+	case c.Suspension != Suspension{} || c.ImageVolumes != nil || c.Closed != nil:
+		return ReleaseA3110a68
 	case c.OutOfMemory != nil || c.ImageDigest != "":
-		return max(failureDetails, exactImages)
+		return Level3
 	case c.Found || c.Kept:
 		return 1
 	}
@@ -91,7 +87,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		return nil, errors.Join(endAction(tx, &in, EventOK, c.Time), in.remove(tx), tx.reconcile(in.Container, c.Time))
 	}
 	in.ReportSeq = c.Seq
-	if c.Done && in.Status.Action == Stop && (c.State == Initial || c.State == Created) && tx.FeatureLevel() >= failureDetails {
+	if c.Done && in.Status.Action == Stop && (c.State == Initial || c.State == Created) && tx.FeatureLevel() >= Level3 {
 		c.State = Exited // it never ran, and is as stopped as any other
 	}
 	in.observe(tx, c, c.State)
@@ -118,7 +114,7 @@ func (c *ContainerReported) apply(tx *Tx) (any, error) {
 		if c.State == Failed || c.State == Dead || c.Kept {
 			status = EventFailed
 		}
-		if c.State == Failed || c.Kept && tx.FeatureLevel() >= Revisions {
+		if c.State == Failed || c.Kept && tx.FeatureLevel() >= ReleaseA3110a68 {
 			in.explain(tx, msg.Stored(lastError(c.Lines), c.ReasonMsg))
 		}
 		in.endDiskStop(tx)
@@ -144,7 +140,7 @@ func (c *ContainerReported) applyObserved(tx *Tx, in *Instance) error {
 	line := LogEntry{Time: c.Time, Level: Warning, Process: ProcessTask}
 	if c.Interrupted && next == Exited && in.wasRunning(c.Time) {
 		line.Text = tx.logText("The container exited because Docker or its host was restarted. Restarting it.")
-		if len(c.Lines) > 0 && tx.FeatureLevel() >= EgressPolicies { // the agent has stopped it, and says why
+		if len(c.Lines) > 0 && tx.FeatureLevel() >= ReleaseA3110a68 { // the agent has stopped it, and says why
 			line.Text = c.Lines[0].Text
 		}
 		in.again(c.Time)
@@ -202,7 +198,7 @@ func (c *ContainerReported) ended(early bool) msg.Text {
 // tellFailure tells the timeline of an app that has ended without anybody's wish. Where that was right after its start,
 // the start has failed. Managers from before feature level 3 tell nothing.
 func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
-	if tx.FeatureLevel() < failureDetails || in.Trial { // a deployment has its own event
+	if tx.FeatureLevel() < Level3 || in.Trial { // a deployment has its own event
 		return nil
 	}
 	e := in.Event(eventID("failed", in.ID, r.DockerID, r.Time.Format(time.RFC3339Nano)), "container_failed",
@@ -256,11 +252,11 @@ func (in *Instance) observe(tx *Tx, r *ContainerReported, next State) {
 	if in.Status.State != next {
 		in.Status.StatusAt = r.Time
 	}
-	if tx.FeatureLevel() >= Readiness {
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		in.Closed = in.closedAfter(r)
 	}
 	// The health of a process that has outlived a failed restart does not change that failure.
-	if tx.FeatureLevel() < Readiness || !in.continues(r) {
+	if tx.FeatureLevel() < ReleaseA3110a68 || !in.continues(r) {
 		in.Status.Reason, in.Status.ReasonMsg = "", ""
 	}
 	in.noteRunning(r, next)
@@ -289,7 +285,7 @@ func (in *Instance) noteRunning(r *ContainerReported, next State) {
 // noteSilence keeps since when the app doesn't answer.
 func (in *Instance) noteSilence(tx *Tx, r *ContainerReported) {
 	switch {
-	case !in.Status.Silent || tx.FeatureLevel() < failureDetails:
+	case !in.Status.Silent || tx.FeatureLevel() < Level3:
 		in.Status.SilentSince = time.Time{}
 	case in.Status.SilentSince.IsZero() || r.DockerID != in.DockerID:
 		in.Status.SilentSince = r.Time

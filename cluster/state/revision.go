@@ -15,9 +15,6 @@ import (
 
 var bucketRevisions = bucket("definitions") // container id, number (8 bytes) → Revision
 
-// Revisions is the feature level from which containers, revisions and instances are separate records.
-const Revisions FeatureLevel = 6
-
 // A container keeps its newest revisions within these limits, and any revision that one of its instances runs.
 const (
 	MaxRevisions     = 50
@@ -58,7 +55,7 @@ func (tx *Tx) RevisionsOf(c *Container) (list []Revision, err error) {
 		list = append(list, r)
 		return true
 	})
-	if len(list) == 0 { // possible only below feature level Revisions
+	if len(list) == 0 { // possible only below feature level 6
 		list = append(list, c.firstRevision())
 	}
 	slices.Reverse(list)
@@ -94,11 +91,12 @@ func sameSettings(a, b *spec.Spec) bool {
 
 // addRevision stores the container's Spec as its current revision. The caller saves the container.
 func (c *Container) addRevision(tx *Tx, next Revision) error {
-	if tx.FeatureLevel() < settingsHistory {
+	// Earlier levels keep no history of settings.
+	if tx.FeatureLevel() < Release090 {
 		return nil
 	}
 	next.Number, next.Spec = tx.lastRevision(c.ID)+1, c.Spec
-	if tx.FeatureLevel() >= Revisions {
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		c.Revision = next.Number
 	}
 	return errors.Join(next.save(tx, c.ID), c.pruneRevisions(tx))

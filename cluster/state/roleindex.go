@@ -11,13 +11,10 @@ var (
 	bucketPublicProjects = bucket("public_projects") // id of each project with PublicAccess → nothing
 )
 
-// userIndexes is the feature level from which a user's projects and volumes are indexed. Below it, queries scan.
-const userIndexes = Revisions
-
-// index adds a key to one of the indexes of level userIndexes, or removes it.
+// index adds a key to one of the indexes of level 6, or removes it.
 func (tx *Tx) index(bucket, key []byte, present bool) error {
 	switch {
-	case tx.FeatureLevel() < userIndexes:
+	case tx.FeatureLevel() < ReleaseA3110a68:
 		return nil
 	case present:
 		return tx.putRaw(bucket, key, nil)
@@ -25,7 +22,7 @@ func (tx *Tx) index(bucket, key []byte, present bool) error {
 	return tx.delete(bucket, key)
 }
 
-// buildUserIndexes fills the indexes when the cluster has reached level userIndexes.
+// buildUserIndexes fills the indexes when the cluster has reached level 6.
 func (tx *Tx) buildUserIndexes() error {
 	var roles [][]byte
 	for k := range tx.all(bucketRoles, nil) {
@@ -55,7 +52,8 @@ func (tx *Tx) suffixes(bucket, prefix []byte) (rest []string) {
 // An ID can occur twice.
 func (tx *Tx) placesOf(user string) []string {
 	ids := tx.suffixes(bucketGroupRolesOf, key(user, ""))
-	if tx.FeatureLevel() >= userIndexes {
+	// Earlier levels have no index, and scan.
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		return append(ids, tx.suffixes(bucketRolesOf, key(user, ""))...)
 	}
 	suffix := key("", user)
@@ -68,7 +66,8 @@ func (tx *Tx) placesOf(user string) []string {
 }
 
 func (tx *Tx) publicProjects() ([]string, error) {
-	if tx.FeatureLevel() >= userIndexes {
+	// Earlier levels have no index, and scan.
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		return tx.suffixes(bucketPublicProjects, nil), nil
 	}
 	return tx.scanPublicProjects()

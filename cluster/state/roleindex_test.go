@@ -13,7 +13,7 @@ import (
 
 // userIndexes compares the queries that start from a user with scans.
 func (in invariants) userIndexes() {
-	tx, built := in.tx, in.tx.FeatureLevel() >= userIndexes
+	tx, built := in.tx, in.tx.FeatureLevel() >= ReleaseA3110a68
 	projects := recordsOf[Project](in, tx, bucketProjects)
 	indexed(in, bucketRolesOf, recordsOf[RoleAssignment](in, tx, bucketRoles),
 		func(r RoleAssignment) []byte { return keyIf(built, r.User, r.Project) })

@@ -150,7 +150,7 @@ func (pooled) enter(*Tx) error { return nil }
 
 // leave removes failed instances, whose retries would otherwise run in the new mode.
 func (c pooled) leave(tx *Tx, user string, at time.Time) error {
-	if tx.FeatureLevel() < Revisions {
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		return nil
 	}
 	return c.endInstances(tx, user, at)

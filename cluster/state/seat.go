@@ -173,7 +173,8 @@ func (c *InstanceWanted) apply(tx *Tx) (any, error) {
 	}
 	own, there, err := tx.InstanceOf(c.Container, c.User)
 	same := c.Values == nil || maps.Equal(own.Values, c.Values)
-	exact := tx.FeatureLevel() >= Reclaiming
+	// From level 6, an instance that is being deleted is not revived.
+	exact := tx.FeatureLevel() >= ReleaseA3110a68
 	if err != nil || there && (same && own.Live() || exact && own.Status.deleting()) {
 		return own, err
 	}
@@ -231,7 +232,7 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 				"page.", c.MaxOwn)))
 		}
 	}
-	if tx.FeatureLevel() >= Reclaiming && len(c.Values) < len(of.Spec.Parameters) { // an update overtook the request
+	if tx.FeatureLevel() >= ReleaseA3110a68 && len(c.Values) < len(of.Spec.Parameters) { // an update overtook the request
 		return own, fault.New(fault.Conflict, "The app's parameters have changed. Open the app again.")
 	}
 	turn, err := tx.TurnFor(of, c.User, c.Values, c.Time)
@@ -316,7 +317,7 @@ func (c *Container) vacancy(tx *Tx, values map[string]string, at time.Time) (bes
 
 // leaveIdle makes room for one more user in an instance with so many seats, by releasing those idle for longest.
 func (tx *Tx) leaveIdle(in *Instance, capacity int, at time.Time) error {
-	if tx.FeatureLevel() < Reclaiming {
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		return tx.leaveAllIdle(in, at)
 	}
 	seats, err := tx.SeatsOf(in.Container)

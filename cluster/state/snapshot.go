@@ -16,9 +16,6 @@ var (
 	metaSnapshotAdoption       = []byte("snapshot_adoption")     // exists from a restore until the store is searched
 )
 
-// VolumeSnapshots is the feature level at which volumes have snapshots.
-const VolumeSnapshots FeatureLevel = 6
-
 // TopicSnapshots is touched when snapshots or their repositories change.
 const TopicSnapshots = "snapshots"
 

@@ -22,7 +22,7 @@ func (tx *Tx) noteUnadoptedDeletion(r VolumeRef, at time.Time) error {
 
 // awaitSnapshotAdoption has the leader compare the records with the store, after a restore or a reset of the store.
 func (tx *Tx) awaitSnapshotAdoption() error {
-	if tx.FeatureLevel() < VolumeSnapshots {
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		return nil
 	}
 	tx.touch(TopicSnapshots)

@@ -50,7 +50,7 @@ func (in *Instance) MayWrite() bool {
 
 // noteStop marks the volumes of an instance that has stopped, which may itself be gone before the leader looks.
 func (tx *Tx) noteStop(old, in *Instance) error {
-	if len(old.Spec.Volumes) == 0 || tx.FeatureLevel() < VolumeSnapshots || !old.MayWrite() {
+	if len(old.Spec.Volumes) == 0 || tx.FeatureLevel() < ReleaseA3110a68 || !old.MayWrite() {
 		return nil
 	}
 	for _, v := range old.Spec.Volumes {

@@ -123,7 +123,7 @@ func (tx *Tx) TemplateSummaries() ([]*TemplateSummary, error) {
 	})
 }
 
-// metaUserWrites counts changes to users from level userIndexes. Any user may list the others, which must not need a
+// metaUserWrites counts changes to users from level 6. Any user may list the others, which must not need a
 // scan.
 var metaUserWrites = []byte("user_writes")
 
@@ -132,7 +132,7 @@ func (tx *Tx) putUser(u User) error {
 }
 
 func (tx *Tx) countUserWrite() error {
-	if tx.FeatureLevel() < userIndexes {
+	if tx.FeatureLevel() < ReleaseA3110a68 {
 		return nil
 	}
 	return tx.putRaw(store.Meta, metaUserWrites, be64(tx.userWrites()+1))

@@ -7,9 +7,6 @@ import (
 	"time"
 )
 
-// Suspending is the feature level from which idle apps can be suspended.
-const Suspending FeatureLevel = 6
-
 // ShownSuspended is what users see of a suspended app.
 const ShownSuspended = "running (suspended)"
 

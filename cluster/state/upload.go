@@ -119,13 +119,10 @@ func chunkKey(content string, number uint32) []byte {
 	return binary.BigEndian.AppendUint32(append([]byte(content), 0), number)
 }
 
-// spacedChunks is the feature level from which spacers follow a large chunk.
-const spacedChunks FeatureLevel = 6
-
 // putChunk stores a chunk and its spacers, whose keys are the chunk's and one more byte.
 func (tx *Tx) putChunk(key, data []byte) error {
 	err := tx.putRaw(bucketFileChunks, key, data)
-	if len(data) < store.LargeValue || tx.FeatureLevel() < spacedChunks {
+	if len(data) < store.LargeValue || tx.FeatureLevel() < ReleaseA3110a68 {
 		return err
 	}
 	for i := byte(0); err == nil && i < store.Spacers; i++ {

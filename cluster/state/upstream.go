@@ -74,7 +74,7 @@ func (c *UpstreamTaken) needs() (level FeatureLevel) {
 		level = max(level, accessLevel(p.Access))
 	}
 	if slices.ContainsFunc(c.Users, func(u UpstreamUser) bool { return u.UpstreamID != "" }) {
-		level = max(level, DirectoryBindings)
+		level = max(level, Level5)
 	}
 	return level
 }

@@ -51,7 +51,7 @@ func (in *Instance) PullsNew() bool {
 // mayMoveImage lets a user's start resolve the image name again, if the user or the pull policy asks for that. Only the
 // user releases a pinned image.
 func (s *Status) mayMoveImage(tx *Tx, policy spec.PullPolicy, requested bool) {
-	s.NewImage = tx.FeatureLevel() >= exactImages && s.Starting() && (requested || policy == spec.PullAlways)
+	s.NewImage = tx.FeatureLevel() >= Level3 && s.Starting() && (requested || policy == spec.PullAlways)
 	if s.NewImage && requested {
 		s.Pinned = UsedImage{}
 	}
@@ -60,7 +60,8 @@ func (s *Status) mayMoveImage(tx *Tx, policy spec.PullPolicy, requested bool) {
 // noteImage keeps the image of a start that is over, and tells the log and the timeline if it isn't that of the last
 // one. After a start that has failed without an app that goes on, the next try may still take a new one.
 func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
-	if tx.FeatureLevel() < exactImages || in.Status.Action != Start && in.Status.Action != Restart || r.State == Failed {
+	// Images are recorded from level 3.
+	if tx.FeatureLevel() < Level3 || in.Status.Action != Start && in.Status.Action != Restart || r.State == Failed {
 		return nil
 	}
 	ordered, exact := in.ExactImage()
@@ -70,7 +71,7 @@ func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
 	}
 	before := in.Status.Used
 	in.Status.Used = UsedImage{Name: in.Spec.Image(), ID: r.ImageID, Digest: r.ImageDigest}
-	if tx.FeatureLevel() >= Revisions && exact && ordered.ID == r.ImageID {
+	if tx.FeatureLevel() >= ReleaseA3110a68 && exact && ordered.ID == r.ImageID {
 		// With the containerd store, older agents report no digest once the tag has moved.
 		in.Status.Used.Digest = cmp.Or(r.ImageDigest, ordered.Digest)
 	}

@@ -173,8 +173,8 @@ func TestUsedImage_ReportWithoutDigest(t *testing.T) {
 		update bool
 		want   string
 	}{
-		{state.Revisions, false, "sha256:a"},
-		{state.Revisions, true, ""},
+		{state.ReleaseA3110a68, false, "sha256:a"},
+		{state.ReleaseA3110a68, true, ""},
 		{5, false, ""},
 	} {
 		l := newImageLife(t, spec.PullMissing)

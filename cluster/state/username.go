@@ -19,11 +19,9 @@ import (
 
 var (
 	bucketUserNames = bucket("user_names") // user name → user id
-	// bucketUserKeys is there from oneUserPerName on.
+	// bucketUserKeys exists from feature level 3.
 	bucketUserKeys = bucket("user_keys") // UserKey, user name → user id
 )
-
-const oneUserPerName FeatureLevel = 3
 
 // knownLetters are the characters of the Unicode version that all managers know, whichever Go they were built with: of
 // others, one would take for letters, or for capitals of each other, what another doesn't. What Unicode says of a
@@ -53,7 +51,7 @@ func ValidName(name string, auth AuthType, level FeatureLevel) bool {
 		return false
 	case auth != "" && auth != AuthLocal:
 		return outsideName.MatchString(name) && !strings.HasSuffix(name, " ")
-	case level < oneUserPerName:
+	case level < Level3:
 		return asciiName.MatchString(name)
 	}
 	return localName.MatchString(name)
@@ -100,7 +98,7 @@ func (tx *Tx) freeUserName(u *User) error {
 // nameUser has the indices of names lead to the user.
 func (tx *Tx) nameUser(u *User) error {
 	err := tx.putRaw(bucketUserNames, []byte(u.Name), []byte(u.ID))
-	if tx.FeatureLevel() < oneUserPerName {
+	if tx.FeatureLevel() < Level3 {
 		return err
 	}
 	return errors.Join(err, tx.putRaw(bucketUserKeys, key(UserKey(u.Name), u.Name), []byte(u.ID)))
@@ -113,7 +111,7 @@ func (tx *Tx) unnameUser(u *User) error {
 
 // indexUserNames fills bucketUserKeys once the feature level has it.
 func (tx *Tx) indexUserNames() error {
-	if tx.FeatureLevel() < oneUserPerName {
+	if tx.FeatureLevel() < Level3 {
 		return nil
 	}
 	users, err := tx.Users()

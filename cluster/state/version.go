@@ -291,7 +291,7 @@ func (tx *Tx) keepFile(project string, frozen *FrozenFile) error {
 
 // noteResponse marks the revision of an instance that serves it.
 func (in *Instance) noteResponse(tx *Tx) error {
-	if tx.FeatureLevel() < Revisions || !in.Responds() {
+	if tx.FeatureLevel() < ReleaseA3110a68 || !in.Responds() {
 		return nil
 	}
 	r, ok, err := tx.Revision(in.Container, in.Revision)

@@ -14,9 +14,6 @@ import (
 
 var bucketVolumes = bucket("volumes") // project id, volume name → Volume
 
-// VolumeReports is the feature level at which the volume records are reconciled with the Docker hosts.
-const VolumeReports FeatureLevel = 5
-
 // VolumeRef identifies a volume. In Name, UserPlaceholder is already replaced.
 type VolumeRef struct {
 	Project, Name string
@@ -32,7 +29,7 @@ type Volume struct {
 	// Owner is the visitor's ID for a personal volume, and empty for a project's; see Volumes.visitorOf.
 	Owner string `cbor:"Visitor,omitempty"`
 	// Epoch starts at 1, and increases whenever another copy or an empty replacement becomes the current one. It is 0
-	// below feature level Revisions.
+	// below feature level 6.
 	Epoch uint64 `cbor:",omitempty"`
 	// Reserved means that a start is about to create the volume on Host.
 	Reserved bool `cbor:",omitempty"`
@@ -74,7 +71,7 @@ func (h *Volume) dropCopy(node string) {
 // beginEpoch makes the data on a host the current copy.
 func (h *Volume) beginEpoch(tx *Tx, host string) {
 	h.Host, h.Partial = host, false
-	if tx.FeatureLevel() >= Revisions {
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		h.Epoch++
 	}
 }
@@ -139,12 +136,14 @@ func (tx *Tx) HomesOf(c *Instance) (nodes []string, err error) {
 // VolumeExists reports whether the volume is known to have been created on its home.
 func (tx *Tx) VolumeExists(r VolumeRef) (bool, error) {
 	h, err := tx.Volume(r)
-	return tx.FeatureLevel() >= VolumeReports && h.home() != "" && !h.Reserved, err
+	// Only from level 5 are the records reconciled with the Docker hosts.
+	return tx.FeatureLevel() >= Level5 && h.home() != "" && !h.Reserved, err
 }
 
 // volumesAllow reports whether the container's volumes permit placing it on a node.
 func (tx *Tx) volumesAllow(c *Instance, node string) (bool, error) {
-	if tx.FeatureLevel() < VolumeReports {
+	// Volume records are reliable only from level 5.
+	if tx.FeatureLevel() < Level5 {
 		return true, nil
 	}
 	homes, err := tx.HomesOf(c)
@@ -179,7 +178,8 @@ func (in *Instance) settleVolumes(tx *Tx) error {
 	if in.Node == "" || len(in.Spec.Volumes) == 0 {
 		return nil
 	}
-	reported := tx.FeatureLevel() >= VolumeReports
+	// From level 5, Docker hosts report their volumes.
+	reported := tx.FeatureLevel() >= Level5
 	if reported && (!in.Status.Starting() || tx.raw(bucketNodes, []byte(in.Node)) == nil) {
 		return nil
 	}
@@ -252,7 +252,7 @@ func (tx *Tx) CheckNoVolumes(n *Node) error {
 
 // abandonVolumes gives up the volumes of a Docker host that is being removed.
 func (c *NodeRemoved) abandonVolumes(tx *Tx, n *Node) error {
-	if tx.FeatureLevel() < VolumeReports {
+	if tx.FeatureLevel() < Level5 {
 		return nil
 	}
 	if !c.Force {

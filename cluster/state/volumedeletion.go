@@ -29,7 +29,7 @@ type VolumeDeletion struct {
 }
 
 // scheduleVolumeDeletion deletes a node's copy of a volume, even if stopped Docker containers mount it. It needs
-// feature level VolumeTransfers.
+// feature level 6.
 func (tx *Tx) scheduleVolumeDeletion(node string, r VolumeRef) error {
 	if tx.raw(bucketNodes, []byte(node)) == nil || tx.holdsVolume(node, r) {
 		return nil
@@ -94,7 +94,7 @@ func (tx *Tx) cancelVolumeDeletions() error {
 	for _, c := range deleting {
 		before := c
 		c.Spec.Volumes = nil
-		if tx.FeatureLevel() >= Revisions {
+		if tx.FeatureLevel() >= ReleaseA3110a68 {
 			err = errors.Join(err, c.revise(tx, &before, Revision{Time: c.Status.ActionAt}))
 		}
 		if c.Primary != nil {
@@ -128,7 +128,7 @@ func (tx *Tx) OwnVolumes(in *Instance) (own []spec.VolumeMount, err error) {
 
 // forgetVolumes drops the records of the volumes that are deleted with the container, and schedules their deletion.
 func (c *Container) forgetVolumes(tx *Tx) error {
-	if tx.FeatureLevel() < VolumeReports {
+	if tx.FeatureLevel() < Level5 {
 		return c.forgetVolumesAtLevel4(tx)
 	}
 	volumes := tx.Volumes()
@@ -158,7 +158,7 @@ func (c *Container) forgetVolumes(tx *Tx) error {
 func (tx *Tx) forgetVolumesOf(project string) error {
 	var keys [][]byte
 	err := each(tx, bucketVolumes, key(project, ""), func(k []byte, h Volume) bool {
-		if tx.FeatureLevel() < VolumeReports || h.home() == "" {
+		if tx.FeatureLevel() < Level5 || h.home() == "" {
 			keys = append(keys, slices.Clone(k))
 		}
 		return true
@@ -174,19 +174,19 @@ func (tx *Tx) forgetVolumesOf(project string) error {
 type VolumeGivenUp struct {
 	Project, Name string
 	Node          string
-	// At is the time of the owner's notification; zero below feature level VolumeReports.
+	// At is the time of the owner's notification; zero below feature level 5.
 	At time.Time `cbor:",omitzero"`
 }
 
 func (c *VolumeGivenUp) needs() FeatureLevel {
 	if !c.At.IsZero() {
-		return VolumeReports
+		return Level5
 	}
 	return 0
 }
 
 func (c *VolumeGivenUp) apply(tx *Tx) (any, error) {
-	if tx.FeatureLevel() < VolumeReports {
+	if tx.FeatureLevel() < Level5 {
 		return nil, c.applyAtLevel4(tx)
 	}
 	volumes := tx.Volumes()

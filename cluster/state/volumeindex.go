@@ -59,7 +59,8 @@ func (tx *Tx) ProjectsWithVolumesOf(user string) (projects []string) {
 			projects = append(projects, project)
 		}
 	}
-	if tx.FeatureLevel() >= userIndexes && wholeUUID.MatchString(user) {
+	// Earlier levels have no index, and scan.
+	if tx.FeatureLevel() >= ReleaseA3110a68 && wholeUUID.MatchString(user) {
 		for _, record := range tx.suffixes(bucketVolumesOf, key(user, "")) {
 			add(record)
 		}

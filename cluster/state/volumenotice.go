@@ -46,7 +46,7 @@ func (tx *Tx) notifyVolumeOwner(kind NoticeKind, v *VolumeInfo, reason msg.Text,
 	if last := len(v.Containers) - 1; last >= 0 {
 		n.Container, n.About = v.Containers[last].ID, v.Containers[last].Spec.Title
 	}
-	if tx.FeatureLevel() >= VolumeTransfers {
+	if tx.FeatureLevel() >= ReleaseA3110a68 {
 		n.Volume = v.VolumeRef
 	}
 	if v.Personal() && tx.raw(bucketUsers, []byte(v.Owner.ID)) != nil {

@@ -376,7 +376,8 @@ func (vs *Volumes) deletable(v *VolumeInfo) bool {
 	if v.Home() == "" {
 		return vs.tx.count(bucketVolumesAwaited, nil, 1) == 0
 	}
-	return vs.tx.FeatureLevel() >= VolumeReports ||
+	// Below level 5, a volume can be deleted only together with a container on its host.
+	return vs.tx.FeatureLevel() >= Level5 ||
 		slices.ContainsFunc(v.Containers, func(c Container) bool { return c.Workload().Instance.Node == v.Home() })
 }
 

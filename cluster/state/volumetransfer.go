@@ -14,9 +14,6 @@ var (
 	bucketLastTransfers   = bucket("volume_transfer_of")      // project id, volume name → id of its latest transfer
 )
 
-// VolumeTransfers is the feature level from which volumes can be moved, restored and imported.
-const VolumeTransfers FeatureLevel = 6
-
 // TopicTransfers changes with any volume transfer, including its progress.
 const TopicTransfers = "transfers"
 

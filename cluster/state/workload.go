@@ -13,7 +13,7 @@ import (
 type Workload struct {
 	ID, Project string
 	CreatedAt   time.Time
-	// Revision is the number of the revision that Spec returns, or 0 below feature level Revisions.
+	// Revision is the number of the revision that Spec returns, or 0 below feature level 6.
 	Revision uint64
 
 	Container Container
@@ -58,7 +58,7 @@ func (tx *Tx) Workload(id string) (w Workload, ok bool, err error) {
 		return w, false, err
 	}
 	c, _, err = tx.Container(in.Container)
-	c.ID = in.Container // see formerInstances
+	c.ID = in.Container // below level 5, an instance can outlive its container
 	return c.WorkloadOf(&in), true, err
 }
 
@@ -80,7 +80,8 @@ func (w *Workload) AwaitsTrial(a Action) bool {
 }
 
 func (tx *Tx) allowed(w *Workload, a Action) bool {
-	return w.Allowed(a) && (w.Status().State != Failed || a != Stop || w.Status().Pending() || tx.FeatureLevel() >= failureDetails)
+	// Below level 3, a failed container cannot be stopped.
+	return w.Allowed(a) && (w.Status().State != Failed || a != Stop || w.Status().Pending() || tx.FeatureLevel() >= Level3)
 }
 
 // target executes actions. An instance passes them to its Docker host, and a container passes them to its pool.

@@ -17,6 +17,21 @@ import (
 // FeatureLevel selects a version of the rules; see state.FeatureLevel.
 type FeatureLevel uint16
 
+// The feature levels. A level has the name of the first release that reported it, or its number if none has.
+const (
+	// Level2 and Level3 belong to builds before 0.9.0.
+	Level2 FeatureLevel = 2
+	Level3 FeatureLevel = 3
+	// Release090 is the level of 0.9.0 and of release 71249c1.
+	Release090 FeatureLevel = 4
+	// Level5 belongs to builds between the releases 71249c1 and a3110a68.
+	Level5 FeatureLevel = 5
+	// ReleaseA3110a68 is the level of release a3110a68.
+	ReleaseA3110a68 FeatureLevel = 6
+	// Level7 is open: it gates everything that was added after release a3110a68.
+	Level7 FeatureLevel = 7
+)
+
 // Result gathers what is wrong with what was entered, by the rules of a feature level. A rule that changes counts from
 // a level on: all managers must come to the same answer, also while some of them are older.
 type Result struct {
@@ -26,10 +41,6 @@ type Result struct {
 
 // New returns an empty result that uses the rules of a feature level.
 func New(level FeatureLevel) Result { return Result{fault.Fields{}, level} }
-
-// countsCharacters is the feature level from which on the limits of short texts are in characters. Before, they were in
-// bytes.
-const countsCharacters FeatureLevel = 3
 
 // Text refuses text with more characters than limit, or that isn't valid.
 func Text(f Result, field, text string, limit int) {
@@ -42,7 +53,8 @@ func Text(f Result, field, text string, limit int) {
 
 // TooLong reports whether text exceeds a limit in characters.
 func (f Result) TooLong(text string, limit int) bool {
-	if f.Level < countsCharacters {
+	// Earlier levels count bytes.
+	if f.Level < Level3 {
 		return len(text) > limit
 	}
 	return utf8.RuneCountInString(text) > limit

@@ -142,7 +142,7 @@ func TestEgress_IsSavedWithProject(t *testing.T) {
 
 func TestEgress_WaitsForFeatureLevel(t *testing.T) {
 	s := newEmptySite(t, service.Config{})
-	s.Level = state.EgressPolicies - 1
+	s.Level = state.ReleaseA3110a68 - 1
 	s.Fill()
 	s.token["root"] = s.Token(s.Users["root"], state.ScopeAll, "")
 	for _, request := range []string{"PATCH " + s.egressURL(), "PATCH " + siteEgress, "POST /project/api/create"} {

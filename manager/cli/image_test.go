@@ -220,7 +220,7 @@ func TestImageRemove_KeepsWhatContainersUse(t *testing.T) {
 func TestImagePush_WaitsForTheEndOfAnUpgrade(t *testing.T) {
 	t.Parallel()
 	s := managertest.New(t, service.Config{})
-	s.Level = state.ImageArchive - 1
+	s.Level = state.ReleaseA3110a68 - 1
 	s.Fill()
 	_, err := s.Service.Images.StartPush(t.Context(), auth.Operator(), s.Project, "app", []oci.Blob{oci.BlobOf(nil)})
 	require.Equal(t, fault.Unavailable, fault.CodeOf(err), err)

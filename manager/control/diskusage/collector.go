@@ -2,7 +2,7 @@
 // and exports the totals as metrics. The rules for limits are in package state.
 //
 // Invariants:
-//   - Only the leader listens, and only from feature level state.DiskLimits. Agents measure nothing before that.
+//   - Only the leader listens, and only from feature level 6. Agents measure nothing before that.
 //   - A report is attributed to the host whose stream carried it, and a host has one command in flight at most.
 package diskusage
 
@@ -50,7 +50,7 @@ func (c *Collector) Lead(ctx context.Context) {
 	for {
 		var hosts []state.Node
 		err := c.Node.Store().View(func(tx *state.Tx) (err error) {
-			if tx.FeatureLevel() >= state.DiskLimits {
+			if tx.FeatureLevel() >= state.ReleaseA3110a68 {
 				hosts, err = tx.Agents()
 			}
 			return err

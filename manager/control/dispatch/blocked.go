@@ -76,7 +76,7 @@ func (s *orderStream) noteBlocked(list []wire.Blocked) error {
 			}
 			s.d.counts.block(b.Destination, max(1, b.Count))
 			// A report can arrive after a user has allowed its destination.
-			if tx.FeatureLevel() >= state.EgressPolicies && !scarce && !policies[b.Instance].Allows(b.Destination) {
+			if tx.FeatureLevel() >= state.ReleaseA3110a68 && !scarce && !policies[b.Instance].Allows(b.Destination) {
 				s.lead.blocked.add(b.Instance, *source, b.Destination)
 			}
 		}

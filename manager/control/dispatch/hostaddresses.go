@@ -80,7 +80,7 @@ func (s *orderStream) settleAddresses(list []string, written bool) {
 
 // storeAddresses commits the changed addresses of all hosts together.
 func (l *leadership) storeAddresses(ctx context.Context) error {
-	if !l.d.hasLevel(state.EgressPolicies) {
+	if !l.d.hasLevel(state.ReleaseA3110a68) {
 		return nil
 	}
 	changed := make(map[string][]string)

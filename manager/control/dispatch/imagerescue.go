@@ -170,7 +170,7 @@ func neededImages(tx *state.Tx, node string) (needs []state.Instance, err error)
 // drainImages returns the status of a host's rescue, or nil if it can have none.
 func (s *orderStream) drainImages() *wire.DrainImages {
 	host, w := s.status(), &s.lead.images
-	if !host.ready || !host.supportsTransfers || !host.dockerAway.IsZero() || !s.d.hasLevel(imageTransfers) {
+	if !host.ready || !host.supportsTransfers || !host.dockerAway.IsZero() || !s.d.hasLevel(state.ReleaseA3110a68) {
 		return nil
 	}
 	w.mu.Lock()

@@ -11,9 +11,6 @@ import (
 	"kiosc/manager/control/imagecopy"
 )
 
-// imageTransfers is the feature level from which images are copied.
-const imageTransfers = state.Revisions
-
 // EnsureImage blocks until a node has the image for the next start of an instance. It pulls the image, or else copies
 // it from another host or from Config.ImageFallback. progress must not block. It works only on the leader, and returns
 // transfer.ErrUnsupported if the node's agent is too old.

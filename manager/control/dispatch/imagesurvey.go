@@ -75,7 +75,7 @@ func (p *placer) locateImage(ctx context.Context, c *state.Instance) bool {
 // copiesImages reports whether the cluster can run image jobs at all.
 func (p *placer) copiesImages() bool {
 	return slices.ContainsFunc(p.ids, func(id string) bool { return p.hosts[id].SupportsTransfers }) &&
-		p.d.hasLevel(imageTransfers)
+		p.d.hasLevel(state.ReleaseA3110a68)
 }
 
 func (l *leadership) surveyImage(ctx context.Context, image transfer.Image, limit time.Duration) []imagecopy.Holder {

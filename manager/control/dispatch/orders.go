@@ -66,7 +66,7 @@ func (s *orderStream) sendOrder(ctx context.Context, c *state.Instance, name str
 	if err != nil {
 		return err
 	}
-	if next.starts() && s.status().supportsTransfers && s.d.hasLevel(imageTransfers) {
+	if next.starts() && s.status().supportsTransfers && s.d.hasLevel(state.ReleaseA3110a68) {
 		supply.addTo(&spec)
 	}
 	if bundles != nil {

@@ -115,16 +115,16 @@ func (s *orderStream) command(r *wire.Report) *state.ContainerReported {
 	if o.ImageDigest != "" && s.d.hasLevel(3) {
 		c.ImageDigest = o.ImageDigest
 	}
-	if r.ImageVolumes != nil && s.d.hasLevel(state.Revisions) {
+	if r.ImageVolumes != nil && s.d.hasLevel(state.ReleaseA3110a68) {
 		c.ImageVolumes = &state.ImageVolumes{Paths: r.ImageVolumes.Paths}
 	}
 	if o.OutOfMemory != nil && s.d.hasLevel(3) {
 		c.OutOfMemory = &state.OutOfMemory{Limit: o.OutOfMemory.Limit, Peak: o.OutOfMemory.Peak}
 	}
-	if o.Closed != nil && c.State == state.Running && s.d.hasLevel(state.Readiness) {
+	if o.Closed != nil && c.State == state.Running && s.d.hasLevel(state.ReleaseA3110a68) {
 		c.Closed = (*state.ClosedPort)(o.Closed)
 	}
-	if o.Suspended != nil && s.d.hasLevel(state.Suspending) {
+	if o.Suspended != nil && s.d.hasLevel(state.ReleaseA3110a68) {
 		c.Suspension = state.Suspension{IdleSince: now.Add(-max(0, o.Suspended.Idle)), Memory: o.Suspended.Memory}
 	}
 	if !o.StartedAt.IsZero() && o.StartedAt.Before(now) {

@@ -50,7 +50,7 @@ func (p *placer) requestTransfer(ctx context.Context, c state.VolumeTransferRequ
 // drainVolumes requests moves for the volumes on draining hosts.
 func (p *placer) drainVolumes(ctx context.Context, active []state.VolumeTransfer) error {
 	l := p.lead
-	if time.Now().Before(l.nextDrainPass) || !p.d.hasLevel(state.VolumeTransfers) {
+	if time.Now().Before(l.nextDrainPass) || !p.d.hasLevel(state.ReleaseA3110a68) {
 		return nil
 	}
 	for _, id := range p.ids {
@@ -180,7 +180,7 @@ func (p *placer) recoverVolume(ctx context.Context, c *state.Instance, v *state.
 
 // transferVolumes requests the transfers that an instance needs before it can start. It returns why it must wait.
 func (p *placer) transferVolumes(ctx context.Context, c *state.Instance) (wait msg.Text, err error) {
-	if c.Status.Pending() && !c.Status.Active() || !p.d.hasLevel(state.VolumeTransfers) {
+	if c.Status.Pending() && !c.Status.Active() || !p.d.hasLevel(state.ReleaseA3110a68) {
 		return "", nil
 	}
 	host := p.hosts[c.Node]

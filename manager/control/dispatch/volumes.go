@@ -21,7 +21,7 @@ const resourcesTimeout = 10 * time.Second
 
 // reconcileVolumes updates the volume records from a host's inventory. list is nil if the agent has sent none.
 func (s *orderStream) reconcileVolumes(ctx context.Context, list *wire.VolumeList) error {
-	if !s.d.hasLevel(state.VolumeReports) || s.adoptsTooEarly() {
+	if !s.d.hasLevel(state.Level5) || s.adoptsTooEarly() {
 		s.volumesSkipped.Store(true)
 		return nil
 	}
@@ -104,7 +104,7 @@ func (s *orderStream) volumesFromResources(ctx context.Context) *wire.VolumeList
 
 // storeRecreated announces the volumes that a start had to create although they should have existed.
 func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error {
-	if len(r.Recreated) == 0 || len(r.Recreated) > spec.MaxVolumes || !s.d.hasLevel(state.VolumeReports) {
+	if len(r.Recreated) == 0 || len(r.Recreated) > spec.MaxVolumes || !s.d.hasLevel(state.Level5) {
 		return nil
 	}
 	var repeated bool
@@ -205,7 +205,7 @@ func (l *leadership) sendVolumeOrders(deletions []state.VolumeDeletion) {
 			}
 		}
 	}
-	if !l.d.hasLevel(state.VolumeReports) {
+	if !l.d.hasLevel(state.Level5) {
 		return
 	}
 	unconfirmed := l.unconfirmedDeletions()
@@ -331,7 +331,7 @@ func mountedVolumes(tx *state.Tx, c *state.Instance) ([]wire.Volume, error) {
 			return nil, err
 		}
 		// A transfer may have ended since the instance was read.
-		moved := tx.FeatureLevel() >= state.VolumeTransfers && v.Host != "" && !v.Lost && v.Host != c.Node
+		moved := tx.FeatureLevel() >= state.ReleaseA3110a68 && v.Host != "" && !v.Lost && v.Host != c.Node
 		if failure, err := tx.FinalSnapshotFailure(c.Node, r); err != nil || failure.Count > 0 {
 			return nil, cmp.Or(err, errVolumeKept)
 		}

@@ -125,7 +125,7 @@ func (a *Archive) ensure(ctx context.Context, store blob.Store, w *wanted, check
 func (a *Archive) inUse() (all []*wanted, err error) {
 	err = a.state.View(func(tx *state.Tx) error {
 		projects, err := tx.Projects()
-		if err != nil || tx.FeatureLevel() < state.ImageArchive {
+		if err != nil || tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return err
 		}
 		for _, p := range projects {

@@ -398,7 +398,7 @@ func TestUnusedAppsAreStopped(t *testing.T) {
 // TestAppsInReviewGoOn has two apps that nobody has used, and a link for a review to each, of which one has ended.
 func TestAppsInReviewGoOn(t *testing.T) {
 	f := newFixture(t)
-	f.node.Do(&state.FeatureLevelReached{Level: state.ShareLinks})
+	f.node.Do(&state.FeatureLevelReached{Level: state.Release090})
 	for id, end := range map[string]time.Duration{"in-review": -day, "reviewed": day} {
 		f.container(id, state.Start, state.Running, 20*day, nil)
 		f.node.Do(&state.LinkCreated{Link: state.Link{ID: id, Hash: []byte(id), Container: id, Label: "Journal", Review: true,
@@ -443,7 +443,7 @@ func TestALifetimeEnds(t *testing.T) {
 // TestInstancesOfVisitorsEnd has one that its visitor has left, one that is in use, and one that has failed.
 func TestInstancesOfVisitorsEnd(t *testing.T) {
 	f := newFixture(t)
-	f.node.Do(&state.FeatureLevelReached{Level: spec.OwnInstances})
+	f.node.Do(&state.FeatureLevelReached{Level: state.Release090})
 	f.node.Do(&state.ContainerCreated{Container: state.FlatContainer{ID: "c1", Project: "p1", Spec: spec.Spec{
 		Title: "Shiny", Repository: "nginx", Port: 80, Timeout: 60, InactivityDays: 7, Instances: spec.PerUser,
 	}}})

@@ -90,7 +90,7 @@ func (l *leadership) candidates(scheduled bool) (list []candidate, err error) {
 	err = l.store.View(func(tx *state.Tx) error {
 		volumes, err := tx.ExistingVolumes()
 		volumes = slices.DeleteFunc(volumes, func(v state.Volume) bool { return !scheduled && !v.AwaitsSnapshot })
-		if err != nil || len(volumes) == 0 || tx.FeatureLevel() < state.VolumeSnapshots {
+		if err != nil || len(volumes) == 0 || tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return err
 		}
 		inUse, err := volumesInUse(tx)

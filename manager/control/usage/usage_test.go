@@ -197,7 +197,7 @@ func TestAContainerCountsWithItsInstances(t *testing.T) {
 	c := state.FlatContainer{ID: "c4", Project: "p1", CreatedAt: t0, Spec: spec.Spec{Title: "c4", Repository: "app", Port: 80,
 		Timeout: 60, MaxRetries: 1, InactivityDays: 1, Replicas: 2}}
 	for _, command := range []state.Command{
-		&state.FeatureLevelReached{Level: spec.OwnInstances},
+		&state.FeatureLevelReached{Level: state.Release090},
 		&state.ContainerCreated{Container: c},
 		&state.ActionRequested{Container: "c4", Action: state.Start, User: "ana", Time: t0},
 	} {

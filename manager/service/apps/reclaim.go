@@ -52,7 +52,8 @@ func (s *Service) ReleaseSeats(ctx context.Context) (summary msg.Text, err error
 	var containers []state.Container
 	var starved bool
 	err = s.store.View(func(tx *state.Tx) (err error) {
-		if starved, err = tx.Starved(timeline.Now()); err != nil || tx.FeatureLevel() < state.Reclaiming {
+		// Earlier levels have no command that reclaims a seat.
+		if starved, err = tx.Starved(timeline.Now()); err != nil || tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return err
 		}
 		return tx.EachContainer(func(c state.Container) bool {
@@ -91,7 +92,8 @@ func (s *Service) releaseRevoked(ctx context.Context, c *state.Container) (relea
 	var revoked []state.Seat
 	err = s.store.View(func(tx *state.Tx) error {
 		seats, err := tx.SeatsOf(c.ID)
-		if err != nil || tx.FeatureLevel() < state.Reclaiming {
+		// Earlier levels have no command that releases a seat.
+		if err != nil || tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return err
 		}
 		for _, seat := range seats {

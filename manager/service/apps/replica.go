@@ -137,7 +137,7 @@ func (s *Service) route(tx *state.Tx, c *state.Container, user *state.User, key 
 	switch {
 	case assigned == in.ID:
 		f.sticky = in.ID
-	case assigned != "" && tx.FeatureLevel() >= state.ReplicaFailover:
+	case assigned != "" && tx.FeatureLevel() >= state.ReleaseA3110a68:
 		f.move = &state.Access{Container: c.ID, User: user.Name, Instance: in.ID, From: assigned}
 	}
 	return in, f, ok, err

@@ -50,7 +50,7 @@ func (s *Service) PlanRollback(a auth.Actor, id string, revision uint64) (p Roll
 		if err != nil {
 			return err
 		}
-		if tx.FeatureLevel() < state.Revisions {
+		if tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return consensus.ErrTooEarly
 		}
 		h, err := historyOf(tx, &c)

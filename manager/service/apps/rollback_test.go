@@ -162,7 +162,7 @@ func TestRollback_CanBeRepeatedAfterAFailedRestart(t *testing.T) {
 
 func TestRollback_NeedsItsFeatureLevel(t *testing.T) {
 	s := managertest.New(t, service.Config{})
-	s.Do(&state.FeatureLevelReached{Level: state.Revisions - 1})
+	s.Do(&state.FeatureLevelReached{Level: state.ReleaseA3110a68 - 1})
 	s.Project = "mice"
 	s.Do(&state.ProjectCreated{Owner: s.User("owner", false).ID,
 		Project: state.Project{ID: s.Project, Title: "Mice", Type: state.TypeProject}})

@@ -47,7 +47,7 @@ func (s *Service) takeSeat(ctx context.Context, a auth.Actor, c state.Container,
 	if !choice.Confirmed(replaces) {
 		return c.WorkloadOf(&own), ErrOtherValues
 	}
-	if choice.Replaces != "" && own.Interchangeable() && level >= state.Reclaiming {
+	if choice.Replaces != "" && own.Interchangeable() && level >= state.ReleaseA3110a68 {
 		// Users who kept their seats in the queue would block each other, and still reach the former values.
 		_, err := s.cfg.Node.Propose(ctx, &state.SeatReleased{Instance: own.ID, User: a.User.ID, At: now})
 		if err != nil {
@@ -61,7 +61,7 @@ func (s *Service) takeSeat(ctx context.Context, a auth.Actor, c state.Container,
 		return c.WorkloadOf(&own), err
 	}
 	entry := &state.InstanceAwaited{Container: c.ID, User: a.User.ID, At: now}
-	if level >= state.Reclaiming {
+	if level >= state.ReleaseA3110a68 {
 		entry.Values = choice.Values
 	}
 	return c.Workload(), s.enqueue(ctx, &c, entry, turn, err)

@@ -429,7 +429,7 @@ func TestQueue_QuotaHeldAboveTheMinimum(t *testing.T) {
 }
 
 func TestOpen_SwitchAtTheMaximum(t *testing.T) {
-	for _, level := range []state.FeatureLevel{state.Reclaiming, state.Reclaiming - 1} {
+	for _, level := range []state.FeatureLevel{state.ReleaseA3110a68, state.ReleaseA3110a68 - 1} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			s := newAtlasAt(t, 5, level)
 			held := s.seat("guest", "a", 0)
@@ -437,7 +437,7 @@ func TestOpen_SwitchAtTheMaximum(t *testing.T) {
 			require.ErrorIs(t, err, apps.ErrOtherValues)
 			require.Equal(t, "queued", s.open("guest", "b"))
 			require.ErrorAs(t, s.request("guest", "p.d=b"), new(*apps.Detour))
-			require.Equal(t, level >= state.Reclaiming, s.removing(held))
+			require.Equal(t, level >= state.ReleaseA3110a68, s.removing(held))
 			if !s.removing(held) {
 				_, err := s.Service.Apps.Act(t.Context(), s.actor("owner"), held, state.Delete)
 				require.NoError(t, err)
@@ -449,7 +449,7 @@ func TestOpen_SwitchAtTheMaximum(t *testing.T) {
 }
 
 func TestOpenApp_RestartWithOtherValuesBelowLevel6(t *testing.T) {
-	s := newAtlasAt(t, 0, state.Reclaiming-1)
+	s := newAtlasAt(t, 0, state.ReleaseA3110a68-1)
 	id := s.seat("guest", "a", 0)
 	require.Equal(t, "b", s.open("guest", "b"))
 	for _, query := range []string{"", "p.d=a", "p.d=b"} {

@@ -57,7 +57,7 @@ func (s *Service) MayImport(a auth.Actor, project string) error {
 				return err
 			}
 		}
-		if tx.FeatureLevel() < state.Revisions {
+		if tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return consensus.ErrTooEarly
 		}
 		return nil

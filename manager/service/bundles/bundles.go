@@ -55,7 +55,7 @@ func (s *Service) MayUpload(a auth.Actor, project string) error {
 		if err := a.Check(tx, project, auth.EditContainer); err != nil {
 			return err
 		}
-		if tx.FeatureLevel() < state.ImageArchive {
+		if tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return consensus.ErrTooEarly
 		}
 		return nil

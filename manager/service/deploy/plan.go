@@ -103,7 +103,7 @@ func (s *Service) plan(ctx context.Context, a auth.Actor, project string, in Inp
 
 // find looks up the container to update.
 func (p *plan) find(tx *state.Tx, in Input) (err error) {
-	if tx.FeatureLevel() < spec.Bundles {
+	if tx.FeatureLevel() < state.ReleaseA3110a68 {
 		return consensus.ErrTooEarly
 	}
 	if project, ok, err := tx.Project(p.project); err != nil || !ok || project.Type != state.TypeProject {

@@ -72,7 +72,7 @@ func (s *Service) pushTarget(ctx context.Context, a auth.Actor, project string) 
 		return nil, err
 	}
 	err := s.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() < state.ImageArchive {
+		if tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return consensus.ErrTooEarly
 		}
 		return nil

@@ -134,7 +134,7 @@ func TestPushBlob_LimitsTheZstdWindow(t *testing.T) {
 func TestPushedImages_AreForbiddenAfterTheUpgrade(t *testing.T) {
 	t.Parallel()
 	s := managertest.New(t, service.Config{})
-	s.Level = state.ImageArchive
+	s.Level = state.ReleaseA3110a68
 	s.Fill()
 	images, admin := s.Service.Images, auth.Operator()
 	image := ocitest.Image{Name: "nginx:latest", Layers: []string{"own"}}

@@ -163,7 +163,7 @@ func newMove(cfg Config, a auth.Actor, o Options, from *dump.Reader, into target
 // checkTarget returns the feature level of a state that accepts an import from site.
 func checkTarget(view func(func(*state.Tx) error) error, site string) (level state.FeatureLevel, err error) {
 	err = view(func(tx *state.Tx) error {
-		if level = tx.FeatureLevel(); level < state.Imports {
+		if level = tx.FeatureLevel(); level < state.Release090 {
 			return errOld
 		}
 		return tx.CanImport(site)

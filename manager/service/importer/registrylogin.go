@@ -14,7 +14,7 @@ func (m *importRun) registryLogin(d *dump.Definition) (user, password, note stri
 	user, password = strings.TrimSpace(d.RegistryUser), strings.TrimSpace(d.RegistryPassword)
 	switch {
 	case user == "" && password == "":
-	case m.level < spec.RegistryLogins:
+	case m.level < state.ReleaseA3110a68:
 		note = "Its registry credentials are skipped, because not all managers have been upgraded. Enter them after " +
 			"the upgrade."
 	case user == "" || len(user) > spec.MaxRegistryUser || len(password) > spec.MaxRegistryPassword:

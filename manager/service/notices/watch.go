@@ -27,7 +27,7 @@ func (w *watch) look(ctx context.Context) (again time.Duration, err error) {
 	found = append(found, w.troubles()...)
 	var known []state.Concern
 	err = w.cfg.Node.Store().View(func(tx *state.Tx) (err error) {
-		if tx.FeatureLevel() >= state.Notices {
+		if tx.FeatureLevel() >= state.Release090 {
 			known, err = tx.Concerns()
 			return err
 		}

@@ -30,7 +30,7 @@ func (s *Service) candidatesFor(p ldap.Person) (c candidates, err error) {
 		if c.bound, _, err = tx.UserByDirectoryID(p.ID); err == nil {
 			c.named, _, err = tx.UserByName(p.Account)
 		}
-		c.undecided, c.binds = tx.DecisionNeeded(c.named.ID), tx.FeatureLevel() >= state.DirectoryBindings
+		c.undecided, c.binds = tx.DecisionNeeded(c.named.ID), tx.FeatureLevel() >= state.Level5
 		return err
 	})
 	return c, err
@@ -205,7 +205,7 @@ func (s *Service) requestDecision(ctx context.Context, u state.User) error {
 func (s *Service) setDecisionNeeded(ctx context.Context, u state.User, needed bool) error {
 	var changes bool
 	err := s.store.View(func(tx *state.Tx) error {
-		changes = tx.FeatureLevel() >= state.DirectoryBindings && tx.DecisionNeeded(u.ID) != needed
+		changes = tx.FeatureLevel() >= state.Level5 && tx.DecisionNeeded(u.ID) != needed
 		return nil
 	})
 	if err != nil || !changes {

@@ -141,7 +141,7 @@ func newSite(t *testing.T) *site {
 	return s
 }
 
-func (s *site) upgrade() { s.node.Do(&state.FeatureLevelReached{Level: state.DirectoryBindings}) }
+func (s *site) upgrade() { s.node.Do(&state.FeatureLevelReached{Level: state.Level5}) }
 
 // start starts the site at the last feature level without bindings.
 func (s *site) start(directories ...people.DirectoryWithRules) {
@@ -178,7 +178,7 @@ func (s *site) start(directories ...people.DirectoryWithRules) {
 		Owner:   "root",
 	})
 	require.Eventually(t, s.node.CaughtUp, 10*time.Second, time.Millisecond)
-	s.node.Do(&state.FeatureLevelReached{Level: state.DirectoryBindings - 1})
+	s.node.Do(&state.FeatureLevelReached{Level: state.Level5 - 1})
 }
 
 func (s *site) login(name, password string) (string, error) {

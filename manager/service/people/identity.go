@@ -129,7 +129,7 @@ func (s *Service) LogInAs(ctx context.Context, id Identity,
 func (s *Service) openSession(ctx context.Context, user state.User, method, address string,
 	providerSession []byte) (string, error) {
 	if err := s.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() < state.ProviderSessions {
+		if tx.FeatureLevel() < state.ReleaseA3110a68 {
 			providerSession = nil
 		}
 		return nil

@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"kiosc/cluster/fault"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/timeline"
@@ -77,7 +76,7 @@ func (s *Service) closeSession(ctx context.Context, a auth.Actor, hash []byte) e
 	closed := &state.SessionClosed{Hash: hash}
 	e := timeline.NewEvent(a, timeline.AppUsers, "", "logout", "{user} logged out", timeline.UserObject(a.User))
 	if err := s.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() >= spec.OwnInstances {
+		if tx.FeatureLevel() >= state.Release090 {
 			closed.At = e.Time
 		}
 		return nil

@@ -39,7 +39,7 @@ func (s *Service) LogOutUser(ctx context.Context, a auth.Actor, user string) (ou
 	e := timeline.NewEvent(a, timeline.AppUsers, "", "user_logout", "log out {user} everywhere", timeline.UserObject(u))
 	closed := &state.SessionsClosed{User: u.ID}
 	if err := s.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() >= state.TimedLogouts {
+		if tx.FeatureLevel() >= state.ReleaseA3110a68 {
 			closed.At = e.Time
 		}
 		tokens, err := tx.TokensOf(u.ID)

@@ -19,7 +19,8 @@ func (s *Service) vouches(a auth.Actor) (ok bool) {
 		return false
 	}
 	err := s.store.View(func(tx *state.Tx) error {
-		ok = tx.FeatureLevel() >= state.SignUpInvites
+		// Earlier levels cannot store Invite.SignUp.
+		ok = tx.FeatureLevel() >= state.ReleaseA3110a68
 		return nil
 	})
 	return err == nil && ok

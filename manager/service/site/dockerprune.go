@@ -195,7 +195,7 @@ func (r *removal) begin(ctx context.Context) error {
 	}
 	var at time.Time
 	r.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() >= state.VolumeReports {
+		if tx.FeatureLevel() >= state.Level5 {
 			at = e.Time
 		}
 		return nil

@@ -191,7 +191,7 @@ func (s *Service) RemoveNode(ctx context.Context, a auth.Actor, name string, for
 	if err != nil {
 		return err
 	}
-	if !force { // the command checks this only from feature level VolumeReports on
+	if !force { // the command checks this only from feature level 5 on
 		if err := s.store.View(func(tx *state.Tx) error { return tx.CheckNoVolumes(&node) }); err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 
 // logIn is the login of a directory entry. A new user gets the entry's ID.
 func (s *site) logIn(name, entry string) {
-	s.do(&state.FeatureLevelReached{Level: state.DirectoryBindings}, &state.IdentityTaken{ID: entry,
+	s.do(&state.FeatureLevelReached{Level: state.Level5}, &state.IdentityTaken{ID: entry,
 		Outside: state.Outside{AuthType: state.AuthLDAP, Name: name, DirectoryID: entry}})
 }
 
@@ -103,7 +103,7 @@ func TestSync_NameAloneReactivatesNoUnboundAccount(t *testing.T) {
 			url := a.serve(t)
 			a.users[old].(m)["is_active"] = false
 			s.mustSync(url, options)
-			s.do(&state.FeatureLevelReached{Level: state.DirectoryBindings})
+			s.do(&state.FeatureLevelReached{Level: state.Level5})
 			delete(a.users, old)
 			newcomer := a.user("newcomer", "acme")
 			newcomer["username"], newcomer["is_active"] = "otto@ACME", true

@@ -48,7 +48,7 @@ func (s *Service) plan(a auth.Actor, app string, in Input) (p Plan, err error) {
 		if p.App, err = apps.ContainerFor(tx, a, app, auth.PublishVersion); err != nil {
 			return err
 		}
-		if tx.FeatureLevel() < state.Revisions {
+		if tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return consensus.ErrTooEarly
 		}
 		if p.App.Version != nil {

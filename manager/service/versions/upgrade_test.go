@@ -17,7 +17,7 @@ import (
 func TestPublish_AppThatWasStoppedAtTheUpgrade(t *testing.T) {
 	t.Parallel()
 	s := managertest.New(t, service.Config{})
-	s.Level = state.Revisions - 1
+	s.Level = state.ReleaseA3110a68 - 1
 	s.Fill()
 	act := func(id string, action state.Action) {
 		s.Do(&state.ActionRequested{Container: id, Action: action, Time: time.Now().UTC()})

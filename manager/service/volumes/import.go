@@ -96,7 +96,7 @@ func (s *Service) checkImport(v *Volume, replace bool) error {
 		switch {
 		case err != nil:
 			return err
-		case tx.FeatureLevel() < state.VolumeTransfers:
+		case tx.FeatureLevel() < state.ReleaseA3110a68:
 			return consensus.ErrTooEarly
 		case p.Type == state.TypeCategory || p.Deleting:
 			return fault.New(fault.Conflict, "Volumes cannot be created in a category, or in a project that is being "+

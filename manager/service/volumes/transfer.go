@@ -92,7 +92,7 @@ func doneText(kind state.TransferKind, host string) msg.Text {
 func (r *reader) cannotMove(v *Volume, t *state.VolumeTransfer) (why msg.Text, stays bool) {
 	switch {
 	case v.Host.Availability != state.Draining:
-	case r.tx.FeatureLevel() < state.VolumeTransfers:
+	case r.tx.FeatureLevel() < state.ReleaseA3110a68:
 		return "Volumes cannot move until all managers have been upgraded.", true
 	case len(r.nodes) == 1:
 		return "There is no other Docker host.", true
@@ -109,7 +109,7 @@ func (r *reader) cannotMove(v *Volume, t *state.VolumeTransfer) (why msg.Text, s
 // checkLevel refuses changes during an upgrade before they have any effect.
 func (s *Service) checkLevel() error {
 	return s.store.View(func(tx *state.Tx) error {
-		if tx.FeatureLevel() < state.VolumeTransfers {
+		if tx.FeatureLevel() < state.ReleaseA3110a68 {
 			return consensus.ErrTooEarly
 		}
 		return nil

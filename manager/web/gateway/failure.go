@@ -68,7 +68,8 @@ func (g *Gateway) Failed(t proxy.Target, f proxy.Failure) {
 	if f.Kind == proxy.Refused {
 		cause = nil
 		var refusal *agents.Refusal
-		if errors.As(f.Cause, &refusal) && len(refusal.Listening) > 0 && g.hasReached(state.RefusalsExplained) {
+		// Earlier levels cannot store the cause of a refusal.
+		if errors.As(f.Cause, &refusal) && len(refusal.Listening) > 0 && g.hasReached(state.Level3) {
 			cause = refusal
 		}
 	}
