@@ -79,13 +79,14 @@ func (ui *UI) lobby(v *request) error {
 	if err != nil {
 		return err
 	}
-	if view.Status().State == state.Running && !view.Status().Pending() && !view.Status().Silent && !view.Rollout.Starting && a.Replaces == "" &&
-		len(alerts.Outages) == 0 {
+	if view.Status().State == state.Running && !view.Status().Pending() && !view.Status().Silent &&
+		!view.Rollout.Starting && a.Replaces == "" && len(alerts.Outages) == 0 {
 		return v.Redirect(a.target())
 	}
-	p := lobbyPage{frame: ui.frameAbout(v, view.Spec().Title), ID: view.Container.ID, Name: view.Spec().Title, Project: view.Project,
-		ProjectTitle: view.ProjectTitle, State: ui.liveState(view), AppPrefix: appURL(view.Container.ID, ""),
-		Next: a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"), Outages: alerts.Outages,
+	p := lobbyPage{frame: ui.frameAbout(v, view.Spec().Title), ID: view.Container.ID, Name: view.Spec().Title,
+		Project: view.Project, ProjectTitle: view.ProjectTitle, State: ui.liveState(view),
+		AppPrefix: appURL(view.Container.ID, ""),
+		Next:      a.next.String(), Target: a.target(), Replaces: cmp.Or(a.Replaces, "false"), Outages: alerts.Outages,
 		Failed: view.Status().State == state.Failed && !view.Status().Pending()}
 	if view.Status().State != state.Running {
 		p.Problem = loadingProblem(view, alerts)
@@ -97,7 +98,8 @@ func (ui *UI) lobby(v *request) error {
 	if !view.Rights[auth.ViewLogs] {
 		p.Ask = ui.svc.Apps.WhomToAsk(view.Container.ID, v.Actor.User.Name)
 	}
-	if view.Status().State == state.Running && (view.Status().Silent || view.Rollout.Starting) && !view.Status().Pending() {
+	if view.Status().State == state.Running && (view.Status().Silent || view.Rollout.Starting) &&
+		!view.Status().Pending() {
 		p.State.Ongoing, p.State.Step = true, "Waiting for the app to respond"
 	}
 	return render(v.Ctx, fiber.StatusOK, p)

@@ -16,7 +16,8 @@ func TestTheLobbyAsksForParameters(t *testing.T) {
 	s := newSite(t)
 	id := s.Container("Notebook")
 	c, _ := s.Read(id)
-	c.Spec().Instances, c.Spec().Parameters = spec.PerUser, map[string]string{"set": "text GSE[0-9]+", "how": "choice fast exact"}
+	c.Spec().Instances, c.Spec().Parameters = spec.PerUser, map[string]string{"set": "text GSE[0-9]+",
+		"how": "choice fast exact"}
 	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 		Seen: c.Container.ModifiedAt, Time: time.Now()})
 	lobby := "/containers/proxy/lobby/" + id

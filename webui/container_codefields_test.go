@@ -28,7 +28,8 @@ func TestForm_KeepsTheCode(t *testing.T) {
 		got := s.post("owner", update, pairs...)
 		require.Equal(t, 302, got.status, got.body)
 		c, _ := s.Read(id)
-		require.Equal(t, []string{code, "/srv/app", "atlas.R", ""}, []string{c.Spec().Bundle, c.Spec().BundlePath, c.Spec().MainFile, c.Spec().Detect})
+		require.Equal(t, []string{code, "/srv/app", "atlas.R", ""},
+			[]string{c.Spec().Bundle, c.Spec().BundlePath, c.Spec().MainFile, c.Spec().Detect})
 		return c
 	}
 	c := save(form(t, page, "tag", "2"))

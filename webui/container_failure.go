@@ -89,7 +89,8 @@ func hasFailed(view apps.ContainerView) bool {
 	if view.Rollout.Outcome == state.OutcomeFailed && view.Rollout.Reason != "" { // even if other instances run
 		return true
 	}
-	return !view.Status().Pending() && (view.Status().State == state.Failed || view.Status().State == state.Exited && view.Status().Differs())
+	return !view.Status().Pending() && (view.Status().State == state.Failed ||
+		view.Status().State == state.Exited && view.Status().Differs())
 }
 
 // editedSinceFailure reports whether a failed app would now start with other settings. An active app needs no such
@@ -99,7 +100,8 @@ func (ui *UI) editedSinceFailure(a auth.Actor, view apps.ContainerView) (bool, e
 	if view.Status().ActionAt.After(failedAt) { // a repeated failure does not change the state
 		failedAt = view.Status().ActionAt
 	}
-	if view.Status().Active() || view.InPool() || !view.Rights[auth.ViewLogs] || !view.Container.ModifiedAt.After(failedAt) {
+	if view.Status().Active() || view.InPool() || !view.Rights[auth.ViewLogs] ||
+		!view.Container.ModifiedAt.After(failedAt) {
 		return false, nil
 	}
 	history, err := ui.svc.Apps.History(a, view.ID)

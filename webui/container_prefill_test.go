@@ -45,8 +45,8 @@ func TestDuplicates(t *testing.T) {
 	require.Equal(t, http.StatusNotFound, s.get("outsider", copied).status)
 
 	c, _ := s.Read(id)
-	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt,
-		Time: c.Container.ModifiedAt.Add(1), Template: uuid.NewString()})
+	s.Do(&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Secrets: c.Container.Secrets,
+		Seen: c.Container.ModifiedAt, Time: c.Container.ModifiedAt.Add(1), Template: uuid.NewString()})
 	require.NotContains(t, s.get("contributor", copied).body, `name="template"`, "of which the template is gone")
 }
 

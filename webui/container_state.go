@@ -105,8 +105,8 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		Starting:    view.Rollout.Starting,
 		Allowed:     []state.Action{},
 	}
-	l.Ongoing = view.Status().Pending() || view.Status().State == state.Pulling || view.Status().State == state.Restarting ||
-		view.Status().State == state.Deleting || l.Starting
+	l.Ongoing = view.Status().Pending() || view.Status().State == state.Pulling ||
+		view.Status().State == state.Restarting || view.Status().State == state.Deleting || l.Starting
 	if l.Starting {
 		l.Step = "Waiting for the app to respond"
 	}
@@ -132,7 +132,8 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 		l.Since = l.since.UTC().Format(time.RFC3339)
 	}
 	if view.Status().Action != "" {
-		l.LastAction = msg.New("%s (%d/%d)", msg.Enum(view.Status().Action), view.Status().Retries, view.Spec().MaxRetries)
+		l.LastAction = msg.New("%s (%d/%d)", msg.Enum(view.Status().Action), view.Status().Retries,
+			view.Spec().MaxRetries)
 	}
 	if text := stateWarning(view); text != "" {
 		l.Bell = &text
@@ -156,7 +157,8 @@ func (ui *UI) liveState(view apps.ContainerView) liveState {
 // stateWarning is the label beside a state that is not what the last action intended.
 func stateWarning(view apps.ContainerView) (label msg.Text) {
 	switch {
-	case view.Status().Differs() && view.Status().Expected() == state.Running: // a key of its own, for the grammar of other languages
+	// a key of its own, for the grammar of other languages
+	case view.Status().Differs() && view.Status().Expected() == state.Running:
 		label = "Should be running"
 	case view.Status().Differs():
 		label = msg.New("Should be %s", msg.Enum(view.Status().Expected()))
@@ -164,7 +166,8 @@ func stateWarning(view apps.ContainerView) (label msg.Text) {
 		label, _ = view.Rollout.Port.Diagnosis()
 	case view.Status().State == state.Running && view.Rollout.Deployment && view.Rights[auth.ViewLogs]:
 		label = "Deployment failed"
-	case view.Status().State == state.Running && view.Rollout.Outcome == state.OutcomeFailed && view.Rights[auth.ViewLogs]:
+	case view.Status().State == state.Running && view.Rollout.Outcome == state.OutcomeFailed &&
+		view.Rights[auth.ViewLogs]:
 		label = "Rollout failed"
 	}
 	return label

@@ -29,7 +29,8 @@ var appTabs = []struct {
 	{"Code", codePath, hasCodeTab},
 	{"Instances", instancesPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && !c.InPool() }},
 	{"Volumes", appVolumesPath, func(c *apps.ContainerView) bool {
-		return c.Container.Version == nil && (len(c.Spec().Volumes)+len(c.Spec().DataMounts) > 0 || c.Rights[auth.EditContainer])
+		return c.Container.Version == nil && (len(c.Spec().Volumes)+len(c.Spec().DataMounts) > 0 ||
+			c.Rights[auth.EditContainer])
 	}},
 	{"Revisions", revisionsPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && isApp(c) }},
 	{"Versions", versionsPath, isApp},

@@ -160,7 +160,8 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	id := strings.TrimPrefix(made.header.Get("Location"), "/containers/detail/")
 	c, _ := s.Read(id)
 	require.Equal(t, []any{"Mine", "run", `{"A":2}`, "rocker/shiny", second},
-		[]any{c.Spec().Title, c.Spec().Command, string(c.Spec().Environment), c.Spec().Repository, c.Container.Template})
+		[]any{c.Spec().Title, c.Spec().Command, string(c.Spec().Environment), c.Spec().Repository,
+			c.Container.Template})
 
 	update := "/containers/update/" + id
 	page = s.post("contributor", update, form(t, s.get("contributor", update).body, "tag", "mine", "fill", "true",
@@ -168,7 +169,8 @@ func TestGetKeepsWhatWasTyped(t *testing.T) {
 	require.Contains(t, page.body, "Not replaced: Title, Tag.")
 	require.Equal(t, 302, s.post("contributor", update, form(t, page.body)...).status)
 	c, _ = s.Read(id)
-	require.Equal(t, []any{"Mine", "mine", `{"A":1}`}, []any{c.Spec().Title, c.Spec().Tag, string(c.Spec().Environment)})
+	require.Equal(t, []any{"Mine", "mine", `{"A":1}`},
+		[]any{c.Spec().Title, c.Spec().Tag, string(c.Spec().Environment)})
 	require.Contains(t, s.post("contributor", update, form(t, page.body, "fill", "true", "picked", "")...).body,
 		"Select a template first.")
 }

@@ -64,8 +64,8 @@ func TestUpdateFormGivesBackWhatItShows(t *testing.T) {
 	before, _ := s.Read(id)
 	require.Equal(t, []spec.VolumeMount{{Name: "a", Path: "/a/x"}, {Name: "b", Path: "/b"}}, before.Spec().Volumes)
 	require.Equal(t, []any{spec.AllGPUs, 5400, true, int64(1536 << 20), spec.PullAlways, "health", 3},
-		[]any{before.Spec().GPUs, before.Spec().Lifetime, before.Spec().ReadOnlyRoot, before.Spec().LimitMemory, before.Spec().PullPolicy,
-			before.Spec().HeartbeatURL, before.Spec().InactivityDays})
+		[]any{before.Spec().GPUs, before.Spec().Lifetime, before.Spec().ReadOnlyRoot, before.Spec().LimitMemory,
+			before.Spec().PullPolicy, before.Spec().HeartbeatURL, before.Spec().InactivityDays})
 
 	page := s.get("contributor", "/containers/update/"+id)
 	require.Equal(t, 200, page.status)

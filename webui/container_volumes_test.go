@@ -56,7 +56,8 @@ func TestVolumes_PersonalOnesCannotBeNamed(t *testing.T) {
 	c, _ := s.Read(id)
 	c.Spec().Title, c.Spec().Volumes = "Copy", []spec.VolumeMount{{Name: name, Path: "/work"}}
 	c.Spec().Environment, c.Spec().SecretKeys = nil, nil
-	_, created := s.Service.Apps.CreateContainer(t.Context(), s.admin(), s.Project, apps.ContainerInput{Spec: *c.Spec()})
+	_, created := s.Service.Apps.CreateContainer(t.Context(), s.admin(), s.Project,
+		apps.ContainerInput{Spec: *c.Spec()})
 	for _, err := range []error{created, s.mount(id, "", name), s.mount(id, spec.PerUser, name),
 		s.Service.Apps.CheckAllowed(s.Project, c.Spec())} {
 		var refused *fault.Error

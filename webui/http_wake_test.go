@@ -233,14 +233,16 @@ func (w *world) changes() []func() state.Command {
 		},
 		func() command { return &state.ProjectDeleted{ID: pick(w, w.projects[2:]...), At: now()} },
 		func() command {
-			c := state.FlatContainer{ID: uuid.NewString(), Project: project(), Spec: app().Container.Spec, CreatedAt: now()}
+			c := state.FlatContainer{ID: uuid.NewString(), Project: project(), Spec: app().Container.Spec,
+				CreatedAt: now()}
 			c.Title, c.SecretKeys, c.Environment = text(), nil, nil
 			w.containers = append(w.containers[:3], c.ID)
 			return &state.ContainerCreated{Container: c}
 		},
 		func() command {
 			c := app()
-			c.Spec().Description, c.Spec().Volumes = text(), pick(w, nil, []spec.VolumeMount{{Name: "data", Path: "/data"}})
+			c.Spec().Description, c.Spec().Volumes = text(), pick(w, nil,
+				[]spec.VolumeMount{{Name: "data", Path: "/data"}})
 			return &state.ContainerUpdated{Container: c.ID, Spec: *c.Spec(), Secrets: c.Container.Secrets,
 				Seen: c.Container.ModifiedAt, Time: now()}
 		},

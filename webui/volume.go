@@ -158,7 +158,8 @@ func (ui *UI) describeVolume(v *volumes.Volume) volumeContent {
 		{Label: "Full name", Value: msg.Verbatim(v.Name)},
 	}
 	for _, container := range v.Containers {
-		c.Containers = append(c.Containers, option{"/containers/detail/" + container.ID, msg.Verbatim(container.Spec.Title)})
+		c.Containers = append(c.Containers, option{"/containers/detail/" + container.ID,
+			msg.Verbatim(container.Spec.Title)})
 	}
 	offer := c.Outage != "" && v.RecoveryPoint != nil && !(v.FinalPending() && v.Kept[0].Reachable)
 	for _, s := range v.Snapshots {

@@ -7,6 +7,9 @@ import (
 	"kiosc/cluster/msg"
 )
 
+// An LDAP user is bound to the permanent ID of a directory entry. An entry is bound to at most one user, and only an
+// administrator moves a user to another entry.
+
 var (
 	bucketBindings  = bucket("directory_ids")       // User.DirectoryID → user id
 	bucketDecisions = bucket("directory_decisions") // user id → 1

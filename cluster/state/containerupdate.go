@@ -139,7 +139,8 @@ func (c *ContainerUpdated) restarts(tx *Tx, before *Container, pinned UsedImage)
 		return before.Status.Active() && (tx.FeatureLevel() < Level3 || c.needsRestart(before))
 	}
 	// A rollback is also the remedy for an update that has failed or hangs.
-	if before.Status.Expected() == Running && (before.Status.Differs() || before.Status.Pending() || before.Status.RestartFailed()) {
+	if before.Status.Expected() == Running &&
+		(before.Status.Differs() || before.Status.Pending() || before.Status.RestartFailed()) {
 		return true
 	}
 	// Instances of a pool may be starting with the former pin, which Used does not show yet.
@@ -219,7 +220,8 @@ func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool, 
 		lines = append(lines, actionLine(withVia("Restart", c.Via), c.User, c.Time))
 	}
 	return errors.Join(tx.delete(bucketTitles, key(before.Project, before.Spec.Title)),
-		tx.putRaw(bucketTitles, key(cont.Project, cont.Spec.Title), []byte(cont.ID)), cont.log(tx, lines...), cont.save(tx))
+		tx.putRaw(bucketTitles, key(cont.Project, cont.Spec.Title), []byte(cont.ID)), cont.log(tx, lines...),
+		cont.save(tx))
 }
 
 // needsRestart tells whether an app that runs as it was defined before can't go on with the new definition.

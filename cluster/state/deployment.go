@@ -331,9 +331,13 @@ func (c *Container) startTrials(tx *Tx, at time.Time) error {
 func (c *Container) newTrial(tx *Tx, pool []Instance, at time.Time) Instance {
 	in := c.newInstance(tx, eventID("instance", c.ID, strconv.FormatUint(c.Made+1, 10)), "", at)
 	in.Trial, in.Status.NewImage = true, false
-	in.Spec.Volumes = slices.DeleteFunc(slices.Clone(c.Spec.Volumes), func(v spec.VolumeMount) bool { return v.Personal() })
+	in.Spec.Volumes = slices.DeleteFunc(slices.Clone(c.Spec.Volumes), func(v spec.VolumeMount) bool {
+		return v.Personal()
+	})
 	if len(pool) > 0 && len(c.Spec.Parameters) > 0 {
-		in.Values = slices.MaxFunc(pool, func(a, b Instance) int { return a.Status.ActionAt.Compare(b.Status.ActionAt) }).Values
+		in.Values = slices.MaxFunc(pool, func(a, b Instance) int {
+			return a.Status.ActionAt.Compare(b.Status.ActionAt)
+		}).Values
 	}
 	return in
 }

@@ -124,8 +124,8 @@ func (s *site) work(in state.Instance) bool {
 		s.report(&in, r)
 	case in.Status.Starting() && in.DockerID != "" && in.Status.State != state.Deleting:
 		s.write(&in, "end of "+command)
-		s.must(&state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: in.ReportSeq + 1,
-			State: state.Deleting, DockerID: in.DockerID, Time: s.now})
+		s.must(&state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation,
+			Seq: in.ReportSeq + 1, State: state.Deleting, DockerID: in.DockerID, Time: s.now})
 	case in.Status.Starting():
 		id := fmt.Sprint("docker ", len(s.runs))
 		s.runs[id] = in.Spec.Command
@@ -170,8 +170,8 @@ func (s *site) wait(d time.Duration) {
 		in, _ := s.instance(id)
 		action := map[bool]state.Action{true: state.Delete, false: state.Restart}[in.InPool()]
 		s.must(&state.InstanceClosed{Instance: id, At: s.now})
-		s.must(&state.ActionScheduled{Container: id, Generation: in.Status.Generation, Seen: in.Status.State, Action: action,
-			At: s.now})
+		s.must(&state.ActionScheduled{Container: id, Generation: in.Status.Generation, Seen: in.Status.State,
+			Action: action, At: s.now})
 	}
 }
 
@@ -580,8 +580,8 @@ func TestDeployment_RandomInterruptions_Whole(t *testing.T) {
 				case 7:
 					s.apply(&state.InstanceWanted{Container: "c1", ID: fmt.Sprint("i", step), User: "u1", Time: s.now})
 				case 8:
-					s.apply(&state.ContainerLost{Container: in.ID, Generation: in.Status.Generation, From: "n1", To: "n1",
-						At: s.now})
+					s.apply(&state.ContainerLost{Container: in.ID, Generation: in.Status.Generation, From: "n1",
+						To: "n1", At: s.now})
 				case 9:
 					s.run(func() {})
 				default:

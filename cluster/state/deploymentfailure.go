@@ -47,7 +47,8 @@ func (c *Container) failDeployment(tx *Tx, instance string, reason msg.Text, at 
 // primaryIntact reports whether the process of the previous revision has outlived the deployment.
 func (c *Container) primaryIntact() bool {
 	p := c.Deployment.Previous
-	return p != nil && p.DockerID != "" && c.Primary.DockerID == p.DockerID && c.Status.State == Running && !c.Status.Pending()
+	return p != nil && p.DockerID != "" && c.Primary.DockerID == p.DockerID && c.Status.State == Running &&
+		!c.Status.Pending()
 }
 
 // stopAutomatically is the action Stop without a user. The caller saves the container.
@@ -131,7 +132,8 @@ func (c *Container) restoreRevision(tx *Tx, at time.Time) error {
 		return c.markFailed(tx, d.Revision-1)
 	}
 	before := *c
-	c.Secrets, c.Template, c.Status.Used, c.Status.Pinned, c.Status.NewImage = p.Secrets, p.Template, p.Used, p.Pinned, false
+	c.Secrets, c.Template = p.Secrets, p.Template
+	c.Status.Used, c.Status.Pinned, c.Status.NewImage = p.Used, p.Pinned, false
 	if p.Revision == c.Revision {
 		return nil
 	}
@@ -252,7 +254,8 @@ func (c *Container) awaitRecovery(tx *Tx, at time.Time) error {
 	if d.Instance != c.ID {
 		d.LogTo = log.Next
 	}
-	if d.conclude(); d.Restored == 0 && d.Generation == c.Status.Generation && c.Status.State == Exited && !c.Status.Pending() {
+	if d.conclude(); d.Restored == 0 && d.Generation == c.Status.Generation && c.Status.State == Exited &&
+		!c.Status.Pending() {
 		s := &c.Status
 		if c.Primary != nil {
 			s = &c.Primary.Status

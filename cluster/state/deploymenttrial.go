@@ -70,7 +70,8 @@ func (c *Container) judgeTrial(tx *Tx, at time.Time) error {
 		if d.Canceled = true; d.Previous != nil {
 			d.Previous.Active = false
 		}
-		reason := cmp.Or(msg.Stored(c.Status.Reason, c.Status.ReasonMsg), "The app was stopped before the new revision responded.")
+		reason := cmp.Or(msg.Stored(c.Status.Reason, c.Status.ReasonMsg),
+			"The app was stopped before the new revision responded.")
 		return c.failDeployment(tx, in.ID, reason, at)
 	case len(trials) == 0 && d.Reason == "":
 		return c.failDeployment(tx, "", errTrialDeleted, at)
@@ -207,8 +208,8 @@ func (c *Container) watchProbation(tx *Tx, at time.Time) error {
 	switch {
 	case err != nil:
 		return err
-	case d.expired(at) || !ok || in.ending() || in.Status.Pending() || in.Status.Expected() != Running || c.Status.Expected() != Running ||
-		in.InPool() && in.Round != c.Round:
+	case d.expired(at) || !ok || in.ending() || in.Status.Pending() || in.Status.Expected() != Running ||
+		c.Status.Expected() != Running || in.InPool() && in.Round != c.Round:
 		d.conclude()
 		return errors.Join(c.pruneRevisions(tx), c.save(tx))
 	case in.Status.Differs():
@@ -237,7 +238,8 @@ func (d *Deployment) rollout(w *Workload, pool []Instance, r Rollout) Rollout {
 				r.Port = cmp.Or(r.Port, in.rollout().Port)
 			}
 		}
-	case d.Outcome == OutcomeFailed && d.Generation == w.Status().Generation && !w.Status().Differs() && d.Current(w.Revision):
+	case d.Outcome == OutcomeFailed && d.Generation == w.Status().Generation && !w.Status().Differs() &&
+		d.Current(w.Revision):
 		r.Outcome, r.Reason, r.Deployment = OutcomeFailed, d.Reason, true
 	}
 	return r

@@ -235,8 +235,8 @@ func TestDiskLimit_StoppedReplicaIsNotReplaced(t *testing.T) {
 		return in
 	}
 	done := func(now state.State, docker string) {
-		f.must(&state.ContainerReported{Container: replica().ID, Node: "n1", Generation: replica().Status.Generation, Seq: 1,
-			Done: true, State: now, DockerID: docker, Time: t0})
+		f.must(&state.ContainerReported{Container: replica().ID, Node: "n1", Generation: replica().Status.Generation,
+			Seq: 1, Done: true, State: now, DockerID: docker, Time: t0})
 	}
 	f.must(&state.ContainerPlaced{Container: replica().ID, Generation: 1, Node: "n1"})
 	done(state.Running, "r")

@@ -62,8 +62,9 @@ func (c *InstanceEvicted) apply(tx *Tx) (any, error) {
 	if repeated { // a host that keeps failing must not flood the timeline and the owners' inboxes
 		return true, errors.Join(in.log(tx, line), in.execute(tx, false))
 	}
-	e := in.Event(eventID("evicted", in.ID, strconv.FormatUint(in.Status.Generation, 10), c.At.Format(time.RFC3339Nano)),
-		"container_evicted", msg.New("evict container {container} from its Docker host. %s", text), c.At)
+	e := in.Event(eventID("evicted", in.ID, strconv.FormatUint(in.Status.Generation, 10),
+		c.At.Format(time.RFC3339Nano)), "container_evicted",
+		msg.New("evict container {container} from its Docker host. %s", text), c.At)
 	e.Status = EventOK
 	if action == Stop {
 		err = tx.notifyProject(in.notice(NoticeAppStopped, text, c.At))

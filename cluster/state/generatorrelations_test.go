@@ -129,10 +129,12 @@ func (g *generator) relateContainers(v any) {
 		c.Container, c.Generation = one.ID, one.Status.Generation
 	case *ContainerReported:
 		one := g.instance()
-		c.Container, c.Node, c.Generation, c.Seq = one.ID, cmp.Or(one.Node, "missing"), one.Status.Generation, one.ReportSeq+1
+		c.Container, c.Node = one.ID, cmp.Or(one.Node, "missing")
+		c.Generation, c.Seq = one.Status.Generation, one.ReportSeq+1
 		if !one.Status.Pending() {
 			c.Generation, c.DockerID = 0, one.DockerID
-		} else if want, ok := map[Action]State{Stop: Exited, Pause: Paused, Delete: Deleted}[one.Status.Action]; !g.oneIn(3) {
+		} else if want, ok := map[Action]State{Stop: Exited, Pause: Paused,
+			Delete: Deleted}[one.Status.Action]; !g.oneIn(3) {
 			if c.State = Running; ok {
 				c.State = want
 			}
@@ -154,7 +156,9 @@ func (g *generator) relateContainers(v any) {
 			c.Addresses = map[string][]string{g.anyKey(bucketNodes): oneOf(g, nil, []string{"192.0.2.1"})}
 		}
 	case *ActionScheduled:
-		one := oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachUnit), func(u Unit) bool { return u.Status().Pending() })...).Workload
+		one := oneOf(g, slices.DeleteFunc(allOf(g.t, g.tx.EachUnit), func(u Unit) bool {
+			return u.Status().Pending()
+		})...).Workload
 		if in := g.instanceWith(func(c *Instance) bool { return !c.Status.Pending() }); g.oneIn(2) {
 			one.ID, *one.Status() = in.ID, in.Status
 		}

@@ -58,7 +58,8 @@ func (in *Instance) Interchangeable() bool { return in.InPool() && in.Visitor ==
 
 // Serves reports whether the instance can take requests. During a restart it can, until its Docker container is replaced.
 func (in *Instance) Serves() bool {
-	return in.Status.State == Running && in.DockerID != "" && (!in.Status.Pending() || in.Status.Action == Restart) && !in.FormerValues
+	return in.Status.State == Running && in.DockerID != "" && (!in.Status.Pending() || in.Status.Action == Restart) &&
+		!in.FormerValues
 }
 
 // Live reports whether the instance runs with its Values, or has an action pending.

@@ -78,7 +78,8 @@ func TestInstanceWanted(t *testing.T) {
 	})
 	own := f.must(wanted("u1")).(state.Instance)
 	require.Equal(t, "c1", own.Container)
-	require.Equal(t, []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "work-u1", Path: "/work"}}, own.Spec.Volumes)
+	require.Equal(t, []spec.VolumeMount{{Name: "data", Path: "/data"}, {Name: "work-u1", Path: "/work"}},
+		own.Spec.Volumes)
 	require.True(t, own.Status.Pending())
 	c, _ := f.container("c1")
 	require.Equal(t, state.Running, c.Status.State, "the app is open")

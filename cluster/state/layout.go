@@ -149,7 +149,8 @@ func (l separateLayout) revise(c, before *Container, next Revision) error {
 func (l separateLayout) updatePool(c *Container) error {
 	pool, err := l.tx.PoolOf(c.ID)
 	for _, in := range pool {
-		if in.Round == c.Round && in.Status.Action != Delete && (in.Revision != c.Revision || in.Status.Pinned != c.Status.Pinned) {
+		if in.Round == c.Round && in.Status.Action != Delete &&
+			(in.Revision != c.Revision || in.Status.Pinned != c.Status.Pinned) {
 			in.Revision, in.Status.Pinned = c.Revision, c.Status.Pinned
 			in.setSpec(c.Spec)
 			err = errors.Join(err, in.save(l.tx))
@@ -178,7 +179,8 @@ func (l separateLayout) recordImage(in *Instance, at time.Time) error {
 	if err != nil || c.Deployment.serving() != nil && !in.Trial || !c.scaler().adoptImage(in) {
 		return err
 	}
-	if !r.Resolved.same(in.Status.Used) && c.Version == nil { // hosts can have different IDs for a version's pinned image
+	// hosts can have different IDs for a version's pinned image
+	if !r.Resolved.same(in.Status.Used) && c.Version == nil {
 		next := Revision{Resolved: in.Status.Used, Dependencies: dependencies, User: c.Status.ActionUser, Time: at}
 		err = errors.Join(c.addRevision(l.tx, next), c.scaler().update(l.tx, false))
 		if in.Revision = c.Revision; in.Trial {

@@ -122,8 +122,9 @@ func (l randomLife) finish(in state.Instance, fails bool) {
 	if in.Node == "" {
 		l.apply(&state.ContainerPlaced{Container: in.ID, Generation: in.Status.Generation, Node: "n1"})
 	}
-	report := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1, Done: true,
-		State: in.Status.Expected(), DockerID: fmt.Sprint("d", l.index), ImageID: anyOf(l, "sha256:1", "sha256:2"), Time: t0}
+	report := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1,
+		Done: true, State: in.Status.Expected(), DockerID: fmt.Sprint("d", l.index),
+		ImageID: anyOf(l, "sha256:1", "sha256:2"), Time: t0}
 	if fails {
 		report.State = state.Failed
 	}

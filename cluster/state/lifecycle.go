@@ -44,8 +44,9 @@ func (c *ActionScheduled) needs() FeatureLevel {
 
 func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	w, ok, err := tx.Workload(c.Container)
-	if err != nil || !ok || w.Status().Generation != c.Generation || w.Status().Pending() || w.Status().State != c.Seen ||
-		!tx.allowed(&w, c.Action) || c.Silent && !w.Status().hangs(w.Spec()) || c.Retry && w.Status().Retries >= w.Spec().MaxRetries ||
+	t, s := w.target(), w.Status()
+	if err != nil || !ok || s.Generation != c.Generation || s.Pending() || s.State != c.Seen ||
+		!tx.allowed(&w, c.Action) || c.Silent && !s.hangs(w.Spec()) || c.Retry && s.Retries >= w.Spec().MaxRetries ||
 		c.Action == Delete && !w.InPool() {
 		return false, err
 	}
@@ -57,7 +58,6 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	if tx.PendingCount() >= MaxPending {
 		return false, errTooManyPending
 	}
-	t, s := w.target(), w.Status()
 	if c.Action == Delete && t.unplaced() {
 		return true, errors.Join(t.remove(tx), tx.reconcile(w.Container.ID, c.At))
 	}
@@ -80,7 +80,8 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 		return false, err
 	}
 	if c.Action == Stop && !c.Retry && w.Container.Version == nil { // a version is meant to sleep
-		n := Notice{At: c.At, Kind: NoticeAppStopped, Project: w.Project, Container: w.Container.ID, About: w.Spec().Title}
+		n := Notice{At: c.At, Kind: NoticeAppStopped, Project: w.Project, Container: w.Container.ID,
+			About: w.Spec().Title}
 		n.Reason, n.ReasonMsg = c.Why, c.WhyMsg
 		if err := tx.notifyProject(n); err != nil {
 			return false, err

@@ -31,6 +31,9 @@ var releasedManifests = map[string]string{
 	"level-6-a3110a68.txt": "66f4477c906bd3459e7e65e4f1508eaed9afd4612d636adad035e122f51cb83a",
 }
 
+// releasedLevel is the highest frozen feature level.
+const releasedLevel = ReleaseA3110a68
+
 // releasedNames maps renamed command types to their names in the frozen manifests.
 var releasedNames = map[string]string{
 	"ActionScheduled": "ActionWanted",
@@ -150,7 +153,7 @@ func TestManifest_ReleasedLevelsAreFrozen(t *testing.T) {
 	}
 	var text strings.Builder
 	for _, line := range added {
-		require.Greater(t, KnownLevel, ReleaseA3110a68, "raise KnownLevel before adding: %s", line)
+		require.Greater(t, KnownLevel, releasedLevel, "raise KnownLevel before adding: %s", line)
 		discarded := strings.Contains(line, " message optional") // at earlier levels; see Tx.message
 		if strings.HasPrefix(line, "command") && !discarded &&
 			!strings.HasSuffix(line, fmt.Sprint("level=", KnownLevel)) {

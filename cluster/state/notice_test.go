@@ -80,11 +80,12 @@ func TestNotices_OfApps(t *testing.T) {
 
 	for range c2Retries {
 		now, _ := f.container("c2")
-		f.must(&state.ActionScheduled{Container: "c2", Generation: now.Status.Generation, Seen: now.Status.State, Action: state.Start,
-			Retry: true, At: t0})
+		f.must(&state.ActionScheduled{Container: "c2", Generation: now.Status.Generation, Seen: now.Status.State,
+			Action: state.Start, Retry: true, At: t0})
 		now, _ = f.container("c2")
-		f.must(&state.ContainerReported{Container: "c2", Node: "n1", Generation: now.Status.Generation, Seq: 1, Done: true,
-			State: state.Failed, Time: t0, Lines: []state.LogEntry{{Level: state.Severe, Text: "no such image"}}})
+		f.must(&state.ContainerReported{Container: "c2", Node: "n1", Generation: now.Status.Generation, Seq: 1,
+			Done: true, State: state.Failed, Time: t0,
+			Lines: []state.LogEntry{{Level: state.Severe, Text: "no such image"}}})
 	}
 	now, _ := f.container("c2")
 	f.must(&state.RetriesGivenUp{Container: "c2", Generation: now.Status.Generation, At: t0})
@@ -97,8 +98,8 @@ func TestNotices_OfApps(t *testing.T) {
 	f.must(&state.NodeAvailabilitySet{Node: "n1", Availability: state.Draining, At: t0})
 	f.must(&state.NodeAvailabilitySet{Node: "n1", Availability: state.Draining, At: t0})
 	now, _ = f.container("c3")
-	f.must(&state.ActionScheduled{Container: "c3", Generation: now.Status.Generation, Seen: now.Status.State, Action: state.Stop,
-		Why: "Nobody has used it.", At: t0})
+	f.must(&state.ActionScheduled{Container: "c3", Generation: now.Status.Generation, Seen: now.Status.State,
+		Action: state.Stop, Why: "Nobody has used it.", At: t0})
 	all := append(failed, "host_drained host1[App c3]: ", "app_stopped App c3[]: Nobody has used it.")
 	for user, want := range map[string][]string{"u1": all, "u2": all, state.Webhook: all, "u3": nil, "u4": nil,
 		"u5": nil} {

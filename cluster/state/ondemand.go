@@ -58,7 +58,8 @@ func (c perUser) update(tx *Tx, restart bool) error {
 
 func (c perUser) restart(tx *Tx) error {
 	c.Round++
-	return errors.Join(c.endInstances(tx, c.Status.ActionUser, c.Status.ActionAt), c.settle(tx, Running, c.Status.ActionAt))
+	return errors.Join(c.endInstances(tx, c.Status.ActionUser, c.Status.ActionAt),
+		c.settle(tx, Running, c.Status.ActionAt))
 }
 
 // plan counts an instance as ready only until a user takes it.

@@ -85,7 +85,8 @@ type ContainerPlaced struct {
 func (c *ContainerPlaced) apply(tx *Tx) (any, error) {
 	in, ok, err := tx.Instance(c.Container)
 	// Below level 2, an instance whose action has completed is placed, too.
-	if err != nil || !ok || in.Status.Generation != c.Generation || tx.FeatureLevel() >= Level2 && !in.Status.Pending() {
+	if err != nil || !ok || in.Status.Generation != c.Generation ||
+		tx.FeatureLevel() >= Level2 && !in.Status.Pending() {
 		return false, err
 	}
 	if _, known, err := tx.Node(c.Node); err != nil || !known {

@@ -30,7 +30,8 @@ func (c *Container) newInstance(tx *Tx, id, user string, at time.Time) Instance 
 		Status:    Status{State: Initial, Used: c.Status.Used, Pinned: c.Status.Pinned},
 	}
 	// After "Update image", instances resolve the name again until the first one has decided the image.
-	in.Status.NewImage = tx.FeatureLevel() >= ReleaseA3110a68 && c.Status.NewImage && c.Status.Used.ID == "" && c.Status.Used.Name == c.Spec.Image()
+	in.Status.NewImage = tx.FeatureLevel() >= ReleaseA3110a68 && c.Status.NewImage && c.Status.Used.ID == "" &&
+		c.Status.Used.Name == c.Spec.Image()
 	in.Spec.Volumes = nil
 	for _, v := range c.Spec.Volumes {
 		v.Name = strings.ReplaceAll(v.Name, spec.UserPlaceholder, user)

@@ -107,8 +107,8 @@ func (tx *Tx) removeQuota(project string) error { return tx.delete(bucketQuotas,
 // counts tells whether the container counts as running: from the wish to start it until it is stopped.
 func (in *Instance) counts() bool {
 	if in.Status.Pending() && (in.Status.Action == Stop || in.Status.Action == Delete) {
-		return in.Status.State == Running || in.Status.State == Restarting || in.Status.State == Paused || in.Status.State == Pulling ||
-			in.Status.State == Created
+		return in.Status.State == Running || in.Status.State == Restarting || in.Status.State == Paused ||
+			in.Status.State == Pulling || in.Status.State == Created
 	}
 	return in.Status.Active()
 }

@@ -103,7 +103,9 @@ func (tx *Tx) quotaBlockers(c *Container) ([]Instance, error) {
 		return nil, err
 	}
 	all, err := tx.InstancesIn(c.Project)
-	return slices.DeleteFunc(all, func(in Instance) bool { return in.Spec.SeatsPerInstance() == 0 || !fits(in.used()) }), err
+	return slices.DeleteFunc(all, func(in Instance) bool {
+		return in.Spec.SeatsPerInstance() == 0 || !fits(in.used())
+	}), err
 }
 
 // poolUse is how the instances of a container are used.

@@ -130,12 +130,14 @@ func (c *PoolReconciled) apply(tx *Tx) (any, error) { return nil, tx.reconcile(c
 func (tx *Tx) Unreconciled(at time.Time) (ids []string, err error) {
 	var wrong error
 	err = tx.EachContainer(func(c Container) bool {
-		if c.Status.Reason == "" && !c.Status.Pending() || c.Deployment.Trying() || !slices.Contains(startLike, c.Status.Action) {
+		if c.Status.Reason == "" && !c.Status.Pending() || c.Deployment.Trying() ||
+			!slices.Contains(startLike, c.Status.Action) {
 			return true
 		}
 		var all []Instance
 		all, wrong = tx.PoolOf(c.ID)
-		silent := c.Status.Pending() && slices.ContainsFunc(all, func(one Instance) bool { return one.neverAnswers(at) })
+		silent := c.Status.Pending() && slices.ContainsFunc(all,
+			func(one Instance) bool { return one.neverAnswers(at) })
 		if silent || c.Status.Reason != "" && c.scaler().plan(tx.FeatureLevel(), all).start > 0 {
 			ids = append(ids, c.ID)
 		}

@@ -48,7 +48,8 @@ func (c replicas) plan(level FeatureLevel, pool []Instance) plan {
 		p.start = missing
 	// From level 6, an update waits for each replaced replica.
 	case level >= ReleaseA3110a68 && len(current) > 0 && len(current)+len(outdated) >= c.Spec.Replicas &&
-		(surplus > 0 || slices.ContainsFunc(pool, func(in Instance) bool { return in.ending() && in.Status.State != Failed })):
+		(surplus > 0 || slices.ContainsFunc(pool,
+			func(in Instance) bool { return in.ending() && in.Status.State != Failed })):
 		// The replaced replica still uses resources. A round's first replica doesn't wait, so a rollback starts promptly.
 	case ready == len(current):
 		p.start = min(missing, 1)

@@ -39,8 +39,8 @@ func (f *fixture) turnsOut(id string, to state.State) {
 	own, ok := f.instance(id)
 	require.True(f, ok)
 	f.must(&state.ContainerPlaced{Container: id, Generation: own.Status.Generation, Node: "n1"})
-	f.must(&state.ContainerReported{Container: id, Node: "n1", Generation: own.Status.Generation, Seq: 1, Done: true, State: to,
-		DockerID: "docker of " + id, Time: t0})
+	f.must(&state.ContainerReported{Container: id, Node: "n1", Generation: own.Status.Generation, Seq: 1, Done: true,
+		State: to, DockerID: "docker of " + id, Time: t0})
 }
 
 // leaving are the instances that are replaced.
@@ -61,7 +61,8 @@ func (f *fixture) leave(id string) {
 	f.Helper()
 	f.must(&state.InstanceClosed{Instance: id, At: t0})
 	own, _ := f.instance(id)
-	f.must(&state.ActionScheduled{Container: id, Generation: own.Status.Generation, Seen: own.Status.State, Action: state.Delete, At: t0})
+	f.must(&state.ActionScheduled{Container: id, Generation: own.Status.Generation, Seen: own.Status.State,
+		Action: state.Delete, At: t0})
 	f.gone(id)
 }
 
@@ -276,8 +277,8 @@ func TestAnUpdateStopsAtAReplicaThatNeverAnswers(t *testing.T) {
 	f.must(f.updated(func(s *spec.Spec) { s.Tag = "slow" }))
 	slow := f.waiting()[0]
 	own, _ := f.instance(slow)
-	report := state.ContainerReported{Container: slow, Node: "n1", Generation: own.Status.Generation, Seq: 1, Done: true,
-		State: state.Running, DockerID: "d", Silent: true, Began: t0, Time: t0}
+	report := state.ContainerReported{Container: slow, Node: "n1", Generation: own.Status.Generation, Seq: 1,
+		Done: true, State: state.Running, DockerID: "d", Silent: true, Began: t0, Time: t0}
 	f.must(&state.ContainerPlaced{Container: slow, Generation: own.Status.Generation, Node: "n1"})
 	f.must(&report)
 	untended := func(after time.Duration) (ids []string) {

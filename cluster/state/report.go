@@ -275,8 +275,8 @@ func (in *Instance) noteRunning(r *ContainerReported, next State) {
 	switch {
 	case next != Running && next != Paused:
 		in.Status.RunningSince = time.Time{}
-	case in.Status.RunningSince.IsZero() || r.DockerID != in.DockerID || next == Running && in.Status.State != Running &&
-		in.Status.State != Paused:
+	case in.Status.RunningSince.IsZero() || r.DockerID != in.DockerID ||
+		next == Running && in.Status.State != Running && in.Status.State != Paused:
 		in.Status.RunningSince = r.Began
 	}
 	in.Status.Silent = r.Silent && next == Running

@@ -64,8 +64,9 @@ func (l *revisionLife) do(c state.Command) {
 			return
 		}
 		in := all[i]
-		r := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1, Done: true,
-			State: in.Status.Expected(), DockerID: fmt.Sprint("d", l.index), ImageDigest: l.latest, Time: t0}
+		r := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1,
+			Done: true, State: in.Status.Expected(), DockerID: fmt.Sprint("d", l.index), ImageDigest: l.latest,
+			Time: t0}
 		if exact, ok := in.ExactImage(); ok {
 			r.ImageDigest = exact.Digest
 		}

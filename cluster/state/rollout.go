@@ -62,7 +62,8 @@ func actionRollout(w *Workload, pool []Instance) Rollout {
 }
 
 func (in *Instance) rollout() Rollout {
-	r := Rollout{Outcome: OutcomeSucceeded, Reason: msg.Stored(in.Status.Reason, in.Status.ReasonMsg), Starting: in.AwaitsPort()}
+	r := Rollout{Outcome: OutcomeSucceeded, Reason: msg.Stored(in.Status.Reason, in.Status.ReasonMsg),
+		Starting: in.AwaitsPort()}
 	if r.Starting && in.Closed.suspect() {
 		r.Port = in.Closed
 	}

@@ -59,7 +59,8 @@ type Unit struct {
 }
 
 func newUnit(w Workload, end Action, instances ...Instance) Unit {
-	return Unit{Workload: w, Instances: instances, End: end, IdleTimeout: time.Duration(w.Spec().InactivityMinutes) * time.Minute}
+	return Unit{Workload: w, Instances: instances, End: end,
+		IdleTimeout: time.Duration(w.Spec().InactivityMinutes) * time.Minute}
 }
 
 // units omits those of a pending deployment, which is never idle.

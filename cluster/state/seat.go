@@ -232,7 +232,8 @@ func (c *InstanceWanted) seat(tx *Tx, of *Container) (own Instance, err error) {
 				"page.", c.MaxOwn)))
 		}
 	}
-	if tx.FeatureLevel() >= ReleaseA3110a68 && len(c.Values) < len(of.Spec.Parameters) { // an update overtook the request
+	// an update overtook the request
+	if tx.FeatureLevel() >= ReleaseA3110a68 && len(c.Values) < len(of.Spec.Parameters) {
 		return own, fault.New(fault.Conflict, "The app's parameters have changed. Open the app again.")
 	}
 	turn, err := tx.TurnFor(of, c.User, c.Values, c.Time)

@@ -45,7 +45,8 @@ func (r *SnapshotRepository) describeOwner(tx *Tx) error {
 
 // MayWrite reports whether the instance's process runs or is about to.
 func (in *Instance) MayWrite() bool {
-	return in.Status.Active() || in.Status.State == Running || in.Status.State == Restarting || in.Status.State == Paused
+	return in.Status.Active() || in.Status.State == Running || in.Status.State == Restarting ||
+		in.Status.State == Paused
 }
 
 // noteStop marks the volumes of an instance that has stopped, which may itself be gone before the leader looks.

@@ -45,7 +45,8 @@ func (s *Status) exactImage(settings *spec.Spec) (u UsedImage, ok bool) {
 // PullsNew tells whether the next start fetches an image that the Docker host may have already.
 func (in *Instance) PullsNew() bool {
 	fromRegistry := in.Status.Used.Name != in.Spec.Image() || in.Status.Used.Digest != ""
-	return in.Spec.PullPolicy == spec.PullAlways || in.Status.NewImage && in.Spec.PullPolicy != spec.PullNever && fromRegistry
+	return in.Spec.PullPolicy == spec.PullAlways ||
+		in.Status.NewImage && in.Spec.PullPolicy != spec.PullNever && fromRegistry
 }
 
 // mayMoveImage lets a user's start resolve the image name again, if the user or the pull policy asks for that. Only the

@@ -135,7 +135,8 @@ func (c *VersionCheckStarted) startContainer(tx *Tx, of *Container) (Trial, erro
 // startInstance neither takes a seat nor opens the container, which would start its minimum of instances.
 func (c *VersionCheckStarted) startInstance(tx *Tx, of *Container) (Trial, error) {
 	pool, err := tx.PoolOf(of.ID)
-	if err != nil || slices.ContainsFunc(pool, func(in Instance) bool { return in.Status.Active() && in.Status.State != Paused }) {
+	if err != nil || slices.ContainsFunc(pool,
+		func(in Instance) bool { return in.Status.Active() && in.Status.State != Paused }) {
 		return Trial{}, err
 	}
 	if len(pool) >= of.Spec.InstanceLimit() {

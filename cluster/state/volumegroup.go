@@ -96,7 +96,9 @@ func (vs *Volumes) CheckSharedHost(c *Container) error {
 	for i := 0; i < len(group) && len(hosts) > 0; i++ {
 		for _, other := range others {
 			shared := slices.IndexFunc(other.Spec.Volumes, func(v spec.VolumeMount) bool {
-				return slices.ContainsFunc(group[i].Spec.Volumes, func(own spec.VolumeMount) bool { return own.Name == v.Name })
+				return slices.ContainsFunc(group[i].Spec.Volumes, func(own spec.VolumeMount) bool {
+					return own.Name == v.Name
+				})
 			})
 			if shared < 0 || seen[other.ID] || len(vs.tx.suiting(agents, &other)) == 0 {
 				continue

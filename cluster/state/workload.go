@@ -70,7 +70,8 @@ func (w *Workload) IsPool() bool { return w.Instance.ID == "" }
 
 // Allowed reports whether the action can be requested now.
 func (w *Workload) Allowed(a Action) bool {
-	return w.target().supports(a) && w.Status().allows(a) && (a != Pause || w.Container.StandIn == "" && !w.Container.Deployment.Trying())
+	return w.target().supports(a) && w.Status().allows(a) &&
+		(a != Pause || w.Container.StandIn == "" && !w.Container.Deployment.Trying())
 }
 
 // AwaitsTrial reports whether users must wait for a deployment before they can request the action. Kiosc's own retries
@@ -80,8 +81,9 @@ func (w *Workload) AwaitsTrial(a Action) bool {
 }
 
 func (tx *Tx) allowed(w *Workload, a Action) bool {
+	s := w.Status()
 	// Below level 3, a failed container cannot be stopped.
-	return w.Allowed(a) && (w.Status().State != Failed || a != Stop || w.Status().Pending() || tx.FeatureLevel() >= Level3)
+	return w.Allowed(a) && (s.State != Failed || a != Stop || s.Pending() || tx.FeatureLevel() >= Level3)
 }
 
 // target executes actions. An instance passes them to its Docker host, and a container passes them to its pool.

@@ -16,8 +16,8 @@ func TestNotices(t *testing.T) {
 	s := newSite(t)
 	c := s.Running("App")
 	now, _ := s.Read(c)
-	s.Do(&state.ActionScheduled{Container: c, Generation: now.Status().Generation, Seen: now.Status().State, Action: state.Stop,
-		Why: "Nobody has used it.", At: time.Now().UTC()})
+	s.Do(&state.ActionScheduled{Container: c, Generation: now.Status().Generation, Seen: now.Status().State,
+		Action: state.Stop, Why: "Nobody has used it.", At: time.Now().UTC()})
 	var list []notices.Received
 	s.as("owner").get("/notices/api/list", &list)
 	require.Len(t, list, 1)

@@ -65,7 +65,8 @@ func (a *API) sendSeat(c *fiber.Ctx, actor auth.Actor, awaited map[string]string
 	switch {
 	case v.Waits:
 		out.Status, out.Ahead, shown = client.SeatQueued, v.Ahead, state.Instance{Values: awaited}
-	case v.InPool() && v.Status().Pending() && v.Status().Action == state.Delete: // the next instance must wait for the removal
+	// the next instance must wait for the removal
+	case v.InPool() && v.Status().Pending() && v.Status().Action == state.Delete:
 		out.Status, shown = client.SeatQueued, state.Instance{Values: awaited}
 	case v.Status().Pending() && v.Status().Action == state.Stop:
 	case v.Unreachable:

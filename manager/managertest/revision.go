@@ -62,8 +62,8 @@ func (s *Site) Edit(id string, change func(*spec.Spec)) {
 	s.T.Helper()
 	c, _ := s.Read(id)
 	change(c.Spec())
-	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), auth.Operator(), id, apps.ContainerInput{Spec: *c.Spec()},
-		c.Container.ModifiedAt)
+	_, _, err := s.Service.Apps.UpdateContainer(s.T.Context(), auth.Operator(), id,
+		apps.ContainerInput{Spec: *c.Spec()}, c.Container.ModifiedAt)
 	require.NoError(s.T, err)
 }
 

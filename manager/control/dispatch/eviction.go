@@ -83,7 +83,8 @@ func (p *placer) unenforcedInstances(tx *state.Tx) (found []state.Instance, err 
 			return nil, err
 		}
 		for _, c := range on {
-			repeats := !runs(c.Status.Action) && c.Status.ActionUser == "" && time.Since(c.Status.ActionAt).Abs() < evictAgain
+			repeats := !runs(c.Status.Action) && c.Status.ActionUser == "" &&
+				time.Since(c.Status.ActionAt).Abs() < evictAgain
 			if !c.MayHaveProcesses() || repeats {
 				continue
 			}

@@ -40,8 +40,8 @@ func (s *orderStream) noteMissingImage(r *wire.Report) error {
 		w := &s.lead.images
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		next := &supply{generation: c.Status.Generation, placement: c.Placement, at: time.Now(), tried: []string{s.node},
-			cause: msg.Truncate(r.FailureMsg, maxImageCause)}
+		next := &supply{generation: c.Status.Generation, placement: c.Placement, at: time.Now(),
+			tried: []string{s.node}, cause: msg.Truncate(r.FailureMsg, maxImageCause)}
 		if before := w.supplies[c.ID]; before != nil {
 			if before.isFor(&c) {
 				return nil

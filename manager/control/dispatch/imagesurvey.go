@@ -115,7 +115,8 @@ func (d *Dispatcher) mayBePrivate(image transfer.Image) (private bool) {
 			return err
 		}
 		return tx.EachContainer(func(c state.Container) bool {
-			private = c.Project != image.Project && c.Spec.RegistryUser != "" && state.RegistryOf(c.Spec.Image()) == registry
+			private = c.Project != image.Project && c.Spec.RegistryUser != "" &&
+				state.RegistryOf(c.Spec.Image()) == registry
 			return !private
 		})
 	})

@@ -76,8 +76,9 @@ func TestInventory_AgainstTheState(t *testing.T) {
 			has: wire.Observed{Container: "c1", DockerID: "c1-1", State: "exited", ExitCode: 137, Placement: 1,
 				OutOfMemory: &wire.OutOfMemory{Limit: 1 << 30, Peak: 1 << 29}},
 			then: func(f *fixture) {
-				require.Contains(f, f.read("c1").Status.Reason, "ran out of memory and was killed. Its limit is 1 GiB, and "+
-					"its last measured peak was 512 MiB.")
+				require.Contains(f, f.read("c1").Status.Reason,
+					"ran out of memory and was killed. Its limit is 1 GiB, and "+
+						"its last measured peak was 512 MiB.")
 			},
 		},
 		"with another address": {

@@ -245,7 +245,8 @@ func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text)
 		p.wait(c, reason)
 		return p.freeMemory(ctx, c)
 	}
-	valid, err := p.d.node.Propose(ctx, &state.ContainerPlaced{Container: c.ID, Generation: c.Status.Generation, Node: id})
+	valid, err := p.d.node.Propose(ctx, &state.ContainerPlaced{Container: c.ID, Generation: c.Status.Generation,
+		Node: id})
 	if err != nil || valid != true { // a user or the host was faster
 		return err
 	}
@@ -260,7 +261,8 @@ func (p *placer) place(ctx context.Context, c *state.Instance, against msg.Text)
 
 // failOver takes a container from a host that is down or removed to another one.
 func (p *placer) failOver(ctx context.Context, c *state.Instance) error {
-	command := &state.ContainerLost{Container: c.ID, Generation: c.Status.Generation, From: c.Node, At: time.Now().UTC()}
+	command := &state.ContainerLost{Container: c.ID, Generation: c.Status.Generation, From: c.Node,
+		At: time.Now().UTC()}
 	if !c.Status.Pending() || c.Status.Action != state.Delete && c.Status.Action != state.Stop {
 		if !p.locateImage(ctx, c) {
 			return nil
@@ -343,8 +345,10 @@ func (p *placer) fail(ctx context.Context, c *state.Instance, reason msg.Text) e
 	line := func(text string) state.LogEntry {
 		return state.LogEntry{Time: at, Level: state.Severe, Process: state.ProcessTask, Text: text}
 	}
-	_, err := p.d.node.Propose(ctx, &state.ContainerReported{Container: c.ID, Node: c.Node, Generation: c.Status.Generation,
-		Seq: c.ReportSeq + 1, Done: true, State: state.Failed, DockerID: c.DockerID, Time: at,
-		Lines: []state.LogEntry{line(actionFailed + string(c.Status.Action)), line(reason.String())}, ReasonMsg: reason})
+	_, err := p.d.node.Propose(ctx, &state.ContainerReported{Container: c.ID, Node: c.Node,
+		Generation: c.Status.Generation, Seq: c.ReportSeq + 1, Done: true, State: state.Failed, DockerID: c.DockerID,
+		Time:      at,
+		Lines:     []state.LogEntry{line(actionFailed + string(c.Status.Action)), line(reason.String())},
+		ReasonMsg: reason})
 	return err
 }

@@ -432,12 +432,14 @@ func imageOf(in *state.Instance) (*wire.ExactImage, spec.PullPolicy) {
 
 // replacedImage returns wire.Spec.Replaces. Only the agent can tell whether a recorded digest is really a registry's.
 func replacedImage(in *state.Instance) *wire.FormerImage {
-	if _, exact := in.ExactImage(); exact || in.Spec.PullPolicy == spec.PullAlways || in.Spec.PullPolicy == spec.PullNever {
+	if _, exact := in.ExactImage(); exact || in.Spec.PullPolicy == spec.PullAlways ||
+		in.Spec.PullPolicy == spec.PullNever {
 		return nil
 	}
 	var former wire.FormerImage
 	if in.Status.Used.Name == in.Spec.Image() {
-		former = wire.FormerImage{ID: in.Status.Used.ID, Digest: in.Status.Used.Digest, Local: in.Status.Used.Digest == ""}
+		former = wire.FormerImage{ID: in.Status.Used.ID, Digest: in.Status.Used.Digest,
+			Local: in.Status.Used.Digest == ""}
 	}
 	// A pool has no exact image from "Update image" until an instance has started, even if it is restarted meanwhile.
 	if !in.Status.NewImage && !former.Local {

@@ -257,7 +257,8 @@ func failureText(t *state.VolumeTransfer) msg.Text {
 // readmit lets an app restart on a draining host after the move for which it was stopped has failed.
 func (p *placer) readmit(c *state.Instance, host schedule.Host) schedule.Host {
 	t := p.transfers[c.ID]
-	if t.From == host.Node.ID && c.Status.Starting() && c.Status.ActionUser == "" && (t.Phase == state.TransferFailed || t.Failures > 0) {
+	if t.From == host.Node.ID && c.Status.Starting() && c.Status.ActionUser == "" &&
+		(t.Phase == state.TransferFailed || t.Failures > 0) {
 		host.Node.Availability, host.Full = state.Active, ""
 	}
 	return host

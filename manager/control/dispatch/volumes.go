@@ -112,8 +112,8 @@ func (s *orderStream) storeRecreated(ctx context.Context, r *wire.Report) error 
 		in, _, err := tx.Instance(r.Container)
 		// A repetition would have the restored files overwritten. A report that another action has merely overtaken
 		// still counts, because nothing else shows that the volume is empty.
-		repeated = tx.FeatureLevel() >= state.Level7 && (in.Node != s.node || r.Generation <= in.Status.DoneGeneration ||
-			r.Seq <= in.ReportSeq)
+		repeated = tx.FeatureLevel() >= state.Level7 &&
+			(in.Node != s.node || r.Generation <= in.Status.DoneGeneration || r.Seq <= in.ReportSeq)
 		return err
 	})
 	if err != nil || repeated {
@@ -137,7 +137,8 @@ func (s *orderStream) storeMissing(ctx context.Context, r *wire.Report) error {
 	err := s.d.store.View(func(tx *state.Tx) error {
 		in, _, err := tx.Instance(r.Container)
 		// A repeated report may arrive after the restore.
-		if err != nil || in.Node != s.node || in.Status.Generation != r.Generation || !in.Status.Starting() || r.Seq <= in.ReportSeq {
+		if err != nil || in.Node != s.node || in.Status.Generation != r.Generation || !in.Status.Starting() ||
+			r.Seq <= in.ReportSeq {
 			return err
 		}
 		for _, m := range in.Spec.Volumes {
@@ -171,7 +172,8 @@ func (s *orderStream) stopForbiddenMounts(ctx context.Context) error {
 		volumes := tx.Volumes()
 		for _, c := range placed {
 			var refused *fault.Error
-			if !c.Status.Pending() && c.Status.Active() && errors.As(volumes.CheckMounts(c.Project, c.Spec.Volumes, c.Visitor), &refused) {
+			if !c.Status.Pending() && c.Status.Active() &&
+				errors.As(volumes.CheckMounts(c.Project, c.Spec.Volumes, c.Visitor), &refused) {
 				why := refused.Sentence()
 				stops = append(stops, &state.ActionScheduled{
 					Container:  c.ID,

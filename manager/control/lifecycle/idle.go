@@ -86,7 +86,8 @@ func (c *Controller) StopExpired(ctx context.Context) (summary msg.Text, err err
 // runs tells whether a container runs or is paused, and nothing is under way. An own instance of a visitor takes a
 // place in any state.
 func runs(one *state.Unit) bool {
-	return !one.Status().Pending() && (one.Status().State == state.Running || one.Status().State == state.Paused || one.End == state.Delete)
+	return !one.Status().Pending() && (one.Status().State == state.Running || one.Status().State == state.Paused ||
+		one.End == state.Delete)
 }
 
 // since is when the container was started.

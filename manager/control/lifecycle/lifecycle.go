@@ -209,8 +209,8 @@ func (c *Controller) Sync(ctx context.Context) (summary msg.Text, err error) {
 			why: msg.New("Syncing last registered container state (%s) with current Docker state (%s)",
 				msg.Enum(one.Status.Expected()), msg.Enum(one.Status.State)),
 			event: "container_retry", tale: msg.New("%s container {container}, retry %d of %d: its state is %s "+
-				"instead of %s", msg.Enum(action), one.Status.Retries+1, one.Spec.MaxRetries, msg.Enum(one.Status.State),
-				msg.Enum(one.Status.Expected()))})
+				"instead of %s", msg.Enum(action), one.Status.Retries+1, one.Spec.MaxRetries,
+				msg.Enum(one.Status.State), msg.Enum(one.Status.Expected()))})
 		switch {
 		case err != nil:
 			return "", err

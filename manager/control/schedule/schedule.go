@@ -180,7 +180,8 @@ func against(c Want, h Host) (kind Obstacle, text msg.Text) {
 			return Data, msg.New("%s does not allow the data mount %s.", n.Name, m.Name)
 		}
 	}
-	if total := int64(n.CPUs) * 1000; c.Spec.ReservedMilliCPUs > 0 && h.Usage.MilliCPUs+c.Spec.ReservedMilliCPUs > total {
+	if total := int64(n.CPUs) * 1000; c.Spec.ReservedMilliCPUs > 0 &&
+		h.Usage.MilliCPUs+c.Spec.ReservedMilliCPUs > total {
 		return CPUs, msg.New("%s has %s of %d CPUs available, but %s are required.", n.Name,
 			msg.Number(human.CPUs(max(0, total-h.Usage.MilliCPUs))), n.CPUs,
 			msg.Number(human.CPUs(c.Spec.ReservedMilliCPUs)))

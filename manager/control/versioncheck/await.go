@@ -74,7 +74,9 @@ func (c *Checker) awaitStop(ctx context.Context, id string) error {
 	began := time.Now()
 	return c.poll(ctx, id, func(s *snapshot) bool {
 		return time.Since(began) >= stopPatience ||
-			!slices.ContainsFunc(s.instances, func(in state.Instance) bool { return in.Status.Pending() && !in.Status.Active() })
+			!slices.ContainsFunc(s.instances, func(in state.Instance) bool {
+				return in.Status.Pending() && !in.Status.Active()
+			})
 	})
 }
 

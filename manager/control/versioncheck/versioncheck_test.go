@@ -107,8 +107,8 @@ func (s *site) obey() {
 	})
 	s.most = max(s.most, active)
 	for _, in := range pending {
-		r := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1, Done: true,
-			State: in.Status.Expected(), DockerID: "d", Time: time.Now().UTC()}
+		r := &state.ContainerReported{Container: in.ID, Node: "n1", Generation: in.Status.Generation, Seq: 1,
+			Done: true, State: in.Status.Expected(), DockerID: "d", Time: time.Now().UTC()}
 		if in.Status.Starting() {
 			s.started = append(s.started, in.Container)
 		}

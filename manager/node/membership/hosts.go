@@ -53,7 +53,8 @@ func (n *Controller) placed(tx *state.Tx, host *state.Node) (list []site.PlacedC
 			}
 			title, projects[c.Project] = project.Title, project.Title
 		}
-		one := site.PlacedContainer{ID: c.ID, Title: c.Spec.Title, Project: title, State: c.Status.Shown(), Active: c.Status.Active()}
+		one := site.PlacedContainer{ID: c.ID, Title: c.Spec.Title, Project: title, State: c.Status.Shown(),
+			Active: c.Status.Active()}
 		if one.Active {
 			one.Starting = c.Status.State == state.Running && c.Closed != nil
 			one.ReservedCPUs, one.ReservedBytes = float64(c.Spec.ReservedMilliCPUs)/1000, c.Spec.ReservedMemory

@@ -230,7 +230,8 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		v.Step, v.Percent = s.cfg.Progress.Progress(c.ID)
 	}
 	for _, one := range pool { // progress is reported per instance
-		if v.Step == "" && one.Status.Pending() && v.Rollout.Outcome == state.OutcomePending && v.Rights[auth.ViewLogs] {
+		if v.Step == "" && one.Status.Pending() && v.Rollout.Outcome == state.OutcomePending &&
+			v.Rights[auth.ViewLogs] {
 			v.Step, v.Percent = s.cfg.Progress.Progress(one.ID)
 		}
 	}
@@ -248,7 +249,8 @@ func unstartable(tx *state.Tx, c *state.Workload, pushed bool) (why msg.Text, er
 		return msg.New("The image %s is no longer allowed on this site.", c.Spec().Image()), nil
 	}
 	if pushed && tx.ForbidsPushedImages() {
-		return msg.New("The image %s was pushed or imported, and this site allows no pushed images.", c.Spec().Image()), nil
+		return msg.New("The image %s was pushed or imported, and this site allows no pushed images.", c.Spec().Image()),
+			nil
 	}
 	err = tx.CheckData(c.Project, c.Spec())
 	var refused *fault.Error

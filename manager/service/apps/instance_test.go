@@ -96,8 +96,8 @@ func TestAVisitorTakesAnInstanceThatIsReady(t *testing.T) {
 		return err
 	}))
 	s.Do(&state.ContainerPlaced{Container: ready.ID, Generation: ready.Status.Generation, Node: managertest.Host})
-	s.Do(&state.ContainerReported{Container: ready.ID, Node: managertest.Host, Generation: ready.Status.Generation, Seq: 1,
-		Done: true, State: state.Running, DockerID: managertest.DockerID, Time: now})
+	s.Do(&state.ContainerReported{Container: ready.ID, Node: managertest.Host, Generation: ready.Status.Generation,
+		Seq: 1, Done: true, State: state.Running, DockerID: managertest.DockerID, Time: now})
 	_, err = s.Service.Apps.OpenApp(s.Sessions["guest"], "", id, "")
 	require.ErrorAs(t, err, &vacancy)
 	require.NoError(t, vacancy.Take(t.Context()))

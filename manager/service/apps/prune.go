@@ -46,8 +46,8 @@ func (s *Service) prune(ctx context.Context, a auth.Actor, action state.Action, 
 	}
 	waits := func(view ContainerView) bool { // a pool is exited before its instances are gone
 		return view.Status().Action == action && (view.Status().Pending() ||
-			view.Status().State == state.Exited && view.Status().Generation > 0 && view.Rollout.Outcome != state.OutcomeSucceeded &&
-				!view.Rollout.Deployment)
+			view.Status().State == state.Exited && view.Status().Generation > 0 &&
+				view.Rollout.Outcome != state.OutcomeSucceeded && !view.Rollout.Deployment)
 	}
 	views = slices.DeleteFunc(views, func(view ContainerView) bool { return !waits(view) && !wanted(&view.Container) })
 	var fates map[string]state.VolumeFate

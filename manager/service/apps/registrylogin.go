@@ -28,7 +28,8 @@ func (s *Service) sealRegistryPassword(c *state.Container, password string, old 
 		}
 	case sealed == nil || c.Spec.RegistryPassword == "":
 		return fault.Field(spec.FieldRegistryPassword,
-			msg.New("Enter the password of %s for %s, or clear the registry user.", c.Spec.RegistryUser, c.Spec.Repository))
+			msg.New("Enter the password of %s for %s, or clear the registry user.", c.Spec.RegistryUser,
+				c.Spec.Repository))
 	}
 	if c.Secrets == nil {
 		c.Secrets = make(map[string][]byte)

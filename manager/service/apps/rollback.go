@@ -127,7 +127,8 @@ func rollbackConflict(c *state.Container, current, target *state.Revision, sibli
 	deploys bool) *fault.Error {
 	hasTitle := func(other state.Container) bool { return other.ID != c.ID && other.Spec.Title == target.Title }
 	switch {
-	case current.Restores == target.Number && c.Status.Pinned == target.Resolved && !c.Status.Differs() && !c.Status.RestartFailed():
+	case current.Restores == target.Number && c.Status.Pinned == target.Resolved && !c.Status.Differs() &&
+		!c.Status.RestartFailed():
 		return fault.New(fault.Conflict,
 			msg.New("The container has already been rolled back to revision %d.", target.Number))
 	case !deploys && c.Spec.Mode() != target.Mode() && (c.Status.Active() || c.Status.Pending()):

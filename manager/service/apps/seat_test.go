@@ -326,8 +326,8 @@ func TestOpenApp_RestartWithOtherValuesFails(t *testing.T) {
 	s.open("guest", "b")
 	require.Error(t, s.request("guest", ""), "the Docker container still has a")
 	in, _ := s.Read(id)
-	s.Do(&state.ContainerReported{Container: id, Node: managertest.Host, Generation: in.Status().Generation, Seq: 1, Done: true,
-		Kept: true, State: state.Running, DockerID: managertest.DockerID, Time: time.Now().UTC()})
+	s.Do(&state.ContainerReported{Container: id, Node: managertest.Host, Generation: in.Status().Generation, Seq: 1,
+		Done: true, Kept: true, State: state.Running, DockerID: managertest.DockerID, Time: time.Now().UTC()})
 	require.Error(t, s.request("guest", "p.d=b"), "the agent has kept it")
 	view, err := s.Service.Apps.Visited(s.actor("guest"), s.id)
 	require.NoError(t, err)

@@ -234,7 +234,8 @@ func TestBundle_RevisionsKeepTheirCode(t *testing.T) {
 	c, _ := s.Read(id)
 	require.True(t, c.Status().Pending(), "new code needs a restart")
 	c.Spec().Bundle = oci.BlobOf(nil).Digest
-	_, err := s.Node.Node.Propose(t.Context(), &state.ContainerUpdated{Container: id, Spec: *c.Spec(), Seen: c.Container.ModifiedAt})
+	_, err := s.Node.Node.Propose(t.Context(),
+		&state.ContainerUpdated{Container: id, Spec: *c.Spec(), Seen: c.Container.ModifiedAt})
 	require.Contains(t, sentence(t, err), "no such bundle")
 
 	s.Do(&state.BundlesExpired{Project: s.Project, At: time.Now()})

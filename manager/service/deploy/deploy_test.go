@@ -109,7 +109,8 @@ func TestDeploy_CreatesThenUpdates(t *testing.T) {
 	r, after := s.deploy(s.input("environment: {LEVEL: debug}", "main.py", streamlit, "app.R", "not the app"))
 	require.False(t, r.Created)
 	require.Equal(t, []any{c.ID, c.Spec.Bundle, "streamlit", "main.py", "3.13", int64(1 << 30), 2},
-		[]any{after.ID, r.Base, r.Runtime, after.Spec.MainFile, after.Spec.Tag, after.Spec.LimitMemory, after.Spec.Replicas})
+		[]any{after.ID, r.Base, r.Runtime, after.Spec.MainFile, after.Spec.Tag, after.Spec.LimitMemory,
+			after.Spec.Replicas})
 	require.Equal(t, "debug", environment(after)["LEVEL"])
 	require.Equal(t, "true", environment(after)["STREAMLIT_SERVER_HEADLESS"])
 }
@@ -229,8 +230,8 @@ func TestDeploy_ChoosesTheRuntime(t *testing.T) {
 	require.False(t, r.Changed, "naming the same runtime keeps the edits")
 	in.Config = "runtime: shiny"
 	_, c = s.deploy(in)
-	require.Equal(t, []any{"rocker/shiny", "app.R", 1, "kept"}, []any{c.Spec.Repository, c.Spec.MainFile, c.Spec.MaxRetries,
-		environment(c)["OWN"]})
+	require.Equal(t, []any{"rocker/shiny", "app.R", 1, "kept"},
+		[]any{c.Spec.Repository, c.Spec.MainFile, c.Spec.MaxRetries, environment(c)["OWN"]})
 	require.NotEqual(t, "3.13", c.Spec.Tag)
 	require.NotContains(t, environment(c), "STREAMLIT_SERVER_HEADLESS")
 

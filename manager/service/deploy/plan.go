@@ -187,7 +187,8 @@ func (p *plan) fitInstances(s *spec.Spec) {
 	case p.given("replicas"):
 	case !shared, len(s.Volumes) > 0 && s.Replicas == 1:
 		s.Replicas = 0
-	case s.Replicas == 0 && len(s.Volumes) == 0 && (was.Spec.Bundle == "" || was.Spec.OnDemand() || len(was.Spec.Volumes) > 0):
+	case s.Replicas == 0 && len(s.Volumes) == 0 &&
+		(was.Spec.Bundle == "" || was.Spec.OnDemand() || len(was.Spec.Volumes) > 0):
 		s.Replicas = 1
 	}
 	if mode != spec.Seats && !p.given("seats") {

@@ -128,8 +128,8 @@ func TestLinks_VisitorsChooseParameters(t *testing.T) {
 	s := newSharedApp(t)
 	c, _ := s.Read(s.Container("Own"))
 	c.Spec().Instances, c.Spec().Parameters = spec.PerUser, map[string]string{"how": "choice fast exact"}
-	s.Do(&state.ContainerUpdated{Container: c.ID, Spec: *c.Spec(), Secrets: c.Container.Secrets, Seen: c.Container.ModifiedAt,
-		Time: time.Now().UTC()})
+	s.Do(&state.ContainerUpdated{Container: c.ID, Spec: *c.Spec(), Secrets: c.Container.Secrets,
+		Seen: c.Container.ModifiedAt, Time: time.Now().UTC()})
 	_, link, err := s.Service.Sharing.CreateLink(t.Context(), s.actor("owner"), c.ID,
 		sharing.LinkInput{Label: "Ana", Days: 1, MaxVisitors: 1})
 	require.NoError(t, err)

@@ -50,7 +50,8 @@ func readClaims(tx *state.Tx) (c claims, err error) {
 			if err != nil {
 				return c, err
 			}
-			c.claimImages(p.ID, p.Title+" / "+one.Spec.Title, one.Spec.Image(), one.Status.Used, one.Status.Pinned, current.Resolved)
+			c.claimImages(p.ID, p.Title+" / "+one.Spec.Title, one.Spec.Image(), one.Status.Used, one.Status.Pinned,
+				current.Resolved)
 		}
 		for _, one := range instances {
 			c.containers[one.ID] = true

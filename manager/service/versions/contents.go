@@ -65,7 +65,8 @@ func contentsOf(tx *state.Tx, c *state.Container, dependencies string) (all Cont
 		imageSize = image.Size()
 	}
 	if spec.BuiltOnEachHost(c.Spec.Image()) {
-		all.notFrozen(Image, c.Spec.Image(), msg.New("The image %s is part of Kiosc, and is updated with it.", c.Spec.Image()))
+		all.notFrozen(Image, c.Spec.Image(), msg.New("The image %s is part of Kiosc, and is updated with it.",
+			c.Spec.Image()))
 	} else if image.Pushed && c.Status.Pinned.Digest == "" {
 		all.frozen(Image, c.Spec.Image(), imageSize, msg.New("Pushed image %s", c.Status.Pinned.String()))
 	} else {

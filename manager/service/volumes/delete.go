@@ -186,7 +186,9 @@ func (s *Service) endInstances(ctx context.Context, a auth.Actor, ref state.Volu
 			busy, err = tx.InstancesMounting(ref)
 			return err
 		})
-		busy = slices.DeleteFunc(busy, func(in state.Instance) bool { return !in.Status.Active() && !in.Status.Pending() })
+		busy = slices.DeleteFunc(busy, func(in state.Instance) bool {
+			return !in.Status.Active() && !in.Status.Pending()
+		})
 		if err != nil || len(busy) == 0 {
 			return err
 		}
