@@ -16,6 +16,8 @@
 //     [FeatureLevel]; see docs/stored-format.md.
 //   - Commands contain secrets only sealed (environment variables) or hashed (passwords, tokens, sessions).
 //
-// Files are grouped by object, with its type, limits, commands and queries. The legacy files hold the code for earlier
-// feature levels.
+// A [Workload] is a container or one of its instances, whichever an ID refers to.
+//
+// A file's name begins with its object, such as container, instance, volume or user. The file has the types, limits,
+// commands and queries of one topic. The legacy files hold the code for earlier feature levels.
 package state

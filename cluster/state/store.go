@@ -135,7 +135,7 @@ func (tx *Tx) clear(bucket, prefix []byte) error {
 // TopicPending wakes loops that bring containers from what is to what should be.
 const TopicPending = "pending"
 
-// TopicContainers is touched when any container changes. It is for control loops; pages use the topics in topics.go.
+// TopicContainers is touched when any container changes. It is for control loops; pages use the topics in store_topics.go.
 const TopicContainers = "containers"
 
 // TopicEgress is touched when an egress policy, the site's network rules or a Docker host's addresses change.
