@@ -127,10 +127,13 @@ func (h *Handle[In, Out]) Start(ctx context.Context, r Request[In]) (op state.Op
 	}
 }
 
-// Wait returns an operation's result and error. The operation continues if ctx ends. progress is optional.
+// Wait returns an operation's result and error. progress is optional. The operation continues if ctx ends; the error
+// then tells users how to get the outcome, and also matches ctx.Err().
 func (h *Handle[In, Out]) Wait(ctx context.Context, id string, progress func(Progress)) (out Out, err error) {
 	s, err := h.e.Wait(ctx, id, progress)
-	if err != nil {
+	if err != nil && ctx.Err() != nil {
+		return out, fmt.Errorf("%w (%w)", h.e.stoppedWaiting(id), ctx.Err())
+	} else if err != nil {
 		return out, err
 	}
 	out, err = h.Result(&s.Operation)

@@ -108,6 +108,8 @@ func TestOperation_OutlivesItsRequestAndRunsOnce(t *testing.T) {
 		disconnect()
 		_, err = h.Wait(ctx, op.ID, nil)
 		require.ErrorIs(t, err, context.Canceled)
+		require.Equal(t, fault.Unavailable, fault.CodeOf(err))
+		require.Equal(t, f.Operations.Recorded(), strings.Contains(err.Error(), "kiosc operation wait "+op.ID))
 
 		s := f.await(op.ID, working)
 		partial, err := h.Result(&s.Operation)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/fault"
+	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
@@ -134,6 +136,16 @@ func (e *Executor) Wait(ctx context.Context, id string, progress func(Progress))
 			return Status{Operation: op}, ctx.Err()
 		}
 	}
+}
+
+// stoppedWaiting is the error of a request that ends before its operation. Only a client whose manager stops sees it.
+func (e *Executor) stoppedWaiting(id string) error {
+	if _, inMemory := e.memory.get(id); inMemory {
+		return fault.New(fault.Unavailable, "The operation was interrupted, because the manager is stopping. Check "+
+			"the timeline, and try again if it has not succeeded.")
+	}
+	return fault.New(fault.Unavailable, msg.New("The manager is stopping, but the operation continues. Run "+
+		"\"kiosc operation wait %s\" for its outcome.", id))
 }
 
 // finishesSoon waits for a canceled operation to stop.
