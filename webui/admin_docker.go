@@ -174,14 +174,14 @@ func hostPartOf(host *site.DockerHost, names dockerNames, assets *assets) hostPa
 			ID:           site.ShortDockerID(i.ID),
 			FullID:       i.ID,
 			Tags:         strings.Join(i.Tags, ", "),
-			removableRow: removable(names.users(i.UsedBy, i.Used), &i.Size, i.Removal),
+			removableRow: removable(names.users(i.UsedBy, i.Used), &i.Size, i.RemovalOf),
 		})
 		part.PruneImages = part.PruneImages || i.Prunable
 		images += i.Size
 	}
 	for _, w := range host.Volumes {
 		part.Volumes = append(part.Volumes, volumeRow{Name: w.Name, Mountpoint: w.Mountpoint, Ours: w.Ours,
-			removableRow: removable(names.users(w.UsedBy, w.Used), w.Size, w.Removal)})
+			removableRow: removable(names.users(w.UsedBy, w.Used), w.Size, w.RemovalOf)})
 		part.PruneVolumes = part.PruneVolumes || w.Prunable
 		if w.Size != nil {
 			volumes += *w.Size

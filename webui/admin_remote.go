@@ -212,8 +212,7 @@ func (ui *UI) upstreamPart(up upstream.View) *upstreamPart {
 			r.Roles.Created, r.Roles.Changed, r.Roles.Removed)
 	}
 	for _, s := range r.Skips {
-		p.Skips = append(p.Skips,
-			skipRow{msg.OneOf(s.Kind, "user", "project", "role"), s.Name, msg.Stored(s.Reason, s.ReasonMsg)})
+		p.Skips = append(p.Skips, skipRow{msg.OneOf(s.Kind, "user", "project", "role"), s.Name, s.Reason})
 	}
 	p.Skipped, p.MoreSkipped = r.Skipped, r.Skipped-len(r.Skips)
 	return p

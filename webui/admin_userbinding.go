@@ -11,7 +11,6 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/manager/client"
-	"kiosc/manager/service/people"
 )
 
 func (ui *UI) registerBindings(app *fiber.App) {
@@ -26,10 +25,12 @@ func (ui *UI) registerBindings(app *fiber.App) {
 // bindingPage compares an LDAP user with a directory entry, for an administrator to bind or retire the user.
 type bindingPage struct {
 	frame
-	people.Binding
+	client.Binding
 	Trail []crumb
 	// To is the user name that was looked up.
 	To string
+	// Problem is why there is no entry to show.
+	Problem msg.Text
 	// Current means that the entry already logs in as this user.
 	Current, CanRetire bool
 }
@@ -56,7 +57,7 @@ func (ui *UI) showBinding(v *request) error {
 		p.Binding = found[0]
 		p.Current = p.Entry.ID == u.DirectoryID && (p.Entry.ID != "" || u.Active && p.Entry.Name == u.Name)
 	case fault.Conflict, fault.Unavailable:
-		p.User, p.Error = u, msg.OfError(err)
+		p.User, p.Problem = u, msg.OfError(err)
 	default:
 		return err
 	}
@@ -83,7 +84,7 @@ func (ui *UI) bindUsers(v *request, in client.BindInput) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(done, func(b people.Binding) bool { return b.Error != "" }) {
+	if slices.ContainsFunc(done, func(b client.Binding) bool { return b.Error != "" }) {
 		return fault.New(fault.Conflict, "Some users could not be bound. Review them individually in the user list.")
 	}
 	ui.setFlash(v.Ctx, flash{Text: "Saved."})

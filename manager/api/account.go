@@ -98,7 +98,7 @@ func (a *API) bindAccounts(c *fiber.Ctx, actor auth.Actor) ([]client.Binding, er
 	if err != nil {
 		return nil, err
 	}
-	return english[[]client.Binding](a.service.People.BindUsers(c.UserContext(), actor, in))
+	return a.service.People.BindUsers(c.UserContext(), actor, in)
 }
 
 func (a *API) retireAccount(c *fiber.Ctx, actor auth.Actor) (client.Account, error) {

@@ -138,9 +138,10 @@ var releasedNames = map[string]string{
 	"UsageReport":         "Report",
 }
 
-// nameOf returns a type's schema name, such as PageOfContainer for Page[Container].
+// nameOf returns a type's schema name, such as PageOfContainer for Page[Container], and Setting for
+// SettingOf[string].
 func nameOf(t reflect.Type) string {
-	name, of, generic := strings.Cut(t.Name(), "[")
+	name, of, generic := strings.Cut(strings.TrimSuffix(t.Name(), "Of[string]"), "[")
 	if generic {
 		of = strings.TrimSuffix(of[strings.LastIndex(of, ".")+1:], "]")
 		return name + "Of" + cmp.Or(releasedNames[of], of)

@@ -20,7 +20,8 @@ func TestDockerList(t *testing.T) {
 				Used:   12,
 				UsedBy: []string{"a", "b"},
 			}},
-			Volumes: []client.DockerVolume{{Name: "data\x1b[1m", Removal: client.Removal{Note: "Of another Kiosc."}},
+			Volumes: []client.DockerVolume{{Name: "data\x1b[1m",
+				RemovalOf: client.Removal{Note: "Of another Kiosc."}},
 				{Name: "v", Size: &size}},
 		},
 		{Name: "d2", Error: "The Docker host is not responding."}})

@@ -8,6 +8,9 @@
 //   - Unknown response fields are ignored, so the client works with newer managers.
 //
 // Objects are identified by UUID, unless a method says otherwise.
+//
+// Responses contain English messages. If the manager's pages translate them, the type is an alias of a generic one,
+// such as NodeStatus of NodeStatusOf, which the manager's services instantiate with their translatable text type.
 package client
 
 import (

@@ -6,18 +6,21 @@ import (
 )
 
 // ClusterStatus is one manager's view of the cluster.
-type ClusterStatus struct {
-	ClusterID    string          `json:"cluster_id"`
-	Answered     string          `json:"answered_by"` // node ID of that manager
-	Leader       string          `json:"leader"`      // node ID; empty if unknown
-	Term         uint64          `json:"term"`
-	Quorum       bool            `json:"quorum"`            // writes require it
-	Unready      string          `json:"unready,omitempty"` // why the manager should receive no requests
-	Stale        bool            `json:"stale"`             // the view may be out of date
-	Index        uint64          `json:"index"`             // last applied Raft entry
-	FeatureLevel uint16          `json:"feature_level"`     // in use
-	Rotation     *RotationStatus `json:"rotation"`          // the current or last one
-	Nodes        []NodeStatus    `json:"nodes"`
+type ClusterStatus = ClusterStatusOf[string]
+
+// ClusterStatusOf is ClusterStatus with messages of type T.
+type ClusterStatusOf[T ~string] struct {
+	ClusterID    string            `json:"cluster_id"`
+	Answered     string            `json:"answered_by"` // node ID of that manager
+	Leader       string            `json:"leader"`      // node ID; empty if unknown
+	Term         uint64            `json:"term"`
+	Quorum       bool              `json:"quorum"`            // writes require it
+	Unready      string            `json:"unready,omitempty"` // why the manager should receive no requests
+	Stale        bool              `json:"stale"`             // the view may be out of date
+	Index        uint64            `json:"index"`             // last applied Raft entry
+	FeatureLevel uint16            `json:"feature_level"`     // in use
+	Rotation     *RotationStatus   `json:"rotation"`          // the current or last one
+	Nodes        []NodeStatusOf[T] `json:"nodes"`
 }
 
 // RotationStatus is the progress of a rotation of the cluster's CA or key.

@@ -18,7 +18,6 @@ import (
 	"kiosc/manager/client"
 	"kiosc/manager/service/data"
 	"kiosc/manager/service/images"
-	"kiosc/manager/service/people"
 	"kiosc/manager/service/site"
 	"kiosc/manager/service/upstream"
 )
@@ -113,9 +112,8 @@ func TestServiceViews_MatchClientTypes(t *testing.T) {
 	for _, pair := range [][2]any{
 		{data.DataMountView{}, client.DataMount{}},
 		{images.ImageAllowList{}, client.ImageAllowList{}},
-		{people.Binding{}, client.Binding{}},
 		{site.ClusterStatus{}, client.ClusterStatus{}},
-		{site.DockerHost{}, client.DockerHost{}},
+		{site.DockerHost{}.DockerHostOf, client.DockerHost{}},
 		{site.DockerRemoval{}, client.PruneResult{}},
 		{site.Setting{}, client.Setting{}},
 		{site.TaskStatus{}, client.TaskStatus{}},

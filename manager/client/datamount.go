@@ -12,13 +12,16 @@ type DataMountInput struct {
 }
 
 // DataMount is a data mount as administrators see it.
-type DataMount struct {
+type DataMount = DataMountOf[string]
+
+// DataMountOf is DataMount with messages of type T.
+type DataMountOf[T ~string] struct {
 	Name string `json:"name"`
 	DataMountInput
-	Nodes       []string             `json:"nodes"` // names of the matching Docker hosts
-	AllProjects bool                 `json:"all_projects"`
-	Projects    []DataMountProject   `json:"projects"`   // individual grants
-	Containers  []DataMountContainer `json:"containers"` // that refer to it
+	Nodes       []string                  `json:"nodes"` // names of the matching Docker hosts
+	AllProjects bool                      `json:"all_projects"`
+	Projects    []DataMountProject        `json:"projects"`   // individual grants
+	Containers  []DataMountContainerOf[T] `json:"containers"` // that refer to it
 }
 
 // DataMountProject is a project with access to a data mount.
@@ -28,11 +31,14 @@ type DataMountProject struct {
 }
 
 // DataMountContainer is a container that refers to a data mount.
-type DataMountContainer struct {
+type DataMountContainer = DataMountContainerOf[string]
+
+// DataMountContainerOf is DataMountContainer with messages of type T.
+type DataMountContainerOf[T ~string] struct {
 	ID           string `json:"sodar_uuid"`
 	Title        string `json:"title"`
 	ProjectTitle string `json:"project_title"`
-	State        string `json:"state"`
+	State        T      `json:"state"`
 }
 
 // ProjectDataMount is a data mount that a project's containers can use.

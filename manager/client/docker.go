@@ -8,15 +8,18 @@ import (
 )
 
 // DockerHost is the inventory of a Docker Engine.
-type DockerHost struct {
-	ID         string            `json:"node"`
-	Name       string            `json:"name"`
-	Error      string            `json:"error"` // why the inventory is unavailable
-	Containers []DockerContainer `json:"containers"`
-	Networks   []DockerNetwork   `json:"networks"`
-	Images     []DockerImage     `json:"images"`
-	Volumes    []DockerVolume    `json:"volumes"`
-	Layers     []NodeLayer       `json:"layers,omitempty"`
+type DockerHost = DockerHostOf[string]
+
+// DockerHostOf is DockerHost with messages of type T.
+type DockerHostOf[T ~string] struct {
+	ID         string              `json:"node"`
+	Name       string              `json:"name"`
+	Error      T                   `json:"error"` // why the inventory is unavailable
+	Containers []DockerContainer   `json:"containers"`
+	Networks   []DockerNetwork     `json:"networks"`
+	Images     []DockerImageOf[T]  `json:"images"`
+	Volumes    []DockerVolumeOf[T] `json:"volumes"`
+	Layers     []NodeLayer         `json:"layers,omitempty"`
 }
 
 // Ownership relates a Docker container to this cluster.
@@ -53,29 +56,38 @@ type DockerNetwork struct {
 }
 
 // Removal reports whether an image or volume can be removed.
-type Removal struct {
-	Can      bool   `json:"removable"`
-	Prunable bool   `json:"unused"` // included in PruneInput.Unused
-	Note     string `json:"note"`   // a warning, or why it cannot be removed
+type Removal = RemovalOf[string]
+
+// RemovalOf is Removal with messages of type T.
+type RemovalOf[T ~string] struct {
+	Can      bool `json:"removable"`
+	Prunable bool `json:"unused"` // included in PruneInput.Unused
+	Note     T    `json:"note"`   // a warning, or why it cannot be removed
 }
 
 // DockerImage is a Docker image.
-type DockerImage struct {
+type DockerImage = DockerImageOf[string]
+
+// DockerImageOf is DockerImage with messages of type T.
+type DockerImageOf[T ~string] struct {
 	ID     string   `json:"id"`
 	Tags   []string `json:"tags"`
 	Size   int64    `json:"size"`    // bytes, including shared layers
 	Used   int      `json:"used"`    // number of Docker containers
 	UsedBy []string `json:"used_by"` // names of the first ones
-	Removal
+	RemovalOf[T]
 }
 
 // Title returns the image's tags, or its short ID.
-func (i *DockerImage) Title() string {
+func (i *DockerImageOf[T]) Title() string {
 	return cmp.Or(strings.Join(i.Tags, ", "), fmt.Sprintf("%.12s", strings.TrimPrefix(i.ID, "sha256:")))
 }
 
 // DockerVolume is a Docker volume.
-type DockerVolume struct {
+type DockerVolume = DockerVolumeOf[string]
+
+// DockerVolumeOf is DockerVolume with messages of type T.
+type DockerVolumeOf[T ~string] struct {
 	Name       string   `json:"name"`
 	Driver     string   `json:"driver"`
 	Mountpoint string   `json:"mountpoint"`
@@ -84,7 +96,7 @@ type DockerVolume struct {
 	Used       int      `json:"used"`            // number of Docker containers
 	UsedBy     []string `json:"used_by"`         // names of the first ones
 	Owner      string   `json:"owner,omitempty"` // user name, for a personal volume
-	Removal
+	RemovalOf[T]
 }
 
 // MaxPrune is the maximum number of images and volumes that one request removes.
@@ -99,21 +111,27 @@ type PruneInput struct {
 }
 
 // PruneResult is the result of pruning a Docker host.
-type PruneResult struct {
-	Node    string         `json:"node"`
-	Name    string         `json:"name"`
-	Results []PruneOutcome `json:"results"`
+type PruneResult = PruneResultOf[string]
+
+// PruneResultOf is PruneResult with messages of type T.
+type PruneResultOf[T ~string] struct {
+	Node    string              `json:"node"`
+	Name    string              `json:"name"`
+	Results []PruneOutcomeOf[T] `json:"results"`
 }
 
 // PruneOutcome is the result for one image or volume.
-type PruneOutcome struct {
+type PruneOutcome = PruneOutcomeOf[string]
+
+// PruneOutcomeOf is PruneOutcome with messages of type T.
+type PruneOutcomeOf[T ~string] struct {
 	Kind    string `json:"kind"` // image or volume
 	ID      string `json:"id"`
 	Name    string `json:"name"`
 	Size    *int64 `json:"size"` // bytes; nil if unknown
 	Removed bool   `json:"removed"`
-	Detail  string `json:"detail"` // why the removal was rejected
-	Note    string `json:"note"`   // a warning
+	Detail  T      `json:"detail"` // why the removal was rejected
+	Note    T      `json:"note"`   // a warning
 }
 
 // DockerHosts returns the inventories of all Docker hosts.

@@ -3,21 +3,27 @@ package client
 import "context"
 
 // ImageAllowList restricts the images of the site's containers.
-type ImageAllowList struct {
-	Patterns   []string              `json:"patterns"` // empty allows all images
-	NotAllowed []DisallowedContainer `json:"not_allowed"`
+type ImageAllowList = ImageAllowListOf[string]
+
+// ImageAllowListOf is ImageAllowList with messages of type T.
+type ImageAllowListOf[T ~string] struct {
+	Patterns   []string                   `json:"patterns"` // empty allows all images
+	NotAllowed []DisallowedContainerOf[T] `json:"not_allowed"`
 	// AllowPushed means that the patterns also admit pushed and imported images. It is false without patterns.
 	AllowPushed bool `json:"allow_pushed,omitempty"`
 }
 
 // DisallowedContainer is a container whose image is no longer allowed. It may run, but cannot be started.
-type DisallowedContainer struct {
+type DisallowedContainer = DisallowedContainerOf[string]
+
+// DisallowedContainerOf is DisallowedContainer with messages of type T.
+type DisallowedContainerOf[T ~string] struct {
 	ID           string `json:"sodar_uuid"`
 	Title        string `json:"title"`
 	Project      string `json:"project"`
 	ProjectTitle string `json:"project_title"`
 	Image        string `json:"image"`
-	State        string `json:"state"`
+	State        T      `json:"state"`
 	Pushed       bool   `json:"pushed,omitempty"` // the image was pushed or imported
 }
 

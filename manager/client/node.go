@@ -6,7 +6,10 @@ import (
 )
 
 // NodeStatus is the status of a manager or Docker host. Methods identify a node by name, ID or ID prefix.
-type NodeStatus struct {
+type NodeStatus = NodeStatusOf[string]
+
+// NodeStatusOf is NodeStatus with messages of type T.
+type NodeStatusOf[T ~string] struct {
 	ID          string     `json:"id"`
 	Name        string     `json:"name"`
 	Role        string     `json:"role"` // manager or agent
@@ -14,7 +17,7 @@ type NodeStatus struct {
 	Health      string     `json:"health"` // ready, unready or down
 	JoinedAt    time.Time  `json:"joined_at"`
 	LastContact *time.Time `json:"last_contact"`
-	Warnings    []string   `json:"warnings,omitempty"`
+	Warnings    []T        `json:"warnings,omitempty"`
 	Exposed     string     `json:"exposed,omitempty"` // why apps can reach the host's ports
 	DiskFree    uint64     `json:"disk_free_bytes,omitempty"`
 	DiskSize    uint64     `json:"disk_size_bytes,omitempty"` // 0 if unknown
@@ -41,31 +44,34 @@ type NodeStatus struct {
 	ReservedBytes int64             `json:"reserved_memory_bytes,omitempty"`
 	Labels        map[string]string `json:"labels,omitempty"`
 	Managers      []string          `json:"managers,omitempty"`      // names of the connected managers
-	ImageStep     string            `json:"image_step,omitempty"`    // set while a drain copies images that exist only there
-	ImageWarning  string            `json:"image_warning,omitempty"` // names an image that the drain could not copy
+	ImageStep     T                 `json:"image_step,omitempty"`    // progress of a drain that copies images
+	ImageWarning  T                 `json:"image_warning,omitempty"` // names an image that the drain could not copy
 	// EgressVerified is set if the host is connected and has verified that it enforces egress policies.
 	EgressVerified bool `json:"egress_verified,omitempty"`
 
 	// Only if a single Docker host is inspected.
-	AppsBy    string            `json:"apps_by,omitempty"` // sockets or tunnel
-	WhyTunnel string            `json:"why_tunnel,omitempty"`
-	Placed    []PlacedContainer `json:"placed,omitempty"`
-	Volumes   []NodeVolume      `json:"volumes,omitempty"`
-	Layers    []NodeLayer       `json:"layers,omitempty"`
+	AppsBy    string                 `json:"apps_by,omitempty"` // sockets or tunnel
+	WhyTunnel string                 `json:"why_tunnel,omitempty"`
+	Placed    []PlacedContainerOf[T] `json:"placed,omitempty"`
+	Volumes   []NodeVolume           `json:"volumes,omitempty"`
+	Layers    []NodeLayer            `json:"layers,omitempty"`
 }
 
 // PlacedContainer is a container on a Docker host.
-type PlacedContainer struct {
+type PlacedContainer = PlacedContainerOf[string]
+
+// PlacedContainerOf is PlacedContainer with messages of type T.
+type PlacedContainerOf[T ~string] struct {
 	ID            string  `json:"sodar_uuid"`
 	Title         string  `json:"title"`
 	Project       string  `json:"project"` // title
-	State         string  `json:"state"`
+	State         T       `json:"state"`
 	Owner         string  `json:"owner,omitempty"`    // user name, for a per-user instance
 	Starting      bool    `json:"starting,omitempty"` // running, but its port is still closed
 	Active        bool    `json:"active"`             // running or starting; only then reservations count
 	ReservedCPUs  float64 `json:"reserved_cpus,omitempty"`
 	ReservedBytes int64   `json:"reserved_memory_bytes,omitempty"`
-	Note          string  `json:"note,omitempty"` // why it cannot be moved
+	Note          T       `json:"note,omitempty"` // why it cannot be moved
 }
 
 // NodeVolume is a volume on a Docker host.

@@ -6,23 +6,26 @@ import (
 )
 
 // Setting is a setting of the responding manager.
-type Setting struct {
+type Setting = SettingOf[string]
+
+// SettingOf is Setting with messages of type T.
+type SettingOf[T ~string] struct {
 	Variable string `json:"variable"`
 	Value    string `json:"value"`  // effective value; <masked> for a secret
 	Source   string `json:"source"` // the flag or variable that sets it, if any
 	Site     bool   `json:"site"`   // all managers must have the same value
-	Section  string `json:"section"`
-	Help     string `json:"help"`
+	Section  T      `json:"section"`
+	Help     T      `json:"help"`
 	Form     string `json:"form"` // such as number, time, size or bool
 	Default  string `json:"default"`
-	Limits   string `json:"limits"`
+	Limits   T      `json:"limits"`
 
 	// Only for settings that can be changed at runtime.
-	Title   string            `json:"title"`
+	Title   T                 `json:"title"`
 	SetTo   string            `json:"set_to"` // site-wide value; empty for the default
 	SetBy   string            `json:"set_by"`
 	SetAt   *time.Time        `json:"set_at"`
-	Problem string            `json:"problem"` // why the manager cannot use SetTo
+	Problem T                 `json:"problem"` // why the manager cannot use SetTo
 	Fixed   map[string]string `json:"fixed"`   // overrides, by manager name
 }
 

@@ -6,22 +6,28 @@ import (
 )
 
 // TaskStatus is the status of a periodic task.
-type TaskStatus struct {
+type TaskStatus = TaskStatusOf[string]
+
+// TaskStatusOf is TaskStatus with messages of type T.
+type TaskStatusOf[T ~string] struct {
 	Name         string        `json:"name"`
-	About        string        `json:"about"`
+	About        T             `json:"about"`
 	Schedule     string        `json:"schedule"` // an interval, a cron expression or off
 	Timeout      time.Duration `json:"timeout"`
 	Next         *time.Time    `json:"next"` // nil if the task is off
 	RunningSince *time.Time    `json:"running_since"`
-	Last         *TaskRun      `json:"last"` // nil if it never ran, or the requested run continues
+	Last         *TaskRunOf[T] `json:"last"` // nil if it never ran, or the requested run continues
 }
 
 // TaskRun is the result of a task's run.
-type TaskRun struct {
+type TaskRun = TaskRunOf[string]
+
+// TaskRunOf is TaskRun with messages of type T.
+type TaskRunOf[T ~string] struct {
 	At       time.Time     `json:"at"`
 	Duration time.Duration `json:"duration"`
-	Summary  string        `json:"summary"`
-	Error    string        `json:"error"`
+	Summary  T             `json:"summary"`
+	Error    T             `json:"error"`
 	Manager  string        `json:"manager"` // name of the leader
 	User     string        `json:"user"`    // empty for a scheduled run
 }

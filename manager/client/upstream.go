@@ -6,27 +6,33 @@ import (
 )
 
 // Upstream is the status of the sync with the upstream site.
-type Upstream struct {
-	Target       bool            `json:"target"`
-	Enabled      bool            `json:"enabled"`
-	Interval     time.Duration   `json:"interval"`
-	CreatesHere  bool            `json:"creates_here"`
-	LocalUsers   bool            `json:"local_users"`
-	DefaultAdmin string          `json:"default_admin"`
-	Name         string          `json:"name"`
-	URL          string          `json:"url"`         // empty if no upstream site is set
-	BySettings   bool            `json:"by_settings"` // fixed by the manager's settings
-	Projects     int             `json:"projects"`    // synced, like Categories and Users
-	Categories   int             `json:"categories"`
-	Users        int             `json:"users"`
-	Result       *UpstreamResult `json:"result"`
-	Task         *TaskStatus     `json:"task"` // nil unless this is a target site
+type Upstream = UpstreamOf[string]
+
+// UpstreamOf is Upstream with messages of type T.
+type UpstreamOf[T ~string] struct {
+	Target       bool                 `json:"target"`
+	Enabled      bool                 `json:"enabled"`
+	Interval     time.Duration        `json:"interval"`
+	CreatesHere  bool                 `json:"creates_here"`
+	LocalUsers   bool                 `json:"local_users"`
+	DefaultAdmin string               `json:"default_admin"`
+	Name         string               `json:"name"`
+	URL          string               `json:"url"`         // empty if no upstream site is set
+	BySettings   bool                 `json:"by_settings"` // fixed by the manager's settings
+	Projects     int                  `json:"projects"`    // synced, like Categories and Users
+	Categories   int                  `json:"categories"`
+	Users        int                  `json:"users"`
+	Result       *UpstreamResultOf[T] `json:"result"`
+	Task         *TaskStatusOf[T]     `json:"task"` // nil unless this is a target site
 }
 
 // UpstreamResult summarizes the recent syncs.
-type UpstreamResult struct {
+type UpstreamResult = UpstreamResultOf[string]
+
+// UpstreamResultOf is UpstreamResult with messages of type T.
+type UpstreamResultOf[T ~string] struct {
 	Error                  string
-	Skips                  []UpstreamSkip // the first skipped objects
+	Skips                  []UpstreamSkipOf[T] // the first skipped objects
 	Skipped                int
 	Since                  time.Time
 	ChangedAt              time.Time // last sync that changed anything; the counts refer to it
@@ -45,9 +51,12 @@ type UpstreamCounts struct {
 }
 
 // UpstreamSkip is a user, project or role that could not be synced.
-type UpstreamSkip struct {
+type UpstreamSkip = UpstreamSkipOf[string]
+
+// UpstreamSkipOf is UpstreamSkip with messages of type T.
+type UpstreamSkipOf[T ~string] struct {
 	Kind, Name string
-	Reason     string
+	Reason     T
 }
 
 // UpstreamInput sets the upstream site.

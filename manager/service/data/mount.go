@@ -17,25 +17,10 @@ import (
 )
 
 // DataMountView is a data mount as administrators see it.
-type DataMountView struct {
-	Name string `json:"name"`
-	client.DataMountInput
-	// Nodes are the names of the Docker hosts that have it by the definition.
-	Nodes []string `json:"nodes"`
-	// AllProjects says that all projects have it; Projects are those that it was given to by themselves.
-	AllProjects bool                      `json:"all_projects"`
-	Projects    []client.DataMountProject `json:"projects"`
-	// Containers are those that name it.
-	Containers []DataUser `json:"containers"`
-}
+type DataMountView = client.DataMountOf[msg.Text]
 
-// DataUser is a container that names a data mount.
-type DataUser struct {
-	ID           string   `json:"sodar_uuid"`
-	Title        string   `json:"title"`
-	ProjectTitle string   `json:"project_title"`
-	State        msg.Text `json:"state"` // as it is shown
-}
+// DataUser is a container that refers to a data mount.
+type DataUser = client.DataMountContainerOf[msg.Text]
 
 // OfferedData lists the data mounts that a project has, by name; all of the site for an empty id, for administrators.
 func (s *Service) OfferedData(a auth.Actor, project string) (offered []client.ProjectDataMount, err error) {
@@ -143,7 +128,8 @@ func dataMountView(tx *state.Tx, m *state.DataMount, namers []state.Container) (
 		if err != nil {
 			return v, err
 		}
-		v.Containers = append(v.Containers, DataUser{c.ID, c.Spec.Title, title, c.Status.Shown()})
+		v.Containers = append(v.Containers,
+			DataUser{ID: c.ID, Title: c.Spec.Title, ProjectTitle: title, State: c.Status.Shown()})
 	}
 	slices.SortFunc(v.Containers, func(a, b DataUser) int {
 		return cmp.Or(strings.Compare(a.ProjectTitle, b.ProjectTitle), strings.Compare(a.Title, b.Title))

@@ -13,30 +13,15 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
-// ImageAllowList is which images the site allows, and what its containers still have that it doesn't.
-type ImageAllowList struct {
-	// Patterns are as state.MatchImage takes them; none allows every image.
-	Patterns []string `json:"patterns"`
-	// NotAllowed are the containers whose image was allowed once, by project and title.
-	NotAllowed []NotAllowed `json:"not_allowed"`
-	// AllowPushed means that the patterns also admit pushed images. It is false if there are no patterns.
-	AllowPushed bool `json:"allow_pushed,omitempty"`
-}
+// ImageAllowList has the allowed images, and the containers that use others.
+type ImageAllowList = client.ImageAllowListOf[msg.Text]
 
-// NotAllowed is a container whose image the site allows no more. It may still run, and can't be started.
-type NotAllowed struct {
-	ID           string   `json:"sodar_uuid"`
-	Title        string   `json:"title"`
-	Project      string   `json:"project"`
-	ProjectTitle string   `json:"project_title"`
-	Image        string   `json:"image"`
-	State        msg.Text `json:"state"` // as it is shown
-	// Pushed means that the image came from a push or a version archive.
-	Pushed bool `json:"pushed,omitempty"`
-}
+// NotAllowed is a container whose image is no longer allowed.
+type NotAllowed = client.DisallowedContainerOf[msg.Text]
 
 // ImageAllowList reads the list, for administrators.
 func (s *Service) ImageAllowList(a auth.Actor) (list ImageAllowList, err error) {

@@ -14,21 +14,11 @@ import (
 	"kiosc/manager/service/timeline"
 )
 
-// Binding compares a user, before the change, with a directory entry.
-type Binding struct {
-	User  client.Account        `json:"user"`
-	Entry client.DirectoryEntry `json:"entry"`
-	// Retires is the name of the entry's current user, whom the binding retires.
-	Retires string `json:"retires,omitempty"`
-	// Error is why BindInput.All skipped this user.
-	Error msg.Text `json:"error,omitempty"`
-}
-
 // maxShownDN is the length to which a DN is truncated for display, in bytes.
 const maxShownDN = 1000
 
 // BindUsers records a superuser's decision that users and directory entries are the same people.
-func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in client.BindInput) ([]Binding, error) {
+func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in client.BindInput) ([]client.Binding, error) {
 	if err := a.CheckAdmin(); err != nil {
 		return nil, err
 	}
@@ -38,13 +28,13 @@ func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in client.BindInp
 	}
 	if !in.All {
 		b, err := s.bindUser(ctx, a, in)
-		return []Binding{b}, err
+		return []client.Binding{b}, err
 	}
 	users, err := s.Users(a)
 	if err != nil {
 		return nil, err
 	}
-	bindings := []Binding{}
+	bindings := []client.Binding{}
 	for _, u := range users {
 		if !u.Active || !u.DecisionNeeded {
 			continue
@@ -53,14 +43,14 @@ func (s *Service) BindUsers(ctx context.Context, a auth.Actor, in client.BindInp
 		if code := fault.CodeOf(err); code == fault.Internal || code == fault.Unavailable {
 			return nil, err
 		} else if err != nil {
-			b.User, b.Error = u, msg.OfError(err)
+			b.User, b.Error = u, msg.OfError(err).String()
 		}
 		bindings = append(bindings, b)
 	}
 	return bindings, nil
 }
 
-func (s *Service) bindUser(ctx context.Context, a auth.Actor, in client.BindInput) (b Binding, err error) {
+func (s *Service) bindUser(ctx context.Context, a auth.Actor, in client.BindInput) (b client.Binding, err error) {
 	u, err := s.userNamed(in.Name)
 	if err != nil {
 		return b, err

@@ -114,7 +114,7 @@ func (s institute) mustSync() string {
 	return summary.String()
 }
 
-func (s institute) bind(in client.BindInput) []people.Binding {
+func (s institute) bind(in client.BindInput) []client.Binding {
 	s.Helper()
 	done, err := s.BindUsers(s.Context(), auth.Operator(), in)
 	require.NoError(s, err)

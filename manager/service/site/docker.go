@@ -27,53 +27,20 @@ type Resources interface {
 	Prune(ctx context.Context, node string, what *wire.PruneRequest, told func(wire.PruneResult)) error
 }
 
-// DockerHost is what the Docker Engine of a host has.
+// DockerHost is the inventory of a Docker Engine.
 type DockerHost struct {
-	ID   string `json:"node"`
-	Name string `json:"name"`
-	// Error says in a sentence why nothing is known of it; empty where the lists tell.
-	Error      msg.Text                 `json:"error"`
-	Containers []client.DockerContainer `json:"containers"`
-	Networks   []client.DockerNetwork   `json:"networks"`
-	Images     []DockerImage            `json:"images"`
-	Volumes    []DockerVolume           `json:"volumes"`
-	Layers     []client.NodeLayer       `json:"layers,omitempty"`
+	client.DockerHostOf[msg.Text]
+	refs map[string]state.VolumeRef // by the Docker volume's name
 }
 
-// Removal says whether administrators can remove something that no Docker container uses.
-type Removal struct {
-	Can bool `json:"removable"`
-	// Prunable says that it goes with all unused ones, not only when it is named.
-	Prunable bool `json:"unused"`
-	// Note is what to know before, or why it can't be removed though no Docker container uses it; empty for nothing.
-	Note msg.Text `json:"note"`
-}
+// Removal reports whether administrators can remove an image or volume.
+type Removal = client.RemovalOf[msg.Text]
 
-// DockerImage is an image. Used counts the Docker containers that are made of it; UsedBy has the names of the first.
-type DockerImage struct {
-	ID     string   `json:"id"`
-	Tags   []string `json:"tags"`
-	Size   int64    `json:"size"` // bytes, with layers that it shares with other images
-	Used   int      `json:"used"`
-	UsedBy []string `json:"used_by"`
-	Removal
-}
+// DockerImage is an image on a Docker host.
+type DockerImage = client.DockerImageOf[msg.Text]
 
-// DockerVolume is a volume. Used counts the Docker containers that have it; UsedBy has the names of the first.
-type DockerVolume struct {
-	Name       string   `json:"name"`
-	Driver     string   `json:"driver"`
-	Mountpoint string   `json:"mountpoint"`
-	Size       *int64   `json:"size"` // bytes; nil where it isn't known
-	Ours       bool     `json:"kiosc"`
-	Used       int      `json:"used"`
-	UsedBy     []string `json:"used_by"`
-	// Owner is the user name of a personal volume's owner; empty for other volumes.
-	Owner string `json:"owner,omitempty"`
-	Removal
-
-	project, volume string // of Kiosc's
-}
+// DockerVolume is a volume on a Docker host.
+type DockerVolume = client.DockerVolumeOf[msg.Text]
 
 // Docker asks all Docker hosts at once what they have, for administrators, and with sizes also how large volumes are.
 // One that doesn't answer is told as such.
@@ -129,14 +96,14 @@ func (s *Service) DockerOf(ctx context.Context, a auth.Actor, node string, sizes
 func (s *Service) askDocker(ctx context.Context, n state.Node, claims *claims, sizes bool) DockerHost {
 	ctx, cancel := context.WithTimeout(ctx, resourcesTimeout)
 	defer cancel()
-	host := DockerHost{
+	host := DockerHost{DockerHostOf: client.DockerHostOf[msg.Text]{
 		ID:         n.ID,
 		Name:       n.Name,
 		Containers: []client.DockerContainer{},
 		Networks:   []client.DockerNetwork{},
 		Images:     []DockerImage{},
 		Volumes:    []DockerVolume{},
-	}
+	}}
 	resources, err := s.cfg.Resources.Resources(ctx, n.ID, sizes)
 	switch {
 	case err != nil:

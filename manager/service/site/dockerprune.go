@@ -41,24 +41,11 @@ const (
 	KindVolume = "volume"
 )
 
-// DockerRemoved is what became of an image or a volume that was to be removed.
-type DockerRemoved struct {
-	Kind string `json:"kind"`
-	ID   string `json:"id"`
-	Name string `json:"name"` // for people
-	Size *int64 `json:"size"` // bytes; nil where it isn't known
-	// Removed says that it is gone. Without it Detail says why not, and without either it would be removed.
-	Removed bool     `json:"removed"`
-	Detail  msg.Text `json:"detail"`
-	Note    msg.Text `json:"note"` // what to know before; empty for nothing
-}
+// DockerRemoved is the result of removing one image or volume.
+type DockerRemoved = client.PruneOutcomeOf[msg.Text]
 
-// DockerRemoval is what became of a request to remove things from a Docker host.
-type DockerRemoval struct {
-	Node    string          `json:"node"` // id
-	Name    string          `json:"name"`
-	Results []DockerRemoved `json:"results"`
-}
+// DockerRemoval is the result of pruning a Docker host.
+type DockerRemoval = client.PruneResultOf[msg.Text]
 
 // RemoveFromDocker removes images and volumes of a Docker host that nobody uses, for administrators. Each is looked at
 // for itself: some may be refused while others are removed. One that isn't there any more counts as removed. Unless
@@ -127,7 +114,7 @@ func (h *DockerHost) thing(kind, id string) (t thing, ok bool) {
 	if kind == KindImage {
 		for _, i := range h.Images {
 			if i.ID == id {
-				t.name, t.size, t.users, t.tags, t.may = i.Title(), &i.Size, i.UsedBy, i.Tags, i.Removal
+				t.name, t.size, t.users, t.tags, t.may = i.Title(), &i.Size, i.UsedBy, i.Tags, i.RemovalOf
 				return t, true
 			}
 		}
@@ -135,7 +122,7 @@ func (h *DockerHost) thing(kind, id string) (t thing, ok bool) {
 	}
 	for _, v := range h.Volumes {
 		if v.Name == id {
-			t.size, t.users, t.may, t.volume = v.Size, v.UsedBy, v.Removal, &v
+			t.size, t.users, t.may, t.volume = v.Size, v.UsedBy, v.RemovalOf, &v
 			return t, true
 		}
 	}
@@ -205,8 +192,8 @@ func (r *removal) begin(ctx context.Context) error {
 			continue
 		}
 		_, err := r.cfg.Node.Propose(ctx, &state.VolumeGivenUp{
-			Project: t.volume.project,
-			Name:    t.volume.volume,
+			Project: r.host.refs[t.id].Project,
+			Name:    r.host.refs[t.id].Name,
 			Node:    r.host.ID,
 			At:      at,
 		})
@@ -312,14 +299,6 @@ func SizeText(size *int64) msg.Text {
 		return "size unknown"
 	}
 	return msg.Bytes(*size)
-}
-
-// Title is what people call an image: its tags, or the beginning of its id.
-func (i *DockerImage) Title() string {
-	if len(i.Tags) == 0 {
-		return ShortDockerID(i.ID)
-	}
-	return strings.Join(i.Tags, ", ")
 }
 
 // ShortDockerID is a Docker id as Docker shows it.

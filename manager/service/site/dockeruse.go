@@ -110,14 +110,15 @@ func (c *claims) fill(host *DockerHost, stock *wire.Resources) {
 	}
 	for _, i := range stock.Images {
 		host.Images = append(host.Images, DockerImage{
-			ID:      i.ID,
-			Tags:    some(i.Tags),
-			Size:    i.Size,
-			Used:    i.Used,
-			UsedBy:  some(i.UsedBy),
-			Removal: c.image(i),
+			ID:        i.ID,
+			Tags:      some(i.Tags),
+			Size:      i.Size,
+			Used:      i.Used,
+			UsedBy:    some(i.UsedBy),
+			RemovalOf: c.image(i),
 		})
 	}
+	host.refs = make(map[string]state.VolumeRef)
 	for _, v := range stock.Volumes {
 		host.Volumes = append(host.Volumes, DockerVolume{
 			Name:       v.Name,
@@ -127,10 +128,9 @@ func (c *claims) fill(host *DockerHost, stock *wire.Resources) {
 			Ours:       v.Ours,
 			Used:       v.Used,
 			UsedBy:     some(v.UsedBy),
-			Removal:    c.volume(v),
-			project:    v.Project,
-			volume:     v.Volume,
+			RemovalOf:  c.volume(v),
 		})
+		host.refs[v.Name] = state.VolumeRef{Project: v.Project, Name: v.Volume}
 	}
 }
 

@@ -7,43 +7,17 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
-// Setting is a setting of the manager that answers.
-type Setting struct {
-	Variable string `json:"variable"`
-	Value    string `json:"value"` // in force; <masked> for a secret
-	// Source is the flag or the variable that gives the value; empty where administrators have set it, and for the
-	// default.
-	Source string `json:"source"`
-	// Site says that all managers must have the same value.
-	Site    bool     `json:"site"`
-	Section msg.Text `json:"section"`
-	Help    msg.Text `json:"help"`
-	Form    string   `json:"form"` // such as number, time, size or bool
-	Default string   `json:"default"`
-	Limits  msg.Text `json:"limits"` // such as "from 1 to 10"; empty for none
-
-	// Title names a setting that administrators can change while managers run; empty for others, which have nothing of
-	// what follows.
-	Title msg.Text `json:"title"`
-	// SetTo is what is set for the site, SetBy the user who has set it, and SetAt when; empty and null for the default.
-	SetTo string     `json:"set_to"`
-	SetBy string     `json:"set_by"`
-	SetAt *time.Time `json:"set_at"`
-	// Problem is why this manager can't use what is set, and has the default; empty for nothing.
-	Problem msg.Text `json:"problem"`
-	// Fixed are the values that managers have by a flag or a variable of their own, by their names. These go before
-	// what is set for the site.
-	Fixed map[string]string `json:"fixed"`
-}
+// Setting is a setting of the responding manager.
+type Setting = client.SettingOf[msg.Text]
 
 // Settings lists the settings of this manager, for administrators.
 func (s *Service) Settings(a auth.Actor) ([]Setting, error) {
@@ -168,7 +142,7 @@ func (s *Service) checkSettings(list []Setting, given map[string]string) error {
 		known[one.Variable], before[one.Variable], after[one.Variable] = true, one.Problem.String(), one.SetTo
 		if value, ok := given[one.Variable]; ok {
 			after[one.Variable] = value
-			if text := one.overruled(value); text != "" {
+			if text := overruled(&one, value); text != "" {
 				wrong.Add(one.Variable, text)
 			}
 		}
@@ -189,7 +163,7 @@ func (s *Service) checkSettings(list []Setting, given map[string]string) error {
 
 // overruled says which managers have another value than this by themselves; empty where none has. The same value can be
 // set, so that it stays when it is taken from them.
-func (s *Setting) overruled(value string) msg.Text {
+func overruled(s *Setting, value string) msg.Text {
 	var managers []string
 	for _, name := range slices.Sorted(maps.Keys(s.Fixed)) {
 		if value != "" && s.Fixed[name] != value {

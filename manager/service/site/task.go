@@ -2,38 +2,19 @@ package site
 
 import (
 	"context"
-	"time"
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
+	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
 )
 
-// TaskStatus is one of the leader's periodic tasks.
-type TaskStatus struct {
-	Name     string   `json:"name"`
-	About    msg.Text `json:"about"`
-	Schedule string   `json:"schedule"` // an interval, five fields as cron has them, or off
-	// Timeout is how long a run may take, in nanoseconds.
-	Timeout time.Duration `json:"timeout"`
-	// Next is when it is due; null for a task that is off.
-	Next *time.Time `json:"next"`
-	// RunningSince is null while it doesn't run, as far as is known.
-	RunningSince *time.Time `json:"running_since"`
-	// Last is null for a task that never ran, or whose run that was asked for goes on.
-	Last *TaskRun `json:"last"`
-}
+// TaskStatus is the status of a periodic task.
+type TaskStatus = client.TaskStatusOf[msg.Text]
 
-// TaskRun is how a task's last run went.
-type TaskRun struct {
-	At       time.Time     `json:"at"`
-	Duration time.Duration `json:"duration"` // nanoseconds
-	Summary  msg.Text      `json:"summary"`
-	Error    msg.Text      `json:"error"`   // empty where it went well
-	Manager  string        `json:"manager"` // name of the leader
-	User     string        `json:"user"`    // who asked for it; empty for the schedule
-}
+// TaskRun is the result of a task's last run.
+type TaskRun = client.TaskRunOf[msg.Text]
 
 // Tasks are the leader's periodic tasks.
 type Tasks interface {

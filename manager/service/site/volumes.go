@@ -47,7 +47,7 @@ func describeVolumes(tx *state.Tx, host *DockerHost, resources []wire.DockerVolu
 			return err
 		}
 		out := &host.Volumes[i]
-		out.Owner, out.Removal = v.Owner.Name, Removal{Can: removable && listed.Used == 0, Note: ownerNote(&v)}
+		out.Owner, out.RemovalOf = v.Owner.Name, Removal{Can: removable && listed.Used == 0, Note: ownerNote(&v)}
 		if volumes.KeptOn(&v, host.ID) {
 			out.Note = "The volume was deleted, and is kept until it has its final snapshot."
 		}

@@ -59,28 +59,8 @@ var (
 // CreatesHere tells whether people may create projects here at all.
 func (s Settings) CreatesHere() bool { return !s.Target || !s.NoCreate }
 
-// View is how this site stands to the upstream one, as admins see it.
-type View struct {
-	Target       bool          `json:"target"`
-	Enabled      bool          `json:"enabled"`
-	Interval     time.Duration `json:"interval"` // nanoseconds
-	CreatesHere  bool          `json:"creates_here"`
-	LocalUsers   bool          `json:"local_users"`
-	DefaultAdmin string        `json:"default_admin"`
-	// Name and URL are empty where no upstream site is set.
-	Name string `json:"name"`
-	URL  string `json:"url"`
-	// BySettings says that the operator's settings say which site it is, so that it can't be set on the admin page.
-	BySettings bool `json:"by_settings"`
-	// Projects, Categories and Users count what comes from the upstream site.
-	Projects   int `json:"projects"`
-	Categories int `json:"categories"`
-	Users      int `json:"users"`
-	// Result is null where no sync has had anything to tell.
-	Result *state.UpstreamResult `json:"result"`
-	// Task is null where this site takes nothing over.
-	Task *site.TaskStatus `json:"task"`
-}
+// View is the status of the sync with the upstream site.
+type View = client.UpstreamOf[msg.Text]
 
 // Status tells how this site stands to the upstream one, for superusers.
 func (s *Service) Status(ctx context.Context, a auth.Actor) (view View, err error) {
@@ -99,12 +79,12 @@ func (s *Service) Status(ctx context.Context, a auth.Actor) (view View, err erro
 		BySettings:   set.URL != "",
 	}
 	err = s.store.View(func(tx *state.Tx) error {
-		if err := view.count(tx); err != nil {
+		if err := countSynced(tx, &view); err != nil {
 			return err
 		}
 		result, ok, err := tx.UpstreamResult()
 		if ok {
-			view.Result = &result
+			view.Result = resultView(&result)
 		}
 		if err != nil || view.BySettings {
 			return err
@@ -125,7 +105,27 @@ func (s *Service) Status(ctx context.Context, a auth.Actor) (view View, err erro
 	return view, err
 }
 
-func (v *View) count(tx *state.Tx) error {
+func resultView(r *state.UpstreamResult) *client.UpstreamResultOf[msg.Text] {
+	view := &client.UpstreamResultOf[msg.Text]{
+		Error:     r.Error,
+		Skipped:   r.Skipped,
+		Since:     r.Since,
+		ChangedAt: r.ChangedAt,
+		Users:     client.UpstreamCounts(r.Users),
+		Projects:  client.UpstreamCounts(r.Projects),
+		Roles:     client.UpstreamCounts(r.Roles),
+	}
+	if r.Skips != nil { // the response distinguishes null from an empty list
+		view.Skips = []client.UpstreamSkipOf[msg.Text]{}
+	}
+	for _, s := range r.Skips {
+		view.Skips = append(view.Skips,
+			client.UpstreamSkipOf[msg.Text]{Kind: s.Kind, Name: s.Name, Reason: msg.Stored(s.Reason, s.ReasonMsg)})
+	}
+	return view
+}
+
+func countSynced(tx *state.Tx, v *View) error {
 	projects, err := tx.Projects()
 	if err != nil {
 		return err
