@@ -39,10 +39,6 @@ var codeTemplate = parse("detail_frame.html", "detail_code.html", "drop.html")
 // Render writes the page.
 func (p codePage) Render(w io.Writer) error { return codeTemplate.Execute(w, p) }
 
-func hasCodeTab(c *apps.ContainerView) bool {
-	return c.Spec().IsRuntime() && c.Rights[auth.ViewLogs] && !c.InPool()
-}
-
 func codeSize(index bundle.Index) msg.Text {
 	files, size := index.Count()
 	return msg.New("%s (%s)", msg.Plural(files, "%d file", "%d files"), msg.Bytes(size))
@@ -68,7 +64,7 @@ func (ui *UI) showCode(v *request) error {
 	if p.appFrame, err = ui.appFrame(v, view, codePath); err != nil {
 		return err
 	}
-	if view.Rights[auth.EditContainer] && isApp(&view) {
+	if view.Page().CanEdit {
 		p.Drop = &dropZone{p.CSRF, view.Project, view.ID}
 	}
 	if view.Spec().Bundle == "" {

@@ -52,7 +52,7 @@ func (ui *UI) ask(v *request, question msg.Text, back string) error {
 
 // deletionQuestion names a container and what goes with it.
 func deletionQuestion(view apps.ContainerView) msg.Text {
-	if view.InPool() { // the volumes of a visitor stay
+	if view.Page().Parent != "" { // the volumes of a visitor stay
 		text := msg.New("Delete the instance %s and its logs? Its users are disconnected. This cannot be undone.",
 			state.InstanceName(view.ID, ""))
 		if view.VisitorName != "" {

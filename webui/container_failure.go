@@ -100,8 +100,7 @@ func (ui *UI) editedSinceFailure(a auth.Actor, view apps.ContainerView) (bool, e
 	if view.Status().ActionAt.After(failedAt) { // a repeated failure does not change the state
 		failedAt = view.Status().ActionAt
 	}
-	if view.Status().Active() || view.InPool() || !view.Rights[auth.ViewLogs] ||
-		!view.Container.ModifiedAt.After(failedAt) {
+	if view.Status().Active() || !view.Page().ShowsHistory || !view.Container.ModifiedAt.After(failedAt) {
 		return false, nil
 	}
 	history, err := ui.svc.Apps.History(a, view.ID)
@@ -145,7 +144,7 @@ func (ui *UI) problemOf(a auth.Actor, view apps.ContainerView) (p *problem, err 
 		return p, nil
 	}
 	p.Outlook = outlook(&view.Workload)
-	if view.Instance.Status.RestartFailed() {
+	if view.RestartFailed {
 		p.Outlook = "The restart failed. The app is still running with its previous settings and image."
 	}
 	if label := fieldLinks[p.Field]; label != "" && view.Rights[auth.EditContainer] {

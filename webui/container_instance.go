@@ -7,7 +7,6 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -73,11 +72,11 @@ func (ui *UI) instances(v *request) error {
 	if err != nil {
 		return err
 	}
-	p := instancesPage{instanceTable: table, Follow: follow, About: aboutInstances(view.Spec())}
+	p := instancesPage{instanceTable: table, Follow: follow, About: view.Scaling()}
 	if p.appFrame, err = ui.appFrame(v, view, instancesPath); err != nil {
 		return err
 	}
-	if !view.IsPool() && len(table.Rows) == 0 { // after a change of the mode, the pool is removed gradually
+	if view.Page().ShowsDocker && len(table.Rows) == 0 { // after a change of the mode, the pool is removed gradually
 		p.Single = ui.dockerRows(view)
 	}
 	return render(v.Ctx, fiber.StatusOK, p)
@@ -89,21 +88,6 @@ func instanceTitle(view apps.ContainerView) msg.Text {
 		return msg.New("Instance of %s", view.VisitorName)
 	}
 	return msg.New("Instance %s", instanceName(view))
-}
-
-// aboutInstances says what instances a container has.
-func aboutInstances(s *spec.Spec) msg.Text {
-	switch {
-	case s.Replicated() && s.Replicas == 1:
-		return "One replica. An update starts a new instance before it stops the old one."
-	case s.Replicated():
-		return msg.New("Users are distributed across %d replicas.", s.Replicas)
-	case s.Instances == spec.Seats:
-		return msg.New("Up to %d users share an instance. A new one starts when all are full.", s.Seats)
-	case s.Instances == spec.PerUser:
-		return "Each user gets a separate instance."
-	}
-	return "All users share one instance."
 }
 
 // instanceName tells one instance from others, as logs do, and how many visitors share it.

@@ -179,14 +179,6 @@ func (ui *UI) tableOf(from viewSource, address string, q listQuery, ofOneProject
 	return t, err
 }
 
-// whereabouts is where a container is: on a Docker host, or in instances that have one each.
-func whereabouts(view apps.ContainerView) msg.Text {
-	if !view.IsPool() {
-		return msg.Verbatim(view.NodeName)
-	}
-	return msg.Plural(view.Running, "%d instance", "%d instances")
-}
-
 func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 	row := containerRow{
 		ID:           view.ID,
@@ -194,7 +186,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		About:        view.Spec().Description,
 		Image:        view.Spec().Image(),
 		Pushed:       view.PushedImage,
-		Node:         whereabouts(view),
+		Node:         view.Location(),
 		Project:      view.Project,
 		ProjectTitle: view.ProjectTitle,
 		Created:      ui.date(view.CreatedAt),
@@ -203,7 +195,7 @@ func (ui *UI) containerRow(view apps.ContainerView, list *pager) containerRow {
 		Controls:     controlsOf(view, ""),
 		Assets:       ui.assets,
 	}
-	if view.InPool() {
+	if view.Page().Parent != "" {
 		row.Revision = view.Revision
 	}
 	for _, label := range view.Spec().LabelTexts() {

@@ -77,7 +77,7 @@ func (ui *UI) detail(v *request) error {
 	if p.Controls.CanOpen {
 		p.Address = cmp.Or(ui.opts.Site, v.BaseURL()) + sharedPath(&view)
 	}
-	if view.Container.Version != nil && !view.InPool() {
+	if view.Page().Version != nil {
 		if err := cmp.Or(ui.withdrawal(v.Ctx, view.ID), ui.addVersion(v, &p)); err != nil {
 			return err
 		}
@@ -124,11 +124,11 @@ func imageOf(view *apps.ContainerView) msg.Text {
 // aboutRows are what people look for on the page of a container.
 func (ui *UI) aboutRows(view apps.ContainerView) []detailRow {
 	rows := []detailRow{{Label: "Image", Value: imageOf(&view)}}
-	if view.IsPool() {
-		rows = append(rows, detailRow{Label: "Instances", Value: aboutInstances(view.Spec())},
-			detailRow{Label: "Running", Value: whereabouts(view)})
+	if view.Page().ShowsDocker {
+		rows = append(rows, detailRow{Label: "Host", Key: "node", Value: view.Location()})
 	} else {
-		rows = append(rows, detailRow{Label: "Host", Key: "node", Value: msg.Verbatim(view.NodeName)})
+		rows = append(rows, detailRow{Label: "Instances", Value: view.Scaling()},
+			detailRow{Label: "Running", Value: view.Location()})
 	}
 	if view.Revision != 0 && view.Rights[auth.ViewLogs] {
 		rows = append(rows, detailRow{Label: "Revision", Value: msg.Verbatim(strconv.FormatUint(view.Revision, 10)),

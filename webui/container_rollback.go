@@ -10,9 +10,7 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/human"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
-	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 )
 
@@ -96,7 +94,7 @@ func (ui *UI) renderRollback(v *request, status int, refusal msg.Text) error {
 
 func restartText(plan *apps.RollbackPlan) msg.Text {
 	switch {
-	case plan.Restarts && plan.Container.Spec.Instances == spec.PerUser:
+	case plan.RemovesUserInstances():
 		return "All per-user instances are removed. Their users may lose unsaved work."
 	case plan.Restarts:
 		return "The app restarts. Its users may lose unsaved work."
@@ -141,7 +139,7 @@ func rollbackText(plan *apps.RollbackPlan) msg.Text {
 
 // pinNotice explains a pinned image to the users who can see the history.
 func pinNotice(view apps.ContainerView) msg.Text {
-	if view.Status().Pinned.ID == "" || !isApp(&view) || !view.Rights[auth.ViewLogs] {
+	if view.Status().Pinned.ID == "" || !view.Page().RevisionsTab {
 		return ""
 	}
 	return msg.New("A rollback pinned the image to %s, regardless of the pull policy. To unpin it, select Update "+

@@ -42,7 +42,7 @@ func (ui *UI) appSettings(v *request) error {
 			{Label: "Image digest", Value: msg.Verbatim(view.Status().Used.Digest)},
 		},
 	}
-	if !view.IsPool() {
+	if view.Page().ShowsDocker {
 		p.Technical = append(p.Technical, ui.dockerRows(view)...)
 	}
 	if p.appFrame, err = ui.appFrame(v, view, appSettingsPath); err != nil {

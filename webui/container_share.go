@@ -108,8 +108,8 @@ func (p sharePage) Field(name string) (f field) {
 // sharePage builds the page, without its frame, for a user who has the given permission.
 func (ui *UI) sharePage(v *request, right auth.Right) (p sharePage, err error) {
 	view, err := ui.container(v)
-	if err == nil && view.InPool() { // an instance is shared through its container
-		view, err = ui.svc.Apps.Container(v.Actor, view.Container.ID)
+	if parent := view.Page().Parent; err == nil && parent != "" { // an instance is shared through its container
+		view, err = ui.svc.Apps.Container(v.Actor, parent)
 	}
 	if err != nil {
 		return p, err

@@ -60,7 +60,7 @@ type dynamicDetails struct {
 
 // stateText is the state in the words of pages.
 func stateText(view apps.ContainerView) msg.Text {
-	return conditionText(view.Shown(), view.Rollout.Starting, !view.InPool() && view.Container.Asleep())
+	return conditionText(view.Shown(), view.Rollout.Starting, view.Asleep())
 }
 
 func conditionText(shown msg.Text, starting, asleep bool) msg.Text {

@@ -5,7 +5,6 @@ import (
 
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
-	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
 )
 
@@ -43,7 +42,7 @@ func storageNotice(view apps.ContainerView) msg.Text {
 // volumeOffer links to the update form with volumes for the image's VOLUME paths, if any are missing.
 func volumeOffer(view apps.ContainerView) *option {
 	missing := view.MissingVolumes()
-	if len(missing) == 0 || view.InPool() || !view.Rights[auth.EditContainer] {
+	if len(missing) == 0 || !view.Page().CanEdit {
 		return nil
 	}
 	return &option{

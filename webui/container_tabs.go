@@ -2,7 +2,6 @@ package webui
 
 import (
 	"kiosc/cluster/msg"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
@@ -18,27 +17,28 @@ const (
 	appSettingsPath = "/containers/settings/"
 )
 
-// appTabs are the tabs of the app page, with the condition for showing each.
-var appTabs = []struct {
-	label msg.Text
-	path  string
-	shown func(*apps.ContainerView) bool
-}{
-	{"Overview", detailPath, func(*apps.ContainerView) bool { return true }},
-	{"Logs", logsPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] }},
-	{"Code", codePath, hasCodeTab},
-	{"Instances", instancesPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && !c.InPool() }},
-	{"Volumes", appVolumesPath, func(c *apps.ContainerView) bool {
-		return c.Container.Version == nil && (len(c.Spec().Volumes)+len(c.Spec().DataMounts) > 0 ||
-			c.Rights[auth.EditContainer])
-	}},
-	{"Revisions", revisionsPath, func(c *apps.ContainerView) bool { return c.Rights[auth.ViewLogs] && isApp(c) }},
-	{"Versions", versionsPath, isApp},
-	{"Settings", appSettingsPath, func(*apps.ContainerView) bool { return true }},
+// appTabs returns the tabs of the app page. The tab at the path here is always among them.
+func appTabs(page apps.PageView, id, here string) (tabs []appTab) {
+	for _, tab := range []struct {
+		label msg.Text
+		path  string
+		shown bool
+	}{
+		{"Overview", detailPath, true},
+		{"Logs", logsPath, page.LogsTab},
+		{"Code", codePath, page.CodeTab},
+		{"Instances", instancesPath, page.InstancesTab},
+		{"Volumes", appVolumesPath, page.VolumesTab},
+		{"Revisions", revisionsPath, page.RevisionsTab},
+		{"Versions", versionsPath, page.VersionsTab},
+		{"Settings", appSettingsPath, true},
+	} {
+		if tab.shown || tab.path == here {
+			tabs = append(tabs, appTab{tab.label, tab.path + id, tab.path == here})
+		}
+	}
+	return tabs
 }
-
-// isApp reports whether a view is neither an instance nor a published version.
-func isApp(c *apps.ContainerView) bool { return !c.InPool() && c.Container.Version == nil }
 
 type appTab struct {
 	Label msg.Text
@@ -60,10 +60,8 @@ type appFrame struct {
 	Controls controls
 	// Primary is the action that has a button. The others are in the menu.
 	Primary state.Action
-	// CanShare, CanCopy, CanMakeTemplate and CanMove select items of the header. Own links to the user's instance.
-	CanShare, CanCopy, CanMakeTemplate, CanMove, Own bool
-	// CanWithdraw is set only for a published version.
-	CanWithdraw bool
+	// Page selects the items of the header.
+	Page apps.PageView
 	// Feed is the query of the event stream, and LogCursor where its log starts.
 	Feed      string
 	LogCursor uint64
@@ -71,46 +69,37 @@ type appFrame struct {
 
 // HasMenu reports whether the menu has any item.
 func (f appFrame) HasMenu() bool {
-	return len(f.Controls.Actions) > 0 || f.Controls.CanUpdate || f.Controls.CanDelete || f.CanCopy ||
-		f.CanMakeTemplate || f.Own || f.CanWithdraw
+	return len(f.Controls.Actions) > 0 || f.Controls.CanUpdate || f.Controls.CanDelete || f.Page.CanCopy ||
+		f.Page.CanMakeTemplate || f.Page.LinksOwnInstance || f.Page.CanWithdraw
 }
 
 // appFrame returns the frame of the tab at path.
 func (ui *UI) appFrame(v *request, view apps.ContainerView, path string) (f appFrame, err error) {
 	f = appFrame{
-		ID:              view.ID,
-		App:             view.Container.ID,
-		Name:            view.Spec().Title,
-		Project:         view.Project,
-		Here:            path + view.ID,
-		State:           ui.liveState(view),
-		Primary:         primaryAction(view),
-		CanShare:        view.Rights[auth.ProxyContainer],
-		CanCopy:         view.Rights[auth.CreateContainer],
-		CanMakeTemplate: view.Rights[auth.CreateTemplate],
-		CanMove:         view.Rights[auth.DeleteContainer] && !view.InPool(),
-		Own:             view.Rights[auth.ProxyContainer] && view.Spec().Instances == spec.PerUser,
-		Feed:            "log=false",
-	}
-	if view.Container.Version != nil {
-		f.CanCopy, f.CanMakeTemplate, f.CanWithdraw = false, false, view.Rights[auth.WithdrawVersion]
+		ID:      view.ID,
+		App:     view.Container.ID,
+		Name:    view.Spec().Title,
+		Project: view.Project,
+		Here:    path + view.ID,
+		State:   ui.liveState(view),
+		Primary: primaryAction(view),
+		Page:    view.Page(),
+		Feed:    "log=false",
 	}
 	if f.Trail, err = ui.versionTrail(v, &view); err != nil {
 		return f, err
 	}
 	language := languageOf(v.Ctx)
-	if view.InPool() {
+	if f.Page.Parent != "" {
 		f.Name = language.Text(instanceTitle(view))
 		f.Trail = append(f.Trail, crumb{msg.Verbatim(view.Spec().Title), detailPath + f.App},
 			crumb{"Instances", instancesPath + f.App})
 	}
 	title := f.Name + " (" + language.Text(stateText(view)) + ")"
-	for _, tab := range appTabs {
-		if tab.path == path || tab.shown(&view) {
-			f.Tabs = append(f.Tabs, appTab{tab.label, tab.path + view.ID, tab.path == path})
-		}
-		if tab.path == path && path != detailPath {
-			title = language.Text(tab.label) + " · " + title
+	f.Tabs = appTabs(f.Page, view.ID, path)
+	for _, tab := range f.Tabs {
+		if tab.Here && path != detailPath {
+			title = language.Text(tab.Label) + " · " + title
 		}
 	}
 	f.frame = ui.frameAbout(v, title)

@@ -266,7 +266,7 @@ func (ui *UI) versionForm(v *request, right auth.Right) (view apps.ContainerView
 		return view, p, err
 	}
 	switch {
-	case !view.Container.Published() || view.InPool():
+	case view.Page().Version == nil || !view.Container.Published():
 		return view, p, versions.ErrNoVersion
 	case !view.Rights[right]:
 		return view, p, errNotAllowed

@@ -68,6 +68,17 @@ func (w *Workload) InPool() bool { return w.ID != w.Container.ID }
 // IsPool reports whether the workload is a container with a pool.
 func (w *Workload) IsPool() bool { return w.Instance.ID == "" }
 
+// PublishedVersion returns the version that the workload is. It is nil for an app, and for an instance of a pool.
+func (w *Workload) PublishedVersion() *Version {
+	if w.InPool() {
+		return nil
+	}
+	return w.Container.Version
+}
+
+// Asleep reports whether the workload is a published version that waits for its next visitor.
+func (w *Workload) Asleep() bool { return w.PublishedVersion() != nil && w.Container.Asleep() }
+
 // Allowed reports whether the action can be requested now.
 func (w *Workload) Allowed(a Action) bool {
 	return w.target().supports(a) && w.Status().allows(a) &&

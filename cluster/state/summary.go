@@ -52,7 +52,7 @@ func (w *Workload) Summary() ContainerSummary {
 		ModifiedAt:   w.Container.ModifiedAt,
 		Status:       *w.Status(),
 		IsVersion:    w.Container.Version != nil,
-		Asleep:       !w.InPool() && w.Container.Asleep(),
+		Asleep:       w.Asleep(),
 		IsPool:       w.IsPool(),
 	}
 	if !s.IsPool {

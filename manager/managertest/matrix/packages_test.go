@@ -185,6 +185,25 @@ func TestImportsPointOneWay(t *testing.T) {
 	require.Len(t, known, len(alone), "a library that nobody imports")
 }
 
+// instanceMode matches the names by which the model distinguishes instance modes, in Go and in templates.
+var instanceMode = regexp.MustCompile(`\.(InPool|IsPool|Interchangeable|OnDemand|Replicated|SeatsPerInstance)\b|` +
+	`Container\.(Primary|StandIn)\b|Spec(\(\))?\.(Mode|Instances)\b|\bspec\.(PerUser|Seats|Shared)\b`)
+
+func TestPagesDoNotTestInstanceModes(t *testing.T) {
+	for _, pattern := range []string{"webui/*.go", "webui/templates/*.html"} {
+		files, err := filepath.Glob(filepath.Join(repository, pattern))
+		require.NoError(t, err)
+		require.NotEmpty(t, files)
+		for _, file := range files {
+			source, err := os.ReadFile(file)
+			require.NoError(t, err)
+			if name := instanceMode.Find(source); name != nil && !strings.HasSuffix(file, "_test.go") {
+				t.Errorf("%s uses %s; add what the page needs to apps.PageView", file, name)
+			}
+		}
+	}
+}
+
 // mentioned are files as developers' pages name them: links, and paths between backticks.
 var mentioned = regexp.MustCompile("\\]\\(([^)#:]+)(?:#[^)]*)?\\)|`((?:[a-z0-9_.-]+/)+[a-z0-9_.-]*)`")
 

@@ -42,6 +42,8 @@ type ContainerView struct {
 	Notice msg.Text
 	// Unreachable means that it runs according to the state, but only on Docker hosts that do not respond.
 	Unreachable bool
+	// RestartFailed means that the instance still runs with its previous settings and image.
+	RestartFailed bool
 	// Rights are what the actor may do in the project, and one map for all of its containers; Allowed are the actions
 	// that the state allows besides.
 	Rights  map[auth.Right]bool
@@ -157,6 +159,7 @@ func (s *Service) view(tx *state.Tx, in standing, c state.Workload) (v Container
 		Visitors:      len(visitors),
 		ProjectTitle:  in.project.Title,
 		NodeName:      node.Name,
+		RestartFailed: c.Instance.Status.RestartFailed(),
 		Rights:        in.rights,
 		Allowed:       make(map[state.Action]bool),
 		Percent:       -1,

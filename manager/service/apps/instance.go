@@ -82,6 +82,7 @@ func (s *Service) Visited(a auth.Actor, id string) (view ContainerView, err erro
 			w.Status().State = state.Initial
 		}
 		view, err = s.viewOf(tx, a, w)
+		view.RestartFailed = there && own.Status.RestartFailed() // w may have the state that the visitor sees
 		view.Waits, view.Ahead = !turn.Seen.IsZero(), turn.Ahead
 		if a.App != "" {
 			view.forLink(state.CameForReview(a.User.Name))

@@ -43,6 +43,11 @@ type RollbackPlan struct {
 	Conflict *fault.Error
 }
 
+// RemovesUserInstances reports whether the rollback removes per-user instances instead of restarting the app.
+func (p *RollbackPlan) RemovesUserInstances() bool {
+	return p.Restarts && p.Container.Spec.Instances == spec.PerUser
+}
+
 // PlanRollback previews a rollback to a revision, or to the previous one if the number is 0.
 func (s *Service) PlanRollback(a auth.Actor, id string, revision uint64) (p RollbackPlan, err error) {
 	err = s.store.View(func(tx *state.Tx) error {

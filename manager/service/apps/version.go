@@ -13,8 +13,8 @@ var frozenRights = []auth.Right{auth.EditContainer, auth.DeleteContainer, auth.P
 
 // checkVersion refuses a right that the actor has in the project, but not over a version.
 func checkVersion(w *state.Workload, right auth.Right) error {
-	switch v := w.Container.Version; {
-	case v == nil || w.InPool():
+	switch v := w.PublishedVersion(); {
+	case v == nil:
 		return nil
 	case slices.Contains(frozenRights, right):
 		return state.ErrFrozen
