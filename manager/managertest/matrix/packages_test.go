@@ -135,14 +135,16 @@ func TestImportsPointOneWay(t *testing.T) {
 		"proxy":   {"cluster/backoff", "cluster/msg", "cluster/netio", "cluster/textfile", "cluster/wire"},
 
 		"manager/external": {"cluster", "proxy"},
-		"manager/control":  {"cluster", "manager/client", "manager/control", "manager/node/disk", "manager/service/site"},
+		"manager/control": {
+			"cluster", "manager/auth", "manager/client", "manager/control", "manager/node/disk", "manager/service/site",
+		},
 		"manager/node": {
 			"cluster", "manager/client", "manager/node", "manager/auth", "manager/control", "manager/service/site",
 		},
 		"manager/service": {
 			"cluster", "manager/service", "manager/auth", "manager/client", "manager/locale", "manager/external",
 			"manager/control/recorder", "manager/control/usage", "manager/node/health", "manager/web/markdown",
-			"manager/control/bundlestore",
+			"manager/control/bundlestore", "manager/control/operation",
 		},
 	}
 	never := map[string][]string{
