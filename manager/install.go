@@ -6,13 +6,14 @@ import (
 	"kiosc/manager/control/install"
 )
 
-// newInstaller needs the hub and the bundle store.
+// newInstaller needs the executor, the hub and the bundle store.
 func (m *Manager) newInstaller() *install.Installer {
 	return install.New(install.Config{
-		Node:    m.node,
-		Hosts:   m.hub,
-		Bundles: m.bundles,
-		Scarce:  func() bool { return m.nodes.Scarce() },
+		Node:       m.node,
+		Operations: m.operations,
+		Hosts:      m.hub,
+		Bundles:    m.bundles,
+		Scarce:     func() bool { return m.nodes.Scarce() },
 		AwaitEnforcement: func(ctx context.Context, node string) error {
 			return m.dispatcher.AwaitEnforcement(ctx, node)
 		},

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -24,6 +23,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/install"
+	"kiosc/manager/managertest"
 )
 
 const (
@@ -37,7 +37,9 @@ var image = transfer.ImageResult{ID: "sha256:1", Digest: "sha256:a"}
 type fixture struct {
 	*testing.T
 	*install.Installer
-	store    *state.Store
+	node *managertest.Node
+	// stop ends the executor, as a leader change does.
+	stop     func()
 	content  dir.Store
 	bundles  *bundlestore.Store
 	settings install.Settings
@@ -47,9 +49,8 @@ type fixture struct {
 	// unenforced is why the host cannot enforce egress policies.
 	unenforced error
 
-	mu    sync.Mutex
-	index uint64
-	runs  []*run
+	mu   sync.Mutex
+	runs []*run
 }
 
 // run is an installation as the agent sees it.
@@ -60,56 +61,43 @@ type run struct {
 	files  []tar.Header // the content of a regular file is the lock file's
 }
 
-func newFixture(t *testing.T) *fixture {
+func newFixture(t *testing.T) *fixture { return newFixtureAt(t, state.KnownLevel) }
+
+func newFixtureAt(t *testing.T, level state.FeatureLevel) *fixture {
 	t.Parallel()
-	store, err := state.Open(filepath.Join(t.TempDir(), "state.db"))
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, store.Close()) })
-	f := &fixture{T: t, store: store, content: dir.Store{Root: t.TempDir()}}
+	f := &fixture{T: t, node: managertest.NewNode(t), content: dir.Store{Root: t.TempDir()}}
 	f.bundles = bundlestore.New(bundlestore.Config{
-		Node:    f,
+		Node:    f.node,
 		Content: func(context.Context) (blob.Store, error) { return f.content, nil },
 		Dir:     t.TempDir(),
 		Logger:  slog.New(slog.DiscardHandler),
 	})
 	f.Installer = install.New(install.Config{
-		Node:             f,
+		Node:             f.node,
+		Operations:       f.node.Operations,
 		Hosts:            hosts{f},
 		Bundles:          f.bundles,
 		Settings:         func() install.Settings { return f.settings },
 		AwaitEnforcement: func(context.Context, string) error { return f.unenforced },
 	})
-	f.do(&state.FeatureLevelReached{Level: state.KnownLevel})
+	f.do(&state.FeatureLevelReached{Level: level})
 	f.do(&state.UserCreated{User: state.User{ID: "u1", Name: "ana", Active: true}})
 	f.do(&state.NodeRegistered{Node: state.Node{ID: "n1", Name: "n1", Role: state.AgentNode}})
 	for _, id := range []string{"p1", "p2", "p3"} {
 		f.do(&state.ProjectCreated{Project: state.Project{ID: id, Title: id, Type: state.TypeProject}, Owner: "u1"})
 	}
+	f.stop = f.node.RunOperations()
 	return f
-}
-
-func (f *fixture) Store() *state.Store { return f.store }
-
-func (f *fixture) Propose(_ context.Context, c state.Command) (any, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.index++
-	results, err := f.store.Apply([]state.Entry{{Index: f.index, Command: c}})
-	if err != nil {
-		return nil, err
-	}
-	return results[0].Value, results[0].Err
 }
 
 func (f *fixture) do(c state.Command) {
 	f.Helper()
-	_, err := f.Propose(f.Context(), c)
-	require.NoError(f, err, "%T", c)
+	f.node.Do(c)
 }
 
 func (f *fixture) view(read func(*state.Tx) error) {
 	f.Helper()
-	require.NoError(f, f.store.View(read))
+	f.node.View(read)
 }
 
 type hosts struct{ *fixture }

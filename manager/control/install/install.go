@@ -1,10 +1,11 @@
 // Package install provides the dependencies of deployed code. On the leader, it runs a revision's install command on a
-// Docker host, and stores the result as a bundle.
+// Docker host as an operation, and stores the result as a bundle.
 //
 // Invariants:
 //   - A result depends only on the lock file, the command and the image, from which its ID derives. The command gets
 //     no code, variables, secrets or volumes of the app.
 //   - A project runs each installation once, however many instances need it concurrently. A failure is not stored.
+//   - An installation runs only while a start waits for it. A start that finds its dependencies adds no operation.
 //   - A start with the image of its revision gets the dependencies that the revision has recorded.
 //   - Neither the command nor the agent is trusted: the output and the files are limited and validated.
 package install
@@ -13,14 +14,17 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"sync"
 	"time"
 
 	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/oci"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
 	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/operation"
 )
 
 // Limits of an installation.
@@ -35,9 +39,10 @@ const checkTimeout = 2 * time.Second
 
 // Config holds the dependencies of an Installer.
 type Config struct {
-	Node    bundlestore.Node
-	Hosts   transfer.Runner
-	Bundles *bundlestore.Store
+	Node       bundlestore.Node
+	Operations *operation.Executor
+	Hosts      transfer.Runner
+	Bundles    *bundlestore.Store
 	// Settings returns those that apply now.
 	Settings func() Settings
 	// AwaitEnforcement fails unless a node enforces egress policies. Without it, restricted projects install nothing.
@@ -49,11 +54,19 @@ type Config struct {
 // Installer is safe for concurrent use.
 type Installer struct {
 	cfg   Config
-	queue queue
+	kind  *operation.Handle[installation, struct{}]
+	slots *limiter.Limiter // by host, and by host and project
+
+	mu      sync.Mutex
+	waiters []*waiter // pending starts and drains, so the state bounds their number
 }
 
-// New returns an Installer.
-func New(cfg Config) *Installer { return &Installer{cfg: cfg} }
+// New returns an Installer, and registers its kind of operation.
+func New(cfg Config) *Installer {
+	i := &Installer{cfg: cfg, slots: limiter.New(maxRunning, maxPerHost, maxPerHostProject)}
+	i.register()
+	return i
+}
 
 // request is a start that needs dependencies.
 type request struct {
@@ -135,21 +148,16 @@ func (i *Installer) provide(ctx context.Context, r *request, image string) (b st
 			r.id = oci.BlobOf([]byte("after " + r.id)).Digest
 			continue
 		}
-		turn, err := i.queue.enter(ctx, r)
-		if err != nil {
+		if err := i.await(ctx, r); err != nil {
 			return b, false, err
 		}
-		if turn == nil {
-			continue
+		if b, needed, err = i.find(r.in.Project, r.id); err != nil || needed {
+			return b, needed, err
 		}
-		// Another installation may have ended between the lookup and this turn.
-		if b, needed, err = i.findComplete(ctx, r.in.Project, r.id); err == nil && !needed {
-			b, err = i.install(ctx, r)
-		}
-		i.queue.leave(turn, err)
-		return b, err == nil, err
 	}
 }
+
+func (r *request) installation() installation { return installation{r.in.Project, r.id} }
 
 func (r *request) lockName() string {
 	if r.in.Spec.LockFile == "" {

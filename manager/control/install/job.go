@@ -16,6 +16,7 @@ import (
 	"kiosc/cluster/transfer"
 	"kiosc/cluster/wire"
 	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/operation"
 )
 
 // storeTimeout is the time for storing the result, beyond the command's own limit.
@@ -24,23 +25,28 @@ const storeTimeout = time.Hour
 // errCommand marks the failures that another host would have too.
 var errCommand = errors.New("the install command has failed")
 
-// install runs the command and records the bundle.
-func (i *Installer) install(ctx context.Context, r *request) (b state.Bundle, err error) {
+// install runs the command, and finishes the operation with the bundle.
+func (i *Installer) install(ctx context.Context, op *run, r *request) error {
 	settings := i.cfg.Settings()
 	job, err := i.describe(r, &settings)
 	if err != nil {
-		return b, err
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, job.Timeout+storeTimeout)
 	defer cancel()
 	if job.Egress, err = i.policy(ctx, r); err != nil {
-		return b, err
+		return err
+	}
+	report := func(step msg.Text) {
+		op.Report(operation.Progress{Step: step})
+		r.progress(step, -1)
 	}
 	log := i.openLog(ctx, r.in, settings.mask())
 	defer log.close()
 	log.note("Installing dependencies ...")
-	r.progress("Installing dependencies", -1)
+	report("Installing dependencies")
 	began := time.Now()
+	var b state.Bundle
 	var result transfer.InstallResult
 	var opened [transfer.InstallFiles + 1]atomic.Bool
 	stream := func(ctx context.Context, s *transfer.Stream) error {
@@ -54,7 +60,7 @@ func (i *Installer) install(ctx context.Context, r *request) (b state.Bundle, er
 			}
 			return cmp.Or(err, log.read(s))
 		case kind[0] == transfer.InstallFiles && !opened[kind[0]].Swap(true):
-			r.progress("Storing the dependencies", -1)
+			report("Storing the dependencies")
 			b, err = i.store(ctx, r, s, min(MaxSize, job.MaxDisk), settings.logins())
 			return err
 		}
@@ -64,17 +70,17 @@ func (i *Installer) install(ctx context.Context, r *request) (b state.Bundle, er
 	switch {
 	case err != nil:
 	case result != transfer.InstallResult{}:
-		return b, msg.Error(explain(&job, result), errCommand)
+		return msg.Error(explain(&job, result), errCommand)
 	case b.ID == "":
 		err = errors.New("the agent has sent no files")
 	default:
-		_, err = i.cfg.Node.Propose(ctx, &state.BundleStored{Bundle: b})
+		_, err = op.Finish(operation.Outcome[struct{}]{Effect: &state.BundleStored{Bundle: b}})
 	}
 	if err != nil {
-		return b, msg.Error(msg.New("The dependencies could not be installed: %s", sentence(err)), err)
+		return msg.Error(msg.New("The dependencies could not be installed: %s", sentence(err)), err)
 	}
 	log.note("Installed " + human.Bytes(b.Size()) + " of dependencies in " + human.Took(time.Since(began)) + ".")
-	return b, nil
+	return nil
 }
 
 // policy returns the project's egress policy, once the node is known to enforce it.
@@ -96,7 +102,7 @@ func (i *Installer) policy(ctx context.Context, r *request) (p egress.Policy, er
 }
 
 func sentence(err error) msg.Text {
-	if refused := new(fault.Error); errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*fault.Error](err); ok {
 		return refused.Sentence()
 	}
 	return msg.New("%s.", err)
