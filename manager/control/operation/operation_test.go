@@ -120,6 +120,9 @@ func TestOperation_OutlivesItsRequestAndRunsOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, list, 1)
 		require.EqualValues(t, 7, list[0].Progress.Bytes)
+		atLeader, err := f.Operations.ListAtLeader(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, list, atLeader)
 		require.Equal(t, index, f.Applied(), "progress stays out of Raft")
 
 		same, joined, err := h.Start(t.Context(), request{Input: "a", Key: "k", Event: event()})

@@ -59,7 +59,16 @@ func (e *Executor) Get(ctx context.Context, id string) (Status, error) {
 // List returns the active operations, and with all also the finished ones, newest first. Operations in the memory of
 // an unreachable manager are missing.
 func (e *Executor) List(ctx context.Context, all bool) ([]Status, error) {
-	live := e.askAll(ctx, query{})
+	return e.list(ctx, e.askAll(ctx, query{}), all)
+}
+
+// ListAtLeader returns the active operations that have a record or run on the leader. Unlike List, it does not wait for
+// other managers.
+func (e *Executor) ListAtLeader(ctx context.Context) ([]Status, error) {
+	return e.list(ctx, e.ask(ctx, e.cfg.Node.Leader(), query{}), false)
+}
+
+func (e *Executor) list(ctx context.Context, live report, all bool) ([]Status, error) {
 	read := (*state.Tx).ActiveOperations
 	if all {
 		read = (*state.Tx).Operations
