@@ -242,8 +242,8 @@ func (m *Manager) assemble() error {
 	m.cluster.Refuse(m.nodes.Refuse)
 	m.visits = visits.NewTracker(m.node, cfg.Logger)
 	m.reads = visits.NewReads(m.node, m.store, cfg.Logger)
-	m.tasks = tasks.New(tasks.Config{Node: m.node, Peers: m.peers, Self: m.own.Credentials.Peer().NodeID,
-		Schedules: cfg.Schedules, Settle: settle, Logger: cfg.Logger})
+	m.tasks = tasks.New(tasks.Config{Node: m.node, Operations: m.operations, Peers: m.peers,
+		Self: m.own.Credentials.Peer().NodeID, Schedules: cfg.Schedules, Settle: settle, Logger: cfg.Logger})
 	m.backups = &backup.Service{
 		Node:      m.node,
 		Keys:      m.own.Keys,

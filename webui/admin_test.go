@@ -15,6 +15,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service/site"
 )
@@ -45,7 +46,7 @@ func (f *fakeTasks) Tasks(context.Context) ([]site.TaskStatus, error) {
 	}, nil
 }
 
-func (f *fakeTasks) RunNow(_ context.Context, name string, e state.Event) (site.TaskStatus, error) {
+func (f *fakeTasks) RunNow(_ context.Context, _ auth.Actor, name string, e state.Event) (site.TaskStatus, error) {
 	f.ran = append(f.ran, name+" for "+e.User)
 	return site.TaskStatus{Name: name, Last: &site.TaskRun{Summary: "4 of 4 Docker hosts"}}, nil
 }

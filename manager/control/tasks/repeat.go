@@ -42,7 +42,7 @@ func (r *Runner) repeats(run state.TaskRun) bool {
 func (r *Runner) Repeated() map[string]wire.TaskRun {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.leading {
+	if r.term == nil {
 		return nil
 	}
 	return maps.Clone(r.repeated)

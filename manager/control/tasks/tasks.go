@@ -1,17 +1,15 @@
 // Package tasks runs periodic tasks on the leader. It owns their schedules, their timeouts and the record of their last
-// run. Tasks are registered before the manager starts.
+// run. Each run is an operation. Tasks are registered before the manager starts.
 //
 // Invariants:
 //   - Runs of one task never overlap or queue up: a slow run delays the next one.
-//   - Losing leadership cancels all runs, and Lead returns only after they have stopped.
+//   - Losing leadership stops all runs. The next leader repeats those that a user has requested.
 //   - The next leader runs a task once if it became due while there was no leader.
+//   - A scheduled run that ends like the previous one writes nothing.
 package tasks
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -21,74 +19,78 @@ import (
 	"github.com/robfig/cron/v3"
 
 	"kiosc/cluster/consensus"
-	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/notation"
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
+	"kiosc/manager/control/operation"
 	"kiosc/manager/service/site"
 )
 
-const (
-	// DefaultTimeout bounds a run of a task that says nothing else.
-	DefaultTimeout = 5 * time.Minute
-	// patience is how long somebody who asked for a run waits for its end; the run goes on. It is less than callers of
-	// other managers and of admin commands wait.
-	patience = 20 * time.Second
-	// listPatience bounds the question to the leader what runs at the moment.
-	listPatience = 2 * time.Second
-)
+// DefaultTimeout is the default of Task.Timeout.
+const DefaultTimeout = 5 * time.Minute
 
-// Task is something that the leader does now and then.
+// Task is periodic work of the leader.
 type Task struct {
-	// Name is what people and settings call it: lower-case words with hyphens.
+	// Name identifies the task in commands and settings: lowercase words with hyphens.
 	Name string
-	// About says in a sentence what it does.
+	// About describes it in one sentence.
 	About msg.Text
-	// Schedule is when it runs: an interval such as 30s, five fields as cron has them, in the manager's local time, or
-	// Off. Settings may say something else.
+	// Schedule is an interval such as 30s, a cron expression in the manager's local time, or Off. Settings override it.
 	Schedule string
-	// Timeout ends a run's context; 0 for DefaultTimeout.
+	// Timeout ends a run's context.
 	Timeout time.Duration
-	// Run does it once. It must return soon after ctx has ended. The summary says what was done, in a few words. An
-	// error that is a *fault.Error is shown to people; the cause of any other goes to the leader's log.
+	// Run must return soon after ctx ends. The summary reports what was done, in a few words. Users see the message of
+	// a *fault.Error; any other error is only logged.
 	Run func(ctx context.Context) (summary msg.Text, err error)
 }
 
-// Off is the schedule of a task that runs only when somebody asks for it.
+// Off is the schedule of a task that runs only on request.
 const Off = "off"
 
-// Peers asks other managers.
+// Peers calls other managers.
 type Peers interface {
 	Call(ctx context.Context, manager, method string, in, out any) error
 }
 
-// Config is what a Runner works with.
+// Config holds the dependencies of a Runner.
 type Config struct {
-	Node *consensus.Node
-	// Peers reaches the leader; nil in tests of one manager.
+	Node       *consensus.Node
+	Operations *operation.Executor
+	// Peers reaches the leader below feature level 7. It may be nil if there are no other managers.
 	Peers Peers
-	// Self is this manager's node id.
+	// Self is this manager's node ID.
 	Self string
-	// Schedules has the operator's schedules by the tasks' names.
+	// Schedules has the operator's schedules by task name.
 	Schedules map[string]string
-	// Settle is how long a new leader waits before the first scheduled run, so that the Docker hosts have found it.
+	// Settle is how long a new leader waits for the Docker hosts to connect, before a scheduled or resumed run.
 	Settle time.Duration
 	Logger *slog.Logger
 }
 
-// Runner has the tasks. Its methods may be called from any goroutine once all tasks are registered.
+// Runner holds the tasks. It is safe for concurrent use once all tasks are registered.
 type Runner struct {
 	cfg   Config
 	tasks []*worker
+	runs  *operation.Handle[runInput, state.TaskRun]
 
 	mu       sync.Mutex
-	leading  bool
-	repeated map[string]wire.TaskRun // runs that only repeat what the state tells, by task
+	term     *term                   // nil unless this manager leads
+	repeated map[string]wire.TaskRun // runs that only repeat the recorded one, by task
 }
 
-// New makes a Runner without tasks.
-func New(cfg Config) *Runner { return &Runner{cfg: cfg, repeated: make(map[string]wire.TaskRun)} }
+// term is one call of Lead.
+type term struct {
+	ctx     context.Context
+	running sync.WaitGroup
+}
+
+// New returns a Runner without tasks, and registers its kind of operation.
+func New(cfg Config) *Runner {
+	r := &Runner{cfg: cfg, repeated: make(map[string]wire.TaskRun)}
+	r.runs = operation.Register(cfg.Operations, r.kind())
+	return r
+}
 
 // Register adds a task. It must be called before Lead and the other methods.
 func (r *Runner) Register(t Task) error {
@@ -102,11 +104,11 @@ func (r *Runner) Register(t Task) error {
 	if t.Timeout <= 0 {
 		t.Timeout = DefaultTimeout
 	}
-	r.tasks = append(r.tasks, &worker{Task: t, runner: r, when: when, asked: make(chan request, 1)})
+	r.tasks = append(r.tasks, &worker{Task: t, runner: r, when: when})
 	return nil
 }
 
-// shortest is the least interval of a task.
+// shortest is the minimum interval of a task.
 const shortest = time.Second
 
 // ParseSchedule reads a Task's Schedule. The result is nil for Off.
@@ -137,7 +139,7 @@ func ParseSchedule(text string) (cron.Schedule, error) {
 	return when, nil
 }
 
-// beforeLeapDay is a time from which every day that there is comes within the five years in which cron looks for it.
+// beforeLeapDay is a time after which every calendar day occurs within the five years that cron searches.
 var beforeLeapDay = time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 func (r *Runner) worker(name string) *worker {
@@ -149,33 +151,22 @@ func (r *Runner) worker(name string) *worker {
 	return nil
 }
 
-// Lead runs the tasks until ctx ends. It is for the leader alone.
+// Lead runs the tasks on their schedules until ctx ends. Only the leader calls it.
 func (r *Runner) Lead(ctx context.Context) {
-	r.setLeading(true)
-	defer r.setLeading(false)
-	began := time.Now()
-	var running sync.WaitGroup
-	defer running.Wait()
+	t, began := &term{ctx: ctx}, time.Now()
+	defer t.running.Wait()
+	r.setTerm(t)
+	defer r.setTerm(nil)
 	for _, w := range r.tasks {
-		running.Add(1)
-		go func() {
-			defer running.Done()
-			w.lead(ctx, began)
-		}()
+		t.running.Go(func() { w.lead(ctx, began) })
 	}
 	<-ctx.Done()
 }
 
-func (r *Runner) setLeading(leading bool) {
+func (r *Runner) setTerm(t *term) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.leading = leading
-}
-
-func (r *Runner) leads() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.leading
+	r.term = t
 }
 
 // last returns the last run of a task; the zero TaskRun for never.
@@ -189,17 +180,20 @@ func (r *Runner) last(name string) (run state.TaskRun, err error) {
 	return run, err
 }
 
-// Tasks lists the tasks with their last runs, in the order of their registration. What runs at the moment is the
-// leader's to say; where it can't be asked, nothing seems to run.
+// Tasks lists the tasks with their last runs, in the order of their registration. If the leader is unreachable, no
+// scheduled run appears to be running.
 func (r *Runner) Tasks(ctx context.Context) ([]site.TaskStatus, error) {
-	running := r.running(ctx)
+	running, err := r.running(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var list []site.TaskStatus
 	for _, w := range r.tasks {
 		run, err := r.last(w.Name)
 		if err != nil {
 			return nil, err
 		}
-		one := site.TaskStatus{Name: w.Name, About: w.About, Schedule: w.Schedule, Timeout: w.Timeout}
+		one := w.status()
 		if since, now := running[w.Name]; now {
 			one.RunningSince = &since
 		}
@@ -217,7 +211,7 @@ func (r *Runner) Tasks(ctx context.Context) ([]site.TaskStatus, error) {
 func (r *Runner) asRun(run state.TaskRun) *site.TaskRun {
 	out := &site.TaskRun{At: run.At, Duration: run.Duration, Summary: msg.Stored(run.Summary, run.SummaryMsg),
 		Error: msg.Stored(run.Error, run.ErrorMsg), User: run.User}
-	r.cfg.Node.Store().View(func(tx *state.Tx) error { // a manager that is gone has no name
+	r.cfg.Node.Store().View(func(tx *state.Tx) error { // a removed manager has no name
 		node, _, err := tx.Node(run.Manager)
 		out.Manager = node.Name
 		return err
@@ -225,150 +219,30 @@ func (r *Runner) asRun(run state.TaskRun) *site.TaskRun {
 	return out
 }
 
-// The methods that managers call at each other.
-const (
-	methodRun     = "task-run"
-	methodRunning = "task-running"
-)
-
-// Serves tells whether Call is for the method.
-func Serves(method string) bool { return method == methodRun || method == methodRunning }
-
-// runRequest asks the leader for a run.
-type runRequest struct {
-	Name, User string
-	// Event tells of the request in the timeline.
-	Event state.Event
+// running returns the start time of each running task.
+func (r *Runner) running(ctx context.Context) (map[string]time.Time, error) {
+	if leader := r.cfg.Node.Leader(); !r.cfg.Operations.Recorded() && r.isPeer(leader) {
+		return r.runningAt(ctx, leader), nil
+	}
+	active, err := r.active(ctx)
+	since := make(map[string]time.Time)
+	for name, op := range active {
+		since[name] = op.CreatedAt
+	}
+	return since, err
 }
 
-// runResponse adds the encoded messages of the run, because the JSON of a status is English.
-type runResponse struct {
-	site.TaskStatus
-	SummaryMsg, ErrorMsg []byte `json:",omitempty"`
-}
-
-// Call serves the methods that other managers call.
-func (r *Runner) Call(ctx context.Context, method string, body []byte) ([]byte, error) {
-	if method == methodRunning {
-		return json.Marshal(r.runningHere())
-	}
-	var in runRequest
-	if err := json.Unmarshal(body, &in); err != nil {
-		return nil, fault.New(fault.Invalid, "Cannot decode the other manager's request. Upgrade all managers to the "+
-			"same version.")
-	}
-	out, err := r.runHere(ctx, in)
+// active returns the oldest active operation of each task that has one.
+func (r *Runner) active(ctx context.Context) (map[string]state.Operation, error) {
+	list, err := r.cfg.Operations.ListAtLeader(ctx)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("finding the running tasks: %w", err)
 	}
-	response := runResponse{TaskStatus: out}
-	if last := out.Last; last != nil {
-		response.SummaryMsg, response.ErrorMsg = last.Summary.Encode(), last.Error.Encode()
-	}
-	return json.Marshal(response)
-}
-
-func (r *Runner) running(ctx context.Context) map[string]time.Time {
-	leader := r.cfg.Node.Leader()
-	if leader == r.cfg.Self || leader == "" || r.cfg.Peers == nil {
-		return r.runningHere()
-	}
-	ctx, cancel := context.WithTimeout(ctx, listPatience)
-	defer cancel()
-	var out map[string]time.Time
-	if err := r.cfg.Peers.Call(ctx, leader, methodRunning, struct{}{}, &out); err != nil {
-		r.cfg.Logger.Debug("cannot get the running tasks from the leader", "error", err)
-		return nil
-	}
-	return out
-}
-
-func (r *Runner) runningHere() map[string]time.Time {
-	out := make(map[string]time.Time)
-	for _, w := range r.tasks {
-		if since := w.runningSince(); !since.IsZero() {
-			out[w.Name] = since
+	active := make(map[string]state.Operation)
+	for _, s := range list {
+		if name, ok := strings.CutPrefix(s.Key, keyPrefix); ok {
+			active[name] = s.Operation
 		}
 	}
-	return out
-}
-
-var (
-	errNoTask   = fault.New(fault.NotFound, "There is no such task. Run \"kiosc task ls\" to list the tasks.")
-	errNoLeader = fault.New(fault.Unavailable, "The task was not run, because the cluster has no leader. Try again "+
-		"in a few seconds.")
-)
-
-// RunNow has the leader run a task, on behalf of the event's user, and waits for its end, but not too long: then the
-// answer has no Last. The error has code Conflict where it is running already.
-func (r *Runner) RunNow(ctx context.Context, name string, e state.Event) (out site.TaskStatus, err error) {
-	w := r.worker(name)
-	if w == nil {
-		return site.TaskStatus{}, errNoTask
-	}
-	in := runRequest{Name: name, User: cmp.Or(e.User, e.Via), Event: e}
-	err = r.cfg.Node.WithLeader(ctx, func(leader string) (err error) {
-		out, err = r.runAt(ctx, leader, in)
-		return err
-	}, errNoLeader) // after any other error, the task may have run
-	return out, err
-}
-
-func (r *Runner) runAt(ctx context.Context, leader string, in runRequest) (site.TaskStatus, error) {
-	if leader == r.cfg.Self || r.cfg.Peers == nil {
-		return r.runHere(ctx, in)
-	}
-	var out runResponse
-	err := r.cfg.Peers.Call(ctx, leader, methodRun, in, &out)
-	if last := out.Last; last != nil {
-		last.Summary = msg.Stored(last.Summary.String(), msg.Decode(out.SummaryMsg))
-		last.Error = msg.Stored(last.Error.String(), msg.Decode(out.ErrorMsg))
-	}
-	return out.TaskStatus, err
-}
-
-func (r *Runner) runHere(ctx context.Context, in runRequest) (out site.TaskStatus, err error) {
-	w := r.worker(in.Name)
-	if w == nil {
-		return out, errNoTask
-	}
-	if !r.leads() {
-		return out, errNoLeader
-	}
-	out = site.TaskStatus{Name: w.Name, About: w.About, Schedule: w.Schedule, Timeout: w.Timeout}
-	answer, err := w.ask(in.User)
-	if err != nil {
-		return out, err
-	}
-	if in.Event.ID != "" { // else from a manager of the version before
-		// Whoever no longer waits has asked for the run all the same.
-		record, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
-		defer cancel()
-		if _, err := r.cfg.Node.Propose(record, &state.Recorded{Event: in.Event}); err != nil {
-			return out, err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	select {
-	case run, ended := <-answer:
-		if !ended {
-			return out, errNoLeader
-		}
-		out.Last = r.asRun(run)
-	case <-ctx.Done():
-		since := w.runningSince()
-		out.RunningSince = &since
-	}
-	return out, nil
-}
-
-// sentence is what people see of a failure.
-func (r *Runner) sentence(name string, err error) msg.Text {
-	var refused *fault.Error
-	if errors.As(err, &refused) {
-		return refused.Message
-	}
-	r.cfg.Logger.Error("a task failed", "task", name, "error", err)
-	return "The task failed. See the leader's log for details."
+	return active, nil
 }

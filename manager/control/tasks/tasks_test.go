@@ -17,6 +17,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/cluster/wire"
 	"kiosc/manager/auth"
+	"kiosc/manager/control/operation"
 	"kiosc/manager/control/tasks"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service/site"
@@ -25,24 +26,38 @@ import (
 
 const soon = 20 * time.Second
 
-// fixture is a Runner on a cluster of one.
+var ana = auth.Actor{User: state.User{Name: "ana"}}
+
+func requested() state.Event {
+	return timeline.NewEvent(ana, timeline.AppAdmin, "", "task_run", "run a task")
+}
+
+// fixture is a Runner on a cluster of one. It is below feature level 7 until upgrade is called.
 type fixture struct {
 	*testing.T
 	node   *managertest.Node
 	runner *tasks.Runner
 	stop   context.CancelFunc
 	ended  chan struct{}
+
+	stopOperations func()
 }
 
 func newFixture(t *testing.T, all ...tasks.Task) *fixture {
 	t.Parallel()
 	f := &fixture{T: t, node: managertest.NewNode(t)}
-	f.runner = tasks.New(tasks.Config{Node: f.node.Node, Self: "m1", Logger: slog.New(slog.DiscardHandler),
-		Schedules: map[string]string{"changed": "1s"}})
+	f.runner = tasks.New(tasks.Config{Node: f.node.Node, Operations: f.node.Operations, Self: "m1",
+		Logger: slog.New(slog.DiscardHandler), Schedules: map[string]string{"changed": "1s"}})
 	for _, task := range all {
 		require.NoError(t, f.runner.Register(task))
 	}
+	f.stopOperations = f.node.RunOperations()
 	return f
+}
+
+// otherExecutor returns the executor of another manager.
+func (f *fixture) otherExecutor() *operation.Executor {
+	return operation.New(operation.Config{Node: f.node.Node, Logger: slog.New(slog.DiscardHandler)})
 }
 
 // lead begins a leadership.
@@ -115,7 +130,8 @@ func TestARunThatEndsLikeTheLast_WritesNothing(t *testing.T) {
 	require.Equal(t, index, f.node.Store().AppliedIndex())
 	require.True(t, f.told().Last.At.After(first.Last.At), "the last run is told all the same")
 	require.Equal(t, "0 are sick", f.told().Last.Summary.String())
-	follower := tasks.New(tasks.Config{Node: f.node.Node, Self: "m2", Logger: slog.New(slog.DiscardHandler)})
+	follower := tasks.New(tasks.Config{Node: f.node.Node, Operations: f.otherExecutor(), Self: "m2",
+		Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, follower.Register(tasks.Task{Name: "changed", Schedule: "1s"}))
 	require.Empty(t, follower.Repeated(), "it has no runs to tell of")
 	follower.Told("m1", &wire.PeerStatus{Leader: "m1", TaskRuns: f.runner.Repeated()})
@@ -142,7 +158,7 @@ func TestRunsOfATaskDontPileUp(t *testing.T) {
 	}})
 	f.lead()
 	f.await("it runs", func() bool { return begun.Load() == 1 })
-	_, err := f.runner.RunNow(context.Background(), "slow", state.Event{User: "ana"})
+	_, err := f.runner.RunNow(context.Background(), ana, "slow", state.Event{User: "ana"})
 	require.Equal(t, fault.Conflict, fault.CodeOf(err))
 	require.Never(t, func() bool { return begun.Load() > 1 }, 2500*time.Millisecond, 50*time.Millisecond)
 	list, err := f.runner.Tasks(context.Background())
@@ -161,18 +177,18 @@ func TestTasksEndWithTheLeadership(t *testing.T) {
 		inside.Store(false)
 		return "", ctx.Err()
 	}})
-	_, err := f.runner.RunNow(briefly(t), "long", state.Event{User: ""})
+	_, err := f.runner.RunNow(briefly(t), ana, "long", state.Event{User: ""})
 	require.Equal(t, fault.Unavailable, fault.CodeOf(err), "it doesn't lead yet")
 	f.lead()
 	answered := make(chan error, 1)
 	f.await("it leads", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 		defer cancel()
-		out, err := f.runner.RunNow(ctx, "long", state.Event{User: ""})
+		out, err := f.runner.RunNow(ctx, ana, "long", state.Event{User: ""})
 		return err == nil && out.Last == nil && out.RunningSince != nil
 	})
 	go func() {
-		_, err := f.runner.RunNow(context.Background(), "long", state.Event{User: ""})
+		_, err := f.runner.RunNow(context.Background(), ana, "long", state.Event{User: ""})
 		answered <- err
 	}()
 	require.Equal(t, fault.Conflict, fault.CodeOf(<-answered))
@@ -225,7 +241,7 @@ func TestAFailedRunIsTold(t *testing.T) {
 		})
 	f.lead()
 	f.await("it leads", func() bool {
-		_, err := f.runner.RunNow(context.Background(), "refused", state.Event{User: "ana"})
+		_, err := f.runner.RunNow(context.Background(), ana, "refused", state.Event{User: "ana"})
 		return err == nil
 	})
 	for name, text := range map[string]string{
@@ -234,7 +250,7 @@ func TestAFailedRunIsTold(t *testing.T) {
 		"faulty":  "The task failed. See the leader's log for details.",
 		"late":    "The run was canceled because it took longer than 20 ms.",
 	} {
-		out, err := f.runner.RunNow(context.Background(), name, state.Event{User: "ana"})
+		out, err := f.runner.RunNow(context.Background(), ana, name, state.Event{User: "ana"})
 		require.NoError(t, err)
 		require.Equal(t, text, out.Last.Error.String())
 		run, ok := f.last(name)
@@ -242,7 +258,7 @@ func TestAFailedRunIsTold(t *testing.T) {
 		require.Equal(t, text, run.Error)
 		require.Equal(t, "ana", run.User)
 	}
-	_, err := f.runner.RunNow(context.Background(), "unheard-of", state.Event{User: "ana"})
+	_, err := f.runner.RunNow(context.Background(), ana, "unheard-of", state.Event{User: "ana"})
 	require.Equal(t, fault.NotFound, fault.CodeOf(err))
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(f.runner.Collectors()...)
@@ -294,15 +310,15 @@ func TestRunNow_ThroughAnotherManager(t *testing.T) {
 	}}
 	f := newFixture(t, task)
 	follower := tasks.New(tasks.Config{
-		Node:   f.node.Node,
-		Peers:  peers{f.runner},
-		Self:   "m2",
-		Logger: slog.New(slog.DiscardHandler),
+		Node:       f.node.Node,
+		Operations: f.otherExecutor(),
+		Peers:      peers{f.runner},
+		Self:       "m2",
+		Logger:     slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, follower.Register(task))
 	run := func(ctx context.Context) (site.TaskStatus, error) {
-		ana := auth.Actor{User: state.User{Name: "ana"}}
-		return follower.RunNow(ctx, "check", timeline.NewEvent(ana, timeline.AppAdmin, "", "task_run", "run a task"))
+		return follower.RunNow(ctx, ana, "check", requested())
 	}
 	_, err := run(briefly(t))
 	require.Equal(t, fault.Unavailable, fault.CodeOf(err), "the other one does not lead yet")
@@ -327,12 +343,7 @@ func TestRunNow_ThroughAnotherManager(t *testing.T) {
 	require.NoError(t, got.err)
 	require.Equal(t, msg.New("%d checked", 3), got.Last.Summary)
 	require.Equal(t, "ana", got.Last.User)
-	f.node.View(func(tx *state.Tx) error {
-		return tx.EventsFrom(1, func(e *state.Event) bool {
-			require.Equal(t, [2]string{"task_run", "ana"}, [2]string{e.Name, e.User}, "once, and by whom")
-			return true
-		})
-	})
+	f.requireEvent(state.EventOK)
 	_, err = f.runner.Call(t.Context(), "task-run", []byte("{"))
 	require.Equal(t, fault.Invalid, fault.CodeOf(err))
 }

@@ -18,7 +18,8 @@ func (never) Next(time.Time) time.Time { return time.Time{} }
 // TestAScheduleWithoutANextTime_IsOff: cron gives up after five years, so that a leap day can be too far away.
 func TestAScheduleWithoutANextTime_IsOff(t *testing.T) {
 	t.Parallel()
-	r := New(Config{Node: managertest.NewNode(t).Node, Self: "m1", Logger: slog.New(slog.DiscardHandler)})
+	node := managertest.NewNode(t)
+	r := New(Config{Node: node.Node, Operations: node.Operations, Self: "m1", Logger: slog.New(slog.DiscardHandler)})
 	w := &worker{Task: Task{Name: "leap"}, runner: r, when: never{}}
 	r.tasks = append(r.tasks, w)
 	_, due := w.wait(time.Now())

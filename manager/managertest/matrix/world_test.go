@@ -222,7 +222,7 @@ func (w *world) actor(of who) auth.Actor {
 type noTasks struct{}
 
 func (noTasks) Tasks(context.Context) ([]site.TaskStatus, error) { return nil, nil }
-func (noTasks) RunNow(context.Context, string, state.Event) (site.TaskStatus, error) {
+func (noTasks) RunNow(context.Context, auth.Actor, string, state.Event) (site.TaskStatus, error) {
 	return site.TaskStatus{}, nil
 }
 

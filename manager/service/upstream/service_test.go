@@ -40,7 +40,7 @@ func targetSite(t *testing.T) *managertest.Site {
 type noTasks struct{}
 
 func (noTasks) Tasks(context.Context) ([]tasks.TaskStatus, error) { return nil, nil }
-func (noTasks) RunNow(context.Context, string, state.Event) (out tasks.TaskStatus, err error) {
+func (noTasks) RunNow(context.Context, auth.Actor, string, state.Event) (out tasks.TaskStatus, err error) {
 	return out, errors.New("there is no such task")
 }
 
