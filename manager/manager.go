@@ -190,14 +190,15 @@ func (m *Manager) assemble() error {
 	cfg := m.cfg
 	m.operations = operation.New(operation.Config{Node: m.node, Call: m.peers.Call, Logger: cfg.Logger})
 	m.content = contentstore.New(contentstore.Config{
-		Node:      m.node,
-		Keys:      m.own.Keys,
-		Disk:      m.disk,
-		ClusterID: m.own.Credentials.Peer().ClusterID,
-		DataDir:   cfg.DataDir,
-		Settings:  func() contentstore.Settings { return m.now().Store },
-		Call:      m.peers.Call,
-		Logger:    cfg.Logger,
+		Node:       m.node,
+		Keys:       m.own.Keys,
+		Disk:       m.disk,
+		ClusterID:  m.own.Credentials.Peer().ClusterID,
+		DataDir:    cfg.DataDir,
+		Operations: m.operations,
+		Settings:   func() contentstore.Settings { return m.now().Store },
+		Call:       m.peers.Call,
+		Logger:     cfg.Logger,
 	})
 	m.assembleDispatch()
 	m.health = health.New(m.node)

@@ -62,7 +62,8 @@ func (w *worker) request(in runInput) operation.Request[runInput] {
 
 // RunNow has the leader run a task on behalf of the event's user, and waits for it briefly. If the run continues, the
 // result has no Last. The error has the code Conflict if the task is already running.
-func (r *Runner) RunNow(ctx context.Context, a auth.Actor, name string, e state.Event) (out site.TaskStatus, err error) {
+func (r *Runner) RunNow(ctx context.Context, a auth.Actor, name string,
+	e state.Event) (out site.TaskStatus, err error) {
 	w := r.worker(name)
 	if w == nil {
 		return out, errNoTask

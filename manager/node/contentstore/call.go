@@ -6,16 +6,17 @@ import (
 	"strings"
 
 	"kiosc/cluster/fault"
-	"kiosc/manager/client"
 )
 
 // The methods that managers call on each other.
 const (
-	methodProbe = "store-probe"
-	methodSync  = "store-sync"
-	methodStart = "store-start"
-	methodJobs  = "store-jobs"
+	methodProbe    = "store-probe"
+	methodSync     = "store-sync"
+	methodValidate = "store-validate"
 )
+
+var errUnknownRequest = fault.New(fault.Invalid, "Cannot decode the other manager's request. Upgrade all managers to "+
+	"the same version.")
 
 // Serves reports whether Serve handles a method.
 func Serves(method string) bool { return strings.HasPrefix(method, "store-") }
@@ -25,15 +26,16 @@ func (s *Service) Serve(ctx context.Context, method string, body []byte) ([]byte
 	switch method {
 	case methodProbe:
 		return serve(ctx, body, s.serveProbe)
-	case methodStart:
-		return serve(ctx, body, s.startHere)
 	case methodSync:
 		return []byte("{}"), s.cfg.Node.Sync(ctx)
-	case methodJobs:
-		return json.Marshal(s.jobs.list())
+	case methodValidate:
+		return serve(ctx, body, s.validate)
+	case methodStart:
+		return serve(ctx, body, s.serveStart)
+	case methodList:
+		return serve(ctx, body, s.serveList)
 	}
-	return nil, fault.New(fault.Invalid, "Cannot decode the other manager's request. Upgrade all managers to the "+
-		"same version.")
+	return nil, errUnknownRequest
 }
 
 func serve[In, Out any](ctx context.Context, body []byte, f func(context.Context, In) (Out, error)) ([]byte, error) {
@@ -46,13 +48,4 @@ func serve[In, Out any](ctx context.Context, body []byte, f func(context.Context
 		return nil, err
 	}
 	return json.Marshal(out)
-}
-
-// start runs a job on a manager.
-func (s *Service) start(ctx context.Context, manager string, request jobRequest) (job client.StoreJob, err error) {
-	if manager == s.cfg.Node.ID() {
-		return s.startHere(ctx, request)
-	}
-	err = s.cfg.Call(ctx, manager, methodStart, request, &job)
-	return job, err
 }

@@ -30,6 +30,8 @@ type health struct {
 	err error
 	// full is set if the store can only be read and cleaned up.
 	full bool
+	// frozen is set while a migration keeps the store read-only.
+	frozen bool
 	// free and total are known for directories.
 	free, total uint64
 	others      []client.StoreManager
@@ -45,9 +47,8 @@ func (h *health) with(sharing string) (names []string) {
 	return names
 }
 
-// Run checks the store and runs jobs until ctx ends.
+// Run checks the store until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	defer s.jobs.stop()
 	defer s.awaitCheck()
 	changed, stop := s.cfg.Node.Store().Watch(state.TopicContentStore, state.TopicManagerSecrets)
 	defer stop()
@@ -59,9 +60,9 @@ func (s *Service) Run(ctx context.Context) error {
 		wait := checkEvery
 		if h.err == errUnchecked {
 			wait = recheckEvery / 10
-		} else if h.err == errTooEarly { // no topic announces the end of an upgrade, and this check reads only the state
+		} else if h.err == errTooEarly { // no topic announces the end of an upgrade, and this check is cheap
 			wait, delay = recheckEvery, 0
-		} else if h.err != nil || len(h.with(client.StoreShared)) < len(h.others) {
+		} else if h.err != nil || h.frozen || len(h.with(client.StoreShared)) < len(h.others) {
 			wait = min(delay, checkEvery)
 		}
 		select {
@@ -142,7 +143,7 @@ func (s *Service) examine(ctx context.Context) *health {
 	if err != nil {
 		return &health{err: err}
 	}
-	h := &health{}
+	h := &health{frozen: record.FrozenBy != ""}
 	var m marker
 	h.place, m, h.err = s.locate(ctx, record)
 	if h.err != nil && record.ID == "" {
@@ -199,13 +200,13 @@ func (s *Service) reconcile(ctx context.Context, record state.ContentStore, m ma
 	}
 	leading := s.cfg.Node.Leading()
 	own := record.FrozenBy == s.cfg.Node.ID()
-	abandoned := own && !s.jobs.running() ||
+	abandoned := own && !s.migrating(ctx) ||
 		leading && !own && !slices.ContainsFunc(h.others, func(m client.StoreManager) bool {
 			return m.ID == record.FrozenBy && m.Sharing != client.StoreUnknown
 		})
 	switch {
 	case record.FrozenBy != "" && abandoned:
-		return s.update(ctx, record, func(c *state.ContentStoreSet) { c.FrozenBy = "" })
+		return s.update(ctx, record, unfreeze)
 	case record.FrozenBy != "" || !leading || h.err != nil || m.ID == unused:
 		return nil
 	case m.Incomplete:

@@ -6,6 +6,7 @@
 //   - A store is used only if its marker matches the state and a majority of the managers read what this one writes.
 //   - A missing or foreign store causes errors. It never appears empty, and nothing in it is written or deleted.
 //   - A write that succeeded is in the current store, even during a migration.
+//   - A migration switches the store in the same transaction in which it succeeds.
 //   - Writes to a directory stop before its disk is nearly full.
 package contentstore
 
@@ -23,6 +24,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/pki"
 	"kiosc/cluster/state"
+	"kiosc/manager/control/operation"
 	"kiosc/manager/node/disk"
 )
 
@@ -54,6 +56,8 @@ type Config struct {
 	Disk      *disk.Monitor
 	ClusterID string
 	DataDir   string
+	// Operations runs verifications and migrations. Without it, the Service only provides and collects the store.
+	Operations *operation.Executor
 	// Settings returns the current settings.
 	Settings func() Settings
 	// Call calls another manager.
@@ -66,13 +70,13 @@ type Service struct {
 	cfg      Config
 	budget   *disk.Budget
 	sections []Section
+	kinds    map[string]*operation.Handle[request, result] // by name
 
 	checking chan struct{}                // holds a value during a check
 	health   atomic.Pointer[health]       // the result of the last check
 	probes   atomic.Int32                 // being served
 	missed   atomic.Pointer[state.Backup] // a backup that could not be recorded yet
 	claiming sync.Mutex
-	jobs     jobs
 
 	mu     sync.Mutex
 	places map[string]*place
@@ -83,10 +87,15 @@ func New(cfg Config) *Service {
 	s := &Service{
 		cfg:      cfg,
 		budget:   cfg.Disk.Budget(),
+		kinds:    make(map[string]*operation.Handle[request, result]),
 		checking: make(chan struct{}, 1),
 		places:   make(map[string]*place),
 	}
 	s.health.Store(&health{err: errUnchecked})
+	if cfg.Operations != nil {
+		s.register(kindVerify, s.runVerification)
+		s.register(kindMigrate, s.runMigration)
+	}
 	return s
 }
 
@@ -97,7 +106,7 @@ var (
 )
 
 // Store returns the content store, or a *fault.Error that says why there is none. It does not block. Call it for each
-// job: the result fails once the store has been replaced.
+// use: the result fails once the store has been replaced.
 func (s *Service) Store() (blob.Store, error) {
 	h := s.health.Load()
 	if h.err != nil {
@@ -153,6 +162,11 @@ func (s *Service) record() (record state.ContentStore, err error) {
 
 // update changes the record, unless another manager has changed it since it was read.
 func (s *Service) update(ctx context.Context, was state.ContentStore, change func(*state.ContentStoreSet)) error {
+	_, err := s.cfg.Node.Propose(ctx, changeOf(was, change))
+	return err
+}
+
+func changeOf(was state.ContentStore, change func(*state.ContentStoreSet)) *state.ContentStoreSet {
 	c := &state.ContentStoreSet{
 		WasID:       was.ID,
 		WasFrozenBy: was.FrozenBy,
@@ -161,6 +175,7 @@ func (s *Service) update(ctx context.Context, was state.ContentStore, change fun
 		FrozenBy:    was.FrozenBy,
 	}
 	change(c)
-	_, err := s.cfg.Node.Propose(ctx, c)
-	return err
+	return c
 }
+
+func unfreeze(c *state.ContentStoreSet) { c.FrozenBy = "" }

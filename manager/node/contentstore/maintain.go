@@ -3,7 +3,7 @@ package contentstore
 import (
 	"cmp"
 	"context"
-	"io"
+	"errors"
 	"time"
 
 	"kiosc/cluster/blob"
@@ -11,7 +11,6 @@ import (
 	"kiosc/cluster/blob/s3"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/manager/client"
 )
 
 // The names of the periodic tasks.
@@ -91,69 +90,11 @@ func (s *Service) removeLeftovers(ctx context.Context, p *place, before time.Tim
 	return err
 }
 
-// Verify starts a verification on the leader.
-func (s *Service) Verify(ctx context.Context, full bool) (job client.StoreJob, err error) {
-	if _, err := s.record(); err != nil {
-		return client.StoreJob{}, err
-	}
-	err = s.cfg.Node.WithLeader(ctx, func(leader string) (err error) {
-		job, err = s.start(ctx, leader, jobRequest{Kind: kindVerify, Full: full})
+// sectionError names the section in an error that is not meant for users.
+func sectionError(section Section, err error) error {
+	if err == nil || errors.As(err, new(*fault.Error)) || errors.Is(err, context.Canceled) {
 		return err
-	})
-	return job, err
-}
-
-// VerifyPresence checks that all content exists. It is a periodic task.
-func (s *Service) VerifyPresence(ctx context.Context) (msg.Text, error) {
-	store, err := s.inUse(ctx)
-	if store == nil {
-		return summaryUnused, err
 	}
-	return "no problems found", s.verify(ctx, store, &job{})
-}
-
-func (s *Service) verify(ctx context.Context, store blob.Store, j *job) (err error) {
-	report := func(problem msg.Text) {
-		j.update(func(status *client.StoreJob) {
-			if status.ProblemCount++; len(status.Problems) < keptProblems {
-				status.Problems = append(status.Problems, problem.String())
-			}
-		})
-	}
-	for _, section := range s.sections {
-		if section.Verify != nil {
-			err = cmp.Or(err, sectionError(section, section.Verify(ctx, counted{store, j}, j.request.Full, report)))
-		}
-	}
-	if count := j.snapshot().ProblemCount; err == nil && count > 0 {
-		return fault.New(fault.Unavailable, msg.New("Missing or damaged items in the content store: %d. "+
-			"\"kiosc store verify\" lists them.", count))
-	}
-	return err
-}
-
-// counted adds reads to the progress of a job.
-type counted struct {
-	blob.Store
-	job *job
-}
-
-func (c counted) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
-	r, err := c.Store.Get(ctx, key, offset, length)
-	if err != nil {
-		return nil, err
-	}
-	c.job.update(func(status *client.StoreJob) { status.Objects++ })
-	return countedReader{r, c.job}, nil
-}
-
-type countedReader struct {
-	io.ReadCloser
-	job *job
-}
-
-func (c countedReader) Read(p []byte) (int, error) {
-	n, err := c.ReadCloser.Read(p)
-	c.job.update(func(status *client.StoreJob) { status.Bytes += int64(n) })
-	return n, err
+	return fault.New(fault.Unavailable, msg.New("Processing %s in the content store failed: %s.", section.Prefix,
+		err.Error()))
 }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +21,9 @@ import (
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
+	"kiosc/manager/auth"
 	"kiosc/manager/client"
+	"kiosc/manager/control/operation"
 )
 
 const (
@@ -29,33 +32,59 @@ const (
 	settledAfter = time.Minute
 )
 
-// Migrate starts a migration on a manager that has the store. An empty destination means KIOSC_STORE.
-func (s *Service) Migrate(ctx context.Context, destination string) (client.StoreJob, error) {
+// credentialsInURL matches user information, and query parameters that look like credentials.
+var credentialsInURL = regexp.MustCompile(
+	`(?i)^s3://([^/]*|[^/]*:.*)@|[?&][^=/]*(key|secret|token|signature|credential|password)[^=/]*=`)
+
+// Migrate starts a migration. An empty destination means KIOSC_STORE. The event is stored with the request.
+func (s *Service) Migrate(ctx context.Context, a auth.Actor, destination string,
+	e state.Event) (client.StoreJob, error) {
 	h := s.check(ctx)
 	if _, err := s.record(); err != nil {
 		return client.StoreJob{}, err
 	}
 	destination = cmp.Or(strings.TrimSpace(destination), s.cfg.Settings().Location)
-	if !s3.Is(destination) && !filepath.IsAbs(destination) {
+	switch {
+	case !s3.Is(destination) && !filepath.IsAbs(destination):
 		return client.StoreJob{}, errDestination("Specify an absolute path or a URL such as s3://bucket/folder.")
+	case s3.Is(destination) && credentialsInURL.MatchString(destination): // it is stored and shown
+		return client.StoreJob{}, errDestination("The destination must not contain credentials. Set " +
+			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY on the managers instead.")
 	}
-	lists, err := s.allJobs(ctx)
+	active, err := s.operations(ctx, false)
 	if err != nil {
 		return client.StoreJob{}, err
 	}
-	for _, job := range slices.Concat(lists...) {
-		if job.Kind == kindMigrate && job.Finished == nil {
-			if job.Destination != destination {
+	for _, other := range append(active, s.legacyOperations(ctx)...) {
+		if other.Kind == kindMigrate && other.Finished == nil {
+			if other.Destination != destination {
 				return client.StoreJob{}, errBusy
 			}
-			return job, nil
+			return other, nil
 		}
 	}
-	manager := s.cfg.Node.ID()
+	in := request{Kind: kindMigrate, Destination: destination}
+	manager, pin := s.managerFor(ctx, h, in)
+	return s.start(ctx, manager, pin, in, origin{a, &e})
+}
+
+// managerFor chooses the leader for a migration, or pins it to a manager if a leader may lack either location.
+func (s *Service) managerFor(ctx context.Context, h *health, in request) (manager string, pin bool) {
 	if other, ok := h.elsewhere(); h.place == nil && ok {
-		manager = other.ID
+		return other.ID, true
 	}
-	return s.start(ctx, manager, jobRequest{Kind: kindMigrate, Destination: destination})
+	shared := h.err == nil && h.place.location != "" && len(h.with(client.StoreNotShared)) == 0
+	leader := s.cfg.Node.Leader()
+	if shared && leader != "" && s.cfg.Operations.Recorded() && s.validateAt(ctx, leader, in) == nil {
+		return leader, false
+	}
+	return s.cfg.Node.ID(), true
+}
+
+// migrating reports whether the cluster may have an active migration.
+func (s *Service) migrating(ctx context.Context) bool {
+	active, err := s.operations(ctx, false)
+	return err != nil || slices.ContainsFunc(active, func(o client.StoreJob) bool { return o.Kind == kindMigrate })
 }
 
 // elsewhere returns another manager that has found the store.
@@ -76,7 +105,7 @@ func errDestination(text msg.Text) error {
 // last command, the old store stays current and the new one is marked incomplete.
 type migration struct {
 	*Service
-	job    *job
+	tally  *tally
 	from   *guarded
 	to     *place
 	marker marker // of the destination
@@ -86,8 +115,12 @@ type migration struct {
 }
 
 // newMigration checks the destination without changing it.
-func (s *Service) newMigration(ctx context.Context, from *place, j *job) (*migration, error) {
-	to, err := s.open(j.request.Destination)
+func (s *Service) newMigration(ctx context.Context, h *health, destination string) (*migration, error) {
+	from := h.place
+	if from == nil {
+		return nil, h.err
+	}
+	to, err := s.open(destination)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +141,7 @@ func (s *Service) newMigration(ctx context.Context, from *place, j *job) (*migra
 			return nil, errDestination(msg.New("The directory %s does not exist. Create or mount it.", parent))
 		}
 	}
-	m := &migration{Service: s, job: j, from: &guarded{s, from}, to: to, verified: make(map[string]blob.Info)}
+	m := &migration{Service: s, from: &guarded{s, from}, to: to, verified: make(map[string]blob.Info)}
 	source, err := from.marker(ctx)
 	if err != nil {
 		return nil, err
@@ -144,7 +177,23 @@ func within(inner, outer string) bool {
 	return strings.HasPrefix(resolve(inner)+"/", strings.TrimSuffix(resolve(outer), "/")+"/")
 }
 
-func (m *migration) run(ctx context.Context) error {
+func (s *Service) runMigration(ctx context.Context, run *attempt, t *tally) error {
+	record, err := s.record()
+	if err == nil && record.FrozenBy != "" && s.cfg.Operations.Recorded() { // by an earlier attempt
+		err = s.update(ctx, record, unfreeze)
+	}
+	if err != nil && fault.CodeOf(err) != fault.Conflict {
+		return err
+	}
+	m, err := s.newMigration(ctx, s.check(ctx), run.Input.Destination)
+	if err != nil {
+		return err
+	}
+	m.tally = t
+	return m.run(ctx, run)
+}
+
+func (m *migration) run(ctx context.Context, run *attempt) error {
 	if err := m.prepare(ctx); err != nil {
 		return err
 	}
@@ -157,23 +206,48 @@ func (m *migration) run(ctx context.Context) error {
 	} else if record.FrozenBy != "" {
 		return errBusy
 	}
-	defer m.check(ctx) // uses the new store
-	if err := m.update(ctx, record, func(c *state.ContentStoreSet) { c.FrozenBy = m.cfg.Node.ID() }); err != nil {
+	err = m.update(ctx, record, func(c *state.ContentStoreSet) { c.FrozenBy = m.cfg.Node.ID() })
+	if record.FrozenBy = m.cfg.Node.ID(); err == nil {
+		err = m.complete(ctx, run, record)
+	}
+	if err != nil && context.Cause(ctx) == context.Canceled { // the manager stops or no longer leads
 		return err
 	}
-	record.FrozenBy = m.cfg.Node.ID()
-	if err := m.complete(ctx, record); err != nil {
-		m.update(ctx, record, func(c *state.ContentStoreSet) { c.FrozenBy = "" }) // or else by reconcile
+	// If either step fails, reconcile repeats it.
+	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	if err != nil {
+		m.update(cleanup, record, unfreeze)
 		return err
 	}
 	m.cfg.Logger.Info("the content store was migrated", "from", m.from.place.name, "to", m.to.name)
 	m.marker.Incomplete = false
-	return m.to.setMarker(ctx, m.marker)
+	return m.to.setMarker(cleanup, m.marker)
+}
+
+// checkMarker fails if the destination is unmounted, or if another attempt has taken it over. That one may already have
+// made it the current store.
+func (m *migration) checkMarker(ctx context.Context) error {
+	switch found, err := m.to.marker(ctx); {
+	case err != nil:
+		return err
+	case found.ID == "":
+		return m.to.errMissing()
+	case found.ID != m.marker.ID:
+		return errBusy
+	}
+	return nil
 }
 
 // prepare marks the destination, and checks that the other managers can use it.
 func (m *migration) prepare(ctx context.Context) error {
 	if err := m.claim(ctx, m.from.place); err != nil {
+		return err
+	}
+	if err := m.cfg.Node.Sync(ctx); err != nil { // another leader may have completed the migration
+		return err
+	}
+	if _, err := m.from.confirm(ctx); err != nil {
 		return err
 	}
 	source, err := m.from.place.marker(ctx)
@@ -205,7 +279,7 @@ func (m *migration) prepare(ctx context.Context) error {
 }
 
 // complete copies the last changes from the frozen store, and switches to the destination.
-func (m *migration) complete(ctx context.Context, record state.ContentStore) error {
+func (m *migration) complete(ctx context.Context, run *attempt, record state.ContentStore) error {
 	members, err := m.others()
 	if err != nil {
 		return err
@@ -218,17 +292,19 @@ func (m *migration) complete(ctx context.Context, record state.ContentStore) err
 	if err := m.copyAll(ctx); err != nil {
 		return err
 	}
-	if found, err := m.to.marker(ctx); err != nil || found.ID != m.marker.ID {
-		return cmp.Or(err, m.to.errMissing())
+	if err := m.checkMarker(ctx); err != nil {
+		return err
 	}
-	return m.update(ctx, record, func(c *state.ContentStoreSet) {
+	effect := changeOf(record, func(c *state.ContentStoreSet) {
 		c.ID, c.Location, c.FrozenBy = m.marker.ID, m.to.location, ""
 	})
+	_, err = run.Finish(operation.Outcome[result]{Result: m.tally.get(), Effect: effect})
+	return err
 }
 
 // copyAll makes the destination's sections equal to the source's.
 func (m *migration) copyAll(ctx context.Context) error {
-	m.job.update(func(status *client.StoreJob) { status.Objects, status.Bytes = 0, 0 })
+	m.tally.update(func(r *result) { r.Objects, r.Bytes = 0, 0 })
 	for _, section := range m.sections {
 		if err := sectionError(section, m.copySection(ctx, section.Prefix)); err != nil {
 			return err
@@ -261,6 +337,9 @@ func (m *migration) copySection(ctx context.Context, prefix string) error {
 		if keys[object.Key] {
 			return nil
 		}
+		if err := m.checkMarker(ctx); err != nil {
+			return err
+		}
 		delete(m.verified, object.Key)
 		return m.to.Delete(ctx, object.Key) // deleted in the source since it was copied
 	})
@@ -289,9 +368,9 @@ func (m *migration) copy(ctx context.Context, object blob.Info) error {
 		m.verified[object.Key] = object
 		m.mu.Unlock()
 	}
-	m.job.update(func(status *client.StoreJob) {
-		status.Objects++
-		status.Bytes += object.Size
+	m.tally.update(func(r *result) {
+		r.Objects++
+		r.Bytes += object.Size
 	})
 	return nil
 }
@@ -310,6 +389,9 @@ func (m *migration) identical(ctx context.Context, object blob.Info) (bool, erro
 
 // transfer copies an object and reads it back.
 func (m *migration) transfer(ctx context.Context, key string) error {
+	if err := m.checkMarker(ctx); err != nil {
+		return err
+	}
 	r, err := m.from.Get(ctx, key, 0, -1)
 	if err != nil {
 		return err
@@ -324,7 +406,7 @@ func (m *migration) transfer(ctx context.Context, key string) error {
 		return fault.New(fault.Unavailable, msg.New("The copy of %s differs from the original. Check the storage at "+
 			"%s.", key, m.to.name))
 	}
-	m.job.update(func(status *client.StoreJob) { status.Copied++ })
+	m.tally.update(func(r *result) { r.Copied++ })
 	return m.to.explain(err)
 }
 

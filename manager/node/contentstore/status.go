@@ -2,6 +2,7 @@ package contentstore
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,9 +59,11 @@ func (s *Service) Status(ctx context.Context) (client.StoreStatus, error) {
 	if len(keep.Confirmed) > 0 {
 		status.OldestBackup = &keep.Confirmed[0]
 	}
-	lists, err := s.allJobs(ctx)
-	for _, list := range lists {
-		status.Jobs = append(status.Jobs, list[:min(len(list), 1)]...)
+	list, err := s.operations(ctx, true)
+	for _, one := range append(list, s.legacyOperations(ctx)...) {
+		if !slices.ContainsFunc(status.Jobs, func(newer client.StoreJob) bool { return newer.Manager == one.Manager }) {
+			status.Jobs = append(status.Jobs, one)
+		}
 	}
 	return status, err
 }

@@ -5,6 +5,7 @@ import (
 
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/service/timeline"
@@ -13,9 +14,10 @@ import (
 // ContentStore holds archived images and volume snapshots.
 type ContentStore interface {
 	Status(ctx context.Context) (client.StoreStatus, error)
-	Verify(ctx context.Context, full bool) (client.StoreJob, error)
-	Migrate(ctx context.Context, destination string) (client.StoreJob, error)
-	Job(ctx context.Context, id string) (client.StoreJob, error)
+	// Verify and Migrate start an operation, and store the event with it.
+	Verify(ctx context.Context, a auth.Actor, full bool, e state.Event) (client.StoreJob, error)
+	Migrate(ctx context.Context, a auth.Actor, destination string, e state.Event) (client.StoreJob, error)
+	Progress(ctx context.Context, id string) (client.StoreJob, error)
 	Reset(ctx context.Context) error
 	// Gaps says what is unprotected, and why. It does not block.
 	Gaps() []msg.Text
@@ -56,7 +58,7 @@ func (s *Service) StoreJob(ctx context.Context, a auth.Actor, id string) (client
 	if err := a.CheckAdmin(); err != nil {
 		return client.StoreJob{}, err
 	}
-	return s.cfg.Content.Job(ctx, id)
+	return s.cfg.Content.Progress(ctx, id)
 }
 
 // VerifyStore starts a verification, for administrators.
@@ -64,10 +66,11 @@ func (s *Service) VerifyStore(ctx context.Context, a auth.Actor, full bool) (cli
 	if err := a.CheckAdmin(); err != nil {
 		return client.StoreJob{}, err
 	}
-	return s.cfg.Content.Verify(ctx, full)
+	e := timeline.NewEvent(a, timeline.AppAdmin, "", "store_verify", "verify the content store")
+	return s.cfg.Content.Verify(ctx, a, full, e)
 }
 
-// MigrateStore starts a migration, for administrators. The event comes first, because a migration copies user data.
+// MigrateStore starts a migration, for administrators.
 func (s *Service) MigrateStore(ctx context.Context, a auth.Actor, destination string) (client.StoreJob, error) {
 	if err := a.CheckAdmin(); err != nil {
 		return client.StoreJob{}, err
@@ -77,10 +80,7 @@ func (s *Service) MigrateStore(ctx context.Context, a auth.Actor, destination st
 	}
 	e := timeline.NewEvent(a, timeline.AppAdmin, "", "store_migrate", "request a migration of the content store")
 	e.Extra = map[string]string{"destination": destination}
-	if err := s.cfg.Timeline.RecordReading(ctx, e); err != nil {
-		return client.StoreJob{}, err
-	}
-	return s.cfg.Content.Migrate(ctx, destination)
+	return s.cfg.Content.Migrate(ctx, a, destination, e)
 }
 
 // ResetStore replaces a lost content store, for administrators.
