@@ -16,7 +16,7 @@ const (
 	MaxConcernText = 2000 // bytes
 )
 
-// Concern is something that administrators should look at, and that goes on until they have done something or it has
+// Concern is something that administrators should look at, and that continues until they have done something or it has
 // passed.
 type Concern struct {
 	// Key is the same for one cause, whatever figures are in the text.

@@ -24,7 +24,7 @@ type Access struct {
 	User      string // user name
 	// First and Last are when the first and the last of the requests came.
 	First, Last time.Time
-	// Instance is the replica of the container that has served the last one; empty where there are none.
+	// Instance is the replica of the container that has served the last one; empty if there are none.
 	Instance string `cbor:",omitempty"`
 	// From is the user's former replica, if the user was diverted because it was unreachable.
 	From string `cbor:",omitempty"`
@@ -97,7 +97,7 @@ func (tx *Tx) noteReplica(a Access, cont *Container) error {
 	return tx.put(bucketSeats, at, seat{Instance: one.ID, User: a.User, Since: a.Last})
 }
 
-// accessEvent is the time without use after which the timeline tells of the next use.
+// accessEvent is the time without use after which the timeline records the next use.
 const accessEvent = time.Hour
 
 func (tx *Tx) noteAccess(a Access, cont *Container) error {

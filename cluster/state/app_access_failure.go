@@ -10,7 +10,7 @@ import (
 
 var bucketFailures = bucket("failures") // container id, user name, reason → failing
 
-// AccessFailure is why somebody who may open an app got no answer of it.
+// AccessFailure is why someone who may open an app got no response from it.
 type AccessFailure string
 
 const (
@@ -27,7 +27,7 @@ const (
 // MaxFailureCause bounds FailedAccess.Cause, in bytes.
 const MaxFailureCause = 500
 
-// failureRepeat is after how long the log tells again of failures that go on.
+// failureRepeat is after how long the log tells again of failures that continue.
 const failureRepeat = time.Hour
 
 // FailedAccess is the requests of one user that got no answer of an app, for one reason.
@@ -35,7 +35,7 @@ type FailedAccess struct {
 	Container string
 	User      string // user name
 	Reason    AccessFailure
-	// Cause is what the manager has heard in detail, for superusers; may be empty. With AppStrayed it is the request,
+	// Cause is what the manager has heard in detail, for superusers; optional. With AppStrayed it is the request,
 	// and with AppRefused where the app listens instead, both for all.
 	Cause string
 	// First and Last are when the first and the last of the requests failed.

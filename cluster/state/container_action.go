@@ -29,10 +29,10 @@ type ActionRequested struct {
 	Time      time.Time
 	// MinDelay is how long after a user's action the next one is passed over; 0 for no such delay.
 	MinDelay time.Duration
-	// Event is the id of the timeline's event that tells of the wish, so that another can tell how it ends; may be
+	// Event is the id of the timeline's event that records the request, so that another can tell how it ends; may be
 	// empty.
 	Event string
-	// NewImage has a start take the image that its name stands for now, also where the pull policy would keep the last
+	// NewImage has a start take the image that its name stands for now, also if the pull policy would keep the last
 	// one.
 	NewImage bool `cbor:",omitempty"`
 }
@@ -44,8 +44,8 @@ func (c *ActionRequested) needs() FeatureLevel {
 	return 0
 }
 
-// CoolingDown is what ActionRequested returns, instead of the Workload, where it came too soon after another user's
-// action or after another of the same user. Only the log tells of it.
+// CoolingDown is what ActionRequested returns, instead of the Workload, if it came too soon after another user's
+// action or after another of the same user. Only the log records it.
 type CoolingDown struct {
 	MinDelay time.Duration
 }
@@ -123,7 +123,7 @@ func actionLine(text, user string, at time.Time) LogEntry {
 	return LogEntry{Time: at, Level: Info, User: user, Process: ProcessAction, Text: text}
 }
 
-// tooSoon tells whether a user has just acted on the container. What Kiosc does by itself holds nobody up. Clocks
+// tooSoon reports whether a user has just acted on the container. Automatic actions do not count. Clocks
 // differ between managers, so that a time before the last one may be as close.
 func (c *ActionRequested) tooSoon(s *Status) bool {
 	return s.ActionUser != "" && c.Time.Sub(s.ActionAt).Abs() < c.MinDelay
@@ -131,7 +131,7 @@ func (c *ActionRequested) tooSoon(s *Status) bool {
 
 func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', -1, 64) }
 
-// actionEnds is how the timeline tells of the end of an action.
+// actionEnds is how the timeline records the end of an action.
 var actionEnds = map[EventStatus]msg.Text{
 	EventOK:     "succeeded",
 	EventFailed: "failed",
@@ -157,7 +157,7 @@ func endAction(tx *Tx, t target, outcome EventStatus, at time.Time) error {
 // PendingCount is how many actions are under way or wait.
 func (tx *Tx) PendingCount() int { return tx.count(bucketPending, nil, MaxPending) }
 
-// eventID is the id of an event that a command tells of by itself: the same on all managers.
+// eventID is the id of an event that a command records automatically: the same on all managers.
 func eventID(of ...string) string {
 	return uuid.NewSHA1(uuid.Nil, []byte(strings.Join(of, " "))).String()
 }

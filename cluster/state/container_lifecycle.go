@@ -12,7 +12,7 @@ var bucketBusy = bucket("busy") // container id → when it was last seen to be 
 
 // ActionScheduled makes an action the container's next goal, by the leader's own decision. It is only valid for the
 // generation that the leader has seen, while no action is under way and the container is in the state that was seen;
-// else it changes nothing. Applied, it tells whether it did.
+// else it changes nothing. Applied, it reports whether it did.
 type ActionScheduled struct {
 	Container  string
 	Generation uint64
@@ -24,7 +24,7 @@ type ActionScheduled struct {
 	Silent bool   `cbor:",omitempty"`
 	Why    string // for the log
 	At     time.Time
-	// Event is the id of the timeline's event that tells of the action, as in ActionRequested.
+	// Event is the id of the timeline's event that records the action, as in ActionRequested.
 	Event string
 	// WhyMsg is Why for translation; see msg.Stored.
 	WhyMsg msg.Text `cbor:",omitempty" json:"-"`
@@ -90,7 +90,7 @@ func (c *ActionScheduled) apply(tx *Tx) (any, error) {
 	return true, t.execute(tx, false)
 }
 
-// RetriesForgiven begins the count of a container's retries anew, because it has run for a while. It is only valid for
+// RetriesForgiven begins the count of a container's retries again, because it has run for a while. It is only valid for
 // the generation that the leader has seen.
 type RetriesForgiven struct {
 	Container  string
@@ -107,7 +107,7 @@ func (c *RetriesForgiven) apply(tx *Tx) (any, error) {
 }
 
 // RetriesGivenUp notes that a container isn't what it should be and has no retry left. It is only valid for the
-// generation that the leader has seen, and once for it; else it changes nothing. Applied, it tells whether it did.
+// generation that the leader has seen, and once for it; else it changes nothing. Applied, it reports whether it did.
 type RetriesGivenUp struct {
 	Container  string
 	Generation uint64
@@ -165,7 +165,7 @@ func (c *ContainersBusy) apply(tx *Tx) (any, error) {
 	return nil, nil
 }
 
-// LastBusy tells when a container was last seen to be busy, to within a few minutes; zero for never.
+// LastBusy returns when a container was last seen to be busy, to within a few minutes; zero for never.
 func (tx *Tx) LastBusy(container string) (time.Time, error) {
 	at, _, err := get[time.Time](tx, bucketBusy, []byte(container))
 	return at, err

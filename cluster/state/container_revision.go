@@ -138,7 +138,7 @@ func (r *Revision) size() int {
 	return len(r.Description) + len(r.Environment) + len(r.Command) + len(r.Entrypoint) + len(r.InstallCommand)
 }
 
-// hide makes variables secret that weren't, and tells whether there are any.
+// hide makes variables secret that weren't, and reports whether there are any.
 func (r *Revision) hide(secret []string) bool {
 	env, err := spec.ParseEnvironment(r.Environment)
 	if err != nil {

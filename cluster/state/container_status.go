@@ -59,7 +59,7 @@ var actions = map[Action]struct {
 	Move:    {nil, "moving"},
 }
 
-// Known tells whether a is an action at all.
+// Known reports whether a is an action at all.
 func (a Action) Known() bool { _, ok := actions[a]; return ok }
 
 // Status is the desired and the observed state of an instance, or of a container as a whole.
@@ -113,7 +113,7 @@ func (s *Status) goal(a Action, user string, at time.Time) {
 	s.Reason, s.ReasonMsg, s.DoneEvent = "", "", ""
 }
 
-// Pending tells whether the last action is still to be carried out.
+// Pending reports whether the last action is still to be carried out.
 func (s *Status) Pending() bool { return s.Generation > s.DoneGeneration }
 
 // Shown is the state for people: while an action is under way it says so, else it is State. It is never stored.
@@ -135,7 +135,7 @@ const NotAnswering = "running (not answering)"
 // startLike are the actions after which the container takes part of its node.
 var startLike = []Action{Start, Restart, Unpause, Pause, Move}
 
-// Active tells whether the container runs, or shall, so that what it has reserved is taken.
+// Active reports whether the container runs, or shall, so that what it has reserved is taken.
 func (s *Status) Active() bool {
 	if s.Pending() {
 		return slices.Contains(startLike, s.Action)
@@ -148,7 +148,7 @@ func (s *Status) Starting() bool { return s.Pending() && (s.Action == Start || s
 
 func (s *Status) deleting() bool { return s.Action == Delete && s.Pending() }
 
-// underWay tells whether an instance runs, or has an action to carry out.
+// underWay reports whether an instance runs, or has an action to carry out.
 func (s *Status) underWay() bool {
 	return s.Pending() || s.State == Running || s.State == Restarting
 }
@@ -164,7 +164,7 @@ var expected = map[Action]State{
 	Delete:  Deleted,
 }
 
-// Expected is the state in which the last action should have left the container; "" before the first, also where one
+// Expected is the state in which the last action should have left the container; "" before the first, also if one
 // was done before the container moved in.
 func (s *Status) Expected() State {
 	if s.Generation == 0 {
@@ -176,7 +176,7 @@ func (s *Status) Expected() State {
 // stopped are the states that are as good as Exited after a stop.
 var stopped = []State{Exited, Initial, Created, Failed, Dead, Deleted}
 
-// Differs tells whether the container isn't what its last action should have made it, while nothing is under way.
+// Differs reports whether the container isn't what its last action should have made it, while nothing is under way.
 func (s *Status) Differs() bool {
 	want := s.Expected()
 	switch {

@@ -27,7 +27,7 @@ type Picture struct {
 	Data []byte
 }
 
-// PictureSet gives an app a picture in place of the one that it has; none where the picture has no data. Applied, it
+// PictureSet gives an app a picture in place of the one that it has; none if the picture has no data. Applied, it
 // returns the Container.
 type PictureSet struct {
 	Container string

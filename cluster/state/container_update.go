@@ -224,7 +224,7 @@ func (c *ContainerUpdated) store(tx *Tx, before, cont *Container, restart bool, 
 		cont.save(tx))
 }
 
-// needsRestart tells whether an app that runs as it was defined before can't go on with the new definition.
+// needsRestart reports whether an app that runs as it was defined before can't continue with the new definition.
 func (c *ContainerUpdated) needsRestart(before *Container) bool {
 	return slices.ContainsFunc(c.Spec.Changed(&before.Spec), func(f spec.Field) bool { return !f.Live }) ||
 		!maps.EqualFunc(secretVariables(c.Secrets), secretVariables(before.Secrets), bytes.Equal)
@@ -237,7 +237,7 @@ func secretVariables(secrets map[string][]byte) map[string][]byte {
 	return variables
 }
 
-// withVia is a log line's text with the way that the wish came by, if that is worth telling.
+// withVia is a log line's text with the way that the request came by, if that is worth telling.
 func withVia(text, via string) string {
 	if via == "" {
 		return text

@@ -42,7 +42,7 @@ const (
 	MaxDataMountHosts       = 100 // names and conditions
 )
 
-// On tells whether a Docker host has the data.
+// On reports whether a Docker host has the data.
 func (m *DataMount) On(n *Node) bool {
 	named, among := false, false
 	for _, text := range m.Hosts {
@@ -133,7 +133,7 @@ func (m *DataMount) checkBeside(other *DataMount) error {
 		"it. Make \"%s\" read-only, or use a different directory.", inner.Name, outer.Name, outer.Name))
 }
 
-// DataMountRemoved removes a data mount. Containers that name it can't be started any more; what runs goes on. It is
+// DataMountRemoved removes a data mount. Containers that name it can't be started any more; what runs continues. It is
 // refused while there are any, unless Force is set. Applied, it returns the DataMount.
 type DataMountRemoved struct {
 	Name  string
@@ -254,7 +254,7 @@ func (tx *Tx) ContainersByDataMount() (map[string][]Container, error) {
 	return namers, err
 }
 
-// DataMount returns the data mount of this name. Where there is none, the error says so to people.
+// DataMount returns the data mount of this name. If there is none, the error says so to people.
 func (tx *Tx) DataMount(name string) (DataMount, error) {
 	m, ok, err := get[DataMount](tx, bucketDataMounts, []byte(name))
 	if err != nil || !ok {
@@ -288,7 +288,7 @@ func (tx *Tx) ProjectsWithData(name string) (projects []string) {
 	return projects
 }
 
-// DataOf returns the data mounts that a definition names, in its order. The error is for people, where its project
+// DataOf returns the data mounts that a definition names, in its order. The error is for people, if its project
 // can't have one of them in this way.
 func (tx *Tx) DataOf(project string, s *spec.Spec) (data []DataMount, err error) {
 	if len(s.DataMounts) == 0 {
@@ -315,7 +315,7 @@ func (tx *Tx) DataOf(project string, s *spec.Spec) (data []DataMount, err error)
 	return data, f.Err()
 }
 
-// whole says why a folder of a data mount can't be had by itself; empty where it can. In the moment of a start, a
+// whole says why a folder of a data mount can't be had by itself; empty if it can. In the moment of a start, a
 // folder that apps can exchange could lead anywhere on a Docker host; what is on an NFS server nobody looks at before.
 func whole(m *DataMount, folder string, all []DataMount) msg.Text {
 	if folder == "" {

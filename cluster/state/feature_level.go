@@ -12,14 +12,14 @@ import (
 var metaLevel = []byte("level")
 
 // FeatureLevel is how far the features of a cluster go. It says which commands, and which values in them, all of its
-// managers know. A kiosc that adds any has the next level, and proposes them only where the cluster has reached it: an
+// managers know. A kiosc that adds any has the next level, and proposes them only if the cluster has reached it: an
 // older manager could not apply them, and its state would differ from the others'.
 //
 // What the state's buckets hold changes its form only when a level is reached, at one place of the log on all managers,
 // and never when a file is opened: snapshots go to older managers, too.
 type FeatureLevel = validate.FeatureLevel
 
-// KnownLevel is the highest feature level that this kiosc knows. Level 0 is that of managers that tell of none.
+// KnownLevel is the highest feature level that this kiosc knows. Level 0 is that of managers that report none.
 const KnownLevel = Level7
 
 // The feature levels; see package validate. Gates in this package are permanent, because old logs must replay. For

@@ -122,7 +122,7 @@ func (c *FolderChanged) apply(tx *Tx) (any, error) {
 	return changed, tx.putFolder(&changed)
 }
 
-// FolderRemoved removes a folder: one that is empty, or with all in it if that is what somebody has seen and agreed to.
+// FolderRemoved removes a folder: one that is empty, or with all in it if that is what someone has seen and agreed to.
 type FolderRemoved struct {
 	ID string
 	// Seen is the FolderTree.Digest of what is to go; empty for a folder with nothing in it.
@@ -176,7 +176,7 @@ type FolderTree struct {
 	Files   []File
 }
 
-// Empty tells whether there is nothing in the folder.
+// Empty reports whether there is nothing in the folder.
 func (t *FolderTree) Empty() bool { return len(t.Folders)+len(t.Files) == 0 }
 
 // Digest stands for exactly these folders and files, with their content.

@@ -291,7 +291,7 @@ func (s *Store) FileContent(f *File) *FileContent {
 	return &FileContent{store: s, hash: f.Hash, size: f.Size, number: -1}
 }
 
-// Read returns ErrFileGone where the content is there no more.
+// Read returns ErrFileGone if the content is there no more.
 func (r *FileContent) Read(p []byte) (int, error) {
 	if r.at >= r.size {
 		return 0, io.EOF

@@ -22,7 +22,7 @@ const (
 )
 
 // ImageAllowListSet replaces the patterns of which each container's image must fit one; none lets every image through.
-// What runs goes on. Applied, it returns the patterns.
+// What runs continues. Applied, it returns the patterns.
 type ImageAllowListSet struct {
 	Patterns []string
 	// AllowPushed decides whether the list also admits pushed images. nil keeps the decision.
@@ -62,13 +62,13 @@ func (c *ImageAllowListSet) apply(tx *Tx) (any, error) {
 	return c.Patterns, errors.Join(tx.put(store.Meta, metaImages, c.Patterns), tx.setPushedAllowed(c.AllowPushed))
 }
 
-// ImageAllowList returns the patterns, as they were entered; none where every image is allowed.
+// ImageAllowList returns the patterns, as they were entered; none if every image is allowed.
 func (tx *Tx) ImageAllowList() (patterns []string, err error) {
 	patterns, _, err = get[[]string](tx, store.Meta, metaImages)
 	return patterns, err
 }
 
-// ImageAllowed tells whether the site allows an image, as Spec.Image gives it.
+// ImageAllowed reports whether the site allows an image, as Spec.Image gives it.
 func (tx *Tx) ImageAllowed(image string) (bool, error) {
 	if tx.FeatureLevel() >= ReleaseA3110a68 && RegistryOf(image) == reservedRegistry {
 		return image == spec.StaticImage, nil // it is part of Kiosc
@@ -125,7 +125,7 @@ func fullImage(image string) string {
 	return reference.TagNameOnly(named).String()
 }
 
-// MatchImage tells whether an image's name fits a pattern of the allow-list: * in it stands for any characters but /,
+// MatchImage reports whether an image's name fits a pattern of the allow-list: * in it stands for any characters but /,
 // ** for any. What a pattern leaves out is added to it as Docker does to names, but for the tag: without one, all tags
 // and digests fit. One that has a tag fits no name with a digest, because Docker goes by the digest alone.
 func MatchImage(pattern, image string) bool {
@@ -174,7 +174,7 @@ func normalPattern(p string) string {
 	return host + "/" + rest
 }
 
-// validImagePattern tells whether some image's name could fit. Zeros can stand wherever * may, also in a port.
+// validImagePattern reports whether some image's name could fit. Zeros can stand wherever * may, also in a port.
 func validImagePattern(p string) bool {
 	name, version := splitImage(p)
 	if strings.HasPrefix(version, "@") && strings.Contains(version, "*") {
@@ -187,7 +187,7 @@ func validImagePattern(p string) bool {
 	return err == nil
 }
 
-// glob tells whether a pattern fits the whole text, in time of the product of their lengths at most.
+// glob reports whether a pattern fits the whole text, in time of the product of their lengths at most.
 func glob(pattern, text string) bool {
 	// fits[i] says that what was seen of the pattern fits the first i bytes of the text.
 	fits := make([]bool, len(text)+1)

@@ -49,7 +49,7 @@ func RegistryHost(text string) string {
 	return host
 }
 
-// RegistryOf is the registry that an image is pulled from; empty where the image has no valid name.
+// RegistryOf is the registry that an image is pulled from; empty if the image has no valid name.
 func RegistryOf(image string) string {
 	named, err := reference.ParseNormalizedNamed(image)
 	if err != nil {

@@ -42,7 +42,7 @@ func (s *Status) exactImage(settings *spec.Spec) (u UsedImage, ok bool) {
 	return s.Used, !s.NewImage && s.Used.resolves(settings)
 }
 
-// PullsNew tells whether the next start fetches an image that the Docker host may have already.
+// PullsNew reports whether the next start fetches an image that the Docker host may have already.
 func (in *Instance) PullsNew() bool {
 	fromRegistry := in.Status.Used.Name != in.Spec.Image() || in.Status.Used.Digest != ""
 	return in.Spec.PullPolicy == spec.PullAlways ||
@@ -59,7 +59,7 @@ func (s *Status) mayMoveImage(tx *Tx, policy spec.PullPolicy, requested bool) {
 }
 
 // noteImage keeps the image of a start that is over, and tells the log and the timeline if it isn't that of the last
-// one. After a start that has failed without an app that goes on, the next try may still take a new one.
+// one. After a start that has failed without an app that continues, the next try may still take a new one.
 func (in *Instance) noteImage(tx *Tx, r *ContainerReported) error {
 	// Images are recorded from level 3.
 	if tx.FeatureLevel() < Level3 || in.Status.Action != Start && in.Status.Action != Restart || r.State == Failed {

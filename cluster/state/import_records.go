@@ -11,7 +11,7 @@ import (
 	"kiosc/cluster/validate"
 )
 
-// here is errHere where a thing was found.
+// here is errHere if a thing was found.
 func here(found bool, err error) error {
 	if err == nil && found {
 		return errHere
@@ -137,7 +137,7 @@ func (r *importRun) project(in *ProjectCreated) error {
 	return errors.Join(owner.save(tx), p.save(tx))
 }
 
-// freeTitle is a title with a number behind it where it is taken.
+// freeTitle is a title with a number behind it if it is taken.
 func (r *importRun) freeTitle(id, title string, limit int, free func(string) bool) string {
 	if free(title) {
 		return title

@@ -75,7 +75,7 @@ func (in *Instance) unplace() {
 
 // ContainerPlaced says which node has the container from here on. It is only valid for the container's current
 // generation, and from feature level 2 on while that is under way: a decision which another action, or the end of this
-// one, has overtaken changes nothing. Applied, it tells whether it was valid.
+// one, has overtaken changes nothing. Applied, it reports whether it was valid.
 type ContainerPlaced struct {
 	Container  string
 	Generation uint64
@@ -162,7 +162,7 @@ func (in *Instance) again(at time.Time) {
 }
 
 // ContainerMoveRequested asks the container's node, which drains, to give it up. Once the Docker container is removed
-// there, the container is placed and started anew. It is only valid for the generation that the leader has seen.
+// there, the container is placed and started again. It is only valid for the generation that the leader has seen.
 type ContainerMoveRequested struct {
 	Container  string
 	Generation uint64

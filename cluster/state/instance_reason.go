@@ -31,13 +31,13 @@ func (o *OutOfMemory) text() msg.Text {
 		"memory reservation for the container, or reduce the app's memory usage."
 }
 
-// memoryText is for texts that are part of the state: all managers have to write the same, whatever their version has in
-// package human.
+// memoryText is for texts that are part of the state: all managers have to write the same, whatever their version has
+// in package human.
 func memoryText(bytes float64) string {
 	return units.CustomSize("%.4g %s", bytes, 1024, []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"})
 }
 
-// lastError is what Docker or, where that says nothing, Kiosc has said last of an action that failed.
+// lastError is what Docker or, if that says nothing, Kiosc has said last of an action that failed.
 func lastError(lines []LogEntry) (text string) {
 	byDocker := false
 	for _, line := range lines {

@@ -27,7 +27,7 @@ type ContainerReported struct {
 	HostPort    int
 	ExitCode    int
 	StartedAt   time.Time
-	// Began is StartedAt, or Time where that is earlier, because the host's clock may be wrong; zero in commands from
+	// Began is StartedAt, or Time if that is earlier, because the host's clock may be wrong; zero in commands from
 	// before it was kept.
 	Began time.Time
 	// Silent says that the app has a heartbeat URL and doesn't answer there.
@@ -40,7 +40,7 @@ type ContainerReported struct {
 	Found bool `cbor:",omitempty"`
 	// Kept says that the action has failed and left the container as it was.
 	Kept bool `cbor:",omitempty"`
-	// OutOfMemory says that the process was ended because of its memory; nil where it wasn't.
+	// OutOfMemory says that the process was ended because of its memory; nil if it wasn't.
 	OutOfMemory *OutOfMemory `cbor:",omitempty"`
 	// ReasonMsg is the line with the cause of a failure, for translation; see msg.Stored.
 	ReasonMsg msg.Text `cbor:",omitempty"`
@@ -195,7 +195,7 @@ func (c *ContainerReported) ended(early bool) msg.Text {
 	return msg.New("The app terminated with exit code %d.", c.ExitCode)
 }
 
-// tellFailure tells the timeline of an app that has ended without anybody's wish. Where that was right after its start,
+// tellFailure tells the timeline of an app that has ended without a request. If that was right after its start,
 // the start has failed. Managers from before feature level 3 tell nothing.
 func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
 	if tx.FeatureLevel() < Level3 || in.Trial { // a deployment has its own event
@@ -210,7 +210,7 @@ func (in *Instance) tellFailure(tx *Tx, r *ContainerReported) error {
 	return tx.record(e)
 }
 
-// News tells whether an observation, a report without a generation, changes anything. Leaders ask before they put one
+// News reports whether an observation, a report without a generation, changes anything. Leaders ask before they put one
 // into the log: hosts tell all that they have every now and then.
 func (in *Instance) News(r *ContainerReported) bool {
 	switch {
@@ -232,7 +232,7 @@ func (in *Instance) News(r *ContainerReported) bool {
 			r.Suspension.IsZero() != in.Status.Suspension.IsZero())
 }
 
-// Lost tells whether the container should run, and counts as gone from its node.
+// Lost reports whether the container should run, and counts as gone from its node.
 func (in *Instance) Lost() bool {
 	return !in.Status.Pending() && in.Status.State == Failed && in.DockerID == "" && in.Status.Expected() == Running
 }
@@ -241,7 +241,7 @@ func (in *Instance) Lost() bool {
 // first, and only then what it came from.
 const lastWords = 2 * time.Minute
 
-// wasRunning tells whether the container ran, by its users' wish, until just before at.
+// wasRunning reports whether the container ran, as its users requested, until just before at.
 func (in *Instance) wasRunning(at time.Time) bool {
 	running := in.Status.State == Running || in.Status.State == Restarting
 	return slices.Contains(startLike, in.Status.Action) && (running || at.Sub(in.Status.StatusAt) < lastWords)

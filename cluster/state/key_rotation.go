@@ -25,9 +25,9 @@ const (
 type RotationStep uint8
 
 const (
-	// Spreading gives the next CA or key to all nodes; the old one goes on to be used.
+	// Spreading gives the next CA or key to all nodes; the old one remains in use.
 	Spreading RotationStep = iota + 1
-	// Switching makes all use the next one: nodes get certificates of it, or values are sealed anew. Both count.
+	// Switching makes all use the next one: nodes get certificates of it, or values are sealed again. Both count.
 	Switching
 	// Forgetting ends what the old one is worth: no node trusts it, or has it, any longer.
 	Forgetting
@@ -35,7 +35,7 @@ const (
 	Rotated
 )
 
-// Rotation replaces the cluster's CA or its key while the cluster goes on. There is one at a time.
+// Rotation replaces the cluster's CA or its key while the cluster continues. There is one at a time.
 type Rotation struct {
 	ID        string
 	Of        RotationOf
@@ -57,10 +57,10 @@ type Rotation struct {
 	OtherKey uint64
 }
 
-// UnderWay tells whether there is something left to be done.
+// UnderWay reports whether there is something left to be done.
 func (r *Rotation) UnderWay() bool { return r.Step >= Spreading && r.Step < Rotated }
 
-// Awaits tells whether a node has to follow the rotation, and hasn't taken the step yet.
+// Awaits reports whether a node has to follow the rotation, and hasn't taken the step yet.
 func (r *Rotation) Awaits(n *Node) bool {
 	return r.UnderWay() && (r.Of == RotateCA || n.Role == ManagerNode) && !contains(r.Followed, n.ID) &&
 		!contains(r.LeftBehind, n.ID)
@@ -86,7 +86,7 @@ var (
 	metaKeyNumber = []byte("key_number") // of the cluster key that seals; missing for the first one, which is 0
 )
 
-// Rotation returns the last rotation, which may be under way; ok is false where there was none.
+// Rotation returns the last rotation, which may be under way; ok is false if there was none.
 func (tx *Tx) Rotation() (r Rotation, ok bool, err error) {
 	return get[Rotation](tx, store.Meta, metaRotation)
 }
@@ -125,7 +125,7 @@ func (tx *Tx) keyNumber() uint64 {
 	return 0
 }
 
-// RotationStarted begins a rotation. One that is spreading is begun anew by the same id, with another key. Applied, it
+// RotationStarted begins a rotation. One that is spreading is begun again by the same id, with another key. Applied, it
 // returns the Rotation.
 type RotationStarted struct {
 	Rotation Rotation
@@ -164,7 +164,7 @@ func (of RotationOf) name() msg.Text {
 	return map[RotationOf]msg.Text{RotateCA: "the CA", RotateKey: "the cluster key"}[of]
 }
 
-// RotationFollowed says that nodes have taken a step. It does nothing where the rotation is elsewhere by now.
+// RotationFollowed says that nodes have taken a step. It does nothing if the rotation is elsewhere by now.
 type RotationFollowed struct {
 	ID    string
 	Step  RotationStep
@@ -199,7 +199,7 @@ func (c *NodesLeftBehind) apply(tx *Tx) (any, error) {
 }
 
 // RotationAdvanced takes a rotation from a step to the next one, if all nodes have followed. Applied, it returns the
-// Rotation, or false where it did nothing because the rotation isn't at that step.
+// Rotation, or false if it did nothing because the rotation isn't at that step.
 type RotationAdvanced struct {
 	ID   string
 	From RotationStep
@@ -270,7 +270,7 @@ func (r *Rotation) swap(tx *Tx) error {
 	return tx.put(store.Meta, metaCluster, cluster)
 }
 
-// settled refuses to go on before the old key, or CA, can be forgotten.
+// settled refuses to continue before the old key, or CA, can be forgotten.
 func (r *Rotation) settled(tx *Tx, at time.Time) error {
 	if at.Before(r.StepAt.Add(r.Overlap)) {
 		return fault.New(fault.Conflict, "The overlap period of the rotation has not ended yet.")

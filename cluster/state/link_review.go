@@ -5,7 +5,7 @@ import "time"
 // reviewer is what every visitor of a link for a review is called, so that apps can't tell them apart.
 const reviewer = "reviewer"
 
-// CameForReview tells whether a name is that of visitors by links for a review. Nothing that people see may tell when
+// CameForReview reports whether a name is that of visitors by links for a review. Nothing that people see may tell when
 // one of them has done something.
 func CameForReview(userName string) bool { return userName == linkUser+reviewer }
 
@@ -30,7 +30,7 @@ func (l *Link) countVisit(at time.Time) {
 }
 
 // VisitsBefore are the visits of the days that were over at a time: who sees the present one's number grow, knows when
-// somebody comes.
+// someone comes.
 func (l *Link) VisitsBefore(at time.Time) (days []DayVisits) {
 	today := at.UTC().Format(time.DateOnly)
 	for _, d := range l.Visits {
@@ -41,8 +41,8 @@ func (l *Link) VisitsBefore(at time.Time) (days []DayVisits) {
 	return days
 }
 
-// InReview tells whether a link for a review leads to a container's app. Such an app isn't stopped because nobody uses
-// it: its visitors can't start it, and a stop would tell when they were there.
+// InReview reports whether a link for a review leads to a container's app. Such an app isn't stopped because nobody
+// uses it: its visitors can't start it, and a stop would tell when they were there.
 func (tx *Tx) InReview(container string, at time.Time) (bool, error) {
 	links, err := tx.LinksOf(container)
 	for i := range links {

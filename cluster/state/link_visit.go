@@ -15,7 +15,7 @@ var (
 	bucketLinkVisitsOf = bucket("link_visits_of") // link id, hash → nothing
 )
 
-// LinkVisit is what a Session is for a user: one browser in which somebody has opened a link. The secret is in the
+// LinkVisit is what a Session is for a user: one browser in which someone has opened a link. The secret is in the
 // cookie only.
 type LinkVisit struct {
 	Hash            []byte
@@ -40,7 +40,7 @@ func (v *LinkVisit) LastUse() time.Time {
 // LinkPatience is for how long a visitor keeps the place who does nothing while others want it.
 const LinkPatience = 10 * time.Minute
 
-// LinkOpened lets somebody in who has opened a link. How many there may be is decided here, so that no number at once,
+// LinkOpened lets someone in who has opened a link. How many there may be is decided here, so that no number at once,
 // over whichever managers, becomes more. Applied, it returns the LinkVisit.
 type LinkOpened struct {
 	Link      []byte // hash
@@ -111,7 +111,7 @@ func (l *Link) makeRoom(tx *Tx, at time.Time) (place int, err error) {
 			return place + 1, nil
 		}
 	}
-	// That a link for a review is full would tell whoever tries it that somebody is there.
+	// That a link for a review is full would tell whoever tries it that someone is there.
 	if l.Review || at.Sub(idlest.LastUse()) >= LinkPatience {
 		return idlest.Place, idlest.end(tx, "", at)
 	}
@@ -175,7 +175,7 @@ const linkVisitor = "link-"
 // User is the visitor's id.
 func (v *LinkVisit) User() string { return linkVisitor + v.Link + "." + strconv.Itoa(v.Place) }
 
-// isLinkVisitor tells whether an id is no user's. Such a one has no role anywhere, and not what everybody has in a
+// isLinkVisitor reports whether an id is no user's. Such a one has no role anywhere, and not what everybody has in a
 // project that is open to all users either.
 func isLinkVisitor(id string) bool { return strings.HasPrefix(id, linkVisitor) }
 
@@ -186,7 +186,7 @@ func (tx *Tx) VisitsByLink(id string, at time.Time) (bool, error) {
 	return slices.ContainsFunc(visits, func(v LinkVisit) bool { return v.User() == id && v.ExpiresAt.After(at) }), err
 }
 
-// VisitorOf is for whom an own instance of a container is: a user, or somebody who has come by a link and has an id and
+// VisitorOf is for whom an own instance of a container is: a user, or someone who has come by a link and has an id and
 // a name only. It is the zero User for neither.
 func (tx *Tx) VisitorOf(c *Instance) (User, error) {
 	if !isLinkVisitor(c.Visitor) {
@@ -205,7 +205,7 @@ func (tx *Tx) VisitorOf(c *Instance) (User, error) {
 	return User{ID: c.Visitor, Name: l.UserName(place)}, err
 }
 
-// visitorNamed is the id of a container's visitor, a user or one who has come by a link; empty where there is none of
+// visitorNamed is the id of a container's visitor, a user or one who has come by a link; empty if there is none of
 // the name.
 func (tx *Tx) visitorNamed(container, name string) (string, error) {
 	if !CameByLink(name) {

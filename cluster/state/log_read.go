@@ -5,8 +5,8 @@ import "slices"
 // maxLogRead bounds the text that one reading of a log unpacks, in bytes, beyond one chunk. Lines may be long.
 const maxLogRead = 8 << 20
 
-// LogTail returns the container's last n lines in time order, fewer where they are very long, and the place after which
-// LogSince goes on.
+// LogTail returns the container's last n lines in time order, fewer if they are very long, and the place after which
+// LogSince continues.
 func (tx *Tx) LogTail(container string, n int) ([]LogEntry, uint64, error) {
 	meta, err := tx.LogMeta(container)
 	if err != nil {
@@ -17,7 +17,7 @@ func (tx *Tx) LogTail(container string, n int) ([]LogEntry, uint64, error) {
 }
 
 // LogBefore returns the lines stored before place, at most one chunk more than n lines, in time order, and the place of
-// the first of them; it is the same place where there are none.
+// the first of them; it is the same place if there are none.
 func (tx *Tx) LogBefore(container string, place uint64, n int) ([]LogEntry, uint64, error) {
 	meta, err := tx.LogMeta(container)
 	if err != nil {
@@ -45,7 +45,7 @@ func (tx *Tx) logBefore(container string, meta LogMeta, place uint64, n int) ([]
 	return all, seq, nil
 }
 
-// LogSince returns the lines stored after place, at most one chunk more than n lines and fewer where they are very
+// LogSince returns the lines stored after place, at most one chunk more than n lines and fewer if they are very
 // long, and the new place. more says that there are further ones already.
 func (tx *Tx) LogSince(container string, place uint64, n int) (all []LogEntry, next uint64, more bool, err error) {
 	meta, err := tx.LogMeta(container)

@@ -14,7 +14,7 @@ type Orphan struct {
 func (o *Orphan) key() []byte { return key(o.Node, o.DockerID) }
 
 // OrphanNoted notes that a host has an orphan, or with Gone that it hasn't any more, so that also the next leader knows
-// what was told to be removed. Applied, it tells whether that was news.
+// what was told to be removed. Applied, it reports whether that was news.
 type OrphanNoted struct {
 	Orphan Orphan
 	Gone   bool

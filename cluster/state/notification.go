@@ -31,7 +31,7 @@ const (
 	MaxWebhookNotices = 1000
 )
 
-// NoticeKind is what a notice tells of.
+// NoticeKind is what a notification is about.
 type NoticeKind string
 
 // The kinds of notices.
@@ -46,7 +46,7 @@ const (
 	NoticeTest         NoticeKind = "test"
 )
 
-// Notice tells somebody what has happened while they were not there to see it.
+// Notice tells someone what has happened while they were not there to see it.
 type Notice struct {
 	// Number grows with each notice of the site. ID is the same for all who get the notice.
 	Number uint64
@@ -63,8 +63,8 @@ type Notice struct {
 	Retries int `cbor:",omitempty"`
 	// Instance is the ID of the failed instance if the rest of the app is unaffected, and Visitor its user's name.
 	Instance, Visitor string `cbor:",omitempty"`
-	// Apps are the titles of those that leave a drained host, and MoreApps how many others do. Their visitors can go on
-	// until Until.
+	// Apps are the titles of those that leave a drained host, and MoreApps how many others do. Their visitors can
+	// continue until Until.
 	Apps     []string  `cbor:",omitempty"`
 	MoreApps int       `cbor:",omitempty"`
 	Until    time.Time `cbor:",omitzero"`

@@ -101,7 +101,7 @@ var bucketLeaving = bucket("leaving") // instance id → nothing
 func (tx *Tx) Leaving() ([]Instance, error) { return tx.indexedInstances(bucketLeaving, nil) }
 
 // InstanceClosed takes the visitors of a leaving instance to others with their next request. What is under way there
-// goes on.
+// continues.
 type InstanceClosed struct {
 	Instance string
 	At       time.Time

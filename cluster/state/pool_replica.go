@@ -50,7 +50,8 @@ func (c replicas) plan(level FeatureLevel, pool []Instance) plan {
 	case level >= ReleaseA3110a68 && len(current) > 0 && len(current)+len(outdated) >= c.Spec.Replicas &&
 		(surplus > 0 || slices.ContainsFunc(pool,
 			func(in Instance) bool { return in.ending() && in.Status.State != Failed })):
-		// The replaced replica still uses resources. A round's first replica doesn't wait, so a rollback starts promptly.
+		// The replaced replica still uses resources. A round's first replica doesn't wait, so a rollback starts
+		// promptly.
 	case ready == len(current):
 		p.start = min(missing, 1)
 	}
@@ -123,8 +124,8 @@ func (c *Container) sumUp(tx *Tx, at time.Time) error {
 	return c.save(tx)
 }
 
-// answerPatience is how long a new instance may take for its first answer before an update counts as failed. It goes on
-// when there is one after all.
+// answerPatience is how long a new instance may take for its first answer before an update counts as failed. It
+// continues when there is one after all.
 const answerPatience = 5 * time.Minute
 
 func (in *Instance) neverAnswers(at time.Time) bool {
@@ -133,7 +134,7 @@ func (in *Instance) neverAnswers(at time.Time) bool {
 }
 
 // route returns the instance that serves a visitor of a container with replicas: the one where the visitor was
-// last, while it lives, else one that is the same on all managers. ok is false where none runs.
+// last, while it lives, else one that is the same on all managers. ok is false if none runs.
 func (c replicas) route(tx *Tx, user string) (best Instance, ok bool, err error) {
 	if last, there, err := tx.InstanceOf(c.ID, user); err != nil || there && last.takesRequests() {
 		return last, there, err

@@ -22,7 +22,7 @@ type ProjectAccess struct {
 	AllowList []string `cbor:",omitempty"`
 }
 
-// Equal tells whether the two are the same. A missing one is the zero value.
+// Equal reports whether the two are the same. A missing one is the zero value.
 func (a *ProjectAccess) Equal(other *ProjectAccess) bool {
 	x, y := a.orZero(), other.orZero()
 	return x.Blocked == y.Blocked && x.Restricted == y.Restricted && slices.Equal(x.AllowList, y.AllowList)
@@ -43,7 +43,7 @@ func (a *ProjectAccess) orNil() *ProjectAccess {
 	return a
 }
 
-// Allows tells whether an address is in the list. An invalid one never is.
+// Allows reports whether an address is in the list. An invalid one never is.
 func (a *ProjectAccess) Allows(address netip.Addr) bool {
 	address = address.Unmap().WithZone("")
 	return address.IsValid() && slices.ContainsFunc(a.AllowList, func(text string) bool {

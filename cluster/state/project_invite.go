@@ -156,7 +156,7 @@ type InviteAccepted struct {
 	Assignment    string // id of the new assignment
 	DelegateLimit int
 	At            time.Time
-	// NewUser is added first, where the invited has no account; nil otherwise.
+	// NewUser is added first, if the invited has no account; nil otherwise.
 	NewUser *User
 }
 

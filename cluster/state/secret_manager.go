@@ -19,7 +19,7 @@ const (
 const TopicManagerSecrets = "manager-secrets"
 
 // ManagerSecretSet keeps a secret that all managers use and nobody else sees, such as the keys of certificates, in
-// place of the one of that name. What is in it only they know. It is refused where the one in place is another than
+// place of the one of that name. What is in it only they know. It is refused if the one in place is another than
 // that which its maker has seen.
 type ManagerSecretSet struct {
 	Name   string

@@ -147,7 +147,7 @@ func splitContext(context string) (place, id, name string) {
 	return parts[0] + "\x00", parts[1], parts[2]
 }
 
-// SealedPlace says for people where the value with a context is.
+// SealedPlace describes, for users, where the value with a context is stored.
 func (tx *Tx) SealedPlace(context string) string {
 	switch place, id, name := splitContext(context); place {
 	case containerPlace:
@@ -228,7 +228,7 @@ func (c *SecretsResealed) apply(tx *Tx) (any, error) {
 	return nil, nil
 }
 
-// replaces tells whether the value is what old was sealed anew to.
+// replaces reports whether the value is what old was sealed again to.
 func (v *ResealedValue) replaces(old []byte) bool {
 	return len(old) > 0 && bytes.Equal(SealedSum(old), v.Was)
 }

@@ -33,7 +33,7 @@ type Announcement struct {
 	At     time.Time
 }
 
-// Over tells whether the announcement has ended.
+// Over reports whether the announcement has ended.
 func (a *Announcement) Over(now time.Time) bool { return !a.Until.IsZero() && !now.Before(a.Until) }
 
 // AnnouncementSet adds an announcement or changes it. With another text it is shown again to those who had dismissed
@@ -125,7 +125,7 @@ func (tx *Tx) Announcements() (list []Announcement, err error) {
 	return list, err
 }
 
-// Dismissed tells whether a user doesn't want to see an announcement any more.
+// Dismissed reports whether a user doesn't want to see an announcement any more.
 func (tx *Tx) Dismissed(announcement, user string) bool {
 	return tx.raw(bucketDismissed, key(announcement, user)) != nil
 }

@@ -21,7 +21,7 @@ type Setting struct {
 }
 
 // The bounds of the site's settings. Which there are, and what each may be, is for managers to know: a value counts
-// only where their version can use it.
+// only if their version can use it.
 const (
 	MaxSettings     = 100
 	MaxSettingName  = 64   // bytes

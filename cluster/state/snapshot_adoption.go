@@ -11,8 +11,9 @@ import (
 // bucketVolumesDeletedEarly has the deletions that preceded the end of the adoption: project id, volume name → time.
 var bucketVolumesDeletedEarly = bucket("volumes_deleted_early")
 
-// noteUnadoptedDeletion remembers a deletion while the volume's repository may be unknown. The other repositories cannot
-// stand in for this: the volume may have none, and their DeletedAt can be that of a deletion long before the backup.
+// noteUnadoptedDeletion remembers a deletion while the volume's repository may be unknown. The other repositories
+// cannot stand in for this: the volume may have none, and their DeletedAt can be that of a deletion long before the
+// backup.
 func (tx *Tx) noteUnadoptedDeletion(r VolumeRef, at time.Time) error {
 	if tx.FeatureLevel() < Level7 || !tx.SnapshotAdoptionPending() {
 		return nil

@@ -13,7 +13,7 @@ const MaxUpstreamSkips = 100
 // UpstreamResult is what the syncs with the upstream site have come to. It changes with what there is to tell, not with
 // each sync.
 type UpstreamResult struct {
-	// Error is a sentence that says why the last sync took nothing, or not everything, over; empty where it went well.
+	// Error is a sentence that says why the last sync took nothing, or not everything, over; empty if it went well.
 	Error string
 	// Skips are the first MaxUpstreamSkips things that the last sync that went well could not take over, Skipped counts
 	// all.
@@ -48,7 +48,7 @@ func (c *UpstreamSynced) apply(tx *Tx) (any, error) {
 
 var metaUpstream = []byte("upstream")
 
-// UpstreamResult returns what the syncs have come to; ok is false where there was none.
+// UpstreamResult returns what the syncs have come to; ok is false if there was none.
 func (tx *Tx) UpstreamResult() (r UpstreamResult, ok bool, err error) {
 	return get[UpstreamResult](tx, store.Meta, metaUpstream)
 }

@@ -199,7 +199,7 @@ type CredentialUse struct {
 // MaxCredentialUses bounds the uses of one command.
 const MaxCredentialUses = 1000
 
-// CredentialsUsed notes when sessions and API tokens were last used. The timeline tells of a token that was used after
+// CredentialsUsed notes when sessions and API tokens were last used. The timeline records a token that was used after
 // an hour without.
 type CredentialsUsed struct {
 	// Sessions are also those of links' visitors.

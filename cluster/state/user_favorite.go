@@ -25,7 +25,7 @@ func (c *FavouriteSet) apply(tx *Tx) (any, error) {
 	return nil, tx.putRaw(bucketFavourites, at, []byte{1})
 }
 
-// Favourite tells whether an app is one of a user's favourites.
+// Favourite reports whether an app is one of a user's favourites.
 func (tx *Tx) Favourite(container, user string) bool {
 	return tx.raw(bucketFavourites, key(container, user)) != nil
 }

@@ -10,13 +10,13 @@ import (
 	"kiosc/cluster/msg"
 )
 
-// Outside is what a directory or an OpenID provider says of somebody.
+// Outside is what a directory or an OpenID provider says of someone.
 type Outside struct {
 	// AuthType is never AuthLocal.
 	AuthType                             AuthType
 	Name                                 string
 	FullName, FirstName, LastName, Email string
-	// Subject is who it is whatever the name, as the provider numbers people; empty where only the name counts.
+	// Subject is who it is whatever the name, as the provider numbers people; empty if only the name counts.
 	Subject string
 	// DirectoryID is as in User. If it is set, the user is renamed to Name.
 	DirectoryID string `cbor:",omitempty"`
@@ -27,7 +27,7 @@ type Outside struct {
 	Superuser bool
 }
 
-// IdentityTaken takes over who somebody is: it makes the user at the first login, and else brings names, mail address,
+// IdentityTaken takes over who someone is: it makes the user at the first login, and else brings names, mail address,
 // groups and what the groups give to what they are now. A user who was gone is back.
 type IdentityTaken struct {
 	Outside Outside
@@ -87,7 +87,7 @@ func (c *IdentityTaken) apply(tx *Tx) (any, error) {
 	return u, err
 }
 
-// admits refuses somebody who isn't the user, or whom an admin has deactivated.
+// admits refuses someone who isn't the user, or whom an admin has deactivated.
 func (u *User) admits(o *Outside) error {
 	switch {
 	case u.Auth() != o.AuthType:
@@ -117,7 +117,7 @@ func (u *User) take(o *Outside) {
 	}
 }
 
-// IdentityKnown tells whether taking an identity over would change nothing.
+// IdentityKnown reports whether taking an identity over would change nothing.
 func (tx *Tx) IdentityKnown(o Outside) (u User, same bool, err error) {
 	u, known, err := tx.userOf(&o)
 	if err != nil || !known || !u.Active || u.admits(&o) != nil {

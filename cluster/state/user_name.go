@@ -14,7 +14,7 @@ import (
 )
 
 // A user name stands for one person whatever its case: nobody shall be given a role, or be trusted, for a name that
-// looks like somebody else's. That holds from feature level 3 on. Names that differed in case only before then stay as
+// looks like someone else's. That holds from feature level 3 on. Names that differed in case only before then stay as
 // they are, and are told apart by their case.
 
 var (
@@ -43,7 +43,7 @@ var (
 	outsideName = regexp.MustCompile(`^[\p{L}\p{N}][\p{L}\p{M}\p{N}._@+' -]*$`)
 )
 
-// ValidName tells whether somebody who logs in in this way can have this name, by the rules of a feature level.
+// ValidName reports whether someone who logs in in this way can have this name, by the rules of a feature level.
 func ValidName(name string, auth AuthType, level FeatureLevel) bool {
 	switch {
 	case utf8.RuneCountInString(name) > maxUserName,
@@ -81,7 +81,7 @@ func (tx *Tx) namesakes(name string) (ids []string) {
 	return ids
 }
 
-// freeUserName refuses a name that somebody else has.
+// freeUserName refuses a name that someone else has.
 func (tx *Tx) freeUserName(u *User) error {
 	if id := tx.raw(bucketUserNames, []byte(u.Name)); id != nil && string(id) != u.ID {
 		return fault.New(fault.Conflict, "A user with this name already exists.")

@@ -7,10 +7,10 @@ import (
 
 var bucketSubjects = bucket("subjects") // User.Subject → user id
 
-// A provider that numbers people says who somebody is whatever the name; see User.Subject. A subject belongs to one
+// A provider that numbers people says who someone is whatever the name; see User.Subject. A subject belongs to one
 // user.
 
-// userOf finds the user whom somebody from outside is: by the subject or directory ID, and else by the name.
+// userOf finds the user whom someone from outside is: by the subject or directory ID, and else by the name.
 func (tx *Tx) userOf(o *Outside) (u User, known bool, err error) {
 	if o.Subject != "" {
 		if id := tx.raw(bucketSubjects, []byte(o.Subject)); id != nil {

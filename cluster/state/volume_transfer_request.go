@@ -22,7 +22,8 @@ type VolumeTransferRequested struct {
 	Volume VolumeRef
 	Kind   TransferKind
 	Cause  TransferCause `cbor:",omitempty"`
-	// To is required only for an import. Otherwise the leader chooses a host; for a restore, the current one if it is up.
+	// To is required only for an import. Otherwise the leader chooses a host; for a restore, the current one if it is
+	// up.
 	To       string `cbor:",omitempty"`
 	Snapshot string `cbor:",omitempty"`
 	User     string `cbor:",omitempty"`
