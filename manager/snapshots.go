@@ -12,9 +12,10 @@ import (
 // assembleSnapshots creates the snapshot controller, and registers its section of the content store.
 func (m *Manager) assembleSnapshots() {
 	m.snapshots = snapshots.New(snapshots.Config{
-		Node:    m.node,
-		Content: m.content,
-		Hosts:   m.hub,
+		Node:       m.node,
+		Operations: m.operations,
+		Content:    m.content,
+		Hosts:      m.hub,
 		Retention: func() (snapshots.Retention, error) {
 			keep, err := m.content.Retention()
 			return snapshots.Retention{Uploads: keep.Uploads, InBackup: keep.InBackup}, err

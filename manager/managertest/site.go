@@ -41,6 +41,8 @@ type Site struct {
 	// Content is the content store for images.
 	Content dir.Store
 	Bundles *bundlestore.Store
+	// StopOperations stops the executor that New has started, as a manager's shutdown does.
+	StopOperations func()
 	// Level is the feature level that Bootstrap reaches.
 	Level state.FeatureLevel
 	// What Fill has made. Users have their ids by name, Sessions the secrets of their sessions.
@@ -68,7 +70,7 @@ func New(t *testing.T, cfg service.Config) *Site {
 	cfg.Archive = imagearchive.New(imagearchive.Config{Node: n.Node, Store: s.ContentStore, Logger: cfg.Logger,
 		Hosts: cmp.Or[transfer.Runner](cfg.Transfers, noJobs{})})
 	s.Service = service.New(cfg)
-	n.RunOperations()
+	s.StopOperations = n.RunOperations()
 	return s
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
+	"kiosc/manager/auth"
 )
 
 // Volume records that Host has a volume of the project.
@@ -72,6 +73,7 @@ type VolumeHosts struct {
 	snapshots map[string][]byte
 	broken    bool
 	stalled   bool
+	hold      func(context.Context)
 }
 
 type hostVolume struct {
@@ -116,14 +118,35 @@ func (h *VolumeHosts) BreakExports() {
 	h.broken = true
 }
 
+// HoldExports has all later exports wait until resume is called or their job ends. began reports each one that waits.
+func (h *VolumeHosts) HoldExports() (began <-chan struct{}, resume func()) {
+	waiting, resumed := make(chan struct{}, 64), make(chan struct{})
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.hold = func(ctx context.Context) {
+		select {
+		case waiting <- struct{}{}:
+		default:
+		}
+		select {
+		case <-resumed:
+		case <-ctx.Done():
+		}
+	}
+	return waiting, sync.OnceFunc(func() { close(resumed) })
+}
+
 // Run implements transfer.Runner.
 func (h *VolumeHosts) Run(ctx context.Context, node string, call transfer.Call) error {
 	jobs := make(transfer.Handlers)
 	transfer.Handle(jobs, func(ctx context.Context, t *transfer.Task,
 		job transfer.ExportVolume) (transfer.VolumeResult, error) {
 		h.mu.Lock()
-		archive, broken := h.archives[hostVolume{node, job.Volume}], h.broken
+		archive, broken, hold := h.archives[hostVolume{node, job.Volume}], h.broken, h.hold
 		h.mu.Unlock()
+		if hold != nil {
+			hold(ctx)
+		}
 		stream, err := t.Open(ctx)
 		if err == nil {
 			_, err = stream.Write(archive)
@@ -171,7 +194,8 @@ func (*VolumeHosts) OffOn(string) error { return nil }
 func (*VolumeHosts) KeepDeleted() time.Duration { return KeepDeleted }
 
 // Take implements volumes.Snapshots.
-func (h *VolumeHosts) Take(ctx context.Context, v state.VolumeRef, _ string, pause bool) (s state.Snapshot, _ error) {
+func (h *VolumeHosts) Take(ctx context.Context, _ auth.Actor, v state.VolumeRef, pause bool,
+	e state.Event) (s state.Snapshot, _ error) {
 	created := &state.SnapshotRepositoryCreated{ID: uuid.NewString(), Volume: v}
 	if _, err := h.Site.Node.Propose(ctx, created); err != nil {
 		return s, err
@@ -189,7 +213,10 @@ func (h *VolumeHosts) Take(ctx context.Context, v state.VolumeRef, _ string, pau
 		Epoch:      record.Epoch,
 		Consistent: pause,
 	})
-	_, err := h.Site.Node.Propose(ctx, taken)
+	recorded, err := state.Record(e, taken)
+	if err == nil {
+		_, err = h.Site.Node.Propose(ctx, recorded)
+	}
 	return taken.Snapshot, err
 }
 

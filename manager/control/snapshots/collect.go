@@ -15,21 +15,6 @@ import (
 // pruneEvery is how long garbage may wait unless there is much of it, because a prune reads the whole repository.
 const pruneEvery = 7 * 24 * time.Hour
 
-// awaitLeadership bridges the moment between an election and the start of Lead.
-func (c *Controller) awaitLeadership(ctx context.Context) (*leadership, error) {
-	for deadline := time.Now().Add(leaderPatience); c.cfg.Node.Leading() && time.Now().Before(deadline); {
-		if l := c.current.Load(); l != nil {
-			return l, nil
-		}
-		select {
-		case <-time.After(pollEvery / 10):
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-	return nil, errNotLeading
-}
-
 // Collect is the garbage collection below Prefix. One repository's failure does not stop the others.
 func (c *Controller) Collect(ctx context.Context) (first error) {
 	l, err := c.awaitLeadership(ctx)

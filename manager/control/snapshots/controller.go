@@ -16,6 +16,7 @@ import (
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
+	"kiosc/manager/control/operation"
 )
 
 // Settings are the site's schedule and retention. All can change at run time.
@@ -63,9 +64,10 @@ type Retention struct {
 
 // Config holds the dependencies of a Controller.
 type Config struct {
-	Node    *consensus.Node
-	Content Content
-	Hosts   Hosts
+	Node       *consensus.Node
+	Operations *operation.Executor
+	Content    Content
+	Hosts      Hosts
 	// Retention returns what garbage collection must keep now.
 	Retention func() (Retention, error)
 	// HostWarnings returns the current warnings about a Docker host.
@@ -77,21 +79,26 @@ type Config struct {
 	Settings func() Settings
 	// ClockRight reports whether this manager's clock can be trusted to expire snapshots.
 	ClockRight func() bool
-	// Call calls another manager.
+	// Call reaches the leader's Serve, below feature level 7.
 	Call   func(ctx context.Context, manager, method string, in, out any) error
 	Logger *slog.Logger
 }
 
-// Controller is a manager's access to snapshots. Its methods work on any manager, and return user-facing errors. They
-// neither authorize nor record timeline events.
+// Controller is a manager's access to snapshots. Its methods return user-facing errors, and do not authorize.
 type Controller struct {
-	cfg     Config
-	store   *state.Store
-	current atomic.Pointer[leadership] // nil unless this manager leads
+	cfg        Config
+	store      *state.Store
+	operations *operation.Handle[input, state.Snapshot]
+	current    atomic.Pointer[leadership] // nil unless this manager leads
 }
 
-// New returns a Controller. Its Verify and Collect must be registered with the content store.
-func New(cfg Config) *Controller { return &Controller{cfg: cfg, store: cfg.Node.Store()} }
+// New returns a Controller, and registers its kind of operation. Its Verify and Collect must be registered with the
+// content store.
+func New(cfg Config) *Controller {
+	c := &Controller{cfg: cfg, store: cfg.Node.Store()}
+	c.operations = operation.Register(cfg.Operations, c.kind())
+	return c
+}
 
 func (c *Controller) settings() Settings { return cmp.Or(c.cfg.Settings(), Defaults) }
 

@@ -7,8 +7,10 @@
 //   - A Docker host can read and add to the repository of its job. It can neither overwrite nor delete anything.
 //   - A snapshot counts only if Raft has its record, or the store has the receipt that the leader writes afterwards.
 //     Retention never uses the times or snapshots that a host reports.
-//   - The leader runs all operations, one at a time per repository, and confirms its leadership before each deletion.
-//     restic's locks therefore live in memory, and none can become stale.
+//   - Each snapshot is an operation. Its record, its outcome and the event of a request are one commit.
+//   - Only the leader changes a repository, for one purpose at a time, and confirms its leadership before each
+//     deletion. restic's locks therefore live in memory, and none can become stale. Other managers only restore.
 //   - A snapshot with a receipt and without a record is adopted, never deleted.
-//   - A failure never releases the files of a deleted volume. Only a final snapshot, an erasure or a user does.
+//   - Only a final snapshot, an erasure or a user releases the files of a deleted volume. A failure or a cancellation
+//     never does.
 package snapshots

@@ -7,18 +7,19 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 )
 
-const (
-	// The delay after a failed final snapshot doubles from the first to the last of these.
-	firstFinalRetry = 10 * time.Second
-	lastFinalRetry  = 15 * time.Minute
-	// finalPatience is how long AwaitFinal waits.
-	finalPatience = 20 * time.Second
-)
+// finalPatience is how long AwaitFinal waits.
+const finalPatience = 20 * time.Second
+
+// finalDelay returns the wait after a number of failed final snapshots.
+func (l *leadership) finalDelay(failures int) time.Duration {
+	return backoff.Policy{First: 10 * time.Second, Max: min(15*time.Minute, l.settings().Interval)}.Delay(failures)
+}
 
 // switchFinalSnapshots records whether deleted volumes get a final snapshot. They do unless the site keeps none, or has
 // never been set up for snapshots: there, no deletion could ever complete. A store that merely fails changes nothing.
@@ -101,8 +102,7 @@ func (l *leadership) finalDue(r *state.SnapshotRepository) time.Time {
 	due := l.finalAt[r.ID].at
 	l.mu.Unlock()
 	if f := r.Failure; f.Count > 0 && !f.At.After(time.Now()) { // the clock may have been set back
-		delay := min(firstFinalRetry<<min(f.Count-1, 10), lastFinalRetry, l.settings().Interval)
-		if at := f.At.Add(delay); at.After(due) {
+		if at := f.At.Add(l.finalDelay(f.Count)); at.After(due) {
 			return at
 		}
 	}
@@ -119,7 +119,7 @@ func (l *leadership) isDown(node string) (down bool) {
 }
 
 // takeFinal makes one attempt, unless another has ended since the scan that saw so many failures. Only a snapshot that
-// is recorded releases the files.
+// is recorded releases the files; a cancellation counts as a failure.
 func (l *leadership) takeFinal(ctx context.Context, d state.VolumeDeletion, failures int) {
 	r := state.SnapshotRepository{ID: d.Repository, Volume: d.Volume}
 	before, err := l.usageOf(&r)
@@ -130,7 +130,7 @@ func (l *leadership) takeFinal(ctx context.Context, d state.VolumeDeletion, fail
 	if !l.reachable(d.Node) {
 		err = fault.New(fault.Unavailable, msg.New("%s is down.", l.store.NodeName(d.Node)))
 	} else if err = l.OffOn(d.Node); err == nil {
-		_, err = l.take(ctx, before.record, state.SnapshotFinal, false)
+		err = l.takeClaimed(ctx, &r, state.SnapshotFinal)
 	}
 	if err == nil {
 		err = l.releaseDeletion(d)
@@ -143,23 +143,22 @@ func (l *leadership) takeFinal(ctx context.Context, d state.VolumeDeletion, fail
 	}
 }
 
-// finalRetry is the time of the next attempt, and the delay that led to it.
+// finalRetry is the time of the next attempt, and the number of failures that led to it.
 type finalRetry struct {
-	at    time.Time
-	delay time.Duration
+	at       time.Time
+	failures int
 }
 
 // delayFinal spaces the attempts even if Raft does not record their failures, as below feature level 7.
 func (l *leadership) delayFinal(repository string, failure error) {
-	now, longest := time.Now(), min(lastFinalRetry, l.settings().Interval)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delay := min(max(firstFinalRetry, 2*l.finalAt[repository].delay), longest)
+	now, failures := time.Now(), l.finalAt[repository].failures+1
 	maps.DeleteFunc(l.finalAt, func(id string, r finalRetry) bool {
 		return id == repository || now.Sub(r.at) > jobTimeout // until then, an attempt may be running
 	})
 	if failure != nil {
-		l.finalAt[repository] = finalRetry{now.Add(delay), delay}
+		l.finalAt[repository] = finalRetry{now.Add(l.finalDelay(failures)), failures}
 	}
 }
 

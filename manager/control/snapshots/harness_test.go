@@ -26,11 +26,13 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
+	"kiosc/manager/auth"
 	"kiosc/manager/control/snapshots"
 	"kiosc/manager/managertest"
 	"kiosc/manager/node/contentstore"
 	"kiosc/manager/node/disk"
 	"kiosc/manager/service"
+	"kiosc/manager/service/timeline"
 )
 
 // fixture is a leader with a real content store, and a Docker host whose behavior each test chooses.
@@ -77,9 +79,10 @@ func (f *fixture) start() {
 		Logger: logger,
 	})
 	f.Controller = snapshots.New(snapshots.Config{
-		Node:    f.Node.Node,
-		Content: f.content,
-		Hosts:   f,
+		Node:       f.Node.Node,
+		Operations: f.Operations,
+		Content:    f.content,
+		Hosts:      f,
 		Retention: func() (snapshots.Retention, error) {
 			keep, err := f.content.Retention()
 			return snapshots.Retention{Uploads: keep.Uploads, InBackup: keep.InBackup}, err
@@ -228,9 +231,17 @@ func (f *fixture) dirOf(v state.VolumeRef, repository string) string {
 
 func (f *fixture) take(v state.VolumeRef) state.Snapshot {
 	f.T.Helper()
-	s, err := f.Take(f.T.Context(), v, "", false)
+	s, err := f.request(f.T.Context(), v, "")
 	require.NoError(f.T, err)
+	f.wait("the retention is applied", func() bool { return !f.Cleaning(s.Repository) })
 	return s
+}
+
+// request takes a snapshot for a user ID, which is empty for an operator.
+func (f *fixture) request(ctx context.Context, v state.VolumeRef, user string) (state.Snapshot, error) {
+	a := auth.Actor{User: state.User{ID: user, Name: user}}
+	e := timeline.NewEvent(a, timeline.AppVolumes, v.Project, "volume_snapshot", "take a snapshot of the volume {volume}")
+	return f.Take(ctx, a, v, false, e)
 }
 
 func (f *fixture) collect() {

@@ -1,12 +1,24 @@
 package snapshots
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
 	"time"
 
+	"kiosc/cluster/backoff"
+	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/msg"
+	"kiosc/cluster/state"
+	"kiosc/manager/control/operation"
+)
+
+const (
+	// leaderPatience is how long work waits for a new leader to be ready, and recheckEvery how often it checks.
+	leaderPatience = 30 * time.Second
+	recheckEvery   = 100 * time.Millisecond
 )
 
 // Automatic and on-demand snapshots each have these limits, so neither can starve the other. An owner, which is a
@@ -15,6 +27,13 @@ const (
 	maxSnapshots        = 4
 	maxSnapshotsPerHost = 2
 )
+
+func newSlots() *limiter.Limiter { return limiter.New(maxSnapshots, maxSnapshotsPerHost, 1) }
+
+// slotKeys returns the host and the owner that a snapshot counts against.
+func slotKeys(r *state.SnapshotRepository, source state.SnapshotSource) []string {
+	return []string{source.Node, cmp.Or(r.Owner, r.Volume.Project)}
+}
 
 // purpose is what a claim on a repository is for.
 type purpose int
@@ -29,50 +48,55 @@ const (
 
 // claim is the exclusive use of a repository.
 type claim struct {
-	purpose     purpose
-	repository  string
-	node, owner string // of a snapshot
-	cancel      context.CancelCauseFunc
+	purpose    purpose
+	repository string
+	cancel     context.CancelCauseFunc
 }
 
 var (
-	errPreempted = errors.New("another operation needs the repository")
-	errErased    = msg.Error("the snapshots of the volume have been erased")
+	errNotLeading = fault.New(fault.Unavailable, "The leader has changed. Try again in a few seconds.")
+	errPreempted  = errors.New("another operation needs the repository")
+	errErased     = msg.Error("the snapshots of the volume have been erased")
 )
 
 // leadership is the state of one term as the leader.
 type leadership struct {
 	*Controller
 	ctx     context.Context
+	began   time.Time
 	running sync.WaitGroup // is added to only under mu, while ctx is alive
 	wake    chan struct{}  // has the scheduler look again
 	// described are the descriptors that housekeeping has written, by repository. Only it uses them.
 	described map[string]descriptor
+	// automatic and onDemand have the slots for snapshots; see slotKeys.
+	automatic, onDemand *limiter.Limiter
+	legacy              *operation.Group[string, state.Snapshot] // the requests of Method, by ID
 
-	mu        sync.Mutex
-	claims    map[string]*claim // by repository
-	released  chan struct{}     // closed and replaced whenever a claim ends
-	forwarded map[string]*forwarded
-	retryAt   map[string]time.Time  // by repository
-	finalAt   map[string]finalRetry // the same for final snapshots
-	demand    demand
+	mu       sync.Mutex
+	claims   map[string]*claim     // by repository
+	released chan struct{}         // closed and replaced whenever a claim ends
+	retryAt  map[string]time.Time  // by repository
+	finalAt  map[string]finalRetry // the same for final snapshots
 }
 
 func (c *Controller) newLeadership(ctx context.Context) *leadership {
 	return &leadership{
 		Controller: c,
 		ctx:        ctx,
+		began:      time.Now(),
+		automatic:  newSlots(),
+		onDemand:   newSlots(),
+		legacy:     operation.NewGroup[string, state.Snapshot](ctx, func() {}),
 		wake:       make(chan struct{}, 1),
 		claims:     make(map[string]*claim),
 		released:   make(chan struct{}),
-		forwarded:  make(map[string]*forwarded),
 		retryAt:    make(map[string]time.Time),
 		finalAt:    make(map[string]finalRetry),
 		described:  make(map[string]descriptor),
 	}
 }
 
-// Lead schedules snapshots and serves requests until ctx ends.
+// Lead schedules snapshots and maintains the repositories until ctx ends. Snapshots run only meanwhile.
 func (c *Controller) Lead(ctx context.Context) {
 	l := c.newLeadership(ctx)
 	l.running.Go(l.keepHouse)
@@ -81,7 +105,21 @@ func (c *Controller) Lead(ctx context.Context) {
 	l.mu.Lock() // waits for whoever has just found ctx alive
 	c.current.Store(nil)
 	l.mu.Unlock()
+	l.legacy.Wait()
 	l.running.Wait()
+}
+
+// awaitLeadership bridges the moment between an election and the start of Lead.
+func (c *Controller) awaitLeadership(ctx context.Context) (*leadership, error) {
+	for deadline := time.Now().Add(leaderPatience); c.cfg.Node.Leading() && time.Now().Before(deadline); {
+		if l := c.current.Load(); l != nil {
+			return l, nil
+		}
+		if err := backoff.Sleep(ctx, recheckEvery); err != nil {
+			return nil, err
+		}
+	}
+	return nil, errNotLeading
 }
 
 // with waits for a claim, and runs f with a context that also ends with the leadership or a preemption.
@@ -115,7 +153,7 @@ func (l *leadership) try(ctx context.Context, c claim) (run func(func(context.Co
 		}
 		return nil, l.released
 	}
-	if l.ctx.Err() != nil || !l.hasRoom(&c) {
+	if l.ctx.Err() != nil {
 		return nil, l.released
 	}
 	ctx, c.cancel = context.WithCancelCause(ctx)
@@ -134,25 +172,6 @@ func (l *leadership) try(ctx context.Context, c claim) (run func(func(context.Co
 		}
 		return err
 	}, nil
-}
-
-func (l *leadership) hasRoom(c *claim) bool {
-	if c.purpose != forSchedule && c.purpose != forDemand {
-		return true
-	}
-	total, onHost := 0, 0
-	for _, other := range l.claims {
-		if other.purpose != c.purpose {
-			continue
-		}
-		if other.owner == c.owner {
-			return false
-		}
-		if total++; other.node == c.node {
-			onHost++
-		}
-	}
-	return total < maxSnapshots && onHost < maxSnapshotsPerHost
 }
 
 func (l *leadership) release(c *claim) {

@@ -73,16 +73,16 @@ func (f fenced) Delete(ctx context.Context, key string) error {
 	return f.Store.Delete(ctx, key)
 }
 
-func (l *leadership) open(r *state.SnapshotRepository) (*repository, error) {
+func (c *Controller) open(r *state.SnapshotRepository) (*repository, error) {
 	if !r.Valid() {
 		return nil, errors.New("the name of the snapshot repository is not valid")
 	}
-	store, err := l.cfg.Content.Store()
+	store, err := c.cfg.Content.Store()
 	if err != nil {
 		return nil, err
 	}
-	password, err := Password(r.ID, l.cfg.Content.Key)
-	return &repository{fenced{store, l.cfg.Node.VerifyLeader}, r.Volume, r.ID, password}, err
+	password, err := Password(r.ID, c.cfg.Content.Key)
+	return &repository{fenced{store, c.cfg.Node.VerifyLeader}, r.Volume, r.ID, password}, err
 }
 
 func (r *repository) prefix() string {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/state"
 )
@@ -56,10 +57,8 @@ func (l *leadership) schedule() {
 		if err = errors.Join(switched, final, err); err != nil && l.ctx.Err() == nil {
 			l.cfg.Logger.Warn("snapshots cannot be scheduled", "error", err)
 		}
-		select { // scanning takes at most a twentieth of the time
-		case <-time.After(max(minScanGap, min(20*time.Since(began), scanEvery))):
-		case <-l.ctx.Done():
-		}
+		// Scanning takes at most a twentieth of the time.
+		_ = backoff.Sleep(l.ctx, max(minScanGap, min(20*time.Since(began), scanEvery)))
 		select {
 		case <-time.After(time.Until(next)):
 		case <-changed:
@@ -155,7 +154,7 @@ func (c *candidate) dueAt(since, now time.Time, interval time.Duration) time.Tim
 		notBefore(latest.Time, interval)
 	}
 	if failure.Count > 0 {
-		notBefore(failure.At, minGap<<min(2*(failure.Count-1), 10))
+		notBefore(failure.At, backoff.Policy{First: minGap, Max: minGap << 10, Factor: 4}.Delay(failure.Count))
 	}
 	return due
 }
@@ -188,8 +187,7 @@ func (l *leadership) startDue(candidates []candidate, next time.Time) time.Time 
 			now, err := l.usageOf(&c.record)
 			if err == nil && now.record.RecoveryPoint.ID == c.record.RecoveryPoint.ID &&
 				now.record.Failure.Count == c.record.Failure.Count { // or else another attempt has ended since the scan
-				_, err := l.take(ctx, c.record, reason, false)
-				l.backOff(c.record.ID, err)
+				l.backOff(c.record.ID, l.takeClaimed(ctx, &c.record, reason))
 			}
 		})
 	}
@@ -201,9 +199,12 @@ func (l *leadership) reachable(node string) bool {
 	return reachable && !shuttingDown
 }
 
-// backOff delays the next attempt after a failure, even if Raft could not record it.
+// backOff delays the next attempt after a failure, even if Raft could not record it. A cancellation skips an interval.
 func (l *leadership) backOff(repository string, failure error) {
-	now, delay := time.Now(), min(minGap, l.settings().Interval)
+	now, delay := time.Now(), l.settings().Interval
+	if !errors.Is(failure, state.ErrOperationCanceled) {
+		delay = min(minGap, delay)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.retryAt, func(_ string, at time.Time) bool { return now.After(at) })
@@ -214,17 +215,30 @@ func (l *leadership) backOff(repository string, failure error) {
 
 // mayStart is checked before a volume gets a repository, so that one scan does not create thousands.
 func (l *leadership) mayStart(c *candidate) bool {
+	release, err := l.automatic.Try(slotKeys(&c.record, c.source)...)
+	if err != nil {
+		return false
+	}
+	release()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return time.Now().After(l.retryAt[c.record.ID]) && l.hasRoom(new(snapshotClaim(forSchedule, &c.record, c.source)))
+	return time.Now().After(l.retryAt[c.record.ID])
 }
 
-// start runs f in the background if its claim is available.
+// start runs f in the background if a slot and the claim are available.
 func (l *leadership) start(c *candidate, f func(context.Context)) {
-	if run, _ := l.try(l.ctx, snapshotClaim(forSchedule, &c.record, c.source)); run != nil {
-		go run(func(ctx context.Context) error { // Lead waits for the claim
-			f(ctx)
-			return nil
-		})
+	release, err := l.automatic.Try(slotKeys(&c.record, c.source)...)
+	if err != nil {
+		return
 	}
+	run, _ := l.try(l.ctx, claim{purpose: forSchedule, repository: c.record.ID})
+	if run == nil {
+		release()
+		return
+	}
+	go run(func(ctx context.Context) error { // Lead waits for the claim
+		defer release() // before the end of the claim wakes the scheduler
+		f(ctx)
+		return nil
+	})
 }

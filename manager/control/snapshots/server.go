@@ -155,8 +155,9 @@ func (s *server) list(w http.ResponseWriter, r *http.Request, dir string) error 
 func (s *server) get(w http.ResponseWriter, r *http.Request, dir, name string) error {
 	key := s.repo.key(dir, name)
 	info, err := s.repo.store.Stat(r.Context(), key)
-	if errors.Is(err, fs.ErrNotExist) && dir == dataFiles && r.Method == http.MethodGet && s.access != appendOnly {
-		s.fail(errMissing(key)) // restic would retry each pack for a minute; a backup can do without
+	needed := dir == dataFiles && s.access != appendOnly || dir == indexFiles && s.access == readOnly
+	if errors.Is(err, fs.ErrNotExist) && needed && r.Method == http.MethodGet {
+		s.fail(errMissing(key)) // restic would retry each file for a minute; a backup can do without
 	}
 	if err != nil {
 		return err

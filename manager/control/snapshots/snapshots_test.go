@@ -159,7 +159,7 @@ func TestHost_CanOnlyAppend(t *testing.T) {
 		}
 		return errors.New("the host gives up")
 	})
-	_, err := f.Take(t.Context(), v, "", false)
+	_, err := f.request(t.Context(), v, "")
 	require.EqualError(t, err, "The host gives up.")
 	require.Equal(t, before, files(f.dir+"/store/"+snapshots.Prefix), "a failed snapshot leaves nothing")
 
@@ -172,7 +172,7 @@ func TestHost_CanOnlyAppend(t *testing.T) {
 
 	f.behave(func(context.Context, string, transfer.Job) error { return nil })
 	for range state.FailingSnapshots {
-		_, err = f.Take(t.Context(), v, "", false)
+		_, err = f.request(t.Context(), v, "")
 		require.ErrorContains(t, err, "uploaded no snapshot")
 	}
 	require.Equal(t, []string{first.ID}, f.ids(v))
@@ -198,7 +198,7 @@ func TestTake_IsDiscardedIfTheVolumeIsReplacedMeanwhile(t *testing.T) {
 		f.Do(&state.VolumesReported{Node: managertest.Host, Recreated: []state.VolumeRef{v}, At: time.Now().UTC()})
 		return uploadJunk(ctx, url, job)
 	})
-	_, err := f.Take(t.Context(), v, "", false)
+	_, err := f.request(t.Context(), v, "")
 	require.ErrorContains(t, err, "moved or replaced")
 	require.Empty(t, f.ids(v))
 	require.Len(t, files(dir), 1)
@@ -215,7 +215,7 @@ func TestTake_EndsWhenTheStoreFails(t *testing.T) {
 		}
 		return nil
 	})
-	_, err := f.Take(t.Context(), v, "", false)
+	_, err := f.request(t.Context(), v, "")
 	require.Error(t, err)
 	require.Equal(t, 1, f.record(v).Failure.Count)
 }
@@ -232,7 +232,7 @@ func TestTake_ContinuesAfterALeaderChange(t *testing.T) {
 	})
 	taken := make(chan error)
 	go func() {
-		_, err := f.Take(t.Context(), v, "", false)
+		_, err := f.request(t.Context(), v, "")
 		taken <- err
 	}()
 	<-reading
@@ -273,21 +273,21 @@ func TestTake_IsLimited(t *testing.T) {
 	for _, v := range volumes {
 		taking.Go(func() {
 			for range 3 {
-				_, err := f.Take(t.Context(), v, "ana", false)
+				_, err := f.request(t.Context(), v, "ana")
 				assert.NoError(t, err)
 			}
 		})
 	}
 	taking.Wait()
-	_, err := f.Take(t.Context(), volumes[0], "ana", false)
+	_, err := f.request(t.Context(), volumes[0], "ana")
 	require.NoError(t, err)
-	_, err = f.Take(t.Context(), volumes[0], "ana", false)
+	_, err = f.request(t.Context(), volumes[0], "ana")
 	require.Equal(t, fault.TooMany, fault.CodeOf(err))
-	_, err = f.Take(t.Context(), volumes[0], "ben", false)
+	_, err = f.request(t.Context(), volumes[0], "ben")
 	require.NoError(t, err)
 
 	f.warnings.Store(&[]msg.Text{msg.OfError(transfer.ErrNoRestic)})
-	_, err = f.Take(t.Context(), volumes[0], "ben", false)
+	_, err = f.request(t.Context(), volumes[0], "ben")
 	require.ErrorContains(t, err, "Snapshots are disabled, because restic is not installed on the Docker host")
 }
 
@@ -298,7 +298,7 @@ func TestOff_WithoutRestic(t *testing.T) {
 	require.Empty(t, f.Warnings())
 	_, v := f.app("data")
 	t.Setenv("PATH", t.TempDir())
-	_, err := f.Take(t.Context(), v, "", false)
+	_, err := f.request(t.Context(), v, "")
 	require.ErrorContains(t, err, "Snapshots are disabled, because restic is not installed on the manager")
 	require.Equal(t, []string{err.Error()}, msg.Strings(f.Warnings()))
 }
@@ -398,7 +398,7 @@ func TestDeletion_IsRecoverableUntilExpiryOrErasure(t *testing.T) {
 	})
 	taken := make(chan error)
 	go func() {
-		_, err := f.Take(t.Context(), v, "", false)
+		_, err := f.request(t.Context(), v, "")
 		taken <- err
 	}()
 	<-reading
@@ -527,7 +527,7 @@ func TestTake_HidesFileNamesOfPersonalVolumes(t *testing.T) {
 	for name, shown := range map[string]bool{"data": true, "work-" + f.Users["guest"]: false} {
 		v := f.Volume(name)
 		f.junkRepository(v)
-		_, err := f.Take(t.Context(), v, "", false)
+		_, err := f.request(t.Context(), v, "")
 		require.Error(t, err)
 		for _, text := range []string{err.Error(), f.record(v).Failure.Reason} {
 			require.Contains(t, text, "input/output error")

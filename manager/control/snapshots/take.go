@@ -15,6 +15,7 @@ import (
 	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/cluster/transfer"
+	"kiosc/manager/control/operation"
 )
 
 const (
@@ -25,10 +26,6 @@ const (
 	// cleanupTimeout limits the removal of a failed snapshot's files.
 	cleanupTimeout = 5 * time.Minute
 )
-
-func snapshotClaim(p purpose, r *state.SnapshotRepository, source state.SnapshotSource) claim {
-	return claim{purpose: p, repository: r.ID, node: source.Node, owner: cmp.Or(r.Owner, r.Volume.Project)}
-}
 
 // ensureRecord gives the volume a repository if it has none.
 func (l *leadership) ensureRecord(ctx context.Context, r *state.SnapshotRepository) error {
@@ -88,48 +85,57 @@ func (l *leadership) usageOf(r *state.SnapshotRepository) (u usage, err error) {
 	return u, err
 }
 
-// take takes and records a snapshot, or records why it has failed. The caller holds the claim.
-func (l *leadership) take(ctx context.Context, r state.SnapshotRepository, reason state.SnapshotReason,
-	pause bool) (state.Snapshot, error) {
+// take takes a snapshot and finishes its operation, or records why it has failed. The caller holds the claim.
+func (l *leadership) take(ctx context.Context, run *snapshotRun, r state.SnapshotRepository) error {
 	before, err := l.usageOf(&r)
 	if err != nil {
-		return state.Snapshot{}, err
+		return err
 	}
 	repo, err := l.open(&r)
 	if err != nil {
-		return state.Snapshot{}, err
+		return err
 	}
-	if before.record.Substitute && reason != state.SnapshotManual {
-		reason = state.SnapshotSafety // as the state records it, so that the receipt agrees
-	}
-	s := state.Snapshot{Volume: r.Volume, Repository: r.ID, Reason: reason, Node: before.source.Node,
+	s := state.Snapshot{Volume: r.Volume, Repository: r.ID, Reason: run.Input.Reason, Node: before.source.Node,
 		Epoch: before.source.Epoch}
+	if s.Reason == state.SnapshotSafety && !l.cfg.Operations.Recorded() {
+		s.Reason = state.SnapshotManual // feature level 6 has no such reason
+	}
+	if before.record.Substitute && s.Reason != state.SnapshotManual {
+		s.Reason = state.SnapshotSafety // as the state records it, so that the receipt agrees
+	}
 	server := newServer(repo, appendOnly)
-	if err := l.backUp(ctx, server, &s, before, before.inUse && (pause || before.pausing)); err != nil {
+	if err := l.backUp(ctx, run, server, &s, before); err != nil {
 		l.discard(server, &r)
-		return state.Snapshot{}, l.noteFailure(ctx, &r, before.source, userError(err))
+		return l.noteFailure(ctx, &r, before.source, userError(err))
 	}
 	after, _ := l.usageOf(&r) // the command repeats the checks
 	s.Consistent = s.Consistent || !before.inUse && !after.inUse && after.record.Stops == before.record.Stops
-	// The upload is complete, so a requester who leaves now does not waste it.
-	if _, err := l.cfg.Node.Propose(l.ctx, &state.SnapshotTaken{Snapshot: s, Stops: before.record.Stops}); err != nil {
+	if _, err := run.Finish(operation.Outcome[state.Snapshot]{
+		Result: s,
+		Effect: &state.SnapshotTaken{Snapshot: s, Stops: before.record.Stops},
+		Event:  takenEvent(run.Operation.Event, &s),
+	}); err != nil {
 		if fault.CodeOf(err) == fault.Conflict { // otherwise, the command may still be applied
 			l.discard(server, &r)
 		}
-		return state.Snapshot{}, err
+		return err
 	}
 	if err := errors.Join(repo.putReceipt(l.ctx, s), l.describe(l.ctx, repo), l.expire(l.ctx, repo)); err != nil {
 		l.cfg.Logger.Warn("garbage collection must complete a snapshot", "volume", r.Volume.Name, "error", err)
 	}
-	return s, nil
+	return nil
 }
 
 // backUp runs restic on the host, and completes s. A first pass keeps a pause short, because the second one reads only
 // the files that have changed since.
-func (l *leadership) backUp(ctx context.Context, server *server, s *state.Snapshot, u usage, pause bool) error {
+func (l *leadership) backUp(ctx context.Context, run *snapshotRun, server *server, s *state.Snapshot, u usage) error {
 	ctx, cancel := context.WithTimeout(ctx, jobTimeout)
 	defer cancel()
-	repo := server.repo
+	repo, pause := server.repo, u.inUse && (run.Input.Pause || u.pausing)
+	report := func(p transfer.Progress) {
+		run.Report(operation.Progress{Step: "Reading the files", Bytes: max(0, p.Done), TotalBytes: max(0, p.Total)})
+	}
+	report(transfer.Progress{})
 	if reachable, _ := l.cfg.Hosts.Reachable(s.Node); !reachable {
 		return msg.Error(msg.New("the Docker host %s cannot be reached", l.store.NodeName(s.Node)))
 	}
@@ -144,7 +150,7 @@ func (l *leadership) backUp(ctx context.Context, server *server, s *state.Snapsh
 	pass := func() (err error) {
 		var result transfer.SnapshotResult
 		job.Time = time.Now().UTC()
-		call := transfer.Call{Job: job, Result: &result,
+		call := transfer.Call{Job: job, Result: &result, Progress: report,
 			Private: u.record.Owner != "" || l.store.MayBePersonal(s.Volume)}
 		if err := server.run(ctx, l.cfg.Hosts, s.Node, call); err != nil {
 			return err
@@ -194,28 +200,4 @@ func (l *leadership) noteFailure(ctx context.Context, r *state.SnapshotRepositor
 		At:         time.Now().UTC(),
 	})
 	return cause
-}
-
-func (l *leadership) restore(ctx context.Context, r request, progress func(transfer.Progress)) error {
-	s := r.Snapshot
-	return userError(l.with(ctx, claim{purpose: forRestore, repository: s.Repository}, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, jobTimeout)
-		defer cancel()
-		_, _ = l.cfg.Content.Await(ctx) // open reports the error
-		repo, err := l.open(&state.SnapshotRepository{ID: s.Repository, Volume: s.Volume})
-		if err != nil {
-			return err
-		}
-		if exists, err := repo.has(ctx, repo.key(snapshotFiles, s.ID)); err != nil || !exists {
-			return cmp.Or[error](err, fault.New(fault.NotFound, "The snapshot no longer exists."))
-		}
-		// restic 0.14 reports no progress, so the compressed bytes stand in for it.
-		server := newServer(repo, readOnly)
-		server.sent = func(total int64) { progress(transfer.Progress{Done: min(total, s.Bytes), Total: s.Bytes}) }
-		return server.run(ctx, l.cfg.Hosts, r.Node, transfer.Call{
-			Job: transfer.RestoreSnapshot{Volume: r.Into, Password: repo.password, Snapshot: s.ID, Bytes: s.Bytes},
-			// A restore for another user, such as an administrator, shows its errors to them.
-			Private: l.store.MayBePersonal(s.Volume),
-		})
-	}))
 }

@@ -259,7 +259,7 @@ func (s *Service) Cancel(ctx context.Context, a auth.Actor, ref state.VolumeRef)
 	return err
 }
 
-// Snapshot takes a snapshot and waits for it.
+// Snapshot takes a snapshot and waits for it. The snapshot continues if ctx ends.
 func (s *Service) Snapshot(ctx context.Context, a auth.Actor, ref state.VolumeRef, pause bool) (Snapshot, error) {
 	v, err := s.find(a, ref, (*access).snapshot)
 	if err != nil {
@@ -271,19 +271,14 @@ func (s *Service) Snapshot(ctx context.Context, a auth.Actor, ref state.VolumeRe
 	var taken state.Snapshot
 	off := s.cfg.Snapshots.OffOn(v.Host.ID)
 	if off == nil {
-		taken, err = s.cfg.Snapshots.Take(ctx, v.VolumeRef, a.User.ID, pause)
+		e := event(a, &v, "volume_snapshot", "take a snapshot of the volume {volume}")
+		taken, err = s.cfg.Snapshots.Take(ctx, a, v.VolumeRef, pause, e)
 	}
 	if off != nil || fault.CodeOf(err) == fault.Conflict {
 		why := msg.OfError(cmp.Or(off, err))
 		return Snapshot{}, fault.New(fault.Conflict, msg.New("No snapshot was taken. %s", why))
 	}
-	if err != nil {
-		return Snapshot{}, hostError(v.Host.Name, err)
-	}
-	e := event(a, &v, "volume_snapshot",
-		msg.New("take the snapshot %s of the volume {volume}", taken.ID[:state.ShortSnapshotID]))
-	_, err = timeline.Propose[any](ctx, s.cfg.Timeline, &state.Recorded{Event: e})
-	return Snapshot{Snapshot: taken}, err
+	return Snapshot{Snapshot: taken}, hostError(v.Host.Name, err)
 }
 
 // checkReadable refuses a volume whose current files cannot be read.

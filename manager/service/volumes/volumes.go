@@ -30,7 +30,8 @@ type Snapshots interface {
 	Off() error
 	OffOn(node string) error
 	KeepDeleted() time.Duration
-	Take(ctx context.Context, v state.VolumeRef, user string, pause bool) (state.Snapshot, error)
+	// Take adds e to the timeline, with the outcome.
+	Take(ctx context.Context, a auth.Actor, v state.VolumeRef, pause bool, e state.Event) (state.Snapshot, error)
 	Restore(ctx context.Context, s state.Snapshot, node string, into transfer.Volume,
 		progress func(transfer.Progress)) error
 	Erase(ctx context.Context, v state.VolumeRef) error
@@ -107,7 +108,7 @@ func (noHosts) KeepDeleted() time.Duration                       { return 0 }
 func (noHosts) Erase(context.Context, state.VolumeRef) error     { return nil }
 func (noHosts) AwaitFinal(context.Context, state.VolumeRef)      {}
 
-func (noHosts) Take(context.Context, state.VolumeRef, string, bool) (state.Snapshot, error) {
+func (noHosts) Take(context.Context, auth.Actor, state.VolumeRef, bool, state.Event) (state.Snapshot, error) {
 	return state.Snapshot{}, errNoSnapshots
 }
 
