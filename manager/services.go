@@ -38,6 +38,7 @@ func (m *Manager) newServices() *service.Services {
 		Archive:     m.archive,
 		Hosts:       m.hub,
 		Transfers:   m.hub,
+		Reachable:   m.hub.Reachable,
 		Resolve:     dispatch.Standalone,
 		Snapshots:   m.snapshots,
 		Reads:       m.reads,

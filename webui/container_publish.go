@@ -1,7 +1,6 @@
 package webui
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -129,7 +128,7 @@ func (ui *UI) publish(v *request) error {
 	if err == nil {
 		return v.Redirect(publishedPage(&version))
 	}
-	status, fields, message, show := formError(v.Ctx, publishError(err))
+	status, fields, message, show := formError(v.Ctx, err)
 	if !show {
 		return err
 	}
@@ -142,13 +141,6 @@ func (ui *UI) publish(v *request) error {
 
 func publishedPage(version *versions.View) string {
 	return versionsPath + version.App + "?published=" + version.ID
-}
-
-func publishError(err error) error {
-	if errors.Is(err, context.Canceled) {
-		return fault.New(fault.Unavailable, "Nothing was published, because the site is restarting. Try again.")
-	}
-	return err
 }
 
 // publishEvent is the progress or the result of publishing, for frontend/src/publish.ts.
@@ -167,7 +159,7 @@ func (ui *UI) streamPublishing(to *stream, l locale.Language, a auth.Actor, app 
 	result := make(chan publishEvent, 1)
 	go func() {
 		version, err := ui.svc.Versions.Publish(to.done, a, app, in, func(p versions.Progress) { progress.Store(&p) })
-		if err = publishError(err); err == nil {
+		if err == nil {
 			result <- publishEvent{Location: publishedPage(&version)}
 			return
 		}

@@ -1,13 +1,12 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/gofiber/fiber/v2"
 
@@ -19,56 +18,34 @@ import (
 	"kiosc/manager/web/download"
 )
 
-// progressEvery is also how soon a client that has left is noticed.
-const progressEvery = 500 * time.Millisecond
-
-// publishWithProgress streams client.PublishEvent. A failure before the first step is an ordinary error response.
+// publishWithProgress streams client.PublishEvent. A request that is refused gets an ordinary error response. A
+// disconnect ends only the stream.
 func (a *API) publishWithProgress(c *fiber.Ctx, actor auth.Actor, app string, in versions.Input) error {
-	ctx, cancel := context.WithCancel(a.closing)
-	var (
-		latest    atomic.Pointer[versions.Progress]
-		published versions.View
-		failure   error
-		running   sync.WaitGroup
-	)
-	started, done := make(chan struct{}), make(chan struct{})
-	running.Go(func() {
-		defer close(done)
-		published, failure = a.service.Versions.Publish(ctx, actor, app, in, func(p versions.Progress) {
-			if latest.Swap(&p) == nil {
-				close(started)
-			}
-		})
-	})
-	select {
-	case <-started:
-	case <-done:
-		if failure != nil {
-			cancel()
-			return failure
-		}
+	publishing, err := a.service.Versions.StartPublish(a.closing, actor, app, in)
+	if err != nil {
+		return err
 	}
+	ctx, cancel := context.WithCancel(a.closing)
 	site := a.site(c)
 	out, pipe := io.Pipe()
-	running.Go(func() {
-		lines, tick := json.NewEncoder(pipe), time.NewTicker(progressEvery)
-		defer tick.Stop()
-		for {
-			if p := latest.Load(); p != nil {
-				_ = lines.Encode(client.PublishEvent{Step: p.Step.String(), Bytes: p.Bytes}) // fails only after cancel
-			}
-			select {
-			case <-tick.C:
-			case <-done:
-				pipe.CloseWithError(lines.Encode(a.lastEvent(site, &published, failure)))
-				return
-			}
+	var streaming sync.WaitGroup
+	streaming.Go(func() {
+		lines, step := json.NewEncoder(pipe), versions.FirstStep
+		send := func(p versions.Progress) {
+			step = cmp.Or(p.Step, step) // clients print each step
+			// Writing fails only after cancel.
+			_ = lines.Encode(client.PublishEvent{Operation: publishing.ID, Step: step.String(), Bytes: p.Bytes})
 		}
+		send(versions.Progress{})
+		published, err := publishing.Wait(ctx, send)
+		last := a.lastEvent(site, &published, err)
+		last.Operation = publishing.ID
+		pipe.CloseWithError(lines.Encode(last))
 	})
 	return download.Send(c, "publish.jsonl", "application/x-ndjson", stoppable{out, func() {
 		cancel()
 		out.Close()
-		running.Wait()
+		streaming.Wait()
 	}})
 }
 
@@ -83,7 +60,7 @@ func (a *API) lastEvent(site string, v *versions.View, err error) client.Publish
 	return client.PublishEvent{Error: generalText, Status: fiber.StatusInternalServerError}
 }
 
-// stoppable is a response body whose Close ends the work behind it.
+// stoppable is a response body whose Close ends the goroutine that writes it.
 type stoppable struct {
 	io.Reader
 	stop func()

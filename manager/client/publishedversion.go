@@ -86,10 +86,12 @@ type PublishInput struct {
 
 // PublishEvent reports progress. The last one has a version or an error.
 type PublishEvent struct {
-	Step    string            `json:"step,omitempty"`
-	Bytes   int64             `json:"bytes,omitempty"`
-	Version *PublishedVersion `json:"version,omitempty"`
-	Error   string            `json:"error,omitempty"`
+	// Operation is the ID with which publishing can be canceled or awaited. Earlier managers do not send it.
+	Operation string            `json:"operation,omitempty"`
+	Step      string            `json:"step,omitempty"`
+	Bytes     int64             `json:"bytes,omitempty"`
+	Version   *PublishedVersion `json:"version,omitempty"`
+	Error     string            `json:"error,omitempty"`
 	// Status is the HTTP status code that corresponds to Error.
 	Status int `json:"status,omitempty"`
 }
@@ -120,7 +122,8 @@ func (c *Client) PlanVersion(ctx context.Context, container string, in PublishIn
 		param("name", in.Name).param("revision", in.Revision))
 }
 
-// Publish freezes a revision as a version, which can take minutes. progress is optional.
+// Publish freezes a revision as a version, which can take minutes. It continues if ctx ends; cancel
+// PublishEvent.Operation to stop it. progress is optional.
 func (c *Client) Publish(ctx context.Context, container string, in PublishInput,
 	progress func(PublishEvent)) (v PublishedVersion, err error) {
 	in.Progress = true // its lines also keep the connection from timing out

@@ -98,6 +98,7 @@ type Config struct {
 	Resolve    archives.Resolver
 	Hosts      apps.Hosts
 	Transfers  transfer.Runner
+	Reachable  func(node string) (reachable, shuttingDown bool) // optional
 	Snapshots  volumes.Snapshots
 	Moved      func(state.Access)
 	Reads      timeline.Reads
@@ -269,12 +270,14 @@ func New(cfg Config) *Services {
 		Logger:    cfg.Logger,
 	})
 	s.Versions = versions.New(versions.Config{
-		Node:     cfg.Node,
-		Timeline: s.Timeline,
-		Sealer:   cfg.Sealer,
-		Volumes:  s.Volumes,
-		Archive:  cfg.Archive,
-		Bundles:  cfg.Bundles,
+		Node:       cfg.Node,
+		Timeline:   s.Timeline,
+		Sealer:     cfg.Sealer,
+		Volumes:    s.Volumes,
+		Operations: cfg.Operations,
+		Reachable:  cfg.Reachable,
+		Archive:    cfg.Archive,
+		Bundles:    cfg.Bundles,
 	})
 	s.Archives = archives.New(archives.Config{
 		Node:     cfg.Node,

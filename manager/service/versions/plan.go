@@ -40,10 +40,11 @@ type Plan struct {
 // Plan fails as Publish would, except for problems that only copying reveals.
 func (s *Service) Plan(a auth.Actor, app string, in Input) (Plan, error) {
 	in.Name = cmp.Or(in.Name, uuid.NewString())
-	return s.plan(a, app, in)
+	return s.plan(a, app, in, uuid.NewString())
 }
 
-func (s *Service) plan(a auth.Actor, app string, in Input) (p Plan, err error) {
+// plan prepares the version with an ID.
+func (s *Service) plan(a auth.Actor, app string, in Input, id string) (p Plan, err error) {
 	err = s.store.View(func(tx *state.Tx) error {
 		if p.App, err = apps.ContainerFor(tx, a, app, auth.PublishVersion); err != nil {
 			return err
@@ -62,7 +63,7 @@ func (s *Service) plan(a auth.Actor, app string, in Input) (p Plan, err error) {
 			return err
 		}
 		p.Revision = r.Number
-		if p.command, err = s.command(tx, a, &p.App, &r, in.Name); err != nil {
+		if p.command, err = s.command(tx, a, &p.App, &r, id, in.Name); err != nil {
 			return err
 		}
 		if err := p.command.Check(tx); err != nil {
@@ -130,9 +131,9 @@ func unpublishable(tx *state.Tx, app *state.Container, r *state.Revision) error 
 
 // command lacks only the bundles of the volumes.
 func (s *Service) command(tx *state.Tx, a auth.Actor, app *state.Container, r *state.Revision,
-	name string) (c state.VersionPublished, err error) {
+	id, name string) (c state.VersionPublished, err error) {
 	c = state.VersionPublished{
-		ID:           uuid.NewString(),
+		ID:           id,
 		Project:      app.Project,
 		Version:      state.Version{Of: app.ID, Name: name, Revision: r.Number, User: a.User.Name, At: timeline.Now()},
 		Spec:         r.Spec,

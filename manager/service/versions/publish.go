@@ -3,140 +3,174 @@ package versions
 import (
 	"context"
 	"errors"
-	"io"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
+	"kiosc/cluster/backoff"
 	"kiosc/cluster/fault"
 	"kiosc/cluster/msg"
-	"kiosc/cluster/spec"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
-	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/operation"
 	"kiosc/manager/service/timeline"
 )
 
 const (
-	// maxPublishing limits the versions that a manager freezes concurrently.
-	maxPublishing  = 8
-	publishTimeout = 6 * time.Hour
+	// FirstStep is the step with which publishing begins.
+	FirstStep msg.Text = "Checking the stored files"
+	// connectPatience is how long publishing waits for agents to connect, and recheckEvery how often it checks.
+	connectPatience = 20 * time.Second
+	recheckEvery    = 100 * time.Millisecond
 )
 
-// Progress is the current step of Publish, with the number of bytes that it has read.
-type Progress struct {
-	Step  msg.Text
-	Bytes int64
+// Progress is the current step of publishing, with the number of bytes that it has read.
+type Progress = operation.Progress
+
+// publishInput is stored, so it has no settings and no secrets. Each attempt plans again.
+type publishInput struct {
+	App, Name string
+	Revision  uint64
+	// User keeps a user from joining, and then canceling, the request of another.
+	User string `cbor:",omitempty"`
 }
 
-// Publish freezes a revision, which can take minutes, and then commits the version. If it fails or ctx ends, nothing
-// has changed. progress is optional and must not block. It is called often, but never concurrently.
-func (s *Service) Publish(ctx context.Context, a auth.Actor, app string, in Input,
-	progress func(Progress)) (View, error) {
-	p, err := s.plan(a, app, in)
+// publishRun has the version's ID as its result. That is also the operation's ID, so it is the same in each attempt.
+type publishRun = operation.Run[publishInput, string]
+
+func (s *Service) publishKind() operation.Kind[publishInput, string] {
+	return operation.Kind[publishInput, string]{
+		Name:       "publish",
+		Permission: auth.PublishVersion,
+		Timeout:    6 * time.Hour,
+		MaxActive:  8,
+		TooMany:    "Too many versions are being published. Try again in a few minutes.",
+		TooSlow: "Publishing took too long, so nothing was published. Reduce the size of the volumes, or ask an " +
+			"administrator to check the content store.",
+		Run: s.runPublish,
+	}
+}
+
+// Publishing is an operation that StartPublish has started or joined.
+type Publishing struct {
+	// ID is that of the operation, and of the version if it succeeds.
+	ID string
+
+	service *Service
+	actor   auth.Actor
+}
+
+// StartPublish starts to freeze a revision, which can take minutes, and returns without waiting. If the operation
+// fails or is canceled, nothing is published.
+func (s *Service) StartPublish(ctx context.Context, a auth.Actor, app string, in Input) (Publishing, error) {
+	p, err := s.plan(a, app, in, uuid.NewString())
+	if err != nil {
+		return Publishing{}, err
+	}
+	if s.cfg.Archive == nil || s.cfg.Bundles == nil {
+		return Publishing{}, fault.New(fault.Conflict, "Versions need a content store. Ask an administrator to set "+
+			"one up.")
+	}
+	e := p.event(a)
+	e.Extra = nil // only a success has a version
+	op, _, err := s.publishing.Start(ctx, operation.Request[publishInput]{
+		Input: publishInput{App: p.App.ID, Name: in.Name, Revision: p.Revision, User: a.User.ID},
+		Key:   "publish/" + p.App.ID + "/" + strings.ToLower(in.Name),
+		Subject: state.OperationSubject{Type: state.SubjectContainer, Project: p.App.Project, ID: p.App.ID,
+			Name: p.App.Spec.Title},
+		Title: msg.New("Publish version %s of %s", in.Name, p.App.Spec.Title),
+		Actor: a,
+		Event: &e,
+	})
+	if errors.Is(err, operation.ErrBusy) {
+		err = fault.Field("name", "A version with this name is already being published.")
+	}
+	if err != nil {
+		return Publishing{}, err
+	}
+	return Publishing{ID: op.ID, service: s, actor: a}, nil
+}
+
+// Wait returns the version. Publishing continues if ctx ends. progress is optional, and is called twice a second.
+func (p Publishing) Wait(ctx context.Context, progress func(Progress)) (View, error) {
+	id, err := p.service.publishing.Wait(ctx, p.ID, progress)
+	if errors.Is(err, state.ErrOperationCanceled) {
+		err = fault.New(fault.Conflict, "Publishing was canceled, so nothing was published.")
+	}
 	if err != nil {
 		return View{}, err
 	}
-	select {
-	case s.publishing <- struct{}{}:
-		defer func() { <-s.publishing }()
-	default:
-		return View{}, fault.New(fault.TooMany, "Too many versions are being published. Try again in a few minutes.")
+	return p.service.Get(p.actor, id)
+}
+
+// Publish is StartPublish followed by Wait.
+func (s *Service) Publish(ctx context.Context, a auth.Actor, app string, in Input,
+	progress func(Progress)) (View, error) {
+	p, err := s.StartPublish(ctx, a, app, in)
+	if err != nil {
+		return View{}, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, publishTimeout, errTooSlow)
-	defer cancel()
+	return p.Wait(ctx, progress)
+}
+
+func (p *Plan) event(a auth.Actor) state.Event {
 	c := &p.command
-	if err := s.freeze(ctx, a, c, progress); err != nil {
-		if errors.Is(context.Cause(ctx), errTooSlow) {
-			err = errTooSlow
-		} else if ctx.Err() != nil {
-			err = fault.New(fault.Unavailable, "Publishing was interrupted, so nothing was published. Try again.")
-		}
-		return View{}, err
-	}
-	if err := a.CheckIn(s.store, c.Project, auth.PublishVersion); err != nil { // minutes may have passed
-		return View{}, err
-	}
-	e := event(a, &View{ID: c.ID, Project: c.Project, App: p.App.ID, Title: p.App.Spec.Title}, "publish_version",
-		msg.New("publish revision %d of container {container} as version %s", p.Revision, in.Name))
-	c.Version.At = e.Time
-	if _, err := timeline.Act[state.Container](ctx, s.cfg.Timeline, c, e); err != nil {
-		return View{}, err
-	}
-	return s.Get(a, c.ID)
+	return event(a, &View{ID: c.ID, Project: c.Project, App: p.App.ID, Title: p.App.Spec.Title}, "publish_version",
+		msg.New("publish revision %d of container {container} as version %s", p.Revision, c.Version.Name))
 }
 
-var errTooSlow = fault.New(fault.Unavailable, "Publishing took too long, so nothing was published. Reduce the size of "+
-	"the volumes, or ask an administrator to check the content store.")
-
-// freeze puts the image and the volumes into the content store, and completes the command.
-func (s *Service) freeze(ctx context.Context, a auth.Actor, c *state.VersionPublished, progress func(Progress)) error {
-	if s.cfg.Archive == nil || s.cfg.Bundles == nil {
-		return fault.New(fault.Conflict, "Versions need a content store. Ask an administrator to set one up.")
+func (s *Service) runPublish(ctx context.Context, r *publishRun) (string, error) {
+	r.Report(Progress{Step: FirstStep})
+	if err := s.awaitHosts(ctx); err != nil {
+		return "", err
 	}
-	step := func(text msg.Text) counter {
-		now := Progress{Step: text}
-		count := func(bytes int64) {
-			if now.Bytes += bytes; progress != nil {
-				progress(now)
-			}
-		}
-		count(0)
-		return count
+	a, err := r.Actor()
+	if err != nil {
+		return "", err
 	}
-	step("Checking the stored files")
-	if err := s.checkStored(ctx, c.Project, c.Spec.Bundle, c.Dependencies); err != nil {
-		return err
+	p, err := s.plan(a, r.Input.App, Input{Name: r.Input.Name, Revision: r.Input.Revision}, r.Operation.ID)
+	if err != nil {
+		return "", err
 	}
-	if !spec.BuiltOnEachHost(c.Image.Name) {
-		count := step(msg.New("Archiving the image %s", c.Image.Name))
-		if err := s.cfg.Archive.Keep(ctx, c.Project, c.Image, count); err != nil {
-			return err
-		}
+	c := &p.command
+	if err := s.freeze(ctx, a, c, r.Report); err != nil {
+		return "", err
 	}
-	for i := range c.Version.Volumes {
-		v := &c.Version.Volumes[i]
-		count := step(msg.New("Copying the volume %s", v.Name))
-		b := state.Bundle{Project: c.Project, Kind: state.VolumeBundle, User: a.User.Name}
-		inUse, err := s.cfg.Volumes.Freeze(ctx, a, state.VolumeRef{Project: c.Project, Name: v.Name},
-			func(tar io.Reader) (err error) {
-				b, err = s.cfg.Bundles.PutStream(ctx, b, io.TeeReader(tar, count), bundlestore.MaxStream)
-				return err
-			})
-		if err != nil {
-			return err
-		}
-		v.Bundle, v.InUse, c.Bundles = b.ID, inUse, append(c.Bundles, b)
+	if a, err = r.Actor(); err != nil { // minutes may have passed
+		return "", err
 	}
-	return nil
+	if err := a.CheckIn(s.store, c.Project, auth.PublishVersion); err != nil {
+		return "", err
+	}
+	c.Version.At = timeline.Now()
+	_, err = r.Finish(operation.Outcome[string]{Result: c.ID, Effect: c, Event: new(p.event(a))})
+	return "", err
 }
 
-// checkStored refuses to publish code or dependencies that the content store has lost.
-func (s *Service) checkStored(ctx context.Context, project string, ids ...string) error {
-	for _, id := range ids {
-		if id == "" {
-			continue
-		}
-		var b state.Bundle
-		var ok bool
-		err := s.store.View(func(tx *state.Tx) (err error) {
-			b, ok, err = tx.Bundle(project, id)
+// awaitHosts gives agents time to connect to a new leader, so that a resumed operation does not fail. Any host may be
+// the one that has the image.
+func (s *Service) awaitHosts(ctx context.Context) error {
+	connecting := func(n state.Node) bool {
+		reachable, _ := s.cfg.Reachable(n.ID)
+		return n.Health == state.Ready && !n.NeverConnected() && !reachable
+	}
+	for began := time.Now(); s.cfg.Reachable != nil && time.Since(began) < connectPatience; {
+		var hosts []state.Node
+		if err := s.store.View(func(tx *state.Tx) (err error) {
+			hosts, err = tx.Agents()
 			return err
-		})
-		if ok {
-			ok, err = s.cfg.Bundles.Complete(ctx, &b)
+		}); err != nil {
+			return fmt.Errorf("listing the Docker hosts: %w", err)
 		}
-		if err != nil {
+		if !slices.ContainsFunc(hosts, connecting) {
+			break
+		}
+		if err := backoff.Sleep(ctx, recheckEvery); err != nil {
 			return err
-		} else if !ok {
-			return fault.New(fault.Conflict, "The app's files are no longer stored. Deploy the folder again.")
 		}
 	}
 	return nil
-}
-
-// counter is a writer that reports the size of each write.
-type counter func(bytes int64)
-
-func (c counter) Write(p []byte) (int, error) {
-	c(int64(len(p)))
-	return len(p), nil
 }

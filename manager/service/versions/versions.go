@@ -20,6 +20,7 @@ import (
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
+	"kiosc/manager/control/operation"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/volumes"
@@ -32,10 +33,13 @@ type Archive interface {
 
 // Config holds the dependencies of a Service.
 type Config struct {
-	Node     *consensus.Node
-	Timeline *timeline.Timeline
-	Sealer   auth.Sealer
-	Volumes  *volumes.Service
+	Node       *consensus.Node
+	Timeline   *timeline.Timeline
+	Sealer     auth.Sealer
+	Volumes    *volumes.Service
+	Operations *operation.Executor
+	// Reachable reports whether this manager can reach an agent. It is optional.
+	Reachable func(node string) (reachable, shuttingDown bool)
 	// Archive and Bundles are nil in tests without a content store.
 	Archive Archive
 	Bundles *bundlestore.Store
@@ -45,12 +49,14 @@ type Config struct {
 type Service struct {
 	cfg        Config
 	store      *state.Store
-	publishing chan struct{} // one taken for each Publish
+	publishing *operation.Handle[publishInput, string]
 }
 
-// New returns a Service.
+// New returns a Service, and registers its kind of operation.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, store: cfg.Node.Store(), publishing: make(chan struct{}, maxPublishing)}
+	s := &Service{cfg: cfg, store: cfg.Node.Store()}
+	s.publishing = operation.Register(cfg.Operations, s.publishKind())
+	return s
 }
 
 // Path is the permanent URL path of a version.

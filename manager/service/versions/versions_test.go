@@ -2,10 +2,10 @@ package versions_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,14 +37,25 @@ type site struct {
 	app   string
 	file  state.File
 	data  state.VolumeRef
+
+	unreachable atomic.Bool
 }
 
 func tarOf(text string) []byte { return bytes.Repeat([]byte(text), 2000) }
 
 func newSite(t *testing.T, change ...func(*spec.Spec)) *site {
+	return newSiteAt(t, state.KnownLevel, change...)
+}
+
+func newSiteAt(t *testing.T, level state.FeatureLevel, change ...func(*spec.Spec)) *site {
 	t.Parallel()
 	s := &site{hosts: new(managertest.VolumeHosts)}
-	s.Site = managertest.New(t, service.Config{Transfers: s.hosts, Site: service.Settings{ShareLinks: true}})
+	s.Site = managertest.New(t, service.Config{
+		Transfers: s.hosts,
+		Reachable: func(string) (bool, bool) { return !s.unreachable.Load(), false },
+		Site:      service.Settings{ShareLinks: true},
+	})
+	s.Level = level
 	s.hosts.Site, s.Service, s.apps = s.Site, s.Site.Service.Versions, s.Site.Service.Apps
 	s.Fill()
 	s.SetHealth(managertest.Host, state.Ready)
@@ -332,27 +343,34 @@ func TestPublish_ChangesNothingIfItFails(t *testing.T) {
 		_, err := s.publish(versions.Input{Name: name})
 		require.Equal(t, fault.Invalid, fault.CodeOf(err), name)
 	}
-	during := func(ctx context.Context, f func()) error {
-		_, err := s.Service.Publish(ctx, s.as("owner"), s.app, versions.Input{Name: "v2"}, func(p versions.Progress) {
-			if p.Bytes == 0 && strings.Contains(p.Step.String(), "volume data") {
-				f()
-			}
-		})
+	during := func(f func(versions.Publishing)) error {
+		began, resume := s.hosts.HoldExports()
+		defer resume()
+		p, err := s.StartPublish(t.Context(), s.as("owner"), s.app, versions.Input{Name: "v2"})
+		if err != nil {
+			return err
+		}
+		if f != nil {
+			<-began
+			f(p)
+		}
+		resume()
+		_, err = p.Wait(t.Context(), nil)
 		return err
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	require.ErrorContains(t, during(ctx, cancel), "interrupted")
+	require.ErrorContains(t, during(s.cancel), "canceled, so nothing was published")
 	require.Equal(t, before, s.stored())
-	require.ErrorContains(t, during(t.Context(), func() { s.putFile(s.file.ID, "") }), "replaced or deleted during")
+	require.ErrorContains(t, during(func(versions.Publishing) { s.putFile(s.file.ID, "") }),
+		"replaced or deleted during")
 	s.SetHealth(managertest.Host, state.Down)
-	require.ErrorContains(t, during(t.Context(), nil), "docker-1 is down")
+	require.ErrorContains(t, during(nil), "docker-1 is down")
 	s.SetHealth(managertest.Host, state.Ready)
 	s.hosts.BreakExports()
-	require.ErrorContains(t, during(t.Context(), func() {}), "the disk is unreadable")
+	require.ErrorContains(t, during(nil), "the disk is unreadable")
 
 	s.Edit(s.app, func(def *spec.Spec) { def.Repository = "from-a-registry" })
 	s.ReportImage(s.app, managertest.NewDigest)
-	require.ErrorContains(t, during(t.Context(), nil), "cannot be archived")
+	require.ErrorContains(t, during(nil), "cannot be archived")
 	require.Equal(t, before, s.stored())
 	list, err := s.List(s.as("guest"), s.app)
 	require.NoError(t, err)
