@@ -109,6 +109,18 @@ func (c *Container) indexDeployment(tx *Tx) error {
 	return tx.putRaw(bucketDeployments, []byte(c.ID), []byte{})
 }
 
+// DeployingContainers returns the containers whose deployment has a phase.
+func (tx *Tx) DeployingContainers() (list []Container, _ error) {
+	for id := range tx.all(bucketDeployments, nil) {
+		c, _, err := tx.Container(string(id))
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, c)
+	}
+	return list, nil
+}
+
 // ServingSecrets returns the secrets that a trial has not replaced yet.
 func (c *Container) ServingSecrets() map[string][]byte {
 	if previous := c.Deployment.serving(); previous != nil {

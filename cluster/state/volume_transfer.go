@@ -144,6 +144,15 @@ func (tx *Tx) ActiveTransfers() (list []VolumeTransfer, err error) {
 	return list, nil
 }
 
+// Transfers returns all transfers, including those that have ended, in no particular order.
+func (tx *Tx) Transfers() (list []VolumeTransfer, err error) {
+	err = each(tx, bucketTransfers, nil, func(_ []byte, t VolumeTransfer) bool {
+		list = append(list, t)
+		return true
+	})
+	return list, err
+}
+
 // LockingTransfer returns the transfer that keeps an instance from starting, or the zero value.
 func (tx *Tx) LockingTransfer(in *Instance) (VolumeTransfer, error) {
 	for _, v := range in.Spec.Volumes {

@@ -227,6 +227,10 @@ type VolumeTransferCanceled struct {
 	At time.Time
 }
 
+// ErrTransferReplacing refuses a cancellation in the phase TransferReplacing.
+var ErrTransferReplacing = fault.New(fault.Conflict, "The volume is being overwritten, so the transfer cannot be "+
+	"canceled.")
+
 func (c *VolumeTransferCanceled) apply(tx *Tx) (any, error) {
 	t, _, err := tx.VolumeTransfer(c.ID)
 	switch {
@@ -235,7 +239,7 @@ func (c *VolumeTransferCanceled) apply(tx *Tx) (any, error) {
 	case !t.Active():
 		return nil, fault.New(fault.Conflict, "The transfer has already finished.")
 	case t.Phase == TransferReplacing:
-		return nil, fault.New(fault.Conflict, "The volume is being overwritten, so the transfer cannot be canceled.")
+		return nil, ErrTransferReplacing
 	}
 	return nil, t.fail(tx, TransferCanceledText, c.At)
 }

@@ -82,6 +82,7 @@ func (a *API) Register(app *fiber.App) {
 	a.registerContainers(app)
 	a.registerTemplates(app)
 	a.registerVolumes(app)
+	a.registerOperations(app)
 	a.registerAdmin(app)
 	a.registerDescription(app)
 }

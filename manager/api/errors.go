@@ -73,7 +73,8 @@ func notFound(c *fiber.Ctx) error {
 
 // prefixes are the parts of the site where everything is JSON.
 var prefixes = []string{"/api/auth/", "/api/openapi", "/containers/api/", "/containertemplates/api/", "/files/api/",
-	"/account/api/", "/kioscadmin/api/", "/project/api/", "/timeline/api/", "/tokens/api/", "/volumes/api/"}
+	"/account/api/", "/kioscadmin/api/", "/project/api/", "/timeline/api/", "/tokens/api/", "/volumes/api/",
+	"/operations/api/"}
 
 // unread says why a request never reached a handler.
 var unread = map[int]string{

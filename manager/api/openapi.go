@@ -44,7 +44,7 @@ func (a *API) describe() []byte {
 var tags = []struct{ prefix, name string }{
 	{"/containers/api/quota/", "Quotas"}, {"/containers/api/registries/", "Logins for registries"},
 	{"/containers/api/data-mounts/", "Data mounts"}, {"/kioscadmin/api/data-mounts/", "Data mounts"},
-	{"/containers/", "Containers"}, {"/volumes/", "Volumes"},
+	{"/containers/", "Containers"}, {"/volumes/", "Volumes"}, {"/operations/", "Operations"},
 	{"/containertemplates/", "Container templates"}, {"/files/", "Small files"}, {"/project/api/roles/", "Members"},
 	{"/project/api/invites/", "Invites"}, {"/project/api/users/", "Users"}, {"/project/", "Projects and categories"},
 	{"/timeline/", "Timeline"}, {"/notices/", "Notices"}, {"/kioscadmin/api/notices/", "Notices"},

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
+	"kiosc/manager/managertest"
 	"kiosc/manager/service/files"
 )
 
@@ -58,6 +59,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	s := newSite(t)
 	doc := describedAPI(t, s)
 	c := s.Running("App")
+	chore := s.Chores().Start(actor(s, "owner").User, managertest.OnContainer(s.Project, c))
 	spec := s.Service.Apps.NewSpec()
 	spec.Title = "T"
 	template, err := s.Service.Templates.CreateTemplate(context.Background(), actor(s, "owner"), s.Project, spec)
@@ -96,6 +98,10 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{"GET", "/files/api/folder/list-create/{project}", s.Project, ""},
 		{"GET", "/files/api/file/list-create/{project}", s.Project, ""},
 		{"GET", "/timeline/api/list/{project}", s.Project, ""},
+		{"GET", "/operations/api/list", "", ""},
+		{"GET", "/operations/api/detail/{operation}", chore + "?wait=21", ""},
+		{"POST", "/operations/api/cancel/{operation}", chore, ""},
+		{"GET", "/operations/api/detail/{operation}", chore + "?wait=20", ""},
 	} {
 		at := row.described
 		if i := strings.Index(at, "{"); i >= 0 {

@@ -86,7 +86,7 @@ func newRoot() *cobra.Command {
 		SilenceErrors: true,
 	}
 	addCommands(root, userGroup, newLogin(), newLogout(), newDeploy(), newProject(), newMember(), newContainer(),
-		newTemplate(), newFile(), newLink(), newRegistry(), newImage(), newVolume(), newNotice())
+		newTemplate(), newFile(), newLink(), newRegistry(), newImage(), newVolume(), newOperation(), newNotice())
 	addCommands(root, adminGroup, newUser(), newToken(), newQuota(), newAudit(), newImageAllowList(), newDataMount(),
 		newSettings(), newAnnouncement(), newSync(), newRemoteSite(), newCluster(), newManagerSet(), newNode(),
 		newDocker(), newTask(), newStore(), newJoinToken())

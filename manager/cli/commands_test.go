@@ -96,7 +96,7 @@ var administration = []struct{ command, event string }{
 // of projects, or that need an upstream site, a directory, a shared store, a Docker host that answers, or a new cluster.
 var others = []string{"login", "logout",
 	"agent", "completion", "config", "demo", "dev", "help", "manager", "restore", "static", "version",
-	"cluster recover", "volume", "image", "store", "deploy",
+	"cluster recover", "volume", "image", "store", "deploy", "operation",
 	"project", "member", "file", "template", "link", "registry", "container", "sync run", "sync set", "docker prune",
 	"backup verify", "import", "debug", "notice ls", "notice read", "health", "user retire"}
 

@@ -53,6 +53,7 @@ var quietOutputs = map[string]quietOutput{
 	"member ls":                 {noun: "usernames", field: "user.username"},
 	"node ls":                   {noun: "UUIDs", field: "id"},
 	"notice ls":                 quietUUIDs,
+	"operation ls":              {noun: "IDs", field: "id"},
 	"project create":            quietUUIDs,
 	"project ls":                quietUUIDs,
 	"quota ls":                  {noun: "the UUIDs of projects", field: "project"},

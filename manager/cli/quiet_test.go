@@ -82,6 +82,7 @@ func TestQuiet_PrintsOnlyIdentifiers(t *testing.T) {
 		{"image-allow-list ls", "nginx"},
 		{"link create App Review", `http\S+`},
 		{"link ls App", uuid},
+		{"operation ls --all", uuid},
 		{"quota ls", project},
 		{"remote-site add clinic https://clinic.example.org", `\S+`},
 		{"remote-site ls", uuid},

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"kiosc/cluster/human"
 	"kiosc/manager/client"
 )
 
@@ -93,16 +92,10 @@ func (c *connection) awaitRecoveryPoint(ctx context.Context, ref volumeRef, stde
 }
 
 func transferProgress(t client.VolumeTransfer) string {
-	text := t.Step
-	switch {
-	case t.Outcome != client.OutcomePending:
-	case t.Total > 0:
-		text += fmt.Sprintf(" %s of %s (%d%%)", human.Bytes(t.Done), human.Bytes(t.Total),
-			min(100, int(100*float64(t.Done)/float64(t.Total))))
-	case t.Done > 0:
-		text += " " + human.Bytes(t.Done)
+	if t.Outcome == client.OutcomePending {
+		return progressText(t.Step, t.Done, t.Total)
 	}
-	return strings.TrimSpace(text + " " + t.Error)
+	return strings.TrimSpace(t.Step + " " + t.Error)
 }
 
 func newVolumeMove() *cobra.Command {

@@ -21,8 +21,9 @@ const defaultWait = 5 * time.Minute
 // waiting is how long a command waits for its action; 0 for not at all.
 type waiting struct{ time.Duration }
 
-func (w *waiting) add(cmd *cobra.Command) {
-	limit := duration(&w.Duration, 0)
+// waitLimit is a flag for a duration that is not negative.
+func waitLimit(to *time.Duration, byDefault time.Duration) *notationFlag[time.Duration] {
+	limit := duration(to, byDefault)
 	limit.parse = func(text string) (time.Duration, error) {
 		d, err := notation.Duration(text, 0)
 		if d < 0 { // the command would succeed without waiting
@@ -30,7 +31,12 @@ func (w *waiting) add(cmd *cobra.Command) {
 		}
 		return d, err
 	}
-	cmd.Flags().Var(limit, "wait", "wait for the result, for up to 5 minutes or a duration such as --wait=2m")
+	return limit
+}
+
+func (w *waiting) add(cmd *cobra.Command) {
+	cmd.Flags().Var(waitLimit(&w.Duration, 0), "wait",
+		"wait for the result, for up to 5 minutes or a duration such as --wait=2m")
 	cmd.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
 }
 

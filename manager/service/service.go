@@ -32,6 +32,7 @@ import (
 	"kiosc/manager/service/images"
 	"kiosc/manager/service/importer"
 	"kiosc/manager/service/notices"
+	"kiosc/manager/service/operations"
 	"kiosc/manager/service/people"
 	"kiosc/manager/service/projects"
 	"kiosc/manager/service/search"
@@ -65,6 +66,8 @@ type Services struct {
 	Volumes   *volumes.Service
 	Versions  *versions.Service
 	Archives  *archives.Service
+
+	Operations *operations.Service
 }
 
 // Config is what the services work with. Tests leave out what they don't ask for.
@@ -291,6 +294,12 @@ func New(cfg Config) *Services {
 		Address:  cfg.Address,
 		Binary:   cmp.Or(cfg.Binary, "/proc/self/exe"),
 		Logger:   cfg.Logger,
+	})
+	s.Operations = operations.New(operations.Config{
+		Store:    cfg.Node.Store(),
+		Health:   cfg.Health,
+		Executor: cfg.Operations,
+		Volumes:  s.Volumes,
 	})
 	s.Sharing = sharing.New(sharing.Config{
 		Node:           cfg.Node,

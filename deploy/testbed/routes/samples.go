@@ -227,6 +227,11 @@ var samples = []Sample{
 	{routes: `POST .*/(volumes/api|users)/erase/`, Level: 6},
 	{routes: `/volumes/api/erase/`, fields: "erase=true"},
 
+	// Operations
+	{routes: `/operations/.*\{operation`, Level: 6, FollowUp: true, Unreleased: true},
+	{routes: `/operations/api/list`, fields: "?kind=transfer"},
+	{routes: `/operations/api/detail/`, fields: "?wait=0"},
+
 	// Notifications
 	{routes: `POST /notices/read`, fields: "notice={notice}"},
 	{routes: `/notices/api/read`, fields: "notices={notice}"},

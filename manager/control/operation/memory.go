@@ -22,16 +22,18 @@ type memory struct {
 	mu       sync.Mutex
 	all      map[string]state.Operation
 	owned    map[string]bool // run by the goroutine that called RunHere
+	reported map[string]bool // owned, and possibly shown to someone
 	finished []string        // oldest first
 	change   chan struct{}   // closed and replaced after each change
 }
 
 func newMemory(node *consensus.Node) *memory {
 	return &memory{
-		node:   node,
-		all:    make(map[string]state.Operation),
-		owned:  make(map[string]bool),
-		change: make(chan struct{}),
+		node:     node,
+		all:      make(map[string]state.Operation),
+		owned:    make(map[string]bool),
+		reported: make(map[string]bool),
+		change:   make(chan struct{}),
 	}
 }
 
@@ -57,10 +59,19 @@ func (m *memory) get(id string) (state.Operation, bool) {
 	return op, ok && !op.Expired(time.Now())
 }
 
-func (m *memory) list() []state.Operation {
+// report returns one operation, or all if only is empty. Their outcomes are remembered, because the caller may wait.
+func (m *memory) report(only string) (list []state.Operation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.Collect(maps.Values(m.all))
+	for id, op := range m.all {
+		if only != "" && id != only {
+			continue
+		}
+		if list = append(list, op); m.owned[id] {
+			m.reported[id] = true
+		}
+	}
+	return list
 }
 
 // unowned returns the active operations that the executor must run.
@@ -79,17 +90,18 @@ func (m *memory) addOwned(op state.Operation) {
 	m.put(op)
 }
 
-// remove forgets an owned operation, unless it is a failure or a cancellation, which someone may want to look up.
+// remove forgets an owned operation, unless someone may want to look it up: it did not succeed, or was reported.
 func (m *memory) remove(id string) state.Operation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	op := m.all[id]
-	delete(m.owned, id)
-	if op.Err() != nil {
+	if op.Err() != nil || m.reported[id] && !op.Active() {
 		m.remember(id)
 	} else {
 		delete(m.all, id)
 	}
+	delete(m.owned, id)
+	delete(m.reported, id)
 	return op
 }
 
@@ -123,6 +135,7 @@ func (m *memory) request(ctx context.Context, c *state.OperationRequested) (stat
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.owned, op.ID)
+	delete(m.reported, op.ID)
 	op = m.all[op.ID]
 	if m.put(op); err != nil {
 		delete(m.all, op.ID)

@@ -313,6 +313,27 @@ func TestRunHere_IsListedAndCancelableWithoutAWrite(t *testing.T) {
 	require.Equal(t, index, f.Applied())
 }
 
+func TestRunHere_KeepsASuccessOnlyIfItWasReported(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, state.Level7)
+	h := operation.Register(f.Operations, kind{Name: "looking", Run: func(_ context.Context, r *run) (string, error) {
+		if r.Input == "unseen" {
+			return "", nil
+		}
+		_, err := f.Operations.Known(false)
+		return r.Operation.ID, err
+	}})
+	_, err := h.RunHere(t.Context(), request{Input: "unseen"})
+	require.NoError(t, err)
+	seen, err := h.RunHere(t.Context(), request{Input: "seen"})
+	require.NoError(t, err)
+	list, err := f.Operations.List(t.Context(), true)
+	require.NoError(t, err)
+	require.Len(t, list, 1)
+	require.Equal(t, seen, list[0].ID)
+	require.Equal(t, state.OperationSucceeded, list[0].Outcome)
+}
+
 func TestRecords_ExpireAndAreLimited(t *testing.T) {
 	t.Parallel()
 	n := managertest.NewNode(t)

@@ -62,10 +62,8 @@ func (e *Executor) Serve(body []byte) ([]byte, error) {
 
 func (e *Executor) report(only string) report {
 	r := make(report)
-	for _, op := range e.memory.list() {
-		if only == "" || op.ID == only {
-			r[op.ID] = r.statusOf(op, true)
-		}
+	for _, op := range e.memory.report(only) {
+		r[op.ID] = r.statusOf(op, true)
 	}
 	e.mu.Lock()
 	running := maps.Clone(e.executions)

@@ -69,22 +69,27 @@ func (e *Executor) ListAtLeader(ctx context.Context) ([]Status, error) {
 }
 
 func (e *Executor) list(ctx context.Context, live report, all bool) ([]Status, error) {
+	list, err := e.merge(live, all)
+	if err == nil && slices.ContainsFunc(list, func(s Status) bool { return s.Active() && !live.has(s.ID) }) {
+		e.catchUp(ctx)
+		return e.merge(live, all)
+	}
+	return list, err
+}
+
+// Known is List without a call to another manager, and so without their progress and the operations in their memory.
+func (e *Executor) Known(all bool) ([]Status, error) { return e.merge(e.report(""), all) }
+
+func (e *Executor) merge(live report, all bool) ([]Status, error) {
 	read := (*state.Tx).ActiveOperations
 	if all {
 		read = (*state.Tx).Operations
 	}
 	var records []state.Operation
-	load := func(tx *state.Tx) (err error) {
+	if err := e.store.View(func(tx *state.Tx) (err error) {
 		records, err = read(tx)
 		return err
-	}
-	notRunning := func(op state.Operation) bool { return op.Active() && !live.has(op.ID) }
-	err := e.store.View(load)
-	if err == nil && slices.ContainsFunc(records, notRunning) {
-		e.catchUp(ctx)
-		err = e.store.View(load)
-	}
-	if err != nil {
+	}); err != nil {
 		return nil, fmt.Errorf("listing the operations: %w", err)
 	}
 	var list []Status

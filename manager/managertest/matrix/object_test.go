@@ -62,6 +62,7 @@ func init() {
 		"volume":         func(c *cell) string { return c.volume(title()) },
 		"own volume":     func(c *cell) string { return c.volume(title() + "-" + c.users[c.who.name].ID) },
 		"foreign volume": func(c *cell) string { return c.volume(title() + "-" + c.id("stranger")) },
+		"chore":          (*cell).chore,
 		"copy host":      func(*cell) string { return copyHost },
 		"manager": func(c *cell) string {
 			n := state.Node{ID: uuid.NewString(), Name: title(), Role: state.ManagerNode}

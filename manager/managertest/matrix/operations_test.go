@@ -80,7 +80,7 @@ func all() (list []operation) {
 		memberOperations, imageOperations, bundleOperations, versionOperations,
 		fileOperations, timelineOperations, siteOperations, clusterOperations, remoteOperations,
 		noticeOperations, networkPageOperations, egressOperations,
-		accountOperations, volumeOperations, archiveOperations} {
+		accountOperations, volumeOperations, archiveOperations, choreOperations} {
 		list = append(list, some...)
 	}
 	return list

@@ -67,6 +67,7 @@ type world struct {
 	session map[string]who
 	token   map[string]who
 	places  []*scope
+	chores  *managertest.Chores
 	hosts   sync.WaitGroup // goroutines that act for a Docker host
 	ctx     context.Context
 }
@@ -85,7 +86,7 @@ func newWorld(t *testing.T) *world {
 		Rotations:   noRotations{},
 	})
 	w := &world{Site: site, manual: readManual(t), users: make(map[string]state.User),
-		session: make(map[string]who), token: make(map[string]who), ctx: t.Context()}
+		session: make(map[string]who), token: make(map[string]who), chores: site.Chores(), ctx: t.Context()}
 	t.Cleanup(w.hosts.Wait)
 	quiet := slog.New(slog.DiscardHandler)
 	rest := api.New(w.Service, api.Options{Logger: quiet, SessionCookie: webui.SessionCookie})

@@ -246,9 +246,17 @@ func (s *Service) checkOwnerKept(v *Volume) error {
 
 // Cancel ends a volume's transfer, unless it has begun to overwrite the files.
 func (s *Service) Cancel(ctx context.Context, a auth.Actor, ref state.VolumeRef) error {
+	return s.CancelTransfer(ctx, a, ref, "")
+}
+
+// CancelTransfer is Cancel, but leaves a transfer with another ID running. id is optional.
+func (s *Service) CancelTransfer(ctx context.Context, a auth.Actor, ref state.VolumeRef, id string) error {
 	v, err := s.find(a, ref, (*access).cancel)
 	if err != nil {
 		return err
+	}
+	if id != "" && (v.Transfer == nil || v.Transfer.ID != id) {
+		return state.ErrOperationFinished
 	}
 	if !v.Transfer.Pending() {
 		return fault.New(fault.Conflict, "The volume has no transfer in progress.")

@@ -99,32 +99,37 @@ type reader struct {
 
 func (s *Service) read(a auth.Actor, f func(*reader) error) error {
 	return s.store.View(func(tx *state.Tx) error {
-		r := &reader{
-			Service: s,
-			tx:      tx,
-			actor:   a,
-			volumes: tx.Volumes(),
-			nodes:   make(map[string]state.Node),
-			access:  make(map[string]*access),
-			mounted: make(map[string]map[string]bool),
-			held:    make(map[state.VolumeRef][]state.VolumeDeletion),
-		}
-		agents, err := tx.Agents()
+		r, err := s.newReader(tx, a)
 		if err != nil {
 			return err
-		}
-		for _, n := range agents {
-			r.nodes[n.ID] = n
-		}
-		held, err := tx.HeldVolumeDeletions()
-		if err != nil {
-			return err
-		}
-		for _, d := range held {
-			r.held[d.Volume] = append(r.held[d.Volume], d)
 		}
 		return f(r)
 	})
+}
+
+func (s *Service) newReader(tx *state.Tx, a auth.Actor) (*reader, error) {
+	r := &reader{
+		Service: s,
+		tx:      tx,
+		actor:   a,
+		volumes: tx.Volumes(),
+		nodes:   make(map[string]state.Node),
+		access:  make(map[string]*access),
+		mounted: make(map[string]map[string]bool),
+		held:    make(map[state.VolumeRef][]state.VolumeDeletion),
+	}
+	agents, err := tx.Agents()
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range agents {
+		r.nodes[n.ID] = n
+	}
+	held, err := tx.HeldVolumeDeletions()
+	for _, d := range held {
+		r.held[d.Volume] = append(r.held[d.Volume], d)
+	}
+	return r, err
 }
 
 func (r *reader) accessTo(project string) (in *access, err error) {
