@@ -13,7 +13,7 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
 	"kiosc/manager/node/backup"
-	"kiosc/manager/service/archives"
+	"kiosc/manager/service/versions"
 )
 
 // An export reads all that a version has: settings, image, code, dependencies, volumes and small files.
@@ -22,11 +22,11 @@ func TestRestore_KeepsAVersionWhole(t *testing.T) {
 	n := bootstrapped(t)
 	n.awaitStore("")
 	archive := archivetest.Archive(t)
-	v, err := n.m.Service().Archives.Import(t.Context(), auth.Operator(), n.demo(), archives.Input{},
+	v, err := n.m.Service().Versions.Import(t.Context(), auth.Operator(), n.demo(), versions.ImportInput{},
 		bytes.NewReader(archive))
 	require.NoError(t, err)
 	export := func(n *node) []byte {
-		e, err := n.m.Service().Archives.Export(t.Context(), auth.Operator(), v.ID)
+		e, err := n.m.Service().Versions.Export(t.Context(), auth.Operator(), v.ID)
 		require.NoError(t, err)
 		defer e.Close()
 		content, err := io.ReadAll(e)

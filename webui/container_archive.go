@@ -12,7 +12,7 @@ import (
 	"kiosc/cluster/versionarchive"
 	"kiosc/manager/auth"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/archives"
+	"kiosc/manager/service/versions"
 	"kiosc/manager/web/download"
 	"kiosc/manager/web/incoming"
 )
@@ -48,7 +48,7 @@ func (ui *UI) exportVersion(v *request) error {
 	if v.Method() != fiber.MethodPost {
 		return render(v.Ctx, fiber.StatusOK, p)
 	}
-	archive, err := ui.svc.Archives.Export(ui.done, v.Actor, view.ID)
+	archive, err := ui.svc.Versions.Export(ui.done, v.Actor, view.ID)
 	if err != nil {
 		return p.refused(v.Ctx, err)
 	}
@@ -60,7 +60,7 @@ func (ui *UI) importVersionForm(v *request, app string) (project string, p formP
 	if err != nil {
 		return "", p, err
 	}
-	if err := ui.svc.Archives.MayImport(v.Actor, about.ID); err != nil {
+	if err := ui.svc.Versions.MayImport(v.Actor, about.ID); err != nil {
 		return "", p, err
 	}
 	containers, err := ui.svc.Apps.Containers(v.Actor, about.ID)
@@ -110,16 +110,16 @@ func (ui *UI) importVersion(v *request) error {
 	if err != nil {
 		return err
 	}
-	var done archives.Imported
+	var done versions.Imported
 	var entered map[string]string
 	all, err := incoming.Form(v.Ctx, func(fields map[string]string, f incoming.File) (err error) {
 		if err = v.checkToken(fields); err != nil || done.ID != "" {
 			return err
 		}
 		entered = fields
-		in := archives.Input{App: fields["app"], Name: fields["name"], Secrets: fields["secrets"],
+		in := versions.ImportInput{App: fields["app"], Name: fields["name"], Secrets: fields["secrets"],
 			SkipDataMounts: fields["skip_data_mounts"] != ""}
-		if done, err = ui.svc.Archives.Import(ui.done, v.Actor, project, in, f); err != nil {
+		if done, err = ui.svc.Versions.Import(ui.done, v.Actor, project, in, f); err != nil {
 			_, _ = io.CopyN(io.Discard, f, maxDiscarded)
 		}
 		return err

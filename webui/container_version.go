@@ -186,7 +186,7 @@ func (ui *UI) projectVersions(v *request) error {
 	if p.versionList, err = ui.versionList(v, all); err != nil {
 		return err
 	}
-	p.InProject, p.CanImport = true, ui.svc.Archives.MayImport(v.Actor, about.ID) == nil
+	p.InProject, p.CanImport = true, ui.svc.Versions.MayImport(v.Actor, about.ID) == nil
 	return render(v.Ctx, fiber.StatusOK, p)
 }
 

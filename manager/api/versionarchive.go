@@ -9,7 +9,7 @@ import (
 	"kiosc/cluster/versionarchive"
 	"kiosc/manager/auth"
 	"kiosc/manager/client"
-	"kiosc/manager/service/archives"
+	"kiosc/manager/service/versions"
 	"kiosc/manager/web/download"
 	"kiosc/manager/web/incoming"
 )
@@ -35,7 +35,7 @@ func (a *API) registerVersionArchives(api fiber.Router) {
 }
 
 func (a *API) exportVersion(c *fiber.Ctx, actor auth.Actor) error {
-	archive, err := a.service.Archives.Export(a.closing, actor, id(c, "version"))
+	archive, err := a.service.Versions.Export(a.closing, actor, id(c, "version"))
 	if err != nil {
 		return err
 	}
@@ -43,8 +43,8 @@ func (a *API) exportVersion(c *fiber.Ctx, actor auth.Actor) error {
 }
 
 func (a *API) importVersion(c *fiber.Ctx, actor auth.Actor) error {
-	var done *archives.Imported
-	err := a.service.Archives.MayImport(actor, id(c, "project"))
+	var done *versions.Imported
+	err := a.service.Versions.MayImport(actor, id(c, "project"))
 	if err == nil && incoming.IsForm(c) {
 		_, err = incoming.Form(c, func(fields map[string]string, f incoming.File) error {
 			if done != nil {
@@ -58,7 +58,8 @@ func (a *API) importVersion(c *fiber.Ctx, actor auth.Actor) error {
 			if err := in.err(); err != nil {
 				return err
 			}
-			v, err := a.service.Archives.Import(c.UserContext(), actor, id(c, "project"), archives.Input(options), f)
+			v, err := a.service.Versions.Import(c.UserContext(), actor, id(c, "project"),
+				versions.ImportInput(options), f)
 			if err == nil {
 				done = &v
 			}

@@ -67,7 +67,7 @@ func New(t *testing.T, cfg service.Config) *Site {
 	cfg.Bundles = s.Bundles
 	cfg.Resolve = dispatch.Standalone
 	cfg.Binary = "/dev/null" // the test's own is large
-	cfg.Archive = imagearchive.New(imagearchive.Config{Node: n.Node, Store: s.ContentStore, Logger: cfg.Logger,
+	cfg.ImageArchive = imagearchive.New(imagearchive.Config{Node: n.Node, Store: s.ContentStore, Logger: cfg.Logger,
 		Hosts: cmp.Or[transfer.Runner](cfg.Transfers, noJobs{})})
 	s.Service = service.New(cfg)
 	s.StopOperations = n.RunOperations()

@@ -24,7 +24,6 @@ import (
 	"kiosc/manager/external/oidc"
 	"kiosc/manager/node/health"
 	"kiosc/manager/service/apps"
-	"kiosc/manager/service/archives"
 	"kiosc/manager/service/bundles"
 	"kiosc/manager/service/data"
 	"kiosc/manager/service/deploy"
@@ -65,7 +64,6 @@ type Services struct {
 	Notices   *notices.Service
 	Volumes   *volumes.Service
 	Versions  *versions.Service
-	Archives  *archives.Service
 
 	Operations *operations.Service
 }
@@ -85,26 +83,26 @@ type Config struct {
 	OpenID      *oidc.Client // nil for none
 	OpenIDRules people.GroupRules
 
-	Operations *operation.Executor
-	Cluster    site.Cluster
-	Tasks      site.Tasks
-	Resources  site.Resources
-	Rotations  site.Rotations
-	Backups    site.Backups
-	Content    site.ContentStore
-	Progress   apps.Progress
-	Usage      apps.Usage
-	Images     images.Checker
-	ImageStore func(context.Context) (blob.Store, error)
-	Bundles    *bundlestore.Store
-	Archive    versions.Archive
-	Resolve    archives.Resolver
-	Hosts      apps.Hosts
-	Transfers  transfer.Runner
-	Reachable  func(node string) (reachable, shuttingDown bool) // optional
-	Snapshots  volumes.Snapshots
-	Moved      func(state.Access)
-	Reads      timeline.Reads
+	Operations   *operation.Executor
+	Cluster      site.Cluster
+	Tasks        site.Tasks
+	Resources    site.Resources
+	Rotations    site.Rotations
+	Backups      site.Backups
+	Content      site.ContentStore
+	Progress     apps.Progress
+	Usage        apps.Usage
+	Images       images.Checker
+	ImageStore   func(context.Context) (blob.Store, error)
+	Bundles      *bundlestore.Store
+	ImageArchive versions.ImageArchive
+	Resolve      versions.Resolver
+	Hosts        apps.Hosts
+	Transfers    transfer.Runner
+	Reachable    func(node string) (reachable, shuttingDown bool) // optional
+	Snapshots    volumes.Snapshots
+	Moved        func(state.Access)
+	Reads        timeline.Reads
 	// Screenshot is that of apps.Config.
 	Screenshot func(ctx context.Context, of apps.ScreenshotTarget) ([]byte, error)
 
@@ -273,27 +271,21 @@ func New(cfg Config) *Services {
 		Logger:    cfg.Logger,
 	})
 	s.Versions = versions.New(versions.Config{
-		Node:       cfg.Node,
-		Timeline:   s.Timeline,
-		Sealer:     cfg.Sealer,
-		Volumes:    s.Volumes,
-		Operations: cfg.Operations,
-		Reachable:  cfg.Reachable,
-		Archive:    cfg.Archive,
-		Bundles:    cfg.Bundles,
-	})
-	s.Archives = archives.New(archives.Config{
-		Node:     cfg.Node,
-		Timeline: s.Timeline,
-		Apps:     s.Apps,
-		Files:    s.Files,
-		Versions: s.Versions,
-		Bundles:  cfg.Bundles,
-		Resolve:  cfg.Resolve,
-		FileHost: set.Files.Host(),
-		Address:  cfg.Address,
-		Binary:   cmp.Or(cfg.Binary, "/proc/self/exe"),
-		Logger:   cfg.Logger,
+		Node:         cfg.Node,
+		Timeline:     s.Timeline,
+		Sealer:       cfg.Sealer,
+		Volumes:      s.Volumes,
+		Operations:   cfg.Operations,
+		Reachable:    cfg.Reachable,
+		ImageArchive: cfg.ImageArchive,
+		Bundles:      cfg.Bundles,
+		Apps:         s.Apps,
+		Files:        s.Files,
+		Resolve:      cfg.Resolve,
+		FileHost:     set.Files.Host(),
+		Address:      cfg.Address,
+		Binary:       cmp.Or(cfg.Binary, "/proc/self/exe"),
+		Logger:       cfg.Logger,
 	})
 	s.Operations = operations.New(operations.Config{
 		Store:    cfg.Node.Store(),

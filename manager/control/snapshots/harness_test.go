@@ -240,7 +240,8 @@ func (f *fixture) take(v state.VolumeRef) state.Snapshot {
 // request takes a snapshot for a user ID, which is empty for an operator.
 func (f *fixture) request(ctx context.Context, v state.VolumeRef, user string) (state.Snapshot, error) {
 	a := auth.Actor{User: state.User{ID: user, Name: user}}
-	e := timeline.NewEvent(a, timeline.AppVolumes, v.Project, "volume_snapshot", "take a snapshot of the volume {volume}")
+	e := timeline.NewEvent(a, timeline.AppVolumes, v.Project, "volume_snapshot",
+		"take a snapshot of the volume {volume}")
 	return f.Take(ctx, a, v, false, e)
 }
 

@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"kiosc/manager/auth"
-	"kiosc/manager/service/archives"
+	"kiosc/manager/service/versions"
 )
 
 // versionArchive is what withFile sends with the field app. If it is missing, the imports fail.
@@ -17,7 +17,7 @@ var archiveOperations = []operation{
 		right: auth.ExportVersion,
 		sees:  auth.ViewContainer,
 		call: func(c *cell, a auth.Actor) error {
-			archive, err := c.Service.Archives.Export(c.ctx, a, c.id("version"))
+			archive, err := c.Service.Versions.Export(c.ctx, a, c.id("version"))
 			if err == nil {
 				archive.Close()
 			}
@@ -30,7 +30,7 @@ var archiveOperations = []operation{
 		name:  "import a version",
 		right: auth.PublishVersion,
 		call: func(c *cell, a auth.Actor) error {
-			_, err := c.Service.Archives.Import(c.ctx, a, c.place.id, archives.Input{App: c.id("publishable")},
+			_, err := c.Service.Versions.Import(c.ctx, a, c.place.id, versions.ImportInput{App: c.id("publishable")},
 				bytes.NewReader(versionArchive))
 			return err
 		},

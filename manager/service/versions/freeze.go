@@ -28,7 +28,7 @@ func (s *Service) freeze(ctx context.Context, a auth.Actor, c *state.VersionPubl
 	}
 	if !spec.BuiltOnEachHost(c.Image.Name) {
 		count := step(msg.New("Archiving the image %s", c.Image.Name))
-		if err := s.cfg.Archive.Keep(ctx, c.Project, c.Image, count); err != nil {
+		if err := s.cfg.ImageArchive.Keep(ctx, c.Project, c.Image, count); err != nil {
 			return err
 		}
 	}

@@ -70,7 +70,7 @@ func (s *Service) StartPublish(ctx context.Context, a auth.Actor, app string, in
 	if err != nil {
 		return Publishing{}, err
 	}
-	if s.cfg.Archive == nil || s.cfg.Bundles == nil {
+	if s.cfg.ImageArchive == nil || s.cfg.Bundles == nil {
 		return Publishing{}, fault.New(fault.Conflict, "Versions need a content store. Ask an administrator to set "+
 			"one up.")
 	}

@@ -1,33 +1,40 @@
-// Package versions implements the use cases for published versions: planning, publishing, listing and withdrawing. A
-// version is a frozen container, so package apps opens, starts and stops it.
+// Package versions implements the use cases for published versions: planning, publishing, listing, withdrawing, and
+// exporting and importing version archives. A version is a frozen container, so package apps opens, starts and
+// stops it.
 //
 // Invariants:
 //   - A version is committed in one command, after all its content is in the content store.
 //   - The files of personal volumes never become part of a version.
 //   - A version in a project in which the actor has no role is reported as not found.
+//   - An export contains no secret value.
+//   - An import is buffered on disk and validated completely before anything is stored.
+//   - An import stores content only under IDs that derive from it, and names no image.
 package versions
 
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
 	"kiosc/cluster/consensus"
 	"kiosc/cluster/fault"
+	"kiosc/cluster/limiter"
 	"kiosc/cluster/msg"
 	"kiosc/cluster/state"
 	"kiosc/manager/auth"
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/control/operation"
 	"kiosc/manager/service/apps"
+	"kiosc/manager/service/files"
 	"kiosc/manager/service/timeline"
 	"kiosc/manager/service/volumes"
 )
 
-// Archive keeps images in the content store; *archive.Archive is one. Its errors are user-facing.
-type Archive interface {
+// ImageArchive keeps images in the content store; *imagearchive.Archive is one. Its errors are user-facing.
+type ImageArchive interface {
 	Keep(ctx context.Context, project string, image state.UsedImage, progress func(bytes int64)) error
 }
 
@@ -40,21 +47,35 @@ type Config struct {
 	Operations *operation.Executor
 	// Reachable reports whether this manager can reach an agent. It is optional.
 	Reachable func(node string) (reachable, shuttingDown bool)
-	// Archive and Bundles are nil in tests without a content store.
-	Archive Archive
-	Bundles *bundlestore.Store
+	// ImageArchive and Bundles are nil in tests without a content store.
+	ImageArchive ImageArchive
+	Bundles      *bundlestore.Store
+	Logger       *slog.Logger
+
+	// The remaining fields are for version archives.
+	Apps    *apps.Service
+	Files   *files.Service
+	Resolve Resolver
+	// FileHost is the host name in the URLs of small files. It is empty if the site has none.
+	FileHost string
+	// Address is the site's URL, if it is known.
+	Address string
+	// Binary is the path of Kiosc's own binary.
+	Binary string
 }
 
 // Service is safe for concurrent use.
 type Service struct {
-	cfg        Config
-	store      *state.Store
-	publishing *operation.Handle[publishInput, string]
+	cfg            Config
+	store          *state.Store
+	publishing     *operation.Handle[publishInput, string]
+	archiveStreams *limiter.Limiter // by user ID
 }
 
 // New returns a Service, and registers its kind of operation.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, store: cfg.Node.Store()}
+	s := &Service{cfg: cfg, store: cfg.Node.Store(),
+		archiveStreams: limiter.NewFair(maxArchiveStreams, maxUserArchiveStreams)}
 	s.publishing = operation.Register(cfg.Operations, s.publishKind())
 	return s
 }

@@ -1,4 +1,4 @@
-package archives
+package versions
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package archives
+package versions
 
 import (
 	"cmp"
@@ -22,13 +22,12 @@ import (
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/timeline"
-	"kiosc/manager/service/versions"
 )
 
 var errLost = fault.New(fault.Conflict, "The version cannot be exported, because the content store has lost some of "+
 	"its files. Ask an administrator to restore them from a backup.")
 
-// Export is an archive that is being written. Reading ends with io.EOF only if it is complete.
+// Export is a version archive that is being written. Reading ends with io.EOF only if it is complete.
 type Export struct {
 	// Name is a file name for it.
 	Name string
@@ -37,7 +36,7 @@ type Export struct {
 
 // Export streams a version until ctx ends. The caller must close the result.
 func (s *Service) Export(ctx context.Context, a auth.Actor, id string) (*Export, error) {
-	v, err := s.cfg.Versions.Get(a, id)
+	v, err := s.Get(a, id)
 	if err == nil {
 		err = a.CheckIn(s.store, v.Project, auth.ExportVersion)
 	}
@@ -47,24 +46,21 @@ func (s *Service) Export(ctx context.Context, a auth.Actor, id string) (*Export,
 	} else if v.Tombstone != nil {
 		return nil, state.ErrWithdrawn
 	}
-	leave, err := s.admit(a)
+	release, err := s.admitArchive(a)
 	if err != nil {
 		return nil, err
 	}
-	content, err := s.content(ctx, &v)
+	content, err := s.archiveContent(ctx, &v)
 	if err == nil {
-		subject := state.Container{ID: cmp.Or(v.App, id), Project: v.Project, Spec: spec.Spec{Title: v.Title}}
-		e := apps.ContainerEvent(a, &subject, "export_version",
-			msg.New("export version %s of container {container}", v.Name))
-		e.Extra = map[string]string{"version": id}
+		e := event(a, &v, "export_version", msg.New("export version %s of container {container}", v.Name))
 		err = s.cfg.Timeline.RecordReading(ctx, timeline.WithAddress(e, a))
 	}
 	if err != nil {
-		leave()
+		release()
 		return nil, err
 	}
 	return &Export{content.Metadata.FileName(), oci.Pipe(func(w io.Writer) error {
-		defer leave()
+		defer release()
 		err := versionarchive.Write(w, content)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, io.ErrClosedPipe) {
 			s.cfg.Logger.Error("exporting a version failed", "version", id, "error", err)
@@ -73,8 +69,8 @@ func (s *Service) Export(ctx context.Context, a auth.Actor, id string) (*Export,
 	})}, nil
 }
 
-// content fails if the content store lacks a blob. Damage within one shows only when it is read.
-func (s *Service) content(ctx context.Context, v *versions.View) (c versionarchive.Content, err error) {
+// archiveContent fails if the content store lacks a blob. Damage within one shows only when it is read.
+func (s *Service) archiveContent(ctx context.Context, v *View) (c versionarchive.Content, err error) {
 	settings, frozen := v.Container.Spec, v.Container.Version
 	settings.Title = v.Title
 	if err := s.adoptSecretKeys(&settings, v.App); err != nil {
@@ -149,7 +145,7 @@ func (s *Service) adoptSecretKeys(settings *spec.Spec, app string) error {
 const filePort = 8080
 
 // describe returns the metadata and the process.
-func (s *Service) describe(v *versions.View, settings spec.Spec) (c versionarchive.Content, err error) {
+func (s *Service) describe(v *View, settings spec.Spec) (c versionarchive.Content, err error) {
 	m := versionarchive.Metadata{
 		ID:        v.ID,
 		Version:   v.Name,

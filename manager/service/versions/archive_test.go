@@ -1,4 +1,4 @@
-package archives_test
+package versions_test
 
 import (
 	"bytes"
@@ -23,9 +23,9 @@ import (
 	"kiosc/manager/auth"
 	"kiosc/manager/managertest"
 	"kiosc/manager/service"
-	"kiosc/manager/service/archives"
 	"kiosc/manager/service/files"
 	"kiosc/manager/service/timeline"
+	"kiosc/manager/service/versions"
 )
 
 type (
@@ -33,15 +33,15 @@ type (
 	content = versionarchive.Content
 )
 
-type site struct{ *managertest.Site }
+type archiveSite struct{ *managertest.Site }
 
-func newSite(t *testing.T, settings service.Settings) site {
+func newArchiveSite(t *testing.T, settings service.Settings) archiveSite {
 	s := managertest.New(t, service.Config{Site: settings, Address: "https://kiosc.example.org"})
 	s.Fill()
-	return site{s}
+	return archiveSite{s}
 }
 
-func (s site) actor(name string) (a auth.Actor) {
+func (s archiveSite) actor(name string) (a auth.Actor) {
 	s.View(func(tx *state.Tx) (err error) {
 		a.User, _, err = tx.User(s.Users[name])
 		return err
@@ -49,19 +49,19 @@ func (s site) actor(name string) (a auth.Actor) {
 	return a
 }
 
-func (s site) load(archive []byte, in archives.Input) (archives.Imported, error) {
-	return s.Service.Archives.Import(s.T.Context(), s.actor("contributor"), s.Project, in, bytes.NewReader(archive))
+func (s archiveSite) load(archive []byte, in versions.ImportInput) (versions.Imported, error) {
+	return s.Service.Versions.Import(s.T.Context(), s.actor("contributor"), s.Project, in, bytes.NewReader(archive))
 }
 
-func (s site) mustLoad(archive []byte, in archives.Input) archives.Imported {
+func (s archiveSite) mustLoad(archive []byte, in versions.ImportInput) versions.Imported {
 	s.T.Helper()
 	v, err := s.load(archive, in)
 	require.NoError(s.T, err)
 	return v
 }
 
-func (s site) export(id string) ([]byte, error) {
-	e, err := s.Service.Archives.Export(s.T.Context(), s.actor("contributor"), id)
+func (s archiveSite) export(id string) ([]byte, error) {
+	e, err := s.Service.Versions.Export(s.T.Context(), s.actor("contributor"), id)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (s site) export(id string) ([]byte, error) {
 }
 
 // objects returns the paths of the blobs in the content store.
-func (s site) objects() (paths []string) {
+func (s archiveSite) objects() (paths []string) {
 	require.NoError(s.T, filepath.WalkDir(s.Content.Root, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			paths = append(paths, path)
@@ -81,7 +81,7 @@ func (s site) objects() (paths []string) {
 }
 
 // rejects requires that an import fails without any change.
-func (s site) rejects(archive []byte, in archives.Input, want string) *fault.Error {
+func (s archiveSite) rejects(archive []byte, in versions.ImportInput, want string) *fault.Error {
 	s.T.Helper()
 	applied, objects := s.Applied(), s.objects()
 	_, err := s.load(archive, in)
@@ -93,7 +93,7 @@ func (s site) rejects(archive []byte, in archives.Input, want string) *fault.Err
 	return refused
 }
 
-func (s site) bundles() map[state.BundleKind]state.Bundle {
+func (s archiveSite) bundles() map[state.BundleKind]state.Bundle {
 	byKind := make(map[state.BundleKind]state.Bundle)
 	s.View(func(tx *state.Tx) error {
 		return tx.EachBundle(s.Project, func(b state.Bundle) bool {
@@ -114,8 +114,8 @@ func TestImport_FormatOne(t *testing.T) {
 	t.Parallel()
 	golden, err := os.ReadFile("../../../cluster/versionarchive/testdata/format-1.tar.gz")
 	require.NoError(t, err)
-	s := newSite(t, service.Settings{})
-	v := s.mustLoad(golden, archives.Input{})
+	s := newArchiveSite(t, service.Settings{})
+	v := s.mustLoad(golden, versions.ImportInput{})
 	require.Equal(t, []any{"Atlas", "v1", ""}, []any{v.Title, v.Name, v.App})
 	require.Len(t, s.bundles(), 3)
 	s.View(func(tx *state.Tx) error {
@@ -128,9 +128,9 @@ func TestImport_FormatOne(t *testing.T) {
 
 func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 	t.Parallel()
-	from := newSite(t, service.Settings{})
-	to := newSite(t, service.Settings{Files: files.Settings{WebServer: "files"}})
-	original := from.mustLoad(archivetest.Archive(t, withSecret), archives.Input{Secrets: "TOKEN=first-value"})
+	from := newArchiveSite(t, service.Settings{})
+	to := newArchiveSite(t, service.Settings{Files: files.Settings{WebServer: "files"}})
+	original := from.mustLoad(archivetest.Archive(t, withSecret), versions.ImportInput{Secrets: "TOKEN=first-value"})
 	archive, err := from.export(original.ID)
 	require.NoError(t, err)
 	for _, private := range []string{"first-value", "contributor", from.Project, "Mice"} {
@@ -144,7 +144,7 @@ func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 	require.NotContains(t, string(archive), `"TOKEN=`)
 
 	app := to.Container("Existing")
-	copied := to.mustLoad(archive, archives.Input{App: app, Secrets: `{"TOKEN": "second-value"}`})
+	copied := to.mustLoad(archive, versions.ImportInput{App: app, Secrets: `{"TOKEN": "second-value"}`})
 	require.Equal(t, []any{app, "v1", original.Container.Status.Pinned},
 		[]any{copied.App, copied.Name, copied.Container.Status.Pinned})
 	require.Equal(t, from.bundles(), to.bundles())
@@ -156,7 +156,7 @@ func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 	secret, err := make(pki.Key, 32).Open(copied.Container.Secrets["TOKEN"], state.SecretContext(copied.ID, "TOKEN"))
 	require.NoError(t, err)
 	require.Equal(t, `"second-value"`, string(secret))
-	for s, name := range map[site]string{from: "export_version", to: "import_version"} {
+	for s, name := range map[archiveSite]string{from: "export_version", to: "import_version"} {
 		events, err := s.Service.Timeline.List(s.actor("owner"), s.Project, timeline.Filter{Name: name})
 		require.NoError(t, err)
 		require.Len(t, events, 1, name)
@@ -165,11 +165,11 @@ func TestExport_ImportsIdenticallyOnAnotherSite(t *testing.T) {
 
 func TestExport_OmitsAVariableThatHasSinceBecomeSecret(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	app := s.Container("Existing")
 	v := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) {
 		s.Environment = []byte(`{"TOKEN":"hunter2","COLOR":"teal"}`)
-	}), archives.Input{App: app})
+	}), versions.ImportInput{App: app})
 	s.Edit(app, func(def *spec.Spec) {
 		def.Environment, def.SecretKeys = []byte(`{"TOKEN":"hunter2","LATER":"x"}`), []string{"LATER", "TOKEN"}
 	})
@@ -177,17 +177,17 @@ func TestExport_OmitsAVariableThatHasSinceBecomeSecret(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, bytes.Contains(archive, []byte("hunter2")))
 	require.True(t, bytes.Contains(archive, []byte("COLOR=teal")))
-	copied := s.mustLoad(archive, archives.Input{Name: "v2", Secrets: "TOKEN=other"})
+	copied := s.mustLoad(archive, versions.ImportInput{Name: "v2", Secrets: "TOKEN=other"})
 	require.Equal(t, []string{"TOKEN"}, copied.Container.Spec.SecretKeys)
 }
 
 func TestExport_ResolvesParametersOfPerUserInstances(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	v := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) {
 		s.Instances, s.Parameters = spec.PerUser, map[string]string{"set": "choice mouse rat", "k": "number 2 9"}
 		s.Entrypoint, s.Command = "serve", "{p.set} {p.k} {user} __KIOSC_BASE_URL__"
-	}), archives.Input{})
+	}), versions.ImportInput{})
 	require.Equal(t, spec.PerUser, v.Container.Spec.Instances)
 	archive, err := s.export(v.ID)
 	require.NoError(t, err)
@@ -197,10 +197,10 @@ func TestExport_ResolvesParametersOfPerUserInstances(t *testing.T) {
 
 func TestExport_NeedsThePermissionAndALiveVersion(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	id := s.ImportVersion(s.Project, "", "v1")
 	for user, want := range map[string]fault.Code{"guest": fault.Forbidden, "outsider": fault.NotFound} {
-		_, err := s.Service.Archives.Export(t.Context(), s.actor(user), id)
+		_, err := s.Service.Versions.Export(t.Context(), s.actor(user), id)
 		require.Equal(t, want, fault.CodeOf(err), user)
 	}
 	_, err := s.Service.Versions.Withdraw(t.Context(), s.actor("owner"), id, "")
@@ -211,7 +211,7 @@ func TestExport_NeedsThePermissionAndALiveVersion(t *testing.T) {
 
 func TestExport_FailsIfABlobIsDamagedOrLost(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	id := s.ImportVersion(s.Project, "", "v1")
 	blobs := archivetest.Content(t).Runtime.Layers
 	for _, b := range s.bundles() {
@@ -234,11 +234,11 @@ func TestExport_FailsIfABlobIsDamagedOrLost(t *testing.T) {
 
 func TestExport_LimitsConcurrentDownloads(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	id := s.ImportVersion(s.Project, "", "v1")
 	var open []io.Closer
 	for range 3 {
-		e, err := s.Service.Archives.Export(t.Context(), s.actor("contributor"), id)
+		e, err := s.Service.Versions.Export(t.Context(), s.actor("contributor"), id)
 		require.NoError(t, err)
 		open = append(open, e)
 		defer e.Close()
@@ -252,10 +252,10 @@ func TestExport_LimitsConcurrentDownloads(t *testing.T) {
 
 func TestImport_StaticVersionUsesTheHostsOwnImage(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	v := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) {
 		s.Repository, s.Tag, s.Command = spec.StaticRepository, spec.OwnImageTag, ""
-	}), archives.Input{})
+	}), versions.ImportInput{})
 	s.View(func(tx *state.Tx) error {
 		images, err := tx.ArchivedImagesOf(s.Project)
 		require.Empty(t, images)
@@ -268,15 +268,15 @@ func TestImport_StaticVersionUsesTheHostsOwnImage(t *testing.T) {
 
 func TestImport_LeavesTheProjectsImagesAlone(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	own := ocitest.Image{Name: "registry.example.org/python:3", Layers: []string{"own"}}
 	s.PushImage(s.Project, own)
 	claimed := oci.BlobOf([]byte("a registry's manifest")).Digest
 	v := s.mustLoad(archivetest.Archive(t, func(c *content, _ *spec.Spec) {
 		c.Metadata.Image.RegistryDigest = claimed
-	}), archives.Input{})
+	}), versions.ImportInput{})
 	byDigest := s.mustLoad(archivetest.Archive(t, func(_ *content, s *spec.Spec) { s.Tag = claimed }),
-		archives.Input{Name: "v2"})
+		versions.ImportInput{Name: "v2"})
 	require.Equal(t, strings.Replace(claimed, ":", "-", 1), byDigest.Container.Spec.Tag)
 	s.Do(&state.ImagesExpired{Project: s.Project, At: timeline.Now().Add(2 * state.UnusedImageLife)})
 	s.Do(&state.BundlesExpired{Project: s.Project, At: timeline.Now().Add(2 * state.UnusedBundleLife)})
@@ -296,46 +296,46 @@ func TestImport_LeavesTheProjectsImagesAlone(t *testing.T) {
 
 func TestImport_CannotNameBlobsOfTheStore(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	s.ImportVersion(s.Project, "", "v0")
 	layer := strings.TrimPrefix(archivetest.Content(t).Runtime.Layers[0].Digest, "sha256:")
 	s.rejects(archivetest.Forge(t, archivetest.Archive(t), func(e *archivetest.Entry) {
 		e.Name = strings.Replace(e.Name, layer, "removed", 1)
-	}), archives.Input{}, "is missing")
+	}), versions.ImportInput{}, "is missing")
 }
 
 func TestImport_TwiceIsAConflict(t *testing.T) {
 	t.Parallel()
-	s, archive := newSite(t, service.Settings{}), archivetest.Archive(t)
+	s, archive := newArchiveSite(t, service.Settings{}), archivetest.Archive(t)
 	for _, app := range []string{"", s.Container("Existing")} {
-		s.mustLoad(archive, archives.Input{App: app})
-		refused := s.rejects(archive, archives.Input{App: app}, "already has the version Atlas (v1)")
+		s.mustLoad(archive, versions.ImportInput{App: app})
+		refused := s.rejects(archive, versions.ImportInput{App: app}, "already has the version Atlas (v1)")
 		require.Equal(t, fault.Conflict, refused.Code)
-		require.Equal(t, "copy", s.mustLoad(archive, archives.Input{App: app, Name: "copy"}).Name)
+		require.Equal(t, "copy", s.mustLoad(archive, versions.ImportInput{App: app, Name: "copy"}).Name)
 	}
 }
 
 func TestImport_AsksForSecretsAndReportsDataMounts(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{})
+	s := newArchiveSite(t, service.Settings{})
 	s.Do(&state.DataMountSet{Mount: state.DataMount{Name: "genomes", Source: "/srv/genomes"}})
 	s.Do(&state.DataMountGiven{Name: "genomes"})
 	archive := archivetest.Archive(t, withSecret, func(_ *content, s *spec.Spec) {
 		s.DataMounts = []spec.MountedData{{Mount: "genomes", Path: "/genomes"}, {Mount: "scans", Path: "/scans"}}
 	})
-	refused := s.rejects(archive, archives.Input{}, "for: TOKEN")
+	refused := s.rejects(archive, versions.ImportInput{}, "for: TOKEN")
 	require.Contains(t, refused.Fields["skip_data_mounts"][0].String(), "does not have: scans:/scans.")
-	s.rejects(archive, archives.Input{Secrets: "TOKEN=a\nTOKN=b"}, `no secret variable "TOKN"`)
-	s.rejects(archive, archives.Input{Secrets: "only the value"}, "NAME=value")
-	s.rejects(archive, archives.Input{Secrets: `{"TOKEN": "a",}`}, "in line 1")
-	v := s.mustLoad(archive, archives.Input{Secrets: "TOKEN=", SkipDataMounts: true})
+	s.rejects(archive, versions.ImportInput{Secrets: "TOKEN=a\nTOKN=b"}, `no secret variable "TOKN"`)
+	s.rejects(archive, versions.ImportInput{Secrets: "only the value"}, "NAME=value")
+	s.rejects(archive, versions.ImportInput{Secrets: `{"TOKEN": "a",}`}, "in line 1")
+	v := s.mustLoad(archive, versions.ImportInput{Secrets: "TOKEN=", SkipDataMounts: true})
 	require.Equal(t, []spec.MountedData{{Mount: "genomes", Path: "/genomes"}}, v.Container.Spec.DataMounts)
 	require.Len(t, v.Warnings, 1)
 }
 
 func TestImport_RejectsWhatOtherRoutesWould(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, service.Settings{Files: files.Settings{Limits: state.FileLimits{File: 20}}})
+	s := newArchiveSite(t, service.Settings{Files: files.Settings{Limits: state.FileLimits{File: 20}}})
 	archive := archivetest.Archive(t)
 	for want, edit := range map[string]change{
 		"setting container_port": func(_ *content, s *spec.Spec) { s.Port = 70000 },
@@ -354,16 +354,17 @@ func TestImport_RejectsWhatOtherRoutesWould(t *testing.T) {
 			c.Metadata.Files[0].Digest = oci.BlobOf(large).Digest
 		},
 	} {
-		s.rejects(archivetest.Archive(t, edit), archives.Input{}, want)
+		s.rejects(archivetest.Archive(t, edit), versions.ImportInput{}, want)
 	}
-	s.rejects(archive[:len(archive)/2], archives.Input{}, "incomplete or damaged")
-	s.rejects(archive, archives.Input{App: archivetest.ID}, "no such app")
-	_, err := s.Service.Archives.Import(t.Context(), s.actor("guest"), s.Project, archives.Input{},
+	s.rejects(archive[:len(archive)/2], versions.ImportInput{}, "incomplete or damaged")
+	s.rejects(archive, versions.ImportInput{App: archivetest.ID}, "no such app")
+	_, err := s.Service.Versions.Import(t.Context(), s.actor("guest"), s.Project, versions.ImportInput{},
 		iotest.ErrReader(io.ErrClosedPipe))
 	require.Equal(t, fault.Forbidden, fault.CodeOf(err))
 	s.Do(&state.QuotaSet{Project: s.Project, Quota: state.Quota{ImageBytes: new(int64(10_000))}})
-	s.rejects(archive, archives.Input{}, "image quota")
+	s.rejects(archive, versions.ImportInput{}, "image quota")
 	s.Do(&state.ImageAllowListSet{Patterns: []string{"nginx"}})
-	s.rejects(archive, archives.Input{}, "is not allowed on this site")
-	newSite(t, service.Settings{Files: files.Settings{Off: true}}).rejects(archive, archives.Input{}, "disabled")
+	s.rejects(archive, versions.ImportInput{}, "is not allowed on this site")
+	newArchiveSite(t, service.Settings{Files: files.Settings{Off: true}}).
+		rejects(archive, versions.ImportInput{}, "disabled")
 }

@@ -1,4 +1,4 @@
-package archives
+package versions
 
 import (
 	"cmp"
@@ -20,7 +20,6 @@ import (
 	"kiosc/manager/control/bundlestore"
 	"kiosc/manager/service/apps"
 	"kiosc/manager/service/timeline"
-	"kiosc/manager/service/versions"
 )
 
 const (
@@ -30,8 +29,8 @@ const (
 	dropTimeout = 5 * time.Second
 )
 
-// Input holds the choices of an import. All are optional.
-type Input struct {
+// ImportInput holds the choices of an import. All are optional.
+type ImportInput struct {
 	// App is the ID of the container that gets the version.
 	App string
 	// Name replaces the name in the archive.
@@ -44,7 +43,7 @@ type Input struct {
 
 // Imported is the result of an import.
 type Imported struct {
-	versions.View
+	View
 	// Warnings say how the version differs from the exported one.
 	Warnings []msg.Text
 }
@@ -65,15 +64,16 @@ func (s *Service) MayImport(a auth.Actor, project string) error {
 }
 
 // Import adds the version in an archive to a project. It can fail before it has read all of the archive.
-func (s *Service) Import(ctx context.Context, a auth.Actor, project string, in Input, r io.Reader) (Imported, error) {
+func (s *Service) Import(ctx context.Context, a auth.Actor, project string, in ImportInput,
+	r io.Reader) (Imported, error) {
 	if err := s.MayImport(a, project); err != nil {
 		return Imported{}, err
 	}
-	leave, err := s.admit(a)
+	release, err := s.admitArchive(a)
 	if err != nil {
 		return Imported{}, err
 	}
-	defer leave()
+	defer release()
 	spool, err := s.cfg.Bundles.NewSpool()
 	if err != nil {
 		return Imported{}, err
@@ -91,7 +91,7 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, project string, in I
 	if err := im.commit(ctx); err != nil {
 		return Imported{}, err
 	}
-	v, err := s.cfg.Versions.Get(a, im.command.Version.ID)
+	v, err := s.Get(a, im.command.Version.ID)
 	return Imported{v, im.warnings}, err
 }
 
@@ -99,7 +99,7 @@ func (s *Service) Import(ctx context.Context, a auth.Actor, project string, in I
 type importer struct {
 	*Service
 	actor auth.Actor
-	in    Input
+	in    ImportInput
 	spool *bundlestore.Spool
 
 	archive  *versionarchive.Archive
