@@ -24,7 +24,8 @@ func newContainerPublish() *cobra.Command {
 		Use: "publish CONTAINER NAME", Short: "Publish a revision as a version at a permanent URL",
 		Long: "Freezes a revision with its image, code, small files and shared volumes, and prints the version's URL " +
 			"as the last line. The version starts on demand, and later changes to the app do not affect it. The " +
-			"revision must have run successfully. Copying can take minutes; if you interrupt it, nothing is published.",
+			"revision must have run successfully. Copying can take minutes; Ctrl-C cancels it, and nothing is published. " +
+			"If the connection is lost, publishing continues.",
 		Example: "  kiosc container publish Mice/App v1 --dry-run\n  kiosc container publish Mice/App v1 --revision 3",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {
@@ -38,15 +39,50 @@ func newContainerPublish() *cobra.Command {
 		if in.Name = args[1]; dryRun {
 			return output(cmd, c, showVersionPlan)(c.PlanVersion(cmd.Context(), ids[0], in))
 		}
-		v, err := c.Publish(cmd.Context(), ids[0], in, publishProgress(cmd.ErrOrStderr()))
-		if errors.Is(err, errEnded) {
-			return fmt.Errorf("%w; \"kiosc container versions\" shows whether publishing had already finished", err)
-		}
-		return output(cmd, c, showVersion)(v, err)
+		return output(cmd, c, showVersion)(c.publish(cmd, ids[0], in))
 	})
 	cmd.Flags().Uint64Var(&in.Revision, "revision", 0, "publish this revision instead of the current one")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list what would and would not be frozen")
 	return cmd
+}
+
+// cancelPatience is how long an interrupted command waits for the outcome of publishing.
+const cancelPatience = 30 * time.Second
+
+// publish publishes a version. After a signal it cancels the operation, and keeps reading to learn the outcome.
+func (c *connection) publish(cmd *cobra.Command, app string, in client.PublishInput) (client.PublishedVersion, error) {
+	signaled := cmd.Context()
+	if signaled.Err() != nil {
+		return client.PublishedVersion{}, errEnded
+	}
+	ctx, disconnect := context.WithCancel(context.WithoutCancel(signaled))
+	defer disconnect()
+	defer context.AfterFunc(signaled, func() { time.AfterFunc(cancelPatience, disconnect) })()
+	show := publishProgress(cmd.ErrOrStderr())
+	var operation string
+	var canceling bool
+	v, err := c.Publish(ctx, app, in, func(e client.PublishEvent) {
+		switch operation = e.Operation; {
+		case signaled.Err() == nil:
+			show(e)
+		case operation == "": // a manager without operations cancels on a disconnect
+			disconnect()
+		case !canceling:
+			_, err := c.CancelOperation(ctx, operation)
+			canceling = err == nil // otherwise, the next event repeats the request or has the outcome
+		}
+	})
+	switch {
+	case err == nil && signaled.Err() != nil:
+		printWarning(cmd, "It was too late to cancel. The version has been published.")
+	case err == nil || errors.As(err, new(*client.Error)):
+	case operation != "":
+		err = fmt.Errorf("%w; publishing may continue, and \"kiosc operation wait %s\" shows the outcome", err,
+			operation)
+	case errors.Is(err, errEnded):
+		err = fmt.Errorf("%w; \"kiosc container versions\" shows whether the version was published", err)
+	}
+	return v, err
 }
 
 // publishProgress prints each step, and repeats a long one with its byte count.
