@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -41,7 +42,7 @@ func run(args, environment []string, stdin io.Reader, stdout, stderr io.Writer) 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	root := newRoot()
+	root := newRoot(args...)
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	stdout, stderr = textWriter{stdout}, textWriter{stderr}
@@ -74,7 +75,8 @@ func environ(cmd *cobra.Command) []string {
 	return environment
 }
 
-func newRoot() *cobra.Command {
+// newRoot builds the commands. If args begin with a command, it skips the later groups, which take longest to build.
+func newRoot(args ...string) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "kiosc",
 		Short: "Run Docker web apps for the members of a project",
@@ -87,10 +89,15 @@ func newRoot() *cobra.Command {
 	}
 	addCommands(root, userGroup, newLogin(), newLogout(), newDeploy(), newProject(), newMember(), newContainer(),
 		newTemplate(), newFile(), newLink(), newRegistry(), newImage(), newVolume(), newOperation(), newNotice())
-	addCommands(root, adminGroup, newUser(), newToken(), newQuota(), newAudit(), newImageAllowList(), newDataMount(),
-		newSettings(), newAnnouncement(), newSync(), newRemoteSite(), newCluster(), newManagerSet(), newNode(),
-		newDocker(), newTask(), newStore(), newJoinToken())
-	addCommands(root, serverGroup, append(serverCommands(), newImport(), newDebug(), newDemo(), newStatic())...)
+	selected := func(cmd *cobra.Command) bool { return len(args) > 0 && cmd.Name() == args[0] }
+	if !slices.ContainsFunc(root.Commands(), selected) {
+		addCommands(root, adminGroup, newUser(), newToken(), newQuota(), newAudit(), newImageAllowList(),
+			newDataMount(), newSettings(), newAnnouncement(), newSync(), newRemoteSite(), newCluster(), newManagerSet(),
+			newNode(), newDocker(), newTask(), newStore(), newJoinToken())
+	}
+	if !slices.ContainsFunc(root.Commands(), selected) {
+		addCommands(root, serverGroup, append(serverCommands(), newImport(), newDebug(), newDemo(), newStatic())...)
+	}
 	addCommands(root, otherGroup, newVersion())
 	addQuiet(root)
 	root.SetHelpCommandGroupID(otherGroup.ID)

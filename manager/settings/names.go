@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"kiosc/cluster/human"
 )
@@ -39,8 +40,8 @@ var original = []struct{ names, instead string }{
 	{"UVICORN_WORKERS", "it has no replacement"},
 }
 
-// variableNames returns the variables of all settings, and those that only commands read.
-func variableNames() (known, command map[string]bool) {
+// variableNames returns the variables of all settings, and those that only commands read. Callers share the maps.
+var variableNames = sync.OnceValues(func() (known, command map[string]bool) {
 	known, command = make(map[string]bool), make(map[string]bool)
 	for _, section := range new(Values).table() {
 		for _, row := range section.Settings {
@@ -50,7 +51,7 @@ func variableNames() (known, command map[string]bool) {
 		}
 	}
 	return known, command
-}
+})
 
 // Ignored returns the variables of an environment that have one of Kiosc's prefixes but resemble no setting. They may
 // belong to a script, so Read accepts them.
