@@ -1,6 +1,6 @@
-// Command gotest runs "go test -json" with its arguments and shows what failed, the slowest tests and, in the last
-// line, the totals. It fails when a test failed or was skipped, or when none ran: a skipped test would look like a
-// passed one.
+// Command gotest runs "go test -json" with its arguments and shows the total time, the slowest packages and tests, what
+// failed and, in the last line, the totals. It fails when a test failed or was skipped, or when none ran: a skipped
+// test would look like a passed one.
 //
 // If only a few tests failed, and retry.txt lists each of them with all of its failure messages, each is run once more,
 // alone. One that passes then is flaky: it is reported with both outputs and doesn't fail the run. Any other failure is
@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"time"
 )
 
 const (
@@ -38,7 +39,7 @@ func main() {
 
 // run runs the tests and returns whether all is well. Packages are the arguments that begin with "./".
 func run(args []string, listed retries, to io.Writer, goTest func(*report, []string) error) (bool, error) {
-	r := newReport(to)
+	r, start := newReport(to), time.Now()
 	if err := goTest(r, args); err != nil {
 		return false, err
 	}
@@ -52,6 +53,7 @@ func run(args []string, listed retries, to io.Writer, goTest func(*report, []str
 		}
 		r.retried(t, alone)
 	}
+	r.writeTimes(time.Since(start))
 	return r.end(), nil
 }
 

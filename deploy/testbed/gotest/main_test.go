@@ -118,7 +118,7 @@ func TestGood(t *testing.T) { t.Log("nobody reads this") }
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	t.Chdir(dir)
-	t.Setenv("GOFLAGS", "")
+	t.Setenv("GOFLAGS", "-trimpath") // as in the Makefile, so that the standard library is not compiled again
 	var out strings.Builder
 	listed := retries{{"example.org/module", "TestFlaky"}: {"much too early"}}
 	good, err := run([]string{"-vet=off", "./...", "-run", "Flaky|Good"}, listed, &out, goTest)
@@ -130,6 +130,7 @@ func TestGood(t *testing.T) { t.Log("nobody reads this") }
 	require.Contains(t, second, "in time")
 	require.Contains(t, second, "FLAKY, passed when it ran again alone: example.org/module TestFlaky/part\n    "+
 		"a_test.go:")
+	require.Regexp(t, `Total time, including builds: \w+\. .*\n +[\d.]+ s  example.org/module\n`, second)
 	require.NotContains(t, out.String(), "nobody reads this")
 	require.True(t, strings.HasSuffix(out.String(), "\n3 passed, 0 failed, 0 skipped, 1 flaky: TestFlaky\n"),
 		out.String())

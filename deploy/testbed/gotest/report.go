@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 type event struct {
@@ -46,6 +47,7 @@ type report struct {
 	verbose  bool                        // passed tests show their output, too
 	output   map[string]*strings.Builder // of what still runs
 	results  map[test]*result
+	seconds  map[string]float64 // by package
 	failures []failure
 	flaky    []test
 	finished map[string]bool // packages that ran all their tests and say themselves that some failed
@@ -64,6 +66,7 @@ func newReport(to io.Writer) *report {
 		to:       to,
 		output:   make(map[string]*strings.Builder),
 		results:  make(map[test]*result),
+		seconds:  make(map[string]float64),
 		finished: make(map[string]bool),
 	}
 }
@@ -119,6 +122,7 @@ func (r *report) ended(e event, title string) {
 			r.crashed(e.Package)
 		}
 		fmt.Fprintf(r.to, "%-5s %s (%.1f s)\n", e.Action, e.Package, e.Elapsed)
+		r.seconds[e.Package] = e.Elapsed
 		r.broken = r.broken || e.Action == "fail" && !r.finished[e.Package]
 	} else {
 		if r.results[t] == nil {
@@ -208,6 +212,17 @@ func (r *report) total(action string) (count int) {
 		count += result.counts[action]
 	}
 	return count
+}
+
+// writeTimes writes the total time and the slowest packages. A package's time does not include its build.
+func (r *report) writeTimes(total time.Duration) {
+	fmt.Fprintf(r.to, "Total time, including builds: %s. Slowest packages and tests:\n", total.Round(time.Second))
+	bySeconds := slices.SortedFunc(maps.Keys(r.seconds), func(a, b string) int {
+		return cmp.Or(cmp.Compare(r.seconds[b], r.seconds[a]), cmp.Compare(a, b))
+	})
+	for _, pkg := range bySeconds[:min(len(bySeconds), slowest)] {
+		fmt.Fprintf(r.to, "%6.1f s  %s\n", r.seconds[pkg], pkg)
+	}
 }
 
 // end writes the slowest tests, what failed in short and the totals, and returns whether all is well.

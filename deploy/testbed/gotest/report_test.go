@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -105,4 +106,19 @@ func TestReport_NamesUnfinishedTestsWithoutAPanic(t *testing.T) {
 	r.read(strings.NewReader(events(t, "TestHangs", "run", "SIGQUIT: quit\n") + events(t, "", "fail", "")))
 	require.False(t, r.end())
 	require.Regexp(t, "(?s)SIGQUIT.*failed: kiosc/proxy TestHangs", out.String())
+}
+
+func TestReport_ListsTheSlowestPackagesFirst(t *testing.T) {
+	var out strings.Builder
+	r := newReport(&out)
+	r.add(event{Action: "pass", Package: "kiosc/agent", Elapsed: 2})
+	r.add(event{Action: "pass", Package: "kiosc/webui", Test: "TestPages", Elapsed: 60})
+	r.add(event{Action: "fail", Package: "kiosc/webui", Elapsed: 61.5})
+	r.add(event{Action: "skip", Package: "kiosc/docs"})
+	out.Reset()
+	r.writeTimes(75200 * time.Millisecond)
+	require.Equal(t, `Total time, including builds: 1m15s. Slowest packages and tests:
+  61.5 s  kiosc/webui
+   2.0 s  kiosc/agent
+`, out.String())
 }
