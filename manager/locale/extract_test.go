@@ -46,6 +46,9 @@ func extract(t *testing.T, root string) *extractor {
 	t.Helper()
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles",
 		root)
+	// With the flags of make build, Go reuses the packages that it compiled for the kiosc binary. The race detector's
+	// cgo would make it compile nearly all of them again.
+	list.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath")
 	list.Stderr = t.Output()
 	out, err := list.Output()
 	require.NoError(t, err)
