@@ -63,8 +63,12 @@ webui/assets/dist/manifest.json: webui/frontend/node_modules/.package-lock.json 
 FAST = $(shell go list ./... | sed -n 's,^kiosc/,./,p' | grep -vE '^./(agent|deploy|cluster/consensus|manager$$|manager/managertest/matrix)')
 # The race detector doesn't look into libraries where Kiosc's own code would show a race as well, and which it makes
 # several times as slow. It can't be kept out of encoding/json and cbor: it would see races that aren't any.
-RACE := -race $(patsubst %,-gcflags=%=-race=false,golang.org/x/crypto/argon2 golang.org/x/crypto/scrypt \
-	go.etcd.io/bbolt/... regexp/... text/template/... html/template)
+UNINSTRUMENTED := golang.org/x/crypto/argon2 golang.org/x/crypto/scrypt go.etcd.io/bbolt/... regexp/... \
+	text/template/... html/template
+# go test discards DWARF when it links, so none is generated. -race also checks unsafe.Pointer conversions, which in the
+# standard library only slows down reflection. A package gets the flags of the last pattern that it matches.
+RACE := -race -gcflags=all=-dwarf=false '-gcflags=std=-dwarf=false -d=checkptr=0' \
+	$(foreach pattern,$(UNINSTRUMENTED),'-gcflags=$(pattern)=-dwarf=false -race=false')
 # What it reports in others' code and does no harm is listed, with the reason. By default, it waits a second at each exit.
 GORACE := atexit_sleep_ms=100 suppressions='$(CURDIR)/deploy/testbed/races.txt'
 # Packages with tests that do all of their work only without the race detector. Their names end in _Whole.
@@ -80,7 +84,7 @@ test: ## run unit and integration tests with a real Docker Engine, uncached
 	@GOGC=400 deploy/need docker gcc=gcc restic=restic /usr/include/stdlib.h=libc6-dev
 	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -p 3 -count 1 -timeout 20m \
 		./manager ./agent/engine ./manager/cli ./agent ./deploy/testbed ./proxy ./webui ./manager/managertest/matrix ./...
-	CGO_ENABLED=1 GORACE="$(GORACE)" $(GOTEST) $(RACE) -tags yamux -count 1 ./cluster/wire
+	CGO_ENABLED=1 GORACE="$(GORACE)" GOGC=400 $(GOTEST) $(RACE) -tags yamux -count 1 ./cluster/wire
 	GOGC=400 $(GOTEST) -count 1 -timeout 10m -run '_Whole$$' $(WHOLE)
 
 test-fast: ## run cached tests, without Docker, clusters, the permission matrix or the race detector
