@@ -24,8 +24,8 @@ func newContainerPublish() *cobra.Command {
 		Use: "publish CONTAINER NAME", Short: "Publish a revision as a version at a permanent URL",
 		Long: "Freezes a revision with its image, code, small files and shared volumes, and prints the version's URL " +
 			"as the last line. The version starts on demand, and later changes to the app do not affect it. The " +
-			"revision must have run successfully. Copying can take minutes; Ctrl-C cancels it, and nothing is published. " +
-			"If the connection is lost, publishing continues.",
+			"revision must have run successfully. Copying can take minutes; Ctrl-C cancels it, and nothing is " +
+			"published. If the connection is lost, publishing continues.",
 		Example: "  kiosc container publish Mice/App v1 --dry-run\n  kiosc container publish Mice/App v1 --revision 3",
 		Args:    cobra.ExactArgs(2),
 	}, func(cmd *cobra.Command, c *connection, args []string) error {

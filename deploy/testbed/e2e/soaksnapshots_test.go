@@ -66,6 +66,16 @@ func TestSoak_SnapshotFaults(t *testing.T) {
 	killed.Start()
 	s.WaitReady()
 
+	t.Log("a follower restores the snapshot for an export")
+	status, body, err := s.Others(s.Leader())[0].Try(settling, http.MethodPost,
+		"/volumes/api/export/"+s.Project()+"/data", client.ExportVolumeInput{Snapshot: first.ID})
+	require.NoError(t, err)
+	require.Equal(t, http.StatusOK, status)
+	require.Contains(t, string(body), "one\n")
+	s.Wait(moment, "the staging volume is removed", func() bool {
+		return s.Machines.Docker("d1", "volume", "ls", "-q", "--filter", "label=kiosc.staging") == ""
+	})
+
 	t.Log("a restarted agent ends its pause")
 	status, body = interrupted(func(*testbed.Manager) {
 		s.Agent(1).Kill()
